@@ -1,10 +1,14 @@
 package kernels
 
 import (
-	"math"
+	"slices"
 
 	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/convolve"
+	"halorun/kernels/internal/opacity"
+	"halorun/kernels/internal/vec"
+	"halorun/kernels/simd"
 )
 
 // StagesWithAlpha is Stages for pictures whose last channel is alpha. The result has alpha, too.
@@ -25,12 +29,12 @@ func (p Pixel) opaque() Pixel {
 // withAlpha returns the op for pictures of shape in, whose last band is alpha.
 func withAlpha(in Shape, p Pixel, op Op) Op {
 	l := &layered{in: in, from: p, rule: alphaRule{}}
-	bands := p.Bands(in) + 2 // see alphaMixer.weigh
+	bands := p.Bands(in) + 2 // see opacity.Mixer.weigh
 	if r, ok := op.(*resampling); ok {
-		l.plain, l.average = stageOf(p.colours(in), p.opaque(), r.ops...), &average{gain: 1, light: r.light}
+		l.plain, l.Average = stageOf(p.colours(in), p.opaque(), r.ops...), &convolve.Average{Gain: 1, Light: r.light}
 		l.averages = floatStage(in, bands, r.floats(Shape{in.Width, in.Height, 4 * bands})...)
-	} else if l.plain, l.average = stageOf(p.colours(in), p.opaque(), op), averageOf(op, p); l.average != nil {
-		l.averages = floatStage(in, bands, floatFilter{l.terms})
+	} else if l.plain, l.Average = stageOf(p.colours(in), p.opaque(), op), averageOf(op, p); l.Average != nil {
+		l.averages = floatStage(in, bands, floatFilter{l.Terms})
 	}
 	l.out, l.to = l.plain.Out, l.plain.OutPixel
 	l.out.Channels, l.to.Alpha = l.out.Channels+l.to.Type.Bytes(), true
@@ -46,7 +50,7 @@ type alphaRule struct{}
 
 func (alphaRule) bind(l *layered) Applier {
 	if k := alphaBlurOf(l); k != nil {
-		return newAlphaBlur(k.column, k.row, l.in, path)
+		return fastPath{opacity.NewBlur(k.column, k.row, vec.Shape(l.in), vec.Path)}
 	}
 	return newAlphaApplier(l)
 }
@@ -56,18 +60,18 @@ func newAlphaApplier(l *layered) *alphaApplier {
 	colours := l.plain.In.Channels
 	a.colours = NewPipeline(l.plain, func(y int, dst [][]byte) error {
 		for i, row := range dst {
-			joinParts(row, pixelParts{a.src[y-a.first+i], colours, l.in.Channels}, pixelParts{})
+			opacity.JoinParts(row, opacity.Parts{Row: a.src[y-a.first+i], Size: colours, Step: l.in.Channels}, opacity.Parts{})
 		}
 		return nil
 	})
 	if l.from.Type != l.to.Type {
-		a.before = aligned(l.in.Width * l.from.Type.Bytes())
+		a.before = vec.Aligned(l.in.Width * l.from.Type.Bytes())
 	}
-	a.alpha = aligned(l.out.Width * l.to.Type.Bytes())
-	if l.average != nil {
+	a.alpha = vec.Aligned(l.out.Width * l.to.Type.Bytes())
+	if l.Average != nil {
 		l.to.Type.Set(a.alpha, 0, l.to.Type.White())
 		fillPixels(a.alpha, a.alpha[:l.to.Type.Bytes()])
-		a.mixer = newAlphaMixer(l, path)
+		a.mixer = newAlphaMixer(l, vec.Path)
 		f, isFilter := l.averages.Steps[0].Op.(floatFilter)
 		if isFilter {
 			a.tiles = newAlphaFilter(a, f)
@@ -86,7 +90,7 @@ func (a *alphaApplier) secondLayer() *Pipeline {
 	}
 	return NewPipeline(a.averages, func(y int, dst [][]byte) error {
 		for i, row := range dst {
-			a.mixer.weigh(typed[float32](row), a.src[y-a.first+i])
+			a.mixer.Weigh(typed[float32](row), a.src[y-a.first+i])
 		}
 		return nil
 	})
@@ -94,7 +98,7 @@ func (a *alphaApplier) secondLayer() *Pipeline {
 
 type alphaApplier struct {
 	*layered
-	mixer          alphaMixer
+	mixer          opacity.Mixer
 	colours, means *Pipeline
 	tiles          *alphaFilter // replaces means for a filter
 	next           int          // the row after the last ones that were computed
@@ -118,17 +122,17 @@ func (a *alphaApplier) Apply(dst, src [][]byte, out Rows) {
 		a.tiles.apply(dst, out)
 		return
 	}
-	if a.average != nil && !a.mixer.isOpaque(src) {
+	if a.Average != nil && !a.mixer.IsOpaque(src) {
 		a.sums = run(a.means, out, a.sums, a.averages.Out)
 		for i, row := range dst {
-			a.mixer.mix(row, a.plain[i], typed[float32](a.sums[i]), nil)
+			a.mixer.Mix(row, a.plain[i], typed[float32](a.sums[i]), nil)
 		}
 		return
 	}
 	from, to, colours := a.from.Type, a.to.Type, a.layered.plain.Out.Channels
 	for i, row := range dst {
 		alpha, step := a.alpha, to.Bytes()
-		if a.average == nil {
+		if a.Average == nil {
 			alpha, step = src[out.Lo+i-a.first][a.in.Channels-from.Bytes():], a.in.Channels
 		}
 		if from != to {
@@ -136,62 +140,130 @@ func (a *alphaApplier) Apply(dst, src [][]byte, out Rows) {
 			dtype.Convert(a.alpha, to, a.before, from, to.White()/from.White(), 0)
 			alpha, step = a.alpha, to.Bytes()
 		}
-		joinParts(row[:a.out.RowBytes()], pixelParts{a.plain[i], colours, colours}, pixelParts{alpha, to.Bytes(), step})
+		opacity.JoinParts(row[:a.out.RowBytes()], opacity.Parts{Row: a.plain[i], Size: colours, Step: colours}, opacity.Parts{Row: alpha, Size: to.Bytes(), Step: step})
 	}
 }
 
 func (alphaRule) reference(l *layered, in Planes) Planes {
 	from, to, last := l.from.Type, l.to.Type, len(in)-1
 	plain := l.plain.reference(in[:last])
-	if l.average == nil {
+	if l.Average == nil {
 		return append(plain, mapped(in[last:], func(v float64) float64 { return to.Nearest(to.White() / from.White() * v) })...)
 	}
-	m := newAlphaMixer(l, isaGo)
-	sums := l.averages.reference(planesFrom(l.averages.In, dtype.Float32, func(y int, row []byte) { m.weigh(typed[float32](row), in.row(y, from)) }))
+	m := newAlphaMixer(l, simd.Go)
+	sums := l.averages.reference(planesFrom(l.averages.In, dtype.Float32, func(y int, row []byte) { m.Weigh(typed[float32](row), in.row(y, from)) }))
 	return planesFrom(l.out, to, func(y int, row []byte) {
 		var own []byte
-		if l.finish != nil {
+		if l.Finish != nil {
 			own = in.row(y, from)
 		}
-		m.mix(row, plain.row(y, to), typed[float32](sums.row(y, dtype.Float32)), own)
+		m.Mix(row, plain.row(y, to), typed[float32](sums.row(y, dtype.Float32)), own)
 	})
 }
 
-// extent has the limits of a type of samples, for loops.
-type extent[T sample] struct {
-	least, most float64
-	white       T
+func newAlphaMixer(l *layered, by simd.Path) opacity.Mixer {
+	return vec.ByType(l.from.Type, opacity.NewMixer[uint8], opacity.NewMixer[uint16], opacity.NewMixer[int16], opacity.NewMixer[float32])(l.Average, l.from.Bands(l.in), by)
 }
 
-func extentOf[T sample]() extent[T] {
-	least, most := dtype.Of[T]().Range()
-	return extent[T]{least, most, T(dtype.Of[T]().White())}
+// alphaBlurOf returns the blur of l if opacity.Blur can compute it, else nil.
+func alphaBlurOf(l *layered) *Convolution {
+	if !vec.HasAVX2() || l.Average == nil || l.from.Type != dtype.Uint8 || !vec.IsGreyOrRGB(l.plain.In.Channels) || len(l.plain.Steps) != 1 {
+		return nil
+	}
+	fits := func(weights []int) bool { return convolve.Total(weights) == 256 && slices.Max(weights) < 256 }
+	k, ok := l.plain.Steps[0].Op.(*Convolution)
+	if !ok || !k.isBlur() || !fits(k.column) || !fits(k.row) {
+		return nil
+	}
+	return k
 }
 
-// isFloat reports whether T is float32. The compiler knows the result.
-func isFloat[T sample]() bool { return sizeOf[T]() == 4 }
-
-// nearest returns the sample that is nearest to v. Halves are rounded up.
-func (e *extent[T]) nearest(v float64) T {
-	if isFloat[T]() {
-		return T(oneNaN(float32(v)))
-	}
-	switch v += 0.5; {
-	case v >= e.most:
-		return e.white
-	case v >= 0:
-		return T(v)
-	case v > e.least:
-		return T(math.Floor(v))
-	}
-	return T(e.least)
+// weighedPass weighs grey or RGB by alpha and resizes the rows, so that the second layer never exists at the size of
+// the input.
+type weighedPass struct {
+	*horizontalPass
+	t dtype.Type
 }
 
-// weight returns alpha, or 0 if it is negative or NaN. Floating point has no upper limit: gdalwarp writes 255
-// for opaque.
-func (e *extent[T]) weight(alpha T) T {
-	if alpha > 0 {
-		return alpha
+// withWeighing returns a stage that computes the second layer of l from the input of l. ok is false if there is none.
+func withWeighing(l *layered) (s Stage, ok bool) {
+	s = l.averages
+	first, ok := s.Steps[0].Op.(*horizontalPass)
+	if !ok || !vec.HasAVX2() || l.Light != nil || !vec.IsGreyOrRGB(l.from.Bands(l.in)) || l.in.Width < opacity.FewestColumns {
+		return s, false
 	}
-	return 0
+	s.In, s.InPixel, s.Steps = l.in, l.from, slices.Clone(s.Steps)
+	s.Steps[0].Op, s.Steps[0].In = weighedPass{first, l.from.Type}, l.in
+	return s, true
+}
+
+// Bind implements Op.
+func (w weighedPass) Bind(in Shape) Applier {
+	return fastPath{opacity.NewResizer(w.Horizontal, w.t, vec.Shape(in))}
+}
+
+// alphaFilter computes the second layer of a filter in tiles, and mixes it with the first. So weighed rows stay in the
+// cache, and tiles that are all opaque or all transparent cost nothing.
+type alphaFilter struct {
+	*alphaApplier
+	op     floatFilter
+	filter *convolve.Averager
+	// positive says that no weight is negative. Otherwise the marks of transparent pixels may cancel each other out.
+	positive         bool
+	hidden           []byte   // a row of transparent alpha
+	rows, tile, area [][]byte // the input with its border; that of a tile; and the latter weighed
+}
+
+func newAlphaFilter(a *alphaApplier, f floatFilter) *alphaFilter {
+	t := f.terms[0]
+	return &alphaFilter{
+		alphaApplier: a, op: f, filter: f.terms.NewApplier(vec.Shape(a.averages.In)), hidden: vec.Aligned(len(a.alpha)),
+		positive: len(f.terms) == 1 && slices.Min(t.Column) >= 0 && slices.Min(t.Row) >= 0,
+	}
+}
+
+// apply computes the rows out of the current call.
+func (a *alphaFilter) apply(dst [][]byte, out Rows) {
+	const tileRows = 32
+	a.rows = opacity.MirroredRows(a.rows, a.src, a.first, vec.Span(a.op.InRows(out)), a.in.Height)
+	strip := a.op.terms.Strip(vec.Shape(a.averages.In))
+	for y := 0; y < len(dst); y += tileRows {
+		for x := 0; x < a.in.Width; x += strip {
+			a.applyTile(dst, Area{Rows{y, min(y+tileRows, len(dst))}, Rows{x, min(x+strip, a.in.Width)}}, strip)
+		}
+	}
+}
+
+// applyTile computes a tile, whose rows count from the first of dst.
+func (a *alphaFilter) applyTile(dst [][]byte, tile Area, strip int) {
+	reach, colours, size := (len(a.rows)-len(dst))/2, a.layered.plain.Out, a.to.Type.Bytes()
+	need := tile.Columns.Grow(a.op.beside()).Clamp(a.in.Width)
+	a.tile = columnsOf(a.tile, a.rows[tile.Rows.Lo:tile.Rows.Hi+2*reach], need, a.in)
+	var even []byte
+	if a.mixer.IsOpaque(a.tile) {
+		even = a.alpha
+	} else if a.positive && a.mixer.IsHidden(a.tile) {
+		even = a.hidden
+	}
+	if even != nil {
+		for y := tile.Rows.Lo; y < tile.Rows.Hi; y++ {
+			plain := opacity.Parts{Row: pixelsOf(a.plain[y], tile.Columns, colours), Size: colours.Channels, Step: colours.Channels}
+			opacity.JoinParts(pixelsOf(dst[y], tile.Columns, a.out), plain, opacity.Parts{Row: even, Size: size, Step: size})
+		}
+		return
+	}
+	for len(a.area) < len(a.tile) {
+		a.area = append(a.area, vec.Aligned(min(strip+2*a.op.beside(), a.in.Width)*a.averages.In.Channels))
+	}
+	for i, row := range a.tile {
+		a.mixer.Weigh(typed[float32](a.area[i]), row)
+	}
+	for top := tile.Rows.Lo; top < tile.Rows.Hi; top += convolve.AveragedRows {
+		n := min(convolve.AveragedRows, tile.Rows.Hi-top)
+		a.filter.Compute(a.area[top-tile.Rows.Lo:], need.Lo, vec.Span(tile.Columns), n)
+		for y := top; y < top+n; y++ {
+			plain, own := pixelsOf(a.plain[y], tile.Columns, colours), pixelsOf(a.rows[y+reach], tile.Columns, a.in)
+			a.mixer.Mix(pixelsOf(dst[y], tile.Columns, a.out), plain, a.filter.Result(y-top), own)
+		}
+	}
 }

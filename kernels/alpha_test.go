@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"halorun/kernels/internal/vectest"
 )
 
 // runWithAlpha returns the result of a chain for a picture with alpha.
@@ -74,8 +76,8 @@ func TestOpaqueAlpha(t *testing.T) {
 				plain, out := runChain(t, ops, rows, s)
 				want, _ := addAlpha(plain, out, func(int, int) byte { return 255 })
 				rows, s = addAlpha(rows, s, func(int, int) byte { return 255 })
-				if got, _ := runWithAlpha(t, ops, rows, s); difference(got, want) != "" {
-					r.Fatalf("%s on %v: %s", ops, s, difference(got, want))
+				if got, _ := runWithAlpha(t, ops, rows, s); vectest.Difference(got, want) != "" {
+					r.Fatalf("%s on %v: %s", ops, s, vectest.Difference(got, want))
 				}
 			})
 		})
@@ -98,7 +100,7 @@ func TestAlphaEqualsReference(t *testing.T) {
 			}
 			planes = stage.reference(planes)
 		}
-		if diff := difference(got, rowsOf(planes, stages[len(stages)-1].Out)); diff != "" {
+		if diff := vectest.Difference(got, rowsOf(planes, stages[len(stages)-1].Out)); diff != "" {
 			r.Fatalf("%s on %v: %s", ops, s, diff)
 		}
 		if len(stages) > 1 || stages[0].Global() != nil {
@@ -116,7 +118,7 @@ func TestAlphaEqualsReference(t *testing.T) {
 			if err := p.Run(piece, part); err != nil {
 				t.Fatal(err)
 			}
-			if diff := difference(part, got[piece.Lo:piece.Hi]); diff != "" {
+			if diff := vectest.Difference(part, got[piece.Lo:piece.Hi]); diff != "" {
 				r.Fatalf("%s on %v, rows %v: %s", ops, s, piece, diff)
 			}
 			y = piece.Hi + rapid.IntRange(0, 3).Draw(r, "gap")
@@ -156,7 +158,7 @@ func TestTransparentColours(t *testing.T) {
 				}
 			}
 		}
-		if diff := difference(got, want); diff != "" {
+		if diff := vectest.Difference(got, want); diff != "" {
 			r.Fatalf("%s on %v: %s", op, shape, diff)
 		}
 	})

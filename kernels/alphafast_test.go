@@ -9,6 +9,11 @@ import (
 	"testing"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/convolve"
+	"halorun/kernels/internal/opacity"
+	"halorun/kernels/internal/vec"
+	"halorun/kernels/internal/vectest"
+	"halorun/kernels/simd"
 	"halorun/kernels/simd/simdtest"
 )
 
@@ -27,7 +32,7 @@ var alphaKinds = []struct {
 
 // The blur in whole numbers has the samples of both layers, for rows of many tiles and of less than a block.
 func TestAlphaBlurEqualsLayers(t *testing.T) {
-	eachVectorPath(t, func(t *testing.T, by isa) {
+	vectest.EachVectorPath(t, func(t *testing.T, by simd.Path) {
 		rng := rand.New(rand.NewPCG(uint64(by), 55))
 		for i := range 48 {
 			kind, size := alphaKinds[i%len(alphaKinds)], []int{3, 5, 9, 31, 33, 61, 401}[rng.IntN(7)]
@@ -41,9 +46,9 @@ func TestAlphaBlurEqualsLayers(t *testing.T) {
 			l := alphaStages(t, []string{fmt.Sprint("blur:size=", size)}, s)[0].Steps[0].Op.(*layered)
 			k, got, want := l.plain.Steps[0].Op.(*Convolution), makeRows(s), makeRows(s)
 			got[0] = simdtest.Fenced(t, s.RowBytes(), false)
-			newAlphaBlur(k.column, k.row, s, by).Apply(got, src, Rows{0, s.Height})
+			opacity.NewBlur(k.column, k.row, vec.Shape(s), by).Apply(got, src, vec.Span{Hi: s.Height})
 			newAlphaApplier(l).Apply(want, src, Rows{0, s.Height})
-			if diff := difference(got, want); diff != "" {
+			if diff := vectest.Difference(got, want); diff != "" {
 				t.Fatalf("size %d on %v, %s: %s", size, s, kind.name, diff)
 			}
 		}
@@ -52,7 +57,7 @@ func TestAlphaBlurEqualsLayers(t *testing.T) {
 
 // The assembly of mixers has the samples of the portable code, at every length around its blocks.
 func TestAlphaMixerCode(t *testing.T) {
-	eachVectorPath(t, func(t *testing.T, by isa) {
+	vectest.EachVectorPath(t, func(t *testing.T, by simd.Path) {
 		rng := rand.New(rand.NewPCG(uint64(by), 56))
 		odd := []float64{0, 0, 0.5, 1, 1, 1.5, -1, 255, 65535, -4e4, 1e-42, 3e38, math.Copysign(0, -1), math.NaN(), math.Inf(1)}
 		fenced := func(kind dtype.Type, n int, values []float64) []byte {
@@ -68,29 +73,29 @@ func TestAlphaMixerCode(t *testing.T) {
 		}
 		for i := range 8 * 40 {
 			kind, colours, n := dtype.Type(i%4), 1+i/4%2*2, 1+i/8
-			a := []*average{{gain: 1}, {gain: 1 + 0x1p-30}, {gain: 3, delta: -2.5}}[rng.IntN(3)]
+			a := []*convolve.Average{{Gain: 1}, {Gain: 1 + 0x1p-30}, {Gain: 3, Delta: -2.5}}[rng.IntN(3)]
 			if rng.IntN(3) == 0 {
 				a = deepUnsharp{deepGaussian(dtype.Float32, 3, 0), 3 * rng.Float64(), float64(rng.IntN(3))}.average()
 				if kind == dtype.Uint8 {
 					blur, _ := gaussian(3, 0)
-					a = newUnsharp(blur, 3*rng.Float64(), rng.IntN(3)).average()
+					a = unsharp{blur, convolve.NewUnsharpMask(3*rng.Float64(), rng.IntN(3))}.average()
 				}
-				a.gain = 1
+				a.Gain = 1
 			}
-			of := byType(kind, mixerOf[uint8], mixerOf[uint16], mixerOf[int16], mixerOf[float32])
+			of := vec.ByType(kind, opacity.NewMixer[uint8], opacity.NewMixer[uint16], opacity.NewMixer[int16], opacity.NewMixer[float32])
 			values := odd
 			if !kind.IsFloat() {
 				values = odd[:len(odd)-2] // their sums are finite
 			}
 			src, plain, sums := fenced(kind, n*(colours+1), values), fenced(kind, n*colours, values), fenced(dtype.Float32, n*(colours+2), values)
 			var weighed, mixed [2][]byte
-			for j, m := range []alphaMixer{of(a, colours, by), of(a, colours, isaGo)} {
+			for j, m := range []opacity.Mixer{of(a, colours, by), of(a, colours, simd.Go)} {
 				weighed[j], mixed[j] = simdtest.Fenced(t, len(sums), false), simdtest.Fenced(t, len(src), false)
-				m.weigh(typed[float32](weighed[j]), src)
+				m.Weigh(typed[float32](weighed[j]), src)
 				for k, v := range typed[float32](weighed[j]) {
-					typed[float32](weighed[j])[k] = oneNaN(v)
+					typed[float32](weighed[j])[k] = vec.OneNaN(v)
 				}
-				m.mix(mixed[j], plain, typed[float32](sums), src)
+				m.Mix(mixed[j], plain, typed[float32](sums), src)
 			}
 			if !bytes.Equal(weighed[0], weighed[1]) || !bytes.Equal(mixed[0], mixed[1]) {
 				t.Fatalf("%d pixels of %d × %v, %+v: weighed %v, mixed %v", n, colours, kind, a, weighed, mixed)
@@ -101,7 +106,7 @@ func TestAlphaMixerCode(t *testing.T) {
 
 // Weighing eight rows while they are resized gives the sums of both steps, for rows of many strips and for short ones.
 func TestWeighedAcross(t *testing.T) {
-	if path < isaAVX2 {
+	if !vec.HasAVX2() {
 		t.Skip("there is only assembly for it")
 	}
 	rng := rand.New(rand.NewPCG(1, 58))
@@ -129,16 +134,16 @@ func TestWeighedAcross(t *testing.T) {
 		weighed, got, want := makeRows(first.In), makeRows(first.Out), makeRows(first.Out)
 		got[0] = simdtest.Fenced(t, first.Out.RowBytes(), false)
 		for y, row := range weighed {
-			newAlphaMixer(l, isaGo).weigh(typed[float32](row), in.rows[y])
+			newAlphaMixer(l, simd.Go).Weigh(typed[float32](row), in.rows[y])
 		}
 		first.Op.Bind(first.In).Apply(want, weighed, Rows{0, in.Height})
 		fused.Steps[0].Op.Bind(in.Shape).Apply(got, in.rows, Rows{0, in.Height})
 		for _, row := range slices.Concat(got, want) {
 			for k, v := range typed[float32](row) {
-				typed[float32](row)[k] = oneNaN(v)
+				typed[float32](row)[k] = vec.OneNaN(v)
 			}
 		}
-		if diff := difference(got, want); diff != "" {
+		if diff := vectest.Difference(got, want); diff != "" {
 			t.Fatalf("%s on %v of %v: %s", op, in.Shape, in.Type, diff)
 		}
 	}
@@ -161,48 +166,6 @@ func TestAlphaTiles(t *testing.T) {
 		}
 		if err != nil {
 			t.Errorf("%s: %v", op, err)
-		}
-	}
-}
-
-// One pixel that is not opaque is found anywhere in a long row.
-func TestIsOpaque(t *testing.T) {
-	for i := range 8 {
-		const n = 301
-		kind, colours := dtype.Type(i%4), 1+i/4*2
-		m := byType(kind, mixerOf[uint8], mixerOf[uint16], mixerOf[int16], mixerOf[float32])(&average{}, colours, path)
-		row := simdtest.Fenced(t, n*(colours+1)*kind.Bytes(), false)
-		for x := range n {
-			kind.Set(row, x*(colours+1)+colours, kind.White())
-		}
-		for at := range row {
-			row[at] ^= 1
-			isColour := at/kind.Bytes()%(colours+1) < colours
-			if m.isOpaque([][]byte{row}) != isColour {
-				t.Fatalf("%d × %v with a change in byte %d: opaque is not %v", colours, kind, at, isColour)
-			}
-			row[at] ^= 1
-		}
-	}
-}
-
-func TestJoinParts(t *testing.T) {
-	rng := rand.New(rand.NewPCG(1, 57))
-	for range 300 {
-		n := 60 + rng.IntN(40)
-		draw := func(size int) pixelParts {
-			step := size + rng.IntN(2)*rng.IntN(13)
-			return pixelParts{simdtest.Fill(rng, simdtest.Fenced(t, max(1, (n-1)*step+size), false)), size, step}
-		}
-		a, b := draw(1+rng.IntN(12)), draw(rng.IntN(5))
-		var want []byte
-		for x := range n {
-			want = append(append(want, a.row[x*a.step:][:a.size]...), b.row[x*b.step:][:b.size]...)
-		}
-		got := simdtest.Fenced(t, len(want), false)
-		joinParts(got, a, b)
-		if !bytes.Equal(got, want) {
-			t.Fatalf("%d pixels of %d in %d and %d in %d bytes: %v, want %v", n, a.size, a.step, b.size, b.step, got, want)
 		}
 	}
 }

@@ -8,8 +8,8 @@ import (
 
 	"gonum.org/v1/gonum/mat"
 
-	"halorun/internal/portable"
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/convolve"
 )
 
 var _ = register(Definition{
@@ -62,15 +62,15 @@ func gaussianAlongZ(a Args) Args {
 // cuboidGaussian returns the blur along all three axes.
 func cuboidGaussian(a Args) cuboidMean {
 	weights := func(a Args) []float64 {
-		all := gaussianWeights(gaussianSize(a), a.Float("sigma"))
+		all := convolve.GaussianWeights(gaussianSize(a), a.Float("sigma"))
 		for _, w := range slices.Backward(all[:len(all)-1]) {
 			all = append(all, w)
 		}
 		return all
 	}
 	side := weights(a)
-	square := separable(dtype.Float32, term{side, side})
-	square.wide = a.Type().Bytes() == 2 && len(side) > mostNarrow
+	square := separable(dtype.Float32, convolve.Term{Column: side, Row: side})
+	square.Wide = a.Type().Bytes() == 2 && len(side) > mostNarrow
 	return newCuboidMean(a.Pixel(), square, side, weights(gaussianAlongZ(a)))
 }
 
@@ -121,25 +121,25 @@ func gaussianFor(t dtype.Type, size int, sigma float64) (Op, error) {
 func deepGaussian(t dtype.Type, size int, sigma float64) *kernelFilter {
 	if t == dtype.Uint16 {
 		const one = 1 << 16
-		taps := fixedGaussian(size, sigma, one)
-		f := separable(t, termOf(outer{taps, taps}, 1.0/one))
-		f.halvesUp, f.mean = true, slices.Min(taps) >= 0
+		taps := convolve.FixedGaussian(size, sigma, one)
+		f := separable(t, convolve.TermOf(convolve.Outer{Column: taps, Row: taps}, 1.0/one))
+		f.HalvesUp, f.Mean = true, slices.Min(taps) >= 0
 		return f
 	}
 	side := make([]float64, size)
-	for i, w := range gaussianWeights(size, sigma) {
+	for i, w := range convolve.GaussianWeights(size, sigma) {
 		side[i], side[size-1-i] = float64(float32(w)), float64(float32(w))
 	}
-	f := separable(t, term{side, side})
-	f.zeros = true
+	f := separable(t, convolve.Term{Column: side, Row: side})
+	f.Zeros = true
 	return f
 }
 
 // gaussian returns OpenCV's GaussianBlur for 8 bits: a convolution in 16-bit fixed point.
 func gaussian(size int, sigma float64) (*Convolution, error) {
-	taps := gaussianTaps(size, sigma)
+	taps := convolve.GaussianTaps(size, sigma)
 	if size > 31 {
-		return NewConvolution(outer{taps, taps}, 16, false)
+		return NewConvolution(convolve.Outer{Column: taps, Row: taps}, 16, false)
 	}
 	v := mat.NewVecDense(size, nil)
 	for i, t := range taps {
@@ -148,60 +148,4 @@ func gaussian(size int, sigma float64) (*Convolution, error) {
 	var kernel mat.Dense
 	kernel.Outer(1, v, v)
 	return NewConvolution(&kernel, 16, false)
-}
-
-// gaussianTaps returns the weights of one pass in 8-bit fixed point.
-func gaussianTaps(size int, sigma float64) []int { return fixedGaussian(size, sigma, 256) }
-
-// fixedGaussian returns the weights of one pass as integers that add up to one. As in OpenCV
-// 4.6 (getGaussianKernelBitExact, getGaussianKernelFixedPoint_ED), the rounding error of each
-// weight is carried to the next one, from the ends to the middle, and the middle weight takes the
-// remainder. The float64 conversions prevent compilers from fusing multiplications and additions,
-// so that all architectures compute the same weights.
-func fixedGaussian(size int, sigma float64, one int) []int {
-	weights := gaussianWeights(size, sigma)
-	taps := make([]int, size)
-	carried, sum := 0.0, 0
-	for i := range size / 2 {
-		exact := float64(weights[i]*float64(one)) + carried
-		rounded := math.RoundToEven(exact)
-		carried = exact - rounded
-		taps[i], taps[size-1-i] = int(rounded), int(rounded)
-		sum += 2 * int(rounded)
-	}
-	taps[size/2] = one - sum
-	return taps
-}
-
-// gaussianWeights returns the weights in floating point, from one end to the middle.
-func gaussianWeights(size int, sigma float64) []float64 {
-	if sigma <= 0 {
-		switch size {
-		case 1:
-			return []float64{1}
-		case 3:
-			return []float64{0.25, 0.5}
-		case 5:
-			return []float64{0.0625, 0.25, 0.375}
-		case 7:
-			return []float64{0.03125, 0.109375, 0.21875, 0.28125}
-		case 9:
-			return []float64{4.0 / 256, 13.0 / 256, 30.0 / 256, 51.0 / 256, 60.0 / 256}
-		}
-		sigma = float64(float64(size)*0.15) + 0.35
-	}
-	scale := -0.125 / float64(sigma*sigma)
-	weights := make([]float64, size/2+1)
-	sum := 0.0
-	for i := range size / 2 {
-		x := float64(1 - size + 2*i)
-		weights[i] = portable.Exp(float64(float64(x*x) * scale))
-		sum += weights[i]
-	}
-	weights[size/2] = 1
-	norm := 1 / (float64(sum*2) + 1)
-	for i := range weights {
-		weights[i] *= norm
-	}
-	return weights
 }

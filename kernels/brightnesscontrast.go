@@ -4,6 +4,9 @@ import (
 	"math"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/perpixel"
+	"halorun/kernels/internal/vec"
+	"halorun/kernels/simd"
 )
 
 var _ = register(Definition{
@@ -20,7 +23,7 @@ var _ = register(Definition{
 	notice: mirroredResults,
 	Build: func(a Args, _ int) ([]Op, error) {
 		if a.Text("negative") == "clip" {
-			return []Op{line{gain: float32(a.Float("alpha")), offset: float32(a.Float("beta")), most: infinity32}.on(a.Type())}, nil
+			return []Op{line{gain: float32(a.Float("alpha")), offset: float32(a.Float("beta")), most: vec.Infinity32}.on(a.Type())}, nil
 		}
 		return []Op{brightnessContrast(a.Type(), a.Float("alpha"), a.Float("beta"))}, nil
 	},
@@ -49,16 +52,14 @@ func mirroredResults(a Args, _ operand) notice {
 }
 
 func brightnessContrast(t dtype.Type, alpha, beta float64) pointwise {
-	l := line{gain: float32(alpha), offset: float32(beta), absolute: true, most: infinity32}
+	l := line{gain: float32(alpha), offset: float32(beta), absolute: true, most: vec.Infinity32}
 	op := l.on(t)
-	if t != dtype.Uint8 || path != isaAVX2 {
+	if t != dtype.Uint8 || vec.Path != simd.AVX2 {
 		return op
 	}
 	return op.writing(func(dst, src []byte, uncached bool) { // AVX2 has too few registers for a table
-		if n := len(dst); n >= 32 {
-			linearAVX2(&dst[0], &src[0], n, uncached, l.gain, l.offset)
-			return
+		if !perpixel.ScaleAbs(dst, src, l.gain, l.offset, uncached) {
+			op.row(dst, src)
 		}
-		op.row(dst, src)
 	})
 }

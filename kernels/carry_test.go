@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/vectest"
 )
 
 // drawLayered draws a picture of any type that may have alpha and missing samples.
@@ -122,7 +123,7 @@ func TestCarriedEqualsAlone(t *testing.T) {
 			if got.Shape != want.Shape || got.Pixel != want.Pixel {
 				r.Fatalf("%s on %+v with %+v: %v of %+v, want %v of %+v", op, in.Pixel, with, got.Shape, got.Pixel, want.Shape, want.Pixel)
 			}
-			if diff := difference(got.rows, want.rows); diff != "" {
+			if diff := vectest.Difference(got.rows, want.rows); diff != "" {
 				r.Fatalf("%s on %v of %+v with %+v, in %d parts: %s", op, in.Shape, in.Pixel, with, threads, diff)
 			}
 		}
@@ -207,8 +208,8 @@ func TestChainWithPartners(t *testing.T) {
 			}
 			want = own.through(t, 1, one...)
 		}
-		if got := wide.through(t, 3, stages...); got.Shape != want.Shape || difference(got.rows, want.rows) != "" {
-			r.Fatalf("%s on %v of %+v with %+v: %v, want %v; %s", chain, in.Shape, in.Pixel, with, got.Shape, want.Shape, difference(got.rows, want.rows))
+		if got := wide.through(t, 3, stages...); got.Shape != want.Shape || vectest.Difference(got.rows, want.rows) != "" {
+			r.Fatalf("%s on %v of %+v with %+v: %v, want %v; %s", chain, in.Shape, in.Pixel, with, got.Shape, want.Shape, vectest.Difference(got.rows, want.rows))
 		}
 	})
 }

@@ -7,9 +7,9 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"unsafe"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/perpixel"
 )
 
 var _ = register(Definition{
@@ -74,26 +74,6 @@ func colourMap(name string) []byte {
 // colours returns the op that maps the grey of each pixel to one of 256 colours of red, green and blue.
 // The pixels have one band or three.
 func colours(colourMap []byte, bands int) pointwise {
-	var words [256]uint32 // red in the lowest bits
-	var planes [768]byte  // a table for each channel
-	for v := range words {
-		for c := range 3 {
-			words[v] |= uint32(colourMap[3*v+c]) << (8 * c)
-			planes[256*c+v] = colourMap[3*v+c]
-		}
-	}
-	ofGrey := func(dst, src []byte, uncached bool) {
-		switch n := len(src); {
-		case path >= isaAVX512 && n >= 64:
-			coloursAVX512(&dst[0], &src[0], n, uncached, &planes)
-		case path >= isaAVX2 && n >= 32:
-			coloursAVX2(&dst[0], &src[0], n, uncached, &words)
-		case path == isaNEON && n >= 32:
-			coloursNEON(&dst[0], &src[0], n, &planes)
-		default:
-			colourWords(dst, src, &words)
-		}
-	}
 	op := pointwise{channels: 3, pixel: func(out, in []float64) {
 		if bands == 3 {
 			gray.pixel(out, in)
@@ -104,33 +84,5 @@ func colours(colourMap []byte, bands int) pointwise {
 			out[c] = float64(colourMap[3*v+c])
 		}
 	}}
-	return op.writing(func(dst, src []byte, uncached bool) {
-		switch n := len(dst) / 3; {
-		case bands == 1:
-			ofGrey(dst, src, uncached)
-		case path >= isaAVX512 && n >= 64: // in one loop, reading and writing overlap
-			grayColoursAVX512(&dst[0], &src[0], n, uncached, &planes)
-		default:
-			var grey [1024]byte
-			for x := 0; x < n; x += len(grey) {
-				part := grey[:min(len(grey), n-x)]
-				grayRow(part, src[3*x:], false)
-				ofGrey(dst[3*x:], part, uncached)
-			}
-		}
-	})
-}
-
-// colourWords writes four bytes for each pixel. The next pixel overwrites the fourth byte.
-func colourWords(dst, src []byte, words *[256]uint32) {
-	last := len(src) - 1
-	if last < 0 {
-		return
-	}
-	d := at(dst, 0, 3*len(src))
-	for i, v := range src[:last] {
-		*(*uint32)(unsafe.Add(unsafe.Pointer(d), 3*i)) = words[v]
-	}
-	colour := words[src[last]]
-	dst[3*last], dst[3*last+1], dst[3*last+2] = byte(colour), byte(colour>>8), byte(colour>>16)
+	return op.writing(perpixel.ColourMapper(colourMap, bands))
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"halorun/internal/colour"
+	"halorun/kernels/internal/vec"
 )
 
 // valueParam is the colour of pixels that an operation adds.
@@ -124,7 +125,7 @@ func (a Args) addedPixel(in Shape) ([]byte, error) {
 	case n != bands:
 		return nil, fmt.Errorf("value=%s has %d numbers, but the image has %d bands", colourForBytes(given.text), n, bands)
 	}
-	pixel := aligned(in.Channels)
+	pixel := vec.Aligned(in.Channels)
 	missing, canMiss := p.Nodata.In(t)
 	for c := range bands {
 		v := samples[c%len(samples)]

@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"halorun/kernels/internal/vectest"
 	"halorun/kernels/slabs"
 )
 
@@ -73,7 +74,7 @@ func TestComponentsOfVolumesEqualReference(t *testing.T) {
 			}
 		}
 		for i := 1; i < len(inParts); i++ {
-			diff := difference(got.part(t, gotParts[i]).rows(), in.part(t, inParts[i]).rows())
+			diff := vectest.Difference(got.part(t, gotParts[i]).rows(), in.part(t, inParts[i]).rows())
 			if diff != "" {
 				r.Fatalf("%s, partner %d: %s", op, i, diff)
 			}

@@ -6,6 +6,8 @@ import (
 	"gonum.org/v1/gonum/mat"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/convolve"
+	"halorun/kernels/internal/vec"
 )
 
 var _ = register(Definition{
@@ -32,10 +34,10 @@ var _ = register(Definition{
 		if a.Type() != dtype.Uint8 {
 			var scaled mat.Dense
 			scaled.Scale(scale, kernel)
-			if err := checkKernelSum(&scaled); err != nil {
+			if err := convolve.CheckKernelSum(&scaled); err != nil {
 				return nil, err
 			}
-			return []Op{newKernelFilter(a.Type(), &scaled, a.Float("delta"))}, nil
+			return []Op{&kernelFilter{convolve.NewFilter(a.Type(), &scaled, a.Float("delta"))}}, nil
 		}
 		op, err := newCorrelation(kernel, scale, a.Float("delta"))
 		return []Op{op}, err
@@ -65,7 +67,7 @@ func kernelSum(kernel *mat.Dense) float64 {
 type correlation struct {
 	kernel *mat.Dense // multiplied by the scale
 	delta  float64
-	scheme scheme
+	scheme convolve.Scheme
 }
 
 // newCorrelation returns the filter for a kernel with odd sides. It returns an error if the
@@ -73,13 +75,13 @@ type correlation struct {
 func newCorrelation(kernel *mat.Dense, scale, delta float64) (*correlation, error) {
 	scaled := mat.DenseCopyOf(kernel)
 	scaled.Scale(scale, kernel)
-	s, err := newScheme(kernel, scale, scaled, delta)
+	s, err := convolve.NewScheme(kernel, scale, scaled, delta)
 	return &correlation{scaled, delta, s}, err
 }
 
 func (k *correlation) OutShape(in Shape) Shape { return in }
 func (k *correlation) Border() Border          { return BorderReflect101 }
-func (k *correlation) samples() int            { return k.scheme.samples() }
+func (k *correlation) samples() int            { return k.scheme.Samples() }
 
 func (k *correlation) InRows(out Rows) Rows {
 	r, _ := k.kernel.Dims()
@@ -93,30 +95,24 @@ func (k *correlation) beside() int {
 
 // Bind implements Op.
 func (k *correlation) Bind(in Shape) Applier {
-	switch {
-	case k.scheme.bytes:
-		return newDirect(k.scheme.kernel, finish{delta: int(k.scheme.delta)}, in)
-	case k.scheme.wide:
-		return newCorrelator(k.scheme, in, routines64())
-	}
-	return newCorrelator(k.scheme, in, routines32())
+	return fastPath{k.scheme.NewApplier(vec.Shape(in))}
 }
 
 // scratchBytes implements scratcher. A correlator has three planes.
 func (k *correlation) scratchBytes(in Shape) int64 {
-	if k.scheme.bytes {
-		return paddedBytes(in, batchRows+k.scheme.rows, 3*k.beside())
+	if k.scheme.Bytes {
+		return paddedBytes(in, convolve.BatchRows+k.scheme.Rows, 3*k.beside())
 	}
-	return paddedBytes(in, 3*batchRows+k.scheme.rows, k.beside()) * int64(4<<oneIf(k.scheme.wide))
+	return paddedBytes(in, 3*convolve.BatchRows+k.scheme.Rows, k.beside()) * int64(4<<vec.OneIf(k.scheme.Wide))
 }
 
 // average implements averaging.
-func (k *correlation) average() *average {
-	return &average{terms: termsOf(k.kernel), delta: k.delta}
+func (k *correlation) average() *convolve.Average {
+	return &convolve.Average{Terms: convolve.TermsOf(k.kernel), Delta: k.delta}
 }
 
 // Tolerance implements Approximate.
-func (k *correlation) Tolerance() float64 { return k.scheme.tolerance }
+func (k *correlation) Tolerance() float64 { return k.scheme.Tolerance }
 
 // Exact implements Approximate.
 func (k *correlation) Exact(in Planes) Planes {
@@ -125,8 +121,5 @@ func (k *correlation) Exact(in Planes) Planes {
 
 // Reference implements Op.
 func (k *correlation) Reference(in Planes) Planes {
-	return doubleSums(k.kernel, in, func(sum float64) float64 { return saturated(sum + k.delta) })
+	return doubleSums(k.kernel, in, func(sum float64) float64 { return vec.Saturated(sum + k.delta) })
 }
-
-// saturated rounds v to the nearest sample, and halves to even.
-func saturated(v float64) float64 { return min(max(math.RoundToEven(v), 0), 255) }

@@ -1,10 +1,8 @@
 package kernels
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
-	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -19,6 +17,9 @@ import (
 
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"
+	"halorun/kernels/internal/convolve"
+	"halorun/kernels/internal/vec"
+	"halorun/kernels/internal/vectest"
 )
 
 // drawKernel draws a kernel of any rank, usually a small one. Its entries are integers, fractions
@@ -167,7 +168,7 @@ func TestKernelTextErrors(t *testing.T) {
 }
 
 // schemeOf returns the scheme for a kernel.
-func schemeOf(t *testing.T, kernel *mat.Dense, scale, delta float64) scheme {
+func schemeOf(t *testing.T, kernel *mat.Dense, scale, delta float64) convolve.Scheme {
 	t.Helper()
 	op, err := newCorrelation(kernel, scale, delta)
 	if err != nil {
@@ -190,7 +191,7 @@ func TestSchemes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(4, 4))
 	digit := func() float64 { return float64(rng.IntN(9) - 4) }
 	normal := func() float64 { return rng.NormFloat64() / 31 }
-	taps := gaussianTaps(31, 0)
+	taps := convolve.GaussianTaps(31, 0)
 	for _, c := range []struct {
 		name         string
 		kernel       *mat.Dense
@@ -199,7 +200,7 @@ func TestSchemes(t *testing.T) {
 		exact, wide  bool
 		bytes        bool
 	}{
-		{"fixed point", mat.DenseCopyOf(outer{taps, taps}), 1.0 / 65536, 0, 1, true, false, false},
+		{"fixed point", mat.DenseCopyOf(convolve.Outer{Column: taps, Row: taps}), 1.0 / 65536, 0, 1, true, false, false},
 		{"sharpen", namedKernels["sharpen"], 1, 0, 0, true, false, true},
 		{"tripled", namedKernels["sharpen"], 3, -1.5, 0, true, false, false},
 		{"ninth", namedKernels["sharpen"], 1.0 / 9, 0, 0, false, false, false},
@@ -215,119 +216,8 @@ func TestSchemes(t *testing.T) {
 		{"scaled to zero", whole(9, 9, 9, normal), 0, 0, 0, true, false, true},
 	} {
 		s := schemeOf(t, c.kernel, c.scale, c.delta)
-		if len(s.terms) != c.terms || (s.tolerance == 0) != c.exact || s.wide != c.wide || s.bytes != c.bytes || s.tolerance > maxTolerance {
-			t.Errorf("%s: %d terms, tolerance %v, wide is %t, bytes is %t", c.name, len(s.terms), s.tolerance, s.wide, s.bytes)
-		}
-	}
-}
-
-// TestTermsAddUp checks that integer terms add up to the kernel, and that there are not more terms
-// than its rank.
-func TestTermsAddUp(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
-		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(r, "entries"), 0))
-		h, w, rank := rapid.IntRange(1, 12).Draw(r, "h"), rapid.IntRange(1, 12).Draw(r, "w"), rapid.IntRange(1, 4).Draw(r, "rank")
-		a, b := mat.NewDense(h, rank, nil), mat.NewDense(rank, w, nil)
-		fill := func(_, _ int, _ float64) float64 { return float64(rng.IntN(9) - 4) }
-		a.Apply(fill, a)
-		b.Apply(fill, b)
-		kernel := mat.NewDense(h, w, nil)
-		kernel.Mul(a, b)
-		terms := wholeTerms(kernel, math.MaxInt)
-		if len(terms) > min(rank, h, w) {
-			r.Fatalf("%d terms for a kernel of rank %d", len(terms), rank)
-		}
-		sum := mat.NewDense(h, w, nil)
-		for _, t := range terms {
-			var k mat.Dense
-			k.Outer(1, mat.NewVecDense(h, t.column), mat.NewVecDense(w, t.row))
-			sum.Add(sum, &k)
-		}
-		if terms != nil && !mat.Equal(sum, kernel) {
-			r.Fatalf("the terms add up to\n%v, want\n%v", mat.Formatted(sum), mat.Formatted(kernel))
-		}
-	})
-}
-
-// TestCorrelationRoutines compares the assembly with the portable routines bit by bit, and checks
-// that it writes only to its result.
-func TestCorrelationRoutines(t *testing.T) {
-	t.Run("float32", func(t *testing.T) { testRoutines(t, routines32(), goRoutines32) })
-	t.Run("float64", func(t *testing.T) { testRoutines(t, routines64(), goRoutines64) })
-}
-
-func testRoutines[T float32 | float64](t *testing.T, fast, slow routines[T]) {
-	rng := rand.New(rand.NewPCG(5, 5))
-	const guard = 12345
-	guarded := func(n int) []T { return slices.Repeat([]T{guard}, n+2) }
-	same := func(what string, got, want []T) {
-		t.Helper()
-		for i := range got {
-			if got[i] != want[i] || math.Signbit(float64(got[i])) != math.Signbit(float64(want[i])) {
-				t.Fatalf("%s: number %d: %v, want %v", what, i, got[i], want[i])
-			}
-		}
-	}
-	for count := range 4 {
-		n := count * span
-		for skip := range 3 {
-			bytes := make([]byte, n+skip)[skip:]
-			for i := range bytes {
-				bytes[i] = byte(rng.Uint32())
-			}
-			got, want := guarded(n), guarded(n)
-			fast.load(got[1:1+n], bytes)
-			slow.load(want[1:1+n], bytes)
-			same(fmt.Sprintf("load of %d", n), got, want)
-		}
-	}
-	src := make([]T, 1000)
-	for i := range src {
-		src[i] = T(rng.NormFloat64() * 100)
-	}
-	for round, count := range []int{0, 1, 2, 3, 4, 5, 31, 128} {
-		n := (round%3 + 1) * span
-		for _, add := range []bool{false, true} {
-			taps := make([]weighted[T], count)
-			for i := range taps {
-				taps[i] = weighted[T]{rng.IntN(len(src) - n - 3), [2]T{T(rng.NormFloat64()), T(rng.IntN(3) - 1)}}
-			}
-			from := src[rng.IntN(3):]
-			got, want := guarded(n), guarded(n)
-			fast.one(got[1:1+n], from, taps, add)
-			slow.one(want[1:1+n], from, taps, add)
-			same(fmt.Sprintf("%d taps for one row", count), got, want)
-			got2, want2 := guarded(n), guarded(n)
-			fast.two(got[1:1+n], got2[1:1+n], from, taps, add)
-			slow.two(want[1:1+n], want2[1:1+n], from, taps, add)
-			same(fmt.Sprintf("%d taps for the first of two rows", count), got, want)
-			same(fmt.Sprintf("%d taps for the second of two rows", count), got2, want2)
-		}
-	}
-	for count := range 4 {
-		sums := make([]T, count*span)
-		for i := range sums {
-			switch rng.IntN(4) {
-			case 0:
-				sums[i] = T(rng.IntN(300)-20) / 2 // halves are rounded to even
-			case 1:
-				sums[i] = math.MaxFloat32 * T(rng.IntN(3)-1) / 1024
-			default:
-				sums[i] = T(rng.Float32()*300 - 20)
-			}
-		}
-		for _, gain := range []T{1, -1, 0.5, 1.0 / 9, 0} {
-			got, want := bytes.Repeat([]byte{77}, len(sums)+2), bytes.Repeat([]byte{77}, len(sums)+2)
-			fast.finish(got[1:1+len(sums)], sums, gain, 0.25)
-			slow.finish(want[1:1+len(sums)], sums, gain, 0.25)
-			if !bytes.Equal(got, want) {
-				t.Fatalf("finish of %d with gain %v: %v, want %v", len(sums), gain, got, want)
-			}
-			for i, s := range sums {
-				if v := float64(T(s*gain) + 0.25); want[1+i] != byte(saturated(v)) {
-					t.Fatalf("finish of %v: %d", v, want[1+i])
-				}
-			}
+		if len(s.Terms) != c.terms || (s.Tolerance == 0) != c.exact || s.Wide != c.wide || s.Bytes != c.bytes || s.Tolerance > convolve.MaxTolerance {
+			t.Errorf("%s: %d terms, tolerance %v, wide is %t, bytes is %t", c.name, len(s.Terms), s.Tolerance, s.Wide, s.Bytes)
 		}
 	}
 }
@@ -337,7 +227,7 @@ func testRoutines[T float32 | float64](t *testing.T, fast, slow routines[T]) {
 func TestCorrelationInPieces(t *testing.T) {
 	testsample.AnyProcessor(t)
 	rng := rand.New(rand.NewPCG(6, 6))
-	gauss := mat.DenseCopyOf(outer{gaussianTaps(9, 0), gaussianTaps(15, 0)})
+	gauss := mat.DenseCopyOf(convolve.Outer{Column: convolve.GaussianTaps(9, 0), Row: convolve.GaussianTaps(15, 0)})
 	noise := mat.NewDense(11, 7, nil)
 	noise.Apply(func(_, _ int, _ float64) float64 { return rng.NormFloat64() / 10 }, noise)
 	diagonal := mat.NewDense(9, 9, nil)
@@ -357,7 +247,7 @@ func TestCorrelationInPieces(t *testing.T) {
 	}
 	height := 70
 	if testing.Short() {
-		height = batchRows + 2
+		height = convolve.BatchRows + 2
 		all = testsample.Cover(t, all, func(s scaled) []string { return []string{s.name, fmt.Sprint(s.scale)} })
 	}
 	for _, s := range all {
@@ -366,8 +256,8 @@ func TestCorrelationInPieces(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s := Shape{stripNumbers/3 + 10, height, 3}
-			rows := noisy(rng, s)
+			s := Shape{convolve.StripNumbers/3 + 10, height, 3}
+			rows := vectest.Noisy(rng, vec.Shape(s))
 			src := make([][]byte, 0, 100)
 			need := op.InRows(Rows{0, s.Height})
 			for y := need.Lo; y < need.Hi; y++ {
@@ -379,11 +269,11 @@ func TestCorrelationInPieces(t *testing.T) {
 			for y := range single {
 				apply.Apply(single[y:y+1], src[y:y+need.Len()-s.Height+1], Rows{y, y + 1})
 			}
-			if diff := difference(single, whole); diff != "" {
+			if diff := vectest.Difference(single, whole); diff != "" {
 				t.Error(diff)
 			}
 			// The last strip is narrower than the others.
-			wide := Shape{stripNumbers/3 + 10, 3, 3}
+			wide := Shape{convolve.StripNumbers/3 + 10, 3, 3}
 			approximate(t, op, planesOf(rows[:wide.Height], wide), wide)
 			// Several runs, because a single one might include an allocation by the runtime.
 			if n := testing.AllocsPerRun(3, func() { apply.Apply(single[:3], src, Rows{0, 3}) }); n > 0 {

@@ -8,6 +8,8 @@ import (
 	"gonum.org/v1/gonum/mat"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/convolve"
+	"halorun/kernels/internal/vec"
 )
 
 // Convolution is a filter with a kernel of integers. Every sample becomes
@@ -18,18 +20,10 @@ import (
 // rule is reflect-101. If abs is set, the absolute value is taken before saturation.
 type Convolution struct {
 	kernel mat.Matrix
-	finish
+	finish convolve.Finish
 	column []int // column and row are the factors of a kernel of rank 1, else nil
 	row    []int
 }
-
-// outer is the matrix column · rowᵀ with known factors. For kernels as large as those of a blur,
-// finding the factors may take longer than the filter.
-type outer struct{ column, row []int }
-
-func (o outer) Dims() (r, c int)    { return len(o.column), len(o.row) }
-func (o outer) At(i, j int) float64 { return float64(o.column[i] * o.row[j]) }
-func (o outer) T() mat.Matrix       { return outer{o.row, o.column} }
 
 // NewConvolution returns the filter for the kernel. The kernel must have odd sides and integer
 // entries.
@@ -51,92 +45,13 @@ func NewConvolution(kernel mat.Matrix, shift uint, abs bool) (*Convolution, erro
 	if sum*255+float64(uint64(1)<<shift) > math.MaxInt32 {
 		return nil, fmt.Errorf("kernel is too large: the absolute values of its entries add up to %v, and sums must fit into 32 bits", sum)
 	}
-	k := &Convolution{kernel: kernel, finish: finish{shift: shift, abs: abs}}
-	if o, ok := kernel.(outer); ok {
-		k.column, k.row = o.column, o.row
+	k := &Convolution{kernel: kernel, finish: convolve.Finish{Shift: shift, Abs: abs}}
+	if o, ok := kernel.(convolve.Outer); ok {
+		k.column, k.row = o.Column, o.Row
 	} else {
-		k.column, k.row = factor(kernel)
+		k.column, k.row = convolve.Factor(kernel)
 	}
 	return k, nil
-}
-
-// factor returns integers whose outer product is the kernel, or nil if the kernel does not have
-// rank 1.
-func factor(kernel mat.Matrix) (column, row []int) {
-	var svd mat.SVD
-	if !svd.Factorize(kernel, mat.SVDNone) {
-		return nil, nil
-	}
-	values := svd.Values(nil)
-	if values[0] == 0 || len(values) > 1 && values[1] > 1e-9*values[0] {
-		return nil, nil
-	}
-	r, c := kernel.Dims()
-	// All rows other than 0 are multiples of each other. Dividing one of them by its greatest
-	// common divisor gives the smallest.
-	for i := range r {
-		g := 0
-		row = row[:0]
-		for j := range c {
-			row = append(row, int(kernel.At(i, j)))
-			g = gcd(g, row[j])
-		}
-		if g == 0 {
-			continue
-		}
-		pivot := 0
-		for j := range row {
-			row[j] /= g
-			if row[j] != 0 {
-				pivot = j
-			}
-		}
-		for i := range r {
-			column = append(column, int(kernel.At(i, pivot))/row[pivot])
-		}
-		break
-	}
-	// Balance factors of two between both, so that the sums in each direction need few bits.
-	for total(column) > total(row) && all(column, func(v int) bool { return v%2 == 0 }) {
-		for i := range column {
-			column[i] /= 2
-		}
-		for j := range row {
-			row[j] *= 2
-		}
-	}
-	for i := range r {
-		for j := range c {
-			if float64(column[i]*row[j]) != kernel.At(i, j) {
-				return nil, nil
-			}
-		}
-	}
-	return column, row
-}
-
-func gcd(a, b int) int {
-	for b != 0 {
-		a, b = b, a%b
-	}
-	return max(a, -a)
-}
-
-func total(vs []int) int {
-	n := 0
-	for _, v := range vs {
-		n += max(v, -v)
-	}
-	return n
-}
-
-func all(vs []int, ok func(int) bool) bool {
-	for _, v := range vs {
-		if !ok(v) {
-			return false
-		}
-	}
-	return true
 }
 
 func (k *Convolution) OutShape(in Shape) Shape { return in }
@@ -156,78 +71,76 @@ func (k *Convolution) beside() int {
 // form.
 func (k *Convolution) Bind(in Shape) Applier {
 	if !k.isBlur() {
-		return newDirect(k.kernel, k.finish, in)
+		return fastPath{convolve.NewDirect(k.kernel, k.finish, vec.Shape(in))}
 	}
-	if reach := binomialReach(k.column, k.row); reach > 0 && reach*in.Channels <= binomialBlock {
-		return newBinomial(reach, in)
+	if reach := convolve.BinomialReach(k.column, k.row); reach > 0 && reach*in.Channels <= convolve.BinomialBlock {
+		return fastPath{convolve.NewBinomial(reach, vec.Shape(in))}
 	}
 	const one = 256 // 1 in 8-bit fixed point: such a weight is the only one
 	switch column, row := slices.Max(k.column), slices.Max(k.row); {
 	case column == one && row == one:
-		return unchanged{reach: len(k.column) / 2}
-	case !isGreyOrRGB(in.Channels):
+		return fastPath{convolve.Identity{Reach: len(k.column) / 2}}
+	case !vec.IsGreyOrRGB(in.Channels):
 		return k.forBands().Bind(in)
-	case column == one || row == one || path < isaAVX2:
-		return newTwoPass(k.column, k.row, in)
+	case column == one || row == one || !vec.HasAVX2():
+		return fastPath{convolve.NewTwoPass(k.column, k.row, vec.Shape(in))}
 	default:
-		return newGauss(k.column, k.row, in, path)
+		return fastPath{convolve.NewGauss(k.column, k.row, vec.Shape(in), vec.Path)}
 	}
 }
 
 // isBlur reports whether the kernel has factors in 8-bit fixed point.
 func (k *Convolution) isBlur() bool {
-	return k.shift == 16 && !k.abs && fitsTwoPass(k.column) && fitsTwoPass(k.row)
+	return k.finish.Shift == 16 && !k.finish.Abs && convolve.FitsTwoPass(k.column) && convolve.FitsTwoPass(k.row)
 }
 
 // forBands returns a blur for any number of bands.
 func (k *Convolution) forBands() *kernelFilter {
-	f := separable(dtype.Uint8, termOf(outer{k.column, k.row}, 1.0/256))
-	f.halvesUp, f.mean = true, true
+	f := separable(dtype.Uint8, convolve.TermOf(convolve.Outer{Column: k.column, Row: k.row}, 1.0/256))
+	f.HalvesUp, f.Mean = true, true
 	return f
 }
 
-func isGreyOrRGB(bands int) bool { return bands == 1 || bands == 3 }
-
 // scratchBytes implements scratcher.
 func (k *Convolution) scratchBytes(in Shape) int64 {
-	if k.isBlur() && !isGreyOrRGB(in.Channels) {
+	if k.isBlur() && !vec.IsGreyOrRGB(in.Channels) {
 		return k.forBands().scratchBytes(in)
 	}
-	return paddedBytes(in, batchRows+k.InRows(Rows{0, 1}).Len(), 3*k.beside())
+	return paddedBytes(in, convolve.BatchRows+k.InRows(Rows{0, 1}).Len(), 3*k.beside())
 }
 
 // paddedBytes returns what rows of a strip of 8-bit samples need for more pixels on each side, with
 // a table of these pixels. For grey and RGB, stepBytes covers that.
 func paddedBytes(in Shape, rows, pixels int) int64 {
-	if isGreyOrRGB(in.Channels) {
+	if vec.IsGreyOrRGB(in.Channels) {
 		return 0
 	}
-	return int64(rows+2*sizeOf[int]()) * int64(min(in.RowBytes(), stripNumbers)+2*pixels*in.Channels)
+	return int64(rows+2*vec.SizeOf[int]()) * int64(min(in.RowBytes(), convolve.StripNumbers)+2*pixels*in.Channels)
 }
 
 // average implements averaging.
-func (k *Convolution) average() *average {
-	if k.abs {
+func (k *Convolution) average() *convolve.Average {
+	if k.finish.Abs {
 		return nil
 	}
-	scale := 1 / float64(uint64(1)<<k.shift)
+	scale := 1 / float64(uint64(1)<<k.finish.Shift)
 	if k.column == nil {
 		kernel := mat.DenseCopyOf(k.kernel)
 		kernel.Scale(scale, kernel)
-		return &average{terms: termsOf(kernel)}
+		return &convolve.Average{Terms: convolve.TermsOf(kernel)}
 	}
-	t := term{make([]float64, len(k.column)), make([]float64, len(k.row))}
+	t := convolve.Term{Column: make([]float64, len(k.column)), Row: make([]float64, len(k.row))}
 	for i, v := range k.column {
-		t.column[i] = float64(v) * scale
+		t.Column[i] = float64(v) * scale
 	}
 	for j, v := range k.row {
-		t.row[j] = float64(v)
+		t.Row[j] = float64(v)
 	}
-	return &average{terms: []term{t}}
+	return &convolve.Average{Terms: []convolve.Term{t}}
 }
 
 // Reference implements Op. In float64, sums of integers of this size are exact.
-func (k *Convolution) Reference(in Planes) Planes { return doubleSums(k.kernel, in, k.exactly) }
+func (k *Convolution) Reference(in Planes) Planes { return doubleSums(k.kernel, in, k.finish.Exactly) }
 
 // doubleSums returns finish(Σ kernel(i,j)·sample) for every sample.
 func doubleSums(kernel mat.Matrix, in Planes, finish func(sum float64) float64) Planes {
@@ -251,4 +164,112 @@ func doubleSums(kernel mat.Matrix, in Planes, finish func(sum float64) float64) 
 		}
 	}
 	return out
+}
+
+// kernelFilter is the op for a kernel on any type of samples and any number of bands.
+type kernelFilter struct{ convolve.Filter }
+
+// separable returns the filter whose kernel is the sum of the terms.
+func separable(t dtype.Type, terms ...convolve.Term) *kernelFilter {
+	return &kernelFilter{convolve.Filter{Type: t, Terms: terms, Gain: 1}}
+}
+
+// wholeFilter returns the filter for a kernel of integers, which for 8 bits is a Convolution.
+func wholeFilter(t dtype.Type, kernel *mat.Dense, abs bool) (Op, error) {
+	if t == dtype.Uint8 {
+		return NewConvolution(kernel, 0, abs)
+	}
+	f := &kernelFilter{convolve.NewFilter(t, kernel, 0)}
+	f.Abs = abs
+	return f, nil
+}
+
+func (f *kernelFilter) OutShape(in Shape) Shape { return in }
+func (f *kernelFilter) Border() Border          { return BorderReflect101 }
+
+func (f *kernelFilter) InRows(out Rows) Rows {
+	r, _ := f.Dims()
+	return out.Grow(r / 2)
+}
+
+func (f *kernelFilter) beside() int {
+	_, c := f.Dims()
+	return c / 2
+}
+
+// samples implements sampler, which counts for each byte.
+func (f *kernelFilter) samples() int {
+	return 1 + f.Products()*f.Numbers().Bytes()/(4*f.Type.Bytes())
+}
+
+// average implements averaging.
+func (f *kernelFilter) average() *convolve.Average {
+	switch {
+	case f.Abs:
+		return nil
+	case f.Kernel != nil:
+		return &convolve.Average{Terms: convolve.TermsOf(f.Kernel), Delta: f.Delta}
+	}
+	a := &convolve.Average{Delta: f.Delta}
+	for _, t := range f.Terms {
+		column := slices.Clone(t.Column)
+		for i := range column {
+			column[i] *= f.Gain
+		}
+		a.Terms = append(a.Terms, convolve.Term{Column: column, Row: t.Row})
+	}
+	return a
+}
+
+// Exact implements Approximate.
+func (f *kernelFilter) Exact(in Planes) Planes {
+	same := func(sum float64) float64 { return sum }
+	h, w := in[0].Dims()
+	out := newPlanes(len(in), h, w)
+	if f.Kernel != nil {
+		out = doubleSums(f.Kernel, in, same)
+	} else {
+		for _, t := range f.Terms {
+			columns := doubleSums(mat.NewDense(len(t.Column), 1, t.Column), in, same)
+			for c, plane := range doubleSums(mat.NewDense(1, len(t.Row), t.Row), columns, same) {
+				out[c].Add(out[c], plane)
+			}
+		}
+	}
+	return changed(out, func(sum float64) float64 {
+		sum = float64(f.Gain*sum) + f.Delta
+		if f.Abs {
+			return math.Abs(sum)
+		}
+		return sum
+	})
+}
+
+// Reference implements Op.
+func (f *kernelFilter) Reference(in Planes) Planes {
+	return changed(f.Exact(in), func(v float64) float64 {
+		if f.HalvesUp {
+			v = math.Floor(v + 0.5)
+		}
+		return f.Type.Nearest(v)
+	})
+}
+
+// changed replaces each value of the planes, and returns them.
+func changed(planes Planes, change func(v float64) float64) Planes {
+	for _, plane := range planes {
+		plane.Apply(func(_, _ int, v float64) float64 { return change(v) }, plane)
+	}
+	return planes
+}
+
+// scratchBytes implements scratcher.
+func (f *kernelFilter) scratchBytes(in Shape) int64 {
+	s, buffers := f.Strips(vec.Shape(in))
+	return int64(buffers)*int64(s.BufferBytes()) + int64(8*f.Products()*vec.SizeOf[convolve.Summand]())
+}
+
+// Bind implements Op.
+func (f *kernelFilter) Bind(in Shape) Applier {
+	return fastPath{f.NewApplier(vec.Shape(in))}
 }

@@ -8,6 +8,7 @@ import (
 
 	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/vec"
 )
 
 // eachBandParam is for operations that otherwise treat all bands as one.
@@ -129,7 +130,7 @@ func (g eachBandGlobal) Decide(in Shape, runs []Rows, room Room) (Decision, erro
 		return nil, err
 	}
 	d.room.Bytes = max(0, d.room.Bytes-d.final.Bytes())
-	d.buffers.New = func() any { return new(aligned(in.RowBytes())) }
+	d.buffers.New = func() any { return new(vec.Aligned(in.RowBytes())) }
 	return d, nil
 }
 
@@ -189,7 +190,7 @@ func (d *eachBandDecision) eachRow(peers Peers, do func(y int, row []byte) error
 	var g errgroup.Group
 	for lane := range lanes {
 		g.Go(func() error {
-			row, own := aligned(d.band.RowBytes()), Rows{d.count * lane / lanes, d.count * (lane + 1) / lanes}
+			row, own := vec.Aligned(d.band.RowBytes()), Rows{d.count * lane / lanes, d.count * (lane + 1) / lanes}
 			for i, run := range d.runs {
 				part := run.Intersect(own.shifted(run.Lo - d.starts[i]))
 				for y := part.Lo; y < part.Hi && ctx.Err() == nil; y++ {

@@ -2,9 +2,10 @@ package kernels
 
 import (
 	"math"
-	"unsafe"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/canny"
+	"halorun/kernels/internal/vec"
 )
 
 var _ = register(Definition{
@@ -17,65 +18,27 @@ var _ = register(Definition{
 		{Name: "l2", Label: "Exact gradients", Kind: KindBool, Default: 0, Doc: "compute gradients as √(dx²+dy²) instead of |dx|+|dy|"},
 	},
 	Build: func(a Args, channels int) ([]Op, error) {
-		return inGray(a, channels, newCanny(a.Type(), a.Float("low"), a.Float("high"), a.Bool("l2"))), nil
+		return inGray(a, channels, cannyOp{canny.NewDetector(a.Type(), a.Float("low"), a.Float("high"), a.Bool("l2"))}), nil
 	},
 })
 
-// The labels that canny gives to pixels.
-const (
-	labelNone = iota
-	labelCandidate
-	labelStrong
-)
+// cannyOp is the Global whose Apply labels pixels, and whose Decision is the hysteresis.
+type cannyOp struct{ canny.Detector }
 
-// tan225 is tan 22.5° in 15-bit fixed point.
-const tan225 = 13573
-
-// canny is the local part of Canny's edge detector on a grey picture: Sobel gradients with the
-// border rule replicate, then non-maximum suppression, where gradients outside the picture are 0.
-// Its result has a label of 8 bits for each pixel, from which the hysteresis decides. There is no
-// gradient at a NaN or beside it.
-type canny struct {
-	kind      dtype.Type
-	low, high float64 // not negative, since a magnitude of 0 is never a peak; squared if l2 is set
-	l2        bool
-}
-
-func newCanny(kind dtype.Type, low, high float64, l2 bool) canny {
-	low, high = max(0, min(low, high)), max(0, low, high)
-	if l2 {
-		low, high = low*low, high*high
-	}
-	return canny{kind, low, high, l2}
-}
-
-// magnitude returns the size of a gradient, in the unit of the thresholds. The squares of float32
-// numbers are exact.
-func (c canny) magnitude(dx, dy float64) float64 {
-	m := math.Abs(dx) + math.Abs(dy)
-	if c.l2 {
-		m = dx*dx + dy*dy
-	}
-	if m != m {
-		return 0
-	}
-	return m
-}
-
-func (c canny) outType(dtype.Type) dtype.Type { return dtype.Uint8 }
-func (c canny) OutShape(in Shape) Shape       { return Shape{in.Width, in.Height, 1} }
-func (c canny) InRows(out Rows) Rows          { return out.Grow(2) }
-func (c canny) beside() int                   { return 2 }
-func (c canny) Border() Border                { return BorderReplicate }
-func (c canny) keepsRows() int                { return 3 * (2*4 + 4) } // gradients, as magnitudes and directions
+func (c cannyOp) outType(dtype.Type) dtype.Type { return dtype.Uint8 }
+func (c cannyOp) OutShape(in Shape) Shape       { return Shape{in.Width, in.Height, 1} }
+func (c cannyOp) InRows(out Rows) Rows          { return out.Grow(2) }
+func (c cannyOp) beside() int                   { return 2 }
+func (c cannyOp) Border() Border                { return BorderReplicate }
+func (c cannyOp) keepsRows() int                { return 3 * (2*4 + 4) } // gradients, as magnitudes and directions
 
 // DecisionBytes implements Global.
-func (c canny) DecisionBytes(in Shape) int64 {
+func (c cannyOp) DecisionBytes(in Shape) int64 {
 	return newHysteresis(in.Width, []Rows{{0, in.Height}}).Bytes()
 }
 
 // Decide implements Global with a hysteresis.
-func (c canny) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
+func (c cannyOp) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 	h := newHysteresis(in.Width, runs)
 	if room.holds(h.Bytes()) {
 		h.allocate()
@@ -84,147 +47,72 @@ func (c canny) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 	return newHysteresisFile(in.Width, runs, room)
 }
 
-// blockPixels is the number of pixels that the fast path computes at a time.
-const blockPixels = 64
+func (c cannyOp) Bind(in Shape) Applier {
+	return fastPath{c.NewApplier(vec.Shape(in))}
+}
 
-func (c canny) Bind(in Shape) Applier {
-	if c.kind != dtype.Uint8 {
-		return newDeepCanny(c, in)
+// Reference returns the edges after hysteresis, computed pixel by pixel. It is a single function,
+// so that it can be compared with OpenCV's documentation of Canny from top to bottom.
+func (c cannyOp) Reference(in Planes) Planes {
+	h, w := in[0].Dims()
+	at := func(y, x int) float64 { return in[0].At(BorderReplicate.At(y, h), BorderReplicate.At(x, w)) }
+	gradient := func(y, x int) (dx, dy float64) { // in float32, which is exact for integers
+		var across, down [3]float32
+		for i := range 3 {
+			across[i] = float32(at(y+i-1, x+1) - at(y+i-1, x-1))
+			down[i] = float32(at(y+1, x+i-1) - at(y-1, x+i-1))
+		}
+		return float64(across[0]+across[2]+float32(2*across[1])) + 0*at(y, x), float64(down[0] + down[2] + float32(2*down[1]))
 	}
-	a := &cannyApplier{in: in, last: (in.Width - 1) / blockPixels, next: -1}
-	a.l2, a.size = c.l2, 2
-	most := 2.0 * 4 * 255
-	if c.l2 {
-		a.size = 4
-		most = 2 * (4 * 255) * (4 * 255)
+	magnitude := func(y, x int) float64 {
+		if y < 0 || y >= h || x < 0 || x >= w {
+			return 0
+		}
+		return c.Magnitude(gradient(y, x))
 	}
-	// Magnitudes lie between 0 and most.
-	a.low, a.high = int32(min(c.low, most)), int32(min(c.high, most))
-	// All planes share one slab. Its strides keep them apart modulo the page size, so that they do
-	// not compete for the same cache sets.
-	blocks := a.last + 1
-	plane := blocks * blockPixels / 2 * a.size
-	step := stride(plane + 2*planePad)
-	parts := stride(blocks * partBytes)
-	slab := make([]byte, len(a.ring)*(2*step+parts))
-	take := func(n, step int) (b []byte) {
-		b, slab = slab[:n:n], slab[step:]
-		return b
-	}
-	for i := range a.ring {
-		a.ring[i] = gradients{
-			even: take(plane+2*planePad, step), odd: take(plane+2*planePad, step),
-			parts: take(blocks*partBytes, parts), active: make([]byte, blocks),
+	// thin reports whether the gradient is a maximum along its direction, in sectors of 45°.
+	thin := func(y, x int, m float64) bool {
+		dx, dy := gradient(y, x)
+		ax, ay := math.Abs(dx), math.Abs(dy)
+		switch {
+		case ay*(1<<15) < ax*canny.Tan225:
+			return m > magnitude(y, x-1) && m >= magnitude(y, x+1)
+		case ay*(1<<15) > ax*(canny.Tan225+1<<16):
+			return m > magnitude(y-1, x) && m >= magnitude(y+1, x)
+		case (dx < 0) != (dy < 0):
+			return m > magnitude(y-1, x+1) && m > magnitude(y+1, x-1)
+		default:
+			return m > magnitude(y-1, x-1) && m > magnitude(y+1, x+1)
 		}
 	}
-	return a
-}
-
-// gradients holds the gradients of one row, as little-endian samples. The magnitudes of pixels 2i
-// and 2i+1 are at index i of even and odd. So both neighbours of a pixel in its row are in the
-// other plane, at the same index or beside it, and need no shuffling. Magnitudes beyond the ends of
-// the row are 0.
-type gradients struct {
-	even, odd []byte // magnitudes of cannySetup.size bytes each, with padding on both sides
-	parts     []byte // for each block, 16 bits each: dx of its even pixels, dx of its odd pixels, then dy; set only where there may be peaks
-	active    []byte // for each block: 1 if a magnitude exceeds the lower threshold
-}
-
-const (
-	planePad  = 64                  // padding in bytes on each side of a plane's magnitudes
-	partBytes = 2 * 2 * blockPixels // bytes of parts in each block
-)
-
-// cannySetup holds the settings that are the same for all rows.
-type cannySetup struct {
-	low, high int32 // thresholds, not negative; squared if l2 is set
-	l2        bool
-	size      int // bytes of a magnitude
-}
-
-// cannyApplier computes the gradients of each row once if rows are requested in order. It labels a
-// row as soon as the gradients of the next row are known.
-type cannyApplier struct {
-	cannySetup
-	in   Shape
-	last int          // index of the last block in a row
-	ring [3]gradients // row y is at index (y+1) mod 3
-	// next is the row after the last result. The gradients of this row and of the one above it are
-	// still in the ring.
-	next int
-
-	margin [3][blockPixels + 2]byte // a block of samples with one more pixel on each side
-	labels [blockPixels]byte
-}
-
-// Apply implements Applier.
-func (a *cannyApplier) Apply(dst, src [][]byte, out Rows) {
-	from := out.Lo - 1
-	if out.Lo == a.next {
-		from = out.Lo + 1
-	}
-	for y := from; y <= out.Hi; y++ {
-		g := a.gradientsOf(y)
-		if y < 0 || y >= a.in.Height {
-			clear(g.even)
-			clear(g.odd)
-		} else {
-			i := y - out.Lo + 1
-			a.differentiate(g, src[i], src[i+1], src[i+2])
-		}
-		if y > out.Lo {
-			a.suppress(dst[y-1-out.Lo], y-1)
+	out := newPlanes(1, h, w)
+	candidate := make([]bool, h*w)
+	type pixel struct{ y, x int }
+	var todo []pixel
+	for y := range h {
+		for x := range w {
+			m := magnitude(y, x)
+			if m <= c.Low || !thin(y, x, m) {
+				continue
+			}
+			candidate[y*w+x] = true
+			if m > c.High {
+				out[0].Set(y, x, 255)
+				todo = append(todo, pixel{y, x})
+			}
 		}
 	}
-	a.next = out.Hi
-}
-
-func (a *cannyApplier) gradientsOf(y int) *gradients { return &a.ring[(y+1)%3] }
-
-// differentiate computes the gradients of a row. The first and the last block are copied first,
-// with the samples that the border rule puts beyond the ends of the row.
-func (a *cannyApplier) differentiate(g *gradients, above, here, below []byte) {
-	rows := [3][]byte{above, here, below}
-	w := a.in.Width
-	if a.last > 0 {
-		for i, row := range rows {
-			a.margin[i][0] = row[0]
-			copy(a.margin[i][1:], row[:blockPixels+1])
-		}
-		a.differentiateMargin(g, 0)
-		if n := a.last - 1; n > 0 {
-			const left = blockPixels - 1
-			bytes := n*blockPixels + 2
-			a.differentiateBlocks(g, 1, n, at(above, left, bytes), at(here, left, bytes), at(below, left, bytes))
+	for len(todo) > 0 {
+		p := todo[len(todo)-1]
+		todo = todo[:len(todo)-1]
+		for y := max(0, p.y-1); y < min(h, p.y+2); y++ {
+			for x := max(0, p.x-1); x < min(w, p.x+2); x++ {
+				if candidate[y*w+x] && out[0].At(y, x) == 0 {
+					out[0].Set(y, x, 255)
+					todo = append(todo, pixel{y, x})
+				}
+			}
 		}
 	}
-	for i, row := range rows {
-		m := &a.margin[i]
-		m[0] = row[max(0, a.last*blockPixels-1)]
-		n := copy(m[1:], row[a.last*blockPixels:w])
-		m[1+n] = row[w-1]
-	}
-	a.differentiateMargin(g, a.last)
-	// Clear the magnitudes that were computed beyond the end of the row.
-	clear(g.even[planePad+(w+1)/2*a.size:])
-	clear(g.odd[planePad+w/2*a.size:])
-}
-
-// differentiateMargin computes the gradients of one block from the samples in margin.
-func (a *cannyApplier) differentiateMargin(g *gradients, block int) {
-	a.differentiateBlocks(g, block, 1, &a.margin[0][0], &a.margin[1][0], &a.margin[2][0])
-}
-
-// suppress labels row y. Only pixels with a larger gradient than both neighbours across the edge
-// can be part of an edge.
-func (a *cannyApplier) suppress(dst []byte, y int) {
-	above, here, below := a.gradientsOf(y-1), a.gradientsOf(y), a.gradientsOf(y+1)
-	whole := len(dst) / blockPixels
-	if whole > 0 {
-		a.labelBlocks(at(dst, 0, whole*blockPixels), above, here, below, 0, whole)
-	}
-	if rest := dst[whole*blockPixels:]; len(rest) > 0 {
-		a.labelBlocks(unsafe.SliceData(a.labels[:]), above, here, below, whole, 1)
-		copy(rest, a.labels[:])
-	}
+	return out
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"sort"
+
+	"halorun/kernels/internal/vec"
 )
 
 // Empty space is the part of a picture in which all pixels are the same, such as chunks that a file does not store. If
@@ -39,7 +41,7 @@ func (s Stage) MayLeaveEmpty() bool {
 // ignoresPlace reports whether an op only filters, moves or resamples pixels.
 func ignoresPlace(op Op) bool {
 	switch op := op.(type) {
-	case filter, *down, *across, halved, *floatCells, *nearest, majority, crop, flipped:
+	case filter, *verticalPass, *horizontalPass, halved, *floatCells, *nearest, majority, crop, flipped:
 		return true
 	case *layered:
 		return op.plain.MayLeaveEmpty()
@@ -87,7 +89,7 @@ func (s Stage) Occupies() (where Sparse, blank []byte) {
 // kind of row and column.
 func (s Step) ofConstant(pixel []byte) []byte {
 	reach, isFilter := besideOf(s.Op)
-	_, isDown := s.Op.(*down)
+	_, isDown := s.Op.(*verticalPass)
 	layers, isLayered := s.Op.(*layered)
 	if isLayered && !isFilter && !layers.from.weighsNothing(pixel) {
 		return nil
@@ -103,7 +105,7 @@ func (s Step) ofConstant(pixel []byte) []byte {
 	if isDown {
 		tried = []Rows{{0, height}}
 	}
-	src, dst := repeated(pixel, s.In.Width), aligned(s.Out.RowBytes())
+	src, dst := repeated(pixel, s.In.Width), vec.Aligned(s.Out.RowBytes())
 	pipeline := NewPipelineOver(Stage{Steps: []Step{s}, In: s.In, Out: s.Out}, func(int) []byte { return src })
 	var watcher Watcher
 	watcher.Watch(pipeline)
@@ -134,7 +136,7 @@ func (p Pixel) weighsNothing(pixel []byte) bool {
 
 // repeated returns a row of equal pixels.
 func repeated(pixel []byte, width int) []byte {
-	row := aligned(width * len(pixel))
+	row := vec.Aligned(width * len(pixel))
 	fillPixels(row, pixel)
 	return row
 }

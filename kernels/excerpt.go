@@ -27,7 +27,7 @@ func NewGuess(stages []Stage, area Area) *Excerpt {
 		switch s.last().(type) {
 		case levels:
 			return out
-		case canny:
+		case cannyOp:
 			return Area{out.Rows.Grow(near).Clamp(s.Out.Height), out.Columns.Grow(near).Clamp(s.Out.Width)}
 		}
 		return s.whole()

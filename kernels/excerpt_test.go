@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"halorun/kernels/internal/vectest"
 )
 
 // TestExcerptEqualsCrop checks that areas have the bytes of the whole result, for every operation and
@@ -53,7 +55,7 @@ func TestGuessNearEverything(t *testing.T) {
 		if err != nil {
 			r.Fatal(err)
 		}
-		if diff := difference(got, want); diff != "" {
+		if diff := vectest.Difference(got, want); diff != "" {
 			r.Fatalf("%s on %v: %s", ops, s, diff)
 		}
 	})
@@ -89,7 +91,7 @@ func checkExcerpt(t testing.TB, r *rapid.T, ops []string, rows [][]byte, s Shape
 	}
 	want := makeRows(Shape{area.Columns.Len(), area.Rows.Len(), out.Channels})
 	_ = readerOf(whole, Area{Rows{0, out.Height}, Rows{0, out.Width}}, out.Channels)(area, want)
-	if diff := difference(got, want); diff != "" {
+	if diff := vectest.Difference(got, want); diff != "" {
 		r.Fatalf("%s on %v, area %v: %s", ops, s, area, diff)
 	}
 }

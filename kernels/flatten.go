@@ -6,6 +6,9 @@ import (
 	"halorun/internal/codec/alpha"
 	"halorun/internal/colour"
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/nodata"
+	"halorun/kernels/internal/perpixel"
+	"halorun/kernels/internal/vec"
 )
 
 // AddsTransparency is AddsTransparencyTo for 8-bit samples.
@@ -48,7 +51,7 @@ func (c Canvas) Flattened(stages []Stage) []Stage {
 	p := list.pixel()
 	t, colours := p.Type, p.Bands(list.out())
 	if colours != 3 && (c.KeepsGrey || colours != 1) {
-		v := grayOf(back[0], back[1], back[2])
+		v := perpixel.GrayOf(back[0], back[1], back[2])
 		back = colour.RGB{v, v, v}
 	}
 	n := colours
@@ -56,15 +59,15 @@ func (c Canvas) Flattened(stages []Stage) []Stage {
 		n = 3
 	}
 	missing, holes := p.Nodata.In(t)
-	most, gaps := t.White(), gaps(nil)
+	most, gaps := t.White(), nodata.Gaps(nil)
 	if holes && t.Computes() {
-		gaps = gapsOf(p, list.out())
+		gaps = nodata.GapsOf(p.layout(list.out()))
 	}
 	row := func(dst, src []byte) {
 		for i := range len(dst) / t.Bytes() {
 			pixel := i / n * (colours + 1)
 			v, share := t.At(src, pixel+min(i%n, colours-1)), t.At(src, pixel+colours)/most
-			switch ground := float64(back[i%n%3]) * most / white; {
+			switch ground := float64(back[i%n%3]) * most / vec.White; {
 			case !(share > 0):
 				v = ground
 			case holes && (v == missing || v != v):
@@ -75,7 +78,7 @@ func (c Canvas) Flattened(stages []Stage) []Stage {
 			}
 			t.Set(dst, i, v)
 			if gaps != nil {
-				gaps.put(dst, i, v)
+				gaps.Put(dst, i, v)
 			}
 		}
 	}
@@ -83,13 +86,13 @@ func (c Canvas) Flattened(stages []Stage) []Stage {
 		row = func(dst, src []byte) {
 			for ; len(dst) >= n; dst, src = dst[n:], src[colours+1:] {
 				for i := range n {
-					dst[i] = byte(alpha.Blend(uint32(src[min(i, colours-1)]), uint32(src[colours]), uint32(back[min(i, 2)]), white))
+					dst[i] = byte(alpha.Blend(uint32(src[min(i, colours-1)]), uint32(src[colours]), uint32(back[min(i, 2)]), vec.White))
 				}
 			}
 		}
 	}
 	list.add(pointwise{channels: n, from: t, to: t, row: row, pixel: func(out, in []float64) {
-		dst, src := aligned(n*t.Bytes()), aligned(len(in)*t.Bytes())
+		dst, src := vec.Aligned(n*t.Bytes()), vec.Aligned(len(in)*t.Bytes())
 		for i, v := range in {
 			t.Set(src, i, v)
 		}

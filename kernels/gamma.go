@@ -4,6 +4,8 @@ import (
 	"math"
 
 	"halorun/internal/portable"
+	"halorun/kernels/dtype"
+	"halorun/kernels/internal/perpixel"
 )
 
 var _ = register(Definition{
@@ -21,3 +23,12 @@ var _ = register(Definition{
 		return []Op{byTable(a, func(v float64) float64 { return math.Copysign(white*portable.Pow(math.Abs(v)/white, exponent), v) })}, nil
 	},
 })
+
+// power returns the op that raises the magnitude of float32 samples to a positive exponent, and keeps
+// their sign. It is many times faster than portable.Pow, and as accurate as float32 needs.
+func power(exponent float64) pointwise {
+	bits := math.Float64bits(exponent)
+	halves := [9]float32{math.Float32frombits(uint32(bits)), math.Float32frombits(uint32(bits >> 32))}
+	op := byFunction(dtype.Float32, "", func(v float64) float64 { return float64(float32(perpixel.PowerOf(v, exponent))) })
+	return speedUp(dtype.Float32, perpixel.Power, halves, op)
+}

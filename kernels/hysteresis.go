@@ -3,6 +3,8 @@ package kernels
 import (
 	"encoding/binary"
 	"math/bits"
+
+	"halorun/kernels/internal/canny"
 )
 
 // hysteresis decides which candidates of Canny's local part are edges: those that touch an edge in
@@ -82,7 +84,7 @@ func (h *hysteresis) row(y int) (weak, edge []uint64) {
 // Put implements Decision. The row consists of labels.
 func (h *hysteresis) Put(y int, labels []byte) error {
 	weak, edge := h.row(y)
-	packLabels(weak, edge, labels)
+	canny.PackLabels(weak, edge, labels)
 	return nil
 }
 
@@ -94,12 +96,12 @@ func (h *hysteresis) Local(y int, dst []byte) error {
 	return nil
 }
 
-// unpackLabels is the inverse of packLabels.
+// unpackLabels is the inverse of canny.PackLabels.
 func unpackLabels(dst []byte, weak, edge []uint64) {
 	for i, e := range edge {
 		part := dst[64*i : min(64*(i+1), len(dst))]
 		for x := range part {
-			part[x] = byte(e>>x&1*labelStrong | weak[i]>>x&1*labelCandidate)
+			part[x] = byte(e>>x&1*canny.Strong | weak[i]>>x&1*canny.Candidate)
 		}
 	}
 }
@@ -107,7 +109,7 @@ func unpackLabels(dst []byte, weak, edge []uint64) {
 // Row implements Decision. Edges are 255, all other pixels 0.
 func (h *hysteresis) Row(y int, dst []byte) error {
 	_, edge := h.row(y)
-	unpackBits(dst, edge)
+	canny.UnpackBits(dst, edge)
 	return nil
 }
 

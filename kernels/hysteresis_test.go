@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"halorun/internal/testutil/testsample"
+	"halorun/kernels/internal/canny"
+	"halorun/kernels/internal/vectest"
 )
 
 // flood is a hysteresis that works pixel by pixel.
@@ -22,7 +24,7 @@ func flood(labels [][]byte) [][]byte {
 	for y := range labels {
 		out[y] = make([]byte, w)
 		for x, l := range labels[y] {
-			if l == labelStrong {
+			if l == canny.Strong {
 				out[y][x] = 255
 				todo = append(todo, pixel{y, x})
 			}
@@ -33,7 +35,7 @@ func flood(labels [][]byte) [][]byte {
 		todo = todo[:len(todo)-1]
 		for y := max(0, p.y-1); y <= min(h-1, p.y+1); y++ {
 			for x := max(0, p.x-1); x <= min(w-1, p.x+1); x++ {
-				if labels[y][x] != labelNone && out[y][x] == 0 {
+				if labels[y][x] != canny.None && out[y][x] == 0 {
 					out[y][x] = 255
 					todo = append(todo, pixel{y, x})
 				}
@@ -101,7 +103,7 @@ func settleOn(t *testing.T, labels [][]byte, of []int, ranks int, room Room) [][
 // decide returns the decision for Canny's labels.
 func decide(t testing.TB, width int, runs []Rows, room Room) Decision {
 	t.Helper()
-	d, err := canny{}.Decide(Shape{width, 1, 1}, runs, room)
+	d, err := cannyOp{}.Decide(Shape{width, 1, 1}, runs, room)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,11 +207,11 @@ func maze(h, w int, vertical bool) [][]byte {
 				a, b, turn = x, y, h-1
 			}
 			if a%2 == 0 || a%4 == 1 && b == turn || a%4 == 3 && b == 0 {
-				labels[y][x] = labelCandidate
+				labels[y][x] = canny.Candidate
 			}
 		}
 	}
-	labels[0][0] = labelStrong
+	labels[0][0] = canny.Strong
 	return labels
 }
 
@@ -233,10 +235,10 @@ func TestHysteresis(t *testing.T) {
 			labels[y] = make([]byte, 63+i)
 			for x := range labels[y] {
 				if rng.IntN(density) < 2 {
-					labels[y][x] = labelCandidate
+					labels[y][x] = canny.Candidate
 				}
 				if rng.IntN(200) == 0 {
-					labels[y][x] = labelStrong
+					labels[y][x] = canny.Strong
 				}
 			}
 		}
@@ -271,7 +273,7 @@ func TestHysteresis(t *testing.T) {
 		for y := range of {
 			of[y] = owners[s.owner](y, s.ranks, len(labels))
 		}
-		if diff := difference(settleOn(t, labels, of, s.ranks, rooms[s.room]), flood(labels)); diff != "" {
+		if diff := vectest.Difference(settleOn(t, labels, of, s.ranks, rooms[s.room]), flood(labels)); diff != "" {
 			t.Errorf("%+v: %s", s, diff)
 		}
 	}
@@ -314,7 +316,7 @@ func TestHysteresisRuns(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if diff := difference(got, want); diff != "" {
+		if diff := vectest.Difference(got, want); diff != "" {
 			t.Error(diff)
 		}
 	}
@@ -356,7 +358,7 @@ func TestHysteresisTodo(t *testing.T) {
 func TestDecisionsWithoutDisk(t *testing.T) {
 	full := errors.New("full")
 	none := Room{Scratch: func() (Scratch, error) { return nil, full }}
-	for name, g := range map[string]Global{"hysteresis": canny{}, "levels": newLevels(nil, nil)} {
+	for name, g := range map[string]Global{"hysteresis": cannyOp{}, "levels": newLevels(nil, nil)} {
 		if _, err := g.Decide(Shape{100, 10, 1}, []Rows{{0, 10}}, none); !errors.Is(err, full) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -376,16 +378,6 @@ func TestDecisionsWithoutDisk(t *testing.T) {
 	}
 }
 
-// TestBits checks that gatherBits is the inverse of spreadBits.
-func TestBits(t *testing.T) {
-	for b := range uint64(256) {
-		bytes := spreadBits(b)
-		if got := gatherBits(bytes); got != b {
-			t.Errorf("%08b: bytes %x, back %08b", b, bytes, got)
-		}
-	}
-}
-
 func BenchmarkHysteresis(b *testing.B) {
 	const width, height = 4096, 1024
 	rng := rand.New(rand.NewPCG(5, 6))
@@ -394,10 +386,10 @@ func BenchmarkHysteresis(b *testing.B) {
 		rows[y] = make([]byte, width)
 		for x := range rows[y] {
 			if (x+y)%17 == 0 || (x-y+4096)%23 == 0 {
-				rows[y][x] = labelCandidate
+				rows[y][x] = canny.Candidate
 			}
 			if rng.IntN(5000) == 0 {
-				rows[y][x] = labelStrong
+				rows[y][x] = canny.Strong
 			}
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sort"
 	"sync"
+
+	"halorun/kernels/internal/canny"
 )
 
 // hysteresisFile is a hysteresis whose bits are in a scratch file. Its rows are split into strips,
@@ -90,7 +92,7 @@ func (h *hysteresisFile) Close() { h.file.file.Close() }
 func (h *hysteresisFile) Put(y int, labels []byte) error {
 	row := h.buffers.Get().(*hysteresisRow)
 	defer h.buffers.Put(row)
-	packLabels(row.words[:h.words], row.words[h.words:], labels)
+	canny.PackLabels(row.words[:h.words], row.words[h.words:], labels)
 	row.bytes = appendWords(row.bytes[:0], row.words)
 	return h.file.write(y, 0, row.bytes)
 }
@@ -111,7 +113,7 @@ func (h *hysteresisFile) Row(y int, dst []byte) error {
 	defer h.buffers.Put(row)
 	err := h.file.read(y, 8*h.words, row.bytes[:8*h.words])
 	takeWords(row.words[:h.words], row.bytes)
-	unpackBits(dst, row.words[:h.words])
+	canny.UnpackBits(dst, row.words[:h.words])
 	return err
 }
 

@@ -10,6 +10,8 @@ import (
 
 	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/vec"
+	"halorun/kernels/internal/vectest"
 	"halorun/kernels/simd"
 	"halorun/kernels/simd/simdtest"
 )
@@ -41,7 +43,7 @@ func (p typedPicture) filtered(t *testing.T, threads int, op string) typedPictur
 func kernelText(size int, entry func(i, j int) float64) string {
 	var b strings.Builder
 	for i := range size * size {
-		fmt.Fprint(&b, [...]string{" ", ";"}[oneIf(i%size == 0)], entry(i/size, i%size))
+		fmt.Fprint(&b, [...]string{" ", ";"}[vec.OneIf(i%size == 0)], entry(i/size, i%size))
 	}
 	return "conv:kernel=" + b.String()[1:]
 }
@@ -53,9 +55,9 @@ func TestFiltersOfLongRows(t *testing.T) {
 	ops := []string{
 		"blur:size=3", "blur:size=9", "blur:size=13", "box:size=5", "box:size=9", "box:size=35", "emboss", "unsharp:threshold=3",
 		"unsharp:amount=90", "bilateral:d=3", "conv:kernel=0.1 0 0.3;0.2 -0.7 0;0 1 0.05,delta=3", "conv:kernel=1 -2 3 0 500",
-		kernelText(13, func(i, j int) float64 { return float64(i*j%2 - oneIf(i == 6 && j == 6)*30) }),
+		kernelText(13, func(i, j int) float64 { return float64(i*j%2 - vec.OneIf(i == 6 && j == 6)*30) }),
 	}
-	defer func(before isa) { path = before }(path)
+	defer func(before simd.Path) { vec.Path = before }(vec.Path)
 	turn := int(testsample.Seed(t) % 24)
 	for i, op := range ops {
 		for kind := range dtype.Float32 + 1 {
@@ -68,7 +70,7 @@ func TestFiltersOfLongRows(t *testing.T) {
 				if !drawn {
 					continue
 				}
-				in := noiseOf(kind, s[0], 3-oneIf(len(op) > 100), s[1])
+				in := noiseOf(kind, s[0], 3-vec.OneIf(len(op) > 100), s[1])
 				stages, err := in.stages(t, op)
 				if err == nil {
 					err = in.checkSteps(t, stages)
@@ -81,83 +83,9 @@ func TestFiltersOfLongRows(t *testing.T) {
 					typed[uint32](in.rows[0])[900] = 0xffc12345
 				}
 				want := in.through(t, 1, stages...)
-				for _, path = range simd.Available() {
-					if diff := difference(in.through(t, 2, stages...).rows, want.rows); diff != "" {
-						t.Fatalf("%.40s on %v of %v with %v: %s", op, s, kind, path, diff)
-					}
-				}
-			}
-		}
-	}
-}
-
-// The assembly of a summation equals the portable loop, and stays within its rows.
-func TestSummationBetweenFences(t *testing.T) {
-	defer func(before isa) { path = before }(path)
-	const most = 200
-	fenced := func() []byte { return simdtest.Fenced(t, 8*most, false) }
-	in, out := fenced(), fenced()
-	for kind := range dtype.Float32 + 1 {
-		for _, numbers := range []dtype.Type{dtype.Float32, dtype.Float64} {
-			for n := 1; n < most; n++ {
-				s := finalSums(kind, numbers, kind, 0.75, float64(n%3), sumSteps(n)&(sumAbs|sumFloor|sumKeeps))
-				s.threshold = numberOf(kind.White() / 4)
-				s.add(0, 0, 2.5)
-				s.add(0, 1, -1)
-				for i := range n % 5 * oneIf(s.steps&sumKeeps == 0) {
-					s.add(0, i%2, -1)
-				}
-				s.grouped().uncached = n%3 > 0
-				rows, got := [][]byte{in[len(in)-(n+1)*kind.Bytes():]}, out[len(out)-n*kind.Bytes():]
-				copy(rows[0], noiseOf(kind, n+1, 1, 1).rows[0])
-				var want []byte
-				for _, path = range simd.Available() {
-					clear(got)
-					s.run(got, nil, rows, 0, n, upcoming{rows[0], 8})
-					if want == nil {
-						want = append(want, got...)
-					} else if string(got) != string(want) {
-						t.Fatalf("%d sums of %v in %v differ with %v", n, kind, numbers, path)
-					}
-				}
-			}
-		}
-	}
-}
-
-// Some sizes of groups have loops of their own. All equal the portable loop, with each of their steps.
-func TestSummationShapes(t *testing.T) {
-	defer func(before isa) { path = before }(path)
-	const n, most = 176, 11
-	rows := noiseOf(dtype.Float32, n, most+1, 1).rows
-	typed[float32](rows[0])[5] = -float32(math.NaN())
-	for _, row := range rows {
-		typed[float32](row)[9] = float32(math.Copysign(0, -1))
-	}
-	got := aligned(4 * n)
-	for shape := 1; shape < 1<<most; shape++ { // each bit is a summand, and a 1 ends its group
-		for _, s := range []*summation{
-			partialSums(dtype.Float32, dtype.Float32),
-			finalSums(dtype.Float32, dtype.Float32, dtype.Float32, 1, 0, 0),
-			finalSums(dtype.Float32, dtype.Float32, dtype.Float32, 1, 0, sumAbs),
-			finalSums(dtype.Float32, dtype.Float32, dtype.Float32, 0.3, 0, 0),
-		} {
-			for i, weight := 0, -1.3; shape>>i > 0; i++ {
-				s.add(i, 0, weight)
-				weight += float64(shape >> i & 1)
-			}
-			s.grouped()
-			for _, start := range [][]byte{nil, rows[most]} {
-				path = isaGo
-				s.run(got, start, rows, 0, n, upcoming{})
-				want := string(got)
-				for _, path = range simd.Available() {
-					for _, s.uncached = range []bool{false, true} {
-						clear(got)
-						s.run(got, start, rows, 0, n, upcoming{})
-						if string(got) != want {
-							t.Fatalf("shape %b with steps %b differs with %v", shape, s.steps, path)
-						}
+				for _, vec.Path = range simd.Available() {
+					if diff := vectest.Difference(in.through(t, 2, stages...).rows, want.rows); diff != "" {
+						t.Fatalf("%.40s on %v of %v with %v: %s", op, s, kind, vec.Path, diff)
 					}
 				}
 			}
@@ -176,7 +104,7 @@ func TestSpreadOfNaN(t *testing.T) {
 		got := 0
 		for _, row := range in.filtered(t, 3, op).rows {
 			for _, bits := range typed[uint32](row) {
-				got += oneIf(bits == dtype.NaNBits)
+				got += vec.OneIf(bits == dtype.NaNBits)
 			}
 		}
 		if got != want {
@@ -195,7 +123,7 @@ func TestFlatStaysFlat(t *testing.T) {
 			}
 		}
 		for _, op := range []string{"box:size=181", "box:size=255", "box:size=1023", "blur:size=1023", "bilateral:d=63", "unsharp:amount=100"} {
-			if diff := difference(in.filtered(t, 1, op).rows, in.rows); diff != "" {
+			if diff := vectest.Difference(in.filtered(t, 1, op).rows, in.rows); diff != "" {
 				t.Errorf("%s on %v: %s", op, kind, diff)
 			}
 		}
@@ -208,10 +136,10 @@ func TestBilateralWithNodata(t *testing.T) {
 	in.Nodata = "0"
 	for y, row := range in.rows {
 		for i := range 18 {
-			typed[int16](row)[i] = int16(100 * oneIf((i+y)%5 != 0))
+			typed[int16](row)[i] = int16(100 * vec.OneIf((i+y)%5 != 0))
 		}
 	}
-	if diff := difference(in.filtered(t, 1, "bilateral").rows, in.rows); diff != "" {
+	if diff := vectest.Difference(in.filtered(t, 1, "bilateral").rows, in.rows); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"halorun/internal/testutil/testsample"
 	"halorun/internal/testutil/testscene"
 	"halorun/kernels/features"
+	"halorun/kernels/internal/vectest"
 )
 
 // scene returns a picture with corners, stretched to any shape.
@@ -27,7 +28,7 @@ func TestKeypointsOfReducedPictures(t *testing.T) {
 	for _, s := range []Shape{{1, 1, 1}, {1, 10000, 3}, {10000, 1, 1}, {257, 255, 1}, {301, 803, 3}} {
 		ops, rows := []string{"keypoints"}, scene(s)
 		got, out := runChain(t, ops, rows, s)
-		if diff := difference(got, reference(t, ops, rows, s)); diff != "" || out != (Shape{s.Width, s.Height, 3}) {
+		if diff := vectest.Difference(got, reference(t, ops, rows, s)); diff != "" || out != (Shape{s.Width, s.Height, 3}) {
 			t.Errorf("%v becomes %v: %s", s, out, diff)
 		}
 	}
@@ -50,7 +51,7 @@ func TestKeypointsAreThoseOfTheReducedPicture(t *testing.T) {
 	for y, row := range want {
 		newMarks(points, out).draw(y, row, 0)
 	}
-	if diff := difference(got, want); diff != "" {
+	if diff := vectest.Difference(got, want); diff != "" {
 		t.Error(diff)
 	}
 }

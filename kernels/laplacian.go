@@ -4,6 +4,7 @@ import (
 	"gonum.org/v1/gonum/mat"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/convolve"
 )
 
 var _ = register(Definition{
@@ -17,8 +18,8 @@ var _ = register(Definition{
 		size := a.Int("size")
 		if a.Type() != dtype.Uint8 && size > 3 {
 			second, smooth := derivativeWeights(size, 2), derivativeWeights(size, 0)
-			f := separable(a.Type(), termOf(outer{second, smooth}, 1), termOf(outer{smooth, second}, 1))
-			f.abs, f.zeros = true, true
+			f := separable(a.Type(), convolve.TermOf(convolve.Outer{Column: second, Row: smooth}, 1), convolve.TermOf(convolve.Outer{Column: smooth, Row: second}, 1))
+			f.Abs, f.Zeros = true, true
 			return inGray(a, channels, f), nil
 		}
 		op, err := wholeFilter(a.Type(), laplacianKernel(size), true)
@@ -38,6 +39,6 @@ func laplacianKernel(size int) *mat.Dense {
 	}
 	second, smooth := derivativeWeights(size, 2), derivativeWeights(size, 0)
 	var sum mat.Dense
-	sum.Add(outer{second, smooth}, outer{smooth, second})
+	sum.Add(convolve.Outer{Column: second, Row: smooth}, convolve.Outer{Column: smooth, Row: second})
 	return &sum
 }

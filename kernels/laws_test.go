@@ -1,7 +1,6 @@
 package kernels
 
 import (
-	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -10,6 +9,10 @@ import (
 
 	"gonum.org/v1/gonum/mat"
 	"pgregory.net/rapid"
+
+	"halorun/kernels/internal/convolve"
+	"halorun/kernels/internal/vec"
+	"halorun/kernels/internal/vectest"
 )
 
 // computed returns all operations that can be built for any picture, and give 8 bits for 8 bits.
@@ -148,24 +151,13 @@ func approximate(t testing.TB, op Approximate, in Planes, s Shape) Planes {
 	for c := range got {
 		got[c].Apply(func(y, x int, v float64) float64 {
 			e := exact[c].At(y, x)
-			if v < saturated(e-op.Tolerance()) || v > saturated(e+op.Tolerance()) {
+			if v < vec.Saturated(e-op.Tolerance()) || v > vec.Saturated(e+op.Tolerance()) {
 				t.Fatalf("row %d, column %d, channel %d: %v, want %v within %v, rounded", y, x, c, v, e, op.Tolerance())
 			}
 			return v
 		}, got[c])
 	}
 	return got
-}
-
-func difference(got, want [][]byte) string {
-	for y := range want {
-		for i := range want[y] {
-			if got[y][i] != want[y][i] {
-				return fmt.Sprintf("row %d, sample %d: %d, want %d", y, i, got[y][i], want[y][i])
-			}
-		}
-	}
-	return ""
 }
 
 // TestFastEqualsReference compares the fast path of every operation with its reference.
@@ -176,7 +168,7 @@ func TestFastEqualsReference(t *testing.T) {
 				rows, s := drawPicture(r)
 				op := []string{drawOp(r, d, s)}
 				got, _ := runChain(t, op, rows, s)
-				if diff := difference(got, reference(t, op, rows, s)); diff != "" {
+				if diff := vectest.Difference(got, reference(t, op, rows, s)); diff != "" {
 					r.Fatalf("%s on %v: %s", op, s, diff)
 				}
 			})
@@ -198,7 +190,7 @@ func TestChainsEqualReference(t *testing.T) {
 			between = stages[len(stages)-1].Out
 		}
 		got, _ := runChain(t, ops, rows, s)
-		if diff := difference(got, reference(t, ops, rows, s)); diff != "" {
+		if diff := vectest.Difference(got, reference(t, ops, rows, s)); diff != "" {
 			r.Fatalf("%s on %v: %s", ops, s, diff)
 		}
 	})
@@ -235,7 +227,7 @@ func TestPiecesEqualWhole(t *testing.T) {
 			if err := p.Run(piece, got); err != nil {
 				t.Fatal(err)
 			}
-			if diff := difference(got, whole[piece.Lo:piece.Hi]); diff != "" {
+			if diff := vectest.Difference(got, whole[piece.Lo:piece.Hi]); diff != "" {
 				r.Fatalf("%s on %v, rows %v: %s", ops, s, piece, diff)
 			}
 			y = piece.Hi + rapid.IntRange(0, 3).Draw(r, "gap")
@@ -273,13 +265,13 @@ func TestPipelineReadsOnce(t *testing.T) {
 // TestSeparability checks that factors are found for kernels of rank 1 only, and that they are
 // exact.
 func TestSeparability(t *testing.T) {
-	gaussian := gaussianTaps(9, 1.7)
+	gaussian := convolve.GaussianTaps(9, 1.7)
 	for _, c := range []struct {
 		name      string
 		kernel    mat.Matrix
 		separable bool
 	}{
-		{"gaussian", mat.DenseCopyOf(outer{gaussian, gaussian}), true},
+		{"gaussian", mat.DenseCopyOf(convolve.Outer{Column: gaussian, Row: gaussian}), true},
 		{"box", mat.NewDense(3, 3, []float64{1, 1, 1, 1, 1, 1, 1, 1, 1}), true},
 		{"sobel", mat.NewDense(3, 3, []float64{-1, 0, 1, -2, 0, 2, -1, 0, 1}), true},
 		{"row", mat.NewDense(1, 3, []float64{2, 4, 6}), true},
@@ -295,7 +287,7 @@ func TestSeparability(t *testing.T) {
 		if got := k.row != nil; got != c.separable {
 			t.Errorf("%s: separable is %t", c.name, got)
 		}
-		if c.separable && !mat.Equal(outer{k.column, k.row}, c.kernel) {
+		if c.separable && !mat.Equal(convolve.Outer{Column: k.column, Row: k.row}, c.kernel) {
 			t.Errorf("%s: factors %v and %v", c.name, k.column, k.row)
 		}
 	}
@@ -339,8 +331,23 @@ func TestConvolutionDirect(t *testing.T) {
 		if err := p.Run(Rows{0, s.Height}, got); err != nil {
 			t.Fatal(err)
 		}
-		if diff := difference(got, rowsOf(op.Reference(planesOf(rows, s)), s)); diff != "" {
+		if diff := vectest.Difference(got, rowsOf(op.Reference(planesOf(rows, s)), s)); diff != "" {
 			r.Fatal(diff)
 		}
 	})
+}
+
+// TestApplyDoesNotAllocate checks that ops allocate all memory in Bind.
+func TestApplyDoesNotAllocate(t *testing.T) {
+	for _, d := range computed() {
+		for _, step := range stagesOf(t, []string{d.Call()}, Shape{1000, 700, 3})[0].Steps {
+			rows := Rows{2, 7}
+			apply := step.Op.Bind(step.In)
+			dst := makeRows(Shape{step.Out.Width, rows.Len(), step.Out.Channels})
+			src := makeRows(Shape{step.In.Width, step.Op.InRows(rows).Len(), step.In.Channels})
+			if n := testing.AllocsPerRun(10, func() { apply.Apply(dst, src, rows) }); n > 0 {
+				t.Errorf("%s, %T: %v allocations", d.Name, step.Op, n)
+			}
+		}
+	}
 }

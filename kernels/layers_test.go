@@ -14,6 +14,9 @@ import (
 	"halorun/internal/colour"
 	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/nodata"
+	"halorun/kernels/internal/vec"
+	"halorun/kernels/internal/vectest"
 )
 
 // layeredOps has ops of each kind that layers treat differently. Their references are exact.
@@ -124,7 +127,7 @@ func TestLayersEqualReference(t *testing.T) {
 		if !ok {
 			return
 		}
-		if diff := difference(in.through(t, 5, stages...).rows, got.rows); diff != "" {
+		if diff := vectest.Difference(in.through(t, 5, stages...).rows, got.rows); diff != "" {
 			r.Fatalf("%s on %v of %+v, in 5 parts: %s", op, in.Shape, in.Pixel, diff)
 		}
 		if isExact(stages...) {
@@ -158,8 +161,8 @@ func TestIdleLayers(t *testing.T) {
 		}
 		want, _, _ := in.result(t, op)
 		opaque := func(int, int) byte { return 255 }
-		if got, _, _ := in.withBand(opaque).result(t, op); difference(got.rows, want.withBand(opaque).rows) != "" {
-			r.Fatalf("%s on %v of %v with alpha: %s", op, in.Shape, in.Type, difference(got.rows, want.withBand(opaque).rows))
+		if got, _, _ := in.withBand(opaque).result(t, op); vectest.Difference(got.rows, want.withBand(opaque).rows) != "" {
+			r.Fatalf("%s on %v of %v with alpha: %s", op, in.Shape, in.Type, vectest.Difference(got.rows, want.withBand(opaque).rows))
 		}
 		in.Nodata = "77"
 		got, _, ok := in.result(t, op)
@@ -167,9 +170,9 @@ func TestIdleLayers(t *testing.T) {
 			return
 		}
 		for _, row := range want.rows {
-			gapsOf(got.Pixel, got.Shape).settle(row)
+			nodata.GapsOf(got.Pixel.layout(got.Shape)).Settle(row)
 		}
-		if diff := difference(got.rows, want.rows); diff != "" {
+		if diff := vectest.Difference(got.rows, want.rows); diff != "" {
 			r.Fatalf("%s on %v of %v with nodata: %s", op, in.Shape, in.Type, diff)
 		}
 	})
@@ -204,7 +207,7 @@ func TestEvenAroundHoles(t *testing.T) {
 
 // rowPicture returns a picture of one row.
 func rowPicture(p Pixel, bands int, samples ...float64) typedPicture {
-	row := aligned(len(samples) * p.Type.Bytes())
+	row := vec.Aligned(len(samples) * p.Type.Bytes())
 	for i, v := range samples {
 		p.Type.Set(row, i, v)
 	}
@@ -290,8 +293,8 @@ func TestPicksKeepBits(t *testing.T) {
 			}
 			want, _, _ := in.result(t, op)
 			in.Type, in.Alpha = kind, kind%3 == 2
-			if got, _, _ := in.result(t, op); got.Type != kind || difference(got.rows, want.rows) != "" {
-				t.Errorf("%s on %v gives %v: %s", op, kind, got.Type, difference(got.rows, want.rows))
+			if got, _, _ := in.result(t, op); got.Type != kind || vectest.Difference(got.rows, want.rows) != "" {
+				t.Errorf("%s on %v gives %v: %s", op, kind, got.Type, vectest.Difference(got.rows, want.rows))
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/vectest"
 )
 
 // adapted returns a chain for a canvas after it has been passed on in its normalised form, and its stages.
@@ -60,7 +61,7 @@ func TestEachBandEqualsThatBandAlone(t *testing.T) {
 		all := p.through(t, rapid.IntRange(1, 3).Draw(r, "threads"), stages...)
 		for band := range p.Bands(p.Shape) {
 			want, _, _ := p.band(band).result(t, op)
-			if diff := difference(all.band(band).rows, want.rows); diff != "" || all.Pixel != want.Pixel {
+			if diff := vectest.Difference(all.band(band).rows, want.rows); diff != "" || all.Pixel != want.Pixel {
 				r.Fatalf("%s, band %d of %v: %v, want %v; %s", op, band, p.Shape, all.Pixel, want.Pixel, diff)
 			}
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/rank"
+	"halorun/kernels/internal/vec"
 )
 
 var _ = register(Definition{
@@ -49,7 +51,7 @@ func (m medianFilter) Border() Border          { return BorderReplicate }
 
 // samples implements sampler. Ranks have no vector instructions.
 func (m medianFilter) samples() int {
-	if m.size > medianLargest && (m.pixel.Nodata != "" || m.pixel.Type != dtype.Uint8) {
+	if m.size > rank.MedianLargest && (m.pixel.Nodata != "" || m.pixel.Type != dtype.Uint8) {
 		return 16 * (m.size + 8)
 	}
 	if m.pixel.Nodata != "" {
@@ -61,13 +63,13 @@ func (m medianFilter) samples() int {
 // scratchBytes implements scratcher.
 func (m medianFilter) scratchBytes(in Shape) int64 {
 	n := int64(0)
-	if hasMedianNetwork(m.size) {
-		n = int64(squareSpill + 2*m.size*(m.size+2*squareRows)*in.Channels)
+	if rank.HasMedianNetwork(m.size) {
+		n = int64(rank.SquareSpill + 2*m.size*(m.size+2*rank.SquareRows)*in.Channels)
 	} else if m.pixel.Type == dtype.Uint8 {
-		n = histogramBytes(m.size, in)
+		n = rank.HistogramBytes(m.size, vec.Shape(in))
 	}
 	if n == 0 || m.pixel.Nodata != "" {
-		n += int64(ranksBytes * ranksSamples(m.size, in))
+		n += int64(rank.RanksBytes * rank.RanksSamples(m.size, vec.Shape(in)))
 	}
 	return beyondStep(n)
 }
@@ -75,21 +77,21 @@ func (m medianFilter) scratchBytes(in Shape) int64 {
 // Bind chooses a sorting network for small squares if the processor has vector instructions, else
 // histograms for 8 bits. Ranks do the rest. Missing samples need other networks, or ranks.
 func (m medianFilter) Bind(in Shape) Applier {
-	var fast Applier
-	if hasMedianNetwork(m.size) {
-		fast = newMedianNetwork(m.size, 1, m.pixel.Type, in)
+	var fast vec.Applier
+	if rank.HasMedianNetwork(m.size) {
+		fast = rank.NewMedianNetwork(m.size, 1, m.pixel.Type, vec.Shape(in))
 	} else if m.pixel.Type == dtype.Uint8 {
-		fast = newMedianHistograms(m.size, in)
+		fast = rank.NewMedianHistograms(m.size, vec.Shape(in))
 	}
 	return m.withRanks(in, 1, fast)
 }
 
 // withRanks returns the applier for the interleaved rows of depth planes. It uses ranks where fast is nil or meets holes.
-func (m medianFilter) withRanks(in Shape, depth int, fast Applier) Applier {
+func (m medianFilter) withRanks(in Shape, depth int, fast vec.Applier) Applier {
 	if fast != nil && m.pixel.Nodata == "" {
-		return fast
+		return fastPath{fast}
 	}
-	return byType(m.pixel.Type, newMedianRanks[uint8], newMedianRanks[uint16], newMedianRanks[int16], newMedianRanks[float32])(m, in, depth, fast)
+	return fastPath{vec.ByType(m.pixel.Type, rank.NewMedianRanks[uint8], rank.NewMedianRanks[uint16], rank.NewMedianRanks[int16], rank.NewMedianRanks[float32])(m.size, m.pixel.Nodata, vec.Shape(in), depth, fast)}
 }
 
 // Reference implements Op.
@@ -130,4 +132,83 @@ func lesserMedian(samples []float64) float64 {
 		slices.SortFunc(samples, func(a, b float64) int { return cmp.Or(cmp.Compare(a, b), cmp.Compare(1/a, 1/b)) })
 	}
 	return samples[middle]
+}
+
+// SortsAcross reports whether SortAcross is faster for a type than selecting the median of each column.
+func SortsAcross(t dtype.Type, rows int) bool { return t.Computes() && vec.HasAVX2() && rows <= 1024 }
+
+// SortAcross sorts each column of samples, so that rows[0] gets the least. A NaN spreads to its whole column. The rows
+// and spare have the same length, which is not 0, and may change places. The type must be one that Computes.
+func SortAcross(t dtype.Type, rows [][]byte, spare []byte) { rank.SortColumns(t, rows, spare) }
+
+// cuboidMedian is medianFilter for a window of several planes. Its fast paths are those of medianFilter. They get the rows
+// of all planes interleaved, so a window is a rectangle that moves down by one row of each plane at a time.
+type cuboidMedian struct {
+	medianFilter
+	reachZ
+}
+
+func (m cuboidMedian) Bind(in Shape) Applier      { return onePlane{m, in} }
+func (m cuboidMedian) Reference(in Planes) Planes { return m.ReferencePlanes([]Planes{in})[0] }
+
+// hasNetwork reports whether windows without missing samples are sorted with vector instructions.
+func (m cuboidMedian) hasNetwork() bool {
+	return m.size == 1 && SortsAcross(m.pixel.Type, m.depth()) || m.size == 3 && m.depth() == 3 && rank.HasMedianNetwork(3)
+}
+
+// samples implements sampler.
+func (m cuboidMedian) samples() int {
+	if m.hasNetwork() && m.pixel.Nodata == "" {
+		return 2 * m.size * m.depth()
+	}
+	return 16 * (m.size + 8) * m.depth()
+}
+
+// planesBytes implements planeKeeper.
+func (m cuboidMedian) planesBytes(in Shape, rows, _ int) int64 {
+	n := int64(m.depth()) * int64(rows*vec.SizeOf[[]byte]()+rank.SortedBytes+32*in.Channels)
+	if !m.hasNetwork() || m.pixel.Nodata != "" {
+		n += int64(m.depth()) * int64(rank.RanksBytes*rank.RanksSamples(m.size, vec.Shape(in)))
+	}
+	return n + stepBytes
+}
+
+// BindPlanes implements Volumetric.
+func (m cuboidMedian) BindPlanes(in Shape, _ int) PlanesApplier {
+	var fast vec.Applier
+	switch {
+	case m.hasNetwork() && m.size == 1:
+		fast = &rank.MedianAlongZ{Type: m.pixel.Type, Buffers: makeRows(Shape{rank.SortedBytes, m.depth() + 1, 1})}
+	case m.hasNetwork():
+		fast = rank.NewMedianNetwork(m.size, m.depth(), m.pixel.Type, vec.Shape(in))
+	}
+	return &interleaver{Applier: m.withRanks(in, m.depth(), fast), pixel: m.pixel, in: in}
+}
+
+// ReferencePlanes implements Volumetric.
+func (m cuboidMedian) ReferencePlanes(in []Planes) []Planes {
+	return referenceOfPicks(in, rank.Rectangle{Width: m.size, Height: m.size}, m.reachZ, m.pixel, lesserMedian)
+}
+
+// interleaver gives an Applier the first row of each plane, then the second, and so on. Alpha stays as it is.
+type interleaver struct {
+	Applier
+	pixel Pixel
+	in    Shape
+	rows  [][]byte
+}
+
+// ApplyPlanes implements PlanesApplier.
+func (a *interleaver) ApplyPlanes(dst [][]byte, src [][][]byte, _ int, out Rows) {
+	a.rows = a.rows[:0]
+	for y := range src[0] {
+		for _, plane := range src {
+			a.rows = append(a.rows, plane[y])
+		}
+	}
+	a.Apply(dst, a.rows, out)
+	own := src[len(src)/2][(len(src[0])-len(dst))/2:]
+	for y, row := range dst {
+		a.pixel.copyAlpha(row, own[y], a.in)
+	}
 }

@@ -2,6 +2,9 @@ package kernels
 
 import (
 	"golang.org/x/sync/errgroup"
+
+	"halorun/kernels/internal/perpixel"
+	"halorun/kernels/internal/vec"
 )
 
 // Runner applies a chain to pictures in memory, tile by tile and with several threads, as a single
@@ -172,9 +175,7 @@ func (r *Runner) each(stage int, do func(*lane, Rows) error) error {
 			n -= n % l.pipeline.block // a short block costs a large filter nearly as much as a whole one
 		}
 		g.Go(func() error {
-			if path >= isaAVX2 {
-				defer storeFenceAVX2()
-			}
+			defer perpixel.StoreFence()
 			for y := l.rows.Lo; y < l.rows.Hi; y += n {
 				if err := do(l, Rows{y, min(y+n, l.rows.Hi)}); err != nil {
 					return err
@@ -198,12 +199,5 @@ func (Alone) Any(b bool) (bool, error) { return b, nil }
 // Sum implements Peers.
 func (Alone) Sum([]int64) error { return nil }
 
-// makeRows allocates the rows of a picture.
-func makeRows(s Shape) [][]byte {
-	rows := make([][]byte, s.Height)
-	all := make([]byte, s.Height*s.RowBytes())
-	for y := range rows {
-		rows[y] = all[y*s.RowBytes():][:s.RowBytes():s.RowBytes()]
-	}
-	return rows
-}
+// makeRows allocates the rows of an image.
+func makeRows(s Shape) [][]byte { return vec.NewRows(vec.Shape(s)) }

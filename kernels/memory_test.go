@@ -1,6 +1,10 @@
 package kernels
 
-import "testing"
+import (
+	"testing"
+
+	"halorun/kernels/internal/vectest"
+)
 
 // TestRunnerAgain checks that a Runner can be used for several pictures, with any number of
 // threads.
@@ -27,7 +31,7 @@ func TestRunnerAgain(t *testing.T) {
 				if err := r.Run(got, src); err != nil {
 					t.Fatal(err)
 				}
-				if diff := difference(got, reference(t, ops, src, s)); diff != "" {
+				if diff := vectest.Difference(got, reference(t, ops, src, s)); diff != "" {
 					t.Errorf("%v, %d threads, picture %d: %s", ops, threads, picture, diff)
 				}
 			}

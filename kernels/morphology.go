@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/rank"
+	"halorun/kernels/internal/vec"
 )
 
 // Flat grey morphology with a rectangle (Serra 1982): an erosion returns the minimum of the samples
@@ -33,24 +35,14 @@ var morphologyParams = []Param{
 	sizeZParam(255),
 }
 
-// rectangle is the window of an operation in pixels. Both sides are odd.
-type rectangle struct{ width, height int }
-
 // rectangleOf returns the rectangle for the arguments of a call.
-func rectangleOf(a Args) rectangle {
-	return rectangle{cmp.Or(a.Int("width"), a.Int("size")), cmp.Or(a.Int("height"), a.Int("size"))}
+func rectangleOf(a Args) rank.Rectangle {
+	return rank.Rectangle{Width: cmp.Or(a.Int("width"), a.Int("size")), Height: cmp.Or(a.Int("height"), a.Int("size"))}
 }
-
-// side returns the number of bytes on each side of a window's middle pixel that may lie in the picture.
-func (r rectangle) side(in Shape) int { return min(r.width/2, in.Width-1) * in.Channels }
-
-// strip returns how many bytes of a row are computed at a time: the usual number, or more if most of the
-// work would be for the sides.
-func (r rectangle) strip(in Shape, usual int) int { return max(usual, wholeBlocks(4*r.side(in))) }
 
 // morphological is an erosion or a dilation.
 type morphological struct {
-	rectangle
+	rank.Rectangle
 	greatest bool
 	pixel    Pixel
 }
@@ -70,13 +62,13 @@ func sequence(a Args, steps ...bool) []Op {
 }
 
 func (m morphological) OutShape(in Shape) Shape { return in }
-func (m morphological) InRows(out Rows) Rows    { return out.Grow(m.height / 2) }
-func (m morphological) beside() int             { return m.width / 2 }
+func (m morphological) InRows(out Rows) Rows    { return out.Grow(m.Height / 2) }
+func (m morphological) beside() int             { return m.Width / 2 }
 func (m morphological) Border() Border          { return BorderReplicate }
 
 // asUpper returns the difference whose upper part is m.
 func (m morphological) asUpper() morphologicalDifference {
-	return morphologicalDifference{m.rectangle, []bool{m.greatest}, nil, m.pixel}
+	return morphologicalDifference{m.Rectangle, []bool{m.greatest}, nil, m.pixel}
 }
 
 // scratchBytes implements scratcher.
@@ -86,11 +78,11 @@ func (m morphological) Bind(in Shape) Applier {
 	if m.pixel.Nodata != "" {
 		return m.asUpper().bindGaps(in, false)
 	}
-	routines := extremeOf(m.pixel.Type, m.greatest)
-	if m.fitsRings(in) {
-		return newRectangles(m.rectangle, routines, in)
+	routines := rank.ExtremeOf(m.pixel.Type, m.greatest)
+	if m.FitsRings(m.pixel.Type, vec.Shape(in)) {
+		return fastPath{rank.NewRectangles(m.Rectangle, routines, vec.Shape(in))}
 	}
-	return newExtremes(m.rectangle, routines, in)
+	return fastPath{rank.NewExtremes(m.Rectangle, routines, vec.Shape(in))}
 }
 
 // Reference implements Op.
@@ -102,8 +94,8 @@ func (m morphological) Reference(in Planes) Planes {
 		for y := range h {
 			for x := range w {
 				best := plane.At(y, x)
-				for i := max(0, y-m.height/2); i <= min(h-1, y+m.height/2); i++ {
-					for j := max(0, x-m.width/2); j <= min(w-1, x+m.width/2); j++ {
+				for i := max(0, y-m.Height/2); i <= min(h-1, y+m.Height/2); i++ {
+					for j := max(0, x-m.Width/2); j <= min(w-1, x+m.Width/2); j++ {
 						switch v := plane.At(i, j); {
 						case isMissing(v):
 						case m.greatest:
@@ -127,7 +119,7 @@ func (m morphological) Reference(in Planes) Planes {
 // dilations (true) of the same input. The difference must never be negative. It is limited to
 // the type's range.
 type morphologicalDifference struct {
-	rectangle
+	rank.Rectangle
 	upper, lower []bool
 	pixel        Pixel
 }
@@ -145,17 +137,17 @@ func (m morphologicalDifference) OutShape(in Shape) Shape { return in }
 func (m morphologicalDifference) Border() Border          { return BorderReplicate }
 func (m morphologicalDifference) InRows(out Rows) Rows    { return out.Grow(m.reach()) }
 func (m morphologicalDifference) beside() int {
-	return m.width / 2 * max(len(m.upper), len(m.lower))
+	return m.Width / 2 * max(len(m.upper), len(m.lower))
 }
 
-func (m morphologicalDifference) reach() int { return m.height / 2 * max(len(m.upper), len(m.lower)) }
+func (m morphologicalDifference) reach() int { return m.Height / 2 * max(len(m.upper), len(m.lower)) }
 
 // Reference implements Op.
 func (m morphologicalDifference) Reference(in Planes) Planes {
 	after := func(steps []bool) Planes {
 		out := in
 		for _, greatest := range steps {
-			out = morphological{m.rectangle, greatest, m.pixel}.Reference(out)
+			out = morphological{m.Rectangle, greatest, m.pixel}.Reference(out)
 		}
 		return out
 	}
@@ -172,7 +164,7 @@ func (m morphologicalDifference) Reference(in Planes) Planes {
 // referenceOfDifference returns the function that subtracts two samples.
 func referenceOfDifference(p Pixel) func(upper, lower float64) float64 {
 	missing, isMissing := holesOf(p)
-	valid := byType(p.Type, validResult[uint8], validResult[uint16], validResult[int16], validResult[float32])
+	valid := vec.ByType(p.Type, validResult[uint8], validResult[uint16], validResult[int16], validResult[float32])
 	return func(upper, lower float64) float64 {
 		if isMissing(upper) {
 			return missing
@@ -186,11 +178,11 @@ func (m morphologicalDifference) scratchBytes(in Shape) int64 {
 	if m.pixel.Nodata != "" {
 		return m.gapBytes(in)
 	}
-	strip := min(m.strip(in, extremeStrip), in.RowBytes()) + 2*m.side(in)
+	strip := min(m.Strip(vec.Shape(in), rank.ExtremeStrip), in.RowBytes()) + 2*m.Side(vec.Shape(in))
 	steps := len(m.upper) + len(m.lower)
-	n := int64(steps*(extremeBlock+2)) * int64(strip) // the lines of extremes
+	n := int64(steps*(rank.ExtremeBlock+2)) * int64(strip) // the lines of extremes
 	if steps > 1 {
-		n += int64(m.keptRows(in)) * int64(stride(in.RowBytes()))
+		n += int64(m.keptRows(in)) * int64(vec.Stride(in.RowBytes()))
 	}
 	return beyondStep(n)
 }
@@ -208,10 +200,10 @@ func (m morphologicalDifference) Bind(in Shape) Applier {
 
 // block returns how many rows are computed at a time.
 func (m morphologicalDifference) block(in Shape) int {
-	if m.height <= fewRows || (morphological{m.rectangle, erosion, m.pixel}).fitsRings(in) {
-		return min(squareRows, in.Height)
+	if m.Height <= rank.FewRows || m.FitsRings(m.pixel.Type, vec.Shape(in)) {
+		return min(rank.SquareRows, in.Height)
 	}
-	return min(extremeBlock, in.Height)
+	return min(rank.ExtremeBlock, in.Height)
 }
 
 // keptRows returns the number of rows in both extremesChains.
@@ -219,7 +211,7 @@ func (m morphologicalDifference) keptRows(in Shape) int {
 	if max(len(m.upper), len(m.lower)) == 1 {
 		return 2 * m.block(in)
 	}
-	inner := min(m.block(in)+m.height-1, in.Height)
+	inner := min(m.block(in)+m.Height-1, in.Height)
 	if in.RowBytes() <= shortRow {
 		inner *= 2 // see window.extend
 	}
@@ -242,56 +234,8 @@ func (d *differenceApplier) Apply(dst, src [][]byte, out Rows) {
 		rows := Rows{out.Lo + y, min(out.Lo+y+d.block, out.Hi)}
 		upper, lower := d.upper.apply(src[y:], rows), d.lower.apply(src[y:], rows)
 		for i := range rows.Len() {
-			subtractRows(d.kind, dst[y+i], upper[i], lower[i], d.uncached)
+			rank.SubtractRows(d.kind, dst[y+i], upper[i], lower[i], d.uncached)
 		}
-	}
-}
-
-// subtractRows computes a − b for each sample. No sample of a may be less than that of b.
-func subtractRows(t dtype.Type, dst, a, b []byte, uncached bool) {
-	const most = 1 << 18 // assembly cannot be preempted
-	for ; len(dst) > 2*most; dst, a, b = dst[most:], a[most:], b[most:] {
-		subtractRows(t, dst[:most], a, b, uncached)
-	}
-	n := len(dst)
-	uncached = uncached && n%squareBlock == 0 && beginLines(&dst[0])
-	switch {
-	case path >= isaAVX512:
-		byType(t, subtractRowsAVX512, subtractRowsUint16AVX512, subtractRowsInt16AVX512, subtractRowsFloat32AVX512)(&dst[0], at(a, 0, n), at(b, 0, n), n, uncached)
-	case path >= isaAVX2 && n >= 32:
-		byType(t, subtractRowsAVX2, subtractRowsUint16AVX2, subtractRowsInt16AVX2, subtractRowsFloat32AVX2)(&dst[0], at(a, 0, n), at(b, 0, n), n, uncached)
-	default:
-		byType(t, subtractBytes, subtractSamples[uint16], subtractSamples[int16], subtractSamples[float32])(dst, a, b)
-	}
-}
-
-// subtractSamples is the portable subtractRows. dst may be a. Where a is less than b, only that result is
-// undefined.
-func subtractSamples[T sample](dst, a, b []byte) {
-	to := typed[T](dst)
-	upper, lower := typed[T](a)[:len(to)], typed[T](b)[:len(to)]
-	_, most := dtype.Of[T]().Range()
-	for i := range to {
-		switch v := upper[i] - lower[i]; {
-		case v != v:
-			to[i] = T(oneNaN(float32(v)))
-		case v < 0: // an int16 has overflowed
-			to[i] = T(most)
-		default:
-			to[i] = v
-		}
-	}
-}
-
-// subtractBytes is the portable subtractRows for 8 bits.
-func subtractBytes(dst, a, b []byte) {
-	n := len(dst)
-	to, pa, pb := at(dst, 0, n), at(a, 0, n), at(b, 0, n)
-	for i := 0; i+wordsz <= n; i += wordsz {
-		store(to, i, load(pa, i)-load(pb, i)) // so no byte borrows from the next
-	}
-	for i := n / wordsz * wordsz; i < n; i++ {
-		dst[i] = a[i] - b[i]
 	}
 }
 
@@ -309,14 +253,14 @@ type extremesChain struct {
 
 // chain returns the extremesChain for the upper or the lower part.
 func (m morphologicalDifference) chain(steps []bool, in Shape) *extremesChain {
-	c := &extremesChain{half: m.height / 2, reach: m.reach()}
+	c := &extremesChain{half: m.Height / 2, reach: m.reach()}
 	for _, greatest := range steps {
-		c.steps = append(c.steps, morphological{m.rectangle, greatest, m.pixel}.Bind(in))
+		c.steps = append(c.steps, morphological{m.Rectangle, greatest, m.pixel}.Bind(in))
 	}
 	if len(steps) > 0 {
 		c.result = makeRows(Shape{in.Width, m.block(in), in.Channels})
 	}
-	c.inner = window{puller: puller{height: in.Height, fill: c.first}, stride: stride(in.RowBytes()), rowBytes: in.RowBytes()}
+	c.inner = window{puller: puller{height: in.Height, fill: c.first}, stride: vec.Stride(in.RowBytes()), rowBytes: in.RowBytes()}
 	return c
 }
 

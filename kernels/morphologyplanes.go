@@ -1,6 +1,12 @@
 package kernels
 
-import "slices"
+import (
+	"slices"
+
+	"halorun/kernels/internal/nodata"
+	"halorun/kernels/internal/rank"
+	"halorun/kernels/internal/vec"
+)
 
 // cuboidExtreme is morphological for a window of several planes. It takes the extremes along z, and then those within
 // the plane. Alpha stays as it is.
@@ -14,7 +20,7 @@ func (m cuboidExtreme) Reference(in Planes) Planes { return m.ReferencePlanes([]
 
 // samples implements sampler. Missing samples are replaced without vector instructions.
 func (m cuboidExtreme) samples() int {
-	return m.height + 1 + m.depth()*(1+7*oneIf(m.pixel.Nodata != ""))
+	return m.Height + 1 + m.depth()*(1+7*vec.OneIf(m.pixel.Nodata != ""))
 }
 
 // within returns the stage for the extremes within a plane, whose samples are all valid.
@@ -27,9 +33,9 @@ func (m cuboidExtreme) planesBytes(in Shape, _, _ int) int64 {
 
 // BindPlanes implements Volumetric.
 func (m cuboidExtreme) BindPlanes(in Shape, _ int) PlanesApplier {
-	a := &cuboidExtremeApplier{pixel: m.pixel, in: in, routines: extremeOf(m.pixel.Type, m.greatest), holes: newHoleFiller(m.pixel, in)}
+	a := &cuboidExtremeApplier{pixel: m.pixel, in: in, routines: rank.ExtremeOf(m.pixel.Type, m.greatest), holes: newHoleFiller(m.pixel, in)}
 	least, most := m.pixel.Type.Range()
-	a.loser, a.spare = most, aligned(in.RowBytes())
+	a.loser, a.spare = most, vec.Aligned(in.RowBytes())
 	if m.greatest {
 		a.loser = least
 	}
@@ -43,13 +49,13 @@ func (m cuboidExtreme) ReferencePlanes(in []Planes) []Planes {
 	if m.greatest {
 		pick = slices.Max
 	}
-	return referenceOfPicks(in, m.rectangle, m.reachZ, m.pixel, pick)
+	return referenceOfPicks(in, m.Rectangle, m.reachZ, m.pixel, pick)
 }
 
 type cuboidExtremeApplier struct {
 	pixel    Pixel
 	in       Shape
-	routines *extremeRoutines
+	routines *rank.ExtremeRoutines
 	holes    holeFiller
 	loser    float64 // the value that never wins
 	pipeline *Pipeline
@@ -75,12 +81,12 @@ func (a *cuboidExtremeApplier) alongZ(dst []byte, planes [][]byte) {
 	a.rows = a.rows[:0]
 	for _, row := range planes {
 		if !a.holes.in(row) {
-			a.rows = append(a.rows, at(row, 0, n))
+			a.rows = append(a.rows, vec.At(row, 0, n))
 		}
 	}
 	started := len(a.rows) > 0
 	if started {
-		a.routines.ofRows(&dst[0], a.rows, n)
+		a.routines.OfRows(&dst[0], a.rows, n)
 	}
 	if len(a.rows) == len(planes) {
 		return
@@ -95,13 +101,13 @@ func (a *cuboidExtremeApplier) alongZ(dst []byte, planes [][]byte) {
 			copy(dst, a.spare)
 		}
 		a.rows, started = append(a.rows[:0], &dst[0], &a.spare[0]), true
-		a.routines.ofRows(&dst[0], a.rows, n)
+		a.routines.OfRows(&dst[0], a.rows, n)
 	}
 }
 
 // holeFiller finds and replaces missing samples. Without nodata, its fields are zero.
 type holeFiller struct {
-	gaps    gaps
+	gaps    nodata.Gaps
 	missing float64
 	fill    func(dst, src []byte, value float64) // writes the value where src is missing
 }
@@ -111,12 +117,14 @@ func newHoleFiller(p Pixel, in Shape) holeFiller {
 	if !ok {
 		return holeFiller{}
 	}
-	fill := byType(p.Type, fillHoles[uint8], fillHoles[uint16], fillHoles[int16], fillHoles[float32])
-	return holeFiller{gapsOf(p, in), missing, func(dst, src []byte, value float64) { fill(dst, src, missing, value) }}
+	fill := vec.ByType(p.Type, nodata.FillHoles[uint8], nodata.FillHoles[uint16], nodata.FillHoles[int16], nodata.FillHoles[float32])
+	return holeFiller{nodata.GapsOf(p.layout(in)), missing, func(dst, src []byte, value float64) { fill(dst, src, missing, value) }}
 }
 
 // in reports whether a row has missing samples.
-func (h holeFiller) in(row []byte) bool { return h.gaps != nil && h.gaps.find(row)&foundMissing != 0 }
+func (h holeFiller) in(row []byte) bool {
+	return h.gaps != nil && h.gaps.Find(row)&nodata.FoundMissing != 0
+}
 
 // restore makes dst missing where src is.
 func (h holeFiller) restore(dst, src []byte) {
@@ -141,7 +149,7 @@ func (m cuboidDifference) Reference(in Planes) Planes { return m.ReferencePlanes
 func (m cuboidDifference) samples() int               { return 1 + 2*m.extreme(erosion).samples() }
 
 func (m cuboidDifference) extreme(greatest bool) cuboidExtreme {
-	return cuboidExtreme{morphological{m.rectangle, greatest, m.pixel}, m.step}
+	return cuboidExtreme{morphological{m.Rectangle, greatest, m.pixel}, m.step}
 }
 
 // planesBytes implements planeKeeper. Every difference has two steps.
@@ -192,9 +200,9 @@ type cuboidDifferenceApplier struct {
 func (a *cuboidDifferenceApplier) ApplyPlanes(dst [][]byte, src [][][]byte, z int, out Rows) {
 	upper, lower := a.upper.apply(src, z, out), a.lower.apply(src, z, out)
 	for i, row := range dst {
-		subtractRows(a.pixel.Type, row, upper[i], lower[i], false)
+		rank.SubtractRows(a.pixel.Type, row, upper[i], lower[i], false)
 		if a.holes.gaps != nil {
-			a.holes.gaps.settle(row)
+			a.holes.gaps.Settle(row)
 		}
 		a.holes.restore(row, upper[i])
 		a.pixel.copyAlpha(row, upper[i], a.in)
@@ -229,7 +237,7 @@ func (c *cuboidChain) apply(src [][][]byte, z int, out Rows) [][]byte {
 // first returns the input of the second step. The first step has no results outside the volume, so those at its faces
 // replace them.
 func (c *cuboidChain) first(src [][][]byte, z int, out Rows) (window [][][]byte) {
-	side, planes := c.of.height/2, c.of.step.InPlanes(z, 0)
+	side, planes := c.of.Height/2, c.of.step.InPlanes(z, 0)
 	rows := out.Grow(side).Clamp(c.in.Height)
 	c.inner.begin(z, out, planes.Lo)
 	for k := planes.Lo; k < planes.Hi; k++ {

@@ -6,6 +6,11 @@ import (
 	"slices"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/canny"
+	"halorun/kernels/internal/convolve"
+	"halorun/kernels/internal/nodata"
+	"halorun/kernels/internal/resize"
+	"halorun/kernels/internal/vec"
 )
 
 // nodataRule is the layering for missing samples. A result that has none near it comes from the first
@@ -25,11 +30,11 @@ func withNodata(in Shape, p Pixel, def *Definition, ownAlpha bool, ops []Op) (op
 	l, rule := &layered{in: in, from: p}, &nodataRule{}
 	l.rule = rule
 	if r, ok := ops[0].(*resampling); ok {
-		rule.resampling, l.average = r, &average{gain: 1, light: r.light}
+		rule.resampling, l.Average = r, &convolve.Average{Gain: 1, Light: r.light}
 	} else if len(ops) == 1 {
-		l.average = positiveAverageOf(ops[0], p)
+		l.Average = positiveAverageOf(ops[0], p)
 	}
-	for n = 1; l.average == nil && n < len(ops) && !isGlobal(ops[n-1]); n++ {
+	for n = 1; l.Average == nil && n < len(ops) && !isGlobal(ops[n-1]); n++ {
 		if _, fits := ops[n].(Fitted); fits {
 			break
 		}
@@ -56,13 +61,13 @@ func withNodata(in Shape, p Pixel, def *Definition, ownAlpha bool, ops []Op) (op
 	l.out, l.to = l.plain.Out, l.plain.OutPixel
 	bands := p.Bands(in)
 	rule.marks, rule.mixes = l.to.Nodata, (def.colours || def.eachBand) && !ownAlpha || l.to.Bands(l.out) != bands
-	if l.average != nil {
+	if l.Average != nil {
 		l.averages, _ = rule.second(l, Rows{0, l.out.Width})
 	}
 	if !global {
 		return l, n, nil
 	}
-	if l.to.Type != p.Type || p.nodataBeside(white) != "" { // edges needs 0 and white
+	if l.to.Type != p.Type || p.nodataBeside(vec.White) != "" { // edges needs 0 and white
 		l.to.Nodata = "128"
 	}
 	final, _ := dtype.GapOf[uint8](l.to.Nodata)
@@ -80,17 +85,17 @@ func isGlobal(op Op) bool {
 }
 
 // positiveAverageOf is averageOf for kernels without negative entries.
-func positiveAverageOf(op Op, p Pixel) *average {
+func positiveAverageOf(op Op, p Pixel) *convolve.Average {
 	a := averageOf(op, p)
-	if a == nil || len(a.terms) == 1 && slices.Min(a.terms[0].column) >= 0 && slices.Min(a.terms[0].row) >= 0 {
+	if a == nil || len(a.Terms) == 1 && slices.Min(a.Terms[0].Column) >= 0 && slices.Min(a.Terms[0].Row) >= 0 {
 		return a
 	}
-	noise := 1e-10 * absoluteSumOf(a.terms)
-	for i := range a.terms[0].column {
-		for j := range a.terms[0].row {
+	noise := 1e-10 * convolve.AbsoluteSumOf(a.Terms)
+	for i := range a.Terms[0].Column {
+		for j := range a.Terms[0].Row {
 			entry := 0.0
-			for _, t := range a.terms {
-				entry += float64(t.column[i] * t.row[j])
+			for _, t := range a.Terms {
+				entry += float64(t.Column[i] * t.Row[j])
 			}
 			if entry < -noise {
 				return nil
@@ -105,32 +110,33 @@ func positiveAverageOf(op Op, p Pixel) *average {
 func (r *nodataRule) second(l *layered, out Rows) (s Stage, in Rows) {
 	bands := 2 * l.from.Bands(l.in)
 	if r.resampling == nil {
-		f := floatFilter{l.terms}
+		f := floatFilter{l.Terms}
 		in = out.Grow(f.beside()).Clamp(l.in.Width)
 		return floatStage(Shape{Width: in.Len(), Height: l.in.Height}, bands, f), in
 	}
 	sides := r.resampling.sides()
-	columns, in := sides[0].weights.part(out)
-	ops := []Op{newFloatAcross[float32](columns, bands), newFloatDown[float32](sides[1].weights, bands, sumOrder{})}
+	columns, read := sides[0].weights.Part(vec.Span(out))
+	in = Rows(read)
+	ops := bothPasses(resize.FloatHorizontal[float32](columns, bands), resize.FloatVertical[float32](sides[1].weights, bands, resize.SumOrder{}))
 	return floatStage(Shape{Width: in.Len(), Height: l.in.Height}, bands, ops...), in
 }
 
 // footprint gives, for a column or row of the result, those of the input that are near it, and those
 // that it covers.
-type footprint struct{ near, covered func(i int) Rows }
+type footprint struct{ near, covered func(i int) vec.Span }
 
 // footprints returns those of columns and of rows.
 func (r *nodataRule) footprints(l *layered) (columns, rows footprint) {
-	one := func(i int) Rows { return Rows{i, i + 1} }
+	one := func(i int) vec.Span { return vec.Span{Lo: i, Hi: i + 1} }
 	if r.resampling != nil {
 		of := func(s side) footprint {
-			return footprint{func(i int) Rows { return s.near.reach(one(i)) }, s.near.covered}
+			return footprint{func(i int) vec.Span { return s.near.Reach(one(i)) }, s.near.Covered}
 		}
 		return of(r.resampling.sides()[0]), of(r.resampling.sides()[1])
 	}
 	reach := r.reach(l)
-	return footprint{func(x int) Rows { return one(x).Grow(reach).Clamp(l.in.Width) }, one},
-		footprint{func(y int) Rows { return l.plain.InRows(one(y)) }, one}
+	return footprint{func(x int) vec.Span { return one(x).Grow(reach).Clamp(l.in.Width) }, one},
+		footprint{func(y int) vec.Span { return vec.Span(l.plain.InRows(Rows{y, y + 1})) }, one}
 }
 
 // reach returns how many columns on each side are near a pixel, for ops that keep the size.
@@ -148,17 +154,17 @@ func (r *nodataRule) reach(l *layered) (reach int) {
 // leastWeight is the share of all weights below which valid samples do not count. The terms of a kernel
 // add up to its zeros only approximately.
 func (r *nodataRule) leastWeight(l *layered) float64 {
-	if len(l.terms) > 1 {
-		return 1e-10 * absoluteSumOf(l.terms)
+	if len(l.Terms) > 1 {
+		return 1e-10 * convolve.AbsoluteSumOf(l.Terms)
 	}
 	return 0
 }
 
 func (r *nodataRule) reference(l *layered, in Planes) Planes {
-	from, to := gapsOf(l.from, l.in), gapsOf(l.to, l.out)
+	from, to := nodata.GapsOf(l.from.layout(l.in)), nodata.GapsOf(l.to.layout(l.out))
 	bands, t := l.from.Bands(l.in), l.from.Type
 	columns, rows := r.footprints(l)
-	count := func(xs, ys Rows, bands Planes) (missing int) {
+	count := func(xs, ys vec.Span, bands Planes) (missing int) {
 		for _, band := range bands {
 			for y := ys.Lo; y < ys.Hi; y++ {
 				for _, v := range band.RawRowView(y)[xs.Lo:xs.Hi] {
@@ -172,13 +178,13 @@ func (r *nodataRule) reference(l *layered, in Planes) Planes {
 	}
 	// This is too generous for edges: it lets the rim of a hole make weak edges count.
 	plain := l.plain.reference(planesFrom(l.in, t, func(y int, row []byte) {
-		from.blank(row, in.row(y, t))
+		from.Blank(row, in.row(y, t))
 	}))
 	var sums Planes
-	if l.average != nil {
+	if l.Average != nil {
 		used := Rows{Hi: l.averages.In.Width} // resize:pixel may leave out the last columns
 		sums = l.averages.reference(planesFrom(l.averages.In, dtype.Float32, func(y int, row []byte) {
-			from.weigh(typed[float32](row), pixelsOf(in.row(y, t), used, l.in), l.light)
+			from.Weigh(typed[float32](row), pixelsOf(in.row(y, t), used, l.in), l.Light)
 		}))
 	}
 	return planesFrom(l.out, l.to.Type, func(y int, row []byte) {
@@ -191,13 +197,13 @@ func (r *nodataRule) reference(l *layered, in Planes) Planes {
 				}
 				v, xs, ys := math.NaN(), columns.covered(x), rows.covered(y)
 				switch {
-				case l.average != nil && count(xs, ys, in[c:c+1]) == xs.Len()*ys.Len():
+				case l.Average != nil && count(xs, ys, in[c:c+1]) == xs.Len()*ys.Len():
 				case count(columns.near(x), rows.near(y), sources) == 0:
 					v = plain[c].At(y, x)
-				case l.average != nil && sums[2*c+1].At(y, x) > r.leastWeight(l):
-					v = l.result(in[c].At(ys.Lo, xs.Lo), sums[2*c].At(y, x)/sums[2*c+1].At(y, x))
+				case l.Average != nil && sums[2*c+1].At(y, x) > r.leastWeight(l):
+					v = l.Result(in[c].At(ys.Lo, xs.Lo), sums[2*c].At(y, x)/sums[2*c+1].At(y, x))
 				}
-				to.put(row, x*len(plain)+c, v)
+				to.Put(row, x*len(plain)+c, v)
 			}
 		}
 	})
@@ -215,7 +221,7 @@ func (labelParts) split(labels, missing, row []byte) {
 	for x, v := range row {
 		labels[x], missing[x] = v, 0
 		if v == labelMissing {
-			labels[x], missing[x] = labelNone, 1
+			labels[x], missing[x] = canny.None, 1
 		}
 	}
 }
@@ -231,4 +237,23 @@ func (p labelParts) join(row, labels, missing []byte, final bool) {
 			row[x] = gap.Value
 		}
 	}
+}
+
+// layout describes the rows of an image of shape s for package nodata.
+func (p Pixel) layout(s Shape) nodata.Layout {
+	return nodata.Layout{Type: p.Type, Nodata: p.Nodata, Width: s.Width, Bands: p.Bands(s), Alpha: p.Alpha}
+}
+
+// holesOf returns the value of missing samples for the reference, and the function that recognises them.
+func holesOf(p Pixel) (missing float64, isMissing func(v float64) bool) {
+	missing, ok := p.Nodata.In(p.Type)
+	return missing, func(v float64) bool { return ok && (v == missing || v != v) }
+}
+
+// validResult is Gap.Valid for the reference.
+func validResult[T sample](n dtype.Nodata, v float64) float64 {
+	if gap, ok := dtype.GapOf[T](n); ok {
+		return float64(gap.Valid(T(v)))
+	}
+	return v
 }

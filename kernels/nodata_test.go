@@ -8,12 +8,14 @@ import (
 
 	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/vec"
+	"halorun/kernels/internal/vectest"
 	"halorun/kernels/simd"
 )
 
 // punched returns noise in which the given share of samples is missing. A slanted band is missing, too.
 func punched(rng *rand.Rand, s Shape, pixel Pixel, share float64) typedPicture {
-	p := typedPicture{s, pixel, noisy(rng, s)}
+	p := typedPicture{s, pixel, vectest.Noisy(rng, vec.Shape(s))}
 	missing, _ := pixel.Nodata.In(pixel.Type)
 	for y, row := range p.rows {
 		for i := range len(row) / p.Type.Bytes() {
@@ -56,7 +58,7 @@ func TestIslands(t *testing.T) {
 			reads := l.InRows(out)
 			apply.Apply(got[out.Lo:out.Hi], in.rows[reads.Lo:reads.Hi], out)
 		}
-		if diff := difference(got, want); diff != "" {
+		if diff := vectest.Difference(got, want); diff != "" {
 			t.Errorf("%s on %v: %s", op, pixel.Type, diff)
 		}
 	}
@@ -86,28 +88,28 @@ func TestScatteredHoles(t *testing.T) {
 			}
 		}
 	}
-	defer func(p isa) { path = p }(path)
+	defer func(p simd.Path) { vec.Path = p }(vec.Path)
 	rng := rand.New(rand.NewPCG(12, 12))
 	for _, c := range testsample.Cover(t, all, func(c test) []string {
 		return []string{c.op, fmt.Sprint(c.op[:1], c.pixel), fmt.Sprint(c.op[:1], c.shape.Width)}
 	}) {
 		in := punched(rng, Shape{c.shape.Width, c.shape.Height, c.shape.Channels * c.pixel.Type.Bytes()}, c.pixel, math.Pow(0.1, 3*rng.Float64()))
 		var want [][]byte
-		for _, path = range simd.Available() {
+		for _, vec.Path = range simd.Available() {
 			got, stages, ok := in.result(t, c.op)
 			if !ok {
 				break
 			}
 			if want == nil && isExact(stages...) {
 				if err := in.checkSteps(t, stages); err != nil {
-					t.Errorf("%+v with %v: %v", c, path, err)
+					t.Errorf("%+v with %v: %v", c, vec.Path, err)
 				}
 			}
 			if want == nil {
 				want = in.through(t, 3, stages...).rows
 			}
-			if diff := difference(got.rows, want); diff != "" {
-				t.Errorf("%+v with %v: %s", c, path, diff)
+			if diff := vectest.Difference(got.rows, want); diff != "" {
+				t.Errorf("%+v with %v: %s", c, vec.Path, diff)
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/vec"
 )
 
 // stagesFor returns the stages of a chain that has been passed on in its normalised form.
@@ -67,7 +68,7 @@ func TestNotices(t *testing.T) {
 func watchedRow(t *testing.T, ops string, p Pixel, labels bool, samples ...float64) (result []float64, found Findings) {
 	t.Helper()
 	const repeats = 64 // for the vector instructions
-	row := aligned(repeats * len(samples) * p.Type.Bytes())
+	row := vec.Aligned(repeats * len(samples) * p.Type.Bytes())
 	for i, v := range slices.Repeat(samples, repeats) {
 		p.Type.Set(row, i, v)
 	}
@@ -82,7 +83,7 @@ func watchedRow(t *testing.T, ops string, p Pixel, labels bool, samples ...float
 		t.Fatal(err)
 	}
 	s := stages[0]
-	pipeline, out := NewPipelineOver(s, func(int) []byte { return row }), aligned(s.Out.RowBytes())
+	pipeline, out := NewPipelineOver(s, func(int) []byte { return row }), vec.Aligned(s.Out.RowBytes())
 	var w Watcher
 	w.Watch(pipeline)
 	if err := pipeline.Run(Rows{0, 1}, [][]byte{out}); err != nil {

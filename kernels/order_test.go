@@ -5,24 +5,19 @@ import (
 	"math"
 	"math/rand/v2"
 	"runtime"
-	"slices"
 	"testing"
 
 	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/vec"
+	"halorun/kernels/internal/vectest"
 	"halorun/kernels/simd"
-	"halorun/kernels/simd/simdtest"
 )
 
-// awkwardFloats are the bits of both zeros, infinities, denormal and greatest numbers, and NaNs of all kinds.
-var awkwardFloats = []uint32{
-	0, 1 << 31, 0x7f800000, 0xff800000, 1, 1<<31 | 1, 0x7f7fffff, 0xff7fffff, dtype.NaNBits, 0xffc00000, 0x7f800001, 0xff800001, 0xffffffff,
-}
-
 // awkwardPicture has noise over the type's range, and mostly zeros in its first rows. Floats include
-// awkwardFloats. With nodata, single samples and a corner are missing.
+// vectest.AwkwardFloats. With nodata, single samples and a corner are missing.
 func awkwardPicture(rng *rand.Rand, s Shape, pixel Pixel) typedPicture {
-	p := typedPicture{s, pixel, noisy(rng, s)}
+	p := typedPicture{s, pixel, vectest.Noisy(rng, vec.Shape(s))}
 	missing, gaps := pixel.Nodata.In(pixel.Type)
 	for y, row := range p.rows {
 		for i := range len(row) / p.Type.Bytes() {
@@ -32,7 +27,7 @@ func awkwardPicture(rng *rand.Rand, s Shape, pixel Pixel) typedPicture {
 			case y < 3 && rng.IntN(5) > 0:
 				p.Type.Set(row, i, math.Copysign(0, rng.Float64()-0.5))
 			case p.Type.IsFloat() && rng.IntN(60) == 0:
-				typed[uint32](row)[i] = awkwardFloats[rng.IntN(len(awkwardFloats))]
+				typed[uint32](row)[i] = vectest.AwkwardFloats[rng.IntN(len(vectest.AwkwardFloats))]
 			case p.Type.IsFloat():
 				typed[float32](row)[i] = float32(rng.NormFloat64())
 			}
@@ -66,7 +61,7 @@ func TestOrderBits(t *testing.T) {
 			}
 		}
 	}
-	defer func(p isa) { path = p }(path)
+	defer func(p simd.Path) { vec.Path = p }(vec.Path)
 	rng := rand.New(rand.NewPCG(11, 11))
 	for _, c := range testsample.Cover(t, all, func(c test) []string {
 		if testing.Short() {
@@ -89,9 +84,9 @@ func TestOrderBits(t *testing.T) {
 				stages[0].OutPixel.Type.Set(row, i, planes[i%len(planes)].At(y, i/len(planes)))
 			}
 		}
-		for _, path = range simd.Available() {
-			if diff := difference(in.through(t, 1+rng.IntN(3), stages...).rows, want); diff != "" {
-				t.Errorf("%+v with %v: %s", c, path, diff)
+		for _, vec.Path = range simd.Available() {
+			if diff := vectest.Difference(in.through(t, 1+rng.IntN(3), stages...).rows, want); diff != "" {
+				t.Errorf("%+v with %v: %s", c, vec.Path, diff)
 			}
 		}
 	}
@@ -126,7 +121,7 @@ func TestOrderRules(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := difference(in.through(t, 1, stages...).rows, picture(c.want).rows); diff != "" {
+		if diff := vectest.Difference(in.through(t, 1, stages...).rows, picture(c.want).rows); diff != "" {
 			t.Errorf("%s of %v with %+v: %s", c.op, c.in, c.pixel, diff)
 		}
 	}
@@ -150,100 +145,4 @@ func TestOrderMemory(t *testing.T) {
 			}
 		}
 	}
-}
-
-// TestSquares compares the routines for small squares with sorted samples. It checks that nothing beyond
-// the margins is read, and nothing beyond the results is written.
-func TestSquares(t *testing.T) {
-	defer func(p isa) { path = p }(path)
-	rng := rand.New(rand.NewPCG(10, 10))
-	eachVectorPath(t, func(t *testing.T, by isa) {
-		path = by
-		for i := range 3 * 3 * 8 {
-			size, channels, kind := 3+i%3*2, []int{1, 3, 32}[i/3%3], min(dtype.Type(i/9), dtype.Float32)
-			channels *= kind.Bytes()
-			routine, rank := medianRoutine(size, 1, kind, channels), size*size/2
-			s, n := newSmallSquares(routine, rectangle{size, size}, 1, channels), squareBlock*(1+rng.IntN(3))
-			dst := make([][]byte, 1+rng.IntN(2*squareRows))
-			src, plain := make([][]byte, len(dst)+size-1), rng.IntN((n+2*s.margin)/4)
-			for y := range src {
-				src[y] = simdtest.Fenced(t, n+2*s.margin, y%2 == 0)
-				for x := range len(src[y]) / kind.Bytes() {
-					kind.Set(src[y], x, (rng.Float64()*1.5-0.5)*kind.White())
-				}
-				if kind.IsFloat() {
-					makePlain(typed[uint32](src[y]), plain)
-				}
-			}
-			for y := range dst {
-				dst[y] = simdtest.Fenced(t, n, y%2 == 0)
-			}
-			s.apply(dst, 0, src, s.margin, n)
-			for y, row := range dst {
-				for x := 0; x < n; x += kind.Bytes() {
-					var square []float64
-					for j := range size * size {
-						square = append(square, kind.At(src[y+j/size][s.margin+x+(j%size-size/2)*channels:], 0))
-					}
-					slices.Sort(square)
-					if kind.At(row[x:], 0) != square[rank] {
-						t.Fatalf("rank %d of %d² %v, %d bytes a pixel: wrong at row %d, byte %d", rank, size, kind, channels, y, x)
-					}
-				}
-			}
-		}
-	})
-}
-
-// makePlain makes the first n floats of a row numbers from 0 to infinity, for which routines have a loop of their
-// own. Of the others, few stay NaN, or nearly all results would be.
-func makePlain(row []uint32, n int) {
-	const infinity = 0x7f800000
-	for x, bits := range row {
-		if x < n || bits&math.MaxInt32 > infinity && x%8 > 0 {
-			row[x] = min(bits&math.MaxInt32, infinity)
-		}
-	}
-}
-
-// Rectangles have the bits of the portable path: with rows longer than the rings, with and without a rest, and
-// past the cache. Nothing beyond the rows is read or written.
-func TestRectangles(t *testing.T) {
-	defer func(p isa) { path = p }(path)
-	rng := rand.New(rand.NewPCG(12, 12))
-	eachVectorPath(t, func(t *testing.T, by isa) {
-		for i := range 64 {
-			pixel, bands := Pixel{Type: dtype.Type(i % 4)}, 1+rng.IntN(4)
-			channels := bands * pixel.Type.Bytes()
-			window := rectangle{1 + 2*rng.IntN(1+min(ringMargin/channels, 4<<rng.IntN(7))), 3 + 2*rng.IntN(10)}
-			m := morphological{window, i/4%2 == 1, pixel}
-			in := Shape{(2*ringMargin+squareBlock+rng.IntN(2*ringBytes))/channels + 1, window.height + rng.IntN(2*squareRows), channels}
-			if i/8%2 == 1 {
-				in.Width = wholeBlocks(in.Width)
-			}
-			src := awkwardPicture(rng, in, pixel).rows
-			want := makeRows(Shape{in.Width, in.Height - window.height + 1, channels})
-			got, plain := make([][]byte, len(want)), rng.IntN(in.Width*bands*5/4)
-			for y, row := range src {
-				if pixel.Type.IsFloat() {
-					makePlain(typed[uint32](row), plain)
-				}
-				src[y] = simdtest.Fenced(t, len(row), y%2 == 0)
-				copy(src[y], row)
-			}
-			for y := range got {
-				got[y] = simdtest.Fenced(t, in.RowBytes(), y%2 == 0)
-			}
-			path = isaGo
-			m.Bind(in).Apply(want, src, Rows{})
-			path = by
-			r := m.Bind(in).(*rectangles)
-			r.uncached = i/16%2 == 1
-			r.Apply(got, src, Rows{})
-			diff := difference(got, want)
-			if diff != "" {
-				t.Fatalf("%+v of %+v: %s", m, in, diff)
-			}
-		}
-	})
 }

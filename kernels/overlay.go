@@ -1,12 +1,24 @@
 package kernels
 
 import (
+	"bytes"
+	"encoding/base64"
 	"errors"
+	"fmt"
 	"image"
+	"image/color"
+	_ "image/jpeg" // formats of the laid picture
+	_ "image/png"
 	"math"
+	"slices"
 	"strings"
 
+	"halorun/internal/codec/icc"
+	"halorun/internal/codec/jpeg"
+	"halorun/internal/codec/png"
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/perpixel"
+	"halorun/kernels/internal/vec"
 )
 
 var _ = register(Definition{
@@ -75,7 +87,7 @@ func (o *overlay) Bind(Shape) Applier      { return o }
 
 // Apply implements Applier.
 func (o *overlay) Apply(dst, src [][]byte, out Rows) {
-	mix := byType(o.pixel.Type, mixOverlay[uint8], mixOverlay[uint16], mixOverlay[int16], mixOverlay[float32])
+	mix := vec.ByType(o.pixel.Type, mixOverlay[uint8], mixOverlay[uint16], mixOverlay[int16], mixOverlay[float32])
 	for i, row := range dst {
 		copy(row, src[i])
 		if y := out.Lo + i - o.y; y >= 0 && y < o.over.Bounds().Dy() {
@@ -91,7 +103,7 @@ func (o *overlay) at(x, y, bands int) (colour [3]byte, weight float64) {
 	p := o.over.Pix[o.over.PixOffset(x, y):][:4]
 	colour = [3]byte(p)
 	if bands == 1 {
-		colour[0] = grayOf(p[0], p[1], p[2])
+		colour[0] = perpixel.GrayOf(p[0], p[1], p[2])
 	}
 	return colour, math.RoundToEven(float64(p[3]) / 255 * o.opacity * opaque)
 }
@@ -106,7 +118,7 @@ func mixOverlay[T sample](o *overlay, row []byte, y int) {
 	}
 	nearest := func(v float64) T {
 		if t.IsFloat() {
-			return T(oneNaN(float32(v)))
+			return T(vec.OneNaN(float32(v)))
 		}
 		return T(math.Floor(v + 0.5))
 	}
@@ -170,4 +182,165 @@ func (o *overlay) Reference(in Planes) Planes {
 		}
 	}
 	return out
+}
+
+// laidPicture is the picture of an overlay, with the meaning of its samples.
+type laidPicture struct {
+	*image.NRGBA
+	space     icc.Space
+	converted bool // visible samples differ from those of the file
+}
+
+// coloured reports whether a visible pixel is not grey.
+func (l *laidPicture) coloured() bool {
+	for p := range slices.Chunk(l.Pix, 4) {
+		if p[3] > 0 && (p[0] != p[1] || p[0] != p[2]) {
+			return true
+		}
+	}
+	return false
+}
+
+// convert gives the visible pixels the samples of another space.
+func (l *laidPicture) convert(to icc.Space) error {
+	convert, err := icc.Between(l.space, to)
+	if convert == nil {
+		return err
+	}
+	var last [3]byte
+	result := convert(last)
+	for p := range slices.Chunk(l.Pix, 4) {
+		if p[3] == 0 {
+			continue
+		}
+		if [3]byte(p) != last {
+			last, result = [3]byte(p), convert([3]byte(p))
+		}
+		l.converted = l.converted || result != last
+		copy(p, result[:])
+	}
+	return nil
+}
+
+// printed converts a CMYK picture to sRGB, in the same memory.
+func printed(m *image.CMYK, inks icc.Inks) *image.NRGBA {
+	for p := range slices.Chunk(m.Pix, 4) {
+		rgb := inks([4]byte(p))
+		p[0], p[1], p[2], p[3] = rgb[0], rgb[1], rgb[2], vec.White
+	}
+	return (*image.NRGBA)(m)
+}
+
+const (
+	maxOverlayFile   = 3 << 20 // bytes; the chain's text is a third longer
+	maxOverlayPixels = 1 << 24
+)
+
+// toURLBase64 maps base64 to its variant for addresses, which needs no escapes there.
+var toURLBase64 = strings.NewReplacer("+", "-", "/", "_")
+
+// normaliseOverlay checks a picture in base64, in either variant and with or without padding.
+func normaliseOverlay(text string) (string, error) {
+	if text == "" {
+		return "", nil
+	}
+	b, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(toURLBase64.Replace(text), "="))
+	if err != nil {
+		return "", errors.New("put @ before the name of a file, as in picture=@logo.png; a request takes a PNG or JPEG in base64")
+	}
+	return base64.RawURLEncoding.EncodeToString(b), checkOverlay(b) // Build decodes it
+}
+
+// normaliseOverlayFile returns the content of a PNG or JPEG in base64, because ranks on other hosts
+// lack the file. It decodes the whole picture, so that a damaged file ends the job before it starts.
+func normaliseOverlayFile(b []byte) (string, error) {
+	text := base64.RawURLEncoding.EncodeToString(b)
+	_, err := decodeOverlay(text, false)
+	return text, err
+}
+
+// checkOverlay checks the header of a picture to lay over others.
+func checkOverlay(b []byte) error {
+	c, _, err := image.DecodeConfig(bytes.NewReader(b))
+	switch {
+	case errors.Is(err, image.ErrFormat):
+		return errors.New("neither a PNG nor a JPEG")
+	case err == nil && c.Width*c.Height > maxOverlayPixels:
+		err = fmt.Errorf("%d×%d pixels are too many to lay over an image; the limit is %d megapixels", c.Width, c.Height, maxOverlayPixels/1_000_000)
+	}
+	return err
+}
+
+// overlayOf returns the picture of an overlay, which must not be modified.
+func overlayOf(a Args) (*image.NRGBA, error) {
+	if ready := a["picture"].picture; ready != nil {
+		return ready, nil
+	}
+	over, err := decodeOverlay(a.Text("picture"), false)
+	if err != nil {
+		return nil, err
+	}
+	return over.NRGBA, nil
+}
+
+// decodeOverlay decodes a picture in base64. byProfile says whether CMYK is converted by its profile.
+func decodeOverlay(text string, byProfile bool) (*laidPicture, error) {
+	b, err := base64.RawURLEncoding.DecodeString(text)
+	if err == nil {
+		err = checkOverlay(b)
+	}
+	if err != nil {
+		return nil, err
+	}
+	m, format, err := image.Decode(bytes.NewReader(b))
+	if err != nil {
+		return nil, fmt.Errorf("damaged or unsupported image: %w; save it again, as a PNG", err)
+	}
+	over, orientation := new(laidPicture), 1 // if only the standard library can read the file
+	src, size := bytes.NewReader(b), int64(len(b))
+	if format == "png" {
+		if head, err := png.Parse(src, size); err == nil {
+			over.space, orientation = icc.SpaceOf(head.Meta), head.Orientation
+		}
+	} else if head, err := jpeg.Parse(src, size); err == nil {
+		over.space, orientation = icc.SpaceOf(head.Meta), head.Orientation
+		cmyk, ok := m.(*image.CMYK)
+		if inks := icc.NewInks(head.InkProfile); ok && byProfile && inks != nil {
+			m, over.space, over.converted = printed(cmyk, inks), icc.Space{}, true
+		}
+	}
+	over.NRGBA = upright(m, orientation)
+	return over, nil
+}
+
+// upright returns the picture turned as its EXIF orientation says.
+func upright(m image.Image, orientation int) *image.NRGBA {
+	stored := m.Bounds()
+	if over, ok := m.(*image.NRGBA); ok && orientation == 1 && stored.Min == (image.Point{}) {
+		return over
+	}
+	width, height := stored.Dx(), stored.Dy()
+	if orientation > 4 { // columns are shown as rows
+		width, height = height, width
+	}
+	over := image.NewNRGBA(image.Rect(0, 0, width, height))
+	for y := range height {
+		for x := range width {
+			from := image.Pt(x, y)
+			if orientation > 4 {
+				from = image.Pt(y, x)
+			}
+			switch orientation {
+			case 2, 3, 7, 8:
+				from.X = stored.Dx() - 1 - from.X
+			}
+			switch orientation {
+			case 3, 4, 6, 7:
+				from.Y = stored.Dy() - 1 - from.Y
+			}
+			from = from.Add(stored.Min)
+			over.SetNRGBA(x, y, color.NRGBAModel.Convert(m.At(from.X, from.Y)).(color.NRGBA))
+		}
+	}
+	return over
 }

@@ -12,6 +12,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"halorun/kernels/internal/vec"
 )
 
 // TestOverlayOnGray checks that a coloured picture over a grey one has the samples that operation
@@ -21,7 +23,7 @@ func TestOverlayOnGray(t *testing.T) {
 	rng, rows, logo := rand.New(rand.NewPCG(1, 2)), makeRows(s), image.NewNRGBA(image.Rect(0, 0, s.Width, s.Height))
 	for y, row := range rows {
 		for x := range s.Width {
-			pixel := []byte{byte(rng.Uint32()), byte(rng.Uint32()), byte(rng.Uint32()), white}
+			pixel := []byte{byte(rng.Uint32()), byte(rng.Uint32()), byte(rng.Uint32()), vec.White}
 			copy(row[3*x:], pixel[:3])
 			copy(logo.Pix[logo.PixOffset(x, y):], pixel)
 		}
@@ -40,7 +42,7 @@ func TestOverlayOrientation(t *testing.T) {
 	}
 	logo := image.NewNRGBA(image.Rect(0, 0, 21, 13))
 	for i := range logo.Pix {
-		logo.Pix[i] = byte(i) | white*byte(i/3&1)
+		logo.Pix[i] = byte(i) | vec.White*byte(i/3&1)
 	}
 	inPNG := encoded(t, png.Encode, logo)
 	inJPEG := encoded(t, func(w io.Writer, m image.Image) error { return jpeg.Encode(w, m, nil) }, logo)

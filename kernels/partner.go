@@ -1,5 +1,12 @@
 package kernels
 
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+)
+
 // Partner describes another input of a job, which lies on the grid of the picture.
 //
 // Partners travel in the picture's rows, so whatever moves rows moves them, too. In each pixel, their samples follow
@@ -49,3 +56,154 @@ const (
 
 // partners returns those in the input of a call that uses any. No operation changes their descriptions.
 func (a Args) partners() Partners { return a[partnersKey].partners }
+
+// The code below builds the stages of a chain whose rows have partners. A call that uses them is a user: calc if it names
+// one, and any python or exec. The calls before the last user carry the partners along, and the last user drops them.
+
+// uses reports whether the call is a user of the partners.
+func (c Call) uses(with Partners) bool {
+	return slices.ContainsFunc(with, func(p Partner) bool { return c.Def.RunsCode || Chain{c}.NamesPartner(p.Name) })
+}
+
+// LastUser returns the index of the last call that uses any of the partners, or -1.
+func (c Chain) LastUser(with Partners) int {
+	i := len(c) - 1
+	for i >= 0 && !c[i].uses(with) {
+		i--
+	}
+	return i
+}
+
+// CheckPartners returns an error if a call before the last user cannot carry the partners along.
+func (c Chain) CheckPartners(with Partners) error {
+	last := c.LastUser(with)
+	for _, call := range c[:max(0, last)] {
+		if call.losesPartners() {
+			return fmt.Errorf("%s moves pixels away from those of option with; put it after %s (only crop, trim and resize may come before)", call.Def.Name, c[last].Def.Name)
+		}
+	}
+	return nil
+}
+
+// losesPartners reports whether the call moves pixels in a way that does not apply to partners.
+func (c Call) losesPartners() bool {
+	return c.Def.Group == groupSize && !slices.Contains([]string{"crop", "overlay", "resize", "trim"}, c.Def.Name)
+}
+
+// addWide is addCall for rows with partners. later is the rest of the chain. passes says that the result has the
+// partners, too.
+func (l *stageList) addWide(call Call, labels bool, with Partners, later Chain, passes bool) error {
+	switch {
+	case call.uses(with):
+		return l.addUser(call, labels, with, passes)
+	case call.losesPartners():
+		return errors.New("moves pixels away from those of option with; put it after calc, python or exec")
+	case call.Def.Name == "crop": // it moves whole pixels, and Stage.Narrowed must see it
+		return l.addCall(call, labels)
+	case call.Def.Name == "resize":
+		return l.addResize(call, labels, with, later)
+	}
+	return l.carry(with, func(own *stageList) error { return own.addCall(call, labels) })
+}
+
+// carry adds the ops that add makes for the picture alone. They must leave each pixel in its place.
+func (l *stageList) carry(with Partners, add func(own *stageList) error) error {
+	own := newStageList(with.Without(l.out()), l.pixel())
+	if err := add(&own); err != nil {
+		return err
+	}
+	for _, s := range own {
+		parts := partsOf(l.out(), l.pixel(), with)
+		parts[0].Stage = s
+		l.addParts(parts)
+	}
+	return nil
+}
+
+// addUser adds a call whose ops read the partners.
+func (l *stageList) addUser(call Call, labels bool, with Partners, passes bool) error {
+	in, p := l.out(), l.pixel()
+	call = call.with(partnersKey, value{partners: with})
+	if passes {
+		call = call.told(passesKey)
+	}
+	if call.Def.RunsCode || !passes { // a Grid passes them on by itself
+		return l.addCall(call, labels)
+	}
+	result := newStageList(in, p)
+	if err := result.addCall(call, labels); err != nil {
+		return err
+	}
+	all := partsOf(in, p, with)
+	all[0] = part{Stage: result[0], planes: Rows{0, all[len(all)-1].planes.Hi}}
+	l.addParts(all)
+	return nil
+}
+
+// addResize resizes the picture and each partner as if it were alone, but the partners keep their types.
+func (l *stageList) addResize(call Call, labels bool, with Partners, later Chain) error {
+	parts := partsOf(l.out(), l.pixel(), with)
+	own := stageList{parts[0].Stage}
+	if err := own.addCall(call, labels); err != nil {
+		return err
+	}
+	parts[0].Stage = own[0]
+	// A new pixel size may move samples although the picture keeps its size.
+	in, out := own[0].In, own[0].Out
+	if in.Width == out.Width && in.Height == out.Height && PlacementOf(own) == scaled(1, 1) && !call.AlongZ() {
+		l.addParts(parts)
+		return nil
+	}
+	if asked, ok := call.Args[askedFilterKey]; ok {
+		call = call.with("filter", asked)
+	}
+	for i, p := range with {
+		p.Labels = p.Labels || later.NeedsUnmixed(p.Name)
+		var err error
+		if parts[1+i].Stage, err = l.resized(call, p, parts[1+i].In); err != nil {
+			return err
+		}
+	}
+	l.addParts(parts)
+	return nil
+}
+
+// resized returns the stage of a call of resize for a partner of shape in. Its notice goes to l.
+func (l stageList) resized(call Call, p Partner, in Shape) (Stage, error) {
+	inexact := !p.Type.IsFloat() && p.Type.Bytes() >= 4 // in float32
+	if !call.picks() && (p.Labels || inexact) {
+		call = call.with("filter", value{text: "nearest-exact"})
+		if !p.Labels {
+			l.addNotice(notice{text: fmt.Sprintf("resize: %s may hold flags or labels, so its samples were picked as by nearest-exact; to average them, convert its file with cast:type=float32", p.Name)})
+		}
+	}
+	alone := newStageList(in, p.Pixel)
+	err := alone.addCall(call, false)
+	if err == nil && alone.pixel().Type != p.Type {
+		err = alone.addAll(call.Def, respect{nodata: true}, restored(p.Pixel))
+	}
+	return alone[0], err
+}
+
+// addParts adds the op that computes the parts side by side, unless that would only copy the rows. The first part is
+// the picture's.
+func (l *stageList) addParts(parts []part) {
+	if slices.ContainsFunc(parts[0].Steps, Step.IsVolumetric) {
+		before, along, after := cutAlongZ(parts)
+		l.addParts(before)
+		l.add(newSideBySidePlanes(l.out(), along))
+		l.addParts(after)
+		return
+	}
+	last := &(*l)[len(*l)-1]
+	last.floated, last.notices = cmp.Or(last.floated, parts[0].floated), append(last.notices, parts[0].notices...)
+	op := newSideBySide(l.out(), parts)
+	if op.out == op.in && !slices.ContainsFunc(parts, part.Computes) {
+		return
+	}
+	if g := parts[0].Global(); g != nil {
+		l.add(sideBySideGlobal{op, parted{g, tailParts{op.out.Channels, op.out.Channels - parts[0].Out.Channels}}})
+	} else {
+		l.add(op)
+	}
+}

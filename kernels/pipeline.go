@@ -1,6 +1,11 @@
 package kernels
 
-import "slices"
+import (
+	"slices"
+
+	"halorun/kernels/internal/vec"
+	"halorun/kernels/simd"
+)
 
 // Pipeline computes the result of a stage a few rows at a time, so that rows stay in the
 // processor's cache from the first op to the last. Each op has a window of its latest input rows.
@@ -50,7 +55,7 @@ func newPipeline(s Stage, last puller) *Pipeline {
 		case keep, measure: // they only copy
 			continue
 		}
-		in := &window{puller: last, stride: stride(step.In.RowBytes()), rowBytes: step.In.RowBytes()}
+		in := &window{puller: last, stride: vec.Stride(step.In.RowBytes()), rowBytes: step.In.RowBytes()}
 		final = &node{before: final, in: in, op: step.Op, most: s.mostRows(i), pixelBytes: step.In.Channels}
 		if s.sparse == nil {
 			final.apply = step.Op.Bind(step.In)
@@ -94,7 +99,7 @@ func (s Stage) Memory() int64 {
 		if s, ok := step.Op.(scratcher); ok {
 			n += s.scratchBytes(step.In)
 		}
-		n += int64(rows)*int64(stride(step.In.RowBytes())) + stepBytes
+		n += int64(rows)*int64(vec.Stride(step.In.RowBytes())) + stepBytes
 	}
 	return n
 }
@@ -114,7 +119,7 @@ func (s Stage) Work() int64 {
 		}
 		work += int64(step.Out.Height) * int64(max(step.In.RowBytes(), step.Out.RowBytes())) * int64(each)
 	}
-	if path == isaGo {
+	if vec.Path == simd.Go {
 		work *= 8
 	}
 	return work
@@ -310,7 +315,7 @@ func (w *window) packs() bool { return w.lend == nil && w.rowBytes <= shortRow }
 func (w *window) extend(n int) {
 	if n > cap(w.rows) {
 		if 2*n > len(w.packed) {
-			slab := aligned(2 * n * w.rowBytes)
+			slab := vec.Aligned(2 * n * w.rowBytes)
 			w.packed = make([][]byte, 2*n)
 			for i := range w.packed {
 				w.packed[i] = slab[i*w.rowBytes:][:w.rowBytes]
@@ -330,7 +335,7 @@ func joined(rows [][]byte) []byte {
 		return nil
 	}
 	for i, row := range rows {
-		if distance(rows[0], row) != i*len(row) {
+		if vec.Distance(rows[0], row) != i*len(row) {
 			return nil
 		}
 	}
@@ -360,13 +365,4 @@ func (w *window) allocate(n int) {
 		row := slab[i*w.stride:]
 		w.free = append(w.free, row[:w.rowBytes:w.rowBytes])
 	}
-}
-
-// stride returns the distance between rows in memory. Rows a multiple of 4096 bytes apart would
-// compete for the same few sets of the first-level cache, so consecutive rows are shifted by five
-// cache lines.
-func stride(rowBytes int) int {
-	const page, shift = 4096, 5 * 64
-	s := (rowBytes + 63) &^ 63
-	return s + (shift-s%page+page)%page%1024
 }

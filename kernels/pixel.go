@@ -147,3 +147,23 @@ func (p Param) inUnits(given value, t dtype.Type) (float64, error) {
 	}
 	return v, nil
 }
+
+// sample is a type of samples. Operations that move samples work on pixels of any number of bytes;
+// those that compute with samples have a type parameter.
+type sample = dtype.Number
+
+// typed returns the samples of a row.
+func typed[T any](row []byte) []T { return dtype.View[T](row) }
+
+// converted returns the op that gives each sample v another type, as gain·v + offset.
+func converted(from, to dtype.Type, gain, offset float64) pointwise {
+	return pointwise{
+		from: from, to: to,
+		row: func(dst, src []byte) { dtype.Convert(dst, to, src, from, gain, offset) },
+		pixel: func(out, in []float64) {
+			for i, v := range in {
+				out[i] = to.Nearest(float64(gain*v) + offset)
+			}
+		},
+	}
+}

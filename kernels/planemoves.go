@@ -3,6 +3,8 @@ package kernels
 import (
 	"fmt"
 	"sync/atomic"
+
+	"halorun/kernels/internal/resize"
 )
 
 // maxPlanes is the most planes that a Zarr may have.
@@ -81,7 +83,7 @@ type planeResize struct {
 }
 
 // axisCache has the axis for the latest number of planes, since InPlanes is called for each plane.
-type axisCache struct{ atomic.Pointer[axis] }
+type axisCache struct{ atomic.Pointer[resize.Axis] }
 
 func newPlaneResize(a Args) planeResize {
 	return planeResize{length: a.Text("planes"), filter: a.Text("filter"), pixel: a.Pixel(), axes: new(axisCache)}
@@ -105,25 +107,25 @@ func (r planeResize) PlaceZ(planes int) (scale, shift float64) {
 func (r planeResize) picks() bool { return pickingFilters[r.filter] != nil }
 
 // axis returns the weights of the planes. Samples that may be missing or transparent get no negative ones.
-func (r planeResize) axis(planes int) *axis {
+func (r planeResize) axis(planes int) *resize.Axis {
 	a := r.axes.Load()
-	if a != nil && a.in == planes {
+	if a != nil && a.In == planes {
 		return a
 	}
-	s, filter := scalingOf(planes, lengthOf(r.length, planes)), r.filter
+	s, filter := resize.ScalingOf(planes, lengthOf(r.length, planes)), r.filter
 	if filter != "linear" && filter != "area" && (r.pixel.Alpha || r.pixel.Nodata != "") {
 		filter = "linear"
-		if r.filter == "lanczos3" && s.step > 1 {
+		if r.filter == "lanczos3" && s.Step > 1 {
 			filter = "area"
 		}
 	}
 	if r.picks() {
-		a = s.axis()
+		a = s.Axis()
 		for _, z := range pickingFilters[r.filter](s) {
-			a.add(z, 1)
+			a.Add(z, 1)
 		}
 	} else {
-		a = resizeAxes(filter, [2]scaling{s, s})[0]
+		a = resizeAxes(filter, [2]resize.Scaling{s, s})[0]
 	}
 	r.axes.Store(a)
 	return a
@@ -131,7 +133,7 @@ func (r planeResize) axis(planes int) *axis {
 
 // InPlanes implements Volumetric.
 func (r planeResize) InPlanes(z, planes int) Rows {
-	first, weights := r.axis(planes).of(z)
+	first, weights := r.axis(planes).Of(z)
 	return Rows{first, first + len(weights)}
 }
 
@@ -163,7 +165,7 @@ func (r planeResize) planesBytes(in Shape, rows, window int) int64 {
 
 // weights returns those of InPlanes.
 func (r planeResize) weights(z, planes int) (all []float64) {
-	_, weights := r.axis(planes).of(z)
+	_, weights := r.axis(planes).Of(z)
 	for _, w := range weights {
 		all = append(all, float64(w))
 	}
@@ -172,7 +174,7 @@ func (r planeResize) weights(z, planes int) (all []float64) {
 
 // ReferencePlanes implements Volumetric.
 func (r planeResize) ReferencePlanes(in []Planes) (out []Planes) {
-	for z := range r.axis(len(in)).out {
+	for z := range r.axis(len(in)).Out {
 		window := windowOf(in, r.InPlanes(z, len(in)), r.Border())
 		if r.picks() {
 			out = append(out, window[0])

@@ -1,6 +1,13 @@
 package kernels
 
-import "halorun/kernels/dtype"
+import (
+	"halorun/kernels/dtype"
+	"halorun/kernels/internal/convolve"
+	"halorun/kernels/internal/nodata"
+	"halorun/kernels/internal/opacity"
+	"halorun/kernels/internal/vec"
+	"halorun/kernels/simd"
+)
 
 // planeSums computes a plane as a weighted sum of planes, which a filter may then smooth. Samples are rounded only once,
 // at the end. Missing samples are left out, and colours are weighted by their alpha. Weights then must not be negative.
@@ -61,7 +68,7 @@ func (p planeSums) work(planes int) int {
 
 // bind returns the fast path. weights returns one for each plane that plane z of the result needs.
 func (p planeSums) bind(in Shape, weights func(z int) []float64) PlanesApplier {
-	bind := byType(p.pixel.Type, newPlaneSummer[uint8], newPlaneSummer[uint16], newPlaneSummer[int16], newPlaneSummer[float32])
+	bind := vec.ByType(p.pixel.Type, newPlaneSummer[uint8], newPlaneSummer[uint16], newPlaneSummer[int16], newPlaneSummer[float32])
 	return bind(p, in, weights)
 }
 
@@ -74,26 +81,26 @@ type sumLayer struct {
 
 type planeSummer[T sample] struct {
 	planeSums
-	extent[T]
+	vec.Extent[T]
 	bands     int // with alpha
 	holes     bool
 	gap       dtype.Gap[T]
-	gaps      gaps
-	opacity   mixer[T]
+	gaps      nodata.Gaps
+	opacity   opacity.Mixer
 	weightsOf func(z int) []float64
 	layers    []sumLayer
 	totals    []float64 // a row of the second layer
 
 	// These are for the current call.
 	weights []float64
-	sum     *summation
+	sum     *convolve.Summation
 	src     planeWindow
 }
 
 func newPlaneSummer[T sample](p planeSums, in Shape, weights func(z int) []float64) PlanesApplier {
-	a := &planeSummer[T]{planeSums: p, extent: extentOf[T](), bands: in.Channels / sizeOf[T](), weightsOf: weights}
+	a := &planeSummer[T]{planeSums: p, Extent: vec.ExtentOf[T](), bands: in.Channels / vec.SizeOf[T](), weightsOf: weights}
 	a.gap, a.holes = dtype.GapOf[T](p.pixel.Nodata)
-	a.gaps, a.opacity = gapsOf(p.pixel, in), mixer[T]{extent: a.extent, colours: a.bands - 1}
+	a.gaps, a.opacity = nodata.GapsOf(p.pixel.layout(in)), opacity.NewMixer[T](&convolve.Average{}, a.bands-1, simd.Go)
 	fills := []func(dst []byte, planes [][]byte){a.addPlain, a.addWeighed}
 	for i, s := range p.stages(in) {
 		a.layers = append(a.layers, sumLayer{Stage: s, pipeline: NewPipeline(s, a.src.reader(fills[i]))})
@@ -130,26 +137,26 @@ func (a *planeSummer[T]) ApplyPlanes(dst [][]byte, src [][][]byte, z int, out Ro
 }
 
 func (a *planeSummer[T]) setWeights(weights []float64) {
-	a.weights, a.sum = weights, partialSums(a.pixel.Type, dtype.Float32)
+	a.weights, a.sum = weights, convolve.PartialSums(a.pixel.Type, dtype.Float32)
 	if len(weights) > mostNarrow {
-		a.sum.numbers = dtype.Float64
+		a.sum.Numbers = dtype.Float64
 	}
 	for k, w := range weights {
 		if w != 0 {
-			a.sum.add(k, 0, w)
+			a.sum.Add(k, 0, w)
 		}
 	}
-	a.sum.grouped()
+	a.sum.Grouped()
 }
 
 // isPlain reports whether all samples are valid and opaque.
 func (a *planeSummer[T]) isPlain(src [][][]byte) bool {
 	for _, plane := range src {
-		if a.pixel.Alpha && !a.opacity.isOpaque(plane) {
+		if a.pixel.Alpha && !a.opacity.IsOpaque(plane) {
 			return false
 		}
 		for i := 0; a.holes && i < len(plane); i++ {
-			if a.gaps.find(plane[i])&foundMissing != 0 {
+			if a.gaps.Find(plane[i])&nodata.FoundMissing != 0 {
 				return false
 			}
 		}
@@ -159,7 +166,7 @@ func (a *planeSummer[T]) isPlain(src [][][]byte) bool {
 
 // addPlain computes a row of the first layer.
 func (a *planeSummer[T]) addPlain(dst []byte, planes [][]byte) {
-	a.sum.run(dst, nil, planes, 0, len(dst)/4, upcoming{})
+	a.sum.Run(dst, nil, planes, 0, len(dst)/4, convolve.Upcoming{})
 }
 
 // addWeighed computes a row of the second layer.
@@ -178,13 +185,13 @@ func (a *planeSummer[T]) addWeighed(dst []byte, planes [][]byte) {
 
 // weigh adds a row to totals.
 func (a *planeSummer[T]) weigh(row []T, weight float64) {
-	colours := a.bands - oneIf(a.pixel.Alpha)
+	colours := a.bands - vec.OneIf(a.pixel.Alpha)
 	for totals := a.totals; len(row) > 0; row, totals = row[a.bands:], totals[layerFloats*a.bands:] {
 		w, mark, hidden := weight, 0.0, false
 		if a.pixel.Alpha {
-			alpha, own := a.weight(row[colours]), totals[layerFloats*colours:]
-			w, hidden = float64(weight*max(float64(alpha)/float64(a.white), leastOpacity)), alpha == 0
-			mark = float64(oneIf(alpha != a.white))
+			alpha, own := a.Weight(row[colours]), totals[layerFloats*colours:]
+			w, hidden = float64(weight*max(float64(alpha)/float64(a.White), leastOpacity)), alpha == 0
+			mark = float64(vec.OneIf(alpha != a.White))
 			own[0], own[1], own[2] = own[0]+float64(weight*float64(alpha)), own[1]+weight, own[2]+mark
 		}
 		for c, v := range row[:colours] {
@@ -202,10 +209,10 @@ func (a *planeSummer[T]) weigh(row []T, weight float64) {
 func (a *planeSummer[T]) round(dst, sums []byte) {
 	dtype.Convert(dst, a.pixel.Type, sums, dtype.Float32, 1, 0)
 	if a.holes {
-		a.gaps.settle(dst)
+		a.gaps.Settle(dst)
 	}
 	for i, row := a.bands-1, typed[T](dst); a.pixel.Alpha && i < len(row); i += a.bands {
-		row[i] = a.white // rounded weights do not add up to exactly 1
+		row[i] = a.White // rounded weights do not add up to exactly 1
 	}
 }
 
@@ -218,9 +225,9 @@ func (a *planeSummer[T]) mix(dst, own []T, layer []float32) {
 		case holes && (total == 0 || a.keepsHoles && a.gap.Is(own[i])):
 			dst[i] = a.gap.Value
 		case holes && (mark != 0 || a.gap.Is(plain)): // a NaN spreads even where the mark underflows
-			dst[i] = a.gap.Valid(rounded[T](sum / total))
+			dst[i] = a.gap.Valid(vec.Rounded[T](sum / total))
 		case mark != 0 && total != 0:
-			dst[i] = rounded[T](sum / total)
+			dst[i] = vec.Rounded[T](sum / total)
 		}
 	}
 }
@@ -259,7 +266,7 @@ func (p planeSums) reference(in []Planes, weights []float64, smooth func(Planes)
 		}
 	}
 	sums, totals = smooth(sums), smooth(totals)
-	valid := byType(t, validResult[uint8], validResult[uint16], validResult[int16], validResult[float32])
+	valid := vec.ByType(t, validResult[uint8], validResult[uint16], validResult[int16], validResult[float32])
 	for band, plane := range sums {
 		plane.Apply(func(y, x int, sum float64) float64 {
 			total := totals[band].At(y, x)
@@ -273,4 +280,43 @@ func (p planeSums) reference(in []Planes, weights []float64, smooth func(Planes)
 		}, plane)
 	}
 	return sums
+}
+
+// cuboidMean is blur or box along all three axes. It computes in floating point also for 8 bits, so results within a
+// plane may differ from those of OpenCV's fixed point.
+type cuboidMean struct {
+	planeSums
+	reachZ
+	side, along []float64 // the weights within a plane and along z; both add up to 1
+}
+
+// newCuboidMean returns the op whose weights within a plane are those of a filter for float32.
+func newCuboidMean(p Pixel, filter Op, side, along []float64) cuboidMean {
+	m := cuboidMean{planeSums{pixel: p, keepsHoles: true}, reachZ(len(along) / 2), side, along}
+	if len(side) > 1 {
+		m.within = []Op{filter}
+	}
+	return m
+}
+
+func (m cuboidMean) OutShape(in Shape) Shape    { return in }
+func (m cuboidMean) InRows(out Rows) Rows       { return out.Grow(m.beside()) }
+func (m cuboidMean) beside() int                { return len(m.side) / 2 }
+func (m cuboidMean) Border() Border             { return BorderReflect101 }
+func (m cuboidMean) samples() int               { return m.work(m.depth()) }
+func (m cuboidMean) Bind(in Shape) Applier      { return onePlane{m, in} }
+func (m cuboidMean) Reference(in Planes) Planes { return m.ReferencePlanes([]Planes{in})[0] }
+
+// BindPlanes implements Volumetric.
+func (m cuboidMean) BindPlanes(in Shape, _ int) PlanesApplier {
+	return m.bind(in, func(int) []float64 { return m.along })
+}
+
+// ReferencePlanes implements Volumetric.
+func (m cuboidMean) ReferencePlanes(in []Planes) (out []Planes) {
+	smooth := separable(dtype.Float32, convolve.Term{Column: m.side, Row: m.side}).Exact
+	for z := range in {
+		out = append(out, m.reference(windowOf(in, m.InPlanes(z, 0), m.Border()), m.along, smooth))
+	}
+	return out
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/perpixel"
 )
 
 var _ = register(Definition{
@@ -24,7 +25,7 @@ var _ = register(Definition{
 
 // inSteps returns the op that rounds floats to steps from 0 to 1.
 func inSteps(steps float32) pointwise {
-	return deepRoutine{deepStepsAVX2, deepStepsAVX512, 1, 1, [9]float32{steps}}.speedUp(dtype.Float32, byFunction(dtype.Float32, "", func(v float64) float64 {
+	return speedUp(dtype.Float32, perpixel.Steps, [9]float32{steps}, byFunction(dtype.Float32, "", func(v float64) float64 {
 		step := math.Floor(float64(float32(float32(min(max(v, 0), 1))*steps) + 0.5))
 		return float64(float32(step) / steps)
 	}))

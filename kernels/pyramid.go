@@ -1,16 +1,21 @@
 package kernels
 
+import (
+	"halorun/kernels/internal/resize"
+	"halorun/kernels/internal/vec"
+)
+
 var (
 	_ = register(Definition{
 		Name: "pyrdown", Order: 70, Label: "Half size", Group: groupSize, Border: BorderReflect101, keeps: keepsUnits,
 		Summary: "blur and halve the size",
 		Doc:     "blurs and halves both sides (pyrDown)",
 		Build: func(a Args, _ int) ([]Op, error) {
-			return pyramid(a, func(side int) *axis {
-				a := newAxis(side, (side+1)/2)
-				a.scale, a.shift = 2, -0.5
-				for i := range a.out {
-					a.addMirrored(2*i-2, 1./16, 4./16, 6./16, 4./16, 1./16)
+			return pyramid(a, func(side int) *resize.Axis {
+				a := resize.NewAxis(side, (side+1)/2)
+				a.Scale, a.Shift = 2, -0.5
+				for i := range a.Out {
+					a.AddMirrored(2*i-2, 1./16, 4./16, 6./16, 4./16, 1./16)
 				}
 				return a
 			}), nil
@@ -21,17 +26,17 @@ var (
 		Summary: "double the size and blur",
 		Doc:     "doubles both sides and blurs (pyrUp)",
 		Build: func(a Args, _ int) ([]Op, error) {
-			return pyramid(a, func(side int) *axis {
-				a := newAxis(side, 2*side)
-				a.scale, a.shift = 0.5, 0.25
+			return pyramid(a, func(side int) *resize.Axis {
+				a := resize.NewAxis(side, 2*side)
+				a.Scale, a.Shift = 0.5, 0.25
 				for i := range side {
 					if i == side-1 { // the last sample is its own neighbour
-						a.addMirrored(i-1, 1./8, 7./8)
-						a.add(i, 1)
+						a.AddMirrored(i-1, 1./8, 7./8)
+						a.Add(i, 1)
 						break
 					}
-					a.addMirrored(i-1, 1./8, 6./8, 1./8)
-					a.add(i, 4./8, 4./8)
+					a.AddMirrored(i-1, 1./8, 6./8, 1./8)
+					a.Add(i, 4./8, 4./8)
 				}
 				return a
 			}), nil
@@ -39,42 +44,28 @@ var (
 	})
 )
 
-// addMirrored is add for samples from first on that are mirrored at both edges.
-func (a *axis) addMirrored(first int, weights ...float32) {
-	from, to := a.in, 0
-	for j := range weights {
-		i := BorderReflect101.At(first+j, a.in)
-		from, to = min(from, i), max(to, i+1)
-	}
-	folded := make([]float32, to-from)
-	for j, w := range weights {
-		folded[BorderReflect101.At(first+j, a.in)-from] += w
-	}
-	a.add(from, folded...)
-}
-
 // pyramid returns the op that resizes both sides by weights of 1/16 or 1/8. Sums of up to 16 bits
 // are exact in float32. Labels are picked instead.
-func pyramid(a Args, side func(n int) *axis) []Op {
+func pyramid(a Args, side func(n int) *resize.Axis) []Op {
 	if a.Bool(labelsKey) {
-		return []Op{resizeTo(Args{"filter": {text: "nearest-exact"}}, func(in Shape) (int, int) { return side(in.Width).out, side(in.Height).out })}
+		return []Op{resizeTo(Args{"filter": {text: "nearest-exact"}}, func(in Shape) (int, int) { return side(in.Width).Out, side(in.Height).Out })}
 	}
 	t := a.Type()
 	return []Op{fitted{fit: func(in Shape) ([]Op, error) {
-		axes := [2]*axis{side(in.Width), side(in.Height)}
+		axes := [2]*resize.Axis{side(in.Width), side(in.Height)}
 		return []Op{&resampling{
-			ops:    byType(t, pyramidPasses[uint8], pyramidPasses[uint16], pyramidPasses[int16], pyramidPasses[float32])(in, axes),
+			ops:    vec.ByType(t, pyramidPasses[uint8], pyramidPasses[uint16], pyramidPasses[int16], pyramidPasses[float32])(in, axes),
 			floats: func(in Shape) []Op { return pyramidPasses[float32](in, axes) },
-			sides:  sidesOf(func() (own, positive [2]*axis) { return axes, axes }),
-		}}, checkSize(Shape{axes[0].out, axes[1].out, in.Channels})
+			sides:  sidesOf(func() (own, positive [2]*resize.Axis) { return axes, axes }),
+		}}, checkSize(Shape{axes[0].Out, axes[1].Out, in.Channels})
 	}}}
 }
 
 // pyramidPasses returns the ops of a pyramid. They round halves up.
-func pyramidPasses[T sample](in Shape, axes [2]*axis) []Op {
-	bands, order := in.Channels/sizeOf[T](), sumOrder{}
-	if !isFloat[T]() {
-		order.rounding = rounding{bias: 0.5, scale: 1, floor: true}
+func pyramidPasses[T sample](in Shape, axes [2]*resize.Axis) []Op {
+	bands, order := in.Channels/vec.SizeOf[T](), resize.SumOrder{}
+	if !vec.IsFloat[T]() {
+		order.Rounding = resize.Rounding{Bias: 0.5, Scale: 1, Floor: true}
 	}
-	return []Op{newFloatAcross[T](axes[0], bands), newFloatDown[T](axes[1], bands, order)}
+	return bothPasses(resize.FloatHorizontal[T](axes[0], bands), resize.FloatVertical[T](axes[1], bands, order))
 }

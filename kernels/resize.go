@@ -2,9 +2,13 @@ package kernels
 
 import (
 	"errors"
+	"math"
 	"slices"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/resize"
+	"halorun/kernels/internal/srgb"
+	"halorun/kernels/internal/vec"
 )
 
 // The filters of resize. Only these average all samples that a pixel of a smaller result covers.
@@ -101,7 +105,7 @@ func checkFilter(a Args) error {
 // filterNotice returns the notice about the filter for a result of the given size.
 func filterNotice(a Args, in operand, width, height int) notice {
 	belowHalf := func(in, out int) bool { return 2*out+1 < in } // half of an odd side may be rounded down
-	shifted := func(s scaling) bool { return !slices.Equal(leftSamples(s), middleSamples(s)) }
+	shifted := func(s resize.Scaling) bool { return !slices.Equal(resize.LeftSamples(s), resize.MiddleSamples(s)) }
 	sides := scalingsOf(a, in.Shape, Shape{width, height, in.Channels})
 	switch filter := a.Text("filter"); {
 	case checkSize(Shape{width, height, in.Channels}) != nil: // resizeTo reports it
@@ -116,7 +120,7 @@ func filterNotice(a Args, in operand, width, height int) notice {
 }
 
 // pickingFilters has the positions of the samples for the filters that do not average. Those of mode hold along z.
-var pickingFilters = map[string]func(scaling) []int{"nearest": leftSamples, "nearest-exact": middleSamples, "mode": middleSamples}
+var pickingFilters = map[string]func(resize.Scaling) []int{"nearest": resize.LeftSamples, "nearest-exact": resize.MiddleSamples, "mode": resize.MiddleSamples}
 
 // resizeTo returns the op for a call with the parameters filter and light. size returns the size of
 // the result.
@@ -127,7 +131,7 @@ func resizeTo(a Args, size func(in Shape) (width, height int)) Op {
 		width, height := size(in)
 		out := Shape{width, height, in.Channels}
 		sides := scalingsOf(a, in, out)
-		if err := checkSize(out); sides[0].stays() && sides[1].stays() || err != nil {
+		if err := checkSize(out); sides[0].Stays() && sides[1].Stays() || err != nil {
 			return nil, err
 		}
 		if filter == "mode" {
@@ -138,91 +142,105 @@ func resizeTo(a Args, size func(in Shape) (width, height int)) Op {
 		}
 		r := &resampling{
 			floats: func(in Shape) []Op { return resized[float32](filter, in, sides, false) },
-			sides: sidesOf(func() (own, positive [2]*axis) {
+			sides: sidesOf(func() (own, positive [2]*resize.Axis) {
 				own = resizeAxes(filter, sides)
 				positive = own
 				if filter == "linear" || filter == "area" {
 					return own, positive
 				}
 				for i, s := range sides { // as gdalwarp does for cubic
-					positive[i] = linearAxis(s, true)
-					if filter == "lanczos3" && s.step > 1 {
-						positive[i] = cellAxis(s)
+					positive[i] = resize.LinearAxis(s, true)
+					if filter == "lanczos3" && s.Step > 1 {
+						positive[i] = resize.CellAxis(s)
 					}
 				}
 				return own, positive
 			}),
 		}
 		if a.Text("light") == "linear" {
-			r.light = curves[t]()
-			r.ops = byType(t, inLight[uint8], inLight[uint16], inLight[int16], inLight[float32])(r.light, r.floats(Shape{in.Width, in.Height, in.Channels / t.Bytes() * 4}))
+			r.light = srgb.Curves[t]()
+			r.ops = vec.ByType(t, inLight[uint8], inLight[uint16], inLight[int16], inLight[float32])(r.light, r.floats(Shape{in.Width, in.Height, in.Channels / t.Bytes() * 4}))
 		} else {
-			r.ops = byType(t, resized[uint8], resized[uint16], resized[int16], resized[float32])(filter, in, sides, in.Channels == 3*t.Bytes())
+			r.ops = vec.ByType(t, resized[uint8], resized[uint16], resized[int16], resized[float32])(filter, in, sides, in.Channels == 3*t.Bytes())
 		}
 		return []Op{r}, nil
 	}}
 }
 
 // resizeAxes returns the axes of columns and rows for a filter that averages.
-func resizeAxes(filter string, sides [2]scaling) [2]*axis {
+func resizeAxes(filter string, sides [2]resize.Scaling) [2]*resize.Axis {
 	columns, rows := sides[0], sides[1]
-	both := func(of func(scaling) *axis) [2]*axis { return [2]*axis{of(columns), of(rows)} }
+	both := func(of func(resize.Scaling) *resize.Axis) [2]*resize.Axis {
+		return [2]*resize.Axis{of(columns), of(rows)}
+	}
 	switch {
 	case filter == "linear":
-		return [2]*axis{linearAxis(columns, true), linearAxis(rows, false)}
+		return [2]*resize.Axis{resize.LinearAxis(columns, true), resize.LinearAxis(rows, false)}
 	case filter == "area" && enlarges(sides):
-		return [2]*axis{enlargingAxis(columns.in, columns.out, true), enlargingAxis(rows.in, rows.out, false)}
+		return [2]*resize.Axis{resize.EnlargingAxis(columns.In, columns.Out, true), resize.EnlargingAxis(rows.In, rows.Out, false)}
 	case filter == "area":
-		return both(cellAxis)
+		return both(resize.CellAxis)
 	case filter == "cubic":
-		return both(cubicAxis)
+		return both(resize.CubicAxis)
 	case filter == "lanczos4":
-		return both(lanczos4Axis)
+		return both(resize.Lanczos4Axis)
 	}
-	return both(func(s scaling) *axis {
-		if s.stays() {
-			return wholeAxis(s.in)
+	return both(func(s resize.Scaling) *resize.Axis {
+		if s.Stays() {
+			return resize.WholeAxis(s.In)
 		}
-		return sincAxis(s, plainSinc)
+		return resize.SincAxis(s, resize.PlainSinc)
 	})
 }
 
 // enlarges reports whether filter area takes OpenCV's way for a side that grows.
-func enlarges(sides [2]scaling) bool {
-	return !sides[0].given && (sides[0].out > sides[0].in || sides[1].out > sides[1].in)
+func enlarges(sides [2]resize.Scaling) bool {
+	return !sides[0].Given && (sides[0].Out > sides[0].In || sides[1].Out > sides[1].In)
 }
 
 // resized returns the ops that resize a picture of type T, whose shape counts bytes in a pixel. rgb says that
 // OpenCV would have its bands in the opposite order.
-func resized[T sample](filter string, in Shape, sides [2]scaling, rgb bool) []Op {
-	bands, eight := in.Channels/sizeOf[T](), sizeOf[T]() == 1
-	if filter == "linear" && sides[0].whole() == 2 && sides[1].whole() == 2 {
+func resized[T sample](filter string, in Shape, sides [2]resize.Scaling, rgb bool) []Op {
+	bands, eight := in.Channels/vec.SizeOf[T](), vec.SizeOf[T]() == 1
+	if filter == "linear" && sides[0].Whole() == 2 && sides[1].Whole() == 2 {
 		filter = "area"
 	}
 	if filter == "lanczos3" && eight {
 		return sincResized(sides[0], sides[1], bands)
 	}
-	axes, order := resizeAxes(filter, sides), sumOrder{}
+	axes, order := resizeAxes(filter, sides), resize.SumOrder{}
 	columns, rows := axes[0], axes[1]
 	switch {
-	case filter == "area" && sides[0].whole() > 0 && sides[1].whole() > 0:
+	case filter == "area" && sides[0].Whole() > 0 && sides[1].Whole() > 0:
 		return newCells[T](in, columns, rows, bands)
 	case eight && (filter == "linear" || filter == "area" && enlarges(sides)):
-		return passes(newLinearAcross(columns, bands), newLinearDown(rows, bands))
+		return passes(resize.LinearHorizontal(columns, bands), resize.LinearVertical(rows, bands))
 	case eight && filter == "cubic":
-		return passes(newAcross[float32](columns, bands, elevenBits), newCubicDown(rows, bands))
+		return passes(resize.WholeHorizontal[float32](columns, bands, resize.ElevenBits), resize.CubicVertical(rows, bands))
 	case eight && filter == "lanczos4":
-		return passes(newAcross[int32](columns, bands, elevenBits), newWholeDown(rows, bands))
+		return passes(resize.WholeHorizontal[int32](columns, bands, resize.ElevenBits), resize.WholeVertical(rows, bands))
 	case filter == "lanczos3": // it needs all rows, and passes would compute all weights
-		return []Op{newFloatAcross[T](columns, bands), newFloatDown[T](rows, bands, order)}
+		return bothPasses(resize.FloatHorizontal[T](columns, bands), resize.FloatVertical[T](rows, bands, order))
 	case filter == "cubic" || filter == "lanczos4" && dtype.Of[T]() != dtype.Uint16:
-		order = sumOrder{group: 16 / sizeOf[T](), rgb: rgb}
+		order = resize.SumOrder{Group: 16 / vec.SizeOf[T](), Rgb: rgb}
 	}
-	return passes(newFloatAcross[T](columns, bands), newFloatDown[T](rows, bands, order))
+	return passes(resize.FloatHorizontal[T](columns, bands), resize.FloatVertical[T](rows, bands, order))
 }
 
-// passes returns both passes. The first one leaves out rows that the second one does not need.
-func passes(a *across, d *down) []Op {
-	a.used = d.needs()
-	return []Op{a, d}
+// scalingsOf returns those of the columns and of the rows for a call that resizes.
+func scalingsOf(a Args, in, out Shape) [2]resize.Scaling {
+	sides := [2]resize.Scaling{resize.ScalingOf(in.Width, out.Width), resize.ScalingOf(in.Height, out.Height)}
+	for i, s := range sides {
+		step := a.Float(stepKeys[i])
+		sides[i].Given, sides[i].Shift = step > 0, a.Float(shiftKeys[i])
+		if step > 0 && math.Abs(step/s.Step-1) > 1e-13 { // otherwise they differ by rounding
+			sides[i].Step = step
+		}
+	}
+	return sides
+}
+
+// placeOf returns how a resized picture lies on its input.
+func placeOf(s [2]resize.Scaling) Placement {
+	return Placement{s[0].Step, 0, s[0].Shift, 0, s[1].Step, s[1].Shift}
 }

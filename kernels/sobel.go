@@ -4,6 +4,7 @@ import (
 	"gonum.org/v1/gonum/mat"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/convolve"
 )
 
 var _ = register(Definition{
@@ -27,13 +28,13 @@ var derivativeAxis = Param{
 // derivative returns the op that convolves a grey picture with the weights along the axis and
 // across it, and takes the absolute value.
 func derivative(a Args, channels int, along, across []int) ([]Op, error) {
-	kernel := outer{across, along}
+	kernel := convolve.Outer{Column: across, Row: along}
 	if a.Text("axis") == "y" {
-		kernel = outer{along, across}
+		kernel = convolve.Outer{Column: along, Row: across}
 	}
 	if a.Type() != dtype.Uint8 {
-		f := separable(a.Type(), termOf(kernel, 1))
-		f.abs, f.zeros = true, len(along) > 5 && a.Text("axis") == "x"
+		f := separable(a.Type(), convolve.TermOf(kernel, 1))
+		f.Abs, f.Zeros = true, len(along) > 5 && a.Text("axis") == "x"
 		return inGray(a, channels, f), nil
 	}
 	op, err := NewConvolution(mat.DenseCopyOf(kernel), 0, true)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"sync"
 
+	"halorun/kernels/internal/vec"
 	"halorun/kernels/stats"
 )
 
@@ -59,7 +60,7 @@ func (survey) Bind(Shape) Applier        { return keep{} }
 func (survey) samples() int { return 32 }
 
 // keepsRows implements rowKeeper, for a lane's tally and the buffers that add up those of all ranks.
-func (s survey) keepsRows() int { return 3*s.tallyBytes/stride(s.in.RowBytes()) + 1 }
+func (s survey) keepsRows() int { return 3*s.tallyBytes/vec.Stride(s.in.RowBytes()) + 1 }
 
 // DecisionBytes implements Global.
 func (s survey) DecisionBytes(in Shape) int64 {

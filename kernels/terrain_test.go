@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/vec"
 )
 
 // An inclined plane has the same slope and shade at every pixel, also at the edges, however its map is turned or mirrored.
@@ -17,7 +18,7 @@ func TestTerrainOfPlanes(t *testing.T) {
 		east, north := math.Sincos(downhill * radian)
 		in := typedPicture{Shape: Shape{4, 3, 4}, Pixel: Pixel{Type: dtype.Float32}}
 		for y := range in.Height {
-			in.rows = append(in.rows, aligned(in.RowBytes()))
+			in.rows = append(in.rows, vec.Aligned(in.RowBytes()))
 			for x := range in.Width {
 				way := east*(m[0]*float64(x)+m[1]*float64(y)) + north*(m[3]*float64(x)+m[4]*float64(y))
 				dtype.Float32.Set(in.rows[y], x, -way*math.Tan(angle*radian))

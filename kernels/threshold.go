@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/perpixel"
+	"halorun/kernels/internal/vec"
 )
 
 var _ = register(Definition{
@@ -35,11 +37,11 @@ func thresholding(a Args, level float64) pointwise {
 	t, kind := a.Type(), a.Text("type")
 	value := float32(min(max(level, -math.MaxFloat32), math.MaxFloat32))
 	if kind == "trunc" {
-		return line{gain: 1, offset: float32(math.Copysign(0, -1)), least: -infinity32, most: value}.on(t)
+		return line{gain: 1, offset: float32(math.Copysign(0, -1)), least: -vec.Infinity32, most: value}.on(t)
 	}
-	least, most := math.Nextafter32(value, infinity32), infinity32 // of the samples that do not become 0
+	least, most := math.Nextafter32(value, vec.Infinity32), vec.Infinity32 // of the samples that do not become 0
 	if kind == "binary-inv" || kind == "tozero-inv" {
-		least, most = -infinity32, value
+		least, most = -vec.Infinity32, value
 	}
 	kept, set := uint32(0), float32(a.Float("max")) // bits
 	if kind == "tozero" || kind == "tozero-inv" {
@@ -56,22 +58,11 @@ func thresholding(a Args, level float64) pointwise {
 	})
 	factors := [9]float32{least, most, math.Float32frombits(kept), set}
 	if !t.IsFloat() {
-		factors = betweenWords(t, float64(least), float64(most), kept, float64(set))
+		factors = perpixel.BetweenWords(t, float64(least), float64(most), kept, float64(set))
 	}
-	op = deepRoutine{deepBetweenAVX2, deepBetweenAVX512, 1, 1, factors}.speedUp(t, op)
+	op = speedUp(t, perpixel.Between, factors, op)
 	op.marks = thresholdMarks(a)
 	return op
-}
-
-// betweenWords returns the factors of deepBetween for integers.
-func betweenWords(t dtype.Type, least, most float64, kept uint32, set float64) [9]float32 {
-	lowest, highest := t.Range()
-	least, most = max(math.Ceil(least), lowest), min(math.Floor(most), highest)
-	if least > most {
-		return [9]float32{}
-	}
-	twice := func(v float64) float32 { return math.Float32frombits(uint32(uint16(int(v))) * 0x10001) }
-	return [9]float32{twice(least), twice(most), math.Float32frombits(kept), twice(t.Nearest(set))}
 }
 
 // thresholdMarks returns the nodata value that lets a binary result keep both of its values; see remarking.

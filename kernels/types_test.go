@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/vectest"
 )
 
 // typedPicture is a picture of any type of samples.
@@ -159,7 +160,7 @@ func TestTypesEqualReference(t *testing.T) {
 				if err != nil {
 					r.Fatalf("%s on %v of %v: %v", op, in.Shape, in.Type, err)
 				}
-				if diff := difference(in.through(t, 5, stages...).rows, in.through(t, 1, stages...).rows); diff != "" {
+				if diff := vectest.Difference(in.through(t, 5, stages...).rows, in.through(t, 1, stages...).rows); diff != "" {
 					r.Fatalf("%s on %v of %v, in 5 parts: %s", op, in.Shape, in.Type, diff)
 				}
 			})

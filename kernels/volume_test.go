@@ -12,6 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/vec"
+	"halorun/kernels/internal/vectest"
 	"halorun/kernels/simd"
 )
 
@@ -120,7 +122,7 @@ func (v typedVolume) rows() (all [][]byte) {
 
 // Each op along z equals its reference, and has the same bytes for all instruction sets and heights of boxes.
 func TestVolumetricsEqualReference(t *testing.T) {
-	defer func(chosen isa) { path = chosen }(path)
+	defer func(chosen simd.Path) { vec.Path = chosen }(vec.Path)
 	rapid.Check(t, func(r *rapid.T) {
 		p := drawTyped(r, drawComputing(r))
 		if p.RowBytes() < 100 {
@@ -142,7 +144,7 @@ func TestVolumetricsEqualReference(t *testing.T) {
 			r.Fatal(err)
 		}
 		got, want := in.through(t, p.Height, stages), in.reference(stages)
-		tolerance := byType(p.Type, 1, 1, 1, 1e-5) * float64(oneIf(!picks))
+		tolerance := vec.ByType(p.Type, 1, 1, 1, 1e-5) * float64(vec.OneIf(!picks))
 		if p.Nodata != "" {
 			tolerance *= 2 // valid samples avoid that value
 		}
@@ -152,10 +154,10 @@ func TestVolumetricsEqualReference(t *testing.T) {
 			}
 		}
 		boxRows := rapid.IntRange(1, 5).Draw(r, "box")
-		for _, path = range simd.Available() {
-			diff := difference(in.through(t, boxRows, stages).rows(), got.rows())
+		for _, vec.Path = range simd.Available() {
+			diff := vectest.Difference(in.through(t, boxRows, stages).rows(), got.rows())
 			if diff != "" {
-				r.Fatalf("%s on %d × %v of %+v, with %v: %s", op, len(in), in[0].Shape, p.Pixel, path, diff)
+				r.Fatalf("%s on %d × %v of %+v, with %v: %s", op, len(in), in[0].Shape, p.Pixel, vec.Path, diff)
 			}
 		}
 	})
@@ -217,7 +219,7 @@ func TestCarriedAlongZEqualsAlone(t *testing.T) {
 			if i > 0 && want[0].Type != part.InPixel.Type {
 				want = want.after(t, 9, Step{Op: restored(part.InPixel)})
 			}
-			diff := difference(got.part(t, gotParts[i]).rows(), want.rows())
+			diff := vectest.Difference(got.part(t, gotParts[i]).rows(), want.rows())
 			if diff != "" || len(got) != len(want) {
 				r.Fatalf("%s on %+v with %+v, part %d: %d planes, want %d; %s", op, p.Pixel, with, i, len(got), len(want), diff)
 			}
@@ -294,7 +296,7 @@ func BenchmarkAlongZ(b *testing.B) {
 	s, rng := Shape{2048, 128, 2}, rand.New(rand.NewPCG(1, 2))
 	var volume [][][]byte
 	for range 24 {
-		volume = append(volume, noisy(rng, s))
+		volume = append(volume, vectest.Noisy(rng, vec.Shape(s)))
 	}
 	for _, call := range []string{
 		"blur:size=0,sigma=2,sigma-z=2", "box:size-z=5", "median:size-z=3", "median:size=5,size-z=5", "median:size=1,size-z=5",

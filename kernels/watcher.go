@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/perpixel"
+	"halorun/kernels/internal/vec"
 )
 
 // limits says which samples cause a notice: those below least or above most. Missing samples and
@@ -140,9 +142,9 @@ func (w *Watcher) looker(c *watch, pixelBytes int) func(rows [][]byte) {
 		decisive = refuted
 	}
 	extremes := newTally(c.pixel, true)
-	examine := byType(c.pixel.Type, evidenceIn[uint8], evidenceIn[uint16], evidenceIn[int16], evidenceIn[float32])
+	examine := vec.ByType(c.pixel.Type, evidenceIn[uint8], evidenceIn[uint16], evidenceIn[int16], evidenceIn[float32])
 	if c.classes {
-		examine = byType(c.pixel.Type, classesIn[uint8], classesIn[uint16], classesIn[int16], classesIn[float32])
+		examine = vec.ByType(c.pixel.Type, classesIn[uint8], classesIn[uint16], classesIn[int16], classesIn[float32])
 	}
 	next := func([][]byte) {}
 	if c.next != nil {
@@ -167,7 +169,8 @@ func (w *Watcher) looker(c *watch, pixelBytes int) func(rows [][]byte) {
 
 // encloses reports whether vector instructions show that no sample of the row is beyond the limits.
 func (l limits) encloses(t *tally, row []byte) bool {
-	lowest, highest, ok := t.extremesOf(t.halves(row))
+	left, right := t.halves(row)
+	lowest, highest, ok := perpixel.ExtremesOf(t.sample, t.missing, left, right)
 	return ok && l.least <= float64(lowest) && float64(highest) <= l.most
 }
 
@@ -186,7 +189,7 @@ func hasNaN(row []float32) bool {
 // evidenceIn returns what the samples of a row show.
 func evidenceIn[T sample](c *watch, row []byte, pixelBytes int) (e Evidence) {
 	gap, holes := dtype.GapOf[T](c.pixel.Nodata)
-	for pixel := range slices.Chunk(typed[T](row), pixelBytes/sizeOf[T]()) {
+	for pixel := range slices.Chunk(typed[T](row), pixelBytes/vec.SizeOf[T]()) {
 		if c.pixel.Alpha {
 			last := len(pixel) - 1
 			if pixel[last] == 0 {

@@ -12,6 +12,7 @@ import (
 
 	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/vectest"
 )
 
 // inWorld returns the stages for a picture whose map counts metres.
@@ -50,7 +51,7 @@ func TestPixelSizeEqualsReference(t *testing.T) {
 		if err != nil {
 			r.Fatalf("%s on %v: %v", op, in.Shape, err)
 		}
-		if diff := difference(in.through(t, 5, stages...).rows, in.through(t, 1, stages...).rows); diff != "" {
+		if diff := vectest.Difference(in.through(t, 5, stages...).rows, in.through(t, 1, stages...).rows); diff != "" {
 			r.Fatalf("%s in 5 parts: %s", op, diff)
 		}
 		got := m.after(PlacementOf(stages))

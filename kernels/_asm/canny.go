@@ -7,7 +7,7 @@ import (
 )
 
 // canny generates the local part of Canny's edge detector, for blocks of 64 pixels.
-// kernels/edges.go describes the layout of the gradients.
+// kernels/internal/canny/detector.go describes the layout of the gradients.
 func canny() {
 	for _, l2 := range []bool{false, true} {
 		name := ""

@@ -1,4 +1,4 @@
-// Command _asm generates the assembly of package kernels and of the codecs, one family of routines
+// Command _asm generates the assembly of the operations and of the codecs, one family of routines
 // at a time. 'go generate' runs it. Its output is committed, so that users need neither this
 // command nor avo.
 package main
@@ -16,35 +16,50 @@ import (
 // families maps the folder of each package to its files of assembly and the functions that generate
 // them.
 var families = map[string]map[string]func(){
-	"kernels": {
-		"across":    across,
+	"kernels/internal/bilateral": {
+		"bilateral": bilateral,
+		"similar":   similar,
+	},
+	"kernels/internal/canny": {
+		"canny": canny,
+	},
+	"kernels/internal/convolve": {
+		"average":  average,
+		"binomial": binomial,
+		"box":      box,
+		"conv":     conv,
+		"gauss":    gauss,
+		"sums":     sums,
+		"taps":     taps,
+		"unsharp":  unsharp,
+		"weigh":    weigh,
+	},
+	"kernels/internal/nodata": {
+		"missing": missingSamples,
+	},
+	"kernels/internal/opacity": {
 		"alpha":     alpha,
 		"alphablur": alphaBlur,
-		"average":   average,
-		"bilateral": bilateral,
-		"binomial":  binomial,
-		"box":       box,
-		"canny":     canny,
+	},
+	"kernels/internal/perpixel": {
 		"colour":    colour,
-		"conv":      conv,
-		"copying":   copying,
 		"deep":      deep,
-		"dots":      dots,
-		"down":      down,
-		"floatrow":  floatRow,
-		"gaps":      gaps,
-		"gauss":     gauss,
-		"halve":     halve,
 		"levels":    levels,
 		"matrix":    matrix,
-		"median":    median,
-		"minmax":    minmax,
 		"pointwise": pointwise,
-		"similar":   similar,
-		"sums":      sums,
-		"taps":      taps,
-		"unsharp":   unsharp,
-		"weigh":     weigh,
+	},
+	"kernels/internal/rank": {
+		"median":      median,
+		"minmax":      minmax,
+		"validmedian": validMedians,
+	},
+	"kernels/internal/resize": {
+		"across":   across,
+		"copying":  copying,
+		"dots":     dots,
+		"down":     down,
+		"floatrow": floatRow,
+		"halve":    halve,
 	},
 	"kernels/dtype": {
 		"convert": converting,
@@ -108,7 +123,7 @@ var families = map[string]map[string]func(){
 }
 
 func main() {
-	folder := flag.String("package", "kernels", "folder of the package")
+	folder := flag.String("package", "", "folder of the package")
 	family := flag.String("family", "", "family to generate; without it, list the families of the package")
 	flag.Parse()
 	if *family == "" {

@@ -8,7 +8,7 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// kernels/rectangles.go has the same constants, and explains the rings and the fields of their plan.
+// Package rank has the same constants, and explains the rings and the fields of their plan.
 const (
 	ringBytes  = 1024
 	ringStride = ringBytes + 9*64

@@ -10,7 +10,7 @@ import (
 )
 
 // Routines for small squares compute several rows at once, which share most of their samples and
-// comparisons. kernels/squares.go has the same constants.
+// comparisons. Package rank has the same constants.
 const (
 	squareRows  = 4
 	squareSpill = 16 << 10

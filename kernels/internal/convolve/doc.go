@@ -1,0 +1,23 @@
+// Package convolve computes linear filters. For a kernel of r × c weights, each band of each fast
+// path is
+//
+//	sum := 0
+//	for i := range r {
+//		for j := range c {
+//			sum += kernel[i][j] * src[y+i][vec.Reflect(x+j-c/2, width)]
+//		}
+//	}
+//	dst[y][x] = round(gain*sum + delta)
+//
+// The fast paths differ in the samples and kernels that they accept:
+//
+//	Binomial          8 bits    Gaussian blurs of 3 × 3 and 5 × 5
+//	Gauss, TwoPass    8 bits    other blurs, with and without vector instructions
+//	Direct            8 bits    any kernel of integers
+//	Scheme            8 bits    any kernel of real numbers
+//	Filter            any type  any kernel, as passes of a Summation
+//	NewBox, LargeBox  any type  equal weights, in a time that hardly depends on the size
+//	Averager          float32   samples that are weighted by alpha, or by 0 where they are missing
+package convolve
+
+//go:generate sh ../../_asm/generate kernels/internal/convolve

@@ -1,46 +1,60 @@
-// Package kernels implements the picture operations and defines the contract that every operation
-// keeps.
+// Package kernels implements Halorun's image operations, and defines the contract that every
+// operation keeps. Results of 8 bits equal those of OpenCV 4.6 bit for bit, unless an operation's
+// documentation says ±1. No result depends on threads, tiles or the instruction set.
 //
-// A user's operation (Definition) builds one or more primitive ops. A chain of ops is split into
-// stages. A Pipeline computes each stage a few rows at a time:
+// # Applying operations
 //
-//	"sharpen edges"  ─►  [ gaussian · conv3×3 · gray · canny ]  ─►  decision (hysteresis)  ─►  …
-//	  chain                          stage                            among all ranks
+// [Parse] turns words such as "blur:size=5" into a [Chain]. [Definitions] lists the operations:
+// each [Definition] has a name, and a [Param] for each parameter.
 //
-// An op declares which input rows it reads and which border rule it uses. It works on whole rows
-// and knows nothing about tiles, ranks or the network. Results of 8 bits equal those of
-// OpenCV 4.6 bit for bit, unless an operation's documentation says ±1. Every op has a slow float64
-// reference on mat.Dense, against which its fast path is tested.
+// An image is a slice of rows, and a row is a slice of bytes. A [Shape] gives the size, and counts
+// the bytes of a pixel. A [Pixel] says what the bytes mean: the type of the samples, whether the
+// last band is alpha, and the nodata value that marks missing samples.
 //
-// Rows are bytes, and a Shape counts those. A Pixel beside it says what they mean: the type of the
-// samples, whether the last is alpha, and which are missing. Most ops know only the type; layers wrap
-// them for the rest.
+// For an image in memory, [Chain.NewRunner] or [Chain.NewRunnerOf] returns a [Runner].
 //
-// Each operation has a file with its name, which holds its parameters, its line of documentation,
-// and the ops that it builds. Shared code and fast paths are in these files:
+// # Images that do not fit into memory
 //
-//	the contract       op (the interfaces), definition, parse (chains)
-//	running ops        pipeline (windows of rows), memory (whole pictures), simd (instruction sets)
-//	parts of pictures  sparse, sparseapply (needed pixels), empty (empty space), section (ranges of columns)
-//	types              pixel (and levels of parameters), deep; alpha and nodata: layers, average
-//	missing samples    nodata (the rule), nodatastrips, nodatamend (its fast path), gaps (rows), sampleset (bits)
-//	meaning            canvas (adapts a chain), meaning (measurements, labels, names), eachband
-//	other inputs       partner (in the rows), carry (stages that have them), sidebyside (an op on parts of pixels)
-//	single pixels      pointwise, lookup (tables), matrix (of colours); levels (uses the picture's histogram)
-//	whole kernels      convolve (a Convolution), which chooses:
-//	                     binomial (blurs of 3 and 5) · gauss, twopass (other blurs) · direct, small, symmetric (all others)
-//	any kernel         conv, convtext (kernels as text), convscheme, which chooses:
-//	                     direct · convsums (in float32 or float64)
-//	sums of rows       weigh (in 16-bit lanes), wide (in 32), words (eight samples in a 64-bit word)
-//	squares            box · morphology, minmax · median, mediannetwork, medianhistograms · bilateral
-//	Canny              edges (the op), cannyvector (gradients, labels), cannyreference; hysteresis, bitplanes (the decision)
+// [Chain.StagesOf] splits a chain into stages. A [Stage] ends where a result depends on the whole
+// image:
 //
-// Fast paths are written in Go, and also in assembly for the instruction sets where that is worth
-// the effort. _asm/NAME.go generates NAME_amd64.s and its Go declarations in NAME_amd64.go. It also
-// generates assembly_other.go, which replaces the routines on other processors. The NEON routines
-// are in pointwise_arm64.s.
+//	"blur edges"  ─►  gaussian · gray · canny  ─►  hysteresis  ─►  …
+//	   chain                   stage                decision
 //
-// The tests laws_test and golden_test find every operation automatically. The other tests compare
-// each routine with a plain loop. The helpers in guard_test check that routines touch no memory
-// outside their rows.
+// [NewPipeline] returns a [Pipeline], which computes any [Rows] of a stage. It asks a [Reader] for
+// the input rows that it needs.
+//
+// # The contract
+//
+// An operation builds one or more ops. An [Op] declares the shape of its result, the input rows
+// that it reads, and its [Border] rule. Its [Applier] computes whole rows, and knows nothing about
+// tiles, ranks or the network. Its reference computes the same result plainly in float64, and the
+// tests compare both. [NewConvolution] makes an op from a matrix. An op that needs the whole image
+// is a [Global], whose [Decision] completes the result.
+//
+// The other exported names serve Halorun's own jobs: previews, maps, volumes, notices and the
+// user's code. An importer rarely needs them.
+//
+// # The source
+//
+// Each operation has a file with its name, which holds its parameters and its ops; gamma.go is a
+// short one. The shared parts are in these files:
+//
+//	the contract     op, definition, pixel, parse, stage
+//	running ops      pipeline (windows of rows), memory (whole images), fastpath
+//	kinds of ops     pointwise, convolve, morphology, levels, warp, rearrange, volume
+//	alpha, nodata    layers, alpha, nodata
+//	parts of images  excerpt, piece, sparse (needed pixels), empty (empty space)
+//	meaning          canvas (adapts a chain), meaning, eachband, world (maps), notice
+//	other inputs     partner, sidebyside
+//
+// The fast paths and their assembly are in the packages of the folder internal:
+//
+//	convolve          linear filters
+//	rank              minima, maxima and medians
+//	resize            changes of size
+//	canny, bilateral  the filters with these names
+//	perpixel          tables, colours and arithmetic on single pixels
+//	opacity, nodata   averages with alpha and with missing samples
+//	vec, swar, srgb   what these packages share
 package kernels

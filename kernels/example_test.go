@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"log"
 
+	"gonum.org/v1/gonum/mat"
+
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 )
 
-// A chain of operations runs on a picture in memory.
+// A chain of operations runs on an image in memory.
 func Example() {
 	chain, err := kernels.Parse([]string{"blur:size=3", "invert"})
 	if err != nil {
@@ -23,4 +26,54 @@ func Example() {
 	}
 	fmt.Println(dst)
 	// Output: [[255 205 155 205 255]]
+}
+
+// A Pixel describes other samples than bytes. Here the value 9999 marks a missing sample, which the
+// mean leaves out.
+func ExampleChain_NewRunnerOf() {
+	pixel := kernels.Pixel{Type: dtype.Uint16, Nodata: "9999"}
+	shape := kernels.Shape{Width: 4, Height: 1, Channels: pixel.Type.Bytes()}
+	runner, err := kernels.MustParse("box:size=3").NewRunnerOf(shape, pixel, 1)
+	if err != nil {
+		log.Fatal(err)
+	}
+	src, dst := make([]byte, shape.RowBytes()), make([]byte, runner.Out().RowBytes())
+	copy(dtype.View[uint16](src), []uint16{300, 600, 900, 9999})
+	if err := runner.Run([][]byte{dst}, [][]byte{src}); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(dtype.View[uint16](dst))
+	// Output: [500 600 750 9999]
+}
+
+// A Pipeline computes two rows of a tall image, and reads only the rows around them.
+func ExamplePipeline() {
+	stages, err := kernels.MustParse("dilate:size=3").Stages(kernels.Shape{Width: 1, Height: 1e6, Channels: 1})
+	if err != nil {
+		log.Fatal(err)
+	}
+	read := func(y int, dst [][]byte) error {
+		for i, row := range dst {
+			row[0] = byte(y + i)
+		}
+		return nil
+	}
+	rows, dst := kernels.Rows{Lo: 100, Hi: 102}, [][]byte{{0}, {0}}
+	if err := kernels.NewPipeline(stages[0], read).Run(rows, dst); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(dst, "from rows", stages[0].InRows(rows))
+	// Output: [[101] [102]] from rows [99,103)
+}
+
+// An Op is bound to a shape, and its Applier then computes rows.
+func ExampleOp() {
+	op, err := kernels.NewConvolution(mat.NewDense(1, 3, []float64{-1, 0, 1}), 0, true)
+	if err != nil {
+		log.Fatal(err)
+	}
+	src, dst := [][]byte{{10, 10, 50, 50}}, [][]byte{make([]byte, 4)}
+	op.Bind(kernels.Shape{Width: 4, Height: 1, Channels: 1}).Apply(dst, src, kernels.Rows{Hi: 1})
+	fmt.Println(dst, op.Border())
+	// Output: [[0 40 40 0]] reflect-101
 }

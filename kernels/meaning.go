@@ -127,7 +127,8 @@ func (a *Adapted) forFormula(call Call) (Call, error) {
 	call = call.with("expr", value{text: f.String()}).with(outputsKey, value{number: float64(f.Outputs())})
 	p := &a.Result.Pixel
 	program := f.For(p.input("", a.Result.Colours))
-	if p.Nodata == "" && (f.NamesNaN() || program.NamesMissing() || (a.Result.KeepsAll || f.HasGuards()) && program.MayGiveNaN()) {
+	namesMissing, heedsNaN := f.NamesNaN() || program.NamesMissing(), a.Result.KeepsAll || f.HasGuards()
+	if p.Nodata == "" && (namesMissing || heedsNaN && program.MayGiveNaN()) {
 		a.MarksNaN, p.Nodata = true, dtype.Float32.Spare()
 		call = call.told(missingKey)
 	}

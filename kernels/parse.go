@@ -220,7 +220,10 @@ func SplitChain(text string) []string {
 		if def != nil && inText && awaitsOperand(ops[len(ops)-1]) {
 			def = nil
 		}
-		if inCode = def != nil && (def.RunsCode || def.quotes) || def == nil && inText && inCode; inCode {
+		beginsCode := def != nil && (def.RunsCode || def.quotes)
+		continuesCode := def == nil && inText && inCode
+		inCode = beginsCode || continuesCode
+		if inCode {
 			end, _ = indexOutsideQuotes(text, unicode.IsSpace)
 		}
 		field := text[:end]

@@ -99,7 +99,9 @@ const unitsKey = " units"
 func resolveGround(call Call, w World) (Call, error) {
 	const earth = 6378137 // the radius of WGS 84's equator
 	m, spacing := w.Map, call.Args.Float("spacing")
-	if float64(m[0]*m[4]) == float64(m[1]*m[3]) || spacing > 0 && m[0] > 0 && m[1] == 0 && m[3] == 0 && m[4] < 0 {
+	isSingular := float64(m[0]*m[4]) == float64(m[1]*m[3])
+	isNorthUp := m[0] > 0 && m[1] == 0 && m[3] == 0 && m[4] < 0
+	if isSingular || spacing > 0 && isNorthUp {
 		return call, nil
 	}
 	east, north := 1.0, 1.0

@@ -81,31 +81,49 @@ func (g *Grid) choosePixel(h Holes) {
 		g.OutPixel, g.Keeps = Pixel{Type: code.Type}, !code.MayFill()
 		return
 	}
+	if code.Returns != ReturnsRows {
+		g.chooseImagePixel(h)
+	}
+}
+
+// offered reports whether any partner that the code gets has nodata, and whether any has alpha.
+func (g *Grid) offered() (hasNodata, hasAlpha bool) {
+	for _, p := range g.Offered {
+		_, marked := p.Nodata.In(p.Type)
+		hasNodata, hasAlpha = hasNodata || marked, hasAlpha || p.Alpha
+	}
+	return hasNodata, hasAlpha
+}
+
+// keepsMissing reports whether the result is made missing where the input is. inherits says that the
+// result has the input's nodata.
+func (g *Grid) keepsMissing(h Holes, inherits bool) bool {
+	// Other integers cannot show where the mask was.
+	losesMask := h.Masked && !inherits && !g.Code.Type.IsFloat()
+	byDefault := !g.Code.MayFill() && (h.Keep || losesMask)
+	return g.Code.Missing == missingKeep || byDefault || g.HidesMask
+}
+
+// chooseImagePixel chooses alpha and nodata for code that returns samples.
+func (g *Grid) chooseImagePixel(h Holes) {
+	code, in := g.Code, g.InPixel
 	given := g.InBytes() / in.Type.Bytes()
 	if g.HidesMask {
 		given--
-	}
-	if code.Returns == ReturnsRows {
-		return
 	}
 	sameBands := code.Bands == given
 	alike := sameBands && code.Type == in.Type
 	value, holes := in.Nodata.In(in.Type)
 	inherits := alike && in.Nodata != "" && !(code.Bool && (value == 0 || value == 1))
-	// Other integers cannot show where the mask was.
-	losesMask := h.Masked && !inherits && !code.Type.IsFloat()
-	g.Keeps = code.Missing == missingKeep || !code.MayFill() && (h.Keep || losesMask) || g.HidesMask
+	g.Keeps = g.keepsMissing(h, inherits)
 
 	returnsAlpha := in.Alpha && sameBands && !g.HidesMask
-	transparent := false
-	for _, p := range g.Offered {
-		_, marked := p.Nodata.In(p.Type)
-		holes, transparent = holes || marked, transparent || p.Alpha
-	}
+	offersNodata, transparent := g.offered()
 	hasHoles := code.Type.IsFloat() || g.Keeps // if the code gets any
-	needsValue := code.Nodata != "" || inherits || holes && hasHoles
+	needsValue := code.Nodata != "" || inherits || (holes || offersNodata) && hasHoles
 	// Alpha leaves all values to valid samples, such as 255. A mask says no more than a value that is needed anyway.
-	takesAlpha := isPlain(in.Type) && isPlain(code.Type) && (h.AddsAlpha || alike) && !(g.HidesMask && needsValue)
+	allowsAlpha := isPlain(in.Type) && isPlain(code.Type) && (h.AddsAlpha || alike)
+	takesAlpha := allowsAlpha && !(g.HidesMask && needsValue)
 	passesAlpha := in.Alpha && !returnsAlpha && g.Keeps
 	g.AddsAlpha = passesAlpha && takesAlpha
 	g.OutPixel = Pixel{Type: code.Type, Alpha: returnsAlpha || g.AddsAlpha}

@@ -27,7 +27,8 @@ func Convert(dst []byte, to Type, src []byte, from Type, gain, offset float64) {
 // the number of their samples.
 func convertVectors(dst []byte, to Type, src []byte, from Type, n int, gain, offset float64) int {
 	const block = 8
-	if path < simd.AVX2 || n < block || !to.Computes() || !from.Computes() && from != Int32 && from != Float64 {
+	canLoad := from.Computes() || from == Int32 || from == Float64
+	if path < simd.AVX2 || n < block || !to.Computes() || !canLoad {
 		return 0
 	}
 	n -= n % block

@@ -45,7 +45,8 @@ func beginsName(token string) bool {
 func IsWord(name string) bool {
 	name = strings.ToLower(name)
 	_, isPosition := position(name)
-	return isPosition || name == "nan" || name == "band" || spaced[name] != "" || beginsName(name) && functions[name] != nil
+	isFunction := beginsName(name) && functions[name] != nil
+	return isPosition || name == "nan" || name == "band" || spaced[name] != "" || isFunction
 }
 
 // NeedsOperand reports whether a text ends with an operator, a separator or an opening parenthesis.

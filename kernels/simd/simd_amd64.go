@@ -9,7 +9,9 @@ func available() []Path {
 	x := &cpu.X86
 	if x.HasAVX2 && x.HasFMA && x.HasBMI2 {
 		paths = append(paths, AVX2)
-		if x.HasAVX512F && x.HasAVX512BW && x.HasAVX512DQ && x.HasAVX512VL && x.HasAVX512VBMI && x.HasAVX512VBMI2 && x.HasAVX512VNNI {
+		hasSkylakeSets := x.HasAVX512F && x.HasAVX512BW && x.HasAVX512DQ && x.HasAVX512VL
+		hasIceLakeSets := x.HasAVX512VBMI && x.HasAVX512VBMI2 && x.HasAVX512VNNI
+		if hasSkylakeSets && hasIceLakeSets {
 			paths = append(paths, AVX512)
 		}
 	}

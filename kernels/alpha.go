@@ -148,7 +148,8 @@ func (alphaRule) reference(l *layered, in Planes) Planes {
 	from, to, last := l.from.Type, l.to.Type, len(in)-1
 	plain := l.plain.reference(in[:last])
 	if l.Average == nil {
-		return append(plain, mapped(in[last:], func(v float64) float64 { return to.Nearest(to.White() / from.White() * v) })...)
+		alpha := func(_, y, x int) float64 { return to.Nearest(to.White() / from.White() * in[last].At(y, x)) }
+		return append(plain, eachSample(in[last:], alpha)...)
 	}
 	m := newAlphaMixer(l, simd.Go)
 	sums := l.averages.reference(planesFrom(l.averages.In, dtype.Float32, func(y int, row []byte) { m.Weigh(typed[float32](row), in.row(y, from)) }))

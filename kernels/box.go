@@ -75,26 +75,20 @@ func (b boxFilter) scale() float64 { return 1 / float64(b.size*b.size) }
 // Reference implements Op.
 func (b boxFilter) Reference(in Planes) Planes {
 	h, w := in[0].Dims()
-	out := newPlanes(len(in), h, w)
 	r := b.size / 2
-	for c, plane := range in {
-		for y := range h {
-			for x := range w {
-				sum := 0.0
-				for i := y - r; i <= y+r; i++ {
-					for j := x - r; j <= x+r; j++ {
-						sum += plane.At(BorderReflect101.At(i, h), BorderReflect101.At(j, w))
-					}
-				}
-				mean := sum * b.scale()
-				if b.t != dtype.Uint8 || x*len(in)+c < convolve.BoxEighths(w*len(in)) {
-					mean = float64(float32(sum) * float32(b.scale()))
-				}
-				out[c].Set(y, x, math.RoundToEven(mean))
+	return eachSample(in, func(c, y, x int) float64 {
+		sum := 0.0
+		for i := y - r; i <= y+r; i++ {
+			for j := x - r; j <= x+r; j++ {
+				sum += in[c].At(BorderReflect101.At(i, h), BorderReflect101.At(j, w))
 			}
 		}
-	}
-	return out
+		mean := sum * b.scale()
+		if b.t != dtype.Uint8 || x*len(in)+c < convolve.BoxEighths(w*len(in)) {
+			mean = float64(float32(sum) * float32(b.scale()))
+		}
+		return math.RoundToEven(mean)
+	})
 }
 
 func (b boxFilter) Bind(in Shape) Applier {

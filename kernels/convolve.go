@@ -146,24 +146,18 @@ func (k *Convolution) Reference(in Planes) Planes { return doubleSums(k.kernel, 
 func doubleSums(kernel mat.Matrix, in Planes, finish func(sum float64) float64) Planes {
 	h, w := in[0].Dims()
 	r, c := kernel.Dims()
-	out := newPlanes(len(in), h, w)
-	for p, plane := range in {
-		for y := range h {
-			for x := range w {
-				sum := 0.0
-				for i := range r {
-					yy := BorderReflect101.At(y+i-r/2, h)
-					for j := range c {
-						if v := kernel.At(i, j); v != 0 { // which would spread NaN
-							sum += float64(v * plane.At(yy, BorderReflect101.At(x+j-c/2, w)))
-						}
-					}
+	return eachSample(in, func(p, y, x int) float64 {
+		sum := 0.0
+		for i := range r {
+			yy := BorderReflect101.At(y+i-r/2, h)
+			for j := range c {
+				if v := kernel.At(i, j); v != 0 { // which would spread NaN
+					sum += float64(v * in[p].At(yy, BorderReflect101.At(x+j-c/2, w)))
 				}
-				out[p].Set(y, x, finish(sum))
 			}
 		}
-	}
-	return out
+		return finish(sum)
+	})
 }
 
 // kernelFilter is the op for a kernel on any type of samples and any number of bands.

@@ -169,23 +169,19 @@ func (f floatFilter) Bind(in Shape) Applier {
 // Reference implements Op.
 func (f floatFilter) Reference(in Planes) Planes {
 	h, w := in[0].Dims()
-	out := newPlanes(len(in), h, w)
-	for c, plane := range out {
-		plane.Apply(func(y, x int, _ float64) float64 {
-			all := 0.0
-			for _, t := range f.terms {
-				for j, v := range t.Row {
-					column := 0.0
-					for i, u := range t.Column {
-						column += float64(u * in[c].At(BorderReflect101.At(y+i-len(t.Column)/2, h), BorderReflect101.At(x+j-len(t.Row)/2, w)))
-					}
-					all += float64(v * column)
+	return eachSample(in, func(c, y, x int) float64 {
+		all := 0.0
+		for _, t := range f.terms {
+			for j, v := range t.Row {
+				column := 0.0
+				for i, u := range t.Column {
+					column += float64(u * in[c].At(BorderReflect101.At(y+i-len(t.Column)/2, h), BorderReflect101.At(x+j-len(t.Row)/2, w)))
 				}
+				all += float64(v * column)
 			}
-			return float64(float32(all))
-		}, plane)
-	}
-	return out
+		}
+		return float64(float32(all))
+	})
 }
 
 // layeredGlobal is a Global for pictures with alpha or missing samples. Its decision is about the first layer.

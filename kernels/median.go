@@ -97,28 +97,22 @@ func (m medianFilter) withRanks(in Shape, depth int, fast vec.Applier) Applier {
 // Reference implements Op.
 func (m medianFilter) Reference(in Planes) Planes {
 	h, w := in[0].Dims()
-	out := newPlanes(len(in), h, w)
 	r := m.size / 2
 	samples := make([]float64, 0, m.size*m.size)
 	missing, isMissing := holesOf(m.pixel)
-	for c, plane := range in {
-		for y := range h {
-			for x := range w {
-				samples = samples[:0]
-				for i := y - r; i <= y+r; i++ {
-					for j := x - r; j <= x+r; j++ {
-						samples = append(samples, plane.At(BorderReplicate.At(i, h), BorderReplicate.At(j, w)))
-					}
-				}
-				median := missing
-				if !isMissing(plane.At(y, x)) {
-					median = lesserMedian(slices.DeleteFunc(samples, isMissing))
-				}
-				out[c].Set(y, x, median)
+	return eachSample(in, func(c, y, x int) float64 {
+		samples = samples[:0]
+		for i := y - r; i <= y+r; i++ {
+			for j := x - r; j <= x+r; j++ {
+				samples = append(samples, in[c].At(BorderReplicate.At(i, h), BorderReplicate.At(j, w)))
 			}
 		}
-	}
-	return out
+		median := missing
+		if !isMissing(in[c].At(y, x)) {
+			median = lesserMedian(slices.DeleteFunc(samples, isMissing))
+		}
+		return median
+	})
 }
 
 // lesserMedian is the median for references. It sorts the samples.

@@ -88,31 +88,25 @@ func (m morphological) Bind(in Shape) Applier {
 // Reference implements Op.
 func (m morphological) Reference(in Planes) Planes {
 	h, w := in[0].Dims()
-	out := newPlanes(len(in), h, w)
 	missing, isMissing := holesOf(m.pixel)
-	for c, plane := range in {
-		for y := range h {
-			for x := range w {
-				best := plane.At(y, x)
-				for i := max(0, y-m.Height/2); i <= min(h-1, y+m.Height/2); i++ {
-					for j := max(0, x-m.Width/2); j <= min(w-1, x+m.Width/2); j++ {
-						switch v := plane.At(i, j); {
-						case isMissing(v):
-						case m.greatest:
-							best = max(best, v)
-						default:
-							best = min(best, v)
-						}
-					}
+	return eachSample(in, func(c, y, x int) float64 {
+		best := in[c].At(y, x)
+		for i := max(0, y-m.Height/2); i <= min(h-1, y+m.Height/2); i++ {
+			for j := max(0, x-m.Width/2); j <= min(w-1, x+m.Width/2); j++ {
+				switch v := in[c].At(i, j); {
+				case isMissing(v):
+				case m.greatest:
+					best = max(best, v)
+				default:
+					best = min(best, v)
 				}
-				if isMissing(plane.At(y, x)) {
-					best = missing
-				}
-				out[c].Set(y, x, best)
 			}
 		}
-	}
-	return out
+		if isMissing(in[c].At(y, x)) {
+			best = missing
+		}
+		return best
+	})
 }
 
 // morphologicalDifference is upper − lower. Both are sequences of at most two erosions (false) and
@@ -152,13 +146,8 @@ func (m morphologicalDifference) Reference(in Planes) Planes {
 		return out
 	}
 	upper, lower := after(m.upper), after(m.lower)
-	h, w := in[0].Dims()
-	out := newPlanes(len(in), h, w)
 	difference := referenceOfDifference(m.pixel)
-	for c := range out {
-		out[c].Apply(func(y, x int, v float64) float64 { return difference(v, lower[c].At(y, x)) }, upper[c])
-	}
-	return out
+	return eachSample(in, func(c, y, x int) float64 { return difference(upper[c].At(y, x), lower[c].At(y, x)) })
 }
 
 // referenceOfDifference returns the function that subtracts two samples.

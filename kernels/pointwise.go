@@ -83,6 +83,16 @@ func (p pointwise) Reference(in Planes) Planes {
 	return out
 }
 
+// eachSample returns planes of the same size as in, with the results of f for each band and pixel.
+func eachSample(in Planes, f func(c, y, x int) float64) Planes {
+	h, w := in[0].Dims()
+	out := newPlanes(len(in), h, w)
+	for c, plane := range out {
+		plane.Apply(func(y, x int, _ float64) float64 { return f(c, y, x) }, plane)
+	}
+	return out
+}
+
 func newPlanes(n, h, w int) Planes {
 	ps := make(Planes, n)
 	for i := range ps {
@@ -241,16 +251,6 @@ func colourMatrix(m [3][3]float64) Op {
 			}
 		},
 	}
-}
-
-// mapped returns the picture whose samples are f of those of the input.
-func mapped(in Planes, f func(float64) float64) Planes {
-	h, w := in[0].Dims()
-	out := newPlanes(len(in), h, w)
-	for c, plane := range out {
-		plane.Apply(func(_, _ int, v float64) float64 { return f(v) }, in[c])
-	}
-	return out
 }
 
 // byTable returns the op that replaces every sample v by the one nearest to f(v). Halves are rounded away

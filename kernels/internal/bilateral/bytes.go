@@ -3,8 +3,6 @@ package bilateral
 import (
 	"math"
 
-	"golang.org/x/sys/cpu"
-
 	"halorun/internal/portable"
 	"halorun/kernels/internal/vec"
 )
@@ -173,25 +171,18 @@ func (a *bilateralApplier) separate(planes, row []byte, lo, n int) {
 
 // row filters a row of pixels. The first row of their discs starts at base.
 func (a *bilateralApplier) row(out []byte, base int) {
+	if !vec.HasAVX2() {
+		a.rowWords(out, base)
+		return
+	}
 	c := a.in.Channels
 	n := len(out) / c
 	first := &a.planes[base]
 	middle := &a.planes[base+a.Radius*(a.rowStride+1)]
 	taps := vec.FirstByte(a.taps)
-	var filter func(dst, middle, first *byte, stride int, taps *byte, count int, colour *float32, blocks int)
-	lanes := 8
-	switch {
-	case vec.HasAVX512() && c == 3:
-		filter, lanes = bilateral3AVX512, 16
-	case vec.HasAVX512():
-		filter, lanes = bilateral1AVX512, 16
-	case vec.HasAVX2() && cpu.X86.HasFMA && c == 3:
-		filter = bilateral3AVX2
-	case vec.HasAVX2() && cpu.X86.HasFMA:
-		filter = bilateral1AVX2
-	default:
-		a.rowWords(out, base)
-		return
+	filter, lanes := vec.OfPath(bilateral1AVX2, bilateral1AVX512), vec.OfPath(8, 16)
+	if c == 3 {
+		filter = vec.OfPath(bilateral3AVX2, bilateral3AVX512)
 	}
 	filter(&a.out[0], middle, first, a.stride, taps, len(a.taps), &a.Colour[0], (n+lanes-1)/lanes)
 	copy(out, a.out)

@@ -18,17 +18,9 @@ const bitplaneChunk = 1 << 14
 //		edge[x/64] |= label >> 1 << (x % 64)
 //	}
 func PackLabels(weak, edge []uint64, labels []byte) {
-	pack := cannyPackAVX512
-	switch {
-	case vec.HasAVX512():
-	case vec.HasAVX2():
-		pack = cannyPackAVX2
-	default:
-		packLabelsWords(weak, edge, labels)
-		return
-	}
+	pack := vec.OfPath(cannyPackAVX2, cannyPackAVX512)
 	done := 0
-	for n := 0; done < len(labels)/64; done += n {
+	for n := 0; vec.HasAVX2() && done < len(labels)/64; done += n {
 		n = min(bitplaneChunk, len(labels)/64-done)
 		pack(&weak[done], &edge[done], vec.At(labels, 64*done, 64*n), n)
 	}
@@ -63,17 +55,9 @@ func packLabelsWords(weak, edge []uint64, labels []byte) {
 //		dst[x] = 255 * (edge[x/64] >> (x % 64) & 1)
 //	}
 func UnpackBits(dst []byte, edge []uint64) {
-	unpack := cannyUnpackAVX512
-	switch {
-	case vec.HasAVX512():
-	case vec.HasAVX2():
-		unpack = cannyUnpackAVX2
-	default:
-		unpackBitsWords(dst, edge)
-		return
-	}
+	unpack := vec.OfPath(cannyUnpackAVX2, cannyUnpackAVX512)
 	done := 0
-	for n := 0; done < len(dst)/64; done += n {
+	for n := 0; vec.HasAVX2() && done < len(dst)/64; done += n {
 		n = min(bitplaneChunk, len(dst)/64-done)
 		unpack(vec.At(dst, 64*done, 64*n), &edge[done], n)
 	}

@@ -23,18 +23,13 @@ const (
 // pointers refer to the samples to the left of the first block. They must be valid up to one sample
 // after the last block.
 func (c *cannySetup) differentiateBlocks(g *gradients, block, count int, above, here, below *byte) {
-	compute := cannyGradientsAVX512
-	switch {
-	case vec.HasAVX512() && c.l2:
-		compute = cannyGradientsL2AVX512
-	case vec.HasAVX512():
-	case vec.HasAVX2() && c.l2:
-		compute = cannyGradientsL2AVX2
-	case vec.HasAVX2():
-		compute = cannyGradientsAVX2
-	default:
+	if !vec.HasAVX2() {
 		c.differentiateWords(g, block, count, above, here, below)
 		return
+	}
+	compute := vec.OfPath(cannyGradientsAVX2, cannyGradientsAVX512)
+	if c.l2 {
+		compute = vec.OfPath(cannyGradientsL2AVX2, cannyGradientsL2AVX512)
 	}
 	for done := 0; done < count; done += cannyChunk {
 		n := min(cannyChunk, count-done)
@@ -118,18 +113,13 @@ func square(dx, dy uint64) int32 {
 
 // labelBlocks writes the labels of count blocks of a row to dst, starting at the given block.
 func (c *cannySetup) labelBlocks(dst *byte, above, here, below *gradients, block, count int) {
-	compute := cannyLabelsAVX512
-	switch {
-	case vec.HasAVX512() && c.l2:
-		compute = cannyLabelsL2AVX512
-	case vec.HasAVX512():
-	case vec.HasAVX2() && c.l2:
-		compute = cannyLabelsL2AVX2
-	case vec.HasAVX2():
-		compute = cannyLabelsAVX2
-	default:
+	if !vec.HasAVX2() {
 		c.labelWords(dst, above, here, below, block, count)
 		return
+	}
+	compute := vec.OfPath(cannyLabelsAVX2, cannyLabelsAVX512)
+	if c.l2 {
+		compute = vec.OfPath(cannyLabelsL2AVX2, cannyLabelsL2AVX512)
 	}
 	for done := 0; done < count; done += cannyChunk {
 		n, b := min(cannyChunk, count-done), block+done

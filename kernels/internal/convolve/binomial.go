@@ -58,14 +58,13 @@ func NewBinomial(reach int, in vec.Shape) *Binomial {
 		src:   vec.NewRows(vec.Shape{Width: BinomialBlock + side, Height: binomialRows + 2*reach, Channels: 1}),
 		dst:   vec.NewRows(vec.Shape{Width: BinomialBlock + side, Height: binomialRows, Channels: 1}),
 	}
-	p.words, p.code = binomial5Words, binomialCode{binomial5StartAVX2, binomial5OneAVX2, binomial5FourAVX2}
-	switch {
-	case reach == 1 && vec.HasAVX512():
-		p.words, p.code = binomial3Words, binomialCode{binomial3StartAVX512, binomial3OneAVX512, binomial3FourAVX512}
-	case reach == 1:
-		p.words, p.code = binomial3Words, binomialCode{binomial3StartAVX2, binomial3OneAVX2, binomial3FourAVX2}
-	case vec.HasAVX512():
-		p.code = binomialCode{binomial5StartAVX512, binomial5OneAVX512, binomial5FourAVX512}
+	p.words, p.code = binomial5Words, vec.OfPath(
+		binomialCode{binomial5StartAVX2, binomial5OneAVX2, binomial5FourAVX2},
+		binomialCode{binomial5StartAVX512, binomial5OneAVX512, binomial5FourAVX512})
+	if reach == 1 {
+		p.words, p.code = binomial3Words, vec.OfPath(
+			binomialCode{binomial3StartAVX2, binomial3OneAVX2, binomial3FourAVX2},
+			binomialCode{binomial3StartAVX512, binomial3OneAVX512, binomial3FourAVX512})
 	}
 	return p
 }

@@ -1,6 +1,10 @@
 package convolve
 
-import "gonum.org/v1/gonum/mat"
+import (
+	"slices"
+
+	"gonum.org/v1/gonum/mat"
+)
 
 // Outer is the matrix column · rowᵀ with known factors. For kernels as large as those of a blur,
 // finding the factors may take longer than the filter.
@@ -47,7 +51,7 @@ func Factor(kernel mat.Matrix) (column, row []int) {
 		break
 	}
 	// Balance factors of two between both, so that the sums in each direction need few bits.
-	for Total(column) > Total(row) && all(column, func(v int) bool { return v%2 == 0 }) {
+	for Total(column) > Total(row) && !slices.ContainsFunc(column, func(v int) bool { return v%2 != 0 }) {
 		for i := range column {
 			column[i] /= 2
 		}
@@ -79,15 +83,6 @@ func Total(vs []int) int {
 		n += max(v, -v)
 	}
 	return n
-}
-
-func all(vs []int, ok func(int) bool) bool {
-	for _, v := range vs {
-		if !ok(v) {
-			return false
-		}
-	}
-	return true
 }
 
 // TermOf returns the term for the factors of a kernel, each multiplied by a unit.

@@ -131,12 +131,9 @@ func (s *Summation) Run(dst, start []byte, rows [][]byte, x, n int, next Upcomin
 		products = 1 << 21 // in a call of assembly, which cannot be preempted
 	)
 	size, to, done := s.Numbers.Bytes(), s.to.Bytes(), 0
-	code, lanes := sumCodes[s.Numbers][0], 32/size
-	if vec.HasAVX512() {
-		code, lanes = sumCodes[s.Numbers][1], 64/size
-	}
+	code, lanes := sumCodes[s.Numbers][vec.OfPath(0, 1)], vec.OfPath(32, 64)/size
 	vectors := func(first, count int) {
-		code((*byte)(unsafe.Pointer(s)), &dst[first*to], byteAt(start, first*size), &rows[0], (x+first)*s.from.Bytes(), count/lanes,
+		code(vec.BytesAt(s), &dst[first*to], byteAt(start, first*size), &rows[0], (x+first)*s.from.Bytes(), count/lanes,
 			byteAt(next.row, first*next.size), 16*next.size)
 		done = first + count
 	}

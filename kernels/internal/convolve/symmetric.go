@@ -31,14 +31,9 @@ func newSymmetric(kernel mat.Matrix, f Finish) *symmetric {
 			return nil
 		}
 	}
-	s := &symmetric{code: symmetricAVX2}
-	switch {
-	case vec.HasAVX512() && f.Abs:
-		s.code = symmetricAbsAVX512
-	case vec.HasAVX512():
-		s.code = symmetricAVX512
-	case f.Abs:
-		s.code = symmetricAbsAVX2
+	s := &symmetric{code: vec.OfPath(symmetricAVX2, symmetricAVX512)}
+	if f.Abs {
+		s.code = vec.OfPath(symmetricAbsAVX2, symmetricAbsAVX512)
 	}
 	corner, top, side, centre := kernel.At(0, 0), kernel.At(0, 1), kernel.At(1, 0), kernel.At(1, 1)
 	for i, pair := range [][2]float64{{corner, corner}, {side, side}, {top, centre}, {0, top}} {

@@ -198,7 +198,7 @@ func (m *MedianHistograms) row(dst []byte, h *columnHistograms, n int) {
 	for i := range w.at {
 		w.at[i] = -1 << 30
 	}
-	histogramRowAVX2(&dst[0], m.in.Channels, &h.planes[0], h.stride, m.size, (*byte)(unsafe.Pointer(w)), n)
+	histogramRowAVX2(&dst[0], m.in.Channels, &h.planes[0], h.stride, m.size, vec.BytesAt(w), n)
 }
 
 // rowWords is the portable row. It has its own counts, in lanes of words.

@@ -3,6 +3,7 @@ package resize
 import (
 	"cmp"
 	"math"
+	"slices"
 
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/vec"
@@ -46,17 +47,14 @@ func (d *VerticalApplier) Apply(dst, src [][]byte, out vec.Span) {
 
 // Needs returns a function that reports whether the pass reads row y, or nil if it reads all.
 func (d *Vertical) Needs() func(y int) bool {
-	needed, all := make([]bool, d.In), true
+	needed := make([]bool, d.In)
 	for i := range d.Out {
 		first, weights := d.Of(i)
 		for j := range weights {
 			needed[d.Inside(first+j)] = true
 		}
 	}
-	for _, n := range needed {
-		all = all && n
-	}
-	if all {
+	if !slices.Contains(needed, false) {
 		return nil
 	}
 	return func(y int) bool { return needed[y] }

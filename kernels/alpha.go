@@ -140,7 +140,8 @@ func (a *alphaApplier) Apply(dst, src [][]byte, out Rows) {
 			dtype.Convert(a.alpha, to, a.before, from, to.White()/from.White(), 0)
 			alpha, step = a.alpha, to.Bytes()
 		}
-		opacity.JoinParts(row[:a.out.RowBytes()], opacity.Parts{Row: a.plain[i], Size: colours, Step: colours}, opacity.Parts{Row: alpha, Size: to.Bytes(), Step: step})
+		opacity.JoinParts(row[:a.out.RowBytes()], opacity.Parts{Row: a.plain[i], Size: colours, Step: colours},
+			opacity.Parts{Row: alpha, Size: to.Bytes(), Step: step})
 	}
 }
 
@@ -163,7 +164,8 @@ func (alphaRule) reference(l *layered, in Planes) Planes {
 }
 
 func newAlphaMixer(l *layered, by simd.Path) opacity.Mixer {
-	return vec.ByType(l.from.Type, opacity.NewMixer[uint8], opacity.NewMixer[uint16], opacity.NewMixer[int16], opacity.NewMixer[float32])(l.Average, l.from.Bands(l.in), by)
+	newMixer := vec.ByType(l.from.Type, opacity.NewMixer[uint8], opacity.NewMixer[uint16], opacity.NewMixer[int16], opacity.NewMixer[float32])
+	return newMixer(l.Average, l.from.Bands(l.in), by)
 }
 
 // alphaBlurOf returns the blur of l if opacity.Blur can compute it, else nil.

@@ -18,7 +18,8 @@ var _ = register(Definition{
 		size := a.Int("size")
 		if a.Type() != dtype.Uint8 && size > 3 {
 			second, smooth := derivativeWeights(size, 2), derivativeWeights(size, 0)
-			f := separable(a.Type(), convolve.TermOf(convolve.Outer{Column: second, Row: smooth}, 1), convolve.TermOf(convolve.Outer{Column: smooth, Row: second}, 1))
+			f := separable(a.Type(), convolve.TermOf(convolve.Outer{Column: second, Row: smooth}, 1),
+				convolve.TermOf(convolve.Outer{Column: smooth, Row: second}, 1))
 			f.Abs, f.Zeros = true, true
 			return inGray(a, channels, f), nil
 		}

@@ -91,7 +91,9 @@ func (m medianFilter) withRanks(in Shape, depth int, fast vec.Applier) Applier {
 	if fast != nil && m.pixel.Nodata == "" {
 		return fastPath{fast}
 	}
-	return fastPath{vec.ByType(m.pixel.Type, rank.NewMedianRanks[uint8], rank.NewMedianRanks[uint16], rank.NewMedianRanks[int16], rank.NewMedianRanks[float32])(m.size, m.pixel.Nodata, vec.Shape(in), depth, fast)}
+	newRanks := vec.ByType(m.pixel.Type,
+		rank.NewMedianRanks[uint8], rank.NewMedianRanks[uint16], rank.NewMedianRanks[int16], rank.NewMedianRanks[float32])
+	return fastPath{newRanks(m.size, m.pixel.Nodata, vec.Shape(in), depth, fast)}
 }
 
 // Reference implements Op.

@@ -40,7 +40,10 @@ type nodataApplier struct {
 func (r *nodataRule) bind(l *layered) Applier {
 	marked := l.to
 	marked.Nodata = r.marks
-	a := &nodataApplier{layered: l, nodataRule: r, missing: nodata.NewMissingRows(l.from.layout(l.in)), target: nodata.GapsOf(marked.layout(l.out)), next: -1}
+	a := &nodataApplier{
+		layered: l, nodataRule: r, next: -1,
+		missing: nodata.NewMissingRows(l.from.layout(l.in)), target: nodata.GapsOf(marked.layout(l.out)),
+	}
 	a.columns, a.rows = r.footprints(l)
 	if l.Average != nil {
 		a.least = r.leastWeight(l)

@@ -120,7 +120,9 @@ func filterNotice(a Args, in operand, width, height int) notice {
 }
 
 // pickingFilters has the positions of the samples for the filters that do not average. Those of mode hold along z.
-var pickingFilters = map[string]func(resize.Scaling) []int{"nearest": resize.LeftSamples, "nearest-exact": resize.MiddleSamples, "mode": resize.MiddleSamples}
+var pickingFilters = map[string]func(resize.Scaling) []int{
+	"nearest": resize.LeftSamples, "nearest-exact": resize.MiddleSamples, "mode": resize.MiddleSamples,
+}
 
 // resizeTo returns the op for a call with the parameters filter and light. size returns the size of
 // the result.

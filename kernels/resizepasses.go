@@ -108,7 +108,8 @@ func newCells[T sample](in Shape, columns, rows *resize.Axis, bands int) []Op {
 	case m == 2 && n == 2 && hasHalves(bands):
 		return []Op{halved{resize.NewHalving(dtype.Of[T](), bands)}}
 	case vec.SizeOf[T]() == 1 && exact:
-		return bothPasses(resize.WholeHorizontal[float32](sums, bands, func(w float32) int32 { return int32(w) }), resize.FloatVertical[T](cells, bands, resize.SumOrder{Rounding: mean}))
+		return bothPasses(resize.WholeHorizontal[float32](sums, bands, func(w float32) int32 { return int32(w) }),
+			resize.FloatVertical[T](cells, bands, resize.SumOrder{Rounding: mean}))
 	case exact:
 		return bothPasses(resize.FloatHorizontal[T](sums, bands), resize.FloatVertical[T](cells, bands, resize.SumOrder{Rounding: mean}))
 	}

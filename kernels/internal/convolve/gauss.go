@@ -201,7 +201,8 @@ func (p *Gauss) applyStrip(dst, src [][]byte, first int) {
 			// If the number of rows is odd, the partner of the last row has no effect.
 			p.pairRows(paired, src[2*paired], src[min(2*paired+1, len(src)-1)], first, end)
 		}
-		p.code.Columns(&p.mid[reach*p.group], 2*p.midStride, &p.pairs[y/2*p.pairStride], vec.FirstByte(p.column.Steps), len(p.column.Steps), blocks, p.pairStride, twos)
+		p.code.Columns(&p.mid[reach*p.group], 2*p.midStride, &p.pairs[y/2*p.pairStride],
+			vec.FirstByte(p.column.Steps), len(p.column.Steps), blocks, p.pairStride, twos)
 		for i := y; i < min(y+GaussMids, len(dst)); i++ {
 			mid := p.mid[(i-y)*p.midStride:][:p.midStride]
 			carry := p.carry[i*reach*p.group:][:reach*p.group]

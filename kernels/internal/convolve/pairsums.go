@@ -70,7 +70,8 @@ func addTwoPairs(even, odd []uint64, p, q pair) {
 	for i := range even {
 		x := i * swar.Size
 		even[i] += (swar.Load(p.a, x)+swar.Load(p.b, x))*p.weight + (swar.Load(q.a, x)+swar.Load(q.b, x))*q.weight
-		odd[i] += (swar.Load(p.a, x+1)&swar.Lanes+swar.Load(p.b, x+1)&swar.Lanes)*p.weight + (swar.Load(q.a, x+1)&swar.Lanes+swar.Load(q.b, x+1)&swar.Lanes)*q.weight
+		odd[i] += (swar.Load(p.a, x+1)&swar.Lanes+swar.Load(p.b, x+1)&swar.Lanes)*p.weight +
+			(swar.Load(q.a, x+1)&swar.Lanes+swar.Load(q.b, x+1)&swar.Lanes)*q.weight
 	}
 }
 

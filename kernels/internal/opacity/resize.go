@@ -16,7 +16,7 @@ const FewestColumns = 8
 type acrossStrip struct{ out, in vec.Span }
 
 // Resizer does Mixer.Weigh and then resizes the row, in one pass.
-// Its 3 or 5 bands would leave lanes idle, so each lane has another row:
+// The 3 or 5 bands of a weighed row would leave lanes idle, so each lane has another row:
 //
 //	acrossRows rows of a strip ─► columns, with a vector for each band ─► sums ─► acrossRows rows of the result
 type Resizer struct {

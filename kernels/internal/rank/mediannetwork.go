@@ -63,7 +63,8 @@ func NewMedianNetwork(size, depth int, t dtype.Type, in vec.Shape) *MedianNetwor
 	routine := medianRoutine(size, depth, t, in.Channels)
 	m := &MedianNetwork{smallSquares: newSmallSquares(routine, Rectangle{size, size}, depth, in.Channels), in: in}
 	longest := 2*m.margin + squareBlock // of a row without an inside
-	m.ends, m.to = vec.NewRows(vec.Shape{Width: longest + 2*m.margin, Height: (SquareRows + size - 1) * depth, Channels: 1}), vec.NewRows(vec.Shape{Width: longest, Height: SquareRows, Channels: 1})
+	m.ends = vec.NewRows(vec.Shape{Width: longest + 2*m.margin, Height: (SquareRows + size - 1) * depth, Channels: 1})
+	m.to = vec.NewRows(vec.Shape{Width: longest, Height: SquareRows, Channels: 1})
 	return m
 }
 

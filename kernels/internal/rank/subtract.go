@@ -20,9 +20,11 @@ func SubtractRows(t dtype.Type, dst, a, b []byte, uncached bool) {
 	uncached = uncached && n%squareBlock == 0 && beginLines(&dst[0])
 	switch {
 	case vec.HasAVX512():
-		vec.ByType(t, subtractRowsAVX512, subtractRowsUint16AVX512, subtractRowsInt16AVX512, subtractRowsFloat32AVX512)(&dst[0], vec.At(a, 0, n), vec.At(b, 0, n), n, uncached)
+		vec.ByType(t, subtractRowsAVX512, subtractRowsUint16AVX512, subtractRowsInt16AVX512, subtractRowsFloat32AVX512)(
+			&dst[0], vec.At(a, 0, n), vec.At(b, 0, n), n, uncached)
 	case vec.HasAVX2() && n >= 32:
-		vec.ByType(t, subtractRowsAVX2, subtractRowsUint16AVX2, subtractRowsInt16AVX2, subtractRowsFloat32AVX2)(&dst[0], vec.At(a, 0, n), vec.At(b, 0, n), n, uncached)
+		vec.ByType(t, subtractRowsAVX2, subtractRowsUint16AVX2, subtractRowsInt16AVX2, subtractRowsFloat32AVX2)(
+			&dst[0], vec.At(a, 0, n), vec.At(b, 0, n), n, uncached)
 	default:
 		vec.ByType(t, subtractBytes, SubtractSamples[uint16], SubtractSamples[int16], SubtractSamples[float32])(dst, a, b)
 	}

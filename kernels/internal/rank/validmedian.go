@@ -71,6 +71,7 @@ func (v *validMedians[T]) mend(dst []byte, src [][]byte) {
 		v.starts = append(v.starts, (min(i, end-lanes)-side)*vec.SizeOf[T]())
 	}
 	for i := 0; i < len(v.starts); i += most {
-		v.routine(&dst[side*vec.SizeOf[T]()], vec.FirstByte(src), &v.starts[i], min(most, len(v.starts)-i), v.in.Channels, vec.BytesAt(&v.gap.Value), &v.scratch[0])
+		v.routine(&dst[side*vec.SizeOf[T]()], vec.FirstByte(src), &v.starts[i], min(most, len(v.starts)-i),
+			v.in.Channels, vec.BytesAt(&v.gap.Value), &v.scratch[0])
 	}
 }

@@ -117,7 +117,7 @@ func gaussianFor(t dtype.Type, size int, sigma float64) (Op, error) {
 	return deepGaussian(t, size, sigma), nil
 }
 
-// deepGaussian is gaussianFor beyond 8 bits: in fixed point for uint16, else with weights of float32.
+// deepGaussian returns the blur beyond 8 bits: in fixed point for uint16, else with weights of float32.
 func deepGaussian(t dtype.Type, size int, sigma float64) *kernelFilter {
 	if t == dtype.Uint16 {
 		const one = 1 << 16

@@ -20,8 +20,8 @@ func drawLayered(t *rapid.T) typedPicture {
 	if rapid.IntRange(0, 2).Draw(t, "alpha") == 0 {
 		p = p.withBand(drawAlpha(t))
 	}
-	if rapid.IntRange(0, 2).Draw(t, "holes") == 0 {
-		p = drawHoles(t, p)
+	if rapid.IntRange(0, 2).Draw(t, "missing") == 0 {
+		p = drawMissing(t, p)
 	}
 	return p
 }

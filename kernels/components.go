@@ -208,12 +208,12 @@ func (c components) ReferencePlanes(in []Planes) (out []Planes) {
 // classes returns a text for each pixel, which is equal where pixels may connect, and empty for the background.
 func (c components) classes(in Planes) []string {
 	height, width := in[0].Dims()
-	missing, holes := c.samples.Nodata.In(c.samples.Type)
+	missing, hasNodata := c.samples.Nodata.In(c.samples.Type)
 	pixels := make([]string, width*height)
 	for i := range pixels {
 		values, some := make([]float64, c.samples.Bands), false
 		for b := range values {
-			if v := in[b].At(i/width, i%width); v != 0 && !(holes && (v == missing || v != v)) {
+			if v := in[b].At(i/width, i%width); v != 0 && !(hasNodata && (v == missing || v != v)) {
 				values[b], some = v, true
 			}
 		}

@@ -52,7 +52,7 @@ func normaliseKernel(text string) (string, error) {
 	return formatKernel(kernel), nil
 }
 
-// normaliseKernelFile is normaliseKernel for the content of a file.
+// normaliseKernelFile returns the normalised kernel for the content of a file.
 func normaliseKernelFile(b []byte) (string, error) {
 	kernel, err := parseKernelFile(b)
 	if err != nil {

@@ -58,10 +58,10 @@ func (c Canvas) Flattened(stages []Stage) []Stage {
 	if !back.Grey() {
 		n = 3
 	}
-	missing, holes := p.Nodata.In(t)
-	most, gaps := t.White(), nodata.Gaps(nil)
-	if holes && t.Computes() {
-		gaps = nodata.GapsOf(p.layout(list.out()))
+	missing, hasNodata := p.Nodata.In(t)
+	most, editor := t.White(), nodata.Editor(nil)
+	if hasNodata && t.Computes() {
+		editor = nodata.NewEditor(p.layout(list.out()))
 	}
 	row := func(dst, src []byte) {
 		for i := range len(dst) / t.Bytes() {
@@ -70,19 +70,19 @@ func (c Canvas) Flattened(stages []Stage) []Stage {
 			switch ground := float64(back[i%n%3]) * most / vec.White; {
 			case !(share > 0):
 				v = ground
-			case holes && (v == missing || v != v):
+			case hasNodata && (v == missing || v != v):
 				t.Set(dst, i, missing)
 				continue
 			case share < 1:
 				v = float64(v*share) + float64(ground*(1-share))
 			}
 			t.Set(dst, i, v)
-			if gaps != nil {
-				gaps.Put(dst, i, v)
+			if editor != nil {
+				editor.Put(dst, i, v)
 			}
 		}
 	}
-	if t == dtype.Uint8 && !holes {
+	if t == dtype.Uint8 && !hasNodata {
 		row = func(dst, src []byte) {
 			for ; len(dst) >= n; dst, src = dst[n:], src[colours+1:] {
 				for i := range n {

@@ -247,7 +247,7 @@ func (h *hysteresisFile) packed(y int) ([]byte, error) {
 	return b, h.file.read(y, 8*h.words, b)
 }
 
-// absorb is like hysteresis.absorb.
+// absorb stores the edges of row y of another rank. It reports whether there are new ones.
 func (h *hysteresisFile) absorb(y int, row []byte) (news bool, err error) {
 	known, err := h.packed(y)
 	if err != nil || bytes.Equal(known, row) {

@@ -61,7 +61,7 @@ func (k keypoints) Reference(in Planes) Planes {
 	}
 	out := newMarks(g.keypoints(k.count), g.in).reference(in, k.pixel.Type)
 	for c := 0; k.pixel.Nodata != "" && c < len(out); c++ {
-		k.pixel.restoreGaps(k.pixel, out[c].RawMatrix().Data, in[c].RawMatrix().Data)
+		k.pixel.restoreMissing(k.pixel, out[c].RawMatrix().Data, in[c].RawMatrix().Data)
 	}
 	return out
 }
@@ -115,7 +115,7 @@ func (d *keypointsDecision) Row(y int, dst []byte) error {
 	}
 	before := slices.Clone(dst)
 	d.marks.draw(y, dst, d.op.pixel.Type)
-	gapRestorer(d.op.pixel, d.op.pixel)(dst, before)
+	missingRestorer(d.op.pixel, d.op.pixel)(dst, before)
 	return nil
 }
 

@@ -45,7 +45,7 @@ func stageOf(in Shape, p Pixel, ops ...Op) Stage {
 	return s
 }
 
-// floatStage is stageOf for a second layer with the given number of bands.
+// floatStage returns the stage of ops on a second layer with the given number of bands.
 func floatStage(in Shape, bands int, ops ...Op) Stage {
 	return stageOf(Shape{in.Width, in.Height, 4 * bands}, Pixel{Type: dtype.Float32}, ops...)
 }

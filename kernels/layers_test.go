@@ -53,14 +53,14 @@ func (p typedPicture) withBand(alpha func(x, y int) byte) typedPicture {
 	return q
 }
 
-// drawHoles returns the picture with a value for nodata, and with single missing samples or large holes.
-func drawHoles(t *rapid.T, p typedPicture) typedPicture {
+// drawMissing returns the picture with a value for nodata, and with single missing samples or large areas of them.
+func drawMissing(t *rapid.T, p typedPicture) typedPicture {
 	least, most := p.Type.Range()
 	values := []float64{least, most, 0, 77}
 	if p.Type.IsFloat() {
 		values = []float64{math.NaN(), -9999, -math.MaxFloat32, 0}
 	}
-	v, rng := rapid.SampledFrom(values).Draw(t, "nodata"), rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "holes"), 2))
+	v, rng := rapid.SampledFrom(values).Draw(t, "nodata"), rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "missing"), 2))
 	p = p.widened(1)
 	p.Nodata = dtype.NodataOf(v)
 	for range rng.IntN(4) {
@@ -121,7 +121,7 @@ func TestLayersEqualReference(t *testing.T) {
 			in = in.withBand(drawAlpha(r))
 		}
 		if layers&2 != 0 {
-			in = drawHoles(r, in)
+			in = drawMissing(r, in)
 		}
 		got, stages, ok := in.result(t, op)
 		if !ok {
@@ -170,7 +170,7 @@ func TestIdleLayers(t *testing.T) {
 			return
 		}
 		for _, row := range want.rows {
-			nodata.GapsOf(got.Pixel.layout(got.Shape)).Settle(row)
+			nodata.NewEditor(got.Pixel.layout(got.Shape)).AvoidNodata(row)
 		}
 		if diff := vectest.Difference(got.rows, want.rows); diff != "" {
 			r.Fatalf("%s on %v of %v with nodata: %s", op, in.Shape, in.Type, diff)
@@ -178,8 +178,8 @@ func TestIdleLayers(t *testing.T) {
 	})
 }
 
-// An even picture stays even around its holes, and averages neither fill holes nor widen them.
-func TestEvenAroundHoles(t *testing.T) {
+// An even picture stays even around missing areas, and averages neither fill nor widen them.
+func TestEvenAroundMissing(t *testing.T) {
 	ops := slices.DeleteFunc(slices.Clone(layeredOps), func(op string) bool { return op[0] == 'a' || op == "invert" || op == "sobel" })
 	rapid.Check(t, func(r *rapid.T) {
 		in, op := drawTyped(r, drawComputing(r)).widened(4), rapid.SampledFrom(ops).Draw(r, "op")
@@ -187,7 +187,7 @@ func TestEvenAroundHoles(t *testing.T) {
 			in.Type.Set(row, 0, 100)
 			fillPixels(row, row[:in.Type.Bytes()])
 		}
-		in = drawHoles(r, in)
+		in = drawMissing(r, in)
 		got, _, ok := in.result(t, op)
 		missing, _ := in.Nodata.In(in.Type)
 		for y := 0; ok && y < got.Height; y++ {

@@ -30,7 +30,7 @@ func newLevels(a Args, mapping func(*histogram) pointwise) levels {
 func newGrayLevels(a Args, channels int, mapping func(*histogram) pointwise) levels {
 	l := newLevels(a, mapping)
 	if channels == 3 {
-		l.Op, l.copies = keepingGaps(l.pixel, grayFor(a.Type())), false
+		l.Op, l.copies = keepingMissing(l.pixel, grayFor(a.Type())), false
 	}
 	return l
 }
@@ -47,7 +47,7 @@ func (l levels) mappingFor(h *histogram) pointwise {
 		op = l.mapping(h)
 	}
 	op.marks = l.marks
-	return keepingGaps(l.pixel, op)
+	return keepingMissing(l.pixel, op)
 }
 
 func (l levels) outNodata() dtype.Nodata { return l.marks }

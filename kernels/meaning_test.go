@@ -48,8 +48,8 @@ func TestEachBandEqualsThatBandAlone(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		p, op := drawTyped(r, drawComputing(r)), rapid.SampledFrom(ops).Draw(r, "op")
 		p.rows, p.Height = slices.Repeat(p.rows, 3), 3*p.Height // for several blocks
-		if rapid.Bool().Draw(r, "holes") {
-			p = drawHoles(r, p)
+		if rapid.Bool().Draw(r, "missing") {
+			p = drawMissing(r, p)
 		}
 		if rapid.Bool().Draw(r, "alpha") {
 			p = p.withBand(func(x, y int) byte { return byte(x * y) })

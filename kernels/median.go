@@ -86,7 +86,8 @@ func (m medianFilter) Bind(in Shape) Applier {
 	return m.withRanks(in, 1, fast)
 }
 
-// withRanks returns the applier for the interleaved rows of depth planes. It uses ranks where fast is nil or meets holes.
+// withRanks returns the applier for the interleaved rows of depth planes. It uses ranks where fast is nil or meets
+// missing samples.
 func (m medianFilter) withRanks(in Shape, depth int, fast vec.Applier) Applier {
 	if fast != nil && m.pixel.Nodata == "" {
 		return fastPath{fast}
@@ -101,7 +102,7 @@ func (m medianFilter) Reference(in Planes) Planes {
 	h, w := in[0].Dims()
 	r := m.size / 2
 	samples := make([]float64, 0, m.size*m.size)
-	missing, isMissing := holesOf(m.pixel)
+	missing, isMissing := nodataOf(m.pixel)
 	return eachSample(in, func(c, y, x int) float64 {
 		samples = samples[:0]
 		for i := y - r; i <= y+r; i++ {
@@ -137,7 +138,7 @@ func SortsAcross(t dtype.Type, rows int) bool { return t.Computes() && vec.HasAV
 // and spare have the same length, which is not 0, and may change places. The type must be one that Computes.
 func SortAcross(t dtype.Type, rows [][]byte, spare []byte) { rank.SortColumns(t, rows, spare) }
 
-// cuboidMedian is medianFilter for a window of several planes. Its fast paths are those of medianFilter. They get the rows
+// cuboidMedian is the median of a window of several planes. Its fast paths are those of medianFilter. They get the rows
 // of all planes interleaved, so a window is a rectangle that moves down by one row of each plane at a time.
 type cuboidMedian struct {
 	medianFilter

@@ -76,7 +76,7 @@ func (m morphological) scratchBytes(in Shape) int64 { return m.asUpper().scratch
 
 func (m morphological) Bind(in Shape) Applier {
 	if m.pixel.Nodata != "" {
-		return m.asUpper().bindGaps(in, false)
+		return m.asUpper().bindNodata(in, false)
 	}
 	routines := rank.ExtremeOf(m.pixel.Type, m.greatest)
 	if m.FitsRings(m.pixel.Type, vec.Shape(in)) {
@@ -88,7 +88,7 @@ func (m morphological) Bind(in Shape) Applier {
 // Reference implements Op.
 func (m morphological) Reference(in Planes) Planes {
 	h, w := in[0].Dims()
-	missing, isMissing := holesOf(m.pixel)
+	missing, isMissing := nodataOf(m.pixel)
 	return eachSample(in, func(c, y, x int) float64 {
 		best := in[c].At(y, x)
 		for i := max(0, y-m.Height/2); i <= min(h-1, y+m.Height/2); i++ {
@@ -152,7 +152,7 @@ func (m morphologicalDifference) Reference(in Planes) Planes {
 
 // referenceOfDifference returns the function that subtracts two samples.
 func referenceOfDifference(p Pixel) func(upper, lower float64) float64 {
-	missing, isMissing := holesOf(p)
+	missing, isMissing := nodataOf(p)
 	valid := vec.ByType(p.Type, validResult[uint8], validResult[uint16], validResult[int16], validResult[float32])
 	return func(upper, lower float64) float64 {
 		if isMissing(upper) {
@@ -165,7 +165,7 @@ func referenceOfDifference(p Pixel) func(upper, lower float64) float64 {
 // scratchBytes implements scratcher.
 func (m morphologicalDifference) scratchBytes(in Shape) int64 {
 	if m.pixel.Nodata != "" {
-		return m.gapBytes(in)
+		return m.nodataBytes(in)
 	}
 	strip := min(m.Strip(vec.Shape(in), rank.ExtremeStrip), in.RowBytes()) + 2*m.Side(vec.Shape(in))
 	steps := len(m.upper) + len(m.lower)
@@ -182,7 +182,7 @@ func beyondStep(n int64) int64 { return max(0, n*5/4-stepBytes) }
 
 func (m morphologicalDifference) Bind(in Shape) Applier {
 	if m.pixel.Nodata != "" {
-		return m.bindGaps(in, true)
+		return m.bindNodata(in, true)
 	}
 	return &differenceApplier{kind: m.pixel.Type, block: m.block(in), upper: m.chain(m.upper, in), lower: m.chain(m.lower, in)}
 }

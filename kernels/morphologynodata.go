@@ -7,10 +7,10 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// gapMorphology is the fast path of morphology if samples may be missing. Before each erosion or
+// nodataMorphology is the fast path of morphology if samples may be missing. Before each erosion or
 // dilation, they get the value that never wins. In the result they are missing again.
-type gapMorphology[T sample] struct {
-	gap          dtype.Gap[T]
+type nodataMorphology[T sample] struct {
+	marker       dtype.Gap[T]
 	reach        int
 	upper, lower Reader // lower is nil unless the result is a difference
 	pipelines    []*Pipeline
@@ -20,24 +20,24 @@ type gapMorphology[T sample] struct {
 	next         int      // the row after the last result
 }
 
-// bindGaps returns the fast path for m, or only for its upper part.
-func (m morphologicalDifference) bindGaps(in Shape, subtracts bool) Applier {
-	return vec.ByType(m.pixel.Type, newGapMorphology[uint8], newGapMorphology[uint16], newGapMorphology[int16], newGapMorphology[float32])(m, in, subtracts)
+// bindNodata returns the fast path for m, or only for its upper part.
+func (m morphologicalDifference) bindNodata(in Shape, subtracts bool) Applier {
+	return vec.ByType(m.pixel.Type, newNodataMorphology[uint8], newNodataMorphology[uint16], newNodataMorphology[int16], newNodataMorphology[float32])(m, in, subtracts)
 }
 
-// gapStage returns an erosion or dilation of samples that are all valid.
-func (m morphologicalDifference) gapStage(in Shape, greatest bool) Stage {
+// validStage returns an erosion or dilation of samples that are all valid.
+func (m morphologicalDifference) validStage(in Shape, greatest bool) Stage {
 	return Stage{In: in, Out: in, Steps: []Step{{Op: morphological{m.Rectangle, greatest, Pixel{Type: m.pixel.Type}}, In: in, Out: in}}}
 }
 
-// gapBytes returns the memory of a gapMorphology.
-func (m morphologicalDifference) gapBytes(in Shape) int64 {
-	return int64(len(m.upper)+len(m.lower))*m.gapStage(in, erosion).Memory() + int64(min(rank.ExtremeBlock, in.Height)*in.RowBytes())
+// nodataBytes returns the memory of a nodataMorphology.
+func (m morphologicalDifference) nodataBytes(in Shape) int64 {
+	return int64(len(m.upper)+len(m.lower))*m.validStage(in, erosion).Memory() + int64(min(rank.ExtremeBlock, in.Height)*in.RowBytes())
 }
 
-func newGapMorphology[T sample](m morphologicalDifference, in Shape, subtracts bool) Applier {
-	g := &gapMorphology[T]{reach: m.reach(), next: -1}
-	g.gap, _ = dtype.GapOf[T](m.pixel.Nodata)
+func newNodataMorphology[T sample](m morphologicalDifference, in Shape, subtracts bool) Applier {
+	g := &nodataMorphology[T]{reach: m.reach(), next: -1}
+	g.marker, _ = dtype.GapOf[T](m.pixel.Nodata)
 	g.upper = g.after(m, m.upper, in)
 	if subtracts {
 		g.lower, g.subtrahend = g.after(m, m.lower, in), makeRows(Shape{in.Width, min(rank.ExtremeBlock, in.Height), in.Channels})
@@ -46,7 +46,7 @@ func newGapMorphology[T sample](m morphologicalDifference, in Shape, subtracts b
 }
 
 // after returns the Reader of the result of some steps. Its missing samples have any value.
-func (g *gapMorphology[T]) after(m morphologicalDifference, steps []bool, in Shape) Reader {
+func (g *nodataMorphology[T]) after(m morphologicalDifference, steps []bool, in Shape) Reader {
 	if len(steps) == 0 {
 		return func(y int, dst [][]byte) error {
 			for i, row := range dst {
@@ -60,7 +60,7 @@ func (g *gapMorphology[T]) after(m morphologicalDifference, steps []bool, in Sha
 	if greatest {
 		loser = least
 	}
-	p := NewPipeline(m.gapStage(in, greatest), func(y int, dst [][]byte) error {
+	p := NewPipeline(m.validStage(in, greatest), func(y int, dst [][]byte) error {
 		err := before(y, dst)
 		g.fill(y, dst, T(loser))
 		return err
@@ -70,14 +70,14 @@ func (g *gapMorphology[T]) after(m morphologicalDifference, steps []bool, in Sha
 }
 
 // fill writes a value where the input is missing, from row y on.
-func (g *gapMorphology[T]) fill(y int, dst [][]byte, value T) {
+func (g *nodataMorphology[T]) fill(y int, dst [][]byte, value T) {
 	for i, row := range dst {
-		nodata.FillHoles[T](row, g.src[y+i-g.first], float64(g.gap.Value), float64(value))
+		nodata.FillMissing[T](row, g.src[y+i-g.first], float64(g.marker.Value), float64(value))
 	}
 }
 
 // Apply implements Applier. Its Readers return no errors.
-func (g *gapMorphology[T]) Apply(dst, src [][]byte, out Rows) {
+func (g *nodataMorphology[T]) Apply(dst, src [][]byte, out Rows) {
 	if out.Lo != g.next { // another picture may begin
 		for _, p := range g.pipelines {
 			p.forget()
@@ -91,9 +91,9 @@ func (g *gapMorphology[T]) Apply(dst, src [][]byte, out Rows) {
 			_ = g.lower(y, g.subtrahend[:len(rows)])
 			for i, row := range rows {
 				rank.SubtractSamples[T](row, row, g.subtrahend[i])
-				nodata.ReplaceGaps(row, row, row, g.gap.Value, g.gap.Other, g.gap.Value)
+				nodata.Replace(row, row, row, g.marker.Value, g.marker.Other, g.marker.Value)
 			}
 		}
-		g.fill(y, rows, g.gap.Value)
+		g.fill(y, rows, g.marker.Value)
 	}
 }

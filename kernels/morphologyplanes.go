@@ -8,7 +8,7 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// cuboidExtreme is morphological for a window of several planes. It takes the extremes along z, and then those within
+// cuboidExtreme erodes or dilates with a window of several planes. It takes the extremes along z, and then those within
 // the plane. Alpha stays as it is.
 type cuboidExtreme struct {
 	morphological
@@ -24,7 +24,7 @@ func (m cuboidExtreme) samples() int {
 }
 
 // within returns the stage for the extremes within a plane, whose samples are all valid.
-func (m cuboidExtreme) within(in Shape) Stage { return m.asUpper().gapStage(in, m.greatest) }
+func (m cuboidExtreme) within(in Shape) Stage { return m.asUpper().validStage(in, m.greatest) }
 
 // planesBytes implements planeKeeper.
 func (m cuboidExtreme) planesBytes(in Shape, _, _ int) int64 {
@@ -33,7 +33,7 @@ func (m cuboidExtreme) planesBytes(in Shape, _, _ int) int64 {
 
 // BindPlanes implements Volumetric.
 func (m cuboidExtreme) BindPlanes(in Shape, _ int) PlanesApplier {
-	a := &cuboidExtremeApplier{pixel: m.pixel, in: in, routines: rank.ExtremeOf(m.pixel.Type, m.greatest), holes: newHoleFiller(m.pixel, in)}
+	a := &cuboidExtremeApplier{pixel: m.pixel, in: in, routines: rank.ExtremeOf(m.pixel.Type, m.greatest), filler: newMissingFiller(m.pixel, in)}
 	least, most := m.pixel.Type.Range()
 	a.loser, a.spare = most, vec.Aligned(in.RowBytes())
 	if m.greatest {
@@ -56,7 +56,7 @@ type cuboidExtremeApplier struct {
 	pixel    Pixel
 	in       Shape
 	routines *rank.ExtremeRoutines
-	holes    holeFiller
+	filler   missingFiller
 	loser    float64 // the value that never wins
 	pipeline *Pipeline
 	src      planeWindow
@@ -70,7 +70,7 @@ func (a *cuboidExtremeApplier) ApplyPlanes(dst [][]byte, src [][][]byte, _ int, 
 	a.pipeline.forget()
 	run(a.pipeline, out, dst, a.in)
 	for i, row := range dst {
-		a.holes.restore(row, a.src.middle(out.Lo+i))
+		a.filler.restore(row, a.src.middle(out.Lo+i))
 		a.pixel.copyAlpha(row, a.src.middle(out.Lo+i), a.in)
 	}
 }
@@ -80,7 +80,7 @@ func (a *cuboidExtremeApplier) alongZ(dst []byte, planes [][]byte) {
 	n := len(dst)
 	a.rows = a.rows[:0]
 	for _, row := range planes {
-		if !a.holes.in(row) {
+		if !a.filler.in(row) {
 			a.rows = append(a.rows, vec.At(row, 0, n))
 		}
 	}
@@ -92,11 +92,11 @@ func (a *cuboidExtremeApplier) alongZ(dst []byte, planes [][]byte) {
 		return
 	}
 	for _, row := range planes {
-		if !a.holes.in(row) {
+		if !a.filler.in(row) {
 			continue
 		}
 		copy(a.spare, row)
-		a.holes.fill(a.spare, row, a.loser)
+		a.filler.fill(a.spare, row, a.loser)
 		if !started {
 			copy(dst, a.spare)
 		}
@@ -105,35 +105,35 @@ func (a *cuboidExtremeApplier) alongZ(dst []byte, planes [][]byte) {
 	}
 }
 
-// holeFiller finds and replaces missing samples. Without nodata, its fields are zero.
-type holeFiller struct {
-	gaps    nodata.Gaps
+// missingFiller finds and replaces missing samples. Without nodata, its fields are zero.
+type missingFiller struct {
+	editor  nodata.Editor
 	missing float64
 	fill    func(dst, src []byte, value float64) // writes the value where src is missing
 }
 
-func newHoleFiller(p Pixel, in Shape) holeFiller {
+func newMissingFiller(p Pixel, in Shape) missingFiller {
 	missing, ok := p.Nodata.In(p.Type)
 	if !ok {
-		return holeFiller{}
+		return missingFiller{}
 	}
-	fill := vec.ByType(p.Type, nodata.FillHoles[uint8], nodata.FillHoles[uint16], nodata.FillHoles[int16], nodata.FillHoles[float32])
-	return holeFiller{nodata.GapsOf(p.layout(in)), missing, func(dst, src []byte, value float64) { fill(dst, src, missing, value) }}
+	fill := vec.ByType(p.Type, nodata.FillMissing[uint8], nodata.FillMissing[uint16], nodata.FillMissing[int16], nodata.FillMissing[float32])
+	return missingFiller{nodata.NewEditor(p.layout(in)), missing, func(dst, src []byte, value float64) { fill(dst, src, missing, value) }}
 }
 
 // in reports whether a row has missing samples.
-func (h holeFiller) in(row []byte) bool {
-	return h.gaps != nil && h.gaps.Find(row)&nodata.FoundMissing != 0
+func (h missingFiller) in(row []byte) bool {
+	return h.editor != nil && h.editor.Find(row)&nodata.FoundMissing != 0
 }
 
 // restore makes dst missing where src is.
-func (h holeFiller) restore(dst, src []byte) {
+func (h missingFiller) restore(dst, src []byte) {
 	if h.in(src) {
 		h.fill(dst, src, h.missing)
 	}
 }
 
-// cuboidDifference is morphologicalDifference for a window of several planes.
+// cuboidDifference subtracts erosions and dilations with a window of several planes.
 type cuboidDifference struct {
 	morphologicalDifference
 	reachZ        // of all steps together
@@ -186,13 +186,13 @@ func (m cuboidDifference) BindPlanes(in Shape, planes int) PlanesApplier {
 		}
 		return c
 	}
-	return &cuboidDifferenceApplier{m.pixel, in, newHoleFiller(m.pixel, in), chain(m.upper), chain(m.lower)}
+	return &cuboidDifferenceApplier{m.pixel, in, newMissingFiller(m.pixel, in), chain(m.upper), chain(m.lower)}
 }
 
 type cuboidDifferenceApplier struct {
 	pixel        Pixel
 	in           Shape
-	holes        holeFiller
+	filler       missingFiller
 	upper, lower *cuboidChain
 }
 
@@ -201,10 +201,10 @@ func (a *cuboidDifferenceApplier) ApplyPlanes(dst [][]byte, src [][][]byte, z in
 	upper, lower := a.upper.apply(src, z, out), a.lower.apply(src, z, out)
 	for i, row := range dst {
 		rank.SubtractRows(a.pixel.Type, row, upper[i], lower[i], false)
-		if a.holes.gaps != nil {
-			a.holes.gaps.Settle(row)
+		if a.filler.editor != nil {
+			a.filler.editor.AvoidNodata(row)
 		}
-		a.holes.restore(row, upper[i])
+		a.filler.restore(row, upper[i])
 		a.pixel.copyAlpha(row, upper[i], a.in)
 	}
 }

@@ -84,7 +84,7 @@ func isGlobal(op Op) bool {
 	return ok
 }
 
-// positiveAverageOf is averageOf for kernels without negative entries.
+// positiveAverageOf returns the op's average, or nil if there is none or a weight is negative.
 func positiveAverageOf(op Op, p Pixel) *convolve.Average {
 	a := averageOf(op, p)
 	if a == nil || len(a.Terms) == 1 && slices.Min(a.Terms[0].Column) >= 0 && slices.Min(a.Terms[0].Row) >= 0 {
@@ -106,7 +106,7 @@ func positiveAverageOf(op Op, p Pixel) *convolve.Average {
 }
 
 // second returns the stage that computes some columns of the second layer, and the columns that it reads.
-// For a filter, these are also the columns of its result. See gaps.weigh for its bands.
+// For a filter, these are also the columns of its result. See nodata.Editor.Weigh for its bands.
 func (r *nodataRule) second(l *layered, out Rows) (s Stage, in Rows) {
 	bands := 2 * l.from.Bands(l.in)
 	if r.resampling == nil {
@@ -161,7 +161,7 @@ func (r *nodataRule) leastWeight(l *layered) float64 {
 }
 
 func (r *nodataRule) reference(l *layered, in Planes) Planes {
-	from, to := nodata.GapsOf(l.from.layout(l.in)), nodata.GapsOf(l.to.layout(l.out))
+	from, to := nodata.NewEditor(l.from.layout(l.in)), nodata.NewEditor(l.to.layout(l.out))
 	bands, t := l.from.Bands(l.in), l.from.Type
 	columns, rows := r.footprints(l)
 	count := func(xs, ys vec.Span, bands Planes) (missing int) {
@@ -176,9 +176,9 @@ func (r *nodataRule) reference(l *layered, in Planes) Planes {
 		}
 		return missing
 	}
-	// This is too generous for edges: it lets the rim of a hole make weak edges count.
+	// This is too generous for edges: it lets the rim of a missing area make weak edges count.
 	plain := l.plain.reference(planesFrom(l.in, t, func(y int, row []byte) {
-		from.Blank(row, in.row(y, t))
+		from.ZeroMissing(row, in.row(y, t))
 	}))
 	var sums Planes
 	if l.Average != nil {
@@ -213,7 +213,7 @@ func (r *nodataRule) reference(l *layered, in Planes) Planes {
 const labelMissing = 255
 
 // labelParts is the parting for edges. Missing pixels connect no edges.
-type labelParts struct{ gap dtype.Gap[uint8] }
+type labelParts struct{ marker dtype.Gap[uint8] }
 
 func (labelParts) sizes() (int, int) { return 1, 1 }
 
@@ -227,14 +227,14 @@ func (labelParts) split(labels, missing, row []byte) {
 }
 
 func (p labelParts) join(row, labels, missing []byte, final bool) {
-	gap := dtype.Gap[uint8]{Value: labelMissing}
+	marker := dtype.Gap[uint8]{Value: labelMissing}
 	if final {
-		gap = p.gap
+		marker = p.marker
 	}
 	for x, v := range labels {
-		row[x] = gap.Valid(v)
+		row[x] = marker.Valid(v)
 		if missing[x] != 0 {
-			row[x] = gap.Value
+			row[x] = marker.Value
 		}
 	}
 }
@@ -244,16 +244,16 @@ func (p Pixel) layout(s Shape) nodata.Layout {
 	return nodata.Layout{Type: p.Type, Nodata: p.Nodata, Width: s.Width, Bands: p.Bands(s), Alpha: p.Alpha}
 }
 
-// holesOf returns the value of missing samples for the reference, and the function that recognises them.
-func holesOf(p Pixel) (missing float64, isMissing func(v float64) bool) {
+// nodataOf returns the value of missing samples for the reference, and the function that recognises them.
+func nodataOf(p Pixel) (missing float64, isMissing func(v float64) bool) {
 	missing, ok := p.Nodata.In(p.Type)
 	return missing, func(v float64) bool { return ok && (v == missing || v != v) }
 }
 
-// validResult is Gap.Valid for the reference.
+// validResult returns v, or the nearest other value if v is nodata. References use it.
 func validResult[T sample](n dtype.Nodata, v float64) float64 {
-	if gap, ok := dtype.GapOf[T](n); ok {
-		return float64(gap.Valid(T(v)))
+	if marker, ok := dtype.GapOf[T](n); ok {
+		return float64(marker.Valid(T(v)))
 	}
 	return v
 }

@@ -64,8 +64,8 @@ func TestIslands(t *testing.T) {
 	}
 }
 
-// With scattered holes and a coast, all paths give the bytes of the reference, across strips and vectors.
-func TestScatteredHoles(t *testing.T) {
+// With scattered missing samples and a missing area, all paths give the bytes of the reference, across strips and vectors.
+func TestScatteredMissing(t *testing.T) {
 	type test struct {
 		op    string
 		pixel Pixel

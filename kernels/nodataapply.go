@@ -12,7 +12,7 @@ type nodataApplier struct {
 	*layered
 	*nodataRule
 	missing       *nodata.MissingRows // of src
-	target        nodata.Gaps
+	target        nodata.Editor
 	columns, rows footprint
 	least         float64
 	colours       *Pipeline // computes the first layer in whole rows
@@ -28,12 +28,12 @@ type nodataApplier struct {
 	found, spare  nodata.Set         // for a row of the input
 	needed        nodata.Set         // for a row of the result
 	lost          []nodata.Set       // for each row of the current call, the samples that are missing
-	mended        []nodata.Set       // and those that come from the second layer
+	averaged      []nodata.Set       // and those that come from the second layer
 
 	filter  *convolve.Averager // computes the second layer of a filter; nil until that is needed
 	weighed [][]byte           // memory for its input in a strip
 	window  [][]byte           // that input, with the rows beyond the picture
-	strips  []gapStrip         // compute the second layer of a resampling
+	strips  []resampledStrip   // compute the second layer of a resampling
 	sums    [][]byte
 }
 
@@ -42,7 +42,7 @@ func (r *nodataRule) bind(l *layered) Applier {
 	marked.Nodata = r.marks
 	a := &nodataApplier{
 		layered: l, nodataRule: r, next: -1,
-		missing: nodata.NewMissingRows(l.from.layout(l.in)), target: nodata.GapsOf(marked.layout(l.out)),
+		missing: nodata.NewMissingRows(l.from.layout(l.in)), target: nodata.NewEditor(marked.layout(l.out)),
 	}
 	a.columns, a.rows = r.footprints(l)
 	if l.Average != nil {
@@ -65,7 +65,7 @@ func (a *nodataApplier) firstLayer(s Stage, columns Rows) *Pipeline {
 			if a.missing.Rows[y-a.first+i] == nil {
 				copy(row, from)
 			} else { // a weight of 0 does not hide a NaN
-				a.missing.Gaps.Blank(row, from)
+				a.missing.Editor.ZeroMissing(row, from)
 			}
 		}
 		return nil
@@ -86,18 +86,18 @@ func (a *nodataApplier) Apply(dst, src [][]byte, out Rows) {
 	for i := range dst {
 		a.classify(i, out.Lo+i)
 	}
-	if !a.computeIslands(dst, out) {
+	if !a.computeValidRuns(dst, out) {
 		a.computeRows(dst, out)
 	}
 	for i, row := range dst {
-		a.target.Erase(row, a.lost[i])
+		a.target.MakeMissing(row, a.lost[i])
 	}
 	switch {
 	case a.Average == nil:
 	case a.resampling == nil:
-		a.mendFiltered(dst, out)
+		a.averageFiltered(dst, out)
 	default:
-		a.mendResampled(dst, out)
+		a.averageResampled(dst, out)
 	}
 }
 
@@ -109,13 +109,13 @@ func (a *nodataApplier) computeRows(dst [][]byte, out Rows) {
 	a.coloursNext, a.jumped = out.Hi, false
 	run(a.colours, out, dst, a.out)
 	for _, row := range dst {
-		a.target.Settle(row)
+		a.target.AvoidNodata(row)
 	}
 }
 
-// computeIslands computes the first layer of a filter only where it is used, if that is in a few columns. Among
-// scattered holes, a large filter has hardly any such sample. It returns false if it has computed nothing.
-func (a *nodataApplier) computeIslands(dst [][]byte, out Rows) bool {
+// computeValidRuns computes the first layer of a filter only where it is used, if that is in a few columns. Among
+// scattered missing samples, a large filter has hardly any such sample. It returns false if it has computed nothing.
+func (a *nodataApplier) computeValidRuns(dst [][]byte, out Rows) bool {
 	const most = 4 // islands, since each needs its own pipeline
 	_, narrows := besideAll(a.plain)
 	if !narrows || a.Average == nil || a.resampling != nil || a.from.Alpha {
@@ -124,7 +124,7 @@ func (a *nodataApplier) computeIslands(dst [][]byte, out Rows) bool {
 	clear(a.needed)
 	for i := range dst {
 		for j, word := range a.results {
-			a.needed[j] |= word &^ (a.mended[i][j] | a.lost[i][j])
+			a.needed[j] |= word &^ (a.averaged[i][j] | a.lost[i][j])
 		}
 	}
 	var islands []Rows
@@ -145,7 +145,7 @@ func (a *nodataApplier) computeIslands(dst [][]byte, out Rows) bool {
 		for i, row := range run(a.firstLayer(stage, in), out, nil, stage.Out) {
 			part := pixelsOf(dst[i], island, a.out)
 			copy(part, pixelsOf(row, island.shifted(-in.Lo), a.out))
-			a.target.Settle(part)
+			a.target.AvoidNodata(part)
 		}
 	}
 	return true
@@ -168,12 +168,12 @@ func (a *nodataApplier) advance(src [][]byte, out Rows) bool {
 	return a.missing.Move(max(drop, 0), src)
 }
 
-// classify computes lost[i] and mended[i] for row y: the samples that are missing, and the others near missing ones.
+// classify computes lost[i] and averaged[i] for row y: the samples that are missing, and the others near missing ones.
 func (a *nodataApplier) classify(i, y int) {
-	if i == len(a.mended) {
-		a.mended, a.lost = append(a.mended, make(nodata.Set, len(a.results))), append(a.lost, make(nodata.Set, len(a.results)))
+	if i == len(a.averaged) {
+		a.averaged, a.lost = append(a.averaged, make(nodata.Set, len(a.results))), append(a.lost, make(nodata.Set, len(a.results)))
 	}
-	near, lost, from := a.mended[i], a.lost[i], a.in.Channels/a.from.Type.Bytes()
+	near, lost, from := a.averaged[i], a.lost[i], a.in.Channels/a.from.Type.Bytes()
 	switch {
 	case !a.missing.InAny(a.found, a.rows.near(y).Shifted(-a.first)):
 		clear(near)
@@ -211,13 +211,13 @@ func (a *nodataApplier) samplesOf(columns Rows) vec.Span {
 
 // The following methods compute the second layer, and replace the samples near missing ones.
 
-// mend replaces samples in some columns of row i of the call. The columns begin at a multiple of 8.
-func (a *nodataApplier) mend(dst [][]byte, i int, own []byte, columns Rows, sums []float32) {
-	a.target.Divide(pixelsOf(dst[i], columns, a.out), own, sums, a.mended[i], columns.Lo*a.step, a.Average, a.least)
+// divide replaces samples in some columns of row i of the call. The columns begin at a multiple of 8.
+func (a *nodataApplier) divide(dst [][]byte, i int, own []byte, columns Rows, sums []float32) {
+	a.target.Divide(pixelsOf(dst[i], columns, a.out), own, sums, a.averaged[i], columns.Lo*a.step, a.Average, a.least)
 }
 
-// mendFiltered mends the rows of a filter.
-func (a *nodataApplier) mendFiltered(dst [][]byte, out Rows) {
+// averageFiltered averages the valid samples near missing ones, for a filter.
+func (a *nodataApplier) averageFiltered(dst [][]byte, out Rows) {
 	f := floatFilter{a.Terms}
 	width, reads := f.terms.Strip(vec.Shape(a.averages.In)), f.InRows(out)
 	if a.filter == nil {
@@ -237,45 +237,45 @@ func (a *nodataApplier) mendFiltered(dst [][]byte, out Rows) {
 		for i := 0; i < len(dst); i += convolve.AveragedRows {
 			group := Rows{i, min(i+convolve.AveragedRows, len(dst))}
 			clear(a.needed[words.Lo:words.Hi])
-			for _, set := range a.mended[group.Lo:group.Hi] {
+			for _, set := range a.averaged[group.Lo:group.Hi] {
 				a.needed[words.Lo:].Unite(set[words.Lo:words.Hi])
 			}
 			a.needed.Runs(samples, func(run vec.Span) {
 				rows := f.InRows(group.shifted(out.Lo)).Clamp(a.in.Height)
 				for weighed = max(weighed, rows.Lo); weighed < rows.Hi; weighed++ {
-					a.missing.Gaps.Weigh(typed[float32](a.weighed[weighed-a.first]), pixelsOf(a.src[weighed-a.first], in, a.in), a.Light)
+					a.missing.Editor.Weigh(typed[float32](a.weighed[weighed-a.first]), pixelsOf(a.src[weighed-a.first], in, a.in), a.Light)
 				}
 				const fewest = 32 // pixels that fill the blocks of the assembly
 				lo := run.Lo / a.step &^ 7
 				columns := Rows{lo, max(lo+fewest, ((run.Hi-1)/a.step+8)&^7)}.Intersect(strip)
 				a.filter.Compute(a.window[i:], in.Lo, vec.Span(columns), group.Len())
 				for k := range group.Len() {
-					a.mend(dst, i+k, pixelsOf(a.src[out.Lo+i+k-a.first], columns, a.in), columns, a.filter.Result(k))
+					a.divide(dst, i+k, pixelsOf(a.src[out.Lo+i+k-a.first], columns, a.in), columns, a.filter.Result(k))
 				}
 			})
 		}
 	}
 }
 
-// gapStrip computes some columns of a resampling's second layer.
-type gapStrip struct {
+// resampledStrip computes some columns of a resampling's second layer.
+type resampledStrip struct {
 	means *Pipeline // nil until it is needed
 	shape Shape     // of its result
 }
 
-// mendResampled mends the rows of a resampling.
-func (a *nodataApplier) mendResampled(dst [][]byte, out Rows) {
+// averageResampled averages the valid samples near missing ones, for a resampling.
+func (a *nodataApplier) averageResampled(dst [][]byte, out Rows) {
 	// A strip is much wider than what it shares with its neighbours, and reads enough to pay for the calls.
 	width := max(128, max(256, 2*a.columns.near(a.out.Width/2).Len())*a.out.Width/a.in.Width&^7)
 	if a.strips == nil {
-		a.strips = make([]gapStrip, (a.out.Width+width-1)/width)
+		a.strips = make([]resampledStrip, (a.out.Width+width-1)/width)
 		a.sums = [][]byte{vec.Aligned(min(width, a.out.Width) * a.averages.Out.Channels)}
 	}
 	for s := range a.strips {
 		strip, columns := &a.strips[s], Rows{s * width, min((s+1)*width, a.out.Width)}
 		samples := a.samplesOf(columns)
 		for i := range dst {
-			if a.mended[i].First(samples) >= samples.Hi {
+			if a.averaged[i].First(samples) >= samples.Hi {
 				continue
 			}
 			if strip.means == nil {
@@ -283,16 +283,16 @@ func (a *nodataApplier) mendResampled(dst [][]byte, out Rows) {
 			}
 			a.sums[0] = a.sums[0][:strip.shape.RowBytes()]
 			run(strip.means, Rows{out.Lo + i, out.Lo + i + 1}, a.sums, strip.shape)
-			a.mend(dst, i, nil, columns, typed[float32](a.sums[0]))
+			a.divide(dst, i, nil, columns, typed[float32](a.sums[0]))
 		}
 	}
 }
 
-func (a *nodataApplier) newStrip(columns Rows) gapStrip {
+func (a *nodataApplier) newStrip(columns Rows) resampledStrip {
 	stage, in := a.second(a.layered, columns)
-	return gapStrip{shape: stage.Out, means: NewPipeline(stage, func(y int, dst [][]byte) error {
+	return resampledStrip{shape: stage.Out, means: NewPipeline(stage, func(y int, dst [][]byte) error {
 		for i, row := range dst {
-			a.missing.Gaps.Weigh(typed[float32](row), pixelsOf(a.src[y-a.first+i], in, a.in), a.Light)
+			a.missing.Editor.Weigh(typed[float32](row), pixelsOf(a.src[y-a.first+i], in, a.in), a.Light)
 		}
 		return nil
 	})}

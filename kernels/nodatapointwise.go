@@ -16,12 +16,12 @@ func computable(p Pixel) pointwise {
 	if !ok {
 		return op
 	}
-	gap, _ := dtype.GapOf[float32](p.Nodata.For(dtype.Float32))
+	marker, _ := dtype.GapOf[float32](p.Nodata.For(dtype.Float32))
 	convert := func(v float64) float32 {
 		if v == value {
 			v = math.NaN()
 		}
-		return gap.Valid(float32(v))
+		return marker.Valid(float32(v))
 	}
 	op.uncached = nil
 	op.row = func(dst, src []byte) {
@@ -45,9 +45,9 @@ func restored(p Pixel) pointwise {
 	if !ok {
 		return op
 	}
-	gap, _ := dtype.GapOf[float32](p.Nodata.For(dtype.Float32))
+	marker, _ := dtype.GapOf[float32](p.Nodata.For(dtype.Float32))
 	convert := func(v float32) float64 {
-		if gap.Is(v) {
+		if marker.Is(v) {
 			return value
 		}
 		return p.Type.Nearest(float64(v))
@@ -66,31 +66,31 @@ func restored(p Pixel) pointwise {
 	return op
 }
 
-// keepingGaps returns an op whose results are missing where their input is, and nowhere else. It is for
+// keepingMissing returns an op whose results are missing where their input is, and nowhere else. It is for
 // Globals, which get no layers. The op must keep the type, and either the bands or give only one.
-func keepingGaps(p Pixel, op pointwise) pointwise {
+func keepingMissing(p Pixel, op pointwise) pointwise {
 	if p.Nodata == "" {
 		return op
 	}
 	result := p.after(op)
-	restore := gapRestorer(p, result)
+	restore := missingRestorer(p, result)
 	row, pixel := op.row, op.pixel
 	op.row, op.uncached = func(dst, src []byte) { row(dst, src); restore(dst, src) }, nil
 	op.pixel = func(out, in []float64) {
 		pixel(out, in)
-		p.restoreGaps(result, out, in)
+		p.restoreMissing(result, out, in)
 	}
 	return op
 }
 
-// gapRestorer returns the function that corrects the results dst for the samples src.
-func gapRestorer(p, result Pixel) func(dst, src []byte) {
+// missingRestorer returns the function that corrects the results dst for the samples src.
+func missingRestorer(p, result Pixel) func(dst, src []byte) {
 	restore := vec.ByType(p.Type, nodata.RestorerOf[uint8], nodata.RestorerOf[uint16], nodata.RestorerOf[int16], nodata.RestorerOf[float32])
 	return restore(p.Nodata, result.Nodata)
 }
 
-// restoreGaps is gapRestorer's function for references.
-func (p Pixel) restoreGaps(result Pixel, out, in []float64) {
+// restoreMissing is missingRestorer's function for references.
+func (p Pixel) restoreMissing(result Pixel, out, in []float64) {
 	row := func(values []float64) []byte {
 		b := make([]byte, len(values)*p.Type.Bytes())
 		for i, v := range values {
@@ -99,7 +99,7 @@ func (p Pixel) restoreGaps(result Pixel, out, in []float64) {
 		return b
 	}
 	dst := row(out)
-	gapRestorer(p, result)(dst, row(in))
+	missingRestorer(p, result)(dst, row(in))
 	for i := range out {
 		out[i] = p.Type.At(dst, i)
 	}

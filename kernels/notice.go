@@ -116,18 +116,18 @@ func (c Canvas) mayMixClasses(call Call) bool {
 	return call.Def.Name == "resize" && !call.picks() && c.Colours == 1 && !c.Labels && c.Pixel.mayBeClasses()
 }
 
-// classesIn is evidenceIn for mixesClasses. Two flat areas with a gap between their values support it, unless they
+// classesIn weighs a row as evidence for mixesClasses. Two flat areas with a gap between their values support it, unless they
 // are black and white, as on a scanned page. A row in which most samples differ from their neighbour refutes it.
 func classesIn[T sample](c *watch, row []byte, _ int) (e Evidence) {
 	const flat, shortest = 4, 32 // samples of a flat area, and of a row that may refute
 	samples := typed[T](row)
-	gap, holes := dtype.GapOf[T](c.pixel.Nodata)
+	marker, hasNodata := dtype.GapOf[T](c.pixel.Nodata)
 	changes, start, flatBefore := 0, 0, false
 	for x := 1; x <= len(samples); x++ {
 		if x < len(samples) && samples[x] == samples[start] {
 			continue
 		}
-		isFlat := x-start >= flat && !(holes && gap.Is(samples[start]))
+		isFlat := x-start >= flat && !(hasNodata && marker.Is(samples[start]))
 		if isFlat && flatBefore {
 			step := float64(max(samples[start], samples[start-1])) - float64(min(samples[start], samples[start-1]))
 			if step > 1 && step != c.pixel.Type.White() {

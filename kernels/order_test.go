@@ -18,11 +18,11 @@ import (
 // vectest.AwkwardFloats. With nodata, single samples and a corner are missing.
 func awkwardPicture(rng *rand.Rand, s Shape, pixel Pixel) typedPicture {
 	p := typedPicture{s, pixel, vectest.Noisy(rng, vec.Shape(s))}
-	missing, gaps := pixel.Nodata.In(pixel.Type)
+	missing, hasNodata := pixel.Nodata.In(pixel.Type)
 	for y, row := range p.rows {
 		for i := range len(row) / p.Type.Bytes() {
 			switch {
-			case gaps && (rng.IntN(9) == 0 && y < 6 || y < 4 && 4*i*p.Type.Bytes() < len(row)):
+			case hasNodata && (rng.IntN(9) == 0 && y < 6 || y < 4 && 4*i*p.Type.Bytes() < len(row)):
 				p.Type.Set(row, i, missing)
 			case y < 3 && rng.IntN(5) > 0:
 				p.Type.Set(row, i, math.Copysign(0, rng.Float64()-0.5))

@@ -60,7 +60,7 @@ func blankQuoted(s string) string {
 	return string(b)
 }
 
-// splitQuoted is splitParams for python and exec. A value ends before the next key=value outside quotes.
+// splitQuoted splits the parameters of python and exec. A value ends before the next key=value outside quotes.
 func splitQuoted(s string) (parts []string) {
 	for {
 		key, text, _ := strings.Cut(s, "=")

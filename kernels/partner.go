@@ -90,7 +90,7 @@ func (c Call) losesPartners() bool {
 	return c.Def.Group == groupSize && !slices.Contains([]string{"crop", "overlay", "resize", "trim"}, c.Def.Name)
 }
 
-// addWide is addCall for rows with partners. later is the rest of the chain. passes says that the result has the
+// addWide adds the ops of a call for rows with partners. later is the rest of the chain. passes says that the result has the
 // partners, too.
 func (l *stageList) addWide(call Call, labels bool, with Partners, later Chain, passes bool) error {
 	switch {

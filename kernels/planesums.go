@@ -12,12 +12,12 @@ import (
 // planeSums computes a plane as a weighted sum of planes, which a filter may then smooth. Samples are rounded only once,
 // at the end. Missing samples are left out, and colours are weighted by their alpha. Weights then must not be negative.
 //
-// As in layered, a second layer serves only the samples near one that is missing or not opaque. So all others have the
+// A second layer serves only the samples near one that is missing or not opaque. So all others have the
 // same bytes as without alpha and nodata.
 type planeSums struct {
-	pixel      Pixel
-	within     []Op // the filter, if any: it takes float32, and keeps the shape
-	keepsHoles bool // a sample is missing if it is so in the middle plane, rather than in all planes
+	pixel        Pixel
+	within       []Op // the filter, if any: it takes float32, and keeps the shape
+	keepsMissing bool // a sample is missing if it is so in the middle plane, rather than in all planes
 }
 
 // layerFloats is the number of float32 for each sample in the second layer: the sample times its weight, that weight, and
@@ -30,7 +30,7 @@ const mostNarrow = 63
 // leastOpacity is the weight of transparent pixels, so that their colours count only if all pixels are transparent.
 const leastOpacity = 0x1p-40
 
-func (p planeSums) hasHoles() bool {
+func (p planeSums) hasNodata() bool {
 	_, ok := p.pixel.Nodata.In(p.pixel.Type)
 	return ok
 }
@@ -39,7 +39,7 @@ func (p planeSums) hasHoles() bool {
 func (p planeSums) stages(in Shape) []Stage {
 	bands := in.Channels / p.pixel.Type.Bytes()
 	all := []Stage{floatStage(in, bands, p.within...)}
-	if p.pixel.Alpha || p.hasHoles() {
+	if p.pixel.Alpha || p.hasNodata() {
 		all = append(all, floatStage(in, layerFloats*bands, p.within...))
 	}
 	return all
@@ -60,7 +60,7 @@ func (p planeSums) work(planes int) int {
 	for _, op := range p.within {
 		planes += op.(sampler).samples() * 4 / p.pixel.Type.Bytes()
 	}
-	if p.pixel.Alpha || p.hasHoles() {
+	if p.pixel.Alpha || p.hasNodata() {
 		return 8 * planes
 	}
 	return 1 + planes
@@ -83,9 +83,9 @@ type planeSummer[T sample] struct {
 	planeSums
 	vec.Extent[T]
 	bands     int // with alpha
-	holes     bool
-	gap       dtype.Gap[T]
-	gaps      nodata.Gaps
+	marked    bool
+	marker    dtype.Gap[T]
+	editor    nodata.Editor
 	opacity   opacity.Mixer
 	weightsOf func(z int) []float64
 	layers    []sumLayer
@@ -99,8 +99,8 @@ type planeSummer[T sample] struct {
 
 func newPlaneSummer[T sample](p planeSums, in Shape, weights func(z int) []float64) PlanesApplier {
 	a := &planeSummer[T]{planeSums: p, Extent: vec.ExtentOf[T](), bands: in.Channels / vec.SizeOf[T](), weightsOf: weights}
-	a.gap, a.holes = dtype.GapOf[T](p.pixel.Nodata)
-	a.gaps, a.opacity = nodata.GapsOf(p.pixel.layout(in)), opacity.NewMixer[T](&convolve.Average{}, a.bands-1, simd.Go)
+	a.marker, a.marked = dtype.GapOf[T](p.pixel.Nodata)
+	a.editor, a.opacity = nodata.NewEditor(p.pixel.layout(in)), opacity.NewMixer[T](&convolve.Average{}, a.bands-1, simd.Go)
 	fills := []func(dst []byte, planes [][]byte){a.addPlain, a.addWeighed}
 	for i, s := range p.stages(in) {
 		a.layers = append(a.layers, sumLayer{Stage: s, pipeline: NewPipeline(s, a.src.reader(fills[i]))})
@@ -155,8 +155,8 @@ func (a *planeSummer[T]) isPlain(src [][][]byte) bool {
 		if a.pixel.Alpha && !a.opacity.IsOpaque(plane) {
 			return false
 		}
-		for i := 0; a.holes && i < len(plane); i++ {
-			if a.gaps.Find(plane[i])&nodata.FoundMissing != 0 {
+		for i := 0; a.marked && i < len(plane); i++ {
+			if a.editor.Find(plane[i])&nodata.FoundMissing != 0 {
 				return false
 			}
 		}
@@ -196,7 +196,7 @@ func (a *planeSummer[T]) weigh(row []T, weight float64) {
 		}
 		for c, v := range row[:colours] {
 			own := totals[layerFloats*c:][:layerFloats]
-			if a.holes && a.gap.Is(v) || hidden && v-v != 0 {
+			if a.marked && a.marker.Is(v) || hidden && v-v != 0 {
 				own[2]++
 				continue
 			}
@@ -208,8 +208,8 @@ func (a *planeSummer[T]) weigh(row []T, weight float64) {
 // round makes a row of the result from the first layer.
 func (a *planeSummer[T]) round(dst, sums []byte) {
 	dtype.Convert(dst, a.pixel.Type, sums, dtype.Float32, 1, 0)
-	if a.holes {
-		a.gaps.Settle(dst)
+	if a.marked {
+		a.editor.AvoidNodata(dst)
 	}
 	for i, row := a.bands-1, typed[T](dst); a.pixel.Alpha && i < len(row); i += a.bands {
 		row[i] = a.White // rounded weights do not add up to exactly 1
@@ -220,12 +220,12 @@ func (a *planeSummer[T]) round(dst, sums []byte) {
 func (a *planeSummer[T]) mix(dst, own []T, layer []float32) {
 	for i, plain := range dst {
 		sum, total, mark := layer[layerFloats*i], layer[layerFloats*i+1], layer[layerFloats*i+2]
-		holes := a.holes && !(a.pixel.Alpha && i%a.bands == a.bands-1)
+		mayBeMissing := a.marked && !(a.pixel.Alpha && i%a.bands == a.bands-1)
 		switch {
-		case holes && (total == 0 || a.keepsHoles && a.gap.Is(own[i])):
-			dst[i] = a.gap.Value
-		case holes && (mark != 0 || a.gap.Is(plain)): // a NaN spreads even where the mark underflows
-			dst[i] = a.gap.Valid(vec.Rounded[T](sum / total))
+		case mayBeMissing && (total == 0 || a.keepsMissing && a.marker.Is(own[i])):
+			dst[i] = a.marker.Value
+		case mayBeMissing && (mark != 0 || a.marker.Is(plain)): // a NaN spreads even where the mark underflows
+			dst[i] = a.marker.Valid(vec.Rounded[T](sum / total))
 		case mark != 0 && total != 0:
 			dst[i] = vec.Rounded[T](sum / total)
 		}
@@ -236,7 +236,7 @@ func (a *planeSummer[T]) mix(dst, own []T, layer []float32) {
 func (p planeSums) reference(in []Planes, weights []float64, smooth func(Planes) Planes) Planes {
 	height, width := in[0][0].Dims()
 	bands, t := len(in[0]), p.pixel.Type
-	missing, isMissing := holesOf(p.pixel)
+	missing, isMissing := nodataOf(p.pixel)
 	isAlpha := func(band int) bool { return p.pixel.Alpha && band == bands-1 }
 	sums, totals := newPlanes(bands, height, width), newPlanes(bands, height, width)
 	for k, plane := range in {
@@ -271,9 +271,9 @@ func (p planeSums) reference(in []Planes, weights []float64, smooth func(Planes)
 		plane.Apply(func(y, x int, sum float64) float64 {
 			total := totals[band].At(y, x)
 			switch {
-			case isAlpha(band) || !p.hasHoles():
+			case isAlpha(band) || !p.hasNodata():
 				return t.Nearest(sum / total)
-			case total == 0, p.keepsHoles && isMissing(in[len(in)/2][band].At(y, x)):
+			case total == 0, p.keepsMissing && isMissing(in[len(in)/2][band].At(y, x)):
 				return missing
 			}
 			return valid(p.pixel.Nodata, t.Nearest(sum/total))
@@ -292,7 +292,7 @@ type cuboidMean struct {
 
 // newCuboidMean returns the op whose weights within a plane are those of a filter for float32.
 func newCuboidMean(p Pixel, filter Op, side, along []float64) cuboidMean {
-	m := cuboidMean{planeSums{pixel: p, keepsHoles: true}, reachZ(len(along) / 2), side, along}
+	m := cuboidMean{planeSums{pixel: p, keepsMissing: true}, reachZ(len(along) / 2), side, along}
 	if len(side) > 1 {
 		m.within = []Op{filter}
 	}

@@ -15,7 +15,7 @@ import (
 type resampling struct {
 	Op
 	ops    []Op
-	floats func(in Shape) []Op // the same for float32 with any number of bands
+	floats func(in Shape) []Op // returns the ops for float32 with any number of bands
 	light  *srgb.Curve         // if set, samples stand for light, which is averaged
 	sides  func() [2]side      // columns and rows
 }

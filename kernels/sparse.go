@@ -118,7 +118,7 @@ func Merged(runs []Rows) []Rows {
 	return merged
 }
 
-// inColumns is InRows for columns. It returns all of them for an op that does not tell.
+// inColumns returns the input columns that the columns out need, or all if the op does not say.
 func (s Step) inColumns(out Rows) Rows {
 	if reach, ok := besideOf(s.Op); ok {
 		return out.Grow(reach).Clamp(s.In.Width)
@@ -189,7 +189,7 @@ func wholeRuns(r Rows) Rows {
 	return Rows{r.Lo &^ (runPixels - 1), (r.Hi + runPixels - 1) &^ (runPixels - 1)}
 }
 
-// bindSparse is Bind for some pixels of the result. Ops that cannot leave out columns compute whole rows.
+// bindSparse returns the Applier for some pixels of the result. Ops that cannot leave out columns compute whole rows.
 func (s Step) bindSparse(needed Sparse) Applier {
 	reach, isFilter := besideOf(s.Op)
 	a := &sparseApplier{Step: s, needed: needed, reach: reach}

@@ -105,7 +105,7 @@ func (c Chain) StagesWith(in Shape, p Pixel, with Partners, passOn bool) ([]Stag
 // errBands is completed by what to do.
 var errBands = errors.New("needs a grey or an RGB image")
 
-// addCall adds the ops of a call. labels is as in operand.
+// addCall adds the ops of a call. labels says that the samples are the numbers of objects.
 func (l *stageList) addCall(call Call, labels bool) error {
 	if call.Args.Bool(sameTypeKey) {
 		return l.addOnLabels(call)
@@ -190,16 +190,16 @@ type respect struct{ alpha, nodata bool }
 func (l *stageList) addAll(def *Definition, own respect, ops ...Op) (err error) {
 	for n := 0; len(ops) > 0 && err == nil; ops = ops[n:] {
 		op, in, p := ops[0], l.out(), l.pixel()
-		_, holes := p.Nodata.In(p.Type)
-		holes, alpha := holes && !own.nodata, p.Alpha && !own.alpha
+		_, hasNodata := p.Nodata.In(p.Type)
+		hasNodata, alpha := hasNodata && !own.nodata, p.Alpha && !own.alpha
 		_, resamples := op.(*resampling)
 		n = 1
 		switch f, fits := op.(Fitted); {
 		case Step{Op: op}.IsVolumetric():
 			l.add(op)
-		case fits && !(resamples && (holes || alpha)):
+		case fits && !(resamples && (hasNodata || alpha)):
 			err = l.addFitted(def, own, f)
-		case holes:
+		case hasNodata:
 			if op, n, err = withNodata(in, p, def, own.alpha, ops); err == nil {
 				l.add(op)
 			}

@@ -95,7 +95,7 @@ func (w World) rise() float64 {
 // unitsKey is the key of Args which says that the result depends on World.Ground, or with spacing on the direction of the map.
 const unitsKey = " units"
 
-// resolveGround is Definition.resolve for terrain. With spacing, the map gives only the directions.
+// resolveGround takes the distances on the ground from the map. With spacing, the map gives only the directions.
 func resolveGround(call Call, w World) (Call, error) {
 	const earth = 6378137 // the radius of WGS 84's equator
 	m, spacing := w.Map, call.Args.Float("spacing")

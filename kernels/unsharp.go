@@ -73,7 +73,7 @@ func (a *unsharpApplier) Apply(dst, src [][]byte, out Rows) {
 	}
 }
 
-// deepUnsharp is unsharp beyond 8 bits.
+// deepUnsharp is the unsharp mask for 16 bits and float32.
 type deepUnsharp struct {
 	*kernelFilter     // the blur
 	amount, threshold float64

@@ -101,7 +101,7 @@ func (d stitchedWithPartners) PutBlock(block int, result []byte) error {
 	return d.blocks.PutBlock(block, result)
 }
 
-// checkLabels is Definition.Check for returns=labels.
+// checkLabels checks the parameters of a call with returns=labels.
 func checkLabels(a Args) error {
 	if a.Int("bands") > 1 || a.Text("nodata") != "" {
 		return errors.New("returns=labels gives one band of uint32, with 0 for the background; leave out type, bands and nodata")

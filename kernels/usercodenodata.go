@@ -40,7 +40,7 @@ func CodeKeepsAll(args []string) bool {
 // KeepsAll reports whether the call has the parameter missing, or returns labels. A job then keeps all by default.
 func (u UserCode) KeepsAll() bool { return u.Missing != "" || u.Returns == ReturnsLabels }
 
-// MayFill reports whether the user has allowed the code to fill holes.
+// MayFill reports whether the user has allowed the code to fill missing pixels.
 func (u UserCode) MayFill() bool { return u.Missing == missingFunction }
 
 // NamesNodata reports whether the user has chosen the value of the result's missing samples.
@@ -113,14 +113,14 @@ func (g *Grid) chooseImagePixel(h Holes) {
 	}
 	sameBands := code.Bands == given
 	alike := sameBands && code.Type == in.Type
-	value, holes := in.Nodata.In(in.Type)
+	value, hasNodata := in.Nodata.In(in.Type)
 	inherits := alike && in.Nodata != "" && !(code.Bool && (value == 0 || value == 1))
 	g.Keeps = g.keepsMissing(h, inherits)
 
 	returnsAlpha := in.Alpha && sameBands && !g.HidesMask
 	offersNodata, transparent := g.offered()
-	hasHoles := code.Type.IsFloat() || g.Keeps // if the code gets any
-	needsValue := code.Nodata != "" || inherits || (holes || offersNodata) && hasHoles
+	showsMissing := code.Type.IsFloat() || g.Keeps // if the code gets any
+	needsValue := code.Nodata != "" || inherits || (hasNodata || offersNodata) && showsMissing
 	// Alpha leaves all values to valid samples, such as 255. A mask says no more than a value that is needed anyway.
 	allowsAlpha := isPlain(in.Type) && isPlain(code.Type) && (h.AddsAlpha || alike)
 	takesAlpha := allowsAlpha && !(g.HidesMask && needsValue)
@@ -132,7 +132,7 @@ func (g *Grid) chooseImagePixel(h Holes) {
 		g.OutPixel.Nodata = code.Nodata.For(code.Type)
 	case inherits:
 		g.OutPixel.Nodata = in.Nodata
-	case needsValue, passesAlpha && !takesAlpha, transparent && hasHoles && !g.OutPixel.Alpha:
+	case needsValue, passesAlpha && !takesAlpha, transparent && showsMissing && !g.OutPixel.Alpha:
 		g.OutPixel.Nodata, g.Spares = code.Type.Spare(), true
 	}
 }

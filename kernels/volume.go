@@ -256,7 +256,7 @@ func (p Pixel) copyAlpha(dst, src []byte, s Shape) {
 // referenceOfPicks is the reference of an op that picks one of the valid samples in a cuboid around each sample. Alpha and
 // missing samples stay. The border rule is replicate.
 func referenceOfPicks(in []Planes, r rank.Rectangle, reach reachZ, p Pixel, pick func(samples []float64) float64) []Planes {
-	missing, isMissing := holesOf(p)
+	missing, isMissing := nodataOf(p)
 	var samples []float64
 	return eachVoxel(in, p, func(z, band, y, x int) float64 {
 		if isMissing(in[z][band].At(y, x)) {

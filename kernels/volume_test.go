@@ -134,8 +134,8 @@ func TestVolumetricsEqualReference(t *testing.T) {
 		if p.Type.IsFloat() && rapid.Bool().Draw(r, "NaN") {
 			p.Type.Set(p.rows[0], 0, math.NaN())
 		}
-		if rapid.IntRange(0, 2).Draw(r, "holes") == 0 {
-			p = drawHoles(r, p)
+		if rapid.IntRange(0, 2).Draw(r, "missing") == 0 {
+			p = drawMissing(r, p)
 		}
 		in := drawVolume(r, p)
 		op, picks := drawAlongZ(r, len(in))

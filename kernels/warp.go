@@ -246,24 +246,24 @@ var warpWeights = func() (all [32][32][4]float32) {
 // layered. A warp reads areas instead of rows, so it cannot have layers.
 type weighedMean[T sample] struct {
 	vec.Extent[T]
-	gap          dtype.Gap[T]
-	alpha, holes bool
+	marker           dtype.Gap[T]
+	alpha, hasNodata bool
 }
 
 // newWeighedMean returns nil if all samples have the same weight.
 func newWeighedMean[T sample](p Pixel) *weighedMean[T] {
-	gap, holes := dtype.GapOf[T](p.Nodata)
-	if !holes && !p.Alpha {
+	marker, hasNodata := dtype.GapOf[T](p.Nodata)
+	if !hasNodata && !p.Alpha {
 		return nil
 	}
-	return &weighedMean[T]{vec.ExtentOf[T](), gap, p.Alpha, holes}
+	return &weighedMean[T]{vec.ExtentOf[T](), marker, p.Alpha, hasNodata}
 }
 
 // touches reports whether a mean or one of its samples has the value for nodata. If one of these is NaN, so
 // is the mean.
 func (m *weighedMean[T]) touches(mean, upper, lower []T) bool {
 	for i, v := range upper {
-		if u := mean[i/2]; v == m.gap.Value || lower[i] == m.gap.Value || u == m.gap.Value || u != u {
+		if u := mean[i/2]; v == m.marker.Value || lower[i] == m.marker.Value || u == m.marker.Value || u != u {
 			return true
 		}
 	}
@@ -277,20 +277,20 @@ func (m *weighedMean[T]) correct(mean, upper, lower []T, o origin) {
 		alphas = [4]T{upper[n-1], upper[2*n-1], lower[n-1], lower[2*n-1]}
 		mean, opaque = mean[:n-1], alphas == [4]T{m.White, m.White, m.White, m.White}
 	}
-	if opaque && !m.holes {
+	if opaque && !m.hasNodata {
 		return
 	}
 	for c := range mean {
 		samples := [4]T{upper[c], upper[n+c], lower[c], lower[n+c]}
-		complete := !m.holes || !(m.gap.Is(samples[0]) || m.gap.Is(samples[1]) || m.gap.Is(samples[2]) || m.gap.Is(samples[3]))
-		if !complete && m.gap.Is(samples[o.nearest()]) {
-			mean[c] = m.gap.Value
+		complete := !m.hasNodata || !(m.marker.Is(samples[0]) || m.marker.Is(samples[1]) || m.marker.Is(samples[2]) || m.marker.Is(samples[3]))
+		if !complete && m.marker.Is(samples[o.nearest()]) {
+			mean[c] = m.marker.Value
 			continue
 		}
 		if !complete || !opaque {
 			sum, weight := 0.0, 0.0
 			for j, w := range o.weights() {
-				if w := float64(w) * float64(m.Weight(alphas[j])); w != 0 && (complete || !m.gap.Is(samples[j])) {
+				if w := float64(w) * float64(m.Weight(alphas[j])); w != 0 && (complete || !m.marker.Is(samples[j])) {
 					sum, weight = sum+float64(w*float64(samples[j])), weight+w
 				}
 			}
@@ -300,8 +300,8 @@ func (m *weighedMean[T]) correct(mean, upper, lower []T, o origin) {
 				mean[c] = samples[o.nearest()]
 			}
 		}
-		if m.holes {
-			mean[c] = m.gap.Valid(mean[c])
+		if m.hasNodata {
+			mean[c] = m.marker.Valid(mean[c])
 		}
 	}
 }
@@ -309,8 +309,8 @@ func (m *weighedMean[T]) correct(mean, upper, lower []T, o origin) {
 // Reference implements Op.
 func (w *warp) Reference(in Planes) Planes {
 	t := w.kind.Type
-	missing, holes := w.kind.Nodata.In(t)
-	isMissing := func(v float64) bool { return holes && (v == missing || v != v) }
+	missing, hasNodata := w.kind.Nodata.In(t)
+	isMissing := func(v float64) bool { return hasNodata && (v == missing || v != v) }
 	out := newPlanes(len(in), w.out.Height, w.out.Width)
 	for c, plane := range out {
 		plane.Apply(func(y, x int, _ float64) float64 {
@@ -353,9 +353,9 @@ func (w *warp) Reference(in Planes) Planes {
 			case !complete:
 				v = at(c, o.nearest())
 			}
-			if holes {
+			if hasNodata {
 				sample := vec.Aligned(t.Bytes())
-				nodata.GapsOf(w.kind.layout(w.in)).Put(sample, 0, v)
+				nodata.NewEditor(w.kind.layout(w.in)).Put(sample, 0, v)
 				return t.At(sample, 0)
 			}
 			return v

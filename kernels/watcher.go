@@ -188,7 +188,7 @@ func hasNaN(row []float32) bool {
 
 // evidenceIn returns what the samples of a row show.
 func evidenceIn[T sample](c *watch, row []byte, pixelBytes int) (e Evidence) {
-	gap, holes := dtype.GapOf[T](c.pixel.Nodata)
+	marker, hasNodata := dtype.GapOf[T](c.pixel.Nodata)
 	for pixel := range slices.Chunk(typed[T](row), pixelBytes/vec.SizeOf[T]()) {
 		if c.pixel.Alpha {
 			last := len(pixel) - 1
@@ -199,7 +199,7 @@ func evidenceIn[T sample](c *watch, row []byte, pixelBytes int) (e Evidence) {
 		}
 		for _, s := range pixel {
 			switch v := float64(s); {
-			case holes && gap.Is(s):
+			case hasNodata && marker.Is(s):
 			case c.nan && v != v, !c.nan && (v < c.least || v > c.most):
 				e |= supported
 			case c.all && c.least < v && v < c.most:

@@ -168,7 +168,7 @@ func normaliseBBox(text string) (string, error) {
 	return strings.TrimSpace(text), err
 }
 
-// resolveCrop is Definition.resolve for the parameter bbox.
+// resolveCrop converts the parameter bbox to pixels.
 func resolveCrop(call Call, w World) (Call, error) {
 	if call.Args.Text("bbox") == "" {
 		return call, nil
@@ -249,7 +249,7 @@ func normalisePixel(text string) (string, error) {
 // such a name. Without them, the result covers exactly the input.
 var stepKeys = [2]string{" step across", " step down"}
 
-// resolveResize is Definition.resolve for the parameter pixel. The size of the result is rounded as by gdalwarp -tr.
+// resolveResize converts the parameter pixel to a size. The size of the result is rounded as by gdalwarp -tr.
 func resolveResize(call Call, w World) (Call, error) {
 	pixel, _ := parsePixel(call.Args.Text("pixel"))
 	if pixel == 0 {
@@ -318,8 +318,8 @@ type wrap struct {
 	shift       float64 // from the map's longitudes to those of the box
 }
 
-// aroundGlobe is like under, but longitudes that differ by 360 degrees are the same. The value is for wrapKey. Its text is
-// a notice.
+// aroundGlobe returns the pixels that a box touches, where longitudes that differ by 360 degrees
+// are the same. The value is for wrapKey. Its text is a notice.
 func (w World) aroundGlobe(wanted box) (_ Area, v value, _ error) {
 	plain, err := w.under(wanted)
 	m, width := w.Map, w.Width

@@ -6,7 +6,7 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// As in codes.go of package inflate.
+// These constants must equal those in codes.go of package inflate.
 const (
 	inflateLiteralBits  = 11
 	inflateDistanceBits = 8

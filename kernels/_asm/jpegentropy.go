@@ -10,7 +10,7 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// As in huffman.go, skip.go and bitwriter.go of package jpeg.
+// These constants must equal those in huffman.go, skip.go and bitwriter.go of package jpeg.
 const (
 	jpegFastBits   = 10
 	jpegPairBits   = 11

@@ -8,7 +8,7 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-var gapTypes = []gapType{
+var markedTypes = []markedType{
 	{avx2, "Bytes", storedUint8, orderedTypes[0]}, {avx2, "Words", storedUint16, orderedTypes[1]},
 	{avx2, "Shorts", storedInt16, orderedTypes[2]}, {avx2, "Floats", storedFloat32, orderedTypes[3]},
 }
@@ -16,7 +16,7 @@ var gapTypes = []gapType{
 // missingSamples generates the work on missing samples. Memory or division limits most of it, so it
 // has no wider vectors.
 func missingSamples() {
-	for _, g := range gapTypes {
+	for _, g := range markedTypes {
 		if g.stored != storedInt16 { // signs do not matter here
 			g.find()
 			g.mark()
@@ -29,39 +29,39 @@ func missingSamples() {
 
 // validMedians generates the medians that leave out missing samples.
 func validMedians() {
-	for _, g := range gapTypes {
+	for _, g := range markedTypes {
 		for _, size := range []int{3, 5, 7} {
 			g.median(size)
 		}
 	}
 }
 
-// gapType is a type of samples, some of which are missing.
-type gapType struct {
+// markedType is a type of samples, some of which are missing.
+type markedType struct {
 	width
 	name   string
 	stored storedType
 	order  ordered
 }
 
-func (g gapType) isFloat() bool { return g.stored == storedFloat32 }
+func (g markedType) isFloat() bool { return g.stored == storedFloat32 }
 
 // sample returns a register with the sample to which an argument points in all lanes.
-func (g gapType) sample(name string) VecVirtual {
+func (g markedType) sample(name string) VecVirtual {
 	v := g.vec()
 	map[int]func(...Op){1: VPBROADCASTB, 2: VPBROADCASTW, 4: VPBROADCASTD}[g.stored.bytes](Mem{Base: arg(name)}, v)
 	return v
 }
 
 // compared returns the lanes of float32 in which a has a relation to b.
-func (g gapType) compared(a VecVirtual, r relation, b VecVirtual) VecVirtual {
+func (g markedType) compared(a VecVirtual, r relation, b VecVirtual) VecVirtual {
 	holds := g.vec()
 	VCMPPS(Imm(uint64(r)), b, a, holds)
 	return holds
 }
 
 // equal returns the lanes in which two samples are equal.
-func (g gapType) equal(a, b VecVirtual) VecVirtual {
+func (g markedType) equal(a, b VecVirtual) VecVirtual {
 	if g.isFloat() {
 		return g.compared(a, isEqual, b)
 	}
@@ -71,7 +71,7 @@ func (g gapType) equal(a, b VecVirtual) VecVirtual {
 }
 
 // missing returns the lanes of v that are missing.
-func (g gapType) missing(v, value VecVirtual) VecVirtual {
+func (g markedType) missing(v, value VecVirtual) VecVirtual {
 	holds := g.equal(v, value)
 	if g.isFloat() {
 		g.or(g.compared(v, isUnordered, v), holds, holds)
@@ -80,7 +80,7 @@ func (g gapType) missing(v, value VecVirtual) VecVirtual {
 }
 
 // widened returns eight samples in lanes of 32 bits.
-func (g gapType) widened(m Mem) VecVirtual {
+func (g markedType) widened(m Mem) VecVirtual {
 	if g.isFloat() {
 		return g.load(m)
 	}
@@ -89,7 +89,7 @@ func (g gapType) widened(m Mem) VecVirtual {
 	return v
 }
 
-func (g gapType) find() {
+func (g markedType) find() {
 	g.routine("find"+g.name, "(row, value *byte, n int) int", "returns 1 if n bytes have a missing sample, plus 2 if they have a valid one.", atLeastVector)
 	row, value, some, all := arg("row"), g.sample("value"), g.zero(), g.vec()
 	VPCMPEQB(some, some, all)
@@ -111,7 +111,7 @@ func (g gapType) find() {
 	end()
 }
 
-func (g gapType) mark() {
+func (g markedType) mark() {
 	g.routine("mark"+g.name, "(set *uint64, row, value *byte, blocks int)", "writes a bit for each sample in blocks of 32: 1 if it is missing.")
 	set, row, value := arg("set"), arg("row"), g.sample("value")
 	order := g.bytes("packedDwords", dwords(0, 4, 1, 5, 2, 6, 3, 7)...)
@@ -139,7 +139,7 @@ func (g gapType) mark() {
 	end()
 }
 
-func (g gapType) replace() {
+func (g markedType) replace() {
 	g.routine("replace"+g.name, "(dst, src, tested, value, forValue, forNaN *byte, vectors int)",
 		"copies src to dst, but writes forValue where tested has the value, and forNaN where it has a NaN.")
 	dst, src, tested := arg("dst"), arg("src"), arg("tested")
@@ -156,7 +156,7 @@ func (g gapType) replace() {
 	end()
 }
 
-func (g gapType) weigh() {
+func (g markedType) weigh() {
 	g.routine("weighValid"+g.name, "(dst *float32, row *byte, value float32, blocks int)",
 		"writes two numbers for each sample in blocks of 8: itself and 1, or zeros if it is missing.")
 	dst, row, value, one := arg("dst"), arg("row"), g.float("value"), g.bytes("one", floatBytes(1)...)
@@ -167,7 +167,7 @@ func (g gapType) weigh() {
 			VCVTDQ2PS(v, v)
 		}
 		VPERMPD(Imm(0xd8), v, v)
-		missing := gapType{width: g.width, stored: storedFloat32}.missing(v, value)
+		missing := markedType{width: g.width, stored: storedFloat32}.missing(v, value)
 		VANDNPS(v, missing, v)
 		VANDNPS(one, missing, weight)
 		VUNPCKLPS(weight, v, pairs[0])
@@ -181,9 +181,9 @@ func (g gapType) weigh() {
 	end()
 }
 
-func (g gapType) divide() {
+func (g markedType) divide() {
 	g.routine("divide"+g.name, "(dst *byte, sums *float32, set *byte, blocks int, numbers *[6]float64, value, other float32)",
-		"replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see gaps.divide.",
+		"replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see Editor.Divide.",
 		"numbers has the least weight, gain, delta, one half, and the range of samples.")
 	dst, sums, set, numbers := arg("dst"), arg("sums"), arg("set"), arg("numbers")
 	number := func(i int) VecVirtual {
@@ -243,7 +243,7 @@ func (g gapType) divide() {
 
 // median replaces the missing samples of each square by the least and the greatest value in turn. The median
 // of all is then the lesser median of the valid ones.
-func (g gapType) median(size int) {
+func (g markedType) median(size int) {
 	g.routine(fmt.Sprint("medianOfValid", size, g.name), "(dst, rows *byte, starts *int, count, step int, value, scratch *byte)",
 		"computes the medians of the valid samples for count vectors, whose squares begin starts bytes into rows.",
 		"rows points to slices, whose pixels have step bytes. dst is the result of the squares at 0.")

@@ -20,8 +20,8 @@ func addToGroups(name string, size int, widen func(...Op)) {
 	VMOVD(Load(Param("missing"), GP32()), missing.AsX())
 	VPBROADCASTD(missing.AsX(), missing)
 	repeat("group", count, func() {
-		gaps, inverse, most, sum, even, odd := YMM(), YMM(), YMM(), YMM(), YMM(), YMM()
-		all := [registers]Op{gaps, inverse, most, sum, even, odd}
+		missingCount, inverse, most, sum, even, odd := YMM(), YMM(), YMM(), YMM(), YMM(), YMM()
+		all := [registers]Op{missingCount, inverse, most, sum, even, odd}
 		for i, v := range all {
 			VMOVDQU(Mem{Base: groups, Disp: 32 * i}, v)
 		}
@@ -30,14 +30,14 @@ func addToGroups(name string, size int, widen func(...Op)) {
 		MOVQ(pixels, at)
 		MOVQ(n, left)
 		repeat("pixel", left, func() {
-			v, isGap, t := YMM(), YMM(), YMM()
+			v, isMissing, t := YMM(), YMM(), YMM()
 			widen(Mem{Base: at}, v)
-			VPCMPEQD(missing, v, isGap)
-			VPSUBD(isGap, gaps, gaps)
-			VPOR(isGap, v, t)
+			VPCMPEQD(missing, v, isMissing)
+			VPSUBD(isMissing, missingCount, missingCount)
+			VPOR(isMissing, v, t)
 			VPXOR(ones, t, t)
 			VPMAXUD(t, inverse, inverse)
-			VPANDN(v, isGap, v)
+			VPANDN(v, isMissing, v)
 			VPMAXUD(v, most, most)
 			VPADDD(v, sum, sum)
 			VPMULUDQ(v, v, t)

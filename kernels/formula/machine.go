@@ -196,7 +196,7 @@ func (c *compiler) band(input, band int) int {
 	}
 	m, in := c.Machine, c.program.inputs[input]
 	if band == in.Bands {
-		in.missing, in.gap.Value, in.hides = math.NaN(), nan, false
+		in.missing, in.marker.Value, in.hides = math.NaN(), nan, false
 	}
 	strip := c.add(func(dst, _, _, _ []float32) { in.load(dst[:m.pixels], m.src, band, m.program.stride) }, c.newStrip())
 	if in.hides {

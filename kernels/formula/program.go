@@ -46,21 +46,21 @@ type input struct {
 	masks         bool               // samples can be missing
 	hides         bool               // those with an alpha of 0 are
 	missing       float64            // NaN if no number is missing
-	gap           dtype.Gap[float32] // of that number as float32, if samples are rounded
+	marker        dtype.Gap[float32] // of that number as float32, if samples are rounded
 }
 
 // For returns the Program for a picture, which must have the formula's Bands.
 func (f *Formula) For(picture Input) *Program {
 	p, index := &Program{Formula: f}, 0
 	for i, given := range append([]Input{picture}, f.partners...) {
-		in := input{Input: given, offset: p.stride, index: index, missing: math.NaN(), gap: dtype.Gap[float32]{Value: nan}}
+		in := input{Input: given, offset: p.stride, index: index, missing: math.NaN(), marker: dtype.Gap[float32]{Value: nan}}
 		in.hides = in.Alpha && (i > 0 || f.HasGuards())
 		in.masks = in.hides || i > 0 && in.Type.IsFloat()
 		if v, ok := in.Nodata.In(in.Type); ok {
 			in.masks, in.missing = true, v
 		}
 		if in.missing == in.missing && !in.Type.Computes() {
-			in.gap, _ = dtype.GapOf[float32](in.Nodata.For(dtype.Float32))
+			in.marker, _ = dtype.GapOf[float32](in.Nodata.For(dtype.Float32))
 		}
 		p.inputs = append(p.inputs, in)
 		p.stride, index = p.stride+in.samples()*in.Type.Bytes(), index+in.samples()
@@ -73,8 +73,8 @@ func (in *input) rounded(v float64) float32 {
 	switch {
 	case v == in.missing:
 		return nan
-	case float32(v) == in.gap.Value:
-		return in.gap.Other
+	case float32(v) == in.marker.Value:
+		return in.marker.Other
 	}
 	return float32(v)
 }

@@ -213,7 +213,7 @@ type Marker struct {
 func NewMarker(r Rule, width int, s Samples) *Marker {
 	m := &Marker{layout: r.layout(width), size: s.Bands * s.Type.Bytes()}
 	m.marks, m.zeros = make([]byte, m.rowBytes()), make([]byte, 64*m.size)
-	if _, holes := s.Nodata.In(s.Type); !holes && !s.Alpha && !s.Type.IsFloat() {
+	if _, hasNodata := s.Nodata.In(s.Type); !hasNodata && !s.Alpha && !s.Type.IsFloat() {
 		return m
 	}
 	m.here, m.other = make([]byte, width*m.size), make([]byte, width*m.size)
@@ -238,7 +238,7 @@ func NewMarker(r Rule, width int, s Samples) *Marker {
 // transparent pixels and -0 become 0. All NaNs are one value, or missing if any sample can be.
 func cleaner[T uint8 | uint16 | uint32 | uint64 | float32 | float64](s Samples) func(dst, src []byte) {
 	var missing, nan T
-	if v, holes := s.Nodata.In(s.Type); holes {
+	if v, hasNodata := s.Nodata.In(s.Type); hasNodata {
 		sample := make([]byte, 8)
 		s.Type.Set(sample, 0, v)
 		missing = dtype.View[T](sample)[0]

@@ -42,7 +42,7 @@ const similarBlock = 64
 
 func bindBilateral[T dtype.Number](b FloatFilter, in vec.Shape) vec.Applier {
 	a := &floatBilateralApplier[T]{FloatFilter: b, width: in.Width, taps: Disc(b.Radius)}
-	a.gap, a.hasGap = dtype.GapOf[T](b.Nodata)
+	a.marker, a.hasNodata = dtype.GapOf[T](b.Nodata)
 	a.pixels, a.step = b.layout(in)
 	a.rowStep = (b.Bands + 2) * a.step
 	a.planes = dtype.View[float32](vec.Aligned(4 * (bilateralRows + 2*b.Radius) * a.rowStep))
@@ -62,8 +62,8 @@ type floatBilateralApplier[T dtype.Number] struct {
 	width, pixels int
 	taps          []Tap
 	scale         float32
-	gap           dtype.Gap[T]
-	hasGap        bool
+	marker        dtype.Gap[T]
+	hasNodata     bool
 	// planes holds some rows. Each has a plane for each band, then one of scales and one of
 	// penalties. A pixel without weight has the samples 0, the scale 0 and the penalty −∞.
 	planes         []float32
@@ -93,9 +93,9 @@ func (a *floatBilateralApplier[T]) Apply(dst, src [][]byte, _ vec.Span) {
 func (a *floatBilateralApplier[T]) separate(planes []float32, row []T, lo, n int) {
 	bands, step, width, scale := a.Bands, a.step, a.width, a.scale
 	scales, penalties := planes[bands*step:][:n+2*a.Radius], planes[(bands+1)*step:][:n+2*a.Radius]
-	gap := float32(math.NaN())
-	if a.hasGap {
-		gap = float32(a.gap.Value)
+	nodata := float32(math.NaN())
+	if a.hasNodata {
+		nodata = float32(a.marker.Value)
 	}
 	for i := range scales {
 		x, counts := lo-a.Radius+i, true
@@ -104,7 +104,7 @@ func (a *floatBilateralApplier[T]) separate(planes []float32, row []T, lo, n int
 		}
 		for c, v := range row[x*bands:][:bands] {
 			planes[c*step+i] = float32(v)
-			if v-v != 0 || float32(v) == gap {
+			if v-v != 0 || float32(v) == nodata {
 				counts = false
 			}
 		}
@@ -133,9 +133,9 @@ func (a *floatBilateralApplier[T]) interleave(out, own []T, middle int) {
 			out[x*bands+c] = T(vec.RoundShort(v))
 		}
 	}
-	if a.hasGap {
+	if a.hasNodata {
 		for i, v := range out {
-			out[i] = a.gap.Valid(v)
+			out[i] = a.marker.Valid(v)
 		}
 	}
 	for x, penalty := range a.planes[middle+(bands+1)*a.step:][:n] {
@@ -143,12 +143,12 @@ func (a *floatBilateralApplier[T]) interleave(out, own []T, middle int) {
 			continue
 		}
 		pixel := own[x*bands:][:bands]
-		if !a.hasGap && slices.ContainsFunc(pixel, func(v T) bool { return v != v }) {
+		if !a.hasNodata && slices.ContainsFunc(pixel, func(v T) bool { return v != v }) {
 			continue
 		}
 		for c, v := range pixel {
 			if v != v {
-				v = a.gap.Value
+				v = a.marker.Value
 			}
 			out[x*bands+c] = v
 		}

@@ -179,7 +179,7 @@ func (n *neighbourhood) labelLanes(x, parity int, low, high uint64) uint64 {
 	const half = 0x0000ffff0000ffff
 	q := ax & half * Tan225 >> 15 & half
 	q |= ax >> 16 & half * Tan225 >> 15 & half << 16
-	// |dy|·2^15 < |dx|·Tan225 is equivalent to |dy| ≤ q, and likewise for steep gradients. The
+	// |dy|·2^15 < |dx|·Tan225 is equivalent to |dy| ≤ q, and steep means |dy| > q + 2·|dx|. The
 	// exception would be a product that is a multiple of 2^15. As Tan225 is odd, this requires dx =
 	// 0. Then the comparison matters only if dy = 0 too, and there is no peak without a gradient.
 	sloping, steep, falling := exceeds(ay, q), exceeds(ay, q+2*ax), dx^dy
@@ -238,7 +238,7 @@ func (c *cannySetup) magnitude(p *byte, i int) int32 {
 	return int32(load16(p, 2*i))
 }
 
-// load16 is like load for 16 bits.
+// load16 reads the 16 bits that lie i bytes after p.
 func load16(p *byte, i int) uint16 {
 	return binary.LittleEndian.Uint16((*[2]byte)(unsafe.Pointer(vec.Add(p, i)))[:])
 }

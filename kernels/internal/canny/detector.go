@@ -44,7 +44,7 @@ func (c Detector) Magnitude(dx, dy float64) float64 {
 // NewApplier returns the fast path for images of shape in. It reads two rows above and below a result.
 func (c Detector) NewApplier(in vec.Shape) vec.Applier {
 	if c.kind != dtype.Uint8 {
-		return newDeepCanny(c, in)
+		return newFloatApplier(c, in)
 	}
 	a := &cannyApplier{in: in, last: (in.Width - 1) / blockPixels, next: -1}
 	a.l2, a.size = c.l2, 2

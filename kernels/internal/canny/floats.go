@@ -8,10 +8,10 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// deepCanny is the fast path of a Detector for 16 bits and float32. Derivatives are float32 and magnitudes
+// floatApplier is the fast path of a Detector for 16 bits and float32. Derivatives are float32 and magnitudes
 // float64, so both are exact for integers. Rows have one more column on each side, and room for whole
 // vectors.
-type deepCanny struct {
+type floatApplier struct {
 	Detector
 	in         vec.Shape
 	samples    [4][]float32 // row y is at index (y+2) mod 4
@@ -20,12 +20,12 @@ type deepCanny struct {
 	next       int // the row after the last result
 }
 
-// deepChunk is the largest number of pixels for one call of assembly, which cannot be preempted.
-const deepChunk = 1 << 16
+// floatChunk is the largest number of pixels for one call of assembly, which cannot be preempted.
+const floatChunk = 1 << 16
 
-func newDeepCanny(c Detector, in vec.Shape) *deepCanny {
+func newFloatApplier(c Detector, in vec.Shape) *floatApplier {
 	padded := in.Width + 2 + 8
-	a := &deepCanny{Detector: c, in: in, labels: make([]byte, padded), next: -1}
+	a := &floatApplier{Detector: c, in: in, labels: make([]byte, padded), next: -1}
 	for i := range a.samples {
 		a.samples[i] = make([]float32, padded)
 	}
@@ -36,7 +36,7 @@ func newDeepCanny(c Detector, in vec.Shape) *deepCanny {
 }
 
 // Apply implements vec.Applier. It converts each row once if rows are requested in order.
-func (a *deepCanny) Apply(dst, src [][]byte, out vec.Span) {
+func (a *floatApplier) Apply(dst, src [][]byte, out vec.Span) {
 	from := out.Lo - 2
 	if out.Lo == a.next {
 		from = out.Lo + 2
@@ -57,7 +57,7 @@ func (a *deepCanny) Apply(dst, src [][]byte, out vec.Span) {
 }
 
 // around returns the samples of row y and its neighbours.
-func (a *deepCanny) around(y int) (above, here, below []float32) {
+func (a *floatApplier) around(y int) (above, here, below []float32) {
 	return a.samples[(y+1)%4], a.samples[(y+2)%4], a.samples[(y+3)%4]
 }
 
@@ -69,7 +69,7 @@ func sobelAt(above, here, below []float32, x int) (dx, dy float64) {
 }
 
 // differentiate computes the magnitudes of row y.
-func (a *deepCanny) differentiate(y int) {
+func (a *floatApplier) differentiate(y int) {
 	m, w := a.magnitudes[(y+1)%3][1:], a.in.Width
 	if y < 0 || y >= a.in.Height {
 		clear(m)
@@ -86,21 +86,21 @@ func (a *deepCanny) differentiate(y int) {
 	if a.l2 {
 		compute = vec.OfPath(cannyMagnitudesL2AVX2, cannyMagnitudesL2AVX512)
 	}
-	for x := 0; x < w; x += deepChunk {
-		compute(&m[x], &above[x], &here[x], &below[x], min(deepChunk, w-x))
+	for x := 0; x < w; x += floatChunk {
+		compute(&m[x], &above[x], &here[x], &below[x], min(floatChunk, w-x))
 	}
 	m[w] = 0
 }
 
 // suppress computes the labels of row y.
-func (a *deepCanny) suppress(y int) {
+func (a *floatApplier) suppress(y int) {
 	upper, middle, lower := a.magnitudes[y%3], a.magnitudes[(y+1)%3], a.magnitudes[(y+2)%3]
 	above, here, below := a.around(y)
 	w := a.in.Width
 	if vec.HasAVX2() {
-		for x := 0; x < w; x += deepChunk {
+		for x := 0; x < w; x += floatChunk {
 			vec.OfPath(cannyPeaksAVX2, cannyPeaksAVX512)(&a.labels[x], &above[x], &here[x], &below[x],
-				&upper[x], &middle[x], &lower[x], a.Low, a.High, min(deepChunk, w-x))
+				&upper[x], &middle[x], &lower[x], a.Low, a.High, min(floatChunk, w-x))
 		}
 		return
 	}

@@ -15,7 +15,7 @@ type Average struct {
 	// Finish returns the result for a sample and the average around it. If it is nil, the result is
 	// gain·average + delta.
 	Finish func(own, average float64) float64
-	// Sharpening describes finish for the assembly: the factors of its arguments, unless they differ by at most threshold.
+	// Sharpening describes Finish for the assembly: the factors of its arguments, unless they differ by at most threshold.
 	Sharpening struct{ Own, Average, Threshold float64 }
 }
 

@@ -42,7 +42,7 @@ type routines[T float32 | float64] struct {
 	// one computes for each dst[i] the sum of weights[0]·src[offset+i] over the taps. It adds the
 	// sum to dst[i] if add is set, else it replaces dst[i].
 	one func(dst, src []T, taps []weighted[T], add bool)
-	// two does the same for two rows: first uses weights[0], second uses weights[1].
+	// two computes two rows of sums at once: first uses weights[0], second uses weights[1].
 	two func(first, second, src []T, taps []weighted[T], add bool)
 	// finish converts sums to samples.
 	finish func(dst []byte, sums []T, gain, delta T)
@@ -312,8 +312,8 @@ func routines32() routines[float32] {
 	return goRoutines32
 }
 
-// routines64 is like routines32 for float64, which large kernels and large numbers need. load and
-// finish are not in assembly, because they run only once for each number.
+// routines64 returns the fastest routines for float64, which large kernels and numbers need.
+// load and finish are not in assembly, because they run only once for each number.
 func routines64() routines[float64] {
 	r := goRoutines64
 	switch {

@@ -187,7 +187,7 @@ func (f Finish) of(sum int32) byte {
 	return byte(min(max(sum, 0), 255))
 }
 
-// Exactly is like of in float64, for references.
+// Exactly returns the sample for a sum in float64, for references.
 func (f Finish) Exactly(sum float64) float64 {
 	sum += float64(f.Delta)
 	if f.Shift > 0 {

@@ -9,7 +9,7 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// direct16 does the arithmetic of direct on eight samples at a time. It is for kernels without a shift
+// direct16 does the arithmetic of Direct on eight samples at a time. It is for kernels without a shift
 // whose positive products and whose negative products each add up to at most 15 bits.
 type direct16 struct {
 	Finish
@@ -147,7 +147,7 @@ func (s *direct16) strip(out []byte, rows [][]byte, lo, channels int) {
 	}
 }
 
-// lanes does in each lane what finish does with one sum. It returns plus − minus, or its absolute
+// lanes does in each lane what Finish does with one sum. It returns plus − minus, or its absolute
 // value, saturated. delta is already included.
 func (s *direct16) lanes(plus, minus uint64) uint64 {
 	const sign = 0x8000 * swar.Ones

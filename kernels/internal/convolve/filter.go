@@ -22,7 +22,7 @@ type Filter struct {
 	Terms       []Term     // if there are any, the fast path adds them up instead of the kernel
 	Gain, Delta float64
 	Abs         bool // the result is the absolute value
-	HalvesUp    bool // as in fixed point; sums must be exact
+	HalvesUp    bool // halves are rounded up; sums must be exact
 	Mean        bool // no result lies beyond the range of the samples
 	Zeros       bool // entries of 0 spread NaN, too, as in some of OpenCV's filters
 	Wide        bool // sums are computed in float64 in any case

@@ -5,7 +5,7 @@ import (
 	"halorun/kernels/simd"
 )
 
-// Gauss is TwoPass with vector instructions, for weights below 256. It first adds up the columns of
+// Gauss computes a blur with vector instructions, for weights below 256. It first adds up the columns of
 // a strip, then the rows of these sums. Both passes multiply pairs of neighbours and add the
 // products, for which processors have an instruction:
 //
@@ -48,7 +48,7 @@ type Gauss struct {
 const (
 	GaussBlock  = 96       // samples in a block of the assembly
 	gaussSlack  = 4        // samples after the last block that the assembly may read
-	GaussUnit   = 192      // like GaussBlock, for columns
+	GaussUnit   = 192      // samples in a block of the pass along columns
 	GaussRows   = 32       // rows of results computed from the same row pairs
 	GaussMids   = 8        // rows of column sums computed at a time
 	gaussCached = 64 << 10 // number of samples in row pairs that should stay in the cache
@@ -122,7 +122,7 @@ func NewGaussTaps(weights []int, stride int, bits int) GaussTaps {
 }
 
 // mirrored copies a column sum to a position beyond the end of the row, as the border rule
-// requires. Both are indices into a row of gauss.mid.
+// requires. Both are indices into a row of Gauss.mid.
 type mirrored struct{ to, from int }
 
 // NewGauss returns the filter for an instruction set, which must be in GaussCodes.

@@ -62,7 +62,7 @@ func gaussEqualsTwoPass(t *testing.T, by simd.Path) {
 	})
 }
 
-// TestGaussLarge does the same for filters that are wider than several strips.
+// TestGaussLarge compares the assembly with the portable code for filters that are wider than several strips.
 func TestGaussLarge(t *testing.T) {
 	testsample.NotIn(t, "avx2", "go", "purego", "nehalem") // it runs every path itself
 	vectest.EachVectorPath(t, gaussLarge)

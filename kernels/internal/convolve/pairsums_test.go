@@ -67,7 +67,7 @@ func TestWeigh(t *testing.T) {
 	}
 }
 
-// TestWeighWide is like TestWeigh for wide rows, whose samples are at most 255·256.
+// TestWeighWide checks the sums of wide rows, whose samples are at most 255·256.
 func TestWeighWide(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 2))
 	for count := range 7 {

@@ -123,7 +123,7 @@ func wholeScheme(kernel *mat.Dense, gain, delta float64, wide bool) (Scheme, boo
 	return s, true
 }
 
-// fitsBytes reports whether the assembly of small can compute the scheme.
+// fitsBytes reports whether the assembly of direct16 can compute the scheme.
 func fitsBytes(s *Scheme) bool {
 	if s.gain != 1 || s.Tolerance != 0 || s.delta != math.Trunc(s.delta) {
 		return false

@@ -9,7 +9,7 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// Summation adds up weighted rows, sample by sample. Each pass of a kernelFilter is one. It computes
+// Summation adds up weighted rows, sample by sample. Each pass of a Filter is one. It computes
 // in float32, float64 or uint32, in the order of its summands, and rounds each product. So all paths give
 // the same bytes. The assembly depends on its layout.
 type Summation struct {

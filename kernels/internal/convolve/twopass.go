@@ -8,7 +8,7 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// TwoPass is the portable fast path of a Convolution of rank 1 in fixed point. The factors must be
+// TwoPass is the portable fast path of a kernel of rank 1 in fixed point. The factors must be
 // symmetric and not negative, each must add up to at most 256, and the shift must be 16. It adds up
 // columns first, then rows. The sum of a column is at most 256·255 < 2^16 and fits into a 16-bit
 // lane. The sum of a row of them is less than 2^24 and uses lanes of 32 bits.
@@ -127,7 +127,7 @@ func (p *TwoPass) rows(out []byte) {
 	weighWide(out, p.scratch, t.pairs)
 }
 
-// Identity is the fast path of a Convolution whose only non-zero weight is 1 at the centre.
+// Identity is the fast path of a kernel whose only non-zero weight is 1 at the centre.
 type Identity struct{ Reach int }
 
 // Apply implements vec.Applier.

@@ -46,7 +46,7 @@ type UnsharpTable struct {
 	mixed *[256][256]byte // indexed by the blurred sample and then the original sample
 }
 
-// MixRow replaces blurred samples by the results of mix with the original samples of the row.
+// MixRow replaces blurred samples by the results of Mix with the original samples of the row.
 //
 //	for i, b := range blurred {
 //		blurred[i] = a.Mix(own[i], b)

@@ -25,7 +25,7 @@ func replaceBytesAVX2(dst *byte, src *byte, tested *byte, value *byte, forValue 
 //go:noescape
 func weighValidBytesAVX2(dst *float32, row *byte, value float32, blocks int)
 
-// divideBytesAVX2 replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see gaps.divide.
+// divideBytesAVX2 replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see Editor.Divide.
 // numbers has the least weight, gain, delta, one half, and the range of samples.
 //
 //go:noescape
@@ -52,7 +52,7 @@ func replaceWordsAVX2(dst *byte, src *byte, tested *byte, value *byte, forValue 
 //go:noescape
 func weighValidWordsAVX2(dst *float32, row *byte, value float32, blocks int)
 
-// divideWordsAVX2 replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see gaps.divide.
+// divideWordsAVX2 replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see Editor.Divide.
 // numbers has the least weight, gain, delta, one half, and the range of samples.
 //
 //go:noescape
@@ -63,7 +63,7 @@ func divideWordsAVX2(dst *byte, sums *float32, set *byte, blocks int, numbers *[
 //go:noescape
 func weighValidShortsAVX2(dst *float32, row *byte, value float32, blocks int)
 
-// divideShortsAVX2 replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see gaps.divide.
+// divideShortsAVX2 replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see Editor.Divide.
 // numbers has the least weight, gain, delta, one half, and the range of samples.
 //
 //go:noescape
@@ -90,7 +90,7 @@ func replaceFloatsAVX2(dst *byte, src *byte, tested *byte, value *byte, forValue
 //go:noescape
 func weighValidFloatsAVX2(dst *float32, row *byte, value float32, blocks int)
 
-// divideFloatsAVX2 replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see gaps.divide.
+// divideFloatsAVX2 replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see Editor.Divide.
 // numbers has the least weight, gain, delta, one half, and the range of samples.
 //
 //go:noescape

@@ -19,18 +19,18 @@ type Layout struct {
 	Alpha        bool
 }
 
-// Gaps works on rows with missing samples. Alpha is never missing, and is left alone.
-type Gaps interface {
+// Editor works on rows with missing samples. Alpha is never missing, and is left alone.
+type Editor interface {
 	// Find reports what a row has. Its alpha counts like other samples.
 	Find(row []byte) found
 	// mark makes set the missing samples of a row, including those of alpha.
 	mark(set Set, row []byte)
-	// Blank copies a row, and makes missing samples 0.
-	Blank(dst, row []byte)
-	// Erase makes the samples in a set missing.
-	Erase(row []byte, set Set)
-	// Settle applies dtype.Gap.Valid to all samples.
-	Settle(row []byte)
+	// ZeroMissing copies a row, and makes missing samples 0.
+	ZeroMissing(dst, row []byte)
+	// MakeMissing makes the samples in a set missing.
+	MakeMissing(row []byte, set Set)
+	// AvoidNodata replaces each sample that equals nodata by the nearest other value, and NaN by nodata.
+	AvoidNodata(row []byte)
 	// Put makes sample i the valid one that is nearest to v, or missing if v is NaN.
 	Put(row []byte, i int, v float64)
 	// Weigh computes a row of the second layer: for each colour, itself times its weight, and that weight.
@@ -49,26 +49,26 @@ const (
 	foundValid
 )
 
-// GapsOf returns the gaps for pictures of a type that computes.
-func GapsOf(p Layout) Gaps {
-	return vec.ByType(p.Type, newGaps[uint8], newGaps[uint16], newGaps[int16], newGaps[float32])(p)
+// NewEditor returns the Editor for pictures of a type that computes.
+func NewEditor(p Layout) Editor {
+	return vec.ByType(p.Type, newEditor[uint8], newEditor[uint16], newEditor[int16], newEditor[float32])(p)
 }
 
-type gapsIn[T dtype.Number] struct {
+type editor[T dtype.Number] struct {
 	dtype.Gap[T]
 	vec.Extent[T]
 	bands   int
 	alpha   bool
-	lost    []T        // the missing samples for a word of a set; nil until erase needs them
-	numbers [6]float64 // for the routine of divide
+	lost    []T        // the missing samples for a word of a set; nil until MakeMissing needs them
+	numbers [6]float64 // for the routine of Divide
 }
 
-func newGaps[T dtype.Number](p Layout) Gaps {
+func newEditor[T dtype.Number](p Layout) Editor {
 	g, _ := dtype.GapOf[T](p.Nodata)
-	return &gapsIn[T]{Gap: g, Extent: vec.ExtentOf[T](), bands: p.Bands, alpha: p.Alpha}
+	return &editor[T]{Gap: g, Extent: vec.ExtentOf[T](), bands: p.Bands, alpha: p.Alpha}
 }
 
-func (g *gapsIn[T]) Find(row []byte) (all found) {
+func (g *editor[T]) Find(row []byte) (all found) {
 	if vec.HasAVX2() && len(row) >= 32 {
 		find := vec.ByType(dtype.Of[T](), findBytesAVX2, findWordsAVX2, findWordsAVX2, findFloatsAVX2)
 		return found(find(&row[0], vec.BytesAt(&g.Value), len(row)))
@@ -83,7 +83,7 @@ func (g *gapsIn[T]) Find(row []byte) (all found) {
 	return all
 }
 
-func (g *gapsIn[T]) mark(set Set, row []byte) {
+func (g *editor[T]) mark(set Set, row []byte) {
 	const block = 32
 	all, done := dtype.View[T](row), 0
 	clear(set)
@@ -92,15 +92,15 @@ func (g *gapsIn[T]) mark(set Set, row []byte) {
 		mark(&set[0], &row[0], vec.BytesAt(&g.Value), len(all)/block)
 		done = len(all) / block * block
 	}
-	for i, gap := done, g.Gap; i < len(all); i++ {
-		if gap.Is(all[i]) {
+	for i, marker := done, g.Gap; i < len(all); i++ {
+		if marker.Is(all[i]) {
 			set.add(i)
 		}
 	}
 }
 
-// ReplaceGaps copies src to dst, but writes forValue where tested has the value, and forNaN where it has a NaN.
-func ReplaceGaps[T dtype.Number](dst, src, tested []byte, value, forValue, forNaN T) {
+// Replace copies src to dst, but writes forValue where tested has the value, and forNaN where it has a NaN.
+func Replace[T dtype.Number](dst, src, tested []byte, value, forValue, forNaN T) {
 	const vector = 32
 	done := 0
 	src, tested = src[:len(dst)], tested[:len(dst)]
@@ -128,15 +128,15 @@ func ReplaceGaps[T dtype.Number](dst, src, tested []byte, value, forValue, forNa
 	}
 }
 
-func (g *gapsIn[T]) Blank(dst, row []byte) {
-	ReplaceGaps(dst, row, row, g.Value, 0, 0)
+func (g *editor[T]) ZeroMissing(dst, row []byte) {
+	Replace(dst, row, row, g.Value, 0, 0)
 	to, from := dtype.View[T](dst), dtype.View[T](row)
 	for i := g.bands; g.alpha && i < len(to); i += g.bands + 1 {
 		to[i] = from[i]
 	}
 }
 
-func (g *gapsIn[T]) Erase(row []byte, set Set) {
+func (g *editor[T]) MakeMissing(row []byte, set Set) {
 	all, value := dtype.View[T](row), g.Value
 	if g.lost == nil {
 		g.lost = slices.Repeat([]T{value}, 64)
@@ -152,22 +152,22 @@ func (g *gapsIn[T]) Erase(row []byte, set Set) {
 	}
 }
 
-func (g *gapsIn[T]) Settle(row []byte) {
+func (g *editor[T]) AvoidNodata(row []byte) {
 	if g.Find(row)&FoundMissing == 0 {
 		return
 	}
 	if !g.alpha {
-		ReplaceGaps(row, row, row, g.Value, g.Other, g.Value)
+		Replace(row, row, row, g.Value, g.Other, g.Value)
 		return
 	}
-	for all, gap := dtype.View[T](row), g.Gap; len(all) > 0; all = all[g.bands+1:] {
+	for all, marker := dtype.View[T](row), g.Gap; len(all) > 0; all = all[g.bands+1:] {
 		for c, v := range all[:g.bands] {
-			all[c] = gap.Valid(v)
+			all[c] = marker.Valid(v)
 		}
 	}
 }
 
-func (g *gapsIn[T]) Put(row []byte, i int, v float64) {
+func (g *editor[T]) Put(row []byte, i int, v float64) {
 	sample := g.Value
 	if v == v {
 		sample = g.Valid(g.Nearest(v))
@@ -175,7 +175,7 @@ func (g *gapsIn[T]) Put(row []byte, i int, v float64) {
 	dtype.View[T](row)[i] = sample
 }
 
-func (g *gapsIn[T]) Weigh(dst []float32, row []byte, light *srgb.Curve) {
+func (g *editor[T]) Weigh(dst []float32, row []byte, light *srgb.Curve) {
 	src := dtype.View[T](row)
 	const block = 8
 	if vec.HasAVX2() && !g.alpha && light == nil && len(src) >= block {
@@ -185,7 +185,7 @@ func (g *gapsIn[T]) Weigh(dst []float32, row []byte, light *srgb.Curve) {
 		weigh(&dst[2*last], vec.BytesAt(&src[last]), float32(g.Value), 1)
 		return
 	}
-	for gap := g.Gap; len(src) > 0; dst = dst[2*g.bands:] {
+	for marker := g.Gap; len(src) > 0; dst = dst[2*g.bands:] {
 		colours, weight := src[:g.bands], float32(1)
 		src = src[g.bands:]
 		if g.alpha { // the colours of transparent pixels count only if there are no others
@@ -193,7 +193,7 @@ func (g *gapsIn[T]) Weigh(dst []float32, row []byte, light *srgb.Curve) {
 		}
 		for c, v := range colours {
 			value := float32(v)
-			if gap.Is(v) {
+			if marker.Is(v) {
 				dst[2*c], dst[2*c+1] = 0, 0
 				continue
 			} else if light != nil {
@@ -204,7 +204,7 @@ func (g *gapsIn[T]) Weigh(dst []float32, row []byte, light *srgb.Curve) {
 	}
 }
 
-func (g *gapsIn[T]) Divide(row, own []byte, sums []float32, set Set, first int, a *convolve.Average, least float64) {
+func (g *editor[T]) Divide(row, own []byte, sums []float32, set Set, first int, a *convolve.Average, least float64) {
 	const block = 8
 	n, done := len(row)/vec.SizeOf[T](), 0
 	if vec.HasAVX2() && !g.alpha && a.Light == nil && a.Finish == nil && n >= block {
@@ -231,28 +231,28 @@ func (g *gapsIn[T]) Divide(row, own []byte, sums []float32, set Set, first int, 
 	}
 }
 
-// FillHoles writes a value to dst where src is missing.
-func FillHoles[T dtype.Number](dst, src []byte, missing, value float64) {
+// FillMissing writes a value to dst where src is missing.
+func FillMissing[T dtype.Number](dst, src []byte, missing, value float64) {
 	v := T(vec.OneNaN(float32(value)))
-	ReplaceGaps(dst, dst, src, T(missing), v, v)
+	Replace(dst, dst, src, T(missing), v, v)
 }
 
 // RestorerOf returns the function that makes results missing where their input is, and nowhere
 // else. before marks the input, and after the result.
 func RestorerOf[T dtype.Number](before, after dtype.Nodata) func(dst, src []byte) {
-	gap, _ := dtype.GapOf[T](before)
+	marker, _ := dtype.GapOf[T](before)
 	result, _ := dtype.GapOf[T](after)
 	return func(to, from []byte) {
 		dst, src := dtype.View[T](to), dtype.View[T](from)
 		each := len(src) / len(dst)
 		if each == 1 {
-			ReplaceGaps(to, to, to, result.Value, result.Other, result.Value)
-			ReplaceGaps(to, to, from, gap.Value, result.Value, result.Value)
+			Replace(to, to, to, result.Value, result.Other, result.Value)
+			Replace(to, to, from, marker.Value, result.Value, result.Value)
 			return
 		}
 		for i, v := range dst {
 			dst[i] = result.Valid(v)
-			if slices.ContainsFunc(src[i*each:(i+1)*each], gap.Is) {
+			if slices.ContainsFunc(src[i*each:(i+1)*each], marker.Is) {
 				dst[i] = result.Value
 			}
 		}

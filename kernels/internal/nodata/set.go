@@ -143,7 +143,7 @@ func NewProjection(span func(x int) vec.Span, width, from, to int, mixes, every 
 
 // Apply computes dst. Its bits for alpha mean nothing.
 func (p *Projection) Apply(dst, src Set) {
-	const group = 32 // pixels; far from a coast, they are all alike
+	const group = 32 // pixels; most groups are all valid or all missing
 	clear(dst)
 	for x := 0; x < len(p.spans); x += group {
 		spans := p.spans[x:min(x+group, len(p.spans))]
@@ -189,7 +189,7 @@ func (p *Projection) pixel(dst, src Set, x int) {
 
 // MissingRows has the missing samples in some rows of a picture.
 type MissingRows struct {
-	Gaps    Gaps
+	Editor  Editor
 	Colours Set
 	Rows    []Set // nil for rows without any
 	free    []Set
@@ -197,7 +197,7 @@ type MissingRows struct {
 
 // NewMissingRows returns a MissingRows without rows.
 func NewMissingRows(p Layout) *MissingRows {
-	return &MissingRows{Gaps: GapsOf(p), Colours: ColourSet(p)}
+	return &MissingRows{Editor: NewEditor(p), Colours: ColourSet(p)}
 }
 
 // Move drops the first rows, and looks at those of src that follow the remaining ones. It reports whether any row
@@ -212,12 +212,12 @@ func (m *MissingRows) Move(drop int, src [][]byte) (some bool) {
 	m.Rows = append(m.Rows[:0], m.Rows[drop:]...)
 	for _, row := range src[min(len(m.Rows), len(src)):] {
 		var set Set
-		if m.Gaps.Find(row)&FoundMissing != 0 {
+		if m.Editor.Find(row)&FoundMissing != 0 {
 			if len(m.free) == 0 {
 				m.free = append(m.free, make(Set, len(m.Colours)))
 			}
 			set, m.free = m.free[len(m.free)-1], m.free[:len(m.free)-1]
-			m.Gaps.mark(set, row)
+			m.Editor.mark(set, row)
 			set.Intersect(m.Colours)
 		}
 		m.Rows = append(m.Rows, set)

@@ -8,7 +8,7 @@ import (
 )
 
 // Blur is the fast path of a Gaussian blur for 8-bit grey or RGB with alpha. The sums of its second layer are
-// exact, so it computes them in whole numbers, with the instructions of gauss. These take bytes, so a tile is split into
+// exact, so it computes them in whole numbers, with the instructions of convolve.Gauss. These take bytes, so a tile is split into
 // planes, which lie side by side in each row of pairs:
 //
 //	first layer: the colours │ second layer: alpha, then the low and the high byte of each colour × alpha
@@ -78,7 +78,7 @@ func NewBlur(column, row []int, in vec.Shape, by simd.Path) *Blur {
 // planeWidth returns the pixels in a row of a plane for n pixels of the result.
 func (p *Blur) planeWidth(n int) int { return vec.RoundedUp(n+2*p.row.Reach, planeBlock) }
 
-// Apply implements vec.Applier. As for a layered, src has only rows within the picture.
+// Apply implements vec.Applier. It applies the border rule itself: src has only rows within the image.
 func (p *Blur) Apply(dst, src [][]byte, out vec.Span) {
 	first := max(0, out.Lo-p.column.Reach-p.column.Trimmed)
 	p.rows = MirroredRows(p.rows, src, first, out.Grow(p.column.Reach), p.in.Height)

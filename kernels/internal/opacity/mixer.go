@@ -21,7 +21,7 @@ type Mixer interface {
 	// is the same as without alpha.
 	Weigh(dst []float32, src []byte)
 	// Mix computes a row of the result from the results of both layers. own is the row of the input at
-	// the same place, which only finish needs.
+	// the same place, which only Average.Finish needs.
 	Mix(dst, plain []byte, sums []float32, own []byte)
 }
 

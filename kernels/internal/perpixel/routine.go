@@ -21,8 +21,8 @@ func (r Routine) Rows(t dtype.Type, factors *[9]float32, plain func(dst, src []b
 	// blocks computes the whole blocks from first to end, and returns where they end.
 	blocks := func(dst, src []byte, first, end int, uncached bool) int {
 		routine := vec.OfPath(r.avx2, r.avx512)
-		for _ = src[end*in-1]; end-first >= deepBlock; {
-			n := min(most, (end-first)/deepBlock*deepBlock)
+		for _ = src[end*in-1]; end-first >= routineBlock; {
+			n := min(most, (end-first)/routineBlock*routineBlock)
 			routine(&dst[first*out], &src[first*in], n, int(t), factors, uncached)
 			first += n
 		}
@@ -30,11 +30,11 @@ func (r Routine) Rows(t dtype.Type, factors *[9]float32, plain func(dst, src []b
 	}
 	return func(dst, src []byte, uncached bool) {
 		n, first := len(dst)/out, 0
-		if !vec.HasAVX2() || n < deepBlock {
+		if !vec.HasAVX2() || n < routineBlock {
 			plain(dst, src)
 			return
 		}
-		const line, head = 64, deepBlock // one of so many pixels begins a cache line
+		const line, head = 64, routineBlock // one of so many pixels begins a cache line
 		for uncached && (uintptr(unsafe.Pointer(&dst[0]))+uintptr(first*out))%line != 0 {
 			first++
 			if first == head || n < 2*head {
@@ -45,7 +45,7 @@ func (r Routine) Rows(t dtype.Type, factors *[9]float32, plain func(dst, src []b
 			blocks(dst, src, 0, head, false)
 		}
 		if blocks(dst, src, first, n, uncached) < n {
-			blocks(dst, src, n-deepBlock, n, false) // it overlaps the block before
+			blocks(dst, src, n-routineBlock, n, false) // it overlaps the block before
 		}
 	}
 }
@@ -70,8 +70,8 @@ var (
 	HSV = Routine{deepHSVAVX2, deepHSVAVX512, 3, 3}
 )
 
-// deepBlock divides the n of each call.
-const deepBlock = 32
+// routineBlock divides the n of each call.
+const routineBlock = 32
 
 // BetweenWords returns the factors of Between for integers.
 func BetweenWords(t dtype.Type, least, most float64, kept uint32, set float64) [9]float32 {

@@ -15,19 +15,19 @@ import (
 // changes 2·size bits. The median is found by counting bits from the previous one on. So the time for a
 // sample grows with the size, not with its square.
 //
-// A hole is a NaN or a missing sample. It has no place.
+// A missing sample has no place. A NaN counts as missing here even without nodata.
 type medianRanks[T dtype.Number] struct {
-	size  int
-	depth int // of the planes whose rows are interleaved; see cuboidMedian
-	in    vec.Shape
-	bands int
-	gap   dtype.Gap[T]
-	gaps  bool        // holes are missing samples, which are ignored; else they spread
-	fast  vec.Applier // computes the tiles without holes; may be nil
+	size      int
+	depth     int // of the planes whose rows are interleaved
+	in        vec.Shape
+	bands     int
+	marker    dtype.Gap[T]
+	hasNodata bool        // missing samples are ignored; without nodata, a NaN spreads
+	fast      vec.Applier // computes the tiles without missing samples; may be nil
 
 	values        []T      // the samples of the tile, row by row
-	places        []uint32 // the place of each; for holes, the first one after the order
-	holes         []int32  // the number of holes above and to the left of each corner of a sample
+	places        []uint32 // the place of each; for missing samples, the first one after the order
+	missing       []int32  // the number of missing samples above and to the left of each corner of a sample
 	order, spare  []uint64 // key·2³² + index in values
 	set           []uint64
 	word, earlier int // a word of set, and the number of bits in the words before it
@@ -54,12 +54,12 @@ func NewMedianRanks[T dtype.Number](size int, value dtype.Nodata, in vec.Shape, 
 	n := depth * RanksSamples(size, in)
 	r := &medianRanks[T]{
 		size: size, depth: depth, in: in, bands: in.Channels / vec.SizeOf[T](), fast: fast, values: make([]T, n), places: make([]uint32, n),
-		holes: make([]int32, n), order: make([]uint64, n), spare: make([]uint64, n), set: make([]uint64, n/64+1),
+		missing: make([]int32, n), order: make([]uint64, n), spare: make([]uint64, n), set: make([]uint64, n/64+1),
 	}
-	if r.gap, r.gaps = dtype.GapOf[T](value); !r.gaps {
-		r.gap.Value = T(math.Float32frombits(dtype.NaNBits)) // integers have no holes then
+	if r.marker, r.hasNodata = dtype.GapOf[T](value); !r.hasNodata {
+		r.marker.Value = T(math.Float32frombits(dtype.NaNBits)) // integers have no missing samples then
 	}
-	if r.gaps && depth == 1 && HasMedianNetwork(size) && in.RowBytes() >= (size-1)*in.Channels+validMedianBytes {
+	if r.hasNodata && depth == 1 && HasMedianNetwork(size) && in.RowBytes() >= (size-1)*in.Channels+validMedianBytes {
 		return newValidMedians(r, value)
 	}
 	return r
@@ -81,7 +81,7 @@ func (r *medianRanks[T]) compute(dst, src [][]byte, all vec.Span) {
 		rows := src[y*r.depth : (end+r.size-1)*r.depth]
 		for x := all.Lo; x < all.Hi; x += width {
 			columns := vec.Span{Lo: x, Hi: min(x+width, all.Hi)}
-			if r.fast != nil && !r.hasHoles(rows, columns.Grow(r.size/2).Clamp(r.in.Width)) {
+			if r.fast != nil && !r.hasMissing(rows, columns.Grow(r.size/2).Clamp(r.in.Width)) {
 				continue
 			}
 			for band := range r.bands {
@@ -91,9 +91,9 @@ func (r *medianRanks[T]) compute(dst, src [][]byte, all vec.Span) {
 	}
 }
 
-func (r *medianRanks[T]) hasHoles(rows [][]byte, columns vec.Span) bool {
+func (r *medianRanks[T]) hasMissing(rows [][]byte, columns vec.Span) bool {
 	return slices.ContainsFunc(rows, func(row []byte) bool {
-		value := r.gap.Value
+		value := r.marker.Value
 		for _, v := range dtype.View[T](row)[columns.Lo*r.bands : columns.Hi*r.bands] {
 			if v == value || v != v {
 				return true
@@ -103,17 +103,17 @@ func (r *medianRanks[T]) hasHoles(rows [][]byte, columns vec.Span) bool {
 	})
 }
 
-// place collects and sorts the samples of a tile. It reports whether there are holes.
-func (r *medianRanks[T]) place(rows [][]byte, columns vec.Span, band int) (holes bool) {
+// place collects and sorts the samples of a tile. It reports whether there are missing samples.
+func (r *medianRanks[T]) place(rows [][]byte, columns vec.Span, band int) (anyMissing bool) {
 	width, last, order := columns.Len(), r.in.Width-1, r.order[:0]
 	least, _ := dtype.Of[T]().Range()
-	bias, gaps, value := int32(max(least, math.MinInt16)), r.gaps, r.gap.Value
+	bias, hasNodata, value := int32(max(least, math.MinInt16)), r.hasNodata, r.marker.Value
 	for y, bytes := range rows {
 		row, values := dtype.View[T](bytes)[band:], r.values[y*width:][:width]
 		for x := range values {
 			v := row[min(max(columns.Lo+x, 0), last)*r.bands]
 			values[x] = v
-			if v != v || gaps && v == value {
+			if v != v || hasNodata && v == value {
 				continue
 			}
 			key := uint32(int32(v) - bias)
@@ -126,7 +126,7 @@ func (r *medianRanks[T]) place(rows [][]byte, columns vec.Span, band int) (holes
 	}
 	r.order, r.spare = sortKeys(order, r.spare[:len(order)], vec.SizeOf[T]())
 	places, none := r.places[:len(rows)*width], uint32(len(order))
-	if holes = len(order) < len(places); holes {
+	if anyMissing = len(order) < len(places); anyMissing {
 		for i := range places {
 			places[i] = none
 		}
@@ -134,10 +134,10 @@ func (r *medianRanks[T]) place(rows [][]byte, columns vec.Span, band int) (holes
 	for place, key := range r.order {
 		places[uint32(key)] = uint32(place)
 	}
-	if holes {
-		r.countHoles(places, width, none)
+	if anyMissing {
+		r.countMissing(places, width, none)
 	}
-	return holes
+	return anyMissing
 }
 
 // sortKeys sorts by the given number of bytes from bit 32 on, with a radix sort. It returns the sorted
@@ -170,10 +170,10 @@ func sortKeys(keys, spare []uint64, bytes int) (sorted, other []uint64) {
 	return keys, spare
 }
 
-func (r *medianRanks[T]) countHoles(places []uint32, width int, none uint32) {
-	clear(r.holes[:width+1])
+func (r *medianRanks[T]) countMissing(places []uint32, width int, none uint32) {
+	clear(r.missing[:width+1])
 	for y := range len(places) / width {
-		above, here, n := r.holes[y*(width+1):], r.holes[(y+1)*(width+1):], int32(0)
+		above, here, n := r.missing[y*(width+1):], r.missing[(y+1)*(width+1):], int32(0)
 		here[0] = 0
 		for x, place := range places[y*width:][:width] {
 			if place == none {
@@ -185,7 +185,7 @@ func (r *medianRanks[T]) countHoles(places []uint32, width int, none uint32) {
 }
 
 // wind computes the medians of a tile: down the first column, up the second, and so on.
-func (r *medianRanks[T]) wind(dst [][]byte, columns vec.Span, band int, holes bool) {
+func (r *medianRanks[T]) wind(dst [][]byte, columns vec.Span, band int, anyMissing bool) {
 	size, width := r.size, columns.Len()+r.size-1
 	tall, down := size*r.depth, r.depth*width // the rows of a square, and the samples from one square to the next below it
 	clear(r.set)
@@ -197,12 +197,12 @@ func (r *medianRanks[T]) wind(dst [][]byte, columns vec.Span, band int, holes bo
 	}
 	for x, y, step := 0, 0, 1; ; {
 		corner, count := y*down+x, size*tall
-		if holes {
-			top, bottom := r.holes[corner+y*r.depth:], r.holes[corner+y*r.depth+tall*(width+1):]
+		if anyMissing {
+			top, bottom := r.missing[corner+y*r.depth:], r.missing[corner+y*r.depth+tall*(width+1):]
 			count -= int(bottom[size] - bottom[0] - top[size] + top[0])
 		}
-		median := r.gap.Value
-		if count == size*tall || r.gaps && !r.gap.Is(r.values[corner+tall/2*width+size/2]) {
+		median := r.marker.Value
+		if count == size*tall || r.hasNodata && !r.marker.Is(r.values[corner+tall/2*width+size/2]) {
 			median = r.values[uint32(r.order[r.find((count-1)/2)])]
 		}
 		dtype.View[T](dst[y])[(columns.Lo+x)*r.bands+band] = median
@@ -230,7 +230,7 @@ func (r *medianRanks[T]) exchangeRows(minus, plus, width int) {
 }
 
 // exchange removes count samples from the square and adds others. They are stride apart. The bit of
-// holes means nothing; it lies after all others, so it is never counted.
+// missing samples means nothing; it lies after all others, so it is never counted.
 func (r *medianRanks[T]) exchange(minus, plus, count, stride int) {
 	n := (count-1)*stride + 1
 	r.earlier += exchangePlaces(r.set, r.places[minus:][:n], r.places[plus:][:n], stride, uint32(r.word*64))

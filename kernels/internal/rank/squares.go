@@ -21,7 +21,7 @@ type smallSquares struct {
 	Rectangle
 	routine  squaresRoutine
 	channels int
-	depth    int // of the planes whose rows are interleaved; see cuboidMedian
+	depth    int // of the planes whose rows are interleaved
 	margin   int // bytes on each side of the results that the routine may read
 	spill    []byte
 	dst      [SquareRows]*byte

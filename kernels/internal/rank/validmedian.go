@@ -21,7 +21,7 @@ type validMedianRoutine func(dst, rows *byte, starts *int, count, step int, valu
 
 const (
 	validMedianBytes = 32  // in a vector
-	validMedianSlots = 256 // vectors of scratch memory, as in _asm
+	validMedianSlots = 256 // vectors of scratch memory; the generator has the same constant
 )
 
 // validMedianTable has the routines by type, then for sizes 3, 5 and 7.
@@ -54,15 +54,15 @@ func (v *validMedians[T]) Apply(dst, src [][]byte, out vec.Span) {
 		own := v.missing.Rows[y+reach]
 		v.near.Widen(reach, v.bands, v.spare)
 		v.near.Subtract(own)
-		v.mend(row, src[y:y+v.size])
-		v.missing.Gaps.Erase(row, own)
+		v.recompute(row, src[y:y+v.size])
+		v.missing.Editor.MakeMissing(row, own)
 	}
 	v.compute(dst, src, vec.Span{Hi: reach})
 	v.compute(dst, src, vec.Span{Lo: v.in.Width - reach, Hi: v.in.Width})
 }
 
-// mend computes vectors that cover the samples near, except at the edges.
-func (v *validMedians[T]) mend(dst []byte, src [][]byte) {
+// recompute computes vectors that cover the samples near, except at the edges.
+func (v *validMedians[T]) recompute(dst []byte, src [][]byte) {
 	const most = 1024 // vectors of a call, which cannot be preempted
 	side, lanes := v.size/2*v.bands, validMedianBytes/vec.SizeOf[T]()
 	end := v.in.Width*v.bands - side
@@ -72,6 +72,6 @@ func (v *validMedians[T]) mend(dst []byte, src [][]byte) {
 	}
 	for i := 0; i < len(v.starts); i += most {
 		v.routine(&dst[side*vec.SizeOf[T]()], vec.FirstByte(src), &v.starts[i], min(most, len(v.starts)-i),
-			v.in.Channels, vec.BytesAt(&v.gap.Value), &v.scratch[0])
+			v.in.Channels, vec.BytesAt(&v.marker.Value), &v.scratch[0])
 	}
 }

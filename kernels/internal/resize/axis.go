@@ -87,7 +87,7 @@ func LinearAxis(s Scaling, clamped bool) *Axis {
 	return a
 }
 
-// EnlargingAxis is that of filter area if a side grows.
+// EnlargingAxis returns the axis of filter area if a side grows.
 func EnlargingAxis(in, out int, clamped bool) *Axis {
 	a := NewAxis(in, out)
 	f, inverse := Step(in, out), float64(out)/float64(in)
@@ -147,7 +147,7 @@ func Lanczos4Axis(s Scaling) *Axis {
 	return a
 }
 
-// CellAxis is that of filter area if both sides shrink: each sample of the result covers a cell of
+// CellAxis returns the axis of filter area if both sides shrink: each sample of the result covers a cell of
 // the input. Parts of up to a thousandth of a sample are left out.
 func CellAxis(s Scaling) *Axis {
 	if s.Given {
@@ -221,7 +221,7 @@ func (a *Axis) whole(round func(float32) int32) []int32 {
 	return whole
 }
 
-// AddMirrored is add for samples from first on that are mirrored at both edges.
+// AddMirrored appends a sample of the result. Input samples beyond an edge are mirrored.
 func (a *Axis) AddMirrored(first int, weights ...float32) {
 	from, to := a.In, 0
 	for j := range weights {
@@ -237,7 +237,7 @@ func (a *Axis) AddMirrored(first int, weights ...float32) {
 
 // Covered returns the input samples on which sample i lies, or the one at its middle if it is smaller.
 func (a *Axis) Covered(i int) vec.Span {
-	const sliver = 1e-3 // as in CellAxis
+	const sliver = 1e-3 // smaller parts of a sample do not count
 	from := float64(a.Scale*float64(i)) + a.Shift
 	if a.Scale < 1 {
 		at := a.Inside(int(math.Floor(from + a.Scale/2 - float64(sliver*a.Scale))))

@@ -14,7 +14,7 @@ var dotCodes = map[int]func(dst, src, blocks, table *byte, count, rounds, step, 
 	1: acrossDots1AVX512, 3: acrossDots3AVX512, 4: acrossDots4AVX512,
 }
 
-// wordDotCodes is dotCodes for AVX2.
+// wordDotCodes has the routines of AVX2 that compute means of many neighbours.
 var wordDotCodes = map[int]func(dst, src, blocks, table *byte, count, rounds, step, next int){
 	1: acrossDots1AVX2, 3: acrossDots3AVX2, 4: acrossDots4AVX2,
 }

@@ -16,7 +16,7 @@ type Horizontal struct {
 	Used   func(y int) bool // reports whether the Vertical needs row y; nil: always
 	row    func(dst, src []byte)
 	table  func() *rowTable // if there is a table, it computes rows instead of row
-	floats func() *floatRow // the same for larger samples
+	floats func() *floatRow // if set, it computes rows of 16 bits or float32
 	// Plain returns a sample from its input samples, for Reference.
 	Plain func(in []float64, weights []float32) float64
 }

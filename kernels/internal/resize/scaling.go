@@ -55,7 +55,7 @@ func (s Scaling) samplesAt(point float64) []int {
 	return at
 }
 
-// overlapAxis is that of filter area for a given step. Unlike CellAxis, it leaves out no slivers, so that its weights add
+// overlapAxis returns the axis of filter area for a given step. Unlike CellAxis, it leaves out no slivers, so that its weights add
 // up to 1. A side that grows is interpolated.
 func overlapAxis(s Scaling) *Axis {
 	if s.Step < 1 {
@@ -79,7 +79,7 @@ func overlapAxis(s Scaling) *Axis {
 
 // Centres returns for each sample of the result those of the input whose centres it covers, or else the one under its own.
 func (s Scaling) Centres() (all []vec.Span) {
-	const noise = 1e-7 // as in samplesAt
+	const noise = 1e-7 // keeps the rounding of Step from moving a centre across an edge
 	edge := func(i int) int { return min(s.In, int(math.Ceil(max(0, s.at(float64(i)))-0.5-noise))) }
 	for i, middle := range s.samplesAt(0.5) {
 		all = append(all, vec.Span{Lo: min(edge(i), middle), Hi: max(edge(i+1), middle+1)})

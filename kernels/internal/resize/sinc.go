@@ -7,7 +7,7 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// WholeAxis is that of a side that stays.
+// WholeAxis returns the axis of a side that keeps its size.
 func WholeAxis(n int) *Axis {
 	a := NewAxis(n, n)
 	for i := range n {

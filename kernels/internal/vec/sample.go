@@ -57,7 +57,7 @@ func RoundShort(v float32) int32 {
 	return int32(math.Float32bits(float32(v)+whole) - math.Float32bits(whole))
 }
 
-// RoundByte is RoundShort for v from 0 to 255.
+// RoundByte rounds v, from 0 to 255, to the nearest integer and halves to even.
 func RoundByte(v float32) byte { return byte(RoundShort(v)) }
 
 // Rounded converts v to a type of samples: to the nearest whole number, halves to even, within the

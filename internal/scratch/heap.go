@@ -1,6 +1,10 @@
 package scratch
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"halorun/internal/spill"
+)
 
 // Heap is a scratch file whose parts are used again, for data that passes through it. The file is created
 // when it is first needed. Alloc and Free must not run at the same time.
@@ -25,6 +29,12 @@ func (h *Heap) Alloc(n int64) (at int64, err error) {
 	at = h.end
 	h.end += 1 << class(n) // what is never written takes no space
 	return at, err
+}
+
+// Region allocates n bytes, and returns them as a region.
+func (h *Heap) Region(n int64) (spill.Region, error) {
+	at, err := h.Alloc(n)
+	return spill.Region{File: h.File, At: at, Size: n}, err
 }
 
 // Free releases the room that Alloc(n) returned.

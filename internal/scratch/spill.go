@@ -4,26 +4,23 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+
+	"halorun/internal/spill"
 )
 
 // Spill keeps bytes under a number, in memory or in a scratch file. It is safe for concurrent use.
 type Spill struct {
 	mu      sync.Mutex
-	entries map[int]spilled
+	entries map[int]spill.Region
 	budget  int64 // bytes of memory that are left
 	// spare has the memory of dropped entries, which still counts as used. As garbage it would double the heap.
 	spare [][]byte
 	heap  Heap
 }
 
-type spilled struct {
-	bytes    []byte // nil if they are in the scratch file
-	at, size int64
-}
-
 // NewSpill returns a Spill that uses at most budget bytes of memory.
 func NewSpill(budget int64, create Maker) *Spill {
-	return &Spill{entries: make(map[int]spilled), budget: budget, heap: Heap{Make: create}}
+	return &Spill{entries: make(map[int]spill.Region), budget: budget, heap: Heap{Make: create}}
 }
 
 // Put keeps a copy of b.
@@ -31,11 +28,12 @@ func (s *Spill) Put(number int, b []byte) (err error) {
 	s.Drop(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := spilled{size: int64(len(b))}
-	if e.bytes = s.take(len(b)); e.bytes != nil {
-		copy(e.bytes, b)
-	} else if e.at, err = s.heap.Alloc(e.size); err == nil {
-		_, err = s.heap.WriteAt(b, e.at)
+	e := spill.InMemory(s.take(len(b)))
+	if e.Memory == nil {
+		e, err = s.heap.Region(int64(len(b)))
+	}
+	if err == nil {
+		err = e.Write(0, b)
 	}
 	if err == nil {
 		s.entries[number] = e
@@ -72,7 +70,7 @@ func (s *Spill) discardSpare() {
 func (s *Spill) Size(number int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return int(s.entries[number].size)
+	return int(s.entries[number].Size)
 }
 
 // Read appends an entry to dst, without its first skip bytes.
@@ -83,12 +81,12 @@ func (s *Spill) Read(dst []byte, number, skip int) ([]byte, error) {
 	switch {
 	case !ok:
 		return nil, fmt.Errorf("part %d of the result was not kept", number)
-	case e.bytes != nil:
-		return append(dst, e.bytes[skip:]...), nil
+	case e.Memory != nil:
+		return append(dst, e.Memory[skip:]...), nil
 	}
-	n := int(e.size) - skip
+	n := int(e.Size) - skip
 	dst = slices.Grow(dst, n)[:len(dst)+n]
-	_, err := s.heap.ReadAt(dst[len(dst)-n:], e.at+int64(skip))
+	_, err := e.File.ReadAt(dst[len(dst)-n:], e.At+int64(skip))
 	return dst, err
 }
 
@@ -96,7 +94,7 @@ func (s *Spill) Read(dst []byte, number, skip int) ([]byte, error) {
 // result, which is valid until the entry is dropped.
 func (s *Spill) View(buffer *[]byte, number int) (b []byte, err error) {
 	s.mu.Lock()
-	b = s.entries[number].bytes
+	b = s.entries[number].Memory
 	s.mu.Unlock()
 	if b != nil {
 		return b, nil
@@ -109,11 +107,11 @@ func (s *Spill) View(buffer *[]byte, number int) (b []byte, err error) {
 func (s *Spill) Drop(number int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e, ok := s.entries[number]; ok && e.bytes == nil {
-		s.heap.Discard(e.at, e.size) // the bytes may have moved to another file
-		s.heap.Free(e.at, e.size)
+	if e, ok := s.entries[number]; ok && e.Memory == nil {
+		s.heap.Discard(e.At, e.Size) // the bytes may have moved to another file
+		s.heap.Free(e.At, e.Size)
 	} else if ok {
-		if s.spare = append(s.spare, e.bytes); len(s.spare) > mostSpares {
+		if s.spare = append(s.spare, e.Memory); len(s.spare) > mostSpares {
 			s.discardSpare()
 		}
 	}

@@ -111,7 +111,7 @@ func (l *Labels) exchange(ctx context.Context, post Post) error {
 	}
 	for i := 0; i < len(l.bands) && err == nil; i++ {
 		var answer []byte
-		if answer, err = post.Receive(0, int(l.bands[i].summary.Size())); err == nil {
+		if answer, err = post.Receive(0, int(l.bands[i].summary.Size)); err == nil {
 			err = l.bands[i].take(answer)
 		}
 	}

@@ -40,7 +40,7 @@ func (w *worker) label(number int) error {
 	w.store.Release(&s.rows)
 	for column := range s.blocks {
 		err := context.Cause(w.ctx)
-		if b := &s.blocks[column]; err == nil && b.core.Size() > 0 {
+		if b := &s.blocks[column]; err == nil && b.core.Size > 0 {
 			err = w.labelBlock(b, w.grid.core(number*len(s.blocks)+column).face)
 		}
 		if err == nil && (len(w.spans)+len(w.ends) >= panelSpans || column == len(s.blocks)-1) {
@@ -119,7 +119,7 @@ func (w *worker) endPanel(s *strip) error {
 	if err != nil {
 		return err
 	}
-	sorted := view[label.Span](region.Draft(&w.sorted))[:0]
+	sorted := view[label.Span](region.Draft(0, int(region.Size), &w.sorted))[:0]
 	w.sortedEnds = append(w.sortedEnds[:0], 0)
 	for y := range height {
 		for i := y; i+1 < len(ends); i += height {

@@ -61,7 +61,7 @@ func (w *worker) summarise(number int) (err error) {
 	w.begun = rowbuf.Zeroed(w.begun, w.grid.firstCore(number).rows())
 	for column := range s.blocks {
 		b := &s.blocks[column]
-		if b.rim.Size() == 0 {
+		if b.rim.Size == 0 {
 			continue
 		}
 		if err := w.own.read(w.grid, number*len(s.blocks)+column, b.rim); err != nil {
@@ -105,7 +105,7 @@ func (w *worker) linkAll(strip, column int) error {
 			if w.ctx.Err() != nil {
 				return context.Cause(w.ctx)
 			}
-			if blocks[x].rim.Size() == 0 {
+			if blocks[x].rim.Size == 0 {
 				continue
 			}
 			if err := w.earlier.read(w.grid, earlier*len(blocks)+x, blocks[x].rim); err != nil {

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"halorun/internal/scratch"
+	"halorun/internal/spill"
 	"halorun/internal/storage"
 )
 
@@ -22,39 +23,32 @@ type room struct {
 	heap             scratch.Heap
 }
 
-// block is in memory or in a file.
-type block struct {
-	memory *[blockBytes]byte
-	file   *scratch.File
-	at     int64
-}
-
-func (p *room) alloc(folder string) (block, error) {
+func (p *room) alloc(folder string) (spill.Region, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.inMemory < p.most {
 		p.inMemory++
-		return block{memory: freeBlocks.Get().(*[blockBytes]byte)}, nil
+		return spill.InMemory(freeBlocks.Get().(*[blockBytes]byte)[:]), nil
 	}
 	if p.onDisk == 0 {
 		p.heap = scratch.Heap{Make: scratch.In(folder)}
 	}
-	at, err := p.heap.Alloc(blockBytes)
+	block, err := p.heap.Region(blockBytes)
 	if err == nil {
 		p.onDisk++
 	}
-	return block{file: p.heap.File, at: at}, err
+	return block, err
 }
 
-func (p *room) free(b block) {
+func (p *room) free(b spill.Region) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if b.memory != nil {
+	if b.Memory != nil {
 		p.inMemory--
-		freeBlocks.Put(b.memory)
+		freeBlocks.Put((*[blockBytes]byte)(b.Memory))
 		return
 	}
-	p.heap.Free(b.at, blockBytes)
+	p.heap.Free(b.At, blockBytes)
 	p.onDisk--
 	if p.onDisk == 0 {
 		p.heap.Close()
@@ -64,7 +58,7 @@ func (p *room) free(b block) {
 // buffer keeps bytes at any offsets. Only what was written may be read. Writing needs a lock.
 type buffer struct {
 	store  *Store
-	blocks map[int64]block
+	blocks map[int64]spill.Region
 }
 
 func (b *buffer) write(at int64, p []byte) (err error) {
@@ -75,16 +69,12 @@ func (b *buffer) write(at int64, p []byte) (err error) {
 				return err
 			}
 			if b.blocks == nil {
-				b.blocks = make(map[int64]block)
+				b.blocks = make(map[int64]spill.Region)
 			}
 			b.blocks[at/blockBytes] = k
 		}
 		n := min(int64(len(p)), blockBytes-at%blockBytes)
-		if k.memory != nil {
-			copy(k.memory[at%blockBytes:], p)
-		} else {
-			_, err = k.file.WriteAt(p[:n], k.at+at%blockBytes)
-		}
+		err = k.Write(at%blockBytes, p[:n])
 		at, p = at+n, p[n:]
 	}
 	return err
@@ -104,12 +94,11 @@ func (b *buffer) content(from, to int64) storage.Content {
 	return func(yield func([]byte, error) bool) {
 		spare := freeBlocks.Get().(*[blockBytes]byte)
 		defer freeBlocks.Put(spare)
+		memory := spare[:]
 		for at := from; at < to; {
-			k, skip := b.blocks[at/blockBytes], at%blockBytes
-			some := spare[:min(to-at, blockBytes-skip)]
-			if k.memory != nil {
-				some = k.memory[skip:][:len(some)]
-			} else if _, err := k.file.ReadAt(some, k.at+skip); err != nil {
+			skip := at % blockBytes
+			some, err := b.blocks[at/blockBytes].Read(skip, int(min(to-at, blockBytes-skip)), &memory)
+			if err != nil {
 				yield(nil, err)
 				return
 			}

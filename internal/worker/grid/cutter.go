@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"halorun/internal/rowbuf"
+	"halorun/internal/spill"
 	"halorun/internal/worker"
 	"halorun/kernels"
 )
@@ -25,14 +26,14 @@ type cutter struct {
 	source Source
 	read   kernels.Reader // of the present plane
 	chunk  [][]byte       // the rows of one read
-	shared blob           // the latest rows, which the next row of blocks may share; row y is at y % (2 × halo)
+	shared spill.Region   // the latest rows, which the next row of blocks may share; row y is at y % (2 × halo)
 	next   int            // the row after them
 	spare  []byte
 }
 
 // target is where a block is written.
 type target struct {
-	blob
+	spill.Region
 	offset int
 }
 
@@ -57,7 +58,7 @@ func newCutter(op *kernels.Grid, s *store, source Source) (*cutter, error) {
 
 func (c *cutter) close() { c.store.drop(c.shared) }
 
-// cut reads the input of a row of blocks, and fills those blocks whose target has a blob.
+// cut reads the input of a row of blocks, and fills those blocks whose target has a region.
 func (c *cutter) cut(ctx context.Context, row int, to []target) error {
 	planes, rows := c.op.Reach(row)
 	if c.op.Code.AlongZ() && c.op.SkipsRow(row) {
@@ -123,7 +124,7 @@ func (c *cutter) get(ctx context.Context, y int, dst [][]byte, end int) error {
 	}
 	if y < c.next {
 		for i := range dst {
-			row, err := c.store.read(c.shared, (y+i)%kept*size, size, &dst[i])
+			row, err := c.shared.Read(int64((y+i)%kept*size), size, &dst[i])
 			if err != nil {
 				return err
 			}
@@ -135,9 +136,8 @@ func (c *cutter) get(ctx context.Context, y int, dst [][]byte, end int) error {
 		return err
 	}
 	c.next = y + len(dst)
-	for i := max(0, end-kept-y); i < len(dst) && c.shared.size > 0; i++ {
-		err := c.store.write(c.shared, (y+i)%kept*size, size, &dst[i], func(row []byte) { copy(row, dst[i]) })
-		if err != nil {
+	for i := max(0, end-kept-y); i < len(dst) && c.shared.Size > 0; i++ {
+		if err := c.shared.Write(int64((y+i)%kept*size), dst[i]); err != nil {
 			return err
 		}
 	}
@@ -151,28 +151,29 @@ func (c *cutter) lineBytes(i int) int {
 
 // put copies rows of the picture to block i, from its row y on.
 func (c *cutter) put(t target, i, y int, rows [][]byte) error {
-	if t.size == 0 {
+	if t.Size == 0 {
 		return nil
 	}
 	size := c.lineBytes(i)
-	return c.store.write(t.blob, t.offset+y*size, len(rows)*size, &c.spare, func(lines []byte) {
-		for k, row := range rows {
-			c.copyColumns(lines[k*size:][:size], row, i)
-		}
-	})
+	at := int64(t.offset + y*size)
+	lines := t.Draft(at, len(rows)*size, &c.spare)
+	for k, row := range rows {
+		c.copyColumns(lines[k*size:][:size], row, i)
+	}
+	return t.Write(at, lines)
 }
 
 // repeat copies n rows of block i to its row y.
 func (c *cutter) repeat(t target, i, y, from, n int) error {
-	if t.size == 0 {
+	if t.Size == 0 {
 		return nil
 	}
 	size := c.lineBytes(i)
-	lines, err := c.store.read(t.blob, t.offset+from*size, n*size, &c.spare)
+	lines, err := t.Read(int64(t.offset+from*size), n*size, &c.spare)
 	if err != nil {
 		return err
 	}
-	return c.store.write(t.blob, t.offset+y*size, n*size, &c.spare, func(dst []byte) { copy(dst, lines) })
+	return t.Write(int64(t.offset+y*size), lines)
 }
 
 // copyColumns copies the columns of block i, with its halo, from a row of the picture.
@@ -226,7 +227,7 @@ func innerRows(op *kernels.Grid, b worker.Block) iter.Seq[int] {
 // One returns a block as the code gets it.
 func One(ctx context.Context, op *kernels.Grid, block int, source Source) (worker.Block, error) {
 	samples, to := make([]byte, op.BlockBytes()), make([]target, op.Across())
-	to[block%len(to)].blob = blob{memory: samples, size: len(samples)}
+	to[block%len(to)].Region = spill.InMemory(samples)
 	c, err := newCutter(op, &store{budget: 1 << 62}, source)
 	if err == nil {
 		err = c.cut(ctx, block/op.Across(), to)

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/rowset"
 	"halorun/internal/scratch"
+	"halorun/internal/spill"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
@@ -59,7 +60,7 @@ type Grid struct {
 
 // result is that of a batch whose call has begun.
 type result struct {
-	blob
+	spill.Region
 	done bool
 	err  error
 }
@@ -147,7 +148,7 @@ func (g *Grid) Keep(wanted rowset.Set, begun bool) rowset.Set {
 // drop drops a result. g.mu must be held.
 func (g *Grid) drop(batch int) {
 	if r := g.results[batch]; r != nil {
-		g.store.drop(r.blob)
+		g.store.drop(r.Region)
 		delete(g.results, batch)
 	}
 }
@@ -175,15 +176,15 @@ func (g *Grid) Forget(batches kernels.Rows) error {
 // written, since reports of progress must not wait for a disk. Meanwhile the result is like that of a running call.
 func (g *Grid) spill(batch int) error {
 	r := g.results[batch]
-	if r == nil || r.memory == nil {
+	if r == nil || r.Memory == nil {
 		return nil
 	}
-	b := r.blob
+	b := r.Region
 	*r = result{}
 	g.mu.Unlock()
 	b, err := g.store.spill(b)
 	g.mu.Lock()
-	g.settle(batch, r, result{blob: b, done: true})
+	g.settle(batch, r, result{Region: b, done: true})
 	return err
 }
 
@@ -191,7 +192,7 @@ func (g *Grid) spill(batch int) error {
 func (g *Grid) settle(batch int, r *result, complete result) {
 	*r = complete
 	if g.results[batch] != r {
-		g.store.drop(r.blob)
+		g.store.drop(r.Region)
 	}
 	g.signal()
 }
@@ -221,13 +222,13 @@ func (g *Grid) Idle(ctx context.Context) error {
 
 // Compute computes a batch whose samples another rank has lent. If ctx ends, the call goes on.
 func (g *Grid) Compute(ctx context.Context, batch int, samples []byte) error {
-	return g.begin(ctx, task{batch, blob{memory: g.store.adopt(samples), size: len(samples)}})
+	return g.begin(ctx, task{batch, spill.InMemory(g.store.adopt(samples))})
 }
 
 // task is a batch and its samples.
 type task struct {
 	batch int
-	blob
+	spill.Region
 }
 
 // begin starts the call of a task, and waits for its end or for that of ctx.
@@ -251,18 +252,18 @@ func (g *Grid) begin(ctx context.Context, t task) error {
 }
 
 // resultOf calls the code, and records and stores the result.
-func (g *Grid) resultOf(t task) (blob, error) {
+func (g *Grid) resultOf(t task) (spill.Region, error) {
 	var result []byte
 	began := time.Now()
-	err := g.store.use(t.blob, func(samples []byte) (err error) {
+	err := g.store.use(t.Region, func(samples []byte) (err error) {
 		result, err = g.compute(g.batches.blocks(t.batch), samples)
 		return err
 	})
-	g.store.drop(t.blob)
+	g.store.drop(t.Region)
 	if err != nil {
-		return blob{}, err
+		return spill.Region{}, err
 	}
-	pace := time.Since(began) / time.Duration(max(t.size, len(result)))
+	pace := time.Since(began) / time.Duration(max(int(t.Size), len(result)))
 	g.judge(pace)
 	g.recording.Lock()
 	if g.Ledger != nil && !g.closed {
@@ -297,7 +298,7 @@ func (g *Grid) Give(ctx context.Context, batch int, use func(result []byte) erro
 	if err != nil {
 		return err
 	}
-	return g.store.use(given.blob, use)
+	return g.store.use(given.Region, use)
 }
 
 // Put adds a result from another rank or from the ledger, and takes over its memory.
@@ -306,7 +307,7 @@ func (g *Grid) Put(batch int, b []byte) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.drop(batch)
-	g.results[batch] = &result{blob: stored, done: true}
+	g.results[batch] = &result{Region: stored, done: true}
 	g.signal()
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 
+	"halorun/internal/spill"
 	"halorun/kernels"
 )
 
@@ -39,11 +40,11 @@ func (r *Run) stripAt(ctx context.Context, y int, advanced func()) (s *strip, er
 	return s, err
 }
 
-// blobOf returns the result of the batch at a slot, which must be complete.
-func (r *Run) blobOf(s *strip, at slot) blob {
+// regionOf returns the result of the batch at a slot, which must be complete.
+func (r *Run) regionOf(s *strip, at slot) spill.Region {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.results[s.batches.Lo+at.batch].blob
+	return r.results[s.batches.Lo+at.batch].Region
 }
 
 // Reader returns a reader for the rows of the result. advanced is as for Await.
@@ -82,7 +83,7 @@ func (r *Run) join(s *strip, y int, dst [][]byte, empty []byte) error {
 		lines, step := empty, 0
 		if at.batch >= 0 {
 			step = (a.Columns.Len() + 2*halo) * size
-			all, err := r.store.read(r.blobOf(s, at), at.index*r.op.Pixels(block)*size+top*step, len(dst)*step, &r.spare)
+			all, err := r.regionOf(s, at).Read(int64(at.index*r.op.Pixels(block)*size+top*step), len(dst)*step, &r.spare)
 			if err != nil {
 				return err
 			}
@@ -108,8 +109,7 @@ func (r *Run) Blocks(ctx context.Context, y int, advanced func(), put func(block
 			continue
 		}
 		if at.index == 0 {
-			b := r.blobOf(s, at)
-			packed, err := r.store.read(b, 0, b.size, new([]byte))
+			packed, err := r.regionOf(s, at).All(new([]byte))
 			if err == nil {
 				begun[at.batch], err = parts(packed, len(all[at.batch]))
 			}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"halorun/internal/rowset"
+	"halorun/internal/spill"
 	"halorun/kernels"
 )
 
@@ -65,7 +66,7 @@ func (r *Run) End() {
 
 func (r *Run) discard(tasks []task) {
 	for _, t := range tasks {
-		r.store.drop(t.blob)
+		r.store.drop(t.Region)
 	}
 }
 
@@ -127,23 +128,23 @@ func (r *Run) mayLoad() bool {
 // load returns the tasks of a strip, also after an error.
 func (r *Run) load(ctx context.Context, source *cutter, s *strip) (tasks []task, err error) {
 	all := r.batches.in(s.number)
-	blobs := make([]blob, len(all))
+	regions := make([]spill.Region, len(all))
 	for i, blocks := range all {
 		batch := s.batches.Lo + i
 		if r.known.Has(rowset.One(batch)) {
 			continue
 		}
-		if blobs[i], err = r.store.alloc(len(blocks) * r.op.Pixels(blocks[0]) * r.op.In.Channels); err != nil {
+		if regions[i], err = r.store.alloc(len(blocks) * r.op.Pixels(blocks[0]) * r.op.In.Channels); err != nil {
 			return tasks, err
 		}
-		tasks = append(tasks, task{batch, blobs[i]})
+		tasks = append(tasks, task{batch, regions[i]})
 	}
 	block, to := r.op.BlocksIn(s.Rows).Lo, make([]target, r.op.Across())
 	for row := range slices.Chunk(s.slots, len(to)) {
 		clear(to)
 		for i, at := range row {
 			if at.batch >= 0 {
-				to[i] = target{blobs[at.batch], at.index * r.op.Pixels(block+i) * r.op.In.Channels}
+				to[i] = target{regions[at.batch], at.index * r.op.Pixels(block+i) * r.op.In.Channels}
 			}
 		}
 		if err := source.cut(ctx, block/len(to), to); err != nil {
@@ -202,8 +203,8 @@ func (r *Run) Lend(ctx context.Context, send func(batch int, samples []byte) err
 	if !ok {
 		return 0, false, err
 	}
-	defer r.store.drop(t.blob)
-	return t.batch, true, r.store.use(t.blob, func(samples []byte) error { return send(t.batch, samples) })
+	defer r.store.drop(t.Region)
+	return t.batch, true, r.store.use(t.Region, func(samples []byte) error { return send(t.batch, samples) })
 }
 
 // Released returns the first batch whose result may still be needed.

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"halorun/internal/scratch"
+	"halorun/internal/spill"
 )
 
 // store keeps blocks and their results: in memory up to a budget, and beyond it in a scratch file. It uses memory
@@ -20,13 +21,6 @@ type store struct {
 	heap       scratch.Heap
 	lacksFile  bool // it could not be made
 	closed     bool
-}
-
-// blob is some bytes in a store.
-type blob struct {
-	memory []byte // nil if they are in the scratch file
-	at     int64
-	size   int
 }
 
 // leastBytes is the budget beside the blocks of a call, as long as the scratch file costs little beside the calls.
@@ -106,111 +100,81 @@ func (s *store) recycle(b []byte) {
 	s.free[c], s.idle = append(s.free[c], b), s.idle+int64(c)
 }
 
-// alloc returns a blob whose content is undefined.
-func (s *store) alloc(n int) (blob, error) {
+// alloc returns a region whose content is undefined.
+func (s *store) alloc(n int) (spill.Region, error) {
 	c := int64(s.capacity(n))
 	if !s.fits(c) {
-		if b, err := s.allocInFile(n); err == nil || !s.fits(c) {
+		if b, err := s.allocInFile(int64(n)); err == nil || !s.fits(c) {
 			return b, err
 		}
 	}
-	return blob{memory: s.buffer(n), size: n}, nil
+	return spill.InMemory(s.buffer(n)), nil
 }
 
-func (s *store) allocInFile(n int) (blob, error) {
+func (s *store) allocInFile(n int64) (spill.Region, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
-		return blob{}, fs.ErrClosed
+		return spill.Region{}, fs.ErrClosed
 	}
-	at, err := s.heap.Alloc(int64(n))
+	b, err := s.heap.Region(n)
 	if err != nil {
 		s.lacksFile, s.budget = true, s.most
 	}
-	return blob{at: at, size: n}, err
+	return b, err
 }
 
-// keep makes a blob of a buffer.
-func (s *store) keep(buffer []byte) (blob, error) {
-	b := blob{memory: buffer, size: len(buffer)}
+// keep makes a region of a buffer.
+func (s *store) keep(buffer []byte) (spill.Region, error) {
+	b := spill.InMemory(buffer)
 	if s.fits(0) {
 		return b, nil
 	}
 	return s.spill(b)
 }
 
-// spill moves a blob to the scratch file. If that fails, the blob stays in memory. It returns the error only if
+// spill moves a region to the scratch file. If that fails, the region stays in memory. It returns the error only if
 // memory is over the budget.
-func (s *store) spill(b blob) (blob, error) {
-	if b.memory == nil {
+func (s *store) spill(b spill.Region) (spill.Region, error) {
+	if b.Memory == nil {
 		return b, nil
 	}
-	moved, err := s.allocInFile(b.size)
+	moved, err := s.allocInFile(b.Size)
 	if err == nil {
-		_, err = s.heap.WriteAt(b.memory, moved.at)
+		err = moved.Write(0, b.Memory)
 	}
 	if err != nil && s.fits(0) {
 		return b, nil
 	} else if err != nil {
 		return b, err
 	}
-	s.recycle(b.memory)
+	s.recycle(b.Memory)
 	return moved, nil
 }
 
-// part returns the memory for n bytes of a blob: its own, or else spare, which it enlarges.
-func (b blob) part(at, n int, spare *[]byte) []byte {
-	if b.memory != nil {
-		return b.memory[at:][:n]
-	}
-	if len(*spare) < n {
-		*spare = make([]byte, n)
-	}
-	return (*spare)[:n]
-}
-
-// write lets fill write n bytes of a blob. spare is as for part.
-func (s *store) write(b blob, at, n int, spare *[]byte, fill func([]byte)) (err error) {
-	part := b.part(at, n, spare)
-	fill(part)
-	if b.memory == nil {
-		_, err = s.heap.WriteAt(part, b.at+int64(at))
-	}
-	return err
-}
-
-// read returns n bytes of a blob. spare is as for part.
-func (s *store) read(b blob, at, n int, spare *[]byte) (part []byte, err error) {
-	part = b.part(at, n, spare)
-	if b.memory == nil {
-		_, err = s.heap.ReadAt(part, b.at+int64(at))
-	}
-	return part, err
-}
-
-// use calls do with all bytes of a blob.
-func (s *store) use(b blob, do func([]byte) error) error {
+// use calls do with all bytes of a region.
+func (s *store) use(b spill.Region, do func([]byte) error) error {
 	var buffer []byte
-	if b.memory == nil {
-		buffer = s.buffer(b.size)
+	if b.Memory == nil {
+		buffer = s.buffer(int(b.Size))
 		defer s.recycle(buffer)
 	}
-	all, err := s.read(b, 0, b.size, &buffer)
+	all, err := b.All(&buffer)
 	if err != nil {
 		return err
 	}
 	return do(all)
 }
 
-// drop frees a blob. It may be the zero value.
-func (s *store) drop(b blob) {
-	if b.memory != nil || b.size == 0 {
-		s.recycle(b.memory)
+// drop frees a region. It may be the zero value.
+func (s *store) drop(b spill.Region) {
+	if b.Memory != nil || b.Size == 0 {
+		s.recycle(b.Memory)
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.heap.Free(b.at, int64(b.size))
+	s.heap.Free(b.At, b.Size)
 }
 
 // shrink gives back the memory that is not in use.

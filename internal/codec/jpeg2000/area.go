@@ -1,6 +1,7 @@
 package jpeg2000
 
 import (
+	"context"
 	"errors"
 	"image"
 	"iter"
@@ -71,7 +72,7 @@ func (m *Image) Read(level, x, y int, dst [][]byte) error {
 		q := request{level, part.Add(origin), dst[part.Min.Y-y : part.Max.Y-y], x + origin.X}
 		for number := range m.tilesUnder(q) {
 			if err := m.readTile(w, d, number, q); err != nil {
-				m.tileCache.forget(number) // the next attempt may be able to read it
+				m.tileCache.Delete(number) // the next attempt may be able to read it
 				return err
 			}
 		}
@@ -152,7 +153,7 @@ func (m *Image) tileFor(w *worker, d *directory, number int, q request) (*tile, 
 }
 
 func (m *Image) keptTile(d *directory, number int) (*tile, error) {
-	return m.tileCache.get(number, m.tableLimit(), func() (*tile, int64, error) {
+	return m.tileCache.Get(context.Background(), number, m.tableLimit(), func() (*tile, int64, error) {
 		t, err := m.loadTile(number, d, &m.src)
 		if t == nil {
 			return nil, tableBytes(0, 0, 0, 0), err

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"halorun/internal/codec/jpeg"
+	"halorun/internal/lru"
 )
 
 // Space is the colour space of the pixels that Read gives.
@@ -67,8 +68,8 @@ type Image struct {
 	found   *directory
 
 	tileTables int64 // estimate of the bytes for one tile
-	tileCache  cache[int, *tile]
-	blockCache cache[blockName, any]
+	tileCache  lru.Cache[int, *tile]
+	blockCache lru.Cache[blockName, any]
 	decoded    atomic.Int64 // code-blocks so far, for tests
 	tolerance  tolerance
 }

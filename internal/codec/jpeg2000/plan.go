@@ -142,7 +142,7 @@ func (m *Image) Ranges(level int, area image.Rectangle, add func(at, n int64)) {
 			err = m.tileRanges(t, q, add)
 		}
 		if err != nil {
-			m.tileCache.forget(number)
+			m.tileCache.Delete(number)
 			return
 		}
 	}

@@ -1,6 +1,7 @@
 package jpeg2000
 
 import (
+	"context"
 	"image"
 
 	"halorun/internal/codec/jpeg2000/wavelet"
@@ -129,7 +130,7 @@ func (s synthesis[T]) band(w window, own image.Rectangle, dst wavelet.Plane[T]) 
 				continue
 			}
 			name := blockName{s.t.number, window{w.component, w.resolution, w.orientation, bounds}}
-			kept, err := s.m.blockCache.get(name, s.m.blockLimit(s.q.level), func() (any, int64, error) {
+			kept, err := s.m.blockCache.Get(context.Background(), name, s.m.blockLimit(s.q.level), func() (any, int64, error) {
 				samples := make([]T, count(bounds))
 				return samples, int64(4*len(samples) + 256), s.block(w, b, bounds.Size(), samples, bounds.Dx())
 			})

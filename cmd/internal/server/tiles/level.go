@@ -114,7 +114,7 @@ func (l *level) area(ctx context.Context, r image.Rectangle) ([][]byte, error) {
 	for row := r.Min.Y / l.chunk.Y; row*l.chunk.Y < r.Max.Y; row++ {
 		for column := r.Min.X / l.chunk.X; column*l.chunk.X < r.Max.X; column++ {
 			cell := l.cell(l.chunk, column, row)
-			chunk, err := l.plane.picture.cache.get(ctx, key{l, cell.Min}, func() ([][]byte, error) { return l.compute(ctx, cell) })
+			chunk, err := l.cached(ctx, cell)
 			if err != nil {
 				return nil, err
 			}
@@ -125,6 +125,22 @@ func (l *level) area(ctx context.Context, r image.Rectangle) ([][]byte, error) {
 		}
 	}
 	return rows, nil
+}
+
+// key names a chunk by its top left pixel.
+type key struct {
+	level *level
+	at    image.Point
+}
+
+// cached returns the rows of a chunk, which must not be modified.
+func (l *level) cached(ctx context.Context, r image.Rectangle) ([][]byte, error) {
+	const sliceBytes = 24
+	p := l.plane.picture
+	return p.cache.Get(ctx, key{l, r.Min}, p.cacheBytes, func() ([][]byte, int64, error) {
+		rows, err := l.compute(ctx, r)
+		return rows, int64(r.Dy() * (r.Dx()*l.plane.samples.PixelBytes() + sliceBytes)), err
+	})
 }
 
 // compute returns the rows of a chunk.

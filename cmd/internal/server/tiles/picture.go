@@ -14,6 +14,7 @@ import (
 	"halorun/cmd/internal/server/display"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/lru"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/scratch"
@@ -45,15 +46,16 @@ type Picture struct {
 	// Z and T have the steps of these axes.
 	Z, T metadata.Axis
 
-	channels  []metadata.Channel  // if Paged
-	arranged  *raster.Arrangement // of all Pages
-	planar    bool                // each band of many is stored by itself
-	firstPage int                 // for raster.Options: 0 finds the picture of a slide
-	cache     *cache
-	turns     chan struct{} // held by each tile that is computed
-	ctx       context.Context
-	stop      context.CancelFunc
-	closing   sync.WaitGroup
+	channels   []metadata.Channel  // if Paged
+	arranged   *raster.Arrangement // of all Pages
+	planar     bool                // each band of many is stored by itself
+	firstPage  int                 // for raster.Options: 0 finds the picture of a slide
+	cache      lru.Cache[key, [][]byte]
+	cacheBytes int64
+	turns      chan struct{} // held by each tile that is computed
+	ctx        context.Context
+	stop       context.CancelFunc
+	closing    sync.WaitGroup
 
 	mu     sync.Mutex
 	planes []*plane // the latest comes first
@@ -68,7 +70,7 @@ const quickPixels = 16 << 20
 func Open(ctx context.Context, c Config) (*Picture, error) {
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	workers := min(max(2, runtime.GOMAXPROCS(0)), 6)
-	p := &Picture{Config: c, cache: newCache(c.Memory / 2), turns: make(chan struct{}, workers)}
+	p := &Picture{Config: c, cacheBytes: c.Memory / 2, turns: make(chan struct{}, workers)}
 	p.ctx, p.stop = context.WithCancel(ctx)
 	// The readers of all levels stay open, so each gets little memory for caches of its own.
 	p.Read.Memory, p.Read.Spare = c.Memory/32, max(c.Memory/4, c.Read.Spare)

@@ -225,7 +225,7 @@ func (pl *plane) close() {
 	pl.stop()
 	pl.users.Wait()
 	for _, l := range pl.levels {
-		pl.picture.cache.forget(l)
+		pl.picture.cache.DeleteFunc(func(k key) bool { return k.level == l })
 		l.file.Close()
 		if l.reader != nil {
 			l.reader.Close()

@@ -240,8 +240,7 @@ func TestManyRequests(t *testing.T) {
 	o := raster.Output{Image: metadata.Image{Width: 2100, Height: 4, Channels: 2 * mostPlanes}, Format: "npy"}
 	c := config(local.Of(written(t, o, func(_, _, band int) float64 { return float64(band) })))
 	p := opened(t, c)
-	const room = 20 << 10
-	p.cache = newCache(room)
+	p.cacheBytes = 20 << 10
 	var all sync.WaitGroup
 	for i := range 4 * o.Channels {
 		all.Go(func() {
@@ -268,7 +267,8 @@ func TestManyRequests(t *testing.T) {
 		t.Errorf("%d planes are open", len(p.planes))
 	}
 	p.Close()
-	if p.cache.room != room || len(p.cache.pending) > 0 {
-		t.Errorf("the cache has room for %d of %d bytes at the end", p.cache.room, room)
-	}
+	p.cache.DeleteFunc(func(k key) bool {
+		t.Errorf("the cache still has the chunk at %v", k.at)
+		return true
+	})
 }

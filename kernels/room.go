@@ -34,16 +34,7 @@ type runSet struct {
 
 // newRunSet returns the set of all rows in runs.
 func newRunSet(runs []Rows) runSet {
-	runs = slices.DeleteFunc(slices.Clone(runs), func(r Rows) bool { return r.Len() == 0 })
-	slices.SortFunc(runs, func(a, b Rows) int { return a.Lo - b.Lo })
-	var s runSet
-	for _, run := range runs {
-		if n := len(s.runs); n > 0 && s.runs[n-1].Hi >= run.Lo {
-			s.runs[n-1].Hi = max(s.runs[n-1].Hi, run.Hi)
-		} else {
-			s.runs = append(s.runs, run)
-		}
-	}
+	s := runSet{runs: Merged(slices.Clone(runs))}
 	for _, run := range s.runs {
 		s.starts = append(s.starts, s.count)
 		s.count += run.Len()

@@ -13,7 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/raster"
+	"halorun/internal/byterange"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
@@ -33,7 +33,7 @@ type layout struct {
 // write is a range of bytes that one member wrote.
 type write struct {
 	member int
-	raster.Extent
+	byterange.Range
 }
 
 // runLayout runs the job and returns the content of OUTPUT, all writes of its rows, and the plan.
@@ -49,7 +49,7 @@ func runLayout(t testing.TB, job ranks.Job, l layout) (out []byte, writes []writ
 			}
 		}
 		self.probe.Unit = l.block
-		self.probe.Wrote = func(e raster.Extent) {
+		self.probe.Wrote = func(e byterange.Range) {
 			mu.Lock()
 			defer mu.Unlock()
 			writes = append(writes, write{m, e})
@@ -98,7 +98,7 @@ func checkWrites(job ranks.Job, l layout, size int, writes []write, decided plan
 		block = 1 << 20
 	}
 	writer := make(map[int64]int) // by block
-	for _, w := range append(writes, write{l.head, raster.Extent{To: min(header+storage.MarkBytes, int64(size))}}) {
+	for _, w := range append(writes, write{l.head, byterange.Range{To: min(header+storage.MarkBytes, int64(size))}}) {
 		for b := w.From / block; b*block < w.To; b++ {
 			if other, ok := writer[b]; ok && other != w.member && several {
 				return fmt.Errorf("members %d and %d both write to block %d", w.member, other, b)

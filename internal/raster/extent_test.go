@@ -12,35 +12,37 @@ import (
 	"halorun/internal/storage/local"
 
 	"pgregory.net/rapid"
+
+	"halorun/internal/byterange"
 )
 
 // drawExtents draws extents that end at byte end or before.
-func drawExtents(t *rapid.T, end int64) Extents {
-	var s Extents
+func drawExtents(t *rapid.T, end int64) byterange.Set {
+	var s byterange.Set
 	for at := int64(0); ; {
 		from := at + rapid.Int64Range(0, 9).Draw(t, "gap")
 		to := from + rapid.Int64Range(1, 40).Draw(t, "length")
 		if to > end || rapid.IntRange(0, 9).Draw(t, "end") == 0 {
 			return s
 		}
-		s, at = append(s, Extent{from, to}), to
+		s, at = append(s, byterange.Range{From: from, To: to}), to
 	}
 }
 
-func (s Extents) holds(at int64) bool {
-	return slices.ContainsFunc(s, func(e Extent) bool { return e.From <= at && at < e.To })
+func hasByte(s byterange.Set, at int64) bool {
+	return slices.ContainsFunc(s, func(e byterange.Range) bool { return e.From <= at && at < e.To })
 }
 
 // Every byte of x is either inside or outside, depending on s.
 func TestInsideAndOutside(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawExtents(t, 200)
-		x := Extent{From: rapid.Int64Range(0, 210).Draw(t, "from")}
+		x := byterange.Range{From: rapid.Int64Range(0, 210).Draw(t, "from")}
 		x.To = x.From + rapid.Int64Range(1, 100).Draw(t, "length")
 		in, out := s.Inside(x), s.Outside(x)
 		for at := range int64(320) {
 			within := x.From <= at && at < x.To
-			if in.holds(at) != (within && s.holds(at)) || out.holds(at) != (within && !s.holds(at)) {
+			if hasByte(in, at) != (within && hasByte(s, at)) || hasByte(out, at) != (within && !hasByte(s, at)) {
 				t.Fatalf("byte %d of %v with %v: inside %v, outside %v", at, x, s, in, out)
 			}
 		}
@@ -66,7 +68,7 @@ func TestClipped(t *testing.T) {
 		}
 		s := drawExtents(rt, int64(len(whole))-header)
 		for i := range s {
-			s[i] = Extent{s[i].From + header, s[i].To + header}
+			s[i] = byterange.Range{From: s[i].From + header, To: s[i].To + header}
 		}
 
 		untouched := bytes.Repeat([]byte{0xa5}, len(whole))
@@ -98,7 +100,7 @@ func TestClipped(t *testing.T) {
 		}
 		for i := range whole {
 			want := untouched[i]
-			if s.holds(int64(i)) {
+			if hasByte(s, int64(i)) {
 				want = whole[i]
 			}
 			if len(got) != len(whole) || got[i] != want {

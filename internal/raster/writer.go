@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/byterange"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -58,13 +59,13 @@ type plainWriter struct {
 	layout *layout
 	place  rowsInFile
 	direct bool
-	clip   func(Extent) Extents // if direct: the parts to write; nil: all
-	order  inOrder              // if not direct
+	clip   func(byterange.Range) byterange.Set // if direct: the parts to write; nil: all
+	order  inOrder                             // if not direct
 }
 
 // Clipped returns a second writer to the file of w, which must be direct. The second writer calls
 // clip with the extent of the rows it is given, and writes only the parts that clip returns.
-func Clipped(w Writer, clip func(Extent) Extents) Writer {
+func Clipped(w Writer, clip func(byterange.Range) byterange.Set) Writer {
 	p := *w.(*plainWriter)
 	p.clip = clip
 	return &p

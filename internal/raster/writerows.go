@@ -3,6 +3,7 @@ package raster
 import (
 	"slices"
 
+	"halorun/internal/byterange"
 	"halorun/internal/raster/source"
 )
 
@@ -11,13 +12,13 @@ type rowsInFile struct{ source.Rows }
 
 // write writes rows at their place, beginning with row y. If clip is not nil, only the extents that
 // it returns are written.
-func (p *rowsInFile) write(to destination, y int, src [][]byte, clip func(Extent) Extents) error {
+func (p *rowsInFile) write(to destination, y int, src [][]byte, clip func(byterange.Range) byterange.Set) error {
 	put := func(rows [][]byte, at int64) error { return to.Writer.WriteAt(to.Context, at, rows...) }
 	if clip == nil {
 		return p.Adjacent(y, src, put)
 	}
 	return p.Adjacent(y, src, func(rows [][]byte, at int64) error {
-		for _, e := range clip(Extent{at, at + int64(len(rows))*int64(p.Bytes)}) {
+		for _, e := range clip(byterange.Range{at, at + int64(len(rows))*int64(p.Bytes)}) {
 			if err := put(p.part(rows, int(e.From-at), int(e.To-at)), e.From); err != nil {
 				return err
 			}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"halorun/internal/byterange"
 )
 
 // Ahead is an Object for many small reads of another one, whose requests take long. It requests ranges before they
@@ -37,7 +39,7 @@ type Ahead struct {
 
 // chunk is a range that one request fetches. It stays while it is held or kept.
 type chunk struct {
-	Range
+	byterange.Range
 	holds  int   // by a prefetch and by running reads
 	kept   bool  // until its room is needed
 	used   int64 // when it was last read or made
@@ -76,7 +78,7 @@ func Remote(o Object, size int64, known ...Piece) *Ahead {
 	close(arrived)
 	for _, p := range known {
 		// A large piece would be recycled.
-		if r := (Range{p.At, p.At + int64(len(p.Bytes))}); r.Len() > 0 && r.Len() < pooledBytes && a.free(r.From) >= r.To {
+		if r := (byterange.Range{From: p.At, To: p.At + int64(len(p.Bytes))}); r.Len() > 0 && r.Len() < pooledBytes && a.free(r.From) >= r.To {
 			a.insert(&chunk{Range: r, bytes: p.Bytes, done: arrived, cancel: func() {}, begun: true}, true)
 		}
 	}
@@ -249,7 +251,7 @@ func (a *Ahead) request(at, n int64, keep bool) *chunk {
 	if a.distant {
 		most = storeRequest
 	}
-	c := &chunk{Range: Range{at, min(at+min(n, most), a.free(at))}, done: make(chan struct{})}
+	c := &chunk{Range: byterange.Range{From: at, To: min(at+min(n, most), a.free(at))}, done: make(chan struct{})}
 	a.insert(c, keep)
 	a.queue = append(a.queue, c)
 	return c

@@ -1,13 +1,17 @@
 package storage
 
-import "slices"
+import (
+	"slices"
+
+	"halorun/internal/byterange"
+)
 
 // guesses is what an Ahead knows about the reads that no Prefetch has announced. Several processes may read the
 // same object, so a guess costs only a small share of what they need. Only a stream has one reader.
 type guesses struct {
-	stream Range   // is read in sequence
-	starts []int64 // where readers have entered it, as for each plane
-	credit int64   // bytes that may still be read around headers
+	stream byterange.Range // is read in sequence
+	starts []int64         // where readers have entered it, as for each plane
+	credit int64           // bytes that may still be read around headers
 	// Small reads at equal distances are the directories of a stack.
 	last, stride, strides int64
 }
@@ -40,7 +44,7 @@ func (a *Ahead) miss(at, n int64) *chunk {
 		before.Range, before.sequence = a.chunks[i-1].Range, a.chunks[i-1].sequence
 	}
 	switch {
-	case a.stream.has(at):
+	case a.stream.Has(at):
 		if at > before.To+mostGap && len(a.starts) < mostStarts {
 			a.starts = append(a.starts, at)
 		}
@@ -91,13 +95,13 @@ func (a *Ahead) followStride(at, n int64) {
 
 // continueAfter requests what follows a chunk that a reader has entered.
 func (a *Ahead) continueAfter(c *chunk) {
-	if !a.stream.has(c.From) {
+	if !a.stream.Has(c.From) {
 		if n := afterSequence(c.sequence); n >= leastAhead && c.sequence > c.Len() && c.To < a.size && a.find(c.To) == nil {
 			a.follow(c.To, n, c.sequence)
 		}
 		return
 	}
-	for at, i := c.To, 0; i < streamRequests && a.stream.has(at); i++ {
+	for at, i := c.To, 0; i < streamRequests && a.stream.Has(at); i++ {
 		next := a.find(at)
 		if next == nil {
 			n := a.streamRequest(at)

@@ -3,15 +3,9 @@ package storage
 import (
 	"cmp"
 	"slices"
+
+	"halorun/internal/byterange"
 )
-
-// Range is the bytes from From to To-1.
-type Range struct{ From, To int64 }
-
-// Len returns the number of bytes.
-func (r Range) Len() int64 { return r.To - r.From }
-
-func (r Range) has(at int64) bool { return r.From <= at && at < r.To }
 
 // Prefetch is ranges of objects that will soon be read, in any order. Objects without an Ahead ignore it, and it never
 // changes what a read returns. The zero value is empty. One goroutine uses it at a time.
@@ -36,7 +30,7 @@ type later struct {
 
 type advised struct {
 	*Ahead
-	ranges []Range
+	ranges []byterange.Range
 	held   []*chunk
 }
 
@@ -50,7 +44,7 @@ func (v *Prefetch) Add(o Object, at, n int64) {
 	if i < 0 {
 		i, v.parts = len(v.parts), append(v.parts, advised{Ahead: a})
 	}
-	p, r := &v.parts[i], Range{at, at + min(n, a.size-at)}
+	p, r := &v.parts[i], byterange.Range{From: at, To: at + min(n, a.size-at)}
 	v.bytes += r.Len()
 	if last := len(p.ranges) - 1; last >= 0 {
 		before := &p.ranges[last]
@@ -121,7 +115,7 @@ func (v *Prefetch) Start() {
 }
 
 // cover visits the chunks of a range, and requests the missing ones. a.mu must be held.
-func (a *Ahead) cover(r Range, keep bool, visit func(*chunk)) {
+func (a *Ahead) cover(r byterange.Range, keep bool, visit func(*chunk)) {
 	for r.Len() > 0 && a.err == nil {
 		c := a.find(r.From)
 		if c == nil {
@@ -134,9 +128,9 @@ func (a *Ahead) cover(r Range, keep bool, visit func(*chunk)) {
 }
 
 // joined sorts ranges and joins neighbours.
-func joined(ranges []Range, gap int64) (all []Range) {
+func joined(ranges []byterange.Range, gap int64) (all []byterange.Range) {
 	const padding, wasteShare = 64, 10 // a COG has 8 bytes between tiles
-	slices.SortFunc(ranges, func(a, b Range) int { return cmp.Compare(a.From, b.From) })
+	slices.SortFunc(ranges, func(a, b byterange.Range) int { return cmp.Compare(a.From, b.From) })
 	var credit int64
 	for _, r := range ranges {
 		credit += r.Len() / wasteShare
@@ -209,6 +203,6 @@ func Expect(o Object, at, n int64) {
 	if a := aheadOf(o); IsRemote(o) && at >= 0 && at < a.size {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		a.cover(Range{at, at + min(n, a.size-at, a.capacity/2)}, true, func(*chunk) {})
+		a.cover(byterange.Range{From: at, To: at + min(n, a.size-at, a.capacity/2)}, true, func(*chunk) {})
 	}
 }

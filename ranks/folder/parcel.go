@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/byterange"
 	"halorun/internal/raster"
 	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
@@ -25,7 +26,7 @@ type parcel struct {
 // packed is a file in a parcel.
 type packed struct {
 	name string
-	storage.Range
+	byterange.Range
 }
 
 var _ storage.FolderWriter = new(parcel)
@@ -41,7 +42,7 @@ func (p *parcel) Put(ctx context.Context, name string, content []byte) error {
 	defer p.mu.Unlock()
 	at := p.size
 	p.size += int64(len(content))
-	p.files = append(p.files, packed{name, storage.Range{From: at, To: p.size}})
+	p.files = append(p.files, packed{name, byterange.Range{From: at, To: p.size}})
 	return p.WriteAt(ctx, at, content)
 }
 
@@ -58,7 +59,7 @@ func (p *parcel) Get(ctx context.Context, name string) ([]byte, error) {
 }
 
 // read returns a range, in b if that is large enough.
-func (p *parcel) read(ctx context.Context, r storage.Range, b []byte) ([]byte, error) {
+func (p *parcel) read(ctx context.Context, r byterange.Range, b []byte) ([]byte, error) {
 	b = rowbuf.Resized(b, int(r.Len()))
 	_, err := p.ReadAt(ctx, r.From, b)
 	return b, err
@@ -85,7 +86,7 @@ func (p *parcel) copyTo(ctx context.Context, to storage.Writer) error {
 	st, err := p.Stat(ctx)
 	for at := int64(0); err == nil && at < st.Size; at += pieceBytes {
 		var piece []byte
-		piece, err = p.read(ctx, storage.Range{From: at, To: min(at+pieceBytes, st.Size)}, buffer[:])
+		piece, err = p.read(ctx, byterange.Range{From: at, To: min(at+pieceBytes, st.Size)}, buffer[:])
 		if err == nil {
 			err = to.WriteAt(ctx, at, piece)
 		}

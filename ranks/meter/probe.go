@@ -3,7 +3,7 @@ package meter
 import (
 	"time"
 
-	"halorun/internal/raster"
+	"halorun/internal/byterange"
 	"halorun/ranks/plan"
 )
 
@@ -13,7 +13,7 @@ type Probe struct {
 	Turn    int                          // replaces the bytes that a thread is dealt at a time
 	Gain    time.Duration                // as Least in plan.Judge
 	Plan    func(plan.Plan)              // receives each plan
-	Wrote   func(e raster.Extent)        // called before rows or pieces are written to a file
+	Wrote   func(e byterange.Range)      // called before rows or pieces are written to a file
 	At      func(step string, stage int) // called at each step for each tile
 	Fault   func(step string) error      // returns an error to inject into a write
 	Corrupt func(stage int) bool         // reports whether to damage a record

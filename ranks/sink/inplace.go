@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
+	"halorun/internal/byterange"
 	"halorun/internal/raster"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
@@ -112,7 +113,7 @@ func (s *inPlace) Follow(ctx context.Context, p *plan.Plan) error {
 		switch {
 		case len(shared) == 0 && s.Probe.Wrote == nil:
 		case s.group.IsHead():
-			s.own, s.theirs = s.clipped(raster.Extents(nil).Outside), s.clipped(shared.Inside)
+			s.own, s.theirs = s.clipped(byterange.Set(nil).Outside), s.clipped(shared.Inside)
 		default:
 			s.own = s.clipped(shared.Outside)
 		}
@@ -121,8 +122,8 @@ func (s *inPlace) Follow(ctx context.Context, p *plan.Plan) error {
 }
 
 // clipped returns a writer of the bytes that clip returns.
-func (s *inPlace) clipped(clip func(raster.Extent) raster.Extents) raster.Writer {
-	return raster.Clipped(s.own, func(x raster.Extent) raster.Extents {
+func (s *inPlace) clipped(clip func(byterange.Range) byterange.Set) raster.Writer {
+	return raster.Clipped(s.own, func(x byterange.Range) byterange.Set {
 		parts := clip(x)
 		for i := 0; s.Probe.Wrote != nil && i < len(parts); i++ {
 			s.Probe.Wrote(parts[i])

@@ -3,6 +3,7 @@ package sink
 import (
 	"cmp"
 
+	"halorun/internal/byterange"
 	"halorun/internal/raster"
 	"halorun/internal/rowset"
 	"halorun/internal/storage"
@@ -22,16 +23,11 @@ func (m *member) unit() int64 { return cmp.Or(m.Probe.Unit, unitBytes) }
 //	unit     0               1               2               3
 //	part of │ head ╎ rank 0      ╎ rank 1                  ╎ rank 2 │
 //	writes  │ head          │ head          │ rank 1        │ head   │
-func sharedUnits(p *plan.Plan, out raster.Output, head, mark int, unit int64) raster.Extents {
+func sharedUnits(p *plan.Plan, out raster.Output, head, mark int, unit int64) byterange.Set {
 	header, rowBytes := out.Layout()
-	var s raster.Extents
+	var s byterange.Set
 	add := func(from, to int64) {
-		from, to = from/unit*unit, (to+unit-1)/unit*unit
-		if n := len(s); n > 0 && from <= s[n-1].To {
-			s[n-1].To = max(s[n-1].To, to)
-			return
-		}
-		s = append(s, raster.Extent{From: from, To: to})
+		s = s.With(byterange.Range{From: from / unit * unit, To: (to + unit - 1) / unit * unit})
 	}
 	border := func(row int) {
 		if at := header + int64(row)*rowBytes; at%unit != 0 {
@@ -39,7 +35,7 @@ func sharedUnits(p *plan.Plan, out raster.Output, head, mark int, unit int64) ra
 		}
 	}
 	add(0, header) // the head has already written the header
-	marked := raster.Extent{From: header + int64(mark)*rowBytes, To: header + int64(mark)*rowBytes + storage.MarkBytes}
+	marked := byterange.Range{From: header + int64(mark)*rowBytes, To: header + int64(mark)*rowBytes + storage.MarkBytes}
 	if mark == 0 {
 		add(marked.From, marked.To)
 	}
@@ -68,7 +64,7 @@ func sharedUnits(p *plan.Plan, out raster.Output, head, mark int, unit int64) ra
 }
 
 // touched returns the rows of OUTPUT that have bytes in the extents.
-func touched(s raster.Extents, out raster.Output) rowset.Set {
+func touched(s byterange.Set, out raster.Output) rowset.Set {
 	header, rowBytes := out.Layout()
 	var runs rowset.Set
 	for _, e := range s {

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/byterange"
 	"halorun/internal/raster"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
@@ -27,7 +28,7 @@ type site interface {
 	offer(done rowset.Set) (rowOffer, error)
 	join(offer) bool
 	// shared returns the bytes that only the head writes.
-	shared(*plan.Plan) raster.Extents
+	shared(*plan.Plan) byterange.Set
 	// record notes that a tile is in the draft.
 	record(tile kernels.Rows, rows [][]byte) error
 }
@@ -86,7 +87,7 @@ func (f fileSite) offer(done rowset.Set) (o rowOffer, err error) {
 
 func (f fileSite) join(o offer) bool { return f.sink.join(o) }
 
-func (f fileSite) shared(p *plan.Plan) raster.Extents {
+func (f fileSite) shared(p *plan.Plan) byterange.Set {
 	s := f.sink
 	for m, writes := range p.Writers {
 		if writes && !s.group.BesideHead(m) {
@@ -108,7 +109,7 @@ type objectSite struct{ sink *inPlace }
 
 func (objectSite) buffers() bool                       { return true }
 func (objectSite) offer(rowset.Set) (rowOffer, error)  { return rowOffer{}, nil }
-func (objectSite) shared(*plan.Plan) raster.Extents    { return nil }
+func (objectSite) shared(*plan.Plan) byterange.Set     { return nil }
 func (objectSite) record(kernels.Rows, [][]byte) error { return nil }
 
 func (o objectSite) join(offer) bool {

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/byterange"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/storage/head"
@@ -81,7 +82,7 @@ func (w watched) WriteAt(_ context.Context, at int64, bufs ...[]byte) error {
 			continue
 		}
 		if wrote := w.of.Probe.Wrote; wrote != nil {
-			wrote(raster.Extent{From: at, To: at + int64(len(b))})
+			wrote(byterange.Range{From: at, To: at + int64(len(b))})
 		}
 		if err := w.of.write(func() error { return w.Writer.WriteAt(w.of.Life, at, b) }); err != nil {
 			return err

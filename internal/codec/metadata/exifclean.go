@@ -91,10 +91,10 @@ func (e exif) used(at uint64) []extent {
 func (e exif) without(gone, used []extent) []byte {
 	keep := union(used)
 	for _, g := range union(gone) {
-		for _, x := range g.minus(keep) {
-			clear(e.b[x.from:x.to])
-			if x.to == uint64(len(e.b)) {
-				e.b = e.b[:x.from]
+		for _, x := range keep.Outside(g) {
+			clear(e.b[x.From:x.To])
+			if x.To == int64(len(e.b)) {
+				e.b = e.b[:x.From]
 			}
 		}
 	}

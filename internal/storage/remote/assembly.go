@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 
+	"halorun/internal/byterange"
 	"halorun/internal/storage"
 )
 
@@ -47,9 +48,9 @@ type assembly struct {
 // openPart is a part that is incomplete or held. Offsets count from its start.
 type openPart struct {
 	buffer
-	have     spans
-	unpassed spans // what the launcher does not have yet
-	used     int64 // the value of writes at the last one
+	have     byterange.Set
+	unpassed byterange.Set // what the launcher does not have yet
+	used     int64         // the value of writes at the last one
 }
 
 func (s *Store) newAssembly(ctx context.Context, d draft, l storage.Limits) *assembly {
@@ -126,7 +127,7 @@ func (a *assembly) add(at int64, b []byte) (<-chan struct{}, error) {
 	if err := context.Cause(a.sending.life); err != nil {
 		return nil, err
 	}
-	number, within := int(at/a.draft.grid)+1, storage.Range{From: at % a.draft.grid, To: at%a.draft.grid + int64(len(b))}
+	number, within := int(at/a.draft.grid)+1, byterange.Range{From: at % a.draft.grid, To: at%a.draft.grid + int64(len(b))}
 	a.end = max(a.end, at+int64(len(b)))
 	if a.stored[number] && !a.isHeld(number) {
 		return nil, nil
@@ -139,12 +140,12 @@ func (a *assembly) add(at int64, b []byte) (<-chan struct{}, error) {
 	if err := p.write(within.From, b); err != nil {
 		return nil, err
 	}
-	p.have.add(within)
-	p.unpassed.add(within)
+	p.have = p.have.With(within)
+	p.unpassed = p.unpassed.With(within)
 	a.writes++
 	p.used = a.writes
 	part := a.part(number, a.draft.size)
-	if a.isHeld(number) || p.have.whole() < part.Size {
+	if a.isHeld(number) || p.have.Prefix() < part.Size {
 		return nil, nil
 	}
 	delete(a.open, number)

@@ -1,8 +1,6 @@
 package remote
 
 import (
-	"slices"
-	"sort"
 	"sync"
 
 	"halorun/internal/scratch"
@@ -115,26 +113,6 @@ func (b *buffer) free() {
 		b.store.room.free(k)
 	}
 	b.blocks = nil
-}
-
-// spans are sorted, and do not touch each other.
-type spans []storage.Range
-
-func (s *spans) add(n storage.Range) {
-	first := sort.Search(len(*s), func(i int) bool { return (*s)[i].To >= n.From })
-	end := first
-	for ; end < len(*s) && (*s)[end].From <= n.To; end++ {
-		n = storage.Range{From: min(n.From, (*s)[end].From), To: max(n.To, (*s)[end].To)}
-	}
-	*s = slices.Replace(*s, first, end, n)
-}
-
-// whole returns how many bytes are there from byte 0 on.
-func (s spans) whole() int64 {
-	if len(s) == 0 || s[0].From > 0 {
-		return 0
-	}
-	return s[0].To
 }
 
 func length(bufs [][]byte) (n int64) {

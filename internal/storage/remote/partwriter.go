@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/byterange"
 	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 )
@@ -117,7 +118,7 @@ func (w *partWriter) takeOldest() (number int, oldest *openPart) {
 }
 
 // pass sends pieces of a part to the launcher. It stops when wanted returns false. wanted is called with w.mu held.
-func (w *partWriter) pass(ctx context.Context, number int, p *openPart, pieces spans, wanted func() bool) error {
+func (w *partWriter) pass(ctx context.Context, number int, p *openPart, pieces byterange.Set, wanted func() bool) error {
 	var piece []byte
 	for _, s := range pieces {
 		for at := s.From; at < s.To; at += pieceBytes {

@@ -182,7 +182,7 @@ func (u *upload) sendRest(ctx context.Context) (all []storage.Part, err error) {
 	size := cmp.Or(u.draft.size, u.end)
 	for number := 1; u.start(number) < size; number++ {
 		part := u.part(number, size)
-		if p := u.open[number]; p != nil && p.have.whole() >= part.Size {
+		if p := u.open[number]; p != nil && p.have.Prefix() >= part.Size {
 			here = append(here, part)
 		} else if !u.stored[number] {
 			unknown = append(unknown, part)
@@ -220,7 +220,7 @@ func (u *upload) findAll(ctx context.Context, parts []storage.Part) error {
 		}
 		hole := u.start(part.Number)
 		if p := u.open[part.Number]; p != nil {
-			hole += p.have.whole()
+			hole += p.have.Prefix()
 		}
 		return fmt.Errorf("%s: byte %d is missing: %w", u.draft.name, hole, storage.ErrPartsLost)
 	}

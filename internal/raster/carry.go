@@ -132,8 +132,9 @@ func (o *Output) carryPalette(in Info, changed bool) (notices notice.List) {
 		bands--
 	}
 	o.Palette = nil
+	keepsTable := o.Type == in.Type && bands == 1 && (o.isTIFF() || !changed && o.writes().Palette)
 	switch {
-	case in.Intensities && (o.Type != in.Type || bands != 1 || !o.isTIFF() && (changed || !o.writes().Palette)):
+	case in.Intensities && !keepsTable:
 		return notice.List{notice.Dropped.Of("colour table dropped: the samples are the intensities").
 			Advise("only a TIFF of one band and the same type keeps the table")}
 	case in.Palette == nil || o.writes().HoldsPalette(o.Type, bands):

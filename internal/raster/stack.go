@@ -48,7 +48,8 @@ func (r *Reader) openStack(f file, o Options) error {
 	}
 	a := from.Arranged()
 	s := &Stack{StackInfo: o.Known, name: r.name, file: f, planes: withSeries(from), options: o}
-	if o.Stacking == OneSeries && o.Planes == MainPlanes && f.Folder && len(a.Series) > 1 && len(a.Series[0].Places) == 1 && a.Groups == nil {
+	separateImages := len(a.Series) > 1 && len(a.Series[0].Places) == 1 && a.Groups == nil
+	if o.Stacking == OneSeries && o.Planes == MainPlanes && f.Folder && separateImages {
 		o.Planes = ""
 		return r.open(f, o)
 	}

@@ -113,7 +113,8 @@ func (o Output) tileSide() int {
 
 // isHyperstack reports whether a stack whose bands are apart keeps ImageJ's description. Others get OME-XML.
 func (o Output) isHyperstack() bool {
-	return o.Apart && !o.Pyramid && o.Stack != nil && o.Stack.Pages != nil && len(o.Stack.Forms) == 1 && o.Meta.IsImageJ()
+	hasUniformPages := o.Stack != nil && o.Stack.Pages != nil && len(o.Stack.Forms) == 1
+	return o.Apart && !o.Pyramid && hasUniformPages && o.Meta.IsImageJ()
 }
 
 // tiffStack implements Encoding.stack.

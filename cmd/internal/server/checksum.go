@@ -19,7 +19,8 @@ func (s *Server) checksum(w http.ResponseWriter, r *http.Request) error {
 	}
 	from, errFrom := strconv.ParseInt(r.URL.Query().Get("from"), 10, 64)
 	to, errTo := strconv.ParseInt(r.URL.Query().Get("to"), 10, 64)
-	if errFrom != nil || errTo != nil || from < 0 || from > to || to > info.Offset || to-from > stretch {
+	received := 0 <= from && from <= to && to <= info.Offset
+	if errFrom != nil || errTo != nil || !received || to-from > stretch {
 		return problemf(http.StatusBadRequest, "parameters from and to: use offsets from 0 to %d, at most %d bytes apart", info.Offset, stretch)
 	}
 	f, err := os.Open(info.Storage[filestore.StorageKeyPath])

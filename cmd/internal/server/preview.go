@@ -108,11 +108,12 @@ func (u *viewed) copied() order {
 	if chosen.Meaning == samples.Classes && in.Palette != nil {
 		read.Bands = []int{1} // the indexes
 	}
+	plainBytes := in.Type == dtype.Uint8 && in.Depth == 8 && in.Palette == nil && !in.Classes
 	switch {
 	case read.Scale != nil:
 	case chosen.Use == samples.ToFloats && in.Type == dtype.Float32 && read.Project == "":
 		read.Depth = raster.DepthFloat
-	case in.Type == dtype.Uint8 && in.Depth == 8 && in.Palette == nil && !copied.KeepsAll() && read.Project == "" && !in.Classes:
+	case plainBytes && !copied.KeepsAll() && read.Project == "":
 		// These samples stay anyway. So a slide needs only one copy for results with and without JPEG.
 	case chosen.Depth >= samples.KeepDepth || in.Type != dtype.Uint8:
 		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)

@@ -211,7 +211,8 @@ func (m *Image) crop(f *fields) {
 	var c image
 	c.X, c.Width = place(m.Width, v[0], v[2])
 	c.Y, c.Height = place(m.Height, v[1], v[3])
-	if c.X >= 0 && c.Y >= 0 && c.Width > 0 && c.Height > 0 && c.X+c.Width <= m.Width && c.Y+c.Height <= m.Height {
+	inside := c.X >= 0 && c.Y >= 0 && c.X+c.Width <= m.Width && c.Y+c.Height <= m.Height
+	if inside && c.Width > 0 && c.Height > 0 {
 		m.Crop = c
 	}
 }

@@ -228,8 +228,9 @@ func (h *huffman) enter(code uint32, length int, symbol uint8, means meaning) {
 	free := fastBits - length // number of bits in the index after the code
 	run, size := int(symbol>>4), int(symbol&15)
 	entries := h.fast[code<<free:][:1<<free]
+	endsBand := size == 0 && run < 15 && means == bandTable
 	switch {
-	case means == symbolTable || means == dcTable || size > free || size == 0 && run < 15 && means == bandTable:
+	case means == symbolTable || means == dcTable || size > free || endsBand:
 		fill(entries, uint32(later|length|int(symbol)<<8))
 	case size == 0 && run == 15:
 		fill(entries, uint32(length|run<<8))

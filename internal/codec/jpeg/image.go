@@ -157,7 +157,8 @@ func (m *Image) finish(meta collector) {
 		m.Channels, m.colour = 1, grey
 	case 3:
 		m.colour = yCbCr
-		if !meta.jfif && (meta.adobe == 0 || meta.adobe < 0 && comps[0].id == 'R' && comps[1].id == 'G' && comps[2].id == 'B') {
+		namedRGB := comps[0].id == 'R' && comps[1].id == 'G' && comps[2].id == 'B'
+		if !meta.jfif && (meta.adobe == 0 || meta.adobe < 0 && namedRGB) {
 			m.colour = rgb
 		}
 	case 4:

@@ -54,8 +54,8 @@ func newPlanes(m *Image, unused []plane) *planes {
 		}
 		p.comps = append(p.comps, l)
 	}
-	p.fused = wideVectors && m.colour == yCbCr && m.Width >= 64 && m.Width%2 == 0 &&
-		p.comps[0].method == whole && p.comps[1].method == both && p.comps[2].method == both
+	is420 := m.colour == yCbCr && p.comps[0].method == whole && p.comps[1].method == both && p.comps[2].method == both
+	p.fused = wideVectors && is420 && m.Width >= 64 && m.Width%2 == 0
 	return p
 }
 

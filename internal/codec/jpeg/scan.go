@@ -45,7 +45,7 @@ func readScan(f *frame, body []byte) (*scan, error) {
 	s.first, s.last, s.high, s.low = int(tail[0]), int(tail[1]), uint(tail[2]>>4), uint(tail[2]&15)
 	if !f.progressive {
 		s.first, s.last, s.high, s.low = 0, 63, 0, 0 // sequential files may have other values here
-	} else if s.first > s.last || s.last > 63 || s.first == 0 && s.last != 0 || s.first > 0 && len(s.comps) > 1 || s.low > 13 || s.high > 0 && s.high != s.low+1 {
+	} else if !s.isValidProgression() {
 		return nil, damaged("a scan has an invalid range: coefficients %d to %d, bits %d to %d", s.first, s.last, s.high, s.low)
 	}
 	for i := range s.comps {
@@ -63,4 +63,12 @@ func readScan(f *frame, body []byte) (*scan, error) {
 		return nil, damaged("a scan has %d blocks per MCU; the maximum is 10", s.blocksOfAnMCU)
 	}
 	return s, nil
+}
+
+// isValidProgression reports whether a progressive file may have the scan (T.81, G.1.1.1).
+func (s *scan) isValidProgression() bool {
+	isDC := s.first == 0 && s.last == 0
+	isAC := 0 < s.first && s.first <= s.last && s.last <= 63 && len(s.comps) <= 1
+	validBits := s.low <= 13 && (s.high == 0 || s.high == s.low+1)
+	return (isDC || isAC) && validBits
 }

@@ -161,7 +161,8 @@ func gcd(a, b int) int {
 }
 
 func (m *Image) hasHalvedChroma() bool {
-	return len(m.components) == 3 && !m.Paletted && !m.Signed && m.ratio(0) == image.Pt(1, 1) &&
+	threeColours := len(m.components) == 3 && !m.Paletted && !m.Signed
+	return threeColours && m.ratio(0) == image.Pt(1, 1) &&
 		m.ratio(1) == m.ratio(2) && m.ratio(1).X == 2 && m.ratio(1).Y <= 2
 }
 

@@ -104,6 +104,7 @@ func (m *Metadata) carryChannels(read Metadata, can Capacity) (notices notice.Li
 	if can.Descriptions {
 		*m = m.withDescriptions(k.follow(read.planeAxes().Channels))
 	}
+	becomeRGB := isTIFF && !k.NotRGB && len(channels) == 3 && !AreRGB(channels)
 	switch named := slices.ContainsFunc(channels, Channel.Named); {
 	case k.Paged && !named && len(channels) > 1 && k.Bands[0].From == mixed && slices.ContainsFunc(read.Picture.Channels, Channel.Named):
 		notices.AddDropped("channel names and colours dropped: not true of the result")
@@ -113,7 +114,7 @@ func (m *Metadata) carryChannels(read Metadata, can Capacity) (notices notice.Li
 	case can.Descriptions && slices.ContainsFunc(channels, func(c Channel) bool { return c.Colour != "" }):
 		notices.AddDropped("channel colours dropped: only the formats ome-tiff and ome-zarr hold them")
 	case can.Descriptions:
-	case isTIFF && !k.NotRGB && len(channels) == 3 && !AreRGB(channels) && (named || k.sameBands()):
+	case becomeRGB && (named || k.sameBands()):
 		notices.Add(notice.Of("the three channels became red, green and blue, without names").Keeps("format=ome-tiff", "them apart"))
 	case named && isTIFF:
 		notices.Add(notice.Of("channel names and colours dropped").Keeps("format=ome-tiff", "the names"))

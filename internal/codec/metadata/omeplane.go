@@ -147,16 +147,7 @@ func (k Picture) ome(text []byte, a *account) []byte {
 		return nil
 	}
 	m, p, n := images[0], images[0].pixels, len(k.Bands)
-	edits := slices.Concat(p.set("SizeX", k.Width), p.set("SizeY", k.Height), p.set("SizeC", n), p.set("Type", omeType(k.Type)))
-	if bits := 8 * k.Type.Bytes(); !k.sameUnits() || p.count("SignificantBits", 0) > bits || k.Type.IsFloat() {
-		edits = append(edits, p.set("SignificantBits", bits)...)
-	}
-	if k.Type.Bytes() > 1 {
-		edits = append(edits, p.set("BigEndian", false)...)
-	}
-	if n > 1 || n != m.bands {
-		edits = append(edits, p.set("Interleaved", n > 1)...)
-	}
+	edits := k.omeLayout(m)
 	switch channels, from := p.all("Channel"), k.Bands[0].From; {
 	case k.Paged && len(channels) > 1: // they are left for pagedOME
 	case n == 1 && k.Channels != nil && len(channels) == 1:
@@ -188,4 +179,20 @@ func (k Picture) ome(text []byte, a *account) []byte {
 		return k.pagedOME(edited(text, edits))
 	}
 	return edited(text, edits)
+}
+
+// omeLayout returns the edits that give m the size, the type and the order of k's samples.
+func (k Picture) omeLayout(m omeImage) []edit {
+	p, n := m.pixels, len(k.Bands)
+	edits := slices.Concat(p.set("SizeX", k.Width), p.set("SizeY", k.Height), p.set("SizeC", n), p.set("Type", omeType(k.Type)))
+	if bits := 8 * k.Type.Bytes(); !k.sameUnits() || p.count("SignificantBits", 0) > bits || k.Type.IsFloat() {
+		edits = append(edits, p.set("SignificantBits", bits)...)
+	}
+	if k.Type.Bytes() > 1 {
+		edits = append(edits, p.set("BigEndian", false)...)
+	}
+	if n > 1 || n != m.bands {
+		edits = append(edits, p.set("Interleaved", n > 1)...)
+	}
+	return edits
 }

@@ -138,7 +138,10 @@ func (a *Array) strides(length box) (stride box) {
 // InOrder reports whether the pieces, one after the other, are the rest of the file.
 func (a *Array) InOrder() bool {
 	stride := a.strides(a.length)
-	if a.apart() || a.Bands > 1 && stride[alongC] != 1 || a.Width > 1 && stride[alongX] != a.Bands || a.Height > 1 && stride[alongY] != a.Width*a.Bands {
+	bandsFollow := a.Bands <= 1 || stride[alongC] == 1
+	pixelsFollow := a.Width <= 1 || stride[alongX] == a.Bands
+	rowsFollow := a.Height <= 1 || stride[alongY] == a.Width*a.Bands
+	if a.apart() || !bandsFollow || !pixelsFollow || !rowsFollow {
 		return false
 	}
 	for plane, at := range a.places {

@@ -30,11 +30,10 @@ func (p *plan) chooseAlpha() error {
 	l, o := p.l, p.o
 	keeps := o.keepsAlpha() && (o.Policy.AlphaFor == nil || o.Policy.AlphaFor(p.Type))
 	has := l.Alpha > 0 || l.Key != nil || l.ClearPalette && p.Palette == nil
-	isPlain := p.usual && !p.Chosen && !p.keeps && o.Scale == nil && p.Type == dtype.Uint8
 	switch {
 	case p.expands && l.Palette == nil: // as in libtiff
 		has = false
-	case o.DropsAlpha() && isPlain && l.Manner == Libtiff && l.Colours == 3 && l.Alpha == 4 && !l.Associated:
+	case o.DropsAlpha() && p.libtiffMultiplies():
 		p.opacity.loss, p.o.Background = multiplied, new(colour.RGB)
 	}
 	switch {
@@ -55,10 +54,23 @@ func (p *plan) chooseAlpha() error {
 	if p.Alpha && p.Mask == maskIsOpacity && !o.asksForAlpha() {
 		p.Mask = metadata.MaskIsAlpha
 	}
+	return p.checkBackground()
+}
+
+// checkBackground returns an error if bands that are not colours would be mixed with a colour.
+func (p *plan) checkBackground() error {
 	if n := len(p.Picked); p.opacity.used && !p.Alpha && n != 1 && n != 3 && !p.o.Background.Grey() {
 		return option.Errorf("background", ": an image of %d bands has no colours; use black, white or a grey", n)
 	}
 	return nil
+}
+
+// libtiffMultiplies reports whether the image is read in the manner of libtiff, which multiplies
+// 8-bit RGB by straight alpha.
+func (p *plan) libtiffMultiplies() bool {
+	isPlain := p.usual && !p.Chosen && !p.keeps && p.o.Scale == nil && p.Type == dtype.Uint8
+	isStraightRGBA := p.l.Colours == 3 && p.l.Alpha == 4 && !p.l.Associated
+	return isPlain && isStraightRGBA && p.l.Manner == Libtiff
 }
 
 // maskIsAlphaByDefault applies Policy.Mask to a file that has a mask and no nodata value.

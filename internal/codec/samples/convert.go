@@ -26,7 +26,8 @@ func (p *plan) plain() bool { return len(p.colours.stages) == 0 && !p.missing.st
 // stretches reports whether samples of fewer than 8 bits become 0 to 255.
 func (p *plan) stretches() bool {
 	l := p.l
-	return l.Type == dtype.Uint8 && (l.Bits < 8 || l.Stretched) && p.white != 255 && p.o.Scale == nil && !p.Indexes && p.o.Policy.Depth != StoredValue && !p.Unscaled
+	hasSmallRange := l.Type == dtype.Uint8 && (l.Bits < 8 || l.Stretched) && p.white != 255
+	return hasSmallRange && p.o.Scale == nil && !p.Indexes && p.o.Policy.Depth != StoredValue && !p.Unscaled
 }
 
 // invert adds the stages that stretch samples of few bits, and make 0 black. A Scale does both by itself.

@@ -233,7 +233,8 @@ func (p *plan) takeSpare(o origin) {
 func (p *plan) correctNodata() {
 	m, o := p.missing, p.o
 	wasIgnored := m.any() && o.Nodata == "" && p.usual && o.Policy.Missing != HeedAll
-	widened := o.Policy.Use == ToFloats && (m.origin == unified || p.Mask == metadata.MaskIsNodata && m.origin == declared && p.keeps && p.Converted)
+	convertsMasked := p.Mask == metadata.MaskIsNodata && m.origin == declared && p.keeps && p.Converted
+	widened := o.Policy.Use == ToFloats && (m.origin == unified || convertsMasked)
 	switch {
 	case m.origin == perBand:
 		p.Corrections = append(p.Corrections, nodataOfBands)

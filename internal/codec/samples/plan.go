@@ -58,7 +58,8 @@ func (p *plan) chooseDepth() error {
 	coloured := n == 0 && l.NoColours == nil || n == 1 || n == 3
 	ranged := l.NoRange == nil && !(p.Chosen && l.Palette != nil)
 	p.usual = coloured && (ranged || o.Scale != nil && (o.Depth == "" || o.Depth == Eight))
-	p.keeps = o.Depth == Keep || o.Depth == "" && o.Scale == nil && (o.Policy.Depth >= KeepDepth || o.Nodata != "" || !p.usual)
+	keepsByDefault := o.Policy.Depth >= KeepDepth || o.Nodata != "" || !p.usual
+	p.keeps = o.Depth == Keep || o.Depth == "" && o.Scale == nil && keepsByDefault
 	switch {
 	case o.Policy.Depth != GreyOrRGB && n == 0 && l.Unknown:
 		return l.NoColours
@@ -88,6 +89,24 @@ func (p *plan) chooseBands() error {
 		p.Picked = slices.DeleteFunc(upTo(l.Bands), func(b int) bool { return b == l.Alpha })
 	}
 	p.Picked = o.Policy.stored(p.Picked)
+	if err := p.checkBands(); err != nil {
+		return err
+	}
+	wantsIndexes := l.Palette != nil && (o.Policy.Palette != Colours || measured)
+	if wantsIndexes && p.keeps && o.Scale == nil && slices.Equal(p.Picked, []int{1}) {
+		p.keepIndexes()
+	}
+	if l.Palette != nil && p.expands && p.keeps {
+		p.Notices.Add(notice.Palette.Of("the indexes of the palette became %s", map[bool]string{false: "RGB", true: "grey"}[l.GreyPalette]).
+			Use("bands=1", "{} gives the indexes, as calc needs them; resize keeps them with filter=nearest-exact"))
+	}
+	p.Indexes = l.Palette != nil && !p.expands
+	return nil
+}
+
+// checkBands returns an error if the picked bands are missing, too many, or cannot be scaled.
+func (p *plan) checkBands() error {
+	l, o := p.l, p.o
 	for _, b := range p.Picked {
 		if b < 1 || b > l.Bands {
 			return option.Errorf("bands", ": band %d does not exist; the image has %d", b, l.Bands)
@@ -101,14 +120,6 @@ func (p *plan) chooseBands() error {
 	case p.expands && o.Scale != nil:
 		return errors.New("option scale works with the colours of this image only if option bands chooses some of them")
 	}
-	if l.Palette != nil && (o.Policy.Palette != Colours || measured) && p.keeps && o.Scale == nil && slices.Equal(p.Picked, []int{1}) {
-		p.keepIndexes()
-	}
-	if l.Palette != nil && p.expands && p.keeps {
-		p.Notices.Add(notice.Palette.Of("the indexes of the palette became %s", map[bool]string{false: "RGB", true: "grey"}[l.GreyPalette]).
-			Use("bands=1", "{} gives the indexes, as calc needs them; resize keeps them with filter=nearest-exact"))
-	}
-	p.Indexes = l.Palette != nil && !p.expands
 	return nil
 }
 
@@ -119,7 +130,8 @@ func (p *plan) narrow() {
 		return
 	}
 	needs, all := p.o.Needs(p.Picked), p.Picked
-	if len(needs) == 0 || len(all) <= 3 || needs[len(needs)-1] > len(all) || len(needs) == len(all) || p.expands || p.opacity.used {
+	needsOnlySome := len(needs) > 0 && len(needs) != len(all) && needs[len(needs)-1] <= len(all)
+	if !needsOnlySome || len(all) <= 3 || p.expands || p.opacity.used {
 		return
 	}
 	p.Notices.Add(p.dropped()...)
@@ -134,7 +146,8 @@ func (p *plan) keepIndexes() {
 	l, o := p.l, p.o
 	maskIsAlpha := o.asksForAlpha() && o.Policy.Depth != StoredValue || o.Policy.Missing == HeedAll && o.Background != nil
 	staysClear := o.keepsAlpha() && o.Policy.Palette == KeepClearIndexes
-	if l.Masked && maskIsAlpha || !o.DropsAlpha() && (l.Alpha > 0 || l.ClearPalette && !staysClear) {
+	needsAlpha := !o.DropsAlpha() && (l.Alpha > 0 || l.ClearPalette && !staysClear)
+	if l.Masked && maskIsAlpha || needsAlpha {
 		return
 	}
 	p.expands, p.Palette = false, slices.Clone(l.Palette)
@@ -188,10 +201,12 @@ func (p *plan) noteLostBits(n notice.Notice) {
 func (p *plan) build() {
 	l, o := p.l, p.o
 	reduces := l.Type == dtype.Uint16 && p.Type == dtype.Uint8 && o.Scale == nil && !p.expands
-	mixesFirst := reduces && l.Bits == 16 && !p.missing.any() && p.opacity.loss != multiplied && !p.UsesMask()
+	allValid := !p.missing.any() && !p.UsesMask()
+	mixesFirst := reduces && l.Bits == 16 && allValid && p.opacity.loss != multiplied
+	keepsStraightAlpha := p.Alpha && l.Alpha > 0 && !l.Associated
+	plainColours := !l.Inverted && !p.expands && p.white == l.Type.White()
 	// Alpha that needs no rule of its own is one more band.
-	asBand := p.Alpha && l.Alpha > 0 && !l.Associated && !l.Inverted && !p.expands && !p.missing.any() && !p.UsesMask() && p.white == l.Type.White() &&
-		(!p.Converted || mixesFirst)
+	asBand := keepsStraightAlpha && plainColours && allValid && (!p.Converted || mixesFirst)
 	p.colours = l.gathered(p.Picked...)
 	if asBand {
 		p.colours, p.opacity.used = l.gathered(append(slices.Clip(p.Picked), l.Alpha)...), false

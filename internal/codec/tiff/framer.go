@@ -117,7 +117,8 @@ func (s *framing) describe() (notices notice.List, err error) {
 			return nil, err
 		}
 		if i == 0 { // axes that nobody has named are not worth a new description
-			getsOME = s.Source == nil && s.Series != nil && s.Count > 1 && !s.OME && (!s.Series[0].Guessed || m.IsPlane())
+			isNewStack := s.Source == nil && s.Series != nil && s.Count > 1
+			getsOME = isNewStack && !s.OME && (!s.Series[0].Guessed || m.IsPlane())
 		}
 		p := s.Page(i)
 		if i == 0 || p != s.Page(i-1) || !reflect.DeepEqual(m, *given) {

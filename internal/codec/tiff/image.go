@@ -222,7 +222,9 @@ func (p *pyramid) open(d level, o Options) (m *Image, err error) {
 func (m *Image) Deliver(step *samples.Step) (err error) {
 	l, b := m.unpack.layout, m.blocks
 	m.step, m.planes, m.Channels = step, step.Planes(), step.PixelBytes()
-	m.mode, m.open = m.chooseMode(l), l.compression == compressNone && step.Copies() && !l.reversed && !l.planar && b.across == 1 && b.blockW == m.Width
+	raw := l.compression == compressNone && !l.reversed
+	wholeRows := !l.planar && b.across == 1 && b.blockW == m.Width
+	m.mode, m.open = m.chooseMode(l), raw && wholeRows && step.Copies()
 	switch {
 	case m.mode == modeRows && m.rowsMemory() > rowsBytes:
 		return fmt.Errorf("unsupported TIFF with %d large tiles side by side, each with %d×%d pixels; make the tiles smaller with tiffcp -t -w 256 -l 256",

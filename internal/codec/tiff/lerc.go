@@ -142,8 +142,10 @@ func (l *lerc) readHeader() error {
 		}
 	}
 	pixels, ok := product(int64(max(l.width, 0)), int64(max(l.height, 0)))
-	if !ok || pixels == 0 || l.depth < 1 || l.depth > 1<<12 || pixels*int64(l.depth) > maxLERC || l.valid < 0 || int64(l.valid) > pixels ||
-		l.side < 1 || l.kind < 0 || l.kind > lercDouble {
+	sizeFits := ok && pixels != 0 && 1 <= l.depth && l.depth <= 1<<12 && pixels*int64(l.depth) <= maxLERC
+	countFits := 0 <= l.valid && int64(l.valid) <= pixels
+	knownType := 0 <= l.kind && l.kind <= lercDouble
+	if !sizeFits || !countFits || !knownType || l.side < 1 {
 		return errLERC
 	}
 	return nil

@@ -278,7 +278,8 @@ func (d *directory) geo() bool { return slices.ContainsFunc(geoTags, d.has) }
 func (d *directory) reduces(larger *directory) bool {
 	a, b := d.pixels(), larger.pixels()
 	same := func(tag uint16) bool { return d.peek(tag, 1) == larger.peek(tag, 1) }
-	return a != b && a[0] <= b[0] && a[1] <= b[1] && min(a[0], a[1]) > 0 &&
+	smaller := a != b && a[0] <= b[0] && a[1] <= b[1] && min(a[0], a[1]) > 0
+	return smaller &&
 		d.peek(tagNewSubfileType, 0)&subfileMask == 0 && same(tagSamples) && same(tagBits)
 }
 

@@ -89,7 +89,9 @@ func (s *Source) omeSlidePlanes(first *directory) int {
 			return 0
 		}
 		// Without names, the rule is that of isPyramid.
-		if !labelled && (!first.tiled() || !first.has(tagSubIFDs) || d.tiled() || d.pixels()[0] >= full[0] || d.pixels()[1] >= full[1]) {
+		isSlide := first.tiled() && first.has(tagSubIFDs)
+		isThumbnail := !d.tiled() && d.pixels()[0] < full[0] && d.pixels()[1] < full[1]
+		if !labelled && !(isSlide && isThumbnail) {
 			return 0
 		}
 	}

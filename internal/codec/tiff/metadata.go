@@ -210,7 +210,8 @@ func tagsOf(m metadata.Metadata, big bool) *node {
 	}
 	for _, t := range m.Geo {
 		size := uint64(sizeOfType(t.Type))
-		if slices.Contains(geoTags, t.Number) && size > 0 && t.Count > 0 && uint64(len(t.Data)) == t.Count*size && (big || t.Type < typeLong8) {
+		complete := size > 0 && t.Count > 0 && uint64(len(t.Data)) == t.Count*size
+		if slices.Contains(geoTags, t.Number) && complete && (big || t.Type < typeLong8) {
 			root.tags = append(root.tags, t)
 		}
 	}

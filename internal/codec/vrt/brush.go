@@ -50,7 +50,8 @@ func Join(brushes []Brush) []Brush {
 	for i, b := range brushes {
 		first := brushes[0]
 		sameKey := b.Keyed == first.Keyed && math.Float64bits(b.Key) == math.Float64bits(first.Key)
-		if !b.copies() || !sameKey || b.Valid != first.Valid || b.Src != b.Dst || b.Src.At != i || b.Src.Of != len(brushes) {
+		inPlace := b.Src == b.Dst && b.Src.At == i && b.Src.Of == len(brushes)
+		if !b.copies() || !sameKey || b.Valid != first.Valid || !inPlace {
 			return brushes
 		}
 	}

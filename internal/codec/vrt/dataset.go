@@ -177,7 +177,8 @@ func typeNamed(name string) (dtype.Type, error) {
 
 // holds reports whether t has all samples of another type.
 func holds(t, other dtype.Type) bool {
-	return t == other || t.Bytes() > other.Bytes() && (t.IsFloat() || !other.IsFloat() && (t.IsSigned() || !other.IsSigned()))
+	holdsKind := t.IsFloat() || !other.IsFloat() && (t.IsSigned() || !other.IsSigned())
+	return t == other || t.Bytes() > other.Bytes() && holdsKind
 }
 
 // union returns the smallest type that holds the samples of all bands, or Float64 if there is none.

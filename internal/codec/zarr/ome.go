@@ -232,7 +232,9 @@ func (m *Image) axis(index, level, at int) metadata.Axis {
 	if l.origin != nil {
 		a.Origin = l.origin[index] + float64(float64(at)*step)
 	}
-	if !(a.Step > 0) || math.IsInf(a.Step+a.Origin, 0) || a.Origin != a.Origin || a.Step == 1 && a.Unit == "" && a.Origin == float64(at) {
+	invalid := !(a.Step > 0) || math.IsInf(a.Step+a.Origin, 0) || a.Origin != a.Origin
+	countsPixels := a.Step == 1 && a.Unit == "" && a.Origin == float64(at)
+	if invalid || countsPixels {
 		return metadata.Axis{}
 	}
 	return a

@@ -248,7 +248,8 @@ func firstBand(*source.Header) ([]int, bool, error) { return []int{1}, false, ni
 
 // alphaMasks reports whether GDAL takes alpha for the mask of the other bands.
 func alphaMasks(l samples.Layout) bool {
-	return l.Alpha == l.Bands && (l.Bands == 2 || l.Bands == 4) && (l.Type == dtype.Uint8 || l.Type == dtype.Uint16) && !isConverted(l)
+	followsColours := l.Alpha == l.Bands && (l.Bands == 2 || l.Bands == 4)
+	return followsColours && (l.Type == dtype.Uint8 || l.Type == dtype.Uint16) && !isConverted(l)
 }
 
 // chooseLevel chooses the reduced copy that GDAL reads. Negative levels are those of a JPEG's decoder.

@@ -38,15 +38,7 @@ func (h *Header) chooseSamples(o Request) (err error) {
 	if o.Policy.KeepsAll && h.Stored.Type == dtype.Uint16 { // all formats reduce it in the same way
 		h.Stored.NoRange, h.Stored.Manner = nil, samples.Netpbm
 	}
-	want.Needs = func(picked []int) []int {
-		if o.NeedsNames || o.Needs != nil && slices.ContainsFunc(h.namesOf(picked), looksLikePosition) {
-			h.AllNames = h.namesOf(picked)
-		}
-		if o.Needs == nil {
-			return nil
-		}
-		return o.Needs(h.AllNames)
-	}
+	want.Needs = func(picked []int) []int { return h.neededBands(picked, o) }
 	byDefault := want.Policy.Depth == samples.EightBits && o.Depth == ""
 	if byDefault && h.wouldCutLabels(o) {
 		want.Policy.Depth, h.Corrections = samples.KeepDepth, append(h.Corrections, "depth of labels")
@@ -78,6 +70,30 @@ func (h *Header) chooseSamples(o Request) (err error) {
 	if !h.HasLabels() {
 		h.Kind = h.kind(s, o)
 	}
+	h.addColourNotices(s, o, byDefault)
+	h.setTag(s, o)
+	h.Intensities = h.Stored.Intensities && s.Palette != nil
+	if h.Tag == metadata.Unheeded && o.Policy.FindsObjects() && o.Nodata == "" {
+		h.Notices.Add(notice.Of("the file's nodata value counts as an ordinary sample").
+			Keeps("nodata=file", "such samples out of the objects"))
+	}
+	return nil
+}
+
+// neededBands returns the result of o.Needs, or nil. It sets AllNames if the request depends on them.
+func (h *Header) neededBands(picked []int, o Request) []int {
+	if o.NeedsNames || o.Needs != nil && slices.ContainsFunc(h.namesOf(picked), looksLikePosition) {
+		h.AllNames = h.namesOf(picked)
+	}
+	if o.Needs == nil {
+		return nil
+	}
+	return o.Needs(h.AllNames)
+}
+
+// addColourNotices reports what became of the colours and bands. byDefault means that the samples
+// get 8 bits although no option asks for that.
+func (h *Header) addColourNotices(s *samples.Step, o Request, byDefault bool) {
 	if o.Heeds() && o.Nodata == "" && h.Meta.HasMissingColour() && !h.Stored.Masked {
 		h.Meta.Ignored.Add(notice.Of("GDAL's item NODATA_VALUES is ignored, so pixels of that colour count as valid").
 			Use("reader=gdal", "{} masks them"))
@@ -88,18 +104,13 @@ func (h *Header) chooseSamples(o Request) (err error) {
 		h.Notices.Add(notice.Of("the classes of the map's palette became colours").
 			Keeps("depth=keep", "them where pixels are only moved or picked"))
 	}
-	h.setTag(s, o)
-	h.Intensities = h.Stored.Intensities && s.Palette != nil
-	if h.Tag == metadata.Unheeded && o.Policy.FindsObjects() && o.Nodata == "" {
-		h.Notices.Add(notice.Of("the file's nodata value counts as an ordinary sample").
-			Keeps("nodata=file", "such samples out of the objects"))
-	}
-	return nil
 }
 
 // bandNotices returns what may surprise about the order and the choice of the delivered bands.
 func (h *Header) bandNotices(s *samples.Step, o Request) (notices notice.List) {
-	if alpha := h.Stored.Alpha; o.Policy.KeepsAll && len(o.Bands) > 0 && alpha > 0 && !slices.Contains(o.Bands, alpha) && o.Alpha == "" && o.Background == nil {
+	alpha := h.Stored.Alpha
+	omitsAlpha := len(o.Bands) > 0 && alpha > 0 && !slices.Contains(o.Bands, alpha)
+	if o.Policy.KeepsAll && omitsAlpha && o.Alpha == "" && o.Background == nil {
 		notices.Add(notice.Hint.Of("option bands leaves out alpha, so transparent parts count as valid").
 			Use("keep-alpha", "{} keeps it"))
 	}
@@ -170,8 +181,10 @@ func (h *Header) withClasses(o Request) samples.Layout {
 		h.Notices.Add(notice.Of("the pixels stored as 1 became 0, because this file calls them black").
 			Advise("if it is a mask from tifffile, put invert first"))
 	}
-	keeps := o.Heeds() && o.Scale == nil && !o.SRGB && (o.Depth == samples.Keep || o.Depth == "" && o.Policy.Depth >= samples.KeepDepth)
-	if !keeps || len(h.Meta.Geo) == 0 || l.Bits >= 8 || l.Colours > 1 || l.Palette != nil || l.Alpha > 0 {
+	keepsDepth := o.Depth == samples.Keep || o.Depth == "" && o.Policy.Depth >= samples.KeepDepth
+	keeps := o.Heeds() && o.Scale == nil && !o.SRGB && keepsDepth
+	fewGreys := l.Bits < 8 && l.Colours <= 1 && l.Palette == nil && l.Alpha <= 0
+	if !keeps || len(h.Meta.Geo) == 0 || !fewGreys {
 		return l
 	}
 	switch white := 1<<l.Bits - 1; {

@@ -78,7 +78,8 @@ func (b *ChannelBands) forChannel(o source.Request) source.Request {
 	if o.Nodata != samples.File {
 		whole.Nodata = o.Nodata
 	}
-	if b.list != nil && b.list.Floats && (o.Policy.Depth == samples.StoredValue || o.ForStep().Policy.Use == samples.ToFloats && o.Depth != samples.Eight && o.Depth != samples.Sixteen) {
+	becomesFloat := o.ForStep().Policy.Use == samples.ToFloats && o.Depth != samples.Eight && o.Depth != samples.Sixteen
+	if b.list != nil && b.list.Floats && (o.Policy.Depth == samples.StoredValue || becomesFloat) {
 		whole.Depth = samples.Float // NaN displaces no valid sample
 	}
 	whole.Adapt = func(h *source.Header, o *source.Request) error {

@@ -103,7 +103,8 @@ func checkObject(name string) error {
 const lowerAndDigits = "abcdefghijklmnopqrstuvwxyz0123456789"
 
 func isContainer(name string) bool {
-	return name == "$root" || name == "$web" || name == "$logs" ||
+	reserved := name == "$root" || name == "$web" || name == "$logs"
+	return reserved ||
 		len(name) >= 3 && len(name) <= 63 && strings.Trim(name, lowerAndDigits+"-") == "" && !strings.Contains("-"+name+"-", "--")
 }
 

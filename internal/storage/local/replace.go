@@ -113,7 +113,8 @@ func (t *folderTarget) check() (full bool, err error) {
 	first, rooted := "", t.Files != ""
 	err = walk(place, func(entry string, e fs.DirEntry) error {
 		first, rooted = cmp.Or(first, entry), rooted || slices.Contains(t.Roots, entry)
-		if !e.IsDir() && !e.Type().IsRegular() || entry != "" && (!t.Owns(entry) || e.IsDir() && isMount(filepath.Join(place, entry))) {
+		special := !e.IsDir() && !e.Type().IsRegular()
+		if special || entry != "" && (!t.Owns(entry) || e.IsDir() && isMount(filepath.Join(place, entry))) {
 			return storage.Foreign(name, entry)
 		}
 		if t.Added != nil && !e.IsDir() {

@@ -161,10 +161,7 @@ func (c *Client) hurry(ctx context.Context, r *Request) (Answer, error) {
 func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error) {
 	var (
 		w                   = c.newWait()
-		spent               time.Duration
-		failures, stalls    int
-		excused             int           // of failures, since they were those of an outage
-		excusedTime         time.Duration // of spent
+		e                   effort
 		repeated, throttled bool
 		refused, resigned   bool
 	)
@@ -180,12 +177,11 @@ func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error)
 		if attempts > 1 {
 			c.retries.Add(1)
 		}
-		wanted, stall := r.Header.Get("Range"), min(p.Stall<<min(stalls, 8), max(p.Stall, p.Total/2))
+		wanted, stall := r.Header.Get("Range"), min(p.Stall<<min(e.stalls, 8), max(p.Stall, p.Total/2))
 		answer, err := c.attempt(ctx, r, url, header, stall)
 		answer.Repeated, answer.Throttled, answer.waited = repeated, throttled, w.waiting
 		throttled = throttled || answer.Status == http.StatusTooManyRequests
-		expired := answer.Status == http.StatusForbidden || answer.Code == "ExpiredToken"
-		refused = err == nil && expired && !resigned && !r.SignsOnce
+		refused = err == nil && answer.mayHaveExpired() && !resigned && !r.SignsOnce
 		if refused {
 			resigned = true
 			continue
@@ -202,35 +198,31 @@ func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error)
 		}
 		repeated = repeated || !f.unsent
 		if r.Header.Get("Range") != wanted {
-			spent, failures, stalls, resigned = 0, 0, 0, false
-			excused, excusedTime = 0, 0
+			e, resigned = effort{}, false
 		}
-		t := Trouble{
-			Name: r.Name, Cause: f.cause, Server: answer.server, Write: r.writes(),
-			Declined: r.Receive != nil && answer.Status >= 400, Hopeless: f.final || f.flaw,
-		}
-		failures++
+		t := f.trouble(r, answer)
+		e.failures++
 		if f.stalled {
-			spent, stalls, t.Stalled = spent+stall, stalls+1, stall
+			e.spent, e.stalls, t.Stalled = e.spent+stall, e.stalls+1, stall
 		}
-		unknown := f.unsent && c.standing(answer.server) == stranger && (failures >= strangerAttempts || stalls >= strangerStalls)
-		pause := p.pause(failures, answer.Header.Get("Retry-After"))
-		spent += pause
-		over := f.final || unknown || failures-excused >= p.Attempts || spent-excusedTime > p.Total || spent > p.Outage
-		if w.waiter != nil && (over || spent > quietTime) {
-			ctx, t.Lasted = w.join(ctx), spent-pause
+		unknown := f.unsent && c.standing(answer.server) == stranger && e.isEnoughForStranger()
+		pause := p.pause(e.failures, answer.Header.Get("Retry-After"))
+		e.spent += pause
+		over := f.final || unknown || e.exceeds(p)
+		if w.waiter != nil && (over || e.spent > quietTime) {
+			ctx, t.Lasted = w.join(ctx), e.spent-pause
 			waits, err := w.judge(ctx, t)
 			if err != nil {
 				return answer, err
 			}
 			if waits {
-				over, excused, excusedTime = false, failures, spent
+				over, e.excused, e.excusedTime = false, e.failures, e.spent
 			}
 		}
 		if over {
 			return answer, &Error{Name: r.Name, Host: c.Host, Method: r.Method, Attempts: attempts, Status: answer.Status, Cause: f.cause, Advice: f.advice}
 		}
-		if spent > quietTime && w.waiter == nil {
+		if e.spent > quietTime && w.waiter == nil {
 			c.Warn("%s: %s; trying again", r.Name, f.cause)
 		}
 		select {
@@ -238,6 +230,35 @@ func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error)
 		case <-ctx.Done():
 			return answer, context.Cause(ctx)
 		}
+	}
+}
+
+// effort counts the failed attempts of a request since it last made progress.
+type effort struct {
+	spent            time.Duration // in pauses and stalls
+	failures, stalls int
+	excused          int           // of failures, since they were those of an outage
+	excusedTime      time.Duration // of spent
+}
+
+func (e effort) exceeds(p Patience) bool {
+	return e.failures-e.excused >= p.Attempts || e.spent-e.excusedTime > p.Total || e.spent > p.Outage
+}
+
+func (e effort) isEnoughForStranger() bool {
+	return e.failures >= strangerAttempts || e.stalls >= strangerStalls
+}
+
+// mayHaveExpired reports whether the request may succeed with a new signature.
+func (a Answer) mayHaveExpired() bool {
+	return a.Status == http.StatusForbidden || a.Code == "ExpiredToken"
+}
+
+// trouble describes a failed attempt for a Waiter.
+func (f *failure) trouble(r *Request, answer Answer) Trouble {
+	return Trouble{
+		Name: r.Name, Cause: f.cause, Server: answer.server, Write: r.writes(),
+		Declined: r.Receive != nil && answer.Status >= 400, Hopeless: f.final || f.flaw,
 	}
 }
 

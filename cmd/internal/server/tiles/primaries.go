@@ -17,9 +17,10 @@ import (
 func (v *view) inPrimaries(p *Picture, pl *plane, bands []metadata.Channel, l *Look) (err error) {
 	rgb := !p.Paged && metadata.AreRGB(pl.channels) && (len(pl.channels) == 3 || len(pl.channels) == 4 && pl.samples.Alpha)
 	coloured := slices.ContainsFunc(bands, func(c metadata.Channel) bool { return len(primaries(c)) > 0 })
+	hasOwnColours := coloured && len(bands) > 1 && !metadata.AreRGB(bands)
 	switch {
 	case len(l.Bands) > 0:
-	case p.Paged || coloured && len(bands) > 1 && !metadata.AreRGB(bands) && (p.Pages == 1 || p.Places != nil):
+	case p.Paged || hasOwnColours && (p.Pages == 1 || p.Places != nil):
 		l.Bands = byColour(bands)
 	case len(bands) < 3:
 		l.Bands = []int{1}

@@ -103,7 +103,8 @@ func (l *login) locate(s settings) error {
 		return nil
 	}
 	u, err := url.Parse(s.endpoint)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.ContainsAny(s.endpoint, "?#") {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
+	if !isHTTP || u.User != nil || strings.ContainsAny(s.endpoint, "?#") {
 		return fmt.Errorf("%s: the endpoint must be an http:// or https:// URL without a query or password", cmp.Or(s.from, "AZURE_STORAGE_SERVICE_ENDPOINT"))
 	}
 	l.endpoint = strings.TrimRight(u.String(), "/")

@@ -135,7 +135,8 @@ func (s *service) begin(ctx context.Context, name, mediaType string) (string, er
 	_, tried := s.demanded.Load(origin)
 	id, denial := s.beginWith(ctx, name, mediaType, s.encryptionOf(name))
 	r, refused := errors.AsType[*refusal](denial)
-	if !refused || !errors.Is(r, fs.ErrPermission) || r.kms != "" || tried || s.keys == nil || s.encryption.kind != "" {
+	deniedByS3 := refused && errors.Is(r, fs.ErrPermission) && r.kms == ""
+	if !deniedByS3 || tried || s.keys == nil || s.encryption.kind != "" {
 		return id, denial
 	}
 	usual := s.defaultEncryption(ctx, name)

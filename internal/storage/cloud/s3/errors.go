@@ -47,6 +47,10 @@ func (r *refusal) isDenied() bool {
 	return r.is("AccessDenied", "AllAccessDisabled") || r.code == "" && r.status == http.StatusForbidden
 }
 
+func (r *refusal) isMissing() bool {
+	return r.is("NoSuchKey") || r.code == "" && r.status == http.StatusNotFound && r.action == "GetObject"
+}
+
 // Explain implements remote.Service.
 func (s *service) Explain(n remote.Need, status int, code string) error {
 	r := refusal{name: n.Name, action: "GetObject", status: status, code: code}
@@ -64,10 +68,6 @@ func (s *service) explain(ctx context.Context, r refusal) error {
 		r.code = ""
 	}
 	is, misdirected, denied := r.is, r.isMisdirected(), r.isDenied()
-	say := func(format string, a ...any) error {
-		r.text = fmt.Sprintf(format+" (%s)", append(a, strings.TrimSpace(fmt.Sprint("status ", r.status, " ", r.code)))...)
-		return &r
-	}
 	bucket, _ := storage.Split(r.name)
 
 	// The code for a signed address is the same for several causes.
@@ -81,56 +81,64 @@ func (s *service) explain(ctx context.Context, r refusal) error {
 
 	switch {
 	case is("NoSuchBucket"):
-		return say("%s has no bucket %q; check the name and the endpoint, or create the bucket", s.host(), bucket)
+		return r.say("%s has no bucket %q; check the name and the endpoint, or create the bucket", s.host(), bucket)
 	case is("InvalidBucketName"):
-		return say("invalid bucket name %q; use 3 to 63 lower-case letters, digits, dots and hyphens", bucket)
+		return r.say("invalid bucket name %q; use 3 to 63 lower-case letters, digits, dots and hyphens", bucket)
 	case is("NoSuchUpload"):
 		r.kind = []error{fs.ErrNotExist, storage.ErrPartsLost}
-		return say("%v", storage.ErrPartsLost)
+		return r.say("%v", storage.ErrPartsLost)
 	case is("InvalidPart"):
 		r.kind = []error{storage.ErrPartsLost}
-		return say("%v", storage.ErrPartsLost)
-	case is("NoSuchKey") || r.code == "" && r.status == http.StatusNotFound && r.action == "GetObject":
+		return r.say("%v", storage.ErrPartsLost)
+	case r.isMissing():
 		return &fs.PathError{Op: "open", Path: r.name, Err: fs.ErrNotExist}
 	case misdirected && isWord(region) && region != s.region:
-		return say("the bucket is in the region %s, which %s does not serve; check the endpoint", region, s.host())
+		return r.say("the bucket is in the region %s, which %s does not serve; check the endpoint", region, s.host())
 	case misdirected:
-		return say("%s does not serve the bucket for the region %s; check AWS_REGION, the endpoint and the key's ID", s.host(), cmp.Or(s.region, defaultRegion))
+		return r.say("%s does not serve the bucket for the region %s; check AWS_REGION, the endpoint and the key's ID", s.host(), cmp.Or(s.region, defaultRegion))
 	case is("RequestTimeTooSkewed") || denied && facts.skew.Abs() > maxSkew:
-		return say("this machine's clock differs from that of %s by more than %.0f minutes; set the clock", s.host(), maxSkew.Minutes())
+		return r.say("this machine's clock differs from that of %s by more than %.0f minutes; set the clock", s.host(), maxSkew.Minutes())
 	case r.kms != "":
 		r.kind = []error{fs.ErrPermission}
-		return say("the credentials lack the right %s on the KMS key of the object or bucket; grant it, or use others", r.kms)
+		return r.say("the credentials lack the right %s on the KMS key of the object or bucket; grant it, or use others", r.kms)
 	case strings.HasPrefix(r.code, "KMS."):
-		return say("the KMS key of the object or bucket is unusable; check the key, and %s", keyVariable)
-	case s.keys == nil && denied:
-		r.kind = []error{fs.ErrPermission}
-		if r.action == "GetObject" {
-			return say("the object is missing or not public; check the name, or use credentials")
-		}
-		return say("s3:%s is denied to anonymous users; use credentials", r.action)
+		return r.say("the KMS key of the object or bucket is unusable; check the key, and %s", keyVariable)
 	case s.keys != nil && is("InvalidAccessKeyId"):
-		return say("%s does not know the key's ID; check %s, and the endpoint", s.host(), s.keys.source)
+		return r.say("%s does not know the key's ID; check %s, and the endpoint", s.host(), s.keys.source)
 	case s.keys != nil && is("SignatureDoesNotMatch"):
-		return say("the secret key is wrong; check %s", s.keys.source)
+		return r.say("the secret key is wrong; check %s", s.keys.source)
 	case s.keys != nil && is("ExpiredToken", "InvalidToken", "InvalidTokenId", "TokenRefreshRequired"):
-		return say("the session token from %s is wrong or has expired; renew the credentials", cmp.Or(tokenVariables[s.keys.source], s.keys.source))
-	case denied && r.action == "GetObject":
-		r.kind = []error{fs.ErrPermission}
-		return say("the credentials lack the right s3:GetObject, or the object is missing and they lack s3:ListBucket; check the name and the rights")
-	case denied && r.action == "PutObject":
-		r.kind = []error{fs.ErrPermission}
-		return say("the credentials lack the right s3:PutObject or, with SSE-KMS, kms:GenerateDataKey and kms:Decrypt; grant them, or if the bucket demands a certain key, set %s", keyVariable)
-	case denied && r.action == "ListMultipartUploadParts":
-		r.kind = []error{fs.ErrPermission}
-		return say("the credentials lack the right s3:%s or, with SSE-KMS, kms:Decrypt; grant them, or use others", r.action)
+		return r.say("the session token from %s is wrong or has expired; renew the credentials", cmp.Or(tokenVariables[s.keys.source], s.keys.source))
 	case denied:
-		r.kind = []error{fs.ErrPermission}
-		return say("the credentials lack the right s3:%s; grant it, or use others", r.action)
+		return r.explainDenial(s.keys == nil)
 	case is("InvalidObjectState"):
-		return say("the object is archived; restore it first")
+		return r.say("the object is archived; restore it first")
 	case is("XMinioInvalidObjectName", "XMinioInvalidResourceName", "KeyTooLongError"):
-		return say(`%s does not take this key; avoid "//", folders named "." or "..", and long names`, s.host())
+		return r.say(`%s does not take this key; avoid "//", folders named "." or "..", and long names`, s.host())
 	}
-	return say("%s refused s3:%s", s.host(), r.action)
+	return r.say("%s refused s3:%s", s.host(), r.action)
+}
+
+// explainDenial says which right is missing.
+func (r *refusal) explainDenial(anonymous bool) error {
+	r.kind = []error{fs.ErrPermission}
+	switch {
+	case anonymous && r.action == "GetObject":
+		return r.say("the object is missing or not public; check the name, or use credentials")
+	case anonymous:
+		return r.say("s3:%s is denied to anonymous users; use credentials", r.action)
+	case r.action == "GetObject":
+		return r.say("the credentials lack the right s3:GetObject, or the object is missing and they lack s3:ListBucket; check the name and the rights")
+	case r.action == "PutObject":
+		return r.say("the credentials lack the right s3:PutObject or, with SSE-KMS, kms:GenerateDataKey and kms:Decrypt; grant them, or if the bucket demands a certain key, set %s", keyVariable)
+	case r.action == "ListMultipartUploadParts":
+		return r.say("the credentials lack the right s3:%s or, with SSE-KMS, kms:Decrypt; grant them, or use others", r.action)
+	}
+	return r.say("the credentials lack the right s3:%s; grant it, or use others", r.action)
+}
+
+// say sets the text of r, adds the status and the code to it, and returns r.
+func (r *refusal) say(format string, a ...any) error {
+	r.text = fmt.Sprintf(format+" (%s)", append(a, strings.TrimSpace(fmt.Sprint("status ", r.status, " ", r.code)))...)
+	return r
 }

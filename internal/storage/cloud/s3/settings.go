@@ -88,7 +88,8 @@ func readSettings(getenv environment, p profile) (settings, error) {
 	// Amazon's global endpoint only redirects to those of the regions.
 	if endpoint = strings.TrimRight(endpoint, "/"); endpoint != "" && endpoint != "https://s3.amazonaws.com" {
 		u, err := url.Parse(endpoint)
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || strings.ContainsAny(endpoint, "?#") {
+		isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != ""
+		if !isHTTP || u.User != nil || strings.ContainsAny(endpoint, "?#") {
 			// The value may contain a secret.
 			return s, errors.New(source + " is not an endpoint; write it like https://HOST:PORT, without a password or query")
 		}

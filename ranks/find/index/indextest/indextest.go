@@ -3,6 +3,7 @@ package indextest
 
 import (
 	"crypto/sha256"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,7 +13,6 @@ import (
 	"halorun/internal/storage/local"
 	"halorun/kernels/features"
 	"halorun/ranks/find/index"
-	"halorun/ranks/folder"
 )
 
 // Describe returns the features that the picture at path has as a query.
@@ -53,14 +53,17 @@ func WriteWith(t testing.TB, dir, path string, samples index.Samples) {
 	dir, err := filepath.Abs(dir)
 	check(err)
 	content := index.Content{Folder: dir, Samples: samples}
-	_, err = folder.Search{}.Walk(t.Context(), dir, "", func(path, _ string) error {
+	err = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() || raster.ByExtension(path).Name == "" {
+			return err
+		}
 		described := Reduce(t, path, samples).Features()
 		hash := sha256.Sum256(described.Encode())
 		content.Pictures = append(content.Pictures, index.Picture{
 			Path: path, Hash: hash[:], Features: func() (*features.Features, error) { return described, nil },
 		})
 		return nil
-	}, func(_ string, err error) error { return err })
+	})
 	check(err)
 	f, err := os.Create(path + ".tmp")
 	check(err)

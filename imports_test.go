@@ -12,11 +12,11 @@ import (
 // folder here that contains it.
 var rooms = []string{
 	"cmd", "cmd/internal/server", "bench",
-	"launcher/job", "launcher/member", "launcher/observe", "launcher",
+	"launcher/job", "launcher/job/listing", "launcher/member", "launcher/observe", "launcher",
 	"ranks/find", "ranks/folder", "ranks", "ranks/sink", "ranks/checkpoint", "ranks/group", "ranks/meter", "ranks/plan",
 	"internal/recipe/compute", "internal/recipe", "internal/raster", "internal/raster/mosaic", "internal/raster/python", "internal/raster/polygons", "internal/raster/view",
 	"internal/raster/source", "internal/raster/chunkrows", "internal/raster/resample", "internal/worker", "internal/storage",
-	"kernels", "internal/codec", "kernels/dtype", "kernels/simd",
+	"kernels", "kernels/internal", "internal/codec", "kernels/dtype", "kernels/simd",
 	"comm", "hostfiles",
 }
 
@@ -37,7 +37,7 @@ var rules = []struct {
 	except []string
 }{
 	{"only commands measure", []string{"cmd/internal/server"}, []string{"bench"}, nil},
-	{"a job serves no HTTP", []string{"launcher/job"}, []string{"net/http"}, nil},
+	{"a job serves no HTTP", []string{"launcher/job", "launcher/job/listing"}, []string{"net/http"}, nil},
 	{"processes know no pixels", []string{"launcher/observe", "launcher"}, pixels, []string{"ranks/checkpoint/mirror"}},
 	{"only commands have credentials", rooms[3:], []string{"internal/storage/cloud"}, nil},
 	{"plans are pure", []string{"ranks/plan"}, []string{"comm", "context", "golang.org/x/sync", "internal/storage", "io", "net", "os", "sync"}, nil},
@@ -47,8 +47,9 @@ var rules = []struct {
 	{"views know no formats", []string{"internal/raster/view"}, []string{"internal/codec"},
 		[]string{"internal/codec/icc", "internal/codec/metadata", "internal/codec/samples"}},
 	{"stores know neither pixels nor ranks", []string{"internal/storage"}, append(pixels, "comm", "hostfiles"), nil},
-	{"operations and codecs know no network", []string{"kernels", "internal/codec"}, []string{"comm", "hostfiles", "net"}, []string{"net/url"}},
-	{"overlay is the only use of codecs in operations", []string{"kernels"}, []string{"internal/codec"},
+	{"operations and codecs know no network", []string{"kernels", "kernels/internal", "internal/codec"},
+		[]string{"comm", "hostfiles", "net"}, []string{"net/url"}},
+	{"overlay is the only use of codecs in operations", []string{"kernels", "kernels/internal"}, []string{"internal/codec"},
 		[]string{"internal/codec/alpha", "internal/codec/icc", "internal/codec/jpeg", "internal/codec/png"}},
 	{"messages know no hostfiles", []string{"comm"}, []string{"hostfiles"}, nil},
 }

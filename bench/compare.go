@@ -8,7 +8,7 @@ import (
 	"halorun/internal/storage/local"
 )
 
-// Difference describes how the pixels of two pictures differ.
+// Difference describes how the pixels of two images differ.
 type Difference struct {
 	Identical bool    `json:"identical"`
 	Why       string  `json:"why,omitempty"` // reason why the pixels cannot be compared
@@ -29,15 +29,15 @@ func (d Difference) String() string {
 	return fmt.Sprintf("%.2f %% differ, by up to %d, %.2f on average", 100*d.Fraction, d.Max, d.Mean)
 }
 
-// compare compares two picture files, block by block. A grey picture equals one with three equal
+// compare compares two image files, block by block. A grey image equals one with three equal
 // channels.
 func compare(a, b string) (Difference, error) {
-	ra, err := openPicture(a)
+	ra, err := openImage(a)
 	if err != nil {
 		return Difference{}, err
 	}
 	defer ra.Close()
-	rb, err := openPicture(b)
+	rb, err := openImage(b)
 	if err != nil {
 		return Difference{}, err
 	}
@@ -89,9 +89,9 @@ func compareRow(a, b []byte, width, channelsA, channelsB int) (differ, sum, most
 	return differ, sum, most
 }
 
-// openPicture opens a picture file. Memory for decoding is not limited, since nothing is measured
+// openImage opens an image file. Memory for decoding is not limited, since nothing is measured
 // at that time.
-func openPicture(name string) (*raster.Reader, error) {
+func openImage(name string) (*raster.Reader, error) {
 	f, err := local.Open(context.Background(), name)
 	if err != nil {
 		return nil, &raster.InputError{Name: name, Err: err}

@@ -257,7 +257,7 @@ func FuzzFigures(f *testing.F) {
 
 // ReadFigures reads the output of bench kernels, with or without the single runs.
 func TestKernelsAreFigures(t *testing.T) {
-	picture, err := Photo(64, 32)
+	image, err := Photo(64, 32)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -265,7 +265,7 @@ func TestKernelsAreFigures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ks, err := Kernels(subjects[:2], picture, dtype.Uint8, 3, 1, 5)
+	ks, err := Kernels(subjects[:2], image, dtype.Uint8, 3, 1, 5)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,14 +9,14 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Kernel is the speed of a chain of operations on a picture in memory.
+// Kernel is the speed of a chain of operations on an image in memory.
 type Kernel struct {
 	Op         string  `json:"op"` // operations, separated by spaces
 	Width      int     `json:"width"`
 	Height     int     `json:"height"`
 	Threads    int     `json:"threads"`
 	MedianMS   float64 `json:"median_ms"`
-	MPixelPerS float64 `json:"mpixel_per_s"` // of the picture, at the median
+	MPixelPerS float64 `json:"mpixel_per_s"` // of the image, at the median
 	Path       string  `json:"path"`         // instruction set
 
 	Type dtype.Type `json:"type,omitempty"` // of the samples, unless they have 8 bits
@@ -32,7 +32,7 @@ type Subject struct {
 	Chain kernels.Chain
 }
 
-// Kernels measures chains on the picture src, whose pixels have a number of bands of type t. Each result
+// Kernels measures chains on the image src, whose pixels have a number of bands of type t. Each result
 // is the median of a number of runs after a warm-up. A run computes tile by tile, as a rank does, into
 // memory that is allocated before.
 func Kernels(subjects []Subject, src [][]byte, t dtype.Type, bands, threads, runs int) ([]Kernel, error) {
@@ -78,11 +78,11 @@ func processorMS() float64 {
 	return float64(t.Nano()) / 1e6
 }
 
-// Deepened returns an 8-bit picture with samples of type t. They span the range of an integer, or 0 to 1.
+// Deepened returns an 8-bit image with samples of type t. They span the range of an integer, or 0 to 1.
 // Their lower bits are noise, as from a sensor: some operations are faster with only 256 levels.
-func Deepened(picture [][]byte, t dtype.Type) ([][]byte, error) {
+func Deepened(image [][]byte, t dtype.Type) ([][]byte, error) {
 	if t == dtype.Uint8 {
-		return picture, nil
+		return image, nil
 	}
 	gain, offset := 1.0, 0.0
 	if t.IsFloat() {
@@ -90,12 +90,12 @@ func Deepened(picture [][]byte, t dtype.Type) ([][]byte, error) {
 	} else {
 		offset, _ = t.Range()
 	}
-	deep, _, err := rows(len(picture[0])*t.Bytes(), len(picture))
+	deep, _, err := rows(len(image[0])*t.Bytes(), len(image))
 	if err != nil {
 		return nil, err
 	}
-	words, noise := make([]byte, 2*len(picture[0])), uint32(1)
-	for y, row := range picture {
+	words, noise := make([]byte, 2*len(image[0])), uint32(1)
+	for y, row := range image {
 		for i, v := range row {
 			noise = noise*1664525 + 1013904223
 			words[2*i], words[2*i+1] = byte(noise>>24), v
@@ -109,7 +109,7 @@ func Deepened(picture [][]byte, t dtype.Type) ([][]byte, error) {
 func Operations() (subjects []Subject, err error) {
 	for _, d := range kernels.Definitions() {
 		if d.Content {
-			continue // it only measures the picture and then crops
+			continue // it only measures the image and then crops
 		}
 		chain, err := kernels.Parse([]string{d.Call()})
 		if err != nil {

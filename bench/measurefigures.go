@@ -19,7 +19,7 @@ import (
 type FiguresConfig struct {
 	Rounds int
 	Ranks  int // ranks of whole jobs
-	// size of the picture for operations; whole jobs use three times as many pixels
+	// size of the image for operations; whole jobs use three times as many pixels
 	Width, Height int
 	Timeout       time.Duration
 	Dir           string // folder for the files of whole jobs; "" for $TMPDIR
@@ -43,7 +43,7 @@ var figureJobs = [...][3]string{
 func MeasureFigures(ctx context.Context, c FiguresConfig) (*Figures, error) {
 	machine := ThisMachine()
 	f := &Figures{Schema: FiguresSchema, Date: time.Now().Format(time.RFC3339), Version: c.Version, Machine: &machine}
-	picture, err := Photo(c.Width, c.Height)
+	image, err := Photo(c.Width, c.Height)
 	if err != nil {
 		return nil, err
 	}
@@ -62,14 +62,14 @@ func MeasureFigures(ctx context.Context, c FiguresConfig) (*Figures, error) {
 	}
 	defer os.RemoveAll(dir)
 	jobs := &jobFigures{FiguresConfig: c, dir: dir, figures: f}
-	if err := jobs.pictures(ctx); err != nil {
+	if err := jobs.images(ctx); err != nil {
 		return nil, err
 	}
 	for round := range c.Rounds + 1 { // the first round is a warm-up
 		if c.Progress != nil {
 			c.Progress(fmt.Sprintf("round %d of %d", round, c.Rounds))
 		}
-		sticks, err := f.operations(ctx, c, subjects, picture, round > 0)
+		sticks, err := f.operations(ctx, c, subjects, image, round > 0)
 		if err != nil {
 			return nil, err
 		}
@@ -86,7 +86,7 @@ func MeasureFigures(ctx context.Context, c FiguresConfig) (*Figures, error) {
 
 // operations measures each operation once. It returns the times of the yardstick, measured in
 // between.
-func (f *Figures) operations(ctx context.Context, c FiguresConfig, subjects []Subject, picture [][]byte, keep bool) (sticks []float64, err error) {
+func (f *Figures) operations(ctx context.Context, c FiguresConfig, subjects []Subject, image [][]byte, keep bool) (sticks []float64, err error) {
 	for i, s := range subjects {
 		if i%8 == 0 {
 			sticks = append(sticks, yardstick(f.Machine.Cores))
@@ -99,7 +99,7 @@ func (f *Figures) operations(ctx context.Context, c FiguresConfig, subjects []Su
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		k, err := Kernels([]Subject{s}, picture, dtype.Uint8, 3, 1, 3)
+		k, err := Kernels([]Subject{s}, image, dtype.Uint8, 3, 1, 3)
 		if err != nil {
 			return nil, err
 		}
@@ -129,8 +129,8 @@ type jobFigures struct {
 	figures *Figures
 }
 
-// pictures creates the inputs.
-func (j *jobFigures) pictures(ctx context.Context) error {
+// images creates the inputs.
+func (j *jobFigures) images(ctx context.Context) error {
 	ppm, size := filepath.Join(j.dir, "in.ppm"), Size{2 * j.Width, 3 * j.Height / 2}
 	if err := size.Outline(ppm); err != nil {
 		return err

@@ -7,7 +7,7 @@ import (
 )
 
 // rows returns n adjacent rows in memory of their own, in huge pages if the system has them, as
-// OpenCV allocates pictures. All pages are touched, since the first access to a page takes longer
+// OpenCV allocates images. All pages are touched, since the first access to a page takes longer
 // than many operations.
 func rows(rowBytes, n int) (rs [][]byte, free func(), err error) {
 	all, err := unix.Mmap(-1, 0, rowBytes*n, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)

@@ -172,15 +172,15 @@ func (r *peersRun) input(ctx context.Context, chain kernels.Chain) error {
 	case !st.Mode().IsRegular():
 		return &raster.InputError{Name: r.Input, Err: errors.New("not a regular file; the programs read INPUT several times")}
 	}
-	picture, err := openPicture(path)
+	image, err := openImage(path)
 	if err != nil {
 		if e := new(raster.InputError); errors.As(err, &e) {
 			e.Name = r.Input
 		}
 		return err
 	}
-	info := picture.Info()
-	picture.Close()
+	info := image.Info()
+	image.Close()
 	if !slices.Contains([]string{"png", "jpeg", "tiff", "pnm"}, info.Format) {
 		return &raster.InputError{Name: r.Input, Err: fmt.Errorf("unsupported format (%s); all programs read PNG, JPEG, TIFF and PNM", info.Format)}
 	}

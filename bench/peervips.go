@@ -206,7 +206,7 @@ func inverse(p kernels.Placement) kernels.Placement {
 	}
 }
 
-// pipeline returns the command that runs all steps in one process, which keeps no picture between
+// pipeline returns the command that runs all steps in one process, which keeps no image between
 // them.
 func (v vipsSteps) pipeline(j *peerJob, python, output string) plan {
 	p := v.common(j)
@@ -221,7 +221,7 @@ func (v vipsSteps) pipeline(j *peerJob, python, output string) plan {
 	return p
 }
 
-// processes returns a command of the program vips for each step. Pictures between them are in vips'
+// processes returns a command of the program vips for each step. Images between them are in vips'
 // own format.
 func (v vipsSteps) processes(j *peerJob, output string) plan {
 	p := v.common(j)

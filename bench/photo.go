@@ -7,21 +7,21 @@ import (
 	"math"
 )
 
-// Photo paints a picture that resembles a photograph for the operations: gradients, objects with
-// edges, and noise. Pictures of the same size are identical.
+// Photo paints an image that resembles a photograph for the operations: gradients, objects with
+// edges, and noise. Images of the same size are identical.
 func Photo(width, height int) ([][]byte, error) {
-	picture, _, err := rows(3*width, height)
+	image, _, err := rows(3*width, height)
 	if err != nil {
 		return nil, err
 	}
 	p := newPainter(width)
-	for y, row := range picture {
+	for y, row := range image {
 		p.row(y, row)
 	}
-	return picture, nil
+	return image, nil
 }
 
-// painter paints the rows of Photo's pictures, in any order. It is safe for concurrent use.
+// painter paints the rows of Photo's images, in any order. It is safe for concurrent use.
 type painter struct {
 	width int
 	wave  []int
@@ -59,7 +59,7 @@ func (p *painter) part(left, y int, row []byte) {
 	}
 }
 
-// The noise is a single sequence of a linear congruential generator through the whole picture.
+// The noise is a single sequence of a linear congruential generator through the whole image.
 const noiseFactor, noiseStep = 1664525, 1013904223
 
 // noiseAfter returns the generator's state after n steps from 1, in about log n operations: two
@@ -76,20 +76,20 @@ func noiseAfter(n uint64) uint32 {
 	return state
 }
 
-// WritePPM writes a picture of three channels.
-func WritePPM(w io.Writer, picture [][]byte) error {
+// WritePPM writes an image of three channels.
+func WritePPM(w io.Writer, image [][]byte) error {
 	b := bufio.NewWriter(w)
-	fmt.Fprintf(b, "P6\n%d %d\n255\n", len(picture[0])/3, len(picture))
-	for _, row := range picture {
+	fmt.Fprintf(b, "P6\n%d %d\n255\n", len(image[0])/3, len(image))
+	for _, row := range image {
 		_, _ = b.Write(row) // Flush returns the error
 	}
 	return b.Flush()
 }
 
-// Gray returns the green samples of a picture of interleaved RGB.
-func Gray(picture [][]byte) [][]byte {
-	gray := make([][]byte, len(picture))
-	for y, row := range picture {
+// Gray returns the green samples of an image of interleaved RGB.
+func Gray(image [][]byte) [][]byte {
+	gray := make([][]byte, len(image))
+	for y, row := range image {
 		gray[y] = make([]byte, len(row)/3)
 		for x := range gray[y] {
 			gray[y][x] = row[3*x+1]

@@ -3,7 +3,7 @@ package bench
 import "testing"
 
 // The noise after n steps equals that of n single steps, and rows painted alone equal those of a
-// whole picture.
+// whole image.
 func TestNoise(t *testing.T) {
 	state := uint32(1)
 	for n := range uint64(2000) {
@@ -12,14 +12,14 @@ func TestNoise(t *testing.T) {
 		}
 		state = state*noiseFactor + noiseStep
 	}
-	picture, err := Photo(67, 41)
+	image, err := Photo(67, 41)
 	if err != nil {
 		t.Fatal(err)
 	}
 	p, row := newPainter(67), make([]byte, 3*67)
 	for y := 40; y >= 0; y-- {
 		p.row(y, row)
-		if string(row) != string(picture[y]) {
+		if string(row) != string(image[y]) {
 			t.Fatalf("row %d alone is another", y)
 		}
 	}

@@ -18,10 +18,10 @@ const (
 	maxSyntheticPixels = 1 << 36 // default limit of 'halorun run'
 )
 
-// Size is the size of a painted picture.
+// Size is the size of a painted image.
 type Size struct{ Width, Height int }
 
-// ParseSynthetic parses an INPUT such as synthetic:40000x30000, a painted picture of that size. ok
+// ParseSynthetic parses an INPUT such as synthetic:40000x30000, a painted image of that size. ok
 // is false if s names a file.
 func ParseSynthetic(s string) (size Size, ok bool, err error) {
 	text, ok := strings.CutPrefix(s, "synthetic:")
@@ -65,7 +65,7 @@ func (s Size) Outline(name string) error {
 // paintBytes is the approximate size of a painted block.
 const paintBytes = 4 << 20
 
-// Paint paints the picture into a file made by Outline, several blocks at a time.
+// Paint paints the image into a file made by Outline, several blocks at a time.
 func (s Size) Paint(ctx context.Context, name string) error {
 	f, err := os.OpenFile(name, os.O_WRONLY, 0)
 	if err != nil {
@@ -100,7 +100,7 @@ func (s Size) Paint(ctx context.Context, name string) error {
 	return context.Cause(ctx)
 }
 
-// synthetic paints the picture and passes it to write, in blocks of adjacent rows.
+// synthetic paints the image and passes it to write, in blocks of adjacent rows.
 func synthetic(ctx context.Context, size Size, write func(y int, rows [][]byte) error) error {
 	rows := rowBlock(3*size.Width, size.Height)
 	p := newPainter(size.Width)

@@ -28,17 +28,17 @@ func TestParseSynthetic(t *testing.T) {
 	}
 }
 
-// The painted file and the blocks of rows equal the picture in memory, also if a block is a single
+// The painted file and the blocks of rows equal the image in memory, also if a block is a single
 // row and if the last block is incomplete.
 func TestPaint(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "p.ppm")
 	for _, size := range []Size{{1, 1}, {1, 700}, {641, 37}, {601, 1201}, {3, 2000}, {400001, 5}} {
-		picture, err := Photo(size.Width, size.Height)
+		image, err := Photo(size.Width, size.Height)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var want bytes.Buffer
-		if err := WritePPM(&want, picture); err != nil {
+		if err := WritePPM(&want, image); err != nil {
 			t.Fatal(err)
 		}
 		if err := errors.Join(size.Outline(name), size.Paint(t.Context(), name)); err != nil {

@@ -19,7 +19,7 @@ const (
 	tilesAtOnce = 64
 )
 
-// PaintTiled paints the picture as slide scanners store theirs: a BigTIFF of JPEG tiles.
+// PaintTiled paints the image as slide scanners store theirs: a BigTIFF of JPEG tiles.
 func (s Size) PaintTiled(ctx context.Context, name string) (err error) {
 	encoder, err := jpeg.NewEncoder(jpeg.Options{Width: tileSide, Height: tileSide, Channels: 3, Quality: tileQuality})
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"halorun/internal/storage/local"
 )
 
-// A tiled picture is the plain one, except for the noise that JPEG removes.
+// A tiled image is the plain one, except for the noise that JPEG removes.
 func TestPaintTiled(t *testing.T) {
 	for _, s := range []Size{{1, 1}, {600, 300}, {tileSide*tilesAtOnce + 1, 3}} {
 		must := func(err error) {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Rect is a rectangle of a picture: rows Y0 to Y1−1, and bytes X0 to X1−1 of each row.
+// Rect is a rectangle of an image: rows Y0 to Y1−1, and bytes X0 to X1−1 of each row.
 type Rect struct{ Y0, Y1, X0, X1 int64 }
 
 func (r Rect) String() string {

@@ -14,10 +14,10 @@ import (
 	"halorun/internal/testutil/testfacts"
 )
 
-// value returns the byte at a position of the test picture.
+// value returns the byte at a position of the test image.
 func value(y, x int64) byte { return byte(y*31 + x*7 + y*x) }
 
-// rowsOf allocates the rows of r. If filled is set, they contain the test picture.
+// rowsOf allocates the rows of r. If filled is set, they contain the test image.
 func rowsOf(r comm.Rect, filled bool) [][]byte {
 	width := r.X1 - r.X0
 	all := make([]byte, (r.Y1-r.Y0)*width)

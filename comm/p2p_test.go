@@ -159,25 +159,25 @@ func TestLeadsLeaveRoom(t *testing.T) {
 
 func TestTruncation(t *testing.T) {
 	for _, eager := range []int{0, -1, 1000} { // the last sends leads
-		for _, c := range []struct{ size, room int }{{1, 0}, {100, 99}, {5000, 1}, {200_000, 0}, {200_000, 100_001}} {
+		for _, c := range []struct{ size, capacity int }{{1, 0}, {100, 99}, {5000, 1}, {200_000, 0}, {200_000, 100_001}} {
 			o := commtest.Options{Config: func(cfg *comm.Config) { cfg.EagerLimit = eager }}
 			commtest.Run(t, 2, o, func(ctx context.Context, w *comm.World) error {
 				msg := pattern(0, 0, c.size)
 				if w.Rank() == 0 {
 					return errors.Join(w.Send(ctx, 1, 5, msg), w.Send(ctx, 1, 5, msg), w.Send(ctx, 1, 5, msg[:1]))
 				}
-				buf := make([]byte, c.room)
+				buf := make([]byte, c.capacity)
 				n, err := w.Recv(ctx, 0, 5, buf)
 				var short *comm.TruncatedError
-				if !errors.As(err, &short) || short.Size != int64(c.size) || short.Room != int64(c.room) || n != c.room {
+				if !errors.As(err, &short) || short.Size != int64(c.size) || short.Room != int64(c.capacity) || n != c.capacity {
 					return fmt.Errorf("%d bytes, error %v", n, err)
 				}
-				if err := same("what fits", buf, msg[:c.room]); err != nil {
+				if err := same("what fits", buf, msg[:c.capacity]); err != nil {
 					return err
 				}
 				short = nil
-				b, err := w.RecvBytes(ctx, 0, 5, c.room)
-				if !errors.As(err, &short) || b != nil || short.Room != int64(c.room) {
+				b, err := w.RecvBytes(ctx, 0, 5, c.capacity)
+				if !errors.As(err, &short) || b != nil || short.Room != int64(c.capacity) {
 					return fmt.Errorf("%d bytes, error %v", len(b), err)
 				}
 				b, err = w.RecvBytes(ctx, 0, 5, 1)

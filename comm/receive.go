@@ -8,11 +8,11 @@ import (
 
 // receive is a pending Recv.
 type receive struct {
-	tag   Tag
-	place span
-	room  uint64 // bytes in place
-	limit int    // if ≥ 0: allocate place when the size is known, up to this size
-	bytes []byte // the allocated memory
+	tag      Tag
+	place    span
+	capacity uint64 // bytes in place
+	limit    int    // if ≥ 0: allocate place when the size is known, up to this size
+	bytes    []byte // the allocated memory
 
 	posted   bool   // r is in its box and can be withdrawn
 	unwanted bool   // the caller waits only for a message that is on its way
@@ -28,7 +28,7 @@ func (w *World) newReceive(tag Tag, bufs [][]byte) *receive {
 	if !ok {
 		r = &receive{done: make(chan struct{}, 1)}
 	}
-	*r = receive{tag: tag, place: span{bufs: bufs}, room: total(bufs), limit: -1, done: r.done}
+	*r = receive{tag: tag, place: span{bufs: bufs}, capacity: total(bufs), limit: -1, done: r.done}
 	return r
 }
 
@@ -50,15 +50,15 @@ func (r *receive) prepare(size uint64) {
 	if r.limit >= 0 && size <= uint64(r.limit) {
 		r.bytes = make([]byte, size)
 		r.place = span{bufs: [][]byte{r.bytes}}
-		r.room = size
+		r.capacity = size
 	}
-	r.want = min(size, r.room)
+	r.want = min(size, r.capacity)
 	if size > r.want {
-		room := int64(r.room)
+		capacity := int64(r.capacity)
 		if r.limit >= 0 {
-			room = int64(r.limit)
+			capacity = int64(r.limit)
 		}
-		r.err = &TruncatedError{Size: int64(size), Room: room}
+		r.err = &TruncatedError{Size: int64(size), Room: capacity}
 	}
 }
 

@@ -90,7 +90,7 @@ func (l *link) takeWithdrawn(h header) error {
 	delete(l.inbox.transfers, h.id)
 	r.err, r.got, r.place = nil, 0, span{bufs: r.place.bufs} // forgets the lead
 	if r.limit >= 0 {
-		r.bytes, r.place, r.room = nil, span{}, 0
+		r.bytes, r.place, r.capacity = nil, span{}, 0
 	}
 	if r.unwanted {
 		r.complete(ErrWithdrawn)

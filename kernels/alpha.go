@@ -11,10 +11,10 @@ import (
 	"halorun/kernels/simd"
 )
 
-// StagesWithAlpha is Stages for pictures whose last channel is alpha. The result has alpha, too.
+// StagesWithAlpha is Stages for images whose last channel is alpha. The result has alpha, too.
 func (c Chain) StagesWithAlpha(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{Alpha: true}) }
 
-// colours returns the shape of a picture without its alpha.
+// colours returns the shape of an image without its alpha.
 func (p Pixel) colours(s Shape) Shape {
 	s.Channels = p.Bands(s) * p.Type.Bytes()
 	return s
@@ -26,7 +26,7 @@ func (p Pixel) opaque() Pixel {
 	return p
 }
 
-// withAlpha returns the op for pictures of shape in, whose last band is alpha.
+// withAlpha returns the op for images of shape in, whose last band is alpha.
 func withAlpha(in Shape, p Pixel, op Op) Op {
 	l := &layered{in: in, from: p, rule: alphaRule{}}
 	bands := p.Bands(in) + 2 // see opacity.Mixer.weigh
@@ -110,7 +110,7 @@ type alphaApplier struct {
 
 // Apply implements Applier.
 func (a *alphaApplier) Apply(dst, src [][]byte, out Rows) {
-	if out.Lo != a.next { // another picture may begin, and rows of the latest one are in the pipelines
+	if out.Lo != a.next { // another image may begin, and rows of the latest one are in the pipelines
 		a.colours.forget()
 		if a.means != nil {
 			a.means.forget()

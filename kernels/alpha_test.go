@@ -11,13 +11,13 @@ import (
 	"halorun/kernels/internal/vectest"
 )
 
-// runWithAlpha returns the result of a chain for a picture with alpha.
+// runWithAlpha returns the result of a chain for an image with alpha.
 func runWithAlpha(t testing.TB, ops []string, rows [][]byte, s Shape) ([][]byte, Shape) {
 	t.Helper()
 	stages := alphaStages(t, ops, s)
 	r := newRunner(stages, 1)
 	out := makeRows(r.Out())
-	for range 2 { // also with pipelines that have seen another picture
+	for range 2 { // also with pipelines that have seen another image
 		if err := r.Run(out, rows); err != nil {
 			t.Fatal(err)
 		}
@@ -38,7 +38,7 @@ func alphaStages(t testing.TB, ops []string, s Shape) []Stage {
 	return stages
 }
 
-// addAlpha returns the picture with the alpha that the function returns for each pixel.
+// addAlpha returns the image with the alpha that the function returns for each pixel.
 func addAlpha(rows [][]byte, s Shape, alpha func(x, y int) byte) ([][]byte, Shape) {
 	s.Channels++
 	out := makeRows(s)
@@ -65,13 +65,13 @@ func drawAlpha(t *rapid.T) func(x, y int) byte {
 // addedPixels matches the colour of pixels that an operation adds.
 var addedPixels = regexp.MustCompile(`^((affine|border|rotate):.*\bvalue)=[0-9]+`)
 
-// TestOpaqueAlpha checks for all operations that opaque pictures stay opaque, and that their colours
+// TestOpaqueAlpha checks for all operations that opaque images stay opaque, and that their colours
 // have the same bytes as without alpha.
 func TestOpaqueAlpha(t *testing.T) {
 	for _, d := range computed() {
 		t.Run(d.Name, func(t *testing.T) {
 			rapid.Check(t, func(r *rapid.T) {
-				rows, s := drawPicture(r)
+				rows, s := drawImage(r)
 				ops := []string{addedPixels.ReplaceAllString(drawOp(r, d, s), "$1=255")} // opaque, too
 				plain, out := runChain(t, ops, rows, s)
 				want, _ := addAlpha(plain, out, func(int, int) byte { return 255 })
@@ -84,12 +84,12 @@ func TestOpaqueAlpha(t *testing.T) {
 	}
 }
 
-// TestAlphaEqualsReference compares chains on pictures with alpha with their references, and whole
-// pictures with those that are computed in pieces.
+// TestAlphaEqualsReference compares chains on images with alpha with their references, and whole
+// images with those that are computed in pieces.
 func TestAlphaEqualsReference(t *testing.T) {
 	defs := slices.DeleteFunc(computed(), func(d Definition) bool { return d.Name == "conv" }) // it is approximate
 	rapid.Check(t, func(r *rapid.T) {
-		rows, s := drawPicture(r)
+		rows, s := drawImage(r)
 		ops := []string{drawOp(r, rapid.SampledFrom(defs).Draw(r, "op"), s)}
 		rows, s = addAlpha(rows, s, drawAlpha(r))
 		got, _ := runWithAlpha(t, ops, rows, s)
@@ -133,7 +133,7 @@ func TestTransparentColours(t *testing.T) {
 		"resize:width=50%", "resize:width=31,filter=area", "resize:width=150%,filter=lanczos3", "resize:width=33,filter=cubic,light=linear", "pyrdown", "pyrup", "rotate:angle=20",
 	}
 	rapid.Check(t, func(r *rapid.T) {
-		rows, s := drawPicture(r)
+		rows, s := drawImage(r)
 		op := []string{rapid.SampledFrom(ops).Draw(r, "op")}
 		alpha := drawAlpha(r)
 		other := makeRows(s)

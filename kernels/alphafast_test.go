@@ -111,7 +111,7 @@ func TestWeighedAcross(t *testing.T) {
 	}
 	rng := rand.New(rand.NewPCG(1, 58))
 	for i := range 96 {
-		in := typedPicture{Pixel: Pixel{Type: dtype.Type(i % 4)}}
+		in := typedImage{Pixel: Pixel{Type: dtype.Type(i % 4)}}
 		in.Shape = Shape{8 + rng.IntN([]int{20, 900}[rng.IntN(2)]), 1 + rng.IntN(19), (1 + i/4%2*2) * in.Type.Bytes()}
 		in.rows = makeRows(in.Shape)
 		for _, row := range in.rows {
@@ -153,7 +153,7 @@ func TestWeighedAcross(t *testing.T) {
 func TestAlphaTiles(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 59))
 	for i, op := range []string{"blur:size=3", "box:size=3", "sharpen", "unsharp:size=3"} {
-		in := typedPicture{Pixel: Pixel{Type: []dtype.Type{dtype.Uint16, dtype.Uint8}[min(i, 1)]}}
+		in := typedImage{Pixel: Pixel{Type: []dtype.Type{dtype.Uint16, dtype.Uint8}[min(i, 1)]}}
 		in.Shape = Shape{1300, 12, 3 * in.Type.Bytes()}
 		in.rows = makeRows(in.Shape)
 		for _, row := range in.rows {
@@ -170,14 +170,14 @@ func TestAlphaTiles(t *testing.T) {
 	}
 }
 
-// BenchmarkAlpha runs ops on pictures with each kind of alpha.
+// BenchmarkAlpha runs ops on images with each kind of alpha.
 func BenchmarkAlpha(b *testing.B) {
 	for _, op := range []string{"blur", "blur:size=5", "box", "sharpen", "unsharp", "invert", "thumbnail:fit=1000x1000", "resize:width=50%", "resize:width=25%,filter=area"} {
 		for _, kind := range alphaKinds {
 			for i := range 8 {
 				p := Pixel{Type: dtype.Type(i % 4)}
 				b.Run(fmt.Sprintf("%s/%s/%v/%d", op, kind.name, p.Type, 1+i/4*2), func(b *testing.B) {
-					in := typedPicture{Shape: Shape{6000, 384, (1 + i/4*2) * p.Type.Bytes()}, Pixel: p}
+					in := typedImage{Shape: Shape{6000, 384, (1 + i/4*2) * p.Type.Bytes()}, Pixel: p}
 					in.rows = makeRows(in.Shape)
 					in = in.withBand(kind.alpha)
 					stages, err := in.stages(b, op)

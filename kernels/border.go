@@ -33,8 +33,8 @@ func (a Args) side(name string) int {
 	return a.Int("all")
 }
 
-// frame is the op that adds pixels around a picture. Added rows and columns are copies of the
-// picture's, or have one colour.
+// frame is the op that adds pixels around an image. Added rows and columns are copies of the
+// image's, or have one colour.
 type frame struct {
 	in, out   Shape
 	top, left int
@@ -43,7 +43,7 @@ type frame struct {
 	kind      dtype.Type
 }
 
-// framed returns the function that fits the op to pictures.
+// framed returns the function that fits the op to images.
 func framed(a Args) func(in Shape) ([]Op, error) {
 	return func(in Shape) ([]Op, error) {
 		f := &frame{in: in, kind: a.Type(), top: a.side("top"), left: a.side("left")}
@@ -78,7 +78,7 @@ func (f *frame) Border() Border       { return BorderNone }
 func (f *frame) Bind(Shape) Applier   { return f }
 func (f *frame) Place() Placement     { return shifted(float64(-f.left), float64(-f.top)) }
 
-// InRows implements Op. At the ends of the picture it returns at least one row.
+// InRows implements Op. At the ends of the image it returns at least one row.
 func (f *frame) InRows(out Rows) Rows {
 	if out.Len() == 0 {
 		return Rows{}
@@ -99,7 +99,7 @@ func (f *frame) Apply(dst, src [][]byte, out Rows) {
 	}
 }
 
-// extend copies a row of the picture and adds the pixels on both sides.
+// extend copies a row of the image and adds the pixels on both sides.
 func (f *frame) extend(dst, src []byte) {
 	size := f.in.Channels
 	from, to := f.left*size, (f.left+f.in.Width)*size
@@ -139,7 +139,7 @@ func (f *frame) Reference(in Planes) Planes {
 	return out
 }
 
-// reordered is a frame whose added rows repeat the picture in another order.
+// reordered is a frame whose added rows repeat the image in another order.
 type reordered struct {
 	rearrangement
 	frame *frame

@@ -56,7 +56,7 @@ func TestCalcAndCast(t *testing.T) {
 		{"cast", "", []float64{0, 255, 3, 1}},
 		{"cast:type=float32,to=4", "", []float64{0, 75, 0.75, 0.25}},
 	} {
-		in := typedPicture{Shape{2, 1, 4}, Pixel{Type: dtype.Uint16, Nodata: c.nodata}, [][]byte{{0, 0, 44, 1, 3, 0, 1, 0}}}
+		in := typedImage{Shape{2, 1, 4}, Pixel{Type: dtype.Uint16, Nodata: c.nodata}, [][]byte{{0, 0, 44, 1, 3, 0, 1, 0}}}
 		stages, err := in.stages(t, SplitChain(c.chain)...)
 		if err != nil {
 			t.Fatal(err)

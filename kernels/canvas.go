@@ -8,12 +8,12 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Canvas describes the picture to which a chain is adapted: what its bands mean, and how the colours look that
-// operations add, as an overlay or around a framed or warped picture.
+// Canvas describes the image to which a chain is adapted: what its bands mean, and how the colours look that
+// operations add, as an overlay or around a framed or warped image.
 type Canvas struct {
 	Colours    int         // bands, without alpha
-	KeepsGrey  bool        // added colours become grey on a grey picture
-	In, Out    icc.Space   // of the picture, and as the result's file will declare it
+	KeepsGrey  bool        // added colours become grey on a grey image
+	In, Out    icc.Space   // of the image, and as the result's file will declare it
 	Background *colour.RGB // replaces alpha after the last operation; may be nil
 
 	Pixel        Pixel
@@ -22,7 +22,7 @@ type Canvas struct {
 	Names        []string // of the bands, for calc; may be nil
 	KeepsAll     bool     // any NaN that calc makes is missing, and labels keep their type in medians and morphology
 	Holes        Holes    // for python and exec
-	With         Partners // in the rows of the picture
+	With         Partners // in the rows of the image
 	World        World    // for crop:bbox, resize:pixel and terrain
 }
 
@@ -33,10 +33,10 @@ func (c Canvas) Key() string {
 
 // Adaptation says what Chain.Adapt has done.
 type Adaptation struct {
-	Coloured    string // the operation for which a grey picture becomes RGB, or ""
+	Coloured    string // the operation for which a grey image becomes RGB, or ""
 	Greyed      string // an operation whose colours become grey, or ""
 	Converted   bool   // an overlay has other samples than its file
-	Unconverted bool   // an overlay or the picture has a profile that cannot be used
+	Unconverted bool   // an overlay or the image has a profile that cannot be used
 	Unmixed     bool   // an operation that makes colours grey works on each of three bands instead
 	Picked      bool   // labels are picked where other samples are averaged
 	MarksNaN    bool   // the result of calc has missing samples, although its input has none
@@ -100,11 +100,11 @@ func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
 
 func (a *Adapted) add(call Call) { a.Chain, a.Result = append(a.Chain, call), a.Result.after(call) }
 
-// forColours makes a grey picture RGB before the call gives it a colour, and returns the call with its overlay in
-// the picture's colour space.
+// forColours makes a grey image RGB before the call gives it a colour, and returns the call with its overlay in
+// the image's colour space.
 func (a *Adapted) forColours(call Call) (_ Call, err error) {
 	coloured := call.fillsInColour()
-	var over *laidPicture
+	var over *laidImage
 	if call.Def.Decodes && call.Args.Float("opacity") > 0 {
 		if over, err = decodeOverlay(call.Args.Text("picture"), true); err != nil {
 			return call, fmt.Errorf("%s: %w", Short(call.String()), err)
@@ -126,7 +126,7 @@ func (a *Adapted) forColours(call Call) (_ Call, err error) {
 		a.Unconverted = over.convert(canvas.Out.For(canvas.Colours)) != nil || a.Unconverted
 	}
 	a.Converted = a.Converted || over.converted
-	return call.with("picture", value{text: call.Args.Text("picture"), picture: over.NRGBA}), nil
+	return call.with("picture", value{text: call.Args.Text("picture"), image: over.NRGBA}), nil
 }
 
 // channelsAfter returns the number of channels of the call's result.
@@ -141,7 +141,7 @@ func (c Call) channelsAfter(channels int) int {
 	return pixel.Bands(shape)
 }
 
-// toRGB returns the call that gives a grey picture three channels. A profile for grey cannot stay with
+// toRGB returns the call that gives a grey image three channels. A profile for grey cannot stay with
 // the result, so the tones of uint8 and uint16 become those of sRGB.
 func toRGB(space icc.Space) Call {
 	conversion, _ := icc.New(space.For(1).Profile) // without a usable profile the tones stay

@@ -13,8 +13,8 @@ import (
 	"halorun/kernels/internal/vectest"
 )
 
-// drawLayered draws a picture of any type that may have alpha and missing samples.
-func drawLayered(t *rapid.T) typedPicture {
+// drawLayered draws an image of any type that may have alpha and missing samples.
+func drawLayered(t *rapid.T) typedImage {
 	kinds := []dtype.Type{dtype.Uint8, dtype.Uint8, dtype.Uint16, dtype.Int16, dtype.Float32, dtype.Uint32, dtype.Float64}
 	p := drawTyped(t, rapid.SampledFrom(kinds).Draw(t, "type"))
 	if rapid.IntRange(0, 2).Draw(t, "alpha") == 0 {
@@ -26,30 +26,30 @@ func drawLayered(t *rapid.T) typedPicture {
 	return p
 }
 
-// drawPartners draws the partners p and q for a picture.
-func drawPartners(t *rapid.T, in Shape) (with Partners, pictures []typedPicture) {
+// drawPartners draws the partners p and q for an image.
+func drawPartners(t *rapid.T, in Shape) (with Partners, images []typedImage) {
 	for _, name := range []string{"p", "q"} {
 		drawn := drawLayered(t)
-		p := typedPicture{Shape: Shape{in.Width, in.Height, drawn.Channels}, Pixel: drawn.Pixel}
+		p := typedImage{Shape: Shape{in.Width, in.Height, drawn.Channels}, Pixel: drawn.Pixel}
 		p.rows = makeRows(p.Shape)
 		for y, row := range p.rows {
 			copy(row, drawn.widened(in.Width/drawn.Width + 1).rows[y%drawn.Height])
 		}
 		with = append(with, Partner{Name: name, Pixel: p.Pixel, Bands: p.Bands(p.Shape), Labels: rapid.IntRange(0, 3).Draw(t, "labels") == 0})
-		pictures = append(pictures, p)
+		images = append(images, p)
 	}
-	return with, pictures
+	return with, images
 }
 
-// withPartners returns the picture with partners in its rows, and the planes of all.
-func (p typedPicture) withPartners(partners []typedPicture) (wide typedPicture, planes Planes) {
+// withPartners returns the image with partners in its rows, and the planes of all.
+func (p typedImage) withPartners(partners []typedImage) (wide typedImage, planes Planes) {
 	wide = p
 	for _, q := range partners {
 		wide.Channels += q.Channels
 	}
 	wide.rows = makeRows(wide.Shape)
 	at := 0
-	for _, q := range append([]typedPicture{p}, partners...) {
+	for _, q := range append([]typedImage{p}, partners...) {
 		for y, row := range wide.rows {
 			rowbuf.CopyParts(row[at:], wide.Channels, q.rows[y], q.Channels, q.Channels, p.Width)
 		}
@@ -58,8 +58,8 @@ func (p typedPicture) withPartners(partners []typedPicture) (wide typedPicture, 
 	return wide, planes
 }
 
-// stagesWith returns the stages of a chain for a picture whose rows have partners.
-func (p typedPicture) stagesWith(t testing.TB, with Partners, passOn, labels bool, ops ...string) ([]Stage, error) {
+// stagesWith returns the stages of a chain for an image whose rows have partners.
+func (p typedImage) stagesWith(t testing.TB, with Partners, passOn, labels bool, ops ...string) ([]Stage, error) {
 	t.Helper()
 	chain, err := Parse(ops)
 	if err != nil {
@@ -73,7 +73,7 @@ func (p typedPicture) stagesWith(t testing.TB, with Partners, passOn, labels boo
 }
 
 // resizedPartner returns what a call of resize or crop should make of a partner.
-func (p typedPicture) resizedPartner(t testing.TB, op string, labels bool) typedPicture {
+func (p typedImage) resizedPartner(t testing.TB, op string, labels bool) typedImage {
 	stages, err := p.stagesWith(t, nil, false, labels || p.Type == dtype.Uint32, op)
 	if err != nil {
 		t.Fatal(err)
@@ -87,7 +87,7 @@ func (p typedPicture) resizedPartner(t testing.TB, op string, labels bool) typed
 	return p.through(t, 1, stages...)
 }
 
-// An operation gives the picture the same samples with and without partners. crop and resize do to each partner what
+// An operation gives the image the same samples with and without partners. crop and resize do to each partner what
 // they do to it alone, and the others leave the partners as they are.
 func TestCarriedEqualsAlone(t *testing.T) {
 	defs := slices.DeleteFunc(computed(), func(d Definition) bool { return Call{Def: &d}.losesPartners() })
@@ -133,7 +133,7 @@ func TestCarriedEqualsAlone(t *testing.T) {
 		for _, s := range stages {
 			planes = s.reference(planes)
 		}
-		for _, p := range append([]typedPicture{result}, partners...) {
+		for _, p := range append([]typedImage{result}, partners...) {
 			n := p.Channels / p.Type.Bytes()
 			if err := p.within(planes[:n], 0); err != nil {
 				r.Fatalf("%s on %v of %+v with %+v, plane %d: %v", op, in.Shape, in.Pixel, with, len(wantPlanes)-len(planes), err)
@@ -145,8 +145,8 @@ func TestCarriedEqualsAlone(t *testing.T) {
 
 // resize picks a partner whose bits a formula takes, and averages others.
 func TestResizeKeepsFlags(t *testing.T) {
-	grey := rowPicture(Pixel{}, 1, 8, 8, 0, 8)
-	wide, _ := grey.withPartners([]typedPicture{rowPicture(Pixel{}, 1, 8, 24, 8, 24), grey})
+	grey := rowImage(Pixel{}, 1, 8, 8, 0, 8)
+	wide, _ := grey.withPartners([]typedImage{rowImage(Pixel{}, 1, 8, 24, 8, 24), grey})
 	stages, err := wide.stagesWith(t, Partners{{Name: "qa", Bands: 1}, {Name: "p", Bands: 1}}, false, false, "resize:width=2,height=1,filter=area", "calc:expr=p*bit(qa,3)")
 	if err != nil {
 		t.Fatal(err)
@@ -168,8 +168,8 @@ func TestResizeKeepsFlags(t *testing.T) {
 func TestResizeKeepsLongIntegers(t *testing.T) {
 	const long = 1<<30 + 1
 	for _, kind := range []dtype.Type{dtype.Uint32, dtype.Int32, dtype.Uint64, dtype.Int64} {
-		partner := rowPicture(Pixel{Type: kind}, 1, long, long)
-		wide, _ := rowPicture(Pixel{}, 1, 0, 0).withPartners([]typedPicture{partner})
+		partner := rowImage(Pixel{Type: kind}, 1, long, long)
+		wide, _ := rowImage(Pixel{}, 1, 0, 0).withPartners([]typedImage{partner})
 		stages, err := wide.stagesWith(t, Partners{{Name: "p", Pixel: partner.Pixel, Bands: 1}}, true, false, "resize:width=1,height=1,filter=area")
 		if err != nil {
 			t.Fatal(err)

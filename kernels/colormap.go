@@ -39,7 +39,7 @@ func colourMapNames() (names []string) {
 	return names
 }
 
-// inColourMap returns the ops that map a picture in grey to colours of 8 bits. The map reaches from 0 to white.
+// inColourMap returns the ops that map an image in grey to colours of 8 bits. The map reaches from 0 to white.
 func inColourMap(a Args, channels int, name string) []Op {
 	switch t := a.Type(); {
 	case t != dtype.Uint8:
@@ -50,7 +50,7 @@ func inColourMap(a Args, channels int, name string) []Op {
 	return []Op{colours(colourMap(name), channels)}
 }
 
-// missedRange returns the notice for a picture that gets only the colours at the ends of a map.
+// missedRange returns the notice for an image that gets only the colours at the ends of a map.
 func missedRange(a Args, _ operand) notice {
 	white := a.Type().White()
 	return notice{samples: &limits{most: white, all: true},

@@ -102,8 +102,8 @@ func isGrey(s []float64) bool {
 	return math.Float64bits(s[0]) == math.Float64bits(s[1]) && math.Float64bits(s[0]) == math.Float64bits(s[2])
 }
 
-// addedPixel returns the pixel for valueParam, for pictures of shape in. Without a value, it is missing
-// if samples can be. Grey pictures get the grey of a colour, and values outside the type's range its
+// addedPixel returns the pixel for valueParam, for images of shape in. Without a value, it is missing
+// if samples can be. Grey images get the grey of a colour, and values outside the type's range its
 // limits. A single number is also for alpha, so that 0 is transparent. Other colours are opaque, unless
 // they have a number for alpha.
 func (a Args) addedPixel(in Shape) ([]byte, error) {

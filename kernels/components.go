@@ -66,7 +66,7 @@ func voxelNeighbours(a Args) uint8 {
 	return uint8(n)
 }
 
-// mostArea is more than any picture has, and exact as a float64.
+// mostArea is more than any image has, and exact as a float64.
 const mostArea = 1e15
 
 // components is the Global that labels objects. Its Apply writes only the marks of package label, at the

@@ -18,7 +18,7 @@ import (
 )
 
 // TestBlurChooses checks which code computes each kind of blur. A blur whose neighbours have no
-// weight must not change the picture.
+// weight must not change the image.
 func TestBlurChooses(t *testing.T) {
 	s := Shape{20, 12, 3}
 	general := "*convolve.Gauss"

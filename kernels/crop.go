@@ -72,7 +72,7 @@ func selected(at, size, dimension string, from, length, side int) (Rows, error) 
 	return r, nil
 }
 
-// crop is the op that copies an area of a picture.
+// crop is the op that copies an area of an image.
 type crop struct {
 	Area
 	in Shape

@@ -27,8 +27,8 @@ type Definition struct {
 	// withoutFile is another example if Example names a file.
 	withoutFile string
 	Border      Border `json:"border"` // as text
-	Global      bool   `json:"global"` // the result at a pixel may depend on the whole picture
-	// Content means that the size of the result depends on the picture's content, so that Build needs
+	Global      bool   `json:"global"` // the result at a pixel may depend on the whole image
+	// Content means that the size of the result depends on the image's content, so that Build needs
 	// another operation instead; see package ranks.
 	Content bool `json:"-"`
 	// KeepsDepth means that a job with this operation reads samples as they are, unless it asks for a depth.
@@ -37,12 +37,12 @@ type Definition struct {
 	AnyType bool `json:"-"`
 	// RunsCode means that the operation runs the user's code. See UserCode.
 	RunsCode bool `json:"-"`
-	// Decodes means that Build decodes a picture from the arguments.
+	// Decodes means that Build decodes an image from the arguments.
 	Decodes bool `json:"-"`
 	// Formula means that the operation computes its bands by a formula. It needs only the bands that the formula names,
 	// respects missing samples, and may make new ones.
 	Formula bool `json:"-"`
-	// Shrinks means that a decoder may shrink the picture if the chain begins with the operation. See Chain.Shrink.
+	// Shrinks means that a decoder may shrink the image if the chain begins with the operation. See Chain.Shrink.
 	Shrinks bool `json:"-"`
 	// FullRange means that the operation is meant for the stored samples, with all their range and precision.
 	FullRange bool `json:"-"`
@@ -55,10 +55,10 @@ type Definition struct {
 	// revision.
 	Revision int `json:"revision"`
 
-	// Check finds mistakes that no picture could make right and that Param's limits cannot express,
+	// Check finds mistakes that no image could make right and that Param's limits cannot express,
 	// such as a missing parameter. It may be nil. Its error says what is wrong and what to do.
 	Check func(a Args) error `json:"-"`
-	// Build returns the primitive ops, in order, for a picture with the given number of bands, without
+	// Build returns the primitive ops, in order, for an image with the given number of bands, without
 	// alpha. Args.Pixel says what its samples are.
 	// Its error says what is wrong and what to do.
 	Build func(a Args, channels int) ([]Op, error) `json:"-"`
@@ -69,7 +69,7 @@ type Definition struct {
 	ownNodata bool
 	// ownAlpha says that the ops get rows with alpha, and respect it themselves.
 	ownAlpha bool
-	// colours says that the operation needs a grey or an RGB picture.
+	// colours says that the operation needs a grey or an RGB image.
 	colours bool
 	// eachBand says that the operation makes colours grey first, and works on each of any other bands.
 	eachBand bool
@@ -79,7 +79,7 @@ type Definition struct {
 	defaults func(a Args)
 	// resolve returns the call in pixels, if it may have units of the world. Otherwise it is nil.
 	resolve func(c Call, w World) (Call, error)
-	// reduce changes arguments for a smaller copy of the picture; see Chain.Reduced. All lengths
+	// reduce changes arguments for a smaller copy of the image; see Chain.Reduced. All lengths
 	// are divided before. It returns false if the copy needs no such operation. It may be nil.
 	reduce func(a Args, r reduction) bool
 	// alongZ reports whether the arguments make the operation work on a volume. It may be nil.
@@ -95,7 +95,7 @@ type keeping int
 
 const (
 	keepsNothing keeping = iota // it mixes bands, or makes new ones
-	keepsGrey                   // it leaves a grey picture as it is, and mixes the bands of any other
+	keepsGrey                   // it leaves a grey image as it is, and mixes the bands of any other
 	keepsBands                  // each band comes from the same band, but has other values
 	keepsUnits                  // and its values have the same unit
 )
@@ -111,7 +111,7 @@ const (
 	groupCode    = "Your own code"
 )
 
-// NeedsColours reports whether the operation takes only grey and RGB pictures.
+// NeedsColours reports whether the operation takes only grey and RGB images.
 func (d Definition) NeedsColours() bool { return d.colours }
 
 // param returns the parameter with a name, which must exist.
@@ -142,7 +142,7 @@ type Args map[string]value
 type value struct {
 	number   float64
 	text     string
-	picture  *image.NRGBA // replaces the picture in text; it must not be modified
+	image    *image.NRGBA // replaces the image in text; it must not be modified
 	omitted  bool         // the parameter has its default
 	percent  bool         // number is a level, in percent of the type's white
 	pixel    Pixel        // see pixelKey

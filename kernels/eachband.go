@@ -17,14 +17,14 @@ var eachBandParam = Param{
 	Doc: "true gives each band its own range, as for fluorescence or false colours; it shifts the colours of a photograph",
 }
 
-// eachBand is the op that runs the ops for a grey picture on each band of a picture, as if that band were alone.
+// eachBand is the op that runs the ops for a grey image on each band of an image, as if that band were alone.
 type eachBand struct {
 	grey   Stage
 	bands  int
 	planar bool // each row of Apply's result has one band after the other
 }
 
-// forEachBand returns the op for pictures of shape in. ops belong to def, are for one band and keep its size. Only the
+// forEachBand returns the op for images of shape in. ops belong to def, are for one band and keep its size. Only the
 // last one may be a Global.
 func forEachBand(in Shape, p Pixel, def *Definition, ops []Op) (Op, error) {
 	bands := p.Bands(in)
@@ -87,7 +87,7 @@ type eachBandApplier struct {
 }
 
 // Apply implements Applier. It begins with the band that came last, because appliers take rows that follow their
-// latest ones for the same picture.
+// latest ones for the same image.
 func (a *eachBandApplier) Apply(dst, src [][]byte, out Rows) {
 	size := a.grey.Out.Channels
 	a.src, a.first = src, a.InRows(out).Lo

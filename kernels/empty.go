@@ -8,14 +8,14 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// Empty space is the part of a picture in which all pixels are the same, such as chunks that a file does not store. If
+// Empty space is the part of an image in which all pixels are the same, such as chunks that a file does not store. If
 // a stage turns it into empty space again, only the rest is computed:
 //
 //	occupied areas of the input ─► patches of the result that they reach ─► Sparse for each step
 //
 // A Pipeline then fills the other pixels of the result.
 
-// Occupied says where a picture is not empty.
+// Occupied says where an image is not empty.
 type Occupied struct {
 	Areas []Area `json:"areas"`
 	Blank []byte `json:"blank"` // the pixel outside of them

@@ -9,7 +9,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// A stage that leaves out empty space, and each of its sections, has the samples of the whole picture.
+// A stage that leaves out empty space, and each of its sections, has the samples of the whole image.
 func TestEmptySpaceAndSections(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsample.Seed(t), 0))
 	ops := []string{

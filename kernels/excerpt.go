@@ -7,7 +7,7 @@ import "context"
 //
 //	read ─► piece of stage 0 ─► piece of stage 1 ─► … ─► area
 //
-// A Global needs the whole picture, and so do the stages before it.
+// A Global needs the whole image, and so do the stages before it.
 type Excerpt struct {
 	pieces []piece
 	area   Area
@@ -45,7 +45,7 @@ func newExcerpt(stages []Stage, area Area, decides func(s Stage, out Area) Area)
 		p := newPiece(s, area)
 		p.result = Area{rows, p.out.Columns}
 		e.pieces = append([]piece{p}, e.pieces...)
-		if area = p.source; area.Empty() { // such as the colour around a turned picture
+		if area = p.source; area.Empty() { // such as the colour around a turned image
 			break
 		}
 	}
@@ -53,7 +53,7 @@ func newExcerpt(stages []Stage, area Area, decides func(s Stage, out Area) Area)
 }
 
 // Follow makes a guess use the levels of small, which has computed the whole result of a smaller copy of
-// the picture.
+// the image.
 func (e *Excerpt) Follow(small *Excerpt) {
 	tables := small.tables
 	for i := len(e.pieces) - 1; i >= 0 && len(tables) > 0; i-- {

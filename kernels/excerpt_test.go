@@ -18,7 +18,7 @@ func TestExcerptEqualsCrop(t *testing.T) {
 	for _, d := range defs {
 		t.Run(d.Name, func(t *testing.T) {
 			rapid.Check(t, func(r *rapid.T) {
-				rows, s := drawPicture(r)
+				rows, s := drawImage(r)
 				ops, between := []string(nil), s
 				for i := range rapid.SampledFrom([]int{1, 3}).Draw(r, "ops") {
 					next := d
@@ -35,11 +35,11 @@ func TestExcerptEqualsCrop(t *testing.T) {
 	}
 }
 
-// TestGuessNearEverything checks that a guess is right if the whole picture is near, and its levels are
+// TestGuessNearEverything checks that a guess is right if the whole image is near, and its levels are
 // known.
 func TestGuessNearEverything(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		rows, s := drawPicture(r)
+		rows, s := drawImage(r)
 		d := registry[rapid.SampledFrom([]string{"autocontrast", "edges", "equalize", "otsu"}).Draw(r, "op")]
 		ops := []string{drawOp(r, *d, s), "box:size=3"}
 		stages := stagesOf(t, ops, s)

@@ -14,7 +14,7 @@ import (
 // AddsTransparency is AddsTransparencyTo for 8-bit samples.
 func (c Chain) AddsTransparency() bool { return c.AddsTransparencyTo(dtype.Uint8) }
 
-// AddsTransparencyTo reports whether the chain adds pixels that are not opaque to a picture with alpha.
+// AddsTransparencyTo reports whether the chain adds pixels that are not opaque to an image with alpha.
 func (c Chain) AddsTransparencyTo(t dtype.Type) bool {
 	for _, call := range c {
 		t = call.typeAfter(t)
@@ -28,7 +28,7 @@ func (c Chain) AddsTransparencyTo(t dtype.Type) bool {
 	return false
 }
 
-// typeAfter returns the type of the call's result. Unlike StagesOf, it needs no picture.
+// typeAfter returns the type of the call's result. Unlike StagesOf, it needs no image.
 func (c Call) typeAfter(t dtype.Type) dtype.Type {
 	switch name := c.Def.Name; {
 	case name == "cast":

@@ -14,8 +14,8 @@ import (
 
 const goldenDir = "../testdata/golden"
 
-// TestGolden compares results with those of OpenCV 4.6 for the same pictures, pixel for pixel. With
-// -short it checks a sample that contains every picture and every chain.
+// TestGolden compares results with those of OpenCV 4.6 for the same images, pixel for pixel. With
+// -short it checks a sample that contains every image and every chain.
 func TestGolden(t *testing.T) {
 	b, err := os.ReadFile(filepath.Join(goldenDir, "manifest.json"))
 	if err != nil {
@@ -92,7 +92,7 @@ func inRGB(rows [][]byte, s Shape) [][]byte {
 	return out
 }
 
-// runChain applies a chain to a whole picture.
+// runChain applies a chain to a whole image.
 func runChain(t testing.TB, ops []string, rows [][]byte, shape Shape) ([][]byte, Shape) {
 	t.Helper()
 	chain, err := Parse(ops)

@@ -17,7 +17,7 @@ import (
 )
 
 // TestGoldenTypes compares results with those of OpenCV 4.6, for all types of samples. With -short it checks a
-// sample that contains every picture and every operation.
+// sample that contains every image and every operation.
 func TestGoldenTypes(t *testing.T) {
 	for folder, least := range map[string]int{"geometry": 376, "samples": 655} {
 		dir := filepath.Join("../testdata", folder)
@@ -66,7 +66,7 @@ func TestGoldenTypes(t *testing.T) {
 }
 
 // readSamples reads a PNG or an .npy file.
-func readSamples(t *testing.T, name string) typedPicture {
+func readSamples(t *testing.T, name string) typedImage {
 	t.Helper()
 	if filepath.Ext(name) == ".npy" {
 		return readNPY(t, name)
@@ -80,7 +80,7 @@ func readSamples(t *testing.T, name string) typedPicture {
 	if err != nil {
 		t.Fatal(err)
 	}
-	size, channels, p := 1, 3, typedPicture{}
+	size, channels, p := 1, 3, typedImage{}
 	switch img.(type) {
 	case *image.Gray:
 		channels = 1
@@ -111,7 +111,7 @@ func readSamples(t *testing.T, name string) typedPicture {
 }
 
 // readNPY reads an .npy file.
-func readNPY(t *testing.T, name string) typedPicture {
+func readNPY(t *testing.T, name string) typedImage {
 	t.Helper()
 	b, err := os.ReadFile(name)
 	if err != nil {
@@ -127,7 +127,7 @@ func readNPY(t *testing.T, name string) typedPicture {
 			t.Fatal(err)
 		}
 	}
-	p := typedPicture{Shape: Shape{shape.W, shape.H, max(1, shape.C)}}
+	p := typedImage{Shape: Shape{shape.W, shape.H, max(1, shape.C)}}
 	for kind, code := range []string{"'|u1'", "'<u2'", "'<i2'", "'<f4'"} {
 		if strings.Contains(header, code) {
 			p.Type = dtype.Type(kind)

@@ -12,7 +12,7 @@ import (
 //
 // Any row of the result costs a whole Strip. So the rest of its stage reads no neighbouring rows.
 //
-// Blocks are numbered by z, y and x, and so are rows of blocks. Strips have the numbers of Layout, which in a picture are
+// Blocks are numbered by z, y and x, and so are rows of blocks. Strips have the numbers of Layout, which in an image are
 // its rows. The Grid of a volume is followed by a Global at once.
 type Grid struct {
 	Op
@@ -20,7 +20,7 @@ type Grid struct {
 	In, Out           Shape // with the partners that their rows have
 	InPixel, OutPixel Pixel
 	Width, Height     int // of a block without its halo; the last ones may be smaller
-	// Depth is the planes of a block without its halo, and Planes those of the volume. Both are 0 in a picture.
+	// Depth is the planes of a block without its halo, and Planes those of the volume. Both are 0 in an image.
 	Depth, Planes int
 
 	// Skipped says by block that it is not computed. It is nil without a mask.
@@ -74,7 +74,7 @@ func buildGrid(name string) func(Args, int) ([]Op, error) {
 // NewGrid is Holes.NewGrid for a job that has no partners, and says nothing about missing pixels.
 func NewGrid(code UserCode, in Shape, p Pixel) *Grid { return Holes{}.NewGrid(code, in, p, nil) }
 
-// NewGrid returns the grid for a picture whose rows may have partners. The rows of the result have none.
+// NewGrid returns the grid for an image whose rows may have partners. The rows of the result have none.
 func (h Holes) NewGrid(code UserCode, in Shape, p Pixel, with Partners) *Grid {
 	g := &Grid{
 		Code: code, In: in, Out: Shape{in.Width, in.Height, code.Bands * code.Type.Bytes()}, InPixel: p, With: with,
@@ -93,7 +93,7 @@ func (g Grid) InVolume(planes int) *Grid {
 	return &g
 }
 
-// Layout numbers the rows of the result, so that a row of blocks is a turn. A picture counts as one plane.
+// Layout numbers the rows of the result, so that a row of blocks is a turn. An image counts as one plane.
 func (g *Grid) Layout() slabs.Layout { return g.Blocks().Layout() }
 
 // InBytes returns the size of a pixel of the input without its partners.
@@ -225,7 +225,7 @@ func (g *Grid) Across() int { return (g.In.Width + g.Width - 1) / g.Width }
 // Down returns the number of rows of blocks in a slab.
 func (g *Grid) Down() int { return (g.In.Height + g.Height - 1) / g.Height }
 
-// Deep returns the number of slabs, which is 1 in a picture.
+// Deep returns the number of slabs, which is 1 in an image.
 func (g *Grid) Deep() int {
 	l := g.Layout()
 	return (l.Depth + l.Thick - 1) / l.Thick

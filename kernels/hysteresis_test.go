@@ -195,7 +195,7 @@ func (s *seat) Any(b bool) (bool, error) {
 
 func (s *seat) Sum([]int64) error { panic("hysteresis adds nothing up") }
 
-// maze returns labels whose candidates form a single path through the whole picture. One end of the
+// maze returns labels whose candidates form a single path through the whole image. One end of the
 // path is strong.
 func maze(h, w int, vertical bool) [][]byte {
 	labels := make([][]byte, h)
@@ -215,12 +215,12 @@ func maze(h, w int, vertical bool) [][]byte {
 	return labels
 }
 
-// TestHysteresis compares the edges with a flood fill of the whole picture. It distributes the rows
+// TestHysteresis compares the edges with a flood fill of the whole image. It distributes the rows
 // over ranks in several ways, and stores them in memory or in files with strips of one or more
-// rows. A sample has every picture in every room and distribution.
+// rows. A sample has every image in every room and distribution.
 func TestHysteresis(t *testing.T) {
 	testsample.AnyProcessor(t)
-	pictures := map[string][][]byte{
+	images := map[string][][]byte{
 		"horizontal maze": maze(37, 70, false),
 		"vertical maze":   maze(37, 70, true),
 		"one word":        maze(9, 64, true),
@@ -242,7 +242,7 @@ func TestHysteresis(t *testing.T) {
 				}
 			}
 		}
-		pictures[fmt.Sprintf("noise %d", density)] = labels
+		images[fmt.Sprintf("noise %d", density)] = labels
 	}
 	owners := map[string]func(y, ranks, height int) int{
 		"bands":  func(y, ranks, height int) int { return y * ranks / height },
@@ -251,24 +251,24 @@ func TestHysteresis(t *testing.T) {
 	}
 	rooms := map[string]Room{"memory": {}, "strips of a row": scratchRoom(t, 0), "strips": scratchRoom(t, 500)}
 	type setup struct {
-		picture, owner, room string
-		ranks                int
+		image, owner, room string
+		ranks              int
 	}
 	var all []setup
-	for _, picture := range slices.Sorted(maps.Keys(pictures)) {
+	for _, image := range slices.Sorted(maps.Keys(images)) {
 		for _, owner := range slices.Sorted(maps.Keys(owners)) {
 			for _, room := range slices.Sorted(maps.Keys(rooms)) {
 				for _, ranks := range []int{1, 2, 3, 7} {
-					all = append(all, setup{picture, owner, room, ranks})
+					all = append(all, setup{image, owner, room, ranks})
 				}
 			}
 		}
 	}
 	features := func(s setup) []string {
-		return []string{s.picture + s.room, s.picture + s.owner, fmt.Sprint(s.owner, s.room, s.ranks)}
+		return []string{s.image + s.room, s.image + s.owner, fmt.Sprint(s.owner, s.room, s.ranks)}
 	}
 	for _, s := range testsample.Some(t, all, features) {
-		labels := pictures[s.picture]
+		labels := images[s.image]
 		of := make([]int, len(labels))
 		for y := range of {
 			of[y] = owners[s.owner](y, s.ranks, len(labels))

@@ -17,8 +17,8 @@ import (
 )
 
 // noiseOf returns noise over the range of a type, or from −1 to 1.
-func noiseOf(kind dtype.Type, width, height, bands int) typedPicture {
-	p := typedPicture{Pixel: Pixel{Type: kind}, Shape: Shape{width, height, bands * kind.Bytes()}}
+func noiseOf(kind dtype.Type, width, height, bands int) typedImage {
+	p := typedImage{Pixel: Pixel{Type: kind}, Shape: Shape{width, height, bands * kind.Bytes()}}
 	p.rows = makeRows(p.Shape)
 	rng := rand.New(rand.NewPCG(uint64(width), uint64(bands)))
 	for _, row := range p.rows {
@@ -30,7 +30,7 @@ func noiseOf(kind dtype.Type, width, height, bands int) typedPicture {
 	return p
 }
 
-func (p typedPicture) filtered(t *testing.T, threads int, op string) typedPicture {
+func (p typedImage) filtered(t *testing.T, threads int, op string) typedImage {
 	t.Helper()
 	stages, err := p.stages(t, op)
 	if err != nil {
@@ -113,7 +113,7 @@ func TestSpreadOfNaN(t *testing.T) {
 	}
 }
 
-// Smoothing does not change a flat picture, even of the largest samples with the largest kernels.
+// Smoothing does not change a flat image, even of the largest samples with the largest kernels.
 func TestFlatStaysFlat(t *testing.T) {
 	for kind := range dtype.Float32 {
 		in := noiseOf(kind, 20, 3, 2)
@@ -150,7 +150,7 @@ func TestMemoryOfManyBands(t *testing.T) {
 	dense := kernelText(31, func(i, j int) float64 { return float64((i*i*7 + j*j*j + i*j*j) % 11) })
 	for _, op := range []string{"blur:size=255", "blur:size=5", "box:size=101", "bilateral:d=31", "emboss", "unsharp:size=101", dense, dense + ",scale=0.01"} {
 		for _, kind := range []dtype.Type{dtype.Uint8, dtype.Uint16} {
-			in := typedPicture{Shape: Shape{200, 1, 1024 * kind.Bytes()}, Pixel: Pixel{Type: kind}}
+			in := typedImage{Shape: Shape{200, 1, 1024 * kind.Bytes()}, Pixel: Pixel{Type: kind}}
 			stages, err := in.stages(t, op)
 			if err != nil {
 				t.Fatal(err)

@@ -23,7 +23,7 @@ var _ = register(Definition{
 	},
 })
 
-// keypoints is a Global on RGB. The ranks add up a small 8-bit grey copy of the picture. Each finds the
+// keypoints is a Global on RGB. The ranks add up a small 8-bit grey copy of the image. Each finds the
 // same keypoints in the copy, and draws them on its own rows.
 type keypoints struct {
 	keep
@@ -119,12 +119,12 @@ func (d *keypointsDecision) Row(y int, dst []byte) error {
 	return nil
 }
 
-// greyCopy is an RGB picture in grey, reduced to at most features.Side. Its cells are exact sums over
+// greyCopy is an RGB image in grey, reduced to at most features.Side. Its cells are exact sums over
 // areas, so the order of rows does not matter.
 type greyCopy struct {
 	in            Shape
 	width, height int
-	sums          []int64 // the mean of each cell × the number of the picture's pixels
+	sums          []int64 // the mean of each cell × the number of the image's pixels
 }
 
 func newGreyCopy(in Shape) greyCopy {
@@ -199,14 +199,14 @@ type mark struct {
 
 const (
 	markUnit  = 1 << 10
-	markScale = 1.0 / 3 // of a keypoint's radius; whole ones would cover the picture
+	markScale = 1.0 / 3 // of a keypoint's radius; whole ones would cover the image
 )
 
-// marks are drawn in order on an RGB picture.
+// marks are drawn in order on an RGB image.
 type marks []mark
 
 // newMarks returns a green mark for each keypoint, over a black shadow that shows on bright and on
-// green pictures.
+// green images.
 func newMarks(points []features.Keypoint, in Shape) marks {
 	const strokes = 500 // that fill the longer side
 	long := max(in.Width, in.Height)
@@ -265,7 +265,7 @@ func whereWithin(columns Rows, slope, offset int, values Rows) Rows {
 	return Rows{reaches(values.Lo), reaches(values.Hi)}
 }
 
-// reference returns the picture with the marks, pixel by pixel.
+// reference returns the image with the marks, pixel by pixel.
 func (ms marks) reference(in Planes, t dtype.Type) Planes {
 	out := identity.Reference(in)
 	h, w := in[0].Dims()

@@ -11,7 +11,7 @@ import (
 	"halorun/kernels/internal/vectest"
 )
 
-// scene returns a picture with corners, stretched to any shape.
+// scene returns an image with corners, stretched to any shape.
 func scene(s Shape) [][]byte {
 	p, rows := testscene.New(1, 1), makeRows(s)
 	for y, row := range rows {
@@ -22,8 +22,8 @@ func scene(s Shape) [][]byte {
 	return rows
 }
 
-// TestKeypointsOfReducedPictures covers sizes that the random pictures of the laws do not have.
-func TestKeypointsOfReducedPictures(t *testing.T) {
+// TestKeypointsOfReducedImages covers sizes that the random images of the laws do not have.
+func TestKeypointsOfReducedImages(t *testing.T) {
 	testsample.AnyProcessor(t)
 	for _, s := range []Shape{{1, 1, 1}, {1, 10000, 3}, {10000, 1, 1}, {257, 255, 1}, {301, 803, 3}} {
 		ops, rows := []string{"keypoints"}, scene(s)
@@ -34,8 +34,8 @@ func TestKeypointsOfReducedPictures(t *testing.T) {
 	}
 }
 
-// TestKeypointsAreThoseOfTheReducedPicture compares a picture of twice the size with what searches use.
-func TestKeypointsAreThoseOfTheReducedPicture(t *testing.T) {
+// TestKeypointsAreThoseOfTheReducedImage compares an image of twice the size with what searches use.
+func TestKeypointsAreThoseOfTheReducedImage(t *testing.T) {
 	testsample.AnyProcessor(t)
 	s := Shape{features.Side, 200, 1}
 	rows := scene(s)

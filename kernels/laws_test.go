@@ -15,12 +15,12 @@ import (
 	"halorun/kernels/internal/vectest"
 )
 
-// computed returns all operations that can be built for any picture, and give 8 bits for 8 bits.
+// computed returns all operations that can be built for any image, and give 8 bits for 8 bits.
 func computed() []Definition {
 	return slices.DeleteFunc(Definitions(), func(d Definition) bool { return d.Content || d.KeepsDepth })
 }
 
-// drawOp draws random parameters for an operation on a picture of shape s.
+// drawOp draws random parameters for an operation on an image of shape s.
 func drawOp(t *rapid.T, d Definition, s Shape) string {
 	if draw := drawnParams[d.Name]; draw != nil {
 		return d.Name + ":" + draw(t, s)
@@ -58,9 +58,9 @@ func drawOp(t *rapid.T, d Definition, s Shape) string {
 	return d.Name + ":" + strings.Join(ps, ",")
 }
 
-// drawPicture draws a picture with an awkward size. It contains noise, blobs, or only two different
+// drawImage draws an image with an awkward size. It contains noise, blobs, or only two different
 // values.
-func drawPicture(t *rapid.T) ([][]byte, Shape) {
+func drawImage(t *rapid.T) ([][]byte, Shape) {
 	s := Shape{
 		Width:    rapid.SampledFrom([]int{1, 2, 3, 5, 7, 8, 9, 15, 16, 17, 31, 33, 63, 64, 65, 70}).Draw(t, "width"),
 		Height:   rapid.IntRange(1, 40).Draw(t, "height"),
@@ -138,7 +138,7 @@ func rowsOf(planes Planes, s Shape) [][]byte {
 	return rows
 }
 
-// approximate returns the result of the fast path alone for a picture of shape s. It checks that
+// approximate returns the result of the fast path alone for an image of shape s. It checks that
 // each sample is a rounded number within the tolerance of the exact value.
 func approximate(t testing.TB, op Approximate, in Planes, s Shape) Planes {
 	t.Helper()
@@ -165,7 +165,7 @@ func TestFastEqualsReference(t *testing.T) {
 	for _, d := range computed() {
 		t.Run(d.Name, func(t *testing.T) {
 			rapid.Check(t, func(r *rapid.T) {
-				rows, s := drawPicture(r)
+				rows, s := drawImage(r)
 				op := []string{drawOp(r, d, s)}
 				got, _ := runChain(t, op, rows, s)
 				if diff := vectest.Difference(got, reference(t, op, rows, s)); diff != "" {
@@ -181,7 +181,7 @@ func TestFastEqualsReference(t *testing.T) {
 func TestChainsEqualReference(t *testing.T) {
 	defs := computed()
 	rapid.Check(t, func(r *rapid.T) {
-		rows, s := drawPicture(r)
+		rows, s := drawImage(r)
 		var ops []string
 		between := s
 		for range rapid.IntRange(1, 4).Draw(r, "ops") {
@@ -199,7 +199,7 @@ func TestChainsEqualReference(t *testing.T) {
 // TestPiecesEqualWhole computes a stage in pieces of any height, starting at any row.
 func TestPiecesEqualWhole(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		rows, s := drawPicture(r)
+		rows, s := drawImage(r)
 		ops := []string{drawOp(r, rapid.SampledFrom(computed()).Draw(r, "op"), s), "blur:size=5"}
 		var read []Rows
 		areas := func(a Area, dst [][]byte) error {
@@ -320,7 +320,7 @@ func TestConvolutionDirect(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rows, s := drawPicture(r)
+		rows, s := drawImage(r)
 		p := NewPipeline(Stage{Steps: []Step{{op, s, s}}, In: s, Out: s}, func(y int, dst [][]byte) error {
 			for i := range dst {
 				copy(dst[i], rows[y+i])

@@ -10,15 +10,15 @@ import (
 	"halorun/kernels/slabs"
 )
 
-// Operations know only colours that are all valid. For a picture with alpha (alpha.go) or with missing
-// samples (nodata.go), layered runs their ops on one or two layers of the picture:
+// Operations know only colours that are all valid. For an image with alpha (alpha.go) or with missing
+// samples (nodata.go), layered runs their ops on one or two layers of the image:
 //
 //	colours ────────────────────────────► ops ────► colours ─┬─► result
 //	colours × weight, weight (float32) ─► averages ──────────┘
 //
 // The second layer is for ops that average. The weight is alpha, or 0 for a missing sample. Where all
 // that a sample depends on is opaque and valid, it comes from the first layer, so that it has the same
-// bytes as in a picture without alpha and nodata. If a picture has both, the layers for alpha are the
+// bytes as in an image without alpha and nodata. If an image has both, the layers for alpha are the
 // first layer for nodata.
 type layered struct {
 	in, out           Shape
@@ -29,7 +29,7 @@ type layered struct {
 	rule              layering
 }
 
-// layering makes the layers of a picture, and joins their results.
+// layering makes the layers of an image, and joins their results.
 type layering interface {
 	bind(l *layered) Applier
 	reference(l *layered, in Planes) Planes
@@ -108,7 +108,7 @@ func (ps Planes) row(y int, t dtype.Type) []byte {
 	return row
 }
 
-// planesFrom returns the picture whose rows fill computes.
+// planesFrom returns the image whose rows fill computes.
 func planesFrom(s Shape, t dtype.Type, fill func(y int, row []byte)) Planes {
 	ps, row := newPlanes(s.Channels/t.Bytes(), s.Height, s.Width), vec.Aligned(s.RowBytes())
 	for y := range s.Height {
@@ -184,7 +184,7 @@ func (f floatFilter) Reference(in Planes) Planes {
 	})
 }
 
-// layeredGlobal is a Global for pictures with alpha or missing samples. Its decision is about the first layer.
+// layeredGlobal is a Global for images with alpha or missing samples. Its decision is about the first layer.
 type layeredGlobal struct {
 	*layered
 	parted
@@ -223,7 +223,7 @@ func (p tailParts) join(row, plain, rest []byte, _ bool) {
 	rowbuf.CopyParts(row[size:], p.pixel, rest, p.tail, p.tail, n)
 }
 
-// shapes returns the shapes of both parts of a picture.
+// shapes returns the shapes of both parts of an image.
 func (g parted) shapes(in Shape) (plain, rest Shape) {
 	plain, rest = in, in
 	plain.Channels, rest.Channels = g.parts.sizes()

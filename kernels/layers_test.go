@@ -30,8 +30,8 @@ func drawComputing(t *rapid.T) dtype.Type {
 	return dtype.Type(rapid.IntRange(0, int(dtype.Float32)).Draw(t, "type"))
 }
 
-// widened returns the picture n times side by side, so that it has several strips.
-func (p typedPicture) widened(n int) typedPicture {
+// widened returns the image n times side by side, so that it has several strips.
+func (p typedImage) widened(n int) typedImage {
 	p.Width, p.rows = p.Width*n, slices.Clone(p.rows)
 	for y, row := range p.rows {
 		p.rows[y] = bytes.Repeat(row, n)
@@ -39,8 +39,8 @@ func (p typedPicture) widened(n int) typedPicture {
 	return p
 }
 
-// withBand returns the picture with alpha.
-func (p typedPicture) withBand(alpha func(x, y int) byte) typedPicture {
+// withBand returns the image with alpha.
+func (p typedImage) withBand(alpha func(x, y int) byte) typedImage {
 	q := p
 	q.Alpha, q.Channels = true, p.Channels+p.Type.Bytes()
 	q.rows = makeRows(q.Shape)
@@ -53,8 +53,8 @@ func (p typedPicture) withBand(alpha func(x, y int) byte) typedPicture {
 	return q
 }
 
-// drawMissing returns the picture with a value for nodata, and with single missing samples or large areas of them.
-func drawMissing(t *rapid.T, p typedPicture) typedPicture {
+// drawMissing returns the image with a value for nodata, and with single missing samples or large areas of them.
+func drawMissing(t *rapid.T, p typedImage) typedImage {
 	least, most := p.Type.Range()
 	values := []float64{least, most, 0, 77}
 	if p.Type.IsFloat() {
@@ -79,8 +79,8 @@ func drawMissing(t *rapid.T, p typedPicture) typedPicture {
 	return p
 }
 
-// result returns the result of an op. ok is false if the op refuses such a picture.
-func (p typedPicture) result(t testing.TB, op string) (out typedPicture, stages []Stage, ok bool) {
+// result returns the result of an op. ok is false if the op refuses such an image.
+func (p typedImage) result(t testing.TB, op string) (out typedImage, stages []Stage, ok bool) {
 	t.Helper()
 	stages, err := p.stages(t, op)
 	if errors.Is(err, errBands) || errors.Is(err, errNodata) {
@@ -178,7 +178,7 @@ func TestIdleLayers(t *testing.T) {
 	})
 }
 
-// An even picture stays even around missing areas, and averages neither fill nor widen them.
+// An even image stays even around missing areas, and averages neither fill nor widen them.
 func TestEvenAroundMissing(t *testing.T) {
 	ops := slices.DeleteFunc(slices.Clone(layeredOps), func(op string) bool { return op[0] == 'a' || op == "invert" || op == "sobel" })
 	rapid.Check(t, func(r *rapid.T) {
@@ -205,13 +205,13 @@ func TestEvenAroundMissing(t *testing.T) {
 	})
 }
 
-// rowPicture returns a picture of one row.
-func rowPicture(p Pixel, bands int, samples ...float64) typedPicture {
+// rowImage returns an image of one row.
+func rowImage(p Pixel, bands int, samples ...float64) typedImage {
 	row := vec.Aligned(len(samples) * p.Type.Bytes())
 	for i, v := range samples {
 		p.Type.Set(row, i, v)
 	}
-	return typedPicture{Shape{len(samples) / bands, 1, bands * p.Type.Bytes()}, p, [][]byte{row}}
+	return typedImage{Shape{len(samples) / bands, 1, bands * p.Type.Bytes()}, p, [][]byte{row}}
 }
 
 // TestLayersByHand checks a few rows, and the pixels that operations add.
@@ -266,8 +266,8 @@ func TestLayersByHand(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, _, ok := rowPicture(c.pixel, c.bands, c.in...).result(t, chain.Open()[0])
-		if !ok || !bytes.Equal(got.rows[0], rowPicture(got.Pixel, 1, c.want...).rows[0]) {
+		got, _, ok := rowImage(c.pixel, c.bands, c.in...).result(t, chain.Open()[0])
+		if !ok || !bytes.Equal(got.rows[0], rowImage(got.Pixel, 1, c.want...).rows[0]) {
 			var all []float64
 			for i := 0; ok && i < len(got.rows[0])/got.Type.Bytes(); i++ {
 				all = append(all, got.Type.At(got.rows[0], i))
@@ -285,7 +285,7 @@ func TestPicksKeepBits(t *testing.T) {
 		"thumbnail:fill=7x7,filter=nearest-exact", "affine:matrix=1 1 2;0 1 -1",
 	} {
 		for kind := range dtype.Float64 + 1 {
-			in := typedPicture{Shape: Shape{37, 11, (1 + int(kind)%3) * kind.Bytes()}}
+			in := typedImage{Shape: Shape{37, 11, (1 + int(kind)%3) * kind.Bytes()}}
 			in.rows = makeRows(in.Shape)
 			for _, row := range in.rows {
 				_, _ = noise.Read(row)
@@ -302,7 +302,7 @@ func TestPicksKeepBits(t *testing.T) {
 
 func TestFlattenedTypes(t *testing.T) {
 	for kind, want := range map[dtype.Type]string{dtype.Uint16: "[65535 32868 200]", dtype.Float32: "[1 100.5 200]"} {
-		in := rowPicture(Pixel{Type: kind, Alpha: true}, 2, 200, 0, 200, kind.White()/2-0.25*float64(kind.Bytes()%4), 200, kind.White())
+		in := rowImage(Pixel{Type: kind, Alpha: true}, 2, 200, 0, 200, kind.White()/2-0.25*float64(kind.Bytes()%4), 200, kind.White())
 		stages, _ := in.stages(t, "crop")
 		got := in.through(t, 1, Canvas{Background: &colour.RGB{255, 255, 255}}.Flattened(stages)...)
 		if text := fmt.Sprint(got.planes()[0].RawRowView(0)); text != want || got.Alpha {

@@ -7,7 +7,7 @@ import (
 )
 
 // levels is an op that maps samples through a function. The function depends on the histogram of the
-// whole picture.
+// whole image.
 type levels struct {
 	Op                  // computes the samples that are counted and mapped
 	pixel  Pixel        // of these samples
@@ -21,12 +21,12 @@ type levels struct {
 	extremes bool
 }
 
-// newLevels returns the op that maps the picture's own samples.
+// newLevels returns the op that maps the image's own samples.
 func newLevels(a Args, mapping func(*histogram) pointwise) levels {
 	return levels{Op: identity, pixel: a.Pixel(), copies: true, mapping: mapping}
 }
 
-// newGrayLevels returns the op that maps the picture in grey.
+// newGrayLevels returns the op that maps the image in grey.
 func newGrayLevels(a Args, channels int, mapping func(*histogram) pointwise) levels {
 	l := newLevels(a, mapping)
 	if channels == 3 {
@@ -69,8 +69,8 @@ func (l levels) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 
 // decideOver returns a decision whose local rows stay in the caller's memory. If only extremes are
 // counted, all rows must be there before the first Put.
-func (l levels) decideOver(picture [][]byte) Decision {
-	return &levelsDecision{Kept: &Kept{shape: Shape{len(picture[0]), len(picture), 1}}, levels: l, picture: picture}
+func (l levels) decideOver(image [][]byte) Decision {
+	return &levelsDecision{Kept: &Kept{shape: Shape{len(image[0]), len(image), 1}}, levels: l, image: image}
 }
 
 // Reference implements Op.
@@ -102,7 +102,7 @@ func (l levels) Reference(in Planes) Planes {
 // levelsDecision is the decision of levels.
 type levelsDecision struct {
 	*Kept            // the samples of this rank's rows
-	picture [][]byte // replaces Kept, unless it is nil
+	image   [][]byte // replaces Kept, unless it is nil
 	levels  levels
 	buffers sync.Pool
 	final   pointwise
@@ -117,13 +117,13 @@ func (d *levelsDecision) Put(y int, row []byte) error {
 	t := d.take()
 	defer d.giveBack(t)
 	switch {
-	case d.picture == nil:
+	case d.image == nil:
 		t.add(row)
 		return d.Kept.Put(y, row)
 	case !t.extremes:
 		t.add(row)
 	case y%2 == 0: // one row of each half, instead of this row and the next
-		t.addTwo(d.picture[y/2], d.picture[y/2+len(d.picture)/2])
+		t.addTwo(d.image[y/2], d.image[y/2+len(d.image)/2])
 	}
 	return nil
 }
@@ -188,22 +188,22 @@ func (d *levelsDecision) histogram(peers Peers) (h *histogram, err error) {
 
 // holds reports whether row is the memory of local row y.
 func (d *levelsDecision) holds(y int, row []byte) bool {
-	return d.picture != nil && &d.picture[y][0] == &row[0]
+	return d.image != nil && &d.image[y][0] == &row[0]
 }
 
 // Row implements Decision.
 func (d *levelsDecision) Row(y int, dst []byte) error {
 	switch {
-	case d.picture == nil && d.file == nil:
+	case d.image == nil && d.file == nil:
 		d.final.row(dst, d.row(y))
 		return nil
-	case d.picture != nil && !d.holds(y, dst):
-		d.final.row(dst, d.picture[y])
+	case d.image != nil && !d.holds(y, dst):
+		d.final.row(dst, d.image[y])
 		return nil
 	}
 	b := d.buffer() // functions cannot work in place
 	defer d.buffers.Put(b)
-	if d.picture != nil {
+	if d.image != nil {
 		copy(*b, dst)
 	} else if err := d.Local(y, *b); err != nil {
 		return err

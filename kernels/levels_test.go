@@ -38,7 +38,7 @@ func TestTally(t *testing.T) {
 		row := simdtest.Fill(rng, memory[len(memory)-(n+2)*p.Type.Bytes():])
 		p.Type.Set(row, 0, 100)
 		p.Type.Set(row, 1, math.Inf(1))
-		op.Reference(typedPicture{Shape{n + 2, 1, p.Type.Bytes()}, p, [][]byte{row}}.planes())
+		op.Reference(typedImage{Shape{n + 2, 1, p.Type.Bytes()}, p, [][]byte{row}}.planes())
 		for _, extremes := range []bool{false, true} {
 			counted, split := newTally(p, extremes), p.Type.Bytes() // the second part widens the bins
 			counted.add(row[:split])
@@ -90,14 +90,14 @@ func TestFloatLevelsOfRanks(t *testing.T) {
 		{{nan, nan, inf, nan}, {-4, -3, -2, -1}},
 		{{nan, nan, nan, nan}, {nan, nan, nan, inf}},
 	} {
-		in := typedPicture{Shape: Shape{4, 2, 4}, Pixel: Pixel{Type: dtype.Float32}}
+		in := typedImage{Shape: Shape{4, 2, 4}, Pixel: Pixel{Type: dtype.Float32}}
 		in.rows = makeRows(in.Shape)
 		for i := range 8 {
 			in.Type.Set(in.rows[i/4], i%4, values[i/4][i%4])
 		}
 		for _, op := range []string{"otsu", "equalize", "autocontrast", "autocontrast:cutoff=20"} {
 			stages, _ := in.stages(t, op)
-			got := typedPicture{in.Shape, in.Pixel, makeRows(in.Shape)}
+			got := typedImage{in.Shape, in.Pixel, makeRows(in.Shape)}
 			links := [2]chan []int64{make(chan []int64, 1), make(chan []int64, 1)}
 			var group errgroup.Group
 			for y := range 2 {
@@ -126,7 +126,7 @@ func TestLevelsWithNodata(t *testing.T) {
 		{"otsu", Pixel{Type: dtype.Float32, Nodata: "-9999"}, []float64{-9999, math.NaN(), 5, 6}, []float64{-9999, -9999, 0, 1}},
 	} {
 		const width = 64
-		in, want := typedPicture{Shape: Shape{width, 1, c.pixel.Type.Bytes()}, Pixel: c.pixel}, newPlanes(1, 1, width)
+		in, want := typedImage{Shape: Shape{width, 1, c.pixel.Type.Bytes()}, Pixel: c.pixel}, newPlanes(1, 1, width)
 		in.rows = makeRows(in.Shape)
 		for x := range width {
 			in.Type.Set(in.rows[0], x, c.in[x%4])

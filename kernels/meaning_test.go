@@ -15,7 +15,7 @@ import (
 )
 
 // adapted returns a chain for a canvas after it has been passed on in its normalised form, and its stages.
-func (p typedPicture) adapted(text string, canvas Canvas) (a Adapted, stages []Stage, err error) {
+func (p typedImage) adapted(text string, canvas Canvas) (a Adapted, stages []Stage, err error) {
 	typed, err := Parse(SplitChain(text))
 	if err != nil {
 		return a, nil, err
@@ -31,8 +31,8 @@ func (p typedPicture) adapted(text string, canvas Canvas) (a Adapted, stages []S
 	return a, stages, err
 }
 
-// band returns a picture of one band, with its alpha.
-func (p typedPicture) band(band int) typedPicture {
+// band returns an image of one band, with its alpha.
+func (p typedImage) band(band int) typedImage {
 	one, size := p, p.Type.Bytes()
 	one.Channels -= (p.Bands(p.Shape) - 1) * size
 	one.rows = makeRows(one.Shape)
@@ -80,7 +80,7 @@ func TestEachBandEqualsThatBandAlone(t *testing.T) {
 
 func TestLabelsArePicked(t *testing.T) {
 	for _, kind := range []dtype.Type{dtype.Uint8, dtype.Int16, dtype.Uint32, dtype.Int64} {
-		p := typedPicture{Pixel: Pixel{Type: kind}, Shape: Shape{13, 9, kind.Bytes()}}
+		p := typedImage{Pixel: Pixel{Type: kind}, Shape: Shape{13, 9, kind.Bytes()}}
 		p.rows = makeRows(p.Shape)
 		labels := []float64{0, 5, min(kind.White(), 1<<52+1)}
 		for y, row := range p.rows {
@@ -104,7 +104,7 @@ func TestLabelsArePicked(t *testing.T) {
 
 func TestLabelsKeepTheirType(t *testing.T) {
 	const missing = math.MaxInt32
-	p := rowPicture(Pixel{Type: dtype.Int32, Nodata: dtype.NodataOf(missing)}, 1, 0, 0, 70000, 0, missing)
+	p := rowImage(Pixel{Type: dtype.Int32, Nodata: dtype.NodataOf(missing)}, 1, 0, 0, 70000, 0, missing)
 	a, stages, err := p.adapted("dilate", Canvas{Labels: true, KeepsAll: true})
 	if err != nil {
 		t.Fatal(err)
@@ -137,7 +137,7 @@ func TestMeaningFollowsTheChain(t *testing.T) {
 		{labels, "components:show=colours blur", "3", ""},
 		{labels, "border:all=1,value=red", "3", ""},
 	} {
-		a, stages, err := typedPicture{Shape: Shape{8, 8, c.in.Colours}}.adapted(c.ops, c.in)
+		a, stages, err := typedImage{Shape: Shape{8, 8, c.in.Colours}}.adapted(c.ops, c.in)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -151,7 +151,7 @@ func TestMeaningFollowsTheChain(t *testing.T) {
 
 func TestNamesOfBands(t *testing.T) {
 	names := []string{"B8", "Red", "NIR", "γH2AX", `a), b="c"; blur \`, "max", "twice", "twice", "nir"}
-	p := rowPicture(Pixel{}, len(names), 1, 2, 3, 4, 5, 6, 7, 8, 9)
+	p := rowImage(Pixel{}, len(names), 1, 2, 3, 4, 5, 6, 7, 8, 9)
 	for expr, want := range map[string]string{
 		`(NIR-red)/(NIR+RED)`: "0.2", `B8*10+band("B8")`: "81", `nir`: "9", `γH2AX`: "4", `max(BAND ('max'),b1)`: "6",
 		`where(b1==1,band("a), b=\"c\"; blur \\"),0)`: "5",
@@ -169,7 +169,7 @@ func TestNamesOfBands(t *testing.T) {
 }
 
 func TestNaNOfCalc(t *testing.T) {
-	p := rowPicture(Pixel{}, 1, 0, 255)
+	p := rowImage(Pixel{}, 1, 0, 255)
 	for _, c := range []struct {
 		expr     string
 		keepsAll bool

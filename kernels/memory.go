@@ -7,7 +7,7 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// Runner applies a chain to pictures in memory, tile by tile and with several threads, as a single
+// Runner applies a chain to images in memory, tile by tile and with several threads, as a single
 // rank does. It allocates all its memory at creation. Only one goroutine may use a Runner at a
 // time.
 type Runner struct {
@@ -38,7 +38,7 @@ func (c Chain) NewRunner(in Shape, threads int) (*Runner, error) {
 	return c.NewRunnerOf(in, Pixel{}, threads)
 }
 
-// NewRunnerOf returns a Runner for pictures of shape in.
+// NewRunnerOf returns a Runner for images of shape in.
 func (c Chain) NewRunnerOf(in Shape, p Pixel, threads int) (*Runner, error) {
 	if c.UserCode() != nil {
 		return nil, errOnlyInJobs
@@ -97,7 +97,7 @@ func (r *Runner) Out() Shape { return r.stages[len(r.stages)-1].Out }
 // OutPixel returns the pixel of the result.
 func (r *Runner) OutPixel() Pixel { return r.stages[len(r.stages)-1].OutPixel }
 
-// Run computes the result for the picture src into dst. Both have one slice for each row, and
+// Run computes the result for the image src into dst. Both have one slice for each row, and
 // must not overlap.
 func (r *Runner) Run(dst, src [][]byte) error {
 	r.src, r.before = src, nil

@@ -6,7 +6,7 @@ import (
 	"halorun/kernels/internal/vectest"
 )
 
-// TestRunnerAgain checks that a Runner can be used for several pictures, with any number of
+// TestRunnerAgain checks that a Runner can be used for several images, with any number of
 // threads.
 func TestRunnerAgain(t *testing.T) {
 	for _, ops := range [][]string{{"blur:size=5"}, {"invert"}, {"gray", "blur:size=3", "edges", "blur:size=7", "sketch"}, {"equalize", "heatmap"}} {
@@ -20,11 +20,11 @@ func TestRunnerAgain(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for picture := range 3 {
+			for image := range 3 {
 				src := makeRows(s)
 				for y, row := range src {
 					for i := range row {
-						row[i] = byte(i*i*(picture+7) + y*y*picture*3 + y*29)
+						row[i] = byte(i*i*(image+7) + y*y*image*3 + y*29)
 					}
 				}
 				got := makeRows(r.Out())
@@ -32,7 +32,7 @@ func TestRunnerAgain(t *testing.T) {
 					t.Fatal(err)
 				}
 				if diff := vectest.Difference(got, reference(t, ops, src, s)); diff != "" {
-					t.Errorf("%v, %d threads, picture %d: %s", ops, threads, picture, diff)
+					t.Errorf("%v, %d threads, picture %d: %s", ops, threads, image, diff)
 				}
 			}
 		}

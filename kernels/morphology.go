@@ -9,7 +9,7 @@ import (
 )
 
 // Flat grey morphology with a rectangle (Serra 1982): an erosion returns the minimum of the samples
-// in the window, a dilation their maximum. Samples outside the picture are ignored. Every window
+// in the window, a dilation their maximum. Samples outside the image are ignored. Every window
 // that reaches beyond an edge also contains the samples at this edge, so these can replace the
 // samples outside. Missing samples are ignored too, and stay missing. Without nodata, a NaN in the
 // window gives NaN. −0 is less than 0.
@@ -264,7 +264,7 @@ func (c *extremesChain) apply(src [][]byte, out Rows) [][]byte {
 	if len(c.steps) == 0 {
 		return src[c.reach:]
 	}
-	if out.Lo != c.out.Hi { // another picture may begin
+	if out.Lo != c.out.Hi { // another image may begin
 		c.inner.drop(len(c.inner.rows))
 	}
 	c.src, c.out = src, out
@@ -273,7 +273,7 @@ func (c *extremesChain) apply(src [][]byte, out Rows) [][]byte {
 		_ = c.first(out, result)
 		return result
 	}
-	// The first step has no results beyond the picture's edge. The rows at the edge replace them.
+	// The first step has no results beyond the image's edge. The rows at the edge replace them.
 	all := out.Grow(c.half)
 	_ = c.inner.hold(all.Clamp(c.inner.height))
 	c.middle = c.middle[:0]

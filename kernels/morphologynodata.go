@@ -78,7 +78,7 @@ func (g *nodataMorphology[T]) fill(y int, dst [][]byte, value T) {
 
 // Apply implements Applier. Its Readers return no errors.
 func (g *nodataMorphology[T]) Apply(dst, src [][]byte, out Rows) {
-	if out.Lo != g.next { // another picture may begin
+	if out.Lo != g.next { // another image may begin
 		for _, p := range g.pipelines {
 			p.forget()
 		}

@@ -24,7 +24,7 @@ type nodataRule struct {
 
 var errNodata = errors.New("cannot leave out missing samples")
 
-// withNodata returns an op for pictures with missing samples. It replaces the first n of a definition's
+// withNodata returns an op for images with missing samples. It replaces the first n of a definition's
 // ops, as many as possible: a sample between two of them may have the value for nodata by chance.
 func withNodata(in Shape, p Pixel, def *Definition, ownAlpha bool, ops []Op) (op Op, n int, err error) {
 	l, rule := &layered{in: in, from: p}, &nodataRule{}

@@ -14,8 +14,8 @@ import (
 )
 
 // punched returns noise in which the given share of samples is missing. A slanted band is missing, too.
-func punched(rng *rand.Rand, s Shape, pixel Pixel, share float64) typedPicture {
-	p := typedPicture{s, pixel, vectest.Noisy(rng, vec.Shape(s))}
+func punched(rng *rand.Rand, s Shape, pixel Pixel, share float64) typedImage {
+	p := typedImage{s, pixel, vectest.Noisy(rng, vec.Shape(s))}
 	missing, _ := pixel.Nodata.In(pixel.Type)
 	for y, row := range p.rows {
 		for i := range len(row) / p.Type.Bytes() {

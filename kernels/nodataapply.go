@@ -17,7 +17,7 @@ type nodataApplier struct {
 	least         float64
 	colours       *Pipeline // computes the first layer in whole rows
 	coloursNext   int       // the row after its last ones
-	jumped        bool      // whether another picture may have begun since then
+	jumped        bool      // whether another image may have begun since then
 	next          int       // the row after the last ones that were computed
 	src           [][]byte  // the input of the current call
 	first         int       // the number of its first row
@@ -32,7 +32,7 @@ type nodataApplier struct {
 
 	filter  *convolve.Averager // computes the second layer of a filter; nil until that is needed
 	weighed [][]byte           // memory for its input in a strip
-	window  [][]byte           // that input, with the rows beyond the picture
+	window  [][]byte           // that input, with the rows beyond the image
 	strips  []resampledStrip   // compute the second layer of a resampling
 	sums    [][]byte
 }
@@ -103,7 +103,7 @@ func (a *nodataApplier) Apply(dst, src [][]byte, out Rows) {
 
 // computeRows computes the first layer.
 func (a *nodataApplier) computeRows(dst [][]byte, out Rows) {
-	if a.jumped && out.Lo == a.coloursNext { // its ops would take the rows for those of the same picture
+	if a.jumped && out.Lo == a.coloursNext { // its ops would take the rows for those of the same image
 		a.colours = a.firstLayer(a.plain, Rows{0, a.in.Width})
 	}
 	a.coloursNext, a.jumped = out.Hi, false
@@ -155,7 +155,7 @@ func (a *nodataApplier) computeValidRuns(dst [][]byte, out Rows) bool {
 func (a *nodataApplier) advance(src [][]byte, out Rows) bool {
 	first := a.InRows(out).Lo
 	drop := first - a.first
-	if out.Lo != a.next { // another picture may begin, and rows of the latest one are in the pipelines
+	if out.Lo != a.next { // another image may begin, and rows of the latest one are in the pipelines
 		drop, a.jumped = len(a.missing.Rows), true
 		a.colours.forget()
 		for _, s := range a.strips {

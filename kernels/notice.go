@@ -9,24 +9,24 @@ import (
 
 // notice is what an operation says about a result that may surprise. See Definition.notice.
 type notice struct {
-	// text names the cure after a semicolon. It has nothing that differs between pictures of a folder,
+	// text names the cure after a semicolon. It has nothing that differs between images of a folder,
 	// which then share one line. "" means no notice.
 	text   string
-	onMaps bool // it holds only for a georeferenced picture
+	onMaps bool // it holds only for a georeferenced image
 	// samples is set if the notice depends on the samples that the operation gets. Its first op must
 	// then be pointwise.
 	samples *limits
 	next    *notice // another one that depends on samples; may be nil
 }
 
-// operand describes the picture that an operation gets.
+// operand describes the image that an operation gets.
 type operand struct {
 	Shape
 	Pixel       // before its samples become float32
 	labels bool // they are labels
 }
 
-// Notices returns what the operations of the stages say about any picture of their shape, and about
+// Notices returns what the operations of the stages say about any image of their shape, and about
 // maps. A Watcher finds the notices that depend on samples.
 func Notices(stages []Stage) (always, onMaps []string) {
 	for _, s := range stages {

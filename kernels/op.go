@@ -6,7 +6,7 @@ import (
 	"gonum.org/v1/gonum/mat"
 )
 
-// Shape is the size of a picture: Width × Height pixels of Channels bytes. For 8-bit samples, these
+// Shape is the size of an image: Width × Height pixels of Channels bytes. For 8-bit samples, these
 // are the interleaved bands; for others, see Pixel. Three bands are red, green and blue, in that order.
 type Shape struct {
 	Width, Height, Channels int
@@ -23,7 +23,7 @@ type Rows struct{ Lo, Hi int }
 // Len returns the number of rows. It is 0 if Hi is less than Lo.
 func (r Rows) Len() int { return max(0, r.Hi-r.Lo) }
 
-// Clamp returns the part of r that lies within a picture of height h.
+// Clamp returns the part of r that lies within an image of height h.
 func (r Rows) Clamp(h int) Rows { return r.Intersect(Rows{0, h}) }
 
 // Intersect returns the rows that are in both r and o.
@@ -32,7 +32,7 @@ func (r Rows) Intersect(o Rows) Rows {
 	return Rows{lo, max(lo, min(r.Hi, o.Hi))}
 }
 
-// Grow returns r with n more rows at each end. They may lie outside the picture.
+// Grow returns r with n more rows at each end. They may lie outside the image.
 func (r Rows) Grow(n int) Rows { return Rows{r.Lo - n, r.Hi + n} }
 
 // shifted returns r n rows further down.
@@ -43,14 +43,14 @@ func (r Rows) String() string { return fmt.Sprintf("[%d,%d)", r.Lo, r.Hi) }
 // Op is one step of a stage: an operation bound to its parameters. An Op is immutable and safe for
 // concurrent use.
 type Op interface {
-	// OutShape returns the shape of the result for a picture of shape in.
+	// OutShape returns the shape of the result for an image of shape in.
 	OutShape(in Shape) Shape
 	// InRows returns the input rows that are needed to compute the rows out. They may lie outside
-	// the picture, where Border defines their content.
+	// the image, where Border defines their content.
 	InRows(out Rows) Rows
-	// Border returns the rule for samples outside the picture, in both directions.
+	// Border returns the rule for samples outside the image, in both directions.
 	Border() Border
-	// Bind returns the fast path for pictures of shape in. It has its own scratch memory.
+	// Bind returns the fast path for images of shape in. It has its own scratch memory.
 	Bind(in Shape) Applier
 	// Reference computes the whole result in float64, as simply as possible. Tests compare the fast
 	// path with it.
@@ -60,13 +60,13 @@ type Op interface {
 // Applier computes rows of a result. Only one goroutine may use it at a time.
 type Applier interface {
 	// Apply computes the rows out of the result into dst, which has one slice for each row. src
-	// holds the rows InRows(out). Border has already replaced rows outside the picture by rows of
-	// the picture, so src may contain the same slice several times. dst and src do not overlap, and
+	// holds the rows InRows(out). Border has already replaced rows outside the image by rows of
+	// the image, so src may contain the same slice several times. dst and src do not overlap, and
 	// Apply does not write to src.
 	Apply(dst, src [][]byte, out Rows)
 }
 
-// Global is an Op whose result at a pixel may depend on the whole picture. Its Apply computes only
+// Global is an Op whose result at a pixel may depend on the whole image. Its Apply computes only
 // what the neighbourhood determines. A Decision then turns these rows into the result, together
 // with all other ranks.
 type Global interface {
@@ -74,7 +74,7 @@ type Global interface {
 	// Decide returns an empty decision over the given runs of local rows. in is the shape of
 	// Apply's result.
 	Decide(in Shape, runs []Rows, room Room) (Decision, error)
-	// DecisionBytes returns the memory that a decision over all rows of a picture of shape in
+	// DecisionBytes returns the memory that a decision over all rows of an image of shape in
 	// needs.
 	DecisionBytes(in Shape) int64
 }
@@ -124,18 +124,18 @@ type Approximate interface {
 	Tolerance() float64
 }
 
-// Planes holds a picture for the reference: one matrix of samples for each band, with Height rows and
+// Planes holds an image for the reference: one matrix of samples for each band, with Height rows and
 // Width columns.
 type Planes []*mat.Dense
 
-// Border is a rule for samples outside the picture. It applies to each op of a chain, and only at
-// the edges of the picture, not of a tile.
+// Border is a rule for samples outside the image. It applies to each op of a chain, and only at
+// the edges of the image, not of a tile.
 type Border int
 
 const (
 	// BorderNone is for operations that read no neighbours.
 	BorderNone Border = iota
-	// BorderReflect101 mirrors the picture without repeating the edge sample: dcb|abcd|cba.
+	// BorderReflect101 mirrors the image without repeating the edge sample: dcb|abcd|cba.
 	BorderReflect101
 	// BorderReplicate repeats the edge sample: aaa|abcd|ddd.
 	BorderReplicate
@@ -158,10 +158,10 @@ func (b Border) At(i, n int) int {
 // hull returns the rows from the first of r and o to their last.
 func (r Rows) hull(o Rows) Rows { return Rows{min(r.Lo, o.Lo), max(r.Hi, o.Hi)} }
 
-// Fitted stands for ops that depend on the size of their input, such as those that halve a picture.
+// Fitted stands for ops that depend on the size of their input, such as those that halve an image.
 type Fitted interface {
 	Op
-	// Fit returns the ops for pictures of shape in. Its error says what to change.
+	// Fit returns the ops for images of shape in. Its error says what to change.
 	Fit(in Shape) ([]Op, error)
 }
 

@@ -24,7 +24,7 @@ func TestOpenCV(t *testing.T) {
 	if err != nil || len(names) == 0 {
 		t.Fatal("no pictures", err)
 	}
-	inputs := make([]typedPicture, len(names))
+	inputs := make([]typedImage, len(names))
 	for i, name := range names {
 		inputs[i].rows, inputs[i].Shape = readPNG(t, name)
 	}

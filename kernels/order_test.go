@@ -14,10 +14,10 @@ import (
 	"halorun/kernels/simd"
 )
 
-// awkwardPicture has noise over the type's range, and mostly zeros in its first rows. Floats include
+// awkwardImage has noise over the type's range, and mostly zeros in its first rows. Floats include
 // vectest.AwkwardFloats. With nodata, single samples and a corner are missing.
-func awkwardPicture(rng *rand.Rand, s Shape, pixel Pixel) typedPicture {
-	p := typedPicture{s, pixel, vectest.Noisy(rng, vec.Shape(s))}
+func awkwardImage(rng *rand.Rand, s Shape, pixel Pixel) typedImage {
+	p := typedImage{s, pixel, vectest.Noisy(rng, vec.Shape(s))}
 	missing, hasNodata := pixel.Nodata.In(pixel.Type)
 	for y, row := range p.rows {
 		for i := range len(row) / p.Type.Bytes() {
@@ -69,7 +69,7 @@ func TestOrderBits(t *testing.T) {
 		}
 		return []string{fmt.Sprint(c.op, c.pixel.Type, c.pixel.Nodata == ""), fmt.Sprint(c.op[:4], c.shape), fmt.Sprint(c.op[:4], c.pixel.Nodata)}
 	}) {
-		in := awkwardPicture(rng, Shape{c.shape.Width, c.shape.Height, c.shape.Channels * c.pixel.Type.Bytes()}, c.pixel)
+		in := awkwardImage(rng, Shape{c.shape.Width, c.shape.Height, c.shape.Channels * c.pixel.Type.Bytes()}, c.pixel)
 		stages, err := in.stages(t, c.op)
 		if err != nil {
 			t.Fatal(err)
@@ -108,20 +108,20 @@ func TestOrderRules(t *testing.T) {
 		{"gradient", Pixel{Nodata: "0"}, []float64{0, 5, 5, 8, 0}, []float64{0, 1, 3, 3, 0}},
 		{"gradient", Pixel{Type: dtype.Int16}, []float64{-30000, 30000}, []float64{32767, 32767}},
 	} {
-		picture := func(values []float64) typedPicture {
-			p := typedPicture{Shape: Shape{len(values), 1, c.pixel.Type.Bytes()}, Pixel: c.pixel}
+		image := func(values []float64) typedImage {
+			p := typedImage{Shape: Shape{len(values), 1, c.pixel.Type.Bytes()}, Pixel: c.pixel}
 			p.rows = makeRows(p.Shape)
 			for i, v := range values {
 				p.Type.Set(p.rows[0], i, v)
 			}
 			return p
 		}
-		in := picture(c.in)
+		in := image(c.in)
 		stages, err := in.stages(t, c.op)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := vectest.Difference(in.through(t, 1, stages...).rows, picture(c.want).rows); diff != "" {
+		if diff := vectest.Difference(in.through(t, 1, stages...).rows, image(c.want).rows); diff != "" {
 			t.Errorf("%s of %v with %+v: %s", c.op, c.in, c.pixel, diff)
 		}
 	}
@@ -132,7 +132,7 @@ func TestOrderMemory(t *testing.T) {
 	testsample.AnyProcessor(t)
 	for _, op := range []string{"median:size=7", "median:size=101", "erode:size=101", "tophat:size=101"} {
 		for _, pixel := range []Pixel{{}, {Type: dtype.Float32}, {Nodata: "0"}} {
-			stages, err := typedPicture{Shape: Shape{60, 2, 400 * pixel.Type.Bytes()}, Pixel: pixel}.stages(t, op)
+			stages, err := typedImage{Shape: Shape{60, 2, 400 * pixel.Type.Bytes()}, Pixel: pixel}.stages(t, op)
 			if err != nil {
 				t.Fatal(err)
 			}

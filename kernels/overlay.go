@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"image"
 	"image/color"
-	_ "image/jpeg" // formats of the laid picture
+	_ "image/jpeg" // formats of the laid image
 	_ "image/png"
 	"math"
 	"slices"
@@ -50,8 +50,8 @@ var _ = register(Definition{
 	},
 })
 
-// overlay is the op that lays a picture over each picture. With alpha, it also covers transparent parts
-// (over, of Porter and Duff, 1984). The white of the laid picture is that of the samples' type.
+// overlay is the op that lays an image over each image. With alpha, it also covers transparent parts
+// (over, of Porter and Duff, 1984). The white of the laid image is that of the samples' type.
 type overlay struct {
 	in      Shape
 	pixel   Pixel
@@ -60,7 +60,7 @@ type overlay struct {
 	opacity float64
 }
 
-// laid returns the function that fits the op to a picture.
+// laid returns the function that fits the op to an image.
 func laid(over *image.NRGBA, a Args) func(in Shape) ([]Op, error) {
 	return func(in Shape) ([]Op, error) {
 		place := func(from, inner, outer int, first, last string) int {
@@ -98,7 +98,7 @@ func (o *overlay) Apply(dst, src [][]byte, out Rows) {
 
 const opaque = 1<<16 - 1
 
-// at returns pixel (x, y) of over for a picture of 1 or 3 bands, and its share in the result, from 0 to opaque.
+// at returns pixel (x, y) of over for an image of 1 or 3 bands, and its share in the result, from 0 to opaque.
 func (o *overlay) at(x, y, bands int) (colour [3]byte, weight float64) {
 	p := o.over.Pix[o.over.PixOffset(x, y):][:4]
 	colour = [3]byte(p)
@@ -184,15 +184,15 @@ func (o *overlay) Reference(in Planes) Planes {
 	return out
 }
 
-// laidPicture is the picture of an overlay, with the meaning of its samples.
-type laidPicture struct {
+// laidImage is the image of an overlay, with the meaning of its samples.
+type laidImage struct {
 	*image.NRGBA
 	space     icc.Space
 	converted bool // visible samples differ from those of the file
 }
 
 // coloured reports whether a visible pixel is not grey.
-func (l *laidPicture) coloured() bool {
+func (l *laidImage) coloured() bool {
 	for p := range slices.Chunk(l.Pix, 4) {
 		if p[3] > 0 && (p[0] != p[1] || p[0] != p[2]) {
 			return true
@@ -202,7 +202,7 @@ func (l *laidPicture) coloured() bool {
 }
 
 // convert gives the visible pixels the samples of another space.
-func (l *laidPicture) convert(to icc.Space) error {
+func (l *laidImage) convert(to icc.Space) error {
 	convert, err := icc.Between(l.space, to)
 	if convert == nil {
 		return err
@@ -222,7 +222,7 @@ func (l *laidPicture) convert(to icc.Space) error {
 	return nil
 }
 
-// printed converts a CMYK picture to sRGB, in the same memory.
+// printed converts a CMYK image to sRGB, in the same memory.
 func printed(m *image.CMYK, inks icc.Inks) *image.NRGBA {
 	for p := range slices.Chunk(m.Pix, 4) {
 		rgb := inks([4]byte(p))
@@ -239,7 +239,7 @@ const (
 // toURLBase64 maps base64 to its variant for addresses, which needs no escapes there.
 var toURLBase64 = strings.NewReplacer("+", "-", "/", "_")
 
-// normaliseOverlay checks a picture in base64, in either variant and with or without padding.
+// normaliseOverlay checks an image in base64, in either variant and with or without padding.
 func normaliseOverlay(text string) (string, error) {
 	if text == "" {
 		return "", nil
@@ -252,14 +252,14 @@ func normaliseOverlay(text string) (string, error) {
 }
 
 // normaliseOverlayFile returns the content of a PNG or JPEG in base64, because ranks on other hosts
-// lack the file. It decodes the whole picture, so that a damaged file ends the job before it starts.
+// lack the file. It decodes the whole image, so that a damaged file ends the job before it starts.
 func normaliseOverlayFile(b []byte) (string, error) {
 	text := base64.RawURLEncoding.EncodeToString(b)
 	_, err := decodeOverlay(text, false)
 	return text, err
 }
 
-// checkOverlay checks the header of a picture to lay over others.
+// checkOverlay checks the header of an image to lay over others.
 func checkOverlay(b []byte) error {
 	c, _, err := image.DecodeConfig(bytes.NewReader(b))
 	switch {
@@ -271,9 +271,9 @@ func checkOverlay(b []byte) error {
 	return err
 }
 
-// overlayOf returns the picture of an overlay, which must not be modified.
+// overlayOf returns the image of an overlay, which must not be modified.
 func overlayOf(a Args) (*image.NRGBA, error) {
-	if ready := a["picture"].picture; ready != nil {
+	if ready := a["picture"].image; ready != nil {
 		return ready, nil
 	}
 	over, err := decodeOverlay(a.Text("picture"), false)
@@ -283,8 +283,8 @@ func overlayOf(a Args) (*image.NRGBA, error) {
 	return over.NRGBA, nil
 }
 
-// decodeOverlay decodes a picture in base64. byProfile says whether CMYK is converted by its profile.
-func decodeOverlay(text string, byProfile bool) (*laidPicture, error) {
+// decodeOverlay decodes an image in base64. byProfile says whether CMYK is converted by its profile.
+func decodeOverlay(text string, byProfile bool) (*laidImage, error) {
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if err == nil {
 		err = checkOverlay(b)
@@ -296,7 +296,7 @@ func decodeOverlay(text string, byProfile bool) (*laidPicture, error) {
 	if err != nil {
 		return nil, fmt.Errorf("damaged or unsupported image: %w; save it again, as a PNG", err)
 	}
-	over, orientation := new(laidPicture), 1 // if only the standard library can read the file
+	over, orientation := new(laidImage), 1 // if only the standard library can read the file
 	src, size := bytes.NewReader(b), int64(len(b))
 	if format == "png" {
 		if head, err := png.Parse(src, size); err == nil {
@@ -313,7 +313,7 @@ func decodeOverlay(text string, byProfile bool) (*laidPicture, error) {
 	return over, nil
 }
 
-// upright returns the picture turned as its EXIF orientation says.
+// upright returns the image turned as its EXIF orientation says.
 func upright(m image.Image, orientation int) *image.NRGBA {
 	stored := m.Bounds()
 	if over, ok := m.(*image.NRGBA); ok && orientation == 1 && stored.Min == (image.Point{}) {

@@ -16,7 +16,7 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// TestOverlayOnGray checks that a coloured picture over a grey one has the samples that operation
+// TestOverlayOnGray checks that a coloured image over a grey one has the samples that operation
 // gray gives it.
 func TestOverlayOnGray(t *testing.T) {
 	s := Shape{200, 100, 3}
@@ -35,7 +35,7 @@ func TestOverlayOnGray(t *testing.T) {
 	}
 }
 
-// TestOverlayOrientation checks that a picture with an EXIF orientation is laid as viewers show it.
+// TestOverlayOrientation checks that an image with an EXIF orientation is laid as viewers show it.
 func TestOverlayOrientation(t *testing.T) {
 	shown := [][]string{
 		{"flip:axis=x"}, {"rotate:angle=180"}, {"flip:axis=y"}, {"transpose"}, {"rotate:angle=90"}, {"transpose", "rotate:angle=180"}, {"rotate:angle=270"},

@@ -128,7 +128,7 @@ func named(arg string) *Definition {
 	return registry[strings.ToLower(strings.TrimSpace(name))]
 }
 
-// skim parses each argument by itself. One that is invalid, or that holds a picture, becomes a call that declares nothing.
+// skim parses each argument by itself. One that is invalid, or that holds an image, becomes a call that declares nothing.
 func skim(args []string, files bool) Chain {
 	chain := slices.Repeat(Chain{{Def: new(Definition)}}, len(args))
 	for i, arg := range args {
@@ -396,7 +396,7 @@ func (p Param) parse(s string, files bool) (value, error) {
 		return fail("not a number")
 	case p.level != noLevel && !(math.Abs(v) <= math.MaxFloat32):
 		return fail("too large for any samples")
-	case p.level != noLevel: // the limits depend on the picture
+	case p.level != noLevel: // the limits depend on the image
 		return value{number: v, percent: percent}, nil
 	case v < p.Min || v > p.Max: // also true for numbers outside float64's range, which ParseFloat makes infinite
 		return fail("must be from %s to %s", readableNumber(p.Min), readableNumber(p.Max))

@@ -7,10 +7,10 @@ import (
 	"slices"
 )
 
-// Partner describes another input of a job, which lies on the grid of the picture.
+// Partner describes another input of a job, which lies on the grid of the image.
 //
-// Partners travel in the picture's rows, so whatever moves rows moves them, too. In each pixel, their samples follow
-// those of the picture without a gap, in the order of the partners:
+// Partners travel in the image's rows, so whatever moves rows moves them, too. In each pixel, their samples follow
+// those of the image without a gap, in the order of the partners:
 //
 //	bands, alpha │ bands, alpha of the first partner │ bands, alpha of the second │ …
 //
@@ -42,7 +42,7 @@ func (all Partners) Bytes() (n int) {
 	return n
 }
 
-// Without returns the shape of the picture alone, for rows that have the partners. Only that shape suits Pixel.Bands.
+// Without returns the shape of the image alone, for rows that have the partners. Only that shape suits Pixel.Bands.
 func (all Partners) Without(wide Shape) Shape {
 	wide.Channels -= all.Bytes()
 	return wide
@@ -106,7 +106,7 @@ func (l *stageList) addWide(call Call, labels bool, with Partners, later Chain, 
 	return l.carry(with, func(own *stageList) error { return own.addCall(call, labels) })
 }
 
-// carry adds the ops that add makes for the picture alone. They must leave each pixel in its place.
+// carry adds the ops that add makes for the image alone. They must leave each pixel in its place.
 func (l *stageList) carry(with Partners, add func(own *stageList) error) error {
 	own := newStageList(with.Without(l.out()), l.pixel())
 	if err := add(&own); err != nil {
@@ -140,7 +140,7 @@ func (l *stageList) addUser(call Call, labels bool, with Partners, passes bool) 
 	return nil
 }
 
-// addResize resizes the picture and each partner as if it were alone, but the partners keep their types.
+// addResize resizes the image and each partner as if it were alone, but the partners keep their types.
 func (l *stageList) addResize(call Call, labels bool, with Partners, later Chain) error {
 	parts := partsOf(l.out(), l.pixel(), with)
 	own := stageList{parts[0].Stage}
@@ -148,7 +148,7 @@ func (l *stageList) addResize(call Call, labels bool, with Partners, later Chain
 		return err
 	}
 	parts[0].Stage = own[0]
-	// A new pixel size may move samples although the picture keeps its size.
+	// A new pixel size may move samples although the image keeps its size.
 	in, out := own[0].In, own[0].Out
 	if in.Width == out.Width && in.Height == out.Height && PlacementOf(own) == scaled(1, 1) && !call.AlongZ() {
 		l.addParts(parts)
@@ -186,7 +186,7 @@ func (l stageList) resized(call Call, p Partner, in Shape) (Stage, error) {
 }
 
 // addParts adds the op that computes the parts side by side, unless that would only copy the rows. The first part is
-// the picture's.
+// the image's.
 func (l *stageList) addParts(parts []part) {
 	if slices.ContainsFunc(parts[0].Steps, Step.IsVolumetric) {
 		before, along, after := cutAlongZ(parts)

@@ -7,7 +7,7 @@ import (
 )
 
 // filter is an Op that computes all pixels in the same way, from those around them, whatever the size
-// of the picture is. Its Bind therefore also accepts a part of the picture. beside returns how many
+// of the image is. Its Bind therefore also accepts a part of the image. beside returns how many
 // columns on each side of a pixel the result depends on.
 type filter interface {
 	Op
@@ -17,7 +17,7 @@ type filter interface {
 // piece is a stage that computes only the columns that are needed.
 type piece struct {
 	Stage
-	source Area // of the picture that the piece reads
+	source Area // of the image that the piece reads
 	in     Area // of the stage's input, after Rearrange
 	out    Area // of its result, from which a Global decides
 	result Area // of out that the next piece may read
@@ -68,14 +68,14 @@ func (p *piece) cut(columns, have Rows) {
 }
 
 // narrowed returns steps that compute the columns have of a result, which include out, from the
-// columns in of a picture of the given shape.
+// columns in of an image of the given shape.
 func narrowed(steps []Step, shape Shape, out Rows) (narrow []Step, in, have Rows) {
 	if len(steps) == 0 {
 		return nil, out, out
 	}
 	last := steps[len(steps)-1]
 	reach, ok := besideOf(last.Op)
-	if !ok { // the op counts columns from the picture's edge
+	if !ok { // the op counts columns from the image's edge
 		return append(narrow, steps...), Rows{0, shape.Width}, Rows{0, last.Out.Width}
 	}
 	narrow, in, have = narrowed(steps[:len(steps)-1], shape, out.Grow(reach).Clamp(last.In.Width))

@@ -23,10 +23,10 @@ type Pipeline struct {
 }
 
 // Reader fills dst, one slice for each row, with the rows of the stage's input that start at y.
-// They lie within the picture.
+// They lie within the image.
 type Reader func(y int, dst [][]byte) error
 
-// Lender returns row y of the stage's input, which lies within the picture. The row must not change
+// Lender returns row y of the stage's input, which lies within the image. The row must not change
 // while the Pipeline is in use.
 type Lender func(y int) []byte
 
@@ -134,7 +134,7 @@ func blockOf(s Stage) int {
 	}
 	block := min(max(1, blockBytes/widest, min(8*reach, 32)), 256)
 	if s.Rearrange != nil {
-		block = max(block, 64) // so that blocks of a turned picture are not much longer than wide
+		block = max(block, 64) // so that blocks of a turned image are not much longer than wide
 	}
 	// If the stage shrinks its input, each row needs several more of the input.
 	if more := s.InRows(middle(s.Out.Height, block)).Len() - s.InRows(middle(s.Out.Height, 1)).Len(); more > block {
@@ -150,10 +150,10 @@ func (s Stage) mostRows(i int) int {
 }
 
 // reads returns how many rows of its input the op needs for n rows of its result. Estimates take
-// them from the middle of the picture, because crops and borders move rows.
+// them from the middle of the image, because crops and borders move rows.
 func (s Step) reads(n int) int { return s.Op.InRows(middle(s.Out.Height, n)).Len() }
 
-// middle returns n rows in the middle of a picture, or all if there are fewer.
+// middle returns n rows in the middle of an image, or all if there are fewer.
 func middle(height, n int) Rows {
 	first := max(0, height-n) / 2
 	return Rows{first, first + min(n, height)}
@@ -207,7 +207,7 @@ func (s Stage) InRows(out Rows) Rows {
 	return out
 }
 
-// puller makes rows of a picture of the given height on demand.
+// puller makes rows of an image of the given height on demand.
 type puller struct {
 	height int
 	fill   func(out Rows, dst [][]byte) error

@@ -10,7 +10,7 @@ import (
 )
 
 // Pixel says what the bytes of a pixel mean. It goes beside a Shape, whose Channels count these bytes: a
-// grey picture of float32 has four. The zero value is for 8-bit samples that are all valid.
+// grey image of float32 has four. The zero value is for 8-bit samples that are all valid.
 type Pixel struct {
 	Type   dtype.Type
 	Alpha  bool // the last band is alpha
@@ -71,7 +71,7 @@ func (p Pixel) nodataBeside(high float64) dtype.Nodata {
 // pixelKey is the key of Args under which Call.on stores the pixel. No parameter has that name.
 const pixelKey = ""
 
-// Pixel returns the pixel of the picture for which Definition.Build is called.
+// Pixel returns the pixel of the image for which Definition.Build is called.
 func (a Args) Pixel() Pixel { return a[pixelKey].pixel }
 
 // Type returns the type of its samples.
@@ -86,7 +86,7 @@ const (
 	spanLevel         // a difference between samples; its limits grow with the type's range
 )
 
-// on returns the arguments for a picture with the given pixel. Levels are in units of its samples.
+// on returns the arguments for an image with the given pixel. Levels are in units of its samples.
 func (c Call) on(pixel Pixel) (Args, error) {
 	a := maps.Clone(c.Args)
 	if a == nil {

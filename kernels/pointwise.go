@@ -125,7 +125,7 @@ func triple[T uint8 | uint16 | uint32](to, from []byte) {
 	}
 }
 
-// inColour returns ops for a picture with the given number of channels. A grey picture is first
+// inColour returns ops for an image with the given number of channels. A grey image is first
 // converted to three channels.
 func inColour(a Args, channels int, ops ...Op) []Op {
 	if channels == 1 {
@@ -134,7 +134,7 @@ func inColour(a Args, channels int, ops ...Op) []Op {
 	return ops
 }
 
-// inGray returns ops for a picture with the given number of channels. A colour picture is first
+// inGray returns ops for an image with the given number of channels. A colour image is first
 // converted to grey.
 func inGray(a Args, channels int, ops ...Op) []Op {
 	if channels == 3 {
@@ -303,8 +303,8 @@ func newWordTable(t dtype.Type, f func(v float64) float64) *perpixel.WordTable {
 	return table
 }
 
-// sharedTables has recent tables by name. A folder builds its chain for each picture, and a table takes
-// longer than a small picture.
+// sharedTables has recent tables by name. A folder builds its chain for each image, and a table takes
+// longer than a small image.
 var sharedTables struct {
 	sync.Mutex
 	byName map[string]func() *perpixel.WordTable

@@ -63,7 +63,7 @@ func TestDeepRows(t *testing.T) {
 		"threshold", "threshold:value=0,type=binary-inv", "threshold:value=1,type=trunc", "threshold:value=0,type=tozero", "threshold:value=100,type=tozero-inv",
 	} {
 		for kind := dtype.Uint16; kind <= dtype.Float32; kind++ {
-			stages, err := typedPicture{Shape: Shape{1, 1, 3 * kind.Bytes()}, Pixel: Pixel{Type: kind}}.stages(t, op)
+			stages, err := typedImage{Shape: Shape{1, 1, 3 * kind.Bytes()}, Pixel: Pixel{Type: kind}}.stages(t, op)
 			if err != nil {
 				t.Fatal(err)
 			}

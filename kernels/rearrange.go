@@ -6,7 +6,7 @@ import (
 )
 
 // Rearranged is an Op that takes its input in another order than from top to bottom, such as one
-// that turns the picture. It begins a stage, so that the whole input exists before the op reads it.
+// that turns the image. It begins a stage, so that the whole input exists before the op reads it.
 type Rearranged interface {
 	Op
 	// Blocks returns the blocks that make up the rows out of the result.
@@ -27,11 +27,11 @@ func (a Area) Empty() bool { return a.Rows.Len() == 0 || a.Columns.Len() == 0 }
 // Block is an area of a result, and the area of the input that it depends on, which may be empty.
 type Block struct{ Out, In Area }
 
-// AreaReader fills dst, one slice for each row, with an area of a picture.
+// AreaReader fills dst, one slice for each row, with an area of an image.
 type AreaReader func(a Area, dst [][]byte) error
 
 // Rearranged returns a Reader for the stage's input after its Rearrange op, for which read supplies
-// the picture before it.
+// the image before it.
 func (s Stage) Rearranged(read AreaReader) Reader {
 	op, in, out := s.Rearrange.Op.(Rearranged), s.Rearrange.In.Channels, s.In.Channels
 	var all []byte
@@ -110,7 +110,7 @@ func newKept(in Shape, runs []Rows, room Room) (*Kept, error) {
 	return k, err
 }
 
-// Kept is the Decision before a stage that rearranges its input. It holds rows of a picture.
+// Kept is the Decision before a stage that rearranges its input. It holds rows of an image.
 type Kept struct {
 	runSet
 	shape Shape
@@ -180,7 +180,7 @@ func (k *Kept) Close() {
 	}
 }
 
-// turn is a Rearranged that transposes a picture, or not, and then swaps left and right, top and
+// turn is a Rearranged that transposes an image, or not, and then swaps left and right, top and
 // bottom, or both.
 type turn struct {
 	rearrangement
@@ -236,7 +236,7 @@ func (t *turn) source(out Area) Area {
 	return out
 }
 
-// areas returns blocks of whole rows. If the picture is transposed, whole columns of the input could
+// areas returns blocks of whole rows. If the image is transposed, whole columns of the input could
 // exceed memory, so that blocks have some of their pixels.
 func (t *turn) areas(out Rows) []Block {
 	from := out

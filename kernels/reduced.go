@@ -10,10 +10,10 @@ import (
 	"math"
 )
 
-// Reduced is ReducedOf for 8-bit samples. in is the picture's shape without alpha.
+// Reduced is ReducedOf for 8-bit samples. in is the image's shape without alpha.
 func (c Chain) Reduced(by int, in Shape) (Chain, error) { return c.ReducedOf(by, in, Pixel{}) }
 
-// ReducedOf returns the chain for a copy of the picture whose sides are by times smaller: what it makes
+// ReducedOf returns the chain for a copy of the image whose sides are by times smaller: what it makes
 // of the copy looks like a copy of the result.
 func (c Chain) ReducedOf(by int, in Shape, pixel Pixel) (Chain, error) {
 	small := Shape{max(1, in.Width/by), max(1, in.Height/by), in.Channels}
@@ -52,8 +52,8 @@ func outOf(c Call, in Shape, p Pixel) (Shape, Pixel, error) {
 // reduction describes the copy for which an operation changes its arguments.
 type reduction struct {
 	by          int
-	args        Args  // for the whole picture
-	full, small Shape // of the picture and of the copy, before the operation
+	args        Args  // for the whole image
+	full, small Shape // of the image and of the copy, before the operation
 }
 
 // reduced returns a length for a copy. Defaults up to 0 have a meaning of their own.
@@ -106,7 +106,7 @@ func reduceCrop(a Args, r reduction) bool {
 	return true
 }
 
-// reduceMatrix divides the distances by which a matrix moves the picture.
+// reduceMatrix divides the distances by which a matrix moves the image.
 func reduceMatrix(a Args, r reduction) bool {
 	m := parseMatrix(a.Text("matrix"))
 	by := float64(r.by)
@@ -119,7 +119,7 @@ func reduceMatrix(a Args, r reduction) bool {
 	return true
 }
 
-// reduceOverlay shrinks the picture that is laid over the other one.
+// reduceOverlay shrinks the image that is laid over the other one.
 func reduceOverlay(a Args, r reduction) bool {
 	over, err := overlayOf(a)
 	if err != nil {

@@ -200,7 +200,7 @@ func enlarges(sides [2]resize.Scaling) bool {
 	return !sides[0].Given && (sides[0].Out > sides[0].In || sides[1].Out > sides[1].In)
 }
 
-// resized returns the ops that resize a picture of type T, whose shape counts bytes in a pixel. rgb says that
+// resized returns the ops that resize an image of type T, whose shape counts bytes in a pixel. rgb says that
 // OpenCV would have its bands in the opposite order.
 func resized[T sample](filter string, in Shape, sides [2]resize.Scaling, rgb bool) []Op {
 	bands, eight := in.Channels/vec.SizeOf[T](), vec.SizeOf[T]() == 1
@@ -242,7 +242,7 @@ func scalingsOf(a Args, in, out Shape) [2]resize.Scaling {
 	return sides
 }
 
-// placeOf returns how a resized picture lies on its input.
+// placeOf returns how a resized image lies on its input.
 func placeOf(s [2]resize.Scaling) Placement {
 	return Placement{s[0].Step, 0, s[0].Shift, 0, s[1].Step, s[1].Shift}
 }

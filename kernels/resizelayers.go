@@ -10,7 +10,7 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// resampling stands for the ops that change a picture's size by averages. It also knows how to do so
+// resampling stands for the ops that change an image's size by averages. It also knows how to do so
 // with second layers.
 type resampling struct {
 	Op
@@ -23,7 +23,7 @@ type resampling struct {
 // Fit implements Fitted.
 func (r *resampling) Fit(Shape) ([]Op, error) { return r.ops, nil }
 
-// side describes columns or rows of a resampling for pictures with missing samples.
+// side describes columns or rows of a resampling for images with missing samples.
 type side struct {
 	near    *resize.Axis // that of the ops
 	weights *resize.Axis // replaces it near missing samples

@@ -41,7 +41,7 @@ func (n *nearest) Reference(in Planes) Planes {
 	return picked(in, n.out, func(y, x int) (int, int) { return n.rows[y], n.columns[x] })
 }
 
-// picked returns the picture whose sample at (y, x) is that of the input at from(y, x).
+// picked returns the image whose sample at (y, x) is that of the input at from(y, x).
 func picked(in Planes, out Shape, from func(y, x int) (int, int)) Planes {
 	planes := newPlanes(len(in), out.Height, out.Width)
 	for c, plane := range planes {

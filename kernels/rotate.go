@@ -31,7 +31,7 @@ var _ = register(Definition{
 	},
 })
 
-// rotation returns the matrix that turns a picture around its middle, as getRotationMatrix2D does,
+// rotation returns the matrix that turns an image around its middle, as getRotationMatrix2D does,
 // and the shape of the result.
 func rotation(in Shape, angle float64, expand bool) (Placement, Shape) {
 	sin, cos := math.Sincos(-angle * (math.Pi / 180))

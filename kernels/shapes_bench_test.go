@@ -2,7 +2,7 @@ package kernels
 
 import "testing"
 
-// BenchmarkShapes applies operations that need rows in another order to a picture of 12 megapixels.
+// BenchmarkShapes applies operations that need rows in another order to an image of 12 megapixels.
 func BenchmarkShapes(b *testing.B) {
 	for _, op := range []string{"rotate:angle=90", "rotate:angle=7.5", "rotate:angle=45", "transpose", "flip:axis=y", "affine:matrix=0.1 0 0;0 0.1 0", "border:all=9,type=wrap", "pyrdown", "pyrup"} {
 		b.Run(op, func(b *testing.B) {

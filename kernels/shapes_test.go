@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawnParams draws the parameters of operations whose limits depend on the picture.
+// drawnParams draws the parameters of operations whose limits depend on the image.
 var drawnParams = map[string]func(t *rapid.T, s Shape) string{
 	"affine": func(t *rapid.T, _ Shape) string {
 		entry := func(name string, most float64) float64 { return rapid.Float64Range(-most, most).Draw(t, name) }
@@ -70,7 +70,7 @@ var drawnParams = map[string]func(t *rapid.T, s Shape) string{
 	},
 }
 
-// TestShrunk checks that a thumbnail has the same size if a decoder has shrunk the picture, and that
+// TestShrunk checks that a thumbnail has the same size if a decoder has shrunk the image, and that
 // at least twice that size remained.
 func TestShrunk(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {

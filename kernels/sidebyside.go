@@ -8,14 +8,14 @@ import (
 
 // sideBySide is the op that splits each pixel into parts, runs a stage on each part, and joins their results:
 //
-//	picture │ partner │ partner
+//	image │ partner │ partner
 //	   │         │         │
 //	 stage     stage     stage      one without steps copies
 //	   ▼         ▼         ▼
-//	picture │ partner │ partner
+//	image │ partner │ partner
 type sideBySide struct {
 	in, out Shape
-	parts   []part // the first is the picture's
+	parts   []part // the first is the image's
 }
 
 // part is a stage that reads some adjacent samples of each pixel.
@@ -25,7 +25,7 @@ type part struct {
 	planes Rows // their numbers, for Reference
 }
 
-// partsOf returns parts that copy the picture and each partner. in has them all.
+// partsOf returns parts that copy the image and each partner. in has them all.
 func partsOf(in Shape, p Pixel, with Partners) []part {
 	parts := appendPart(nil, stageOf(with.Without(in), p))
 	for _, partner := range with {
@@ -118,7 +118,7 @@ type sideBySideApplier struct {
 
 // Apply implements Applier.
 func (a *sideBySideApplier) Apply(dst, src [][]byte, out Rows) {
-	if out.Lo != a.next { // another picture may begin, and rows of the latest one are in the pipelines
+	if out.Lo != a.next { // another image may begin, and rows of the latest one are in the pipelines
 		for _, p := range a.pipelines {
 			p.forget()
 		}

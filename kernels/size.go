@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// maxSide is the most pixels of a side that an operation enlarges a picture to. It is so large that
+// maxSide is the most pixels of a side that an operation enlarges an image to. It is so large that
 // only typing mistakes exceed it, and so small that a row fits into memory.
 const maxSide = 10_000_000
 
@@ -16,7 +16,7 @@ const maxSide = 10_000_000
 // a result take time and memory before its size is compared with a user's limit.
 const maxPixels = 1 << 40
 
-// checkSize returns an error if an operation would make a picture that is empty or too large. Check
+// checkSize returns an error if an operation would make an image that is empty or too large. Check
 // before anything is computed for each row or column.
 func checkSize(out Shape) error {
 	if out.Width < 1 || out.Height < 1 || max(out.Width, out.Height) > maxSide {
@@ -28,7 +28,7 @@ func checkSize(out Shape) error {
 	return nil
 }
 
-// normaliseLength accepts a side of a picture: pixels, a percentage of the input's side, or nothing.
+// normaliseLength accepts a side of an image: pixels, a percentage of the input's side, or nothing.
 func normaliseLength(text string) (string, error) {
 	if text = strings.TrimSpace(text); text == "" {
 		return "", nil
@@ -83,7 +83,7 @@ func parseBox(text string) (width, height int) {
 	return width, height
 }
 
-// inProportion returns the other side of a picture of in × other pixels if the first side becomes
+// inProportion returns the other side of an image of in × other pixels if the first side becomes
 // out, rounded to the nearest pixel.
 func inProportion(out, in, other int) int {
 	return max(1, int(math.Round(float64(out)*float64(other)/float64(in))))

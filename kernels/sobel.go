@@ -25,7 +25,7 @@ var derivativeAxis = Param{
 	Name: "axis", Label: "Direction", Kind: KindChoice, Text: "x", Choices: []string{"x", "y"}, Doc: "x shows vertical edges, y shows horizontal edges",
 }
 
-// derivative returns the op that convolves a grey picture with the weights along the axis and
+// derivative returns the op that convolves a grey image with the weights along the axis and
 // across it, and takes the absolute value.
 func derivative(a Args, channels int, along, across []int) ([]Op, error) {
 	kernel := convolve.Outer{Column: across, Row: along}

@@ -9,7 +9,7 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// Sparse says which pixels of a picture are needed. It returns the sorted runs of columns that any of the given rows
+// Sparse says which pixels of an image are needed. It returns the sorted runs of columns that any of the given rows
 // need, which must not be modified. All other pixels may have any content. A nil Sparse needs all pixels.
 type Sparse func(rows Rows) (columns []Rows)
 

@@ -10,7 +10,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// The blocks that are not skipped get the samples of the whole picture, whatever the pixels are that they do not need.
+// The blocks that are not skipped get the samples of the whole image, whatever the pixels are that they do not need.
 func TestSparseEqualsWhole(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsample.Seed(t), 0))
 	ops := []string{

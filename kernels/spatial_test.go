@@ -12,7 +12,7 @@ import (
 	"halorun/kernels/internal/vectest"
 )
 
-// TestLargestSizes checks windows that are much larger than the picture.
+// TestLargestSizes checks windows that are much larger than the image.
 func TestLargestSizes(t *testing.T) {
 	testsample.AnyProcessor(t)
 	rng := rand.New(rand.NewPCG(7, 7))
@@ -77,7 +77,7 @@ func TestRowsInAnyOrder(t *testing.T) {
 	}
 }
 
-// BenchmarkSpatial applies the operations to a picture in memory.
+// BenchmarkSpatial applies the operations to an image in memory.
 func BenchmarkSpatial(b *testing.B) {
 	s := Shape{4096, 512, 3}
 	rng := rand.New(rand.NewPCG(9, 9))

@@ -68,11 +68,11 @@ type Step struct {
 // Stages is StagesOf for 8-bit samples without alpha.
 func (c Chain) Stages(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{}) }
 
-// StagesOf builds the chain for pictures of shape in. It returns at least one stage. A stage without
+// StagesOf builds the chain for images of shape in. It returns at least one stage. A stage without
 // steps copies its input.
 func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) { return c.StagesWith(in, p, nil, false) }
 
-// StagesWith is StagesOf for rows with partners, whose bytes in includes. The result has them only if passOn is set.
+// StagesWith is StagesOf for rows with partners, whose bytes in includes. The result has them only if keepsPartners is set.
 func (c Chain) StagesWith(in Shape, p Pixel, with Partners, passOn bool) ([]Stage, error) {
 	stages, last := newStageList(in, p), c.LastUser(with)
 	if passOn && len(with) > 0 {
@@ -159,7 +159,7 @@ func (l *stageList) makeComputable(call Call) error {
 	return err
 }
 
-// addForEachBand adds the op that does to each band what a definition does to a grey picture.
+// addForEachBand adds the op that does to each band what a definition does to a grey image.
 func (l *stageList) addForEachBand(def *Definition, a Args) error {
 	ops, err := def.Build(a, 1)
 	if err != nil {
@@ -247,7 +247,7 @@ func (l *stageList) add(op Op) {
 	}
 }
 
-// HasSections reports whether a range of the result's columns can be computed as a picture of its own.
+// HasSections reports whether a range of the result's columns can be computed as an image of its own.
 func (s Stage) HasSections() bool {
 	_, ok := s.sectionReach()
 	return ok && s.Rearrange == nil && s.Global() == nil
@@ -263,7 +263,7 @@ func (s Stage) sectionReach() (reach int, ok bool) {
 }
 
 // Section returns the same stage for an input that has only the columns have. They include out, in which the result is
-// that of the whole picture. HasSections must be true.
+// that of the whole image. HasSections must be true.
 func (s Stage) Section(out Rows) (section Stage, have Rows) {
 	reach, _ := s.sectionReach()
 	have = wholeRuns(out.Grow(reach)).Clamp(s.In.Width)

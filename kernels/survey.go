@@ -9,7 +9,7 @@ import (
 )
 
 // SurveyStages returns the stages whose result is one row of bytes: a stats.Band for each band of the
-// picture, with alpha, in little-endian order.
+// image, with alpha, in little-endian order.
 func SurveyStages(in Shape, p Pixel) []Stage {
 	return SurveyGroups(in, p, 1, func(int) (group, width int) { return 0, in.Width })
 }
@@ -37,7 +37,7 @@ func (s Stage) Forgets() bool {
 	return ok && g.forgets
 }
 
-// survey is a Global whose first final rows begin with the statistics of the picture. It has no Reference; package
+// survey is a Global whose first final rows begin with the statistics of the image. It has no Reference; package
 // stats is tested by itself.
 type survey struct {
 	Op
@@ -159,7 +159,7 @@ func (d *surveyDecision) Row(y int, dst []byte) error {
 	return err
 }
 
-// firstBytes is the op whose result is the top left bytes of a picture.
+// firstBytes is the op whose result is the top left bytes of an image.
 type firstBytes struct {
 	Op
 	out Shape

@@ -16,7 +16,7 @@ func TestTerrainOfPlanes(t *testing.T) {
 		m := drawMap(r)
 		angle, downhill := rapid.Float64Range(0, 60).Draw(r, "angle"), rapid.Float64Range(0, 360).Draw(r, "downhill")
 		east, north := math.Sincos(downhill * radian)
-		in := typedPicture{Shape: Shape{4, 3, 4}, Pixel: Pixel{Type: dtype.Float32}}
+		in := typedImage{Shape: Shape{4, 3, 4}, Pixel: Pixel{Type: dtype.Float32}}
 		for y := range in.Height {
 			in.rows = append(in.rows, vec.Aligned(in.RowBytes()))
 			for x := range in.Width {

@@ -56,7 +56,7 @@ func thumbnailSize(a Args, in Shape) (width, height int) {
 	return boxed(in, width, height, false)
 }
 
-// Shrink returns by how much a decoder may shrink a picture of shape in before the chain: 1, 2, 4 or
+// Shrink returns by how much a decoder may shrink an image of shape in before the chain: 1, 2, 4 or
 // 8. It is 1 unless the chain begins with thumbnail. The rule depends only on sizes, so that all
 // ranks decide alike.
 func (c Chain) Shrink(in Shape) int {
@@ -70,7 +70,7 @@ func (c Chain) Shrink(in Shape) int {
 	return n
 }
 
-// Shrunk returns the chain for the same picture after a decoder has shrunk it. in is the shape
+// Shrunk returns the chain for the same image after a decoder has shrunk it. in is the shape
 // before that, from which the size of the result follows.
 func (c Chain) Shrunk(in Shape) Chain {
 	if c.Shrink(in) == 1 {
@@ -79,7 +79,7 @@ func (c Chain) Shrunk(in Shape) Chain {
 	return c.Pinned(in)
 }
 
-// Resized returns the size to which a leading thumbnail or resize brings a picture of shape in. It is the
+// Resized returns the size to which a leading thumbnail or resize brings an image of shape in. It is the
 // size of in if the chain begins otherwise, or with resize:pixel before Adapt.
 func (c Chain) Resized(in Shape) (width, height int) {
 	switch {
@@ -92,7 +92,7 @@ func (c Chain) Resized(in Shape) (width, height int) {
 	return in.Width, in.Height
 }
 
-// Pinned returns a chain whose result has the size that c gives to a picture of shape in, whichever reduced
+// Pinned returns a chain whose result has the size that c gives to an image of shape in, whichever reduced
 // copy it reads. c must begin with thumbnail or resize.
 func (c Chain) Pinned(in Shape) Chain {
 	width, height := c.Resized(in)

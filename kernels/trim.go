@@ -22,7 +22,7 @@ var _ = register(Definition{
 	},
 })
 
-// Remains finds what operation trim leaves of a picture.
+// Remains finds what operation trim leaves of an image.
 type Remains struct {
 	call       Call
 	pixel      Pixel
@@ -62,7 +62,7 @@ func (r *Remains) SetPixel(p Pixel) error {
 	return nil
 }
 
-// Add looks at the next rows of a picture, from top to bottom. y is the first one. A pixel has
+// Add looks at the next rows of an image, from top to bottom. y is the first one. A pixel has
 // channels bytes. alpha reports whether its last sample is alpha.
 func (r *Remains) Add(y int, rows [][]byte, channels int, alpha bool) {
 	if r.background == nil {
@@ -90,7 +90,7 @@ func (r *Remains) Add(y int, rows [][]byte, channels int, alpha bool) {
 	}
 }
 
-// isBorder reports whether the first pixel of row is like the top left pixel of the picture. A missing
+// isBorder reports whether the first pixel of row is like the top left pixel of the image. A missing
 // sample is only like another one.
 func (r *Remains) isBorder(row []byte) bool {
 	t := r.pixel.Type

@@ -13,17 +13,17 @@ import (
 	"halorun/kernels/internal/vectest"
 )
 
-// typedPicture is a picture of any type of samples.
-type typedPicture struct {
+// typedImage is an image of any type of samples.
+type typedImage struct {
 	Shape
 	Pixel
 	rows [][]byte
 }
 
-// drawTyped draws a picture of an awkward size. It has noise over the type's range, only its ends, or
+// drawTyped draws an image of an awkward size. It has noise over the type's range, only its ends, or
 // blobs in a small part of it.
-func drawTyped(t *rapid.T, kind dtype.Type) typedPicture {
-	p := typedPicture{Pixel: Pixel{Type: kind}, Shape: Shape{
+func drawTyped(t *rapid.T, kind dtype.Type) typedImage {
+	p := typedImage{Pixel: Pixel{Type: kind}, Shape: Shape{
 		Width:    rapid.SampledFrom([]int{1, 2, 3, 5, 7, 8, 9, 15, 16, 17, 31, 33, 63, 64, 65, 70}).Draw(t, "width"),
 		Height:   rapid.IntRange(1, 24).Draw(t, "height"),
 		Channels: rapid.SampledFrom([]int{1, 1, 3, 3, 2, 4, 5}).Draw(t, "bands") * kind.Bytes(),
@@ -44,7 +44,7 @@ func drawTyped(t *rapid.T, kind dtype.Type) typedPicture {
 	return p
 }
 
-func (p typedPicture) planes() Planes {
+func (p typedImage) planes() Planes {
 	bands := p.Channels / p.Type.Bytes()
 	planes := newPlanes(bands, p.Height, p.Width)
 	for y, row := range p.rows {
@@ -55,8 +55,8 @@ func (p typedPicture) planes() Planes {
 	return planes
 }
 
-// stages returns the stages of a chain for the picture.
-func (p typedPicture) stages(t testing.TB, ops ...string) ([]Stage, error) {
+// stages returns the stages of a chain for the image.
+func (p typedImage) stages(t testing.TB, ops ...string) ([]Stage, error) {
 	t.Helper()
 	chain, err := Parse(ops)
 	if err != nil {
@@ -66,10 +66,10 @@ func (p typedPicture) stages(t testing.TB, ops ...string) ([]Stage, error) {
 }
 
 // through returns the result of stages.
-func (p typedPicture) through(t testing.TB, threads int, stages ...Stage) typedPicture {
+func (p typedImage) through(t testing.TB, threads int, stages ...Stage) typedImage {
 	t.Helper()
 	r := newRunner(stages, threads)
-	out := typedPicture{r.Out(), stages[len(stages)-1].OutPixel, makeRows(r.Out())}
+	out := typedImage{r.Out(), stages[len(stages)-1].OutPixel, makeRows(r.Out())}
 	if err := r.Run(out.rows, p.rows); err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func (p typedPicture) through(t testing.TB, threads int, stages ...Stage) typedP
 }
 
 // within returns an error unless each sample is one for a value within a tolerance of the wanted one.
-func (p typedPicture) within(want Planes, tolerance float64) error {
+func (p typedImage) within(want Planes, tolerance float64) error {
 	got := p.planes()
 	if h, w := want[0].Dims(); len(got) != len(want) || h != p.Height || w != p.Width {
 		return fmt.Errorf("%d bands of %v, want %d of %d×%d", len(got), p.Shape, len(want), w, h)
@@ -100,7 +100,7 @@ func (p typedPicture) within(want Planes, tolerance float64) error {
 
 // checkSteps compares each op of the stages with its reference, on the result of the fast paths before it.
 // An op after a Fitted may give rows that only the next op understands, so such ops are compared together.
-func (p typedPicture) checkSteps(t testing.TB, stages []Stage) error {
+func (p typedImage) checkSteps(t testing.TB, stages []Stage) error {
 	want := p.planes()
 	for i, s := range stages {
 		if s.Rearrange != nil {

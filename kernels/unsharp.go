@@ -29,7 +29,7 @@ var _ = register(Definition{
 	},
 })
 
-// unsharp adds the difference between a picture and its blur to the picture.
+// unsharp adds the difference between an image and its blur to the image.
 type unsharp struct {
 	*Convolution // the blur
 	convolve.UnsharpMask

@@ -205,7 +205,7 @@ type UserCode struct {
 	Function  string // "" means the only function of the file
 	Command   string
 	Args      string
-	Block     int // 0 means the whole picture
+	Block     int // 0 means the whole image
 	Halo      int
 	Timeout   time.Duration // of a block; 0 means no limit
 	Missing   string        // "keep", "function", or "" for the default

@@ -118,7 +118,7 @@ func noticeOfSeams(a Args, in operand) notice {
 	return notice{text: "returns=labels: without a halo, objects end at the edges of blocks; add a halo that exceeds the largest object, such as halo=64"}
 }
 
-// SeamCounts says how many objects of returns=labels may differ from those of the whole picture.
+// SeamCounts says how many objects of returns=labels may differ from those of the whole image.
 type SeamCounts = stitch.Counts
 
 // Seams has the counts by page and stage, since several ranks may report the same ones. It is never modified.

@@ -35,7 +35,7 @@ type PlanesApplier interface {
 }
 
 // VolumeGlobal is a Global whose decision must know where the rows of a volume lie. Others, such as those that count a
-// histogram, take a volume as one tall picture.
+// histogram, take a volume as one tall image.
 type VolumeGlobal interface {
 	Global
 	// DecideVolume is Decide for planes of the shape in, whose rows have the numbers of a layout.
@@ -132,7 +132,7 @@ func (s Stage) Decide(runs []Rows, room Room) (Decision, error) {
 	return emptyDecision(s.Global(), s.Out, s.Layout, runs, room)
 }
 
-// emptyDecision returns that of a Global. all is the shape of the rows of all planes, and layout is zero for a picture.
+// emptyDecision returns that of a Global. all is the shape of the rows of all planes, and layout is zero for an image.
 func emptyDecision(g Global, all Shape, layout slabs.Layout, runs []Rows, room Room) (Decision, error) {
 	volume, ok := g.(VolumeGlobal)
 	if ok && layout.IsVolume() {

@@ -17,11 +17,11 @@ import (
 	"halorun/kernels/simd"
 )
 
-// typedVolume has a picture for each plane.
-type typedVolume []typedPicture
+// typedVolume has an image for each plane.
+type typedVolume []typedImage
 
-// drawVolume draws a volume whose planes have the rows of a picture, each turned by some pixels.
-func drawVolume(t *rapid.T, p typedPicture) (v typedVolume) {
+// drawVolume draws a volume whose planes have the rows of an image, each turned by some pixels.
+func drawVolume(t *rapid.T, p typedImage) (v typedVolume) {
 	rng, rows := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "shuffle"), 3)), p.rows
 	p.Height = min(p.Height, 7)
 	for range rapid.IntRange(1, 6).Draw(t, "planes") {
@@ -83,7 +83,7 @@ func (v typedVolume) after(t testing.TB, boxRows int, step Step) (out typedVolum
 		t.Fatal(err)
 	}
 	for range planes {
-		out = append(out, typedPicture{step.Out, v[0].after(op), makeRows(step.Out)})
+		out = append(out, typedImage{step.Out, v[0].after(op), makeRows(step.Out)})
 	}
 	applier := op.BindPlanes(step.In, len(v))
 	for y := 0; y < step.Out.Height; y += boxRows {
@@ -168,7 +168,7 @@ func TestLargeWindowsAlongZ(t *testing.T) {
 	rng, s := rand.New(rand.NewPCG(53, 0)), Shape{19, 35, 2}
 	var words, floats typedVolume
 	for range 2 {
-		p := typedPicture{s, Pixel{Type: dtype.Uint16}, makeRows(s)}
+		p := typedImage{s, Pixel{Type: dtype.Uint16}, makeRows(s)}
 		for _, row := range p.rows {
 			for x := range s.Width {
 				p.Type.Set(row, x, float64(65535-rng.IntN(3)*rng.IntN(9)))
@@ -187,7 +187,7 @@ func TestLargeWindowsAlongZ(t *testing.T) {
 	}
 }
 
-// An op along z gives the picture the same samples with and without partners. crop and resize do to each partner what
+// An op along z gives the image the same samples with and without partners. crop and resize do to each partner what
 // they do to it alone.
 func TestCarriedAlongZEqualsAlone(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
@@ -238,7 +238,7 @@ func (v typedVolume) part(t testing.TB, p part) typedVolume {
 
 // An applier allocates no more than PlanesBytes says.
 func TestPlanesBytes(t *testing.T) {
-	p := typedPicture{Shape{3000, 32, 8}, Pixel{Type: dtype.Float32, Alpha: true, Nodata: "0"}, nil}
+	p := typedImage{Shape{3000, 32, 8}, Pixel{Type: dtype.Float32, Alpha: true, Nodata: "0"}, nil}
 	p.rows = makeRows(p.Shape)
 	for _, call := range []string{"blur:size=9,size-z=3", "median:size-z=3", "erode:size-z=3", "tophat:size-z=5", "gradient:size-z=3", "resize:planes=1"} {
 		steps := stagesFor(t, call, p.Shape, p.Pixel)[0].Steps

@@ -96,13 +96,13 @@ func (p position) plus(step position) origin {
 	return origin{x >> 5, y >> 5, x & 31, y & 31}
 }
 
-// fixedPoint returns v with 10 bits after the point. Values far outside of any picture stay there.
+// fixedPoint returns v with 10 bits after the point. Values far outside of any image stay there.
 func fixedPoint(v float64) int {
 	const limit = 1 << 50
 	return int(min(max(math.RoundToEven(v*1024), -limit), limit))
 }
 
-// areas returns blocks whose input is small: a turned row would need a large part of the picture.
+// areas returns blocks whose input is small: a turned row would need a large part of the image.
 func (w *warp) areas(out Rows) []Block {
 	const side = 256
 	var blocks []Block

@@ -76,12 +76,12 @@ func (f Findings) With(other Findings) Findings {
 	return all
 }
 
-// Notices returns the notices that hold if these are the findings for the whole picture.
+// Notices returns the notices that hold if these are the findings for the whole image.
 func (f Findings) Notices() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(f)), func(text string) bool { return f[text] != supported })
 }
 
-// Watcher collects the findings of the pipelines for a picture. It is safe for concurrent use, and its
+// Watcher collects the findings of the pipelines for an image. It is safe for concurrent use, and its
 // zero value is ready.
 type Watcher struct {
 	mu    sync.Mutex

@@ -13,7 +13,7 @@ import (
 	"halorun/kernels/internal/resize"
 )
 
-// World says where the pixels of a picture lie. Chain.Adapt needs it to turn crop:bbox and resize:pixel into pixels.
+// World says where the pixels of an image lie. Chain.Adapt needs it to turn crop:bbox and resize:pixel into pixels.
 type World struct {
 	Width, Height int       // 0 if nothing is known
 	Map           Placement // from pixels to the map's coordinates; zero if there is no geotransform
@@ -35,7 +35,7 @@ type Ground struct {
 	Unknown string  // the first band's unit, unless it is a known length
 }
 
-// errNoWorld is for callers that know only the shape of a picture.
+// errNoWorld is for callers that know only the shape of an image.
 var errNoWorld = errors.New("needs the georeferencing or the pixel size of a file; give the size in pixels, or use 'halorun run'")
 
 // Units says what a chain gives in units of the world.
@@ -287,14 +287,14 @@ func readableLength(metres float64) string {
 	return fmt.Sprintf("%.6gm", metres)
 }
 
-// shiftKeys are the keys of Args for the left and the top edge of a resized picture, in pixels of the input.
+// shiftKeys are the keys of Args for the left and the top edge of a resized image, in pixels of the input.
 var shiftKeys = [2]string{" shift across", " shift down"}
 
-// OnLevel is Pinned for a copy whose pixels are the given times as wide and as high as those of the picture.
+// OnLevel is Pinned for a copy whose pixels are the given times as wide and as high as those of the image.
 func (c Chain) OnLevel(in Shape, by [2]float64) Chain { return c.OnCopy(in, scaled(by[0], by[1])) }
 
-// OnCopy is OnLevel for a copy whose corner may differ from that of the picture, as in the levels of wavelets. at says how the
-// copy lies on the picture. It must not turn or mirror.
+// OnCopy is OnLevel for a copy whose corner may differ from that of the image, as in the levels of wavelets. at says how the
+// copy lies on the image. It must not turn or mirror.
 func (c Chain) OnCopy(in Shape, at Placement) Chain {
 	c = c.Pinned(in)
 	width, height := c.Resized(in)

@@ -15,8 +15,8 @@ import (
 	"halorun/kernels/internal/vectest"
 )
 
-// inWorld returns the stages for a picture whose map counts metres.
-func (p typedPicture) inWorld(m Placement, ops ...string) ([]Stage, error) {
+// inWorld returns the stages for an image whose map counts metres.
+func (p typedImage) inWorld(m Placement, ops ...string) ([]Stage, error) {
 	chain, err := Parse(ops)
 	if err != nil {
 		return nil, err
@@ -96,10 +96,10 @@ func TestPixelSizeAveragesAreas(t *testing.T) {
 	})
 }
 
-// The box of a picture's pixels selects them, whatever has moved them before.
+// The box of an image's pixels selects them, whatever has moved them before.
 func TestBoxSelectsItsPixels(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		in, m := typedPicture{Shape: Shape{64, 48, 1}}, drawMap(r)
+		in, m := typedImage{Shape: Shape{64, 48, 1}}, drawMap(r)
 		moves := []string{"flip:axis=x", "flip:axis=y", "rotate:angle=90", "crop:x=3,y=2", "resize:width=70%", "border:all=4", "pyrdown", "blur"}
 		before := append(rapid.SliceOfN(rapid.SampledFrom(moves), 0, 2).Draw(r, "before"), "crop")
 		stages, err := in.inWorld(m, before...)
@@ -147,10 +147,10 @@ func TestBoxWithUnit(t *testing.T) {
 
 func (l stageList) last() Op { return l[len(l)-1].last() }
 
-// Partners move with the picture, even if its size stays.
+// Partners move with the image, even if its size stays.
 func TestPixelSizeMovesPartners(t *testing.T) {
 	testsample.AnyProcessor(t)
-	in := typedPicture{Shape: Shape{40, 1, 2}, rows: [][]byte{nil}}
+	in := typedImage{Shape: Shape{40, 1, 2}, rows: [][]byte{nil}}
 	for x := range in.Width {
 		in.rows[0] = append(in.rows[0], byte(x%2*200), byte(x%2*200))
 	}
@@ -168,7 +168,7 @@ func TestPixelSizeMovesPartners(t *testing.T) {
 }
 
 func TestUnitsAreRefused(t *testing.T) {
-	in := typedPicture{Shape: Shape{100, 50, 1}}
+	in := typedImage{Shape: Shape{100, 50, 1}}
 	for op, want := range map[string]string{
 		"crop:bbox=1 2 3":                             "four numbers",
 		"crop:bbox=1 2 3 nan":                         "not a coordinate",
@@ -196,7 +196,7 @@ func TestUnitsAreRefused(t *testing.T) {
 	}
 }
 
-// Any text is refused, or keeps its meaning in the normalised form and gives a picture or an error.
+// Any text is refused, or keeps its meaning in the normalised form and gives an image or an error.
 func FuzzUnits(f *testing.F) {
 	for _, seed := range []string{"crop:bbox=-1e1,-2.5,30,4", "crop:bbox=1 2 3 4µm", "crop:bbox=0 -1e-300 9e14 0", "resize:pixel=2500 mm", "resize:pixel=3e6μm,filter=linear"} {
 		f.Add(seed)

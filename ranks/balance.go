@@ -24,28 +24,28 @@ import (
 // A round is the work under one plan. A pace says how many rows a thread has done and has left, and
 // in what time.
 //
-// If a lane is idle while another has much left, all ranks withdraw their messages and prepare as for a new
+// If a thread is idle while another has much left, all ranks withdraw their messages and prepare as for a new
 // epoch. They keep their results, and the new plan shares the rest, on several hosts by their speeds.
 
 // paceEvery is the interval of a rank's reports for each member, since the head hears all. Later it is a fiftieth of
 // the time so far.
 const paceEvery = 25 * time.Millisecond
 
-// round counts the progress of a rank's lanes while they follow one plan.
+// round counts the progress of a rank's threads while they follow one plan.
 type round struct {
 	mu    sync.Mutex
-	paces []plan.Pace // by lane
+	paces []plan.Pace // by thread
 	stage int
 	since time.Time     // of the last count with rows left
-	ended bool          // a lane has finished its rows
-	news  chan struct{} // gets a value when the first lane has finished, and when the last one has
+	ended bool          // a thread has finished its rows
+	news  chan struct{} // gets a value when the first thread has finished, and when the last one has
 }
 
-// advance counts the time until now, and some rows that a lane has finished.
-func (c *round) advance(lane, rows int, starved time.Duration) {
+// advance counts the time until now, and some rows that a thread has finished.
+func (c *round) advance(thread, rows int, starved time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := &c.paces[lane]
+	p := &c.paces[thread]
 	if p.Left <= 0 {
 		return
 	}
@@ -80,11 +80,11 @@ func (r *Rank) balanced(ctx context.Context, stage int, rows supplier, work func
 		return rows(ctx, func(ctx context.Context, from supply) error { return work(ctx, stage, from) })
 	}
 	began := time.Now()
-	r.round = &round{paces: make([]plan.Pace, r.plan.Lanes)}
+	r.round = &round{paces: make([]plan.Pace, r.plan.Threads)}
 	for again := true; again && r.plan.Needs(stage); {
 		planned, paces := r.plan.Stages[stage], r.round.paces
-		for lane := range paces {
-			paces[lane].Left = int64(rowset.Set(planned.Assigned(r.world.Rank()*r.plan.Lanes + lane)).Len())
+		for thread := range paces {
+			paces[thread].Left = int64(rowset.Set(planned.Assigned(r.world.Rank()*r.plan.Threads + thread)).Len())
 		}
 		r.round = &round{paces: paces, stage: stage, since: time.Now(), news: make(chan struct{}, 2)}
 		var err error
@@ -110,12 +110,12 @@ func (r *Rank) balanced(ctx context.Context, stage int, rows supplier, work func
 func (r *Rank) runRound(ctx context.Context, began time.Time, work func(context.Context) error) (again bool, err error) {
 	// Ranks that end early have taken different numbers of tags.
 	paceTag, verdictTag := r.world.Tag(), r.world.Tag()
-	lastTag := verdictTag + comm.Tag(r.world.Size()+16*r.plan.Lanes+64) // more than one for each member, and a few for each lane
+	lastTag := verdictTag + comm.Tag(r.world.Size()+16*r.plan.Threads+64) // more than one for each member, and a few for each thread
 	g, ctx := errgroup.WithContext(ctx)
 	working, withdraw := context.WithCancelCause(ctx)
 	defer withdraw(nil)
-	if r.world.Spread() && r.world.Size()*r.plan.Lanes <= mostCrowd {
-		go lengthenTimeSlices(working, r.plan.Lanes)
+	if r.world.Spread() && r.world.Size()*r.plan.Threads <= mostCrowd {
+		go lengthenTimeSlices(working, r.plan.Threads)
 	}
 	g.Go(func() (err error) {
 		if again, err = r.awaitVerdict(ctx, paceTag, verdictTag, began); again {
@@ -127,7 +127,7 @@ func (r *Rank) runRound(ctx context.Context, began time.Time, work func(context.
 	err = group.WaitWith(g, func() error { return unlessWithdrawn(working, work(working)) })
 	r.world.SkipTags(lastTag)
 	if r.world.Size() > 1 {
-		r.meter.Add(meter.Halo, time.Duration(r.plan.Lanes)*time.Since(r.round.since))
+		r.meter.Add(meter.Halo, time.Duration(r.plan.Threads)*time.Since(r.round.since))
 	}
 	return again, err
 }
@@ -142,8 +142,8 @@ func unlessWithdrawn(ctx context.Context, err error) error {
 
 // rankPace is a message to the head's judge.
 type rankPace struct {
-	rank  int
-	lanes []plan.Pace
+	rank    int
+	threads []plan.Pace
 }
 
 // awaitVerdict tells the head this rank's pace until the head says whether to plan again.
@@ -210,7 +210,7 @@ func (r *Rank) tellPace(ctx context.Context, began time.Time, tag comm.Tag, hear
 
 func (r *Rank) hearPace(ctx context.Context, tag comm.Tag, from int, hear func(int, []plan.Pace) error) (err error) {
 	for {
-		p := make([]plan.Pace, r.plan.Lanes)
+		p := make([]plan.Pace, r.plan.Threads)
 		if err = receiveInto(ctx, r.world.World, from, tag, p); err == nil {
 			err = hear(from, p)
 		}
@@ -232,7 +232,7 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, began time.Time
 	for {
 		select {
 		case p := <-heard:
-			if verdict := j.Hear(p.rank, p.lanes, time.Since(began)); verdict != plan.GoOn {
+			if verdict := j.Hear(p.rank, p.threads, time.Since(began)); verdict != plan.GoOn {
 				r.weights, r.repeated = j.Weights, j.Repeated
 				return verdict == plan.Again
 			}

@@ -17,13 +17,13 @@ import (
 	"halorun/ranks/plan"
 )
 
-// An idle lane takes over rows of a lane that is held back, also on one host and within one rank.
-func TestIdleLanesTakeOver(t *testing.T) {
+// An idle thread takes over rows of a thread that is held back, also on one host and within one rank.
+func TestIdleThreadsTakeOver(t *testing.T) {
 	t.Parallel()
 	const width, height, chunk = 1024, 2048, 32
 	const again = 3 * 256 << 10 // for a plan: the cache decodes 256 KiB at once, at each border of a run
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, ppm, width, height, 1, 1)
+	testImage(t, ppm, width, height, 1, 1)
 	tiled := ranks.File{Path: inBlocks(t, ppm, "-t -w 256 -l 32")}
 	stack := stackFile(t, teststack.Zarr{Shape: [4]int{1, 8, 256, 1024}, Chunk: [4]int{1, 1, chunk, 256}})
 	chunks := recipe.Recipe{Format: "ome-tiff", Compression: "none", Tiling: raster.Tiling{Block: chunk, Pyramid: true}}

@@ -14,8 +14,8 @@ import (
 // budget shares out the memory of a rank for one plan.
 type budget struct {
 	job     *Job
-	image   *recipe.Picture // all of the job
-	part    *recipe.Picture
+	image   *recipe.Image // all of the job
+	part    *recipe.Image
 	needs   compute.Memory
 	plan    plan.Plan
 	members int
@@ -30,7 +30,7 @@ func (r *Rank) budget() budget {
 // available memory. It is at most half of what 'ulimit -v' leaves.
 func (j Job) usableMemory(w *comm.World) int64 {
 	if j.Memory > 0 {
-		return min(j.Memory, machine.AddressRoom()/2)
+		return min(j.Memory, machine.AddressBudget()/2)
 	}
 	here := int64(0)
 	for m := range w.Size() {
@@ -56,21 +56,21 @@ func (b budget) forDecision(before int64) kernels.Room {
 			stages++
 		}
 	}
-	return b.room(bytes/max(1, stages) - before)
+	return b.withScratch(bytes/max(1, stages) - before)
 }
 
-// laneRoom returns the memory for each decision of a lane that computes a plane of a stack by itself.
-func (b budget) laneRoom() kernels.Room {
+// threadBudget returns the memory for each decision of a thread that computes a plane of a stack by itself.
+func (b budget) threadBudget() kernels.Room {
 	p, bytes := b.job.largest(b.needs), b.waitingBytes()
 	for _, s := range p.Stages {
 		if b.job.Memory > 0 {
 			bytes = min(bytes, b.job.available(p)-b.needs.Lists-b.job.working(s, false, b.members, tilesize.Rows(s)))
 		}
 	}
-	return b.room(bytes / int64(b.plan.Lanes*max(1, len(p.Stages)-1)))
+	return b.withScratch(bytes / int64(b.plan.Threads*max(1, len(p.Stages)-1)))
 }
 
-func (b budget) room(bytes int64) kernels.Room {
+func (b budget) withScratch(bytes int64) kernels.Room {
 	share := max(0, bytes) >> min(b.job.Shrink, 30)
 	return kernels.Room{Bytes: share, Scratch: func() (kernels.Scratch, error) { return scratch.New(scratch.In(b.job.Scratch)) }}
 }
@@ -93,7 +93,7 @@ func (b budget) cacheBytes(st kernels.Stage, plan plan.Stage) int64 {
 	case b.part.Direct:
 		return max(1, decoder)
 	}
-	// Twice the rows that the lanes use at a time keeps all lanes busy. More would cost time for
+	// Twice the rows that the threads use at a time keeps all threads busy. More would cost time for
 	// new memory.
 	var wanted int64
 	for _, runs := range plan.Runs {
@@ -124,7 +124,7 @@ func (b budget) spillBytes() int64 { return b.waitingBytes() / 32 }
 // waitingBytes returns the memory from which data that only waits gets its shares. Beside user code, a scratch file
 // costs little, and a model may need all the memory. A volume seldom fits anyway.
 func (b budget) waitingBytes() int64 {
-	if b.image.RunsCode() || b.image.Walking > 0 {
+	if b.image.RunsCode() || b.image.ZWindowBytes > 0 {
 		return min(b.memory, besideCode)
 	}
 	return b.memory

@@ -17,19 +17,19 @@ import (
 	"halorun/ranks"
 )
 
-// carryingJob returns a job on a grey picture. If the chain has "p[", an RGB picture of uint16 is its partner p.
+// carryingJob returns a job on a grey image. If the chain has "p[", an RGB image of uint16 is its partner p.
 func carryingJob(t *testing.T, chain string) ranks.Job {
 	in, rgb, partner := filepath.Join(t.TempDir(), "in.pgm"), filepath.Join(t.TempDir(), "p.ppm"), filepath.Join(t.TempDir(), "p.tif")
-	picture(t, in, 67, 90, 1, 4)
+	testImage(t, in, 67, 90, 1, 4)
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: strings.Fields(chain), Format: "npy"}}
 	if !strings.Contains(chain, "p[") {
 		return job
 	}
-	picture(t, rgb, 67, 90, 3, 5)
+	testImage(t, rgb, 67, 90, 3, 5)
 	deep := ranks.Job{Input: ranks.File{Name: rgb, Path: rgb}, Recipe: recipe.Recipe{Ops: []string{"cast:type=uint16"}, Format: "tiff"}}
 	deep.Block = 32
 	must(t, os.WriteFile(partner, run(t, deep, setup{size: 1}), 0o666))
-	p, err := links.GlanceAtPartner(t.Context(), anywhere.Store{}, raster.With{Name: "p", File: partner, Shown: partner}, func(string) bool { return false })
+	p, err := links.DescribePartner(t.Context(), anywhere.Store{}, raster.With{Name: "p", File: partner, Shown: partner}, func(string) bool { return false })
 	must(t, err)
 	job.Input.With = links.Partners{p}
 	job.Read.With = job.Input.With.Options()

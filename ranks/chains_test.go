@@ -18,14 +18,14 @@ import (
 	"halorun/ranks"
 )
 
-// reshaping are operations that change a picture's shape, with parameters that suit any picture.
+// reshaping are operations that change an image's shape, with parameters that suit any image.
 var reshaping = []string{
 	"resize:width=70%", "resize:width=50,height=90,filter=area", "resize:height=200%,filter=cubic", "resize:width=33,filter=lanczos3", "resize:fit=60x60,filter=lanczos4,light=linear",
 	"resize:width=40,height=20,filter=nearest", "crop:width=0,height=0", "crop:x=-1", "border:all=5,top=20,value=90", "border:all=9,type=reflect", "border:all=9,bottom=80,type=wrap", "border:all=3,type=replicate",
 	"rotate:angle=90", "rotate:angle=180", "rotate:angle=270", "rotate:angle=20,expand=true", "rotate:angle=-100", "affine:matrix=1 0.2 3;0.1 0.5 0", "flip:axis=y", "transpose", "thumbnail:fit=40x50", "thumbnail:fill=30x30,filter=area",
 }
 
-// drawOp draws an operation with parameters that suit pictures of a few dozen rows.
+// drawOp draws an operation with parameters that suit images of a few dozen rows.
 func drawOp(t *rapid.T) string {
 	d := rapid.SampledFrom(kernels.Definitions()).Draw(t, "op")
 	if d.Example != "" || d.Name == "rotate" || d.Content {
@@ -57,7 +57,7 @@ func drawOp(t *rapid.T) string {
 }
 
 // TestAnyChain checks the law of the same bytes for all operations: the result depends only on the
-// chain and the picture.
+// chain and the image.
 func TestAnyChain(t *testing.T) {
 	testsample.Slow(t)
 	t.Parallel()
@@ -70,7 +70,7 @@ func TestAnyChain(t *testing.T) {
 		width := rapid.SampledFrom([]int{1, 2, 5, 8, 31, 64, 65, 130, 200}).Draw(r, "width")
 		height, channels := rapid.IntRange(1, 70).Draw(r, "height"), rapid.SampledFrom([]int{1, 3}).Draw(r, "channels")
 		in := filepath.Join(dir, "in.ppm")
-		picture(t, in, width, height, channels, rapid.Uint64().Draw(r, "seed"))
+		testImage(t, in, width, height, channels, rapid.Uint64().Draw(r, "seed"))
 		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: rapid.SampledFrom([]string{"ppm", "png"}).Draw(r, "format")}}
 		want := run(t, job, setup{size: 1})
 		n := rapid.IntRange(1, 8).Draw(r, "n")
@@ -91,12 +91,12 @@ func TestAnyChainOfAnyType(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	rapid.Check(t, func(r *rapid.T) {
-		bytePicture, in := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "in.tif")
+		byteImage, in := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "in.tif")
 		width, height := rapid.SampledFrom([]int{1, 5, 31, 65, 130}).Draw(r, "width"), rapid.IntRange(1, 70).Draw(r, "height")
-		picture(t, bytePicture, width, height, 3, rapid.Uint64().Draw(r, "seed"))
+		testImage(t, byteImage, width, height, 3, rapid.Uint64().Draw(r, "seed"))
 		bands := []string{"b1*b2/3.1", "b2*101.7-999", "where(b3>60,b3*33.3,0)", "b1", "b3-b2"}[:rapid.IntRange(1, 5).Draw(r, "bands")]
 		deepen := []string{"calc:expr=" + strings.Join(bands, ";"), "cast:type=" + rapid.SampledFrom([]string{"uint8", "uint16", "int16", "float32"}).Draw(r, "type")}
-		file := run(t, ranks.Job{Input: ranks.File{Name: bytePicture, Path: bytePicture}, Recipe: recipe.Recipe{Ops: deepen, Format: "tiff"}}, setup{size: 1})
+		file := run(t, ranks.Job{Input: ranks.File{Name: byteImage, Path: byteImage}, Recipe: recipe.Recipe{Ops: deepen, Format: "tiff"}}, setup{size: 1})
 		if err := os.WriteFile(in, file, 0o666); err != nil {
 			t.Fatal(err)
 		}
@@ -125,11 +125,11 @@ func TestAnyChainOfAnyType(t *testing.T) {
 }
 
 // TestThumbnail checks that every rank lets the decoder shrink a JPEG, and that the result has the
-// size of a thumbnail of the whole picture.
+// size of a thumbnail of the whole image.
 func TestThumbnail(t *testing.T) {
 	dir := t.TempDir()
 	ppm, in := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "in.jpg")
-	picture(t, ppm, 803, 601, 3, 9)
+	testImage(t, ppm, 803, 601, 3, 9)
 	if err := os.WriteFile(in, run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Ops: []string{"invert"}, Format: "jpeg"}}, setup{size: 1}), 0o666); err != nil {
 		t.Fatal(err)
 	}

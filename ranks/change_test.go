@@ -124,7 +124,7 @@ func TestChangesCostNothing(t *testing.T) {
 		cases = 3
 	}
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 67, 191, 3, 4)
+	testImage(t, in, 67, 191, 3, 4)
 	inputs := []string{in, inBlocks(t, in, "-t -w 32 -l 16")}
 	first := testsample.Seed(t)
 	for seed := first; seed < first+cases; seed++ {
@@ -157,7 +157,7 @@ func TestChangesCostNothing(t *testing.T) {
 				computed, redone = computed+r.Result().Computed, redone+r.Report().TilesRedone
 			}
 			got := c.bucket.content(t, c.job.Output.Path)
-			exact := !c.eager || job.Block == 0 && !stack // when idle lanes take over rows, the others lose the band that they collect
+			exact := !c.eager || job.Block == 0 && !stack // when idle threads take over rows, the others lose the band that they collect
 			if rows := c.all[0].Result().All; !bytes.Equal(got, want) || exact && (computed != rows || redone > 0) {
 				t.Errorf("%+v: same bytes: %v; %d rows computed, want %d; %d tiles redone", job, bytes.Equal(got, want), computed, rows, redone)
 			}
@@ -168,7 +168,7 @@ func TestChangesCostNothing(t *testing.T) {
 // A job that is resumed on the head alone still has the tiles of a host that had left.
 func TestResumeAfterLeaving(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 67, 640, 3, 4)
+	testImage(t, in, 67, 640, 3, 4)
 	for format, lost := range map[string]int64{"jpeg": 0, "ppm": 16} { // a tile that two hosts write has no record
 		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"invert"}, Format: format}}
 		want := run(t, job, setup{size: 1})

@@ -49,7 +49,7 @@ func rowFile(t *testing.T, format string, meta metadata.Metadata, channels int, 
 }
 
 // firstPixel returns the top left pixel of a result.
-func firstPixel(t *testing.T, file []byte, r recipe.Recipe) (pixel []byte, p *recipe.Picture) {
+func firstPixel(t *testing.T, file []byte, r recipe.Recipe) (pixel []byte, p *recipe.Image) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "in")
 	if err := os.WriteFile(path, file, 0o600); err != nil {
@@ -117,7 +117,7 @@ func bmpWith(profile []byte) []byte {
 	return append(b, profile...)
 }
 
-// TestColours also checks that only pictures whose colours need care get a correction.
+// TestColours also checks that only images whose colours need care get a correction.
 func TestColours(t *testing.T) {
 	var plain metadata.Metadata
 	p3 := metadata.Metadata{Colours: []metadata.Chunk{{Kind: "cICP", Data: []byte{12, 13, 0, 1}}}}

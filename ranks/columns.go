@@ -11,7 +11,7 @@ import (
 )
 
 // If a chain begins with a quarter turn of a tiled INPUT, a column of chunks holds whole rows of the turned
-// picture. Lanes then decode their own columns, and ranks neither keep nor exchange the picture.
+// image. Threads then decode their own columns, and ranks neither keep nor exchange the image.
 
 // firstStage returns the first stage that ranks compute in this epoch.
 func (r *Rank) firstStage() int {
@@ -21,7 +21,7 @@ func (r *Rank) firstStage() int {
 	return r.part.Image.First
 }
 
-// readsColumns reports whether lanes decode columns of chunks. Neighbouring runs may both decode one. That
+// readsColumns reports whether threads decode columns of chunks. Neighbouring runs may both decode one. That
 // must cost at most a chunk row for each border between ranks, and a tenth in all. In a remote file, it would
 // take a request for each chunk.
 func (r *Rank) readsColumns() bool {
@@ -36,7 +36,7 @@ func (r *Rank) readsColumns() bool {
 	repeated, ranks := -in.Width, make(map[int]bool) // columns of pixels
 	for l, runs := range r.plan.Stages[1].Runs {
 		for _, run := range runs {
-			rank := l / r.plan.Lanes
+			rank := l / r.plan.Threads
 			ranks[rank] = true
 			if !r.plan.Readers[rank] {
 				return false
@@ -47,8 +47,8 @@ func (r *Rank) readsColumns() bool {
 	return 10*repeated <= in.Width && repeated*in.Height <= (len(ranks)-1)*p.Chunks.Height*in.Width
 }
 
-// turnedChunks extends rows of the turned picture to whole columns of INPUT's chunks.
-func turnedChunks(p *recipe.Picture, rows kernels.Rows) kernels.Rows {
+// turnedChunks extends rows of the turned image to whole columns of INPUT's chunks.
+func turnedChunks(p *recipe.Image, rows kernels.Rows) kernels.Rows {
 	g, height := chunkrows.Grid{Height: p.Chunks.Width, Top: p.Chunks.Left}, p.Stages[1].In.Height
 	if _, _, flips := p.Stages[1].Turn(); flips {
 		g.Top = (g.Height - (g.Top+height)%g.Height) % g.Height
@@ -56,7 +56,7 @@ func turnedChunks(p *recipe.Picture, rows kernels.Rows) kernels.Rows {
 	return kernels.Rows(g.Around(rows)).Clamp(height)
 }
 
-// columnReader returns a lane's reader for the turned picture. It holds one column of chunks.
+// columnReader returns a thread's reader for the turned image. It holds one column of chunks.
 func (r *Rank) columnReader() kernels.Reader {
 	p := r.part.Image
 	var held kernels.Rows
@@ -81,7 +81,7 @@ func (r *Rank) columnReader() kernels.Reader {
 	}
 }
 
-// readColumn fills dst with the rows out of the turned picture. chunk is memory for one chunk.
+// readColumn fills dst with the rows out of the turned image. chunk is memory for one chunk.
 func (r *Rank) readColumn(out kernels.Rows, dst [][]byte, chunk []byte) error {
 	st := r.part.Image.Stages[1]
 	op, in := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In

@@ -16,7 +16,7 @@ func TestQuarterTurnsOfTiles(t *testing.T) {
 	t.Parallel()
 	const width, height, blockRows = 700, 75, 32
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, ppm, width, height, 3, 3)
+	testImage(t, ppm, width, height, 3, 3)
 	for orientation, upright := range map[string]string{"1": "crop", "3": "rotate:angle=180"} {
 		in := inBlocks(t, ppm, "-t -w 16 -l 32")
 		tool(t, "tiffset", "-s", "274", orientation, in)

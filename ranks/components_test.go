@@ -43,7 +43,7 @@ func TestComponentsEqualSciPy(t *testing.T) {
 // Labels keep nothing that describes the values of the input, and only formats that hold them are accepted.
 func TestOutputOfComponents(t *testing.T) {
 	in := raster.Info{Image: metadata.Image{Width: 900, Height: 900, Channels: 1, Nodata: "7", Palette: make(metadata.Palette, 256), Meta: metadata.Metadata{ICC: profileWith("GRAYXYZ ", "grey", "kTRC")}.WithNoData("7")}}
-	describe := func(format string, ops ...string) (*recipe.Picture, error) {
+	describe := func(format string, ops ...string) (*recipe.Image, error) {
 		return ranks.Job{Recipe: recipe.Recipe{Ops: ops, Format: format}}.Describe(in, raster.Reading{})
 	}
 	p, err := describe("cog", "components", "cast:type=uint16")

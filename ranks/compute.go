@@ -16,13 +16,13 @@ import (
 	"halorun/ranks/sink"
 )
 
-// compute starts this rank's lanes.
+// compute starts this rank's threads.
 func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from supply, take sink.Consumer) {
 	planned := r.plan.Stages[stage]
-	for lane, reader := range r.openReaders(ctx, g, r.part, stage, r.reading(stage), from) {
-		w := &laneWork{Rank: r, lane: lane, stage: stage, reader: reader, take: take}
-		w.runs = planned.Assigned(r.world.Rank()*r.plan.Lanes + lane)
-		if r.grids[stage] != nil { // a rank has one process for the code, and so uses one lane
+	for thread, reader := range r.openReaders(ctx, g, r.part, stage, r.reading(stage), from) {
+		w := &threadWork{Rank: r, thread: thread, stage: stage, reader: reader, take: take}
+		w.runs = planned.Assigned(r.world.Rank()*r.plan.Threads + thread)
+		if r.grids[stage] != nil { // a rank has one process for the code, and so uses one thread
 			w.computeBlocks(ctx, g)
 			return
 		}
@@ -32,32 +32,32 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 	}
 }
 
-// newThread returns the thread of a lane that gets its rows from a reader.
-func (r *Rank) newThread(from *laneReader) compute.Thread {
+// newThread returns the thread of a thread that gets its rows from a reader.
+func (r *Rank) newThread(from *threadReader) compute.Thread {
 	b := r.budget()
-	t := compute.Thread{Input: r.input.reader(), Memory: max(1, b.heldBytes()/int64(r.plan.Lanes)), Room: b.laneRoom()}
+	t := compute.Thread{Input: r.input.reader(), Memory: max(1, b.heldBytes()/int64(r.plan.Threads)), Budget: b.threadBudget()}
 	if from.sent != nil {
 		t.Rows = from.rows
 	}
 	return t
 }
 
-// laneWork is a lane's part of a stage.
-type laneWork struct {
+// threadWork is a thread's part of a stage.
+type threadWork struct {
 	*Rank
-	lane, stage int
-	runs        []kernels.Rows
-	reader      *laneReader
-	take        sink.Consumer
-	blocks      *grid.Run // nil unless the stage has a Grid
+	thread, stage int
+	runs          []kernels.Rows
+	reader        *threadReader
+	take          sink.Consumer
+	blocks        *grid.Run // nil unless the stage has a Grid
 
 	inside     bool      // the thread has entered Job.Gate
 	unfinished int       // rows of a chunk row that would be lost
 	since      time.Time // when the present tile began; zero between tiles
 }
 
-// run computes the tasks of the lane's runs, and passes every tile to take.
-func (w *laneWork) run(ctx context.Context, part compute.Part) error {
+// run computes the tasks of the thread's runs, and passes every tile to take.
+func (w *threadWork) run(ctx context.Context, part compute.Part) error {
 	defer w.end()
 	t := w.newThread(w.reader)
 	t.Caller, t.Watcher = w.caller(), &w.tally.watcher
@@ -72,12 +72,12 @@ func (w *laneWork) run(ctx context.Context, part compute.Part) error {
 }
 
 // begin begins the tile that has row y, unless it has begun.
-func (w *laneWork) begin(ctx context.Context, y int) error {
+func (w *threadWork) begin(ctx context.Context, y int) error {
 	if !w.since.IsZero() {
 		return nil
 	}
 	err := context.Cause(ctx)
-	if w.blocks != nil { // the results of calls outlast the epoch, so the lane waits for them outside the gate
+	if w.blocks != nil { // the results of calls outlast the epoch, so the thread waits for them outside the gate
 		w.since = time.Now()
 		err = cmp.Or(w.blocks.Await(ctx, y, func() {}), err)
 		w.account()
@@ -94,10 +94,10 @@ func (w *laneWork) begin(ctx context.Context, y int) error {
 	return nil
 }
 
-// account gives the meter the time since w.since, and returns for how long the lane has waited for the head.
-func (w *laneWork) account() (fetched time.Duration) {
+// account gives the meter the time since w.since, and returns for how long the thread has waited for the head.
+func (w *threadWork) account() (fetched time.Duration) {
 	took := time.Since(w.since)
-	waited := min(time.Duration(w.reader.waited.Swap(0)), took) // blocks are read while the lane does other things
+	waited := min(time.Duration(w.reader.waited.Swap(0)), took) // blocks are read while the thread does other things
 	fetched = min(time.Duration(w.input.fetched.Swap(0)), waited)
 	w.meter.Add(meter.Scatter, fetched)
 	w.meter.Add(w.reader.kind, waited-fetched)
@@ -107,7 +107,7 @@ func (w *laneWork) account() (fetched time.Duration) {
 }
 
 // finish passes a computed tile to take.
-func (w *laneWork) finish(tile compute.Tile, rows [][]byte) (next [][]byte, err error) {
+func (w *threadWork) finish(tile compute.Tile, rows [][]byte) (next [][]byte, err error) {
 	w.countTile(w.stage, tile.Counted)
 	if w.stage == len(w.plan.Stages)-1 && w.part.ChunkRows > 0 {
 		w.unfinished += tile.Counted.Len()
@@ -119,18 +119,18 @@ func (w *laneWork) finish(tile compute.Tile, rows [][]byte) (next [][]byte, err 
 		starved += storage.Waited(s.file.Object)
 	}
 	w.probe.Step("compute", w.stage)
-	if next, err = w.take(w.lane, tile.Rows, rows); err != nil {
+	if next, err = w.take(w.thread, tile.Rows, rows); err != nil {
 		return nil, err
 	}
 	if tile.Ends {
 		w.unfinished = 0
 		w.leave()
 	}
-	w.round.advance(w.lane, tile.Counted.Len(), starved)
+	w.round.advance(w.thread, tile.Counted.Len(), starved)
 	return next, nil
 }
 
-func (w *laneWork) leave() {
+func (w *threadWork) leave() {
 	if w.inside {
 		w.inside = false
 		w.job.Gate.leave()
@@ -138,7 +138,7 @@ func (w *laneWork) leave() {
 }
 
 // end takes back the rows that were computed in vain.
-func (w *laneWork) end() {
+func (w *threadWork) end() {
 	w.leave()
 	w.meter.Rows.Add(-int64(w.unfinished))
 	if w.part.Counts(w.stage) {

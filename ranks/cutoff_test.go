@@ -33,7 +33,7 @@ func (u *unreachable) Write(context.Context, string) (storage.Writer, error) {
 func TestCutOffIsToldOnce(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 45, 31, 3, 3)
+	testImage(t, in, 45, 31, 3, 3)
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"blur"}, Format: "ppm"}}
 	want := run(t, job, setup{size: 1})
 	for input, step := range map[string]string{in: "write out: ", "s3://bucket/in.ppm": "read: "} {

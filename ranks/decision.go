@@ -83,7 +83,7 @@ func (r *Rank) prepareDecision(stage int) (*stageDecision, error) {
 	if before != nil && before.plan == r.plans {
 		return before, nil
 	}
-	empty, err := st.Decide(plan.RowsOf(r.world.Rank(), r.plan.Lanes), r.budget().forDecision(before.bytes()))
+	empty, err := st.Decide(plan.RowsOf(r.world.Rank(), r.plan.Threads), r.budget().forDecision(before.bytes()))
 	if err != nil {
 		return nil, fmt.Errorf("stage %d: %w", stage, err)
 	}

@@ -38,7 +38,7 @@ func TestEachChunkIsDecodedOnce(t *testing.T) {
 	t.Parallel()
 	const width, height = 150, 1300
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, ppm, width, height, 3, 3)
+	testImage(t, ppm, width, height, 3, 3)
 	cases, seed := 8, testsample.Seed(t)
 	if testsample.Long() {
 		cases = 500
@@ -94,7 +94,7 @@ func TestEachChunkIsDecodedOnce(t *testing.T) {
 // A leading crop reads only its own columns of wide uncompressed rows.
 func TestCropOfWideRows(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 6000, 30, 3, 3)
+	testImage(t, in, 6000, 30, 3, 3)
 	job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Format: "ppm"}}
 	job.Ops = []string{"invert", "crop:x=5007,y=5,width=20,height=10"}
 	want := run(t, job, setup{size: 1})
@@ -109,7 +109,7 @@ func TestCropOfWideRows(t *testing.T) {
 func TestTransposedTiles(t *testing.T) {
 	t.Parallel()
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, ppm, 150, 110, 3, 3)
+	testImage(t, ppm, 150, 110, 3, 3)
 	tiles, strips := inBlocks(t, ppm, "-t -w 32 -l 16"), inBlocks(t, ppm, "-r 8")
 	for _, orientation := range []string{"5", "6", "7", "8"} {
 		tool(t, "tiffset", "-s", "274", orientation, tiles)

@@ -14,7 +14,7 @@
 // A tile is a run of whole rows. The head is the member on the machine where Halorun was started, which has the files
 // INPUT and OUTPUT. It is either one of the ranks or an additional member. Its plan (package plan) defines the tiles,
 // the rank that computes each tile, and the ranks that read and write the files directly. A rank computes on one or
-// more lanes (threads). Each lane processes its own runs of rows from top to bottom.
+// more threads (threads). Each thread processes its own runs of rows from top to bottom.
 //
 // If INPUT has chunks, runs begin where a chunk row does, and one member decodes each chunk row (scatter.go).
 //
@@ -23,11 +23,11 @@
 // stage.
 //
 // An operation that needs rows in another order, such as a rotation, begins a stage. The decision
-// before it keeps the rows, and lanes receive the areas that make up their rows (rearrange.go).
+// before it keeps the rows, and threads receive the areas that make up their rows (rearrange.go).
 //
 // On other hosts, the path of INPUT may lead to a different file. A member reads a file only if storage.Identity proves
 // that it is the head's. Otherwise the member fetches the chunks from the head's store (fetch.go), or the head sends it
-// rows. Idle lanes take over rows (balance.go).
+// rows. Idle threads take over rows (balance.go).
 //
 // Ranks share the calls of python and exec block by block (usercode.go). Ranks measure labelled objects, and the
 // head writes their table (table.go).
@@ -41,24 +41,24 @@
 // When members join or leave on purpose, an epoch ends between two tiles (turns.go). Those that leave
 // take part in one more epoch, in which they give their results to the others (handover.go).
 //
-// The bytes of OUTPUT depend only on the picture, the chain and the output's options. They do not
-// depend on the number of ranks or lanes, on the tile height, or on which ranks read and write.
+// The bytes of OUTPUT depend only on the image, the chain and the output's options. They do not
+// depend on the number of ranks or threads, on the tile height, or on which ranks read and write.
 //
 // # Chunks
 //
 // A chain that begins with crop reads only the chunks under it, unless they are strips that the file's orientation
-// turns into columns. For a leading quarter turn, lanes decode columns of chunks if that repeats at most one row's
+// turns into columns. For a leading quarter turn, threads decode columns of chunks if that repeats at most one row's
 // worth of chunks at each border between ranks. The image then need not be kept. Nor is it kept if INPUT is not
 // compressed and the job has no memory limit: ranks then read the areas from INPUT.
 //
 // Some chunks are decoded again. trim reads the image once more before the job starts, and a table once more for its
-// samples. After a new plan, each lane decodes the chunk row again in which it was interrupted.
+// samples. After a new plan, each thread decodes the chunk row again in which it was interrupted.
 //
 // # Stacks and volumes
 //
 // The head surveys the planes once, and groups them into forms that the same stages can compute. INPUT is read as one
 // tall image in the order of its chunks (source.Strip). So the cache, the requests ahead and the exchange of halos are
-// those of a plane. If forms differ, each is a tall image of its own, which a lane reads without messages. Rows of a
+// those of a plane. If forms differ, each is a tall image of its own, which a thread reads without messages. Rows of a
 // layer that exceed the memory wait in a scratch file. OUTPUT always consists of keyed pieces, and a plane's table is
 // one more. So checkpoints, handover and uploads are those of a pyramid.
 //

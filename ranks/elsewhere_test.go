@@ -56,7 +56,7 @@ func TestFilesElsewhere(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	in := filepath.Join(dir, "in.ppm")
-	picture(t, in, 45, 70, 3, 3)
+	testImage(t, in, 45, 70, 3, 3)
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"blur:size=3"}, Format: "ppm"}, Output: ranks.File{Name: "out"}}
 	want := run(t, job, setup{size: 1})
 
@@ -111,7 +111,7 @@ func TestFilesElsewhere(t *testing.T) {
 func TestInheritedElsewhere(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 45, 31, 3, 3)
+	testImage(t, in, 45, 31, 3, 3)
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"edges"}, Format: "ppm"}}
 	want := run(t, job, setup{size: 1})
 	for _, head := range []int{0, 2, 3} {

@@ -17,7 +17,7 @@ import (
 	"halorun/ranks"
 )
 
-// anySparse returns a job on a tiled picture that is mostly empty space. It may know that, and may have sections.
+// anySparse returns a job on a tiled image that is mostly empty space. It may know that, and may have sections.
 func anySparse(t *testing.T, rng *rand.Rand) ranks.Job {
 	width, height := 280+rng.IntN(30), 130+rng.IntN(20) // an object of anyBucket has at most 50,000 bytes
 	if rng.IntN(2) == 0 {
@@ -53,7 +53,7 @@ func whole(job ranks.Job) ranks.Job {
 	return job
 }
 
-// All ranks share a picture of one chunk row, and empty space is not decoded.
+// All ranks share an image of one chunk row, and empty space is not decoded.
 func TestSectionsAndEmptySpaceSpareWork(t *testing.T) {
 	t.Parallel()
 	const width, height, ranksOfJob = 4096, 16, 4
@@ -91,9 +91,9 @@ func TestSectionsOfAStack(t *testing.T) {
 		same := bytes.Equal(content(t, c.job.Output.Path), run(t, whole(job), setup{size: 1}))
 		var finished int64
 		for _, r := range c.all {
-			finished += r.Result().Pictures
+			finished += r.Result().Images
 		}
-		// A last chunk row of one row is made with the one above it, and then no lane may count the plane.
+		// A last chunk row of one row is made with the one above it, and then no thread may count the plane.
 		counted := finished == 4 || finished < 4 && z.Shape[2]%16 == 1
 		rows := c.all[0].Result().All
 		if !same || !counted || rows < int64(3*4*z.Shape[2]) {

@@ -178,9 +178,9 @@ func TestDeathsDoNotMatter(t *testing.T) {
 	}
 	first := testsample.Seed(t)
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 67, 90, 3, 4)
+	testImage(t, in, 67, 90, 3, 4)
 	gray := filepath.Join(t.TempDir(), "in.pgm")
-	picture(t, gray, 50, 81, 1, 4)
+	testImage(t, gray, 50, 81, 1, 4)
 	var mu sync.Mutex
 	tiled := inBlocks(t, in, "-t -w 32 -l 16")
 	wants := make(map[string][]byte)

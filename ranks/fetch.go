@@ -20,7 +20,7 @@ import (
 	"halorun/ranks/meter"
 )
 
-// fetchBytes is the memory of each lane for bytes of INPUT that no storage.Prefetch holds.
+// fetchBytes is the memory of each thread for bytes of INPUT that no storage.Prefetch holds.
 const fetchBytes = 4 << 20
 
 // share runs work while the ranks that cannot open INPUT fetch its compressed bytes from the head.
@@ -99,7 +99,7 @@ func (i *input) dialHead(c head.Conn, fail func(error)) links.Head {
 	if i.timesRequests() {
 		c = timedConn{c, &i.fetched}
 	}
-	return links.Head{Store: head.Dial(c), Room: i.job.lanes() * fetchBytes, Fail: func(err error) {
+	return links.Head{Store: head.Dial(c), Budget: i.job.threads() * fetchBytes, Fail: func(err error) {
 		if errors.As(err, new(*links.ReadError)) {
 			fail(&raster.InputError{Name: name, Err: err})
 		}
@@ -128,7 +128,7 @@ func (i *input) fetchInput(ctx context.Context, from links.Head, fail func(error
 			fail(fmt.Errorf("fetch %d bytes of %s: %w", size, in.Name, err))
 		}
 	}}
-	var o storage.Object = storage.ReadAhead(ctx, requests, size, int64(from.Room))
+	var o storage.Object = storage.ReadAhead(ctx, requests, size, int64(from.Budget))
 	if !i.timesRequests() {
 		o = observed{o, func(_ int, took time.Duration, _ error) { i.fetched.Add(int64(took)) }}
 	}

@@ -17,7 +17,7 @@ import (
 	"halorun/ranks"
 )
 
-// inputs writes one picture of 41×66 pixels in several formats. Some are converted row by row;
+// inputs writes one image of 41×66 pixels in several formats. Some are converted row by row;
 // others can only be read from top to bottom.
 func inputs(t *testing.T, dir string) map[string]raster.Options {
 	t.Helper()

@@ -22,7 +22,7 @@ func NewGate() *Gate { return &Gate{inside: 1, empty: make(chan struct{})} }
 // gateTime is how long Close waits. A tile may wait for rows of a rank that has failed.
 const gateTime = 10 * time.Second
 
-// Close lets no lane begin another tile, and waits for the tiles that have begun. Meanwhile and
+// Close lets no thread begin another tile, and waits for the tiles that have begun. Meanwhile and
 // afterwards, the rank sends other ranks the rows that they need.
 func (g *Gate) Close(ctx context.Context) {
 	g.mu.Lock()

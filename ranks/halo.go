@@ -15,19 +15,19 @@ import (
 )
 
 // halo returns the supplier of the stage after a decision. The decision's rows are spread over the
-// ranks. Each lane receives the rows that its tiles need and its own rank does not have.
+// ranks. Each thread receives the rows that its tiles need and its own rank does not have.
 func (r *Rank) halo(stage int) supplier {
 	d := r.decisions[stage].Decision
 	plan, rowBytes := r.plan.Stages[stage], r.part.Image.Stages[stage].Out.RowBytes()
 	read := func(y int, dst [][]byte) error { return compute.EachRow(y, dst, d.Row) }
 	owned := make([]rowset.Set, r.world.Size())
 	for rank := range owned {
-		owned[rank] = plan.RowsOf(rank, r.plan.Lanes)
+		owned[rank] = plan.RowsOf(rank, r.plan.Threads)
 	}
 	s := supply{
 		owned: owned, rowBytes: rowBytes,
 		read: func(int) kernels.Reader { return read },
-		have: placements(plan, r.plan.Lanes, rowBytes),
+		have: placements(plan, r.plan.Threads, rowBytes),
 		kind: meter.Halo, step: "halo",
 		lend: func(y int, dst [][]byte) error {
 			defer r.meter.Time(meter.Compute)()
@@ -62,7 +62,7 @@ type border struct {
 // newPeers finds this rank's borders in the plan of the given stage.
 func (r *Rank) newPeers(ctx context.Context, stage int) *peers {
 	p := &peers{ctx: ctx, r: r, tag: r.world.Tag()}
-	runs := r.plan.Stages[stage].SortedRuns(r.plan.Lanes)
+	runs := r.plan.Stages[stage].SortedRuns(r.plan.Threads)
 	at := make(map[int]int)
 	meet := func(other, mine, theirs int) {
 		i, ok := at[other]
@@ -142,7 +142,7 @@ func (p *peers) SwapBorders(row func(y int) ([]byte, error), absorb func(y int, 
 var _ kernels.Team = (*peers)(nil)
 
 func (p *peers) Context() context.Context { return p.ctx }
-func (p *peers) Lanes() int               { return p.r.plan.Lanes }
+func (p *peers) Lanes() int               { return p.r.plan.Threads }
 func (p *peers) Place() (rank, ranks int) { return p.r.world.Rank(), p.r.world.Size() }
 
 // Send implements kernels.Team.

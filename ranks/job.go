@@ -17,7 +17,7 @@ import (
 	"halorun/ranks/sink"
 )
 
-// Job describes a job on one picture. All members on the head's host get the same Job; members on
+// Job describes a job on one image. All members on the head's host get the same Job; members on
 // other hosts get the result of Elsewhere.
 type Job struct {
 	// Ranks is the number of members that compute, which have the lowest numbers. 0 means all
@@ -58,12 +58,12 @@ type Job struct {
 	Section int `json:"section,omitempty"`
 
 	TileRows int `json:"tile_rows"` // 0: chosen by the head
-	Threads  int `json:"threads"`   // lanes per rank
+	Threads  int `json:"threads"`   // threads per rank
 	Shrink   int `json:"shrink"`    // number of times to halve the tile height, to save memory
 	// Memory is the number of bytes that a process may use; 0 means as much as its host can spare.
 	Memory    int64  `json:"memory"`
 	Decoder   int64  `json:"decoder"`              // minimum for decoding INPUT, within Memory; see FitMemory
-	ChunkRows int64  `json:"chunk_rows,omitempty"` // for the chunk rows that lanes collect, within Memory; see FitMemory
+	ChunkRows int64  `json:"chunk_rows,omitempty"` // for the chunk rows that threads collect, within Memory; see FitMemory
 	Scratch   string `json:"scratch"`              // folder for data beyond memory; "" for the host's default
 	Fsync     bool   `json:"fsync"`                // sync OUTPUT before the ranks finish
 
@@ -92,7 +92,7 @@ func (j Job) ranks(size int) int {
 	return cmp.Or(j.Ranks, size)
 }
 
-func (j Job) lanes() int { return max(1, j.Threads) }
+func (j Job) threads() int { return max(1, j.Threads) }
 
 // Use makes this process reach all files of the job through s.
 func (j *Job) Use(s anywhere.Store) {
@@ -137,10 +137,10 @@ func (id *InputID) Check(f storage.File) error {
 	return err
 }
 
-// Inspect reads the header of the job's input from f and returns the job's Picture. It checks
+// Inspect reads the header of the job's input from f and returns the job's Image. It checks
 // everything that can be checked before a rank starts. A *raster.InputError means that the input is
 // wrong, any other error that the options are. It changes the job as compute.Prepare does.
-func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, error) {
+func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Image, error) {
 	o := j.readOptions()
 	if j.Memory > 0 {
 		o.Memory = math.MaxInt64 // FitMemory checks the limit later
@@ -149,7 +149,7 @@ func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, err
 	if err != nil {
 		return nil, err
 	}
-	p, ofMask, err := compute.Prepare(ctx, &j.Recipe, in, func(ofTrim notice.List) (*recipe.Picture, error) {
+	p, ofMask, err := compute.Prepare(ctx, &j.Recipe, in, func(ofTrim notice.List) (*recipe.Image, error) {
 		info := in.Info()
 		info.Notices = slices.Concat(info.Notices, ofTrim)
 		return j.Describe(info, in.Reading())
@@ -162,7 +162,7 @@ func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, err
 
 // Describe returns what the job makes of an input with the given header, divided into sections as
 // Section asks. An error means that the options do not suit the input.
-func (j Job) Describe(info raster.Info, reading raster.Reading) (*recipe.Picture, error) {
+func (j Job) Describe(info raster.Info, reading raster.Reading) (*recipe.Image, error) {
 	p, err := j.request().Describe(info, reading)
 	if err != nil || j.Section == WholeRows {
 		return p, err
@@ -171,7 +171,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*recipe.Picture
 }
 
 // DescribeAgain describes p's input once more, with the results of the trial calls, if any.
-func (j Job) DescribeAgain(p *recipe.Picture, results []recipe.Kind) (*recipe.Picture, error) {
+func (j Job) DescribeAgain(p *recipe.Image, results []recipe.Kind) (*recipe.Image, error) {
 	return j.request().DescribeAgain(p, results)
 }
 

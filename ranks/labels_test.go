@@ -28,7 +28,7 @@ func TestLabelsOfUserCode(t *testing.T) {
 		cases = 1000
 	}
 	in, first := filepath.Join(t.TempDir(), "in.ppm"), testsample.Seed(t)
-	picture(t, in, 67, 90, 3, 4)
+	testImage(t, in, 67, 90, 3, 4)
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

@@ -28,9 +28,9 @@ import (
 	"halorun/ranks/meter"
 )
 
-// picture writes a PPM or PGM of random blobs and noise, with smooth parts and with straight and
+// testImage writes a PPM or PGM of random blobs and noise, with smooth parts and with straight and
 // winding edges.
-func picture(t testing.TB, path string, width, height, channels int, seed uint64) {
+func testImage(t testing.TB, path string, width, height, channels int, seed uint64) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 1))
 	pix := make([]byte, width*height*channels)
@@ -56,7 +56,7 @@ type setup struct {
 	hosts                   int             // number of hosts; 0: one per member
 	tight                   bool            // little memory, so that data goes to scratch files
 	stream                  bool            // OUTPUT is written in order, as a pipe is
-	eager                   bool            // any idle lane causes a new plan; otherwise none does
+	eager                   bool            // any idle thread causes a new plan; otherwise none does
 	reports                 []*ranks.Report // gets those of the members, unless nil
 	ends                    *atomic.Int64   // unless nil, ranks connect on demand, and this counts the ends of their connections
 }
@@ -202,24 +202,24 @@ var chains = [][]string{
 	{"calc:expr=b1;b1*b1", "equalize", "edges", "calc:expr=b1/2+b2/4", "cast"}, // decisions for each band
 }
 
-// TestSameBytes checks Halorun's main law: the bytes of OUTPUT depend only on the picture and the
-// chain. A sample contains every chain, and every picture in every format.
+// TestSameBytes checks Halorun's main law: the bytes of OUTPUT depend only on the image and the
+// chain. A sample contains every chain, and every image in every format.
 func TestSameBytes(t *testing.T) {
 	testsample.Slow(t)
 	t.Parallel()
-	pictures := []struct{ width, height, channels int }{{67, 90, 3}, {64, 5, 3}, {1, 130, 1}, {131, 1, 3}, {40, 71, 1}}
+	images := []struct{ width, height, channels int }{{67, 90, 3}, {64, 5, 3}, {1, 130, 1}, {131, 1, 3}, {40, 71, 1}}
 	sizes := []int{1, 2, 3, 4, 5, 7, 8}
 	tiles := []int{1, 2, 7, 64, 0}
 	long := testsample.Long()
 	var paths []string
 	type output struct {
-		picture, chain int
-		format         string
+		testImage, chain int
+		format           string
 	}
 	var outputs []output
-	for i, p := range pictures {
+	for i, p := range images {
 		paths = append(paths, filepath.Join(t.TempDir(), "in.ppm"))
-		picture(t, paths[i], p.width, p.height, p.channels, uint64(i))
+		testImage(t, paths[i], p.width, p.height, p.channels, uint64(i))
 		for _, format := range []string{"png", "jpeg", "tiff", "ppm"} {
 			for j := range chains {
 				outputs = append(outputs, output{i, j, format})
@@ -228,11 +228,11 @@ func TestSameBytes(t *testing.T) {
 	}
 	if !long {
 		outputs = testsample.Cover(t, outputs, func(o output) []string {
-			return []string{fmt.Sprint("picture ", o.picture, o.format), fmt.Sprint("chain ", o.chain)}
+			return []string{fmt.Sprint("picture ", o.testImage, o.format), fmt.Sprint("chain ", o.chain)}
 		})
 	}
 	for _, o := range outputs {
-		i, j, p, ops := o.picture, o.chain, pictures[o.picture], chains[o.chain]
+		i, j, p, ops := o.testImage, o.chain, images[o.testImage], chains[o.chain]
 		t.Run(fmt.Sprintf("%dx%dx%d/%s/%s", p.width, p.height, p.channels, o.format, ops), func(t *testing.T) {
 			t.Parallel()
 			job := ranks.Job{Input: ranks.File{Name: paths[i], Path: paths[i]}, Recipe: recipe.Recipe{Ops: ops, Format: o.format}}
@@ -262,7 +262,7 @@ func TestSameBytes(t *testing.T) {
 func TestAnyHead(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 33, 41, 3, 5)
+	testImage(t, in, 33, 41, 3, 5)
 	type test struct {
 		recipe.Recipe
 		size, head int
@@ -307,7 +307,7 @@ func TestInputsGiveTheSameBytes(t *testing.T) {
 	testsample.Slow(t)
 	dir := t.TempDir()
 	ppm := filepath.Join(dir, "in.ppm")
-	picture(t, ppm, 67, 90, 3, 9)
+	testImage(t, ppm, 67, 90, 3, 9)
 	plain := ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Ops: []string{"blur:size=1"}}}
 	ops := []string{"blur:size=9", "edges", "blur:size=5"}
 	want := run(t, ranks.Job{Input: plain.Input, Recipe: recipe.Recipe{Ops: ops, Format: "ppm"}}, setup{size: 1})
@@ -330,7 +330,7 @@ func TestInputsGiveTheSameBytes(t *testing.T) {
 func TestScratchIsClosed(t *testing.T) {
 	dir := t.TempDir()
 	in, scratch := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "scratch")
-	picture(t, in, 300, 200, 3, 7)
+	testImage(t, in, 300, 200, 3, 7)
 	png := run(t, ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"invert"}, Format: "png"}}, setup{size: 1})
 	if err := errors.Join(os.WriteFile(in, png, 0o666), os.Mkdir(scratch, 0o777)); err != nil {
 		t.Fatal(err)
@@ -372,7 +372,7 @@ func TestApart(t *testing.T) {
 	testsample.Need(t, "jpegtran")
 	dir := t.TempDir()
 	ppm, in := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "in.jpg")
-	picture(t, ppm, 67, 790, 3, 9)
+	testImage(t, ppm, 67, 790, 3, 9)
 	jpeg := run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Ops: []string{"blur:size=1"}, Format: "jpeg"}}, setup{size: 1})
 	// Without a restart interval (DRI), decoding must start at the top.
 	jpegtran := exec.Command("jpegtran", "-optimize", "-outfile", in)
@@ -383,7 +383,7 @@ func TestApart(t *testing.T) {
 	for _, format := range []string{"ppm", "jpeg"} {
 		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"blur:size=9", "edges", "blur:size=5"}, Format: format}}
 		want := run(t, job, setup{size: 1})
-		job.Read.Apart = true
+		job.Read.SkipsRows = true
 		for _, s := range []setup{
 			{size: 1}, {size: 1, threads: 2, tileRows: 16}, {size: 3, tileRows: 7}, {size: 4, tileRows: 1, private: true},
 			{size: 2, threads: 4, tileRows: 16},

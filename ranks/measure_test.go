@@ -17,17 +17,17 @@ import (
 	"halorun/ranks/checkpoint"
 )
 
-// measuringJob returns a job that measures a picture under labels of the given size, most of which have many pieces.
+// measuringJob returns a job that measures an image under labels of the given size, most of which have many pieces.
 func measuringJob(t *testing.T, in ranks.File, width, height int) ranks.Job {
 	labels := filepath.Join(t.TempDir(), "labels.pgm")
-	picture(t, labels, width, height, 1, 5)
+	testImage(t, labels, width, height, 1, 5)
 	return measuringUnder(t, in, labels)
 }
 
 func measuringUnder(t *testing.T, in ranks.File, labels string) ranks.Job {
-	p, err := links.GlanceAtPartner(t.Context(), anywhere.Store{}, raster.With{Name: "labels", File: labels, Shown: labels}, func(string) bool { return false })
+	p, err := links.DescribePartner(t.Context(), anywhere.Store{}, raster.With{Name: "labels", File: labels, Shown: labels}, func(string) bool { return false })
 	must(t, err)
-	job := ranks.Job{Input: in, Recipe: recipe.Recipe{Format: raster.NoPicture}}
+	job := ranks.Job{Input: in, Recipe: recipe.Recipe{Format: raster.NoImage}}
 	job.Input.With = links.Partners{p}
 	job.Read.With = job.Input.With.Options()
 	return job
@@ -41,7 +41,7 @@ func TestSameMeasurements(t *testing.T) {
 		cases = 600
 	}
 	ppm, png := filepath.Join(t.TempDir(), "in.ppm"), filepath.Join(t.TempDir(), "in.png")
-	picture(t, ppm, 22, 90, 3, 4)
+	testImage(t, ppm, 22, 90, 3, 4)
 	must(t, os.WriteFile(png, run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Format: "png"}}, setup{size: 1}), 0o666))
 	inputs := []string{ppm, png, inBlocks(t, ppm, "-t -w 16 -l 16")}
 	first := testsample.Seed(t)
@@ -61,7 +61,7 @@ func TestSameMeasurements(t *testing.T) {
 func TestSubtotalsAreKept(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 22, 90, 3, 4)
+	testImage(t, in, 22, 90, 3, 4)
 	job := withTable(t, measuringJob(t, ranks.File{Name: in, Path: in}, 22, 90))
 	job.TileRows, job.Checkpoint = 7, checkpoint.Options{Mode: checkpoint.All, Dir: t.TempDir(), Name: "first"}
 	run(t, job, setup{size: 3})

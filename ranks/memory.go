@@ -17,27 +17,27 @@ import (
 
 // A process's memory, limited by Job.Memory, is shared out like this:
 //
-//	program │ messages │ by lane: windows, received rows │ tiles │ decoder, rows ahead │ unsent │ decisions
+//	program │ messages │ by thread: windows, received rows │ tiles │ decoder, rows ahead │ unsent │ decisions
 //
 // The decoder gets a quarter of the total, an eighth beside user code, or what FitMemory gives it. Rows decoded ahead get
-// an eighth, and so do the unsent bytes of an OUTPUT in a store. Program, messages and lanes get what
+// an eighth, and so do the unsent bytes of an OUTPUT in a store. Program, messages and threads get what
 // they need. Of the rest, tiles get at most half, and decisions get the remainder.
 const (
 	// ProgramBytes is the approximate memory of the program itself.
 	ProgramBytes = 32 << 20
 	// messageBytes is the memory for small messages of one peer.
 	messageBytes = 1 << 20
-	// tilesOfLane is the number of tiles that a lane has in memory: one is being computed, one is
+	// tilesOfThread is the number of tiles that a thread has in memory: one is being computed, one is
 	// being sent, and one is in transit.
-	tilesOfLane = 3
-	// metadataCopies is the number of copies of a picture's metadata in a process while it sends
+	tilesOfThread = 3
+	// metadataCopies is the number of copies of an image's metadata in a process while it sends
 	// them to other members.
 	metadataCopies = 6
 	// aheadBytes is the largest size of the rows of INPUT that are decoded ahead.
 	aheadBytes = 64 << 20
 	// largestChunk is the largest strip or tile of INPUT that any rank may decode. Larger ones are streams.
 	largestChunk = 256 << 20
-	// leastDecision is the minimum memory for the decision of a large picture. With less, it would
+	// leastDecision is the minimum memory for the decision of a large image. With less, it would
 	// spend too much time on its scratch file.
 	leastDecision = 4 << 20
 	// besideCode is the limit of waitingBytes in a job with user code.
@@ -84,37 +84,37 @@ func (j Job) working(s kernels.Stage, encodes bool, size, tileRows int) int64 {
 	if s.Grid() != nil {
 		j.Threads = 1 // a rank has one process for the code
 	}
-	lane := s.Memory() + 3*max(batch, int64(s.In.RowBytes()))
-	return ProgramBytes + int64(size-1)*messageBytes + int64(j.lanes())*lane + int64(tileRows)*j.tileRowBytes(s, encodes, size)
+	thread := s.Memory() + 3*max(batch, int64(s.In.RowBytes()))
+	return ProgramBytes + int64(size-1)*messageBytes + int64(j.threads())*thread + int64(tileRows)*j.tileRowBytes(s, encodes, size)
 }
 
 // tileRowBytes returns the memory that a process needs per row of tile height.
 func (j Job) tileRowBytes(s kernels.Stage, encodes bool, size int) int64 {
-	tiles := int64(j.lanes() * tilesOfLane)
+	tiles := int64(j.threads() * tilesOfThread)
 	if encodes {
-		tiles += int64(2 * j.lanes()) // tiles that are being encoded
+		tiles += int64(2 * j.threads()) // tiles that are being encoded
 	}
 	// The head also holds one tile of each other member.
 	return (tiles + int64(size)) * int64(s.Out.RowBytes())
 }
 
 // writing returns the least memory for the table, and for encoding chunks or for another program that encodes.
-func (j Job) writing(p *recipe.Picture) int64 {
+func (j Job) writing(p *recipe.Image) int64 {
 	if p.Output.InChunks() {
-		return p.TableBytes(j.lanes()) + int64(j.lanes()+1)*p.Output.Chunks().LaneBytes() + p.Output.Beside()
+		return p.TableBytes(j.threads()) + int64(j.threads()+1)*p.Output.Chunks().ThreadBytes() + p.Output.Beside()
 	}
-	return p.TableBytes(j.lanes()) + p.Output.Beside()
+	return p.TableBytes(j.threads()) + p.Output.Beside()
 }
 
-// besideStages returns the memory that a picture needs for its metadata, for writing, for bytes of a remote INPUT, and for
+// besideStages returns the memory that an image needs for its metadata, for writing, for bytes of a remote INPUT, and for
 // halos along z.
-func (j Job) besideStages(p *recipe.Picture) int64 {
-	return metadataCopies*p.Input.Meta.Bytes() + j.writing(p) + p.Fetching(j.lanes()) + int64(j.lanes())*p.Walking
+func (j Job) besideStages(p *recipe.Image) int64 {
+	return metadataCopies*p.Input.Meta.Bytes() + j.writing(p) + p.Fetching(j.threads()) + int64(j.threads())*p.ZWindowBytes
 }
 
 // available returns the part of Job.Memory that is left after metadata, decoder, rows decoded ahead,
 // writing, bytes of a remote INPUT or OUTPUT, and the garbage collector's reserve.
-func (j Job) available(p *recipe.Picture) int64 {
+func (j Job) available(p *recipe.Image) int64 {
 	n := j.Memory - j.besideStages(p) - j.ChunkRows
 	decoder, ahead := j.decoding()
 	if p.Least > 0 {
@@ -130,14 +130,14 @@ func (j Job) available(p *recipe.Picture) int64 {
 }
 
 // MinMemory returns the smallest Job.Memory for this job in a world of the given size.
-func (j Job) MinMemory(p *recipe.Picture, size int) int64 {
+func (j Job) MinMemory(p *recipe.Image, size int) int64 {
 	m := j.needs(p)
 	return j.formMemory(j.largest(m), size) + m.Lists
 }
 
 // formMemory returns the least memory in which a process can compute one form: a single image, one
 // kind of plane of a stack, or a section.
-func (j Job) formMemory(p *recipe.Picture, size int) int64 {
+func (j Job) formMemory(p *recipe.Image, size int) int64 {
 	encoder := p.Output.Encoder()
 	var most, decisions int64
 	for i, s := range p.Stages {
@@ -152,8 +152,8 @@ func (j Job) formMemory(p *recipe.Picture, size int) int64 {
 			decisions += min(s.Global().DecisionBytes(s.Out), leastDecision)
 		}
 	}
-	if p.Output.Stacked { // each lane may have a plane of its own
-		decisions *= int64(j.lanes())
+	if p.Output.Stacked { // each thread may have a plane of its own
+		decisions *= int64(j.threads())
 	}
 	n := (most+decisions)*10/9 + j.besideStages(p)
 	eighths := int64(0) // for rows decoded ahead, and for unsent bytes
@@ -175,15 +175,15 @@ func (j Job) formMemory(p *recipe.Picture, size int) int64 {
 }
 
 // largest returns the form that needs most memory.
-func (j Job) largest(m compute.Memory) *recipe.Picture {
-	return slices.MaxFunc(m.Forms, func(a, b *recipe.Picture) int { return cmp.Compare(j.formMemory(a, 1), j.formMemory(b, 1)) })
+func (j Job) largest(m compute.Memory) *recipe.Image {
+	return slices.MaxFunc(m.Forms, func(a, b *recipe.Image) int { return cmp.Compare(j.formMemory(a, 1), j.formMemory(b, 1)) })
 }
 
-func (j Job) needs(p *recipe.Picture) compute.Memory { return compute.NewLayout(p).Memory(j.lanes()) }
+func (j Job) needs(p *recipe.Image) compute.Memory { return compute.NewLayout(p).Memory(j.threads()) }
 
 // ownMemory returns the least memory of this process itself. It leaves out halorun-codec, which is
 // another process, and does not round the decoder's memory up to its usual share.
-func (j Job) ownMemory(p *recipe.Picture, size int) int64 {
+func (j Job) ownMemory(p *recipe.Image, size int) int64 {
 	bare := *p
 	bare.Least = 0
 	n := j.formMemory(&bare, size) - p.Output.Beside()
@@ -195,7 +195,7 @@ func (j Job) ownMemory(p *recipe.Picture, size int) int64 {
 
 // FitMemory sets Decoder and ChunkRows, and returns an error if Memory or 'ulimit -v' is too small for a world of the
 // given size.
-func (j *Job) FitMemory(p *recipe.Picture, size int) error {
+func (j *Job) FitMemory(p *recipe.Image, size int) error {
 	needs := j.needs(p)
 	p = j.largest(needs)
 	least := j.formMemory(p, size) + needs.Lists
@@ -208,23 +208,23 @@ func (j *Job) FitMemory(p *recipe.Picture, size int) error {
 		chunkRow := int64(p.Chunks.Height) * int64(p.Stages[0].In.RowBytes())
 		each, spare := chunkRow+chunkRow/8+p.Least, (j.Memory-least)*2/3
 		if needs.Held > 0 {
-			j.Decoder += min(spare, int64(j.lanes())*(needs.Held*9/8+2*p.Least))
+			j.Decoder += min(spare, int64(j.threads())*(needs.Held*9/8+2*p.Least))
 		} else if chunkRow > 0 {
-			j.Decoder += min(spare/each, int64(2*j.lanes())) * each
+			j.Decoder += min(spare/each, int64(2*j.threads())) * each
 		}
 		j.fitChunkRows(p, size)
 		return nil
 	}
 	mib := (least + 1<<20 - 1) >> 20
-	if 2*int64(j.lanes())*p.Walking > least {
+	if 2*int64(j.threads())*p.ZWindowBytes > least {
 		return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB, for its halos along z; use option memory=%[1]dMiB, smaller sizes along z, a smaller option block, or fewer threads", mib, j.Memory>>20)
 	}
 	return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB (%s, rows of %d bytes); use option memory=%dMiB%s",
-		mib, j.Memory>>20, readable.Count(j.lanes(), "thread"), p.Stages[0].In.RowBytes(), mib, j.otherCures(p, size, least))
+		mib, j.Memory>>20, readable.Count(j.threads(), "thread"), p.Stages[0].In.RowBytes(), mib, j.otherCures(p, size, least))
 }
 
 // otherCures returns what else would make a job fit that needs least bytes, such as ", or fewer threads per rank".
-func (j Job) otherCures(p *recipe.Picture, size int, least int64) (advice string) {
+func (j Job) otherCures(p *recipe.Image, size int, least int64) (advice string) {
 	const smallBlock = 128
 	most := j.Memory - (least - j.formMemory(p, size)) // a stack needs more than its largest plane
 	single := j
@@ -251,7 +251,7 @@ func (j Job) otherCures(p *recipe.Picture, size int, least int64) (advice string
 
 // fitChunkRows gives the chunk rows of OUTPUT most of the memory that is left, or half if decisions need some, too.
 // What does not fit goes through the scratch file.
-func (j *Job) fitChunkRows(p *recipe.Picture, size int) {
+func (j *Job) fitChunkRows(p *recipe.Image, size int) {
 	j.ChunkRows = 0
 	if !p.Output.InChunks() {
 		return
@@ -260,11 +260,11 @@ func (j *Job) fitChunkRows(p *recipe.Picture, size int) {
 	for _, s := range p.Stages {
 		left = min(left, j.available(p)-j.working(s, false, size, 2*max(j.TileRows, tilesize.Rows(s))))
 	}
-	j.ChunkRows = max(1, min(left*7/8/int64(min(2, len(p.Stages))), int64(j.lanes())*p.Output.Chunks().ChunkRowBytes()))
+	j.ChunkRows = max(1, min(left*7/8/int64(min(2, len(p.Stages))), int64(j.threads())*p.Output.Chunks().ChunkRowBytes()))
 }
 
 // mostTileRows returns the largest tile height of a stage for which there is memory.
-func (j Job) mostTileRows(p *recipe.Picture, s kernels.Stage, encodes bool, size int) int {
+func (j Job) mostTileRows(p *recipe.Image, s kernels.Stage, encodes bool, size int) int {
 	if j.Memory == 0 {
 		return s.Out.Height
 	}

@@ -11,7 +11,7 @@ import (
 	"halorun/internal/recipe"
 )
 
-// Labels of a wide picture fit into 256 MiB, and a refusal advises only what helps.
+// Labels of a wide image fit into 256 MiB, and a refusal advises only what helps.
 func TestMemoryForLabels(t *testing.T) {
 	for _, c := range []struct {
 		ranks, threads, block int

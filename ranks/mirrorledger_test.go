@@ -19,7 +19,7 @@ import (
 func TestResumeFromStore(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 48, 96, 3, 4)
+	testImage(t, in, 48, 96, 3, 4)
 	for _, asked := range []recipe.Recipe{{Format: "png"}, {Format: "cog", Tiling: raster.Tiling{Block: 16}}} {
 		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: asked}
 		want := run(t, job, setup{size: 1})

@@ -21,9 +21,9 @@ func TestNoDataStaysWhereSamplesArePicked(t *testing.T) {
 	} {
 		for _, depth := range []int{8, 16} {
 			in := raster.Info{Image: metadata.Image{Width: 8, Height: 8, Channels: 1}, Depth: depth}
-			in.Meta = metadata.Metadata{Picture: metadata.Stored(1), Geo: []metadata.Tag{{Number: 42113, Type: 2, Count: 2, Data: []byte("7\x00")}}}
+			in.Meta = metadata.Metadata{Derivation: metadata.Stored(1), Geo: []metadata.Tag{{Number: 42113, Type: 2, Count: 2, Data: []byte("7\x00")}}}
 			if depth == 16 {
-				in.Meta.Picture, in.Recoloured = in.Meta.Picture.Scaled(256, 0), true // as a reader does that reduces them
+				in.Meta.Derivation, in.Recoloured = in.Meta.Derivation.Scaled(256, 0), true // as a reader does that reduces them
 			}
 			p, err := ranks.Job{Recipe: recipe.Recipe{Ops: []string{op}, Format: "tiff"}}.Describe(in, raster.Reading{})
 			if err != nil {
@@ -39,7 +39,7 @@ func TestNoDataStaysWhereSamplesArePicked(t *testing.T) {
 
 func TestNoDataOfPaletteIsDropped(t *testing.T) {
 	in := raster.Info{Image: metadata.Image{Width: 8, Height: 8, Channels: 3}, Depth: 8}
-	in.Meta = metadata.Metadata{Picture: metadata.Stored(1).Picked(3, nil), Geo: []metadata.Tag{{Number: 42113, Type: 2, Count: 2, Data: []byte("7\x00")}}}
+	in.Meta = metadata.Metadata{Derivation: metadata.Stored(1).Picked(3, nil), Geo: []metadata.Tag{{Number: 42113, Type: 2, Count: 2, Data: []byte("7\x00")}}}
 	p, err := ranks.Job{Recipe: recipe.Recipe{Ops: []string{"flip"}, Format: "tiff"}}.Describe(in, raster.Reading{})
 	if err != nil || len(p.Output.Meta.Geo) > 0 || len(p.Input.Notices) != 1 || !slices.Contains(p.Corrections(), "nodata") {
 		t.Errorf("%+v, %v", p, err)

@@ -12,9 +12,9 @@ import (
 
 // Outline is a summary of a plan for users.
 type Outline struct {
-	Lanes  int            `json:"lanes"` // per rank
-	Stages []StageOutline `json:"stages"`
-	// Sections is the number of ranges of columns, if the picture has them. The rows of each one then count.
+	Threads int            `json:"lanes"` // per rank
+	Stages  []StageOutline `json:"stages"`
+	// Sections is the number of ranges of columns, if the image has them. The rows of each one then count.
 	Sections int `json:"sections,omitempty"`
 	// EmptyRows is the number of rows that no rank computes, because they are empty space.
 	EmptyRows int `json:"empty_rows,omitempty"`
@@ -47,18 +47,18 @@ type Share struct {
 // Outline returns a summary of the plan that the head would decide for j. An unset j.Ranks means
 // one rank. It assumes that all hosts can open the files. The plan depends on whether Output is a
 // stream (its FD is set).
-func (j Job) Outline(p *recipe.Picture, hosts int) Outline {
+func (j Job) Outline(p *recipe.Image, hosts int) Outline {
 	n := max(1, j.Ranks)
 	known := plan.Job{Input: plan.Input{Readers: make([]bool, n)}, Output: sink.Demands(j.forSink(p), hosts > 1)}
 	part := compute.NewLayout(p).Next(j.state(known.Output, n))
-	o := Outline{Lanes: j.lanes(), Sections: sectionsOf(p), EmptyRows: known.Output.Empty, Page: part.Page}
+	o := Outline{Threads: j.threads(), Sections: sectionsOf(p), EmptyRows: known.Output.Empty, Page: part.Page}
 	known.ForTable = part.Image.TableStages()
 	plan, ops := plan.Decide(j.forPlanner(p, part, known, hosts > 1)), part.Ops()
 	for i := part.Image.First; i <= part.Image.LastStage(); i++ {
 		s := plan.Stages[i]
 		stage := StageOutline{Ops: append([]string{}, ops[i]...), TileRows: s.TileRows}
 		for rank := range n {
-			stage.Ranks = append(stage.Ranks, shareOf(part.Tasks(i, slices.Concat(s.LanesOf(rank, plan.Lanes)...)), s.TileRows))
+			stage.Ranks = append(stage.Ranks, shareOf(part.Tasks(i, slices.Concat(s.ThreadsOf(rank, plan.Threads)...)), s.TileRows))
 		}
 		o.Stages = append(o.Stages, stage)
 	}

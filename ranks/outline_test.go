@@ -22,7 +22,7 @@ import (
 	"halorun/ranks/plan"
 )
 
-func inspect(t *testing.T, job ranks.Job) *recipe.Picture {
+func inspect(t *testing.T, job ranks.Job) *recipe.Image {
 	t.Helper()
 	f, err := os.Open(job.Input.Path)
 	if err != nil {
@@ -42,7 +42,7 @@ func TestOutline(t *testing.T) {
 	testsample.Slow(t)
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 45, 70, 3, 3)
+	testImage(t, in, 45, 70, 3, 3)
 	for _, format := range []string{"ppm", "png"} {
 		for _, ops := range append(chains, []string{"gray", "gray", "edges", "gray", "invert"}) {
 			job := ranks.Job{
@@ -64,7 +64,7 @@ func TestOutline(t *testing.T) {
 			})
 			// An outline lacks stages that have nothing to compute.
 			decided.Stages = slices.DeleteFunc(decided.Stages, func(s plan.Stage) bool { return len(slices.Concat(s.Runs...)) == 0 })
-			if o.Lanes != decided.Lanes || len(o.Stages) != len(decided.Stages) {
+			if o.Threads != decided.Threads || len(o.Stages) != len(decided.Stages) {
 				t.Fatalf("%s, %s: %+v for %+v", format, ops, o, decided)
 			}
 			var all []string
@@ -106,7 +106,7 @@ func TestOutlineOfSectionsAndEmptySpace(t *testing.T) {
 	testsample.Slow(t)
 	const width, height, block, sections = 256, 256, 16, 4
 	in := filepath.Join(t.TempDir(), "in.pgm")
-	picture(t, in, width, height, 1, 3)
+	testImage(t, in, width, height, 1, 3)
 	in = inBlocks(t, in, "-t -w 16 -l 16")
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Section: width / sections, Ranks: 3}
 	job.Recipe = recipe.Recipe{Format: "tiff", Tiling: raster.Tiling{Block: block}, Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 30}}}
@@ -136,7 +136,7 @@ func TestOutlineOfSectionsAndEmptySpace(t *testing.T) {
 func TestOutlineStages(t *testing.T) {
 	testsample.Slow(t)
 	in := filepath.Join(t.TempDir(), "in.pgm")
-	picture(t, in, 4, 7, 1, 3)
+	testImage(t, in, 4, 7, 1, 3)
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Format: "pgm", Read: raster.Options{Request: raster.Request{MaxPixels: 100}}}, Ranks: 9}
 	for _, c := range []struct {
 		ops  []string

@@ -20,7 +20,7 @@ func (r *Rank) recorded(stage int) int { return r.part.Plane*stagesOfPart + stag
 
 // state returns what decides the part of a first plan, for so many ranks.
 func (j Job) state(out plan.Output, ranks int) compute.State {
-	return compute.State{Done: out.Done, ChunkRows: out.ChunkHeight, Ranks: ranks, Threads: j.lanes(), Large: j.Large}
+	return compute.State{Done: out.Done, ChunkRows: out.ChunkHeight, Ranks: ranks, Threads: j.threads(), Large: j.Large}
 }
 
 // choosePart decides what the next plan computes. The results of the same part stay.

@@ -47,7 +47,7 @@ func (r *Rank) begin(ctx context.Context) error {
 	return nil
 }
 
-// prepare opens the files and gives all ranks the picture, and the plan for what is missing. A rank that can open the
+// prepare opens the files and gives all ranks the image, and the plan for what is missing. A rank that can open the
 // same files as the head reads and writes its own rows. The files' identity proves this, not their names. again
 // says that the plan replaces one for the same part.
 func (r *Rank) prepare(ctx context.Context, again bool) error {
@@ -99,7 +99,7 @@ func (r *Rank) makePlan(known plan.Job) plan.Plan {
 	j := r.job.forPlanner(r.image, r.part, known, r.world.Spread())
 	j.Input.Fetched, j.Turn, j.Weights = r.fetches(), r.probe.Turn, r.weights
 	if j.Weights == nil && j.Spread {
-		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Lanes, r.input.storedBytes(), r.job.signedFiles(r.image))
+		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Threads, r.input.storedBytes(), r.job.signedFiles(r.image))
 	}
 	if r.part.Image.HasTable() && !r.measured {
 		j.ForTable = r.part.Image.TableStages()
@@ -108,12 +108,12 @@ func (r *Rank) makePlan(known plan.Job) plan.Plan {
 }
 
 // forPlanner adds the job and a part of its image to what is known about the members.
-func (j Job) forPlanner(image *recipe.Picture, part compute.Part, known plan.Job, spread bool) plan.Job {
+func (j Job) forPlanner(image *recipe.Image, part compute.Part, known plan.Job, spread bool) plan.Job {
 	p, size := part.Image, len(known.Input.Readers)
 	known.Output.Done, known.Output.ChunkHeight = part.Done, part.ChunkRows
 	known.Stages, known.First, known.Spread = p.Stages, p.First, spread
 	known.Input.Sequential, known.Input.Chunks = !p.Direct, p.Chunks
-	known.Ranks, known.Leaving, known.Lanes = j.ranks(size)-j.Leaving, j.Leaving, j.lanes()
+	known.Ranks, known.Leaving, known.Threads = j.ranks(size)-j.Leaving, j.Leaving, j.threads()
 	known.TileRows, known.Shrink = j.TileRows, j.Shrink
 	for i, s := range p.Stages {
 		known.MostRows = append(known.MostRows, j.mostTileRows(p, s, known.Output.Segment > 0 && i == len(p.Stages)-1, size))
@@ -122,14 +122,14 @@ func (j Job) forPlanner(image *recipe.Picture, part compute.Part, known plan.Job
 	if part.Orders != nil {
 		known.Plane, known.Costly = plan.AllPlanes, image.RunsCode()
 		known.Input.Again = len(p.Stages) > 1 && image.HasTable()
-		largest := j.largest(part.Memory(j.lanes()))
+		largest := j.largest(part.Memory(j.threads()))
 		known.MostRows[len(p.Stages)-1] = j.mostTileRows(largest, largest.Stages[len(largest.Stages)-1], false, size)
 	}
 	return known
 }
 
 // sectionsOf returns into how many ranges of columns an image is divided, or 0.
-func sectionsOf(p *recipe.Picture) int {
+func sectionsOf(p *recipe.Image) int {
 	if p.Output.Section == 0 {
 		return 0
 	}
@@ -175,12 +175,12 @@ func (r *Rank) prepareInput(ctx context.Context) (o inputOffer, err error) {
 		err = r.describe(o)
 	}
 	if err == nil && r.world.Rank() < r.world.Ranks {
-		err = compute.CheckHostMemory(r.image, r.job.lanes())
+		err = compute.CheckHostMemory(r.image, r.job.threads())
 	}
 	r.memory = r.job.usableMemory(r.world.World)
 	if err == nil && r.sink == nil {
 		r.layout = compute.NewLayout(r.image)
-		r.needs = r.layout.Memory(r.job.lanes())
+		r.needs = r.layout.Memory(r.job.threads())
 		r.openSink()
 	}
 	r.shareIndex()
@@ -242,10 +242,10 @@ func (r *Rank) openSink() {
 }
 
 // forSink describes the job's OUTPUT.
-func (j Job) forSink(p *recipe.Picture) sink.Config {
+func (j Job) forSink(p *recipe.Image) sink.Config {
 	last := len(p.Stages) - 1
 	c := sink.Config{
-		Output: p.Output, File: j.Output.draft(), Stage: last, Lanes: j.lanes(), Fsync: j.Fsync,
+		Output: p.Output, File: j.Output.draft(), Stage: last, Threads: j.threads(), Fsync: j.Fsync,
 		Reserve: j.Caller.Workers != nil, FromCode: p.Stages[last].Grid() != nil, SequentialInput: !p.Direct,
 	}
 	c.Occupied, c.Blank = p.Stages[last].Occupies()

@@ -16,7 +16,7 @@ import (
 type claim struct {
 	Plane int                // of the part that the next two are about
 	Held  [][]kernels.Rows   // by stage
-	Runs  [][][]kernels.Rows // by stage and lane, in the previous plan
+	Runs  [][][]kernels.Rows // by stage and thread, in the previous plan
 }
 
 // found is what a member has found in its share of the ledger.
@@ -62,11 +62,11 @@ func (r *Rank) progress(ctx context.Context, claims []claim) (held, former [][][
 			held[i] = append(held[i], c.Held[i])
 		}
 		for i := range former {
-			lanes := make([][]kernels.Rows, r.job.lanes())
+			threads := make([][]kernels.Rows, r.job.threads())
 			if i < len(c.Runs) {
-				copy(lanes, c.Runs[i])
+				copy(threads, c.Runs[i])
 			}
-			former[i] = append(former[i], lanes...)
+			former[i] = append(former[i], threads...)
 		}
 	}
 	if !r.ledger.Found() {
@@ -114,7 +114,7 @@ func (r *Rank) countPlan() {
 	laterPart := r.round != nil && r.runs == nil
 	r.runs = nil
 	for i, s := range r.plan.Stages {
-		r.runs = append(r.runs, s.LanesOf(r.world.Rank(), r.plan.Lanes))
+		r.runs = append(r.runs, s.ThreadsOf(r.world.Rank(), r.plan.Threads))
 		if !r.part.Counts(i) {
 			continue
 		}

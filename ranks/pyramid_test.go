@@ -61,7 +61,7 @@ func TestSamePyramid(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(seed, 79))
 			in, width, height := filepath.Join(t.TempDir(), "in.ppm"), 1+rng.IntN(100), max(1, 16*rng.IntN(20)+rng.IntN(4)-1)
-			picture(t, in, width, height, 1+2*rng.IntN(2), seed)
+			testImage(t, in, width, height, 1+2*rng.IntN(2), seed)
 			job := ranks.Job{Input: ranks.File{Name: in, Path: in}}
 			kind := rng.IntN(3)
 			if kind == 1 {
@@ -101,7 +101,7 @@ func TestResumedPyramid(t *testing.T) {
 	t.Parallel()
 	const height = 641
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 200, height, 3, 4)
+	testImage(t, in, 200, height, 3, 4)
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"invert"}, Format: "cog", Tiling: raster.Tiling{Block: 16}}}
 	want := written(t, job)
 	job.Checkpoint = checkpoint.Options{Mode: checkpoint.Every, Every: 1 << 60, Dir: t.TempDir(), Name: "a"}

@@ -30,7 +30,7 @@ type Rank struct {
 	probe  meter.Probe
 	cutOff group.CutOff
 
-	image  *recipe.Picture // all of the job
+	image  *recipe.Image // all of the job
 	layout compute.Layout
 	needs  compute.Memory // of the layout
 	input  input
@@ -43,7 +43,7 @@ type Rank struct {
 	decisions []*stageDecision // by stage
 	measured  bool             // on the head: it has written the table
 
-	mu       sync.Mutex         // guards the next four and stageDecision.have, which lanes change or Result reads
+	mu       sync.Mutex         // guards the next four and stageDecision.have, which threads change or Result reads
 	ledger   *checkpoint.Ledger // nil without checkpoints
 	tried    []recipe.Kind      // the results of the trial calls
 	grids    []*grid.Grid       // by stage; nil where it runs no code
@@ -54,7 +54,7 @@ type Rank struct {
 	job      Job
 	plan     plan.Plan
 	plans    int                // how many this rank has had, in all epochs
-	runs     [][][]kernels.Rows // of this rank, by stage and lane, in the latest plan
+	runs     [][][]kernels.Rows // of this rank, by stage and thread, in the latest plan
 	batches  []batchPlan        // by stage
 	round    *round
 	memory   int64         // Job.usableMemory at the latest plan
@@ -71,9 +71,9 @@ func New(began time.Time, p meter.Probe) *Rank {
 	return r
 }
 
-// Reuse gives the rank the Picture of a job that this process has inspected. Otherwise the rank would
-// compute it again, with the weights of resized pictures.
-func (r *Rank) Reuse(p *recipe.Picture) { r.image = p }
+// Reuse gives the rank the Image of a job that this process has inspected. Otherwise the rank would
+// compute it again, with the weights of resized images.
+func (r *Rank) Reuse(p *recipe.Image) { r.image = p }
 
 // enter begins an epoch.
 func (r *Rank) enter(w *comm.World, key []byte, job Job) {
@@ -83,7 +83,7 @@ func (r *Rank) enter(w *comm.World, key []byte, job Job) {
 	if r.world == nil {
 		r.cutOff.Tell = job.CutOff
 		r.ledger = checkpoint.Open(job.Checkpoint, checkpoint.Member{
-			ID: w.Member(), Lanes: job.lanes(), Began: r.began, Meter: r.meter, Probe: r.probe, Stopped: r.cutOff.Note,
+			ID: w.Member(), Threads: job.threads(), Began: r.began, Meter: r.meter, Probe: r.probe, Stopped: r.cutOff.Note,
 		})
 	}
 	r.world = &group.Group{World: w, Key: key, Head: job.Head, Ranks: job.ranks(w.Size()), Leaving: job.Leaving}

@@ -12,7 +12,7 @@ import (
 	"halorun/ranks/meter"
 )
 
-// rearrangedBytes returns how many bytes a lane rearranges at once, unless a row is larger. More
+// rearrangedBytes returns how many bytes a thread rearranges at once, unless a row is larger. More
 // bytes mean longer pieces of the input's rows, which are faster to read from a scratch file.
 func (j Job) rearrangedBytes() int64 {
 	const least, most = 4 << 20, 32 << 20
@@ -22,7 +22,7 @@ func (j Job) rearrangedBytes() int64 {
 	return min(max(least, j.Memory/16), most)
 }
 
-// rearrangedRows returns the number of rows that a lane rearranges at once.
+// rearrangedRows returns the number of rows that a thread rearranges at once.
 func (j Job) rearrangedRows(in kernels.Shape) int {
 	most := 256 // longer pieces are hardly faster in memory
 	if j.Memory > 0 {
@@ -33,7 +33,7 @@ func (j Job) rearrangedRows(in kernels.Shape) int {
 
 // openRearranged returns a reader for each thread of a stage that rearranges its input, as a
 // rotation does. A rank reads the areas whose rows it has, and receives the others.
-func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels.Stage, reads [][]kernels.Rows, s supply) []*laneReader {
+func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels.Stage, reads [][]kernels.Rows, s supply) []*threadReader {
 	op, source := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In
 	has := func(rank int, a kernels.Area) bool { return s.owned[rank].Has(a.Rows) }
 	var lent rowbuf.Pool
@@ -44,14 +44,14 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 			Rows: kernels.Rows{Lo: int(q.Y0), Hi: int(q.Y1)}, Columns: kernels.Rows{Lo: int(q.X0) / source.Channels, Hi: int(q.X1) / source.Channels},
 		}, dst)
 	}
-	readers := make([]*laneReader, r.plan.Lanes)
-	for lane := range readers {
+	readers := make([]*threadReader, r.plan.Threads)
+	for thread := range readers {
 		if s.turned != nil {
-			readers[lane] = &laneReader{supply: s, sent: s.turned()}
+			readers[thread] = &threadReader{supply: s, sent: s.turned()}
 			continue
 		}
 		batchesOf := func(rank int) []kernels.Rows {
-			return rowset.Cut(reads[rank*r.plan.Lanes+lane], r.job.rearrangedRows(st.In))
+			return rowset.Cut(reads[rank*r.plan.Threads+thread], r.job.rearrangedRows(st.In))
 		}
 		flow := comm.Flow{Have: s.have}
 		for to := range r.world.Size() {
@@ -81,7 +81,7 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 			return mover.Fetch(ctx, fetched-1, dst)
 		}
 		read, mine := st.Rearranged(area), batchesOf(r.world.Rank())
-		readers[lane] = &laneReader{supply: s, sent: fetchBatches(ctx, g, mine, st.In.RowBytes(), true, func(i int, rows [][]byte) error {
+		readers[thread] = &threadReader{supply: s, sent: fetchBatches(ctx, g, mine, st.In.RowBytes(), true, func(i int, rows [][]byte) error {
 			return read(mine[i].Lo, rows)
 		})}
 	}

@@ -54,7 +54,7 @@ func TestRemoteBytesOnce(t *testing.T) {
 	t.Parallel()
 	const header = 80 << 10
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, ppm, 600, 2000, 3, 3)
+	testImage(t, ppm, 600, 2000, 3, 3)
 	cases, rng := 1, rand.New(rand.NewPCG(testsample.Seed(t), 0))
 	if testsample.Long() {
 		cases = 100

@@ -23,11 +23,11 @@ type Report struct {
 	BytesSent     int64   `json:"bytes_sent"`
 	BytesReceived int64   `json:"bytes_received"`
 	Seconds       Seconds `json:"seconds"`
-	// Stores is set by the process, whose client serves all its pictures and epochs.
+	// Stores is set by the process, whose client serves all its images and epochs.
 	Stores web.Counts `json:"stores,omitzero"`
 }
 
-// Seconds holds the time that a rank spent in each step, busy or blocked, summed over its lanes.
+// Seconds holds the time that a rank spent in each step, busy or blocked, summed over its threads.
 type Seconds struct {
 	Start      float64 `json:"start"`
 	Read       float64 `json:"read"`
@@ -74,8 +74,8 @@ type Result struct {
 	PlaneSeconds map[int]float64 `json:"plane_seconds,omitempty"`
 	// PlaneBytes has the size of each plane's chunks, on the head and with Job.TimesPlanes.
 	PlaneBytes []int64 `json:"plane_bytes,omitempty"`
-	// Pictures counts Finished.
-	Pictures int64 `json:"pictures,omitempty"`
+	// Images counts Finished.
+	Images int64 `json:"pictures,omitempty"`
 	// Notices concern the description of a stack, which the head has written.
 	Notices []string `json:"notices,omitempty"`
 	// Findings has what the operations have noticed in the rows that this rank has computed.
@@ -101,7 +101,7 @@ func (r *Rank) Result() *Result {
 	res.Planned, res.TileRows, res.Computed = m.planned, m.tileRows, m.computed.Load()
 	res.All, res.Epoch, res.Left, res.Since = m.all, m.epoch, m.left, res.Computed-m.before+ahead
 	res.Resumed, res.Finished, res.PlaneSeconds, res.Notices = m.resumed, slices.Clone(m.finished), maps.Clone(m.seconds), m.notices
-	res.Pictures, res.PlaneBytes = int64(m.finished.Len()), m.bytes
+	res.Images, res.PlaneBytes = int64(m.finished.Len()), m.bytes
 	res.RestoredOf, res.Taken = r.meter.Tiles()
 	return res
 }

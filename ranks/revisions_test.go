@@ -88,7 +88,7 @@ func TestRevisions(t *testing.T) {
 	}
 }
 
-// convert returns the output of an operation for a picture.
+// convert returns the output of an operation for an image.
 func convert(t *testing.T, path, op, format, compression string) []byte {
 	t.Helper()
 	f, err := os.Open(path)

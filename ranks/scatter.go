@@ -51,8 +51,8 @@ func (r *Rank) scatterPart(ctx context.Context, part compute.Part, planned plan.
 func (r *Rank) scatterTall(in *compute.TallInput, reads [][]kernels.Rows) (s supply, done func()) {
 	s = supply{kind: meter.Read, step: "read", asks: r.plan.Readers, reads: reads, rowBytes: in.RowBytes}
 	var byMember []rowset.Set
-	for lanes := range slices.Chunk(reads, r.plan.Lanes) {
-		byMember = append(byMember, rowset.Union(lanes...))
+	for threads := range slices.Chunk(reads, r.plan.Threads) {
+		byMember = append(byMember, rowset.Union(threads...))
 	}
 	s.setDecoders(plan.ShareChunkRows(byMember, in.ChunkRows))
 	self := r.world.Rank()
@@ -62,8 +62,8 @@ func (r *Rank) scatterTall(in *compute.TallInput, reads [][]kernels.Rows) (s sup
 	wanted := s.wantedOf(self)
 	cache, closePlanes := in.Cache(r.input.reader(), slices.Concat(wanted...), r.budget().heldBytes())
 	s.begin, s.lend = r.using(cache), r.lendingRows(cache.Take)
-	s.read = func(lane int) kernels.Reader {
-		return cache.Ranger(compute.Spans(rowset.Union(wanted[self*r.plan.Lanes+lane])))
+	s.read = func(thread int) kernels.Reader {
+		return cache.Ranger(compute.Spans(rowset.Union(wanted[self*r.plan.Threads+thread])))
 	}
 	return s, func() {
 		cache.Close(fs.ErrClosed)
@@ -114,19 +114,19 @@ func (r *Rank) scatterPlane(st kernels.Stage, plan plan.Stage, reads [][]kernels
 	return s
 }
 
-// mostSharing is the number of lanes beyond which they would wait for one decoder longer than each takes to skip rows.
+// mostSharing is the number of threads beyond which they would wait for one decoder longer than each takes to skip rows.
 const mostSharing = 3
 
-// sharedRows returns how many rows of INPUT the lanes read in one round of turns, or 0 if they should not share a decoder.
+// sharedRows returns how many rows of INPUT the threads read in one round of turns, or 0 if they should not share a decoder.
 func (r *Rank) sharedRows(st kernels.Stage, plan plan.Stage) (rows int) {
-	lanes := plan.LanesOf(r.world.Rank(), r.plan.Lanes)
-	if r.world.Size() > 1 || len(lanes) < 2 || len(lanes) > mostSharing || len(lanes[0]) < 2 || st.Rearrange != nil {
+	threads := plan.ThreadsOf(r.world.Rank(), r.plan.Threads)
+	if r.world.Size() > 1 || len(threads) < 2 || len(threads) > mostSharing || len(threads[0]) < 2 || st.Rearrange != nil {
 		return 0
 	}
-	for _, run := range lanes[0] {
-		rows = max(rows, len(lanes)*st.InRows(run).Len())
+	for _, run := range threads[0] {
+		rows = max(rows, len(threads)*st.InRows(run).Len())
 	}
-	// Short turns do not keep the lanes in step.
+	// Short turns do not keep the threads in step.
 	rows = max(rows, leastAhead/st.In.RowBytes())
 	if int64(rows)*int64(st.In.RowBytes()) > r.budget().cacheBytes(st, plan) {
 		return 0
@@ -139,7 +139,7 @@ func (r *Rank) readArea(a kernels.Area, dst [][]byte) error {
 	return r.input.source.ReadArea(a.Rows.Lo, a.Columns.Lo*r.part.Image.Stages[0].In.Channels, dst)
 }
 
-// cache makes the lanes read through a cache, which keeps each row that this member decodes until all lanes
+// cache makes the threads read through a cache, which keeps each row that this member decodes until all threads
 // of all ranks have taken it.
 func (r *Rank) cache(st kernels.Stage, plan plan.Stage, s *supply) *chunkrows.Cache {
 	self := r.world.Rank()
@@ -147,8 +147,8 @@ func (r *Rank) cache(st kernels.Stage, plan plan.Stage, s *supply) *chunkrows.Ca
 	c := r.input.source.Cache(compute.Spans(slices.Concat(wanted...)), r.part.Image.Columns, r.budget().cacheBytes(st, plan))
 	c.Only(st.Input())
 	s.begin = r.using(c)
-	s.read = func(lane int) kernels.Reader {
-		return r.checked(st, c.Reader(compute.Spans(wanted[self*r.plan.Lanes+lane])))
+	s.read = func(thread int) kernels.Reader {
+		return r.checked(st, c.Reader(compute.Spans(wanted[self*r.plan.Threads+thread])))
 	}
 	return c
 }

@@ -26,7 +26,7 @@ type input struct {
 
 	source  *source // nil while this rank cannot read INPUT
 	id      storage.Identity
-	fetched atomic.Int64 // nanoseconds for which lanes have waited for bytes of INPUT, until the meter has them
+	fetched atomic.Int64 // nanoseconds for which threads have waited for bytes of INPUT, until the meter has them
 }
 
 // reader returns nil while this rank cannot read INPUT.

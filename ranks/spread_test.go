@@ -22,7 +22,7 @@ import (
 func TestRanksWriteTheirParts(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 700, 1800, 3, 1)
+	testImage(t, in, 700, 1800, 3, 1)
 	for format, compression := range map[string]string{"tiff": "zstd", "png": "", "jpeg": "", "bmp": ""} {
 		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Format: format, Compression: compression}}
 		l := layout{setup: setup{size: 3, head: 3, threads: 2}, block: 1000, hosts: []string{"a", "b", "c", "d"}, lacks: []bool{false, true, false, false}}
@@ -47,7 +47,7 @@ func TestHeadPassesOnCompressedBytes(t *testing.T) {
 	t.Parallel()
 	const width, height = 256, 8192
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, ppm, width, height, 3, 1)
+	testImage(t, ppm, width, height, 3, 1)
 	in := inBlocks(t, ppm, "-c jpeg -t -w 64 -l 64")
 	job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Ops: []string{"sharpen"}, Format: "jpeg"}}
 	s := setup{size: 4, private: true, tileRows: 16, reports: make([]*ranks.Report, 4)}
@@ -65,7 +65,7 @@ func TestHeadPassesOnCompressedBytes(t *testing.T) {
 func TestIdleRanksTakeOver(t *testing.T) {
 	t.Parallel()
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, ppm, 48, 4800, 3, 1)
+	testImage(t, ppm, 48, 4800, 3, 1)
 	in := inBlocks(t, ppm, "-t -w 16 -l 32")
 	for format, op := range map[string]string{"ppm": "blur:size=5", "jpeg": "edges"} {
 		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Ops: []string{op}, Format: format}}
@@ -91,7 +91,7 @@ func TestIdleRanksTakeOver(t *testing.T) {
 func TestOnlyRanksThatTalkConnect(t *testing.T) {
 	t.Parallel()
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, ppm, 32, 2560, 3, 1)
+	testImage(t, ppm, 32, 2560, 3, 1)
 	job := ranks.Job{Input: ranks.File{Path: inBlocks(t, ppm, "-r 8")}, Recipe: recipe.Recipe{Ops: []string{"blur", "edges"}, Format: "jpeg"}}
 	s := setup{size: 40, private: true, ends: new(atomic.Int64)}
 	if !bytes.Equal(run(t, job, s), run(t, job, setup{size: 1})) || int(s.ends.Load())/2 > 4*s.size {
@@ -100,7 +100,7 @@ func TestOnlyRanksThatTalkConnect(t *testing.T) {
 }
 
 func TestRanksShareLargeStrips(t *testing.T) {
-	testsample.Slow(t) // the picture has 52 MB
+	testsample.Slow(t) // the image has 52 MB
 	t.Parallel()
 	const width, height = 13000, 4000
 	in := filepath.Join(t.TempDir(), "in.tif")

@@ -91,7 +91,7 @@ func TestEachChunkOfAStackIsDecodedOnce(t *testing.T) {
 	}
 }
 
-// A lane decodes a deep chunk for all its planes also if series differ in size and chunks.
+// A thread decodes a deep chunk for all its planes also if series differ in size and chunks.
 func TestSeriesOfOtherSizesKeepTheirLayers(t *testing.T) {
 	t.Parallel()
 	a, b := teststack.Zarr{Shape: [4]int{1, 6, 150, 20}, Chunk: [4]int{1, 4, 50, 16}}, teststack.Zarr{Shape: [4]int{2, 3, 33, 41}, Chunk: [4]int{2, 3, 20, 41}}

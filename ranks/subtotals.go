@@ -16,9 +16,9 @@ import (
 	"halorun/ranks/meter"
 )
 
-// A stage that Measures keeps no rows, but subtotals: the sums of all objects in some successive tiles of a lane. A
+// A stage that Measures keeps no rows, but subtotals: the sums of all objects in some successive tiles of a thread. A
 // subtotal is named by its rows, and is claimed, recorded and handed over as a whole. The table does not depend on where
-// subtotals end, so a lane ends its subtotal whenever it stops, and loses nothing.
+// subtotals end, so a thread ends its subtotal whenever it stops, and loses nothing.
 
 // subtotalRows is how many rows a subtotal usually has. Each border divides the objects that cross it, which costs time.
 const subtotalRows = 256
@@ -27,9 +27,9 @@ const subtotalRows = 256
 // objects also cross the rows of many planes.
 const volumeSubtotalRows = 4096
 
-// subtotalLane is a lane with the rows of its open subtotal.
-type subtotalLane struct {
-	*objects.Lane
+// subtotalThread is a thread with the rows of its open subtotal.
+type subtotalThread struct {
+	*objects.Thread
 	rows kernels.Rows
 }
 
@@ -40,23 +40,23 @@ func (r *Rank) collectSubtotals(ctx context.Context, stage int, from supply) err
 	if err != nil {
 		return err
 	}
-	lanes := make([]subtotalLane, r.plan.Lanes)
-	for i := range lanes {
-		lanes[i].Lane = m.NewLane()
+	threads := make([]subtotalThread, r.plan.Threads)
+	for i := range threads {
+		threads[i].Thread = m.NewThread()
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	r.compute(ctx, g, stage, from, func(lane int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
-		return rows, r.measureTile(stage, &lanes[lane], tile, rows[:tile.Len()])
+	r.compute(ctx, g, stage, from, func(thread int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
+		return rows, r.measureTile(stage, &threads[thread], tile, rows[:tile.Len()])
 	})
 	stopped := g.Wait()
-	for i := range lanes {
-		err = cmp.Or(err, r.endSubtotal(stage, &lanes[i]))
+	for i := range threads {
+		err = cmp.Or(err, r.endSubtotal(stage, &threads[i]))
 	}
 	return cmp.Or(err, stopped)
 }
 
-// measureTile adds a tile to the subtotal of a lane.
-func (r *Rank) measureTile(stage int, l *subtotalLane, tile kernels.Rows, rows [][]byte) error {
+// measureTile adds a tile to the subtotal of a thread.
+func (r *Rank) measureTile(stage int, l *subtotalThread, tile kernels.Rows, rows [][]byte) error {
 	if tile.Lo != l.rows.Hi {
 		if err := r.endSubtotal(stage, l); err != nil {
 			return err
@@ -64,10 +64,10 @@ func (r *Rank) measureTile(stage int, l *subtotalLane, tile kernels.Rows, rows [
 		l.rows = kernels.Rows{Lo: tile.Lo, Hi: tile.Lo}
 	}
 	stop := r.meter.Time(meter.Compute)
-	err := compute.EachRow(tile.Lo, rows, func(y int, row []byte) error { return compute.MeasureRow(l.Lane, y, row) })
+	err := compute.EachRow(tile.Lo, rows, func(y int, row []byte) error { return compute.MeasureRow(l.Thread, y, row) })
 	stop()
 	if err != nil {
-		l.rows = kernels.Rows{} // the lane has a part of the tile
+		l.rows = kernels.Rows{} // the thread has a part of the tile
 		return err
 	}
 	l.rows.Hi = tile.Hi
@@ -81,8 +81,8 @@ func (r *Rank) measureTile(stage int, l *subtotalLane, tile kernels.Rows, rows [
 	return r.endSubtotal(stage, l)
 }
 
-// endSubtotal gives the open subtotal of a lane, if it has one, to the decision and to the ledger.
-func (r *Rank) endSubtotal(stage int, l *subtotalLane) error {
+// endSubtotal gives the open subtotal of a thread, if it has one, to the decision and to the ledger.
+func (r *Rank) endSubtotal(stage int, l *subtotalThread) error {
 	subtotal := l.rows
 	if subtotal.Len() == 0 {
 		return nil

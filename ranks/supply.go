@@ -20,19 +20,19 @@ import (
 	"halorun/ranks/plan"
 )
 
-// supply describes how lanes get the rows of a stage's input.
+// supply describes how threads get the rows of a stage's input.
 type supply struct {
 	have []comm.Placed  // location of all rows
 	lend kernels.Reader // reads rows for other ranks
-	// turned, unless nil, returns a lane's reader for rows that are rearranged already.
+	// turned, unless nil, returns a thread's reader for rows that are rearranged already.
 	turned func() kernels.Reader
 	// area reads part of the rows, for any rank. It is nil unless the stage rearranges its input.
 	area kernels.AreaReader
-	// reads has by lane the rows that it reads, in that order, and rowBytes their size. nil means the result of readsOf.
+	// reads has by thread the rows that it reads, in that order, and rowBytes their size. nil means the result of readsOf.
 	reads    [][]kernels.Rows
 	rowBytes int
-	owned    []rowset.Set                  // by rank: the rows that it gets with read; nil if each lane decodes its own
-	read     func(lane int) kernels.Reader // nil if this rank owns no rows
+	owned    []rowset.Set                    // by rank: the rows that it gets with read; nil if each thread decodes its own
+	read     func(thread int) kernels.Reader // nil if this rank owns no rows
 	// asks says by rank that it fetches rows only when it needs them. Lending a row may decode a whole
 	// chunk row, which would then fill the lender's memory. It is nil if lending is cheap.
 	asks  []bool
@@ -44,7 +44,7 @@ type supply struct {
 // supplier calls use with the supply of a stage for the present plan.
 type supplier func(ctx context.Context, use func(context.Context, supply) error) error
 
-// batchBytes is the size of the messages that carry rows to a lane. Very short rows may make
+// batchBytes is the size of the messages that carry rows to a thread. Very short rows may make
 // smaller messages.
 const (
 	batchBytes    = 1 << 20
@@ -52,8 +52,8 @@ const (
 )
 
 // openReaders starts sending and receiving the rows of a stage's input. It returns a reader for
-// each of this rank's lanes.
-func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.Part, stage int, planned plan.Stage, s supply) []*laneReader {
+// each of this rank's threads.
+func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.Part, stage int, planned plan.Stage, s supply) []*threadReader {
 	if s.begin != nil {
 		s.begin(ctx, g)
 	}
@@ -61,7 +61,7 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.
 	case st.Rearrange != nil:
 		return r.openRearranged(ctx, g, st, readsOf(part, stage, planned), s)
 	case s.owned == nil:
-		return slices.Repeat([]*laneReader{{supply: s}}, r.plan.Lanes)
+		return slices.Repeat([]*threadReader{{supply: s}}, r.plan.Threads)
 	case s.reads == nil:
 		s.reads = readsOf(part, stage, planned)
 	}
@@ -73,12 +73,12 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.
 		return dst, s.lend(int(q.Y0), dst)
 	}
 	self, own := r.world.Rank(), s.owned
-	readers := make([]*laneReader, r.plan.Lanes)
-	for lane := range readers {
+	readers := make([]*threadReader, r.plan.Threads)
+	for thread := range readers {
 		flow := comm.Flow{Have: s.have}
 		var mine []kernels.Rows
 		for to := range r.world.Size() {
-			for _, c := range rowset.Cut(rowset.Set(s.reads[to*r.plan.Lanes+lane]).Without(own[to]), batchRows) {
+			for _, c := range rowset.Cut(rowset.Set(s.reads[to*r.plan.Threads+thread]).Without(own[to]), batchRows) {
 				flow.Need = append(flow.Need, comm.Placed{Rank: to, Rect: group.Rect(c, rowBytes)})
 				if to == self {
 					mine = append(mine, c)
@@ -88,18 +88,18 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.
 		mover := r.world.NewMover(r.world.Tag(), flow, lend)
 		mover.Done, mover.Ask = lent.Put, s.asks != nil
 		g.Go(func() error { return mover.Serve(ctx) })
-		readers[lane] = &laneReader{supply: s, own: own[self], sent: fetchBatches(ctx, g, mine, rowBytes, !mover.Ask || !s.asks[self], func(i int, rows [][]byte) error {
+		readers[thread] = &threadReader{supply: s, own: own[self], sent: fetchBatches(ctx, g, mine, rowBytes, !mover.Ask || !s.asks[self], func(i int, rows [][]byte) error {
 			return mover.Fetch(ctx, i, rows)
 		})}
 		if s.read != nil {
-			readers[lane].mine = s.read(lane)
+			readers[thread].mine = s.read(thread)
 		}
 	}
 	return readers
 }
 
-// laneReader supplies a lane with rows: from its own rank or from messages.
-type laneReader struct {
+// threadReader supplies a thread with rows: from its own rank or from messages.
+type threadReader struct {
 	supply
 	own        rowset.Set
 	mine, sent kernels.Reader
@@ -107,7 +107,7 @@ type laneReader struct {
 }
 
 // rows fills dst with the rows from y on.
-func (l *laneReader) rows(y int, dst [][]byte) error {
+func (l *threadReader) rows(y int, dst [][]byte) error {
 	for len(dst) > 0 {
 		began, n, mine := time.Now(), len(dst), false
 		if part := l.own.Within(kernels.Rows{Lo: y, Hi: y + n}); len(part) > 0 {
@@ -133,10 +133,10 @@ func (l *laneReader) rows(y int, dst [][]byte) error {
 	return nil
 }
 
-// readsOf returns by lane the rows that it reads of a stage's input.
+// readsOf returns by thread the rows that it reads of a stage's input.
 func readsOf(part compute.Part, stage int, planned plan.Stage) (all [][]kernels.Rows) {
-	for lane := range planned.Runs {
-		all = append(all, part.Reads(part.Tasks(stage, planned.Assigned(lane))))
+	for thread := range planned.Runs {
+		all = append(all, part.Reads(part.Tasks(stage, planned.Assigned(thread))))
 	}
 	return all
 }
@@ -151,7 +151,7 @@ func (s *supply) setDecoders(owned []rowset.Set) {
 	}
 }
 
-// wantedOf returns by lane the rows that it reads of those that a member owns.
+// wantedOf returns by thread the rows that it reads of those that a member owns.
 func (s *supply) wantedOf(member int) (all [][]kernels.Rows) {
 	for _, reads := range s.reads {
 		all = append(all, rowset.Set(reads).And(s.owned[member]))
@@ -159,7 +159,7 @@ func (s *supply) wantedOf(member int) (all [][]kernels.Rows) {
 	return all
 }
 
-// fetchBatches gets the batches for the lane that reads them, one ahead of it or on demand. fetch fills the
+// fetchBatches gets the batches for the thread that reads them, one ahead of it or on demand. fetch fills the
 // rows of batch i.
 func fetchBatches(ctx context.Context, g *errgroup.Group, all []kernels.Rows, rowBytes int, ahead bool, fetch func(i int, rows [][]byte) error) kernels.Reader {
 	type batch struct {
@@ -224,9 +224,9 @@ func fetchBatches(ctx context.Context, g *errgroup.Group, all []kernels.Rows, ro
 }
 
 // placements returns the rank of every run, in the form that package comm needs.
-func placements(p plan.Stage, lanes, rowBytes int) []comm.Placed {
+func placements(p plan.Stage, threads, rowBytes int) []comm.Placed {
 	var have []comm.Placed
-	for _, run := range p.SortedRuns(lanes) {
+	for _, run := range p.SortedRuns(threads) {
 		have = append(have, comm.Placed{Rank: run.Rank, Rect: group.Rect(run.Rows, rowBytes)})
 	}
 	return have

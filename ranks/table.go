@@ -55,25 +55,25 @@ func (r *Rank) writeTable(ctx context.Context, stage int) (err error) {
 }
 
 // lines returns this rank's part of the table, for which it may measure objects. They must be closed, even after an error.
-func (r *Rank) lines(ctx context.Context, p *recipe.Picture, stage int) (compute.Lines, error) {
+func (r *Rank) lines(ctx context.Context, p *recipe.Image, stage int) (compute.Lines, error) {
 	lines := r.caller().LinesIn(p, r.decisions[stage].Decision)
 	if lines != nil {
 		return lines, nil
 	}
 	o, sampling := compute.NewObjects(p, r.budget().spillBytes()), r.part.Sampling()
-	planned := plan.Stage{Runs: r.plan.Stages[stage].RunsWithHeld(r.plan.Lanes)}
+	planned := plan.Stage{Runs: r.plan.Stages[stage].RunsWithHeld(r.plan.Threads)}
 	planned.TileRows = tilesize.RowsFor(sampling.Image.Stages[0], tilesize.LocalBytes)
 	step := func() { r.probe.Step("measure", stage) }
 	work := func(ctx context.Context, from supply) error {
 		g, ctx := errgroup.WithContext(ctx)
 		readers := r.openReaders(ctx, g, sampling, 0, planned, from)
-		for lane, runs := range planned.LanesOf(r.world.Rank(), r.plan.Lanes) {
+		for thread, runs := range planned.ThreadsOf(r.world.Rank(), r.plan.Threads) {
 			if len(runs) == 0 {
 				continue
 			}
 			g.Go(func() error {
 				defer r.meter.Time(meter.Compute)()
-				return r.newThread(readers[lane]).Measure(ctx, sampling, runs, r.decisions[stage].Decision, o, step)
+				return r.newThread(readers[thread]).Measure(ctx, sampling, runs, r.decisions[stage].Decision, o, step)
 			})
 		}
 		return g.Wait()

@@ -36,7 +36,7 @@ func TestSameTable(t *testing.T) {
 		cases = 3
 	}
 	ppm, png := filepath.Join(t.TempDir(), "in.ppm"), filepath.Join(t.TempDir(), "in.png")
-	picture(t, ppm, 67, 90, 3, 4)
+	testImage(t, ppm, 67, 90, 3, 4)
 	if err := os.WriteFile(png, run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Format: "png"}}, setup{size: 1}), 0o666); err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,7 @@ func (c *checksum) Open(_ context.Context, g *group.Group, _ bool) (plan.Output,
 
 func (c *checksum) Follow(context.Context, *plan.Plan) error { return nil }
 
-func (c *checksum) Write(ctx context.Context, start sink.Lanes) error {
+func (c *checksum) Write(ctx context.Context, start sink.Threads) error {
 	g, ctx := errgroup.WithContext(ctx)
 	start(ctx, g, func(_ int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
 		for i, row := range rows[:tile.Len()] {
@@ -61,7 +61,7 @@ func TestToySink(t *testing.T) {
 	t.Parallel()
 	const width, height = 61, 83
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, width, height, 3, 1)
+	testImage(t, in, width, height, 3, 1)
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"blur:size=5", "edges"}, Format: "raw"}}
 	var want int64
 	for y, row := range rowbuf.In(run(t, job, setup{size: 1}), height, width) {

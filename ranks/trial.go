@@ -44,7 +44,7 @@ func (r *Rank) prepareCode(ctx context.Context) (results []recipe.Kind, err erro
 	return results, err
 }
 
-// describeTried describes the picture after the trial calls, and checks what the launcher could only assume.
+// describeTried describes the image after the trial calls, and checks what the launcher could only assume.
 func (r *Rank) describeTried(o inputOffer) (err error) {
 	r.job.Results = o.Tried
 	if r.image == nil {

@@ -11,7 +11,7 @@ import (
 	"halorun/ranks"
 )
 
-// TestTrim checks what remains of a picture with an even border, also after other operations.
+// TestTrim checks what remains of an image with an even border, also after other operations.
 func TestTrim(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.pgm")
 	const width, height = 40, 30

@@ -51,9 +51,9 @@ func (e Epoch) Recovers(err error) bool {
 	return true
 }
 
-// Turns takes a member's work on one picture from epoch to epoch. A turn is the work in one epoch. The
+// EpochRunner takes a member's work on one image from epoch to epoch. A turn is the work in one epoch. The
 // zero value has had no turn.
-type Turns struct {
+type EpochRunner struct {
 	ctx   context.Context
 	stop  context.CancelFunc
 	world *comm.World
@@ -63,7 +63,7 @@ type Turns struct {
 
 // Enter connects to the members of an epoch, and starts work, which calls Rank.Run. If the epoch is
 // planned, the turn before it runs until all members are connected and have finished their present tiles.
-func (t *Turns) Enter(e Epoch, job Job, work func(context.Context, *comm.World, Job)) error {
+func (t *EpochRunner) Enter(e Epoch, job Job, work func(context.Context, *comm.World, Job)) error {
 	if !e.Planned {
 		t.End()
 	}
@@ -100,7 +100,7 @@ func (t *Turns) Enter(e Epoch, job Job, work func(context.Context, *comm.World, 
 
 // Stop stops the present turn and waits for its work. The connections stay: other ranks may still read
 // what this rank has sent, and would report a broken connection as its failure.
-func (t *Turns) Stop() {
+func (t *EpochRunner) Stop() {
 	if t.world != nil {
 		t.stop()
 		<-t.ended
@@ -108,7 +108,7 @@ func (t *Turns) Stop() {
 }
 
 // End stops the present turn and closes its connections.
-func (t *Turns) End() {
+func (t *EpochRunner) End() {
 	t.Stop()
 	if t.world != nil {
 		t.world.Abandon()

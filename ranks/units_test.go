@@ -116,7 +116,7 @@ func TestOneWriterAUnit(t *testing.T) {
 	dir := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
 		in := filepath.Join(dir, "in.ppm")
-		picture(t, in, rapid.IntRange(1, 70).Draw(rt, "width"), rapid.IntRange(1, 60).Draw(rt, "height"),
+		testImage(t, in, rapid.IntRange(1, 70).Draw(rt, "width"), rapid.IntRange(1, 60).Draw(rt, "height"),
 			rapid.SampledFrom([]int{1, 3}).Draw(rt, "channels"), rapid.Uint64().Draw(rt, "seed"))
 		job := ranks.Job{
 			Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Format: rapid.SampledFrom([]string{"ppm", "tiff", "pnm"}).Draw(rt, "format"), Ops: rapid.SampledFrom([][]string{{"invert"}, {"blur:size=3", "gray"}, {"edges:low=20,high=60"}}).Draw(rt, "ops")},
@@ -149,7 +149,7 @@ func TestOneWriterARealUnit(t *testing.T) {
 	testsample.Slow(t)
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 1501, 1107, 3, 1)
+	testImage(t, in, 1501, 1107, 3, 1)
 	for _, format := range []string{"ppm", "tiff"} {
 		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"invert"}, Format: format}}
 		want := run(t, job, setup{size: 1})

@@ -81,7 +81,7 @@ func (b *bucket) content(t *testing.T, draft string) []byte {
 func TestRanksUploadTheirParts(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 96, 512, 3, 4)
+	testImage(t, in, 96, 512, 3, 4)
 	for _, asked := range []recipe.Recipe{{Format: "jpeg"}, {Format: "cog", Tiling: raster.Tiling{Block: 16}}, {Format: "ppm"}, {Format: "gif"}} {
 		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: asked}
 		want := run(t, job, setup{size: 1})

@@ -84,9 +84,9 @@ func (r *Rank) describePlane(ctx context.Context) error {
 func (r *Rank) stripsOf(stage, member int) []kernels.Rows {
 	p := r.plan.Stages[stage]
 	if r.part.Image.Stages[stage].Grid().GivesBlocks() {
-		return p.RowsOf(member, r.plan.Lanes)
+		return p.RowsOf(member, r.plan.Threads)
 	}
-	return p.LanesOf(member, r.plan.Lanes)[0]
+	return p.ThreadsOf(member, r.plan.Threads)[0]
 }
 
 // reading returns the plan of a stage without the runs that need no input: those whose blocks are all known or skipped.
@@ -109,8 +109,8 @@ func (r *Rank) reading(stage int) plan.Stage {
 	return p
 }
 
-// computeBlocks starts this member's part of a stage with a Grid. w is its only lane.
-func (w *laneWork) computeBlocks(ctx context.Context, outer *errgroup.Group) {
+// computeBlocks starts this member's part of a stage with a Grid. w is its only thread.
+func (w *threadWork) computeBlocks(ctx context.Context, outer *errgroup.Group) {
 	g, ctx := errgroup.WithContext(ctx)
 	st, batches, strips := w.part.Image.Stages[w.stage], &w.batches[w.stage], w.stripsOf(w.stage, w.world.Rank())
 	w.blocks = w.grids[w.stage].Start(strips, batches.known)
@@ -139,7 +139,7 @@ func (w *laneWork) computeBlocks(ctx context.Context, outer *errgroup.Group) {
 }
 
 // collectBlocks gives the results of some strips to the stage's decision.
-func (w *laneWork) collectBlocks(ctx context.Context, rows rowset.Set) error {
+func (w *threadWork) collectBlocks(ctx context.Context, rows rowset.Set) error {
 	op, d := w.part.Image.Stages[w.stage].Grid(), w.decisions[w.stage]
 	held := rowset.Union(w.plan.Stages[w.stage].HeldBy(w.world.Rank()))
 	for i := range op.Strips() {

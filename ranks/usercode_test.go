@@ -85,13 +85,13 @@ func codeJob(in string, m *mirror, format string, ops ...string) ranks.Job {
 	return ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format}, Caller: compute.Caller{Workers: m}}
 }
 
-// The result is that of cutting the reflected picture into blocks, for any halo.
+// The result is that of cutting the reflected image into blocks, for any halo.
 func TestBlocksOfUserCode(t *testing.T) {
 	t.Parallel()
 	rng, in := rand.New(rand.NewPCG(testsample.Seed(t), 1)), filepath.Join(t.TempDir(), "in.ppm")
 	for range 20 {
 		width, height, block, halo := 1+rng.IntN(70), 1+rng.IntN(70), 16+rng.IntN(20), rng.IntN(1<<rng.IntN(7))
-		picture(t, in, width, height, 3, 1)
+		testImage(t, in, width, height, 3, 1)
 		file, err := os.ReadFile(in)
 		must(t, err)
 		pixels, want := file[len(file)-3*width*height:], make([]byte, width*height)
@@ -120,7 +120,7 @@ func TestBlocksOfUserCode(t *testing.T) {
 func TestEachCallOnce(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 67, 191, 3, 4)
+	testImage(t, in, 67, 191, 3, 4)
 	png := filepath.Join(t.TempDir(), "in.png")
 	must(t, os.WriteFile(png, run(t, codeJob(in, nil, "png"), setup{size: 1}), 0o666))
 	inputs, first := []string{in, png, inBlocks(t, in, "-t -w 32 -l 16")}, testsample.Seed(t)
@@ -164,7 +164,7 @@ func TestEachCallOnce(t *testing.T) {
 func TestIdleRanksBorrowBlocks(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 3*16, 12*16, 3, 4)
+	testImage(t, in, 3*16, 12*16, 3, 4)
 	var others sync.WaitGroup
 	others.Add(35)
 	m := &mirror{before: func(b worker.Block) {
@@ -182,7 +182,7 @@ func TestIdleRanksBorrowBlocks(t *testing.T) {
 func TestEachRankGetsABlock(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 4*16, 2*16, 3, 4)
+	testImage(t, in, 4*16, 2*16, 3, 4)
 	var all sync.WaitGroup
 	all.Add(8)
 	m := &mirror{before: func(worker.Block) {
@@ -196,7 +196,7 @@ func TestEachRankGetsABlock(t *testing.T) {
 func TestLossCostsABlock(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 12*8, 5*8, 3, 4)
+	testImage(t, in, 12*8, 5*8, 3, 4)
 	first, cases := testsample.Seed(t), uint64(8)
 	if testsample.Long() {
 		cases = 1000
@@ -251,7 +251,7 @@ func TestLossCostsABlock(t *testing.T) {
 func TestBlocksAtBordersOfHostsAreRecorded(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 19, 6*16, 3, 4)
+	testImage(t, in, 19, 6*16, 3, 4)
 	job := codeJob(in, new(mirror), "pgm", "exec:command=a,block=16,halo=2")
 	want := run(t, job, setup{size: 1})
 	job.Ranks, job.Read.MaxPixels, job.Output = 3, 1<<30, emptyOutput(t, job.Format)

@@ -83,7 +83,7 @@ func mustHaveRows(t *testing.T, lines []byte, want []map[string]float64) []strin
 }
 
 // described opens the Zarr of a job, and describes the job.
-func described(t *testing.T, job ranks.Job) (*raster.Reader, *recipe.Picture, error) {
+func described(t *testing.T, job ranks.Job) (*raster.Reader, *recipe.Image, error) {
 	job.Read.MaxPixels = 1 << 30
 	o := job.Reading()
 	o.OpenPartner = job.Input.With.From(local.Store{}, nil)

@@ -10,9 +10,9 @@ import (
 
 // servingWeights returns the shares of the members. The head watches the other hosts, and passes on INPUT and
 // OUTPUT for those that cannot read INPUT. Its launcher also signs and lists the files of OUTPUT; files is the result
-// of signedFiles. The costs are rough, in nanoseconds; idle lanes make up for a large error.
-func servingWeights(p *recipe.Picture, readers []bool, head, lanes int, inputBytes int64, files float64) []float64 {
-	const watching = 0.01 // of a lane, for each other member: ssh, progress and pace
+// of signedFiles. The costs are rough, in nanoseconds; idle threads make up for a large error.
+func servingWeights(p *recipe.Image, readers []bool, head, threads int, inputBytes int64, files float64) []float64 {
+	const watching = 0.01 // of a thread, for each other member: ssh, progress and pace
 	const worked, decoded, encoded, sent, signed, compression = 1.0 / 32, 1, 4, 1, 60e3, 8
 	in := float64(p.PixelsRead()) * float64(p.Stages[0].In.Channels)
 	out := float64(p.Output.Width) * float64(p.Rows()) * float64(p.Output.PixelBytes())
@@ -24,7 +24,7 @@ func servingWeights(p *recipe.Picture, readers []bool, head, lanes int, inputByt
 		in *= float64(inputBytes) / (float64(p.Pixels()) * float64(p.Input.PixelBytes()))
 	}
 	weights := slices.Repeat([]float64{1}, len(readers))
-	weights[head] = max(0.5, 1-watching*float64(len(readers)-1)/float64(lanes))
+	weights[head] = max(0.5, 1-watching*float64(len(readers)-1)/float64(threads))
 	weights[head] = max(0.25, weights[head]-signing*float64(len(readers))/work)
 	for _, reads := range readers {
 		if !reads {
@@ -35,7 +35,7 @@ func servingWeights(p *recipe.Picture, readers []bool, head, lanes int, inputByt
 }
 
 // signedFiles returns how many objects in a store a byte of OUTPUT's pixels makes, if OUTPUT is a folder.
-func (j Job) signedFiles(p *recipe.Picture) float64 {
+func (j Job) signedFiles(p *recipe.Image) float64 {
 	if !storage.IsAddress(j.Output.Path) || !p.Output.InChunks() {
 		return 0
 	}

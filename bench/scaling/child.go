@@ -29,7 +29,7 @@ func (e *JobError) Error() string {
 
 func (e *JobError) Unwrap() error { return e.Err }
 
-// tooLarge returns the error about a picture that exceeds the limits.
+// tooLarge returns the error about an image that exceeds the limits.
 func tooLarge(ranks int, format string, args ...any) error {
 	return &JobError{ranks, &job.OptionError{Err: fmt.Errorf(format+" is too large", args...)}}
 }
@@ -44,7 +44,7 @@ type Runner struct {
 }
 
 // options returns the options of a job. The user's options for reading INPUT do not apply to
-// pictures that were created here.
+// images that were created here.
 func (r *Runner) options(ranks int, in input, out string) job.Options {
 	o := r.Options
 	o.Input, o.Output, o.Launch = in.name, out, r.Launch(ranks)
@@ -73,7 +73,7 @@ func (r *Runner) timed(ctx context.Context, ranks int, in input, out string) (Ru
 		run := runOf(report)
 		run.fileBytes = fileBytes(in.name, out)
 		if report.Serial() {
-			run.rawBytes = pictureOf(report.Input).bytes() - float64(fileBytes(in.name))
+			run.rawBytes = imageOf(report.Input).bytes() - float64(fileBytes(in.name))
 		}
 		if run.Checksum, err = checksum(ctx, out); err != nil {
 			return Run{}, nil, err

@@ -9,8 +9,8 @@ import (
 
 // More machines shorten a job until the head's processor, network or disk is the limit.
 func TestCosts(t *testing.T) {
-	picture := Picture{Width: 100000, Height: 100000, Channels: 3, Depth: 8}
-	s := &Study{Points: []Point{{Input: picture, Output: picture, Runs: []Run{{fileBytes: 60e9}}}}}
+	image := Image{Width: 100000, Height: 100000, Channels: 3, Depth: 8}
+	s := &Study{Points: []Point{{Input: image, Output: image, Runs: []Run{{fileBytes: 60e9}}}}}
 	m := &Model{Steps: []Term{{Divided: 3840}}, threads: 1, hostCores: 2}
 	m.price(s, []prices.Size{{Price: 6}, {Price: 6, Cores: 4, Disk: 5e8}, {Price: 6, Cores: 4}}, 1e10)
 	for i, want := range []struct {

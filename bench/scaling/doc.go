@@ -5,7 +5,7 @@
 //	                                            │
 //	                        empty jobs, links ──┴──► Model: forecast
 //
-// In strong scaling all numbers of ranks compute the same picture. In weak scaling the picture
+// In strong scaling all numbers of ranks compute the same image. In weak scaling the image
 // grows with the number of ranks.
 //
 // Karp-Flatt: A. H. Karp and H. P. Flatt, “Measuring parallel processor performance”, CACM 33(5),

@@ -38,5 +38,5 @@ func (m *Model) fitHosts(s *Study) {
 // elsewhere returns the part of the work that other hosts than the head do.
 func elsewhere(p Place) float64 { return 1 - 1/float64(max(1, p.Hosts)) }
 
-// moving returns the head's time for serving a picture of size w to the other hosts.
+// moving returns the head's time for serving an image of size w to the other hosts.
 func (m *Model) moving(p Place, w float64) float64 { return w * m.Head * elsewhere(p) }

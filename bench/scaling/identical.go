@@ -21,11 +21,11 @@ func (s *Study) Err() error {
 	return &DifferError{s.Differ}
 }
 
-// compare checks that all outputs of a picture are identical for all numbers of ranks, and records
+// compare checks that all outputs of an image are identical for all numbers of ranks, and records
 // the differences.
 func (s *Study) compare() {
 	s.Differ = []string{}
-	var same []Run // runs on the same picture
+	var same []Run // runs on the same image
 	for i := range s.Points {
 		p := &s.Points[i]
 		p.Checksums = nil

@@ -6,8 +6,8 @@ import (
 	"halorun/launcher/job"
 )
 
-func pictureOf(p job.PictureReport) Picture {
-	return Picture{p.Width, p.Height, p.Channels, p.Depth, p.Format, p.Codec}
+func imageOf(p job.ImageReport) Image {
+	return Image{p.Width, p.Height, p.Channels, p.Depth, p.Format, p.Codec}
 }
 
 // runOf extracts a run from a job's report.

@@ -66,7 +66,7 @@ func (p *Plan) Measure(ctx context.Context) (study *Study, err error) {
 			err = fmt.Errorf("remove %s: %w", w.dir, cerr)
 		}
 	}()
-	inputs, err := p.pictures(ctx, w)
+	inputs, err := p.images(ctx, w)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +104,7 @@ func (p *Plan) warmUp(ctx context.Context, w *workFolder, study *Study, inputs [
 			return err
 		}
 		point.WarmUp = &warm
-		point.Input, point.Output, study.Ops = pictureOf(report.Input), pictureOf(report.Output), report.Ops
+		point.Input, point.Output, study.Ops = imageOf(report.Input), imageOf(report.Output), report.Ops
 		if other := p.other(i); p.Weak && other > 0 {
 			check, _, err := p.run(ctx, w, other, inputs[i])
 			if err != nil {
@@ -133,7 +133,7 @@ func (p *Plan) round(ctx context.Context, w *workFolder, study *Study, inputs []
 	return nil
 }
 
-// other returns another number of ranks for the picture of place i, to compare the outputs; 0 if
+// other returns another number of ranks for the image of place i, to compare the outputs; 0 if
 // there is none.
 func (p *Plan) other(i int) int {
 	switch {

@@ -194,7 +194,7 @@ func TestModelFails(t *testing.T) {
 	}
 }
 
-// In weak scaling outputs are compared for each picture; here only the check run differs.
+// In weak scaling outputs are compared for each image; here only the check run differs.
 func TestDifferWeak(t *testing.T) {
 	for name, c := range map[string]struct {
 		says      func(ranks int, o job.Options) string

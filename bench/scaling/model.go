@@ -15,7 +15,7 @@ import (
 //	launch + reach·(hosts−1) + begin·m + max(w·(Σ serial + Σ divided/p) + repeated, head, disk) + transfer(p)
 //		+ agreement·⌈log₂p⌉ + connect·⌈(p−1)/32⌉
 //
-// where m is the number of ranks on the fullest host, and w the size of the picture relative to
+// where m is the number of ranks on the fullest host, and w the size of the image relative to
 // that of one point. The serial part of a step is the time that its slowest rank needs for any
 // number of ranks: Amdahl's law, with a term for each step.
 type Model struct {
@@ -27,7 +27,7 @@ type Model struct {
 	Disk     float64 `json:"head_disk_seconds"`         // time that the head waits for its disk, for w = 1
 	Steps    []Term  `json:"steps"`
 	Network  Network `json:"network"`
-	// Bytes of the rank that sends and receives most: those that grow with the picture, and the
+	// Bytes of the rank that sends and receives most: those that grow with the image, and the
 	// halo rows.
 	Shared   float64    `json:"shared_bytes"`
 	Halo     float64    `json:"halo_bytes"`
@@ -41,7 +41,7 @@ type Model struct {
 
 	threads, hostCores int
 	slots              int     // ranks of a host, if jobs ran on several
-	unit               float64 // pixels of a picture with w = 1
+	unit               float64 // pixels of an image with w = 1
 	base               int
 	weak               bool
 	spread             bool // jobs ran on several hosts
@@ -58,7 +58,7 @@ type Term struct {
 	Rate    float64 `json:"mpixel_per_s_of_one_thread"` // speed of the shared part
 }
 
-// Empty is the time of a job with a tiny picture.
+// Empty is the time of a job with a tiny image.
 type Empty struct {
 	Place
 	Wall Spread `json:"wall_seconds"`
@@ -144,7 +144,7 @@ func (p *Plan) model(ctx context.Context, w *workFolder, s *Study) error {
 	return nil
 }
 
-// empty measures jobs with a tiny picture, which only start and end.
+// empty measures jobs with a tiny image, which only start and end.
 func (p *Plan) empty(ctx context.Context, w *workFolder) ([]Empty, error) {
 	in := w.file("empty.ppm")
 	if err := (bench.Size{Width: 8, Height: 8}).Outline(in); err != nil {
@@ -260,7 +260,7 @@ func (m *Model) crowd(p Place) float64 {
 	return max(1, float64(p.Ranks*m.threads)/float64(max(1, p.Cores)))
 }
 
-// fitBytes splits the moved bytes into a part that grows with the picture and the halo rows. With a
+// fitBytes splits the moved bytes into a part that grows with the image and the halo rows. With a
 // single number of ranks, everything counts as the former.
 func (m *Model) fitBytes(s *Study) {
 	var u, v, y []float64

@@ -77,7 +77,7 @@ func (w *world) study(ranks ...int) (*Study, []Empty) {
 	}
 	var empty []Empty
 	for _, n := range ranks {
-		p := Point{Place: Place{Ranks: n}, Input: Picture{Width: 1000, Height: 1000}}
+		p := Point{Place: Place{Ranks: n}, Input: Image{Width: 1000, Height: 1000}}
 		p.Count(make([]int, n), []Host{{Cores: w.cores}}, w.threads)
 		size := 1.0
 		if w.weak {
@@ -177,7 +177,7 @@ func TestModelOfOnePoint(t *testing.T) {
 
 // If all hosts are equally full in all jobs, the time for each rank cannot be separated from the
 // constant part, so more ranks must not make a host slower. With one number of ranks above one,
-// halo rows cannot be separated from bytes that grow with the picture.
+// halo rows cannot be separated from bytes that grow with the image.
 func TestModelOfEquallyFull(t *testing.T) {
 	w := &world{launch: 0.1, begin: 0.02, compute: 1, shared: 1e6, halo: 1e5, threads: 1, cores: 8, weak: true, network: Network{Kind: "hosts", Latency: 1e-4, BytesPerSecond: 1e9}}
 	s, empty := w.study(1, 2)
@@ -209,7 +209,7 @@ func TestModelOfHosts(t *testing.T) {
 		r := Run{Wall: 1, serving: head * (1 - 1/n), decoded: work + repeated*(n-1)}
 		r.CPU = work + repeated*(n-1) + r.serving
 		r.busy, r.mostCPU, r.steps.Compute = stretch*r.CPU, r.CPU/n, 1
-		s.Points = append(s.Points, Point{Place: place, Input: Picture{Width: 1, Height: 1}, Runs: []Run{r}})
+		s.Points = append(s.Points, Point{Place: place, Input: Image{Width: 1, Height: 1}, Runs: []Run{r}})
 		empty = append(empty, Empty{place, Spread{Median: 1 + reach*(n-1)}})
 	}
 	s.settle()

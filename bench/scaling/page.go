@@ -32,7 +32,7 @@ func (s *Study) page(svgs [][]byte) []byte {
 	say("<h1>%s of <code>%s</code></h1>\n", mode, strings.Join(s.Ops, " "))
 	say("<dl>\n")
 	row := func(name, value string) { say("<dt>%s</dt><dd>%s</dd>\n", name, value) }
-	row("image", s.pictureText())
+	row("image", s.imageText())
 	row("machine", fmt.Sprintf("%s: %s, %s, %s of memory", s.Machine.Host, s.Machine.CPU, readable.Count(s.Machine.Cores, "core"), readable.Bytes(float64(s.Machine.MemoryBytes))))
 	for _, h := range s.Hosts {
 		row("host", fmt.Sprintf("%s: %s, %s, %s, %s of memory", h.Host, readable.Count(h.Slots, "slot"), readable.Count(h.Cores, "core"), h.Arch, readable.Bytes(float64(h.MemoryBytes))))

@@ -25,7 +25,7 @@ type Study struct {
 	Repeat    int       `json:"repeat"`
 	Base      int       `json:"base"` // number of ranks that speed-up refers to
 	Points    []Point   `json:"points"`
-	Identical bool      `json:"identical"` // all outputs of a picture are identical
+	Identical bool      `json:"identical"` // all outputs of an image are identical
 	Differ    []string  `json:"differ"`    // differing outputs
 	Warnings  []string  `json:"warnings"`
 	Model     *Model    `json:"model,omitempty"`
@@ -40,8 +40,8 @@ type Host struct {
 	MemoryBytes uint64 `json:"memory_bytes"`
 }
 
-// Picture is a job's input or output.
-type Picture struct {
+// Image is a job's input or output.
+type Image struct {
 	Width    int    `json:"width"`
 	Height   int    `json:"height"`
 	Channels int    `json:"channels"`
@@ -50,16 +50,16 @@ type Picture struct {
 	Codec    string `json:"codec"`
 }
 
-func (p Picture) pixels() float64 { return float64(p.Width) * float64(p.Height) }
+func (p Image) pixels() float64 { return float64(p.Width) * float64(p.Height) }
 
-// bytes returns the size of the decoded picture.
-func (p Picture) bytes() float64 { return p.pixels() * float64(p.Channels*max(1, p.Depth/8)) }
+// bytes returns the size of the decoded image.
+func (p Image) bytes() float64 { return p.pixels() * float64(p.Channels*max(1, p.Depth/8)) }
 
 // Point holds the measurements for one number of ranks.
 type Point struct {
 	Place
-	Input      Picture  `json:"input"`
-	Output     Picture  `json:"output"`
+	Input      Image    `json:"input"`
+	Output     Image    `json:"output"`
 	Wall       Spread   `json:"wall_seconds"`
 	Speedup    float64  `json:"speedup"`
 	Efficiency float64  `json:"efficiency"`
@@ -82,7 +82,7 @@ type Point struct {
 	Checksums []string `json:"checksums"`
 	WarmUp    *Run     `json:"warm_up,omitempty"` // run before the measured ones
 	Runs      []Run    `json:"runs"`
-	// in weak scaling, a run on the same picture with another number of ranks
+	// in weak scaling, a run on the same image with another number of ranks
 	Check *Run `json:"check,omitempty"`
 
 	typical Run // whose time is closest to the median

@@ -58,11 +58,11 @@ type Table struct {
 }
 
 func (s *Study) title() string {
-	return fmt.Sprintf("%s scaling: %s; %s", s.Mode, s.pictureText(), strings.Join(s.Ops, " "))
+	return fmt.Sprintf("%s scaling: %s; %s", s.Mode, s.imageText(), strings.Join(s.Ops, " "))
 }
 
-// pictureText describes INPUT and OUTPUT.
-func (s *Study) pictureText() string {
+// imageText describes INPUT and OUTPUT.
+func (s *Study) imageText() string {
 	p := s.Points[len(s.Points)-1]
 	size := fmt.Sprintf("%d × %d", p.Input.Width, p.Input.Height)
 	if s.Mode == Weak {

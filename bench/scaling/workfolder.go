@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// workFolder is the folder for pictures and outputs while jobs run. Its name is fixed, so that the
+// workFolder is the folder for images and outputs while jobs run. Its name is fixed, so that the
 // next run finds the files that a killed one has left.
 type workFolder struct {
 	dir  string

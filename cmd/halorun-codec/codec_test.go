@@ -47,7 +47,7 @@ func open(t *testing.T, path string, o raster.Options) (*raster.Reader, error) {
 	return raster.Open(local.Read(context.Background(), f), "picture", o)
 }
 
-// read returns the samples of a picture.
+// read returns the samples of an image.
 func read(r *raster.Reader) ([]byte, error) {
 	in := r.Info()
 	all := make([]byte, in.Width*in.Height*in.Channels)
@@ -58,9 +58,9 @@ func read(r *raster.Reader) ([]byte, error) {
 	return all, r.ReadRows(0, rows)
 }
 
-// TestPictures compares pictures with the one from which they were made. Those that are turned come
+// TestImages compares images with the one from which they were made. Those that are turned come
 // out upright, whatever their EXIF says.
-func TestPictures(t *testing.T) {
+func TestImages(t *testing.T) {
 	f, err := os.Open("testdata/picture.png")
 	if err != nil {
 		t.Fatal(err)
@@ -129,8 +129,8 @@ func TestColoursOfLibheif(t *testing.T) {
 	}
 }
 
-// TestDamagedPictures checks that a damaged file is one clear line, and never a crash.
-func TestDamagedPictures(t *testing.T) {
+// TestDamagedImages checks that a damaged file is one clear line, and never a crash.
+func TestDamagedImages(t *testing.T) {
 	for _, name := range []string{"plain.heic", "plain.avif"} {
 		b, err := os.ReadFile("testdata/" + name)
 		if err != nil {
@@ -152,7 +152,7 @@ func TestDamagedPictures(t *testing.T) {
 	}
 }
 
-// TestDraftLevel gives a small picture the AV1 level that encoders choose for 48 megapixels.
+// TestDraftLevel gives a small image the AV1 level that encoders choose for 48 megapixels.
 func TestDraftLevel(t *testing.T) {
 	b, err := os.ReadFile("testdata/plain.avif")
 	if err != nil {
@@ -187,7 +187,7 @@ func TestDraftLevel(t *testing.T) {
 	}
 }
 
-// TestWebP writes pictures and reads them again, with metadata. Rows may arrive in any number at a
+// TestWebP writes images and reads them again, with metadata. Rows may arrive in any number at a
 // time.
 func TestWebP(t *testing.T) {
 	const width, height = 37, 23

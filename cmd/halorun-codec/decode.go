@@ -27,7 +27,7 @@ func decode(from, to *os.File, withAlpha bool) error {
 		return err
 	}
 	defer colours.memory.Free()
-	var opacity *picture
+	var opacity *decodedImage
 	if withAlpha {
 		if opacity, err = decodeItem(from, st.Size(), m, true); err != nil {
 			return fmt.Errorf("alpha: %w", err)
@@ -37,8 +37,8 @@ func decode(from, to *os.File, withAlpha bool) error {
 	return write(to, m, colours, opacity)
 }
 
-// decodeItem decodes the colours or the alpha of a picture.
-func decodeItem(from *os.File, size int64, m *heif.Image, alpha bool) (*picture, error) {
+// decodeItem decodes the colours or the alpha of an image.
+func decodeItem(from *os.File, size int64, m *heif.Image, alpha bool) (*decodedImage, error) {
 	decoder := decodeHEIC
 	if m.Codec == "avif" {
 		decoder = decodeAVIF
@@ -58,8 +58,8 @@ var (
 		"encode it with a newer libaom, or make a PNG of it with 'avifdec -c aom' and libaom 3.6.0")
 )
 
-// decodeAVIF returns a picture before it is turned.
-func decodeAVIF(m *heif.Image, from *io.SectionReader, alpha bool) (*picture, error) {
+// decodeAVIF returns an image before it is turned.
+func decodeAVIF(m *heif.Image, from *io.SectionReader, alpha bool) (*decodedImage, error) {
 	mod, err := start(avifModule, m.ModuleMemory())
 	if err != nil {
 		return nil, err
@@ -70,7 +70,7 @@ func decodeAVIF(m *heif.Image, from *io.SectionReader, alpha bool) (*picture, er
 		return nil, err
 	}
 	m.Prepare(b, alpha)
-	facts, err := mod.alloc(24) // width, height, depth, number of pictures; the time of the first
+	facts, err := mod.alloc(24) // width, height, depth, number of images; the time of the first
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,7 @@ import (
 	"halorun/internal/raster/codec"
 )
 
-// encode encodes the rows of a picture as a WebP. args are its width, height, channels and quality.
+// encode encodes the rows of an image as a WebP. args are its width, height, channels and quality.
 func encode(from, to *os.File, args []string) error {
 	if len(args) != 4 {
 		return fmt.Errorf("%d arguments instead of 4", len(args))

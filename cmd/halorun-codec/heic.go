@@ -7,8 +7,8 @@ import (
 	"halorun/internal/codec/heif"
 )
 
-// decodeHEIC lets libheif decode a picture, which is then already cropped and turned.
-func decodeHEIC(m *heif.Image, from *io.SectionReader, alpha bool) (*picture, error) {
+// decodeHEIC lets libheif decode an image, which is then already cropped and turned.
+func decodeHEIC(m *heif.Image, from *io.SectionReader, alpha bool) (*decodedImage, error) {
 	wrapper, err := m.Wrapper(alpha)
 	if err != nil {
 		return nil, err

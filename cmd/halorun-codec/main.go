@@ -1,5 +1,5 @@
 // Command halorun-codec decodes HEIC and AVIF, and encodes WebP. halorun starts it only for such
-// pictures; see package codec. Users do not run it.
+// images; see package codec. Users do not run it.
 //
 // It must be built with the tag nodynamic. Otherwise its packages use the host's libraries, whose
 // pixels differ between hosts.

@@ -23,7 +23,7 @@ import (
 )
 
 // The codecs as WebAssembly, compressed by gzip. The functions of these packages are not used: that
-// for HEIC damages the first pixels, misplaces the rows of small pictures, and limits no memory.
+// for HEIC damages the first pixels, misplaces the rows of small images, and limits no memory.
 var (
 	//go:linkname heicModule github.com/gen2brain/heic.heifWasm
 	heicModule []byte

@@ -13,13 +13,13 @@ import (
 // tiles is a HEIC that package hevc has decoded.
 type tiles struct {
 	*heif.Grid
-	pictures []*hevc.Picture
+	images   []*hevc.Image
 	matrices []*hevc.Matrix
 }
 
 // decodeTiles decodes a HEIC on all processors, with the pixels of decodeHEIC. It returns nil for
-// pictures that only decodeHEIC can decode or refuse.
-func decodeTiles(m *heif.Image, alpha bool) *picture {
+// images that only decodeHEIC can decode or refuse.
+func decodeTiles(m *heif.Image, alpha bool) *decodedImage {
 	g := m.Grid(alpha)
 	const leastTile = 64 * 64 // the headers of smaller ones could take more memory than their samples
 	if g == nil || len(g.Tiles) > 1 && g.TileWidth*g.TileHeight < leastTile {
@@ -27,12 +27,12 @@ func decodeTiles(m *heif.Image, alpha bool) *picture {
 	}
 	const mostThreads = 8 // each rank of a host may have such a process
 	n, threads := len(g.Tiles), min(runtime.GOMAXPROCS(0), mostThreads)
-	t := &tiles{g, make([]*hevc.Picture, n), make([]*hevc.Matrix, n)}
+	t := &tiles{g, make([]*hevc.Image, n), make([]*hevc.Matrix, n)}
 	// The first tile says how much memory each one needs.
 	if !t.parse(m, 0) {
 		return nil
 	}
-	each := t.pictures[0].Samples()
+	each := t.images[0].Samples()
 	bytes := 2 * int64(n) * int64(each)
 	if bytes > m.ModuleMemory()/2 {
 		return nil
@@ -43,14 +43,14 @@ func decodeTiles(m *heif.Image, alpha bool) *picture {
 	}
 	samples := unsafe.Slice((*uint16)(unsafe.Pointer(&memory[0])), n*each)
 	decodeTile := func(i int) bool {
-		return (i == 0 || t.parse(m, i)) && t.pictures[i].Samples() <= each &&
-			t.pictures[i].Decode(samples[i*each:][:each], max(1, threads/n))
+		return (i == 0 || t.parse(m, i)) && t.images[i].Samples() <= each &&
+			t.images[i].Decode(samples[i*each:][:each], max(1, threads/n))
 	}
 	if !hevc.Each(n, threads, func() func(int) bool { return decodeTile }) {
 		memory.Free()
 		return nil
 	}
-	return &picture{m.Width, m.Height, t.newPainter, memory}
+	return &decodedImage{m.Width, m.Height, t.newPainter, memory}
 }
 
 // parse reads the headers of a tile, and reports whether package hevc gives libheif's pixels for it.
@@ -63,7 +63,7 @@ func (t *tiles) parse(m *heif.Image, i int) bool {
 	if !tile.HasMatrix {
 		tile.Matrix, tile.FullRange = p.Matrix, p.FullRange
 	}
-	t.pictures[i], t.matrices[i] = p, hevc.NewMatrix(tile.Matrix, tile.FullRange, p.Depth)
+	t.images[i], t.matrices[i] = p, hevc.NewMatrix(tile.Matrix, tile.FullRange, p.Depth)
 	return t.matrices[i] != nil
 }
 
@@ -88,7 +88,7 @@ func (t *tiles) newPainter() painter {
 					parts = append(parts, row[3*(x-c.X):3*(nextX-c.X)])
 				}
 				i := y/t.TileHeight*t.Columns + x/t.TileWidth
-				colours.Paint(parts, t.pictures[i], t.matrices[i], x%t.TileWidth, y%t.TileHeight)
+				colours.Paint(parts, t.images[i], t.matrices[i], x%t.TileWidth, y%t.TileHeight)
 			}
 		}
 		if t.Transposes {

@@ -40,7 +40,7 @@ func compareDecoders(t *testing.T, file []byte, alpha bool) bool {
 	if err != nil {
 		return true // libheif checks more fields that the pixels do not depend on
 	}
-	pixels := func(p *picture) []byte {
+	pixels := func(p *decodedImage) []byte {
 		var b band
 		paint, top := p.newPainter(), 0
 		for rows := range slices.Chunk(b.rows(3*p.width, p.height), 37) {

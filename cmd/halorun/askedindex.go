@@ -53,7 +53,7 @@ func openAskedIndex(c *cli.Context) (*askedIndex, error) {
 	return x, nil
 }
 
-// shown returns the path of picture n: relative if it is within the working folder, else absolute.
+// shown returns the path of image n: relative if it is within the working folder, else absolute.
 func (x *askedIndex) shown(n int) string {
 	path := x.Path(n)
 	for _, dir := range x.working {
@@ -67,7 +67,7 @@ func (x *askedIndex) shown(n int) string {
 	return path
 }
 
-// exists reports whether picture n may still be where the index has it.
+// exists reports whether image n may still be where the index has it.
 func (x *askedIndex) exists(n int) bool { return rulesOf(x.Path(n)).mayExist(x.Path(n)) }
 
 func (x *askedIndex) warnMoved() {
@@ -108,7 +108,7 @@ func (x *askedIndex) openArgument(c *cli.Context, i int) (job.Input, error) {
 	if st, err := os.Stat(local.Root(name)); name != "-" && err == nil && st.IsDir() {
 		return job.Input{}, &raster.InputError{Name: name, Err: errors.New("is a folder; name a file")}
 	}
-	return openPicture(c.Context, x.stores, &name)
+	return openImage(c.Context, x.stores, &name)
 }
 
 // shareDigits is the number of decimals of scores and of how sure a guess is, in all formats.

@@ -89,7 +89,7 @@ func inverted(ppm []byte) []byte {
 func (d badDay) refusals() {
 	folder := d.TempDir()
 	input := filepath.Join(folder, "a.ppm")
-	if err := os.WriteFile(input, picture(64, 64, 3), 0o666); err != nil {
+	if err := os.WriteFile(input, testImage(64, 64, 3), 0o666); err != nil {
 		d.Fatal(err)
 	}
 	wrongKey := *d.Store
@@ -133,7 +133,7 @@ func (d badDay) refusals() {
 }
 
 func (d badDay) oddKeys() {
-	original := picture(40, 30, 3)
+	original := testImage(40, 30, 3)
 	keys := []string{"a b+c%20d.ppm", "é日本?#&=.ppm", "a..b/c..d.ppm"}
 	if d.Scheme == "az" { // MinIO refuses these
 		keys = append(keys, "../up.ppm", "a//b.ppm")
@@ -153,7 +153,7 @@ func (d badDay) oddKeys() {
 }
 
 func (d badDay) contentTypes() {
-	input := d.Put("in/a.ppm", picture(40, 30, 3))
+	input := d.Put("in/a.ppm", testImage(40, 30, 3))
 	d.must("--format", "webp", d.Address("in/"), d.Address("many/"), "invert")
 	d.must("--format", "cog", input, d.Address("cog"), "invert")
 	for _, name := range []string{"a.png", "a.jpg", "a.dzi"} {
@@ -168,7 +168,7 @@ func (d badDay) contentTypes() {
 
 // The second job runs from start to end while the first one sends its parts.
 func (d badDay) twoJobs() {
-	original := picture(2000, 2000, 3)
+	original := testImage(2000, 2000, 3)
 	input, output := d.Put("a.ppm", original), d.Address("b.ppm")
 	var parts atomic.Int32
 	var second error
@@ -189,7 +189,7 @@ func (d badDay) twoJobs() {
 }
 
 func (d badDay) changedInput() {
-	original := picture(2000, 1000, 3)
+	original := testImage(2000, 1000, 3)
 	input := d.Put("a.ppm", original)
 	var changed atomic.Bool
 	err := d.run(d.through(func(_ http.ResponseWriter, r *http.Request) bool {

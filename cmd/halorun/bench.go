@@ -62,7 +62,7 @@ func benchKernels(c *cli.Context) error {
 	if err := kernels.PathError(); err != nil {
 		return usage("%v", err)
 	}
-	width, height, err := pictureSize(c.String("size"))
+	width, height, err := imageSize(c.String("size"))
 	if err != nil {
 		return err
 	}
@@ -75,19 +75,19 @@ func benchKernels(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	picture, err := measure.Photo(width, height)
+	image, err := measure.Photo(width, height)
 	if err != nil {
 		return err
 	}
 	file := c.String("save")
 	if c.IsSet("save") {
-		if err := savePicture(file, picture, kind); err != nil {
+		if err := saveImage(file, image, kind); err != nil {
 			return fmt.Errorf("--save: %w", err)
 		}
 	}
 	channels, colours := 3, "RGB"
 	if c.Bool("gray") {
-		picture, channels, colours = measure.Gray(picture), 1, "grey"
+		image, channels, colours = measure.Gray(image), 1, "grey"
 	}
 	if kind != dtype.Uint8 {
 		colours += " of " + kind.String()
@@ -101,10 +101,10 @@ func benchKernels(c *cli.Context) error {
 			return err != nil
 		})
 	}
-	if picture, err = measure.Deepened(picture, kind); err != nil {
+	if image, err = measure.Deepened(image, kind); err != nil {
 		return err
 	}
-	results, err := measure.Kernels(subjects, picture, kind, channels, threads, repeat)
+	results, err := measure.Kernels(subjects, image, kind, channels, threads, repeat)
 	if err != nil {
 		return usage("%v", err)
 	}
@@ -120,8 +120,8 @@ func benchKernels(c *cli.Context) error {
 	return w.Flush()
 }
 
-// pictureSize parses --size.
-func pictureSize(size string) (width, height int, err error) {
+// imageSize parses --size.
+func imageSize(size string) (width, height int, err error) {
 	var rest string
 	if n, _ := fmt.Sscanf(size+" ", "%dx%d%s", &width, &height, &rest); n != 2 || min(width, height) < 1 || width > 1<<24 || height > 1<<31/width {
 		return 0, 0, usage("--size %s: use WIDTHxHEIGHT, such as 4096x4096, with at most 2^31 pixels", size)
@@ -151,16 +151,16 @@ func benchChain(ops []string) (kernels.Chain, error) {
 	return kernels.Parse(ops)
 }
 
-func savePicture(name string, picture [][]byte, t dtype.Type) error {
+func saveImage(name string, image [][]byte, t dtype.Type) error {
 	f, err := os.Create(name)
 	if err != nil {
 		return err
 	}
 	if t == dtype.Uint8 {
-		return errors.Join(measure.WritePPM(f, picture), f.Close())
+		return errors.Join(measure.WritePPM(f, image), f.Close())
 	}
-	picture, err = measure.Deepened(picture, t)
-	for _, row := range picture {
+	image, err = measure.Deepened(image, t)
+	for _, row := range image {
 		if _, err = f.Write(row); err != nil {
 			break
 		}

@@ -47,7 +47,7 @@ func benchFigures(c *cli.Context) error {
 		f.Ranks = cores()
 	}
 	var err error
-	if f.Width, f.Height, err = pictureSize(c.String("size")); err != nil {
+	if f.Width, f.Height, err = imageSize(c.String("size")); err != nil {
 		return err
 	}
 	if c.IsSet("out") {

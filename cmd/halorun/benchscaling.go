@@ -144,7 +144,7 @@ func parseScaling(ctx context.Context, c *cli.Context) (p *scaling.Plan, err err
 		return nil, err
 	}
 	o.printNotice(newCommandLog(c.Bool("quiet"), false))
-	o.Ops, o.Alone, o.Checkpoint.Flags, p.Threads = ops, false, nil, o.Threads
+	o.Ops, o.InProcess, o.Checkpoint.Flags, p.Threads = ops, false, nil, o.Threads
 	if err := scalingInput(p); err != nil {
 		return nil, err
 	}
@@ -173,7 +173,7 @@ func parseScaling(ctx context.Context, c *cli.Context) (p *scaling.Plan, err err
 // the machine's.
 func usableCores() int { return min(cores(), runtime.GOMAXPROCS(0)) }
 
-// scalingInput returns an error unless INPUT is a single picture that can be read repeatedly.
+// scalingInput returns an error unless INPUT is a single image that can be read repeatedly.
 func scalingInput(p *scaling.Plan) error {
 	if err := onlyLocal("INPUT", p.Input); err != nil {
 		return err

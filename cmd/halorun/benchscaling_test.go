@@ -8,11 +8,11 @@ import (
 )
 
 // 'bench scaling' works on several hosts, whether the host that starts it has ranks or not. Only
-// that host has the picture. Unreachable hosts are reported.
+// that host has the image. Unreachable hosts are reported.
 func TestClusterScaling(t *testing.T) {
 	t.Parallel()
 	l := newInstalledLab(t, 3)
-	l.write(l.shared("in.ppm"), picture(401, 303, 3), 0o644)
+	l.write(l.shared("in.ppm"), testImage(401, 303, 3), 0o644)
 	l.Run("h1", "cp", l.shared("in.ppm"), "/tmp/in.ppm")
 	for hosts, ranks := range map[string]string{"h1:1,h2:2,h3:1": "1,4", "h2:2,h3:2": "4"} {
 		e := l.halorun("h1", "bench", "scaling", "--host", hosts, "--ranks", ranks, "--repeat", "1", "--model", "--json", "--quiet", "--out", l.shared("scaling"),

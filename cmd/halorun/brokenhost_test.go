@@ -35,7 +35,7 @@ func eventsOf(r report, kind roster.Kind) []roster.Event {
 func TestBrokenRank(t *testing.T) {
 	testsample.Need(t, "python:numpy")
 	t.Parallel()
-	in := picture(700, 1000, 3) // a block needs several messages
+	in := testImage(700, 1000, 3) // a block needs several messages
 	want := runs(t, in, "png", "invert")
 	for _, fault := range []string{"0", "1,batch=2", "350+350"} {
 		t.Run(fault, func(t *testing.T) {
@@ -83,12 +83,12 @@ func TestRestartsWithProgress(t *testing.T) {
 	}
 }
 
-// A broken host fails no picture. It is set aside for a spare, which also helps if the host is the only one.
+// A broken host fails no image. It is set aside for a spare, which also helps if the host is the only one.
 func TestClusterBrokenHost(t *testing.T) {
 	testsample.Need(t, "python:numpy")
 	t.Parallel()
 	l := newInstalledLab(t, 3)
-	in := picture(40, 40, 3)
+	in := testImage(40, 40, 3)
 	want := runs(t, in, "ppm", "invert")
 	if err := os.Mkdir(l.shared("in"), 0o777); err != nil {
 		t.Fatal(err)

@@ -80,7 +80,7 @@ func call[P, R any](b *browser, c cdp.Command[P, R], params P) R {
 	return r
 }
 
-// do fails the test unless all actions succeed. The error has a picture of the page.
+// do fails the test unless all actions succeed. The error has an image of the page.
 func (b *browser) do(actions ...void) {
 	b.t.Helper()
 	if err := chromedp.Do(b.ctx, actions...); err != nil {
@@ -123,17 +123,17 @@ func (b *browser) look(scheme string) {
 	call(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
 }
 
-// save writes a picture of the page into the folder in HALORUN_SCREENSHOTS, if there is one. docs has
-// such pictures.
+// save writes an image of the page into the folder in HALORUN_SCREENSHOTS, if there is one. docs has
+// such images.
 func (b *browser) save(name string) {
 	b.t.Helper()
 	dir := os.Getenv("HALORUN_SCREENSHOTS")
 	if dir == "" {
 		return
 	}
-	picture, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
+	image, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, name+".png"), picture, 0o644)
+		err = os.WriteFile(filepath.Join(dir, name+".png"), image, 0o644)
 	}
 	if err != nil {
 		b.t.Error(err)

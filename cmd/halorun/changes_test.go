@@ -146,7 +146,7 @@ func TestClusterChanges(t *testing.T) {
 		}
 		l.Run("h1", "mkdir", "-p", dir+"/in", dir+"/out")
 		in, out := dir+"/in/a.ppm", dir+"/out/a."+format
-		l.write(l.Path("h1", in), picture(200, 8*tiles, 3), 0o644)
+		l.write(l.Path("h1", in), testImage(200, 8*tiles, 3), 0o644)
 		if job == tiled {
 			l.tile(in, dir+"/in/a.tif")
 			l.remove("h1", in)
@@ -199,7 +199,7 @@ func TestClusterEvictionComesFirst(t *testing.T) {
 	evicted.Store("")
 	go http.Serve(l.Listen("h2", "127.0.0.1:8000"), cloudOf("", evicted.Load))
 	l.Drop("h1", "h3")
-	in := picture(16, 600, 3)
+	in := testImage(16, 600, 3)
 	l.write(l.shared("in.ppm"), in, 0o644)
 	j := l.begin(l.shared("in.ppm"), l.shared("out.ppm"), "invert", "--host", "h1,h2", "--tile-rows", "1", "--inject", "slow:at=compute",
 		"--max-restarts", "0", "--heartbeat-timeout", "1m", "--notice-url", "http://127.0.0.1:8000/events")
@@ -221,7 +221,7 @@ func TestClusterEvictionComesFirst(t *testing.T) {
 func TestClusterHeadIsRelieved(t *testing.T) {
 	t.Parallel()
 	l := newInstalledLab(t, 3)
-	in := picture(16, 500, 3)
+	in := testImage(16, 500, 3)
 	l.write(l.shared("in.ppm"), in, 0o644)
 	j := l.begin(l.shared("in.ppm"), "/tmp/out.ppm", "blur", "--host", "h1", "--tile-rows", "1", "--inject", "slow:at=compute")
 	l.must("h1", "hosts", "add", j.id, "h2")
@@ -262,7 +262,7 @@ func BenchmarkJoin(b *testing.B) {
 	for _, host := range strings.Fields("h2 h3 h4 h5") {
 		l.halfCore(host)
 	}
-	l.write(l.shared("in.ppm"), picture(6000, scaledRows(6000), 3), 0o644)
+	l.write(l.shared("in.ppm"), testImage(6000, scaledRows(6000), 3), 0o644)
 	args := []string{"--host", "h2,h3", l.shared("in.ppm"), l.shared("out.ppm"), "bilateral:d=25"}
 	for b.Loop() {
 		without := l.begin(args...).end().WallSeconds

@@ -62,7 +62,7 @@ type check struct {
 	Hosts    []hostCheck `json:"hosts"`
 	Pairs    []pairCheck `json:"pairs"`
 	Problems []string    `json:"problems"`
-	Advice   []string    `json:"advice"` // what may solve several problems at once
+	Remedy   []string    `json:"advice"` // what may solve several problems at once
 
 	machines []string // the machine of each host, by the host's index; host names that mean the same machine have the same entry
 }
@@ -142,13 +142,13 @@ func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, err
 		return nil, context.Cause(ctx)
 	}
 	found := newCheck(result, config.RemotePath, err)
-	found.addAdvice(spec.Network)
+	found.addRemedy(spec.Network)
 	return found, nil
 }
 
 // newCheck combines the reports of the launcher and of the processes on the hosts.
 func newCheck(result *launcher.Result, remotePath string, failure error) *check {
-	found := &check{Hosts: []hostCheck{}, Pairs: []pairCheck{}, Problems: []string{}, Advice: []string{}}
+	found := &check{Hosts: []hostCheck{}, Pairs: []pairCheck{}, Problems: []string{}, Remedy: []string{}}
 	reports := make(map[string]member.Probed)
 	for _, r := range result.Ranks {
 		reports[r.Host] = decodeProbed(r.Result)
@@ -221,8 +221,8 @@ func (h *hostCheck) findProblems(p member.Probed) {
 	}
 }
 
-// addAdvice adds the command that opens ports on Azure if hosts cannot connect to each other.
-func (c *check) addAdvice(n member.Network) {
+// addRemedy adds the command that opens ports on Azure if hosts cannot connect to each other.
+func (c *check) addRemedy(n member.Network) {
 	closed := slices.ContainsFunc(c.Pairs, func(p pairCheck) bool { return p.Error != "" })
 	if !closed {
 		return
@@ -231,7 +231,7 @@ func (c *check) addAdvice(n member.Network) {
 	if ports == "" {
 		ports = "1024-65535"
 	}
-	c.Advice = append(c.Advice, "to let the hosts of an Azure virtual network connect: az network nsg rule create -g GROUP --nsg-name NSG "+
+	c.Remedy = append(c.Remedy, "to let the hosts of an Azure virtual network connect: az network nsg rule create -g GROUP --nsg-name NSG "+
 		"-n halorun --priority 200 --access Allow --protocol Tcp --source-address-prefixes VirtualNetwork "+
 		"--destination-address-prefixes VirtualNetwork --destination-port-ranges "+ports)
 }
@@ -282,7 +282,7 @@ func (c *check) print(to io.Writer, colours bool) error {
 		}
 		fmt.Fprintln(to, paint(31, "!"), p)
 	}
-	for _, a := range c.Advice {
+	for _, a := range c.Remedy {
 		fmt.Fprintln(to, ">", a)
 	}
 	return nil

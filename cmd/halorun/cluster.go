@@ -125,7 +125,7 @@ func threadsOf(c *cli.Context, granted int) int {
 
 const (
 	// leastGrant is the least memory of a process under an engine. Most of it is not touched for a
-	// small picture.
+	// small image.
 	leastGrant = 64 << 20
 	// grantUsed is the part of the granted memory for ranks. The launcher, agents and srun need the rest.
 	grantUsed = 0.85

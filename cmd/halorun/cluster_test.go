@@ -220,8 +220,8 @@ func (l *lab) report() (r report) {
 	return r
 }
 
-// picture returns a PPM or, with one channel, a PGM.
-func picture(width, height, channels int) []byte {
+// testImage returns a PPM or, with one channel, a PGM.
+func testImage(width, height, channels int) []byte {
 	b := fmt.Appendf(nil, "P%d\n%d %d\n255\n", map[int]int{1: 5, 3: 6}[channels], width, height)
 	seed := uint32(1)
 	for range width * height * channels {
@@ -250,12 +250,12 @@ func (l *lab) processes(hosts ...string) map[string][]int {
 func TestClusterLaws(t *testing.T) {
 	t.Parallel()
 	l := newInstalledLab(t, 5)
-	inputs := map[string][]byte{"in.ppm": picture(1021, 907, 3), "in.pgm": picture(401, 1203, 1)}
+	inputs := map[string][]byte{"in.ppm": testImage(1021, 907, 3), "in.pgm": testImage(401, 1203, 1)}
 	for name, b := range inputs {
 		l.write(l.shared(name), b, 0o644)
 		l.write(l.Path("h1", "/tmp/"+name), b, 0o644)
 	}
-	// On another host, the same name is a different picture of the same size.
+	// On another host, the same name is a different image of the same size.
 	l.write(l.Path("h3", "/tmp/in.ppm"), make([]byte, len(inputs["in.ppm"])), 0o644)
 	l.write(l.Path("h3", "/tmp/in.pgm"), []byte("no picture"), 0o644)
 	l.Run("h3", "mkfifo", "/tmp/out.ppm")
@@ -324,7 +324,7 @@ func TestClusterLaws(t *testing.T) {
 func (l *lab) held(hosts string, n int, flags ...string) *heldJob {
 	l.t.Helper()
 	if _, err := os.Stat(l.shared("big.pgm")); err != nil {
-		l.write(l.shared("big.pgm"), picture(4000, 4000, 1), 0o644)
+		l.write(l.shared("big.pgm"), testImage(4000, 4000, 1), 0o644)
 	}
 	args := append([]string{"run", "--max-restarts", "0", "--host", hosts, "--format", "pgm", l.shared("big.pgm"), "-", "invert"}, flags...)
 	j := &heldJob{Cmd: l.Command("h1", l.exe, args...)}
@@ -538,7 +538,7 @@ func suspensionOutlastsHeartbeats(l *lab) {
 func TestClusterLaunchFailures(t *testing.T) {
 	t.Parallel()
 	l := newInstalledLab(t, 3)
-	l.write(l.shared("in.ppm"), picture(100, 100, 3), 0o644)
+	l.write(l.shared("in.ppm"), testImage(100, 100, 3), 0o644)
 	job := func(host string, flags ...string) []string {
 		return append([]string{"run", "--host", host, l.shared("in.ppm"), l.shared("out.png"), "invert"}, flags...)
 	}
@@ -672,7 +672,7 @@ func TestClusterLaunchFailures(t *testing.T) {
 func TestClusterOptions(t *testing.T) {
 	t.Parallel()
 	l := newInstalledLab(t, 4)
-	l.write(l.shared("in.ppm"), picture(300, 200, 3), 0o644)
+	l.write(l.shared("in.ppm"), testImage(300, 200, 3), 0o644)
 	job := func(flags ...string) []string {
 		return append([]string{"run", l.shared("in.ppm"), l.shared("out.ppm"), "blur"}, flags...)
 	}
@@ -781,8 +781,8 @@ func TestClusterOptions(t *testing.T) {
 		if err := json.Unmarshal([]byte(e.stdout), &c); err != nil || e.status != exitStart || c.OK || len(c.Hosts) != 3 {
 			t.Errorf("%v: %+v", err, e)
 		}
-		if !strings.Contains(strings.Join(c.Advice, "\n"), "az network nsg rule create") {
-			t.Errorf("advice: %q", c.Advice)
+		if !strings.Contains(strings.Join(c.Remedy, "\n"), "az network nsg rule create") {
+			t.Errorf("advice: %q", c.Remedy)
 		}
 	})
 	t.Run("check", func(t *testing.T) {

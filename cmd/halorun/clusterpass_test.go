@@ -27,7 +27,7 @@ func TestClusterPassesProgramOn(t *testing.T) {
 		}
 		return sum
 	}
-	l.write(l.shared("in.ppm"), picture(64, 64, 3), 0o644)
+	l.write(l.shared("in.ppm"), testImage(64, 64, 3), 0o644)
 	// copies runs a job, and returns how often the head and the other hosts sent the program. A source
 	// must give its only port back to its rank.
 	copies := func() (byHead, byOthers int) {

@@ -11,7 +11,7 @@ import (
 
 // TestCodec converts a folder with a HEIC, an AVIF and a WebP, also with another "host", which is this
 // machine behind a program that takes the place of ssh. That host gets halorun-codec only for such
-// pictures.
+// images.
 func TestCodec(t *testing.T) {
 	t.Parallel()
 	program, err := builtProgram()
@@ -72,14 +72,14 @@ func TestCodec(t *testing.T) {
 	}
 
 	// Without halorun-codec, the message says how to get it.
-	alone := filepath.Join(dir, "halorun")
-	shareProgram(t, program, alone)
+	inProcess := filepath.Join(dir, "halorun")
+	shareProgram(t, program, inProcess)
 	for _, args := range [][]string{{"in/a.heic", "x.png", "invert"}, {"plain/a.png", "x.webp", "invert"}, {"in", "missing", "invert"}} {
-		if said, err := run(alone, args...); err == nil || !strings.Contains(said, "halorun-codec") || !strings.Contains(said, "make install") {
+		if said, err := run(inProcess, args...); err == nil || !strings.Contains(said, "halorun-codec") || !strings.Contains(said, "make install") {
 			t.Errorf("%v: %v: %s", args, err, said)
 		}
 	}
-	_, _ = run(alone, "--update", "in", "later", "invert") // fails as above
+	_, _ = run(inProcess, "--update", "in", "later", "invert") // fails as above
 	if said, err := run(program, "--update", "in", "later", "invert"); err != nil {
 		t.Errorf("pictures are not tried again with halorun-codec: %v: %s", err, said)
 	}

@@ -45,7 +45,7 @@ func TestPagesOfStacksAreDescribedAndCorrected(t *testing.T) {
 	for name, content := range map[string][]byte{
 		"imagej.tif": stackOf("ImageJ=1\nimages=2\nunit=um\n"),
 		"ome.tif":    stackOf(`<OME><Image><Pixels SizeZ="2" PhysicalSizeX="0.5" PhysicalSizeY="0.5"/></Image></OME>`),
-		"cut.ppm":    picture(20, 30, 3)[:99], // keeps the job unfinished
+		"cut.ppm":    testImage(20, 30, 3)[:99], // keeps the job unfinished
 	} {
 		if err := errors.Join(os.MkdirAll(filepath.Join(e.dir, "many"), 0o777), os.WriteFile(filepath.Join(e.dir, "many", name), content, 0o666)); err != nil {
 			t.Fatal(err)
@@ -73,9 +73,9 @@ func TestPagesOfStacksAreDescribedAndCorrected(t *testing.T) {
 		r.Build = ""
 		delete(r.Revisions, "corrected descriptions")
 	})
-	for _, want := range []job.PicturesReport{{Done: 3, Failed: 1, Resumed: 1}, {Failed: 1, Resumed: 4}} {
-		if _, r, _, stderr := e.run("resume", list[0].ID); *r.Pictures != want {
-			t.Errorf("%+v, want %+v; %s", r.Pictures, want, stderr)
+	for _, want := range []job.ImagesReport{{Done: 3, Failed: 1, Resumed: 1}, {Failed: 1, Resumed: 4}} {
+		if _, r, _, stderr := e.run("resume", list[0].ID); *r.Images != want {
+			t.Errorf("%+v, want %+v; %s", r.Images, want, stderr)
 		}
 	}
 	inspections := 0

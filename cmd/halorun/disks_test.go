@@ -133,7 +133,7 @@ func TestResumeThatFailsLosesNothing(t *testing.T) {
 	}
 }
 
-// If the report cannot be written, the job fails, but the picture is there.
+// If the report cannot be written, the job fails, but the image is there.
 func TestReportOnBadDisks(t *testing.T) {
 	t.Parallel()
 	full := tmpfs(t, "size=4k")

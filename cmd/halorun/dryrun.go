@@ -18,10 +18,10 @@ import (
 
 // dryRun is what --dry-run prints for one image or stack. Scripts rely on its JSON fields.
 type dryRun struct {
-	Input  job.PictureReport   `json:"input"`
+	Input  job.ImageReport     `json:"input"`
 	With   []job.PartnerReport `json:"with,omitempty"`
 	Mask   *job.MaskReport     `json:"mask,omitempty"`
-	Output job.PictureReport   `json:"output"`
+	Output job.ImageReport     `json:"output"`
 	Ops    []string            `json:"ops"`
 	Size   int                 `json:"size"`
 	Hosts  []placedHost        `json:"hosts"`
@@ -29,7 +29,7 @@ type dryRun struct {
 
 	*job.ManyPlan // nil unless INPUT is a stack
 	stack         *recipe.Stack
-	alone         bool
+	inProcess     bool
 }
 
 // printPlan prints which rank would do what on which host.
@@ -42,7 +42,7 @@ func (o *runOptions) printPlan(ctx context.Context) error {
 	if o.Many != nil {
 		return o.printFolder(p.Many, placed(hosts, placement))
 	}
-	d := dryRun{Input: p.Input, With: p.With, Mask: p.Mask, Output: p.Output, Ops: p.Ops, Size: p.Size, Hosts: placed(hosts, placement[:p.Size]), Plan: p.Plan, alone: p.Alone}
+	d := dryRun{Input: p.Input, With: p.With, Mask: p.Mask, Output: p.Output, Ops: p.Ops, Size: p.Size, Hosts: placed(hosts, placement[:p.Size]), Plan: p.Plan, inProcess: p.InProcess}
 	d.ManyPlan, d.stack = p.Many, p.Stack
 	if o.json {
 		return printJSON(o.answer, d)
@@ -50,12 +50,12 @@ func (o *runOptions) printPlan(ctx context.Context) error {
 	return d.print(o.answer, func(rank int) string { return hosts[placement[rank]].Name })
 }
 
-func shapeText(p job.PictureReport) string {
+func shapeText(p job.ImageReport) string {
 	return fmt.Sprintf("%d × %d%s", p.Width, p.Height, samplesText(p))
 }
 
 // samplesText describes samples other than the usual ones, after a comma.
-func samplesText(p job.PictureReport) string {
+func samplesText(p job.ImageReport) string {
 	if p.Assumed || p.Type == dtype.Uint8 && p.Channels <= 4 {
 		return ""
 	}
@@ -70,7 +70,7 @@ func (d *dryRun) print(to io.Writer, hostOf func(rank int) string) error {
 	if d.stack != nil {
 		input, result = d.stack.Input.CountText()+" of "+input, d.stack.Result.CountText()+" of "+result
 	}
-	if d.Output.Format == raster.NoPicture {
+	if d.Output.Format == raster.NoImage {
 		result = "a table"
 	}
 	fmt.Fprintf(to, "\n%s, %s, to %s, %s\n", d.Input.Path, input, d.Output.Path, result)
@@ -83,14 +83,14 @@ func (d *dryRun) print(to io.Writer, hostOf func(rank int) string) error {
 	if d.Output.Assumed {
 		fmt.Fprintln(to, "the result's type and bands are known only after a trial call, which --dry-run does not make; the plan may change")
 	}
-	if d.alone {
+	if d.inProcess {
 		fmt.Fprintln(to, "a small image: halorun computes it itself and starts no ranks")
 	}
 	if d.Plan.Sections > 0 {
 		fmt.Fprintf(to, "the image is divided into %d sections of columns, and ROWS counts the rows of each one\n", d.Plan.Sections)
 	}
 	if d.Plan.EmptyRows > 0 {
-		planes := cmp.Or(d.ManyPlan, &job.ManyPlan{Pictures: 1}).Pictures
+		planes := cmp.Or(d.ManyPlan, &job.ManyPlan{Images: 1}).Images
 		share := 100 * d.Plan.EmptyRows / (planes * d.Output.Height * max(1, d.Plan.Sections))
 		fmt.Fprintf(to, "empty space: no rank computes %s (%d %%)\n", readable.Count(d.Plan.EmptyRows, "row"), share)
 	}

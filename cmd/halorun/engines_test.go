@@ -32,12 +32,12 @@ type engineLab struct {
 	tiles int64  // that one rank computes
 }
 
-// Sizes of in.tif. With slowly, the tall picture takes three ranks 40 s, so tests can act on a
+// Sizes of in.tif. With slowly, the tall image takes three ranks 40 s, so tests can act on a
 // running job. Without slowly, it takes a moment.
 const (
-	shortPicture = 480
-	tallPicture  = 12000
-	slowly       = "--inject slow:at=compute"
+	shortImage = 480
+	tallImage  = 12000
+	slowly     = "--inject slow:at=compute"
 )
 
 // sharedState gives tasks a state folder that all see, as a home on a network file system does.
@@ -54,7 +54,7 @@ func newEngineLab(t testing.TB, hosts, height int) *engineLab {
 	for i := range hosts {
 		l.hosts = append(l.hosts, fmt.Sprintf("h%d", i+1))
 	}
-	l.write(l.shared("in.ppm"), picture(64, height, 3), 0o644)
+	l.write(l.shared("in.ppm"), testImage(64, height, 3), 0o644)
 	l.must("h1", "run", "-n", "1", l.shared("in.ppm"), l.shared("in.tif"), "invert")
 	l.must("h1", "run", "-n", "1", "--tile-rows", "4", "--report", l.shared("r.json"), l.shared("in.tif"), l.shared("want.tif"), "blur", "edges")
 	l.want, l.tiles = l.read("h1", l.shared("want.tif")), l.report().Ranks[0].Tiles
@@ -288,7 +288,7 @@ func checkEngine(t *testing.T, l *engineLab, c engineCase) {
 // Allocations and tasks of Slurm need no ssh. Tasks with PMI need no shared state folder either.
 func TestServiceSlurm(t *testing.T) {
 	t.Parallel()
-	l := newSlurmLab(t, 3, shortPicture)
+	l := newSlurmLab(t, 3, shortImage)
 	for _, c := range []engineCase{
 		{name: "sbatch", line: "sbatch -N3 --no-kill --wrap '%s'", hosts: "h2 h3 h4"},
 		{name: "sbatch on one node", line: "sbatch -N1 -n2 -w h3 --wrap '%s'", hosts: "h3 h3"},
@@ -312,7 +312,7 @@ func TestServiceSlurm(t *testing.T) {
 // Both mpiruns start their tasks through ssh.
 func TestServiceMPI(t *testing.T) {
 	t.Parallel()
-	l := newEngineLab(t, 3, shortPicture)
+	l := newEngineLab(t, 3, shortImage)
 	for _, c := range []engineCase{
 		{name: "Open MPI", line: "mpirun.openmpi --host h1:1,h2:2,h3:1 -n 4 %s", flags: "--rendezvous " + l.shared("meet"), hosts: "h1 h2 h2 h3"},
 		{name: "MPICH", line: "mpirun.mpich -hosts h1:1,h2:2,h3:1 -n 4 %s", hosts: "h1 h2 h2 h3"},
@@ -324,7 +324,7 @@ func TestServiceMPI(t *testing.T) {
 // Without --cluster, scripts behave as before, and one line names the flag where it is likely missing.
 func TestServiceWithoutFlag(t *testing.T) {
 	t.Parallel()
-	l := newSlurmLab(t, 3, shortPicture)
+	l := newSlurmLab(t, 3, shortImage)
 	for _, c := range []struct {
 		name, line string
 		hints      int
@@ -370,7 +370,7 @@ func TestServiceDeadNode(t *testing.T) {
 	} {
 		t.Run(c.name+"/Slurm notices later", func(t *testing.T) {
 			t.Parallel()
-			l := newSlurmLab(t, 3, shortPicture)
+			l := newSlurmLab(t, 3, shortImage)
 			j := l.enter(c.with("--inject stop:rank=2,at=compute,tile=3"))
 			j.awaitRunning("the rank on h4 has stopped", func() bool {
 				return slices.ContainsFunc(l.ranks("h4"), func(pid int) bool { return slices.Index(stat(pid), "T") == 0 })
@@ -383,8 +383,8 @@ func TestServiceDeadNode(t *testing.T) {
 		})
 		t.Run(c.name+"/Slurm notices at once", func(t *testing.T) {
 			t.Parallel()
-			l := newSlurmLab(t, 3, shortPicture)
-			l.write(l.shared("big.pgm"), picture(4000, 4000, 1), 0o644)
+			l := newSlurmLab(t, 3, shortImage)
+			l.write(l.shared("big.pgm"), testImage(4000, 4000, 1), 0o644)
 			l.must("h1", "run", "-n", "1", l.shared("big.pgm"), l.shared("want.pgm"), "invert")
 			pipe := openFIFO(t, l.shared("pipe.pgm")) // the job cannot end until the test reads it
 			want := l.read("h1", l.shared("want.pgm"))
@@ -453,7 +453,7 @@ func TestServiceRequeue(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			l := newSlurmLab(t, 3, tallPicture)
+			l := newSlurmLab(t, 3, tallImage)
 			onlyFirstTime := `$([ -n "$SLURM_RESTART_COUNT" ] || echo ` + slowly + `)`
 			j := l.enter("sbatch -N2 --requeue --open-mode=append --wrap '" + c.starter + engineRun("--resume --checkpoint-dir ledger", onlyFirstTime) + "'")
 			j.awaitRunning("both ranks have checkpoints", func() bool { return recorded(l.lab, "h1", l.shared("ledger")) >= 2 })
@@ -484,7 +484,7 @@ func TestServiceSignals(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			l := newSlurmLab(t, 3, tallPicture)
+			l := newSlurmLab(t, 3, tallImage)
 			j := l.enter(c.with("--checkpoint 3600 --checkpoint-dir ledger --progress json", slowly))
 			j.awaitRunning("the ranks work", func() bool { return recorded(l.lab, "h1", l.shared("ledger")) >= 3 })
 			id, ranks := l.slurmID(), slices.Sorted(slices.Values(l.ranks(l.hosts...)))
@@ -553,8 +553,8 @@ func isOfStep(pid int) bool {
 //
 //	go test -tags services -run xxx -bench Srun ./cmd/halorun
 func BenchmarkSrun(b *testing.B) {
-	l := newSlurmLab(b, 4, shortPicture)
-	l.write(l.shared("tiny.pgm"), picture(8, 8, 1), 0o644)
+	l := newSlurmLab(b, 4, shortImage)
+	l.write(l.shared("tiny.pgm"), testImage(8, 8, 1), 0o644)
 	job := " ./halorun run --cluster auto --quiet tiny.pgm out.pgm invert"
 	alternate(b, 11, map[string]string{
 		"true":         "srun -N4 true",

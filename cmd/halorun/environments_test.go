@@ -18,7 +18,7 @@ func TestClusterSparesAndEnvironments(t *testing.T) {
 	testsample.Need(t, "python:numpy")
 	t.Parallel()
 	l := newInstalledLab(t, 5)
-	in := picture(40, 40, 3)
+	in := testImage(40, 40, 3)
 	l.write(l.Path("h1", "/tmp/in.ppm"), in, 0o644)
 	// h3 lacks model, and h4 lacks late.
 	for host, version := range map[string]string{"h2": "2.0", "h4": "2.0", "h5": "3.0"} {

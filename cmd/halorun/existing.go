@@ -35,7 +35,7 @@ func (o *runOptions) unlessFinished(err error) error {
 	return nil
 }
 
-// guardOutput protects a picture that may be OUTPUT only because a shell has expanded a pattern. It returns a notice for
+// guardOutput protects an image that may be OUTPUT only because a shell has expanded a pattern. It returns a notice for
 // a job that succeeds, or "".
 func (o *runOptions) guardOutput(ctx context.Context) (notice string) {
 	st, err := os.Stat(o.Output)
@@ -46,7 +46,7 @@ func (o *runOptions) guardOutput(ctx context.Context) (notice string) {
 		return ""
 	}
 	expanded := isExpansion(o.Input, o.Output)
-	if !expanded && !(progress.IsTerminal(os.Stderr) && isPicture(o.Output)) || o.knownResults(ctx)(o.Output) {
+	if !expanded && !(progress.IsTerminal(os.Stderr) && isImage(o.Output)) || o.knownResults(ctx)(o.Output) {
 		return ""
 	}
 	cure := fmt.Sprintf("if the shell has expanded a pattern such as %s, quote it and name a folder: '%[1]s' out/", o.likelyPattern())
@@ -149,7 +149,7 @@ func isExpansion(first, second string) bool {
 	}
 	defer f.Close()
 	for {
-		names, err := f.Readdirnames(256) // a large folder soon shows a third picture
+		names, err := f.Readdirnames(256) // a large folder soon shows a third image
 		for _, name := range names {
 			if matches(name) && name != first && name != second {
 				return false

@@ -26,7 +26,7 @@ var faultyOps = []string{"blur:size=5", "edges:low=20,high=60", "blur:size=3"}
 var faultyFormats = []string{"ppm", "png", "tif", "jpg"}
 
 // faultyFiles creates the input files of faulty jobs once and returns their folder. It has the same
-// picture as in.ppm and in.png, of which only one rank can read rows, and want.FORMAT, written by
+// image as in.ppm and in.png, of which only one rank can read rows, and want.FORMAT, written by
 // one undisturbed rank.
 var faultyFiles = sync.OnceValues(func() (string, error) {
 	program, err := builtProgram()
@@ -37,7 +37,7 @@ var faultyFiles = sync.OnceValues(func() (string, error) {
 	if err := os.Mkdir(dir, 0o777); err != nil {
 		return "", err
 	}
-	if err := os.WriteFile(filepath.Join(dir, "in.ppm"), picture(310, 400, 3), 0o666); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "in.ppm"), testImage(310, 400, 3), 0o666); err != nil {
 		return "", err
 	}
 	jobs := [][]string{{"in.png", "blur:size=1"}}

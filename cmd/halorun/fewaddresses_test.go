@@ -10,7 +10,7 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// Under 'ulimit -v', a picture that needs more memory gets one line, not the output of Go's runtime.
+// Under 'ulimit -v', an image that needs more memory gets one line, not the output of Go's runtime.
 func TestFewAddresses(t *testing.T) {
 	if testsample.Long() {
 		t.Skip("the race detector needs terabytes of addresses")

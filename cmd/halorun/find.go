@@ -35,7 +35,7 @@ func findCommand() *cli.Command {
 			&cli.BoolFlag{Name: "quiet", Usage: "print only results and errors"},
 			loginFlag(),
 		}, slices.DeleteFunc(readFlags(), func(f cli.Flag) bool { return !slices.Contains(queryReadFlags, f.Names()[0]) })...),
-		Action: findPictures,
+		Action: findImages,
 	}
 }
 
@@ -67,7 +67,7 @@ type finder struct {
 	read raster.Options
 }
 
-func findPictures(c *cli.Context) error {
+func findImages(c *cli.Context) error {
 	if err := checkFind(c); err != nil {
 		return err
 	}
@@ -87,9 +87,9 @@ func findPictures(c *cli.Context) error {
 	return f.printMatches()
 }
 
-type foundPicture struct {
-	Picture string  `json:"picture"`
-	Score   float64 `json:"score"`
+type foundImage struct {
+	Image string  `json:"picture"`
+	Score float64 `json:"score"`
 }
 
 func (f finder) printMatches() error {
@@ -97,7 +97,7 @@ func (f finder) printMatches() error {
 	if err != nil {
 		return err
 	}
-	in, name := file.Picture(f.c.Context), file.Name
+	in, name := file.Image(f.c.Context), file.Name
 	query, err := index.Reduce(f.c.Context, in, name, f.Samples.ForQuery(in, f.read))
 	if err != nil {
 		return err
@@ -122,16 +122,16 @@ func (f finder) printMatches() error {
 	if f.c.Bool("html") {
 		return f.printMatchSheet(query, name, matches)
 	}
-	found := make([]foundPicture, len(matches))
+	found := make([]foundImage, len(matches))
 	for i, m := range matches {
-		found[i] = foundPicture{f.shown(m.N), m.Score}
+		found[i] = foundImage{f.shown(m.N), m.Score}
 	}
 	if f.c.Bool("json") {
 		return printJSON(f.c.App.Writer, found)
 	}
 	w := bufio.NewWriter(f.c.App.Writer)
 	for _, p := range found {
-		fmt.Fprintf(w, "%s\t%s\n", labels.Cell(p.Picture), formatShare(p.Score))
+		fmt.Fprintf(w, "%s\t%s\n", labels.Cell(p.Image), formatShare(p.Score))
 	}
 	return w.Flush()
 }

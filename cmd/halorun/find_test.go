@@ -20,7 +20,7 @@ import (
 	"halorun/ranks/find/index/indextest"
 )
 
-// album is a folder with the index x of the pictures photos/KIND-N.ppm, and of oddCopy.
+// album is a folder with the index x of the images photos/KIND-N.ppm, and of oddCopy.
 type album string
 
 // oddCopy is a changed copy of photos/0-0.ppm.
@@ -67,28 +67,28 @@ func TestFindAndLabel(t *testing.T) {
 	t.Run("duplicates", a.testDuplicates)
 	t.Run("labels", a.testLabels)
 	t.Run("mistakes", a.testMistakes)
-	t.Run("sheets", a.testSheets) // last, since it deletes a picture
+	t.Run("sheets", a.testSheets) // last, since it deletes an image
 }
 
 func (a album) testMatches(t *testing.T) {
 	query := string(testscene.New(0, 0).PPM())
-	found := askList[foundPicture](t, a, "find --top 4 x -", query)
-	if len(found) != 4 || found[0].Picture != "photos/0-0.ppm" || found[1].Picture != oddCopy || found[1].Score <= find.CopyScore {
+	found := askList[foundImage](t, a, "find --top 4 x -", query)
+	if len(found) != 4 || found[0].Image != "photos/0-0.ppm" || found[1].Image != oddCopy || found[1].Score <= find.CopyScore {
 		t.Fatal(found)
 	}
 	text := a.ask(t, "find x photos/0-0.ppm --min-score "+formatShare(found[1].Score), "", 0)
 	if strings.Count(text, "\n") != 2 || strings.Count(text, "\t") != 2 || strings.Contains(text, "\x1b") {
 		t.Errorf("%q", text)
 	}
-	elsewhere := askList[foundPicture](t, album(t.TempDir()), "find "+string(a)+"/x -", query)
-	if _, err := os.Stat(elsewhere[0].Picture); err != nil {
+	elsewhere := askList[foundImage](t, album(t.TempDir()), "find "+string(a)+"/x -", query)
+	if _, err := os.Stat(elsewhere[0].Image); err != nil {
 		t.Error(err)
 	}
 	const blank = "P5 1 1 255\nx"
-	if found := askList[foundPicture](t, a, "find x -", blank, "--min-score"); len(found) != 0 {
+	if found := askList[foundImage](t, a, "find x -", blank, "--min-score"); len(found) != 0 {
 		t.Error(found)
 	}
-	if found := askList[foundPicture](t, a, "find --min-score 0 --top 999999999999 x -", blank); len(found) != 19 {
+	if found := askList[foundImage](t, a, "find --min-score 0 --top 999999999999 x -", blank); len(found) != 19 {
 		t.Error(found)
 	}
 }
@@ -110,7 +110,7 @@ func (a album) testLabels(t *testing.T) {
 	a.put(t, "tables/some.csv", []byte(table))
 	guesses := askList[guessedKind](t, a, "label x tables/some.csv", "", "some.csv", "line 2", "gone.ppm")
 	if len(guesses) != 10 || slices.ContainsFunc(guesses, func(g guessedKind) bool {
-		return g.Picture != oddCopy && !strings.HasPrefix(g.Picture, "photos/"+g.Kind) || g.Sure <= 0 || g.Sure > 1
+		return g.Image != oddCopy && !strings.HasPrefix(g.Image, "photos/"+g.Kind) || g.Sure <= 0 || g.Sure > 1
 	}) {
 		t.Error(guesses)
 	}
@@ -140,11 +140,11 @@ func thumbnailsOfSheet(t *testing.T, page string) (sizes []image.Point) {
 		t.Error("a name became HTML")
 	}
 	for _, m := range regexp.MustCompile(`src="(?:data:image/jpeg;base64,)?([^"]*)"`).FindAllStringSubmatch(page, -1) {
-		picture, err := jpeg.Decode(base64.NewDecoder(base64.StdEncoding, strings.NewReader(m[1])))
+		image, err := jpeg.Decode(base64.NewDecoder(base64.StdEncoding, strings.NewReader(m[1])))
 		if err != nil {
 			t.Fatal(err)
 		}
-		sizes = append(sizes, picture.Bounds().Size())
+		sizes = append(sizes, image.Bounds().Size())
 	}
 	return sizes
 }

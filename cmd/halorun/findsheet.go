@@ -15,10 +15,10 @@ import (
 
 // printMatchSheet prints the page of find --html.
 func (f finder) printMatchSheet(query *recipe.Reduced, name string, matches []find.Match) error {
-	asked := sheet.Picture{Name: labels.Cell(name), Thumbnail: func() *recipe.Reduced { return query }}
-	var copies, similar []sheet.Picture
+	asked := sheet.Image{Name: labels.Cell(name), Thumbnail: func() *recipe.Reduced { return query }}
+	var copies, similar []sheet.Image
 	for _, m := range matches {
-		p := f.sheetPicture(m.N, formatShare(m.Score))
+		p := f.sheetImage(m.N, formatShare(m.Score))
 		if m.Score > find.CopyScore {
 			copies = append(copies, p)
 		} else {
@@ -26,8 +26,8 @@ func (f finder) printMatchSheet(query *recipe.Reduced, name string, matches []fi
 		}
 	}
 	sections := slices.DeleteFunc([]sheet.Section{
-		{Heading: "Query", Pictures: []sheet.Picture{asked}}, {Heading: "Copies", Pictures: copies}, {Heading: "Nearest other images", Pictures: similar},
-	}, func(s sheet.Section) bool { return len(s.Pictures) == 0 })
+		{Heading: "Query", Images: []sheet.Image{asked}}, {Heading: "Copies", Images: copies}, {Heading: "Nearest other images", Images: similar},
+	}, func(s sheet.Section) bool { return len(s.Images) == 0 })
 	if len(matches) == 0 {
 		sections = append(sections, sheet.Section{Heading: "Nothing similar"})
 	}
@@ -40,7 +40,7 @@ func (f finder) printGroupSheet(groups [][]int) error {
 	for i, group := range groups {
 		sections[i].Heading = fmt.Sprintf("Group %d of %d", i+1, len(groups))
 		for _, n := range group {
-			sections[i].Pictures = append(sections[i].Pictures, f.sheetPicture(n, ""))
+			sections[i].Images = append(sections[i].Images, f.sheetImage(n, ""))
 		}
 	}
 	if len(groups) == 0 {
@@ -49,11 +49,11 @@ func (f finder) printGroupSheet(groups [][]int) error {
 	return sheet.Write(f.c.App.Writer, "Near copies in "+labels.Cell(f.name), sections)
 }
 
-func (f finder) sheetPicture(n int, score string) sheet.Picture {
+func (f finder) sheetImage(n int, score string) sheet.Image {
 	name := labels.Cell(f.shown(n))
-	return sheet.Picture{Name: name, Score: score, Thumbnail: func() *recipe.Reduced {
+	return sheet.Image{Name: name, Score: score, Thumbnail: func() *recipe.Reduced {
 		small, err := f.reduceIndexed(f.Path(n), name)
-		if err != nil { // pictures may have gone after they were indexed
+		if err != nil { // images may have gone after they were indexed
 			f.log.Warn("warning: no thumbnail: " + message(err))
 		}
 		return small

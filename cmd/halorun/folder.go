@@ -21,7 +21,7 @@ import (
 	"halorun/ranks/folder"
 )
 
-// folderFlags returns the flags for a folder or list of pictures.
+// folderFlags returns the flags for a folder or list of images.
 func folderFlags() []cli.Flag {
 	return []cli.Flag{
 		outputNameFlag(),
@@ -39,7 +39,7 @@ func outputNameFlag() cli.Flag {
 	return &cli.StringFlag{Name: "output-name", DefaultText: listing.DefaultPattern + "; with --page all: " + listing.DefaultPagePattern, Usage: "with many images: `NAME` of each, made of {stem}, {ext}, {name}, {dir}, {n}, {page}"}
 }
 
-// isBatchFlag reports whether a flag has no meaning for a single picture.
+// isBatchFlag reports whether a flag has no meaning for a single image.
 func isBatchFlag(name string) bool {
 	return name != "list-dir" && slices.ContainsFunc(folderFlags(), func(f cli.Flag) bool { return f.Names()[0] == name })
 }
@@ -57,19 +57,19 @@ func parseAllowance(text string) (a job.Allowance, err error) {
 	return a, err
 }
 
-// manyPictures reports whether INPUT means many pictures: a folder other than a Zarr, a list, or a
+// manyImages reports whether INPUT means many images: a folder other than a Zarr, a list, or a
 // pattern such as *.jpg, unless a file has that name.
-func (o *runOptions) manyPictures(c *cli.Context) (bool, error) {
+func (o *runOptions) manyImages(c *cli.Context) (bool, error) {
 	if strings.HasPrefix(o.Input, "@") {
 		return true, nil
 	}
 	return rulesOf(o.Input).isMany(c.Context, o, !c.Bool("print-job"))
 }
 
-// parseFolder parses the flags for a folder or list of pictures.
+// parseFolder parses the flags for a folder or list of images.
 func (o *runOptions) parseFolder(c *cli.Context) error {
 	given, some, has := "", false, cmdline.Typed(c)
-	// For one picture, --update does nothing but replace a folder.
+	// For one image, --update does nothing but replace a folder.
 	replaces := c.Bool("update") && !fromVariable(c, "update") && o.FolderFormat() != ""
 	o.Overwrite = o.Overwrite || replaces
 	for _, f := range folderFlags() {
@@ -82,12 +82,12 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	}
 	all := c.String("page") == allPages
 	pages := all || o.Read.LastPage > 0
-	many, err := o.manyPictures(c)
+	many, err := o.manyImages(c)
 	if err != nil {
 		return err
 	}
 	many = many || o.Input == "" && some // --print-job may lack INPUT
-	o.PicturesLog, o.Split = c.String("pictures-log"), c.Int64("split-pixels")
+	o.ImagesLog, o.Split = c.String("pictures-log"), c.Int64("split-pixels")
 	if o.Read.Along != "" {
 		o.Stacked = &job.Many{File: !many}
 		if pages && !o.namesStack() && !c.Bool("print-job") {
@@ -95,7 +95,7 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		}
 		return cmp.Or(o.parseList(c, o.Stacked), o.parseOne(c, all, given))
 	}
-	if !many && (!pages || o.namesStack() || !all && o.namesPicture()) {
+	if !many && (!pages || o.namesStack() || !all && o.namesImage()) {
 		return o.parseOne(c, all, given)
 	}
 	m := &job.Many{
@@ -115,7 +115,7 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	return o.parseList(c, m)
 }
 
-// parseList parses how a list names its pictures.
+// parseList parses how a list names its images.
 func (o *runOptions) parseList(c *cli.Context, m *job.Many) (err error) {
 	if !c.Bool("null") {
 		m.End = '\n'
@@ -177,8 +177,8 @@ func (o *runOptions) namesStack() bool {
 	return named.Writes.Stacks && chosen.Folder == named.Folder && (chosen.Folder || isFileOrMissing(o.Output))
 }
 
-// namesPicture reports whether OUTPUT is a stream, or has the name of a picture and is not a folder.
-func (o *runOptions) namesPicture() bool {
+// namesImage reports whether OUTPUT is a stream, or has the name of an image and is not a folder.
+func (o *runOptions) namesImage() bool {
 	_, err := raster.FormatOf(o.Output)
 	return o.Output == "-" || err == nil && isFileOrMissing(o.Output)
 }

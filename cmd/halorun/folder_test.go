@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// photoFolder creates a folder of pictures.
+// photoFolder creates a folder of images.
 func photoFolder(t *testing.T, n int) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "photos")
@@ -65,16 +65,16 @@ func sameOutputs(t *testing.T, got, want map[string]string) {
 	}
 }
 
-// pictureLines returns the lines of a --pictures-log, by input.
-func pictureLines(t *testing.T, name string) map[string][]pictureLine {
+// imageLines returns the lines of a --pictures-log, by input.
+func imageLines(t *testing.T, name string) map[string][]imageLine {
 	t.Helper()
 	b, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := make(map[string][]pictureLine)
+	all := make(map[string][]imageLine)
 	for line := range bytes.Lines(b) {
-		var p pictureLine
+		var p imageLine
 		if err := json.Unmarshal(line, &p); err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +83,7 @@ func pictureLines(t *testing.T, name string) map[string][]pictureLine {
 	return all
 }
 
-// If ranks or the head die, each picture of a folder is still written exactly once.
+// If ranks or the head die, each image of a folder is still written exactly once.
 func TestFolderLosses(t *testing.T) {
 	t.Parallel()
 	in := photoFolder(t, 60)
@@ -93,16 +93,16 @@ func TestFolderLosses(t *testing.T) {
 	}
 	wants := outputs(t, want)
 	for _, c := range [][]string{
-		{"--inject", "kill:rank=1,at=compute"},       // its first picture; on a busy machine it may get no other
-		{"--inject", "kill:rank=0,at=finish,tile=1"}, // the picture is in place but not recorded yet
+		{"--inject", "kill:rank=1,at=compute"},       // its first image; on a busy machine it may get no other
+		{"--inject", "kill:rank=0,at=finish,tile=1"}, // the image is in place but not recorded yet
 		{"--inject", "kill:rank=0,at=read,tile=3", "--checkpoint", "off"},
 		{"--inject", "kill:rank=0,at=gather,tile=2", "--inject", "kill:rank=0,at=join,epoch=2"}, // its replacement dies, too
-		{"--inject", "kill:rank=1,at=halo", "--split-pixels", "1500"},                           // while ranks share a large picture
+		{"--inject", "kill:rank=1,at=halo", "--split-pixels", "1500"},                           // while ranks share a large image
 		{"--inject", "kill:rank=0,at=write,tile=2", "--on-failure", "shrink", "--split-pixels", "1800"},
 	} {
 		t.Run(strings.Join(c, " "), func(t *testing.T) {
 			t.Parallel()
-			// A rank that starts late may get too few pictures to die.
+			// A rank that starts late may get too few images to die.
 			for try := 0; !losesRank(t, in, wants, c); try++ {
 				if try == 20 {
 					t.Fatal("no rank was lost")
@@ -124,7 +124,7 @@ func losesRank(t *testing.T, in string, wants map[string]string, options []strin
 		t.Fatal(err)
 	}
 	sameOutputs(t, outputs(t, out), wants)
-	for name, lines := range pictureLines(t, log) {
+	for name, lines := range imageLines(t, log) {
 		if len(lines) != 1 {
 			t.Errorf("%s is recorded %d times", name, len(lines))
 		}
@@ -134,20 +134,20 @@ func losesRank(t *testing.T, in string, wants map[string]string, options []strin
 	if err == nil {
 		err = json.Unmarshal(b, &got)
 	}
-	if err != nil || *got.Pictures != (picturesReport{Done: 60}) {
-		t.Errorf("%v: %+v", err, got.Pictures)
+	if err != nil || *got.Images != (imagesReport{Done: 60}) {
+		t.Errorf("%v: %+v", err, got.Images)
 	}
 	return got.Epochs > 1
 }
 
-// Pictures that kill their ranks are reported as failed. All others are written, and these losses
+// Images that kill their ranks are reported as failed. All others are written, and these losses
 // do not count as restarts.
 func TestFolderPoison(t *testing.T) {
 	t.Parallel()
 	in, dir := photoFolder(t, 24), t.TempDir()
 	out, log := filepath.Join(dir, "out"), filepath.Join(dir, "log")
 	job := halorun(t, "run", "-n", "2", "--threads", "2", "--pictures-log", log, "--split-pixels", "1427",
-		"--inject", "kill:picture=002.pgm", "--inject", "kill:picture=006.pgm", "--inject", "kill:picture=009.pgm", in, out, "invert") // both ranks compute the last picture
+		"--inject", "kill:picture=002.pgm", "--inject", "kill:picture=006.pgm", "--inject", "kill:picture=009.pgm", in, out, "invert") // both ranks compute the last image
 	job.Env = append(os.Environ(), "XDG_STATE_HOME="+dir)
 	err := job.Run()
 	if exit, ok := err.(*exec.ExitError); !ok || exit.ExitCode() != exitFailed {
@@ -160,7 +160,7 @@ func TestFolderPoison(t *testing.T) {
 	if got := len(outputs(t, out)); got != 22 {
 		t.Errorf("%d files, not 22", got)
 	}
-	for name, lines := range pictureLines(t, log) {
+	for name, lines := range imageLines(t, log) {
 		bad := slices.Contains([]string{"002.pgm", "006.pgm", "009.pgm"}, filepath.Base(name))
 		if len(lines) != 1 || (lines[0].Kind == "rank") != bad || (lines[0].State == "failed") != bad {
 			t.Errorf("%s: %+v", name, lines)
@@ -168,7 +168,7 @@ func TestFolderPoison(t *testing.T) {
 	}
 }
 
-// The launcher is killed while it reads a list from a stream. Only finished pictures remain, and
+// The launcher is killed while it reads a list from a stream. Only finished images remain, and
 // the resumed job writes the rest.
 func TestFolderResume(t *testing.T) {
 	t.Parallel()
@@ -229,7 +229,7 @@ func TestFolderResume(t *testing.T) {
 	}
 	sameOutputs(t, outputs(t, out), outputs(t, want))
 	states := make(map[string]int)
-	for _, lines := range pictureLines(t, log) {
+	for _, lines := range imageLines(t, log) {
 		states[lines[0].State] += len(lines)
 	}
 	if states["done"] != 10 || states["resumed"] != 20 {

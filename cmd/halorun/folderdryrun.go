@@ -7,22 +7,22 @@ import (
 	"halorun/launcher/job"
 )
 
-// folderDryRun is what --dry-run prints for many pictures. Scripts rely on its JSON fields.
+// folderDryRun is what --dry-run prints for many images. Scripts rely on its JSON fields.
 type folderDryRun struct {
-	Pictures int                  `json:"pictures"`
-	Bytes    int64                `json:"bytes"` // of all inputs
-	Ops      []string             `json:"ops"`
-	Size     int                  `json:"size"`
-	Hosts    []placedHost         `json:"hosts"`
-	Outputs  []job.PlannedPicture `json:"outputs"`
+	Images  int                `json:"pictures"`
+	Bytes   int64              `json:"bytes"` // of all inputs
+	Ops     []string           `json:"ops"`
+	Size    int                `json:"size"`
+	Hosts   []placedHost       `json:"hosts"`
+	Outputs []job.PlannedImage `json:"outputs"`
 }
 
-// maxShownPictures is how many pictures the table of --dry-run lists.
-const maxShownPictures = 10
+// maxShownImages is how many images the table of --dry-run lists.
+const maxShownImages = 10
 
-// printFolder prints the plan for many pictures, with the names of their outputs.
+// printFolder prints the plan for many images, with the names of their outputs.
 func (o *runOptions) printFolder(p *job.ManyPlan, hosts []placedHost) error {
-	d := folderDryRun{Pictures: p.Pictures, Bytes: p.Bytes, Ops: p.Ops, Size: p.Size, Hosts: hosts, Outputs: p.Outputs}
+	d := folderDryRun{Images: p.Images, Bytes: p.Bytes, Ops: p.Ops, Size: p.Size, Hosts: hosts, Outputs: p.Outputs}
 	if o.json {
 		return printJSON(o.answer, d)
 	}
@@ -33,7 +33,7 @@ func (o *runOptions) printFolder(p *job.ManyPlan, hosts []placedHost) error {
 	if len(d.Ops) > 0 {
 		through = " through " + chainText(d.Ops, ", ")
 	}
-	fmt.Fprintf(o.answer, "\n%s of %d bytes%s to %s\n", readable.Count(d.Pictures, "image"), d.Bytes, through, o.Output)
+	fmt.Fprintf(o.answer, "\n%s of %d bytes%s to %s\n", readable.Count(d.Images, "image"), d.Bytes, through, o.Output)
 	fmt.Fprint(o.answer, "no shares are fixed: an idle thread takes the next image, and all ranks share a large one\n\n")
 	w := newColumns(o.answer)
 	title := "INPUT\tBYTES\tOUTPUT"
@@ -44,7 +44,7 @@ func (o *runOptions) printFolder(p *job.ManyPlan, hosts []placedHost) error {
 		title += "\tMASK"
 	}
 	fmt.Fprintln(w, title)
-	for _, p := range d.Outputs[:min(len(d.Outputs), maxShownPictures)] {
+	for _, p := range d.Outputs[:min(len(d.Outputs), maxShownImages)] {
 		fmt.Fprintf(w, "%s\t%d\t%s", oneLine(p.Input), p.Bytes, oneLine(p.Output))
 		if p.With != nil {
 			fmt.Fprint(w, "\t", partnersText(p.With))
@@ -54,7 +54,7 @@ func (o *runOptions) printFolder(p *job.ManyPlan, hosts []placedHost) error {
 		}
 		fmt.Fprintln(w)
 	}
-	if more := len(d.Outputs) - maxShownPictures; more > 0 {
+	if more := len(d.Outputs) - maxShownImages; more > 0 {
 		fmt.Fprintf(w, "and %d more\n", more)
 	}
 	return w.Flush()

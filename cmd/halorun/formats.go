@@ -81,7 +81,7 @@ func formatRow(f *raster.Format) cmdline.Row {
 	}
 }
 
-// isPicture reports whether a regular file begins like a picture.
-func isPicture(path string) bool {
+// isImage reports whether a regular file begins like an image.
+func isImage(path string) bool {
 	return (&folder.Entry{In: path}).Format(context.Background(), raster.Options{}) != ""
 }

@@ -11,7 +11,7 @@ import (
 // Each rank gets its own GPU if it chooses as docs/functions.md says.
 func TestServiceGPUs(t *testing.T) {
 	t.Parallel()
-	l := newSlurmLab(t, 2, shortPicture)
+	l := newSlurmLab(t, 2, shortImage)
 	l.write(l.shared("f.py"), []byte(`import os, socket
 visible = os.environ["CUDA_VISIBLE_DEVICES"].split(",")
 print("chosen", socket.gethostname() + ":" + visible[int(os.environ["HALORUN_LOCAL_RANK"]) % len(visible)])

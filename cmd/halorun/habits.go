@@ -17,7 +17,7 @@ import (
 
 // foreignFlags has advice for flags of other programs that no name of Halorun leads to. needs is a command, or a flag
 // that a command must have.
-var foreignFlags = []struct{ names, needs, advice string }{
+var foreignFlags = []struct{ names, needs, remedy string }{
 	{"no-sign-request", "login", "use --login anonymous"},
 	{"endpoint-url", "login", "set AWS_ENDPOINT_URL"},
 	{"i in input o out output", "with", "INPUT and OUTPUT need no flag: halorun run INPUT OUTPUT [OP...]"},
@@ -34,7 +34,7 @@ func unknownFlag(command *cli.Command, path, typed, value string) error {
 	name, known := strings.TrimLeft(typed, "-"), cmdline.Names(command)
 	for _, f := range foreignFlags {
 		if (slices.Contains(known, f.needs) || f.needs == path) && slices.Contains(strings.Fields(f.names), spelling.Plain(name)) {
-			return usage("unknown flag %s; %s", typed, f.advice)
+			return usage("unknown flag %s; %s", typed, f.remedy)
 		}
 	}
 	if name == "co" { // a creation option of GDAL, such as COMPRESS=LZW
@@ -104,16 +104,16 @@ func unknownCommand(app *cli.App, args []string) error {
 		inOut = strings.Join(files, " ")
 	}
 	calls, sure := kernels.Suggest(name, args[len(args)-1])
-	advice := cmp.Or(spelling.Hint(spelling.Nearest(name, known)), searchHint(name)) + "'halorun run INPUT OUTPUT [OP...]' changes images"
+	remedy := cmp.Or(spelling.Hint(spelling.Nearest(name, known)), searchHint(name)) + "'halorun run INPUT OUTPUT [OP...]' changes images"
 	switch same := foreignCommands[name]; {
 	case same != "" && same != "run":
-		advice = fmt.Sprintf("use 'halorun %s'", same)
+		remedy = fmt.Sprintf("use 'halorun %s'", same)
 	case sure:
-		advice = fmt.Sprintf("use: halorun run %s %s", inOut, eitherOf(calls))
+		remedy = fmt.Sprintf("use: halorun run %s %s", inOut, eitherOf(calls))
 	case same == "run" || looksLikeFile(name):
-		advice = fmt.Sprintf("use: halorun run %s [OP...]", inOut)
+		remedy = fmt.Sprintf("use: halorun run %s [OP...]", inOut)
 	}
-	return usage("unknown command %.200q; %s; 'halorun --help' lists all commands", name, advice)
+	return usage("unknown command %.200q; %s; 'halorun --help' lists all commands", name, remedy)
 }
 
 // looksLikeFile reports whether an argument names a file or a folder, rather than a flag, a number or an operation.

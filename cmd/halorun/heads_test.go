@@ -177,8 +177,8 @@ func TestServiceJournalSurvives(t *testing.T) {
 		t.Run(flag, func(t *testing.T) {
 			t.Parallel()
 			cloudtest.Each(t, func(t *testing.T, s *cloudtest.Store) {
-				const pictures = 6
-				for i := range pictures {
+				const images = 6
+				for i := range images {
 					s.Put(fmt.Sprintf("in/%d.ppm", i), ppm(20, 20, uint64(i)))
 				}
 				args := []string{"run", flag, "-n", "2", "--checkpoint", "all", s.Address("in/"), s.Address("out/"), "invert"}
@@ -187,7 +187,7 @@ func TestServiceJournalSurvives(t *testing.T) {
 				if flag == "--update" {
 					args = slices.Insert(args, 1, flag)
 				}
-				if p := startHead(t, s, args...).ends(0).Pictures; p.Resumed == 0 || p.Resumed+p.Done != pictures {
+				if p := startHead(t, s, args...).ends(0).Images; p.Resumed == 0 || p.Resumed+p.Done != images {
 					t.Errorf("the second job reports %+v", p)
 				}
 				mustBeClean(t, s)

@@ -219,7 +219,7 @@ func environment(names []string) ([]string, error) {
 }
 
 // rankFlags lists the flags that concern rank processes. With one of them, a job always starts
-// ranks; otherwise the launcher computes a small picture itself.
+// ranks; otherwise the launcher computes a small image itself.
 var rankFlags = []string{
 	"np", "hostfile", "host", "spare", "threads", "tile-rows", "memory", "bind-to", "x", "wdir", "output-dir", "tag-output", "inject",
 	"checkpoint", "checkpoint-dir", "resume", "on-failure",

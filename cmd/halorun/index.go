@@ -9,7 +9,7 @@ import (
 	"halorun/internal/recipe"
 )
 
-// forIndex reports whether index has a flag of run. It writes no pictures, and must read them as queries
+// forIndex reports whether index has a flag of run. It writes no images, and must read them as queries
 // are read.
 func forIndex(name string) bool {
 	if recipe.SettingNamed(name) != nil {
@@ -60,7 +60,7 @@ func (o *runOptions) checkIndexArgs(c *cli.Context) error {
 	if err := o.checkInput(); err != nil {
 		return err
 	}
-	if many, err := o.manyPictures(c); err != nil {
+	if many, err := o.manyImages(c); err != nil {
 		return err
 	} else if !many {
 		return usage("INPUT %s is a single file; name a folder, a quoted pattern such as '*.jpg', or @FILE for a list", o.Input)

@@ -21,16 +21,16 @@ import (
 	"halorun/ranks/find/index/indextest"
 )
 
-// indexLab is a working folder with pictures in photos. Their index is called x.
+// indexLab is a working folder with images in photos. Their index is called x.
 type indexLab struct {
 	*testing.T
 	dir string
 	env []string
 }
 
-func newIndexLab(t *testing.T, pictures int) indexLab {
+func newIndexLab(t *testing.T, images int) indexLab {
 	l := indexLab{T: t, dir: t.TempDir()}
-	for n := range pictures {
+	for n := range images {
 		l.draw(fmt.Sprintf("photos/%d.ppm", n), n)
 	}
 	return l
@@ -79,9 +79,11 @@ func (l indexLab) output(status int, line string) (stdout, messages string) {
 }
 
 // expect checks the latest report and the names in the index, which it returns.
-func (l indexLab) expect(counts job.PicturesReport, names string) *index.Index {
+func (l indexLab) expect(counts job.ImagesReport, names string) *index.Index {
 	l.Helper()
-	var report struct{ Pictures job.PicturesReport }
+	var report struct {
+		Images job.ImagesReport `json:"pictures"`
+	}
 	l.check(json.Unmarshal(l.read("report"), &report))
 	x, err := index.Open(l.path("x"))
 	l.check(err)
@@ -90,8 +92,8 @@ func (l indexLab) expect(counts job.PicturesReport, names string) *index.Index {
 	for n := range x.Len() {
 		got = append(got, strings.TrimSuffix(x.Name(n), ".ppm"))
 	}
-	if report.Pictures != counts || strings.Join(got, " ") != names || len(l.hidden()) > 0 {
-		l.Fatalf("%+v, pictures %v, hidden files %v", report.Pictures, got, l.hidden())
+	if report.Images != counts || strings.Join(got, " ") != names || len(l.hidden()) > 0 {
+		l.Fatalf("%+v, pictures %v, hidden files %v", report.Images, got, l.hidden())
 	}
 	return x
 }
@@ -117,7 +119,7 @@ func TestIndexSameBytes(t *testing.T) {
 	l.run(0, "run photos/0.ppm photos/large.jpg resize:width=1300")
 	l.write("list", []byte("photos/2.ppm\nphotos/large.jpg\nphotos/1.ppm\nphotos/0.ppm\nphotos/1.ppm\n"))
 	l.run(0, "index -n 1 photos x")
-	x := l.expect(job.PicturesReport{Done: 4}, "0 1 2 large.jpg")
+	x := l.expect(job.ImagesReport{Done: 4}, "0 1 2 large.jpg")
 	for _, args := range []string{"-n 3 --threads 2 photos/*", "-n 2 --inject kill:rank=0,at=write @list"} {
 		l.run(0, "index "+args+" y")
 		if !bytes.Equal(l.read("x"), l.read("y")) {
@@ -148,7 +150,7 @@ func TestIndexKilled(t *testing.T) {
 		t.Error("the old index has changed")
 	}
 	l.run(0, "resume "+id)
-	l.expect(job.PicturesReport{Resumed: 3}, "0 1 2")
+	l.expect(job.ImagesReport{Resumed: 3}, "0 1 2")
 	l.run(0, "index photos y")
 	if !bytes.Equal(l.read("x"), l.read("y")) {
 		t.Error("the resumed job gives other bytes")
@@ -163,23 +165,23 @@ func TestIndexUpdate(t *testing.T) {
 	t.Parallel()
 	l := newIndexLab(t, 2)
 	l.run(0, "index --update photos x")
-	first := l.expect(job.PicturesReport{Done: 2}, "0 1")
+	first := l.expect(job.ImagesReport{Done: 2}, "0 1")
 	l.check(os.Remove(l.path("photos/0.ppm")))
 	l.draw("photos/a/2.ppm", 2)
 	l.run(0, "index --update photos x")
-	x := l.expect(job.PicturesReport{Done: 1, Resumed: 1}, "1 a/2")
+	x := l.expect(job.ImagesReport{Done: 1, Resumed: 1}, "1 a/2")
 	if !bytes.Equal(x.Model.Encode(), first.Model.Encode()) || !slices.Equal(x.Codes[:find.CodeBytes], first.Codes[find.CodeBytes:]) {
 		t.Error("the model or a code has changed")
 	}
 	l.draw("photos/1.ppm", 9)
 	l.check(os.Rename(l.path("photos"), l.path("renamed")))
 	l.run(0, "index --update renamed x")
-	l.expect(job.PicturesReport{Done: 1, Resumed: 1}, "1 a/2")
+	l.expect(job.ImagesReport{Done: 1, Resumed: 1}, "1 a/2")
 
 	l.check(os.Remove(l.path("renamed/1.ppm")))
 	l.check(os.Symlink("1.ppm", l.path("renamed/1.ppm"))) // unreadable even for root
 	l.run(0, "index --update renamed x")
-	l.expect(job.PicturesReport{Failed: 1, Resumed: 1}, "1 a/2")
+	l.expect(job.ImagesReport{Failed: 1, Resumed: 1}, "1 a/2")
 
 	l.check(os.Remove(l.path("renamed/1.ppm")))
 	for n := range 6 {
@@ -199,7 +201,7 @@ func TestIndexMistakes(t *testing.T) {
 	if said := l.run(0, "index --quiet photos x"); strings.Count(said, "torn.png") != 1 {
 		t.Error("the bad picture is not named")
 	}
-	l.expect(job.PicturesReport{Done: 1, Failed: 1}, "0")
+	l.expect(job.ImagesReport{Done: 1, Failed: 1}, "0")
 	old := l.read("x")
 	l.draw("other/0.ppm", 1)
 	l.write("empty/text", []byte("text"))
@@ -236,7 +238,7 @@ func TestIndexScale(t *testing.T) {
 	l.run(-1, "index --update --inject kill:at=rename deep x")
 	l.run(0, "index --update --resume deep x")
 	l.run(0, "index --update --scale 0,4080 deep x")
-	x := l.expect(job.PicturesReport{Resumed: 3}, "0 1 2")
+	x := l.expect(job.ImagesReport{Resumed: 3}, "0 1 2")
 	l.draw("2.ppm", 2)
 	if !slices.Equal(x.Model.Code(indextest.Describe(t, l.path("2.ppm"))), x.Codes[2*find.CodeBytes:]) {
 		t.Error("the update has not used the scale")
@@ -265,7 +267,7 @@ func TestIndexDoesNotGrowByBadFiles(t *testing.T) {
 	}
 	l.run(0, "index photos x")
 	l.run(0, "index --update photos x")
-	l.expect(job.PicturesReport{Resumed: 1, Failed: 3}, "0")
+	l.expect(job.ImagesReport{Resumed: 1, Failed: 3}, "0")
 }
 
 func TestIndexNotices(t *testing.T) {

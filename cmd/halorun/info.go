@@ -141,7 +141,7 @@ func (d *describedFile) describe(ctx context.Context, stores *cloud.Access, s *s
 		d.Stats, err = s.measure(stores, d.File, nil, new(raster.Description))
 		return err
 	}
-	f, err := openPicture(ctx, stores, &d.File)
+	f, err := openImage(ctx, stores, &d.File)
 	if err != nil {
 		return err
 	}

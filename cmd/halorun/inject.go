@@ -31,7 +31,7 @@ func parseInjections(texts []string) ([]member.Injection, error) {
 			switch key {
 			case "at":
 				in.At, err = value, nil
-			case "picture": // every rank that computes this picture, each time
+			case "picture": // every rank that computes this image, each time
 				in.At, in.Epoch, err = "picture "+value, member.AnyEpoch, nil
 			case "rank":
 				in.Rank = number

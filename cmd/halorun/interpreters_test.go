@@ -17,7 +17,7 @@ func TestKilledJobEndsCode(t *testing.T) {
 	t.Parallel()
 	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
 		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, "in.pgm"), picture(8, 8, 1), 0o666); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, "in.pgm"), testImage(8, 8, 1), 0o666); err != nil {
 			t.Fatal(err)
 		}
 		job := halorun(t, "run", "-n", "1", "--checkpoint", "off", "in.pgm", "out.ppm", "exec:command=sleep 3600 & echo $! > pid; wait")
@@ -45,7 +45,7 @@ func TestClusterFunction(t *testing.T) {
 	testsample.Need(t, "python:numpy")
 	t.Parallel()
 	l := newInstalledLab(t, 3)
-	in := picture(40, 40, 3)
+	in := testImage(40, 40, 3)
 	l.write(l.Path("h1", "/tmp/in.ppm"), in, 0o644)
 	l.write(l.Path("h2", "/tmp/model"), nil, 0o644)
 	l.write(l.Path("h1", "/tmp/f.py"), []byte(`import os, time

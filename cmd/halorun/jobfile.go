@@ -107,7 +107,7 @@ func (o *runOptions) checkPrinted() error {
 		}
 		return nil
 	}
-	if _, err := raster.FormatOf(o.Output); o.Format != "" || err == nil || o.isSinglePicture() {
+	if _, err := raster.FormatOf(o.Output); o.Format != "" || err == nil || o.isSingleImage() {
 		return asUsageError(o.CheckOutput())
 	}
 	// The format is unknown, so accept the compressions of all formats.
@@ -120,9 +120,9 @@ func (o *runOptions) checkPrinted() error {
 	return usage("--compression %q: use one of %s", o.Compression, syntax)
 }
 
-// isSinglePicture reports whether INPUT is a single picture on this machine and OUTPUT is named.
-// OUTPUT is then a single picture, too.
-func (o *runOptions) isSinglePicture() bool {
+// isSingleImage reports whether INPUT is a single image on this machine and OUTPUT is named.
+// OUTPUT is then a single image, too.
+func (o *runOptions) isSingleImage() bool {
 	st, err := os.Stat(o.Input)
 	return err == nil && st.Mode().IsRegular() && o.Output != "" && o.Output != "-"
 }
@@ -137,7 +137,7 @@ func (o *runOptions) printJob(c *cli.Context) error {
 	}
 	f := &jobfile.File{Input: o.Input, Output: o.Output, Ops: o.Ops}
 	for _, key := range keys(c.Command) {
-		// Flags for many pictures may come from variables. They do not apply to a single picture.
+		// Flags for many images may come from variables. They do not apply to a single image.
 		if !c.IsSet(key.Name) || o.Many == nil && isBatchFlag(key.Name) {
 			continue
 		}

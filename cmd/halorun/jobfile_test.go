@@ -215,7 +215,7 @@ func dashed(flag string) string {
 	return "--" + flag
 }
 
-// isMany reports whether a flag is only for many pictures.
+// isMany reports whether a flag is only for many images.
 func isMany(flag string) bool {
 	for _, f := range folderFlags() {
 		if f.Names()[0] == flag {
@@ -243,7 +243,7 @@ func TestPrecedence(t *testing.T) {
 	t.Setenv("HALORUN_QUALITY", "22")
 	t.Setenv("HALORUN_TILE_ROWS", "6")
 	t.Setenv("HALORUN_THREADS", "")
-	t.Setenv("HALORUN_FAIL_FAST", "true") // ignored for a single picture
+	t.Setenv("HALORUN_FAIL_FAST", "true") // ignored for a single image
 	t.Setenv("HALORUN_X", "B=1, 2\nC=3\n")
 	o, _ := parsed(t, "--tile-rows", "7", "--hostfile", "hosts.txt", "--fsync=false", "--quiet")
 	if o.mistake != nil {

@@ -62,7 +62,7 @@ func (l *lab) usageOf(hosts int, env []string, args ...string) hostUsage {
 		u.cpu[0] += factor * (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
 		l.addUsage(&u, factor)
 	}
-	l.write(l.shared("tiny.ppm"), picture(64, 64, 3), 0o644)
+	l.write(l.shared("tiny.ppm"), testImage(64, 64, 3), 0o644)
 	run(-1, l.shared("tiny.ppm"), l.shared("tiny-out.ppm"), "invert")
 	run(1, args...)
 	return u

@@ -153,7 +153,7 @@ func parseJoinListen(c *cli.Context, o *runOptions) (fleetStarter, error) {
 	case keyFile == "":
 		return nil, usage("--join-listen needs --key-file FILE, with the secret that joining hosts must have")
 	}
-	o.Alone = false
+	o.InProcess = false
 	return func(ctx context.Context, owner *fleetOwner) (func(), error) {
 		return owner.acceptHosts(ctx, address, keyFile)
 	}, nil

@@ -67,7 +67,7 @@ func (f *followed) mustExit(status int) {
 // finish checks that it had no failure.
 func startSlowJob(t *testing.T, l *lab, flags ...string) (job *followed, finish func()) {
 	in := l.shared("in.ppm")
-	l.write(in, picture(64, 1600, 3), 0o666)
+	l.write(in, testImage(64, 1600, 3), 0o666)
 	l.must("h1", "run", in, "/tmp/want.ppm", "blur")
 	args := []string{"run", "--inject", "slow:at=compute", "--tile-rows", "4", "--max-restarts", "0", "--report", l.shared("r.json"), in, "/tmp/out.ppm", "blur"}
 	job = followCommand(t, l.Command("h1", l.exe, append(args, flags...)...))

@@ -22,8 +22,8 @@ import (
 )
 
 // storeLab is an indexLab whose commands reach a store through a proxy, and have a scratch folder of their own.
-func storeLab(t *testing.T, s *cloudtest.Store, pictures int, proxy *webtest.Server) indexLab {
-	l := newIndexLab(t, pictures)
+func storeLab(t *testing.T, s *cloudtest.Store, images int, proxy *webtest.Server) indexLab {
+	l := newIndexLab(t, images)
 	l.check(os.Mkdir(l.path("scratch"), 0o777))
 	l.env = append(s.Behind(proxy).Env(), "TMPDIR="+l.path("scratch"))
 	t.Cleanup(func() {
@@ -34,12 +34,14 @@ func storeLab(t *testing.T, s *cloudtest.Store, pictures int, proxy *webtest.Ser
 	return l
 }
 
-func (l indexLab) counted(want job.PicturesReport) {
+func (l indexLab) counted(want job.ImagesReport) {
 	l.Helper()
-	var report struct{ Pictures job.PicturesReport }
+	var report struct {
+		Images job.ImagesReport `json:"pictures"`
+	}
 	l.check(json.Unmarshal(l.read("report"), &report))
-	if report.Pictures != want {
-		l.Errorf("%+v, want %+v", report.Pictures, want)
+	if report.Images != want {
+		l.Errorf("%+v, want %+v", report.Images, want)
 	}
 }
 
@@ -60,7 +62,7 @@ func TestServiceIndex(t *testing.T) {
 		l.run(0, "index -n 1 photos x")
 		l.run(-1, "index -n 2 --inject kill:at=rename "+photos+" "+x)
 		l.run(0, "index -n 1 --resume "+photos+" "+x)
-		l.counted(job.PicturesReport{Resumed: 4})
+		l.counted(job.ImagesReport{Resumed: 4})
 
 		l.write("labels", []byte("0.ppm\ta\n1.ppm\tb\n"))
 		s.Put("labels", []byte("photos/0.ppm\ta\n"+photos+"/1.ppm\tb\n"))
@@ -80,18 +82,18 @@ func TestServiceIndex(t *testing.T) {
 		s.Remove("photos/0.ppm")
 		before := len(proxy.Log())
 		l.run(0, "index -n 1 --update "+photos+"/ "+x)
-		l.counted(job.PicturesReport{Done: 1, Resumed: 2})
+		l.counted(job.ImagesReport{Done: 1, Resumed: 2})
 		if slices.ContainsFunc(proxy.Log()[before:], func(r webtest.Request) bool { return strings.HasSuffix(r.Path, "/1.ppm") }) {
 			t.Error("an unchanged picture was read")
 		}
 		l.run(exitUsage, "index -n 1 "+photos+" "+photos+"/1.ppm")
 
-		// An index that is downloaded with its pictures finds them. One of several places needs no folder.
+		// An index that is downloaded with its images finds them. One of several places needs no folder.
 		l.write("x", s.Get("x"))
 		l.write("list", []byte("new.ppm\n"+photos+"/2.ppm\n"))
 		l.run(0, "index -n 1 @list y")
 		l.run(0, "index -n 1 --update @list y")
-		l.counted(job.PicturesReport{Resumed: 2})
+		l.counted(job.ImagesReport{Resumed: 2})
 		for name, want := range map[string]string{"x": "photos/1.ppm\nphotos/ü+%/copy.ppm\n", "y": "new.ppm\n" + photos + "/2.ppm\n"} {
 			if got, _ := l.output(0, "find --duplicates "+name); got != want {
 				t.Errorf("%s: %q", name, got)

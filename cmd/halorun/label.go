@@ -26,17 +26,17 @@ func labelCommand() *cli.Command {
 			&cli.BoolFlag{Name: "quiet", Usage: "print no warnings"},
 			loginFlag(),
 		},
-		Action: labelPictures,
+		Action: labelImages,
 	}
 }
 
 type guessedKind struct {
-	Picture string  `json:"picture"`
-	Kind    string  `json:"kind"`
-	Sure    float64 `json:"sure"`
+	Image string  `json:"picture"`
+	Kind  string  `json:"kind"`
+	Sure  float64 `json:"sure"`
 }
 
-func labelPictures(c *cli.Context) error {
+func labelImages(c *cli.Context) error {
 	if c.NArg() != 2 {
 		return usage("label takes an index and a table: halorun label INDEX LABELS")
 	}
@@ -51,7 +51,7 @@ func labelPictures(c *cli.Context) error {
 	}
 	defer in.Close()
 	name := in.Name
-	known, err := x.readLabels(in.Picture(c.Context), name)
+	known, err := x.readLabels(in.Image(c.Context), name)
 	if err != nil {
 		return &raster.InputError{Name: name, Err: err}
 	}
@@ -74,7 +74,7 @@ func labelPictures(c *cli.Context) error {
 	}
 	w := bufio.NewWriter(c.App.Writer)
 	for _, g := range all {
-		fmt.Fprintf(w, "%s\t%s\t%s\n", labels.Cell(g.Picture), labels.Cell(g.Kind), formatShare(g.Sure))
+		fmt.Fprintf(w, "%s\t%s\t%s\n", labels.Cell(g.Image), labels.Cell(g.Kind), formatShare(g.Sure))
 	}
 	return w.Flush()
 }

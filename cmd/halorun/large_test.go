@@ -14,7 +14,7 @@ import (
 	"halorun/launcher/jobs"
 )
 
-// stoppedFolder starts a job on a folder with one large picture, and ends it with a signal when its rank
+// stoppedFolder starts a job on a folder with one large image, and ends it with a signal when its rank
 // has finished the 25 tiles of the first stage and 10 of the second.
 func stoppedFolder(t *testing.T, format string, signal syscall.Signal) (f *faultyJob, id string) {
 	t.Helper()
@@ -40,7 +40,7 @@ func stoppedFolder(t *testing.T, format string, signal syscall.Signal) (f *fault
 	return f, all[0].ID
 }
 
-// A resumed large picture has the bytes of an undisturbed job on it alone, and keeps its tiles.
+// A resumed large image has the bytes of an undisturbed job on it alone, and keeps its tiles.
 func TestLargeResume(t *testing.T) {
 	t.Parallel()
 	for format, signal := range map[string]syscall.Signal{"ppm": syscall.SIGKILL, "tif": syscall.SIGINT, "png": syscall.SIGTERM} {
@@ -91,7 +91,7 @@ func TestLargeRemoved(t *testing.T) {
 func TestClusterLarge(t *testing.T) {
 	t.Parallel()
 	l := newInstalledLab(t, 2)
-	content := picture(1000, 1000, 3)
+	content := testImage(1000, 1000, 3)
 	l.Run("h1", "mkdir", "/tmp/in")
 	l.write(l.Path("h1", "/tmp/in/a.ppm"), content, 0o644)
 	l.must("h1", "run", "/tmp/in/a.ppm", "/tmp/want.ppm", "edges")

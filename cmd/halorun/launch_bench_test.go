@@ -86,7 +86,7 @@ func BenchmarkLaunch(b *testing.B) {
 	for _, n := range []int{4, 16} {
 		b.Run(fmt.Sprintf("hosts=%d", n), func(b *testing.B) {
 			l := newLab(b, n)
-			l.write(l.shared("tiny.pgm"), picture(8, 8, 1), 0o644)
+			l.write(l.shared("tiny.pgm"), testImage(8, 8, 1), 0o644)
 			var hosts, ssh []string
 			for i := range n {
 				h := fmt.Sprintf("h%d", i+1)

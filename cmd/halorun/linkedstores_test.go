@@ -17,7 +17,7 @@ import (
 	"halorun/internal/testutil/testfacts"
 )
 
-// TestServiceManyFiles reads pictures of many files through faults, and changes one while it is read.
+// TestServiceManyFiles reads images of many files through faults, and changes one while it is read.
 func TestServiceManyFiles(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -32,7 +32,7 @@ func mosaic(ppm []byte, width, height int, prefix string) (vrt []byte, sources m
 func TestClusterLinks(t *testing.T) {
 	t.Parallel()
 	l := newInstalledLab(t, 3)
-	in := picture(120, 160, 3)
+	in := testImage(120, 160, 3)
 	l.write(l.shared("in.ppm"), in, 0o644)
 	l.must("h1", "run", l.shared("in.ppm"), l.shared("want.ppm"), "blur:size=3")
 	want := l.read("h1", l.shared("want.ppm"))

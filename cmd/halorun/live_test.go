@@ -66,7 +66,7 @@ func (p *pseudoTerminal) afterBar() string {
 func heldHere(t *testing.T, state string, flags ...string) (*exec.Cmd, *pseudoTerminal, *os.File) {
 	t.Helper()
 	in := filepath.Join(t.TempDir(), "in.pgm")
-	if err := os.WriteFile(in, picture(3000, 3000, 1), 0o666); err != nil {
+	if err := os.WriteFile(in, testImage(3000, 3000, 1), 0o666); err != nil {
 		t.Fatal(err)
 	}
 	terminal := newPseudoTerminal(t, 80, 24)
@@ -279,7 +279,7 @@ func TestLiveCommit(t *testing.T) {
 	t.Parallel()
 	state := t.TempDir()
 	in := filepath.Join(state, "in.pgm")
-	if err := os.WriteFile(in, picture(300, 700, 1), 0o666); err != nil { // larger than a pipe's buffer, smaller than the output queue
+	if err := os.WriteFile(in, testImage(300, 700, 1), 0o666); err != nil { // larger than a pipe's buffer, smaller than the output queue
 		t.Fatal(err)
 	}
 	read, write, err := os.Pipe()
@@ -352,7 +352,7 @@ func TestProgressOverLosses(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	in := filepath.Join(dir, "in.ppm")
-	if err := os.WriteFile(in, picture(900, 700, 3), 0o666); err != nil {
+	if err := os.WriteFile(in, testImage(900, 700, 3), 0o666); err != nil {
 		t.Fatal(err)
 	}
 	job := halorun(t, "run", "-n", "3", "--progress", "json", "-x", "HALORUN_KERNELS=go", "--inject", "kill:rank=1,at=compute,tile=3", "--inject", "kill:rank=2,at=compute,tile=0,epoch=2", "--tile-rows", "20",

@@ -1,4 +1,4 @@
-// Command halorun filters and converts pictures with many processes on one or many machines.
+// Command halorun filters and converts images with many processes on one or many machines.
 package main
 
 import (

@@ -21,10 +21,10 @@ import (
 )
 
 type (
-	report         = job.Report
-	rankReport     = job.RankReport
-	picturesReport = job.PicturesReport
-	pictureLine    = job.PictureLine
+	report       = job.Report
+	rankReport   = job.RankReport
+	imagesReport = job.ImagesReport
+	imageLine    = job.ImageLine
 )
 
 // TestMain lets the test binary act as halorun when it is started by that name, as its agents and
@@ -112,7 +112,7 @@ func testedProgram(t testing.TB) string {
 
 // TestScripts runs the scripts in testdata/script. Each script is a user's session.
 func TestScripts(t *testing.T) {
-	pictures, err := filepath.Abs("../../testdata")
+	images, err := filepath.Abs("../../testdata")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +123,7 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
 		Setup: func(e *testscript.Env) error {
-			e.Setenv("PICTURES", pictures)
+			e.Setenv("PICTURES", images)
 			e.Setenv("XDG_STATE_HOME", filepath.Join(e.WorkDir, ".state"))
 			e.Setenv("PATH", path)
 			e.Values["t"] = e.T()

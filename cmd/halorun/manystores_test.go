@@ -21,11 +21,11 @@ import (
 func TestServiceUpdate(t *testing.T) {
 	t.Parallel()
 	cloudtest.Each(t, func(t *testing.T, s *cloudtest.Store) {
-		pictures := map[string][]byte{"large.ppm": picture(300, 200, 3), "a b+%20/ü.ppm": picture(9, 9, 3), "[1]*.ppm": picture(8, 9, 3)}
+		images := map[string][]byte{"large.ppm": testImage(300, 200, 3), "a b+%20/ü.ppm": testImage(9, 9, 3), "[1]*.ppm": testImage(8, 9, 3)}
 		for i := range 4 {
-			pictures[fmt.Sprint(i, ".ppm")] = picture(20+i, 20, 3)
+			images[fmt.Sprint(i, ".ppm")] = testImage(20+i, 20, 3)
 		}
-		for name, content := range pictures {
+		for name, content := range images {
 			s.Put("in/"+name, content)
 		}
 		update := func(proxy *webtest.Server, done int) {
@@ -33,16 +33,16 @@ func TestServiceUpdate(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "report.json")
 			err := badDay{t, s}.run(s.Behind(proxy).Env(), "--update", "--split-pixels", "10000", "--report", path, s.Address("in"), s.Address("out/"), "invert")
 			var report job.Report
-			if b, _ := os.ReadFile(path); err != nil || json.Unmarshal(b, &report) != nil || *report.Pictures != (job.PicturesReport{Done: done, Resumed: len(pictures) - done}) {
-				t.Fatalf("%v: %+v, want %d done", err, report.Pictures, done)
+			if b, _ := os.ReadFile(path); err != nil || json.Unmarshal(b, &report) != nil || *report.Images != (job.ImagesReport{Done: done, Resumed: len(images) - done}) {
+				t.Fatalf("%v: %+v, want %d done", err, report.Images, done)
 			}
-			for name, content := range pictures {
+			for name, content := range images {
 				if !bytes.Equal(s.Get("out/"+name), inverted(content)) {
 					t.Errorf("%s is wrong", name)
 				}
 			}
 		}
-		update(&webtest.Server{Seed: 1, Rate: 0.05}, len(pictures))
+		update(&webtest.Server{Seed: 1, Rate: 0.05}, len(images))
 
 		quiet := new(webtest.Server)
 		update(quiet, 0)
@@ -50,9 +50,9 @@ func TestServiceUpdate(t *testing.T) {
 			t.Errorf("nothing has changed, but there is the request %+v", quiet.Log()[i])
 		}
 
-		pictures["1.ppm"] = inverted(pictures["1.ppm"]) // of the same size
-		s.Put("in/1.ppm", pictures["1.ppm"])
-		s.Put("out/2.ppm", pictures["2.ppm"])
+		images["1.ppm"] = inverted(images["1.ppm"]) // of the same size
+		s.Put("in/1.ppm", images["1.ppm"])
+		s.Put("out/2.ppm", images["2.ppm"])
 		s.Remove("out/3.ppm")
 		update(new(webtest.Server), 3)
 	})

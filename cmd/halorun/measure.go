@@ -15,10 +15,10 @@ const labelsPartner = "labels"
 
 const measureUsage = "IMAGE LABELS TABLE"
 
-// measureFlags returns the flags of run that measure has. It writes no pictures, and runs no code but a reader.
+// measureFlags returns the flags of run that measure has. It writes no images, and runs no code but a reader.
 func measureFlags() []cli.Flag {
 	lacks := []string{"overwrite", "table", "send"}
-	for _, f := range slices.Concat(jobFileFlags(), pictureFlags(), partnerFlags()) {
+	for _, f := range slices.Concat(jobFileFlags(), imageFlags(), partnerFlags()) {
 		lacks = append(lacks, f.Names()[0])
 	}
 	return slices.DeleteFunc(runCommand().Flags, func(f cli.Flag) bool { return slices.Contains(lacks, f.Names()[0]) })
@@ -52,7 +52,7 @@ func checkMeasureArgs(args []string) error {
 	return nil
 }
 
-// parseLabels makes LABELS the job's partner, after parseFolder. A folder has the labels of each picture under its name.
+// parseLabels makes LABELS the job's partner, after parseFolder. A folder has the labels of each image under its name.
 func (o *runOptions) parseLabels(c *cli.Context) error {
 	if err := o.addPartner("LABELS ", labelsPartner, c.Args().Get(1)); err != nil {
 		return err

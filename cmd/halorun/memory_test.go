@@ -32,7 +32,7 @@ func TestParseSize(t *testing.T) {
 }
 
 // TestMemory checks that no process of a job uses more than --memory, even with operations that
-// decide over the whole picture, and that the result is the same.
+// decide over the whole image, and that the result is the same.
 func TestMemory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

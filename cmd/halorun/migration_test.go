@@ -39,8 +39,8 @@ func TestReleasedStack(t *testing.T) {
 		t.Fatalf("the job has survived its only rank; %s", stderr)
 	}
 	status, r, _, stderr := e.run("resume", "-n", "2", old.ID)
-	if status != 0 || r.Job != old.ID || r.Pictures.Resumed != finished-1 {
-		t.Fatalf("status %d, job %s, %+v, want %d resumed; %s", status, r.Job, r.Pictures, finished-1, stderr)
+	if status != 0 || r.Job != old.ID || r.Images.Resumed != finished-1 {
+		t.Fatalf("status %d, job %s, %+v, want %d resumed; %s", status, r.Job, r.Images, finished-1, stderr)
 	}
 	for _, path := range []string{work, filepath.Join(root, old.ID)} {
 		if _, err := os.Stat(path); err == nil {

@@ -60,7 +60,7 @@ func (o *runOptions) claimOutput(log *slog.Logger) (release func()) {
 		return release
 	}
 	input := ""
-	if o.Many != nil && !o.index { // tasks may put different pictures into one folder
+	if o.Many != nil && !o.index { // tasks may put different images into one folder
 		input, _ = filepath.Abs(o.Input)
 	}
 	link, err := files.Temporary(filepath.Clean(o.Output), files.ID("claim", input))

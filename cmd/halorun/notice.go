@@ -26,7 +26,7 @@ func parseNotice(c *cli.Context, o *runOptions) (fleetStarter, error) {
 	if _, err := spot.ParseURL(url); err != nil {
 		return nil, usage("--notice-url: %v", err)
 	}
-	o.Launch.NoticeURL, o.Alone = url, false
+	o.Launch.NoticeURL, o.InProcess = url, false
 	o.keepAllTiles()
 	return nil, nil
 }

@@ -38,7 +38,7 @@ func TestNoticeOnHead(t *testing.T) {
 	t.Parallel()
 	for format, atOnce := range map[string]bool{"jpg": false, "tif": true} {
 		f := newFaultyJob(t, format)
-		in := picture(16, 8000, 3)
+		in := testImage(16, 8000, 3)
 		f.in, f.want = filepath.Join(f.dir, "in.ppm"), runs(t, in, format, "blur")
 		if err := os.WriteFile(f.in, in, 0o666); err != nil {
 			t.Fatal(err)

@@ -33,7 +33,7 @@ func stackAndSlide(t *testing.T) []string {
 	}
 	for _, args := range [][]string{
 		{"--stack=c", "--axes=tzyx", filepath.Join(dir, "channels", "*.npy"), stack},
-		{"--pyramid", "--block=256", "--compression=jpeg", "--quality=60", "--subsampling=444", testPictures(t, "rocket.jpg")[0], slide},
+		{"--pyramid", "--block=256", "--compression=jpeg", "--quality=60", "--subsampling=444", testImages(t, "rocket.jpg")[0], slide},
 	} {
 		out, err := exec.Command(testedProgram(t), append([]string{"run", "-n", "1"}, args...)...).CombinedOutput()
 		if err != nil {
@@ -63,7 +63,7 @@ func TestPageOffersChoices(t *testing.T) {
 	t.Parallel()
 	b := browse(t, serves(t, t.TempDir(), "-n", "1").url, 1280, 800)
 	b.await(`document.querySelector("#welcome")?.offsetParent`)
-	b.do(chromedp.SetUploadFiles(pictureInput, stackAndSlide(t), chromedp.NodeReady))
+	b.do(chromedp.SetUploadFiles(imageInput, stackAndSlide(t), chromedp.NodeReady))
 	b.await(`document.querySelectorAll("#uploads img").length === 2`)
 	first := evaluate[[]string](b, `[...document.querySelectorAll(".group[open] img")].slice(0, 3).map((e) => e.src.split("/").at(-2))`)
 	if !slices.Equal(first, []string{"resize", "crop", "rotate"}) {
@@ -128,7 +128,7 @@ func TestPageStretches(t *testing.T) {
 	b := browse(t, serves(t, t.TempDir(), "-n", "1").url, 1280, 800)
 	b.await(`document.querySelector("#welcome")?.offsetParent`)
 	evaluate[bool](b, `Object.assign(document.querySelector("#encoding select"), {value: "jpg"}).dispatchEvent(new Event("change"))`)
-	b.do(chromedp.SetUploadFiles(pictureInput, []string{heights}, chromedp.NodeReady))
+	b.do(chromedp.SetUploadFiles(imageInput, []string{heights}, chromedp.NodeReady))
 	const refused = `document.querySelector(".state.error button") && document.querySelector("#convert button").disabled &&
 		document.querySelector("img[alt=Before][src]")?.width > 0 && !document.querySelector("img[alt=After][src]")`
 	b.await(refused)

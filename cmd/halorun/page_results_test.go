@@ -47,12 +47,12 @@ func tripFolder(t *testing.T) string {
 	return dir
 }
 
-// The page says what happens to a picture, and has the controls that it recommends.
+// The page says what happens to an image, and has the controls that it recommends.
 func TestPageTells(t *testing.T) {
 	t.Parallel()
 	b := browse(t, serves(t, t.TempDir(), "-n", "1").url, 1366, 650) // a window on a screen of 1366×768
 	b.await(`document.querySelector("#welcome")?.offsetParent`)
-	b.do(chromedp.SetUploadFiles(pictureInput+"[webkitdirectory]", []string{tripFolder(t)}, chromedp.NodeReady))
+	b.do(chromedp.SetUploadFiles(imageInput+"[webkitdirectory]", []string{tripFolder(t)}, chromedp.NodeReady))
 	b.await(`document.querySelectorAll("#uploads img").length === 2`)
 	b.press("heights.npy")
 	b.await(`document.querySelector("#viewer").textContent.includes("Stretched for the screen")`)

@@ -11,14 +11,14 @@ import (
 	"halorun/ranks/find/index/indextest"
 )
 
-// indexForPage returns an index of some pictures in testdata.
+// indexForPage returns an index of some images in testdata.
 func indexForPage(t testing.TB) string {
 	t.Helper()
 	dir, path := t.TempDir(), filepath.Join(t.TempDir(), "index")
-	for _, picture := range testPictures(t, "rocket.jpg", "coffee.png", "camera.png") {
-		b, err := os.ReadFile(picture)
+	for _, image := range testImages(t, "rocket.jpg", "coffee.png", "camera.png") {
+		b, err := os.ReadFile(image)
 		if err == nil {
-			err = os.WriteFile(filepath.Join(dir, filepath.Base(picture)), b, 0o600)
+			err = os.WriteFile(filepath.Join(dir, filepath.Base(image)), b, 0o600)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -28,7 +28,7 @@ func indexForPage(t testing.TB) string {
 	return path
 }
 
-// findsCopy uses the keyboard to search for the shown picture, which is in indexForPage.
+// findsCopy uses the keyboard to search for the shown image, which is in indexForPage.
 func (b *browser) findsCopy(name string) {
 	b.t.Helper()
 	b.tabTo("Find similar")
@@ -44,7 +44,7 @@ func (b *browser) findsCopy(name string) {
 	b.await(`document.activeElement.id === "find"`)
 }
 
-// findsNothing searches for the shown picture, which is like none in indexForPage, and for a bad one.
+// findsNothing searches for the shown image, which is like none in indexForPage, and for a bad one.
 func (b *browser) findsNothing(bad string) {
 	b.t.Helper()
 	b.press("Find similar")

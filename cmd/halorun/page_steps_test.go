@@ -11,7 +11,7 @@ func TestPageAvoidsSurprises(t *testing.T) {
 	t.Parallel()
 	b := browse(t, serves(t, t.TempDir(), "-n", "1").url, 1280, 800)
 	b.await(`document.querySelector("#welcome")?.offsetParent`)
-	b.do(chromedp.SetUploadFiles(pictureInput, testPictures(t, "camera.png"), chromedp.NodeReady))
+	b.do(chromedp.SetUploadFiles(imageInput, testImages(t, "camera.png"), chromedp.NodeReady))
 	b.await(previewed)
 	b.press("Filters")
 	b.press("Brightness and contrast")

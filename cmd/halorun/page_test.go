@@ -20,7 +20,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-const pictureInput = "#welcome-choices input[type=file]"
+const imageInput = "#welcome-choices input[type=file]"
 
 // previewed is true when the page shows an exact preview and waits for nothing.
 const previewed = `document.querySelector(".state")?.textContent.startsWith("Exactly") && !document.querySelector(".pane[aria-busy=true]")`
@@ -30,8 +30,8 @@ const field = `Number(document.querySelectorAll("#steps li:nth-child(2) input[ty
 
 const finished = `document.querySelector(".job .items .done") && document.querySelector(".job progress")?.hidden`
 
-// testPictures returns the full paths of pictures in testdata, as the browser needs them.
-func testPictures(t testing.TB, names ...string) []string {
+// testImages returns the full paths of images in testdata, as the browser needs them.
+func testImages(t testing.TB, names ...string) []string {
 	t.Helper()
 	for i, name := range names {
 		var err error
@@ -52,7 +52,7 @@ func TestPage(t *testing.T) {
 	}
 	dir := t.TempDir()
 	s := serves(t, dir, "--token-file", token, "-n", "2")
-	pictures := testPictures(t, "rocket.jpg", "coffee.png", "camera.png")
+	images := testImages(t, "rocket.jpg", "coffee.png", "camera.png")
 
 	b := browse(t, s.url, 1280, 800)
 	b.await(`document.activeElement.id === "token"`)
@@ -60,7 +60,7 @@ func TestPage(t *testing.T) {
 	b.do(chromedp.SendKeys("#token", "correct-horse-battery\r"))
 	b.await(`document.querySelector("#welcome")?.offsetParent`)
 	b.accessible("start")
-	b.do(chromedp.SetUploadFiles(pictureInput, pictures, chromedp.NodeReady))
+	b.do(chromedp.SetUploadFiles(imageInput, images, chromedp.NodeReady))
 	b.await(`document.querySelectorAll("#uploads img").length === 3`)
 	b.await(previewed)
 	b.press("Filters")
@@ -103,7 +103,7 @@ func TestPage(t *testing.T) {
 		fetch("v1/uploads/" + u.id, {method: "DELETE", headers: {"Tus-Resumable": "1.0.0"}})).then(r => dispatchEvent(new Event("focus")))`)
 	b.await(`document.querySelectorAll("#uploads li").length === 2`)
 
-	// Pictures, steps and results are still there after a restart.
+	// Images, steps and results are still there after a restart.
 	said := s.end()
 	s = serves(t, dir, "--token-file", token, "-n", "2")
 	b.do(chromedp.Navigate(s.url))
@@ -113,17 +113,17 @@ func TestPage(t *testing.T) {
 	}
 	b.press("Results")
 	b.press("Download rocket.jpg")
-	b.downloads(pictures[0], "edges")
+	b.downloads(images[0], "edges")
 }
 
-// TestPageWithKeyboard finds and converts a picture on a phone's screen with the keyboard alone.
+// TestPageWithKeyboard finds and converts an image on a phone's screen with the keyboard alone.
 func TestPageWithKeyboard(t *testing.T) {
 	t.Parallel()
 	s := serves(t, t.TempDir(), "--index", indexForPage(t))
 	b := browse(t, s.url, 390, 844)
 	b.await(`document.querySelector("#welcome")?.offsetParent`)
-	pictures := testPictures(t, "camera.png")
-	b.do(chromedp.SetUploadFiles(pictureInput, pictures, chromedp.NodeReady)) // the system's own dialog is not part of the page
+	images := testImages(t, "camera.png")
+	b.do(chromedp.SetUploadFiles(imageInput, images, chromedp.NodeReady)) // the system's own dialog is not part of the page
 	b.await(previewed)
 	b.accessible("phone")
 	if wide := evaluate[int](b, "document.documentElement.scrollWidth"); wide > 390 {
@@ -142,11 +142,11 @@ func TestPageWithKeyboard(t *testing.T) {
 	b.await(finished)
 	b.tabTo("Download camera.png")
 	b.do(chromedp.KeyEvent(kb.Enter))
-	b.downloads(pictures[0], "invert")
+	b.downloads(images[0], "invert")
 }
 
 // TestPageCommands compares results with those of the commands that the page shows, for a name and a
-// logo that are hard to quote. A file that is not a picture is left out.
+// logo that are hard to quote. A file that is not an image is left out.
 func TestPageCommands(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -162,13 +162,13 @@ func TestPageCommands(t *testing.T) {
 	if err := png.Encode(&b, noise(200, 200)); err != nil {
 		t.Fatal(err)
 	}
-	pictures := []string{write(logo, b.Bytes()), write(bad, []byte("no picture"))}
+	images := []string{write(logo, b.Bytes()), write(bad, []byte("no picture"))}
 	s := serves(t, t.TempDir(), "--index", indexForPage(t))
 	p := browse(t, s.url, 1280, 800)
 	p.await(`document.querySelector("#welcome")?.offsetParent`)
-	p.do(chromedp.SetUploadFiles(pictureInput, pictures, chromedp.NodeReady))
+	p.do(chromedp.SetUploadFiles(imageInput, images, chromedp.NodeReady))
 	p.press("Logo or watermark")
-	p.do(chromedp.SetUploadFiles("#steps input[type=file]", pictures[:1], chromedp.NodeReady))
+	p.do(chromedp.SetUploadFiles("#steps input[type=file]", images[:1], chromedp.NodeReady))
 	p.await(previewed)
 	p.await(`document.querySelector("#uploads .error")?.textContent.startsWith("unsupported format")`)
 	commands := evaluate[[]string](p, `[...document.querySelectorAll("#commands pre")].map(e => e.textContent)`)
@@ -235,7 +235,7 @@ func TestPageResumes(t *testing.T) {
 	}
 }
 
-// noise returns a picture with transparent parts that cannot be compressed.
+// noise returns an image with transparent parts that cannot be compressed.
 func noise(width, height int) image.Image {
 	m := image.NewNRGBA(image.Rect(0, 0, width, height))
 	rand.NewChaCha8([32]byte{}).Read(m.Pix)
@@ -257,12 +257,12 @@ func (b *browser) tabTo(text string) {
 	b.t.Fatalf("Tab does not reach %q, only %q", text, passed)
 }
 
-// downloads waits for the download of a picture's result, and compares it with that of 'halorun run'.
-func (b *browser) downloads(picture string, ops ...string) {
+// downloads waits for the download of an image's result, and compares it with that of 'halorun run'.
+func (b *browser) downloads(image string, ops ...string) {
 	b.t.Helper()
-	name := filepath.Base(picture)
+	name := filepath.Base(image)
 	same := filepath.Join(b.t.TempDir(), name)
-	if out, err := exec.Command(testedProgram(b.t), append([]string{"run", picture, same}, ops...)...).CombinedOutput(); err != nil {
+	if out, err := exec.Command(testedProgram(b.t), append([]string{"run", image, same}, ops...)...).CombinedOutput(); err != nil {
 		b.t.Fatalf("%v: %s", err, out)
 	}
 	want, err := os.ReadFile(same)

@@ -63,7 +63,7 @@ func TestClusterPartners(t *testing.T) {
 	l := newInstalledLab(t, 3)
 	l.Run("h1", "mkdir", l.shared("many"), "/tmp/own")
 	for path, bands := range map[string]string{l.shared("many/a.tif"): "1", "/tmp/own/a.tif": "2", "/tmp/flat.tif": "3", "/tmp/flat.zarr": "3"} {
-		l.write(l.shared("in.ppm"), picture(120, 160, 3), 0o644)
+		l.write(l.shared("in.ppm"), testImage(120, 160, 3), 0o644)
 		l.must("h1", "run", "--block", "16", "--bands", bands, l.shared("in.ppm"), path)
 	}
 	l.Run("h3", "cp", l.shared("many/a.tif"), "/tmp/flat.tif")

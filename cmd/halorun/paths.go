@@ -50,7 +50,7 @@ func (o *runOptions) checkMetricsPath(c *cli.Context) error {
 }
 
 // checkWritten returns an error if the file of one of the flags would overwrite a file that the job
-// reads or writes, the file of one of otherFlags, or a picture.
+// reads or writes, the file of one of otherFlags, or an image.
 func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) error {
 	type file struct {
 		what string
@@ -107,7 +107,7 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 				return usage("--%s %s may be a chunk or the metadata of %s; name a file beside it", flag, name, input.File)
 			}
 		}
-		if isPicture(name) {
+		if isImage(name) {
 			return usage("--%s %s is an image and will not be overwritten; name another file", flag, name)
 		}
 		taken = append(taken, this)

@@ -37,7 +37,7 @@ func TestClusterReader(t *testing.T) {
 	t.Parallel()
 	l := newInstalledLab(t, 2)
 	const load = "import numpy\ndef load(name): return numpy.memmap(name, 'u1', 'r')[-30000:].reshape(300, 100)\n"
-	input := picture(100, 100, 3)
+	input := testImage(100, 100, 3)
 	l.write(l.shared("in.bin"), input, 0o644)
 	l.write(l.Path("h1", "/tmp/in.bin"), input, 0o644)
 	l.write(l.Path("h1", "/tmp/r.py"), []byte(load), 0o644)

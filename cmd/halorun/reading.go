@@ -61,7 +61,7 @@ func parseRecipe(c *cli.Context, r *recipe.Recipe) error {
 	return nil
 }
 
-// allPages is the value of --page that writes each page to a picture of its own.
+// allPages is the value of --page that writes each page to an image of its own.
 const allPages = "all"
 
 const pageForm = "the number of a page, counted from 1, a range such as 10-20, or all; 'halorun help timepoint' shows how to choose by time"

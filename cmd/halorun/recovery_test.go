@@ -21,7 +21,7 @@ import (
 // recoveryOps form two stages, and the first ends with a global decision.
 var recoveryOps = []string{"blur:size=31", "edges:low=20,high=60", "blur:size=5"}
 
-// recoveryLab is a cluster with a picture and the result of one undisturbed rank.
+// recoveryLab is a cluster with an image and the result of one undisturbed rank.
 type recoveryLab struct {
 	*lab
 	want []byte
@@ -29,7 +29,7 @@ type recoveryLab struct {
 
 func newRecoveryLab(t *testing.T, hosts int) *recoveryLab {
 	l := &recoveryLab{lab: newInstalledLab(t, hosts)}
-	l.write(l.shared("in.ppm"), picture(600, 600, 3), 0o644)
+	l.write(l.shared("in.ppm"), testImage(600, 600, 3), 0o644)
 	l.must("h1", append([]string{"run", "-n", "1", "--checkpoint", "off", l.shared("in.ppm"), l.shared("want.ppm")}, recoveryOps...)...)
 	l.want = l.read("h1", l.shared("want.ppm"))
 	return l

@@ -133,8 +133,8 @@ func (s *reporter) closeDisplay() {
 // end stops the progress display and prints err if it must be JSON. Otherwise main prints it.
 func (s *reporter) end(b *observe.Board, r *job.Report, err error) error {
 	s.closeDisplay()
-	if advice := r.Advice(); advice != "" && !s.quiet && progress.IsTerminal(os.Stderr) {
-		s.notices.Info(oneLine(advice))
+	if remedy := r.Remedy(); remedy != "" && !s.quiet && progress.IsTerminal(os.Stderr) {
+		s.notices.Info(oneLine(remedy))
 	}
 	if s.file != nil {
 		if err != nil {

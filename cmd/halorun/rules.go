@@ -12,24 +12,24 @@ import (
 // rules say what an argument means, and what is refused in it. Users see other rules for paths, for addresses in
 // stores, and for URLs. All checks come before anything is read or written.
 type rules interface {
-	// isMany reports whether INPUT means many pictures. It asks a store only if it may.
+	// isMany reports whether INPUT means many images. It asks a store only if it may.
 	isMany(ctx context.Context, o *runOptions, mayAsk bool) (bool, error)
 	// checkInput returns an error if INPUT or its list is missing, unless only the job can find that out.
 	checkInput(name string, isList bool) error
 	// checkMatches returns an error if INPUT is a pattern that matches no file.
 	checkMatches(o *runOptions) error
-	// checkSingle returns an error if an INPUT that was taken for one picture looks like many.
+	// checkSingle returns an error if an INPUT that was taken for one image looks like many.
 	checkSingle(input string) error
 	// listDir returns the default of --list-dir, or "" for the working directory.
 	listDir(list string) string
 	// checkPages checks a single INPUT for --page all.
 	checkPages(input string) error
-	// mayExist reports whether a picture may exist. It asks no store, and so needs no credentials.
+	// mayExist reports whether an image may exist. It asks no store, and so needs no credentials.
 	mayExist(name string) bool
 
-	// checkOutput checks the OUTPUT of one picture.
+	// checkOutput checks the OUTPUT of one image.
 	checkOutput(o *runOptions) error
-	// checkOutputFolder checks the OUTPUT of many pictures.
+	// checkOutputFolder checks the OUTPUT of many images.
 	checkOutputFolder(o *runOptions) error
 	// checkExisting returns an error of outputExists if OUTPUT exists.
 	checkExisting(ctx context.Context, o *runOptions) error

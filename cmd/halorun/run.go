@@ -242,7 +242,7 @@ func (o *runOptions) checkOutput(ctx context.Context) error {
 	}
 	check := o.checkPaths
 	if o.Many != nil {
-		o.Parent = nil // OUTPUT is no picture
+		o.Parent = nil // OUTPUT is no image
 		check = o.checkFolders
 	}
 	if err := check(); err != nil {
@@ -409,7 +409,7 @@ func (o *runOptions) checkLaunch(c *cli.Context) error {
 	if err := parseConnect(c, &o.Launch, &o.Network); err != nil {
 		return err
 	}
-	o.Alone = !wantsRanks(c)
+	o.InProcess = !wantsRanks(c)
 	o.ChoseRanks = clusterOf(c) != nil || slices.ContainsFunc(placementFlags, cmdline.Typed(c))
 	if o.Launch.Env, err = environment(c.StringSlice("x")); err != nil {
 		return err
@@ -494,8 +494,8 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 	} else if err != nil && o.granted {
 		err = explainGrant(err)
 	}
-	failed, someFailed := errors.AsType[*job.PicturesFailed](err)
-	if p := report.Pictures; p != nil && !o.index && o.reporter.mode == progress.Bar && !someFailed && (err != nil || p.Failed == 0) {
+	failed, someFailed := errors.AsType[*job.ImagesFailed](err)
+	if p := report.Images; p != nil && !o.index && o.reporter.mode == progress.Bar && !someFailed && (err != nil || p.Failed == 0) {
 		o.Log.Info(doneText(p, time.Since(began), o.Output))
 	}
 	if report.Resumable && !someFailed {
@@ -527,8 +527,8 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 	return err
 }
 
-// doneText says how many pictures are done.
-func doneText(p *job.PicturesReport, took time.Duration, output string) string {
+// doneText says how many images are done.
+func doneText(p *job.ImagesReport, took time.Duration, output string) string {
 	earlier := readable.Count(p.Resumed, "image") + " already done by an earlier run"
 	switch done := fmt.Sprintf("%s done in %s", readable.Count(p.Done, "image"), progress.Duration(took)); {
 	case p.Resumed == 0:

@@ -7,7 +7,7 @@ import (
 	"halorun/launcher/job"
 )
 
-// The last message tells new pictures from those of an earlier run.
+// The last message tells new images from those of an earlier run.
 func TestDoneText(t *testing.T) {
 	for _, c := range []struct {
 		done, resumed int
@@ -17,7 +17,7 @@ func TestDoneText(t *testing.T) {
 		{0, 1, "1 image already done by an earlier run, in out"},
 		{1, 5, "1 image done in 3 s, 5 images already done by an earlier run, in out"},
 	} {
-		if got := doneText(&job.PicturesReport{Done: c.done, Resumed: c.resumed}, 3*time.Second, "out"); got != c.want {
+		if got := doneText(&job.ImagesReport{Done: c.done, Resumed: c.resumed}, 3*time.Second, "out"); got != c.want {
 			t.Errorf("%d done, %d resumed: %q", c.done, c.resumed, got)
 		}
 	}

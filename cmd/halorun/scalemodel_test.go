@@ -15,7 +15,7 @@ import (
 	"halorun/bench/scaling"
 )
 
-// scaledRows multiplies the height of a benchmark's picture by HALORUN_BENCH_SCALE, if that is set.
+// scaledRows multiplies the height of a benchmark's image by HALORUN_BENCH_SCALE, if that is set.
 func scaledRows(rows int) int {
 	if scale, err := strconv.ParseFloat(os.Getenv("HALORUN_BENCH_SCALE"), 64); err == nil {
 		return max(64, int(scale*float64(rows)))

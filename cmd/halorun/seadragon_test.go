@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// seadragonPage has a function that shows the whole picture at the scale of a level. It returns what the
-// viewer has drawn at some points of the picture, and which tiles have failed.
+// seadragonPage has a function that shows the whole image at the scale of a level. It returns what the
+// viewer has drawn at some points of the image, and which tiles have failed.
 const seadragonPage = `<!doctype html><title>Deep Zoom</title><link rel="icon" href="data:,">
 <div id="viewer" style="width: 1200px; height: 800px"></div><script src="openseadragon.js"></script><script>
 const viewer = OpenSeadragon({

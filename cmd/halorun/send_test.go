@@ -23,7 +23,7 @@ func TestClusterSendsFiles(t *testing.T) {
 		}
 		l.write(path, []byte(content), 0o755)
 	}
-	in := picture(40, 40, 3)
+	in := testImage(40, 40, 3)
 	put("h1", "in.ppm", string(in))
 	put("h1", "pkg/sub.py", "part = 200")
 	put("h1", "models/w.txt", "50")

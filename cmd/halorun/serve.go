@@ -95,7 +95,7 @@ func serveLimitFlags() []cli.Flag {
 		cmdline.Positive(&cli.Int64Flag{Name: "max-pixels", Value: l.Pixels, Usage: "refuse an image or a result of more than `P` pixels"}, "the number of pixels"),
 		cmdline.Within(&cli.IntFlag{Name: "max-ops", Value: l.Operations, Usage: "refuse more than `N` operations on an image"}, "the number of operations", 1, cmdline.NoLimit),
 		cmdline.AtLeast(&cli.DurationFlag{Name: "max-time", Value: l.Time, Usage: "give up an image that a rank has computed for `D`"}, 1),
-		cmdline.Within(&cli.IntFlag{Name: "max-pictures", Value: l.ClientPictures, Usage: "keep at most `N` images for a client"}, "the number of images", 1, cmdline.NoLimit),
+		cmdline.Within(&cli.IntFlag{Name: "max-pictures", Value: l.ClientImages, Usage: "keep at most `N` images for a client"}, "the number of images", 1, cmdline.NoLimit),
 		size("max-stored", "1TiB", "keep at most `SIZE` of images and results for a client"),
 		cmdline.Within(&cli.IntFlag{Name: "max-queue", Value: l.Queue, Usage: "let at most `N` images of all clients wait"}, "the number of images", 1, cmdline.NoLimit),
 		size("min-free", "1GiB", "accept no images and keep no results that leave less than `SIZE` of the disk free"),
@@ -214,7 +214,7 @@ func (s *serveOptions) parseLimits(c *cli.Context) error {
 		}
 	}
 	l.Pixels, l.Operations, l.Time, l.Keep = c.Int64("max-pixels"), c.Int("max-ops"), c.Duration("max-time"), c.Duration("keep")
-	l.ClientPictures, l.Queue = c.Int("max-pictures"), c.Int("max-queue")
+	l.ClientImages, l.Queue = c.Int("max-pictures"), c.Int("max-queue")
 	s.config.Limits = l
 	return nil
 }

@@ -17,7 +17,7 @@ func TestClusterServe(t *testing.T) {
 	t.Parallel()
 	l := newInstalledLab(t, 3)
 	in, want := l.Path("h1", "/root/in.ppm"), l.Path("h1", "/root/want.png")
-	l.write(in, picture(301, 200, 3), 0o666)
+	l.write(in, testImage(301, 200, 3), 0o666)
 	l.must("h1", "run", "/root/in.ppm", "/root/want.png", "blur:size=5", "edges")
 
 	server := l.Command("h1", l.exe, "serve", "--host", "h2,h3", "--listen", ":8080", "--data-dir", "/root/data", "--min-free", "0", "--heartbeat-timeout", "1s")

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Results leave --min-free free, whether or not their size is known in advance, and all pictures are
+// Results leave --min-free free, whether or not their size is known in advance, and all images are
 // done if the client deletes results.
 func TestServeMinFree(t *testing.T) {
 	t.Parallel()

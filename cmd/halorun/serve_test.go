@@ -131,7 +131,7 @@ type servedJob struct {
 	ID       string
 	Finished bool
 	Waiting  int
-	Pictures []struct{ State, Error, Result string }
+	Images   []struct{ State, Error, Result string } `json:"pictures"`
 }
 
 func (s *served) job(path string, body []byte) (j servedJob) {
@@ -147,7 +147,7 @@ func (s *served) job(path string, body []byte) (j servedJob) {
 	return j
 }
 
-// ppm returns a picture that depends on the seed.
+// ppm returns an image that depends on the seed.
 func ppm(width, height int, seed uint64) []byte {
 	rng := rand.New(rand.NewPCG(seed, 11))
 	b := fmt.Appendf(nil, "P6\n%d %d\n255\n", width, height)
@@ -157,7 +157,7 @@ func ppm(width, height int, seed uint64) []byte {
 	return b
 }
 
-// runs returns what 'halorun run' makes of a picture.
+// runs returns what 'halorun run' makes of an image.
 func runs(t *testing.T, in []byte, format string, ops ...string) []byte {
 	t.Helper()
 	dir := t.TempDir()
@@ -225,20 +225,20 @@ func working(dir string) int {
 	return len(all)
 }
 
-// slowOps take some seconds for slowPicture, so that a test can interfere.
+// slowOps take some seconds for slowImage, so that a test can interfere.
 var slowOps = strings.Repeat("&op=median:size=15", 4)
 
-func slowPicture() []byte { return ppm(500, 400, 1) }
+func slowImage() []byte { return ppm(500, 400, 1) }
 
 // TestServeLostRank checks that a request succeeds whose rank is killed.
 func TestServeLostRank(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := serves(t, dir, "-n", "1")
-	want := s.must("POST", "/v1/convert?format=png"+slowOps, slowPicture())
+	want := s.must("POST", "/v1/convert?format=png"+slowOps, slowImage())
 	answer := make(chan []byte)
 	go func() {
-		_, b, _ := s.ask("POST", "/v1/convert?format=png"+slowOps, append(slowPicture(), 0)) // a byte more, so that it is not known
+		_, b, _ := s.ask("POST", "/v1/convert?format=png"+slowOps, append(slowImage(), 0)) // a byte more, so that it is not known
 		answer <- b
 	}()
 	eventually(t, "the rank works", func() bool { return working(dir) > 0 })
@@ -257,7 +257,7 @@ func TestServeLostRank(t *testing.T) {
 	}
 }
 
-// TestServeRestart checks that a picture waits while all ranks are started again, because they were
+// TestServeRestart checks that an image waits while all ranks are started again, because they were
 // lost more often than the server replaces them.
 func TestServeRestart(t *testing.T) {
 	t.Parallel()
@@ -275,7 +275,7 @@ func TestServeRestart(t *testing.T) {
 	}
 }
 
-// TestServeFullDisk checks that a picture waits until there is space for its result.
+// TestServeFullDisk checks that an image waits until there is space for its result.
 func TestServeFullDisk(t *testing.T) {
 	t.Parallel()
 	dir := tmpfs(t, "size=4m")
@@ -296,12 +296,12 @@ func TestServeFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the picture ends", func() bool { return s.job("/v1/jobs/"+id, nil).Finished })
-	if p := s.job("/v1/jobs/"+id, nil).Pictures[0]; p.State != "done" {
+	if p := s.job("/v1/jobs/"+id, nil).Images[0]; p.State != "done" {
 		t.Errorf("with space: %+v", p)
 	}
 }
 
-// TestServeSIGTERM checks that the server finishes the pictures that ranks have begun, and that the
+// TestServeSIGTERM checks that the server finishes the images that ranks have begun, and that the
 // next server does the others.
 func TestServeSIGTERM(t *testing.T) {
 	t.Parallel()
@@ -309,7 +309,7 @@ func TestServeSIGTERM(t *testing.T) {
 	s := serves(t, dir, "-n", "1")
 	var jobs []string
 	for i := range 5 {
-		jobs = append(jobs, s.job("/v1/jobs?format=png"+slowOps, append(slowPicture(), byte(i))).ID)
+		jobs = append(jobs, s.job("/v1/jobs?format=png"+slowOps, append(slowImage(), byte(i))).ID)
 	}
 	eventually(t, "the rank works", func() bool { return working(dir) > 0 })
 	s.end()
@@ -320,7 +320,7 @@ func TestServeSIGTERM(t *testing.T) {
 			done++
 		}
 		eventually(t, fmt.Sprintf("job %d ends", i), func() bool { return s.job("/v1/jobs/"+id, nil).Finished })
-		if p := s.job("/v1/jobs/"+id, nil).Pictures[0]; p.State != "done" {
+		if p := s.job("/v1/jobs/"+id, nil).Images[0]; p.State != "done" {
 			t.Errorf("job %d: %+v", i, p)
 		}
 	}
@@ -329,7 +329,7 @@ func TestServeSIGTERM(t *testing.T) {
 	}
 }
 
-// TestServeKills checks that every accepted picture ends once, as done or failed, whatever is killed.
+// TestServeKills checks that every accepted image ends once, as done or failed, whatever is killed.
 func TestServeKills(t *testing.T) {
 	t.Parallel()
 	seed := testsample.Seed(t)
@@ -352,13 +352,13 @@ func TestServeKills(t *testing.T) {
 		if !j.Finished {
 			return false
 		}
-		now := j.Pictures[0].State
+		now := j.Images[0].State
 		if before := ended[id]; before != "" && before != now {
 			t.Errorf("job %s was %s and is %s", id, before, now)
 		}
 		ended[id] = now
-		if good := accepted[id]; good != (now == "done") && !(good && strings.Contains(j.Pictures[0].Error, "rank")) {
-			t.Errorf("job %s: %+v", id, j.Pictures[0])
+		if good := accepted[id]; good != (now == "done") && !(good && strings.Contains(j.Images[0].Error, "rank")) {
+			t.Errorf("job %s: %+v", id, j.Images[0])
 		}
 		return true
 	}
@@ -413,7 +413,7 @@ func TestServeStandby(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	first := serves(t, dir, "-n", "1", "--heartbeat-timeout", "500ms")
-	id := first.job("/v1/jobs?format=png"+slowOps, slowPicture()).ID
+	id := first.job("/v1/jobs?format=png"+slowOps, slowImage()).ID
 	cannotServe(t, "--standby", "--data-dir", dir, "--listen", "127.0.0.1:0") // the folder is in use
 	second := launchServer(t, dir, "-n", "1", "--heartbeat-timeout", "500ms", "--standby")
 	ready := make(chan struct{})
@@ -433,7 +433,7 @@ func TestServeStandby(t *testing.T) {
 	if err := new(exec.ExitError); !errors.As(first.cmd.Wait(), &err) || !strings.Contains(said, "taken over") {
 		t.Errorf("the first server: %v; %s", err, said)
 	}
-	if p := second.job("/v1/jobs/"+id, nil).Pictures[0]; p.State != "done" {
+	if p := second.job("/v1/jobs/"+id, nil).Images[0]; p.State != "done" {
 		t.Errorf("the picture: %+v", p)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"halorun/kernels"
 )
 
-// TestShapesMemory applies every operation that changes a picture's shape to 140 megapixels, of
+// TestShapesMemory applies every operation that changes an image's shape to 140 megapixels, of
 // which no process may hold more than 64 MiB. A sample has one operation for each way of reading INPUT.
 func TestShapesMemory(t *testing.T) {
 	t.Parallel()

@@ -118,7 +118,7 @@ func printJob(w io.Writer, s *shownJob, row history.Row) error {
 	if row.DataDir != "" {
 		line("data folder", "%s", row.DataDir)
 	} else {
-		line("input", "%s%s", a.Input, pictureText(a.Picture))
+		line("input", "%s%s", a.Input, imageText(a.Image))
 		line("output", "%s", a.Output)
 		line("operations", "%s", chainText(a.Ops, " "))
 	}
@@ -159,7 +159,7 @@ func printHappened(w io.Writer, s *shownJob) error {
 	return t.Flush()
 }
 
-func pictureText(p observe.Picture) string {
+func imageText(p observe.Image) string {
 	if p.Width == 0 {
 		return ""
 	}

@@ -67,7 +67,7 @@ func TestSoak(t *testing.T) {
 		s.most, s.end, side = 0, time.Now().Add(time.Duration(seconds)*time.Second), 1600
 		places = append(places, "h1:6,h2:6,h3:6") // so many ranks connect on demand
 	}
-	s.write(s.shared("in.ppm"), picture(side, side, 3), 0o644)
+	s.write(s.shared("in.ppm"), testImage(side, side, 3), 0o644)
 	s.write(s.Path("h1", "/tmp/in.ppm"), s.read("h1", s.shared("in.ppm")), 0o644)
 	s.tile(s.shared("in.ppm"), "/tmp/in.tif")
 	address := s.serve(s.shared("in.ppm"))
@@ -80,7 +80,7 @@ func TestSoak(t *testing.T) {
 	}
 	jobs, stacks, resumed, refused, broken := 0, 0, 0, 0, 0
 	for ; !s.over() && !t.Failed(); jobs++ {
-		j := s.anyPicture(address)
+		j := s.anyImage(address)
 		if jobs == 0 { // every soak has compressed files that only the head can open
 			j = soakJob{in: "/tmp/in.tif", original: j.original, dir: "/tmp/out", out: "a.png", ops: strings.Fields(s.pick(soakChains...))}
 		} else if jobs%4 == 2 {
@@ -174,8 +174,8 @@ func (s *soak) pick(all ...string) string { return all[s.rng.IntN(len(all))] }
 
 var soakChains = []string{"blur:size=1023 edges:low=20,high=60 blur:size=1023", "blur:size=501 blur:size=1023 sharpen"}
 
-// anyPicture returns a job on one plane, which is also at the address.
-func (s *soak) anyPicture(address string) soakJob {
+// anyImage returns a job on one plane, which is also at the address.
+func (s *soak) anyImage(address string) soakJob {
 	places := []string{s.shared("in.ppm"), "/tmp/in.ppm", "/tmp/in.tif", address}
 	j := soakJob{
 		in: s.pick(places...), original: s.shared("in.ppm"),

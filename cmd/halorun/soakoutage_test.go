@@ -25,7 +25,7 @@ func TestSoakOutage(t *testing.T) {
 		t.Skip("only 'make soak' sets HALORUN_SOAK_SECONDS")
 	}
 	outage := min(time.Duration(seconds)*time.Second, 10*time.Minute)
-	in := picture(1600, 1600, 3)
+	in := testImage(1600, 1600, 3)
 	want := runs(t, in, "png", "blur")
 	cloudtest.Each(t, func(t *testing.T, s *cloudtest.Store) {
 		var mu sync.Mutex

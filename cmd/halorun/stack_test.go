@@ -50,8 +50,8 @@ func TestStackInOneFile(t *testing.T) {
 	}
 	status, r, _, stderr := e.run("resume", list[0].ID)
 	got, _ := os.ReadFile(filepath.Join(e.dir, "two.tif"))
-	if status != 0 || *r.Pictures != (job.PicturesReport{Resumed: 2}) || !bytes.Equal(got, want) {
-		t.Errorf("status %d, %+v, or other bytes; %s", status, r.Pictures, stderr)
+	if status != 0 || *r.Images != (job.ImagesReport{Resumed: 2}) || !bytes.Equal(got, want) {
+		t.Errorf("status %d, %+v, or other bytes; %s", status, r.Images, stderr)
 	}
 	if left, _ := filepath.Glob(filepath.Join(e.dir, ".*")); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
@@ -83,8 +83,8 @@ func TestStackInZarr(t *testing.T) {
 		t.Fatalf("after the kill: %v, %v; %s", err, list, stderr)
 	}
 	status, r, _, stderr := e.run("resume", list[0].ID)
-	if status != 0 || *r.Pictures != (job.PicturesReport{Resumed: 2}) || !maps.Equal(tree("two.zarr"), tree("one.zarr")) {
-		t.Errorf("status %d, %+v, or other bytes; %s", status, r.Pictures, stderr)
+	if status != 0 || *r.Images != (job.ImagesReport{Resumed: 2}) || !maps.Equal(tree("two.zarr"), tree("one.zarr")) {
+		t.Errorf("status %d, %+v, or other bytes; %s", status, r.Images, stderr)
 	}
 	_, _, _, stderr = e.run("run", "-n", "1", "--pyramid", "two.zarr", "back.ome.tif")
 	back, _ := os.ReadFile(filepath.Join(e.dir, "back.ome.tif"))

@@ -52,8 +52,8 @@ func (o *runOptions) admit(stores *cloud.Access) (mistake error) {
 	return mistake
 }
 
-// openPicture opens the picture that an argument names, and takes the secrets out of that name.
-func openPicture(ctx context.Context, stores *cloud.Access, name *string) (_ job.Input, err error) {
+// openImage opens the image that an argument names, and takes the secrets out of that name.
+func openImage(ctx context.Context, stores *cloud.Access, name *string) (_ job.Input, err error) {
 	if *name, err = stores.Admit(*name); err != nil {
 		return job.Input{}, usageError{err}
 	}

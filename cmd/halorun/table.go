@@ -45,10 +45,10 @@ func (o *runOptions) checkBesidePartners(table string) error {
 	return nil
 }
 
-// pictureFlags returns the flags that have no meaning if OUTPUT is a table.
-func pictureFlags() []cli.Flag { return append(writeFlags(), outputNameFlag()) }
+// imageFlags returns the flags that have no meaning if OUTPUT is a table.
+func imageFlags() []cli.Flag { return append(writeFlags(), outputNameFlag()) }
 
-// parseOnlyTable makes OUTPUT a table if the command or the chain says so. It drops what variables say about pictures.
+// parseOnlyTable makes OUTPUT a table if the command or the chain says so. It drops what variables say about images.
 func (o *runOptions) parseOnlyTable(c *cli.Context) error {
 	if o.onlyTable == "" {
 		return nil
@@ -57,12 +57,12 @@ func (o *runOptions) parseOnlyTable(c *cli.Context) error {
 	if o.Table != "" && given("table") {
 		return usage("--table does not work with %s, which makes OUTPUT the table; leave it out", o.onlyTable)
 	}
-	for _, f := range pictureFlags() {
+	for _, f := range imageFlags() {
 		if name := f.Names()[0]; given(name) {
 			return usage("--%s is for images, but %s makes OUTPUT a table, whose name chooses its format; leave it out", name, o.onlyTable)
 		}
 	}
-	o.Format, o.Table = raster.NoPicture, ""
+	o.Format, o.Table = raster.NoImage, ""
 	o.Quality, o.Subsampling, o.Compression, o.Tiling, o.NoLevels = 0, "", "", raster.Tiling{}, false
 	return nil
 }
@@ -73,7 +73,7 @@ func (o *runOptions) checkTableOutput() error {
 	switch {
 	case o.Output == "-" || strings.HasSuffix(o.Output, "/") || !locate(o.Output, nil).regular() || storage.IsAddress(o.Output) && key == "":
 		return usage("%s writes one table, but %s is not a regular file; name a file such as table.csv", o.onlyTable, o.Output)
-	case raster.ByExtension(o.Output).Name != "" || isPicture(o.Output):
+	case raster.ByExtension(o.Output).Name != "" || isImage(o.Output):
 		return usage("%s writes a table, but %s is an image or has the name of one; name a .csv, .parquet or .geojson file", o.onlyTable, o.Output)
 	case o.Many == nil && isInside(o.Output, o.Input):
 		return usage("the table %s is inside INPUT; name a file beside it", o.Output)

@@ -27,7 +27,7 @@ func (f *faultyJob) held(meanwhile func(), flags ...string) int {
 // If INPUT is replaced or changed while the job runs, OUTPUT is never a mixture of both versions.
 func TestInputChangesMeanwhile(t *testing.T) {
 	t.Parallel()
-	var other []byte // a different picture of the same size
+	var other []byte // a different image of the same size
 	prepare := func() *faultyJob {
 		f := newFaultyJob(t, "ppm")
 		other = f.copyInput()

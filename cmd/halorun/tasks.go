@@ -135,7 +135,7 @@ func (k *cluster) gather(c *cli.Context, t tasks.Config) error {
 		}
 	}()
 	if t.Restarted { // pods wait for minutes
-		defer time.AfterFunc(taskWait, func() { log.Info(nameFlags("waiting for the other pods; " + t.Rendezvous.Advice())) }).Stop()
+		defer time.AfterFunc(taskWait, func() { log.Info(nameFlags("waiting for the other pods; " + t.Rendezvous.Remedy())) }).Stop()
 	}
 	if err := k.conductor.Gather(ctx, c.Bool("skip-unreachable")); err != nil {
 		return err

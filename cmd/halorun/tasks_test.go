@@ -180,7 +180,7 @@ func TestClusterPBS(t *testing.T) {
 	t.Parallel()
 	l := newInstalledLab(t, 2)
 	in, nodes := l.shared("in.ppm"), l.shared("nodes")
-	l.write(in, picture(64, 400, 3), 0o666)
+	l.write(in, testImage(64, 400, 3), 0o666)
 	l.write(nodes, []byte("h1\nh2\nh2\n"), 0o666)
 	l.must("h1", "run", in, "/tmp/want.ppm", "blur")
 	l.Run("h1", "env", "PBS_NODEFILE="+nodes, l.exe, "run", "--cluster", "auto", "--report", l.shared("r.json"), in, "/tmp/out.ppm", "blur")

@@ -201,14 +201,14 @@ func TestLaterParameters(t *testing.T) {
 	e.wants(status, stderr)
 }
 
-// In a folder, pictures of another revision are converted again, and so are those that failed with
+// In a folder, images of another revision are converted again, and so are those that failed with
 // another version.
-func TestOtherRevisionOfSomePictures(t *testing.T) {
+func TestOtherRevisionOfSomeImages(t *testing.T) {
 	t.Parallel()
 	e := &earlier{T: t, dir: t.TempDir()}
 	e.state = filepath.Join(e.dir, "state")
 	for _, name := range []string{"a.ppm", "b.ppm", "c.ppm"} {
-		content := picture(20, 30, 3)
+		content := testImage(20, 30, 3)
 		if name == "c.ppm" {
 			content = content[:99]
 		}
@@ -228,10 +228,10 @@ func TestOtherRevisionOfSomePictures(t *testing.T) {
 			r.Revisions = map[string]int{"gray": -1}
 		}
 	})
-	for _, want := range []job.PicturesReport{{Done: 1, Failed: 1, Resumed: 1}, {Done: 0, Failed: 1, Resumed: 2}} {
+	for _, want := range []job.ImagesReport{{Done: 1, Failed: 1, Resumed: 1}, {Done: 0, Failed: 1, Resumed: 2}} {
 		status, r, _, stderr := e.run("resume", list[0].ID)
-		if status != exitFailed || *r.Pictures != want || strings.Contains(stderr, "gray") != (want.Done > 0) {
-			t.Errorf("status %d, %+v, want %+v; %s", status, r.Pictures, want, stderr)
+		if status != exitFailed || *r.Images != want || strings.Contains(stderr, "gray") != (want.Done > 0) {
+			t.Errorf("status %d, %+v, want %+v; %s", status, r.Images, want, stderr)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func (h inFlags) Handle(ctx context.Context, r slog.Record) error {
 	return h.Handler.Handle(ctx, r)
 }
 
-// viewFile shows a picture until a signal ends the program, which is then a success.
+// viewFile shows an image until a signal ends the program, which is then a success.
 func viewFile(c *cli.Context) error {
 	s, shown, err := parseView(c)
 	if err != nil {
@@ -115,7 +115,7 @@ func (s *serveOptions) show(ctx context.Context, c *cli.Context, shown tiles.Con
 		reader.Calls = min(cores(), 4)
 	}
 	stores := storesOf(c)
-	in, err := openPicture(ctx, stores, &name)
+	in, err := openImage(ctx, stores, &name)
 	if errors.Is(err, job.ErrFolder) {
 		return fmt.Errorf("%w; if it holds slices, join them first: halorun run --stack z FOLDER volume.ome.zarr", err)
 	}
@@ -123,24 +123,24 @@ func (s *serveOptions) show(ctx context.Context, c *cli.Context, shown tiles.Con
 		return err
 	}
 	defer in.Close()
-	shown.File, shown.Name = in.Picture(ctx).Object, in.Name
+	shown.File, shown.Name = in.Image(ctx).Object, in.Name
 	if len(layers) == 0 && reader == nil {
-		layers = ownLabels(in.Picture(ctx), name)
+		layers = ownLabels(in.Image(ctx), name)
 	}
 	if len(layers) > 0 {
 		shown.Memory /= 2 // labels share the other half
 	}
-	picture, err := tiles.Open(ctx, shown)
+	image, err := tiles.Open(ctx, shown)
 	if isA[tiles.RequestError](err) {
 		return usageError{err}
 	}
 	if err != nil {
 		return err
 	}
-	defer picture.Close()
+	defer image.Close()
 	var labels []*tiles.Labels
 	for _, layer := range layers {
-		l, closeFile, err := openLayer(ctx, stores, picture, layer, shown.Memory/int64(min(len(layers), 4)))
+		l, closeFile, err := openLayer(ctx, stores, image, layer, shown.Memory/int64(min(len(layers), 4)))
 		switch {
 		case err == nil:
 			defer closeFile()
@@ -162,5 +162,5 @@ func (s *serveOptions) show(ctx context.Context, c *cli.Context, shown tiles.Con
 		return err
 	}
 	s.log.Info(oneLine(fmt.Sprintf("showing %s until ^C; open %s in a browser%s", shown.Name, url, access)))
-	return server.NewViewer(s.config, picture, labels...).Serve(ctx, listener)
+	return server.NewViewer(s.config, image, labels...).Serve(ctx, listener)
 }

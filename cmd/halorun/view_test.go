@@ -55,7 +55,7 @@ func (b *browser) enter(label, keys string) {
 	b.do(chromedp.KeyEvent(keys))
 }
 
-// TestView looks at a picture on a phone's screen, with the keyboard.
+// TestView looks at an image on a phone's screen, with the keyboard.
 func TestView(t *testing.T) {
 	t.Parallel()
 	const name, width, height = "<img src=x>.raw", 1100, 600
@@ -174,11 +174,11 @@ func TestViewLayers(t *testing.T) {
 
 func TestViewRefuses(t *testing.T) {
 	t.Parallel()
-	const picture = " ../../testdata/camera.png"
+	const image = " ../../testdata/camera.png"
 	for line, want := range map[string]int{
-		"": exitUsage, "missing.tif": exitInput, "main.go": exitInput, "testdata": exitInput, "--page 2" + picture: exitInput,
-		"--bands 1,1" + picture: exitUsage, "--page all" + picture: exitUsage, "--listen 0.0.0.0:0" + picture: exitUsage,
-		picture + " ../../testdata/coffee.png": exitInput, picture + " missing.tif": exitInput,
+		"": exitUsage, "missing.tif": exitInput, "main.go": exitInput, "testdata": exitInput, "--page 2" + image: exitInput,
+		"--bands 1,1" + image: exitUsage, "--page all" + image: exitUsage, "--listen 0.0.0.0:0" + image: exitUsage,
+		image + " ../../testdata/coffee.png": exitInput, image + " missing.tif": exitInput,
 	} {
 		c := halorun(t, strings.Fields("view "+line)...)
 		out, _ := c.Output()

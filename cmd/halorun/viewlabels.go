@@ -29,13 +29,13 @@ func ownLabels(f storage.File, name string) (names []string) {
 }
 
 // openLayer opens a file of labels over an image. The caller closes the layer, and then its file.
-func openLayer(ctx context.Context, stores *cloud.Access, image *tiles.Picture, name string, memory int64) (*tiles.Labels, func() error, error) {
-	in, err := openPicture(ctx, stores, &name)
+func openLayer(ctx context.Context, stores *cloud.Access, image *tiles.Image, name string, memory int64) (*tiles.Labels, func() error, error) {
+	in, err := openImage(ctx, stores, &name)
 	if err != nil {
 		return nil, nil, err
 	}
 	c := image.Config
-	c.File, c.Name, c.Memory = in.Picture(ctx).Object, in.Name, memory
+	c.File, c.Name, c.Memory = in.Image(ctx).Object, in.Name, memory
 	c.Read = raster.Options{Request: raster.Request{MaxPixels: c.Read.MaxPixels, Strict: c.Read.Strict, Spare: c.Read.Spare}}
 	l, err := image.OpenLabels(ctx, c)
 	if err != nil && image.Read.Axes != "" { // an array of labels names no axes either

@@ -12,9 +12,9 @@ import (
 // IsFull reports whether an error means that the disk or the user's quota is full.
 func IsFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
 
-// InodeAdvice returns the end of a message if a file could not be created for lack of inodes, and otherwise "". The system's
+// InodeRemedy returns the end of a message if a file could not be created for lack of inodes, and otherwise "". The system's
 // words are those for a full disk.
-func InodeAdvice(err error) string {
+func InodeRemedy(err error) string {
 	const few = 64 // that others may have freed since
 	path, ok := errors.AsType[*fs.PathError](err)
 	if !ok || !errors.Is(err, unix.ENOSPC) || strings.HasPrefix(path.Op, "writ") {

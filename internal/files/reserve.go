@@ -26,7 +26,7 @@ func Reserve(f *os.File, size int64) error {
 	if fs.Blocks > 0 && over == 0 && uint64(missing) > free {
 		return fmt.Errorf("%w: %d bytes required, %d bytes free", unix.ENOSPC, missing, free)
 	}
-	// On a tmpfs, fallocate would fill all pages with zeros, which the picture overwrites later
+	// On a tmpfs, fallocate would fill all pages with zeros, which the image overwrites later
 	// anyway.
 	if fs.Type != unix.TMPFS_MAGIC {
 		var err error = unix.EINTR

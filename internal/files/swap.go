@@ -16,7 +16,7 @@ import (
 //
 // That may take several renames. A second folder beside the draft records them, and holds the former
 // version meanwhile. If the process is killed, Settle puts both versions back where they were. At no time do
-// the final names show an incomplete picture: a Front is taken away first, and arrives last.
+// the final names show an incomplete image: a Front is taken away first, and arrives last.
 type Swap struct {
 	Draft   string
 	Folder  Move // From is the draft itself, or a folder in it

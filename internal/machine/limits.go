@@ -34,7 +34,7 @@ func quota(groups []string) int {
 // Memory returns the memory that this process may use, in bytes, and how much of it is available.
 func Memory() (all, available int64) {
 	all, available = SharedMemory()
-	return min(all, AddressRoom()), min(available, AddressRoom())
+	return min(all, AddressBudget()), min(available, AddressBudget())
 }
 
 // SharedMemory is Memory for all processes of this machine or container together.
@@ -48,13 +48,13 @@ func SharedMemory() (all, available int64) {
 	if b := read("/proc/meminfo"); b != nil {
 		available = min(available, field(b, "MemAvailable:")<<10)
 	}
-	limit, left := room(controlGroups("/proc/self", "memory"), all)
+	limit, left := groupLimits(controlGroups("/proc/self", "memory"), all)
 	return min(all, limit), min(available, left)
 }
 
-// room returns the least limit of the groups, and what is left of them. The kernel takes back files in
+// groupLimits returns the least limit of the groups, and what is left of them. The kernel takes back files in
 // memory that were not used lately, so they count as free.
-func room(groups []string, all int64) (limit, left int64) {
+func groupLimits(groups []string, all int64) (limit, left int64) {
 	limit, left = all, all
 	for _, dir := range groups {
 		most, used, unused := number(dir+"/memory.max"), "/memory.current", "inactive_file "

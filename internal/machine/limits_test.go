@@ -59,7 +59,7 @@ func TestLimits(t *testing.T) {
 		if proc == "none" {
 			wantLimit, wantLeft = 5000, 5000
 		}
-		if limit, left := room(controlGroups(filepath.Join(dir, proc), "memory"), 5000); limit != wantLimit || left != wantLeft {
+		if limit, left := groupLimits(controlGroups(filepath.Join(dir, proc), "memory"), 5000); limit != wantLimit || left != wantLeft {
 			t.Errorf("%s: %d bytes, %d left; want %d and %d", proc, limit, left, wantLimit, wantLeft)
 		}
 	}

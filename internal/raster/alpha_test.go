@@ -20,7 +20,7 @@ func TestWrongBackground(t *testing.T) {
 	}
 }
 
-// TestAlphaOfPAM reads small pictures whose samples are listed in full. The largest sample is
+// TestAlphaOfPAM reads small images whose samples are listed in full. The largest sample is
 // opaque, whatever it is, and colours are as without alpha.
 func TestAlphaOfPAM(t *testing.T) {
 	keep := Options{Request: Request{Alpha: AlphaKeep}}
@@ -70,7 +70,7 @@ func TestAlphaOfPAM(t *testing.T) {
 	}
 }
 
-// TestAlphaRoundTrip writes and reads pictures with alpha in all formats that hold it. Netpbm and
+// TestAlphaRoundTrip writes and reads images with alpha in all formats that hold it. Netpbm and
 // libvips read the same samples.
 func TestAlphaRoundTrip(t *testing.T) {
 	testsample.Need(t, "vips", "pamtopng")
@@ -115,8 +115,8 @@ func TestAlphaRoundTrip(t *testing.T) {
 	}
 }
 
-// TestNoRoomForAlpha checks that other formats refuse alpha.
-func TestNoRoomForAlpha(t *testing.T) {
+// TestNoBudgetForAlpha checks that other formats refuse alpha.
+func TestNoBudgetForAlpha(t *testing.T) {
 	p := draw(3, 2, 4, 1)
 	for _, format := range allFormats {
 		if err := p.output(format).Check(); (err == nil) != HoldsAlpha(format) {

@@ -54,7 +54,7 @@ func measure(f storage.File, name string, o Options) (_ *Scale, _ notice.List, _
 		o.Policy.Alpha = samples.NoAlpha
 	}
 	o.GreyOrRGB, o.Needs, o.With = false, nil, nil
-	o.Alpha, o.Background, o.Shrink, o.SRGB, o.Apart = "", nil, nil, false, false
+	o.Alpha, o.Background, o.Shrink, o.SRGB, o.SkipsRows = "", nil, nil, false, false
 	r, err := Open(f, name, o)
 	if err != nil {
 		return nil, nil, err

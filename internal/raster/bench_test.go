@@ -10,7 +10,7 @@ import (
 	"halorun/internal/storage/local"
 )
 
-// The benchmarks use a picture of 12 megapixels, a usual size for cameras.
+// The benchmarks use an image of 12 megapixels, a usual size for cameras.
 const benchWidth, benchHeight = 4000, 3000
 
 func BenchmarkWrite(b *testing.B) {

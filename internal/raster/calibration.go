@@ -44,7 +44,7 @@ func stepOfPlanes(a *Arrangement, c metadata.Calibration) float64 {
 	return 0
 }
 
-// hasDepth reports whether the picture is the first plane of a stack with planes along z.
+// hasDepth reports whether the image is the first plane of a stack with planes along z.
 func hasDepth(in *Info) bool {
 	return in.Stack != nil && slices.ContainsFunc(in.Stack.Series, func(s metadata.Series) bool { return s.Z.Size > 1 })
 }

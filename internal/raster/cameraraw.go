@@ -44,7 +44,7 @@ func checkCameraRaw(begin []byte, src *io.SectionReader, name string, o Options)
 	}{
 		{4, "ftypcrx", "CR3"}, {6, "HEAPCCDR", "CRW"}, {0, "FUJIFILMCCD-RAW", "RAF"},
 		{0, "IIU\x00", "RW2"}, {0, "IIRO", "ORF"}, {0, "IIRS", "ORF"}, {0, "MMOR", "ORF"}, {0, "\x00MRM", "MRW"}, {0, "FOVb", "X3F"},
-		// Ordinary TIFFs have their first samples at byte 8, so short marks would match some pictures.
+		// Ordinary TIFFs have their first samples at byte 8, so short marks would match some images.
 		{8, "CR\x02\x00", "CR2"}, {8, "IIIICwaR", "IIQ"}, {8, "MMMMRaw", "IIQ"},
 	} {
 		if at(m.offset, m.magic) {

@@ -16,7 +16,7 @@ const impliedUnit = "unit of the map" // a correction
 // about the rest. Places and scales become those of the result, which lies on the input as p says. changed says that it
 // has other samples.
 func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List {
-	if o.Format == NoPicture {
+	if o.Format == NoImage {
 		return nil
 	}
 	o.Fineness, o.Corrections = in.Fineness, nil
@@ -50,7 +50,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 
 // staysNotRGB returns Output.NotRGB. Older jobs get it only in tiles.
 func (o Output) staysNotRGB(in Info, changed bool) bool {
-	bands := in.Meta.Picture.Bands
+	bands := in.Meta.Derivation.Bands
 	unmixed := !changed || len(bands) > 0 && bands[0].From >= 0
 	if o.KeepsAll || in.Banded {
 		return o.Colours() >= 3 && (in.Kind == metadata.Measurements || in.NotRGB && (unmixed || o.Colours() > 3))
@@ -61,14 +61,14 @@ func (o Output) staysNotRGB(in Info, changed bool) bool {
 // carryNodata returns the metadata of the input, with its value for missing samples only if that still holds.
 func (o *Output) carryNodata(in Info, changed bool) (m metadata.Metadata, notices notice.List) {
 	m = in.Meta
-	m.Picture.Type = o.Type
+	m.Derivation.Type = o.Type
 	if o.Nodata != "" { // the writer marks these samples
 		m = m.WithoutNoData()
 	}
 	if !changed && !m.LosesNoData() {
 		return m, nil
 	}
-	m.Picture.Copied = m.Picture.Copied && !in.Recoloured
+	m.Derivation.Copied = m.Derivation.Copied && !in.Recoloured
 	if (m.KeepsNoData() || !changed) && o.writes().Meta.Geo > 0 {
 		o.Corrections = append(o.Corrections, "nodata")
 	}
@@ -88,7 +88,7 @@ func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) 
 	if p != metadata.Identity || o.Width != in.Width || o.Height != in.Height {
 		m, notices = m.Placed(p, o.Width, o.Height)
 	}
-	m.Picture = m.Picture.Computed(metadata.KeepsUnits, o.Channels)
+	m.Derivation = m.Derivation.Computed(metadata.KeepsUnits, o.Channels)
 	o.Image = o.With(m)
 	var lost notice.List
 	if o.writes().Meta.Axes {
@@ -109,14 +109,14 @@ func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) 
 // carryDescriptions returns m with descriptions that are true of the result.
 func (o *Output) carryDescriptions(in Info, m metadata.Metadata) (metadata.Metadata, notice.List) {
 	if o.alphaAsMask() {
-		m.Picture = m.Picture.Picked(o.Colours(), nil)
+		m.Derivation = m.Derivation.Picked(o.Colours(), nil)
 	}
-	m.Picture.NotRGB = o.NotRGB && !o.lossyTiles()
+	m.Derivation.NotRGB = o.NotRGB && !o.lossyTiles()
 	m, corrected, notices := m.Described(in.Meta, o.capacity(m))
 	if corrected {
 		o.Corrections = append(o.Corrections, "descriptions")
 	}
-	if (o.Apart || o.writes().Meta.Channels) && o.Channels > 1 && m.HasMeasures() {
+	if (o.BandPages || o.writes().Meta.Channels) && o.Channels > 1 && m.HasMeasures() {
 		o.Corrections = append(o.Corrections, "scale in each channel's page")
 	}
 	if in.Format == o.Format && Named(o.Format).Array() { // its only description is made from option axes
@@ -156,19 +156,19 @@ func (o *Output) carryPalette(in Info, changed bool) (notices notice.List) {
 func (o *Output) followChannels(in Info) {
 	o.From = nil
 	if in.Banded && o.Stacked && o.writes().Pages {
-		for _, b := range in.Meta.Picture.Bands {
+		for _, b := range in.Meta.Derivation.Bands {
 			o.From = append(o.From, b.From)
 		}
 	}
 	areColours := o.Colours() == 1 || o.Colours() == 3 && !o.NotRGB
-	o.Apart = o.From != nil && !areColours && !in.IsMap() && HoldsType("ome-tiff", o.Type)
+	o.BandPages = o.From != nil && !areColours && !in.IsMap() && HoldsType("ome-tiff", o.Type)
 }
 
 // capacity says which parts of m the file gets.
 func (o Output) capacity(m metadata.Metadata) metadata.Capacity {
 	can := o.writes().Meta
 	inPlane := o.Stacked && !o.isLone() && o.Channels == 1 && m.IsPlane() // the description of the stack has the name
-	can.Channels = can.Channels || o.Apart || inPlane && o.From != nil
+	can.Channels = can.Channels || o.BandPages || inPlane && o.From != nil
 	can.Descriptions = o.KeepsAll && can.Geo > 0 && !can.Channels && !inPlane
 	return can
 }

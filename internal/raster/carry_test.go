@@ -13,7 +13,7 @@ import (
 	"halorun/internal/testutil/testfacts"
 )
 
-// fullMetadata returns metadata of every kind, for a picture of orientation 6.
+// fullMetadata returns metadata of every kind, for an image of orientation 6.
 func fullMetadata() metadata.Metadata {
 	icc := make([]byte, 128)
 	copy(icc[16:], "RGB ")
@@ -25,7 +25,7 @@ func fullMetadata() metadata.Metadata {
 	}
 }
 
-// withMeta returns the description of a picture that is read with some metadata.
+// withMeta returns the description of an image that is read with some metadata.
 func withMeta(t *testing.T, in Info, m metadata.Metadata, orientation int, o Options) Info {
 	h := &source.Header{Info: in, Step: stepOf(t, o)}
 	h.Meta = m

@@ -13,8 +13,8 @@ import (
 	"halorun/internal/worker"
 )
 
-// Description is what the headers of a file say about its picture, or about the first of its pages. Sizes
-// are those of the upright picture.
+// Description is what the headers of a file say about its image, or about the first of its pages. Sizes
+// are those of the upright image.
 type Description struct {
 	Format string `json:"format"`
 	Kind   string `json:"kind,omitempty"` // such as Aperio or COG
@@ -37,7 +37,7 @@ type Description struct {
 	reader *worker.Reader
 }
 
-// Level describes a picture or a reduced copy of it. Without strips or tiles, the size of a chunk is 0.
+// Level describes an image or a reduced copy of it. Without strips or tiles, the size of a chunk is 0.
 type Level = tiff.Level
 
 func unsigned(bits int) string { return fmt.Sprint("uint", bits) }
@@ -81,7 +81,7 @@ func (d *Description) completeImage() {
 	m, stated := &d.Image, d.Image.Meta
 	m.Width, m.Height = d.Width, d.Height
 	m.Channels, m.Ignored = cmp.Or(m.Channels, d.Bands), stated.Ignored
-	stated.Resolution, stated.Picture = stated.ExactResolution(), metadata.Paged(stated.Channels(m.Channels))
+	stated.Resolution, stated.Derivation = stated.ExactResolution(), metadata.Paged(stated.Channels(m.Channels))
 	*m = m.With(stated)
 	if stated.HasVipsResolution() {
 		m.PixelSize = nil
@@ -96,7 +96,7 @@ func (d *Description) setHeader(h *source.Header) {
 	d.Orientation, d.Image = h.Orientation, metadata.Image{Kind: h.Kind, Classes: h.Classes, OwnNodata: h.Stored.Nodatas, Meta: h.Meta}
 }
 
-// parse describes a picture by the header that Open uses.
+// parse describes an image by the header that Open uses.
 func (d *Description) parse(f file) error {
 	o := Options{Request: Request{Alpha: AlphaKeep, MaxPixels: math.MaxInt64}}
 	s, err := f.open(o)

@@ -33,7 +33,7 @@ func filesIn(t *testing.T, folder string) map[string][]byte {
 	return all
 }
 
-// draftOf writes a picture that is a folder, and returns its path.
+// draftOf writes an image that is a folder, and returns its path.
 func draftOf(t *testing.T, o Output, rows [][]byte) string {
 	t.Helper()
 	folder := t.TempDir()

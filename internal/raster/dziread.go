@@ -36,7 +36,7 @@ func isDeepZoom(begin []byte) bool {
 		bytes.Contains(text, []byte("<Image")) && bytes.Contains(text, []byte("TileSize")))
 }
 
-// deepZoom reads one level. Its first tile decides the bands of the picture.
+// deepZoom reads one level. Its first tile decides the bands of the image.
 type deepZoom struct {
 	*deepzoom.Image
 	file    source.File

@@ -23,7 +23,7 @@ func encodedPNG(t testing.TB, m image.Image) []byte {
 	return b.Bytes()
 }
 
-// Any overlap gives the same picture, also if only some tiles have alpha. Opening reads one tile.
+// Any overlap gives the same image, also if only some tiles have alpha. Opening reads one tile.
 func TestDeepZoomOverlaps(t *testing.T) {
 	t.Parallel()
 	const width, height, side = 21, 13, 8

@@ -17,19 +17,19 @@ import (
 // listGrid is the grid onto which the files of a list are aligned: that of the first, or of Options.Grid.
 type listGrid struct {
 	*view.CommonGrid
-	Files   []*view.Fit       // nil for a file that has the grid
-	Areas   []image.Rectangle `json:",omitempty"` // of each file, as in Arrangement
-	Overlap int               // about how many files have a pixel
-	Holes   bool              // the pixels outside a file need a mark
+	Files        []*view.Fit       // nil for a file that has the grid
+	Areas        []image.Rectangle `json:",omitempty"` // of each file, as in Arrangement
+	Overlap      int               // about how many files have a pixel
+	MarksOutside bool              `json:"Holes"` // the pixels outside a file need a mark
 }
 
 // placeOn finds how a file lies on a grid.
 func (f *fileFacts) placeOn(grid view.Grid) error {
-	holes := ""
+	outsideOption := ""
 	if _, marks := f.stored.Nodata.In(f.stored.Type); !marks && f.stored.Alpha == 0 { // alpha would make it differ from the other files
-		holes = " -dstnodata " + string(f.stored.Type.Spare())
+		outsideOption = " -dstnodata " + string(f.stored.Type.Spare())
 	}
-	p, notices, err := f.own.PlaceOn(grid, holes)
+	p, notices, err := f.own.PlaceOn(grid, outsideOption)
 	f.placing, f.notices = &p, notices
 	f.corrections = slices.Concat(f.corrections, p.Corrections)
 	return err
@@ -66,10 +66,10 @@ func (l *fileList) align(all []fileFacts, names []string, grid view.Grid, o Opti
 		if own == nil {
 			continue
 		}
-		if _, marks := f.nodata().In(f.stored.Type); own.Holes && l.Bands != nil && !marks {
+		if _, marks := f.nodata().In(f.stored.Type); own.Partial && l.Bands != nil && !marks {
 			l.Bands.Nodata[i], l.Bands.Floats = view.OnlyMask, l.Bands.Floats || f.stored.Type.Computes()
 		}
-		g.Files[i], g.Holes, count = own, g.Holes || own.Holes, count+1
+		g.Files[i], g.MarksOutside, count = own, g.MarksOutside || own.Partial, count+1
 	}
 	if len(notices) > mostNotices {
 		notices = append(notices[:mostNotices], notice.Of("%d more notices about single files are left out", len(notices)-mostNotices))
@@ -78,7 +78,7 @@ func (l *fileList) align(all []fileFacts, names []string, grid view.Grid, o Opti
 		whole := window.Sub(window.Min)
 		g.setAreas(all, whole)
 		if l.takesFirstFile(o) && g.covers(whole) {
-			g.Holes = false
+			g.MarksOutside = false
 		}
 		l.Grid, l.Alike, l.Layer = g, false, nil
 		l.Notices.Add(g.notice(count, gridName, &all[0], o))
@@ -101,7 +101,7 @@ func (g *listGrid) setAreas(all []fileFacts, whole image.Rectangle) {
 		g.Areas, pixels = append(g.Areas, area), pixels+float64(area.Dx()*area.Dy())
 	}
 	g.Overlap = min(len(all), 2+int(pixels/float64(whole.Dx()*whole.Dy())))
-	if !g.Holes || slices.ContainsFunc(all, func(f fileFacts) bool { return !f.key.reading.Direct }) {
+	if !g.MarksOutside || slices.ContainsFunc(all, func(f fileFacts) bool { return !f.key.reading.Direct }) {
 		g.Areas = nil
 	}
 }
@@ -141,7 +141,7 @@ func (f *fileFacts) aligned(window image.Rectangle, filter, gridName string, any
 func (g *listGrid) notice(count int, gridName string, first *fileFacts, o Options) notice.Notice {
 	n := notice.Of("%s aligned to the grid of %s, with the filter %s", readable.Count(count, "file"), gridName, cmp.Or(g.Filter, view.FilterNearest))
 	switch {
-	case !g.Holes:
+	case !g.MarksOutside:
 	case o.Nodata == NodataNone && !first.stored.Type.IsFloat():
 		n.Fact += "; pixels outside a file are 0, and count as valid because of option nodata=none"
 	case first.stored.Alpha > 0 && first.stored.Nodata == "" && o.Project != "" && !takesFirst(o.Request):
@@ -157,8 +157,8 @@ func (p *filePlanes) openAligned(plane int, o Request) (source.Source, error) {
 	g := p.list.Grid
 	own := g.Files[plane/p.each]
 	o.Level = max(0, o.Level) // AutoLevel would choose other grids
-	o.Policy.Holes = g.Holes && (p.list.Bands == nil || own != nil && own.Holes)
-	if o.Policy.Holes && o.Project != "" && !takesFirst(o) && o.Adapt == nil { // it would count transparent pixels
+	o.Policy.AddsMissing = g.MarksOutside && (p.list.Bands == nil || own != nil && own.Partial)
+	if o.Policy.AddsMissing && o.Project != "" && !takesFirst(o) && o.Adapt == nil { // it would count transparent pixels
 		o.Adapt = view.HeedMask
 	}
 	if own == nil {

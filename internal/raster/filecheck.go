@@ -237,9 +237,9 @@ func checkFiles(all []fileFacts, names []string, grid view.Grid, o Options) erro
 func (f *fileFacts) compare(first *fileFacts, name, firstName string, grid view.Grid, o Options) error {
 	const same, align = "the files of a stack must agree", "bring the files onto one grid, as with gdalwarp"
 	areMaps := f.own.Image.Transform() != nil && first.own.Image.Transform() != nil
-	differs := func(describe func(*fileFacts) string, advice string) error {
+	differs := func(describe func(*fileFacts) string, remedy string) error {
 		if own, other := describe(f), describe(first); own != other {
-			return fmt.Errorf("%s has %s, but %s has %s; %s", name, own, firstName, other, advice)
+			return fmt.Errorf("%s has %s, but %s has %s; %s", name, own, firstName, other, remedy)
 		}
 		return nil
 	}

@@ -130,7 +130,7 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 	return scope, nil
 }
 
-// fullName returns the name by which users know the picture with a root file.
+// fullName returns the name by which users know the image with a root file.
 func fullName(root string) string {
 	if isZarrRoot(root) {
 		return strings.TrimSuffix(root, "/"+path.Base(root))

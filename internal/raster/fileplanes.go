@@ -113,7 +113,7 @@ func (p *filePlanes) OpenLayer(planes []int, o Request) (source.Source, error) {
 func (p *filePlanes) inFile(n int, request Request, open func(source.Planes, Request) (source.Source, error)) (source.Source, error) {
 	o := p.options
 	o.Request = request
-	o.Apart, o.Chunks = false, zarr.Unsearched
+	o.SkipsRows, o.Chunks = false, zarr.Unsearched
 	o.ByPlane, o.Policy.AlwaysUnscales = o.ByPlane || p.Layer == nil, p.list.Scaled
 	match := p.list.Matched[n]
 	o.Policy.Order, o.Policy.OneNodata = match.Order, p.list.Differ.Nodata

@@ -12,13 +12,14 @@ import (
 	"halorun/internal/storage/local"
 )
 
-// fixture names a picture in testdata and the samples that OpenCV 4.6 reads from it; see
+// fixture names an image in testdata and the samples that OpenCV 4.6 reads from it; see
 // testdata/make_fixtures.py.
 type fixture struct {
-	Picture, Expected string
+	Image    string `json:"picture"`
+	Expected string
 }
 
-func (f fixture) path() string { return filepath.Join("testdata", "pictures", f.Picture) }
+func (f fixture) path() string { return filepath.Join("testdata", "pictures", f.Image) }
 
 func fixtures(t testing.TB) []fixture {
 	t.Helper()
@@ -55,7 +56,7 @@ func (f fixture) expected(t testing.TB) *pixels {
 
 func TestReadsWhatOpenCVReads(t *testing.T) {
 	for _, f := range fixtures(t) {
-		t.Run(f.Picture, func(t *testing.T) {
+		t.Run(f.Image, func(t *testing.T) {
 			want := f.expected(t)
 			r := openFile(t, f.path())
 			got := readAll(t, r)

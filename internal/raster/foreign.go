@@ -31,7 +31,7 @@ const dicomAt, dicomMark = 128, "DICM"
 
 // foreign lists well-known formats that Halorun does not read. Their beginnings are patterns of package path.
 var foreign = []struct {
-	kind, advice string
+	kind, remedy string
 	begins       []string
 }{
 	{"DICOM", viaOpenSlide + viaLibrary + "'dcmj2pnm' or " + byMagick, []string{strings.Repeat("?", dicomAt) + dicomMark, "\b\x00[\x00\x05\b\x16]\x00[\x04\nCU][\x00SLI]"}},
@@ -85,7 +85,7 @@ func unsupported(name string, begin []byte) *FormatError {
 	for _, f := range foreign {
 		for _, pattern := range f.begins {
 			if matches, _ := path.Match(pattern+"*", text); matches {
-				return &FormatError{Kind: f.kind, what: f.kind + "; " + f.advice}
+				return &FormatError{Kind: f.kind, what: f.kind + "; " + f.remedy}
 			}
 		}
 	}

@@ -58,7 +58,7 @@ func TestNamesLeadToGDAL(t *testing.T) {
 	}
 }
 
-func TestUnreadPicturesHaveNotices(t *testing.T) {
+func TestUnreadImagesHaveNotices(t *testing.T) {
 	var p, j bytes.Buffer
 	grey := image.NewGray(image.Rect(0, 0, 8, 8))
 	if err := errors.Join(png.Encode(&p, grey), jpeg.Encode(&j, grey, nil)); err != nil {

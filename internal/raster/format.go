@@ -19,17 +19,17 @@ import (
 // Format is all that Halorun knows about a file format. The format's own file registers it. Help texts,
 // messages, the reference and the web page take their lists from these values.
 type Format struct {
-	Name       string   // in reports and records, as in Info.Format and Output.Format
-	Title      string   // for people
-	Extensions []string // that choose it for an output, the usual one first
-	Others     []string // extensions that only inputs have
-	MediaType  string   // "" unless browsers know it
-	Data       bool     // such files are often not pictures, so folders leave them out
-	Ambiguous  bool     // other kinds of files have the same extension, so folders go by the content
-	Folder     bool     // a picture consists of many files, and its container is a pyramid.Folder
-	Yields     bool     // in a folder, other pictures get their usual outputs first, as they did before the format was read
-	Reads      Decoding
-	Writes     Encoding
+	Name        string   // in reports and records, as in Info.Format and Output.Format
+	Title       string   // for people
+	Extensions  []string // that choose it for an output, the usual one first
+	Others      []string // extensions that only inputs have
+	MediaType   string   // "" unless browsers know it
+	Data        bool     // such files are often not images, so folders leave them out
+	Ambiguous   bool     // other kinds of files have the same extension, so folders go by the content
+	Folder      bool     // an image consists of many files, and its container is a pyramid.Folder
+	LowPriority bool     // in a folder, other images get their usual outputs first, as they did before the format was read
+	Reads       Decoding
+	Writes      Encoding
 
 	order  int            // in lists
 	layout storage.Folder // of the files, if Folder is set
@@ -40,7 +40,7 @@ type Code struct {
 	Doc   string // for the reference; "" if there is no such code
 	Codec string // for reports
 	// Revision rises with every change that reads other samples from the same file, or writes other bytes
-	// for the same picture. Finished work of an older revision is not used again.
+	// for the same image. Finished work of an older revision is not used again.
 	Revision int
 }
 
@@ -53,9 +53,9 @@ const program = codec.Name + "/" + codec.Version
 type Decoding struct {
 	Code
 	Bands, Scale bool   // these options work with Options.GreyOrRGB; without it they always do
-	Opaque       bool   // pictures never have alpha
+	Opaque       bool   // images never have alpha
 	Becomes      string // the default format of results if it cannot be written; "": PNG
-	Sidecar      string // the ending of the one file beside a picture that is read with it, if it exists
+	Sidecar      string // the ending of the one file beside an image that is read with it, if it exists
 
 	recognise func(begin []byte) bool // by the first beginBytes, or fewer
 	names     []string                // of files that have the format whatever they begin with
@@ -65,13 +65,13 @@ type Decoding struct {
 	stack func(file, Options) (source.Planes, error)
 	// describe is for files that parse refuses or does not describe fully. It may be nil.
 	describe func(*io.SectionReader, *Description) error
-	scope    func(*io.SectionReader, Options) (*Scope, error) // nil: a picture is one file
-	// nested is nil unless a list or a mosaic may name such a picture, whose own references then count, too. See
+	scope    func(*io.SectionReader, Options) (*Scope, error) // nil: an image is one file
+	// nested is nil unless a list or a mosaic may name such an image, whose own references then count, too. See
 	// Scope.addVRT.
 	nested func(s *Scope, o Options, src *io.SectionReader, name string, depth int, listed map[string]nestedVRT) (*vrt.Tree, error)
 	// mayHaveChannels is false if the pages of a file are certainly not channels. nil: pages never are.
 	mayHaveChannels func(*io.SectionReader) bool
-	// seldomLinks says that nearly all pictures are one file despite scope, and that all can be read as such.
+	// seldomLinks says that nearly all images are one file despite scope, and that all can be read as such.
 	seldomLinks bool
 	walks       bool // parse visits all parts of the file
 	explains    bool // the decoder's errors already say that the file is damaged
@@ -83,11 +83,11 @@ type Encoding struct {
 	Purpose      string       // for the web page, which offers the formats that have one
 	Types        []dtype.Type // of samples; nil: uint8
 	AnyBands     bool         // not only 1 or 3, and alpha
-	Palette      bool         // a picture may consist of indexes, with their colours
+	Palette      bool         // an image may consist of indexes, with their colours
 	Alpha        bool
 	OneBitAlpha  bool // a pixel is either transparent or opaque
 	Quality      bool // Output.Quality has an effect
-	Channels     int  // that every file has; 0: those of the picture
+	Channels     int  // that every file has; 0: those of the image
 	MaxSide      int  // 0: no limit
 	Compressions []Compression
 	Usual        string // describes the default compression
@@ -95,7 +95,7 @@ type Encoding struct {
 	Levels       Levels
 	Masks        Masks
 	Stacks       bool // a file or folder holds all planes of a stack
-	// Pages means that a stack is a plain row of pages. Channels that were pages become pages again, and a picture in
+	// Pages means that a stack is a plain row of pages. Channels that were pages become pages again, and an image in
 	// strips gets all planes only on request.
 	Pages bool
 	// Parts means that segments lie in the file as they are, one after the other, so that any process can
@@ -111,7 +111,7 @@ type Encoding struct {
 	header  func(Output) (b []byte, ok bool)
 	encoder func(Output) Encoder
 	joiner  func(o Output, e Encoder, to destination) joiner
-	// container replaces all three for pictures InChunks. Its error says why the format cannot hold the picture.
+	// container replaces all three for images InChunks. Its error says why the format cannot hold the image.
 	container func(Output) (pyramid.Container, error)
 	// plane is like container, for a plane of a stack that is not tiled.
 	plane func(Output) (pyramid.Container, error)
@@ -119,7 +119,7 @@ type Encoding struct {
 	stack func(Output, *cascade.Planes) error
 }
 
-// Levels says when a file has reduced copies of its picture.
+// Levels says when a file has reduced copies of its image.
 type Levels int
 
 // The values of Levels.
@@ -136,7 +136,7 @@ type Masks int
 const (
 	NoMasks         Masks = iota
 	KeepsMasks            // the mask of the input
-	MasksBesideJPEG       // any alpha of a picture in JPEG tiles
+	MasksBesideJPEG       // any alpha of an image in JPEG tiles
 )
 
 // formats is sorted, and does not change after the package is initialised.
@@ -162,8 +162,8 @@ func find(matches func(*Format) bool) *Format {
 // Named returns the format with the given name, or the zero Format.
 func Named(name string) *Format {
 	switch name {
-	case NoPicture:
-		return &noPicture
+	case NoImage:
+		return &noImage
 	case ByReader:
 		return readerFormat()
 	}
@@ -202,5 +202,5 @@ func enumerate(words []string, conjunction string) string {
 	return strings.Join(words, "")
 }
 
-// GreyOnly reports whether a format holds only pictures of one channel.
+// GreyOnly reports whether a format holds only images of one channel.
 func GreyOnly(format string) bool { return Named(format).Writes.Channels == 1 }

@@ -37,7 +37,7 @@ func arrayOf(descr, shape string, data []byte) []byte {
 	return npyOf(fmt.Sprintf("{'descr': '%s', 'fortran_order': False, 'shape': %s, }\n", descr, shape), data)
 }
 
-// TestNewFormats reads small pictures whose samples are listed in full.
+// TestNewFormats reads small images whose samples are listed in full.
 func TestNewFormats(t *testing.T) {
 	const alpha, sixteen = "alpha black", "16 8 65535 255 option scale=0,4095"
 	scale := func(low, high float64) Options { return Options{Request: Request{Scale: &Scale{Min: low, Max: high}}} }

@@ -55,7 +55,7 @@ func parseGIF(src *io.SectionReader, o Options) (*source.Header, error) {
 // most 4096. Much of an animation may be empty, too.
 const gifExpansion = 4096 * 8 / 12 * 4
 
-// rowStream delivers the rows of a picture in memory.
+// rowStream delivers the rows of an image in memory.
 type rowStream struct {
 	row func(dst []byte, y int)
 	y   int

@@ -148,7 +148,7 @@ func (s *Stack) chooseGrid() error {
 		}
 		return err
 	}
-	p, notices, err := own.PlaceOn(grid, view.HolesOption(first.Describe().Info))
+	p, notices, err := own.PlaceOn(grid, view.OutsideOption(first.Describe().Info))
 	if err != nil {
 		return err
 	}
@@ -160,7 +160,7 @@ func (s *Stack) chooseGrid() error {
 	if o.Strip {
 		s.grid.Geo, s.grid.Origin = nil, nil
 	}
-	o.Policy.Holes, o.ByPlane = fit.Holes, true
+	o.Policy.AddsMissing, o.ByPlane = fit.Partial, true
 	s.planes.Arranged().Layer = nil // the arrangement is not shared yet
 	return nil
 }

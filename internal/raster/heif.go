@@ -77,7 +77,7 @@ func parseHEIF(format string, src *io.SectionReader, o Options) (*source.Header,
 	return h, nil
 }
 
-// decodedRows are the rows of a picture that another program has decoded into a scratch file.
+// decodedRows are the rows of an image that another program has decoded into a scratch file.
 type decodedRows struct {
 	file *scratch.File
 	at   int64
@@ -87,12 +87,12 @@ func decode(src *io.SectionReader, withAlpha bool, create scratch.Maker) (*decod
 	if create == nil {
 		create = scratch.InMemory
 	}
-	picture, err := scratch.New(create) // the program cannot open every store
+	image, err := scratch.New(create) // the program cannot open every store
 	if err != nil {
 		return nil, err
 	}
-	defer picture.Close()
-	if _, err := io.Copy(io.NewOffsetWriter(picture, 0), io.NewSectionReader(src, 0, src.Size())); err != nil {
+	defer image.Close()
+	if _, err := io.Copy(io.NewOffsetWriter(image, 0), io.NewSectionReader(src, 0, src.Size())); err != nil {
 		return nil, err
 	}
 	f, err := scratch.New(create)
@@ -103,7 +103,7 @@ func decode(src *io.SectionReader, withAlpha bool, create scratch.Maker) (*decod
 	if withAlpha {
 		do = codec.DecodeAlpha
 	}
-	if err := codec.Run(picture.Descriptor(), f, do); err != nil {
+	if err := codec.Run(image.Descriptor(), f, do); err != nil {
 		f.Close()
 		return nil, err
 	}

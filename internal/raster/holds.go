@@ -40,7 +40,7 @@ func (e *Encoding) HoldsPalette(t dtype.Type, bands int) bool {
 	return e.Palette && bands == 1 && (t == dtype.Uint8 || t == dtype.Uint16 && e.AnyBands)
 }
 
-// holders lists some formats that hold the picture.
+// holders lists some formats that hold the image.
 func (o Output) holders() string {
 	return Titles("or", func(f *Format) bool {
 		return f.Writes.Holds(o.Type, o.Channels, o.Alpha) && f.Writes.Channels == 0 && !f.Headerless()
@@ -74,7 +74,7 @@ func (o Output) checkSamples() error {
 
 // Notices tells the user what the format cannot hold.
 func (o Output) Notices() notice.List {
-	if o.Format == NoPicture {
+	if o.Format == NoImage {
 		return nil
 	}
 	return slices.Concat(o.stackNotices(), o.nodataNotices(), o.alphaNotices())

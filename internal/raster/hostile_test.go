@@ -21,7 +21,7 @@ import (
 	"halorun/internal/testutil/testfacts"
 )
 
-// readBytes reads a complete picture from a file with the given content. It also checks that
+// readBytes reads a complete image from a file with the given content. It also checks that
 // Describe agrees with Open.
 func readBytes(t testing.TB, content []byte, l Options) (*pixels, error) {
 	t.Helper()
@@ -292,14 +292,14 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// A truncated file is refused, unless the whole picture comes before the cut.
+// A truncated file is refused, unless the whole image comes before the cut.
 func TestTruncatedInput(t *testing.T) {
 	t.Parallel()
 	for _, f := range fixtures(t) {
-		b := fixtureBytes(t, f.Picture)
+		b := fixtureBytes(t, f.Image)
 		whole, err := readBytes(t, b, roomy)
 		if err != nil {
-			t.Fatal(f.Picture, err)
+			t.Fatal(f.Image, err)
 		}
 		for i := range 12 {
 			n := len(b) * i / 12
@@ -308,7 +308,7 @@ func TestTruncatedInput(t *testing.T) {
 				continue
 			}
 			if n < len(b)/2 || !bytes.Equal(p.data, whole.data) {
-				t.Errorf("%s: the first %d of %d bytes are accepted as a picture", f.Picture, n, len(b))
+				t.Errorf("%s: the first %d of %d bytes are accepted as a picture", f.Image, n, len(b))
 			}
 		}
 	}
@@ -316,23 +316,23 @@ func TestTruncatedInput(t *testing.T) {
 
 func TestTrailingBytesAreIgnored(t *testing.T) {
 	for _, f := range fixtures(t) {
-		b := fixtureBytes(t, f.Picture)
+		b := fixtureBytes(t, f.Image)
 		whole, err := readBytes(t, b, roomy)
 		if err != nil {
-			t.Fatal(f.Picture, err)
+			t.Fatal(f.Image, err)
 		}
 		if p, err := readBytes(t, append(b, "\x00garbage\xff"...), roomy); err != nil || !bytes.Equal(p.data, whole.data) {
-			t.Errorf("%s: %v", f.Picture, err)
+			t.Errorf("%s: %v", f.Image, err)
 		}
 	}
 }
 
-// Random changes lead to an error or to some picture, never to a panic.
+// Random changes lead to an error or to some image, never to a panic.
 func TestFlippedBytes(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, f := range fixtures(t) {
-		b := fixtureBytes(t, f.Picture)
+		b := fixtureBytes(t, f.Image)
 		for range 15 {
 			c := bytes.Clone(b)
 			for range 1 + random.IntN(3) {
@@ -385,7 +385,7 @@ func TestFileShrinks(t *testing.T) {
 
 func FuzzRead(f *testing.F) {
 	for _, fixture := range fixtures(f) {
-		f.Add(fixtureBytes(f, fixture.Picture))
+		f.Add(fixtureBytes(f, fixture.Image))
 	}
 	f.Add(tiffOf())
 	f.Add([]byte("P6 1 1 255 rgb"))

@@ -68,7 +68,7 @@ func parseJPEG(src *io.SectionReader, o Options) (*source.Header, error) {
 		d := source.StreamOf(h, m)
 		// To find its rows, each process reads all bytes before them.
 		isLocal := h.File.Object != nil && !storage.IsRemote(h.File.Object)
-		if isLocal && (m.Random() || o.Apart && m.Sequential()) {
+		if isLocal && (m.Random() || o.SkipsRows && m.Sequential()) {
 			d = &source.Decoder{Header: h, Cost: source.Chunks{WholeRows: true, Memory: d.Cost.Memory, Share: m.Share}}
 			d.Decode = func(b source.Box) error { return m.ReadRows(b.Min.Y, b.Rows()) }
 		}

@@ -20,7 +20,7 @@ import (
 const bandOrder = "order of bands in JPEG 2000" // a correction
 
 var _ = register(Format{
-	Name: "jpeg2000", Title: "JPEG 2000", Others: []string{"jp2", "j2k", "j2c", "jpc", "jpf", "jpx"}, Yields: true, order: 25,
+	Name: "jpeg2000", Title: "JPEG 2000", Others: []string{"jp2", "j2k", "j2c", "jpc", "jpf", "jpx"}, LowPriority: true, order: 25,
 	Reads: Decoding{
 		Code: Code{Codec: "halorun/jpeg2000", Doc: "Part 1, as JP2 or a raw codestream; 1 to 16 bits, also signed; grey, RGB, YCbCr, CMYK, " +
 			"palette, alpha, any bands; GeoJP2, GMLJP2 and GDAL's .aux.xml; levels (--input-level)"},
@@ -29,7 +29,7 @@ var _ = register(Format{
 	},
 })
 
-// jpeg2000Expansion is the largest number of pixels for one byte. A picture of one colour has almost no data.
+// jpeg2000Expansion is the largest number of pixels for one byte. An image of one colour has almost no data.
 const jpeg2000Expansion = 1 << 20
 
 // isJPEG2000 leaves out the brands of HTJ2K, films and documents, so that folders do.
@@ -148,7 +148,7 @@ func parseJPEG2000(src *io.SectionReader, o Options) (*source.Header, error) {
 }
 
 // chooseWaveletLevel makes the header that of the level to read. As for JPEG, a leading thumbnail needs no option for
-// that. Wavelets mix missing samples with valid ones, so the levels of such pictures are read only on request.
+// that. Wavelets mix missing samples with valid ones, so the levels of such images are read only on request.
 func chooseWaveletLevel(h *source.Header, o Options) (level int, err error) {
 	full, missing := h.Levels[0], h.Stored.Nodata != "" || h.Stored.Nodatas != nil
 	size := source.Upright(full, h.Orientation)

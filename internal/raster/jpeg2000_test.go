@@ -32,7 +32,7 @@ func translated(t *testing.T, from, name, options string) string {
 	return path
 }
 
-// openWithSidecar opens a picture that may read other files.
+// openWithSidecar opens an image that may read other files.
 func openWithSidecar(t *testing.T, path string, o Options) *Reader {
 	t.Helper()
 	f, err := local.Open(t.Context(), path)
@@ -49,13 +49,13 @@ func openWithSidecar(t *testing.T, path string, o Options) *Reader {
 }
 
 func TestJPEG2000IsReadAsItsTIFF(t *testing.T) {
-	for _, c := range []struct{ picture, both, own string }{
+	for _, c := range []struct{ image, both, own string }{
 		{"gray16.png", "-scale 0 65535 0 4095 -co NBITS=12 -a_srs EPSG:32633 -a_ullr 0 640 1280 0 -a_nodata 7 -a_scale 0.5", ""},
 		{"gray16.png", "-scale 0 65535 -900 900 -ot Int16 -a_srs EPSG:4326 -a_ullr 10 50 12 49", "-co GeoJP2=NO"},
 		{"rgba8.png", "-a_srs EPSG:3035 -a_ullr 0 640 1280 0", "-co GeoJP2=NO -co GMLJP2V2_DEF=YES"},
 		{"palette8.png", "", ""},
 	} {
-		tif := translated(t, "testdata/pictures/"+c.picture, "a.tif", "-outsize 64 32 "+c.both)
+		tif := translated(t, "testdata/pictures/"+c.image, "a.tif", "-outsize 64 32 "+c.both)
 		jp2 := translated(t, tif, "a.jp2", c.own)
 		for _, o := range []Options{{}, {Request: Request{Depth: DepthKeep, Alpha: AlphaKeep, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes}}}, {Request: Request{Bands: []int{1}, Unscale: true}}} {
 			a, b := openWithSidecar(t, jp2, o), openWithSidecar(t, tif, o)

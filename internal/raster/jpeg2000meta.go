@@ -30,7 +30,7 @@ func (o Options) auxiliaryName() string {
 	return storage.Unescape(o.file.Name(), path.Base(o.file.Name())) + auxiliaryEnding
 }
 
-// auxiliaryScope is nil unless the file exists, so that other pictures stay single files.
+// auxiliaryScope is nil unless the file exists, so that other images stay single files.
 func auxiliaryScope(_ *io.SectionReader, o Options) (*Scope, error) {
 	text, err := o.readAuxiliary()
 	if text == nil {

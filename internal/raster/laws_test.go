@@ -11,7 +11,7 @@ import (
 	"halorun/internal/worker"
 )
 
-// checkLaws checks the source of a picture, and returns its format.
+// checkLaws checks the source of an image, and returns its format.
 func checkLaws(t *testing.T, name string, open func(*testing.T) *Reader) (format string) {
 	t.Run(name, func(t *testing.T) {
 		sourcetest.Laws(t, 1, func() source.Source {

@@ -7,7 +7,7 @@ import (
 	"halorun/internal/storage"
 )
 
-// Scope has all files to which a picture can refer, by their names for storage.Linker. They need not exist.
+// Scope has all files to which an image can refer, by their names for storage.Linker. They need not exist.
 type Scope struct {
 	Names    []string
 	Given    []string        // as the files have them, with their secrets; see storage.Admit
@@ -15,19 +15,19 @@ type Scope struct {
 	// The files below Folders count too, as far as Takes says so. Both are as for storage.Finder.
 	Folders []string
 	Takes   func(name string, folder bool) bool
-	// Apart is the last name of folders whose files may be opened, but are those of other pictures. It may be "".
-	Apart string
-	// Around has files that may be opened, but change with other pictures.
+	// ForeignFolder is the last name of folders whose files may be opened, but are those of other images. It may be "".
+	ForeignFolder string
+	// Around has files that may be opened, but change with other images.
 	Around []string
 }
 
-// Links reports whether the format's pictures refer to other files.
+// Links reports whether the format's images refer to other files.
 func (f *Format) Links() bool { return f.Reads.scope != nil && !f.Reads.seldomLinks }
 
-// MayLink reports whether the extension of the format allows a picture to open other files.
+// MayLink reports whether the extension of the format allows an image to open other files.
 func (f *Format) MayLink() bool { return f.Links() || f.Reads.Sidecar != "" }
 
-// ScopeOf returns the scope of the picture in a storage.Linker, or nil if it has no references.
+// ScopeOf returns the scope of the image in a storage.Linker, or nil if it has no references.
 func ScopeOf(in storage.File) (*Scope, error) {
 	f, err := recognise(in, Options{})
 	if err != nil || f.Reads.scope == nil {

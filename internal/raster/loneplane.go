@@ -13,10 +13,10 @@ import (
 // A chain along z may leave one plane, which any format can hold. Ranks compute a stack only InChunks. So a format without
 // chunks gets plain rows as its pieces, and Reorder encodes them.
 
-// isLone reports whether the picture is a plane of a stack, in a format of one plane.
+// isLone reports whether the image is a plane of a stack, in a format of one plane.
 func (o Output) isLone() bool { return o.Stacked && !o.writes().Stacks }
 
-// lone returns the only plane of a stack as an ordinary picture.
+// lone returns the only plane of a stack as an ordinary image.
 func (s *OutputStack) lone() (o Output, err error) {
 	o = s.Forms[0]
 	o.Stacked = false
@@ -24,7 +24,7 @@ func (s *OutputStack) lone() (o Output, err error) {
 	return o, err
 }
 
-// lonePlanes is stackPlanes for a picture that isLone.
+// lonePlanes is stackPlanes for an image that isLone.
 func (o Output) lonePlanes() (*cascade.Planes, error) {
 	planes := cascade.One(o.Chunks())
 	if planes.File != nil {

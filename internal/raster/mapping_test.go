@@ -26,11 +26,11 @@ func TestReadArea(t *testing.T) {
 			part[i] = make([]byte, n)
 		}
 		if err := r.ReadArea(in.Height/2, x, part); err != nil {
-			t.Fatal(f.Picture, err)
+			t.Fatal(f.Image, err)
 		}
 		for i, row := range part {
 			if want := all.row(in.Height/2 + i)[x : x+n]; !bytes.Equal(row, want) {
-				t.Fatalf("%s: row %d differs", f.Picture, in.Height/2+i)
+				t.Fatalf("%s: row %d differs", f.Image, in.Height/2+i)
 			}
 		}
 	}

@@ -131,5 +131,5 @@ func (t Tiling) DefaultFormat(in string) string {
 	if t.Asked() && Named(own).Writes.container == nil {
 		return "tiff"
 	}
-	return cmp.Or(own, ByExtension("x."+in).Reads.Becomes, "png") // which keeps every picture without loss
+	return cmp.Or(own, ByExtension("x."+in).Reads.Becomes, "png") // which keeps every image without loss
 }

@@ -121,7 +121,7 @@ func readArray(src *io.SectionReader) (*array, error) {
 	return &array{h}, err
 }
 
-// header describes the picture in an array whose values begin at byte body.
+// header describes the image in an array whose values begin at byte body.
 func (a *array) header(src *io.SectionReader, o Options, body int64) (*source.Header, error) {
 	h := new(source.Header)
 	var bands int
@@ -157,7 +157,7 @@ func (a *array) header(src *io.SectionReader, o Options, body int64) (*source.He
 }
 
 // setColumns completes the header of an array in Fortran order. It has one plane for each band, in
-// which column follows column. So it is read as a picture of columns, and then transposed.
+// which column follows column. So it is read as an image of columns, and then transposed.
 func setColumns(h *source.Header, src *io.SectionReader, body int64) {
 	h.Width, h.Height = h.Height, h.Width // as stored
 	h.Orientation, h.Stored.Planar = source.Transposed, true

@@ -35,7 +35,7 @@ func (o Output) npyPlane() npy.Plane {
 // array describes a .npy with all its planes.
 func (o Output) array() *npy.Array {
 	if o.Stack == nil {
-		return o.npyPlane().Alone()
+		return o.npyPlane().Standalone()
 	}
 	return npy.NewArray(o.npyPlane(), o.Stack.Series[0].Planes)
 }

@@ -15,11 +15,11 @@ import (
 	"halorun/internal/storage"
 )
 
-// Open reads the header of the picture in f. Error messages call the picture name.
+// Open reads the header of the image in f. Error messages call the image name.
 // After success, Close closes f; after an error, the caller still has to.
-// Errors are of type *InputError. For a Scale that is Auto, Open reads the whole picture.
+// Errors are of type *InputError. For a Scale that is Auto, Open reads the whole image.
 func Open(f storage.File, name string, o Options) (*Reader, error) {
-	o.Apart = o.Apart && o.Partners() == nil && o.Grid == ""
+	o.SkipsRows = o.SkipsRows && o.Partners() == nil && o.Grid == ""
 	if o.Grid != "" { // a smaller copy would be another grid
 		o.Level, o.Units.Leading = max(0, o.Level), 0
 		o.Shrink, o.Result = nil, nil

@@ -28,14 +28,14 @@ type Options struct {
 	// Reader, unless it is nil, opens INPUT, and the partners that no format can read. It runs code.
 	Reader *worker.Reader `json:"reader,omitempty"`
 
-	Geometry *Geometry `json:"geometry,omitempty"` // of a raw picture; nil for all other formats
+	Geometry *Geometry `json:"geometry,omitempty"` // of a raw image; nil for all other formats
 	Page     int       `json:"page,omitempty"`     // from 1; 0: the file must have only one page
 	Strip    bool      `json:"strip,omitempty"`    // drops all metadata
-	NoPlace  bool      `json:"no_place,omitempty"` // drops where the picture was taken
+	NoPlace  bool      `json:"no_place,omitempty"` // drops where the image was taken
 	// KeepProfile exempts the colour profile, and what a PNG has instead, from Strip.
 	KeepProfile bool `json:"keep_profile,omitempty"`
 
-	// PixelSize, unless it is zero, replaces what the file says about the upright picture at level 0.
+	// PixelSize, unless it is zero, replaces what the file says about the upright image at level 0.
 	PixelSize metadata.Calibration `json:"pixel_size,omitzero"`
 
 	// With has the partners: other inputs, which are read on the grid of this one; see Info.With. It also has MaskFile and
@@ -58,7 +58,7 @@ type Options struct {
 	// Planes is MainPlanes or AllPlanes for a stack, which Page and LastPage may limit. "" reads one plane.
 	Planes   string `json:"planes,omitempty"`
 	LastPage int    `json:"last_page,omitempty"`
-	// Along is the axis along which the files of INPUT lie: z, t or c. "" means that INPUT is one picture.
+	// Along is the axis along which the files of INPUT lie: z, t or c. "" means that INPUT is one image.
 	Along string `json:"along,omitempty"`
 	// Series is 1 more than the number of the one image to read, which counts from 0 as in Bio-Formats. 0 reads all.
 	Series int `json:"series,omitempty"`
@@ -90,7 +90,7 @@ const (
 	EachPlane    Stacking = iota
 	OneSeries             // a Zarr of several series whose first one is a plane gives that
 	ChannelPages          // a single plane whose channels were pages stays a stack, which can have a page for each
-	JoinPlanes            // as one picture; see Info.Joined
+	JoinPlanes            // as one image; see Info.Joined
 )
 
 // With names a partner.
@@ -109,7 +109,7 @@ type With struct {
 	Form          string `json:"form,omitempty"`
 }
 
-// Opener opens the root file of a picture, as a storage.Linker if it may refer to others.
+// Opener opens the root file of an image, as a storage.Linker if it may refer to others.
 type Opener func(ctx context.Context, file string) (storage.File, error)
 
 // OwnName returns File, or the name that a reader gets for it.
@@ -168,7 +168,7 @@ func (o Options) StripText() string {
 	return ""
 }
 
-// Geometry describes a raw picture: Height rows of Width pixels of Channels bytes each, beginning
+// Geometry describes a raw image: Height rows of Width pixels of Channels bytes each, beginning
 // at byte Offset.
 type Geometry struct {
 	Width    int   `json:"width"`
@@ -177,7 +177,7 @@ type Geometry struct {
 	Offset   int64 `json:"offset,omitempty"`
 }
 
-// MaxBands is the most bands that a picture can have after Options.Bands, without alpha.
+// MaxBands is the most bands that an image can have after Options.Bands, without alpha.
 const MaxBands = samples.MaxBands
 
 // ParseGeometry parses WIDTHxHEIGHTxCHANNELS[:OFFSET].

@@ -13,7 +13,7 @@ import (
 	"halorun/internal/storage/local"
 )
 
-// In every format, the picture is turned once: as EXIF says (in a TIFF, its directory), or else as
+// In every format, the image is turned once: as EXIF says (in a TIFF, its directory), or else as
 // XMP says. Afterwards both say that it is upright.
 func TestOrientationOfEXIFOrXMP(t *testing.T) {
 	exif := func(tag, o byte) []byte {
@@ -36,7 +36,7 @@ func TestOrientationOfEXIFOrXMP(t *testing.T) {
 	} {
 		for _, format := range []string{"jpeg", "png", "tiff"} {
 			path := filepath.Join(t.TempDir(), "picture")
-			writePicture(t, path, format, c.meta)
+			writeImage(t, path, format, c.meta)
 			in := openFile(t, path).Info()
 			if turned := in.Width == 2; turned != (c.want == 6) {
 				t.Errorf("%s with %s and %x: %d×%d", format, c.meta.XMP, c.meta.EXIF, in.Width, in.Height)
@@ -48,9 +48,9 @@ func TestOrientationOfEXIFOrXMP(t *testing.T) {
 	}
 }
 
-// writePicture writes a picture of 3×2 pixels with the given metadata. A TIFF's directory has no
+// writeImage writes an image of 3×2 pixels with the given metadata. A TIFF's directory has no
 // orientation, unless EXIF has one.
-func writePicture(t *testing.T, path, format string, m metadata.Metadata) {
+func writeImage(t *testing.T, path, format string, m metadata.Metadata) {
 	t.Helper()
 	f, err := os.Create(path)
 	if err != nil {

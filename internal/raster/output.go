@@ -12,7 +12,7 @@ import (
 	"halorun/internal/scratch"
 )
 
-// Output describes a picture to be written, and its format.
+// Output describes an image to be written, and its format.
 type Output struct {
 	// Image describes the rows of WriteRows; Carry completes it. With BlockZ, a form of a stack has the Z of its deepest volume.
 	metadata.Image
@@ -25,18 +25,18 @@ type Output struct {
 	Level       int            // of the compression, if it has levels
 	Predictor   int            `json:",omitempty"` // of the compression, as in TIFF; 0 for the default
 	Tiling
-	// Stack is nil unless the picture is the first plane of a stack. Stacked says that it is any plane of one.
+	// Stack is nil unless the image is the first plane of a stack. Stacked says that it is any plane of one.
 	Stack   *OutputStack `json:"-"`
 	Stacked bool         `json:"-"`
 	// Axes is the order of the dimensions of an array, as in Options.
 	Axes string `json:",omitempty"`
-	// Parent is nil unless the picture is written among the labels of an OME-Zarr.
+	// Parent is nil unless the image is written among the labels of an OME-Zarr.
 	Parent *zarr.Parent `json:",omitempty"`
 
 	// From has the stored band, from 0, of each band of a TIFF's plane that is Banded; -1 if it has none. Apart says that
 	// each band gets a page. Carry sets both.
-	From  []int `json:",omitempty"`
-	Apart bool  `json:",omitempty"`
+	From      []int `json:",omitempty"`
+	BandPages bool  `json:"Apart,omitempty"`
 
 	KeepsAll bool `json:",omitempty"` // as in Options
 
@@ -51,7 +51,7 @@ func (o Output) PixelBytes() int { return o.Channels * o.Type.Bytes() }
 
 func (o Output) writes() *Encoding { return &Named(o.Format).Writes }
 
-// Check returns an error if the format cannot hold the picture.
+// Check returns an error if the format cannot hold the image.
 func (o Output) Check() error {
 	if err := o.checkPlane(); err != nil || o.Stack == nil {
 		return err
@@ -88,7 +88,7 @@ func (o Output) checkPlane() error {
 	return nil
 }
 
-// checked returns an encoder for a picture that Check has accepted.
+// checked returns an encoder for an image that Check has accepted.
 func checked[E Encoder](e E, err error) Encoder {
 	if err != nil {
 		panic(err)
@@ -99,7 +99,7 @@ func checked[E Encoder](e E, err error) Encoder {
 // Codec returns the name of the code that writes the format.
 func (o Output) Codec() string { return o.writes().Codec }
 
-// Beside returns about how many bytes another program takes to write the picture.
+// Beside returns about how many bytes another program takes to write the image.
 func (o Output) Beside() int64 {
 	if beside := o.writes().beside; beside != nil {
 		return beside(o)
@@ -108,7 +108,7 @@ func (o Output) Beside() int64 {
 }
 
 // Encoder returns the encoder of a compressed format. It returns nil for uncompressed formats,
-// which have no segments, and for pictures InChunks.
+// which have no segments, and for images InChunks.
 func (o Output) Encoder() Encoder {
 	if o.layout() != nil || o.InChunks() {
 		return nil

@@ -82,8 +82,8 @@ func TestOutputSize(t *testing.T) {
 	}
 }
 
-// The reader of a FIFO receives the picture, in every format.
-func TestFIFOGetsThePicture(t *testing.T) {
+// The reader of a FIFO receives the image, in every format.
+func TestFIFOGetsTheImage(t *testing.T) {
 	p := draw(67, 90, 3, 2)
 	for _, format := range []string{"png", "jpeg", "tiff", "ppm"} {
 		path := filepath.Join(t.TempDir(), "fifo")

@@ -137,7 +137,7 @@ func (s *Stack) partnerLayer(p *partner, planes []int, chunks chunkrows.Grid) (s
 // uncachedLayers returns the partner's planes by its own layers, if their chunks are too large for its cache and need
 // no alignment. Otherwise it returns nil.
 func (p *partner) uncachedLayers(planes []int, of *Arrangement, on view.Grid, grid chunkrows.Grid) (groups [][]int) {
-	const pieces = 8      // that lanes and their neighbours keep in the cache
+	const pieces = 8      // that threads and their neighbours keep in the cache
 	from, _ := p.level(0) // it is open
 	layers := from.Arranged().Layer
 	if layers == nil || !p.coversDepth() {

@@ -1,6 +1,6 @@
 package raster
 
-// pixels is a decoded picture.
+// pixels is a decoded image.
 type pixels struct {
 	width, height, channels int
 	data                    []byte

@@ -10,12 +10,12 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// InChunks reports whether the picture is written by a Container.
+// InChunks reports whether the image is written by a Container.
 func (o Output) InChunks() bool {
 	return o.tiled() || (o.Stacked || o.Stack != nil) && o.writes().Stacks || o.Reorders()
 }
 
-// tiled reports whether the picture alone would be written InChunks, too.
+// tiled reports whether the image alone would be written InChunks, too.
 func (o Output) tiled() bool {
 	w := o.writes()
 	return w.container != nil && (w.encoder == nil || o.Block > 0 || o.Pyramid || o.lossyTiles())
@@ -32,7 +32,7 @@ func (o Output) container() (pyramid.Container, error) {
 	return o.writes().plane(o)
 }
 
-// Chunks describes a picture that is written InChunks. Check must have accepted it.
+// Chunks describes an image that is written InChunks. Check must have accepted it.
 func (o Output) Chunks() cascade.Pyramid {
 	c, err := o.container()
 	if err != nil {
@@ -80,7 +80,7 @@ func (o Output) checkChunks() error {
 	return nil
 }
 
-// AveragesByDefault reports whether the picture gets levels of averages, although the user has chosen no filter.
+// AveragesByDefault reports whether the image gets levels of averages, although the user has chosen no filter.
 func (o Output) AveragesByDefault() bool {
 	levels := o.Pyramid || o.tiled() && o.writes().encoder == nil
 	return levels && o.Filter == "" && UsualFilter(o.Type, o.Palette != nil) == pyramid.Average

@@ -12,15 +12,15 @@ import (
 	"halorun/internal/storage"
 )
 
-// ChunksBudget is the memory in which the Writer of a picture InChunks keeps encoded chunks and fragments.
+// ChunksBudget is the memory in which the Writer of an image InChunks keeps encoded chunks and fragments.
 const ChunksBudget = 32 << 20
 
-// chunkWriter is the Writer of a picture InChunks. It writes everything at the end, from the first byte on.
+// chunkWriter is the Writer of an image InChunks. It writes everything at the end, from the first byte on.
 type chunkWriter struct {
 	out     Output
 	to      *storage.Cursor
 	all     *cascade.Cascade
-	lane    *cascade.Lane
+	thread  *cascade.Thread
 	notices notice.List // of the Frame
 }
 
@@ -33,16 +33,16 @@ func newChunkWriter(o Output, to *storage.Cursor) *chunkWriter {
 	}
 	c := cascade.New(o.Planes(), ChunksBudget, o.Scratch)
 	c.Follow(c.Missing(nil))
-	return &chunkWriter{out: o, to: to, all: c, lane: c.NewLane(c.ChunkRowBytes())}
+	return &chunkWriter{out: o, to: to, all: c, thread: c.NewThread(c.ChunkRowBytes())}
 }
 
 func (w *chunkWriter) Begin() error { return nil }
 func (w *chunkWriter) Abort()       { w.all.Close() }
 
-// WriteRows takes rows of one plane, numbered through all planes, as cascade.Lane.Put does.
+// WriteRows takes rows of one plane, numbered through all planes, as cascade.Thread.Put does.
 func (w *chunkWriter) WriteRows(y int, rows [][]byte) error {
 	plane := w.all.PlaneAt(y)
-	_, err := w.lane.Put(w.to.Context, plane, y-w.all.Top(plane), rows)
+	_, err := w.thread.Put(w.to.Context, plane, y-w.all.Top(plane), rows)
 	return err
 }
 
@@ -101,7 +101,7 @@ func (w *chunkWriter) writeFolder() error {
 
 var errNoFolder = errors.New("the result is a folder, which cannot be written to a stream or a file")
 
-// PutMetadata completes a picture that is a folder, after all its chunks were Put.
+// PutMetadata completes an image that is a folder, after all its chunks were Put.
 func PutMetadata(ctx context.Context, w storage.Writer, f pyramid.Files) error {
 	folder, ok := w.(storage.FolderWriter)
 	if !ok {
@@ -114,7 +114,7 @@ func PutMetadata(ctx context.Context, w storage.Writer, f pyramid.Files) error {
 	return err
 }
 
-// Put writes a file of a picture that is a folder.
+// Put writes a file of an image that is a folder.
 func Put(ctx context.Context, w storage.Writer, name string, content []byte) error {
 	folder, ok := w.(storage.FolderWriter)
 	if !ok {

@@ -12,7 +12,7 @@ import (
 	"halorun/internal/raster/view"
 )
 
-// Reader reads the rows of a picture from its source, and owns its files. It is safe for concurrent use.
+// Reader reads the rows of an image from its source, and owns its files. It is safe for concurrent use.
 type Reader struct {
 	name   string
 	source source.Source // is Checked
@@ -29,7 +29,7 @@ type Reader struct {
 	openMask func(*Reader) (*Mask, error)
 }
 
-// Info returns the description of the picture.
+// Info returns the description of the image.
 func (r *Reader) Info() Info { return r.source.Describe().Info }
 
 // Reading returns how the rows are best read.
@@ -121,7 +121,7 @@ func (r *Reader) tally() source.Tally {
 // PlaceOn returns how the pixels of another image lie on those of r, if r were its partner. Errors and notices do not
 // name r.
 func (r *Reader) PlaceOn(other *Reader) (metadata.Placement, notice.List, error) {
-	p, notices, err := r.grid().PlaceOn(other.grid(), view.HolesOption(r.Info()))
+	p, notices, err := r.grid().PlaceOn(other.grid(), view.OutsideOption(r.Info()))
 	if err != nil {
 		return metadata.Placement{}, nil, err
 	}

@@ -62,7 +62,7 @@ func TestInfo(t *testing.T) {
 		"gray-orientation8.jpg": {infoOf(35, 47, 1, 8, "jpeg", "halorun/jpeg", []string{"8"}), false},
 	}
 	for name, want := range tests {
-		r := openFile(t, fixture{Picture: name}.path())
+		r := openFile(t, fixture{Image: name}.path())
 		got := r.Info()
 		got.Meta, got.Bands, got.PixelSize = metadata.Metadata{}, nil, nil
 		if (got.Fineness != nil) != (got.Format == "jpeg") {
@@ -82,7 +82,7 @@ func TestInfo(t *testing.T) {
 // Several goroutines may read any rows at the same time.
 func TestConcurrentReads(t *testing.T) {
 	for _, name := range []string{"p6.ppm", "p6-65535.ppm", "p4.pbm", "p3.ppm", "rgb-strips.tif", "rgb8.png", "rgb-lzw-tiles.tif"} {
-		path := fixture{Picture: name}.path()
+		path := fixture{Image: name}.path()
 		want := readAll(t, openFile(t, path))
 		r := openFile(t, path)
 		var wg sync.WaitGroup

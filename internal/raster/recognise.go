@@ -16,7 +16,7 @@ import (
 // beginBytes is how many bytes of a file tell its format.
 const beginBytes = 512
 
-// file is a picture's file whose format is known.
+// file is an image's file whose format is known.
 type file struct {
 	*Format
 	src *io.SectionReader
@@ -77,7 +77,7 @@ func (f file) source() source.File {
 	}
 }
 
-// isFollowed reports whether another picture follows the rows of a plane, as netpbm and NumPy allow.
+// isFollowed reports whether another image follows the rows of a plane, as netpbm and NumPy allow.
 func isFollowed(s source.Source) bool {
 	h, rows := s.Describe(), s.Chunks().InFile
 	f := Named(h.Format)

@@ -25,7 +25,7 @@ var awkward = [][3]int{{1, 1, 1}, {1, 1, 3}, {1, 90, 1}, {1, 90, 3}, {90, 1, 1},
 // edges lists sizes near the limits where the number of rows per PNG segment changes.
 var edges = [][3]int{{1<<20 - 1, 2, 1}, {1<<20/3 + 1, 1, 3}, {511, 2048, 1}}
 
-// eachOutput calls do with every unusual picture in every format that can hold it.
+// eachOutput calls do with every unusual image in every format that can hold it.
 func eachOutput(t *testing.T, formats []string, do func(t *testing.T, p *pixels, format string)) {
 	for _, format := range formats {
 		sizes := awkward
@@ -41,13 +41,13 @@ func eachOutput(t *testing.T, formats []string, do func(t *testing.T, p *pixels,
 	}
 }
 
-// someRows returns a function that draws how many rows to write next, up to a third of the picture.
+// someRows returns a function that draws how many rows to write next, up to a third of the image.
 func someRows(p *pixels) func() int {
 	random := p.random()
 	return func() int { return 1 + random.IntN(1+p.height/3) }
 }
 
-// random returns numbers that depend only on the size of the picture, so that a failure repeats.
+// random returns numbers that depend only on the size of the image, so that a failure repeats.
 func (p *pixels) random() *rand.Rand { return rand.New(rand.NewPCG(uint64(p.width), uint64(p.height))) }
 
 func TestAwkwardSizes(t *testing.T) {
@@ -74,7 +74,7 @@ func TestAwkwardSizes(t *testing.T) {
 	})
 }
 
-// colour returns the picture with three channels.
+// colour returns the image with three channels.
 func (p *pixels) colour() *pixels {
 	if p.channels == 3 {
 		return p
@@ -96,7 +96,7 @@ func TestOthersReadTIFF(t *testing.T) {
 	})
 }
 
-// A JPEG of a smooth picture is close to it; JPEG is lossy, and decoders round differently.
+// A JPEG of a smooth image is close to it; JPEG is lossy, and decoders round differently.
 func TestJPEGIsClose(t *testing.T) {
 	for _, channels := range []int{1, 3} {
 		p := newPixels(67, 90, channels)

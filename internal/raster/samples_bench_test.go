@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// BenchmarkConverted reads pictures of 2000×1500 pixels with and without conversion.
+// BenchmarkConverted reads images of 2000×1500 pixels with and without conversion.
 func BenchmarkConverted(b *testing.B) {
 	const width, height = 2000, 1500
 	for _, c := range []struct {

@@ -9,7 +9,7 @@ import (
 )
 
 // Encoder encodes the segments of a compressed file. A segment consists of some rows. Their number
-// and the encoded bytes depend only on the format, the size of the picture and the options, so any
+// and the encoded bytes depend only on the format, the size of the image and the options, so any
 // process can encode any segment. An Encoder is safe for concurrent use.
 type Encoder interface {
 	// SegmentRows returns the number of rows per segment. The last segment has the remaining rows.

@@ -2,7 +2,7 @@ package raster
 
 import "halorun/internal/storage"
 
-// ShapeOf returns what the extension of a name says about where the root file of its picture lies.
+// ShapeOf returns what the extension of a name says about where the root file of its image lies.
 func ShapeOf(name string) storage.Shape {
 	switch f := ByExtension(name); {
 	case f.Name == "":

@@ -154,7 +154,7 @@ func (s *OutputStack) series() []metadata.Series {
 // checkArrays returns an error unless each series can be an array. same compares the samples of two Forms, and differ
 // says what planes must have in common.
 func (s *OutputStack) checkArrays(same func(a, b int) bool, differ error) error {
-	const advice = "write OME-TIFF, or choose one with option page"
+	const remedy = "write OME-TIFF, or choose one with option page"
 	if s.Series == nil {
 		return lacking(errors.New(s.NoAxes))
 	}
@@ -164,10 +164,10 @@ func (s *OutputStack) checkArrays(same func(a, b int) bool, differ error) error 
 			plane := series.Plane(i)
 			switch a, b := &s.Forms[s.Form[plane]], &s.Forms[s.Form[first]]; {
 			case !same(s.Form[plane], s.Form[first]):
-				return fmt.Errorf("page %d: %w; %s", s.Page(plane), differ, advice)
+				return fmt.Errorf("page %d: %w; %s", s.Page(plane), differ, remedy)
 			case a.Width != b.Width || a.Height != b.Height:
 				return fmt.Errorf("page %d has %d×%d pixels, and page %d has %d×%d: %w; %s",
-					s.Page(plane), a.Width, a.Height, s.Page(first), b.Width, b.Height, differ, advice)
+					s.Page(plane), a.Width, a.Height, s.Page(first), b.Width, b.Height, differ, remedy)
 			}
 		}
 	}

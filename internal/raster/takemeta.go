@@ -8,13 +8,13 @@ import (
 	"halorun/internal/raster/source"
 )
 
-// takeMeta keeps the metadata that still holds after the picture was turned upright.
+// takeMeta keeps the metadata that still holds after the image was turned upright.
 func (o Options) takeMeta(in *source.Header, orientation int) {
 	m := in.Meta
 	in.Ignored, m.Ignored = m.Ignored, nil
 	in.Notices = slices.Concat(in.Notices, in.Ignored)
 	profile := metadata.Metadata{ICC: m.ICC, Colours: m.Colours}
-	m.Picture = bandsAsRead(in)
+	m.Derivation = bandsAsRead(in)
 	m.Resolution = m.ExactResolution()
 	if o.Units.Pixel {
 		m = m.ToScale()
@@ -27,7 +27,7 @@ func (o Options) takeMeta(in *source.Header, orientation int) {
 		width, height := in.FullSize()
 		m = m.Sized(width, height, source.Transposes(orientation))
 	}
-	m, turned := m.Alone().Upright(orientation)
+	m, turned := m.Standalone().Upright(orientation)
 	var outdated notice.List
 	if o.PixelSize.X > 0 {
 		m, outdated = m.Calibrated(o.PixelSize, in.Type)
@@ -53,8 +53,8 @@ func (o Options) takeMeta(in *source.Header, orientation int) {
 }
 
 // bandsAsRead returns how the delivered bands come from the stored ones.
-func bandsAsRead(in *source.Header) metadata.Picture {
-	k, s := in.Meta.Picture, in.Step
+func bandsAsRead(in *source.Header) metadata.Derivation {
+	k, s := in.Meta.Derivation, in.Step
 	switch {
 	case k.Bands == nil:
 		k = metadata.Stored(max(in.Channels, slices.Max(s.Picked)))

@@ -150,7 +150,7 @@ func (d *Description) setPlanes(f file) {
 	s, err := bands.Open(bands.Series[0].Plane(0), Request{MaxPixels: math.MaxInt64, Bands: []int{1}, Bare: true})
 	if err == nil {
 		h := s.Describe()
-		d.Image.Channels, d.Image.Meta.Picture = h.Stored.Bands, metadata.Paged(h.Meta.Channels(h.Stored.Bands))
+		d.Image.Channels, d.Image.Meta.Derivation = h.Stored.Bands, metadata.Paged(h.Meta.Channels(h.Stored.Bands))
 		s.Close()
 	}
 }

@@ -25,16 +25,16 @@ var tiffCapacity = metadata.Capacity{
 	Resolution: metadata.OwnResolution, Texts: metadata.OneDescription,
 }
 
-// tiff returns the picture's description for package tiff.
+// tiff returns the image's description for package tiff.
 func (o Output) tiff() tiff.Output {
 	masked := o.Mask == metadata.MaskIsNodata
-	if o.writes().Masks == NoMasks || o.Apart { // OME knows no masks, so the value marks missing samples
+	if o.writes().Masks == NoMasks || o.BandPages { // OME knows no masks, so the value marks missing samples
 		masked = false
 	} else if o.lossyTiles() && o.Nodata != "" && !masked { // JPEG changes the value at its borders
 		masked, o.Tag = true, metadata.Tagged
 	}
 	t := tiff.Output{
-		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB, Apart: o.Apart,
+		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB, BandPages: o.BandPages,
 		Compression: tiff.None, Predictor: o.Predictor, Meta: o.Meta, AlphaAsMask: o.alphaAsMask(),
 	}
 	if masked {
@@ -76,18 +76,18 @@ func tiffJoiner(o Output, e Encoder, to destination) joiner {
 
 func (o Output) isTIFF() bool { return Named(o.Format).MediaType == "image/tiff" }
 
-// lossyTiles reports whether the picture is a TIFF with JPEG, which is written only in tiles.
+// lossyTiles reports whether the image is a TIFF with JPEG, which is written only in tiles.
 func (o Output) lossyTiles() bool { return o.Compression == string(tiff.JPEG) && o.isTIFF() }
 
 // alphaAsMask reports whether a TIFF gets a mask instead of alpha. GDAL does so for a COG with JPEG, too.
 func (o Output) alphaAsMask() bool {
 	masks := o.writes().Masks
-	return o.Alpha && !o.Apart && (masks == MasksBesideJPEG && o.UsesJPEG() || masks != NoMasks && o.Mask == metadata.MaskIsAlpha)
+	return o.Alpha && !o.BandPages && (masks == MasksBesideJPEG && o.UsesJPEG() || masks != NoMasks && o.Mask == metadata.MaskIsAlpha)
 }
 
 // tiles returns the container of a TIFF InChunks.
 func (o Output) tiles(f tiff.Flavour) (pyramid.Container, error) {
-	if o.Apart && o.Pyramid {
+	if o.BandPages && o.Pyramid {
 		f = tiff.OME
 	}
 	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: o.tileSide(), Pyramid: o.Pyramid}
@@ -99,7 +99,7 @@ func (o Output) tiles(f tiff.Flavour) (pyramid.Container, error) {
 const mostDefaultTileBytes = 16 << 20
 
 // tileSide returns the side of a TIFF's tiles. They are padded, so the default shrinks to the least that holds a small
-// picture in one.
+// image in one.
 func (o Output) tileSide() int {
 	if o.Block > 0 {
 		return o.Block
@@ -114,7 +114,7 @@ func (o Output) tileSide() int {
 // isHyperstack reports whether a stack whose bands are apart keeps ImageJ's description. Others get OME-XML.
 func (o Output) isHyperstack() bool {
 	hasUniformPages := o.Stack != nil && o.Stack.Pages != nil && len(o.Stack.Forms) == 1
-	return o.Apart && !o.Pyramid && hasUniformPages && o.Meta.IsImageJ()
+	return o.BandPages && !o.Pyramid && hasUniformPages && o.Meta.IsImageJ()
 }
 
 // tiffStack implements Encoding.stack.
@@ -135,7 +135,7 @@ func tiffStack(o Output, planes *cascade.Planes) error {
 	}
 	// The description of a plain source has no place for a size that the user gives.
 	calibrated := s.Input != nil && s.Input.options.PixelSize.X > 0 && s.Series != nil && !s.Strip && !o.Meta.IsImageJ()
-	if calibrated || !o.isHyperstack() && slices.ContainsFunc(s.Forms, func(form Output) bool { return form.Apart }) {
+	if calibrated || !o.isHyperstack() && slices.ContainsFunc(s.Forms, func(form Output) bool { return form.BandPages }) {
 		f.OME, f.Translates = true, true
 	}
 	switch {

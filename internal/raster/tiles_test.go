@@ -250,7 +250,7 @@ func TestTilesRefuse(t *testing.T) {
 	}
 }
 
-// The default block holds a small picture without a further level, and has a limited size with many bands.
+// The default block holds a small image without a further level, and has a limited size with many bands.
 func TestDefaultBlock(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ width, height, bands, block, side, levels int }{
@@ -269,8 +269,8 @@ func TestDefaultBlock(t *testing.T) {
 		if p.Chunk.Width != c.side || len(p.Levels) != c.levels || slices.Contains(o.Corrections, "default block") != (c.side != DefaultBlock) {
 			t.Errorf("%+v: %+v with the corrections %q", c, p.Shape, o.Corrections)
 		}
-		if p.LaneBytes() < int64(2*c.side*c.side*o.PixelBytes()) {
-			t.Errorf("%+v: %d bytes do not hold a padded tile and its result", c, p.LaneBytes())
+		if p.ThreadBytes() < int64(2*c.side*c.side*o.PixelBytes()) {
+			t.Errorf("%+v: %d bytes do not hold a padded tile and its result", c, p.ThreadBytes())
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"image/color"
 )
 
-// toPixels converts a picture of the standard library. It drops alpha and the lower 8 of 16 bits.
+// toPixels converts an image of the standard library. It drops alpha and the lower 8 of 16 bits.
 func toPixels(img image.Image, channels int) (*pixels, error) {
 	b := img.Bounds()
 	p := newPixels(b.Dx(), b.Dy(), channels)

@@ -23,7 +23,7 @@ import (
 	"halorun/internal/testutil/testfacts"
 )
 
-// oriented returns the picture turned as an EXIF orientation demands.
+// oriented returns the image turned as an EXIF orientation demands.
 func (p *pixels) oriented(orientation int) *pixels {
 	if orientation <= 1 {
 		return p
@@ -60,7 +60,7 @@ func (p *pixels) oriented(orientation int) *pixels {
 	return out
 }
 
-// pixelStream is a Stream of a picture in memory.
+// pixelStream is a Stream of an image in memory.
 type pixelStream struct {
 	*pixels
 	next int
@@ -80,11 +80,11 @@ func (s *pixelStream) Close() error {
 	return nil
 }
 
-// Turned pictures agree with pixels.oriented, for every orientation, budget and order of reading.
+// Turned images agree with pixels.oriented, for every orientation, budget and order of reading.
 func TestTurned(outer *testing.T) {
 	outer.Parallel()
 	files := scratchtest.New(outer)
-	law := func(t *rapid.T, side *rapid.Generator[int], halves int64) { // the memory is up to so many halves of the picture
+	law := func(t *rapid.T, side *rapid.Generator[int], halves int64) { // the memory is up to so many halves of the image
 		p := newPixels(side.Draw(t, "width"), side.Draw(t, "height"), rapid.IntRange(1, 4).Draw(t, "channels"))
 		for i := range p.data {
 			p.data[i] = byte(i*i>>3 ^ i)
@@ -136,7 +136,7 @@ func TestTurned(outer *testing.T) {
 	}
 }
 
-// leastOf returns the least memory that reading a picture takes with a scratch file.
+// leastOf returns the least memory that reading an image takes with a scratch file.
 func leastOf(t *testing.T, content []byte, o Options) int64 {
 	t.Helper()
 	f := find(func(f *Format) bool { return f.Reads.recognise != nil && f.Reads.recognise(content) })
@@ -148,12 +148,12 @@ func leastOf(t *testing.T, content []byte, o Options) int64 {
 	return max(1, view.Upright(s).Chunks().MustFit.Least)
 }
 
-// Pictures read the same with scratch files as in memory.
+// Images read the same with scratch files as in memory.
 func TestFixturesInLittleMemory(t *testing.T) {
 	t.Parallel()
 	files := scratchtest.New(t)
 	for _, f := range fixtures(t) {
-		b := fixtureBytes(t, f.Picture)
+		b := fixtureBytes(t, f.Image)
 		want, err := readBytes(t, b, roomy)
 		if err != nil {
 			t.Fatal(err)
@@ -162,14 +162,14 @@ func TestFixturesInLittleMemory(t *testing.T) {
 		o.Scratch = files.Make
 		o.Memory = leastOf(t, b, o)
 		if got, err := readBytes(t, b, o); err != nil || !bytes.Equal(got.data, want.data) {
-			t.Errorf("%s in %d bytes: %v", f.Picture, o.Memory, err)
+			t.Errorf("%s in %d bytes: %v", f.Image, o.Memory, err)
 		}
 		o.Memory--
 		if o.Memory == 0 {
 			continue // it needs almost none
 		}
 		if _, err := readBytes(t, b, o); err == nil {
-			t.Errorf("%s in %d bytes: %v", f.Picture, o.Memory, err)
+			t.Errorf("%s in %d bytes: %v", f.Image, o.Memory, err)
 		}
 	}
 	if files.Open() > 0 {
@@ -177,7 +177,7 @@ func TestFixturesInLittleMemory(t *testing.T) {
 	}
 }
 
-// Turning a large picture keeps to its memory limit.
+// Turning a large image keeps to its memory limit.
 func TestMemoryOfTurned(t *testing.T) {
 	const width, height, memory = 4000, 3000, 3 << 20
 	content := tiffOf(tag{tagWidth, width}, tag{tagHeight, height}, tag{tagRowsPerStrip, height}, tag{tagStripByteCounts, width * height}, tag{274, 6})
@@ -252,7 +252,7 @@ func turnedPNG(width, height int, orientation byte) []byte {
 	return appendChunk(appendChunk(b, "IDAT", raw.Bytes()), "IEND", nil)
 }
 
-// An interlaced picture that must be turned uses two scratch files, one or none, depending on its
+// An interlaced image that must be turned uses two scratch files, one or none, depending on its
 // memory limit.
 func TestSpillsTwice(t *testing.T) {
 	t.Parallel()

@@ -205,7 +205,7 @@ func (p *partner) census() (notice.List, error) {
 		}
 	}
 	notices, err := v.Census(p.file.in.Context, v.drawings...)
-	if err == polygons.ErrApart {
+	if err == polygons.ErrNoOverlap {
 		err = fmt.Errorf("%w; %s; 'halorun info' shows the size and place of the image", err, v.Units(v.first))
 	}
 	if err != nil {

@@ -79,16 +79,16 @@ func openMosaic(t *testing.T, path string, o Options) (*Reader, *sourceCounter, 
 	return r, c, nil
 }
 
-// readInLanes reads a picture as a rank does: through a cache, with a goroutine for each run of rows.
-func readInLanes(r *Reader, lanes int) ([]byte, error) {
+// readInThreads reads an image as a rank does: through a cache, with a goroutine for each run of rows.
+func readInThreads(r *Reader, threads int) ([]byte, error) {
 	in := r.Info()
 	all := make([]byte, in.Height*in.Width*in.PixelBytes())
-	rows, errs := slices.Collect(slices.Chunk(all, len(all)/in.Height)), make([]error, lanes)
+	rows, errs := slices.Collect(slices.Chunk(all, len(all)/in.Height)), make([]error, threads)
 	cache := r.Cache([]chunkrows.Span{{Hi: in.Height}}, chunkrows.Span{Hi: in.Width}, 0)
 	defer cache.Close(os.ErrClosed)
 	var wg sync.WaitGroup
-	for i := range lanes {
-		wg.Go(func() { errs[i] = cache.Take(i*in.Height/lanes, rows[i*in.Height/lanes:(i+1)*in.Height/lanes]) })
+	for i := range threads {
+		wg.Go(func() { errs[i] = cache.Take(i*in.Height/threads, rows[i*in.Height/threads:(i+1)*in.Height/threads]) })
 	}
 	wg.Wait()
 	return all, errors.Join(errs...)
@@ -145,7 +145,7 @@ func compareWithGDAL(t *testing.T, script string, seed uint64, count int, agree 
 				}
 				want = joined
 			}
-			got, err := readInLanes(r, 3)
+			got, err := readInThreads(r, 3)
 			if err != nil || !agree(in.Type, got, want) {
 				text, _ := os.ReadFile(file("m.vrt"))
 				t.Fatalf("other samples than GDAL's: %v\n%s", err, text)
@@ -295,7 +295,7 @@ func TestVRTWithOverviewsThatLackItsMask(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := readInLanes(r, 1); string(got) != "\x09\x05" {
+		if got, err := readInThreads(r, 1); string(got) != "\x09\x05" {
 			t.Errorf("%s: %q, %v", how, got, err)
 		}
 	}
@@ -332,7 +332,7 @@ func TestVRTNamesBadSources(t *testing.T) {
 	} {
 		r, _, err := openMosaic(t, writeVRT(t, filepath.Join(dir, "m.vrt"), 2, 2, "", sources), Options{})
 		if err == nil {
-			_, err = readInLanes(r, 1)
+			_, err = readInThreads(r, 1)
 		}
 		if !testfacts.States(err, facts...) || !errors.As(err, new(*InputError)) {
 			t.Errorf("%v lacks one of %q", err, facts)
@@ -371,7 +371,7 @@ func TestVRTConvertsSamples(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := readInLanes(r, 1); string(got) != want {
+		if got, err := readInThreads(r, 1); string(got) != want {
 			t.Errorf("%s: %q, %v; want %q", parts, got, err, want)
 		}
 	}
@@ -398,7 +398,7 @@ func TestVRTKeepsItsPlace(t *testing.T) {
 	}
 }
 
-// Each band of a VRT has its own nodata value, and the mask of its only band is that of the picture.
+// Each band of a VRT has its own nodata value, and the mask of its only band is that of the image.
 func TestVRTMissingSamples(t *testing.T) {
 	dir := t.TempDir()
 	os.WriteFile(filepath.Join(dir, "a.pgm"), []byte("P5 3 1 255\n\x00\x01\x02"), 0o666)
@@ -420,7 +420,7 @@ func TestVRTMissingSamples(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := readInLanes(r, 1); string(got) != c.want || string(r.Info().Nodata) != c.nodata {
+		if got, err := readInThreads(r, 1); string(got) != c.want || string(r.Info().Nodata) != c.nodata {
 			t.Errorf("%+v: %q with nodata %q, %v; want %q with %q", c.o, got, r.Info().Nodata, err, c.want, c.nodata)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 // TestFramesOfWebP compares each frame of an animation with what libwebp draws. Frames cover parts,
 // are blended, and are disposed of.
 func TestFramesOfWebP(t *testing.T) {
-	path := fixture{Picture: "animation.webp"}.path()
+	path := fixture{Image: "animation.webp"}.path()
 	f, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
@@ -62,7 +62,7 @@ func drawn(t *testing.T, page int) []byte {
 	return m.(*image.NRGBA).Pix
 }
 
-// webpWith returns a WebP with more chunks after the picture.
+// webpWith returns a WebP with more chunks after the image.
 func webpWith(t testing.TB, name string, chunks ...string) []byte {
 	b := bytes.Clone(fixtureBytes(t, name))
 	for i := 0; i < len(chunks); i += 2 {

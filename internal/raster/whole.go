@@ -1,6 +1,6 @@
 package raster
 
-// wholeEncoder passes rows on as they are, for formats that need the whole picture before they can be
+// wholeEncoder passes rows on as they are, for formats that need the whole image before they can be
 // written.
 type wholeEncoder struct{ Output }
 

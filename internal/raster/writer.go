@@ -12,7 +12,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Writer writes a picture. One process calls Begin, and at the end Finish. Between them, rows are
+// Writer writes an image. One process calls Begin, and at the end Finish. Between them, rows are
 // written: if Direct, by any number of processes and goroutines, in any order; otherwise by the
 // process that called Begin, from top to bottom. The bytes of the file are always the same, however
 // the rows are grouped. If the format has an Encoder, the Writer is a *SegmentWriter, which also
@@ -35,7 +35,7 @@ type destination struct {
 	stream bool // takes bytes only in order
 }
 
-// NewWriter returns a writer of the picture o to f, which works until ctx ends. Output.Check must have
+// NewWriter returns a writer of the image o to f, which works until ctx ends. Output.Check must have
 // accepted o. Rows may come in any order if the format allows it and f is not a stream. To a stream it
 // writes the same bytes in order.
 func NewWriter(ctx context.Context, f storage.Writer, o Output, stream bool) Writer {

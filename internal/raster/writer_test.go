@@ -22,7 +22,7 @@ import (
 	"halorun/internal/testutil/testfacts"
 )
 
-// draw returns a picture with smooth parts and noise.
+// draw returns an image with smooth parts and noise.
 func draw(width, height, channels int, seed uint64) *pixels {
 	p := newPixels(width, height, channels)
 	noise := rand.New(rand.NewPCG(seed, 1))
@@ -57,7 +57,7 @@ func temporary() (*os.File, error) {
 	return f, err
 }
 
-// lossless reports whether the format keeps all samples of the picture.
+// lossless reports whether the format keeps all samples of the image.
 func (p *pixels) lossless(format string) bool {
 	colours := make(map[[3]byte]bool)
 	for i := 0; format == "gif" && p.channels == 3 && i < len(p.data); i += 3 {
@@ -66,7 +66,7 @@ func (p *pixels) lossless(format string) bool {
 	return format != "jpeg" && len(colours) <= 256
 }
 
-// options returns the options for reading the picture in the given format.
+// options returns the options for reading the image in the given format.
 func (p *pixels) options(format string) Options {
 	o := roomy
 	switch format {
@@ -78,7 +78,7 @@ func (p *pixels) options(format string) Options {
 	return o
 }
 
-// write writes the picture and returns the bytes of the file. next returns how many rows to write
+// write writes the image and returns the bytes of the file. next returns how many rows to write
 // in each call. If the format is direct, the calls are shuffled, and every second one uses another
 // writer.
 func write(t testing.TB, p *pixels, format string, stream bool, next func() int) []byte {
@@ -141,7 +141,7 @@ var allFormats = []string{"png", "jpeg", "tiff", "bmp", "gif", "ppm", "pgm", "pn
 // ownAlphaFormats are those of them that hold alpha.
 var ownAlphaFormats = slices.DeleteFunc(slices.Clone([]string{"png", "tiff", "webp", "pam", "npy", "raw"}), func(f string) bool { return f == "webp" })
 
-// The bytes of a file depend only on the picture, not on how rows are grouped or written.
+// The bytes of a file depend only on the image, not on how rows are grouped or written.
 func TestBytesDoNotDependOnGrouping(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		p := draw(rapid.IntRange(1, 70).Draw(rt, "width"), rapid.IntRange(1, 50).Draw(rt, "height"),

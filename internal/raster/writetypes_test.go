@@ -19,7 +19,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// written returns the file of a picture. A stream must get the same bytes, and rows must be read back.
+// written returns the file of an image. A stream must get the same bytes, and rows must be read back.
 func written(t *testing.T, o Output, samples []byte) []byte {
 	t.Helper()
 	o.Scratch = temporary

@@ -47,7 +47,7 @@ func (o Output) zarr() zarr.Output {
 		Samples: o.chunkSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, BlockZ: o.BlockZ, Z: o.Z, Compression: o.Compression, Level: o.Level,
 		Labels: o.marksLabels(), Mask: o.Mask == metadata.MaskIsAlpha && o.KeepsAll,
-		Hasty: o.Stacked, // single pictures keep the bytes of their checkpoints
+		Fast: o.Stacked, // single images keep the bytes of their checkpoints
 	}
 	z.Describe(o.Meta)
 	if z.Labels {
@@ -117,7 +117,7 @@ func (o *Output) finishZarr() (notices notice.List) {
 func (o *Output) carryLegend(in Info, changed bool) notice.List {
 	switch legend, _ := zarr.CutLegend(in.Meta.Texts); {
 	case legend == "":
-	case o.writes().Meta.Axes && o.marksLabels() && (!changed || in.Meta.Picture.Copied && !in.Recoloured):
+	case o.writes().Meta.Axes && o.marksLabels() && (!changed || in.Meta.Derivation.Copied && !in.Recoloured):
 		o.Meta.Texts, o.Corrections = in.Meta.Texts, append(o.Corrections, zarr.LegendKeyword)
 	default:
 		return notice.List{notice.Dropped.Of("%s dropped: they stay only in an OME-Zarr of the same labels", zarr.LegendKeyword)}

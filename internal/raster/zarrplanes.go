@@ -95,7 +95,7 @@ func (s *arraySource) arrange(o Options, each func(int, func(int) error) error) 
 			return err
 		}
 		if o.Planes == MainPlanes && o.Series == 0 {
-			s.index.dropSmallPictures()
+			s.index.dropSmallImages()
 		}
 	}
 	all := s.index.Series
@@ -141,8 +141,8 @@ func (s *arraySource) survey(i int, o Options) error {
 	return nil
 }
 
-// dropSmallPictures leaves out the last series if Bio-Formats has named them as the label or overview of a slide.
-func (x *arrayIndex) dropSmallPictures() {
+// dropSmallImages leaves out the last series if Bio-Formats has named them as the label or overview of a slide.
+func (x *arrayIndex) dropSmallImages() {
 	names, n := []string{"label image", "macro image", "thumbnail image", "label", "macro", "overview", "thumbnail"}, len(x.Series)
 	for n > 1 && x.Groups == nil && slices.Contains(names, strings.ToLower(x.Series[n-1].Name)) {
 		n--

@@ -69,14 +69,14 @@ func zarrStore(src *io.SectionReader, asked Options) zarr.Store {
 		}
 		return file, nil
 	}
-	var remote *zarr.Distant
+	var remote *zarr.Remote
 	if root, err := o.file.Stat(); err == nil && o.file.Prefetches("") {
-		remote = &zarr.Distant{Version: root, Expect: func(name string) { o.file.Expect(storage.Expected{Name: name}, nil) }}
+		remote = &zarr.Remote{Version: root, Expect: func(name string) { o.file.Expect(storage.Expected{Name: name}, nil) }}
 	}
 	list := func(folder string) iter.Seq2[string, error] {
 		return storage.LinksIn(o.file.Context, o.file.Object, folder, describesArray)
 	}
-	return zarr.Store{Root: src, Name: o.file.Name(), Open: open, List: list, Distant: remote, Axes: asked.Axes, KeepsAll: asked.Policy.KeepsAll}
+	return zarr.Store{Root: src, Name: o.file.Name(), Open: open, List: list, Remote: remote, Axes: asked.Axes, KeepsAll: asked.Policy.KeepsAll}
 }
 
 // prefetchZarr implements Decoder.Locate.

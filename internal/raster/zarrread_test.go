@@ -80,7 +80,7 @@ func (s *linkedFiles) root(name string) storage.File {
 	panic(name)
 }
 
-// read returns all samples of a picture. Its depth is kept.
+// read returns all samples of an image. Its depth is kept.
 func (s *linkedFiles) read(name string, o Options) (Info, []byte, error) {
 	o.MaxPixels, o.Policy.Depth = cmp.Or(o.MaxPixels, 1<<24), samples.KeepDepth
 	r, err := Open(s.root(name), name, o)

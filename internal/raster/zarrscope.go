@@ -10,7 +10,7 @@ import (
 	"halorun/internal/storage"
 )
 
-// zarrScope has only metadata and chunks, so that a log or a draft within the folder does not change the picture.
+// zarrScope has only metadata and chunks, so that a log or a draft within the folder does not change the image.
 // An array also has the variables of its group that say where it lies.
 func zarrScope(src *io.SectionReader, _ Options) (*Scope, error) {
 	scope := new(Scope)
@@ -21,10 +21,10 @@ func zarrScope(src *io.SectionReader, _ Options) (*Scope, error) {
 func (s *Scope) addZarr(root *io.SectionReader, folder string) error {
 	r, err := zarrStore(root, Options{}).References()
 	if s.Takes == nil {
-		s.Takes, s.Apart = BelongsToZarr, zarr.LabelsFolder
+		s.Takes, s.ForeignFolder = BelongsToZarr, zarr.LabelsFolder
 	}
 	if !r.OME { // an array may have that name
-		s.Apart = ""
+		s.ForeignFolder = ""
 	}
 	add := func(to, links []string) []string {
 		for _, link := range links {

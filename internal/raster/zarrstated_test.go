@@ -330,7 +330,7 @@ func TestColoursAndPropertiesOfLabels(t *testing.T) {
 	}{{"ome-zarr", false, false, true}, {"ome-zarr", true, true, true}, {"ome-zarr", true, false, false},
 		{"tiff", false, true, false}, {"png", false, true, false}} {
 		o := Output{Image: metadata.Image{Width: 3, Height: 2, Channels: 1}, Format: c.format}
-		in.Meta.Picture.Copied = c.copied
+		in.Meta.Derivation.Copied = c.copied
 		notices := o.Carry(in, metadata.Identity, c.changed)
 		if slices.Contains(o.Meta.Texts, in.Meta.Texts[0]) != c.kept || slices.Contains(o.Corrections, zarr.LegendKeyword) != c.kept ||
 			namesFact(notices, zarr.LegendKeyword) == c.kept {

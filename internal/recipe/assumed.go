@@ -12,7 +12,7 @@ import (
 // assume describes a chain with user code before its trial calls, which only ranks can make. It
 // assumes that the code returns the type and the bands of INPUT, or else one band of uint8. If the
 // rest of the chain takes neither, that rest is left out.
-func (q Request) assume(chain kernels.Chain, info raster.Info, reading raster.Reading) (p *Picture, err error) {
+func (q Request) assume(chain kernels.Chain, info raster.Info, reading raster.Reading) (p *Image, err error) {
 	ops := chain.Open()
 	alike := KindOf(info)
 	if info.Mask == metadata.MaskIsAlpha {
@@ -35,7 +35,7 @@ func (q Request) assume(chain kernels.Chain, info raster.Info, reading raster.Re
 
 // DescribeAgain describes p's input with the results of the trial calls, if any. If p is Untried, its notices stay
 // the first ones.
-func (q Request) DescribeAgain(p *Picture, results []Kind) (*Picture, error) {
+func (q Request) DescribeAgain(p *Image, results []Kind) (*Image, error) {
 	q.Ops, q.Results = p.Ops, results
 	return q.Describe(p.header, p.Reading)
 }

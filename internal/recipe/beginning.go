@@ -20,9 +20,9 @@ func WithCrops(ops, crops []string) []string {
 }
 
 // DescribeWithPartners describes the result of the first operations of a chain, whose rows keep the partners.
-func (r Recipe) DescribeWithPartners(ops []string, in *raster.Reader) (*Picture, error) {
+func (r Recipe) DescribeWithPartners(ops []string, in *raster.Reader) (*Image, error) {
 	q := r.Beginning(ops, nil, in)
-	q.passOn = true
+	q.keepsPartners = true
 	return q.Describe(in.Info(), in.Reading())
 }
 

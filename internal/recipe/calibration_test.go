@@ -16,7 +16,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// openSized opens a picture for a job with option pixel-size.
+// openSized opens an image for a job with option pixel-size.
 func openSized(t *testing.T, path, size, format string, ops ...string) (recipe.Recipe, *raster.Reader, error) {
 	r := recipe.Recipe{Ops: ops, Format: format, Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20}}}
 	must(t, recipe.SettingNamed("pixel-size").Parse(&r, size))
@@ -41,7 +41,7 @@ func resultOf(t *testing.T, r recipe.Recipe, in *raster.Reader) (result, notices
 	return result, strings.Join(p.Input.Notices.Lines(), "\n")
 }
 
-// blank writes a black picture with metadata.
+// blank writes a black image with metadata.
 func blank(t *testing.T, format string, m metadata.Metadata) string {
 	o := raster.Output{
 		Image:  metadata.Image{Width: 16, Height: 8, Channels: 1, Meta: m},

@@ -57,7 +57,7 @@ func omeWith(order string, depth int, names ...string) string {
 	return text + "<TiffData/></Pixels></Image></OME>"
 }
 
-// openWith opens a picture for settings of the form NAME=VALUE, separated by spaces.
+// openWith opens an image for settings of the form NAME=VALUE, separated by spaces.
 func openWith(t *testing.T, path, settings string, ops ...string) (recipe.Recipe, *raster.Reader, error) {
 	r := recipe.Recipe{Ops: ops, Format: "npy", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20}}}
 	for setting := range strings.FieldsSeq(settings) {

@@ -8,7 +8,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// canvas describes a picture for the operations.
+// canvas describes an image for the operations.
 func (r Recipe) canvas(in raster.Info, chain kernels.Chain) kernels.Canvas {
 	f := raster.Named(r.Format)
 	// Programs that read arrays rely on their shape.
@@ -43,14 +43,14 @@ func World(in raster.Info, units kernels.Units) kernels.World {
 // flattensLast returns the function that reports whether the background replaces alpha after the operations
 // instead of before them, because they add transparent pixels to samples of a type. nil means never.
 func (r Recipe) flattensLast(chain kernels.Chain) func(dtype.Type) bool {
-	if r.Read.Alpha != raster.AlphaKeep || r.Read.Background == nil || r.Format == "" || raster.HoldsAlpha(r.alphaHolder()) {
+	if r.Read.Alpha != raster.AlphaKeep || r.Read.Background == nil || r.Format == "" || raster.HoldsAlpha(r.alphaFormat()) {
 		return nil
 	}
 	return chain.AddsTransparencyTo
 }
 
 // noteColours adds the notices and corrections for added colours and for alpha.
-func (p *Picture) noteColours(did kernels.Adaptation) {
+func (p *Image) noteColours(did kernels.Adaptation) {
 	notices := &p.Input.Notices
 	out := raster.Named(p.Output.Format)
 	if did.Coloured != "" {

@@ -22,7 +22,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// folderWriter writes a picture that consists of files.
+// folderWriter writes an image that consists of files.
 type folderWriter struct {
 	storage.Writer
 	root string
@@ -40,7 +40,7 @@ func (w folderWriter) Get(_ context.Context, name string) ([]byte, error) {
 	return os.ReadFile(filepath.Join(w.root, name))
 }
 
-// write stores the rows that fill gives as a picture, and returns its path.
+// write stores the rows that fill gives as an image, and returns its path.
 func write(t *testing.T, o raster.Output, fill func(put func(int, [][]byte) error) error) string {
 	path := filepath.Join(t.TempDir(), "picture"+raster.Named(o.Format).Extensions[0])
 	var to storage.Writer = folderWriter{root: path}
@@ -65,8 +65,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// keepingAll opens a picture for a job with option keep-all. The error is that of Describe.
-func keepingAll(t *testing.T, path, format string, ops ...string) (*recipe.Picture, *raster.Reader, error) {
+// keepingAll opens an image for a job with option keep-all. The error is that of Describe.
+func keepingAll(t *testing.T, path, format string, ops ...string) (*recipe.Image, *raster.Reader, error) {
 	r := recipe.Recipe{Ops: ops, Format: format, KeepAll: "true", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20}}}
 	f, err := local.OpenInput(t.Context(), path)
 	must(t, err)
@@ -121,7 +121,7 @@ var parts = map[string]part{
 	}},
 }
 
-// compare fails if two pictures differ in what the notices do not name. It reports whether operations treat both alike.
+// compare fails if two images differ in what the notices do not name. It reports whether operations treat both alike.
 func compare(t *testing.T, got, want, notices string) (alike bool) {
 	t.Helper()
 	var infos [2]raster.Info

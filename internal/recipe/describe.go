@@ -16,7 +16,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Request is a Recipe with the other facts that decide the stages and the notices of a picture.
+// Request is a Recipe with the other facts that decide the stages and the notices of an image.
 type Request struct {
 	Recipe
 	Output   string // its name, for messages
@@ -26,15 +26,15 @@ type Request struct {
 	Scratch  string // the folder for data beyond memory; "" for the host's default
 	Limited  bool   // the user has limited the memory
 
-	stacked bool          // the image is a plane of a stack
-	ofWhole kernels.Holes // the whole job's rules for missing pixels, if Ops only begin its chain
-	passOn  bool          // the rows of the result keep the partners
+	stacked       bool          // the image is a plane of a stack
+	ofWhole       kernels.Holes // the whole job's rules for missing pixels, if Ops only begin its chain
+	keepsPartners bool          // the rows of the result keep the partners
 }
 
-// Describe returns the Picture for an input with the given header. An error means that the
-// options are wrong: the chain does not support such a picture, or the output's format cannot hold
+// Describe returns the Image for an input with the given header. An error means that the
+// options are wrong: the chain does not support such an image, or the output's format cannot hold
 // the result.
-func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, error) {
+func (q Request) Describe(info raster.Info, reading raster.Reading) (*Image, error) {
 	if err := kernels.PathError(); err != nil {
 		return nil, err
 	}
@@ -75,12 +75,12 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		if full != in {
 			chain = chain.OnCopy(full, kernels.Placement(header.Shrinkage()))
 		}
-		if stages, err = chain.StagesWith(in, pixel, info.With, q.passOn); err == nil {
+		if stages, err = chain.StagesWith(in, pixel, info.With, q.keepsPartners); err == nil {
 			stages = canvas.Flattened(stages)
 		}
 		return stages, err
 	}
-	stages, err := kernels.Chain{}.StagesWith(in, pixel, info.With, q.passOn) // without operations one stage copies the rows
+	stages, err := kernels.Chain{}.StagesWith(in, pixel, info.With, q.keepsPartners) // without operations one stage copies the rows
 	if q.Stats {
 		chain = nil
 		stages = surveying(stages[0], info.Joined)
@@ -90,7 +90,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	} else if len(q.Ops) > 0 {
 		if err = invalid; chain.Untried() >= 0 {
 			return q.assume(chain, info, reading)
-		} else if err == nil && !q.stacked && !q.passOn && slices.ContainsFunc(chain, kernels.Call.AlongZ) {
+		} else if err == nil && !q.stacked && !q.keepsPartners && slices.ContainsFunc(chain, kernels.Call.AlongZ) {
 			err = errNoZ(chain, "the job reads single planes; it needs all planes of a stack, in one OME-Zarr, TIFF or .npy as OUTPUT, and option axes=zyx for an array")
 		} else if err == nil {
 			stages, err = build(chain)
@@ -123,7 +123,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		return nil, option.Errorf("max-pixels", "=%d: the result would have more, %d×%d pixels", limit, last.Out.Width, last.Out.Height)
 	}
 	if q.OnlyTable() {
-		last = noPicture(last)
+		last = noImage(last)
 		stages = append(stages, last)
 	} else if last.Global() != nil {
 		stages = append(stages, Copying(last))
@@ -134,13 +134,13 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		return nil, err
 	}
 	result := last.Out
-	if q.passOn {
+	if q.keepsPartners {
 		result = info.With.Without(result)
 	}
 	out.Width, out.Height, out.Channels, out.Scratch = result.Width, result.Height, result.Channels/last.OutPixel.Type.Bytes(), scratch.In(q.Scratch)
 	out.Stacked, out.Axes, out.KeepsAll = q.stacked, q.Read.ResultAxes(), canvas.KeepsAll
 	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
-	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Stages: stages, Reading: reading, Output: out, Limited: q.Limited}
+	p := &Image{header: header, Input: info, Reduced: full != in, Canvas: canvas, Stages: stages, Reading: reading, Output: out, Limited: q.Limited}
 	if info.Alpha && q.isForFeatures() {
 		p.correct("ground of transparent pictures")
 	}
@@ -176,12 +176,12 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	p.noteColours(adapted.Adaptation)
 	p.noteMeaning(chain, adapted)
 	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, q.Read, chain, q.Format)
-	if p.findsObjects && p.kind == metadata.Labels && p.Output.Type == dtype.Uint32 && !raster.HoldsType(q.holder(), dtype.Uint32) {
+	if p.findsObjects && p.kind == metadata.Labels && p.Output.Type == dtype.Uint32 && !raster.HoldsType(q.sampleFormat(), dtype.Uint32) {
 		colours := "components:show=colours"
 		if !p.Stages[p.TableStages()-1].Connects() {
 			colours = "components:by=value,show=colours at the end"
 		}
-		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF (option format=tif), .npy or OME-Zarr, or get an image with %s", raster.Named(q.holder()).Title, colours)
+		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF (option format=tif), .npy or OME-Zarr, or get an image with %s", raster.Named(q.sampleFormat()).Title, colours)
 	}
 	p.Output.FromCode = p.RunsCode()
 	if err = p.Output.Check(); err == nil {
@@ -206,9 +206,9 @@ func Copying(s kernels.Stage) kernels.Stage {
 	return kernels.Stage{In: s.Out, Out: s.Out, InPixel: s.OutPixel, OutPixel: s.OutPixel}
 }
 
-// noPicture returns the last stage of a job whose only result is a table. It reads nothing. Its rows of one byte only
+// noImage returns the last stage of a job whose only result is a table. It reads nothing. Its rows of one byte only
 // stand for the work, by which stacks are planned.
-func noPicture(before kernels.Stage) kernels.Stage {
+func noImage(before kernels.Stage) kernels.Stage {
 	return Copying(kernels.Stage{Out: kernels.Shape{Width: 1, Height: before.Out.Height, Channels: 1}})
 }
 

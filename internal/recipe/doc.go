@@ -1,6 +1,6 @@
-// Package recipe says what to do with a picture, and what that makes of it. It computes no pixel.
+// Package recipe says what to do with an image, and what that makes of it. It computes no pixel.
 //
-//	flags, job files, ──► Recipe ──► Request.Describe ──► Picture ──► package compute
+//	flags, job files, ──► Recipe ──► Request.Describe ──► Image ──► package compute
 //	the server's API      Settings   with a header        stages, the form of OUTPUT, notices
 //
 // A Recipe has the chain and all settings that can change the bytes of a result. Settings has their one parser, and

@@ -10,7 +10,7 @@ import (
 	"halorun/kernels"
 )
 
-// effectOf returns what a chain does to the samples of a picture, which may be grey.
+// effectOf returns what a chain does to the samples of an image, which may be grey.
 func effectOf(chain kernels.Chain, grey bool) metadata.Effect {
 	switch bands, units := chain.Keeps(grey); {
 	case units:
@@ -46,7 +46,7 @@ func kindOfResult(result kernels.Canvas) metadata.Kind {
 }
 
 // noteMeaning adds the notices and corrections for what the samples mean. chain is as the user has given it.
-func (p *Picture) noteMeaning(chain kernels.Chain, did kernels.Adapted) {
+func (p *Image) noteMeaning(chain kernels.Chain, did kernels.Adapted) {
 	p.Input.Notices.Add(notice.Plain(did.Notices...)...)
 	if did.Result.Labels && p.Output.Filter == pyramid.Average {
 		p.Input.Notices.Add(notice.Hint.Of("option pyramid-filter=average would invent labels, so the levels pick them").
@@ -81,10 +81,10 @@ func (p *Picture) noteMeaning(chain kernels.Chain, did kernels.Adapted) {
 	}
 }
 
-// Changes says what the job does to the picture, as a page of a stack.
-func (p *Picture) Changes() metadata.Changes {
+// Changes says what the job does to the image, as a page of a stack.
+func (p *Image) Changes() metadata.Changes {
 	return metadata.Changes{
 		Moved:    p.place != metadata.Identity || p.Output.Width != p.Input.Width || p.Output.Height != p.Input.Height,
-		Revalued: !p.moves || p.Input.Recoloured || len(p.Input.Meta.Picture.Bands) != p.Output.Channels,
+		Revalued: !p.moves || p.Input.Recoloured || len(p.Input.Meta.Derivation.Bands) != p.Output.Channels,
 	}
 }

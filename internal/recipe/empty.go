@@ -3,7 +3,7 @@ package recipe
 import "halorun/kernels"
 
 // MayLeaveEmpty reports whether only the first stage reads INPUT, and may leave out its empty space.
-func (p *Picture) MayLeaveEmpty() bool {
+func (p *Image) MayLeaveEmpty() bool {
 	s := p.Stack
 	if s != nil && (len(s.Forms) > 1 || s.Volumes != nil || s.Out.Deep() || s.SharesChunks(0) || !p.Streams()) {
 		return false
@@ -12,7 +12,7 @@ func (p *Picture) MayLeaveEmpty() bool {
 }
 
 // leaveEmpty makes the first stage leave out empty space. o may be nil.
-func (p *Picture) leaveEmpty(o *kernels.Occupied) {
+func (p *Image) leaveEmpty(o *kernels.Occupied) {
 	if o == nil || !p.MayLeaveEmpty() {
 		return
 	}

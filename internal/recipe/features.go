@@ -10,7 +10,7 @@ import (
 	"halorun/kernels/features"
 )
 
-// ForFeatures returns the recipe whose result is a Reduced. Indexed pictures and queries must be reduced
+// ForFeatures returns the recipe whose result is a Reduced. Indexed images and queries must be reduced
 // in the same way.
 func ForFeatures(o raster.Options) Recipe {
 	o.Page, o.Strip, o.GreyOrRGB = max(1, o.Page), true, true
@@ -30,7 +30,7 @@ func FeatureNotices(all notice.List) notice.List {
 		notice.Colours, notice.Turned, notice.Frames, notice.Hint, notice.Idle)
 }
 
-// Reduced is a picture as an index sees it: small and upright.
+// Reduced is an image as an index sees it: small and upright.
 type Reduced struct {
 	Width, Height int
 	Channels      int // 1 or 3, and one more with alpha
@@ -50,7 +50,7 @@ func (r *Reduced) WriteRows(y int, rows [][]byte) error {
 	return nil
 }
 
-// Features describes the picture.
+// Features describes the image.
 func (r *Reduced) Features() *features.Features {
 	r = r.Opaque()
 	return features.Extract(r.Width, r.Height, r.Channels, r.Samples)

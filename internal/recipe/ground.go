@@ -11,8 +11,8 @@ const whiteGround, darkGround = 255, 64
 
 func (r *Reduced) hasAlpha() bool { return r.Channels%2 == 0 }
 
-// Opaque returns the picture without alpha. Its ground is white, as that of most opaque copies is,
-// unless white would hide much of the picture.
+// Opaque returns the image without alpha. Its ground is white, as that of most opaque copies is,
+// unless white would hide much of the image.
 func (r *Reduced) Opaque() *Reduced {
 	if r.hasAlpha() && r.vanishesOnWhite() {
 		return r.on(darkGround)
@@ -20,7 +20,7 @@ func (r *Reduced) Opaque() *Reduced {
 	return r.OnWhite()
 }
 
-// OnWhite returns the picture in front of white.
+// OnWhite returns the image in front of white.
 func (r *Reduced) OnWhite() *Reduced { return r.on(whiteGround) }
 
 func (r *Reduced) on(ground uint32) *Reduced {

@@ -39,8 +39,8 @@ func (r Recipe) checkMask() error {
 	return nil
 }
 
-// Planes yields the Picture of each plane.
-func (p *Picture) Planes(yield func(int, *Picture) bool) {
+// Planes yields the Image of each plane.
+func (p *Image) Planes(yield func(int, *Image) bool) {
 	if p.Stack == nil {
 		yield(0, p)
 		return
@@ -53,7 +53,7 @@ func (p *Picture) Planes(yield func(int, *Picture) bool) {
 }
 
 // Grids returns the grid of blocks of each python and exec, in the order of the chain.
-func (p *Picture) Grids() (all []*kernels.Grid) {
+func (p *Image) Grids() (all []*kernels.Grid) {
 	for _, s := range p.Stages {
 		if g := s.Grid(); g != nil {
 			all = append(all, g)
@@ -111,8 +111,8 @@ func (s *Skips) First(plane, call int) (block int, ok bool) {
 	return int(skipped), true
 }
 
-// Skipping returns the picture without the blocks that a mask leaves out. s may be nil.
-func (p *Picture) Skipping(s *Skips) *Picture {
+// Skipping returns the image without the blocks that a mask leaves out. s may be nil.
+func (p *Image) Skipping(s *Skips) *Image {
 	if s == nil {
 		return p
 	}
@@ -122,10 +122,10 @@ func (p *Picture) Skipping(s *Skips) *Picture {
 		return p.skipping(s.Sets[0])
 	}
 	type variant struct {
-		form *Picture
+		form *Image
 		set  int
 	}
-	whole, stack, known := *p, *p.Stack, map[variant]*Picture{}
+	whole, stack, known := *p, *p.Stack, map[variant]*Image{}
 	stack.masked = nil
 	for plane, form := range p.Planes {
 		v := variant{form, s.set(plane)}
@@ -141,7 +141,7 @@ func (p *Picture) Skipping(s *Skips) *Picture {
 
 // skipping returns a copy of one plane whose grids skip the blocks that an element of Skips.Sets
 // leaves out.
-func (p *Picture) skipping(set [][]byte) *Picture {
+func (p *Image) skipping(set [][]byte) *Image {
 	own := *p
 	own.Stages, own.inOrder = slices.Clone(p.Stages), slices.Clone(p.inOrder)
 	for _, stages := range [][]kernels.Stage{own.Stages, own.inOrder} {
@@ -156,11 +156,11 @@ func (p *Picture) skipping(set [][]byte) *Picture {
 }
 
 // Blocks counts the computed and the skipped blocks of all planes. Both are 0 without a mask.
-func (p *Picture) Blocks() (all Blocks) {
+func (p *Image) Blocks() (all Blocks) {
 	if p.Stack != nil && p.Stack.Volumes != nil {
 		return p.Stack.blocksOfVolumes()
 	}
-	known := map[*Picture]Blocks{}
+	known := map[*Image]Blocks{}
 	for _, plane := range p.Planes {
 		if _, ok := known[plane]; !ok {
 			known[plane] = plane.blocksOfPlane()
@@ -170,7 +170,7 @@ func (p *Picture) Blocks() (all Blocks) {
 	return all
 }
 
-func (p *Picture) blocksOfPlane() (b Blocks) {
+func (p *Image) blocksOfPlane() (b Blocks) {
 	for _, g := range p.Grids() {
 		for _, skipped := range g.Skipped {
 			if skipped {
@@ -191,17 +191,17 @@ func (b Blocks) Plus(other Blocks) Blocks {
 // Sparse returns which columns the job needs of each row of INPUT, with the rows numbered by strip.
 // It returns nil if any plane needs all its pixels.
 func (s *Stack) Sparse(strip *raster.Numbering) kernels.Sparse {
-	needsAll := func(p *Picture) bool { return p.HasTable() || p.InOrder().Stages[0].Input() == nil }
-	pictures := s.masked
-	if pictures == nil {
-		pictures = s.Forms // they may leave out empty space
+	needsAll := func(p *Image) bool { return p.HasTable() || p.InOrder().Stages[0].Input() == nil }
+	images := s.masked
+	if images == nil {
+		images = s.Forms // they may leave out empty space
 	}
-	if slices.ContainsFunc(pictures, needsAll) {
+	if slices.ContainsFunc(images, needsAll) {
 		return nil
 	}
 	return strip.Sparse(func(plane int) kernels.Sparse { return s.Plane(plane).InOrder().Stages[0].Input() })
 }
 
-// Sliver is the part of a pixel by which a block and a pixel of the mask may overlap without touching. Grids that differ by
+// OverlapTolerance is the part of a pixel by which a block and a pixel of the mask may overlap without touching. Grids that differ by
 // less count as the same.
-const Sliver = 0.01
+const OverlapTolerance = 0.01

@@ -56,7 +56,7 @@ type maskedRun struct {
 	notices string
 }
 
-// runMasked runs a job on a picture. mask may be "".
+// runMasked runs a job on an image. mask may be "".
 func runMasked(t *testing.T, path, mask string, ops ...string) (run maskedRun) {
 	t.Helper()
 	r := recipe.Recipe{Ops: ops, Format: "npy", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 24}}}

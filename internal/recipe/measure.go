@@ -21,11 +21,11 @@ func measuring(in kernels.Shape, p kernels.Pixel, with kernels.Partners) ([]kern
 		return nil, errors.New("measuring needs one file of labels")
 	}
 	if n := with[0].Bands; n != 1 {
-		advice := "take it out with 'halorun run --keep-all --bands N LABELS labels.tif'"
+		remedy := "take it out with 'halorun run --keep-all --bands N LABELS labels.tif'"
 		if p.Bands(with.Without(in)) == 1 {
-			advice = "IMAGE has one, so swap the two if they are in the wrong order, or " + advice
+			remedy = "IMAGE has one, so swap the two if they are in the wrong order, or " + remedy
 		}
-		return nil, fmt.Errorf("LABELS has %d bands, but needs one with the numbers of the objects; %s", n, advice)
+		return nil, fmt.Errorf("LABELS has %d bands, but needs one with the numbers of the objects; %s", n, remedy)
 	}
 	return []kernels.Stage{kernels.MeasuringStage(in, p)}, nil
 }
@@ -48,7 +48,7 @@ func (s *Stack) measureVolumes(o raster.Options) (notices notice.List, _ error) 
 }
 
 // measuringNotices returns what a job that Measures says about the metadata of its input.
-func (p *Picture) measuringNotices(info raster.Info) (notices notice.List) {
+func (p *Image) measuringNotices(info raster.Info) (notices notice.List) {
 	if !p.Stages[0].Measures() {
 		return nil
 	}

@@ -26,7 +26,7 @@ func TestSwappedImageAndLabels(t *testing.T) {
 	} {
 		in := c.image
 		in.Width, in.Height, in.Format, in.With = 60, 50, "tiff", kernels.Partners{c.labels}
-		p, err := Request{Recipe: Recipe{Format: raster.NoPicture}, Table: true}.Describe(in, raster.Reading{})
+		p, err := Request{Recipe: Recipe{Format: raster.NoImage}, Table: true}.Describe(in, raster.Reading{})
 		said := fmt.Sprint(err)
 		if err == nil {
 			said = fmt.Sprint(p.Input.Notices)

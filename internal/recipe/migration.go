@@ -7,8 +7,8 @@ import (
 	"halorun/kernels"
 )
 
-// PageFiles are the planes that version 1327e39 has finished of a stack. It wrote each as a picture of its own to a work
-// folder. A lane that can read such a picture copies its rows, and any other lane computes them.
+// PageFiles are the planes that version 1327e39 has finished of a stack. It wrote each as an image of its own to a work
+// folder. A thread that can read such an image copies its rows, and any other thread computes them.
 type PageFiles struct {
 	Folder string `json:"folder"`
 	// ModTime is when Folder was modified, in ns. Another host may have another folder with the

@@ -49,7 +49,7 @@ func (r Recipe) convertedFirst(chain kernels.Chain) notice.List {
 }
 
 // strippedColours returns a notice if option strip changes how the colours of the result look.
-func (q Request) strippedColours(p *Picture) notice.List {
+func (q Request) strippedColours(p *Image) notice.List {
 	space := p.Input.Space.Within(raster.Named(p.Output.Format).Writes.Meta) // the rest is lost anyway
 	greyed := p.Input.Channels >= 3 && p.Output.Channels < 3                 // the profile would not apply anyway
 	if !q.Read.Strip || q.Stats || q.isForFeatures() || p.findsObjects || greyed {

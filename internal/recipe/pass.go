@@ -21,12 +21,12 @@ type Pass struct {
 	Order  *regions.Order
 	// calling is nil unless the pass ends with user code whose blocks have an axis z. Its only
 	// stage has the Grid of that code, with the rows of all planes numbered as one tall image.
-	calling *Picture
+	calling *Image
 }
 
 // PlaneStages is stages that work on each plane by itself, and the step along z that follows them.
 type PlaneStages struct {
-	*Picture
+	*Image
 	Planes int
 	// Position z of its planes lies at scaleZ·z + shiftZ of INPUT.
 	scaleZ, shiftZ float64
@@ -48,16 +48,16 @@ func (l PlaneStages) Reads(rows kernels.Rows) kernels.Rows {
 }
 
 // passes divides the stages of a plane into the passes of a volume with the given number of planes.
-func (p *Picture) passes(planes int) (all []*Pass, err error) {
-	pass, sights, scale, shift := new(Pass), p.Transforms, 1.0, 0.0
+func (p *Image) passes(planes int) (all []*Pass, err error) {
+	pass, transforms, scale, shift := new(Pass), p.Transforms, 1.0, 0.0
 	var stages []kernels.Stage // collected for the next PlaneStages
-	endLeg := func(last kernels.Stage, then kernels.Step) {
+	endPlaneStages := func(last kernels.Stage, then kernels.Step) {
 		part := *p
-		part.Stages, part.inOrder, part.table, part.Transforms = append(stages, last), nil, nil, sights
+		part.Stages, part.inOrder, part.table, part.Transforms = append(stages, last), nil, nil, transforms
 		pass.PlaneStages, stages = append(pass.PlaneStages, PlaneStages{&part, planes, scale, shift, then}), nil
 		for _, s := range part.Stages {
 			if s.Grid() != nil {
-				sights = sights[1:]
+				transforms = transforms[1:]
 			}
 		}
 	}
@@ -72,7 +72,7 @@ func (p *Picture) passes(planes int) (all []*Pass, err error) {
 			at := slices.IndexFunc(s.Steps, kernels.Step.IsVolumetric)
 			step := s.Steps[at]
 			before, after := s.Around(at)
-			endLeg(before, step)
+			endPlaneStages(before, step)
 			s = after
 			scale, shift = placeZ(scale, shift, step.Op, planes)
 			if planes, err = step.Op.(kernels.Volumetric).OutPlanes(planes); err != nil {
@@ -85,25 +85,25 @@ func (p *Picture) passes(planes int) (all []*Pass, err error) {
 		}
 		g := s.Grid()
 		if g == nil || !g.Code.AlongZ() {
-			endLeg(s.Undecided(), kernels.Step{})
+			endPlaneStages(s.Undecided(), kernels.Step{})
 			endPass(whole[i], i+1)
 			continue
 		}
 		before, _ := s.Cut()
-		endLeg(before, kernels.Step{})
+		endPlaneStages(before, kernels.Step{})
 		if !pass.streams() || all == nil && !p.Direct { // each row of blocks would cost whole planes
 			kept := before.Keeping()
 			kept.OverVolume = true
 			endPass(kept, i)
-			endLeg(Copying(before), kernels.Step{})
+			endPlaneStages(Copying(before), kernels.Step{})
 		}
 		deep := g.InVolume(planes)
 		if planes > g.Planes { // the memory of the form is that for its deepest volume
 			*g = *deep
 		}
 		calling := *p
-		calling.Stages, calling.inOrder, calling.Transforms = []kernels.Stage{s.WithGrid(deep).Tall(deep.Layout())}, nil, sights
-		pass.calling, sights = &calling, sights[1:]
+		calling.Stages, calling.inOrder, calling.Transforms = []kernels.Stage{s.WithGrid(deep).Tall(deep.Layout())}, nil, transforms
+		pass.calling, transforms = &calling, transforms[1:]
 		endPass(s.WithGrid(deep), i+1)
 	}
 	return all, nil
@@ -149,7 +149,7 @@ func (p *Pass) Trace(b Box) []Box {
 		}
 		all[i] = b
 		b.Rows = l.Reads(b.Rows)
-		if b.Rows.Len() == 0 { // as in a frame around the picture
+		if b.Rows.Len() == 0 { // as in a frame around the image
 			break
 		}
 	}
@@ -177,7 +177,7 @@ func (p *Pass) haloRows() int {
 	return more * p.Layout.Height / max(p.Layout.Height, p.PlaneStages[0].In().Height)
 }
 
-// memory returns about how many bytes a lane needs for boxes of a height, besides those of its stages and decisions.
+// memory returns about how many bytes a thread needs for boxes of a height, besides those of its stages and decisions.
 func (p *Pass) memory(rows int) (n int64) {
 	if p.HandsOnRows() {
 		return 0

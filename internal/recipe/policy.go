@@ -25,7 +25,7 @@ import (
 func (r Recipe) policy(chain kernels.Chain) (p samples.Policy) {
 	o, keepsAll := r.Read, r.keepsAll(chain)
 	depthThatFits := samples.KeepDepth
-	if raster.Named(r.holder()).Capacity().OnlyBytes() { // OUTPUT is, for example, a JPEG or has JPEG tiles
+	if raster.Named(r.sampleFormat()).Capacity().OnlyBytes() { // OUTPUT is, for example, a JPEG or has JPEG tiles
 		depthThatFits = samples.EightBits
 	}
 
@@ -35,9 +35,9 @@ func (r Recipe) policy(chain kernels.Chain) (p samples.Policy) {
 	classes := objects && beforeObjects.KeepsIndexes()
 
 	// Only the rows about masks need these.
-	afterCode, keepsHoles := chain, false
+	afterCode, keepsMissing := chain, false
 	if len(chain) > 0 && chain[0].Def.RunsCode {
-		afterCode, keepsHoles = chain[1:], !chain.UserCode()[0].MayFill()
+		afterCode, keepsMissing = chain[1:], !chain.UserCode()[0].MayFill()
 	}
 	seesHidden := keepsAll && (slices.ContainsFunc(afterCode, isCalc) || afterCode.SeesHidden())
 
@@ -70,7 +70,7 @@ func (r Recipe) policy(chain kernels.Chain) (p samples.Policy) {
 		{r.Stats || r.Measures(), keep{Depth: samples.StoredValue}},
 
 		// A mask is alpha for measuring, and for leading user code that fills no holes.
-		{r.Measures() || keepsAll && keepsHoles, keep{Mask: samples.MaskAsAlpha}},
+		{r.Measures() || keepsAll && keepsMissing, keep{Mask: samples.MaskAsAlpha}},
 		// It becomes nodata where operations would see what it hides. The NaNs of calc must join it, since GDAL
 		// ignores a nodata value beside a mask.
 		{(seesHidden || chain.DecidesMissing()) && !o.SRGB && o.Alpha == "" && o.Background == nil, keep{Mask: samples.MaskAsValue}},
@@ -85,7 +85,7 @@ func (r Recipe) policy(chain kernels.Chain) (p samples.Policy) {
 	}
 
 	// The one rule that keeps less: if OUTPUT cannot hold alpha, only a chain that removes alpha gets it.
-	out := raster.Named(r.alphaHolder())
+	out := raster.Named(r.alphaFormat())
 	switch p.AlphaFor = r.flattensLast(chain); {
 	case out.Name == "" || out.Writes.Alpha:
 	case p.AlphaFor != nil, objectsOfInput && o.Background == nil:
@@ -109,7 +109,7 @@ func (r Recipe) policy(chain kernels.Chain) (p samples.Policy) {
 // paletteRule returns what a palette gives if the depth is kept. Its indexes stay if the chain only moves them, and OUTPUT
 // can hold them. Arrays get them without the palette, since programs that read arrays want the classes.
 func (r Recipe) paletteRule(chain kernels.Chain, keepsAll bool) samples.PaletteRule {
-	f := raster.Named(r.holder())
+	f := raster.Named(r.sampleFormat())
 	switch holds := f.Writes.Palette || f.Array() || f.Writes.AnyBands && keepsAll; {
 	case !holds || !chain.KeepsIndexes():
 		return samples.Colours
@@ -124,9 +124,9 @@ func (r Recipe) paletteRule(chain kernels.Chain, keepsAll bool) samples.PaletteR
 // inBlocks reports whether OUTPUT has blocks of any number of bands. Deep Zoom has not.
 func (r Recipe) inBlocks() bool {
 	if r.Format == "" {
-		return r.Asked() && r.holder() == ""
+		return r.Asked() && r.sampleFormat() == ""
 	}
-	return r.InChunks() && raster.Named(r.alphaHolder()).Writes.AnyBands
+	return r.InChunks() && raster.Named(r.alphaFormat()).Writes.AnyBands
 }
 
 // bandsOfCalc returns how many bands the chain's first calc needs of INPUT, or 0 if one is enough.

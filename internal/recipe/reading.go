@@ -11,7 +11,7 @@ import (
 	"halorun/kernels"
 )
 
-// Reading returns the options for reading a picture: the user's, with the defaults that suit OUTPUT
+// Reading returns the options for reading an image: the user's, with the defaults that suit OUTPUT
 // and the chain.
 func (r Recipe) Reading() raster.Options {
 	o, chain := r.Read, r.Chain()
@@ -25,13 +25,13 @@ func (r Recipe) Reading() raster.Options {
 		o.Stacking = raster.JoinPlanes
 	case out.Array():
 		o.Stacking = raster.OneSeries
-	case raster.Named(r.alphaHolder()).Writes.Pages && !o.Policy.FindsObjects():
+	case raster.Named(r.alphaFormat()).Writes.Pages && !o.Policy.FindsObjects():
 		o.Stacking = raster.ChannelPages
 	}
 	// The name of a partner needs those of the bands, too: none of them may be the same.
 	o.NeedsNames = chain.NamesBands()
 	// The stages, and so the checkpoints, must suit any number of ranks.
-	o.Apart = o.Apart && chain.UserCode() == nil
+	o.SkipsRows = o.SkipsRows && chain.UserCode() == nil
 	o.Measures = r.Measures()
 	o.Volumes = slices.ContainsFunc(chain, kernels.Call.AlongZ) || o.Measures && o.Planes != raster.AllPlanes
 	o.Units, o.Voxels = chain.Units(), r.BlockZ > 0
@@ -79,7 +79,7 @@ func (r Recipe) planes(chain kernels.Chain) (planes string, whole bool) {
 	if o.Planes == "" && (whole || asked) && stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
 		return raster.MainPlanes, whole
 	}
-	if o.Planes != "" && o.Project != "" && !r.AlwaysStack { // a single result is an ordinary picture
+	if o.Planes != "" && o.Project != "" && !r.AlwaysStack { // a single result is an ordinary image
 		return raster.MainPlanes, whole
 	}
 	return o.Planes, whole

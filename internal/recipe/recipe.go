@@ -12,7 +12,7 @@ import (
 	"halorun/kernels"
 )
 
-// Recipe says what to do with a picture: how to read it, the chain, and how to write the result. The
+// Recipe says what to do with an image: how to read it, the chain, and how to write the result. The
 // zero value of each field is its default.
 //
 // Servers store the JSON and compare its checksums, so a new field needs omitempty.
@@ -54,7 +54,7 @@ type Recipe struct {
 }
 
 // Chain parses Ops. It returns nil if there are none, or if they are invalid; Describe reports that error. Parsing may
-// read files and decode a picture, so call it once and pass the chain on.
+// read files and decode an image, so call it once and pass the chain on.
 func (r Recipe) Chain() kernels.Chain {
 	chain, _ := kernels.Parse(r.Ops)
 	return chain
@@ -71,34 +71,34 @@ func (r Recipe) Check() error {
 		return option.Errorf("pyramid", "=false: %s always has levels; leave it out, or write a TIFF with option block", f.Title)
 	}
 	_, err := r.output()
-	if err == nil && f.Folder && r.Read.CheckAlpha(r.holder()) != nil { // its tiles have another format
+	if err == nil && f.Folder && r.Read.CheckAlpha(r.sampleFormat()) != nil { // its tiles have another format
 		err = option.Errorf("keep-alpha", ": JPEG tiles cannot hold alpha; add option compression=png, or option background=white")
 	}
-	return cmp.Or(r.CheckFor(r.Format), err, r.Read.CheckAlpha(r.alphaHolder()))
+	return cmp.Or(r.CheckFor(r.Format), err, r.Read.CheckAlpha(r.alphaFormat()))
 }
 
-// holder returns the format that limits the samples of the result.
-func (r Recipe) holder() string {
+// sampleFormat returns the format that limits the samples of the result.
+func (r Recipe) sampleFormat() string {
 	if name, _, _ := strings.Cut(r.Compression, ":"); (raster.Output{Format: r.Format, Compression: name}).UsesJPEG() {
 		return "jpeg"
 	}
 	return r.Format
 }
 
-// alphaHolder returns the format that decides whether the result can have transparent and missing
+// alphaFormat returns the format that decides whether the result can have transparent and missing
 // pixels. A COG with JPEG tiles can, since it has a mask for them.
-func (r Recipe) alphaHolder() string {
+func (r Recipe) alphaFormat() string {
 	if raster.Named(r.Format).Writes.Masks == raster.MasksBesideJPEG {
 		return r.Format
 	}
-	return r.holder()
+	return r.sampleFormat()
 }
 
 // InChunks reports whether the result, in the chosen Format, is written in chunks.
 func (r Recipe) InChunks() bool { return raster.Output{Format: r.Format, Tiling: r.Tiling}.InChunks() }
 
 // OnlyTable reports whether a table is the only result. The chain then ends with the stage that has its lines.
-func (r Recipe) OnlyTable() bool { return r.Format == raster.NoPicture }
+func (r Recipe) OnlyTable() bool { return r.Format == raster.NoImage }
 
 // KeepsAll reports whether the job keeps all that its result can hold, unless other settings say
 // otherwise. Option keep-all decides that. Without it, partners, named bands or planes, physical
@@ -151,7 +151,7 @@ func (r *Recipe) DropAlpha(output string) {
 	}
 }
 
-// Shown returns the operations as users see them before the picture is known. Omitted levels have their
+// Shown returns the operations as users see them before the image is known. Omitted levels have their
 // defaults for 8 bits, unless the job asks for other samples.
 func (r Recipe) Shown() []string {
 	chain := r.Chain()

@@ -9,7 +9,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Kind is the type and the number of bands of a picture, or of a result of python or exec.
+// Kind is the type and the number of bands of an image, or of a result of python or exec.
 type Kind struct {
 	Type  dtype.Type `json:"type"`
 	Bands int        `json:"bands"`

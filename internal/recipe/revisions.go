@@ -13,33 +13,33 @@ import (
 // of INPUT, the operations and the encoder of OUTPUT. A missing number means 0, so records from
 // before a number was introduced stay valid.
 //
-// A raised number discards the finished work of every picture that uses the code. If a change gives
-// other bytes for only some pictures, name a correction instead, such as "alpha of animated AVIF", and
-// add it to exactly those pictures:
+// A raised number discards the finished work of every image that uses the code. If a change gives
+// other bytes for only some images, name a correction instead, such as "alpha of animated AVIF", and
+// add it to exactly those images:
 //
 //   - A reader appends it to raster.Info.Corrections while it parses the header. Those of partners, masks and the
 //     files of a stack count, too.
 //   - For metadata, raster.Output.Carry appends it to Output.Corrections.
-//   - For an operation, Request.Describe calls Picture.correct. Folders call Describe once for each shape,
-//     without metadata, so call it in Picture.Carry if the correction depends on more.
+//   - For an operation, Request.Describe calls Image.correct. Folders call Describe once for each shape,
+//     without metadata, so call it in Image.Carry if the correction depends on more.
 //
-// Work whose record lacks a correction of its picture is done again. Users see the names, and records
+// Work whose record lacks a correction of its image is done again. Users see the names, and records
 // store them, so never change one.
 type Revisions map[string]int
 
 // corrected begins the names of corrections in Revisions.
 const corrected = "corrected "
 
-// correct adds a correction to the picture. Copies of p do not get it.
-func (p *Picture) correct(name string) { p.corrections = append(slices.Clip(p.corrections), name) }
+// correct adds a correction to the image. Copies of p do not get it.
+func (p *Image) correct(name string) { p.corrections = append(slices.Clip(p.corrections), name) }
 
 // Corrections returns the corrections of the reader, the operations and the metadata.
-func (p *Picture) Corrections() []string {
+func (p *Image) Corrections() []string {
 	return slices.Concat(p.Input.Corrections, p.corrections, p.Output.Corrections)
 }
 
-// Revisions returns the revisions of the picture, with its corrections.
-func (p *Picture) Revisions() Revisions { return p.revisions.With(p.Corrections()) }
+// Revisions returns the revisions of the image, with its corrections.
+func (p *Image) Revisions() Revisions { return p.revisions.With(p.Corrections()) }
 
 // With returns a copy of r with the corrections added.
 func (r Revisions) With(corrections []string) Revisions {
@@ -63,7 +63,7 @@ func (r Revisions) Corrections() (names []string) {
 
 // RevisionsOf returns the revisions for an input of the format in, a chain and an output of the
 // format out. The formats are named as in raster.Info and raster.Output. If the output's format
-// supports only grey, operation gray always counts, because the channels of a finished picture are
+// supports only grey, operation gray always counts, because the channels of a finished image are
 // unknown.
 func RevisionsOf(in string, read raster.Options, chain kernels.Chain, out string) Revisions {
 	r := make(Revisions)

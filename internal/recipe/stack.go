@@ -25,8 +25,8 @@ type Stack struct {
 	Input *raster.StackInfo
 	// Result has the planes of OUTPUT. They are those of Input, unless the chain crops or resizes along z.
 	Result *raster.Arrangement
-	// Forms has a Picture without a Stack for each kind of plane. The first is that of plane 0.
-	Forms []*Picture
+	// Forms has an Image without a Stack for each kind of plane. The first is that of plane 0.
+	Forms []*Image
 	Order *regions.Order
 	Out   *cascade.Planes
 	// Volumes is nil unless the chain works along z.
@@ -34,15 +34,15 @@ type Stack struct {
 
 	Strips       []*raster.Numbering          // by form of the input; an element is nil if its planes are read by themselves
 	form         []int                        // by plane; nil if there is one
-	masked       []*Picture                   // by plane; nil without a mask
+	masked       []*Image                     // by plane; nil without a mask
 	places       []voxelPlace                 // by plane of OUTPUT; nil without Volumes
 	firstVolumes []int                        // by series: its first index in Volumes. The last is their number.
 	PageFiles    *PageFiles                   // may be nil
 	maskedCalls  map[volumePass]*kernels.Grid // of the passes that end with one; nil without a mask
 }
 
-// Plane returns the Picture of a plane of INPUT. Its metadata may be those of another one.
-func (s *Stack) Plane(plane int) *Picture {
+// Plane returns the Image of a plane of INPUT. Its metadata may be those of another one.
+func (s *Stack) Plane(plane int) *Image {
 	if s.masked != nil {
 		return s.masked[plane]
 	}
@@ -62,16 +62,16 @@ func (s *Stack) SharesChunks(plane int) bool {
 	return strip != nil && strip.Depth > 1
 }
 
-// Forms returns the pictures that a job computes: p itself, or the forms of its stack.
-func (p *Picture) Forms() []*Picture {
+// Forms returns the images that a job computes: p itself, or the forms of its stack.
+func (p *Image) Forms() []*Image {
 	if p.Stack == nil {
-		return []*Picture{p}
+		return []*Image{p}
 	}
 	return p.Stack.Forms
 }
 
 // sum adds up a figure for all planes of INPUT.
-func (p *Picture) sum(of func(*Picture) int64) (all int64) {
+func (p *Image) sum(of func(*Image) int64) (all int64) {
 	if p.Stack == nil {
 		return of(p)
 	}
@@ -85,7 +85,7 @@ func (p *Picture) sum(of func(*Picture) int64) (all int64) {
 }
 
 // sumOfResult adds up a figure for all planes of OUTPUT.
-func (p *Picture) sumOfResult(of func(*Picture) int64) (all int64) {
+func (p *Image) sumOfResult(of func(*Image) int64) (all int64) {
 	if p.Stack == nil || p.Stack.Result == p.Stack.Input.Arrangement {
 		return p.sum(of)
 	}
@@ -96,26 +96,26 @@ func (p *Picture) sumOfResult(of func(*Picture) int64) (all int64) {
 }
 
 // Rows returns the number of rows in all planes of the result.
-func (p *Picture) Rows() int64 {
-	return p.sumOfResult(func(p *Picture) int64 { return int64(p.Output.Height) })
+func (p *Image) Rows() int64 {
+	return p.sumOfResult(func(p *Image) int64 { return int64(p.Output.Height) })
 }
 
 // Pixels returns the number of pixels in all planes of the input, at its full size.
-func (p *Picture) Pixels() int64 {
-	return p.sum(func(p *Picture) int64 { return int64(p.Input.Width) * int64(p.Input.Height) })
+func (p *Image) Pixels() int64 {
+	return p.sum(func(p *Image) int64 { return int64(p.Input.Width) * int64(p.Input.Height) })
 }
 
 // ResultPixels returns the number of pixels in all planes of the result, and ResultBytes their size.
-func (p *Picture) ResultPixels() int64 {
-	return p.sumOfResult(func(p *Picture) int64 { return int64(p.Output.Width) * int64(p.Output.Height) })
+func (p *Image) ResultPixels() int64 {
+	return p.sumOfResult(func(p *Image) int64 { return int64(p.Output.Width) * int64(p.Output.Height) })
 }
 
-func (p *Picture) ResultBytes() int64 {
-	return p.sumOfResult(func(p *Picture) int64 { return p.ResultPixels() * int64(p.Output.PixelBytes()) })
+func (p *Image) ResultBytes() int64 {
+	return p.sumOfResult(func(p *Image) int64 { return p.ResultPixels() * int64(p.Output.PixelBytes()) })
 }
 
 // describeStack describes all planes of a stack, and returns the first one with its Stack set.
-func (q Request) describeStack(info raster.Info) (*Picture, error) {
+func (q Request) describeStack(info raster.Info) (*Image, error) {
 	s, err := q.describeForms(info.Stack)
 	if err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	var ofVolumes notice.List
 	if q.Measures() {
 		ofVolumes, err = s.measureVolumes(q.Read)
-	} else if slices.ContainsFunc(chain, kernels.Call.AlongZ) || q.passOn { // a trial call reads a box
+	} else if slices.ContainsFunc(chain, kernels.Call.AlongZ) || q.keepsPartners { // a trial call reads a box
 		if err := s.findVolumes(); err != nil {
 			return nil, errNoZ(chain, err.Error())
 		}
@@ -169,7 +169,7 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	}
 	s.orderVolumes()
 	for _, f := range s.Forms {
-		p.Walking = max(p.Walking, f.Walking)
+		p.ZWindowBytes = max(p.ZWindowBytes, f.ZWindowBytes)
 	}
 	return &p, nil
 }
@@ -213,7 +213,7 @@ func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
 }
 
 // stackNotices returns each notice once, without those that hold only for a plane by itself.
-func (p *Picture) stackNotices(all notice.List) notice.List {
+func (p *Image) stackNotices(all notice.List) notice.List {
 	if p.Input.Meta.IsPlane() && p.Input.Channels == 1 {
 		all = all.Without(notice.Colours)
 	}
@@ -241,7 +241,7 @@ func volumeNotices(chain kernels.Chain, series []metadata.Series) notice.List {
 
 // order sets Order, which numbers the rows of all planes in the order of work.
 func (s *Stack) order() {
-	forms := make(map[*Picture]regions.Form)
+	forms := make(map[*Image]regions.Form)
 	for i, p := range s.Forms {
 		forms[p] = p.regionForm(s.Out.Forms[i].Chunk.Height)
 	}
@@ -264,7 +264,7 @@ func (s *Stack) order() {
 }
 
 // regionForm returns the form of a plane's regions, for chunks of OUTPUT of the given height.
-func (p *Picture) regionForm(chunk int) regions.Form {
+func (p *Image) regionForm(chunk int) regions.Form {
 	f := regions.Form{Height: p.Output.Height, RowBytes: p.Output.Width * p.Output.PixelBytes(), Step: p.Output.Height}
 	if p.Streams() {
 		// Each turn computes its halo again.
@@ -277,10 +277,10 @@ func (p *Picture) regionForm(chunk int) regions.Form {
 const leastTurn = 64
 
 // Streams reports whether some rows of the result cost only their share of the whole.
-func (p *Picture) Streams() bool { return len(p.Stages) == 1 && p.Direct && !p.RunsCode() }
+func (p *Image) Streams() bool { return len(p.Stages) == 1 && p.Direct && !p.RunsCode() }
 
 // OutputFrom returns Output for the process that completes it. in is the open input.
-func (p *Picture) OutputFrom(in *raster.Reader) raster.Output {
+func (p *Image) OutputFrom(in *raster.Reader) raster.Output {
 	out := p.Output
 	if p.Stack == nil {
 		return out
@@ -305,7 +305,7 @@ func (p *Picture) OutputFrom(in *raster.Reader) raster.Output {
 
 // Tall returns an image whose only stage has so many rows, which stand for those of several planes or sections. It can
 // only be planned.
-func (p *Picture) Tall(width, rows int) *Picture {
+func (p *Image) Tall(width, rows int) *Image {
 	tall, shape := *p, kernels.Shape{Width: width, Height: rows, Channels: p.Output.PixelBytes()}
 	tall.Stages, tall.First = []kernels.Stage{{In: shape, Out: shape}}, 0
 	tall.Direct, tall.Chunks = true, chunkrows.Grid{}
@@ -314,7 +314,7 @@ func (p *Picture) Tall(width, rows int) *Picture {
 }
 
 // AddPasses gives a Tall image of a stack a stage for each pass of a volume before the last one, and the volume's table.
-func (p *Picture) AddPasses(v *Volume) {
+func (p *Image) AddPasses(v *Volume) {
 	s := p.Stack
 	if s.HasVolumeTables() {
 		p.Input, p.table = s.Plane(v.In[0]).Input, s.labelPlaceIn(v)
@@ -325,8 +325,8 @@ func (p *Picture) AddPasses(v *Volume) {
 	}
 }
 
-// DescribedBy returns a copy of the picture with the metadata of a plane of INPUT.
-func (p *Picture) DescribedBy(planes *raster.Stack, plane int) (*Picture, error) {
+// DescribedBy returns a copy of the image with the metadata of a plane of INPUT.
+func (p *Image) DescribedBy(planes *raster.Stack, plane int) (*Image, error) {
 	described, err := planes.Described(plane)
 	if err != nil {
 		return nil, err

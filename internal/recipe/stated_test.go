@@ -65,7 +65,7 @@ func TestChannelsStoredAsAlpha(t *testing.T) {
 		path := painted(t, o, func(_, _, band int) float64 { return float64(band) })
 		f, err := local.OpenInput(t.Context(), path)
 		must(t, err)
-		measure := recipe.Recipe{Format: raster.NoPicture, KeepAll: "true", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20, Axes: c.axes}}}
+		measure := recipe.Recipe{Format: raster.NoImage, KeepAll: "true", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20, Axes: c.axes}}}
 		in, err := raster.Open(f, path, measure.Reading())
 		must(t, err)
 		if got := in.Info(); got.Channels != c.bands || got.Alpha == c.channels || (got.Corrections != nil) != c.channels {

@@ -14,7 +14,7 @@ import (
 // ErrNoLabels means that a job has a table, but its chain finds no objects.
 var ErrNoLabels = errors.New("option table needs the operation components, which finds the objects; add it, as in 'otsu components', or give python or exec returns=labels")
 
-// labelPlace says how the labels of a picture lie on INPUT.
+// labelPlace says how the labels of an image lie on INPUT.
 type labelPlace struct {
 	place    metadata.Placement
 	in       kernels.Shape // of INPUT
@@ -30,7 +30,7 @@ type labelPlace struct {
 func hasLines(s kernels.Stage) bool { return s.Labels() || s.Measures() || s.ReturnsRows() }
 
 // TableStages returns the number of stages up to the last one whose decision has the lines of a table, or 0.
-func (p *Picture) TableStages() int {
+func (p *Image) TableStages() int {
 	n := len(p.Stages)
 	for n > 0 && !hasLines(p.Stages[n-1]) {
 		n--
@@ -39,7 +39,7 @@ func (p *Picture) TableStages() int {
 }
 
 // placeLabels must be called before the first stage is narrowed.
-func (p *Picture) placeLabels(outlines bool) (*labelPlace, error) {
+func (p *Image) placeLabels(outlines bool) (*labelPlace, error) {
 	stages := p.Stages[:p.TableStages()]
 	if len(stages) == 0 {
 		return nil, ErrNoLabels
@@ -55,7 +55,7 @@ func (p *Picture) placeLabels(outlines bool) (*labelPlace, error) {
 }
 
 // TableLayout returns the layout of the table. The job must have one.
-func (p *Picture) TableLayout() *objects.Layout {
+func (p *Image) TableLayout() *objects.Layout {
 	stage, in := p.Stages[p.TableStages()-1], p.Input
 	l := &objects.Layout{Width: stage.Out.Width, Height: stage.Out.Height, Type: in.Type, Nodata: in.Nodata, Connected: stage.Connects()}
 	if stage.Measures() {
@@ -77,7 +77,7 @@ func (p *Picture) TableLayout() *objects.Layout {
 }
 
 // TableFrame says where the pixels that the table describes lie: on the map, or else on INPUT at its full size.
-func (p *Picture) TableFrame() *table.Frame {
+func (p *Image) TableFrame() *table.Frame {
 	outer, crs := cmp.Or(p.Input.OnFull, metadata.Identity), table.Pixels
 	image := metadata.Image{}.With(p.Input.Meta)
 	if image.Map != nil && image.Map.Transform != nil {
@@ -92,18 +92,18 @@ func (p *Picture) TableFrame() *table.Frame {
 	return f
 }
 
-// TableBytes returns the memory for measuring objects on some lanes.
-func (p *Picture) TableBytes(lanes int) int64 {
+// TableBytes returns the memory for measuring objects on some threads.
+func (p *Image) TableBytes(threads int) int64 {
 	if p.table == nil {
 		return 0
 	}
-	return p.TableLayout().Memory(lanes)
+	return p.TableLayout().Memory(threads)
 }
 
 // HasTable reports whether the job writes a table of objects.
-func (p *Picture) HasTable() bool { return p.table != nil }
+func (p *Image) HasTable() bool { return p.table != nil }
 
 // Sampled returns the image with one stage, which only reads the samples of INPUT for the table.
-func (p *Picture) Sampled() *Picture {
-	return &Picture{Stages: []kernels.Stage{{In: p.table.in, Out: p.table.in}}}
+func (p *Image) Sampled() *Image {
+	return &Image{Stages: []kernels.Stage{{In: p.table.in, Out: p.table.in}}}
 }

@@ -16,7 +16,7 @@ import (
 
 // outcome is what a job has made.
 type outcome struct {
-	*recipe.Picture
+	*recipe.Image
 	rows [][]byte
 }
 

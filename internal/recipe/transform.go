@@ -7,7 +7,7 @@ import (
 	"halorun/kernels"
 )
 
-// InputTransform says how the picture that python or exec gets comes from the input. It holds for all inputs of a shape.
+// InputTransform says how the image that python or exec gets comes from the input. It holds for all inputs of a shape.
 type InputTransform struct {
 	Place  metadata.Placement
 	effect metadata.Effect
@@ -20,7 +20,7 @@ func (s InputTransform) Of(input metadata.Image) metadata.Image {
 }
 
 // describeCode sets what depends on the calls of python and exec, before the first stage is narrowed.
-func (p *Picture) describeCode(chain kernels.Chain) {
+func (p *Image) describeCode(chain kernels.Chain) {
 	call, corrected := 0, false
 	for i, s := range p.Stages {
 		g := s.Grid()
@@ -42,7 +42,7 @@ func (p *Picture) describeCode(chain kernels.Chain) {
 }
 
 // ResultTransform returns the InputTransform for code that would get the result.
-func (p *Picture) ResultTransform() InputTransform {
+func (p *Image) ResultTransform() InputTransform {
 	last := p.Stages[len(p.Stages)-1]
 	return InputTransform{p.place, p.effect, last.OutPixel.Bands(p.Input.With.Without(last.Out)), len(p.Ops) == 0}
 }

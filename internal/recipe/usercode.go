@@ -31,18 +31,18 @@ func (r Recipe) holes(in raster.Info, chain kernels.Chain) kernels.Holes {
 	apart := writes.Masks != raster.NoMasks || !writes.AnyBands
 	return kernels.Holes{
 		Keep: r.keepsAll(chain), Masked: in.Mask == metadata.MaskIsNodata, AlphaIsMask: in.Mask == metadata.MaskIsAlpha,
-		AddsAlpha: apart && raster.HoldsAlpha(r.alphaHolder()),
+		AddsAlpha: apart && raster.HoldsAlpha(r.alphaFormat()),
 	}
 }
 
 // RunsCode reports whether the chain has python or exec.
-func (p *Picture) RunsCode() bool {
+func (p *Image) RunsCode() bool {
 	return slices.ContainsFunc(p.Stages, func(s kernels.Stage) bool { return s.Grid() != nil })
 }
 
 // aroundGrid lets ranks compute strips of blocks in any order. A sequential INPUT is kept before. The result is kept
 // afterwards, unless OUTPUT takes each strip by itself.
-func (p *Picture) aroundGrid(stream bool) {
+func (p *Image) aroundGrid(stream bool) {
 	if p.RunsCode() {
 		p.inOrder = slices.Clone(p.Stages)
 	}
@@ -56,8 +56,8 @@ func (p *Picture) aroundGrid(stream bool) {
 	}
 }
 
-// InOrder returns the picture without the rows that aroundGrid keeps. Only a single thread can compute it.
-func (p *Picture) InOrder() *Picture {
+// InOrder returns the image without the rows that aroundGrid keeps. Only a single thread can compute it.
+func (p *Image) InOrder() *Image {
 	if p.inOrder == nil {
 		return p
 	}
@@ -67,7 +67,7 @@ func (p *Picture) InOrder() *Picture {
 }
 
 // takes reports whether OUTPUT can be written a strip of g's blocks at a time, in any order.
-func (p *Picture) takes(g *kernels.Grid, stream bool) bool {
+func (p *Image) takes(g *kernels.Grid, stream bool) bool {
 	if !p.Output.InChunks() {
 		_, plain := p.Output.Size()
 		return plain && !stream
@@ -81,8 +81,8 @@ func (p *Picture) takes(g *kernels.Grid, stream bool) bool {
 	return true
 }
 
-// GridNotices returns advice if the picture has fewer calls than the given number of ranks.
-func (p *Picture) GridNotices(ranks int) (notices notice.List) {
+// GridNotices returns advice if the image has fewer calls than the given number of ranks.
+func (p *Image) GridNotices(ranks int) (notices notice.List) {
 	const least = 8 // pixels of a block's side
 	for _, s := range p.Stages {
 		g := s.Grid()

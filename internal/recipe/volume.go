@@ -86,7 +86,7 @@ func (s *Stack) describeVolumes() error {
 		return err
 	}
 	type kind struct {
-		form  *Picture
+		form  *Image
 		depth int
 	}
 	known := make(map[kind][]*Pass)
@@ -106,7 +106,7 @@ func (s *Stack) describeVolumes() error {
 }
 
 // orderVolumes lays out the passes, and sets Order. A turn has all planes of a volume, so that no halo along z is computed
-// twice within a lane.
+// twice within a thread.
 func (s *Stack) orderVolumes() {
 	var layers [][]int
 	for _, v := range s.Volumes {
@@ -117,7 +117,7 @@ func (s *Stack) orderVolumes() {
 		form, step := s.Plane(v.In[0]), s.turnRows(v)
 		for _, pass := range v.Passes {
 			pass.layOut(step)
-			form.Walking = max(form.Walking, pass.memory(step))
+			form.ZWindowBytes = max(form.ZWindowBytes, pass.memory(step))
 		}
 		last := v.Passes[len(v.Passes)-1]
 		if form.OnlyTable() { // its rows only stand for whole planes
@@ -134,7 +134,7 @@ func (s *Stack) orderVolumes() {
 
 // turnRows returns the height of a volume's turns. It must depend only on the job, since checkpoints have the numbers of rows.
 func (s *Stack) turnRows(v *Volume) int {
-	const ample = 128 << 20 // bytes of a lane
+	const ample = 128 << 20 // bytes of a thread
 	chunk, form, step := s.Out.Of(v.Out[0]).Chunk.Height, s.Plane(v.In[0]), leastTurn
 	for _, pass := range v.Passes {
 		step = max(step, 8*pass.haloRows()) // each turn computes its halo again
@@ -142,7 +142,7 @@ func (s *Stack) turnRows(v *Volume) int {
 			step = max(step, form.Output.Height, pass.Layout.Height)
 		}
 	}
-	// What a turn leaves of INPUT's chunks would wait until the lane has walked through all planes.
+	// What a turn leaves of INPUT's chunks would wait until the thread has walked through all planes.
 	if v.Passes[0].memory(form.Chunks.Height) <= ample {
 		step = max(step, form.Chunks.Height)
 	}

@@ -16,8 +16,8 @@ import (
 //
 // Code that gets the blocks of single planes is an ordinary stage of a PlaneStages.
 
-// Calling returns the picture whose only stage has the Grid at the end of a pass.
-func (s *Stack) Calling(v *Volume, pass int) *Picture {
+// Calling returns the image whose only stage has the Grid at the end of a pass.
+func (s *Stack) Calling(v *Volume, pass int) *Image {
 	own := *v.Passes[pass].calling
 	own.AxisZ = s.axisZ(v, v.Passes[pass].end())
 	g := s.maskedCalls[volumePass{v, pass}]
@@ -43,8 +43,8 @@ func (s *Stack) tallStage(v *Volume, pass int) kernels.Stage {
 
 // TrialVolume returns the volume that has a plane of INPUT, with the passes of p, and the axis z of its result. The chain
 // works along z.
-func (p *Picture) TrialVolume(in *raster.StackInfo, plane int, chain kernels.Chain) (v *Volume, z metadata.Axis, err error) {
-	s := &Stack{Input: in, Forms: []*Picture{p}}
+func (p *Image) TrialVolume(in *raster.StackInfo, plane int, chain kernels.Chain) (v *Volume, z metadata.Axis, err error) {
+	s := &Stack{Input: in, Forms: []*Image{p}}
 	if err := s.findVolumes(); err != nil {
 		return nil, z, errNoZ(chain, err.Error())
 	}

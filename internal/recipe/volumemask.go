@@ -21,9 +21,9 @@ type volumePass struct {
 // given planes of l. call counts these operations from the beginning of l.
 func (s *Stack) skippedIn(v *Volume, l PlaneStages, call int, planes kernels.Rows) (skipped []bool) {
 	at := func(z int) float64 { return float64(l.scaleZ*float64(z)) + l.shiftZ }
-	margin := Sliver * min(1, l.scaleZ)
+	margin := OverlapTolerance * min(1, l.scaleZ)
 	under := kernels.Rows{Lo: int(at(planes.Lo) + margin), Hi: int(math.Ceil(at(planes.Hi) - margin))}.Clamp(len(v.In))
-	var latest *Picture
+	var latest *Image
 	for _, plane := range v.In[under.Lo:under.Hi] {
 		p := s.masked[plane]
 		if p != latest {
@@ -63,8 +63,8 @@ func (s *Stack) maskVolumes() {
 }
 
 // Masked returns a copy of l's image that skips the blocks which the mask leaves out in plane z.
-func (s *Stack) Masked(v *Volume, l PlaneStages, z int) *Picture {
-	own, call := *l.Picture, 0
+func (s *Stack) Masked(v *Volume, l PlaneStages, z int) *Image {
+	own, call := *l.Image, 0
 	own.Stages = slices.Clone(own.Stages)
 	for i, stage := range own.Stages {
 		if s.masked != nil && stage.Grid() != nil {

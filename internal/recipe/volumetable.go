@@ -9,7 +9,7 @@ import (
 
 // In a chain that works along z, the lines of the table come from one of two places:
 //
-//   - A decision over the volume. The Tall picture then has the table, which is kept as that of the volume's first plane.
+//   - A decision over the volume. The Tall image then has the table, which is kept as that of the volume's first plane.
 //   - A decision of each plane, in the last PlaneStages. The thread that computes a plane writes
 //     its table.
 //
@@ -22,7 +22,7 @@ func (s *Stack) HasVolumeTables() bool {
 }
 
 // checkTableAlongZ returns an error if a form of volumes cannot have its table.
-func (p *Picture) checkTableAlongZ() error {
+func (p *Image) checkTableAlongZ() error {
 	if !p.HasTable() {
 		return nil
 	}
@@ -74,7 +74,7 @@ func (s *Stack) labelPlaceIn(v *Volume) *labelPlace {
 }
 
 // WithTableOf returns a copy of a volume's plane that has the table of that plane.
-func (s *Stack) WithTableOf(v *Volume, p *Picture) *Picture {
+func (s *Stack) WithTableOf(v *Volume, p *Image) *Image {
 	p = new(*p)
 	p.table = s.labelPlaceIn(v)
 	return p
@@ -84,7 +84,7 @@ func (s *Stack) WithTableOf(v *Volume, p *Picture) *Picture {
 func (s *Stack) Sampling(v *Volume) *Volume {
 	passes, form := s.labelledPasses(v), s.Plane(v.In[0]).Sampled()
 	labelled := passes[len(passes)-1]
-	pass := &Pass{PlaneStages: []PlaneStages{{Picture: form, Planes: len(v.In), scaleZ: 1}}, Layout: labelled.Layout, Order: labelled.Order}
+	pass := &Pass{PlaneStages: []PlaneStages{{Image: form, Planes: len(v.In), scaleZ: 1}}, Layout: labelled.Layout, Order: labelled.Order}
 	return &Volume{In: v.In, Passes: []*Pass{pass, labelled}}
 }
 

@@ -121,8 +121,8 @@ func (e *Error) Error() string {
 		s += " " + e.Name
 	}
 	s = fmt.Sprintf("%s: %s: %v", s, e.What, e.Err)
-	if advice := files.InodeAdvice(&fs.PathError{Op: e.What, Path: e.Name, Err: e.Err}); advice != "" {
-		s += advice + ", or set option scratch-dir"
+	if remedy := files.InodeRemedy(&fs.PathError{Op: e.What, Path: e.Name, Err: e.Err}); remedy != "" {
+		s += remedy + ", or set option scratch-dir"
 	} else if errors.Is(e.Err, unix.ENOSPC) || errors.Is(e.Err, unix.EDQUOT) || errors.Is(e.Err, unix.EFBIG) {
 		s += "; free space there, allow more memory, or set option scratch-dir"
 	} else if errors.Is(e.Err, fs.ErrNotExist) || errors.Is(e.Err, fs.ErrPermission) {

@@ -1,7 +1,7 @@
 package scratch
 
 // Segments keeps the segments of an output until all have arrived, for formats that need the whole
-// picture before they can be written.
+// image before they can be written.
 type Segments struct {
 	Make Maker
 	File *File

@@ -22,7 +22,7 @@ type Ahead struct {
 	life     context.Context
 	size     int64
 	capacity int64 // bytes that are kept at most
-	distant  bool  // requests go to a store: many run at once, and each may be cancelled
+	remote   bool  // requests go to a store: many run at once, and each may be cancelled
 	requests sync.WaitGroup
 	waited   atomic.Int64 // nanoseconds; see Waited
 
@@ -30,7 +30,7 @@ type Ahead struct {
 	chunks  []*chunk // sorted, without overlap
 	queue   []*chunk // not yet requested
 	running int
-	room    int64 // bytes left for chunks that are kept
+	budget  int64 // bytes left for chunks that are kept
 	kept    int   // their number
 	clock   int64 // counts uses of chunks
 	guesses
@@ -66,13 +66,13 @@ const (
 
 // ReadAhead returns an Ahead for an object that answers one request at a time, until ctx ends. It keeps about
 // room bytes.
-func ReadAhead(ctx context.Context, o Object, size, room int64) *Ahead {
-	return &Ahead{Object: o, life: ctx, size: size, capacity: room, room: room}
+func ReadAhead(ctx context.Context, o Object, size, budget int64) *Ahead {
+	return &Ahead{Object: o, life: ctx, size: size, capacity: budget, budget: budget}
 }
 
 // Remote returns an Ahead for an object in a store at an address. known has bytes of the same version.
 func Remote(o Object, size int64, known ...Piece) *Ahead {
-	a := &Ahead{Object: o, life: context.Background(), size: size, capacity: KeptBytes, room: KeptBytes, distant: true}
+	a := &Ahead{Object: o, life: context.Background(), size: size, capacity: KeptBytes, budget: KeptBytes, remote: true}
 	a.credit = size / creditShare / int64(max(1, len(known)*len(known))) // each page of a stack opens it again
 	arrived := make(chan struct{})
 	close(arrived)
@@ -91,7 +91,7 @@ type Piece struct {
 	Bytes []byte
 }
 
-// Headers returns the small pieces that a keeps, for the next Distant of the same version.
+// Headers returns the small pieces that a keeps, for the next Remote of the same version.
 func (a *Ahead) Headers() (pieces []Piece) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -120,7 +120,7 @@ func TakesPrefetch(o Object) bool { return aheadOf(o) != nil }
 // read twice.
 func IsRemote(o Object) bool {
 	a := aheadOf(o)
-	return a != nil && a.distant
+	return a != nil && a.remote
 }
 
 // Failure returns the error of the first read that has failed, or nil.
@@ -248,7 +248,7 @@ func (a *Ahead) free(at int64) int64 {
 // request queues a chunk for as many of n bytes as are missing and fit into a request. The first one must be missing.
 func (a *Ahead) request(at, n int64, keep bool) *chunk {
 	most := int64(headRequest)
-	if a.distant {
+	if a.remote {
 		most = storeRequest
 	}
 	c := &chunk{Range: byterange.Range{From: at, To: min(at+min(n, most), a.free(at))}, done: make(chan struct{})}
@@ -260,7 +260,7 @@ func (a *Ahead) request(at, n int64, keep bool) *chunk {
 func (a *Ahead) insert(c *chunk, keep bool) {
 	c.kept = keep
 	if keep {
-		for a.room, a.kept = a.room-c.Len(), a.kept+1; (a.room < 0 || a.kept > mostChunks) && a.evict(); {
+		for a.budget, a.kept = a.budget-c.Len(), a.kept+1; (a.budget < 0 || a.kept > mostChunks) && a.evict(); {
 		}
 	}
 	a.clock++
@@ -278,7 +278,7 @@ func (a *Ahead) evict() bool {
 		}
 	}
 	if worst != nil {
-		a.room, a.kept, worst.kept = a.room+worst.Len(), a.kept-1, false
+		a.budget, a.kept, worst.kept = a.budget+worst.Len(), a.kept-1, false
 		worst.holds++
 		a.release(worst)
 	}
@@ -307,10 +307,10 @@ func (c *chunk) arrived() bool { return !isOpen(c.done) }
 
 // dispatch starts as many requests of the queue as may run.
 func (a *Ahead) dispatch() {
-	for len(a.queue) > 0 && (a.running == 0 || a.distant && a.running < storeRequests) {
+	for len(a.queue) > 0 && (a.running == 0 || a.remote && a.running < storeRequests) {
 		c, ctx := a.queue[0], a.life
 		a.queue, a.running, c.cancel = a.queue[1:], a.running+1, func() {}
-		if a.distant {
+		if a.remote {
 			ctx, c.cancel = context.WithCancel(ctx)
 		}
 		a.requests.Go(func() {

@@ -9,7 +9,7 @@ import (
 
 // Folder describes an object that consists of many files. Its draft is a folder.
 type Folder struct {
-	// Roots names the files of the draft that make readers take it for a picture. It must have one.
+	// Roots names the files of the draft that make readers take it for an image. It must have one.
 	Roots []string
 	// If Files is set, the draft has only this folder and one root. The root becomes the object NAME.EXT, and
 	// the folder becomes NAME_FILES beside it. Otherwise the draft itself becomes the object.

@@ -49,13 +49,13 @@ func TestPrefetchesSaysWhatExpectDoes(t *testing.T) {
 	for _, root := range roots {
 		for _, link := range []string{"b.tif", storage.Beside(root, "b.tif")} {
 			var store absent
-			var advice storage.Prefetch
+			var remedy storage.Prefetch
 			o := storage.Linked(storage.Lend(nil), &store, root)
-			o.(storage.Linker).Expect(t.Context(), storage.Expected{Name: link}, &advice)
-			if expected := advice.Bytes() > 0; storage.Prefetches(o, link) != expected {
+			o.(storage.Linker).Expect(t.Context(), storage.Expected{Name: link}, &remedy)
+			if expected := remedy.Bytes() > 0; storage.Prefetches(o, link) != expected {
 				t.Errorf("%s beside %s: Expect has an effect: %t", link, root, expected)
 			}
-			advice.End()
+			remedy.End()
 			o.Close()
 		}
 	}

@@ -52,7 +52,7 @@ func (a *Ahead) miss(at, n int64) *chunk {
 	case at > before.To+mostGap:
 		before.sequence = 0
 	}
-	if !a.distant || n > headerBytes {
+	if !a.remote || n > headerBytes {
 		return a.follow(at, max(n, afterSequence(before.sequence)), before.sequence)
 	}
 	if at < min(firstHeaders, before.To+smallAhead) {
@@ -117,8 +117,8 @@ func (a *Ahead) continueAfter(c *chunk) {
 // streamRequest returns the size of a request in the stream. Planes may be read side by side, and share the room.
 func (a *Ahead) streamRequest(at int64) int64 {
 	readers, _ := a.streams()
-	room, rest := a.capacity, a.stream.To-at
-	if a.stream.Len() <= room/2 {
+	budget, rest := a.capacity, a.stream.To-at
+	if a.stream.Len() <= budget/2 {
 		return rest
 	}
 	for _, start := range a.starts {
@@ -126,7 +126,7 @@ func (a *Ahead) streamRequest(at int64) int64 {
 			rest = min(rest, start-at)
 		}
 	}
-	return min(rest, max(leastAhead, room/2/streamRequests/max(1, readers)))
+	return min(rest, max(leastAhead, budget/2/streamRequests/max(1, readers)))
 }
 
 // streams returns the number of chunks that sequences are in, and the bytes that wait for them.

@@ -39,7 +39,7 @@ const (
 	leastShare = 8
 )
 
-// linkCache opens the files of one picture. An object at an address is shared while a reader or a Prefetch holds it.
+// linkCache opens the files of one image. An object at an address is shared while a reader or a Prefetch holds it.
 // Unless it was loaded whole, it then stays while there is room, since readers return to metadata, shards and sources.
 // So does the knowledge that it is missing.
 type linkCache struct {
@@ -170,7 +170,7 @@ func keptBy(o Object) int64 {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.capacity - a.room
+	return a.capacity - a.budget
 }
 
 func (c *linkCache) releaser(e *linkEntry) func() {

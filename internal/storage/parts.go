@@ -72,5 +72,5 @@ type PartWriter interface {
 var ErrPartsLost = errors.New("uploaded parts are gone: they have expired, or another job has written the same object")
 
 // UnsentBytes is the most memory of a process for bytes on their way to a store. It holds the parts that a few
-// lanes fill and send.
+// threads fill and send.
 const UnsentBytes = 96 << 20

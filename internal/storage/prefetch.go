@@ -151,7 +151,7 @@ func (v *Prefetch) Late() bool {
 		return true
 	}
 	return slices.ContainsFunc(v.parts, func(p advised) bool {
-		return p.distant && slices.ContainsFunc(p.held, func(c *chunk) bool { return !c.arrived() })
+		return p.remote && slices.ContainsFunc(p.held, func(c *chunk) bool { return !c.arrived() })
 	})
 }
 

@@ -50,7 +50,7 @@ func inTime(t *testing.T, content []byte, test func(t *testing.T, s *slow, o sto
 	})
 }
 
-func TestAdvice(t *testing.T) {
+func TestRemedy(t *testing.T) {
 	const size, longest = 24 << 20, 1 << 20
 	content, seed := make([]byte, size), testsample.Seed(t)
 	rand.NewChaCha8([32]byte{}).Read(content)

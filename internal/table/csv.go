@@ -107,7 +107,7 @@ func (w *csvWriter) appendCells(b []byte, from, to int) (_ []byte, err error) {
 				b = append(cell.Type.appendElement(b, element), ',')
 			}
 		case c.Type == Text:
-			b = append(appendQuoted(b, forSpreadsheets(TextOf(cell.Bytes), c.Name == Picture.Name)), ',')
+			b = append(appendQuoted(b, forSpreadsheets(TextOf(cell.Bytes), c.Name == Image.Name)), ',')
 		default:
 			b = append(append(b, cell.Bytes...), ',')
 		}

@@ -13,7 +13,7 @@ type Frame struct {
 	CRS string
 }
 
-// Pixels is the Frame.CRS of a picture that is not a map.
+// Pixels is the Frame.CRS of an image that is not a map.
 const Pixels = "pixels"
 
 // Append appends the line that applies the frame to the following rows. A nil Frame has no line.

@@ -34,12 +34,12 @@ func (s *Same) Check(header []byte, place func() string) error {
 	if s.columns == nil {
 		s.first, s.columns = place(), own
 	}
-	const advice = "always return the same columns, with None for a missing value"
+	const remedy = "always return the same columns, with None for a missing value"
 	if name, found := lacking(s.columns, own); found {
-		return fmt.Errorf("%s: the columns have changed: %q is new since %s; %s", place(), name, s.first, advice)
+		return fmt.Errorf("%s: the columns have changed: %q is new since %s; %s", place(), name, s.first, remedy)
 	}
 	if name, found := lacking(own, s.columns); found {
-		return fmt.Errorf("%s: the columns have changed: %q is missing, which %s has; %s", place(), name, s.first, advice)
+		return fmt.Errorf("%s: the columns have changed: %q is missing, which %s has; %s", place(), name, s.first, remedy)
 	}
 	places := placesOf(s.columns)
 	for _, c := range own {
@@ -87,10 +87,10 @@ func (s *Same) CheckFirst(ctx context.Context, lines io.Reader) error {
 	return err
 }
 
-// place names the picture and the page of a section's rows, or is "".
+// place names the image and the page of a section's rows, or is "".
 func (s *section) place() string {
 	var words []string
-	if i := slices.Index(s.constants, Picture); i >= 0 {
+	if i := slices.Index(s.constants, Image); i >= 0 {
 		words = append(words, fmt.Sprintf("image %q", TextOf(s.cells[i])))
 	}
 	if i := slices.Index(s.constants, Page); i >= 0 {

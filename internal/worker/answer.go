@@ -109,7 +109,7 @@ func (a *answer) where() string {
 	return fmt.Sprintf(", %d blocks from %v to %v", len(a.blocks), first.Corner(), last.Corner())
 }
 
-// whereInJob is where for a job that may have many pictures.
+// whereInJob is where for a job that may have many images.
 func (a *answer) whereInJob() string {
 	b := a.blocks[0]
 	if b.Page > 0 {

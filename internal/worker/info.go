@@ -10,23 +10,23 @@ import (
 
 // Info is what the code learns about a block.
 type Info struct {
-	X, Y, Z                     int // of its first pixel within the halo
-	PictureWidth, PictureHeight int
-	Planes                      int     // of its volume; 0 in a picture
-	StepZ                       float64 // between planes, in the unit of Image.PixelSize; 0 if unknown
-	Name                        string  // of INPUT, without its folder
-	Page                        int     // from 1; 0 if none was chosen
-	Nodata                      dtype.Nodata
-	OwnNodata                   []dtype.Nodata                // of each band, if they differ
-	Image                       metadata.Image                // of the picture that the code gets
-	WithBands                   map[string][]metadata.Meaning // as in raster.Info
+	X, Y, Z                 int // of its first pixel within the halo
+	ImageWidth, ImageHeight int
+	Planes                  int     // of its volume; 0 in an image
+	StepZ                   float64 // between planes, in the unit of Image.PixelSize; 0 if unknown
+	Name                    string  // of INPUT, without its folder
+	Page                    int     // from 1; 0 if none was chosen
+	Nodata                  dtype.Nodata
+	OwnNodata               []dtype.Nodata                // of each band, if they differ
+	Image                   metadata.Image                // of the image that the code gets
+	WithBands               map[string][]metadata.Meaning // as in raster.Info
 }
 
 // info returns what the code learns about its blocks.
 func (a *answer) info() map[string]any {
 	b := a.blocks[0]
 	info := map[string]any{
-		"halo": a.code.Halo, "width": b.PictureWidth, "height": b.PictureHeight,
+		"halo": a.code.Halo, "width": b.ImageWidth, "height": b.ImageHeight,
 		"name": b.Name, "page": b.Page, "args": a.code.Args, "nodata": number(b.Nodata.Value()), "trial": a.trial,
 		"transform": nil, "crs": orNil(b.Image.CRS), "pixel_size": nil, "pixel_unit": nil,
 	}

@@ -30,7 +30,7 @@ var (
 // returnsArrays is kernels.UserCode.Returns for the function load of a Reader.
 const returnsArrays = "arrays"
 
-// Reader is a Python file whose function load opens a picture as an array.
+// Reader is a Python file whose function load opens an image as an array.
 type Reader struct {
 	Name   string `json:"name"` // gdal, openslide, or @ and an absolute path
 	Source []byte `json:"source"`
@@ -208,18 +208,18 @@ func (r *Reader) Open(ctx context.Context, file string) (*Array, error) {
 	return a, json.Unmarshal(text, a)
 }
 
-// Behind returns the paths of the other files that load names for some pictures, which have absolute paths. Pictures at
+// Behind returns the paths of the other files that load names for some images, which have absolute paths. Images at
 // addresses have none. r may be nil. Errors are as for Pool.Call.
-func (r *Reader) Behind(ctx context.Context, pictures ...string) (paths []string, _ error) {
-	for _, picture := range pictures {
-		if r == nil || !filepath.IsAbs(picture) {
+func (r *Reader) Behind(ctx context.Context, images ...string) (paths []string, _ error) {
+	for _, image := range images {
+		if r == nil || !filepath.IsAbs(image) {
 			continue
 		}
-		a, err := r.Open(ctx, picture)
+		a, err := r.Open(ctx, image)
 		if err != nil {
 			return nil, err
 		}
-		paths = append(paths, slices.DeleteFunc(a.Paths, func(path string) bool { return path == picture })...)
+		paths = append(paths, slices.DeleteFunc(a.Paths, func(path string) bool { return path == image })...)
 	}
 	return paths, nil
 }
@@ -279,7 +279,7 @@ type interpreters struct {
 	all   []*Pool
 }
 
-// readers outlast the opening of a picture, since an interpreter takes longer to start than most pictures to read.
+// readers outlast the opening of an image, since an interpreter takes longer to start than most images to read.
 var readers struct {
 	sync.Mutex
 	place    Place

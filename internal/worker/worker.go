@@ -109,10 +109,10 @@ func (p *Pool) Start(ctx context.Context, code []kernels.UserCode) error {
 	return p.config.checkPartners(code, signatures)
 }
 
-// Block is a block of a picture or a volume, with its halo.
+// Block is a block of an image or a volume, with its halo.
 type Block struct {
 	Height, Width, Bands int
-	Depth                int // 0 in a picture. Height counts the rows of all planes.
+	Depth                int // 0 in an image. Height counts the rows of all planes.
 	Type                 dtype.Type
 	With                 kernels.Partners
 	// Samples has the block row after row. The bands of each partner follow in the same way, and then its alpha.

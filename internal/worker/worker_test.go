@@ -53,7 +53,7 @@ func command(line string) kernels.UserCode {
 func randomBlock(height, width, bands int, t dtype.Type) Block {
 	b := Block{Height: height, Width: width, Bands: bands, Type: t, Samples: make([]byte, height*width*bands*t.Bytes())}
 	_, _ = rand.NewChaCha8([32]byte{byte(height), byte(t)}).Read(b.Samples)
-	b.Info = Info{X: 1024, Y: 2048, PictureWidth: 5000, PictureHeight: 4000, Name: "ü.tif"}
+	b.Info = Info{X: 1024, Y: 2048, ImageWidth: 5000, ImageHeight: 4000, Name: "ü.tif"}
 	return b
 }
 

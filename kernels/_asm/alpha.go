@@ -10,7 +10,7 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// alpha generates the routines that make and join the layers of pictures with alpha. Shuffles and divisions limit
+// alpha generates the routines that make and join the layers of images with alpha. Shuffles and divisions limit
 // them, so wider vectors would gain little.
 func alpha() {
 	byteLimits()

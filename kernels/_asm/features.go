@@ -8,7 +8,7 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// featureVectors generates the routines that reduce pictures and compare their features.
+// featureVectors generates the routines that reduce images and compare their features.
 func featureVectors() {
 	avx2.addWeighted()
 	avx2.shiftIn()

@@ -91,7 +91,7 @@ func gaussPairAVX512(channels int) {
 	})
 }
 
-// gaussPairAVX2 pairs 16 samples in each half of a register. For colour pictures it pairs only 12
+// gaussPairAVX2 pairs 16 samples in each half of a register. For colour images it pairs only 12
 // samples, which it first puts in folded order. Then it writes their 24 bytes as 32 bytes, the last
 // 8 of which the next samples overwrite. So it reads and writes slightly more than its blocks.
 func gaussPairAVX2(channels int) {

@@ -23,7 +23,7 @@ var orderedTypes = []ordered{
 	{"Float32", VPMINSD, VPMAXSD, func(ops ...Op) { VSUBPS(ops...) }, true, 0x80000000},
 }
 
-// plainFloats are floats from 0 to infinity, which need no keys: their bits are in their order. Most pictures have
+// plainFloats are floats from 0 to infinity, which need no keys: their bits are in their order. Most images have
 // no others, so routines begin with a loop for them, and go on in one with keys when they meet another.
 var plainFloats = ordered{name: "Plain", min: VPMINUD, max: VPMAXUD}
 

@@ -1,8 +1,8 @@
-// Package features describes what a picture shows, so that pictures can be compared.
+// Package features describes what an image shows, so that images can be compared.
 //
-//	picture ─► grey ─► pyramid ─► keypoints     this picture, also turned, cropped or compressed
+//	image ─► grey ─► pyramid ─► keypoints     this image, also turned, cropped or compressed
 //	   │         └───► miniature                to check where matched keypoints put it
-//	   └─► square ─► gradients on a grid        such pictures
+//	   └─► square ─► gradients on a grid        such images
 //	          └────► colours                    both
 //
 // All features are bytes. All processors and instruction sets agree on them.
@@ -16,31 +16,31 @@ import (
 // Name identifies the features. It must change whenever their values do.
 const Name = "keypoints-gradients-colours-1"
 
-// Side is the length of a picture's longer side when it is described. Larger pictures cost time and
+// Side is the length of an image's longer side when it is described. Larger images cost time and
 // add nothing.
 const Side = 256
 
-// Features describe a picture.
+// Features describe an image.
 type Features struct {
 	Detail
 	// Gradients has 16 × the square root of the mean gradient, by cell and direction. The cells cover
-	// the whole picture, whatever its shape.
+	// the whole image, whatever its shape.
 	Gradients [Grid][Grid][Directions]byte
-	// Colours has 255 × the square root of each colour's share. The middle of the picture counts most.
+	// Colours has 255 × the square root of each colour's share. The middle of the image counts most.
 	Colours [ColourBins]byte
 }
 
-// Detail is the part of Features that proves two pictures to be copies.
+// Detail is the part of Features that proves two images to be copies.
 type Detail struct {
-	Width, Height int // of the picture when its longer side is Side
+	Width, Height int // of the image when its longer side is Side
 	Miniature     [MiniatureSide * MiniatureSide]byte
 	Keypoints     []Keypoint // the most reliable first
 }
 
-// MiniatureSide is the side of a square grey copy of the picture.
+// MiniatureSide is the side of a square grey copy of the image.
 const MiniatureSide = 24
 
-// Extract describes a picture of at least one pixel, with 1 or 3 interleaved channels.
+// Extract describes an image of at least one pixel, with 1 or 3 interleaved channels.
 func Extract(width, height, channels int, samples []byte) *Features {
 	f := new(Features)
 	f.Width, f.Height = Fit(width, height, Side)
@@ -58,7 +58,7 @@ func Extract(width, height, channels int, samples []byte) *Features {
 	return f
 }
 
-// Fit returns the size of a picture whose longer side is changed to side.
+// Fit returns the size of an image whose longer side is changed to side.
 func Fit(width, height, side int) (w, h int) {
 	long := max(width, height)
 	return max(1, (width*side+long/2)/long), max(1, (height*side+long/2)/long)

@@ -33,8 +33,8 @@ func TestName(t *testing.T) {
 	}
 }
 
-// Pictures of any shape have features, which do not depend on the path and survive encoding.
-func TestAnyPicture(t *testing.T) {
+// Images of any shape have features, which do not depend on the path and survive encoding.
+func TestAnyImage(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		width, height, channels := rapid.IntRange(1, 300).Draw(r, "width"), rapid.IntRange(1, 300).Draw(r, "height"), 1+2*rapid.IntRange(0, 1).Draw(r, "colour")
 		samples := make([]byte, width*height*channels)

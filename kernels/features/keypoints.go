@@ -7,10 +7,10 @@ import (
 	"sync"
 )
 
-// Keypoint is a corner and a description of its surroundings that turns and grows with the picture, as
+// Keypoint is a corner and a description of its surroundings that turns and grows with the image, as
 // in ORB (Rublee et al., ICCV 2011).
 type Keypoint struct {
-	X, Y  byte // the pixel, when the picture's longer side is Side
+	X, Y  byte // the pixel, when the image's longer side is Side
 	Level byte // of the pyramid
 	Angle byte // towards the brighter side, clockwise from the right, in 256ths of the circle
 	Bits  Bits
@@ -32,7 +32,7 @@ const (
 	turns        = 64 // of the pattern of pairs
 )
 
-// Keypoints returns up to 255 keypoints of a grey picture. The strongest corners of all levels come
+// Keypoints returns up to 255 keypoints of a grey image. The strongest corners of all levels come
 // first.
 func Keypoints(grey Plane) []Keypoint {
 	type ranked struct {

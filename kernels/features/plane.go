@@ -2,7 +2,7 @@ package features
 
 import "encoding/binary"
 
-// Plane is one channel of a picture, row by row.
+// Plane is one channel of an image, row by row.
 type Plane struct {
 	Width, Height int
 	Samples       []byte
@@ -16,7 +16,7 @@ func (p Plane) row(y int) []byte { return p.Samples[min(max(y, 0), p.Height-1)*p
 // Grey returns the brightness of a colour (BT.601).
 func Grey(r, g, b byte) byte { return byte((77*int(r) + 150*int(g) + 29*int(b) + 128) >> 8) }
 
-// split returns the channels of a picture, and its brightness.
+// split returns the channels of an image, and its brightness.
 func split(width, height, channels int, samples []byte) (rgb [3]Plane, grey Plane) {
 	if channels == 1 {
 		rgb[0] = Plane{width, height, samples}

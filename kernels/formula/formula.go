@@ -33,7 +33,7 @@ const (
 type Formula struct {
 	text     string
 	outputs  [][]step // in postfix order
-	bands    []int    // of the picture that are named, from 0, in ascending order
+	bands    []int    // of the image that are named, from 0, in ascending order
 	words    []string // see Words
 	bare     []string // those of them that have no brackets
 	quoted   []string // the names in band("NAME")
@@ -46,7 +46,7 @@ type Formula struct {
 type step struct {
 	function *function
 	name     string // of the function
-	input    int    // that has the band: 0 for the picture, or a partner, from 1
+	input    int    // that has the band: 0 for the image, or a partner, from 1
 	band     int    // from 0, or noBand
 	exact    bool   // the band is the first argument of bit or valid, which get its samples unrounded
 	number   float32
@@ -61,7 +61,7 @@ const (
 // String returns the formula in lower case apart from names, and with spaces only at and, or and not.
 func (f *Formula) String() string { return f.text }
 
-// Bands returns the numbers of the picture's bands that the formula names, from 1, in ascending order.
+// Bands returns the numbers of the image's bands that the formula names, from 1, in ascending order.
 func (f *Formula) Bands() (numbers []int) {
 	for _, band := range f.bands {
 		numbers = append(numbers, band+1)
@@ -69,7 +69,7 @@ func (f *Formula) Bands() (numbers []int) {
 	return numbers
 }
 
-// Renumbered returns the text of the formula for a picture that has only its Bands.
+// Renumbered returns the text of the formula for an image that has only its Bands.
 func (f *Formula) Renumbered() string {
 	var b strings.Builder
 	for _, token := range tokensOf(f.text) {

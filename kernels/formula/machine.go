@@ -27,7 +27,7 @@ type instruction struct {
 	dst, x, y, z int
 }
 
-// NewMachine is Program.NewMachine for a picture without alpha and partners, with that many samples in a pixel.
+// NewMachine is Program.NewMachine for an image without alpha and partners, with that many samples in a pixel.
 func (f *Formula) NewMachine(kind dtype.Type, samples int, nodata dtype.Nodata) *Machine {
 	return f.For(Input{Type: kind, Nodata: nodata, Bands: samples}).NewMachine()
 }
@@ -80,11 +80,11 @@ func (m *Machine) store(output int, values []float32) {
 
 // storeAlpha completes the current pixels.
 func (m *Machine) storeAlpha() {
-	picture, last := &m.program.inputs[0], len(m.outputs)
+	image, last := &m.program.inputs[0], len(m.outputs)
 	for i := range m.pixels {
 		pixel := m.dst[i*(last+1):][:last+1]
-		anyNumber := picture.hides && slices.ContainsFunc(pixel[:last], func(v float32) bool { return v == v })
-		pixel[last] = picture.opacity(picture.Type.At(m.src[i*m.program.stride:], picture.Bands), anyNumber)
+		anyNumber := image.hides && slices.ContainsFunc(pixel[:last], func(v float32) bool { return v == v })
+		pixel[last] = image.opacity(image.Type.At(m.src[i*m.program.stride:], image.Bands), anyNumber)
 	}
 }
 

@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// Resolve is Parse for a picture whose bands have names, and which may have partners. The formula's String has the
-// positions of the picture's bands instead of their names.
+// Resolve is Parse for an image whose bands have names, and which may have partners. The formula's String has the
+// positions of the image's bands instead of their names.
 func Resolve(text string, names []string, partners ...Input) (*Formula, error) {
 	return (&parser{Formula: Formula{partners: partners}, source: text, mostBands: MaxBands, resolves: true, names: names}).parse()
 }
 
-// Names returns the names that stand for bands of the picture, given those of its partners. A formula with any names
+// Names returns the names that stand for bands of the image, given those of its partners. A formula with any names
 // can be computed only as the result of Resolve.
 func (f *Formula) Names(partners ...string) []string {
 	bare := slices.DeleteFunc(slices.Clone(f.bare), func(name string) bool { return slices.Contains(partners, name) })
@@ -67,7 +67,7 @@ func CutQuoted(s string) (name, rest string, ok bool) {
 	return b.String(), rest[1:], b.Len() > 0
 }
 
-// band emits the picture's band with a name. Its position replaces the normal form from start on.
+// band emits the image's band with a name. Its position replaces the normal form from start on.
 func (p *parser) band(name string, start int) {
 	n, err := Find(p.names, name, "b")
 	if err != nil {
@@ -77,7 +77,7 @@ func (p *parser) band(name string, start int) {
 	p.emitBand(n)
 }
 
-// emitBand emits a band of the picture, which counts from 1.
+// emitBand emits a band of the image, which counts from 1.
 func (p *parser) emitBand(n int) {
 	p.bands = append(p.bands, n-1)
 	p.emit(step{band: n - 1})

@@ -25,7 +25,7 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("at character %d, %q: %s", e.At, e.Rest, e.Problem)
 }
 
-// Parse reads a formula for pictures with the given number of bands. Its error is an *Error.
+// Parse reads a formula for images with the given number of bands. Its error is an *Error.
 func Parse(text string, bands int) (*Formula, error) {
 	return (&parser{source: text, mostBands: bands}).parse()
 }

@@ -10,7 +10,7 @@ import (
 // Words returns the names without quotes, each once. In the result of Resolve, they are those of partners.
 func (f *Formula) Words() []string { return f.words }
 
-// Numbers returns the bands whose values the formula computes with, from 1, for the picture (0) or a partner of Resolve
+// Numbers returns the bands whose values the formula computes with, from 1, for the image (0) or a partner of Resolve
 // (from 1). The first arguments of bit and valid do not count.
 func (f *Formula) Numbers(input int) (bands []int) {
 	for _, s := range slices.Concat(f.outputs...) {
@@ -39,7 +39,7 @@ func (f *Formula) OnlyEquates(name string) bool {
 	return rest != f.text && !regexp.MustCompile(`\b`+regexp.QuoteMeta(name)+`\b`).MatchString(rest)
 }
 
-// RepeatsBands reports whether a band of the picture meets each of several bands of a partner.
+// RepeatsBands reports whether a band of the image meets each of several bands of a partner.
 func (f *Formula) RepeatsBands() bool { return f.repeats }
 
 // word reads a name without quotes, and its brackets if it has any.

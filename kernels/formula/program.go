@@ -9,7 +9,7 @@ import (
 
 var nan = math.Float32frombits(dtype.NaNBits)
 
-// Input describes the part of a pixel that belongs to the picture or to a partner.
+// Input describes the part of a pixel that belongs to the image or to a partner.
 type Input struct {
 	Name   string // of a partner
 	Type   dtype.Type
@@ -26,12 +26,12 @@ func (in Input) samples() int {
 	return in.Bands
 }
 
-// Program is a formula for pixels that have the samples of a picture, and then those of the formula's partners.
+// Program is a formula for pixels that have the samples of an image, and then those of the formula's partners.
 //
-// A sample of the picture is missing if the picture has nodata, and the sample has that value or is NaN. A sample
+// A sample of the image is missing if the image has nodata, and the sample has that value or is NaN. A sample
 // of a partner is missing if it is NaN or its nodata, or if its alpha is 0.
 //
-// The result has the picture's alpha, from 0 to 1. If the formula HasGuards, transparent samples are missing, and their
+// The result has the image's alpha, from 0 to 1. If the formula HasGuards, transparent samples are missing, and their
 // pixel becomes opaque if any of its results is a number.
 type Program struct {
 	*Formula
@@ -49,10 +49,10 @@ type input struct {
 	marker        dtype.Gap[float32] // of that number as float32, if samples are rounded
 }
 
-// For returns the Program for a picture, which must have the formula's Bands.
-func (f *Formula) For(picture Input) *Program {
+// For returns the Program for an image, which must have the formula's Bands.
+func (f *Formula) For(image Input) *Program {
 	p, index := &Program{Formula: f}, 0
-	for i, given := range append([]Input{picture}, f.partners...) {
+	for i, given := range append([]Input{image}, f.partners...) {
 		in := input{Input: given, offset: p.stride, index: index, missing: math.NaN(), marker: dtype.Gap[float32]{Value: nan}}
 		in.hides = in.Alpha && (i > 0 || f.HasGuards())
 		in.masks = in.hides || i > 0 && in.Type.IsFloat()
@@ -95,7 +95,7 @@ func (p *Program) Rounds() dtype.Type {
 	return 0
 }
 
-// Pixel is Program.Pixel for a picture without alpha and partners.
+// Pixel is Program.Pixel for an image without alpha and partners.
 func (f *Formula) Pixel(out, in []float64, nodata dtype.Nodata) {
 	f.For(Input{Type: dtype.Float32, Nodata: nodata, Bands: len(in)}).Pixel(out, in)
 }
@@ -118,12 +118,12 @@ func (p *Program) Pixel(out, in []float64) {
 		out[c] = stack[0].orNaN()
 		anyNumber = anyNumber || out[c] == out[c]
 	}
-	if picture := &p.inputs[0]; picture.Alpha {
-		out[len(p.outputs)] = float64(picture.opacity(in[picture.Bands], anyNumber))
+	if image := &p.inputs[0]; image.Alpha {
+		out[len(p.outputs)] = float64(image.opacity(in[image.Bands], anyNumber))
 	}
 }
 
-// opacity returns the alpha of a result for that of the picture. anyNumber says that not all its bands are NaN.
+// opacity returns the alpha of a result for that of the image. anyNumber says that not all its bands are NaN.
 func (in *input) opacity(alpha float64, anyNumber bool) float32 {
 	if in.hides && anyNumber && float32(alpha) == 0 {
 		return 1

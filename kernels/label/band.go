@@ -82,7 +82,7 @@ func (l *Labels) eachBand(ctx context.Context, lanes int, do func(*worker, *band
 	return inLanes(ctx, lanes, l.bands, newWorker, do)
 }
 
-// inLanes calls do for all tasks, in goroutines that each have a worker.
+// inThreads calls do for all tasks, in goroutines that each have a worker.
 func inLanes[W, T any](ctx context.Context, lanes int, tasks []T, newWorker func(context.Context) W, do func(W, *T) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	var taken atomic.Int64

@@ -1,5 +1,5 @@
-// Package label numbers the connected objects of a picture whose rows are spread over ranks. Its memory
-// depends on the width of the picture, not on the number of objects; the rest can wait in a scratch file.
+// Package label numbers the connected objects of an image whose rows are spread over ranks. Its memory
+// depends on the width of the image, not on the number of objects; the rest can wait in a scratch file.
 //
 //	pixels ─► Marker ─► marks ─► Put ─► bands ─► join, gather ─► summaries ─► rank 0: join, gather, number
 //	                                                                                         │

@@ -16,7 +16,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// flood labels a picture pixel by pixel.
+// flood labels an image pixel by pixel.
 func flood(r Rule, rows [][]byte) (labels [][]uint32, count uint32) {
 	height, width := len(rows), len(rows[0])
 	labels, seen := slices.Collect(slices.Chunk(make([]uint32, width*height), width)), make([]bool, width*height)
@@ -46,7 +46,7 @@ func flood(r Rule, rows [][]byte) (labels [][]uint32, count uint32) {
 	return labels, count
 }
 
-func picture(width, height int, pixel func(x, y int) bool) [][]byte {
+func image(width, height int, pixel func(x, y int) bool) [][]byte {
 	rows := slices.Collect(slices.Chunk(make([]byte, width*height), width))
 	for y, row := range rows {
 		for x := range row {
@@ -60,7 +60,7 @@ func picture(width, height int, pixel func(x, y int) bool) [][]byte {
 
 // spiral returns one line that winds to the centre of a square.
 func spiral(side int) [][]byte {
-	return picture(side, side, func(x, y int) bool {
+	return image(side, side, func(x, y int) bool {
 		ring := min(x, y, side-1-x, side-1-y)
 		return (ring%2 == 0) != (x == ring && y == ring+1)
 	})
@@ -199,7 +199,7 @@ func TestEqualsFlood(t *testing.T) {
 		r := Rule{Diagonal: rng.IntN(2) == 0, ByValue: rng.IntN(2) == 0, MinArea: uint64(rng.IntN(2) * rng.IntN(9)), MaxArea: uint64(rng.IntN(2) * rng.IntN(60))}
 		width, height := []int{1, 2, 7, 9, 63, 64, 65, 128, 131}[rng.IntN(9)], 1+rng.IntN(40)
 		density, values := rng.Float64()*1.1, 1+rng.IntN(3)
-		rows := picture(width, height, func(int, int) bool { return rng.Float64() < density })
+		rows := image(width, height, func(int, int) bool { return rng.Float64() < density })
 		for _, row := range rows {
 			for x := range row {
 				row[x] <<= 7 * rng.IntN(values) % 8
@@ -239,9 +239,9 @@ func TestOnlyBordersTravel(t *testing.T) {
 	const side, ranks = 401, 5
 	for name, rows := range map[string][][]byte{
 		"spiral":       spiral(side),
-		"comb":         picture(side, side, func(x, y int) bool { return x%2 == 0 || y == side-1 }),
-		"snake":        picture(side, side, func(x, y int) bool { return x%2 == 0 || y == x/2%2*(side-1) }),
-		"checkerboard": picture(side, side, func(x, y int) bool { return (x+y)%2 == 0 }),
+		"comb":         image(side, side, func(x, y int) bool { return x%2 == 0 || y == side-1 }),
+		"snake":        image(side, side, func(x, y int) bool { return x%2 == 0 || y == x/2%2*(side-1) }),
+		"checkerboard": image(side, side, func(x, y int) bool { return (x+y)%2 == 0 }),
 	} {
 		owners := make([]int, side)
 		for y := range owners {
@@ -260,7 +260,7 @@ func TestOnlyBordersTravel(t *testing.T) {
 }
 
 func TestErrors(t *testing.T) {
-	rows, owners := picture(5, 4, func(x, y int) bool { return (x+y)%2 == 0 }), []int{0, 0, 1, 1}
+	rows, owners := image(5, 4, func(x, y int) bool { return (x+y)%2 == 0 }), []int{0, 0, 1, 1}
 	mostObjects = 9
 	_, errs := resolve(t, deal(t, Rule{}, rows, owners, 2, 0, nil), 1, 0)
 	mostObjects = math.MaxUint32
@@ -323,8 +323,8 @@ func BenchmarkLabels(b *testing.B) {
 	const side = 2048
 	rng := rand.New(rand.NewPCG(3, 4))
 	for name, rows := range map[string][][]byte{
-		"discs": picture(side, side, func(x, y int) bool { return (x%15-7)*(x%15-7)+(y%15-7)*(y%15-7) < 10+(x/15*7+y/15*13)%30 }),
-		"noise": picture(side, side, func(int, int) bool { return rng.IntN(2) == 0 }),
+		"discs": image(side, side, func(x, y int) bool { return (x%15-7)*(x%15-7)+(y%15-7)*(y%15-7) < 10+(x/15*7+y/15*13)%30 }),
+		"noise": image(side, side, func(int, int) bool { return rng.IntN(2) == 0 }),
 	} {
 		b.Run(name, func(b *testing.B) {
 			b.SetBytes(side * side)

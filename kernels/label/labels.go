@@ -51,16 +51,16 @@ type lane struct {
 // rowEntryBytes is the size of a row's entries in runs and starts.
 const rowEntryBytes = 4 + 8
 
-// Bytes returns the most memory that Labels of a whole picture need without a scratch file.
+// Bytes returns the most memory that Labels of a whole image need without a scratch file.
 func (r Rule) Bytes(width, height int) int64 {
 	l := r.layout(width)
 	return int64(height) * int64(rowEntryBytes+l.rowBytes()+4*l.mostRuns())
 }
 
-// LaneBytes returns the most memory that a lane needs beside that, for its sweep and a summary.
+// ThreadBytes returns the most memory that a lane needs beside that, for its sweep and a summary.
 func (r Rule) LaneBytes(width int) int64 { return 256 * int64(r.layout(width).mostRuns()) }
 
-// New returns empty Labels for some rows of a picture, which must be sorted and have gaps between them. What
+// New returns empty Labels for some rows of an image, which must be sorted and have gaps between them. What
 // exceeds the memory goes to a scratch file, unless scratch is nil.
 func New(r Rule, width, height int, rows []Rows, memory int64, scratch func() (File, error)) (*Labels, error) {
 	if err := checkWidth(width); err != nil {

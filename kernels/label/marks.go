@@ -14,7 +14,7 @@ import (
 type Rule struct {
 	Diagonal         bool   // pixels that share only a corner are connected
 	ByValue          bool   // only equal pixels are connected
-	Voxels           uint8  // the neighbours of a voxel: 6, 18 or 26, instead of Diagonal; 0 for a picture
+	Voxels           uint8  // the neighbours of a voxel: 6, 18 or 26, instead of Diagonal; 0 for an image
 	MinArea, MaxArea uint64 // in pixels; a MaxArea of 0 is no limit
 }
 
@@ -191,7 +191,7 @@ func (l layout) alike(marks []byte, plane int, run, other Span) bool {
 	return marks[8*plane*l.words+int(x/8)]>>(x%8)&1 == 0
 }
 
-// Samples describes the pixels of a picture.
+// Samples describes the pixels of an image.
 type Samples struct {
 	Type   dtype.Type
 	Bands  int  // without alpha
@@ -272,7 +272,7 @@ func cleaner[T uint8 | uint16 | uint32 | uint64 | float32 | float64](s Samples) 
 }
 
 // Mark writes the marks of a row to the first MarkBytes of dst. Only ByValue reads the other rows, one for
-// each of Neighbours. For those outside the picture or volume, any row will do.
+// each of Neighbours. For those outside the image or volume, any row will do.
 func (m *Marker) Mark(dst, row []byte, others ...[]byte) {
 	if m.clean != nil {
 		m.clean(m.here, row)
@@ -306,7 +306,7 @@ func (m *Marker) compareWith(n Neighbour, row, other []byte) {
 }
 
 // compare sets the bits of a plane where pixel x of row differs from pixel x+shift of other. The first
-// pixel differs from what is left of the picture.
+// pixel differs from what is left of the image.
 func (m *Marker) compare(plane int, row, other []byte, shift int) {
 	unlike := m.plane(m.marks, plane)
 	for i := range unlike {

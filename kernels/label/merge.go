@@ -34,7 +34,7 @@ type summary struct {
 	closed      uint64   // objects that are kept
 	areas       []uint64 // of each node
 	gaps        []uint32 // closed objects that begin just before each node, and after the last one
-	top, bottom border   // empty at the edge of the picture
+	top, bottom border   // empty at the edge of the image
 }
 
 // border is the first or last row of a band.

@@ -1,5 +1,5 @@
 // Package orient transposes and mirrors rows of pixels, for operations and for readers of turned
-// pictures. A size is the number of bytes in a pixel.
+// images. A size is the number of bytes in a pixel.
 package orient
 
 import (

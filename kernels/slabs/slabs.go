@@ -1,4 +1,4 @@
-// Package slabs numbers the rows of a volume in the order of work, so that ranks can treat it as one tall picture.
+// Package slabs numbers the rows of a volume in the order of work, so that ranks can treat it as one tall image.
 //
 // A slab is some successive planes, and a turn is the same rows of all planes of a slab. Numbers go slab by slab, turn by
 // turn, plane by plane:
@@ -18,7 +18,7 @@ import "iter"
 // Span is the rows, planes or numbers from Lo to Hi-1.
 type Span = struct{ Lo, Hi int }
 
-// Layout gives the numbers of a volume's rows. The zero value stands for a picture that is not a volume.
+// Layout gives the numbers of a volume's rows. The zero value stands for an image that is not a volume.
 type Layout struct {
 	Depth, Height int // planes of the volume, and rows of each
 	Thick, Step   int // planes of a slab, and rows of a turn; the last ones may be smaller

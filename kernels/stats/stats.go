@@ -1,7 +1,7 @@
-// Package stats measures the bands of a picture. The results do not depend on the order of rows, nor on how
+// Package stats measures the bands of an image. The results do not depend on the order of rows, nor on how
 // rows are shared, because all that is added up is an integer.
 //
-// Percentiles are exact. Each pass over the picture finds more leading bits of the samples that they need,
+// Percentiles are exact. Each pass over the image finds more leading bits of the samples that they need,
 // from a histogram of the samples that begin with the bits known so far.
 package stats
 
@@ -59,7 +59,7 @@ type searched struct {
 	after  int64
 }
 
-// New returns a Survey before its first pass. One band stands for all samples of a picture together.
+// New returns a Survey before its first pass. One band stands for all samples of an image together.
 func New(kind dtype.Type, bands int, nodata dtype.Nodata) *Survey {
 	s := &Survey{kind: kind, nodata: math.NaN(), bands: make([]band, bands)}
 	if v, ok := nodata.In(kind); ok {

@@ -1,5 +1,5 @@
 // Package stitch joins the objects that a function has numbered in each block of a volume, when the rows of
-// blocks are spread over ranks. A picture is a volume of one plane. What exceeds its memory waits in a scratch file.
+// blocks are spread over ranks. An image is a volume of one plane. What exceeds its memory waits in a scratch file.
 //
 //	a block's numbers ─► Pack ─► Put ─┬─► rim ─► compare with neighbours ─► links ─► rank 0: join, number
 //	                                  │                                                        │

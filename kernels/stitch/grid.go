@@ -12,7 +12,7 @@ type Grid struct {
 	BlockWidth, BlockHeight int // of a core
 	Halo                    int
 
-	Planes, BlockPlanes, HaloZ int // the same along z; all are 0 for a picture
+	Planes, BlockPlanes, HaloZ int // the same along z; all are 0 for an image
 }
 
 // box has the columns [left, right) of the rows [top, bottom).

@@ -15,32 +15,32 @@ import (
 	"halorun/kernels/label"
 )
 
-// picture has a number for each pixel of its planes.
-type picture struct {
+// image has a number for each pixel of its planes.
+type image struct {
 	width, height int
 	pixels        []uint32
 }
 
-func newPicture(width, height int) picture { return newVolume(width, height, 1) }
+func newImage(width, height int) image { return newVolume(width, height, 1) }
 
-func newVolume(width, height, planes int) picture {
-	return picture{width, height, make([]uint32, width*height*planes)}
+func newVolume(width, height, planes int) image {
+	return image{width, height, make([]uint32, width*height*planes)}
 }
 
-func (p picture) planes() int { return len(p.pixels) / (p.width * p.height) }
+func (p image) planes() int { return len(p.pixels) / (p.width * p.height) }
 
-func (p picture) empty() picture { return newVolume(p.width, p.height, p.planes()) }
+func (p image) empty() image { return newVolume(p.width, p.height, p.planes()) }
 
-func (p picture) index(z, y, x int) int { return (z*p.height+y)*p.width + x }
+func (p image) index(z, y, x int) int { return (z*p.height+y)*p.width + x }
 
-func (p picture) fill(b box, v uint32) { p.fillAll(cuboid{b, 0, 1}, v) }
+func (p image) fill(b box, v uint32) { p.fillAll(cuboid{b, 0, 1}, v) }
 
-func (p picture) fillAll(c cuboid, v uint32) {
+func (p image) fillAll(c cuboid, v uint32) {
 	p.each(c, func(i, _ int) { p.pixels[i] = v })
 }
 
 // each passes the index of each pixel in a cuboid to do, and the sum of its distances from the cuboid's centre.
-func (p picture) each(c cuboid, do func(i, distance int)) {
+func (p image) each(c cuboid, do func(i, distance int)) {
 	from := func(i, lo, hi int) int { return max(i-(lo+hi)/2, (lo+hi)/2-i) }
 	in := c.intersect(cuboid{box{0, 0, p.width, p.height}, 0, p.planes()})
 	for z := in.front; z < in.back; z++ {
@@ -52,26 +52,26 @@ func (p picture) each(c cuboid, do func(i, distance int)) {
 	}
 }
 
-func (p picture) grid(block, halo int) Grid {
+func (p image) grid(block, halo int) Grid {
 	return Grid{Width: p.width, Height: p.height, BlockWidth: min(block, p.width), BlockHeight: min(block, p.height), Halo: halo}
 }
 
 // cubes is grid for a volume.
-func (p picture) cubes(block, halo, blockZ, haloZ int) Grid {
+func (p image) cubes(block, halo, blockZ, haloZ int) Grid {
 	g := p.grid(block, halo)
 	g.Planes, g.BlockPlanes, g.HaloZ = p.planes(), min(blockZ, p.planes()), haloZ
 	return g
 }
 
 // block returns a block with its halo, as the function gets it.
-func (p picture) block(g Grid, number int) picture {
+func (p image) block(g Grid, number int) image {
 	reflect := func(i, n int) int {
 		period := max(1, 2*(n-1))
 		i = (i%period + period) % period
 		return min(i, period-i)
 	}
 	c := g.padded(number)
-	b := picture{c.face.width(), c.face.height(), make([]uint32, 0, c.rows()*c.face.width())}
+	b := image{c.face.width(), c.face.height(), make([]uint32, 0, c.rows()*c.face.width())}
 	for i := range c.rows() {
 		z, y := c.at(i)
 		row := p.pixels[p.index(reflect(z, p.planes()), reflect(y, p.height), 0):]
@@ -83,7 +83,7 @@ func (p picture) block(g Grid, number int) picture {
 }
 
 // numbered returns the objects in the order of their first pixels.
-func (p picture) numbered() picture {
+func (p image) numbered() image {
 	out, labels := p.empty(), map[uint32]uint32{0: 0}
 	for i, v := range p.pixels {
 		if _, ok := labels[v]; !ok {
@@ -95,7 +95,7 @@ func (p picture) numbered() picture {
 }
 
 // components numbers the connected pixels of equal value. Neighbours differ in at most so many coordinates.
-func (p picture) components(axes int) picture {
+func (p image) components(axes int) image {
 	out, count := p.empty(), uint32(0)
 	var todo []int
 	for first, v := range p.pixels {
@@ -119,7 +119,7 @@ func (p picture) components(axes int) picture {
 }
 
 // function returns the numbers of a block, or no pixels if the block is skipped.
-type function func(block picture, number int) picture
+type function func(block image, number int) image
 
 // team is one of some ranks whose messages have no buffer.
 type team struct {
@@ -184,7 +184,7 @@ func scratchIn(t testing.TB) func() (label.File, error) {
 }
 
 // job joins the labels of a function with random ranks, lanes and memory.
-func job(t testing.TB, r *rand.Rand, in picture, g Grid, f function) (picture, Counts) {
+func job(t testing.TB, r *rand.Rand, in image, g Grid, f function) (image, Counts) {
 	t.Helper()
 	ranks := 1 + r.IntN(4)
 	rows, owners := make([][]label.Rows, ranks), make([]int, g.deep()*g.down())

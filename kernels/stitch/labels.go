@@ -27,7 +27,7 @@ type Labels struct {
 	counts Counts
 }
 
-// Counts has the numbers of the objects that may differ from those of the whole picture.
+// Counts has the numbers of the objects that may differ from those of the whole image.
 type Counts struct {
 	// Large objects reach the end of the halo of a block that has pixels of them.
 	Large int64 `json:"large"`

@@ -10,7 +10,7 @@ import (
 	"halorun/kernels/label"
 )
 
-// panel has the labelled runs of some adjacent blocks of a strip, row by row. So a row of the picture takes few reads,
+// panel has the labelled runs of some adjacent blocks of a strip, row by row. So a row of the image takes few reads,
 // and a wide strip need not fit into memory.
 type panel struct {
 	spans store.Region

@@ -10,20 +10,20 @@ import (
 	"halorun/kernels/label"
 )
 
-func asGiven(b picture, _ int) picture { return b }
+func asGiven(b image, _ int) image { return b }
 
 // shuffled gives each block other numbers, which may be large.
-func shuffled(b picture, number int) picture {
+func shuffled(b image, number int) image {
 	for i := range b.pixels {
 		b.pixels[i] *= uint32(number)*2*0x9e3779b1 + 1
 	}
 	return b
 }
 
-func TestSmallObjectsAreThoseOfTheWholePicture(t *testing.T) {
+func TestSmallObjectsAreThoseOfTheWholeImage(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for range 150 {
-		in, side := newPicture(1+r.IntN(40), 1+r.IntN(40)), 1+r.IntN(7)
+		in, side := newImage(1+r.IntN(40), 1+r.IntN(40)), 1+r.IntN(7)
 		for object := range uint32(r.IntN(80)) { // of scattered pixels
 			x0, y0 := r.IntN(in.width), r.IntN(in.height)
 			for range 1 + r.IntN(side*side) {
@@ -39,10 +39,10 @@ func TestSmallObjectsAreThoseOfTheWholePicture(t *testing.T) {
 	}
 }
 
-func TestComponentsOfAnySizeAreThoseOfTheWholePicture(t *testing.T) {
+func TestComponentsOfAnySizeAreThoseOfTheWholeImage(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 2))
 	for range 150 {
-		in, axes, values := newPicture(1+r.IntN(50), 1+r.IntN(50)), 2-r.IntN(2), 1+r.Uint32N(2)
+		in, axes, values := newImage(1+r.IntN(50), 1+r.IntN(50)), 2-r.IntN(2), 1+r.Uint32N(2)
 		density := 0.3 + 0.7*r.Float64()
 		for i := range in.pixels {
 			if r.Float64() < density {
@@ -50,7 +50,7 @@ func TestComponentsOfAnySizeAreThoseOfTheWholePicture(t *testing.T) {
 			}
 		}
 		g := in.grid(2+r.IntN(20), 1+r.IntN(6))
-		got, counts := job(t, r, in, g, func(b picture, _ int) picture { return b.components(axes) })
+		got, counts := job(t, r, in, g, func(b image, _ int) image { return b.components(axes) })
 		if !slices.Equal(got.pixels, in.components(axes).pixels) || counts.Disputed != 0 {
 			t.Fatalf("%+v: other objects, or counts %+v", g, counts)
 		}
@@ -58,7 +58,7 @@ func TestComponentsOfAnySizeAreThoseOfTheWholePicture(t *testing.T) {
 }
 
 func TestSpiralIsOneLargeObject(t *testing.T) {
-	in := newPicture(101, 101)
+	in := newImage(101, 101)
 	for i := 0; i < 50; i += 2 {
 		in.fill(box{i, i, 101 - i, 101 - i}, 1)
 		in.fill(box{i + 1, i + 1, 100 - i, 100 - i}, 0)
@@ -66,14 +66,14 @@ func TestSpiralIsOneLargeObject(t *testing.T) {
 		in.fill(box{i + 1, i + 2, i + 2, i + 3}, 1)
 	}
 	want := in.components(1)
-	got, counts := job(t, rand.New(rand.NewPCG(3, 3)), in, in.grid(16, 3), func(b picture, _ int) picture { return b.components(1) })
+	got, counts := job(t, rand.New(rand.NewPCG(3, 3)), in, in.grid(16, 3), func(b image, _ int) image { return b.components(1) })
 	if !slices.Equal(got.pixels, want.pixels) || slices.Max(got.pixels) != 1 || counts != (Counts{Large: 1}) {
 		t.Errorf("%d objects, %+v", slices.Max(got.pixels), counts)
 	}
 }
 
 func TestLongRunsAndGaps(t *testing.T) {
-	in := newPicture(700, 3)
+	in := newImage(700, 3)
 	in.fill(box{1, 0, 130, 2}, 5)
 	in.fill(box{300, 1, 700, 3}, 4)
 	got, _ := job(t, rand.New(rand.NewPCG(3, 4)), in, in.grid(512, 2), asGiven)
@@ -83,8 +83,8 @@ func TestLongRunsAndGaps(t *testing.T) {
 }
 
 // cells returns touching cells around jittered points.
-func cells(r *rand.Rand, width, height, pitch int) picture {
-	p, across := newPicture(width, height), ceilDiv(width, pitch)
+func cells(r *rand.Rand, width, height, pitch int) image {
+	p, across := newImage(width, height), ceilDiv(width, pitch)
 	var centres [][2]int
 	for i := range across * ceilDiv(height, pitch) {
 		centres = append(centres, [2]int{i%across*pitch + pitch/4 + r.IntN(pitch/2), i/across*pitch + pitch/4 + r.IntN(pitch/2)})
@@ -107,9 +107,9 @@ func TestTouchingCellsStayApartIfBordersDifferByAPixel(t *testing.T) {
 	for range 12 {
 		in := cells(r, 144, 144, 12)
 		g := in.grid(20+r.IntN(30), 4+r.IntN(20))
-		seen := newPicture(in.width, in.height) // the cell that each pixel's own block gives it to
-		got, counts := job(t, r, in, g, func(b picture, number int) picture {
-			out, core := picture{b.width, b.height, slices.Clone(b.pixels)}, g.core(number).face
+		seen := newImage(in.width, in.height) // the cell that each pixel's own block gives it to
+		got, counts := job(t, r, in, g, func(b image, number int) image {
+			out, core := image{b.width, b.height, slices.Clone(b.pixels)}, g.core(number).face
 			for i := range out.pixels {
 				x, y := i%b.width, i/b.width
 				if x > 0 && y > 0 && x < b.width-1 && y < b.height-1 && r.IntN(2) == 0 {
@@ -131,8 +131,8 @@ func TestTouchingCellsStayApartIfBordersDifferByAPixel(t *testing.T) {
 func TestBlocksThatDisagree(t *testing.T) {
 	upper, lower, both, left := box{4, 2, 16, 8}, box{4, 8, 16, 12}, box{4, 2, 16, 12}, box{0, 0, 10, 14}
 	right := box{10, 0, 20, 14}
-	draw := func(objects ...[]box) picture {
-		p := newPicture(20, 14)
+	draw := func(objects ...[]box) image {
+		p := newImage(20, 14)
 		for i, boxes := range objects {
 			for _, b := range boxes {
 				p.fill(b, uint32(i+1))
@@ -141,21 +141,21 @@ func TestBlocksThatDisagree(t *testing.T) {
 		return p
 	}
 	for name, c := range map[string]struct {
-		views    [2]picture
-		want     picture
+		views    [2]image
+		want     image
 		disputed int64
 	}{
-		"one divides":     {[2]picture{draw([]box{upper}, []box{lower}), draw([]box{both})}, draw([]box{upper, lower.intersect(right)}, []box{lower.intersect(left)}), 2},
-		"one misses":      {[2]picture{draw([]box{both}), draw()}, draw([]box{both.intersect(left)}), 1},
-		"one sees larger": {[2]picture{draw([]box{{3, 3, 9, 9}}), draw([]box{{3, 3, 11, 9}})}, draw([]box{{3, 3, 9, 9}, {10, 3, 11, 9}}), 1},
-		"only in a halo":  {[2]picture{draw([]box{{12, 3, 15, 9}}), draw()}, draw(), 0},
-		"one is skipped":  {[2]picture{draw([]box{both})}, draw([]box{both.intersect(left)}), 0},
+		"one divides":     {[2]image{draw([]box{upper}, []box{lower}), draw([]box{both})}, draw([]box{upper, lower.intersect(right)}, []box{lower.intersect(left)}), 2},
+		"one misses":      {[2]image{draw([]box{both}), draw()}, draw([]box{both.intersect(left)}), 1},
+		"one sees larger": {[2]image{draw([]box{{3, 3, 9, 9}}), draw([]box{{3, 3, 11, 9}})}, draw([]box{{3, 3, 9, 9}, {10, 3, 11, 9}}), 1},
+		"only in a halo":  {[2]image{draw([]box{{12, 3, 15, 9}}), draw()}, draw(), 0},
+		"one is skipped":  {[2]image{draw([]box{both})}, draw([]box{both.intersect(left)}), 0},
 	} {
 		g := c.want.grid(10, 8)
 		g.BlockHeight = 14
-		got, counts := job(t, rand.New(rand.NewPCG(5, 5)), c.want, g, func(_ picture, number int) picture {
+		got, counts := job(t, rand.New(rand.NewPCG(5, 5)), c.want, g, func(_ image, number int) image {
 			if c.views[number].pixels == nil {
-				return picture{}
+				return image{}
 			}
 			return c.views[number].block(g, number)
 		})
@@ -166,7 +166,7 @@ func TestBlocksThatDisagree(t *testing.T) {
 }
 
 func TestWithoutHaloObjectsEndAtSeams(t *testing.T) {
-	in := newPicture(20, 20)
+	in := newImage(20, 20)
 	in.fill(box{5, 5, 15, 15}, 7)
 	got, counts := job(t, rand.New(rand.NewPCG(6, 6)), in, in.grid(10, 0), asGiven)
 	if slices.Max(got.pixels) != 4 || counts != (Counts{Large: 4}) {
@@ -177,13 +177,13 @@ func TestWithoutHaloObjectsEndAtSeams(t *testing.T) {
 // The numbers are noise, so blocks disagree in every way.
 func TestRanksAndMemoryChangeNothing(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 7))
-	noise := func(b picture, number int) picture {
+	noise := func(b image, number int) image {
 		r := rand.New(rand.NewPCG(uint64(number), 0))
 		for i := range b.pixels {
 			b.pixels[i] = r.Uint32N(4)
 		}
 		if number%7 == 3 {
-			return picture{}
+			return image{}
 		}
 		return b.components(2 - number%2)
 	}
@@ -213,7 +213,7 @@ func alone(t testing.TB, g Grid, blocks ...[]byte) (l *Labels, err error) {
 func TestTooManyObjects(t *testing.T) {
 	mostObjects = 2
 	defer func() { mostObjects = math.MaxUint32 }()
-	g := newPicture(3, 1).grid(3, 0)
+	g := newImage(3, 1).grid(3, 0)
 	if _, err := alone(t, g, new(Packer).Pack(nil, g, 0, []uint32{1, 2, 3})); !errors.Is(err, label.ErrTooMany) {
 		t.Errorf("got %v", err)
 	}
@@ -239,7 +239,7 @@ func FuzzPut(f *testing.F) {
 func BenchmarkCells(b *testing.B) {
 	in := cells(rand.New(rand.NewPCG(9, 9)), 3072, 3072, 20)
 	g := in.grid(1024, 64)
-	windows, packed := make([]picture, 9), make([][]byte, 9)
+	windows, packed := make([]image, 9), make([][]byte, 9)
 	var p Packer
 	for i := range windows {
 		windows[i] = in.block(g, i).numbered()

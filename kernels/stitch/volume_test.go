@@ -6,11 +6,11 @@ import (
 	"testing"
 )
 
-func someVolume(r *rand.Rand, most int) picture {
+func someVolume(r *rand.Rand, most int) image {
 	return newVolume(1+r.IntN(most), 1+r.IntN(most), 1+r.IntN(most))
 }
 
-func (p picture) addNoise(r *rand.Rand, density float64, values uint32) {
+func (p image) addNoise(r *rand.Rand, density float64, values uint32) {
 	for i := range p.pixels {
 		if r.Float64() < density {
 			p.pixels[i] = 1 + r.Uint32N(values)
@@ -45,7 +45,7 @@ func TestComponentsOfAnySizeAreThoseOfTheWholeVolume(t *testing.T) {
 		in, axes := someVolume(r, 14), 1+r.IntN(3)
 		in.addNoise(r, 0.05+0.4*r.Float64(), 1+r.Uint32N(2))
 		g := in.cubes(2+r.IntN(10), 1+r.IntN(3), 1+r.IntN(10), 1+r.IntN(3))
-		got, counts := job(t, r, in, g, func(b picture, _ int) picture { return b.components(axes) })
+		got, counts := job(t, r, in, g, func(b image, _ int) image { return b.components(axes) })
 		if !slices.Equal(got.pixels, in.components(axes).pixels) || counts.Disputed != 0 {
 			t.Fatalf("%+v: other objects, or counts %+v", g, counts)
 		}
@@ -74,9 +74,9 @@ func TestObjectsEndAtSkippedBlocksAndAtSeamsWithoutHalo(t *testing.T) {
 			}
 			in.each(core, func(i, _ int) { want.pixels[i] = in.pixels[i] * group })
 		}
-		got, _ := job(t, r, in, g, func(b picture, number int) picture {
+		got, _ := job(t, r, in, g, func(b image, number int) image {
 			if skipped[number] {
-				return picture{}
+				return image{}
 			}
 			return b.components(1)
 		})
@@ -90,7 +90,7 @@ func TestCountsAlongZ(t *testing.T) {
 	in := newVolume(4, 4, 20)
 	in.fillAll(cuboid{box{0, 0, 2, 2}, 2, 18}, 1)
 	in.fillAll(cuboid{box{2, 2, 4, 4}, 9, 12}, 2)
-	got, counts := job(t, rand.New(rand.NewPCG(13, 13)), in, in.cubes(4, 0, 10, 4), func(b picture, number int) picture {
+	got, counts := job(t, rand.New(rand.NewPCG(13, 13)), in, in.cubes(4, 0, 10, 4), func(b image, number int) image {
 		if number == 1 {
 			b.fillAll(cuboid{box{2, 2, 4, 4}, 0, b.planes()}, 0)
 		}

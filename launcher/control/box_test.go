@@ -80,7 +80,7 @@ func TestOutboxOfOneWhoDoesNotRead(t *testing.T) {
 		defer close(ended)
 		o.Run()
 	}()
-	for range outboxRoom + 2 { // one more message may be on its way
+	for range outboxSize + 2 { // one more message may be on its way
 		o.Post(&Stop{})
 	}
 	<-ended

@@ -13,7 +13,7 @@ import (
 const (
 	StatusFailed = 1 // I/O errors, disk full, output not writable
 	StatusUsage  = 2 // wrong options
-	StatusInput  = 3 // unreadable, not a picture, damaged, beyond the limits
+	StatusInput  = 3 // unreadable, not an image, damaged, beyond the limits
 	StatusStart  = 4 // a host or rank could not be started
 	StatusRanks  = 5 // ranks failed too often
 )

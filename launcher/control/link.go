@@ -18,7 +18,7 @@ type Link struct {
 	member uint32              // the rank process at one end of the link
 	stream func(Message) error // blocks until the control stream has taken the message
 
-	room     chan struct{} // holds a token for each message that the other end has room for
+	credits  chan struct{} // holds a token for each message that the other end has room for
 	received chan []byte
 	closed   chan struct{}
 	once     sync.Once
@@ -30,10 +30,10 @@ type Link struct {
 func NewLink(member uint32, stream func(Message) error) *Link {
 	l := &Link{
 		member: member, stream: stream, closed: make(chan struct{}),
-		room: make(chan struct{}, linkWindow), received: make(chan []byte, linkWindow),
+		credits: make(chan struct{}, linkWindow), received: make(chan []byte, linkWindow),
 	}
 	for range linkWindow {
-		l.room <- struct{}{}
+		l.credits <- struct{}{}
 	}
 	return l
 }
@@ -41,7 +41,7 @@ func NewLink(member uint32, stream func(Message) error) *Link {
 // Send sends a message. It blocks while the other end has too many messages that nobody received.
 func (l *Link) Send(ctx context.Context, message []byte) error {
 	select {
-	case <-l.room:
+	case <-l.credits:
 	case <-l.closed:
 		return l.err
 	case <-ctx.Done():
@@ -107,7 +107,7 @@ func (l *Link) Deliver(m Message) error {
 	case *Credit:
 		for range min(m.Messages, linkWindow+1) {
 			select {
-			case l.room <- struct{}{}:
+			case l.credits <- struct{}{}:
 			default:
 				return errWindow
 			}

@@ -278,7 +278,7 @@ type Sharing struct {
 }
 
 // Data is a message between a rank and the launcher's caller. Only they interpret it. Its body is
-// not JSON, because it may be a part of a picture's file.
+// not JSON, because it may be a part of an image's file.
 type Data struct {
 	Member uint32
 	Body   []byte

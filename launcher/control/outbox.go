@@ -13,13 +13,13 @@ type Outbox struct {
 	closed bool
 }
 
-// outboxRoom is more than a live reader ever leaves unread: the first messages, the tables of
+// outboxSize is more than a live reader ever leaves unread: the first messages, the tables of
 // fences, the pings of some seconds, the last message, the messages of a link, and a few answers
 // and pieces for each rank of a large host.
-const outboxRoom = 16 + linkWindow + 2 + 1024
+const outboxSize = 16 + linkWindow + 2 + 1024
 
 func NewOutbox(conn *Conn) *Outbox {
-	return &Outbox{conn: conn, queue: make(chan Message, outboxRoom)}
+	return &Outbox{conn: conn, queue: make(chan Message, outboxSize)}
 }
 
 // Run sends until close is called or the stream breaks. The reader of the stream reports a break.

@@ -47,8 +47,8 @@ func (diskInputs) openRoot(ctx context.Context, in *inherited, store anywhere.St
 	return file, local.Of(in.source), err
 }
 
-// openInput opens INPUT, or the root file of a picture that has many.
-func (s *inspector) openInput(ctx context.Context, p *picture) error {
+// openInput opens INPUT, or the root file of an image that has many.
+func (s *inspector) openInput(ctx context.Context, p *image) error {
 	if s.Read.Along != "" {
 		return s.openFiles(ctx, p)
 	}
@@ -69,7 +69,7 @@ func (s *inspector) openInput(ctx context.Context, p *picture) error {
 }
 
 // passSpool lets ranks inherit the copy of an INPUT that had to be downloaded.
-func (s *inspector) passSpool(p *picture) {
+func (s *inspector) passSpool(p *image) {
 	if p.job.Input.Links != nil {
 		return
 	}
@@ -80,7 +80,7 @@ func (s *inspector) passSpool(p *picture) {
 
 // checkInput returns storage.ErrChanged if INPUT or a partner has changed since it was opened, and storage.ErrUnseen
 // if a file of theirs is missing.
-func (p *picture) checkInput(ctx context.Context, store anywhere.Store) error {
+func (p *image) checkInput(ctx context.Context, store anywhere.Store) error {
 	in := p.job.Input
 	if p.job.InputID.Tag == "" { // only the store can say whether a Tag is still the latest
 		if err := p.job.InputID.Check(p.source(context.WithoutCancel(ctx))); err != nil {

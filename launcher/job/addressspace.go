@@ -13,16 +13,16 @@ func (s *inspector) lacksAddressSpace() bool {
 		return false
 	}
 	all, _ := machine.SharedMemory()
-	return machine.AddressRoom() < 2*all && (s.Memory == 0 || s.Memory > machine.AddressRoom()/2)
+	return machine.AddressBudget() < 2*all && (s.Memory == 0 || s.Memory > machine.AddressBudget()/2)
 }
 
 // memoryWithinAddressSpace returns the memory of each of n ranks if lacksAddressSpace.
-func (s *inspector) memoryWithinAddressSpace(p *picture, n int) int64 {
+func (s *inspector) memoryWithinAddressSpace(p *image, n int) int64 {
 	_, available := machine.SharedMemory()
 	usual := cmp.Or(s.Memory, available/2/int64(n))
-	least := p.job.MinMemory(p.Picture, n)
+	least := p.job.MinMemory(p.Image, n)
 	if s.Memory > 0 {
 		least = min(least, s.Memory) // FitMemory refuses the job if that is too little
 	}
-	return max(least, min(usual, machine.AddressRoom()/2))
+	return max(least, min(usual, machine.AddressBudget()/2))
 }

@@ -47,7 +47,7 @@ type backups struct {
 	of map[string]string
 }
 
-// backUpOutput keeps the file that a picture's output will replace, unless a known job has written it.
+// backUpOutput keeps the file that an image's output will replace, unless a known job has written it.
 func (f *folderJob) backUpOutput(ctx context.Context, l *listPass, e *folder.Entry) error {
 	if f.Backup == nil || f.OnlyTable() {
 		return nil
@@ -107,7 +107,7 @@ func backUp(name string, old fs.FileInfo) (backup string, isNew bool, err error)
 
 // duplicate creates a hard link, or else a copy. It never replaces a file.
 func duplicate(from, to string, old fs.FileInfo) error {
-	if st, err := os.Lstat(from); err == nil && st.Mode().IsRegular() { // a symbolic link would show the new picture
+	if st, err := os.Lstat(from); err == nil && st.Mode().IsRegular() { // a symbolic link would show the new image
 		if err := os.Link(from, to); err == nil || errors.Is(err, fs.ErrExist) {
 			return err
 		}

@@ -26,7 +26,7 @@ import (
 	"halorun/ranks/folder"
 )
 
-// batch has ranks compute many independent pictures. It owns the job's record, the journal, the dispatcher and the
+// batch has ranks compute many independent images. It owns the job's record, the journal, the dispatcher and the
 // tally. A job calls openRecord, begin, list, compute, summarize and end, in this order.
 type batch struct {
 	*run
@@ -38,14 +38,14 @@ type batch struct {
 	record     *jobRecord // nil if checkpoints are off
 	drafts     *drafts
 	temp       string // folder for temporary files, or ""
-	journal    *pictureJournal
+	journal    *imageJournal
 	tally      *tally
 	dispatcher *folder.Dispatcher
 	queue      *queue
 	cancel     context.CancelCauseFunc // of the context that begin returns
 }
 
-// conversion is what ranks make of each picture, and where they put it.
+// conversion is what ranks make of each image, and where they put it.
 type conversion struct {
 	chain   kernels.Chain
 	recipe  recipe.Recipe
@@ -62,8 +62,8 @@ func (c *conversion) writesPyramids() bool {
 	return (raster.Output{Format: c.recipe.Format}).InChunks() || c.recipe.Asked()
 }
 
-// pictures does a job with many pictures.
-func (r *run) pictures(ctx context.Context) error {
+// images does a job with many images.
+func (r *run) images(ctx context.Context) error {
 	if r.Many.Index {
 		return r.makeIndex(ctx)
 	}
@@ -119,7 +119,7 @@ func (b *batch) openRecord(ctx context.Context, j *jobs.Job, open []string, chec
 // begin begins an attempt. The record lists the work folders, so that they are removed with the job. The remaining
 // steps take the context that begin returns, which also ends if the listing fails.
 func (b *batch) begin(ctx context.Context, c collector, workFolders ...string) (context.Context, error) {
-	b.Board.Describe(b.report.Job, observe.Picture{}, kernels.Record(b.report.Ops))
+	b.Board.Describe(b.report.Job, observe.Image{}, kernels.Record(b.report.Ops))
 	if !b.OnlyTable() {
 		workFolders = append(b.placeOf(b.into).chooseTemp(b), workFolders...)
 	}
@@ -164,7 +164,7 @@ func (b *batch) ranksJob() folder.Job {
 		ID: b.report.Job, Store: b.Store, Output: b.into, Temp: b.temp,
 		Recipe: b.recipe, Features: b.features, Table: b.Table != "", Outlines: b.outlines(), Update: b.checksums,
 		TileRows: b.TileRows, Threads: b.Threads, Fsync: b.Fsync, Large: b.Split,
-		Memory: pictureMemory(b.Memory), Limit: b.Memory, Scratch: b.Scratch,
+		Memory: imageMemory(b.Memory), Limit: b.Memory, Scratch: b.Scratch,
 		FailFast: b.Many.FailFast, Patience: folder.DefaultPatience, Checkpoint: b.record.checkpoint(b.journal.attempt),
 		Restarts: b.Launch.MaxRestarts, RestartsInRow: b.Launch.RestartsInRow,
 	}
@@ -177,15 +177,15 @@ func (b *batch) ranksJob() folder.Job {
 	return j
 }
 
-// pictureMemory returns how much of a process's memory may be used for pictures.
-func pictureMemory(limit int64) int64 {
+// imageMemory returns how much of a process's memory may be used for images.
+func imageMemory(limit int64) int64 {
 	if limit == 0 {
 		return folder.DefaultMemory
 	}
 	return limit - ranks.ProgramBytes
 }
 
-// compute runs the ranks if the list needs any, and counts all pictures that have ended. configure sets the options
+// compute runs the ranks if the list needs any, and counts all images that have ended. configure sets the options
 // that only one kind of job needs.
 func (b *batch) compute(ctx context.Context, configure func(*launcher.Config)) (err error) {
 	if b.queue.needsRanks {
@@ -234,48 +234,48 @@ func (b *batch) progress(rank int, member uint32, host string, result []byte) {
 	if b.tally.follow(b.dispatcher) != nil {
 		return // the error is reported at the end of the job
 	}
-	b.countPictures(b.begun())
+	b.countImages(b.begun())
 	if err := b.dispatcher.JournalError(); err != nil && b.record != nil {
 		b.record.warn(err)
 	}
 }
 
-// begun returns observe.Pictures.Begun. The user's code may take so long that whole pictures show no progress.
-func (b *batch) begun() (pictures float64) {
+// begun returns observe.Images.Begun. The user's code may take so long that whole images show no progress.
+func (b *batch) begun() (images float64) {
 	if b.code == nil {
 		return 0
 	}
-	parts := make(map[*folder.Entry]float64) // all ranks name a large picture
+	parts := make(map[*folder.Entry]float64) // all ranks name a large image
 	for _, rank := range b.dispatcher.Status() {
-		for _, w := range rank.Pictures {
+		for _, w := range rank.Images {
 			parts[w.Entry] = w.Part
 		}
 	}
 	for _, part := range parts {
-		pictures += part
+		images += part
 	}
-	return pictures
+	return images
 }
 
-func (b *batch) countPictures(begun float64) {
+func (b *batch) countImages(begun float64) {
 	counts := b.tally.counted()
 	counts.Begun = begun
-	b.Board.CountPictures(counts)
+	b.Board.CountImages(counts)
 	if b.record != nil {
 		done, ended := b.tally.ended()
 		b.record.count(0, int64(done), int64(b.tally.count()), ended > 0)
 	}
 }
 
-// summarize reports how the pictures have ended. It returns err, or the reason why ctx has caused it.
+// summarize reports how the images have ended. It returns err, or the reason why ctx has caused it.
 func (b *batch) summarize(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); err != nil && cause != nil {
 		err = cause
 	}
-	b.countPictures(0)
+	b.countImages(0)
 	b.tally.logNotices()
 	b.inputs.logOmitted()
-	b.report.Pictures = b.tally.sum()
+	b.report.Images = b.tally.sum()
 	b.tally.countBlocks(b.report)
 	return err
 }
@@ -283,7 +283,7 @@ func (b *batch) summarize(ctx context.Context, err error) error {
 // end ends the attempt, also if begin has failed. It keeps the record and the drafts if a later attempt can use them.
 func (b *batch) end(ctx context.Context, err error) {
 	b.close()
-	finished := isA[*PicturesFailed](err)
+	finished := isA[*ImagesFailed](err)
 	if finished { // the job has just confirmed the lease, which the record is about to release
 		b.drafts.remove()
 		b.drafts.list()

@@ -99,7 +99,7 @@ func (t *ownTarget) Abort(ctx context.Context) {
 	}
 }
 
-// beginCommit is the last moment at which a job with many pictures can be stopped.
+// beginCommit is the last moment at which a job with many images can be stopped.
 func (c *committer) beginCommit(ctx context.Context) error {
 	c.board.Commit()
 	c.killAt("rename")

@@ -11,10 +11,10 @@ import (
 	"halorun/launcher/job"
 )
 
-// Without operations OUTPUT has INPUT's samples, for one picture and for many.
+// Without operations OUTPUT has INPUT's samples, for one image and for many.
 func TestConvert(t *testing.T) {
 	t.Parallel()
-	in := picture(t, 301, 203)
+	in := image(t, 301, 203)
 	want, err := os.ReadFile(in)
 	if err != nil {
 		t.Fatal(err)

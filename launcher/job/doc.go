@@ -6,7 +6,7 @@
 //	read INPUT's header      inspect.go
 //	find an earlier attempt  receipt.go, resume.go, record.go
 //	prepare OUTPUT           output.go
-//	run the ranks            launch.go; a small picture needs none: alone.go
+//	run the ranks            launch.go; a small image needs none: inprocess.go
 //	move OUTPUT into place   committer.go
 //	   │
 //	   ▼
@@ -15,9 +15,9 @@
 // A run conducts these steps. Its parts do not know it: an inspector reads INPUT, an ownership holds
 // the leases, a committer creates and renames outputs, and a receipt records that the job has finished.
 //
-// With many pictures, each rank does whole pictures. Three jobs use one batch for that:
+// With many images, each rank does whole images. Three jobs use one batch for that:
 //
-//	folder.go   index.go                what each picture becomes, and what follows the last one
+//	folder.go   index.go                what each image becomes, and what follows the last one
 //	     └─────────┼──────────┘
 //	               ▼
 //	           batch.go                 the record, the journal (journal.go) and the ranks

@@ -19,7 +19,7 @@ import (
 )
 
 // drafts is the folder.Keeper of a job that can be resumed. Like the unfinished OUTPUT of a single
-// picture, a draft is beside its target, and the job's description lists it.
+// image, a draft is beside its target, and the job's description lists it.
 type drafts struct {
 	inputHasher
 	committer *committer
@@ -110,7 +110,7 @@ func (d *drafts) upload(ctx context.Context, address, key string, o storage.Opti
 	d.mu.Unlock()
 	if earlier.Key == key {
 		o.Resume = earlier.Draft
-	} else if found { // the picture has changed
+	} else if found { // the image has changed
 		if err := d.committer.owner.confirm(ctx); err != nil {
 			return nil, err
 		}

@@ -48,19 +48,19 @@ func mistake(option, format string, args ...any) error {
 	return &OptionError{option, fmt.Errorf(format, args...)}
 }
 
-// PicturesFailed says that more pictures failed than allowed.
-type PicturesFailed struct {
+// ImagesFailed says that more images failed than allowed.
+type ImagesFailed struct {
 	Failed, All int
 	List        string // the file that lists those that failed
 	Table       string // the table of objects of the others, or ""
 	Final       bool   // a resumed job would fail in the same way, whatever happens to the files
 }
 
-func (e *PicturesFailed) Error() string {
+func (e *ImagesFailed) Error() string {
 	return fmt.Sprintf("%d of %d images failed; see %s%s", e.Failed, e.All, e.List, onlyOthers(e.Table))
 }
 
-// onlyOthers ends a message about failed pictures, if the job has a table.
+// onlyOthers ends a message about failed images, if the job has a table.
 func onlyOthers(table string) string {
 	if table == "" {
 		return ""

@@ -66,9 +66,9 @@ func outcome(t *testing.T, o job.Options) (all []byte, tiles int64) {
 // allowed.
 func TestHostsComeAndGo(t *testing.T) {
 	t.Parallel()
-	in := picture(t, 64, 640)
+	in := image(t, 64, 640)
 	for i := range 10 {
-		if err := os.Rename(picture(t, 20, 30+i), fmt.Sprint(in, i, ".ppm")); err != nil {
+		if err := os.Rename(image(t, 20, 30+i), fmt.Sprint(in, i, ".ppm")); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -118,7 +118,7 @@ func TestHostsComeAndGo(t *testing.T) {
 // A change that is impossible is refused with its reason, and the job goes on.
 func TestRefusedChanges(t *testing.T) {
 	t.Parallel()
-	o := job.Options{Input: picture(t, 64, 20000), Output: filepath.Join(t.TempDir(), "out.ppm"), TileRows: 1, Recipe: recipe.Recipe{Ops: []string{"invert"}}}
+	o := job.Options{Input: image(t, 64, 20000), Output: filepath.Join(t.TempDir(), "out.ppm"), TileRows: 1, Recipe: recipe.Recipe{Ops: []string{"invert"}}}
 	fleet := pretend(t, &o)
 	ctx, stop := context.WithCancel(t.Context())
 	go func() {

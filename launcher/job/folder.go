@@ -18,7 +18,7 @@ import (
 	"halorun/ranks/sink"
 )
 
-// folderJob gives each picture an output of its own, in the folder OUTPUT, or only rows of a table.
+// folderJob gives each image an output of its own, in the folder OUTPUT, or only rows of a table.
 type folderJob struct {
 	*batch
 	table    *folderTable // nil without Options.Table
@@ -78,7 +78,7 @@ func (r *run) planFolder(ctx context.Context) (*ManyPlan, error) {
 	return f.plan(ctx, f)
 }
 
-// newFolderJob checks the Options, and opens only the partners that all pictures share.
+// newFolderJob checks the Options, and opens only the partners that all images share.
 func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 	output, err := storage.AbsFolder(r.Output)
 	if err != nil {
@@ -101,7 +101,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 	if err := r.loadCode(ctx, c.chain); err != nil {
 		return nil, &OptionError{Err: err}
 	}
-	if r.Read.Reader != nil { // the listing needs it, and would blame each picture for a missing library
+	if r.Read.Reader != nil { // the listing needs it, and would blame each image for a missing library
 		if err := r.Read.Reader.Check(ctx, false); err != nil {
 			return nil, err
 		}
@@ -189,7 +189,7 @@ func (f *folderJob) wants(ctx context.Context, l *listPass, e *folder.Entry) boo
 	return err == nil
 }
 
-// finished returns the record of a picture that need not be computed again, or nil.
+// finished returns the record of an image that need not be computed again, or nil.
 func (f *folderJob) finished(ctx context.Context, l *listPass, e *folder.Entry) *folder.Record {
 	return l.finished(ctx, e, f.table.lacks)
 }
@@ -204,7 +204,7 @@ func (f *folderJob) collect(r *folder.Record) (output string) {
 	return r.Out
 }
 
-// createFolder creates OUTPUT. It tells the user if a new folder has the name of one picture.
+// createFolder creates OUTPUT. It tells the user if a new folder has the name of one image.
 func (f *folderJob) createFolder() error {
 	if f.OnlyTable() {
 		return nil
@@ -228,7 +228,7 @@ func (f *folderJob) createFolder() error {
 	return nil
 }
 
-// finish writes the list of failed pictures and the table, and returns the job's error. err is that of the ranks.
+// finish writes the list of failed images and the table, and returns the job's error. err is that of the ranks.
 func (f *folderJob) finish(ctx context.Context, err error) error {
 	if err := f.owner.confirm(ctx); err != nil {
 		return err
@@ -250,5 +250,5 @@ func (f *folderJob) finish(ctx context.Context, err error) error {
 		f.Log.Warn(fmt.Sprintf("%d of %d images failed, which is within the allowed number; see %s%s", failed, all, list, onlyOthers(f.Table)))
 		return nil
 	}
-	return &PicturesFailed{Failed: failed, All: all, List: list, Table: f.Table, Final: f.tally.final == failed}
+	return &ImagesFailed{Failed: failed, All: all, List: list, Table: f.Table, Final: f.tally.final == failed}
 }

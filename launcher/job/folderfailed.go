@@ -9,7 +9,7 @@ import (
 	"halorun/ranks/sink"
 )
 
-// failedName is the name of the list of failed pictures, in the output folder.
+// failedName is the name of the list of failed images, in the output folder.
 const failedName = "failed.tsv"
 
 // failedList returns the path of that list.
@@ -20,7 +20,7 @@ func (f *folderJob) failedList() string {
 	return storage.Join(f.into, failedName)
 }
 
-// writeFailed writes the list of failed pictures, or removes an old list. It returns its name. A job that has
+// writeFailed writes the list of failed images, or removes an old list. It returns its name. A job that has
 // failed does not wait long for a store, which may be the cause.
 func (f *folderJob) writeFailed(ctx context.Context, hasFailed bool) (string, error) {
 	t := f.tally

@@ -8,7 +8,7 @@ import (
 
 // each implements selector. It waits for the whole list, unless that streams or its order allows an early start.
 func (f *folderJob) each(ctx context.Context, l *listPass, found listing.Find, unreadable onUnreadable) error {
-	if f.Read.Page == 0 && f.writesPyramids() { // any picture may be a stack
+	if f.Read.Page == 0 && f.writesPyramids() { // any image may be a stack
 		l.catalog.Pages = l.pagesAhead
 	}
 	find := func(found listing.Find) error { return l.find(ctx, f.table.leftOut(found), unreadable) }
@@ -16,7 +16,7 @@ func (f *folderJob) each(ctx context.Context, l *listPass, found listing.Find, u
 		return l.catalog.Prefetch(ctx, find, found)
 	}
 	l.keepNames()
-	early := !f.pairing.MayBeIn(f.into) // otherwise an output could replace the partner of a later picture
+	early := !f.pairing.MayBeIn(f.into) // otherwise an output could replace the partner of a later image
 	if early && f.names.IsOrderFree() && l.allowsEarlyStart() {
 		return eachListed(ctx, l, find, found)
 	}
@@ -35,7 +35,7 @@ func (f *folderJob) each(ctx context.Context, l *listPass, found listing.Find, u
 // those with the same stem.
 func eachListed(ctx context.Context, l *listPass, find func(listing.Find) error, found listing.Find) error {
 	l.startsEarly = true
-	var held []foundPicture
+	var held []foundImage
 	err := l.catalog.Prefetch(ctx, find, func(path, name string) error {
 		settled := 0
 		for settled < len(held) && l.lister.Settled(held[settled].name, name) {
@@ -43,7 +43,7 @@ func eachListed(ctx context.Context, l *listPass, find func(listing.Find) error,
 		}
 		err := passOn(held[:settled], found)
 		l.lister.Claim(path, name)
-		held = append(held[settled:], foundPicture{path, name})
+		held = append(held[settled:], foundImage{path, name})
 		return err
 	})
 	if err != nil {

@@ -30,11 +30,11 @@ func (f *folderJob) newFolderReceipt(j *jobs.Job) *receipt {
 // newManyReceipt begins the receipt of a job with many images. Their listing completes it.
 func (r *run) newManyReceipt(j *jobs.Job) *receipt {
 	c := r.newReceipt(j)
-	c.addInput(nil, version.Build(), r.Many.Allowed) // the revisions would need each picture's header
+	c.addInput(nil, version.Build(), r.Many.Allowed) // the revisions would need each image's header
 	return c
 }
 
-// addEntry adds a listed picture and the name of its output.
+// addEntry adds a listed image and the name of its output.
 func (c *receipt) addEntry(ctx context.Context, e *folder.Entry) {
 	if c == nil {
 		return
@@ -52,7 +52,7 @@ func (c *receipt) addEntry(ctx context.Context, e *folder.Entry) {
 	}
 }
 
-// isOutput reports whether a name in OUTPUT belongs to one of the pictures.
+// isOutput reports whether a name in OUTPUT belongs to one of the images.
 func (c *receipt) isOutput(name string) bool {
 	for ; name != "." && name != "/"; name = path.Dir(name) {
 		if c.outputs[name] {
@@ -96,7 +96,7 @@ func (f *folderJob) checkFinished(ctx context.Context, c *receipt) error {
 	}
 	err := f.checkReceipts(ctx, c, earlier)
 	if err == errFinished {
-		f.report.Pictures = &PicturesReport{Resumed: l.lister.Listed()}
+		f.report.Images = &ImagesReport{Resumed: l.lister.Listed()}
 	}
 	return err
 }
@@ -113,7 +113,7 @@ func (f *folderJob) saveReceipt(ctx context.Context) {
 	}
 }
 
-// syncOutputs reports whether all outputs and the table are on the disk. One call is quicker than one for each picture.
+// syncOutputs reports whether all outputs and the table are on the disk. One call is quicker than one for each image.
 func (f *folderJob) syncOutputs() bool {
 	return f.Fsync || f.Store.SyncAll(f.output) == nil && (f.Table == "" || f.Store.SyncAll(f.Table) == nil)
 }

@@ -9,8 +9,8 @@ import (
 	"halorun/ranks/folder"
 )
 
-// checkEntry decides whether a picture may replace an output that is a folder. It returns an error if one is
-// in the way, or if the picture lacks a partner.
+// checkEntry decides whether an image may replace an output that is a folder. It returns an error if one is
+// in the way, or if the image lacks a partner.
 func (f *folderJob) checkEntry(ctx context.Context, l *listPass, e *folder.Entry) error {
 	if e.Unpaired != nil {
 		return e.Unpaired
@@ -39,7 +39,7 @@ func (f *folderJob) checkEntry(ctx context.Context, l *listPass, e *folder.Entry
 	return nil // writing the output reports other errors
 }
 
-// inputFolders finds the inputs of other pictures in an output, without a search for each output.
+// inputFolders finds the inputs of other images in an output, without a search for each output.
 type inputFolders struct {
 	added []string          // not yet in one
 	one   map[string]string // an input in each folder, by the folder's real path

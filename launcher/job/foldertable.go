@@ -20,8 +20,8 @@ import (
 	"halorun/ranks/folder"
 )
 
-// folderTable is the table of objects of a job with many pictures. Their rows are in the journal, and each
-// attempt that ends all pictures writes the whole table from there. A nil folderTable does nothing.
+// folderTable is the table of objects of a job with many images. Their rows are in the journal, and each
+// attempt that ends all images writes the whole table from there. A nil folderTable does nothing.
 type folderTable struct {
 	path     string      // absolute
 	old      os.FileInfo // of the file that it replaces, or nil
@@ -87,7 +87,7 @@ func (t *folderTable) leftOut(found listing.Find) listing.Find {
 	}
 }
 
-// listInTable notes the name of a picture. It fails if the table would replace a file of the picture, or its output.
+// listInTable notes the name of an image. It fails if the table would replace a file of the image, or its output.
 func (f *folderJob) listInTable(ctx context.Context, e *folder.Entry, name string) error {
 	t := f.table
 	if t == nil {
@@ -104,7 +104,7 @@ func (f *folderJob) listInTable(ctx context.Context, e *folder.Entry, name strin
 	return nil
 }
 
-// collect takes the record of a picture that has ended.
+// collect takes the record of an image that has ended.
 func (t *folderTable) collect(r *folder.Record) {
 	if t == nil || r.State == folder.Failed {
 		return
@@ -114,13 +114,13 @@ func (t *folderTable) collect(r *folder.Record) {
 	t.done = append(t.done, r)
 }
 
-// checkColumns ends the job as soon as the user's code has returned other columns for a picture than for earlier ones.
+// checkColumns ends the job as soon as the user's code has returned other columns for an image than for earlier ones.
 func (f *folderJob) checkColumns(r *folder.Record) {
 	if f.table == nil || f.table.returned == nil || r.Table == nil {
 		return
 	}
 	f.table.mu.Lock()
-	constants := section{picture: f.table.names[r.In], page: r.Page}.constants(f.Many.Pages)
+	constants := section{image: f.table.names[r.In], page: r.Page}.constants(f.Many.Pages)
 	f.table.mu.Unlock()
 	rows := folder.NewRowsReader(f.journal.file, f.id)
 	rows.Start(r.Table)
@@ -129,7 +129,7 @@ func (f *folderJob) checkColumns(r *folder.Record) {
 	}
 }
 
-// lacks reports whether a picture that an earlier attempt has finished must be computed again for its rows.
+// lacks reports whether an image that an earlier attempt has finished must be computed again for its rows.
 func (t *folderTable) lacks(r *folder.Record) bool {
 	if t == nil || r.State != folder.Done {
 		return false
@@ -142,14 +142,14 @@ func (t *folderTable) lacks(r *folder.Record) bool {
 	return lacksTypes || lacksOutlines
 }
 
-// section is the part of a table that belongs to one picture.
+// section is the part of a table that belongs to one image.
 type section struct {
-	picture string
-	page    int // 0 unless its pages are pictures
-	rows    *folder.Rows
+	image string
+	page  int // 0 unless its pages are images
+	rows  *folder.Rows
 }
 
-// sections returns the rows of all finished pictures, sorted by name and page.
+// sections returns the rows of all finished images, sorted by name and page.
 func (t *folderTable) sections() (all []section, _ error) {
 	uses := make(map[string]int)
 	for _, name := range t.names {
@@ -165,11 +165,11 @@ func (t *folderTable) sections() (all []section, _ error) {
 		}
 		all = append(all, section{name, r.Page, r.Table})
 	}
-	slices.SortFunc(all, func(a, b section) int { return cmp.Or(listing.Compare(a.picture, b.picture), a.page-b.page) })
+	slices.SortFunc(all, func(a, b section) int { return cmp.Or(listing.Compare(a.image, b.image), a.page-b.page) })
 	return all, nil
 }
 
-// checkTable returns an error if a store would refuse the table, before any picture is computed.
+// checkTable returns an error if a store would refuse the table, before any image is computed.
 func (f *folderJob) checkTable(ctx context.Context) error {
 	if f.table == nil {
 		return nil
@@ -177,7 +177,7 @@ func (f *folderJob) checkTable(ctx context.Context) error {
 	return f.tableError(f.Store.CheckWrite(ctx, f.Table, nil))
 }
 
-// writeTable replaces the table after all pictures have ended. It calls first when only the rename is left.
+// writeTable replaces the table after all images have ended. It calls first when only the rename is left.
 func (f *folderJob) writeTable(ctx context.Context, first func() error) error {
 	if f.table == nil {
 		return first()
@@ -232,16 +232,16 @@ func (f *folderJob) draftTable(ctx context.Context) (storage.Target, error) {
 	if err != nil {
 		return target, err
 	}
-	paged = slices.Contains(t.Columns, table.Page) // beside a stack, other pictures have the page 1
+	paged = slices.Contains(t.Columns, table.Page) // beside a stack, other images have the page 1
 	return target, f.fillTable(ctx, target, t)
 }
 
 // maxTableGrowth is about how many times larger a file can be than its lines. Outlines on a map grow most.
 const maxTableGrowth = 32
 
-// constants returns the lines that give the rows their picture, and their page unless they have one.
+// constants returns the lines that give the rows their image, and their page unless they have one.
 func (s section) constants(paged bool) []byte {
-	b := table.AppendConstant(nil, table.Picture, table.AppendText(nil, s.picture))
+	b := table.AppendConstant(nil, table.Image, table.AppendText(nil, s.image))
 	if paged {
 		b = table.AppendConstant(b, table.Page, fmt.Append(nil, max(1, s.page)))
 	}

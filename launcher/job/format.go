@@ -34,7 +34,7 @@ func (o *Options) FolderFormat() string {
 }
 
 // withFormat returns the checked Recipe with the format of OUTPUT, as chosen or by its name. For many
-// pictures the format stays "" if each output's name decides.
+// images the format stays "" if each output's name decides.
 func (o *Options) withFormat() (r recipe.Recipe, err error) {
 	one := o.Many == nil
 	switch r = o.Recipe; {

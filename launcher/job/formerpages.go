@@ -17,7 +17,7 @@ import (
 // formerPages finds the outputs of pages that an input had in an earlier job, but has no longer.
 type formerPages struct{ inputs, outputs map[string]bool }
 
-// add notes a listed picture.
+// add notes a listed image.
 func (p *formerPages) add(l *listPass, e *folder.Entry) {
 	if !l.Many.Pages || len(l.earlier) == 0 || l.OnlyTable() {
 		return
@@ -28,7 +28,7 @@ func (p *formerPages) add(l *listPass, e *folder.Entry) {
 	p.inputs[e.In], p.outputs[e.Out] = true, true
 }
 
-// logFormerPages names those outputs after all pictures have ended. They stay, as do those of removed inputs.
+// logFormerPages names those outputs after all images have ended. They stay, as do those of removed inputs.
 func (f *folderJob) logFormerPages(ctx context.Context) {
 	for _, failed := range f.tally.failures {
 		delete(f.former.inputs, failed.in) // its pages may not have been counted

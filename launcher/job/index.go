@@ -27,7 +27,7 @@ import (
 	"halorun/ranks/sink"
 )
 
-// indexJob is a job with Many.Index. Ranks write the features of each picture to a work folder, and the launcher makes
+// indexJob is a job with Many.Index. Ranks write the features of each image to a work folder, and the launcher makes
 // the index from them.
 type indexJob struct {
 	*batch
@@ -92,7 +92,7 @@ func (r *run) planIndex(ctx context.Context) (*ManyPlan, error) {
 	return p, nil
 }
 
-// newIndexJob makes the features the outputs of the pictures.
+// newIndexJob makes the features the outputs of the images.
 func (r *run) newIndexJob() (*indexJob, error) {
 	output, err := storage.AbsFolder(r.Output)
 	if err != nil {
@@ -113,7 +113,7 @@ func (r *run) newIndexJob() (*indexJob, error) {
 }
 
 // prepare opens the index that is to be updated, and returns the job's description. It also waits for all of a list on
-// stdin, because the number of pictures decides which are described.
+// stdin, because the number of images decides which are described.
 func (x *indexJob) prepare(ctx context.Context) (*jobs.Job, error) {
 	if err := x.checkReplaceable(ctx); err != nil {
 		return nil, err
@@ -184,9 +184,9 @@ func (x *indexJob) each(ctx context.Context, l *listPass, found listing.Find, un
 	return l.passAll(ctx, all, found)
 }
 
-// survey finds the folder of all pictures, and gives them absolute paths and the names of their
+// survey finds the folder of all images, and gives them absolute paths and the names of their
 // features.
-func (x *indexJob) survey(ctx context.Context, all []foundPicture) (err error) {
+func (x *indexJob) survey(ctx context.Context, all []foundImage) (err error) {
 	dir := ""
 	for i, p := range all {
 		if p.path, err = storage.AbsFolder(p.path); err != nil {
@@ -201,7 +201,7 @@ func (x *indexJob) survey(ctx context.Context, all []foundPicture) (err error) {
 		for !storage.IsBelow(p.path, dir) {
 			dir = storage.Above(dir)
 		}
-		all[i] = foundPicture{p.path, hashedName(p.path)}
+		all[i] = foundImage{p.path, hashedName(p.path)}
 	}
 	x.content.Folder = dir
 	if x.update != nil && len(all) > 0 {
@@ -226,7 +226,7 @@ func (x *indexJob) wants(ctx context.Context, l *listPass, e *folder.Entry) bool
 	return x.finished(ctx, l, e) == nil
 }
 
-// finished returns the record of a picture whose features are in the old index or in the work folder, or nil.
+// finished returns the record of an image whose features are in the old index or in the work folder, or nil.
 func (x *indexJob) finished(ctx context.Context, l *listPass, e *folder.Entry) *folder.Record {
 	if x.update != nil {
 		if r := x.update.current(ctx, e); r != nil {
@@ -247,7 +247,7 @@ func sampleSettings(s index.Samples) map[string]string {
 	return recipe.Recipe{Read: s.Fill(raster.Options{})}.Settings()
 }
 
-// stamp returns a checksum of all that decides whether a picture is computed again: see
+// stamp returns a checksum of all that decides whether an image is computed again: see
 // folder.Record.Counts and isCurrent.
 func (x *indexJob) stamp(r *folder.Record) index.Stamp {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %x %v %q", r.Size, r.ModTime, r.Sample, r.Revisions, x.settings()))
@@ -266,7 +266,7 @@ func (x *indexJob) collect(r *folder.Record) (output string) {
 		return x.file.name()
 	}
 	name := r.Out
-	x.content.Pictures = append(x.content.Pictures, index.Picture{
+	x.content.Images = append(x.content.Images, index.Image{
 		Path: r.In, Stamp: x.stamp(r), Hash: r.Written,
 		Features: func() (*features.Features, error) {
 			b, err := os.ReadFile(filepath.Join(x.into, name))
@@ -279,7 +279,7 @@ func (x *indexJob) collect(r *folder.Record) (output string) {
 	return x.file.name()
 }
 
-// write makes the index after all pictures have ended, and returns the job's error.
+// write makes the index after all images have ended, and returns the job's error.
 func (x *indexJob) write(ctx context.Context) error {
 	failed, all := len(x.tally.failures), x.tally.count()
 	if failed == all {
@@ -304,7 +304,7 @@ func (x *indexJob) write(ctx context.Context) error {
 	} else if err != nil {
 		return &sink.Error{Name: x.Output, Err: err}
 	}
-	x.Log.Info(messages.OneLine(fmt.Sprintf("%s has %s%s", x.Output, readable.Count(len(x.content.Pictures), "image"), changes)))
+	x.Log.Info(messages.OneLine(fmt.Sprintf("%s has %s%s", x.Output, readable.Count(len(x.content.Images), "image"), changes)))
 	if !x.Many.Allowed.covers(failed, all) {
 		return fmt.Errorf("%d of %d images failed, such as %s; %s has the others", failed, all, x.tally.failures[0].in, x.Output)
 	} else if failed > 0 {

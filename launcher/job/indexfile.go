@@ -71,7 +71,7 @@ func (f *indexFile) worthResuming(err error) error {
 	return err
 }
 
-// name returns the output that the user sees for each picture.
+// name returns the output that the user sees for each image.
 func (f *indexFile) name() string { return filepath.Base(f.output) }
 
 // chooseWork puts the work folder beside OUTPUT.

@@ -31,13 +31,13 @@ type indexUpdate struct {
 
 	ctx     context.Context // of the job
 	old     *index.Index
-	numbers map[string]int  // of the old pictures, by path
+	numbers map[string]int  // of the old images, by path
 	fates   []fate          // by number
 	closed  map[string]bool // folders that cannot be read
-	again   bool            // all pictures are described, so that the model can be learned again
+	again   bool            // all images are described, so that the model can be learned again
 }
 
-// fate is what becomes of a picture of the old index.
+// fate is what becomes of an image of the old index.
 type fate byte
 
 const (
@@ -50,12 +50,12 @@ const (
 // maxGrowth is the factor by which an index may outgrow a small sample.
 const maxGrowth = 3
 
-// outgrows reports whether so many pictures need a new model.
-func (u *indexUpdate) outgrows(pictures int) bool {
-	return u.old.Learned < find.SampleSize && pictures > maxGrowth*u.old.Learned
+// outgrows reports whether so many images need a new model.
+func (u *indexUpdate) outgrows(images int) bool {
+	return u.old.Learned < find.SampleSize && images > maxGrowth*u.old.Learned
 }
 
-// adoptSamples makes ranks read new pictures as the old ones were read. It refuses other options.
+// adoptSamples makes ranks read new images as the old ones were read. It refuses other options.
 func (u *indexUpdate) adoptSamples() error {
 	old, given := sampleSettings(u.old.Samples), sampleSettings(u.content.Samples)
 	for _, name := range slices.Sorted(maps.Keys(given)) {
@@ -72,9 +72,9 @@ func (u *indexUpdate) adoptSamples() error {
 	return nil
 }
 
-// match relates the old pictures to those that were found. It refuses an index of other pictures, all of
+// match relates the old images to those that were found. It refuses an index of other images, all of
 // which would be dropped.
-func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
+func (u *indexUpdate) match(ctx context.Context, all []foundImage) error {
 	was, is := u.old.Folder, u.content.Folder
 	same := anywhere.SameFolder(was, is)
 	if same || is != "" && u.hasMoved(was) {
@@ -88,7 +88,7 @@ func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 	}
 	// The folder may have been renamed, or lie within INPUT. A list may name any part of it.
 	related := inside || u.fromList
-	if !same && !(related && slices.ContainsFunc(all, func(p foundPicture) bool {
+	if !same && !(related && slices.ContainsFunc(all, func(p foundImage) bool {
 		e, err := u.catalog.Entry(ctx, p.path)
 		return err == nil && u.current(ctx, &e) != nil
 	})) {
@@ -103,7 +103,7 @@ func (u *indexUpdate) hasMoved(folder string) bool {
 	return folder != "" && u.catalog.Store.LacksFolder(u.ctx, folder)
 }
 
-// current returns a record without an output if the old index has the picture as it is now. Otherwise
+// current returns a record without an output if the old index has the image as it is now. Otherwise
 // it returns nil.
 func (u *indexUpdate) current(ctx context.Context, e *folder.Entry) *folder.Record {
 	n, known := u.numbers[e.In]
@@ -117,7 +117,7 @@ func (u *indexUpdate) current(ctx context.Context, e *folder.Entry) *folder.Reco
 			return nil
 		}
 		defer f.Close()
-		corrections, _ := u.reviser.Corrections(ctx, u.recipe, e) // an unreadable picture has none
+		corrections, _ := u.reviser.Corrections(ctx, u.recipe, e) // an unreadable image has none
 		r.Revisions = recipe.RevisionsOf(raster.FormatIn(f, u.read), u.read, u.chain, u.recipe.Format).With(corrections)
 		if r.Sample, err = e.Sample(f); err != nil {
 			return nil
@@ -129,7 +129,7 @@ func (u *indexUpdate) current(ctx context.Context, e *folder.Entry) *folder.Reco
 	return r
 }
 
-// note takes the record of a picture that has ended, or of a folder that cannot be read.
+// note takes the record of an image that has ended, or of a folder that cannot be read.
 func (u *indexUpdate) note(r *folder.Record) {
 	n, known := u.numbers[r.In]
 	switch failed := r.State == folder.Failed; {
@@ -157,23 +157,23 @@ func (u *indexUpdate) isClosed(path string) bool {
 	return u.closed[path]
 }
 
-// merge adds the old pictures that stay to the content, and chooses the model. It returns the changes
+// merge adds the old images that stay to the content, and chooses the model. It returns the changes
 // in words.
 func (u *indexUpdate) merge() string {
 	c := u.content
-	fresh, counts := len(c.Pictures), make(map[fate]int)
+	fresh, counts := len(c.Images), make(map[fate]int)
 	for n, fate := range u.fates {
 		if fate == dropped && u.isClosed(u.old.Path(n)) {
 			fate = unavailable
 		}
 		if fate == unchanged || fate == unavailable {
-			c.Pictures = append(c.Pictures, index.Picture{Path: u.old.Path(n), N: n})
+			c.Images = append(c.Images, index.Image{Path: u.old.Path(n), N: n})
 		}
 		counts[fate]++
 	}
-	if fresh == len(c.Pictures) && u.outgrows(fresh) {
+	if fresh == len(c.Images) && u.outgrows(fresh) {
 		u.log.Info(fmt.Sprintf("learning the vocabulary again: the index has grown from %d to %d images", u.old.Learned, fresh))
-	} else if fresh == len(c.Pictures) && u.old.LearnedFromBlanks() {
+	} else if fresh == len(c.Images) && u.old.LearnedFromBlanks() {
 		u.log.Info("learning the vocabulary again: most images of the old index were blank")
 	} else {
 		c.Old = u.old

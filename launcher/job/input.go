@@ -64,8 +64,8 @@ type Input struct {
 // Close closes the Input.
 func (in Input) Close() error { return in.object.Close() }
 
-// Picture returns the file as one that may refer to others. Closing one closes the other.
-func (in Input) Picture(ctx context.Context) storage.File {
+// Image returns the file as one that may refer to others. Closing one closes the other.
+func (in Input) Image(ctx context.Context) storage.File {
 	f := storage.File{Context: ctx, Object: in.object}
 	if in.path != "" {
 		f.Object = storage.Linked(f.Object, in.store, in.path)
@@ -78,11 +78,11 @@ const mostListed = 20_000
 
 // Describe returns the description of the image. Its size in bytes covers all its files.
 func (in Input) Describe(ctx context.Context, o raster.Options) (*raster.Description, error) {
-	d, err := raster.DescribeWith(in.Picture(ctx), in.Name, o)
+	d, err := raster.DescribeWith(in.Image(ctx), in.Name, o)
 	if err != nil || !raster.Named(d.Format).Links() {
 		return d, err
 	}
-	set, err := links.Glance(ctx, in.store, in.path)
+	set, err := links.DescribeFiles(ctx, in.store, in.path)
 	if err == nil {
 		set, err = set.Extend(ctx, in.store, mostListed)
 	}

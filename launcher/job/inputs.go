@@ -16,22 +16,22 @@ import (
 	"halorun/launcher/job/listing"
 )
 
-// inputList reads the names of the pictures of INPUT: a folder, a pattern, a prefix, a list or one file.
+// inputList reads the names of the images of INPUT: a folder, a pattern, a prefix, a list or one file.
 type inputList struct {
 	*Options
 	source  inputSource
 	catalog *listing.Catalog
 	skip    string // the folder for the outputs, which may lie in INPUT
-	tiles   bool   // the tiles of Deep Zooms count as pictures
+	tiles   bool   // the tiles of Deep Zooms count as images
 	stdin   io.Reader
 	streams bool // the list is still being read while ranks work
 
 	omitted   listing.Omitted // the files that were left out
-	addresses int             // among the pictures, if the whole list was read at once
+	addresses int             // among the images, if the whole list was read at once
 }
 
-// foundPicture has the arguments of a listing.Find.
-type foundPicture struct{ path, name string }
+// foundImage has the arguments of a listing.Find.
+type foundImage struct{ path, name string }
 
 // onUnreadable is called for each subfolder that cannot be read. The search goes on if it returns nil.
 type onUnreadable = func(path string, err error) error
@@ -75,10 +75,10 @@ func (in *inputList) awaitStdin(ctx context.Context) error {
 	}
 }
 
-// all returns the pictures that find passes on, in the order that {n} counts.
-func (in *inputList) all(find func(listing.Find) error) (all []foundPicture, _ error) {
+// all returns the images that find passes on, in the order that {n} counts.
+func (in *inputList) all(find func(listing.Find) error) (all []foundImage, _ error) {
 	err := find(func(path, name string) error {
-		all = append(all, foundPicture{path, name})
+		all = append(all, foundImage{path, name})
 		return nil
 	})
 	if in.Many.List == "" {
@@ -92,7 +92,7 @@ func (in *inputList) allowsEarlyStart() bool {
 	return !in.Many.File && in.Many.List == "" && in.source.allowsEarlyStart(in)
 }
 
-// find calls found for each picture of INPUT.
+// find calls found for each image of INPUT.
 func (in *inputList) find(ctx context.Context, found listing.Find, unreadable onUnreadable) error {
 	m := in.Many
 	switch {
@@ -130,8 +130,8 @@ func (in *inputList) logOmitted() {
 	}
 }
 
-// errNoPictures returns the error for an INPUT without pictures.
-func (in *inputList) errNoPictures() error {
+// errNoImages returns the error for an INPUT without images.
+func (in *inputList) errNoImages() error {
 	err := errors.New("no images found (by names such as .png, .jpg, .tif or .ppm, or by content)")
 	switch {
 	case len(in.omitted.Lines()) > 0:

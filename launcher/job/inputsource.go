@@ -24,18 +24,18 @@ import (
 type inputSource interface {
 	// openRoot opens INPUT at its root, which is the result of anywhere.Store.Root. in owns the object.
 	openRoot(ctx context.Context, in *inherited, store anywhere.Store, name, root string, stdin *os.File) (ranks.File, storage.Object, error)
-	// sidecarLookup returns a function that reports whether a file beside a picture exists, or nil if none can be found.
+	// sidecarLookup returns a function that reports whether a file beside an image exists, or nil if none can be found.
 	sidecarLookup(s sidecars, path string) func(name string) bool
-	// changeTimes returns the times that show a change of a picture, unless its Tag or its Links do.
+	// changeTimes returns the times that show a change of an image, unless its Tag or its Links do.
 	changeTimes(ctx context.Context, e *folder.Entry) [2]int64
-	// claim tells a listing of a picture that will be added.
+	// claim tells a listing of an image that will be added.
 	claim(l *listPass, path string)
 
 	openList(ctx context.Context, in *inputList) (io.ReadCloser, error)
-	// search calls found for each picture of a folder or a pattern.
+	// search calls found for each image of a folder or a pattern.
 	search(ctx context.Context, in *inputList, found listing.Find, unreadable onUnreadable) error
-	// sort gives all pictures of a search the order that they would have on a disk.
-	sort(in *inputList, all []foundPicture)
+	// sort gives all images of a search the order that they would have on a disk.
+	sort(in *inputList, all []foundImage)
 	// allowsEarlyStart reports whether work can begin during a search. Names must then come in the order of their
 	// bytes, and no output may be able to replace an input that is found later.
 	allowsEarlyStart(in *inputList) bool
@@ -52,7 +52,7 @@ func sourceOf(store anywhere.Store, name string) inputSource {
 type diskInputs struct{}
 
 func (diskInputs) changeTimes(ctx context.Context, e *folder.Entry) [2]int64 {
-	info, _ := local.Store{}.Describe(ctx, e.In) // a missing picture fails later
+	info, _ := local.Store{}.Describe(ctx, e.In) // a missing image fails later
 	return [2]int64{e.ModTime, info.ChangeTime}
 }
 
@@ -80,12 +80,12 @@ func (diskInputs) search(ctx context.Context, in *inputList, found listing.Find,
 	return asInputError(err)
 }
 
-func (diskInputs) sort(*inputList, []foundPicture) {}
+func (diskInputs) sort(*inputList, []foundImage) {}
 
 func (diskInputs) allowsEarlyStart(*inputList) bool { return false }
 
 // withoutTiles leaves out the tiles of Deep Zooms, which may be results of earlier jobs. Jobs that write no
-// pyramids take them as pictures.
+// pyramids take them as images.
 func withoutTiles(found listing.Find) listing.Find {
 	return func(path, name string) error {
 		if stem, ok := strings.CutSuffix(filepath.Dir(filepath.Dir(path)), "_files"); ok {
@@ -137,9 +137,9 @@ func (storedInputs) search(ctx context.Context, in *inputList, found listing.Fin
 	return &raster.InputError{Name: in.Input, Err: err}
 }
 
-func (storedInputs) sort(in *inputList, all []foundPicture) {
+func (storedInputs) sort(in *inputList, all []foundImage) {
 	if !listing.IsGlob(in.Input) {
-		slices.SortFunc(all, func(a, b foundPicture) int { return listing.Compare(a.name, b.name) })
+		slices.SortFunc(all, func(a, b foundImage) int { return listing.Compare(a.name, b.name) })
 	}
 }
 

@@ -16,32 +16,32 @@ import (
 	"halorun/ranks"
 )
 
-// picture is INPUT with its header, and the job for it.
-type picture struct {
-	*recipe.Picture
-	usual  *recipe.Picture // before divide
-	job    ranks.Job
-	files  inherited
-	object storage.Object // INPUT, or its root file; closing files closes it
-	alone  bool           // done by this process, without ranks
+// image is INPUT with its header, and the job for it.
+type image struct {
+	*recipe.Image
+	usual     *recipe.Image // before divide
+	job       ranks.Job
+	files     inherited
+	object    storage.Object // INPUT, or its root file; closing files closes it
+	inProcess bool           // done by this process, without ranks
 }
 
-func (p *picture) close() { p.files.close() }
+func (p *image) close() { p.files.close() }
 
 // divide sets ranks.Job.Section, and shares out the memory for that layout.
-func (p *picture) divide(section, ranks int) {
+func (p *image) divide(section, ranks int) {
 	if section == p.job.Section {
 		return
 	}
-	p.usual = cmp.Or(p.usual, p.Picture)
-	p.job.Section, p.Picture = section, compute.InSections(p.usual, section)
-	if job := p.job; job.FitMemory(p.Picture, ranks) == nil { // otherwise the shares for wider rows stay
+	p.usual = cmp.Or(p.usual, p.Image)
+	p.job.Section, p.Image = section, compute.InSections(p.usual, section)
+	if job := p.job; job.FitMemory(p.Image, ranks) == nil { // otherwise the shares for wider rows stay
 		p.job = job
 	}
 }
 
 // source returns the open INPUT, or its root file.
-func (p *picture) source(ctx context.Context) storage.File {
+func (p *image) source(ctx context.Context) storage.File {
 	return storage.File{Context: ctx, Object: p.object}
 }
 
@@ -52,9 +52,9 @@ type inspector struct {
 }
 
 // inspect opens INPUT, reads its header, and checks the Options against it.
-func (r *run) inspect(ctx context.Context) (*picture, error) {
+func (r *run) inspect(ctx context.Context) (*image, error) {
 	asked, err := r.withFormat()
-	p := &picture{job: ranks.Job{Recipe: asked, TileRows: r.TileRows, Threads: r.Threads, Fsync: r.Fsync, Memory: r.Memory, Scratch: r.Scratch}}
+	p := &image{job: ranks.Job{Recipe: asked, TileRows: r.TileRows, Threads: r.Threads, Fsync: r.Fsync, Memory: r.Memory, Scratch: r.Scratch}}
 	if err != nil {
 		return p, err
 	}
@@ -96,13 +96,13 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, cmp.Or(context.Cause(ctx), r.inputError(err))
 	}
 	if p.Stack != nil {
-		p.job.Large, p.job.TableKey, p.job.TimesPlanes = r.Split, path.Base(storage.Public(r.Input)), r.PicturesLog != ""
+		p.job.Large, p.job.TableKey, p.job.TimesPlanes = r.Split, path.Base(storage.Public(r.Input)), r.ImagesLog != ""
 	}
 	s.reportInput(p, r.report)
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
 	small := p.Work() < smallWork && r.Store.FitsPrivate(r.Output, p.Output.Most())
-	p.alone = r.Alone && small && !s.limited && r.code == nil && r.FolderFormat() == ""
-	if p.alone {
+	p.inProcess = r.InProcess && small && !s.limited && r.code == nil && r.FolderFormat() == ""
+	if p.inProcess {
 		r.Launch.Placement, r.report.Size = r.Launch.Placement[:1], 1
 		r.Board.Resize(1)
 		p.job.Threads = machine.CPUs()
@@ -110,17 +110,17 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		worker.StopReaders() // the ranks have their own
 		p.job.Read.Polygons = nil
 		n := len(r.Launch.Placement)
-		p.divide(compute.WidthFor(p.Picture, n*r.Threads), n)
+		p.divide(compute.WidthFor(p.Image, n*r.Threads), n)
 	}
 	return p, nil
 }
 
 // findFiles opens INPUT, and describes its files if it has several.
-func (s *inspector) findFiles(ctx context.Context, p *picture) (err error) {
+func (s *inspector) findFiles(ctx context.Context, p *image) (err error) {
 	// Ranks decode their own parts of a JPEG if all can open it, and if there are not many more
 	// ranks than processors.
 	n := len(s.Launch.Placement)
-	p.job.Read.Apart = s.allLocal() && n > 1 && n <= 4*machine.CPUs() && s.Threads <= 4
+	p.job.Read.SkipsRows = s.allLocal() && n > 1 && n <= 4*machine.CPUs() && s.Threads <= 4
 	if err := s.openInput(ctx, p); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
@@ -138,18 +138,18 @@ func (s *inspector) findFiles(ctx context.Context, p *picture) (err error) {
 }
 
 // readHeader describes the image and its result, and shares out the memory of the ranks.
-func (s *inspector) readHeader(ctx context.Context, p *picture, in storage.File) (err error) {
+func (s *inspector) readHeader(ctx context.Context, p *image, in storage.File) (err error) {
 	n, format := len(s.Launch.Placement), p.job.Format
 	s.limited = s.lacksAddressSpace()
 	if s.limited {
-		p.job.Memory = machine.AddressRoom()
+		p.job.Memory = machine.AddressBudget()
 	}
-	p.Picture, err = p.job.Inspect(ctx, in)
+	p.Image, err = p.job.Inspect(ctx, in)
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case isA[*raster.InputError](err):
-		return s.withPageAdvice(err, format)
+		return s.withPageRemedy(err, format)
 	case errors.Is(err, raster.ErrStack):
 		return s.inputError(err)
 	case err != nil:
@@ -160,14 +160,14 @@ func (s *inspector) readHeader(ctx context.Context, p *picture, in storage.File)
 	if s.limited {
 		p.job.Memory = s.memoryWithinAddressSpace(p, n)
 	}
-	if err := p.job.FitMemory(p.Picture, n); err != nil {
+	if err := p.job.FitMemory(p.Image, n); err != nil {
 		return &OptionError{Err: err}
 	}
 	return nil
 }
 
 // pinFiles notes the versions of the remote files of INPUT and of its partners.
-func (s *inspector) pinFiles(ctx context.Context, p *picture) (err error) {
+func (s *inspector) pinFiles(ctx context.Context, p *image) (err error) {
 	if p.job.Input.Links, err = s.pin(ctx, p.job.Input.Links, p.PixelsRead(), p.Pixels()); err != nil {
 		return cmp.Or(context.Cause(ctx), s.inputError(err))
 	}
@@ -180,12 +180,12 @@ func (s *inspector) pinFiles(ctx context.Context, p *picture) (err error) {
 }
 
 // reportInput describes the image in the report, and logs the notices about it.
-func (s *inspector) reportInput(p *picture, report *Report) {
+func (s *inspector) reportInput(p *image, report *Report) {
 	p.Input.Notices.Add(p.Output.NameNotices(storage.Public(s.Output))...)
-	report.describe(p.Picture)
+	report.describe(p.Image)
 	report.With, report.Mask = partnerReports(p.job.Read.With), maskReport(p.job.Read.With, p.Blocks())
 	if p.Stack != nil {
-		report.Ops = s.shownOps(p.Picture)
+		report.Ops = s.shownOps(p.Image)
 	}
 	s.logNotices(p.Input.Notices.Lines())
 	if s.Input != "-" && s.Read.Along == "" {
@@ -199,15 +199,15 @@ func (s *inspector) reportInput(p *picture, report *Report) {
 	}
 }
 
-// logNotices logs notices about the picture.
+// logNotices logs notices about the image.
 func (o *Options) logNotices(notices []string) {
 	for _, n := range notices {
 		o.Log.Info(fmt.Sprintf("%s: %s", o.Input, o.Words(n)))
 	}
 }
 
-// withPageAdvice fits the error about an INPUT of several pages to the format of OUTPUT.
-func (s *inspector) withPageAdvice(err error, format string) error {
+// withPageRemedy fits the error about an INPUT of several pages to the format of OUTPUT.
+func (s *inspector) withPageRemedy(err error, format string) error {
 	pages, ok := errors.AsType[*raster.PagesError](err)
 	switch {
 	case !ok:

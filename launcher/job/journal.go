@@ -16,8 +16,8 @@ import (
 // journalName is the journal's name in a job's folder.
 const journalName = "pictures.seg"
 
-// pictureJournal has the records of the pictures that the attempts of a batch have ended.
-type pictureJournal struct {
+// imageJournal has the records of the images that the attempts of a batch have ended.
+type imageJournal struct {
 	id        journal.ID
 	attempt   string
 	file      *os.File
@@ -29,7 +29,7 @@ type pictureJournal struct {
 // openJournal sets b.journal, which must be closed even after an error. Without a job's folder, the journal is a
 // temporary file.
 func (b *batch) openJournal(ctx context.Context) (err error) {
-	j := &pictureJournal{id: b.id, attempt: NewID()}
+	j := &imageJournal{id: b.id, attempt: NewID()}
 	b.journal = j
 	if b.Many.Update {
 		return b.placeOf(b.into).openUpdates(ctx, b)
@@ -46,7 +46,7 @@ func (b *batch) openJournal(ctx context.Context) (err error) {
 	return journalFileError(j.read())
 }
 
-func (k lockedFolder) openJournal(_ context.Context, j *pictureJournal) (err error) {
+func (k lockedFolder) openJournal(_ context.Context, j *imageJournal) (err error) {
 	j.file, err = os.OpenFile(filepath.Join(k.localFolder(), journalName), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		k.giveUp(err)
@@ -75,13 +75,13 @@ func journalFileError(err error) error {
 }
 
 // read sets j.earlier.
-func (j *pictureJournal) read() (err error) {
+func (j *imageJournal) read() (err error) {
 	j.earlier, err = folder.ReadEarlier(j.file, j.id, machine.Boot(), version.Exact())
 	return err
 }
 
 // begin appends the start of this attempt, and returns the log for its records.
-func (j *pictureJournal) begin() (*journal.Log, error) {
+func (j *imageJournal) begin() (*journal.Log, error) {
 	log, err := journal.Open(j.file, j.id)
 	if err != nil {
 		return nil, err
@@ -90,13 +90,13 @@ func (j *pictureJournal) begin() (*journal.Log, error) {
 	return log, j.appendStart(log)
 }
 
-func (j *pictureJournal) appendStart(log *journal.Log) error {
+func (j *imageJournal) appendStart(log *journal.Log) error {
 	return folder.Begin(log, j.attempt, machine.Boot(), version.Build())
 }
 
-// compact leaves only the latest record and rows of each picture. If this process is killed meanwhile, the next job
-// computes some pictures again.
-func (j *pictureJournal) compact() error {
+// compact leaves only the latest record and rows of each image. If this process is killed meanwhile, the next job
+// computes some images again.
+func (j *imageJournal) compact() error {
 	short, err := j.shortCopy()
 	if err != nil {
 		return nil // the long journal serves as well
@@ -110,7 +110,7 @@ func (j *pictureJournal) compact() error {
 }
 
 // shortCopy returns a temporary file with what compact leaves.
-func (j *pictureJournal) shortCopy() (*os.File, error) {
+func (j *imageJournal) shortCopy() (*os.File, error) {
 	earlier, err := folder.ReadEarlier(j.file, j.id, machine.Boot(), version.Exact())
 	if err != nil {
 		return nil, err
@@ -130,7 +130,7 @@ func (j *pictureJournal) shortCopy() (*os.File, error) {
 	return short, nil
 }
 
-func (j *pictureJournal) close() {
+func (j *imageJournal) close() {
 	j.mirrored.close()
 	if j.file != nil {
 		j.file.Close()

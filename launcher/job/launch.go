@@ -70,7 +70,7 @@ func measureRows(lost []byte, all [][]byte) (done float64, worked bool) {
 // hasWorked reports whether the result of a member shows any finished work.
 func hasWorked(result []byte) bool {
 	p := (&observe.Rank{Result: result}).Part()
-	return p.Tiles > 0 || p.Since > 0 || p.Pictures > 0
+	return p.Tiles > 0 || p.Since > 0 || p.Images > 0
 }
 
 func (r *run) event(e roster.Event) {

@@ -150,9 +150,9 @@ func slowest(hosts []HostReport, code bool) (name string, loss float64) {
 	return name, loss
 }
 
-// Advice returns a line that says why hosts mostly waited and what helps. It is "" if they did not, and
+// Remedy returns a line that says why hosts mostly waited and what helps. It is "" if they did not, and
 // for a job on one host or shorter than leastSeconds.
-func (r *Report) Advice() string {
+func (r *Report) Remedy() string {
 	switch {
 	case len(r.Hosts) < 2 || r.Hosts[0].seconds() < leastSeconds:
 		return ""
@@ -162,7 +162,7 @@ func (r *Report) Advice() string {
 		return ""
 	}
 	head, why := r.Hosts[0], "the work has too few parts for them; use fewer hosts"
-	if r.figures.code && r.Pictures == nil {
+	if r.figures.code && r.Images == nil {
 		why += ", or a smaller block"
 	}
 	switch r.Limit {

@@ -44,8 +44,8 @@ func TestVerdict(t *testing.T) {
 			}})
 		}
 		r := Report{Hosts: c.hosts, Verdict: c.verdict()}
-		if advice := r.Advice(); r.Limit != c.limit || r.LimitHost != c.on || c.advises != (advice != "" && strings.Contains(advice, c.on)) {
-			t.Errorf("%s: %+v, %q", name, r.Verdict, advice)
+		if remedy := r.Remedy(); r.Limit != c.limit || r.LimitHost != c.on || c.advises != (remedy != "" && strings.Contains(remedy, c.on)) {
+			t.Errorf("%s: %+v, %q", name, r.Verdict, remedy)
 		}
 	}
 }

@@ -28,19 +28,19 @@ func (s *inspector) describeFiles(ctx context.Context, from storage.Store, root 
 
 // describeFilesWith describes the files of an image, including those that a reader names for it.
 // reader may be nil.
-func describeFilesWith(ctx context.Context, reader *worker.Reader, from storage.Store, picture, root string) (*links.Set, error) {
+func describeFilesWith(ctx context.Context, reader *worker.Reader, from storage.Store, image, root string) (*links.Set, error) {
 	if reader == nil {
-		return links.Glance(ctx, from, root)
+		return links.DescribeFiles(ctx, from, root)
 	}
-	picture, err := storage.Abs(picture)
+	image, err := storage.Abs(image)
 	if err != nil {
 		return nil, err
 	}
-	behind, err := reader.Behind(ctx, picture)
+	behind, err := reader.Behind(ctx, image)
 	if err != nil {
 		return nil, err
 	}
-	set, err := links.Glance(ctx, from, root, behind...)
+	set, err := links.DescribeFiles(ctx, from, root, behind...)
 	if behind == nil && err != nil { // Halorun cannot follow its references, and the reader names no file
 		return nil, nil
 	}
@@ -61,7 +61,7 @@ func (s *inspector) checkNotReplaced(ctx context.Context, set *links.Set, title 
 }
 
 // pin adds the files at addresses to a Set, unless listing them would take longer than the job. A job reads so many
-// pixels, and the picture has so many.
+// pixels, and the image has so many.
 func (s *inspector) pin(ctx context.Context, set *links.Set, read, whole int64) (*links.Set, error) {
 	const least, pixelsPerFile, forMuch = 2000, 1024, 100_000
 	most := least + read/pixelsPerFile

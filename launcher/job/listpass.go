@@ -16,7 +16,7 @@ import (
 	"halorun/ranks/sink"
 )
 
-// listPass is one pass over the pictures of INPUT. It names their outputs, and knows which of them earlier attempts
+// listPass is one pass over the images of INPUT. It names their outputs, and knows which of them earlier attempts
 // have finished.
 type listPass struct {
 	*inputList
@@ -24,22 +24,22 @@ type listPass struct {
 	lister  *listing.Lister
 	earlier folder.Earlier
 	outputs *folder.Outputs     // that exist
-	confirm func(*folder.Entry) // gets the finished pictures for which another build gave the result of this one
+	confirm func(*folder.Entry) // gets the finished images for which another build gave the result of this one
 
-	folders     inputFolders // of the pictures that claim has got
+	folders     inputFolders // of the images that claim has got
 	startsEarly bool         // ranks need not wait for the end of the list, which takes requests
 	single      bool         // the list has only one file, so no later one can be among the outputs
-	outdated    int          // pictures that an earlier version finished with different results
+	outdated    int          // images that an earlier version finished with different results
 	changed     []string     // the operations and formats that changed; see recipe.Revisions
 }
 
 // selector is the part of a listPass that depends on the job.
 type selector interface {
-	// each calls found for each picture. It looks ahead as far as it can, so that outputs get good names.
+	// each calls found for each image. It looks ahead as far as it can, so that outputs get good names.
 	each(ctx context.Context, l *listPass, found listing.Find, unreadable onUnreadable) error
-	// take gives a listed picture to the ranks, or counts it as ended. name is relative to the input folder.
+	// take gives a listed image to the ranks, or counts it as ended. name is relative to the input folder.
 	take(ctx context.Context, q *queue, e *folder.Entry, name string) error
-	// wants reports whether take would give a picture to the ranks.
+	// wants reports whether take would give an image to the ranks.
 	wants(ctx context.Context, l *listPass, e *folder.Entry) bool
 }
 
@@ -87,20 +87,20 @@ func (l *listPass) verdict(err error) error {
 	case isA[*listing.Clash](err):
 		return &OptionError{Err: err}
 	case err == nil && l.lister.Listed() == 0:
-		return l.errNoPictures()
+		return l.errNoImages()
 	}
 	return err
 }
 
-// keepNames reserves the outputs of earlier attempts for their pictures.
+// keepNames reserves the outputs of earlier attempts for their images.
 func (l *listPass) keepNames() {
 	for in, r := range l.earlier {
 		l.lister.Keep(in.In, in.Page, r.Out)
 	}
 }
 
-// claim shows the lister a whole list before its first picture gets an output.
-func (l *listPass) claim(all []foundPicture) {
+// claim shows the lister a whole list before its first image gets an output.
+func (l *listPass) claim(all []foundImage) {
 	for _, p := range all {
 		l.lister.Claim(p.path, p.name)
 		l.folders.add(p.path)
@@ -108,12 +108,12 @@ func (l *listPass) claim(all []foundPicture) {
 	}
 }
 
-// passAll calls found for each picture, and describes the next ones meanwhile.
-func (l *listPass) passAll(ctx context.Context, all []foundPicture, found listing.Find) error {
+// passAll calls found for each image, and describes the next ones meanwhile.
+func (l *listPass) passAll(ctx context.Context, all []foundImage, found listing.Find) error {
 	return l.catalog.Prefetch(ctx, func(found listing.Find) error { return passOn(all, found) }, found)
 }
 
-func passOn(all []foundPicture, found listing.Find) error {
+func passOn(all []foundImage, found listing.Find) error {
 	for _, p := range all {
 		if err := found(p.path, p.name); err != nil {
 			return err
@@ -122,7 +122,7 @@ func passOn(all []foundPicture, found listing.Find) error {
 	return nil
 }
 
-// finished returns the record of an earlier attempt if a picture need not be computed again, and otherwise nil. lacks
+// finished returns the record of an earlier attempt if an image need not be computed again, and otherwise nil. lacks
 // reports whether the job needs more than a record has.
 func (l *listPass) finished(ctx context.Context, e *folder.Entry, lacks func(*folder.Record) bool) *folder.Record {
 	if r := l.earlier.Of(e); r.Counts(ctx, e, l.outputs) && !lacks(r) && l.isCurrent(ctx, e, r) {
@@ -131,7 +131,7 @@ func (l *listPass) finished(ctx context.Context, e *folder.Entry, lacks func(*fo
 	return nil
 }
 
-// isCurrent reports whether this version of the program would give the same result for a picture
+// isCurrent reports whether this version of the program would give the same result for an image
 // that an earlier attempt has finished.
 func (l *listPass) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Record) bool {
 	if r.State == folder.Failed {
@@ -143,7 +143,7 @@ func (l *listPass) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Rec
 	format, _ := l.recipe.FormatFor(l.recipe.Format, r.Out) // the name is valid, since the file was written
 	corrections, inspected := r.Revisions.Corrections(), false
 	if r.Build != folder.Build() {
-		more, err := l.reviser.Corrections(ctx, l.recipe, e) // an unreadable picture keeps its result
+		more, err := l.reviser.Corrections(ctx, l.recipe, e) // an unreadable image keeps its result
 		corrections, inspected = append(corrections, more...), err == nil
 	}
 	read := r.Format
@@ -168,7 +168,7 @@ func (l *listPass) outputsError() error {
 	return nil
 }
 
-// pages returns how many pages of a picture the job converts, if it converts more than one.
+// pages returns how many pages of an image the job converts, if it converts more than one.
 func (l *listPass) pages(ctx context.Context, e *folder.Entry) (int, error) {
 	switch {
 	case e.PageCount > 0:
@@ -197,7 +197,7 @@ func (l *listPass) pagesAhead(ctx context.Context, e *folder.Entry) int {
 	return pages
 }
 
-// failureReason returns why a picture fails in this process, without the name of its input.
+// failureReason returns why an image fails in this process, without the name of its input.
 func (o *Options) failureReason(err error) string {
 	if in, ok := errors.AsType[*raster.InputError](err); ok {
 		err = &raster.InputError{Err: in.Err}

@@ -22,7 +22,7 @@ type Load struct {
 	DiskSeconds   float64 `json:"disk_seconds"`
 	BytesSent     int64   `json:"bytes_sent"`
 	BytesReceived int64   `json:"bytes_received"`
-	Share         float64 `json:"share"` // of all computed rows, or of the pixels of many pictures
+	Share         float64 `json:"share"` // of all computed rows, or of the pixels of many images
 
 	steps ranks.Seconds // sums over threads
 }
@@ -88,7 +88,7 @@ func watchUsage(ctx context.Context) (stop func() ranks.Usage) {
 // ranks on the head.
 func (r *Report) addLoads(own ranks.Usage) {
 	work := func(p *process) float64 {
-		if r.Pictures != nil {
+		if r.Images != nil {
 			return float64(p.DecodedPixels)
 		}
 		return float64(cmp.Or(p.Computed, p.Rows))
@@ -107,7 +107,7 @@ func (r *Report) addLoads(own ranks.Usage) {
 			if r.Epochs == 1 {
 				p.AgeSeconds = longest // a rank that ends early waits for the others
 			}
-			if r.figures.code && r.Pictures == nil { // one thread waits while the code has the cores of all
+			if r.figures.code && r.Images == nil { // one thread waits while the code has the cores of all
 				p.Seconds.Compute = min(p.Seconds.Compute, p.AgeSeconds) * float64(max(1, p.threads))
 			}
 			sum.Add(&p.Report)
@@ -130,7 +130,7 @@ func (r *Report) addLoads(own ranks.Usage) {
 	}
 	head := &r.Hosts[0]
 	head.CPUSeconds, head.DiskSeconds = max(head.CPUSeconds, own.CPUSeconds), max(head.DiskSeconds, own.DiskSeconds, r.opening)
-	if r.Pictures != nil { // the launcher is the other end of each rank's link
+	if r.Images != nil { // the launcher is the other end of each rank's link
 		head.BytesSent, head.BytesReceived = 0, 0
 		for _, h := range r.Hosts[1:] {
 			head.BytesSent, head.BytesReceived = head.BytesSent+h.BytesReceived, head.BytesReceived+h.BytesSent

@@ -66,17 +66,17 @@ func (c manyCode) run(in, out, format string, size int, many *job.Many) (string,
 	return log.String(), err
 }
 
-// Small and large pictures have the bytes of a job of their own, even if their results are of another type. Bad
+// Small and large images have the bytes of a job of their own, even if their results are of another type. Bad
 // ones stop no other.
 func TestFolderWithCode(t *testing.T) {
 	c := newManyCode(t)
 	add := func(sides map[string]int) {
 		for name, side := range sides {
-			b, _ := os.ReadFile(picture(t, side, side+1))
+			b, _ := os.ReadFile(image(t, side, side+1))
 			c.write("in/"+name+".ppm", b)
 		}
 	}
-	// Calls are counted without the odd pictures: if the first trial is theirs, others are tried again.
+	// Calls are counted without the odd images: if the first trial is theirs, others are tried again.
 	add(map[string]int{"a": 40, "b": 41, "c": 42, "large": 100})
 	const blocks, trials = 3 + 4, 2
 	if _, err := c.run("in", "alike", "npy", 2, new(job.Many)); err != nil || strings.Count(c.read("calls"), "\n") > blocks+trials {

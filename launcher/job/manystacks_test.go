@@ -41,7 +41,7 @@ func omeMember(channel int) []byte {
 	return b
 }
 
-// A stack in a folder has the bytes and the rows of a job of its own, in one lane or on all ranks, and in a store.
+// A stack in a folder has the bytes and the rows of a job of its own, in one thread or on all ranks, and in a store.
 func TestStacksOfFolder(t *testing.T) {
 	a := newAlbum(t, remotetest.S3)
 	a.speckle("plane.pgm", stackSide, 1, 1)
@@ -57,7 +57,7 @@ func TestStacksOfFolder(t *testing.T) {
 	var rows []map[string]string
 	outputs := make(map[string]string)
 	for _, name := range []string{"c0.ome.tif", "deep.zarr", "plane.pgm"} {
-		own, _, err := a.count("in/"+name, "own.npy", "own.csv", func(o *job.Options) { o.Many, o.Alone = nil, true })
+		own, _, err := a.count("in/"+name, "own.npy", "own.csv", func(o *job.Options) { o.Many, o.InProcess = nil, true })
 		if err != nil {
 			t.Fatal(err)
 		}

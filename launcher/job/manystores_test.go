@@ -28,7 +28,7 @@ import (
 	"halorun/ranks/checkpoint"
 )
 
-// album has the same pictures in a folder and below a prefix.
+// album has the same images in a folder and below a prefix.
 type album struct {
 	*remotetest.Server
 	t   *testing.T
@@ -50,7 +50,7 @@ func newAlbum(t *testing.T, f remotetest.Flavour, names ...string) *album {
 }
 
 func (a *album) add(name string, side int) {
-	content, err := os.ReadFile(picture(a.t, side, side))
+	content, err := os.ReadFile(image(a.t, side, side))
 	path := filepath.Join(a.dir, "in", name)
 	if err = errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o777), os.WriteFile(path, content, 0o666)); err != nil {
 		a.t.Fatal(err)
@@ -88,7 +88,7 @@ func (a *album) files(folder string) map[string]string {
 	return all
 }
 
-// Outputs have the names and bytes of a local job, also if a rank is lost, and the launcher moves no picture.
+// Outputs have the names and bytes of a local job, also if a rank is lost, and the launcher moves no image.
 func TestStoreIsFolder(t *testing.T) {
 	for format, flavour := range map[string]remotetest.Flavour{"png": remotetest.S3, "dzi": remotetest.Blob} {
 		t.Run(format, func(t *testing.T) {
@@ -140,8 +140,8 @@ func TestWorkBeginsWithFirstPage(t *testing.T) {
 		o.Store.Remote = remote.New(web.New(), func(context.Context, string) (remote.Service, error) { return service, nil })
 	})
 	// One more request looks for an old failed.tsv.
-	if c := a.Counts(); err != nil || report.Pictures.Done != 5 || c.Gets != 5+1 || c.Puts != 5 {
-		t.Errorf("%v, %+v, %+v", err, report.Pictures, c)
+	if c := a.Counts(); err != nil || report.Images.Done != 5 || c.Gets != 5+1 || c.Puts != 5 {
+		t.Errorf("%v, %+v, %+v", err, report.Images, c)
 	}
 }
 
@@ -187,14 +187,14 @@ func TestResumeAfterOutage(t *testing.T) {
 	a.Set(a.Address("list"), []byte(list))
 	change := func(o *job.Options) { o.Many.List, o.Checkpoint.Resume = a.Address("list"), !down.Load() }
 	report, err := a.run(in, out, change)
-	if err == nil || errors.As(err, new(*job.PicturesFailed)) || !report.Resumable {
-		t.Fatalf("%v, %+v", err, report.Pictures)
+	if err == nil || errors.As(err, new(*job.ImagesFailed)) || !report.Resumable {
+		t.Fatalf("%v, %+v", err, report.Images)
 	}
 	down.Store(false)
 	a.add("a.ppm", 30)
 	report, err = a.run(in, out, change)
-	if err != nil || *report.Pictures != (job.PicturesReport{Done: 2, Resumed: 2}) || a.Uploads() > 0 || len(a.files(out)) != 4 {
-		t.Errorf("%v, %+v, %d uploads", err, report.Pictures, a.Uploads())
+	if err != nil || *report.Images != (job.ImagesReport{Done: 2, Resumed: 2}) || a.Uploads() > 0 || len(a.files(out)) != 4 {
+		t.Errorf("%v, %+v, %d uploads", err, report.Images, a.Uploads())
 	}
 }
 
@@ -214,8 +214,8 @@ func TestOddKeys(t *testing.T) {
 		}
 	}
 	report, _ := a.run(a.Address("in"), filepath.Join(a.dir, "out"), nil)
-	if _, err := os.Stat(filepath.Join(a.dir, "up.ppm")); err == nil || *report.Pictures != (job.PicturesReport{Done: 3, Failed: 2}) {
-		t.Errorf("%v, %+v", err, report.Pictures)
+	if _, err := os.Stat(filepath.Join(a.dir, "up.ppm")); err == nil || *report.Images != (job.ImagesReport{Done: 3, Failed: 2}) {
+		t.Errorf("%v, %+v", err, report.Images)
 	}
 }
 
@@ -229,13 +229,13 @@ func TestReadOnlyOutput(t *testing.T) {
 
 // A small job in this process writes the bytes of a local one. GIF stands for WebP, which needs halorun-codec:
 // the head writes both in order.
-func TestAloneToStore(t *testing.T) {
+func TestInProcessToStore(t *testing.T) {
 	a := newAlbum(t, remotetest.S3, "a.ppm")
 	for _, format := range []string{"ppm", "png", "gif", "cog"} {
 		local, address := filepath.Join(a.dir, format), a.Address(format)
 		for _, out := range []string{local, address} {
 			if _, err := a.run(a.Address("in/a.ppm"), out, func(o *job.Options) {
-				o.Many, o.Alone, o.Format, o.Checkpoint = nil, true, format, job.Checkpoint{}
+				o.Many, o.InProcess, o.Format, o.Checkpoint = nil, true, format, job.Checkpoint{}
 			}); err != nil {
 				t.Fatal(err)
 			}

@@ -19,7 +19,7 @@ import (
 	"halorun/launcher/member"
 )
 
-// speckle puts a picture with many objects into an album.
+// speckle puts an image with many objects into an album.
 func (a *album) speckle(name string, side, bands int, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 1))
 	content := fmt.Appendf(nil, "P%d %d %d 255\n", 5+bands/3, side, side)
@@ -73,14 +73,14 @@ func cellsOf(t *testing.T, table []byte) (rows []map[string]string) {
 	return rows
 }
 
-// The table has the rows of each picture's own job, also for a large picture, after a lost rank and in a store.
+// The table has the rows of each image's own job, also for a large image, after a lost rank and in a store.
 func TestTableOfFolder(t *testing.T) {
 	a := newAlbum(t, remotetest.S3)
 	cells := map[string]string{"=1+1.pgm": "'=1+1.pgm", "a/b,\"c\"\n.ppm": "a/b,\"c\"\n.ppm", "large.pgm": "large.pgm"}
 	var want []map[string]string
 	for i, name := range slices.Sorted(maps.Keys(cells)) {
 		a.speckle(name, []int{20, 30, 200}[i], 1+i%2*2, uint64(i))
-		own, _, err := a.count("in/"+name, "own.npy", "own.csv", func(o *job.Options) { o.Many, o.Alone = nil, true })
+		own, _, err := a.count("in/"+name, "own.npy", "own.csv", func(o *job.Options) { o.Many, o.InProcess = nil, true })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -102,7 +102,7 @@ func TestTableOfFolder(t *testing.T) {
 	}
 }
 
-// After any change, an update gives the table of a new job, and computes only the pictures whose rows it lacks.
+// After any change, an update gives the table of a new job, and computes only the images whose rows it lacks.
 func TestTableAfterUpdates(t *testing.T) {
 	a := newAlbum(t, remotetest.S3)
 	a.speckle("a.pgm", 90, 1, 1)
@@ -119,27 +119,27 @@ func TestTableAfterUpdates(t *testing.T) {
 	for _, step := range []struct {
 		name   string
 		change func()
-		want   job.PicturesReport
+		want   job.ImagesReport
 	}{
-		{"the table is new", func() {}, job.PicturesReport{Done: 3}},
+		{"the table is new", func() {}, job.ImagesReport{Done: 3}},
 		{"rows are damaged", func() {
 			name, content := journal()
 			a.put(name, bytes.Replace(content, []byte("\n500,"), []byte("\n501,"), 1))
-		}, job.PicturesReport{Done: 1, Resumed: 2}},
+		}, job.ImagesReport{Done: 1, Resumed: 2}},
 		{"one has changed, one is bad", func() {
 			a.speckle("a.pgm", 10, 1, 4)
 			a.put("in/c.ppm", []byte("P6 9"))
-		}, job.PicturesReport{Done: 1, Resumed: 1, Failed: 1}},
+		}, job.ImagesReport{Done: 1, Resumed: 1, Failed: 1}},
 		{"one is gone, the table is edited", func() {
 			_ = os.Remove(filepath.Join(a.dir, "in/c.ppm")) // the counts show a failure
 			a.put("in/t.csv", []byte("picture\n"))
-		}, job.PicturesReport{Resumed: 2}},
+		}, job.ImagesReport{Resumed: 2}},
 	} {
 		step.change()
 		got, report, err := a.count("in", "out", "in/t.csv", func(o *job.Options) { o.Many.Update = true })
 		want, _, _ := a.count("in", "new", "new.csv", nil)
-		if *report.Pictures != step.want || (err != nil) != (step.want.Failed > 0) || len(want) == 0 || !bytes.Equal(got, want) {
-			t.Fatalf("%s: %v, %+v: %d bytes instead of %d, or other ones", step.name, err, report.Pictures, len(got), len(want))
+		if *report.Images != step.want || (err != nil) != (step.want.Failed > 0) || len(want) == 0 || !bytes.Equal(got, want) {
+			t.Fatalf("%s: %v, %+v: %d bytes instead of %d, or other ones", step.name, err, report.Images, len(got), len(want))
 		}
 	}
 	if _, content := journal(); len(content) > 10_000 {
@@ -147,8 +147,8 @@ func TestTableAfterUpdates(t *testing.T) {
 	}
 }
 
-// Each format has the same bytes after an update from CSV, for a large picture, and in a store. Only outlines need
-// the pictures again.
+// Each format has the same bytes after an update from CSV, for a large image, and in a store. Only outlines need
+// the images again.
 func TestFormatsOfTable(t *testing.T) {
 	a := newAlbum(t, remotetest.S3)
 	a.speckle("a.pgm", 20, 1, 1)
@@ -159,8 +159,8 @@ func TestFormatsOfTable(t *testing.T) {
 		computed      int
 	}{{"t.csv", "picture,label,", 2}, {"t.Parquet", "PAR1", 0}, {"t.geojson", `{"type":"FeatureCollection"`, 2}, {"t.txt", "picture,label,", 0}} {
 		got, report, err := a.count("in", "out", step.table, update)
-		if err != nil || !bytes.HasPrefix(got, []byte(step.begins)) || report.Pictures.Done != step.computed {
-			t.Fatalf("%s: %v, %+v: %.80q", step.table, err, report.Pictures, got)
+		if err != nil || !bytes.HasPrefix(got, []byte(step.begins)) || report.Images.Done != step.computed {
+			t.Fatalf("%s: %v, %+v: %.80q", step.table, err, report.Images, got)
 		}
 		want, _, err := a.count(a.Address("in/"), a.Address("out/"), a.Address(step.table), func(o *job.Options) { o.Split = 10000 })
 		if err != nil || !bytes.Equal(got, want) {

@@ -18,10 +18,10 @@ import (
 )
 
 // Version 1327e39 ran a stack as a batch. Ranks wrote each page to a work folder, and a journal recorded it. Such a job
-// continues as a job on one picture, with recipe.PageFiles. It keeps the journal and the work folder until it is over,
+// continues as a job on one image, with recipe.PageFiles. It keeps the journal and the work folder until it is over,
 // and each attempt checks the pages again.
 
-// pagesFolder returns the work folder of a job on one picture, or "" unless version 1327e39 began it as a stack.
+// pagesFolder returns the work folder of a job on one image, or "" unless version 1327e39 began it as a stack.
 func (k *jobRecord) pagesFolder(j *jobs.Job) string {
 	for _, path := range slices.Backward(j.Remove) { // the temporary folder within it comes first
 		if named, _ := filepath.Match(folder.TempName("????????"), filepath.Base(path)); named && k.Many == nil && filepath.IsAbs(path) {
@@ -55,7 +55,7 @@ func (k *jobRecord) migrate(old *jobs.Job) {
 }
 
 // adoptPages gives the ranks the pages in the record's work folder. k may be nil.
-func (k *jobRecord) adoptPages(ctx context.Context, p *picture) error {
+func (k *jobRecord) adoptPages(ctx context.Context, p *image) error {
 	if k == nil || k.pages == "" {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (k *jobRecord) adoptPages(ctx context.Context, p *picture) error {
 			return err
 		}
 	}
-	j := new(pictureJournal)
+	j := new(imageJournal)
 	copy(j.id[:], k.job.Ledger)
 	defer j.close()
 	if err := k.holder.openJournal(ctx, j); err != nil || j.file == nil {

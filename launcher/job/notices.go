@@ -13,7 +13,7 @@ import (
 	"halorun/ranks/folder"
 )
 
-// findingsIn returns the findings of all processes that have computed a picture.
+// findingsIn returns the findings of all processes that have computed an image.
 func findingsIn(l *launcher.Result) (all kernels.Findings) {
 	for _, p := range processesOf(l) {
 		all = all.With(p.Findings)
@@ -21,7 +21,7 @@ func findingsIn(l *launcher.Result) (all kernels.Findings) {
 	return all
 }
 
-// seamsIn returns the counts of all processes that have joined the labels of a picture.
+// seamsIn returns the counts of all processes that have joined the labels of an image.
 func seamsIn(l *launcher.Result) *kernels.SeamCounts {
 	var all kernels.Seams
 	for _, p := range processesOf(l) {
@@ -30,26 +30,26 @@ func seamsIn(l *launcher.Result) *kernels.SeamCounts {
 	return all.Total()
 }
 
-// notices collects the notices about pictures. Each text is shown once, with the number of
-// pictures.
+// notices collects the notices about images. Each text is shown once, with the number of
+// images.
 type notices struct {
 	all   []*tallied
 	known map[string]*tallied
-	only  string // INPUT, if all pictures are its pages and make one stack
-	more  int    // pictures whose notices did not fit into all
-	done  int    // pictures
+	only  string // INPUT, if all images are its pages and make one stack
+	more  int    // images whose notices did not fit into all
+	done  int    // images
 }
 
 type tallied struct {
 	text  string
-	first string // the first picture, by name
+	first string // the first image, by name
 	count int
 }
 
 // maxNotices limits how many different texts are shown.
 const maxNotices = 50
 
-// add adds the notices of a picture.
+// add adds the notices of an image.
 func (n *notices) add(r *folder.Record) {
 	if r.State == folder.Done {
 		n.done++
@@ -67,7 +67,7 @@ func (n *notices) add(r *folder.Record) {
 			}
 			n.known[text], n.all = one, append(n.all, one)
 		}
-		one.first = min(one.first, r.In) // pictures may end in any order
+		one.first = min(one.first, r.In) // images may end in any order
 		one.count++
 	}
 }
@@ -77,7 +77,7 @@ func (n *notices) lines() (lines []string) {
 	slices.SortFunc(n.all, func(a, b *tallied) int { return cmp.Or(b.count-a.count, cmp.Compare(a.text, b.text)) })
 	for _, one := range n.all {
 		if one.count < n.done && recipe.IsAboutIdleOption(one.text) {
-			continue // it has served the other pictures
+			continue // it has served the other images
 		}
 		if one.count == 1 || n.only != "" {
 			lines = append(lines, messages.OneLine(fmt.Sprintf("%s: %s", cmp.Or(n.only, one.first), one.text)))

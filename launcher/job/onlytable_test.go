@@ -15,7 +15,7 @@ import (
 	"halorun/launcher/member"
 )
 
-// A table is the same with and without a picture beside it, and nothing else is left.
+// A table is the same with and without an image beside it, and nothing else is left.
 func TestOnlyTable(t *testing.T) {
 	a := newAlbum(t, remotetest.S3)
 	a.speckle("a.pgm", 30, 1, 1)
@@ -23,7 +23,7 @@ func TestOnlyTable(t *testing.T) {
 	a.put("in/z.zarr/0.0.0", noise(3, 3))
 	a.put("in/z.zarr/.zattrs", []byte(`{"_ARRAY_DIMENSIONS":["z","y","x"]}`))
 	a.put("in/z.zarr/.zarray", fmt.Appendf(nil, `{"zarr_format":2,"shape":[3,%d,%[1]d],"chunks":[3,%[1]d,%[1]d],"dtype":"|u1","order":"C","compressor":null,"fill_value":0}`, stackSide))
-	alone := func(o *job.Options) { o.Many, o.Alone = nil, true }
+	inProcess := func(o *job.Options) { o.Many, o.InProcess = nil, true }
 	losing := func(o *job.Options) {
 		o.Many, o.Launch = nil, launcher.Config{Size: 2, MaxRestarts: 1}
 		o.Inject = []member.Injection{{What: "kill", At: "table", Epoch: 1, Stage: member.AnyStage}}
@@ -34,7 +34,7 @@ func TestOnlyTable(t *testing.T) {
 		change    func(*job.Options)
 		resumed   int
 	}{
-		{"in/a.pgm", "own/t.csv", alone, 0},
+		{"in/a.pgm", "own/t.csv", inProcess, 0},
 		{"in/large.pgm", a.Address("t.csv"), losing, 0},
 		{"in/z.zarr", "own/t.csv", losing, 0},
 		{"in", "in/t.csv", update, 0},
@@ -43,7 +43,7 @@ func TestOnlyTable(t *testing.T) {
 	} {
 		want, _, err := a.count(way.in, fmt.Sprint("out", i), "want.csv", func(o *job.Options) {
 			if way.in != "in" {
-				alone(o)
+				inProcess(o)
 			}
 		})
 		if err != nil {
@@ -51,14 +51,14 @@ func TestOnlyTable(t *testing.T) {
 		}
 		a.put("own/t.csv", nil)
 		got, report, err := a.count(way.in, way.table, way.table, func(o *job.Options) {
-			o.Input, o.Format, o.Table = filepath.Join(a.dir, way.in), raster.NoPicture, ""
+			o.Input, o.Format, o.Table = filepath.Join(a.dir, way.in), raster.NoImage, ""
 			way.change(o)
 		})
 		if err != nil || !bytes.Equal(got, want) || *report.Objects != int64(bytes.Count(want, []byte("\n"))-1) {
 			t.Fatalf("%s to %s: %v: %.200s", way.in, way.table, err, got)
 		}
-		if way.in == "in" && report.Pictures.Resumed != way.resumed {
-			t.Errorf("%s: %+v", way.table, report.Pictures)
+		if way.in == "in" && report.Images.Resumed != way.resumed {
+			t.Errorf("%s: %+v", way.table, report.Images)
 		}
 	}
 	left, _ := os.ReadDir(filepath.Join(a.dir, "own"))

@@ -23,20 +23,20 @@ import (
 type Options struct {
 	ID string // of this attempt: eight hexadecimal digits; "" creates one
 
-	// Input and Output are files; "-" means Stdin or Stdout. For many pictures, Input is a folder,
+	// Input and Output are files; "-" means Stdin or Stdout. For many images, Input is a folder,
 	// a pattern such as 'photos/*.jpg', or @ and the name of a list.
 	Input, Output string
 	Stdin, Stdout *os.File
 	Table         string // file or address for the table of objects; "" if none is wanted
-	Many          *Many  // set if INPUT is many pictures or pages
-	// Stacked says how INPUT names its files, if Read.Along makes them one picture. Only List, End, Dir and File count.
+	Many          *Many  // set if INPUT is many images or pages
+	// Stacked says how INPUT names its files, if Read.Along makes them one image. Only List, End, Dir and File count.
 	// nil stands for a folder or a pattern.
 	Stacked *Many
-	// PicturesLog is a file that gets a line of JSON for each of many pictures, or for each plane of a stack. All ranks
+	// ImagesLog is a file that gets a line of JSON for each of many images, or for each plane of a stack. All ranks
 	// may share one of them that has more pixels than Split.
-	PicturesLog string
-	Split       int64
-	// NeedsPlanes, if set, is the error of a job with one picture that is not a stack.
+	ImagesLog string
+	Split     int64
+	// NeedsPlanes, if set, is the error of a job with one image that is not a stack.
 	NeedsPlanes error
 	// InputQuery says that Input or a partner was a URL with more than its public part.
 	InputQuery bool
@@ -46,7 +46,7 @@ type Options struct {
 	// Input and Output have passed it. It may be nil.
 	Admit func(name string) (string, error)
 
-	// Without a Format, the name of OUTPUT decides. With raster.NoPicture, OUTPUT is the table.
+	// Without a Format, the name of OUTPUT decides. With raster.NoImage, OUTPUT is the table.
 	// Each File of Read.With is a pattern, which the name of each image fills in.
 	recipe.Recipe
 	Fsync     bool // wait until OUTPUT is on the disk
@@ -63,7 +63,7 @@ type Options struct {
 	Launch   launcher.Config
 	Network  member.Network
 	Threads  int // of each rank; 0 is 1
-	TileRows int // 0 means a height that suits the picture
+	TileRows int // 0 means a height that suits the image
 	Memory   int64
 	Scratch  string // folder on each host for data that does not fit into memory
 	Python   string // the interpreter of the operation python on each host; "" is python3
@@ -72,9 +72,9 @@ type Options struct {
 	Send, Unsent []string
 	// OwnThreads limits python and exec to Threads. Otherwise each rank may use its share of its host's cores.
 	OwnThreads bool
-	// Alone allows this process to do a small picture itself, which takes less time than starting
+	// InProcess allows this process to do a small image itself, which takes less time than starting
 	// ranks.
-	Alone bool
+	InProcess bool
 	// ChoseRanks says that the user has chosen the number of ranks or their hosts.
 	ChoseRanks bool
 
@@ -114,7 +114,7 @@ type Checkpoint struct {
 	Settings func(flags map[string][]string) map[string]string
 }
 
-// DefaultMaxPixels limits the size of pictures.
+// DefaultMaxPixels limits the size of images.
 const DefaultMaxPixels = 1 << 36
 
 func (o *Options) setDefaults() {
@@ -179,31 +179,31 @@ func (o *Options) Settings() map[string]string {
 	return settings
 }
 
-// Many describes a job with many pictures.
+// Many describes a job with many images.
 type Many struct {
 	List  string // file with their names; "-" is Stdin; "" if INPUT is not a list
 	End   byte   // the byte after each name in the list
 	Dir   string // folder for relative names in the list
-	Pages bool   // treat each page as a picture
+	Pages bool   // treat each page as an image
 	File  bool   // INPUT is a single file with several pages
-	// Update leaves out the pictures that have not changed since an earlier job with Update.
+	// Update leaves out the images that have not changed since an earlier job with Update.
 	Update bool
-	// Index makes OUTPUT one file, an index of the pictures. The job has no operations.
+	// Index makes OUTPUT one file, an index of the images. The job has no operations.
 	Index bool
 
 	Name     string // pattern for names of outputs; see listing.ParsePattern
-	FailFast bool   // end the job when the first picture fails
+	FailFast bool   // end the job when the first image fails
 	Allowed  Allowance
 
-	// Skipped, if set, gets a line about each failed picture of an index whose job succeeds.
+	// Skipped, if set, gets a line about each failed image of an index whose job succeeds.
 	Skipped func(line string)
 }
 
-// Allowance is how many pictures may fail without failing the job. The larger of the two limits
+// Allowance is how many images may fail without failing the job. The larger of the two limits
 // counts.
 type Allowance struct {
 	Number  int
-	Percent float64 // of all pictures
+	Percent float64 // of all images
 }
 
 func (a Allowance) covers(failed, of int) bool {

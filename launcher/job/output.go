@@ -27,14 +27,14 @@ type output struct {
 }
 
 // openOutput prepares OUTPUT, and reserves its space if its size is known.
-func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*output, error) {
+func (r *run) openOutput(ctx context.Context, p *image, record *jobRecord) (*output, error) {
 	if r.Output == "-" {
 		return streamOutput(&p.files, "stdout", r.Stdout, true)
 	}
 	if err := r.makeLabelsFolder(); err != nil {
 		return nil, outputError(r.Output, err)
 	}
-	o := storage.Options{Resume: record.leftover(), Private: p.alone, Folder: r.outputFolder(r.FolderFormat(), p.job.Input.Links, record)}
+	o := storage.Options{Resume: record.leftover(), Private: p.inProcess, Folder: r.outputFolder(r.FolderFormat(), p.job.Input.Links, record)}
 	o.Size, o.Most = p.draftSize()
 	o.Type = p.Output.MediaType()
 	o.Draft = r.ownDraft(o.Resume, strings.TrimRight(r.Output, "/"))

@@ -11,7 +11,7 @@ import (
 
 // outputPlace has the steps of a job that differ between outputs on a disk and outputs in a store.
 type outputPlace interface {
-	// replaced returns a file of a picture that is an output or lies in it, or "" if there is none.
+	// replaced returns a file of an image that is an output or lies in it, or "" if there is none.
 	replaced(ctx context.Context, output string, set *links.Set) string
 	// ownTemporary removes what earlier starts of a requeued job have left, except keep. It returns a path by
 	// which the next start finds the temporary file of this one, or "" if any name will do.

@@ -190,7 +190,7 @@ func saveIn(held *lease.Lease) func(*jobs.Job, string) error {
 
 func (k *jobRecord) storeError(err error) error { return fmt.Errorf("option checkpoint-dir: %w", err) }
 
-// leaveLocalDrafts removes the local drafts of a head that may wake up. A single picture continues in a copy.
+// leaveLocalDrafts removes the local drafts of a head that may wake up. A single image continues in a copy.
 func (k *jobRecord) leaveLocalDrafts() {
 	old := k.oldDrafts()
 	if draft := k.leftover(); k.Many == nil && draft != "" {
@@ -230,7 +230,7 @@ func (k heldLease) locate(c *checkpoint.Options) {
 // proof returns a file that always exists, since the store has had the description from the start.
 func (heldLease) proof() string { return os.DevNull }
 
-func (k heldLease) openJournal(ctx context.Context, j *pictureJournal) error {
+func (k heldLease) openJournal(ctx context.Context, j *imageJournal) error {
 	if err := k.mirrorJournal(ctx, j, k.lease, nil); err != nil {
 		return k.storeError(err)
 	}

@@ -66,7 +66,7 @@ func (s *inspector) describePartners(ctx context.Context, asked recipe.Recipe) (
 		return nil, s.inputError(err)
 	}
 	for _, with := range named {
-		p, err := links.GlanceAtPartner(ctx, s.Store, with, func(string) bool { return true })
+		p, err := links.DescribePartner(ctx, s.Store, with, func(string) bool { return true })
 		if err != nil {
 			return nil, &raster.InputError{Err: err}
 		}

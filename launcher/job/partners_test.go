@@ -61,7 +61,7 @@ func paired(p, q string, change func(*job.Options)) func(*job.Options) {
 	}
 }
 
-// one runs a job on one picture, and returns OUTPUT.
+// one runs a job on one image, and returns OUTPUT.
 func (a *album) one(in, p, q string, change func(*job.Options)) ([]byte, *job.Report, error) {
 	report, err := a.run(in, a.path("out.tif"), paired(p, q, func(o *job.Options) {
 		o.Many = nil
@@ -81,7 +81,7 @@ func TestPartnersAnywhere(t *testing.T) {
 	a.addZarr("p.zarr", 60, a.addGrey("p.pgm", 60, 2))
 	a.addGrey("in-q.pgm", 60, 3)
 	a.putBoth("q.vrt", greyVRT(60, "in-q.pgm"))
-	want, _, err := a.one(a.path("in.pgm"), a.path("p.pgm"), a.path("{stem}-q.{ext}"), func(o *job.Options) { o.Alone = true })
+	want, _, err := a.one(a.path("in.pgm"), a.path("p.pgm"), a.path("{stem}-q.{ext}"), func(o *job.Options) { o.InProcess = true })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,8 +134,8 @@ func TestWrongPartners(t *testing.T) {
 	}
 }
 
-// Partners open no way from a picture to further files.
-func TestPartnersKeepPicturesConfined(t *testing.T) {
+// Partners open no way from an image to further files.
+func TestPartnersKeepImagesConfined(t *testing.T) {
 	a := newAlbum(t, remotetest.S3)
 	a.addGrey("p.pgm", 20, 1)
 	p := a.path("p.pgm")
@@ -225,7 +225,7 @@ func TestPartnerChangesDuringJob(t *testing.T) {
 	}
 }
 
-// Each picture of a folder is as if it were alone, and an update does those whose partner has changed.
+// Each image of a folder is as if it were alone, and an update does those whose partner has changed.
 func TestFolderWithPartners(t *testing.T) {
 	for _, stored := range []bool{false, true} {
 		t.Run(fmt.Sprint(stored), func(t *testing.T) {
@@ -245,7 +245,7 @@ func TestFolderWithPartners(t *testing.T) {
 			update := func(done, failed int) map[string]string {
 				t.Helper()
 				report, err := a.run(at("in"), a.path("out"), paired(at("flat.pgm"), at("dark/{dir}/{name}"), func(o *job.Options) { o.Many.Update = true }))
-				if p := report.Pictures; p == nil || p.Done != done || p.Failed != failed {
+				if p := report.Images; p == nil || p.Done != done || p.Failed != failed {
 					t.Fatalf("%v: %+v, want %d done and %d failed; %s", err, p, done, failed, a.files(a.path("out"))["failed.tsv"])
 				}
 				return a.files(a.path("out"))
@@ -258,7 +258,7 @@ func TestFolderWithPartners(t *testing.T) {
 			a.addGrey("dark/large.pgm", 120, 7)
 			got, want := update(3, 0), make(map[string]string)
 			for name := range sides {
-				out, _, _ := a.one(a.path("in/"+name+".pgm"), a.path("flat.pgm"), a.path("dark/"+filepath.Dir(name)+"/{name}"), func(o *job.Options) { o.Alone = true })
+				out, _, _ := a.one(a.path("in/"+name+".pgm"), a.path("flat.pgm"), a.path("dark/"+filepath.Dir(name)+"/{name}"), func(o *job.Options) { o.InProcess = true })
 				want[name+".tif"] = string(out)
 			}
 			if !maps.Equal(got, want) {

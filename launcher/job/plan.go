@@ -16,34 +16,34 @@ import (
 
 // Plan describes what Run would do. Scripts rely on its JSON names.
 type Plan struct {
-	Input  PictureReport   `json:"input"`
+	Input  ImageReport     `json:"input"`
 	With   []PartnerReport `json:"with,omitempty"`
 	Mask   *MaskReport     `json:"mask,omitempty"`
-	Output PictureReport   `json:"output"`
+	Output ImageReport     `json:"output"`
 	Ops    []string        `json:"ops"`
 	Size   int             `json:"size"`
 	Plan   ranks.Outline   `json:"plan"` // assumes that all ranks can open the files
 
-	Alone bool `json:"-"` // this process computes the picture itself, without ranks
+	InProcess bool `json:"-"` // this process computes the image itself, without ranks
 
 	Stack *recipe.Stack `json:"-"` // nil unless INPUT is one
-	// Many lists the planes of a stack. For many pictures, it is set instead of the other fields.
+	// Many lists the planes of a stack. For many images, it is set instead of the other fields.
 	Many *ManyPlan `json:"-"`
 }
 
-// ManyPlan describes what Run would do with many pictures.
+// ManyPlan describes what Run would do with many images.
 type ManyPlan struct {
-	Pictures int              `json:"pictures"`
-	Bytes    int64            `json:"bytes"` // of all inputs
-	Ops      []string         `json:"ops"`
-	Size     int              `json:"size"`
-	Outputs  []PlannedPicture `json:"outputs"`
+	Images  int            `json:"pictures"`
+	Bytes   int64          `json:"bytes"` // of all inputs
+	Ops     []string       `json:"ops"`
+	Size    int            `json:"size"`
+	Outputs []PlannedImage `json:"outputs"`
 }
 
-// PlannedPicture is one of many pictures.
-type PlannedPicture struct {
+// PlannedImage is one of many images.
+type PlannedImage struct {
 	Input  string `json:"input"`
-	Page   int    `json:"page,omitempty"` // if each page is a picture
+	Page   int    `json:"page,omitempty"` // if each page is an image
 	Output string `json:"output"`         // relative to OUTPUT
 	Bytes  int64  `json:"bytes"`          // of the input
 
@@ -56,7 +56,7 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 	o.setDefaults()
 	r := newRun(&o, nil)
 	if o.Many != nil {
-		many, err := r.planPictures(ctx)
+		many, err := r.planImages(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -72,14 +72,14 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 	if st, err := os.Stat(o.Output); o.Output == "-" || err == nil && !st.Mode().IsRegular() && !st.IsDir() {
 		p.job.Output.FD = firstFD            // a stream
 		if r.code != nil && p.Stack == nil { // its results then need one more stage
-			if p.Picture, err = p.job.DescribeAgain(p.Picture, nil); err != nil {
+			if p.Image, err = p.job.DescribeAgain(p.Image, nil); err != nil {
 				return nil, &OptionError{Err: err}
 			}
 		}
 	}
 	plan := &Plan{
 		Input: r.report.Input, With: r.report.With, Mask: r.report.Mask, Output: r.report.Output, Ops: r.report.Ops, Size: size,
-		Plan: p.job.Outline(p.Picture, len(r.Launch.Hosts)), Alone: p.alone, Stack: p.Stack,
+		Plan: p.job.Outline(p.Image, len(r.Launch.Hosts)), InProcess: p.inProcess, Stack: p.Stack,
 	}
 	if p.Stack != nil {
 		plan.Many = r.planPlanes(p)
@@ -87,15 +87,15 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 	return plan, nil
 }
 
-// planPictures returns what pictures would do.
-func (r *run) planPictures(ctx context.Context) (*ManyPlan, error) {
+// planImages returns what images would do.
+func (r *run) planImages(ctx context.Context) (*ManyPlan, error) {
 	if r.Many.Index {
 		return r.planIndex(ctx)
 	}
 	return r.planFolder(ctx)
 }
 
-// plan lists the pictures to be done and the names of their outputs. With Many.Update, identify must come first.
+// plan lists the images to be done and the names of their outputs. With Many.Update, identify must come first.
 func (b *batch) plan(ctx context.Context, s selector) (_ *ManyPlan, err error) {
 	var earlier folder.Earlier
 	if b.Many.Update {
@@ -103,7 +103,7 @@ func (b *batch) plan(ctx context.Context, s selector) (_ *ManyPlan, err error) {
 			return nil, err
 		}
 	}
-	p := &ManyPlan{Ops: b.report.Ops, Size: len(b.Launch.Placement), Outputs: []PlannedPicture{}}
+	p := &ManyPlan{Ops: b.report.Ops, Size: len(b.Launch.Placement), Outputs: []PlannedImage{}}
 	l := newListPass(ctx, b.inputs, b.conversion, earlier)
 	defer l.close()
 	add := func(path, name string) error {
@@ -133,11 +133,11 @@ func (b *batch) plan(ctx context.Context, s selector) (_ *ManyPlan, err error) {
 // add adds pages of one file.
 func (p *ManyPlan) add(pages []*folder.Entry) {
 	for _, e := range pages {
-		if p.Pictures == 0 || p.Outputs[p.Pictures-1].Input != e.In {
+		if p.Images == 0 || p.Outputs[p.Images-1].Input != e.In {
 			p.Bytes += e.Size
 		}
-		p.Pictures++
+		p.Images++
 		with := e.With.Options()
-		p.Outputs = append(p.Outputs, PlannedPicture{e.In, e.Page, e.Out, e.Size, partnerReports(with), maskReport(with, recipe.Blocks{})})
+		p.Outputs = append(p.Outputs, PlannedImage{e.In, e.Page, e.Out, e.Size, partnerReports(with), maskReport(with, recipe.Blocks{})})
 	}
 }

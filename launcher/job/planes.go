@@ -15,10 +15,10 @@ import (
 	"halorun/ranks/folder"
 )
 
-// Reports, logs and plans count each plane of a stack as a picture.
+// Reports, logs and plans count each plane of a stack as an image.
 
 // shownOps returns the operations of a stack as users see them.
-func (s *inspector) shownOps(p *recipe.Picture) []string {
+func (s *inspector) shownOps(p *recipe.Image) []string {
 	r := s.Recipe
 	r.Ops, r.Format = p.Ops, p.Output.Format
 	if r.Read.Scale == nil {
@@ -28,15 +28,15 @@ func (s *inspector) shownOps(p *recipe.Picture) []string {
 }
 
 // planPlanes returns what Run would do with the planes of a stack.
-func (r *run) planPlanes(p *picture) *ManyPlan {
-	plan := &ManyPlan{Pictures: p.Stack.Result.Count, Bytes: p.job.InputID.Size, Ops: r.report.Ops, Size: len(r.Launch.Placement)}
+func (r *run) planPlanes(p *image) *ManyPlan {
+	plan := &ManyPlan{Images: p.Stack.Result.Count, Bytes: p.job.InputID.Size, Ops: r.report.Ops, Size: len(r.Launch.Placement)}
 	if set := p.job.Input.Links; set != nil {
 		plan.Bytes = set.Bytes
 	}
 	input := absoluteInput(r.Input)
-	for plane := range plan.Pictures {
+	for plane := range plan.Images {
 		mask := maskReport(p.job.Read.With, p.Stack.Plane(p.Stack.Source(plane)).Blocks())
-		plan.Outputs = append(plan.Outputs, PlannedPicture{input, p.Stack.Result.Page(plane), filepath.Base(r.Output), plan.Bytes, r.report.With, mask})
+		plan.Outputs = append(plan.Outputs, PlannedImage{input, p.Stack.Result.Page(plane), filepath.Base(r.Output), plan.Bytes, r.report.With, mask})
 	}
 	return plan
 }
@@ -49,7 +49,7 @@ func absoluteInput(name string) string {
 }
 
 // reportPlanes adds to the report and the log what the ranks have done with the planes. failure is the job's error.
-func (r *run) reportPlanes(s *recipe.Stack, log *picturesLog, failure error) error {
+func (r *run) reportPlanes(s *recipe.Stack, log *imagesLog, failure error) error {
 	var resumed, finished rowset.Set
 	for _, p := range r.report.processes {
 		resumed, finished = rowset.Union(resumed, p.Resumed), rowset.Union(finished, p.Finished)
@@ -62,7 +62,7 @@ func (r *run) reportPlanes(s *recipe.Stack, log *picturesLog, failure error) err
 		failed = failedPlanes(s.Input, failure).Without(resumed)
 	}
 	finished = finished.Without(failed)
-	r.report.Pictures = &PicturesReport{Done: finished.Without(resumed).Len(), Resumed: resumed.Len(), Failed: failed.Len()}
+	r.report.Images = &ImagesReport{Done: finished.Without(resumed).Len(), Resumed: resumed.Len(), Failed: failed.Len()}
 	input := absoluteInput(r.Input)
 	for plane := 0; log != nil && plane < s.Result.Count; plane++ {
 		one, in := kernels.Rows{Lo: plane, Hi: plane + 1}, s.Plane(s.Source(plane)).Input

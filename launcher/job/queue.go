@@ -12,18 +12,18 @@ import (
 	"halorun/ranks/folder"
 )
 
-// queue is the listing of a running batch. It gives the dispatcher the pictures to be done.
+// queue is the listing of a running batch. It gives the dispatcher the images to be done.
 type queue struct {
 	*listPass
 	tally      *tally
 	dispatcher *folder.Dispatcher
-	queued     int // pictures that this attempt has to do, so far
+	queued     int // images that this attempt has to do, so far
 	needsRanks bool
 	stop       context.CancelFunc
 	ended      chan struct{}
 }
 
-// list queues the pictures to be done. A list on stdin, one with addresses, and one file with very many pages continue
+// list queues the images to be done. A list on stdin, one with addresses, and one file with very many pages continue
 // in the background while ranks work, and cancel them if they fail.
 func (b *batch) list(ctx context.Context, s selector) error {
 	ctx, stop := context.WithCancel(ctx)
@@ -63,7 +63,7 @@ func (q *queue) close() {
 	}
 }
 
-// fill lists all pictures. It calls begin if ranks may start before the list is complete.
+// fill lists all images. It calls begin if ranks may start before the list is complete.
 func (q *queue) fill(ctx context.Context, s selector, begin func()) error {
 	err := s.each(ctx, q.listPass, func(path, name string) error {
 		err := q.addFile(ctx, s, path, name, begin)
@@ -76,15 +76,15 @@ func (q *queue) fill(ctx context.Context, s selector, begin func()) error {
 		return err
 	}
 	if q.outdated > 0 {
-		pictures := readable.Count(q.outdated, "finished image is converted", "finished images are converted")
-		q.Log.Warn(fmt.Sprintf("%s again: this version of Halorun gives different results (%s)", pictures, strings.Join(q.changed, ", ")))
+		images := readable.Count(q.outdated, "finished image is converted", "finished images are converted")
+		q.Log.Warn(fmt.Sprintf("%s again: this version of Halorun gives different results (%s)", images, strings.Join(q.changed, ", ")))
 	}
 	q.tally.complete.Store(true)
 	q.dispatcher.End()
 	return nil
 }
 
-// addFile offers the job the pictures of a file. It calls begin if ranks may start.
+// addFile offers the job the images of a file. It calls begin if ranks may start.
 func (q *queue) addFile(ctx context.Context, s selector, path, name string, begin func()) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -126,7 +126,7 @@ func (q *queue) addEntries(ctx context.Context, s selector, name string, entries
 	return nil
 }
 
-// add gives the ranks a picture.
+// add gives the ranks an image.
 func (q *queue) add(e *folder.Entry) {
 	q.queued++
 	q.dispatcher.Add(e)

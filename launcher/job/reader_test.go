@@ -39,13 +39,13 @@ func TestFilesBehindAReader(t *testing.T) {
 	write(source, "abc")
 	reader := &worker.Reader{Name: "@/pointing.py", Source: []byte(pointingReader), Python: "/usr/bin/python3"}
 	run := func(input, output string, change func(*job.Options)) error {
-		o := job.Options{Input: input, Output: output, Launch: launcher.Config{Size: 1}, Alone: true}
+		o := job.Options{Input: input, Output: output, Launch: launcher.Config{Size: 1}, InProcess: true}
 		o.Read.Reader = reader
 		change(&o)
 		_, err := job.Run(t.Context(), o)
 		return err
 	}
-	plain := picture(t, 3, 1)
+	plain := image(t, 3, 1)
 	for name, err := range map[string]error{
 		"INPUT": run(pointer, source, func(*job.Options) {}),
 		"stack": run(in, source, func(o *job.Options) { o.Read.Along = "z" }),
@@ -59,8 +59,8 @@ func TestFilesBehindAReader(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	update := func(o *job.Options) { o.Many, o.Format, o.Alone = &job.Many{Update: true}, "npy", false }
-	err := run(in, out, func(o *job.Options) { o.Many, o.Format, o.Alone = new(job.Many), "npy", false })
+	update := func(o *job.Options) { o.Many, o.Format, o.InProcess = &job.Many{Update: true}, "npy", false }
+	err := run(in, out, func(o *job.Options) { o.Many, o.Format, o.InProcess = new(job.Many), "npy", false })
 	kept, _ := os.ReadFile(source)
 	if err == nil || string(kept) != "abc" {
 		t.Fatalf("in a folder, the source became %q: %v", kept, err)

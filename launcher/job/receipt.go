@@ -45,7 +45,7 @@ type receipt struct {
 	output  string          // absolute
 	key     hash.Hash       // of INPUT and the options
 	partial bool            // key leaves out files of INPUT
-	outputs map[string]bool // the names in OUTPUT, if that is a folder of many pictures
+	outputs map[string]bool // the names in OUTPUT, if that is a folder of many images
 	saved   string          // the latest jobs.Receipt.Result
 }
 

@@ -40,16 +40,16 @@ type jobRecord struct {
 	hadHosts bool                      // that one ran on other hosts
 	runsCode bool                      // of python or exec, whose work is always worth keeping
 	eager    bool                      // the job is a stack, which keeps each finished plane from the start
-	change   func(old *jobs.Job) error // says how the files of INPUT differ, if they do; nil unless it is one picture of many files
+	change   func(old *jobs.Job) error // says how the files of INPUT differ, if they do; nil unless it is one image of many files
 	inputTag string                    // the version of INPUT or of its root file, if its store has versions
-	partners links.Partners            // of a job on one picture
+	partners links.Partners            // of a job on one image
 	holder   holder                    // keeps other processes out
 	left     bool                      // see leavesDrafts
 	pages    string                    // the work folder of a stack that version 1327e39 began, or ""
 	aborted  bool                      // end has aborted the uploads
 
 	environments *environments               // nil without python and exec
-	checkInput   func(context.Context) error // fails if INPUT or a partner has changed; nil for many pictures
+	checkInput   func(context.Context) error // fails if INPUT or a partner has changed; nil for many images
 
 	start    sync.Once
 	steps    chan func() (more bool)
@@ -60,10 +60,10 @@ type jobRecord struct {
 
 	warned       sync.Once
 	mu           sync.Mutex
-	rows         map[uint32]int64        // rows or pictures done, by member
-	parts        map[uint32]observe.Part // by member, for a single picture
+	rows         map[uint32]int64        // rows or images done, by member
+	parts        map[uint32]observe.Part // by member, for a single image
 	unsaved      int64                   // rows of parts since the last save
-	all          int64                   // number of pictures, if there are many
+	all          int64                   // number of images, if there are many
 	rowsOfOutput int64                   // after a trial call, or 0
 	hasResults   bool                    // the ledger contains finished work
 	drafts       []string                // of this attempt
@@ -77,7 +77,7 @@ type holder interface {
 	// proof returns a file that exists as long as the job can be resumed.
 	proof() string
 	// openJournal sets the file of j, unless it cannot be kept.
-	openJournal(ctx context.Context, j *pictureJournal) error
+	openJournal(ctx context.Context, j *imageJournal) error
 	// finish is the rest of jobRecord.end. failedSaved says that the job has failed, and has a description.
 	finish(failure error, failedSaved bool) (resumable bool)
 }
@@ -352,12 +352,12 @@ func (k *jobRecord) progress(member uint32, result []byte) {
 	}
 }
 
-// count sets how much a member has done, the number of pictures, and whether the ledger contains
+// count sets how much a member has done, the number of images, and whether the ledger contains
 // finished work. It saves the description when that becomes true.
 func (k *jobRecord) count(member uint32, done, all int64, hasResults bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.Many == nil || all > 0 { // ranks do not know how many pictures are done
+	if k.Many == nil || all > 0 { // ranks do not know how many images are done
 		k.rows[member], k.all = done, all
 	}
 	if hasResults && !k.hasResults {

@@ -36,11 +36,11 @@ type Report struct {
 	Epochs      int             `json:"epochs"`
 	Restarts    int             `json:"restarts"`
 	WallSeconds float64         `json:"wall_seconds"`
-	Input       PictureReport   `json:"input"`
+	Input       ImageReport     `json:"input"`
 	With        []PartnerReport `json:"with,omitempty"`
 	Mask        *MaskReport     `json:"mask,omitempty"`
-	Output      PictureReport   `json:"output"`
-	Pictures    *PicturesReport `json:"pictures,omitempty"` // if there are many pictures
+	Output      ImageReport     `json:"output"`
+	Images      *ImagesReport   `json:"pictures,omitempty"` // if there are many images
 	Objects     *int64          `json:"objects,omitempty"`  // rows of the table, if there is one
 	Ops         []string        `json:"ops"`                // in normal form
 	BindTo      string          `json:"bind_to"`
@@ -67,7 +67,7 @@ type Report struct {
 	environments *environments
 }
 
-type PictureReport struct {
+type ImageReport struct {
 	Path     string `json:"path"`
 	Width    int    `json:"width"`
 	Height   int    `json:"height"`
@@ -82,13 +82,13 @@ type PictureReport struct {
 	Assumed bool `json:"assumed,omitempty"`
 }
 
-// PartnerReport names another input. For many pictures, Path may have placeholders.
+// PartnerReport names another input. For many images, Path may have placeholders.
 type PartnerReport struct {
 	Name string `json:"name"`
 	Path string `json:"path"`
 }
 
-// MaskReport names the mask, as a PartnerReport would. For many pictures, Blocks counts those that are done.
+// MaskReport names the mask, as a PartnerReport would. For many images, Blocks counts those that are done.
 type MaskReport struct {
 	Path   string        `json:"path"`
 	Blocks recipe.Blocks `json:"blocks,omitzero"`
@@ -102,7 +102,7 @@ type RankReport struct {
 	CPUs         []int   `json:"cpus"` // that it was bound to; null if it was not
 	ranks.Report         // sums over all members that were this rank
 	CPUSeconds   float64 `json:"cpu_seconds"`
-	Pictures     int64   `json:"pictures,omitempty"` // done by this rank, if there are many
+	Images       int64   `json:"pictures,omitempty"` // done by this rank, if there are many
 	Restarts     int     `json:"restarts"`
 	LostSeconds  float64 `json:"lost_seconds"` // from each loss until all ranks reconnected
 	MaxRSSBytes  int64   `json:"max_rss_bytes"`
@@ -144,20 +144,20 @@ func (o *Options) NewReport() *Report {
 }
 
 // describe adds the data from INPUT's header.
-func (r *Report) describe(p *recipe.Picture) {
+func (r *Report) describe(p *recipe.Image) {
 	in := p.Input
 	r.Ops, r.figures.serial = p.Ops, !p.Direct
-	r.Input = PictureReport{r.Input.Path, in.Width, in.Height, in.Channels, in.Depth, in.Format, in.Codec, in.Type, in.Nodata, false}
+	r.Input = ImageReport{r.Input.Path, in.Width, in.Height, in.Channels, in.Depth, in.Format, in.Codec, in.Type, in.Nodata, false}
 	r.describeOutput(p.Output)
 	r.Output.Assumed = p.Untried
 }
 
 func (r *Report) describeOutput(out raster.Output) {
-	if out.Format == raster.NoPicture {
+	if out.Format == raster.NoImage {
 		out = raster.Output{Format: out.Format}
 	}
 	r.figures.whole = out.Beside() > 0
-	r.Output = PictureReport{r.Output.Path, out.Width, out.Height, out.Channels, 8 * out.Type.Bytes(), out.Format, out.Codec(), out.Type, out.Nodata, false}
+	r.Output = ImageReport{r.Output.Path, out.Width, out.Height, out.Channels, 8 * out.Type.Bytes(), out.Format, out.Codec(), out.Type, out.Nodata, false}
 }
 
 // Serial reports whether one thread must decode all of INPUT.
@@ -205,14 +205,14 @@ func newRankReport(rank *roster.RankResult, known *savedTiles) RankReport {
 	_ = json.Unmarshal(rank.Result, &one.Report)
 	var many folder.Result
 	_ = json.Unmarshal(rank.Result, &many)
-	one.Pictures, one.CPUSeconds, one.CodeMaxRSSBytes = many.Pictures, many.CPUSeconds, many.CodeMaxRSSBytes
+	one.Images, one.CPUSeconds, one.CodeMaxRSSBytes = many.Images, many.CPUSeconds, many.CodeMaxRSSBytes
 	for _, lost := range rank.Lost {
 		var before ranks.Report
 		_ = json.Unmarshal(lost.Result, &before)
 		one.Report.Add(&before)
 		var many folder.Result
 		_ = json.Unmarshal(lost.Result, &many)
-		one.Pictures += many.Pictures
+		one.Images += many.Images
 		one.CPUSeconds += many.CPUSeconds
 		// The tiles of a lost member are computed again, except those that the sink had received or
 		// that other members found in the ledger.

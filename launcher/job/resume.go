@@ -30,7 +30,7 @@ import (
 
 // openRecord creates the job's record, or continues that of an earlier job. It returns nil if the
 // job cannot be resumed because INPUT or OUTPUT is a stream, or if checkpoints are off.
-func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
+func (r *run) openRecord(ctx context.Context, p *image) (*jobRecord, error) {
 	stream := p.job.Input.Path == "" || r.Output == "-"
 	if st, err := os.Stat(r.Output); err == nil && !st.Mode().IsRegular() && !st.IsDir() {
 		stream = true
@@ -101,7 +101,7 @@ func (r *run) initRecord(ctx context.Context, k *jobRecord) error {
 }
 
 // describe returns the description of a new job.
-func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
+func (r *run) describe(ctx context.Context, p *image) (*jobs.Job, error) {
 	input := p.job.InputID
 	j := &jobs.Job{
 		ID: r.report.Job, Begun: time.Now(), Version: version.Build(), Ops: p.Ops,

@@ -15,7 +15,7 @@ import (
 )
 
 // rowsModel returns the same columns in different orders and types. With args, it returns other columns for the lower
-// half or for one picture.
+// half or for one image.
 const rowsModel = `
 def f(block, info):
     if info.args == "lower" and info.y >= 64 or info.args == info.name:
@@ -30,7 +30,7 @@ def f(block, info):
 func (c manyCode) rows(in, args string, change func(*job.Options)) (string, error) {
 	o := job.Options{
 		Input: filepath.Join(c.dir, in), Output: filepath.Join(c.dir, "t.csv"), Split: 5000, Python: "/usr/bin/python3", Launch: launcher.Config{Size: 2, MaxRestarts: 1},
-		Recipe: recipe.Recipe{Ops: []string{"python:file=@" + c.dir + "/model.py,block=32,returns=rows,args=" + args}, Format: raster.NoPicture},
+		Recipe: recipe.Recipe{Ops: []string{"python:file=@" + c.dir + "/model.py,block=32,returns=rows,args=" + args}, Format: raster.NoImage},
 	}
 	change(&o)
 	defer os.Remove(o.Output)
@@ -43,7 +43,7 @@ func TestReturnedRows(t *testing.T) {
 	c.write("model.py", []byte(rowsModel))
 	want := make(map[string]string)
 	for name, side := range map[string]int{"large.ppm": 120, "small.ppm": 20} {
-		b, _ := os.ReadFile(picture(t, side, side))
+		b, _ := os.ReadFile(image(t, side, side))
 		c.write("in/"+name, b)
 		for y := 0; y < side; y += 32 {
 			for x := 0; x < side; x += 32 {

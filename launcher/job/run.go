@@ -34,9 +34,9 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if notice != "" {
 		o.Log.Warn(notice)
 	}
-	do := r.picture
+	do := r.image
 	if o.Many != nil {
-		do = r.pictures
+		do = r.images
 	}
 	r.ranksBegin = r.suspendable()
 	if o.Checkpoint.repeated() && o.Many == nil {
@@ -55,7 +55,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		err = cause
 	}
 	r.report.addLoads(usage())
-	if err == nil || isA[*PicturesFailed](err) {
+	if err == nil || isA[*ImagesFailed](err) {
 		r.report.figures.hosts = r.report.Hosts
 		r.report.Verdict = r.report.figures.verdict()
 	}
@@ -67,8 +67,8 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 type run struct {
 	*Options
 	report *Report
-	code   *member.Code                   // nil without python and exec
-	tried  atomic.Pointer[recipe.Picture] // after the trial calls, if the picture needed any
+	code   *member.Code                 // nil without python and exec
+	tried  atomic.Pointer[recipe.Image] // after the trial calls, if the image needed any
 	// receipt is nil if the job leaves none. again says that an earlier job may have written the same OUTPUT.
 	receipt *receipt
 	again   bool
@@ -90,8 +90,8 @@ func newRun(o *Options, stop context.CancelCauseFunc) *run {
 	}
 }
 
-// picture does a job with one picture.
-func (r *run) picture(ctx context.Context) error {
+// image does a job with one image.
+func (r *run) image(ctx context.Context) error {
 	before := ranks.OwnUsage()
 	p, err := r.inspect(ctx)
 	defer p.close()
@@ -101,12 +101,12 @@ func (r *run) picture(ctx context.Context) error {
 		return err
 	}
 	var record *jobRecord
-	if p.alone { // such a small job needs no checkpoints
+	if p.inProcess { // such a small job needs no checkpoints
 		r.startPruning(ctx)
 	} else {
 		record, err = r.openRecord(ctx, p)
 		if err == errFinished && p.Stack != nil {
-			r.report.Pictures = &PicturesReport{Resumed: p.Stack.Result.Count}
+			r.report.Images = &ImagesReport{Resumed: p.Stack.Result.Count}
 		}
 		if err != nil {
 			return err
@@ -117,14 +117,14 @@ func (r *run) picture(ctx context.Context) error {
 	}
 	in := p.Input
 	in.Height = int(p.Pixels() / int64(in.Width)) // of all planes
-	r.Board.Describe(r.report.Job, observe.Picture{Width: in.Width, Height: in.Height, Channels: in.Channels}, kernels.Record(r.report.Ops))
+	r.Board.Describe(r.report.Job, observe.Image{Width: in.Width, Height: in.Height, Channels: in.Channels}, kernels.Record(r.report.Ops))
 	p.job.Checkpoint = record.checkpoint(NewID())
 	return r.make(ctx, p, record)
 }
 
 // make creates OUTPUT and moves it into place.
-func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err error) {
-	out, table := new(output), new(pictureTable)
+func (r *run) make(ctx context.Context, p *image, record *jobRecord) (err error) {
+	out, table := new(output), new(imageTable)
 	defer func() {
 		table.abort()
 		if r.report.Resumable = record.end(err); !r.report.Resumable && !record.leavesDrafts() {
@@ -132,7 +132,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		}
 	}()
 	if p.Stack != nil {
-		log, failed := createPicturesLog(ctx, r.PicturesLog)
+		log, failed := createImagesLog(ctx, r.ImagesLog)
 		if failed != nil {
 			return failed
 		}
@@ -192,8 +192,8 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		return r.listLabels(ctx)
 	}
 	var result *launcher.Result
-	if p.alone {
-		if result, err = r.runAlone(ctx, p); err == nil {
+	if p.inProcess {
+		if result, err = r.runInProcess(ctx, p); err == nil {
 			err = commit()
 		}
 	} else {
@@ -202,7 +202,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 				// For little work, more threads would take longer to start than they save.
 				c.Env = append([]string{"GOMAXPROCS=1"}, c.Env...)
 			}
-			if compute.HasSmallPlanes(p.Picture) && os.Getenv("GOGC") == "" {
+			if compute.HasSmallPlanes(p.Image) && os.Getenv("GOGC") == "" {
 				// Ranks collect garbage early if OUTPUT has chunks. With so small a heap they would do little else.
 				c.Env = append([]string{"GOGC=200"}, c.Env...)
 			}

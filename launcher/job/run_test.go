@@ -21,8 +21,8 @@ import (
 	"halorun/ranks/sink"
 )
 
-// picture writes a PPM and returns its path.
-func picture(t testing.TB, width, height int) string {
+// image writes a PPM and returns its path.
+func image(t testing.TB, width, height int) string {
 	t.Helper()
 	b := fmt.Appendf(nil, "P6\n%d %d\n255\n", width, height)
 	for i := range width * height * 3 {
@@ -57,12 +57,12 @@ func Example() {
 // Two jobs in one process do not affect each other: each gives the same bytes as if it ran alone.
 func TestTwoJobsAtOnce(t *testing.T) {
 	t.Parallel()
-	in := picture(t, 300, 500)
+	in := image(t, 300, 500)
 	ops := [][]string{{"blur:size=9", "edges"}, {"sharpen", "otsu"}}
 	run := func(name string, ops []string, size int) []byte {
 		out := filepath.Join(t.TempDir(), name)
 		o := job.Options{
-			Input: in, Output: out, Recipe: recipe.Recipe{Ops: ops}, Launch: launcher.Config{Size: size}, TileRows: 16, Alone: size == 1,
+			Input: in, Output: out, Recipe: recipe.Recipe{Ops: ops}, Launch: launcher.Config{Size: size}, TileRows: 16, InProcess: size == 1,
 			Checkpoint: job.Checkpoint{Mode: checkpoint.All, Root: filepath.Join(filepath.Dir(out), "jobs")},
 		}
 		if report, err := job.Run(t.Context(), o); err != nil || len(report.Ranks) != size || report.ExitStatus != job.StatusDone {
@@ -90,7 +90,7 @@ func TestTwoJobsAtOnce(t *testing.T) {
 // The type of an error, the exit status and the report all say what went wrong.
 func TestErrors(t *testing.T) {
 	t.Parallel()
-	in := picture(t, 40, 30)
+	in := image(t, 40, 30)
 	trash := filepath.Join(t.TempDir(), "trash.png")
 	if err := os.WriteFile(trash, []byte("no picture"), 0o666); err != nil {
 		t.Fatal(err)
@@ -126,14 +126,14 @@ func TestErrors(t *testing.T) {
 }
 
 // A job that the caller's process does itself can be cancelled while it computes a tile.
-func TestCancelAlone(t *testing.T) {
+func TestCancelInProcess(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancelCause(t.Context())
 	why := errors.New("enough")
 	time.AfterFunc(20*time.Millisecond, func() { cancel(why) })
 	out := filepath.Join(t.TempDir(), "out.png")
 	report, err := job.Run(ctx, job.Options{
-		Input: picture(t, 500, 400), Output: out, Recipe: recipe.Recipe{Ops: []string{"bilateral:d=61"}}, Launch: launcher.Config{Size: 1}, Alone: true,
+		Input: image(t, 500, 400), Output: out, Recipe: recipe.Recipe{Ops: []string{"bilateral:d=61"}}, Launch: launcher.Config{Size: 1}, InProcess: true,
 	})
 	if err != why || report.State != observe.Failed {
 		t.Errorf("%v, report %+v", err, report)

@@ -11,28 +11,28 @@ import (
 	"halorun/internal/storage/anywhere"
 )
 
-// sidecars finds the files beside pictures in which GIS programs keep positions and masks. No job writes
-// them, and only JPEG 2000 reads one. The launcher looks for them, because ranks may see only a copy of a picture.
+// sidecars finds the files beside images in which GIS programs keep positions and masks. No job writes
+// them, and only JPEG 2000 reads one. The launcher looks for them, because ranks may see only a copy of an image.
 type sidecars struct {
 	store anywhere.Store
 	read  raster.Options
-	// folders says for each folder whether it may have sidecars, which spares most pictures the search.
+	// folders says for each folder whether it may have sidecars, which spares most images the search.
 	// If it is nil, no folder is listed.
 	folders map[string]bool
 	listed  func(address string) bool // nil: addresses have no sidecars
 }
 
-// notices returns a notice for each sidecar of a picture. They name only extensions, so that a folder's
-// pictures share them.
+// notices returns a notice for each sidecar of an image. They name only extensions, so that a folder's
+// images share them.
 func (s sidecars) notices(path string) (notices []string) {
 	exists := sourceOf(s.store, path).sidecarLookup(s, path)
 	if exists == nil || s.read.Reader != nil { // its library may read them
 		return nil
 	}
-	look := func(what, advice, base string, extensions ...string) {
+	look := func(what, remedy, base string, extensions ...string) {
 		for _, ext := range extensions {
 			if slices.ContainsFunc([]string{base + ext, base + strings.ToUpper(ext)}, func(name string) bool { return name != path && exists(name) }) {
-				notices = append(notices, fmt.Sprintf("%s (%s) dropped: files beside an image are not read; %s", what, ext, advice))
+				notices = append(notices, fmt.Sprintf("%s (%s) dropped: files beside an image are not read; %s", what, ext, remedy))
 			}
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-func TestSidecarsAreNoticedAloneAndInFolders(t *testing.T) {
-	for sidecar, picture := range map[string]string{
+func TestSidecarsAreNoticedInProcessAndInFolders(t *testing.T) {
+	for sidecar, image := range map[string]string{
 		"a.tfw": "a.tiff", "a.JGW": "a.JPG", "a.pgw": "a.png", "a.pngw": "a.png", "a.wld": "a.bmp", "a.prj": "a.tif",
 		"a.png.aux.xml": "a.png", "a.tif.msk": "a.tif", "a.tab": "a.tif", "a.RPB": "a.tif", "a_RPC.TXT": "a.tif",
 	} {
@@ -16,7 +16,7 @@ func TestSidecarsAreNoticedAloneAndInFolders(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, s := range []sidecars{{}, {folders: map[string]bool{}}} {
-			if own, other := s.notices(filepath.Join(dir, picture)), s.notices(filepath.Join(dir, "b.tif")); len(own) != 1 || other != nil {
+			if own, other := s.notices(filepath.Join(dir, image)), s.notices(filepath.Join(dir, "b.tif")); len(own) != 1 || other != nil {
 				t.Errorf("%s: %q, and %q for another picture", sidecar, own, other)
 			}
 		}

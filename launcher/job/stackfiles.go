@@ -28,7 +28,7 @@ func stackedInputs(o Options) *inputList {
 
 // openFiles opens an INPUT with option stack. Its root is a list of the files that a folder job
 // would take.
-func (s *inspector) openFiles(ctx context.Context, p *picture) error {
+func (s *inspector) openFiles(ctx context.Context, p *image) error {
 	if s.Input == "-" {
 		return mistake("stack", "INPUT must be a folder, a pattern or a list, such as @- for names on stdin")
 	}
@@ -48,7 +48,7 @@ func (s *inspector) openFiles(ctx context.Context, p *picture) error {
 	case err != nil:
 		return err
 	case names == nil:
-		return in.errNoPictures()
+		return in.errNoImages()
 	}
 	in.logOmitted()
 	if in.Many.List != "" && !slices.IsSortedFunc(names, compareNaturally) {
@@ -85,7 +85,7 @@ func (s *inspector) openFiles(ctx context.Context, p *picture) error {
 	}
 	var set *links.Set
 	if err == nil {
-		set, err = links.GlanceAtList(ctx, s.Store, list, behind...)
+		set, err = links.DescribeList(ctx, s.Store, list, behind...)
 	}
 	if err != nil {
 		return s.inputError(err)

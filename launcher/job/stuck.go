@@ -23,7 +23,7 @@ const (
 	overMean, overLongest = 20, 2
 	// stuckTime is the least time for which a call is named while the job runs, and lastStuckTime when it is stopped.
 	stuckTime, lastStuckTime = 20 * time.Second, 2 * time.Second
-	// mostStuck limits how many running calls are named. Blocks that are slow only in some part of a picture would be many.
+	// mostStuck limits how many running calls are named. Blocks that are slow only in some part of an image would be many.
 	mostStuck = 4
 )
 
@@ -148,13 +148,13 @@ func (w *stuckWatch) stuck(rank int, least time.Duration) map[string]string {
 			if like.Done == 0 || call.Took < max(overMean*like.Sum/time.Duration(like.Done), overLongest*like.Longest) {
 				continue
 			}
-			advice := "add timeout= to the operation"
+			remedy := "add timeout= to the operation"
 			if p.Reader {
-				advice = "add :timeout= to option reader"
+				remedy = "add :timeout= to option reader"
 			}
 			const text = "%s on %s%s: %s has waited for %v, while others took at most %v; to try such a call again, %s"
 			who, longest := roster.RankLabel(rank), max(like.Longest, 100*time.Millisecond)
-			lines[p.Code+call.Where] = fmt.Sprintf(text, p.Code, of.host, call.Where, who, call.Took.Round(time.Second), longest, advice)
+			lines[p.Code+call.Where] = fmt.Sprintf(text, p.Code, of.host, call.Where, who, call.Took.Round(time.Second), longest, remedy)
 		}
 	}
 	return lines

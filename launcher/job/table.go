@@ -19,9 +19,9 @@ import (
 	"halorun/ranks/sink"
 )
 
-// pictureTable is the table of a job with one picture. The head writes its lines into a scratch file, and the launcher
+// imageTable is the table of a job with one image. The head writes its lines into a scratch file, and the launcher
 // makes the file of them at the commit. The zero value does nothing.
-type pictureTable struct {
+type imageTable struct {
 	output
 	scratch *os.File
 	lines   ranks.File // scratch, as the head knows it
@@ -38,9 +38,9 @@ func (o *Options) outlines() bool {
 // returnsRows reports whether the table has the rows of the user's code, and not those of objects.
 func (o *Options) returnsRows() bool { return o.OnlyTable() && o.Chain().ReturnsRows() }
 
-// openTable prepares the table of one picture. Each attempt writes the whole table, so the draft of an earlier one
+// openTable prepares the table of one image. Each attempt writes the whole table, so the draft of an earlier one
 // is removed.
-func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*pictureTable, error) {
+func (r *run) openTable(ctx context.Context, p *image, record *jobRecord) (*imageTable, error) {
 	if record.leftover() != "" {
 		old := record.oldDrafts()
 		if !r.OnlyTable() {
@@ -50,11 +50,11 @@ func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*pi
 			r.Log.Warn("the unfinished table " + err.Error())
 		}
 	}
-	t := &pictureTable{properties: p.Input.Properties}
+	t := &imageTable{properties: p.Input.Properties}
 	if r.Table == "" {
 		return t, nil
 	}
-	target, err := r.createTable(ctx, storage.Options{Private: p.alone && r.Store.FitsPrivate(r.Table, storage.UnknownSize), Draft: r.ownDraft("", r.Table)})
+	target, err := r.createTable(ctx, storage.Options{Private: p.inProcess && r.Store.FitsPrivate(r.Table, storage.UnknownSize), Draft: r.ownDraft("", r.Table)})
 	if errors.Is(err, local.ErrStream) {
 		return t, mistake("table", "%s is not a regular file; name a file such as objects.csv", r.Table)
 	} else if err != nil {
@@ -68,7 +68,7 @@ func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*pi
 	}
 	p.files.owned = append(p.files.owned, t.scratch)
 	fd := int(t.scratch.Fd())
-	if !p.alone {
+	if !p.inProcess {
 		fd = p.files.add(t.scratch)
 	}
 	t.lines = ranks.File{Name: fmt.Sprintf("%s (its scratch file in %s)", r.Table, scratch.Folder(r.Scratch)), Path: fmt.Sprint("/proc/self/fd/", fd)}
@@ -76,7 +76,7 @@ func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*pi
 }
 
 // commitTable writes the table from the lines of the head, and moves it into place.
-func (r *run) commitTable(ctx context.Context, t *pictureTable) error {
+func (r *run) commitTable(ctx context.Context, t *imageTable) error {
 	if t.target == nil {
 		return nil
 	}

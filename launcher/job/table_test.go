@@ -18,7 +18,7 @@ func TestTableInStore(t *testing.T) {
 	a.speckle("a.pgm", 60, 1, 1)
 	run := func(table, inject string) error {
 		_, err := a.run(filepath.Join(a.dir, "in", "a.pgm"), filepath.Join(a.dir, "a.npy"), func(o *job.Options) {
-			o.Many, o.Table, o.Ops, o.Alone = nil, table, []string{"threshold", "components"}, inject == ""
+			o.Many, o.Table, o.Ops, o.InProcess = nil, table, []string{"threshold", "components"}, inject == ""
 			if inject != "" {
 				o.Launch = launcher.Config{Size: 2, MaxRestarts: 1}
 				o.Inject = []member.Injection{{What: inject, At: "table", Epoch: 1, Stage: member.AnyStage}}

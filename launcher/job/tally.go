@@ -16,13 +16,13 @@ import (
 	"halorun/ranks/folder"
 )
 
-// tally counts how the pictures of a job end. It follows the records of the dispatcher.
+// tally counts how the images of a job end. It follows the records of the dispatcher.
 type tally struct {
 	log      *slog.Logger
 	words    func(string) string
 	job      collector
-	details  *picturesLog // nil without Options.PicturesLog
-	listed   atomic.Int64 // how many pictures so far
+	details  *imagesLog   // nil without Options.ImagesLog
+	listed   atomic.Int64 // how many images so far
 	complete atomic.Bool  // the list is complete
 
 	mu       sync.Mutex
@@ -32,21 +32,21 @@ type tally struct {
 	final    int  // failures that only a job with other options avoids
 	traced   bool // a traceback has been logged
 	notices  notices
-	blocks   recipe.Blocks // of the pictures that are done
+	blocks   recipe.Blocks // of the images that are done
 	seams    *kernels.SeamCounts
 }
 
 // collector is the part of a tally that depends on the job.
 type collector interface {
-	// collect takes the record of a picture that has ended, and may change its notices. It returns the name that the
-	// picture's output has for the user. The tally makes one call at a time.
+	// collect takes the record of an image that has ended, and may change its notices. It returns the name that the
+	// image's output has for the user. The tally makes one call at a time.
 	collect(*folder.Record) (output string)
 }
 
-// failure is a picture that failed.
+// failure is an image that failed.
 type failure struct{ in, reason string }
 
-// failureOf returns a picture's failure. For a page, the reason includes its number.
+// failureOf returns an image's failure. For a page, the reason includes its number.
 func failureOf(r *folder.Record) failure {
 	if r.Page > 0 {
 		return failure{r.In, fmt.Sprintf("page %d: %s", r.Page, r.Reason)}
@@ -54,8 +54,8 @@ func failureOf(r *folder.Record) failure {
 	return failure{r.In, r.Reason}
 }
 
-// PicturesReport counts the pictures in a report.
-type PicturesReport struct {
+// ImagesReport counts the images in a report.
+type ImagesReport struct {
 	Done int `json:"done"` // by this attempt
 	// Failed counts failures of this attempt, and permanent ones of earlier attempts.
 	Failed  int `json:"failed"`
@@ -63,7 +63,7 @@ type PicturesReport struct {
 }
 
 func (o *Options) newTally(ctx context.Context, job collector) (*tally, error) {
-	details, err := createPicturesLog(ctx, o.PicturesLog)
+	details, err := createImagesLog(ctx, o.ImagesLog)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (t *tally) logTraceback(text string) {
 
 func (f failure) line() string { return messages.OneLine(f.in + ": " + f.reason) }
 
-// fail adds the failure of a picture that no rank will get.
+// fail adds the failure of an image that no rank will get.
 func (t *tally) fail(e *folder.Entry, reason string) {
 	r := &folder.Record{In: e.In, Page: e.Page, State: folder.Failed, Kind: folder.BadData, Reason: reason}
 	t.mu.Lock()
@@ -132,7 +132,7 @@ func (t *tally) fail(e *folder.Entry, reason string) {
 	t.detail(r)
 }
 
-// resume adds a picture that an earlier attempt has finished.
+// resume adds an image that an earlier attempt has finished.
 func (t *tally) resume(r *folder.Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -149,7 +149,7 @@ func (t *tally) resume(r *folder.Record) {
 	t.detail(&line)
 }
 
-// detail hands a picture's record to the job, the notices and the log. The caller holds the lock.
+// detail hands an image's record to the job, the notices and the log. The caller holds the lock.
 func (t *tally) detail(r *folder.Record) {
 	output := t.job.collect(r)
 	if r.State != folder.Failed {
@@ -159,7 +159,7 @@ func (t *tally) detail(r *folder.Record) {
 	t.details.write(r, output)
 }
 
-// logNotices logs the notices about pictures.
+// logNotices logs the notices about images.
 func (t *tally) logNotices() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -168,7 +168,7 @@ func (t *tally) logNotices() {
 	}
 }
 
-// ended returns how many pictures are done, and how many are done or have failed.
+// ended returns how many images are done, and how many are done or have failed.
 func (t *tally) ended() (done, all int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -176,13 +176,13 @@ func (t *tally) ended() (done, all int) {
 	return done, done + len(t.failures)
 }
 
-// count returns how many pictures have been listed so far.
+// count returns how many images have been listed so far.
 func (t *tally) count() int { return int(t.listed.Load()) }
 
 // counted returns the counts for those who watch the job.
-func (t *tally) counted() observe.Pictures {
+func (t *tally) counted() observe.Images {
 	sum := t.sum()
-	return observe.Pictures{Done: sum.Done, Failed: sum.Failed, Resumed: sum.Resumed, All: t.count(), Listed: t.complete.Load()}
+	return observe.Images{Done: sum.Done, Failed: sum.Failed, Resumed: sum.Resumed, All: t.count(), Listed: t.complete.Load()}
 }
 
 // countBlocks completes what a report says about the blocks of user code.
@@ -195,8 +195,8 @@ func (t *tally) countBlocks(r *Report) {
 	}
 }
 
-func (t *tally) sum() *PicturesReport {
+func (t *tally) sum() *ImagesReport {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return &PicturesReport{t.done, len(t.failures), t.resumed}
+	return &ImagesReport{t.done, len(t.failures), t.resumed}
 }

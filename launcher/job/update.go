@@ -98,7 +98,7 @@ func (diskOutput) openUpdates(_ context.Context, b *batch) (err error) {
 	return b.dropOldRows()
 }
 
-// dropOldRows compacts the journal if most of it is outdated. A picture leaves its old rows there each time it changes.
+// dropOldRows compacts the journal if most of it is outdated. An image leaves its old rows there each time it changes.
 func (b *batch) dropOldRows() error {
 	j := b.journal
 	st, err := j.file.Stat()

@@ -41,7 +41,7 @@ const freeUpload = 48 << 30
 
 // draftSize returns storage.Options.Size and Most for OUTPUT. Before the trial call, they allow for 16 bytes a pixel,
 // and for four times the assumed size. More would make the parts of a large upload needlessly large.
-func (p *picture) draftSize() (size, most int64) {
+func (p *image) draftSize() (size, most int64) {
 	o := p.Output
 	if p.Untried {
 		return 0, int64(min(max(freeUpload, 4*float64(o.Most()), 17*float64(o.Width)*float64(p.Rows())), 1<<62))
@@ -50,9 +50,9 @@ func (p *picture) draftSize() (size, most int64) {
 	return size, p.Output.Most()
 }
 
-// followTrial returns a function for the results of ranks. It describes the picture again when a rank has
+// followTrial returns a function for the results of ranks. It describes the image again when a rank has
 // reported the trial calls.
-func (r *run) followTrial(p *picture, record *jobRecord) func(result []byte) {
+func (r *run) followTrial(p *image, record *jobRecord) func(result []byte) {
 	waits := p.Untried
 	return func(result []byte) {
 		var rank ranks.Result
@@ -60,7 +60,7 @@ func (r *run) followTrial(p *picture, record *jobRecord) func(result []byte) {
 			return
 		}
 		waits = false
-		tried, err := p.job.DescribeAgain(p.Picture, rank.Tried)
+		tried, err := p.job.DescribeAgain(p.Image, rank.Tried)
 		if err != nil {
 			return // the ranks report it
 		}

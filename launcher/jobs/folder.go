@@ -48,6 +48,6 @@ func (p inFolders) removeLocked(ctx context.Context, id string, announce func(*J
 }
 
 func (p inFolders) prune(_ context.Context, keep string, now time.Time, remove func(id, why string) bool) {
-	free, size := room(p.Root)
+	free, size := diskSpace(p.Root)
 	pruneFolders(p.Root, keep, now, free, size, remove)
 }

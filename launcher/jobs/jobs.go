@@ -58,7 +58,7 @@ type Job struct {
 	// Links describes all files of an INPUT that has several. Size, ModTime and Sample are those of its root file.
 	Links Links `json:"links,omitzero"`
 
-	// With describes the partners of a job on one picture.
+	// With describes the partners of a job on one image.
 	With []Partner `json:"with,omitempty"`
 
 	// Computed is the finished part of all stages together, from 0 to 1. Done counts only the last one.
@@ -69,12 +69,12 @@ type Job struct {
 	Revisions map[string]int    `json:"revisions,omitempty"` // of the code that makes OUTPUT
 	// Hosts are the hosts of the hostfile, one line each, in case it cannot be read again.
 	Hosts []string `json:"hosts,omitempty"`
-	// Uploads has the unfinished outputs of large pictures among many, by their addresses. Remove lists them, too.
+	// Uploads has the unfinished outputs of large images among many, by their addresses. Remove lists them, too.
 	Uploads map[string]Upload `json:"uploads,omitempty"`
-	// Index says that Output is an index of the pictures.
+	// Index says that Output is an index of the images.
 	Index bool `json:"index,omitempty"`
 	// Open has those of Ops, by index, that show defaults for 8 bits which the user has omitted. A folder may
-	// hold deeper pictures, too.
+	// hold deeper images, too.
 	Open map[int]string `json:"open_ops,omitempty"`
 	// Query says that Input or a partner was a URL with a query or a password, which are not recorded.
 	Query bool `json:"query,omitempty"`

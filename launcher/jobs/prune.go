@@ -57,8 +57,8 @@ func (j *Job) title(id string) string {
 	return fmt.Sprintf("the unfinished job %s (OUTPUT %s)", id, readable.Shell(j.Output))
 }
 
-// room returns the free and the total bytes of the disk of a folder. Both are 0 if they are unknown.
-func room(dir string) (free, size int64) {
+// diskSpace returns the free and the total bytes of the disk of a folder. Both are 0 if they are unknown.
+func diskSpace(dir string) (free, size int64) {
 	var disk unix.Statfs_t
 	if unix.Statfs(dir, &disk) != nil {
 		return 0, 0

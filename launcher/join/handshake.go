@@ -53,14 +53,14 @@ func ReadKey(path string) ([]byte, error) {
 	defer f.Close()
 	all, err := io.ReadAll(io.LimitReader(f, maxKey+1))
 	key := bytes.TrimRight(all, "\r\n")
-	const advice = "make one with 'head -c 32 /dev/urandom | base64'"
+	const remedy = "make one with 'head -c 32 /dev/urandom | base64'"
 	switch {
 	case err != nil:
 		return nil, err
 	case len(all) > maxKey:
-		return nil, fmt.Errorf("%s: the key has more than %d bytes; %s", path, maxKey, advice)
+		return nil, fmt.Errorf("%s: the key has more than %d bytes; %s", path, maxKey, remedy)
 	case len(key) < minKey:
-		return nil, fmt.Errorf("%s: the key is too short (%d of at least %d bytes); %s", path, len(key), minKey, advice)
+		return nil, fmt.Errorf("%s: the key is too short (%d of at least %d bytes); %s", path, len(key), minKey, remedy)
 	}
 	return key, nil
 }

@@ -11,7 +11,7 @@ import (
 	"halorun/ranks"
 )
 
-// epoch returns what the work on a picture needs of an epoch. quit gets an error with which this process
+// epoch returns what the work on an image needs of an epoch. quit gets an error with which this process
 // must end.
 func (p *program) epoch(self *client.Rank, m *client.Membership, quit func(error)) ranks.Epoch {
 	return ranks.Epoch{
@@ -38,7 +38,7 @@ func (p *program) epoch(self *client.Rank, m *client.Membership, quit func(error
 		},
 		Stuck: func(lost *comm.RankError) {
 			status := control.StatusRanks
-			if lost.Op == comm.JoinWith && p.many == nil { // a job with many pictures has started long ago
+			if lost.Op == comm.JoinWith && p.many == nil { // a job with many images has started long ago
 				status = control.StatusStart
 			}
 			_ = m.Stuck(lost.Rank, errors.Is(lost, comm.ErrLost), status, lost.Error()) // an error means that the agent is gone

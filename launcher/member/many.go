@@ -10,8 +10,8 @@ import (
 	"halorun/ranks/folder"
 )
 
-// runMany does the work of a rank on many pictures. It continues while other ranks are lost and
-// replaced; epochs matter only for large pictures.
+// runMany does the work of a rank on many images. It continues while other ranks are lost and
+// replaced; epochs matter only for large images.
 func runMany(self *client.Rank, inject *injector, r *program) error {
 	world, err := r.spec.Network.config(self, self.Membership)
 	if err != nil {

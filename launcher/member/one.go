@@ -12,12 +12,12 @@ import (
 	"halorun/ranks"
 )
 
-// runOne does the work of a rank on one picture, epoch after epoch. It returns client.ErrReleased if
+// runOne does the work of a rank on one image, epoch after epoch. It returns client.ErrReleased if
 // all ranks have finished.
 func runOne(self *client.Rank, inject *injector, r *program) error {
 	failed, fail := context.WithCancelCause(context.Background())
 	defer fail(nil)
-	var turns ranks.Turns
+	var turns ranks.EpochRunner
 	defer turns.Stop()
 	job := r.spec.Job
 	if self.Files == 0 {

@@ -12,7 +12,7 @@ import (
 	"halorun/ranks/meter"
 )
 
-// program is the work of a rank: its share of one picture, or of many pictures.
+// program is the work of a rank: its share of one image, or of many images.
 type program struct {
 	spec Spec
 	one  *ranks.Rank
@@ -34,8 +34,8 @@ func newProgram(began time.Time, spec Spec, probe meter.Probe) *program {
 		p.one = ranks.New(began, probe)
 		return p
 	}
-	spec.Folder.Memory = min(spec.Folder.Memory, machine.AddressRoom()/3) // codecs may take another half
-	// With many pictures, memory must be collected before the process exceeds its share.
+	spec.Folder.Memory = min(spec.Folder.Memory, machine.AddressBudget()/3) // codecs may take another half
+	// With many images, memory must be collected before the process exceeds its share.
 	limitMemory(spec.Folder.Memory + ranks.ProgramBytes)
 	// Little data lives long and the limit leaves room, so the collector can run less often.
 	if os.Getenv("GOGC") == "" {
@@ -89,7 +89,7 @@ func (p *program) Close() {
 // limitMemory sets the garbage collector's memory limit for this process; 0 means none but 'ulimit -v'.
 func limitMemory(bytes int64) {
 	if bytes == 0 && machine.HasAddressLimit() {
-		bytes = machine.AddressRoom() / 2
+		bytes = machine.AddressBudget() / 2
 	}
 	if bytes > 0 {
 		// The collector does not count the program's code, which is about half of ProgramBytes.

@@ -95,7 +95,7 @@ func reportProgress(self *client.Rank, r *program) {
 	every := progressTime + time.Duration(self.Size)*progressEach
 	remote, began := self.Host != self.Hosts[self.Head], time.Now()
 	if r.many != nil && remote {
-		// The launcher counts pictures itself, and a message through ssh costs the head as much as several.
+		// The launcher counts images itself, and a message through ssh costs the head as much as several.
 		every = max(every, min(time.Duration(self.Size)*progressTime/4, 4*progressTime, r.spec.Network.Heartbeat/2))
 	}
 	tick := time.NewTicker(every)

@@ -23,7 +23,7 @@ import (
 type retrying struct {
 	compute.Workers
 	self *client.Rank
-	many bool                // the job has many pictures
+	many bool                // the job has many images
 	turn *semaphore.Weighted // held during a retry
 	// blamed says that a failure since the last success here did not recur on the other rank. turn guards it.
 	blamed bool

@@ -33,7 +33,7 @@ const (
 // Spec describes the job to its ranks.
 type Spec struct {
 	Job     ranks.Job   `json:"job"`
-	Folder  *folder.Job `json:"folder,omitempty"` // set instead of Job for many pictures
+	Folder  *folder.Job `json:"folder,omitempty"` // set instead of Job for many images
 	Network Network     `json:"network"`
 	Inject  []Injection `json:"inject"`
 	Code    *Code       `json:"code,omitempty"` // set if the job has python or exec

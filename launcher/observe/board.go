@@ -27,8 +27,8 @@ type Job struct {
 	Hosts   []string  `json:"hosts"` // hosts of the ranks, in rank order, without duplicates
 }
 
-// Picture is the size of INPUT according to its header; zero for a batch of pictures.
-type Picture struct {
+// Image is the size of INPUT according to its header; zero for a batch of images.
+type Image struct {
 	Width    int `json:"width"`
 	Height   int `json:"height"`
 	Channels int `json:"channels"`
@@ -61,14 +61,14 @@ type Rank struct {
 	Result json.RawMessage `json:"result"`
 }
 
-// Pictures counts the pictures of a batch.
-type Pictures struct {
+// Images counts the images of a batch.
+type Images struct {
 	Done    int  `json:"done"`
 	Failed  int  `json:"failed"`
 	Resumed int  `json:"resumed"`
 	All     int  `json:"all"`      // found so far
 	Listed  bool `json:"complete"` // All is final
-	// Begun adds up the finished parts of the pictures that ranks compute. It is 0 without python and exec.
+	// Begun adds up the finished parts of the images that ranks compute. It is 0 without python and exec.
 	Begun float64 `json:"-"`
 }
 
@@ -89,8 +89,8 @@ type Status struct {
 	// Committing is when the job began to put OUTPUT in place. By then the ranks have finished, and
 	// they send no more reports.
 	Committing *time.Time    `json:"committing,omitempty"`
-	Picture    Picture       `json:"picture"`
-	Pictures   *Pictures     `json:"pictures,omitempty"`
+	Image      Image         `json:"picture"`
+	Images     *Images       `json:"pictures,omitempty"`
 	Ranks      []Rank        `json:"ranks"` // the current member of each rank, in rank order
 	Lost       []Rank        `json:"lost"`  // the last reports of members that were replaced
 	Left       []Rank        `json:"left"`  // the last reports of ranks whose hosts were drained
@@ -98,7 +98,7 @@ type Status struct {
 	Events     int           `json:"events"`
 	Last       *roster.Event `json:"last_event"`
 	End        *End          `json:"end,omitempty"`
-	// Pixels counts the pixels of a batch when it is called. It is nil for one picture.
+	// Pixels counts the pixels of a batch when it is called. It is nil for one image.
 	Pixels func() (done, waiting float64) `json:"-"`
 }
 
@@ -114,17 +114,17 @@ const (
 
 // Item is something that happened in a job. Kind determines which fields are set.
 type Item struct {
-	Time    time.Time     `json:"time"`
-	Kind    string        `json:"kind"`
-	Job     *Job          `json:"job,omitempty"`
-	Picture *Picture      `json:"picture,omitempty"` // of a Known item
-	Event   *roster.Event `json:"event,omitempty"`
-	Level   slog.Level    `json:"level"`
-	Text    string        `json:"text,omitempty"`
-	Rank    *int          `json:"rank,omitempty"`   // of a Prints item
-	Host    string        `json:"host,omitempty"`   // of a Prints item
-	Where   string        `json:"stream,omitempty"` // of a Prints item: stdout or stderr
-	End     *End          `json:"end,omitempty"`
+	Time  time.Time     `json:"time"`
+	Kind  string        `json:"kind"`
+	Job   *Job          `json:"job,omitempty"`
+	Image *Image        `json:"picture,omitempty"` // of a Known item
+	Event *roster.Event `json:"event,omitempty"`
+	Level slog.Level    `json:"level"`
+	Text  string        `json:"text,omitempty"`
+	Rank  *int          `json:"rank,omitempty"`   // of a Prints item
+	Host  string        `json:"host,omitempty"`   // of a Prints item
+	Where string        `json:"stream,omitempty"` // of a Prints item: stdout or stderr
+	End   *End          `json:"end,omitempty"`
 }
 
 // Board collects the state of one job. Its methods are safe for concurrent use.
@@ -146,12 +146,12 @@ func NewBoard(j Job) *Board {
 }
 
 // Describe sets the job's ID, INPUT's size and the normalised operations.
-func (b *Board) Describe(id string, p Picture, ops []string) {
+func (b *Board) Describe(id string, p Image, ops []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.status.State, b.status.ID, b.status.Picture, b.status.Ops = Running, id, p, slices.Clone(ops)
+	b.status.State, b.status.ID, b.status.Image, b.status.Ops = Running, id, p, slices.Clone(ops)
 	job := b.status.Job
-	b.publish(Item{Time: time.Now(), Kind: Known, Job: &job, Picture: &p})
+	b.publish(Item{Time: time.Now(), Kind: Known, Job: &job, Image: &p})
 }
 
 // Resize sets the number of ranks of a job that uses fewer than were planned.
@@ -183,11 +183,11 @@ func (b *Board) Commit() {
 	b.status.Committing = &now
 }
 
-// CountPictures sets the counts of a batch.
-func (b *Board) CountPictures(p Pictures) {
+// CountImages sets the counts of a batch.
+func (b *Board) CountImages(p Images) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.status.Pictures = &p
+	b.status.Images = &p
 }
 
 // CountPixelsWith sets Status.Pixels.

@@ -15,7 +15,7 @@ import (
 func TestSubscribe(t *testing.T) {
 	b := observe.NewBoard(observe.Job{ID: "j", Began: time.Unix(1, 0)})
 	wide, narrow := b.Subscribe(10), b.Subscribe(2)
-	b.Describe("k", observe.Picture{Width: 3}, []string{"invert"})
+	b.Describe("k", observe.Image{Width: 3}, []string{"invert"})
 	b.Event(roster.Event{Rank: 1, What: "was killed"})
 	b.Log(slog.LevelWarn, "careful")
 	b.Line(roster.HeadRank, "h1", "stderr", "hello")
@@ -26,8 +26,8 @@ func TestSubscribe(t *testing.T) {
 	var kinds []string
 	for i := range wide.Items {
 		kinds = append(kinds, i.Kind)
-		if i.Kind == observe.Known && (i.Job.ID != "k" || i.Picture.Width != 3) {
-			t.Errorf("Known item: %+v, %+v", i.Job, i.Picture)
+		if i.Kind == observe.Known && (i.Job.ID != "k" || i.Image.Width != 3) {
+			t.Errorf("Known item: %+v, %+v", i.Job, i.Image)
 		}
 	}
 	if want := []string{observe.Begins, observe.Known, observe.Happens, observe.Says, observe.Prints, observe.Ends}; !slices.Equal(kinds, want) {
@@ -49,7 +49,7 @@ func TestSnapshot(t *testing.T) {
 	if s := b.Snapshot(); s.State != observe.Starting || len(s.Ranks) != 0 {
 		t.Errorf("%+v", s)
 	}
-	b.Describe("k", observe.Picture{}, nil)
+	b.Describe("k", observe.Image{}, nil)
 	if s := b.Snapshot(); s.State != observe.Running {
 		t.Errorf("%+v", s)
 	}

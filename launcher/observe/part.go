@@ -14,7 +14,7 @@ type Part struct {
 	CPUSeconds    float64            `json:"cpu_seconds"`
 	ResidentBytes int64              `json:"resident_bytes"`
 	Epoch         uint32             `json:"epoch"`
-	Pictures      int64              `json:"pictures"`
+	Images        int64              `json:"pictures"`
 	All           int64              `json:"all"` // rows of all stages together
 	Planned       int64              `json:"planned"`
 	Computed      int64              `json:"computed"`

@@ -85,7 +85,7 @@ type member struct {
 	result  []byte // the latest that it reported
 
 	health health
-	// failures has a bit for each of its last 8 blocks or pictures, up to the latest that has succeeded only elsewhere.
+	// failures has a bit for each of its last 8 blocks or images, up to the latest that has succeeded only elsewhere.
 	failures uint8
 
 	attached         bool

@@ -37,7 +37,7 @@ type (
 		Offered bool // its agent has connected to this machine, and cannot be reached again
 		Remove  bool
 	}
-	// Blame says that a block or a picture has failed on a member, and then succeeded on a second one.
+	// Blame says that a block or an image has failed on a member, and then succeeded on a second one.
 	Blame struct {
 		Member, Second uint32
 		Failure        string // one line about the first attempt

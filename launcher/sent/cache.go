@@ -88,8 +88,8 @@ func (j *jobFolder) remove() {
 	_ = os.RemoveAll(j.path) // a later job removes the rest
 }
 
-// makeRoom prunes the cache, and returns an error unless so many bytes fit into it.
-func (j *jobFolder) makeRoom(bytes int64) error {
+// evict prunes the cache, and returns an error unless so many bytes fit into it.
+func (j *jobFolder) evict(bytes int64) error {
 	var free int64
 	for _, kept := range []int64{keptBytes, 0} {
 		prune(j.cache, kept, time.Now())
@@ -125,7 +125,7 @@ func storeError(err error) error {
 func Prune() {
 	for _, cache := range caches() {
 		if files.IsPrivate(cache) == nil {
-			prune(cache, maxBytes, time.Now()) // makeRoom keeps less, once a job has linked its own content
+			prune(cache, maxBytes, time.Now()) // evict keeps less, once a job has linked its own content
 		}
 	}
 }

@@ -87,7 +87,7 @@ func (c *Copy) Prepare(head bool) (err error) {
 	if err := c.takeCached(); err != nil {
 		return err
 	}
-	return c.folder.makeRoom(c.Lacks())
+	return c.folder.evict(c.Lacks())
 }
 
 // maxOwnEntries limits the links to a host's own files, in each folder.

@@ -106,7 +106,7 @@ func (s *scan) addRoot(given, path string) error {
 
 // add adds a file, or a folder with its content. above has the folders through which the walk has come.
 func (s *scan) add(path string, info fs.FileInfo, above []identity) error {
-	const advice = "name only what the code needs, or put it on a file system that the hosts share"
+	const remedy = "name only what the code needs, or put it on a file system that the hosts share"
 	if s.seen[path] {
 		return nil
 	}
@@ -115,14 +115,14 @@ func (s *scan) add(path string, info fs.FileInfo, above []identity) error {
 	case !utf8.ValidString(path):
 		return fmt.Errorf("file names must be valid UTF-8: rename %q", s.name(path))
 	case len(s.seen) > maxEntries:
-		return fmt.Errorf("%s exceeds the limit of %d files and folders; %s", s.lastRoot(), maxEntries, advice)
+		return fmt.Errorf("%s exceeds the limit of %d files and folders; %s", s.lastRoot(), maxEntries, remedy)
 	case slices.Contains(above, identityOf(info)):
 		return fmt.Errorf("%s is a link to a folder that contains it; remove the link, or name other paths", s.name(path))
 	case info.IsDir():
 		s.Folders = append(s.Folders, path)
 		return s.addEntries(path, append(above, identityOf(info)))
 	case info.Size() > maxBytes-s.bytes:
-		return fmt.Errorf("%s exceeds the limit of %s for all files; %s", s.name(path), readable.Bytes(maxBytes), advice)
+		return fmt.Errorf("%s exceeds the limit of %s for all files; %s", s.name(path), readable.Bytes(maxBytes), remedy)
 	}
 	s.bytes += info.Size()
 	s.Files = append(s.Files, File{Path: path, Size: info.Size(), Executable: info.Mode()&0o111 != 0, Stamp: stampOf(info)})

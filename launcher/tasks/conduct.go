@@ -101,7 +101,7 @@ func (c *Conductor) check(partly bool) error {
 }
 
 func (c *Config) timedOut(who string) error {
-	return &Error{control.StatusStart, fmt.Sprintf("%s did not arrive within %v (option launch-timeout); %s", who, c.Wait, c.Rendezvous.Advice())}
+	return &Error{control.StatusStart, fmt.Sprintf("%s did not arrive within %v (option launch-timeout); %s", who, c.Wait, c.Rendezvous.Remedy())}
 }
 
 // accept handles a connection whose other end has the key.

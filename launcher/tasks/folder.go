@@ -89,6 +89,6 @@ func (f Folder) Find(context.Context) (in Invitation, err error) {
 	return in, json.NewDecoder(io.LimitReader(file, 1<<16)).Decode(&in)
 }
 
-func (f Folder) Advice() string {
+func (f Folder) Remedy() string {
 	return fmt.Sprintf("check that all tasks run this command, see the same folder %s (option rendezvous), and can connect to task 0", f.Dir)
 }

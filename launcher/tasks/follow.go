@@ -95,7 +95,7 @@ func (f *Follower) meet(leave context.Context, again bool) (conn net.Conn, err e
 	} else if final(why) {
 		return nil, fmt.Errorf("task %d cannot join task 0: %w", f.Index, why)
 	}
-	return nil, fmt.Errorf("task %d did not reach task 0 within %v (option launch-timeout): %w; %s", f.Index, f.Wait, why, f.Rendezvous.Advice())
+	return nil, fmt.Errorf("task %d did not reach task 0 within %v (option launch-timeout): %w; %s", f.Index, f.Wait, why, f.Rendezvous.Remedy())
 }
 
 // dialAny tries all addresses at once, since some may lead nowhere from here.

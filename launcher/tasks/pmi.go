@@ -112,6 +112,6 @@ func (p *PMI) Find(ctx context.Context) (in Invitation, err error) {
 	return in, nil
 }
 
-func (p *PMI) Advice() string {
+func (p *PMI) Remedy() string {
 	return "check that all tasks run this command, and can connect to task 0"
 }

@@ -22,8 +22,8 @@ type Rendezvous interface {
 	Withdraw()
 	// Find may wait until ctx ends. It is called again if it fails, or if its result does not work.
 	Find(ctx context.Context) (Invitation, error)
-	// Advice says what users should check if tasks do not meet.
-	Advice() string
+	// Remedy says what users should check if tasks do not meet.
+	Remedy() string
 }
 
 // Service is the Rendezvous of pods, which know task 0's address and the key from the start.
@@ -40,6 +40,6 @@ func (s Service) Find(context.Context) (Invitation, error) {
 	return Invitation{Addresses: []string{s.Address}, Key: s.Key}, nil
 }
 
-func (s Service) Advice() string {
+func (s Service) Remedy() string {
 	return fmt.Sprintf("check that all pods run at once, and that a headless Service lets them reach %s", s.Address)
 }

@@ -34,7 +34,7 @@ func (l *Ledger) Batches(stage int) Batches { return Batches{l, batchStages + st
 // Record stores a result. In mode Auto, one that is not costly is left to the checkpoint of its rows.
 func (b Batches) Record(batch int, result []byte, costly bool) {
 	l := b.of
-	if !l.Active() || l.thrifty() && !costly || len(result) > ledger.MostBytes {
+	if !l.Active() || l.onlyCheap() && !costly || len(result) > ledger.MostBytes {
 		return
 	}
 	place := l.store(b.stage, rowset.One(batch), [][]byte{result})

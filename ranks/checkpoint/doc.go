@@ -9,7 +9,7 @@
 // An OUTPUT in chunks has a file for each item instead, such as an encoded chunk row.
 //
 // Package ledger has the format of the files, package mirror their copy in a store, and package journal the records
-// of a job with many pictures.
+// of a job with many images.
 //
 // # Laws
 //

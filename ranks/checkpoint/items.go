@@ -62,7 +62,7 @@ func (l *Ledger) SaveItems(urgent bool) {
 	l.record(func(*ledger.Writer) error { return c.SaveChunks(l.saveItem) }) // the writer creates the folder
 	began := time.Now()
 	s.mu.Lock()
-	due := urgent || l.costly || !l.thrifty() || began.After(s.next)
+	due := urgent || l.costly || !l.onlyCheap() || began.After(s.next)
 	if due {
 		s.next = began.Add(saveEvery)
 	}
@@ -70,7 +70,7 @@ func (l *Ledger) SaveItems(urgent bool) {
 	if due && l.Active() {
 		l.record(func(*ledger.Writer) error { return c.Save(l.saveItem) })
 		s.mu.Lock()
-		s.next = began.Add(max(saveEvery, time.Duration(float64(time.Since(began))/autoShare)/time.Duration(l.member.Lanes)))
+		s.next = began.Add(max(saveEvery, time.Duration(float64(time.Since(began))/autoShare)/time.Duration(l.member.Threads)))
 		s.mu.Unlock()
 	}
 	stop()

@@ -19,7 +19,7 @@ import (
 // Member describes the process that has a Ledger.
 type Member struct {
 	ID      uint32
-	Lanes   int
+	Threads int
 	Began   time.Time
 	Meter   *meter.Meter
 	Probe   meter.Probe

@@ -16,7 +16,7 @@ type Options struct {
 	Dir   string        `json:"dir"`   // the job's folder on this host
 	ID    ledger.JobID  `json:"id"`
 	Name  string        `json:"name"` // unique name of this attempt at the job
-	// Prefix begins Name in all attempts, if Dir also has the segments of other pictures.
+	// Prefix begins Name in all attempts, if Dir also has the segments of other images.
 	Prefix string `json:"prefix,omitempty"`
 	// Eager makes mode Auto record the first seconds, too.
 	Eager bool `json:"eager,omitempty"`

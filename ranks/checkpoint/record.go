@@ -14,7 +14,7 @@ import (
 const (
 	// autoAfter is the age of a job at its first checkpoint in mode Auto.
 	autoAfter = 2 * time.Second
-	// autoShare is the largest part of a lane's time for storing tiles in mode Auto.
+	// autoShare is the largest part of a thread's time for storing tiles in mode Auto.
 	autoShare = 0.02
 	// storePace is the assumed time to store a byte, until it has been measured.
 	storePace = 3 * time.Nanosecond
@@ -27,15 +27,15 @@ func (l *Ledger) latestOutput() func() error {
 	return nil
 }
 
-// thrifty reports whether only cheap checkpoints are recorded.
-func (l *Ledger) thrifty() bool { return l.options.Mode == Auto && !l.urgent.Load() }
+// onlyCheap reports whether only cheap checkpoints are recorded.
+func (l *Ledger) onlyCheap() bool { return l.options.Mode == Auto && !l.urgent.Load() }
 
 // Active reports whether anything should be recorded now.
 func (l *Ledger) Active() bool {
 	if l == nil || l.failed.Load() != nil {
 		return false
 	}
-	return !l.thrifty() || l.costly || l.options.Eager || time.Since(l.member.Began) >= autoAfter
+	return !l.onlyCheap() || l.costly || l.options.Eager || time.Since(l.member.Began) >= autoAfter
 }
 
 // stop ends recording. The job continues.
@@ -75,12 +75,12 @@ func (l *Ledger) Keep(stage int, tile kernels.Rows, rows [][]byte, always bool) 
 		return
 	}
 	n := int64(tile.Len() * len(rows[0]))
-	if l.thrifty() && !always {
+	if l.onlyCheap() && !always {
 		pace := float64(storePace)
 		if bytes := l.bytes.Load(); bytes > 0 {
 			pace = float64(l.spent.Load()) / float64(bytes)
 		}
-		allowed := autoShare * float64(time.Since(l.member.Began)) * float64(l.member.Lanes)
+		allowed := autoShare * float64(time.Since(l.member.Began)) * float64(l.member.Threads)
 		if float64(l.spent.Load())+pace*float64(n) > allowed {
 			return
 		}

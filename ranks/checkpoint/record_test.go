@@ -10,7 +10,7 @@ import (
 
 // Save ends the thrift of mode Auto, and syncs OUTPUT at once.
 func TestSave(t *testing.T) {
-	l := Open(Options{Mode: Auto, Dir: t.TempDir(), Name: "a"}, Member{Lanes: 1, Began: time.Now().Add(time.Hour), Meter: new(meter.Meter)})
+	l := Open(Options{Mode: Auto, Dir: t.TempDir(), Name: "a"}, Member{Threads: 1, Began: time.Now().Add(time.Hour), Meter: new(meter.Meter)})
 	l.pacer = NewPacer(Every, time.Hour)
 	syncs := 0
 	records := func() bool {

@@ -14,13 +14,13 @@ import (
 // A member reads its own files. The head shares the orphans among the members: files whose writer is gone. There is a
 // file for each item, and many members may see one folder. So only one of them tells the head what is in it:
 //
-//	who writes ──► digests of the orphans ──► Tellers ──► views ──► Assign ──► shares
+//	who writes ──► digests of the orphans ──► Reporters ──► views ──► Assign ──► shares
 
 // View is what a member tells the head of the ledger.
 type View struct {
 	Own    bool     // it has files of its own
 	Digest uint64   // of the orphans that it sees
-	Seen   []string // their names, if it is one of the Tellers
+	Seen   []string // their names, if it is one of the Reporters
 	Loaded []string // orphans that it has already read
 }
 
@@ -59,7 +59,7 @@ func (l *Ledger) share(ctx context.Context, g *group.Group) (Share, error) {
 	own := slices.DeleteFunc(slices.Concat(seen, loaded), func(name string) bool { return !strings.HasPrefix(name, l.name+".") })
 	seen = slices.DeleteFunc(seen, writers.wrote)
 	view := View{Own: len(own) > 0, Digest: Digest(seen), Loaded: slices.DeleteFunc(loaded, writers.wrote)}
-	tells, err := group.Consult(ctx, g, view.Digest, func(all []uint64) ([]bool, error) { return Tellers(all), nil })
+	tells, err := group.Consult(ctx, g, view.Digest, func(all []uint64) ([]bool, error) { return Reporters(all), nil })
 	if err != nil {
 		return Share{}, err
 	}
@@ -85,8 +85,8 @@ func Digest(names []string) uint64 {
 	return h.Sum64()
 }
 
-// Tellers reports by member whether it is the first with its digest.
-func Tellers(digests []uint64) (tells []bool) {
+// Reporters reports by member whether it is the first with its digest.
+func Reporters(digests []uint64) (tells []bool) {
 	told := make(map[uint64]bool)
 	for _, d := range digests {
 		tells, told[d] = append(tells, !told[d]), true

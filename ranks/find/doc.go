@@ -1,20 +1,20 @@
-// Package find compares pictures by their features.
+// Package find compares images by their features.
 //
-//	gradients ─► forms ───────────────┬─► topics ─► 128 bytes: such pictures ─┐
+//	gradients ─► forms ───────────────┬─► topics ─► 128 bytes: such images ─┐
 //	colours ──────────────────────────┤                                       ├─ Code
-//	keypoints ─► words ─► weights ────┴─► topics ─►  72 bytes: this picture ──┘
+//	keypoints ─► words ─► weights ────┴─► topics ─►  72 bytes: this image ──┘
 //	    └──────────────────────────────────────────► Detail, read for the best 50 only
 //
-// A Model has the vocabulary, the weights and the topics. It is learned from a sample of the pictures
+// A Model has the vocabulary, the weights and the topics. It is learned from a sample of the images
 // themselves. A Collection answers questions: it scans all Codes, checks the geometry of the likely
 // copies (geometry.go), and orders the rest by their neighbours (search.go).
 //
 // # Laws
 //
-// A Model and its Codes depend on the set of pictures, not on their names, their order, or the
-// number of ranks and threads. Features and terms are bytes, sums over pictures are integers, ties go
+// A Model and its Codes depend on the set of images, not on their names, their order, or the
+// number of ranks and threads. Features and terms are bytes, sums over images are integers, ties go
 // to the lower index, and random numbers have fixed seeds. Another kind of processor may round
 // differently.
 //
-// A shorter answer is the beginning of a longer one. No picture, however empty, gives a NaN.
+// A shorter answer is the beginning of a longer one. No image, however empty, gives a NaN.
 package find

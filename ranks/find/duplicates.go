@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// Duplicates returns the groups of pictures that are copies of each other, also through other copies.
-// Groups and their pictures are in the order of the Collection. It compares all pairs of Codes.
+// Duplicates returns the groups of images that are copies of each other, also through other copies.
+// Groups and their images are in the order of the Collection. It compares all pairs of Codes.
 func (c *Collection) Duplicates(ctx context.Context) ([][]int, error) {
 	const batch, candidates = 64, 16
 	ctx, fail := context.WithCancelCause(ctx)
@@ -38,7 +38,7 @@ func (c *Collection) Duplicates(ctx context.Context) ([][]int, error) {
 // leastSameness is more than a search asks for, because one wrong pair joins two groups.
 const leastSameness = 0.75
 
-// joinCopies puts a picture into one group with those of the hits that are copies of it.
+// joinCopies puts an image into one group with those of the hits that are copies of it.
 func (c *Collection) joinCopies(g *groups, n int, hits []hit) error {
 	own, err := c.Detail(n)
 	if err != nil {
@@ -56,7 +56,7 @@ func (c *Collection) joinCopies(g *groups, n int, hits []hit) error {
 	return nil
 }
 
-// groups are disjoint sets of pictures. Each picture leads to an earlier one of its group, or to itself.
+// groups are disjoint sets of images. Each image leads to an earlier one of its group, or to itself.
 type groups struct {
 	mu      sync.Mutex
 	earlier []int
@@ -84,7 +84,7 @@ func (g *groups) join(a, b int) {
 	g.earlier[max(a, b)] = min(a, b)
 }
 
-// lists returns the groups with several pictures.
+// lists returns the groups with several images.
 func (g *groups) lists() [][]int {
 	all := make([][]int, len(g.earlier))
 	for n := range all {

@@ -17,13 +17,13 @@ import (
 	"halorun/kernels/features"
 )
 
-func extract(p testscene.Picture) *features.Features {
+func extract(p testscene.Image) *features.Features {
 	return features.Extract(p.Width, p.Height, 3, p.Samples)
 }
 
 const perKind = 6
 
-// scenes returns n pictures, kind after kind.
+// scenes returns n images, kind after kind.
 func scenes(n int) (all []*features.Features) {
 	for i := range n {
 		all = append(all, extract(testscene.New(i/perKind, i%perKind)))
@@ -47,7 +47,7 @@ func collect(t testing.TB, all []*features.Features) *Collection {
 	return c
 }
 
-// A changed picture finds its original first, and a new one finds its kind. Few details are read.
+// A changed image finds its original first, and a new one finds its kind. Few details are read.
 func TestSearch(t *testing.T) {
 	c := collect(t, scenes(90))
 	detail, reads := c.Detail, 0
@@ -69,7 +69,7 @@ func TestSearch(t *testing.T) {
 	}
 }
 
-// Blank pictures and noise find only themselves, in collections of any size.
+// Blank images and noise find only themselves, in collections of any size.
 func TestNothingSimilar(t *testing.T) {
 	samples := make([]byte, 100*100)
 	rand.NewChaCha8([32]byte{}).Read(samples)
@@ -123,7 +123,7 @@ func TestSameForAnyThreads(t *testing.T) {
 	}
 }
 
-// The topics are the left singular vectors, with more terms than pictures and with fewer.
+// The topics are the left singular vectors, with more terms than images and with fewer.
 func TestTopicsAreSVD(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for _, size := range [][2]int{{60, 200}, {200, 60}} {

@@ -8,7 +8,7 @@ import (
 	"halorun/kernels/features"
 )
 
-// The forms of a picture say which traits of its edges occur together, in each of 4 × 4 overlapping
+// The forms of an image say which traits of its edges occur together, in each of 4 × 4 overlapping
 // regions. This is second-order pooling (Carreira et al., ECCV 2012). It tells kinds apart better than
 // VLAD does, and needs no vocabulary.
 const (
@@ -87,9 +87,9 @@ func (c *cells) traits(y, x int) (traits [traitCount]float64) {
 	return traits
 }
 
-// formsOf returns the forms by region, and those of the whole picture.
+// formsOf returns the forms by region, and those of the whole image.
 func formsOf(f *features.Features) (forms, whole []float64) {
-	var share [patches][regions]float64 // the middle of the picture counts most
+	var share [patches][regions]float64 // the middle of the image counts most
 	for p := range share {
 		at := (float64(p)+1.5)/features.Grid - 0.5
 		for r := range regions {

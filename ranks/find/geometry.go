@@ -10,14 +10,14 @@ import (
 
 // Places are complex numbers, so that a turn and a change of size are one factor.
 
-// pair is a keypoint of one picture and the most similar one of another.
+// pair is a keypoint of one image and the most similar one of another.
 type pair struct {
 	from, to complex128
 	factor   complex128 // by the sizes and angles of the two
 	distance int
 }
 
-// mapping says where the places of one picture are in another.
+// mapping says where the places of one image are in another.
 type mapping struct{ factor, shift complex128 }
 
 func (m mapping) of(z complex128) complex128 { return m.factor*z + m.shift }
@@ -27,7 +27,7 @@ func square(z complex128) float64 { return real(z)*real(z) + imag(z)*imag(z) }
 func (m mapping) turnsLike(p pair) bool { return square(p.factor-m.factor) < 0.2*square(m.factor) }
 
 func (m mapping) explains(p pair) bool {
-	const near = 3.5 // pixels in each picture
+	const near = 3.5 // pixels in each image
 	return square(m.of(p.from)-p.to) < near*near*(1+square(m.factor)) && m.turnsLike(p)
 }
 
@@ -98,7 +98,7 @@ func fit(pairs []pair) mapping {
 	return mapping{product / spread, (to - product/spread*from) / n}
 }
 
-// sameness returns how well two pictures agree, up to 1, or 0 unless they are copies. The more keypoints
+// sameness returns how well two images agree, up to 1, or 0 unless they are copies. The more keypoints
 // agree, the less the miniatures must: a caption or a frame may have been added.
 func sameness(a, b *features.Detail) float64 {
 	if a.Miniature == b.Miniature {

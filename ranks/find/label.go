@@ -10,18 +10,18 @@ import (
 	"gonum.org/v1/gonum/mat"
 )
 
-// Guess is the most likely kind of a picture.
+// Guess is the most likely kind of an image.
 type Guess struct {
-	N    int // the picture's position in the Collection
+	N    int // the image's position in the Collection
 	Kind string
-	Sure float64 // about the share of such guesses that are right, if each picture is of a known kind
+	Sure float64 // about the share of such guesses that are right, if each image is of a known kind
 }
 
 // ErrOneKind means that labels leave nothing to choose.
 var ErrOneKind = errors.New("label images of at least two kinds")
 
-// Label guesses the kinds of all other pictures from the known ones, by ridge regression. How sure it
-// is follows from how well it guesses each known picture without its label.
+// Label guesses the kinds of all other images from the known ones, by ridge regression. How sure it
+// is follows from how well it guesses each known image without its label.
 func (c *Collection) Label(known map[int]string) ([]Guess, error) {
 	kinds, examples := slices.Compact(slices.Sorted(maps.Values(known))), slices.Sorted(maps.Keys(known))
 	if len(kinds) < 2 {
@@ -53,7 +53,7 @@ func (c *Collection) Label(known map[int]string) ([]Guess, error) {
 	return guesses, nil
 }
 
-// vectors returns a function that describes a picture, with the help of its neighbours in a sample.
+// vectors returns a function that describes an image, with the help of its neighbours in a sample.
 func (c *Collection) vectors() func(n int) []float64 {
 	sample := &columns{rows: kindBytes}
 	for n := 0; n < c.Len(); n += 1 + c.Len()/SampleSize {

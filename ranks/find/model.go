@@ -17,15 +17,15 @@ import (
 // ModelName identifies how features become Codes. It must change whenever that does.
 const ModelName = "words-1024-topics-200-1"
 
-// SampleSize is the number of pictures beyond which a Model hardly gets better.
+// SampleSize is the number of images beyond which a Model hardly gets better.
 const SampleSize = 2048
 
-// A Code has two vectors of the length codeUnit: one for the kind of a picture, and one for its copies.
+// A Code has two vectors of the length codeUnit: one for the kind of an image, and one for its copies.
 const (
 	CodeBytes = kindBytes + copyBytes
 	kindBytes = 128
 	copyBytes = 72
-	codeUnit  = 180 // a single topic rarely has more than 127/180 of a picture
+	codeUnit  = 180 // a single topic rarely has more than 127/180 of an image
 )
 
 const (
@@ -55,7 +55,7 @@ func newModel() *Model {
 	return &Model{weights: make([]float64, wordCount), kind: empty(kindTerms, kindBytes), copy: empty(copyTerms, copyBytes)}
 }
 
-// Learn learns a Model from up to SampleSize pictures. Their order should follow from their content.
+// Learn learns a Model from up to SampleSize images. Their order should follow from their content.
 func Learn(sample []*features.Features, steps Steps) (*Model, error) {
 	m := newModel()
 	if len(sample) == 0 {
@@ -76,7 +76,7 @@ func Learn(sample []*features.Features, steps Steps) (*Model, error) {
 
 func ones(n int) []float64 { return slices.Repeat([]float64{1}, n) }
 
-// terms sets the terms of a picture. The lengths say how much each feature counts. It changes counts.
+// terms sets the terms of an image. The lengths say how much each feature counts. It changes counts.
 func (m *Model) terms(kind, copy []int8, f *features.Features, counts []float64) {
 	forms, whole := formsOf(f)
 	colours, aspect := floatsOf(f.Colours[:]), make([]float64, aspectBins)
@@ -137,13 +137,13 @@ func (p *projection) project(code, terms []int8) (explained float64) {
 	return math.Sqrt(explained / max(1, dot(terms, terms)))
 }
 
-// Code returns the CodeBytes bytes by which a picture is found.
+// Code returns the CodeBytes bytes by which an image is found.
 func (m *Model) Code(f *features.Features) []int8 {
 	code, _ := m.code(f)
 	return code
 }
 
-// code also returns how much of the picture's kind the Model explains.
+// code also returns how much of the image's kind the Model explains.
 func (m *Model) code(f *features.Features) (code []int8, explained float64) {
 	code, kind, copy := make([]int8, CodeBytes), make([]int8, kindTerms), make([]int8, copyTerms)
 	m.terms(kind, copy, f, m.words.count(f))

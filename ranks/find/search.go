@@ -11,39 +11,39 @@ import (
 	"halorun/kernels/features"
 )
 
-// Collection is a list of pictures that can be searched. Its methods are safe for concurrent use.
+// Collection is a list of images that can be searched. Its methods are safe for concurrent use.
 type Collection struct {
 	Model *Model
-	Codes []int8 // CodeBytes for each picture
-	// Detail returns the detail of picture n. Several goroutines may call it.
+	Codes []int8 // CodeBytes for each image
+	// Detail returns the detail of image n. Several goroutines may call it.
 	Detail func(n int) (features.Detail, error)
 }
 
-// Len returns the number of pictures.
+// Len returns the number of images.
 func (c *Collection) Len() int { return len(c.Codes) / CodeBytes }
 
 func (c *Collection) code(n int) []int8 { return c.Codes[n*CodeBytes:][:CodeBytes] }
 
-// Match is a picture that was found.
+// Match is an image that was found.
 type Match struct {
 	N     int     // its position in the Collection
 	Score float64 // from 0 to 1; above CopyScore for a copy
 }
 
-// CopyScore is the highest score of a picture that is only similar.
+// CopyScore is the highest score of an image that is only similar.
 const CopyScore = 0.9
 
 const (
-	checked   = 50  // pictures whose Detail a query reads
-	shortlist = 400 // pictures that a query compares with each other
+	checked   = 50  // images whose Detail a query reads
+	shortlist = 400 // images that a query compares with each other
 )
 
-// IfSimilar can replace the least score. Search then returns pictures of any score, or none if even the
+// IfSimilar can replace the least score. Search then returns images of any score, or none if even the
 // best one is no more similar than by chance.
 const IfSimilar = -1
 
-// Search returns up to top pictures whose scores reach least, the best first: copies of the query, and
-// then similar pictures. Scores have four decimals, so that a printed one works as the least score.
+// Search returns up to top images whose scores reach least, the best first: copies of the query, and
+// then similar images. Scores have four decimals, so that a printed one works as the least score.
 func (c *Collection) Search(query *features.Features, top int, least float64) ([]Match, error) {
 	matches, similar, err := c.search(query, top)
 	if err != nil || !similar && least == IfSimilar {
@@ -70,9 +70,9 @@ func (c *Collection) search(query *features.Features, top int) (matches []Match,
 	return matches[:min(len(matches), max(top, 0))], copies > 0 || kinds[0].cosine() > byChance(query, explained), nil
 }
 
-// byChance returns the cosine that a picture reaches with unrelated ones. It is high for a picture that
+// byChance returns the cosine that an image reaches with unrelated ones. It is high for an image that
 // is blank or the same everywhere, like noise, since that resembles many backgrounds.
-// It is also high if the topics explain little of the picture, as in a small collection.
+// It is also high if the topics explain little of the image, as in a small collection.
 func byChance(f *features.Features, explained float64) float64 {
 	const side, parts = features.MiniatureSide, 4
 	var means [parts * parts]float64
@@ -85,7 +85,7 @@ func byChance(f *features.Features, explained float64) float64 {
 	return max(0.3, 0.1/max(explained, tiny))
 }
 
-// scan returns the k pictures of the nearest kinds, and the most likely copies.
+// scan returns the k images of the nearest kinds, and the most likely copies.
 func (c *Collection) scan(code []int8, k int) (kinds, copies []hit) {
 	parts := make([][2]*best, min(runtime.GOMAXPROCS(0), 1+c.Len()>>14))
 	each(len(parts), func(i int) {
@@ -101,7 +101,7 @@ func (c *Collection) scan(code []int8, k int) (kinds, copies []hit) {
 	return all[0].sorted(), all[1].sorted()
 }
 
-// copies checks the most likely copies of a picture. Each copy makes the pictures near it more likely.
+// copies checks the most likely copies of an image. Each copy makes the images near it more likely.
 func (c *Collection) copies(query *features.Detail, code []int8, likely []hit) (found []Match, err error) {
 	for range min(checked, len(likely)) {
 		n := likely[0].n
@@ -130,7 +130,7 @@ func (c *Collection) copies(query *features.Detail, code []int8, likely []hit) (
 func compareMatches(a, b Match) int { return cmp.Or(cmp.Compare(b.Score, a.Score), a.N-b.N) }
 
 // byNeighbours orders the first hits again, after the query and each of them have been moved towards
-// their neighbours: pictures of a kind share neighbours even where they differ. Scores are cosines.
+// their neighbours: images of a kind share neighbours even where they differ. Scores are cosines.
 func (c *Collection) byNeighbours(code []int8, hits []hit) []Match {
 	near := &columns{rows: kindBytes}
 	for _, h := range hits[:min(len(hits), shortlist)] {

@@ -7,8 +7,8 @@ import (
 	"gonum.org/v1/gonum/mat"
 )
 
-// Transformer is a linear step that is learned from pictures. Its matrices have a row for each term
-// and a column for each picture.
+// Transformer is a linear step that is learned from images. Its matrices have a row for each term
+// and a column for each image.
 type Transformer interface {
 	Fit(mat.Matrix) Transformer
 	Transform(mat.Matrix) (mat.Matrix, error)
@@ -38,20 +38,20 @@ func OwnSteps() Steps {
 	return Steps{func() Transformer { return new(weights) }, func(k int) Transformer { return &topics{k: k} }}
 }
 
-// weights gives rare words more weight (tf-idf). A word that every picture has keeps the weight 1.
+// weights gives rare words more weight (tf-idf). A word that every image has keeps the weight 1.
 type weights struct{ of []float64 }
 
 func (w *weights) Fit(m mat.Matrix) Transformer {
-	words, pictures := m.Dims()
+	words, images := m.Dims()
 	w.of = make([]float64, words)
 	for word := range words {
 		has := 0
-		for p := range pictures {
+		for p := range images {
 			if m.At(word, p) != 0 {
 				has++
 			}
 		}
-		w.of[word] = 1 + math.Log(float64(1+pictures)/float64(1+has))
+		w.of[word] = 1 + math.Log(float64(1+images)/float64(1+has))
 	}
 	return w
 }
@@ -66,8 +66,8 @@ func (w *weights) Transform(m mat.Matrix) (mat.Matrix, error) {
 }
 
 func checkTerms(m mat.Matrix, want int) error {
-	if terms, pictures := m.Dims(); terms != want || terms == 0 || pictures == 0 {
-		return fmt.Errorf("%d images with %d terms, but the step was fitted to %d terms", pictures, terms, want)
+	if terms, images := m.Dims(); terms != want || terms == 0 || images == 0 {
+		return fmt.Errorf("%d images with %d terms, but the step was fitted to %d terms", images, terms, want)
 	}
 	return nil
 }

@@ -10,28 +10,28 @@ import (
 	"halorun/kernels/features"
 )
 
-// topics is a truncated SVD: it keeps the k directions in which pictures differ most.
+// topics is a truncated SVD: it keeps the k directions in which images differ most.
 type topics struct {
 	k          int
-	directions *mat.Dense // one in each row; zero if the pictures have fewer
+	directions *mat.Dense // one in each row; zero if the images have fewer
 }
 
-// Fit finds the eigenvectors of the integer matrix of term by term. If there are fewer pictures than
-// terms, the smaller matrix of picture by picture leads to the same ones.
+// Fit finds the eigenvectors of the integer matrix of term by term. If there are fewer images than
+// terms, the smaller matrix of image by image leads to the same ones.
 func (t *topics) Fit(m mat.Matrix) Transformer {
-	terms, pictures := m.Dims()
+	terms, images := m.Dims()
 	switch {
-	case min(terms, pictures, t.k) < 1:
+	case min(terms, images, t.k) < 1:
 		t.directions = nil
-	case terms <= pictures:
+	case terms <= images:
 		t.directions = eigenvectors(products(columnsOf(m).transposed()), t.k)
 	default:
 		shares, byTerm := eigenvectors(products(columnsOf(m)), t.k), columnsOf(m).transposed()
 		t.directions = mat.NewDense(t.k, terms, nil)
 		each(t.k, func(i int) {
-			share, sums := make([]int8, pictures), make([]int32, terms)
+			share, sums := make([]int8, images), make([]int32, terms)
 			fill(share, shares.RawRowView(i))
-			features.Dots(sums, share, byTerm.values, pictures)
+			features.Dots(sums, share, byTerm.values, images)
 			t.directions.SetRow(i, withLength(floatsOf(sums), 1))
 		})
 	}

@@ -53,7 +53,7 @@ func (v *vocabulary) word(b features.Bits) int {
 	return word
 }
 
-// count returns how often a picture has each word.
+// count returns how often an image has each word.
 func (v *vocabulary) count(f *features.Features) []float64 {
 	counts := make([]float64, wordCount)
 	for _, k := range f.Keypoints {

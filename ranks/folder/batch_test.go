@@ -6,25 +6,25 @@ import (
 )
 
 func TestBatches(t *testing.T) {
-	const lanes = 16
+	const threads = 16
 	for name, c := range map[string]struct {
-		pictures, batchSize int
-		size                int64
-		serves              bool
-		least, most         int // batches
+		images, batchSize int
+		size              int64
+		serves            bool
+		least, most       int // batches
 	}{
-		"tiny":   {5000, 1000, 1000, false, 5000 / batchPictures, 250},
+		"tiny":   {5000, 1000, 1000, false, 5000 / batchImages, 250},
 		"slow":   {500, 0, 1000, false, 500, 500},
 		"large":  {500, 1000, batchBytes, false, 500, 500},
-		"few":    {3 * lanes, 1000, 1000, false, 3 * lanes, 3 * lanes},
+		"few":    {3 * threads, 1000, 1000, false, 3 * threads, 3 * threads},
 		"server": {500, 1000, 1000, true, 500, 500},
 	} {
 		q, batches := queue{serves: c.serves}, 0
-		for n := range c.pictures {
+		for n := range c.images {
 			q.add(&ticket{Entry: &Entry{N: n, Size: c.size}})
 		}
 		for ; q.count > 0; batches++ {
-			if n := len(q.takeBatch(c.batchSize, lanes)); n > 1 && n*lanes > q.count {
+			if n := len(q.takeBatch(c.batchSize, threads)); n > 1 && n*threads > q.count {
 				t.Errorf("%s: a batch of %d leaves %d pictures", name, n, q.count)
 			}
 		}

@@ -6,21 +6,21 @@ import (
 	"strings"
 )
 
-// A rank may be lost because of its picture: the picture needs more memory than the machine has, or
-// crashes its decoder. If the rank had several pictures, the cause is unknown. All of them become
-// suspects, and each is computed by a rank that has no other picture. If that rank is lost too, the
+// A rank may be lost because of its image: the image needs more memory than the machine has, or
+// crashes its decoder. If the rank had several images, the cause is unknown. All of them become
+// suspects, and each is computed by a rank that has no other image. If that rank is lost too, the
 // suspect fails, unless both ranks were on one host and another host can try it (retry.go).
 //
-// A large picture has all ranks for a long time, so it also meets losses that it has not caused. It fails
+// A large image has all ranks for a long time, so it also meets losses that it has not caused. It fails
 // only if the same host loses ranks again and again.
 
-// suspicion is the evidence against an unfinished picture.
+// suspicion is the evidence against an unfinished image.
 type suspicion struct {
-	deaths int      // number of times that a rank was lost while it had the picture
+	deaths int      // number of times that a rank was lost while it had the image
 	lost   []uint32 // the members lost
 	last   *service // the last of them
 	spread bool     // they were on several hosts
-	// strikes counts for a large picture, by host, the epochs in which the host lost a rank. It begins
+	// strikes counts for a large image, by host, the epochs in which the host lost a rank. It begins
 	// again when an epoch ends without a loss.
 	strikes map[string]int
 	how     string // how the last one was lost
@@ -28,15 +28,15 @@ type suspicion struct {
 
 // blame decides whether lost ranks count against the limit for restarts.
 type blame struct {
-	excused map[uint32]bool // members that ended on a picture that has ended several ranks
-	inRow   int             // how many pictures in a row have ended ranks repeatedly
+	excused map[uint32]bool // members that ended on an image that has ended several ranks
+	inRow   int             // how many images in a row have ended ranks repeatedly
 }
 
-// maxInRow is how many pictures in a row may end their ranks. After that, something else must be to
+// maxInRow is how many images in a row may end their ranks. After that, something else must be to
 // blame.
 const maxInRow = 16
 
-// suspect adds the loss of a member to the evidence against a picture that it had. d.mu must be held.
+// suspect adds the loss of a member to the evidence against an image that it had. d.mu must be held.
 func (d *Dispatcher) suspect(t *ticket, s *service, how error) {
 	t.spread = t.spread || t.last != nil && t.last.place.Host != s.place.Host
 	t.last = s
@@ -52,7 +52,7 @@ func (d *Dispatcher) suspect(t *ticket, s *service, how error) {
 	}
 }
 
-// strike adds an epoch of a large picture in which these hosts have lost ranks.
+// strike adds an epoch of a large image in which these hosts have lost ranks.
 func (s *suspicion) strike(hosts map[string]bool) {
 	if len(hosts) == 0 || s.strikes == nil {
 		s.strikes = make(map[string]int)
@@ -62,7 +62,7 @@ func (s *suspicion) strike(hosts map[string]bool) {
 	}
 }
 
-// guilty reports whether the picture has ended enough ranks to be given up. A large picture gets at least
+// guilty reports whether the image has ended enough ranks to be given up. A large image gets at least
 // one more chance: if it took too much memory, its next tiles are half as high.
 func (s *suspicion) guilty(j *Job) bool {
 	if s.strikes == nil {
@@ -76,7 +76,7 @@ func (s *suspicion) guilty(j *Job) bool {
 	return false
 }
 
-// record returns the record of a picture that is guilty.
+// record returns the record of an image that is guilty.
 func (s *suspicion) record(e *Entry) *Record {
 	return &Record{
 		N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, State: Failed, Kind: RankLost, Members: slices.Clone(s.lost),

@@ -2,8 +2,8 @@ package folder
 
 import "testing"
 
-// A large picture is given up only if one host keeps losing ranks.
-func TestLargePictureOutlastsOtherLosses(t *testing.T) {
+// A large image is given up only if one host keeps losing ranks.
+func TestLargeImageOutlastsOtherLosses(t *testing.T) {
 	for _, c := range []struct {
 		epochs   string // the host that loses a rank in each, or - for a planned change
 		restarts int

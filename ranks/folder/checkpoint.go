@@ -17,7 +17,7 @@ import (
 	"halorun/ranks/sink"
 )
 
-// Keeper keeps the unfinished outputs of large pictures for later attempts at a job.
+// Keeper keeps the unfinished outputs of large images for later attempts at a job.
 type Keeper interface {
 	// Sum returns a checksum of all of an input, or "" if a sample is enough. set is nil unless the input has
 	// many files.
@@ -29,11 +29,11 @@ type Keeper interface {
 	Draft(ctx context.Context, path string, key [32]byte, o storage.Options) (storage.Target, error)
 }
 
-// ledgerPrefix begins the names of the segments of all large pictures.
+// ledgerPrefix begins the names of the segments of all large images.
 const ledgerPrefix = "large-"
 
-// openLarge completes the job for a large picture, and returns its output. The ledger and the draft are
-// named after all that decides the result, so a changed picture finds neither.
+// openLarge completes the job for a large image, and returns its output. The ledger and the draft are
+// named after all that decides the result, so a changed image finds neither.
 func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, err error) {
 	e, j := l.Entry, &l.Job
 	sum, err := d.identifyLarge(ctx, l)
@@ -84,7 +84,7 @@ func (d *Dispatcher) identifyLarge(ctx context.Context, l *largeJob) (sum string
 	defer f.Close()
 	id, err := ranks.IdentifyInput(f)
 	rewritten := l.Entry.Links == nil && !l.Record.hasTime(id.ModTime)
-	if err == nil && (rewritten || !bytes.Equal(l.Entry.withLinks(id.Sample), l.Record.Sample)) { // since a lane has read the header
+	if err == nil && (rewritten || !bytes.Equal(l.Entry.withLinks(id.Sample), l.Record.Sample)) { // since a thread has read the header
 		err = errChanged
 	}
 	l.Job.InputID = id

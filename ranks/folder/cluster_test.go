@@ -98,7 +98,7 @@ type attempt struct {
 	steps func(seat int) int64
 	// limit is after what time the whole job is stopped; 0 means never.
 	limit time.Duration
-	done  bool // all pictures are finished
+	done  bool // all images are finished
 
 	serving  sync.WaitGroup
 	mu       sync.Mutex
@@ -254,7 +254,7 @@ func (a *attempt) start(seat int) {
 		}
 		p.fate.Step()
 		if pixels > 0 && pixels <= a.setup.large {
-			runtime.Goexit() // the lane stops here
+			runtime.Goexit() // the thread stops here
 		}
 	}})
 	p.fate.By(func() { a.lose(seat, p) })

@@ -19,7 +19,7 @@ import (
 
 // fetchCodec makes sure that this host has the program which some formats need. If it is missing, the
 // Dispatcher sends it. It then stays beside this program for later jobs.
-func (l *lane) fetchCodec(ctx context.Context, w *work) error {
+func (l *thread) fetchCodec(ctx context.Context, w *work) error {
 	r := l.job.recipe(w.Entry)
 	needed := raster.Named(raster.FormatIn(w.file, r.Read)).Reads.NeedsProgram() || raster.Named(r.Format).Writes.NeedsProgram()
 	for _, p := range w.With {
@@ -28,7 +28,7 @@ func (l *lane) fetchCodec(ctx context.Context, w *work) error {
 	if !needed {
 		return nil
 	}
-	l.codec.Lock() // only one lane fetches it
+	l.codec.Lock() // only one thread fetches it
 	defer l.codec.Unlock()
 	if _, err := codec.Find(); !errors.Is(err, codec.ErrMissing) {
 		return err

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// request is a lane that waits for a picture.
+// request is a thread that waits for an image.
 type request struct {
 	by        *service
-	lane      int
+	thread    int
 	batchSize int
 }
 
-// deal gives out all pictures that can be given out now. It must be called after every change. d.mu
+// deal gives out all images that can be given out now. It must be called after every change. d.mu
 // must be held.
 func (d *Dispatcher) deal() {
 	if d.failure != nil || d.ended {
@@ -21,7 +21,7 @@ func (d *Dispatcher) deal() {
 	d.drain()
 	d.dealSmall()
 	d.dealLarge()
-	d.dealSmall() // a large picture that has failed may wait again, for a trial of its own
+	d.dealSmall() // a large image that has failed may wait again, for a trial of its own
 	if d.failure == nil && d.complete && d.settled() && len(d.large) == 0 && d.together == nil {
 		d.ended = true
 		d.requests = nil
@@ -32,17 +32,17 @@ func (d *Dispatcher) deal() {
 }
 
 func (d *Dispatcher) dealSmall() {
-	for d.failure == nil && len(d.requests) > 0 && (d.dealAlone() || d.dealRetry() || d.dealNext()) {
+	for d.failure == nil && len(d.requests) > 0 && (d.dealIsolated() || d.dealRetry() || d.dealNext()) {
 	}
 }
 
-// settled reports whether all small pictures are finished. d.mu must be held.
+// settled reports whether all small images are finished. d.mu must be held.
 func (d *Dispatcher) settled() bool {
 	return d.queue.count == 0 && len(d.suspects) == 0 && len(d.retries) == 0 && d.dealt == 0
 }
 
-// dealAlone gives a suspect to a rank that has no picture, and reports whether it did.
-func (d *Dispatcher) dealAlone() bool {
+// dealIsolated gives a suspect to a rank that has no image, and reports whether it did.
+func (d *Dispatcher) dealIsolated() bool {
 	if len(d.suspects) == 0 {
 		return false
 	}
@@ -52,16 +52,16 @@ func (d *Dispatcher) dealAlone() bool {
 	}
 	r, t := d.requests[i], d.suspects[0]
 	d.suspects = d.suspects[1:]
-	r.by.alone = true
+	r.by.isolated = true
 	d.give(i, t)
 	return true
 }
 
-// isTogether reports whether a member computes its part of a large picture.
+// isTogether reports whether a member computes its part of a large image.
 func (d *Dispatcher) isTogether(s *service) bool { return d.together != nil && d.together.waits[s] }
 
-// dealNext gives the next pictures to the lane that has the fewest, and reports whether it did. A
-// lane gets a picture early only if enough are left for all lanes that have fewer.
+// dealNext gives the next images to the thread that has the fewest, and reports whether it did. A
+// thread gets an image early only if enough are left for all threads that have fewer.
 func (d *Dispatcher) dealNext() bool {
 	if d.job.code != nil {
 		return d.dealToRank()
@@ -75,42 +75,42 @@ func (d *Dispatcher) dealNext() bool {
 			least = i
 		}
 	}
-	if least < 0 || d.queue.count <= d.lanesBelow(d.requests[least].has()) {
+	if least < 0 || d.queue.count <= d.threadsBelow(d.requests[least].has()) {
 		return false
 	}
-	lanes := 0
+	threads := 0
 	for _, s := range d.services {
-		lanes += s.lanes
+		threads += s.threads
 	}
-	d.give(least, d.queue.takeBatch(d.requests[least].batchSize, lanes)...)
+	d.give(least, d.queue.takeBatch(d.requests[least].batchSize, threads)...)
 	return true
 }
 
-// isKept reports whether a lane is kept for a suspect or a large picture. One lane stays for small pictures.
+// isKept reports whether a thread is kept for a suspect or a large image. One thread stays for small images.
 func (d *Dispatcher) isKept(r *request) bool {
-	return r.by.alone || d.isTogether(r.by) && r.by.lanes > 1 && len(r.by.has) > 0
+	return r.by.isolated || d.isTogether(r.by) && r.by.threads > 1 && len(r.by.has) > 0
 }
 
-// has returns how many pictures the lane has.
-func (r *request) has() int { return r.by.perLane[r.lane] }
+// has returns how many images the thread has.
+func (r *request) has() int { return r.by.perThread[r.thread] }
 
-// lanesBelow returns the number of lanes that have fewer than n pictures.
-func (d *Dispatcher) lanesBelow(n int) (lanes int) {
+// threadsBelow returns the number of threads that have fewer than n images.
+func (d *Dispatcher) threadsBelow(n int) (threads int) {
 	if n == 0 {
 		return 0
 	}
 	for _, s := range d.services {
-		lanes += s.lanes
-		for _, has := range s.perLane {
+		threads += s.threads
+		for _, has := range s.perThread {
 			if has >= n {
-				lanes--
+				threads--
 			}
 		}
 	}
-	return lanes
+	return threads
 }
 
-// give answers the i-th request with pictures.
+// give answers the i-th request with images.
 func (d *Dispatcher) give(i int, tickets ...*ticket) {
 	r := d.requests[i]
 	d.requests = slices.Delete(d.requests, i, i+1)
@@ -118,22 +118,22 @@ func (d *Dispatcher) give(i int, tickets ...*ticket) {
 	now := time.Now()
 	for _, t := range tickets {
 		d.turns++
-		t.by, t.lane, t.turn, t.given, t.part = r.by, r.lane, d.turns, now, 0
+		t.by, t.thread, t.turn, t.given, t.part = r.by, r.thread, d.turns, now, 0
 		r.by.has[t.N] = t
-		r.by.perLane[r.lane]++
+		r.by.perThread[r.thread]++
 		d.dealt++
 		entries = append(entries, t.Entry)
 	}
-	r.by.post(order{Kind: orderAnswer, Lane: r.lane, Entries: entries})
+	r.by.post(order{Kind: orderAnswer, Thread: r.thread, Entries: entries})
 }
 
-// release takes a picture from its lane. d.mu must be held.
+// release takes an image from its thread. d.mu must be held.
 func (d *Dispatcher) release(t *ticket) {
 	s := t.by
 	t.by = nil
 	delete(s.has, t.N)
-	s.perLane[t.lane]--
-	s.freed[t.lane] = time.Now()
+	s.perThread[t.thread]--
+	s.freed[t.thread] = time.Now()
 	d.dealt--
-	s.alone = s.alone && len(s.has) > 0
+	s.isolated = s.isolated && len(s.has) > 0
 }

@@ -11,7 +11,7 @@ import (
 	"halorun/ranks/folder"
 )
 
-// TestDeathsDoNotMatter checks the law of epochs and of the journal: every picture is computed
+// TestDeathsDoNotMatter checks the law of epochs and of the journal: every image is computed
 // once, with the same bytes, whichever members are lost at any time, and even if the whole job is
 // stopped and resumed by other members.
 func TestDeathsDoNotMatter(t *testing.T) {
@@ -44,9 +44,9 @@ func TestDeathsDoNotMatter(t *testing.T) {
 					case 1:
 						j.Checkpoint.Every = time.Millisecond
 					case 2:
-						j.Memory = 5 << 20 // one picture at a time
+						j.Memory = 5 << 20 // one image at a time
 					case 3:
-						j.Memory = 1 // makes all pictures large
+						j.Memory = 1 // makes all images large
 					}
 				})
 				a.dispatcher.End()
@@ -73,8 +73,8 @@ func TestDeathsDoNotMatter(t *testing.T) {
 	}
 }
 
-// TestPoison checks the law of blame: a picture that ends its rank fails for this reason, and no
-// other picture fails. With -short it checks a third of the cases.
+// TestPoison checks the law of blame: an image that ends its rank fails for this reason, and no
+// other image fails. With -short it checks a third of the cases.
 func TestPoison(t *testing.T) {
 	t.Parallel()
 	p := newPhotos(t, "blur:size=3")

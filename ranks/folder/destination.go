@@ -19,8 +19,8 @@ type destination interface {
 	single(mediaType string) storage.Options
 	// prepare makes room for an output, and names its draft.
 	prepare(s *store, e *Entry, o *storage.Options) error
-	// put has a lane's picture committed and reported. now does that at once.
-	put(ctx context.Context, l *lane, w *work, now func(*work) error) error
+	// put has a thread's image committed and reported. now does that at once.
+	put(ctx context.Context, l *thread, w *work, now func(*work) error) error
 	// commit gives a closed draft its name, and describes it in its record.
 	commit(p *pending, r *Record) error
 	// failure marks an error in writing an output, which may be nil.

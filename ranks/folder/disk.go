@@ -21,7 +21,7 @@ type toDisk struct{}
 func (toDisk) single(mediaType string) storage.Options { return storage.Options{Type: mediaType} }
 func (toDisk) failure(_ *Job, err error) error         { return err }
 
-func (toDisk) put(_ context.Context, _ *lane, w *work, now func(*work) error) error { return now(w) }
+func (toDisk) put(_ context.Context, _ *thread, w *work, now func(*work) error) error { return now(w) }
 
 func (toDisk) prepare(s *store, e *Entry, o *storage.Options) error {
 	renamable, err := s.makeFolder(storage.Dir(storage.Join(s.job.Output, e.Out)))

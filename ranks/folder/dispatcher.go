@@ -12,12 +12,12 @@ import (
 	"halorun/ranks/sink"
 )
 
-// Dispatcher deals out pictures to members and records how they end. Its methods are safe for
+// Dispatcher deals out images to members and records how they end. Its methods are safe for
 // concurrent use.
 type Dispatcher struct {
 	// Keeper may be set before the first call of Serve. Without it, no unfinished output outlasts Close.
 	Keeper Keeper
-	// Blame may be set then, too. It is called for each picture that has succeeded only on a second host, and must
+	// Blame may be set then, too. It is called for each image that has succeeded only on a second host, and must
 	// not block.
 	Blame func(Blame)
 
@@ -34,47 +34,47 @@ type Dispatcher struct {
 	lastN    int
 	queue    queue
 	volume   volume
-	suspects []*ticket // each waits for a rank without other pictures
+	suspects []*ticket // each waits for a rank without other images
 	retries  []*ticket // each has failed once, and waits for another member
-	large    []*ticket // large pictures that wait
-	dealt    int       // number of pictures that lanes have
-	turns    int       // number of pictures that lanes have got so far
+	large    []*ticket // large images that wait
+	dealt    int       // number of images that threads have
+	turns    int       // number of images that threads have got so far
 	hosts    []string  // of each rank in the latest epoch; "" if it has not been there yet
 	services map[uint32]*service
 	requests []*request
 	pings    map[int]*ping
 	lastPing int
-	complete bool  // no more pictures will be added
-	stopped  error // why the remaining pictures are not computed; nil unless Stop was called
+	complete bool  // no more images will be added
+	stopped  error // why the remaining images are not computed; nil unless Stop was called
 	loaded   bool  // see allLoaded
-	ended    bool  // all pictures are done or have failed
+	ended    bool  // all images are done or have failed
 	failure  error
 	failed   chan struct{} // closed when failure is set
-	together *together     // the large picture at work, or nil
+	together *together     // the large image at work, or nil
 	blame    blame
 	outage   int            // see FullOutage
-	outputs  sync.WaitGroup // outputs of large pictures that are being created or committed
+	outputs  sync.WaitGroup // outputs of large images that are being created or committed
 }
 
-// ticket is a picture that is not finished.
+// ticket is an image that is not finished.
 type ticket struct {
 	*Entry
 	window    int           // see queue
 	suspicion               // zero if no rank was lost with it
 	first     *attempt      // nil unless it has failed once
-	job       *largeJob     // nil unless the picture is large
+	job       *largeJob     // nil unless the image is large
 	done      func(*Record) // may be nil; gets nil if Stop was called before a member began
 	cancelled bool
 	finished  bool
 	by        *service // that has it, or nil; the next fields describe its turn there
-	lane      int
-	turn      int // lanes take their pictures in ascending order
+	thread    int
+	turn      int // threads take their images in ascending order
 	given     time.Time
 	part      float64 // that is done, from 0 to 1
 	pixels    int64   // 0 until a part is reported
 }
 
-// NewDispatcher returns a Dispatcher for members with the same job. It records finished pictures in
+// NewDispatcher returns a Dispatcher for members with the same job. It records finished images in
 // log, unless log is nil. Close must be called when all calls of Serve have returned.
 func NewDispatcher(job Job, log *journal.Log) *Dispatcher {
 	job.findCode()
@@ -85,7 +85,7 @@ func NewDispatcher(job Job, log *journal.Log) *Dispatcher {
 	}
 }
 
-// Add adds pictures. Their numbers must be new.
+// Add adds images. Their numbers must be new.
 func (d *Dispatcher) Add(entries ...*Entry) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -101,7 +101,7 @@ func (d *Dispatcher) add(t *ticket) {
 	d.queue.add(t)
 }
 
-// End says that no more pictures will be added. When all are finished, the members' work ends.
+// End says that no more images will be added. When all are finished, the members' work ends.
 func (d *Dispatcher) End() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -109,9 +109,9 @@ func (d *Dispatcher) End() {
 	d.deal()
 }
 
-// Do has one picture computed and returns its record: Done or Failed. The entry needs no number. If
-// ctx ends earlier, Do ends the picture and returns the context's cause. Other errors mean that no
-// picture can be computed any more.
+// Do has one image computed and returns its record: Done or Failed. The entry needs no number. If
+// ctx ends earlier, Do ends the image and returns the context's cause. Other errors mean that no
+// image can be computed any more.
 func (d *Dispatcher) Do(ctx context.Context, e Entry) (*Record, error) {
 	done := make(chan *Record, 1)
 	t := &ticket{Entry: &e, done: func(r *Record) { done <- r }}
@@ -138,7 +138,7 @@ func (d *Dispatcher) Do(ctx context.Context, e Entry) (*Record, error) {
 	}
 }
 
-// refusal returns why no picture can be added. d.mu must be held.
+// refusal returns why no image can be added. d.mu must be held.
 func (d *Dispatcher) refusal() error {
 	if d.failure != nil {
 		return d.failure
@@ -152,8 +152,8 @@ func (d *Dispatcher) refusal() error {
 	return nil
 }
 
-// Stop lets members finish the pictures that they have begun, and then ends their work. For all other
-// pictures, Do returns why.
+// Stop lets members finish the images that they have begun, and then ends their work. For all other
+// images, Do returns why.
 func (d *Dispatcher) Stop(why error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -172,7 +172,7 @@ func (d *Dispatcher) Stop(why error) {
 	d.deal()
 }
 
-// drop ends a picture that no member has after Stop was called. d.mu must be held.
+// drop ends an image that no member has after Stop was called. d.mu must be held.
 func (d *Dispatcher) drop(t *ticket) {
 	if t.done != nil && !t.cancelled {
 		t.done(nil)
@@ -187,7 +187,7 @@ func (d *Dispatcher) Fail(err error) {
 	d.fail(err)
 }
 
-// cancel ends a picture without a record.
+// cancel ends an image without a record.
 func (d *Dispatcher) cancel(t *ticket) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -214,12 +214,12 @@ func without(list []*ticket, t *ticket) []*ticket {
 	return slices.DeleteFunc(list, func(other *ticket) bool { return other == t })
 }
 
-// Serve deals out pictures to a new member until its link ends.
+// Serve deals out images to a new member until its link ends.
 func (d *Dispatcher) Serve(member uint32, link Link) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &service{
 		Dispatcher: d, ctx: ctx, member: member, link: link, files: make(map[int]*offer), outbox: backlog.New[order](),
-		has: make(map[int]*ticket), perLane: make(map[int]int), freed: make(map[int]time.Time),
+		has: make(map[int]*ticket), perThread: make(map[int]int), freed: make(map[int]time.Time),
 	}
 	s.sending.Go(s.sendOrders)
 	err := s.run()
@@ -232,7 +232,7 @@ func (d *Dispatcher) Serve(member uint32, link Link) {
 	d.lose(s, err)
 }
 
-// lose handles the end of a member. Its pictures become suspects if it was lost, and wait again.
+// lose handles the end of a member. Its images become suspects if it was lost, and wait again.
 func (d *Dispatcher) lose(s *service, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -255,7 +255,7 @@ func (d *Dispatcher) lose(s *service, err error) {
 	d.deal()
 }
 
-// again lets a picture wait again, or fails it if it has ended too many ranks. d.mu must be held.
+// again lets an image wait again, or fails it if it has ended too many ranks. d.mu must be held.
 func (d *Dispatcher) again(t *ticket) {
 	switch {
 	case t.cancelled:
@@ -276,9 +276,9 @@ func (d *Dispatcher) again(t *ticket) {
 	}
 }
 
-// conclude records that a picture is done or has failed. d.mu must be held.
+// conclude records that an image is done or has failed. d.mu must be held.
 func (d *Dispatcher) conclude(t *ticket, r *Record) {
-	if t.cancelled || d.retryAlone(t, r) {
+	if t.cancelled || d.retryIsolated(t, r) {
 		return
 	}
 	if d.isOutage(t, r) {
@@ -313,7 +313,7 @@ func (d *Dispatcher) fail(err error) {
 	}
 }
 
-// Excused reports whether a picture is to blame for the loss of a member.
+// Excused reports whether an image is to blame for the loss of a member.
 func (d *Dispatcher) Excused(member uint32) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -322,7 +322,7 @@ func (d *Dispatcher) Excused(member uint32) bool {
 	}
 	s := d.services[member]
 	sharesSuspect := d.together != nil && d.together.deaths > 0 && d.together.waits[s]
-	return d.blame.excused[member] || s != nil && (s.alone || sharesSuspect)
+	return d.blame.excused[member] || s != nil && (s.isolated || sharesSuspect)
 }
 
 // JournalError returns the error that stopped the journal, or nil.

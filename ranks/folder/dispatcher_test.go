@@ -18,7 +18,7 @@ import (
 	"halorun/ranks/folder"
 )
 
-// entry returns an entry for a picture in p's folder.
+// entry returns an entry for an image in p's folder.
 func (p *photos) entry(t testing.TB, name string) folder.Entry {
 	t.Helper()
 	pattern, err := listing.ParsePattern("", "")
@@ -108,7 +108,7 @@ func TestDo(t *testing.T) {
 	}
 }
 
-// TestStop checks that each picture ends in one of two ways when a server stops: a rank has begun it
+// TestStop checks that each image ends in one of two ways when a server stops: a rank has begun it
 // and finishes it, or it is refused.
 func TestStop(t *testing.T) {
 	t.Parallel()
@@ -158,7 +158,7 @@ func TestStop(t *testing.T) {
 	}
 }
 
-// TestTime checks that a picture fails when it takes too long.
+// TestTime checks that an image fails when it takes too long.
 func TestTime(t *testing.T) {
 	t.Parallel()
 	p := newPhotos(t, "blur:size=31")
@@ -179,7 +179,7 @@ func TestTime(t *testing.T) {
 	}
 }
 
-// TestCancelLarge checks that ranks go on after large pictures were cancelled at any moment.
+// TestCancelLarge checks that ranks go on after large images were cancelled at any moment.
 func TestCancelLarge(t *testing.T) {
 	t.Parallel()
 	p := newPhotos(t, "blur:size=3")

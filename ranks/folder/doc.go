@@ -1,48 +1,48 @@
-// Package folder converts many pictures: those of a list that ends, such as a folder, or those that
+// Package folder converts many images: those of a list that ends, such as a folder, or those that
 // clients of a server send for as long as it runs.
 //
 //	Add, Do ──► queue ──► deal ──link──► [ open ──► compute ──► store ] ──link──► journal
-//	            └──── the Dispatcher ───┘ └─ a lane of a Member: whole ─┘         the Dispatcher
-//	                                         pictures; large ones in a world
+//	            └──── the Dispatcher ───┘ └─ a thread of a Member: whole ─┘         the Dispatcher
+//	                                         images; large ones in a world
 //
 // The Dispatcher runs in the process of the launcher. It owns the queue (queue.go), decides which
-// rank gets which picture (deal.go), knows which pictures are suspected of ending their ranks
-// (blame.go), and writes the journal (record.go). It never decodes a picture, so no picture can end
+// rank gets which image (deal.go), knows which images are suspected of ending their ranks
+// (blame.go), and writes the journal (record.go). It never decodes an image, so no image can end
 // it.
 //
-// A Member is the work of one rank process. Each lane (thread) asks for a picture when it has none,
-// and for the next one while it still works. It reads, computes and encodes its picture alone, tile
-// by tile (lane.go, picture.go). Meanwhile it opens and reads ahead its next picture, and commits
-// the previous one. No lane waits for the pictures of other lanes.
+// A Member is the work of one rank process. Each thread (thread) asks for an image when it has none,
+// and for the next one while it still works. It reads, computes and encodes its image alone, tile
+// by tile (thread.go, image.go). Meanwhile it opens and reads ahead its next image, and commits
+// the previous one. No thread waits for the images of other threads.
 //
-// Small pictures are dealt out and reported in batches, which shrink towards the end (batch.go). The
-// Dispatcher's CPU time counts as work of the lanes on its host, which rest for it, except in a server
+// Small images are dealt out and reported in batches, which shrink towards the end (batch.go). The
+// Dispatcher's CPU time counts as work of the threads on its host, which rest for it, except in a server
 // (head.go). Between hosts a Link is a TLS connection, or passes ssh (package launcher/direct).
 //
 // Each member has its own Link to the Dispatcher (wire.go, service.go). Members do not know each
-// other, so a lost member costs only its own pictures: the others go on while the launcher starts a
+// other, so a lost member costs only its own images: the others go on while the launcher starts a
 // new process. It needs no state: the Dispatcher has all of it.
 //
-// # Large pictures
+// # Large images
 //
-// The header of a picture shows whether it is large: it has more than Job.Large pixels, or it
-// needs more memory than Job.Memory. A lane returns a large picture to the
-// Dispatcher, with the description of a job for this picture alone. The members of an epoch then
-// connect in a world made for this picture, and compute it with the program of package ranks
+// The header of an image shows whether it is large: it has more than Job.Large pixels, or it
+// needs more memory than Job.Memory. A thread returns a large image to the
+// Dispatcher, with the description of a job for this image alone. The members of an epoch then
+// connect in a world made for this image, and compute it with the program of package ranks
 // (large.go, together.go). If members are lost, join or leave meanwhile, the Dispatcher repeats its order
-// in the next epoch, and ranks.Turns moves the work to the new members. The picture has its own
-// segments in the job's ledger until it is done or has failed (checkpoint.go). A lane without the file
+// in the next epoch, and ranks.Turns moves the work to the new members. The image has its own
+// segments in the job's ledger until it is done or has failed (checkpoint.go). A thread without the file
 // asks only for its header (peek.go).
 //
-// When the list has ended, large pictures come last, one after the other, and get all lanes. While
-// the list is open, a large picture starts at once. It then gets all lanes of each rank but one, and
-// half of Job.Memory; small pictures keep the other lane and half. A rank with one lane computes
+// When the list has ended, large images come last, one after the other, and get all threads. While
+// the list is open, a large image starts at once. It then gets all threads of each rank but one, and
+// half of Job.Memory; small images keep the other thread and half. A rank with one thread computes
 // both at a time.
 //
 // # Stacks
 //
-// A stack is one picture, small or large by the pixels of all its planes. An OME-TIFF in several files is one
-// picture, too: the first of its files in the list stands for all.
+// A stack is one image, small or large by the pixels of all its planes. An OME-TIFF in several files is one
+// image, too: the first of its files in the list stands for all.
 //
 // # Files
 //
@@ -50,17 +50,17 @@
 // same file. On other hosts, storage.Identity does. In the same way, a member that can write the
 // output folder writes there; a mark in the folder proves that it is the same one. For the remaining
 // members, the Dispatcher's files are a store of package head on their links (remote.go). It has only
-// the files of a member's own pictures (offer.go). In both cases the output is written under a
+// the files of a member's own images (offer.go). In both cases the output is written under a
 // temporary name in Job.Temp, a folder within the output folder, and then renamed (store.go, disk.go).
 //
 // # Partners
 //
-// The launcher finds and describes the partners of each picture, and its record has their checksum. A
-// member opens them like an input of many files, and keeps a copy of one that all pictures share (partners.go).
+// The launcher finds and describes the partners of each image, and its record has their checksum. A
+// member opens them like an input of many files, and keeps a copy of one that all images share (partners.go).
 //
 // # Tables
 //
-// With Job.Table, members send the rows of each picture's table of objects to the Dispatcher, which keeps them
+// With Job.Table, members send the rows of each image's table of objects to the Dispatcher, which keeps them
 // in the journal (rows.go).
 //
 // # Addresses
@@ -68,31 +68,31 @@
 // An origin (origin.go) and a destination (destination.go) have what differs between paths and addresses.
 // Package launcher/job/listing lists a prefix or describes the addresses of a list, while ranks already
 // work. An Entry then has the ETag of its object. Every member fetches and puts objects itself, with several
-// requests under way for each lane (transit.go). One listing of the output folder shows which recorded outputs
-// are still there (outputs.go). Package web retries requests, so lanes do not. Errors that would fail every
-// picture end the job (outage.go).
+// requests under way for each thread (transit.go). One listing of the output folder shows which recorded outputs
+// are still there (outputs.go). Package web retries requests, so threads do not. Errors that would fail every
+// image end the job (outage.go).
 //
 // # The user's code
 //
-// All lanes of a member share its processes for python and exec, and its trial calls (usercode.go). Pictures are
+// All threads of a member share its processes for python and exec, and its trial calls (usercode.go). Images are
 // then dealt out by the speed of each rank (slow.go).
 //
 // # Laws
 //
-// The output of a picture is the same, byte for byte, as that of a job for this picture alone. It
-// does not depend on the rank, the order, lost members or other pictures.
+// The output of an image is the same, byte for byte, as that of a job for this image alone. It
+// does not depend on the rank, the order, lost members or other images.
 //
-// A picture gets its final name only when it is complete, and is recorded as done only after that.
-// A recorded picture is not computed again, in this attempt or a later one, as long as its output
+// An image gets its final name only when it is complete, and is recorded as done only after that.
+// A recorded image is not computed again, in this attempt or a later one, as long as its output
 // exists with the recorded size and its input is unchanged.
 //
-// Every picture ends once, as done or failed, whichever members are lost. A bad picture fails with
+// Every image ends once, as done or failed, whichever members are lost. A bad image fails with
 // its reason and does not stop the others. Errors of the disk or the network are retried three
-// times, and then on another member (retry.go); errors in the picture itself are not.
+// times, and then on another member (retry.go); errors in the image itself are not.
 //
-// A picture does not fail because of a lost rank that was also computing other pictures. Such a
-// picture is a suspect: a rank computes it with no other picture at the same time. If that rank is
-// lost too, the picture fails.
+// An image does not fail because of a lost rank that was also computing other images. Such an
+// image is a suspect: a rank computes it with no other image at the same time. If that rank is
+// lost too, the image fails.
 //
-// A client waits for the pictures at work, and not for those of other clients that wait, too.
+// A client waits for the images at work, and not for those of other clients that wait, too.
 package folder

@@ -15,16 +15,16 @@ import (
 	"halorun/ranks/checkpoint/journal"
 )
 
-// Earlier holds the latest record of each picture from earlier attempts at a job.
+// Earlier holds the latest record of each image from earlier attempts at a job.
 type Earlier map[Source]*Record
 
-// Source identifies a picture: the path of its input and the page.
+// Source identifies an image: the path of its input and the page.
 type Source struct {
 	In   string
 	Page int
 }
 
-// Of returns the record of a picture, or nil.
+// Of returns the record of an image, or nil.
 func (all Earlier) Of(e *Entry) *Record { return all[Source{e.In, e.Page}] }
 
 // Next returns the next record of a journal, or nil if there is none yet.
@@ -54,7 +54,7 @@ func (l loosePieces) next(r *journal.Reader) (*Record, int64, error) {
 
 // ReadEarlier reads a journal. It marks outputs as unproven if they may have been lost when the
 // machine went down. It ignores failures under another version of the program, because this version
-// may be able to read the picture.
+// may be able to read the image.
 func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (Earlier, error) {
 	all := make(Earlier)
 	var attempt *Record
@@ -93,8 +93,8 @@ func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (Earlier, e
 	}
 }
 
-// Counts reports whether the record makes it unnecessary to compute the picture again. The input and
-// its partners must be unchanged, and either the output exists or the picture itself is bad.
+// Counts reports whether the record makes it unnecessary to compute the image again. The input and
+// its partners must be unchanged, and either the output exists or the image itself is bad.
 func (r *Record) Counts(ctx context.Context, e *Entry, outputs *Outputs) bool {
 	if r == nil {
 		return false

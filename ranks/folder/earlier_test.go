@@ -13,10 +13,10 @@ import (
 	"halorun/ranks/folder"
 )
 
-// Pictures that a released version recorded as done still count, even after a reboot. Failures do
-// not, since this version may read the picture.
+// Images that a released version recorded as done still count, even after a reboot. Failures do
+// not, since this version may read the image.
 func TestReleasedJournal(t *testing.T) {
-	// From a job on three pictures, the third of them damaged.
+	// From a job on three images, the third of them damaged.
 	f, err := os.Open("testdata/4260c46.journal")
 	if err != nil {
 		t.Fatal(err)

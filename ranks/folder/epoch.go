@@ -47,7 +47,7 @@ func (m *Member) Enter(ctx context.Context, link Link, e Epoch) error {
 	if e.isLeaving() {
 		time.AfterFunc(leaveTime, m.returnSlow)
 	}
-	if m.meter.shared() == nil { // otherwise the large picture changes over first, or ends
+	if m.meter.shared() == nil { // otherwise the large image changes over first, or ends
 		if err := e.Joined(); err != nil {
 			return err
 		}

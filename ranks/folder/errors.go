@@ -46,7 +46,7 @@ func stopsAllOutputs(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS)
 }
 
-// hostFault returns an error if err says that this host can compute no picture: the user's code cannot start, or
+// hostFault returns an error if err says that this host can compute no image: the user's code cannot start, or
 // the store cannot be reached. The launcher decides what follows.
 func hostFault(err error) error {
 	if start, ok := errors.AsType[*worker.StartError](err); ok {
@@ -71,12 +71,12 @@ func (j *Job) fatal(err error) error {
 	return nil
 }
 
-// Failure is the error of a job that stops at the first failed picture.
+// Failure is the error of a job that stops at the first failed image.
 type Failure struct{ Record }
 
 func (e *Failure) Error() string { return fmt.Sprintf("%s: %s", e.In, e.Reason) }
 
-// failed returns the record of a failed picture.
+// failed returns the record of a failed image.
 func failed(e *Entry, err error) *Record {
 	r := &Record{N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, Tag: e.Tag, With: e.partnersSum(), State: Failed, Kind: BadData, Reason: strings.TrimPrefix(reason(err), e.In+": ")}
 	if pages, ok := errors.AsType[*raster.PagesError](err); ok {
@@ -95,7 +95,7 @@ func failed(e *Entry, err error) *Record {
 	}
 	if store, ok := errors.AsType[*StoreError](err); ok {
 		r.Kind, r.Outage = IOError, store.weight
-	} else if errors.As(err, new(*web.Error)) { // from the sources of a picture, or the ranks of a large one
+	} else if errors.As(err, new(*web.Error)) { // from the sources of an image, or the ranks of a large one
 		r.Kind, r.Outage = IOError, OutageWeight(e.In, err, false)
 	}
 	if stopsAllOutputs(err) {
@@ -121,7 +121,7 @@ func pageOf(err error) string {
 	return ""
 }
 
-// reason returns the error on one line, without the picture's name.
+// reason returns the error on one line, without the image's name.
 func reason(err error) string {
 	var in *raster.InputError
 	text := err.Error()

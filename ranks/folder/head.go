@@ -5,24 +5,24 @@ import (
 	"time"
 )
 
-// The launcher's work counts as work of the lanes on its host, the head. They rest while both
-// together have used more CPU time than as many busy lanes would. So a head that serves
+// The launcher's work counts as work of the threads on its host, the head. They rest while both
+// together have used more CPU time than as many busy threads would. So a head that serves
 // many files computes little, and one whose network is the limit still computes.
 
 // effort is what a member has spent since it was ready.
 type effort struct {
 	CPU  time.Duration `json:"cpu"`
-	Busy time.Duration `json:"busy"` // in which its lanes had work, added up
+	Busy time.Duration `json:"busy"` // in which its threads had work, added up
 }
 
-// effort counts a lane as busy while it computes or does not wait for the Dispatcher.
+// effort counts a thread as busy while it computes or does not wait for the Dispatcher.
 func (m *Member) effort() effort {
 	waited := time.Duration(m.meter.wait.Load() + m.meter.asking.Load())
-	supplied := time.Since(m.ready)*time.Duration(len(m.lanes)) - waited
+	supplied := time.Since(m.ready)*time.Duration(len(m.threads)) - waited
 	return effort{cpuTime() - m.cpuBefore, max(supplied, time.Duration(m.meter.busy.Load()))}
 }
 
-// rate returns the part of a core that a lane gets while it computes.
+// rate returns the part of a core that a thread gets while it computes.
 func (e effort) rate() float64 { return float64(e.CPU) / float64(max(1, e.Busy)) }
 
 // cpuTime returns the CPU time of this process.
@@ -39,25 +39,25 @@ type account struct {
 	ready  time.Time // when the member was ready
 }
 
-// rest returns how long a member on the head should get no picture. serving is its part of the
+// rest returns how long a member on the head should get no image. serving is its part of the
 // Dispatcher's CPU time, and others is the sum of the other hosts.
-func rest(own, others effort, serving, elapsed time.Duration, lanes int) time.Duration {
+func rest(own, others effort, serving, elapsed time.Duration, threads int) time.Duration {
 	rate := max(own.rate(), others.rate())
 	if others.Busy == 0 || rate == 0 {
 		return 0
 	}
-	return time.Duration(float64(own.CPU+serving)/rate/float64(lanes)) - elapsed
+	return time.Duration(float64(own.CPU+serving)/rate/float64(threads)) - elapsed
 }
 
-// mustRest reports whether the member's lanes rest. They never do in a server, where somebody waits for
-// each picture, or for the last pictures, or with the user's code, whose CPU time is unknown. d.mu must be held.
+// mustRest reports whether the member's threads rest. They never do in a server, where somebody waits for
+// each image, or for the last images, or with the user's code, whose CPU time is unknown. d.mu must be held.
 func (s *service) mustRest() bool {
 	var others effort
 	onHead, here, all := false, 0, 0
 	for _, o := range s.services {
-		all += o.lanes
+		all += o.threads
 		if o.place.Host == s.place.Host {
-			onHead, here = onHead || o.account.isHead, here+o.lanes
+			onHead, here = onHead || o.account.isHead, here+o.threads
 		} else {
 			others.CPU, others.Busy = others.CPU+o.account.CPU, others.Busy+o.account.Busy
 		}
@@ -67,14 +67,14 @@ func (s *service) mustRest() bool {
 	if !headHasPeers || neverRests {
 		return false
 	}
-	serving := cpuTime() * time.Duration(s.lanes) / time.Duration(here)
-	return rest(s.account.effort, others, serving, time.Since(s.account.ready), s.lanes) > 0
+	serving := cpuTime() * time.Duration(s.threads) / time.Duration(here)
+	return rest(s.account.effort, others, serving, time.Since(s.account.ready), s.threads) > 0
 }
 
-// restStep is the time after which a lane that rests is considered again.
+// restStep is the time after which a thread that rests is considered again.
 const restStep = 50 * time.Millisecond
 
-// enqueue lets a lane wait for pictures, after its rest. d.mu must be held.
+// enqueue lets a thread wait for images, after its rest. d.mu must be held.
 func (s *service) enqueue(r *request) {
 	if !s.mustRest() {
 		s.requests = append(s.requests, r)

@@ -22,13 +22,13 @@ import (
 	"halorun/ranks/checkpoint"
 )
 
-// Job describes a job on many pictures. The Dispatcher and all members have the same Job.
+// Job describes a job on many images. The Dispatcher and all members have the same Job.
 type Job struct {
 	ID       string `json:"id,omitempty"` // the same in all attempts
 	Output   string `json:"output"`       // absolute path or address of the output folder
 	Temp     string `json:"temp"`         // folder for incomplete outputs, within Output; "" at an address
-	TileRows int    `json:"tile_rows"`    // for large pictures
-	Threads  int    `json:"threads"`      // lanes per rank
+	TileRows int    `json:"tile_rows"`    // for large images
+	Threads  int    `json:"threads"`      // threads per rank
 	Shrink   int    `json:"shrink"`
 	Fsync    bool   `json:"fsync"`
 
@@ -36,28 +36,28 @@ type Job struct {
 	Workers compute.Workers `json:"-"` // of this process; nil without python and exec
 	code    kernels.Chain   // of Recipe, if it has python or exec; otherwise nil
 
-	recipe.Recipe // of each picture without its own; without a Format, the name of the output decides
-	// Features says that outputs have the features of the results; see recipe.ForFeatures. One lane computes
-	// such a picture, however large it is.
+	recipe.Recipe // of each image without its own; without a Format, the name of the output decides
+	// Features says that outputs have the features of the results; see recipe.ForFeatures. One thread computes
+	// such an image, however large it is.
 	Features bool `json:"features,omitempty"`
-	// Table says that the journal gets each picture's table of objects.
+	// Table says that the journal gets each image's table of objects.
 	Table bool `json:"table,omitempty"`
 	// Outlines gives the rows of objects their outlines.
 	Outlines bool `json:"outlines,omitempty"`
 
-	Large  int64 `json:"large"`  // pixels, of all planes, above which all ranks share a picture
-	Memory int64 `json:"memory"` // bytes that all current pictures of a rank may use
+	Large  int64 `json:"large"`  // pixels, of all planes, above which all ranks share an image
+	Memory int64 `json:"memory"` // bytes that all current images of a rank may use
 	// Transit is the number of bytes, beside Memory, that a rank may hold on their way from and to stores.
 	Transit int64 `json:"transit,omitempty"`
-	// Limit is the number of bytes that a process may use for a large picture;
+	// Limit is the number of bytes that a process may use for a large image;
 	// 0 means as much as its host can spare.
 	Limit    int64  `json:"limit"`
 	Scratch  string `json:"scratch"`   // folder for data beyond memory; "" for the host's default
-	FailFast bool   `json:"fail_fast"` // end the job at the first failed picture
-	// Patience is the number of lost ranks after which a picture fails, if its rank had no other
-	// picture the last time. Below 2, no picture fails for this reason.
+	FailFast bool   `json:"fail_fast"` // end the job at the first failed image
+	// Patience is the number of lost ranks after which an image fails, if its rank had no other
+	// image the last time. Below 2, no image fails for this reason.
 	Patience int `json:"patience"`
-	// Restarts is how often a rank may be replaced. A large picture may meet as many losses on a host.
+	// Restarts is how often a rank may be replaced. A large image may meet as many losses on a host.
 	Restarts int `json:"restarts"`
 	// RestartsInRow means that only losses without progress between them count.
 	RestartsInRow bool `json:"restarts_in_row,omitempty"`
@@ -66,24 +66,24 @@ type Job struct {
 	// checksum of each output.
 	Update bool `json:"update"`
 
-	// Serves says that the work of a server never ends: if the disk is full, pictures fail instead of
+	// Serves says that the work of a server never ends: if the disk is full, images fail instead of
 	// the job.
 	Serves bool `json:"serves"`
 
-	// Checkpoint is for the journal, and for the tiles of large pictures.
+	// Checkpoint is for the journal, and for the tiles of large images.
 	Checkpoint checkpoint.Options `json:"checkpoint"`
 }
 
-// Defaults and minimum for pictures that one lane computes alone.
+// Defaults and minimum for images that one thread computes alone.
 const (
 	DefaultLarge   = 64 << 20  // pixels
 	DefaultMemory  = 256 << 20 // bytes per rank
 	MinMemory      = 16 << 20  // bytes per rank
-	DefaultTransit = 64 << 20  // bytes per lane
+	DefaultTransit = 64 << 20  // bytes per thread
 )
 
-// SpareMemory returns what this host can spare for pictures whose codecs need more than DefaultMemory. It
-// is what a job on one picture plans with.
+// SpareMemory returns what this host can spare for images whose codecs need more than DefaultMemory. It
+// is what a job on one image plans with.
 var SpareMemory = sync.OnceValue(func() int64 {
 	_, available := machine.Memory()
 	return available / 2
@@ -95,18 +95,18 @@ func (j *Job) spare(local int) int64 {
 	if j.Limit > 0 {
 		return 0
 	}
-	return SpareMemory() * int64(j.lanes()) / int64(max(max(1, local)*j.lanes(), machine.CPUs()))
+	return SpareMemory() * int64(j.threads()) / int64(max(max(1, local)*j.threads(), machine.CPUs()))
 }
 
 // DefaultPatience is the default of Job.Patience.
 const DefaultPatience = 2
 
-func (j *Job) lanes() int { return max(1, j.Threads) }
+func (j *Job) threads() int { return max(1, j.Threads) }
 
 // durable reports whether an output must be on the disk before it is recorded as done.
 func (j *Job) durable() bool { return j.Fsync || j.Checkpoint.Mode == checkpoint.All }
 
-// recipe returns what to do with a picture.
+// recipe returns what to do with an image.
 func (j *Job) recipe(e *Entry) recipe.Recipe {
 	r := *cmp.Or(e.Recipe, &j.Recipe)
 	if e.With != nil {
@@ -116,7 +116,7 @@ func (j *Job) recipe(e *Entry) recipe.Recipe {
 	return r
 }
 
-// Reading returns the options for reading a picture.
+// Reading returns the options for reading an image.
 func (j *Job) Reading(e *Entry) raster.Options {
 	r := j.recipe(e)
 	if e.Page > 0 {
@@ -133,7 +133,7 @@ func (j *Job) Reading(e *Entry) raster.Options {
 	return o
 }
 
-// Entry is one picture.
+// Entry is one image.
 type Entry struct {
 	N       int    `json:"n"`              // position in the list, from 1; unique
 	In      string `json:"in"`             // absolute path or address of the input
@@ -150,7 +150,7 @@ type Entry struct {
 	Store   anywhere.Store `json:"-"` // this process's way to the input
 	Refused bool           `json:"-"` // a store has refused it in an earlier attempt
 
-	// Links has the files of a picture that has many; Size and ModTime then cover all. Without it, no reference
+	// Links has the files of an image that has many; Size and ModTime then cover all. Without it, no reference
 	// is followed.
 	Links *links.Set `json:"links,omitempty"`
 	// With has the partners, which replace the patterns in the job's recipe. Unpaired is the error of finding them.
@@ -162,19 +162,19 @@ type Entry struct {
 	Replace bool `json:"replace,omitempty"` // the output may replace a folder that is not empty
 
 	// For python and exec:
-	OwnTrial bool `json:"own_trial,omitempty"` // the Trial of another picture has not held for this one
-	Among    int  `json:"among,omitempty"`     // the number of pictures of a job that has more ranks; otherwise 0
+	OwnTrial bool `json:"own_trial,omitempty"` // the Trial of another image has not held for this one
+	Among    int  `json:"among,omitempty"`     // the number of images of a job that has more ranks; otherwise 0
 
 	Recipe *recipe.Recipe `json:"recipe,omitempty"` // replaces the recipe of the Job; may be nil
-	// Time limits how long a rank may compute the picture; 0 means no limit.
+	// Time limits how long a rank may compute the image; 0 means no limit.
 	Time time.Duration `json:"time,omitempty"`
 
 	Client  string `json:"-"` // clients get their turns one after the other
-	Preview bool   `json:"-"` // comes before all other pictures
-	Of      any    `json:"-"` // what the picture is for the caller, who finds it in a Status again
+	Preview bool   `json:"-"` // comes before all other images
+	Of      any    `json:"-"` // what the image is for the caller, who finds it in a Status again
 }
 
-// NewEntry describes the picture in the file at path.
+// NewEntry describes the image in the file at path.
 func NewEntry(path string) (Entry, error) {
 	st, err := os.Stat(path)
 	if err != nil {
@@ -203,11 +203,11 @@ const (
 
 // Kinds of failures.
 const (
-	BadData = "data" // the picture itself is bad; a retry is useless
+	BadData = "data" // the image itself is bad; a retry is useless
 	IOError = "io"   // a later attempt may succeed
 	// DiskFull means that no output can be written at present. It ends a job unless Job.Serves is set.
 	DiskFull = "disk"
-	// RankLost means that ranks were lost while they had the picture. With more memory it may
+	// RankLost means that ranks were lost while they had the image. With more memory it may
 	// succeed.
 	RankLost = "rank"
 	// CodeFailed means that python or exec has failed. A later attempt may succeed, since their code can use
@@ -215,7 +215,7 @@ const (
 	CodeFailed = "code"
 )
 
-// Record is an entry of the journal: the state of a picture, or an event of the attempt.
+// Record is an entry of the journal: the state of an image, or an event of the attempt.
 type Record struct {
 	// Attempt is the name of an attempt that begins. Boot identifies the boot of the machine,
 	// Version the version of the program.
@@ -247,7 +247,7 @@ type Record struct {
 	Height  int    `json:"height,omitempty"`
 	Rank    int    `json:"rank,omitempty"`
 
-	// Only pictures with addresses have these fields.
+	// Only images with addresses have these fields.
 	Tag       string `json:"tag,omitempty"`        // the ETag of the input
 	PageCount int    `json:"page_count,omitempty"` // of the input; 0 unless the launcher has counted
 	Format    string `json:"format,omitempty"`     // of the input
@@ -256,11 +256,11 @@ type Record struct {
 
 	Revisions recipe.Revisions `json:"revisions,omitempty"` // of the code that made the output
 	Build     string           `json:"build,omitempty"`     // that made or confirmed it; another build may know more corrections
-	// Chain is the ChainSum of the operations if the picture is deep or has nodata. The identity of a job may
+	// Chain is the ChainSum of the operations if the image is deep or has nodata. The identity of a job may
 	// not tell an omitted level from its default for 8 bits.
 	Chain string `json:"chain,omitempty"`
 
-	Table  *Rows `json:"table,omitempty"`  // nil unless the journal has all rows of the picture's table
+	Table  *Rows `json:"table,omitempty"`  // nil unless the journal has all rows of the image's table
 	Planes int   `json:"planes,omitempty"` // of a stack; Width and Height are those of the first
 
 	Seams *kernels.SeamCounts `json:"seams,omitempty"` // with returns=labels
@@ -268,9 +268,9 @@ type Record struct {
 	Notices []string `json:"notices,omitempty"` // metadata lost in the output, for the user
 	Seconds float64  `json:"seconds,omitempty"` // from opening the input to committing the output
 
-	// Only pictures with python or exec have these fields.
+	// Only images with python or exec have these fields.
 	Trial     *Trial `json:"trial,omitempty"`     // nil if the operations name their results
-	Borrowed  bool   `json:"borrowed,omitempty"`  // the Trial was that of another picture
+	Borrowed  bool   `json:"borrowed,omitempty"`  // the Trial was that of another image
 	Differs   bool   `json:"differs,omitempty"`   // the result has another type or other bands than expected
 	Traceback string `json:"traceback,omitempty"` // the lines after Reason; the journal leaves them out
 	// Blocks is zero without a mask.
@@ -284,5 +284,5 @@ func ChainSum(ops []string) string {
 	return strconv.FormatUint(xxh3.HashString(strings.Join(kernels.WithoutTimeouts(ops), "\x00")), 16)
 }
 
-// ends reports whether the record is of a picture that is done or has failed.
+// ends reports whether the record is of an image that is done or has failed.
 func (r *Record) ends() bool { return r.State == Done || r.State == Failed }

@@ -15,54 +15,54 @@ import (
 	"halorun/ranks/sink"
 )
 
-// newLargeJob returns the job in which all members compute a large picture.
+// newLargeJob returns the job in which all members compute a large image.
 func (m *Member) newLargeJob(w *work) (*largeJob, error) {
-	j, r, out, size := m.job, w.recipe, w.picture.Output, m.epochs.get().Size
-	r.Read, r.Ops = j.Reading(w.Entry), w.picture.Ops
+	j, r, out, size := m.job, w.recipe, w.image.Output, m.epochs.get().Size
+	r.Read, r.Ops = j.Reading(w.Entry), w.image.Ops
 	r.Read.Scale = cmp.Or(w.reader.Info().Measured, r.Read.Scale)
-	if w.picture.Stack == nil {
+	if w.image.Stack == nil {
 		r.Results = nil // its operations have them
 	}
 	l := &largeJob{Entry: w.Entry, Record: w.record(Done), Job: ranks.Job{
 		Input: ranks.File{Path: w.In, Links: w.Links, With: w.With}, Output: ranks.File{Name: w.Out}, Table: j.tableFile(), Outlines: j.Outlines, Recipe: r, Large: j.Large,
-		TileRows: j.TileRows, Threads: j.lanes(), Fsync: j.durable(), Memory: j.Limit, Scratch: j.Scratch,
+		TileRows: j.TileRows, Threads: j.threads(), Fsync: j.durable(), Memory: j.Limit, Scratch: j.Scratch,
 	}}
 	l.Job.Output.Path = j.Output // FitMemory needs to know its store; the draft replaces it
 	l.Record.Rank, l.Job.Caller = m.rank(), j.caller(w)
 	l.Bytes, _ = out.Size()
 	l.Most, l.Type = out.Most(), out.MediaType()
 	if j.Limit == 0 { // the limit for the garbage collector
-		l.Job.Memory = max(j.Memory+ranks.ProgramBytes, l.Job.MinMemory(w.picture, size))
+		l.Job.Memory = max(j.Memory+ranks.ProgramBytes, l.Job.MinMemory(w.image, size))
 	}
-	if err := l.Job.FitMemory(w.picture, size); err != nil {
+	if err := l.Job.FitMemory(w.image, size); err != nil {
 		return nil, &memoryError{err}
 	}
 	return l, nil
 }
 
-// memoryError says that a picture needs more memory than it may use.
+// memoryError says that an image needs more memory than it may use.
 type memoryError struct{ error }
 
 func (e *memoryError) Unwrap() error { return e.error }
 
-// portion is what a member has of the present large picture.
+// portion is what a member has of the present large image.
 type portion struct {
 	*ranks.Rank
-	turns  ranks.Turns
-	ctx    context.Context // ends with the picture
+	turns  ranks.EpochRunner
+	ctx    context.Context // ends with the image
 	cancel context.CancelFunc
 	prefix string   // of its segments in the ledger
 	table  *os.File // on the head, which may have filled it in an earlier epoch
 }
 
-// sharing follows a member's orders about large pictures, one after the other. Its methods do not wait for
-// that, because small pictures go on meanwhile.
+// sharing follows a member's orders about large images, one after the other. Its methods do not wait for
+// that, because small images go on meanwhile.
 type sharing struct {
 	*Member
 	ctx     context.Context
 	cancel  context.CancelFunc
 	steps   *backlog.Backlog[func()]
-	present *portion // nil between pictures
+	present *portion // nil between images
 }
 
 func (m *Member) newSharing(ctx context.Context) *sharing {
@@ -76,7 +76,7 @@ func (m *Member) newSharing(ctx context.Context) *sharing {
 	return s
 }
 
-// enter begins a picture, or continues it in another epoch.
+// enter begins an image, or continues it in another epoch.
 func (s *sharing) enter(l *largeJob) {
 	if s.present == nil {
 		s.present = &portion{Rank: ranks.New(time.Now(), s.probe), prefix: l.Job.Checkpoint.Prefix}
@@ -87,7 +87,7 @@ func (s *sharing) enter(l *largeJob) {
 }
 
 // turn starts the work in an epoch, which ends with one verdict. All members must connect, even if the
-// picture is over by then.
+// image is over by then.
 func (s *sharing) turn(p *portion, l *largeJob) {
 	s.meter.setShare(p.Rank)
 	tell := func(r report) { _ = send(s.ctx, s.link, &r) } // an error means that the link has ended
@@ -142,7 +142,7 @@ func (s *sharing) turn(p *portion, l *largeJob) {
 	}
 }
 
-// causeTime is how long a member waits before it reports a broken connection. The picture may have failed
+// causeTime is how long a member waits before it reports a broken connection. The image may have failed
 // on the other rank. That rank is then healthy and must stay.
 const causeTime = 5 * time.Second
 
@@ -156,7 +156,7 @@ func either(a, b context.Context) (context.Context, context.CancelFunc) {
 	}
 }
 
-// run computes this member's part with the lanes and the memory that small pictures leave.
+// run computes this member's part with the threads and the memory that small images leave.
 func (s *sharing) run(ctx context.Context, p *portion, l *largeJob, w *comm.World, key []byte, job ranks.Job) error {
 	if l.Share {
 		job.Threads = max(1, job.Threads-1)
@@ -169,12 +169,12 @@ func (s *sharing) run(ctx context.Context, p *portion, l *largeJob, w *comm.Worl
 	job.Checkpoint.Dir = s.job.Checkpoint.Dir // on this host
 	job.Use(s.job.Store)
 	job.Caller.Workers = s.job.Workers
-	s.atPicture(l.Entry)
+	s.atImage(l.Entry)
 	defer s.follow(ctx, l.Entry, p.Rank)()
 	return p.Run(ctx, w, key, job)
 }
 
-// end ends the work on the present picture. Its ledger stays unless the picture is over.
+// end ends the work on the present image. Its ledger stays unless the image is over.
 func (s *sharing) end(over bool) {
 	p := s.present
 	s.present = nil
@@ -209,12 +209,12 @@ func (s *sharing) close() {
 	s.steps.Close()
 	select {
 	case <-s.ended:
-		s.job.removeLedger(ledgerPrefix) // of pictures that have changed since an earlier attempt
+		s.job.removeLedger(ledgerPrefix) // of images that have changed since an earlier attempt
 	default:
 	}
 }
 
-// setShare makes r, which may be nil, the work on the present large picture.
+// setShare makes r, which may be nil, the work on the present large image.
 func (m *tally) setShare(r *ranks.Rank) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -224,7 +224,7 @@ func (m *tally) setShare(r *ranks.Rank) {
 	}
 }
 
-// shared returns the result of the present large picture so far, or nil.
+// shared returns the result of the present large image so far, or nil.
 func (m *tally) shared() *ranks.Result {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -234,7 +234,7 @@ func (m *tally) shared() *ranks.Result {
 	return m.share.Result()
 }
 
-// verdict returns what the Dispatcher needs to know about the failure of a large picture.
+// verdict returns what the Dispatcher needs to know about the failure of a large image.
 func (j *Job) verdict(e *Entry, err error) verdict {
 	if errors.Is(err, ranks.ErrInputChanged) && e.With == nil { // otherwise err may name a partner
 		err = errChanged // a later attempt begins again

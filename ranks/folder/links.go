@@ -12,7 +12,7 @@ import (
 	"halorun/internal/storage"
 )
 
-// Open opens the picture's file, or its root file, on this host. An object that is pinned by its Tag costs no
+// Open opens the image's file, or its root file, on this host. An object that is pinned by its Tag costs no
 // request until it is read.
 func (e *Entry) Open(ctx context.Context) (storage.File, error) {
 	switch {
@@ -24,7 +24,7 @@ func (e *Entry) Open(ctx context.Context) (storage.File, error) {
 	return storage.Open(ctx, e.Store, e.In)
 }
 
-// Sample returns the checksum for Record.Sample of the open picture.
+// Sample returns the checksum for Record.Sample of the open image.
 func (e *Entry) Sample(f storage.File) ([]byte, error) {
 	sample, err := Sample(f)
 	return e.withLinks(sample), err
@@ -35,16 +35,16 @@ func (e *Entry) withLinks(sample []byte) []byte {
 	if e.Links == nil {
 		return sample
 	}
-	if e.Links.Partial { // the chunks may change unnoticed, so the picture must never count as unchanged
+	if e.Links.Partial { // the chunks may change unnoticed, so the image must never count as unchanged
 		return fmt.Append(slices.Clone(sample), e.Links.Sum, e.Links.Began)
 	}
 	return slices.Concat(sample, []byte(e.Links.Sum), e.Links.Inherited)
 }
 
-// linksRoom is a lane's memory for the small files of a picture that the Dispatcher sends.
-const linksRoom = 4 << 20
+// linksBudget is a thread's memory for the small files of an image that the Dispatcher sends.
+const linksBudget = 4 << 20
 
-// opened takes the result of opening a picture of many files.
+// opened takes the result of opening an image of many files.
 func (w *work) opened(f storage.File, err error) error {
 	w.file = f
 	if err != nil {
@@ -53,19 +53,19 @@ func (w *work) opened(f storage.File, err error) error {
 	return nil
 }
 
-func (fromStore) checkLinks(ctx context.Context, _ *lane, w *work) error {
+func (fromStore) checkLinks(ctx context.Context, _ *thread, w *work) error {
 	if err := w.Links.Check(ctx, w.Store); err != nil {
 		return &StoreError{err, OutageWeight(w.In, err, false)}
 	}
 	return nil
 }
 
-func (fromHead) checkLinks(ctx context.Context, l *lane, w *work) error {
+func (fromHead) checkLinks(ctx context.Context, l *thread, w *work) error {
 	defer since(&l.meter.asking, time.Now())
-	if err := send(ctx, l.link, &report{Kind: askCheck, Lane: l.number, N: w.N}); err != nil {
+	if err := send(ctx, l.link, &report{Kind: askCheck, Thread: l.number, N: w.N}); err != nil {
 		return err
 	}
-	// A cancelled picture waits as well: the answer must not be taken for that to the next question.
+	// A cancelled image waits as well: the answer must not be taken for that to the next question.
 	select {
 	case reason := <-l.checked:
 		if reason != "" {
@@ -87,7 +87,7 @@ func (s *service) check(r *report) {
 	if t := s.ticket(r.N); t != nil {
 		err = cmp.Or(t.Links.Check(s.ctx, t.Store), t.With.Check(s.ctx, t.Store))
 	}
-	o := order{Kind: orderAnswer, Lane: r.Lane}
+	o := order{Kind: orderAnswer, Thread: r.Thread}
 	if err != nil {
 		o.Reason = err.Error()
 	}

@@ -14,7 +14,7 @@ import (
 	"halorun/internal/storage/local"
 )
 
-// FolderOf says how a picture's output is stored, or returns nil if it is one file.
+// FolderOf says how an image's output is stored, or returns nil if it is one file.
 func (j *Job) FolderOf(e *Entry) *storage.Folder {
 	f := raster.FolderOf(j.recipe(e).Format)
 	if f != nil {
@@ -24,7 +24,7 @@ func (j *Job) FolderOf(e *Entry) *storage.Folder {
 	return f
 }
 
-// Inputs returns storage.Folder.Inputs for a picture. set is nil unless it has many files.
+// Inputs returns storage.Folder.Inputs for an image. set is nil unless it has many files.
 func Inputs(from storage.Store, path string, set *links.Set) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		if !yield(path) || set == nil {

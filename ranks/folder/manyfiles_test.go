@@ -16,14 +16,14 @@ import (
 	"halorun/ranks/folder"
 )
 
-// Pyramids have the same files whether a lane or all ranks make them, wherever these can write, and whichever
+// Pyramids have the same files whether a thread or all ranks make them, wherever these can write, and whichever
 // die. A later attempt computes only those that have lost a file.
 func TestPyramidsSameBytes(t *testing.T) {
 	testsample.Slow(t)
 	t.Parallel()
 	p := &photos{dir: t.TempDir(), ops: []string{"blur:size=3"}}
 	for i, s := range [][3]int{{67, 90, 3}, {1, 40, 1}, {50, 33, 1}} {
-		picture(t, fmt.Sprintf("%s/%d.pnm", p.dir, i), s[0], s[1], s[2], uint64(i))
+		image(t, fmt.Sprintf("%s/%d.pnm", p.dir, i), s[0], s[1], s[2], uint64(i))
 	}
 	seed := testsample.Seed(t)
 	for i, format := range []string{"ome-zarr", "ome-zarr-0.4", "dzi", "cog"} {

@@ -20,7 +20,7 @@ import (
 	"halorun/ranks/meter"
 )
 
-// Member is the work of one process on many pictures.
+// Member is the work of one process on many images.
 type Member struct {
 	began             time.Time
 	probe             meter.Probe
@@ -31,20 +31,20 @@ type Member struct {
 	spare             *semaphore.Weighted // of spareBytes
 	spareBytes        int64               // see Job.spare
 	inbound, outbound *semaphore.Weighted // halves of Job.Transit
-	pictures          pictures
+	images            images
 	trials            trials
 	kept              keptPartners
 	polygons          raster.KeptPolygons
 	epochs            epochs
 
-	job   *Job
-	link  Link
-	key   []byte // for storage.Identify
-	here  bool   // this is the Dispatcher's host
-	lanes []*lane
-	group *errgroup.Group // of all their goroutines
-	ended chan struct{}   // closed when there are no more pictures
-	quit  <-chan struct{} // closed when this member's work ends for any reason
+	job     *Job
+	link    Link
+	key     []byte // for storage.Identify
+	here    bool   // this is the Dispatcher's host
+	threads []*thread
+	group   *errgroup.Group // of all their goroutines
+	ended   chan struct{}   // closed when there are no more images
+	quit    <-chan struct{} // closed when this member's work ends for any reason
 
 	ready     time.Time
 	cpuBefore time.Duration // of the process until then
@@ -60,18 +60,18 @@ func New(began time.Time, p meter.Probe) *Member {
 	return &Member{began: began, probe: p, boot: machine.Boot(), working: make(map[int]*work), ended: make(chan struct{})}
 }
 
-// Run computes pictures until the Dispatcher at the other end of link has no more. It may be called
-// once. Enter must be called for each epoch. lanes is false for a member that only reads and writes
-// large pictures for other hosts.
-func (m *Member) Run(ctx context.Context, link Link, job Job, lanes bool) error {
+// Run computes images until the Dispatcher at the other end of link has no more. It may be called
+// once. Enter must be called for each epoch. threads is false for a member that only reads and writes
+// large images for other hosts.
+func (m *Member) Run(ctx context.Context, link Link, job Job, threads bool) error {
 	m.job, m.link, m.memory = &job, metered{link, &m.meter}, semaphore.NewWeighted(job.Memory)
-	m.spareBytes, m.pictures.table, m.pictures.scratch = job.spare(m.epochs.get().Local), job.tableFile(), job.Scratch
-	m.pictures.outlines = job.Outlines
+	m.spareBytes, m.images.table, m.images.scratch = job.spare(m.epochs.get().Local), job.tableFile(), job.Scratch
+	m.images.outlines = job.Outlines
 	m.job.findCode()
 	m.trials.known = make(map[trialKey]*Trial)
 	m.spare = semaphore.NewWeighted(m.spareBytes)
 	m.inbound, m.outbound = semaphore.NewWeighted(job.Transit/2), semaphore.NewWeighted(job.Transit/2)
-	if err := m.meet(ctx, lanes); err != nil {
+	if err := m.meet(ctx, threads); err != nil {
 		return cause(ctx, err)
 	}
 	m.meter.start(m.began)
@@ -79,7 +79,7 @@ func (m *Member) Run(ctx context.Context, link Link, job Job, lanes bool) error 
 	defer cancel()
 	g, gctx := errgroup.WithContext(ctx)
 	m.group, m.quit = g, gctx.Done()
-	for _, l := range m.lanes {
+	for _, l := range m.threads {
 		g.Go(func() error { return l.fetch(gctx) })
 		g.Go(func() error { return l.compute(gctx) })
 		g.Go(func() error { return l.put(gctx) })
@@ -127,7 +127,7 @@ func cause(ctx context.Context, err error) error {
 }
 
 // meet exchanges the first messages with the Dispatcher.
-func (m *Member) meet(ctx context.Context, lanes bool) error {
+func (m *Member) meet(ctx context.Context, threads bool) error {
 	b, err := m.link.Recv(ctx)
 	if err != nil {
 		return err
@@ -144,16 +144,16 @@ func (m *Member) meet(ctx context.Context, lanes bool) error {
 	m.ready, m.cpuBefore = time.Now(), cpuTime()
 	e := m.epochs.get()
 	r := &report{Kind: tellReady, Head: e.Rank == e.Head}
-	if lanes {
-		r.Lanes = m.job.lanes()
+	if threads {
+		r.Threads = m.job.threads()
 	}
-	for number := range r.Lanes {
-		m.lanes = append(m.lanes, &lane{Member: m, number: number, opened: make(chan *work), computed: make(chan *work), dealt: make(chan []*work, 1), checked: make(chan string, 1)})
+	for number := range r.Threads {
+		m.threads = append(m.threads, &thread{Member: m, number: number, opened: make(chan *work), computed: make(chan *work), dealt: make(chan []*work, 1), checked: make(chan string, 1)})
 	}
 	return send(ctx, m.link, r)
 }
 
-// listen follows the Dispatcher's orders until there are no more pictures.
+// listen follows the Dispatcher's orders until there are no more images.
 func (m *Member) listen(ctx context.Context) error {
 	large := m.newSharing(ctx)
 	defer large.close()
@@ -163,21 +163,21 @@ func (m *Member) listen(ctx context.Context) error {
 			return cause(ctx, err)
 		}
 		var o order
-		picture, inner, err := parse(b, &o)
-		if err == nil && o.Kind == orderAnswer && (o.Lane < 0 || o.Lane >= len(m.lanes)) {
-			err = fmt.Errorf("message for lane %d", o.Lane)
+		image, inner, err := parse(b, &o)
+		if err == nil && o.Kind == orderAnswer && (o.Thread < 0 || o.Thread >= len(m.threads)) {
+			err = fmt.Errorf("message for lane %d", o.Thread)
 		}
 		if err != nil {
 			return err
 		}
 		if inner != nil {
-			m.deliver(picture, inner)
+			m.deliver(image, inner)
 			continue
 		}
 		switch o.Kind {
 		case orderAnswer:
-			// This never blocks: a lane has one question of each kind at a time.
-			l := m.lanes[o.Lane]
+			// This never blocks: a thread has one question of each kind at a time.
+			l := m.threads[o.Thread]
 			if len(o.Entries) > 0 {
 				l.dealt <- m.begin(ctx, o.Entries)
 			} else {
@@ -190,7 +190,7 @@ func (m *Member) listen(ctx context.Context) error {
 		case orderForget:
 			large.end(true)
 			if e := m.epochs.get(); o.Keep && e.Rank == e.Head {
-				m.meter.pictures.Add(1)
+				m.meter.images.Add(1)
 			}
 		case orderLeave:
 			m.epochs.get().Drained()
@@ -207,7 +207,7 @@ func (m *Member) listen(ctx context.Context) error {
 	}
 }
 
-// begin returns the work on new pictures.
+// begin returns the work on new images.
 func (m *Member) begin(ctx context.Context, entries []*Entry) (all []*work) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -225,10 +225,10 @@ func (m *Member) begin(ctx context.Context, entries []*Entry) (all []*work) {
 	return all
 }
 
-// errCancelled is why a picture fails that nobody waits for. The Dispatcher ignores its record.
+// errCancelled is why an image fails that nobody waits for. The Dispatcher ignores its record.
 var errCancelled = fmt.Errorf("cancelled: %w", context.Canceled)
 
-// cancel ends the work on a picture, unless it has been reported.
+// cancel ends the work on an image, unless it has been reported.
 func (m *Member) cancel(n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -237,7 +237,7 @@ func (m *Member) cancel(n int) {
 	}
 }
 
-// forget ends the work on a picture that has been reported.
+// forget ends the work on an image that has been reported.
 func (m *Member) forget(w *work) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -253,8 +253,8 @@ func (m *Member) at(step string) {
 	}
 }
 
-// atPicture reports to the probe that this rank begins to compute a picture.
-func (m *Member) atPicture(e *Entry) {
+// atImage reports to the probe that this rank begins to compute an image.
+func (m *Member) atImage(e *Entry) {
 	if m.probe.At != nil {
 		m.probe.At("picture "+filepath.Base(e.In), 0)
 	}
@@ -274,17 +274,17 @@ func (m *Member) Close() { m.store.clear() }
 type Result struct {
 	ranks.Report
 	ranks.Usage
-	Epoch    uint32 `json:"epoch"`    // latest epoch
-	Pictures int64  `json:"pictures"` // finished by this member
+	Epoch  uint32 `json:"epoch"`    // latest epoch
+	Images int64  `json:"pictures"` // finished by this member
 
-	// Of the present large picture:
+	// Of the present large image:
 	Kept       int64  `json:"kept,omitempty"`
 	Checkpoint string `json:"checkpoint,omitempty"`
 }
 
 // Result returns the results so far. It may be called at any time.
 func (m *Member) Result() *Result {
-	r := &Result{Report: m.meter.report(), Usage: ranks.OwnUsage(), Epoch: m.epochs.get().Number, Pictures: m.meter.pictures.Load()}
+	r := &Result{Report: m.meter.report(), Usage: ranks.OwnUsage(), Epoch: m.epochs.get().Number, Images: m.meter.images.Load()}
 	if large := m.meter.shared(); large != nil {
 		r.Kept, r.Checkpoint = large.Kept, large.Checkpoint
 	}
@@ -294,15 +294,15 @@ func (m *Member) Result() *Result {
 // tally adds up times. It is safe for concurrent use.
 type tally struct {
 	started, wait, read, compute, gather, write atomic.Int64
-	pictures, decoded                           atomic.Int64
+	images, decoded                             atomic.Int64
 	once                                        sync.Once
 
 	sent, received atomic.Int64 // bytes over the link
-	busy, asking   atomic.Int64 // in which lanes computed, and waited for inputs; in ns
+	busy, asking   atomic.Int64 // in which threads computed, and waited for inputs; in ns
 
 	mu    sync.Mutex
-	large ranks.Report // of large pictures that are over
-	share *ranks.Rank  // has this member's tiles of the large picture that is not over, or nil
+	large ranks.Report // of large images that are over
+	share *ranks.Rank  // has this member's tiles of the large image that is not over, or nil
 }
 
 // metered is a Link whose bytes are counted.
@@ -346,7 +346,7 @@ func (m *tally) report() ranks.Report {
 	return r
 }
 
-// addShare adds the work on the present large picture to a report. m.mu must be held.
+// addShare adds the work on the present large image to a report. m.mu must be held.
 func (m *tally) addShare(to *ranks.Report) {
 	if m.share != nil {
 		r := m.share.Report()

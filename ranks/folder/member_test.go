@@ -25,8 +25,8 @@ import (
 	"halorun/ranks/meter"
 )
 
-// picture writes a PPM or PGM with blobs and noise.
-func picture(t testing.TB, path string, width, height, channels int, seed uint64) {
+// image writes a PPM or PGM with blobs and noise.
+func image(t testing.TB, path string, width, height, channels int, seed uint64) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 1))
 	pix := make([]byte, width*height*channels)
@@ -47,13 +47,13 @@ var journalID = journal.ID{7}
 
 var key = []byte("a key for all ranks of the test.")
 
-// alone runs a job for one picture on one rank and returns its output.
-func alone(t testing.TB, in, format string, ops []string) []byte {
+// isolated runs a job for one image on one rank and returns its output.
+func isolated(t testing.TB, in, format string, ops []string) []byte {
 	t.Helper()
-	return aloneWith(t, in, recipe.Recipe{Ops: ops, Format: format, Quality: 90, Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 30}}})
+	return isolatedWith(t, in, recipe.Recipe{Ops: ops, Format: format, Quality: 90, Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 30}}})
 }
 
-func aloneWith(t testing.TB, in string, r recipe.Recipe) []byte {
+func isolatedWith(t testing.TB, in string, r recipe.Recipe) []byte {
 	t.Helper()
 	out := filepath.Join(t.TempDir(), "out")
 	if err := os.WriteFile(out, nil, 0o666); err != nil {
@@ -80,18 +80,18 @@ func aloneWith(t testing.TB, in string, r recipe.Recipe) []byte {
 	return b
 }
 
-// photos is a folder of pictures with the expected results.
+// photos is a folder of images with the expected results.
 type photos struct {
 	dir      string
 	ops      []string
 	outputs  map[string][]byte // expected outputs by name
 	failures []string          // names of inputs that must fail
 
-	poison map[string]int64          // number of pixels by base name, for pictures that end their rank
-	tasks  map[string]*recipe.Recipe // by name, for pictures with their own task
+	poison map[string]int64          // number of pixels by base name, for images that end their rank
+	tasks  map[string]*recipe.Recipe // by name, for images with their own task
 }
 
-// poisoned returns the same folder, but the given pictures end their rank.
+// poisoned returns the same folder, but the given images end their rank.
 func (p *photos) poisoned(pixels map[string]int64) *photos {
 	other := *p
 	other.outputs, other.failures, other.poison = maps.Clone(p.outputs), slices.Clone(p.failures), make(map[string]int64)
@@ -104,21 +104,21 @@ func (p *photos) poisoned(pixels map[string]int64) *photos {
 	return &other
 }
 
-// newPhotos makes pictures of many sizes and formats, two of them bad.
+// newPhotos makes images of many sizes and formats, two of them bad.
 func newPhotos(t testing.TB, ops ...string) *photos {
 	p := &photos{dir: t.TempDir(), ops: ops, outputs: make(map[string][]byte)}
 	for i, s := range []struct{ w, h, c int }{{67, 90, 3}, {64, 5, 3}, {1, 130, 1}, {131, 1, 3}, {40, 71, 1}, {300, 200, 3}, {9, 9, 3}, {33, 20, 3}, {2, 2, 3}} {
 		name := fmt.Sprintf("%s%c.%s", []string{"", "sub/", "sub/deep er/"}[i%3], 'a'+i, map[int]string{1: "pgm", 3: "ppm"}[s.c])
 		in := filepath.Join(p.dir, name)
-		picture(t, in, s.w, s.h, s.c, uint64(i))
+		image(t, in, s.w, s.h, s.c, uint64(i))
 		format := map[int]string{1: "pgm", 3: "ppm"}[s.c]
-		p.outputs[name] = alone(t, in, format, ops)
+		p.outputs[name] = isolated(t, in, format, ops)
 		if i%2 == 0 { // and as a PNG, which is decoded as a whole
 			name = strings.TrimSuffix(name, filepath.Ext(name)) + "2.png"
-			if err := os.WriteFile(filepath.Join(p.dir, name), alone(t, in, "png", []string{"blur:size=1"}), 0o666); err != nil {
+			if err := os.WriteFile(filepath.Join(p.dir, name), isolated(t, in, "png", []string{"blur:size=1"}), 0o666); err != nil {
 				t.Fatal(err)
 			}
-			p.outputs[name] = alone(t, filepath.Join(p.dir, name), "png", ops)
+			p.outputs[name] = isolated(t, filepath.Join(p.dir, name), "png", ops)
 		}
 	}
 	for name, text := range map[string]string{"bad.ppm": "P6\n10 10\n255\ntoo short", "sub/bad.jpg": "no picture"} {
@@ -139,7 +139,7 @@ type setup struct {
 }
 
 // check compares the outputs with the expected ones, and checks that the journal records every
-// picture once.
+// image once.
 func (p *photos) check(t testing.TB, out string, log *os.File) {
 	t.Helper()
 	got := make(map[string]bool)
@@ -220,8 +220,8 @@ func journalFile(t testing.TB) *os.File {
 	return f
 }
 
-// TestSameBytes checks the law of folders: a picture's output is the same as that of a job for this
-// picture alone, whichever rank computes it.
+// TestSameBytes checks the law of folders: an image's output is the same as that of a job for this
+// image alone, whichever rank computes it.
 func TestSameBytes(t *testing.T) {
 	testsample.Slow(t)
 	t.Parallel()
@@ -242,7 +242,7 @@ func TestSameBytes(t *testing.T) {
 			t.Parallel()
 			out, log := t.TempDir(), journalFile(t)
 			a := p.begin(t, s, out, log, nil)
-			if s.large == folder.DefaultLarge { // otherwise large pictures begin after all others
+			if s.large == folder.DefaultLarge { // otherwise large images begin after all others
 				a.dispatcher.End()
 			} else {
 				time.AfterFunc(10*time.Millisecond, a.dispatcher.End)
@@ -255,20 +255,20 @@ func TestSameBytes(t *testing.T) {
 	}
 }
 
-// TestOwnTasks checks that pictures of one shape do not share what their tasks do.
+// TestOwnTasks checks that images of one shape do not share what their tasks do.
 func TestOwnTasks(t *testing.T) {
 	t.Parallel()
 	p := &photos{dir: t.TempDir(), ops: []string{"invert"}, outputs: make(map[string][]byte), tasks: make(map[string]*recipe.Recipe)}
 	for i, ops := range [][]string{nil, {"blur:size=3"}, {"blur:size=5"}, {"resize:width=20"}, {"blur:size=3", "invert"}, {}} {
 		name := fmt.Sprintf("%c.ppm", 'a'+i)
 		in := filepath.Join(p.dir, name)
-		picture(t, in, 60, 40, 3, 1)
+		image(t, in, 60, 40, 3, 1)
 		if ops == nil {
-			p.outputs[name] = alone(t, in, "ppm", p.ops)
+			p.outputs[name] = isolated(t, in, "ppm", p.ops)
 			continue
 		}
 		p.tasks[name] = &recipe.Recipe{Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 30}}, Ops: ops, Quality: 90}
-		p.outputs[name] = alone(t, in, "ppm", ops)
+		p.outputs[name] = isolated(t, in, "ppm", ops)
 	}
 	for _, large := range []int64{folder.DefaultLarge, 1000} {
 		out, log := t.TempDir(), journalFile(t)

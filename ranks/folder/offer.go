@@ -12,12 +12,12 @@ import (
 	"halorun/ranks/sink"
 )
 
-// offer is the store that the Dispatcher serves for one picture of a member. It has the inputs of the member's
-// pictures, this picture's partners, the program for some formats, and the draft of this picture's output.
+// offer is the store that the Dispatcher serves for one image of a member. It has the inputs of the member's
+// images, this image's partners, the program for some formats, and the draft of this image's output.
 type offer struct {
 	storage.Store // for reading
 	service       *service
-	picture       int
+	image         int
 	server        *head.Server
 
 	out    *pending // nil until it is written
@@ -27,20 +27,20 @@ type offer struct {
 
 var errUnassigned = errors.New("the image is not assigned to this rank")
 
-// offerOf returns the offer for a picture. The service keeps it only while it has a draft.
-func (s *service) offerOf(picture int) *offer {
-	o := s.files[picture]
+// offerOf returns the offer for an image. The service keeps it only while it has a draft.
+func (s *service) offerOf(image int) *offer {
+	o := s.files[image]
 	if o == nil {
-		o = &offer{service: s, picture: picture}
+		o = &offer{service: s, image: image}
 		o.Store = head.Inputs(o.open)
-		o.server = head.NewServer(toMember{s.link, picture}, o)
+		o.server = head.NewServer(toMember{s.link, image}, o)
 	}
 	return o
 }
 
-// serve handles a request about the files of a picture.
-func (s *service) serve(picture int, request []byte) error {
-	o := s.offerOf(picture)
+// serve handles a request about the files of an image.
+func (s *service) serve(image int, request []byte) error {
+	o := s.offerOf(image)
 	if o.err != nil {
 		return nil // commit reports it
 	}
@@ -48,27 +48,27 @@ func (s *service) serve(picture int, request []byte) error {
 	if answer != nil {
 		s.sending.Go(func() { _ = answer(s.ctx) }) // run learns why the link has ended
 	}
-	if s.files[picture] == nil {
+	if s.files[image] == nil {
 		return err
 	}
 	o.err = err
 	return nil
 }
 
-// toMember is the part of a link on which the Dispatcher answers for one picture.
+// toMember is the part of a link on which the Dispatcher answers for one image.
 type toMember struct {
-	link    Link
-	picture int
+	link  Link
+	image int
 }
 
 func (toMember) PieceBytes() int { return pieceBytes }
 
 func (c toMember) Send(ctx context.Context, bufs ...[]byte) error {
-	return sendAbout(ctx, c.link, c.picture, bufs)
+	return sendAbout(ctx, c.link, c.image, bufs)
 }
 
 func (o *offer) open(ctx context.Context, name string) (storage.Object, error) {
-	t := o.service.ticket(o.picture)
+	t := o.service.ticket(o.image)
 	arch, isCodec := strings.CutPrefix(name, codecPrefix)
 	switch {
 	case t == nil:
@@ -85,7 +85,7 @@ func (o *offer) open(ctx context.Context, name string) (storage.Object, error) {
 	return nil, errUnassigned
 }
 
-// hasInput reports whether a path is the input of one of the member's pictures.
+// hasInput reports whether a path is the input of one of the member's images.
 func (s *service) hasInput(path string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,17 +97,17 @@ func (s *service) hasInput(path string) bool {
 	return false
 }
 
-// Write creates the draft of the picture's output, whatever name the member gives it.
+// Write creates the draft of the image's output, whatever name the member gives it.
 func (o *offer) Write(context.Context, string) (storage.Writer, error) {
 	if o.out != nil {
 		return nil, errors.New("an image has only one output")
 	}
-	o.service.files[o.picture] = o
+	o.service.files[o.image] = o
 	return o.create()
 }
 
 func (o *offer) create() (_ storage.Writer, err error) {
-	t := o.service.ticket(o.picture)
+	t := o.service.ticket(o.image)
 	if t == nil {
 		return nil, errUnassigned
 	}

@@ -16,7 +16,7 @@ import (
 // The job can then be resumed.
 const FullOutage = 16
 
-// mayFailAll reports whether an error at an address says anything about other pictures. A list of URLs may name many
+// mayFailAll reports whether an error at an address says anything about other images. A list of URLs may name many
 // servers, and other hosts may reach a store from which this one is cut off.
 func mayFailAll(address string, err error) bool {
 	return !storage.IsWeb(address) && !errors.Is(err, storage.ErrCutOff)

@@ -20,7 +20,7 @@ type Outputs struct{ inventory }
 type inventory interface {
 	// MayHave reports whether something may be in the way of an output of many files.
 	MayHave(name string, f *storage.Folder) bool
-	// has reports whether the output of a picture that is done is still as recorded.
+	// has reports whether the output of an image that is done is still as recorded.
 	has(ctx context.Context, r *Record) bool
 	// Err returns the error of a listing. Outputs seem to be missing after that.
 	Err() error

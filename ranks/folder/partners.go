@@ -30,7 +30,7 @@ func (e *Entry) checksPartners() bool {
 	return e.Page <= 1 && slices.ContainsFunc(e.With, func(p *links.Partner) bool { return !p.Files.Single })
 }
 
-// reading returns the options with which a lane reads a picture.
+// reading returns the options with which a thread reads an image.
 func (m *Member) reading(w *work) raster.Options {
 	o := m.job.Reading(w.Entry)
 	o.Polygons = &m.polygons
@@ -49,13 +49,13 @@ func (m *Member) reading(w *work) raster.Options {
 
 // toHead returns the way to the Dispatcher's files.
 func (w *work) toHead() *links.Head {
-	return &links.Head{Store: w.head, Room: linksRoom, Fail: w.cancel}
+	return &links.Head{Store: w.head, Budget: linksBudget, Fail: w.cancel}
 }
 
 // keptShare is the part of Job.Memory that keptPartners may take in addition.
 const keptShare = 8
 
-// keptPartners has a member's copies of the partners that all pictures share, so that they cross the network once.
+// keptPartners has a member's copies of the partners that all images share, so that they cross the network once.
 type keptPartners struct {
 	mu     sync.Mutex // held while a file is copied
 	copies map[string]storage.Object
@@ -63,7 +63,7 @@ type keptPartners struct {
 }
 
 // open returns the copy of a partner if all copies fit into the room, and otherwise the original.
-func (k *keptPartners) open(ctx context.Context, p *links.Partner, room int64, original func() (storage.File, error)) (storage.File, error) {
+func (k *keptPartners) open(ctx context.Context, p *links.Partner, budget int64, original func() (storage.File, error)) (storage.File, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if copied := k.copies[p.File]; copied != nil {
@@ -74,7 +74,7 @@ func (k *keptPartners) open(ctx context.Context, p *links.Partner, room int64, o
 		return f, err
 	}
 	info, err := f.Stat()
-	if err != nil || k.bytes+info.Size > room {
+	if err != nil || k.bytes+info.Size > budget {
 		return f, nil // reading reports the error
 	}
 	defer f.Close()
@@ -90,10 +90,10 @@ func (k *keptPartners) open(ctx context.Context, p *links.Partner, room int64, o
 	return storage.File{Context: ctx, Object: k.copies[p.File]}, nil
 }
 
-// smallPartners returns those of a picture's own partners at addresses that fit into the room, and their size.
-func (w *work) smallPartners(room int64) (all links.Partners, bytes int64) {
+// smallPartners returns those of an image's own partners at addresses that fit into the room, and their size.
+func (w *work) smallPartners(budget int64) (all links.Partners, bytes int64) {
 	for _, p := range w.With {
-		if !p.Shared && p.Files.Single && storage.IsAddress(p.File) && bytes+p.Root.Size <= room {
+		if !p.Shared && p.Files.Single && storage.IsAddress(p.File) && bytes+p.Root.Size <= budget {
 			all, bytes = append(all, p), bytes+p.Root.Size
 		}
 	}

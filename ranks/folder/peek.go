@@ -13,10 +13,10 @@ import (
 	"halorun/internal/storage/head"
 )
 
-// peek reports whether a picture that only the Dispatcher can open is large. It reads only the header, so
-// that the file does not cross the network twice. After false, the lane copies the file, and then also
+// peek reports whether an image that only the Dispatcher can open is large. It reads only the header, so
+// that the file does not cross the network twice. After false, the thread copies the file, and then also
 // finds its errors.
-func (l *lane) peek(ctx context.Context, w *work) bool {
+func (l *thread) peek(ctx context.Context, w *work) bool {
 	if l.job.Features || l.job.callsWhole() && w.Size < l.job.Memory || w.Size < max(minPeek, min(l.job.Large/16, l.job.Memory)) {
 		return false
 	}
@@ -41,7 +41,7 @@ func (l *lane) peek(ctx context.Context, w *work) bool {
 const minPeek = 1 << 20
 
 // looksLarge checks only the number of pixels, which takes fewer requests than inspect.
-func (l *lane) looksLarge(w *work) bool {
+func (l *thread) looksLarge(w *work) bool {
 	o := l.reading(w)
 	if o.Scale != nil && o.Scale.Auto {
 		return false // measuring reads all of the file
@@ -66,7 +66,7 @@ func (l *lane) looksLarge(w *work) bool {
 // pageBytes is the unit in which a peeked file is read.
 const pageBytes = 8 << 10
 
-// peeked is a file of the Dispatcher, which a lane reads page by page.
+// peeked is a file of the Dispatcher, which a thread reads page by page.
 type peeked struct {
 	*head.Object
 

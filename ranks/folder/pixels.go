@@ -2,7 +2,7 @@ package folder
 
 import "math"
 
-// volume sums up the pictures of Dispatcher.Add.
+// volume sums up the images of Dispatcher.Add.
 type volume struct {
 	open          int64 // bytes of those that have not ended
 	bytes, pixels int64 // of those that are done
@@ -17,7 +17,7 @@ func (v *volume) end(e *Entry, r *Record) {
 
 func (r *Record) pixels() int64 { return int64(r.Width) * int64(r.Height) * int64(max(1, r.Planes)) }
 
-// Pixels returns how many pixels of the pictures of Add are done, and how many wait. Files whose
+// Pixels returns how many pixels of the images of Add are done, and how many wait. Files whose
 // headers are unread count with the pixels per byte of the others.
 func (d *Dispatcher) Pixels() (done, waiting float64) {
 	d.mu.Lock()

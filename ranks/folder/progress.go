@@ -8,11 +8,11 @@ import (
 	"halorun/ranks"
 )
 
-// progressEvery is the shortest time between two reports on the progress of a picture. There are none
-// for a picture that is done sooner, because a message takes as long as many small pictures.
+// progressEvery is the shortest time between two reports on the progress of an image. There are none
+// for an image that is done sooner, because a message takes as long as many small images.
 const progressEvery = 500 * time.Millisecond
 
-// progress returns a function that tells the Dispatcher how much of a picture is done.
+// progress returns a function that tells the Dispatcher how much of an image is done.
 func (m *Member) progress(ctx context.Context, e *Entry, pixels int64) func(part float64) {
 	last := time.Now()
 	return func(part float64) {
@@ -23,7 +23,7 @@ func (m *Member) progress(ctx context.Context, e *Entry, pixels int64) func(part
 	}
 }
 
-// follow tells the Dispatcher how much of a large picture this member has done, until stop is called.
+// follow tells the Dispatcher how much of a large image this member has done, until stop is called.
 func (m *Member) follow(ctx context.Context, e *Entry, r *ranks.Rank) (stop func()) {
 	ended := make(chan struct{})
 	var telling sync.WaitGroup
@@ -46,6 +46,6 @@ func (m *Member) follow(ctx context.Context, e *Entry, r *ranks.Rank) (stop func
 }
 
 func (m *Member) tellPart(ctx context.Context, e *Entry, part float64, pixels int64) {
-	// An error means that the picture or the link has ended.
+	// An error means that the image or the link has ended.
 	_ = send(ctx, m.link, &report{Kind: tellPart, N: e.N, Part: part, Pixels: pixels})
 }

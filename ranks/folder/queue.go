@@ -6,28 +6,28 @@ import (
 	"slices"
 )
 
-// window is the number of pictures of a client that are sorted together.
+// window is the number of images of a client that are sorted together.
 const window = 1000
 
-// queue holds the pictures that wait for a lane. Previews come first, then each client in turn. Of
-// each window of a client's pictures, the largest files come first, so that no lane begins a long
-// picture when all others are done. For a server, they keep their order: somebody waits for each.
+// queue holds the images that wait for a thread. Previews come first, then each client in turn. Of
+// each window of a client's images, the largest files come first, so that no thread begins a long
+// image when all others are done. For a server, they keep their order: somebody waits for each.
 type queue struct {
 	serves bool
-	count  int // without cancelled pictures
+	count  int // without cancelled images
 
-	// Clients with waiting pictures. It is the turn of the first one.
+	// Clients with waiting images. It is the turn of the first one.
 	previews, others []*client
 }
 
-// client is the previews or the other pictures of a client that wait.
+// client is the previews or the other images of a client that wait.
 type client struct {
 	name    string
-	added   int // pictures so far
+	added   int // images so far
 	waiting byOrder
 }
 
-// clients returns the clients whose turns include the picture.
+// clients returns the clients whose turns include the image.
 func (q *queue) clients(t *ticket) *[]*client {
 	if t.Preview {
 		return &q.previews
@@ -35,7 +35,7 @@ func (q *queue) clients(t *ticket) *[]*client {
 	return &q.others
 }
 
-// add adds a picture.
+// add adds an image.
 func (q *queue) add(t *ticket) {
 	clients := q.clients(t)
 	i := slices.IndexFunc(*clients, func(c *client) bool { return c.name == t.Client })
@@ -53,7 +53,7 @@ func (q *queue) add(t *ticket) {
 	q.count++
 }
 
-// first returns the next picture without removing it, or nil.
+// first returns the next image without removing it, or nil.
 func (q *queue) first() *ticket {
 	for _, clients := range []*[]*client{&q.previews, &q.others} {
 		for len(*clients) > 0 {
@@ -70,7 +70,7 @@ func (q *queue) first() *ticket {
 	return nil
 }
 
-// take removes the picture that first returns. It is then the next client's turn.
+// take removes the image that first returns. It is then the next client's turn.
 func (q *queue) take() *ticket {
 	t := q.first()
 	if t == nil {
@@ -84,7 +84,7 @@ func (q *queue) take() *ticket {
 	return t
 }
 
-// byOrder is a heap of a client's pictures.
+// byOrder is a heap of a client's images.
 type byOrder []*ticket
 
 func (h byOrder) Len() int { return len(h) }

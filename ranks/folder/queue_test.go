@@ -11,7 +11,7 @@ import (
 
 // TestQueueOrder checks the laws of the queue: previews come first; no client gets two turns while
 // another one waits; within a window of one client, the largest comes first, except in a
-// server; and every picture comes once, unless it was cancelled.
+// server; and every image comes once, unless it was cancelled.
 func TestQueueOrder(t *testing.T) {
 	t.Parallel()
 	seed := testsample.Seed(t)

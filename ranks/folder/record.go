@@ -27,7 +27,7 @@ func newRecorder(j *Job, log *journal.Log) *recorder {
 	return &recorder{job: j, log: log, pacer: checkpoint.NewPacer(j.Checkpoint.Mode, j.Checkpoint.Every), loose: make(loosePieces)}
 }
 
-// add records how a picture ended. It makes the recorded outputs durable if a commit is due.
+// add records how an image ended. It makes the recorded outputs durable if a commit is due.
 func (c *recorder) add(r *Record) {
 	if c.log == nil {
 		return

@@ -17,12 +17,12 @@ import (
 	"halorun/internal/storage/local"
 )
 
-func (fromHead) fetch(ctx context.Context, l *lane, w *work, _ *downloads) error {
+func (fromHead) fetch(ctx context.Context, l *thread, w *work, _ *downloads) error {
 	return l.fetchOne(ctx, w)
 }
 
-// open opens a picture's file, or a copy of it from the Dispatcher.
-func (fromHead) open(ctx context.Context, l *lane, w *work) (err error) {
+// open opens an image's file, or a copy of it from the Dispatcher.
+func (fromHead) open(ctx context.Context, l *thread, w *work) (err error) {
 	if w.Links != nil && w.Links.IsHere(w.ctx, w.Store) {
 		return w.opened(w.Entry.Open(w.ctx))
 	}
@@ -46,7 +46,7 @@ func (fromHead) open(ctx context.Context, l *lane, w *work) (err error) {
 
 // openShared opens the Dispatcher's file if this host has access to the same file. Otherwise it
 // returns nil.
-func (l *lane) openShared(ctx context.Context, w *work) storage.Object {
+func (l *thread) openShared(ctx context.Context, w *work) storage.Object {
 	f, err := local.Open(ctx, w.In)
 	if err != nil {
 		return nil // the Dispatcher tells why, or sends the bytes
@@ -62,7 +62,7 @@ func (l *lane) openShared(ctx context.Context, w *work) storage.Object {
 }
 
 // isSame reports whether an open file is the Dispatcher's. One question serves the rest of a batch.
-func (l *lane) isSame(ctx context.Context, f storage.File, w *work) bool {
+func (l *thread) isSame(ctx context.Context, f storage.File, w *work) bool {
 	if l.proofs[w] == nil {
 		batch := append([]*work{w}, w.later...)
 		var names []string
@@ -84,8 +84,8 @@ func (l *lane) isSame(ctx context.Context, f storage.File, w *work) bool {
 	return err == nil && theirs != nil && mine.Same(*theirs)
 }
 
-// fetchFile copies a file of the Dispatcher into a file in memory. The record of the picture names the input.
-func (l *lane) fetchFile(ctx context.Context, w *work, name string) (storage.Object, error) {
+// fetchFile copies a file of the Dispatcher into a file in memory. The record of the image names the input.
+func (l *thread) fetchFile(ctx context.Context, w *work, name string) (storage.Object, error) {
 	f, err := scratch.NamedInMemory(w.In)
 	if err != nil {
 		return nil, err
@@ -109,10 +109,10 @@ func (l *lane) fetchFile(ctx context.Context, w *work, name string) (storage.Obj
 }
 
 // sendOutput writes an output to the Dispatcher's store. The Dispatcher then commits and records it.
-func (l *lane) sendOutput(ctx context.Context, w *work, r *Record) error {
+func (l *thread) sendOutput(ctx context.Context, w *work, r *Record) error {
 	r.Rank = l.rank()
 	l.at("gather")
-	// w.head may have failed in reading ahead, after the picture was computed. Writes take no answers from it.
+	// w.head may have failed in reading ahead, after the image was computed. Writes take no answers from it.
 	to, err := head.Dial(toHead{l.Member, w}).Write(ctx, "")
 	if err == nil {
 		err = w.out.parcel.copyTo(ctx, to)
@@ -120,12 +120,12 @@ func (l *lane) sendOutput(ctx context.Context, w *work, r *Record) error {
 	if err != nil {
 		return err
 	}
-	l.meter.pictures.Add(1)
-	return send(ctx, l.link, &report{Kind: tellPut, Lane: l.number, Record: r})
+	l.meter.images.Add(1)
+	return send(ctx, l.link, &report{Kind: tellPut, Thread: l.number, Record: r})
 }
 
-// toHead is the part of a member's link that is about the files of one picture. Its store needs no Close, since
-// the Dispatcher serves it for as long as the member has the picture (offer.go).
+// toHead is the part of a member's link that is about the files of one image. Its store needs no Close, since
+// the Dispatcher serves it for as long as the member has the image (offer.go).
 type toHead struct {
 	member *Member
 	work   *work
@@ -137,7 +137,7 @@ func (c toHead) Send(ctx context.Context, bufs ...[]byte) error {
 	return sendAbout(ctx, c.member.link, c.work.N, bufs)
 }
 
-// Receive implements head.Conn. A cancelled picture waits as well, since deliver waits for it.
+// Receive implements head.Conn. A cancelled image waits as well, since deliver waits for it.
 func (c toHead) Receive(_ context.Context, use func([]byte)) error {
 	defer since(&c.member.meter.asking, time.Now())
 	select {
@@ -150,10 +150,10 @@ func (c toHead) Receive(_ context.Context, use func([]byte)) error {
 	}
 }
 
-// deliver lends a message to the picture that has asked for it, and returns when the message is used.
-func (m *Member) deliver(picture int, message []byte) {
+// deliver lends a message to the image that has asked for it, and returns when the message is used.
+func (m *Member) deliver(image int, message []byte) {
 	m.mu.Lock()
-	w := m.working[picture]
+	w := m.working[image]
 	m.mu.Unlock()
 	if w == nil {
 		return

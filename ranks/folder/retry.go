@@ -5,23 +5,23 @@ import (
 	"slices"
 )
 
-// A picture that fails because of a disk or a network, or that ends its ranks, is tried once on another host. If it
+// An image that fails because of a disk or a network, or that ends its ranks, is tried once on another host. If it
 // succeeds there, the first host is to blame. Failures of the user's code have already been retried, block by block.
 
-// Blame says that a picture has failed on a member, and then succeeded on a second one.
+// Blame says that an image has failed on a member, and then succeeded on a second one.
 type Blame struct {
 	Member, Second uint32
 	Failure        string // one line
 	Successes      int    // of Member, between its previous failure and this one
 }
 
-// attempt is the first failure of a picture.
+// attempt is the first failure of an image.
 type attempt struct {
 	by *service
 	Blame
 }
 
-// retryElsewhere counts the end of a member's picture, and reports whether the picture waits for another member.
+// retryElsewhere counts the end of a member's image, and reports whether the image waits for another member.
 // s.mu must be held.
 func (s *service) retryElsewhere(t *ticket, r *Record) bool {
 	if r.State == Done {
@@ -45,7 +45,7 @@ func (s *service) retryElsewhere(t *ticket, r *Record) bool {
 	return true
 }
 
-// deservesOtherHost reports whether a picture has ended enough ranks to fail, but only on one host, and another host
+// deservesOtherHost reports whether an image has ended enough ranks to fail, but only on one host, and another host
 // can try it. It then notes that attempt. d.mu must be held.
 func (d *Dispatcher) deservesOtherHost(t *ticket) bool {
 	mayMove := t.job == nil && t.first == nil && !t.spread && d.stopped == nil
@@ -57,12 +57,12 @@ func (d *Dispatcher) deservesOtherHost(t *ticket) bool {
 	return true
 }
 
-// retriers returns the members that should retry a picture: those on other hosts, and of them those whose latest
-// picture is done. If no other member has lanes, it returns the first one. d.mu must be held.
+// retriers returns the members that should retry an image: those on other hosts, and of them those whose latest
+// image is done. If no other member has threads, it returns the first one. d.mu must be held.
 func (d *Dispatcher) retriers(first *service) []*service {
 	best, most := []*service{first}, 0
 	for _, s := range d.services {
-		if s == first || s.lanes == 0 {
+		if s == first || s.threads == 0 {
 			continue
 		}
 		merit := 1 + min(s.inRow, 1)
@@ -79,7 +79,7 @@ func (d *Dispatcher) retriers(first *service) []*service {
 	return best
 }
 
-// dealRetry gives a picture that has failed once to another member, and reports whether it did.
+// dealRetry gives an image that has failed once to another member, and reports whether it did.
 func (d *Dispatcher) dealRetry() bool {
 	seen := make(map[*service]bool)
 	for _, t := range d.retries {

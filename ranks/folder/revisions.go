@@ -17,11 +17,11 @@ import (
 // Build returns the Record.Build of this program.
 var Build = sync.OnceValue(version.Build)
 
-// Reviser finds the revisions of pictures without computing them. The zero value is ready for use.
-type Reviser struct{ pictures pictures }
+// Reviser finds the revisions of images without computing them. The zero value is ready for use.
+type Reviser struct{ images images }
 
-// Corrections returns the corrections that apply to a picture: see recipe.Revisions. It fails if the
-// picture cannot be read.
+// Corrections returns the corrections that apply to an image: see recipe.Revisions. It fails if the
+// image cannot be read.
 func (v *Reviser) Corrections(ctx context.Context, r recipe.Recipe, e *Entry) ([]string, error) {
 	f, err := e.Open(ctx)
 	if err != nil {
@@ -42,14 +42,14 @@ func (v *Reviser) Corrections(ctx context.Context, r recipe.Recipe, e *Entry) ([
 	if _, err := compute.Trim(ctx, &r, in); err != nil {
 		return nil, err
 	}
-	d, err := v.pictures.describe(r, e.Out, in)
+	d, err := v.images.describe(r, e.Out, in)
 	if err != nil {
 		return nil, err
 	}
 	return d.Corrections(), nil
 }
 
-// Confirm records that this build would give the same result for a finished picture, so that later
+// Confirm records that this build would give the same result for a finished image, so that later
 // attempts need no Reviser for it. The record has no state, so older versions ignore it.
 func (d *Dispatcher) Confirm(e *Entry) {
 	if d.record.log == nil {

@@ -16,8 +16,8 @@ import (
 	"halorun/ranks/checkpoint/journal"
 )
 
-// A picture's table is text, the lines of package table. A member sends the text in pieces while it
-// computes. The Dispatcher appends each piece to the journal as it is, before the picture's Record.
+// An image's table is text, the lines of package table. A member sends the text in pieces while it
+// computes. The Dispatcher appends each piece to the journal as it is, before the image's Record.
 // So rows are as durable as records, need no sync of their own, and are removed with the journal.
 //
 // A piece is the byte rowsMark, the ID of its Rows in 8 bytes, and text.
@@ -26,11 +26,11 @@ const (
 	rowsHead = 9
 )
 
-// Rows refers to a picture's table of objects in the journal.
+// Rows refers to an image's table of objects in the journal.
 type Rows struct {
 	ID uint64 `json:"id"` // random, so that it differs from those of abandoned tries
 	// Bytes is the size of the text. Earlier versions kept plain CSV, and set Untyped instead. They cannot read the
-	// lines, and compute a picture again because its size seems wrong.
+	// lines, and compute an image again because its size seems wrong.
 	Bytes    int64 `json:"lines,omitempty"`
 	Untyped  int64 `json:"bytes,omitempty"`
 	Outlines bool  `json:"outlines,omitempty"` // the rows have the outlines of their objects
@@ -112,7 +112,7 @@ func (m *Member) sendRows(ctx context.Context, write func(io.Writer) error) (*Ro
 	return s.rows, s.flush()
 }
 
-// tableFile returns ranks.Job.Table for a picture, without a path.
+// tableFile returns ranks.Job.Table for an image, without a path.
 func (j *Job) tableFile() ranks.File {
 	if !j.Table {
 		return ranks.File{}
@@ -123,15 +123,15 @@ func (j *Job) tableFile() ranks.File {
 // computeWhole computes all of an image in this thread, and sends the rows of its table if the job
 // has one.
 func (m *Member) computeWhole(ctx context.Context, w *work, put func(y int, rows [][]byte) error) (err error) {
-	t := compute.Thread{Input: w.reader, Caller: m.job.caller(w), Watcher: &w.watcher, Progress: m.progress(ctx, w.Entry, w.picture.Pixels())}
+	t := compute.Thread{Input: w.reader, Caller: m.job.caller(w), Watcher: &w.watcher, Progress: m.progress(ctx, w.Entry, w.image.Pixels())}
 	if !m.job.Table {
-		return t.All(ctx, w.picture, put, nil)
+		return t.All(ctx, w.image, put, nil)
 	}
-	w.table, err = m.sendRows(ctx, func(to io.Writer) error { return t.All(ctx, w.picture, put, to) })
+	w.table, err = m.sendRows(ctx, func(to io.Writer) error { return t.All(ctx, w.image, put, to) })
 	return err
 }
 
-// withTable calls run for a large picture. If the job has a table, the head then sends its rows.
+// withTable calls run for a large image. If the job has a table, the head then sends its rows.
 func (s *sharing) withTable(p *portion, job ranks.Job, e Epoch, run func(ranks.Job) error) (_ *Rows, err error) {
 	if !s.job.Table || e.Rank != e.Head {
 		return nil, run(job)

@@ -17,33 +17,33 @@ type service struct {
 	ctx    context.Context // ends with the link
 	member uint32
 	link   Link
-	files  map[int]*offer // of pictures whose outputs are being received, by number
+	files  map[int]*offer // of images whose outputs are being received, by number
 
 	// Guarded by Dispatcher.mu:
-	lanes   int // how many ask for pictures
-	place   place
-	account account
-	has     map[int]*ticket   // pictures that the member has, by number
-	perLane map[int]int       // how many pictures each lane has
-	freed   map[int]time.Time // when each lane has finished its last picture
-	alone   bool              // it has a suspect, and gets no other picture meanwhile
-	holds   bool              // it may have tiles of a large picture
-	drained bool              // it has got orderLeave
+	threads   int // how many ask for images
+	place     place
+	account   account
+	has       map[int]*ticket   // images that the member has, by number
+	perThread map[int]int       // how many images each thread has
+	freed     map[int]time.Time // when each thread has finished its last image
+	isolated  bool              // it has a suspect, and gets no other image meanwhile
+	holds     bool              // it may have tiles of a large image
+	drained   bool              // it has got orderLeave
 
-	asked     bool // for a picture
-	succeeded int  // the number of its pictures that are done
+	asked     bool // for an image
+	succeeded int  // the number of its images that are done
 	inRow     int  // of those, since its latest failure that was retried
 
 	outbox  *backlog.Backlog[order]
 	sending sync.WaitGroup
 }
 
-// tickets returns the member's pictures in their order.
+// tickets returns the member's images in their order.
 func (s *service) tickets() []*ticket {
 	return slices.SortedFunc(maps.Values(s.has), func(a, b *ticket) int { return a.N - b.N })
 }
 
-// ticket returns a picture that the member has, or nil.
+// ticket returns an image that the member has, or nil.
 func (s *service) ticket(n int) *ticket {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,14 +80,14 @@ func (s *service) run() error {
 			continue
 		}
 		var r report
-		picture, inner, err := parse(b, &r)
+		image, inner, err := parse(b, &r)
 		if err == nil && inner != nil {
-			err = s.serve(picture, inner)
+			err = s.serve(image, inner)
 		} else if err == nil {
 			err = s.handle(&r)
 		}
 		if err != nil {
-			// Only a broken program sends this. Its pictures wait until the launcher ends it.
+			// Only a broken program sends this. Its images wait until the launcher ends it.
 			s.post(order{Kind: orderFail, Reason: err.Error()})
 		}
 	}
@@ -114,7 +114,7 @@ func (s *service) handle(r *report) error {
 	defer s.mu.Unlock()
 	switch r.Kind {
 	case tellReady:
-		s.lanes, s.account = r.Lanes, account{isHead: r.Head, ready: time.Now()}
+		s.threads, s.account = r.Threads, account{isHead: r.Head, ready: time.Now()}
 		s.services[s.member] = s
 		if s.failure != nil {
 			s.post(order{Kind: orderFail, Reason: s.failure.Error()})
@@ -135,7 +135,7 @@ func (s *service) handle(r *report) error {
 		s.seat(s.place)
 	case askNext:
 		s.account.effort, s.asked = r.Effort, true
-		s.enqueue(&request{s, r.Lane, r.BatchSize})
+		s.enqueue(&request{s, r.Thread, r.BatchSize})
 	case tellLarge:
 		if t := s.has[r.Large.Entry.N]; t != nil {
 			s.release(t)
@@ -160,7 +160,7 @@ func (s *service) handle(r *report) error {
 	return nil
 }
 
-// finish handles the records of pictures that the member had.
+// finish handles the records of images that the member had.
 func (s *service) finish(ends ...*Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

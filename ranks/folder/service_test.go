@@ -32,17 +32,17 @@ func (p pipe) Recv(context.Context) ([]byte, error) {
 	return nil, errors.New("the member is lost")
 }
 
-// picturePipe is the part of a pipe that is about the files of a picture. It skips orders.
-type picturePipe struct {
+// imagePipe is the part of a pipe that is about the files of an image. It skips orders.
+type imagePipe struct {
 	pipe
-	picture int
+	image int
 }
 
-func (p picturePipe) Send(ctx context.Context, bufs ...[]byte) error {
-	return sendAbout(ctx, p.pipe, p.picture, bufs)
+func (p imagePipe) Send(ctx context.Context, bufs ...[]byte) error {
+	return sendAbout(ctx, p.pipe, p.image, bufs)
 }
 
-func (p picturePipe) Receive(_ context.Context, use func([]byte)) error {
+func (p imagePipe) Receive(_ context.Context, use func([]byte)) error {
 	for {
 		_, inner, err := parse(<-p.in, new(order))
 		if err != nil {
@@ -55,7 +55,7 @@ func (p picturePipe) Receive(_ context.Context, use func([]byte)) error {
 	}
 }
 
-// dealOne returns the link of a member that has picture 1, whose input is the file "in" in a new folder. lose ends it.
+// dealOne returns the link of a member that has image 1, whose input is the file "in" in a new folder. lose ends it.
 func dealOne(t *testing.T, out string) (dir string, member pipe, lose func()) {
 	t.Helper()
 	dir, member = t.TempDir(), pipe{make(chan []byte), make(chan []byte)}
@@ -71,7 +71,7 @@ func dealOne(t *testing.T, out string) (dir string, member pipe, lose func()) {
 		d.Serve(1, pipe{member.out, member.in})
 		d.Close()
 	}()
-	for _, r := range []report{{Kind: tellEpoch, Epoch: &place{Size: 1, Ranks: 1}}, {Kind: tellReady, Lanes: 1}, {Kind: askNext}} {
+	for _, r := range []report{{Kind: tellEpoch, Epoch: &place{Size: 1, Ranks: 1}}, {Kind: tellReady, Threads: 1}, {Kind: askNext}} {
 		if err := send(t.Context(), member, r); err != nil {
 			t.Fatal(err)
 		}
@@ -92,7 +92,7 @@ func dealOne(t *testing.T, out string) (dir string, member pipe, lose func()) {
 func TestLostWhileSending(t *testing.T) {
 	for _, out := range []string{"a.png", "in/a.png"} {
 		dir, member, lose := dealOne(t, out)
-		w, err := head.Dial(picturePipe{member, 1}).Write(t.Context(), "")
+		w, err := head.Dial(imagePipe{member, 1}).Write(t.Context(), "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -110,7 +110,7 @@ func TestLostWhileSending(t *testing.T) {
 func TestOnlyDealtFilesAreOffered(t *testing.T) {
 	dir, member, lose := dealOne(t, "a.png")
 	defer lose()
-	own, other := head.Dial(picturePipe{member, 1}), head.Dial(picturePipe{member, 2})
+	own, other := head.Dial(imagePipe{member, 1}), head.Dial(imagePipe{member, 2})
 	var got strings.Builder
 	if _, err := own.Copy(t.Context(), dir+"/in", &got); err != nil || got.String() != "in" {
 		t.Errorf("the input: %q, %v", &got, err)

@@ -8,22 +8,22 @@ import (
 	"halorun/internal/worker/grid"
 )
 
-// The user's code may take minutes for a picture, and all lanes of a rank share one process for it. So such
-// pictures are dealt out to ranks, not to lanes, and a rank gets only those that it will soon begin.
+// The user's code may take minutes for an image, and all threads of a rank share one process for it. So such
+// images are dealt out to ranks, not to threads, and a rank gets only those that it will soon begin.
 
 // dealToRank deals out the next image of a job with python or exec, and reports whether it could.
 func (d *Dispatcher) dealToRank() bool {
 	if !d.allLoaded() || d.queue.first() == nil {
 		return false
 	}
-	least, lanes, speeds := -1, 0, 0
+	least, threads, speeds := -1, 0, 0
 	for _, s := range d.services {
-		if s.lanes > 0 {
-			lanes, speeds = lanes+s.lanes, speeds+s.speed()
+		if s.threads > 0 {
+			threads, speeds = threads+s.threads, speeds+s.speed()
 		}
 	}
 	for i, r := range d.requests {
-		if !d.isKept(r) && r.by.hasRoom(speeds-r.by.speed()) && (least < 0 || len(r.by.has) < len(d.requests[least].by.has)) {
+		if !d.isKept(r) && r.by.hasBudget(speeds-r.by.speed()) && (least < 0 || len(r.by.has) < len(d.requests[least].by.has)) {
 			least = i
 		}
 	}
@@ -33,16 +33,16 @@ func (d *Dispatcher) dealToRank() bool {
 	if t, all := d.queue.first(), d.turns+d.queue.count; d.complete && all < len(d.hosts) && t.turn == 0 {
 		t.Among = all
 	}
-	d.give(least, d.queue.takeBatch(d.requests[least].batchSize, lanes)...)
+	d.give(least, d.queue.takeBatch(d.requests[least].batchSize, threads)...)
 	return true
 }
 
 // allLoaded reports whether all ranks had loaded the user's code at some time. A host that lacks a module thus
-// ends the job before any picture is begun.
+// ends the job before any image is begun.
 func (d *Dispatcher) allLoaded() bool {
 	if !d.loaded {
 		members := d.latest()
-		d.loaded = members != nil && !slices.ContainsFunc(members, func(s *service) bool { return s.lanes > 0 && !s.asked })
+		d.loaded = members != nil && !slices.ContainsFunc(members, func(s *service) bool { return s.threads > 0 && !s.asked })
 	}
 	return d.loaded
 }
@@ -50,19 +50,19 @@ func (d *Dispatcher) allLoaded() bool {
 // speed estimates the member's speed, relative to that of the others.
 func (s *service) speed() int { return s.succeeded + 1 }
 
-// hasRoom reports whether the member would finish its pictures twice before the others, with the sum of their
+// hasBudget reports whether the member would finish its images twice before the others, with the sum of their
 // speeds, have emptied the queue. While that estimate is poor, it gets few.
-func (s *service) hasRoom(others int) bool {
+func (s *service) hasBudget(others int) bool {
 	if others == 0 { // hosts may still join
-		return len(s.has) < max(s.lanes, s.speed())
+		return len(s.has) < max(s.threads, s.speed())
 	}
 	return len(s.has) < s.speed() && 2*len(s.has)*others < s.queue.count*s.speed()
 }
 
-// leaveTime is how long a member that leaves may go on with pictures on which the user's code works.
+// leaveTime is how long a member that leaves may go on with images on which the user's code works.
 const leaveTime = 3 * time.Second
 
-// returnSlow gives back the pictures of a job with python or exec.
+// returnSlow gives back the images of a job with python or exec.
 func (m *Member) returnSlow() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -76,19 +76,19 @@ func (m *Member) returnSlow() {
 // manyPlanes is the number of planes for each rank with which hardly any rank waits for the last planes of a stack.
 const manyPlanes = 8
 
-// gainsBySharing reports whether a few pictures like this one are done sooner if all ranks share the blocks of each,
+// gainsBySharing reports whether a few images like this one are done sooner if all ranks share the blocks of each,
 // than if some ranks get none. A stack of many planes gains checkpoints.
 func (m *Member) gainsBySharing(w *work) bool {
 	if m.job.code == nil || m.job.Large != DefaultLarge {
 		return false
 	}
 	calls, ranks := math.MaxInt32, max(1, m.epochs.get().Ranks)
-	for _, s := range w.picture.Stages {
+	for _, s := range w.image.Stages {
 		if g := s.Grid(); g != nil {
 			calls = min(calls, grid.Batches(g))
 		}
 	}
-	if s := w.picture.Stack; s != nil {
+	if s := w.image.Stack; s != nil {
 		if s.Input.Count >= manyPlanes*ranks {
 			return true
 		}

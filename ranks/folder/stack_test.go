@@ -43,7 +43,7 @@ func TestStacks(t *testing.T) {
 			Request: raster.Request{MaxPixels: 1 << 30},
 			Planes:  raster.AllPlanes,
 		}}
-		p.tasks[name], p.outputs[name] = &r, aloneWith(t, in, r)
+		p.tasks[name], p.outputs[name] = &r, isolatedWith(t, in, r)
 	}
 	for _, large := range []int64{folder.DefaultLarge, 200_000} {
 		out, log := t.TempDir(), journalFile(t)

@@ -8,13 +8,13 @@ import (
 
 // Status says what a rank does.
 type Status struct {
-	Rank     int
-	Host     string
-	Lost     bool // and not replaced yet
-	Pictures []Working
+	Rank   int
+	Host   string
+	Lost   bool // and not replaced yet
+	Images []Working
 }
 
-// Working is a picture that a rank computes.
+// Working is an image that a rank computes.
 type Working struct {
 	*Entry
 	Since time.Time
@@ -31,24 +31,24 @@ func (d *Dispatcher) Status() (all []Status) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(d.services)) { // a replacement comes after the lost member
 		if s := d.services[id]; s.place.Rank < len(ranks) {
-			ranks[s.place.Rank] = Status{Rank: s.place.Rank, Host: s.place.Host, Pictures: s.working()}
+			ranks[s.place.Rank] = Status{Rank: s.place.Rank, Host: s.place.Host, Images: s.working()}
 		}
 	}
 	return slices.DeleteFunc(ranks, func(s Status) bool { return s.Host == "" })
 }
 
-// working returns what the member computes. Its lanes also have pictures that come next.
+// working returns what the member computes. Its threads also have images that come next.
 func (s *service) working() (all []Working) {
-	first := make(map[int]*ticket) // by lane
+	first := make(map[int]*ticket) // by thread
 	for _, t := range s.has {
-		if f := first[t.lane]; f == nil || t.turn < f.turn {
-			first[t.lane] = t
+		if f := first[t.thread]; f == nil || t.turn < f.turn {
+			first[t.thread] = t
 		}
 	}
-	for _, lane := range slices.Sorted(maps.Keys(first)) {
-		if t := first[lane]; !t.cancelled {
+	for _, thread := range slices.Sorted(maps.Keys(first)) {
+		if t := first[thread]; !t.cancelled {
 			since := t.given
-			if freed := s.freed[lane]; freed.After(since) {
+			if freed := s.freed[thread]; freed.After(since) {
 				since = freed
 			}
 			all = append(all, Working{t.Entry, since, t.part})
@@ -63,7 +63,7 @@ func (s *service) working() (all []Working) {
 // seat stores where a member is. d.mu must be held.
 func (d *Dispatcher) seat(p place) {
 	if p.Rank >= p.Ranks {
-		return // it only reads and writes large pictures
+		return // it only reads and writes large images
 	}
 	if more := p.Ranks - len(d.hosts); more > 0 {
 		d.hosts = append(d.hosts, make([]string, more)...)
@@ -72,7 +72,7 @@ func (d *Dispatcher) seat(p place) {
 	d.hosts[p.Rank] = p.Host
 }
 
-// progress stores how much the member has done of a picture.
+// progress stores how much the member has done of an image.
 func (s *service) progress(n int, part float64, pixels int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,12 +12,12 @@ import (
 	"halorun/ranks/folder"
 )
 
-// TestStatus checks what a Dispatcher knows of a slow picture: its part grows from 0 to at most 1 on
-// one lane or on all ranks, and nothing remains of a picture that was cancelled or whose rank was lost.
+// TestStatus checks what a Dispatcher knows of a slow image: its part grows from 0 to at most 1 on
+// one thread or on all ranks, and nothing remains of an image that was cancelled or whose rank was lost.
 func TestStatus(t *testing.T) {
 	t.Parallel()
 	p := &photos{dir: t.TempDir(), ops: []string{"invert"}}
-	picture(t, filepath.Join(p.dir, "slow.ppm"), 2000, 1600, 3, 1)
+	image(t, filepath.Join(p.dir, "slow.ppm"), 2000, 1600, 3, 1)
 	for _, large := range []int64{folder.DefaultLarge, 1} {
 		t.Run(fmt.Sprint(large), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { testStatus(t, p, large) })
@@ -51,14 +51,14 @@ func testStatus(t *testing.T, p *photos, large int64) {
 			if r.Rank != i || r.Host != fmt.Sprint(i) || r.Lost {
 				t.Errorf("rank %d: %+v", i, r)
 			}
-			all = append(all, r.Pictures...)
+			all = append(all, r.Images...)
 		}
 		if len(ranks) != 2 {
 			t.Errorf("%d ranks", len(ranks))
 		}
 		return all
 	}
-	atWork := map[bool]int{false: 1, true: 2}[large == 1] // ranks that compute the picture
+	atWork := map[bool]int{false: 1, true: 2}[large == 1] // ranks that compute the image
 
 	_, done := begin()
 	var parts []float64
@@ -93,13 +93,13 @@ func testStatus(t *testing.T, p *photos, large int64) {
 	}
 
 	_, done = begin()
-	time.Sleep(1500 * time.Millisecond) // in the time of synctest, so that the picture is at work
+	time.Sleep(1500 * time.Millisecond) // in the time of synctest, so that the image is at work
 	a.mu.Lock()
-	at := slices.IndexFunc(a.dispatcher.Status(), func(s folder.Status) bool { return len(s.Pictures) > 0 })
+	at := slices.IndexFunc(a.dispatcher.Status(), func(s folder.Status) bool { return len(s.Images) > 0 })
 	a.kill(a.seats[at])
 	a.mu.Unlock()
 	synctest.Wait()
-	if r := a.dispatcher.Status()[at]; !r.Lost || len(r.Pictures) > 0 {
+	if r := a.dispatcher.Status()[at]; !r.Lost || len(r.Images) > 0 {
 		t.Errorf("a lost rank: %+v", r)
 	}
 	a.mu.Lock()

@@ -13,7 +13,7 @@ import (
 // store holds the outputs of a process until they are complete. They are in the output folder or, if
 // the process cannot write there, in memory to be sent to the Dispatcher.
 type store struct {
-	ctx    context.Context // does not end with the job, so that a computed picture is not lost
+	ctx    context.Context // does not end with the job, so that a computed image is not lost
 	job    *Job
 	writes bool
 	name   string // prefix of this process's temporary files
@@ -59,7 +59,7 @@ type pending struct {
 	format         string // set if it consists of many files
 }
 
-// create creates and opens the file for a picture's output.
+// create creates and opens the file for an image's output.
 func (s *store) create(e *Entry, mediaType string) (*pending, error) {
 	if s.job.OnlyTable() {
 		return &pending{store: s}, nil
@@ -82,7 +82,7 @@ func (s *store) create(e *Entry, mediaType string) (*pending, error) {
 	return p, nil
 }
 
-// prepare creates the file for a picture's output in the output folder, without opening it. It completes
+// prepare creates the file for an image's output in the output folder, without opening it. It completes
 // the options.
 func (s *store) prepare(e *Entry, o storage.Options) (*pending, error) {
 	o.Folder = s.job.FolderOf(e)
@@ -108,7 +108,7 @@ func (s *store) pendingOf(e *Entry, t storage.Target) *pending {
 	return p
 }
 
-// commit gives the output its final name and describes it in the picture's record.
+// commit gives the output its final name and describes it in the image's record.
 func (p *pending) commit(r *Record) error {
 	job := p.store.job
 	r.Durable, r.Folder = job.durable(), p.format

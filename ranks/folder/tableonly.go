@@ -7,7 +7,7 @@ import (
 	"halorun/internal/storage/anywhere"
 )
 
-// tableOnly is the destination of a job whose only result is a table. The journal has all that a picture gives.
+// tableOnly is the destination of a job whose only result is a table. The journal has all that an image gives.
 type tableOnly struct{}
 
 func (tableOnly) share(*Job) (mark, error)                       { return mark{}, nil }
@@ -18,7 +18,9 @@ func (tableOnly) commit(*pending, *Record) error                 { return nil }
 func (tableOnly) failure(_ *Job, err error) error                { return err }
 func (tableOnly) sync(*Job) error                                { return nil }
 
-func (tableOnly) put(_ context.Context, _ *lane, w *work, now func(*work) error) error { return now(w) }
+func (tableOnly) put(_ context.Context, _ *thread, w *work, now func(*work) error) error {
+	return now(w)
+}
 
 func (tableOnly) inventory(context.Context, anywhere.Store, string) inventory { return tableOnly{} }
 

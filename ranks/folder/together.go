@@ -11,13 +11,13 @@ import (
 	"halorun/ranks/sink"
 )
 
-// together is the large picture that all members compute. Dispatcher.mu guards it.
+// together is the large image that all members compute. Dispatcher.mu guards it.
 type together struct {
 	*ticket
 	dispatcher *Dispatcher
 	began      time.Time
 	out        *pending
-	parts      map[*service]float64 // what each member has done of the picture
+	parts      map[*service]float64 // what each member has done of the image
 	damage     raster.Damage        // of the input
 	findings   kernels.Findings
 	seams      kernels.Seams
@@ -27,7 +27,7 @@ type together struct {
 	table      *Rows
 	left       int64 // the fewest rows that were left at the start of an epoch, or 0
 
-	// For the latest epoch whose members were told of the picture:
+	// For the latest epoch whose members were told of the image:
 	epoch   uint32
 	members []*service
 	waits   map[*service]bool // members whose verdict is missing
@@ -35,7 +35,7 @@ type together struct {
 	struck  map[string]bool   // the hosts of members that died
 }
 
-// dealLarge takes the next step with large pictures. d.mu must be held.
+// dealLarge takes the next step with large images. d.mu must be held.
 func (d *Dispatcher) dealLarge() {
 	if g := d.together; g != nil && !g.busy {
 		g.advance()
@@ -79,7 +79,7 @@ func (g *together) open() {
 	d.deal()
 }
 
-// advance ends the picture, or tells the members of a new epoch of it.
+// advance ends the image, or tells the members of a new epoch of it.
 func (g *together) advance() {
 	d := g.dispatcher
 	switch {
@@ -99,7 +99,7 @@ func (g *together) advance() {
 	}
 }
 
-// enter lets the members of an epoch compute the picture, unless it has ended too many ranks.
+// enter lets the members of an epoch compute the image, unless it has ended too many ranks.
 func (g *together) enter(members []*service) {
 	d := g.dispatcher
 	g.strike(g.struck)
@@ -154,7 +154,7 @@ func (g *together) lose(s *service, died bool, how error) {
 	delete(g.waits, s)
 }
 
-// fail gives up the picture. If the failure ends the job, the tiles stay for a later attempt.
+// fail gives up the image. If the failure ends the job, the tiles stay for a later attempt.
 func (g *together) fail(v verdict) {
 	d := g.dispatcher
 	if v.Fatal {
@@ -165,7 +165,7 @@ func (g *together) fail(v verdict) {
 	}
 }
 
-// forgetLarge tells the members to drop what they have of a large picture. d.mu must be held.
+// forgetLarge tells the members to drop what they have of a large image. d.mu must be held.
 func (d *Dispatcher) forgetLarge(done bool) {
 	for _, s := range d.services {
 		s.holds = false
@@ -174,7 +174,7 @@ func (d *Dispatcher) forgetLarge(done bool) {
 	d.drain()
 }
 
-// commit gives the output its name and records the picture.
+// commit gives the output its name and records the image.
 func (g *together) commit() {
 	d := g.dispatcher
 	r := *g.job.Record
@@ -198,7 +198,7 @@ func (g *together) commit() {
 	d.deal()
 }
 
-// conclude ends the picture, and completes and adds its record.
+// conclude ends the image, and completes and adds its record.
 func (g *together) conclude(r *Record) {
 	g.dispatcher.together = nil
 	if g.cancelled {

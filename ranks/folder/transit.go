@@ -12,59 +12,59 @@ import (
 	"halorun/internal/storage/web"
 )
 
-// A request to a store takes as long as computing several small pictures. So a lane has many under way: for its
+// A request to a store takes as long as computing several small images. So a thread has many under way: for its
 // next inputs and its last outputs. Each direction may hold half of Job.Transit.
 const (
-	mostRequests = 16 // of a lane, in each direction
-	// aheadTime is the work for which a lane holds inputs. More would leave other lanes idle at the end.
+	mostRequests = 16 // of a thread, in each direction
+	// aheadTime is the work for which a thread holds inputs. More would leave other threads idle at the end.
 	aheadTime = 250 * time.Millisecond
-	// mostWhole is the size above which only the parts of an input are read that a picture needs.
+	// mostWhole is the size above which only the parts of an input are read that an image needs.
 	mostWhole = 16 << 20
-	// mostWholePaged replaces mostWhole if each page is a picture.
+	// mostWholePaged replaces mostWhole if each page is an image.
 	mostWholePaged = 256 << 10
 )
 
-// downloads are the pictures at addresses that a lane has, until it computes them. Only fetch uses it.
+// downloads are the images at addresses that a thread has, until it computes them. Only fetch uses it.
 type downloads struct {
 	sync.WaitGroup
 	count int
 	ended chan struct{} // gets a value for each
 }
 
-// fetch starts to fetch a picture at an address, and returns when the lane wants another.
-func (fromStore) fetch(ctx context.Context, l *lane, w *work, d *downloads) error {
-	room := w.Size
-	if room > min(mostWhole, l.job.Transit/2) || w.Page > 0 && room > mostWholePaged || w.Tag == "" {
-		room = 0
+// fetch starts to fetch an image at an address, and returns when the thread wants another.
+func (fromStore) fetch(ctx context.Context, l *thread, w *work, d *downloads) error {
+	budget := w.Size
+	if budget > min(mostWhole, l.job.Transit/2) || w.Page > 0 && budget > mostWholePaged || w.Tag == "" {
+		budget = 0
 	}
 	var partners links.Partners
-	whole := room > 0
+	whole := budget > 0
 	if whole {
 		var bytes int64
-		partners, bytes = w.smallPartners(min(mostWhole, l.job.Transit/2-room))
-		room += bytes
+		partners, bytes = w.smallPartners(min(mostWhole, l.job.Transit/2-budget))
+		budget += bytes
 	}
-	if err := l.inbound.Acquire(ctx, room); err != nil {
+	if err := l.inbound.Acquire(ctx, budget); err != nil {
 		return context.Cause(ctx)
 	}
 	d.count++
 	d.Go(func() {
 		defer func() { d.ended <- struct{}{} }()
-		defer l.inbound.Release(room)
+		defer l.inbound.Release(budget)
 		if whole {
 			w.fetched = l.fetchWhole(w)
 			w.fetchPartners(partners)
 		}
 		_ = l.fetchOne(ctx, w) // its error is that of ctx
 	})
-	for ; d.count >= l.picturesAhead(); d.count-- {
+	for ; d.count >= l.imagesAhead(); d.count-- {
 		<-d.ended
 	}
 	return context.Cause(ctx)
 }
 
-// picturesAhead returns how many pictures the lane should have under way.
-func (l *lane) picturesAhead() int {
+// imagesAhead returns how many images the thread should have under way.
+func (l *thread) imagesAhead() int {
 	if each := time.Duration(l.computing.Load()); each > 0 {
 		return int(min(max(aheadTime/each, 1), mostRequests))
 	}
@@ -78,7 +78,7 @@ type fetched struct {
 }
 
 // fetchWhole takes the object as it is now. It returns nil if that has outgrown its room.
-func (l *lane) fetchWhole(w *work) *fetched {
+func (l *thread) fetchWhole(w *work) *fetched {
 	content, info, err := w.Store.Remote.Get(w.ctx, w.In, w.Size)
 	if errors.Is(err, web.ErrTooLarge) {
 		return nil
@@ -86,8 +86,8 @@ func (l *lane) fetchWhole(w *work) *fetched {
 	return &fetched{anywhere.InMemory(content, info), err}
 }
 
-// open takes a picture of one object as it is now if this is a second call, or if the launcher has not found it.
-func (fromStore) open(_ context.Context, _ *lane, w *work) (err error) {
+// open takes an image of one object as it is now if this is a second call, or if the launcher has not found it.
+func (fromStore) open(_ context.Context, _ *thread, w *work) (err error) {
 	if w.Links != nil {
 		return w.opened(w.Entry.Open(w.ctx))
 	}
@@ -111,7 +111,7 @@ func (fromStore) open(_ context.Context, _ *lane, w *work) (err error) {
 	return nil
 }
 
-// readFailure returns the error of a read from the picture's store, which a decoder may take for damage, or else err.
+// readFailure returns the error of a read from the image's store, which a decoder may take for damage, or else err.
 func (w *work) readFailure(err error) error {
 	if failed := storage.Failure(w.file.Object); failed != nil && (w.Tag != "" || failed == storage.ErrChanged) && w.ctx.Err() == nil {
 		return w.inputError(ofStore(w.In, failed, false))
@@ -120,25 +120,25 @@ func (w *work) readFailure(err error) error {
 }
 
 // put starts to commit and report an output. It returns when there is room for that.
-func (toStore) put(ctx context.Context, l *lane, w *work, now func(*work) error) error {
+func (toStore) put(ctx context.Context, l *thread, w *work, now func(*work) error) error {
 	if w.err != nil || w.large != nil {
 		return now(w)
 	}
 	half := l.job.Transit / 2
 	st, _ := w.out.file.Stat(ctx) // the commit reports an error
 	w.out.size = st.Size
-	room := min(max(st.Size, half/int64(mostRequests*len(l.lanes))), half)
-	if err := l.outbound.Acquire(ctx, room); err != nil {
+	budget := min(max(st.Size, half/int64(mostRequests*len(l.threads))), half)
+	if err := l.outbound.Acquire(ctx, budget); err != nil {
 		w.drop()
 		return context.Cause(ctx)
 	}
 	l.group.Go(func() error {
-		defer l.outbound.Release(room)
+		defer l.outbound.Release(budget)
 		end, err := l.putOne(ctx, w)
 		if err != nil {
 			return err
 		}
-		return send(ctx, l.link, &report{Kind: tellEnd, Lane: l.number, Ends: []*Record{end}})
+		return send(ctx, l.link, &report{Kind: tellEnd, Thread: l.number, Ends: []*Record{end}})
 	})
 	return nil
 }

@@ -25,12 +25,12 @@ func (j *Job) findCode() {
 	}
 }
 
-// callsWhole reports whether the user's code gets whole pictures.
+// callsWhole reports whether the user's code gets whole images.
 func (j *Job) callsWhole() bool {
 	return slices.ContainsFunc(j.code.UserCode(), func(c kernels.UserCode) bool { return c.Block == 0 })
 }
 
-// caller returns the Caller of a picture.
+// caller returns the Caller of an image.
 func (j *Job) caller(w *work) compute.Caller {
 	if j.code == nil {
 		return compute.Caller{}
@@ -38,7 +38,7 @@ func (j *Job) caller(w *work) compute.Caller {
 	return compute.Caller{Workers: j.Workers, Name: path.Base(storage.Public(w.In)), Page: j.Reading(w.Entry).Page, Borrowed: w.borrowed}
 }
 
-// startCode waits until this rank has loaded the user's code, or the other ranks have finished all pictures.
+// startCode waits until this rank has loaded the user's code, or the other ranks have finished all images.
 func (m *Member) startCode(ctx context.Context) error {
 	if m.job.code == nil {
 		return nil
@@ -61,7 +61,7 @@ type Trial struct {
 
 // trials has a rank's first Trial for each kind of input.
 type trials struct {
-	mu    sync.Mutex // held during a trial, so that other lanes do not repeat it
+	mu    sync.Mutex // held during a trial, so that other threads do not repeat it
 	known map[trialKey]*Trial
 }
 
@@ -74,7 +74,7 @@ type trialKey struct {
 
 // planTried plans an image whose operations need a Trial. Later images borrow the Trial, unless its
 // results have made this image fail.
-func (m *Member) planTried(ctx context.Context, w *work, assumed *recipe.Picture, notices notice.List) error {
+func (m *Member) planTried(ctx context.Context, w *work, assumed *recipe.Image, notices notice.List) error {
 	in, all := w.reader.Info(), &m.trials
 	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Mask == metadata.MaskIsAlpha, in.Nodata != "", in.Narrowed, w.recipe.Format, fmt.Sprint(in.With)}
 	typical := in.Stack == nil || len(in.Stack.Forms) == 1 // the key holds for all planes
@@ -95,7 +95,7 @@ func (m *Member) planTried(ctx context.Context, w *work, assumed *recipe.Picture
 		w.trial = &Trial{key.Kind, results}
 	}
 	w.recipe.Results = w.trial.Results
-	p, err := m.pictures.describe(w.recipe, w.Out, w.reader)
+	p, err := m.images.describe(w.recipe, w.Out, w.reader)
 	if err == nil {
 		err = m.plan(w, p, notices)
 	}
@@ -108,13 +108,13 @@ func (m *Member) planTried(ctx context.Context, w *work, assumed *recipe.Picture
 	return err
 }
 
-// try makes the trial calls for a picture.
-func (m *Member) try(ctx context.Context, w *work, assumed *recipe.Picture) ([]recipe.Kind, error) {
+// try makes the trial calls for an image.
+func (m *Member) try(ctx context.Context, w *work, assumed *recipe.Image) ([]recipe.Kind, error) {
 	// An assumed result shows whether the blocks fit into the memory. Other errors may not hold for the real one.
 	if err := m.plan(w, assumed, nil); errors.As(err, new(*memoryError)) {
 		return nil, err
 	}
-	w.picture, w.large = nil, nil
+	w.image, w.large = nil, nil
 	release, err := m.reserve(ctx, w)
 	if err != nil {
 		return nil, err
@@ -127,15 +127,15 @@ func (m *Member) try(ctx context.Context, w *work, assumed *recipe.Picture) ([]r
 	return results, err
 }
 
-// blameCode completes the record of a picture on which the user's code has failed.
+// blameCode completes the record of an image on which the user's code has failed.
 func (r *Record) blameCode(err *worker.Error) {
 	first, rest, _ := strings.Cut(err.Text, "\n")
 	r.Kind, r.Reason, r.Traceback, r.Differs = CodeFailed, reason(errors.New(first)), rest, err.Differs
 }
 
-// retryAlone reports whether a failed picture waits again, for a trial of its own. In a job of its own, it would
-// not have to return the same kind of result as another picture. d.mu must be held.
-func (d *Dispatcher) retryAlone(t *ticket, r *Record) bool {
+// retryIsolated reports whether a failed image waits again, for a trial of its own. In a job of its own, it would
+// not have to return the same kind of result as another image. d.mu must be held.
+func (d *Dispatcher) retryIsolated(t *ticket, r *Record) bool {
 	if !r.Differs || !r.Borrowed || t.OwnTrial {
 		return false
 	}

@@ -25,25 +25,25 @@ type Link interface {
 const (
 	tellReady   = "ready"   // the member has prepared for work
 	tellEpoch   = "epoch"   // the member belongs to an epoch
-	askNext     = "next"    // asks for the next pictures
+	askNext     = "next"    // asks for the next images
 	askCheck    = "check"   // asks whether the files of an input that has many are unchanged
 	tellPut     = "put"     // says that an output is written to the Dispatcher's store
-	tellEnd     = "end"     // says how pictures ended
-	tellLarge   = "large"   // returns a large picture
-	tellVerdict = "verdict" // says how this member's part of a large picture ended
-	tellReturn  = "return"  // returns a picture that this member has not begun, because it leaves
-	tellHanded  = "handed"  // this member has handed over its tiles of a large picture
+	tellEnd     = "end"     // says how images ended
+	tellLarge   = "large"   // returns a large image
+	tellVerdict = "verdict" // says how this member's part of a large image ended
+	tellReturn  = "return"  // returns an image that this member has not begun, because it leaves
+	tellHanded  = "handed"  // this member has handed over its tiles of a large image
 	tellPong    = "pong"    // answers orderPing
-	tellPart    = "part"    // says how much of a picture this member has done
+	tellPart    = "part"    // says how much of an image this member has done
 )
 
 type report struct {
 	Kind    string    `json:"kind"`
-	Lane    int       `json:"lane,omitempty"`
-	N       int       `json:"n,omitempty"`      // with tellPong: the number of the ping; otherwise the picture
+	Thread  int       `json:"lane,omitempty"`
+	N       int       `json:"n,omitempty"`      // with tellPong: the number of the ping; otherwise the image
 	Part    float64   `json:"part,omitempty"`   // with tellPart: from 0 to 1
 	Pixels  int64     `json:"area,omitempty"`   // with tellPart: of the input
-	Lanes   int       `json:"lanes,omitempty"`  // with tellReady: how many ask for pictures
+	Threads int       `json:"lanes,omitempty"`  // with tellReady: how many ask for images
 	Record  *Record   `json:"record,omitempty"` // with tellPut
 	Ends    []*Record `json:"ends,omitempty"`   // with tellEnd
 	Large   *largeJob `json:"large,omitempty"`
@@ -51,27 +51,27 @@ type report struct {
 	Verdict *verdict  `json:"verdict,omitempty"`
 
 	Head      bool   `json:"head,omitempty"`       // with tellReady: the member is Epoch.Head
-	BatchSize int    `json:"batch_size,omitempty"` // with askNext: the most pictures that the lane wants
+	BatchSize int    `json:"batch_size,omitempty"` // with askNext: the most images that the thread wants
 	Effort    effort `json:"effort,omitzero"`      // with askNext
 }
 
 // Kinds of orders, which the Dispatcher sends to members.
 const (
 	orderWelcome = "welcome" // the first one
-	orderAnswer  = "answer"  // answers a lane's question
-	orderCancel  = "cancel"  // ends one picture
-	orderLarge   = "large"   // begins a large picture, or continues it in another epoch
+	orderAnswer  = "answer"  // answers a thread's question
+	orderCancel  = "cancel"  // ends one image
+	orderLarge   = "large"   // begins a large image, or continues it in another epoch
 	orderForget  = "forget"  // says that it will not be continued
 	orderLeave   = "leave"   // says that a member who leaves is drained
 	orderFail    = "fail"    // ends the job with an error
-	orderEnd     = "end"     // there are no more pictures
+	orderEnd     = "end"     // there are no more images
 	orderPing    = "ping"    // asks whether the member is alive
 )
 
 type order struct {
-	Kind string `json:"kind"`
-	Lane int    `json:"lane,omitempty"`
-	N    int    `json:"n,omitempty"` // with orderCancel: the picture; with orderPing: the ping
+	Kind   string `json:"kind"`
+	Thread int    `json:"lane,omitempty"`
+	N      int    `json:"n,omitempty"` // with orderCancel: the image; with orderPing: the ping
 
 	Key  []byte `json:"key,omitempty"` // with orderWelcome: for storage.Identify
 	Mark *mark  `json:"mark,omitempty"`
@@ -79,7 +79,7 @@ type order struct {
 	Entries []*Entry `json:"entries,omitempty"` // answers askNext
 
 	Large  *largeJob `json:"large,omitempty"`
-	Keep   bool      `json:"keep,omitempty"`   // with orderForget: the large picture is done
+	Keep   bool      `json:"keep,omitempty"`   // with orderForget: the large image is done
 	Reason string    `json:"reason,omitempty"` // with orderFail, or why the answer to askCheck is no
 }
 
@@ -94,7 +94,7 @@ type place struct {
 	Planned bool   `json:"planned"`
 }
 
-// largeJob is a large picture and the job in which all members compute it.
+// largeJob is a large image and the job in which all members compute it.
 type largeJob struct {
 	Entry *Entry    `json:"entry"`
 	Job   ranks.Job `json:"job"`
@@ -102,12 +102,12 @@ type largeJob struct {
 	Bytes int64     `json:"bytes"` // of the output, if that is known
 	Most  int64     `json:"most"`  // more bytes than the output can have; 0 if that is unknown
 	Type  string    `json:"type"`  // the media type of the output
-	Share bool      `json:"share"` // small pictures are computed meanwhile
+	Share bool      `json:"share"` // small images are computed meanwhile
 
-	Record *Record `json:"record"` // of the picture if it is done, except Bytes and Durable
+	Record *Record `json:"record"` // of the image if it is done, except Bytes and Durable
 }
 
-// verdict is the result of a member's part of a large picture in an epoch. If it is neither done nor has
+// verdict is the result of a member's part of a large image in an epoch. If it is neither done nor has
 // failed, a later epoch continues it.
 type verdict struct {
 	N      int     `json:"n"`
@@ -127,18 +127,18 @@ type verdict struct {
 // pieceBytes is the size of the messages that carry a file.
 const pieceBytes = 128 << 10
 
-// A message is a JSON object, a piece of a table (rows.go), or one of package head about the files of a picture: a
-// zero byte, the picture's number in 8 bytes, and that message.
+// A message is a JSON object, a piece of a table (rows.go), or one of package head about the files of an image: a
+// zero byte, the image's number in 8 bytes, and that message.
 const filesHead = 9
 
-// sendAbout sends a message of package head about the files of a picture.
-func sendAbout(ctx context.Context, to Link, picture int, bufs [][]byte) error {
-	header := binary.BigEndian.AppendUint64(make([]byte, 1, filesHead), uint64(picture))
+// sendAbout sends a message of package head about the files of an image.
+func sendAbout(ctx context.Context, to Link, image int, bufs [][]byte) error {
+	header := binary.BigEndian.AppendUint64(make([]byte, 1, filesHead), uint64(image))
 	return to.Send(ctx, append([][]byte{header}, bufs...)...)
 }
 
-// parse decodes a message into v, unless it is about the files of a picture. Only then is inner not nil.
-func parse(b []byte, v any) (picture int, inner []byte, err error) {
+// parse decodes a message into v, unless it is about the files of an image. Only then is inner not nil.
+func parse(b []byte, v any) (image int, inner []byte, err error) {
 	if len(b) > 0 && b[0] == 0 {
 		if len(b) < filesHead {
 			return 0, nil, errors.New("invalid message: a piece of a file without an image")

@@ -28,7 +28,7 @@ func Broadcast[T any](ctx context.Context, g *Group, v *T) (err error) {
 }
 
 // Allgather returns the values of all members, by member. Every member reads them all, so it is only for values that do
-// not grow with the picture.
+// not grow with the image.
 func Allgather[T any](ctx context.Context, g *Group, mine T) ([]T, error) {
 	return exchange(mine, func(b []byte) ([][]byte, error) { return g.Allgather(ctx, b) })
 }

@@ -3,7 +3,7 @@ package group
 
 import "halorun/comm"
 
-// Group is the world of one picture in one epoch. The members that compute have the lowest numbers.
+// Group is the world of one image in one epoch. The members that compute have the lowest numbers.
 type Group struct {
 	*comm.World
 	Key     []byte // of the epoch, for the identities of files

@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// Pace is a lane's progress in a stage.
+// Pace is a thread's progress in a stage.
 type Pace struct {
 	Done, Left    int64         // rows: of all rounds, and of this one
 	Busy, Starved time.Duration // in all rounds; of that, waiting for INPUT from the head or a store
 }
 
-// speed returns rows a second. A lane that has not finished a row yet is about to.
+// speed returns rows a second. A thread that has not finished a row yet is about to.
 func (p Pace) speed() float64 {
 	return float64(max(1, p.Done)) / max(p.Busy, time.Microsecond).Seconds()
 }
@@ -27,14 +27,14 @@ const (
 	cheapness = 10
 )
 
-// gain returns how much sooner a stage ends if all lanes share what is left, and when it ends otherwise.
-// A lane's last few rows cannot be shared, and an interrupted lane repeats the work of as many.
+// gain returns how much sooner a stage ends if all threads share what is left, and when it ends otherwise.
+// A thread's last few rows cannot be shared, and an interrupted thread repeats the work of as many.
 func gain(paces []Pace, few int64) (sooner, end time.Duration) {
 	var left, speed, longest float64
 	for _, p := range paces {
 		if p.Busy > 0 {
 			left, speed = left+float64(p.Left+min(p.Left, few)), speed+p.speed()
-			// Before its first chunk rows are done, a lane seems much slower than it is.
+			// Before its first chunk rows are done, a thread seems much slower than it is.
 			longest = max(longest, float64(p.Left-few)*p.Busy.Seconds()/float64(max(1, p.Done, few)))
 		}
 	}
@@ -42,7 +42,7 @@ func gain(paces []Pace, few int64) (sooner, end time.Duration) {
 	return seconds(longest - left/speed), seconds(longest)
 }
 
-// ripe reports whether a new plan need not wait for lanes that have nearly finished. Interrupting them would
+// ripe reports whether a new plan need not wait for threads that have nearly finished. Interrupting them would
 // cost more than their last rows.
 func ripe(paces []Pace, few int64) bool {
 	idle, near := 0, 0
@@ -56,20 +56,20 @@ func ripe(paces []Pace, few int64) bool {
 	return 2*near < idle
 }
 
-// byMember joins the paces of each member's lanes.
-func byMember(paces []Pace, lanes int) []Pace {
-	all := make([]Pace, len(paces)/lanes)
+// byMember joins the paces of each member's threads.
+func byMember(paces []Pace, threads int) []Pace {
+	all := make([]Pace, len(paces)/threads)
 	for l, p := range paces {
-		m := &all[l/lanes]
+		m := &all[l/threads]
 		m.Done, m.Left = m.Done+p.Done, m.Left+p.Left
-		m.Busy, m.Starved = m.Busy+p.Busy/time.Duration(lanes), m.Starved+p.Starved/time.Duration(lanes)
+		m.Busy, m.Starved = m.Busy+p.Busy/time.Duration(threads), m.Starved+p.Starved/time.Duration(threads)
 	}
 	return all
 }
 
-// HasRows reports whether any of the lanes has rows left.
-func HasRows(lanes []Pace) bool {
-	return slices.ContainsFunc(lanes, func(p Pace) bool { return p.Left > 0 })
+// HasRows reports whether any of the threads has rows left.
+func HasRows(threads []Pace) bool {
+	return slices.ContainsFunc(threads, func(p Pace) bool { return p.Left > 0 })
 }
 
 // headBound reports whether the ranks wait for a store, or for a head that has no time to spare. Their speeds then only

@@ -55,7 +55,7 @@ func TestGain(t *testing.T) {
 	if sooner, _ := gain(paces, 500); sooner > 0 {
 		t.Errorf("a last tile is shared: %v", sooner)
 	}
-	j := Job{Ranks: 4, Lanes: 1, Weights: weights(paces)}
+	j := Job{Ranks: 4, Threads: 1, Weights: weights(paces)}
 	if got := j.shares(0, 70, 70, nil); !slices.Equal(got, []int{0, 20, 30, 50, 70}) {
 		t.Error(got)
 	}
@@ -65,7 +65,7 @@ func TestGain(t *testing.T) {
 func TestJudge(t *testing.T) {
 	const s = time.Second
 	stage := kernels.Stage{Out: kernels.Shape{Width: 8, Height: 2000, Channels: 1}}
-	p := Decide(Job{Stages: []kernels.Stage{stage}, Ranks: 2, Lanes: 1, TileRows: 10, Input: Input{Readers: []bool{true, true}}})
+	p := Decide(Job{Stages: []kernels.Stage{stage}, Ranks: 2, Threads: 1, TileRows: 10, Input: Input{Readers: []bool{true, true}}})
 	for left, want := range map[int64]Verdict{0: Finish, 20: GoOn, 500: Again} {
 		j := Judge{Plan: p, Of: stage, Spread: true}
 		if got := j.Hear(0, []Pace{{Done: 1000, Busy: 10 * s}}, 10*s); got != GoOn {
@@ -78,15 +78,15 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// An idle lane takes rows from another one of its rank. A small gain suffices unless chunks would be decoded again.
-func TestJudgeOfLanes(t *testing.T) {
+// An idle thread takes rows from another one of its rank. A small gain suffices unless chunks would be decoded again.
+func TestJudgeOfThreads(t *testing.T) {
 	stage := kernels.Stage{Out: kernels.Shape{Width: 8, Height: 2000, Channels: 1}}
 	for _, c := range []struct {
 		left      int64
 		chunkRows int
 		want      Verdict
 	}{{0, 0, Finish}, {20, 0, GoOn}, {150, 0, Again}, {150, 10, GoOn}, {500, 10, Again}, {500, 400, GoOn}} {
-		p := Decide(Job{Stages: []kernels.Stage{stage}, Ranks: 1, Lanes: 2, TileRows: 10, Input: Input{Readers: []bool{true}}})
+		p := Decide(Job{Stages: []kernels.Stage{stage}, Ranks: 1, Threads: 2, TileRows: 10, Input: Input{Readers: []bool{true}}})
 		p.Stages[0].ChunkRows = c.chunkRows
 		j := Judge{Plan: p, Of: stage}
 		got := j.Hear(0, []Pace{{Done: 1000, Busy: time.Second}, {Done: 1000 - c.left, Left: c.left, Busy: time.Second}}, time.Second)

@@ -1,7 +1,7 @@
 // Package plan decides who computes what. Its functions are pure: they know no files, clocks or goroutines.
 //
-//	Job ──► Decide ──► Plan: a Stage for each stage of the chain, with the runs of rows of each lane
-//	Pace of a lane ──► Judge.Hear ──► go on, finish, or plan again
+//	Job ──► Decide ──► Plan: a Stage for each stage of the chain, with the runs of rows of each thread
+//	Pace of a thread ──► Judge.Hear ──► go on, finish, or plan again
 //	an idle rank ──► Lenders.Next ──► the rank whose calls of user code it borrows
 //
 // The head calls them, and tells the others what they return. The files in testdata show plans as text.
@@ -12,11 +12,11 @@
 // If a file is a stream, tiles are dealt in turn. If INPUT has chunks and OUTPUT is a stream, chunk rows are dealt in
 // turn, and the sink keeps what arrives early.
 //
-// If a single rank reads any rows of INPUT, OUTPUT is compressed and the chain has a halo, lanes get long runs of small
+// If a single rank reads any rows of INPUT, OUTPUT is compressed and the chain has a halo, threads get long runs of small
 // tiles in turn. They then repeat few rows of the halo, and only encoded segments wait for their place.
 //
-// Runs begin where a chunk row of INPUT does. With fewer than eight chunk rows a lane, they may begin elsewhere, so
-// that all lanes have work.
+// Runs begin where a chunk row of INPUT does. With fewer than eight chunk rows a thread, they may begin elsewhere, so
+// that all threads have work.
 //
 // A plan knows one grid of chunks. If a partner's chunk rows consist of INPUT's, runs begin at those. Otherwise both
 // neighbours decode the partner's chunk row at a border between them. A second exchange of halos would save that one

@@ -60,13 +60,13 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// parseJob reads settings such as "size=1000x400 op=blur ranks=2". The picture is RGB.
+// parseJob reads settings such as "size=1000x400 op=blur ranks=2". The image is RGB.
 func parseJob(t *testing.T, settings string) plan.Job {
 	t.Helper()
-	j, shape, ops := plan.Job{Ranks: 1, Lanes: 1}, kernels.Shape{Channels: 3}, []string{}
+	j, shape, ops := plan.Job{Ranks: 1, Threads: 1}, kernels.Shape{Channels: 3}, []string{}
 	idle, most, blind, held := 0, math.MaxInt, []int{}, [][4]int{}
 	numbers := map[string]*int{
-		"ranks": &j.Ranks, "lanes": &j.Lanes, "leaving": &j.Leaving, "idle-head": &idle, "tile-rows": &j.TileRows, "shrink": &j.Shrink,
+		"ranks": &j.Ranks, "lanes": &j.Threads, "leaving": &j.Leaving, "idle-head": &idle, "tile-rows": &j.TileRows, "shrink": &j.Shrink,
 		"most-rows": &most, "for-table": &j.ForTable, "input-chunks": &j.Input.Chunks.Height,
 		"segment": &j.Output.Segment, "output-chunks": &j.Output.ChunkHeight,
 	}
@@ -167,9 +167,9 @@ func show(p plan.Plan) string {
 			b.WriteString(", idle lanes take over")
 		}
 		for m := range p.Readers {
-			for lane, runs := range s.LanesOf(m, p.Lanes) {
+			for thread, runs := range s.ThreadsOf(m, p.Threads) {
 				if len(runs) > 0 {
-					fmt.Fprintf(&b, "\n  member %d lane %d:%s", m, lane, rows(runs))
+					fmt.Fprintf(&b, "\n  member %d lane %d:%s", m, thread, rows(runs))
 				}
 			}
 			if held := s.HeldBy(m); len(held) > 0 {

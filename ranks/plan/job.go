@@ -19,10 +19,10 @@ type Job struct {
 	Regions []*regions.Order
 	Costly  bool
 
-	Ranks, Lanes int
-	Leaving      int       // members after the ranks that hand over their rows
-	Spread       bool      // the members are on several hosts
-	Weights      []float64 // by member: the size of its share; nil if all are equal
+	Ranks, Threads int
+	Leaving        int       // members after the ranks that hand over their rows
+	Spread         bool      // the members are on several hosts
+	Weights        []float64 // by member: the size of its share; nil if all are equal
 
 	TileRows int   // 0: automatic
 	Shrink   int   // number of times to halve the tile height
@@ -31,7 +31,7 @@ type Job struct {
 
 	// These are nil in a job's first plan.
 	Held   [][][]kernels.Rows // by stage before the last, and by member: rows that it has, in any order
-	Former [][][]kernels.Rows // by stage and lane: the runs of the previous plan
+	Former [][][]kernels.Rows // by stage and thread: the runs of the previous plan
 }
 
 // Input is what the planner knows about INPUT.
@@ -68,13 +68,13 @@ func (j Job) rows(stage, auto int) int {
 	return rows
 }
 
-// inTurn reports whether the tiles of a stage are dealt to the lanes in turn. Otherwise some lanes would wait until
-// half of the picture is decoded or written.
+// inTurn reports whether the tiles of a stage are dealt to the threads in turn. Otherwise some threads would wait until
+// half of the image is decoded or written.
 func (j Job) inTurn(stage int) bool {
 	last := len(j.Stages) - 1
 	switch {
-	case j.Ranks*j.Lanes == 1:
-		return false // a single lane works from top to bottom in any case
+	case j.Ranks*j.Threads == 1:
+		return false // a single thread works from top to bottom in any case
 	case j.Stages[stage].Grid() != nil:
 		return false // package recipe keeps rows around it
 	case stage == j.First && j.Input.Sequential:

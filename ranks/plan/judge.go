@@ -16,7 +16,7 @@ const (
 	Again                 // a new plan is worth its cost
 )
 
-// Judge decides whether idle lanes should take over rows of a stage. It serves one plan.
+// Judge decides whether idle threads should take over rows of a stage. It serves one plan.
 type Judge struct {
 	Plan  Plan
 	Stage int
@@ -26,7 +26,7 @@ type Judge struct {
 	Spread bool
 	// Planning is how long the last plan took to make.
 	Planning time.Duration
-	// Least, unless 0, replaces the time that a new plan must save. If it is negative, any idle lane causes one.
+	// Least, unless 0, replaces the time that a new plan must save. If it is negative, any idle thread causes one.
 	Least time.Duration
 	// RemoteBytes is the size of an INPUT whose bytes cost requests, if the stage reads it.
 	RemoteBytes int64
@@ -35,23 +35,23 @@ type Judge struct {
 	Weights  []float64 // for the next Job
 	Repeated float64   // the share of a remote INPUT that new plans have read again
 
-	paces    []Pace // by lane
+	paces    []Pace // by thread
 	heard    map[int]bool
 	idle     int
-	finished bool // a lane with rows has finished them
+	finished bool // a thread with rows has finished them
 }
 
-// Hear takes the paces of a member's lanes, at a time since the stage began. A member reports until it has no rows left.
-func (j *Judge) Hear(member int, lanes []Pace, now time.Duration) Verdict {
+// Hear takes the paces of a member's threads, at a time since the stage began. A member reports until it has no rows left.
+func (j *Judge) Hear(member int, threads []Pace, now time.Duration) Verdict {
 	if j.paces == nil {
-		j.paces, j.heard = make([]Pace, len(j.Plan.Readers)*j.Plan.Lanes), make(map[int]bool)
+		j.paces, j.heard = make([]Pace, len(j.Plan.Readers)*j.Plan.Threads), make(map[int]bool)
 	}
 	j.heard[member] = true
-	for lane, runs := range j.Plan.Stages[j.Stage].LanesOf(member, j.Plan.Lanes) {
-		j.paces[member*j.Plan.Lanes+lane] = lanes[lane]
-		j.finished = j.finished || len(runs) > 0 && lanes[lane].Left == 0
+	for thread, runs := range j.Plan.Stages[j.Stage].ThreadsOf(member, j.Plan.Threads) {
+		j.paces[member*j.Plan.Threads+thread] = threads[thread]
+		j.finished = j.finished || len(runs) > 0 && threads[thread].Left == 0
 	}
-	if !HasRows(lanes) {
+	if !HasRows(threads) {
 		j.idle++
 	}
 	switch {
@@ -67,7 +67,7 @@ func (j *Judge) Hear(member int, lanes []Pace, now time.Duration) Verdict {
 
 func (j *Judge) worthIt(now time.Duration) bool {
 	stage := j.Plan.Stages[j.Stage]
-	few := int64(max(stage.TileRows, stage.ChunkRows*3/2)) // a lane would decode these again
+	few := int64(max(stage.TileRows, stage.ChunkRows*3/2)) // a thread would decode these again
 	sooner, end := gain(j.paces, few)
 	least, share, repeated := leastGain, time.Duration(gainShare), j.Repeated+j.repeats(few)
 	switch {
@@ -77,7 +77,7 @@ func (j *Judge) worthIt(now time.Duration) bool {
 		least, share = least/cheapness, share*cheapness
 	}
 	least = cmp.Or(j.Least, max(least, planCosts*j.Planning))
-	members := byMember(j.paces, j.Plan.Lanes)
+	members := byMember(j.paces, j.Plan.Threads)
 	worth := now > least && sooner > max(least, (now+end)/share) && ripe(j.paces, few) && !headBound(members, j.Head)
 	if !worth && least >= 0 {
 		return false
@@ -92,10 +92,10 @@ func (j *Judge) worthIt(now time.Duration) bool {
 // mostRepeated is the share of a remote INPUT that new plans may read again, unless they halve a stage's time.
 const mostRepeated = 0.1
 
-// repeats returns about which share of a remote INPUT lanes would read again after a new plan: the chunk rows that
+// repeats returns about which share of a remote INPUT threads would read again after a new plan: the chunk rows that
 // they are in, and what they have requested ahead.
 func (j *Judge) repeats(few int64) (share float64) {
-	const ahead = 2 << 20 // bytes of a lane
+	const ahead = 2 << 20 // bytes of a thread
 	for _, p := range j.paces {
 		if p.Left > 0 && j.RemoteBytes > 0 {
 			share += float64(few)/float64(j.Of.Out.Height) + ahead/float64(j.RemoteBytes)

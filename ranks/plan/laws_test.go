@@ -23,7 +23,7 @@ func checkLaws(t *testing.T, j plan.Job, p plan.Plan) {
 			need = nil
 		}
 		var all rowset.Set
-		for _, run := range s.SortedRuns(p.Lanes) {
+		for _, run := range s.SortedRuns(p.Threads) {
 			unit := max(1, j.Output.Segment, j.Output.ChunkHeight)
 			if len(all.Within(run.Rows)) > 0 || run.Rank >= j.Ranks || last && run.Rows.Lo%unit != 0 {
 				t.Fatalf("stage %d of %+v has the run %+v:%s", i, j, run, show(p))
@@ -40,7 +40,7 @@ func TestLaws(t *testing.T) {
 	chains := [][]string{{"invert"}, {"blur"}, {"edges"}, {"otsu", "blur:size=5"}, {"rotate:angle=90"}, {"exec:command=a,block=32,type=uint8,bands=1"}}
 	rng := rand.New(rand.NewPCG(testsample.Seed(t), 1))
 	for range 2000 {
-		j := plan.Job{Ranks: 1 + rng.IntN(5), Lanes: 1 + rng.IntN(3), Leaving: rng.IntN(2), TileRows: rng.IntN(40), Shrink: rng.IntN(2), Spread: rng.IntN(2) == 0}
+		j := plan.Job{Ranks: 1 + rng.IntN(5), Threads: 1 + rng.IntN(3), Leaving: rng.IntN(2), TileRows: rng.IntN(40), Shrink: rng.IntN(2), Spread: rng.IntN(2) == 0}
 		j.Input.Sequential, j.Input.Chunks.Height = rng.IntN(3) == 0, 16*rng.IntN(3)
 		unit := 16
 		switch rng.IntN(3) {

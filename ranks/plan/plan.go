@@ -15,7 +15,7 @@ import (
 type Plan struct {
 	Readers []bool  `json:"readers"` // by member: reads its rows of INPUT itself
 	Writers []bool  `json:"writers"` // by member: writes its rows of OUTPUT in place; may be nil if none does
-	Lanes   int     `json:"lanes"`   // per rank
+	Threads int     `json:"lanes"`   // per rank
 	Stages  []Stage `json:"stages"`
 	// Fetchers are the Readers that get the compressed bytes of INPUT from the head.
 	Fetchers []int `json:"fetchers"`
@@ -25,7 +25,7 @@ type Plan struct {
 	Complete bool `json:"complete"`
 	// ForTable is the number of stages that the table of objects needs, or 0 if none is left to write.
 	ForTable int `json:"for_table,omitempty"`
-	// Plane is the plane of a stack whose rows these are, or AllPlanes. It is 0 for a picture.
+	// Plane is the plane of a stack whose rows these are, or AllPlanes. It is 0 for an image.
 	Plane int `json:"plane,omitempty"`
 }
 
@@ -42,14 +42,14 @@ func (p Plan) Last() *Stage { return &p.Stages[len(p.Stages)-1] }
 func Decide(j Job) Plan {
 	all := rowset.Set{{Hi: j.Stages[len(j.Stages)-1].Out.Height}}
 	p := Plan{
-		Readers: slices.Clone(j.Input.Readers), Writers: j.Output.Writers, Lanes: j.Lanes,
+		Readers: slices.Clone(j.Input.Readers), Writers: j.Output.Writers, Threads: j.Threads,
 		Done: j.Output.Done, Complete: all.Without(j.Output.Done).Len() == 0, ForTable: j.ForTable, Plane: j.Plane,
 	}
 	for i := range j.Stages {
 		p.Stages = append(p.Stages, j.nextStage(p, i))
 	}
 	for m, reads := range j.Input.Readers {
-		if !reads && j.Input.Fetched && (j.Input.Again && m < j.Ranks || p.Stages[0].Computes(m, p.Lanes)) {
+		if !reads && j.Input.Fetched && (j.Input.Again && m < j.Ranks || p.Stages[0].Computes(m, p.Threads)) {
 			p.Readers[m], p.Fetchers = true, append(p.Fetchers, m)
 		}
 	}
@@ -70,7 +70,7 @@ func (j Job) nextStage(p Plan, i int) Stage {
 	inChunks := last && j.Output.ChunkHeight > 0
 	// A new plan copies all that a decision has, which is seldom worth it on one host.
 	pays := j.Spread || j.Costly || last || s.Measures()
-	balanced := pays && s.Grid() == nil && j.Ranks*j.Lanes > 1 && j.Leaving == 0 && !j.inTurn(i) && p.Needs(i) && !j.Stages[0].Forgets()
+	balanced := pays && s.Grid() == nil && j.Ranks*j.Threads > 1 && j.Leaving == 0 && !j.inTurn(i) && p.Needs(i) && !j.Stages[0].Forgets()
 	onlyCopies := i > 0 && !inChunks && !s.Computes() && j.Stages[i-1].Grid() == nil
 	if onlyCopies && held == nil && p.Stages[i-1].Held == nil && len(p.Done) == 0 {
 		same := p.Stages[i-1] // rows stay on their ranks
@@ -78,7 +78,7 @@ func (j Job) nextStage(p Plan, i int) Stage {
 		return same
 	}
 	stage := j.divide(i, need, j.former(p, i))
-	stage.Runs = append(stage.Runs, make([][]kernels.Rows, len(p.Readers)*j.Lanes-len(stage.Runs))...)
+	stage.Runs = append(stage.Runs, make([][]kernels.Rows, len(p.Readers)*j.Threads-len(stage.Runs))...)
 	stage.Held, stage.Balanced = held, balanced
 	if i == 0 {
 		stage.ChunkRows = j.Input.Chunks.Height * s.Out.Height / max(1, s.InRows(kernels.Rows{Hi: s.Out.Height}).Len())
@@ -90,19 +90,19 @@ func (j Job) nextStage(p Plan, i int) Stage {
 	return stage
 }
 
-// former returns by lane the rows of stage i that it should keep if it can: those that its rank has after the stage
+// former returns by thread the rows of stage i that it should keep if it can: those that its rank has after the stage
 // before, or else those of the previous plan.
 func (j Job) former(p Plan, i int) (runs [][]kernels.Rows) {
 	if j.Former != nil {
 		runs = j.Former[i]
 	}
 	if s := j.Stages[i]; i > j.First && s.Grid() == nil && !j.inTurn(i-1) && s.Rearrange == nil && s.In.Height == s.Out.Height {
-		return p.Stages[i-1].byLane(j.Lanes, runs)
+		return p.Stages[i-1].byThread(j.Threads, runs)
 	}
 	return runs
 }
 
-// divide chooses how to share the needed rows of stage i. If rows can be read and written in any order, each lane gets
+// divide chooses how to share the needed rows of stage i. If rows can be read and written in any order, each thread gets
 // one run, which needs the fewest halo rows. Runs begin where the chunk rows of INPUT do.
 func (j Job) divide(i int, need rowset.Set, former [][]kernels.Rows) Stage {
 	s, last := j.Stages[i], len(j.Stages)-1
@@ -155,7 +155,7 @@ func assign(claims [][]kernels.Rows, need rowset.Set, whole bool) (held [][]kern
 // The head decodes what no reader needs.
 func (p Plan) Decoders(st kernels.Stage, plan Stage, chunks chunkrows.Grid, head int) []rowset.Set {
 	of, end := make([]rowset.Set, len(p.Readers)), st.In.Height
-	for _, run := range slices.Backward(plan.SortedRuns(p.Lanes)) {
+	for _, run := range slices.Backward(plan.SortedRuns(p.Threads)) {
 		need := st.InRows(run.Rows)
 		rows := kernels.Rows(chunks.Around(need)).Clamp(end)
 		if !run.Held && p.Readers[run.Rank] && need.Len() > 0 && rows.Len() > 0 {

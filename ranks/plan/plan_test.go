@@ -12,7 +12,7 @@ import (
 func TestNewRanksTakeFarHalves(t *testing.T) {
 	stage := kernels.Stage{Out: kernels.Shape{Width: 8, Height: 200, Channels: 1}}
 	former, need := [][]kernels.Rows{{{Hi: 100}}, {{Lo: 100, Hi: 200}}}, rowset.Set{{Lo: 20, Hi: 100}, {Lo: 120, Hi: 200}}
-	got := contiguousPlan(0, stage, Job{Ranks: 4, Lanes: 1, TileRows: 10}, need, former).Runs
+	got := contiguousPlan(0, stage, Job{Ranks: 4, Threads: 1, TileRows: 10}, need, former).Runs
 	if want := [][]kernels.Rows{{{Lo: 20, Hi: 60}}, {{Lo: 120, Hi: 160}}, {{Lo: 60, Hi: 100}}, {{Lo: 160, Hi: 200}}}; !reflect.DeepEqual(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
@@ -29,11 +29,11 @@ func TestEncodedTurns(t *testing.T) {
 		t.Fatal(err)
 	}
 	j := Job{
-		Stages: stages, Ranks: 1, Lanes: 3, MostRows: []int{1000}, Input: Input{Readers: []bool{true}}, Output: Output{Segment: 16, Sequential: true},
+		Stages: stages, Ranks: 1, Threads: 3, MostRows: []int{1000}, Input: Input{Readers: []bool{true}}, Output: Output{Segment: 16, Sequential: true},
 	}
 	plan := Decide(j).Stages[0]
 	next, read := 0, 0
-	for _, run := range plan.SortedRuns(j.Lanes) {
+	for _, run := range plan.SortedRuns(j.Threads) {
 		if run.Rows.Lo != next || next%j.Output.Segment != 0 || run.Rows.Len() > plan.Ahead {
 			t.Fatalf("the runs are %v, and tiles may be %d rows early", plan.Runs, plan.Ahead)
 		}

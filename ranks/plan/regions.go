@@ -10,11 +10,11 @@ import (
 	"halorun/kernels"
 )
 
-// regionPlan gives each lane one share of a stack's rows, by their bytes. A border moves to where a turn of a layer
-// begins if that costs a lane at most a sixteenth of its share. Otherwise ranks send each other decoded rows.
+// regionPlan gives each thread one share of a stack's rows, by their bytes. A border moves to where a turn of a layer
+// begins if that costs a thread at most a sixteenth of its share. Otherwise ranks send each other decoded rows.
 func regionPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
-	lanes, units := j.Ranks*j.Lanes, j.Regions[stage].Units(need)
-	p := Stage{TileRows: j.rows(stage, tilesize.Rows(s)), Runs: make([][]kernels.Rows, lanes)}
+	threads, units := j.Ranks*j.Threads, j.Regions[stage].Units(need)
+	p := Stage{TileRows: j.rows(stage, tilesize.Rows(s)), Runs: make([][]kernels.Rows, threads)}
 	before, opening := make([]float64, len(units)+1), []int{len(units)}
 	for i, u := range slices.Backward(units) {
 		if u.Opens {
@@ -27,13 +27,13 @@ func regionPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
 	}
 	weights, all, first := j.weightsBefore(), before[len(units)], 0
 	limits := newLimits(before, weights)
-	for l := range lanes {
-		want := weights[l+1] / weights[lanes] * all
+	for l := range threads {
+		want := weights[l+1] / weights[threads] * all
 		off := func(i int) float64 { return math.Abs(before[i] - want) }
 		end := limits.clamp(l, first, nearest(len(before), off, sort.SearchFloat64s(before, want)))
 		at, opens := slices.BinarySearch(opening, end)
 		open := opening[nearest(len(opening), func(i int) float64 { return off(opening[i]) }, at)]
-		if !opens && off(open) <= all/float64(lanes)/16 {
+		if !opens && off(open) <= all/float64(threads)/16 {
 			end = open
 		}
 		for ; first < end; first++ {

@@ -10,12 +10,12 @@ import (
 	"halorun/kernels"
 )
 
-// This file divides the rows of one stage among the lanes.
+// This file divides the rows of one stage among the threads.
 
-// contiguousPlan gives each lane its share. A lane continues its former runs as far as its share goes, so
-// new lanes get the far ends of the longest runs.
+// contiguousPlan gives each thread its share. A thread continues its former runs as far as its share goes, so
+// new threads get the far ends of the longest runs.
 func contiguousPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]kernels.Rows) Stage {
-	lanes := j.Ranks * j.Lanes
+	threads := j.Ranks * j.Threads
 	p, tiles := j.tiles(stage, tilesize.Rows(s), need)
 	all := max(len(tiles), s.Out.Height/p.TileRows)
 	if s.Measures() { // most work is decoding, which is shared by whole chunk rows anyway, so borders may move further
@@ -34,7 +34,7 @@ func contiguousPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [
 		}
 		return from
 	}
-	for l, runs := range former[:min(len(former), lanes)] {
+	for l, runs := range former[:min(len(former), threads)] {
 		for _, run := range runs {
 			first, _ := slices.BinarySearchFunc(tiles, run.Lo, func(t kernels.Rows, lo int) int { return t.Lo - lo })
 			take(l, first, run.Hi)
@@ -57,21 +57,21 @@ func cyclicRows(s kernels.Stage) int {
 	return max(tilesize.Rows(s), 4*tilesize.Halo(s))
 }
 
-// cyclicPlan deals tiles to the lanes in turn.
+// cyclicPlan deals tiles to the threads in turn.
 func cyclicPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
 	p, tiles := j.tiles(stage, cyclicRows(s), need)
 	for i, tile := range tiles {
-		l := i%j.Ranks*j.Lanes + i/j.Ranks%j.Lanes
+		l := i%j.Ranks*j.Threads + i/j.Ranks%j.Threads
 		p.Runs[l] = append(p.Runs[l], tile)
 	}
 	return p
 }
 
-// turnBytes is the least input of a lane's turn in chunkwisePlan, where each turn ends with a message. It is the
+// turnBytes is the least input of a thread's turn in chunkwisePlan, where each turn ends with a message. It is the
 // most in haloTurn.
 const turnBytes = 16 << 20
 
-// chunkwisePlan deals runs of whole chunk rows to the lanes in turn, for the first stage.
+// chunkwisePlan deals runs of whole chunk rows to the threads in turn, for the first stage.
 func chunkwisePlan(s kernels.Stage, j Job, need rowset.Set) Stage {
 	p, tiles := j.tiles(0, tilesize.Rows(s), need)
 	return j.inTurns(p, s, tiles, j.chunkStarts(0, s, tiles), max(8*tilesize.Halo(s), cmp.Or(j.Turn, turnBytes)/s.In.RowBytes()))
@@ -87,7 +87,7 @@ func haloTurn(s kernels.Stage) int {
 	return rows
 }
 
-// encodedPlan deals runs of small tiles to the lanes in turn, for a single stage whose lanes read any rows
+// encodedPlan deals runs of small tiles to the threads in turn, for a single stage whose threads read any rows
 // and encode their results. Only segments wait for their place, so a run can be long. Several ranks
 // would lose more by waiting for the head after each small tile.
 func encodedPlan(s kernels.Stage, j Job, need rowset.Set) Stage {
@@ -102,27 +102,27 @@ func encodedPlan(s kernels.Stage, j Job, need rowset.Set) Stage {
 // inTurns gives p runs of tiles that begin at starts and read at least the given rows. What is left after
 // the last full round is shared equally.
 func (j Job) inTurns(p Stage, s kernels.Stage, tiles []kernels.Rows, starts []int, least int) Stage {
-	lanes := j.Ranks * j.Lanes
+	threads := j.Ranks * j.Threads
 	turns := []int{0}
 	for _, i := range starts {
 		if first := turns[len(turns)-1]; i > first && s.InRows(kernels.Rows{Lo: tiles[first].Lo, Hi: tiles[i-1].Hi}).Len() >= least {
 			turns = append(turns, i)
 		}
 	}
-	full := (len(turns) - 1) / lanes * lanes
+	full := (len(turns) - 1) / threads * threads
 	turns = append(turns[:full], j.shares(turns[full], len(tiles), len(tiles), starts)...)
 	for i, end := range turns[1:] {
-		p.Runs[i%lanes] = append(p.Runs[i%lanes], rowset.Union(tiles[turns[i]:end])...)
-		p.Ahead = max(p.Ahead, 2*lanes*(end-turns[i])*p.TileRows)
+		p.Runs[i%threads] = append(p.Runs[i%threads], rowset.Union(tiles[turns[i]:end])...)
+		p.Ahead = max(p.Ahead, 2*threads*(end-turns[i])*p.TileRows)
 	}
 	return p
 }
 
 // tiles returns a plan without runs, and its tiles. auto is their default height.
 func (j Job) tiles(stage, auto int, need rowset.Set) (Stage, []kernels.Rows) {
-	lanes := j.Ranks * j.Lanes
-	rows := j.rows(stage, min(auto, (max(1, need.Len())+lanes-1)/lanes))
-	return Stage{TileRows: rows, Runs: make([][]kernels.Rows, lanes)}, rowset.Cut(need, rows)
+	threads := j.Ranks * j.Threads
+	rows := j.rows(stage, min(auto, (max(1, need.Len())+threads-1)/threads))
+	return Stage{TileRows: rows, Runs: make([][]kernels.Rows, threads)}, rowset.Cut(need, rows)
 }
 
 // chunkStarts returns the numbers of the tiles whose input begins in another chunk row of INPUT than
@@ -140,14 +140,14 @@ func (j Job) chunkStarts(stage int, s kernels.Stage, tiles []kernels.Rows) (star
 	return append(starts, len(tiles))
 }
 
-// shares returns the borders that divide the tiles from first to end-1 among the lanes. A border moves to
-// the nearest of starts if that changes a lane's part of all tiles of the stage by at most a sixteenth. So with
-// eight chunk rows a lane, all runs consist of whole ones; with fewer, all lanes still have work, and more
+// shares returns the borders that divide the tiles from first to end-1 among the threads. A border moves to
+// the nearest of starts if that changes a thread's part of all tiles of the stage by at most a sixteenth. So with
+// eight chunk rows a thread, all runs consist of whole ones; with fewer, all threads still have work, and more
 // rows are sent.
 func (j Job) shares(first, end, all int, starts []int) []int {
-	n, before := j.Ranks*j.Lanes, j.weightsBefore()
+	n, before := j.Ranks*j.Threads, j.weightsBefore()
 	borders, rounding := make([]int, n+1), 1e-6
-	if j.Weights != nil { // otherwise a slightly smaller weight would cost a whole tile, which another lane then gets
+	if j.Weights != nil { // otherwise a slightly smaller weight would cost a whole tile, which another thread then gets
 		rounding = 0.5
 	}
 	for i := range borders {
@@ -164,19 +164,19 @@ func (j Job) shares(first, end, all int, starts []int) []int {
 	return borders
 }
 
-// weightsBefore returns the weight of the lanes before each lane, and then that of all.
+// weightsBefore returns the weight of the threads before each thread, and then that of all.
 func (j Job) weightsBefore() []float64 {
-	before := make([]float64, j.Ranks*j.Lanes+1)
+	before := make([]float64, j.Ranks*j.Threads+1)
 	for l := range len(before) - 1 {
 		before[l+1] = before[l] + 1
 		if j.Weights != nil {
-			before[l+1] = before[l] + j.Weights[l/j.Lanes]
+			before[l+1] = before[l] + j.Weights[l/j.Threads]
 		}
 	}
 	return before
 }
 
-// pyramidPlan is the plan of the last stage for an OUTPUT in chunks. Lanes get whole chunk rows.
+// pyramidPlan is the plan of the last stage for an OUTPUT in chunks. Threads get whole chunk rows.
 func pyramidPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]kernels.Rows, inTurn bool) (p Stage) {
 	tileRows := min(j.rows(stage, tilesize.Rows(s)), j.Output.ChunkHeight)
 	j.TileRows, j.Shrink = j.Output.ChunkHeight, 0

@@ -8,10 +8,10 @@ import (
 	"halorun/kernels"
 )
 
-// Stage defines which lane computes which rows of a stage's result.
+// Stage defines which thread computes which rows of a stage's result.
 type Stage struct {
 	TileRows int `json:"tile_rows"` // tile height; the last tile of a run may be smaller
-	// Runs lists the sorted runs of rows of each lane. Lane l of rank r is Runs[r*Lanes+l]. A head
+	// Runs lists the sorted runs of rows of each thread. Thread l of rank r is Runs[r*Threads+l]. A head
 	// that does not compute has no runs.
 	Runs [][]kernels.Rows `json:"runs"`
 	// Held lists by member the rows that it has from an earlier epoch; nil if there are none. Runs
@@ -22,11 +22,11 @@ type Stage struct {
 	Moves []Move `json:"moves"`
 	// Ahead is by how many rows a tile may be early when an OUTPUT that is written in order takes it.
 	Ahead int `json:"ahead"`
-	// Balanced means that idle lanes take over rows (see Judge).
+	// Balanced means that idle threads take over rows (see Judge).
 	Balanced bool `json:"balanced"`
 	// ChunkRows is about how many rows of the result come from one chunk row of INPUT, or 0.
 	ChunkRows int `json:"chunk_rows"`
-	// InTurn means that the chunk rows of an OUTPUT in chunks are dealt to the lanes in turn.
+	// InTurn means that the chunk rows of an OUTPUT in chunks are dealt to the threads in turn.
 	InTurn bool `json:"in_turn"`
 
 	assigned [][]kernels.Rows // Runs before Widen
@@ -43,16 +43,16 @@ func (p *Stage) Widen(shape cascade.Shape) {
 	}
 }
 
-// Assigned returns the runs of a lane without the rows that Widen has added.
-func (p Stage) Assigned(lane int) []kernels.Rows {
+// Assigned returns the runs of a thread without the rows that Widen has added.
+func (p Stage) Assigned(thread int) []kernels.Rows {
 	if p.assigned == nil {
-		return p.Runs[lane]
+		return p.Runs[thread]
 	}
-	return p.assigned[lane]
+	return p.assigned[thread]
 }
 
-// SortedRuns returns the runs of all lanes and the held rows, from top to bottom.
-func (p Stage) SortedRuns(lanes int) []Owned {
+// SortedRuns returns the runs of all threads and the held rows, from top to bottom.
+func (p Stage) SortedRuns(threads int) []Owned {
 	var runs []Owned
 	for m, rs := range p.Held {
 		for _, run := range rs {
@@ -61,40 +61,40 @@ func (p Stage) SortedRuns(lanes int) []Owned {
 	}
 	for l, rs := range p.Runs {
 		for _, run := range rs {
-			runs = append(runs, Owned{run, l / lanes, false})
+			runs = append(runs, Owned{run, l / threads, false})
 		}
 	}
 	slices.SortFunc(runs, func(a, b Owned) int { return a.Rows.Lo - b.Rows.Lo })
 	return runs
 }
 
-// LaneTile is a tile and the lane that computes it, or HeldLane.
-type LaneTile struct {
-	Tile kernels.Rows
-	Lane int
+// ThreadTile is a tile and the thread that computes it, or HeldThread.
+type ThreadTile struct {
+	Tile   kernels.Rows
+	Thread int
 }
 
-// HeldLane is the lane number of tiles that the rank holds from an earlier epoch.
-const HeldLane = -1
+// HeldThread is the thread number of tiles that the rank holds from an earlier epoch.
+const HeldThread = -1
 
-// TilesInTurn returns the tiles that a rank holds, and then the tiles of its lanes: the first tile
-// of each lane, then the second of each, and so on. This is the order of completion if all lanes
+// TilesInTurn returns the tiles that a rank holds, and then the tiles of its threads: the first tile
+// of each thread, then the second of each, and so on. This is the order of completion if all threads
 // are equally fast.
-func (p Stage) TilesInTurn(rank, count int) []LaneTile {
-	lanes := p.LanesOf(rank, count)
-	of := make([][]kernels.Rows, len(lanes))
-	for l, runs := range lanes {
+func (p Stage) TilesInTurn(rank, count int) []ThreadTile {
+	threads := p.ThreadsOf(rank, count)
+	of := make([][]kernels.Rows, len(threads))
+	for l, runs := range threads {
 		of[l] = rowset.Cut(runs, p.TileRows)
 	}
-	var tiles []LaneTile
+	var tiles []ThreadTile
 	for _, t := range p.HeldBy(rank) {
-		tiles = append(tiles, LaneTile{t, HeldLane})
+		tiles = append(tiles, ThreadTile{t, HeldThread})
 	}
 	for i, more := 0, true; more; i++ {
 		more = false
 		for l := range of {
 			if i < len(of[l]) {
-				tiles = append(tiles, LaneTile{of[l][i], l})
+				tiles = append(tiles, ThreadTile{of[l][i], l})
 				more = true
 			}
 		}
@@ -111,19 +111,19 @@ func (p Stage) MaxHeight(runs []kernels.Rows) int {
 	return h
 }
 
-// LanesOf returns the runs of a rank by lane.
-func (p Stage) LanesOf(rank, lanes int) [][]kernels.Rows {
-	return p.Runs[rank*lanes : (rank+1)*lanes]
+// ThreadsOf returns the runs of a rank by thread.
+func (p Stage) ThreadsOf(rank, threads int) [][]kernels.Rows {
+	return p.Runs[rank*threads : (rank+1)*threads]
 }
 
-// byLane returns for each lane the rows that its rank has after this stage, so that the next stage can
+// byThread returns for each thread the rows that its rank has after this stage, so that the next stage can
 // leave them there. If the stage is over, it returns former.
-func (p Stage) byLane(lanes int, former [][]kernels.Rows) (all [][]kernels.Rows) {
+func (p Stage) byThread(threads int, former [][]kernels.Rows) (all [][]kernels.Rows) {
 	if len(rowset.Union(p.Runs...)) == 0 {
 		return former
 	}
-	for m := range len(p.Runs) / lanes {
-		all = append(all, slices.Repeat([][]kernels.Rows{p.RowsOf(m, lanes)}, lanes)...)
+	for m := range len(p.Runs) / threads {
+		all = append(all, slices.Repeat([][]kernels.Rows{p.RowsOf(m, threads)}, threads)...)
 	}
 	return all
 }
@@ -137,21 +137,21 @@ func (p Stage) HeldBy(member int) []kernels.Rows {
 }
 
 // RowsOf returns the rows that a member holds or computes.
-func (p Stage) RowsOf(member, lanes int) rowset.Set {
-	return rowset.Union(slices.Concat(p.LanesOf(member, lanes)...), p.HeldBy(member))
+func (p Stage) RowsOf(member, threads int) rowset.Set {
+	return rowset.Union(slices.Concat(p.ThreadsOf(member, threads)...), p.HeldBy(member))
 }
 
-// RunsWithHeld returns by lane the rows that the ranks have after a stage.
-func (p Stage) RunsWithHeld(lanes int) (all [][]kernels.Rows) {
-	for m := range len(p.Runs) / lanes {
+// RunsWithHeld returns by thread the rows that the ranks have after a stage.
+func (p Stage) RunsWithHeld(threads int) (all [][]kernels.Rows) {
+	for m := range len(p.Runs) / threads {
 		if len(p.HeldBy(m)) == 0 {
-			all = append(all, p.LanesOf(m, lanes)...)
+			all = append(all, p.ThreadsOf(m, threads)...)
 			continue
 		}
-		rows := p.RowsOf(m, lanes)
-		runs, total, before := make([][]kernels.Rows, lanes), rows.Len(), 0
-		for _, run := range rowset.Cut(rows, (total+lanes-1)/lanes) {
-			l := before * lanes / total
+		rows := p.RowsOf(m, threads)
+		runs, total, before := make([][]kernels.Rows, threads), rows.Len(), 0
+		for _, run := range rowset.Cut(rows, (total+threads-1)/threads) {
+			l := before * threads / total
 			runs[l], before = append(runs[l], run), before+run.Len()
 		}
 		all = append(all, runs...)
@@ -185,8 +185,8 @@ func (p *Stage) handOver(staying, leaving int, whole bool) {
 }
 
 // Computes reports whether a member has any runs.
-func (p Stage) Computes(member, lanes int) bool {
-	return len(rowset.Union(p.LanesOf(member, lanes)...)) > 0
+func (p Stage) Computes(member, threads int) bool {
+	return len(rowset.Union(p.ThreadsOf(member, threads)...)) > 0
 }
 
 // Owned is a run of rows, such as a tile, and the rank that has or computes it.

@@ -10,7 +10,7 @@ import (
 // user code is unknown, so idle ranks borrow its calls, and no later plan needs to correct this one.
 //
 // Each rank gets successive strips, with an equal share of the blocks that are not skipped. It has one process for the
-// code, so it uses one lane. No run, and so no tile, has rows of two strips.
+// code, so it uses one thread. No run, and so no tile, has rows of two strips.
 func gridPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
 	g := s.Grid()
 	costs, all := make([]int, g.Strips()), 0
@@ -20,17 +20,17 @@ func gridPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
 			all += costs[i]
 		}
 	}
-	p := Stage{TileRows: min(j.rows(stage, tilesize.Rows(s)), g.Height), Runs: make([][]kernels.Rows, j.Ranks*j.Lanes)}
+	p := Stage{TileRows: min(j.rows(stage, tilesize.Rows(s)), g.Height), Runs: make([][]kernels.Rows, j.Ranks*j.Threads)}
 	before := 0
 	for i, cost := range costs {
 		if cost == 0 {
 			continue
 		}
-		lane := (before + cost/2) * j.Ranks / all * j.Lanes
+		thread := (before + cost/2) * j.Ranks / all * j.Threads
 		if before == 0 {
-			lane = 0
+			thread = 0
 		}
-		p.Runs[lane] = append(p.Runs[lane], need.Within(g.Strip(i))...)
+		p.Runs[thread] = append(p.Runs[thread], need.Within(g.Strip(i))...)
 		before += cost
 	}
 	return p

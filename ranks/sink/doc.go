@@ -25,7 +25,7 @@
 // If INPUT is a stream, ranks get chunk rows in turn, and the rounds for the chunk rows between ranks (seams.go) go on
 // while they compute.
 //
-// A job whose only result is a table has the format raster.NoPicture. Its chain ends with the stage whose decision has
+// A job whose only result is a table has the format raster.NoImage. Its chain ends with the stage whose decision has
 // the table's lines. Its sink reports that OUTPUT needs no rows, so plans end there (onlytables.go).
 //
 // # Laws

@@ -16,7 +16,7 @@ type Error struct {
 	Err  error
 }
 
-func (e *Error) Error() string { return e.text() + files.InodeAdvice(e.Err) }
+func (e *Error) Error() string { return e.text() + files.InodeRemedy(e.Err) }
 
 func (e *Error) text() string {
 	// Omit the path in err, which is that of a temporary file.

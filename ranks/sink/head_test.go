@@ -24,9 +24,9 @@ import (
 )
 
 // scale is the size of a simulated job, which writes a grey COG.
-type scale struct{ ranks, lanes, width, height, section int }
+type scale struct{ ranks, threads, width, height, section int }
 
-// The head's bytes and steps in each phase are within one limit for each rank, lane, chunk row and chunk. If a phase
+// The head's bytes and steps in each phase are within one limit for each rank, thread, chunk row and chunk. If a phase
 // did something for each pair of a rank and a chunk row, the largest job would exceed that.
 func TestHeadGrowsWithTheSum(t *testing.T) {
 	const width, low, high = 1 << 15, 1 << 14, 1 << 17
@@ -42,7 +42,7 @@ func TestHeadGrowsWithTheSum(t *testing.T) {
 		t.Logf("%+v: %d chunk rows, %d chunks, %d rounds of seams", size, rows, s.chunks, s.rounds)
 		t.Logf("%.1f GB in OUTPUT; %.1f GB of a file go through the head, and %.1f GB of an upload to another rank",
 			float64(s.written)/1e9, float64(s.throughHead)/1e9, float64(s.toSenders)/1e9)
-		units := int64(size.ranks*size.lanes + rows + s.chunks/16)
+		units := int64(size.ranks*size.threads + rows + s.chunks/16)
 		for _, phase := range s.phases {
 			c := s.costs[phase]
 			t.Logf("%-12s %7.2f MB in messages, %7.1f MB allocated, %5.2f s; for each unit %d and %d bytes",
@@ -140,16 +140,16 @@ func (s *simulation) decide() {
 		out.Done, s.head.left = part.Done, s.head.reducedRows()
 		return plan.Decide(plan.Job{
 			Stages: part.Image.Stages, Plane: plan.AllPlanes, Regions: part.Orders, Input: plan.Input{Readers: readers}, Output: out,
-			Ranks: s.ranks, Lanes: s.lanes, Spread: true, MostRows: []int{out.ChunkHeight},
+			Ranks: s.ranks, Threads: s.threads, Spread: true, MostRows: []int{out.ChunkHeight},
 		})
 	})
 	clear(s.made)
 }
 
-// compute lets each lane make about a share of its chunk rows, from the first one on.
+// compute lets each thread make about a share of its chunk rows, from the first one on.
 func (s *simulation) compute(share float64) {
 	height := s.shape.Chunk.Height
-	for lane, runs := range s.plan.Last().Runs {
+	for thread, runs := range s.plan.Last().Runs {
 		var all []cascade.ChunkRow
 		for _, task := range s.layout.Tasks(0, runs) {
 			for y := task.Rows.Lo; y < task.Rows.Hi; y += height {
@@ -157,12 +157,12 @@ func (s *simulation) compute(share float64) {
 			}
 		}
 		for _, b := range all[:int(share*float64(len(all))+s.rng.Float64()*0.99)] {
-			s.make(lane/s.lanes, b)
+			s.make(thread/s.threads, b)
 		}
 	}
 }
 
-// make does to the keys what cascade.Lane.Make does.
+// make does to the keys what cascade.Thread.Make does.
 func (s *simulation) make(m int, b cascade.ChunkRow) {
 	items, fragments := s.items[m], s.shape.Fragments(b)
 	if !s.head.todo.Wants(b) || slices.ContainsFunc(fragments, func(k cascade.Key) bool { return !items[k] }) {
@@ -200,7 +200,7 @@ func (s *simulation) shareLedger(mirrored bool) []checkpoint.Share {
 		stored[seen[i]] = []mirror.Chunk{{End: 4 << 20}, {At: 4 << 20, End: 8 << 20}}
 	}
 	digest, views := checkpoint.Digest(seen), make([]checkpoint.View, s.ranks)
-	for m, tells := range consult(&s.account, slices.Repeat([]uint64{digest}, s.ranks), checkpoint.Tellers) {
+	for m, tells := range consult(&s.account, slices.Repeat([]uint64{digest}, s.ranks), checkpoint.Reporters) {
 		views[m] = checkpoint.View{Own: len(s.items[m]) > 0, Digest: digest}
 		if tells {
 			views[m].Seen = seen
@@ -213,7 +213,7 @@ func (s *simulation) shareLedger(mirrored bool) []checkpoint.Share {
 func (s *simulation) recover(mirrored bool) {
 	runs, claims := make([][][]kernels.Rows, s.ranks), make([]itemClaim, s.ranks)
 	for m, share := range s.shareLedger(mirrored) {
-		runs[m], claims[m] = s.plan.Last().LanesOf(m, s.lanes), s.head.claim(slices.Collect(maps.Keys(s.items[m])))
+		runs[m], claims[m] = s.plan.Last().ThreadsOf(m, s.threads), s.head.claim(slices.Collect(maps.Keys(s.items[m])))
 		for _, name := range share.Files {
 			claims[m].Orphans = append(claims[m].Orphans, s.orphans[name])
 		}
@@ -239,7 +239,7 @@ func (s *simulation) recover(mirrored bool) {
 
 func (s *simulation) closeSeams() {
 	for ; ; s.rounds++ {
-		all := make([]holding, s.ranks)
+		all := make([]seamReport, s.ranks)
 		for m, items := range s.items {
 			all[m].Made, s.made[m] = s.made[m], nil
 			for k := range items {
@@ -248,7 +248,7 @@ func (s *simulation) closeSeams() {
 				}
 			}
 		}
-		work := consult(&s.account, all, func(all []holding) []seamWork {
+		work := consult(&s.account, all, func(all []seamReport) []seamWork {
 			work, err := s.head.lastRound(all)
 			s.must(err)
 			return work

@@ -21,7 +21,7 @@ import (
 
 // inPlace is the sink of an uncompressed OUTPUT, whose rows can be written in any order. A member that can open it
 // writes its own rows, and sends the head only those that touch a shared unit. The other members send all their rows,
-// tile by tile, so at most three tiles per lane wait in memory.
+// tile by tile, so at most three tiles per thread wait in memory.
 //
 // A unit is the range of bytes that a network file system writes at once. It is shared if it has
 // bytes of several members, and then only the head writes it.
@@ -133,16 +133,16 @@ func (s *inPlace) clipped(clip func(byterange.Range) byterange.Set) raster.Write
 }
 
 // Write implements Sink.
-func (s *inPlace) Write(ctx context.Context, start Lanes) error {
+func (s *inPlace) Write(ctx context.Context, start Threads) error {
 	g, ctx := errgroup.WithContext(ctx)
-	out := newOutlet(ctx, s.plan.Lanes, s.heldRows)
+	out := newOutlet(ctx, s.plan.Threads, s.heldRows)
 	for rank := range s.group.Size() {
 		tag := s.group.Tag()
 		if rank == s.group.Rank() || s.group.IsHead() {
 			s.startTransfer(ctx, g, tag, rank, out)
 		}
 	}
-	start(ctx, g, func(lane int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
+	start(ctx, g, func(thread int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
 		handed := s.partsForHead(s.group.Rank(), tile)
 		if s.plan.Writers[s.group.Rank()] {
 			if err := s.writeOwn(tile, rows[:tile.Len()], handed); err != nil {
@@ -155,7 +155,7 @@ func (s *inPlace) Write(ctx context.Context, start Lanes) error {
 		for _, part := range handed {
 			parts = append(parts, rows[part.Lo-tile.Lo:part.Hi-tile.Lo])
 		}
-		return out.send(lane, computedTile{tile, rows}, parts)
+		return out.send(thread, computedTile{tile, rows}, parts)
 	})
 	err := g.Wait()
 	s.keep(out.unsent()) // the epoch may end before the head has written them
@@ -175,14 +175,14 @@ func (s *inPlace) partsForHead(rank int, tile kernels.Rows) rowset.Set {
 
 // startTransfer starts this member's end of the way of a rank's rows to the head.
 func (s *inPlace) startTransfer(ctx context.Context, g *errgroup.Group, tag comm.Tag, rank int, out *outlet) {
-	var parts []plan.LaneTile
-	for _, t := range s.plan.Last().TilesInTurn(rank, s.plan.Lanes) {
-		if t.Lane == plan.HeldLane { // no lane writes it, so the head writes all of it
+	var parts []plan.ThreadTile
+	for _, t := range s.plan.Last().TilesInTurn(rank, s.plan.Threads) {
+		if t.Thread == plan.HeldThread { // no thread writes it, so the head writes all of it
 			parts = append(parts, t)
 			continue
 		}
 		for _, rows := range s.partsForHead(rank, t.Tile) {
-			parts = append(parts, plan.LaneTile{Tile: rows, Lane: t.Lane})
+			parts = append(parts, plan.ThreadTile{Tile: rows, Thread: t.Thread})
 		}
 	}
 	if len(parts) == 0 {
@@ -232,13 +232,13 @@ func (s *inPlace) writeRows(w raster.Writer, tile kernels.Rows, rows [][]byte) e
 }
 
 // drain fetches the parts of a rank on the head, and writes them.
-func (s *inPlace) drain(ctx context.Context, mover *comm.Mover, rank int, parts []plan.LaneTile) error {
+func (s *inPlace) drain(ctx context.Context, mover *comm.Mover, rank int, parts []plan.ThreadTile) error {
 	var buffer [][]byte
 	for i, p := range parts {
 		if p.Tile.Len() > len(buffer) {
 			buffer = rowbuf.New(p.Tile.Len(), s.rowBytes())
 		}
-		rows, held := buffer[:p.Tile.Len()], p.Lane == plan.HeldLane
+		rows, held := buffer[:p.Tile.Len()], p.Thread == plan.HeldThread
 		stop := s.Meter.Time(meter.Gather)
 		err := mover.Fetch(ctx, i, rows)
 		stop()

@@ -21,7 +21,7 @@ import (
 
 // levels is the sink of an OUTPUT in chunks, such as a pyramid. Its pieces are the chunk rows of all levels.
 //
-//	lanes: whole chunk rows, and ──► seams: chunk rows that need ──► all place their pieces
+//	threads: whole chunk rows, and ──► seams: chunk rows that need ──► all place their pieces
 //	the levels below them            fragments of several members
 //
 // A fragment is rows at half the size that wait to become part of a chunk row of the next level. An
@@ -30,7 +30,7 @@ import (
 type levels struct {
 	*member
 	cascade *cascade.Cascade
-	lanes   []*cascade.Lane // one more than the rank has, for seams that are closed while it computes
+	threads []*cascade.Thread // one more than the rank has, for seams that are closed while it computes
 	to      placer
 
 	todo    cascade.Todo              // for all members together
@@ -40,22 +40,22 @@ type levels struct {
 }
 
 func newLevels(m *member) *levels {
-	// Fragments take less than a chunk row for each lane. Encoded chunks only wait for a disk, so few need memory.
+	// Fragments take less than a chunk row for each thread. Encoded chunks only wait for a disk, so few need memory.
 	shape := m.planes()
-	items := int64(m.Lanes)*shape.ChunkRowBytes() + raster.ChunksBudget
+	items := int64(m.Threads)*shape.ChunkRowBytes() + raster.ChunksBudget
 	if shape.Deep() { // the fragments of a whole slab wait for the next one, and would fill any memory
 		items = min(items, 2*raster.ChunksBudget)
 	}
 	banded, ok := shape.Forms[0].Container.(pyramid.Banded)
 	if ok && banded.BandRows() > 0 { // chunks of JPEG are small beside the fragments
-		items = max(int64(m.Lanes)*shape.ChunkRowBytes()*3/4, raster.ChunksBudget/2)
+		items = max(int64(m.Threads)*shape.ChunkRowBytes()*3/4, raster.ChunksBudget/2)
 	}
 	c := cascade.New(shape, min(m.SpillBytes, items), m.Output.Scratch)
 	s := &levels{member: m, cascade: c, adopted: make(map[cascade.ChunkRow]int)}
-	for range m.Lanes {
-		s.lanes = append(s.lanes, c.NewLane(m.ChunkRowBytes/int64(m.Lanes)))
+	for range m.Threads {
+		s.threads = append(s.threads, c.NewThread(m.ChunkRowBytes/int64(m.Threads)))
 	}
-	s.lanes = append(s.lanes, c.NewLane(min(m.SpillBytes, c.ChunkRowBytes()/2)))
+	s.threads = append(s.threads, c.NewThread(min(m.SpillBytes, c.ChunkRowBytes()/2)))
 	if c.Folder != nil {
 		s.to = folderPlacer(m, s)
 	} else {
@@ -183,21 +183,21 @@ func (s *levels) handOver(ctx context.Context) error {
 }
 
 // Write implements Sink.
-func (s *levels) Write(ctx context.Context, start Lanes) error {
+func (s *levels) Write(ctx context.Context, start Threads) error {
 	if err := s.to.encoded(s.ownKeys); err != nil {
 		return err
 	}
 	tag, made := s.group.Tag(), make(chan struct{}, 1)
 	seams, ctx := errgroup.WithContext(ctx)
 	if s.plan.Last().InTurn && s.group.Size() > 1 {
-		// Here every chunk row has a seam. Their fragments would add up to a quarter of the picture.
+		// Here every chunk row has a seam. Their fragments would add up to a quarter of the image.
 		seams.Go(func() error { return s.closeSeamsMeanwhile(ctx, tag, made) })
 	}
-	lanes, working := errgroup.WithContext(ctx)
-	start(working, lanes, func(lane int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
+	threads, working := errgroup.WithContext(ctx)
+	start(working, threads, func(thread int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
 		stop := s.Meter.Time(meter.Write)
 		plane := s.cascade.PlaneAt(tile.Lo)
-		madeOne, err := s.lanes[lane].Put(working, plane, tile.Lo-s.cascade.Top(plane), rows[:tile.Len()])
+		madeOne, err := s.threads[thread].Put(working, plane, tile.Lo-s.cascade.Top(plane), rows[:tile.Len()])
 		stop()
 		if madeOne && err == nil {
 			s.Ledger.SaveItems(false)
@@ -211,7 +211,7 @@ func (s *levels) Write(ctx context.Context, start Lanes) error {
 		return rows, err
 	})
 	return group.WaitWith(seams, func() error {
-		err := lanes.Wait()
+		err := threads.Wait()
 		if err == nil {
 			close(made)
 		}

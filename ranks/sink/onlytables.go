@@ -13,7 +13,7 @@ import (
 	"halorun/ranks/plan"
 )
 
-// onlyTables is the sink of a job without a picture as its result. A single picture needs no rows, so its plans have
+// onlyTables is the sink of a job without an image as its result. A single image needs no rows, so its plans have
 // only the stages for its Table. A plane of a stack is done when a member has its table.
 type onlyTables struct{ *levels }
 
@@ -43,10 +43,10 @@ func (s onlyTables) KeepTable(plane int, fill func(io.Writer) error) error {
 }
 
 // Write implements Sink.
-func (onlyTables) Write(ctx context.Context, start Lanes) error {
-	lanes, ctx := errgroup.WithContext(ctx)
-	start(ctx, lanes, func(_ int, _ kernels.Rows, rows [][]byte) ([][]byte, error) { return rows, nil })
-	return lanes.Wait()
+func (onlyTables) Write(ctx context.Context, start Threads) error {
+	threads, ctx := errgroup.WithContext(ctx)
+	start(ctx, threads, func(_ int, _ kernels.Rows, rows [][]byte) ([][]byte, error) { return rows, nil })
+	return threads.Wait()
 }
 
 // Finish implements Sink.

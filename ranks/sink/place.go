@@ -208,9 +208,9 @@ func (p toFolder) place(ctx context.Context, all []piece) (err error) {
 		}
 	}
 	err = p.together(ctx, &to, func(ctx context.Context, own, viaHead storage.FolderWriter) error {
-		lanes := p.plan.Lanes
+		threads := p.plan.Threads
 		if own == nil {
-			own, lanes = viaHead, 1
+			own, threads = viaHead, 1
 		}
 		var keys []int
 		for _, r := range to.Runs {
@@ -218,7 +218,7 @@ func (p toFolder) place(ctx context.Context, all []piece) (err error) {
 				keys = append(keys, key)
 			}
 		}
-		return inLanes(ctx, lanes, keys, func(ctx context.Context, _ int, key int) error {
+		return inThreads(ctx, threads, keys, func(ctx context.Context, _ int, key int) error {
 			p.step("write")
 			if ctx.Err() != nil {
 				return context.Cause(ctx)

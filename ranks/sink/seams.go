@@ -21,11 +21,11 @@ import (
 // members tell the head what they have, and the one with most of a chunk row's rows gets the others and makes it.
 // A fragment is the rows that one chunk row of the larger level gives it, at half their size.
 
-// holding is what a member says in a round.
-type holding struct {
+// seamReport is what a member says in a round.
+type seamReport struct {
 	Made      []cascade.ChunkRow // since the last round
 	Fragments []cascade.Key
-	Busy      bool // its lanes still compute
+	Busy      bool // its threads still compute
 }
 
 // seamWork is the head's answer to a holding.
@@ -61,7 +61,7 @@ func (s *levels) reducedRows() map[cascade.ChunkRow]bool {
 	return left
 }
 
-// closeSeams makes the chunk rows that are left after all lanes have ended. Members keep the fragments that they
+// closeSeams makes the chunk rows that are left after all threads have ended. Members keep the fragments that they
 // give away, in case the other one is lost.
 func (s *levels) closeSeams(ctx context.Context) error {
 	tag := s.group.Tag()
@@ -70,13 +70,13 @@ func (s *levels) closeSeams(ctx context.Context) error {
 		if err != nil || work.Over {
 			return err
 		}
-		if err := s.makeSeams(ctx, tag, work, s.lanes[:s.plan.Lanes]); err != nil {
+		if err := s.makeSeams(ctx, tag, work, s.threads[:s.plan.Threads]); err != nil {
 			return err
 		}
 	}
 }
 
-// closeSeamsMeanwhile does a round whenever a lane has made a chunk row, until all members have closed made.
+// closeSeamsMeanwhile does a round whenever a thread has made a chunk row, until all members have closed made.
 func (s *levels) closeSeamsMeanwhile(ctx context.Context, tag comm.Tag, made <-chan struct{}) error {
 	for {
 		var busy bool
@@ -92,17 +92,17 @@ func (s *levels) closeSeamsMeanwhile(ctx context.Context, tag comm.Tag, made <-c
 		for _, b := range work.Closed {
 			s.cascade.Forgo(b)
 		}
-		if err := s.makeSeams(ctx, tag, work, s.lanes[s.plan.Lanes:]); err != nil {
+		if err := s.makeSeams(ctx, tag, work, s.threads[s.plan.Threads:]); err != nil {
 			return err
 		}
 	}
 }
 
 // reportHolding returns this member's part of the round that the head decides.
-func (s *levels) reportHolding(ctx context.Context, busy bool, round func([]holding) ([]seamWork, error)) (seamWork, error) {
+func (s *levels) reportHolding(ctx context.Context, busy bool, round func([]seamReport) ([]seamWork, error)) (seamWork, error) {
 	defer s.Meter.Time(meter.Gather)()
 	fragments := slices.DeleteFunc(s.items(), func(k cascade.Key) bool { return !k.IsFragment() || s.closed[k.ChunkRow] })
-	work, err := group.Consult(ctx, s.group, holding{s.cascade.Made(), fragments, busy}, round)
+	work, err := group.Consult(ctx, s.group, seamReport{s.cascade.Made(), fragments, busy}, round)
 	if err != nil {
 		return work, fmt.Errorf("collect the levels of all ranks: %w", err)
 	}
@@ -113,7 +113,7 @@ func (s *levels) reportHolding(ctx context.Context, busy bool, round func([]hold
 }
 
 // lastRound decides a round of closeSeams.
-func (s *levels) lastRound(all []holding) ([]seamWork, error) {
+func (s *levels) lastRound(all []seamReport) ([]seamWork, error) {
 	work := s.seams(all)
 	if len(s.left) == 0 {
 		return slices.Repeat([]seamWork{{Over: true}}, len(all)), nil
@@ -125,9 +125,9 @@ func (s *levels) lastRound(all []holding) ([]seamWork, error) {
 }
 
 // earlyRound decides a round of closeSeamsMeanwhile.
-func (s *levels) earlyRound(all []holding) ([]seamWork, error) {
+func (s *levels) earlyRound(all []seamReport) ([]seamWork, error) {
 	work := s.seams(all)
-	if !slices.ContainsFunc(all, func(h holding) bool { return h.Busy }) {
+	if !slices.ContainsFunc(all, func(h seamReport) bool { return h.Busy }) {
 		return slices.Repeat([]seamWork{{Over: true}}, len(all)), nil
 	}
 	return work, nil
@@ -135,7 +135,7 @@ func (s *levels) earlyRound(all []holding) ([]seamWork, error) {
 
 // seams notes what the members have made, and gives each chunk row whose fragments exist to one of them. All members get
 // their moves in the same order.
-func (s *levels) seams(all []holding) []seamWork {
+func (s *levels) seams(all []seamReport) []seamWork {
 	for _, h := range all {
 		for _, b := range h.Made {
 			delete(s.left, b)
@@ -179,14 +179,14 @@ func (s *levels) seams(all []holding) []seamWork {
 }
 
 // makeSeams does this member's part of a round.
-func (s *levels) makeSeams(ctx context.Context, tag comm.Tag, work seamWork, lanes []*cascade.Lane) error {
+func (s *levels) makeSeams(ctx context.Context, tag comm.Tag, work seamWork, threads []*cascade.Thread) error {
 	if err := s.moveItems(ctx, tag, work.Moves); err != nil {
 		return err
 	}
-	err := inLanes(ctx, len(lanes), work.Make, func(ctx context.Context, lane int, b cascade.ChunkRow) error {
+	err := inThreads(ctx, len(threads), work.Make, func(ctx context.Context, thread int, b cascade.ChunkRow) error {
 		s.step("gather")
 		defer s.Meter.Time(meter.Write)()
-		return lanes[lane].Make(ctx, b)
+		return threads[thread].Make(ctx, b)
 	})
 	if err == nil && len(work.Make) > 0 {
 		s.Ledger.SaveItems(false)
@@ -194,18 +194,18 @@ func (s *levels) makeSeams(ctx context.Context, tag comm.Tag, work seamWork, lan
 	return err
 }
 
-// inLanes calls do for all values, in at most the given number of goroutines.
-func inLanes[T any](ctx context.Context, lanes int, all []T, do func(_ context.Context, lane int, value T) error) error {
+// inThreads calls do for all values, in at most the given number of goroutines.
+func inThreads[T any](ctx context.Context, threads int, all []T, do func(_ context.Context, thread int, value T) error) error {
 	next := make(chan T, len(all))
 	for _, b := range all {
 		next <- b
 	}
 	close(next)
 	g, ctx := errgroup.WithContext(ctx)
-	for lane := range min(lanes, len(all)) {
+	for thread := range min(threads, len(all)) {
 		g.Go(func() error {
 			for b := range next {
-				if err := do(ctx, lane, b); err != nil {
+				if err := do(ctx, thread, b); err != nil {
 					return err
 				}
 			}
@@ -219,7 +219,7 @@ func inLanes[T any](ctx context.Context, lanes int, all []T, do func(_ context.C
 const (
 	itemGoesOn byte = iota
 	itemEnds
-	itemGone // a lane of the sender has used it up meanwhile
+	itemGone // a thread of the sender has used it up meanwhile
 )
 
 // moveItems sends and receives items. All members follow the same order, so the first move that is left can

@@ -62,18 +62,18 @@ func (s *segments) Follow(ctx context.Context, p *plan.Plan) error {
 }
 
 // Write implements Sink.
-func (s *segments) Write(ctx context.Context, start Lanes) error {
+func (s *segments) Write(ctx context.Context, start Threads) error {
 	if s.inOrder {
 		return s.stream.Write(ctx, start)
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	buffers := make([]encoded, s.plan.Lanes)
-	start(ctx, g, func(lane int, tile kernels.Rows, rows [][]byte) (_ [][]byte, err error) {
-		if buffers[lane], err = s.encodeNew(buffers[lane], tile, rows, true); err != nil {
+	buffers := make([]encoded, s.plan.Threads)
+	start(ctx, g, func(thread int, tile kernels.Rows, rows [][]byte) (_ [][]byte, err error) {
+		if buffers[thread], err = s.encodeNew(buffers[thread], tile, rows, true); err != nil {
 			return nil, err
 		}
 		s.step("gather")
-		if err := s.keepSegments(tile, buffers[lane]); err != nil {
+		if err := s.keepSegments(tile, buffers[thread]); err != nil {
 			return nil, err
 		}
 		return rows, s.to.encoded(s.keysIn(rowset.Set{tile}))
@@ -110,7 +110,7 @@ func (s *segments) ownKeys() ([]int, error) {
 			return nil, err
 		}
 	}
-	rows := s.plan.Last().RowsOf(s.group.Rank(), s.plan.Lanes)
+	rows := s.plan.Last().RowsOf(s.group.Rank(), s.plan.Threads)
 	if s.group.IsHead() { // it may have early segments of an epoch that wrote in order
 		rows = rowset.Union(rows, s.plan.Done).Without(rowset.Set{{Hi: s.order.next}})
 	}

@@ -40,7 +40,7 @@ func sharedUnits(p *plan.Plan, out raster.Output, head, mark int, unit int64) by
 		add(marked.From, marked.To)
 	}
 	above, next := head, 0
-	for _, run := range p.Last().SortedRuns(p.Lanes) {
+	for _, run := range p.Last().SortedRuns(p.Threads) {
 		part := run.Rank
 		if run.Held || !p.Writers[part] {
 			part = head

@@ -25,39 +25,39 @@ type Sink interface {
 	// Follow adopts the plan, and takes over what leaving members have. It may widen the last stage.
 	Follow(ctx context.Context, p *plan.Plan) error
 	// Write takes the tiles of the plan's last stage. It is not called if the plan is complete.
-	Write(ctx context.Context, start Lanes) error
+	Write(ctx context.Context, start Threads) error
 	// Finish ends this member's writing. OUTPUT is complete when all members have finished.
 	Finish(ctx context.Context) error
 	// Close frees everything. It may be called at any time after Config.Life has ended.
 	Close()
 }
 
-// Lanes starts a rank's lanes in g. They pass each tile to take.
-type Lanes func(ctx context.Context, g *errgroup.Group, take Consumer)
+// Threads starts a rank's threads in g. They pass each tile to take.
+type Threads func(ctx context.Context, g *errgroup.Group, take Consumer)
 
-// Consumer receives a computed tile from a lane, and returns memory for the rows of its next tile. rows may be more
+// Consumer receives a computed tile from a thread, and returns memory for the rows of its next tile. rows may be more
 // than the tile has. The rows of a stack are numbered plane by plane, and those of sections one section after the other.
-type Consumer func(lane int, tile kernels.Rows, rows [][]byte) (next [][]byte, err error)
+type Consumer func(thread int, tile kernels.Rows, rows [][]byte) (next [][]byte, err error)
 
 // Config describes OUTPUT, and the process that writes it.
 type Config struct {
-	Output raster.Output
-	File   File
-	Stage  int  // the number of the last stage
-	Lanes  int  // of a rank
-	Fsync  bool // Finish syncs the file
+	Output  raster.Output
+	File    File
+	Stage   int  // the number of the last stage
+	Threads int  // of a rank
+	Fsync   bool // Finish syncs the file
 	// Reserve means that the launcher could not reserve the file's space, since a trial call decides its size.
 	Reserve bool
 	// FromCode means that the last stage runs user code, whose results are always worth a checkpoint.
 	FromCode bool
 	// SequentialInput means that tiles are dealt in turn, so no rank has a long run of them.
 	SequentialInput bool
-	// Occupied, unless nil, says that all other pixels of a picture are Blank.
+	// Occupied, unless nil, says that all other pixels of an image are Blank.
 	Occupied kernels.Sparse
 	Blank    []byte
 
 	SpillBytes    int64 // memory for what waits for its place; the rest goes to a scratch file
-	ChunkRowBytes int64 // memory in which all lanes together collect their chunk rows
+	ChunkRowBytes int64 // memory in which all threads together collect their chunk rows
 
 	// Table is nil unless the planes of a stack have tables. The head calls it before it completes OUTPUT, and it must
 	// take the tables in the order of their planes.
@@ -80,7 +80,7 @@ type Config struct {
 func New(c Config) Sink {
 	m := newMember(c)
 	switch {
-	case c.Output.Format == raster.NoPicture:
+	case c.Output.Format == raster.NoImage:
 		return onlyTables{newLevels(m)}
 	case c.Output.InChunks():
 		return newLevels(m)

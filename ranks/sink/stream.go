@@ -16,7 +16,7 @@ import (
 	"halorun/ranks/plan"
 )
 
-// stream is the sink of an OUTPUT that is written from top to bottom. The lanes encode their tiles, which consist of
+// stream is the sink of an OUTPUT that is written from top to bottom. The threads encode their tiles, which consist of
 // whole segments, and the head joins the segments. What a lost head has received is lost, too.
 type stream struct {
 	*tiles
@@ -54,9 +54,9 @@ func (s *stream) writeHeader() error {
 }
 
 // Write implements Sink.
-func (s *stream) Write(ctx context.Context, start Lanes) error {
+func (s *stream) Write(ctx context.Context, start Threads) error {
 	g, ctx := errgroup.WithContext(ctx)
-	out := newOutlet(ctx, s.plan.Lanes, nil)
+	out := newOutlet(ctx, s.plan.Threads, nil)
 	feeds, move := s.feeds(out), s.sendFeed
 	if s.group.IsHead() {
 		s.order.expect(feeds, s.plan.Last().Ahead)
@@ -67,14 +67,14 @@ func (s *stream) Write(ctx context.Context, start Lanes) error {
 		g.Go(func() error { return move(ctx, f) })
 	}
 	// While the segments of one tile are in transit, the next tile is encoded.
-	buffers := make([][2]encoded, s.plan.Lanes)
-	start(ctx, g, func(lane int, tile kernels.Rows, rows [][]byte) (_ [][]byte, err error) {
+	buffers := make([][2]encoded, s.plan.Threads)
+	start(ctx, g, func(thread int, tile kernels.Rows, rows [][]byte) (_ [][]byte, err error) {
 		message := rowbuf.Join(rows[:tile.Len()])
 		if s.encoder == nil {
 			s.Ledger.Keep(s.Stage, tile, rows[:tile.Len()], false)
 			s.Ledger.Commit(nil)
 		} else {
-			turn := &buffers[lane]
+			turn := &buffers[thread]
 			if message, err = s.encodeNew(turn[1], tile, rows, false); err != nil {
 				return nil, err
 			}
@@ -82,34 +82,34 @@ func (s *stream) Write(ctx context.Context, start Lanes) error {
 		}
 		s.step("gather")
 		defer s.Meter.Time(meter.Gather)()
-		return out.send(lane, computedTile{tile, rows}, [][][]byte{{message}})
+		return out.send(thread, computedTile{tile, rows}, [][][]byte{{message}})
 	})
 	err := g.Wait()
 	s.keep(out.unsent()) // the epoch may end before the head has written them
 	return err
 }
 
-// feed is the way of a lane's tiles to the head.
+// feed is the way of a thread's tiles to the head.
 type feed struct {
-	rank, lane int
-	tag        comm.Tag
-	tiles      []kernels.Rows
-	out        *outlet       // of this member
-	due        chan struct{} // on the head: has a value for each tile that it would take now
+	rank, thread int
+	tag          comm.Tag
+	tiles        []kernels.Rows
+	out          *outlet       // of this member
+	due          chan struct{} // on the head: has a value for each tile that it would take now
 }
 
 // feeds returns the feeds of this member. On the head it returns the feeds of all members.
 func (s *stream) feeds(out *outlet) (feeds []*feed) {
 	stage := s.plan.Last()
-	for lane := plan.HeldLane; lane < s.plan.Lanes; lane++ {
+	for thread := plan.HeldThread; thread < s.plan.Threads; thread++ {
 		tag := s.group.Tag()
 		for rank := range s.group.Size() {
 			if rank != s.group.Rank() && !s.group.IsHead() {
 				continue
 			}
-			f := &feed{rank: rank, lane: lane, tag: tag, tiles: stage.HeldBy(rank), out: out}
-			if lane != plan.HeldLane {
-				f.tiles = rowset.Cut(stage.LanesOf(rank, s.plan.Lanes)[lane], stage.TileRows)
+			f := &feed{rank: rank, thread: thread, tag: tag, tiles: stage.HeldBy(rank), out: out}
+			if thread != plan.HeldThread {
+				f.tiles = rowset.Cut(stage.ThreadsOf(rank, s.plan.Threads)[thread], stage.TileRows)
 			}
 			feeds = append(feeds, f)
 		}
@@ -120,11 +120,11 @@ func (s *stream) feeds(out *outlet) (feeds []*feed) {
 // nextTile waits for the next tile in one of this member's feeds: its segments, or its rows if OUTPUT is not
 // compressed.
 func (s *stream) nextTile(ctx context.Context, f *feed, tile kernels.Rows) ([]byte, error) {
-	if f.lane == plan.HeldLane {
+	if f.thread == plan.HeldThread {
 		return s.heldTile(tile)
 	}
 	select {
-	case message := <-f.out.parts[f.lane]:
+	case message := <-f.out.parts[f.thread]:
 		return message[0], nil
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
@@ -156,7 +156,7 @@ func (s *stream) writeFeed(ctx context.Context, f *feed, buffers *rowbuf.Pool) e
 		if err := s.writeTile(ctx, f, tile, buffers); err != nil {
 			return err
 		}
-		if f.lane != plan.HeldLane {
+		if f.thread != plan.HeldThread {
 			s.Meter.CountTaken(s.group.Epoch(), f.rank)
 		}
 	}

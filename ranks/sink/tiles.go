@@ -182,7 +182,7 @@ func (t *tiles) putAside(tile kernels.Rows, rows []byte) (err error) {
 	return nil
 }
 
-// keep keeps tiles for the next plan. The lanes must have ended.
+// keep keeps tiles for the next plan. The threads must have ended.
 func (t *tiles) keep(tiles []computedTile) {
 	for _, k := range tiles {
 		if k.rows != nil {

@@ -111,10 +111,10 @@ func (w *unitWriter) write(at int64, b []byte) (err error) {
 		err, w.at = w.flush(), at
 	}
 	for len(b) > 0 && err == nil {
-		room := int(w.unit-w.at%w.unit) - len(w.held)
-		n := min(len(b), room)
+		budget := int(w.unit-w.at%w.unit) - len(w.held)
+		n := min(len(b), budget)
 		w.held, b = append(w.held, b[:n]...), b[n:]
-		if n == room {
+		if n == budget {
 			err = w.flush()
 		}
 	}

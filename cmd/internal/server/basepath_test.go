@@ -18,15 +18,15 @@ func TestBasePath(t *testing.T) {
 	s.token = adasToken
 	for _, prefix := range []string{"", base} {
 		var j jobView
-		a := s.below(prefix, "POST", "/v1/jobs?op=invert", picture(t, 1)).want(t, 202)
+		a := s.below(prefix, "POST", "/v1/jobs?op=invert", testImage(t, 1)).want(t, 202)
 		a.json(t, &j)
 		if want := base + "/v1/jobs/" + j.ID; a.Header.Get("Location") != want {
 			t.Errorf("location %q, want %q", a.Header.Get("Location"), want)
 		}
 		j = s.waitFor(j.ID)
-		path, ok := strings.CutPrefix(j.Pictures[0].Result, base)
+		path, ok := strings.CutPrefix(j.Images[0].Result, base)
 		if !ok {
-			t.Fatalf("result %q", j.Pictures[0].Result)
+			t.Fatalf("result %q", j.Images[0].Result)
 		}
 		s.below(prefix, "GET", path, nil).want(t, 200)
 		var link struct{ Link string }

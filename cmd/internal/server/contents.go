@@ -90,7 +90,7 @@ func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
 	c.setBands(d.Image.Names(), d.Bands, d.Alpha)
 	u, err := s.viewed(r, v)
 	if err == nil {
-		in := u.picture.Input
+		in := u.image.Input
 		c.setBands(metadata.Names(in.Meta.Channels(in.Channels)), in.Channels, in.Alpha)
 		c.RGB = len(c.Bands) == 3 && !in.NotRGB
 	}

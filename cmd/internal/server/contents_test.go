@@ -29,14 +29,14 @@ func TestContents(t *testing.T) {
 		in    []byte
 		want  string // axes, planes, depth, bands, RGB, compression, levels, quality/subsampling
 	}{
-		{"", picture(t, 1), "[] 1 1 3 true deflate 1 0"},
+		{"", testImage(t, 1), "[] 1 1 3 true deflate 1 0"},
 		{"", pagesOf(12), "[page=12] 12 12 1 false none 1 0"},
 		{"", stack, "[t=2 z=3] 6 3 4 false zstd 1 0"},
 		{"project=max&page=2", stack, "[t=2 z=3] 6 3 4 false zstd 1 0"},
 		{"page=99", pagesOf(12), "[page=12] 12 12 1 false none 1 0"}, // the client can still choose another
 		{"", converted("format=tif&pyramid=true&block=16&compression=jpeg&quality=61", planesOf("32, 32", 1024)), "[] 1 1 1 false JPEG 2 61"},
-		{"", converted("format=cog&compression=jpeg&quality=90", picture(t, 1)), "[] 1 1 3 true JPEG 1 90"},
-		{"", converted("format=cog&compression=jpeg&quality=90&subsampling=444", picture(t, 1)), "[] 1 1 3 true JPEG 1 90/444"},
+		{"", converted("format=cog&compression=jpeg&quality=90", testImage(t, 1)), "[] 1 1 3 true JPEG 1 90"},
+		{"", converted("format=cog&compression=jpeg&quality=90&subsampling=444", testImage(t, 1)), "[] 1 1 3 true JPEG 1 90/444"},
 	} {
 		var got contents
 		s.do("GET", "/v1/uploads/"+s.upload("a", c.in, len(c.in))+"/contents?"+c.query, nil).want(t, 200).json(t, &got)
@@ -90,7 +90,7 @@ func TestMapIsToldFromGPS(t *testing.T) {
 	}
 	var j jobView
 	s.do("POST", "/v1/jobs", geoTIFF()).want(t, 202).json(t, &j)
-	if p := s.waitFor(j.ID).Pictures[0]; !p.Map {
+	if p := s.waitFor(j.ID).Images[0]; !p.Map {
 		t.Errorf("%+v", p)
 	}
 }

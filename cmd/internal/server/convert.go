@@ -10,7 +10,7 @@ import (
 	"halorun/internal/option"
 )
 
-// convert answers with the result of the picture in the request.
+// convert answers with the result of the image in the request.
 func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 	client, id := clientOf(r.Context()), newID()
 	s.counts.converts.Add(1)
@@ -22,8 +22,8 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 	input, output := s.Store.Work(id+".in"), s.Store.Work(id+".out")
 	defer os.Remove(output)
 	defer os.Remove(input)
-	v, pictures, err := s.receive(w, r, firstOnly(input))
-	if len(pictures) > 1 || err == nil && len(pictures) != 1 {
+	v, images, err := s.receive(w, r, firstOnly(input))
+	if len(images) > 1 || err == nil && len(images) != 1 {
 		return problemf(http.StatusBadRequest, "send one image; /v1/jobs takes many")
 	}
 	if err != nil {
@@ -40,7 +40,7 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	in := pictures[0]
+	in := images[0]
 	e, err := o.inspectAll(r.Context(), input, in.name, in.sum)
 	if err != nil {
 		return err
@@ -60,7 +60,7 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 		setRemarks(w.Header(), remarks)
 		return s.send(w, r, f, in.name, e.format)
 	}
-	p := o.picture(e)
+	p := o.image(e)
 	p.Client, p.Preview, p.Name, p.Input, p.Output = client, preview, in.name, input, output
 	notices, err := s.computeNow(w, r, p, e)
 	if err != nil {
@@ -75,8 +75,8 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 	return s.send(w, r, f, in.name, e.format)
 }
 
-// computeNow has ranks compute a picture while its client waits.
-func (s *Server) computeNow(w http.ResponseWriter, r *http.Request, p Picture, e estimate) (notices []string, err error) {
+// computeNow has ranks compute an image while its client waits.
+func (s *Server) computeNow(w http.ResponseWriter, r *http.Request, p Image, e estimate) (notices []string, err error) {
 	release, err := s.admission.admit(p.Client, amount{work: e.work, memory: e.memory})
 	if err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func (s *Server) computeNow(w http.ResponseWriter, r *http.Request, p Picture, e
 		return nil, ErrLater
 	}
 	defer s.feeder.leave()
-	if err := s.room(e.least); err != nil {
+	if err := s.checkSpace(e.least); err != nil {
 		return nil, err
 	}
 	ctx, stop := s.watchDisk(r.Context(), e, 0)

@@ -8,7 +8,7 @@ import (
 // TestConvert checks the bytes and headers of /v1/convert.
 func TestConvert(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
-	in := picture(t, 1)
+	in := testImage(t, 1)
 	for _, c := range []struct {
 		query, format, kind, name string
 		ops                       []string
@@ -31,7 +31,7 @@ func TestConvert(t *testing.T) {
 		if len(s.ranks.did) != before {
 			t.Errorf("%s: computed again for a client that has the result", c.query)
 		}
-		if other := s.do("POST", "/v1/convert?"+c.query, picture(t, 2)).want(t, 200).Header.Get("ETag"); other == tag {
+		if other := s.do("POST", "/v1/convert?"+c.query, testImage(t, 2)).want(t, 200).Header.Get("ETag"); other == tag {
 			t.Errorf("%s: two pictures have the ETag %s", c.query, tag)
 		}
 	}

@@ -9,18 +9,18 @@ import (
 
 // jobView is what clients see of a job.
 type jobView struct {
-	ID       string        `json:"id"`
-	Order    string        `json:"order"` // the parameters, as in an address
-	Created  time.Time     `json:"created"`
-	Finished bool          `json:"finished"` // every picture has ended
-	Waiting  int           `json:"waiting"`
-	Done     int           `json:"done"`
-	Failed   int           `json:"failed"`
-	Pictures []pictureView `json:"pictures,omitempty"`
+	ID       string      `json:"id"`
+	Order    string      `json:"order"` // the parameters, as in an address
+	Created  time.Time   `json:"created"`
+	Finished bool        `json:"finished"` // every image has ended
+	Waiting  int         `json:"waiting"`
+	Done     int         `json:"done"`
+	Failed   int         `json:"failed"`
+	Images   []imageView `json:"pictures,omitempty"`
 }
 
-// pictureView is what clients see of a picture.
-type pictureView struct {
+// imageView is what clients see of an image.
+type imageView struct {
 	Number int         `json:"number"` // from 0, in the order of the request
 	Name   string      `json:"name"`
 	Upload string      `json:"upload,omitempty"`
@@ -35,10 +35,10 @@ type pictureView struct {
 	Map         bool     `json:"georeferenced,omitempty"`
 }
 
-// summarise describes a job without its pictures and its order.
+// summarise describes a job without its images and its order.
 func summarise(j *store.Job) jobView {
 	v := jobView{ID: j.ID, Created: j.Created}
-	for _, p := range j.Pictures {
+	for _, p := range j.Images {
 		switch p.State {
 		case store.Done:
 			v.Done++
@@ -55,14 +55,14 @@ func summarise(j *store.Job) jobView {
 func (s *Server) describe(j *store.Job) jobView {
 	v := summarise(j)
 	v.Order = storedQuery(j.Order)
-	for i := range j.Pictures {
-		v.Pictures = append(v.Pictures, s.describePicture(j.ID, i, &j.Pictures[i]))
+	for i := range j.Images {
+		v.Images = append(v.Images, s.describeImage(j.ID, i, &j.Images[i]))
 	}
 	return v
 }
 
-func (s *Server) describePicture(job string, i int, p *store.Picture) pictureView {
-	v := pictureView{Number: i, Name: p.Name, Upload: p.Upload, State: p.State}
+func (s *Server) describeImage(job string, i int, p *store.Image) imageView {
+	v := imageView{Number: i, Name: p.Name, Upload: p.Upload, State: p.State}
 	if p.End != nil {
 		v.Error, v.Bytes = p.End.Error, p.End.Bytes
 		if p.State == store.Done {

@@ -1,5 +1,5 @@
-// Package server is the HTTP interface of 'halorun serve'. It receives pictures, has ranks compute
-// them, and hands out the results. Its process reads only the headers of pictures.
+// Package server is the HTTP interface of 'halorun serve'. It receives images, has ranks compute
+// them, and hands out the results. Its process reads only the headers of images.
 //
 //	request ── guard ── admission ──► convert ─────────────► Ranks ──► answer
 //	                              └─► jobs ──► store ──► feeder ──► Ranks ──► store

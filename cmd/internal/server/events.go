@@ -17,15 +17,15 @@ import (
 // server notices clients that have gone.
 const quietTime = 15 * time.Second
 
-// event tells a client that pictures have ended, or how much of them is done.
+// event tells a client that images have ended, or how much of them is done.
 type event struct {
-	Pictures []pictureView  `json:"pictures"` // that have ended since the last event
+	Images   []imageView    `json:"pictures"` // that have ended since the last event
 	Progress []progressView `json:"progress,omitempty"`
 	Waiting  int            `json:"waiting"`
 	Finished bool           `json:"finished"` // this is the last event
 }
 
-// events follows a job until all its pictures have ended: as server-sent events, or over a WebSocket
+// events follows a job until all its images have ended: as server-sent events, or over a WebSocket
 // if the client asks for one.
 func (s *Server) events(w http.ResponseWriter, r *http.Request) error {
 	if _, err := s.job(r); err != nil {
@@ -78,18 +78,18 @@ func (s *Server) webSocket(w http.ResponseWriter, r *http.Request) error {
 }
 
 // follow sends an event for each change of a job, and nil if there was none for quietTime. The first
-// event describes all pictures that have ended. Each later one takes no longer for a large job.
+// event describes all images that have ended. Each later one takes no longer for a large job.
 func (s *Server) follow(ctx context.Context, id string, send func(ctx context.Context, message []byte) error) {
 	j, next := s.Store.Follow(id)
 	if j == nil {
 		return // it was deleted
 	}
-	e := event{Pictures: []pictureView{}}
-	for i := range j.Pictures {
-		if p := &j.Pictures[i]; p.State == store.Waiting {
+	e := event{Images: []imageView{}}
+	for i := range j.Images {
+		if p := &j.Images[i]; p.State == store.Waiting {
 			e.Waiting++
 		} else {
-			e.Pictures = append(e.Pictures, s.describePicture(id, i, p))
+			e.Images = append(e.Images, s.describeImage(id, i, p))
 		}
 	}
 	progress := newProgress(id)
@@ -97,9 +97,9 @@ func (s *Server) follow(ctx context.Context, id string, send func(ctx context.Co
 	defer tick.Stop()
 	last := time.Time{} // so that the first event is always sent
 	for {
-		e.Progress, e.Finished = progress.news(e.Pictures), e.Waiting == 0
+		e.Progress, e.Finished = progress.news(e.Images), e.Waiting == 0
 		var message []byte
-		if last.IsZero() || len(e.Pictures) > 0 || len(e.Progress) > 0 {
+		if last.IsZero() || len(e.Images) > 0 || len(e.Progress) > 0 {
 			message, _ = json.Marshal(e) // always succeeds
 		}
 		if message != nil || time.Since(last) > quietTime {
@@ -108,7 +108,7 @@ func (s *Server) follow(ctx context.Context, id string, send func(ctx context.Co
 				return // the client has gone, or knows everything
 			}
 		}
-		e.Pictures = []pictureView{}
+		e.Images = []imageView{}
 		select {
 		case <-next.C:
 		case <-tick.C:
@@ -122,13 +122,13 @@ func (s *Server) follow(ctx context.Context, id string, send func(ctx context.Co
 			if next.Next == nil {
 				return // it was deleted
 			}
-			if next.Before == next.Picture.State {
+			if next.Before == next.Image.State {
 				continue // only its link has changed
 			}
 			if next.Before == store.Waiting {
 				e.Waiting--
 			}
-			e.Pictures = append(e.Pictures, s.describePicture(id, next.Number, &next.Picture))
+			e.Images = append(e.Images, s.describeImage(id, next.Number, &next.Image))
 		}
 	}
 }

@@ -81,7 +81,7 @@ func TestPreviewNamesColours(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return []any{e.picture.Input.Meta.ICC, e.picture.Input.Meta.Colours}
+		return []any{e.image.Input.Meta.ICC, e.image.Input.Meta.Colours}
 	}
 	profile := slices.Concat([]byte{3: 132, 15: 0}, []byte("RGB "), make([]byte, 16), []byte("acsp"), make([]byte, 92))
 	for _, meta := range []metadata.Metadata{{ICC: profile}, {Colours: []metadata.Chunk{{Kind: "cICP", Data: []byte{12, 13, 0, 1}}}}} {

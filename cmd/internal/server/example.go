@@ -11,7 +11,7 @@ import (
 	"halorun/kernels"
 )
 
-// example answers with a small picture that shows what an operation does.
+// example answers with a small image that shows what an operation does.
 func (s *Server) example(w http.ResponseWriter, r *http.Request) error {
 	all := kernels.Definitions()
 	i := slices.IndexFunc(all, func(d kernels.Definition) bool { return d.Name == r.PathValue("op") })

@@ -5,11 +5,11 @@ import (
 	"sync"
 )
 
-// window is the number of pictures that each client has with the dispatcher at a time. It is larger
+// window is the number of images that each client has with the dispatcher at a time. It is larger
 // than the number of ranks, and small enough that a long queue needs little memory.
 const window = 256
 
-// feeder passes pictures on to the ranks: those of each client in order, and those of all clients
+// feeder passes images on to the ranks: those of each client in order, and those of all clients
 // side by side.
 type feeder struct {
 	closing chan struct{} // closed by close

@@ -18,7 +18,7 @@ import (
 	"halorun/ranks/find"
 )
 
-// Numbers of pictures in an answer.
+// Numbers of images in an answer.
 const (
 	defaultTop = 20
 	maxTop     = 1000
@@ -31,9 +31,9 @@ type question struct {
 	read     raster.Options
 }
 
-// matchView is what clients see of a picture that was found.
+// matchView is what clients see of an image that was found.
 type matchView struct {
-	Picture   string  `json:"picture"`
+	Image     string  `json:"picture"`
 	Score     float64 `json:"score"`
 	Copy      bool    `json:"copy"`
 	Thumbnail string  `json:"thumbnail"`
@@ -44,7 +44,7 @@ func noIndex() error {
 	return problemf(http.StatusNotFound, "the server has no images to search; ask its operator to add an index")
 }
 
-// find answers with the pictures of the index that are like the one in the request.
+// find answers with the images of the index that are like the one in the request.
 func (s *Server) find(w http.ResponseWriter, r *http.Request) error {
 	if s.Index == nil {
 		return noIndex()
@@ -77,17 +77,17 @@ func (s *Server) find(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, matches)
 }
 
-// receiveQuery puts the picture of a request at path, or the upload that the request names.
+// receiveQuery puts the image of a request at path, or the upload that the request names.
 func (s *Server) receiveQuery(w http.ResponseWriter, r *http.Request, path string) (v url.Values, name string, err error) {
-	v, pictures, err := s.receive(w, r, firstOnly(path))
-	if len(pictures) > 1 || err == nil && len(pictures)+len(v[uploadParam]) != 1 {
+	v, images, err := s.receive(w, r, firstOnly(path))
+	if len(images) > 1 || err == nil && len(images)+len(v[uploadParam]) != 1 {
 		err = problemf(http.StatusBadRequest, "send one image, or the ID of one upload in parameter %s", uploadParam)
 	}
 	if err != nil {
 		return nil, "", err
 	}
-	if len(pictures) == 1 {
-		return v, pictures[0].name, nil
+	if len(images) == 1 {
+		return v, images[0].name, nil
 	}
 	info, err := s.finished(r.Context(), v.Get(uploadParam), http.StatusBadRequest)
 	if err != nil {
@@ -127,8 +127,8 @@ func parseQuestion(v url.Values, limits Limits) (q question, err error) {
 	return q, err
 }
 
-// reduceQuery has ranks reduce the picture at path as they do for an index.
-// index.Reduce would decode a client's picture in the server's own process.
+// reduceQuery has ranks reduce the image at path as they do for an index.
+// index.Reduce would decode a client's image in the server's own process.
 func (s *Server) reduceQuery(w http.ResponseWriter, r *http.Request, path, name string, read raster.Options) (*recipe.Reduced, error) {
 	f, err := local.Open(r.Context(), path)
 	if err != nil {
@@ -146,7 +146,7 @@ func (s *Server) reduceQuery(w http.ResponseWriter, r *http.Request, path, name 
 	if e.work > s.Limits.Work {
 		return nil, exceeded(http.StatusRequestEntityTooLarge, "work", 0, "%s: the image takes too long to reduce; send a smaller copy", name)
 	}
-	p := o.picture(e)
+	p := o.image(e)
 	p.Client, p.Preview, p.Name, p.Input, p.Output = clientOf(r.Context()), true, name, path, s.Store.Work(newID()+".out")
 	defer os.Remove(p.Output)
 	if _, err := s.computeNow(w, r, p, e); err != nil {
@@ -172,7 +172,7 @@ func (s *Server) search(query *recipe.Reduced, q question) ([]matchView, error) 
 	for _, m := range matches {
 		name := x.Name(m.N)
 		views = append(views, matchView{
-			Picture: name, Score: m.Score, Copy: m.Score > find.CopyScore,
+			Image: name, Score: m.Score, Copy: m.Score > find.CopyScore,
 			Thumbnail: s.indexedPath("thumbnail", name), Original: s.indexedPath("picture", name),
 		})
 	}

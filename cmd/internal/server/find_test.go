@@ -27,7 +27,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// scenes returns a folder with pictures, and its index. Picture 0 of kind 0 has oddName.
+// scenes returns a folder with images, and its index. Image 0 of kind 0 has oddName.
 func scenes(t testing.TB) (dir, path string) {
 	t.Helper()
 	dir, path = t.TempDir(), filepath.Join(t.TempDir(), "index")
@@ -71,7 +71,7 @@ func TestFind(t *testing.T) {
 		s := searching(t, path, nil)
 		s.do("GET", "/v1/session", nil).want(t, 200, `"index":true`)
 		all := s.matches("", query)
-		if len(all) != 12 || all[0].Picture != oddName || !all[0].Copy || all[1].Copy {
+		if len(all) != 12 || all[0].Image != oddName || !all[0].Copy || all[1].Copy {
 			t.Fatal(all)
 		}
 		body, kind := form(t, [][2]string{{"top", "3"}}, query)
@@ -151,7 +151,7 @@ func TestFind(t *testing.T) {
 
 // twoPages returns a TIFF whose directory is repeated.
 func twoPages(t testing.TB) []byte {
-	b, order := expectedResult(t, picture(t, 1), "tiff"), binary.LittleEndian
+	b, order := expectedResult(t, testImage(t, 1), "tiff"), binary.LittleEndian
 	first := int(order.Uint32(b[4:]))
 	next, second := first+2+12*int(order.Uint16(b[first:])), len(b)
 	b = append(b, b[first:next+4]...)
@@ -159,7 +159,7 @@ func twoPages(t testing.TB) []byte {
 	return b
 }
 
-// TestFindAfterUpdate replaces the index by one in which the pictures have other numbers.
+// TestFindAfterUpdate replaces the index by one in which the images have other numbers.
 func TestFindAfterUpdate(t *testing.T) {
 	t.Parallel()
 	dir, path := scenes(t)
@@ -168,7 +168,7 @@ func TestFindAfterUpdate(t *testing.T) {
 	link := s.matches("", kept)[0].Original
 	check := func(when string) {
 		t.Helper()
-		if got := s.matches("", added); len(got) == 0 || got[0].Picture != "z.ppm" {
+		if got := s.matches("", added); len(got) == 0 || got[0].Image != "z.ppm" {
 			t.Errorf("%s: %v", when, got)
 		}
 		if !bytes.Equal(s.do("GET", link, nil).want(t, 200).body, kept) {
@@ -198,7 +198,7 @@ func TestFindWithBands(t *testing.T) {
 	must(t, os.WriteFile(dir+"/a.pam", five, 0o600))
 	indextest.WriteWith(t, dir, path, index.Samples{Bands: []int{5}, Scale: &raster.Scale{Max: 99}})
 	s := searching(t, path, nil)
-	s.matches("", picture(t, 1))
+	s.matches("", testImage(t, 1))
 	found := s.matches("min-score=0", five)[0]
 	s.do("GET", found.Thumbnail, nil).want(t, 200)
 	for kind, begin := range map[string]string{"image/gif": "GIF89a", "image/webp": "RIFF0000WEBPVP8 "} {

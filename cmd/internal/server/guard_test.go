@@ -32,7 +32,7 @@ func TestTokensAreRequired(t *testing.T) {
 		}
 	}
 	var j jobView
-	s.do("POST", "/v1/jobs", picture(t, 1), "Authorization", "Bearer "+adasToken).want(t, 202).json(t, &j)
+	s.do("POST", "/v1/jobs", testImage(t, 1), "Authorization", "Bearer "+adasToken).want(t, 202).json(t, &j)
 	s.token = adasToken
 	s.waitFor(j.ID)
 	s.token = bobsToken
@@ -66,13 +66,13 @@ func TestHostAndOrigin(t *testing.T) {
 		{nil, 200}, {[]string{"Origin", s.url}, 200}, {[]string{"Origin", "http://elsewhere.example"}, 403}, {[]string{"Origin", "null"}, 403},
 		{[]string{"Sec-Fetch-Site", "cross-site"}, 403}, {[]string{"Sec-Fetch-Site", "same-origin"}, 200},
 	} {
-		s.do("POST", "/v1/convert", picture(t, 1), c.headers...).want(t, c.want)
+		s.do("POST", "/v1/convert", testImage(t, 1), c.headers...).want(t, c.want)
 	}
 }
 
 // TestLimits checks that each limit is named, with a status that says whether to try again.
 func TestLimits(t *testing.T) {
-	in := picture(t, 1)
+	in := testImage(t, 1)
 	for name, c := range map[string]struct {
 		change  func(*Limits)
 		path    string
@@ -87,7 +87,7 @@ func TestLimits(t *testing.T) {
 		"requests":     {func(l *Limits) { l.Requests = 0 }, "/v1/convert", 429, true},
 		"bytes under":  {func(l *Limits) { l.BusyBytes = 10 }, "/v1/jobs", 429, true},
 		"work under":   {func(l *Limits) { l.BusyWork = 10 }, "/v1/convert?op=blur", 429, true},
-		"pictures":     {func(l *Limits) { l.ClientPictures = 0 }, "/v1/jobs", 413, false},
+		"pictures":     {func(l *Limits) { l.ClientImages = 0 }, "/v1/jobs", 413, false},
 		"stored bytes": {func(l *Limits) { l.ClientBytes = 10 }, "/v1/jobs", 413, false},
 		"queue":        {func(l *Limits) { l.Queue = 0 }, "/v1/jobs", 429, true},
 		"disk":         {func(l *Limits) { l.Free = 1 << 60 }, "/v1/jobs", 507, true},
@@ -111,9 +111,9 @@ func TestMistakes(t *testing.T) {
 		"preview=perhaps": "preview", "compression=zip&format=tif": "zip",
 		"with=a=a.png&op=calc:expr=a": "opens no file", "with-filter=area": "with-filter",
 	} {
-		s.do("POST", "/v1/convert?"+query, picture(t, 1)).want(t, 400, fact)
+		s.do("POST", "/v1/convert?"+query, testImage(t, 1)).want(t, 400, fact)
 	}
-	for name, body := range map[string]string{"empty": "", "text": "hello", "cut": string(picture(t, 1)[:20])} {
+	for name, body := range map[string]string{"empty": "", "text": "hello", "cut": string(testImage(t, 1)[:20])} {
 		if a := s.do("POST", "/v1/convert", []byte(body)); a.StatusCode != 422 {
 			t.Errorf("%s: status %d: %s", name, a.StatusCode, a.body)
 		}
@@ -123,9 +123,9 @@ func TestMistakes(t *testing.T) {
 	s.do("POST", "/v1/jobs", []byte("--x\r\n"), "Content-Type", "multipart/form-data; boundary=x").want(t, 400)
 }
 
-// TestRefusedPicture checks that clients which send everything before they read learn why a large
-// picture is refused.
-func TestRefusedPicture(t *testing.T) {
+// TestRefusedImage checks that clients which send everything before they read learn why a large
+// image is refused.
+func TestRefusedImage(t *testing.T) {
 	s := start(t, t.TempDir(), func(c *Config) { c.Limits.Bytes = 1000 })
 	for path, want := range map[string]int{"/v1/jobs": 413, "/v1/nothing": 404} {
 		c, err := net.Dial("tcp", strings.TrimPrefix(s.url, "http://"))
@@ -153,7 +153,7 @@ func TestRefusedPicture(t *testing.T) {
 	}
 }
 
-// TestIncompleteRequest checks that a client learns that its picture has not arrived completely.
+// TestIncompleteRequest checks that a client learns that its image has not arrived completely.
 func TestIncompleteRequest(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	const part = "--x\r\nContent-Disposition: form-data; name=a; filename=a.png\r\n\r\nhello"
@@ -183,7 +183,7 @@ func TestIncompleteRequest(t *testing.T) {
 	}
 }
 
-// TestSlowClient checks that a client that stops in the middle of a picture is cut off.
+// TestSlowClient checks that a client that stops in the middle of an image is cut off.
 func TestSlowClient(t *testing.T) {
 	s := start(t, t.TempDir(), func(c *Config) { c.Limits.Patience = 50 * time.Millisecond })
 	c, err := net.Dial("tcp", strings.TrimPrefix(s.url, "http://"))

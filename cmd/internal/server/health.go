@@ -17,7 +17,7 @@ type counts struct {
 	requests, converts, done, failed atomic.Int64
 }
 
-func (c *counts) pictures(state store.State) *atomic.Int64 {
+func (c *counts) images(state store.State) *atomic.Int64 {
 	if state == store.Done {
 		return &c.done
 	}
@@ -34,9 +34,9 @@ func (s *Server) healthy(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, map[string]string{"status": "ok"})
 }
 
-// ready fails if the server accepts no more pictures.
+// ready fails if the server accepts no more images.
 func (s *Server) ready(w http.ResponseWriter, _ *http.Request) error {
-	if err := s.room(0); err != nil {
+	if err := s.checkSpace(0); err != nil {
 		return unavailable(err)
 	}
 	if err := s.Limits.keep(s.Store, "", 1, 0); err != nil {
@@ -71,7 +71,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) error {
 		{"pictures_done_total", "counter", "Images of jobs that were computed.", s.counts.done.Load()},
 		{"pictures_failed_total", "counter", "Images of jobs that have failed.", s.counts.failed.Load()},
 		{"pictures_waiting", "gauge", "Images of jobs that have not ended.", int64(all.Waiting)},
-		{"pictures_stored", "gauge", "Images that the data folder holds.", int64(all.Pictures)},
+		{"pictures_stored", "gauge", "Images that the data folder holds.", int64(all.Images)},
 		{"stored_bytes", "gauge", "Size of these images and their results.", all.Bytes},
 		{"requests_busy", "gauge", "Requests with images that are being answered.", busy.requests},
 	} {

@@ -11,7 +11,7 @@ import (
 	"halorun/ranks/find/index"
 )
 
-// Index is an index of pictures that is opened again when its file is replaced.
+// Index is an index of images that is opened again when its file is replaced.
 type Index struct {
 	path string
 	log  *slog.Logger
@@ -86,7 +86,7 @@ func (x *Index) use() (current *index.Index, release func()) {
 	return x.current, x.mu.RUnlock
 }
 
-// pathOf returns the path of the picture with the given name, if the index has one.
+// pathOf returns the path of the image with the given name, if the index has one.
 func (x *Index) pathOf(name string) (path string, ok bool) {
 	current, release := x.use()
 	defer release()

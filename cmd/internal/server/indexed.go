@@ -13,19 +13,19 @@ import (
 	"halorun/internal/storage/local"
 )
 
-// indexed is an open picture of the index.
+// indexed is an open image of the index.
 type indexed struct {
 	file               *os.File
 	name, format, etag string
 }
 
-// indexedPath returns the address of a picture or its thumbnail. It has the picture's name, because
+// indexedPath returns the address of an image or its thumbnail. It has the image's name, because
 // numbers change with the index. As a parameter, any name passes proxies unchanged.
 func (s *Server) indexedPath(what, name string) string {
 	return s.BasePath + "/v1/index/" + what + "?name=" + url.QueryEscape(name)
 }
 
-// openIndexed opens the picture that a request names, and sets the headers for caches.
+// openIndexed opens the image that a request names, and sets the headers for caches.
 func (s *Server) openIndexed(w http.ResponseWriter, r *http.Request) (*indexed, error) {
 	if s.Index == nil {
 		return nil, noIndex()
@@ -60,8 +60,8 @@ func fileTag(st os.FileInfo) string {
 	return fmt.Sprintf(`"%x-%x"`, st.Size(), st.ModTime().UnixNano())
 }
 
-// indexedPicture answers with the file of a picture of the index.
-func (s *Server) indexedPicture(w http.ResponseWriter, r *http.Request) error {
+// indexedImage answers with the file of an image of the index.
+func (s *Server) indexedImage(w http.ResponseWriter, r *http.Request) error {
 	p, err := s.openIndexed(w, r)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (s *Server) indexedPicture(w http.ResponseWriter, r *http.Request) error {
 	return s.sendAs(w, r, p.file, p.name, p.format)
 }
 
-// indexedThumbnail answers with a small copy of a picture of the index.
+// indexedThumbnail answers with a small copy of an image of the index.
 func (s *Server) indexedThumbnail(w http.ResponseWriter, r *http.Request) error {
 	p, err := s.openIndexed(w, r)
 	if err != nil {

@@ -31,18 +31,18 @@ type estimate struct {
 	etag   string // with quotes
 	meant  uint32 // as in store.Remarks
 
-	// Work as in recipe.Picture, and the bytes of memory that one rank needs. Both are too low for
+	// Work as in recipe.Image, and the bytes of memory that one rank needs. Both are too low for
 	// operations such as trim, whose result only a rank can foresee.
 	work, memory int64
 	// Bytes of the result without compression, and the bytes that its file has at least.
 	samples, least int64
 	pixels         int64 // that are read
 
-	picture       *recipe.Picture
+	image         *recipe.Image
 	input, result size // result is that before trim
 }
 
-// size is that of a picture in pixels.
+// size is that of an image in pixels.
 type size struct {
 	Width  int `json:"width"`
 	Height int `json:"height"`
@@ -57,7 +57,7 @@ func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (est
 // inspectAll is inspect within the limit for the pixels of all planes.
 func (o *order) inspectAll(ctx context.Context, path, name string, sum []byte) (estimate, error) {
 	e, err := o.forName(name).inspect(ctx, path, name, sum)
-	if err == nil && max(e.pixels, e.picture.ResultPixels()) > o.Read.MaxPixels {
+	if err == nil && max(e.pixels, e.image.ResultPixels()) > o.Read.MaxPixels {
 		err = tooManyPixels(name, o.Read.MaxPixels)
 	}
 	return e, err
@@ -92,7 +92,7 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 	}
 	e.input, e.result = size{p.Input.Width, p.Input.Height}, size{p.Output.Width, p.Output.Height}
 	e.pixels = p.Pixels() * int64(max(1, p.Input.Projected))
-	e.work, e.memory, e.picture = p.Work(), compute.MemoryOfAll(p), p
+	e.work, e.memory, e.image = p.Work(), compute.MemoryOfAll(p), p
 	e.samples = p.ResultBytes()
 	if len(job.Ops) == len(chain) {
 		e.least = leastBytes(p)
@@ -136,7 +136,7 @@ func (o *order) refusal(err error, path, name string) error {
 }
 
 // leastBytes returns the size that the file of a result has at least.
-func leastBytes(p *recipe.Picture) int64 {
+func leastBytes(p *recipe.Image) int64 {
 	plane := p.Output
 	plane.Stack, plane.Stacked, plane.Axes = nil, false, ""
 	size, known := plane.Size()
@@ -150,11 +150,11 @@ func tooManyPixels(name string, limit int64) error {
 	return exceeded(http.StatusRequestEntityTooLarge, "pixels", 0, "%s: the image or its result has more than %d pixels", name, limit)
 }
 
-// picture returns the order for the ranks.
-func (o *order) picture(e estimate) Picture {
-	p := Picture{Recipe: o.recipe(), pixels: e.pixels}
+// image returns the order for the ranks.
+func (o *order) image(e estimate) Image {
+	p := Image{Recipe: o.recipe(), pixels: e.pixels}
 	p.Format = e.format
-	if s := e.picture.Stack; s != nil {
+	if s := e.image.Stack; s != nil {
 		p.pages = s.Input.Count
 	}
 	return p
@@ -168,7 +168,7 @@ func (o *order) chain() (kernels.Chain, error) {
 	return chain, mistake(err)
 }
 
-// light returns the operations that can be inspected without decoding a picture. The others need
+// light returns the operations that can be inspected without decoding an image. The others need
 // little work and never enlarge the result.
 func light(chain kernels.Chain) []string {
 	return slices.DeleteFunc(slices.Clone(chain), func(c kernels.Call) bool { return c.Def.Content || c.Def.Decodes }).Open()

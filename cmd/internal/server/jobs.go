@@ -17,7 +17,7 @@ import (
 	"halorun/cmd/internal/server/store"
 )
 
-// postJob accepts the pictures in the request and uploads. It answers when they are on the disk.
+// postJob accepts the images in the request and uploads. It answers when they are on the disk.
 func (s *Server) postJob(w http.ResponseWriter, r *http.Request) error {
 	j := &store.Job{ID: newID(), Client: clientOf(r.Context()), Created: time.Now().UTC(), Key: r.Header.Get("Idempotency-Key")}
 	if len(j.Key) > store.MaxName {
@@ -37,12 +37,12 @@ func (s *Server) postJob(w http.ResponseWriter, r *http.Request) error {
 	inputs, accepted := 0, false
 	defer func() {
 		for i := range inputs {
-			if !accepted || j.Pictures[i].State == store.Failed {
+			if !accepted || j.Images[i].State == store.Failed {
 				_ = os.Remove(s.Store.Input(j.ID, i))
 			}
 		}
 	}()
-	v, pictures, err := s.receive(w, r, func(i int) string {
+	v, images, err := s.receive(w, r, func(i int) string {
 		inputs = i + 1
 		return s.Store.Input(j.ID, i)
 	})
@@ -50,22 +50,22 @@ func (s *Server) postJob(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	for _, id := range v[uploadParam] {
-		inputs = len(pictures) + 1
-		one, err := s.takeUpload(r.Context(), id, s.Store.Input(j.ID, len(pictures)))
+		inputs = len(images) + 1
+		one, err := s.takeUpload(r.Context(), id, s.Store.Input(j.ID, len(images)))
 		if err != nil {
 			return err
 		}
-		pictures = append(pictures, one)
+		images = append(images, one)
 	}
 	delete(v, uploadParam)
 	o, err := parseOrder(v, s.Limits)
 	if err != nil {
 		return err
 	}
-	if len(pictures) == 0 {
+	if len(images) == 0 {
 		return problemf(http.StatusBadRequest, "send at least one image, or the ID of an upload in parameter %s", uploadParam)
 	}
-	if err := s.fill(r.Context(), j, &o, pictures); err != nil {
+	if err := s.fill(r.Context(), j, &o, images); err != nil {
 		return err
 	}
 	err = s.Store.Accept(j)
@@ -76,7 +76,7 @@ func (s *Server) postJob(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	accepted = true
-	for _, p := range j.Pictures {
+	for _, p := range j.Images {
 		if p.State == store.Failed {
 			s.counts.failed.Add(1)
 		}
@@ -86,15 +86,15 @@ func (s *Server) postJob(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusAccepted, s.describe(j))
 }
 
-// fill completes a job with its order and its pictures. A picture that cannot be read has failed
+// fill completes a job with its order and its images. An image that cannot be read has failed
 // already, and does not stop the others.
-func (s *Server) fill(ctx context.Context, j *store.Job, o *order, pictures []received) (err error) {
+func (s *Server) fill(ctx context.Context, j *store.Job, o *order, images []received) (err error) {
 	var sums []byte
 	total, deep := int64(0), false
-	for i, in := range pictures {
+	for i, in := range images {
 		sums = fmt.Appendf(sums, "%x %q\n", in.sum, in.name)
 		total += in.bytes
-		p := store.Picture{Name: in.name, Folder: in.folder, Bytes: in.bytes, Sum: in.sum, Upload: in.upload, State: store.Waiting}
+		p := store.Image{Name: in.name, Folder: in.folder, Bytes: in.bytes, Sum: in.sum, Upload: in.upload, State: store.Waiting}
 		e, err := o.inspectAll(ctx, s.Store.Input(j.ID, i), in.name, in.sum)
 		if err == nil && e.work > s.Limits.Work {
 			err = tooMuchWork()
@@ -106,9 +106,9 @@ func (s *Server) fill(ctx context.Context, j *store.Job, o *order, pictures []re
 		case err != nil:
 			return err
 		default:
-			deep = deep || e.picture.Stack != nil || !e.picture.Input.IsPlain()
+			deep = deep || e.image.Stack != nil || !e.image.Input.IsPlain()
 		}
-		j.Pictures = append(j.Pictures, p)
+		j.Images = append(j.Images, p)
 	}
 	if !deep {
 		o.Ops = o.Shown() // which then means the same
@@ -121,21 +121,21 @@ func (s *Server) fill(ctx context.Context, j *store.Job, o *order, pictures []re
 	}
 	digest := sha256.Sum256(append(slices.Clone(j.Order), sums...))
 	j.Digest = hex.EncodeToString(digest[:])
-	return s.keep(j, len(pictures), total)
+	return s.keep(j, len(images), total)
 }
 
-// keep returns a problem unless the server may keep the pictures of a new job. A repeated request
+// keep returns a problem unless the server may keep the images of a new job. A repeated request
 // brings nothing new.
-func (s *Server) keep(j *store.Job, pictures int, bytes int64) error {
+func (s *Server) keep(j *store.Job, images int, bytes int64) error {
 	switch {
 	case j.Key != "" && s.Store.WithKey(j.Client, j.Key) != nil:
 		return nil
-	case pictures > s.Limits.ClientPictures:
-		return exceeded(http.StatusRequestEntityTooLarge, "pictures", 0, "more than %d images", s.Limits.ClientPictures)
+	case images > s.Limits.ClientImages:
+		return exceeded(http.StatusRequestEntityTooLarge, "pictures", 0, "more than %d images", s.Limits.ClientImages)
 	case bytes > s.Limits.ClientBytes:
 		return exceeded(http.StatusRequestEntityTooLarge, "stored bytes", 0, "the request is larger than %d bytes, which is all that the server keeps for a client", s.Limits.ClientBytes)
 	}
-	return s.Limits.keep(s.Store, j.Client, pictures, bytes)
+	return s.Limits.keep(s.Store, j.Client, images, bytes)
 }
 
 // repeated answers a request whose Idempotency-Key was used before.

@@ -24,8 +24,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// form returns the body of a form with parameters and pictures, and its type.
-func form(t testing.TB, params [][2]string, pictures ...[]byte) (body []byte, kind string) {
+// form returns the body of a form with parameters and images, and its type.
+func form(t testing.TB, params [][2]string, images ...[]byte) (body []byte, kind string) {
 	t.Helper()
 	var b bytes.Buffer
 	w := multipart.NewWriter(&b)
@@ -34,7 +34,7 @@ func form(t testing.TB, params [][2]string, pictures ...[]byte) (body []byte, ki
 			t.Fatal(err)
 		}
 	}
-	for i, p := range pictures {
+	for i, p := range images {
 		f, err := w.CreateFormFile("picture", fmt.Sprintf("%d.png", i))
 		if err == nil {
 			_, err = f.Write(p)
@@ -52,24 +52,24 @@ func form(t testing.TB, params [][2]string, pictures ...[]byte) (body []byte, ki
 // TestJob follows a job from the request to the results.
 func TestJob(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
-	pictures := [][]byte{picture(t, 1), []byte("not a picture"), picture(t, 2), picture(t, 1)}
-	body, kind := form(t, [][2]string{{"op", "invert"}, {"op", "blur:size=3"}, {"format", "ppm"}}, pictures...)
+	images := [][]byte{testImage(t, 1), []byte("not a picture"), testImage(t, 2), testImage(t, 1)}
+	body, kind := form(t, [][2]string{{"op", "invert"}, {"op", "blur:size=3"}, {"format", "ppm"}}, images...)
 	a := s.do("POST", "/v1/jobs", body, "Content-Type", kind).want(t, 202)
 	var j jobView
 	a.json(t, &j)
-	if a.Header.Get("Location") != "/v1/jobs/"+j.ID || len(j.Pictures) != 4 {
+	if a.Header.Get("Location") != "/v1/jobs/"+j.ID || len(j.Images) != 4 {
 		t.Errorf("location %q of job %+v", a.Header.Get("Location"), j)
 	}
-	if j = s.waitFor(j.ID); j.Done != 3 || j.Failed != 1 || j.Pictures[1].Error == "" {
+	if j = s.waitFor(j.ID); j.Done != 3 || j.Failed != 1 || j.Images[1].Error == "" {
 		t.Fatalf("the job has ended as %+v", j)
 	}
 	results := make(map[string][]byte)
-	for i, p := range j.Pictures {
+	for i, p := range j.Images {
 		if i == 1 {
 			s.do("GET", fmt.Sprintf("/v1/jobs/%s/pictures/1", j.ID), nil).want(t, 409, "1.png")
 			continue
 		}
-		want := expectedResult(t, pictures[i], "ppm", "invert", "blur:size=3")
+		want := expectedResult(t, images[i], "ppm", "invert", "blur:size=3")
 		results[fmt.Sprintf("%d.ppm", i)] = want
 		a := s.do("GET", p.Result, nil).want(t, 200)
 		if !bytes.Equal(a.body, want) {
@@ -124,7 +124,7 @@ func TestNewName(t *testing.T) {
 	}
 }
 
-// TestReuse checks that equal pictures of one client are computed once, but not those of two clients.
+// TestReuse checks that equal images of one client are computed once, but not those of two clients.
 func TestReuse(t *testing.T) {
 	s := start(t, t.TempDir(), func(c *Config) { c.Tokens = twoClients(t) })
 	for i, c := range []struct {
@@ -133,10 +133,10 @@ func TestReuse(t *testing.T) {
 	}{{adasToken, 1}, {adasToken, 1}, {bobsToken, 2}} {
 		s.token = c.token
 		var j jobView
-		s.do("POST", "/v1/jobs?op=invert", picture(t, 1)).want(t, 202).json(t, &j)
+		s.do("POST", "/v1/jobs?op=invert", testImage(t, 1)).want(t, 202).json(t, &j)
 		j = s.waitFor(j.ID)
-		a := s.do("GET", j.Pictures[0].Result, nil).want(t, 200)
-		if b := s.do("POST", "/v1/convert?op=invert", picture(t, 1)).want(t, 200); !bytes.Equal(a.body, b.body) || a.Header.Get("ETag") != b.Header.Get("ETag") {
+		a := s.do("GET", j.Images[0].Result, nil).want(t, 200)
+		if b := s.do("POST", "/v1/convert?op=invert", testImage(t, 1)).want(t, 200); !bytes.Equal(a.body, b.body) || a.Header.Get("ETag") != b.Header.Get("ETag") {
 			t.Errorf("%d: convert and the job differ", i)
 		}
 		if len(s.ranks.did) != c.computed {
@@ -148,14 +148,14 @@ func TestReuse(t *testing.T) {
 // TestIdempotencyKey checks that a repeated request returns the first job, after a restart, too.
 func TestIdempotencyKey(t *testing.T) {
 	dir := t.TempDir()
-	s := start(t, dir, func(c *Config) { c.Limits.ClientPictures = 2 })
+	s := start(t, dir, func(c *Config) { c.Limits.ClientImages = 2 })
 	post := func(key, query string) answered {
-		return s.do("POST", "/v1/jobs?"+query, picture(t, 1), "Idempotency-Key", key)
+		return s.do("POST", "/v1/jobs?"+query, testImage(t, 1), "Idempotency-Key", key)
 	}
 	var first, again, other jobView
 	post("a", "op=invert").want(t, 202).json(t, &first)
 	post("b", "op=invert").want(t, 202).json(t, &other)
-	post("a", "op=invert").want(t, 202).json(t, &again) // although no more pictures are allowed
+	post("a", "op=invert").want(t, 202).json(t, &again) // although no more images are allowed
 	if again.ID != first.ID || other.ID == first.ID {
 		t.Errorf("jobs %s, again %s, with another key %s", first.ID, again.ID, other.ID)
 	}
@@ -182,8 +182,8 @@ func TestEvents(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	gate := make(chan struct{})
 	defer close(gate)
-	s.ranks.before = func(context.Context, Picture) error { <-gate; return nil }
-	body, kind := form(t, nil, picture(t, 1), picture(t, 2), picture(t, 3))
+	s.ranks.before = func(context.Context, Image) error { <-gate; return nil }
+	body, kind := form(t, nil, testImage(t, 1), testImage(t, 2), testImage(t, 3))
 	var j jobView
 	s.do("POST", "/v1/jobs", body, "Content-Type", kind).want(t, 202).json(t, &j)
 	path := s.url + "/v1/jobs/" + j.ID + "/events"
@@ -216,7 +216,7 @@ func TestEvents(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%d: %v", i, err)
 			}
-			ended += len(e.Pictures)
+			ended += len(e.Images)
 			if e.Waiting > waiting || ended+e.Waiting != 3 || e.Finished != (e.Waiting == 0) {
 				t.Fatalf("%d: after %d pictures: %+v", i, ended, e)
 			}
@@ -244,11 +244,11 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// TestFullDisk checks that a full disk ends no picture.
+// TestFullDisk checks that a full disk ends no image.
 func TestFullDisk(t *testing.T) {
 	s := start(t, t.TempDir(), func(c *Config) { c.Heartbeat = 100 * time.Millisecond })
 	full := true
-	s.ranks.before = func(context.Context, Picture) error {
+	s.ranks.before = func(context.Context, Image) error {
 		if full {
 			full = false
 			return fmt.Errorf("write: %w", unix.ENOSPC)
@@ -256,7 +256,7 @@ func TestFullDisk(t *testing.T) {
 		return nil
 	}
 	var j jobView
-	s.do("POST", "/v1/jobs", picture(t, 1)).want(t, 202).json(t, &j)
+	s.do("POST", "/v1/jobs", testImage(t, 1)).want(t, 202).json(t, &j)
 	if j = s.waitFor(j.ID); j.Done != 1 {
 		t.Errorf("the job has ended as %+v", j)
 	}
@@ -265,11 +265,11 @@ func TestFullDisk(t *testing.T) {
 // A client keeps exactly as many results as fit into its limit, even if they end at the same time.
 func TestResultsCountAsStored(t *testing.T) {
 	for _, format := range []string{"ppm", "png"} {
-		in := picture(t, 1)
+		in := testImage(t, 1)
 		size := int64(len(expectedResult(t, in, format, "resize:width=500")))
 		s := start(t, t.TempDir(), func(c *Config) { c.Limits.ClientBytes = 4*size - 1 })
 		gate := make(chan struct{})
-		s.ranks.before = func(context.Context, Picture) error { <-gate; return nil }
+		s.ranks.before = func(context.Context, Image) error { <-gate; return nil }
 		jobs, done := make([]jobView, 6), 0
 		for i := range jobs {
 			s.do("POST", "/v1/jobs?op=resize:width=500&format="+format, in).want(t, 202).json(t, &jobs[i])
@@ -284,13 +284,13 @@ func TestResultsCountAsStored(t *testing.T) {
 	}
 }
 
-// TestDeleteRunningJob checks that deleting a job cancels its pictures and no others, and leaves no
+// TestDeleteRunningJob checks that deleting a job cancels its images and no others, and leaves no
 // files.
 func TestDeleteRunningJob(t *testing.T) {
 	dir := t.TempDir()
 	s := start(t, dir, nil)
 	began, gate := make(chan struct{}, 4), make(chan struct{})
-	s.ranks.before = func(ctx context.Context, p Picture) error {
+	s.ranks.before = func(ctx context.Context, p Image) error {
 		began <- struct{}{}
 		select {
 		case <-gate:
@@ -300,7 +300,7 @@ func TestDeleteRunningJob(t *testing.T) {
 		}
 	}
 	var deleted, other jobView
-	body, kind := form(t, nil, picture(t, 1), picture(t, 2))
+	body, kind := form(t, nil, testImage(t, 1), testImage(t, 2))
 	s.do("POST", "/v1/jobs", body, "Content-Type", kind).want(t, 202).json(t, &deleted)
 	s.do("POST", "/v1/jobs", body, "Content-Type", kind).want(t, 202).json(t, &other)
 	for range 4 {

@@ -14,26 +14,26 @@ type Limits struct {
 	Bytes      int64 // of an input
 	Pixels     int64 // of an input and of a result
 	Operations int   // of a chain
-	Work       int64 // of a picture, as estimated by recipe.Picture
+	Work       int64 // of an image, as estimated by recipe.Image
 
 	// Requests that are being answered. A client gets half of each, so that it cannot keep the
 	// others out.
-	Requests    int   // that bring a picture
+	Requests    int   // that bring an image
 	Followers   int   // of jobs
 	Views       int   // of results, that is previews
 	BusyBytes   int64 // of the inputs of requests
-	BusyWork    int64 // of their pictures
+	BusyWork    int64 // of their images
 	BusyMemory  int64 // that ranks need for them
 	Connections int
 
-	ClientPictures int   // that the server keeps for a client, with their results
-	ClientBytes    int64 // of these
-	Queue          int   // pictures of all clients that wait
-	Free           int64 // bytes of the disk that stay free
-	Previews       int64 // bytes of decoded pictures for previews that are not in use
+	ClientImages int   // that the server keeps for a client, with their results
+	ClientBytes  int64 // of these
+	Queue        int   // images of all clients that wait
+	Free         int64 // bytes of the disk that stay free
+	Previews     int64 // bytes of decoded images for previews that are not in use
 
-	Time time.Duration // for computing a picture, or a page of a stack
-	Keep time.Duration // how long results are kept after the last picture of a job has ended
+	Time time.Duration // for computing an image, or a page of a stack
+	Keep time.Duration // how long results are kept after the last image of a job has ended
 	// A client must send and read at least Rate bytes a second on average, except for the first
 	// Patience, and must never pause for longer than Patience.
 	Rate     int64
@@ -45,12 +45,12 @@ func DefaultLimits() Limits {
 	return Limits{
 		Bytes: 64 << 30, Pixels: 1 << 36, Operations: 64, Work: 1 << 44,
 		Requests: 512, Followers: 1024, Views: 64, BusyBytes: 256 << 30, BusyWork: 1 << 46, BusyMemory: 1 << 40, Connections: 4096,
-		ClientPictures: 100_000, ClientBytes: 1 << 40, Queue: 1_000_000, Free: 1 << 30, Previews: 4 << 30,
+		ClientImages: 100_000, ClientBytes: 1 << 40, Queue: 1_000_000, Free: 1 << 30, Previews: 4 << 30,
 		Time: time.Hour, Keep: 24 * time.Hour, Rate: 4 << 10, Patience: 30 * time.Second,
 	}
 }
 
-// timeFor returns the time limit for a picture with a number of pages.
+// timeFor returns the time limit for an image with a number of pages.
 func (l Limits) timeFor(pages int) time.Duration {
 	n := time.Duration(max(1, pages))
 	return n * min(l.Time, math.MaxInt64/n)
@@ -109,16 +109,16 @@ func (a *admission) admit(client string, want amount) (release func(), err error
 	}), nil
 }
 
-// keep returns a problem unless the server may keep more pictures of a client.
-func (l Limits) keep(s *store.Store, client string, pictures int, bytes int64) error {
+// keep returns a problem unless the server may keep more images of a client.
+func (l Limits) keep(s *store.Store, client string, images int, bytes int64) error {
 	own, all := s.Usage(client)
-	retry := time.Minute // pictures may have been deleted or finished by then
+	retry := time.Minute // images may have been deleted or finished by then
 	switch {
-	case own.Pictures+pictures > l.ClientPictures:
-		return exceeded(http.StatusTooManyRequests, "pictures", retry, "the server keeps at most %d images for you, and has %d already; delete some jobs", l.ClientPictures, own.Pictures)
+	case own.Images+images > l.ClientImages:
+		return exceeded(http.StatusTooManyRequests, "pictures", retry, "the server keeps at most %d images for you, and has %d already; delete some jobs", l.ClientImages, own.Images)
 	case own.Bytes+bytes > l.ClientBytes:
 		return exceeded(http.StatusTooManyRequests, "stored bytes", retry, "the server keeps at most %d bytes for you, and has %d already; delete some jobs", l.ClientBytes, own.Bytes)
-	case all.Waiting+pictures > l.Queue:
+	case all.Waiting+images > l.Queue:
 		return exceeded(http.StatusTooManyRequests, "queue", retry, "%d images are waiting; try again later", all.Waiting)
 	}
 	return nil

@@ -13,7 +13,7 @@ func (s *Server) linkPath(secret string) string { return s.BasePath + linksPath 
 
 // link gives a result a path that opens it without a token.
 func (s *Server) link(w http.ResponseWriter, r *http.Request) error {
-	j, i, err := s.donePicture(r)
+	j, i, err := s.doneImage(r)
 	if err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func (s *Server) link(w http.ResponseWriter, r *http.Request) error {
 
 // unlink ends a link.
 func (s *Server) unlink(w http.ResponseWriter, r *http.Request) error {
-	j, i, err := s.picture(r)
+	j, i, err := s.image(r)
 	if err == nil {
 		err = s.Store.Unshare(j.ID, i)
 	}
@@ -44,7 +44,7 @@ func (s *Server) unlink(w http.ResponseWriter, r *http.Request) error {
 func (s *Server) linked(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Referrer-Policy", "no-referrer") // the address is a secret
 	j, i := s.Store.Linked(r.PathValue("secret"))
-	if j == nil || j.Pictures[i].State != store.Done {
+	if j == nil || j.Images[i].State != store.Done {
 		const gone = "This link does not work any more. Its owner may have ended it, or the image has expired."
 		if strings.Contains(r.Header.Get("Accept"), "text/html") { // a person reads the answer
 			http.Error(w, gone, http.StatusNotFound)

@@ -10,7 +10,7 @@ import (
 )
 
 // TestLinks checks that a link opens one result without a token until it is revoked or the result is
-// deleted, and that only the picture's owner can make and revoke it.
+// deleted, and that only the image's owner can make and revoke it.
 func TestLinks(t *testing.T) {
 	dir := t.TempDir()
 	withTokens := func(c *Config) { c.Tokens = twoClients(t) }
@@ -18,11 +18,11 @@ func TestLinks(t *testing.T) {
 	s.token = adasToken
 	name := mime.FormatMediaType("attachment", map[string]string{"filename": strangeNames[3]})
 	var j jobView
-	s.do("POST", "/v1/jobs?op=invert", picture(t, 1), "Content-Disposition", name).want(t, 202).json(t, &j)
+	s.do("POST", "/v1/jobs?op=invert", testImage(t, 1), "Content-Disposition", name).want(t, 202).json(t, &j)
 	j = s.waitFor(j.ID)
-	path := j.Pictures[0].Result
+	path := j.Images[0].Result
 	want := s.do("GET", path, nil).want(t, 200).body
-	if j.Pictures[0].Link != "" {
+	if j.Images[0].Link != "" {
 		t.Errorf("a link that nobody wanted: %+v", j)
 	}
 	var first, again struct{ Link string }

@@ -17,7 +17,7 @@ func (s *Server) job(r *http.Request) (*store.Job, error) {
 	return j, nil
 }
 
-// getJob answers with a job and its pictures.
+// getJob answers with a job and its images.
 func (s *Server) getJob(w http.ResponseWriter, r *http.Request) error {
 	j, err := s.job(r)
 	if err != nil {
@@ -26,7 +26,7 @@ func (s *Server) getJob(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, s.describe(j))
 }
 
-// listJobs answers with all jobs of the client, or the latest ones, without their pictures.
+// listJobs answers with all jobs of the client, or the latest ones, without their images.
 func (s *Server) listJobs(w http.ResponseWriter, r *http.Request) error {
 	all := s.Store.JobsOf(clientOf(r.Context()))
 	latest := all
@@ -50,7 +50,7 @@ func (s *Server) listJobs(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, map[string]any{"jobs": list, "total": len(all)})
 }
 
-// deleteJob cancels a job and deletes its pictures and results.
+// deleteJob cancels a job and deletes its images and results.
 func (s *Server) deleteJob(w http.ResponseWriter, r *http.Request) error {
 	j, err := s.job(r)
 	if err != nil {
@@ -64,27 +64,27 @@ func (s *Server) deleteJob(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// picture returns the picture in the address of a request, and its job.
-func (s *Server) picture(r *http.Request) (j *store.Job, i int, err error) {
+// image returns the image in the address of a request, and its job.
+func (s *Server) image(r *http.Request) (j *store.Job, i int, err error) {
 	if j, err = s.job(r); err != nil {
 		return nil, 0, err
 	}
 	i, err = strconv.Atoi(r.PathValue("picture"))
-	if err != nil || i < 0 || i >= len(j.Pictures) {
-		return nil, 0, problemf(http.StatusNotFound, "the job has no image %.20q; it has %d, counted from 0", r.PathValue("picture"), len(j.Pictures))
+	if err != nil || i < 0 || i >= len(j.Images) {
+		return nil, 0, problemf(http.StatusNotFound, "the job has no image %.20q; it has %d, counted from 0", r.PathValue("picture"), len(j.Images))
 	}
-	if j.Pictures[i].State == store.Deleted {
+	if j.Images[i].State == store.Deleted {
 		return nil, 0, problemf(http.StatusNotFound, "image %d was deleted", i)
 	}
 	return j, i, nil
 }
 
-// donePicture is like picture, but returns a problem if the picture has no result.
-func (s *Server) donePicture(r *http.Request) (j *store.Job, i int, err error) {
-	if j, i, err = s.picture(r); err != nil {
+// doneImage is like image, but returns a problem if the image has no result.
+func (s *Server) doneImage(r *http.Request) (j *store.Job, i int, err error) {
+	if j, i, err = s.image(r); err != nil {
 		return nil, 0, err
 	}
-	switch p := j.Pictures[i]; p.State {
+	switch p := j.Images[i]; p.State {
 	case store.Waiting:
 		later := problemf(http.StatusConflict, "the image is not finished yet")
 		later.retry = time.Second
@@ -95,10 +95,10 @@ func (s *Server) donePicture(r *http.Request) (j *store.Job, i int, err error) {
 	return j, i, nil
 }
 
-// cancelled is the error of cancelled pictures. Clients recognise them by it.
+// cancelled is the error of cancelled images. Clients recognise them by it.
 const cancelled = "cancelled"
 
-// cancelJob ends the waiting pictures of a job, and keeps its results.
+// cancelJob ends the waiting images of a job, and keeps its results.
 func (s *Server) cancelJob(w http.ResponseWriter, r *http.Request) error {
 	j, err := s.job(r)
 	if err != nil {
@@ -114,16 +114,16 @@ func (s *Server) cancelJob(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, s.describe(j))
 }
 
-// deletePicture deletes one picture of a job with its result.
-func (s *Server) deletePicture(w http.ResponseWriter, r *http.Request) error {
-	j, i, err := s.picture(r)
+// deleteImage deletes one image of a job with its result.
+func (s *Server) deleteImage(w http.ResponseWriter, r *http.Request) error {
+	j, i, err := s.image(r)
 	if err != nil {
 		return err
 	}
-	if err := s.Store.DeletePicture(j.ID, i); err != nil {
+	if err := s.Store.DeleteImage(j.ID, i); err != nil {
 		return err
 	}
-	s.running.end(pictureKey(j.ID, i))
+	s.running.end(imageKey(j.ID, i))
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }

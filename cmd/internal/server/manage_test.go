@@ -10,13 +10,13 @@ import (
 	"testing"
 )
 
-// TestCancel cancels a job while one of its pictures is done, one is being computed and one waits. The
+// TestCancel cancels a job while one of its images is done, one is being computed and one waits. The
 // result stays, after a restart, too.
 func TestCancel(t *testing.T) {
 	dir := t.TempDir()
 	s := start(t, dir, nil)
 	began, stopped := make(chan struct{}), make(chan struct{})
-	s.ranks.before = func(ctx context.Context, p Picture) error {
+	s.ranks.before = func(ctx context.Context, p Image) error {
 		switch p.Name {
 		case "1.png":
 			close(began)
@@ -29,7 +29,7 @@ func TestCancel(t *testing.T) {
 		}
 		return nil
 	}
-	body, kind := form(t, [][2]string{{"op", "invert"}}, picture(t, 1), picture(t, 2), picture(t, 3))
+	body, kind := form(t, [][2]string{{"op", "invert"}}, testImage(t, 1), testImage(t, 2), testImage(t, 3))
 	var j, after jobView
 	s.do("POST", "/v1/jobs", body, "Content-Type", kind).want(t, 202).json(t, &j)
 	<-began
@@ -42,7 +42,7 @@ func TestCancel(t *testing.T) {
 	}
 	s.do("POST", "/v1/jobs/"+j.ID+"/cancel", nil).want(t, 200).json(t, &j)
 	<-stopped
-	if !j.Finished || j.Done != 1 || j.Failed != 2 || j.Pictures[1].Error != "cancelled" || j.Order != "op=invert" {
+	if !j.Finished || j.Done != 1 || j.Failed != 2 || j.Images[1].Error != "cancelled" || j.Order != "op=invert" {
 		t.Errorf("after cancelling: %+v", j)
 	}
 	s.do("POST", "/v1/jobs/"+j.ID+"/cancel", nil).want(t, 200).json(t, &after) // changes nothing
@@ -53,17 +53,17 @@ func TestCancel(t *testing.T) {
 	if !reflect.DeepEqual(after, j) || !reflect.DeepEqual(restarted, j) {
 		t.Errorf("first %+v, then %+v, after a restart %+v", j, after, restarted)
 	}
-	s.do("GET", j.Pictures[0].Result, nil).want(t, 200)
+	s.do("GET", j.Images[0].Result, nil).want(t, 200)
 	s.do("GET", "/v1/jobs", nil).want(t, 200, `"order":"op=invert"`)
 	s.do("POST", "/v1/jobs/none/cancel", nil).want(t, 404)
 }
 
-// TestDeletePicture deletes the pictures of a job one after the other: one that is done, one that is
+// TestDeleteImage deletes the images of a job one after the other: one that is done, one that is
 // being computed, and the last one.
-func TestDeletePicture(t *testing.T) {
+func TestDeleteImage(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	began, stopped := make(chan struct{}), make(chan struct{})
-	s.ranks.before = func(ctx context.Context, p Picture) error {
+	s.ranks.before = func(ctx context.Context, p Image) error {
 		if p.Name == "1.png" {
 			close(began)
 			<-ctx.Done()
@@ -72,7 +72,7 @@ func TestDeletePicture(t *testing.T) {
 		}
 		return nil
 	}
-	body, kind := form(t, nil, picture(t, 1), picture(t, 2), picture(t, 3))
+	body, kind := form(t, nil, testImage(t, 1), testImage(t, 2), testImage(t, 3))
 	var j jobView
 	s.do("POST", "/v1/jobs", body, "Content-Type", kind).want(t, 202).json(t, &j)
 	path := "/v1/jobs/" + j.ID
@@ -98,7 +98,7 @@ func TestDeletePicture(t *testing.T) {
 func TestListLatestJobs(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	for i := range 3 {
-		s.do("POST", "/v1/jobs", picture(t, i)).want(t, 202)
+		s.do("POST", "/v1/jobs", testImage(t, i)).want(t, 202)
 	}
 	var all, some struct {
 		Jobs  []struct{ ID string }

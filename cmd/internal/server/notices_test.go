@@ -22,7 +22,7 @@ func TestNoticesOfOperations(t *testing.T) {
 			etags[answer.Header.Get("ETag")] = true
 			var j jobView
 			s.do("POST", "/v1/jobs?"+query, in).want(t, 202).json(t, &j)
-			for _, notices := range [][]string{noticesIn(t, answer.Header), s.waitFor(j.ID).Pictures[0].Notices} {
+			for _, notices := range [][]string{noticesIn(t, answer.Header), s.waitFor(j.ID).Images[0].Notices} {
 				if len(notices) != min(1, len(fact)) || !strings.Contains(fmt.Sprint(notices), fact) {
 					t.Errorf("%s: notices %q", query, notices)
 				}

@@ -68,7 +68,7 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 	return o, mistake(o.Check())
 }
 
-// forName returns the order for a picture of the given name. As in a folder job, a TIFF in blocks is an OME-TIFF
+// forName returns the order for an image of the given name. As in a folder job, a TIFF in blocks is an OME-TIFF
 // if the name says so.
 func (o order) forName(name string) *order {
 	if o.Asked() {

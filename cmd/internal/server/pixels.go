@@ -2,29 +2,29 @@ package server
 
 import "sync"
 
-// volume sums up the pictures that are passed to the ranks.
+// volume sums up the images that are passed to the ranks.
 type volume struct {
 	mu         sync.Mutex
 	open, done int64 // pixels
-	pictures   int   // that are open
+	images     int   // that are open
 }
 
-// begin counts a picture. end gets the error of Ranks.Do.
+// begin counts an image. end gets the error of Ranks.Do.
 func (v *volume) begin(pixels int64) (end func(error)) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.open, v.pictures = v.open+pixels, v.pictures+1
+	v.open, v.images = v.open+pixels, v.images+1
 	return func(err error) {
 		v.mu.Lock()
 		defer v.mu.Unlock()
-		v.open, v.pictures = v.open-pixels, v.pictures-1
+		v.open, v.images = v.open-pixels, v.images-1
 		if err == nil {
 			v.done += pixels
 		}
 	}
 }
 
-// Pixels returns how many pixels the ranks have computed, and how many wait. Pictures whose headers
+// Pixels returns how many pixels the ranks have computed, and how many wait. Images whose headers
 // are unread count with the mean size of the others that wait.
 func (s *Server) Pixels() (done, waiting float64) {
 	_, all := s.Store.Usage("")
@@ -32,15 +32,15 @@ func (s *Server) Pixels() (done, waiting float64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	var begun int64
-	seen := make(map[*Picture]bool) // all ranks share a large picture
+	seen := make(map[*Image]bool) // all ranks share a large image
 	for _, r := range s.Ranks.Status() {
-		for _, w := range r.Pictures {
-			if !seen[w.Picture] {
-				seen[w.Picture] = true
+		for _, w := range r.Images {
+			if !seen[w.Image] {
+				seen[w.Image] = true
 				begun += int64(w.Part * float64(w.pixels))
 			}
 		}
 	}
-	unread := float64(max(0, all.Waiting-v.pictures)) * float64(v.open) / float64(max(1, v.pictures))
+	unread := float64(max(0, all.Waiting-v.images)) * float64(v.open) / float64(max(1, v.images))
 	return float64(v.done + begun), float64(v.open-begun) + unread
 }

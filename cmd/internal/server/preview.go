@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	previewIdle = 5 * time.Minute  // for which the copy of a picture stays
+	previewIdle = 5 * time.Minute  // for which the copy of an image stays
 	previewWait = 10 * time.Second // for a copy; then the client asks again
 )
 
@@ -62,10 +62,10 @@ func (s *Server) viewed(r *http.Request, v url.Values) (*viewed, error) {
 }
 
 // settle gives u the chain and the description that ranks would have. Some operations need the decoded
-// picture for this.
-func (u *viewed) settle(ctx context.Context, p *preview.Picture) (err error) {
+// image for this.
+func (u *viewed) settle(ctx context.Context, p *preview.Image) (err error) {
 	if len(light(u.chain)) < len(u.chain) {
-		chain, err := p.Trimmed(ctx, u.chain, u.picture.Canvas)
+		chain, err := p.Trimmed(ctx, u.chain, u.image.Canvas)
 		if err != nil {
 			return unreadable(err)
 		}
@@ -74,7 +74,7 @@ func (u *viewed) settle(ctx context.Context, p *preview.Picture) (err error) {
 			return err
 		}
 	}
-	if u.picture.Input.Uninverted { // unlike the copy
+	if u.image.Input.Uninverted { // unlike the copy
 		u.chain = append(kernels.MustParse("invert"), u.chain...)
 	}
 	if raster.GreyOnly(u.format) {
@@ -86,7 +86,7 @@ func (u *viewed) settle(ctx context.Context, p *preview.Picture) (err error) {
 // copied returns the order for a copy of the samples that the operations get. It has no format yet. Since the copy has
 // other defaults than the result, the order spells out what these have chosen.
 func (u *viewed) copied() order {
-	read, chosen, in := u.order.Read, u.order.Reading().Policy, u.picture.Input
+	read, chosen, in := u.order.Read, u.order.Reading().Policy, u.image.Input
 	var copied order
 	if in.Banded || chosen.KeepsAll && in.Depth > 8 {
 		copied.KeepAll = "true"
@@ -124,8 +124,8 @@ func (u *viewed) copied() order {
 	return copied
 }
 
-// open returns the decoded picture until release is called.
-func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, release func(), err error) {
+// open returns the decoded image until release is called.
+func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Image, release func(), err error) {
 	client, copied := clientOf(ctx), u.copied()
 	key := copied.Key(nil)
 	copied.Format = "raw"
@@ -138,20 +138,20 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 		defer cancel()
 		e, err := copied.inspect(ctx, u.path, u.name, nil)
 		if err == nil {
-			err = s.room(e.samples * 4 / 3) // with the smaller layers
+			err = s.checkSpace(e.samples * 4 / 3) // with the smaller layers
 		}
 		if err != nil {
 			return c, err
 		}
-		out := e.picture.Output
+		out := e.image.Output
 		c.Shape = kernels.Shape{Width: out.Width, Height: out.Height, Channels: out.PixelBytes()}
-		c.Pixel = kernels.Pixel{Type: out.Type, Alpha: out.Alpha, Nodata: e.picture.Input.Nodata}
-		c.Labels = e.picture.Input.HasLabels()
-		notices, err := s.do(ctx, Picture{
+		c.Pixel = kernels.Pixel{Type: out.Type, Alpha: out.Alpha, Nodata: e.image.Input.Nodata}
+		c.Labels = e.image.Input.HasLabels()
+		notices, err := s.do(ctx, Image{
 			Client: client, Preview: true, Name: u.name, Input: u.path, Output: path, Recipe: copied.Recipe, Time: s.Limits.Time,
 		})
 		// Those that the header gives are about the copy, not the result.
-		c.Notices = slices.DeleteFunc(notices, func(n string) bool { return slices.Contains(e.picture.Input.Notices.Lines(), n) })
+		c.Notices = slices.DeleteFunc(notices, func(n string) bool { return slices.Contains(e.image.Input.Notices.Lines(), n) })
 		return c, err
 	})
 	return p, release, unreadable(err)
@@ -191,7 +191,7 @@ func (s *Server) size(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 		defer done()
-		out, err := p.Result(r.Context(), u.chain, u.picture.Canvas)
+		out, err := p.Result(r.Context(), u.chain, u.image.Canvas)
 		if err != nil {
 			return unreadable(err)
 		}
@@ -232,7 +232,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	if err := u.settle(r.Context(), p); err != nil {
 		return err
 	}
-	view.Chain, view.Canvas, view.Output = u.chain, u.picture.Canvas, u.picture.Output
+	view.Chain, view.Canvas, view.Output = u.chain, u.image.Canvas, u.image.Output
 	if describes {
 		bands, err := s.copies.Bands(r.Context(), p, view)
 		if err != nil {
@@ -246,18 +246,18 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	}
 	h := w.Header()
 	h.Set("Halorun-Preview", "approximate")
-	ownScale := u.pages > 1 && u.order.Read.Scale != nil && u.order.Read.Scale.Auto      // the result has that of all pages
-	if part.Exact && !ownScale && !u.picture.Reduced && u.picture.Input.Palette == nil { // the copy has colours, not indexes
+	ownScale := u.pages > 1 && u.order.Read.Scale != nil && u.order.Read.Scale.Auto  // the result has that of all pages
+	if part.Exact && !ownScale && !u.image.Reduced && u.image.Input.Palette == nil { // the copy has colours, not indexes
 		h.Set("Halorun-Preview", "exact")
 	}
-	h.Set("Halorun-Samples", u.picture.Input.Type.String())
+	h.Set("Halorun-Samples", u.image.Input.Type.String())
 	if part.Stretch != nil {
 		h.Set("Halorun-Stretch", fmt.Sprintf("%.7g,%.7g", part.Stretch[0], part.Stretch[1]))
 	}
 	if part.Labels {
 		h.Set("Halorun-Labels", "true")
 	}
-	setRemarks(h, u.remarks(slices.Concat(u.picture.Input.Notices.Lines(), p.Notices)))
+	setRemarks(h, u.remarks(slices.Concat(u.image.Input.Notices.Lines(), p.Notices)))
 	h.Set("Halorun-Expected-Bytes", strconv.FormatInt(part.Expected*int64(max(1, u.pages)), 10))
 	h.Set("Halorun-Size", fmt.Sprintf("%dx%d", part.Whole.Width, part.Whole.Height))
 	h.Set("Halorun-Area", formatRect(part.Area))

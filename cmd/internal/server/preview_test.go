@@ -13,7 +13,7 @@ import (
 // needs.
 func TestPreview(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
-	in := picture(t, 3)
+	in := testImage(t, 3)
 	id := s.upload("a.png", in, len(in))
 	for _, ops := range [][]string{{"blur:size=5"}, {"rotate:angle=30", "edges"}, {"trim", "resize:width=200%"}, nil} {
 		query := ""
@@ -62,7 +62,7 @@ func TestPreview(t *testing.T) {
 // Channels change how a preview is shown, and the page can ask which bands there are.
 func TestPreviewShowsChannels(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
-	in := picture(t, 3)
+	in := testImage(t, 3)
 	path := "/v1/uploads/" + s.upload("a.png", in, len(in)) + "/preview?"
 	plain := s.do("GET", path, nil).want(t, 200).body
 	for show, same := range map[string]bool{"usual": true, "1:ff0000:0:255,2:00ff00:0:255,3:0000ff:0:255": true, "2:magma": false} {
@@ -79,7 +79,7 @@ func TestPreviewShowsChannels(t *testing.T) {
 
 func TestPreviewMistakes(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
-	in := picture(t, 3)
+	in := testImage(t, 3)
 	id := s.upload("a.png", in, len(in))
 	for query, fact := range map[string]string{
 		"op=blurr": "blur", "op=crop:x=50": "40 pixels wide", "area=1,2,3": "parameter area", "area=50,0,9,9": "outside", "zoom=0": "parameter zoom", "fit=9": "parameter fit", "colour=1": "colour", "with=a=a.png": "opens no file",
@@ -97,7 +97,7 @@ func TestPreviewMistakes(t *testing.T) {
 
 func TestThumbnails(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
-	in := picture(t, 3)
+	in := testImage(t, 3)
 	id := s.upload("a.png", in, len(in))
 	var j struct{ ID string }
 	s.do("POST", "/v1/jobs?op=invert&upload="+id, nil).want(t, 202).json(t, &j)

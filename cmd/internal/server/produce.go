@@ -11,9 +11,9 @@ import (
 	"halorun/internal/files"
 )
 
-// produce makes the result of a picture and describes it. The error is a problem if the picture has
+// produce makes the result of an image and describes it. The error is a problem if the image has
 // failed for good. need is as in computeResult.
-func (s *Server) produce(ctx context.Context, j *store.Job, picture int, need *int64) (end store.End, err error) {
+func (s *Server) produce(ctx context.Context, j *store.Job, image int, need *int64) (end store.End, err error) {
 	var o order
 	if err := json.Unmarshal(j.Order, &o); err != nil {
 		return end, err
@@ -21,13 +21,13 @@ func (s *Server) produce(ctx context.Context, j *store.Job, picture int, need *i
 	if o.Read.Reader != nil { // a stored order may have been edited
 		return end, problemf(http.StatusBadRequest, "a reader runs code, which is not allowed in a request; use 'halorun run' on the command line")
 	}
-	in := j.Pictures[picture]
-	name := s.Store.NewResult(j.ID, picture)
+	in := j.Images[image]
+	name := s.Store.NewResult(j.ID, image)
 	output := s.Store.Result(name)
 	if err := os.Remove(output); err != nil && !errors.Is(err, os.ErrNotExist) { // of an earlier try
 		return end, err
 	}
-	input := s.Store.Input(j.ID, picture)
+	input := s.Store.Input(j.ID, image)
 	e, err := o.inspectAll(ctx, input, in.Name, in.Sum)
 	if errors.Is(err, os.ErrNotExist) { // trying again would not help
 		err = problemf(http.StatusGone, "%s: the server has lost the image; send it again", in.Name)
@@ -37,8 +37,8 @@ func (s *Server) produce(ctx context.Context, j *store.Job, picture int, need *i
 	}
 	made, remarks := s.made(j.Client, e)
 	if made == "" || os.Link(made, output) != nil {
-		p := o.picture(e)
-		p.Client, p.Job, p.Number, p.Name, p.Input, p.Output = j.Client, j.ID, picture, in.Name, input, output
+		p := o.image(e)
+		p.Client, p.Job, p.Number, p.Name, p.Input, p.Output = j.Client, j.ID, image, in.Name, input, output
 		notices, err := s.computeResult(ctx, j, p, e, need)
 		if err != nil {
 			_ = os.Remove(output)
@@ -50,12 +50,12 @@ func (s *Server) produce(ctx context.Context, j *store.Job, picture int, need *i
 	if err != nil {
 		return end, err
 	}
-	return store.End{Result: name, Bytes: st.Size(), ETag: e.etag, Axes: e.picture.Output.ArrayAxes(), Remarks: remarks}, nil
+	return store.End{Result: name, Bytes: st.Size(), ETag: e.etag, Axes: e.image.Output.ArrayAxes(), Remarks: remarks}, nil
 }
 
-// computeResult computes a picture of a job without taking the space of Limits.Free. need is the size of
+// computeResult computes an image of a job without taking the space of Limits.Free. need is the size of
 // the result as far as earlier tries have shown it, so that the next try waits until it can succeed.
-func (s *Server) computeResult(ctx context.Context, j *store.Job, p Picture, e estimate, need *int64) (notices []string, err error) {
+func (s *Server) computeResult(ctx context.Context, j *store.Job, p Image, e estimate, need *int64) (notices []string, err error) {
 	release, err := s.promiseStored(ctx, j, p.Number, e.least) // so that no rank works in vain
 	if err != nil {
 		return nil, err
@@ -71,15 +71,15 @@ func (s *Server) computeResult(ctx context.Context, j *store.Job, p Picture, e e
 	defer stop()
 	notices, err = s.compute(ctx, p)
 	if size := occupied(p.Output); err == nil && size > freed {
-		*need, err = size, s.room(-freed)
+		*need, err = size, s.checkSpace(-freed)
 	} else if isDiskFull(err) {
 		*need = min(e.samples, max(0, spare)+freed+1)
 	}
 	return notices, err
 }
 
-// compute has ranks compute a picture. The error is a problem if the picture is to blame.
-func (s *Server) compute(ctx context.Context, p Picture) (notices []string, err error) {
+// compute has ranks compute an image. The error is a problem if the image is to blame.
+func (s *Server) compute(ctx context.Context, p Image) (notices []string, err error) {
 	p.Time = s.Limits.timeFor(p.pages)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -99,10 +99,10 @@ func (s *Server) compute(ctx context.Context, p Picture) (notices []string, err 
 	return notices, err
 }
 
-// do is Ranks.Do without paths in its texts. The error is a problem if the picture is to blame.
-func (s *Server) do(ctx context.Context, p Picture) (notices []string, err error) {
+// do is Ranks.Do without paths in its texts. The error is a problem if the image is to blame.
+func (s *Server) do(ctx context.Context, p Image) (notices []string, err error) {
 	all, err := s.Ranks.Do(ctx, p)
-	if wrong, ok := errors.AsType[*PictureError](err); ok {
+	if wrong, ok := errors.AsType[*ImageError](err); ok {
 		return nil, problemf(http.StatusUnprocessableEntity, "%s: %s", wrong.Name, forClient(p.withoutPaths(wrong.Reason)))
 	}
 	for _, text := range all {

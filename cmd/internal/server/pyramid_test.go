@@ -8,7 +8,7 @@ import (
 // Results in blocks have the bytes of 'halorun run', and previews. Formats of many files are refused.
 func TestResultsInBlocks(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
-	in := picture(t, 1)
+	in := testImage(t, 1)
 	id := s.upload("a.png", in, len(in))
 	for format, name := range map[string]string{"cog": "picture.tif", "ome-tiff": "picture.ome.tif"} {
 		a := s.do("POST", "/v1/convert?format="+format, in).want(t, 200)

@@ -10,10 +10,10 @@ import (
 	"halorun/cmd/internal/server/store"
 )
 
-// feed passes the waiting pictures of a job on to the ranks.
+// feed passes the waiting images of a job on to the ranks.
 func (s *Server) feed(j *store.Job) {
 	var waiting []int
-	for i, p := range j.Pictures {
+	for i, p := range j.Images {
 		if p.End == nil {
 			waiting = append(waiting, i)
 		}
@@ -36,22 +36,22 @@ func (s *Server) feed(j *store.Job) {
 	s.feeder.add(j.Client, tasks...)
 }
 
-// maxTries is how often a picture is computed if the disk or the network fails each time.
+// maxTries is how often an image is computed if the disk or the network fails each time.
 const maxTries = 5
 
-// finish computes a picture of a job and records how it has ended. It tries again if only the server is
+// finish computes an image of a job and records how it has ended. It tries again if only the server is
 // to blame.
-func (s *Server) finish(ctx context.Context, j *store.Job, picture int) {
-	ctx, end := s.running.begin(ctx, pictureKey(j.ID, picture))
+func (s *Server) finish(ctx context.Context, j *store.Job, image int) {
+	ctx, end := s.running.begin(ctx, imageKey(j.ID, image))
 	defer end()
-	if !s.Store.Waits(j.ID, picture) {
+	if !s.Store.Waits(j.ID, image) {
 		return // it was cancelled or deleted
 	}
 	var need int64
 	for try := 1; ctx.Err() == nil; try++ {
-		end, err := s.produce(ctx, j, picture, &need)
+		end, err := s.produce(ctx, j, image, &need)
 		if err == nil {
-			if err = s.record(ctx, j, picture, store.Done, end); err == nil {
+			if err = s.record(ctx, j, image, store.Done, end); err == nil {
 				return
 			}
 		}
@@ -63,16 +63,16 @@ func (s *Server) finish(ctx context.Context, j *store.Job, picture int) {
 			return // it stays in the queue, unless the job was deleted
 		}
 		if err != nil && try >= maxTries && !passes(err) && end.Result == "" {
-			s.Log.Error("an image has failed", "job", j.ID, "picture", picture, "error", err)
-			end, err = store.End{Error: j.Pictures[picture].Name + ": the server could not read or write this image"}, nil
+			s.Log.Error("an image has failed", "job", j.ID, "picture", image, "error", err)
+			end, err = store.End{Error: j.Images[image].Name + ": the server could not read or write this image"}, nil
 		}
 		if err == nil {
-			err = s.record(ctx, j, picture, store.Failed, end)
+			err = s.record(ctx, j, image, store.Failed, end)
 		}
 		if err == nil {
 			return
 		}
-		s.Log.Warn("an image waits", "job", j.ID, "picture", picture, "error", err)
+		s.Log.Warn("an image waits", "job", j.ID, "picture", image, "error", err)
 		select {
 		case <-time.After(s.Heartbeat):
 		case <-s.feeder.closing:
@@ -82,17 +82,17 @@ func (s *Server) finish(ctx context.Context, j *store.Job, picture int) {
 	}
 }
 
-// record ends a picture. The error is a problem if the client may not keep the result.
-func (s *Server) record(ctx context.Context, j *store.Job, picture int, state store.State, end store.End) error {
-	release, err := s.promiseStored(ctx, j, picture, end.Bytes)
+// record ends an image. The error is a problem if the client may not keep the result.
+func (s *Server) record(ctx context.Context, j *store.Job, image int, state store.State, end store.End) error {
+	release, err := s.promiseStored(ctx, j, image, end.Bytes)
 	if err != nil {
 		_ = os.Remove(s.Store.Result(end.Result)) // otherwise the next server removes it
 		return err
 	}
 	defer release()
 	end.Time = time.Now().UTC()
-	if err = s.Store.Finish(j.ID, picture, state, end); err == nil {
-		s.counts.pictures(state).Add(1)
+	if err = s.Store.Finish(j.ID, image, state, end); err == nil {
+		s.counts.images(state).Add(1)
 	}
 	return err
 }

@@ -8,13 +8,13 @@ import (
 	"halorun/internal/recipe"
 )
 
-// Ranks compute pictures.
+// Ranks compute images.
 type Ranks interface {
-	// Do computes a picture. It returns when the output is complete or has failed. ctx cancels this
-	// picture and nothing else. The error is a *PictureError if the picture is to blame. It wraps
+	// Do computes an image. It returns when the output is complete or has failed. ctx cancels this
+	// image and nothing else. The error is a *ImageError if the image is to blame. It wraps
 	// ErrLater or ErrDiskFull if a later attempt may succeed.
-	Do(ctx context.Context, p Picture) (notices []string, err error)
-	// Stop makes Do return ErrLater for all pictures that no rank has begun.
+	Do(ctx context.Context, p Image) (notices []string, err error)
+	// Stop makes Do return ErrLater for all images that no rank has begun.
 	Stop()
 	// Ping returns an error if the dispatcher or all ranks do not answer before ctx ends.
 	Ping(ctx context.Context) error
@@ -34,24 +34,24 @@ type Host struct {
 
 // Rank says what a rank does.
 type Rank struct {
-	Number   int
-	Host     string
-	Lost     bool // and not replaced yet
-	Pictures []Working
+	Number int
+	Host   string
+	Lost   bool // and not replaced yet
+	Images []Working
 }
 
-// Working is a picture that a rank computes, alone or with all others.
+// Working is an image that a rank computes, alone or with all others.
 type Working struct {
-	*Picture
+	*Image
 	Since time.Time
-	Part  float64 // that is done, from 0 to 1. It stays 0 for pictures that are done quickly.
+	Part  float64 // that is done, from 0 to 1. It stays 0 for images that are done quickly.
 }
 
-// Picture describes a picture to compute.
-type Picture struct {
+// Image describes an image to compute.
+type Image struct {
 	Client  string // whose turn it is
-	Preview bool   // comes before all other pictures
-	Job     string // to which the picture belongs, or ""
+	Preview bool   // comes before all other images
+	Job     string // to which the image belongs, or ""
 	Number  int    // in that job
 
 	Name          string // of the input, for messages
@@ -64,12 +64,12 @@ type Picture struct {
 	pages  int   // of a stack, or 0
 }
 
-// PictureError says why a picture cannot be computed. Clients see it.
-type PictureError struct{ Name, Reason string }
+// ImageError says why an image cannot be computed. Clients see it.
+type ImageError struct{ Name, Reason string }
 
-func (e *PictureError) Error() string { return e.Name + ": " + e.Reason }
+func (e *ImageError) Error() string { return e.Name + ": " + e.Reason }
 
-// ErrLater reports that no rank could compute a picture, for a reason that will pass.
+// ErrLater reports that no rank could compute an image, for a reason that will pass.
 var ErrLater = errors.New("no ranks are available")
 
 // ErrDiskFull reports that a result could not be written because the disk is full.

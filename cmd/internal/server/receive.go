@@ -16,13 +16,13 @@ import (
 	"halorun/cmd/internal/server/store"
 )
 
-// received is a picture that a client has sent.
+// received is an image that a client has sent.
 type received struct {
 	name   string // as the client calls it
-	folder string // see store.Picture
+	folder string // see store.Image
 	bytes  int64
 	sum    []byte // SHA-256
-	upload string // its ID, if the picture was one
+	upload string // its ID, if the image was one
 }
 
 // admitBody reserves what the body of a request takes until release is called, or returns a problem.
@@ -31,14 +31,14 @@ func (s *Server) admitBody(r *http.Request) (release func(), err error) {
 	if release, err = s.admission.admit(clientOf(r.Context()), amount{requests: 1, bytes: size}); err != nil {
 		return nil, err
 	}
-	if err := s.room(size); err != nil {
+	if err := s.checkSpace(size); err != nil {
 		release()
 		return nil, err
 	}
 	return release, nil
 }
 
-// firstOnly makes receive write the first picture to path, and fail at the second one.
+// firstOnly makes receive write the first image to path, and fail at the second one.
 func firstOnly(path string) func(i int) string {
 	return func(i int) string {
 		if i > 0 {
@@ -48,13 +48,13 @@ func firstOnly(path string) func(i int) string {
 	}
 }
 
-// receive reads the body of a request: a picture, or a form with parameters and any number of
-// pictures. Parameters may also stand in the address. Picture i is written to pathOf(i).
+// receive reads the body of a request: an image, or a form with parameters and any number of
+// images. Parameters may also stand in the address. Image i is written to pathOf(i).
 func (s *Server) receive(w http.ResponseWriter, r *http.Request, pathOf func(i int) string) (v url.Values, all []received, err error) {
 	if v, err = queryOf(r); err != nil {
 		return nil, nil, err
 	}
-	body := &paced{Reader: r.Body, pace: s.Limits.pace(w), room: s.room}
+	body := &paced{Reader: r.Body, pace: s.Limits.pace(w), checkSpace: s.checkSpace}
 	defer body.received()
 	kind, attributes, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if kind == "multipart/form-data" {
@@ -91,8 +91,8 @@ func (s *Server) parameters(w http.ResponseWriter, r *http.Request) (url.Values,
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
 		return queryOf(r)
 	}
-	v, pictures, err := s.receive(w, r, func(int) string { return "" })
-	if len(pictures) > 0 {
+	v, images, err := s.receive(w, r, func(int) string { return "" })
+	if len(images) > 0 {
 		return nil, problemf(http.StatusBadRequest, "send a form that has parameters and no image")
 	}
 	return v, err
@@ -113,8 +113,8 @@ func (s *Server) receiveForm(w http.ResponseWriter, form *multipart.Reader, v ur
 			return nil, all, problemf(http.StatusBadRequest, "the form is incomplete or damaged")
 		}
 		if name := fileNameIn(part.Header.Get("Content-Disposition")); name != "" {
-			if len(all) >= s.Limits.ClientPictures {
-				return nil, all, exceeded(http.StatusRequestEntityTooLarge, "pictures", 0, "more than %d images", s.Limits.ClientPictures)
+			if len(all) >= s.Limits.ClientImages {
+				return nil, all, exceeded(http.StatusRequestEntityTooLarge, "pictures", 0, "more than %d images", s.Limits.ClientImages)
 			}
 			one, err := s.save(w, part, pathOf(len(all)))
 			one.folder, one.name = splitName(name)
@@ -136,7 +136,7 @@ func (s *Server) receiveForm(w http.ResponseWriter, form *multipart.Reader, v ur
 	}
 }
 
-// save writes a picture to a new file.
+// save writes an image to a new file.
 func (s *Server) save(w http.ResponseWriter, r io.Reader, path string) (one received, err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -152,8 +152,8 @@ func (s *Server) save(w http.ResponseWriter, r io.Reader, path string) (one rece
 type paced struct {
 	io.Reader
 	*pace
-	room func(bytes int64) error // asked before each stretch of the body
-	n    int64
+	checkSpace func(bytes int64) error // asked before each stretch of the body
+	n          int64
 }
 
 const stretch = 64 << 20 // bytes
@@ -162,7 +162,7 @@ func (p *paced) Read(b []byte) (int, error) {
 	p.reading(p.n)
 	n, err := p.Reader.Read(b)
 	if before := p.n / stretch; (p.n+int64(n))/stretch > before {
-		if full := p.room(stretch); full != nil {
+		if full := p.checkSpace(stretch); full != nil {
 			return 0, full
 		}
 	}

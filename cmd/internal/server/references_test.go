@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// No route follows the references of an upload, although they lead to a picture.
+// No route follows the references of an upload, although they lead to an image.
 func TestReferencesAreNotFollowed(t *testing.T) {
 	t.Parallel()
 	dir, index := scenes(t)
@@ -25,7 +25,7 @@ func TestReferencesAreNotFollowed(t *testing.T) {
 		for path, body := range map[string][]byte{"/v1/jobs": b, "/v1/jobs?upload=" + id: nil} {
 			var j jobView
 			s.do("POST", path, body).want(t, 202).json(t, &j)
-			if p := s.waitFor(j.ID).Pictures[0]; !strings.Contains(p.Error, in.title) {
+			if p := s.waitFor(j.ID).Images[0]; !strings.Contains(p.Error, in.title) {
 				t.Errorf("%s: %+v", path, p)
 			}
 		}

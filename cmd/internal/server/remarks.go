@@ -19,12 +19,12 @@ const maxNotice = 300
 
 // remarks returns what the client should know about the result, given the notices of ranks.
 func (e *estimate) remarks(notices []string) *store.Remarks {
-	meta := e.picture.Output.Meta
+	meta := e.image.Output.Meta
 	others := meta
 	others.Geo = nil
 	r := &store.Remarks{Position: meta.HasPosition(), Meant: e.meant}
 	r.Map = r.Position && isOnMap(meta.Georeferencing()) && !others.HasPosition()
-	room := store.MaxNotices - len(`["and 1000000 more notices"]`)
+	budget := store.MaxNotices - len(`["and 1000000 more notices"]`)
 	for i, text := range notices {
 		text = forClient(text)
 		if letters := []rune(text); len(letters) > maxNotice {
@@ -33,8 +33,8 @@ func (e *estimate) remarks(notices []string) *store.Remarks {
 		if slices.Contains(r.Notices, text) {
 			continue
 		}
-		room -= len(quoteASCII(text)) + 1
-		if room < 0 {
+		budget -= len(quoteASCII(text)) + 1
+		if budget < 0 {
 			r.Notices = append(r.Notices, fmt.Sprintf("and %d more notices", len(notices)-i))
 			break
 		}
@@ -44,7 +44,7 @@ func (e *estimate) remarks(notices []string) *store.Remarks {
 }
 
 // meantSum returns store.Remarks.Meant. It is 0 unless the request causes or silences a notice without changing the bytes.
-func meantSum(chain kernels.Chain, p *recipe.Picture) uint32 {
+func meantSum(chain kernels.Chain, p *recipe.Image) uint32 {
 	idle := slices.DeleteFunc(slices.Clone(p.Input.Notices), func(n notice.Notice) bool { return n.Kind != notice.Idle }).Lines()
 	return crc32.ChecksumIEEE([]byte(strings.Join(append(idle, chain.Meant()...), "\n")))
 }

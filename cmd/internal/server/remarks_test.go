@@ -53,7 +53,7 @@ func TestRemarks(t *testing.T) {
 			s.do("POST", "/v1/jobs?"+c.query, c.in).want(t, 202).json(t, &j)
 			jobs = append(jobs, j.ID)
 			for _, id := range jobs {
-				p := s.waitFor(id).Pictures[0]
+				p := s.waitFor(id).Images[0]
 				check("job", p.Notices, *p.HasPosition)
 				answers = append(answers, s.do("GET", p.Result, nil))
 			}
@@ -73,7 +73,7 @@ func FuzzNoticesHeader(f *testing.F) {
 		for i := range n {
 			all = append(all, fmt.Sprint(i, strings.ToValidUTF8(text, "")))
 		}
-		h, r := http.Header{}, (&estimate{picture: new(recipe.Picture)}).remarks(all)
+		h, r := http.Header{}, (&estimate{image: new(recipe.Image)}).remarks(all)
 		setRemarks(h, r)
 		got := h.Get("Halorun-Notices")
 		if len(got) > store.MaxNotices || strings.ContainsFunc(got, func(c rune) bool { return c < ' ' || c > '~' }) || !slices.Equal(noticesIn(t, h), r.Notices) {
@@ -82,15 +82,15 @@ func FuzzNoticesHeader(f *testing.F) {
 	})
 }
 
-func TestAdviceIsForClients(t *testing.T) {
+func TestRemedyIsForClients(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
-	s.ranks.before = func(_ context.Context, p Picture) error {
-		return &PictureError{p.Name, p.Input + " and /var/tmp/x fail; raise option memory, or use option scale, or all with option update=all; run 'make install'; use --fast"}
+	s.ranks.before = func(_ context.Context, p Image) error {
+		return &ImageError{p.Name, p.Input + " and /var/tmp/x fail; raise option memory, or use option scale, or all with option update=all; run 'make install'; use --fast"}
 	}
 	for query, fact := range map[string]string{
 		"op=flip": "parameter scale", "op=blurr": "/v1/ops", "op=conv:kernel=none": "rows like", "op=overlay:picture=x": "overlay", "op=conv:kernel=@a": "conv",
 	} {
-		a := s.do("POST", "/v1/convert?"+query, picture(t, 1))
+		a := s.do("POST", "/v1/convert?"+query, testImage(t, 1))
 		a.want(t, max(400, a.StatusCode), fact)
 		for _, word := range []string{s.Store.Dir(), "/var", "option", "memory", "=all", "make", "--", "halorun", "@FILE"} {
 			if bytes.Contains(a.body, []byte(word)) {

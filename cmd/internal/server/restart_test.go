@@ -33,7 +33,7 @@ func TestKilledServer(t *testing.T) {
 	var s *service
 	for round := range 8 {
 		s = start(t, dir, nil)
-		var left atomic.Int64 // answers and begun pictures until the kill
+		var left atomic.Int64 // answers and begun images until the kill
 		left.Store(1 + random.Int64N(15))
 		step := func() {
 			if left.Add(-1) == 0 {
@@ -41,7 +41,7 @@ func TestKilledServer(t *testing.T) {
 			}
 		}
 		s.ranks.mu.Lock()
-		s.ranks.before = func(context.Context, Picture) error { step(); return nil }
+		s.ranks.before = func(context.Context, Image) error { step(); return nil }
 		s.ranks.mu.Unlock()
 		var clients sync.WaitGroup
 		var mu sync.Mutex
@@ -49,7 +49,7 @@ func TestKilledServer(t *testing.T) {
 			clients.Go(func() {
 				for n := range 3 {
 					key := fmt.Sprint(client, n, round/2) // every other round repeats the requests
-					a := s.do("POST", "/v1/jobs?op=invert", picture(t, client), "Idempotency-Key", key)
+					a := s.do("POST", "/v1/jobs?op=invert", testImage(t, client), "Idempotency-Key", key)
 					if a.StatusCode != 202 {
 						return
 					}
@@ -68,7 +68,7 @@ func TestKilledServer(t *testing.T) {
 		clients.Wait()
 		s.kill()
 		for _, j := range s.Store.Jobs() {
-			for _, p := range j.Pictures {
+			for _, p := range j.Images {
 				if p.End != nil {
 					results[j.ID] = p.End.Result
 				}
@@ -78,17 +78,17 @@ func TestKilledServer(t *testing.T) {
 	s = start(t, dir, nil)
 	want := make(map[string][]byte)
 	for client := range 3 {
-		want[fmt.Sprint(client)] = expectedResult(t, picture(t, client), "png", "invert")
+		want[fmt.Sprint(client)] = expectedResult(t, testImage(t, client), "png", "invert")
 	}
 	for key, id := range accepted {
 		j := s.waitFor(id)
 		if j.Done != 1 {
 			t.Fatalf("job %s has ended as %+v", id, j)
 		}
-		if a := s.do("GET", j.Pictures[0].Result, nil).want(t, 200); !bytes.Equal(a.body, want[key[:1]]) {
+		if a := s.do("GET", j.Images[0].Result, nil).want(t, 200); !bytes.Equal(a.body, want[key[:1]]) {
 			t.Errorf("job %s has a wrong result", id)
 		}
-		if stored := s.Store.Job(id); results[id] != "" && stored.Pictures[0].End.Result != results[id] {
+		if stored := s.Store.Job(id); results[id] != "" && stored.Images[0].End.Result != results[id] {
 			t.Errorf("job %s has ended twice", id)
 		}
 	}
@@ -102,7 +102,7 @@ func TestClose(t *testing.T) {
 	dir := t.TempDir()
 	s := start(t, dir, nil)
 	began, converting, gate := make(chan struct{}), make(chan struct{}), make(chan struct{})
-	s.ranks.before = func(_ context.Context, p Picture) error {
+	s.ranks.before = func(_ context.Context, p Image) error {
 		if c := map[string]chan struct{}{"0.png": began, "picture": converting}[p.Name]; c != nil {
 			close(c)
 			<-gate
@@ -118,12 +118,12 @@ func TestClose(t *testing.T) {
 	}
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(l) }()
-	body, kind := form(t, nil, picture(t, 1), picture(t, 2), picture(t, 3))
+	body, kind := form(t, nil, testImage(t, 1), testImage(t, 2), testImage(t, 3))
 	var j jobView
 	s.do("POST", "/v1/jobs", body, "Content-Type", kind).want(t, 202).json(t, &j)
 	<-began
 	converted := make(chan answered)
-	go func() { converted <- s.do("POST", "/v1/convert?op=gray", picture(t, 4)) }()
+	go func() { converted <- s.do("POST", "/v1/convert?op=gray", testImage(t, 4)) }()
 	<-converting
 	closed := make(chan struct{})
 	go func() {
@@ -139,8 +139,8 @@ func TestClose(t *testing.T) {
 	if err := <-served; err != nil {
 		t.Errorf("Serve: %v", err)
 	}
-	if stored := s.Store.Job(j.ID); stored.Pictures[0].State != store.Done || stored.Pictures[1].State != store.Waiting {
-		t.Errorf("after Close: %+v", stored.Pictures)
+	if stored := s.Store.Job(j.ID); stored.Images[0].State != store.Done || stored.Images[1].State != store.Waiting {
+		t.Errorf("after Close: %+v", stored.Images)
 	}
 	s.end()
 	if j := start(t, dir, nil).waitFor(j.ID); j.Done != 3 {
@@ -166,5 +166,5 @@ func TestReplacedServer(t *testing.T) {
 	if err := <-served; !errors.Is(err, store.ErrReplaced) {
 		t.Errorf("Serve: %v", err)
 	}
-	s.do("POST", "/v1/jobs", picture(t, 1)).want(t, 503)
+	s.do("POST", "/v1/jobs", testImage(t, 1)).want(t, 503)
 }

@@ -16,9 +16,9 @@ import (
 	"halorun/internal/storage/local"
 )
 
-// result answers with the result of one picture, or a part of it.
+// result answers with the result of one image, or a part of it.
 func (s *Server) result(w http.ResponseWriter, r *http.Request) error {
-	j, i, err := s.donePicture(r)
+	j, i, err := s.doneImage(r)
 	if err != nil {
 		return err
 	}
@@ -26,9 +26,9 @@ func (s *Server) result(w http.ResponseWriter, r *http.Request) error {
 	return s.sendResult(w, r, j, i)
 }
 
-// sendResult answers with the result of a finished picture.
+// sendResult answers with the result of a finished image.
 func (s *Server) sendResult(w http.ResponseWriter, r *http.Request, j *store.Job, i int) error {
-	p := j.Pictures[i]
+	p := j.Images[i]
 	f, format, err := s.openResult(j, i)
 	if err != nil {
 		return err
@@ -39,18 +39,18 @@ func (s *Server) sendResult(w http.ResponseWriter, r *http.Request, j *store.Job
 	return s.send(w, r, f, p.Name, format)
 }
 
-// openResult opens the result of a finished picture, and returns its format.
+// openResult opens the result of a finished image, and returns its format.
 func (s *Server) openResult(j *store.Job, i int) (f *os.File, format string, err error) {
 	var o order
 	if err := json.Unmarshal(j.Order, &o); err != nil {
 		return nil, "", err
 	}
-	if f, err = os.Open(s.Store.Result(j.Pictures[i].End.Result)); err != nil {
+	if f, err = os.Open(s.Store.Result(j.Images[i].End.Result)); err != nil {
 		return nil, "", err
 	}
-	if o = *o.forName(j.Pictures[i].Name); o.Format == "" { // that of the input
+	if o = *o.forName(j.Images[i].Name); o.Format == "" { // that of the input
 		o.Format = raster.FormatIn(local.Read(context.Background(), f), raster.Options{})
-		if named, _ := raster.FormatOf(j.Pictures[i].Name); o.Format == "pnm" && named == kindOfPNM(f) && strings.Contains(j.Pictures[i].Name, "/") {
+		if named, _ := raster.FormatOf(j.Images[i].Name); o.Format == "pnm" && named == kindOfPNM(f) && strings.Contains(j.Images[i].Name, "/") {
 			o.Format = named // in a folder, a.pgm keeps its name while it is grey; elsewhere clients expect a.pnm
 		}
 	}
@@ -64,7 +64,7 @@ func kindOfPNM(f *os.File) string {
 	return cmp.Or(map[string]string{"P5": "pgm", "P6": "ppm"}[string(magic[:])], "pnm")
 }
 
-// send answers with a result of the picture with the given name.
+// send answers with a result of the image with the given name.
 func (s *Server) send(w http.ResponseWriter, r *http.Request, f *os.File, name, format string) error {
 	return s.sendAs(w, r, f, resultName(name, format), format)
 }
@@ -86,7 +86,7 @@ func (s *Server) sendAs(w http.ResponseWriter, r *http.Request, f *os.File, name
 	return answer.failure()
 }
 
-// resultName returns a picture's name with the extension of the result's format.
+// resultName returns an image's name with the extension of the result's format.
 func resultName(name, format string) string {
 	f := raster.Named(format)
 	stem, end := raster.SplitName(name, raster.Output{Format: format}.InChunks())

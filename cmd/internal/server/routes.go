@@ -28,13 +28,13 @@ func (s *Server) routes(uploads http.Handler) map[string]http.Handler {
 		"GET /v1/jobs/{job}/events":                       answer(s.events),
 		"GET /v1/jobs/{job}/results.zip":                  answer(s.zip),
 		"GET /v1/jobs/{job}/pictures/{picture}":           answer(s.result),
-		"DELETE /v1/jobs/{job}/pictures/{picture}":        answer(s.deletePicture),
+		"DELETE /v1/jobs/{job}/pictures/{picture}":        answer(s.deleteImage),
 		"GET /v1/jobs/{job}/pictures/{picture}/thumbnail": answer(s.resultThumbnail),
 		"POST /v1/jobs/{job}/pictures/{picture}/link":     answer(s.link),
 		"DELETE /v1/jobs/{job}/pictures/{picture}/link":   answer(s.unlink),
 
 		"POST /v1/find":           answer(s.find),
-		"GET /v1/index/picture":   answer(s.indexedPicture),
+		"GET /v1/index/picture":   answer(s.indexedImage),
 		"GET /v1/index/thumbnail": answer(s.indexedThumbnail),
 
 		"GET /v1/uploads":                    answer(s.listUploads),
@@ -89,7 +89,7 @@ const maxRefused = 256 << 20 // bytes
 // refuse answers with a problem and then reads the rest of the request, within limits. Many clients
 // read the answer only after they have sent everything, and would otherwise see a broken connection.
 func (s *Server) refuse(w http.ResponseWriter, r *http.Request, p *problem) {
-	waits := r.Header.Get("Expect") != "" // for the answer, before it sends the picture
+	waits := r.Header.Get("Expect") != "" // for the answer, before it sends the image
 	if r.ProtoMajor != 1 || r.ContentLength == 0 || waits {
 		p.write(w)
 		return

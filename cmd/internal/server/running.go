@@ -6,15 +6,15 @@ import (
 	"sync"
 )
 
-// running holds the functions that stop computing jobs and pictures.
+// running holds the functions that stop computing jobs and images.
 type running struct {
 	mu     sync.Mutex
-	cancel map[string]context.CancelFunc // by the ID of a job, or pictureKey
+	cancel map[string]context.CancelFunc // by the ID of a job, or imageKey
 }
 
-func pictureKey(job string, picture int) string { return job + "." + strconv.Itoa(picture) }
+func imageKey(job string, image int) string { return job + "." + strconv.Itoa(image) }
 
-// begin returns the context of a job or a picture, and a function to call when it has ended.
+// begin returns the context of a job or an image, and a function to call when it has ended.
 func (r *running) begin(ctx context.Context, id string) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	r.mu.Lock()
@@ -23,7 +23,7 @@ func (r *running) begin(ctx context.Context, id string) (context.Context, func()
 	return ctx, func() { r.end(id) }
 }
 
-// end stops a job or a picture, if it is running.
+// end stops a job or an image, if it is running.
 func (r *running) end(id string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -34,21 +34,21 @@ import (
 	"halorun/ranks/meter"
 )
 
-// inProcess computes pictures in the process of the test.
+// inProcess computes images in the process of the test.
 type inProcess struct {
 	mu      sync.Mutex
-	before  func(ctx context.Context, p Picture) error // may be nil
-	did     []Picture
+	before  func(ctx context.Context, p Image) error // may be nil
+	did     []Image
 	working []*Working
 	stop    sync.Once
 	stopped chan struct{} // closed by Stop
 }
 
-func (r *inProcess) Do(ctx context.Context, p Picture) ([]string, error) {
+func (r *inProcess) Do(ctx context.Context, p Image) ([]string, error) {
 	r.mu.Lock()
 	before := r.before
 	r.did = append(r.did, p)
-	now := &Working{Picture: &p, Since: time.Now()}
+	now := &Working{Image: &p, Since: time.Now()}
 	r.working = append(r.working, now)
 	r.mu.Unlock()
 	defer func() {
@@ -68,7 +68,7 @@ func (r *inProcess) Do(ctx context.Context, p Picture) ([]string, error) {
 	}
 	notices, err := computeDirectly(ctx, p)
 	if bad := new(raster.InputError); errors.As(err, &bad) {
-		err = &PictureError{p.Name, bad.Err.Error()}
+		err = &ImageError{p.Name, bad.Err.Error()}
 	}
 	return notices, err
 }
@@ -88,12 +88,12 @@ func (r *inProcess) Status() []Rank {
 	defer r.mu.Unlock()
 	one := Rank{Host: "here"}
 	for _, w := range r.working {
-		one.Pictures = append(one.Pictures, *w)
+		one.Images = append(one.Images, *w)
 	}
 	return []Rank{one, {Number: 1, Host: "there", Lost: true}}
 }
 
-// progress sets the part that is done of the picture with the given name.
+// progress sets the part that is done of the image with the given name.
 func (r *inProcess) progress(name string, part float64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -104,8 +104,8 @@ func (r *inProcess) progress(name string, part float64) {
 	}
 }
 
-// computeDirectly makes a picture with one rank, as 'halorun run -n 1' does.
-func computeDirectly(ctx context.Context, p Picture) (notices []string, err error) {
+// computeDirectly makes an image with one rank, as 'halorun run -n 1' does.
+func computeDirectly(ctx context.Context, p Image) (notices []string, err error) {
 	job := ranks.Job{
 		Input: ranks.File{Name: p.Name, Path: p.Input}, Output: ranks.File{Name: p.Name, Path: p.Output}, Recipe: p.Recipe,
 	}
@@ -291,7 +291,7 @@ func (a answered) json(t testing.TB, v any) {
 	}
 }
 
-// waitFor polls a job until all pictures have ended.
+// waitFor polls a job until all images have ended.
 func (s *service) waitFor(id string) (j jobView) {
 	s.t.Helper()
 	for !j.Finished {
@@ -305,8 +305,8 @@ func (s *service) waitFor(id string) (j jobView) {
 	return j
 }
 
-// picture returns a small PNG that depends on the seed.
-func picture(t testing.TB, seed int) []byte {
+// testImage returns a small PNG that depends on the seed.
+func testImage(t testing.TB, seed int) []byte {
 	t.Helper()
 	m := image.NewRGBA(image.Rect(0, 0, 40, 30))
 	for y := range 30 {
@@ -321,14 +321,14 @@ func picture(t testing.TB, seed int) []byte {
 	return b.Bytes()
 }
 
-// expectedResult returns the bytes that one rank makes of a picture.
+// expectedResult returns the bytes that one rank makes of an image.
 func expectedResult(t testing.TB, in []byte, format string, ops ...string) []byte {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.WriteFile(dir+"/in", in, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := Picture{Name: "in", Input: dir + "/in", Output: dir + "/out", Recipe: recipe.Recipe{Ops: ops, Format: format}}
+	p := Image{Name: "in", Input: dir + "/in", Output: dir + "/out", Recipe: recipe.Recipe{Ops: ops, Format: format}}
 	p.Read.MaxPixels = 1 << 36
 	if _, err := computeDirectly(t.Context(), p); err != nil {
 		t.Fatal(err)

@@ -25,7 +25,7 @@ type Config struct {
 	Ranks  Ranks
 	Store  *store.Store
 	Limits Limits
-	Index  *Index   // nil: there are no pictures to search
+	Index  *Index   // nil: there are no images to search
 	Tokens Tokens   // empty: everybody may use the server
 	Names  []string // under which clients know the server, besides localhost and its addresses
 	// BasePath is the path below which a proxy shows the server, such as /pictures. Requests may have
@@ -60,7 +60,7 @@ type Server struct {
 	stop context.CancelCauseFunc
 }
 
-// New returns a server that continues the unfinished pictures of its data folder.
+// New returns a server that continues the unfinished images of its data folder.
 func New(c Config) (*Server, error) {
 	s := newServer(c)
 	s.running.cancel = make(map[string]context.CancelFunc)
@@ -131,7 +131,7 @@ func (s *Server) Serve(l net.Listener) error {
 
 var errClosed = errors.New("the server was closed")
 
-// Close finishes the pictures that ranks have begun, or stops them when ctx ends. The others stay in
+// Close finishes the images that ranks have begun, or stops them when ctx ends. The others stay in
 // the queue of the data folder.
 func (s *Server) Close(ctx context.Context) {
 	s.feeder.close()

@@ -45,7 +45,7 @@ func (s *Server) putSetting(w http.ResponseWriter, r *http.Request) error {
 		return exceeded(http.StatusRequestEntityTooLarge, "settings", 0,
 			"the server keeps at most %d settings and %d MiB for you; delete some", maxSettings, maxSettingsBytes>>20)
 	}
-	if err := s.room(int64(len(value))); err != nil {
+	if err := s.checkSpace(int64(len(value))); err != nil {
 		return err
 	}
 	if err := s.Store.Set(client, key, value); err != nil {

@@ -22,8 +22,8 @@ func (s *Server) spare() int64 {
 	return int64(min(fs.Bavail, 1<<40))*fs.Bsize - s.Limits.Free
 }
 
-// room returns ErrDiskFull unless the disk has room for more bytes.
-func (s *Server) room(bytes int64) error {
+// checkSpace returns ErrDiskFull unless the disk has room for more bytes.
+func (s *Server) checkSpace(bytes int64) error {
 	if bytes > s.spare() {
 		return ErrDiskFull
 	}
@@ -34,7 +34,7 @@ func (s *Server) room(bytes int64) error {
 type promises struct {
 	mu      sync.Mutex
 	bytes   map[string]int64 // by account
-	changed chan struct{}    // closed at the next release; nil if no picture waits
+	changed chan struct{}    // closed at the next release; nil if no image waits
 }
 
 // errWait is the answer of a check that should be repeated.
@@ -78,15 +78,15 @@ func (s *Server) promise(ctx context.Context, account string, bytes int64, check
 
 // promiseDisk waits until the disk has room for more bytes. It gives up after Limits.Keep, because the
 // results of an unfinished job never expire.
-func (s *Server) promiseDisk(ctx context.Context, j *store.Job, picture int, bytes int64) (release func(), err error) {
-	warn := sync.OnceFunc(func() { s.Log.Warn("an image waits", "job", j.ID, "picture", picture, "error", ErrDiskFull) })
+func (s *Server) promiseDisk(ctx context.Context, j *store.Job, image int, bytes int64) (release func(), err error) {
+	warn := sync.OnceFunc(func() { s.Log.Warn("an image waits", "job", j.ID, "picture", image, "error", ErrDiskFull) })
 	return s.promise(ctx, "disk", bytes, func(others int64) error {
 		switch {
-		case s.room(others+bytes) == nil:
+		case s.checkSpace(others+bytes) == nil:
 			return nil
 		case others > 0:
 		case min(time.Since(j.Created), time.Since(s.began)) > s.Limits.Keep:
-			return problemf(http.StatusInsufficientStorage, "%s: the server's disk has no room for the result; delete some jobs and send it again", j.Pictures[picture].Name)
+			return problemf(http.StatusInsufficientStorage, "%s: the server's disk has no room for the result; delete some jobs and send it again", j.Images[image].Name)
 		default:
 			warn()
 		}
@@ -96,8 +96,8 @@ func (s *Server) promiseDisk(ctx context.Context, j *store.Job, picture int, byt
 
 // promiseStored returns a problem unless the client may keep a result of the given size in place of its
 // input.
-func (s *Server) promiseStored(ctx context.Context, j *store.Job, picture int, size int64) (release func(), err error) {
-	in := j.Pictures[picture]
+func (s *Server) promiseStored(ctx context.Context, j *store.Job, image int, size int64) (release func(), err error) {
+	in := j.Images[image]
 	return s.promise(ctx, "client "+j.Client, size-in.Bytes, func(others int64) error {
 		own, _ := s.Store.Usage(j.Client)
 		_, uploaded := s.uploaded.usage(j.Client)
@@ -115,7 +115,7 @@ func (s *Server) promiseStored(ctx context.Context, j *store.Job, picture int, s
 // spare. The size of a compressed result is not known before it is written.
 func (s *Server) watchDisk(ctx context.Context, e estimate, floor int64) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	if e.samples > s.spare()/window { // otherwise all pictures under way fit
+	if e.samples > s.spare()/window { // otherwise all images under way fit
 		go func() {
 			for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
 				if s.spare() < floor {

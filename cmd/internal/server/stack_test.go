@@ -37,7 +37,7 @@ func TestStacks(t *testing.T) {
 	if j = s.waitFor(j.ID); j.Done != 1 || j.Order != "page=all" {
 		t.Fatalf("%+v", j)
 	}
-	all := s.do("GET", j.Pictures[0].Result, nil).want(t, 200)
+	all := s.do("GET", j.Images[0].Result, nil).want(t, 200)
 	if d, err := tiff.Describe(bytes.NewReader(all.body), int64(len(all.body))); err != nil || d.Pages != 12 {
 		t.Errorf("%+v, %v", d, err)
 	}
@@ -68,8 +68,8 @@ func TestStacksOfOtherKinds(t *testing.T) {
 	var j jobView
 	s.do("POST", "/v1/jobs?page=2-5&format=npy", pagesOf(12)).want(t, 202).json(t, &j)
 	j = s.waitFor(j.ID)
-	array := s.do("GET", j.Pictures[0].Result, nil).want(t, 200, "(4, 2, 2)").body
-	small := s.do("GET", j.Pictures[0].Result+"/thumbnail", nil).want(t, 200).body
+	array := s.do("GET", j.Images[0].Result, nil).want(t, 200, "(4, 2, 2)").body
+	small := s.do("GET", j.Images[0].Result+"/thumbnail", nil).want(t, 200).body
 	if c, err := jpeg.DecodeConfig(bytes.NewReader(small)); err != nil || c.Width != c.Height {
 		t.Errorf("the thumbnail does not show a plane: %+v, %v", c, err)
 	}

@@ -14,20 +14,20 @@ import (
 type systemView struct {
 	Hosts   []Host       `json:"hosts"`
 	Ranks   []rankView   `json:"ranks"`
-	Waiting int          `json:"waiting"` // pictures of jobs that no rank has begun
+	Waiting int          `json:"waiting"` // images of jobs that no rank has begun
 	Servers []serverView `json:"servers"` // this one comes first
-	Recent  []endedView  `json:"recent"`  // the pictures that ended last, the latest first
+	Recent  []endedView  `json:"recent"`  // the images that ended last, the latest first
 }
 
 type rankView struct {
-	Rank     int           `json:"rank"`
-	Host     string        `json:"host"`
-	State    string        `json:"state"` // ready, busy or lost
-	Pictures []workingView `json:"pictures"`
+	Rank   int           `json:"rank"`
+	Host   string        `json:"host"`
+	State  string        `json:"state"` // ready, busy or lost
+	Images []workingView `json:"pictures"`
 }
 
 type workingView struct {
-	Name    string  `json:"name"` // "", like Client, if the picture belongs to another client
+	Name    string  `json:"name"` // "", like Client, if the image belongs to another client
 	Client  string  `json:"client"`
 	Seconds float64 `json:"seconds"`
 	Part    float64 `json:"part"` // as in Working
@@ -61,14 +61,14 @@ func (s *Server) system(w http.ResponseWriter, r *http.Request) error {
 	for _, p := range s.Store.Latest(maxRecent) {
 		v.Recent = append(v.Recent, endedView{p.Name, p.Client, p.State, p.End.Time, p.End.Error})
 	}
-	begun := make(map[string]bool) // by pictureKey; all ranks may have the same picture
+	begun := make(map[string]bool) // by imageKey; all ranks may have the same image
 	for _, rank := range s.Ranks.Status() {
 		one := rankView{rank.Number, rank.Host, "ready", []workingView{}}
-		for _, p := range rank.Pictures {
+		for _, p := range rank.Images {
 			one.State = "busy"
-			one.Pictures = append(one.Pictures, workingView{s.visible(client, p.Client, p.Name), s.visible(client, p.Client, p.Client), time.Since(p.Since).Seconds(), p.Part})
+			one.Images = append(one.Images, workingView{s.visible(client, p.Client, p.Name), s.visible(client, p.Client, p.Client), time.Since(p.Since).Seconds(), p.Part})
 			if p.Job != "" {
-				begun[pictureKey(p.Job, p.Number)] = true
+				begun[imageKey(p.Job, p.Number)] = true
 			}
 		}
 		if rank.Lost {
@@ -92,7 +92,7 @@ func (s *Server) system(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, v)
 }
 
-// visible returns a text about a picture, or "" if the client may not see it.
+// visible returns a text about an image, or "" if the client may not see it.
 func (s *Server) visible(client, owner, text string) string {
 	if len(s.Tokens) > 0 && client != owner {
 		return ""
@@ -100,13 +100,13 @@ func (s *Server) visible(client, owner, text string) string {
 	return text
 }
 
-// converted holds the latest pictures that were computed for requests to /v1/convert.
+// converted holds the latest images that were computed for requests to /v1/convert.
 type converted struct {
 	mu     sync.Mutex
 	latest []endedView
 }
 
-// add adds a picture that is done, or that has failed with an error.
+// add adds an image that is done, or that has failed with an error.
 func (c *converted) add(client, name string, err error) {
 	one := endedView{Name: name, Client: client, State: store.Done, Time: time.Now().UTC()}
 	if err != nil {

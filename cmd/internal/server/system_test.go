@@ -19,20 +19,20 @@ func (s *service) system() (v systemView) {
 	return v
 }
 
-// TestSystem checks what clients see of the pictures at work and of the latest ones: everything of their
+// TestSystem checks what clients see of the images at work and of the latest ones: everything of their
 // own, but neither names nor errors of others.
 func TestSystem(t *testing.T) {
 	s := start(t, t.TempDir(), func(c *Config) { c.Tokens = twoClients(t) })
 	began, gate := make(chan struct{}), make(chan struct{})
 	finish := sync.OnceFunc(func() { close(gate) })
 	defer finish() // else the server could not end after a failure
-	s.ranks.before = func(_ context.Context, p Picture) error {
+	s.ranks.before = func(_ context.Context, p Image) error {
 		if p.Job != "" {
 			began <- struct{}{}
 			<-gate
 		}
 		if p.Name == "1.png" {
-			return &PictureError{p.Name, "is bad"}
+			return &ImageError{p.Name, "is bad"}
 		}
 		return nil
 	}
@@ -42,8 +42,8 @@ func TestSystem(t *testing.T) {
 		len(v.Servers) != 1 || v.Servers[0].PID != os.Getpid() || v.Servers[0].Role != "active" {
 		t.Errorf("at the beginning: %+v", v)
 	}
-	s.do("POST", "/v1/convert?op=invert", picture(t, 1), "Content-Disposition", `attachment; filename="mine.png"`).want(t, 200)
-	body, kind := form(t, nil, picture(t, 1), picture(t, 2))
+	s.do("POST", "/v1/convert?op=invert", testImage(t, 1), "Content-Disposition", `attachment; filename="mine.png"`).want(t, 200)
+	body, kind := form(t, nil, testImage(t, 1), testImage(t, 2))
 	var j jobView
 	s.do("POST", "/v1/jobs?op=invert&op=gray", body, "Content-Type", kind).want(t, 202).json(t, &j)
 	<-began
@@ -52,7 +52,7 @@ func TestSystem(t *testing.T) {
 	for _, c := range []struct{ token, first, mine, client string }{{adasToken, "0.png", "mine.png", "ada"}, {bobsToken, "", "", ""}} {
 		s.token = c.token
 		v := s.system()
-		now := v.Ranks[0].Pictures
+		now := v.Ranks[0].Images
 		if i := slices.IndexFunc(now, func(p workingView) bool { return p.Part == 0.25 }); v.Waiting != 0 || v.Ranks[0].State != "busy" || len(now) != 2 || i < 0 || now[i].Name != c.first || now[i].Client != c.client {
 			t.Errorf("%s sees %+v", c.token, v)
 		}
@@ -63,7 +63,7 @@ func TestSystem(t *testing.T) {
 	finish()
 	s.token = adasToken
 	s.waitFor(j.ID)
-	if v := s.system(); v.Ranks[0].State != "ready" || len(v.Ranks[0].Pictures) != 0 {
+	if v := s.system(); v.Ranks[0].State != "ready" || len(v.Ranks[0].Images) != 0 {
 		t.Errorf("at the end: %+v", v)
 	}
 	for _, c := range []struct{ token, name, reason string }{{adasToken, "1.png", "1.png: is bad"}, {bobsToken, "", ""}} {
@@ -75,19 +75,19 @@ func TestSystem(t *testing.T) {
 	}
 }
 
-// TestProgress checks that events tell how much of a slow picture is done, once for each change, and
+// TestProgress checks that events tell how much of a slow image is done, once for each change, and
 // nothing after it has ended.
 func TestProgress(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	began, gate := make(chan struct{}), make(chan struct{})
-	s.ranks.before = func(_ context.Context, p Picture) error {
+	s.ranks.before = func(_ context.Context, p Image) error {
 		if p.Name == "1.png" {
 			close(began)
 			<-gate
 		}
 		return nil
 	}
-	body, kind := form(t, nil, picture(t, 1), picture(t, 2))
+	body, kind := form(t, nil, testImage(t, 1), testImage(t, 2))
 	var j jobView
 	s.do("POST", "/v1/jobs?op=invert", body, "Content-Type", kind).want(t, 202).json(t, &j)
 	<-began

@@ -44,11 +44,11 @@ func (s *Server) uploadThumbnail(w http.ResponseWriter, r *http.Request) error {
 
 // resultThumbnail answers with a small copy of a result.
 func (s *Server) resultThumbnail(w http.ResponseWriter, r *http.Request) error {
-	j, i, err := s.donePicture(r)
+	j, i, err := s.doneImage(r)
 	if err != nil {
 		return err
 	}
-	p := j.Pictures[i]
+	p := j.Images[i]
 	w.Header().Set("Cache-Control", unchanging)
 	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, recipe.Recipe{Read: raster.Options{
 		Request: raster.Request{Axes: p.End.Axes},
@@ -56,7 +56,7 @@ func (s *Server) resultThumbnail(w http.ResponseWriter, r *http.Request) error {
 	}, KeepAll: "true"})
 }
 
-// thumbnail answers with a small copy of the picture at path. small chooses its page and samples.
+// thumbnail answers with a small copy of the image at path. small chooses its page and samples.
 func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name string, small recipe.Recipe) error {
 	client := clientOf(r.Context())
 	release, err := s.admission.admit(client, amount{requests: 1})
@@ -73,7 +73,7 @@ func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name st
 	small.Ops, small.Format, small.Quality = []string{fmt.Sprintf("thumbnail:fit=%dx%d", thumbnailSide, thumbnailSide)}, "jpeg", 80
 	output := s.Store.Work(newID() + ".out")
 	defer os.Remove(output)
-	if _, err := s.compute(r.Context(), Picture{Client: client, Preview: true, Name: name, Input: path, Output: output, Recipe: small}); err != nil {
+	if _, err := s.compute(r.Context(), Image{Client: client, Preview: true, Name: name, Input: path, Output: output, Recipe: small}); err != nil {
 		return err
 	}
 	f, err := os.Open(output)
@@ -92,7 +92,7 @@ func forScreen(ctx context.Context, path, name string, r recipe.Recipe) (raster.
 	if err != nil {
 		return read, err
 	}
-	in := e.picture.Input
+	in := e.image.Input
 	if in.Type != dtype.Uint8 && read.Scale == nil {
 		read.Scale = &raster.Scale{Auto: true}
 	}

@@ -18,7 +18,7 @@ import (
 type uploadView struct {
 	ID       string    `json:"id"`
 	Name     string    `json:"name"`
-	Bytes    int64     `json:"bytes"`    // of the complete picture
+	Bytes    int64     `json:"bytes"`    // of the complete image
 	Received int64     `json:"received"` // bytes that the server has
 	Created  time.Time `json:"created"`
 }
@@ -45,7 +45,7 @@ type uploadList struct {
 
 type upload struct {
 	owner, name string
-	bytes       int64 // of the complete picture
+	bytes       int64 // of the complete image
 	created     time.Time
 }
 
@@ -74,15 +74,15 @@ func (u *uploadList) remove(id string) {
 	delete(u.byID, id)
 }
 
-func (u *uploadList) usage(owner string) (pictures int, bytes int64) {
+func (u *uploadList) usage(owner string) (images int, bytes int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, one := range u.byID {
 		if one.owner == owner {
-			pictures, bytes = pictures+1, bytes+one.bytes
+			images, bytes = images+1, bytes+one.bytes
 		}
 	}
-	return pictures, bytes
+	return images, bytes
 }
 
 // of returns the uploads of a client by ID.

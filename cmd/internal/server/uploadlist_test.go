@@ -60,7 +60,7 @@ func TestFailedUpload(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.do("POST", "/v1/uploads", nil, "Tus-Resumable", tusVersion, "Upload-Length", "10").want(t, 500)
-	if pictures, bytes := s.uploaded.usage(anyone); pictures != 0 || bytes != 0 {
-		t.Errorf("%d pictures with %d bytes count", pictures, bytes)
+	if images, bytes := s.uploaded.usage(anyone); images != 0 || bytes != 0 {
+		t.Errorf("%d pictures with %d bytes count", images, bytes)
 	}
 }

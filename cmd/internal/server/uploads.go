@@ -57,9 +57,9 @@ func (s *Server) uploads() (http.Handler, error) {
 			if folder, _ := splitName(e.Upload.MetaData[nameKey]); folder != "" && e.Upload.MetaData[folderKey] == "" {
 				c.MetaData[folderKey] = folder
 			}
-			pictures, bytes := s.uploaded.usage(owner)
-			if err = s.room(e.Upload.Size); err == nil {
-				err = s.Limits.keep(s.Store, owner, pictures+1, bytes+e.Upload.Size)
+			images, bytes := s.uploaded.usage(owner)
+			if err = s.checkSpace(e.Upload.Size); err == nil {
+				err = s.Limits.keep(s.Store, owner, images+1, bytes+e.Upload.Size)
 			}
 			if err == nil {
 				s.uploaded.add(c.ID, upload{owner, c.MetaData[nameKey], e.Upload.Size, now})

@@ -21,9 +21,9 @@ func (s *service) upload(name string, content []byte, received int) string {
 	return path[strings.LastIndex(path, "/")+1:]
 }
 
-// TestUpload uploads a picture in two parts, with a restart of the server between them.
+// TestUpload uploads an image in two parts, with a restart of the server between them.
 func TestUpload(t *testing.T) {
-	dir, in := t.TempDir(), picture(t, 3)
+	dir, in := t.TempDir(), testImage(t, 3)
 	first := start(t, dir, nil)
 	a := first.do("POST", "/v1/uploads", nil, "Tus-Resumable", tusVersion, "Upload-Length", fmt.Sprint(len(in)), "Upload-Metadata", "filename cGhvdG8ucG5n").want(t, 201)
 	path := a.Header.Get("Location")
@@ -49,7 +49,7 @@ func TestUpload(t *testing.T) {
 		var j jobView
 		s.do("POST", "/v1/jobs?op="+op+"&upload="+id, nil).want(t, 202).json(t, &j)
 		j = s.waitFor(j.ID)
-		if a := s.do("GET", "/v1/jobs/"+j.ID+"/pictures/0", nil).want(t, 200); !bytes.Equal(a.body, expectedResult(t, in, "png", op)) || j.Pictures[0].Name != "photo.png" {
+		if a := s.do("GET", "/v1/jobs/"+j.ID+"/pictures/0", nil).want(t, 200); !bytes.Equal(a.body, expectedResult(t, in, "png", op)) || j.Images[0].Name != "photo.png" {
 			t.Errorf("%s: wrong result of %+v", op, j)
 		}
 	}
@@ -80,7 +80,7 @@ func TestUploadsAreOwned(t *testing.T) {
 	}
 }
 
-// TestUploadLimits checks that uploads count as pictures that the server keeps.
+// TestUploadLimits checks that uploads count as images that the server keeps.
 func TestUploadLimits(t *testing.T) {
 	s := start(t, t.TempDir(), func(c *Config) { c.Limits.ClientBytes, c.Limits.Bytes = 100, 90 })
 	create := func(size int) answered {

@@ -17,7 +17,7 @@ import (
 var codeOps = []string{"exec:command=cat,type=uint8,bands=3", " Python:file=@m.py", "python:file=/m.py#" + strings.Repeat("0", 64)}
 
 func TestRequestsRunNoCode(t *testing.T) {
-	s, in := start(t, t.TempDir(), nil), picture(t, 1)
+	s, in := start(t, t.TempDir(), nil), testImage(t, 1)
 	id := s.upload("a.png", in, len(in))
 	for _, op := range codeOps {
 		query := "?op=gray&op=" + url.QueryEscape(op)
@@ -38,11 +38,11 @@ func TestRequestsRunNoCode(t *testing.T) {
 
 // TestStoredJobsRunNoCode starts a server whose data folder has jobs that no request could have made.
 func TestStoredJobsRunNoCode(t *testing.T) {
-	dir, in := t.TempDir(), picture(t, 1)
+	dir, in := t.TempDir(), testImage(t, 1)
 	kept, err := store.Open(dir)
 	must(t, err)
 	sum, id := sha256.Sum256(in), strings.Repeat("a", 32)
-	j := &store.Job{ID: id, Created: time.Now(), Pictures: []store.Picture{{Name: "a.png", Bytes: int64(len(in)), Sum: sum[:], State: store.Waiting}}}
+	j := &store.Job{ID: id, Created: time.Now(), Images: []store.Image{{Name: "a.png", Bytes: int64(len(in)), Sum: sum[:], State: store.Waiting}}}
 	j.Order, err = json.Marshal(order{Recipe: recipe.Recipe{Ops: codeOps[:1]}})
 	must(t, err)
 	must(t, os.WriteFile(kept.Input(id, 0), in, 0o600))
@@ -52,7 +52,7 @@ func TestStoredJobsRunNoCode(t *testing.T) {
 	s := start(t, dir, nil)
 	for {
 		j, next := s.Store.Follow(id)
-		if end := j.Pictures[0].End; end == nil {
+		if end := j.Images[0].End; end == nil {
 			<-next.C
 		} else if !strings.Contains(end.Error, "code") {
 			t.Fatalf("the picture ended with %+v", end)

@@ -23,13 +23,13 @@ import (
 
 // Viewer is the server of 'halorun view'. It shows one image and its labels, and takes none.
 type Viewer struct {
-	server  *Server
-	picture *tiles.Picture
-	labels  []*tiles.Labels
+	server *Server
+	image  *tiles.Image
+	labels []*tiles.Labels
 }
 
-// NewViewer returns a server for a picture. c has neither Ranks nor a Store.
-func NewViewer(c Config, p *tiles.Picture, labels ...*tiles.Labels) *Viewer {
+// NewViewer returns a server for an image. c has neither Ranks nor a Store.
+func NewViewer(c Config, p *tiles.Image, labels ...*tiles.Labels) *Viewer {
 	c.Heartbeat = 200 * time.Millisecond // nothing is lost if requests are cut off at the end
 	s := newServer(c)
 	v := &Viewer{s, p, labels}
@@ -58,9 +58,9 @@ func (v *Viewer) Serve(ctx context.Context, l net.Listener) error {
 	return v.server.Serve(l)
 }
 
-// first answers with the picture's name, and the parameters of the first view.
+// first answers with the image's name, and the parameters of the first view.
 func (v *Viewer) first(w http.ResponseWriter, _ *http.Request) error {
-	look, scale := v.picture.First(), ""
+	look, scale := v.image.First(), ""
 	if look.Scales[0] != nil {
 		scale = look.Scales[0].String()
 	}
@@ -72,15 +72,15 @@ func (v *Viewer) first(w http.ResponseWriter, _ *http.Request) error {
 	for _, l := range v.labels {
 		notices := []string{}
 		for _, notice := range l.Notices {
-			notices = append(notices, strings.ReplaceAll(notice, v.picture.Name, path.Base(v.picture.Name)))
+			notices = append(notices, strings.ReplaceAll(notice, v.image.Name, path.Base(v.image.Name)))
 		}
 		labels = append(labels, map[string]any{"name": path.Base(l.Name), "notices": notices})
 	}
 	step := func(a metadata.Axis) map[string]any { return map[string]any{"step": a.Step, "unit": a.Unit} }
 	return writeJSON(w, http.StatusOK, map[string]any{
-		"name": path.Base(v.picture.Name), "pages": v.picture.Pages, "places": v.picture.Places, "paged": v.picture.Paged,
+		"name": path.Base(v.image.Name), "pages": v.image.Pages, "places": v.image.Places, "paged": v.image.Paged,
 		"page": look.Page, "bands": strings.Join(bands, ","), "scale": scale,
-		"labels": labels, "z": step(v.picture.Z), "t": step(v.picture.T),
+		"labels": labels, "z": step(v.image.Z), "t": step(v.image.T),
 	})
 }
 
@@ -115,8 +115,8 @@ func (v *Viewer) looking(f func(http.ResponseWriter, *http.Request, tiles.Look) 
 func (v *Viewer) parseLook(r *http.Request) (look tiles.Look, err error) {
 	query, err := queryOf(r)
 	if text := query.Get("page"); err == nil && text != "" {
-		if look.Page, err = strconv.Atoi(text); err != nil || look.Page < 1 || look.Page > v.picture.Pages {
-			err = fmt.Errorf("option page %.20q: use a number from 1 to %d", text, v.picture.Pages)
+		if look.Page, err = strconv.Atoi(text); err != nil || look.Page < 1 || look.Page > v.image.Pages {
+			err = fmt.Errorf("option page %.20q: use a number from 1 to %d", text, v.image.Pages)
 		}
 	}
 	for text := range strings.SplitSeq(query.Get("bands"), ",") {
@@ -145,7 +145,7 @@ func (v *Viewer) parseLook(r *http.Request) (look tiles.Look, err error) {
 
 // histogram answers with that of the first channel.
 func (v *Viewer) histogram(w http.ResponseWriter, r *http.Request, look tiles.Look) error {
-	h, finished, err := v.picture.Histogram(r.Context(), look)
+	h, finished, err := v.image.Histogram(r.Context(), look)
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (v *Viewer) values(w http.ResponseWriter, r *http.Request, look tiles.Look)
 	if errX != nil || errY != nil {
 		return problemf(http.StatusBadRequest, "x and y must be numbers of pixels")
 	}
-	values, err := v.picture.Values(r.Context(), look, x, y)
+	values, err := v.image.Values(r.Context(), look, x, y)
 	labels := make([]string, len(v.labels))
 	for i, l := range v.labels {
 		if err == nil {
@@ -177,7 +177,7 @@ func (v *Viewer) values(w http.ResponseWriter, r *http.Request, look tiles.Look)
 
 // plane answers with the levels and bands of a look.
 func (v *Viewer) plane(w http.ResponseWriter, _ *http.Request, look tiles.Look) error {
-	plane, err := v.picture.Describe(look)
+	plane, err := v.image.Describe(look)
 	if err != nil {
 		return err
 	}
@@ -197,7 +197,7 @@ func (v *Viewer) tile(w http.ResponseWriter, r *http.Request, look tiles.Look) e
 	var err error
 	switch layer := at[3]; {
 	case r.PathValue("layer") == "":
-		t, err = v.picture.Tile(r.Context(), look, at[0], at[1], at[2])
+		t, err = v.image.Tile(r.Context(), look, at[0], at[1], at[2])
 	case layer < 0 || layer >= len(v.labels):
 		return problemf(http.StatusBadRequest, "label layer %d does not exist", layer)
 	default:
@@ -221,7 +221,7 @@ func (v *Viewer) tile(w http.ResponseWriter, r *http.Request, look tiles.Look) e
 	}
 	h.Set("Content-Type", "image/png")
 	h.Set("Content-Length", strconv.Itoa(len(t.PNG)))
-	h.Set("Cache-Control", "no-store")                   // the same address may show another picture tomorrow
+	h.Set("Cache-Control", "no-store")                   // the same address may show another image tomorrow
 	h.Set("Cross-Origin-Resource-Policy", "same-origin") // no other page may show it
 	v.server.Limits.pace(w).writing(int64(len(t.PNG)))
 	_, _ = w.Write(t.PNG) // fails only if the client has gone

@@ -63,13 +63,13 @@ func (s *Server) zip(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Cache-Control", "no-store")
 	z := zip.NewWriter(w)
 	names := make(map[string]bool)
-	for _, p := range j.Pictures { // no file may have the name of a folder
+	for _, p := range j.Images { // no file may have the name of a folder
 		for dir := path.Dir(p.Folder + p.Name); dir != path.Dir(dir); dir = path.Dir(dir) {
 			names[strings.ToLower(dir)] = true
 		}
 	}
-	for i := range j.Pictures {
-		if j.Pictures[i].State != store.Done {
+	for i := range j.Images {
+		if j.Images[i].State != store.Done {
 			continue
 		}
 		if err := s.addToZip(w, z, j, i, names); err != nil {
@@ -82,7 +82,7 @@ func (s *Server) zip(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) addToZip(w http.ResponseWriter, z *zip.Writer, j *store.Job, i int, names map[string]bool) error {
-	p := j.Pictures[i]
+	p := j.Images[i]
 	f, format, err := s.openResult(j, i)
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 
 func TestZipKeepsFolders(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
-	query, content := "format=png", picture(t, 1)
+	query, content := "format=png", testImage(t, 1)
 	for _, folder := range []string{"", "a.png", "trips/2023/", "trips/2024", "../trips/2024"} {
 		a := s.do("POST", "/v1/uploads", content, "Tus-Resumable", tusVersion, "Upload-Length", strconv.Itoa(len(content)),
 			"Content-Type", "application/offset+octet-stream", "Upload-Metadata", "filename YQ==,folder "+base64.StdEncoding.EncodeToString([]byte(folder)))
@@ -28,7 +28,7 @@ func TestZipKeepsFolders(t *testing.T) {
 	j = s.waitFor(j.ID)
 	wantInZip(t, s.do("GET", "/v1/jobs/"+j.ID+"/results.zip", nil).want(t, 200).body,
 		"a-0.png", "a.png/a.png", "trips/2023/a.png", "trips/2024/a.png", "trips/2024/a-4.png")
-	if got := s.do("GET", j.Pictures[2].Result, nil).Header.Get("Content-Disposition"); got != "attachment; filename=a.png" {
+	if got := s.do("GET", j.Images[2].Result, nil).Header.Get("Content-Disposition"); got != "attachment; filename=a.png" {
 		t.Errorf("a single download is %s", got)
 	}
 }
@@ -36,7 +36,7 @@ func TestZipKeepsFolders(t *testing.T) {
 func TestZipKeepsFoldersOfFileNames(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	var body bytes.Buffer
-	form, content := multipart.NewWriter(&body), picture(t, 1)
+	form, content := multipart.NewWriter(&body), testImage(t, 1)
 	for _, name := range []string{"a.png", "a.png/a.png", "x/y/a.png", `x\z\a.png`, "./x//y/a.png", "x/../../y/a.png", "/y/a.png", `C:\y\a.png`} {
 		part, _ := form.CreateFormFile("picture", name) // a buffer never fails
 		part.Write(content)
@@ -46,7 +46,7 @@ func TestZipKeepsFoldersOfFileNames(t *testing.T) {
 		"Content-Type", "application/offset+octet-stream", "Upload-Metadata", "filename "+base64.StdEncoding.EncodeToString([]byte("tus/a.png")))
 	var j jobView
 	s.do("POST", "/v1/jobs?upload="+path.Base(a.want(t, 201).Header.Get("Location")), body.Bytes(), "Content-Type", form.FormDataContentType()).want(t, 202).json(t, &j)
-	for _, p := range s.waitFor(j.ID).Pictures {
+	for _, p := range s.waitFor(j.ID).Images {
 		if p.Name != "a.png" { // clients may save the result under this name
 			t.Errorf("picture %d is called %q", p.Number, p.Name)
 		}

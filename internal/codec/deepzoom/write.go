@@ -11,7 +11,7 @@ import (
 	"halorun/internal/codec/pyramid"
 )
 
-// Output describes a picture of 8 bits to be written.
+// Output describes an image of 8 bits to be written.
 type Output struct {
 	pyramid.Size
 	Channels int  // 1 or 3, and alpha

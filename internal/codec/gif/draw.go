@@ -20,29 +20,29 @@ func (m *Image) Rows() (func(dst []byte, y int), error) {
 		if f.dispose == disposeRestore && !last {
 			before = bytes.Clone(canvas.pixels)
 		}
-		picture, err := m.decode(f)
+		image, err := m.decode(f)
 		if err != nil {
 			return nil, fmt.Errorf("frame %d: %w", i+1, err)
 		}
-		canvas.draw(picture, f.transparent)
+		canvas.draw(image, f.transparent)
 		switch {
 		case last:
 		case before != nil:
 			canvas.pixels = before
 		case f.dispose == disposeClear:
-			canvas.clear(picture.Rect)
+			canvas.clear(image.Rect)
 		}
 	}
 	return canvas.row, nil
 }
 
-// Indexes is like Rows for the indexes of a picture that is Indexed.
+// Indexes is like Rows for the indexes of an image that is Indexed.
 func (m *Image) Indexes() (func(dst []byte, y int), error) {
-	picture, err := m.decode(m.frames[0])
+	image, err := m.decode(m.frames[0])
 	if err != nil {
 		return nil, fmt.Errorf("frame 1: %w", err)
 	}
-	return func(dst []byte, y int) { copy(dst, picture.Pix[y*picture.Stride:][:m.Width]) }, nil
+	return func(dst []byte, y int) { copy(dst, image.Pix[y*image.Stride:][:m.Width]) }, nil
 }
 
 // decode decodes one frame, as a file of its own.
@@ -62,11 +62,11 @@ func (m *Image) decode(f frame) (*image.Paletted, error) {
 	if _, err := m.src.ReadAt(b[at:], f.from); err != nil {
 		return nil, err
 	}
-	picture, err := gif.Decode(bytes.NewReader(append(b, blockEnd)))
+	img, err := gif.Decode(bytes.NewReader(append(b, blockEnd)))
 	if err != nil {
 		return nil, err
 	}
-	return picture.(*image.Paletted), nil
+	return img.(*image.Paletted), nil
 }
 
 // canvas has the pixels of an animation: red, green, blue and alpha.
@@ -93,16 +93,16 @@ func (c *canvas) clear(part image.Rectangle) {
 	}
 }
 
-func (c *canvas) draw(picture *image.Paletted, transparent int) {
+func (c *canvas) draw(img *image.Paletted, transparent int) {
 	var colours [256][4]byte
-	for i, colour := range picture.Palette {
+	for i, colour := range img.Palette {
 		r, g, b, _ := colour.RGBA()
 		colours[i] = [4]byte{byte(r >> 8), byte(g >> 8), byte(b >> 8), 255}
 	}
-	part := picture.Rect.Intersect(image.Rect(0, 0, c.Width, c.Height))
+	part := img.Rect.Intersect(image.Rect(0, 0, c.Width, c.Height))
 	for y := part.Min.Y; y < part.Max.Y; y++ {
 		for x := part.Min.X; x < part.Max.X; x++ {
-			v := picture.ColorIndexAt(x, y)
+			v := img.ColorIndexAt(x, y)
 			to := c.at(x, y)
 			if int(v) != transparent {
 				copy(to, colours[v][:])

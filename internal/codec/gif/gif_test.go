@@ -13,7 +13,7 @@ import (
 	"halorun/internal/codec/metadata"
 )
 
-// written returns a picture as a GIF.
+// written returns an image as a GIF.
 func written(t testing.TB, o Output, pixels []byte) []byte {
 	t.Helper()
 	f, err := os.CreateTemp(t.TempDir(), "")
@@ -86,7 +86,7 @@ func TestExact(t *testing.T) {
 	})
 }
 
-// expanded repeats grey samples if a picture of n samples was read as grey.
+// expanded repeats grey samples if an image of n samples was read as grey.
 func expanded(pixels []byte, n int) []byte {
 	if len(pixels) == n {
 		return pixels
@@ -98,7 +98,7 @@ func expanded(pixels []byte, n int) []byte {
 	return all
 }
 
-// TestPalette checks that one palette represents a picture of many colours well.
+// TestPalette checks that one palette represents an image of many colours well.
 func TestPalette(t *testing.T) {
 	o := Output{256, 256, 3}
 	pixels := make([]byte, 3*256*256)

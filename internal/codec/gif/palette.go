@@ -7,12 +7,12 @@ import (
 
 const most = 256 // colours of a palette
 
-// bins is the histogram of a picture. The upper six bits of red, green and blue choose a bin.
+// bins is the histogram of an image. The upper six bits of red, green and blue choose a bin.
 type bins [1 << 18]struct{ count, red, green, blue uint64 }
 
 func binOf(r, g, b byte) int { return int(r>>2)<<12 | int(g>>2)<<6 | int(b>>2) }
 
-// colours collects the colours of a picture.
+// colours collects the colours of an image.
 type colours struct {
 	exact map[[3]byte]bool // all colours, unless there are too many
 	bins  *bins

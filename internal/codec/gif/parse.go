@@ -27,7 +27,7 @@ type Image struct {
 	frames []frame // up to the one that is read
 }
 
-// frame is a picture that is drawn over the one before it.
+// frame is an image that is drawn over the one before it.
 type frame struct {
 	from, to            int64 // where its descriptor begins, and its data ends
 	x, y, width, height int
@@ -101,7 +101,7 @@ func Parse(src io.ReaderAt, size int64, number int, withAlpha bool) (*Image, err
 	return m, nil
 }
 
-// Indexed describes the rows of Indexes. ok is false unless the picture is the first frame and nothing else.
+// Indexed describes the rows of Indexes. ok is false unless the image is the first frame and nothing else.
 func (m *Image) Indexed() (l samples.Layout, ok bool) {
 	f, table := m.frames[0], m.table
 	if f.table != nil {

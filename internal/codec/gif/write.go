@@ -9,7 +9,7 @@ import (
 	"halorun/internal/scratch"
 )
 
-// Output describes a picture to be written. The last of 2 or 4 channels is alpha.
+// Output describes an image to be written. The last of 2 or 4 channels is alpha.
 type Output struct{ Width, Height, Channels int }
 
 const pieceBytes = 1 << 20

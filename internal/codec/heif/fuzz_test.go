@@ -39,7 +39,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// TestTurns checks that turns follow each other as pictures would.
+// TestTurns checks that turns follow each other as images would.
 func TestTurns(t *testing.T) {
 	for _, c := range [][3]int{{6, 6, 3}, {6, 8, 1}, {8, 2, 7}, {6, 2, 5}, {2, 4, 3}, {5, 5, 1}, {1, 7, 7}} {
 		if got := after(c[0], c[1]); got != c[2] {

@@ -2,7 +2,7 @@ package heif
 
 import "math"
 
-// Grid is the colours or the alpha of a HEIC, as tiles of equal size. A plain picture has one tile.
+// Grid is the colours or the alpha of a HEIC, as tiles of equal size. A plain image has one tile.
 type Grid struct {
 	Tiles                          []Tile // row by row
 	Columns, TileWidth, TileHeight int
@@ -12,7 +12,7 @@ type Grid struct {
 	HasMirror                  bool // as a property, whatever the rotations do
 }
 
-// Tile is a picture of H.265.
+// Tile is an image of H.265.
 type Tile struct {
 	HasMatrix bool // otherwise that of the stream counts
 	Matrix    int  // as in H.273
@@ -20,24 +20,24 @@ type Tile struct {
 	item      *item
 }
 
-// Grid returns the tiles that Wrapper shows to libheif. It returns nil if the picture is put together
+// Grid returns the tiles that Wrapper shows to libheif. It returns nil if the image is put together
 // in another way, or is inconsistent.
 func (m *Image) Grid(alpha bool) *Grid {
-	picture := m.items.all[m.shown(alpha)]
-	width, height := picture.size()
+	img := m.items.all[m.shown(alpha)]
+	width, height := img.size()
 	g, tiles := &Grid{Columns: 1}, []int{m.shown(alpha)}
-	if picture.kind == "grid" {
-		b, _ := m.items.read(picture, 12) // after an error, the fields are missing
+	if img.kind == "grid" {
+		b, _ := m.items.read(img, 12) // after an error, the fields are missing
 		f := fields{b: b}
 		version, size, rows := f.u8(), sizes[f.u8()&1 != 0], f.u8()+1
-		g.Columns, tiles = f.u8()+1, picture.tiles
+		g.Columns, tiles = f.u8()+1, img.tiles
 		if version != 0 || f.number(size) != uint64(width) || f.number(size) != uint64(height) || len(tiles) != rows*g.Columns {
 			return nil
 		}
 	}
 	for i, id := range tiles {
 		it := m.items.all[id]
-		if it == nil || it.kind != "hvc1" || it != picture && len(it.only("clap", "irot", "imir")) > 0 {
+		if it == nil || it.kind != "hvc1" || it != img && len(it.only("clap", "irot", "imir")) > 0 {
 			return nil
 		}
 		w, h := it.size()
@@ -45,7 +45,7 @@ func (m *Image) Grid(alpha bool) *Grid {
 			return nil
 		}
 		g.TileWidth, g.TileHeight = w, h
-		colours, ok := matrix(it, picture)
+		colours, ok := matrix(it, img)
 		if alpha {
 			colours, ok = asRGB, true
 		}
@@ -61,7 +61,7 @@ func (m *Image) Grid(alpha bool) *Grid {
 		return nil
 	}
 	g.Crop = image{0, 0, width, height}
-	if !g.arrange(picture.traits) {
+	if !g.arrange(img.traits) {
 		return nil
 	}
 	if w, h := g.size(); w != m.Width || h != m.Height {
@@ -133,7 +133,7 @@ func (g *Grid) crop(f *fields) bool {
 	return true
 }
 
-// Source returns the part of the joined tiles that becomes a part of the turned picture.
+// Source returns the part of the joined tiles that becomes a part of the turned image.
 func (g *Grid) Source(x, y, width, height int) image {
 	wholeWidth, wholeHeight := g.size()
 	if g.Mirrors {

@@ -6,7 +6,7 @@ import (
 	"math"
 )
 
-// item is a picture or metadata in the file.
+// item is an image or metadata in the file.
 type item struct {
 	kind       string // hvc1, av01, grid, Exif, mime, …
 	mime       string

@@ -6,7 +6,7 @@ import "encoding/binary"
 const anyLevel = 31
 
 // isDraft reports whether an AV1 level is one from 7.0 to 8.3. AV1 does not define them, but encoders
-// choose them for pictures above 35.6 megapixels.
+// choose them for images above 35.6 megapixels.
 func isDraft(level byte) bool { return level >= 20 && level < 28 }
 
 // HasDraftLevel reports whether an AV1 stream declares a draft level. libaom 3.6.0 then also exceeds

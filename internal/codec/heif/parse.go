@@ -12,7 +12,7 @@ import (
 	"halorun/internal/notice"
 )
 
-// Image is the picture of a file.
+// Image is the image of a file.
 type Image struct {
 	Codec         string // heic or avif
 	Width, Height int    // as the decoder delivers it
@@ -29,10 +29,10 @@ type Image struct {
 	brand string // the major one
 }
 
-// image is a part of a picture.
+// image is a part of an image.
 type image struct{ X, Y, Width, Height int }
 
-// maxMeta is the most bytes of the box with all descriptions. That of a picture of a gigapixel in small
+// maxMeta is the most bytes of the box with all descriptions. That of an image of a gigapixel in small
 // tiles has 1 MiB.
 const maxMeta = 16 << 20
 
@@ -126,7 +126,7 @@ func (m *Image) findMeta() ([]box, error) {
 	return nil, errors.New("it has no image, perhaps only a video")
 }
 
-// identify finds out how the main item is compressed. A picture of tiles is compressed as they are.
+// identify finds out how the main item is compressed. An image of tiles is compressed as they are.
 func (m *Image) identify(main *item) error {
 	kind := main.kind
 	if kind == "grid" || kind == "iovl" || kind == "iden" || kind == "tmap" {
@@ -148,14 +148,14 @@ func (m *Image) identify(main *item) error {
 	return nil
 }
 
-// UnknownError says that no decoder reads such a picture.
+// UnknownError says that no decoder reads such an image.
 type UnknownError struct{ Kind string }
 
 func (e *UnknownError) Error() string {
 	return fmt.Sprintf("unsupported HEIF with an image of type %q; supported: HEIC and AVIF", e.Kind)
 }
 
-// arrange reads the size of the picture, and how it is cropped and turned.
+// arrange reads the size of the image, and how it is cropped and turned.
 func (m *Image) arrange(main *item) error {
 	f := fields{b: main.trait("ispe")}
 	f.version()
@@ -193,7 +193,7 @@ func (m *Image) arrange(main *item) error {
 	return nil
 }
 
-// crop reads a clean aperture: its size, and the distance of its centre from that of the picture.
+// crop reads a clean aperture: its size, and the distance of its centre from that of the image.
 func (m *Image) crop(f *fields) {
 	var v [4]float64
 	for i := range v {

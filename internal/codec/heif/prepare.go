@@ -29,7 +29,7 @@ func (m *Image) Prepare(b []byte, alpha bool) {
 	m.items.replaceDraftLevels(b)
 }
 
-// AnimatedAlpha reports whether the picture has alpha and belongs to an animated AVIF.
+// AnimatedAlpha reports whether the image has alpha and belongs to an animated AVIF.
 func (m *Image) AnimatedAlpha() bool {
 	return m.Alpha && m.Codec == "avif" && (m.brand == "avis" || m.brand == "msf1")
 }
@@ -42,8 +42,8 @@ func (m *Image) shown(alpha bool) int {
 	return m.items.main
 }
 
-// ModuleMemory returns how many bytes the decoder may use. It needs the file, two copies of the picture
-// as RGBA, and the planes of the picture and of one tile.
+// ModuleMemory returns how many bytes the decoder may use. It needs the file, two copies of the image
+// as RGBA, and the planes of the image and of one tile.
 func (m *Image) ModuleMemory() int64 {
 	fixed, pixels := 32<<20+m.size, int64(m.Width)*int64(m.Height)
 	if m.Codec == "avif" {

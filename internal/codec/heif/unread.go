@@ -7,7 +7,7 @@ import (
 	"halorun/internal/notice"
 )
 
-// unreadNotices tells of the frames of a film, and of pictures beside the main one.
+// unreadNotices tells of the frames of a film, and of images beside the main one.
 func (m *Image) unreadNotices() notice.List {
 	parts := map[int]bool{m.items.main: true}
 	for _, it := range m.items.all {
@@ -15,13 +15,13 @@ func (m *Image) unreadNotices() notice.List {
 			parts[id] = true
 		}
 	}
-	pictures := 1
+	images := 1
 	for id, it := range m.items.all {
 		if !parts[id] && !it.minor && len(it.of) == 0 && slices.Contains([]string{"hvc1", "av01", "grid", "iovl", "iden"}, it.kind) {
-			pictures++
+			images++
 		}
 	}
-	return append(metadata.UnreadFrames(m.frames()), metadata.UnreadPictures(pictures, "heif-convert extracts all")...)
+	return append(metadata.UnreadFrames(m.frames()), metadata.UnreadImages(images, "heif-convert extracts all")...)
 }
 
 // frames returns the number of samples in the first track, or 0.

@@ -7,7 +7,7 @@ import (
 	"halorun/internal/testutil/testfacts"
 )
 
-func TestUnreadPicturesHaveNotices(t *testing.T) {
+func TestUnreadImagesHaveNotices(t *testing.T) {
 	file := pack("stsz", make([]byte, 11), []byte{7})
 	for _, kind := range []string{"stbl", "minf", "mdia", "trak", "moov"} {
 		file = pack(kind, pack("free"), file)

@@ -7,15 +7,15 @@ import (
 	"slices"
 )
 
-// asRGB is the property of a picture whose planes are green, blue and red, in full range.
+// asRGB is the property of an image whose planes are green, blue and red, in full range.
 var asRGB = box{kind: "colr", data: []byte("nclx\x00\x02\x00\x02\x00\x00\x80")}
 
-// Wrapper returns the beginning of a new HEIC, which the whole file must follow. Its picture has the
+// Wrapper returns the beginning of a new HEIC, which the whole file must follow. Its image has the
 // colours without alpha, or alpha as green.
 //
 // The decoder delivers the colour space that the main item declares. Only RGB comes out right: on the
 // way to YCbCr it blurs chroma, changes the matrix of tiles, and can leave samples of two bytes. So the
-// new main item declares RGB, and is derived from the picture without any change.
+// new main item declares RGB, and is derived from the image without any change.
 func (m *Image) Wrapper(alpha bool) ([]byte, error) {
 	all, err := m.wrapped(alpha)
 	if err != nil {
@@ -52,9 +52,9 @@ var errParts = errors.New("it has too many parts")
 
 // wrapped returns the new main item and all items of which it consists, numbered from 1.
 func (m *Image) wrapped(alpha bool) ([]*item, error) {
-	picture := m.items.all[m.shown(alpha)]
+	image := m.items.all[m.shown(alpha)]
 	geometry := []string{"ispe", "clap", "irot", "imir"}
-	all := []*item{{kind: "iden", tiles: []int{m.shown(alpha)}, traits: append(picture.only(geometry...), asRGB)}}
+	all := []*item{{kind: "iden", tiles: []int{m.shown(alpha)}, traits: append(image.only(geometry...), asRGB)}}
 	numbers := make(map[int]int)
 	for next := 0; next < len(all); next++ {
 		for i, id := range all[next].tiles {
@@ -69,12 +69,12 @@ func (m *Image) wrapped(alpha bool) ([]*item, error) {
 				it := *old
 				// Without pixi, which would make the decoder deliver grey.
 				it.tiles, it.traits = slices.Clone(old.tiles), old.only("hvcC", "ispe")
-				if old != picture {
+				if old != image {
 					it.traits = append(old.only("hvcC"), old.only(geometry...)...)
 				}
 				if alpha {
 					it.traits = append(it.traits, asRGB)
-				} else if c, ok := matrix(old, picture); ok { // otherwise that of the bitstream counts
+				} else if c, ok := matrix(old, image); ok { // otherwise that of the bitstream counts
 					it.traits = append(it.traits, c)
 				}
 				all = append(all, &it)

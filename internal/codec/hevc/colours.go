@@ -41,7 +41,7 @@ type Painter struct {
 
 // Paint fills rows of equal length with the pixels of a picture from x, y on. Chroma is repeated, not
 // interpolated.
-func (t *Painter) Paint(rows [][]byte, p *Picture, m *Matrix, x, y int) {
+func (t *Painter) Paint(rows [][]byte, p *Image, m *Matrix, x, y int) {
 	odd := x & p.ShiftX
 	x -= odd
 	n := len(rows[0])/3 + odd

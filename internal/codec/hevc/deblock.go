@@ -10,7 +10,7 @@ var tcTable = [54]uint8{
 
 // deblock filters the edges of blocks (8.7.2), first the vertical and then the horizontal ones. A band
 // begins 4 rows above an edge, so that it needs no sample of another band.
-func (p *Picture) deblock(band int) bool {
+func (p *Image) deblock(band int) bool {
 	for c := range p.Planes {
 		q := &p.planes[c]
 		from, to := band*bandRows>>q.shiftY, (band+1)*bandRows>>q.shiftY
@@ -35,7 +35,7 @@ func (p *Picture) deblock(band int) bool {
 }
 
 // filterEdge filters 4 samples' length of the edge between two blocks.
-func (p *Picture) filterEdge(c, at, across, along int, a, b block) {
+func (p *Image) filterEdge(c, at, across, along int, a, b block) {
 	qp, deep := (int(a.qp)+int(b.qp)+1)>>1, (p.Depth-8)&7
 	if c > 0 {
 		qp = min(p.chromaQPOf(qp+p.chromaQP[c]), 51)

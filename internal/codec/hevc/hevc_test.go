@@ -36,7 +36,7 @@ func TestTransformPaths(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for i := range 200 {
 		kind := i % len(bases)
-		n, d := 2<<max(kind, 1), &decoder{Picture: new(Picture)}
+		n, d := 2<<max(kind, 1), &decoder{Image: new(Image)}
 		d.Depth = 8 + rng.IntN(3)
 		stride, columns, rows, most := n+rng.IntN(9), 1+rng.IntN(n/2), 1+rng.IntN(n/2), 1<<rng.IntN(16)
 		var coefficients pairs

@@ -52,7 +52,7 @@ func (d *decoder) parseOffsets(column, row int) {
 
 // row fills dst with the samples of a plane from x, y on. The offsets are added only here, because they
 // depend on neighbours without offsets, which would otherwise need a second copy of the picture.
-func (p *Picture) row(dst []uint16, c, x, y int) {
+func (p *Image) row(dst []uint16, c, x, y int) {
 	q, most := &p.planes[c], 1<<p.Depth-1
 	copy(dst, q.samples[y*q.stride+x:])
 	if !p.offsets[c] {

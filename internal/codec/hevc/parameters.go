@@ -93,22 +93,22 @@ func skipProfiles(f *fields, layers int) {
 
 // skipReferences skips the sets of reference pictures, which only films use (7.3.7).
 func skipReferences(f *fields, orderBits int) {
-	pictures := 0
+	images := 0
 	for i := range f.number(64) {
 		if i > 0 && f.flag() { // predicted from the previous set
 			f.bits(1)
 			f.number(math.MaxInt16)
-			previous := pictures
-			pictures = 0
+			previous := images
+			images = 0
 			for range previous + 1 {
 				if used := f.flag(); used || f.flag() {
-					pictures++
+					images++
 				}
 			}
 			continue
 		}
-		pictures = f.number(16) + f.number(16)
-		for range pictures {
+		images = f.number(16) + f.number(16)
+		for range images {
 			f.number(math.MaxInt16)
 			f.bits(1)
 		}

@@ -3,7 +3,7 @@ package hevc
 // decoder decodes coding trees on one thread (7.3.8). Sizes of blocks are logarithms, and places are
 // those of luma samples.
 type decoder struct {
-	*Picture
+	*Image
 	cabac
 	refused bool
 

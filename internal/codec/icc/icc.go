@@ -110,7 +110,7 @@ var encoded = sync.OnceValue(func() *[steps + 1]byte {
 // Apply converts a row. Each pixel has the given number of samples, of which the last may be alpha.
 func (c *Conversion) Apply(row []byte, channels int) {
 	to := encoded()
-	// Some programs keep a profile when they change a picture from grey to RGB or back.
+	// Some programs keep a profile when they change an image from grey to RGB or back.
 	switch {
 	case c.grey || channels < 3:
 		for colour := range (channels - 1) | 1 { // without alpha

@@ -36,7 +36,7 @@ func (s Space) Within(can metadata.Capacity) Space {
 	return s
 }
 
-// For returns s without a profile that does not suit a picture of 1 or 3 channels.
+// For returns s without a profile that does not suit an image of 1 or 3 channels.
 func (s Space) For(channels int) Space {
 	kind := "RGB "
 	if channels == 1 {

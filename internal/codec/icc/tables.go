@@ -252,7 +252,7 @@ func (c *Conversion) readTables(p *profile) error {
 	for i := range c.grid {
 		c.grid[i] = light(samples{float64(i/n/n) / (n - 1), float64(i/n%n) / (n - 1), float64(i%n) / (n - 1)})
 	}
-	for v := range c.curves[0] { // for grey pictures
+	for v := range c.curves[0] { // for grey images
 		c.curves[0][v] = c.grid.at([3]byte{byte(v), byte(v), byte(v)})[1]
 	}
 	return nil

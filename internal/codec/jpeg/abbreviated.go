@@ -30,6 +30,6 @@ func ParseAbbreviated(src io.ReaderAt, size int64, more []byte, ycc bool) (*Imag
 	return m, nil
 }
 
-// RepeatChroma makes the picture enlarge components of a lower resolution by repeating their samples,
+// RepeatChroma makes the image enlarge components of a lower resolution by repeating their samples,
 // without interpolation. It must be called before all methods that read rows.
 func (m *Image) RepeatChroma() { m.frame.repeat = true }

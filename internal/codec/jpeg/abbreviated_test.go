@@ -24,7 +24,7 @@ func apart(file []byte) (tables, data []byte) {
 	return append(tables, "\xff\xd9"...), append(data, file...)
 }
 
-func abbreviated(data, tables []byte, ycc bool) (*picture, error) {
+func abbreviated(data, tables []byte, ycc bool) (*testImage, error) {
 	m, err := ParseAbbreviated(bytes.NewReader(data), int64(len(data)), tables, ycc)
 	if err != nil {
 		return nil, err

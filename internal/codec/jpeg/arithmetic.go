@@ -113,7 +113,7 @@ func (d *arithmetic) next() uint32 {
 	return uint32(s.buf[s.pos-1])
 }
 
-// mostPast is how many bytes after the end of the data a picture may need. Encoders leave out zeros at
+// mostPast is how many bytes after the end of the data an image may need. Encoders leave out zeros at
 // the end.
 const mostPast = 16
 

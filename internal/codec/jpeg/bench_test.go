@@ -13,9 +13,9 @@ import (
 	"halorun/internal/scratch/scratchtest"
 )
 
-// benchPictures returns the files in HALORUN_BENCH_JPEG, a list like PATH, or else a photograph
+// benchImages returns the files in HALORUN_BENCH_JPEG, a list like PATH, or else a photograph
 // from testdata.
-func benchPictures(b *testing.B) map[string][]byte {
+func benchImages(b *testing.B) map[string][]byte {
 	files := map[string][]byte{}
 	paths := filepath.SplitList(os.Getenv("HALORUN_BENCH_JPEG"))
 	if len(paths) == 0 {
@@ -31,9 +31,9 @@ func benchPictures(b *testing.B) map[string][]byte {
 	return files
 }
 
-// peer decodes with image/jpeg, which leaves the picture in YCbCr.
+// peer decodes with image/jpeg, which leaves the image in YCbCr.
 func BenchmarkDecode(b *testing.B) {
-	for name, file := range benchPictures(b) {
+	for name, file := range benchImages(b) {
 		m, err := Parse(bytes.NewReader(file), int64(len(file)))
 		if err != nil {
 			b.Fatal(err)
@@ -41,7 +41,7 @@ func BenchmarkDecode(b *testing.B) {
 		size := int64(m.Width * m.Height * m.Channels)
 		b.Run("ours/"+name, func(b *testing.B) {
 			b.SetBytes(size)
-			rows := newPicture(m.Width, 16, m.Channels).rows()
+			rows := newImage(m.Width, 16, m.Channels).rows()
 			for b.Loop() {
 				s, err := m.Stream()
 				if err != nil {
@@ -61,10 +61,10 @@ func BenchmarkDecode(b *testing.B) {
 	}
 }
 
-// BenchmarkShrink reads pictures at all sizes. peer is djpeg, including the time to start it.
+// BenchmarkShrink reads images at all sizes. peer is djpeg, including the time to start it.
 // SetBytes has the full size, so that speeds at different sizes are comparable.
 func BenchmarkShrink(b *testing.B) {
-	for name, file := range benchPictures(b) {
+	for name, file := range benchImages(b) {
 		for _, by := range []int{1, 2, 4, 8} {
 			m, err := shrunk(file, by)
 			if err != nil {
@@ -73,7 +73,7 @@ func BenchmarkShrink(b *testing.B) {
 			size := int64(m.frame.width * m.frame.height * m.Channels)
 			b.Run(fmt.Sprintf("ours/%s/%d", name, by), func(b *testing.B) {
 				b.SetBytes(size)
-				rows := newPicture(m.Width, 16, m.Channels).rows()
+				rows := newImage(m.Width, 16, m.Channels).rows()
 				for b.Loop() {
 					s, err := m.Stream()
 					if err != nil {
@@ -93,7 +93,7 @@ func BenchmarkShrink(b *testing.B) {
 }
 
 func BenchmarkEncode(b *testing.B) {
-	for name, file := range benchPictures(b) {
+	for name, file := range benchImages(b) {
 		p, err := decoded(file, 1000)
 		if err != nil {
 			b.Fatal(err)
@@ -129,10 +129,10 @@ func BenchmarkEncode(b *testing.B) {
 	}
 }
 
-// BenchmarkProgressive reads a progressive picture with its coefficients in memory and in a scratch
+// BenchmarkProgressive reads a progressive image with its coefficients in memory and in a scratch
 // file.
 func BenchmarkProgressive(b *testing.B) {
-	p := newPicture(4000, 3000, 3)
+	p := newImage(4000, 3000, 3)
 	for i := range p.data {
 		x, y := i/3%p.width, i/3/p.width
 		p.data[i] = byte(x/9+y/7+i%3*30) ^ byte(i*i>>9&7)
@@ -143,7 +143,7 @@ func BenchmarkProgressive(b *testing.B) {
 		b.Fatal(err)
 	}
 	files := scratchtest.New(b)
-	rows := newPicture(m.Width, 16, m.Channels).rows()
+	rows := newImage(m.Width, 16, m.Channels).rows()
 	for name, memory := range map[string]int64{"memory": m.Memory(), "scratch": 16 << 20} {
 		b.Run(name, func(b *testing.B) {
 			b.SetBytes(int64(len(p.data)))

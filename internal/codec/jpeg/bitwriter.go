@@ -107,7 +107,7 @@ func (w *bitWriter) finish(dst []byte) []byte {
 }
 
 // A blockRef is the index of a block's first coefficient, plus the block's component. Component 3 is for
-// luma blocks outside the picture. They are all zeros, so they repeat the DC coefficient before them.
+// luma blocks outside the image. They are all zeros, so they repeat the DC coefficient before them.
 type blockRef = uint32
 
 // batchBlocks is how many blocks plain has room for. The stack of listAVX2 has room for as many.

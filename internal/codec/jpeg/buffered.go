@@ -12,7 +12,7 @@ const maxScans = 256
 // maxWrong limits the number of scans of a damaged file that do not follow from those before.
 const maxWrong = 8
 
-// buffered decodes a picture that needs all its scans before the first row can be delivered.
+// buffered decodes an image that needs all its scans before the first row can be delivered.
 type buffered struct {
 	entropy
 	*planes
@@ -123,7 +123,7 @@ func (b *buffered) readScans() error {
 	}
 }
 
-// cut completes a picture after whose latest scan the file ends, or returns err.
+// cut completes an image after whose latest scan the file ends, or returns err.
 func (b *buffered) cut(err error) error {
 	if !isDamage(err) {
 		return err
@@ -140,7 +140,7 @@ func (b *buffered) cut(err error) error {
 	return b.complete()
 }
 
-// complete checks that there is data of all components, and decides whether the picture must be
+// complete checks that there is data of all components, and decides whether the image must be
 // smoothed.
 func (b *buffered) complete() error {
 	smooth := b.m.frame.progressive
@@ -208,7 +208,7 @@ func (b *buffered) readScan(s *scan) error {
 	}
 	read := b.readInterleaved
 	if len(s.comps) == 1 {
-		read = b.readAlone
+		read = b.readStandalone
 	}
 	if err := read(s); err != nil {
 		return err
@@ -319,8 +319,8 @@ func (b *buffered) readInterleaved(s *scan) error {
 	return nil
 }
 
-// readAlone decodes a scan of one component, in which each MCU is a single block.
-func (b *buffered) readAlone(s *scan) error {
+// readStandalone decodes a scan of one component, in which each MCU is a single block.
+func (b *buffered) readStandalone(s *scan) error {
 	coefs := b.coefs[s.comps[0]]
 	for y := range s.mcusY {
 		var row coefRow

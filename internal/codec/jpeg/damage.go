@@ -2,16 +2,16 @@ package jpeg
 
 import "sync/atomic"
 
-// Damage says how much is wrong with the data of a picture. A greater value is worse.
+// Damage says how much is wrong with the data of an image. A greater value is worse.
 type Damage int32
 
 const (
 	// Undamaged data has no faults.
 	Undamaged Damage = iota
-	// Untidy data has bytes between its parts that belong to none, or no end marker. The picture is
+	// Untidy data has bytes between its parts that belong to none, or no end marker. The image is
 	// complete.
 	Untidy
-	// Incomplete data lacks a part or has an invalid one. Its place in the picture is grey, repeats
+	// Incomplete data lacks a part or has an invalid one. Its place in the image is grey, repeats
 	// other parts, or shows parts that belong elsewhere.
 	Incomplete
 )
@@ -38,7 +38,7 @@ func (t *tolerance) accept(d Damage, err error) error {
 // Damage returns the worst damage in the parts of the file that have been read so far.
 func (m *Image) Damage() Damage { return Damage(m.tolerance.worst.Load()) }
 
-// BeStrict makes the picture refuse all damage. It returns an error if the header has some. It must be
+// BeStrict makes the image refuse all damage. It returns an error if the header has some. It must be
 // called before all methods that read rows.
 func (m *Image) BeStrict() error {
 	m.tolerance.most = Undamaged

@@ -12,7 +12,7 @@ import (
 )
 
 // djpegDamaged is djpeg for damaged files. It returns nil if even djpeg refuses the file.
-func djpegDamaged(t testing.TB, file []byte, env ...string) *picture {
+func djpegDamaged(t testing.TB, file []byte, env ...string) *testImage {
 	t.Helper()
 	testsample.Need(t, "djpeg")
 	c := exec.Command("djpeg", "-pnm")
@@ -66,7 +66,7 @@ func TestDamagedAsDjpeg(t *testing.T) {
 		if err != nil {
 			r.Fatal(err)
 		}
-		got := newPicture(m.Width, m.Height, m.Channels)
+		got := newImage(m.Width, m.Height, m.Channels)
 		s, err := m.Stream()
 		if err == nil {
 			got, err = rowsOf(m, s, 7)
@@ -75,14 +75,14 @@ func TestDamagedAsDjpeg(t *testing.T) {
 			r.Fatal(harm, args, err)
 		}
 		same(t, fmt.Sprint(harm, args), got, want)
-		parts := newPicture(m.Width, m.Height, m.Channels)
+		parts := newImage(m.Width, m.Height, m.Channels)
 		for y := (m.Height - 1) / 20 * 20; y >= 0; y -= 20 {
 			if err := m.ReadRows(y, parts.rows()[y:min(y+20, m.Height)]); err != nil {
 				r.Fatal(err)
 			}
 		}
 		same(t, fmt.Sprint("parts of ", harm, args), parts, want)
-		if harm != "cut" { // after others, the data may be that of a different picture
+		if harm != "cut" { // after others, the data may be that of a different image
 			return
 		}
 		if undamaged := mustDecode(t, whole); m.Damage() < Incomplete && !bytes.Equal(got.data, undamaged.data) {
@@ -95,7 +95,7 @@ func TestDamagedAsDjpeg(t *testing.T) {
 }
 
 // strictly reads a file that must have no damage.
-func strictly(file []byte) (*picture, error) {
+func strictly(file []byte) (*testImage, error) {
 	m, err := shrunk(file, 1)
 	if err == nil {
 		err = m.BeStrict()
@@ -110,7 +110,7 @@ func strictly(file []byte) (*picture, error) {
 	return rowsOf(m, s, 1000)
 }
 
-// Undamaged files have no damage. A missing end marker and bytes between markers leave the picture
+// Undamaged files have no damage. A missing end marker and bytes between markers leave the image
 // complete.
 func TestDamage(t *testing.T) {
 	for _, args := range [][]string{nil, {"-restart", "1"}, {"-progressive"}, {"-progressive", "-restart", "1"}, {"-optimize", "-restart", "3B"}, {"-grayscale"}} {
@@ -175,7 +175,7 @@ func TestSameNumbers(t *testing.T) {
 func TestCutWithinACode(t *testing.T) {
 	testsample.AnyProcessor(t)
 	t.Parallel()
-	scenes := rapid.Custom(func(r *rapid.T) *picture { return scene(r, 3, 32, 3) })
+	scenes := rapid.Custom(func(r *rapid.T) *testImage { return scene(r, 3, 32, 3) })
 	for seed := range 3 {
 		whole := run(t, scenes.Example(seed).pnm(), "cjpeg")
 		for at := bytes.Index(whole, []byte{0xff, markerSOS}) + 14; at < len(whole); at++ {

@@ -18,13 +18,13 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// picture is a picture in memory.
-type picture struct {
+// testImage is an image in memory.
+type testImage struct {
 	width, height, channels int
 	data                    []byte
 }
 
-func (p *picture) rows() [][]byte {
+func (p *testImage) rows() [][]byte {
 	rows := make([][]byte, p.height)
 	n := p.width * p.channels
 	for y := range rows {
@@ -33,12 +33,12 @@ func (p *picture) rows() [][]byte {
 	return rows
 }
 
-func newPicture(width, height, channels int) *picture {
-	return &picture{width, height, channels, make([]byte, width*height*channels)}
+func newImage(width, height, channels int) *testImage {
+	return &testImage{width, height, channels, make([]byte, width*height*channels)}
 }
 
-// pnm returns the picture as a PPM or PGM.
-func (p *picture) pnm() []byte {
+// pnm returns the image as a PPM or PGM.
+func (p *testImage) pnm() []byte {
 	kind := 6
 	if p.channels == 1 {
 		kind = 5
@@ -46,13 +46,13 @@ func (p *picture) pnm() []byte {
 	return append(fmt.Appendf(nil, "P%d\n%d %d\n255\n", kind, p.width, p.height), p.data...)
 }
 
-func fromPNM(t testing.TB, b []byte) *picture {
+func fromPNM(t testing.TB, b []byte) *testImage {
 	t.Helper()
 	var kind, w, h, most int
 	if _, err := fmt.Sscanf(string(b[:min(len(b), 40)]), "P%d\n%d %d\n%d\n", &kind, &w, &h, &most); err != nil {
 		t.Fatalf("%q: %v", b[:min(len(b), 40)], err)
 	}
-	p := &picture{width: w, height: h, channels: map[int]int{5: 1, 6: 3}[kind]}
+	p := &testImage{width: w, height: h, channels: map[int]int{5: 1, 6: 3}[kind]}
 	p.data = b[len(b)-w*h*p.channels:]
 	return p
 }
@@ -72,12 +72,12 @@ func run(t testing.TB, in []byte, name string, args ...string) []byte {
 }
 
 // djpeg decodes a file at 1/by of its size.
-func djpeg(t testing.TB, file []byte, by int) *picture {
+func djpeg(t testing.TB, file []byte, by int) *testImage {
 	t.Helper()
 	return fromPNM(t, run(t, file, "djpeg", "-pnm", "-scale", fmt.Sprint("1/", by)))
 }
 
-// shrunk parses a file whose picture is to be read at 1/by of its size.
+// shrunk parses a file whose image is to be read at 1/by of its size.
 func shrunk(file []byte, by int) (*Image, error) {
 	m, err := Parse(bytes.NewReader(file), int64(len(file)))
 	if err != nil {
@@ -87,10 +87,10 @@ func shrunk(file []byte, by int) (*Image, error) {
 }
 
 // decoded reads a file with a Stream, some rows at a time.
-func decoded(file []byte, some int) (*picture, error) { return decodedAt(file, 1, some) }
+func decoded(file []byte, some int) (*testImage, error) { return decodedAt(file, 1, some) }
 
 // decodedAt reads a file at 1/by of its size.
-func decodedAt(file []byte, by, some int) (*picture, error) {
+func decodedAt(file []byte, by, some int) (*testImage, error) {
 	m, err := shrunk(file, by)
 	if err != nil {
 		return nil, err
@@ -103,9 +103,9 @@ func decodedAt(file []byte, by, some int) (*picture, error) {
 }
 
 // rowsOf reads all rows.
-func rowsOf(m *Image, s *Stream, some int) (*picture, error) {
+func rowsOf(m *Image, s *Stream, some int) (*testImage, error) {
 	defer s.Close()
-	p := newPicture(m.Width, m.Height, m.Channels)
+	p := newImage(m.Width, m.Height, m.Channels)
 	for rows := p.rows(); len(rows) > 0; {
 		n := min(some, len(rows))
 		if err := s.ReadRows(rows[:n]); err != nil {
@@ -116,8 +116,8 @@ func rowsOf(m *Image, s *Stream, some int) (*picture, error) {
 	return p, nil
 }
 
-// same fails the test if two pictures differ.
-func same(t testing.TB, what string, got, want *picture) {
+// same fails the test if two images differ.
+func same(t testing.TB, what string, got, want *testImage) {
 	t.Helper()
 	if got.width != want.width || got.height != want.height || got.channels != want.channels {
 		t.Fatalf("%s: %d×%d×%d, not %d×%d×%d", what, got.width, got.height, got.channels, want.width, want.height, want.channels)
@@ -139,9 +139,9 @@ func same(t testing.TB, what string, got, want *picture) {
 		first/w, first%w/got.channels, first%got.channels, got.data[first], want.data[first])
 }
 
-// scene draws a picture with smooth parts, edges and noise.
-func scene(t *rapid.T, width, height, channels int) *picture {
-	p := newPicture(width, height, channels)
+// scene draws an image with smooth parts, edges and noise.
+func scene(t *rapid.T, width, height, channels int) *testImage {
+	p := newImage(width, height, channels)
 	seed := rapid.Uint32().Draw(t, "seed")
 	noise := rapid.SampledFrom([]uint32{0, 3, 20, 255}).Draw(t, "noise")
 	for i := range p.data {
@@ -174,7 +174,7 @@ func cjpegOptions(t *rapid.T) []string {
 	return append(args, rapid.SampledFrom([][]string{nil, {"-restart", "1"}, {"-restart", "2"}, {"-restart", "1B"}, {"-restart", "7B"}}).Draw(t, "restart")...)
 }
 
-// by draws how much smaller a picture is read.
+// by draws how much smaller an image is read.
 var by = rapid.SampledFrom([]int{2, 4, 8})
 
 // Files of cjpeg are decoded with exactly the same samples as by djpeg, at all sizes.
@@ -199,7 +199,7 @@ func TestDecodesAsDjpeg(t *testing.T) {
 	})
 }
 
-// Pictures with all kinds of scans are read, including incomplete ones, which are smoothed.
+// Images with all kinds of scans are read, including incomplete ones, which are smoothed.
 func TestScripts(t *testing.T) {
 	testsample.Need(t, "cjpeg", "djpeg")
 	t.Parallel()

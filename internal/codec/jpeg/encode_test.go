@@ -12,8 +12,8 @@ import (
 	"halorun/internal/codec/metadata"
 )
 
-// encoded returns a picture as a file. It encodes the segments from the last to the first.
-func encoded(t testing.TB, p *picture, o Options) []byte {
+// encoded returns an image as a file. It encodes the segments from the last to the first.
+func encoded(t testing.TB, p *testImage, o Options) []byte {
 	t.Helper()
 	o.Width, o.Height, o.Channels = p.width, p.height, p.channels
 	e, err := NewEncoder(o)
@@ -84,7 +84,7 @@ func TestMetadata(t *testing.T) {
 		"ratio": {Resolution: &metadata.Resolution{X: 3, Y: 2}},
 		"cm":    {Resolution: &metadata.Resolution{X: 118, Y: 118, Unit: metadata.Centimetre}},
 	} {
-		file := encoded(t, newPicture(20, 20, 3), Options{Quality: 90, Meta: meta})
+		file := encoded(t, newImage(20, 20, 3), Options{Quality: 90, Meta: meta})
 		m, err := Parse(bytes.NewReader(file), int64(len(file)))
 		if err != nil {
 			t.Fatal(err)
@@ -110,7 +110,7 @@ func exifOf(orientation byte) []byte {
 	return append([]byte("II*\x00\x08\x00\x00\x00\x01\x00\x12\x01\x03\x00\x01\x00\x00\x00"), orientation, 0, 0, 0, 0, 0, 0, 0)
 }
 
-func mustDecode(t testing.TB, file []byte) *picture {
+func mustDecode(t testing.TB, file []byte) *testImage {
 	t.Helper()
 	p, err := decoded(file, 1000)
 	if err != nil {
@@ -130,7 +130,7 @@ func TestEncoderRefuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := newPicture(5, 20, 1).rows()
+	rows := newImage(5, 20, 1).rows()
 	for _, c := range [][2]int{{0, 7}, {8, 4}, {4, 8}, {16, 8}, {-8, 8}, {24, 0}} {
 		if _, err := e.Encode(nil, c[0], rows[:c[1]]); err == nil {
 			t.Errorf("%d rows at row %d are accepted as a segment", c[1], c[0])

@@ -19,7 +19,7 @@ const (
 	Sampling444
 )
 
-// Options describe the picture to be written.
+// Options describe the image to be written.
 type Options struct {
 	Width, Height int // at most 65535
 	Channels      int // 1 for grey, or 3 for RGB
@@ -118,7 +118,7 @@ func (e *Encoder) SegmentRows() int { return 8 * e.v }
 // MostSegmentRows is a multiple of any SegmentRows.
 const MostSegmentRows = 16
 
-// Bound returns the largest possible size of a segment in bytes. Real pictures need far less.
+// Bound returns the largest possible size of a segment in bytes. Real images need far less.
 func (e *Encoder) Bound() int { return e.perSegment }
 
 // workspace holds the buffers for encoding a segment.

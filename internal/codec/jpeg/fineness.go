@@ -1,6 +1,6 @@
 package jpeg
 
-// Fineness is what determines how much of a picture a JPEG keeps: its quantisation tables, row by row,
+// Fineness is what determines how much of an image a JPEG keeps: its quantisation tables, row by row,
 // and the resolution of its colours.
 type Fineness struct {
 	Luma     [64]uint8 `json:"luma"`

@@ -41,7 +41,7 @@ func TestFineness(t *testing.T) {
 	}
 }
 
-// The quality of cjpeg's tables is found again. It determines the colours of a grey picture that becomes
+// The quality of cjpeg's tables is found again. It determines the colours of a grey image that becomes
 // a coloured one.
 func TestQualityOf(t *testing.T) {
 	for quality := 1; quality <= 100; quality++ {

@@ -2,14 +2,14 @@ package jpeg
 
 import "encoding/binary"
 
-// component is a component of a frame. Its sizes are those of the picture, without the blocks that
+// component is a component of a frame. Its sizes are those of the image, without the blocks that
 // only complete an MCU.
 type component struct {
 	id            byte
 	h, v          int // sampling factors
 	group         int // v in the file: rows of blocks that are smoothed as one
 	table         int // index of the quantisation table
-	side          int // of a block, in samples: 8, or less if the picture is shrunk
+	side          int // of a block, in samples: 8, or less if the image is shrunk
 	width, height int // in samples
 	across, down  int // in blocks
 }
@@ -76,8 +76,8 @@ func readFrame(marker byte, body []byte) (*frame, error) {
 	return f, nil
 }
 
-// scale sets the sizes of all components for a picture whose blocks have the given side: 1, 2, 4
-// or 8. Components with fewer samples than the picture are shrunk less, so that they need not be
+// scale sets the sizes of all components for an image whose blocks have the given side: 1, 2, 4
+// or 8. Components with fewer samples than the image are shrunk less, so that they need not be
 // enlarged afterwards. Their size is doubled only in both directions at once, as in libjpeg's
 // jdmaster.c.
 func (f *frame) scale(side int) {
@@ -92,7 +92,7 @@ func (f *frame) scale(side int) {
 	}
 }
 
-// times returns how many times wider and taller the picture is than a component.
+// times returns how many times wider and taller the image is than a component.
 func (f *frame) times(c *component) (x, y int) {
 	return f.h * f.side / (c.h * c.side), f.v * f.side / (c.v * c.side)
 }

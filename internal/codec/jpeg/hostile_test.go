@@ -16,7 +16,7 @@ import (
 
 // sampleFile returns a small file of cjpeg.
 func sampleFile(t testing.TB, args ...string) []byte {
-	p := newPicture(47, 35, 3)
+	p := newImage(47, 35, 3)
 	for i := range p.data {
 		p.data[i] = byte(i*i>>5 ^ i)
 	}
@@ -188,7 +188,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil || m.Memory() > 16<<20 {
 			return
 		}
-		p := newPicture(m.Width, m.Height, m.Channels)
+		p := newImage(m.Width, m.Height, m.Channels)
 		s, err := m.Stream()
 		if err != nil {
 			return
@@ -205,7 +205,7 @@ func FuzzDecode(f *testing.F) {
 			return
 		}
 		y := m.Height / 2
-		part := newPicture(m.Width, m.Height-y, m.Channels)
+		part := newImage(m.Width, m.Height-y, m.Channels)
 		if err := m.ReadRows(y, part.rows()); err == nil && !bytes.Equal(part.data, p.data[y*m.Width*m.Channels:]) {
 			t.Error("single rows differ")
 		}

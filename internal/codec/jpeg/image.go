@@ -10,7 +10,7 @@ import (
 	"halorun/internal/notice"
 )
 
-// Image is a parsed JPEG. Its picture data has not been read.
+// Image is a parsed JPEG. Its image data has not been read.
 type Image struct {
 	Width, Height int
 	Channels      int // 1 for grey, 3 for RGB; ParseAbbreviated may return others
@@ -19,7 +19,7 @@ type Image struct {
 	Meta          metadata.Metadata
 	Notices       notice.List // for the user: what was dropped
 
-	InkProfile []byte   // the ICC profile of a CMYK picture; it does not hold for the rows
+	InkProfile []byte   // the ICC profile of a CMYK image; it does not hold for the rows
 	Inks       icc.Inks // converts CMYK if it is set before rows are read; nil: a plain formula
 
 	src    io.ReaderAt
@@ -39,7 +39,7 @@ type Image struct {
 // 64.
 const expansion = 8 * 64
 
-// maxLost is how many pixels a picture may have whose file is too short for them. They are grey.
+// maxLost is how many pixels an image may have whose file is too short for them. They are grey.
 const maxLost = 1 << 26
 
 // colourSpace says what the components are.
@@ -171,7 +171,7 @@ func (m *Image) finish(meta collector) {
 	if bad {
 		m.Notices.AddDropped("ICC profile dropped: it is incomplete")
 	}
-	m.Notices.Add(metadata.UnreadPictures(meta.pictures, "exiftool extracts the views and gain maps of an MPO")...)
+	m.Notices.Add(metadata.UnreadImages(meta.images, "exiftool extracts the views and gain maps of an MPO")...)
 	if meta.moreXMP {
 		m.Notices.AddDropped("extended XMP dropped: only the first XMP segment is carried")
 	}
@@ -186,7 +186,7 @@ func (m *Image) finish(meta collector) {
 // CMYK reports whether the rows are converted from four inks.
 func (m *Image) CMYK() bool { return m.colour == cmyk || m.colour == ycck }
 
-// Shrink makes the picture smaller: both sides become 1/by as long, rounded up. by is 1, 2, 4 or 8.
+// Shrink makes the image smaller: both sides become 1/by as long, rounded up. by is 1, 2, 4 or 8.
 // Every pixel is the mean of those that it replaces, with the same rounding as in libjpeg. Shrink
 // must be called before all methods that read rows or return a need of memory.
 func (m *Image) Shrink(by int) error {

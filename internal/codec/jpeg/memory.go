@@ -1,13 +1,13 @@
 package jpeg
 
-// Keeps reports whether a Stream stores all coefficients before it delivers a row: the picture is
+// Keeps reports whether a Stream stores all coefficients before it delivers a row: the image is
 // progressive, or its components are in separate scans.
 func (m *Image) Keeps() bool {
 	return m.frame.progressive || len(m.first.comps) < len(m.frame.comps)
 }
 
 // Memory returns about how many bytes a Stream takes. This includes the coefficients of the whole
-// picture if they must be stored; otherwise a Stream needs memory only for some rows.
+// image if they must be stored; otherwise a Stream needs memory only for some rows.
 func (m *Image) Memory() int64 {
 	n := m.rowsBytes()
 	if m.Keeps() {
@@ -50,7 +50,7 @@ func (c *component) rowBytes(f *frame) int64 { return 2 * int64(rowSize(c.blocks
 func (c *component) blocksX(f *frame) int { return f.mcusX * c.h }
 func (c *component) blocksY(f *frame) int { return f.mcusY * c.v }
 
-// memory returns how many bytes the planes of a picture take.
+// memory returns how many bytes the planes of an image take.
 func (f *frame) memory() (n int64) {
 	for i := range f.comps {
 		l := plane{component: &f.comps[i]}

@@ -20,14 +20,14 @@ const (
 
 // collector gathers metadata from the segments.
 type collector struct {
-	meta     metadata.Metadata
-	icc      [][]byte
-	iccBad   bool
-	moreXMP  bool
-	jfif     bool
-	pictures int    // in the file; 0 if it does not say
-	blocks   []byte // of Photoshop
-	adobe    int    // colour transform in Adobe's segment; −1: no such segment
+	meta    metadata.Metadata
+	icc     [][]byte
+	iccBad  bool
+	moreXMP bool
+	jfif    bool
+	images  int    // in the file; 0 if it does not say
+	blocks  []byte // of Photoshop
+	adobe   int    // colour transform in Adobe's segment; −1: no such segment
 }
 
 // take reads the body of an application segment.
@@ -42,7 +42,7 @@ func (c *collector) take(marker byte, body []byte) {
 		c.takeAPP1(body)
 	case markerAPP2:
 		if index, ok := bytes.CutPrefix(body, []byte(signatureMPF)); ok {
-			c.pictures = countPictures(index)
+			c.images = countImages(index)
 		}
 		c.takeAPP2(body)
 	case markerCOM:

@@ -4,9 +4,9 @@ import "encoding/binary"
 
 const signatureMPF = "MPF\x00"
 
-// countPictures counts the pictures in an index of the Multi-Picture Format, except previews. The index
+// countImages counts the images in an index of the Multi-Picture Format, except previews. The index
 // is a TIFF directory.
-func countPictures(index []byte) (n int) {
+func countImages(index []byte) (n int) {
 	const tagEntries, preview = 0xb002, 1
 	if len(index) < 8 {
 		return 0

@@ -11,23 +11,23 @@ const margin = 32
 type plane struct {
 	*component
 	method  method
-	hx, vx  int // size of the picture divided by that of the component
+	hx, vx  int // size of the image divided by that of the component
 	rows    int // of samples, per row of MCUs
 	ring    int // number of rows of MCUs in samples
 	stride  int
 	samples []byte
-	line    []byte // buffer for a row at the width of the picture
+	line    []byte // buffer for a row at the width of the image
 	quant   [64]int16
 	latched bool
 }
 
-// planes converts the samples of the components to rows of the picture.
+// planes converts the samples of the components to rows of the image.
 type planes struct {
 	m        *Image
 	comps    []plane
 	vertical bool // interpolation needs the rows above and below
 	fused    bool // convertBoth makes the rows
-	rows     int  // of the picture, per row of MCUs
+	rows     int  // of the image, per row of MCUs
 }
 
 // newPlanes takes over the memory of unused planes.
@@ -77,7 +77,7 @@ func (l *plane) start(y int) int {
 // row returns row y from its first sample on. Outside the component it returns the nearest row.
 func (l *plane) row(y int) []byte { return l.samples[l.start(min(max(y, 0), l.height-1)):] }
 
-// wants reports whether a row of blocks has samples of the picture.
+// wants reports whether a row of blocks has samples of the image.
 func (l *plane) wants(blocks int) bool { return l.side*blocks < l.height }
 
 // bands returns the rows of MCUs that the rows y0 to y1-1 need.
@@ -103,13 +103,13 @@ func (p *planes) widen(band int) {
 	}
 }
 
-// between returns the indexes of the nearer and the further row of samples for row y of a picture of twice the height.
+// between returns the indexes of the nearer and the further row of samples for row y of an image of twice the height.
 // Interpolation uses the row above for the upper half of a sample, and the row below for the lower half.
 func (l *plane) between(y int) (near, far int) {
 	return l.start(y >> 1), l.start(min(max(y>>1-1+2*(y&1), 0), l.height-1))
 }
 
-// full returns row y at the full resolution of the picture.
+// full returns row y at the full resolution of the image.
 func (l *plane) full(y, width int) []byte {
 	switch l.method {
 	case whole:
@@ -132,7 +132,7 @@ func (l *plane) full(y, width int) []byte {
 	return l.line
 }
 
-// emit writes row y of the picture to dst.
+// emit writes row y of the image to dst.
 func (p *planes) emit(y int, dst []byte) {
 	if p.fused {
 		near, far := p.comps[1].between(y)

@@ -43,11 +43,11 @@ func TestReadRows(t *testing.T) {
 			y := rapid.IntRange(0, m.Height-1).Draw(r, "y")
 			n := rapid.IntRange(0, m.Height-y).Draw(r, "n")
 			all.Go(func() {
-				got, s := newPicture(m.Width, n, m.Channels), newPicture(m.Width, n, m.Channels)
+				got, s := newImage(m.Width, n, m.Channels), newImage(m.Width, n, m.Channels)
 				if err := m.ReadRows(y, got.rows()); err != nil {
 					t.Error(err)
 				}
-				part := &picture{m.Width, n, m.Channels, want.data[y*m.Width*m.Channels:][:len(got.data)]}
+				part := &testImage{m.Width, n, m.Channels, want.data[y*m.Width*m.Channels:][:len(got.data)]}
 				if !bytes.Equal(got.data, part.data) {
 					t.Errorf("%v: rows %d to %d differ", args, y, y+n)
 				}
@@ -88,7 +88,7 @@ func TestReadOn(t *testing.T) {
 			caller := rapid.IntRange(0, len(at)-1).Draw(r, "caller")
 			y := min(max(at[caller]+rapid.IntRange(-20, 40).Draw(r, "step"), 0), m.Height-1)
 			n := rapid.IntRange(1, min(m.Height-y, 40)).Draw(r, "n")
-			got := newPicture(m.Width, n, m.Channels)
+			got := newImage(m.Width, n, m.Channels)
 			if err := m.ReadRows(y, got.rows()); err != nil {
 				r.Fatal(err)
 			}
@@ -100,7 +100,7 @@ func TestReadOn(t *testing.T) {
 		if n := len(m.idle.streams); n > maxIdleRandom || n > maxIdle && !m.Random() {
 			r.Fatalf("%d streams are kept", n)
 		}
-		if err := m.ReadRows(m.Height-1, newPicture(m.Width, 2, m.Channels).rows()); err == nil {
+		if err := m.ReadRows(m.Height-1, newImage(m.Width, 2, m.Channels).rows()); err == nil {
 			r.Fatal("a row after the last one was read")
 		}
 	})
@@ -108,7 +108,7 @@ func TestReadOn(t *testing.T) {
 
 // Two callers that read one half each, alternately, need two passes.
 func TestReadOnOnce(t *testing.T) {
-	p := newPicture(200, 400, 3)
+	p := newImage(200, 400, 3)
 	file := run(t, p.pnm(), "cjpeg")
 	counted := &counter{Reader: bytes.NewReader(file)}
 	m, err := Parse(counted, int64(len(file)))
@@ -119,7 +119,7 @@ func TestReadOnOnce(t *testing.T) {
 	for y := 0; y < 200; y += 4 {
 		for _, from := range []int{y, 200 + y} {
 			n := min(10, m.Height-from) // the rows overlap
-			if err := m.ReadRows(from, newPicture(200, n, 3).rows()); err != nil {
+			if err := m.ReadRows(from, newImage(200, n, 3).rows()); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -133,7 +133,7 @@ func TestReadOnOnce(t *testing.T) {
 // continues from its own rows.
 func TestReadFromMarker(t *testing.T) {
 	for _, interval := range []string{"1", "10", "1B", "5B"} {
-		file := run(t, newPicture(200, 800, 3).pnm(), "cjpeg", "-restart", interval)
+		file := run(t, newImage(200, 800, 3).pnm(), "cjpeg", "-restart", interval)
 		counted := &counter{Reader: bytes.NewReader(file)}
 		m, err := Parse(counted, int64(len(file)))
 		if err != nil {
@@ -141,7 +141,7 @@ func TestReadFromMarker(t *testing.T) {
 		}
 		counted.begun, counted.reads = 0, 0
 		for y := 400; y < m.Height; y += 4 {
-			if err := m.ReadRows(y, newPicture(200, 4, 3).rows()); err != nil {
+			if err := m.ReadRows(y, newImage(200, 4, 3).rows()); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -168,7 +168,7 @@ func (c *counter) ReadAt(b []byte, at int64) (int, error) {
 // A Stream takes about as much memory as Memory says, and no more for more rows.
 func TestMemory(t *testing.T) {
 	testsample.AnyProcessor(t)
-	p := newPicture(1600, 1200, 3)
+	p := newImage(1600, 1200, 3)
 	for i := range p.data {
 		p.data[i] = byte(i * i >> 7)
 	}
@@ -179,7 +179,7 @@ func TestMemory(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		row := newPicture(m.Width, 1, 3).rows()
+		row := newImage(m.Width, 1, 3).rows()
 		takes := func(memory int64) int64 {
 			var before, after runtime.MemStats
 			runtime.GC() // two collections empty closedDecoders

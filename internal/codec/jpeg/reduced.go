@@ -1,6 +1,6 @@
 package jpeg
 
-// A shrunk picture has 4 × 4, 2 × 2 or 1 × 1 samples for each block of 8 × 8. Every sample is the
+// A shrunk image has 4 × 4, 2 × 2 or 1 × 1 samples for each block of 8 × 8. Every sample is the
 // mean of those that it replaces, before they are rounded. The sums of cosines in these means are
 // constants, and some are zero: the coefficients of row and column 4 are never used, and for 2 × 2
 // samples neither are those of rows and columns 2 and 6. Rounding is that of libjpeg's jidctred.c.

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// The most streams that idle keeps. There may be more readers if the picture is Random, but damaged.
+// The most streams that idle keeps. There may be more readers if the image is Random, but damaged.
 const (
 	maxIdle       = 4
 	maxIdleRandom = 16
@@ -62,8 +62,8 @@ func (m *Image) Random() bool {
 	return !m.Keeps() && m.tables.restart > 0 && m.tables.restart%m.first.mcusX == 0
 }
 
-// Sequential reports whether reading the whole picture needs memory only for some rows. Several
-// processes can then each read the picture from the top, instead of sending rows to each other.
+// Sequential reports whether reading the whole image needs memory only for some rows. Several
+// processes can then each read the image from the top, instead of sending rows to each other.
 func (m *Image) Sequential() bool { return !m.Keeps() }
 
 // ReadRows reads len(dst) rows of Width·Channels bytes each, beginning with row y. It is safe for

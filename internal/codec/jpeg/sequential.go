@@ -157,7 +157,7 @@ type chunk struct {
 	across int // blocks per row
 }
 
-// closedDecoders keeps buffers and Huffman tables for the next picture. A slide has thousands of
+// closedDecoders keeps buffers and Huffman tables for the next image. A slide has thousands of
 // small ones, all with the same tables.
 var closedDecoders = sync.Pool{New: func() any {
 	return &sequential{entropy: entropy{source: newSource(nil, 0)}, planes: new(planes)}
@@ -165,7 +165,7 @@ var closedDecoders = sync.Pool{New: func() any {
 
 func newSequential(m *Image) (*sequential, error) {
 	d := closedDecoders.Get().(*sequential)
-	*d.source = source{src: m.src, size: m.size, room: d.room, buf: d.buf}
+	*d.source = source{src: m.src, size: m.size, rawBuffer: d.rawBuffer, buf: d.buf}
 	d.entropy = entropy{source: d.source, tolerance: &m.tolerance}
 	d.planes, d.mcu = newPlanes(m, d.comps), d.mcu[:0]
 	for i := range d.tables {
@@ -296,7 +296,7 @@ func (d *sequential) checkCodes() error {
 	return nil
 }
 
-// checkEnd returns an error if the picture does not end with a marker and must therefore be refused.
+// checkEnd returns an error if the image does not end with a marker and must therefore be refused.
 func (e *entropy) checkEnd() error {
 	for {
 		if err := e.toMarker(); err != nil {

@@ -9,7 +9,7 @@ import (
 
 // Share prepares for a few callers of ReadRows that take turns from top to bottom, at most the given number of rows
 // apart. They then share one decoder: instead of skipping the rows of the others, a caller decodes them, and the
-// picture keeps their samples. 0 ends that. Any calls still get the same rows, but others may take longer.
+// image keeps their samples. 0 ends that. Any calls still get the same rows, but others may take longer.
 func (m *Image) Share(rows int) {
 	if rows == 0 || m.Keeps() || m.first.restart > 0 { // markers are faster
 		m.shared.Store(nil)

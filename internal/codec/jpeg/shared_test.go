@@ -27,13 +27,13 @@ func TestShare(t *testing.T) {
 		if err != nil || plain.Keeps() {
 			return
 		}
-		want := newPicture(plain.Width, plain.Height, plain.Channels)
+		want := newImage(plain.Width, plain.Height, plain.Channels)
 		if err := plain.ReadRows(0, want.rows()); err != nil {
 			r.Fatal(err)
 		}
 		m, _ := shrunk(file, by)
 		m.Share(rapid.IntRange(1, 100).Draw(r, "apart"))
-		got, turn := newPicture(m.Width, m.Height, m.Channels), rapid.IntRange(1, 60).Draw(r, "turn")
+		got, turn := newImage(m.Width, m.Height, m.Channels), rapid.IntRange(1, 60).Draw(r, "turn")
 		var all sync.WaitGroup
 		const callers = 3
 		for caller := range callers {
@@ -53,9 +53,9 @@ func TestShare(t *testing.T) {
 	})
 }
 
-// Two callers in turns need one pass. A strict picture gives the rows before its damage, and then an error.
+// Two callers in turns need one pass. A strict image gives the rows before its damage, and then an error.
 func TestShareOnce(t *testing.T) {
-	file := run(t, newPicture(200, 800, 3).pnm(), "cjpeg")
+	file := run(t, newImage(200, 800, 3).pnm(), "cjpeg")
 	counted := &counter{Reader: bytes.NewReader(file[:len(file)*3/4])}
 	m, err := Parse(counted, counted.Size())
 	if err == nil {
@@ -66,7 +66,7 @@ func TestShareOnce(t *testing.T) {
 	}
 	m.Share(200)
 	counted.begun = 0
-	rows := newPicture(200, 10, 3).rows()
+	rows := newImage(200, 10, 3).rows()
 	for _, y := range []int{100, 0, 110, 90, 200, 190, 300, 290} {
 		if err := m.ReadRows(y, rows); err != nil {
 			t.Fatal(err)

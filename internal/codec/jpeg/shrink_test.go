@@ -7,7 +7,7 @@ import (
 	"halorun/internal/testutil/testfacts"
 )
 
-// The components of CMYK pictures are shrunk as djpeg does, which converts them to RGB differently.
+// The components of CMYK images are shrunk as djpeg does, which converts them to RGB differently.
 func TestShrinksCMYK(t *testing.T) {
 	for _, name := range []string{"cmyk.jpg", "cmyk-plain.jpg", "ycck.jpg"} {
 		file, err := os.ReadFile("../../raster/testdata/pictures/" + name)
@@ -29,7 +29,7 @@ func TestShrinksCMYK(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := newPicture(m.Width, m.Height, 3)
+			got := newImage(m.Width, m.Height, 3)
 			for i := range m.Width * m.Height {
 				c, rgb := stored.data[4*i:4*i+4], got.data[3*i:3*i+3]
 				copy(rgb, c)

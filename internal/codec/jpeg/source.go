@@ -16,11 +16,11 @@ const (
 // follow bytes 0xff. After the end of the data it returns zeros; overrun reports whether that has
 // happened.
 type source struct {
-	src  io.ReaderAt
-	size int64 // size of the file
-	next int64 // offset of the byte after raw
-	raw  []byte
-	room []byte // buffer for raw
+	src       io.ReaderAt
+	size      int64 // size of the file
+	next      int64 // offset of the byte after raw
+	raw       []byte
+	rawBuffer []byte // buffer for raw
 
 	buf    []byte // data without stuffed zeros
 	pos    int    // index of the next byte for acc
@@ -32,7 +32,7 @@ type source struct {
 }
 
 func newSource(src io.ReaderAt, size int64) *source {
-	return &source{src: src, size: size, room: make([]byte, sourceSize), buf: make([]byte, sourceSize+2*sourceAhead)}
+	return &source{src: src, size: size, rawBuffer: make([]byte, sourceSize), buf: make([]byte, sourceSize+2*sourceAhead)}
 }
 
 // begin continues at an offset of the file.
@@ -113,17 +113,17 @@ func (s *source) fill() error {
 
 // read reads more of the file, and keeps the last bytes of raw.
 func (s *source) read(keep int) error {
-	copy(s.room, s.raw[len(s.raw)-keep:])
-	n := min(int64(len(s.room)-keep), s.size-s.next)
+	copy(s.rawBuffer, s.raw[len(s.raw)-keep:])
+	n := min(int64(len(s.rawBuffer)-keep), s.size-s.next)
 	if n <= 0 {
-		s.raw = s.room[:keep]
+		s.raw = s.rawBuffer[:keep]
 		return nil
 	}
-	got, err := s.src.ReadAt(s.room[keep:keep+int(n)], s.next)
+	got, err := s.src.ReadAt(s.rawBuffer[keep:keep+int(n)], s.next)
 	if got < int(n) && err != nil && err != io.EOF {
 		return err
 	}
-	s.raw, s.next = s.room[:keep+got], s.next+int64(got)
+	s.raw, s.next = s.rawBuffer[:keep+got], s.next+int64(got)
 	if got < int(n) {
 		s.size = s.next // the file was truncated
 	}

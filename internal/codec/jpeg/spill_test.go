@@ -14,9 +14,9 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// sameSpilled fails the test if a picture, at 1/by of its size, differs when it is read with little
+// sameSpilled fails the test if an image, at 1/by of its size, differs when it is read with little
 // memory, or if a scratch file stays open.
-func sameSpilled(t *testing.T, r *rapid.T, files *scratchtest.Files, file []byte, by int, want *picture) {
+func sameSpilled(t *testing.T, r *rapid.T, files *scratchtest.Files, file []byte, by int, want *testImage) {
 	t.Helper()
 	m, err := shrunk(file, by)
 	if err != nil {
@@ -40,7 +40,7 @@ func sameSpilled(t *testing.T, r *rapid.T, files *scratchtest.Files, file []byte
 // Pages of coefficients survive writing to the file and reading.
 func TestPages(t *testing.T) {
 	testsample.AnyProcessor(t)
-	p := newPicture(300, 2000, 3)
+	p := newImage(300, 2000, 3)
 	for i := range p.data {
 		p.data[i] = byte(i * i >> 9)
 	}
@@ -60,7 +60,7 @@ func TestPages(t *testing.T) {
 			t.Errorf("with %d bytes, all rows are in one page", memory)
 		}
 		s.Skip(700)
-		rows := newPicture(m.Width, m.Height-700, 3)
+		rows := newImage(m.Width, m.Height-700, 3)
 		if err := s.ReadRows(rows.rows()); err != nil {
 			t.Fatal(err)
 		}
@@ -76,7 +76,7 @@ func TestPages(t *testing.T) {
 
 // Errors of scratch files are returned.
 func TestScratchFails(t *testing.T) {
-	p := newPicture(100, 500, 1)
+	p := newImage(100, 500, 1)
 	for i := range p.data {
 		p.data[i] = byte(i * i >> 5)
 	}

@@ -12,13 +12,13 @@ type bandDecoder interface {
 	close()
 }
 
-// Stream reads the rows of a picture from top to bottom.
+// Stream reads the rows of an image from top to bottom.
 type Stream struct {
 	planes  *planes
 	decoder bandDecoder
 	band    int // the next row of MCUs to decode
 	first   int // the first row of MCUs whose samples are needed
-	y       int // the next row of the picture
+	y       int // the next row of the image
 	err     error
 }
 

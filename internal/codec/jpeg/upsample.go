@@ -1,8 +1,8 @@
 package jpeg
 
-// method is how a component is enlarged to the size of the picture, as in libjpeg's jdsample.c
-// ("fancy upsampling"). If the picture has twice as many samples, new samples are weighted means:
-// three parts of the nearer old sample and one part of the further one. Otherwise, and in a picture
+// method is how a component is enlarged to the size of the image, as in libjpeg's jdsample.c
+// ("fancy upsampling"). If the image has twice as many samples, new samples are weighted means:
+// three parts of the nearer old sample and one part of the further one. Otherwise, and in an image
 // of one pixel per block, samples are repeated.
 type method int
 

@@ -8,7 +8,7 @@ import (
 	"halorun/kernels/simd/simdtest"
 )
 
-// noisyBlocks returns coefficients of all sizes, including some that no picture has.
+// noisyBlocks returns coefficients of all sizes, including some that no image has.
 func noisyBlocks(rng *rand.Rand) (b [128]int16) {
 	for i := range b {
 		if v := rng.Uint64(); v>>20%3 > 0 {

@@ -27,7 +27,7 @@ func counted(t *testing.T, data []byte) (*Image, *countingReader) {
 }
 
 func TestAreasReadAndDecodeLittleTwice(t *testing.T) {
-	p := picture{width: 2200, height: 96, components: 1, bits: 8}
+	p := testImage{width: 2200, height: 96, components: 1, bits: 8}
 	for _, flags := range []string{"-I -r 2", "-c [256,256] -p RPCL -PLT", "-t 200,96 -TLM -PLT"} {
 		data := compress(t, p, "-n 3 "+flags)
 		m, r := counted(t, data)

@@ -28,7 +28,7 @@ func withPalette(stream []byte) []byte {
 }
 
 func TestPaletteAndBoxes(t *testing.T) {
-	p := picture{width: 40, height: 32, components: 1, bits: 2}
+	p := testImage{width: 40, height: 32, components: 1, bits: 2}
 	m := opened(t, withPalette(compress(t, p, "")))
 	var want []byte
 	for _, index := range p.raw(rand.New(rand.NewPCG(1, 2))) {
@@ -43,7 +43,7 @@ func TestPaletteAndBoxes(t *testing.T) {
 }
 
 func TestTilesOfSlides(t *testing.T) {
-	data := compress(t, picture{width: 40, height: 32, components: 3, bits: 8, chroma: image.Pt(2, 1)}, "-mct 0")
+	data := compress(t, testImage{width: 40, height: 32, components: 3, bits: 8, chroma: image.Pt(2, 1)}, "-mct 0")
 	var pixels [2][]byte
 	for i, ycbcr := range []bool{false, true} {
 		m, err := OpenTile(data, ycbcr)

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// TileSize returns the size of a tile in pixels of level 0. It may exceed that of the picture.
+// TileSize returns the size of a tile in pixels of level 0. It may exceed that of the image.
 func (m *Image) TileSize() image.Point { return divideUp(m.firstTile.Size(), m.unit) }
 
 // Decorrelated reports whether the codestream has its own transform of colours, which Read inverts.

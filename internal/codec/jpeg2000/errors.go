@@ -61,7 +61,7 @@ func (t *tolerance) accept(d jpeg.Damage, err error) error {
 // blurred.
 func (m *Image) Damage() jpeg.Damage { return jpeg.Damage(m.tolerance.worst.Load()) }
 
-// BeStrict makes the picture refuse all damage. It returns an error if Open has found some. It must be called before
+// BeStrict makes the image refuse all damage. It returns an error if Open has found some. It must be called before
 // Read and Ranges.
 func (m *Image) BeStrict() error {
 	m.tolerance.strict = true

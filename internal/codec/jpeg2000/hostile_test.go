@@ -13,13 +13,13 @@ import (
 )
 
 func samplesOfAllKinds(t testing.TB) (files [][]byte) {
-	p := picture{width: 24, height: 18, components: 3, bits: 8}
+	p := testImage{width: 24, height: 18, components: 3, bits: 8}
 	for _, flags := range []string{
 		"-r 4,1 -I", "-t 16,16 -d 3,1 -PLT -TLM -TP R -p RPCL", "-M 59 -SOP -EPH -c [16,16] -b 8,8",
 	} {
 		files = append(files, compress(t, p, "-n 2 "+flags))
 	}
-	return append(files, withPalette(compress(t, picture{width: 24, height: 18, components: 1, bits: 2}, "-n 2")))
+	return append(files, withPalette(compress(t, testImage{width: 24, height: 18, components: 1, bits: 2}, "-n 2")))
 }
 
 // readAll decodes a file in the given mode.
@@ -60,12 +60,12 @@ func TestCutFiles(t *testing.T) {
 }
 
 func TestSegmentationSymbols(t *testing.T) {
-	data := compress(t, picture{width: 92, height: 84, components: 3, bits: 15, signed: true}, "-n 2 -b 4,8 -r 6 -M 34")
+	data := compress(t, testImage{width: 92, height: 84, components: 3, bits: 15, signed: true}, "-n 2 -b 4,8 -r 6 -M 34")
 	m, _, err := readAll(data, true)
 	if err != nil || distance(t, data, m, 0) != 0 {
 		t.Errorf("a file of OpenJPEG with cut blocks: error %v, or other pixels", err)
 	}
-	data = compress(t, picture{width: 32, height: 32, components: 1, bits: 8}, "-n 1 -M 32")
+	data = compress(t, testImage{width: 32, height: 32, components: 1, bits: 8}, "-n 1 -M 32")
 	data[len(data)/3] ^= 0x10
 	m, _, err = readAll(data, false)
 	if err != nil || m.Damage() != jpeg.Incomplete {
@@ -103,7 +103,7 @@ func TestRefusals(t *testing.T) {
 
 // The tables of a tile with its own COD are planned for, or else the tile is refused.
 func TestOwnCodingStaysWithinThePlan(t *testing.T) {
-	data := compress(t, picture{width: 256, height: 128, components: 1, bits: 8}, "-n 1 -t 128,128")
+	data := compress(t, testImage{width: 256, height: 128, components: 1, bits: 8}, "-n 1 -t 128,128")
 	const tinyPrecincts = "\xff\x52\x00\x0d\x01\x00\x00\x01\x00\x00\x04\x04\x00\x01\x00"
 	plain := opened(t, data)
 	d, err := plain.directory()

@@ -27,7 +27,7 @@ const (
 	CMYK
 )
 
-// Image is an open picture. Its methods are safe for concurrent use.
+// Image is an open image. Its methods are safe for concurrent use.
 type Image struct {
 	// Channels counts the samples of a pixel, after the palette is applied: the colours, then the others as stored.
 	Channels int
@@ -94,7 +94,7 @@ func Open(r io.ReaderAt, size int64) (*Image, error) {
 	return m, err
 }
 
-// OpenTile is Open for a tile of a TIFF. It is cheap: it does not copy data, and all pictures share the memory of
+// OpenTile is Open for a tile of a TIFF. It is cheap: it does not copy data, and all images share the memory of
 // Read. The caller says whether the components are YCbCr, which Read then converts to RGB as OpenSlide does.
 func OpenTile(data []byte, ycbcr bool) (*Image, error) {
 	m, err := open(source{bytes.NewReader(data), []heldBytes{{0, data}}}, int64(len(data)))
@@ -177,7 +177,7 @@ func (m *Image) pixelBytes() int { return m.Channels * m.SampleBytes() }
 // Levels returns the number of resolutions. Level 0 is the full one, and each further level halves it.
 func (m *Image) Levels() int { return m.levels }
 
-// levelBounds returns the pixels of a level. They do not start at 0 if the picture has an offset.
+// levelBounds returns the pixels of a level. They do not start at 0 if the image has an offset.
 func (m *Image) levelBounds(level int) image.Rectangle {
 	return halved(shrunk(m.bounds, m.unit), level)
 }

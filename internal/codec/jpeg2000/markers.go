@@ -164,7 +164,7 @@ func (f *frame) parse(c *cursor) error {
 	return nil
 }
 
-// tileBounds returns the part of the picture that a tile covers.
+// tileBounds returns the part of the image that a tile covers.
 func (f *frame) tileBounds(index int) image.Rectangle {
 	at := times(image.Pt(index%f.tiles.X, index/f.tiles.X), f.firstTile.Size())
 	return f.firstTile.Add(at).Intersect(f.bounds)

@@ -18,15 +18,15 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// picture describes the input of an encoder.
-type picture struct {
+// testImage describes the input of an encoder.
+type testImage struct {
 	width, height, components, bits int
 	signed                          bool
 	chroma                          image.Point // subsampling of all components but the first; 0 means none
 }
 
 // raw returns planes of ramps with noise, and some extreme samples.
-func (p picture) raw(random *rand.Rand) (data []byte) {
+func (p testImage) raw(random *rand.Rand) (data []byte) {
 	for c := range p.components {
 		size := image.Pt(p.width, p.height)
 		if c > 0 && p.chroma.X > 0 {
@@ -66,14 +66,14 @@ func run(name string, args ...string) error {
 }
 
 // compress returns a raw codestream of opj_compress.
-func compress(t testing.TB, p picture, flags string) []byte {
+func compress(t testing.TB, p testImage, flags string) []byte {
 	t.Helper()
 	data, err := tryCompress(t, p, flags)
 	must(t, err)
 	return data
 }
 
-func tryCompress(t testing.TB, p picture, flags string) ([]byte, error) {
+func tryCompress(t testing.TB, p testImage, flags string) ([]byte, error) {
 	testsample.Need(t, "opj_compress")
 	dir := t.TempDir()
 	in, out := filepath.Join(dir, "in.rawl"), filepath.Join(dir, "out.j2k")
@@ -162,9 +162,9 @@ func distance(t testing.TB, data []byte, m *Image, level int) (most int) {
 	return most
 }
 
-// drawSettings returns a picture and flags for opj_compress, and how far a decoder may be from OpenJPEG.
-func drawSettings(random *rand.Rand) (p picture, flags string, tolerance int) {
-	p = picture{
+// drawSettings returns an image and flags for opj_compress, and how far a decoder may be from OpenJPEG.
+func drawSettings(random *rand.Rand) (p testImage, flags string, tolerance int) {
+	p = testImage{
 		width: 33 + random.IntN(100), height: 33 + random.IntN(70), components: 1 + random.IntN(4),
 		bits: []int{8, 8, 15, 16, 1 + random.IntN(16)}[random.IntN(5)], signed: random.IntN(4) == 0,
 	}
@@ -258,7 +258,7 @@ func TestEqualsOpenJPEG(t *testing.T) {
 }
 
 func TestChangesOfProgression(t *testing.T) {
-	p := picture{width: 70, height: 50, components: 3, bits: 8}
+	p := testImage{width: 70, height: 50, components: 3, bits: 8}
 	data := compress(t, p, "-n 3 -c [16,16] -r 8,1 -POC T1=0,0,2,2,3,CPRL/T1=2,0,2,3,3,RLCP")
 	m, plain := opened(t, data), opened(t, compress(t, p, ""))
 	if !bytes.Equal(pixelsOf(t, m, 0, whole(m, 0)), pixelsOf(t, plain, 0, whole(m, 0))) {
@@ -268,7 +268,7 @@ func TestChangesOfProgression(t *testing.T) {
 
 // TestPackedHeaders moves the headers of packets to PPM and PPT, which opj_compress cannot write.
 func TestPackedHeaders(t *testing.T) {
-	data := compress(t, picture{width: 40, height: 40, components: 3, bits: 8}, "-n 3 -r 5,1 -SOP -EPH")
+	data := compress(t, testImage{width: 40, height: 40, components: 3, bits: 8}, "-n 3 -r 5,1 -SOP -EPH")
 	m := opened(t, data)
 	var headers, bodies string
 	for _, packet := range strings.Split(string(data[m.body.at:m.body.end-2]), "\xff\x91\x00\x04")[1:] {
@@ -306,7 +306,7 @@ func TestFilesOfGDAL(t *testing.T) {
 	testsample.Need(t, "gdal_translate")
 	dir := t.TempDir()
 	in, out := filepath.Join(dir, "in.pam"), filepath.Join(dir, "out.jp2")
-	p := picture{width: 150, height: 140, components: 3, bits: 8}
+	p := testImage{width: 150, height: 140, components: 3, bits: 8}
 	must(t, os.WriteFile(in, append([]byte("P6 150 140 255\n"), p.raw(rand.New(rand.NewPCG(1, 2)))...), 0o600))
 	for options, alpha := range map[string]int{
 		"-co YCBCR420=YES": 0,

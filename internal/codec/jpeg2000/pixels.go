@@ -62,7 +62,7 @@ func repeat(dst, values []int32, skipped, n int) {
 	}
 }
 
-// convert turns the pixels of a request from YCbCr into RGB, if the picture needs that.
+// convert turns the pixels of a request from YCbCr into RGB, if the image needs that.
 func (m *Image) convert(q request) {
 	if m.toRGB == nil {
 		return

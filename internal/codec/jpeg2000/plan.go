@@ -6,7 +6,7 @@ import (
 )
 
 // Grid cuts a level into areas that share few code-blocks, as chunkrows.Grid does. Left and Top say how far the first
-// area reaches out of the picture.
+// area reaches out of the image.
 type Grid struct{ Width, Height, Left, Top int }
 
 const (
@@ -36,7 +36,7 @@ type axis struct {
 	tileLength, step int // on the reference grid
 }
 
-// cut returns the length of areas, near side if it can, and how far the first one starts before the picture.
+// cut returns the length of areas, near side if it can, and how far the first one starts before the image.
 func (a axis) cut(side int) (length, before int) {
 	most, tile := side+side/4, a.tileLength/a.step
 	if a.tiles > 1 && a.tileLength%a.step == 0 {

@@ -7,7 +7,7 @@ import (
 	"halorun/internal/wasm"
 )
 
-// PlanesBytes returns the size of the planes of a picture: Y, then U and V at half the size.
+// PlanesBytes returns the size of the planes of an image: Y, then U and V at half the size.
 func PlanesBytes(width, height int) int { return width*height + 2*((width+1)/2)*((height+1)/2) }
 
 // omitAlpha lets the module's encode take planes without one for alpha.
@@ -42,7 +42,7 @@ func gammaTables() (linear *[256]uint16, mean *[1 << 14]uint16) {
 	return linear, mean
 }
 
-// ReadPlanes reads an opaque picture of 1 or 3 channels, and converts it as libwebp does.
+// ReadPlanes reads an opaque image of 1 or 3 channels, and converts it as libwebp does.
 func ReadPlanes(planes []byte, from io.Reader, width, height, channels int) error {
 	linear, mean := gammaTables()
 	halfWidth, quarter := (width+1)/2, (width+1)/2*((height+1)/2)

@@ -6,7 +6,7 @@ import "halorun/internal/wasm"
 const subblockPredictions, subblockModes = 3 * 16 * stride, 10
 
 // predict returns func(predictions, left, top), which writes the four predictions of RFC 6386, section
-// 12.2: for 16×16 samples of luma, or for 8×8 of U beside 8×8 of V. At the edges of the picture, left or
+// 12.2: for 16×16 samples of luma, or for 8×8 of U beside 8×8 of V. At the edges of the image, left or
 // top is 0. The corner precedes left, and V's left column starts 16 bytes after U's.
 func predict(size int) *wasm.Func {
 	f, p := wasm.New(3)

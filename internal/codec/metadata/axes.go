@@ -12,7 +12,7 @@ import (
 	"halorun/internal/notice"
 )
 
-// Axes says where the planes of a picture or stack lie and what their bands show, in no format's words.
+// Axes says where the planes of an image or stack lie and what their bands show, in no format's words.
 type Axes struct {
 	X, Y, Z, T Axis
 	Channels   []Channel // one for each band of each plane that differs only by channel
@@ -31,10 +31,10 @@ type Axis struct {
 }
 
 // WithAxes returns m for a format that holds Axes instead of descriptions, and notices about what is lost. read
-// is the metadata before any operation, and the result lies on that picture as p says.
+// is the metadata before any operation, and the result lies on that image as p says.
 func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadata, notices notice.List) {
-	a, k := read.planeAxes(), m.Picture
-	if p = p.tidy(); p.scales() && (!read.Picture.Shifted || read.Origin != nil) {
+	a, k := read.planeAxes(), m.Derivation
+	if p = p.tidy(); p.scales() && (!read.Derivation.Shifted || read.Origin != nil) {
 		a.X, a.Y = a.X.Placed(p[0], p[2]), a.Y.Placed(p[4], p[5])
 	} else {
 		if (a.X.Origin != 0 || a.Y.Origin != 0) && !slices.ContainsFunc(m.Geo, isGeoTIFF) {
@@ -43,7 +43,7 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 		a.X, a.Y = m.pixelAxes()
 	}
 	a.X.Step, a.Y.Step = k.exact(a.X.Step), k.exact(a.Y.Step)
-	a.Channels, m.Picture.Channels = k.follow(a.Channels), nil
+	a.Channels, m.Derivation.Channels = k.follow(a.Channels), nil
 	if text := m.description(); hasScale(text) {
 		root := parseTree(text)
 		m.EXIF = nil
@@ -59,7 +59,7 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 	return m, notices
 }
 
-// Placed returns the axis of a picture whose pixel x begins at factor·x + offset of this one.
+// Placed returns the axis of an image whose pixel x begins at factor·x + offset of this one.
 func (a Axis) Placed(factor, offset float64) Axis {
 	a.Origin += float64(a.Step * (offset + (factor-1)/2))
 	a.Step *= factor
@@ -132,18 +132,18 @@ func (m Metadata) planeAxes() (a Axes) {
 	a.X, a.Y = m.pixelAxes()
 	switch text := m.description(); {
 	case isOME(text):
-		if images := omeImages(parseTree(text), m.Picture.StoredBands); len(images) > 0 {
+		if images := omeImages(parseTree(text), m.Derivation.StoredBands); len(images) > 0 {
 			images[0].fill(&a)
 		}
 	case isImageJ(text):
 		readImageJ(text).fill(&a)
-	case isSlide(text) && m.Picture.StoredBands == 1:
+	case isSlide(text) && m.Derivation.StoredBands == 1:
 		a.Channels = []Channel{{Name: AperioSlide(text).channelName()}}
 	}
 	if m.Axes != nil {
 		a.Channels = slices.Clone(m.Axes.Channels)
-	} else if m.Picture.Channels != nil {
-		a.Channels = slices.Clone(m.Picture.Channels)
+	} else if m.Derivation.Channels != nil {
+		a.Channels = slices.Clone(m.Derivation.Channels)
 	}
 	if m.Origin != nil {
 		a.X.Origin, a.Y.Origin = m.Origin[0], m.Origin[1]
@@ -154,7 +154,7 @@ func (m Metadata) planeAxes() (a Axes) {
 	}
 	for _, item := range m.allGDALItems() {
 		if n := parseTree(item); n != nil && n.get("role") == "description" {
-			if band := n.count("sample", -1); band >= 0 && band < m.Picture.StoredBands {
+			if band := n.count("sample", -1); band >= 0 && band < m.Derivation.StoredBands {
 				a.Channels = append(a.Channels, make([]Channel, max(0, band+1-len(a.Channels)))...)
 				a.Channels[band].Name = html.UnescapeString(html.UnescapeString(n.content())) // GDAL escapes twice
 			}

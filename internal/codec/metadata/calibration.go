@@ -42,10 +42,10 @@ func (c Calibration) slide() Slide {
 	return Slide{Microns: [2]float64{c.X * micrometres[c.Unit], c.Y * micrometres[c.Unit]}}
 }
 
-// Calibrated returns the metadata that an upright picture would have if its file had the calibration. A description that
+// Calibrated returns the metadata that an upright image would have if its file had the calibration. A description that
 // has no place for it becomes OME-XML, as in FromAxes. The notices name what was dropped because it has the old size.
 func (m Metadata) Calibrated(c Calibration, t dtype.Type) (_ Metadata, notices notice.List) {
-	k, a := m.Picture, new(account)
+	k, a := m.Derivation, new(account)
 	k.Moved = true // so that no size in another text holds
 	m.XMP, m.Resolution = k.withoutFalseCopies(m.XMP, a), c.slide().Resolution()
 	m.rewriteTexts(func(text []byte) []byte {

@@ -113,7 +113,7 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 		*b = nil
 	}
 	if space := iccSpace(m.ICC); len(m.ICC) > 0 && space != spaceOf(channels) {
-		// No notice is needed if a picture was converted to grey: its colour profile cannot apply.
+		// No notice is needed if an image was converted to grey: its colour profile cannot apply.
 		if can.ICC > 0 && (channels != 1 || space != spaceOf(3)) {
 			notices.AddDropped("ICC profile dropped: it is for %s, and the result is %s", strings.TrimSpace(space), strings.TrimSpace(spaceOf(channels)))
 		}

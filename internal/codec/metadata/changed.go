@@ -13,10 +13,10 @@ const (
 	tagGDALNoData   = 42113
 )
 
-// Changed returns the metadata of a picture whose samples have changed: without GDAL's value for
+// Changed returns the metadata of an image whose samples have changed: without GDAL's value for
 // missing samples.
 func (m Metadata) Changed() (changed Metadata, notices notice.List) {
-	m.Geo, m.Picture.Revalued = slices.Clone(m.Geo), true
+	m.Geo, m.Derivation.Revalued = slices.Clone(m.Geo), true
 	keeps := m.KeepsNoData()
 	m.Geo = slices.DeleteFunc(m.Geo, func(t Tag) bool {
 		if t.Number != tagGDALNoData || keeps {
@@ -31,8 +31,8 @@ func (m Metadata) Changed() (changed Metadata, notices notice.List) {
 	return m, notices
 }
 
-// Alone returns the metadata of a picture without the others of its file: a gain map or a film.
-func (m Metadata) Alone() Metadata {
+// Standalone returns the metadata of an image without the others of its file: a gain map or a film.
+func (m Metadata) Standalone() Metadata {
 	if len(m.XMP) > 0 {
 		m.XMP = without(m.XMP, matchProperties(m.XMP, companions))
 	}

@@ -14,7 +14,7 @@ type Channel struct {
 	Name   string     `json:",omitempty"`
 	Colour string     `json:",omitempty"` // six hex digits
 	Window [2]float64 `json:",omitzero"`  // the samples to show as black and as the colour
-	Apart  bool       `json:",omitempty"` // it is not a part of RGB, although it may have no name
+	Apart  bool       `json:",omitempty"` // the channel is not a part of RGB. Stored checksums have the name of this field.
 }
 
 // Named reports whether the channel has a name or a colour.
@@ -23,7 +23,7 @@ func (c Channel) Named() bool { return c.Name+c.Colour != "" }
 // Channels returns what is known about each of that many stored bands.
 func (m Metadata) Channels(bands int) []Channel {
 	channels := make([]Channel, bands)
-	m.Picture.StoredBands = bands
+	m.Derivation.StoredBands = bands
 	copy(channels, m.planeAxes().Channels)
 	return channels
 }
@@ -82,7 +82,7 @@ func (m Metadata) withDescriptions(channels []Channel) Metadata {
 }
 
 // follow returns the channel of each band of k, from those of the stored bands.
-func (k Picture) follow(stored []Channel) []Channel {
+func (k Derivation) follow(stored []Channel) []Channel {
 	channels := make([]Channel, len(k.Bands))
 	for i, b := range k.Bands {
 		if b.From != mixed && b.From < len(stored) {
@@ -98,7 +98,7 @@ func (k Picture) follow(stored []Channel) []Channel {
 // carryChannels keeps the names and colours of channels if the format holds them, and otherwise returns a notice.
 // read is the metadata before any operation.
 func (m *Metadata) carryChannels(read Metadata, can Capacity) (notices notice.List) {
-	k := m.Picture
+	k := m.Derivation
 	channels, isTIFF := k.follow(k.Channels), can.Geo > 0
 	inDescription := len(channels) == 1 && can.EXIF > 0 && m.IsOME()
 	if can.Descriptions {
@@ -106,7 +106,7 @@ func (m *Metadata) carryChannels(read Metadata, can Capacity) (notices notice.Li
 	}
 	becomeRGB := isTIFF && !k.NotRGB && len(channels) == 3 && !AreRGB(channels)
 	switch named := slices.ContainsFunc(channels, Channel.Named); {
-	case k.Paged && !named && len(channels) > 1 && k.Bands[0].From == mixed && slices.ContainsFunc(read.Picture.Channels, Channel.Named):
+	case k.Paged && !named && len(channels) > 1 && k.Bands[0].From == mixed && slices.ContainsFunc(read.Derivation.Channels, Channel.Named):
 		notices.AddDropped("channel names and colours dropped: not true of the result")
 	case k.Channels == nil, inDescription:
 	case can.Channels:

@@ -30,7 +30,7 @@ func (m Metadata) IsAdobeRGB() bool {
 		bytes.HasPrefix(e.value(tagExifIFD, tagInteropIFD, tagInteropIndex), []byte(indexAdobeRGB))
 }
 
-// InSRGB returns the metadata of a picture whose colours were converted to sRGB.
+// InSRGB returns the metadata of an image whose colours were converted to sRGB.
 func (m Metadata) InSRGB() Metadata {
 	m.ICC, m.Colours = nil, []Chunk{{Kind: "sRGB", Data: []byte{0}}}
 	if e, err := openEXIF(bytes.Clone(m.EXIF)); err == nil {

@@ -127,7 +127,7 @@ func indexOME(root *node, directories int, bands func(directory int) int) *omeIn
 }
 
 // FirstImage returns how many pages at the start belong to the first image of OME-XML. The result is 0 if later pages
-// do too. labelled says that all other images are named like a slide's label, macro picture or thumbnail. stored has
+// do too. labelled says that all other images are named like a slide's label, macro image or thumbnail. stored has
 // the directory of each page.
 func (c *Contents) FirstImage(stored []int) (pages int, labelled bool) {
 	if c.ome == nil || len(c.ome.images) < 2 {

@@ -31,15 +31,15 @@ func (a *account) notices() (l notice.List) {
 	return l
 }
 
-// Described returns the metadata with descriptions that are true of m.Picture, as far as a format can
+// Described returns the metadata with descriptions that are true of m.Derivation, as far as a format can
 // hold them. Those that were true keep their bytes. The notices name what was dropped.
 //
-// read is the metadata before any operation. corrected says that the picture needs a correction (see
+// read is the metadata before any operation. corrected says that the image needs a correction (see
 // recipe.Revisions): more has changed than GDAL's statistics and, in EXIF, OME's sizes and ImageJ's
 // counts, range and scale.
 func (m Metadata) Described(read Metadata, can Capacity) (_ Metadata, corrected bool, notices notice.List) {
-	k, a := m.Picture, new(account)
-	k.apart = can.Channels
+	k, a := m.Derivation, new(account)
+	k.bandPages = can.Channels
 	write := func(text []byte) []byte { return k.describe(text, a) }
 	if can.EXIF > 0 {
 		a.corrected = k.Corrected
@@ -64,12 +64,12 @@ func (m Metadata) Described(read Metadata, can Capacity) (_ Metadata, corrected 
 		}
 	}
 	notices = append(a.notices(), m.carryChannels(read, can)...)
-	m.Picture = Picture{}
+	m.Derivation = Derivation{}
 	return m, a.corrected, notices
 }
 
 // describe returns a description that is true of k, or nil. Texts for people stay.
-func (k Picture) describe(old []byte, a *account) (text []byte) {
+func (k Derivation) describe(old []byte, a *account) (text []byte) {
 	switch {
 	case isImageJ(old):
 		return k.imageJ(readImageJ(old), a)
@@ -83,7 +83,7 @@ func (k Picture) describe(old []byte, a *account) (text []byte) {
 }
 
 // withoutFalseCopies leaves out descriptions that programs have copied into XMP, if they are false.
-func (k Picture) withoutFalseCopies(xmp []byte, a *account) []byte {
+func (k Derivation) withoutFalseCopies(xmp []byte, a *account) []byte {
 	inside := false
 	return without(xmp, func(name xml.Name, value []byte) bool {
 		if value == nil && name.Space != "rdf" {
@@ -112,7 +112,7 @@ func DescribesStack(head []byte) bool { return isImageJ(head) || isOME(head) }
 
 // OfPlane returns what a description of a whole file says about a directory or slice, from 0, or nil
 // if it does not describe that plane.
-func (k Picture) OfPlane(description []byte, plane int) []byte {
+func (k Derivation) OfPlane(description []byte, plane int) []byte {
 	if isImageJ(description) {
 		return readImageJ(description).plane(plane)
 	}

@@ -13,7 +13,7 @@ const omeStack = `<OME UUID="u"><Image Name="other"><Pixels SizeZ="1"><TiffData 
 
 var holdsAll = Capacity{EXIF: MaxEXIF, XMP: MaxXMP, Geo: MaxGeo, Texts: AllTexts}
 
-func small(bands int) Picture {
+func small(bands int) Derivation {
 	k := Stored(bands)
 	k.Width, k.Height = 6, 4
 	return k
@@ -34,7 +34,7 @@ func TestOfPlane(t *testing.T) {
 		{imageJ + "max=9\n", 3, imageJ},
 		{imageJ, 6, ""},
 	} {
-		if got := (Picture{}).OfPlane([]byte(c.text), c.directory); string(got) != c.want {
+		if got := (Derivation{}).OfPlane([]byte(c.text), c.directory); string(got) != c.want {
 			t.Errorf("directory %d: got %s, want %s", c.directory, got, c.want)
 		}
 	}
@@ -46,7 +46,7 @@ func TestDescribed(t *testing.T) {
 	ome := func(pixels string) string { return "<OME><Image><Pixels " + pixels + "</Pixels></Image></OME>" }
 	rgb := ome(`SizeC="3"><Channel Name="HE" SamplesPerPixel="3"/>`)
 	for _, c := range []struct {
-		k         Picture
+		k         Derivation
 		old, want string
 	}{
 		{small(3), `{"shape":[1,4,6,3]}`, `{"shape":[1,4,6,3]}`},
@@ -62,7 +62,7 @@ func TestDescribed(t *testing.T) {
 		{half, `<MetaData><prop id="pixel-size-x" value="6"/></MetaData>`, ""},
 		{half, "a door, width=80", "a door, width=80"},
 	} {
-		in := Metadata{EXIF: described(c.old, "after"), Texts: []Text{{Comment, c.old}}, Picture: c.k}
+		in := Metadata{EXIF: described(c.old, "after"), Texts: []Text{{Comment, c.old}}, Derivation: c.k}
 		in.XMP = []byte("<dc:description><rdf:li>" + strings.ReplaceAll(c.old, "<", "&lt;") + "</rdf:li></dc:description>")
 		if !(Metadata{EXIF: in.EXIF}).HasDescriptions() {
 			t.Errorf("%s is not found in EXIF", c.old)
@@ -86,7 +86,7 @@ func TestItemsFollowTheirBands(t *testing.T) {
 	}
 	old := item("description", "0", "red") + item("description", "1", "nir") + item("scale", "1", "2") + item("offset", "1", "5")
 	nir, name := small(2).Picked(1, []int{2}), item("description", "0", "nir")
-	for want, k := range map[string]Picture{
+	for want, k := range map[string]Derivation{
 		old: small(2), "": small(2).Computed(Mixes, 1), name: nir.Computed(Maps, 1),
 		name + item("scale", "0", "2") + item("offset", "0", "5"):    nir,
 		name + item("scale", "0", "20") + item("offset", "0", "205"): nir.Scaled(10, 100),
@@ -111,7 +111,7 @@ func FuzzDescribed(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string, directory, bands uint8) {
 		k := small(1+int(bands%4)).Picked(1, []int{1}).Scaled(2, 1).placed(Placement{1, 0, 1, 0, 1, 0}, 3, 2)
-		m := Metadata{EXIF: described(text, ""), XMP: []byte(text), Geo: []Tag{{Number: tagGDALMetadata, Data: []byte(text)}}, Picture: k}
+		m := Metadata{EXIF: described(text, ""), XMP: []byte(text), Geo: []Tag{{Number: tagGDALMetadata, Data: []byte(text)}}, Derivation: k}
 		m.Texts = []Text{{Comment, string(k.OfPlane([]byte(text), int(directory)))}}
 		got, _, _ := m.Described(m, holdsAll)
 		if after := got.description(); isOME(after) && parseTree(after) == nil {

@@ -1,4 +1,4 @@
-// Package metadata holds the metadata of a picture in a form that does not depend on the file
+// Package metadata holds the metadata of an image in a form that does not depend on the file
 // format.
 //
 //	INPUT ──► codec ──► Limited, Upright ──► Placed, Carried ──► codec ──► OUTPUT

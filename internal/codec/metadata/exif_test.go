@@ -199,5 +199,5 @@ func FuzzEXIF(f *testing.F) {
 	})
 }
 
-// orientation returns the orientation of a picture that has only EXIF data.
+// orientation returns the orientation of an image that has only EXIF data.
 func orientation(exif []byte) int { return Metadata{EXIF: exif}.Orientation() }

@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// Sanitise returns EXIF data that says that the picture is upright and has no thumbnail. All other
+// Sanitise returns EXIF data that says that the image is upright and has no thumbnail. All other
 // bytes keep their offsets, because maker notes contain offsets. The bytes of the thumbnail become
 // 0, or are cut off if they were the last. An error means that the data is damaged and must not be
 // carried over.

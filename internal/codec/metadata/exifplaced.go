@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// resize sets the tags for the size of the picture, if there are any. If transposed, it exchanges
+// resize sets the tags for the size of the image, if there are any. If transposed, it exchanges
 // the resolutions along x and y.
 func (e exif) resize(width, height int, transposed bool) {
 	first, _, _ := e.directory(e.first())

@@ -7,24 +7,24 @@ import (
 
 func TestResizedEXIF(t *testing.T) {
 	for mark, order := range orders {
-		picture := func(width, length, kind, x, y uint32) []byte {
+		image := func(width, length, kind, x, y uint32) []byte {
 			b := order.AppendUint32([]byte(mark), 8)
 			b = directoryOf(order, b, 0, entry{tagImageWidth, uint16(kind), 1, width}, entry{tagImageLength, 4, 1, length},
 				entry{tagXResolution, 5, 1, x}, entry{tagYResolution, 5, 1, y}, entry{tagExifIFD, 4, 1, 74})
 			return directoryOf(order, b, 0, entry{tagPixelXDimension, uint16(kind), 1, width}, entry{tagPixelYDimension, 4, 1, length})
 		}
-		in := Metadata{EXIF: picture(70, 50, 3, 20, 28)}
+		in := Metadata{EXIF: image(70, 50, 3, 20, 28)}
 		for _, test := range []struct {
 			p             Placement
 			width, height int
 			want          []byte
 		}{
-			{Placement{2, 0, 0, 0, 2, 0}, 35, 25, picture(35, 25, 3, 20, 28)},
-			{Placement{0.001, 0, 0, 0, 1, 0}, 70000, 50, picture(70000, 50, 4, 20, 28)},
-			{Placement{0, 1, 0, -1, 0, 50}, 50, 70, picture(50, 70, 3, 28, 20)},
+			{Placement{2, 0, 0, 0, 2, 0}, 35, 25, image(35, 25, 3, 20, 28)},
+			{Placement{0.001, 0, 0, 0, 1, 0}, 70000, 50, image(70000, 50, 4, 20, 28)},
+			{Placement{0, 1, 0, -1, 0, 50}, 50, 70, image(50, 70, 3, 28, 20)},
 		} {
 			got, notices := in.Placed(test.p, test.width, test.height)
-			if !bytes.Equal(got.EXIF, test.want) || notices != nil || !bytes.Equal(in.EXIF, picture(70, 50, 3, 20, 28)) {
+			if !bytes.Equal(got.EXIF, test.want) || notices != nil || !bytes.Equal(in.EXIF, image(70, 50, 3, 20, 28)) {
 				t.Errorf("%v: %q\nis not %q; %q", test.p, got.EXIF, test.want, notices)
 			}
 		}

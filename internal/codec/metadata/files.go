@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// ComparePlace reports whether two pictures of a size lie in the same place, within a hundredth of a pixel. If they do
+// ComparePlace reports whether two images of a size lie in the same place, within a hundredth of a pixel. If they do
 // not, it describes how.
 func (m Metadata) ComparePlace(other Metadata, width, height int) (own, others string, same bool) {
 	const tolerance = 0.01
@@ -33,7 +33,7 @@ func (m Metadata) ComparePlace(other Metadata, width, height int) (own, others s
 	return fmt.Sprintf("the geotransform %.12g", s), fmt.Sprintf("%.12g", t), same
 }
 
-// WithPlace returns the metadata with the place in the given tags of another picture.
+// WithPlace returns the metadata with the place in the given tags of another image.
 func (m Metadata) WithPlace(tags []Tag) Metadata {
 	m.Geo = slices.DeleteFunc(slices.Clone(m.Geo), isGeoTIFF)
 	for _, t := range tags {
@@ -61,11 +61,11 @@ func bandItem(role, value string) string {
 	return fmt.Sprintf(`  <Item name="%s" sample="?" role="%s">%s</Item>`+"\n", strings.ToUpper(role), role, html.EscapeString(value))
 }
 
-// WithBands returns the metadata of a picture whose bands are files, from that of the first. Each has a name, and its
+// WithBands returns the metadata of an image whose bands are files, from that of the first. Each has a name, and its
 // BandItems.
 func (m Metadata) WithBands(names, items []string) Metadata {
 	m = m.withGDALItems(nil)
-	m.Picture = Stored(len(names))
+	m.Derivation = Stored(len(names))
 	if m.Axes != nil {
 		axes := *m.Axes
 		axes.Channels, m.Axes = nil, &axes
@@ -76,7 +76,7 @@ func (m Metadata) WithBands(names, items []string) Metadata {
 		if isMap {
 			own += bandItem("description", html.EscapeString(name)) // GDAL escapes twice
 		} else {
-			m.Picture.Channels = append(m.Picture.Channels, Channel{Name: name, Apart: true})
+			m.Derivation.Channels = append(m.Derivation.Channels, Channel{Name: name, Apart: true})
 		}
 		text += strings.ReplaceAll(own, `sample="?"`, fmt.Sprintf(`sample="%d"`, i))
 	}

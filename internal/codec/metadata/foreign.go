@@ -25,7 +25,7 @@ var (
 )
 
 // outdates reports whether a text has a property that may not hold for k.
-func (k Picture) outdates(text []byte) bool {
+func (k Derivation) outdates(text []byte) bool {
 	return slices.ContainsFunc(propertyNames().FindAllSubmatch(text, -1), func(match [][]byte) bool {
 		name := slices.Concat(match[1], match[2])
 		return k.Moved && ofGeometry().Match(name) || !k.sameBands() && ofBands().Match(name) || !k.sameUnits() && ofValues().Match(name)
@@ -33,7 +33,7 @@ func (k Picture) outdates(text []byte) bool {
 }
 
 // foreign returns a description for k that is neither OME's nor ImageJ's, or nil.
-func (k Picture) foreign(text []byte, a *account) []byte {
+func (k Derivation) foreign(text []byte, a *account) []byte {
 	var object map[string]json.RawMessage
 	switch shape, old := bytes.CutPrefix(text, []byte("shape=(")); {
 	case old: // by tifffile
@@ -56,7 +56,7 @@ func (k Picture) foreign(text []byte, a *account) []byte {
 }
 
 // object returns a JSON object for k, or nil. text has it as it is stored.
-func (k Picture) object(text []byte, object map[string]json.RawMessage, a *account) []byte {
+func (k Derivation) object(text []byte, object map[string]json.RawMessage, a *account) []byte {
 	shaped := bytes.HasPrefix(object["shape"], []byte("[")) // by tifffile
 	changed := shaped && !k.hasShape(object["shape"])
 	if changed {
@@ -93,7 +93,7 @@ func (k Picture) object(text []byte, object map[string]json.RawMessage, a *accou
 }
 
 // shape returns the sizes of k as an array of NumPy.
-func (k Picture) shape() []string {
+func (k Derivation) shape() []string {
 	shape := []string{strconv.Itoa(k.Height), strconv.Itoa(k.Width)}
 	if len(k.Bands) > 1 {
 		shape = append(shape, strconv.Itoa(len(k.Bands)))
@@ -102,7 +102,7 @@ func (k Picture) shape() []string {
 }
 
 // hasShape reports whether a text begins with the list of k's sizes. More sizes of 1 may be around them.
-func (k Picture) hasShape(text []byte) bool {
+func (k Derivation) hasShape(text []byte) bool {
 	list := string(text[:max(0, bytes.IndexAny(text, ")]"))])
 	sizes := strings.FieldsFunc(list, func(r rune) bool { return r < '0' || r > '9' })
 	before, after, ok := strings.Cut(" "+strings.Join(sizes, " ")+" ", " "+strings.Join(k.shape(), " ")+" ")

@@ -34,10 +34,10 @@ func UnreadFrames(frames int) notice.List {
 		Advise("ffmpeg extracts the frames")}
 }
 
-// UnreadPictures returns the notice about a file of several pictures that cannot be chosen.
-func UnreadPictures(pictures int, advice string) notice.List {
-	if pictures < 2 {
+// UnreadImages returns the notice about a file of several images that cannot be chosen.
+func UnreadImages(images int, remedy string) notice.List {
+	if images < 2 {
 		return nil
 	}
-	return notice.List{notice.Dropped.Of("other images dropped: only the main one of %d images or frames was read", pictures).Advise(advice)}
+	return notice.List{notice.Dropped.Of("other images dropped: only the main one of %d images or frames was read", images).Advise(remedy)}
 }

@@ -25,7 +25,7 @@ var (
 )
 
 // gdal returns GDAL's XML for k. What it says about a band follows that band.
-func (k Picture) gdal(text []byte, a *account) []byte {
+func (k Derivation) gdal(text []byte, a *account) []byte {
 	factors := make(map[[2]string]float64) // by band and role
 	for _, item := range gdalItems().FindAll(text, -1) {
 		if n := parseTree(item); n != nil {
@@ -49,7 +49,7 @@ func (k Picture) gdal(text []byte, a *account) []byte {
 }
 
 // gdalItem returns the items that replace one.
-func (k Picture) gdalItem(n *node, factors map[[2]string]float64, a *account) (items []byte) {
+func (k Derivation) gdalItem(n *node, factors map[[2]string]float64, a *account) (items []byte) {
 	name, role, sample := n.get("name"), n.get("role"), n.get("sample")
 	ofValues := gdalOfValues().MatchString(name) || strings.HasPrefix(name, "STATISTICS_")
 	switch {

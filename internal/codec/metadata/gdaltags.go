@@ -14,7 +14,7 @@ import (
 	"halorun/internal/notice"
 )
 
-// GDAL is what GDAL's own formats say about a picture.
+// GDAL is what GDAL's own formats say about an image.
 type GDAL struct {
 	SRS       string      // WKT; may be ""
 	Transform []float64   // as in Georeferencing; may be nil

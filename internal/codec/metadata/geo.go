@@ -21,7 +21,7 @@ const (
 // gdalNames names the tags of Metadata.Geo that describe samples, not places.
 var gdalNames = map[uint16]string{tagGDALMetadata: "GDAL's metadata", tagGDALNoData: "GDAL's value for missing samples"}
 
-// isGeoTIFF reports whether a tag of Metadata.Geo helps to say where the picture lies.
+// isGeoTIFF reports whether a tag of Metadata.Geo helps to say where the image lies.
 func isGeoTIFF(t Tag) bool { return gdalNames[t.Number] == "" }
 
 // geoNames returns what a notice calls the tags.
@@ -51,8 +51,8 @@ func geoNames(tags []Tag) (names []string) {
 // georeference holds the values of the tags that say where pixels are. Missing tags are nil.
 type georeference struct {
 	scale     []float64 // size of a pixel along three axes
-	tiepoints []float64 // six values each: a point of the picture and its place, with three axes
-	matrix    []float64 // 4×4, from points of the picture to places
+	tiepoints []float64 // six values each: a point of the image and its place, with three axes
+	matrix    []float64 // 4×4, from points of the image to places
 	rpc       []float64 // coefficients of a satellite's camera
 }
 
@@ -61,7 +61,7 @@ func (g *georeference) tags() map[uint16]*[]float64 {
 	return map[uint16]*[]float64{tagPixelScale: &g.scale, tagTiepoints: &g.tiepoints, tagTransformation: &g.matrix, tagRPC: &g.rpc}
 }
 
-// placeGeo returns GeoTIFF tags for a picture that lies as p says on the picture of the given tags.
+// placeGeo returns GeoTIFF tags for an image that lies as p says on the image of the given tags.
 // Tags that cannot follow are left out, with notices.
 func placeGeo(tags []Tag, p Placement) (placed []Tag, notices notice.List) {
 	if p == Identity {
@@ -126,7 +126,7 @@ func (g *georeference) place(p Placement) bool {
 // one, so all programs that use GDAL do.
 func (g *georeference) pixelSize() (x, y float64) { return g.scale[0], math.Abs(g.scale[1]) }
 
-// rescale keeps the tiepoints' points of the picture, which are usually (0, 0), and changes their
+// rescale keeps the tiepoints' points of the image, which are usually (0, 0), and changes their
 // places.
 func (g *georeference) rescale(p Placement) {
 	width, height := g.pixelSize()
@@ -155,7 +155,7 @@ func (g *georeference) asMatrix() []float64 {
 	}
 }
 
-// times returns a matrix for the points of a picture that lies as p says on the one of matrix m.
+// times returns a matrix for the points of an image that lies as p says on the one of matrix m.
 func times(m []float64, p Placement) []float64 {
 	m = slices.Clone(m)
 	for row := m[:12]; len(row) > 0; row = row[4:] {

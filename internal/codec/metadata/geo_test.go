@@ -168,8 +168,8 @@ func FuzzGeo(f *testing.F) {
 	})
 }
 
-// A value for missing samples does not make a GeoTIFF, and still holds for a turned picture.
-func TestNoDataAlone(t *testing.T) {
+// A value for missing samples does not make a GeoTIFF, and still holds for a turned image.
+func TestNoDataStandalone(t *testing.T) {
 	m := Metadata{Geo: []Tag{{tagGDALNoData, 2, 2, []byte("0\x00")}}}
 	if got, notices := Carried("png", 1, m); got.Geo != nil || !testfacts.StateEach(notices.Lines(), "missing PNG") || testfacts.StateEach(notices.Lines(), "GeoTIFF") {
 		t.Errorf("as PNG: %v, %q", got.Geo, notices)

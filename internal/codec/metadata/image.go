@@ -197,7 +197,7 @@ func (m Image) With(stated Metadata) Image {
 	if m.CRS = stated.crs(); !strings.HasPrefix(m.CRS, "EPSG:") {
 		m.CRS = stated.crsText()
 	}
-	k, axes := stated.Picture, stated.planeAxes()
+	k, axes := stated.Derivation, stated.planeAxes()
 	if m.Z.Size == 0 { // a stack knows its axes better than its planes do
 		m.Z, m.T = axes.Z, axes.T
 	}

@@ -35,8 +35,8 @@ func (d imageJ) scaled() bool {
 	return unit != "" && !strings.HasPrefix(unit, "pixel")
 }
 
-// placed returns the description of a picture that lies on the described one as p says. The point
-// where ImageJ's coordinates begin, in pixels, moves with the picture.
+// placed returns the description of an image that lies on the described one as p says. The point
+// where ImageJ's coordinates begin, in pixels, moves with the image.
 func (d imageJ) placed(p Placement) []byte {
 	hasOwnY := d.value("yunit") != ""
 	origin := ""
@@ -88,7 +88,7 @@ func (d imageJ) plane(page int) []byte {
 }
 
 // imageJ returns ImageJ's description for k.
-func (k Picture) imageJ(d imageJ, a *account) []byte {
+func (k Derivation) imageJ(d imageJ, a *account) []byte {
 	d = d.without("images", "channels", "slices", "frames", "hyperstack", "loop")
 	if k.Revalued || k.Paged && k.Bands[0].From != 0 { // the range is that of the first channel
 		d = d.without("min", "max")

@@ -9,7 +9,7 @@ import (
 	"halorun/internal/notice"
 )
 
-// WithoutPlace returns the metadata without the place where the picture was taken, and without the
+// WithoutPlace returns the metadata without the place where the image was taken, and without the
 // parts that cannot be searched for it. The notice names the parts that held more than the place.
 func (m Metadata) WithoutPlace() (_ Metadata, notices notice.List) {
 	var f placeFilter

@@ -27,7 +27,7 @@ func (r tagRanges) has(tag uint16) bool {
 }
 
 var (
-	// harmlessTags describe the picture, the camera, the exposure, the time and the author, in TIFF
+	// harmlessTags describe the image, the camera, the exposure, the time and the author, in TIFF
 	// 6.0, TIFF/EP, EXIF 3.0, DNG and Windows. None holds an offset.
 	harmlessTags = tagRanges{
 		{254, 272}, {274, 274}, {277, 277}, {282, 285}, {296, 297}, {301, 301}, {305, 306}, {315, 319},

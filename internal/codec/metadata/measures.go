@@ -96,7 +96,7 @@ func unitName(unit string) string {
 	return unit
 }
 
-// Georeferencing says where on Earth a picture lies.
+// Georeferencing says where on Earth an image lies.
 type Georeferencing struct {
 	CRS string `json:"crs,omitempty"` // such as EPSG:32633, or "user-defined"
 	// Transform is GDAL's geotransform t. The top left corner of pixel (x, y) lies at

@@ -28,7 +28,7 @@ type Metadata struct {
 	// Microscopic says that Resolution is the scale of a slide, although no description says so.
 	Microscopic bool `json:"microscopic,omitempty"`
 
-	Picture Picture `json:"picture,omitzero"` // not stored in files
+	Derivation Derivation `json:"picture,omitzero"` // not stored in files
 
 	// Ignored names what the file states and Halorun does not use. Codecs fill it. It is neither in Sum nor in any file.
 	Ignored notice.List `json:"-"`

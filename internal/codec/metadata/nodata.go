@@ -13,13 +13,13 @@ import (
 // KeepsNoData reports whether there is a value for missing samples that still holds after Changed.
 func (m Metadata) KeepsNoData() bool {
 	value := m.geoTag(tagGDALNoData).Data
-	spreads := m.Picture.Type.IsFloat() && bytes.HasPrefix(bytes.ToLower(value), []byte("nan"))
-	return spreads || m.Picture.Copied && m.Picture.sameUnits() && value != nil
+	spreads := m.Derivation.Type.IsFloat() && bytes.HasPrefix(bytes.ToLower(value), []byte("nan"))
+	return spreads || m.Derivation.Copied && m.Derivation.sameUnits() && value != nil
 }
 
 // LosesNoData reports whether reading alone makes that value false, as it does with the index of a palette.
 func (m Metadata) LosesNoData() bool {
-	return m.Picture.StoredBands == 1 && !m.Picture.sameUnits() && m.geoTag(tagGDALNoData).Data != nil
+	return m.Derivation.StoredBands == 1 && !m.Derivation.sameUnits() && m.geoTag(tagGDALNoData).Data != nil
 }
 
 // NoDataOf returns the value for missing samples that a file gives as a text, whose nearest float64 is v. Integers
@@ -39,10 +39,10 @@ func isLongInteger(text string, v float64) bool {
 // longNoData returns the value for missing samples if it is an integer of 64 bits, as the samples are, or else "".
 func (m Metadata) longNoData() string {
 	text := strings.Trim(string(m.geoTag(tagGDALNoData).Data), "\x00 ")
-	if v, err := strconv.ParseInt(text, 10, 64); err == nil && m.Picture.Type == dtype.Int64 {
+	if v, err := strconv.ParseInt(text, 10, 64); err == nil && m.Derivation.Type == dtype.Int64 {
 		return strconv.FormatInt(v, 10)
 	}
-	if v, err := strconv.ParseUint(text, 10, 64); err == nil && m.Picture.Type == dtype.Uint64 {
+	if v, err := strconv.ParseUint(text, 10, 64); err == nil && m.Derivation.Type == dtype.Uint64 {
 		return strconv.FormatUint(v, 10)
 	}
 	return ""

@@ -14,10 +14,10 @@ func isOME(description []byte) bool {
 	return false
 }
 
-// placedOME returns OME-XML for a picture of width × height pixels that lies on the described one
+// placedOME returns OME-XML for an image of width × height pixels that lies on the described one
 // as p says. Only sizes change. ok is false if physical sizes were removed, because the new pixels
 // are not rectangles.
-func (k Picture) placedOME(description []byte, p Placement, width, height int) (placed []byte, ok bool) {
+func (k Derivation) placedOME(description []byte, p Placement, width, height int) (placed []byte, ok bool) {
 	ok = true
 	var edits []edit
 	for e := range elements(description) {

@@ -221,7 +221,7 @@ func (c *Contents) Listed(j Joined, plane, bands int) []byte {
 		return nil
 	}
 	at := j.Places[plane]
-	return c.ome.alone(omeClaim{plane: [3]int{at.Z, at.C, at.T}, image: int32(j.Image[plane] + 1)}, bands, true)
+	return c.ome.standalone(omeClaim{plane: [3]int{at.Z, at.C, at.T}, image: int32(j.Image[plane] + 1)}, bands, true)
 }
 
 // channels returns what fill says about the bands.

@@ -139,7 +139,7 @@ func omeType(t dtype.Type) string {
 }
 
 // ome returns OME-XML for k, or nil. Physical sizes are those that Metadata.Placed has left.
-func (k Picture) ome(text []byte, a *account) []byte {
+func (k Derivation) ome(text []byte, a *account) []byte {
 	text = omePlane(withoutOverviewNote(text), 0, k.StoredBands)
 	images := omeImages(parseTree(text), k.StoredBands)
 	if len(images) != 1 || k.Type == dtype.Int64 || k.Type == dtype.Uint64 { // OME lacks these types
@@ -182,7 +182,7 @@ func (k Picture) ome(text []byte, a *account) []byte {
 }
 
 // omeLayout returns the edits that give m the size, the type and the order of k's samples.
-func (k Picture) omeLayout(m omeImage) []edit {
+func (k Derivation) omeLayout(m omeImage) []edit {
 	p, n := m.pixels, len(k.Bands)
 	edits := slices.Concat(p.set("SizeX", k.Width), p.set("SizeY", k.Height), p.set("SizeC", n), p.set("Type", omeType(k.Type)))
 	if bits := 8 * k.Type.Bytes(); !k.sameUnits() || p.count("SignificantBits", 0) > bits || k.Type.IsFloat() {

@@ -13,12 +13,12 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// OMEForm says how an OME-TIFF stores a picture.
+// OMEForm says how an OME-TIFF stores an image.
 type OMEForm struct {
 	Width, Height, Bands int
 	Type                 dtype.Type
 	Alpha                bool // the last band
-	Apart                bool // each band has a directory of its own
+	BandPages            bool // each band has a directory of its own
 }
 
 // The start and end of new OME-XML.
@@ -29,10 +29,10 @@ const (
 	omeEnd = "</OME>"
 )
 
-// OMEXML returns the description of an OME-TIFF with one picture. It keeps OME-XML that the metadata has, and
+// OMEXML returns the description of an OME-TIFF with one image. It keeps OME-XML that the metadata has, and
 // translates other descriptions.
 func (m Metadata) OMEXML(f OMEForm) []byte {
-	m.Picture = Stored(f.Bands)
+	m.Derivation = Stored(f.Bands)
 	axes, images := m.planeAxes(), omeImages(parseTree(m.tiffDescription()), 1)
 	if len(images) != 1 || !isOME(images[0].root.source) {
 		return f.completed(m.translated(axes), m.ownChannels(f, axes))
@@ -44,7 +44,7 @@ func (m Metadata) OMEXML(f OMEForm) []byte {
 func (f OMEForm) completed(image omeImage, known map[int]Channel) []byte {
 	root, p := image.root, image.pixels
 	prefix, planes := p.prefix(), 1
-	if f.Apart {
+	if f.BandPages {
 		planes = f.Bands
 	}
 	var b strings.Builder
@@ -148,7 +148,7 @@ const alphaChannel = "alpha"
 // ownChannels returns what is known about the bands that are channels of their own.
 func (m Metadata) ownChannels(f OMEForm, a Axes) map[int]Channel {
 	channels := make(map[int]Channel)
-	if f.Bands > 1 && !f.Apart {
+	if f.Bands > 1 && !f.BandPages {
 		return channels
 	}
 	maps.Insert(channels, slices.All(a.Channels))

@@ -20,10 +20,10 @@ func FuzzOMEXML(f *testing.F) {
 		if apart {
 			planes = 3
 		}
-		page := m.OMEXML(OMEForm{Width: 4, Height: 3, Bands: 3, Type: dtype.Uint16, Apart: apart})
+		page := m.OMEXML(OMEForm{Width: 4, Height: 3, Bands: 3, Type: dtype.Uint16, BandPages: apart})
 		s := Stack{Source: []byte(text), OME: true}
 		for i := range 2 {
-			s.Add(StackPage{Directory: i * planes, Stored: i, StoredBands: 3, Form: PageForm{Bands: 3}, Apart: apart}, page)
+			s.Add(StackPage{Directory: i * planes, Stored: i, StoredBands: 3, Form: PageForm{Bands: 3}, BandPages: apart}, page)
 		}
 		stack, _ := s.Description()
 		for pages, xml := range map[int][]byte{1: page, 2: stack} {

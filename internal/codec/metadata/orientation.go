@@ -1,7 +1,7 @@
 package metadata
 
-// Orientation returns the orientation of a picture, 1 to 8. As in other programs, that of EXIF counts
-// if there is one, and otherwise that of XMP. Without either, the picture is upright: 1.
+// Orientation returns the orientation of an image, 1 to 8. As in other programs, that of EXIF counts
+// if there is one, and otherwise that of XMP. Without either, the image is upright: 1.
 func (m Metadata) Orientation() int {
 	if o, ok := orientationInEXIF(m.EXIF); ok && o == ValidOrientation(o) {
 		return o

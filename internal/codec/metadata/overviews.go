@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// overviewNote follows the OME-XML of a picture with overviews. tifffile looks for them only if the description
+// overviewNote follows the OME-XML of an image with overviews. tifffile looks for them only if the description
 // does not end like OME-XML. Other readers skip the comment.
 const overviewNote = "<!-- The levels are overviews, not SubIFDs. -->"
 
 func withoutOverviewNote(text []byte) []byte { return bytes.TrimSuffix(text, []byte(overviewNote)) }
 
-// BeforeOverviews returns the description and the resolution of a TIFF's picture that overviews follow. ImageJ's
+// BeforeOverviews returns the description and the resolution of a TIFF's image that overviews follow. ImageJ's
 // description becomes OME-XML: ImageJ reads no tiles, and with its description tifffile takes levels for planes.
 func (m Metadata) BeforeOverviews(f OMEForm) ([]byte, *Resolution) {
 	switch text := m.tiffDescription(); {

@@ -10,7 +10,7 @@ import (
 	"halorun/internal/lazy"
 )
 
-// A TIFF may store each channel of a picture as a page. Its description then has the bands of all these pages.
+// A TIFF may store each channel of an image as a page. Its description then has the bands of all these pages.
 
 // severalChannels matches what may give a TIFF's pages the axis c.
 var severalChannels = lazy.Regexp(`^(SizeC\s*=\s*["']\s*0*([2-9]|1\d)|channels=\s*0*([2-9]|1\d)|"axes":\s*"\w*C|BinaryOnly|<PerkinElmer-QPI)`)
@@ -32,15 +32,15 @@ func MayHaveChannels(description []byte) bool {
 	return false
 }
 
-// Paged returns a picture whose stored bands are those of several pages.
-func Paged(channels []Channel) Picture {
+// Paged returns an image whose stored bands are those of several pages.
+func Paged(channels []Channel) Derivation {
 	k := Stored(len(channels))
 	k.Channels, k.Paged = channels, true
 	return k
 }
 
-// EndsWithAlpha reports whether the last page of a picture that is Paged holds alpha.
-func (k Picture) EndsWithAlpha() bool {
+// EndsWithAlpha reports whether the last page of an image that is Paged holds alpha.
+func (k Derivation) EndsWithAlpha() bool {
 	return k.Paged && k.Channels[len(k.Channels)-1].Name == alphaChannel
 }
 
@@ -62,7 +62,7 @@ func (p Planes) ChannelsOf(pages []Metadata, bands int) (all []Channel) {
 	return all
 }
 
-// WithPages returns the metadata of the first of some pages, with a description of all of them as one picture. file is
+// WithPages returns the metadata of the first of some pages, with a description of all of them as one image. file is
 // the description of a file that has no other pages, or nil. It has the regions, which a single page lacks.
 func (m Metadata) WithPages(pages []Metadata, file []byte) Metadata {
 	m.Axes = nil
@@ -109,13 +109,13 @@ func joinedOME(pages []Metadata, file []byte) []byte {
 }
 
 // pagedOME returns OME-XML from joinedOME with the elements Channel and Plane of the bands of k.
-func (k Picture) pagedOME(text []byte) []byte {
+func (k Derivation) pagedOME(text []byte) []byte {
 	m := omeImages(parseTree(text), 1)[0]
 	channels, planes := m.pixels.all("Channel"), m.pixels.all("Plane")
 	switch {
 	case len(channels) < 2:
 		return text
-	case len(k.Bands) > 1 && !k.apart:
+	case len(k.Bands) > 1 && !k.bandPages:
 		return edited(text, append(m.unnamedChannel(len(k.Bands)), remove(planes[min(1, len(planes)):])...))
 	}
 	var keptChannels, keptPlanes strings.Builder

@@ -2,7 +2,7 @@ package metadata
 
 import "image/color"
 
-// Palette has the colour for each index of a picture. Colours of 8 bits are multiplied by 257.
+// Palette has the colour for each index of an image. Colours of 8 bits are multiplied by 257.
 type Palette []color.NRGBA64
 
 // Opaque returns the entry of a Palette for red, green and blue of 8 bits.

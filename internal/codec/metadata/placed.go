@@ -7,9 +7,9 @@ import (
 	"halorun/internal/notice"
 )
 
-// Upright returns m for a picture whose pixels were turned according to the orientation, 1 to 8.
-// EXIF and XMP then say that the picture is upright, the thumbnail is removed because it was not
-// turned, and the resolution is that of the turned picture.
+// Upright returns m for an image whose pixels were turned according to the orientation, 1 to 8.
+// EXIF and XMP then say that the image is upright, the thumbnail is removed because it was not
+// turned, and the resolution is that of the turned image.
 func (m Metadata) Upright(orientation int) (Metadata, notice.List) {
 	var notices notice.List
 	if len(m.EXIF) > 0 {
@@ -35,11 +35,11 @@ func (m Metadata) Upright(orientation int) (Metadata, notice.List) {
 	return m, notices
 }
 
-// Placed returns the metadata of a picture of width × height pixels that lies on the picture of m
+// Placed returns the metadata of an image of width × height pixels that lies on the image of m
 // as p says. The notices tell the user what was dropped because it cannot follow.
 func (m Metadata) Placed(p Placement, width, height int) (Metadata, notice.List) {
 	p = p.tidy()
-	m.Picture = m.Picture.placed(p, width, height)
+	m.Derivation = m.Derivation.placed(p, width, height)
 	m = m.Sized(width, height, p.transposes())
 	var notices notice.List
 	if !m.placeScale(p, width, height) {
@@ -47,13 +47,13 @@ func (m Metadata) Placed(p Placement, width, height int) (Metadata, notice.List)
 	}
 	geo, lost := placeGeo(m.Geo, p)
 	m.Geo = geo
-	if m.Picture.ToScale && p != Identity {
+	if m.Derivation.ToScale && p != Identity {
 		m.Geo = snappedGeo(geo)
 	}
 	return m, append(notices, lost...)
 }
 
-// Sized returns the metadata with another size of the picture in EXIF and XMP. If transposed, their
+// Sized returns the metadata with another size of the image in EXIF and XMP. If transposed, their
 // resolutions along x and y are exchanged.
 func (m Metadata) Sized(width, height int, transposed bool) Metadata {
 	if e, err := openEXIF(bytes.Clone(m.EXIF)); err == nil {

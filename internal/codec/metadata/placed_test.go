@@ -15,7 +15,7 @@ func TestUpright(t *testing.T) {
 	}
 }
 
-// Prints grow and shrink with the picture, so the resolution changes only by quarter turns.
+// Prints grow and shrink with the image, so the resolution changes only by quarter turns.
 func TestPrintResolution(t *testing.T) {
 	in := Metadata{Resolution: &Resolution{300, 150, Inch}}
 	for p, want := range map[Placement]Resolution{

@@ -2,14 +2,14 @@ package metadata
 
 import "math"
 
-// Placement says how a picture lies on the one it was made from. The point (x, y) of the result
+// Placement says how an image lies on the one it was made from. The point (x, y) of the result
 // lies at (p[0]·x + p[1]·y + p[2], p[3]·x + p[4]·y + p[5]) of the input.
 //
 // Points are in pixels from the top left corner of the top left pixel, so that the centre of that
 // pixel is at (0.5, 0.5).
 type Placement [6]float64
 
-// Identity is the placement of a picture whose pixels did not move.
+// Identity is the placement of an image whose pixels did not move.
 var Identity = Placement{1, 0, 0, 0, 1, 0}
 
 // sum returns a·x + b·y + c. The conversions keep compilers from fusing the operations, which would
@@ -21,7 +21,7 @@ func (p Placement) At(x, y float64) (float64, float64) {
 	return sum(p[0], x, p[1], y, p[2]), sum(p[3], x, p[4], y, p[5])
 }
 
-// On returns how the result lies on a third picture, on which the input lies as q says.
+// On returns how the result lies on a third image, on which the input lies as q says.
 func (p Placement) On(q Placement) Placement {
 	x, y := q.At(p[2], p[5])
 	return Placement{
@@ -55,7 +55,7 @@ func finite(all ...float64) bool {
 }
 
 // noise is the relative size of coefficients that come from rounding. The cosine of a quarter turn
-// is 6·10^-17 instead of 0, for example. Over the largest picture, it is less than 1/100 pixel.
+// is 6·10^-17 instead of 0, for example. Over the largest image, it is less than 1/100 pixel.
 const noise = 1e-12
 
 // tidy returns p without coefficients that come from rounding.

@@ -10,7 +10,7 @@ var positionTags = []uint16{2, 4, 20, 22} // latitude and longitude, of the came
 
 var namedPosition = anyOf(`(?i:(latitude|longt?itude|coordinates)\w*\W{0,40}([NSEW] ?)?[0.,]*[1-9])`)
 
-// HasPosition reports whether the metadata say by coordinates where the picture was taken or lies.
+// HasPosition reports whether the metadata say by coordinates where the image was taken or lies.
 // It does not search maker notes or embedded files.
 func (m Metadata) HasPosition() bool {
 	if e, err := openEXIF(m.EXIF); err == nil {

@@ -15,7 +15,7 @@ func (m *Metadata) placeScale(p Placement, width, height int) (ok bool) {
 	}
 	switch {
 	case isImageJ(old):
-		ok = m.placeResolution(p, readImageJ(old).scaled() || m.Microscopic && m.Picture.ToScale)
+		ok = m.placeResolution(p, readImageJ(old).scaled() || m.Microscopic && m.Derivation.ToScale)
 	case isOME(old):
 		m.placeResolution(p, m.Microscopic || m.Resolution != nil && firstPixel(old).repeatedBy(*m.Resolution))
 		ok = true
@@ -30,12 +30,12 @@ func (m *Metadata) placeScale(p Placement, width, height int) (ok bool) {
 		case isImageJ(text):
 			return readImageJ(text).placed(p)
 		case isOME(text):
-			placed, rectangles := m.Picture.placedOME(text, p, width, height)
+			placed, rectangles := m.Derivation.placedOME(text, p, width, height)
 			ok = ok && rectangles
 			return placed
 		case isSlide(text):
 			size := m.Resolution.Microns()
-			return AperioSlide(text).Moved([2]float64{m.Picture.exact(size[0]), m.Picture.exact(size[1])}).Description()
+			return AperioSlide(text).Moved([2]float64{m.Derivation.exact(size[0]), m.Derivation.exact(size[1])}).Description()
 		}
 		return text
 	}
@@ -46,7 +46,7 @@ func (m *Metadata) placeScale(p Placement, width, height int) (ok bool) {
 	} else {
 		m.rewriteEXIF(place)
 	}
-	if (slide || m.Picture.ToScale) && m.Resolution != nil && ResolutionIn(m.EXIF) != nil {
+	if (slide || m.Derivation.ToScale) && m.Resolution != nil && ResolutionIn(m.EXIF) != nil {
 		m.EXIF = m.Resolution.into(m.EXIF)
 	}
 	return ok
@@ -65,9 +65,9 @@ func (m Metadata) scaleInTexts() []byte {
 	return nil
 }
 
-// turnDescriptions makes descriptions follow an orientation. m.Picture has the upright size.
+// turnDescriptions makes descriptions follow an orientation. m.Derivation has the upright size.
 func (m *Metadata) turnDescriptions(orientation int) {
-	k := &m.Picture
+	k := &m.Derivation
 	w, h := float64(k.Width), float64(k.Height)
 	p := [...]Placement{
 		1: Identity, {-1, 0, w, 0, 1, 0}, {-1, 0, w, 0, -1, h}, {1, 0, 0, 0, -1, h},
@@ -83,7 +83,7 @@ func (m *Metadata) turnDescriptions(orientation int) {
 }
 
 // placeResolution changes a resolution that is physical. Otherwise it is meant for prints, which
-// grow and shrink with the picture, so that only quarter turns change it. ok is false if it was
+// grow and shrink with the image, so that only quarter turns change it. ok is false if it was
 // removed.
 func (m *Metadata) placeResolution(p Placement, physical bool) (ok bool) {
 	if m.Resolution == nil {

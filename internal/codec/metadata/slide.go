@@ -9,7 +9,7 @@ import (
 )
 
 // Slide is what a scanner's description says about a microscope slide. The description itself is
-// not carried over: it states the layout of its file, may hold a picture of the label, and makes
+// not carried over: it states the layout of its file, may hold an image of the label, and makes
 // other programs expect the scanner's format.
 type Slide struct {
 	Microns     [2]float64 // width and height of a pixel; 0 if unknown
@@ -17,7 +17,7 @@ type Slide struct {
 	Properties  []string   // each "NAME = VALUE"
 }
 
-// slideTitle begins the description of a picture that was made from a slide. Its resolution is the
+// slideTitle begins the description of an image that was made from a slide. Its resolution is the
 // scale. Properties follow in Aperio's form, which many scripts read.
 const slideTitle = "Scanned slide|"
 
@@ -37,7 +37,7 @@ func AperioSlide(description []byte) (s Slide) {
 	return s
 }
 
-// PhilipsSlide reads the XML of Philips. It has an object for each scanned picture, and in that an
+// PhilipsSlide reads the XML of Philips. It has an object for each scanned image, and in that an
 // object for each level.
 func PhilipsSlide(description []byte) Slide {
 	var (
@@ -126,7 +126,7 @@ func (r *Resolution) Microns() (size [2]float64) {
 // the cosine between them. Scanners calibrate each axis, and resizing rounds each side.
 const nearlySquare = 0.01
 
-// Description returns the description of a picture that was made from the slide.
+// Description returns the description of an image that was made from the slide.
 func (s Slide) Description() []byte {
 	if math.Abs(s.Microns[0]/s.Microns[1]-1) < nearlySquare {
 		s.Properties = append([]string{"MPP = " + decimal(s.Microns[0])}, s.Properties...)

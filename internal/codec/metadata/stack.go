@@ -30,7 +30,7 @@ type Stack struct {
 
 // Changes says what a job does to the pages of a stack.
 type Changes struct {
-	Moved, Revalued bool // as in Picture
+	Moved, Revalued bool // as in Derivation
 	Projected       bool // each page stands for all stored ones along the z axis
 	Banded          bool // and for all along c
 	AlongZ          bool // the pages lie elsewhere along z, as Series says
@@ -42,7 +42,7 @@ type StackPage struct {
 	Stored      int // the directory or slice of the source, from 0; the first one if Projected
 	StoredBands int
 	Form        PageForm
-	Apart       bool // each band has a directory of its own
+	BandPages   bool // each band has a directory of its own
 
 	description []byte
 	pixels      *node // the element of its OME-XML
@@ -119,7 +119,7 @@ func alike(pages []StackPage) bool {
 func (s *Stack) imageJ() []byte {
 	source, d := readImageJ(s.Source), readImageJ(s.first()).without("images")
 	channels := 1
-	if s.pages[0].Apart {
+	if s.pages[0].BandPages {
 		channels = s.pages[0].Form.Bands
 	}
 	images := channels * len(s.pages)

@@ -107,7 +107,7 @@ func (m *omeSeries) renumber() (complete bool) {
 	}
 	apart := m.sizes
 	apart[1] *= m.pages[0].Form.Bands
-	return m.sizes == before || m.pages[0].Apart && apart == before
+	return m.sizes == before || m.pages[0].BandPages && apart == before
 }
 
 // newPixels returns the element Pixels of image i, made from those of its pages, or "" if the pages differ.
@@ -153,7 +153,7 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 		for _, n := range page.pixels.all("Plane") {
 			at := m.planes[j]
 			if !projected {
-				if page.Apart {
+				if page.BandPages {
 					at[1] = at[1]*page.Form.Bands + n.count("TheC", 0)
 				}
 				edits := slices.Concat(n.set("TheZ", at[0]), n.set("TheC", at[1]), n.set("TheT", at[2]))
@@ -193,7 +193,7 @@ func (m *omeSeries) writeTiffData(b *strings.Builder, prefix, order string) {
 			n++
 		}
 		at, planes := m.planes[i], 1
-		if m.pages[i].Apart { // then n is 1
+		if m.pages[i].BandPages { // then n is 1
 			planes = m.pages[i].Form.Bands
 		}
 		for band := range planes {

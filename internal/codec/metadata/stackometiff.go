@@ -29,7 +29,7 @@ func (s *Stack) omeTIFF(a *account) []byte {
 		a.lose("the stack's axes")
 	}
 	if !arrays {
-		return s.pagesApart(all)
+		return s.withBandPages(all)
 	}
 	first := all[0]
 	if t := first.pages[0].Form.Type; (t == dtype.Int64 || t == dtype.Uint64) && len(all) == 1 { // OME lacks these types
@@ -74,8 +74,8 @@ func (s *Stack) arranged() (all []*omeSeries, known bool) {
 	return all, known
 }
 
-// pagesApart returns OME-XML in which each page of a series is an image, if they differ.
-func (s *Stack) pagesApart(all []*omeSeries) []byte {
+// withBandPages returns OME-XML in which each page of a series is an image, if they differ.
+func (s *Stack) withBandPages(all []*omeSeries) []byte {
 	text, images := []byte(omeBegin), 0
 	add := func(m *omeSeries, s *Stack) {
 		text = fmt.Appendf(text, `<Image ID="Image:%d">%s</Image>`, images, m.newPixels(images, s))
@@ -117,7 +117,7 @@ func (m *omeSeries) shaped() []byte {
 // order returns the value of DimensionOrder that suits the pages: the axis that changes first is the fastest.
 func (m *omeSeries) order() string {
 	changes := func(axis int) int {
-		if omeAxes[axis] == 'C' && m.pages[0].Apart {
+		if omeAxes[axis] == 'C' && m.pages[0].BandPages {
 			return 0
 		}
 		return cmp.Or(slices.IndexFunc(m.planes, func(p [3]int) bool { return p[axis] != m.planes[0][axis] })+1, len(m.planes)+1)

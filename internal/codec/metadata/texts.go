@@ -8,7 +8,7 @@ import (
 	"halorun/internal/notice"
 )
 
-// Text is a text about a picture, such as a comment.
+// Text is a text about an image, such as a comment.
 type Text struct {
 	Keyword string `json:"keyword"` // as in a PNG: Comment, Title, Author, …
 	Text    string `json:"text"`
@@ -18,12 +18,12 @@ type Text struct {
 const Comment = "Comment"
 
 const (
-	// MaxTexts limits the texts of a picture, and MaxText their bytes together.
+	// MaxTexts limits the texts of an image, and MaxText their bytes together.
 	MaxTexts = 100
 	MaxText  = 1 << 20
 )
 
-// AddText adds a text, unless the limits are exceeded or the picture has it already.
+// AddText adds a text, unless the limits are exceeded or the image has it already.
 func (m *Metadata) AddText(t Text) (ok bool) {
 	total := len(t.Text)
 	for _, other := range m.Texts {
@@ -38,7 +38,7 @@ func (m *Metadata) AddText(t Text) (ok bool) {
 	return true
 }
 
-// technical are the beginnings of keywords that programs write about a file, not about its picture.
+// technical are the beginnings of keywords that programs write about a file, not about its image.
 var technical = []string{"Software", "date:", "Thumb::", "exif:", "icc:", "xmp:", "png:", "signature"}
 
 func (t Text) isTechnical() bool {

@@ -12,7 +12,7 @@ const PrintDPI = 400
 
 // ToScale returns m for a job that chooses the size of its pixels. A fine resolution is then a scale, and Image has Metres.
 func (m Metadata) ToScale() Metadata {
-	m.Picture.ToScale, m.Microscopic = true, m.Microscopic || m.PixelSize().dpi() > PrintDPI
+	m.Derivation.ToScale, m.Microscopic = true, m.Microscopic || m.PixelSize().dpi() > PrintDPI
 	return m
 }
 
@@ -25,7 +25,7 @@ var metresIn = map[string]float64{
 
 // metres returns Image.Metres for the size of m's pixels, which may be nil.
 func (m Metadata) metres(s *PixelSize) float64 {
-	if s == nil || s.Source == "resolution" || !m.Picture.ToScale {
+	if s == nil || s.Source == "resolution" || !m.Derivation.ToScale {
 		return 0
 	}
 	if s.Source == "geotiff" {
@@ -45,7 +45,7 @@ func snapped(v float64) float64 {
 }
 
 // exact returns the size of a pixel, snapped if the user has chosen it.
-func (k Picture) exact(size float64) float64 {
+func (k Derivation) exact(size float64) float64 {
 	if k.ToScale {
 		return snapped(size)
 	}

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// placedXMP returns an XMP packet whose properties for the size of the picture, if there are any,
+// placedXMP returns an XMP packet whose properties for the size of the image, if there are any,
 // have the given values. If transposed, the resolutions along x and y are exchanged.
 func placedXMP(xmp []byte, width, height int, transposed bool) []byte {
 	var edits []edit
@@ -27,8 +27,8 @@ func placedXMP(xmp []byte, width, height int, transposed bool) []byte {
 	return edited(xmp, edits)
 }
 
-// properties returns where a packet has the values of the picture's own properties in a namespace.
-// Packets may also contain those of other pictures, from which this one was composed.
+// properties returns where a packet has the values of the image's own properties in a namespace.
+// Packets may also contain those of other images, from which this one was composed.
 func properties(xmp []byte, namespace string) map[string][]extent {
 	found := make(map[string][]extent)
 	prefixes := prefixesOf(xmp, namespace)

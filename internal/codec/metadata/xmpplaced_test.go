@@ -11,7 +11,7 @@ const packet = `<?xpacket begin="` + "\ufeff" + `"?><x:xmpmeta xmlns:x="adobe:ns
 	`<!-- <t:ImageLength>50</t:ImageLength> --><dc:title>print t:ImageLength="50"</dc:title>` +
 	`<photoshop:Parts><rdf:Description t:ImageWidth="9"><t:ImageLength>8</t:ImageLength></rdf:Description></photoshop:Parts></rdf:Description></rdf:RDF></x:xmpmeta>`
 
-// Only the picture's own properties change, but not texts that look like them.
+// Only the image's own properties change, but not texts that look like them.
 func TestPlacedXMP(t *testing.T) {
 	change := func(text string, pairs ...string) string {
 		for i := 0; i < len(pairs); i += 2 {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// companions are properties about other pictures in the same file: a gain map or a film. Like the
+// companions are properties about other images in the same file: a gain map or a film. Like the
 // next table, it is an argument of matchProperties.
 var companions = map[string][]string{
 	"http://ns.adobe.com/hdr-gain-map/1.0/":           {""},
@@ -20,7 +20,7 @@ var companions = map[string][]string{
 	"http://ns.adobe.com/xmp/note/":                   {"HasExtendedXMP"},
 }
 
-// colourSpaces are properties that name the picture's colour space.
+// colourSpaces are properties that name the image's colour space.
 var colourSpaces = map[string][]string{exifNamespace: {"ColorSpace"}, "http://ns.adobe.com/photoshop/1.0/": {"ICCProfile"}}
 
 // matchProperties returns a function that matches names in an XMP packet. begins has the beginnings

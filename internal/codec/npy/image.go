@@ -18,11 +18,11 @@ func (h *Header) Size(bands bool) (height, width, samples int, err error) {
 	if len(h.Shape) == 2 || len(h.Shape) == 3 {
 		return s[0], s[1], s[2], nil
 	}
-	advice := "change the shape with numpy.reshape"
+	remedy := "change the shape with numpy.reshape"
 	if example := map[int]string{4: "zyxc", 5: "tzyxc"}[dimensions]; example != "" {
-		advice = "name its dimensions with option axes, such as option axes=" + example
+		remedy = "name its dimensions with option axes, such as option axes=" + example
 	}
-	return 0, 0, 0, fmt.Errorf("unsupported .npy shape %s; supported: (height, width) and (height, width, bands); %s", text, advice)
+	return 0, 0, 0, fmt.Errorf("unsupported .npy shape %s; supported: (height, width) and (height, width, bands); %s", text, remedy)
 }
 
 // dropOnes drops leading dimensions of 1, such as those of a batch, as long as the rest is an image.

@@ -75,7 +75,7 @@ func (r *reordering) index(t, z, c int) int {
 func (r *reordering) fill(block []byte, from, length box) error {
 	stride, size, chunkRows := r.strides(length), r.Type.Bytes(), r.chunkRows()
 	together := r.Bands // in a pixel of a chunk
-	if r.apart() {
+	if r.separatesBands() {
 		together = 1
 	}
 	for i := range length[alongT] * length[alongZ] {

@@ -26,8 +26,8 @@ func (p Plane) rowBytes() int { return p.Width * p.Bands * p.Type.Bytes() }
 
 func (p Plane) chunkRows() int { return min(max(1, chunkBytes/p.rowBytes()), p.Height) }
 
-// apart reports whether a chunk has band after band, as the file then needs them.
-func (p Plane) apart() bool {
+// separatesBands reports whether a chunk has band after band, as the file then needs them.
+func (p Plane) separatesBands() bool {
 	c := strings.IndexByte(p.Axes, 'c')
 	return p.Bands > 1 && c >= 0 && c < strings.IndexByte(p.Axes, 'x')
 }
@@ -43,7 +43,7 @@ func (p Plane) Encode(dst []byte, sizes []uint32, _ pyramid.Chunk, rows [][]byte
 	sizes[0], dst = uint32(n), slices.Grow(dst, n)[:len(dst)+n]
 	chunk := dst[len(dst)-n:]
 	for y, row := range rows {
-		if !p.apart() {
+		if !p.separatesBands() {
 			copy(chunk[y*len(row):], row)
 			continue
 		}
@@ -55,10 +55,12 @@ func (p Plane) Encode(dst []byte, sizes []uint32, _ pyramid.Chunk, rows [][]byte
 }
 
 // Header implements pyramid.File, for an array of one plane.
-func (p Plane) Header([][]uint32) ([]byte, error) { return p.Alone().Header(), nil }
+func (p Plane) Header([][]uint32) ([]byte, error) { return p.Standalone().Header(), nil }
 
-// Alone returns the array that has only this plane.
-func (p Plane) Alone() *Array { return NewArray(p, metadata.Planes{Places: make(metadata.Places, 1)}) }
+// Standalone returns the array that has only this plane.
+func (p Plane) Standalone() *Array {
+	return NewArray(p, metadata.Planes{Places: make(metadata.Places, 1)})
+}
 
 // The dimensions, in the order of the letters.
 const (
@@ -141,7 +143,7 @@ func (a *Array) InOrder() bool {
 	bandsFollow := a.Bands <= 1 || stride[alongC] == 1
 	pixelsFollow := a.Width <= 1 || stride[alongX] == a.Bands
 	rowsFollow := a.Height <= 1 || stride[alongY] == a.Width*a.Bands
-	if a.apart() || !bandsFollow || !pixelsFollow || !rowsFollow {
+	if a.separatesBands() || !bandsFollow || !pixelsFollow || !rowsFollow {
 		return false
 	}
 	for plane, at := range a.places {

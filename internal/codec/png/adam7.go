@@ -7,7 +7,7 @@ import (
 	"halorun/internal/scratch"
 )
 
-// evenRows stores the passes of an interlaced picture that contain its even rows. The last pass
+// evenRows stores the passes of an interlaced image that contain its even rows. The last pass
 // contains the odd rows. It comes last in the file, so its rows are delivered directly.
 type evenRows struct {
 	passes   []evenPass

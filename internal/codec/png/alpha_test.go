@@ -14,7 +14,7 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// decodeWith reads a complete picture with alpha used as u says.
+// decodeWith reads a complete image with alpha used as u says.
 func decodeWith(t testing.TB, b []byte, u samples.Options) (*Image, []byte) {
 	t.Helper()
 	m, err := parse(b, u)
@@ -63,7 +63,7 @@ func withTransparency(rng *rand.Rand, file []byte, k kind) []byte {
 	return append(appendChunk(bytes.Clone(file[:at]), "tRNS", data), file[at:]...)
 }
 
-// TestAlpha compares kept and flattened pictures of all kinds with those that the samples of
+// TestAlpha compares kept and flattened images of all kinds with those that the samples of
 // image/png give in floating point.
 func TestAlpha(t *testing.T) {
 	testsample.AnyProcessor(t)
@@ -121,7 +121,7 @@ func TestAlpha(t *testing.T) {
 	}
 }
 
-// TestWritesAlpha compares written pictures with what image/png reads from them.
+// TestWritesAlpha compares written images with what image/png reads from them.
 func TestWritesAlpha(t *testing.T) {
 	for _, channels := range []int{2, 4} {
 		o := Options{Width: 131, Height: 70, Channels: channels, Alpha: true, Compression: DefaultCompression, Meta: someMeta(channels - 1)}

@@ -42,9 +42,9 @@ func makeRows(width, height, channels int) [][]byte {
 	return rows
 }
 
-// benchPicture returns the PPM or PGM named by HALORUN_BENCH_PICTURE, or else a picture that
+// benchImage returns the PPM or PGM named by HALORUN_BENCH_PICTURE, or else an image that
 // resembles a photograph.
-func benchPicture(b *testing.B) (rows [][]byte, width, height, channels int) {
+func benchImage(b *testing.B) (rows [][]byte, width, height, channels int) {
 	name := os.Getenv("HALORUN_BENCH_PICTURE")
 	if name == "" {
 		width, height, channels = 4000, 3000, 3
@@ -87,7 +87,7 @@ func toImage(rows [][]byte, width, height, channels int) image.Image {
 }
 
 func BenchmarkEncode(b *testing.B) {
-	rows, width, height, channels := benchPicture(b)
+	rows, width, height, channels := benchImage(b)
 	for _, level := range []int{0, DefaultCompression, 2, 3, 4, 5, 6, 7} {
 		b.Run(fmt.Sprint("halorun/", level), func(b *testing.B) {
 			b.SetBytes(int64(width * height * channels))
@@ -145,7 +145,7 @@ func BenchmarkDecode(b *testing.B) {
 			b.Fatal(err)
 		}
 	} else {
-		rows, width, height, channels := benchPicture(b)
+		rows, width, height, channels := benchImage(b)
 		content = encode(b, Options{Width: width, Height: height, Channels: channels, Compression: DefaultCompression}, rows)
 	}
 	b.Run("halorun", func(b *testing.B) {
@@ -211,10 +211,10 @@ func BenchmarkUnfilter(b *testing.B) {
 	}
 }
 
-// BenchmarkInterlaced reads an interlaced picture with its even rows in memory and in a scratch
+// BenchmarkInterlaced reads an interlaced image with its even rows in memory and in a scratch
 // file.
 func BenchmarkInterlaced(b *testing.B) {
-	rows, width, height, channels := benchPicture(b)
+	rows, width, height, channels := benchImage(b)
 	k := kind{rgb, 8, true}
 	made := &made{kind: k, width: width, height: height, header: k.header(width, height)}
 	img := &Image{Width: width, Height: height, Depth: 8, colour: rgb, interlaced: true}

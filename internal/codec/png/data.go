@@ -74,7 +74,7 @@ func (d *dataReader) take(n int) ([]byte, error) {
 	return b, nil
 }
 
-// inflater decompresses the picture data.
+// inflater decompresses the image data.
 type inflater struct {
 	data  dataReader
 	flate inflate.Reader

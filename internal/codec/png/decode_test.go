@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// samplesOf returns the 8-bit samples of a picture of the standard library, without alpha.
+// samplesOf returns the 8-bit samples of an image of the standard library, without alpha.
 func samplesOf(t *testing.T, img image.Image, channels int) []byte {
 	t.Helper()
 	b := img.Bounds()
@@ -57,7 +57,7 @@ func samplesOf(t *testing.T, img image.Image, channels int) []byte {
 }
 
 // TestEqualsStandardLibrary compares our samples with those of image/png, for all kinds of
-// pictures, unusual sizes and all filters.
+// images, unusual sizes and all filters.
 func TestEqualsStandardLibrary(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -99,7 +99,7 @@ func TestEqualsStandardLibrary(t *testing.T) {
 	}
 }
 
-// TestBlockSizes reads pictures of several blocks, and pictures whose rows are longer than a block.
+// TestBlockSizes reads images of several blocks, and images whose rows are longer than a block.
 func TestBlockSizes(t *testing.T) {
 	testsample.AnyProcessor(t)
 	t.Parallel()

@@ -120,7 +120,7 @@ func TestSamePaths(t *testing.T) {
 	}
 }
 
-// TestNetpbm checks that Netpbm reads pictures with many segments and metadata.
+// TestNetpbm checks that Netpbm reads images with many segments and metadata.
 func TestNetpbm(t *testing.T) {
 	testsample.Need(t, "pngtopnm")
 	testsample.AnyProcessor(t)
@@ -141,7 +141,7 @@ func TestNetpbm(t *testing.T) {
 	}
 }
 
-// TestSize limits the file size of a picture that resembles a photograph, and of a black one.
+// TestSize limits the file size of an image that resembles a photograph, and of a black one.
 func TestSize(t *testing.T) {
 	testsample.AnyProcessor(t)
 	o := Options{Width: 1500, Height: 1000, Channels: 3, Compression: DefaultCompression}

@@ -18,7 +18,7 @@ import (
 // DefaultCompression chooses the fastest level that makes files small.
 const DefaultCompression = -1
 
-// Options describe the picture to be written.
+// Options describe the image to be written.
 type Options struct {
 	Width, Height int
 	Channels      int              // 1 for grey, 3 for red, green, blue; one more if Alpha
@@ -51,16 +51,16 @@ func (o Options) sampleBytes() int {
 
 func (o Options) rowBytes() int { return o.Width * o.Channels * o.sampleBytes() }
 
-// A segment has about this many filtered bytes. Each picture has enough segments to occupy many
+// A segment has about this many filtered bytes. Each image has enough segments to occupy many
 // ranks, but smaller segments compress worse.
 const (
 	minSegment   = 8 << 10
 	maxSegment   = 1 << 20
-	segmentsEach = 16 // per picture
+	segmentsEach = 16 // per image
 )
 
 // Encoder encodes segments of rows. The number of rows per segment depends only on the size of the
-// picture. Segments are filtered and compressed independently; sync flushes join them to one
+// image. Segments are filtered and compressed independently; sync flushes join them to one
 // deflate stream. An Encoder is safe for concurrent use.
 type Encoder struct {
 	o      Options
@@ -68,8 +68,8 @@ type Encoder struct {
 	filter filterer
 }
 
-// works holds *work by level of compression, for all pictures. A compressor needs more time to begin
-// than a small picture takes.
+// works holds *work by level of compression, for all images. A compressor needs more time to begin
+// than a small image takes.
 var works [10]sync.Pool
 
 // work holds the buffers for encoding one segment.

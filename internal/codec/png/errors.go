@@ -31,7 +31,7 @@ func readError(err error) error {
 	return err
 }
 
-// inflateError converts an error of decompressing the picture data.
+// inflateError converts an error of decompressing the image data.
 func inflateError(err error) error {
 	var damage Damage
 	var path *fs.PathError

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// encode returns the picture as a PNG file.
+// encode returns the image as a PNG file.
 func encode(t testing.TB, o Options, rows [][]byte) []byte {
 	t.Helper()
 	e, err := NewEncoder(o)

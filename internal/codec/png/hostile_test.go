@@ -21,7 +21,7 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// small is a picture of 4×3 grey pixels, in parts.
+// small is an image of 4×3 grey pixels, in parts.
 var small = struct {
 	kind kind
 	raw  []byte
@@ -150,7 +150,7 @@ func TestTolerated(t *testing.T) {
 	if want := strings.Repeat("012345\x00\x00\x00\x00\x00\x00", 3); string(got) != want {
 		t.Errorf("indices beyond the palette: %q", got)
 	}
-	// Further picture data is ignored, but the checksum of its chunk must be correct.
+	// Further image data is ignored, but the checksum of its chunk must be correct.
 	if _, _, err := decode(change(fileOf(h, "IDAT", data, "IDAT", "junk", "IEND", ""), -17), 3); !testfacts.States(err, "IDAT") {
 		t.Error(err)
 	}
@@ -204,7 +204,7 @@ func TestBadMetadata(t *testing.T) {
 	}
 }
 
-// TestOrientation reads EXIF data before and after the picture data, with valid and invalid
+// TestOrientation reads EXIF data before and after the image data, with valid and invalid
 // orientations.
 func TestOrientation(t *testing.T) {
 	h := small.kind.header(4, 3)
@@ -235,7 +235,7 @@ func spent(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// TestBombs reads small pictures with huge or very many chunks, which must take little memory.
+// TestBombs reads small images with huge or very many chunks, which must take little memory.
 func TestBombs(t *testing.T) {
 	testsample.AnyProcessor(t)
 	h := small.kind.header(4, 3)
@@ -264,7 +264,7 @@ func TestBombs(t *testing.T) {
 			t.Errorf("%s: %d MiB of memory", name, n>>20)
 		}
 	}
-	// A truncated picture takes memory only for the data that the file has.
+	// A truncated image takes memory only for the data that the file has.
 	truncated := deflatedZeros(nil, 64)
 	file := fileOf(kind{rgb, 16, false}.header(1<<20, 10), "IDAT", string(truncated[:20000]), "IEND", "")
 	if n := spent(func() {
@@ -350,7 +350,7 @@ func check(t *testing.T, file []byte) {
 	}
 }
 
-// TestFlippedBytes checks that random changes lead to an error or to some picture.
+// TestFlippedBytes checks that random changes lead to an error or to some image.
 // The test is not parallel, because spent counts the memory of the whole process.
 func TestFlippedBytes(t *testing.T) {
 	testsample.AnyProcessor(t)
@@ -397,7 +397,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// FuzzInflate compares the decompressed picture data with compress/zlib.
+// FuzzInflate compares the decompressed image data with compress/zlib.
 func FuzzInflate(f *testing.F) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	f.Add(deflated(small.raw))

@@ -58,11 +58,11 @@ type made struct {
 	width, height int
 	header        []byte
 	palette       []byte
-	before        [][]byte // chunks before the picture data
-	raw           []byte   // the uncompressed picture data
+	before        [][]byte // chunks before the image data
+	raw           []byte   // the uncompressed image data
 }
 
-// random returns a picture of noise or smooth samples. Each row has a random filter, which is
+// random returns an image of noise or smooth samples. Each row has a random filter, which is
 // computed as the standard defines it.
 func random(rng *rand.Rand, k kind, width, height int) *made {
 	m := &made{kind: k, width: width, height: height, header: k.header(width, height)}
@@ -210,7 +210,7 @@ func parseFrom(src io.ReaderAt, size int64, o ...samples.Options) (*Image, error
 	return m, nil
 }
 
-// decode reads a complete picture, some rows at a time.
+// decode reads a complete image, some rows at a time.
 func decode(b []byte, some int) (*Image, []byte, error) {
 	m, err := parse(b)
 	if err != nil {

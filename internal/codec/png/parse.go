@@ -25,7 +25,7 @@ const (
 // deflateExpansion is the largest number of bytes that one byte of deflate data can decode to.
 const deflateExpansion = 1032
 
-// Image is a parsed PNG. Its picture data has not been read.
+// Image is a parsed PNG. Its image data has not been read.
 type Image struct {
 	Width, Height int
 	Stored        samples.Layout
@@ -71,7 +71,7 @@ func Parse(src io.ReaderAt, size int64) (*Image, error) {
 func (m *Image) parseChunks(w *walker, collected *collector) error {
 	colours, packed, apart := 0, int64(0), false
 	transparent, ignored := false, false // by tRNS
-	frames := 1                          // the main picture may or may not be a part of an animation
+	frames := 1                          // the main image may or may not be a part of an animation
 	for {
 		c, err := w.next()
 		if err != nil {
@@ -178,7 +178,7 @@ func (m *Image) parsePalette(w *walker, c chunk) (colours int, err error) {
 	return len(b) / 3, nil
 }
 
-// parseEnd reads IEND and checks that the file holds a complete picture.
+// parseEnd reads IEND and checks that the file holds a complete image.
 func (m *Image) parseEnd(w *walker, c chunk, colours int, packed int64) error {
 	if c.n == 0 { // it must be empty; libpng ignores any data
 		if _, err := w.read(c); err != nil {
@@ -216,7 +216,7 @@ func (m *Image) rowBytes(width int) int { return (width*m.samples()*m.Depth + 7)
 // pixelBytes returns the distance in bytes between the samples that filters compare.
 func (m *Image) pixelBytes() int { return max(1, m.samples()*m.Depth/8) }
 
-// plausible reports whether the picture fits into packed bytes of picture data.
+// plausible reports whether the image fits into packed bytes of image data.
 func (m *Image) plausible(packed int64) bool {
 	over, n := uint64(0), uint64(0)
 	for _, p := range m.passes() {
@@ -229,7 +229,7 @@ func (m *Image) plausible(packed int64) bool {
 	return over+carry == 0 && n/deflateExpansion <= uint64(packed)
 }
 
-// pass is a part of the picture that is stored separately: every stepX-th column from x on, and
+// pass is a part of the image that is stored separately: every stepX-th column from x on, and
 // every stepY-th row from y on.
 type pass struct {
 	width, height int
@@ -237,7 +237,7 @@ type pass struct {
 	stepX, stepY  int
 }
 
-// passes returns the passes of the picture: a single one, or the passes of Adam7 that have pixels.
+// passes returns the passes of the image: a single one, or the passes of Adam7 that have pixels.
 func (m *Image) passes() []pass {
 	if !m.interlaced {
 		return []pass{{m.Width, m.Height, 0, 0, 1, 1}}

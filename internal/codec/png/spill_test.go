@@ -17,7 +17,7 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// readIn reads a complete picture with the given memory limit.
+// readIn reads a complete image with the given memory limit.
 func readIn(m *Image, memory int64, s *scratchtest.Files) ([]byte, error) {
 	stream, err := m.StreamIn(memory, s.Make)
 	if err != nil {
@@ -34,7 +34,7 @@ func readIn(m *Image, memory int64, s *scratchtest.Files) ([]byte, error) {
 	return out, nil
 }
 
-// A picture reads the same with its passes in a scratch file as in memory.
+// An image reads the same with its passes in a scratch file as in memory.
 func TestSpilledEqualsInMemory(outer *testing.T) {
 	testsample.AnyProcessor(outer)
 	outer.Parallel()
@@ -62,7 +62,7 @@ func TestSpilledEqualsInMemory(outer *testing.T) {
 	})
 }
 
-// Reading a large interlaced picture takes about as much memory as Least says.
+// Reading a large interlaced image takes about as much memory as Least says.
 func TestMemoryOfSpilled(t *testing.T) {
 	testsample.AnyProcessor(t)
 	made := random(rand.New(rand.NewPCG(1, 2)), kind{grey, 8, true}, 8, 8)

@@ -39,15 +39,15 @@ type Stream struct {
 	now, before *block    // the current block, and the one that may hold the row above
 	at          int       // rows of now that were read
 	above       []byte    // nil for the first row of a pass
-	y           int       // the next row of the picture
-	evenRows    *evenRows // of an interlaced picture
+	y           int       // the next row of the image
+	evenRows    *evenRows // of an interlaced image
 	err         error     // returned by all later calls
 }
 
 var errClosed = errors.New("the stream is closed")
 
 // StreamIn returns a Stream that takes about the given number of bytes, but not fewer than Least.
-// If an interlaced picture needs more, its even rows go into a scratch file.
+// If an interlaced image needs more, its even rows go into a scratch file.
 func (m *Image) StreamIn(memory int64, file scratch.Maker) (*Stream, error) {
 	s := &Stream{m: m, passes: m.passes(), filters: newUnfilterer(m.pixelBytes())}
 	if m.interlaced {
@@ -68,11 +68,11 @@ func (m *Image) StreamIn(memory int64, file scratch.Maker) (*Stream, error) {
 	return s, nil
 }
 
-// Keeps reports whether a Stream stores half of the picture before it delivers a row. It does so if
-// the picture is interlaced.
+// Keeps reports whether a Stream stores half of the image before it delivers a row. It does so if
+// the image is interlaced.
 func (m *Image) Keeps() bool { return m.interlaced }
 
-// Memory returns about how many bytes a Stream takes. For an interlaced picture, this includes half
+// Memory returns about how many bytes a Stream takes. For an interlaced image, this includes half
 // of its samples.
 func (m *Image) Memory() int64 { return m.streamBytes() + m.evenBytes() }
 
@@ -127,7 +127,7 @@ func (s *Stream) inflateAll() error {
 }
 
 // ReadRows reads the next rows into dst, into slices of Width·Channels bytes each. With the last
-// row, it also checks the rest of the picture data. Errors are of type Damage, except for errors of
+// row, it also checks the rest of the image data. Errors are of type Damage, except for errors of
 // reading the file.
 func (s *Stream) ReadRows(dst [][]byte) error {
 	if s.err != nil || len(dst) == 0 {

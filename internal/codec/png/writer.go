@@ -21,10 +21,10 @@ type Writer struct {
 	sum uint32 // Adler-32 checksum of all uncompressed data
 }
 
-// NewWriter returns a writer of the picture to w.
+// NewWriter returns a writer of the image to w.
 func (e *Encoder) NewWriter(w io.Writer) *Writer { return &Writer{w: w, e: e, sum: 1} }
 
-// Begin writes the part of the file before the picture data.
+// Begin writes the part of the file before the image data.
 func (w *Writer) Begin() error {
 	_, err := w.w.Write(w.e.appendHead(nil))
 	return err
@@ -50,7 +50,7 @@ func (w *Writer) Skip(size int, sum []byte) error {
 	return nil
 }
 
-// Finish writes the part of the file after the picture data.
+// Finish writes the part of the file after the image data.
 func (w *Writer) Finish() error {
 	if w.y < w.e.o.Height {
 		return fmt.Errorf("the PNG is incomplete: its rows from %d on are missing", w.y)
@@ -60,7 +60,7 @@ func (w *Writer) Finish() error {
 	return err
 }
 
-// appendHead appends the part of the file before the picture data.
+// appendHead appends the part of the file before the image data.
 func (e *Encoder) appendHead(dst []byte) []byte {
 	head := binary.BigEndian.AppendUint32(nil, uint32(e.o.Width))
 	head = binary.BigEndian.AppendUint32(head, uint32(e.o.Height))

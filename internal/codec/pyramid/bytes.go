@@ -8,7 +8,7 @@ import (
 	"halorun/kernels/simd"
 )
 
-// byteAverager averages the usual pictures of uint8 where all samples count alike, several times as fast as an
+// byteAverager averages the usual images of uint8 where all samples count alike, several times as fast as an
 // averager. Its weights have 16 bits and its sums 8 bits of fraction. That is exact for boxes of 2 × 2, and
 // otherwise within 0.025 before rounding.
 type byteAverager struct {

@@ -2,7 +2,7 @@ package pyramid
 
 import "halorun/internal/notice"
 
-// Container is a File or a Folder for one picture. Its bytes depend only on its arguments, and it is safe
+// Container is a File or a Folder for one image. Its bytes depend only on its arguments, and it is safe
 // for concurrent use. Every rank makes one, so making it must be cheap.
 type Container interface {
 	Layout() Layout
@@ -52,7 +52,7 @@ type Folder interface {
 type Files interface {
 	Name(b Chunk, piece int) string
 	// Metadata returns the other files. They are written last, in this order. Without the very last one, no
-	// reader takes the folder for a picture.
+	// reader takes the folder for an image.
 	Metadata(ReadFile) ([]Entry, error)
 }
 

@@ -1,4 +1,4 @@
-// Package pyramid describes pictures that are stored in chunks, at one size or at several.
+// Package pyramid describes images that are stored in chunks, at one size or at several.
 //
 //	level 0  ┌──┬──┬──┬─┐
 //	         ├──┼──┼──┼─┤ ◄── a chunk row

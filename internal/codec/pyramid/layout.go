@@ -44,7 +44,7 @@ func (r Rounding) Sources(rows Span, height int) Span {
 	return Span{2 * rows.Lo, min(2*rows.Hi, height)}
 }
 
-// Layout divides a picture into levels and chunks.
+// Layout divides an image into levels and chunks.
 type Layout struct {
 	Levels   []Size // from Rounding.Levels, or only the full size
 	Rounding Rounding
@@ -55,8 +55,8 @@ type Layout struct {
 	Overlap int  // 0 or 1: pixels that a chunk also has of each neighbour
 	Pieces  int  // into which each chunk is encoded, such as a tile and its mask, or one for each channel
 	Inner   int  // squares that are encoded one after the other if the chunk is a shard, or else 0
-	// Depths has the planes of each level of a volume: as many as above, or what Down makes of them. It is nil for a
-	// picture. A slab is the planes that share their chunks, and has Thick of them unless it is the last.
+	// Depths has the planes of each level of a volume: as many as above, or what Down makes of them. It is nil for an
+	// image. A slab is the planes that share their chunks, and has Thick of them unless it is the last.
 	Depths []int
 	Thick  int
 }

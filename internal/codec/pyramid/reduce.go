@@ -69,7 +69,7 @@ func (l Layout) ReducerOf(s Samples, f Filter, from int, columns Span) *Reducer 
 	return r
 }
 
-// NewReducer returns the Reducer for the level after a picture of the given size.
+// NewReducer returns the Reducer for the level after an image of the given size.
 func NewReducer(s Samples, f Filter, r Rounding, from Size) *Reducer {
 	return newReducer(s, f, newAxis(r, from.Width), newAxis(r, from.Height))
 }

@@ -226,7 +226,7 @@ func (m *mixer) divide(dst, src []byte, w *work) {
 	store(dst, m.kind, values)
 }
 
-// flatten puts the picture in front of the background.
+// flatten puts the image in front of the background.
 func (m *mixer) flatten(dst, src []byte, w *work) {
 	values := w.load(src, m.kind)
 	for x, a := range load(w.opacities[:], w.alpha, m.kind) {
@@ -248,7 +248,7 @@ func (m *mixer) flatten(dst, src []byte, w *work) {
 	store(dst, m.kind, values)
 }
 
-// flattenRGB returns flatten for the most frequent pictures.
+// flattenRGB returns flatten for the most frequent images.
 func flattenRGB[T uint8 | uint16](back colour.RGB) applier {
 	gain := uint32(^T(0)) / 255
 	red, green, blue := gain*uint32(back[0]), gain*uint32(back[1]), gain*uint32(back[2])

@@ -181,7 +181,7 @@ func scaleToBytes(dst []byte, values []float64, least, width float64) {
 }
 
 // byTable returns a stage for samples of one or two bytes. f gets their bits. The table is made for the
-// first row, since many pictures are opened only for their headers.
+// first row, since many images are opened only for their headers.
 func byTable(from, to dtype.Type, f func(bits int) float64) applier {
 	table := sync.OnceValue(func() []byte {
 		values := make([]float64, 1<<(8*from.Bytes()))

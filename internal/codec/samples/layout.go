@@ -4,7 +4,7 @@
 //
 // A Step picks bands, looks up palettes, converts the type, marks missing samples, and keeps, drops or
 // flattens alpha. Decoders call it for each row while that row is in the processor's cache, so no copy of
-// the stored picture exists.
+// the stored image exists.
 package samples
 
 import (
@@ -49,11 +49,11 @@ type Layout struct {
 	White     float64 // the sample that is white and opaque; 0: the greatest integer, or 1
 	Stretched bool    // samples of a byte are stretched, so that White becomes 255
 
-	// Without these errors, a picture becomes grey or RGB of 8 bits unless the options say otherwise.
+	// Without these errors, an image becomes grey or RGB of 8 bits unless the options say otherwise.
 	// With one of them it keeps its samples, or is refused if that is not allowed.
 	NoRange   error // it is unknown which samples are black and white
 	NoColours error // the bands are neither grey nor RGB
-	Unknown   bool  // NoColours always refuses the picture: it has colours that cannot be converted
+	Unknown   bool  // NoColours always refuses the image: it has colours that cannot be converted
 
 	Manner Manner
 }

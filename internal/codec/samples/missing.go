@@ -46,7 +46,7 @@ type origin int
 
 const (
 	noneMissing origin = iota
-	forHoles           // a spare value marks Policy.Holes
+	forOutside         // a spare value marks Policy.AddsMissing
 	declared           // only the result can have them
 	stored             // the file may have samples of that value
 	unified            // and the first stage replaces the stored values by a spare one
@@ -208,8 +208,8 @@ func (p *plan) chooseMask() {
 	case m.any():
 	case p.Mask == metadata.MaskIsNodata:
 		p.takeSpare(declared)
-	case p.o.Policy.Holes && p.o.Nodata != None && !p.Alpha:
-		p.takeSpare(forHoles)
+	case p.o.Policy.AddsMissing && p.o.Nodata != None && !p.Alpha:
+		p.takeSpare(forOutside)
 	}
 	switch {
 	case !p.l.Masked || p.UsesMask():
@@ -243,9 +243,9 @@ func (p *plan) correctNodata() {
 	}
 }
 
-// makeRoom adds the stage that frees a value for Policy.Holes.
-func (p *plan) makeRoom() {
-	if p.missing.origin != forHoles {
+// freeSpareValue adds the stage that frees a value for Policy.AddsMissing.
+func (p *plan) freeSpareValue() {
+	if p.missing.origin != forOutside {
 		return
 	}
 	sample, other, text := p.spare(p.Type)

@@ -18,7 +18,7 @@ type plan struct {
 	o Options
 
 	keeps   bool    // the depth
-	usual   bool    // the picture can become grey or RGB of 8 bits with these options
+	usual   bool    // the image can become grey or RGB of 8 bits with these options
 	expands bool    // a palette or a model of colours gives RGB or grey of 8 bits
 	white   float64 // among the samples of the last stage
 	opacity opacity
@@ -224,7 +224,7 @@ func (p *plan) build() {
 	if !mixesFirst {
 		p.mix(false)
 	}
-	p.makeRoom()
+	p.freeSpareValue()
 	p.Nodata = p.missing.text()
 	p.Notices.Add(p.dropped()...)
 }

@@ -31,8 +31,8 @@ type Policy struct {
 	Holds    Capacity
 
 	// A view over several files sets these for each file.
-	Holes     bool // the view adds missing pixels, so the result needs a value for them unless it has alpha
-	OneNodata bool // other files mark missing samples in other ways, so all get the spare value
+	AddsMissing bool // the view adds missing pixels, so the result needs a value for them unless it has alpha
+	OneNodata   bool // other files mark missing samples in other ways, so all get the spare value
 	// Order has the stored band, from 1, that stands for each band of the first file. It may be nil.
 	Order          []int
 	AlwaysUnscales bool // Options.Unscale gives floating point even if it changes no band

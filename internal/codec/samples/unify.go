@@ -52,25 +52,25 @@ func (p *plan) floats() dtype.Type {
 	return dtype.Float32
 }
 
-// hole recognises the missing samples of a band.
-type hole struct {
+// missingValue recognises the missing samples of a band.
+type missingValue struct {
 	least, most float64 // NaN if no number is missing
 	long        bool    // the sample must also have these bits: a float64 rounds integers of 64 bits
 	bits        uint64
 }
 
-func holeOf(t dtype.Type, n dtype.Nodata) hole {
+func missingValueOf(t dtype.Type, n dtype.Nodata) missingValue {
 	v, ok := n.Value()
 	sample, holds := held(t, v)
 	switch {
 	case ok && isLimit(t, v):
 		last := math.Copysign(math.MaxFloat32, v)
 		rounded := float64(float32(min(max(v, -math.MaxFloat32), math.MaxFloat32)))
-		return hole{least: min(rounded, last), most: max(rounded, last)}
+		return missingValue{least: min(rounded, last), most: max(rounded, last)}
 	case !ok || !holds:
-		return hole{least: math.NaN(), most: math.NaN()}
+		return missingValue{least: math.NaN(), most: math.NaN()}
 	}
-	h := hole{least: sample, most: sample}
+	h := missingValue{least: sample, most: sample}
 	if whole, err := strconv.ParseInt(string(n), 10, 64); err == nil && t == dtype.Int64 {
 		h.long, h.bits = true, uint64(whole)
 	}
@@ -97,9 +97,9 @@ func (p *plan) unify() {
 	if !p.Converted {
 		p.OwnNodata = own
 	}
-	holes := make([]hole, len(own))
+	holes := make([]missingValue, len(own))
 	for i, n := range own {
-		holes[i] = holeOf(from, n)
+		holes[i] = missingValueOf(from, n)
 	}
 	sample, other, text := p.spare(to)
 	switch {

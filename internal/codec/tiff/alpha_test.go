@@ -12,7 +12,7 @@ import (
 	"halorun/internal/colour"
 )
 
-// channelsWith returns the bands of a picture with that many colours, after alpha was kept or flattened.
+// channelsWith returns the bands of an image with that many colours, after alpha was kept or flattened.
 func channelsWith(o samples.Options, colours int) int {
 	if o.Alpha == samples.Keep {
 		return colours + 1
@@ -23,7 +23,7 @@ func channelsWith(o samples.Options, colours int) int {
 }
 
 // mixed returns a pixel with alpha kept or flattened, computed in floating point.
-func (p *picture) mixed(x, y int, u samples.Options) []byte {
+func (p *testImage) mixed(x, y int, u samples.Options) []byte {
 	most, sample := 255., func(s int) float64 { return float64(p.eight(p.sample(x, y, s))) }
 	if p.bits == 16 { // all other depths are mixed in 8 bits
 		most, sample = 65535, func(s int) float64 { return float64(p.sample(x, y, s)) }
@@ -62,11 +62,11 @@ func (p *picture) mixed(x, y int, u samples.Options) []byte {
 	return pixel
 }
 
-// TestAlpha reads pictures of every kind of storage with alpha kept and flattened.
+// TestAlpha reads images of every kind of storage with alpha kept and flattened.
 func TestAlpha(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		p := drawPicture(t)
+		p := drawImage(t)
 		p.photometric = rapid.SampledFrom([]int{whiteIsZero, blackIsZero, colourRGB}).Draw(t, "colours")
 		p.samples = 2
 		if p.photometric == colourRGB {
@@ -125,7 +125,7 @@ func TestNotAlpha(t *testing.T) {
 			}
 		}
 	}
-	p := &picture{width: 9, height: 5, rows: 5, samples: 5, bits: 16, photometric: colourRGB, extra: []uint16{0, 2}}
+	p := &testImage{width: 9, height: 5, rows: 5, samples: 5, bits: 16, photometric: colourRGB, extra: []uint16{0, 2}}
 	p.sample = func(x, y, s int) uint64 { return uint64(1000*s + x) }
 	m, err := parse(p.file(), Options{}, samples.Options{Bands: []int{4, 2, 1}, Scale: &samples.Scale{Min: 0, Max: 4095}, Alpha: samples.Keep})
 	if err != nil || !m.step.Alpha || m.Channels != 4 {
@@ -137,7 +137,7 @@ func TestNotAlpha(t *testing.T) {
 	}
 }
 
-// TestWritesAlpha reads written pictures, and compares them with what libtiff says about them.
+// TestWritesAlpha reads written images, and compares them with what libtiff says about them.
 func TestWritesAlpha(t *testing.T) {
 	for _, channels := range []int{2, 4} {
 		for _, c := range []Compression{None, LZW, Deflate, Zstd, PackBits} {

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// benchPicture returns the picture named by HALORUN_BENCH_TIFF, or else a photograph from testdata.
-func benchPicture(b *testing.B) (Output, [][]byte) {
+// benchImage returns the image named by HALORUN_BENCH_TIFF, or else a photograph from testdata.
+func benchImage(b *testing.B) (Output, [][]byte) {
 	if path := os.Getenv("HALORUN_BENCH_TIFF"); path != "" {
 		m, rows := readPath(b, path, Options{})
 		return Output{Width: m.Width, Height: m.Height, Channels: m.Channels}, rows
@@ -30,10 +30,10 @@ func benchPicture(b *testing.B) (Output, [][]byte) {
 	return o, rows
 }
 
-// BenchmarkDecode reads a picture in strips of half a megabyte. "rows" reads the same file as
+// BenchmarkDecode reads an image in strips of half a megabyte. "rows" reads the same file as
 // large strips are read.
 func BenchmarkDecode(b *testing.B) {
-	o, rows := benchPicture(b)
+	o, rows := benchImage(b)
 	for _, c := range []Compression{None, PackBits, LZW, Deflate, Zstd} {
 		o.Compression = c
 		file, err := encode(o, rows)
@@ -64,7 +64,7 @@ func BenchmarkDecode(b *testing.B) {
 }
 
 func BenchmarkEncode(b *testing.B) {
-	o, rows := benchPicture(b)
+	o, rows := benchImage(b)
 	for _, c := range []Compression{PackBits, LZW, Deflate, Zstd} {
 		o.Compression = c
 		b.Run(string(c), func(b *testing.B) {
@@ -111,7 +111,7 @@ func BenchmarkPredictor(b *testing.B) {
 
 // BenchmarkJPEG reads photographs in tiles of 256×256 pixels.
 func BenchmarkJPEG(b *testing.B) {
-	p := &picture{width: 2048, height: 1024, samples: 3, bits: 8, photometric: colourRGB}
+	p := &testImage{width: 2048, height: 1024, samples: 3, bits: 8, photometric: colourRGB}
 	p.sample = func(x, y, s int) uint64 { return (uint64(x*x/900+y*(5-s)/4) + hash(x, y, s, 3)) & 255 }
 	out := filepath.Join(b.TempDir(), "jpeg.tif")
 	tool(b, "tiffcp", "-c", "jpeg:85", "-t", "-w", "256", "-l", "256", writeFile(b, "rgb.tif", p.file()), out)
@@ -132,7 +132,7 @@ func parseIn(b *testing.B, file []byte) *Image {
 	return m
 }
 
-// readIn reads a picture into dst, with the given number of rows per call.
+// readIn reads an image into dst, with the given number of rows per call.
 func readIn(b *testing.B, m *Image, dst [][]byte, rows int) {
 	for y := 0; y < len(dst); y += rows {
 		if err := m.ReadRows(y, dst[y:min(y+rows, len(dst))]); err != nil {

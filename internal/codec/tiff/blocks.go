@@ -6,10 +6,10 @@ import (
 	"math"
 )
 
-// blocks are the strips or tiles of a picture. A cell is the set of blocks that cover the same
+// blocks are the strips or tiles of an image. A cell is the set of blocks that cover the same
 // pixels: one block, or one per plane.
 type blocks struct {
-	width, height int // of the picture
+	width, height int // of the image
 	blockW        int // in pixels
 	blockH        int
 	across, down  int      // number of cells
@@ -37,14 +37,14 @@ const maxRowBytes = 1 << 28
 // cells returns the number of cells.
 func (b *blocks) cells() int64 { return int64(b.across) * int64(b.down) }
 
-// rows returns how many rows of the picture a row of cells covers.
+// rows returns how many rows of the image a row of cells covers.
 func (b *blocks) rows(row int) int { return min(b.blockH, b.height-row*b.blockH) }
 
-// columns returns how many pixels of a row of the picture a column of cells covers.
+// columns returns how many pixels of a row of the image a column of cells covers.
 func (b *blocks) columns(column int) int { return min(b.blockW, b.width-column*b.blockW) }
 
 // stored returns how many rows the blocks in a row of cells have. Tiles are always complete, but
-// the last strip ends with the picture.
+// the last strip ends with the image.
 func (b *blocks) stored(row int) int {
 	if b.tiled {
 		return b.blockH
@@ -62,7 +62,7 @@ func checkSize(width, height int) error {
 	return nil
 }
 
-// blockSize returns the size of the strips or tiles of a picture.
+// blockSize returns the size of the strips or tiles of an image.
 func (d *directory) blockSize(width, height int) (int, int) {
 	switch {
 	case d.tiled():
@@ -73,7 +73,7 @@ func (d *directory) blockSize(width, height int) (int, int) {
 	return width, int(min(d.number(tagRowsPerStrip, math.MaxUint32), uint64(height)))
 }
 
-// layOut reads how the picture is divided into blocks. bits is the size of a pixel in a block.
+// layOut reads how the image is divided into blocks. bits is the size of a pixel in a block.
 func (d level) layOut(planes, bits int) (*blocks, error) {
 	if err := checkSize(d.stored[0], d.stored[1]); err != nil {
 		return nil, err

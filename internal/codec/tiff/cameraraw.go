@@ -14,7 +14,7 @@ const (
 // maxRawDirectories is how many directories IsCameraRaw visits. Cameras write fewer than ten.
 const maxRawDirectories = 16
 
-// IsCameraRaw reports whether a file has a camera's raw data. All its other pictures are previews.
+// IsCameraRaw reports whether a file has a camera's raw data. All its other images are previews.
 // If bands are chosen, samples of the first directory can be read although they are raw.
 func IsCameraRaw(src io.ReaderAt, size int64, bands bool) bool {
 	f, err := openFile(src, size)

@@ -11,7 +11,7 @@ import (
 func TestIsCameraRaw(t *testing.T) {
 	grey := func(x, y, s int) uint64 { return uint64(x + y) }
 	make := func(photometric int, more ...field) []byte {
-		p := picture{width: 4, height: 3, samples: 1, bits: 8, photometric: photometric, sample: grey, more: more}
+		p := testImage{width: 4, height: 3, samples: 1, bits: 8, photometric: photometric, sample: grey, more: more}
 		return p.file()
 	}
 	// second appends b to a file: as the next directory, or as a SubIFD of the first one.

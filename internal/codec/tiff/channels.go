@@ -119,7 +119,7 @@ func (d *directory) imageJColours() (names []string) {
 	return names
 }
 
-// unusedPalette names the palette of a grey picture. ImageJ stores the lookup table of 16 bits in this way.
+// unusedPalette names the palette of a grey image. ImageJ stores the lookup table of 16 bits in this way.
 func (d *directory) unusedPalette() []string {
 	wide, _ := d.wholes(d.entries[tagColorMap], 3*256)
 	if len(wide) != 3*256 {

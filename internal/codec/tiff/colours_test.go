@@ -26,7 +26,7 @@ func units(rows [][]byte, across, down int) []byte {
 	return b
 }
 
-// streamed reads a picture row by row, as large strips and tiles are read.
+// streamed reads an image row by row, as large strips and tiles are read.
 func streamed(t testing.TB, m *Image) [][]byte {
 	t.Helper()
 	m.mode = modeRows
@@ -44,7 +44,7 @@ func TestReadsYCbCr(t *testing.T) {
 	weights := field{tagYCbCrCoefficients, typeRational, []uint64{2126<<32 | 10000, 7152<<32 | 10000, 722<<32 | 10000}}
 	for i, sampling := range [][2]int{{1, 1}, {2, 1}, {1, 2}, {2, 2}, {4, 1}, {4, 2}, {4, 4}} {
 		for j, compression := range []int{compressNone, compressLZW, compressDeflate} {
-			p := &picture{width: 61, height: 47, samples: 3, bits: 8, photometric: colourYCbCr, compression: compression, rows: 12}
+			p := &testImage{width: 61, height: 47, samples: 3, bits: 8, photometric: colourYCbCr, compression: compression, rows: 12}
 			if (i+j)%2 == 0 {
 				p.tileW, p.tileH = 32, 16
 			}
@@ -74,7 +74,7 @@ func TestReadsLab(t *testing.T) {
 	white := field{tagWhitePoint, typeRational, []uint64{3127<<32 | 10000, 3290<<32 | 10000}}
 	for _, bits := range []int{8, 16} {
 		for _, more := range [][]field{nil, {white}} {
-			p := &picture{width: 200, height: 150, samples: 3, bits: bits, photometric: colourCIELab, more: more, order: binary.BigEndian}
+			p := &testImage{width: 200, height: 150, samples: 3, bits: bits, photometric: colourCIELab, more: more, order: binary.BigEndian}
 			p.sample = func(x, y, s int) uint64 { return hash(x*7, y*3, s, bits) }
 			path := writeFile(t, "lab.tif", p.file())
 			m, got := readPath(t, path, Options{})
@@ -90,7 +90,7 @@ func TestReadsICCLab(t *testing.T) {
 	for _, bits := range []int{8, 16} {
 		var all [2][][]byte
 		for i, photometric := range []int{colourCIELab, colourICCLab} {
-			p := &picture{width: 50, height: 40, samples: 3, bits: bits, photometric: photometric}
+			p := &testImage{width: 50, height: 40, samples: 3, bits: bits, photometric: photometric}
 			p.sample = func(x, y, s int) uint64 {
 				switch {
 				case s > 0:
@@ -121,7 +121,7 @@ func TestReadsInks(t *testing.T) {
 		names.values = append(names.values, uint64(c))
 	}
 	for _, samples := range []int{4, 5, 6} {
-		p := &picture{width: 31, height: 17, samples: samples, bits: 16, photometric: colourInks, rows: 5, more: []field{set(tagInkSet, 2), names}}
+		p := &testImage{width: 31, height: 17, samples: samples, bits: 16, photometric: colourInks, rows: 5, more: []field{set(tagInkSet, 2), names}}
 		p.sample = func(x, y, s int) uint64 { return hash(x, y, s, 8) * 257 }
 		m, err := parse(p.file(), Options{})
 		if err != nil {
@@ -144,7 +144,7 @@ func TestReadsInks(t *testing.T) {
 func TestReadsPalettes(t *testing.T) {
 	for _, bits := range []int{4, 8, 16} {
 		for _, n := range []int{1, 2} {
-			p := &picture{width: 31, height: 17, samples: n, bits: bits, photometric: colourMap, rows: 5, extra: []uint16{2}[:n-1]}
+			p := &testImage{width: 31, height: 17, samples: n, bits: bits, photometric: colourMap, rows: 5, extra: []uint16{2}[:n-1]}
 			for i := range 3 << bits {
 				p.palette = append(p.palette, uint16(i*71+i/256*500)|256)
 			}

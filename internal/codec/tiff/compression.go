@@ -52,7 +52,7 @@ var schemes = map[uint64]struct {
 	compressLZMA:        {"LZMA", 1 << 14, true},
 	compressLERC:        {"LERC", 1 << 20, false}, // a constant tile has no data
 	compressZstd:        {"zstd", 32768, true},    // 4 bytes can encode a block of 128 KiB
-	compressWebP:        {"WebP", 1 << 20, false}, // a picture of one colour has almost no data
+	compressWebP:        {"WebP", 1 << 20, false}, // an image of one colour has almost no data
 	34712:               {nameJPEG2000, 1 << 20, false},
 	compressAperioYCbCr: {nameJPEG2000, 1 << 20, false},
 	compressLossy2000:   {nameJPEG2000, 1 << 20, false},

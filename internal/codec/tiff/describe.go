@@ -28,7 +28,7 @@ type Description struct {
 	Meta        metadata.Metadata
 }
 
-// Level describes a picture or a reduced copy of it.
+// Level describes an image or a reduced copy of it.
 type Level struct {
 	Width       int    `json:"width"`
 	Height      int    `json:"height"`
@@ -41,7 +41,7 @@ type Level struct {
 	BlockDepth int `json:"block_depth,omitempty"`
 }
 
-// Describe reads only directories and metadata. It also describes pictures that Parse refuses.
+// Describe reads only directories and metadata. It also describes images that Parse refuses.
 func Describe(src io.ReaderAt, size int64) (*Description, error) {
 	f, err := openFile(src, size)
 	if err != nil {

@@ -107,7 +107,7 @@ func (f *file) entryCount(near *window, at uint64) (int64, error) {
 	return int64(count), nil
 }
 
-// directory describes a picture.
+// directory describes an image.
 type directory struct {
 	*file
 	at      uint64 // its offset

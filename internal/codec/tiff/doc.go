@@ -3,7 +3,7 @@
 //	Parse ──► Image: Place    locates uncompressed rows in the file
 //	                 ReadArea reads any area; decodes the strips and tiles under it
 //
-//	Describe ──► what the headers say, also about pictures that Parse refuses
+//	Describe ──► what the headers say, also about images that Parse refuses
 //
 //	Output ──► Layout     a header for uncompressed rows, which any process may write
 //	           NewEncoder Encode: encodes a segment (a strip) anywhere

@@ -60,7 +60,7 @@ func (o Output) predictor() int {
 	return 2
 }
 
-// segmentRows returns the number of rows per segment. It depends only on the width of the picture.
+// segmentRows returns the number of rows per segment. It depends only on the width of the image.
 func (o Output) segmentRows() int { return max(1, segmentBytes/(o.Width*o.pixelBytes())) }
 
 func (o Output) segments() int { return (o.Height-1)/o.segmentRows() + 1 }

@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// bilevel returns a picture of black and white whose runs are of many lengths.
-func bilevel(width, height, photometric int) *picture {
-	p := &picture{width: width, height: height, samples: 1, bits: 1, photometric: photometric}
+// bilevel returns an image of black and white whose runs are of many lengths.
+func bilevel(width, height, photometric int) *testImage {
+	p := &testImage{width: width, height: height, samples: 1, bits: 1, photometric: photometric}
 	p.sample = func(x, y, s int) uint64 {
 		switch {
 		case y%9 == 0:
@@ -40,7 +40,7 @@ func TestReadsFax(t *testing.T) {
 }
 
 // equalFax compares the rows of a file with those of p. GDAL adds a palette of black and white.
-func equalFax(t *testing.T, what, path string, p *picture) {
+func equalFax(t *testing.T, what, path string, p *testImage) {
 	t.Helper()
 	m, got := readPath(t, path, Options{})
 	if !isFax(m.unpack.compression) {

@@ -10,8 +10,8 @@ import (
 	"halorun/internal/testutil/testfacts"
 )
 
-// edited returns the file of a picture whose entries edit has changed, dropped or added.
-func edited(t testing.TB, p *picture, edit func(map[uint16]field)) []byte {
+// edited returns the file of an image whose entries edit has changed, dropped or added.
+func edited(t testing.TB, p *testImage, edit func(map[uint16]field)) []byte {
 	t.Helper()
 	b := p.file()
 	at := int(p.order.Uint32(b[4:]))
@@ -79,7 +79,7 @@ func TestForgivesWhatLibtiffForgives(t *testing.T) {
 			if name == "a size too few" && compression != compressNone {
 				continue // the first sizes would be wrong
 			}
-			p := &picture{width: 61, height: 47, samples: 3, bits: 8, photometric: colourRGB, rows: 10, compression: compression}
+			p := &testImage{width: 61, height: 47, samples: 3, bits: 8, photometric: colourRGB, rows: 10, compression: compression}
 			if test.tiled {
 				p.tileW, p.tileH = 32, 16
 			}
@@ -104,7 +104,7 @@ func TestForgivesWhatLibtiffForgives(t *testing.T) {
 func TestSharedBlocks(t *testing.T) {
 	for _, tiled := range []bool{false, true} {
 		for _, compression := range []int{compressNone, compressDeflate} {
-			p := &picture{width: 640, height: 480, samples: 1, bits: 8, photometric: blackIsZero, rows: 16, compression: compression, once: true}
+			p := &testImage{width: 640, height: 480, samples: 1, bits: 8, photometric: blackIsZero, rows: 16, compression: compression, once: true}
 			if tiled {
 				p.tileW, p.tileH = 64, 16
 			}

@@ -18,7 +18,7 @@ type PageWriter interface {
 	omeForm() metadata.OMEForm
 	// mayNeedBig reports whether the page alone would be a BigTIFF, whatever its pieces.
 	mayNeedBig() bool
-	// directories returns the directories without tables, by level: those of the picture or of each band,
+	// directories returns the directories without tables, by level: those of the image or of each band,
 	// then those of the mask. The metadata has no effect on what they say about the samples.
 	directories(m metadata.Metadata, big bool) [][]*node
 	// tables returns the offsets and sizes for each directory of a level, whose pieces begin at the given offset.
@@ -140,7 +140,7 @@ func (s *framing) describe() (notices notice.List, err error) {
 			page = source.page(s.Stored[i])
 		}
 		form := p.omeForm()
-		page.Directory, page.Apart = directories, form.Apart
+		page.Directory, page.BandPages = directories, form.BandPages
 		page.Form = metadata.PageForm{Width: form.Width, Height: form.Height, Bands: form.Bands, Type: form.Type}
 		described.Add(page, listed)
 		s.pages[i].meta, s.pages[i].stays, directories = meta, !metadata.DescribesAxes(own), directories+chain
@@ -155,7 +155,7 @@ func (s *framing) describe() (notices notice.List, err error) {
 // channels returns the channel of the source for each directory of a page that is Banded, or nil if one has none.
 func (s *framing) channels(source stackSource) []int {
 	form := s.Page(0).omeForm()
-	if !s.Banded || form.Bands > 1 && !form.Apart || slices.Contains(s.From, -1) || source.page(1).StoredBands > 1 {
+	if !s.Banded || form.Bands > 1 && !form.BandPages || slices.Contains(s.From, -1) || source.page(1).StoredBands > 1 {
 		return nil
 	}
 	return s.From

@@ -21,9 +21,9 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// small returns a picture of 4×4 grey pixels in one strip, which the tests below damage.
-func small() *picture {
-	p := &picture{width: 4, height: 4, samples: 1, bits: 8, photometric: 1}
+// small returns an image of 4×4 grey pixels in one strip, which the tests below damage.
+func small() *testImage {
+	p := &testImage{width: 4, height: 4, samples: 1, bits: 8, photometric: 1}
 	p.sample = func(x, y, s int) uint64 { return uint64(16*y + x) }
 	return p
 }
@@ -61,7 +61,7 @@ func changed(fields ...field) []byte {
 // set returns an entry with a single value.
 func set(tag uint16, v uint64) field { return field{tag, typeLong, []uint64{v}} }
 
-// sharing returns a picture of n strips of one pixel each. All strips share the same bytes.
+// sharing returns an image of n strips of one pixel each. All strips share the same bytes.
 func sharing(n int, compression uint64, strip []byte) []byte {
 	p := small()
 	b := append(p.file()[:8:8], strip...)
@@ -112,7 +112,7 @@ func bigHeader(count uint64) []byte {
 	return append(binary.LittleEndian.AppendUint64(b, count), make([]byte, 100)...)
 }
 
-// read parses a file and reads its picture.
+// read parses a file and reads its image.
 func read(b []byte, o Options) error {
 	m, err := parse(b, o)
 	if err != nil {
@@ -142,7 +142,7 @@ func blockRows(m *Image) int {
 
 // jpegStrip returns a TIFF of 9×6 pixels in one JPEG strip, which change may modify.
 func jpegStrip(t testing.TB, change func(b []byte) []byte) []byte {
-	p := &picture{width: 9, height: 6, samples: 3, bits: 8, photometric: colourYCbCr, compression: compressJPEG}
+	p := &testImage{width: 9, height: 6, samples: 3, bits: 8, photometric: colourYCbCr, compression: compressJPEG}
 	p.sample = func(x, y, s int) uint64 { return uint64(x*9+y*5+s*40) & 255 }
 	p.jpeg = func(rows [][]byte) []byte { return change(cjpeg(t, rows)) }
 	return p.file()
@@ -390,7 +390,7 @@ func TestCostOfHostileFiles(t *testing.T) {
 func TestCutAnywhere(t *testing.T) {
 	t.Parallel()
 	for _, compression := range []int{1, 5, 8, 32773, 50000} {
-		p := &picture{width: 23, height: 17, samples: 3, bits: 8, photometric: 2, rows: 5, compression: compression}
+		p := &testImage{width: 23, height: 17, samples: 3, bits: 8, photometric: 2, rows: 5, compression: compression}
 		p.sample = func(x, y, s int) uint64 { return hash(x, y, s, 8) }
 		// Our own files begin with the directory.
 		o := Output{Width: 23, Height: 17, Channels: 3, Compression: map[int]Compression{1: None, 5: LZW, 8: Deflate, 32773: PackBits, 50000: Zstd}[compression]}
@@ -415,19 +415,22 @@ func TestCutAnywhere(t *testing.T) {
 	}
 }
 
-// The fixtures of package raster are read with the same samples as by OpenCV 4.6. Pictures that
+// The fixtures of package raster are read with the same samples as by OpenCV 4.6. Images that
 // must be turned are tested there.
 func TestFixtures(t *testing.T) {
-	var all []struct{ Picture, Expected string }
+	var all []struct {
+		Image    string `json:"picture"`
+		Expected string
+	}
 	if err := json.Unmarshal(readFile(t, "../../raster/testdata/manifest.json"), &all); err != nil {
 		t.Fatal(err)
 	}
 	seen := 0
 	for _, f := range all {
-		if !strings.HasSuffix(f.Picture, ".tif") {
+		if !strings.HasSuffix(f.Image, ".tif") {
 			continue
 		}
-		m, got := readPath(t, filepath.Join("../../raster/testdata/pictures", f.Picture), Options{})
+		m, got := readPath(t, filepath.Join("../../raster/testdata/pictures", f.Image), Options{})
 		if m.Orientation > 1 {
 			continue
 		}
@@ -450,7 +453,7 @@ func TestFixtures(t *testing.T) {
 					have = []byte{have[0], have[0], have[0]}
 				}
 				if !bytes.Equal(have, want) {
-					t.Fatalf("%s: %v at %d, %d, not %v", f.Picture, have, x, y, want)
+					t.Fatalf("%s: %v at %d, %d, not %v", f.Image, have, x, y, want)
 				}
 			}
 		}
@@ -460,7 +463,7 @@ func TestFixtures(t *testing.T) {
 	}
 }
 
-// Any input leads to an error or to a picture, in limited memory.
+// Any input leads to an error or to an image, in limited memory.
 func FuzzRead(f *testing.F) {
 	for _, file := range threeSlices() {
 		f.Add(file, 2, 0, 0.)
@@ -489,7 +492,7 @@ func FuzzRead(f *testing.F) {
 	for _, compression := range []uint64{compressFaxRuns, compressFax3, compressFax4, compressFaxWords} {
 		f.Add(changed(set(tagCompression, compression), set(tagBits, 1), set(tagFaxOptions, 1)), 0, 0, 0.)
 	}
-	f.Add(oldPicture(f, 16, [2]int{2, 2}), 0, 0, 0.)
+	f.Add(oldImage(f, 16, [2]int{2, 2}), 0, 0, 0.)
 	plain, packed := writeFile(f, "small.tif", changed()), filepath.Join(f.TempDir(), "packed.tif")
 	tool(f, "tiffcp", "-c", "lzma", plain, packed)
 	f.Add(readFile(f, packed), 0, 0, 0.)

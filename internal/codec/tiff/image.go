@@ -71,7 +71,7 @@ const wholeBytes = 24 << 20
 // sharedRows is the least number of rows of blocks for Options.Whole. Fewer are hardly worth the memory.
 const sharedRows = 4
 
-// Parse reads the directory of a picture, but not the samples. size is the size of the file. Parse
+// Parse reads the directory of an image, but not the samples. size is the size of the file. Parse
 // allocates memory for the directory only after checking its size, and for the tables of blocks
 // only if the blocks are not in ascending order.
 func Parse(src io.ReaderAt, size int64, o Options) (*Image, error) {

@@ -96,7 +96,7 @@ func (l layout) planes() (planes, samples int) {
 	return 1, l.samples
 }
 
-// namesCMYK reports whether the names of a picture's inks begin with those of CMYK.
+// namesCMYK reports whether the names of an image's inks begin with those of CMYK.
 func (d *directory) namesCMYK() bool {
 	t, ok, err := d.tag(tagInkNames)
 	return ok && err == nil && bytes.HasPrefix(bytes.ToLower(t.Data), []byte("cyan\x00magenta\x00yellow\x00black\x00"))

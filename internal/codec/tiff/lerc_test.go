@@ -14,7 +14,7 @@ func TestReadsLERC(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	packed, plain := filepath.Join(dir, "lerc.tif"), filepath.Join(dir, "plain.tif")
-	p := &picture{width: 131, height: 97, samples: 3, bits: 32, format: sampleFloat, photometric: colourRGB}
+	p := &testImage{width: 131, height: 97, samples: 3, bits: 32, format: sampleFloat, photometric: colourRGB}
 	p.sample = func(x, y, s int) uint64 {
 		v := float32(hash(x, y, s, 8))
 		switch {
@@ -33,7 +33,7 @@ func TestReadsLERC(t *testing.T) {
 		return uint64(math.Float32bits(float32(float32(hash(x, y, s, 8)) * 0.37)))
 	}
 	missing := writeFile(t, "missing.tif", p.file())
-	p = &picture{width: 131, height: 97, samples: 4, bits: 8, photometric: colourRGB, extra: []uint16{2}}
+	p = &testImage{width: 131, height: 97, samples: 4, bits: 8, photometric: colourRGB, extra: []uint16{2}}
 	p.sample = func(x, y, s int) uint64 {
 		if s == 3 {
 			return uint64((x/9+y/5)%3%2) * 255

@@ -67,7 +67,7 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 	if len(all) == 0 {
 		p.scanner = ""
 	} else {
-		page = slidePicture(p.scanner, all)
+		page = slideImage(p.scanner, all)
 	}
 	switch {
 	case several != nil && page == nil && (several.Pages == 0 || !f.hasOnePlane()): // walking 1,000 pages or more would cost too much
@@ -85,7 +85,7 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 		if page, err = f.directoryAt(at); err != nil {
 			return nil, damaged(err)
 		}
-		if p.scanner == "" && f.listed != nil && f.listed.alone {
+		if p.scanner == "" && f.listed != nil && f.listed.standalone {
 			all = nil
 		} else if p.scanner == "" {
 			all = f.overviews(at)
@@ -108,7 +108,7 @@ func (p *pyramid) chooseSlice(slice int) {
 	}
 }
 
-// labels returns the label and macro pictures of a slide that marks them as reduced copies. Their numbers
+// labels returns the label and macro images of a slide that marks them as reduced copies. Their numbers
 // follow those of the pages.
 func (f *file) labels() []*directory {
 	all := f.directories(f.linked(f.first, false))
@@ -168,7 +168,7 @@ func (d *directory) subIFDs() []*directory {
 
 // copies returns those of the linked directories that may show the same as the page.
 func (p *pyramid) copies(page *directory, all []*directory) (found []*directory) {
-	// Among tiled levels, a picture in strips is a thumbnail or a label. QPTIFF names them instead.
+	// Among tiled levels, an image in strips is a thumbnail or a label. QPTIFF names them instead.
 	onlyTiled := p.scanner == aperio || p.scanner == philips ||
 		p.scanner == "" && !page.geo() && slices.ContainsFunc(all, func(d *directory) bool { return d.tiled() && d.reduces(page) })
 	// A slide with several channels has them in the same order at each size.
@@ -274,7 +274,7 @@ func (d *directory) page() bool {
 
 func (d *directory) geo() bool { return slices.ContainsFunc(geoTags, d.has) }
 
-// reduces reports whether d is smaller than another picture, with the same kind of samples.
+// reduces reports whether d is smaller than another image, with the same kind of samples.
 func (d *directory) reduces(larger *directory) bool {
 	a, b := d.pixels(), larger.pixels()
 	same := func(tag uint16) bool { return d.peek(tag, 1) == larger.peek(tag, 1) }
@@ -283,7 +283,7 @@ func (d *directory) reduces(larger *directory) bool {
 		d.peek(tagNewSubfileType, 0)&subfileMask == 0 && same(tagSamples) && same(tagBits)
 }
 
-// proportional reports whether d has the shape of a larger picture, apart from rounding.
+// proportional reports whether d has the shape of a larger image, apart from rounding.
 func (d *directory) proportional(larger *directory) bool {
 	part, slack := ratio(d.pixels(), larger.pixels()), ratio([2]int{1, 1}, larger.pixels())
 	return math.Abs(part[0]-part[1]) <= slack[0]+slack[1]+part[0]/100

@@ -9,8 +9,8 @@ import (
 	"halorun/internal/notice"
 )
 
-// MainPages returns how many pages at the start are planes of the file's picture: all, except in a slide. The
-// notices are about the other pages. It returns an error if the picture lacks planes.
+// MainPages returns how many pages at the start are planes of the file's image: all, except in a slide. The
+// notices are about the other pages. It returns an error if the image lacks planes.
 func (s *Source) MainPages() (pages int, notices notice.List, err error) {
 	if pages, err = s.slidePlanes(); err != nil {
 		return 0, nil, err
@@ -61,7 +61,7 @@ func (s *Source) slidePlanes() (int, error) {
 		}
 	}
 	all := first.directories(first.linked(first.at, false))
-	if len(all) == 0 || scanner != qptiff && slidePicture(scanner, all) == nil {
+	if len(all) == 0 || scanner != qptiff && slideImage(scanner, all) == nil {
 		return 0, nil
 	}
 	all = slices.DeleteFunc(all, func(d *directory) bool { return !d.page() })

@@ -11,8 +11,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// picture describes a TIFF of any kind. Its methods write it in the simplest way.
-type picture struct {
+// testImage describes a TIFF of any kind. Its methods write it in the simplest way.
+type testImage struct {
 	width, height int
 	samples, bits int
 	format        int
@@ -48,7 +48,7 @@ type appendOrder interface {
 }
 
 // row returns w pixels of row y, beginning at column x0, as they are stored.
-func (p *picture) row(x0, w, y, plane int) []byte {
+func (p *testImage) row(x0, w, y, plane int) []byte {
 	vs := make([]uint64, 0, w*p.samples)
 	per := p.samples
 	for x := x0; x < x0+w; x++ {
@@ -105,7 +105,7 @@ func (p *picture) row(x0, w, y, plane int) []byte {
 	return b
 }
 
-func (p *picture) append(b []byte, size int, v uint64) []byte {
+func (p *testImage) append(b []byte, size int, v uint64) []byte {
 	o := p.order.(appendOrder)
 	switch size {
 	case 1:
@@ -127,7 +127,7 @@ var zstdWriter = sync.OnceValue(func() *zstd.Encoder {
 	return w
 })
 
-func (p *picture) compress(rows [][]byte) []byte {
+func (p *testImage) compress(rows [][]byte) []byte {
 	raw := bytes.Join(rows, nil)
 	if p.pack != nil {
 		raw = p.pack(rows)
@@ -160,7 +160,7 @@ func (p *picture) compress(rows [][]byte) []byte {
 }
 
 // file returns the file: header, blocks, values, directory.
-func (p *picture) file() []byte {
+func (p *testImage) file() []byte {
 	if p.order == nil {
 		p.order = binary.LittleEndian
 	}
@@ -265,7 +265,7 @@ func (p *picture) file() []byte {
 }
 
 // directory appends a directory and links it from the header of the file.
-func (p *picture) directory(b []byte, fields []field, width, link int) []byte {
+func (p *testImage) directory(b []byte, fields []field, width, link int) []byte {
 	slices.SortFunc(fields, func(a, b field) int { return int(a.tag) - int(b.tag) })
 	var entries []byte
 	for _, f := range fields {
@@ -302,7 +302,7 @@ func (p *picture) directory(b []byte, fields []field, width, link int) []byte {
 }
 
 // pixels returns the expected pixels, computed in the simplest way.
-func (p *picture) pixels(value func(v uint64) byte) [][]byte {
+func (p *testImage) pixels(value func(v uint64) byte) [][]byte {
 	rows := make([][]byte, p.height)
 	for y := range rows {
 		rows[y] = make([]byte, 0, 3*p.width)
@@ -339,7 +339,7 @@ func (p *picture) pixels(value func(v uint64) byte) [][]byte {
 }
 
 // eight converts a sample to 8 bits without a scale.
-func (p *picture) eight(v uint64) byte {
+func (p *testImage) eight(v uint64) byte {
 	switch {
 	case p.bits == 16 && p.photometric == colourRGB:
 		return byte((v + 128) / 257)

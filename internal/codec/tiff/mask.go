@@ -24,7 +24,7 @@ func (p *pyramid) maskOf(l level) *directory {
 	return nil
 }
 
-// openMask returns the mask as a picture with a byte for each pixel.
+// openMask returns the mask as an image with a byte for each pixel.
 func (m *Image) openMask() (*Image, error) {
 	l := m.level
 	l.directory = m.pyramid.maskOf(l)

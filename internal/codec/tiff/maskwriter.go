@@ -6,13 +6,13 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// A mask is GDAL's second directory, with one bit for each pixel. Each of its strips follows the picture's
+// A mask is GDAL's second directory, with one bit for each pixel. Each of its strips follows the image's
 // strip, in the same segment. It is not compressed, so that its size is known without the segment.
 
 // HasMask reports whether the file gets a mask.
 func (o Output) HasMask() bool { return o.Masked != "" || o.AlphaAsMask }
 
-// stored returns the picture without the alpha that becomes its mask.
+// stored returns the image without the alpha that becomes its mask.
 func (o Output) stored() Output {
 	if o.AlphaAsMask {
 		o.Channels, o.Alpha = o.colours(), false

@@ -13,7 +13,7 @@ import (
 // geoTags are the tags of GeoTIFF and GDAL.
 var geoTags = []uint16{tagPixelScale, tagTiepoint, tagTransformation, tagGeoKeys, tagGeoDoubles, tagGeoASCII, tagGDALMetadata, tagGDALNoData, tagRPC}
 
-// describing are the tags of a picture's directory that EXIF also has. They stay valid when the
+// describing are the tags of an image's directory that EXIF also has. They stay valid when the
 // pixels change.
 var describing = []uint16{tagDocumentName, tagDescription, tagMake, tagModel, tagSoftware, tagDateTime, tagArtist, tagHostComputer, tagCopyright}
 
@@ -47,7 +47,7 @@ func (p *pyramid) metadata(notices *notice.List) (m metadata.Metadata, orientati
 			m.Geo = append(m.Geo, t)
 		}
 	}
-	m.Picture = d.picture()
+	m.Derivation = d.image()
 	root := node{}
 	if !d.bare() {
 		root.tags = p.describingTags(&m, notices, tag)

@@ -8,7 +8,7 @@ import (
 	"halorun/internal/codec/jpeg"
 )
 
-// Tags of Hamamatsu's NDPI, in which each picture is one strip of JPEG.
+// Tags of Hamamatsu's NDPI, in which each image is one strip of JPEG.
 const (
 	tagNDPI       = 65420
 	tagLens       = 65421
@@ -40,13 +40,13 @@ func (e *entry) widen(upper []byte) {
 	}
 }
 
-// lens returns the magnification: -1 for the macro picture, -2 for the map, and 0 without the tag.
+// lens returns the magnification: -1 for the macro image, -2 for the map, and 0 without the tag.
 func (d *directory) lens() float64 {
 	t, _, _ := d.tag(tagLens)
 	return rational(t)
 }
 
-// focalPlane identifies the plane of a picture. 0 is the plane of best focus.
+// focalPlane identifies the plane of an image. 0 is the plane of best focus.
 func (d *directory) focalPlane() uint32 {
 	e := d.entries[tagFocalPlane]
 	return d.order.Uint32(e.value[:])

@@ -90,7 +90,7 @@ func (d *directory) node(depth int, room *int64) (*node, error) {
 
 func isWholeIFD(kind uint16) bool { return kind == typeIFD || kind == typeIFD8 }
 
-// readEXIF reads EXIF data, which is a TIFF without a picture. It skips the second directory, which
+// readEXIF reads EXIF data, which is a TIFF without an image. It skips the second directory, which
 // describes the thumbnail.
 func readEXIF(b []byte) (*node, error) {
 	if len(b) == 0 {

@@ -184,7 +184,7 @@ func (j *joined) ReadAt(b []byte, at int64) (n int, err error) {
 	return n, nil
 }
 
-// completeOld guesses, as libtiff does, what a picture of old JPEG does not say, or says wrongly:
+// completeOld guesses, as libtiff does, what an image of old JPEG does not say, or says wrongly:
 // its colours are YCbCr.
 func (d *directory) completeOld(l *layout) {
 	if l.photometric == colourRGB || !d.has(tagPhotometric) {

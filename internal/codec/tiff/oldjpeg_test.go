@@ -20,10 +20,10 @@ func segments(b []byte) (found map[byte][][]byte, data []byte) {
 	}
 }
 
-// oldPicture returns a picture of old JPEG. Its strips hold only coded data; the tables are in the
+// oldImage returns an image of old JPEG. Its strips hold only coded data; the tables are in the
 // file at the places that its tags name. Standard tables are the same for all strips.
-func oldPicture(t testing.TB, rows int, sampling [2]int) []byte {
-	p := &picture{width: 61, height: 47, samples: 3, bits: 8, photometric: colourYCbCr, compression: compressJPEG, rows: rows}
+func oldImage(t testing.TB, rows int, sampling [2]int) []byte {
+	p := &testImage{width: 61, height: 47, samples: 3, bits: 8, photometric: colourYCbCr, compression: compressJPEG, rows: rows}
 	p.sample = func(x, y, s int) uint64 { return (uint64(x*x/9+y*(5-s)) + hash(x, y, s, 5)) & 255 }
 	var tables map[byte][][]byte
 	p.jpeg = func(rows [][]byte) []byte {
@@ -68,7 +68,7 @@ func TestReadsOldJPEG(t *testing.T) {
 	t.Parallel()
 	for _, sampling := range [][2]int{{1, 1}, {2, 1}, {2, 2}} {
 		for _, rows := range []int{47, 16} {
-			path := writeFile(t, "old.tif", oldPicture(t, rows, sampling))
+			path := writeFile(t, "old.tif", oldImage(t, rows, sampling))
 			m, got := readPath(t, path, Options{})
 			if err := equalRows(got, opened(t, path, m.Channels, "tiff2rgba", "-c", "none")); err != nil {
 				t.Errorf("%v, %d rows a strip: %v", sampling, rows, err)

@@ -10,14 +10,14 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Output describes a picture to be written. Rows have Width·Channels samples, little-endian.
+// Output describes an image to be written. Rows have Width·Channels samples, little-endian.
 type Output struct {
 	Width, Height int
 	Channels      int // with alpha
 	Type          dtype.Type
 	Alpha         bool // the last sample of each pixel is unassociated alpha
 	NotRGB        bool // three or four bands are not colours, unless JPEG needs that
-	Apart         bool // each band has a directory; only Tiles and Strips do that
+	BandPages     bool // each band has a directory; only Tiles and Strips do that
 	Compression   Compression
 	// Level is the level of deflate (1 to 9) or zstd (1 to 22, of which the library distinguishes
 	// four). 0 means the default.
@@ -54,7 +54,7 @@ var compressionNumbers = map[Compression]uint16{
 	JPEG: compressJPEG,
 }
 
-// Check returns an error if the picture cannot be written.
+// Check returns an error if the image cannot be written.
 func (o Output) Check() error {
 	number, ok := compressionNumbers[o.Compression]
 	most := map[Compression]int{Deflate: 9, Zstd: 22}[o.Compression]
@@ -118,7 +118,7 @@ const pageBytes = 4096
 // openStripBytes is about the size of a strip of an uncompressed TIFF.
 const openStripBytes = 64 << 10
 
-// openStrips is the most strips of an uncompressed TIFF. Higher pictures have larger strips.
+// openStrips is the most strips of an uncompressed TIFF. Higher images have larger strips.
 const openStrips = 1 << 20
 
 // header returns the part of the file before the pixels: the header, the directory and its values.

@@ -31,7 +31,7 @@ func tool(t testing.TB, args ...string) string {
 	return string(out)
 }
 
-// readPath reads a picture from a file.
+// readPath reads an image from a file.
 func readPath(t testing.TB, path string, o Options, want ...samples.Options) (*Image, [][]byte) {
 	t.Helper()
 	b := readFile(t, path)
@@ -46,9 +46,9 @@ func readPath(t testing.TB, path string, o Options, want ...samples.Options) (*I
 	return m, rows
 }
 
-// kinds returns pictures that the other programs convert.
-func kinds() map[string]*picture {
-	all := map[string]*picture{
+// kinds returns images that the other programs convert.
+func kinds() map[string]*testImage {
+	all := map[string]*testImage{
 		"rgb":    {samples: 3, bits: 8, photometric: 2},
 		"grey":   {samples: 1, bits: 8, photometric: 1},
 		"rgba":   {samples: 4, bits: 8, photometric: 2, extra: []uint16{2}},
@@ -73,7 +73,7 @@ func kinds() map[string]*picture {
 	return all
 }
 
-// TestReadsLibtiff reads pictures of every kind that tiffcp wrote, with many combinations of its
+// TestReadsLibtiff reads images of every kind that tiffcp wrote, with many combinations of its
 // options.
 func TestReadsLibtiff(t *testing.T) {
 	t.Parallel()
@@ -103,7 +103,7 @@ func TestReadsLibtiff(t *testing.T) {
 	}
 }
 
-// TestReadsDitheredAndRaw reads pictures that other programs of libtiff wrote.
+// TestReadsDitheredAndRaw reads images that other programs of libtiff wrote.
 func TestReadsDitheredAndRaw(t *testing.T) {
 	dir := t.TempDir()
 	grey := kinds()["grey"]
@@ -149,7 +149,7 @@ func TestReadsDitheredAndRaw(t *testing.T) {
 	}
 }
 
-// opened returns the rows of a picture as another program reads them. The program writes them to an
+// opened returns the rows of an image as another program reads them. The program writes them to an
 // uncompressed file.
 func opened(t *testing.T, path string, channels int, program ...string) [][]byte {
 	t.Helper()
@@ -245,7 +245,7 @@ func TestReadsJPEGOfAnySampling(t *testing.T) {
 	t.Parallel()
 	for i, sampling := range [][2]int{{1, 1}, {2, 1}, {1, 2}, {2, 2}, {4, 1}, {4, 2}} {
 		for j, kind := range []string{"-optimize", "-progressive"} {
-			p := &picture{width: 61, height: 47, samples: 3, bits: 8, photometric: colourYCbCr, compression: compressJPEG, rows: 16}
+			p := &testImage{width: 61, height: 47, samples: 3, bits: 8, photometric: colourYCbCr, compression: compressJPEG, rows: 16}
 			if (i+j)%2 == 0 {
 				p.tileW, p.tileH = 32, 48
 			}

@@ -29,7 +29,7 @@ func (m *Image) Block() (width, height int) {
 	return 0, 0
 }
 
-// Decoded returns how many pixels of the picture have been decoded, including repetitions.
+// Decoded returns how many pixels of the image have been decoded, including repetitions.
 func (m *Image) Decoded() int64 { return m.decoded.Load() }
 
 // ReadArea reads the area whose top left pixel is at x and y. The rows of dst have the same length, and
@@ -153,7 +153,7 @@ func (m *Image) readRaw(p cellPart, s *unpackScratch) error {
 	return nil
 }
 
-// readAt fills b. The data was there when the picture was parsed.
+// readAt fills b. The data was there when the image was parsed.
 func (m *Image) readAt(b []byte, at int64) error {
 	err := m.file.readAt(b, at)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {

@@ -63,7 +63,7 @@ func equalRows(a, b [][]byte) error {
 	return nil
 }
 
-// hash returns a sample of a test picture. The picture has smooth and noisy parts, and neighbouring
+// hash returns a sample of a test image. The image has smooth and noisy parts, and neighbouring
 // samples differ.
 func hash(x, y, s, bits int) uint64 {
 	v := uint64(x*3+y*5+s*40) * 0x0101010101010101
@@ -74,9 +74,9 @@ func hash(x, y, s, bits int) uint64 {
 	return v >> (64 - bits)
 }
 
-// drawPicture draws a picture of any kind that needs neither bands nor a scale.
-func drawPicture(t *rapid.T) *picture {
-	p := &picture{
+// drawImage draws an image of any kind that needs neither bands nor a scale.
+func drawImage(t *rapid.T) *testImage {
+	p := &testImage{
 		width: rapid.IntRange(1, 70).Draw(t, "width"), height: rapid.IntRange(1, 50).Draw(t, "height"),
 		bits:        rapid.SampledFrom([]int{1, 2, 4, 8, 8, 8, 16, 16, 3, 6, 10, 11, 12, 14}).Draw(t, "bits"),
 		compression: rapid.SampledFrom([]int{1, 5, 8, 32946, 32773, 50000}).Draw(t, "compression"),
@@ -115,11 +115,11 @@ func drawPicture(t *rapid.T) *picture {
 	return p
 }
 
-// Pictures of every kind are read correctly: at once, in random regions, and as a stream.
+// Images of every kind are read correctly: at once, in random regions, and as a stream.
 func TestReadsEveryKind(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		p := drawPicture(t)
+		p := drawImage(t)
 		want, file := p.pixels(p.eight), p.file()
 		for _, mode := range []mode{modeWhole, modeRows} {
 			m, err := parse(file, Options{})
@@ -176,20 +176,20 @@ func checkPlace(t *rapid.T, m *Image, b []byte, want [][]byte) {
 
 func TestPlace(t *testing.T) {
 	for name, test := range map[string]struct {
-		change func(*picture)
+		change func(*testImage)
 		want   bool
 	}{
-		"strips":        {func(p *picture) {}, true},
-		"shuffled":      {func(p *picture) { p.shuffle = true }, true},
-		"big":           {func(p *picture) { p.big, p.order = true, binary.BigEndian }, true},
-		"one wide tile": {func(p *picture) { p.width, p.tileW, p.tileH = 32, 32, 16 }, true},
-		"tiles":         {func(p *picture) { p.tileW, p.tileH = 16, 16 }, false},
-		"planes":        {func(p *picture) { p.planar = true }, false},
-		"compressed":    {func(p *picture) { p.compression = 8 }, false},
-		"reversed":      {func(p *picture) { p.reversed = true }, false},
-		"alpha":         {func(p *picture) { p.samples = 4 }, false},
+		"strips":        {func(p *testImage) {}, true},
+		"shuffled":      {func(p *testImage) { p.shuffle = true }, true},
+		"big":           {func(p *testImage) { p.big, p.order = true, binary.BigEndian }, true},
+		"one wide tile": {func(p *testImage) { p.width, p.tileW, p.tileH = 32, 32, 16 }, true},
+		"tiles":         {func(p *testImage) { p.tileW, p.tileH = 16, 16 }, false},
+		"planes":        {func(p *testImage) { p.planar = true }, false},
+		"compressed":    {func(p *testImage) { p.compression = 8 }, false},
+		"reversed":      {func(p *testImage) { p.reversed = true }, false},
+		"alpha":         {func(p *testImage) { p.samples = 4 }, false},
 	} {
-		p := &picture{width: 33, height: 21, samples: 3, bits: 8, photometric: 2, rows: 4}
+		p := &testImage{width: 33, height: 21, samples: 3, bits: 8, photometric: 2, rows: 4}
 		test.change(p)
 		p.sample = func(x, y, s int) uint64 { return hash(x, y, s, 8) }
 		m, err := parse(p.file(), Options{})
@@ -205,7 +205,7 @@ func TestPlace(t *testing.T) {
 // Several goroutines read different rows at the same time.
 func TestConcurrentReads(t *testing.T) {
 	t.Parallel()
-	p := &picture{width: 200, height: 300, samples: 3, bits: 8, photometric: 2, tileW: 64, tileH: 32, compression: 8, predictor: 2}
+	p := &testImage{width: 200, height: 300, samples: 3, bits: 8, photometric: 2, tileW: 64, tileH: 32, compression: 8, predictor: 2}
 	p.sample = func(x, y, s int) uint64 { return hash(x, y, s, 8) }
 	want, file := p.pixels(p.eight), p.file()
 	for _, mode := range []mode{modeWhole, modeRows} {
@@ -248,7 +248,7 @@ func (r *countingReader) ReadAt(b []byte, at int64) (int, error) {
 }
 
 // countBlocks counts how many blocks are decoded. All blocks have the same compressed size.
-func countBlocks(p *picture, read func(m *Image) error) (int, error) {
+func countBlocks(p *testImage, read func(m *Image) error) (int, error) {
 	p.compression = compressPackBits
 	file := p.file()
 	m, err := parse(file, Options{})
@@ -267,7 +267,7 @@ func countBlocks(p *picture, read func(m *Image) error) (int, error) {
 
 // Only the tiles under an area are read, and Decoded counts their pixels.
 func TestTilesUnderArea(t *testing.T) {
-	p := &picture{width: 1000, height: 256, samples: 3, bits: 8, photometric: 2, tileW: 64, tileH: 64}
+	p := &testImage{width: 1000, height: 256, samples: 3, bits: 8, photometric: 2, tileW: 64, tileH: 64}
 	p.sample = func(x, y, s int) uint64 { return 0 }
 	var pixels int64
 	n, err := countBlocks(p, func(m *Image) error {
@@ -296,7 +296,7 @@ func TestBandsAndScale(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		kind := rapid.SampledFrom([][2]int{{1, 8}, {1, 16}, {1, 32}, {1, 64}, {2, 8}, {2, 16}, {2, 32}, {2, 64}, {3, 32}, {3, 64}, {1, 4}}).Draw(t, "kind")
-		p := &picture{
+		p := &testImage{
 			width: 19, height: 11, format: kind[0], bits: kind[1], samples: rapid.IntRange(1, 7).Draw(t, "samples"), photometric: blackIsZero,
 			planar: rapid.Bool().Draw(t, "planar"), rows: 4, compression: rapid.SampledFrom([]int{1, 5, 8}).Draw(t, "compression"),
 			order: rapid.SampledFrom([]binary.ByteOrder{binary.LittleEndian, binary.BigEndian}).Draw(t, "order"),

@@ -18,8 +18,8 @@ const (
 )
 
 const (
-	headBytes      = 4 << 10  // of a description: enough to say what a picture is
-	maxDescription = 32 << 20 // Philips stores whole pictures in it
+	headBytes      = 4 << 10  // of a description: enough to say what an image is
+	maxDescription = 32 << 20 // Philips stores whole images in it
 )
 
 // text returns up to limit bytes of a tag, or nil if they cannot be read.
@@ -52,15 +52,15 @@ func (d *directory) scanner() string {
 
 var associatedNames = lazy.Regexp(`(?i)^(Aperio.*\n)?(label|macro|thumbnail)\b|<ImageType>(Label|Overview|Thumbnail)<`)
 
-// associated reports whether a directory says that it is a slide's label, macro picture, map or
+// associated reports whether a directory says that it is a slide's label, macro image, map or
 // thumbnail.
 func (d *directory) associated() bool {
 	return d.lens() < 0 || associatedNames().Match(d.text(tagDescription, headBytes))
 }
 
-// slidePicture returns the directory that is read if no page is chosen, or nil if the file is not a
-// slide with one main picture. all has the linked directories.
-func slidePicture(scanner string, all []*directory) *directory {
+// slideImage returns the directory that is read if no page is chosen, or nil if the file is not a
+// slide with one main image. all has the linked directories.
+func slideImage(scanner string, all []*directory) *directory {
 	first := all[0]
 	switch scanner {
 	case hamamatsu:
@@ -80,7 +80,7 @@ func slidePicture(scanner string, all []*directory) *directory {
 }
 
 // isPyramid reports whether the first directory has levels, and all other pages are such levels or
-// the small pictures that accompany a slide. OpenSlide takes any tiled file for a slide, but that
+// the small images that accompany a slide. OpenSlide takes any tiled file for a slide, but that
 // would drop the pages of documents and stacks.
 func isPyramid(all []*directory) bool {
 	first, last := all[0], all[0]
@@ -115,7 +115,7 @@ func readSlide(scanner string, first, page *directory) (s metadata.Slide) {
 	case page.has(tagDescription):
 		s.Properties = []string{"Description = " + string(page.text(tagDescription, headBytes))}
 	}
-	if page.at != first.at { // Aperio's thumbnail repeats the scale of the full picture
+	if page.at != first.at { // Aperio's thumbnail repeats the scale of the full image
 		var by [2]float64
 		if scanner == aperio && page.proportional(first) && !page.associated() {
 			by = ratio(first.pixels(), page.pixels())

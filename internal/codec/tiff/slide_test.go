@@ -55,7 +55,7 @@ func linkedParts(parts ...part) []byte {
 		for _, f := range p.more {
 			fields = append(slices.DeleteFunc(fields, func(old field) bool { return old.tag == f.tag }), f)
 		}
-		b = (&picture{order: le}).directory(b, fields, 4, 0)
+		b = (&testImage{order: le}).directory(b, fields, 4, 0)
 		le.PutUint32(b[len(b)-4:], next)
 		next = le.Uint32(b[4:])
 	}
@@ -158,7 +158,7 @@ func TestDescribeWorksWhereParseRefuses(t *testing.T) {
 	b := linkedParts(inTiles(80, 48, kind...), inTiles(80, 48))
 	level := Level{Width: 80, Height: 48, Tiled: true, BlockWidth: 16, BlockHeight: 16, Compression: nameJPEG2000}
 	want := &Description{Level: level, Sample: "float32", Bands: 3, Pages: 2, Levels: []Level{level}, Orientation: 1}
-	want.Meta.Picture = metadata.Stored(3)
+	want.Meta.Derivation = metadata.Stored(3)
 	if got, err := Describe(bytes.NewReader(b), int64(len(b))); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
 	}

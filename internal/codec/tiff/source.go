@@ -105,7 +105,7 @@ func (s *Source) Contents() *metadata.Contents { return s.contents() }
 func (s *Source) Bands(stored int) int {
 	if page, ok := s.Page(stored); ok {
 		if d, err := s.file.directoryAt(uint64(s.At[min(page, len(s.At)-1)])); err == nil {
-			return d.picture().StoredBands
+			return d.image().StoredBands
 		}
 	}
 	return 1
@@ -129,11 +129,11 @@ func (s *Source) Alike(series metadata.Series) bool {
 
 // listed is what a Source knows about the page that is being parsed.
 type listed struct {
-	at       uint64 // the offset of its directory
-	alone    bool   // no masks or reduced copies follow it
-	bare     bool
-	describe func(bands int) []byte
-	member   bool // describe is right, whatever the file says
+	at         uint64 // the offset of its directory
+	standalone bool   // no masks or reduced copies follow it
+	bare       bool
+	describe   func(bands int) []byte
+	member     bool // describe is right, whatever the file says
 }
 
 // Parse is the function Parse for a page, from 0. If bare is set, the Image lacks notices, descriptions and the
@@ -143,7 +143,7 @@ func (s *Source) Parse(page int, o Options, bare bool, describe func(bands int) 
 	if directory+1 < len(s.At) {
 		next = s.Number[directory+1]
 	}
-	l := &listed{at: uint64(s.At[directory]), alone: next == s.Number[directory]+1, bare: bare, describe: describe, member: describe != nil}
+	l := &listed{at: uint64(s.At[directory]), standalone: next == s.Number[directory]+1, bare: bare, describe: describe, member: describe != nil}
 	if describe == nil {
 		l.describe = func(bands int) []byte { return s.contents().Plane(s.Stored(page), bands) }
 	}

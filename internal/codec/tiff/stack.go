@@ -7,8 +7,8 @@ import (
 	"halorun/internal/notice"
 )
 
-// picture returns what is known about the bands of a page once its colours are grey or RGB.
-func (d directory) picture() metadata.Picture {
+// image returns what is known about the bands of a page once its colours are grey or RGB.
+func (d directory) image() metadata.Derivation {
 	l := d.layout() // d is a copy, since this notes damage
 	k := metadata.Stored(min(max(l.samples, 1), 1<<16))
 	switch l.photometric {
@@ -24,7 +24,7 @@ func (d directory) picture() metadata.Picture {
 // be used. They describe all pages in the first directory. It also sets a missing resolution of m.
 func (p *pyramid) planeDescription(m *metadata.Metadata, notices *notice.List) []byte {
 	d := p.levels[0]
-	own, describe := d.text(tagDescription, headBytes), p.describeAlone
+	own, describe := d.text(tagDescription, headBytes), p.describeStandalone
 	if d.listed != nil {
 		describe = d.listed.describe
 	}
@@ -33,21 +33,21 @@ func (p *pyramid) planeDescription(m *metadata.Metadata, notices *notice.List) [
 	case len(own) > 0 && !metadata.DescribesStack(own), !d.common.stacked():
 		return nil
 	}
-	switch text := describe(m.Picture.StoredBands); {
+	switch text := describe(m.Derivation.StoredBands); {
 	case text == nil && len(own) == 0 && len(d.common.description()) == maxStackDescription:
 		notices.AddDropped("description of the stack dropped: %s", errLarge)
 	case text != nil && !bytes.Equal(text, d.text(tagDescription, int64(len(text))+1)):
 		if first, err := d.directoryAt(d.first); err == nil && m.Resolution == nil && d.pixels() == first.pixels() {
 			m.Resolution = first.resolution()
 		}
-		m.Picture.Corrected = true
+		m.Derivation.Corrected = true
 		return text
 	}
 	return nil
 }
 
-// describeAlone is listed.describe for a page that is parsed by itself.
-func (p *pyramid) describeAlone(bands int) []byte {
+// describeStandalone is listed.describe for a page that is parsed by itself.
+func (p *pyramid) describeStandalone(bands int) []byte {
 	d, index := p.levels[0], int(p.slice)
 	_ = d.walk(func(at uint64, _ bool) bool { // the links up to d were read before
 		if at != d.at {
@@ -55,7 +55,7 @@ func (p *pyramid) describeAlone(bands int) []byte {
 		}
 		return at != d.at
 	})
-	return metadata.Picture{StoredBands: bands}.OfPlane(d.common.description(), index)
+	return metadata.Derivation{StoredBands: bands}.OfPlane(d.common.description(), index)
 }
 
 // maxStackDescription is enough for OME-XML with elements for about 250,000 planes. Its tree takes ten times as much.

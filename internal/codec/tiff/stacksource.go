@@ -55,7 +55,7 @@ func (s stackSource) page(number int) metadata.StackPage {
 		d, _ = d.directoryAt(s.pages[number-1].at)
 	}
 	if d != nil {
-		p.StoredBands = d.picture().StoredBands
+		p.StoredBands = d.image().StoredBands
 	}
 	return p
 }

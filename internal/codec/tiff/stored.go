@@ -88,7 +88,7 @@ func (l layout) noRange() error {
 // chooseBands is the advice in errors about bands.
 const chooseBands = "choose one band for grey, or three for red, green and blue, with option bands"
 
-// unknownColours returns an error if the picture has colours that cannot be converted.
+// unknownColours returns an error if the image has colours that cannot be converted.
 func (l layout) unknownColours() error {
 	switch usual := l.format == sampleUnsigned && (l.bits == 8 || l.bits == 16); {
 	case l.colours() == 0:

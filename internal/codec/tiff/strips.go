@@ -7,7 +7,7 @@ import (
 	grid "halorun/internal/codec/pyramid"
 )
 
-// Strips is the PageWriter of a picture in strips. A chunk is a segment, or many strips if these are plain rows.
+// Strips is the PageWriter of an image in strips. A chunk is a segment, or many strips if these are plain rows.
 type Strips struct {
 	encoder  *Encoder
 	perStrip int // rows
@@ -20,18 +20,18 @@ type Strips struct {
 // plainChunkBytes is about the size of a chunk of plain rows.
 const plainChunkBytes = 1 << 20
 
-// NewStrips returns the container, or an error if the picture cannot be written.
+// NewStrips returns the container, or an error if the image cannot be written.
 func NewStrips(o Output) (*Strips, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
 	}
 	s := &Strips{perStrip: min(o.stored().segmentRows(), o.Height), alpha: o.stored().Alpha}
 	chunk, pieces := grid.Size{Width: o.Width, Height: s.perStrip}, 1
-	if o.Apart {
+	if o.BandPages {
 		pieces, o.Channels, o.Alpha = o.Channels, 1, false
 	}
 	s.encoder = newStripEncoder(o)
-	if s.plain() && !o.Apart {
+	if s.plain() && !o.BandPages {
 		s.perStrip, chunk.Height = o.plainStripRows(), min(max(1, plainChunkBytes/s.encoder.rowBytes), o.Height)
 	}
 	s.layout = grid.Layout{Levels: []grid.Size{{Width: o.Width, Height: o.Height}}, Chunk: chunk, Pieces: pieces}
@@ -63,7 +63,7 @@ func (s *Strips) Encode(dst []byte, sizes []uint32, b grid.Chunk, rows [][]byte)
 
 func (s *Strips) omeForm() metadata.OMEForm {
 	o := s.encoder.out
-	return metadata.OMEForm{Width: o.Width, Height: o.Height, Bands: o.Channels * s.layout.Pieces, Type: o.Type, Alpha: s.alpha, Apart: o.Apart}
+	return metadata.OMEForm{Width: o.Width, Height: o.Height, Bands: o.Channels * s.layout.Pieces, Type: o.Type, Alpha: s.alpha, BandPages: o.BandPages}
 }
 
 func (s *Strips) mayNeedBig() bool {
@@ -73,7 +73,7 @@ func (s *Strips) mayNeedBig() bool {
 func (s *Strips) directories(m metadata.Metadata, big bool) [][]*node {
 	o := s.encoder.out
 	o.Meta = m
-	if o.Apart {
+	if o.BandPages {
 		o.Meta.ICC = nil // it is for RGB
 	}
 	all := [][]*node{{o.directory(big)}}
@@ -92,7 +92,7 @@ func (s *Strips) directories(m metadata.Metadata, big bool) [][]*node {
 
 func (s *Strips) tables(pieces []uint32, at int64, big bool) [][]metadata.Tag {
 	o := s.encoder.out
-	if o.Apart {
+	if o.BandPages {
 		return s.bandTables(pieces, at, big)
 	}
 	strips := (o.Height-1)/s.perStrip + 1

@@ -10,7 +10,7 @@ import (
 )
 
 // Header implements pyramid.File. Every flavour has the order of a COG: all directories, their tables, and the
-// levels from the smallest on. So a viewer finds its first picture at the start of the file.
+// levels from the smallest on. So a viewer finds its first image at the start of the file.
 func (t *Tiles) Header(pieces [][]uint32) ([]byte, error) {
 	h := t.headerFor(t.Meta, t.Big)
 	h.pieces, h.starts = pieces, make([]int64, len(pieces))
@@ -33,7 +33,7 @@ func (t *Tiles) headerFor(m metadata.Metadata, big bool) *tileHeader {
 }
 
 func (t *Tiles) omeForm() metadata.OMEForm {
-	return metadata.OMEForm{Width: t.Width, Height: t.Height, Bands: t.tile.out.Channels * t.planes, Type: t.Type, Alpha: t.Alpha, Apart: t.planes > 1}
+	return metadata.OMEForm{Width: t.Width, Height: t.Height, Bands: t.tile.out.Channels * t.planes, Type: t.Type, Alpha: t.Alpha, BandPages: t.planes > 1}
 }
 
 func (t *Tiles) directories(m metadata.Metadata, big bool) [][]*node {
@@ -160,9 +160,9 @@ func (h *tileHeader) directory(level, piece int) (n *node) {
 	if piece == h.planes {
 		n = maskDirectory(size.Width, size.Height, kind, compressDeflate)
 	} else {
-		picture := h.tile.out
-		picture.Width, picture.Height, picture.Meta = size.Width, size.Height, h.metaOf(level, piece)
-		n = picture.directory(h.big)
+		image := h.tile.out
+		image.Width, image.Height, image.Meta = size.Width, size.Height, h.metaOf(level, piece)
+		n = image.directory(h.big)
 		if level > 0 {
 			n.put(tagNewSubfileType, typeLong, kind)
 		}

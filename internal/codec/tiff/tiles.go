@@ -19,7 +19,7 @@ type Flavour int
 
 // The flavours.
 const (
-	Plain Flavour = iota // levels follow the picture in the chain of directories
+	Plain Flavour = iota // levels follow the image in the chain of directories
 	OME                  // levels are in SubIFDs, and the description is OME-XML
 	COG                  // Plain, with GDAL's promises about the order of the bytes
 )
@@ -39,16 +39,16 @@ type Tiles struct {
 	Tiled
 	layout  grid.Layout
 	planes  int      // 1, or one for each band
-	tile    *Encoder // of a picture that is one tile of one plane, in one strip
+	tile    *Encoder // of an image that is one tile of one plane, in one strip
 	mask    *Encoder // the same for the bytes of a mask; may be nil
 	jpeg    *jpeg.Encoder
 	buffers sync.Pool // of *tileBuffer
 }
 
-// maxTileBytes also holds for a picture that is smaller than a tile, since tiles are padded.
+// maxTileBytes also holds for an image that is smaller than a tile, since tiles are padded.
 const maxTileBytes = 128 << 20
 
-// NewTiles returns the container, or an error if the picture cannot be written in this way.
+// NewTiles returns the container, or an error if the image cannot be written in this way.
 func NewTiles(o Tiled) (*Tiles, error) {
 	t := &Tiles{Tiled: o, planes: 1}
 	t.buffers.New = func() any { return new(tileBuffer) }
@@ -60,7 +60,7 @@ func NewTiles(o Tiled) (*Tiles, error) {
 	tile := Output{Width: o.Side, Height: o.Side, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB,
 		Compression: o.Compression, Level: o.Level, Predictor: o.predictor()}
 	switch {
-	case o.Apart, o.Flavour == OME && o.colours() != 1 && !(o.colours() == 3 && !o.NotRGB && metadata.AreRGB(o.Meta.Channels(o.Channels))):
+	case o.BandPages, o.Flavour == OME && o.colours() != 1 && !(o.colours() == 3 && !o.NotRGB && metadata.AreRGB(o.Meta.Channels(o.Channels))):
 		// Programs for microscopes expect a directory for each channel.
 		t.planes, tile.Channels, tile.Alpha = o.Channels, 1, false
 	case t.AlphaAsMask:

@@ -18,7 +18,7 @@ import (
 func TestKeepsSamples(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		p := drawPicture(t)
+		p := drawImage(t)
 		kind := rapid.SampledFrom([][2]int{{1, 8}, {1, 12}, {1, 16}, {1, 32}, {1, 64}, {2, 8}, {2, 16}, {2, 32}, {2, 64}, {3, 32}, {3, 64}}).Draw(t, "kind")
 		p.format, p.bits, p.samples, p.photometric, p.extra = kind[0], kind[1], rapid.IntRange(1, 6).Draw(t, "bands"), blackIsZero, nil
 		p.predictor = 0
@@ -53,7 +53,7 @@ func TestKeepsSamples(t *testing.T) {
 }
 
 func TestOnlyPickedPlanesCost(t *testing.T) {
-	p := &picture{width: 64, height: 64, samples: 200, bits: 16, photometric: blackIsZero, planar: true, compression: compressPackBits}
+	p := &testImage{width: 64, height: 64, samples: 200, bits: 16, photometric: blackIsZero, planar: true, compression: compressPackBits}
 	p.sample = func(_, _, _ int) uint64 { return 0 }
 	file := p.file()
 	m, err := parse(file, Options{}, samples.Options{Bands: []int{4, 8}})
@@ -70,7 +70,7 @@ func TestOnlyPickedPlanesCost(t *testing.T) {
 
 // A mask of GDAL gives the same pixels as the alpha from which it was made, at each level.
 func TestMaskEqualsAlpha(t *testing.T) {
-	p := &picture{width: 150, height: 70, samples: 4, bits: 8, photometric: colourRGB, extra: []uint16{2}}
+	p := &testImage{width: 150, height: 70, samples: 4, bits: 8, photometric: colourRGB, extra: []uint16{2}}
 	p.sample = func(x, y, s int) uint64 {
 		if s == 3 {
 			return 255 * uint64((x/6+y/4)%2*min(1, x/64))

@@ -29,7 +29,7 @@ type unpacker struct {
 	zstd      *zstd.Decoder
 }
 
-// All pictures share their buffers and the decoder of zstd, since a projection has hundreds of pages open.
+// All images share their buffers and the decoder of zstd, since a projection has hundreds of pages open.
 var (
 	unpackPool  = sync.Pool{New: func() any { return new(unpackScratch) }}
 	zstdDecoder = sync.OnceValues(func() (*zstd.Decoder, error) {

@@ -12,7 +12,7 @@ import (
 // threeSlices returns stacks of three slices of 16×16 pixels by their kind. A sample is 10·slice + band.
 func threeSlices() map[string][]byte {
 	files := make(map[string][]byte)
-	for name, p := range map[string]picture{
+	for name, p := range map[string]testImage{
 		"ImageJ":     {more: []field{ascii(tagDescription, "ImageJ=1.54\nimages=3\n")}},
 		"tifffile":   {more: []field{ascii(tagDescription, `{"shape": [3, 16, 16, 3], "truncated": true}`)}},
 		"STK":        {more: []field{{tagUIC2, typeRational, []uint64{1, 1, 1}}}, rows: 4},
@@ -94,7 +94,7 @@ func TestUnreadPartsHaveNotices(t *testing.T) {
 }
 
 func TestFaxPaperIsWhite(t *testing.T) {
-	p := picture{order: binary.LittleEndian}
+	p := testImage{order: binary.LittleEndian}
 	// In Group 4, a bit 1 repeats the row above, and the row above the first is white.
 	m, err := parse(p.directory([]byte("II*\x00\x00\x00\x00\x00\xff\x00\x10\x01"), []field{
 		set(tagWidth, 8), set(tagHeight, 8), set(tagCompression, compressFax4), set(tagStripOffsets, 8), set(tagStripByteCounts, 4),

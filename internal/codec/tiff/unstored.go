@@ -11,7 +11,7 @@ import (
 )
 
 // maxUnstored is the largest decoded size of a block that may be left out. Without a limit, a few
-// bytes could stand for a picture of any size.
+// bytes could stand for an image of any size.
 const maxUnstored = 1 << 28
 
 // background returns the samples of a pixel in a block that is not stored, or nil if this kind of

@@ -59,7 +59,7 @@ func TestSparseFilesEqualFilledOnes(t *testing.T) {
 
 func TestNoDataOfAnyDepthEqualsAStoredSample(t *testing.T) {
 	for bits := 2; bits <= 16; bits++ {
-		p := &picture{width: 9, height: 2, samples: 3, bits: bits, photometric: colourRGB, sample: func(_, _, _ int) uint64 { return 2 }}
+		p := &testImage{width: 9, height: 2, samples: 3, bits: bits, photometric: colourRGB, sample: func(_, _, _ int) uint64 { return 2 }}
 		empty := linkedParts(inStrip(9, 2, set(tagBits, uint64(bits)), ascii(tagGDALNoData, "2"), set(tagStripOffsets, 0), set(tagStripByteCounts, 0)))
 		o := samples.Options{Scale: &samples.Scale{Min: 0, Max: 9}}
 		_, got := readPath(t, writeFile(t, "empty.tif", empty), Options{}, o)

@@ -12,7 +12,7 @@ func TestReadsWebP(t *testing.T) {
 	dir := t.TempDir()
 	packed, plain := filepath.Join(dir, "webp.tif"), filepath.Join(dir, "plain.tif")
 	for _, samples := range []int{3, 4} {
-		p := &picture{width: 131, height: 97, samples: samples, bits: 8, photometric: colourRGB}
+		p := &testImage{width: 131, height: 97, samples: samples, bits: 8, photometric: colourRGB}
 		if samples == 4 {
 			p.extra = []uint16{2}
 		}

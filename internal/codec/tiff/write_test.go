@@ -34,7 +34,7 @@ func (m *memory) WriteAt(b []byte, at int64) (int, error) {
 	return copy(m.b[at:], b), nil
 }
 
-// noisyRows returns the rows of a picture, some of which do not compress.
+// noisyRows returns the rows of an image, some of which do not compress.
 func noisyRows(width, height, channels int) [][]byte {
 	rows := make([][]byte, height)
 	for y := range rows {
@@ -50,7 +50,7 @@ func noisyRows(width, height, channels int) [][]byte {
 	return rows
 }
 
-// encode returns the file of a picture. It encodes the segments from the last to the first.
+// encode returns the file of an image. It encodes the segments from the last to the first.
 func encode(o Output, rows [][]byte) ([]byte, error) {
 	e, err := NewEncoder(o)
 	if err != nil {
@@ -85,7 +85,7 @@ func lay(o Output, rows [][]byte) []byte {
 	return append(header, bytes.Join(rows, nil)...)
 }
 
-// Pictures and their metadata survive writing and reading, with every compression.
+// Images and their metadata survive writing and reading, with every compression.
 func TestRoundTrip(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -127,7 +127,7 @@ func TestRoundTrip(t *testing.T) {
 			if err != nil {
 				t.Fatal(name, err)
 			}
-			m.Meta.Picture = o.Meta.Picture
+			m.Meta.Derivation = o.Meta.Derivation
 			if !reflect.DeepEqual(m.Meta, o.Meta) {
 				t.Fatalf("%s: %+v, not %+v", name, m.Meta, o.Meta)
 			}
@@ -167,7 +167,7 @@ func (z zeros) ReadAt(b []byte, at int64) (int, error) {
 	return int(min(int64(len(b)), z.size-at)), nil
 }
 
-// Pictures that are too large for a TIFF become BigTIFFs.
+// Images that are too large for a TIFF become BigTIFFs.
 func TestBigWhereNeeded(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

@@ -17,7 +17,7 @@ type Auxiliary struct {
 	Corrections []string
 }
 
-// ParseAuxiliary reads the XML about a picture with so many bands.
+// ParseAuxiliary reads the XML about an image with so many bands.
 func ParseAuxiliary(r io.Reader, bands int) (*Auxiliary, error) {
 	invalid := errors.New("it is not valid XML of GDAL")
 	root, err := readTree(r, func(_, _ *node) error { return nil })

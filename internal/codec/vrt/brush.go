@@ -14,7 +14,7 @@ type Channel struct {
 	At, Of int // sample At, from 0, of the Of samples of a pixel
 }
 
-// Brush puts a band of a file into a band of the picture.
+// Brush puts a band of a file into a band of the image.
 type Brush struct {
 	Pick
 	Src, Dst Channel
@@ -66,7 +66,7 @@ const all = -1
 // Copies reports whether the Brush replaces rows with those of the file.
 func (b *Brush) Copies() bool { return b.Src.At == all && !b.Keyed && b.Valid < 0 }
 
-// Paint puts a row of the file's pixels on as many pixels of the picture.
+// Paint puts a row of the file's pixels on as many pixels of the image.
 func (b *Brush) Paint(dst, src []byte) {
 	if b.Valid < 0 {
 		b.run(dst, src)
@@ -146,7 +146,7 @@ func near[T float32 | float64](v, key T) bool {
 	return v == key || v != v && key != key || T(math.Abs(float64(v-key))) < T(epsilon*T(math.Abs(float64(v+key))))*2
 }
 
-// value returns the sample of the picture for one of the file.
+// value returns the sample of the image for one of the file.
 func (b *Brush) value(v float64) float64 {
 	if b.Ratio == 0 {
 		v = 0 // also for NaN

@@ -127,7 +127,7 @@ func (d *Dataset) describeBand(n *node, p *numbers) {
 	}
 }
 
-// describe reads where the picture lies.
+// describe reads where the image lies.
 func (d *Dataset) describe(root *node, p *numbers) {
 	d.Meta.SRS, d.Meta.Items = root.get("SRS"), d.items(root)
 	if wkt, code := metadata.CRSAsWKT(d.Meta.SRS); code != 0 && !strings.Contains(d.Meta.SRS, "[") {

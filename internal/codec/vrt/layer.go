@@ -84,7 +84,7 @@ func (d *Dataset) index() {
 	}
 }
 
-// Under returns the layers that touch an area of the picture, the uppermost first.
+// Under returns the layers that touch an area of the image, the uppermost first.
 func (d *Dataset) Under(area image.Rectangle) (found []*Layer) {
 	for _, stripe := range d.stripes[d.stripe(area.Min.Y) : d.stripe(area.Max.Y-1)+1] {
 		for _, l := range stripe {
@@ -107,7 +107,7 @@ type Axis struct {
 	asked int      // how many they are
 
 	from, to interval // SrcRect and DstRect
-	picture  int      // its size
+	image    int      // its size
 }
 
 // Axes returns the axes of a layer whose file has the given size.
@@ -123,15 +123,15 @@ func (d *Dataset) plannedAxes(l *Layer) (x, y Axis) {
 // slack is the part of a pixel that GDAL takes for an error of rounding.
 const slack = 1e-3
 
-// newAxis maps an interval of a file to one of the picture. The layer gives every pixel that it touches.
-func newAxis(from, to interval, fileSize, pictureSize int) Axis {
+// newAxis maps an interval of a file to one of the image. The layer gives every pixel that it touches.
+func newAxis(from, to interval, fileSize, imageSize int) Axis {
 	step := from.size / to.size
-	lo, hi := max(to.at, 0), min(to.at+to.size, float64(pictureSize))
+	lo, hi := max(to.at, 0), min(to.at+to.size, float64(imageSize))
 	if !(lo < hi && step > 0 && step < math.MaxInt32) {
 		return Axis{}
 	}
 	s := interval{float64((lo-to.at)*step) + from.at, float64((hi - lo) * step)}
-	clipped := hi-lo < float64(pictureSize) || s.at < 0
+	clipped := hi-lo < float64(imageSize) || s.at < 0
 	if s.at < 0 {
 		s = interval{0, s.size + s.at}
 	}
@@ -141,8 +141,8 @@ func newAxis(from, to interval, fileSize, pictureSize int) Axis {
 	if s.size <= 0 || s.at >= float64(fileSize) {
 		return Axis{}
 	}
-	a := Axis{Hi: pictureSize, size: fileSize, first: int(s.at), asked: min(max(1, int(s.size+0.5)), fileSize-int(s.at))}
-	a.from, a.to, a.picture = from, to, pictureSize
+	a := Axis{Hi: imageSize, size: fileSize, first: int(s.at), asked: min(max(1, int(s.size+0.5)), fileSize-int(s.at))}
+	a.from, a.to, a.image = from, to, imageSize
 	if s.at+s.size > float64(fileSize) {
 		s.size, clipped = float64(fileSize)-s.at, true
 	}
@@ -152,7 +152,7 @@ func newAxis(from, to interval, fileSize, pictureSize int) Axis {
 		lo, hi = place(s.at), place(s.at+s.size)
 		first, end := math.Floor(max(lo, 0)+slack), math.Ceil(hi-slack)
 		s = interval{s.at - back(lo-first), s.size + back(lo-first) + back(end-hi)}
-		if end = min(end, float64(pictureSize)); !(first < end) {
+		if end = min(end, float64(imageSize)); !(first < end) {
 			return Axis{}
 		}
 		a.Lo, a.Hi = int(first), int(end)
@@ -168,10 +168,10 @@ func snapped(v float64) float64 {
 	return v
 }
 
-// Step returns how many pixels of the file lie under one of the picture.
+// Step returns how many pixels of the file lie under one of the image.
 func (a Axis) Step() float64 { return a.shown.size / float64(a.Hi-a.Lo) }
 
-// Start returns where in the file column or row Lo of the picture begins.
+// Start returns where in the file column or row Lo of the image begins.
 func (a Axis) Start() float64 { return a.shown.at }
 
 // First returns the first column or row of the file that a resampling may use.
@@ -187,11 +187,11 @@ func (a Axis) Stretched() Axis {
 	return a
 }
 
-// Covers returns the columns or rows of the file whose centres lie in column or row i of the picture: those from lo
+// Covers returns the columns or rows of the file whose centres lie in column or row i of the image: those from lo
 // to hi-1. If that is smaller than theirs, it is the one at its beginning. GDAL's order of arithmetic decides the ties.
 func (a Axis) Covers(i int) (lo, hi float64) {
 	inFile := func(v float64) float64 { return float64((v-a.to.at)/a.to.size*a.from.size) + a.from.at }
-	at := float64(float64(i) / float64(a.picture) * float64(a.picture))
+	at := float64(float64(i) / float64(a.image) * float64(a.image))
 	if lo, hi = inFile(at), inFile(at+1); hi < lo+1 {
 		return math.Floor(lo), math.Floor(lo) + 1
 	}
@@ -199,10 +199,10 @@ func (a Axis) Covers(i int) (lo, hi float64) {
 	return lo, max(lo+1, math.Floor(hi+0.5))
 }
 
-// Whole reports whether the pixels of the file are those of the picture.
+// Whole reports whether the pixels of the file are those of the image.
 func (a Axis) Whole() bool { return a.Step() == 1 && a.shown.at == math.Floor(a.shown.at) }
 
-// LinesUp reports whether the pixels of a layer's file are those of the picture.
+// LinesUp reports whether the pixels of a layer's file are those of the image.
 func (d *Dataset) LinesUp(l *Layer) bool {
 	x, y := d.plannedAxes(l)
 	return x.Whole() && y.Whole()
@@ -213,7 +213,7 @@ const tie = 1e-10
 
 func (a Axis) pixel(v float64) int { return int(min(max(v, 0), float64(a.size-1))) }
 
-// At returns the row of the file that row i of the picture shows.
+// At returns the row of the file that row i of the image shows.
 func (a Axis) At(i int) int {
 	return a.pixel(float64((float64(i-a.Lo)+0.5)*a.Step()) + a.shown.at + tie)
 }
@@ -242,7 +242,7 @@ func (a Axis) Columns(lo, hi int) []int {
 	return columns
 }
 
-// Count returns how many rows of the picture show the rows from lo to hi-1 of the file.
+// Count returns how many rows of the image show the rows from lo to hi-1 of the file.
 func (a Axis) Count(lo, hi int) int {
 	before := func(row int) int { return sort.Search(a.Hi-a.Lo, func(i int) bool { return a.At(a.Lo+i) >= row }) }
 	return before(hi) - before(lo)
@@ -272,7 +272,7 @@ func (d *Dataset) Reduction(l *Layer) float64 {
 // Level returns which of the sizes of a file GDAL reads for a Reduction. The first one is the full size.
 func Level(sizes [][2]int, reduction float64, resampling string) (level int) {
 	const margin = 0.1       // GDAL 3.6 has none, and allows 1.2 for any resampling
-	coarser, best := 1.2, 1. // than the picture, at most
+	coarser, best := 1.2, 1. // than the image, at most
 	if resampling != "" {
 		coarser = 1
 	}

@@ -47,7 +47,7 @@ func TestRefusesByName(t *testing.T) {
 	}
 }
 
-// FuzzParse checks that layers lie within the picture, and show only pixels that their files have.
+// FuzzParse checks that layers lie within the image, and show only pixels that their files have.
 func FuzzParse(f *testing.F) {
 	f.Add(sample)
 	f.Add(sample[:len(sample)/2])

@@ -46,7 +46,7 @@ func (m *Image) animate() (func(dst []byte, y int), error) {
 			cleared = part
 		}
 	}
-	return m.convert(&picture{width: m.Width, height: m.Height, rgba: canvas}), nil
+	return m.convert(&decodedImage{width: m.Width, height: m.Height, rgba: canvas}), nil
 }
 
 // blend puts a pixel in front of another.

@@ -2,8 +2,8 @@ package webp
 
 import "image"
 
-// picture is a decoded picture: either rgba, or yuv and perhaps alpha.
-type picture struct {
+// decodedImage is a decoded image: either rgba, or yuv and perhaps alpha.
+type decodedImage struct {
 	width, height int
 	rgba          *image.NRGBA
 	yuv           *image.YCbCr
@@ -12,7 +12,7 @@ type picture struct {
 }
 
 // row writes row y with 3 or 4 samples a pixel.
-func (p *picture) row(dst []byte, y, channels int) {
+func (p *decodedImage) row(dst []byte, y, channels int) {
 	if p.rgba != nil {
 		src := p.rgba.Pix[y*p.rgba.Stride:][:4*p.width]
 		if channels == 4 {
@@ -46,7 +46,7 @@ func (p *picture) row(dst []byte, y, channels int) {
 
 // enlarge doubles the width of a row of chroma. A sample is 9/16 of the nearest one, 3/16 of each
 // neighbour in its row and column, and 1/16 of the diagonal one, rounded in steps as libwebp does. far
-// is the other row that counts. dst has an even number of samples, at least as many as the picture.
+// is the other row that counts. dst has an even number of samples, at least as many as the image.
 func enlarge(dst, near, far []byte) {
 	last := len(near) - 1
 	dst[0] = byte((3*int(near[0]) + int(far[0]) + 2) >> 2)

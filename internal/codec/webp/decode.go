@@ -11,7 +11,7 @@ import (
 	"golang.org/x/image/vp8l"
 )
 
-// ErrLarge says that a picture exceeds the decoder's limit for one partition.
+// ErrLarge says that an image exceeds the decoder's limit for one partition.
 var ErrLarge = errors.New("unsupported lossy WebP with 16 MiB or more in one partition; 'dwebp' makes a PNG of it")
 
 // Memory returns about how many bytes Rows needs.
@@ -33,7 +33,7 @@ func (m *Image) Memory() int64 {
 	return n + most
 }
 
-// Rows decodes the picture. It returns a function that writes row y.
+// Rows decodes the image. It returns a function that writes row y.
 func (m *Image) Rows() (func(dst []byte, y int), error) {
 	if m.animated {
 		return m.animate()
@@ -45,19 +45,19 @@ func (m *Image) Rows() (func(dst []byte, y int), error) {
 	return m.convert(p), nil
 }
 
-// convert returns a function that writes row y of a picture.
-func (m *Image) convert(p *picture) func(dst []byte, y int) {
+// convert returns a function that writes row y of an image.
+func (m *Image) convert(p *decodedImage) func(dst []byte, y int) {
 	return func(dst []byte, y int) { p.row(dst, y, m.Channels) }
 }
 
 // decode decodes a frame.
-func (m *Image) decode(f frame) (p *picture, err error) {
+func (m *Image) decode(f frame) (p *decodedImage, err error) {
 	defer func() {
 		if e := recover(); e != nil { // a decoder may panic on a hostile file
 			err = fmt.Errorf("%v", e)
 		}
 	}()
-	p = &picture{width: f.width, height: f.height}
+	p = &decodedImage{width: f.width, height: f.height}
 	if f.pixels.kind == chunkLossless {
 		p.rgba, err = lossless(m.data(f.pixels), f)
 		return p, err
@@ -91,7 +91,7 @@ func (m *Image) data(c chunk) *bufio.Reader {
 	return bufio.NewReaderSize(io.NewSectionReader(m.src, c.at, c.size), 64<<10)
 }
 
-// lossless decodes a lossless picture of the size of a frame.
+// lossless decodes a lossless image of the size of a frame.
 func lossless(r io.Reader, f frame) (*image.NRGBA, error) {
 	decoded, err := vp8l.Decode(r)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestLargePartition checks that a picture beyond the decoder's limit is told from a damaged one.
+// TestLargePartition checks that an image beyond the decoder's limit is told from a damaged one.
 func TestLargePartition(t *testing.T) {
 	b := make([]byte, 17<<20)
 	copy(b, "RIFF....WEBPVP8 ....\x10\x20\x00\x9d\x01\x2a\x10\x00\x10\x00") // 16×16 pixels

@@ -13,7 +13,7 @@ const (
 	predictGradient = 3
 )
 
-// opacity decodes the alpha of a lossy picture, one byte a pixel.
+// opacity decodes the alpha of a lossy image, one byte a pixel.
 func (m *Image) opacity(f frame) ([]byte, error) {
 	r := m.data(f.opacity)
 	how, err := r.ReadByte()
@@ -27,7 +27,7 @@ func (m *Image) opacity(f frame) ([]byte, error) {
 			return nil, err
 		}
 	case 1:
-		// Alpha is the green of a lossless picture without its header.
+		// Alpha is the green of a lossless image without its header.
 		size := uint32(f.width-1) | uint32(f.height-1)<<14
 		head := []byte{0x2f, byte(size), byte(size >> 8), byte(size >> 16), byte(size >> 24)}
 		p, err := lossless(io.MultiReader(bytes.NewReader(head), r), f)

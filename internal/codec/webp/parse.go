@@ -11,7 +11,7 @@ import (
 	"halorun/internal/notice"
 )
 
-// Image is a parsed WebP: a still picture, or a frame as an animation shows it.
+// Image is a parsed WebP: a still image, or a frame as an animation shows it.
 type Image struct {
 	Width, Height int
 	Channels      int  // 3; one more if Alpha
@@ -25,12 +25,12 @@ type Image struct {
 	frames   []frame // up to the one that is read
 }
 
-// frame is a picture that is drawn over the one before it.
+// frame is an image that is drawn over the one before it.
 type frame struct {
 	x, y, width, height int
 	replace             bool  // transparent pixels replace those under them
 	clear               bool  // the frame becomes transparent before the next one is drawn
-	pixels, opacity     chunk // opacity is the alpha of a lossy picture
+	pixels, opacity     chunk // opacity is the alpha of a lossy image
 	transparent         bool  // some pixels may be
 }
 
@@ -67,7 +67,7 @@ func Parse(src io.ReaderAt, size int64, number int, withAlpha bool) (*Image, err
 	if _, err := src.ReadAt(head[:], 0); err != nil {
 		return nil, err
 	}
-	// Bytes after the RIFF do not belong to the picture. Some programs write a size that is too large.
+	// Bytes after the RIFF do not belong to the image. Some programs write a size that is too large.
 	end := min(size, 8+int64(binary.LittleEndian.Uint32(head[4:])))
 	still, all, cut, err := m.chunks(end)
 	if err != nil {
@@ -251,7 +251,7 @@ func (m *Image) frame(c chunk) (f frame, err error) {
 	return f, nil
 }
 
-// bitstream reads the size from the header of a compressed picture.
+// bitstream reads the size from the header of a compressed image.
 func (m *Image) bitstream(f *frame, c chunk) error {
 	if c.kind == chunkAlpha {
 		f.opacity = c

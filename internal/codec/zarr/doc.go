@@ -1,9 +1,9 @@
-// Package zarr reads and writes arrays of Zarr 2 and 3, and the pictures of OME-Zarr 0.4 and 0.5.
+// Package zarr reads and writes arrays of Zarr 2 and 3, and the images of OME-Zarr 0.4 and 0.5.
 //
 // A Store has one Image, or the several of its Contents. A Plane reads one page of an Image, or the pages of a layer,
 // which share their chunks. Flat makes an Image of an array that lies in one file.
 //
-// A Writer is the pyramid.Folder of a picture. Each level is an array, and each band of the picture a channel:
+// A Writer is the pyramid.Folder of an image. Each level is an array, and each band of the image a channel:
 //
 //	zarr.json          axes, levels and channels; written last
 //	0/zarr.json        the array of level 0

@@ -46,10 +46,10 @@ func (c *conventions) groupAt(folder string) *node {
 func (c *conventions) inherit(root string) {
 	n, folder := c.array, c.array.folder
 	own := path.Join("/", root, "..", folder)
-	alone := n.hasCRS() || c.names == nil || path.Ext(own) == ".zarr" // that is the top of a store
+	standalone := n.hasCRS() || c.names == nil || path.Ext(own) == ".zarr" // that is the top of a store
 	for up := 0; ; up++ {
 		folder = path.Join(folder, "..")
-		if strings.HasPrefix(folder, "..") && (up > 1 || !n.isGeoZarr() && (up > 0 || alone)) {
+		if strings.HasPrefix(folder, "..") && (up > 1 || !n.isGeoZarr() && (up > 0 || standalone)) {
 			return
 		}
 		group := c.groupAt(folder)

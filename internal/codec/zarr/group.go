@@ -49,9 +49,9 @@ func (s Store) variables(n *node) (map[string]*node, error) {
 	return all, nil
 }
 
-// pictures returns the one array of a group that can be a picture, as GDAL and xarray write them, or the arrays that
+// images returns the one array of a group that can be an image, as GDAL and xarray write them, or the arrays that
 // GDAL has made of bands. A pyramid of GeoZarr stands for its full level, and an array for itself.
-func (s Store) pictures(n *node) ([]*node, error) {
+func (s Store) images(n *node) ([]*node, error) {
 	if levels, full := n.layout(); len(levels) > 0 {
 		folder, err := n.below(cmp.Or(levels[full].texts("asset")...))
 		if err != nil {

@@ -13,7 +13,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Image is a picture or stack: an OME-Zarr, or a plain array.
+// Image is an image or stack: an OME-Zarr, or a plain array.
 type Image struct {
 	Kind string // such as "0.4" or "plain array of Zarr 3"
 	// Title is the name of an OME-Zarr's multiscales, or "".
@@ -41,15 +41,15 @@ type Image struct {
 	ignored      notice.List // see metadata.Metadata
 	units        []string
 	channels     []metadata.Channel
-	distant      *Distant
+	remote       *Remote
 	geo          []metadata.Tag // without nodata
 	group        *node          // nil for a plain array
 	level        int            // whose pages Axes has
 	listedLevels int            // with those that are left out
 }
 
-// Distant is for a Zarr whose files each take a request.
-type Distant struct {
+// Remote is for a Zarr whose files each take a request.
+type Remote struct {
 	Version any               // as in File, for all files
 	Expect  func(name string) // says that a file will be opened
 }
@@ -102,12 +102,12 @@ const (
 
 // Store is a Zarr, and how to read it. No method reads a chunk.
 type Store struct {
-	Root    *io.SectionReader // one of RootFiles
-	Open    Opener
-	List    Lister   // yields at least the files that describe arrays; may be nil
-	Distant *Distant // may be nil
-	Name    string   // of Root, which tells a level of a GeoZarr which one it is
-	Axes    string   // a letter of tczyx for each dimension, or ""
+	Root   *io.SectionReader // one of RootFiles
+	Open   Opener
+	List   Lister  // yields at least the files that describe arrays; may be nil
+	Remote *Remote // may be nil
+	Name   string  // of Root, which tells a level of a GeoZarr which one it is
+	Axes   string  // a letter of tczyx for each dimension, or ""
 	// KeepsAll leaves channels without names if a Writer has only numbered them.
 	KeepsAll bool
 }
@@ -122,7 +122,7 @@ func (s Store) First() (*Image, error) {
 }
 
 func (s Store) first(n *node) (m *Image, err error) {
-	m = &Image{distant: s.Distant, given: s.Axes, keepsAll: s.KeepsAll}
+	m = &Image{remote: s.Remote, given: s.Axes, keepsAll: s.KeepsAll}
 	if n, err = m.choose(n, s.Open); err != nil {
 		return nil, err
 	}
@@ -207,7 +207,7 @@ func (n *node) arrayAt(name string, open Opener, attributes bool) (*node, error)
 
 // readPlain reads the array that a node stands for, or several as its bands.
 func (s Store) readPlain(m *Image, root *node) error {
-	arrays, err := s.pictures(root)
+	arrays, err := s.images(root)
 	if err != nil {
 		return err
 	}

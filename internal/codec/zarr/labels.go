@@ -48,7 +48,7 @@ func CutLegend(texts []metadata.Text) (legend string, others []metadata.Text) {
 	return "", texts
 }
 
-// Parent describes the image in whose LabelsFolder a picture is written. Viewers want both to have the same axes
+// Parent describes the image in whose LabelsFolder an image is written. Viewers want both to have the same axes
 // and number of levels.
 type Parent struct {
 	Zarr2      bool
@@ -89,7 +89,7 @@ func spread(own, parent metadata.Axis, size int) metadata.Axis {
 	return own
 }
 
-// LabelFolders returns the paths of the labels that the image lists, which are pictures of their own.
+// LabelFolders returns the paths of the labels that the image lists, which are images of their own.
 func (m *Image) LabelFolders() (names []string) {
 	if m.group == nil {
 		return nil
@@ -120,7 +120,7 @@ func LabelsNotices(names []string) notice.List {
 	return notice.List{notice.Labels.Of("labels left out: %s", strings.Join(shown, ", ")).Advise("to convert one, add its folder to the path")}
 }
 
-// MarksLabels reports whether the file with the attributes of a group says that it is a picture of labels.
+// MarksLabels reports whether the file with the attributes of a group says that it is an image of labels.
 func MarksLabels(text []byte) bool {
 	var o object
 	_ = json.Unmarshal(text, &o) // a damaged file says nothing

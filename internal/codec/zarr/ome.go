@@ -92,8 +92,8 @@ func (m *Image) readOME(n *node, open Opener) error {
 	}
 	levels := s.Datasets[:min(len(s.Datasets), maxLevels)]
 	for _, d := range levels {
-		if folder, err := n.below(d.Path); err == nil && m.distant != nil {
-			m.distant.Expect(nodeFile(folder, n.Format))
+		if folder, err := n.below(d.Path); err == nil && m.remote != nil {
+			m.remote.Expect(nodeFile(folder, n.Format))
 		}
 	}
 	for i, d := range levels {
@@ -190,7 +190,7 @@ func (m *Image) readChannels(ome object) {
 		}
 		m.Alpha = i > 0 && c.Name == "Alpha" && !active && slices.IndexFunc(m.channels, func(c metadata.Channel) bool { return c.Name == "Alpha" }) == i
 	}
-	// A Writer gives these names and colours to pictures that have none.
+	// A Writer gives these names and colours to images that have none.
 	var text string
 	for _, c := range m.channels[:min(5, m.Bands)] {
 		text += c.Name + c.Colour

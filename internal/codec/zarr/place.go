@@ -68,7 +68,7 @@ func (n *node) beside(name string) string {
 type References struct {
 	Folders, Files []string // they need not exist. Those of an array begin with "../".
 	Groups         []string // the files of the groups above, which change with their other arrays
-	OME            bool     // a folder named LabelsFolder has other pictures
+	OME            bool     // a folder named LabelsFolder has other images
 }
 
 // References reads only the metadata of the root.

@@ -36,7 +36,7 @@ type Plane struct {
 // chunkAxis is an axis of a chunk.
 type chunkAxis struct{ size, stride int }
 
-// sharedChunks holds chunks of several pages. All pictures of a process share it, since the input is opened again
+// sharedChunks holds chunks of several pages. All images of a process share it, since the input is opened again
 // for each page that becomes a file of its own.
 var sharedChunks cache[chunkKey]
 
@@ -92,11 +92,11 @@ func (p *Plane) valueBytes() int {
 func (p *Plane) Deliver(step *samples.Step, cacheBytes int) {
 	p.step = step
 	packing, chunk, span := p.files.packing, p.files.chunkBytes(), p.span(p.x.size, p.y.size)
-	fits, apart := p.pages > 1 && chunk <= cacheBytes/2, p.band.size == 1 || p.band.stride >= span
+	fits, pageStride := p.pages > 1 && chunk <= cacheBytes/2, p.band.size == 1 || p.band.stride >= span
 	switch {
 	case p.layer:
 		p.inParts = p.files.flat != nil
-	case fits && p.image.distant != nil && (packing.compressor != nil || span < 2*sliceBytes): // a part takes several requests
+	case fits && p.image.remote != nil && (packing.compressor != nil || span < 2*sliceBytes): // a part takes several requests
 	case packing.slices() && packing.compressor == nil:
 		p.inParts = true
 	case packing.slices():
@@ -113,7 +113,7 @@ func (p *Plane) Deliver(step *samples.Step, cacheBytes int) {
 	}
 	for _, band := range bands {
 		last := len(p.groups) - 1
-		if last >= 0 && p.groups[last][0]/p.band.size == band/p.band.size && !(p.inParts && packing.slices() && apart) {
+		if last >= 0 && p.groups[last][0]/p.band.size == band/p.band.size && !(p.inParts && packing.slices() && pageStride) {
 			p.groups[last] = append(p.groups[last], band)
 		} else {
 			p.groups = append(p.groups, []int{band})
@@ -184,17 +184,17 @@ type reading struct {
 
 // view is an area of a band in all pages, beginning with its top left pixel.
 type view struct {
-	bytes   []byte
-	stride  int
-	offsets []int // of the pages; if it is nil, they are apart by the same distance
-	apart   int
+	bytes      []byte
+	stride     int
+	offsets    []int // of the pages; if it is nil, they are apart by the same distance
+	pageStride int
 }
 
 func (v *view) page(i int) []byte {
 	if v.offsets != nil {
 		return v.bytes[v.offsets[i]:]
 	}
-	return v.bytes[i*v.apart:]
+	return v.bytes[i*v.pageStride:]
 }
 
 var readings = sync.Pool{New: func() any { return new(reading) }}
@@ -315,7 +315,7 @@ func (p *Plane) decode(r *reading, x, y, width, height int) error {
 				for page, offset := range p.offsets {
 					p.gather((*own)[page*area:][:area], values[at+offset:], width)
 				}
-				r.views[band] = view{bytes: *own, stride: rowBytes, apart: area}
+				r.views[band] = view{bytes: *own, stride: rowBytes, pageStride: area}
 			}
 		}
 	}
@@ -329,11 +329,11 @@ func (p *Plane) offsetOf(group []int, x, y int) int {
 
 // pinnedKey returns the key under which a chunk of a distant Zarr is kept, if it is. That key takes no request.
 func (p *Plane) pinnedKey(chunk []int) (key chunkKey, ok bool) {
-	if p.cacheBytes == 0 || p.image.distant == nil {
+	if p.cacheBytes == 0 || p.image.remote == nil {
 		return key, false
 	}
 	name, entry := p.files.locate(chunk, p.files.separator)
-	return chunkKey{[2]any{p.image.distant.Version, name}, int64(entry), p.files.chunkBytes(), p.files.packing}, true
+	return chunkKey{[2]any{p.image.remote.Version, name}, int64(entry), p.files.chunkBytes(), p.files.packing}, true
 }
 
 // values returns the bytes of r.chunk from at on, or nil if the chunk is missing. n is its extent.

@@ -34,7 +34,7 @@ const mostProbes = 256
 // searches has the results for distant arrays, since a stack opens its input again for each page.
 var searches cache[[2]any]
 
-// Search looks for a chunk of a level. Missing chunks have the fill value, so nothing else tells an empty picture
+// Search looks for a chunk of a level. Missing chunks have the fill value, so nothing else tells an empty image
 // from a Zarr whose chunks are absent or have other names. It must be called before the level is read. known is
 // the result of an earlier search, or Unsearched.
 func (m *Image) Search(level int, list Lister, known Found) Found {
@@ -52,15 +52,15 @@ func (m *Image) Search(level int, list Lister, known Found) Found {
 }
 
 func (m *Image) search(c *chunkFiles, list Lister) Found {
-	if m.distant == nil {
+	if m.remote == nil {
 		return c.search(list, func(string) {})
 	}
 	const searchesBytes = 1 << 20
-	key := [2]any{m.distant.Version, c.folder}
+	key := [2]any{m.remote.Version, c.folder}
 	if known := searches.get(key); known != nil {
 		return Found(known[0])
 	}
-	found := c.search(list, m.distant.Expect)
+	found := c.search(list, m.remote.Expect)
 	if found != Unreadable {
 		searches.put(key, []byte{byte(found)}, math.MaxInt, searchesBytes)
 	}

@@ -240,7 +240,7 @@ const concurrentFiles = 32
 // Each calls read for the numbers below n, concurrently if files take requests. It returns the first error.
 func (s Store) Each(n int, read func(i int) error) error {
 	workers := 1
-	if s.Distant != nil {
+	if s.Remote != nil {
 		workers = concurrentFiles
 	}
 	var next atomic.Int64

@@ -13,8 +13,8 @@ const (
 	manyFiles = 1 << 10
 	// otherPages is the most names that are listed for each file that a page may have.
 	otherPages = 16
-	// mostDistantNames limits a listing whose requests follow each other.
-	mostDistantNames = 1 << 17
+	// mostRemoteNames limits a listing whose requests follow each other.
+	mostRemoteNames = 1 << 17
 	// mostIndexed limits the entries of the shards' indexes that are looked at.
 	mostIndexed = 1 << 20
 )
@@ -29,7 +29,7 @@ func (p *Plane) Stored(list Lister) (areas []image.Rectangle, known bool) {
 	c, m := p.files, p.image
 	_, across := c.files(m.x)
 	_, down := c.files(m.y)
-	if c.shards != nil && m.distant == nil && len(files) <= mostIndexed/(c.shards.indexBytes()/indexEntryBytes) {
+	if c.shards != nil && m.remote == nil && len(files) <= mostIndexed/(c.shards.indexBytes()/indexEntryBytes) {
 		return p.storedInShards(files)
 	}
 	for _, first := range files {
@@ -89,12 +89,12 @@ func (p *Plane) mostNames() int {
 	}
 	isMissing := func(chunk []int) bool { return c.probe(chunk) == NoChunk }
 	switch {
-	case own < manyFiles && (m.distant != nil || c.fileCount() > otherPages*own):
+	case own < manyFiles && (m.remote != nil || c.fileCount() > otherPages*own):
 		return 0
 	case own >= manyFiles && !slices.ContainsFunc(c.sample()[:probes], isMissing):
 		return 0
-	case m.distant != nil:
-		return min(otherPages*own, mostDistantNames)
+	case m.remote != nil:
+		return min(otherPages*own, mostRemoteNames)
 	}
 	return otherPages*own + metadataFiles*m.Bands
 }

@@ -13,7 +13,7 @@ import (
 	"halorun/internal/codec/pyramid"
 )
 
-// Output describes a picture or stack to be written.
+// Output describes an image or stack to be written.
 type Output struct {
 	pyramid.Size
 	pyramid.Samples // of one plane
@@ -27,10 +27,10 @@ type Output struct {
 	Zarr2       bool           // OME-Zarr 0.4, which has no shards
 	Block       int            // the side of a chunk; 0 for the default
 	BlockZ      int            // the planes of a chunk, if Z has several; 0 for chunks and levels of single planes
-	Z           metadata.Axis  // of the stack that the picture is a plane of
+	Z           metadata.Axis  // of the stack that the image is a plane of
 	Compression string         // none, zstd, gzip, or zlib if Zarr2
 	Level       int
-	Hasty       bool // as in zstdblock.Encoder
+	Fast        bool // as in zstdblock.Encoder
 }
 
 // Describe sets Axes, Geo and Legend.
@@ -102,7 +102,7 @@ func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Chunk, rows [][]by
 	}
 	defer c.release()
 	if c.zstd != nil {
-		c.zstd.Hasty = w.Hasty
+		c.zstd.Fast = w.Fast
 	}
 	c.constant = c.constant[:0]
 	size, perBlock := w.chunks(b.Level)

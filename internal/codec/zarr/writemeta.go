@@ -251,7 +251,7 @@ func (w *Writer) colours() int {
 	return n
 }
 
-// isRGB reports whether the picture has three bands that are not known to be something else.
+// isRGB reports whether the image has three bands that are not known to be something else.
 func (w *Writer) isRGB() bool {
 	return w.colours() == 3 && w.Channels >= 3 && !w.Axes.Channels[0].Named() && metadata.AreRGB(w.Axes.Channels)
 }

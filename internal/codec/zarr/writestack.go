@@ -142,8 +142,8 @@ func (w *StackWriter) sample(i int, read pyramid.ReadFile, readers *errgroup.Gro
 			whole.Geo, whole.Legend = one.Geo, one.Legend
 		}
 		bands = append(bands, metadata.Metadata{Geo: one.Geo}.GDAL(one.Channels).Bands...)
-		alone, choices := NewWriter(one), w.windowChunks(whole.layout, all)
-		alone.layout = whole.layout
+		standalone, choices := NewWriter(one), w.windowChunks(whole.layout, all)
+		standalone.layout = whole.layout
 		n := min(most, len(choices))
 		shown[c] = make([][]metadata.Channel, n)
 		for k := range n {
@@ -152,8 +152,8 @@ func (w *StackWriter) sample(i int, read pyramid.ReadFile, readers *errgroup.Gro
 				chunk = choices[k*(len(choices)-1)/(n-1)]
 			}
 			readers.Go(func() error {
-				bands, err := alone.withWindows(chunk.Slab, func(band int) ([]byte, error) { return read(w.Name(chunk, band)) })
-				shown[c][k] = alone.labelled(bands[:min(len(bands), alone.Channels)])
+				bands, err := standalone.withWindows(chunk.Slab, func(band int) ([]byte, error) { return read(w.Name(chunk, band)) })
+				shown[c][k] = standalone.labelled(bands[:min(len(bands), standalone.Channels)])
 				return err
 			})
 		}
@@ -183,17 +183,17 @@ func (w *StackWriter) windowChunks(l pyramid.Layout, planes []int) (all []pyrami
 func (shown sampledPlanes) channels(p metadata.Planes) (all []metadata.Channel) {
 	for c, planes := range shown {
 		for band, first := range planes[0] {
-			channel, alone := metadata.Channel{Name: first.Name, Colour: first.Colour, Window: first.Window}, len(planes[0]) == 1
+			channel, standalone := metadata.Channel{Name: first.Name, Colour: first.Colour, Window: first.Window}, len(planes[0]) == 1
 			for _, other := range planes[1:] {
 				channel.Window = widest(channel.Window, other[band].Window)
 			}
 			if channel.Name == unnamed(band) {
 				channel.Name = ""
 			}
-			if alone && len(p.Names) == len(shown) {
+			if standalone && len(p.Names) == len(shown) {
 				channel.Name = cmp.Or(channel.Name, p.Names[c])
 			}
-			if alone && len(p.Colours) == len(shown) {
+			if standalone && len(p.Colours) == len(shown) {
 				channel.Colour = cmp.Or(p.Colours[c], channel.Colour)
 			}
 			all = append(all, channel)

@@ -17,7 +17,7 @@ import (
 // readPiece returns the file of a channel in the smallest level, or fs.ErrNotExist.
 type readPiece func(channel int) ([]byte, error)
 
-// withWindows returns the channels, each with a window. Few pictures of more than 8 bits fill their type, and would
+// withWindows returns the channels, each with a window. Few images of more than 8 bits fill their type, and would
 // look black in its range. So they get the range of the smallest level, which is one chunk in each slab.
 func (w *Writer) withWindows(slab int, read readPiece) ([]metadata.Channel, error) {
 	channels := slices.Clone(w.Axes.Channels)

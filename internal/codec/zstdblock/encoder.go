@@ -22,11 +22,11 @@ const (
 // The types of a frame's blocks.
 const rawBlock, compressedBlock = 0, 2
 
-// Encoder is for one goroutine. Its bytes depend only on the level, Hasty and the samples.
+// Encoder is for one goroutine. Its bytes depend only on the level, Fast and the samples.
 type Encoder struct {
-	// Hasty gives the library its turn only for blocks that shrink to a sixteenth. Smooth samples, which shrink to a
+	// Fast gives the library its turn only for blocks that shrink to a sixteenth. Smooth samples, which shrink to a
 	// fifth, then take half the time.
-	Hasty bool
+	Fast bool
 
 	level   zstd.EncoderLevel
 	library *zstd.Encoder
@@ -52,7 +52,7 @@ func (e *Encoder) Append(dst, src []byte, sampleBytes int) ([]byte, error) {
 	start := len(dst)
 	dst = e.appendFrame(dst, src, sampleBytes)
 	size, share := len(dst)-start, 5
-	if e.Hasty {
+	if e.Fast {
 		share = 16
 	}
 	if len(src) <= zstd.MinWindowSize || e.level < zstd.SpeedBestCompression && size > len(src)/share {

@@ -27,7 +27,7 @@ const (
 // some parts may be left out.
 const runExpansion = 1024
 
-// bmp is the header of a BMP: the file header of 14 bytes, and the one that describes the picture.
+// bmp is the header of a BMP: the file header of 14 bytes, and the one that describes the image.
 type bmp struct {
 	*source.Header
 	data        int64 // offset of the pixels

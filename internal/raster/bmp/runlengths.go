@@ -27,9 +27,9 @@ var missing = run{at: -1}
 
 // Codes after a byte of 0.
 const (
-	endOfRow     = 0
-	endOfPicture = 1
-	delta        = 2
+	endOfRow   = 0
+	endOfImage = 1
+	delta      = 2
 )
 
 func (r *runLengths) read(b source.Box) error {
@@ -70,7 +70,7 @@ func (r *runLengths) index() error {
 }
 
 // decode writes the indices of a row from the given position on, unless row is nil. It returns where
-// the data continues, how many rows further up that is, and whether the picture has ended.
+// the data continues, how many rows further up that is, and whether the image has ended.
 func (r *runLengths) decode(from run, row []byte) (next run, up int, ended bool) {
 	at, x := from.at, from.x
 	put := func(v byte) {
@@ -95,7 +95,7 @@ func (r *runLengths) decode(from run, row []byte) (next run, up int, ended bool)
 			}
 		case v == endOfRow:
 			return run{at, 0}, 1, false
-		case v == endOfPicture:
+		case v == endOfImage:
 			return run{}, 0, true
 		case v == delta:
 			if at+1 >= len(r.data) {

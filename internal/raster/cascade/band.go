@@ -7,7 +7,7 @@ import (
 	"halorun/internal/codec/pyramid"
 )
 
-// work is the state of the chunk row that a Lane makes.
+// work is the state of the chunk row that a Thread makes.
 type work struct {
 	ChunkRow
 	claimed  bool
@@ -26,9 +26,9 @@ type product struct {
 // keptRows stay on the sheet for the next band, since a row is reduced from up to three.
 const keptRows = 2
 
-// bandRows returns the height of the bands in which the lane makes chunk rows, or 0 if it makes them whole. Bands stay in
+// bandRows returns the height of the bands in which the thread makes chunk rows, or 0 if it makes them whole. Bands stay in
 // the processor's cache. They need fragments that come row by row.
-func (l *Lane) bandRows(p *Pyramid) int {
+func (l *Thread) bandRows(p *Pyramid) int {
 	b, ok := p.Container.(pyramid.Banded)
 	if !ok || !l.banded || p.Depths != nil || p.Section > 0 || p.Disjoint || p.empty != nil {
 		return 0
@@ -36,7 +36,7 @@ func (l *Lane) bandRows(p *Pyramid) int {
 	return b.BandRows()
 }
 
-func (l *Lane) begin(b ChunkRow) {
+func (l *Thread) begin(b ChunkRow) {
 	l.abandon()
 	l.work = work{ChunkRow: b}
 	l.beginBand(l.p.Needs(b).Lo, 0)
@@ -44,7 +44,7 @@ func (l *Lane) begin(b ChunkRow) {
 }
 
 // abandon frees the fragments of a chunk row that was interrupted.
-func (l *Lane) abandon() {
+func (l *Thread) abandon() {
 	for _, p := range l.work.products {
 		l.c.free(p.item)
 	}
@@ -53,7 +53,7 @@ func (l *Lane) abandon() {
 
 // beginBand prepares the sheet for the band from row y on, and some rows above it. The last band also has the rows
 // that only fragments need.
-func (l *Lane) beginBand(y, above int) {
+func (l *Thread) beginBand(y, above int) {
 	w, rows := &l.work, l.bandRows(l.p)
 	w.band = pyramid.Span{Lo: y, Hi: y + rows}
 	if rows == 0 || w.band.Hi >= l.chunkRows().Hi {
@@ -62,20 +62,20 @@ func (l *Lane) beginBand(y, above int) {
 	l.sheet.begin(l.p.PlanesOf(w.ChunkRow).Lo, pyramid.Span{Lo: y - above, Hi: w.band.Hi}, l.p.NeedsColumns(w.ChunkRow), l.p.PixelBytes())
 }
 
-// chunkRows returns the rows of the chunks that the lane makes.
-func (l *Lane) chunkRows() pyramid.Span {
+// chunkRows returns the rows of the chunks that the thread makes.
+func (l *Thread) chunkRows() pyramid.Span {
 	_, row := l.p.split(l.work.ChunkRow)
 	return l.p.Rows(l.work.Level, row)
 }
 
-func (l *Lane) atLastBand() bool { return l.work.band.Hi >= l.chunkRows().Hi }
+func (l *Thread) atLastBand() bool { return l.work.band.Hi >= l.chunkRows().Hi }
 
 // nextBand uses up the band on the sheet, and begins the next one.
-func (l *Lane) nextBand(ctx context.Context) error {
+func (l *Thread) nextBand(ctx context.Context) error {
 	complete, err := l.useBand(ctx)
 	for i := 0; err == nil && i < len(complete); i++ { // at once, so that their other fragments are dropped early
 		if l.below == nil {
-			l.below = l.c.newLane(l.c.ChunkRowBytes(), l.depth+1)
+			l.below = l.c.newThread(l.c.ChunkRowBytes(), l.depth+1)
 		}
 		err = l.below.Make(ctx, complete[i])
 	}
@@ -91,8 +91,8 @@ func (l *Lane) nextBand(ctx context.Context) error {
 	return l.sheet.put(z, y-keptRows, rows...)
 }
 
-// claim decides what the lane does for its chunk row.
-func (l *Lane) claim(t task) {
+// claim decides what the thread does for its chunk row.
+func (l *Thread) claim(t task) {
 	w := &l.work
 	w.claimed, w.task = true, t
 	for _, k := range l.p.products(w.ChunkRow) {
@@ -103,9 +103,9 @@ func (l *Lane) claim(t task) {
 }
 
 // useBand encodes and reduces the rows on the sheet. It returns the chunk rows for which it has completed a fragment.
-func (l *Lane) useBand(ctx context.Context) (complete []ChunkRow, err error) {
+func (l *Thread) useBand(ctx context.Context) (complete []ChunkRow, err error) {
 	w := &l.work
-	if !w.claimed { // not earlier, since the first rows also come to the lane that makes the chunk row above
+	if !w.claimed { // not earlier, since the first rows also come to the thread that makes the chunk row above
 		l.claim(l.c.claim(w.ChunkRow))
 	}
 	if w.task == encode {

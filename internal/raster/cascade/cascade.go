@@ -33,10 +33,10 @@ func (p Pyramid) sheetBytes() int64 {
 	return p.thickest() * int64(min(p.Chunk.Height+2, p.Levels[0].Height)) * int64(p.rowBytes(0))
 }
 
-// The planes of a slab are too many to be kept whole. Beyond these limits a Lane uses scratch files for them.
+// The planes of a slab are too many to be kept whole. Beyond these limits a Thread uses scratch files for them.
 const mostWaiting, mostForSlab = 32 << 20, 128 << 20
 
-// ChunkRowBytes returns the memory that a Lane should have. With flat chunks, it then needs no scratch file.
+// ChunkRowBytes returns the memory that a Thread should have. With flat chunks, it then needs no scratch file.
 func (p Pyramid) ChunkRowBytes() int64 {
 	if p.thickest() == 1 {
 		return p.sheetBytes()
@@ -50,9 +50,9 @@ func (p Pyramid) ChunkBytes() int64 {
 	return p.sheetBytes() / int64(p.rowBytes(0)) * int64(min(p.Chunk.Width+2, p.Levels[0].Width)*p.PixelBytes())
 }
 
-// LaneBytes returns about how much memory a Lane takes besides its chunk row: chunks before, while and after they are
+// ThreadBytes returns about how much memory a Thread takes besides its chunk row: chunks before, while and after they are
 // encoded, pages on their way, and rows that are reduced or kept for the next chunk row.
-func (p Pyramid) LaneBytes() int64 {
+func (p Pyramid) ThreadBytes() int64 {
 	chunk := p.ChunkBytes()
 	if p.Padded {
 		chunk = max(chunk, int64(p.Chunk.Width)*int64(p.Chunk.Height)*int64(p.PixelBytes()))
@@ -71,11 +71,11 @@ type Cascade struct {
 	create    scratch.Maker
 	constants constants
 
-	mu    sync.Mutex
-	todo  Todo       // without the chunk rows that a Lane has begun
-	made  []ChunkRow // since the last call of Made
-	fresh []ChunkRow // since the last call of Fresh
-	lanes []*Lane
+	mu      sync.Mutex
+	todo    Todo       // without the chunk rows that a Thread has begun
+	made    []ChunkRow // since the last call of Made
+	fresh   []ChunkRow // since the last call of Fresh
+	threads []*Thread
 }
 
 // New returns a Cascade with nothing to do. Items take at most budget bytes of memory.
@@ -84,10 +84,10 @@ func New(p *Planes, budget int64, create scratch.Maker) *Cascade {
 }
 
 // Follow sets what is left to do for all processes together, and drops fragments that are not needed for it. No
-// Lane may be at work.
+// Thread may be at work.
 func (c *Cascade) Follow(todo Todo) {
 	c.todo, c.made, c.fresh = Todo{todo.of, slices.Clone(todo.tasks)}, nil, nil
-	for _, l := range c.lanes {
+	for _, l := range c.threads {
 		l.next = -1
 		l.abandon()
 	}
@@ -131,7 +131,7 @@ func (c *Cascade) wants(b ChunkRow) bool {
 	return c.todo.Wants(b)
 }
 
-// Forgo drops the fragments of a chunk row that another process has made, unless a Lane has begun it, too.
+// Forgo drops the fragments of a chunk row that another process has made, unless a Thread has begun it, too.
 func (c *Cascade) Forgo(b ChunkRow) {
 	c.mu.Lock()
 	wanted := c.todo.Wants(b)
@@ -151,7 +151,7 @@ func (c *Cascade) release(b ChunkRow) {
 // Close removes the scratch files.
 func (c *Cascade) Close() {
 	c.spill.Close()
-	for _, l := range c.lanes {
+	for _, l := range c.threads {
 		l.sheet.file.Close()
 		l.waiting.file.Close()
 	}

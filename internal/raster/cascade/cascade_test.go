@@ -115,7 +115,7 @@ func TestLaws(t *testing.T) {
 
 		c := New(all, int64(draw(0, 2000)), scratch.InMemory)
 		defer c.Close()
-		lane := c.NewLane(int64(draw(0, 1))*p.ChunkRowBytes() + int64(draw(0, int(p.ChunkRowBytes()))))
+		thread := c.NewThread(int64(draw(0, 1))*p.ChunkRowBytes() + int64(draw(0, int(p.ChunkRowBytes()))))
 		for round := draw(0, 3); round >= 0; round-- {
 			have := make(map[Key]bool)
 			for _, k := range c.Keys() {
@@ -128,18 +128,18 @@ func TestLaws(t *testing.T) {
 				switch need := p.Needs(b); {
 				case !todo.Wants(b) || round > 0 && draw(0, 4) == 0:
 				case b.Level > 0:
-					err = lane.Make(t.Context(), b)
+					err = thread.Make(t.Context(), b)
 				default:
 					if deep { // a turn may have several chunk rows
 						_, row := p.split(b)
 						need.Hi = p.Needs(ChunkRow{Row: min(row+draw(0, 3), p.ChunkRows(0)-1)}).Hi
-						lane.next = -1
-					} else if lane.chunkRow == b && lane.next > need.Lo && lane.next <= need.Hi {
-						need.Lo = lane.next
+						thread.next = -1
+					} else if thread.chunkRow == b && thread.next > need.Lo && thread.next <= need.Hi {
+						need.Lo = thread.next
 					}
 					for _, z := range c.Slab(p.PlanesOf(b).Lo) {
 						for y, step := need.Lo, draw(1, 12); y < need.Hi && err == nil; y += step {
-							_, err = lane.Put(t.Context(), z, y, planes[z][y:min(y+step, need.Hi)])
+							_, err = thread.Put(t.Context(), z, y, planes[z][y:min(y+step, need.Hi)])
 						}
 					}
 				}
@@ -173,15 +173,15 @@ func TestLaws(t *testing.T) {
 	})
 }
 
-// A lane that goes down a picture holds at most one more chunk row in fragments.
+// A thread that goes down an image holds at most one more chunk row in fragments.
 func TestFragmentsAreFew(t *testing.T) {
 	l := pyramid.Layout{Chunk: pyramid.Size{Width: 64, Height: 64}, Overlap: 1, Pieces: 2}
 	l.Levels = l.Rounding.Levels(pyramid.Size{Width: 255, Height: 8191}, 1)
 	c := New(One(Pyramid{plain{l}, Shape{Layout: l}, pyramid.Samples{Channels: 1}, pyramid.Nearest}), 1<<30, nil)
 	c.Follow(c.Missing(nil))
-	lane := c.NewLane(c.ChunkRowBytes())
+	thread := c.NewThread(c.ChunkRowBytes())
 	for y := range l.Levels[0].Height {
-		if made, err := lane.Put(t.Context(), 0, y, [][]byte{make([]byte, 255)}); err != nil {
+		if made, err := thread.Put(t.Context(), 0, y, [][]byte{make([]byte, 255)}); err != nil {
 			t.Fatal(err)
 		} else if !made {
 			continue

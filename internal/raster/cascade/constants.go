@@ -15,7 +15,7 @@ type constants struct {
 	bytes int
 }
 
-// constantBytes limits the memory of constants. A picture of labels may have any number of them.
+// constantBytes limits the memory of constants. An image of labels may have any number of them.
 const constantBytes = 4 << 20
 
 type constantKey struct {

@@ -9,13 +9,13 @@ import (
 	"halorun/kernels"
 )
 
-// emptiness says where the chunk rows of a picture have other pixels than the blank one.
+// emptiness says where the chunk rows of an image have other pixels than the blank one.
 type emptiness struct {
 	occupied []map[int]rowset.Set // columns, by level and ChunkRow.Row
 	blank    [][]byte             // by level
 }
 
-// LeaveEmpty says that all pixels of a picture are blank, except the occupied ones. Chunk rows of empty space then need
+// LeaveEmpty says that all pixels of an image are blank, except the occupied ones. Chunk rows of empty space then need
 // not be made, and have no items. It must be called before a Cascade is made.
 func (s *Planes) LeaveEmpty(occupied kernels.Sparse, blank []byte) {
 	p := s.Of(0)

@@ -16,7 +16,7 @@ const leastWindowBytes, windowBytes = 2 << 20, 8 << 20
 
 // encode encodes the band on the sheet, and keeps the chunks after the last one. The item's first page has the sizes of
 // their pieces.
-func (l *Lane) encode(ctx context.Context) (err error) {
+func (l *Thread) encode(ctx context.Context) (err error) {
 	p, b, it := l.p, l.work.ChunkRow, new(item)
 	defer func() {
 		if err != nil {
@@ -76,7 +76,7 @@ func (l *Lane) encode(ctx context.Context) (err error) {
 }
 
 // appendChunk is Container.Encode, but encodes each constant chunk only once.
-func (l *Lane) appendChunk(dst []byte, sizes []uint32, at pyramid.Chunk, rows [][]byte) ([]byte, error) {
+func (l *Thread) appendChunk(dst []byte, sizes []uint32, at pyramid.Chunk, rows [][]byte) ([]byte, error) {
 	pixel := l.onlyPixel(at, rows)
 	if pixel == nil {
 		return l.p.Encode(dst, sizes, at, rows)
@@ -87,7 +87,7 @@ func (l *Lane) appendChunk(dst []byte, sizes []uint32, at pyramid.Chunk, rows []
 }
 
 // onlyPixel returns the pixel of a chunk on the sheet, or nil if its pixels differ.
-func (l *Lane) onlyPixel(at pyramid.Chunk, rows [][]byte) []byte {
+func (l *Thread) onlyPixel(at pyramid.Chunk, rows [][]byte) []byte {
 	if l.sheet.live != nil && !l.sheet.live.Has(kernels.Rows(l.p.Columns(at.Level, at.Column))) {
 		return l.p.empty.blank[at.Level]
 	}
@@ -99,7 +99,7 @@ func (l *Lane) onlyPixel(at pyramid.Chunk, rows [][]byte) []byte {
 }
 
 // appendBand encodes the band of chunk x. After the last band it appends the chunk, as appendChunk does.
-func (l *Lane) appendBand(dst []byte, sizes []uint32, x int, rows [][]byte) (_ []byte, err error) {
+func (l *Thread) appendBand(dst []byte, sizes []uint32, x int, rows [][]byte) (_ []byte, err error) {
 	if x == len(l.begun) {
 		l.begun = append(l.begun, nil)
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // load copies the fragments of a chunk row to the sheet, and uses up all bands but the last.
-func (l *Lane) load(ctx context.Context, b ChunkRow) error {
+func (l *Thread) load(ctx context.Context, b ChunkRow) error {
 	l.rims = l.rims[:0]
 	fragments := l.p.Fragments(b)
 	if err := l.fillAround(b, fragments); err != nil {
@@ -34,7 +34,7 @@ func (l *Lane) load(ctx context.Context, b ChunkRow) error {
 }
 
 // fillAround fills the sheet of a chunk row with empty space, unless its fragments cover it.
-func (l *Lane) fillAround(b ChunkRow, fragments []Key) error {
+func (l *Thread) fillAround(b ChunkRow, fragments []Key) error {
 	if b.Level == 0 || l.p.empty == nil {
 		return nil
 	}
@@ -50,7 +50,7 @@ func (l *Lane) fillAround(b ChunkRow, fragments []Key) error {
 }
 
 // loadPage takes the first rows of a part, and leaves the others in it.
-func (l *Lane) loadPage(ctx context.Context, k Key, p *part, page []byte) error {
+func (l *Thread) loadPage(ctx context.Context, k Key, p *part, page []byte) error {
 	level, columns := k.Level, l.p.columnsOf(k)
 	if !p.rim {
 		return l.loadRows(ctx, p, columns, page)
@@ -79,7 +79,7 @@ func (l *Lane) loadPage(ctx context.Context, k Key, p *part, page []byte) error 
 }
 
 // loadRows is loadPage for a part that is not a rim.
-func (l *Lane) loadRows(ctx context.Context, p *part, columns pyramid.Span, page []byte) (err error) {
+func (l *Thread) loadRows(ctx context.Context, p *part, columns pyramid.Span, page []byte) (err error) {
 	for size := columns.Len() * l.p.PixelBytes(); err == nil && len(page) > 0; {
 		if p.rows.Lo == l.work.band.Hi {
 			err = l.nextBand(ctx)

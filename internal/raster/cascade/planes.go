@@ -30,7 +30,7 @@ type voxelPlace struct {
 	z      int
 }
 
-// One returns the Planes of a picture.
+// One returns the Planes of an image.
 func One(p Pyramid) *Planes {
 	s := NewPlanes([]Pyramid{p}, nil, 1, nil)
 	if file, ok := p.Container.(pyramid.File); ok {
@@ -41,7 +41,7 @@ func One(p Pyramid) *Planes {
 	return s
 }
 
-// onePlane is the Framer of a picture.
+// onePlane is the Framer of an image.
 type onePlane struct{ pyramid.File }
 
 func (f onePlane) Frame(sizes func(plane int) [][]uint32) (frame pyramid.Frame, err error) {

@@ -13,10 +13,10 @@ type reduction struct {
 	columns pyramid.Span
 }
 
-// mostReducers limits those that a Lane keeps. A level takes one, or a few for each section.
+// mostReducers limits those that a Thread keeps. A level takes one, or a few for each section.
 const mostReducers = 48
 
-func (l *Lane) reducer(r reduction) *pyramid.Reducer {
+func (l *Thread) reducer(r reduction) *pyramid.Reducer {
 	if l.reducers[r] == nil {
 		if len(l.reducers) >= mostReducers {
 			clear(l.reducers)
@@ -27,7 +27,7 @@ func (l *Lane) reducer(r reduction) *pyramid.Reducer {
 }
 
 // reduce adds to a fragment what the rows on the sheet give.
-func (l *Lane) reduce(f *product) error {
+func (l *Thread) reduce(f *product) error {
 	columns, height := l.p.columnsOf(f.Key), l.p.Levels[f.Level-1].Height
 	for ; len(f.parts) > 0; f.parts = f.parts[1:] {
 		p, n := &f.parts[0], columns.Len()*l.p.PixelBytes()
@@ -59,7 +59,7 @@ func (l *Lane) reduce(f *product) error {
 }
 
 // partRow makes a row of a part from the sheet.
-func (l *Lane) partRow(dst []byte, wanted reduction, p part, y int) error {
+func (l *Thread) partRow(dst []byte, wanted reduction, p part, y int) error {
 	if p.rim {
 		src, err := l.sheet.whole(one(p.from), one(y))
 		if err == nil {

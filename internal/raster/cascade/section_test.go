@@ -44,7 +44,7 @@ func TestSectionsAndEmptySpace(t *testing.T) {
 				clear(pixels[draw(0, len(pixels)/size-1)*size:][:size])
 			}
 		}
-		blank, picture := make([]byte, 3*size), rowbuf.New(full.Height, full.Width*size)
+		blank, image := make([]byte, 3*size), rowbuf.New(full.Height, full.Width*size)
 		noise(blank)
 		blank = blank[:size]
 		areas := []kernels.Area{{Rows: kernels.Rows{Hi: full.Height}, Columns: kernels.Rows{Hi: full.Width}}}
@@ -64,7 +64,7 @@ func TestSectionsAndEmptySpace(t *testing.T) {
 			}
 			all.LeaveEmpty(occupied, blank)
 		}
-		for y, row := range picture {
+		for y, row := range image {
 			copy(row, bytes.Repeat(blank, full.Width))
 			for _, columns := range occupied(kernels.Rows{Lo: y, Hi: y + 1}) {
 				noise(row[columns.Lo*size : columns.Hi*size])
@@ -73,20 +73,20 @@ func TestSectionsAndEmptySpace(t *testing.T) {
 
 		c := New(all, int64(draw(0, 2000)), scratch.InMemory)
 		defer c.Close()
-		lane, todo := c.NewLane(int64(draw(0, int(p.ChunkRowBytes())))), c.Missing(nil)
+		thread, todo := c.NewThread(int64(draw(0, int(p.ChunkRowBytes())))), c.Missing(nil)
 		c.Follow(todo)
 		for _, i := range rand.New(rng).Perm(p.count(0)) {
 			b, below := ChunkRow{Row: i}, ChunkRow{Row: i + p.Sections()}
 			if !c.wants(b) {
 				continue
 			}
-			lane.next = -1
+			thread.next = -1
 			down, across := p.Needs(b), p.NeedsColumns(b)
 			if below.Row < p.count(0) && c.wants(below) {
 				down.Hi = p.Needs(below).Hi
 			}
 			for y := down.Lo; y < down.Hi; y++ {
-				if _, err := lane.Put(t.Context(), 0, p.sectionOf(b)*full.Height+y, [][]byte{picture[y][across.Lo*size : across.Hi*size]}); err != nil {
+				if _, err := thread.Put(t.Context(), 0, p.sectionOf(b)*full.Height+y, [][]byte{image[y][across.Lo*size : across.Hi*size]}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -101,7 +101,7 @@ func TestSectionsAndEmptySpace(t *testing.T) {
 			}
 		}
 		p.Section = 0
-		if !maps.EqualFunc(got, wholeLevels(p, [][][]byte{picture}), bytes.Equal) {
+		if !maps.EqualFunc(got, wholeLevels(p, [][][]byte{image}), bytes.Equal) {
 			t.Error("the chunks differ")
 		}
 		for _, k := range c.Keys() {

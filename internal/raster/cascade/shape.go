@@ -14,7 +14,7 @@ type Shape struct {
 	// not work for volumes.
 	Disjoint bool
 	// Section, unless 0, is the width of the sections into which all levels are divided. Each has its own chunk rows. It is
-	// a multiple of the width of a chunk, and of twice the Grain of the samples. It works only for a picture that is not Disjoint.
+	// a multiple of the width of a chunk, and of twice the Grain of the samples. It works only for an image that is not Disjoint.
 	Section, Grain int
 
 	empty *emptiness // see LeaveEmpty

@@ -7,12 +7,12 @@ import (
 	"halorun/kernels"
 )
 
-// mostRuns limits the runs of columns that a lane reduces in a row, since each takes a reducer.
+// mostRuns limits the runs of columns that a thread reduces in a row, since each takes a reducer.
 const mostRuns = mostReducers / 2
 
-// spare makes the lane leave out the empty columns of a chunk row that it begins. Its fragments still have all columns,
+// spare makes the thread leave out the empty columns of a chunk row that it begins. Its fragments still have all columns,
 // so checkpoints do not depend on what is known about empty space.
-func (l *Lane) spare(b ChunkRow) {
+func (l *Thread) spare(b ChunkRow) {
 	p := l.p
 	l.sheet.live, l.toReduce = nil, nil
 	if p.empty == nil || p.Disjoint {
@@ -69,7 +69,7 @@ func (s *sheet) copyLive(at int, b []byte) int {
 }
 
 // liveRow is partRow, but fills empty columns instead of reducing them.
-func (l *Lane) liveRow(dst []byte, wanted reduction, p part, y int) error {
+func (l *Thread) liveRow(dst []byte, wanted reduction, p part, y int) error {
 	if l.toReduce == nil {
 		return l.partRow(dst, wanted, p, y)
 	}

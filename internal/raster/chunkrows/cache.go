@@ -225,7 +225,7 @@ func (c *Cache) Close(why error) {
 	}
 }
 
-// passOn leaves the memory of a closed Cache to the next one, once nobody uses it.
+// keepsPartners leaves the memory of a closed Cache to the next one, once nobody uses it.
 func (c *Cache) passOn() {
 	if c.closed && c.busy == 0 {
 		leftovers.put(c.blocks)

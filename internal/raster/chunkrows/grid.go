@@ -5,22 +5,22 @@ import (
 	"iter"
 )
 
-// Grid says where the chunks of a picture lie. The zero value means that there are none.
+// Grid says where the chunks of an image lie. The zero value means that there are none.
 type Grid struct {
 	Width, Height int // of a chunk
-	Left, Top     int // how far the first chunks reach out of the picture
+	Left, Top     int // how far the first chunks reach out of the image
 }
 
 // Any reports whether there are chunks.
 func (g Grid) Any() bool { return g.Height > 0 }
 
-// Around extends rows to whole chunk rows, which may reach out of the picture.
+// Around extends rows to whole chunk rows, which may reach out of the image.
 func (g Grid) Around(rows Span) Span {
 	h := max(1, g.Height)
 	return Span{rows.Lo - (rows.Lo+g.Top)%h, rows.Hi + (h-(rows.Hi+g.Top)%h)%h}
 }
 
-// At returns the chunk that has a pixel. It may reach out of the picture.
+// At returns the chunk that has a pixel. It may reach out of the image.
 func (g Grid) At(p image.Point) image.Rectangle {
 	x, y := p.X-(p.X+g.Left)%g.Width, p.Y-(p.Y+g.Top)%g.Height
 	return image.Rect(x, y, x+g.Width, y+g.Height)

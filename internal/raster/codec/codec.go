@@ -1,6 +1,6 @@
 // Package codec runs halorun-codec, a program that lies beside halorun. It decodes HEIC and AVIF, and
 // encodes WebP. Its libraries are WebAssembly, which takes long to start and much memory. So only
-// pictures that need it start it, and a process stays for the next picture. Each picture gets a new
+// images that need it start it, and a process stays for the next image. Each image gets a new
 // instance of its library.
 //
 // The program's arguments are Protocol, the folder for compiled code, and a format to prepare for.

@@ -34,14 +34,14 @@ func Run(from *os.File, to *scratch.File, do string, args ...string) error {
 	}
 	var cpu unix.Rlimit
 	if unix.Getrlimit(unix.RLIMIT_CPU, &cpu) == nil && cpu.Max != unix.RLIM_INFINITY {
-		p.stop() // the times of its pictures would add up to the hard limit
+		p.stop() // the times of its images would add up to the hard limit
 	} else {
 		keep(p)
 	}
 	return nil
 }
 
-// Prepare starts the program for a picture of a format, such as webp, so that it is ready when Run
+// Prepare starts the program for an image of a format, such as webp, so that it is ready when Run
 // needs it. It does nothing if a process is idle.
 func Prepare(format string) error {
 	p, err := takeOrStart(format)

@@ -33,7 +33,7 @@ import (
 	"halorun/internal/storage/web/webtest"
 )
 
-// The pictures of these tests are grey squares of across × across tiles.
+// The images of these tests are grey squares of across × across tiles.
 const tile, across, side = 64, 4, tile * across
 
 var grey = sync.OnceValue(func() *image.Gray {
@@ -63,8 +63,8 @@ func mosaicOf(name func(x, y int) string) []byte {
 
 func sourceName(x, y int) string { return fmt.Sprintf("t/a +%%#%d%d.pgm", x, y) }
 
-// pictures returns the files of the same picture in several formats, by key.
-func pictures() map[string][]byte {
+// images returns the files of the same image in several formats, by key.
+func images() map[string][]byte {
 	files := map[string][]byte{
 		"plain/.zarray": fmt.Appendf(nil, `{"zarr_format": 2, "shape": [%d, %[1]d], "chunks": [%d, %[2]d], "dtype": "|u1", "fill_value": 0, "order": "C"}`, side, tile),
 		"s.zarr/zarr.json": fmt.Appendf(nil, `{"zarr_format": 3, "node_type": "array", "shape": [%d, %[1]d], "data_type": "uint8", "fill_value": 0,
@@ -93,7 +93,7 @@ func pictures() map[string][]byte {
 
 func newStore(t *testing.T) (*remotetest.Server, anywhere.Store) {
 	server := remotetest.New(t, remotetest.S3)
-	for key, content := range pictures() {
+	for key, content := range images() {
 		server.Set(server.Address(key), content)
 	}
 	return server, anywhere.Store{Remote: server.Launcher()}
@@ -113,7 +113,7 @@ func (urls) Explain(_ remote.Need, status int, _ string) error {
 	return fs.ErrPermission
 }
 
-// newWeb serves the pictures. before may answer instead.
+// newWeb serves the images. before may answer instead.
 func newWeb(t *testing.T, files map[string][]byte, before func(http.ResponseWriter, *http.Request) bool) (string, anywhere.Store) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		content, ok := files[r.URL.Path[1:]]
@@ -137,8 +137,8 @@ func surveyAt(ctx context.Context, from anywhere.Store, name string) (*Set, erro
 	return Survey(ctx, from, root)
 }
 
-// readPicture reads all rows as a rank does, and compares them.
-func readPicture(f storage.File, err error) error {
+// readImage reads all rows as a rank does, and compares them.
+func readImage(f storage.File, err error) error {
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func TestFilesAreFetchedTogetherAndOnce(t *testing.T) {
 		})
 		before, rank := server.Counts(), anywhere.Store{Remote: remotetest.Rank(launcher.Remote)}
 		sent := &Set{Root: set.Root, Files: set.Files, Exact: set.Exact, ModTime: set.ModTime}
-		if err := readPicture(sent.Open(t.Context(), rank)); err != nil || !sent.IsHere(t.Context(), rank) {
+		if err := readImage(sent.Open(t.Context(), rank)); err != nil || !sent.IsHere(t.Context(), rank) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if after := server.Counts(); after.Gets-before.Gets > c.most || after.Pages > before.Pages {
@@ -198,10 +198,10 @@ func TestFilesAreFetchedTogetherAndOnce(t *testing.T) {
 	}
 }
 
-func TestPicturesOnTheWeb(t *testing.T) {
+func TestImagesOnTheWeb(t *testing.T) {
 	t.Parallel()
 	var forbidden atomic.Bool
-	url, from := newWeb(t, pictures(), func(w http.ResponseWriter, r *http.Request) bool {
+	url, from := newWeb(t, images(), func(w http.ResponseWriter, r *http.Request) bool {
 		hidden := forbidden.Load() && r.URL.Path == "/plain/0.0"
 		if hidden {
 			http.Error(w, "", http.StatusForbidden)
@@ -211,12 +211,12 @@ func TestPicturesOnTheWeb(t *testing.T) {
 	for _, name := range []string{"plain/", "s.zarr", "v/m.vrt", "d%20z.dzi"} {
 		set, err := surveyAt(t.Context(), from, url+name)
 		must(t, err)
-		if err := errors.Join(readPicture(set.Open(t.Context(), from)), set.Check(t.Context(), from)); err != nil || set.Partial != set.Tiles {
+		if err := errors.Join(readImage(set.Open(t.Context(), from)), set.Check(t.Context(), from)); err != nil || set.Partial != set.Tiles {
 			t.Errorf("%s: %+v, %v", name, set, err)
 		}
 	}
 	forbidden.Store(true)
-	if readPicture(from.OpenInput(t.Context(), url+"plain", raster.ShapeOf)) == nil {
+	if readImage(from.OpenInput(t.Context(), url+"plain", raster.ShapeOf)) == nil {
 		t.Error("a chunk with status 403 counts as empty")
 	}
 }
@@ -239,7 +239,7 @@ func TestListingsPinAddresses(t *testing.T) {
 		if n := server.Counts().Gets; n > 8 || set.Partial {
 			t.Errorf("%s: %d requests beside listings for %+v", name, n, set)
 		}
-		server.Set(server.Address(changed), make([]byte, len(pictures()[changed])))
+		server.Set(server.Address(changed), make([]byte, len(images()[changed])))
 		if err := set.Check(t.Context(), from); !errors.Is(err, ErrChanged) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -250,14 +250,14 @@ func TestTimesPinWhatIsNotListed(t *testing.T) {
 	t.Parallel()
 	server, from := newStore(t)
 	server.PageSize = 4
-	set, err := Glance(t.Context(), from, server.Address("plain/.zarray"))
+	set, err := DescribeFiles(t.Context(), from, server.Address("plain/.zarray"))
 	must(t, err)
 	if set, err = set.Extend(t.Context(), from, storage.DescribeCost); err != nil || !set.Partial || set.Files != 1 {
 		t.Fatalf("%+v, %v", set, err)
 	}
-	must(t, errors.Join(readPicture(set.Open(t.Context(), from)), set.Check(t.Context(), from)))
+	must(t, errors.Join(readImage(set.Open(t.Context(), from)), set.Check(t.Context(), from)))
 	set.Began, set.ModTime = 1, 1
-	if err := readPicture(set.Open(t.Context(), from)); !errors.Is(err, ErrChanged) {
+	if err := readImage(set.Open(t.Context(), from)); !errors.Is(err, ErrChanged) {
 		t.Errorf("chunks that are newer than the job: %v", err)
 	}
 }
@@ -267,7 +267,7 @@ func TestHostsReadAddressesThemselves(t *testing.T) {
 	t.Parallel()
 	server, from := newStore(t)
 	dir := t.TempDir() + "/"
-	write(t, dir+"here.pgm", pictures()[sourceName(1, 0)], then)
+	write(t, dir+"here.pgm", images()[sourceName(1, 0)], then)
 	write(t, dir+"m.vrt", mosaicOf(func(x, y int) string {
 		if x == 1 && y == 0 {
 			return "here.pgm"
@@ -280,7 +280,7 @@ func TestHostsReadAddressesThemselves(t *testing.T) {
 		t.Errorf("%+v; counts rose from %+v to %+v", set, before, server.Counts())
 	}
 	client, served := headtest.Serve(t, set.Offer(from))
-	must(t, readPicture(set.Fetch(t.Context(), withoutPaths{from}, Head{Store: head.Dial(client), Room: 1 << 20, Fail: func(err error) { t.Error(err) }})))
+	must(t, readImage(set.Fetch(t.Context(), withoutPaths{from}, Head{Store: head.Dial(client), Budget: 1 << 20, Fail: func(err error) { t.Error(err) }})))
 	sent := served.Bytes.Load()
 	if sent > 3*tile*tile {
 		t.Errorf("the head sent %d bytes", sent)
@@ -299,8 +299,8 @@ func (s withoutPaths) Open(ctx context.Context, name string) (storage.Object, er
 func TestMosaicsStayInTheirOrigin(t *testing.T) {
 	t.Parallel()
 	var strayed atomic.Bool
-	other, _ := newWeb(t, pictures(), func(http.ResponseWriter, *http.Request) bool { strayed.Store(true); return false })
-	dir, files := t.TempDir()+"/", pictures()
+	other, _ := newWeb(t, images(), func(http.ResponseWriter, *http.Request) bool { strayed.Store(true); return false })
+	dir, files := t.TempDir()+"/", images()
 	write(t, dir+"a.pgm", files[sourceName(0, 0)], then)
 	names := []string{dir + "a.pgm", "../../a.pgm", other + "a.pgm?sig=SECRET", "/vsicurl/" + other + "a.pgm", "s3://pictures/a.pgm", "moved.pgm"}
 	for i, name := range names {
@@ -318,7 +318,7 @@ func TestMosaicsStayInTheirOrigin(t *testing.T) {
 		write(t, dir+"outer.vrt", mosaicOf(func(int, int) string { return inner }), then)
 		for _, root := range []string{inner, dir + "outer.vrt"} {
 			_, surveying := Survey(t.Context(), from, root)
-			for _, err := range []error{surveying, readPicture(from.OpenInput(t.Context(), root, raster.ShapeOf))} {
+			for _, err := range []error{surveying, readImage(from.OpenInput(t.Context(), root, raster.ShapeOf))} {
 				if err == nil || strings.Contains(err.Error(), "SECRET") || name != "moved.pgm" && !errors.Is(err, storage.ErrForeign) {
 					t.Errorf("%s in %s: %v", name, root, err)
 				}

@@ -19,7 +19,7 @@ func pixelChunks(side int, more string) []byte {
 	return fmt.Appendf(nil, `{"zarr_format": 2, "shape": [%d, %[1]d], "chunks": [1, 1], "dtype": "|u1", "fill_value": 0, "order": "C"%s}`, side, more)
 }
 
-// readRow returns row 1 of a picture.
+// readRow returns row 1 of an image.
 func readRow(f storage.File, err error) (raster.Info, []byte, error) {
 	if err != nil {
 		return raster.Info{}, nil, err

@@ -1,10 +1,10 @@
-// Package links handles pictures that consist of many files: a root file, and those to which it refers.
+// Package links handles images that consist of many files: a root file, and those to which it refers.
 //
 //	Survey ──► Set ─┬─ Open                 on the head, and where IsHere proves the same files
 //	 the launcher   ├─ Fetch ◄──► Offer     elsewhere; the head passes on what a host lacks
 //	                └─ Check                before the commit
 //
-// References are followed only for a picture that has a Set. A server surveys nothing, so an upload cannot
+// References are followed only for an image that has a Set. A server surveys nothing, so an upload cannot
 // lead to other files.
 //
 // A file that was written after the survey is not read (pinned.go), so no checkpoint has work from it.
@@ -19,5 +19,5 @@
 //
 // Each partner of a job (raster.With) has a Set of its own, even if it is one file; see Partner.
 //
-// The format says which files a picture can refer to (raster.Scope). No others are opened or passed on.
+// The format says which files an image can refer to (raster.Scope). No others are opened or passed on.
 package links

@@ -13,18 +13,18 @@ import (
 	"halorun/internal/storage/head"
 )
 
-// Head is the way to the process that has a picture's files.
+// Head is the way to the process that has an image's files.
 type Head struct {
 	Store *head.Store // whose server has Set.Offer
 	// Fail is told why a read has failed, since a decoder may take that for damage that it can forgive.
-	Fail func(error)
-	Room int // for small files that were fetched, in bytes
+	Fail   func(error)
+	Budget int // for small files that were fetched, in bytes
 }
 
 // aheadBytes is the memory of each open large file, for bytes that were fetched ahead.
 const aheadBytes = 1 << 20
 
-// Offer returns the store that the head serves to Fetch. It has only the files of the picture.
+// Offer returns the store that the head serves to Fetch. It has only the files of the image.
 func (s *Set) Offer(from storage.Store) storage.Store {
 	return head.Inputs(confined{pinned{s, from}}.Open)
 }
@@ -177,8 +177,8 @@ func (f *fetcher) want(ctx context.Context, name string) head.Wanted {
 func (f *fetcher) keep(r head.Opened) {
 	const entryBytes = 512
 	f.known[r.Info.Name], f.order = r, append(f.order, r.Info.Name)
-	for f.Room -= len(r.Start) + entryBytes; f.Room < 0 && len(f.order) > 0; f.order = f.order[1:] {
-		f.Room += len(f.known[f.order[0]].Start) + entryBytes
+	for f.Budget -= len(r.Start) + entryBytes; f.Budget < 0 && len(f.order) > 0; f.order = f.order[1:] {
+		f.Budget += len(f.known[f.order[0]].Start) + entryBytes
 		delete(f.known, f.order[0])
 	}
 }

@@ -70,7 +70,7 @@ func survey(t testing.TB, root string) *Set {
 	return s
 }
 
-// headOf serves the files of a picture on this host. It keeps none of them.
+// headOf serves the files of an image on this host. It keeps none of them.
 func headOf(t *testing.T, s *Set) Head {
 	client, _ := headtest.Serve(t, s.Offer(local.Store{}))
 	return Head{Store: head.Dial(client), Fail: func(err error) { t.Error(err) }}
@@ -176,7 +176,7 @@ func TestFetchGivesTheHeadsFiles(t *testing.T) {
 	for _, own := range []string{"/nowhere/", copies} {
 		client, server := headtest.Serve(t, s.Offer(local.Store{}))
 		opens := &counted{Conn: client}
-		root, err := s.Fetch(t.Context(), otherHost{head: dir, own: own}, Head{Store: head.Dial(opens), Room: 64 << 10, Fail: func(err error) { t.Error(err) }})
+		root, err := s.Fetch(t.Context(), otherHost{head: dir, own: own}, Head{Store: head.Dial(opens), Budget: 64 << 10, Fail: func(err error) { t.Error(err) }})
 		must(t, err)
 		for i := range rows * columns {
 			name := fmt.Sprintf("%d/%d", i/columns, i%columns)
@@ -192,8 +192,8 @@ func TestFetchGivesTheHeadsFiles(t *testing.T) {
 	}
 }
 
-// A name outside the picture is an error, but not that of a missing file, which would stand for the fill value.
-func TestOnlyThePicturesFiles(t *testing.T) {
+// A name outside the image is an error, but not that of a missing file, which would stand for the fill value.
+func TestOnlyTheImagesFiles(t *testing.T) {
 	t.Parallel()
 	dir, _ := newZarr(t, 1)
 	write(t, dir+"../7", []byte("private"), then)

@@ -23,7 +23,7 @@ type Partner struct {
 	Files  *Set             `json:"files"`
 	Root   storage.Identity `json:"root"`
 	Format string           `json:"format"`
-	Shared bool             `json:"shared,omitempty"` // by all pictures of a job that has many
+	Shared bool             `json:"shared,omitempty"` // by all images of a job that has many
 }
 
 // Partners are in the order of raster.Options.With.
@@ -32,17 +32,17 @@ type Partners []*Partner
 // sampleKey chooses the blocks of Partner.Root.
 var sampleKey = []byte("halorun")
 
-// GlanceAtPartner is Glance for a partner, whose File may also name a Zarr's folder. follows reports whether its root
+// DescribePartner is DescribeFiles for a partner, whose File may also name a Zarr's folder. follows reports whether its root
 // file may refer to others. Errors name the partner.
-func GlanceAtPartner(ctx context.Context, from anywhere.Store, with raster.With, follows func(root string) bool) (*Partner, error) {
+func DescribePartner(ctx context.Context, from anywhere.Store, with raster.With, follows func(root string) bool) (*Partner, error) {
 	p := &Partner{With: with}
-	if err := p.glance(ctx, from, follows); err != nil {
+	if err := p.describeFiles(ctx, from, follows); err != nil {
 		return nil, p.Blame(err)
 	}
 	return p, nil
 }
 
-func (p *Partner) glance(ctx context.Context, from anywhere.Store, follows func(root string) bool) error {
+func (p *Partner) describeFiles(ctx context.Context, from anywhere.Store, follows func(root string) bool) error {
 	root, err := from.Root(ctx, p.File, raster.ShapeOf)
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func (p *Partner) glance(ctx context.Context, from anywhere.Store, follows func(
 		return err
 	}
 	p.File = root
-	p.Files, err = s.glance(ctx, from)
+	p.Files, err = s.describeFiles(ctx, from)
 	return err
 }
 

@@ -18,7 +18,7 @@ import (
 
 func init() { patience = 0 }
 
-// bothWays returns the root of a picture on the head, and on a host that has none of its files.
+// bothWays returns the root of an image on the head, and on a host that has none of its files.
 func bothWays(t *testing.T, s *Set) []storage.File {
 	here, err := s.Open(t.Context(), local.Store{})
 	must(t, err)
@@ -118,7 +118,7 @@ func TestNameSetIsExact(t *testing.T) {
 	}
 }
 
-func TestFullGridsTakeLittleRoom(t *testing.T) {
+func TestFullGridsTakeLittleBudget(t *testing.T) {
 	t.Parallel()
 	var list nameList
 	for i := range 500 * 500 {

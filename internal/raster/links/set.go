@@ -16,7 +16,7 @@ import (
 	"halorun/internal/storage/anywhere"
 )
 
-// Set describes all files of a picture, including the root file, as they were when the job began.
+// Set describes all files of an image, including the root file, as they were when the job began.
 type Set struct {
 	Root    string `json:"root"`
 	Dir     string `json:"dir"` // the working directory, in which names in a VRT may begin
@@ -38,7 +38,7 @@ type Set struct {
 	// List is the content of a root that no store has; see raster.ListFiles. Root is then raster.ListName.
 	List []byte `json:"list,omitempty"`
 
-	// Behind has the absolute paths of the files that a Python reader names for the picture.
+	// Behind has the absolute paths of the files that a Python reader names for the image.
 	Behind []string `json:"behind,omitempty"`
 
 	// Single says that the root is the only file, and that no reference in it is followed. Only a Partner has such a Set.
@@ -62,7 +62,7 @@ type Set struct {
 	readState readState
 }
 
-// ErrChanged means that a picture has changed since the job began.
+// ErrChanged means that an image has changed since the job began.
 var ErrChanged = storage.ErrChanged
 
 // Check returns storage.ErrUnseen if there are fewer files, and ErrChanged if they differ in another way. s may be nil.
@@ -176,7 +176,7 @@ func ListRoot(list []byte) storage.Object {
 	return anywhere.InMemory(list, storage.Info{Name: raster.ListName, Size: int64(len(list))})
 }
 
-// Names returns a name of the picture that is the given one, or lies in the given folder, or "" if there is none.
+// Names returns a name of the image that is the given one, or lies in the given folder, or "" if there is none.
 // It sends no request, so it is for addresses, which have no other names. folder is "" or ends with a slash.
 func (s *Set) Names(ctx context.Context, from storage.Store, name, folder string) string {
 	scope, err := s.scopeIn(ctx, from)
@@ -193,7 +193,7 @@ func (s *Set) Names(ctx context.Context, from storage.Store, name, folder string
 	return ""
 }
 
-// confined opens only the files of a picture.
+// confined opens only the files of an image.
 type confined struct{ pinned }
 
 func (c confined) Open(ctx context.Context, name string) (storage.Object, error) {

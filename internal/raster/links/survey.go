@@ -23,10 +23,10 @@ import (
 	"halorun/internal/storage"
 )
 
-// Survey describes the picture with the given root file. It opens only that file, the VRTs in a VRT, and the groups
-// around a Zarr. The Set is nil if the picture's format refers to no others, and nothing is given for Set.Behind.
+// Survey describes the image with the given root file. It opens only that file, the VRTs in a VRT, and the groups
+// around a Zarr. The Set is nil if the image's format refers to no others, and nothing is given for Set.Behind.
 func Survey(ctx context.Context, from storage.Store, root string, behind ...string) (*Set, error) {
-	s, err := Glance(ctx, from, root, behind...)
+	s, err := DescribeFiles(ctx, from, root, behind...)
 	if err != nil {
 		return nil, err
 	}
@@ -55,17 +55,17 @@ func (s *Set) inherit(ctx context.Context, from storage.Store, name string) {
 	}
 }
 
-// Glance is Survey without a request for any address but the root's. If there are others, the Set is Partial.
-func Glance(ctx context.Context, from storage.Store, root string, behind ...string) (*Set, error) {
-	return (&Set{Root: root, Behind: behind, Partial: true}).glance(ctx, from)
+// DescribeFiles is Survey without a request for any address but the root's. If there are others, the Set is Partial.
+func DescribeFiles(ctx context.Context, from storage.Store, root string, behind ...string) (*Set, error) {
+	return (&Set{Root: root, Behind: behind, Partial: true}).describeFiles(ctx, from)
 }
 
-// GlanceAtList is Glance for the result of raster.ListFiles.
-func GlanceAtList(ctx context.Context, from storage.Store, list []byte, behind ...string) (*Set, error) {
-	return (&Set{Root: raster.ListName, List: list, Behind: behind, Partial: true}).glance(ctx, from)
+// DescribeList is DescribeFiles for the result of raster.ListFiles.
+func DescribeList(ctx context.Context, from storage.Store, list []byte, behind ...string) (*Set, error) {
+	return (&Set{Root: raster.ListName, List: list, Behind: behind, Partial: true}).describeFiles(ctx, from)
 }
 
-func (s *Set) glance(ctx context.Context, from storage.Store) (*Set, error) {
+func (s *Set) describeFiles(ctx context.Context, from storage.Store) (*Set, error) {
 	s.Dir, _ = os.Getwd() // only a name that needs it reports the error
 	began := time.Now()
 	scope, err := s.scopeIn(ctx, from)
@@ -140,7 +140,7 @@ func (s *scope) folderOf(name string) int {
 
 // counts is Takes without the folders that lie Apart.
 func (s *scope) counts(name string, folder bool) bool {
-	return s.Takes(name, folder) && !(folder && name == s.Apart)
+	return s.Takes(name, folder) && !(folder && name == s.ForeignFolder)
 }
 
 // mostMembers limits Set.Members.
@@ -149,7 +149,7 @@ const mostMembers = 1 << 14
 // describesMember reports whether a file is one for Set.Members.
 func (s *scope) describesMember(name string) bool {
 	folder, file := path.Split(name)
-	if s.Apart != "" || file != "zarr.json" && file != ".zarray" {
+	if s.ForeignFolder != "" || file != "zarr.json" && file != ".zarray" {
 		return false
 	}
 	group, _ := path.Split(strings.TrimSuffix(folder, "/"))
@@ -157,7 +157,7 @@ func (s *scope) describesMember(name string) bool {
 	return found
 }
 
-// scopeIn returns the picture's scope, or nil if it has none.
+// scopeIn returns the image's scope, or nil if it has none.
 func (s *Set) scopeIn(ctx context.Context, from storage.Store) (*scope, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -181,7 +181,7 @@ func (s *Set) readScope(ctx context.Context, from storage.Store, root storage.Ob
 	if found == nil || err != nil {
 		return nil, err
 	}
-	whole := &scope{Scope: raster.Scope{Names: append([]string{s.Root}, s.Behind...), Takes: found.Takes, Apart: found.Apart, Confined: map[string]bool{}}}
+	whole := &scope{Scope: raster.Scope{Names: append([]string{s.Root}, s.Behind...), Takes: found.Takes, ForeignFolder: found.ForeignFolder, Confined: map[string]bool{}}}
 	for _, name := range found.Given {
 		if err := storage.Admit(from, name); err != nil {
 			return nil, err

@@ -9,8 +9,8 @@ import (
 	"halorun/internal/readable"
 )
 
-// ErrApart is an error of Census.
-var ErrApart = errors.New("no polygon touches the image")
+// ErrNoOverlap is an error of Census.
+var ErrNoOverlap = errors.New("no polygon touches the image")
 
 // What the census finds out about a feature.
 const (
@@ -41,7 +41,7 @@ func (s *Set) Census(ctx context.Context, drawings ...*Drawing) (notices notice.
 		}
 	}
 	if inside == 0 {
-		return nil, ErrApart
+		return nil, ErrNoOverlap
 	}
 	var count [8]int
 	for _, f := range facts[1 : s.features+1] {

@@ -64,7 +64,7 @@ func (s *Set) Draw(on view.Grid, wanted func(Plane) bool) (*Drawing, error) {
 		}
 	}
 	if d.paths > mostPaths {
-		return nil, fmt.Errorf("the polygons have too many long edges for the %d rows of %s; "+advice, on.Height, on.Name)
+		return nil, fmt.Errorf("the polygons have too many long edges for the %d rows of %s; "+remedy, on.Height, on.Name)
 	}
 	return d, nil
 }

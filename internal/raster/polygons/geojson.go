@@ -19,7 +19,7 @@ const (
 	mostFileBytes  = 8 << 30
 	mostBytes      = 4 << 30 // of Set.Memory, and of the index of a Drawing
 	mostProperties = 4096
-	advice         = "split the file, or simplify its polygons"
+	remedy         = "split the file, or simplify its polygons"
 )
 
 // Set has the features of a file.
@@ -58,7 +58,7 @@ type parser struct {
 // Parse reads collections, features, geometries or arrays of them from a file of some size.
 func Parse(from io.Reader, size int64) (*Set, error) {
 	if size > mostFileBytes {
-		return nil, fmt.Errorf("GeoJSON is limited to %d GiB; "+advice, mostFileBytes>>30)
+		return nil, fmt.Errorf("GeoJSON is limited to %d GiB; "+remedy, mostFileBytes>>30)
 	}
 	p, r := parser{Set: &Set{Properties: new(table.Properties)}}, bufio.NewReader(from)
 	switch begin, _ := r.Peek(2); string(begin) { // the scanner reports errors
@@ -181,7 +181,7 @@ func (p *parser) coordinates() (levels int) {
 func (p *parser) grow(bytes int64) {
 	p.bytes += bytes
 	if p.Memory() > mostBytes {
-		p.fail("the features take more than %d GiB of memory; "+advice, mostBytes>>30)
+		p.fail("the features take more than %d GiB of memory; "+remedy, mostBytes>>30)
 	}
 }
 

@@ -153,7 +153,7 @@ func TestCensus(t *testing.T) {
 		box(150, 0, 160, 9):                                                -1,
 	} {
 		s := must(parse(text))
-		if notices, err := s.Census(t.Context(), drawn(s, plain)); len(notices) != max(0, want) || (err == ErrApart) != (want < 0) {
+		if notices, err := s.Census(t.Context(), drawn(s, plain)); len(notices) != max(0, want) || (err == ErrNoOverlap) != (want < 0) {
 			t.Errorf("%s: %v, %v", text, notices, err)
 		}
 	}

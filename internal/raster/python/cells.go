@@ -15,7 +15,7 @@ import (
 )
 
 // cellReader reads some planes of a level in cells, each of which consists of whole chunks. A library is always asked for
-// whole cells, so its samples cannot depend on how ranks divide the picture.
+// whole cells, so its samples cannot depend on how ranks divide the image.
 type cellReader struct {
 	*Array
 	chunkrows.Grid

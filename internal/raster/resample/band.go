@@ -61,11 +61,11 @@ func (b *band) avoidNodata(values []float64, step int, t dtype.Type) {
 	}
 }
 
-// findGaps reports whether some values lack weight. If so, it sets valid to the share of its weight that each
+// findMissing reports whether some values lack weight. If so, it sets valid to the share of its weight that each
 // value has, and multiplies the values by it. If the band has a mask, valid must hold its samples.
-func (b *band) findGaps(valid, values []float64) (found bool) {
+func (b *band) findMissing(valid, values []float64) (found bool) {
 	nodata, skipsNodata, skipsNaN := b.nodata, b.skipsNodata, b.skipsNaN
-	isGap := func(v float64) bool { return v == nodata && skipsNodata || v != v && skipsNaN }
+	isMissing := func(v float64) bool { return v == nodata && skipsNodata || v != v && skipsNaN }
 	for i := 0; b.mask >= 0 && i < len(valid); i++ {
 		switch v := valid[i]; {
 		case !(v > 0):
@@ -77,13 +77,13 @@ func (b *band) findGaps(valid, values []float64) (found bool) {
 		}
 	}
 	for i := 0; !found && (skipsNodata || skipsNaN) && i < len(values); i++ {
-		found = isGap(values[i])
+		found = isMissing(values[i])
 	}
 	if found && b.mask < 0 {
 		fill(valid, 1)
 	}
 	for i := 0; found && i < len(values); i++ {
-		if valid[i] == 0 || isGap(values[i]) {
+		if valid[i] == 0 || isMissing(values[i]) {
 			valid[i], values[i] = 0, 0
 		}
 		values[i] *= valid[i]

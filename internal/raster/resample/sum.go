@@ -95,19 +95,19 @@ func (p *Plan) begin(dst [][]byte, area image.Rectangle) *Sum {
 
 // Add takes the next row of the rectangle Under the area, from the top.
 func (s *Sum) Add(src []byte) {
-	gaps := false
+	missing := false
 	for i := range s.bands {
 		if !s.addAcross(src, i) {
 			continue
 		}
-		if !gaps {
+		if !missing {
 			fill(s.kept, 1)
 		}
-		gaps = true
-		s.weighGaps(i)
+		missing = true
+		s.weighMissing(i)
 	}
 	for i := 0; i < len(s.rows) && s.rows[i].first <= s.y; i++ {
-		s.addDown(&s.rows[i], gaps)
+		s.addDown(&s.rows[i], missing)
 	}
 	s.y++
 	for len(s.rows) > 0 && s.rows[0].first+len(s.rows[0].weights) == s.y {
@@ -117,7 +117,7 @@ func (s *Sum) Add(src []byte) {
 }
 
 // addAcross weighs a band of a row along x. It reports whether samples are missing; s.valid then says which.
-func (s *Sum) addAcross(src []byte, i int) (gaps bool) {
+func (s *Sum) addAcross(src []byte, i int) (missing bool) {
 	b, n := &s.bands[i], len(s.bands)
 	if b.mask >= 0 {
 		widen(s.valid, src, s.plan.Type, b.mask, n)
@@ -128,14 +128,14 @@ func (s *Sum) addAcross(src []byte, i int) (gaps bool) {
 			s.values[x] = s.plan.Bands[i].Most
 		}
 	}
-	gaps = b.findGaps(s.valid, s.values)
+	missing = b.findMissing(s.valid, s.values)
 	weigh(s.across[i:], n, s.values, s.columns)
-	for k := 0; gaps && s.plan.Filter == WarpLinear && k < len(s.rows) && s.rows[k].first <= s.y; k++ {
+	for k := 0; missing && s.plan.Filter == WarpLinear && k < len(s.rows) && s.rows[k].first <= s.y; k++ {
 		if s.rows[k].centre == s.y {
 			s.dropCentres(&s.rows[k], i)
 		}
 	}
-	return gaps
+	return missing
 }
 
 // weigh sets each step-th value of dst to the weighted sum for a column.
@@ -158,8 +158,8 @@ func weigh(dst []float64, step int, values []float64, columns []tap) {
 	}
 }
 
-// weighGaps sets a band of s.kept. Columns without gaps get exactly 1, as in rows without gaps.
-func (s *Sum) weighGaps(i int) {
+// weighMissing sets a band of s.kept. Columns without gaps get exactly 1, as in rows without gaps.
+func (s *Sum) weighMissing(i int) {
 	n, filter := len(s.bands), s.plan.Filter
 	weigh(s.kept[i:], n, s.valid, s.columns)
 	for x := range s.columns {
@@ -195,7 +195,7 @@ func (s *Sum) dropCentres(r *openRow, i int) {
 }
 
 // open gives a row its memory, and if there are gaps also what counts them.
-func (s *Sum) open(r *openRow, gaps bool) {
+func (s *Sum) open(r *openRow, missing bool) {
 	n := len(s.across)
 	if last := len(s.unused) - 1; r.sums == nil && last >= 0 {
 		old := &s.unused[last]
@@ -204,7 +204,7 @@ func (s *Sum) open(r *openRow, gaps bool) {
 	} else if r.sums == nil {
 		r.sums = make([]float64, n)
 	}
-	if !gaps || len(r.kept) > 0 {
+	if !missing || len(r.kept) > 0 {
 		return
 	}
 	r.kept = slices.Grow(r.kept, n)[:n]
@@ -216,19 +216,19 @@ func (s *Sum) open(r *openRow, gaps bool) {
 }
 
 // addDown adds the current row of the source to a row of the result.
-func (s *Sum) addDown(r *openRow, gaps bool) {
-	s.open(r, gaps)
+func (s *Sum) addDown(r *openRow, missing bool) {
+	s.open(r, missing)
 	w := r.weights[s.y-r.first]
 	addScaled(r.sums, s.across, w)
 	r.added += w
-	if gaps {
+	if missing {
 		addScaled(r.kept, s.kept, w)
 	}
-	for i := 0; !gaps && i < len(r.kept); i++ {
+	for i := 0; !missing && i < len(r.kept); i++ {
 		r.kept[i] += w
 	}
 	for i := range r.runs {
-		r.runs[i].add(!gaps || s.kept[i] != 0)
+		r.runs[i].add(!missing || s.kept[i] != 0)
 	}
 }
 

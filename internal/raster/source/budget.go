@@ -22,7 +22,7 @@ func (o Request) Budget() Budget {
 	return b
 }
 
-// Need is the memory in bytes that decoding a picture takes.
+// Need is the memory in bytes that decoding an image takes.
 type Need struct {
 	Full  int64 // without a scratch file
 	Least int64 // with one

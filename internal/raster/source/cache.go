@@ -42,7 +42,7 @@ func ReadingOf(s Source) Reading {
 	}
 	if storage.IsRemote(h.File.Object) {
 		how.RemoteBytes = h.File.Size
-		// Rows count as chunks, so that ranks and lanes share their halos instead of requesting them again.
+		// Rows count as chunks, so that ranks and threads share their halos instead of requesting them again.
 		if !c.Any() && !c.FromTop && !h.File.Links {
 			rowBytes := h.Width * max(h.PixelBytes(), h.Stored.Bands*h.Depth/8)
 			how.Chunks = chunkrows.Grid{Width: h.Width, Height: max(1, remoteChunkRow/rowBytes)}

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Conversion converts stored pixels to samples of the picture.
+// Conversion converts stored pixels to samples of the image.
 type Conversion struct {
 	Pixels, Bytes int // a group of pixels takes that many bytes in the file
 	PixelBytes    int // bytes of a delivered pixel

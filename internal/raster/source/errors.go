@@ -14,7 +14,7 @@ import (
 	"halorun/internal/storage"
 )
 
-// InputError says why a picture cannot be read: the file is missing, is not a picture, is damaged,
+// InputError says why an image cannot be read: the file is missing, is not an image, is damaged,
 // or exceeds a limit.
 type InputError struct {
 	Name string
@@ -25,7 +25,7 @@ func (e *InputError) Error() string {
 	var path *fs.PathError
 	switch {
 	case errors.Is(e.Err, fs.ErrNotExist):
-		return MessagePrefix(e.Name) + storage.WhyMissing(e.Name) + ownNameAdvice(e.Name)
+		return MessagePrefix(e.Name) + storage.WhyMissing(e.Name) + ownNameRemedy(e.Name)
 	case errors.As(e.Err, &path):
 		return fmt.Sprintf("%scannot %s the file: %v", MessagePrefix(e.Name), path.Op, path.Err)
 	}
@@ -34,7 +34,7 @@ func (e *InputError) Error() string {
 
 func (e *InputError) Unwrap() error { return e.Err }
 
-// MessagePrefix returns the start of a message about a picture: its name, unless that is empty.
+// MessagePrefix returns the start of a message about an image: its name, unless that is empty.
 func MessagePrefix(name string) string {
 	if name == "" {
 		return ""
@@ -42,8 +42,8 @@ func MessagePrefix(name string) string {
 	return name + ": "
 }
 
-// ownNameAdvice returns a clause for a missing file whose name looks like one of GDAL's, and otherwise "".
-func ownNameAdvice(name string) string {
+// ownNameRemedy returns a clause for a missing file whose name looks like one of GDAL's, and otherwise "".
+func ownNameRemedy(name string) string {
 	isOwn, _ := regexp.MatchString(`^(/vsi\w+/|[A-Z][A-Z0-9_]+:)`, name)
 	if !isOwn || storage.IsAddress(name) {
 		return ""
@@ -75,7 +75,7 @@ func TruncatedError(err error) error {
 	return err
 }
 
-// SizeError says that a picture has more pixels than Request.MaxPixels.
+// SizeError says that an image has more pixels than Request.MaxPixels.
 type SizeError struct {
 	Width, Height int
 	Most          int64

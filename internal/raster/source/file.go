@@ -66,7 +66,7 @@ func (f File) Cancelled() error {
 var ErrNoLinks = errors.New("it refers to other files, which are not read for uploads, streams, or files with the extension of another format; " +
 	"name it as INPUT of 'halorun run'")
 
-// Link opens a file to which the picture refers; see storage.Linker. The caller must close it.
+// Link opens a file to which the image refers; see storage.Linker. The caller must close it.
 func (f File) Link(name string) (storage.File, error) {
 	l, ok := f.Object.(storage.Linker)
 	if !ok {
@@ -86,7 +86,7 @@ func (f File) Expect(e storage.Expected, v *storage.Prefetch) {
 // Prefetches is storage.Prefetches.
 func (f File) Prefetches(link string) bool { return storage.Prefetches(f.Object, link) }
 
-// Name returns the path or address of the picture's file.
+// Name returns the path or address of the image's file.
 func (f File) Name() string {
 	info, _ := f.Stat() // the format was recognised, so this has worked
 	return info.Name

@@ -106,7 +106,7 @@ func (h *Header) TakeAsChannels(o Request) {
 	}
 }
 
-// Inks returns the conversion for the decoder of a CMYK picture, or nil for the decoder's plain formula.
+// Inks returns the conversion for the decoder of a CMYK image, or nil for the decoder's plain formula.
 func (h *Header) Inks(profile []byte, o Request) icc.Inks {
 	if !o.SRGB {
 		return nil

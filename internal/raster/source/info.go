@@ -35,21 +35,21 @@ type Info struct {
 	Unscaled  bool     `json:",omitempty"` // Request.Unscale has applied scales or offsets
 	Narrowed  bool     `json:",omitempty"` // only the bands of Request.Needs are delivered
 	AllNames  []string `json:",omitempty"` // of the bands before they are Narrowed, if a formula needs them
-	Projected int      `json:",omitempty"` // how many stored pages Request.Project reduces to this picture
-	// Measured is the range for a Scale that is Auto. Whoever opens the picture again should use it.
+	Projected int      `json:",omitempty"` // how many stored pages Request.Project reduces to this image
+	// Measured is the range for a Scale that is Auto. Whoever opens the image again should use it.
 	Measured *Scale     `json:",omitempty"`
 	Chunks   zarr.Found `json:",omitempty"` // of a Zarr; for Request.Chunks
 
 	// With describes the partners, whose samples follow those of each pixel.
 	With kernels.Partners `json:",omitempty"`
-	// WithBands has what the bands of each partner mean, by its name. Like Image, it may differ between pictures of one shape.
+	// WithBands has what the bands of each partner mean, by its name. Like Image, it may differ between images of one shape.
 	WithBands map[string][]metadata.Meaning `json:",omitempty"`
 	// Properties is nil unless the last partner has polygons. Only a process that has opened it knows them.
 	Properties *table.Properties `json:"-"`
 
-	// Stack is nil unless the picture is the first plane of a stack.
+	// Stack is nil unless the image is the first plane of a stack.
 	Stack *StackInfo `json:",omitempty"`
-	// Joined is nil unless the picture has the rows of all planes of a stack.
+	// Joined is nil unless the image has the rows of all planes of a stack.
 	Joined *Joined `json:",omitempty"`
 
 	// Files changes with the files behind INPUT that only raster.Options.Reader knows. It may be "".
@@ -59,13 +59,13 @@ type Info struct {
 
 }
 
-// IsMap reports whether the picture is georeferenced.
+// IsMap reports whether the image is georeferenced.
 func (in Info) IsMap() bool { return metadata.Metadata{Geo: in.Meta.Geo}.HasPosition() }
 
 // PixelBytes returns the size of a pixel in a Box.
 func (in Info) PixelBytes() int { return in.Channels*in.Type.Bytes() + in.With.Bytes() }
 
-// FullSize returns the picture's size before Request.Shrink or AutoLevel.
+// FullSize returns the image's size before Request.Shrink or AutoLevel.
 func (in Info) FullSize() (width, height int) {
 	if in.Full != [2]int{} {
 		return in.Full[0], in.Full[1]

@@ -7,7 +7,7 @@ import (
 	"halorun/internal/raster/chunkrows"
 )
 
-// Joined describes the one tall picture that has the rows of all planes of a stack, for a caller to whom their order
+// Joined describes the one tall image that has the rows of all planes of a stack, for a caller to whom their order
 // does not matter. Chunks stay whole, so some rows belong to no plane. Narrow planes do not fill their rows.
 type Joined struct {
 	*StackInfo
@@ -32,7 +32,7 @@ func (j *Joined) Stacked() (tops []int, grid chunkrows.Grid) {
 	return tops, grid
 }
 
-// Rows returns a function that gives for a row of the picture the channel and the width of its plane, or a width of 0.
+// Rows returns a function that gives for a row of the image the channel and the width of its plane, or a width of 0.
 func (j *Joined) Rows() func(y int) (channel, width int) {
 	tops, _ := j.Stacked()
 	at := func(number int) (plane, y int) {

@@ -6,7 +6,7 @@ import "halorun/internal/option"
 // as Request.Result.
 const AutoLevel = -1
 
-// Upright returns the size of a picture after its orientation was applied.
+// Upright returns the size of an image after its orientation was applied.
 func Upright[T any](size [2]T, orientation int) [2]T {
 	if Transposes(orientation) {
 		return [2]T{size[1], size[0]}
@@ -50,7 +50,7 @@ func (o Request) LevelAmong(sizes [][2]int, orientation int) (int, error) {
 	return o.Level, nil
 }
 
-// Transposed is the orientation of a picture whose columns are stored as rows.
+// Transposed is the orientation of an image whose columns are stored as rows.
 const Transposed = 5
 
 // Transposes reports whether columns are shown as rows.

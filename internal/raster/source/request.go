@@ -21,9 +21,9 @@ type Request struct {
 	Spare int64 `json:"-"`
 	// Scratch creates the files for what exceeds Memory. If it is nil, images that need more are refused.
 	Scratch scratch.Maker `json:"-"`
-	// Apart lets rows be read in any order if they can be skipped quickly. Every process then starts at the top, which
+	// SkipsRows lets rows be read in any order if they can be skipped quickly. Every process then starts at the top, which
 	// costs less than receiving rows from another one. At most four goroutines may read, each from top to bottom.
-	Apart bool `json:"apart,omitempty"`
+	SkipsRows bool `json:"apart,omitempty"`
 	// Chunks is Info.Chunks of an earlier opening, which saves the requests for finding that out.
 	Chunks zarr.Found `json:"chunks,omitempty"`
 	// ByPlane says that planes are read one by one, even if they have layers.

@@ -8,14 +8,14 @@ import (
 	"halorun/internal/storage"
 )
 
-// Rows locates the uncompressed rows of a picture in its file.
+// Rows locates the uncompressed rows of an image in its file.
 type Rows struct {
 	Bytes   int
 	Offset  func(y int) int64
-	Convert *Conversion // from stored rows to rows of the picture; nil: none is needed
+	Convert *Conversion // from stored rows to rows of the image; nil: none is needed
 }
 
-// columns locates n columns from x on, in a picture of the given width. Pixels must have whole bytes
+// columns locates n columns from x on, in an image of the given width. Pixels must have whole bytes
 // unless these are all columns.
 func (p *Rows) columns(x, n, width int) *Rows {
 	if n == width {
@@ -51,7 +51,7 @@ func (p *Rows) Adjacent(y int, rows [][]byte, do func([][]byte, int64) error) er
 	return nil
 }
 
-// SetRows completes the header of a picture whose rows are stored uncompressed from byte body on, in a
+// SetRows completes the header of an image whose rows are stored uncompressed from byte body on, in a
 // file of size bytes. Each row begins with a new byte.
 func (h *Header) SetRows(body, size int64) error {
 	bits := h.Stored.Bands * h.Stored.Bits
@@ -67,7 +67,7 @@ func (h *Header) SetRows(body, size int64) error {
 	return nil
 }
 
-// SetPlace completes the header of a picture whose rows lie in the file as Stored describes them.
+// SetPlace completes the header of an image whose rows lie in the file as Stored describes them.
 func (h *Header) SetPlace(rowBytes int, offset func(y int) int64) {
 	h.Deliver = func(s *samples.Step) (Source, error) {
 		p, bits := &Rows{Bytes: rowBytes, Offset: offset}, h.Stored.Bands*h.Stored.Bits

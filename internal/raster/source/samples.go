@@ -156,7 +156,7 @@ func (h *Header) wouldCutLabels(o Request) bool {
 }
 
 // withClasses returns the stored layout, changed so that grey of fewer than 8 bits keeps its values if it is a
-// map. Those are classes, while other such pictures are pages that must look right. If 0 is white, a palette says so.
+// map. Those are classes, while other such images are pages that must look right. If 0 is white, a palette says so.
 // With Request.Stored, all images keep their values.
 func (h *Header) withClasses(o Request) samples.Layout {
 	l := h.Stored

@@ -35,11 +35,11 @@ func (s *StackInfo) FormOf(plane int) int {
 	return s.Form[plane]
 }
 
-// Strip numbers the rows of a stack in the order of its chunks, so that all planes of a Form are read as one tall picture:
+// Strip numbers the rows of a stack in the order of its chunks, so that all planes of a Form are read as one tall image:
 //
 //	for each layer, for each chunk row, for each plane of the layer, its rows in that chunk row
 //
-// A chunk of the stack is then a chunk of that picture, whatever its depth. Numbers beyond a plane's last row or a
+// A chunk of the stack is then a chunk of that image, whatever its depth. Numbers beyond a plane's last row or a
 // layer's last plane are unused.
 type Strip struct {
 	chunkrows.Grid     // of one plane
@@ -48,7 +48,7 @@ type Strip struct {
 	Work           int64
 }
 
-// Tall returns the chunks of the tall picture.
+// Tall returns the chunks of the tall image.
 func (s Strip) Tall() chunkrows.Grid {
 	return chunkrows.Grid{Width: s.Width, Height: s.Depth * s.Height, Left: s.Left}
 }

@@ -40,7 +40,7 @@ func (c *Counter) Tally() Tally {
 	return c.sum
 }
 
-// Damage says how much is wrong with the data of a picture that is read all the same. A greater value
+// Damage says how much is wrong with the data of an image that is read all the same. A greater value
 // is worse. It also says which file has the damage, so that max keeps the worst file, and of equal ones the first.
 type Damage int32
 

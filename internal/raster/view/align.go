@@ -23,7 +23,7 @@ type Grid struct {
 	Width, Height int
 	Image         metadata.Image // has the place of exactly these pixels
 	Full          [2]int         // the size of level 0
-	shrunk        bool           // the pixels stand for a larger picture, which the job resizes
+	shrunk        bool           // the pixels stand for a larger image, which the job resizes
 	Rule          Rule
 	statesOrigin  bool // also if it is 0
 
@@ -76,7 +76,7 @@ func (a Alignment) Onto(t Grid) (source.Source, error) {
 	}
 	h := r.Describe()
 	own := GridOf(h, a.Name)
-	p, notices, err := own.PlaceOn(t, HolesOption(h.Info))
+	p, notices, err := own.PlaceOn(t, OutsideOption(h.Info))
 	if err != nil {
 		r.Close()
 		return nil, err
@@ -131,8 +131,8 @@ func (a Alignment) filterFor(in source.Info, p Placing, t Grid) string {
 	return a.Filter
 }
 
-// HolesOption returns the option with which gdalwarp marks the pixels outside an image, if it needs one.
-func HolesOption(in source.Info) string {
+// OutsideOption returns the option with which gdalwarp marks the pixels outside an image, if it needs one.
+func OutsideOption(in source.Info) string {
 	switch _, marks := in.Nodata.In(in.Type); {
 	case marks || in.Alpha:
 		return ""

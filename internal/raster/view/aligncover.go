@@ -58,8 +58,8 @@ func (c *cover) gaps(area image.Rectangle) []image.Rectangle {
 	return gaps
 }
 
-// hasHoles reports whether the image leaves out a part of the grid.
-func (c *cover) hasHoles() bool { return len(c.gaps(c.all)) > 0 }
+// isPartial reports whether the image leaves out a part of the grid.
+func (c *cover) isPartial() bool { return len(c.gaps(c.all)) > 0 }
 
 // sampler returns the Sampler for c.inside.
 func (c *cover) sampler(cells *Cells) Sampler {

@@ -59,7 +59,7 @@ func newAligned(from source.Source, c *cover, reads int, addsAlpha bool) *aligne
 func (v *aligned) markOutside(addsAlpha bool) {
 	in, t := v.Header, v.Header.Type
 	switch _, marks := in.Nodata.In(t); {
-	case !v.hasHoles(), marks, in.Alpha:
+	case !v.isPartial(), marks, in.Alpha:
 	case t.IsFloat():
 		in.Nodata = t.Spare()
 	case addsAlpha:

@@ -18,7 +18,7 @@ type Fit struct {
 	Placing Placing
 	Level   int             `json:",omitempty"` // that is read instead of level 0
 	Area    image.Rectangle // of the grid, which contains the file
-	Holes   bool            `json:",omitempty"` // the file leaves out a part of the grid
+	Partial bool            `json:"Holes,omitempty"` // the file leaves out a part of the grid
 }
 
 // Fit returns nil if an image has the grid, and notices that do not name the image. It chooses among the given levels.
@@ -27,7 +27,7 @@ func (p Placing) Fit(in source.Info, levels [][2]int, filter, gridName string) (
 	if c.isIdentity() {
 		return nil, nil
 	}
-	fit, notices := &Fit{p, p.level(levels), c.inside.Union(c.copies()[0].inside), c.hasHoles()}, c.notices(gridName)
+	fit, notices := &Fit{p, p.level(levels), c.inside.Union(c.copies()[0].inside), c.isPartial()}, c.notices(gridName)
 	if fit.Level > 0 {
 		in.Width, in.Height = levels[fit.Level][0], levels[fit.Level][1]
 		fit.Area = fit.Area.Inset(-2) // the pixels of a level are rounded, and reach further

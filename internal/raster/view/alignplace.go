@@ -32,18 +32,18 @@ func (t Grid) crs() string {
 }
 
 // PlaceOn returns how the image lies on a grid. Errors and notices do not name the image. holes is an option for their commands.
-func (t Grid) PlaceOn(grid Grid, holes string) (p Placing, notices notice.List, err error) {
+func (t Grid) PlaceOn(grid Grid, outsideOption string) (p Placing, notices notice.List, err error) {
 	own, other := t.spans(grid)
 	sameSize := t.Width == grid.Width && t.Height == grid.Height
 	switch {
 	case t.Image.Transform() != nil && grid.Image.Transform() != nil:
-		return t.placeOnMap(grid, holes)
+		return t.placeOnMap(grid, outsideOption)
 	case sameSize && t.controlPoints() > 0 && t.controlPoints() == grid.controlPoints(): // such as the polarisations of a radar scene
 		notices.Addf("it has only control points, like %s, so it is aligned by its size", grid.Name)
 	case t.hasPlace() && grid.controlPoints() > 0:
 		return p, nil, fmt.Errorf("%s has only control points; give it a geotransform with: %s", grid.Name, grid.warpCommand("", ""))
 	case t.controlPoints() > 0 && grid.hasPlace():
-		return p, nil, fmt.Errorf("it has only control points; give it a geotransform with: %s", t.warpCommand(grid.crsOption(), holes))
+		return p, nil, fmt.Errorf("it has only control points; give it a geotransform with: %s", t.warpCommand(grid.crsOption(), outsideOption))
 	case t.hasPlace():
 		notices.Addf("%s has no place on a map, so the two are aligned by their sizes", grid.Name)
 	case grid.hasPlace():
@@ -95,7 +95,7 @@ func proportional(a, b [2]int) bool {
 var ErrCRS = errors.New("another CRS")
 
 // placeOnMap is placeOn for two geotransforms.
-func (t Grid) placeOnMap(grid Grid, holes string) (p Placing, notices notice.List, err error) {
+func (t Grid) placeOnMap(grid Grid, outsideOption string) (p Placing, notices notice.List, err error) {
 	switch own, other := t.crs(), grid.crs(); {
 	case own == "" && other == "":
 	case own == "":
@@ -106,7 +106,7 @@ func (t Grid) placeOnMap(grid Grid, holes string) (p Placing, notices notice.Lis
 		notices.Addf("its user-defined CRS cannot be compared with that of %s, and is assumed to be the same", grid.Name)
 	case !metadata.SameCRS(t.Image.CRS, grid.Image.CRS):
 		return p, nil, fmt.Errorf("it has %w (%s) than %s (%s); add option reader=gdal, or reproject it with: %s",
-			ErrCRS, own, grid.Name, other, t.warpCommand(grid.crsOption(), holes))
+			ErrCRS, own, grid.Name, other, t.warpCommand(grid.crsOption(), outsideOption))
 	}
 	p = Placing{Width: grid.Width, Height: grid.Height, Grid: *grid.Image.Transform(), Image: *t.Image.Transform(), stated: true}
 	if _, valid := p.Grid.Inverse(); !valid {
@@ -124,7 +124,7 @@ func (t Grid) placeOnMap(grid Grid, holes string) (p Placing, notices notice.Lis
 	case p.Grid[1] != 0 || p.Grid[3] != 0:
 		return p, nil, fmt.Errorf("%s is rotated against it; turn that north-up with: %s", grid.Name, grid.warpCommand("", ""))
 	}
-	return p, nil, fmt.Errorf("it is rotated against %s; turn it north-up with: %s", grid.Name, t.warpCommand("", holes))
+	return p, nil, fmt.Errorf("it is rotated against %s; turn it north-up with: %s", grid.Name, t.warpCommand("", outsideOption))
 }
 
 // heightNotices says if two maps measure their heights from different surfaces. It does not name the first.
@@ -145,8 +145,8 @@ func (t Grid) Window(area image.Rectangle) Grid {
 }
 
 // warpCommand returns a command of gdalwarp for the image. Each option is "", or begins with a space.
-func (t Grid) warpCommand(crs, holes string) string {
-	return "gdalwarp" + crs + holes + " " + ForGDAL(t.Name) + " aligned.tif"
+func (t Grid) warpCommand(crs, outsideOption string) string {
+	return "gdalwarp" + crs + outsideOption + " " + ForGDAL(t.Name) + " aligned.tif"
 }
 
 // crsOption returns the option of gdalwarp for the CRS of a map.

@@ -166,7 +166,7 @@ func errNotBands(plane, other int) error {
 // layoutOfChannels returns the layout of so many bands, from the header of the first channel.
 func layoutOfChannels(h *source.Header, bands int) samples.Layout {
 	l := samples.Plain(bands, 8*h.Type.Bytes())
-	if h.Meta.Picture.EndsWithAlpha() {
+	if h.Meta.Derivation.EndsWithAlpha() {
 		l = samples.Plain(bands-1, l.Bits)
 		l.Bands, l.Alpha = bands, bands
 	}
@@ -210,14 +210,14 @@ func (b *ChannelBands) describe(h *source.Header, plane int, whole source.Reques
 		b.channels[b.series(plane)] = channels
 		b.mu.Unlock()
 	}
-	h.Meta.Picture = metadata.Paged(channels)
+	h.Meta.Derivation = metadata.Paged(channels)
 	if !bare && h.Meta.IsOME() || slices.ContainsFunc(channels, func(c metadata.Channel) bool { return c.Colour != "" }) {
 		h.Notices = h.Notices.Without(notice.Colours)
 	}
 	return nil
 }
 
-// scalesOf sets Scales for some planes, which become the channels of one picture. first is the header of the first of them,
+// scalesOf sets Scales for some planes, which become the channels of one image. first is the header of the first of them,
 // to which an OME-TIFF gives the scales of all.
 func (b *ChannelBands) scalesOf(first *source.Header, planes []int, whole source.Request) error {
 	whole.Bare = true

@@ -19,7 +19,7 @@ func Level(from source.Source, o source.Request) source.Source {
 	h, by := v.Header, v.Header.Downsample
 	place := metadata.Placement{by[0], 0, h.Corner[0], 0, by[1], h.Corner[1]}
 	switch full := h.Levels[0]; o.Level {
-	case source.AutoLevel: // the job sees the full picture, which a decoder has shrunk
+	case source.AutoLevel: // the job sees the full image, which a decoder has shrunk
 		if o.Least != nil || h.Corner != [2]float64{} {
 			h.Coarser = place
 		}
@@ -34,7 +34,7 @@ func Level(from source.Source, o source.Request) source.Source {
 			h.Corrections = append(h.Corrections, "positions of objects in levels")
 		}
 		var lost notice.List
-		h.Meta.Picture.Resampled = true
+		h.Meta.Derivation.Resampled = true
 		h.Image = h.Image.Placed(place)
 		h.Meta, lost = h.Meta.Placed(place, h.Width, h.Height)
 		h.Notices.Add(lost...)

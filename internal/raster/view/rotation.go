@@ -8,11 +8,11 @@ import (
 	"halorun/kernels/orient"
 )
 
-// rotation turns a picture of orientation 3 to 8. It reads the stored picture in strips, which go
+// rotation turns an image of orientation 3 to 8. It reads the stored image in strips, which go
 // into a scratch file if there are several. For orientations 5 to 8, a strip is stored by columns,
 // so that its part of several adjacent columns is one contiguous piece.
 type rotation struct {
-	from                    source.Source // the stored picture
+	from                    source.Source // the stored image
 	orientation             int
 	width, height, channels int // as stored
 }
@@ -36,7 +36,7 @@ const (
 	groupBytes = 4 << 20  // or fewer, if they exceed this size
 )
 
-// bytes returns the size of the picture.
+// bytes returns the size of the image.
 func (t *rotation) bytes() int64 { return int64(t.width) * int64(t.height) * int64(t.channels) }
 
 // group returns how many rows are read and transposed at a time.
@@ -83,7 +83,7 @@ func (t *rotation) split(decode source.Need, memory int64) (forDecoding, forTurn
 	return memory - forTurning, forTurning
 }
 
-// stream returns a stream that turns the picture when the first row is read.
+// stream returns a stream that turns the image when the first row is read.
 func (t *rotation) stream(decode source.Need, r source.Budget) (source.Stream, error) {
 	memory, own := t.split(decode, r.Memory)
 	*t.from.Describe().Budget = source.Budget{Memory: memory, Scratch: r.Scratch}
@@ -106,7 +106,7 @@ func (t *rotation) stream(decode source.Need, r source.Budget) (source.Stream, e
 	return s, nil
 }
 
-// turned is the stream of a picture that a rotation turns.
+// turned is the stream of an image that a rotation turns.
 type turned struct {
 	*rotation
 	file    *scratch.File // nil if there is only one strip
@@ -142,7 +142,7 @@ func (s *turned) ReadRows(dst [][]byte) error {
 	return nil
 }
 
-// readStrips reads the stored picture.
+// readStrips reads the stored image.
 func (s *turned) readStrips() error {
 	read, done := s.from.Read, func() {}
 	if s.from.Chunks().Any() {
@@ -210,7 +210,7 @@ func (s *turned) transpose(strip []byte, group [][]byte, rows, at int) {
 	}
 }
 
-// copyColumn copies a stored column into dst, as row y of the upright picture.
+// copyColumn copies a stored column into dst, as row y of the upright image.
 func (s *turned) copyColumn(dst []byte, y int) error {
 	x := y
 	if s.orientation > 6 {
@@ -260,7 +260,7 @@ func (s *turned) readColumns(x int) error {
 	return nil
 }
 
-// copyRow copies row y of the stored picture into dst. Rows are requested from the last to the
+// copyRow copies row y of the stored image into dst. Rows are requested from the last to the
 // first.
 func (s *turned) copyRow(dst []byte, y int) error {
 	n := s.width * s.channels

@@ -41,7 +41,7 @@ type tall struct {
 	planes *recent
 }
 
-// keptOpen is how many planes stay open, for the lanes and for what is requested ahead of them.
+// keptOpen is how many planes stay open, for the threads and for what is requested ahead of them.
 const keptOpen = 32
 
 func (t *tall) read(b source.Box) (err error) {

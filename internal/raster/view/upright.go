@@ -10,7 +10,7 @@ import (
 	"halorun/kernels/orient"
 )
 
-// The EXIF orientation says how the stored picture must be turned before it is shown:
+// The EXIF orientation says how the stored image must be turned before it is shown:
 //
 //	1 not at all                    5 transposed
 //	2 mirrored left to right        6 rotated clockwise by 90°

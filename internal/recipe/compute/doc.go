@@ -1,6 +1,6 @@
 // Package compute runs what package recipe describes. Ranks, folders and the server share it. It knows no network.
 //
-//	recipe.Picture ─► NewLayout ─► Layout.Next ─► Part ─► a plan ─► runs of rows
+//	recipe.Image ─► NewLayout ─► Layout.Next ─► Part ─► a plan ─► runs of rows
 //	                                                                    │
 //	                   tiles ◄─ Layout.Run ◄─ Thread.Compute ◄─ Layout.Tasks
 //

@@ -18,7 +18,7 @@ import (
 // All computes a whole job from t.Input in the calling goroutine. put gets the tiles of the result from top to bottom, and
 // must not keep them. The rows of a stack are numbered through all planes, and come as recipe.Stack.Order says. Unless table
 // is nil, it gets the table of the job. Several goroutines may use p at the same time.
-func (t Thread) All(ctx context.Context, p *recipe.Picture, put func(y int, rows [][]byte) error, table io.Writer) error {
+func (t Thread) All(ctx context.Context, p *recipe.Image, put func(y int, rows [][]byte) error, table io.Writer) error {
 	if p.Stack == nil {
 		t = t.forPlane(t.decoding(p, 0))
 		t.Table = func(_ int, fill func(io.Writer) error) error { return fill(table) }
@@ -50,7 +50,7 @@ func (t Thread) All(ctx context.Context, p *recipe.Picture, put func(y int, rows
 
 // All computes a whole job without user code or a table in the calling goroutine. put gets the
 // tiles of the result, and must not keep them.
-func All(ctx context.Context, p *recipe.Picture, in *raster.Reader, put func(y int, rows [][]byte) error) error {
+func All(ctx context.Context, p *recipe.Image, in *raster.Reader, put func(y int, rows [][]byte) error) error {
 	return Thread{Input: in}.All(ctx, p, put, nil)
 }
 
@@ -85,10 +85,10 @@ func (t Thread) newDecision(p Part, stage kernels.Stage) (kernels.Decision, erro
 	if stage.Measures() {
 		return NewMeasured(p.Image, linesBudget), nil
 	}
-	if t.Room.Scratch == nil && p.decisionBytes > 0 {
-		t.Room = kernels.Room{Bytes: p.decisionBytes, Scratch: func() (kernels.Scratch, error) { return scratch.New(p.Image.Output.Scratch) }}
+	if t.Budget.Scratch == nil && p.decisionBytes > 0 {
+		t.Budget = kernels.Room{Bytes: p.decisionBytes, Scratch: func() (kernels.Scratch, error) { return scratch.New(p.Image.Output.Scratch) }}
 	}
-	return stage.Decide(allRows(stage), t.Room)
+	return stage.Decide(allRows(stage), t.Budget)
 }
 
 // decide fills and resolves the decision of a stage, and writes its table.

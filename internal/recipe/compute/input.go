@@ -61,7 +61,7 @@ type planeInput func(rows kernels.Rows, needed kernels.Sparse, use func(kernels.
 
 // decoded returns the input of p from an open plane. memory limits the bytes of the cache of
 // decoded rows; 0 means the reader's own limit.
-func decoded(p *recipe.Picture, in *raster.Reader, memory int64) planeInput {
+func decoded(p *recipe.Image, in *raster.Reader, memory int64) planeInput {
 	return func(rows kernels.Rows, needed kernels.Sparse, use func(kernels.Reader) error) error {
 		if !p.Chunks.Any() {
 			return use(func(y int, dst [][]byte) error { return in.ReadPart(p.Columns.Lo, y, dst) })
@@ -75,7 +75,7 @@ func decoded(p *recipe.Picture, in *raster.Reader, memory int64) planeInput {
 }
 
 // decoding returns the input of p from a plane of INPUT, which the thread decodes by itself.
-func (t *Thread) decoding(p *recipe.Picture, plane int) planeInput {
+func (t *Thread) decoding(p *recipe.Image, plane int) planeInput {
 	planes, memory := t.Input.Stack(), t.Memory
 	if planes == nil {
 		return decoded(p, t.Input, memory)

@@ -26,7 +26,7 @@ type Layout interface {
 }
 
 // NewLayout returns the Layout of a job.
-func NewLayout(p *recipe.Picture) Layout {
+func NewLayout(p *recipe.Image) Layout {
 	if p.Output.Section > 0 {
 		return newSections(p)
 	}
@@ -40,7 +40,7 @@ type rowLayout interface {
 	parts(yield func(Part) bool)
 }
 
-func inWholeRows(p *recipe.Picture) rowLayout {
+func inWholeRows(p *recipe.Image) rowLayout {
 	switch {
 	case p.Stack == nil:
 		return plane{image: p}
@@ -65,9 +65,9 @@ func (t Task) Len() int { return t.Planes.Len() * t.Rows.Len() }
 
 // Memory is what the memory of a process depends on. All sizes are in bytes.
 type Memory struct {
-	Forms []*recipe.Picture // a thread computes one of these at a time
-	Lists int64             // for the lists of planes and chunk rows
-	Held  int64             // decoded input that waits for one thread, since planes take turns; 0 for a chunk row
+	Forms []*recipe.Image // a thread computes one of these at a time
+	Lists int64           // for the lists of planes and chunk rows
+	Held  int64           // decoded input that waits for one thread, since planes take turns; 0 for a chunk row
 	// Cache is the most that the cache of a TallInput should get if the user sets no limit. More would take longer to
 	// get from the system than a scratch file takes.
 	Cache int64
@@ -93,7 +93,7 @@ type Part struct {
 	Layout
 	Staged // nil if the plan has one stage, without blocks
 
-	Image  *recipe.Picture  // has the stages as the plan sees them
+	Image  *recipe.Image    // has the stages as the plan sees them
 	Orders []*regions.Order // what the rows of each stage stand for; nil if they are those of one plane
 	Input  *TallInput       // with Orders, it is nil if each thread decodes what it needs
 
@@ -109,7 +109,7 @@ type Part struct {
 	Counts func(stage int) bool
 	Others struct{ All, Left int }
 
-	decisionBytes int64 // unless 0, the memory of each decision for a Thread without a Room
+	decisionBytes int64 // unless 0, the memory of each decision for a Thread without a Budget
 }
 
 // Staged is what a Part needs around its decisions and its calls of user code.
@@ -121,10 +121,10 @@ type Staged interface {
 	// Sampling returns the part whose only stage reads INPUT, and numbers its rows like the labels of the table.
 	Sampling() Part
 	// TableImage returns the image whose metadata the table gets from the process that writes it.
-	TableImage(in *raster.Reader) (*recipe.Picture, error)
+	TableImage(in *raster.Reader) (*recipe.Image, error)
 
 	// calling returns the image that describes the calls of a stage, and the number of the stage in that image.
-	calling(stage int) (*recipe.Picture, int)
+	calling(stage int) (*recipe.Image, int)
 	afterCalls() plane
 }
 
@@ -146,10 +146,10 @@ func (p Part) Ops() [][]string {
 func (p Part) todo() rowset.Set { return allRows(lastStage(p.Image)).Without(p.Done) }
 
 // tallPart returns a part whose rows stand for regions, in one Order for each stage.
-func tallPart(l Layout, image *recipe.Picture, orders ...*regions.Order) Part {
+func tallPart(l Layout, image *recipe.Image, orders ...*regions.Order) Part {
 	counts := func(stage int) bool { return stage <= image.LastStage() }
 	return Part{Layout: l, Image: image, Orders: orders, Plane: regions.AllPlanes, Counts: counts}
 }
 
-func lastStage(p *recipe.Picture) kernels.Stage { return p.Stages[len(p.Stages)-1] }
-func allRows(s kernels.Stage) rowset.Set        { return rowset.Set{{Hi: s.Out.Height}} }
+func lastStage(p *recipe.Image) kernels.Stage { return p.Stages[len(p.Stages)-1] }
+func allRows(s kernels.Stage) rowset.Set      { return rowset.Set{{Hi: s.Out.Height}} }

@@ -15,7 +15,7 @@ import (
 const mostMasked = 1 << 26
 
 // ReadMask sets Skips if the input has a mask, and returns notices. p describes the input, and may be Untried.
-func ReadMask(r *recipe.Recipe, p *recipe.Picture, in *raster.Reader) (notices notice.List, err error) {
+func ReadMask(r *recipe.Recipe, p *recipe.Image, in *raster.Reader) (notices notice.List, err error) {
 	mask, err := in.OpenMask()
 	if mask == nil {
 		return nil, err
@@ -24,7 +24,7 @@ func ReadMask(r *recipe.Recipe, p *recipe.Picture, in *raster.Reader) (notices n
 	calls := len(r.Chain().UserCode())
 	type variant struct {
 		mask string
-		form *recipe.Picture
+		form *recipe.Image
 	}
 	skips, variants, sets, blocks := new(recipe.Skips), map[variant]int{}, map[string]int{}, 0
 	empty, apart := true, true
@@ -73,7 +73,7 @@ func ReadMask(r *recipe.Recipe, p *recipe.Picture, in *raster.Reader) (notices n
 }
 
 // sievesOf returns a sieve for each Grid of p, and adds the number of their blocks to *blocks.
-func sievesOf(p *recipe.Picture, on raster.MaskPlane, blocks *int) (all []*sieve, _ error) {
+func sievesOf(p *recipe.Image, on raster.MaskPlane, blocks *int) (all []*sieve, _ error) {
 	for i, g := range p.Grids() {
 		*blocks += g.Across() * g.Down()
 		if *blocks > mostMasked {

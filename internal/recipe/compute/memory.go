@@ -12,7 +12,7 @@ import (
 
 // MemoryOfAll returns the approximate number of bytes that All needs, including an encoder for
 // the result, also if that is another program.
-func MemoryOfAll(p *recipe.Picture) int64 {
+func MemoryOfAll(p *recipe.Image) int64 {
 	var most, kept int64
 	if p.Stack != nil {
 		for _, form := range p.Stack.Forms {
@@ -22,7 +22,7 @@ func MemoryOfAll(p *recipe.Picture) int64 {
 			kept = max(kept, int64(len(v.Passes)-1))
 		}
 		most += kept*min(mostHeld, 4*p.ResultPixels()) + min(inWholeRows(p).Memory(1).Held, mostHeld)
-		return most + p.Walking + min(raster.ChunksBudget, 2*p.ResultBytes()) + p.Stack.Forms[0].Least
+		return most + p.ZWindowBytes + min(raster.ChunksBudget, 2*p.ResultBytes()) + p.Stack.Forms[0].Least
 	}
 	for _, s := range p.Stages {
 		most = max(most, s.Memory()+max(tilesize.Bytes, int64(min(tilesize.Rows(s), s.Out.Height)*s.Out.RowBytes())))
@@ -35,7 +35,7 @@ func MemoryOfAll(p *recipe.Picture) int64 {
 	}
 	if p.Output.InChunks() {
 		b := p.Output.Chunks()
-		most += b.ChunkRowBytes() + b.LaneBytes() + min(raster.ChunksBudget, 2*int64(p.Output.Height)*int64(p.Output.Width)*int64(b.PixelBytes()))
+		most += b.ChunkRowBytes() + b.ThreadBytes() + min(raster.ChunksBudget, 2*int64(p.Output.Height)*int64(p.Output.Width)*int64(b.PixelBytes()))
 	}
 	if p.HasTable() {
 		most += p.TableBytes(1) + linesBudget
@@ -43,10 +43,10 @@ func MemoryOfAll(p *recipe.Picture) int64 {
 	return most + kept + p.Output.Beside()
 }
 
-// CheckHostMemory refuses blocks, or the halos along z of some lanes, that are larger than all memory of this host.
-func CheckHostMemory(p *recipe.Picture, lanes int) error {
+// CheckHostMemory refuses blocks, or the halos along z of some threads, that are larger than all memory of this host.
+func CheckHostMemory(p *recipe.Image, threads int) error {
 	all, _ := machine.Memory()
-	need := int64(lanes) * p.Walking
+	need := int64(threads) * p.ZWindowBytes
 	if need > all {
 		return &recipe.UsageError{Err: fmt.Errorf("the halos along z need %d MiB, and a host has only %d MiB; use smaller sizes along z, a smaller option block, or fewer threads",
 			need>>20, all>>20)}
@@ -76,7 +76,7 @@ func checkCall(code kernels.UserCode, need int64) error {
 }
 
 // HasSmallPlanes reports whether a job is a stack that a thread computes in little memory.
-func HasSmallPlanes(p *recipe.Picture) bool {
+func HasSmallPlanes(p *recipe.Image) bool {
 	const small = 4 << 20
-	return p.Stack != nil && inWholeRows(p).Memory(1).Held+p.Walking <= 2*small && p.Stack.Out.ChunkRowBytes() <= small
+	return p.Stack != nil && inWholeRows(p).Memory(1).Held+p.ZWindowBytes <= 2*small && p.Stack.Out.ChunkRowBytes() <= small
 }

@@ -54,12 +54,12 @@ func (s *stack) openPageFile(ctx context.Context, plane int) *raster.Reader {
 // copyPageFile runs a task, whose layout is l, with the rows of its finished page.
 func (s *stack) copyPageFile(ctx context.Context, t Thread, task Task, l plane, in *raster.Reader, put Consumer) error {
 	defer in.Close()
-	for _, rows := range s.passes(task.Planes.Lo, task.Rows) { // Reads has announced them
+	for _, rows := range s.inputRanges(task.Planes.Lo, task.Rows) { // Reads has announced them
 		if err := t.plane(rows, nil, func(kernels.Reader) error { return nil }); err != nil {
 			return err
 		}
 	}
-	l.image = &recipe.Picture{Stages: []kernels.Stage{recipe.Copying(lastStage(l.image))}, Reading: in.Reading(), Columns: kernels.Rows{Hi: in.Info().Width}}
+	l.image = &recipe.Image{Stages: []kernels.Stage{recipe.Copying(lastStage(l.image))}, Reading: in.Reading(), Columns: kernels.Rows{Hi: in.Info().Width}}
 	err := t.forPlane(decoded(l.image, in, t.Memory)).allStages(ctx, l.part(), task.Rows, put)
 	if damaged, ok := errors.AsType[*raster.InputError](err); ok {
 		return fmt.Errorf("the finished page %v; remove it, and resume the job", damaged)

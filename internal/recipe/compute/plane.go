@@ -16,7 +16,7 @@ import (
 
 // plane is the Layout of one image. A task is a run of its rows.
 type plane struct {
-	image  *recipe.Picture
+	image  *recipe.Image
 	result target // of the last stage
 }
 
@@ -39,7 +39,7 @@ func (l plane) Next(s State) Part {
 	return p
 }
 
-func (l plane) Memory(int) Memory { return Memory{Forms: []*recipe.Picture{l.image}} }
+func (l plane) Memory(int) Memory { return Memory{Forms: []*recipe.Image{l.image}} }
 
 func (l plane) Tasks(stage int, runs []kernels.Rows) (all []Task) {
 	columns := kernels.Rows{Hi: l.image.Stages[stage].Out.Width}
@@ -111,7 +111,7 @@ func (l plane) newPipeline(ctx context.Context, t *Thread, s kernels.Stage, adva
 }
 
 // watched returns a pipeline that reports to w, unless w is nil.
-func watched(p *recipe.Picture, w *kernels.Watcher, s kernels.Stage, read kernels.Reader) *kernels.Pipeline {
+func watched(p *recipe.Image, w *kernels.Watcher, s kernels.Stage, read kernels.Reader) *kernels.Pipeline {
 	if w != nil && len(p.Ops) == 0 && s.In.Channels == p.Output.Type.Bytes() && p.Output.AveragesByDefault() {
 		read = w.BeforeLevels(read, s.InPixel)
 	}
@@ -131,8 +131,8 @@ func (l plane) BeforeCalls(_ context.Context, t Thread, stage int) grid.Source {
 	return grid.FromRows(readerOf(watched(l.image, t.Watcher, before, t.Rows)))
 }
 
-func (l plane) stageOps() [][]string                               { return l.image.StageOps() }
-func (l plane) Sampling() Part                                     { return plane{image: l.image.Sampled()}.part() }
-func (l plane) TableImage(*raster.Reader) (*recipe.Picture, error) { return l.image, nil }
-func (l plane) calling(stage int) (*recipe.Picture, int)           { return l.image, stage }
-func (l plane) afterCalls() plane                                  { return l }
+func (l plane) stageOps() [][]string                             { return l.image.StageOps() }
+func (l plane) Sampling() Part                                   { return plane{image: l.image.Sampled()}.part() }
+func (l plane) TableImage(*raster.Reader) (*recipe.Image, error) { return l.image, nil }
+func (l plane) calling(stage int) (*recipe.Image, int)           { return l.image, stage }
+func (l plane) afterCalls() plane                                { return l }

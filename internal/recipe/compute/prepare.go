@@ -8,12 +8,12 @@ import (
 	"halorun/internal/recipe"
 )
 
-// Prepare finds out what only the pixels of an input can tell, and returns its Picture and the notices about mask and polygons.
+// Prepare finds out what only the pixels of an input can tell, and returns its Image and the notices about mask and polygons.
 // Every route calls it before it plans: a single job, a folder and the server. It replaces the operation trim, looks for
-// empty space, and reads the mask. describe gets the notices of trim, and must return the Picture for the recipe as it
+// empty space, and reads the mask. describe gets the notices of trim, and must return the Image for the recipe as it
 // then is.
 func Prepare(ctx context.Context, r *recipe.Recipe, in *raster.Reader,
-	describe func(ofTrim notice.List) (*recipe.Picture, error)) (*recipe.Picture, notice.List, error) {
+	describe func(ofTrim notice.List) (*recipe.Image, error)) (*recipe.Image, notice.List, error) {
 	ofTrim, err := Trim(ctx, r, in)
 	if err != nil {
 		return nil, nil, err

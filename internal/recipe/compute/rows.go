@@ -77,9 +77,9 @@ func (c Caller) checkColumns(columns *table.Same, code kernels.UserCode, at work
 
 // returnedRows are the Lines of code that returns rows.
 type returnedRows struct {
-	picture *recipe.Picture
-	caller  Caller
-	kept    *kernels.BlockRows
+	image  *recipe.Image
+	caller Caller
+	kept   *kernels.BlockRows
 }
 
 // Sources implements Lines.
@@ -106,9 +106,9 @@ func NoRows() []table.Column { return worker.PlaceColumns(kernels.UserCode{}) }
 // Write implements Lines.
 func (r returnedRows) Write(to io.Writer, all ...objects.Source) error {
 	const atOnce = 1 << 20 // bytes
-	g, columns, latest := r.picture.Stages[r.picture.TableStages()-1].Grid(), new(table.Same), -1
+	g, columns, latest := r.image.Stages[r.image.TableStages()-1].Grid(), new(table.Same), -1
 	header := table.AppendHeader(nil, worker.PlaceColumns(g.Code))
-	lines := append(r.picture.TableFrame().Append(nil), header...)
+	lines := append(r.image.TableFrame().Append(nil), header...)
 	err := objects.Merge(all, func(block int, rows []byte) (err error) {
 		if block != latest { // otherwise this is the rest of a long result
 			var own []byte

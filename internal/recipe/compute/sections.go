@@ -35,8 +35,8 @@ import (
 //
 // Sections have the same width in all levels, as the shards of OME-Zarr do. Two sections thus make one of the next level.
 type sections struct {
-	image, whole *recipe.Picture   // the job, and one of its planes
-	images       []*recipe.Picture // of each section of a plane
+	image, whole *recipe.Image   // the job, and one of its planes
+	images       []*recipe.Image // of each section of a plane
 	shape        cascade.Shape
 	planes       int
 	turn         int // the height of a box
@@ -47,7 +47,7 @@ type sections struct {
 	input   *TallInput     // nil if each task decodes its own input
 }
 
-func newSections(p *recipe.Picture) *sections {
+func newSections(p *recipe.Image) *sections {
 	plane, planes := dividedPlane(p)
 	s := &sections{image: p, whole: new(*plane), planes: planes, turn: p.Output.Height}
 	s.whole.Output = plane.Output.InSections(p.Output.Section)
@@ -188,7 +188,7 @@ func (s *sections) Reads(tasks []Task) (all []kernels.Rows) {
 }
 
 // inputOf returns the input of a task, whose section is p.
-func (s *sections) inputOf(t *Thread, task Task, p *recipe.Picture) planeInput {
+func (s *sections) inputOf(t *Thread, task Task, p *recipe.Image) planeInput {
 	if t.Rows == nil {
 		return t.decoding(p, task.Planes.Lo)
 	}

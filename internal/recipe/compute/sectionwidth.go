@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// leastDivided is the width from which a picture gets sections. Most slides are narrower, and decode each chunk once.
+	// leastDivided is the width from which an image gets sections. Most slides are narrower, and decode each chunk once.
 	leastDivided = 1 << 17
 	// A section has chunk rows of about sectionBytes, and at most sectionPixels. But it is at least sectionChunks chunks of
 	// INPUT wide, because the chunks on both sides of it are decoded again.
@@ -27,8 +27,8 @@ const (
 	leastTask = 1 << 19
 )
 
-// dividedPlane returns the Picture that stands for all planes, and their number. It is nil if they cannot have sections.
-func dividedPlane(p *recipe.Picture) (plane *recipe.Picture, count int) {
+// dividedPlane returns the Image that stands for all planes, and their number. It is nil if they cannot have sections.
+func dividedPlane(p *recipe.Image) (plane *recipe.Image, count int) {
 	plane, count = p, 1
 	if s := p.Stack; s != nil {
 		if len(s.Forms) > 1 || s.Volumes != nil || s.Out.Deep() || s.PageFiles != nil || s.SharesChunks(0) {
@@ -43,7 +43,7 @@ func dividedPlane(p *recipe.Picture) (plane *recipe.Picture, count int) {
 }
 
 // usualWidth returns the width of the sections that a plane gets because it is wide, or 0. Released checkpoints depend on it.
-func usualWidth(p *recipe.Picture) int {
+func usualWidth(p *recipe.Image) int {
 	if p.Output.Width < leastDivided {
 		return 0
 	}
@@ -70,7 +70,7 @@ func roundedWidth(shape cascade.Shape, least int) int {
 
 // InSections returns the image with sections of at least the given width, if its job allows that. With 0, only a wide
 // image gets sections.
-func InSections(p *recipe.Picture, width int) *recipe.Picture {
+func InSections(p *recipe.Image, width int) *recipe.Image {
 	plane, _ := dividedPlane(p)
 	switch {
 	case plane == nil:
@@ -89,7 +89,7 @@ func InSections(p *recipe.Picture, width int) *recipe.Picture {
 }
 
 // WidthFor returns the width for InSections that gives work to so many threads. It is 0 unless some would idle.
-func WidthFor(p *recipe.Picture, threads int) (best int) {
+func WidthFor(p *recipe.Image, threads int) (best int) {
 	plane, planes := dividedPlane(p)
 	if plane == nil {
 		return 0
@@ -121,7 +121,7 @@ func ceilDiv(a, b int) int { return (a + b - 1) / b }
 // decodedTimes returns how often the sections decode a chunk of INPUT, on average.
 func (s *sections) decodedTimes() float64 {
 	sideways, sum := chunkrows.Grid{Height: s.whole.Chunks.Width, Top: s.whole.Chunks.Left}, 0
-	decoded := func(p *recipe.Picture) int {
+	decoded := func(p *recipe.Image) int {
 		return kernels.Rows(sideways.Around(p.Columns)).Clamp(p.Input.Width).Len()
 	}
 	for _, section := range s.images {

@@ -21,14 +21,14 @@ type sieve struct {
 	skipped        []bool
 }
 
-// newSieve returns a sieve that skips all blocks. place says how the Grid's picture lies on INPUT.
+// newSieve returns a sieve that skips all blocks. place says how the Grid's image lies on INPUT.
 func newSieve(g *kernels.Grid, place metadata.Placement, on raster.MaskPlane) (_ *sieve, ok bool) {
 	s := &sieve{grid: g, toMask: place.On(on.Place), skipped: slices.Repeat([]bool{true}, g.Across()*g.Down())}
 	if s.toGrid, ok = s.toMask.Inverse(); !ok {
 		return nil, false
 	}
 	for i := range s.margin {
-		s.margin[i] = recipe.Sliver / max(1, math.Abs(s.toMask[i])+math.Abs(s.toMask[3+i]))
+		s.margin[i] = recipe.OverlapTolerance / max(1, math.Abs(s.toMask[i])+math.Abs(s.toMask[3+i]))
 	}
 	all := quadOf(s.toMask, 0, 0, float64(g.In.Width), float64(g.In.Height))
 	rows := all.rows(1, on.Height)

@@ -24,13 +24,13 @@ import (
 // each of them. A slab is the planes that share chunks of OUTPUT.
 type stack struct {
 	*recipe.Stack
-	image  *recipe.Picture
+	image  *recipe.Image
 	inputs []*TallInput // by form of INPUT; nil for planes that are read by themselves
 }
 
 // newStack returns the layout of p. needed returns which columns the job needs of each row of a
 // TallInput.
-func newStack(p *recipe.Picture, needed func(*raster.Numbering) kernels.Sparse) *stack {
+func newStack(p *recipe.Image, needed func(*raster.Numbering) kernels.Sparse) *stack {
 	s := &stack{Stack: p.Stack, image: p, inputs: make([]*TallInput, len(p.Stack.Strips))}
 	for i, strip := range s.Strips {
 		if strip == nil {
@@ -116,7 +116,7 @@ func (s *stack) canShare(plane int) bool {
 }
 
 // paysToShare reports whether a plane is large, and so few are left that a fifth of the time would be unused.
-func paysToShare(p *recipe.Picture, left int, now State) bool {
+func paysToShare(p *recipe.Image, left int, now State) bool {
 	workers, large := now.Ranks*now.Threads, p.Pixels() > now.Large
 	for _, g := range p.Grids() {
 		workers, large = now.Ranks, grid.Batches(g) > 1
@@ -153,7 +153,7 @@ func (s *stack) Memory(threads int) Memory {
 			return strip.Height
 		}
 		first := s.Order.First(plane)
-		return min(s.passes(first.Plane, first.Rows)[0].Len()+2*strip.Height, strip.Down*strip.Height)
+		return min(s.inputRanges(first.Plane, first.Rows)[0].Len()+2*strip.Height, strip.Down*strip.Height)
 	})
 	if !s.Out.Deep() {
 		m.Cache = max(plenty, int64(threads)*eachThread)
@@ -185,7 +185,7 @@ func (s *stack) Tasks(_ int, runs []kernels.Rows) (all []Task) {
 
 func (s *stack) Reads(tasks []Task) (all []kernels.Rows) {
 	for _, t := range tasks {
-		for _, rows := range s.passes(t.Planes.Lo, t.Rows) {
+		for _, rows := range s.inputRanges(t.Planes.Lo, t.Rows) {
 			all = s.numbersOf(t.Planes.Lo).appendTo(all, t.Planes.Lo, rows)
 		}
 	}
@@ -194,9 +194,9 @@ func (s *stack) Reads(tasks []Task) (all []kernels.Rows) {
 
 func (s *stack) numbersOf(plane int) rowNumbers { return s.StripOf(plane).Runs }
 
-// passes returns the rows of INPUT that are read for some rows of a plane. A second range follows
+// inputRanges returns the rows of INPUT that are read for some rows of a plane. A second range follows
 // if the table reads the plane again.
-func (s *stack) passes(plane int, rows kernels.Rows) []kernels.Rows {
+func (s *stack) inputRanges(plane int, rows kernels.Rows) []kernels.Rows {
 	p := s.Plane(plane).InOrder()
 	first, rows := p.Stages[0], s.targetOf(plane).computed(rows)
 	if len(p.Stages) > 1 {
@@ -255,7 +255,7 @@ func (s *stack) ending(plane int, rows kernels.Rows, streams bool, put Consumer)
 }
 
 // describe returns p with the metadata of a plane of INPUT, and tells the thread's Caller about that plane.
-func (t *Thread) describe(p *recipe.Picture, plane int) (*recipe.Picture, error) {
+func (t *Thread) describe(p *recipe.Image, plane int) (*recipe.Image, error) {
 	p, err := p.DescribedBy(t.Input.Stack(), plane)
 	if err == nil {
 		t.Caller.Page, t.Caller.Plane = t.Input.Stack().Page(plane), &p.Input.Image

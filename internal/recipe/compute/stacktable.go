@@ -12,18 +12,18 @@ import (
 )
 
 // StackTable gives the rows of a stack's planes their page, and their place on the axes that have several planes. The
-// rows of a volume have neither picture nor page, and their own z.
+// rows of a volume have neither image nor page, and their own z.
 type StackTable struct {
 	Planes  []int // the results of Stack.TableAt, in ascending order
 	stack   *recipe.Stack
-	picture string
+	image   string
 	places  [][len(table.Axes)]int // by plane, from 0
 	several [len(table.Axes)]bool
 }
 
-// NewStackTable returns the table of a stack whose job has one. If picture is not "", a first column has that name.
-func NewStackTable(s *recipe.Stack, picture string) *StackTable {
-	t := &StackTable{stack: s, picture: picture, places: make([][len(table.Axes)]int, s.Result.Count)}
+// NewStackTable returns the table of a stack whose job has one. If image is not "", a first column has that name.
+func NewStackTable(s *recipe.Stack, image string) *StackTable {
+	t := &StackTable{stack: s, image: image, places: make([][len(table.Axes)]int, s.Result.Count)}
 	for i, series := range s.Result.Series {
 		for j, at := range series.Places {
 			t.places[series.Plane(j)] = [...]int{i, at.T, at.C, at.Z}
@@ -45,8 +45,8 @@ func (t *StackTable) Begin(to io.Writer, plane int) error {
 	var b []byte
 	if !t.stack.HasVolumeTables() {
 		b = table.AppendConstant(b, table.Page, fmt.Append(nil, t.stack.Result.Page(plane)))
-		if t.picture != "" {
-			b = table.AppendConstant(b, table.Picture, table.AppendText(nil, t.picture))
+		if t.image != "" {
+			b = table.AppendConstant(b, table.Image, table.AppendText(nil, t.image))
 		}
 	}
 	for axis, c := range table.Axes {

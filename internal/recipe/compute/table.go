@@ -35,9 +35,9 @@ type Objects struct {
 }
 
 // NewObjects returns Objects without measurements, which use a scratch file beyond room bytes.
-func NewObjects(p *recipe.Picture, room int64) *Objects {
+func NewObjects(p *recipe.Image, budget int64) *Objects {
 	layout := p.TableLayout()
-	return &Objects{layout.NewPages(room, p.Output.Scratch), layout}
+	return &Objects{layout.NewPages(budget, p.Output.Scratch), layout}
 }
 
 // Write implements Lines.
@@ -46,7 +46,7 @@ func (o *Objects) Write(to io.Writer, all ...objects.Source) error {
 }
 
 // LinesIn returns the Lines that a resolved decision has, or nil if it has labels that must still be measured.
-func (c Caller) LinesIn(p *recipe.Picture, d kernels.Decision) Lines {
+func (c Caller) LinesIn(p *recipe.Image, d kernels.Decision) Lines {
 	switch d := d.(type) {
 	case *Measured:
 		return lentObjects{&Objects{d.Pages, p.TableLayout()}}
@@ -60,20 +60,20 @@ func (c Caller) LinesIn(p *recipe.Picture, d kernels.Decision) Lines {
 type Measured struct {
 	kernels.Decision
 	*Objects
-	lane *objects.Lane // of Put
+	thread *objects.Thread // of Put
 }
 
 // NewMeasured returns a decision without measurements, which uses a scratch file beyond room bytes.
-func NewMeasured(p *recipe.Picture, room int64) *Measured {
-	o := NewObjects(p, room)
-	return &Measured{Objects: o, lane: o.NewLane()}
+func NewMeasured(p *recipe.Image, budget int64) *Measured {
+	o := NewObjects(p, budget)
+	return &Measured{Objects: o, thread: o.NewThread()}
 }
 
-// Put implements kernels.Decision for a single goroutine. Several need a lane each.
-func (m *Measured) Put(y int, row []byte) error { return MeasureRow(m.lane, y, row) }
+// Put implements kernels.Decision for a single goroutine. Several need a thread each.
+func (m *Measured) Put(y int, row []byte) error { return MeasureRow(m.thread, y, row) }
 
 // Resolve implements kernels.Decision.
-func (m *Measured) Resolve(kernels.Peers) error { return m.lane.Finish() }
+func (m *Measured) Resolve(kernels.Peers) error { return m.thread.Finish() }
 
 // Bytes implements kernels.Decision.
 func (m *Measured) Bytes() int64 { return 0 }
@@ -86,9 +86,9 @@ type lentObjects struct{ *Objects }
 
 func (lentObjects) Close() {}
 
-// MeasureRow adds a row of a stage that Measures to a lane.
-func MeasureRow(lane *objects.Lane, y int, row []byte) error {
-	err := lane.Row(nil, y, row)
+// MeasureRow adds a row of a stage that Measures to a thread.
+func MeasureRow(thread *objects.Thread, y int, row []byte) error {
+	err := thread.Row(nil, y, row)
 	if _, ok := errors.AsType[*objects.NumberError](err); ok {
 		return &raster.InputError{Err: err}
 	}
@@ -120,8 +120,8 @@ func (t Thread) writeTable(ctx context.Context, p Part, d kernels.Decision) erro
 // Measure adds the objects in some runs of a decision's labels to o, and calls step before each tile. It reads their samples
 // from a result of Staged.Sampling, if the table has any.
 func (t Thread) Measure(ctx context.Context, sampling Part, runs []kernels.Rows, d kernels.Decision, o *Objects, step func()) (err error) {
-	lane, labels := o.NewLane(), d.(kernels.Labelled)
-	add := rowsTo(func(y int, pixels []byte) error { return lane.Row(labels, y, pixels) })
+	thread, labels := o.NewThread(), d.(kernels.Labelled)
+	add := rowsTo(func(y int, pixels []byte) error { return thread.Row(labels, y, pixels) })
 	measure := func(tile Tile, rows [][]byte) ([][]byte, error) {
 		step()
 		return add(tile, rows)
@@ -138,5 +138,5 @@ func (t Thread) Measure(ctx context.Context, sampling Part, runs []kernels.Rows,
 	if err != nil {
 		return err
 	}
-	return lane.Finish()
+	return thread.Finish()
 }

@@ -20,7 +20,7 @@ type Thread struct {
 
 	Caller  Caller
 	Watcher *kernels.Watcher
-	Room    kernels.Room // of each decision that the thread resolves by itself
+	Budget  kernels.Room // of each decision that the thread resolves by itself
 
 	TileRows  int // of the plan
 	AskedRows int // of the user; without them, a wide plane of a stack gets lower tiles

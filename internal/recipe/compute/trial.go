@@ -121,7 +121,7 @@ func tryPlane(ctx context.Context, r recipe.Recipe, ops []string, chain kernels.
 	return results, nil
 }
 
-// trialBlock returns a block after the given operations. Its samples are 0 if they need the whole picture or run code, or
+// trialBlock returns a block after the given operations. Its samples are 0 if they need the whole image or run code, or
 // if the job will not compute it. rest begins with the call, and number counts the blocks of a plane.
 func trialBlock(ctx context.Context, r recipe.Recipe, ops []string, rest kernels.Chain, on tried, number int, computed bool) (worker.Block, error) {
 	code, in := rest.UserCode()[0], on.in

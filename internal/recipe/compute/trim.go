@@ -45,7 +45,7 @@ func Trim(ctx context.Context, r *recipe.Recipe, in *raster.Reader) (notices not
 }
 
 // cropsOf returns for each plane of the result the crop that a trim makes of it.
-func cropsOf(ctx context.Context, p *recipe.Picture, in *raster.Reader, trim string) ([]string, error) {
+func cropsOf(ctx context.Context, p *recipe.Image, in *raster.Reader, trim string) ([]string, error) {
 	if err := machine.CheckAddresses(MemoryOfAll(p)); err != nil {
 		return nil, err
 	}

@@ -16,14 +16,14 @@ import (
 	"halorun/kernels"
 )
 
-// Caller is what a picture needs to run the operations python and exec.
+// Caller is what an image needs to run the operations python and exec.
 type Caller struct {
 	Workers Workers `json:"-"`              // of this process
 	Name    string  `json:"name,omitempty"` // of INPUT, without its folder
 	Page    int     `json:"page,omitempty"`
 	// Plane is nil unless the page is a plane of a stack, which it then describes.
 	Plane *metadata.Image `json:"-"`
-	// Borrowed says that the trial calls were those of another picture.
+	// Borrowed says that the trial calls were those of another image.
 	Borrowed bool `json:"borrowed,omitempty"`
 }
 

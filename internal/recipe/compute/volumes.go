@@ -235,7 +235,7 @@ func (l volumes) Run(ctx context.Context, t *Thread, task Task, put Consumer) er
 // stagedVolume implements Staged for the part that has an image.
 type stagedVolume struct {
 	volumes
-	image *recipe.Picture
+	image *recipe.Image
 }
 
 func (l stagedVolume) BeforeCalls(ctx context.Context, t Thread, pass int) grid.Source {
@@ -251,7 +251,7 @@ func (l stagedVolume) Sampling() Part {
 	return p
 }
 
-func (l stagedVolume) TableImage(in *raster.Reader) (*recipe.Picture, error) {
+func (l stagedVolume) TableImage(in *raster.Reader) (*recipe.Image, error) {
 	return l.image.DescribedBy(in.Stack(), l.volume.In[0])
 }
 
@@ -263,7 +263,7 @@ func (l stagedVolume) stageOps() (all [][]string) {
 	return all
 }
 
-func (l stagedVolume) calling(pass int) (*recipe.Picture, int) {
+func (l stagedVolume) calling(pass int) (*recipe.Image, int) {
 	return l.stack.Calling(l.volume, pass), 0
 }
 func (l stagedVolume) afterCalls() plane { return plane{image: l.image} }

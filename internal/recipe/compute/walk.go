@@ -152,7 +152,7 @@ func copyTo(dst [][]byte, top int) func(y int, row []byte) error {
 func (w *walk) stream(l recipe.PlaneStages, input planeInput, rows kernels.Rows, use func(kernels.Reader) error) error {
 	return input(l.Reads(rows), nil, func(read kernels.Reader) error {
 		if !l.Copies() {
-			read = readerOf(watched(l.Picture, w.thread.Watcher, l.Stages[0], read))
+			read = readerOf(watched(l.Image, w.thread.Watcher, l.Stages[0], read))
 		}
 		return use(read)
 	})

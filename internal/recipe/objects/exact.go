@@ -45,7 +45,7 @@ type term struct {
 }
 
 // terms add up to an exact sum, by ascending exponent. A number's size alone decides which term gets it. Each term takes
-// 32 binary orders of magnitude, so it has room for 2^43 numbers. Most pictures need two.
+// 32 binary orders of magnitude, so it has room for 2^43 numbers. Most images need two.
 type terms []term
 
 func (all *terms) add(exponent int, v wide) {

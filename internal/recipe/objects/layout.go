@@ -1,10 +1,10 @@
 // Package objects measures labelled objects, and writes the lines of their table.
 //
-//	labels, rows of INPUT ──► Lane ──► Pages ──► Write  ──► lines in the order of labels
+//	labels, rows of INPUT ──► Thread ──► Pages ──► Write  ──► lines in the order of labels
 //	                          each     each      one
 //	                          thread   process   process
 //
-// A Lane collects a few thousand objects, and passes those that have left its present row to the Pages, as a run that
+// A Thread collects a few thousand objects, and passes those that have left its present row to the Pages, as a run that
 // is sorted by label. It formats an object that it knows to be complete, and encodes the sums of any other. Write
 // merges the runs, and adds up the parts of objects. All sums are exact, so the table does not depend on how rows
 // are divided.
@@ -24,10 +24,10 @@ import (
 	"halorun/kernels/slabs"
 )
 
-// Layout describes a labelled picture or volume, and the columns of its table.
+// Layout describes a labelled image or volume, and the columns of its table.
 type Layout struct {
 	Width, Height int // of a plane
-	// Slabs numbers the rows of a volume. It is zero for a picture. A volume is never Connected, and has no Frame.
+	// Slabs numbers the rows of a volume. It is zero for an image. A volume is never Connected, and has no Frame.
 	Slabs slabs.Layout
 	// Bands, Type and Nodata describe the samples that are measured. Bands is 0 if there are none.
 	Bands  int
@@ -46,7 +46,7 @@ type Layout struct {
 	// Frame, unless nil, asks for outlines, and says where they lie.
 	Frame *table.Frame
 
-	world *world // nil if the picture has no scale
+	world *world // nil if the image has no scale
 }
 
 // world converts pixels to physical units or to map coordinates.
@@ -60,8 +60,8 @@ type world struct {
 }
 
 // Locate adds the columns for map coordinates or physical units, if the metadata of INPUT have them. place says
-// how the labelled picture lies on INPUT. If INPUT is a reduced copy, level says how it lies on
-// the full picture, from whose first pixel physical positions count. Otherwise it is zero.
+// how the labelled image lies on INPUT. If INPUT is a reduced copy, level says how it lies on
+// the full image, from whose first pixel physical positions count. Otherwise it is zero.
 func (l *Layout) Locate(m metadata.Metadata, place, level metadata.Placement) {
 	if g := m.Georeferencing(); g != nil && g.Transform != nil {
 		t := g.Transform
@@ -113,7 +113,7 @@ func unitName(unit string) string {
 	return unit
 }
 
-// The groups of columns, which stay together in the table of several pictures.
+// The groups of columns, which stay together in the table of several images.
 const (
 	shapeGroup = iota
 	bandsGroup
@@ -207,11 +207,11 @@ func plainName(name string) string {
 	}, name))
 }
 
-// Memory returns about how many bytes a process needs for some lanes and Write, apart from the room of its Pages.
-func (l *Layout) Memory(lanes int) int64 {
-	// A row meets an object at every fourth pixel only in pictures of noise.
-	lane := laneBytes + int64(min(l.Width, l.Width*l.Height/16)/4*l.objectBytes())
-	return int64(lanes)*lane + mostRuns*pieceBytes
+// Memory returns about how many bytes a process needs for some threads and Write, apart from the room of its Pages.
+func (l *Layout) Memory(threads int) int64 {
+	// A row meets an object at every fourth pixel only in images of noise.
+	thread := threadBytes + int64(min(l.Width, l.Width*l.Height/16)/4*l.objectBytes())
+	return int64(threads)*thread + mostRuns*pieceBytes
 }
 
 // objectBytes returns about how much memory an object takes.

@@ -13,14 +13,14 @@ type object struct {
 	key                      uint64 // has the order of the labels; see signOf
 	left, top, right, bottom uint32 // right and bottom are beyond its pixels
 	front, back              uint32 // along z; back is beyond its planes
-	partial                  bool   // it may have more pixels than its lane has seen without a break
-	reaches                  int    // Lane.next after its latest row
+	partial                  bool   // it may have more pixels than its thread has seen without a break
+	reaches                  int    // Thread.next after its latest row
 	area                     uint64
 	x, y, z                  wide // sums of coordinates
 	bands                    []band
 	more                     []overflow     // by band; nil unless Layout.overflows
 	edges                    *outline.Edges // nil without Layout.Frame
-	groups                   []group        // that only a Lane has
+	groups                   []group        // that only a Thread has
 	grouped                  int            // pixels in the groups
 }
 

@@ -21,7 +21,7 @@ import (
 	"halorun/kernels/slabs"
 )
 
-// scene is a labelled picture with the rows of its INPUT.
+// scene is a labelled image with the rows of its INPUT.
 type scene struct {
 	kernels.Decision
 	Layout
@@ -103,21 +103,21 @@ func (s *scene) samples() int {
 	return s.Bands
 }
 
-// write measures each row on the lane that laneOf chooses. Each lane is a process.
-func (s *scene) write(t testing.TB, to io.Writer, n int, laneOf func(y int) int) {
+// write measures each row on the thread that threadOf chooses. Each thread is a process.
+func (s *scene) write(t testing.TB, to io.Writer, n int, threadOf func(y int) int) {
 	must := func(err error) {
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	lanes := make([]*Lane, n)
-	for i := range lanes {
+	threads := make([]*Thread, n)
+	for i := range threads {
 		pages := s.NewPages(int64(i)<<20, scratch.InMemory)
 		defer pages.Close()
-		lanes[i] = pages.NewLane()
+		threads[i] = pages.NewThread()
 	}
 	for y, row := range s.pixels {
-		if l := lanes[laneOf(y)]; s.Labels.Bands == 0 {
+		if l := threads[threadOf(y)]; s.Labels.Bands == 0 {
 			must(l.Row(s, y, row))
 		} else {
 			must(l.Row(nil, y, s.withLabels(y)))
@@ -127,16 +127,16 @@ func (s *scene) write(t testing.TB, to io.Writer, n int, laneOf func(y int) int)
 				b, err := l.pages.Subtotal(subtotal)
 				must(err)
 				l.pages.DropSubtotal(subtotal)
-				must(lanes[y%2].pages.AddSubtotal(subtotal, append(b, 0, 0)))
+				must(threads[y%2].pages.AddSubtotal(subtotal, append(b, 0, 0)))
 			}
 		}
 	}
-	for _, l := range lanes {
+	for _, l := range threads {
 		must(l.Finish())
 	}
-	sources, err := lanes[0].pages.Sources()
+	sources, err := threads[0].pages.Sources()
 	must(err)
-	for _, l := range lanes[1:] {
+	for _, l := range threads[1:] {
 		var sent []run
 		must(l.pages.Send(l.pages.appender(&sent)))
 		for _, r := range sent {
@@ -254,9 +254,9 @@ func TestLaws(t *testing.T) {
 		s.Frame = new(table.Frame)
 		want.Reset()
 		s.write(t, &want, 1, func(int) int { return 0 })
-		for _, laneOf := range []func(int) int{func(y int) int { return y * 3 / l.Height }, func(y int) int { return y % 3 }, func(int) int { return rng.IntN(3) }} {
+		for _, threadOf := range []func(int) int{func(y int) int { return y * 3 / l.Height }, func(y int) int { return y % 3 }, func(int) int { return rng.IntN(3) }} {
 			var got bytes.Buffer
-			s.write(t, &got, 3, laneOf)
+			s.write(t, &got, 3, threadOf)
 			if !bytes.Equal(got.Bytes(), want.Bytes()) {
 				t.Errorf("%+v: three lanes give another table", l)
 			}

@@ -11,7 +11,7 @@ import (
 // mostRuns is how many runs are merged at a time.
 const mostRuns = 128
 
-// Pages has what the lanes of a process have measured: runs of records, each sorted by label, and cut into pieces.
+// Pages has what the threads of a process have measured: runs of records, each sorted by label, and cut into pieces.
 type Pages struct {
 	layout *Layout
 	spill  *scratch.Spill
@@ -26,8 +26,8 @@ type Pages struct {
 type run []int
 
 // NewPages returns empty Pages that use a scratch file beyond room bytes.
-func (l *Layout) NewPages(room int64, create scratch.Maker) *Pages {
-	return &Pages{layout: l, spill: scratch.NewSpill(room, create), subtotals: make(map[kernels.Rows][]run)}
+func (l *Layout) NewPages(budget int64, create scratch.Maker) *Pages {
+	return &Pages{layout: l, spill: scratch.NewSpill(budget, create), subtotals: make(map[kernels.Rows][]run)}
 }
 
 // Close removes the scratch file.
@@ -63,7 +63,7 @@ func (p *Pages) source(r run, stay bool) Source {
 	}
 }
 
-// Sources returns all runs, after all lanes have finished. It first merges some of them if they are many. Only
+// Sources returns all runs, after all threads have finished. It first merges some of them if they are many. Only
 // subtotals can be read again.
 func (p *Pages) Sources() (all []Source, _ error) {
 	for _, runs := range p.subtotals {

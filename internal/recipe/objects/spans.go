@@ -29,7 +29,7 @@ func (e *NumberError) Error() string {
 }
 
 // spansOf sets l.spans to those of a decision.
-func (l *Lane) spansOf(labels kernels.Labelled, y int) (err error) {
+func (l *Thread) spansOf(labels kernels.Labelled, y int) (err error) {
 	l.given, err = labels.Spans(y, l.given[:0])
 	for _, s := range l.given {
 		l.spans = append(l.spans, span{s.Lo, s.Hi, uint64(s.Label) ^ signBit})
@@ -38,7 +38,7 @@ func (l *Lane) spansOf(labels kernels.Labelled, y int) (err error) {
 }
 
 // spansIn sets l.spans to those of the labels with which the pixels of a row end.
-func (l *Lane) spansIn(pixels []byte, y int) error {
+func (l *Thread) spansIn(pixels []byte, y int) error {
 	p, width := l.layout.Labels, l.layout.Width
 	size, step := p.Type.Bytes(), len(pixels)/width
 	if l.numbers == nil {
@@ -73,7 +73,7 @@ func (l *Lane) spansIn(pixels []byte, y int) error {
 	return findSpans[float64](l, y)
 }
 
-func findSpans[T uint8 | int8 | uint16 | int16 | uint32 | int32 | uint64 | int64 | float32 | float64](l *Lane, y int) error {
+func findSpans[T uint8 | int8 | uint16 | int16 | uint32 | int32 | uint64 | int64 | float32 | float64](l *Thread, y int) error {
 	t, numbers := l.layout.Labels.Type, dtype.View[T](l.numbers)
 	seeksZero := l.noLabel != 0 && !l.layout.Labels.Alpha
 	for lo, hi := 0, 0; lo < len(numbers); lo = hi {

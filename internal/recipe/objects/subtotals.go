@@ -6,18 +6,18 @@ import (
 	"halorun/kernels"
 )
 
-// A subtotal is the runs that a lane has made of some successive rows. It has all their pixels and no others, so it can
+// A subtotal is the runs that a thread has made of some successive rows. It has all their pixels and no others, so it can
 // be kept, moved and dropped as a whole. Subtotals need a Layout that is not Connected.
 
 // subtotalBytes is the size from which a subtotal should take no further rows.
 const subtotalBytes = 4 << 20
 
 // SubtotalIsFull reports whether it is time for EndSubtotal.
-func (l *Lane) SubtotalIsFull() bool { return l.passed >= subtotalBytes }
+func (l *Thread) SubtotalIsFull() bool { return l.passed >= subtotalBytes }
 
 // EndSubtotal passes all that was measured since the previous subtotal to the Pages, as the
 // subtotal of the given rows.
-func (l *Lane) EndSubtotal(rows kernels.Rows) error {
+func (l *Thread) EndSubtotal(rows kernels.Rows) error {
 	runs, err := l.end()
 	if err == nil {
 		l.pages.setSubtotal(rows, runs)

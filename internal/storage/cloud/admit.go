@@ -135,18 +135,18 @@ func checkPath(name string) error {
 	end := strings.IndexAny(name[min(1, len(name)):], "/?") + 1
 	start, rest := name[:end], name[end:]
 	bare := strings.ToLower(strings.TrimLeft(start, " \t\"'<“‘\u00a0\u200b\ufeff"))
-	advice := foreign[bare]
+	remedy := foreign[bare]
 	if strings.HasPrefix(bare, "s3:") || strings.HasPrefix(bare, "az:") { // the slashes may be missing
-		advice = foreign[bare[:3]]
+		remedy = foreign[bare[:3]]
 	}
-	if advice == "" && !(strings.HasSuffix(start, ":") && strings.HasPrefix(rest, "//")) {
+	if remedy == "" && !(strings.HasSuffix(start, ":") && strings.HasPrefix(rest, "//")) {
 		return nil
 	}
 	if _, err := os.Lstat(start); err == nil {
 		return nil
 	}
 	if len(bare) < len(start) && storage.IsAddress(bare+rest) {
-		advice = "remove the spaces or quotes around it"
+		remedy = "remove the spaces or quotes around it"
 	}
-	return fmt.Errorf("unsupported form of URL; %s", cmp.Or(advice, "use a path, az://, s3://, https:// or http://"))
+	return fmt.Errorf("unsupported form of URL; %s", cmp.Or(remedy, "use a path, az://, s3://, https:// or http://"))
 }

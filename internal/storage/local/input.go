@@ -24,7 +24,7 @@ func ZarrRoot(path string) string {
 	return ""
 }
 
-// Root returns the path of the file from which a picture refers to its other files, if it has any.
+// Root returns the path of the file from which an image refers to its other files, if it has any.
 func Root(path string) string {
 	if root := ZarrRoot(path); root != "" {
 		return root
@@ -38,7 +38,7 @@ func Root(path string) string {
 	return path
 }
 
-// OpenInput opens the Root of a picture that the user has named, as a storage.Linker. Uploads must be opened
+// OpenInput opens the Root of an image that the user has named, as a storage.Linker. Uploads must be opened
 // with Open.
 func OpenInput(ctx context.Context, path string) (storage.File, error) {
 	path = Root(path)

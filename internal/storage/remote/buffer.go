@@ -12,8 +12,8 @@ const blockBytes = 256 << 10
 
 var freeBlocks = sync.Pool{New: func() any { return new([blockBytes]byte) }}
 
-// room hands out the blocks for the unsent bytes of all drafts: from memory first, then from a scratch file.
-type room struct {
+// spillBuffer hands out the blocks for the unsent bytes of all drafts: from memory first, then from a scratch file.
+type spillBuffer struct {
 	most int // blocks in memory
 
 	mu               sync.Mutex
@@ -21,7 +21,7 @@ type room struct {
 	heap             scratch.Heap
 }
 
-func (p *room) alloc(folder string) (spill.Region, error) {
+func (p *spillBuffer) alloc(folder string) (spill.Region, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.inMemory < p.most {
@@ -38,7 +38,7 @@ func (p *room) alloc(folder string) (spill.Region, error) {
 	return block, err
 }
 
-func (p *room) free(b spill.Region) {
+func (p *spillBuffer) free(b spill.Region) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if b.Memory != nil {
@@ -63,7 +63,7 @@ func (b *buffer) write(at int64, p []byte) (err error) {
 	for len(p) > 0 && err == nil {
 		k, ok := b.blocks[at/blockBytes]
 		if !ok {
-			if k, err = b.store.room.alloc(b.store.scratch); err != nil {
+			if k, err = b.store.spillBuffer.alloc(b.store.scratch); err != nil {
 				return err
 			}
 			if b.blocks == nil {
@@ -110,7 +110,7 @@ func (b *buffer) content(from, to int64) storage.Content {
 
 func (b *buffer) free() {
 	for _, k := range b.blocks {
-		b.store.room.free(k)
+		b.store.spillBuffer.free(k)
 	}
 	b.blocks = nil
 }

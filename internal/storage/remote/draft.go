@@ -205,7 +205,7 @@ func (s *Store) CheckWrite(ctx context.Context, name string, f *storage.Folder) 
 }
 
 // Discard is Target.Abort for a draft of an earlier process. It ignores names that are not those of drafts.
-// layouts says which files of a picture are Halorun's; a folder with other roots is a job's work folder.
+// layouts says which files of an image are Halorun's; a folder with other roots is a job's work folder.
 func (s *Store) Discard(ctx context.Context, name string, layouts []*storage.Folder) error {
 	switch d, ok := parseDraft(name); {
 	case !ok:

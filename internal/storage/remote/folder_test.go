@@ -119,7 +119,7 @@ func TestDiscardKeepsWhatIsNotUnfinished(t *testing.T) {
 	}
 }
 
-func TestLaneTakesOverFolder(t *testing.T) {
+func TestThreadTakesOverFolder(t *testing.T) {
 	ctx, server := t.Context(), remotetest.New(t, remotetest.S3)
 	launcher, name, o := server.Launcher(), server.Address("out/a.zarr"), storage.Options{Folder: pyramid(), Draft: "job"}
 	launcher.AllowWrites(server.Address("out"))

@@ -13,7 +13,7 @@ import (
 	"halorun/internal/storage/web"
 )
 
-// firstBytes is how much Open fetches. That holds the headers of most pictures.
+// firstBytes is how much Open fetches. That holds the headers of most images.
 const firstBytes = 64 << 10
 
 // object is one version of an object. Each ReadAt is one request, unless the bytes are already here.

@@ -21,7 +21,7 @@ const (
 )
 
 // Wait lets the requests of this launcher and its ranks wait for stores, until job ends. allow is as in web.Waiter.
-// many says that an object which cannot be read fails only one of many pictures. s may be nil.
+// many says that an object which cannot be read fails only one of many images. s may be nil.
 func (s *Store) Wait(job context.Context, allow func(context.Context) error, many bool) {
 	if s == nil {
 		return
@@ -52,7 +52,7 @@ func (s *Store) waits(ctx context.Context, t web.Trouble) bool {
 		return false
 	}
 	if t.Declined && s.many.Load() {
-		// If the server knows that an object beside it is missing, the fault is that of one picture.
+		// If the server knows that an object beside it is missing, the fault is that of one image.
 		if r, _ := s.probe(ctx, Need{Name: t.Name + storage.MarkFile, Probe: true}); r > unreached {
 			return false
 		}

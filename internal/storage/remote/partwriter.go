@@ -28,7 +28,7 @@ type partWriter struct {
 }
 
 func (s *Store) newPartWriter(ctx context.Context, d draft, opened answer) *partWriter {
-	// A lane may have a part open at each end of its rows, and its neighbours may be a step behind.
+	// A thread may have a part open at each end of its rows, and its neighbours may be a step behind.
 	w := &partWriter{assembly: s.newAssembly(ctx, d, opened.Limits), name: d.String(), mostOpen: 16 + 4*runtime.GOMAXPROCS(0)}
 	w.tell = func(ctx context.Context, p storage.Part, tag string) error {
 		_, err := w.ask(ctx, question{Verb: askTag, Need: Need{Part: p}, Tag: tag})

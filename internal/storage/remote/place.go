@@ -240,7 +240,7 @@ func (p *place) removeClaimed(ctx context.Context, owner string, names []string)
 }
 
 // abandon removes the draft's files and its claim, unless the claim is another's. owner is "" for the draft of
-// an earlier process. If that has a root, the picture is whole, and only the claim is removed.
+// an earlier process. If that has a root, the image is whole, and only the claim is removed.
 func (p *place) abandon(ctx context.Context, owner string, owns func(string) bool) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

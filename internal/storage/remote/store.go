@@ -47,13 +47,13 @@ type Store struct {
 
 	lastRoot atomic.Pointer[foundRoot] // saves round trips, since several steps of a job ask for the root of INPUT
 
-	spools    spools
-	headers   headers
-	room      room
-	cursors   cursors
-	unsent    int64               // the size of room, and of fileBytes; an output uses only one of them
-	fileBytes *semaphore.Weighted // of the files of folders that wait or are being sent
-	fileSlots *semaphore.Weighted
+	spools      spools
+	headers     headers
+	spillBuffer spillBuffer
+	cursors     cursors
+	unsent      int64               // the size of room, and of fileBytes; an output uses only one of them
+	fileBytes   *semaphore.Weighted // of the files of folders that wait or are being sent
+	fileSlots   *semaphore.Weighted
 
 	mu      sync.Mutex
 	owners  map[string]owner // of the drafts that this process has created, by their names
@@ -81,7 +81,7 @@ func New(client *web.Client, services Services) *Store {
 func (s *Store) LimitUnsent(bytes int64) {
 	if s != nil {
 		s.unsent = min(cmp.Or(bytes, storage.UnsentBytes), storage.UnsentBytes)
-		s.room.most, s.fileBytes = int(s.unsent/blockBytes), semaphore.NewWeighted(s.unsent)
+		s.spillBuffer.most, s.fileBytes = int(s.unsent/blockBytes), semaphore.NewWeighted(s.unsent)
 	}
 }
 

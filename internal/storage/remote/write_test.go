@@ -125,11 +125,11 @@ func TestRowsInAnyOrder(t *testing.T) {
 	launcher.UseScratch(t.TempDir())
 	target := createDraft(t, launcher, name, storage.Options{Size: int64(len(want) * rng.IntN(2))})
 	writers := []storage.Writer{writerOf(t, launcher, target), writerOf(t, remotetest.Rank(launcher), target), writerOf(t, remotetest.Rank(launcher), target)}
-	var lanes errgroup.Group
-	lanes.SetLimit(8)
+	var threads errgroup.Group
+	threads.SetLimit(8)
 	for _, row := range rng.Perm(rows + rows/10) {
 		w, at, syncs := writers[rng.IntN(len(writers))], row%rows*rowBytes, rng.IntN(100) == 0
-		lanes.Go(func() error {
+		threads.Go(func() error {
 			err := w.WriteAt(ctx, int64(at), want[at:at+rowBytes])
 			if syncs && err == nil {
 				err = w.Sync(ctx)
@@ -137,7 +137,7 @@ func TestRowsInAnyOrder(t *testing.T) {
 			return err
 		})
 	}
-	succeed(t, lanes.Wait(), writers[0].Close(), writers[1].Close(), writers[2].Close(), target.Commit(ctx, false))
+	succeed(t, threads.Wait(), writers[0].Close(), writers[1].Close(), writers[2].Close(), target.Commit(ctx, false))
 	hasObject(t, server, name, want, "image/bmp")
 }
 

@@ -35,7 +35,7 @@ const (
 func (c *Client) attempt(ctx context.Context, r *Request, address string, signed http.Header, stall time.Duration) (Answer, error) {
 	u, err := url.Parse(address)
 	if err != nil {
-		return Answer{}, &failure{cause: "invalid URL", advice: "check the URL and the endpoint", final: true, unsent: true}
+		return Answer{}, &failure{cause: "invalid URL", remedy: "check the URL and the endpoint", final: true, unsent: true}
 	}
 	for redirects := 0; ; redirects++ {
 		answer, err := c.exchange(ctx, r, u, signed, stall)
@@ -59,7 +59,7 @@ func (c *Client) attempt(ctx context.Context, r *Request, address string, signed
 			refusal = fmt.Sprintf("more than %d redirects", mostRedirects)
 		}
 		if refusal != "" {
-			return answer, &failure{cause: refusal, advice: giveFinal, final: true}
+			return answer, &failure{cause: refusal, remedy: giveFinal, final: true}
 		}
 		if next.Scheme != u.Scheme || next.Host != u.Host {
 			signed = nil
@@ -144,7 +144,7 @@ func receive(r *Request, response *http.Response) (a Answer, err error) {
 		}
 	case r.Receive == nil:
 		if a.Body, err = ReadAll(response.Body, mostAnswer); errors.Is(err, ErrTooLarge) {
-			err = &failure{cause: "the answer has more than 64 MiB", advice: "check the endpoint", final: true}
+			err = &failure{cause: "the answer has more than 64 MiB", remedy: "check the endpoint", final: true}
 		}
 	case a.Status == http.StatusOK && r.Header.Get("Range") != "":
 		// The content of an object would have status 206, so this may be an error document.
@@ -173,7 +173,7 @@ func receive(r *Request, response *http.Response) (a Answer, err error) {
 	if !isTransient(a.Status, a.Code) {
 		return a, nil
 	}
-	return a, &failure{cause: fmt.Sprintf("status %d (%s)", response.StatusCode, cmp.Or(a.Code, http.StatusText(a.Status))), advice: "try again later"}
+	return a, &failure{cause: fmt.Sprintf("status %d (%s)", response.StatusCode, cmp.Or(a.Code, http.StatusText(a.Status))), remedy: "try again later"}
 }
 
 // statusOf returns the status for an error that came inside status 200.

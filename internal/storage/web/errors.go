@@ -22,7 +22,7 @@ type Error struct {
 	Host          string // as in Client
 	Attempts      int
 	Status        int // of the last answer; 0 if there was none
-	Cause, Advice string
+	Cause, Remedy string
 }
 
 func (e *Error) Error() string {
@@ -33,12 +33,12 @@ func (e *Error) Error() string {
 	if e.Host != "" && e.Status == 0 { // other hosts may reach the store
 		often += " on host " + e.Host
 	}
-	return fmt.Sprintf("%s: %s failed%s: %s; %s", e.Name, e.Method, often, e.Cause, e.Advice)
+	return fmt.Sprintf("%s: %s failed%s: %s; %s", e.Name, e.Method, often, e.Cause, e.Remedy)
 }
 
 // failure is the reason why one attempt has failed.
 type failure struct {
-	cause, advice string
+	cause, remedy string
 	final         bool // another attempt would fail, too
 	flaw          bool // the server works, but its answer is wrong
 	unsent        bool // the server has not seen the request
@@ -49,14 +49,14 @@ func (f *failure) Error() string { return f.cause }
 
 // Fault returns the error with which Request.Receive rejects an answer, and asks for another attempt.
 func Fault(cause string) error {
-	return &failure{cause: cause, advice: "check the server, and any proxy before it", flaw: true}
+	return &failure{cause: cause, remedy: "check the server, and any proxy before it", flaw: true}
 }
 
 // diagnose describes an error of net/http. unsent says that there was no connection.
 func diagnose(err error, host string, unsent bool) *failure {
-	f := &failure{cause: Redact(err.Error()), advice: "check the network, and try again", unsent: unsent}
+	f := &failure{cause: Redact(err.Error()), remedy: "check the network, and try again", unsent: unsent}
 	if unsent {
-		f.advice = "check the URL or endpoint, and the network"
+		f.remedy = "check the URL or endpoint, and the network"
 	}
 	var (
 		known       *failure
@@ -70,11 +70,11 @@ func diagnose(err error, host string, unsent bool) *failure {
 		return known
 	case errors.As(err, &certificate):
 		f.cause = fmt.Sprintf("the certificate of %s is not trusted (%s)", host, Redact(strings.TrimPrefix(certificate.Err.Error(), "x509: ")))
-		f.advice, f.final = "check the URL, or name its authority in SSL_CERT_FILE", true
+		f.remedy, f.final = "check the URL, or name its authority in SSL_CERT_FILE", true
 	case errors.As(err, &record) && unsent:
-		f.cause, f.advice, f.final = host+" does not speak https", "check the port, or use http://", true
+		f.cause, f.remedy, f.final = host+" does not speak https", "check the port, or use http://", true
 	case errors.As(err, &operation) && operation.Op == "proxyconnect":
-		f.cause, f.advice = "the proxy is unreachable ("+Redact(operation.Err.Error())+")", "check HTTPS_PROXY, HTTP_PROXY and NO_PROXY"
+		f.cause, f.remedy = "the proxy is unreachable ("+Redact(operation.Err.Error())+")", "check HTTPS_PROXY, HTTP_PROXY and NO_PROXY"
 	case errors.As(err, &lookup) && lookup.IsNotFound:
 		f.cause = "unknown host " + lookup.Name
 	case errors.Is(err, syscall.ECONNREFUSED):

@@ -68,7 +68,7 @@ func (n *network) RoundTrip(r *http.Request) (*http.Response, error) {
 	if proxy, _ := n.Proxy(r); r.URL.Scheme == "https" || proxy != nil && proxy.Scheme == "https" {
 		n.trust.Do(n.loadBundles)
 		if n.badBundle != "" {
-			return nil, &failure{cause: "no certificate could be read from " + os.Getenv(n.badBundle), advice: "correct " + n.badBundle, final: true}
+			return nil, &failure{cause: "no certificate could be read from " + os.Getenv(n.badBundle), remedy: "correct " + n.badBundle, final: true}
 		}
 	}
 	return n.Transport.RoundTrip(r)
@@ -80,7 +80,7 @@ type redirectedKey struct{}
 // checkDial sees the resolved address before each connection.
 func checkDial(ctx context.Context, _, address string, _ syscall.RawConn) error {
 	if host, _, _ := net.SplitHostPort(address); ctx.Value(redirectedKey{}) != nil && isLinkLocal(host) {
-		return &failure{cause: toLinkLocal, advice: giveFinal, final: true}
+		return &failure{cause: toLinkLocal, remedy: giveFinal, final: true}
 	}
 	return nil
 }

@@ -220,7 +220,7 @@ func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error)
 			}
 		}
 		if over {
-			return answer, &Error{Name: r.Name, Host: c.Host, Method: r.Method, Attempts: attempts, Status: answer.Status, Cause: f.cause, Advice: f.advice}
+			return answer, &Error{Name: r.Name, Host: c.Host, Method: r.Method, Attempts: attempts, Status: answer.Status, Cause: f.cause, Remedy: f.remedy}
 		}
 		if e.spent > quietTime && w.waiter == nil {
 			c.Warn("%s: %s; trying again", r.Name, f.cause)

@@ -36,7 +36,7 @@ func request(method, url string) *web.Request {
 func gaveUp(t *testing.T, err error) *web.Error {
 	t.Helper()
 	e, ok := errors.AsType[*web.Error](err)
-	if !ok || strings.Contains(err.Error(), "SECRET") || strings.Contains(err.Error(), "\n") || e.Advice == "" {
+	if !ok || strings.Contains(err.Error(), "SECRET") || strings.Contains(err.Error(), "\n") || e.Remedy == "" {
 		t.Fatalf("%T: %v", err, err)
 	}
 	return e

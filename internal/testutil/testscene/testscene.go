@@ -1,4 +1,4 @@
-// Package testscene draws pictures of several kinds, for tests of searching.
+// Package testscene draws images of several kinds, for tests of searching.
 package testscene
 
 import (
@@ -7,16 +7,16 @@ import (
 	"math/rand/v2"
 )
 
-// Picture is an RGB picture.
-type Picture struct {
+// Image is an RGB image.
+type Image struct {
 	Width, Height int
 	Samples       []byte
 }
 
-// New draws picture n of a kind. Pictures of a kind have their large shapes in similar places, in any
+// New draws image n of a kind. Images of a kind have their large shapes in similar places, in any
 // colours.
-func New(kind, n int) Picture {
-	p := Picture{200, 150, make([]byte, 200*150*3)}
+func New(kind, n int) Image {
+	p := Image{200, 150, make([]byte, 200*150*3)}
 	shared, own := rand.NewPCG(uint64(kind), 0), rand.NewPCG(uint64(kind), uint64(n+1))
 	draw := func(from *rand.PCG, n int) int { return int(from.Uint64() % uint64(n)) }
 	p.paint(0, 0, 1000, 1, 0, own.Uint64())
@@ -30,7 +30,7 @@ func New(kind, n int) Picture {
 }
 
 // paint paints a square around a place, with a side along the direction u, v.
-func (p Picture) paint(cx, cy, radius, u, v int, colour uint64) {
+func (p Image) paint(cx, cy, radius, u, v int, colour uint64) {
 	for y := max(0, cy-2*radius); y < min(p.Height, cy+2*radius); y++ {
 		for x := max(0, cx-2*radius); x < min(p.Width, cx+2*radius); x++ {
 			if a, b := (x-cx)*u+(y-cy)*v, (y-cy)*u-(x-cx)*v; max(a*a, b*b) <= radius*radius*(u*u+v*v) {
@@ -40,9 +40,9 @@ func (p Picture) paint(cx, cy, radius, u, v int, colour uint64) {
 	}
 }
 
-// Changed returns the picture enlarged and turned around its middle, within the same frame.
-func (p Picture) Changed(zoom, radians float64) Picture {
-	out, middle, factor := Picture{p.Width, p.Height, make([]byte, len(p.Samples))}, complex(float64(p.Width)/2, float64(p.Height)/2), cmplx.Rect(1/zoom, -radians)
+// Changed returns the image enlarged and turned around its middle, within the same frame.
+func (p Image) Changed(zoom, radians float64) Image {
+	out, middle, factor := Image{p.Width, p.Height, make([]byte, len(p.Samples))}, complex(float64(p.Width)/2, float64(p.Height)/2), cmplx.Rect(1/zoom, -radians)
 	for i := range p.Width * p.Height {
 		z := middle + factor*(complex(float64(i%p.Width)+0.5, float64(i/p.Width)+0.5)-middle)
 		if x, y := int(real(z)), int(imag(z)); x >= 0 && y >= 0 && x < p.Width && y < p.Height {
@@ -52,7 +52,7 @@ func (p Picture) Changed(zoom, radians float64) Picture {
 	return out
 }
 
-// PPM returns the picture as a file.
-func (p Picture) PPM() []byte {
+// PPM returns the image as a file.
+func (p Image) PPM() []byte {
 	return append(fmt.Appendf(nil, "P6\n%d %d\n255\n", p.Width, p.Height), p.Samples...)
 }

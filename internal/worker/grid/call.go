@@ -10,7 +10,7 @@ import (
 	"halorun/kernels"
 )
 
-// Call computes a batch of blocks into results, as worker.Pool.Call does. It adds the facts of the picture's file to
+// Call computes a batch of blocks into results, as worker.Pool.Call does. It adds the facts of the image's file to
 // the Info of each block.
 type Call func(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error)
 

@@ -14,7 +14,7 @@ import (
 // asked once for each row of blocks that is not skipped, with its halo.
 type Source func(planes, rows kernels.Rows, use func(z int, read kernels.Reader) error) error
 
-// FromRows returns the Source of a picture, whose rows are read only once.
+// FromRows returns the Source of an image, whose rows are read only once.
 func FromRows(read kernels.Reader) Source {
 	return func(_, _ kernels.Rows, use func(int, kernels.Reader) error) error { return use(0, read) }
 }
@@ -149,7 +149,7 @@ func (c *cutter) lineBytes(i int) int {
 	return c.op.Columns(i).Grow(c.op.Code.Halo).Len() * c.op.In.Channels
 }
 
-// put copies rows of the picture to block i, from its row y on.
+// put copies rows of the image to block i, from its row y on.
 func (c *cutter) put(t target, i, y int, rows [][]byte) error {
 	if t.Size == 0 {
 		return nil
@@ -176,7 +176,7 @@ func (c *cutter) repeat(t target, i, y, from, n int) error {
 	return t.Write(int64(t.offset+y*size), lines)
 }
 
-// copyColumns copies the columns of block i, with its halo, from a row of the picture.
+// copyColumns copies the columns of block i, with its halo, from a row of the image.
 func (c *cutter) copyColumns(dst, src []byte, i int) {
 	all, size := c.op.Columns(i).Grow(c.op.Code.Halo), c.op.In.Channels
 	inside := all.Clamp(c.op.In.Width)
@@ -195,7 +195,7 @@ func blockOf(op *kernels.Grid, block int, samples []byte) worker.Block {
 	height, width := planes.Len()*rows.Len(), a.Columns.Grow(op.Code.Halo).Len()
 	b := worker.Block{
 		Height: height, Width: width, Bands: op.InBytes() / in.Type.Bytes(), Type: in.Type, Samples: samples[:height*width*op.In.Channels],
-		Info: worker.Info{X: a.Columns.Lo, Y: a.Rows.Lo, PictureWidth: op.In.Width, PictureHeight: op.In.Height, Nodata: in.Nodata},
+		Info: worker.Info{X: a.Columns.Lo, Y: a.Rows.Lo, ImageWidth: op.In.Width, ImageHeight: op.In.Height, Nodata: in.Nodata},
 	}
 	if op.Code.AlongZ() {
 		b.Depth, b.Z, b.Planes = planes.Len(), planes.Lo+op.Code.HaloZ, op.Planes

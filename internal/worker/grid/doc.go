@@ -18,6 +18,6 @@
 //
 // No batch is computed whose result some rank has, or is computing, or has in its ledger.
 //
-// Memory does not depend on the width of the picture, apart from single rows. What exceeds the budget waits in a
+// Memory does not depend on the width of the image, apart from single rows. What exceeds the budget waits in a
 // scratch file.
 package grid

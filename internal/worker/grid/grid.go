@@ -31,7 +31,7 @@ type Ledger interface {
 	Forget(batches kernels.Rows)
 }
 
-// Grid computes the blocks of one op for one picture, and keeps their results. It has one Run at a time, and is safe
+// Grid computes the blocks of one op for one image, and keeps their results. It has one Run at a time, and is safe
 // for concurrent use. Sets of batches are sets of their numbers.
 type Grid struct {
 	// These may be set before the first Run. OwnNodata is as for AsStored.

@@ -37,7 +37,7 @@ func (g *Grid) packLabels(number int, b worker.Block, labels []byte, returned wo
 
 // clearMissing makes background of the pixels that an input lacks. It includes the halo, so that neighbours agree.
 func clearMissing(op *kernels.Grid, b worker.Block, labels []uint32, returned worker.Result) {
-	inputs := withHoles(op, returned)
+	inputs := withMissing(op, returned)
 	if len(inputs) == 0 {
 		return
 	}
@@ -46,7 +46,7 @@ func clearMissing(op *kernels.Grid, b worker.Block, labels []uint32, returned wo
 		if !m.findAll(inputs, b.Samples[y*size:][:size]) {
 			continue
 		}
-		for x, hole := range m.holes {
+		for x, hole := range m.missing {
 			if hole || m.clear[x] {
 				labels[y*b.Width+x] = 0
 			}

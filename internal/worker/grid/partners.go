@@ -8,7 +8,7 @@ import (
 	"halorun/kernels"
 )
 
-// input is the picture or a partner in the pixels of a block.
+// input is the image or a partner in the pixels of a block.
 type input struct {
 	kernels.Partner
 	at int // its first byte in a pixel

@@ -43,7 +43,7 @@ func TestPartners(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsample.Seed(t), 1))
 	types := []dtype.Type{dtype.Uint8, dtype.Uint16, dtype.Int32, dtype.Float32, dtype.Float64}
 	for range 1000 {
-		all := make(kernels.Partners, 2+rng.IntN(3)) // the picture comes first
+		all := make(kernels.Partners, 2+rng.IntN(3)) // the image comes first
 		for i := range all {
 			all[i] = kernels.Partner{Name: fmt.Sprint("p", i), Bands: 1 + rng.IntN(2)}
 			all[i].Type, all[i].Alpha = types[rng.IntN(len(types))], rng.IntN(4) == 0

@@ -76,7 +76,7 @@ func (g *Grid) Reads(rows kernels.Rows, known rowset.Set) bool {
 	return batches.Len() > 0 && !known.Has(batches)
 }
 
-// Load cuts the strips into blocks. Of a picture it reads all that kernels.Grid.InRows names for a strip, once. If
+// Load cuts the strips into blocks. Of an image it reads all that kernels.Grid.InRows names for a strip, once. If
 // mayJump is set, it leaves out the strips for which Reads is false.
 func (r *Run) Load(ctx context.Context, in Source, mayJump bool) error {
 	source, err := newCutter(r.op, r.store, in)

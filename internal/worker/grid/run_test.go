@@ -29,7 +29,7 @@ func each(one func(context.Context, kernels.UserCode, worker.Block, []byte) (wor
 	}
 }
 
-// computed returns the result of an op for the rows of a picture.
+// computed returns the result of an op for the rows of an image.
 func computed(t *testing.T, op *kernels.Grid, rows [][]byte, c Config) [][]byte {
 	t.Helper()
 	g, ctx := errgroup.WithContext(t.Context())
@@ -56,7 +56,7 @@ func computed(t *testing.T, op *kernels.Grid, rows [][]byte, c Config) [][]byte 
 	return got
 }
 
-// For any memory and batches, each block that is not skipped is computed once from the reflected picture, and the others
+// For any memory and batches, each block that is not skipped is computed once from the reflected image, and the others
 // are 0.
 func TestAnyMemoryAndBatch(t *testing.T) {
 	t.Parallel()

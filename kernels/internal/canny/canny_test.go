@@ -156,11 +156,11 @@ func TestCannyRowsInAnyOrder(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 6))
 	for _, width := range []int{1, 2, 63, 64, 65, 66, 127, 128, 129, 130, 192, 193, 200} {
 		s := vec.Shape{Width: width, Height: 13, Channels: 1}
-		picture := vectest.Noisy(rng, s)
+		image := vectest.Noisy(rng, s)
 		op := NewDetector(dtype.Uint8, 100, 300, width%2 == 0)
 		var fenced [2][][]byte // the rows before and after inaccessible memory
 		for side := range fenced {
-			for y, row := range picture {
+			for y, row := range image {
 				fenced[side] = append(fenced[side], simdtest.Fenced(t, width, side == 1))
 				copy(fenced[side][y], row)
 			}

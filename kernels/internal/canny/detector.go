@@ -18,8 +18,8 @@ const (
 // Tan225 is tan 22.5° in 15-bit fixed point.
 const Tan225 = 13573
 
-// Detector is the local part of Canny's edge detector on a grey picture: Sobel gradients with the
-// border rule replicate, then non-maximum suppression, where gradients outside the picture are 0.
+// Detector is the local part of Canny's edge detector on a grey image: Sobel gradients with the
+// border rule replicate, then non-maximum suppression, where gradients outside the image are 0.
 // Its result has a label of 8 bits for each pixel, from which the hysteresis decides. There is no
 // gradient at a NaN or beside it.
 type Detector struct {

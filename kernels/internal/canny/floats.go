@@ -15,7 +15,7 @@ type floatApplier struct {
 	Detector
 	in         vec.Shape
 	samples    [4][]float32 // row y is at index (y+2) mod 4
-	magnitudes [3][]float64 // row y is at index (y+1) mod 3; 0 outside the picture
+	magnitudes [3][]float64 // row y is at index (y+1) mod 3; 0 outside the image
 	labels     []byte
 	next       int // the row after the last result
 }

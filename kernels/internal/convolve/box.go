@@ -28,7 +28,7 @@ func NewBox[T boxSample](size int, in vec.Shape) vec.Applier {
 			x += in.Width
 		}
 		if x >= in.Width-reach && x < reach-1 {
-			continue // the picture is so narrow that the column neither enters nor leaves a square
+			continue // the image is so narrow that the column neither enters nor leaves a square
 		}
 		for channel := range c {
 			a.beyond = append(a.beyond, a.pad+x*c+channel)
@@ -47,12 +47,12 @@ type boxApplier[T boxSample] struct {
 	size  int
 	scale float64   // turns a sum into a mean
 	in    vec.Shape // its channels count samples
-	pad   int       // column sums beyond the picture on each side: one pixel more than half the square
+	pad   int       // column sums beyond the image on each side: one pixel more than half the square
 	// columns holds the sums for the current row. Between calls these are the sums for row next,
 	// without its lowest input row.
 	columns []uint32
 	next    int
-	beyond  []int    // indices of the columns beyond the picture
+	beyond  []int    // indices of the columns beyond the image
 	mirrors []int    // indices of the columns that replace them
 	times   []uint32 // how often each of the first columns is in the square before a row
 	zeros   []T      // a row of zeros
@@ -176,7 +176,7 @@ func boxRow[T boxSample](dst []T, front, back []uint32, carry *boxCarry, scale f
 	}
 }
 
-// boxRowWords is the portable boxRow. For colour pictures it rotates the three sums after each
+// boxRowWords is the portable boxRow. For colour images it rotates the three sums after each
 // sample.
 func boxRowWords[T boxSample](dst []T, front, back []uint32, carry *boxCarry, scale float32, channels int) {
 	front, back = front[:len(dst)], back[:len(dst)]

@@ -9,7 +9,7 @@ import (
 
 // correlator is the fast path of a correlation. It works on strips of a few rows, in these steps:
 //
-//	load    convert the samples to numbers, including those beyond the edge of the picture
+//	load    convert the samples to numbers, including those beyond the edge of the image
 //	sums    along columns and then along rows, term by term; or both at once, segment by segment
 //	finish  convert the sums to samples
 //

@@ -20,7 +20,7 @@ type Direct struct {
 	symmetric *symmetric // computes all but the ends of rows; may be nil
 	// The ends of rows are computed from copies, which include the samples that the border rule
 	// puts beyond the edge. Whole rows are copied if they are hardly longer than their ends. They
-	// are also copied if the kernel has many rows, because the picture's rows may compete for the
+	// are also copied if the kernel has many rows, because the image's rows may compete for the
 	// same few sets of the cache.
 	reach  int // rows of the kernel above its centre, and as many below
 	edges  edges

@@ -16,7 +16,7 @@ const (
 // integers are exact, so they run from row to row. Floating point is never subtracted, so that a NaN
 // or a huge sample affects only the squares that hold it.
 //
-// For this, the picture's rows form groups of size rows. The column of a square consists of the end of one
+// For this, the image's rows form groups of size rows. The column of a square consists of the end of one
 // group, added upwards, and the beginning of the next, added downwards. Neighbouring squares share
 // most of these sums (van Herk, 1992), and their order does not depend on tiles. Along a row, each
 // level adds up four sums of the level before, and a square takes a few sums from each level.

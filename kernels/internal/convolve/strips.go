@@ -44,7 +44,7 @@ func (s *Strips) inside(buffer []byte, p rowPart) []byte {
 	return buffer[(s.pad+p.from-p.lo)*s.numbers.Bytes():]
 }
 
-// mirror completes a buffer with the numbers beyond the picture.
+// mirror completes a buffer with the numbers beyond the image.
 func (s *Strips) mirror(buffer []byte, p rowPart) {
 	size, first := s.numbers.Bytes(), p.lo/s.bands
 	for _, outside := range [...]vec.Span{{Lo: first - s.reach, Hi: 0}, {Lo: s.width, Hi: p.hi/s.bands + s.reach}} {

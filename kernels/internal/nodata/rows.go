@@ -49,7 +49,7 @@ const (
 	foundValid
 )
 
-// NewEditor returns the Editor for pictures of a type that computes.
+// NewEditor returns the Editor for images of a type that computes.
 func NewEditor(p Layout) Editor {
 	return vec.ByType(p.Type, newEditor[uint8], newEditor[uint16], newEditor[int16], newEditor[float32])(p)
 }

@@ -187,7 +187,7 @@ func (p *Projection) pixel(dst, src Set, x int) {
 	}
 }
 
-// MissingRows has the missing samples in some rows of a picture.
+// MissingRows has the missing samples in some rows of an image.
 type MissingRows struct {
 	Editor  Editor
 	Colours Set

@@ -137,7 +137,7 @@ func (p *Blur) applyTile(dst, src [][]byte, columns vec.Span) {
 	}
 }
 
-// pixels returns some columns of a row. If they reach out of the picture, it puts them together in stage.
+// pixels returns some columns of a row. If they reach out of the image, it puts them together in stage.
 func (p *Blur) pixels(row []byte, need vec.Span, stage []byte) []byte {
 	inside, size := need.Clamp(p.in.Width), p.in.Channels
 	if inside == need {
@@ -164,7 +164,7 @@ func (p *Blur) join(dst []byte, layers blurLayers, alpha byte) {
 	}
 }
 
-// MirroredRows returns the rows need of a picture, in the memory of to. src begins with row first.
+// MirroredRows returns the rows need of an image, in the memory of to. src begins with row first.
 func MirroredRows(to, src [][]byte, first int, need vec.Span, height int) [][]byte {
 	to = to[:0]
 	for y := need.Lo; y < need.Hi; y++ {

@@ -12,7 +12,7 @@ const acrossRows = 8
 // FewestColumns fill a block of weighColumnsAVX2 even with the smallest pixels.
 const FewestColumns = 8
 
-// acrossStrip is some pixels of the result and the columns that they read, which may reach out of the picture.
+// acrossStrip is some pixels of the result and the columns that they read, which may reach out of the image.
 type acrossStrip struct{ out, in vec.Span }
 
 // Resizer does Mixer.Weigh and then resizes the row, in one pass.

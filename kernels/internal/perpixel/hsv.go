@@ -64,7 +64,7 @@ func hsvPixels(dst, src []byte, byValue, byRange *[256]int32) {
 		v := max(r, g, b)
 		d := v - min(r, g, b)
 		// Plain assignments compile to conditional moves. Branches would be mispredicted in a noisy
-		// picture.
+		// image.
 		h, fromGreen, fromRed := r-g+4*d, b-r+2*d, g-b
 		if v == g {
 			h = fromGreen

@@ -11,7 +11,7 @@ import (
 // Rectangle is the window of an operation in pixels. Both sides are odd.
 type Rectangle struct{ Width, Height int }
 
-// Side returns the number of bytes on each side of a window's middle pixel that may lie in the picture.
+// Side returns the number of bytes on each side of a window's middle pixel that may lie in the image.
 func (r Rectangle) Side(in vec.Shape) int { return min(r.Width/2, in.Width-1) * in.Channels }
 
 // Strip returns how many bytes of a row are computed at a time: the usual number, or more if most of the
@@ -127,7 +127,7 @@ func leastWords(dst, row *byte, words int, flip uint64) {
 }
 
 // Extremes computes the minimum or maximum of each band in rectangular windows, ignoring samples
-// outside the picture. Its positions and lengths count bytes.
+// outside the image. Its positions and lengths count bytes.
 //
 // Along columns it applies the algorithm of van Herk (1992) and of Gil and Werman (1993) to whole
 // rows. Along rows, each pass makes the windows several times as wide, until overlapping windows give
@@ -136,7 +136,7 @@ type Extremes struct {
 	Rectangle
 	routines *ExtremeRoutines
 	in       vec.Shape
-	// reach is half the window's width, limited to the width of the picture.
+	// reach is half the window's width, limited to the width of the image.
 	reach int
 	// passes has the offsets of the windows that each pass combines along a row.
 	passes   [][]int
@@ -263,7 +263,7 @@ func (e *Extremes) down(src [][]byte, first, start, n int) {
 }
 
 // along computes the extremes along a line, whose n samples start at start. Samples at the
-// picture's edge also replace those beyond it.
+// image's edge also replace those beyond it.
 func (e *Extremes) along(dst, line []byte, start, n int) {
 	whole := len(dst) + 2*e.reach
 	repeatEnds(line[:whole], start, start+n, e.in.Channels)

@@ -85,7 +85,7 @@ func (m *MedianNetwork) Apply(dst, src [][]byte, _ vec.Span) {
 	}
 }
 
-// edge computes the bytes lo to hi from copies, in which the pixels at the picture's edges replace those
+// edge computes the bytes lo to hi from copies, in which the pixels at the image's edges replace those
 // beyond them.
 func (m *MedianNetwork) edge(dst, src [][]byte, lo, hi int) {
 	side := m.Width / 2 * m.channels

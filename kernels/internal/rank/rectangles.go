@@ -10,7 +10,7 @@ import (
 
 // rectanglesRoutine computes n bytes of SquareRows rows, each sample the minimum or maximum of the rectangle
 // around it. rows has the rows of all these rectangles, of which it reads the bytes from from to to; others lie
-// outside the picture. n, from and to are multiples of squareBlock. It writes its first row last.
+// outside the image. n, from and to are multiples of squareBlock. It writes its first row last.
 type rectanglesRoutine func(dst, rows **byte, rings *byte, plan *[8]int, height, from, to, n int, uncached bool)
 
 // The assembly shares the first two constants.

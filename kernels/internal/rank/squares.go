@@ -16,7 +16,7 @@ const (
 	squareChunk = 64 << 10 // bytes for one call of assembly, which cannot be preempted
 )
 
-// smallSquares applies a squaresRoutine away from the left and right edges of a picture.
+// smallSquares applies a squaresRoutine away from the left and right edges of an image.
 type smallSquares struct {
 	Rectangle
 	routine  squaresRoutine

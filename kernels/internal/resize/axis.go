@@ -7,7 +7,7 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// Axis describes one side of a resized picture: sample i of the result is a weighted sum of the
+// Axis describes one side of a resized image: sample i of the result is a weighted sum of the
 // input's samples first[i], first[i]+1, … Samples outside the input are those of its edge.
 //
 // All weights and positions are computed as OpenCV 4.6 does it, on every processor: conversions to

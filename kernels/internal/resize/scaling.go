@@ -6,7 +6,7 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// Scaling describes one side of a resized picture.
+// Scaling describes one side of a resized image.
 type Scaling struct {
 	In, Out int
 	Step    float64 // input samples for each sample of the result

@@ -36,7 +36,7 @@ func Guarded(rng *rand.Rand, n int) (b []byte, intact func() bool) {
 	}
 }
 
-// Noisy returns a picture of random samples.
+// Noisy returns an image of random samples.
 func Noisy(rng *rand.Rand, s vec.Shape) [][]byte {
 	rows := vec.NewRows(s)
 	for _, row := range rows {

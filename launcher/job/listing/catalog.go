@@ -13,15 +13,15 @@ import (
 	"halorun/ranks/folder"
 )
 
-// Catalog finds and describes pictures, whether they have paths or addresses. It remembers what listings say
+// Catalog finds and describes images, whether they have paths or addresses. It remembers what listings say
 // about objects, so that describing those takes no request.
 type Catalog struct {
 	Store anywhere.Store
 	// Admit checks an address in a list, and returns it without secrets. It may be nil.
 	Admit   func(name string) (string, error)
 	Only    bool           // there is one INPUT, whose name then need not allow references to other files
-	Earlier folder.Earlier // spares a look into objects that are known to be pictures; may be nil
-	// Reader opens the pictures, and is asked for the files behind each. It may be nil.
+	Earlier folder.Earlier // spares a look into objects that are known to be images; may be nil
+	// Reader opens the images, and is asked for the files behind each. It may be nil.
 	Reader *worker.Reader
 	// RemoteList says that the list is at an address. Its author must not choose among the files of this machine,
 	// so Read refuses all paths outside its dir.
@@ -29,15 +29,15 @@ type Catalog struct {
 	// Pages returns Entry.PageCount, or 0 if it is not needed. Prefetch calls it for several addresses at a time. It
 	// may be nil.
 	Pages func(context.Context, *folder.Entry) int
-	// Reading returns the options for reading a picture. If it is nil, no picture Joins other files.
+	// Reading returns the options for reading an image. If it is nil, no image Joins other files.
 	Reading func(path string) raster.Options
 
 	Pairing *Pairing // for Prefetch; may be nil
 
-	others   sync.Map // has the listed addresses without the names of pictures
+	others   sync.Map // has the listed addresses without the names of images
 	listed   sync.Map // storage.Info by address
 	ready    sync.Map // described by address, from Prefetch until Entry takes it
-	joined   sync.Map // has the members of the pictures that Prefetch has passed on, which Lister.Add leaves out
+	joined   sync.Map // has the members of the images that Prefetch has passed on, which Lister.Add leaves out
 	answered sync.Map // has the origins that have described an object
 }
 
@@ -46,7 +46,7 @@ type described struct {
 	err error
 }
 
-// Entry describes a picture, which may have many files. A *raster.InputError says why that picture cannot be
+// Entry describes an image, which may have many files. A *raster.InputError says why that image cannot be
 // computed. A missing file is reported again when it is opened.
 func (c *Catalog) Entry(ctx context.Context, path string) (folder.Entry, error) {
 	if c.Store.IsRemote(path) {
@@ -89,8 +89,8 @@ func (c *Catalog) describe(ctx context.Context, address string) (storage.Info, e
 	return c.Store.Describe(ctx, address)
 }
 
-// Prefetch passes the pictures that each finds on to found, in their order. Meanwhile it describes the next
-// addresses for Entry, and the next partners. An error of a store that would fail all its pictures ends it.
+// Prefetch passes the images that each finds on to found, in their order. Meanwhile it describes the next
+// addresses for Entry, and the next partners. An error of a store that would fail all its images ends it.
 func (c *Catalog) Prefetch(ctx context.Context, each func(Find) error, found Find) error {
 	o := newSequence(ctx)
 	var describing sync.RWMutex
@@ -132,7 +132,7 @@ func (c *Catalog) hasAnswered(address string) bool {
 	return ok
 }
 
-// Saw reports whether a listing had an object whose name is not that of a picture.
+// Saw reports whether a listing had an object whose name is not that of an image.
 func (c *Catalog) Saw(address string) bool {
 	_, ok := c.others.Load(address)
 	return ok

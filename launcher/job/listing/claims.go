@@ -12,7 +12,7 @@ import (
 	"halorun/ranks/folder"
 )
 
-// source is a picture that needs a name for its output.
+// source is an image that needs a name for its output.
 type source struct {
 	folder.Source
 	name    string // see Find
@@ -23,11 +23,11 @@ type source struct {
 // output of a.png is then a.png.jpg, whichever is added first. An image in a format of low priority
 // never gets the usual output of an image in another format.
 func (l *Lister) Claim(path, name string) {
-	if out, err := l.pattern.Name(name, 1, 1); err == nil && !l.pattern.counts && !raster.ByExtension(name).Yields {
+	if out, err := l.pattern.Name(name, 1, 1); err == nil && !l.pattern.counts && !raster.ByExtension(name).LowPriority {
 		l.usual[out] = path
 	}
 	if l.Pages != nil || l.pattern.counts || !l.pattern.keepsExtension(name) {
-		return // the output's name is still unknown, or another picture may have it
+		return // the output's name is still unknown, or another image may have it
 	}
 	if out, err := l.pattern.Name(name, 1, 1); err == nil {
 		l.claim(out, path)
@@ -37,7 +37,7 @@ func (l *Lister) Claim(path, name string) {
 // Protect keeps outputs off an input at an address that is added later. Nothing else would tell that it exists.
 func (l *Lister) Protect(address string) { l.files[file{address: address}] = address }
 
-// Settled reports whether no picture from the name next on can Claim the usual output of an earlier one. Names
+// Settled reports whether no image from the name next on can Claim the usual output of an earlier one. Names
 // come in the order of their bytes.
 func (l *Lister) Settled(name, next string) bool {
 	dir, base := path.Split(name)
@@ -45,7 +45,7 @@ func (l *Lister) Settled(name, next string) bool {
 	return next >= dir+stem+"/" // the slash follows the dot
 }
 
-// Keep reserves the output that a picture had in an earlier run, so that pictures which were added
+// Keep reserves the output that an image had in an earlier run, so that images which were added
 // since then do not get it.
 func (l *Lister) Keep(path string, page int, out string) {
 	if (l.pattern.Keys || filepath.IsLocal(filepath.FromSlash(out))) && l.claim(out, path) {
@@ -70,7 +70,7 @@ func (l *Lister) owner(out, path string) string {
 	switch other := l.claims[out]; {
 	case other == path:
 		return ""
-	case other == "" && raster.ByExtension(path).Yields:
+	case other == "" && raster.ByExtension(path).LowPriority:
 		return l.usual[out]
 	default:
 		return other

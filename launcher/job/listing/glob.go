@@ -24,7 +24,7 @@ func IsGlob(name string) bool { return strings.ContainsAny(name, `*?[`) }
 // folders, and it omits the folder skip. Names are relative to the last folder before the first
 // wildcard. Brackets also match themselves, since folders have names such as [2024]. It calls
 // unreadable as Walk does, unless there are no matches. It leaves out cameras' raw files and,
-// if the pattern ends in *, what is no picture, and returns them.
+// if the pattern ends in *, what is no image, and returns them.
 func (s Search) Glob(ctx context.Context, pattern, skip string, find Find, unreadable func(path string, err error) error) (left Omitted, err error) {
 	left.byReader = s.ByReader
 	g := &glob{found: make(map[string]bool), closed: make(map[string]error)}
@@ -55,7 +55,7 @@ func (s Search) Glob(ctx context.Context, pattern, skip string, find Find, unrea
 		}
 	}
 	for _, p := range slices.Sorted(slices.Values(g.paths)) {
-		if !isMatchedPicture(p, pattern) && local.ZarrRoot(p) == "" && !left.takesFile(ctx, p) {
+		if !isMatchedImage(p, pattern) && local.ZarrRoot(p) == "" && !left.takesFile(ctx, p) {
 			continue
 		}
 		if err := find(p, strings.TrimPrefix(p, base)); err != nil {
@@ -65,9 +65,9 @@ func (s Search) Glob(ctx context.Context, pattern, skip string, find Find, unrea
 	return left, nil
 }
 
-// isMatchedPicture reports whether a pattern makes a file that it matches a picture. So it does for files with
+// isMatchedImage reports whether a pattern makes a file that it matches an image. So it does for files with
 // only samples, such as .npy, which are not taken from folders.
-func isMatchedPicture(name, pattern string) bool {
+func isMatchedImage(name, pattern string) bool {
 	_, err := raster.FormatOf(name)
 	return !raster.IsCameraRawName(name) && (err == nil && !raster.ByExtension(name).Links() || !strings.HasSuffix(pattern, "*"))
 }

@@ -12,7 +12,7 @@ import (
 	"halorun/ranks/folder"
 )
 
-// allowsReferences reports whether the name of one of many pictures allows references to other files: it is that of a
+// allowsReferences reports whether the name of one of many images allows references to other files: it is that of a
 // Zarr folder, or has the extension of its format. So a VRT that is named x.tif leads nowhere.
 func allowsReferences(ctx context.Context, s anywhere.Store, path, root string) bool {
 	format := raster.ByExtension(path)
@@ -32,10 +32,10 @@ func allowsReferences(ctx context.Context, s anywhere.Store, path, root string) 
 	return in.Name == format.Name || !in.Links()
 }
 
-// isZarr reports whether the root file of a picture lies within the picture.
+// isZarr reports whether the root file of an image lies within the image.
 func isZarr(path, root string) bool { return strings.HasPrefix(root, strings.TrimRight(path, "/")+"/") }
 
-// Open opens a picture as a job on many pictures does.
+// Open opens an image as a job on many images does.
 func Open(ctx context.Context, s anywhere.Store, path string) (storage.File, error) {
 	root, err := s.Root(ctx, path, raster.ShapeOf)
 	if err != nil {
@@ -47,7 +47,7 @@ func Open(ctx context.Context, s anywhere.Store, path string) (storage.File, err
 	return storage.Open(ctx, s, path)
 }
 
-// mayJoin reports whether the name of a picture is that of an OME-TIFF, and its output may need further files.
+// mayJoin reports whether the name of an image is that of an OME-TIFF, and its output may need further files.
 func (c *Catalog) mayJoin(path string) bool {
 	_, ext := raster.SplitName(path, true)
 	if c.Reading == nil || !raster.Named("ome-tiff").Fits(strings.TrimPrefix(ext, ".")) {
@@ -65,14 +65,14 @@ func (c *Catalog) joins(ctx context.Context, e *folder.Entry) bool {
 	}
 	f, err := e.Open(ctx)
 	if err != nil {
-		return false // a lane reports it
+		return false // a thread reports it
 	}
 	defer f.Close()
 	f.Object = storage.Linked(f.Object, e.Store, e.In)
 	return raster.JoinsFiles(f, c.Reading(e.In))
 }
 
-// joinedFiles returns the paths of all files that the picture Joins.
+// joinedFiles returns the paths of all files that the image Joins.
 func joinedFiles(e *folder.Entry) map[file]string {
 	if !e.Joins {
 		return nil
@@ -80,7 +80,7 @@ func joinedFiles(e *folder.Entry) map[file]string {
 	return inputFiles(e)
 }
 
-// survey completes the entry of a picture that has many files. A *raster.InputError says why the files cannot be
+// survey completes the entry of an image that has many files. A *raster.InputError says why the files cannot be
 // listed.
 func (c *Catalog) survey(ctx context.Context, e *folder.Entry) (err error) {
 	root := e.In

@@ -159,7 +159,7 @@ func TestClashes(t *testing.T) {
 	}
 }
 
-// Each page becomes a picture. If the pages have the same output name, the file is rejected.
+// Each page becomes an image. If the pages have the same output name, the file is rejected.
 func TestListPages(t *testing.T) {
 	pages := func(path string) (int, error) {
 		switch filepath.Base(path) {
@@ -244,7 +244,7 @@ func TestGlob(t *testing.T) {
 			want = slices.DeleteFunc(want, func(name string) bool { return strings.Contains(name, "/loop/") })
 		}
 		if strings.HasSuffix(pattern, "*") {
-			want = slices.DeleteFunc(want, func(name string) bool { return strings.HasSuffix(name, ".txt") }) // it is no picture
+			want = slices.DeleteFunc(want, func(name string) bool { return strings.HasSuffix(name, ".txt") }) // it is no image
 		}
 		if !slices.Equal(got, slices.Compact(want)) {
 			t.Errorf("%s: %q, not %q", pattern, got, want)
@@ -297,7 +297,7 @@ func TestARemoteListNamesNoLocalFile(t *testing.T) {
 	}
 }
 
-// Releases that left out JPEG 2000 gave the short names to the other pictures.
+// Releases that left out JPEG 2000 gave the short names to the other images.
 func TestJPEG2000YieldsItsOutput(t *testing.T) {
 	for format, want := range map[string][]string{
 		"":     {"a.tif", "a.jp2.tif", "a.png", "b.jp2.tif", "b.tif"},

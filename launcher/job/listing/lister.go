@@ -17,11 +17,11 @@ import (
 	"halorun/ranks/folder"
 )
 
-// Lister makes entries of listed files. It ensures that no two pictures have the same output, and
+// Lister makes entries of listed files. It ensures that no two images have the same output, and
 // that no output overwrites an input.
 type Lister struct {
-	// Pages returns the number of pages of an input; each page becomes a picture. If Pages is nil,
-	// each input is one picture.
+	// Pages returns the number of pages of an input; each page becomes an image. If Pages is nil,
+	// each input is one image.
 	Pages func(*folder.Entry) (int, error)
 	// Among chooses among that number of pages, like raster.Options.PagesOf. It may be nil.
 	Among func(count int) (first, last int, err error)
@@ -81,10 +81,10 @@ func NewLister(output string, p *Pattern) *Lister {
 // pages as it has bytes.
 const maxPages = 1 << 20
 
-// Clash means that a picture cannot be computed because of its name or the name of its output.
+// Clash means that an image cannot be computed because of its name or the name of its output.
 type Clash struct {
 	In, Why  string
-	Isolated bool // other pictures are not concerned
+	Isolated bool // other images are not concerned
 }
 
 func (e *Clash) Error() string { return e.In + ": " + e.Why }
@@ -93,7 +93,7 @@ func (e *Clash) Error() string { return e.In + ": " + e.Why }
 const pagesAtOnce = 1 << 14
 
 // Add yields the entries of a file in portions: one entry for each page, or one for the whole file. It yields none
-// if the file was listed before, or if an earlier picture Joins it. An error ends it. With a *Clash, there is one entry,
+// if the file was listed before, or if an earlier image Joins it. An error ends it. With a *Clash, there is one entry,
 // without an output.
 func (l *Lister) Add(path, name string) iter.Seq2[[]*folder.Entry, error] {
 	return func(yield func([]*folder.Entry, error) bool) {
@@ -201,7 +201,7 @@ func (l *Lister) entries(first folder.Entry, name string, pages int) ([]*folder.
 	return all, nil
 }
 
-// pair gives a picture its partners, and keeps outputs off their files.
+// pair gives an image its partners, and keeps outputs off their files.
 func (l *Lister) pair(e *folder.Entry, name string, n int) *Clash {
 	if l.Partners == nil {
 		return nil
@@ -226,9 +226,9 @@ func (l *Lister) pair(e *folder.Entry, name string, n int) *Clash {
 	return nil
 }
 
-// out returns the output of a picture, or the reason why there is none.
+// out returns the output of an image, or the reason why there is none.
 func (l *Lister) out(in source) (string, *Clash) {
-	if l.pattern.format == raster.NoPicture {
+	if l.pattern.format == raster.NoImage {
 		return l.pattern.parts[0].text, nil
 	}
 	out, err := l.pattern.Name(in.name, in.n, in.page)
@@ -273,5 +273,5 @@ func (l *Lister) fileAt(out string) (f file, isFolder, ok bool) {
 	return file{device: v.Device, inode: v.Inode}, st.IsDir(), true
 }
 
-// Listed returns the number of pictures listed.
+// Listed returns the number of images listed.
 func (l *Lister) Listed() int { return l.n }

@@ -20,7 +20,7 @@ import (
 //	{ext}   the extension of the output's format; the input's own one if the format is the same
 //	{name}  the input's whole name
 //	{dir}   the input's subfolder; without {dir}, the output still goes to this subfolder
-//	{n}     the picture's position in the list, from 1; {n:4} pads it with zeros to four digits
+//	{n}     the image's position in the list, from 1; {n:4} pads it with zeros to four digits
 //	{page}  the page of the input, from 1; {page:4} pads it with zeros
 //
 // {{ and }} stand for braces.
@@ -62,9 +62,9 @@ func ParsePattern(text, format string) (*Pattern, error) {
 	return p, err
 }
 
-// TablePattern returns the pattern of a job whose only result is a table. All pictures have that as their output.
+// TablePattern returns the pattern of a job whose only result is a table. All images have that as their output.
 func TablePattern(name string) *Pattern {
-	return &Pattern{parts: []part{{text: name}}, format: raster.NoPicture}
+	return &Pattern{parts: []part{{text: name}}, format: raster.NoImage}
 }
 
 // parseFields parses a pattern for any names.
@@ -139,7 +139,7 @@ func (p *Pattern) Name(in string, n, page int) (string, error) {
 	return p.clean(b.String())
 }
 
-// fields has the values of the fields for one picture.
+// fields has the values of the fields for one image.
 type fields struct {
 	dir, name, stem, ext string
 	n, page              int

@@ -9,7 +9,7 @@ import (
 	"halorun/internal/readable"
 )
 
-// unsupportedExtensions lists the extensions of pictures in formats of other programs.
+// unsupportedExtensions lists the extensions of images in formats of other programs.
 var unsupportedExtensions = []string{
 	"ai", "avifs", "cin", "dds", "dib", "dpx", "emf", "eps", "exr", "fits", "hdr", "heics", "ico",
 	"jhc", "jph", "jpm", "jxl", "jxr", "pcx", "pdf", "psb", "psd", "qoi", "sgi", "svg", "svgz", "tga", "wmf", "xbm", "xcf", "xpm",
@@ -17,8 +17,8 @@ var unsupportedExtensions = []string{
 	"bil", "bip", "bsq", "h5", "hdf", "hdf5", "nc", "nc4",
 }
 
-// Omitted counts the pictures of a folder that are left out because of their format, backup
-// copies, masks and overviews of other pictures, and files that refer to others.
+// Omitted counts the images of a folder that are left out because of their format, backup
+// copies, masks and overviews of other images, and files that refer to others.
 type Omitted struct {
 	formats, backups, sidecars kinds
 	linking                    bool // some of formats refer to other files
@@ -40,7 +40,7 @@ func (k *kinds) add(name string) {
 
 func (k *kinds) String() string { return strings.Join(k.names, ", ") }
 
-// add counts a file if it is a picture, by its extension.
+// add counts a file if it is an image, by its extension.
 func (f *Omitted) add(name string) {
 	if ext := extension(strings.TrimSuffix(name, ".gz")); slices.Contains(unsupportedExtensions, ext) || raster.IsCameraRawName(name) {
 		f.formats.add("." + ext)

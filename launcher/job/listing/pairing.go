@@ -19,14 +19,14 @@ import (
 	"halorun/ranks/folder"
 )
 
-// Pairing finds the partners of pictures. Their names have the fields of Pattern, with two differences: {ext} is always
+// Pairing finds the partners of images. Their names have the fields of Pattern, with two differences: {ext} is always
 // the input's extension, and only {dir} leads to a subfolder. If a name has the same stars as INPUT, each stands for
 // what it matches there. A nil Pairing finds none.
 type Pairing struct {
 	store    anywhere.Store
 	outputs  *Pattern // decides where a stem ends
-	page     int      // of all pictures, or 0
-	raw      bool     // the pictures have no headers
+	page     int      // of all images, or 0
+	raw      bool     // the images have no headers
 	byReader bool     // the job has a reader
 	patterns []partnerPattern
 	stars    *starMatcher // nil unless a name has the stars of INPUT
@@ -144,7 +144,7 @@ func (p *Pairing) Of(ctx context.Context, in string, n, page int) (all links.Par
 	return all, nil
 }
 
-// CheckShared returns an error unless the partners that all pictures have can be read.
+// CheckShared returns an error unless the partners that all images have can be read.
 func (p *Pairing) CheckShared(ctx context.Context) error {
 	if p == nil {
 		return nil
@@ -171,7 +171,7 @@ func (p *Pairing) survey(ctx context.Context, with raster.With, t partnerPattern
 	shared := !t.uses(AnyField)
 	_, ext := raster.SplitName(with.File, true)
 	// A partner may refer to other files only if its extension allows that, or if the user has named this very file.
-	partner, err := links.GlanceAtPartner(ctx, p.store, with, func(root string) bool {
+	partner, err := links.DescribePartner(ctx, p.store, with, func(root string) bool {
 		return shared || raster.Named("ome-tiff").Fits(strings.TrimPrefix(ext, ".")) || allowsReferences(ctx, p.store, with.File, root)
 	})
 	if err != nil {
@@ -212,7 +212,7 @@ func (p *Pairing) isOutage(err error) bool {
 	})
 }
 
-// MayBeIn reports whether the partner of a picture that is still to be listed may lie in a folder.
+// MayBeIn reports whether the partner of an image that is still to be listed may lie in a folder.
 func (p *Pairing) MayBeIn(folder string) bool {
 	folder = strings.TrimSuffix(folder, "/") + "/"
 	return p != nil && slices.ContainsFunc(p.patterns, func(t partnerPattern) bool {

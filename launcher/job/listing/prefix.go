@@ -105,7 +105,7 @@ func (s *scan) visit(info storage.Info) error {
 	}
 	hasOwner := slices.Contains(s.before, strings.TrimSuffix(address, path.Ext(address)))
 	s.before = append(s.before, address)
-	if !isPictureName(name) {
+	if !isImageName(name) {
 		s.others.Store(address, true)
 	}
 	if stem, ok := strings.CutSuffix(address, ".dzi"); ok && !s.tiles && s.parts == nil {
@@ -117,19 +117,19 @@ func (s *scan) visit(info storage.Info) error {
 	return s.choose(info, name, hasOwner)
 }
 
-// choose passes an object on if it is a picture, by the rules of Walk or Glob.
+// choose passes an object on if it is an image, by the rules of Walk or Glob.
 func (s *scan) choose(info storage.Info, name string, hasOwner bool) error {
 	take := func() error {
 		s.listed.Store(info.Name, info)
 		return s.find(info.Name, name)
 	}
-	if s.parts != nil && isMatchedPicture(name, s.parts[len(s.parts)-1]) {
+	if s.parts != nil && isMatchedImage(name, s.parts[len(s.parts)-1]) {
 		return s.then(take)
 	}
 	format, unknown, unread := "", errUnread, false
 	step := func() error {
 		s.left.byReader = s.Reader != nil
-		if unread || // a lane reports why
+		if unread || // a thread reports why
 			s.left.takes(name, func(string) bool { return hasOwner }, func() (string, error) { return format, unknown }) {
 			return take()
 		}
@@ -150,8 +150,8 @@ func (s *scan) choose(info storage.Info, name string, hasOwner bool) error {
 
 var errUnread = errors.New("the content is not read")
 
-// notPictures lists the extensions of files that often lie beside each picture.
-var notPictures = []string{
+// notImages lists the extensions of files that often lie beside each image.
+var notImages = []string{
 	"aae", "avi", "csv", "dbf", "geojson", "gz", "htm", "html", "jgw", "json", "jsonl", "log", "md", "md5", "mkv", "mov", "mp3", "mp4", "parquet",
 	"pgw", "prj", "sha256", "shp", "shx", "tar", "tfw", "tsv", "txt", "wav", "wld", "xml", "xmp", "yaml", "yml", "zip",
 }
@@ -160,7 +160,7 @@ var notPictures = []string{
 func isKnownByName(name string) bool {
 	ext := extension(name)
 	unsupported := raster.IsCameraRawName(name) || slices.Contains(unsupportedExtensions, ext) && !raster.ByExtension(name).Links()
-	return isPictureName(name) || isBackup(name) || unsupported || slices.Contains(notPictures, ext)
+	return isImageName(name) || isBackup(name) || unsupported || slices.Contains(notImages, ext)
 }
 
 // wants reports whether a name matches the pattern. Without one, it must not be hidden.
@@ -229,7 +229,7 @@ func (s *scan) zarrAbove(name string, isFolder bool) (string, error) {
 	return "", nil
 }
 
-// Compare orders the names of pictures as Walk does.
+// Compare orders the names of images as Walk does.
 func Compare(a, b string) int {
 	return strings.Compare(strings.ReplaceAll(a, "/", "\x00"), strings.ReplaceAll(b, "/", "\x00"))
 }

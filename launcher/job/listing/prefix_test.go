@@ -12,7 +12,7 @@ import (
 	"halorun/launcher/job/listing"
 )
 
-// A prefix and a pattern have the pictures that they would have on a disk, under the same names.
+// A prefix and a pattern have the images that they would have on a disk, under the same names.
 func TestPrefixIsFolder(t *testing.T) {
 	t.Parallel()
 	server, dir := remotetest.New(t, remotetest.S3), t.TempDir()

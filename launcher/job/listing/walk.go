@@ -14,18 +14,18 @@ import (
 	"halorun/internal/storage/local"
 )
 
-// Find is called with each picture's path and its name, which is relative to a base folder and uses
+// Find is called with each image's path and its name, which is relative to a base folder and uses
 // slashes.
 type Find func(path, name string) error
 
-// Search says which files are pictures.
+// Search says which files are images.
 type Search struct {
-	// ByReader says that a reader opens them. So all files count, except those that usually lie beside pictures.
+	// ByReader says that a reader opens them. So all files count, except those that usually lie beside images.
 	ByReader bool
 }
 
-// Walk calls find for each picture in dir and its subfolders, sorted by name. Pictures are regular
-// files, or symbolic links to them, that have the extension or content of a picture, and Zarr folders. Walk omits
+// Walk calls find for each image in dir and its subfolders, sorted by name. Images are regular
+// files, or symbolic links to them, that have the extension or content of an image, and Zarr folders. Walk omits
 // hidden, temporary and backup files, hidden folders, symbolic links to folders, and the folder
 // skip. It calls unreadable for each subfolder that it cannot read, and goes on if that returns nil.
 // It returns the files that it leaves out because of their format.
@@ -83,10 +83,10 @@ func (f *Omitted) takesFile(ctx context.Context, path string) bool {
 	return f.takes(path, exists, func() (string, error) { return content(ctx, path) })
 }
 
-// takes reports whether a file is a picture to compute, and counts it if not. content returns its format.
+// takes reports whether a file is an image to compute, and counts it if not. content returns its format.
 func (f *Omitted) takes(path string, exists func(string) bool, content func() (string, error)) bool {
 	switch {
-	case isPictureName(path):
+	case isImageName(path):
 		return true
 	case isBackup(path):
 		f.backups.add("." + extension(path))
@@ -100,13 +100,13 @@ func (f *Omitted) takes(path string, exists func(string) bool, content func() (s
 	case f.byReader:
 		ext := extension(path)
 		inSlide := exists(filepath.Dir(path) + ".mrxs") // its folder has the tiles
-		return !inSlide && !slices.Contains(notPictures, ext) && !slices.Contains([]string{"aux", "hdr", "py", "pyc"}, ext)
+		return !inSlide && !slices.Contains(notImages, ext) && !slices.Contains([]string{"aux", "hdr", "py", "pyc"}, ext)
 	}
 	format, err := content()
 	other, _ := errors.AsType[*raster.FormatError](err)
 	switch {
 	case err == nil:
-		return !raster.Named(format).Data // arrays are often no pictures
+		return !raster.Named(format).Data // arrays are often no images
 	case errors.As(err, new(*raster.CameraRawError)):
 		f.formats.add("camera raw")
 	case other != nil && other.Links && raster.ByExtension(path).Title == other.Kind:
@@ -140,18 +140,18 @@ func isTemporary(name string) bool {
 	return false
 }
 
-// isPictureName reports whether a name has the extension of a picture that package raster reads.
-// Files with nothing but samples, such as .npy, are often no pictures.
-func isPictureName(name string) bool {
+// isImageName reports whether a name has the extension of an image that package raster reads.
+// Files with nothing but samples, such as .npy, are often no images.
+func isImageName(name string) bool {
 	f := raster.ByExtension(name)
 	return f.Name != "" && !f.Data && !f.Ambiguous && !f.Links()
 }
 
-// isBackup reports whether a name is that of a picture, followed by what programs add to the names of
+// isBackup reports whether a name is that of an image, followed by what programs add to the names of
 // the copies that they make before they change a file.
 func isBackup(name string) bool {
 	for _, suffix := range []string{"_original", ".bak", ".backup", ".old", ".orig"} { // exiftool adds _original
-		if original, ok := strings.CutSuffix(name, suffix); ok && (isPictureName(original) || raster.IsCameraRawName(original)) {
+		if original, ok := strings.CutSuffix(name, suffix); ok && (isImageName(original) || raster.IsCameraRawName(original)) {
 			return true
 		}
 	}

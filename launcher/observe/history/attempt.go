@@ -38,7 +38,7 @@ type Attempt struct {
 	Ops        []string        `json:"ops"`
 	Ranks      int             `json:"ranks"`
 	Hosts      []string        `json:"hosts"`
-	Picture    observe.Picture `json:"picture"`
+	Image      observe.Image   `json:"picture"`
 	ExitStatus int             `json:"exit_status"`
 	Error      string          `json:"error"`
 	Events     int             `json:"events"`
@@ -173,8 +173,8 @@ func (f *attemptBuilder) describe(i *observe.Item) {
 	f.Run, f.Job, f.Version, f.Begun = j.Run, j.ID, j.Version, roundMillis(j.Began)
 	f.Command, f.Dir, f.Input, f.Output = plainTexts(j.Command), plainText(j.Dir), plainText(j.Input), plainText(j.Output)
 	f.Ops, f.Ranks, f.Hosts = plainTexts(j.Ops), j.Size, plainTexts(j.Hosts)
-	if i.Picture != nil {
-		f.Picture = *i.Picture
+	if i.Image != nil {
+		f.Image = *i.Image
 	}
 	f.State = observe.Starting
 	if i.Kind == observe.Known {

@@ -55,8 +55,8 @@ func awaitCourier(t *testing.T, target Target) {
 	})
 }
 
-// distant returns the address of a proxy that delays each request, and passes none until open is closed.
-func distant(t *testing.T, network, server string, delay time.Duration, open <-chan struct{}) string {
+// slowProxy returns the address of a proxy that delays each request, and passes none until open is closed.
+func slowProxy(t *testing.T, network, server string, delay time.Duration, open <-chan struct{}) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -89,7 +89,7 @@ func distant(t *testing.T, network, server string, delay time.Duration, open <-c
 
 // Jobs that end before a server has answered arrive without any further command. far leads to the
 // same database as near, after open is closed.
-func testDistant(t *testing.T, near, far Target, open chan struct{}) {
+func testRemote(t *testing.T, near, far Target, open chan struct{}) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	const jobs = 12
 	var warnings atomic.Int32

@@ -54,7 +54,7 @@ func attempt(run, job string, seconds int, state string) *Attempt {
 	a := &Attempt{
 		Run: run, Job: job, State: state, Begun: begin.Add(time.Duration(seconds) * time.Second), User: "me", Machine: "h1", PID: 7, Version: "v1",
 		Command: []string{"halorun", "run", "a b"}, Dir: "/d", Input: "in.png", Output: "/o/" + run, Ops: []string{"blur:size=5"}, Ranks: 2,
-		Hosts: []string{"h1", "h2"}, Picture: observe.Picture{Width: 3, Height: 5, Channels: 1}, Entries: 3, Bytes: 100,
+		Hosts: []string{"h1", "h2"}, Image: observe.Image{Width: 3, Height: 5, Channels: 1}, Entries: 3, Bytes: 100,
 	}
 	a.Seen = a.Begun.Add(time.Second)
 	if !a.Running() {

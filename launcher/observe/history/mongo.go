@@ -156,7 +156,7 @@ func (s *mongoStore) Add(ctx context.Context, updates ...Update) error {
 		}
 		d := mongoAttempt{
 			"", a.Job, a.State, a.Begun, a.Ended, a.Seen, a.User, a.Machine, a.PID, a.Version, a.Command, a.Dir, a.Input, a.Output, a.Ops, a.Ranks,
-			a.Hosts, a.Picture.Width, a.Picture.Height, a.Picture.Channels, a.ExitStatus, a.Error, a.Events, a.Entries, a.Dropped, a.Bytes,
+			a.Hosts, a.Image.Width, a.Image.Height, a.Image.Channels, a.ExitStatus, a.Error, a.Events, a.Entries, a.Dropped, a.Bytes,
 			string(a.Report), a.searched(),
 		}
 		// If the attempt has more entries already, the filter does not match, and the insert fails
@@ -283,7 +283,7 @@ func (s *mongoStore) Attempts(ctx context.Context, q Query) ([]*Attempt, error) 
 	for _, d := range documents {
 		a := &Attempt{
 			d.Run, d.Job, d.State, roundMillis(d.Begun), roundMillis(d.Ended), roundMillis(d.Seen), d.User, d.Machine, d.PID, d.Version, d.Command, d.Dir, d.Input,
-			d.Output, d.Ops, d.Ranks, d.Hosts, observe.Picture{Width: d.Width, Height: d.Height, Channels: d.Channels}, d.ExitStatus, d.Error,
+			d.Output, d.Ops, d.Ranks, d.Hosts, observe.Image{Width: d.Width, Height: d.Height, Channels: d.Channels}, d.ExitStatus, d.Error,
 			d.Events, d.Entries, d.Dropped, d.Bytes, nil,
 		}
 		if d.Report != "" {

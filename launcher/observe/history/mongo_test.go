@@ -54,7 +54,7 @@ func TestServiceMongo(t *testing.T) {
 	t.Run("recorder", func(t *testing.T) { testDelivered(t, target(server, "recorder")) })
 	t.Run("distant", func(t *testing.T) {
 		open := make(chan struct{})
-		testDistant(t, target(server, "distant"), target(distant(t, "tcp", server, 80*time.Millisecond, open), "distant"), open)
+		testRemote(t, target(server, "distant"), target(slowProxy(t, "tcp", server, 80*time.Millisecond, open), "distant"), open)
 	})
 	t.Run("newer", func(t *testing.T) {
 		versions := opened(t, target(server, "newer")).(*mongoStore).attempts.Database().Collection("halorun_schema")

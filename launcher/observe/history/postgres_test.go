@@ -146,8 +146,8 @@ func TestPostgres(t *testing.T) {
 	t.Run("distant", func(t *testing.T) {
 		near, open := target("distant"), make(chan struct{})
 		uri, dir, _ := strings.Cut(near.uri, "?host=")
-		proxy := distant(t, "unix", dir+"/.s.PGSQL.5432", 0, open)
-		testDistant(t, near, Target{kind: "postgres", uri: strings.Replace(uri, "@", "@"+proxy, 1)}, open)
+		proxy := slowProxy(t, "unix", dir+"/.s.PGSQL.5432", 0, open)
+		testRemote(t, near, Target{kind: "postgres", uri: strings.Replace(uri, "@", "@"+proxy, 1)}, open)
 	})
 	t.Run("recorder", func(t *testing.T) { testDelivered(t, target("recorder")) })
 }

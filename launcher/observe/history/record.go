@@ -110,14 +110,14 @@ func (r *Recorder) await() bool {
 	note, ended, wait := noteOf(r.dir, r.temporary != ""), time.Now(), endTime
 	failure, slow := note.read()
 	mayHandOver := !r.target.own && os.Getpid() != 1 // a container ends with its first process
-	distant := mayHandOver && !r.target.IsFile()
-	if slow && distant {
+	remote := mayHandOver && !r.target.IsFile()
+	if slow && remote {
 		// A batch system may kill the courier, so long jobs still deliver their own end.
 		wait = min(endTime, max(promptTime, ended.Sub(r.began)/10))
 	}
 	select {
 	case <-r.done:
-		if failure != "" || distant && time.Since(ended) > slowTime {
+		if failure != "" || remote && time.Since(ended) > slowTime {
 			note.write(nil)
 		}
 		return false

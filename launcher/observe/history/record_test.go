@@ -41,7 +41,7 @@ func testDelivered(t *testing.T, target Target) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	b := newBoard("r1")
 	r := Record(b, target, func(text string) { t.Error(text) })
-	b.Describe("job", observe.Picture{Width: 3, Height: 4, Channels: 1}, []string{"blur:size=31"})
+	b.Describe("job", observe.Image{Width: 3, Height: 4, Channels: 1}, []string{"blur:size=31"})
 	b.Event(roster.Event{Time: begin, Rank: 1, Host: "h", What: " rank 1 was\nkilled", Action: "another takes over"})
 	b.Log(slog.LevelInfo, "a\x00b")
 	b.Line(0, "h", "stderr", "oops \xff")
@@ -63,7 +63,7 @@ func testDelivered(t *testing.T, target Target) {
 		t.Fatalf("%v, %v", got, err)
 	}
 	a := got[0]
-	if a.State != observe.Failed || a.ExitStatus != 1 || a.Error != "no room" || string(a.Report) != `{"x":1}` || a.Picture.Width != 3 || a.Events != 1 ||
+	if a.State != observe.Failed || a.ExitStatus != 1 || a.Error != "no room" || string(a.Report) != `{"x":1}` || a.Image.Width != 3 || a.Events != 1 ||
 		a.PID != os.Getpid() || a.User == "" || a.Machine == "" || !a.Begun.Equal(begin) || !a.Ended.Equal(begin.Add(time.Second)) || a.Ops[0] != "blur:size=31" {
 		t.Errorf("%s", texted(a))
 	}

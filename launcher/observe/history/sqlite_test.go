@@ -181,8 +181,8 @@ func TestDamaged(t *testing.T) {
 // Databases of other programs are left unchanged.
 func TestForeignFile(t *testing.T) {
 	dir := t.TempDir()
-	picture, other := filepath.Join(dir, "a.png"), filepath.Join(dir, "other.db")
-	if err := os.WriteFile(picture, []byte(strings.Repeat("picture", 100)), 0o600); err != nil {
+	image, other := filepath.Join(dir, "a.png"), filepath.Join(dir, "other.db")
+	if err := os.WriteFile(image, []byte(strings.Repeat("picture", 100)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	db, err := sql.Open("sqlite", other)
@@ -193,7 +193,7 @@ func TestForeignFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	db.Close()
-	for _, path := range []string{picture, other} {
+	for _, path := range []string{image, other} {
 		before, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)

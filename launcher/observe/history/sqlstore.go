@@ -98,7 +98,7 @@ func (s *sqlStore) Add(ctx context.Context, all ...Update) error {
 		a := u.Attempt
 		attempts = append(attempts, []any{
 			a.Run, a.Job, a.State, millis(a.Begun), millis(a.Ended), millis(a.Seen), a.User, a.Machine, a.PID, a.Version, list(a.Command), a.Dir,
-			a.Input, a.Output, list(a.Ops), a.Ranks, list(a.Hosts), a.Picture.Width, a.Picture.Height, a.Picture.Channels,
+			a.Input, a.Output, list(a.Ops), a.Ranks, list(a.Hosts), a.Image.Width, a.Image.Height, a.Image.Channels,
 			a.ExitStatus, a.Error, a.Events, a.Entries, a.Dropped, a.Bytes, string(a.Report), a.searched(),
 		})
 		for _, e := range u.Entries {
@@ -217,7 +217,7 @@ func (s *sqlStore) Attempts(ctx context.Context, q Query) ([]*Attempt, error) {
 		var begun, ended, seen int64
 		var command, ops, hosts, report string
 		if err := rows.Scan(&a.Run, &a.Job, &a.State, &begun, &ended, &seen, &a.User, &a.Machine, &a.PID, &a.Version, &command, &a.Dir,
-			&a.Input, &a.Output, &ops, &a.Ranks, &hosts, &a.Picture.Width, &a.Picture.Height, &a.Picture.Channels,
+			&a.Input, &a.Output, &ops, &a.Ranks, &hosts, &a.Image.Width, &a.Image.Height, &a.Image.Channels,
 			&a.ExitStatus, &a.Error, &a.Events, &a.Entries, &a.Dropped, &a.Bytes, &report); err != nil {
 			return nil, err
 		}

@@ -87,13 +87,13 @@ func jobFamilies(s *observe.Status, st *progress.Standing) []family {
 		{"halorun_job_start_time_seconds", gauge, "Start time of the job, in seconds since 1970.", one(seconds(s.Began))},
 		{"halorun_job_ranks", gauge, "Number of ranks.", one(float64(s.Size))},
 		{"halorun_job_events_total", counter, "Events such as lost ranks, changes of hosts and suspensions.", one(float64(s.Events))},
-		{"halorun_job_input_pixels", gauge, "Pixels of INPUT; 0 for a batch of images.", one(float64(s.Picture.Width) * float64(s.Picture.Height))},
+		{"halorun_job_input_pixels", gauge, "Pixels of INPUT; 0 for a batch of images.", one(float64(s.Image.Width) * float64(s.Image.Height))},
 	}
 	all = append(all, hostFamilies(s.Fleet)...)
 	if st.Fraction >= 0 {
 		all = append(all, family{"halorun_job_progress_ratio", gauge, "Finished part of the job, from 0 to 1.", one(st.Fraction)})
 	}
-	if p := s.Pictures; p != nil {
+	if p := s.Images; p != nil {
 		all = append(all,
 			family{"halorun_pictures_total", counter, "Finished images by outcome; resumed ones were done by an earlier attempt.", []sample{
 				{[]string{"outcome", "done"}, float64(p.Done)}, {[]string{"outcome", "failed"}, float64(p.Failed)}, {[]string{"outcome", "resumed"}, float64(p.Resumed)},
@@ -145,7 +145,7 @@ func rankFamilies(s *observe.Status, st *progress.Standing) []family {
 		sum.Tiles += p.Tiles
 		sum.TilesRestored += p.TilesRestored
 		sum.Computed += p.Computed
-		sum.Pictures += p.Pictures
+		sum.Images += p.Images
 		sum.BytesSent += p.BytesSent
 		sum.BytesReceived += p.BytesReceived
 		sum.CPUSeconds += p.CPUSeconds
@@ -184,7 +184,7 @@ func rankFamilies(s *observe.Status, st *progress.Standing) []family {
 		sum := sums[r.Rank.Rank]
 		labels := []string{"rank", roster.RankName(r.Rank.Rank), "host", r.Host}
 		for i, x := range []float64{
-			float64(sum.Tiles), float64(sum.TilesRestored), float64(sum.Computed), float64(sum.Pictures), float64(sum.BytesSent), float64(sum.BytesReceived),
+			float64(sum.Tiles), float64(sum.TilesRestored), float64(sum.Computed), float64(sum.Images), float64(sum.BytesSent), float64(sum.BytesReceived),
 			sum.CPUSeconds, float64(restarts[r.Rank.Rank]), float64(r.ResidentBytes), r.Silent.Seconds(),
 		} {
 			f[i].samples = append(f[i].samples, sample{labels, x})

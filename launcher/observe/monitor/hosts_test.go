@@ -17,7 +17,7 @@ import (
 // is known across the planned epoch.
 func TestChangingHosts(t *testing.T) {
 	b := observe.NewBoard(observe.Job{Size: 4})
-	b.Describe("j", observe.Picture{Width: 100, Height: 100}, nil)
+	b.Describe("j", observe.Image{Width: 100, Height: 100}, nil)
 	var m progress.Meter
 	look := func(epoch, left int) (observe.Status, progress.Standing) {
 		for rank, host := range []string{"vm1", "vm2", "vm3"} {

@@ -27,8 +27,8 @@ import (
 // busy returns the board of a job in which everything has happened.
 func busy() *observe.Board {
 	b := observe.NewBoard(observe.Job{ID: "j", Run: "j", Version: "1", Began: time.Now(), Input: "a \"b\"\n\\c\xff.ppm", Output: "out", Size: 2})
-	b.Describe("j", observe.Picture{Width: 10, Height: 20}, []string{"invert", "blur:size=3"})
-	b.CountPictures(observe.Pictures{Done: 3, Failed: 1, Resumed: 2, All: 9, Listed: true})
+	b.Describe("j", observe.Image{Width: 10, Height: 20}, []string{"invert", "blur:size=3"})
+	b.CountImages(observe.Images{Done: 3, Failed: 1, Resumed: 2, All: 9, Listed: true})
 	b.Progress(0, 0, "h1", []byte(`{"epoch":2,"tiles":3,"bytes_sent":10,"cpu_seconds":1.5,"resident_bytes":4096,"seconds":{"halo":1}}`))
 	b.Progress(1, 1, "h1", []byte(`{"epoch":1,"tiles":5,"bytes_sent":7,"seconds":{"halo":2}}`))
 	b.Progress(1, 2, "h2", []byte(`{"epoch":2,"tiles":1,"bytes_sent":1,"seconds":{"halo":0.5}}`))

@@ -29,7 +29,7 @@ func home(t *testing.T, dir string) {
 
 func board(run string) *observe.Board {
 	b := observe.NewBoard(observe.Job{ID: run, Run: run, Began: time.Now(), Size: 2})
-	b.Describe(run, observe.Picture{Width: 10, Height: 20}, []string{"invert"})
+	b.Describe(run, observe.Image{Width: 10, Height: 20}, []string{"invert"})
 	b.Progress(0, 0, "h1", []byte(`{"epoch":1,"all":20,"left":20,"since":5,"computed":5}`))
 	return b
 }
@@ -84,7 +84,7 @@ func TestServe(t *testing.T) {
 			t.Errorf("%q is the name of %d jobs, want %d", name, len(got), want)
 		}
 	}
-	if got := look(t, l, "aabb")[0]; got.ID != "aabbccdd" || got.Picture.Height != 20 || got.Ranks[0].Part().Computed != 5 {
+	if got := look(t, l, "aabb")[0]; got.ID != "aabbccdd" || got.Image.Height != 20 || got.Ranks[0].Part().Computed != 5 {
 		t.Errorf("%+v", got)
 	}
 	s.Close()

@@ -109,7 +109,7 @@ func (j *Job) lines(columns, rows int) []string {
 // work includes the ranks that have left.
 func ranksTable(st *progress.Standing, left []observe.Rank) table {
 	work, rate := "TILES", "MP/S" // megapixels a second
-	if st.Pictures != nil {
+	if st.Images != nil {
 		work, rate = "DONE", "DONE/S"
 	}
 	t := table{rows: [][]string{{"RANK", "HOST", "STATE", work, rate, "CPU", "MEMORY", "SENT/S", "RECEIVED/S"}}, cut: 1}
@@ -118,8 +118,8 @@ func ranksTable(st *progress.Standing, left []observe.Rank) table {
 	for i := range st.Ranks {
 		r := &st.Ranks[i]
 		n, done := r.Rates.Megapixels, r.Tiles
-		if st.Pictures != nil {
-			n, done = r.Rates.Pictures, r.Part.Pictures
+		if st.Images != nil {
+			n, done = r.Rates.Images, r.Part.Images
 		}
 		t.rows = append(t.rows, row(roster.RankName(r.Rank.Rank), r.Host, state(r, st.Fleet), done, n, &r.Rates, r.ResidentBytes))
 		sum.Add(r.Rates)
@@ -127,16 +127,16 @@ func ranksTable(st *progress.Standing, left []observe.Rank) table {
 		resident += r.ResidentBytes
 	}
 	for _, r := range left {
-		if st.Pictures != nil {
-			all += r.Part().Pictures
+		if st.Images != nil {
+			all += r.Part().Images
 		} else {
 			all += r.Part().Tiles
 		}
 	}
 	if len(st.Ranks)+len(left) > 1 {
 		n := sum.Megapixels
-		if st.Pictures != nil {
-			n = sum.Pictures
+		if st.Images != nil {
+			n = sum.Images
 		}
 		t.rows = append(t.rows, row("all", readable.Count(len(st.Hosts), "host"), "", all, n, &sum, resident))
 	}

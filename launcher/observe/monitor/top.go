@@ -133,7 +133,7 @@ func (t *Top) live(ctx context.Context, out *os.File, w *watcher, snap *Snapshot
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for {
-		screen.Show(snap.Lines(screen.Room()))
+		screen.Show(snap.Lines(screen.Size()))
 		if t.Name != "" && len(snap.Jobs) == 0 {
 			return nil
 		}
@@ -145,7 +145,7 @@ func (t *Top) live(ctx context.Context, out *os.File, w *watcher, snap *Snapshot
 			case <-quit:
 				return nil
 			case <-resized:
-				screen.Show(snap.Lines(screen.Room()))
+				screen.Show(snap.Lines(screen.Size()))
 			case <-stops:
 				screen.Hide()
 				keys.restore()

@@ -29,7 +29,7 @@ func snapshot(sizes ...int) *Snapshot {
 	s := &Snapshot{Jobs: []Job{}}
 	for i, n := range sizes {
 		b := observe.NewBoard(observe.Job{ID: fmt.Sprint("job", i), Run: fmt.Sprint("job", i), Began: time.Now(), Input: "in\x1b[2J.ppm", Size: n})
-		b.Describe(fmt.Sprint("job", i), observe.Picture{Width: 10, Height: 20}, []string{"invert"})
+		b.Describe(fmt.Sprint("job", i), observe.Image{Width: 10, Height: 20}, []string{"invert"})
 		for r := range n {
 			b.Progress(r, uint32(r), fmt.Sprint("host", r/2), []byte(`{"epoch":1,"all":2000,"left":2000,"since":1,"computed":1,"tiles":1}`))
 		}

@@ -93,8 +93,8 @@ func (st *Standing) hostLines(columns, rows int) []string {
 
 func (st *Standing) hostLine(h Host, name int) string {
 	rate, unit := h.Megapixels, "megapixels/s"
-	if st.Pictures != nil {
-		rate, unit = h.Pictures, "images/s"
+	if st.Images != nil {
+		rate, unit = h.Images, "images/s"
 	}
 	ranks := fmt.Sprintf("%d ranks", h.Ranks)
 	if h.Ranks == 1 {

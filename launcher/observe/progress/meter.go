@@ -14,14 +14,14 @@ type Standing struct {
 	Fraction float64       // 0 to 1; 1 only when the job is done, below 0 if unknown
 	Left     time.Duration // estimated time until the end; below 0 if unknown
 	Writing  bool          // everything is computed, but OUTPUT is not in place yet
-	// For a single picture: its size, and the speed, which counts all stages alike.
+	// For a single image: its size, and the speed, which counts all stages alike.
 	Megapixels, MegapixelsPerSecond float64
-	// For a batch. The speed does not count pictures of earlier attempts.
-	Pictures          *observe.Pictures
-	PicturesPerSecond float64
-	Ranks             []Rank // in rank order
-	Hosts             []Host // in rank order; the head's host is first
-	Fleet             []observe.Host
+	// For a batch. The speed does not count images of earlier attempts.
+	Images          *observe.Images
+	ImagesPerSecond float64
+	Ranks           []Rank // in rank order
+	Hosts           []Host // in rank order; the head's host is first
+	Fleet           []observe.Host
 }
 
 // Rank is the state of a rank.
@@ -36,9 +36,9 @@ type Rank struct {
 
 // Rates are amounts per second.
 type Rates struct {
-	Megapixels, Pictures float64
-	CPU                  float64 // processor seconds
-	Sent, Received       float64 // bytes
+	Megapixels, Images float64
+	CPU                float64 // processor seconds
+	Sent, Received     float64 // bytes
 }
 
 // Host sums up the ranks of a host.
@@ -77,9 +77,9 @@ type Meter struct {
 
 // moment is the amount of finished work at one time.
 type moment struct {
-	at       time.Time
-	rows     float64 // finished rows of all stages together
-	pictures float64
+	at     time.Time
+	rows   float64 // finished rows of all stages together
+	images float64
 }
 
 // detail holds the counters of all members at one time.
@@ -91,21 +91,21 @@ type detail struct {
 // Take returns the progress. Call it with successive snapshots of one job.
 func (m *Meter) Take(s *observe.Status) Standing {
 	st := Standing{
-		Time: s.Time, State: s.State, Elapsed: max(0, s.Time.Sub(s.Began)), Fraction: -1, Left: -1, Pictures: s.Pictures, Fleet: s.Fleet,
-		Megapixels: float64(s.Picture.Width) * float64(s.Picture.Height) / 1e6,
+		Time: s.Time, State: s.State, Elapsed: max(0, s.Time.Sub(s.Began)), Fraction: -1, Left: -1, Images: s.Images, Fleet: s.Fleet,
+		Megapixels: float64(s.Image.Width) * float64(s.Image.Height) / 1e6,
 	}
 	if s.End != nil {
 		st.Elapsed = max(0, s.End.Time.Sub(s.Began))
 	}
 	st.Ranks = ranksOf(s)
 	now, all := moment{at: s.Time}, 0.0
-	if p := s.Pictures; p != nil {
-		now.pictures = float64(p.Done+p.Failed) + p.Begun
+	if p := s.Images; p != nil {
+		now.images = float64(p.Done+p.Failed) + p.Begun
 		if p.Listed {
 			all = float64(p.All)
 			st.Fraction = 1
 			if p.All > 0 {
-				st.Fraction = (now.pictures + float64(p.Resumed)) / all
+				st.Fraction = (now.images + float64(p.Resumed)) / all
 			}
 		}
 	} else if rows, done, epoch, ok := observe.RowsOf(partsOf(st.Ranks, s.Lost)); ok {
@@ -188,10 +188,10 @@ func unwritten(s *observe.Status, ranks []Rank, all float64) float64 {
 		}
 		writing += r.Seconds["write"]
 	}
-	if gathered == 0 || computed <= gathered || busy == 0 || s.Picture.Height == 0 {
+	if gathered == 0 || computed <= gathered || busy == 0 || s.Image.Height == 0 {
 		return 0
 	}
-	stages := all / float64(s.Picture.Height)
+	stages := all / float64(s.Image.Height)
 	return float64(computed-gathered) * stages * writing / busy
 }
 
@@ -238,17 +238,17 @@ func (m *Meter) forget(since time.Time) {
 func (m *Meter) rate(st *Standing, now moment, all, unwritten float64) {
 	first := m.moments[0]
 	took := now.at.Sub(first.at).Seconds()
-	rows, pictures := now.rows-first.rows, now.pictures-first.pictures
-	if took < spacing.Seconds()/2 && now.pictures > 0 {
-		took, pictures = st.Elapsed.Seconds(), now.pictures // average since the start
+	rows, images := now.rows-first.rows, now.images-first.images
+	if took < spacing.Seconds()/2 && now.images > 0 {
+		took, images = st.Elapsed.Seconds(), now.images // average since the start
 	}
 	if took <= 0 {
 		return
 	}
 	left, speed := -1.0, 0.0
-	if st.Pictures != nil {
-		st.PicturesPerSecond = max(0, pictures/took)
-		left, speed = all-now.pictures-float64(st.Pictures.Resumed), st.PicturesPerSecond
+	if st.Images != nil {
+		st.ImagesPerSecond = max(0, images/took)
+		left, speed = all-now.images-float64(st.Images.Resumed), st.ImagesPerSecond
 	} else if all > 0 {
 		speed = max(0, rows/took)
 		st.MegapixelsPerSecond = speed / all * st.Megapixels
@@ -276,7 +276,7 @@ func (m *Meter) share(st *Standing, s *observe.Status, all float64) {
 	before := m.details[0]
 	took := s.Time.Sub(before.at).Seconds()
 	perRow := 0.0
-	if all > 0 && s.Pictures == nil {
+	if all > 0 && s.Images == nil {
 		perRow = st.Megapixels / all
 	}
 	hosts := make(map[string]int)
@@ -284,7 +284,7 @@ func (m *Meter) share(st *Standing, s *observe.Status, all float64) {
 		r := &st.Ranks[i]
 		if was, ok := before.of[r.Member]; ok && took > 0 {
 			r.Rates = Rates{
-				Megapixels: max(0, float64(r.Computed-was.Computed)) * perRow / took, Pictures: max(0, float64(r.Part.Pictures-was.Pictures)) / took,
+				Megapixels: max(0, float64(r.Computed-was.Computed)) * perRow / took, Images: max(0, float64(r.Part.Images-was.Images)) / took,
 				CPU: max(0, r.CPUSeconds-was.CPUSeconds) / took, Sent: max(0, float64(r.BytesSent-was.BytesSent)) / took,
 				Received: max(0, float64(r.BytesReceived-was.BytesReceived)) / took,
 			}
@@ -311,7 +311,7 @@ func (m *Meter) share(st *Standing, s *observe.Status, all float64) {
 // Add adds the rates of o.
 func (r *Rates) Add(o Rates) {
 	r.Megapixels += o.Megapixels
-	r.Pictures += o.Pictures
+	r.Images += o.Images
 	r.CPU += o.CPU
 	r.Sent += o.Sent
 	r.Received += o.Received

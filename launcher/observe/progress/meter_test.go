@@ -14,7 +14,7 @@ import (
 	"halorun/launcher/observe"
 )
 
-// report is a rank's report on a single picture.
+// report is a rank's report on a single image.
 func report(epoch uint32, all, left, since int64) []byte {
 	b, err := json.Marshal(observe.Part{Epoch: epoch, All: all, Left: left, Since: since, Computed: since})
 	if err != nil {
@@ -31,7 +31,7 @@ func TestMonotone(t *testing.T) {
 		all := rapid.Int64Range(1, 1000).Draw(rt, "rows")
 		left := rapid.Int64Range(0, all).Draw(rt, "not restored")
 		b := observe.NewBoard(observe.Job{Began: time.Unix(1000, 0)})
-		b.Describe("j", observe.Picture{Width: 10, Height: 10, Channels: 1}, nil)
+		b.Describe("j", observe.Image{Width: 10, Height: 10, Channels: 1}, nil)
 		epoch, next := uint32(1), uint32(size)
 		members, since := make([]uint32, size), make([]int64, size)
 		for i := range members {
@@ -104,7 +104,7 @@ func TestMonotone(t *testing.T) {
 // Speed and remaining time of a steady job are right, and a suspension does not count.
 func TestRate(t *testing.T) {
 	b := observe.NewBoard(observe.Job{Began: time.Unix(1000, 0)})
-	b.Describe("j", observe.Picture{Width: 1000, Height: 1000}, nil)
+	b.Describe("j", observe.Image{Width: 1000, Height: 1000}, nil)
 	var m Meter
 	take := func(at float64, rows int64) Standing {
 		b.Progress(0, 0, "h", report(1, 2000, 2000, rows))
@@ -131,24 +131,24 @@ func TestRate(t *testing.T) {
 	}
 }
 
-// All finished pictures of a batch count as done, but those of earlier attempts do not count for
+// All finished images of a batch count as done, but those of earlier attempts do not count for
 // the speed.
-func TestPictures(t *testing.T) {
+func TestImages(t *testing.T) {
 	b := observe.NewBoard(observe.Job{Began: time.Unix(1000, 0)})
 	var m Meter
-	take := func(at int64, p observe.Pictures) Standing {
-		b.CountPictures(p)
+	take := func(at int64, p observe.Images) Standing {
+		b.CountImages(p)
 		s := b.Snapshot()
 		s.Time = time.Unix(1000+at, 0)
 		return m.Take(&s)
 	}
-	if st := take(1, observe.Pictures{Done: 1, Resumed: 50, All: 60}); st.Fraction >= 0 || st.Left >= 0 {
+	if st := take(1, observe.Images{Done: 1, Resumed: 50, All: 60}); st.Fraction >= 0 || st.Left >= 0 {
 		t.Errorf("%+v, although the number of pictures is unknown", st)
 	}
-	take(5, observe.Pictures{Done: 3, Failed: 1, Resumed: 50, All: 100, Listed: true})
-	st := take(11, observe.Pictures{Done: 18, Failed: 3, Resumed: 50, All: 100, Listed: true})
-	if st.Fraction != 0.71 || st.PicturesPerSecond != 2 || st.Left != 14500*time.Millisecond {
-		t.Errorf("%v done, %v pictures/s, %v left", st.Fraction, st.PicturesPerSecond, st.Left)
+	take(5, observe.Images{Done: 3, Failed: 1, Resumed: 50, All: 100, Listed: true})
+	st := take(11, observe.Images{Done: 18, Failed: 3, Resumed: 50, All: 100, Listed: true})
+	if st.Fraction != 0.71 || st.ImagesPerSecond != 2 || st.Left != 14500*time.Millisecond {
+		t.Errorf("%v done, %v pictures/s, %v left", st.Fraction, st.ImagesPerSecond, st.Left)
 	}
 	text := st.Sentence()
 	for _, number := range []string{"68", "100", "3", "2.00"} {
@@ -186,7 +186,7 @@ func TestText(t *testing.T) {
 func TestWriting(t *testing.T) {
 	const height = 1000
 	b := observe.NewBoard(observe.Job{Began: time.Unix(1000, 0)})
-	b.Describe("j", observe.Picture{Width: 1000, Height: height}, nil)
+	b.Describe("j", observe.Image{Width: 1000, Height: height}, nil)
 	var m Meter
 	take := func(at int, computed, written int64) Standing {
 		p, err := json.Marshal(observe.Part{

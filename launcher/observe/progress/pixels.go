@@ -8,7 +8,7 @@ func Pixels(b *observe.Board) (done, waiting float64) {
 	if s.Pixels != nil {
 		return s.Pixels()
 	}
-	pixels := float64(s.Picture.Width) * float64(s.Picture.Height)
+	pixels := float64(s.Image.Width) * float64(s.Image.Height)
 	if all, rows, _, ok := observe.RowsOf(partsOf(ranksOf(&s), s.Lost)); ok {
 		done = pixels * (rows / all)
 	}

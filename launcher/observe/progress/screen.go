@@ -52,9 +52,9 @@ func (s *Screen) size() (columns, rows int) {
 	return columns, rows
 }
 
-// Room returns the size that a block may have. The last column stays empty, since some terminals
+// Size returns the size that a block may have. The last column stays empty, since some terminals
 // wrap a line that fills it, and the last row is the cursor's.
-func (s *Screen) Room() (columns, rows int) {
+func (s *Screen) Size() (columns, rows int) {
 	columns, rows = s.size()
 	return max(0, columns-1), max(0, rows-1)
 }
@@ -72,7 +72,7 @@ func (s *Screen) IsTerminal() bool { return true }
 // GetTermSize implements mpb.ConsoleWriter. The height is at least 1, so that mpb leaves cutting
 // lines to Screen.
 func (s *Screen) GetTermSize() (width, height int, err error) {
-	width, height = s.Room()
+	width, height = s.Size()
 	return width, max(1, height), nil
 }
 

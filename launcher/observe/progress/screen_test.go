@@ -159,7 +159,7 @@ func TestView(t *testing.T) {
 				e.columns, e.rows = 80, 24
 			}
 			b := observe.NewBoard(observe.Job{Began: time.Now(), Size: 2})
-			b.Describe("j", observe.Picture{Width: 4000, Height: 3000}, nil)
+			b.Describe("j", observe.Image{Width: 4000, Height: 3000}, nil)
 			console := NewConsole(terminal)
 			v := &view{console: console, screen: NewScreen(terminal), board: b}
 			teller := start(v.run)
@@ -224,7 +224,7 @@ func TestShortJob(t *testing.T) {
 func TestResize(t *testing.T) {
 	terminal, e := openTerminal(t, 120, 30)
 	b := observe.NewBoard(observe.Job{Began: time.Now()})
-	b.Describe("j", observe.Picture{Width: 4000, Height: 3000}, nil)
+	b.Describe("j", observe.Image{Width: 4000, Height: 3000}, nil)
 	b.Progress(0, 0, "alpha", report(1, 200, 200, 50))
 	console := NewConsole(terminal)
 	teller := start((&view{console: console, screen: NewScreen(terminal), board: b}).run)

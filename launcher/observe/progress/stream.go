@@ -15,21 +15,21 @@ import (
 // Report is the progress of a job for programs. Scripts rely on the names of its fields, and on
 // those of a Stream's lines.
 type Report struct {
-	State               string            `json:"state"`
-	Fraction            *float64          `json:"fraction"` // null if unknown
-	Elapsed             float64           `json:"elapsed_seconds"`
-	Remaining           *float64          `json:"remaining_seconds"` // null if unknown
-	Megapixels          float64           `json:"megapixels"`
-	MegapixelsPerSecond float64           `json:"megapixels_per_second"`
-	Pictures            *observe.Pictures `json:"pictures"` // null for a single picture
-	PicturesPerSecond   float64           `json:"pictures_per_second"`
+	State               string          `json:"state"`
+	Fraction            *float64        `json:"fraction"` // null if unknown
+	Elapsed             float64         `json:"elapsed_seconds"`
+	Remaining           *float64        `json:"remaining_seconds"` // null if unknown
+	Megapixels          float64         `json:"megapixels"`
+	MegapixelsPerSecond float64         `json:"megapixels_per_second"`
+	Images              *observe.Images `json:"pictures"` // null for a single image
+	ImagesPerSecond     float64         `json:"pictures_per_second"`
 }
 
 // Report converts the progress for programs.
 func (st *Standing) Report() Report {
 	r := Report{
 		State: st.State, Elapsed: st.Elapsed.Seconds(), Megapixels: st.Megapixels, MegapixelsPerSecond: st.MegapixelsPerSecond,
-		Pictures: st.Pictures, PicturesPerSecond: st.PicturesPerSecond,
+		Images: st.Images, ImagesPerSecond: st.ImagesPerSecond,
 	}
 	if st.Fraction >= 0 {
 		r.Fraction = &st.Fraction

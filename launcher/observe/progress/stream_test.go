@@ -67,7 +67,7 @@ func TestStreamBegins(t *testing.T) {
 	teller := s.Follow(b)
 	s.Log(time.Unix(1, 0), slog.LevelInfo, "first")
 	s.Line(0, "h", "stdout", "second")
-	b.Describe("old", observe.Picture{}, []string{"blur:size=3"})
+	b.Describe("old", observe.Image{}, []string{"blur:size=3"})
 	teller.Close()
 	s.End(b.Snapshot().Job, observe.End{State: observe.Done}, time.Second)
 	var got []string

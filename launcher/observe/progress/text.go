@@ -30,10 +30,10 @@ func Percent(fraction float64) int {
 	return int(math.Floor(min(max(fraction, 0), 1)*100 + 1e-9))
 }
 
-// amount returns the finished part of the job. The short form is empty for a single picture, since
+// amount returns the finished part of the job. The short form is empty for a single image, since
 // the percentage says the same.
 func (st *Standing) amount(long bool) string {
-	p := st.Pictures
+	p := st.Images
 	switch {
 	case p == nil && st.Fraction < 0:
 		return "starting"
@@ -58,8 +58,8 @@ func (st *Standing) amount(long bool) string {
 // pace returns the speed of the job.
 func (st *Standing) pace() string {
 	switch {
-	case st.Pictures != nil && st.PicturesPerSecond > 0:
-		return readable.Number(st.PicturesPerSecond) + " images/s"
+	case st.Images != nil && st.ImagesPerSecond > 0:
+		return readable.Number(st.ImagesPerSecond) + " images/s"
 	case st.MegapixelsPerSecond > 0:
 		return readable.Number(st.MegapixelsPerSecond) + " megapixels/s"
 	}
@@ -82,7 +82,7 @@ func (st *Standing) left() string {
 // Sentence describes the progress in one line.
 func (st *Standing) Sentence() string {
 	var text string
-	switch p := st.Pictures; {
+	switch p := st.Images; {
 	case p != nil:
 		of := ""
 		if p.Listed {

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// pictures returns two tiles of 1 MiB: labels, as an edge detector produces them, and noise.
-func pictures() map[string]tile {
+// images returns two tiles of 1 MiB: labels, as an edge detector produces them, and noise.
+func images() map[string]tile {
 	const width, height = 4096, 256
 	labels := tile{Entry: Entry{0, 0, height, width, 0, true}, rows: make([]byte, width*height)}
 	r := rand.New(rand.NewPCG(1, 2))
@@ -23,9 +23,9 @@ func pictures() map[string]tile {
 
 func BenchmarkAdd(b *testing.B) {
 	for _, name := range []string{"in place", "labels", "noise"} {
-		a, stored := pictures()[name]
+		a, stored := images()[name]
 		if !stored {
-			a = pictures()["noise"]
+			a = images()["noise"]
 		}
 		rows, size := rowsOf(a.rows, a.RowBytes), len(a.rows)
 		if !stored {
@@ -86,7 +86,7 @@ func addAndSync(b *testing.B, w *Writer) {
 }
 
 func BenchmarkRead(b *testing.B) {
-	for name, a := range pictures() {
+	for name, a := range images() {
 		b.Run(fmt.Sprintf("%s/%d", name, len(a.rows)), func(b *testing.B) {
 			dir := b.TempDir()
 			w := create(b, dir, "w", Options{})

@@ -46,13 +46,13 @@ func openAndRead(t *testing.T, path string, size int) {
 	if n := len(s.Entries())*recordSize + 8*len(s.Inputs()); n > size {
 		t.Errorf("%d entries and %d inputs of %d bytes", len(s.Entries()), len(s.Inputs()), size)
 	}
-	room := 1 << 20 // total size of rows to read: compressed rows can be far larger than the file
+	budget := 1 << 20 // total size of rows to read: compressed rows can be far larger than the file
 	for i, e := range s.Entries() {
 		if err := e.check(); err != nil {
 			t.Error(err)
 		}
-		room -= 3*e.size() + 24*(e.Hi-e.Lo)
-		if room < 0 || !e.Stored {
+		budget -= 3*e.size() + 24*(e.Hi-e.Lo)
+		if budget < 0 || !e.Stored {
 			break
 		}
 		dst := rowsOf(make([]byte, e.size()), e.RowBytes)

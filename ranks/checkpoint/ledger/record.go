@@ -157,7 +157,7 @@ func (r record) put(b []byte) {
 // parse reads the record at the start of b and checks the limits of every number in it. The record
 // is at the given offset of the segment, which has room more bytes after it. parse reports whether
 // the record is valid.
-func (s sealer) parse(b []byte, at, room int64) (record, bool) {
+func (s sealer) parse(b []byte, at, budget int64) (record, bool) {
 	le := binary.LittleEndian
 	if len(b) < recordSize || string(b[:4]) != recordMagic || le.Uint64(b[recordSealAt:]) != s.seal(b, at) {
 		return record{}, false
@@ -172,7 +172,7 @@ func (s sealer) parse(b []byte, at, room int64) (record, bool) {
 		length:     le.Uint64(b[48:]),
 		payloadSum: le.Uint64(b[56:]),
 	}
-	if max(r.stage, r.lo, r.hi, r.rowBytes, r.length) > math.MaxInt || int64(r.length) > room {
+	if max(r.stage, r.lo, r.hi, r.rowBytes, r.length) > math.MaxInt || int64(r.length) > budget {
 		return record{}, false
 	}
 	if r.kind == kindInput {

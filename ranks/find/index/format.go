@@ -1,4 +1,4 @@
-// Package index reads and writes the file in which pictures are searched.
+// Package index reads and writes the file in which images are searched.
 //
 //	version    the line "halorun index 1"
 //	header     a line of JSON
@@ -13,7 +13,7 @@
 //
 //	features, model          names of the methods; an index with other names or another version is refused
 //	vocabulary               the first 8 bytes of the model's SHA-256
-//	learned, pictures        the number of images when the model was learned, and now
+//	learned, images        the number of images when the model was learned, and now
 //	folder, relative         the folder of the images: absolute, and from the folder of the index; empty if the images
 //	                         share no folder, or if it is in another store than the index
 //	model_bytes, name_bytes  the sizes of these parts
@@ -21,7 +21,7 @@
 //	bands, scale             the values of these flags, if given
 //
 // A file is never changed, only replaced, so an open Index stays valid. Its bytes do not depend on the order of the
-// pictures or on the number of threads.
+// images or on the number of threads.
 package index
 
 import (
@@ -44,7 +44,7 @@ const (
 	recordBytes = features.DetailBytes + stampBytes + crc32.Size
 )
 
-// Stamp changes when a picture must be described again.
+// Stamp changes when an image must be described again.
 type Stamp [stampBytes]byte
 
 // header is the second line of the file.
@@ -53,25 +53,25 @@ type header struct {
 	Model      string `json:"model"`
 	Vocabulary string `json:"vocabulary"`
 	Learned    int    `json:"learned"`
-	Pictures   int64  `json:"pictures"`
+	Images     int64  `json:"pictures"`
 	Folder     string `json:"folder"`
 	Relative   string `json:"relative"` // Folder, from the folder of the index; "" if there is no way
 	ModelBytes int64  `json:"model_bytes"`
 	NameBytes  int64  `json:"name_bytes"`
 	Skipped    int    `json:"skipped,omitempty"`
-	Grounds    bool   `json:"grounds"` // pictures have the ground that recipe.Reduced.Opaque chooses
+	Grounds    bool   `json:"grounds"` // images have the ground that recipe.Reduced.Opaque chooses
 	Samples
 }
 
 // bodyBytes returns the size of all between the header and the first record.
 func (h *header) bodyBytes() int64 {
-	return h.ModelBytes + h.NameBytes + h.Pictures*find.CodeBytes + crc32.Size
+	return h.ModelBytes + h.NameBytes + h.Images*find.CodeBytes + crc32.Size
 }
 
 // describes reports whether exactly size bytes must follow the header.
 func (h *header) describes(size int64) bool {
-	return min(h.ModelBytes, h.NameBytes, h.Pictures) >= 0 && max(h.ModelBytes, h.NameBytes) <= size && h.Pictures <= size/recordBytes &&
-		h.bodyBytes()+h.Pictures*recordBytes == size
+	return min(h.ModelBytes, h.NameBytes, h.Images) >= 0 && max(h.ModelBytes, h.NameBytes) <= size && h.Images <= size/recordBytes &&
+		h.bodyBytes()+h.Images*recordBytes == size
 }
 
 func vocabularyOf(model []byte) string {
@@ -96,7 +96,7 @@ func seal(sum uint32, b []byte) {
 	binary.LittleEndian.PutUint32(b[end:], checksum(sum, b[:end]))
 }
 
-// signed returns the same memory as codes. Those of a million pictures are too many to copy.
+// signed returns the same memory as codes. Those of a million images are too many to copy.
 func signed(b []byte) []int8 {
 	return unsafe.Slice((*int8)(unsafe.Pointer(unsafe.SliceData(b))), len(b))
 }

@@ -26,12 +26,12 @@ var (
 	ErrRecord   = errors.New("the record of an image is damaged; repair it with 'halorun index --update FOLDER INDEX'")
 )
 
-// Index is an open index, with its pictures sorted by name. It is safe for concurrent use.
+// Index is an open index, with its images sorted by name. It is safe for concurrent use.
 type Index struct {
 	find.Collection
-	Folder  string // the absolute path or address at which the indexed folder is now; "" if the pictures share none
+	Folder  string // the absolute path or address at which the indexed folder is now; "" if the images share none
 	Tag     string // of an index at an address
-	Learned int    // how many pictures the index had when its Model was learned
+	Learned int    // how many images the index had when its Model was learned
 	Skipped int    // how many unreadable files were left out
 	Samples Samples
 
@@ -55,7 +55,7 @@ func open(ctx context.Context, s anywhere.Store, path string) (file, storage.Inf
 		st, missing := os.Stat(path)
 		if st != nil && !st.Mode().IsRegular() {
 			err = ErrNotIndex
-		} else if errors.As(err, new(storage.BrokenLink)) { // its advice is for pictures
+		} else if errors.As(err, new(storage.BrokenLink)) { // its advice is for images
 			err = cmp.Or(missing, err)
 		}
 		return nil, storage.Info{}, err
@@ -169,7 +169,7 @@ func (x *Index) read(size int64) (*header, error) {
 		return nil, err
 	}
 	model, rest := body[:h.ModelBytes], body[h.ModelBytes:]
-	x.names, x.Codes = rest[:h.NameBytes], signed(rest[h.NameBytes:][:h.Pictures*find.CodeBytes])
+	x.names, x.Codes = rest[:h.NameBytes], signed(rest[h.NameBytes:][:h.Images*find.CodeBytes])
 	if !isSealed(checksum(0, head[:end]), body) || vocabularyOf(model) != h.Vocabulary || bytes.Count(x.names, []byte{0}) != x.Len() {
 		return nil, ErrDamaged
 	}
@@ -194,10 +194,10 @@ func (x *Index) readAt(b []byte, at int64) error {
 // Close closes the file. Details can no longer be read.
 func (x *Index) Close() error { return x.file.Close() }
 
-// Name returns the path of picture n, relative to Folder.
+// Name returns the path of image n, relative to Folder.
 func (x *Index) Name(n int) string { return string(x.names[x.starts[n] : x.starts[n+1]-1]) }
 
-// Path returns the absolute path or the address of picture n.
+// Path returns the absolute path or the address of image n.
 func (x *Index) Path(n int) string {
 	if x.Folder == "" {
 		return x.Name(n)
@@ -205,7 +205,7 @@ func (x *Index) Path(n int) string {
 	return storage.Join(x.Folder, x.Name(n))
 }
 
-// Stamp reads the stamp with which picture n was written.
+// Stamp reads the stamp with which image n was written.
 func (x *Index) Stamp(n int) (Stamp, error) {
 	b, err := x.record(n)
 	return Stamp(b[features.DetailBytes:]), err
@@ -222,7 +222,7 @@ func (x *Index) detail(n int) (d features.Detail, err error) {
 	return d, err
 }
 
-// record reads the record of picture n. Its checksum starts from n, so that a record in the wrong place
+// record reads the record of image n. Its checksum starts from n, so that a record in the wrong place
 // is noticed.
 func (x *Index) record(n int) ([]byte, error) {
 	b := make([]byte, recordBytes)

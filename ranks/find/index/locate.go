@@ -7,7 +7,7 @@ import (
 	"halorun/internal/storage/anywhere"
 )
 
-// probes is how many pictures are looked for to decide where their folder is.
+// probes is how many images are looked for to decide where their folder is.
 const probes = 16
 
 // locate returns where the folder of the index is now. Either both were moved or copied
@@ -25,7 +25,7 @@ func (x *Index) locate(ctx context.Context, s anywhere.Store, h *header) string 
 	return h.Folder
 }
 
-// nameIn returns the name by which an index of a folder knows a picture.
+// nameIn returns the name by which an index of a folder knows an image.
 func nameIn(folder, path string) (string, error) {
 	if folder == "" {
 		return path, nil

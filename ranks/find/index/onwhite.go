@@ -13,11 +13,11 @@ import (
 	"halorun/kernels/features"
 )
 
-// Indexes without header.Grounds have all pictures on white, where white shapes are blank.
+// Indexes without header.Grounds have all images on white, where white shapes are blank.
 
 func isBlank(d *features.Detail) bool { return slices.Min(d.Miniature[:]) >= 254 }
 
-// Describe returns the features with which to search for a picture. missed means that the index must
+// Describe returns the features with which to search for an image. missed means that the index must
 // be updated to find it.
 func (x *Index) Describe(query *recipe.Reduced) (f *features.Features, missed bool) {
 	if !x.allOnWhite {
@@ -55,7 +55,7 @@ func (x *Index) Duplicates(ctx context.Context) (groups [][]int, missed bool, er
 	return slices.DeleteFunc(checked, func(group []int) bool { return len(group) < 2 }), missed, nil
 }
 
-// LearnedFromBlanks reports whether so many pictures have vanished on white that the Model is useless
+// LearnedFromBlanks reports whether so many images have vanished on white that the Model is useless
 // for them. It reads a sample of the records.
 func (x *Index) LearnedFromBlanks() bool {
 	blank, all := 0, 0

@@ -39,7 +39,7 @@ func TestIcons(t *testing.T) {
 			if c.onWhite {
 				small = small.OnWhite()
 			}
-			content.Pictures = append(content.Pictures, Picture{
+			content.Images = append(content.Images, Image{
 				Path: path, Hash: []byte(path), Features: func() (*features.Features, error) { return small.Features(), nil },
 			})
 		}

@@ -15,7 +15,7 @@ import (
 	"halorun/ranks/folder"
 )
 
-// Reduce reads the picture in f exactly as ranks do for an index, with their default limit on memory.
+// Reduce reads the image in f exactly as ranks do for an index, with their default limit on memory.
 // It closes f. name is for errors.
 func Reduce(ctx context.Context, f storage.File, name string, o raster.Options) (*recipe.Reduced, error) {
 	o.MaxPixels = cmp.Or(o.MaxPixels, math.MaxInt64)
@@ -27,12 +27,12 @@ func Reduce(ctx context.Context, f storage.File, name string, o raster.Options) 
 		return nil, err
 	}
 	defer in.Close()
-	picture, err := job.Describe(in.Info(), in.Reading())
+	image, err := job.Describe(in.Info(), in.Reading())
 	if err != nil {
 		return nil, &raster.InputError{Name: name, Err: err}
 	}
-	small := recipe.NewReduced(picture.Output)
-	if err := compute.All(ctx, picture, in, small.WriteRows); err != nil {
+	small := recipe.NewReduced(image.Output)
+	if err := compute.All(ctx, image, in, small.WriteRows); err != nil {
 		if input, ok := errors.AsType[*raster.InputError](err); ok {
 			err = input // without the rows that were computed
 		}

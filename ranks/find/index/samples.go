@@ -9,7 +9,7 @@ import (
 	"halorun/internal/storage"
 )
 
-// Samples are the options with which all pictures of an index were read.
+// Samples are the options with which all images of an index were read.
 type Samples struct {
 	Bands     []int         `json:"bands,omitempty"`
 	BandNames []string      `json:"band_names,omitempty"`
@@ -46,7 +46,7 @@ func (s Samples) ForQuery(f storage.File, o raster.Options) raster.Options {
 	return o
 }
 
-// depth returns the bits per sample of the picture in f, or 0 if it cannot be read with o.
+// depth returns the bits per sample of the image in f, or 0 if it cannot be read with o.
 func depth(f storage.File, o raster.Options) int {
 	o.MaxPixels = cmp.Or(o.MaxPixels, math.MaxInt64)
 	in, err := raster.Open(f, "", recipe.ForFeatures(o).Reading().Unmeasured()) // closing it would close f

@@ -17,46 +17,46 @@ import (
 	"halorun/ranks/find"
 )
 
-// Picture is a picture to be written to an index.
-type Picture struct {
+// Image is an image to be written to an index.
+type Image struct {
 	Path  string // absolute, or an address
 	Stamp Stamp
 	Hash  []byte // of its content
-	// Features loads the features. If it is nil, the picture is number N of Content.Old.
+	// Features loads the features. If it is nil, the image is number N of Content.Old.
 	Features func() (*features.Features, error)
 	N        int
 }
 
 // Content is what an index is made of.
 type Content struct {
-	Folder   string // the indexed folder's absolute path or address, or ""
-	Pictures []Picture
-	Old      *Index // whose Model is kept; if nil, a Model is learned from the Pictures
-	Skipped  int    // how many unreadable files were left out
-	Samples  Samples
+	Folder  string // the indexed folder's absolute path or address, or ""
+	Images  []Image
+	Old     *Index // whose Model is kept; if nil, a Model is learned from the Images
+	Skipped int    // how many unreadable files were left out
+	Samples Samples
 }
 
-// batch is how many pictures a thread codes and writes at a time.
+// batch is how many images a thread codes and writes at a time.
 const batch = 64
 
-// Write writes an index to w, which will get the name path. It sorts the Pictures.
+// Write writes an index to w, which will get the name path. It sorts the Images.
 func (c *Content) Write(ctx context.Context, w io.WriterAt, path string) error {
 	model, learned, err := c.model(ctx)
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(c.Pictures, func(a, b Picture) int { return cmp.Compare(a.Path, b.Path) })
+	slices.SortFunc(c.Images, func(a, b Image) int { return cmp.Compare(a.Path, b.Path) })
 	front, codes, err := c.front(path, model.Encode(), learned)
 	if err != nil {
 		return err
 	}
 	group, working := errgroup.WithContext(ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
-	for first := 0; first < len(c.Pictures) && working.Err() == nil; first += batch {
+	for first := 0; first < len(c.Images) && working.Err() == nil; first += batch {
 		group.Go(func() error {
 			records := make([]byte, 0, batch*recordBytes)
-			for n := first; n < min(first+batch, len(c.Pictures)); n++ {
-				code, record, err := c.encode(model, &c.Pictures[n])
+			for n := first; n < min(first+batch, len(c.Images)); n++ {
+				code, record, err := c.encode(model, &c.Images[n])
 				if err != nil {
 					return err
 				}
@@ -76,18 +76,18 @@ func (c *Content) Write(ctx context.Context, w io.WriterAt, path string) error {
 	return err
 }
 
-// model returns the Model, and how many pictures there were when it was learned.
+// model returns the Model, and how many images there were when it was learned.
 func (c *Content) model(ctx context.Context) (*find.Model, int, error) {
 	if c.Old != nil {
 		return c.Old.Model, c.Old.Learned, nil
 	}
-	slices.SortFunc(c.Pictures, func(a, b Picture) int { return cmp.Or(bytes.Compare(a.Hash, b.Hash), cmp.Compare(a.Path, b.Path)) })
+	slices.SortFunc(c.Images, func(a, b Image) int { return cmp.Or(bytes.Compare(a.Hash, b.Hash), cmp.Compare(a.Path, b.Path)) })
 	var sample []*features.Features
-	for i := 0; i < len(c.Pictures) && len(sample) < find.SampleSize; i++ {
-		if i > 0 && bytes.Equal(c.Pictures[i].Hash, c.Pictures[i-1].Hash) {
+	for i := 0; i < len(c.Images) && len(sample) < find.SampleSize; i++ {
+		if i > 0 && bytes.Equal(c.Images[i].Hash, c.Images[i-1].Hash) {
 			continue
 		}
-		f, err := c.Pictures[i].Features()
+		f, err := c.Images[i].Features()
 		if err != nil {
 			return nil, 0, err
 		}
@@ -103,7 +103,7 @@ func (c *Content) model(ctx context.Context) (*find.Model, int, error) {
 	}()
 	select {
 	case err := <-done:
-		return model, len(c.Pictures), err
+		return model, len(c.Images), err
 	case <-ctx.Done():
 		return nil, 0, context.Cause(ctx)
 	}
@@ -112,7 +112,7 @@ func (c *Content) model(ctx context.Context) (*find.Model, int, error) {
 // front returns all that comes before the records, and the place for the codes within it.
 func (c *Content) front(path string, model []byte, learned int) (front []byte, codes []int8, err error) {
 	var names []byte
-	for _, p := range c.Pictures {
+	for _, p := range c.Images {
 		name, err := nameIn(c.Folder, p.Path)
 		if err != nil {
 			return nil, nil, err
@@ -121,7 +121,7 @@ func (c *Content) front(path string, model []byte, learned int) (front []byte, c
 	}
 	h := header{
 		Features: features.Name, Model: find.ModelName, Vocabulary: vocabularyOf(model), Learned: learned,
-		Pictures: int64(len(c.Pictures)), Folder: c.Folder, ModelBytes: int64(len(model)), NameBytes: int64(len(names)),
+		Images: int64(len(c.Images)), Folder: c.Folder, ModelBytes: int64(len(model)), NameBytes: int64(len(names)),
 		Skipped: c.Skipped, Samples: c.Samples, Grounds: true,
 	}
 	if h.Relative, err = anywhere.Way(path, c.Folder); err != nil {
@@ -136,8 +136,8 @@ func (c *Content) front(path string, model []byte, learned int) (front []byte, c
 	return front, signed(front[copy(front, slices.Concat(head, model, names)):]), nil
 }
 
-// encode returns a picture's code, and its record without the checksum.
-func (c *Content) encode(model *find.Model, p *Picture) (code []int8, record []byte, err error) {
+// encode returns an image's code, and its record without the checksum.
+func (c *Content) encode(model *find.Model, p *Image) (code []int8, record []byte, err error) {
 	if p.Features == nil {
 		record, err = c.Old.record(p.N)
 		return c.Old.Codes[p.N*find.CodeBytes:][:find.CodeBytes], record, err

@@ -1,4 +1,4 @@
-// Package labels reads tables that say of which kind some pictures are, as people and spreadsheets
+// Package labels reads tables that say of which kind some images are, as people and spreadsheets
 // write them.
 package labels
 
@@ -13,15 +13,15 @@ import (
 
 // Labels is the content of a table.
 type Labels struct {
-	Kinds    map[int]string // by the picture's position
+	Kinds    map[int]string // by the image's position
 	Warnings []string       // each begins with its line
 }
 
 // Parse reads a table. Its names are absolute, or relative to the working folder, to the table's
-// folder or to the indexed folder. Pictures that are not indexed are only warned of, so that a table
-// stays usable when pictures are deleted.
-func Parse(text []byte, folder string, pictures Pictures) (*Labels, error) {
-	names := newNames(pictures, folder)
+// folder or to the indexed folder. Images that are not indexed are only warned of, so that a table
+// stays usable when images are deleted.
+func Parse(text []byte, folder string, images Images) (*Labels, error) {
+	names := newNames(images, folder)
 	rows, err := readRows(text, names.has)
 	if err != nil {
 		return nil, err
@@ -30,20 +30,20 @@ func Parse(text []byte, folder string, pictures Pictures) (*Labels, error) {
 	l := &Labels{Kinds: map[int]string{}}
 	lines, spellings, begun := map[int]int{}, map[string]string{}, false
 	for _, r := range rows {
-		n, indexed := names.find(r.picture)
+		n, indexed := names.find(r.image)
 		kind := norm.NFC.String(strings.Join(strings.Fields(r.kind), " "))
-		begun = begun || indexed || filepath.Ext(r.picture) != ""
+		begun = begun || indexed || filepath.Ext(r.image) != ""
 		switch {
-		case !begun, !indexed && strings.HasPrefix(r.picture, "#"): // a title or a comment
+		case !begun, !indexed && strings.HasPrefix(r.image, "#"): // a title or a comment
 		case !indexed && r.single:
-			l.warn(r, "%q is not an image and a kind with a tab between them", r.picture)
+			l.warn(r, "%q is not an image and a kind with a tab between them", r.image)
 		case !indexed:
-			l.warn(r, "%q is not in the index", r.picture)
+			l.warn(r, "%q is not in the index", r.image)
 		case kind == "": // yet to be labelled
 		case strings.LastIndex(kind, `"`) == 0:
 			return nil, fmt.Errorf("line %d: the quote before the kind is not closed; write the kind in one line", r.line)
 		case lines[n] > 0 && l.Kinds[n] != kind:
-			return nil, fmt.Errorf("line %d: %q is %q here, but %q in line %d; keep one kind", r.line, r.picture, kind, l.Kinds[n], lines[n])
+			return nil, fmt.Errorf("line %d: %q is %q here, but %q in line %d; keep one kind", r.line, r.image, kind, l.Kinds[n], lines[n])
 		default:
 			l.Kinds[n], lines[n] = kind, r.line
 			lower := strings.ToLower(kind)

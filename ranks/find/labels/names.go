@@ -13,8 +13,8 @@ import (
 	"halorun/internal/storage/anywhere"
 )
 
-// Pictures are the pictures of an index.
-type Pictures interface {
+// Images are the images of an index.
+type Images interface {
 	Len() int
 	Path(n int) string // absolute, or an address
 	Name(n int) string // relative to the indexed folder
@@ -30,20 +30,20 @@ func Cell(name string) string {
 	return `"` + strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `\x22`) + `"`
 }
 
-// indexedFolder stands for the folder to which Pictures.Name is relative.
+// indexedFolder stands for the folder to which Images.Name is relative.
 const indexedFolder = ""
 
-// names finds pictures by the names that people give them.
+// names finds images by the names that people give them.
 type names struct {
 	positions map[string]int       // by real path and by name
 	folders   []string             // in which relative names are tried
-	real      anywhere.RealFolders // a link to a picture is indexed under its own name
+	real      anywhere.RealFolders // a link to an image is indexed under its own name
 }
 
-func newNames(pictures Pictures, folder string) *names {
+func newNames(images Images, folder string) *names {
 	s := &names{positions: map[string]int{}, folders: []string{".", folder, indexedFolder}, real: anywhere.RealFolders{}}
-	for n := range pictures.Len() {
-		s.positions[pictures.Name(n)], s.positions[s.real.Name(pictures.Path(n))] = n, n
+	for n := range images.Len() {
+		s.positions[images.Name(n)], s.positions[s.real.Name(images.Path(n))] = n, n
 	}
 	return s
 }
@@ -54,7 +54,7 @@ func (s *names) preferFolderOf(rows []row) {
 	for _, folder := range s.folders {
 		found[folder] = 0
 		for _, r := range rows {
-			if _, ok := s.findIn(folder, r.picture); ok {
+			if _, ok := s.findIn(folder, r.image); ok {
 				found[folder]++
 			}
 		}

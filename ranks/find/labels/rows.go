@@ -15,19 +15,19 @@ import (
 
 // row is a line of a table that is neither empty nor a header.
 type row struct {
-	line          int
-	picture, kind string
-	single        bool // the line has one cell only
+	line        int
+	image, kind string
+	single      bool // the line has one cell only
 }
 
 // Headings by which columns are found in any order. The first one that a header has counts.
 var (
-	pictureHeadings = []string{"picture", "path", "file", "filename", "file name", "file_name", "image", "photo", "name"}
-	kindHeadings    = []string{"kind", "label", "class", "category"}
+	imageHeadings = []string{"picture", "path", "file", "filename", "file name", "file_name", "image", "photo", "name"}
+	kindHeadings  = []string{"kind", "label", "class", "category"}
 )
 
 // readRows splits a table into rows. Names may contain separators, so each line is split at the
-// separator that gives an indexed picture.
+// separator that gives an indexed image.
 func readRows(text []byte, indexed func(name string) bool) (rows []row, err error) {
 	text = plaintext.Decode(text)
 	if bytes.IndexByte(text, 0) >= 0 {
@@ -38,29 +38,29 @@ func readRows(text []byte, indexed func(name string) bool) (rows []row, err erro
 			return nil, err
 		}
 	}
-	picture, kind := 0, 1
+	image, kind := 0, 1
 lines:
 	for i, line := range strings.Split(string(text), "\n") {
-		r := row{line: i + 1, picture: strings.TrimSpace(line), single: true}
+		r := row{line: i + 1, image: strings.TrimSpace(line), single: true}
 		for _, separator := range "\t;,|" {
 			cells := split(line, separator)
 			if len(cells) < 2 {
 				continue
 			}
-			cells = append(cells, make([]string, max(picture, kind))...)
-			found := indexed(cells[picture])
+			cells = append(cells, make([]string, max(image, kind))...)
+			found := indexed(cells[image])
 			if found || r.single {
-				r.picture, r.kind, r.single = cells[picture], cells[kind], false
+				r.image, r.kind, r.single = cells[image], cells[kind], false
 			}
 			if found {
 				break
 			}
-			if p, k := column(cells, pictureHeadings), column(cells, kindHeadings); p >= 0 && k >= 0 {
-				picture, kind = p, k
+			if p, k := column(cells, imageHeadings), column(cells, kindHeadings); p >= 0 && k >= 0 {
+				image, kind = p, k
 				continue lines
 			}
 		}
-		if strings.TrimSpace(r.picture+r.kind) != "" {
+		if strings.TrimSpace(r.image+r.kind) != "" {
 			rows = append(rows, r)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 func TestWeightsEqualOwn(t *testing.T) {
-	for _, counts := range [][]float64{{1, 2, 3, 0}, {1, 0, 3, 0}} { // a common word; an empty picture
+	for _, counts := range [][]float64{{1, 2, 3, 0}, {1, 0, 3, 0}} { // a common word; an empty image
 		m := mat.NewDense(2, 2, counts)
 		want, _ := find.OwnSteps().Weights().Fit(m).Transform(m)
 		if got, err := Steps().Weights().Fit(m).Transform(m); err != nil || !mat.EqualApprox(got, want, 1e-12) {

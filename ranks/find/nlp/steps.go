@@ -23,7 +23,7 @@ func Steps() find.Steps {
 
 type step struct {
 	inner nlp.Transformer
-	// addsInput raises all weights by 1, since nlp gives 0 to a word that every picture has.
+	// addsInput raises all weights by 1, since nlp gives 0 to a word that every image has.
 	addsInput bool
 	terms     int
 	err       error // of Fit

@@ -15,16 +15,16 @@ import (
 	"halorun/internal/recipe"
 )
 
-// Section is a heading and any number of pictures.
+// Section is a heading and any number of images.
 type Section struct {
-	Heading  string
-	Pictures []Picture
+	Heading string
+	Images  []Image
 }
 
-// Picture is a thumbnail with a caption.
-type Picture struct {
+// Image is a thumbnail with a caption.
+type Image struct {
 	Name, Score string
-	// Thumbnail returns nil if the picture is unavailable. Several run at the same time.
+	// Thumbnail returns nil if the image is unavailable. Several run at the same time.
 	Thumbnail func() *recipe.Reduced
 }
 
@@ -51,8 +51,8 @@ func Write(to io.Writer, title string, sections []Section) error {
 	fmt.Fprintf(w, head, html.EscapeString(title), style)
 	for _, s := range sections {
 		fmt.Fprintf(w, "<h2>%s</h2>\n<div class=\"pictures\">\n", html.EscapeString(s.Heading))
-		for pictures := range slices.Chunk(s.Pictures, inMemory) {
-			for _, f := range figures(pictures) {
+		for images := range slices.Chunk(s.Images, inMemory) {
+			for _, f := range figures(images) {
 				if _, err := w.WriteString(f); err != nil {
 					return err
 				}
@@ -64,11 +64,11 @@ func Write(to io.Writer, title string, sections []Section) error {
 	return w.Flush()
 }
 
-func figures(pictures []Picture) []string {
-	all := make([]string, len(pictures))
+func figures(images []Image) []string {
+	all := make([]string, len(images))
 	var g errgroup.Group
-	g.SetLimit(min(runtime.GOMAXPROCS(0), 8)) // each may decode a large picture
-	for i, p := range pictures {
+	g.SetLimit(min(runtime.GOMAXPROCS(0), 8)) // each may decode a large image
+	for i, p := range images {
 		g.Go(func() error {
 			all[i] = p.figure()
 			return nil
@@ -78,7 +78,7 @@ func figures(pictures []Picture) []string {
 	return all
 }
 
-func (p Picture) figure() string {
+func (p Image) figure() string {
 	name, image := html.EscapeString(p.Name), `<div class="missing">unavailable</div>`
 	if small := p.Thumbnail(); small != nil {
 		image = fmt.Sprintf(`<img alt="%s" src="%s">`, name, dataURL(small))

@@ -10,7 +10,7 @@ import (
 	"halorun/internal/recipe"
 )
 
-// dataURL returns a URL that contains the picture as a JPEG.
+// dataURL returns a URL that contains the image as a JPEG.
 func dataURL(small *recipe.Reduced) string {
 	small = small.Opaque()
 	rgba, step := image.NewRGBA(image.Rect(0, 0, small.Width, small.Height)), small.Channels/3 // 0 for grey

@@ -10,9 +10,9 @@ import (
 	"halorun/kernels"
 )
 
-// compose shows a result of another size over the picture from which it was made. The picture is
-// faint, or an outline where the result covers it. at is the result's corner on the picture.
-func compose(before, after picture, at image.Point) *image.NRGBA {
+// compose shows a result of another size over the image from which it was made. The image is
+// faint, or an outline where the result covers it. at is the result's corner on the image.
+func compose(before, after example, at image.Point) *image.NRGBA {
 	old := image.Rect(0, 0, before.Width, before.Height)
 	result := image.Rect(0, 0, after.Width, after.Height).Add(at)
 	all := image.NewNRGBA(old.Union(result))
@@ -32,9 +32,9 @@ func compose(before, after picture, at image.Point) *image.NRGBA {
 	return all
 }
 
-// fitted returns the PNG of m in the middle of a picture of the given size.
+// fitted returns the PNG of m in the middle of an image of the given size.
 func fitted(ctx context.Context, m *image.NRGBA, size kernels.Shape) ([]byte, error) {
-	p := picture{Shape: kernels.Shape{Width: m.Rect.Dx(), Height: m.Rect.Dy(), Channels: 4}}
+	p := example{Shape: kernels.Shape{Width: m.Rect.Dx(), Height: m.Rect.Dy(), Channels: 4}}
 	for y := range p.Height {
 		p.rows = append(p.rows, m.Pix[y*m.Stride:][:p.RowBytes()])
 	}

@@ -1,4 +1,4 @@
-// Package examples shows on a small picture what each operation does.
+// Package examples shows on a small image what each operation does.
 package examples
 
 import (
@@ -17,7 +17,7 @@ import (
 //go:embed picture.png
 var coffee []byte
 
-// calls replaces the usual example of an operation where a small picture does not show its effect.
+// calls replaces the usual example of an operation where a small image does not show its effect.
 var calls = map[string]string{
 	"affine":       "affine:matrix=1 0.3 -48;0 1 0",
 	"autocontrast": "autocontrast:cutoff=15",
@@ -42,10 +42,10 @@ var calls = map[string]string{
 	"unsharp":      "unsharp:size=21,amount=2",
 }
 
-// by is how many times larger the picture is for which operations have their usual lengths.
+// by is how many times larger the image is for which operations have their usual lengths.
 const by = 2
 
-// Of returns the picture after an operation, as a PNG.
+// Of returns the image after an operation, as a PNG.
 func Of(ctx context.Context, d kernels.Definition) ([]byte, error) {
 	before, err := decoded(coffee)
 	if err != nil {
@@ -90,13 +90,13 @@ func Of(ctx context.Context, d kernels.Definition) ([]byte, error) {
 	return fitted(ctx, compose(before, after, at), before.Shape)
 }
 
-// picture has one or three channels.
-type picture struct {
+// example has one or three channels.
+type example struct {
 	kernels.Shape
 	rows [][]byte
 }
 
-func decoded(file []byte) (p picture, err error) {
+func decoded(file []byte) (p example, err error) {
 	m, err := png.Decode(bytes.NewReader(file))
 	if err != nil {
 		return p, err
@@ -114,7 +114,7 @@ func decoded(file []byte) (p picture, err error) {
 	return p, nil
 }
 
-func (p picture) after(ctx context.Context, op string) (picture, error) {
+func (p example) after(ctx context.Context, op string) (example, error) {
 	chain, err := kernels.ParseWithoutFiles([]string{op})
 	if err != nil {
 		return p, err
@@ -126,7 +126,7 @@ func (p picture) after(ctx context.Context, op string) (picture, error) {
 	return p.through(ctx, stages)
 }
 
-func (p picture) through(ctx context.Context, stages []kernels.Stage) (picture, error) {
+func (p example) through(ctx context.Context, stages []kernels.Stage) (example, error) {
 	out := stages[len(stages)-1].Out
 	all := kernels.Area{Rows: kernels.Rows{Hi: out.Height}, Columns: kernels.Rows{Hi: out.Width}}
 	rows, err := kernels.NewExcerpt(stages, all).Compute(ctx, func(a kernels.Area, dst [][]byte) error {
@@ -142,10 +142,10 @@ func (p picture) through(ctx context.Context, stages []kernels.Stage) (picture, 
 			dtype.Convert(rows[y], dtype.Uint8, row, t, 1, 0)
 		}
 	}
-	return picture{out, rows}, err
+	return example{out, rows}, err
 }
 
-func (p picture) image() *image.NRGBA {
+func (p example) image() *image.NRGBA {
 	m := image.NewNRGBA(image.Rect(0, 0, p.Width, p.Height))
 	for y, row := range p.rows {
 		for x := range p.Width {

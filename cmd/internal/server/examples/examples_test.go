@@ -9,7 +9,7 @@ import (
 )
 
 // TestExamples checks that each operation has an example of the same size that differs from the
-// picture.
+// image.
 func TestExamples(t *testing.T) {
 	before, err := png.Decode(bytes.NewReader(coffee))
 	if err != nil {

@@ -2,7 +2,7 @@
 //
 // Each module has one job. main.js starts and connects them:
 //
-//	intake (files) ─► pictures ─► picture ─► upload
+//	intake (files) ─► images ─► image ─► upload
 //	                     ├──► similar
 //	                     └──► preview ─► viewer, channels, pane (before, after)
 //	cards ─► steps ─► controls
@@ -31,7 +31,7 @@ import (
 //go:embed *.html *.css *.js *.svg
 var files embed.FS
 
-// policy lets the page load only its own files, and pictures that it has made or the server sends.
+// policy lets the page load only its own files, and images that it has made or the server sends.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob:; connect-src 'self'; " +
 	"manifest-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 

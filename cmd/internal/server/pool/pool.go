@@ -1,11 +1,11 @@
-// Package pool keeps ranks running that compute the pictures of a server.
+// Package pool keeps ranks running that compute the images of a server.
 //
 //	Server ──► Pool ──► folder.Dispatcher ──link──► ranks
 //	                └─► launcher.Run, again whenever it ends
 //
-// A lost rank is replaced by the launcher and costs only its own pictures, which other ranks compute
+// A lost rank is replaced by the launcher and costs only its own images, which other ranks compute
 // again. If too many ranks are lost within Launch.RestartWindow, the launcher gives up. The Pool then
-// starts all ranks again after a pause. Pictures wait for them, or stay in the server's queue if that
+// starts all ranks again after a pause. Images wait for them, or stay in the server's queue if that
 // fails, too.
 package pool
 
@@ -34,7 +34,7 @@ type Config struct {
 	Launch  launcher.Config // as in job.Options; this package sets the other fields
 	Network member.Network
 	Threads int    // of each rank; 0 is 1
-	Memory  int64  // bytes that the pictures of a rank may use; 0 is folder.DefaultMemory
+	Memory  int64  // bytes that the images of a rank may use; 0 is folder.DefaultMemory
 	Limit   int64  // as in folder.Job
 	Scratch string // as in folder.Job
 	Dir     string // contains all results
@@ -118,7 +118,7 @@ func (p *Pool) keep(run func() error, failed chan<- error) {
 	}
 }
 
-// next returns a function that runs all ranks until they end, or nil after Stop. Pictures wait for
+// next returns a function that runs all ranks until they end, or nil after Stop. Images wait for
 // these ranks from now on.
 func (p *Pool) next() func() error {
 	p.mu.Lock()
@@ -174,16 +174,16 @@ func (p *Pool) current() *folder.Dispatcher {
 }
 
 // Do implements server.Ranks.
-func (p *Pool) Do(ctx context.Context, picture server.Picture) (notices []string, err error) {
-	e, err := folder.NewEntry(picture.Input)
+func (p *Pool) Do(ctx context.Context, image server.Image) (notices []string, err error) {
+	e, err := folder.NewEntry(image.Input)
 	if err != nil {
 		return nil, err
 	}
-	if e.Out, err = filepath.Rel(p.Dir, picture.Output); err != nil {
+	if e.Out, err = filepath.Rel(p.Dir, image.Output); err != nil {
 		return nil, err
 	}
-	e.Client, e.Preview, e.Time, e.Of = picture.Client, picture.Preview, picture.Time, &picture
-	e.Recipe = &picture.Recipe
+	e.Client, e.Preview, e.Time, e.Of = image.Client, image.Preview, image.Time, &image
+	e.Recipe = &image.Recipe
 	r, err := p.current().Do(ctx, e)
 	switch {
 	case err != nil && ctx.Err() != nil:
@@ -197,10 +197,10 @@ func (p *Pool) Do(ctx context.Context, picture server.Picture) (notices []string
 	case r.Kind == folder.IOError:
 		return nil, errors.New(r.Reason)
 	}
-	return nil, &server.PictureError{Name: picture.Name, Reason: r.Reason}
+	return nil, &server.ImageError{Name: image.Name, Reason: r.Reason}
 }
 
-// errStopping is why pictures wait that no rank has begun when the server ends.
+// errStopping is why images wait that no rank has begun when the server ends.
 var errStopping = errors.New("the server is stopping")
 
 // Stop implements server.Ranks.
@@ -225,8 +225,8 @@ func (p *Pool) Status() (all []server.Rank) {
 	}
 	for _, r := range ranks {
 		one := server.Rank{Number: r.Rank, Host: r.Host, Lost: r.Lost}
-		for _, w := range r.Pictures {
-			one.Pictures = append(one.Pictures, server.Working{Picture: w.Of.(*server.Picture), Since: w.Since, Part: w.Part})
+		for _, w := range r.Images {
+			one.Images = append(one.Images, server.Working{Image: w.Of.(*server.Image), Since: w.Since, Part: w.Part})
 		}
 		all = append(all, one)
 	}
@@ -241,7 +241,7 @@ func (p *Pool) Hosts() (all []server.Host) {
 	return all
 }
 
-// Close ends the ranks. If Stop was called before, it waits until they have finished the pictures that
+// Close ends the ranks. If Stop was called before, it waits until they have finished the images that
 // they had begun, or until ctx ends.
 func (p *Pool) Close(ctx context.Context) {
 	p.Stop()

@@ -10,7 +10,7 @@ import (
 // BenchmarkPart measures what a person waits for: a part of 1200 × 800 pixels of a photograph of 12
 // megapixels at 100 %, and the whole of it on the same screen.
 func BenchmarkPart(b *testing.B) {
-	p, _ := testPicture(b, kernels.Shape{Width: 4000, Height: 3000, Channels: 3})
+	p, _ := testImage(b, kernels.Shape{Width: 4000, Height: 3000, Channels: 3})
 	for _, d := range kernels.Definitions() {
 		chain, err := kernels.Parse([]string{d.Call()})
 		if err != nil {

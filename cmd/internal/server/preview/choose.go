@@ -26,7 +26,7 @@ type choice struct {
 }
 
 // layerFor returns the smallest layer that has enough pixels for a view.
-func (p *Picture) layerFor(v View) int {
+func (p *Image) layerFor(v View) int {
 	zoom := v.Zoom
 	if zoom == 0 && v.Fit != [2]int{} {
 		zoom = min(float64(v.Fit[0])/v.Area.Width, float64(v.Fit[1])/v.Area.Height)
@@ -43,7 +43,7 @@ func (p *Picture) layerFor(v View) int {
 
 // choose returns how to compute an area quickly enough: on the first layer from n on that allows it.
 // area returns the area for the shape of the result on a layer.
-func (p *Picture) choose(plan *plan, n int, area func(kernels.Shape) kernels.Area) (c choice, err error) {
+func (p *Image) choose(plan *plan, n int, area func(kernels.Shape) kernels.Area) (c choice, err error) {
 	for i := n; i < len(p.layers); i++ {
 		stages := plan.on(p, i)
 		if stages == nil {
@@ -63,7 +63,7 @@ func (p *Picture) choose(plan *plan, n int, area func(kernels.Shape) kernels.Are
 			return c, nil
 		}
 	}
-	for i := n - 1; c.Excerpt == nil; i-- { // the chain fits the whole picture
+	for i := n - 1; c.Excerpt == nil; i-- { // the chain fits the whole image
 		if stages := plan.on(p, i); stages != nil {
 			out := stages[len(stages)-1].Out
 			c = choice{Excerpt: kernels.NewExcerpt(stages, area(out)), layer: i, out: out}
@@ -76,7 +76,7 @@ func (p *Picture) choose(plan *plan, n int, area func(kernels.Shape) kernels.Are
 }
 
 // guide gives guesses on layer n the levels of the whole result on a smaller layer.
-func (p *Picture) guide(ctx context.Context, plan *plan, n int, guesses ...*kernels.Excerpt) error {
+func (p *Image) guide(ctx context.Context, plan *plan, n int, guesses ...*kernels.Excerpt) error {
 	for i := n + 1; i < len(p.layers); i++ {
 		stages := plan.on(p, i)
 		if stages == nil {

@@ -15,7 +15,7 @@ type Config struct {
 	Idle  time.Duration // for which an unused copy stays
 }
 
-// Copies has the pictures that people look at.
+// Copies has the images that people look at.
 type Copies struct {
 	Config
 	ctx  context.Context // ends with Close
@@ -34,8 +34,8 @@ type Key struct {
 
 // prepared is a copy, or will be one.
 type prepared struct {
-	*Picture
-	ready  chan struct{} // closed when Picture or err is set
+	*Image
+	ready  chan struct{} // closed when Image or err is set
 	err    error
 	cancel context.CancelFunc
 	users  int
@@ -43,19 +43,19 @@ type prepared struct {
 	gone   bool      // nobody finds it any more
 }
 
-// New returns Copies without pictures.
+// New returns Copies without images.
 func New(c Config) *Copies {
 	copies := &Copies{Config: c, turn: make(chan struct{}, 1), byKey: make(map[Key]*prepared)}
 	copies.ctx, copies.stop = context.WithCancel(context.Background())
 	return copies
 }
 
-// Decode writes the first copy of a picture to a path.
+// Decode writes the first copy of an image to a path.
 type Decode func(ctx context.Context, path string) (Copy, error)
 
-// Open returns a picture until release is called. All requests for the copy wait together, and
+// Open returns an image until release is called. All requests for the copy wait together, and
 // it is finished even if ctx ends before.
-func (c *Copies) Open(ctx context.Context, key Key, decode Decode) (p *Picture, release func(), err error) {
+func (c *Copies) Open(ctx context.Context, key Key, decode Decode) (p *Image, release func(), err error) {
 	c.mu.Lock()
 	one := c.byKey[key]
 	if one == nil {
@@ -78,7 +78,7 @@ func (c *Copies) Open(ctx context.Context, key Key, decode Decode) (p *Picture, 
 		release()
 		return nil, nil, err
 	}
-	return one.Picture, release, nil
+	return one.Image, release, nil
 }
 
 func (c *Copies) prepare(ctx context.Context, key Key, one *prepared, decode Decode) {
@@ -86,7 +86,7 @@ func (c *Copies) prepare(ctx context.Context, key Key, one *prepared, decode Dec
 	defer os.Remove(path) // if anything fails
 	first, err := decode(ctx, path)
 	if err == nil {
-		one.Picture, err = open(ctx, path, first, threads())
+		one.Image, err = open(ctx, path, first, threads())
 	}
 	one.err = err
 	if err != nil {
@@ -154,7 +154,7 @@ func (c *Copies) remove(key Key, one *prepared) {
 
 // end frees the disk.
 func (p *prepared) end() {
-	if p.Picture != nil {
+	if p.Image != nil {
 		_ = p.close() // nothing is lost
 	}
 }
@@ -180,8 +180,8 @@ func (c *Copies) Close() {
 	c.forget(func(Key) bool { return true })
 }
 
-// Compute computes a view of a picture and encodes it, one at a time.
-func (c *Copies) Compute(ctx context.Context, p *Picture, v View) (part *Part, err error) {
+// Compute computes a view of an image and encodes it, one at a time.
+func (c *Copies) Compute(ctx context.Context, p *Image, v View) (part *Part, err error) {
 	err = c.inTurn(ctx, func() error {
 		part, err = p.Part(ctx, v)
 		if err == nil {

@@ -15,7 +15,7 @@ import (
 	"halorun/kernels"
 )
 
-// decodeTiny writes a picture of four bytes.
+// decodeTiny writes an image of four bytes.
 func decodeTiny(_ context.Context, path string) (Copy, error) {
 	return Copy{Shape: kernels.Shape{Width: 2, Height: 2, Channels: 1}}, os.WriteFile(path, []byte("abcd"), 0o600)
 }
@@ -94,7 +94,7 @@ func (c *Copies) expect(t *testing.T, uploads ...string) {
 func TestDeletedCopies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newCopies(t, 8)
-		use := func(upload string) (*Picture, func()) {
+		use := func(upload string) (*Image, func()) {
 			p, release, err := c.Open(t.Context(), Key{Upload: upload}, decodeTiny)
 			if err != nil {
 				t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 
 // expect returns the size of the result's file. For a large result in a compressed format it is an
 // estimate from a sample. shown are rows that must do if a sample takes too long.
-func (p *Picture) expect(ctx context.Context, plan *plan, o raster.Output, shown [][]byte) (int64, error) {
+func (p *Image) expect(ctx context.Context, plan *plan, o raster.Output, shown [][]byte) (int64, error) {
 	if o.InChunks() {
 		plain, times := withoutBlocks(o)
 		size, err := p.expect(ctx, plan, plain, shown)
@@ -85,7 +85,7 @@ func fileSize(ctx context.Context, o raster.Output, rows [][]byte) (int64, error
 }
 
 // sample returns the rows of all patches of the result, from the largest layer that is quick enough.
-func (p *Picture) sample(ctx context.Context, plan *plan, blocks bool) (rows [][]byte, err error) {
+func (p *Image) sample(ctx context.Context, plan *plan, blocks bool) (rows [][]byte, err error) {
 	for n, layer := range p.layers {
 		stages := plan.on(p, n)
 		if stages == nil {
@@ -114,7 +114,7 @@ func (p *Picture) sample(ctx context.Context, plan *plan, blocks bool) (rows [][
 }
 
 // quickPatches returns an excerpt for each patch, or nil if they exceed the budget.
-func (p *Picture) quickPatches(stages []kernels.Stage, areas []kernels.Area, excerpt func([]kernels.Stage, kernels.Area) *kernels.Excerpt) (all []*kernels.Excerpt) {
+func (p *Image) quickPatches(stages []kernels.Stage, areas []kernels.Area, excerpt func([]kernels.Stage, kernels.Area) *kernels.Excerpt) (all []*kernels.Excerpt) {
 	var work int64
 	for _, a := range areas {
 		e := excerpt(stages, a)
@@ -128,7 +128,7 @@ func (p *Picture) quickPatches(stages []kernels.Stage, areas []kernels.Area, exc
 }
 
 // patches returns areas of one size that are spread evenly over a result, or all of a small result.
-// They keep the grid of blocks, because a picture from a JPEG compresses better on its own grid.
+// They keep the grid of blocks, because an image from a JPEG compresses better on its own grid.
 // Formats without blocks get wide strips, because they gain from repetitions along a row.
 func patches(out kernels.Shape, blocks bool) (all []kernels.Area) {
 	if pixels(whole(out)) <= fewPixels {

@@ -83,7 +83,7 @@ func (p *Part) finish(ctx context.Context, o raster.Output, shown kernels.Area, 
 	case !jpeg && pixels(computed) > slowPixels:
 		p.Exact = false
 	default:
-		p.Exact = p.Exact && (jpeg || computed == whole(out)) // other encoders adapt to the whole picture
+		p.Exact = p.Exact && (jpeg || computed == whole(out)) // other encoders adapt to the whole image
 		if err := p.lose(ctx, o); err != nil {
 			return err
 		}

@@ -10,7 +10,7 @@ import (
 	"halorun/kernels"
 )
 
-// layer is a copy of a picture at one size: uncompressed rows.
+// layer is a copy of an image at one size: uncompressed rows.
 type layer struct {
 	file   *os.File // has no name, so its space is free as soon as it is closed
 	shape  kernels.Shape

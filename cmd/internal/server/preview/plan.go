@@ -10,7 +10,7 @@ import (
 	"halorun/kernels"
 )
 
-// plan is a chain for a picture and its layers.
+// plan is a chain for an image and its layers.
 type plan struct {
 	chain   kernels.Chain // without operations whose result depends on the content, such as trim
 	guess   bool          // the chain was found on a smaller layer
@@ -26,7 +26,7 @@ type plan struct {
 	small map[int][]kernels.Stage // for smaller layers; nil if the chain does not fit one
 }
 
-// plans keeps the latest plans: while a picture is moved, its chain stays.
+// plans keeps the latest plans: while an image is moved, its chain stays.
 type plans struct {
 	mu     sync.Mutex
 	latest []namedPlan
@@ -39,7 +39,7 @@ type namedPlan struct {
 
 const keptPlans = 4
 
-func (p *Picture) plan(ctx context.Context, chain kernels.Chain, canvas kernels.Canvas) (*plan, error) {
+func (p *Image) plan(ctx context.Context, chain kernels.Chain, canvas kernels.Canvas) (*plan, error) {
 	ops := strings.Join(chain.Open(), " ") + canvas.Key()
 	p.plans.mu.Lock()
 	for _, known := range p.plans.latest {
@@ -70,7 +70,7 @@ func (p *Picture) plan(ctx context.Context, chain kernels.Chain, canvas kernels.
 }
 
 // newPlan returns the plan of a chain without trims.
-func (p *Picture) newPlan(chain kernels.Chain, canvas kernels.Canvas) (*plan, error) {
+func (p *Image) newPlan(chain kernels.Chain, canvas kernels.Canvas) (*plan, error) {
 	canvas.Colours, canvas.Pixel = p.layers[0].pixel.Bands(p.Shape()), p.layers[0].pixel
 	adapted, err := chain.Adapt(canvas)
 	if err != nil {
@@ -90,7 +90,7 @@ func (p *plan) out() kernels.Shape { return p.stages[len(p.stages)-1].Out }
 func (p *plan) pixel() kernels.Pixel { return p.stages[len(p.stages)-1].OutPixel }
 
 // on returns the stages for layer n, or nil if the chain does not fit it.
-func (p *plan) on(picture *Picture, n int) []kernels.Stage {
+func (p *plan) on(image *Image, n int) []kernels.Stage {
 	if n == 0 {
 		return p.stages
 	}
@@ -98,8 +98,8 @@ func (p *plan) on(picture *Picture, n int) []kernels.Stage {
 	defer p.mu.Unlock()
 	stages, known := p.small[n]
 	if !known {
-		if chain, err := p.adapted.Chain.ReducedOf(1<<n, picture.Shape(), picture.layers[0].pixel); err == nil {
-			if stages, err = picture.layers[n].stages(chain); err == nil {
+		if chain, err := p.adapted.Chain.ReducedOf(1<<n, image.Shape(), image.layers[0].pixel); err == nil {
+			if stages, err = image.layers[n].stages(chain); err == nil {
 				stages = p.canvas.Flattened(stages)
 			}
 		}

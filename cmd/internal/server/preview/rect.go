@@ -12,7 +12,7 @@ type Rect struct{ X, Y, Width, Height float64 }
 // Empty reports whether the rectangle has no pixels.
 func (r Rect) Empty() bool { return !(r.Width > 0 && r.Height > 0) }
 
-// within returns the part of r inside a picture.
+// within returns the part of r inside an image.
 func (r Rect) within(s kernels.Shape) Rect {
 	x, y := max(0, r.X), max(0, r.Y)
 	return Rect{x, y, min(r.X+r.Width, float64(s.Width)) - x, min(r.Y+r.Height, float64(s.Height)) - y}
@@ -22,7 +22,7 @@ func rectOf(a kernels.Area) Rect {
 	return Rect{float64(a.Columns.Lo), float64(a.Rows.Lo), float64(a.Columns.Len()), float64(a.Rows.Len())}
 }
 
-// scaled returns the rectangle on a copy of the picture with another size.
+// scaled returns the rectangle on a copy of the image with another size.
 func (r Rect) scaled(from, to kernels.Shape) Rect {
 	x, y := float64(to.Width)/float64(from.Width), float64(to.Height)/float64(from.Height)
 	return Rect{r.X * x, r.Y * y, r.Width * x, r.Height * y}

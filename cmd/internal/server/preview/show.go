@@ -19,7 +19,7 @@ type Bands struct {
 
 // Bands describes the result of a view. Each band takes a turn of its own, since a thousand bands would hold up
 // all other previews for many seconds.
-func (c *Copies) Bands(ctx context.Context, p *Picture, v View) (*Bands, error) {
+func (c *Copies) Bands(ctx context.Context, p *Image, v View) (*Bands, error) {
 	var plan *plan
 	err := c.inTurn(ctx, func() (err error) {
 		plan, err = p.plan(ctx, v.Chain, v.Canvas)
@@ -55,7 +55,7 @@ func (p *plan) samples(rows [][]byte, band int) display.Samples {
 // histogram returns the same for all views of a result, so that it keeps its look while it is moved. The automatic range
 // is that of the bands in sharing. It covers patches of the result, which have its noise, and a small copy of it,
 // which misses no region.
-func (p *Picture) histogram(ctx context.Context, plan *plan, band int, sharing []int) (display.Histogram, error) {
+func (p *Image) histogram(ctx context.Context, plan *plan, band int, sharing []int) (display.Histogram, error) {
 	key := fmt.Sprint(band, sharing)
 	if h, known := plan.histograms.Load(key); known {
 		return h.(display.Histogram), nil
@@ -93,7 +93,7 @@ func (p *Picture) histogram(ctx context.Context, plan *plan, band int, sharing [
 }
 
 // show replaces the rows of a part by those for a screen, unless that shows them as they are.
-func (p *Picture) show(ctx context.Context, plan *plan, v View, part *Part) error {
+func (p *Image) show(ctx context.Context, plan *plan, v View, part *Part) error {
 	m, channels := plan.describe(v), v.Show
 	if channels == nil {
 		channels = m.Usual
@@ -123,8 +123,8 @@ func (p *Picture) show(ctx context.Context, plan *plan, v View, part *Part) erro
 		samples.Index = min(samples.Index, samples.Count-1)
 		layers = append(layers, display.Layer{Channel: c, Samples: samples})
 	}
-	hasHoles := plan.pixel().Nodata != "" && chosen
-	if m.Type == dtype.Uint8 && !hasHoles && display.AreNatural(layers) {
+	hasMissing := plan.pixel().Nodata != "" && chosen
+	if m.Type == dtype.Uint8 && !hasMissing && display.AreNatural(layers) {
 		return nil
 	}
 	first := slices.IndexFunc(layers, func(l display.Layer) bool { return l.Colour != display.Labels })

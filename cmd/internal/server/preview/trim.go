@@ -9,8 +9,8 @@ import (
 )
 
 // trimmed returns the chain with a crop instead of each trim. guess reports that a smaller layer was
-// measured, because the whole picture would have taken too long.
-func (p *Picture) trimmed(ctx context.Context, chain kernels.Chain, canvas kernels.Canvas) (_ kernels.Chain, guess bool, err error) {
+// measured, because the whole image would have taken too long.
+func (p *Image) trimmed(ctx context.Context, chain kernels.Chain, canvas kernels.Canvas) (_ kernels.Chain, guess bool, err error) {
 	chain = slices.Clone(chain)
 	for i, call := range chain {
 		if !call.Def.Content {
@@ -26,7 +26,7 @@ func (p *Picture) trimmed(ctx context.Context, chain kernels.Chain, canvas kerne
 }
 
 // measure returns the crop for a trim after the chain before.
-func (p *Picture) measure(ctx context.Context, before kernels.Chain, canvas kernels.Canvas, trim kernels.Call) (crop kernels.Call, guess bool, err error) {
+func (p *Image) measure(ctx context.Context, before kernels.Chain, canvas kernels.Canvas, trim kernels.Call) (crop kernels.Call, guess bool, err error) {
 	known, err := p.newPlan(before, canvas)
 	if err != nil {
 		return crop, false, err
@@ -58,7 +58,7 @@ func (p *Picture) measure(ctx context.Context, before kernels.Chain, canvas kern
 	return chain[0], c.layer > 0 || c.guess, nil
 }
 
-// enlarged returns a crop of a smaller copy for the whole picture.
+// enlarged returns a crop of a smaller copy for the whole image.
 func enlarged(crop kernels.Args, by int, in kernels.Shape) string {
 	x, y := min(crop.Int("x")*by, in.Width-1), min(crop.Int("y")*by, in.Height-1)
 	return fmt.Sprintf("crop:x=%d,y=%d,width=%d,height=%d", x, y, min(crop.Int("width")*by, in.Width-x), min(crop.Int("height")*by, in.Height-y))

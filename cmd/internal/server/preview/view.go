@@ -54,7 +54,7 @@ func (e *ChainError) Error() string { return e.Err.Error() }
 func threads() int { return min(runtime.GOMAXPROCS(0), 16) }
 
 // Result returns the shape of the whole result.
-func (p *Picture) Result(ctx context.Context, chain kernels.Chain, canvas kernels.Canvas) (kernels.Shape, error) {
+func (p *Image) Result(ctx context.Context, chain kernels.Chain, canvas kernels.Canvas) (kernels.Shape, error) {
 	plan, err := p.plan(ctx, chain, canvas)
 	if err != nil {
 		return kernels.Shape{}, err
@@ -63,7 +63,7 @@ func (p *Picture) Result(ctx context.Context, chain kernels.Chain, canvas kernel
 }
 
 // Trimmed returns the chain with a crop instead of each trim.
-func (p *Picture) Trimmed(ctx context.Context, chain kernels.Chain, canvas kernels.Canvas) (kernels.Chain, error) {
+func (p *Image) Trimmed(ctx context.Context, chain kernels.Chain, canvas kernels.Canvas) (kernels.Chain, error) {
 	plan, err := p.plan(ctx, chain, canvas)
 	if err != nil {
 		return nil, err
@@ -72,7 +72,7 @@ func (p *Picture) Trimmed(ctx context.Context, chain kernels.Chain, canvas kerne
 }
 
 // Part computes a view.
-func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
+func (p *Image) Part(ctx context.Context, v View) (*Part, error) {
 	plan, err := p.plan(ctx, v.Chain, v.Canvas)
 	if err != nil {
 		return nil, err

@@ -37,7 +37,7 @@ func computable(t testing.TB) (all []kernels.Chain) {
 // say about themselves.
 func TestPartEqualsResult(t *testing.T) {
 	s := kernels.Shape{Width: 701, Height: 500, Channels: 3}
-	p, rows := testPicture(t, s)
+	p, rows := testImage(t, s)
 	for _, chain := range computable(t) {
 		runner, err := chain.NewRunner(s, 2)
 		if err != nil {
@@ -80,7 +80,7 @@ func TestPartEqualsResult(t *testing.T) {
 
 // TestSource checks where a part of a result lies on the input.
 func TestSource(t *testing.T) {
-	p, _ := testPicture(t, kernels.Shape{Width: 400, Height: 300, Channels: 3})
+	p, _ := testImage(t, kernels.Shape{Width: 400, Height: 300, Channels: 3})
 	for op, want := range map[string]Rect{
 		"blur": {40, 20, 100, 50}, "crop:x=10,y=30": {50, 50, 100, 50}, "resize:width=200%": {20, 10, 50, 25}, "rotate:angle=90": {20, 160, 50, 100}, "flip": {260, 20, 100, 50},
 	} {
@@ -98,10 +98,10 @@ func TestSource(t *testing.T) {
 	}
 }
 
-// TestFiles checks the size of encoded parts, for all kinds of pictures.
+// TestFiles checks the size of encoded parts, for all kinds of images.
 func TestFiles(t *testing.T) {
 	for channels := 1; channels <= 4; channels++ {
-		p, _ := testPicture(t, kernels.Shape{Width: 500, Height: 300, Channels: channels})
+		p, _ := testImage(t, kernels.Shape{Width: 500, Height: 300, Channels: channels})
 		for zoom, want := range map[float64]string{1: "image/png", 0.3: "image/jpeg"} {
 			part, err := p.Part(t.Context(), View{Zoom: zoom, Area: Rect{1, 1, 90, 50}})
 			if err != nil {
@@ -125,7 +125,7 @@ func TestFiles(t *testing.T) {
 // TestHeavyWork checks views that would take too long: they are approximate, but stay as sharp as they
 // are if only remote pixels matter.
 func TestHeavyWork(t *testing.T) {
-	p, _ := testPicture(t, kernels.Shape{Width: 1600, Height: 1200, Channels: 3})
+	p, _ := testImage(t, kernels.Shape{Width: 1600, Height: 1200, Channels: 3})
 	for _, c := range []struct {
 		op    string
 		width int // of the part
@@ -168,10 +168,10 @@ func TestHeavyWork(t *testing.T) {
 	}
 }
 
-// TestAwkwardPictures looks at pictures with few rows or columns in all sizes.
-func TestAwkwardPictures(t *testing.T) {
+// TestAwkwardImages looks at images with few rows or columns in all sizes.
+func TestAwkwardImages(t *testing.T) {
 	for _, s := range []kernels.Shape{{Width: 1, Height: 1, Channels: 3}, {Width: 1, Height: 3000, Channels: 1}, {Width: 90_001, Height: 3, Channels: 3}, {Width: 513, Height: 259, Channels: 4}} {
-		p, _ := testPicture(t, s)
+		p, _ := testImage(t, s)
 		for _, chain := range computable(t) {
 			if _, err := p.layers[0].stages(chain); err != nil {
 				continue // such as a crop that lies outside
@@ -179,7 +179,7 @@ func TestAwkwardPictures(t *testing.T) {
 			for _, zoom := range []float64{2, 0.1} {
 				part, err := p.Part(t.Context(), View{Chain: chain, Zoom: zoom, Area: Rect{0, 0, 300, 200}})
 				if slow := new(ChainError); errors.As(err, &slow) && s.Width == 90_001 && strings.Contains(err.Error(), "too long") {
-					continue // turned, the picture has 2,600 megapixels
+					continue // turned, the image has 2,600 megapixels
 				}
 				if err != nil {
 					t.Fatalf("%v on %v: %v", chain.Strings(), s, err)
@@ -194,7 +194,7 @@ func TestAwkwardPictures(t *testing.T) {
 
 // TestCancelled checks that nobody computes for a client that has gone.
 func TestCancelled(t *testing.T) {
-	p, _ := testPicture(t, kernels.Shape{Width: 400, Height: 300, Channels: 3})
+	p, _ := testImage(t, kernels.Shape{Width: 400, Height: 300, Channels: 3})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := p.Part(ctx, View{}); err != context.Canceled {

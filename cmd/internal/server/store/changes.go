@@ -19,7 +19,7 @@ var ErrKey = errors.New("the Idempotency-Key was used before")
 func (s *Store) Accept(j *Job) error {
 	var syncs errgroup.Group
 	syncs.SetLimit(32) // the disk does several at a time
-	for i := range j.Pictures {
+	for i := range j.Images {
 		syncs.Go(func() error { return files.SyncFile(s.Input(j.ID, i)) })
 	}
 	if err := syncs.Wait(); err != nil {
@@ -49,9 +49,9 @@ func (s *Store) Accept(j *Job) error {
 	})
 }
 
-// Finish records how a picture has ended, unless it has ended before. The result must be complete.
-// The picture's input is then deleted.
-func (s *Store) Finish(job string, picture int, state State, end End) error {
+// Finish records how an image has ended, unless it has ended before. The result must be complete.
+// The image's input is then deleted.
+func (s *Store) Finish(job string, image int, state State, end End) error {
 	if end.Result != "" {
 		if err := errors.Join(files.SyncFile(s.Result(end.Result)), files.SyncFolder(filepath.Join(s.dir, results))); err != nil {
 			return err
@@ -60,27 +60,27 @@ func (s *Store) Finish(job string, picture int, state State, end End) error {
 	if len(end.Error) > maxError {
 		end.Error = strings.ToValidUTF8(end.Error[:maxError], "") + "…"
 	}
-	var ended Picture
+	var ended Image
 	return s.commit(&change{
 		prepare: func() ([][]byte, error) {
-			p := s.picture(job, picture)
+			p := s.image(job, image)
 			if p == nil || p.End != nil {
 				return nil, nil
 			}
 			ended = *p
 			ended.State, ended.End = state, &end
-			return [][]byte{recordOf(record{Job: job, From: picture, Pictures: []Picture{ended}})}, nil
+			return [][]byte{recordOf(record{Job: job, From: image, Images: []Image{ended}})}, nil
 		},
 		apply: func() {
-			// Otherwise the picture was deleted or cancelled in the meantime.
-			if p := s.picture(job, picture); !s.put(job, picture, ended) && (p == nil || p.End.Result != end.Result) {
+			// Otherwise the image was deleted or cancelled in the meantime.
+			if p := s.image(job, image); !s.put(job, image, ended) && (p == nil || p.End.Result != end.Result) {
 				s.remove(results, end.Result)
 			}
 		},
 	})
 }
 
-// Cancel ends all pictures of a job that are waiting as failed. The caller then stops what still
+// Cancel ends all images of a job that are waiting as failed. The caller then stops what still
 // computes them.
 func (s *Store) Cancel(job string, end End) error {
 	var ended *Job
@@ -94,16 +94,16 @@ func (s *Store) Cancel(job string, end End) error {
 				return nil, nil
 			}
 			ended = j.clone()
-			for i := range ended.Pictures {
-				if p := &ended.Pictures[i]; p.End == nil {
+			for i := range ended.Images {
+				if p := &ended.Images[i]; p.End == nil {
 					p.State, p.End = Failed, &end
 				}
 			}
-			return recordsOfPictures(ended), nil
+			return recordsOfImages(ended), nil
 		},
 		apply: func() {
 			if ended != nil {
-				for i, p := range ended.Pictures {
+				for i, p := range ended.Images {
 					s.put(job, i, p)
 				}
 			}
@@ -111,31 +111,31 @@ func (s *Store) Cancel(job string, end End) error {
 	})
 }
 
-// DeletePicture deletes a picture with its file, and the job with its last picture. The caller then
-// stops what still computes the picture.
-func (s *Store) DeletePicture(job string, picture int) error {
-	deleted := Picture{State: Deleted, End: &End{Time: time.Now().UTC()}}
+// DeleteImage deletes an image with its file, and the job with its last image. The caller then
+// stops what still computes the image.
+func (s *Store) DeleteImage(job string, image int) error {
+	deleted := Image{State: Deleted, End: &End{Time: time.Now().UTC()}}
 	return s.commit(&change{
 		frees: true,
 		prepare: func() ([][]byte, error) {
-			p := s.picture(job, picture)
+			p := s.image(job, image)
 			if p == nil {
 				return nil, nil
 			}
 			if p.End != nil {
 				deleted.End.Time = p.End.Time // so that the job expires at the same time
 			}
-			return [][]byte{recordOf(record{Job: job, From: picture, Pictures: []Picture{deleted}})}, nil
+			return [][]byte{recordOf(record{Job: job, From: image, Images: []Image{deleted}})}, nil
 		},
 		apply: func() {
-			if s.put(job, picture, deleted) && s.jobs[job].allDeleted() {
+			if s.put(job, image, deleted) && s.jobs[job].allDeleted() {
 				s.forget(s.jobs[job])
 			}
 		},
 	})
 }
 
-// Delete deletes a job with its files. The caller then stops what still computes its pictures.
+// Delete deletes a job with its files. The caller then stops what still computes its images.
 func (s *Store) Delete(job string) error {
 	return s.commit(&change{
 		frees: true,
@@ -153,7 +153,7 @@ func (s *Store) Delete(job string) error {
 	})
 }
 
-// Expire deletes the jobs whose last picture ended before the given time.
+// Expire deletes the jobs whose last image ended before the given time.
 func (s *Store) Expire(before time.Time) error {
 	for _, j := range s.Jobs() {
 		if at, all := j.Finished(); all && at.Before(before) {

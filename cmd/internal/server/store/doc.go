@@ -1,11 +1,11 @@
-// Package store keeps what a server has accepted: jobs, their pictures and their results, and the
+// Package store keeps what a server has accepted: jobs, their images and their results, and the
 // settings of clients. It owns the data folder:
 //
 //	journal-7         records of all jobs and settings; the number rises with every takeover and
 //	                  compaction
-//	inputs/JOB.0      picture 0 of a job, until it is finished
+//	inputs/JOB.0      image 0 of a job, until it is finished
 //	results/JOB.0-7   its result, written under journal number 7
-//	uploads/ID        a picture that a client uploads in parts
+//	uploads/ID        an image that a client uploads in parts
 //	work/ID           files of requests that nothing promises to finish
 //	standby-ID        a server that waits to take over
 //

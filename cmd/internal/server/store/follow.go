@@ -1,13 +1,13 @@
 package store
 
-// Change is a change of a picture. The changes of a job form a list, so that everybody who follows the
+// Change is a change of an image. The changes of a job form a list, so that everybody who follows the
 // job sees each of them once. The other fields are set when C is closed.
 type Change struct {
-	C       chan struct{}
-	Number  int // of the picture
-	Before  State
-	Picture Picture
-	Next    *Change // nil if the job was deleted
+	C      chan struct{}
+	Number int // of the image
+	Before State
+	Image  Image
+	Next   *Change // nil if the job was deleted
 }
 
 // Happened reports whether C is closed.
@@ -34,10 +34,10 @@ func (s *Store) Follow(id string) (*Job, *Change) {
 	return s.lend(j), s.next[id]
 }
 
-// changed tells those who follow a job that a picture has changed from the state before.
+// changed tells those who follow a job that an image has changed from the state before.
 func (s *Store) changed(id string, number int, before State) {
 	if c := s.next[id]; c != nil {
-		c.Number, c.Before, c.Picture, c.Next = number, before, s.jobs[id].Pictures[number], &Change{C: make(chan struct{})}
+		c.Number, c.Before, c.Image, c.Next = number, before, s.jobs[id].Images[number], &Change{C: make(chan struct{})}
 		s.next[id] = c.Next
 		close(c.C)
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // TestFollow checks the law of followers: a job as it was, with all changes since then, is the job as it
-// is. It also compares Latest with the pictures of all jobs.
+// is. It also compares Latest with the images of all jobs.
 func TestFollow(t *testing.T) {
 	random := rand.New(rand.NewPCG(testsample.Seed(t), 9))
 	dir := t.TempDir()
@@ -27,25 +27,25 @@ func TestFollow(t *testing.T) {
 		next *Change
 	}
 	followers := make(map[string][]follower)
-	const jobs, pictures = 4, 60
+	const jobs, images = 4, 60
 	for i := range jobs {
-		if err := s.Accept(newJob(t, s, strconv.Itoa(i), pictures)); err != nil {
+		if err := s.Accept(newJob(t, s, strconv.Itoa(i), images)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for n := range 400 {
-		id, picture := strconv.Itoa(random.IntN(jobs)), random.IntN(pictures)
+		id, image := strconv.Itoa(random.IntN(jobs)), random.IntN(images)
 		switch random.IntN(10) {
 		case 0:
 			was, next := s.Follow(id)
 			followers[id] = append(followers[id], follower{was.clone(), next})
 		case 1:
-			err = s.DeletePicture(id, picture)
+			err = s.DeleteImage(id, image)
 		case 2:
-			_, err = s.Share(id, picture, strconv.Itoa(n))
+			_, err = s.Share(id, image, strconv.Itoa(n))
 		default:
 			state := []State{Done, Failed}[random.IntN(2)]
-			err = s.Finish(id, picture, state, End{Time: time.Unix(random.Int64N(1e9), int64(n)).UTC()})
+			err = s.Finish(id, image, state, End{Time: time.Unix(random.Int64N(1e9), int64(n)).UTC()})
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -55,10 +55,10 @@ func TestFollow(t *testing.T) {
 		now, end := s.Follow(id)
 		for _, f := range all {
 			for ; f.next != end; f.next = f.next.Next {
-				if p := &f.was.Pictures[f.next.Number]; p.State != f.next.Before {
+				if p := &f.was.Images[f.next.Number]; p.State != f.next.Before {
 					t.Fatalf("picture %d was %s, not %s", f.next.Number, p.State, f.next.Before)
 				}
-				f.was.Pictures[f.next.Number] = f.next.Picture
+				f.was.Images[f.next.Number] = f.next.Image
 			}
 			if !reflect.DeepEqual(f.was, now) {
 				t.Errorf("job %s differs", id)
@@ -70,7 +70,7 @@ func TestFollow(t *testing.T) {
 		t.Helper()
 		var want []Ended
 		for _, j := range s.Jobs() {
-			for _, p := range j.Pictures {
+			for _, p := range j.Images {
 				if p.State == Done || p.State == Failed {
 					want = append(want, Ended{j.Client, p})
 				}

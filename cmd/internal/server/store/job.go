@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Job is a list of pictures from one client, with the same order for each of them.
+// Job is a list of images from one client, with the same order for each of them.
 type Job struct {
 	ID      string    `json:"id"`
 	Client  string    `json:"client"`
@@ -14,15 +14,15 @@ type Job struct {
 	// Key is the client's Idempotency-Key, and Digest identifies the request that had it.
 	Key    string          `json:"key,omitempty"`
 	Digest string          `json:"digest,omitempty"`
-	Order  json.RawMessage `json:"order"` // what to do with each picture; the store does not read it
+	Order  json.RawMessage `json:"order"` // what to do with each image; the store does not read it
 
-	Pictures []Picture `json:"-"` // in records of their own
+	Images []Image `json:"-"` // in records of their own
 }
 
-// State is the state of a picture.
+// State is the state of an image.
 type State string
 
-// A picture is Waiting until it is Done or has Failed. Each of these can be Deleted.
+// An image is Waiting until it is Done or has Failed. Each of these can be Deleted.
 const (
 	Waiting State = "waiting"
 	Done    State = "done"
@@ -30,7 +30,7 @@ const (
 	Deleted State = "deleted"
 )
 
-// step returns the place of a state in a picture's life.
+// step returns the place of a state in an image's life.
 func (s State) step() int {
 	switch s {
 	case Waiting:
@@ -41,13 +41,13 @@ func (s State) step() int {
 	return 1
 }
 
-// Picture is one picture of a job.
-type Picture struct {
+// Image is one image of a job.
+type Image struct {
 	Name  string `json:"name"` // as the client calls it; never a path on this machine
 	Bytes int64  `json:"bytes"`
 	Sum   []byte `json:"sum"` // SHA-256 of the input
 	State State  `json:"state"`
-	End   *End   `json:"end,omitempty"`  // nil while the picture is waiting
+	End   *End   `json:"end,omitempty"`  // nil while the image is waiting
 	Link  string `json:"link,omitempty"` // secret that opens the result without a token
 
 	Upload string `json:"upload,omitempty"` // ID of the upload that was the input
@@ -55,10 +55,10 @@ type Picture struct {
 	Folder string `json:"folder,omitempty"`
 }
 
-// become changes the picture to its next state. It reports false and changes nothing if the picture
+// become changes the image to its next state. It reports false and changes nothing if the image
 // has reached that state, or one like it, before. The first of two ends counts, whether they are
 // applied at once or read from the journal.
-func (p *Picture) become(next Picture) bool {
+func (p *Image) become(next Image) bool {
 	if next.State.step() <= p.State.step() {
 		return false
 	}
@@ -66,14 +66,14 @@ func (p *Picture) become(next Picture) bool {
 	return true
 }
 
-// share gives a finished picture a link, unless it has one. "" ends its link.
-func (p *Picture) share(secret string) {
+// share gives a finished image a link, unless it has one. "" ends its link.
+func (p *Image) share(secret string) {
 	if secret == "" || p.State == Done && p.Link == "" {
 		p.Link = secret
 	}
 }
 
-// End says how a picture has ended.
+// End says how an image has ended.
 type End struct {
 	Time   time.Time `json:"time"`
 	Error  string    `json:"error,omitempty"`  // why it failed
@@ -94,10 +94,10 @@ type Remarks struct {
 	Meant uint32 `json:"meant,omitempty"`
 }
 
-// Finished reports whether all pictures have ended, and when the last one did.
+// Finished reports whether all images have ended, and when the last one did.
 func (j *Job) Finished() (at time.Time, all bool) {
 	at = j.Created
-	for _, p := range j.Pictures {
+	for _, p := range j.Images {
 		if p.End == nil {
 			return at, false
 		}
@@ -110,12 +110,12 @@ func (j *Job) Finished() (at time.Time, all bool) {
 
 // allDeleted reports whether nothing is left of the job.
 func (j *Job) allDeleted() bool {
-	return !slices.ContainsFunc(j.Pictures, func(p Picture) bool { return p.State != Deleted })
+	return !slices.ContainsFunc(j.Images, func(p Image) bool { return p.State != Deleted })
 }
 
 // clone returns a copy that later changes of the job do not affect. An End never changes.
 func (j *Job) clone() *Job {
 	c := *j
-	c.Pictures = slices.Clone(j.Pictures)
+	c.Images = slices.Clone(j.Images)
 	return &c
 }

@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// maxLatest is how many of the latest pictures the store finds at once. Some of them may be deleted.
+// maxLatest is how many of the latest images the store finds at once. Some of them may be deleted.
 const maxLatest = 100
 
-// ended is a picture that has ended.
+// ended is an image that has ended.
 type ended struct {
 	place
 	at time.Time
 }
 
-// noteEnd adds a picture to the latest ones if it has ended late enough.
+// noteEnd adds an image to the latest ones if it has ended late enough.
 func (s *Store) noteEnd(j *Job, i int) {
-	p := &j.Pictures[i]
+	p := &j.Images[i]
 	if p.State != Done && p.State != Failed {
 		return
 	}
@@ -34,18 +34,18 @@ func (s *Store) noteEnd(j *Job, i int) {
 	s.latest = slices.Insert(s.latest, at, ended{place{j.ID, i}, p.End.Time})
 }
 
-// Ended is a picture that has ended.
+// Ended is an image that has ended.
 type Ended struct {
 	Client string
-	Picture
+	Image
 }
 
-// Latest returns at most n of the pictures that ended last, the latest first.
+// Latest returns at most n of the images that ended last, the latest first.
 func (s *Store) Latest(n int) (all []Ended) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range slices.Backward(s.latest) {
-		if p := s.picture(e.job, e.picture); p != nil && p.State != Deleted && len(all) < n {
+		if p := s.image(e.job, e.image); p != nil && p.State != Deleted && len(all) < n {
 			all = append(all, Ended{s.jobs[e.job].Client, *p})
 		}
 	}

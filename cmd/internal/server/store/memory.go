@@ -10,7 +10,7 @@ func (s *Store) remember(j *Job) {
 	if j.Key != "" {
 		s.keys[[2]string{j.Client, j.Key}] = j.ID
 	}
-	for i := range j.Pictures {
+	for i := range j.Images {
 		s.index(j, i)
 		s.noteEnd(j, i)
 	}
@@ -23,39 +23,39 @@ func (s *Store) forget(j *Job) {
 	if key := [2]string{j.Client, j.Key}; s.keys[key] == j.ID {
 		delete(s.keys, key)
 	}
-	for i := range j.Pictures {
+	for i := range j.Images {
 		s.drop(j, i)
 	}
 	s.vanished(j.ID)
 }
 
-// picture returns a picture as it is now, or nil.
-func (s *Store) picture(job string, i int) *Picture {
+// image returns an image as it is now, or nil.
+func (s *Store) image(job string, i int) *Image {
 	if j := s.jobs[job]; j != nil {
-		return &j.Pictures[i]
+		return &j.Images[i]
 	}
 	return nil
 }
 
-// put changes a picture to its next state and deletes its file of the former one. It reports false if
-// the picture does not exist, or has reached that state before.
-func (s *Store) put(job string, i int, next Picture) bool {
-	now := s.picture(job, i)
+// put changes an image to its next state and deletes its file of the former one. It reports false if
+// the image does not exist, or has reached that state before.
+func (s *Store) put(job string, i int, next Image) bool {
+	now := s.image(job, i)
 	if now == nil || !new(*now).become(next) {
 		return false
 	}
 	j, before := s.own(job), now.State
 	s.drop(j, i)
-	j.Pictures[i] = next
+	j.Images[i] = next
 	s.index(j, i)
 	s.noteEnd(j, i)
 	s.changed(job, i, before)
 	return true
 }
 
-// index adds a picture to the indexes.
+// index adds an image to the indexes.
 func (s *Store) index(j *Job, i int) {
-	p := j.Pictures[i]
+	p := j.Images[i]
 	s.count(j.Client, p.usage(), 1)
 	if p.State == Done && p.End.Remarks != nil {
 		s.made[[2]string{j.Client, p.End.ETag}] = p.End
@@ -65,9 +65,9 @@ func (s *Store) index(j *Job, i int) {
 	}
 }
 
-// drop removes a picture from the indexes, and its file.
+// drop removes an image from the indexes, and its file.
 func (s *Store) drop(j *Job, i int) {
-	p := j.Pictures[i]
+	p := j.Images[i]
 	s.count(j.Client, p.usage(), -1)
 	delete(s.links, p.Link)
 	if p.End == nil {

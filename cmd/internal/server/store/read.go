@@ -7,19 +7,19 @@ import (
 	"slices"
 )
 
-func inputName(job string, picture int) string { return fmt.Sprintf("%s.%d", job, picture) }
+func inputName(job string, image int) string { return fmt.Sprintf("%s.%d", job, image) }
 
-// Input returns the path of a picture's input.
-func (s *Store) Input(job string, picture int) string {
-	return filepath.Join(s.dir, inputs, inputName(job, picture))
+// Input returns the path of an image's input.
+func (s *Store) Input(job string, image int) string {
+	return filepath.Join(s.dir, inputs, inputName(job, image))
 }
 
-// NewResult returns the name for a picture's result. It differs from the name that a former server
+// NewResult returns the name for an image's result. It differs from the name that a former server
 // uses, whose ranks may still be writing.
-func (s *Store) NewResult(job string, picture int) string {
+func (s *Store) NewResult(job string, image int) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return fmt.Sprintf("%s-%d", inputName(job, picture), s.number)
+	return fmt.Sprintf("%s-%d", inputName(job, image), s.number)
 }
 
 // Result returns the path of the result with the given name.
@@ -70,11 +70,11 @@ func (s *Store) Job(id string) *Job {
 	return nil
 }
 
-// Waits reports whether a picture exists and has not ended.
-func (s *Store) Waits(job string, picture int) bool {
+// Waits reports whether an image exists and has not ended.
+func (s *Store) Waits(job string, image int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := s.picture(job, picture)
+	p := s.image(job, image)
 	return p != nil && p.End == nil
 }
 

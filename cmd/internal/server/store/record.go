@@ -11,26 +11,26 @@ import (
 	"halorun/ranks/checkpoint/journal"
 )
 
-// record is one entry of the journal, as JSON. The pictures of a new job come first, and the Head
-// after them completes the job. Later records have pictures in their next state, or a link.
+// record is one entry of the journal, as JSON. The images of a new job come first, and the Head
+// after them completes the job. Later records have images in their next state, or a link.
 type record struct {
-	Job      string    `json:"job,omitempty"`
-	From     int       `json:"from,omitempty"` // number of the first of Pictures, or of the picture with the link
-	Pictures []Picture `json:"pictures,omitempty"`
-	Link     *string   `json:"link,omitempty"` // see Picture.share
-	Head     *Job      `json:"head,omitempty"`
-	Deleted  bool      `json:"deleted,omitempty"` // the job or the setting
-	Setting  *setting  `json:"setting,omitempty"`
+	Job     string   `json:"job,omitempty"`
+	From    int      `json:"from,omitempty"` // number of the first of Images, or of the image with the link
+	Images  []Image  `json:"pictures,omitempty"`
+	Link    *string  `json:"link,omitempty"` // see Image.share
+	Head    *Job     `json:"head,omitempty"`
+	Deleted bool     `json:"deleted,omitempty"` // the job or the setting
+	Setting *setting `json:"setting,omitempty"`
 }
 
-// maxBatch is the number of pictures in a record. With names of up to MaxName bytes it stays below
+// maxBatch is the number of images in a record. With names of up to MaxName bytes it stays below
 // journal.MaxRecord.
 const maxBatch = 200
 
 const (
-	// MaxName limits the name of a picture in bytes.
+	// MaxName limits the name of an image in bytes.
 	MaxName = 255
-	// MaxNotices limits the notices of a picture, in bytes of JSON. They also go into headers, for all
+	// MaxNotices limits the notices of an image, in bytes of JSON. They also go into headers, for all
 	// of which nginx has 4 KiB.
 	MaxNotices = 2400
 	// MaxOrder limits an order in bytes.
@@ -50,13 +50,13 @@ func recordOf(r record) []byte {
 
 // recordsOf returns the records from which replay builds the job.
 func recordsOf(j *Job) [][]byte {
-	return append(recordsOfPictures(j), recordOf(record{Job: j.ID, Head: j}))
+	return append(recordsOfImages(j), recordOf(record{Job: j.ID, Head: j}))
 }
 
-func recordsOfPictures(j *Job) (all [][]byte) {
-	for from := 0; from < len(j.Pictures); from += maxBatch {
-		batch := j.Pictures[from:min(from+maxBatch, len(j.Pictures))]
-		all = append(all, recordOf(record{Job: j.ID, From: from, Pictures: batch}))
+func recordsOfImages(j *Job) (all [][]byte) {
+	for from := 0; from < len(j.Images); from += maxBatch {
+		batch := j.Images[from:min(from+maxBatch, len(j.Images))]
+		all = append(all, recordOf(record{Job: j.ID, From: from, Images: batch}))
 	}
 	return all
 }
@@ -65,24 +65,24 @@ func recordsOfPictures(j *Job) (all [][]byte) {
 // copy of a part of the older one.
 func replay(dir string, numbers []int) (map[string]*Job, settings, error) {
 	jobs, kept := make(map[string]*Job), make(settings)
-	pictures := make(map[string][]Picture)
+	images := make(map[string][]Image)
 	apply := func(r record) {
-		if r.From < 0 || r.From > len(pictures[r.Job]) {
+		if r.From < 0 || r.From > len(images[r.Job]) {
 			return // the job was deleted at the same time
 		}
 		if r.Setting != nil {
 			kept.apply(r)
 			return
 		}
-		list := pictures[r.Job]
-		for i, p := range r.Pictures {
+		list := images[r.Job]
+		for i, p := range r.Images {
 			if n := r.From + i; n < len(list) {
 				list[n].become(p)
 			} else {
 				list = append(list, p)
 			}
 		}
-		pictures[r.Job] = list
+		images[r.Job] = list
 		if r.Link != nil && r.From < len(list) {
 			list[r.From].share(*r.Link)
 		}
@@ -91,7 +91,7 @@ func replay(dir string, numbers []int) (map[string]*Job, settings, error) {
 		}
 		if r.Deleted {
 			delete(jobs, r.Job)
-			delete(pictures, r.Job)
+			delete(images, r.Job)
 		}
 	}
 	for _, n := range numbers {
@@ -116,7 +116,7 @@ func replay(dir string, numbers []int) (map[string]*Job, settings, error) {
 		}
 	}
 	for id, j := range jobs {
-		j.Pictures = pictures[id]
+		j.Images = images[id]
 		if j.allDeleted() {
 			delete(jobs, id)
 		}

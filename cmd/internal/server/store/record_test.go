@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestOlderJournal opens a journal that was written before pictures had links and could be deleted.
+// TestOlderJournal opens a journal that was written before images had links and could be deleted.
 func TestOlderJournal(t *testing.T) {
 	dir := t.TempDir()
 	b, err := os.ReadFile("testdata/journal-1")
@@ -28,11 +28,11 @@ func TestOlderJournal(t *testing.T) {
 		t.Fatalf("%d jobs", len(all))
 	}
 	for i, want := range []State{Done, Failed, Waiting} {
-		if p := all[0].Pictures[i]; p.State != want {
+		if p := all[0].Images[i]; p.State != want {
 			t.Errorf("picture %d: %+v, want %s", i, p, want)
 		}
 	}
-	if first := all[0]; first.Pictures[0].End.Result != "first.0-1" || first.Pictures[1].End.Error != "damaged" || first.Pictures[1].Name != `<b>"ü".png` || first.Digest != "digest of first" {
+	if first := all[0]; first.Images[0].End.Result != "first.0-1" || first.Images[1].End.Error != "damaged" || first.Images[1].Name != `<b>"ü".png` || first.Digest != "digest of first" {
 		t.Errorf("job %+v", first)
 	}
 	if secret, err := s.Share("first", 0, "secret"); secret != "secret" || err != nil {

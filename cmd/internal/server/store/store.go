@@ -38,11 +38,11 @@ type Store struct {
 	lent   map[string]bool      // IDs of jobs that callers have, too
 	keys   map[[2]string]string // IDs of jobs by client and Idempotency-Key
 	made   map[[2]string]*End   // results by client and ETag
-	links  map[string]place     // pictures by the secret of their link
+	links  map[string]place     // images by the secret of their link
 	usage  map[string]Usage     // by client
 	total  Usage                // of all clients together
 	kept   settings
-	latest []ended            // the pictures that ended last, in this order
+	latest []ended            // the images that ended last, in this order
 	next   map[string]*Change // of jobs that somebody has followed
 
 	step func() // called between the steps of a write, so that tests can stop there; may be nil
@@ -119,16 +119,16 @@ func (s *Store) lockNewest() bool {
 	return err == nil && !files.LacksLocks(s.file.Name()) && files.Lock(s.file) == nil
 }
 
-// dropMissing deletes pictures whose results are missing. They were deleted while the disk had no room
+// dropMissing deletes images whose results are missing. They were deleted while the disk had no room
 // for the record.
 func (s *Store) dropMissing() {
 	for id, j := range s.jobs {
-		for i, p := range j.Pictures {
+		for i, p := range j.Images {
 			if p.State != Done {
 				continue
 			}
 			if _, err := os.Lstat(s.Result(p.End.Result)); errors.Is(err, os.ErrNotExist) {
-				j.Pictures[i] = Picture{State: Deleted, End: &End{Time: p.End.Time}}
+				j.Images[i] = Image{State: Deleted, End: &End{Time: p.End.Time}}
 			}
 		}
 		if j.allDeleted() {
@@ -213,7 +213,7 @@ func (s *Store) Close() error {
 func (s *Store) sweep() error {
 	needed := make(map[string]bool)
 	for id, j := range s.jobs {
-		for i, p := range j.Pictures {
+		for i, p := range j.Images {
 			if p.End == nil {
 				needed[s.Input(id, i)] = true
 			} else if p.End.Result != "" {

@@ -21,26 +21,26 @@ import (
 	"halorun/ranks/checkpoint/journal"
 )
 
-// newJob writes the inputs of a job with some pictures.
-func newJob(t *testing.T, s *Store, id string, pictures int) *Job {
+// newJob writes the inputs of a job with some images.
+func newJob(t *testing.T, s *Store, id string, images int) *Job {
 	t.Helper()
 	j := &Job{ID: id, Client: "ada", Created: time.Unix(1, 0).UTC(), Key: "key of " + id, Order: []byte(`{}`)}
-	for i := range pictures {
+	for i := range images {
 		if err := os.WriteFile(s.Input(id, i), []byte(id), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		j.Pictures = append(j.Pictures, Picture{Name: fmt.Sprint(i), State: Waiting})
+		j.Images = append(j.Images, Image{Name: fmt.Sprint(i), State: Waiting})
 	}
 	return j
 }
 
-// finish writes a picture's result and records it.
-func finish(s *Store, id string, picture int) error {
-	name := s.NewResult(id, picture)
+// finish writes an image's result and records it.
+func finish(s *Store, id string, image int) error {
+	name := s.NewResult(id, image)
 	if err := os.WriteFile(s.Result(name), []byte(name), 0o600); err != nil {
 		return err
 	}
-	return s.Finish(id, picture, Done, End{Time: time.Unix(2, 0).UTC(), Result: name})
+	return s.Finish(id, image, Done, End{Time: time.Unix(2, 0).UTC(), Result: name})
 }
 
 // check compares the store's jobs with those that it must have, and its files and indexes with its
@@ -61,7 +61,7 @@ func check(t *testing.T, s *Store, want map[string]*Job) {
 		if s.WithKey("ada", j.Key) == nil {
 			t.Fatalf("job %s has lost its key", j.ID)
 		}
-		for i, p := range j.Pictures {
+		for i, p := range j.Images {
 			usage = usage.plus(p.usage(), 1)
 			if at, n := s.Linked(p.Link); p.Link != "" && (at == nil || at.ID != j.ID || n != i) {
 				t.Fatalf("the link of picture %d of job %s leads to picture %d of %+v", i, j.ID, n, at)
@@ -150,40 +150,40 @@ func TestKills(t *testing.T) {
 		case random.IntN(5) == 0:
 			id = ids[random.IntN(len(ids))].ID
 			end := End{Time: time.Unix(3, 0).UTC(), Error: "cancelled"}
-			for i := range want[id].Pictures {
-				if p := &want[id].Pictures[i]; p.End == nil {
+			for i := range want[id].Images {
+				if p := &want[id].Images[i]; p.End == nil {
 					p.State, p.End = Failed, &end
 				}
 			}
 			err = try(func() error { return s.Cancel(id, end) })
 		case random.IntN(3) == 0:
 			id = ids[random.IntN(len(ids))].ID
-			picture := random.IntN(len(want[id].Pictures))
-			switch p := &want[id].Pictures[picture]; {
+			image := random.IntN(len(want[id].Images))
+			switch p := &want[id].Images[image]; {
 			case p.End != nil && random.IntN(3) == 0:
-				*p = Picture{State: Deleted, End: &End{Time: p.End.Time}}
+				*p = Image{State: Deleted, End: &End{Time: p.End.Time}}
 				if want[id].allDeleted() {
 					delete(want, id)
 				}
-				err = try(func() error { return s.DeletePicture(id, picture) })
+				err = try(func() error { return s.DeleteImage(id, image) })
 			case random.IntN(3) == 0:
 				p.Link = ""
-				err = try(func() error { return s.Unshare(id, picture) })
+				err = try(func() error { return s.Unshare(id, image) })
 			default:
 				secret := fmt.Sprint("secret", n)
 				if p.State == Done && p.Link == "" {
 					p.Link = secret
 				}
-				err = try(func() error { _, err := s.Share(id, picture, fmt.Sprint("secret", n)); return err })
+				err = try(func() error { _, err := s.Share(id, image, fmt.Sprint("secret", n)); return err })
 			}
 		default:
 			id = ids[random.IntN(len(ids))].ID
-			picture := random.IntN(len(want[id].Pictures))
-			if p := &want[id].Pictures[picture]; p.End == nil {
-				p.State, p.End = Done, &End{Time: time.Unix(2, 0).UTC(), Result: s.NewResult(id, picture)}
-				err = try(func() error { return finish(s, id, picture) })
+			image := random.IntN(len(want[id].Images))
+			if p := &want[id].Images[image]; p.End == nil {
+				p.State, p.End = Done, &End{Time: time.Unix(2, 0).UTC(), Result: s.NewResult(id, image)}
+				err = try(func() error { return finish(s, id, image) })
 			} else {
-				err = try(func() error { return s.Finish(id, picture, Failed, End{}) }) // changes nothing
+				err = try(func() error { return s.Finish(id, image, Failed, End{}) }) // changes nothing
 			}
 		}
 		left = 0
@@ -238,7 +238,7 @@ func TestTakeover(t *testing.T) {
 			first.Close()
 			continue
 		}
-		if j := second.Job("a"); accepted == nil && (j == nil || len(j.Pictures) != 2) {
+		if j := second.Job("a"); accepted == nil && (j == nil || len(j.Images) != 2) {
 			t.Errorf("the new server has %+v of an accepted job", j)
 		}
 		if accepted != nil && !errors.Is(accepted, ErrReplaced) && !errors.Is(accepted, os.ErrNotExist) {
@@ -422,9 +422,9 @@ func TestConcurrentChanges(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			var pictures sync.WaitGroup
+			var images sync.WaitGroup
 			do := func(change func() error) {
-				pictures.Go(func() {
+				images.Go(func() {
 					if err := change(); err != nil {
 						t.Error(err)
 					}
@@ -438,14 +438,14 @@ func TestConcurrentChanges(t *testing.T) {
 			}
 			do(func() error { return s.Cancel(id, End{Time: time.Unix(2, 0).UTC()}) })
 			if n%3 == 1 {
-				do(func() error { return s.DeletePicture(id, 1) })
+				do(func() error { return s.DeleteImage(id, 1) })
 			}
 			if n%3 == 0 { // at the same time
 				if err := s.Delete(id); err != nil {
 					t.Error(err)
 				}
 			}
-			pictures.Wait()
+			images.Wait()
 		})
 	}
 	all.Wait()
@@ -504,12 +504,12 @@ func TestSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	const pictures = 5
-	if err := s.Accept(newJob(t, s, "a", pictures)); err != nil {
+	const images = 5
+	if err := s.Accept(newJob(t, s, "a", images)); err != nil {
 		t.Fatal(err)
 	}
 	var seen []*Job
-	for i := range pictures {
+	for i := range images {
 		j := s.Job("a")
 		seen = append(seen, j, s.Jobs()[0], s.WithKey("ada", j.Key))
 		if err := finish(s, "a", i); err != nil {
@@ -517,7 +517,7 @@ func TestSnapshots(t *testing.T) {
 		}
 	}
 	for i, j := range seen {
-		for n, p := range j.Pictures {
+		for n, p := range j.Images {
 			if done := p.End != nil; done != (n < i/3) {
 				t.Errorf("job %d: picture %d is done: %v", i, n, done)
 			}

@@ -13,7 +13,7 @@ const mostPaged = 256
 
 // findChannels decides whether pages are shown as bands. It ignores errors, since the view
 // of a damaged page reports them.
-func (p *Picture) findChannels(planes metadata.Planes) {
+func (p *Image) findChannels(planes metadata.Planes) {
 	if p.Places == nil || p.labels { // the pages may have different bands
 		return
 	}
@@ -36,7 +36,7 @@ func (p *Picture) findChannels(planes metadata.Planes) {
 }
 
 // channelsOf returns the channels of a page, or nil if it cannot be read.
-func (p *Picture) channelsOf(page int) []metadata.Channel {
+func (p *Image) channelsOf(page int) []metadata.Channel {
 	r, err := p.open(p.ctx, raster.Options{Request: raster.Request{Bands: []int{1}}, Page: page})
 	if err != nil {
 		return nil
@@ -46,7 +46,7 @@ func (p *Picture) channelsOf(page int) []metadata.Channel {
 }
 
 // numberBands replaces the names among the bands of the options.
-func (p *Picture) numberBands() (err error) {
+func (p *Image) numberBands() (err error) {
 	channels := p.channels
 	if p.Read.NamesBands() && !p.Paged {
 		channels = p.channelsOf(max(p.firstPage, p.Read.Page))
@@ -58,7 +58,7 @@ func (p *Picture) numberBands() (err error) {
 }
 
 // pageOf returns the page of a channel, from 0, that has the z and time of another page.
-func (p *Picture) pageOf(page, channel int) int {
+func (p *Image) pageOf(page, channel int) int {
 	at := p.Places[max(1, page)-1]
 	at[1] = channel
 	return slices.Index(p.Places, at) + 1

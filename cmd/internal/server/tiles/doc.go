@@ -1,8 +1,8 @@
-// Package tiles cuts any readable picture into the tiles that 'halorun view' shows.
+// Package tiles cuts any readable image into the tiles that 'halorun view' shows.
 //
-//	Picture ─► plane (a page and its bands) ─► level ─► area ─► view (channels) ─► display ─► PNG
+//	Image ─► plane (a page and its bands) ─► level ─► area ─► view (channels) ─► display ─► PNG
 //
-// Where channels are pages, a view takes its bands from several planes. Labels are a Picture of their own,
+// Where channels are pages, a view takes its bands from several planes. Labels are an Image of their own,
 // whose tiles are picked on the grid of the image under them.
 //
 // A plane has a level for about each half of its size. Those that the file lacks are halves of the level

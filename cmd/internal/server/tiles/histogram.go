@@ -32,7 +32,7 @@ func (v *view) histogram(ctx context.Context, band int, finished bool) (display.
 }
 
 // Histogram returns that of the first channel of a Look. It may still change unless it is finished.
-func (p *Picture) Histogram(ctx context.Context, l Look) (h display.Histogram, finished bool, err error) {
+func (p *Image) Histogram(ctx context.Context, l Look) (h display.Histogram, finished bool, err error) {
 	v, err := p.view(l)
 	if err != nil {
 		return h, false, err

@@ -19,21 +19,21 @@ import (
 
 // Labels is a layer over an image. Its tiles lie on the image's grid, whatever the size and place of its own pixels.
 type Labels struct {
-	*Picture
+	*Image
 	Notices []string
 
-	under *Picture
+	under *Image
 	pages [][]int // from 0, for each page of the image; nil if one serves all
 }
 
 // OpenLabels opens a file, and aligns it with an image by the rules for partners.
-func (p *Picture) OpenLabels(ctx context.Context, c Config) (*Labels, error) {
+func (p *Image) OpenLabels(ctx context.Context, c Config) (*Labels, error) {
 	c.labels = true
 	own, err := Open(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	l := &Labels{Picture: own, under: p}
+	l := &Labels{Image: own, under: p}
 	if err := l.align(ctx); err != nil {
 		own.Close()
 		return nil, &raster.InputError{Name: c.Name, Err: err}

@@ -17,13 +17,13 @@ import (
 	"halorun/kernels/dtype"
 )
 
-func blank(t *testing.T, width, height int) *Picture {
+func blank(t *testing.T, width, height int) *Image {
 	t.Helper()
 	o := raster.Output{Image: metadata.Image{Width: width, Height: height, Channels: 1}, Format: "tiff"}
 	return opened(t, config(local.Of(written(t, o, func(_, _, _ int) float64 { return 0 }))))
 }
 
-func overlaid(t *testing.T, p *Picture, o raster.Output, label func(x, y, band int) float64) (*Labels, error) {
+func overlaid(t *testing.T, p *Image, o raster.Output, label func(x, y, band int) float64) (*Labels, error) {
 	t.Helper()
 	l, err := p.OpenLabels(t.Context(), config(local.Of(written(t, o, label))))
 	if err == nil {

@@ -15,7 +15,7 @@ import (
 // Side is the width and height of a tile, except at the right and at the bottom.
 const Side = 512
 
-// Level is the picture at one size. Its last column and row may reach out of the picture.
+// Level is the image at one size. Its last column and row may reach out of the image.
 type Level struct {
 	Width      int        `json:"width"`
 	Height     int        `json:"height"`
@@ -57,7 +57,7 @@ func (pl *plane) storedLevel(r *raster.Reader, number int) *level {
 	}
 	l.origin, l.wide = l, min(block.X, in.Width) > wideBlock
 	l.chunk = image.Pt(min(in.Width, max(1, Side/block.X)*block.X), min(in.Height, max(1, Side/block.Y)*block.Y))
-	most := int(min(mostChunk, pl.picture.Memory/32)) / in.PixelBytes()
+	most := int(min(mostChunk, pl.owner.Memory/32)) / in.PixelBytes()
 	if how.Parts {
 		l.chunk.X = min(l.chunk.X, max(Side, most/l.chunk.Y))
 	}
@@ -70,7 +70,7 @@ func (l *level) check() error {
 	if l.rowBytes() <= mostRow {
 		return nil
 	}
-	return &raster.InputError{Name: l.plane.picture.Name, Err: fmt.Errorf("a row of %d pixels is too long to be shown; crop the image with 'halorun run'", l.Width)}
+	return &raster.InputError{Name: l.plane.owner.Name, Err: fmt.Errorf("a row of %d pixels is too long to be shown; crop the image with 'halorun run'", l.Width)}
 }
 
 func (l *level) half() *level {
@@ -136,7 +136,7 @@ type key struct {
 // cached returns the rows of a chunk, which must not be modified.
 func (l *level) cached(ctx context.Context, r image.Rectangle) ([][]byte, error) {
 	const sliceBytes = 24
-	p := l.plane.picture
+	p := l.plane.owner
 	return p.cache.Get(ctx, key{l, r.Min}, p.cacheBytes, func() ([][]byte, int64, error) {
 		rows, err := l.compute(ctx, r)
 		return rows, int64(r.Dy() * (r.Dx()*l.plane.samples.PixelBytes() + sliceBytes)), err

@@ -23,7 +23,7 @@ type Look struct {
 }
 
 // choose describes the page of a Look, and finds its channels.
-func (v *view) choose(p *Picture, l Look) (err error) {
+func (v *view) choose(p *Image, l Look) (err error) {
 	page := l.Page
 	if p.Paged && len(l.Show) > 0 && l.Show[0].Band <= len(p.channels) { // its plane is needed anyway
 		page = p.pageOf(page, l.Show[0].Band-1)

@@ -34,7 +34,7 @@ func planOverview(levels []*level) {
 	}
 	o := &overview{levels: levels, done: make(chan struct{})}
 	for i := len(levels) - 1; i >= first; i-- {
-		if o.bytes > 0 && o.bytes+levels[i].bytes() > stored.plane.picture.Disk && stored.reader.Direct() {
+		if o.bytes > 0 && o.bytes+levels[i].bytes() > stored.plane.owner.Disk && stored.reader.Direct() {
 			break
 		}
 		levels[i].overview, o.bytes = o, o.bytes+levels[i].bytes()
@@ -49,7 +49,7 @@ func (o *overview) start() {
 	pl, large := o.levels[0].plane, o.levels[0].pixels() > quickPixels
 	pl.users.Go(func() {
 		defer close(o.done)
-		log, began := pl.picture.Log, time.Now()
+		log, began := pl.owner.Log, time.Now()
 		if large {
 			log.Info(fmt.Sprintf("making an overview, with %s of temporary files", readable.Bytes(float64(o.bytes))))
 		}
@@ -88,8 +88,8 @@ func (o *overview) pass() error {
 	ctx, stop := context.WithCancelCause(pl.ctx)
 	defer stop(nil)
 	what := pl.read
-	what.Level, what.Memory = o.levels[0].number, pl.picture.Memory/4
-	r, err := pl.picture.open(ctx, what) // tiles keep their own reader
+	what.Level, what.Memory = o.levels[0].number, pl.owner.Memory/4
+	r, err := pl.owner.open(ctx, what) // tiles keep their own reader
 	if err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (e *DiskError) Error() string {
 }
 
 func (o *overview) createFiles() (err error) {
-	create := o.levels[0].plane.picture.Scratch
+	create := o.levels[0].plane.owner.Scratch
 	if o.bytes <= inMemory {
 		create = scratch.InMemory
 	}

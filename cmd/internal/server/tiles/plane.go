@@ -16,8 +16,8 @@ import (
 
 // plane is a page with some or all of its bands.
 type plane struct {
-	picture *Picture
-	read    raster.Options // as for Picture.open
+	owner *Image
+	read  raster.Options // as for Image.open
 	// numbers has the stored bands that are read, from 1. It is nil for the colours of a palette or of inks.
 	numbers  []int
 	colours  bool // the page has such colours
@@ -61,8 +61,8 @@ func (pl *plane) bands() int {
 
 func (pl *plane) top() *level { return pl.levels[len(pl.levels)-1] }
 
-func (p *Picture) openPlane(page, band int) (*plane, error) {
-	pl := &plane{picture: p, read: raster.Options{Page: page}}
+func (p *Image) openPlane(page, band int) (*plane, error) {
+	pl := &plane{owner: p, read: raster.Options{Page: page}}
 	pl.ctx, pl.stop = context.WithCancel(p.ctx)
 	r, err := pl.chooseBands(band)
 	if err == nil {
@@ -77,7 +77,7 @@ func (p *Picture) openPlane(page, band int) (*plane, error) {
 
 // chooseBands returns the reader of the full size, for a band as in has and those that are read with it.
 func (pl *plane) chooseBands(band int) (*raster.Reader, error) {
-	p := pl.picture
+	p := pl.owner
 	if p.labels {
 		pl.read.Bands, pl.numbers, pl.visible = []int{1}, []int{1}, 1
 		return pl.reopen(nil)
@@ -123,13 +123,13 @@ func (pl *plane) reopen(old *raster.Reader) (*raster.Reader, error) {
 	if old != nil {
 		old.Close()
 	}
-	r, err := pl.picture.open(pl.ctx, pl.read)
+	r, err := pl.owner.open(pl.ctx, pl.read)
 	if err != nil {
 		return nil, err
 	}
 	in := r.Info()
 	pl.stored, pl.samples, pl.meta = r.Stored(), samplesOf(in), in.Meta
-	pl.image, pl.labels = in.Image, in.HasLabels() || pl.picture.labels
+	pl.image, pl.labels = in.Image, in.HasLabels() || pl.owner.labels
 	pl.filter = raster.UsualFilter(in.Type, pl.labels || pl.stored.Palette && len(pl.read.Bands) > 0)
 	if pl.channels == nil {
 		pl.channels = in.Meta.Channels(pl.stored.Bands)
@@ -161,7 +161,7 @@ func (pl *plane) addLevels(full *raster.Reader) error {
 	for i := 1; i < pl.stored.Levels && !last.isTile(); i++ {
 		what := pl.read
 		what.Level = i
-		r, err := pl.picture.open(pl.ctx, what)
+		r, err := pl.owner.open(pl.ctx, what)
 		if err != nil {
 			pl.notices = append(pl.notices, fmt.Sprintf("level %d is not used: %v", i, err))
 			continue
@@ -198,13 +198,13 @@ func (pl *plane) addHalves(limit float64) {
 	planOverview(pl.levels[first:])
 }
 
-// advice returns what the user should know about a picture that takes long to appear, or "".
-func (pl *plane) advice() string {
+// remedy returns what the user should know about an image that takes long to appear, or "".
+func (pl *plane) remedy() string {
 	top := pl.top()
 	if top.overview == nil || top.origin.pixels() <= quickPixels {
 		return ""
 	}
-	if pl.picture.Pages > 1 { // the levels of a volume may have fewer planes
+	if pl.owner.Pages > 1 { // the levels of a volume may have fewer planes
 		return "this plane has no small levels of its own, so all of it is read for an overview; " +
 			"a pyramid of each plane appears at once: halorun run --keep-all --pyramid INPUT OUTPUT.ome.tif"
 	}
@@ -225,7 +225,7 @@ func (pl *plane) close() {
 	pl.stop()
 	pl.users.Wait()
 	for _, l := range pl.levels {
-		pl.picture.cache.DeleteFunc(func(k key) bool { return k.level == l })
+		pl.owner.cache.DeleteFunc(func(k key) bool { return k.level == l })
 		l.file.Close()
 		if l.reader != nil {
 			l.reader.Close()

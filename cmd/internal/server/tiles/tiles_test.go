@@ -54,7 +54,7 @@ func config(f storage.Object) Config {
 	return Config{File: f, Name: "picture", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 40}}, Memory: 64 << 20, Disk: 1 << 30, Scratch: scratch.InMemory}
 }
 
-func opened(t *testing.T, c Config) *Picture {
+func opened(t *testing.T, c Config) *Image {
 	t.Helper()
 	p, err := Open(t.Context(), c)
 	must(t, err)
@@ -63,7 +63,7 @@ func opened(t *testing.T, c Config) *Picture {
 }
 
 // finished asks for a tile until it will not change.
-func finished(t *testing.T, p *Picture, l Look, level, column, row int) (*Tile, image.Image) {
+func finished(t *testing.T, p *Image, l Look, level, column, row int) (*Tile, image.Image) {
 	t.Helper()
 	for {
 		tile, err := p.Tile(t.Context(), l, level, column, row)

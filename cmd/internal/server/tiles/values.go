@@ -20,7 +20,7 @@ type Value struct {
 
 // Values returns those of the channels of a Look. There are none outside the image, and none in rows that an overview
 // has not reached. A palette gives its index.
-func (p *Picture) Values(ctx context.Context, l Look, x, y float64) ([]Value, error) {
+func (p *Image) Values(ctx context.Context, l Look, x, y float64) ([]Value, error) {
 	v, err := p.view(l)
 	if err != nil {
 		return nil, err

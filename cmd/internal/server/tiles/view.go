@@ -31,7 +31,7 @@ type view struct {
 }
 
 // view returns the view of a Look. The caller must release it.
-func (p *Picture) view(l Look) (*view, error) {
+func (p *Image) view(l Look) (*view, error) {
 	v := &view{page: l.Page, byBand: make(map[int]*plane)}
 	err := v.choose(p, l)
 	for _, c := range v.channels {
@@ -50,7 +50,7 @@ func (p *Picture) view(l Look) (*view, error) {
 }
 
 // add opens the plane of a band.
-func (v *view) add(p *Picture, band int) error {
+func (v *view) add(p *Image, band int) error {
 	page, stored := v.page, band
 	switch {
 	case v.byBand[band] != nil:
@@ -145,8 +145,8 @@ func (v *view) await(ctx context.Context, levels ...int) (t *Tile, done func(), 
 		}
 	}
 	select {
-	case v.picture.turns <- struct{}{}:
-		return t, func() { <-v.picture.turns }, nil
+	case v.owner.turns <- struct{}{}:
+		return t, func() { <-v.owner.turns }, nil
 	case <-ctx.Done():
 		return nil, nil, context.Cause(ctx)
 	}

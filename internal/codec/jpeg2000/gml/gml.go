@@ -1,4 +1,4 @@
-// Package gml reads the place of a picture from the XML of GMLJP2, versions 1 and 2, as GDAL does.
+// Package gml reads the place of an image from the XML of GMLJP2, versions 1 and 2, as GDAL does.
 package gml
 
 import (

@@ -121,19 +121,19 @@ func (s *service) refusal(p place, action, code, answer string) error {
 		}
 		return denied(fmt.Sprintf("the account %s rejects %s (%s); %s, the account's firewall and this machine's clock", p.name, l.source, answer, check))
 	}
-	advice := "check the account's settings"
+	remedy := "check the account's settings"
 	switch {
 	case l.sas != "":
-		advice = "use a token for this container with the permissions " + map[string]string{"read": "r", "list": "rl", "write": "rwdl", "delete": "rwdl"}[action]
+		remedy = "use a token for this container with the permissions " + map[string]string{"read": "r", "list": "rl", "write": "rwdl", "delete": "rwdl"}[action]
 	case l.token != nil:
 		role := "Contributor"
 		if action != "write" && action != "delete" {
 			role = "Reader (to write: Contributor)"
 		}
-		advice = fmt.Sprintf("assign it the role Storage Blob Data %s on the account %s, and wait some minutes", role, p.name)
+		remedy = fmt.Sprintf("assign it the role Storage Blob Data %s on the account %s, and wait some minutes", role, p.name)
 	}
 	if action == "sign" {
 		action = "get a user delegation key"
 	}
-	return denied(fmt.Sprintf("%s has no right to %s (%s); %s", l.source, action, answer, advice))
+	return denied(fmt.Sprintf("%s has no right to %s (%s); %s", l.source, action, answer, remedy))
 }

@@ -84,13 +84,13 @@ func (t fixedToken) GetToken(context.Context, policy.TokenRequestOptions) (azcor
 // tokens gives a source of tokens a deadline, and errors of one line.
 type tokens struct {
 	source               azcore.TokenCredential
-	name, advice, secret string
+	name, remedy, secret string
 	waiter               *web.Client // waits for a source that fails; may be nil
 	worked               atomic.Bool
 }
 
-func explained(name, advice, secret string, c azcore.TokenCredential, err error) (string, azcore.TokenCredential, error) {
-	t := &tokens{source: c, name: name, advice: advice, secret: secret}
+func explained(name, remedy, secret string, c azcore.TokenCredential, err error) (string, azcore.TokenCredential, error) {
+	t := &tokens{source: c, name: name, remedy: remedy, secret: secret}
 	if err != nil {
 		return name, nil, t.failure(err)
 	}
@@ -130,5 +130,5 @@ func (t *tokens) failure(err error) error {
 	if m := reasonInText().FindStringSubmatch(text); m != nil {
 		text = m[1] + m[2]
 	}
-	return denied(fmt.Sprintf("cannot get a token for %s (%s); %s", t.name, firstLine(text), t.advice))
+	return denied(fmt.Sprintf("cannot get a token for %s (%s); %s", t.name, firstLine(text), t.remedy))
 }

@@ -2,7 +2,7 @@
 // use, with new keys, and ends with the test binary. minio and azurite-blob must be in PATH.
 //
 //	cloudtest.Each(t, func(t *testing.T, s *cloudtest.Store) {
-//		input := s.Put("a.tif", picture)
+//		input := s.Put("a.tif", image)
 //		bad := s.Behind(&webtest.Server{Seed: seed, Rate: 0.2})
 //		run(bad.Env(), "run", input, s.Address("b.tif"), "invert")
 //		result := s.Get("b.tif")

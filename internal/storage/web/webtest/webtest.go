@@ -236,7 +236,7 @@ type exchange struct {
 	entry  *Request
 	body   io.ReadCloser
 	begun  bool
-	room   int64 // bytes of a broken answer that are still sent
+	budget int64 // bytes of a broken answer that are still sent
 }
 
 func (e *exchange) breaks() bool {
@@ -249,8 +249,8 @@ func (e *exchange) WriteHeader(status int) {
 	}
 	e.begun = true
 	length, _ := strconv.ParseInt(e.Header().Get("Content-Length"), 10, 64)
-	if e.room = length / 2; e.breaks() && (e.entry.Fault == LostAnswer || e.room == 0 || e.entry.Method == http.MethodHead) {
-		e.room = 0
+	if e.budget = length / 2; e.breaks() && (e.entry.Fault == LostAnswer || e.budget == 0 || e.entry.Method == http.MethodHead) {
+		e.budget = 0
 		return
 	}
 	e.server.mu.Lock()
@@ -263,8 +263,8 @@ func (e *exchange) Write(b []byte) (int, error) {
 	e.WriteHeader(http.StatusOK)
 	sent := b
 	if e.breaks() {
-		sent = b[:min(int64(len(b)), e.room)]
-		e.room -= int64(len(sent))
+		sent = b[:min(int64(len(b)), e.budget)]
+		e.budget -= int64(len(sent))
 	}
 	for piece := range slices.Chunk(sent, 256<<10) {
 		e.server.pass(&e.entry.Sent, len(piece))

@@ -15,13 +15,13 @@ import (
 	"halorun/ranks/find/index"
 )
 
-// Describe returns the features that the picture at path has as a query.
+// Describe returns the features that the image at path has as a query.
 func Describe(t testing.TB, path string) *features.Features {
 	t.Helper()
 	return Reduce(t, path, index.Samples{}).Features()
 }
 
-// Reduce returns the picture at path as an index sees it.
+// Reduce returns the image at path as an index sees it.
 func Reduce(t testing.TB, path string, samples index.Samples) *recipe.Reduced {
 	t.Helper()
 	f, err := os.Open(path)
@@ -35,7 +35,7 @@ func Reduce(t testing.TB, path string, samples index.Samples) *recipe.Reduced {
 	return small
 }
 
-// Write indexes the pictures in dir and its subfolders, and creates or replaces the file at path.
+// Write indexes the images in dir and its subfolders, and creates or replaces the file at path.
 func Write(t testing.TB, dir, path string) {
 	t.Helper()
 	WriteWith(t, dir, path, index.Samples{})
@@ -59,7 +59,7 @@ func WriteWith(t testing.TB, dir, path string, samples index.Samples) {
 		}
 		described := Reduce(t, path, samples).Features()
 		hash := sha256.Sum256(described.Encode())
-		content.Pictures = append(content.Pictures, index.Picture{
+		content.Images = append(content.Images, index.Image{
 			Path: path, Hash: hash[:], Features: func() (*features.Features, error) { return described, nil },
 		})
 		return nil

@@ -10,23 +10,23 @@ import (
 	"halorun/kernels"
 )
 
-// Picture is what the header of an input tells about a job.
-type Picture struct {
+// Image is what the header of an input tells about a job.
+type Image struct {
 	Input   raster.Info
 	Output  raster.Output
 	Ops     []string       // normalised, by kernels.Chain.StringsFor
 	Reduced bool           // a smaller copy of INPUT is decoded
 	Canvas  kernels.Canvas // to which Ops are adapted
 	// Untried means that the result of python or exec is only assumed. Then the samples and the size of Output may
-	// be wrong, and the picture cannot be computed.
+	// be wrong, and the image cannot be computed.
 	Untried bool
-	Stack   *Stack // nil unless the picture is the first plane of a stack
-	// Walking is the memory of a lane for the planes of a chain that works along z.
-	Walking int64
-	assumed []string    // the operations of stages, if Untried
-	header  raster.Info // as Describe got it
-	Stages  []kernels.Stage
-	inOrder []kernels.Stage // Stages without the kept rows around user code; nil without code
+	Stack   *Stack // nil unless the image is the first plane of a stack
+	// ZWindowBytes is the memory of a thread for the planes of a chain that works along z.
+	ZWindowBytes int64
+	assumed      []string    // the operations of stages, if Untried
+	header       raster.Info // as Describe got it
+	Stages       []kernels.Stage
+	inOrder      []kernels.Stage // Stages without the kept rows around user code; nil without code
 	// First is the first stage that ranks compute. An earlier one would only keep the rows of an
 	// INPUT whose areas can be read where they are.
 	First        int
@@ -41,7 +41,7 @@ type Picture struct {
 	table        *labelPlace      // nil unless the job has a table
 	findsObjects bool             // the chain has components or returns=labels
 	Limited      bool             // the user has limited the memory
-	CodeColumns  *table.Same      // that code has returned for the planes of a stack; nil for a picture
+	CodeColumns  *table.Same      // that code has returned for the planes of a stack; nil for an image
 	kind         metadata.Kind    // of the result
 	calculated   []int            // the bands of the input, from 1, whose stored numbers calc gets
 	mapNotices   notice.List      // of the operations, if the input is a map
@@ -53,9 +53,9 @@ type Picture struct {
 
 // Carry gives the result the metadata of info that still hold, and returns notices about the rest.
 // It adds the notices of operations that depend on metadata.
-func (p *Picture) Carry(info raster.Info) (notices notice.List) {
-	info.Meta.Picture = info.Meta.Picture.Computed(p.effect, p.Output.Channels)
-	info.Meta.Picture.Copied = p.picks
+func (p *Image) Carry(info raster.Info) (notices notice.List) {
+	info.Meta.Derivation = info.Meta.Derivation.Computed(p.effect, p.Output.Channels)
+	info.Meta.Derivation.Copied = p.picks
 	if p.findsObjects { // nothing that describes the values of the input holds for labels or their colours
 		info.Meta = info.Meta.InSRGB().WithoutNoData()
 		info.Meta.Colours, info.Palette, info.Intensities, info.NotRGB = nil, nil, false, false
@@ -77,13 +77,13 @@ func (p *Picture) Carry(info raster.Info) (notices notice.List) {
 }
 
 // placement says how the result of the stages lies on the input.
-func (p *Picture) placement(stages []kernels.Stage) metadata.Placement {
+func (p *Image) placement(stages []kernels.Stage) metadata.Placement {
 	return metadata.Placement(kernels.PlacementOf(stages)).On(p.header.Shrinkage())
 }
 
 // Counts reports whether the rows of a stage count as work. Those of a stage that only copies do if they become
 // chunks, or if the job has no other work. Beside user code, nothing counts.
-func (p *Picture) Counts(stage int) bool {
+func (p *Image) Counts(stage int) bool {
 	if p.RunsCode() {
 		return p.Stages[stage].Grid() != nil
 	}
@@ -91,10 +91,10 @@ func (p *Picture) Counts(stage int) bool {
 }
 
 // OnlyTable reports whether a table is the only result.
-func (p *Picture) OnlyTable() bool { return p.Output.Format == raster.NoPicture }
+func (p *Image) OnlyTable() bool { return p.Output.Format == raster.NoImage }
 
 // LastStage returns the last stage that is computed.
-func (p *Picture) LastStage() int {
+func (p *Image) LastStage() int {
 	if p.OnlyTable() && p.HasTable() {
 		return len(p.Stages) - 2
 	}
@@ -102,7 +102,7 @@ func (p *Picture) LastStage() int {
 }
 
 // StageOps returns the operations by the stage in which they end.
-func (p *Picture) StageOps() [][]string {
+func (p *Image) StageOps() [][]string {
 	ops := make([][]string, len(p.Stages))
 	for i := range ops {
 		ops[i] = []string{} // so that JSON has a list, not null
@@ -135,7 +135,7 @@ func (p *Picture) StageOps() [][]string {
 		open = append(open, chain...)
 		of, err := open.StagesWith(shape, pixel, with, i < lastUser)
 		if err != nil {
-			panic(err) // the whole chain was valid for this picture
+			panic(err) // the whole chain was valid for this image
 		}
 		last := of[len(of)-1]
 		// User code begins a stage of its own where aroundGrid keeps the rows before it.
@@ -159,8 +159,8 @@ func (p *Picture) StageOps() [][]string {
 
 // Work estimates the work of a job: the samples of all its operations, times the samples that each
 // result depends on.
-func (p *Picture) Work() int64 {
-	return p.sum(func(p *Picture) (work int64) {
+func (p *Image) Work() int64 {
+	return p.sum(func(p *Image) (work int64) {
 		for _, s := range p.Stages {
 			work += s.Work()
 		}
@@ -169,8 +169,8 @@ func (p *Picture) Work() int64 {
 }
 
 // PixelsRead returns how many pixels of INPUT a job reads.
-func (p *Picture) PixelsRead() int64 {
-	return p.sum(func(p *Picture) int64 {
+func (p *Image) PixelsRead() int64 {
+	return p.sum(func(p *Image) int64 {
 		first := p.Stages[0]
 		return int64(first.InRows(kernels.Rows{Hi: first.Out.Height}).Len()) * int64(p.Columns.Len())
 	})

@@ -10,8 +10,8 @@ import (
 	"halorun/kernels"
 )
 
-// testPicture returns a picture with shapes and noise, and its rows.
-func testPicture(t testing.TB, s kernels.Shape) (*Picture, [][]byte) {
+// testImage returns an image with shapes and noise, and its rows.
+func testImage(t testing.TB, s kernels.Shape) (*Image, [][]byte) {
 	t.Helper()
 	var file []byte
 	rng := rand.New(rand.NewPCG(1, 2))

@@ -12,8 +12,8 @@ import (
 // vectors reports whether the AVX2 routines are used. Results do not depend on it.
 var vectors = simd.Uses(simd.AVX2)
 
-// Picture is a decoded picture.
-type Picture struct {
+// Image is a decoded picture.
+type Image struct {
 	parameters
 	planes  [3]plane
 	blocks  []block      // of 8×8 luma samples, row by row
@@ -37,13 +37,13 @@ type block struct {
 
 const leftEdge, topEdge = 1, 2
 
-func (p *Picture) blockAt(x, y int) int { return y>>3*(p.codedWidth>>3) + x>>3 }
+func (p *Image) blockAt(x, y int) int { return y>>3*(p.codedWidth>>3) + x>>3 }
 
 // Parse reads the headers in the NAL units of a picture, and overwrites the units. It returns nil if it
 // refuses them.
-func Parse(units [][]byte) *Picture {
-	const idr, idrAlone, videoSet, sequenceSet, pictureSet, delimiter, filler, prefix, suffix = 19, 20, 32, 33, 34, 35, 38, 39, 40
-	p, next := new(Picture), sequenceSet
+func Parse(units [][]byte) *Image {
+	const idr, idrAlone, videoSet, sequenceSet, imageSet, delimiter, filler, prefix, suffix = 19, 20, 32, 33, 34, 35, 38, 39, 40
+	p, next := new(Image), sequenceSet
 	for _, unit := range units {
 		payload, removed := unescape(unit)
 		f := &fields{b: payload}
@@ -53,8 +53,8 @@ func Parse(units [][]byte) *Picture {
 		case kind == sequenceSet && next != 0:
 			p.sequence = sequence{}
 			p.sequence.parse(f)
-			next = pictureSet
-		case kind == pictureSet && next == pictureSet:
+			next = imageSet
+		case kind == imageSet && next == imageSet:
 			p.parameters = parameters{sequence: p.sequence}
 			p.parameters.parse(f)
 			next = idr
@@ -81,7 +81,7 @@ func Parse(units [][]byte) *Picture {
 }
 
 // split divides the data after the slice's header into streams.
-func (p *Picture) split(f *fields, sizes, removed []int) {
+func (p *Image) split(f *fields, sizes, removed []int) {
 	from, n := f.at/8, 0 // n bytes were removed before from
 	for n < len(removed) && removed[n] < from+n {
 		n++
@@ -101,7 +101,7 @@ func (p *Picture) split(f *fields, sizes, removed []int) {
 }
 
 // Samples returns how many samples Decode needs.
-func (p *Picture) Samples() (n int) {
+func (p *Image) Samples() (n int) {
 	for _, q := range p.planes {
 		n += q.stride * q.height
 	}
@@ -109,7 +109,7 @@ func (p *Picture) Samples() (n int) {
 }
 
 // Decode decodes the picture into samples, on up to so many threads. It reports whether the stream is valid.
-func (p *Picture) Decode(samples []uint16, threads int) bool {
+func (p *Image) Decode(samples []uint16, threads int) bool {
 	for i := range p.Planes {
 		q := &p.planes[i]
 		q.samples, samples = samples[:q.stride*q.height], samples[q.stride*q.height:]
@@ -121,7 +121,7 @@ func (p *Picture) Decode(samples []uint16, threads int) bool {
 		fronts[i].progress = make(chan int, p.treeColumns())
 	}
 	ok := Each(len(fronts), threads, func() func(int) bool {
-		d := &decoder{Picture: p}
+		d := &decoder{Image: p}
 		return func(i int) bool { return d.decodeStream(fronts, i) }
 	})
 	p.streams = nil

@@ -10,8 +10,8 @@ import (
 	"halorun/internal/rowset"
 )
 
-// Lane makes chunk rows, for one goroutine.
-type Lane struct {
+// Thread makes chunk rows, for one goroutine.
+type Thread struct {
 	c        *Cascade
 	p        *Pyramid // of the plane that is on the sheet
 	sheet    sheet
@@ -32,21 +32,21 @@ type Lane struct {
 	banded bool     // its memory is enough for a chunk row, and so for the chunks that are encoded band by band
 	begun  [][]byte // these chunks
 	depth  int      // the least level that it makes
-	below  *Lane    // makes the chunk rows that a band completes, since the sheet is in use
+	below  *Thread  // makes the chunk rows that a band completes, since the sheet is in use
 }
 
-// turnTo makes the lane work on a plane.
-func (l *Lane) turnTo(plane int) {
+// turnTo makes the thread work on a plane.
+func (l *Thread) turnTo(plane int) {
 	if p := l.c.Of(plane); p != l.p {
 		l.p, l.reducers = p, make(map[reduction]*pyramid.Reducer)
 	}
 }
 
-// NewLane returns a Lane that takes at most budget bytes of memory for the rows of chunk rows.
-func (c *Cascade) NewLane(budget int64) *Lane { return c.newLane(budget, 0) }
+// NewThread returns a Thread that takes at most budget bytes of memory for the rows of chunk rows.
+func (c *Cascade) NewThread(budget int64) *Thread { return c.newThread(budget, 0) }
 
-func (c *Cascade) newLane(budget int64, depth int) *Lane {
-	l := &Lane{c: c, next: -1, depth: depth, banded: budget >= c.ChunkRowBytes()}
+func (c *Cascade) newThread(budget int64, depth int) *Thread {
+	l := &Thread{c: c, next: -1, depth: depth, banded: budget >= c.ChunkRowBytes()}
 	var own int64
 	for _, p := range c.Forms {
 		rows := l.bandRows(&p)
@@ -61,14 +61,14 @@ func (c *Cascade) newLane(budget int64, depth int) *Lane {
 	l.sheet, l.waiting = sheet{budget: int(own), create: c.create}, sheet{budget: int(budget - own), create: c.create}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.lanes = append(c.lanes, l)
+	c.threads = append(c.threads, l)
 	return l
 }
 
 // Put takes rows of a plane's level 0, and makes the chunk rows that they complete. It reports whether there were any. The rows
 // either continue those of the last call, or begin with the first that a chunk row Needs. The planes of a Slab must
 // follow each other with the same rows: a turn. y counts through all sections, whose rows have their NeedsColumns.
-func (l *Lane) Put(ctx context.Context, plane, y int, rows [][]byte) (made bool, err error) {
+func (l *Thread) Put(ctx context.Context, plane, y int, rows [][]byte) (made bool, err error) {
 	height := l.c.Of(plane).Levels[0].Height
 	section, y := y/height, y%height
 	if y != l.next || plane != l.plane || section != l.section {
@@ -113,7 +113,7 @@ func errOutOfTurn(plane, y int) error {
 }
 
 // beginPlane prepares for rows that do not continue the latest ones.
-func (l *Lane) beginPlane(plane, section, y int) error {
+func (l *Thread) beginPlane(plane, section, y int) error {
 	slab, before := l.c.Slab(plane), l.plane
 	l.plane, l.section = plane, section
 	i := slices.Index(slab, plane)
@@ -133,7 +133,7 @@ func (l *Lane) beginPlane(plane, section, y int) error {
 }
 
 // following returns the rows that the chunk row after the present one needs. They are none at the end of a plane.
-func (l *Lane) following() pyramid.Span {
+func (l *Thread) following() pyramid.Span {
 	_, row := l.p.split(l.chunkRow)
 	if row+1 < l.p.ChunkRows(0) {
 		return l.p.Needs(l.p.InSection(0, row+1))
@@ -142,7 +142,7 @@ func (l *Lane) following() pyramid.Span {
 }
 
 // advance makes the chunk row of level 0, and begins the next one.
-func (l *Lane) advance(ctx context.Context) error {
+func (l *Thread) advance(ctx context.Context) error {
 	planes, next := l.p.PlanesOf(l.chunkRow), l.following()
 	last, both := planes.Hi-1, next.Intersect(l.sheet.rows)
 	rows, err := l.sheet.whole(one(last), both)
@@ -174,7 +174,7 @@ func (l *Lane) advance(ctx context.Context) error {
 
 // Make makes a chunk row of a reduced level if it is wanted and its fragments are here, and then the chunk rows that
 // this completes. It must not be called between the rows of a chunk row of level 0.
-func (l *Lane) Make(ctx context.Context, b ChunkRow) error {
+func (l *Thread) Make(ctx context.Context, b ChunkRow) error {
 	t := l.c.claim(b)
 	if t == nothing {
 		return nil
@@ -189,7 +189,7 @@ func (l *Lane) Make(ctx context.Context, b ChunkRow) error {
 }
 
 // finish uses up the last band, and then makes the chunk rows that this completes.
-func (l *Lane) finish(ctx context.Context) error {
+func (l *Thread) finish(ctx context.Context) error {
 	complete, err := l.useBand(ctx)
 	c, b := l.c, l.work.ChunkRow
 	if err != nil || l.work.task == nothing {

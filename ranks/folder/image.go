@@ -22,10 +22,10 @@ import (
 	"halorun/ranks/sink"
 )
 
-// work is a picture that a lane processes.
+// work is an image that a thread processes.
 type work struct {
 	*Entry
-	ctx      context.Context // ends with the picture
+	ctx      context.Context // ends with the image
 	cancel   context.CancelCauseFunc
 	head     *head.Store   // the Dispatcher's files
 	answers  chan []byte   // to its requests; see toHead
@@ -35,7 +35,7 @@ type work struct {
 	file     storage.File
 	reader   *raster.Reader
 	recipe   recipe.Recipe // with what was found out about the input
-	picture  *recipe.Picture
+	image    *recipe.Image
 	chain    string // the ChainSum for the record, or ""
 	size     int64  // of the input when it was opened
 	modTime  int64
@@ -43,20 +43,20 @@ type work struct {
 	damage   raster.Damage // of the input, as far as it was read
 	watcher  kernels.Watcher
 	notices  notice.List                       // of the writer
-	err      error                             // the reason why the picture fails
+	err      error                             // the reason why the image fails
 	need     int64                             // estimated bytes of memory
 	spare    bool                              // its codecs take the memory from Job.spare
 	remote   bool                              // the input was copied into memory
 	tried    bool                              // its address has been opened before
 	fetched  *fetched                          // until it is opened
 	partners map[*links.Partner]storage.Object // those that were fetched with it
-	large    *largeJob                         // nil unless the picture is large
+	large    *largeJob                         // nil unless the image is large
 	out      *pending
 	table    *Rows // nil until all rows are sent
 
 	trial    *Trial
 	borrowed bool  // the Trial is that of another image
-	trialErr error // of the user's code, which is not called again if the picture is opened again
+	trialErr error // of the user's code, which is not called again if the image is opened again
 }
 
 func (w *work) close() {
@@ -70,7 +70,7 @@ func (w *work) close() {
 	}
 }
 
-// within calls do with a context that ends with the picture, or when the picture has taken more than
+// within calls do with a context that ends with the image, or when the image has taken more than
 // Entry.Time.
 func (w *work) within(do func(ctx context.Context, w *work) error) error {
 	began := time.Now()
@@ -78,7 +78,7 @@ func (w *work) within(do func(ctx context.Context, w *work) error) error {
 	return w.limit(w.ctx, w.took, func(ctx context.Context) error { return do(ctx, w) })
 }
 
-// limit calls do with a context that ends when the picture has taken more than Entry.Time. It has
+// limit calls do with a context that ends when the image has taken more than Entry.Time. It has
 // taken the time took before.
 func (e *Entry) limit(ctx context.Context, took time.Duration, do func(ctx context.Context) error) error {
 	if e.Time == 0 {
@@ -93,27 +93,27 @@ func (e *Entry) limit(ctx context.Context, took time.Duration, do func(ctx conte
 	return err
 }
 
-// record returns the picture's record, with the input as it was when it was opened.
+// record returns the image's record, with the input as it was when it was opened.
 func (w *work) record(state string) *Record {
 	r := &Record{
 		N: w.N, In: w.In, Page: w.Page, Out: w.Out, Size: w.size, ModTime: w.modTime, Tag: w.Tag, PageCount: w.PageCount, Sample: w.sample, With: w.partnersSum(), State: state, Table: w.table, Seconds: time.Since(w.began).Seconds(),
 	}
-	if w.picture != nil {
-		r.Width, r.Height = w.picture.Input.Width, w.picture.Input.Height
-		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage, w.With.Options()),
+	if w.image != nil {
+		r.Width, r.Height = w.image.Input.Width, w.image.Input.Height
+		r.Notices = slices.Concat(w.image.Input.Notices, raster.DamageNotices(w.damage, w.With.Options()),
 			notice.Plain(w.watcher.Findings().Notices()...), w.notices).Lines()
 		r.Seams = w.watcher.Seams().Total()
-		if s := w.picture.Stack; s != nil {
+		if s := w.image.Stack; s != nil {
 			r.Planes = s.Result.Count
 		}
-		r.Trial, r.Borrowed, r.Blocks = w.trial, w.borrowed, w.picture.Blocks()
-		r.Revisions, r.Build, r.Chain = w.picture.Revisions(), Build(), w.chain
+		r.Trial, r.Borrowed, r.Blocks = w.trial, w.borrowed, w.image.Blocks()
+		r.Revisions, r.Build, r.Chain = w.image.Revisions(), Build(), w.chain
 		w.origin().note(w, r)
 	}
 	return r
 }
 
-// Pages returns the number of pages that the options give of a picture.
+// Pages returns the number of pages that the options give of an image.
 func (e *Entry) Pages(ctx context.Context, o raster.Options) (int, error) {
 	f, err := e.Open(ctx)
 	if err != nil {
@@ -138,7 +138,7 @@ func countPages(f storage.File, o raster.Options) (int, error) {
 	return a.Count, nil
 }
 
-// Format calls raster.FormatIn for the picture.
+// Format calls raster.FormatIn for the image.
 func (e *Entry) Format(ctx context.Context, o raster.Options) string {
 	f, err := e.Open(ctx)
 	if err != nil {
@@ -148,7 +148,7 @@ func (e *Entry) Format(ctx context.Context, o raster.Options) string {
 	return raster.FormatIn(f, o)
 }
 
-// inspect reads the header of the picture, whose file is open, and decides whether the picture is
+// inspect reads the header of the image, whose file is open, and decides whether the image is
 // large.
 func (m *Member) inspect(ctx context.Context, w *work) error {
 	storage.Pin(w.file.Object)
@@ -168,9 +168,9 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	}
 	w.recipe = m.job.recipe(w.Entry)
 	var notices notice.List
-	p, ofMask, err := compute.Prepare(ctx, &w.recipe, w.reader, func(ofTrim notice.List) (*recipe.Picture, error) {
+	p, ofMask, err := compute.Prepare(ctx, &w.recipe, w.reader, func(ofTrim notice.List) (*recipe.Image, error) {
 		notices = ofTrim
-		return m.pictures.describe(w.recipe, w.Out, w.reader)
+		return m.images.describe(w.recipe, w.Out, w.reader)
 	})
 	if err != nil {
 		return err
@@ -185,30 +185,30 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	return m.plan(w, p, notices)
 }
 
-// plan decides whether a picture is large.
-func (m *Member) plan(w *work, p *recipe.Picture, notices notice.List) (err error) {
-	memory := compute.MemoryOfAll(p.InOrder()) // that a lane needs, without the decoder
-	w.picture, w.need = p, memory+w.reader.Memory()
-	w.picture.Input.Notices = append(w.picture.Input.Notices, notices...)
-	if slices.ContainsFunc(w.picture.Forms(), func(p *recipe.Picture) bool { return !p.Input.IsPlain() }) {
+// plan decides whether an image is large.
+func (m *Member) plan(w *work, p *recipe.Image, notices notice.List) (err error) {
+	memory := compute.MemoryOfAll(p.InOrder()) // that a thread needs, without the decoder
+	w.image, w.need = p, memory+w.reader.Memory()
+	w.image.Input.Notices = append(w.image.Input.Notices, notices...)
+	if slices.ContainsFunc(w.image.Forms(), func(p *recipe.Image) bool { return !p.Input.IsPlain() }) {
 		w.chain = ChainSum(m.job.recipe(w.Entry).Ops)
 	}
 	if w.remote {
 		w.need += w.size
 	}
-	pixels := w.picture.Pixels() * int64(max(1, w.picture.Input.Projected))
-	// Sharing a picture does not help a codec or a function that needs all of it in one place.
-	codecs, whole := w.picture.Least+w.picture.Output.Beside(), m.job.callsWhole()
+	pixels := w.image.Pixels() * int64(max(1, w.image.Input.Projected))
+	// Sharing an image does not help a codec or a function that needs all of it in one place.
+	codecs, whole := w.image.Least+w.image.Output.Beside(), m.job.callsWhole()
 	w.spare = w.need > m.job.Memory && w.need <= m.spareBytes && (whole || codecs > m.job.Memory/2)
 	if m.job.Features {
-		w.picture.Input.Notices = recipe.FeatureNotices(w.picture.Input.Notices)
+		w.image.Input.Notices = recipe.FeatureNotices(w.image.Input.Notices)
 		if m.job.Limit > 0 && memory > m.job.Memory {
 			err = &memoryError{fmt.Errorf("reducing it needs %d MiB; raise option memory", (memory+ranks.ProgramBytes)>>20+1)}
 		}
 	} else if w.need > m.job.Memory && !w.spare {
 		w.large, err = m.newLargeJob(w)
-	} else if (!whole || w.picture.Stack != nil) && (pixels > m.job.Large || m.gainsBySharing(w)) {
-		w.large, _ = m.newLargeJob(w) // if sharing it takes too much memory, this lane computes it
+	} else if (!whole || w.image.Stack != nil) && (pixels > m.job.Large || m.gainsBySharing(w)) {
+		w.large, _ = m.newLargeJob(w) // if sharing it takes too much memory, this thread computes it
 	}
 	return err
 }
@@ -232,11 +232,11 @@ func sampleOf(ctx context.Context, path string) ([]byte, error) {
 	return Sample(f)
 }
 
-// pictures caches descriptions of the chain by its recipe and the shape of the picture, since most
-// pictures of a folder have one of a few shapes.
-type pictures struct {
+// images caches descriptions of the chain by its recipe and the shape of the image, since most
+// images of a folder have one of a few shapes.
+type images struct {
 	mu    sync.Mutex
-	known map[shape]*recipe.Picture
+	known map[shape]*recipe.Image
 
 	table    ranks.File // from Job.tableFile
 	outlines bool
@@ -267,8 +267,8 @@ type shape struct {
 // maxShapes limits the size of the cache.
 const maxShapes = 64
 
-// describe returns the description of a recipe for a picture. compute.Prepare calls it.
-func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*recipe.Picture, error) {
+// describe returns the description of a recipe for an image. compute.Prepare calls it.
+func (p *images) describe(r recipe.Recipe, out string, in *raster.Reader) (*recipe.Image, error) {
 	if r.Format == "" {
 		_, err := raster.FormatOf(out)
 		return nil, err
@@ -306,12 +306,12 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*re
 		}
 		p.mu.Lock()
 		if p.known == nil || len(p.known) >= maxShapes {
-			p.known = make(map[shape]*recipe.Picture)
+			p.known = make(map[shape]*recipe.Image)
 		}
 		p.known[key] = one
 		p.mu.Unlock()
 	}
-	// Only the metadata and the mask differ between pictures of the same shape.
+	// Only the metadata and the mask differ between images of the same shape.
 	own := *one
 	own.Input = info
 	own.Input.Width, own.Input.Height = info.FullSize()
@@ -321,7 +321,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*re
 }
 
 // describeOwn is describe without the cache, since a shape says nothing about other planes or empty space.
-func (p *pictures) describeOwn(r recipe.Recipe, out string, in *raster.Reader) (*recipe.Picture, error) {
+func (p *images) describeOwn(r recipe.Recipe, out string, in *raster.Reader) (*recipe.Image, error) {
 	job := ranks.Job{Recipe: r, Output: ranks.File{Name: out}, Table: p.table, Outlines: p.outlines, Scratch: p.scratch}
 	made, err := job.Describe(in.Info(), in.Reading())
 	if err != nil {
@@ -331,7 +331,7 @@ func (p *pictures) describeOwn(r recipe.Recipe, out string, in *raster.Reader) (
 	return made, nil
 }
 
-// reserve waits for the memory that a picture needs.
+// reserve waits for the memory that an image needs.
 func (m *Member) reserve(ctx context.Context, w *work) (release func(), err error) {
 	memory, need := m.memory, min(w.need, m.job.Memory)
 	if w.spare {
@@ -343,10 +343,10 @@ func (m *Member) reserve(ctx context.Context, w *work) (release func(), err erro
 	return func() { memory.Release(need) }, nil
 }
 
-// compute writes the picture's output under a temporary name.
+// compute writes the image's output under a temporary name.
 func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	defer func() {
-		// A picture that crashes a codec or kernel must not end the other pictures.
+		// An image that crashes a codec or kernel must not end the other images.
 		if e := recover(); e != nil {
 			err = fmt.Errorf("internal error: %v", e)
 		}
@@ -360,12 +360,12 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 		return err
 	}
 	defer release()
-	w.picture = w.picture.InOrder()
-	m.atPicture(w.Entry)
-	if w.out, err = m.store.create(w.Entry, w.picture.Output.MediaType()); err != nil {
+	w.image = w.image.InOrder()
+	m.atImage(w.Entry)
+	if w.out, err = m.store.create(w.Entry, w.image.Output.MediaType()); err != nil {
 		return &sink.Error{Name: w.Out, Err: m.job.outputFailure(err)}
 	}
-	to := m.job.writer(m.store.ctx, w.out.file, w.picture.OutputFrom(w.reader))
+	to := m.job.writer(m.store.ctx, w.out.file, w.image.OutputFrom(w.reader))
 	defer to.Abort()
 	began := time.Now()
 	var writing time.Duration

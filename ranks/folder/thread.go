@@ -13,26 +13,26 @@ import (
 	"halorun/ranks/sink"
 )
 
-// lane is one thread of a rank. It has three goroutines: while one computes a picture, the others
+// thread is one thread of a rank. It has three goroutines: while one computes an image, the others
 // open the next and commit the previous one.
 //
 //	fetch ──opened──► compute ──computed──► put
-type lane struct {
+type thread struct {
 	*Member
 	number           int
 	opened, computed chan *work
 	dealt            chan []*work // answers askNext
-	pace             atomic.Int64 // the mean time of its last pictures, in ns
+	pace             atomic.Int64 // the mean time of its last images, in ns
 	computing        atomic.Int64 // that mean without the time for opening them
 
-	first   sync.Mutex // held for the one picture that is opened ahead
-	opening sync.Mutex // compute also opens pictures, when it tries them again
+	first   sync.Mutex // held for the one image that is opened ahead
+	opening sync.Mutex // compute also opens images, when it tries them again
 	proofs  map[*work]*storage.Identity
 	checked chan string // answers askCheck
 }
 
-// fetch asks for pictures and opens them, one ahead of compute.
-func (l *lane) fetch(ctx context.Context) error {
+// fetch asks for images and opens them, one ahead of compute.
+func (l *thread) fetch(ctx context.Context) error {
 	defer close(l.opened)
 	if err := l.startCode(ctx); err != nil {
 		return err
@@ -54,8 +54,8 @@ func (l *lane) fetch(ctx context.Context) error {
 	}
 }
 
-// fetchOne opens a picture and sends it to compute.
-func (l *lane) fetchOne(ctx context.Context, w *work) error {
+// fetchOne opens an image and sends it to compute.
+func (l *thread) fetchOne(ctx context.Context, w *work) error {
 	l.first.Lock()
 	defer l.first.Unlock()
 	w.began = time.Now()
@@ -75,9 +75,9 @@ func (l *lane) fetchOne(ctx context.Context, w *work) error {
 	}
 }
 
-// next returns the lane's next pictures, or none when the work has ended.
-func (l *lane) next(ctx context.Context) ([]*work, error) {
-	if err := send(ctx, l.link, &report{Kind: askNext, Lane: l.number, BatchSize: l.batchSize(), Effort: l.effort()}); err != nil {
+// next returns the thread's next images, or none when the work has ended.
+func (l *thread) next(ctx context.Context) ([]*work, error) {
+	if err := send(ctx, l.link, &report{Kind: askNext, Thread: l.number, BatchSize: l.batchSize(), Effort: l.effort()}); err != nil {
 		return nil, err
 	}
 	select {
@@ -90,8 +90,8 @@ func (l *lane) next(ctx context.Context) ([]*work, error) {
 	}
 }
 
-// open opens a picture, reads its header and asks the kernel to read the rest ahead.
-func (l *lane) open(ctx context.Context, w *work) error {
+// open opens an image, reads its header and asks the kernel to read the rest ahead.
+func (l *thread) open(ctx context.Context, w *work) error {
 	return retry(ctx, func() error {
 		l.opening.Lock()
 		defer l.opening.Unlock()
@@ -120,8 +120,8 @@ func (l *lane) open(ctx context.Context, w *work) error {
 // readAhead is the number of bytes of a file that the kernel reads ahead.
 const readAhead = 32 << 20
 
-// compute computes the opened pictures.
-func (l *lane) compute(ctx context.Context) error {
+// compute computes the opened images.
+func (l *thread) compute(ctx context.Context) error {
 	defer close(l.computed)
 	for w := range l.opened {
 		if l.epochs.get().isLeaving() {
@@ -176,9 +176,9 @@ func (w *work) drop() {
 	}
 }
 
-// put commits outputs and reports them. Pictures that were dealt out together are also reported
+// put commits outputs and reports them. Images that were dealt out together are also reported
 // together if they are done quickly.
-func (l *lane) put(ctx context.Context) (err error) {
+func (l *thread) put(ctx context.Context) (err error) {
 	var ends []*Record // to be reported
 	var late <-chan time.Time
 	var held time.Duration // the CPU time when late was set
@@ -190,7 +190,7 @@ func (l *lane) put(ctx context.Context) (err error) {
 		defer since(&l.meter.gather, time.Now())
 		all := ends
 		ends = nil
-		return send(ctx, l.link, &report{Kind: tellEnd, Lane: l.number, Ends: all})
+		return send(ctx, l.link, &report{Kind: tellEnd, Thread: l.number, Ends: all})
 	}
 	putNow := func(w *work) error {
 		end, err := l.putOne(ctx, w)
@@ -226,16 +226,16 @@ func (l *lane) put(ctx context.Context) (err error) {
 	}
 }
 
-// putOne commits the output of a picture. It returns the record to be reported, or nil if that has
+// putOne commits the output of an image. It returns the record to be reported, or nil if that has
 // already been done.
-func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
+func (l *thread) putOne(ctx context.Context, w *work) (*Record, error) {
 	defer l.forget(w)
 	defer w.drop()
 	if w.err == errReturned {
 		return nil, send(ctx, l.link, &report{Kind: tellReturn, N: w.N})
 	}
 	if w.err == nil && w.large != nil {
-		return nil, send(ctx, l.link, &report{Kind: tellLarge, Lane: l.number, Large: w.large})
+		return nil, send(ctx, l.link, &report{Kind: tellLarge, Thread: l.number, Large: w.large})
 	}
 	r := w.record(Done)
 	if w.err == nil {
@@ -265,7 +265,7 @@ func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
 	}
 	if w.err == nil {
 		l.at("finish")
-		l.meter.pictures.Add(1)
+		l.meter.images.Add(1)
 	} else {
 		r = failed(w.Entry, w.err)
 		if r.Kind == IOError && r.Outage == 0 && RefusesAll(ctx, w.Store, w.In, w.err) {

@@ -12,18 +12,18 @@ import (
 	"halorun/internal/rowbuf"
 )
 
-// picture delivers rows with red, green and blue.
-type picture struct {
+// decodedImage delivers rows with red, green and blue.
+type decodedImage struct {
 	width, height int
 	newPainter    func() painter // for each thread
 	memory        linearMemory   // to be freed after the last row; nil if a module owns it
 }
 
-// A painter fills rows, of which the first is row top of the picture.
+// A painter fills rows, of which the first is row top of the image.
 type painter func(rows [][]byte, top int)
 
-// ofRGBA returns a picture of RGBA in a module's memory. Samples have so many bytes, the upper bits last.
-func ofRGBA(pixels []byte, width, height, stride, bytes int) *picture {
+// ofRGBA returns an image of RGBA in a module's memory. Samples have so many bytes, the upper bits last.
+func ofRGBA(pixels []byte, width, height, stride, bytes int) *decodedImage {
 	paint := func(rows [][]byte, top int) {
 		for y, row := range rows {
 			src := pixels[(top+y)*stride+bytes-1:]
@@ -32,7 +32,7 @@ func ofRGBA(pixels []byte, width, height, stride, bytes int) *picture {
 			}
 		}
 	}
-	return &picture{width, height, func() painter { return paint }, nil}
+	return &decodedImage{width, height, func() painter { return paint }, nil}
 }
 
 // band is reusable memory for rows that follow each other.
@@ -47,8 +47,8 @@ func (b *band) rows(rowBytes, n int) [][]byte {
 	return b.list
 }
 
-// write writes the rows of a picture, with alpha unless opacity is nil.
-func write(to *os.File, m *heif.Image, colours, opacity *picture) error {
+// write writes the rows of an image, with alpha unless opacity is nil.
+func write(to *os.File, m *heif.Image, colours, opacity *decodedImage) error {
 	// Threads hold up to five bands each, which must fit into codec.ProgramBytes. More would only wait for the file.
 	const bandBytes, mostThreads = 1 << 20, 4
 	height := min(max(bandBytes/(3*m.Width), 1), 64)

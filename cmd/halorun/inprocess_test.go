@@ -9,19 +9,19 @@ import (
 	"testing"
 )
 
-// The launcher computes a small picture itself, with the same bytes and report keys as ranks. Flags
+// The launcher computes a small image itself, with the same bytes and report keys as ranks. Flags
 // for ranks start ranks.
-func TestSmallPicturesNeedNoRanks(t *testing.T) {
+func TestSmallImagesNeedNoRanks(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	in := filepath.Join(dir, "in.ppm")
-	if err := os.WriteFile(in, picture(301, 203, 3), 0o666); err != nil {
+	if err := os.WriteFile(in, testImage(301, 203, 3), 0o666); err != nil {
 		t.Fatal(err)
 	}
 	type done struct {
-		alone  bool
-		output []byte
-		keys   []string
+		inProcess bool
+		output    []byte
+		keys      []string
 	}
 	run := func(format string, flags ...string) done {
 		t.Helper()
@@ -46,15 +46,15 @@ func TestSmallPicturesNeedNoRanks(t *testing.T) {
 		return done{r.Ranks[0].PID == c.Process.Pid, output, keysOf("", all)}
 	}
 	for _, format := range []string{"png", "jpg", "tif", "pgm"} {
-		alone, ranks := run(format), run(format, "-n", "3")
-		if !alone.alone || ranks.alone {
-			t.Errorf("%s: computed by the launcher: %v, and with -n 3: %v", format, alone.alone, ranks.alone)
+		inProcess, ranks := run(format), run(format, "-n", "3")
+		if !inProcess.inProcess || ranks.inProcess {
+			t.Errorf("%s: computed by the launcher: %v, and with -n 3: %v", format, inProcess.inProcess, ranks.inProcess)
 		}
-		if !bytes.Equal(alone.output, ranks.output) {
+		if !bytes.Equal(inProcess.output, ranks.output) {
 			t.Errorf("%s: the launcher and ranks give different bytes", format)
 		}
-		if !slices.Equal(alone.keys, ranks.keys) {
-			t.Errorf("%s: the report has keys %q; of ranks %q", format, alone.keys, ranks.keys)
+		if !slices.Equal(inProcess.keys, ranks.keys) {
+			t.Errorf("%s: the report has keys %q; of ranks %q", format, inProcess.keys, ranks.keys)
 		}
 	}
 	for _, name := range rankFlags {
@@ -73,7 +73,7 @@ func TestSmallPicturesNeedNoRanks(t *testing.T) {
 		}
 		if value == "" {
 			t.Errorf("--%s: this test has no value for it", name)
-		} else if run("png", "--"+name+"="+value).alone {
+		} else if run("png", "--"+name+"="+value).inProcess {
 			t.Errorf("--%s=%s has no ranks", name, value)
 		}
 	}

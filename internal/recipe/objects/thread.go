@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// laneBytes is how much a Lane collects before it passes a run to the Pages.
-	laneBytes = 2 << 20
+	// threadBytes is how much a Thread collects before it passes a run to the Pages.
+	threadBytes = 2 << 20
 	// pickedBytes is how many samples are added at a time. They stay in the fastest cache for all bands.
 	pickedBytes = 16 << 10
 )
 
-// Lane measures some rows of a picture.
-type Lane struct {
+// Thread measures some rows of an image.
+type Thread struct {
 	pages   *Pages
 	layout  *Layout
 	samples adder
@@ -40,10 +40,10 @@ type Lane struct {
 	calculator      calculator
 }
 
-// NewLane returns a Lane that adds to the pages.
-func (p *Pages) NewLane() *Lane {
+// NewThread returns a Thread that adds to the pages.
+func (p *Pages) NewThread() *Thread {
 	layout := p.layout
-	l := &Lane{pages: p, layout: layout, samples: layout.adder(), grouper: layout.grouper(), byKey: make(map[uint64]*object)}
+	l := &Thread{pages: p, layout: layout, samples: layout.adder(), grouper: layout.grouper(), byKey: make(map[uint64]*object)}
 	if v, ok := layout.Labels.Nodata.In(layout.Labels.Type); ok {
 		l.noLabel = v
 	}
@@ -56,7 +56,7 @@ func (p *Pages) NewLane() *Lane {
 
 // Row measures the row with a number, which is larger than all earlier ones. pixels is that row of INPUT with its partners,
 // or nil if the Layout has no bands. If labels is nil, the last partner has them.
-func (l *Lane) Row(labels kernels.Labelled, number int, pixels []byte) (err error) {
+func (l *Thread) Row(labels kernels.Labelled, number int, pixels []byte) (err error) {
 	skips, inVolume := l.skipTo(number), l.layout.Slabs.IsVolume()
 	z, y := 0, number
 	if inVolume {
@@ -98,14 +98,14 @@ func (l *Lane) Row(labels kernels.Labelled, number int, pixels []byte) (err erro
 			l.addOpaque(o, pixels[int(s.lo)*step:int(s.hi)*step], step)
 		}
 	}
-	if l.bytes < laneBytes {
+	if l.bytes < threadBytes {
 		return nil
 	}
 	return l.flush()
 }
 
 // begin adds an object without pixels.
-func (l *Lane) begin(key uint64) (o *object) {
+func (l *Thread) begin(key uint64) (o *object) {
 	if n := len(l.free); n > 0 {
 		o, l.free = l.free[n-1], l.free[:n-1]
 	} else {
@@ -119,7 +119,7 @@ func (l *Lane) begin(key uint64) (o *object) {
 }
 
 // addOpaque adds those pixels of step bytes whose alpha is not 0.
-func (l *Lane) addOpaque(o *object, pixels []byte, step int) {
+func (l *Thread) addOpaque(o *object, pixels []byte, step int) {
 	sample := l.layout.Type.Bytes()
 	size, lo := l.layout.Bands*sample, 0
 	for at := 0; l.layout.Alpha && at < len(pixels); at += step {
@@ -132,7 +132,7 @@ func (l *Lane) addOpaque(o *object, pixels []byte, step int) {
 }
 
 // addPixels adds the first size bytes of each pixel.
-func (l *Lane) addPixels(o *object, pixels []byte, size, step int) {
+func (l *Thread) addPixels(o *object, pixels []byte, size, step int) {
 	for most := l.atOnce * step; len(pixels) > 0; {
 		part := pixels[:min(most, len(pixels))]
 		pixels = pixels[len(part):]
@@ -150,7 +150,7 @@ func (l *Lane) addPixels(o *object, pixels []byte, size, step int) {
 }
 
 // Finish passes all that is left to the Pages.
-func (l *Lane) Finish() error {
+func (l *Thread) Finish() error {
 	runs, err := l.end()
 	l.pages.mu.Lock()
 	defer l.pages.mu.Unlock()
@@ -159,7 +159,7 @@ func (l *Lane) Finish() error {
 }
 
 // end ends all objects, and removes all runs.
-func (l *Lane) end() (runs []run, err error) {
+func (l *Thread) end() (runs []run, err error) {
 	l.skipTo(max(l.layout.Height, l.layout.Slabs.Len()))
 	l.spans, l.of = l.spans[:0], l.of[:0]
 	err = l.flush()
@@ -167,8 +167,8 @@ func (l *Lane) end() (runs []run, err error) {
 	return runs, err
 }
 
-// skipTo reports whether other lanes have the rows right above y. The objects of the latest row may continue in those.
-func (l *Lane) skipTo(y int) bool {
+// skipTo reports whether other threads have the rows right above y. The objects of the latest row may continue in those.
+func (l *Thread) skipTo(y int) bool {
 	skips := y != l.next
 	for i := 0; skips && i < len(l.of); i++ {
 		l.of[i].partial = true
@@ -178,7 +178,7 @@ func (l *Lane) skipTo(y int) bool {
 }
 
 // flush makes a run of the objects that do not reach the latest row.
-func (l *Lane) flush() error {
+func (l *Thread) flush() error {
 	slices.SortFunc(l.held, func(a, b *object) int { return cmp.Compare(a.key, b.key) })
 	held, to := l.held[:0], runWriter{put: l.pages.appender(&l.runs)}
 	var data []byte

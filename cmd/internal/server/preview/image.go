@@ -8,8 +8,8 @@ import (
 	"halorun/kernels"
 )
 
-// Picture is a picture in several sizes, each half of the one before.
-type Picture struct {
+// Image is an image in several sizes, each half of the one before.
+type Image struct {
 	Notices []string // of Decode
 
 	layers []*layer
@@ -20,7 +20,7 @@ type Picture struct {
 // A layer with at most this many pixels is not halved.
 const smallest = 1 << 16
 
-// Copy describes a file that has only the rows of a picture.
+// Copy describes a file that has only the rows of an image.
 type Copy struct {
 	Shape   kernels.Shape
 	Pixel   kernels.Pixel
@@ -28,14 +28,14 @@ type Copy struct {
 	Notices []string
 }
 
-// open returns the picture in such a file, which it deletes. It creates files whose names
+// open returns the image in such a file, which it deletes. It creates files whose names
 // begin with path.
-func open(ctx context.Context, path string, c Copy, threads int) (*Picture, error) {
+func open(ctx context.Context, path string, c Copy, threads int) (*Image, error) {
 	l, err := openLayer(path, c)
 	if err != nil {
 		return nil, err
 	}
-	p := &Picture{Notices: c.Notices, layers: []*layer{l}, budget: budget}
+	p := &Image{Notices: c.Notices, layers: []*layer{l}, budget: budget}
 	for l.shape.Width*l.shape.Height > smallest && min(l.shape.Width, l.shape.Height) > 1 {
 		if l, err = l.half(ctx, fmt.Sprintf("%s-%d", path, len(p.layers)), threads); err != nil {
 			return nil, errors.Join(err, p.close())
@@ -45,19 +45,19 @@ func open(ctx context.Context, path string, c Copy, threads int) (*Picture, erro
 	return p, nil
 }
 
-func (p *Picture) close() (err error) {
+func (p *Image) close() (err error) {
 	for _, l := range p.layers {
 		err = errors.Join(err, l.file.Close())
 	}
 	return err
 }
 
-func (p *Picture) bytes() (n int64) {
+func (p *Image) bytes() (n int64) {
 	for _, l := range p.layers {
 		n += l.bytes()
 	}
 	return n
 }
 
-// Shape returns the shape of the whole picture.
-func (p *Picture) Shape() kernels.Shape { return p.layers[0].shape }
+// Shape returns the shape of the whole image.
+func (p *Image) Shape() kernels.Shape { return p.layers[0].shape }

@@ -49,7 +49,7 @@ func (s *slow) file(first int) storage.File {
 	return storage.File{Context: context.Background(), Object: storage.Remote(s, int64(len(s.content)), known)}
 }
 
-// readRegion reads as one lane of a job does. An empty span means all.
+// readRegion reads as one thread of a job does. An empty span means all.
 func readRegion(f storage.File, columns, rows chunkrows.Span) ([]byte, error) {
 	defer f.Close()
 	r, err := Open(f, "picture", Options{Request: Request{MaxPixels: 1 << 30}, Page: 1})
@@ -78,7 +78,7 @@ func readRegion(f storage.File, columns, rows chunkrows.Span) ([]byte, error) {
 }
 
 // A remote file gives the pixels of a local one, and a failed read is never taken for damage.
-func TestDistantFiles(t *testing.T) {
+func TestRemoteFiles(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsample.Seed(t), 0))
 	for _, f := range fixtures(t) {
 		content, err := os.ReadFile(f.path())
@@ -92,12 +92,12 @@ func TestDistantFiles(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &slow{content: content}
 			if got, err := readRegion(s.file(64<<10), chunkrows.Span{}, chunkrows.Span{}); err != nil || !bytes.Equal(got, want) || s.requests.Load() > 2 {
-				t.Errorf("%s: same pixels: %v, %d requests, %v", f.Picture, bytes.Equal(got, want), s.requests.Load(), err)
+				t.Errorf("%s: same pixels: %v, %d requests, %v", f.Image, bytes.Equal(got, want), s.requests.Load(), err)
 			}
 			s = &slow{content: content, bad: 1 + rng.Int64N(int64(len(content)-1))}
 			got, err := readRegion(s.file(int(s.bad)), chunkrows.Span{}, chunkrows.Span{})
 			if err == nil && !bytes.Equal(got, want) || err != nil && !errors.Is(err, storage.ErrChanged) {
-				t.Errorf("%s with a failure at byte %d: %v", f.Picture, s.bad, err)
+				t.Errorf("%s with a failure at byte %d: %v", f.Image, s.bad, err)
 			}
 		})
 	}

@@ -6,9 +6,9 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Picture is what is known about a picture: how it comes from what its file stores. Readers and
+// Derivation is what is known about an image: how it comes from what its file stores. Readers and
 // operations update it, and Metadata.Described writes descriptions from it.
-type Picture struct {
+type Derivation struct {
 	Width, Height int
 	Type          dtype.Type // of the samples that are written
 	Bands         []Band     // with alpha
@@ -27,10 +27,10 @@ type Picture struct {
 	// Corrected says that reading has changed the description in EXIF; see Metadata.Described.
 	Corrected bool
 
-	apart bool // each band may be written to a directory of its own
+	bandPages bool // each band may be written to a directory of its own
 }
 
-// Band is a band of a Picture. Its sample v stands for the stored value Gain·v + Offset. Gain is 0 if
+// Band is a band of a Derivation. Its sample v stands for the stored value Gain·v + Offset. Gain is 0 if
 // the stored value cannot be computed from v.
 type Band struct {
 	From         int // the stored band, from 0, or mixed
@@ -51,17 +51,17 @@ const (
 	Mixes                    // computes bands from other bands
 )
 
-// Stored returns a picture whose bands are as the file stores them.
-func Stored(bands int) Picture {
-	k := Picture{StoredBands: bands, Bands: make([]Band, bands)}
+// Stored returns an image whose bands are as the file stores them.
+func Stored(bands int) Derivation {
+	k := Derivation{StoredBands: bands, Bands: make([]Band, bands)}
 	for i := range k.Bands {
 		k.Bands[i] = Band{From: i, Gain: 1}
 	}
 	return k
 }
 
-// Picked returns the picture with n bands: those with the numbers, from 1, or else the first ones.
-func (k Picture) Picked(n int, numbers []int) Picture {
+// Picked returns the image with n bands: those with the numbers, from 1, or else the first ones.
+func (k Derivation) Picked(n int, numbers []int) Derivation {
 	bands := slices.Repeat([]Band{{From: mixed}}, n)
 	for i := range bands {
 		from := i
@@ -78,8 +78,8 @@ func (k Picture) Picked(n int, numbers []int) Picture {
 	return k
 }
 
-// Scaled returns the picture whose sample v stands for the sample gain·v + offset of k.
-func (k Picture) Scaled(gain, offset float64) Picture {
+// Scaled returns the image whose sample v stands for the sample gain·v + offset of k.
+func (k Derivation) Scaled(gain, offset float64) Derivation {
 	k.Bands = slices.Clone(k.Bands)
 	for i, b := range k.Bands {
 		if b.Gain, b.Offset = b.Gain*gain, float64(b.Gain*offset)+b.Offset; !finite(b.Gain, b.Offset) {
@@ -90,8 +90,8 @@ func (k Picture) Scaled(gain, offset float64) Picture {
 	return k
 }
 
-// Computed returns the picture after operations that give n bands.
-func (k Picture) Computed(e Effect, n int) Picture {
+// Computed returns the image after operations that give n bands.
+func (k Derivation) Computed(e Effect, n int) Derivation {
 	switch {
 	case e == Mixes && n > 1 || n != len(k.Bands):
 		k.Bands = slices.Repeat([]Band{{From: mixed}}, n)
@@ -101,8 +101,8 @@ func (k Picture) Computed(e Effect, n int) Picture {
 	return k
 }
 
-// placed returns a picture of width × height pixels that lies on k as p says.
-func (k Picture) placed(p Placement, width, height int) Picture {
+// placed returns an image of width × height pixels that lies on k as p says.
+func (k Derivation) placed(p Placement, width, height int) Derivation {
 	k.Resampled = k.Resampled || width*height != k.Width*k.Height
 	k.Shifted = k.Shifted || p != Placement{p[0], 0, 0, 0, p[4], 0}
 	k.Width, k.Height, k.Moved = width, height, true
@@ -110,7 +110,7 @@ func (k Picture) placed(p Placement, width, height int) Picture {
 }
 
 // inOrder reports whether each band is the stored one of its number. The last ones may be missing.
-func (k Picture) inOrder() bool {
+func (k Derivation) inOrder() bool {
 	for i, b := range k.Bands {
 		if b.From != i {
 			return false
@@ -119,8 +119,8 @@ func (k Picture) inOrder() bool {
 	return true
 }
 
-func (k Picture) sameBands() bool { return k.inOrder() && len(k.Bands) == k.StoredBands }
+func (k Derivation) sameBands() bool { return k.inOrder() && len(k.Bands) == k.StoredBands }
 
-func (k Picture) sameUnits() bool {
+func (k Derivation) sameUnits() bool {
 	return !slices.ContainsFunc(k.Bands, func(b Band) bool { return !b.sameUnit() })
 }

@@ -17,21 +17,21 @@ import (
 	"halorun/launcher/job"
 )
 
-// mostSide limits the sides of pictures, so that products of sizes do not overflow.
+// mostSide limits the sides of images, so that products of sizes do not overflow.
 const mostSide = 1 << 30
 
 // same is an operation that changes no pixel.
 const same = "brightness-contrast:alpha=1,beta=0"
 
-// input is the picture of a point.
+// input is the image of a point.
 type input struct {
 	name string
 	own  bool // created here, so the user's options for reading INPUT do not apply
 }
 
-// pictures creates the picture for each place, by index. It checks whether jobs would accept all
-// pictures before it spends time and space on them.
-func (p *Plan) pictures(ctx context.Context, w *workFolder) (all []input, err error) {
+// images creates the image for each place, by index. It checks whether jobs would accept all
+// images before it spends time and space on them.
+func (p *Plan) images(ctx context.Context, w *workFolder) (all []input, err error) {
 	if p.Synthetic == nil {
 		if all, err = p.given(ctx, w); err != nil || !p.Weak {
 			return all, err
@@ -62,7 +62,7 @@ func (p *Plan) pictures(ctx context.Context, w *workFolder) (all []input, err er
 	}
 	for i, in := range all {
 		if i > 0 && in == all[0] {
-			break // all places share one picture
+			break // all places share one image
 		}
 		p.say("painting an image of %d × %d", sizes[in.name].Width, sizes[in.name].Height)
 		paint := sizes[in.name].Paint
@@ -105,7 +105,7 @@ func (p *Plan) given(ctx context.Context, w *workFolder) (all []input, err error
 // output returns the path for OUTPUT.
 func (p *Plan) output(w *workFolder) string { return w.file("output." + p.Format) }
 
-// stack creates a picture for each place with one copy of INPUT for each rank, one below the other.
+// stack creates an image for each place with one copy of INPUT for each rank, one below the other.
 // Halorun itself converts INPUT to a PNM and the result back.
 func (p *Plan) stack(ctx context.Context, w *workFolder, all []input) error {
 	ext := strings.ToLower(strings.TrimPrefix(filepath.Ext(p.Input), "."))
@@ -116,7 +116,7 @@ func (p *Plan) stack(ctx context.Context, w *workFolder, all []input) error {
 	one := w.file("one.pnm")
 	convert := func(in, out string, read raster.Options) error {
 		_, err := p.Jobs.Run(ctx, job.Options{
-			Input: in, Output: out, Recipe: recipe.Recipe{Ops: []string{same}, Read: read}, Launch: launcher.Config{Size: 1}, Alone: true, Suspend: p.Jobs.Options.Suspend,
+			Input: in, Output: out, Recipe: recipe.Recipe{Ops: []string{same}, Read: read}, Launch: launcher.Config{Size: 1}, InProcess: true, Suspend: p.Jobs.Options.Suspend,
 		})
 		return err
 	}

@@ -19,15 +19,15 @@ import (
 )
 
 // smallWork is the size up to which a job takes less time than starting and connecting ranks. If
-// Options.Alone allows it, this process does such a job itself.
+// Options.InProcess allows it, this process does such a job itself.
 const smallWork = 1 << 31
 
 // stopTime is how long a cancelled job may take to end. Its threads may then still finish their
 // tiles, but nobody uses them.
 const stopTime = 200 * time.Millisecond
 
-// runAlone does the job of p in this process, as one rank with one thread for each core.
-func (r *run) runAlone(ctx context.Context, p *picture) (*launcher.Result, error) {
+// runInProcess does the job of p in this process, as one rank with one thread for each core.
+func (r *run) runInProcess(ctx context.Context, p *image) (*launcher.Result, error) {
 	began, job := time.Now(), p.job
 	for _, f := range []*ranks.File{&job.Input, &job.Output} {
 		if f.FD == 0 {
@@ -48,7 +48,7 @@ func (r *run) runAlone(ctx context.Context, p *picture) (*launcher.Result, error
 		return result, err
 	}
 	rank := ranks.New(began, meter.Probe{})
-	rank.Reuse(p.Picture)
+	rank.Reuse(p.Image)
 	stop := make(chan struct{})
 	defer close(stop)
 	go func() {

@@ -11,10 +11,10 @@ import (
 	"halorun/ranks/sink"
 )
 
-// PictureLine is a line of Options.PicturesLog. Scripts rely on its names.
-type PictureLine struct {
+// ImageLine is a line of Options.ImagesLog. Scripts rely on its names.
+type ImageLine struct {
 	Input   string  `json:"input"`
-	Page    int     `json:"page,omitempty"` // if each page is a picture
+	Page    int     `json:"page,omitempty"` // if each page is an image
 	Output  string  `json:"output"`
 	State   string  `json:"state"` // done, failed or resumed
 	Kind    string  `json:"kind"`  // of a failure: data, io, rank or code
@@ -28,15 +28,15 @@ type PictureLine struct {
 	Notices []string `json:"notices,omitempty"`
 }
 
-// picturesLog is the file Options.PicturesLog. A nil picturesLog does nothing.
-type picturesLog struct {
+// imagesLog is the file Options.ImagesLog. A nil imagesLog does nothing.
+type imagesLog struct {
 	file io.WriteCloser
 	stop func() // closes file even if a write blocks
 	lost error  // of the first write that has failed
 }
 
-// createPicturesLog returns nil for the name "".
-func createPicturesLog(ctx context.Context, name string) (*picturesLog, error) {
+// createImagesLog returns nil for the name "".
+func createImagesLog(ctx context.Context, name string) (*imagesLog, error) {
 	if name == "" {
 		return nil, nil
 	}
@@ -44,14 +44,14 @@ func createPicturesLog(ctx context.Context, name string) (*picturesLog, error) {
 	if err != nil {
 		return nil, &sink.Error{Name: name, Err: err}
 	}
-	return &picturesLog{file: file, stop: stop}, nil
+	return &imagesLog{file: file, stop: stop}, nil
 }
 
-func (l *picturesLog) write(r *folder.Record, output string) {
+func (l *imagesLog) write(r *folder.Record, output string) {
 	if l == nil || l.lost != nil {
 		return
 	}
-	b, err := json.Marshal(PictureLine{r.In, r.Page, output, r.State, r.Kind, r.Reason, r.Width, r.Height, r.Bytes, r.Rank, r.Seconds, r.Notices})
+	b, err := json.Marshal(ImageLine{r.In, r.Page, output, r.State, r.Kind, r.Reason, r.Width, r.Height, r.Bytes, r.Rank, r.Seconds, r.Notices})
 	if err == nil {
 		_, err = l.file.Write(append(b, '\n'))
 	}
@@ -60,14 +60,14 @@ func (l *picturesLog) write(r *folder.Record, output string) {
 	}
 }
 
-func (l *picturesLog) failure() error {
+func (l *imagesLog) failure() error {
 	if l == nil {
 		return nil
 	}
 	return l.lost
 }
 
-func (l *picturesLog) close() {
+func (l *imagesLog) close() {
 	if l != nil {
 		l.stop()
 		l.file.Close()

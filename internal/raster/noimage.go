@@ -5,11 +5,11 @@ import (
 	"halorun/internal/raster/cascade"
 )
 
-// NoPicture is the format of a job whose only result is a table. It holds any samples and planes, so that they are read
+// NoImage is the format of a job whose only result is a table. It holds any samples and planes, so that they are read
 // as they are. Its file has no bytes. Users cannot choose it, and Formats leaves it out.
-const NoPicture = "table"
+const NoImage = "table"
 
-var noPicture = Format{Name: NoPicture, Title: "a table", Writes: Encoding{
+var noImage = Format{Name: NoImage, Title: "a table", Writes: Encoding{
 	Code: Code{Codec: "halorun/table"}, Types: allTypes, AnyBands: true, Alpha: true, Stacks: true,
 	container: func(o Output) (pyramid.Container, error) { return emptyFile{o.Width, o.Height}, nil },
 	stack: func(_ Output, planes *cascade.Planes) error {
@@ -18,7 +18,7 @@ var noPicture = Format{Name: NoPicture, Title: "a table", Writes: Encoding{
 	},
 }}
 
-// emptyFile is the container of NoPicture. A plane is one chunk.
+// emptyFile is the container of NoImage. A plane is one chunk.
 type emptyFile pyramid.Size
 
 func (f emptyFile) Layout() pyramid.Layout {

@@ -7,8 +7,8 @@ import (
 	"halorun/internal/recipe"
 )
 
-// clientAdvice replaces advice that needs the command line.
-var clientAdvice = strings.NewReplacer(
+// clientRemedy replaces advice that needs the command line.
+var clientRemedy = strings.NewReplacer(
 	"'halorun ops'", "/v1/ops",
 	"@FILE.csv, ", "",
 	", or on the command line @FILE with its name", "",
@@ -20,14 +20,14 @@ var clientAdvice = strings.NewReplacer(
 
 var (
 	optionName = lazy.Regexp(`\boption ([a-z]+(?:-[a-z]+)*)`)
-	// operatorAdvice matches what only the operator can do, apart from options.
-	operatorAdvice = lazy.Regexp(`'halorun |'make |(^|[ (])--[a-z]`)
+	// operatorRemedy matches what only the operator can do, apart from options.
+	operatorRemedy = lazy.Regexp(`'halorun |'make |(^|[ (])--[a-z]`)
 )
 
 // forClient returns a notice or an error in the words of the API. Options become parameters, and
 // advice that no request can follow is left out. Advice is what follows a semicolon.
 func forClient(text string) string {
-	clauses := strings.Split(clientAdvice.Replace(text), "; ")
+	clauses := strings.Split(clientRemedy.Replace(text), "; ")
 	text = clauses[0]
 	for _, clause := range clauses[1:] {
 		joint := "; "
@@ -49,19 +49,19 @@ func forClient(text string) string {
 // serverOptions are the options of ranks that the operator chooses.
 var serverOptions = map[string]bool{"memory": true, "max-pixels": true, "scratch": true}
 
-func clientCan(advice string) bool {
-	for _, m := range optionName().FindAllStringSubmatch(advice, -1) {
+func clientCan(remedy string) bool {
+	for _, m := range optionName().FindAllStringSubmatch(remedy, -1) {
 		if recipe.SettingNamed(m[1]) == nil {
 			return false
 		}
 	}
-	return !operatorAdvice().MatchString(advice)
+	return !operatorRemedy().MatchString(remedy)
 }
 
 // folders matches the folders of an absolute path.
 var folders = lazy.Regexp(`(^|[ ("'])/([^\s/:;]+/)+`)
 
-// withoutPaths returns a text of the ranks about the picture without the paths of the server.
-func (p *Picture) withoutPaths(text string) string {
+// withoutPaths returns a text of the ranks about the image without the paths of the server.
+func (p *Image) withoutPaths(text string) string {
 	return folders().ReplaceAllString(strings.NewReplacer(p.Input, "the image", p.Output, "the result").Replace(text), "$1")
 }

@@ -47,17 +47,17 @@ type marker struct {
 	mask []byte // as in worker.Result
 
 	// These describe a row of the block.
-	holes  []bool // for each sample of the result, without alpha: the code got a missing sample for it
-	clear  []bool // for each pixel: some alpha is 0
-	picked []byte // the samples of one input
+	missing []bool // for each sample of the result, without alpha: the code got a missing sample for it
+	clear   []bool // for each pixel: some alpha is 0
+	picked  []byte // the samples of one input
 }
 
 func newMarker(op *kernels.Grid, width int) *marker {
-	return &marker{op: op, holes: make([]bool, width*resultBands(op)), clear: make([]bool, width), picked: make([]byte, width*op.In.Channels)}
+	return &marker{op: op, missing: make([]bool, width*resultBands(op)), clear: make([]bool, width), picked: make([]byte, width*op.In.Channels)}
 }
 
-// withHoles returns the inputs of a result that may have missing samples.
-func withHoles(op *kernels.Grid, returned worker.Result) []input {
+// withMissing returns the inputs of a result that may have missing samples.
+func withMissing(op *kernels.Grid, returned worker.Result) []input {
 	inputs := slices.DeleteFunc(taken(op, returned), func(p input) bool { return p.Nodata == "" && !p.Alpha && !p.Type.IsFloat() })
 	if in := op.InPixel; in.Nodata != "" || in.Alpha {
 		inputs = append(inputs, input{Partner: kernels.Partner{Pixel: in, Bands: in.Bands(op.With.Without(op.In))}})
@@ -67,7 +67,7 @@ func withHoles(op *kernels.Grid, returned worker.Result) []input {
 
 // markBlock marks the result of block b, except in its halo. b is from blockOf.
 func markBlock(op *kernels.Grid, b worker.Block, result []byte, returned worker.Result) (found surprises) {
-	in, halo, inputs := op.InPixel, op.Code.Halo, withHoles(op, returned)
+	in, halo, inputs := op.InPixel, op.Code.Halo, withMissing(op, returned)
 	always := op.OutPixel.Nodata != "" || len(returned.Mask) > 0
 	ofPartners := len(inputs) > 0 && inputs[0].at > 0
 	if !always && in.Nodata == "" && in.Alpha == op.OutPixel.Alpha && !ofPartners {
@@ -87,7 +87,7 @@ func markBlock(op *kernels.Grid, b worker.Block, result []byte, returned worker.
 
 // findAll describes a row, and reports whether anything is missing in it.
 func (m *marker) findAll(inputs []input, row []byte) (some bool) {
-	clear(m.holes)
+	clear(m.missing)
 	clear(m.clear)
 	for _, p := range inputs {
 		some = m.find(p, row) || some
@@ -128,7 +128,7 @@ type number interface {
 // find is marker.find for a row of one input. If that has other bands than the result, a pixel that lacks any lacks all.
 func find[T number](m *marker, in input, row []byte) (some bool) {
 	samples := dtype.View[T](row)
-	step, to := len(samples)/len(m.clear), len(m.holes)/len(m.clear)
+	step, to := len(samples)/len(m.clear), len(m.missing)/len(m.clear)
 	value, marked := in.Nodata.In(in.Type)
 	if marked || in.at > 0 && in.Type.IsFloat() { // the NaNs of a partner are always missing
 		gap := dtype.View[T](in.Type.Sample(value))[0]
@@ -139,10 +139,10 @@ func find[T number](m *marker, in input, row []byte) (some bool) {
 			switch x, band := i/step, i%step; {
 			case band == in.Bands: // alpha
 			case in.Bands == to:
-				m.holes[x*to+band], some = true, true
+				m.missing[x*to+band], some = true, true
 			default:
 				for c := range to {
-					m.holes[x*to+c], some = true, true
+					m.missing[x*to+c], some = true, true
 				}
 			}
 		}
@@ -161,12 +161,12 @@ func mark[T number](m *marker, row []byte, first int) (found surprises) {
 	t, marks := op.Code.Type, op.OutPixel.Nodata != ""
 	value, _ := cmp.Or(op.OutPixel.Nodata, t.Spare()).In(t)
 	gap := dtype.View[T](t.Sample(value))[0]
-	to := len(m.holes) / len(m.clear)
+	to := len(m.missing) / len(m.clear)
 	marksClear := !op.OutPixel.Alpha || op.AddsAlpha && marks // GDAL ignores alpha beside nodata
 	for x, transparent := range m.clear {
 		for c := range to {
 			i := x*op.Code.Bands + c
-			v, hole := samples[i], transparent && marksClear || m.holes[x*to+c]
+			v, hole := samples[i], transparent && marksClear || m.missing[x*to+c]
 			switch {
 			case len(m.mask) > 0 && m.mask[(first+i)>>3]>>((first+i)&7)&1 != 0:
 				samples[i] = gap

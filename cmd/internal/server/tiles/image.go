@@ -35,8 +35,8 @@ type Config struct {
 	labels bool // band 1 is read as it is stored, and never averaged
 }
 
-// Picture is a file that is shown. It is safe for concurrent use.
-type Picture struct {
+// Image is a file that is shown. It is safe for concurrent use.
+type Image struct {
 	Config
 	Pages int
 	// Places has the z, channel and time of each page, from 0. It is nil if the file does not say them.
@@ -49,7 +49,7 @@ type Picture struct {
 	channels   []metadata.Channel  // if Paged
 	arranged   *raster.Arrangement // of all Pages
 	planar     bool                // each band of many is stored by itself
-	firstPage  int                 // for raster.Options: 0 finds the picture of a slide
+	firstPage  int                 // for raster.Options: 0 finds the image of a slide
 	cache      lru.Cache[key, [][]byte]
 	cacheBytes int64
 	turns      chan struct{} // held by each tile that is computed
@@ -66,11 +66,11 @@ type Picture struct {
 const quickPixels = 16 << 20
 
 // Open reads the headers, and begins the first view. If that takes little time, Open waits for it, and so
-// finds damaged files. ctx ends all work of the Picture.
-func Open(ctx context.Context, c Config) (*Picture, error) {
+// finds damaged files. ctx ends all work of the Image.
+func Open(ctx context.Context, c Config) (*Image, error) {
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	workers := min(max(2, runtime.GOMAXPROCS(0)), 6)
-	p := &Picture{Config: c, cacheBytes: c.Memory / 2, turns: make(chan struct{}, workers)}
+	p := &Image{Config: c, cacheBytes: c.Memory / 2, turns: make(chan struct{}, workers)}
 	p.ctx, p.stop = context.WithCancel(ctx)
 	// The readers of all levels stay open, so each gets little memory for caches of its own.
 	p.Read.Memory, p.Read.Spare = c.Memory/32, max(c.Memory/4, c.Read.Spare)
@@ -82,7 +82,7 @@ func Open(ctx context.Context, c Config) (*Picture, error) {
 	return p, nil
 }
 
-func (p *Picture) begin() error {
+func (p *Image) begin() error {
 	if err := p.countPages(); err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (p *Picture) begin() error {
 		}
 		finished = t.Finished
 	}
-	for _, notice := range append(slices.Clip(v.notices), v.advice()) {
+	for _, notice := range append(slices.Clip(v.notices), v.remedy()) {
 		if notice != "" && !p.labels {
 			p.Log.Warn(notice)
 		}
@@ -120,7 +120,7 @@ func (p *Picture) begin() error {
 	return nil
 }
 
-func (p *Picture) countPages() (err error) {
+func (p *Image) countPages() (err error) {
 	file := p.file(p.ctx)
 	var planes metadata.Planes // if they are unknown, pages are chosen by their number
 	switch p.Pages, p.firstPage = 1, 1; {
@@ -173,7 +173,7 @@ func (p *Picture) countPages() (err error) {
 }
 
 // First returns the Look that the options ask for.
-func (p *Picture) First() Look {
+func (p *Image) First() Look {
 	l := Look{Page: max(1, p.Read.Page), Usual: true, Bands: p.Read.Bands, Scales: []*raster.Scale{p.Read.Scale}}
 	if p.Paged && p.Read.Page > 0 && len(l.Bands) == 0 {
 		l.Bands = []int{p.Places[l.Page-1][1] + 1}
@@ -182,7 +182,7 @@ func (p *Picture) First() Look {
 }
 
 // Close ends all work, and deletes the overviews.
-func (p *Picture) Close() {
+func (p *Image) Close() {
 	p.stop()
 	p.mu.Lock()
 	for _, pl := range p.planes {
@@ -194,7 +194,7 @@ func (p *Picture) Close() {
 }
 
 // open returns a reader of the page, bands, level, depth and memory in what. It keeps alpha and missing samples.
-func (p *Picture) open(ctx context.Context, what raster.Options) (*raster.Reader, error) {
+func (p *Image) open(ctx context.Context, what raster.Options) (*raster.Reader, error) {
 	o := p.Read
 	o.Page, o.Bands, o.Level, o.Depth = what.Page, what.Bands, what.Level, cmp.Or(what.Depth, raster.DepthKeep)
 	o.Scale, o.Nodata, o.Memory = nil, cmp.Or(o.Nodata, raster.NodataFile), max(o.Memory, what.Memory)
@@ -212,7 +212,7 @@ func (p *Picture) open(ctx context.Context, what raster.Options) (*raster.Reader
 }
 
 // file returns the file for a reader, which cannot close it.
-func (p *Picture) file(ctx context.Context) storage.File {
+func (p *Image) file(ctx context.Context) storage.File {
 	if l, ok := p.File.(storage.Linker); ok {
 		return storage.File{Context: ctx, Object: lentLinker{storage.Lend(p.File), l}}
 	}
@@ -226,14 +226,14 @@ type lentLinker struct {
 
 func (l lentLinker) Unwrap() storage.Object { return l.Object }
 
-// RequestError means that the picture has no such tile or look.
+// RequestError means that the image has no such tile or look.
 type RequestError struct{ error }
 
 // ErrLater means that the plane was closed to make room for others. A new request opens it again.
 var ErrLater = errors.New("too many planes are in use")
 
 // plane returns one that has a band of a page, for a view that needs so many planes. The caller must call its users.Done.
-func (p *Picture) plane(page, band, needed int) (*plane, error) {
+func (p *Image) plane(page, band, needed int) (*plane, error) {
 	if page <= 1 {
 		page = p.firstPage
 	}
@@ -263,7 +263,7 @@ func (p *Picture) plane(page, band, needed int) (*plane, error) {
 const sparePlanes, mostPlanes = 2, 8
 
 // shrink closes the planes that exceed the limits.
-func (p *Picture) shrink() {
+func (p *Image) shrink() {
 	kept, least, most, disk := 0, p.widest+sparePlanes, max(mostPlanes, 2*p.widest), int64(0)
 	p.planes = slices.DeleteFunc(p.planes, func(pl *plane) bool {
 		bytes, busy := pl.usage()
@@ -284,11 +284,11 @@ type Plane struct {
 	Type         string   `json:"sample_type"`
 	Bands        []string `json:"bands"`    // the name of each stored band or channel, or ""
 	Shown        []int    `json:"shown"`    // from 1; none if the colours of a palette or of inks are shown
-	Colours      bool     `json:"colours"`  // the picture has such colours
+	Colours      bool     `json:"colours"`  // the image has such colours
 	Separate     bool     `json:"separate"` // each shown band may have its own range, since they are not RGB
 	Auto         bool     `json:"auto"`     // without a scale, all ranges are automatic
 	Notices      []string `json:"notices"`
-	Advice       string   `json:"advice"` // how to do without an overview
+	Remedy       string   `json:"advice"` // how to do without an overview
 
 	Image     display.Image            `json:"image"`
 	Show      []display.Channel        `json:"show"` // none if the colours of a palette or of inks are shown
@@ -298,7 +298,7 @@ type Plane struct {
 }
 
 // Describe reads only headers.
-func (p *Picture) Describe(l Look) (*Plane, error) {
+func (p *Image) Describe(l Look) (*Plane, error) {
 	v, err := p.view(l)
 	if err != nil {
 		return nil, err
@@ -307,7 +307,7 @@ func (p *Picture) Describe(l Look) (*Plane, error) {
 	d := &Plane{
 		Tile: Side, StoredLevels: v.stored.Levels, Type: v.samples.Type.String(), Separate: v.shared == nil,
 		Auto:  v.auto,
-		Shown: []int{}, Show: []display.Channel{}, Colours: v.colours, Notices: v.notices, Advice: v.advice(),
+		Shown: []int{}, Show: []display.Channel{}, Colours: v.colours, Notices: v.notices, Remedy: v.remedy(),
 		Image: v.image, Map: v.plane.image.Map, PixelSize: v.plane.image.PixelSize, Metres: v.plane.image.Metres,
 	}
 	for _, c := range v.channels {
@@ -332,7 +332,7 @@ func (p *Picture) Describe(l Look) (*Plane, error) {
 }
 
 // Tile returns a tile of a level that Describe lists. Errors of the file are of type *raster.InputError.
-func (p *Picture) Tile(ctx context.Context, l Look, level, column, row int) (*Tile, error) {
+func (p *Image) Tile(ctx context.Context, l Look, level, column, row int) (*Tile, error) {
 	v, err := p.view(l)
 	if err != nil {
 		return nil, err

@@ -46,11 +46,11 @@ func (x *omeIndex) describe(directory, bands int) []byte {
 	if x == nil || directory >= len(x.claims) || x.claims[directory].image == 0 {
 		return nil
 	}
-	return x.alone(x.claims[directory], bands, directory > 0)
+	return x.standalone(x.claims[directory], bands, directory > 0)
 }
 
-// alone returns OME-XML for a plane of so many bands. moved says that it is not in the first directory of the XML's file.
-func (x *omeIndex) alone(claim omeClaim, bands int, moved bool) []byte {
+// standalone returns OME-XML for a plane of so many bands. moved says that it is not in the first directory of the XML's file.
+func (x *omeIndex) standalone(claim omeClaim, bands int, moved bool) []byte {
 	m, p, around := x.images[claim.image-1].withBands(bands), x.within[claim.image-1](), x.around()
 	edits := append(around.annotations.except(), p.references...)
 	stack, several := m.sizes != [3]int{1, 1, 1}, len(x.images) > 1

@@ -18,7 +18,7 @@ func (p *rowsInFile) write(to destination, y int, src [][]byte, clip func(bytera
 		return p.Adjacent(y, src, put)
 	}
 	return p.Adjacent(y, src, func(rows [][]byte, at int64) error {
-		for _, e := range clip(byterange.Range{at, at + int64(len(rows))*int64(p.Bytes)}) {
+		for _, e := range clip(byterange.Range{From: at, To: at + int64(len(rows))*int64(p.Bytes)}) {
 			if err := put(p.part(rows, int(e.From-at), int(e.To-at)), e.From); err != nil {
 				return err
 			}

@@ -37,7 +37,8 @@ func Memory() (all, available int64) {
 	return min(all, AddressBudget()), min(available, AddressBudget())
 }
 
-// SharedMemory is Memory for all processes of this machine or container together.
+// SharedMemory returns the bytes that all processes of this machine or container may use together,
+// and how many of them are available.
 func SharedMemory() (all, available int64) {
 	all = 1 << 30 // if the kernel does not report it
 	var s unix.Sysinfo_t

@@ -13,7 +13,7 @@ const AlphaKeep, AlphaDrop = samples.Keep, samples.Drop
 // withAlpha lists the output formats that hold alpha.
 func withAlpha() string { return Titles("or", func(f *Format) bool { return f.Writes.Alpha }) }
 
-// HoldsAlpha reports whether an output format, as in Output.Format, can hold alpha.
+// HoldsAlpha reports whether the output format with the given name can hold alpha.
 func HoldsAlpha(format string) bool { return Named(format).Writes.Alpha }
 
 // CheckAlpha returns an error if alpha is to be kept, the given output format cannot hold it, and no

@@ -25,7 +25,7 @@ func (o Options) Unmeasured() Options {
 	return o
 }
 
-// openMeasured is Open for a Scale that is Auto.
+// openMeasured opens an image whose Scale is Auto, after measuring its samples to find the scale.
 func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
 	trial, err := Open(f, name, o.Unmeasured()) // fails before the long part
 	if err != nil {

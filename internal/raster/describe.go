@@ -47,7 +47,7 @@ func Describe(in storage.File, name string) (*Description, error) {
 	return DescribeWith(in, name, Options{})
 }
 
-// DescribeWith is Describe with Options.Axes and Options.Reader.
+// DescribeWith describes a file, and takes Options.Axes and Options.Reader into account.
 func DescribeWith(in storage.File, name string, o Options) (*Description, error) {
 	d := &Description{Pages: 1, named: o.Axes, reader: o.Reader}
 	f, err := recognise(in, Options{Reader: o.Reader})

@@ -7,6 +7,10 @@
 // has the contract for reading, and package view the views. Options chooses the views: planes.go those of a stack,
 // open.go those of a plane. With Options.Planes, a Reader may also have a Stack, which reads all planes.
 //
+// A plane is one two-dimensional part of an image, and a stack is several planes. A chunk is a
+// piece that a file stores as a unit, such as a tile. A layer is a set of planes that share their
+// chunks. A partner is another input, which is read on the pixel grid of INPUT.
+//
 // Rows are of Info.Type, interleaved and little-endian. By default, the samples are those that OpenCV 4.6 reads with
 // IMREAD_COLOR, except that grey has one channel. Options.Policy says what else is kept.
 //

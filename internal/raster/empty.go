@@ -12,9 +12,10 @@ import (
 // mostAreas limits the areas of Occupied, since every rank gets all of them.
 const mostAreas = 1 << 13
 
-// Occupied says where the image is not empty space: chunks that its file does not store, or gaps of a mosaic. It
-// returns nil if that is unknown, or if there is too little of it. It may have to list the image's files. For a stack of
-// one form, it says where any plane is not empty.
+// Occupied says where the image is not empty space: chunks that its file does not store, or
+// uncovered parts of a mosaic. It returns nil if that is unknown, or if there is too little of it.
+// It may have to list the image's files. For a stack of one form, it says where any plane is not
+// empty.
 func (r *Reader) Occupied() (*kernels.Occupied, error) {
 	stored, known := r.source.Chunks().OccupiedAreas()
 	known = known && r.allOthers(func(plane source.Source) bool {

@@ -17,8 +17,10 @@ import (
 // listGrid is the grid onto which the files of a list are aligned: that of the first, or of Options.Grid.
 type listGrid struct {
 	*view.CommonGrid
-	Files        []*view.Fit       // nil for a file that has the grid
-	Areas        []image.Rectangle `json:",omitempty"` // of each file, as in Arrangement
+	Files []*view.Fit // nil for a file that has the grid
+	// Areas has for each file the part of the grid outside which its pixels are missing or
+	// transparent.
+	Areas        []image.Rectangle `json:",omitempty"`
 	Overlap      int               // about how many files have a pixel
 	MarksOutside bool              `json:"Holes"` // the pixels outside a file need a mark
 }
@@ -152,7 +154,7 @@ func (g *listGrid) notice(count int, gridName string, first *fileFacts, o Option
 
 func takesFirst(o Request) bool { return strings.HasSuffix(o.Project, view.ProjectFirst) }
 
-// openAligned is Open for a list with a Grid.
+// openAligned opens a plane on the common Grid of the list.
 func (p *filePlanes) openAligned(plane int, o Request) (source.Source, error) {
 	g := p.list.Grid
 	own := g.Files[plane/p.each]

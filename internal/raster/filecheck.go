@@ -26,7 +26,7 @@ import (
 type fileFacts struct {
 	root        string
 	err         error
-	inner       *metadata.Planes // as in fileList
+	inner       *metadata.Planes // where the planes of the file lie
 	alike       bool             // its planes are
 	layer       metadata.Numbers // of its planes
 	size        [2]int

@@ -27,9 +27,11 @@ const ListName = "/dev/null/list"
 type fileList struct {
 	Files []string // absolute paths or addresses; of a Zarr, that of its root file
 	// Inner says where the planes of each file lie. It is nil if the pages of the files need no source.
-	Inner       *metadata.Planes   `json:",omitempty"`
-	Alike       bool               // as in Arrangement
-	Layer       metadata.Numbers   `json:",omitempty"` // the same; nil unless all files have layers
+	Inner *metadata.Planes `json:",omitempty"`
+	// Alike says that all planes of a series have the same size, samples and chunks.
+	Alike bool
+	// Layer has the layer of each plane. It is nil unless all files have layers.
+	Layer       metadata.Numbers   `json:",omitempty"`
 	Bands       *view.ChannelFiles `json:",omitempty"` // nil unless the files are the bands of their planes
 	Notices     notice.List        `json:",omitempty"`
 	Grid        *listGrid          `json:",omitempty"` // nil if all files lie on that of the first
@@ -45,14 +47,14 @@ type fileList struct {
 // differences says in what the files of a list differ.
 type differences struct {
 	Scales   bool // or units, so none keeps either
-	Nodata   bool // see samples.Policy.OneNodata
+	Nodata   bool // the files mark missing samples differently, so all get one nodata value
 	Channels bool // only some have a page for each, so those become bands
 }
 
 // fileMatch says how a file gives the planes and bands of the first one. Each field may be nil.
 type fileMatch struct {
 	Planes []int // this file's plane for each plane of the first file
-	Order  []int // as in samples.Policy
+	Order  []int // this file's stored band, from 1, for each band of the first file
 	Warp   *worker.Warp
 }
 
@@ -84,7 +86,8 @@ func refersToFiles(name string) bool {
 	return isZarrRoot(name) || ByExtension(name).Reads.nested != nil
 }
 
-// recogniseListed is recognise for a file of a list. As in a folder job, only its name can allow references to others.
+// recogniseListed finds the format of a file in a list. Only the file's name can allow it to refer
+// to other files.
 func recogniseListed(in storage.File, name string, o Options) (file, error) {
 	if refersToFiles(name) {
 		return recognise(in, o)

@@ -85,7 +85,7 @@ func (p *filePlanes) Open(plane int, o Request) (source.Source, error) {
 	return p.openStored(plane, o)
 }
 
-// openStored is Open for the file's own grid.
+// openStored opens a plane on its file's own grid.
 func (p *filePlanes) openStored(plane int, o Request) (source.Source, error) {
 	n, own := plane/p.each, plane%p.each
 	if order := p.list.Matched[n].Planes; order != nil {

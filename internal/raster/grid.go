@@ -18,7 +18,7 @@ import (
 // The values of Options.Grid.
 const (
 	GridUnion, GridIntersection = "union", "intersection"
-	GridOfFile                  = "file" // see Options.GridFile
+	GridOfFile                  = "file" // the grid of the file that Options.GridFile returns
 )
 
 // GridName is the With.Name of the file whose grid the job has. It is found and identified like a partner, but only its
@@ -36,7 +36,7 @@ func ParseGrid(s string) (string, error) {
 	return GridOfFile, nil
 }
 
-// GridFile returns that file among With, or nil.
+// GridFile returns the entry of With whose file gives the grid, or nil.
 func (o Options) GridFile() *With { return o.withNamed(GridName) }
 
 // gridOfFile reads the grid of GridFile. f is INPUT.
@@ -92,7 +92,8 @@ func needsWarp(own, grid view.Grid) bool {
 	return errors.Is(err, view.ErrCRS)
 }
 
-// warpOnto describes a grid to the reader. nodata is as in Request.
+// warpOnto describes a grid to the reader. nodata replaces the file's nodata value, unless it is
+// NodataFile.
 func warpOnto(grid view.Grid, filter, nodata string) worker.Warp {
 	w := worker.Warp{CRS: grid.Image.CRS, Transform: grid.Image.Map.Transform, Width: grid.Width, Height: grid.Height, Filter: filter}
 	if nodata != NodataFile {

@@ -147,8 +147,9 @@ func parseJPEG2000(src *io.SectionReader, o Options) (*source.Header, error) {
 	return h, nil
 }
 
-// chooseWaveletLevel makes the header that of the level to read. As for JPEG, a leading thumbnail needs no option for
-// that. Wavelets mix missing samples with valid ones, so the levels of such images are read only on request.
+// chooseWaveletLevel changes the header to describe the level to read. A leading thumbnail needs no
+// option for that. Wavelets mix missing samples with valid ones, so the levels of such images are
+// read only on request.
 func chooseWaveletLevel(h *source.Header, o Options) (level int, err error) {
 	full, missing := h.Levels[0], h.Stored.Nodata != "" || h.Stored.Nodatas != nil
 	size := source.Upright(full, h.Orientation)

@@ -39,7 +39,8 @@ func (s *Stack) findStrips(first source.Source) error {
 	return nil
 }
 
-// Cache is Reader.Cache for the numbers of a Strip. It must be closed before done is called.
+// Cache returns a cache that decodes each chunk once, for rows that n numbers across planes. It
+// must be closed before done is called.
 func (s *Stack) Cache(n *Numbering, wanted []chunkrows.Span, columns chunkrows.Span, memory int64) (_ *chunkrows.Cache, done func()) {
 	tall := s.view().Tall(n)
 	return source.Cache(tall, wanted, columns, memory), tall.Close

@@ -24,7 +24,7 @@ func (s *OutputStack) lone() (o Output, err error) {
 	return o, err
 }
 
-// lonePlanes is stackPlanes for an image that isLone.
+// lonePlanes returns the cascade's single plane for an output for which isLone is true.
 func (o Output) lonePlanes() (*cascade.Planes, error) {
 	planes := cascade.One(o.Chunks())
 	if planes.File != nil {

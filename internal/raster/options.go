@@ -104,7 +104,8 @@ type With struct {
 	Nodata string `json:"nodata,omitempty"`
 	// MayBeRaw says that a file without a known format has the Geometry of INPUT.
 	MayBeRaw bool `json:"may_be_raw,omitempty"`
-	// MayNeedReader says that Options.Reader opens the file if no format can. Form is as in worker.Reader.
+	// MayNeedReader says that Options.Reader opens the file if no format can. Form is the name that
+	// the reader's load gets, with worker.FileMark for the file.
 	MayNeedReader bool   `json:"may_need_reader,omitempty"`
 	Form          string `json:"form,omitempty"`
 }

@@ -28,19 +28,19 @@ type Output struct {
 	// Stack is nil unless the image is the first plane of a stack. Stacked says that it is any plane of one.
 	Stack   *OutputStack `json:"-"`
 	Stacked bool         `json:"-"`
-	// Axes is the order of the dimensions of an array, as in Options.
+	// Axes is the order of the dimensions of an array, such as zyx.
 	Axes string `json:",omitempty"`
 	// Parent is nil unless the image is written among the labels of an OME-Zarr.
 	Parent *zarr.Parent `json:",omitempty"`
 
-	// From has the stored band, from 0, of each band of a TIFF's plane that is Banded; -1 if it has none. Apart says that
-	// each band gets a page. Carry sets both.
+	// From has the stored band, from 0, of each band of a TIFF's plane that is Banded; -1 if it has
+	// none. BandPages says that each band gets a page. Carry sets both.
 	From      []int `json:",omitempty"`
 	BandPages bool  `json:"Apart,omitempty"`
 
 	KeepsAll bool `json:",omitempty"` // as in Options
 
-	Section     int           `json:"-"` // as in cascade.Shape
+	Section     int           `json:"-"` // the width of the sections of all levels; 0 for none
 	FromCode    bool          `json:"-"` // user code has chosen the type and the bands, and its rows are costly
 	Corrections []string      `json:"-"` // of Meta; see recipe.Revisions. Carry sets them.
 	Scratch     scratch.Maker `json:"-"` // for chunks, and compressed TIFFs written to a stream; may be nil if there is no stream

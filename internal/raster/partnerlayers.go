@@ -91,7 +91,8 @@ func covering(own, partner chunkrows.Grid, in Info, most int64) chunkrows.Grid {
 	return own
 }
 
-// ownLayer is openLayer without the partners. It also returns the chunks.
+// ownLayer opens planes that share chunks as one source, without the partners. It also returns the
+// chunks.
 func (s *Stack) ownLayer(planes []int) (layer source.Source, chunks chunkrows.Grid, err error) {
 	if s.planes.Arranged().Layer != nil {
 		if layer, err = s.planes.Planes.(source.Layers).OpenLayer(planes, s.options.Request); err == nil {

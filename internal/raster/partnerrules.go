@@ -144,7 +144,7 @@ func (p *partner) onto(grid view.Grid) (*partner, error) {
 	return warped, nil
 }
 
-// grid returns that of the first plane.
+// grid returns the pixel grid of the first plane.
 func (p *partner) grid() (view.Grid, error) {
 	s, err := p.stored(0, 0)
 	if err != nil {

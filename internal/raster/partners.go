@@ -25,7 +25,7 @@ type partner struct {
 	index   int // in Options.Partners
 	file    file
 	options Options
-	flags   bool    // as in view.Alignment
+	flags   bool    // the samples are picked from level 0, whatever the filter
 	planes  [][]int // for each plane of INPUT, as from view.Match. It is nil if plane 0 serves all.
 	match   view.Match
 	job     Options // of INPUT
@@ -245,7 +245,8 @@ func (v partnerView) Close() {
 	}
 }
 
-// join returns a plane of an image with a name together with its partners, as for view. After an error, it is closed.
+// join returns the plane own of the named image together with its partners. The job reads count
+// planes. After an error, own is closed.
 func (all partners) join(own source.Source, name string, plane, count int) (source.Source, error) {
 	if all == nil {
 		return own, nil

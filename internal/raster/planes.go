@@ -60,7 +60,7 @@ func (f file) planes(o Options) (source.Planes, error) {
 	return nil, several
 }
 
-// views is planes for all pages.
+// views returns the file's planes through the views that o chooses, before pages are selected.
 func (f file) views(o Options) (source.Planes, error) {
 	if o.Along != "" && !f.isList() {
 		return nil, option.Errorf("stack", " needs a folder, a pattern or a list of files as INPUT")

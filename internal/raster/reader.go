@@ -46,7 +46,7 @@ func (r *Reader) Memory() int64 { return source.MemoryOf(r.source) }
 // Errors are of type *InputError, except those of a scratch file.
 func (r *Reader) ReadRows(y int, dst [][]byte) error { return r.ReadPart(0, y, dst) }
 
-// ReadPart is ReadRows for the columns from x on that fit into the slices.
+// ReadPart reads the rows from y on into dst, with as many columns from x on as fit.
 func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 	if len(dst) == 0 {
 		return nil
@@ -139,7 +139,7 @@ func (r *Reader) Close() error {
 	return r.root.Close()
 }
 
-// discard is Close for a result of Open whose file stays open.
+// discard releases a result of Open, but leaves its file open.
 func (r *Reader) discard() {
 	if r.source != nil {
 		r.source.Close()

@@ -98,13 +98,14 @@ func beginsWith(prefixes ...string) func([]byte) bool {
 
 func hasPrefix(b []byte, prefix string) bool { return bytes.HasPrefix(b, []byte(prefix)) }
 
-// FormatIn returns the format in which Open would read a file, as in Info.Format, or "" if there is none.
+// FormatIn returns the name of the format in which Open would read a file, or "" if there is none.
 func FormatIn(in storage.File, o Options) string {
 	name, _ := Recognise(in, o)
 	return name
 }
 
-// Recognise is FormatIn with the reason why there is no format, such as a *FormatError or *CameraRawError.
+// Recognise returns the name of a file's format, or the reason why it has none, such as a
+// *FormatError or *CameraRawError.
 func Recognise(in storage.File, o Options) (string, error) {
 	f, err := recognise(in, o)
 	if err = source.UnlessFailed(in, err); err != nil {

@@ -117,7 +117,7 @@ func (s *Stack) openOwn(plane int, bare bool) (source.Source, error) {
 // of type *InputError.
 func (s *Stack) Plane(plane int) (*Reader, error) { return s.reader(plane, true) }
 
-// Described is Plane with all metadata.
+// Described returns a Reader for one plane, with all metadata.
 func (s *Stack) Described(plane int) (*Reader, error) { return s.reader(plane, false) }
 
 func (s *Stack) nameOf(plane int) string {

@@ -17,7 +17,7 @@ type OutputStack struct {
 	Form  []int    // the index in Forms for each plane; nil if there is only one
 	metadata.Changes
 	Name  string // of OUTPUT, for notices; may be ""
-	Strip bool   // as in Options
+	Strip bool   // drops all metadata
 
 	// Only the process that completes OUTPUT has the rest.
 	// Input is the stack of whose planes these are the results.
@@ -114,7 +114,7 @@ func (s *OutputStack) formOf(plane int) int {
 	return s.Form[plane]
 }
 
-// most is Output.Most for all planes.
+// most returns an upper bound for the bytes of the output with all planes.
 func (s *OutputStack) most() int64 {
 	const directoryBytes = 16 << 10 // of a TIFF, with its levels
 	sizes, sum := make([]float64, len(s.Forms)), 0.0

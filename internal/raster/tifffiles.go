@@ -29,7 +29,7 @@ type tiffFile struct {
 // omeSet is the OME-XML of an OME-TIFF in several files, with the names of these files.
 type omeSet struct {
 	*metadata.Contents
-	xml   string             // as in tiffFiles
+	xml   string             // the name of the file that has the OME-XML; "" for INPUT
 	files []metadata.OMEFile // with names for storage.Linker; "" for INPUT
 }
 

@@ -29,7 +29,8 @@ type tiffIndex struct {
 	Arrangement Arrangement
 	Pages       tiff.Index
 	Files       *tiffFiles `json:",omitempty"`
-	Split       int        `json:",omitempty"` // as in metadata.NamedAxes
+	// Split, unless it is 0, is the number of planes that each page holds as its bands.
+	Split int `json:",omitempty"`
 }
 
 // tiffPlanes implements Decoding.stack.
@@ -211,7 +212,7 @@ func (s *tiffSource) Open(plane int, request Request) (source.Source, error) {
 	return o.file.Open(tiffImageHeader(m, o, nil), o.Request)
 }
 
-// lacking adds advice to an error about missing planes.
+// lacking adds a remedy to an error about missing planes.
 func lacking(err error) error {
 	return fmt.Errorf("%w; choose one plane with option page=N, or write each to a folder with option page=all", err)
 }

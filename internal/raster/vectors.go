@@ -236,7 +236,8 @@ func (r *Reader) CheckPolygons() (all notice.List, _ error) {
 	return all, nil
 }
 
-// ofPolygons is Of for polygons. The planes of its result are the numbers of drawings.
+// ofPolygons returns the mask that the polygons give a plane. The planes of its result are the
+// numbers of drawings.
 func (m *Mask) ofPolygons(plane int, on view.Grid, in Info) (_ MaskPlane, notices notice.List, err error) {
 	on.OnFull = in.OnFull
 	isFirst := m.vectors.drawings == nil
@@ -249,7 +250,7 @@ func (m *Mask) ofPolygons(plane int, on view.Grid, in Info) (_ MaskPlane, notice
 	return MaskPlane{Planes: []int{n}, Width: on.Width, Height: on.Height, Place: metadata.Identity}, notices, err
 }
 
-// readPolygons is Read for polygons. It calls do for each span, and touches no pixel.
+// readPolygons calls do for each span of a drawing within an area. It touches no pixel.
 func (m *Mask) readPolygons(drawing int, area image.Rectangle, do func(y int, row MaskRow)) error {
 	for spans := range m.vectors.drawings[drawing].Spans(area) {
 		if err := (source.File{File: m.file.in}).Cancelled(); err != nil {

@@ -34,7 +34,7 @@ func Hide(text string) string {
 	return text
 }
 
-// HideName is Hide for a single name, in which a query may have spaces and quotes.
+// HideName removes the secrets from a single name, in which a query may have spaces and quotes.
 func HideName(name string) string {
 	before, query, _ := strings.Cut(name, "?")
 	scheme, _, _ := strings.Cut(strings.ToLower(before), ":/")

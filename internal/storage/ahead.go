@@ -65,7 +65,7 @@ const (
 )
 
 // ReadAhead returns an Ahead for an object that answers one request at a time, until ctx ends. It keeps about
-// room bytes.
+// budget bytes.
 func ReadAhead(ctx context.Context, o Object, size, budget int64) *Ahead {
 	return &Ahead{Object: o, life: ctx, size: size, capacity: budget, budget: budget}
 }

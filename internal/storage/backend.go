@@ -33,7 +33,7 @@ type Keeper interface {
 	RealName(name string) (string, error)
 	// Sync makes a draft or an object survive a crash, or the names in a folder.
 	Sync(name string) error
-	// SyncAll is Sync for everything on the disk of a name, which takes less time than many calls.
+	// SyncAll makes everything on the disk of a name durable, in less time than many calls of Sync.
 	SyncAll(name string) error
 }
 
@@ -62,7 +62,8 @@ type Drafter interface {
 	Isolate(name, draft string) (string, error)
 	// Discard is Target.Abort by the name of a draft. layouts says which files of a folder are Halorun's.
 	Discard(ctx context.Context, draft string, layouts []*Folder) error
-	// WorkFolder returns the folder for the files from which an object is made. scratch is as for scratch.Folder.
+	// WorkFolder returns the folder for the files from which an object is made. scratch is the
+	// folder for temporary files; "" is the host's default.
 	WorkFolder(name, scratch string) (WorkFolder, error)
 }
 

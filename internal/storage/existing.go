@@ -98,8 +98,8 @@ func describeAddresses(ctx context.Context, from Finder, names []string, confine
 	return found, g.Wait()
 }
 
-// listNames describes sorted names in one folder. It returns those that it has not reached, because the folder has many
-// other objects, or the user may read but not list it.
+// listNames describes sorted names in one folder. It returns the names that it has not reached,
+// because the folder has many other objects, or the user may read but not list it.
 func listNames(ctx context.Context, from scanner, names []string, keep func(Info)) (rest []string) {
 	prefix, last := names[0], names[len(names)-1]
 	for !strings.HasPrefix(last, prefix) {

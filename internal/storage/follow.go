@@ -22,8 +22,8 @@ func Unescape(object, part string) string {
 	return part
 }
 
-// Prefetches is TakesPrefetch for a link: it reports whether o's Expect has any effect on it, because each of its
-// requests takes long. The link "" stands for the files in o's folder.
+// Prefetches reports whether o's Expect has any effect on a link, because each of its requests
+// takes long. The link "" stands for the files in o's folder.
 func Prefetches(o Object, link string) bool {
 	l, ok := o.(interface{ prefetches(link string) bool })
 	return ok && l.prefetches(link)

@@ -114,7 +114,8 @@ func (a *Ahead) continueAfter(c *chunk) {
 	}
 }
 
-// streamRequest returns the size of a request in the stream. Planes may be read side by side, and share the room.
+// streamRequest returns the size of a request in the stream. Planes may be read side by side,
+// and share the budget.
 func (a *Ahead) streamRequest(at int64) int64 {
 	readers, _ := a.streams()
 	budget, rest := a.capacity, a.stream.To-at

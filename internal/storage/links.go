@@ -61,7 +61,8 @@ func Beside(object, link string) string {
 // Linked returns o, which has the given name in s, as a Linker.
 func Linked(o Object, s Opener, name string) Object { return LinkedIn("", o, s, name) }
 
-// LinkedIn is Linked for a job that began in the given working directory.
+// LinkedIn returns an object whose links can be followed, for a job that began in the given working
+// directory.
 func LinkedIn(dir string, o Object, s Opener, name string) Object {
 	return linked{Object: o, cache: &linkCache{store: s, name: name, root: o}, name: name, dir: dir, root: true}.mapped()
 }

@@ -13,9 +13,9 @@ import (
 // could otherwise read whatever the user can.
 var ErrForeign = errors.New("a file from a store or the web may name only files in its own bucket, container or origin")
 
-// Resolve is Beside for an object that may be at an address. There, ".." in a relative link removes a part of the
-// key, and a link that leaves the Origin is an ErrForeign. A relative link is the name of a file, so it is escaped
-// for a URL.
+// Resolve returns the name to which a link in an object refers. If the object is at an address,
+// ".." in a relative link removes a part of the key, and a link that leaves the Origin is an
+// ErrForeign. A relative link is the name of a file, so it is escaped for a URL.
 func Resolve(object, link string) (string, error) {
 	origin := Origin(object)
 	if origin == "" {

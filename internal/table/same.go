@@ -69,7 +69,8 @@ func lacking(columns, more []Column) (name string, found bool) {
 
 var errFirstRow = errors.New("the first row has been read")
 
-// CheckFirst is Check for the first row of some lines, if they have one. Their constants name its place.
+// CheckFirst checks the columns of the first row of some lines, if they have one. Their constants
+// name its place.
 func (s *Same) CheckFirst(ctx context.Context, lines io.Reader) error {
 	parts := func(yield func(io.Reader) bool) { yield(lines) }
 	err := read(ctx, parts, func(*section) error { return nil }, func(of *section, _ []byte) error {

@@ -91,10 +91,10 @@ type answer struct {
 	blocks  []Block
 	trial   bool
 	results [][]byte
-	ignored []string // as in Result
+	ignored []string // the partners that the function does not take
 
 	returned []Result // for each block
-	differs  bool     // as in Error
+	differs  bool     // the result has another type or other bands than the code names
 }
 
 // where names the blocks in messages.
@@ -109,7 +109,8 @@ func (a *answer) where() string {
 	return fmt.Sprintf(", %d blocks from %v to %v", len(a.blocks), first.Corner(), last.Corner())
 }
 
-// whereInJob is where for a job that may have many images.
+// whereInJob names the place of the call with its image and page, for a job that may have many
+// images.
 func (a *answer) whereInJob() string {
 	b := a.blocks[0]
 	if b.Page > 0 {
@@ -126,7 +127,7 @@ func (a *answer) batchAxis() []int {
 	return []int{len(a.blocks)}
 }
 
-// shape returns that of the call's arrays, without bands.
+// shape returns the dimensions of the call's arrays, without bands.
 func (a *answer) shape() []int {
 	b := a.blocks[0]
 	if b.Depth == 0 {
@@ -297,7 +298,7 @@ func (a *answer) check(h *npy.Header, name string) string {
 	return ""
 }
 
-// checkVectors is check for the shape of a program's rows.
+// checkVectors says what is wrong with the shape of a program's rows, or returns "".
 func (a *answer) checkVectors(s []int) string {
 	axis, want := a.batchAxis(), "(k,)"
 	if axis != nil {

@@ -40,7 +40,8 @@ func (s *slot) noteEnvironment(ctx context.Context, answer error) bool {
 	return true
 }
 
-// Check is Start for a Pool that will get no block. It also notices a command that is missing.
+// Check verifies that the code can be loaded, in a Pool that will get no block. It also notices a
+// command that is missing.
 func (p *Pool) Check(ctx context.Context, code []kernels.UserCode) error {
 	ctx, cancel := context.WithTimeout(ctx, loadTime)
 	defer cancel()

@@ -19,7 +19,7 @@ type Info struct {
 	Nodata                  dtype.Nodata
 	OwnNodata               []dtype.Nodata                // of each band, if they differ
 	Image                   metadata.Image                // of the image that the code gets
-	WithBands               map[string][]metadata.Meaning // as in raster.Info
+	WithBands               map[string][]metadata.Meaning // of each partner's bands, by its name
 }
 
 // info returns what the code learns about its blocks.

@@ -16,7 +16,7 @@ type Pace struct {
 
 // Kind is what alike calls have in common.
 type Kind struct {
-	Code   string // as in messages
+	Code   string // the name that messages give the code
 	Reader bool
 	Opens  bool // a reader opens a file
 	First  bool // they are the first of their process, and so may load a model

@@ -36,7 +36,7 @@ func (s signature) takes(name string) bool {
 
 func (s signature) takesInfo() bool { return slices.Contains(s.Names, "info") }
 
-// signatureOf returns that of code which is ready.
+// signatureOf returns the arguments that the code takes. The code must be loaded.
 func (s *slot) signatureOf(code kernels.UserCode) signature {
 	if code.Op != "python" {
 		return signature{Any: true}
@@ -120,7 +120,8 @@ type partnerArray struct {
 	Alpha bool   `json:"alpha"` // another array with its alpha follows
 }
 
-// arrays returns those that the code gets for the blocks, in pieces, and notes the partners that it ignores.
+// arrays returns the arrays that the code gets for the blocks, in pieces, and notes the partners
+// that it ignores.
 func (a *answer) arrays(s signature) (message [][]byte, sent []partnerArray) {
 	first := a.blocks[0]
 	own, with := make([][]byte, len(a.blocks)), make([][]planes, len(a.blocks))

@@ -36,8 +36,8 @@ type Reader struct {
 	Source []byte `json:"source"`
 	// Form is the name that load gets, with FileMark for the file. "" stands for the file alone.
 	Form   string `json:"form,omitempty"`
-	Python string `json:"python,omitempty"` // as in Config
-	Dir    string `json:"dir,omitempty"`    // as in Config
+	Python string `json:"python,omitempty"` // the interpreter; "" is python3
+	Dir    string `json:"dir,omitempty"`    // the working directory, on hosts that have it
 	Calls  int    `json:"calls,omitempty"`  // how many interpreters a process may have for it; 0 counts as 1
 	// Timeout limits the opening of a file, and the reading of a Part; 0 means no limit.
 	Timeout time.Duration `json:"timeout,omitempty"`
@@ -137,9 +137,11 @@ type Array struct {
 	Alpha, HasValid bool
 	Labels          bool
 	Notices         []string
-	Corrections     []string // as in raster.Info; only readers that are built in have any
-	Files           string   // a checksum of the sizes and times of all its files; "" if it names none
-	Paths           []string // of those files, absolute and without folders
+	// Corrections names the revisions of reading that apply (see recipe.Revisions). Only built-in
+	// readers have any.
+	Corrections []string
+	Files       string   // a checksum of the sizes and times of all its files; "" if it names none
+	Paths       []string // of those files, absolute and without folders
 }
 
 // ArrayLevel is an Array or a reduced copy of it.
@@ -287,7 +289,8 @@ var readers struct {
 	of       map[[3]string]*interpreters
 }
 
-// PlaceReaders says where this process runs. imported is as in Pool. It must be called before any Reader is used.
+// PlaceReaders says where this process runs. imported gets the interpreter's Environment whenever
+// that has grown. PlaceReaders must be called before any Reader is used.
 func PlaceReaders(at Place, imported func(context.Context, Environment)) {
 	readers.Lock()
 	defer readers.Unlock()

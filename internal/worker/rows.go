@@ -27,7 +27,7 @@ func encodeVector(code kernels.UserCode, t dtype.Type, samples []byte) []byte {
 	return append(table.AppendVector(lines, samples), '\n')
 }
 
-// PlaceColumns returns those with which the rows of some code begin.
+// PlaceColumns returns the coordinate columns with which the rows of some code begin.
 func PlaceColumns(code kernels.UserCode) (all []table.Column) {
 	for _, name := range Axes(code) {
 		all = append(all, table.Column{Name: name, Type: table.Int64})

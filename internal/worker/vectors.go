@@ -28,7 +28,7 @@ func (r *Reader) FindsVectors(ctx context.Context, form, file string) bool {
 	return own != nil && own.ReadBytes(ctx, "layers\x00"+OwnName(form, file), 0, layers) == nil && layers[0] > 0
 }
 
-// ReadBytes is Read for the result of ForVectors.
+// ReadBytes fills dst with the bytes from an offset on. r must be a result of ForVectors.
 func (r *Reader) ReadBytes(ctx context.Context, file string, at int, dst []byte) error {
 	return r.Read(ctx, file, Part{Box: [][2]int{{at, at + len(dst)}}, Order: []int{0}}, dst)
 }

@@ -125,7 +125,7 @@ type Block struct {
 // Corner is x and y of a block's first pixel within the halo, and z in a volume.
 type Corner []int
 
-// Corner returns that of the block.
+// Corner returns the coordinates at which the block begins.
 func (b Block) Corner() Corner {
 	if b.Depth == 0 {
 		return Corner{b.X, b.Y}
@@ -192,7 +192,7 @@ func (p *Pool) Call(ctx context.Context, code kernels.UserCode, blocks []Block, 
 	return a.returned, nil
 }
 
-// Try is Call for one block and code whose result is unknown.
+// Try computes one block with code whose result is unknown.
 func (p *Pool) Try(ctx context.Context, code kernels.UserCode, b Block) (Result, error) {
 	a := &answer{code: code, blocks: []Block{b}, trial: true}
 	if err := p.compute(ctx, a); err != nil {

@@ -168,7 +168,7 @@ func (m *bmp) describe() {
 	}
 }
 
-// conversion returns that of pixels without a palette.
+// conversion returns the function and sizes that convert the pixels of a file without a palette.
 func (m *bmp) conversion(s *samples.Step) *source.Conversion {
 	size, n, out := m.bits/8, m.Stored.Bands, s.PixelBytes()
 	c := &source.Conversion{Pixels: 1, Bytes: size, PixelBytes: out, Apply: m.unpack}

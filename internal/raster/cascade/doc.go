@@ -6,6 +6,10 @@
 //	rows ──► chunk row 1 ──┬─► chunks    ├─► chunk row 0 of level 1 ──┬─► chunks
 //	                       └─► fragment ─┘                            └─► fragment ─► …
 //
+// A chunk row is the chunks that lie side by side in one level. A slab is the planes of a volume
+// that share chunks. A page is a piece of the bytes of encoded chunks or of a fragment. A band is a
+// run of rows here, not a channel. The ledger is the durable record of finished work.
+//
 // Making a chunk row gives its encoded chunks, and its rows at half the size. These are fragments, each for one
 // chunk row of the next level: two make such a chunk row, with one row of a neighbour if chunks overlap or the
 // height is odd. The thread that adds the last fragment makes the chunk row, and drops the fragments. So a Thread that

@@ -78,7 +78,7 @@ func (s Shape) isEmpty(b ChunkRow) bool {
 // IsEmpty reports whether a chunk row is empty space. Every Cascade can give its chunks.
 func (s *Planes) IsEmpty(b ChunkRow) bool { return s.Of(b.Plane).isEmpty(b) }
 
-// emptyChunks returns those of an empty chunk row.
+// emptyChunks returns the encoded chunks of an empty chunk row.
 func (c *Cascade) emptyChunks(b ChunkRow) (all []encodedChunk, err error) {
 	p := c.Of(b.Plane)
 	for x := range p.chunks(b).Len() {
@@ -91,7 +91,7 @@ func (c *Cascade) emptyChunks(b ChunkRow) (all []encodedChunk, err error) {
 	return all, nil
 }
 
-// emptyPages is Encoded for an empty chunk row.
+// emptyPages yields the encoded chunks of an empty chunk row, several at a time.
 func (c *Cascade) emptyPages(b ChunkRow) Pages {
 	return func(yield func([]byte, error) bool) {
 		chunks, err := c.emptyChunks(b)

@@ -46,7 +46,7 @@ type item struct {
 	saved Saved      // replaces pages
 }
 
-// Keys returns those of all items, in no order.
+// Keys returns the keys of all items, in no order.
 func (s *Items) Keys() []Key {
 	s.mu.Lock()
 	defer s.mu.Unlock()

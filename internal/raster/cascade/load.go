@@ -78,7 +78,7 @@ func (l *Thread) loadPage(ctx context.Context, k Key, p *part, page []byte) erro
 	return nil
 }
 
-// loadRows is loadPage for a part that is not a rim.
+// loadRows copies a page of a fragment into the sheet. The part must not be a rim.
 func (l *Thread) loadRows(ctx context.Context, p *part, columns pyramid.Span, page []byte) (err error) {
 	for size := columns.Len() * l.p.PixelBytes(); err == nil && len(page) > 0; {
 		if p.rows.Lo == l.work.band.Hi {

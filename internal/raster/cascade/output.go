@@ -2,7 +2,7 @@ package cascade
 
 import "encoding/binary"
 
-// Sizes returns those of the pieces of a chunk row's encoded chunks.
+// Sizes returns the sizes of the pieces of a chunk row's encoded chunks.
 func (c *Cascade) Sizes(b ChunkRow) (sizes []uint32, err error) {
 	p := c.Of(b.Plane)
 	if p.isEmpty(b) {

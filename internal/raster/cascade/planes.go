@@ -196,8 +196,8 @@ func (s *Planes) ChunkRowBytes() (most int64) {
 	return most
 }
 
-// Frame returns that of the File. The chunk rows lie between its header and its trailer by their numbers, without gaps.
-// sizesOf returns the sizes of a chunk row's pieces.
+// Frame returns the header and the trailer of the File. The chunk rows lie back to back between
+// them, in the order of their numbers. sizesOf returns the sizes of a chunk row's pieces.
 func (s *Planes) Frame(sizesOf func(ChunkRow) ([]uint32, error)) (frame pyramid.Frame, err error) {
 	var failed error
 	frame, err = s.File.Frame(func(plane int) [][]uint32 {

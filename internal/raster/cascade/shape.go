@@ -17,7 +17,8 @@ type Shape struct {
 	// a multiple of the width of a chunk, and of twice the Grain of the samples. It works only for an image that is not Disjoint.
 	Section, Grain int
 
-	empty *emptiness // see LeaveEmpty
+	// empty says where the image is blank. LeaveEmpty sets it.
+	empty *emptiness
 }
 
 // count returns the number of chunk rows in all slabs and sections of a level.
@@ -98,7 +99,7 @@ func (s Shape) RowsOf(k Key) pyramid.Span {
 	return rows
 }
 
-// parts returns those of a fragment.
+// parts returns the runs of rows that make up a fragment.
 func (s Shape) parts(k Key) (all []part) {
 	top := k.From * s.Chunk.Height
 	if s.straddles(k, top) {
@@ -140,8 +141,8 @@ func (s Shape) hasFragment(k Key) bool {
 
 func (s Shape) lacksFragment(k Key) bool { return !s.hasFragment(k) }
 
-// Fragments returns those from which a chunk row is made, from top to bottom, and then by slab. So the rims of a row
-// follow each other. Level 0 has none.
+// Fragments returns the keys of the fragments from which a chunk row is made, from top to bottom,
+// and then by slab. So the rims of a row follow each other. Level 0 has none.
 func (s Shape) Fragments(b ChunkRow) (keys []Key) {
 	if b.Level == 0 {
 		return nil

@@ -39,7 +39,7 @@ func (s *sheet) put(z, y int, rows ...[]byte) error {
 	return s.write(s.index(z, y)*s.rowBytes, rows...)
 }
 
-// putColumns is put for a page of rows that have only some of the columns.
+// putColumns stores a page of rows that have only some of the columns.
 func (s *sheet) putColumns(z, y int, columns pyramid.Span, page []byte) error {
 	if columns == s.columns {
 		return s.put(z, y, page)
@@ -112,7 +112,7 @@ func (s *sheet) area(planes, rows pyramid.Span, lo, hi int) ([][]byte, error) {
 	return s.view, nil
 }
 
-// whole is area for whole rows.
+// whole returns the given rows of some planes, with all columns of the sheet.
 func (s *sheet) whole(planes, rows pyramid.Span) ([][]byte, error) {
 	return s.area(planes, rows, 0, s.rowBytes)
 }

@@ -49,7 +49,8 @@ func (p Pyramid) liveColumns(b ChunkRow) (live, reduced rowset.Set) {
 	return live.Within(all), reduced
 }
 
-// copyLive is copy for the sheet's memory from an offset on. It leaves out the columns that are not live.
+// copyLive copies b into the sheet's memory from an offset on. It leaves out the columns that are
+// not live.
 func (s *sheet) copyLive(at int, b []byte) int {
 	memory := s.memory[:s.fit*s.rowBytes]
 	if s.live == nil || at+len(b) > len(memory) {

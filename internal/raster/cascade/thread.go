@@ -18,7 +18,7 @@ type Thread struct {
 	waiting  sheet        // the rows of the turn's later chunk rows, until the last plane of the slab comes
 	chunkRow ChunkRow     // of level 0, whose rows are being collected
 	plane    int          // of the latest rows
-	section  int          // likewise
+	section  int          // of the latest rows
 	next     int          // the row that continues them, or -1
 	turn     pyramid.Span // the rows that the first plane of the slab has had
 	reducers map[reduction]*pyramid.Reducer

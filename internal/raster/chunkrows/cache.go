@@ -126,7 +126,7 @@ func (c *Cache) Only(needed kernels.Sparse) {
 // Take copies the rows from y on to dst.
 func (c *Cache) Take(y int, dst [][]byte) error { return c.take(nil, y, dst) }
 
-// take is Take for a Reader with a window, which may be nil.
+// take fills dst with the rows from y on, and advances the Reader's window w, which may be nil.
 func (c *Cache) take(w *window, y int, dst [][]byte) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -25,7 +25,8 @@ type Source struct {
 	Prefetch func(area image.Rectangle, v *storage.Prefetch)
 	Gap      int64
 
-	needs kernels.Sparse // see Cache.Only
+	// needs has the pixels that readers need. Chunks without any of them are not decoded.
+	needs kernels.Sparse
 }
 
 const (

@@ -32,9 +32,9 @@ func (s *Set) Offer(from storage.Store) storage.Store {
 // key chooses the blocks in which copies are compared.
 func (s *Set) key() []byte { return []byte(s.Exact) }
 
-// Fetch is Open for a host that may lack files, or have others with their names. It uses a file of its own store
-// only after the head has compared it. The head says which files are missing. After the root file is closed,
-// no request is open, and none follows.
+// Fetch opens the root file on a host that may lack files, or have others with their names. It uses
+// a file of its own store only after the head has compared it. The head says which files are
+// missing. After the root file is closed, no request is open, and none follows.
 func (s *Set) Fetch(ctx context.Context, own storage.Store, from Head) (storage.File, error) {
 	f := &fetcher{Head: from, ctx: ctx, own: own, set: s}
 	f.known, f.runs = make(map[string]head.Opened), make(map[string]int)
@@ -173,7 +173,7 @@ func (f *fetcher) want(ctx context.Context, name string) head.Wanted {
 	return w
 }
 
-// keep remembers a reply, and forgets the oldest ones that exceed the room.
+// keep remembers a reply, and forgets the oldest ones that exceed the Budget.
 func (f *fetcher) keep(r head.Opened) {
 	const entryBytes = 512
 	f.known[r.Info.Name], f.order = r, append(f.order, r.Info.Name)

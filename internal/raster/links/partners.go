@@ -32,8 +32,8 @@ type Partners []*Partner
 // sampleKey chooses the blocks of Partner.Root.
 var sampleKey = []byte("halorun")
 
-// DescribePartner is DescribeFiles for a partner, whose File may also name a Zarr's folder. follows reports whether its root
-// file may refer to others. Errors name the partner.
+// DescribePartner describes the files of a partner, whose File may also name a Zarr's folder.
+// follows reports whether its root file may refer to others. Errors name the partner.
 func DescribePartner(ctx context.Context, from anywhere.Store, with raster.With, follows func(root string) bool) (*Partner, error) {
 	p := &Partner{With: with}
 	if err := p.describeFiles(ctx, from, follows); err != nil {
@@ -103,7 +103,8 @@ func (all Partners) Options() (with []raster.With) {
 	return with
 }
 
-// Carried returns those that ranks read, or nil. Only the process that looks at INPUT first reads a mask.
+// Carried returns the partners that ranks read, or nil. Only the process that looks at INPUT first
+// reads a mask.
 func (all Partners) Carried() (carried Partners) {
 	for _, p := range all {
 		if !p.IsMask() {
@@ -126,7 +127,7 @@ func (all Partners) Sum() string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// Check is Set.Check for all. Errors name the partner.
+// Check returns an error if the files of a partner have changed. Errors name the partner.
 func (all Partners) Check(ctx context.Context, from storage.Store) error {
 	for _, p := range all {
 		err := p.Files.Check(ctx, from)
@@ -153,7 +154,7 @@ func (p *Partner) checkSample(ctx context.Context, from storage.Store) error {
 	return err
 }
 
-// AreHere is Set.IsHere for all.
+// AreHere reports whether the store has the surveyed files of every partner, not copies.
 func (all Partners) AreHere(ctx context.Context, from storage.Store) bool {
 	return !slices.ContainsFunc(all, func(p *Partner) bool { return !p.Files.IsHere(ctx, from) })
 }
@@ -192,12 +193,13 @@ func (all Partners) Opener(open func(context.Context, *Partner) (storage.File, e
 	}
 }
 
-// From is Opener for a process that opens the files in its own store. If head is not nil, it fetches those that it lacks.
+// From returns an Opener that opens the partners in this process's own store. If head is not nil,
+// files that the store lacks are fetched from the head.
 func (all Partners) From(own storage.Store, head *Head) raster.Opener {
 	return all.Opener(func(ctx context.Context, p *Partner) (storage.File, error) { return p.Open(ctx, own, head) })
 }
 
-// Open opens the root file, as for Partners.From.
+// Open opens the root file. If head is not nil, files that own lacks are fetched from the head.
 func (p *Partner) Open(ctx context.Context, own storage.Store, head *Head) (storage.File, error) {
 	if head == nil || p.Files.IsHere(ctx, own) {
 		return p.Files.Open(ctx, own)

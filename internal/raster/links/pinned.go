@@ -135,7 +135,8 @@ func (p pinned) checkSince(ctx context.Context, now stamps) error {
 // clockSlack is how far the clock of a store may be ahead of the launcher's.
 const clockSlack = 2 * time.Second
 
-// checkAge is checkVersion for an object that a Partial Set has not listed.
+// checkAge judges by the modification time whether an object has changed. It serves for objects
+// that a Partial Set has not listed.
 func (p pinned) checkAge(ctx context.Context, name string, info storage.Info) error {
 	s := p.set
 	if s.readState.timeless.Load() || info.ModTime <= max(s.Began, s.ModTime)+int64(clockSlack) {

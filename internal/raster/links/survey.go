@@ -55,12 +55,13 @@ func (s *Set) inherit(ctx context.Context, from storage.Store, name string) {
 	}
 }
 
-// DescribeFiles is Survey without a request for any address but the root's. If there are others, the Set is Partial.
+// DescribeFiles returns the Set of an image's files, without a request for any address but the
+// root's. If there are others, the Set is Partial.
 func DescribeFiles(ctx context.Context, from storage.Store, root string, behind ...string) (*Set, error) {
 	return (&Set{Root: root, Behind: behind, Partial: true}).describeFiles(ctx, from)
 }
 
-// DescribeList is DescribeFiles for the result of raster.ListFiles.
+// DescribeList returns the Set of the files in a result of raster.ListFiles. It may be Partial.
 func DescribeList(ctx context.Context, from storage.Store, list []byte, behind ...string) (*Set, error) {
 	return (&Set{Root: raster.ListName, List: list, Behind: behind, Partial: true}).describeFiles(ctx, from)
 }
@@ -138,7 +139,8 @@ func (s *scope) folderOf(name string) int {
 	return -1
 }
 
-// counts is Takes without the folders that lie Apart.
+// counts reports whether a name belongs to the image: Takes accepts it, and it is not the
+// ForeignFolder.
 func (s *scope) counts(name string, folder bool) bool {
 	return s.Takes(name, folder) && !(folder && name == s.ForeignFolder)
 }
@@ -172,7 +174,7 @@ func (s *Set) scopeIn(ctx context.Context, from storage.Store) (*scope, error) {
 	return s.readScope(ctx, from, o)
 }
 
-// readScope is scopeIn for an open root file. s.mu must be held.
+// readScope finds the files and folders to which an open root file refers. s.mu must be held.
 func (s *Set) readScope(ctx context.Context, from storage.Store, root storage.Object) (*scope, error) {
 	found, err := s.references(ctx, from, root)
 	if found == nil && err == nil && s.Files > 0 {
@@ -236,17 +238,17 @@ func (s *Set) All(ctx context.Context, from storage.Store) iter.Seq2[storage.Inf
 	return s.files(ctx, from, func(string) bool { return true })
 }
 
-// Local is All without the files at addresses.
+// Local yields the existing files that have local paths rather than addresses.
 func (s *Set) Local(ctx context.Context, from storage.Store) iter.Seq2[storage.Info, error] {
 	return s.files(ctx, from, isPath)
 }
 
-// summed is All for the files that Sum covers.
+// summed yields the existing files that Sum covers.
 func (s *Set) summed(ctx context.Context, from storage.Store) iter.Seq2[storage.Info, error] {
 	return s.files(ctx, from, func(name string) bool { return !s.Partial || name == s.Root || isPath(name) })
 }
 
-// files is All for the names and the folder that are wanted.
+// files yields the existing files for the names and folders that wanted accepts.
 func (s *Set) files(ctx context.Context, from storage.Store, wanted func(name string) bool) iter.Seq2[storage.Info, error] {
 	return func(yield func(storage.Info, error) bool) {
 		scope, err := s.scopeIn(ctx, from)

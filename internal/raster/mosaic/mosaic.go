@@ -203,7 +203,8 @@ func (m *mosaic) Read(b source.Box) error {
 	})
 }
 
-// covered implements Chunks.Occupied. It opens no member, so gaps within one count as covered.
+// covered implements Chunks.Occupied. It opens no member, so empty space within a member counts as
+// covered.
 func (m *mosaic) covered() (areas []image.Rectangle, known bool) {
 	for _, l := range m.layers {
 		if l != nil {

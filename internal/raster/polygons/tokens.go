@@ -108,7 +108,7 @@ func (t *tokens) each(brackets string, do func()) {
 	t.depth--
 }
 
-// members is each for the values of an object.
+// members calls do with the name of each member of a JSON object. do must read the value.
 func (t *tokens) members(do func(name string)) {
 	t.each("{}", func() {
 		name := t.text()

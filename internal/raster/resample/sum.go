@@ -158,7 +158,8 @@ func weigh(dst []float64, step int, values []float64, columns []tap) {
 	}
 }
 
-// weighMissing sets a band of s.kept. Columns without gaps get exactly 1, as in rows without gaps.
+// weighMissing sets a band of s.kept. Columns without missing samples get exactly 1, so that they
+// agree with rows in which no sample is missing.
 func (s *Sum) weighMissing(i int) {
 	n, filter := len(s.bands), s.plan.Filter
 	weigh(s.kept[i:], n, s.valid, s.columns)
@@ -184,7 +185,8 @@ func (s *Sum) weighMissing(i int) {
 	}
 }
 
-// dropCentres makes the results of a band missing if their centre lies on a gap of the current row.
+// dropCentres makes the results of a band missing if their centre lies on a missing sample of the
+// current row.
 func (s *Sum) dropCentres(r *openRow, i int) {
 	s.open(r, true)
 	for x := range s.columns {
@@ -194,7 +196,7 @@ func (s *Sum) dropCentres(r *openRow, i int) {
 	}
 }
 
-// open gives a row its memory, and if there are gaps also what counts them.
+// open gives a row its memory. If samples are missing, the row also gets memory to count them.
 func (s *Sum) open(r *openRow, missing bool) {
 	n := len(s.across)
 	if last := len(s.unused) - 1; r.sums == nil && last >= 0 {

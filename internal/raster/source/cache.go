@@ -23,7 +23,9 @@ type Reading struct {
 	Least  int64          // about how many bytes decoding takes with a scratch file; 0 if nothing is decoded
 	// RemoteBytes is the size of a file that storage.IsRemote, and otherwise 0.
 	RemoteBytes int64 `json:",omitempty"`
-	Widest      int   `json:",omitempty"` // see Chunks.Widest
+	// Widest is the width of the widest chunk of the files under a view, if the view's grid may
+	// divide those chunks.
+	Widest int `json:",omitempty"`
 }
 
 // Fetching returns the most memory for the bytes of a remote file, with a number of readers of a Cache.
@@ -88,7 +90,8 @@ func gap(s Source, columns int) int64 {
 }
 
 // Downward returns a function that reads whole rows of a plane from top to bottom, and decodes each chunk once. Only
-// the pixels of an area are defined. memory is as for Cache. done must be called after the last use.
+// the pixels of an area are defined. memory is the size of the cache in bytes; 0 takes it from the
+// Budget. done must be called after the last use.
 func Downward(s Source, area image.Rectangle, memory int64) (read func(Box) error, done func()) {
 	if !ReadingOf(s).Chunks.Any() {
 		return s.Read, func() {}

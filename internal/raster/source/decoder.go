@@ -17,9 +17,10 @@ type Decoder struct {
 
 	// These may be nil.
 
-	Locate  func(area image.Rectangle, v *storage.Prefetch) // see Source.Prefetch
-	Decoded func() int64                                    // pixels so far; nil: only those of the boxes are decoded
-	Damage  func() jpeg.Damage                              // the worst so far; nil: damaged files are refused
+	// Locate adds to v the bytes that decoding an area will read.
+	Locate  func(area image.Rectangle, v *storage.Prefetch)
+	Decoded func() int64       // pixels so far; nil: only those of the boxes are decoded
+	Damage  func() jpeg.Damage // the worst so far; nil: damaged files are refused
 
 	free    func()
 	counter Counter

@@ -13,7 +13,7 @@ import (
 type File struct {
 	storage.File
 	Size          int64
-	Format, Codec string // as in Info
+	Format, Codec string // the names of the format and of the code that reads it
 	Listed        string // its name for messages if it is one of a list of files, and otherwise ""
 	Links         bool   // the samples lie in other files
 	Explains      bool   // the codec's errors already say that the file is damaged

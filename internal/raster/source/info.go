@@ -18,9 +18,11 @@ import (
 type Info struct {
 	metadata.Image
 
-	Full       [2]int             // width and height before Request.Shrink or AutoLevel; 0 if they do not apply
-	OnFull     metadata.Placement `json:",omitzero"`  // how Request.Level lies on level 0; zero for level 0 and AutoLevel
-	Coarser    metadata.Placement `json:",omitzero"`  // the same for AutoLevel, unless edge meets edge; see Shrinkage
+	Full   [2]int             // width and height before Request.Shrink or AutoLevel; 0 if they do not apply
+	OnFull metadata.Placement `json:",omitzero"` // how Request.Level lies on level 0; zero for level 0 and AutoLevel
+	// Coarser says how the level that AutoLevel chose lies on level 0, unless their edges coincide.
+	// See Shrinkage.
+	Coarser    metadata.Placement `json:",omitzero"`
 	Uninverted bool               `json:",omitempty"` // for samples.Classes, 0 is delivered for white
 	Depth      int                // bits per sample in the file
 	Format     string             // the name of a Format

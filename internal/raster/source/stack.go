@@ -74,7 +74,7 @@ func (s *StackInfo) Numbering() *Numbering {
 	return s.Numberings()[0]
 }
 
-// Numberings returns that of each Form, or nil for one without a Strip.
+// Numberings returns the row numbering of each Form, or nil for one without a Strip.
 func (s *StackInfo) Numberings() []*Numbering {
 	all, layers, place := make([]*Numbering, len(s.Forms)), s.Layers(), make([]int, len(s.Layer))
 	for _, planes := range layers {

@@ -16,7 +16,7 @@ type Stream interface {
 }
 
 // Streamed returns the source of such a codec. It opens another stream whenever it must go back. memory and mustFit
-// are as in Chunks.
+// are about all that reading takes, and the part of it that must fit into the Budget.
 func (h *Header) Streamed(memory, mustFit Need, open func(Budget) (Stream, error)) *Decoder {
 	c := &cursor{header: h, open: open}
 	cost := Chunks{FromTop: true, WholeRows: true, Memory: memory, MustFit: mustFit}

@@ -31,7 +31,8 @@ func (t Grid) crs() string {
 	return t.Image.Map.CRS
 }
 
-// PlaceOn returns how the image lies on a grid. Errors and notices do not name the image. holes is an option for their commands.
+// PlaceOn returns how the image lies on a grid. Errors and notices do not name the image.
+// outsideOption is added to the gdalwarp commands that errors suggest.
 func (t Grid) PlaceOn(grid Grid, outsideOption string) (p Placing, notices notice.List, err error) {
 	own, other := t.spans(grid)
 	sameSize := t.Width == grid.Width && t.Height == grid.Height
@@ -94,7 +95,7 @@ func proportional(a, b [2]int) bool {
 // ErrCRS says that a map must be warped onto the grid.
 var ErrCRS = errors.New("another CRS")
 
-// placeOnMap is placeOn for two geotransforms.
+// placeOnMap returns how the image lies on a grid if both have geotransforms.
 func (t Grid) placeOnMap(grid Grid, outsideOption string) (p Placing, notices notice.List, err error) {
 	switch own, other := t.crs(), grid.crs(); {
 	case own == "" && other == "":

@@ -115,7 +115,7 @@ func (b *ChannelBands) Open(plane int, o source.Request) (source.Source, error) 
 	h.Stored, h.Kind, h.Banded = layoutOfChannels(h, len(planes)*each), metadata.Colours, b.Banded
 	if b.list != nil {
 		h.SetNodata(b.list.nodata(h.Type))
-		masked = false // one mask cannot mark the holes of each band
+		masked = false // one mask cannot mark the missing samples of each band
 	} else if h.File.Listed != "" && whole.Nodata == "" && h.Nodata != "" && h.Nodata != h.Stored.Nodata { // the list has chosen the value
 		h.Stored.Nodata, h.Corrections = h.Nodata, append(h.Corrections, "holes of channels in a stack")
 	}

@@ -1,5 +1,9 @@
 // Package view has sources over sources. None of them knows a format.
 //
+// A source (source.Source) delivers the pixels of one plane, which is a two-dimensional part of an
+// image. A view is a source that computes its pixels from other sources. A partner is another
+// input, which is read on the pixel grid of INPUT.
+//
 // These choose or combine the planes of a stack:
 //
 //	stored planes ─► Series ─► ChannelsAsBands ─► Project ─► Pages

@@ -239,7 +239,8 @@ func (r *reduction[T]) selectMiddles(samples []T, stride, first, n int) {
 	}
 }
 
-// sortMiddles is selectMiddles for many columns at once. Missing samples are sorted to the end.
+// sortMiddles finds the medians of many columns at once, by sorting. Missing samples are sorted to
+// the end.
 func (r *reduction[T]) sortMiddles(all []byte, stride, first, n int) {
 	const blockBytes = 1024 // of each page, so that all stay in the processor's cache
 	kind, size, put := r.kind, r.kind.Bytes(), r.putter()
@@ -270,7 +271,7 @@ func (r *reduction[T]) sortMiddles(all []byte, stride, first, n int) {
 	}
 }
 
-// replaceMissing also counts the missing samples in gaps.
+// replaceMissing sets each sample that is nodata or NaN to by, and adds 1 to its column's count.
 func replaceMissing[T number](samples []T, gaps []int32, nodata, by T) {
 	gaps = gaps[:len(samples)]
 	for i, v := range samples {

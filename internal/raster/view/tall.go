@@ -13,7 +13,7 @@ type Stack struct {
 	*source.StackInfo
 	Plane      func(plane int) (source.Source, error)
 	Layer      func(planes []int) (source.Source, error)
-	Prefetches bool // as in Chunks
+	Prefetches bool // the sources request their bytes themselves
 	Budget     source.Budget
 }
 

@@ -12,7 +12,8 @@ import (
 	"halorun/internal/storage/web"
 )
 
-// Root is local.Root for any name. shapeOf spares an address requests; see remote.Store.Root.
+// Root returns the root file of the image at a path or an address. shapeOf saves requests for an
+// address; see remote.Store.Root.
 func (s Store) Root(ctx context.Context, name string, shapeOf func(name string) storage.Shape) (string, error) {
 	if s.IsRemote(name) {
 		return s.Remote.Root(ctx, name, shapeOf)
@@ -20,7 +21,8 @@ func (s Store) Root(ctx context.Context, name string, shapeOf func(name string) 
 	return local.Root(name), nil
 }
 
-// OpenInput is local.OpenInput for any name.
+// OpenInput opens the root file of the image at a path or an address, so that its links can be
+// followed.
 func (s Store) OpenInput(ctx context.Context, name string, shapeOf func(name string) storage.Shape) (storage.File, error) {
 	root, err := s.Root(ctx, name, shapeOf)
 	if err != nil {

@@ -32,7 +32,8 @@ func (s Store) Has(ctx context.Context, name string) bool {
 	return err == nil
 }
 
-// LacksFolder is IsMissing for a folder. The web cannot be listed, so none of its folders is known to be missing.
+// LacksFolder reports whether a folder is known to be missing. The web cannot be listed, so none of
+// its folders is known to be missing.
 func (s Store) LacksFolder(ctx context.Context, folder string) bool {
 	return !storage.IsWeb(folder) && s.IsMissing(ctx, folder)
 }

@@ -142,7 +142,8 @@ func (s Store) Remove(ctx context.Context, names ...string) error {
 	return s.of(names[0]).Remove(ctx, names...)
 }
 
-// AbortUploads is Discard for those of the drafts that are at addresses, which cost money and may fail to go.
+// AbortUploads discards the drafts that are at addresses. They cost money, and removing them may
+// fail.
 func (s Store) AbortUploads(ctx context.Context, drafts []string, layouts []*storage.Folder) error {
 	for _, draft := range drafts {
 		if !storage.IsAddress(draft) {

@@ -120,7 +120,7 @@ const (
 	useGCS   = "write s3://BUCKET/KEY, with HMAC keys and AWS_ENDPOINT_URL=https://storage.googleapis.com"
 )
 
-// foreign has advice for the ways in which other programs begin addresses.
+// foreign has remedies for the ways in which other programs begin addresses.
 var foreign = map[string]string{
 	"az:": useAzure, "abfs:": useAzure, "abfss:": useAzure, "wasb:": useAzure, "wasbs:": useAzure, "azure:": useAzure, "adl:": useAzure,
 	"/vsiaz": useAzure, "/vsiaz_streaming": useAzure, "/vsiadls": useAzure,

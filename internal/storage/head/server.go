@@ -37,7 +37,8 @@ func Serve(ctx context.Context, c Conn, files storage.Store) (err error) {
 
 var buffers = sync.Pool{New: func() any { return new([MostMessage]byte) }}
 
-// Server is Serve for a caller that receives the messages itself, because other traffic shares the connection.
+// Server answers requests for a caller that receives the messages itself, because other traffic
+// shares the connection.
 type Server struct {
 	conn    Sender
 	files   storage.Store

@@ -27,7 +27,7 @@ const (
 // Verbs of requests. Those from verbWrite on name a draft.
 const (
 	verbOpen     = iota // the body is a question
-	verbIdentify        // the same
+	verbIdentify        // the body is a question
 	verbLoad
 	verbRead  // size bytes from at on
 	verbWrite // the body, from at on
@@ -118,7 +118,7 @@ type Error struct {
 	Missing bool          `json:",omitempty"` // fs.ErrNotExist
 	Changed bool          `json:",omitempty"` // storage.ErrChanged
 	Unseen  bool          `json:",omitempty"` // storage.ErrUnseen
-	Broken  string        `json:",omitempty"` // as in storage.BrokenLink
+	Broken  string        `json:",omitempty"` // a symbolic link whose target is missing
 	Op, Why string        `json:",omitempty"` // as in fs.PathError
 }
 

@@ -444,7 +444,7 @@ func (l *Lease) End(content json.RawMessage) error {
 	}
 }
 
-// Retire is End with the present content.
+// Retire ends the lease, and keeps its present content.
 func (l *Lease) Retire() error { return l.End(l.Content()) }
 
 // Sweep removes a folder whose lease is over or gone, and then the lease. Objects of others stay; owns is as in

@@ -99,7 +99,7 @@ func Discard(path string) {
 	_ = os.Remove(path) // fails if the folder contains anything else, which stays
 }
 
-// DiscardOwn is Discard for a path that this job has chosen, which may have any name.
+// DiscardOwn removes the draft at a path that this job has chosen, which may have any name.
 func DiscardOwn(path string) {
 	if !storage.IsAddress(path) && os.Remove(path) != nil {
 		Discard(path)

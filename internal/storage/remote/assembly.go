@@ -12,7 +12,8 @@ import (
 // partsAtOnce is how many parts of a draft one process sends at a time. A connection to a cloud carries 60 to 90 MB/s.
 const partsAtOnce = 6
 
-// Grid returns the bytes of the parts into which WriteAt cuts an object. size and most are as in storage.Options.
+// Grid returns the bytes of the parts into which WriteAt cuts an object. size is the object's size,
+// and most an upper bound for it; each is 0 if unknown.
 func Grid(l storage.Limits, size, most int64) (int64, error) {
 	if size > 0 {
 		most = size

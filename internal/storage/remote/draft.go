@@ -38,7 +38,7 @@ type draft struct {
 	name, id string
 
 	grid, size int64 // of an upload; size is 0 if it is unknown
-	equal      bool  // as in storage.Limits
+	equal      bool  // all parts but the last must have the same size
 
 	files string // these two are those of storage.Folder
 	roots []string
@@ -183,7 +183,7 @@ func (s *Store) Write(ctx context.Context, name string) (storage.Writer, error) 
 	return s.newFolderWriter(ctx, d, opened), nil
 }
 
-// openDraft is Open for the name of a draft.
+// openDraft opens a draft for reading. Only a private draft of this process can be read.
 func (s *Store) openDraft(ctx context.Context, name string) (storage.Object, error) {
 	if p, ok := s.ownerOf(name).(*private); ok {
 		return privateFile{p}, context.Cause(ctx)
@@ -204,8 +204,9 @@ func (s *Store) CheckWrite(ctx context.Context, name string, f *storage.Folder) 
 	return err
 }
 
-// Discard is Target.Abort for a draft of an earlier process. It ignores names that are not those of drafts.
-// layouts says which files of an image are Halorun's; a folder with other roots is a job's work folder.
+// Discard removes a draft of an earlier process. It ignores names that are not those of drafts.
+// layouts says which files of an image are Halorun's; a folder with other roots is a job's work
+// folder.
 func (s *Store) Discard(ctx context.Context, name string, layouts []*storage.Folder) error {
 	switch d, ok := parseDraft(name); {
 	case !ok:

@@ -87,7 +87,8 @@ func (w *folderWriter) Put(ctx context.Context, file string, content []byte) err
 	}
 	object, end := wholeOf(key, bytes.Clone(content)), w.sending.begin()
 	if w.draft.kind == folderDraft {
-		// Lingering files take less than a quarter of the room, so they never block the next file.
+		// Lingering files take less than a quarter of the budget, so they never block the
+		// next file.
 		object.early = s.orderEarly(Condition{Absent: true}.need(key, false), 4*float64(weight)/float64(s.unsent))
 	}
 	go func() {

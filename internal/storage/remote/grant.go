@@ -11,7 +11,8 @@ import (
 	"halorun/internal/storage/web"
 )
 
-// order asks for a Grant, and returns the function that waits for it. urgency is as for join.
+// order asks for a Grant, and returns the function that waits for it. A rank collects such requests
+// into one message until their urgencies add up to 1.
 func (s *Store) order(n Need, urgency float64) func(context.Context) (answer, error) {
 	if s.launcher != nil {
 		return s.launcher.join(n, urgency)

@@ -64,7 +64,8 @@ func isTaken(key string, takes func(string, bool) bool) bool {
 	}
 }
 
-// Scan is Service.List without the empty objects by which other programs mark folders.
+// Scan yields the objects under a prefix, without the empty objects by which other programs mark
+// folders.
 func (s *Store) Scan(ctx context.Context, prefix string, shallow bool) iter.Seq2[storage.Info, error] {
 	if s.launcher != nil {
 		return s.scanPages(ctx, page{Prefix: prefix, Shallow: shallow})

@@ -72,7 +72,7 @@ func (s *Store) open(ctx context.Context, name string) (*object, error) {
 	return o, t.run(ctx)
 }
 
-// OpenKnown is Open without a request, for an object that a listing or another process has described.
+// OpenKnown opens an object that a listing or another process has described. It sends no request.
 func (s *Store) OpenKnown(info storage.Info) storage.Object { return s.cached(s.newObject(info)) }
 
 // Describe implements storage.Finder, with one request. For a spooled object without an ETag, it describes the spool.

@@ -20,8 +20,9 @@ const (
 	probeStalls = 3
 )
 
-// Wait lets the requests of this launcher and its ranks wait for stores, until job ends. allow is as in web.Waiter.
-// many says that an object which cannot be read fails only one of many images. s may be nil.
+// Wait lets the requests of this launcher and its ranks wait for stores, until job ends. allow is
+// called before a waiting request tries to write again, and may be nil. many says that an object
+// which cannot be read fails only one of many images. s may be nil.
 func (s *Store) Wait(job context.Context, allow func(context.Context) error, many bool) {
 	if s == nil {
 		return

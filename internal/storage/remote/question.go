@@ -60,7 +60,7 @@ type question struct {
 	Draft  string         `json:",omitempty"`
 	File   string         `json:",omitempty"` // in a folder
 	At     int64          `json:",omitempty"` // where a piece begins, or where the written bytes end
-	Held   int64          `json:",omitempty"` // as in assembly
+	Held   int64          `json:",omitempty"` // the length of the header, which only Commit sends
 	Tag    string         `json:",omitempty"` // of Need.Part
 	Stored []int          `json:",omitempty"` // numbers of parts
 	Parts  []storage.Part `json:",omitempty"`

@@ -4,6 +4,9 @@
 //	              │                                                      │
 //	              └────────────► signed GET and PUT, by package web ◄────┘
 //
+// The launcher has the credentials. A rank asks the launcher for a Grant, which is a signed
+// request, and sends that request itself. A draft is an output that is not yet committed.
+//
 // There are three kinds of drafts:
 //
 //	upload   a file in numbered parts. Writers send whole parts themselves, and the rest to the launcher.
@@ -51,7 +54,7 @@ type Store struct {
 	headers     headers
 	spillBuffer spillBuffer
 	cursors     cursors
-	unsent      int64               // the size of room, and of fileBytes; an output uses only one of them
+	unsent      int64               // the size of spillBuffer and of fileBytes; an output uses one
 	fileBytes   *semaphore.Weighted // of the files of folders that wait or are being sent
 	fileSlots   *semaphore.Weighted
 
@@ -86,7 +89,8 @@ func (s *Store) LimitUnsent(bytes int64) {
 }
 
 // Connect returns the Store of a rank. ask returns the result of Answer in the launcher, and is called by several
-// goroutines. scratch is the folder for what does not fit into memory, as for scratch.In.
+// goroutines. scratch is the folder for what does not fit into memory; "" is the host's folder for
+// temporary files.
 func Connect(ask func(ctx context.Context, question []byte) ([]byte, error), scratch string) *Store {
 	s := New(web.New(), nil)
 	s.launcher, s.scratch = &line{ask: ask}, scratch

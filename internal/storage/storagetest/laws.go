@@ -75,7 +75,7 @@ func noise(n int) []byte {
 // Laws tests the laws of package storage. folder returns the name of a new empty folder.
 func Laws(t *testing.T, s storage.Store, folder func(name string) string) { LawsWith(t, s, s, folder) }
 
-// LawsWith is Laws for a store whose second writers are those of another process.
+// LawsWith tests the laws of a store whose second writers are those of another process.
 func LawsWith(t *testing.T, s, other storage.Store, folder func(name string) string) {
 	for name, law := range map[string]func(*testing.T, storage.Store, string){
 		"ranges": ranges, "commit": commit, "resume": resume, "context": cancelled,

@@ -9,7 +9,8 @@ import (
 	"halorun/internal/storage"
 )
 
-// beginParts is begin for the laws of a storage.PartWriter, which it skips for other stores.
+// beginParts begins a draft. If the store has no storage.PartWriter, it aborts the draft and
+// returns a nil writer.
 func beginParts(t *testing.T, s storage.Store, name string, o storage.Options) (storage.Target, storage.PartWriter) {
 	target, w := begin(t, s, name, o)
 	parts, ok := w.(storage.PartWriter)

@@ -19,7 +19,7 @@ import (
 // Error means that a request got no usable answer, and that the Client has given up.
 type Error struct {
 	Name, Method  string
-	Host          string // as in Client
+	Host          string // the host that sent the request; "" on the head
 	Attempts      int
 	Status        int // of the last answer; 0 if there was none
 	Cause, Remedy string

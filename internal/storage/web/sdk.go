@@ -11,8 +11,8 @@ import (
 	"halorun/internal/storage"
 )
 
-// RoundTrip is Do for an SDK. The bodies of request and answer are in memory. An http.Client adds the whole URL to
-// the error, so pass each error of an SDK through Clean.
+// RoundTrip sends the request of an SDK through Do. The bodies of request and answer are in memory.
+// An http.Client adds the whole URL to the error, so pass each error of an SDK through Clean.
 func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
 	request := &Request{
 		Method: cmp.Or(r.Method, http.MethodGet), Name: storage.Public(r.URL.String()), Header: r.Header, host: r.Host, SignsOnce: true,

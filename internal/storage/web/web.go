@@ -138,7 +138,7 @@ func (c *Client) Do(ctx context.Context, r *Request) (Answer, error) {
 	return c.do(ctx, r, c.Patience)
 }
 
-// hurry is Do with little patience, and with none for a server that has used that up.
+// hurry sends a request with little patience, and with none for a server that has used that up.
 func (c *Client) hurry(ctx context.Context, r *Request) (Answer, error) {
 	address, _, err := r.Sign(ctx, false)
 	if err != nil {

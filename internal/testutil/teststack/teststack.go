@@ -30,7 +30,8 @@ func Any(rng *rand.Rand, width, height int) Zarr {
 	return z
 }
 
-// Write writes the Zarr into a folder, and returns that. Its planes differ, and have smooth parts, edges and noise.
+// Write writes the Zarr into a folder, and returns the folder. The planes differ, and have smooth
+// parts, edges and noise.
 func (z Zarr) Write(t testing.TB, dir string) string {
 	t.Helper()
 	array, err := json.Marshal(map[string]any{

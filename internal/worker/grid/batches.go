@@ -61,7 +61,7 @@ func (b *batches) in(strip int) [][]int {
 	return all
 }
 
-// blocks returns those of a batch.
+// blocks returns the numbers of the blocks in a batch.
 func (b *batches) blocks(batch int) []int {
 	strip := sort.SearchInts(b.before, batch+1) - 1
 	return b.in(strip)[batch-b.before[strip]]
@@ -73,7 +73,8 @@ type slot struct {
 	index int // within the batch
 }
 
-// slots returns those of a strip's blocks.
+// slots returns for each block of a strip its batch and its place in that batch. The batch is -1
+// for a block that is in none.
 func (b *batches) slots(strip int) []slot {
 	blocks := b.op.BlocksIn(b.op.Strip(strip))
 	all := slices.Repeat([]slot{{batch: -1}}, blocks.Len())

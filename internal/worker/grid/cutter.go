@@ -203,7 +203,7 @@ func blockOf(op *kernels.Grid, block int, samples []byte) worker.Block {
 	return b
 }
 
-// CornerOf returns that of a block.
+// CornerOf returns the coordinates at which a block begins.
 func CornerOf(op *kernels.Grid, block int) worker.Corner {
 	a := op.Area(block)
 	return worker.Corner{a.Columns.Lo, a.Rows.Lo, op.Slab(block / op.Across()).Lo}[:len(worker.Axes(op.Code))]

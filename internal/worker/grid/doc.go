@@ -3,6 +3,9 @@
 //	rows ──► a strip of blocks, with halos ──► batches ──► a call, here or on another rank ──► results ──► rows
 //	         cutter.go                         batches.go  call.go                             grid.go     join.go
 //
+// A block is the part of the image that user code gets as one array, and its halo is the margin of
+// neighbouring pixels that comes with it. The ledger is the durable record of finished results.
+//
 // A strip is a row of blocks, or a few rows if calls take batches. It is the unit of reading and writing, since files
 // are made of rows. A batch is the unit of work; without batch= it is one block. A Run has the strips that one plan gives
 // to a rank. Whoever is idle takes its next batch.

@@ -34,7 +34,8 @@ type Ledger interface {
 // Grid computes the blocks of one op for one image, and keeps their results. It has one Run at a time, and is safe
 // for concurrent use. Sets of batches are sets of their numbers.
 type Grid struct {
-	// These may be set before the first Run. OwnNodata is as for AsStored.
+	// These may be set before the first Run. OwnNodata has the file's nodata value for each band,
+	// which user code gets in missing samples. It may be nil.
 	OwnNodata []dtype.Nodata
 	Ledger    Ledger
 
@@ -129,7 +130,8 @@ func (g *Grid) BatchesOf(rows []kernels.Rows) rowset.Set {
 	return rowset.Union(all)
 }
 
-// Keep drops all results but the wanted ones, and returns those. They include calls that have not ended if begun is set.
+// Keep drops all results but the wanted ones, and returns the batches that it kept. They include
+// calls that have not ended if begun is set.
 func (g *Grid) Keep(wanted rowset.Set, begun bool) rowset.Set {
 	g.mu.Lock()
 	defer g.mu.Unlock()

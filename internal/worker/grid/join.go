@@ -47,7 +47,8 @@ func (r *Run) regionOf(s *strip, at slot) spill.Region {
 	return r.results[s.batches.Lo+at.batch].Region
 }
 
-// Reader returns a reader for the rows of the result. advanced is as for Await.
+// Reader returns a reader for the rows of the result. advanced is called after the results of each
+// batch arrive.
 func (r *Run) Reader(ctx context.Context, advanced func()) kernels.Reader {
 	empty := bytes.Repeat(emptyPixel(r.op), r.op.Width)
 	return func(y int, dst [][]byte) error {
@@ -96,7 +97,8 @@ func (r *Run) join(s *strip, y int, dst [][]byte, empty []byte) error {
 	return nil
 }
 
-// Blocks calls put for the results of the strip that has row y, block by block. advanced is as for Await.
+// Blocks calls put for the results of the strip that has row y, block by block. advanced is called
+// after the results of each batch arrive.
 func (r *Run) Blocks(ctx context.Context, y int, advanced func(), put func(block int, result []byte) error) error {
 	s, err := r.stripAt(ctx, y, advanced)
 	if err != nil {

@@ -44,7 +44,7 @@ func (s surprises) notices(op *kernels.Grid) (all []string) {
 // marker makes samples of results missing, as a kernels.Grid says.
 type marker struct {
 	op   *kernels.Grid
-	mask []byte // as in worker.Result
+	mask []byte // one bit for each sample, lowest bit first; empty if no sample is masked
 
 	// These describe a row of the block.
 	missing []bool // for each sample of the result, without alpha: the code got a missing sample for it
@@ -95,7 +95,7 @@ func (m *marker) findAll(inputs []input, row []byte) (some bool) {
 	return some
 }
 
-// resultBands returns those of the result without alpha.
+// resultBands returns the number of bands of the result, without alpha.
 func resultBands(op *kernels.Grid) int {
 	return op.OutPixel.Bands(kernels.Shape{Channels: op.OutBytes()})
 }

@@ -59,7 +59,8 @@ func asGiven(op *kernels.Grid, b worker.Block, dst []byte) worker.Block {
 	return given
 }
 
-// hideWithPartners makes the result of block b transparent where a partner is, if it has alpha and keeps holes.
+// hideWithPartners makes the result of block b transparent where a partner is, if the result has
+// alpha and missing samples stay missing.
 func hideWithPartners(op *kernels.Grid, b worker.Block, result []byte, returned worker.Result) {
 	if !op.OutPixel.Alpha || !op.Keeps {
 		return

@@ -43,7 +43,7 @@ func (s *store) spills() bool {
 	return !s.lacksFile
 }
 
-// capacity returns that of a buffer of n bytes.
+// capacity returns how many bytes to allocate for a buffer of n bytes.
 func (s *store) capacity(n int) int {
 	c := max(s.unit, n)
 	for c > 1 && c/2 >= n {

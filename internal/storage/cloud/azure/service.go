@@ -53,7 +53,7 @@ type account struct {
 	delegation delegation
 }
 
-// New returns the service. login is as for cloud.New. It sends no request.
+// New returns the service. login is "" or one of cloud.Logins. It sends no request.
 func New(client *web.Client, login string, getenv func(string) string) (remote.Service, error) {
 	s, err := newService(client, login, getenv)
 	if err != nil {

@@ -88,7 +88,7 @@ func (s *Store) Env() []string {
 	}
 }
 
-// Getenv is os.Getenv for Env alone, as cloud.New takes it.
+// Getenv returns the value of a variable in Env, or "". It can be passed to cloud.New.
 func (s *Store) Getenv(name string) string {
 	for _, variable := range s.Env() {
 		if value, ok := strings.CutPrefix(variable, name+"="); ok {

@@ -60,7 +60,7 @@ type service struct {
 	demanded sync.Map // by origin: the encryption, once a write was denied
 }
 
-// New returns the service, and sends no request. login is as for cloud.New.
+// New returns the service, and sends no request. login is "" or one of cloud.Logins.
 func New(client *web.Client, login string, getenv func(string) string) (remote.Service, error) {
 	p, err := loadProfile(getenv)
 	if err != nil {

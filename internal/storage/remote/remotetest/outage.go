@@ -15,7 +15,7 @@ import (
 // are the usual faults.
 func (s *Server) Down(f webtest.Fault) (up func()) { return s.Refuse("", f) }
 
-// Refuse is Down for the requests from one IP address, or for all if that is "".
+// Refuse fails the requests from one IP address, or all if client is "", until up is called.
 func (s *Server) Refuse(client string, f webtest.Fault) (up func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,7 +11,8 @@ import (
 	"halorun/kernels/simd"
 )
 
-// StagesWithAlpha is Stages for images whose last channel is alpha. The result has alpha, too.
+// StagesWithAlpha builds the chain for 8-bit images whose last channel is alpha. The result has
+// alpha, too.
 func (c Chain) StagesWithAlpha(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{Alpha: true}) }
 
 // colours returns the shape of an image without its alpha.

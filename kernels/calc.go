@@ -64,7 +64,8 @@ func awaitsOperand(arg string) bool {
 // Needs returns the bands of its input that the chain uses, from 1, or nil for all.
 func (c Chain) Needs() []int { return c.NeedsOf(nil) }
 
-// NeedsOf is Needs for an input whose bands have names, and which may have partners.
+// NeedsOf returns the bands of its input that the chain uses, from 1, or nil for all. It takes the
+// names of the input's bands and of its partners.
 func (c Chain) NeedsOf(names []string, partners ...string) []int {
 	if len(c) == 0 || !c[0].Def.Formula {
 		return nil
@@ -82,7 +83,8 @@ func (c Chain) NeedsOf(names []string, partners ...string) []int {
 	return slices.Compact(bands)
 }
 
-// NamesBands is Chain.NamesBands for the arguments of Parse.
+// NamesBands reports whether a formula in the arguments of Parse has the name of a band. Any name
+// counts, except the names of the given partners.
 func NamesBands(args []string, partners ...string) bool {
 	return skim(args, false).NamesBands(partners...)
 }

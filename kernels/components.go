@@ -104,7 +104,7 @@ func (c components) InRows(out Rows) Rows {
 	return out
 }
 
-// scratchBytes implements scratcher. It includes what each lane needs in Resolve.
+// scratchBytes implements scratcher. It includes what each thread needs in Resolve.
 func (c components) scratchBytes(in Shape) int64 {
 	if c.rule.Voxels > 0 {
 		return c.rule.VolumeLaneBytes(in.Width) + 2*int64(in.RowBytes())
@@ -191,7 +191,8 @@ func (l labelled) Resolve(peers Peers) error {
 // Reference implements Op.
 func (c components) Reference(in Planes) Planes { return c.ReferencePlanes([]Planes{in})[0] }
 
-// ReferencePlanes is Reference for a volume. Without a connectivity of voxels, each plane is numbered by itself.
+// ReferencePlanes computes the result for a volume plainly. Without a connectivity of voxels, each
+// plane is numbered by itself.
 func (c components) ReferencePlanes(in []Planes) (out []Planes) {
 	if c.marked {
 		return in

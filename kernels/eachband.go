@@ -107,8 +107,9 @@ func (a *eachBandApplier) Apply(dst, src [][]byte, out Rows) {
 	}
 }
 
-// eachBandGlobal is eachBand for ops that end with a Global. It decides one band after the other, because the
-// histograms and tables of all bands together may need gigabytes. For this it keeps its rows twice.
+// eachBandGlobal runs ops that end with a Global on each band of an image separately. It decides
+// one band after the other, because the histograms and tables of all bands together may need
+// gigabytes. For this it keeps its rows twice.
 type eachBandGlobal struct{ *eachBand }
 
 // DecisionBytes implements Global.

@@ -11,7 +11,8 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// AddsTransparency is AddsTransparencyTo for 8-bit samples.
+// AddsTransparency reports whether the chain adds pixels that are not opaque to an 8-bit image with
+// alpha.
 func (c Chain) AddsTransparency() bool { return c.AddsTransparencyTo(dtype.Uint8) }
 
 // AddsTransparencyTo reports whether the chain adds pixels that are not opaque to an image with alpha.

@@ -71,7 +71,7 @@ func buildGrid(name string) func(Args, int) ([]Op, error) {
 	}
 }
 
-// NewGrid is Holes.NewGrid for a job that has no partners, and says nothing about missing pixels.
+// NewGrid returns the grid for a job that has no partners, and says nothing about missing pixels.
 func NewGrid(code UserCode, in Shape, p Pixel) *Grid { return Holes{}.NewGrid(code, in, p, nil) }
 
 // NewGrid returns the grid for an image whose rows may have partners. The rows of the result have none.
@@ -135,7 +135,7 @@ func (g *Grid) InRows(out Rows) Rows {
 	return g.Strip(g.StripAt(out.Lo)).hull(g.Strip(g.StripAt(out.Hi - 1))).Grow(g.Code.Halo)
 }
 
-// Rows returns those of the i-th row of blocks, in each of its planes.
+// Rows returns the pixel rows of the i-th row of blocks, in each of its planes.
 func (g *Grid) Rows(i int) Rows {
 	top := i % g.Down() * g.Height
 	return Rows{top, min(top+g.Height, g.In.Height)}
@@ -148,7 +148,7 @@ func (g *Grid) Slab(i int) Rows {
 	return planes
 }
 
-// Numbers returns those of the i-th row of blocks.
+// Numbers returns the numbers that Layout gives to the pixel rows of the i-th row of blocks.
 func (g *Grid) Numbers(i int) Rows {
 	planes, rows := g.Slab(i), g.Rows(i)
 	first := g.Layout().Number(planes.Lo, rows.Lo)
@@ -167,7 +167,7 @@ func (g *Grid) Reach(i int) (planes, rows Rows) {
 	return g.Slab(i).Grow(g.Code.HaloZ), g.Rows(i).Grow(g.Code.Halo)
 }
 
-// Columns returns those of the i-th block in a row.
+// Columns returns the pixel columns of the i-th block in a row.
 func (g *Grid) Columns(i int) Rows { return Rows{i * g.Width, min((i+1)*g.Width, g.In.Width)} }
 
 // Area returns the pixels of a block without its halo, in each of its planes.
@@ -236,7 +236,7 @@ func (g *Grid) BlockBytes() int {
 	return g.Pixels(0) * max(g.In.Channels, g.Out.Channels)
 }
 
-// BatchBytes is BlockBytes for the blocks of one call.
+// BatchBytes returns the memory that holds the blocks of one call with their halos.
 func (g *Grid) BatchBytes() int {
 	return min(max(1, g.Code.Batch), g.Across()*g.Down()*g.Deep()) * g.BlockBytes()
 }

@@ -12,7 +12,7 @@ type levels struct {
 	Op                  // computes the samples that are counted and mapped
 	pixel  Pixel        // of these samples
 	copies bool         // they are those of the input
-	marks  dtype.Nodata // see remarking
+	marks  dtype.Nodata // the nodata value of the result; "" keeps the input's
 
 	// mapping returns the function for the histogram of all ranks, which is not empty.
 	mapping func(*histogram) pointwise

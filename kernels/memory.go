@@ -33,7 +33,7 @@ func (s Stage) isLarge() bool {
 	return s.In.Height*s.In.RowBytes()+s.Out.Height*s.Out.RowBytes() >= 32<<20
 }
 
-// NewRunner is NewRunnerOf for 8-bit samples without alpha.
+// NewRunner returns a Runner for 8-bit samples without alpha.
 func (c Chain) NewRunner(in Shape, threads int) (*Runner, error) {
 	return c.NewRunnerOf(in, Pixel{}, threads)
 }
@@ -166,7 +166,7 @@ func (r *Runner) collect(i int, g Global, dst [][]byte) (d Decision, err error) 
 	})
 }
 
-// each calls do for each tile of a stage's result, with one goroutine for each lane.
+// each calls do for each tile of a stage's result, with one goroutine for each thread.
 func (r *Runner) each(stage int, do func(*lane, Rows) error) error {
 	var g errgroup.Group
 	for _, l := range r.lanes[stage] {

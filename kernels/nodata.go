@@ -125,7 +125,7 @@ func (r *nodataRule) second(l *layered, out Rows) (s Stage, in Rows) {
 // that it covers.
 type footprint struct{ near, covered func(i int) vec.Span }
 
-// footprints returns those of columns and of rows.
+// footprints returns the footprints of columns and of rows.
 func (r *nodataRule) footprints(l *layered) (columns, rows footprint) {
 	one := func(i int) vec.Span { return vec.Span{Lo: i, Hi: i + 1} }
 	if r.resampling != nil {

@@ -411,7 +411,7 @@ func (p Param) parse(s string, files bool) (value, error) {
 // minus replaces the signs that word processors write instead of a hyphen.
 var minus = strings.NewReplacer("−", "-", "–", "-")
 
-// parseNumber is strconv.ParseFloat for numbers as people write them.
+// parseNumber parses a float, which may have spaces around it and a typographic minus sign.
 func parseNumber(text string) (float64, error) {
 	return strconv.ParseFloat(strings.TrimSpace(minus.Replace(text)), 64)
 }

@@ -54,7 +54,8 @@ const (
 	passesKey   = " passes partners" // a later call uses them, too
 )
 
-// partners returns those in the input of a call that uses any. No operation changes their descriptions.
+// partners returns the partners in the input of a call that uses any. No operation changes their
+// descriptions.
 func (a Args) partners() Partners { return a[partnersKey].partners }
 
 // The code below builds the stages of a chain whose rows have partners. A call that uses them is a user: calc if it names

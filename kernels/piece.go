@@ -95,7 +95,8 @@ func besideOf(op Op) (reach int, ok bool) {
 	return 0, false
 }
 
-// besideAll is besideOf for stages that read the same input.
+// besideAll returns how many columns beside a pixel the stages read at most, which all have the
+// same input. ok is false if an op is not a filter.
 func besideAll(stages ...Stage) (reach int, ok bool) {
 	for _, s := range stages {
 		sum := 0
@@ -206,7 +207,7 @@ func (p *piece) compute(ctx context.Context, read AreaReader, threads int) ([][]
 	return rows, err
 }
 
-// decide is compute for a piece that ends with a Global.
+// decide returns the result rows of a piece that ends with a Global.
 func (p *piece) decide(ctx context.Context, g Global, reader Reader, threads int) ([][]byte, error) {
 	d, err := g.Decide(p.Out, []Rows{p.out.Rows}, Room{})
 	if err != nil {

@@ -25,7 +25,8 @@ func (alongOnly) InRows(out Rows) Rows       { return out }
 func (alongOnly) Border() Border             { return BorderReplicate }
 func (alongOnly) Reference(in Planes) Planes { return in }
 
-// unmoved is alongOnly for a PlaneMover. As a plain Op, it copies its only plane.
+// unmoved has the methods of a PlaneMover that changes nothing within a plane. As a plain Op, it
+// copies its only plane.
 type unmoved struct{ alongOnly }
 
 func (unmoved) Bind(Shape) Applier { return keep{} }
@@ -163,7 +164,7 @@ func (r planeResize) planesBytes(in Shape, rows, window int) int64 {
 	return r.sums().planesBytes(in, rows, window)
 }
 
-// weights returns those of InPlanes.
+// weights returns the weight of each input plane that plane z of the result reads.
 func (r planeResize) weights(z, planes int) (all []float64) {
 	_, weights := r.axis(planes).Of(z)
 	for _, w := range weights {

@@ -17,7 +17,7 @@ import (
 type pointwise struct {
 	channels int                     // bands of the result; 0 means the same as the input
 	from, to dtype.Type              // needed if the type or the number of bands changes
-	marks    dtype.Nodata            // see remarking
+	marks    dtype.Nodata            // the nodata value of the result; "" keeps the input's
 	row      func(dst, src []byte)   // the fast path, on whole rows
 	uncached func(dst, src []byte)   // row for results that are not read soon: it writes past the cache; nil if that is not faster
 	pixel    func(out, in []float64) // the reference, on a pixel's channels

@@ -10,7 +10,8 @@ import (
 	"math"
 )
 
-// Reduced is ReducedOf for 8-bit samples. in is the image's shape without alpha.
+// Reduced returns the chain for a copy of an 8-bit image whose sides are by times smaller. in is
+// the image's shape without alpha.
 func (c Chain) Reduced(by int, in Shape) (Chain, error) { return c.ReducedOf(by, in, Pixel{}) }
 
 // ReducedOf returns the chain for a copy of the image whose sides are by times smaller: what it makes

@@ -229,7 +229,7 @@ func resized[T sample](filter string, in Shape, sides [2]resize.Scaling, rgb boo
 	return passes(resize.FloatHorizontal[T](columns, bands), resize.FloatVertical[T](rows, bands, order))
 }
 
-// scalingsOf returns those of the columns and of the rows for a call that resizes.
+// scalingsOf returns the scalings of the columns and of the rows for a call that resizes.
 func scalingsOf(a Args, in, out Shape) [2]resize.Scaling {
 	sides := [2]resize.Scaling{resize.ScalingOf(in.Width, out.Width), resize.ScalingOf(in.Height, out.Height)}
 	for i, s := range sides {

@@ -147,8 +147,9 @@ type sideBySideGlobal struct {
 	parted
 }
 
-// sideBySidePlanes is sideBySide for parts whose only step is a Volumetric. All give the same number of planes, and
-// have the same border rule. A partner may have no step, if its planes stay where they are.
+// sideBySidePlanes splits each pixel of a volume into parts whose only step is a Volumetric. All
+// give the same number of planes, and have the same border rule. A partner may have no step, if its
+// planes stay where they are.
 type sideBySidePlanes struct{ *sideBySide }
 
 // sideBySideMover is sideBySidePlanes if the steps are PlaneMovers.

@@ -65,14 +65,15 @@ type Step struct {
 	In, Out Shape
 }
 
-// Stages is StagesOf for 8-bit samples without alpha.
+// Stages builds the chain for 8-bit samples without alpha.
 func (c Chain) Stages(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{}) }
 
 // StagesOf builds the chain for images of shape in. It returns at least one stage. A stage without
 // steps copies its input.
 func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) { return c.StagesWith(in, p, nil, false) }
 
-// StagesWith is StagesOf for rows with partners, whose bytes in includes. The result has them only if keepsPartners is set.
+// StagesWith builds the chain for rows with partners. The shape in includes their bytes. The result
+// has the partners only if passOn is set.
 func (c Chain) StagesWith(in Shape, p Pixel, with Partners, passOn bool) ([]Stage, error) {
 	stages, last := newStageList(in, p), c.LastUser(with)
 	if passOn && len(with) > 0 {
@@ -253,7 +254,8 @@ func (s Stage) HasSections() bool {
 	return ok && s.Rearrange == nil && s.Global() == nil
 }
 
-// sectionReach is besideAll for a stage that may also leave out rows.
+// sectionReach returns how many columns beside a pixel the stage reads. ok is false unless each op
+// is a filter or a crop that keeps the width.
 func (s Stage) sectionReach() (reach int, ok bool) {
 	s.Steps = slices.DeleteFunc(slices.Clone(s.Steps), func(step Step) bool {
 		_, crops := step.Op.(crop)

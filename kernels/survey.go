@@ -14,8 +14,9 @@ func SurveyStages(in Shape, p Pixel) []Stage {
 	return SurveyGroups(in, p, 1, func(int) (group, width int) { return 0, in.Width })
 }
 
-// SurveyGroups is SurveyStages for groups of rows that are measured apart. of returns the group of a row, and how many
-// of its pixels count. The rows of the result have the bands of one group after the other, and may end with empty ones.
+// SurveyGroups returns the stages that compute a stats.Band for each band in each group of rows. of
+// returns the group of a row, and how many of its pixels count. The rows of the result have the
+// bands of one group after the other, and may end with empty ones.
 func SurveyGroups(in Shape, p Pixel, groups int, of func(y int) (group, width int)) []Stage {
 	// Kept rows are as wide as those of the result, so these have as few groups as possible.
 	perRow := (groups-1)/in.Height + 1
@@ -59,7 +60,8 @@ func (survey) Bind(Shape) Applier        { return keep{} }
 // samples implements sampler. Counting has no vector instructions.
 func (survey) samples() int { return 32 }
 
-// keepsRows implements rowKeeper, for a lane's tally and the buffers that add up those of all ranks.
+// keepsRows implements rowKeeper, for a thread's tally and the buffers that add up the tallies of
+// all ranks.
 func (s survey) keepsRows() int { return 3*s.tallyBytes/vec.Stride(s.in.RowBytes()) + 1 }
 
 // DecisionBytes implements Global.

@@ -53,7 +53,8 @@ var _ = register(Definition{
 
 const radian = math.Pi / 180 // of a degree
 
-// sincos is math.Sincos for degrees, without the last bits, which depend on the processor.
+// sincos returns the sine and cosine of an angle in degrees, without the last bits, which depend on
+// the processor.
 func sincos(degrees float64) (sin, cos float64) {
 	sin, cos = math.Sincos(degrees * radian)
 	return float64(float32(sin)), float64(float32(cos))

@@ -109,7 +109,7 @@ func checkLabels(a Args) error {
 	return nil
 }
 
-// noticeOfSeams is Definition.notice for python and exec.
+// noticeOfSeams warns if python or exec returns labels for several blocks without a halo.
 func noticeOfSeams(a Args, in operand) notice {
 	code := userCode("", a)
 	if code.Returns != ReturnsLabels || code.Halo > 0 || code.Block == 0 || code.Block >= max(in.Width, in.Height) {

@@ -22,15 +22,16 @@ type Volumetric interface {
 	InPlanes(z, planes int) Rows
 	// BindPlanes returns the fast path for a volume whose planes have the shape in.
 	BindPlanes(in Shape, planes int) PlanesApplier
-	// ReferencePlanes is Op.Reference for a volume, which has an element for each plane.
+	// ReferencePlanes plainly computes the result for a volume, which has an element for each
+	// plane.
 	ReferencePlanes(in []Planes) []Planes
 }
 
 // PlanesApplier computes the same rows of successive planes, so it may keep work from one call for the next. Only one
 // goroutine may use it at a time.
 type PlanesApplier interface {
-	// ApplyPlanes is Applier.Apply for plane z of the result. src has the rows InRows(out) of each plane of InPlanes(z).
-	// Border has already replaced planes and rows outside the volume.
+	// ApplyPlanes computes the rows out of plane z of the result. src has the rows InRows(out) of
+	// each plane of InPlanes(z). Border has already replaced planes and rows outside the volume.
 	ApplyPlanes(dst [][]byte, src [][][]byte, z int, out Rows)
 }
 
@@ -38,7 +39,8 @@ type PlanesApplier interface {
 // histogram, take a volume as one tall image.
 type VolumeGlobal interface {
 	Global
-	// DecideVolume is Decide for planes of the shape in, whose rows have the numbers of a layout.
+	// DecideVolume returns an empty decision for planes of the shape in, whose rows have the
+	// numbers of a layout.
 	DecideVolume(in Shape, layout slabs.Layout, runs []Rows, room Room) (Decision, error)
 }
 
@@ -132,7 +134,8 @@ func (s Stage) Decide(runs []Rows, room Room) (Decision, error) {
 	return emptyDecision(s.Global(), s.Out, s.Layout, runs, room)
 }
 
-// emptyDecision returns that of a Global. all is the shape of the rows of all planes, and layout is zero for an image.
+// emptyDecision returns an empty decision of a Global. all is the shape of the rows of all planes,
+// and layout is zero for an image.
 func emptyDecision(g Global, all Shape, layout slabs.Layout, runs []Rows, room Room) (Decision, error) {
 	volume, ok := g.(VolumeGlobal)
 	if ok && layout.IsVolume() {

@@ -139,7 +139,7 @@ func (w *warp) inputOf(out Area) Area {
 	return in
 }
 
-// around is inputOf for an input without edges.
+// around returns the area that a part of the result depends on, which may exceed the input.
 func (w *warp) around(out Area) Area {
 	first := w.origin(out.Columns.Lo, out.Rows.Lo)
 	in := Area{Rows{first.y, first.y}, Rows{first.x, first.x}}

@@ -70,8 +70,9 @@ func pickWords(name string, v VecVirtual, from func(word int) int) VecVirtual {
 	return picked
 }
 
-// splitWords is split for 16 bits with AVX2. Four pixels are 12 words. Each lane of 16 bytes gets the first 8
-// of them in one register and the last 8 in another, so that no step crosses lanes.
+// splitWords separates colours of 16 bits with AVX2. Four pixels are 12 words. Each lane of 16
+// bytes gets the first 8 of them in one register and the last 8 in another, so that no step crosses
+// lanes.
 func (l deepLoop) splitWords() (colours [3]VecVirtual) {
 	first, last, middle := YMM(), YMM(), l.load(Mem{Base: l.src, Disp: 8})
 	VPBLENDD(Imm(0x0f), Mem{Base: l.src}, middle, first)
@@ -103,7 +104,7 @@ func (l deepLoop) splitWords() (colours [3]VecVirtual) {
 	return colours
 }
 
-// joinWords is join for 16 bits with AVX2.
+// joinWords interleaves colours of 16 bits with AVX2.
 func (l deepLoop) joinWords(colours [3]VecVirtual) {
 	redGreen, blue := l.packed(colours)
 	// part returns a register with the words of each lane's pixels from a start on.
@@ -141,7 +142,7 @@ func (l deepLoop) packed(colours [3]VecVirtual) (redGreen, blue VecVirtual) {
 	return l.of(pack, colours[0], colours[1]), l.of(pack, colours[2], colours[2])
 }
 
-// floatColours is colours for floats with AVX-512.
+// floatColours returns functions that separate and interleave colours of floats with AVX-512.
 func (l deepLoop) floatColours() (split func() [3]VecVirtual, join func([3]VecVirtual)) {
 	// gather returns a function whose result i has, in each lane, lane from(i, lane) of three registers.
 	gather := func(name string, from func(i, lane int) int) func(in [3]VecVirtual) [3]VecVirtual {
@@ -176,7 +177,8 @@ func (l deepLoop) floatColours() (split func() [3]VecVirtual, join func([3]VecVi
 	}
 }
 
-// wordColours is colours for 16 bits with AVX-512, whose permutations of words take fewer steps.
+// wordColours returns functions that separate and interleave colours of 16 bits with AVX-512, whose
+// permutations of words take fewer steps.
 func (l deepLoop) wordColours() (split func() [3]VecVirtual, join func([3]VecVirtual)) {
 	signed := l.storedType == storedInt16
 	order := func(name string, f func(word int) int) VecVirtual {

@@ -86,7 +86,7 @@ func (l deepLoop) real(v float32) VecVirtual {
 	return r
 }
 
-// whole is real for bits.
+// whole returns a vector with the given bits in each lane.
 func (l deepLoop) whole(bits uint32) VecVirtual { return l.real(math.Float32frombits(bits)) }
 
 // integers returns register i of 16-bit samples.

@@ -162,7 +162,7 @@ func jpegConvertBoth() {
 		w.and(w.pairOf(255, 255), even, even)
 		rgb := packRGB([2][3]VecVirtual{w.jpegRGB(even, b[0], r[0]), w.jpegRGB(odd, b[1], r[1])})
 		for i := range 3 {
-			PREFETCHT1(dst.at(64*i).Idx(row, 1)) // as in jpegSplit
+			PREFETCHT1(dst.at(64*i).Idx(row, 1)) // the tile on the right comes next
 			w.move(permute3(fmt.Sprint("joinPairs", i), rgb[0], rgb[1], rgb[2], func(p int) int {
 				c, x := (64*i+p)%3, (64*i+p)/3
 				return 64*c + x&^15 + x%2*8 + x%16/2
@@ -229,8 +229,9 @@ func jpegSplit() {
 	}, ys, cbs, crs, src)
 }
 
-// jpegSplitWide is jpegSplit for AVX-512. The weights of Y add up to 1 and those of Cb and Cr to 0, so each
-// component needs only two products, of R − G and B − G.
+// jpegSplitWide generates the conversion from RGB to Y, Cb and Cr for AVX-512. The weights of Y add
+// up to 1 and those of Cb and Cr to 0, so each component needs only two products, of R − G and B −
+// G.
 func jpegSplitWide() {
 	w := avx512
 	w.routine("split", "(y, cb, cr, src *byte, n int)", "writes the YCbCr of n ≥ 64 pixels of RGB.")
@@ -252,7 +253,8 @@ func jpegSplitWide() {
 		var sums [3][4]VecVirtual
 		for i := range 4 {
 			if i < 3 {
-				PREFETCHT1(Mem{Base: src, Index: row, Scale: 1, Disp: 64 * i}) // as in jpegSplit
+				// The tile on the right comes next.
+				PREFETCHT1(Mem{Base: src, Index: row, Scale: 1, Disp: 64 * i})
 			}
 			v, differences := w.vec(), w.vec()
 			VPERMB(src.at(48*i-i/3*16), spread[i/3], v)

@@ -34,11 +34,11 @@ type Formula struct {
 	text     string
 	outputs  [][]step // in postfix order
 	bands    []int    // of the image that are named, from 0, in ascending order
-	words    []string // see Words
+	words    []string // the names without quotes, each once
 	bare     []string // those of them that have no brackets
 	quoted   []string // the names in band("NAME")
-	flags    []string // see TakesBitsOf
-	repeats  bool     // see RepeatsBands
+	flags    []string // the names in the first arguments of the function bit
+	repeats  bool     // a band of the image meets each of several bands of a partner
 	partners []Input  // of Resolve
 }
 

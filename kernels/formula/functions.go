@@ -91,7 +91,7 @@ var equal = arithmetic(equalAVX2, equalAVX512, func(x, y, _ float64) float64 { r
 
 func where(c, x, y float64) float64 { return [...]float64{y, x}[int(truth(c != 0))] }
 
-// chooseMany is where for strips. dst may be any of them.
+// chooseMany computes the function where(c, x, y) for each element. dst may be c, x or y.
 func chooseMany(dst, c, x, y []float32) {
 	switch n := len(dst); {
 	case path >= simd.AVX512:

@@ -27,7 +27,8 @@ type instruction struct {
 	dst, x, y, z int
 }
 
-// NewMachine is Program.NewMachine for an image without alpha and partners, with that many samples in a pixel.
+// NewMachine returns a Machine for an image without alpha and partners, with that many samples in a
+// pixel.
 func (f *Formula) NewMachine(kind dtype.Type, samples int, nodata dtype.Nodata) *Machine {
 	return f.For(Input{Type: kind, Nodata: nodata, Bands: samples}).NewMachine()
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Resolve is Parse for an image whose bands have names, and which may have partners. The formula's String has the
-// positions of the image's bands instead of their names.
+// Resolve parses a formula for an image whose bands have names, and which may have partners. The
+// formula's String has the positions of the image's bands instead of their names.
 func Resolve(text string, names []string, partners ...Input) (*Formula, error) {
 	return (&parser{Formula: Formula{partners: partners}, source: text, mostBands: MaxBands, resolves: true, names: names}).parse()
 }

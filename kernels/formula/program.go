@@ -95,7 +95,8 @@ func (p *Program) Rounds() dtype.Type {
 	return 0
 }
 
-// Pixel is Program.Pixel for an image without alpha and partners.
+// Pixel computes one pixel of an image without alpha and partners, as simply as possible. Missing
+// results are NaN.
 func (f *Formula) Pixel(out, in []float64, nodata dtype.Nodata) {
 	f.For(Input{Type: dtype.Float32, Nodata: nodata, Bands: len(in)}).Pixel(out, in)
 }

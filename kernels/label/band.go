@@ -13,7 +13,7 @@ import (
 	"halorun/kernels/internal/store"
 )
 
-// band is adjacent local rows that one lane sweeps.
+// band is adjacent local rows that one thread sweeps.
 type band struct {
 	stretch
 	records store.Region // of its runs, and in the end their labels
@@ -36,7 +36,7 @@ func (l *Labels) Resolve(ctx context.Context, lanes int, post Post) error {
 	return l.eachBand(ctx, lanes, (*worker).label)
 }
 
-// cut divides the local rows into bands, so that each lane can get an equal share of the work.
+// cut divides the local rows into bands, so that each thread can get an equal share of the work.
 func (l *Labels) cut(lanes int) (err error) {
 	l.bands = nil
 	l.store.Rewind(l.marks, int64(len(l.runs))*rowEntryBytes)
@@ -82,7 +82,7 @@ func (l *Labels) eachBand(ctx context.Context, lanes int, do func(*worker, *band
 	return inLanes(ctx, lanes, l.bands, newWorker, do)
 }
 
-// inThreads calls do for all tasks, in goroutines that each have a worker.
+// inLanes calls do for all tasks, in goroutines that each have a worker.
 func inLanes[W, T any](ctx context.Context, lanes int, tasks []T, newWorker func(context.Context) W, do func(W, *T) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	var taken atomic.Int64
@@ -172,7 +172,8 @@ func (w *worker) summarise(b *band) error {
 	nodes, left := make([]uint32, n), s.closed
 	slices.Reverse(s.opened)
 	for node, o := range s.opened {
-		// A gap beyond 32 bits is wrong, but then closed is too great for any label.
+		// A gap counts the closed objects that begin just before an open one. A gap beyond 32 bits
+		// is wrong, but then closed is too great for any label.
 		nodes[o.index], sum.areas[node], sum.gaps[node] = uint32(node), s.openAreas[o.index], uint32(min(left-o.after, math.MaxUint32))
 		left = o.after
 	}

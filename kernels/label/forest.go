@@ -32,7 +32,7 @@ func (f *forest) add(area uint64) uint32 {
 	return node
 }
 
-// area returns that of a node. Unless the forest is sized, it is one that the rule keeps.
+// area returns the area of a node. Unless the forest is sized, it is one that the rule keeps.
 func (f *forest) area(node int) uint64 {
 	if !f.sized {
 		return 1

@@ -57,7 +57,8 @@ func (r Rule) Bytes(width, height int) int64 {
 	return int64(height) * int64(rowEntryBytes+l.rowBytes()+4*l.mostRuns())
 }
 
-// ThreadBytes returns the most memory that a lane needs beside that, for its sweep and a summary.
+// LaneBytes returns the most memory that a thread needs in addition to Bytes, for its sweep and a
+// summary.
 func (r Rule) LaneBytes(width int) int64 { return 256 * int64(r.layout(width).mostRuns()) }
 
 // New returns empty Labels for some rows of an image, which must be sorted and have gaps between them. What

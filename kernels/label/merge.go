@@ -147,7 +147,8 @@ type layer struct {
 	kept       store.Region // a record for each node, and the gaps
 }
 
-// merge is exchange on rank 0, whose own bands have the given rows.
+// merge joins the summaries of all bands and answers them. It runs on rank 0, whose own bands have
+// the given rows.
 func (m *merger) merge(rows []uint64) error {
 	if err := m.list(rows); err != nil {
 		return err

@@ -10,7 +10,8 @@ import (
 	"halorun/kernels/internal/store"
 )
 
-// share is the pieces that one lane joins. An object is open if it has a run in a row beside one of another share.
+// share is the pieces that one thread joins. An object is open if it has a run in a row beside one
+// of another share.
 type share struct {
 	pieces cursor
 	// After summarise, the parent of an open root is openRoot plus its entry.
@@ -27,7 +28,7 @@ const openRoot = 1 << 31
 // mostShareWork keeps the nodes and entries of a share below openRoot.
 const mostShareWork = 1 << 30
 
-// cut divides the pieces into shares, so that each lane can get an equal part of the work.
+// cut divides the pieces into shares, so that each thread can get an equal part of the work.
 func (v *Volume) cut(lanes int) {
 	work := func(p *piece) int64 { return int64(p.runs + (p.Hi-p.Lo)*v.words) }
 	all, total := make(cursor, len(v.pieces)), int64(0)

@@ -28,8 +28,8 @@ type reader struct {
 	nodes  []byte
 }
 
-// sheet returns that of a piece. It stays valid until keptSheets others have been used. The Label of a run is what
-// the piece has kept, or else 0.
+// sheet returns a piece in memory, with its runs. It stays valid until keptSheets others have been
+// used. The Label of a run is what the piece has kept, or else 0.
 func (r *reader) sheet(p *piece) (*sheet, error) {
 	r.clock++
 	oldest := &r.sheets[0]
@@ -85,8 +85,8 @@ func (r *reader) load(s *sheet, p *piece) (err error) {
 	return nil
 }
 
-// VolumeLaneBytes returns the most memory that a lane needs beside that of a Volume: for sheets, and for the cached pages
-// of a forest.
+// VolumeLaneBytes returns the most memory that a thread needs beside the memory of a Volume: for
+// sheets, and for the cached pages of a forest.
 func (r Rule) VolumeLaneBytes(width int) int64 {
 	l := r.layout(width)
 	return int64(l.pieceRows())*int64(keptSheets*(l.rowBytes()+12*l.mostRuns())+8*l.mostRuns()) + 4<<20

@@ -158,7 +158,7 @@ type section struct {
 	first, end int
 }
 
-// merge is exchange on rank 0.
+// merge joins the summaries of all shares and answers them. It runs on rank 0.
 func (u *union) merge(ranks int) error {
 	u.gaps.Append(0)
 	u.answers.Append(0)

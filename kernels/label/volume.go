@@ -12,8 +12,8 @@ import (
 	"halorun/kernels/slabs"
 )
 
-// Volume is Labels for the rows of a volume, which have the numbers of a slabs.Layout. Labels count in the order of
-// z, y and x.
+// Volume labels the connected objects in the rows of a volume, which have the numbers of a
+// slabs.Layout. Labels count in the order of z, y and x.
 type Volume struct {
 	layout
 	depth, height int
@@ -65,7 +65,7 @@ func (u *unwritten) flush(to store.Region) error {
 // pieceRows returns the most rows of a piece.
 func (l layout) pieceRows() int { return max(1, pieceRuns/max(64, l.mostRuns())) }
 
-// NewVolume is New for a volume. rows has numbers of the order.
+// NewVolume returns an empty Volume for some rows, which are numbered as order says.
 func NewVolume(r Rule, width int, order slabs.Layout, rows []Rows, memory int64, scratch func() (File, error)) (*Volume, error) {
 	if err := checkWidth(width); err != nil {
 		return nil, err

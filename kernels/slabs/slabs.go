@@ -10,7 +10,8 @@
 //	└───────┘ └───────┘ └───────┘       └───────┘
 //	 a slab of three planes              the rest
 //
-// A lane that follows these numbers walks along z through a few rows, and so needs no memory for whole planes.
+// A thread that follows these numbers walks along z through a few rows, and so needs no memory for
+// whole planes.
 package slabs
 
 import "iter"
@@ -36,7 +37,7 @@ func (l Layout) Turn(z, y int) (planes, rows Span) {
 	return Span{z, min(z+l.Thick, l.Depth)}, Span{y, min(y+l.Step, l.Height)}
 }
 
-// Number returns that of row y of plane z.
+// Number returns the number of row y of plane z.
 func (l Layout) Number(z, y int) int {
 	planes, rows := l.Turn(z, y)
 	return planes.Lo*l.Height + rows.Lo*(planes.Hi-planes.Lo) + (z-planes.Lo)*(rows.Hi-rows.Lo) + y - rows.Lo

@@ -28,7 +28,7 @@ func (s *Survey) NewTally() Tally { return make(Tally, s.size) }
 // Count adds a row to t.
 func (s *Survey) Count(t Tally, row []byte) { s.CountBands(t, 0, len(s.bands), row) }
 
-// CountBands is Count for a row whose pixels have only n bands, from first on.
+// CountBands adds to t a row whose pixels have only n bands, from first on.
 func (s *Survey) CountBands(t Tally, first, n int, row []byte) {
 	const cached, leastPixels = 32 << 10, 64
 	count := counters[s.kind]

@@ -6,10 +6,12 @@
 //	                                  └─► core ─► panels ◄── labels of the parts at seams ◄────┘
 //	                                                └─► Row, Spans
 //
-// A block's core is the block without its halo, and its window is the block with the halo, as far as that lies in
-// the volume. A part is a number that occurs in the core. Numbers that occur only in the halo are dropped, since
-// the window may cut their objects. Each pixel of the result belongs to the part that its own block found there.
-// A strip is a row of blocks, and a slab is the strips of the same planes. The rows of both count plane by plane.
+// A block's core is the block without its halo, and its window is the block with the halo, as far
+// as that lies in the volume. A part is a number that occurs in the core. Numbers that occur only
+// in the halo are dropped, since the window may cut their objects. Each pixel of the result belongs
+// to the part that its own block found there. A seam is the border between the cores of two blocks.
+// A strip is a row of blocks, and a slab is the strips of the same planes. The rows of both count
+// plane by plane.
 //
 // Pack keeps the runs of all parts in the core. For the parts at a seam it also keeps a rim, which has their runs
 // wherever another block sees them (pack.go). These bytes are all that moves to checkpoints and to new plans.
@@ -22,7 +24,8 @@
 // These laws hold:
 //
 //   - Labels count from 1, in the order of the objects' first pixels by z, y and x.
-//   - The result does not depend on ranks, lanes, memory, or the numbers that the function has chosen.
+//   - The result does not depend on ranks, threads, memory, or the numbers that the function has
+//     chosen.
 //   - If each block sees the objects in its core whole, and as they are in the whole volume, the result has exactly
 //     those objects. They may have several pieces.
 //   - If the function finds connected components, the result has those of the whole volume, if no seam lacks a

@@ -170,7 +170,7 @@ func (l *Labels) eachStrip(ctx context.Context, lanes int, do func(w *worker, st
 // Count returns the number of objects of all ranks.
 func (l *Labels) Count() uint32 { return l.count }
 
-// Counts returns those of all ranks.
+// Counts returns the counts of all ranks.
 func (l *Labels) Counts() Counts { return l.counts }
 
 // Bytes returns the memory that the blocks occupy.

@@ -172,8 +172,8 @@ func (m *mail) number() (err error) {
 	return err
 }
 
-// ask is number on all ranks but 0. For each strip it sends the summaries and the rows, and later receives the rows and
-// the labels.
+// ask gets the labels from rank 0, and runs on all other ranks. For each strip it sends the
+// summaries and the rows, and later receives the rows and the labels.
 func (m *mail) ask() error {
 	for _, number := range m.local {
 		s := &m.strips[number]

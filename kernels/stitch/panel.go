@@ -73,7 +73,8 @@ func (w *worker) labelBlock(b *block, core box) error {
 	return nil
 }
 
-// labelRow is labelBlock for the first row in words. It returns the rest, or nil if they are damaged.
+// labelRow adds the runs of the first row in words to the next panel. It returns the rest, or nil
+// if they are damaged.
 func (w *worker) labelRow(words []uint32, core box, seams []uint32, latest *uint32) []uint32 {
 	if len(words) == 0 || int(words[0]) >= len(words) {
 		return nil

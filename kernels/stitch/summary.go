@@ -38,7 +38,8 @@ func summaryOf(b []byte) ([]member, []link) {
 	return view[member](b[4:end]), view[link](b[end:])
 }
 
-// view is dtype.View for bytes that may be none. A pointer to a record would then reach beyond their memory.
+// view returns b as a slice of T without copying, or nil if b is empty. A pointer to a record would
+// then reach beyond their memory.
 func view[T any](b []byte) []T {
 	if len(b) == 0 {
 		return nil

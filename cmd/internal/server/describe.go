@@ -30,7 +30,8 @@ type imageView struct {
 	Result string      `json:"result,omitempty"`
 	Link   string      `json:"link,omitempty"`
 
-	Notices     []string `json:"notices,omitzero"` // as in store.Remarks, and nil without them
+	// Notices say what was changed or dropped; nil without store.Remarks.
+	Notices     []string `json:"notices,omitzero"`
 	HasPosition *bool    `json:"has_position,omitempty"`
 	Map         bool     `json:"georeferenced,omitempty"`
 }

@@ -29,7 +29,7 @@ type estimate struct {
 	from   string // format of the input
 	format string // of the result
 	etag   string // with quotes
-	meant  uint32 // as in store.Remarks
+	meant  uint32 // a checksum of what the notices depend on beside the ETag
 
 	// Work as in recipe.Image, and the bytes of memory that one rank needs. Both are too low for
 	// operations such as trim, whose result only a rank can foresee.

@@ -12,7 +12,7 @@ import (
 )
 
 // produce makes the result of an image and describes it. The error is a problem if the image has
-// failed for good. need is as in computeResult.
+// failed for good. need is the size of the result as far as earlier tries have shown it.
 func (s *Server) produce(ctx context.Context, j *store.Job, image int, need *int64) (end store.End, err error) {
 	var o order
 	if err := json.Unmarshal(j.Order, &o); err != nil {

@@ -19,7 +19,7 @@ import (
 // received is an image that a client has sent.
 type received struct {
 	name   string // as the client calls it
-	folder string // see store.Image
+	folder string // comes before the name in a ZIP, and ends with a slash
 	bytes  int64
 	sum    []byte // SHA-256
 	upload string // its ID, if the image was one

@@ -28,7 +28,7 @@ type Config struct {
 	Index  *Index   // nil: there are no images to search
 	Tokens Tokens   // empty: everybody may use the server
 	Names  []string // under which clients know the server, besides localhost and its addresses
-	// BasePath is the path below which a proxy shows the server, such as /pictures. Requests may have
+	// BasePath is the path below which a proxy shows the server, such as /images. Requests may have
 	// it or not, and all paths in answers have it.
 	BasePath string
 	TLS      *tls.Config  // nil: plain HTTP

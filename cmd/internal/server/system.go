@@ -30,7 +30,7 @@ type workingView struct {
 	Name    string  `json:"name"` // "", like Client, if the image belongs to another client
 	Client  string  `json:"client"`
 	Seconds float64 `json:"seconds"`
-	Part    float64 `json:"part"` // as in Working
+	Part    float64 `json:"part"` // the fraction that is done, from 0 to 1
 }
 
 type serverView struct {
@@ -41,7 +41,7 @@ type serverView struct {
 }
 
 type endedView struct {
-	Name   string      `json:"name"` // as in workingView
+	Name   string      `json:"name"` // "" if the image belongs to another client
 	Client string      `json:"client"`
 	State  store.State `json:"state"`
 	Time   time.Time   `json:"time"`

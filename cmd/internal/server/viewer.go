@@ -143,7 +143,7 @@ func (v *Viewer) parseLook(r *http.Request) (look tiles.Look, err error) {
 	return look, err
 }
 
-// histogram answers with that of the first channel.
+// histogram answers with the histogram of the first channel.
 func (v *Viewer) histogram(w http.ResponseWriter, r *http.Request, look tiles.Look) error {
 	h, finished, err := v.image.Histogram(r.Context(), look)
 	if err != nil {

@@ -12,7 +12,7 @@ type Grid struct {
 	HasMirror                  bool // as a property, whatever the rotations do
 }
 
-// Tile is an image of H.265.
+// Tile is a coded picture of H.265.
 type Tile struct {
 	HasMatrix bool // otherwise that of the stream counts
 	Matrix    int  // as in H.273

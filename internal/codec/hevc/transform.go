@@ -57,7 +57,8 @@ func (d *decoder) addResidual(dst []uint16, c, size, columns, rows int, skips bo
 	d.transform(dst, stride, b, 1<<size, (columns+1)/2, (rows+1)/2)
 }
 
-// transform is addResidual for a block of n×n samples. It counts columns and rows in pairs.
+// transform adds the inverse transform of the coefficients to a block of n×n samples. It counts
+// columns and rows in pairs.
 func (d *decoder) transform(dst []uint16, stride int, b *pairs, n, columns, rows int) {
 	if vectors {
 		_ = dst[(n-1)*stride+n-1]

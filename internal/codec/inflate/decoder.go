@@ -68,7 +68,8 @@ func (d *Decoder) Decode(dst, src []byte) error {
 // DecodeAll decodes data that must fill dst exactly, and end with its checksum. It is safe for concurrent use.
 func DecodeAll(dst, src []byte) error { return decodeAll(dst, src, streamHeader) }
 
-// DecodeBare is DecodeAll for deflate data without zlib's header and checksum.
+// DecodeBare decodes deflate data without zlib's header and checksum. The result must fill dst
+// exactly.
 func DecodeBare(dst, src []byte) error { return decodeAll(dst, src, blockHeader) }
 
 var decoders = sync.Pool{New: func() any { return new(Decoder) }}

@@ -70,7 +70,7 @@ func saturated(v int32) int16 { return int16(min(max(v, -1<<15), 1<<15-1)) }
 // sample converts a number around 0 to a sample.
 func sample(v int32) byte { return clamp(v + 128) }
 
-// flat is idct for a block with only a DC coefficient.
+// flat computes the inverse DCT of a block with only a DC coefficient.
 func flat(dst []byte, stride int, dc int16, q *[64]int16) {
 	v := uint64(sample((int32(dc*q[0]<<2)+16)>>5)) * 0x0101010101010101
 	for y := range 8 {
@@ -113,8 +113,8 @@ func idcts(dst []byte, stride int, blocks []int16, only []bool, q *[64]int16) {
 	}
 }
 
-// idctLarge is idct for a block whose coefficients may be too large, in a damaged file. If only the
-// first row has coefficients, numbers wrap and do not saturate.
+// idctLarge computes the inverse DCT of a block whose coefficients may be too large, in a damaged
+// file. If only the first row has coefficients, numbers wrap and do not saturate.
 func idctLarge(dst []byte, stride int, b, q *[64]int16) {
 	for _, v := range b[8:] {
 		if v != 0 {

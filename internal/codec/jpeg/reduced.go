@@ -88,7 +88,7 @@ func inverse4(x0, x1, x2, x3, x5, x6, x7 int16, half int32) (y0, y1, y2, y3 int3
 	return e + s, f + t, f - t, e - s
 }
 
-// idct2 is idct4 for 2 × 2 samples.
+// idct2 multiplies the coefficients of a block by q, and transforms them to 2 × 2 samples in dst.
 func idct2(dst []byte, stride int, b, q *[64]int16) {
 	var w [2][8]int16
 	for _, x := range [...]int{0, 1, 3, 5, 7} {
@@ -103,7 +103,7 @@ func idct2(dst []byte, stride int, b, q *[64]int16) {
 	}
 }
 
-// inverse2 is inverse4 for two samples. The results have 15 more bits.
+// inverse2 is the transform to two samples in one dimension. The results have 15 more bits.
 func inverse2(x0, x1, x3, x5, x7 int16, half int32) (y0, y1 int32) {
 	a := int32(x0)<<15 + half
 	s := int32(x1)*fix3624 - int32(x3)*fix1272 + int32(x5)*fix0850 - int32(x7)*fix0720

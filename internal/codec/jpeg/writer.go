@@ -96,7 +96,8 @@ func (e *Encoder) Tables() []byte {
 // Subsampling returns how many columns and rows of luma share their chroma.
 func (e *Encoder) Subsampling() (across, down int) { return e.h, e.v }
 
-// AppendAbbreviated is Append for an image without tables and metadata, such as a tile of a TIFF.
+// AppendAbbreviated appends the encoded rows from y on, for an image without tables and metadata,
+// such as a tile of a TIFF.
 func (e *Encoder) AppendAbbreviated(dst []byte, y int, rows [][]byte) ([]byte, error) {
 	if y == 0 {
 		dst = e.appendScan(e.appendFrame(append(dst, 0xff, markerSOI)))

@@ -94,8 +94,9 @@ func Open(r io.ReaderAt, size int64) (*Image, error) {
 	return m, err
 }
 
-// OpenTile is Open for a tile of a TIFF. It is cheap: it does not copy data, and all images share the memory of
-// Read. The caller says whether the components are YCbCr, which Read then converts to RGB as OpenSlide does.
+// OpenTile opens a tile of a TIFF. It is cheap: it does not copy data, and all images share the
+// memory of Read. The caller says whether the components are YCbCr, which Read then converts to RGB
+// as OpenSlide does.
 func OpenTile(data []byte, ycbcr bool) (*Image, error) {
 	m, err := open(source{bytes.NewReader(data), []heldBytes{{0, data}}}, int64(len(data)))
 	if err == nil && ycbcr && m.Channels >= 3 && !m.Signed {

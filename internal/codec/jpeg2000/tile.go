@@ -57,7 +57,7 @@ type precinct struct {
 	grids         []blockGrid // nil while all packets were empty
 }
 
-// orientations returns those of the subbands that a resolution adds.
+// orientations returns the orientations of the subbands that a resolution adds.
 func orientations(r int) []int {
 	all := []int{0, 1, 2, 3}
 	if r == 0 {

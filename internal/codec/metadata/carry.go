@@ -21,7 +21,7 @@ const (
 type Capacity struct {
 	ICC, EXIF, XMP, Geo, IPTC int // the most bytes
 	Colours                   bool
-	Axes                      bool // see Metadata.WithAxes
+	Axes                      bool // the format holds Axes instead of descriptions
 	Channels                  bool // the format has a directory for each channel, and gets them as Metadata.Axes
 	Descriptions              bool // it gets the names of channels as GDAL's descriptions of bands
 	Resolution, Texts         int  // one of the values below, or 0

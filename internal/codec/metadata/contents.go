@@ -44,7 +44,7 @@ func (c *Contents) Plane(directory, bands int) []byte {
 // lastStack keeps the parsed XML of a stack for jobs that write each page to a file of its own.
 var lastStack atomic.Pointer[node]
 
-// omePlane is Contents.Plane for a single call.
+// omePlane returns the description of one directory, taken from the OME-XML in text.
 func omePlane(text []byte, directory, bands int) []byte {
 	root := lastStack.Load()
 	if root == nil || !bytes.Equal(root.source, text) {

@@ -6,8 +6,8 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Derivation is what is known about an image: how it comes from what its file stores. Readers and
-// operations update it, and Metadata.Described writes descriptions from it.
+// Derivation records how an image derives from what its file stores. Readers and operations update
+// it, and Metadata.Described writes descriptions from it.
 type Derivation struct {
 	Width, Height int
 	Type          dtype.Type // of the samples that are written
@@ -22,7 +22,7 @@ type Derivation struct {
 	Revalued  bool // there are samples that were not stored
 	NotRGB    bool // three bands are not written as red, green and blue
 	Copied    bool // stored pixels were at most skipped or repeated, or got a border
-	ToScale   bool `json:",omitempty"` // see Metadata.ToScale
+	ToScale   bool `json:",omitempty"` // the job chooses the size of its pixels
 
 	// Corrected says that reading has changed the description in EXIF; see Metadata.Described.
 	Corrected bool

@@ -114,7 +114,8 @@ const placeUnits = `
 9105: 4807 4810-4811 4816 4819 4821 4901-4902 7400;
 9301: 3167;`
 
-// heightUnits is the same for the heights of vertical and compound CRSs. It has the metre only beside another unit of length.
+// heightUnits has the units of the heights of vertical and compound CRSs. It has the metre only
+// beside another unit of length.
 const heightUnits = `
 9001: 7400;
 9002: 5614 6130-6132 8050-8051 8228 8700-8711 8897 9502-9504;

@@ -101,7 +101,7 @@ const (
 // Meaning describes a band of an Image.
 type Meaning struct {
 	Name   string `json:",omitempty"`
-	Colour string `json:",omitempty"` // as in Channel
+	Colour string `json:",omitempty"` // six hex digits
 	// The sample v measures Scale·v + Offset of Unit. Scale is 0 if that is not known.
 	Scale  float64 `json:",omitempty"`
 	Offset float64 `json:",omitempty"`

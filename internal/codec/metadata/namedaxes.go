@@ -82,7 +82,8 @@ func (c *Contents) arrayShape(pages, bands int) (sizes []int, planar int) {
 	return nil, 0
 }
 
-// nameShape is NameAxes for the results of arrayShape. tifffile takes a dimension of 3 or 4 before y and x for colours.
+// nameShape gives axis letters to the dimensions that arrayShape has found. tifffile takes a
+// dimension of 3 or 4 before y and x for colours.
 func nameShape(leading string, series []Series, sizes []int, planar int) (named NamedAxes, err error) {
 	all := shape{Shape: sizes}
 	if len(leading) != len(sizes) {

@@ -215,7 +215,8 @@ func (c *Contents) JoinedSeries(j Joined) ([]Series, error) {
 	return all, err
 }
 
-// Listed is Plane for a plane of Joined. It returns nil if the XML is not the one that was joined.
+// Listed returns the description of a plane of Joined. It returns nil if the XML is not the one
+// that was joined.
 func (c *Contents) Listed(j Joined, plane, bands int) []byte {
 	if c.ome == nil || j.Image[plane] >= len(c.ome.images) {
 		return nil

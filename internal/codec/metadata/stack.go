@@ -30,7 +30,9 @@ type Stack struct {
 
 // Changes says what a job does to the pages of a stack.
 type Changes struct {
-	Moved, Revalued bool // as in Derivation
+	// Moved says that pixels are not where they were stored, and Revalued that there are samples
+	// that were not stored.
+	Moved, Revalued bool
 	Projected       bool // each page stands for all stored ones along the z axis
 	Banded          bool // and for all along c
 	AlongZ          bool // the pages lie elsewhere along z, as Series says

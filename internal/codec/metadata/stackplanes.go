@@ -12,11 +12,13 @@ import (
 
 // Planes says where the pages of a stack lie, whatever its format. Each place has exactly one page.
 type Planes struct {
-	Z, T    Axis
-	Places  Places   // of each page
-	Names   []string // of the channels, if the pages do not know them; may be nil
-	Colours []string // likewise, as in Channel
-	Guessed bool     // the file does not say that pages lie along z
+	Z, T   Axis
+	Places Places   // of each page
+	Names  []string // of the channels, if the pages do not know them; may be nil
+	// Colours are the colours of the channels, as six hex digits, if the pages do not know them;
+	// may be nil.
+	Colours []string
+	Guessed bool // the file does not say that pages lie along z
 	// Order is the DimensionOrder of the stored pages if their channels have become bands, and otherwise "".
 	Order string `json:",omitempty"`
 }

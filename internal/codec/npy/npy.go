@@ -196,7 +196,7 @@ func Begin(t dtype.Type, height, width, bands int) []byte {
 	return BeginShape(t, []int{height, width})
 }
 
-// BeginShape is Begin for two or more dimensions.
+// BeginShape returns the header of an array of two or more dimensions.
 func BeginShape(t dtype.Type, lengths []int) []byte {
 	var texts []string
 	for _, n := range lengths {

@@ -165,7 +165,7 @@ func filterPart(dst []byte, filter int, row, above []byte, at, size int) {
 	}
 }
 
-// filterTop is filterPart for the first row of an image, after its first pixel.
+// filterTop filters a part of the first row of an image, after its first pixel.
 func filterTop(dst []byte, filter int, row, left []byte) {
 	switch filter {
 	case filterNone, filterUp:

@@ -93,7 +93,8 @@ func newReducer(s Samples, f Filter, across, down axis) *Reducer {
 // Row computes row y. src has the whole rows that Rounding.Sources gives for it.
 func (r *Reducer) Row(dst []byte, y int, src [][]byte) { r.RowOfPlane(dst, 0, y, src) }
 
-// RowOfPlane is Row for plane z of a volume. src has the rows of each of its Layout.SourcePlanes.
+// RowOfPlane computes row y of plane z of a volume. src has the rows of each of its
+// Layout.SourcePlanes.
 func (r *Reducer) RowOfPlane(dst []byte, z, y int, src [][]byte) {
 	deep := onePlane
 	if r.deep.to < r.deep.from {
@@ -170,7 +171,7 @@ func everyOther[Pixel any](dst, src []byte) {
 	}
 }
 
-// gap is dtype.Gap for all types.
+// gap holds the values that are written for missing samples, and for averages that equal nodata.
 type gap[T sample] struct {
 	has   bool // there is a nodata value
 	value T    // what is written where nothing counts; without nodata it is 0, or NaN

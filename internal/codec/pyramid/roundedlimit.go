@@ -12,8 +12,9 @@ func isRoundedLimit(v float64) bool {
 	return math.Abs(v) >= samples.NearLimit && math.Abs(v) < math.MaxFloat32
 }
 
-// withLimitMissing returns a filter that takes all samples from such a value to the last float32 for missing. A copy
-// keeps them as they are, and some programs fill holes with the last float32 whatever they call it.
+// withLimitMissing returns a filter that takes all samples from such a value to the last float32
+// for missing. A copy keeps them as they are, and some programs mark missing samples with the last
+// float32 whatever they call it.
 func withLimitMissing(filter rowFilter, value float32) rowFilter {
 	var rows [mostSources][]byte
 	return func(dst []byte, src [][]byte, down, deep cover) {

@@ -119,7 +119,7 @@ func (g *gatherer) upperBytes(dst []byte, planes [][]byte, x int) {
 	}
 }
 
-// spreadAny is spread for samples of size bytes.
+// spreadAny interleaves sources with samples of size bytes.
 func spreadAny(dst []byte, planes [][]byte, sources []source, first, step, size int) {
 	switch size {
 	case 1:
@@ -173,7 +173,7 @@ func spread[T uint8 | uint16 | uint32 | uint64](row []byte, planes [][]byte, sou
 // shortsBlock is how many pixels eightShortsAVX2 makes at a time.
 const shortsBlock = 16
 
-// eightShorts is fourShorts for eight whole planes of at least shortsBlock samples.
+// eightShorts interleaves the 16-bit samples of eight whole planes of at least shortsBlock samples.
 func eightShorts[T uint8 | uint16 | uint32 | uint64](dst []byte, step int, planes *[8][]T) {
 	n := len(planes[0])
 	_ = dst[(n-1)*step+15] // the assembly does not check

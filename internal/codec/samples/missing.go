@@ -178,8 +178,9 @@ func (p *plan) holdNodata(text string, v float64) error {
 	return nil
 }
 
-// unround adds a stage for a value that is the last float32 with too few digits. Some programs fill holes with
-// the last float32 nevertheless, and others with the rounded value, so both and all between are missing.
+// unround adds a stage for a value that is the last float32 with too few digits. Some programs mark
+// missing samples with the last float32 nevertheless, and others with the rounded value, so both
+// and all between are missing.
 func (p *plan) unround() {
 	rounded, last, c := p.missing.rounded, float32(p.missing.value), &p.colours
 	if rounded == 0 {

@@ -7,9 +7,10 @@ import (
 	"halorun/internal/rowbuf"
 )
 
-// Strips whose bands are apart have a directory for each band. The pieces of a chunk are one strip of each.
+// Strips whose bands are stored separately have a directory for each band. The pieces of a chunk
+// are one strip of each.
 
-// encodeBands is Encode for such strips.
+// encodeBands appends one strip for each band of the rows.
 func (s *Strips) encodeBands(dst []byte, sizes []uint32, rows [][]byte) (_ []byte, err error) {
 	size, rowBytes := s.encoder.out.pixelBytes(), s.encoder.rowBytes
 	own := rowbuf.New(len(rows), rowBytes)
@@ -26,7 +27,7 @@ func (s *Strips) encodeBands(dst []byte, sizes []uint32, rows [][]byte) (_ []byt
 	return dst, nil
 }
 
-// bandTables is tables for such strips.
+// bandTables returns the offsets and sizes of the strips for each band's directory.
 func (s *Strips) bandTables(pieces []uint32, at int64, big bool) [][]metadata.Tag {
 	all := make([][]metadata.Tag, s.layout.Pieces)
 	strips := len(pieces) / len(all)

@@ -39,7 +39,7 @@ type Framer struct {
 	Source *io.SectionReader
 	Stored []int // the page of Source, from 1, for each plane
 	metadata.Changes
-	Big bool // as in Output
+	Big bool // write a BigTIFF even if a TIFF would be enough
 
 	// OME says that the file gets OME-XML. The pages have the Flavour OME, unless Translates is set.
 	OME, Translates bool

@@ -76,7 +76,8 @@ func (s *Source) slidePlanes() (int, error) {
 	return max(planes, 1), nil
 }
 
-// omeSlidePlanes is slidePlanes for a file whose OME-XML has several images.
+// omeSlidePlanes returns how many pages at the start are the channels or focal planes of a slide,
+// in a file whose OME-XML has several images.
 func (s *Source) omeSlidePlanes(first *directory) int {
 	planes, labelled := s.contents().FirstImage(s.Number)
 	if planes == 0 || planes == len(s.At) {

@@ -46,7 +46,7 @@ func (p *pyramid) planeDescription(m *metadata.Metadata, notices *notice.List) [
 	return nil
 }
 
-// describeStandalone is listed.describe for a page that is parsed by itself.
+// describeStandalone returns the description of a page that is parsed by itself.
 func (p *pyramid) describeStandalone(bands int) []byte {
 	d, index := p.levels[0], int(p.slice)
 	_ = d.walk(func(at uint64, _ bool) bool { // the links up to d were read before

@@ -154,7 +154,7 @@ func (h *tileHeader) tablesOf(level int) [][]metadata.Tag {
 	return all
 }
 
-// directory returns that of a plane or of the mask, without its tables.
+// directory returns the directory of a plane or of the mask, without its tables.
 func (h *tileHeader) directory(level, piece int) (n *node) {
 	size, kind := h.layout.Levels[level], min(level, subfileReduced)
 	if piece == h.planes {

@@ -188,8 +188,9 @@ func (r *lzwReader) expand(dst []byte, codes []uint16) (at int) {
 	return at
 }
 
-// expandShort is expand for complete strings of less than a word. It also returns the number of
-// codes. As a function of its own, it keeps all its variables in registers.
+// expandShort writes the strings of codes while they are complete and shorter than a word. It
+// returns the numbers of codes and of bytes. As a function of its own, it keeps all its variables
+// in registers.
 func (r *lzwReader) expandShort(dst []byte, codes []uint16, next uint) (i, at int) {
 	codes = codes[:min(len(codes), len(dst)/8)]
 	if vectors && len(codes) > 0 {

@@ -191,8 +191,9 @@ func (u *unpacker) bytes(dst, packed []byte, n int, s *unpackScratch) error {
 	return s.inflate.Decode(dst[:n], packed)
 }
 
-// unpackZstd is bytes for zstd. If the data is longer than the block, DecodeAll either returns other
-// memory than dst, or stops too early. A stream then tells that case from damage.
+// unpackZstd decompresses a block of zstd into dst. If the data is longer than the block, DecodeAll
+// either returns other memory than dst, or stops too early. A stream then tells that case from
+// damage.
 func (u *unpacker) unpackZstd(dst, packed []byte, n int) error {
 	out, err := u.zstd.DecodeAll(packed, dst[:0:len(dst)])
 	if errors.Is(err, zstd.ErrCRCMismatch) {

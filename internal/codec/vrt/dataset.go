@@ -24,7 +24,7 @@ type Dataset struct {
 	Layers        []*Layer // later ones cover earlier ones
 	Meta          metadata.GDAL
 	Notices       notice.List // for the user: what was dropped
-	Corrections   []string    // as in raster.Info
+	Corrections   []string    // name the reasons why earlier versions delivered other pixels
 
 	stripes [][]*Layer // those that touch each stripe of rows
 }

@@ -227,7 +227,8 @@ func (a Axis) Rows(lo, hi int) []int {
 	return rows
 }
 
-// Columns is Rows for columns. GDAL finds these by adding steps, whose errors decide some ties.
+// Columns returns the source's column for each column from lo to hi-1. GDAL finds these by adding
+// steps, whose errors decide some ties.
 func (a Axis) Columns(lo, hi int) []int {
 	step := a.Step()
 	if step == 1 {

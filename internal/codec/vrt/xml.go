@@ -136,7 +136,8 @@ func (p *numbers) number(n *node, name string, usual float64) float64 {
 	return usual
 }
 
-// within is number for values from least to most.
+// within returns the value of a child, which must lie from least to most, or the usual one if there
+// is none.
 func (p *numbers) within(n *node, name string, usual, least, most float64) float64 {
 	v := p.number(n, name, usual)
 	if v >= least && v <= most {

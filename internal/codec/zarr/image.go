@@ -33,11 +33,11 @@ type Image struct {
 	Corrections []string    // name the reasons why earlier versions read something else
 
 	x, y, band   int  // indexes of axes; band is -1 if there is none
-	keepsAll     bool // as in Store
+	keepsAll     bool // channels get no names if a Writer has only numbered them
 	named        bool
 	given        string      // Store.Axes
 	rgb          bool        // a Writer has written the bands as RGB
-	legend       string      // see LegendKeyword
+	legend       string      // the colours and properties of labels, as JSON
 	ignored      notice.List // see metadata.Metadata
 	units        []string
 	channels     []metadata.Channel

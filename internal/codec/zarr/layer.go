@@ -9,8 +9,9 @@ type Layers struct {
 	Depths []int `json:",omitempty"` // of a layer; nil if each page is read by itself
 }
 
-// Layers returns those of a level. Chunks that are larger than largeChunk make layers only if that is much faster than
-// reading their pages one by one, and if they fit into memory.
+// Layers returns which pages of a level are read together. Chunks that are larger than largeChunk
+// make layers only if that is much faster than reading their pages one by one, and if they fit into
+// memory.
 func (m *Image) Layers(level int, memory int64) (l Layers) {
 	p := m.Plane(level, 0)
 	for _, a := range m.Axes {

@@ -296,7 +296,7 @@ func (m *Image) Planes() (p metadata.Planes, err error) {
 	return p, nil
 }
 
-// Places returns those of the pages of an image with the given sizes along z and time.
+// Places returns the places of the pages of an image with the given sizes along z and time.
 func Places(depth, times int) metadata.Places {
 	places := make(metadata.Places, depth*times)
 	for page := range places {

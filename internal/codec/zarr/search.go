@@ -95,7 +95,7 @@ func (c *chunkFiles) search(list Lister, expect func(name string)) Found {
 	return NoChunk
 }
 
-// separators returns those that the names of chunks may have.
+// separators returns the separators that the names of chunks may have.
 func (c *chunkFiles) separators() []string {
 	if c.otherSeparator == "" {
 		return []string{c.separator}
@@ -138,7 +138,7 @@ func (c *chunkFiles) searchListing(list Lister) (Found, error) {
 	return NoChunk, nil
 }
 
-// chunkNamed is firstChunk for any of the separators.
+// chunkNamed returns the first chunk in the named file, and the separator that the name uses.
 func (c *chunkFiles) chunkNamed(name string) (chunk []int, separator string) {
 	for _, separator := range c.separators() {
 		chunk = c.firstChunk(name, separator)

@@ -95,7 +95,8 @@ func (n *node) group(kind string) metadata.Group {
 	return metadata.Group{Path: n.folder, Attributes: map[string]json.RawMessage{kind: n.ome()[kind]}}
 }
 
-// allBelow is below for the parts of a group. No part may be the group, another part, or lie within another part.
+// allBelow returns the folders of the parts of a group. No part may be the group, another part, or
+// lie within another part.
 func (n *node) allBelow(paths []string) (folders []string, err error) {
 	if len(paths) > maxSeries {
 		return nil, errManySeries
@@ -196,7 +197,8 @@ func (s Store) listSeries(n *node) (folders []string, err error) {
 	return nil, errManySeries
 }
 
-// optionalGroup is node for a folder that cannot be an array, which saves a request in Zarr 2.
+// optionalGroup reads the metadata of a folder that cannot be an array, which saves a request in
+// Zarr 2.
 func (open Opener) optionalGroup(folder string, format int) (*node, error) {
 	if format != 2 {
 		return open.node(folder, format, true)

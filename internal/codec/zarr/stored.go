@@ -114,7 +114,8 @@ func (p *Plane) moveToPage(chunk []int) bool {
 	return true
 }
 
-// storedInShards is Stored for the result of storedFiles. It reads the index of each shard.
+// storedInShards returns the areas of the chunks that the given shards store. It reads the index of
+// each shard.
 func (p *Plane) storedInShards(shards [][]int) (areas []image.Rectangle, known bool) {
 	var open openFiles
 	defer open.keep(0)

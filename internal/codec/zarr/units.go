@@ -36,7 +36,8 @@ func unitSymbol(unit string) string {
 var looseSpellings = strings.NewReplacer("metre", "meter", "feet", "foot", "inches", "inch", "ångström", "angstrom", "å", "angstrom",
 	"Mm", "megameter", "Ms", "megasecond", "Pm", "petameter", "Ps", "petasecond", "US_survey_", "")
 
-// looseSymbol is unitSymbol for other formats than OME-Zarr. These have more spellings, and ImageJ has escapes such as \u00C5.
+// looseSymbol returns the symbol for a unit in other formats than OME-Zarr. These have more
+// spellings, and ImageJ has escapes such as \u00C5.
 func looseSymbol(unit string) string {
 	unit, _ = strconv.Unquote(`"` + unit + `"`)
 	return unitSymbol(looseSpellings.Replace(strings.ToLower(looseSpellings.Replace(unit))))

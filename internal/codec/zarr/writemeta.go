@@ -22,8 +22,8 @@ type writtenAxis struct {
 	metadata.Axis
 }
 
-// axes returns those of a level. Its pixels cover the same ground as those of level 0, and a translation is
-// the place of the first pixel's centre.
+// axes returns the axes of a level. Its pixels cover the same ground as those of level 0, and a
+// translation is the place of the first pixel's centre.
 func (w *Writer) axes(level int) (axes []writtenAxis) {
 	a, size := w.Axes, w.layout.Levels[level]
 	if p := w.Parent; p != nil {

@@ -179,7 +179,7 @@ func (w *StackWriter) windowChunks(l pyramid.Layout, planes []int) (all []pyrami
 	return all
 }
 
-// channels returns those of the array.
+// channels returns the channels of the array.
 func (shown sampledPlanes) channels(p metadata.Planes) (all []metadata.Channel) {
 	for c, planes := range shown {
 		for band, first := range planes[0] {
@@ -207,7 +207,7 @@ func (shown sampledPlanes) channels(p metadata.Planes) (all []metadata.Channel) 
 	return all
 }
 
-// folderOf returns that of a series, with a slash, or "" for the root.
+// folderOf returns the folder of a series, with a slash, or "" for the root.
 func (s Stack) folderOf(i int) (string, error) {
 	switch path := s.Series[i].Path; {
 	case s.Groups != nil && !plainPath(path):

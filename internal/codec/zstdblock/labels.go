@@ -12,8 +12,9 @@ const (
 	labelShare = 16 // a block of labels shrinks to this part at least
 )
 
-// AppendLabels is Append for samples of 4 bytes in planes of a size, which may be labels. These mostly repeat a
-// neighbour, so the search looks nowhere else. Other samples get the frame of Append.
+// AppendLabels appends a frame of samples of 4 bytes in planes of a size, which may be labels.
+// These mostly repeat a neighbour, so the search looks nowhere else. Other samples get the frame of
+// Append.
 func (e *Encoder) AppendLabels(dst, src []byte, width, height int) ([]byte, error) {
 	if e.level >= zstd.SpeedBetterCompression {
 		return e.Append(dst, src, labelBytes)

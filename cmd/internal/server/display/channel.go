@@ -130,7 +130,7 @@ func Describe(bands []metadata.Channel, t dtype.Type, mayBeRGB, labels bool) Ima
 	return m
 }
 
-// DescribeResult is Describe for so many bands of which only the meaning is known.
+// DescribeResult describes count bands of which only the names and colours are known.
 func DescribeResult(image metadata.Image, count int, t dtype.Type, labels bool) Image {
 	bands := make([]metadata.Channel, count)
 	for i, b := range image.Bands[:min(count, len(image.Bands))] {

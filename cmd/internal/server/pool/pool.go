@@ -36,7 +36,7 @@ type Config struct {
 	Threads int    // of each rank; 0 is 1
 	Memory  int64  // bytes that the images of a rank may use; 0 is folder.DefaultMemory
 	Limit   int64  // as in folder.Job
-	Scratch string // as in folder.Job
+	Scratch string // the folder for data beyond memory; "" for the host's default
 	Dir     string // contains all results
 	Temp    string // in Dir, for incomplete results; nothing else may use paths that begin with it
 	Log     *slog.Logger

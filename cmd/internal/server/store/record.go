@@ -17,7 +17,7 @@ type record struct {
 	Job     string   `json:"job,omitempty"`
 	From    int      `json:"from,omitempty"` // number of the first of Images, or of the image with the link
 	Images  []Image  `json:"pictures,omitempty"`
-	Link    *string  `json:"link,omitempty"` // see Image.share
+	Link    *string  `json:"link,omitempty"` // the secret of an image's link; "" ends the link
 	Head    *Job     `json:"head,omitempty"`
 	Deleted bool     `json:"deleted,omitempty"` // the job or the setting
 	Setting *setting `json:"setting,omitempty"`

@@ -8,7 +8,8 @@ import (
 	"halorun/cmd/internal/server/display"
 )
 
-// histogram returns that of a band in the smallest level, so that all tiles agree on the automatic range.
+// histogram returns the histogram of a band in the smallest level, so that all tiles agree on the
+// automatic range.
 func (v *view) histogram(ctx context.Context, band int, finished bool) (display.Histogram, error) {
 	pl, key := v.byBand[band], fmt.Sprint(band, v.sharing(band))
 	if h, known := pl.histograms.Load(key); known {
@@ -31,7 +32,8 @@ func (v *view) histogram(ctx context.Context, band int, finished bool) (display.
 	return h, err
 }
 
-// Histogram returns that of the first channel of a Look. It may still change unless it is finished.
+// Histogram returns the histogram of the first channel of a Look. It may still change unless it is
+// finished.
 func (p *Image) Histogram(ctx context.Context, l Look) (h display.Histogram, finished bool, err error) {
 	v, err := p.view(l)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 // plane is a page with some or all of its bands.
 type plane struct {
 	owner *Image
-	read  raster.Options // as for Image.open
+	read  raster.Options // chooses what Image.open reads, such as the page and the bands
 	// numbers has the stored bands that are read, from 1. It is nil for the colours of a palette or of inks.
 	numbers  []int
 	colours  bool // the page has such colours

@@ -18,8 +18,8 @@ type Value struct {
 	Unit    string `json:"unit,omitempty"`
 }
 
-// Values returns those of the channels of a Look. There are none outside the image, and none in rows that an overview
-// has not reached. A palette gives its index.
+// Values returns the value at x, y of each channel of a Look. There are none outside the image, and
+// none in rows that an overview has not reached. A palette gives its index.
 func (p *Image) Values(ctx context.Context, l Look, x, y float64) ([]Value, error) {
 	v, err := p.view(l)
 	if err != nil {

@@ -24,7 +24,7 @@ type view struct {
 	channels []display.Channel
 	shown    []int // as in Look.Bands, if they have chosen the channels
 	shared   []int // bands that have one automatic range, so that hues stay
-	auto     bool  // as in Plane
+	auto     bool  // without a scale, all ranges are automatic
 	own      bool  // the channels are the colours of a palette or of inks, and not stored bands
 	planes   []*plane
 	byBand   map[int]*plane
@@ -100,7 +100,7 @@ func (v *view) later(err error) error {
 	return err
 }
 
-// overviews returns those that some levels need.
+// overviews returns the overviews that the given levels need, each once.
 func (v *view) overviews(levels ...int) (all []*overview) {
 	for _, pl := range v.planes {
 		for _, number := range levels {

@@ -130,7 +130,8 @@ func (s *side) find(i int) int {
 	return i
 }
 
-// eachOverlap calls do for the runs of a and b that share columns, if that of b is so much further on.
+// eachOverlap calls do for each two runs a[i] and b[j] that share columns, where the row of b[j] is
+// the row of a[i] plus further. Both lists are sorted by row and column.
 func eachOverlap(a, b []run, further place, do func(i, j int)) {
 	for i, j := 0, 0; i < len(a) && j < len(b); {
 		m, n := &a[i], &b[j]

@@ -30,4 +30,8 @@
 //     those objects. They may have several pieces.
 //   - If the function finds connected components, the result has those of the whole volume, if no seam lacks a
 //     halo.
+//
+// A run is a stretch of pixels in one row that have the same number. A part is at a seam if it
+// crosses one or comes within a few pixels of it; all other parts are inner. An inner part is an
+// object by itself. A part begins in the row of its first pixel in the core.
 package stitch

@@ -33,7 +33,7 @@ func (b box) pixels(y, lo, hi int) int {
 	return max(0, min(hi, b.right)-max(lo, b.left))
 }
 
-// holds reports whether all of them are.
+// holds reports whether all the columns [lo, hi) of row y are in the box.
 func (b box) holds(y, lo, hi int) bool {
 	return b.top <= y && y < b.bottom && b.left <= lo && hi <= b.right
 }
@@ -79,6 +79,7 @@ func (g Grid) Layout() slabs.Layout {
 	return slabs.Layout{Depth: max(1, g.Planes), Height: g.Height, Thick: max(1, g.BlockPlanes), Step: g.BlockHeight}
 }
 
+// across, down and deep return the numbers of blocks along x, y and z.
 func (g Grid) across() int { return ceilDiv(g.Width, g.BlockWidth) }
 func (g Grid) down() int   { return ceilDiv(g.Height, g.BlockHeight) }
 func (g Grid) deep() int   { return ceilDiv(g.Layout().Depth, g.Layout().Thick) }

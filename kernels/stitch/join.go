@@ -9,6 +9,9 @@ import (
 )
 
 // joiner finds the objects of the parts at seams, on rank 0. It holds one summary at a time.
+//
+// It passes over the strips twice. First, join unites the linked parts in a union-find forest. Then
+// answer numbers the objects slab by slab, and sends each rank the labels of its parts at seams.
 type joiner struct {
 	*mail
 	nodes   store.Array[node] // a forest of these parts, block by block
@@ -17,15 +20,15 @@ type joiner struct {
 	found   Counts
 	labels  []uint32
 	// For each row of a slab:
-	rows  []uint32 // as strip.rows
-	roots []uint32 // how many begin there
+	rows  []uint32 // first how many inner parts begin in it, then how many objects begin before it
+	roots []uint32 // how many roots begin in it
 }
 
 // node is a part at a seam. The root of an object is the part that has its first pixel. The zero value is a root.
 type node struct {
 	up    int64  // the parent plus 1; in a root the object's flags, negated
-	row   uint32 // as in member, but in the volume, plane by plane
-	label uint32 // member.before, until a root gets its label
+	row   uint32 // the row of the volume in which the part begins: z*Height + y
+	label uint32 // how many inner parts begin further left in that row; later a root's label
 }
 
 func (j *joiner) joinAll() (err error) {

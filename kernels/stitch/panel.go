@@ -20,6 +20,7 @@ type panel struct {
 // A panel ends with the block that gives it panelSpans, counting one more for each row of a block.
 const panelSpans, spanBytes = 128 << 10, 3 * 4
 
+// labeller has the buffers that a worker reuses to turn the cores of blocks into panels.
 type labeller struct {
 	spans               []label.Span // of the next panel, block by block
 	ends                []int        // 0, and the end of each row of each block
@@ -110,6 +111,7 @@ func (w *worker) labelRow(words []uint32, core box, seams []uint32, latest *uint
 	return words[at:]
 }
 
+// endPanel sorts the collected runs by row, and stores them as the strip's next panel.
 func (w *worker) endPanel(s *strip) error {
 	spans, ends, height := w.spans, w.ends, len(w.latest)
 	w.spans, w.ends = spans[:0], ends[:1]

@@ -12,20 +12,23 @@ import (
 // A block's summary is all that rank 0 gets of it: the number of its parts at seams in 4 bytes, a member for each of
 // them, and its links. It is empty without either.
 
-// member is a part at a seam.
+// member is the record of a part at a seam in a summary. Its row and before locate the part's first
+// pixel among those of the inner parts, so that rank 0 can number the objects in order.
 type member struct {
-	row    uint32 // its first one in the strip
-	before uint32 // the inner parts of all blocks that begin in that row before it
-	flags  uint32
+	row    uint32 // the row of the strip in which the part begins
+	before uint32 // how many inner parts, of all blocks, begin further left in that row
+	flags  uint32 // large and disputed, as bits
 }
 
-// link joins a block's own part with a part of an earlier block.
+// link says that a part of the summary's block and a part of an earlier block are one object.
 type link struct {
-	up, column uint32 // of that block: the strips between them, and its place in its strip
-	part, own  uint32
+	up, column uint32 // the earlier block: how many strips back it is, and its index there
+	part, own  uint32 // indexes among the members of the earlier block and of this block
 }
 
-// nothing as a link's own part says that the earlier part is disputed.
+// nothing in link.own joins no parts, but marks the earlier part as disputed. A part is disputed if
+// its block saw pixels of it in another block's core, and that block does not confirm them. The
+// mark travels as a link because the earlier block's summary may be on another rank.
 const nothing = math.MaxUint32
 
 const memberBytes = 3 * 4
@@ -38,8 +41,8 @@ func summaryOf(b []byte) ([]member, []link) {
 	return view[member](b[4:end]), view[link](b[end:])
 }
 
-// view returns b as a slice of T without copying, or nil if b is empty. A pointer to a record would
-// then reach beyond their memory.
+// view returns b as a slice of T without copying. It returns nil for an empty b, because a pointer
+// to a T would reach beyond the memory of b.
 func view[T any](b []byte) []T {
 	if len(b) == 0 {
 		return nil
@@ -47,9 +50,10 @@ func view[T any](b []byte) []T {
 	return dtype.View[T](b)
 }
 
+// summariser has the buffers that a worker reuses for each summary.
 type summariser struct {
 	comparison
-	own, earlier rim
+	own, earlier rim // of the block that is summarised, and of the block it is compared with
 	members      []member
 	links        []link
 	summary      []byte
@@ -121,7 +125,8 @@ func (w *worker) linkAll(strip, column int) error {
 	return nil
 }
 
-// link notes the result of the comparison of w.earlier with w.own.
+// link adds the result of comparing w.earlier with w.own to the summary: a link for each joined
+// pair, and a mark for each disputed part of either block. up and column locate the earlier block.
 func (w *worker) link(up, column uint32) {
 	for _, p := range w.pairs {
 		if p.joined {

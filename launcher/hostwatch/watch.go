@@ -1,4 +1,11 @@
 // Package hostwatch makes the hosts of a running job follow the edits of its hostfile.
+//
+// An edit gives each changed host a task: to be added, or to be drained, which removes it from the
+// job. When a task is due, it becomes an order: a call of Fleet.Add or Fleet.Remove in its own
+// goroutine. The result of that call is the answer. Only the loop of Watch changes the state.
+//
+// New hosts join before old hosts leave. A host with more ranks than its new number of slots is
+// drained, and then added again.
 package hostwatch
 
 import (
@@ -52,21 +59,21 @@ const (
 // entry is a host that the file lists or has listed. Other hosts are never touched.
 type entry struct {
 	hostfiles.Host
-	listed  bool
-	task    task
-	ordered task // waits for its answer
+	listed  bool // the latest valid edit has a line for the host
+	task    task // what is still to be ordered
+	ordered task // the order that is under way, or none
 	awaited bool // the host must join before others leave
-	last    bool // it was refused as the last host
+	last    bool // the fleet refused to remove it, because it was the job's last host
 }
 
-// watcher turns edits into orders. Each host has its own, so that a slow host delays no new one.
+// watcher turns edits into orders. Each order is for one host, so a slow host delays no new host.
 type watcher struct {
 	fleet   Fleet
 	file    *hostfile
 	warn    func(string)
 	answers chan func()
 	entries []*entry
-	held    bool // a new host has failed, so none leaves until the next edit
+	held    bool // an awaited host failed to join, so no host leaves until the next edit
 }
 
 func (w *watcher) status(e *entry) roster.HostStatus {
@@ -93,9 +100,11 @@ func (w *watcher) edit(hosts []hostfiles.Host) {
 		}
 		e := w.entries[i]
 		switch s := w.status(e); {
+		// The host has lost slots, and has too many ranks or may be starting too many.
 		case h.Slots < e.Slots && (len(s.Ranks) > h.Slots || e.ordered == add):
 			e.task, e.awaited, e.last = drain, e.awaited && e.ordered == add, false
-		case h.Slots <= e.Slots && !e.listed && e.task == drain && s.State != roster.StateLost: // its line is back in time
+		// The host's line was deleted, but is back before the drain was ordered.
+		case h.Slots <= e.Slots && !e.listed && e.task == drain && s.State != roster.StateLost:
 			e.task = none
 		case h.Slots > e.Slots || !e.listed:
 			e.task, e.awaited = add, true
@@ -125,8 +134,10 @@ func (w *watcher) advance(ctx context.Context) {
 	}
 }
 
-// mayDrain reports whether it is a host's turn to leave. Hosts that will come back leave one at a time,
-// and before those that will not, so that they are not the last.
+// mayDrain reports whether it is a host's turn to leave. No host leaves while w.held is set, or
+// while a host is awaited. Listed hosts, which will come back with fewer slots, leave one at a time
+// and before unlisted hosts, because the fleet never removes its last host. A host that was refused
+// as the last one waits until another host works.
 func (w *watcher) mayDrain(e *entry) bool {
 	goesFirst := func(o *entry) bool {
 		return o.awaited || o.listed && (o.ordered == drain || o.task == drain && !o.last && !e.listed)

@@ -14,8 +14,8 @@ import (
 	"halorun/ranks"
 )
 
-// pinned is a store in which one object is already open. So all steps in this process read the same version of
-// INPUT, and its header only once.
+// pinned is a store that lends out one open object instead of opening it again. So all steps in
+// this process read the same version of INPUT, and fetch its header only once.
 type pinned struct {
 	anywhere.Store
 	name   string

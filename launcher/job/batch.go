@@ -53,7 +53,9 @@ type conversion struct {
 	pairing *listing.Pairing // nil without partners
 	into    string           // the folder for the outputs, or a table that is the only result
 
-	features, checksums bool // Features and Update of folder.Job
+	// features makes ranks write the features of each image for an index, and checksums makes them
+	// record the checksum of each output.
+	features, checksums bool
 
 	reviser folder.Reviser
 }
@@ -240,7 +242,8 @@ func (b *batch) progress(rank int, member uint32, host string, result []byte) {
 	}
 }
 
-// begun returns observe.Images.Begun. The user's code may take so long that whole images show no progress.
+// begun returns the sum of the finished fractions of the images in progress. It is 0 without user
+// code; that code may take so long that counting whole images would show no progress.
 func (b *batch) begun() (images float64) {
 	if b.code == nil {
 		return 0

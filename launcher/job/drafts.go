@@ -91,8 +91,9 @@ func (d *drafts) Draft(ctx context.Context, path string, key [32]byte, o storage
 	return target, nil
 }
 
-// localDraft lists and returns a path for the draft of an output, or "" if its store names drafts. No replaced head
-// has used that path.
+// localDraft returns a path for the draft of an output, and adds it to the job's description. It
+// returns "" if the output's store names drafts itself. The path differs from that of any head from
+// which this one has taken over the job, since that head may still be writing.
 func (d *drafts) localDraft(path string, key [32]byte) (string, error) {
 	id, _ := hex.DecodeString(d.record.ownID(hex.EncodeToString(key[:4]))) // the digits are valid
 	draft, err := d.store.DraftName(path, [4]byte(id))
@@ -134,7 +135,7 @@ func (d *drafts) upload(ctx context.Context, address, key string, o storage.Opti
 	return target, nil
 }
 
-// remove removes all drafts that the record's end has not. d may be nil.
+// remove removes the drafts that jobRecord.end has left. d may be nil.
 func (d *drafts) remove() {
 	if d == nil {
 		return

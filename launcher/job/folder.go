@@ -23,8 +23,9 @@ type folderJob struct {
 	*batch
 	table    *folderTable // nil without Options.Table
 	sidecars sidecars
-	replaces bool                               // outputs that are folders may be replaced
-	oldPages func() map[string][]*folder.Record // the result of pagesByStack
+	replaces bool // outputs that are folders may be replaced
+	// oldPages returns the records of the planes that an old version computed singly, by input.
+	oldPages func() map[string][]*folder.Record
 	former   formerPages
 	backups  backups
 }
@@ -147,7 +148,8 @@ func (f *folderJob) openFolderRecord(ctx context.Context) error {
 	})
 }
 
-// take implements selector.
+// take queues an image for the ranks, unless an earlier attempt has finished it or a check fails.
+// It implements selector.
 func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name string) error {
 	f.receipt.addEntry(ctx, e)
 	f.former.add(q.listPass, e)
@@ -177,7 +179,7 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 	return nil
 }
 
-// wants implements selector.
+// wants reports whether take would queue an image, and logs a failed check. It implements selector.
 func (f *folderJob) wants(ctx context.Context, l *listPass, e *folder.Entry) bool {
 	if f.finished(ctx, l, e) != nil {
 		return false

@@ -6,7 +6,9 @@ import (
 	"halorun/launcher/job/listing"
 )
 
-// each implements selector. It waits for the whole list, unless that streams or its order allows an early start.
+// each calls found for each image, and implements selector. Usually it reads the whole list first,
+// so that all images can claim the names of their outputs. It passes images on sooner if the list
+// comes from stdin, or if a store lists them in order and no output can replace a later input.
 func (f *folderJob) each(ctx context.Context, l *listPass, found listing.Find, unreadable onUnreadable) error {
 	if f.Read.Page == 0 && f.writesPyramids() { // any image may be a stack
 		l.catalog.Pages = l.pagesAhead
@@ -31,8 +33,8 @@ func (f *folderJob) each(ctx context.Context, l *listPass, found listing.Find, u
 	return l.passAll(ctx, all, found)
 }
 
-// eachListed calls found for each image of a listing in the order of keys. An image waits only for
-// those with the same stem.
+// eachListed calls found for each image of a store's listing, in the order of keys. It holds an
+// image back until all images with the same stem are listed, since they may claim the same output.
 func eachListed(ctx context.Context, l *listPass, find func(listing.Find) error, found listing.Find) error {
 	l.startsEarly = true
 	var held []foundImage

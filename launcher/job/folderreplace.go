@@ -39,9 +39,10 @@ func (f *folderJob) checkEntry(ctx context.Context, l *listPass, e *folder.Entry
 	return nil // writing the output reports other errors
 }
 
-// inputFolders finds the inputs of other images in an output, without a search for each output.
+// inputFolders indexes the inputs by all folders above them. It shows whether an output that is a
+// folder, such as a Zarr, contains an input, without searching that folder.
 type inputFolders struct {
-	added []string          // not yet in one
+	added []string          // inputs that are not yet indexed
 	one   map[string]string // an input in each folder, by the folder's real path
 }
 

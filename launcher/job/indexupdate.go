@@ -19,6 +19,10 @@ import (
 )
 
 // indexUpdate decides what a new index takes over from the old one.
+//
+// To describe an image is to compute its features. The model, which messages call the vocabulary,
+// is learned from the features of a sample of the images. An update keeps the old model, unless the
+// sample was mostly blank or has become too small for the index.
 type indexUpdate struct {
 	*conversion
 	content  *index.Content // of the new index

@@ -20,7 +20,8 @@ func (interrupted) ExitStatus() int { return 128 + int(syscall.SIGTERM) }
 
 func (interrupted) State() string { return observe.Interrupted }
 
-// saving returns a launcher.Config.Saving. save writes what only this process records.
+// saving returns the function that the launcher calls when SIGUSR1 asks for checkpoints. save
+// writes what only this process records.
 func (r *run) saving(k *jobRecord, save func()) func() {
 	return func() {
 		go func() {
@@ -34,8 +35,8 @@ func (r *run) saving(k *jobRecord, save func()) func() {
 	}
 }
 
-// sync writes the temporary OUTPUT and this machine's checkpoints to the disk. It has no deadline,
-// because the end of the machine is one.
+// sync writes the temporary OUTPUT and this machine's checkpoints to the disk. It needs no
+// deadline, because the machine is about to shut down.
 func (k *jobRecord) sync() {
 	paths := []string{k.Checkpoint.Root}
 	_ = filepath.WalkDir(filepath.Join(k.Checkpoint.Root, k.job.ID), func(path string, _ fs.DirEntry, _ error) error {

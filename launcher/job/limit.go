@@ -65,7 +65,9 @@ func (f figures) verdict() Verdict {
 	slow, loss := slowest(workers, f.code)
 	disk := slices.MaxFunc(f.hosts, func(a, b HostReport) int { return cmp.Compare(a.DiskSeconds, b.DiskSeconds) })
 	blocked := head.steps.Write - head.threadSeconds() // at pipes, which the kernel does not count as disks
+	// The head was mostly busy, and spent much time outside the operations, presumably in codecs.
 	coding := head.part(head.threadSeconds()-head.steps.Compute) > muchTime && head.part(head.threadSeconds()) > mostTime
+	// Other hosts had ranks, and each of those hosts waited for much of its time.
 	starved := slices.ContainsFunc(f.hosts[1:], func(h HostReport) bool { return h.Threads > 0 }) &&
 		!slices.ContainsFunc(f.hosts[1:], func(h HostReport) bool { return h.part(h.BusySeconds) > 1-muchTime })
 	switch {
@@ -133,6 +135,8 @@ func slowest(hosts []HostReport, code bool) (name string, loss float64) {
 		slices.Sort(all)
 		return func(h HostReport) float64 { return of(h) / all[len(all)/2] }
 	}
+	// Each measure is relative to the median host: work per busy second, work per second in the
+	// operations, and CPU time per busy second.
 	speed := relative(func(h HostReport) float64 { return h.Share / h.threadSeconds() })
 	operations := relative(func(h HostReport) float64 { return h.Share / h.steps.Compute })
 	granted := relative(func(h HostReport) float64 { return h.CPUSeconds / h.threadSeconds() })

@@ -60,8 +60,8 @@ func (s *inspector) checkNotReplaced(ctx context.Context, set *links.Set, title 
 	return nil
 }
 
-// pin adds the files at addresses to a Set, unless listing them would take longer than the job. A job reads so many
-// pixels, and the image has so many.
+// pin adds the files at addresses and their versions to a Set, unless listing them would take
+// longer than the job. read is how many pixels the job reads, and whole how many the image has.
 func (s *inspector) pin(ctx context.Context, set *links.Set, read, whole int64) (*links.Set, error) {
 	const least, pixelsPerFile, forMuch = 2000, 1024, 100_000
 	most := least + read/pixelsPerFile

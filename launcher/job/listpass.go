@@ -23,8 +23,10 @@ type listPass struct {
 	*conversion
 	lister  *listing.Lister
 	earlier folder.Earlier
-	outputs *folder.Outputs     // that exist
-	confirm func(*folder.Entry) // gets the finished images for which another build gave the result of this one
+	outputs *folder.Outputs // that exist
+	// confirm is called for each image that another build of Halorun has finished, if this build
+	// would give the same result.
+	confirm func(*folder.Entry)
 
 	folders     inputFolders // of the images that claim has got
 	startsEarly bool         // ranks need not wait for the end of the list, which takes requests

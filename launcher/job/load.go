@@ -35,8 +35,9 @@ type process struct {
 	threads int // 0 for a head that is not a rank
 }
 
-// busy returns for how long the threads ran or wanted to run, as a sum. Steps cannot tell that, since all
-// except computing include waits. The queue also has threads of the runtime, which must not count.
+// busy returns for how many seconds the threads ran or waited for a processor, as a sum. The times
+// of the steps do not show that, since all except computing include other waits. QueuedSeconds also
+// counts threads of the Go runtime, so it is capped at StalledSeconds for each worker thread.
 func (p *process) busy() float64 {
 	return max(p.Seconds.Compute, p.CPUSeconds+min(p.QueuedSeconds, float64(max(1, p.threads))*p.StalledSeconds))
 }

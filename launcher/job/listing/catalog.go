@@ -29,16 +29,17 @@ type Catalog struct {
 	// Pages returns Entry.PageCount, or 0 if it is not needed. Prefetch calls it for several addresses at a time. It
 	// may be nil.
 	Pages func(context.Context, *folder.Entry) int
-	// Reading returns the options for reading an image. If it is nil, no image Joins other files.
+	// Reading returns the options for reading an image. If it is nil, each file of a multi-file
+	// OME-TIFF is an image of its own.
 	Reading func(path string) raster.Options
 
 	Pairing *Pairing // for Prefetch; may be nil
 
-	others   sync.Map // has the listed addresses without the names of images
+	others   sync.Map // set of the listed addresses whose names are not those of images
 	listed   sync.Map // storage.Info by address
 	ready    sync.Map // described by address, from Prefetch until Entry takes it
-	joined   sync.Map // has the members of the images that Prefetch has passed on, which Lister.Add leaves out
-	answered sync.Map // has the origins that have described an object
+	joined   sync.Map // set of the files of multi-file OME-TIFFs that Prefetch has passed on
+	answered sync.Map // set of the origins (storage.Origin) at which Entry has succeeded
 }
 
 type described struct {
@@ -93,6 +94,7 @@ func (c *Catalog) describe(ctx context.Context, address string) (storage.Info, e
 // addresses for Entry, and the next partners. An error of a store that would fail all its images ends it.
 func (c *Catalog) Prefetch(ctx context.Context, each func(Find) error, found Find) error {
 	o := newSequence(ctx)
+	// Each request holds a read lock, so taking the write lock waits for all that are under way.
 	var describing sync.RWMutex
 	return o.wait(c.Pairing.prefetching(ctx, each)(func(path, name string) error {
 		_, joined := c.joined.Load(path)
@@ -108,7 +110,9 @@ func (c *Catalog) Prefetch(ctx context.Context, each func(Find) error, found Fin
 			}
 		}, func() error {
 			w := folder.OutageWeight(path, d.err, false)
-			if w > 0 && !c.hasAnswered(path) { // one object may be locked, but not all that are under way
+			// A store may refuse a single object. But if it has described none even after all
+			// current requests have ended, the whole store counts as unavailable.
+			if w > 0 && !c.hasAnswered(path) {
 				describing.Lock()
 				if !c.hasAnswered(path) {
 					w = folder.FullOutage

@@ -15,13 +15,17 @@ import (
 // source is an image that needs a name for its output.
 type source struct {
 	folder.Source
-	name    string // see Find
-	n, page int    // see Pattern
+	name    string // relative to the input folder, with slashes
+	n, page int    // the values of {n} and {page}, from 1
 }
 
-// Claim reserves an image's usual output if that has the extension of the input. Beside a.jpg, the
-// output of a.png is then a.png.jpg, whichever is added first. An image in a format of low priority
-// never gets the usual output of an image in another format.
+// Claim announces an image before it is added, so that the names of outputs depend less on the
+// order of the list. An image's usual output is the name that the Pattern gives it. Two images may
+// have the same usual output; one of them then gets an alternativeName.
+//
+// Claim reserves the usual output if that has the extension of the input. So if a.jpg and a.png are
+// converted to JPEG, they become a.jpg and a.png.jpg, whichever is added first. An image whose
+// format has LowPriority never gets the usual output of an image in another format.
 func (l *Lister) Claim(path, name string) {
 	if out, err := l.pattern.Name(name, 1, 1); err == nil && !l.pattern.counts && !raster.ByExtension(name).LowPriority {
 		l.usual[out] = path
@@ -34,11 +38,13 @@ func (l *Lister) Claim(path, name string) {
 	}
 }
 
-// Protect keeps outputs off an input at an address that is added later. Nothing else would tell that it exists.
+// Protect registers a remote input before it is added, so that Add refuses an earlier image whose
+// output would overwrite that input. The Lister does not ask a store which objects exist.
 func (l *Lister) Protect(address string) { l.files[file{address: address}] = address }
 
-// Settled reports whether no image from the name next on can Claim the usual output of an earlier one. Names
-// come in the order of their bytes.
+// Settled reports whether the image called name can be added, now that a listing in byte order has
+// reached the name next. That is so once the listing has passed all names with the same stem, since
+// only those images can Claim the same usual output.
 func (l *Lister) Settled(name, next string) bool {
 	dir, base := path.Split(name)
 	stem, _ := l.pattern.split(base)
@@ -53,6 +59,7 @@ func (l *Lister) Keep(path string, page int, out string) {
 	}
 }
 
+// claim reserves the output out for the input at path, and reports whether it was still free.
 func (l *Lister) claim(out, path string) bool {
 	path, err := storage.Abs(path)
 	if err != nil || l.claims[out] != "" {

@@ -18,4 +18,7 @@
 //
 // A partner is a further input that belongs to an image, such as its mask. A Pairing makes the
 // partner's name from that of the image (pairing.go, stars.go).
+//
+// An address is the URL of an object in a store or on the web, as opposed to a local path. To
+// describe an input is to find its size, its version and its files.
 package listing

@@ -72,7 +72,8 @@ func (c *Catalog) joins(ctx context.Context, e *folder.Entry) bool {
 	return raster.JoinsFiles(f, c.Reading(e.In))
 }
 
-// joinedFiles returns the paths of all files that the image Joins.
+// joinedFiles returns the paths of all files of a multi-file OME-TIFF, if the entry stands for all
+// of them (Entry.Joins). Otherwise it returns nil.
 func joinedFiles(e *folder.Entry) map[file]string {
 	if !e.Joins {
 		return nil

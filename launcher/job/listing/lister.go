@@ -23,7 +23,7 @@ type Lister struct {
 	// Pages returns the number of pages of an input; each page becomes an image. If Pages is nil,
 	// each input is one image.
 	Pages func(*folder.Entry) (int, error)
-	// Among chooses among that number of pages, like raster.Options.PagesOf. It may be nil.
+	// Among returns the range of pages to convert, for an input with count pages. It may be nil.
 	Among func(count int) (first, last int, err error)
 	// Describe returns the entry of an input, without its output. The default knows only local files.
 	Describe func(path string) (folder.Entry, error)
@@ -32,8 +32,8 @@ type Lister struct {
 
 	output   string
 	pattern  *Pattern
-	n        int
-	inputs   map[string]bool
+	n        int                      // how many images have been listed
+	inputs   map[string]bool          // the paths already added, and the files that they stand for
 	outputs  map[string]string        // input by output
 	claims   map[string]string        // input by reserved output, for images that have not been added yet
 	usual    map[string]string        // input by usual output, except for formats of low priority
@@ -201,7 +201,7 @@ func (l *Lister) entries(first folder.Entry, name string, pages int) ([]*folder.
 	return all, nil
 }
 
-// pair gives an image its partners, and keeps outputs off their files.
+// pair gives an image its partners, and registers their files as inputs that no output may replace.
 func (l *Lister) pair(e *folder.Entry, name string, n int) *Clash {
 	if l.Partners == nil {
 		return nil

@@ -49,7 +49,7 @@ type scan struct {
 	base  string   // what names are relative to; it ends with a slash
 	parts []string // of the pattern below base; nil for a prefix
 	skip  string   // the prefix to omit, or ""
-	left  Omitted  // only steps use it
+	left  Omitted  // the files left out; only steps of the sequence may change it
 
 	zarr   string          // the prefix of the latest Zarr
 	zarrs  map[string]bool // whether a prefix is a Zarr, if that has been asked
@@ -117,7 +117,8 @@ func (s *scan) visit(info storage.Info) error {
 	return s.choose(info, name, hasOwner)
 }
 
-// choose passes an object on if it is an image, by the rules of Walk or Glob.
+// choose passes an object on if it is an image, by the rules of Walk or Glob. hasOwner says that
+// the listing also had the address without its last extension, such as a.tif for a.tif.ovr.
 func (s *scan) choose(info storage.Info, name string, hasOwner bool) error {
 	take := func() error {
 		s.listed.Store(info.Name, info)

@@ -20,9 +20,9 @@ import (
 
 // batchPlan says who has and who needs the results of a stage's calls. Its sets have numbers of batches.
 type batchPlan struct {
-	owned    []rowset.Set // by member
-	held     []rowset.Set // by member: what it supplies
-	known    rowset.Set   // all of held
+	owned    []rowset.Set // by member: the batches that it needs for its rows in this plan
+	held     []rowset.Set // by member: the finished batches whose results it supplies
+	known    rowset.Set   // the union of held: batches that need no call
 	recorded rowset.Set   // the batches that this member has only in its ledger
 }
 

@@ -26,6 +26,8 @@ func (r *Rank) firstStage() int {
 // take a request for each chunk.
 func (r *Rank) readsColumns() bool {
 	p := r.part.Image
+	// INPUT must have chunks that ranks read from a local file, without a memory limit. Stage 0 is
+	// skipped, so it must do nothing but keep rows, and have none from an earlier plan.
 	if !p.Chunks.Any() || p.Narrowed || p.RemoteBytes > 0 || len(r.plan.Fetchers) > 0 || r.job.Memory > 0 || !p.Stages[0].OnlyKeeps() || len(rowset.Union(r.plan.Stages[0].Held...)) > 0 {
 		return false
 	}

@@ -32,7 +32,7 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 	}
 }
 
-// newThread returns the thread of a thread that gets its rows from a reader.
+// newThread returns a compute.Thread with one thread's share of the rank's memory.
 func (r *Rank) newThread(from *threadReader) compute.Thread {
 	b := r.budget()
 	t := compute.Thread{Input: r.input.reader(), Memory: max(1, b.heldBytes()/int64(r.plan.Threads)), Budget: b.threadBudget()}
@@ -52,7 +52,7 @@ type threadWork struct {
 	blocks        *grid.Run // nil unless the stage has a Grid
 
 	inside     bool      // the thread has entered Job.Gate
-	unfinished int       // rows of a chunk row that would be lost
+	unfinished int       // rows of an incomplete chunk row of OUTPUT; lost if the thread ends now
 	since      time.Time // when the present tile began; zero between tiles
 }
 
@@ -137,7 +137,8 @@ func (w *threadWork) leave() {
 	}
 }
 
-// end takes back the rows that were computed in vain.
+// end leaves the gate, and subtracts the rows of an incomplete chunk row from the progress, since
+// they must be computed again.
 func (w *threadWork) end() {
 	w.leave()
 	w.meter.Rows.Add(-int64(w.unfinished))

@@ -53,6 +53,8 @@ func (d *Dispatcher) suspect(t *ticket, s *service, how error) {
 }
 
 // strike adds an epoch of a large image in which these hosts have lost ranks.
+//
+// An epoch without a loss resets the counts of all hosts.
 func (s *suspicion) strike(hosts map[string]bool) {
 	if len(hosts) == 0 || s.strikes == nil {
 		s.strikes = make(map[string]int)

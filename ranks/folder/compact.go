@@ -8,6 +8,8 @@ import (
 
 // AppendTo writes the records and their rows to an empty journal, which replaces the one from which they were read.
 // begin must call Begin.
+//
+// A record is unproven if its output may have been lost when the machine went down.
 func (all Earlier) AppendTo(log *journal.Log, from *journal.Reader, begin func() error) error {
 	// Records that precede every attempt stay unproven.
 	err := all.appendSome(log, from, true)
@@ -45,6 +47,7 @@ func (all Earlier) appendSome(log *journal.Log, from *journal.Reader, unproven b
 	return nil
 }
 
+// pieces returns the offsets in the journal at which the text of the image's table is stored.
 func (r *Record) pieces() []int64 {
 	if r.Table == nil {
 		return nil

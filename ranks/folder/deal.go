@@ -86,7 +86,8 @@ func (d *Dispatcher) dealNext() bool {
 	return true
 }
 
-// isKept reports whether a thread is kept for a suspect or a large image. One thread stays for small images.
+// isKept reports whether the asking thread must get no image now. Either its rank computes a
+// suspect, or the rank has several threads, works on a large image and already has a small one.
 func (d *Dispatcher) isKept(r *request) bool {
 	return r.by.isolated || d.isTogether(r.by) && r.by.threads > 1 && len(r.by.has) > 0
 }

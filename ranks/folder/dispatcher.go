@@ -46,20 +46,20 @@ type Dispatcher struct {
 	lastPing int
 	complete bool  // no more images will be added
 	stopped  error // why the remaining images are not computed; nil unless Stop was called
-	loaded   bool  // see allLoaded
+	loaded   bool  // all ranks have loaded the user's code
 	ended    bool  // all images are done or have failed
 	failure  error
 	failed   chan struct{} // closed when failure is set
 	together *together     // the large image at work, or nil
 	blame    blame
-	outage   int            // see FullOutage
+	outage   int            // weights of store errors since an image was done; FullOutage ends the job
 	outputs  sync.WaitGroup // outputs of large images that are being created or committed
 }
 
 // ticket is an image that is not finished.
 type ticket struct {
 	*Entry
-	window    int           // see queue
+	window    int           // the queue deals out a client's images with lower values first
 	suspicion               // zero if no rank was lost with it
 	first     *attempt      // nil unless it has failed once
 	job       *largeJob     // nil unless the image is large
@@ -336,7 +336,8 @@ func (d *Dispatcher) Sync() {
 	}
 }
 
-// Save is like Sync for a job that goes on.
+// Save writes the recorded outputs and the journal to the disk while the job goes on. Unlike Sync,
+// it does not wait for the outputs of large images.
 func (d *Dispatcher) Save() {
 	defer d.record.pacer.Hold()()
 	if d.record.log != nil && !d.record.closed {

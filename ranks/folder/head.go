@@ -39,8 +39,9 @@ type account struct {
 	ready  time.Time // when the member was ready
 }
 
-// rest returns how long a member on the head should get no image. serving is its part of the
-// Dispatcher's CPU time, and others is the sum of the other hosts.
+// rest returns how long a member on the head should get no image. own is the member's effort, and
+// others is the sum of the efforts on other hosts. serving is the member's share of the
+// Dispatcher's CPU time.
 func rest(own, others effort, serving, elapsed time.Duration, threads int) time.Duration {
 	rate := max(own.rate(), others.rate())
 	if others.Busy == 0 || rate == 0 {

@@ -28,8 +28,8 @@ type Member struct {
 	meter             tally
 	store             store
 	memory            *semaphore.Weighted
-	spare             *semaphore.Weighted // of spareBytes
-	spareBytes        int64               // see Job.spare
+	spare             *semaphore.Weighted // memory for images whose codec or user code exceeds Job.Memory
+	spareBytes        int64               // the size of spare: this rank's share of SpareMemory
 	inbound, outbound *semaphore.Weighted // halves of Job.Transit
 	images            images
 	trials            trials

@@ -14,7 +14,8 @@ type origin interface {
 	open(ctx context.Context, l *thread, w *work) error
 	// checkLinks returns an error if the files of a computed image have changed since they were listed.
 	checkLinks(ctx context.Context, l *thread, w *work) error
-	// note adds to a record what spares a later attempt requests.
+	// note adds facts about the input to its record, so that a later attempt need not ask the store
+	// for them.
 	note(w *work, r *Record)
 }
 

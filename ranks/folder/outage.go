@@ -68,8 +68,9 @@ func (d *Dispatcher) isOutage(t *ticket, r *Record) bool {
 	return d.outage >= FullOutage
 }
 
-// RefusesAll reports whether an error without a weight is about the bucket or the credentials: the
-// store does not even say that an object beside the image is missing.
+// RefusesAll reports whether an error without a weight concerns the bucket or the credentials, and
+// so all images. To find out, it asks the store for an object that does not exist. A working store
+// answers that the object is missing or forbidden.
 func RefusesAll(ctx context.Context, s anywhere.Store, address string, err error) bool {
 	if err == nil || !s.IsRemote(address) || !mayFailAll(address, err) || errors.Is(err, fs.ErrNotExist) {
 		return false

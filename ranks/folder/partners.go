@@ -13,7 +13,8 @@ import (
 	"halorun/internal/storage/anywhere"
 )
 
-// partnersSum returns Record.With.
+// partnersSum returns the checksum of the image's partners, for Record.With. A partner is a further
+// input that the operations read beside the image.
 func (e *Entry) partnersSum() string {
 	sum := e.With.Sum()
 	for _, p := range e.With {

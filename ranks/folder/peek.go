@@ -17,6 +17,8 @@ import (
 // that the file does not cross the network twice. After false, the thread copies the file, and then also
 // finds its errors.
 func (l *thread) peek(ctx context.Context, w *work) bool {
+	// Do not peek at an image that one thread will compute anyway, or whose file is so small that
+	// the image is unlikely to be large.
 	if l.job.Features || l.job.callsWhole() && w.Size < l.job.Memory || w.Size < max(minPeek, min(l.job.Large/16, l.job.Memory)) {
 		return false
 	}

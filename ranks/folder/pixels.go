@@ -2,7 +2,7 @@ package folder
 
 import "math"
 
-// volume sums up the images of Dispatcher.Add.
+// volume adds up the sizes of the images of Dispatcher.Add, to estimate the work that is left.
 type volume struct {
 	open          int64 // bytes of those that have not ended
 	bytes, pixels int64 // of those that are done

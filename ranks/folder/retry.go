@@ -34,6 +34,7 @@ func (s *service) retryElsewhere(t *ticket, r *Record) bool {
 		}
 		return false
 	}
+	// Another host may help with a full disk or an I/O error, but not with a store that is down.
 	ofHost := r.Kind == DiskFull || r.Kind == IOError && r.Outage <= 1
 	if !ofHost || t.first != nil || t.cancelled || s.stopped != nil || s.retriers(s)[0] == s {
 		return false
@@ -57,8 +58,9 @@ func (d *Dispatcher) deservesOtherHost(t *ticket) bool {
 	return true
 }
 
-// retriers returns the members that should retry an image: those on other hosts, and of them those whose latest
-// image is done. If no other member has threads, it returns the first one. d.mu must be held.
+// retriers returns the best members to retry an image that has failed on the member first. It
+// prefers other hosts, and then members that have finished an image since their last retried
+// failure. If no other member has threads, it returns only first. d.mu must be held.
 func (d *Dispatcher) retriers(first *service) []*service {
 	best, most := []*service{first}, 0
 	for _, s := range d.services {

@@ -30,6 +30,7 @@ func (d *Dispatcher) dealToRank() bool {
 	if least < 0 {
 		return false
 	}
+	// If the job has fewer images than ranks, tell the member how many, for gainsBySharing.
 	if t, all := d.queue.first(), d.turns+d.queue.count; d.complete && all < len(d.hosts) && t.turn == 0 {
 		t.Among = all
 	}
@@ -50,8 +51,10 @@ func (d *Dispatcher) allLoaded() bool {
 // speed estimates the member's speed, relative to that of the others.
 func (s *service) speed() int { return s.succeeded + 1 }
 
-// hasBudget reports whether the member would finish its images twice before the others, with the sum of their
-// speeds, have emptied the queue. While that estimate is poor, it gets few.
+// hasBudget reports whether the member may get more images. others is the sum of the other members'
+// speeds. The member must be able to finish its present images in half the time that the others
+// need to empty the queue. Early estimates are poor, so it also must not have more images than it
+// has finished.
 func (s *service) hasBudget(others int) bool {
 	if others == 0 { // hosts may still join
 		return len(s.has) < max(s.threads, s.speed())
@@ -76,8 +79,10 @@ func (m *Member) returnSlow() {
 // manyPlanes is the number of planes for each rank with which hardly any rank waits for the last planes of a stack.
 const manyPlanes = 8
 
-// gainsBySharing reports whether a few images like this one are done sooner if all ranks share the blocks of each,
-// than if some ranks get none. A stack of many planes gains checkpoints.
+// gainsBySharing reports whether an image with user code should count as large despite its size.
+// That holds if the job has fewer images than ranks, and sharing the blocks of every image leaves
+// each rank fewer calls than one whole image has. It also holds for a stack of many planes, since
+// only large images have checkpoints of their parts.
 func (m *Member) gainsBySharing(w *work) bool {
 	if m.job.code == nil || m.job.Large != DefaultLarge {
 		return false

@@ -11,7 +11,13 @@ import (
 	"halorun/ranks/sink"
 )
 
-// together is the large image that all members compute. Dispatcher.mu guards it.
+// together is the Dispatcher's state of the large image that all members compute. Dispatcher.mu
+// guards it.
+//
+// The Dispatcher opens the output, and sends orderLarge to the members of an epoch. Each member
+// answers with a verdict: its part is done, has failed or was interrupted. If all parts are done,
+// the Dispatcher commits the output. One failure fails the image. Otherwise the members of the next
+// epoch continue it.
 type together struct {
 	*ticket
 	dispatcher *Dispatcher
@@ -40,6 +46,7 @@ func (d *Dispatcher) dealLarge() {
 	if g := d.together; g != nil && !g.busy {
 		g.advance()
 	}
+	// Only one large image is at work at a time. Once the list has ended, small images go first.
 	if d.together != nil || d.failure != nil || len(d.large) == 0 || d.complete && !d.settled() {
 		return
 	}

@@ -77,7 +77,8 @@ type fetched struct {
 	err    error
 }
 
-// fetchWhole takes the object as it is now. It returns nil if that has outgrown its room.
+// fetchWhole downloads the present version of the input. It returns nil if the object has grown
+// beyond its listed size, for which the memory was reserved.
 func (l *thread) fetchWhole(w *work) *fetched {
 	content, info, err := w.Store.Remote.Get(w.ctx, w.In, w.Size)
 	if errors.Is(err, web.ErrTooLarge) {
@@ -86,7 +87,9 @@ func (l *thread) fetchWhole(w *work) *fetched {
 	return &fetched{anywhere.InMemory(content, info), err}
 }
 
-// open takes an image of one object as it is now if this is a second call, or if the launcher has not found it.
+// open sets w.file. It uses the download of fetchWhole if there is one, and otherwise the version
+// that the launcher has listed. On a retry, or without a listed ETag, it asks the store for the
+// present version.
 func (fromStore) open(_ context.Context, _ *thread, w *work) (err error) {
 	if w.Links != nil {
 		return w.opened(w.Entry.Open(w.ctx))
@@ -119,7 +122,8 @@ func (w *work) readFailure(err error) error {
 	return err
 }
 
-// put starts to commit and report an output. It returns when there is room for that.
+// put waits until the output fits into the outbound half of Job.Transit, and then commits and
+// reports it in the background.
 func (toStore) put(ctx context.Context, l *thread, w *work, now func(*work) error) error {
 	if w.err != nil || w.large != nil {
 		return now(w)

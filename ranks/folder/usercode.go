@@ -54,6 +54,9 @@ func (m *Member) startCode(ctx context.Context) error {
 }
 
 // Trial is what the trial calls have found for one kind of input.
+//
+// A trial call runs the user's code once to learn the type and the bands of its result. An image
+// borrows a Trial if it uses that of an earlier image instead of making its own calls.
 type Trial struct {
 	Input   recipe.Kind   `json:"input"`
 	Results []recipe.Kind `json:"results"`
@@ -133,8 +136,9 @@ func (r *Record) blameCode(err *worker.Error) {
 	r.Kind, r.Reason, r.Traceback, r.Differs = CodeFailed, reason(errors.New(first)), rest, err.Differs
 }
 
-// retryIsolated reports whether a failed image waits again, for a trial of its own. In a job of its own, it would
-// not have to return the same kind of result as another image. d.mu must be held.
+// retryIsolated queues an image again, for a trial of its own, if it has failed because its result
+// differs from a borrowed Trial. A job for this image alone would have accepted that result.
+// retryIsolated reports whether it has queued the image. d.mu must be held.
 func (d *Dispatcher) retryIsolated(t *ticket, r *Record) bool {
 	if !r.Differs || !r.Borrowed || t.OwnTrial {
 		return false

@@ -22,6 +22,9 @@ import (
 // compute. At the end they send only what the store lacks:
 //
 //	missing parts from the head ──► small pieces to a neighbour ──► the store
+//
+// A page is one of the byte slices that a storage.Content yields. A frame is the header and the
+// trailer of the file.
 type toObject struct {
 	*uploads
 	from   source

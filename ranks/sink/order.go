@@ -40,6 +40,8 @@ func (o *order) expect(feeds []*feed, ahead int) {
 	o.admit()
 }
 
+// admit tells the feeds which tiles have become due. A tile is due, and the head may take it, when
+// it begins at most o.ahead rows below the first unwritten row.
 func (o *order) admit() {
 	for ; len(o.waiting) > 0 && o.waiting[0].top <= o.next+o.ahead; o.waiting = o.waiting[1:] {
 		o.waiting[0].due <- struct{}{}

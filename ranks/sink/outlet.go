@@ -10,15 +10,17 @@ import (
 	"halorun/ranks/plan"
 )
 
-// outlet passes parts of tiles from the threads to a mover, together with tiles from earlier epochs.
+// outlet passes computed tiles from a rank's threads to the goroutine that sends them to the head:
+// a comm.Mover, or a feed of a stream. A part is a run of a tile's rows that the head must write.
+// The outlet keeps each thread's latest tiles, so that the end of an epoch does not lose them.
 type outlet struct {
 	ctx    context.Context
-	held   func(kernels.Rows) ([][]byte, error)
-	thread map[int]int // thread of a part, by its first row
-	parts  []chan [][]byte
-	last   []computedTile // by thread: the previous tile, which the mover is sending
-	sent   []computedTile // by thread: the tile before it, which may still be in transit
-	stuck  []computedTile // by thread: the tile that could not be sent before the epoch ended
+	held   func(kernels.Rows) ([][]byte, error) // reads rows computed under an earlier plan
+	thread map[int]int                          // thread of a part, by its first row
+	parts  []chan [][]byte                      // by thread
+	last   []computedTile                       // by thread: the previous tile, which the mover is sending
+	sent   []computedTile                       // by thread: the tile before it, which may still be in transit
+	stuck  []computedTile                       // by thread: the tile that could not be sent before the epoch ended
 }
 
 // computedTile is a tile and its rows. The slice may have more rows than the tile.

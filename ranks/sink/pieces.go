@@ -39,13 +39,15 @@ type source interface {
 type placer interface {
 	// open is called by all members before each plan.
 	open(ctx context.Context, resumed bool) error
-	// encoded takes the keys of pieces that this member has, so that it can begin with them. They may repeat.
+	// encoded announces pieces that this member has, so that a placer for a store can upload them
+	// early. A key may be announced more than once.
 	encoded(keys iter.Seq[int]) error
-	// pause waits for what encoded has begun, and begins nothing until the next call of encoded.
+	// pause waits for running uploads, and starts no more until the next call of encoded.
 	pause(context.Context) error
 	// settle ends the early work on this member's pieces.
 	settle(ctx context.Context, keys []int) error
-	// place gives the pieces their places, and writes them. Only the head has all, and it returns last.
+	// place gives the pieces their places, and writes them. The list all is nil except on the head,
+	// which returns after the other members have written.
 	place(ctx context.Context, all []piece) error
 	close()
 }

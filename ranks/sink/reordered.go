@@ -5,8 +5,9 @@ import (
 	"io"
 )
 
-// toReordered places the pieces of an OUTPUT that Reorders. The head collects them, and then writes any kind of draft
-// as it would write a stream.
+// toReordered is the placer for a format whose bytes must be rearranged after all pieces are
+// encoded (raster.Output.Reorders). The head collects the pieces, and then writes the draft from
+// start to end, whether or not the draft is a stream.
 type toReordered struct{ toStream }
 
 func (p *toReordered) place(ctx context.Context, all []piece) error {

@@ -28,7 +28,7 @@ type seamReport struct {
 	Busy      bool // its threads still compute
 }
 
-// seamWork is the head's answer to a holding.
+// seamWork is the head's answer to a member's seamReport.
 type seamWork struct {
 	Over   bool               // there is no further round
 	Closed []cascade.ChunkRow // their fragments on this member are not needed any more
@@ -76,7 +76,9 @@ func (s *levels) closeSeams(ctx context.Context) error {
 	}
 }
 
-// closeSeamsMeanwhile does a round whenever a thread has made a chunk row, until all members have closed made.
+// closeSeamsMeanwhile closes seams while the threads compute. The channel made gets a value when a
+// thread has made a chunk row, and is closed when this member's threads have ended. The rounds go
+// on until the threads of all members have ended.
 func (s *levels) closeSeamsMeanwhile(ctx context.Context, tag comm.Tag, made <-chan struct{}) error {
 	for {
 		var busy bool
@@ -98,7 +100,8 @@ func (s *levels) closeSeamsMeanwhile(ctx context.Context, tag comm.Tag, made <-c
 	}
 }
 
-// reportHolding returns this member's part of the round that the head decides.
+// reportHolding sends this member's seamReport to the head, and returns the member's work for one
+// round. The head calls round with the reports of all members.
 func (s *levels) reportHolding(ctx context.Context, busy bool, round func([]seamReport) ([]seamWork, error)) (seamWork, error) {
 	defer s.Meter.Time(meter.Gather)()
 	fragments := slices.DeleteFunc(s.items(), func(k cascade.Key) bool { return !k.IsFragment() || s.closed[k.ChunkRow] })
@@ -215,7 +218,8 @@ func inThreads[T any](ctx context.Context, threads int, all []T, do func(_ conte
 	return g.Wait()
 }
 
-// Messages end an item with one of these bytes. Its pages begin with the first.
+// An item (see levels) is sent in pages, which are consecutive slices of its bytes. The message of
+// each page begins with itemGoesOn. A last message has only itemEnds or itemGone.
 const (
 	itemGoesOn byte = iota
 	itemEnds

@@ -22,7 +22,8 @@ import (
 type site interface {
 	// buffers reports whether this member's writes count only after a sync.
 	buffers() bool
-	// recover adds rows beyond done that the draft has to those that the head has written.
+	// recover runs on the head. It looks in the draft for rows that a lost member or an earlier
+	// attempt has written and that done lacks, and counts them as written.
 	recover(ctx context.Context, done rowset.Set, placed []checkpoint.Placed, newEpoch bool) error
 	// offer describes the draft on the head. join opens it on another member, and reports whether that can write.
 	offer(done rowset.Set) (rowOffer, error)

@@ -17,19 +17,26 @@ import (
 	"halorun/ranks/plan"
 )
 
-// tiles keeps track of the rows of an OUTPUT that has no chunks: those that it has, and those that members hold.
+// tiles is the bookkeeping of the sinks for an OUTPUT without chunks. It lets a new plan leave out
+// the tiles (runs of rows) that have been computed before.
+//
+// A row is done when OUTPUT has it, or when the head has received it to write it in order. A member
+// holds a computed tile that is not done: in memory, in a scratch file or in the ledger, which is
+// the checkpoint on disk. A row that touches a unit with bytes of several members has two writers.
+// Such a row is done when one member has it in partly and the head has it in shared.
 type tiles struct {
 	*member
 
 	mu      sync.Mutex
 	written rowset.Set // rows of OUTPUT that this member has written, or has received in order
-	partly  rowset.Set // rows that it has written except for the head's bytes
-	shared  rowset.Set // on the head: rows whose remaining bytes it has written
+	partly  rowset.Set // rows that this member has written, except for their bytes in shared units
+	shared  rowset.Set // on the head: rows of other members whose bytes in shared units are written
 
-	kept    map[kernels.Rows]func() ([][]byte, error) // tiles that may not have reached the head
-	aside   *scratch.File                             // has those of them that other members have handed over
-	spill   *scratch.Spill                            // has segments, by their first row
-	spilled rowset.Set                                // the rows of those that wait for their place
+	// kept has a function that returns the rows of each held tile that is not encoded.
+	kept    map[kernels.Rows]func() ([][]byte, error)
+	aside   *scratch.File  // stores the kept tiles that leaving members have handed over
+	spill   *scratch.Spill // stores encoded segments, by their first row
+	spilled rowset.Set     // rows of the segments in spill that wait for their place in OUTPUT
 }
 
 func newTiles(m *member) *tiles {
@@ -60,8 +67,9 @@ func (t *tiles) claim() claim {
 	return c
 }
 
-// survey collects the rows that OUTPUT, the members and their ledgers have. Only the head gets them, and the records
-// of rows that should be in OUTPUT.
+// survey finds out which rows are done, and which rows each member holds. All members call it, but
+// only the head gets these rows. placed lists the tiles that, according to the ledger, were written
+// in place; the caller must check them against the draft.
 func (t *tiles) survey(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, placed []checkpoint.Placed, err error) {
 	t.group, o = g, t.demands(g.Spread())
 	if !resumed {
@@ -108,8 +116,8 @@ func (t *tiles) addUp(o *plan.Output, claims []claim) summary {
 
 // recorded is what a member has found in the ledger.
 type recorded struct {
-	Stored []kernels.Rows
-	Placed []checkpoint.Placed
+	Stored []kernels.Rows      // tiles whose content is in the ledger
+	Placed []checkpoint.Placed // tiles that the ledger lists as written to the draft
 }
 
 func (t *tiles) recorded(have rowset.Set) recorded {
@@ -124,7 +132,8 @@ func (t *tiles) recorded(have rowset.Set) recorded {
 
 func (t *tiles) rowBytes() int { return t.Output.Width * t.Output.PixelBytes() }
 
-// Follow drops what the plan does not use, and makes its moves.
+// Follow implements Sink. It drops the kept tiles that the plan does not use. If members leave,
+// they then hand their held tiles over to the members that the plan names.
 func (t *tiles) Follow(ctx context.Context, p *plan.Plan) error {
 	t.plan = *p
 	// The mark may overwrite written rows that are not in Done. The head is responsible for the rows in Done.
@@ -151,11 +160,13 @@ func (t *tiles) Follow(ctx context.Context, p *plan.Plan) error {
 	})
 }
 
+// give returns the message with which a leaving member hands over a tile.
 func (t *tiles) give(rows kernels.Rows) ([][]byte, error) {
 	e, err := t.heldTile(rows)
 	return [][]byte{e}, err
 }
 
+// take keeps a tile that a leaving member has handed over.
 func (t *tiles) take(rows kernels.Rows, message []byte) error {
 	if t.encoder != nil {
 		return t.keepSegments(rows, message)
@@ -163,7 +174,8 @@ func (t *tiles) take(rows kernels.Rows, message []byte) error {
 	return t.putAside(rows, message)
 }
 
-// putAside keeps a tile in a scratch file: a ledger may have more than fit into memory.
+// putAside keeps a received tile in a scratch file, since a leaving member may hand over more tiles
+// from its ledger than fit into memory.
 func (t *tiles) putAside(tile kernels.Rows, rows []byte) (err error) {
 	if t.aside == nil {
 		if t.aside, err = scratch.New(t.Output.Scratch); err != nil {

@@ -45,6 +45,7 @@ func (m *member) together(ctx context.Context, to *places, write func(_ context.
 	return store.Close(ctx)
 }
 
+// share sends each member its places, and returns the draft if this member can write it directly.
 func (m *member) share(ctx context.Context, to *places) (own storage.FolderWriter, err error) {
 	defer m.Meter.Time(meter.Gather)()
 	if err := m.scatter(ctx, to); err != nil {
@@ -103,7 +104,7 @@ type unitWriter struct {
 	unit int64
 	put  func(at int64, b []byte) error
 	at   int64
-	held []byte // from at on, within one unit
+	held []byte // buffered bytes that belong at the offset at; all lie in one unit
 }
 
 func (w *unitWriter) write(at int64, b []byte) (err error) {

@@ -40,6 +40,10 @@ func (e *Early) Add(piece int, size int64) {
 }
 
 // Next returns a part to send, unless the member has too few pieces in a row.
+//
+// A new part needs Limits.Least bytes of free cells, and as many free bytes after it. Next skips
+// the cells of parts that the store already has. It also leaves cells to Plan after the header, and
+// after a stored part whose last cell is unknown because the member lacks some of its pieces.
 func (e *Early) Next() (p storage.Part, r Run, ok bool) {
 	if e.Equal {
 		return p, r, false

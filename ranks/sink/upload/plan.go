@@ -60,6 +60,8 @@ func (l Layout) Plan(pieces []Piece, stored []storage.Part) (all []storage.Part,
 			continue
 		}
 		to, whole := slices.BinarySearch(p.at, p.at[from]+s.Size)
+		// Reuse a stored part if it ends at the border of a cell, any gap before it is large enough
+		// for a part, and it is large enough itself or ends the file.
 		if gap := p.at[from] - p.at[next]; whole && (gap == 0 || gap >= l.Least) && (s.Size >= l.Least || p.at[to] == size) {
 			p.fill(next, from)
 			p.all, next = append(p.all, s), to
@@ -107,7 +109,8 @@ func (p *planner) fill(from, end int) {
 	}
 }
 
-// endsSoon reports whether the member of the piece before goes on, but with too few bytes for a part.
+// endsSoon reports whether a cut before piece would split one member's run of pieces, and leave a
+// rest of that run that is too small for a part.
 func (p *planner) endsSoon(piece int) bool {
 	var size int64
 	for member := p.pieces[piece-1].Member; piece < p.Pieces && p.pieces[piece].Member == member && size < p.Least; piece++ {

@@ -34,6 +34,8 @@ type batch struct {
 	window   *window // nil once it has had the chance to grow
 }
 
+// window has the batches that were requested for one Reader. size is the limit of their bytes, and
+// done is the bytes of the batches that have ended.
 type window struct {
 	wanted     []Span // from the next piece on
 	chunkRow   int    // index of the next piece's chunk row

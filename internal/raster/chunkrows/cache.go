@@ -159,8 +159,8 @@ func (c *Cache) take(w *window, y int, dst [][]byte) error {
 	return c.err
 }
 
-// Reader returns Take for a reader that wants the given sorted rows, reads from top to bottom, and may
-// leave some out.
+// Reader returns a function that copies the rows from y on to dst. wanted must be sorted. The
+// caller reads from top to bottom, and the wanted rows that it skips count as taken.
 func (c *Cache) Reader(wanted []Span) func(y int, dst [][]byte) error {
 	next, take := 0, c.Ranger(wanted)
 	return func(y int, dst [][]byte) error {
@@ -177,8 +177,9 @@ func (c *Cache) Reader(wanted []Span) func(y int, dst [][]byte) error {
 	}
 }
 
-// Ranger returns Take for a reader that reaches the given sorted rows from top to bottom. It may go back, and must
-// take all that it wants.
+// Ranger returns a function that copies the rows from y on to dst. The caller reaches the sorted
+// rows of wanted from top to bottom, but may go back. Skipped rows stay in the Cache, so the caller
+// must take every wanted row.
 func (c *Cache) Ranger(wanted []Span) func(y int, dst [][]byte) error {
 	var w *window
 	if c.src.Prefetch != nil && len(wanted) > 0 {
@@ -225,7 +226,7 @@ func (c *Cache) Close(why error) {
 	}
 }
 
-// keepsPartners leaves the memory of a closed Cache to the next one, once nobody uses it.
+// passOn leaves the memory of a closed Cache to the next Cache, once no goroutine uses it.
 func (c *Cache) passOn() {
 	if c.closed && c.busy == 0 {
 		leftovers.put(c.blocks)

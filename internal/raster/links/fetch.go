@@ -162,6 +162,8 @@ func (f *fetcher) describe(ctx context.Context, name string) (head.Opened, error
 // mostRuns is more rows of tiles than are read at a time.
 const mostRuns = 4096
 
+// want returns the request for a file. If this host has a file of that name, the request includes
+// its identity, which the head compares with the original.
 func (f *fetcher) want(ctx context.Context, name string) head.Wanted {
 	w := head.Wanted{Name: name}
 	if file, err := storage.Open(ctx, f.own, name); err == nil {

@@ -41,7 +41,8 @@ func (p Placing) cover(in source.Info, filter string) *cover {
 	return c
 }
 
-// copies returns the cover of each copy of the image. Where they overlap, the last one counts.
+// copies returns a cover for each place where the image lies on the grid: one, or two if longitudes
+// wrap. Where the two overlap, the last one counts.
 func (c *cover) copies() []*cover {
 	if c.twin == nil {
 		return []*cover{c}
@@ -142,7 +143,7 @@ func (a *gridAxis) at(i int) int {
 	return int(min(v+tie, size))
 }
 
-// picks returns at for the pixels from lo to hi-1.
+// picks returns the pixel of the image under each pixel of the grid from lo to hi-1.
 func (a *gridAxis) picks(lo, hi int) []int {
 	all := make([]int, hi-lo)
 	for i := range all {

@@ -14,7 +14,11 @@ import (
 	"halorun/internal/storage"
 )
 
-// aligned is the view of a plane on another grid.
+// aligned is the view of a plane on another grid. It decodes the plane in cells, which are areas of
+// about one chunk, and the spill buffer keeps each cell until the grid has used it.
+//
+// A stream is a plane that can only be decoded from top to bottom. A map whose longitudes wrap may
+// lie on the grid twice; these are its copies.
 type aligned struct {
 	source.View
 	*Cells
@@ -94,8 +98,11 @@ func (v *aligned) chooseCells() {
 		}
 	}
 	v.InOrder = stored.FromTop
+	// A stream that is small, or lies upside down on the grid, is kept for reading in any order.
 	v.Shared = v.Shared || v.InOrder && (v.bytes() <= smallImage || n.y.Step < 0)
 	isCheap := stored.InFile != nil && !storage.IsRemote(v.Header.File.Object)
+	// Areas are decoded directly, without keeping cells, if the samples lie uncompressed in a local
+	// file, or if each pixel is needed only once.
 	v.AnyArea = v.AnyArea && (isCheap || n.x.whole && n.y.whole && !v.Shared)
 }
 

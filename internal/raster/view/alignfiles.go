@@ -21,7 +21,8 @@ type Fit struct {
 	Partial bool            `json:"Holes,omitempty"` // the file leaves out a part of the grid
 }
 
-// Fit returns nil if an image has the grid, and notices that do not name the image. It chooses among the given levels.
+// Fit returns how an image is read on the grid, and which of the given levels is read. The Fit is
+// nil if the image already has that grid. The notices do not name the image.
 func (p Placing) Fit(in source.Info, levels [][2]int, filter, gridName string) (*Fit, notice.List) {
 	c := p.cover(in, filter)
 	if c.isIdentity() {
@@ -56,7 +57,8 @@ func (t Grid) Common(chunks chunkrows.Grid, filter string) *CommonGrid {
 	return g
 }
 
-// View returns a plane with a number on the grid. So many views are read side by side.
+// View returns a plane on the grid. The number plane identifies its cells in the shared spill
+// buffer, and views is how many views are read at the same time.
 func (g *CommonGrid) View(from source.Source, fit *Fit, plane, views int) source.Source {
 	stored, p := from.Describe(), fit.Placing
 	if fit.Level > 0 {

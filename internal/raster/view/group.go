@@ -25,13 +25,20 @@ const (
 	fewPages      = 4
 )
 
-// group reads the same pieces of many planes. A view that combines them embeds it, and adds Read.
+// group reads the same area of many planes, for a view that combines them: a projection, or
+// channels as bands. That view embeds the group, calls survey and divide, and implements Read with
+// eachPiece.
+//
+// A stack is the planes that are combined into one plane of the view. Page i is element i of every
+// stack; it is not a page of a file. A layer is the planes that are stored in the same chunks, as
+// in a Zarr whose chunks extend along z. A run is the successive pages that lie in one layer, and
+// is read with one call. Without layers there is one stack, and each page is a run. A piece is the
+// area that is read from all pages before the group moves on.
 type group struct {
 	source.View // of the first plane, which only gives the header
 	planes      source.Planes
 	request     source.Request
-	// stacks has the planes for each plane of the view. Page i of the group is element i of all stacks, which lie in
-	// one layer.
+	// stacks has a stack for each plane of the view. The planes of a page lie in one layer.
 	stacks [][]int
 	// check returns an error unless a plane can be combined with the first one.
 	check func(first, other *source.Info, plane int) error
@@ -67,6 +74,8 @@ func (g *group) survey() error {
 	if a.Alike || g.areas != nil {
 		pages = pages[:1]
 	}
+	// A cursor is the decoder of a plane that can only be read from top to bottom. These are the
+	// bytes of all cursors, and the least bytes with which the largest one works.
 	var cursors, widest int64
 	for _, plane := range pages {
 		s, err := g.openPlane(plane)
@@ -130,6 +139,7 @@ func (g *group) pagesOf(run int) (lo, hi int) {
 	return g.runs[run], len(g.stacks[0])
 }
 
+// open returns the runReader of a run.
 func (g *group) open(run int) (source.Source, error) {
 	lo, hi := g.pagesOf(run)
 	if g.planes.Arranged().Layer == nil {
@@ -201,7 +211,9 @@ func (g *group) divide(pixels, work int) {
 	b.Work += int64(g.pieces.Width) * int64(g.pieces.Height) * int64(work)
 }
 
-// Prefetch leaves many pages to eachPiece, since they would not fit into a window.
+// Prefetch requests an area only if it needs few pages, or if the planes stay open and are read
+// from top to bottom. The bytes of many pages would exceed chunkrows.WindowBytes, so eachPiece
+// requests those while it reads.
 func (g *group) Prefetch(area image.Rectangle, v *storage.Prefetch) {
 	few := len(g.runs) <= fewPages || len(g.pagesAt(area)) <= fewPages
 	for run := 0; run < len(g.runs) && (few || g.keepsOpen && g.Cost.FromTop); run++ {
@@ -322,7 +334,8 @@ type runsAhead struct {
 	border, far int // the first step of next, and the step after its last
 }
 
-// reach is called before a step.
+// reach is called before a step is read. It keeps two batches of steps requested: now, which
+// contains the step, and next.
 func (a *runsAhead) reach(step int) {
 	if !a.group.Cost.Prefetches || a.group.Cost.FromTop {
 		return

@@ -12,8 +12,9 @@ import (
 // mostJoinedBands leaves a histogram of a few bins for each sample that package stats searches.
 const mostJoinedBands = 1 << 14
 
-// Join returns the plane that Joined describes. It takes over the source of the first plane, unless there is an error.
-// channel is as in Joined.
+// Join returns all planes of the stack as one tall plane, whose header has a source.Joined. channel
+// gives the position of each plane along c. Unless there is an error, the result owns first, the
+// source of the first plane.
 func (s Stack) Join(first source.Source, channel metadata.Numbers) (source.Source, error) {
 	h := new(*first.Describe())
 	var cost source.Chunks // without a Strip

@@ -8,7 +8,8 @@ import (
 	"halorun/internal/notice"
 )
 
-// byOrigins names a correction.
+// byOrigins is the entry in Corrections for an image that is placed by its origin instead of edge
+// to edge.
 const byOrigins = "labels and masks by their origins"
 
 // span is where the pixels or planes of an image lie along one axis.

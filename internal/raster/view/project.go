@@ -34,7 +34,8 @@ type projected struct {
 	stacks       [][]int // the planes of the source for each plane, in the order of their first ones
 }
 
-// Project reduces the planes along an axis. how is as Request.Project, and usualAxis holds if it names none.
+// Project reduces the planes along an axis. how is a method with an optional axis, such as "max" or
+// "t:mean". usualAxis applies if how names no axis.
 func Project(from source.Planes, how, usualAxis string) (source.Planes, error) {
 	all := from.Arranged()
 	p := &projected{source: from}
@@ -101,7 +102,9 @@ func withoutAxis(a *source.Arrangement, axis string) (left source.Arrangement, a
 	return left, along
 }
 
-// setLayers puts planes into one layer if their stacks pass through the same layers of the source.
+// setLayers fills p.Layer. A layer is the planes that share chunks, and are best read together.
+// Projected planes share a layer if their stacks pass through the same layers of the source. If two
+// stacks begin in one layer and then part, the view gets no layers.
 func (p *projected) setLayers() {
 	all, first := p.source.Arranged(), make([]int, p.Count)
 	for i, stack := range p.stacks {

@@ -14,7 +14,8 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// projection reads areas of all pages of a group, piece by piece, and reduces them.
+// projection reduces each stack of planes to one plane, such as its maximum along z. It works on
+// one area (a piece) at a time. Page i is plane i of each stack.
 type projection struct {
 	*group
 	method string
@@ -25,7 +26,8 @@ type projection struct {
 	gathered int // most bytes of all pages that a median keeps in memory
 }
 
-// newProjection returns the projection of some stacks, as for a group.
+// newProjection returns a source with one plane for each stack. A stack lists the planes of from
+// that are reduced to that plane.
 func newProjection(from source.Planes, stacks [][]int, method string, o source.Request) (*projection, error) {
 	p, pages := &projection{method: method, gain: 1}, o
 	widens := method == ProjectSum || method == ProjectStd

@@ -26,7 +26,9 @@ type number interface {
 	dtype.Number | int8 | uint32 | int32 | uint64 | int64 | float64
 }
 
-// reduction is the work on one piece. With nodata, missing samples and NaN are left out; otherwise NaN spreads.
+// reduction projects one area (a piece) of the planes along an axis (the pages). If skips is set,
+// as it is with nodata, missing samples and NaN are left out. Otherwise a NaN in any page makes the
+// result NaN.
 type reduction[T number] struct {
 	*projection
 	*workspace

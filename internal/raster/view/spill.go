@@ -11,11 +11,13 @@ import (
 	"halorun/internal/scratch"
 )
 
-// Spill keeps decoded cells until all their pixels are used. Cells that do not
-// fit into memory go through a scratch file. It is safe for concurrent use.
+// Spill keeps the decoded areas of planes (cells) until they are used up. Each pixel of a view that
+// is computed (painted) from a cell is one use, and Cells.Uses gives their number in advance. Cells
+// that do not fit into memory go through a scratch file. A Spill is safe for concurrent use.
 //
-// Some cells are never used up, because other ranks compute their last rows, or other layers hide them. Such a
-// cell goes when the readers have moved on. All that goes can be decoded again.
+// Some cells are never used up, because other ranks compute their last rows, or other images of a
+// mosaic hide them. Such a cell is dropped when patience pixels have been painted since its last
+// use. A dropped cell is decoded again if a reader needs it.
 type Spill struct {
 	memory   int64 // for cells
 	patience int64 // pixels that are painted before an unused cell goes

@@ -33,7 +33,9 @@ func (t *tall) decoder(h *source.Header) *source.Decoder {
 	return d
 }
 
-// tall reads a stack by the numbers of its Strip.
+// tall reads a stack as one tall plane. A Strip numbers the rows of all planes in the order of
+// their chunks, and row n of the tall plane is the row with number n. Planes that share chunks (a
+// layer) are decoded together.
 type tall struct {
 	Stack
 	*source.Numbering // nil if the stack has no Strip

@@ -240,8 +240,10 @@ func (s *stack) Run(ctx context.Context, outer *Thread, task Task, put Consumer)
 	return err
 }
 
-// ending corrects Tile.Ends for some rows of a plane of OUTPUT. Unless the plane streams, its rest would cost as much as
-// all of it. If planes share chunks, only the end of their turn leaves nothing unfinished.
+// ending returns a Consumer that corrects Tile.Ends, which allows a thread to stop, and calls put.
+// A thread must not stop within a plane that does not stream, since the remaining rows would cost
+// as much as the whole plane. If planes share chunks of OUTPUT, it may stop only after the last
+// plane of the slab.
 func (s *stack) ending(plane int, rows kernels.Rows, streams bool, put Consumer) Consumer {
 	slab, to := s.Out.Slab(plane), s.targetOf(plane)
 	if streams && len(slab) == 1 {

@@ -34,7 +34,7 @@ type Objects struct {
 	Layout *objects.Layout
 }
 
-// NewObjects returns Objects without measurements, which use a scratch file beyond room bytes.
+// NewObjects returns Objects without measurements, which use a scratch file beyond budget bytes.
 func NewObjects(p *recipe.Image, budget int64) *Objects {
 	layout := p.TableLayout()
 	return &Objects{layout.NewPages(budget, p.Output.Scratch), layout}
@@ -63,7 +63,8 @@ type Measured struct {
 	thread *objects.Thread // of Put
 }
 
-// NewMeasured returns a decision without measurements, which uses a scratch file beyond room bytes.
+// NewMeasured returns a decision without measurements, which uses a scratch file beyond budget
+// bytes.
 func NewMeasured(p *recipe.Image, budget int64) *Measured {
 	o := NewObjects(p, budget)
 	return &Measured{Objects: o, thread: o.NewThread()}

@@ -33,7 +33,8 @@ func kindReturned(code kernels.UserCode, r worker.Result, b worker.Block) recipe
 	return recipe.Kind{Type: r.Type, Bands: r.Bands, Bool: r.Bool && b.Nodata != "", Masked: masked, Ignored: strings.Join(r.Ignored, " ")}
 }
 
-// marksAs reports whether a trial call with this result would have given the code the same nodata value.
+// marksAs reports whether a trial call that returned k would have led to the nodata value that the
+// code already has.
 func marksAs(k recipe.Kind, code kernels.UserCode) bool {
 	return code.NamesNodata() || k.Bool == code.Bool && k.Masked == (code.Nodata == kernels.NodataAuto)
 }

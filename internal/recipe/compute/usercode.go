@@ -27,7 +27,8 @@ type Caller struct {
 	Borrowed bool `json:"borrowed,omitempty"`
 }
 
-// blame adds the page of a stack to an error of the code. One type for all planes is a demand on INPUT.
+// blame adds the page of a stack to an error of the user's code. If the code has returned another
+// kind of array for this plane than expected, the error becomes a raster.InputError.
 func (c Caller) blame(err error) error {
 	e, ok := errors.AsType[*worker.Error](err)
 	if !ok || c.Plane == nil {

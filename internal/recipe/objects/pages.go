@@ -25,7 +25,7 @@ type Pages struct {
 // run has the numbers of its pieces in the spill buffer.
 type run []int
 
-// NewPages returns empty Pages that use a scratch file beyond room bytes.
+// NewPages returns empty Pages that use a scratch file beyond budget bytes.
 func (l *Layout) NewPages(budget int64, create scratch.Maker) *Pages {
 	return &Pages{layout: l, spill: scratch.NewSpill(budget, create), subtotals: make(map[kernels.Rows][]run)}
 }
@@ -48,7 +48,7 @@ func (p *Pages) appender(runs *[]run) func(piece []byte) error {
 	}
 }
 
-// source returns the pieces of a run, and drops them unless they stay.
+// source returns the pieces of a run. Unless stay is set, each piece is dropped when it is read.
 func (p *Pages) source(r run, stay bool) Source {
 	return func(dst []byte) ([]byte, error) {
 		if len(r) == 0 {

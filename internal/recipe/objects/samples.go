@@ -23,6 +23,8 @@ func (b *band) note(count, least, most uint64) {
 	b.count, b.least, b.most = b.count+count, min(b.least, least), max(b.most, most)
 }
 
+// keyOf returns the key of a float: an unsigned integer that sorts as the floats do. floatOf is its
+// inverse.
 func keyOf(v float64) uint64 {
 	u := math.Float64bits(v)
 	return u ^ (uint64(int64(u)>>63) | signBit)
@@ -80,6 +82,7 @@ func signOf(t dtype.Type) uint64 {
 	return signBit
 }
 
+// long returns the adder for integers of 32 and 64 bits.
 func long[T uint32 | int32 | uint64 | int64](missing float64, squares bool) adder {
 	sign := uint64(signBit)
 	if _, unsigned := any(T(0)).(uint64); unsigned {
@@ -123,6 +126,7 @@ func (m *overflow) addFloat(v float64, squares bool) {
 	}
 }
 
+// doubles returns the adder for float64.
 func doubles(missing float64, squares bool) adder {
 	return func(o *object, pixels []byte) {
 		samples := dtype.View[float64](pixels)

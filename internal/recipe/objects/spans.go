@@ -28,7 +28,7 @@ func (e *NumberError) Error() string {
 	return fmt.Sprintf("LABELS has %v at x=%d, y=%d of IMAGE, which is too large for the number of an object; if it means missing, make it the file's nodata value", e.Value, e.X, e.Y)
 }
 
-// spansOf sets l.spans to those of a decision.
+// spansOf appends the spans of row y to l.spans, for labels that the job has computed.
 func (l *Thread) spansOf(labels kernels.Labelled, y int) (err error) {
 	l.given, err = labels.Spans(y, l.given[:0])
 	for _, s := range l.given {
@@ -37,7 +37,8 @@ func (l *Thread) spansOf(labels kernels.Labelled, y int) (err error) {
 	return err
 }
 
-// spansIn sets l.spans to those of the labels with which the pixels of a row end.
+// spansIn appends the spans of a row to l.spans, for labels from a second input (Layout.Labels).
+// Its samples are the last ones of each pixel.
 func (l *Thread) spansIn(pixels []byte, y int) error {
 	p, width := l.layout.Labels, l.layout.Width
 	size, step := p.Type.Bytes(), len(pixels)/width
@@ -73,6 +74,9 @@ func (l *Thread) spansIn(pixels []byte, y int) error {
 	return findSpans[float64](l, y)
 }
 
+// findSpans appends the spans of l.numbers to l.spans. 0, nodata and NaN are not labels. If nodata
+// is not 0, the user may have meant 0 as a zone. So, unless the labels have alpha, the first 0 of
+// the row gets a span of one pixel, which appendLine turns into a notice.
 func findSpans[T uint8 | int8 | uint16 | int16 | uint32 | int32 | uint64 | int64 | float32 | float64](l *Thread, y int) error {
 	t, numbers := l.layout.Labels.Type, dtype.View[T](l.numbers)
 	seeksZero := l.noLabel != 0 && !l.layout.Labels.Alpha

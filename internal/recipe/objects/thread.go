@@ -158,7 +158,7 @@ func (l *Thread) Finish() error {
 	return err
 }
 
-// end ends all objects, and removes all runs.
+// end flushes all objects, also those of the latest row, and hands the Thread's runs to the caller.
 func (l *Thread) end() (runs []run, err error) {
 	l.skipTo(max(l.layout.Height, l.layout.Slabs.Len()))
 	l.spans, l.of = l.spans[:0], l.of[:0]

@@ -26,7 +26,8 @@ type Axis struct {
 	Step   float64 `json:",omitempty"` // from one pixel or plane to the next; 0: unknown
 	Origin float64 `json:",omitempty"` // of the centre of the first one
 	Unit   string  `json:",omitempty"` // of both, as in OME-XML: µm, m, s, …
-	// Downsample is the step along Z in those of level 0, if the planes are those of a level that has fewer. Otherwise it is 0.
+	// Downsample is set for the Z axis of a pyramid level with fewer planes than level 0: it is the
+	// level's step divided by the step of level 0. Otherwise it is 0.
 	Downsample float64 `json:",omitempty"`
 }
 
@@ -206,6 +207,8 @@ func (d imageJ) fill(a *Axes) {
 	}
 }
 
+// stepped returns an axis with the step and unit, or the zero Axis if step is not a positive
+// number.
 func stepped(step, unit string) Axis {
 	if v := number([]byte(step)); v > 0 {
 		return Axis{Step: v, Unit: unitName(unit)}
@@ -213,7 +216,7 @@ func stepped(step, unit string) Axis {
 	return Axis{}
 }
 
-// seconds is for time what micrometres is for space.
+// seconds has the length of each unit of time in seconds.
 var seconds = map[string]float64{"ns": 1e-9, "µs": 1e-6, "ms": 1e-3, "s": 1, "min": 60, "h": 3600}
 
 // setOrigin converts a position to the unit of the step. One without a unit is taken to have that of the step.

@@ -51,8 +51,9 @@ func AreRGB(channels []Channel) bool {
 	return len(channels) >= 3
 }
 
-// NamesStains reports whether any of some bands, from 1, is a channel with another name than red, green or blue. GDAL's
-// names, and copies of them, count only if they were those of channels.
+// NamesStains reports whether any of the given bands, from 1, has a channel name other than red,
+// green or blue, such as DAPI. stored is the number of bands in the file. The result is false if
+// GDAL's XML describes the bands but lacks channelMark, as in a satellite image.
 func (m Metadata) NamesStains(stored int, bands []int) bool {
 	if items := m.geoTag(tagGDALMetadata).Data; bytes.Contains(items, []byte(`role="description"`)) && !bytes.Contains(items, []byte(channelMark)) {
 		return false

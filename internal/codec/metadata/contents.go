@@ -18,7 +18,8 @@ type Contents struct {
 	isOME  bool
 }
 
-// ReadContents parses the description of a file of so many directories. bands is asked about few of them.
+// ReadContents parses the description of a file with the given number of directories. bands returns
+// the bands per pixel of a directory; it is called for only a few directories.
 func ReadContents(description []byte, directories int, bands func(directory int) int) *Contents {
 	c := &Contents{text: description, stored: directories, bands: bands, isOME: isOME(description)}
 	if c.isOME {
@@ -69,22 +70,27 @@ type omeIndex struct {
 	shared bool       // a directory is listed more than once
 
 	keepsSpace bool // descriptions of planes keep all white space, whatever that costs
-	around     func() *omeSurroundings
-	within     []func() *omeParts // by image
+	// around and within find, on first use, the elements that the description of a single plane may
+	// omit: those outside the images, and those inside each image.
+	around func() *omeSurroundings
+	within []func() *omeParts // by image
 }
 
-// omeClaim is what the first image that lists a directory says about it.
+// omeClaim says which plane of which image a directory holds. If the XML lists a directory more
+// than once, the first listing counts. That happens if the XML covers several files and does not
+// say which of them this file is.
 type omeClaim struct {
 	plane    [3]int // along omeAxes
 	image    int32  // from 1; 0 if there is none
-	several  bool   // the image lists further planes, since the XML does not say in which of its files it is
-	channels bool   // those are of several channels
+	several  bool   // the same image assigns further planes to this directory
+	channels bool   // these planes differ in their channel
 }
 
 // maxRepeats limits the work for XML that lists the same directories again and again.
 const maxRepeats = 1 << 24
 
-// indexOME returns nil for XML that is damaged.
+// indexOME assigns the planes of OME-XML to directories. It returns nil if the XML is damaged (root
+// is nil) or exceeds maxRepeats.
 func indexOME(root *node, directories int, bands func(directory int) int) *omeIndex {
 	if root == nil {
 		return nil

@@ -37,6 +37,7 @@ type Band struct {
 	Gain, Offset float64
 }
 
+// mixed is Band.From of a band that does not come from one single stored band.
 const mixed = -1
 
 func (b Band) sameUnit() bool { return b.Gain == 1 && b.Offset == 0 }

@@ -10,7 +10,8 @@ import (
 	"halorun/internal/notice"
 )
 
-// account collects what happens while descriptions are written.
+// account collects what is dropped or changed while descriptions are rewritten. corrected becomes
+// the result of that name of Metadata.Described.
 type account struct {
 	lost      []string // for the user
 	corrected bool
@@ -145,7 +146,8 @@ func (m *Metadata) setDescription(text []byte) {
 	m.EXIF = e.b
 }
 
-// rewriteTexts is like rewriteEXIF, for the texts into which programs copy descriptions.
+// rewriteTexts applies change to each text that may be a copy of a description, such as a comment.
+// If change returns nothing, the text is removed.
 func (m *Metadata) rewriteTexts(change func([]byte) []byte) {
 	var texts []Text
 	for _, t := range m.Texts {

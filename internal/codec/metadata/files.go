@@ -10,8 +10,10 @@ import (
 	"strings"
 )
 
-// ComparePlace reports whether two images of a size lie in the same place, within a hundredth of a pixel. If they do
-// not, it describes how.
+// This file serves images whose bands come from separate files. Place means georeferencing here.
+
+// ComparePlace reports whether two images of width × height pixels have the same georeferencing,
+// within a hundredth of a pixel. If not, own and others describe m and other for an error message.
 func (m Metadata) ComparePlace(other Metadata, width, height int) (own, others string, same bool) {
 	const tolerance = 0.01
 	a, b := cmp.Or(m.Georeferencing(), new(Georeferencing)), cmp.Or(other.Georeferencing(), new(Georeferencing))
@@ -61,8 +63,8 @@ func bandItem(role, value string) string {
 	return fmt.Sprintf(`  <Item name="%s" sample="?" role="%s">%s</Item>`+"\n", strings.ToUpper(role), role, html.EscapeString(value))
 }
 
-// WithBands returns the metadata of an image whose bands are files, from that of the first. Each has a name, and its
-// BandItems.
+// WithBands returns the metadata of an image that has one file per band. m is the metadata of the
+// first file. names and items have the name and the BandItems of each band.
 func (m Metadata) WithBands(names, items []string) Metadata {
 	m = m.withGDALItems(nil)
 	m.Derivation = Stored(len(names))

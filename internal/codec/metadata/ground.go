@@ -115,7 +115,7 @@ func (m Metadata) CitesHeightCode() bool {
 	return split || parseWKT(m.citedWKT()).part("VERT_CS", "VERTCRS").code() != 0
 }
 
-// usable returns a size, or 0 if nothing has that size.
+// usable returns size if it is plausible for a unit or a radius, and otherwise 0.
 func usable(size float64) float64 {
 	if size > 1e-30 && size < 1e30 {
 		return size

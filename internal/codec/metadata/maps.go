@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// GDAL is the inverse of GDAL.Tags for that many bands, without items. Its SRS may be a URL; see CRSAsWKT.
+// GDAL returns the CRS, the geotransform and the properties of the first bands, from the GeoTIFF
+// tags. Items stays empty. SRS may be a URL, which CRSAsWKT converts.
 func (m Metadata) GDAL(bands int) (g GDAL) {
 	if place := m.Georeferencing(); place != nil && (place.Transform != nil || place.ControlPoints == 0) {
 		g.SRS, g.Transform = m.crsText(), place.Transform

@@ -68,6 +68,8 @@ func (c *Contents) arrayShape(pages, bands int) (sizes []int, planar int) {
 		return nil, 0
 	}
 	fits := func(n int) bool { return n >= 0 && shape{Shape: s.Shape[:n]}.planes() == pages }
+	// The cases: no dimensions before y and x; (…, y, x, bands); (…, bands, y, x); (…, y, x, 1);
+	// and (…, y, x). The product of the leading dimensions must be the number of pages.
 	switch n := len(s.Shape); {
 	case n < 3:
 	case bands > 1 && s.Shape[n-1] == bands && fits(n-3) && !strings.HasSuffix(s.Axes, "X"):
@@ -84,6 +86,10 @@ func (c *Contents) arrayShape(pages, bands int) (sizes []int, planar int) {
 
 // nameShape gives axis letters to the dimensions that arrayShape has found. tifffile takes a
 // dimension of 3 or 4 before y and x for colours.
+//
+// leading has the user's letters before yx. If that dimension is stored as bands (planar > 0), it
+// stays bands when it gets the letter C or no letter. Any other letter splits the bands into
+// planes.
 func nameShape(leading string, series []Series, sizes []int, planar int) (named NamedAxes, err error) {
 	all := shape{Shape: sizes}
 	if len(leading) != len(sizes) {
@@ -125,7 +131,9 @@ func (p Planes) dimensions() (s shape) {
 	return s
 }
 
-// renamed returns a letter for each dimension. Further letters are of length 1, if the others are the present ones.
+// renamed returns one of the user's letters for each dimension of s. If there are as many letters
+// as dimensions, they replace s.Axes. Otherwise they must contain s.Axes in order, and the extra
+// letters stand for dimensions of length 1.
 func (s shape) renamed(letters string) (_ string, ok bool) {
 	if len(letters) == len(s.Axes) {
 		return letters, true

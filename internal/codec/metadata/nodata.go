@@ -17,7 +17,8 @@ func (m Metadata) KeepsNoData() bool {
 	return spreads || m.Derivation.Copied && m.Derivation.sameUnits() && value != nil
 }
 
-// LosesNoData reports whether reading alone makes that value false, as it does with the index of a palette.
+// LosesNoData reports whether reading has converted the samples of a single band so that GDAL's
+// value for missing samples no longer applies, as when palette indexes become colours.
 func (m Metadata) LosesNoData() bool {
 	return m.Derivation.StoredBands == 1 && !m.Derivation.sameUnits() && m.geoTag(tagGDALNoData).Data != nil
 }
@@ -48,7 +49,7 @@ func (m Metadata) longNoData() string {
 	return ""
 }
 
-// WithNoData returns the metadata with GDAL's tag for that value, unless it is "".
+// WithNoData returns the metadata with n as GDAL's value for missing samples. "" changes nothing.
 func (m Metadata) WithNoData(n dtype.Nodata) Metadata {
 	if n == "" {
 		return m

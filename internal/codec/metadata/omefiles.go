@@ -12,6 +12,11 @@ import (
 	"unicode"
 )
 
+// An OME-TIFF may spread its planes over several files, its members. Each element TiffData of the
+// XML (a block, in the code) assigns planes to directories of one member, which it identifies by
+// name or UUID. A member has either the whole XML or an element BinaryOnly, which names the file
+// that has the XML. Join lists the planes of all members as if they were the pages of one file.
+
 // CheckOneFile returns an error if OME-XML says that an image of this file has planes in others.
 func (c *Contents) CheckOneFile() error {
 	if c.ome == nil {
@@ -90,7 +95,8 @@ func (c *Contents) Files() []OMEFile {
 	return files
 }
 
-// files also returns the index of the file of each element TiffData.
+// files returns the distinct files that hold planes, and for each element TiffData the index of its
+// file in that list.
 func (c *Contents) files() (files []OMEFile, of map[*node]int) {
 	if c.ome == nil {
 		return nil, nil
@@ -121,16 +127,18 @@ func (c *Contents) files() (files []OMEFile, of map[*node]int) {
 	return files, of
 }
 
-// OMEMembers describes the files of Contents.Files, by their indexes.
+// OMEMembers gives the number of directories in each member file, and the bands per pixel of a
+// directory. file is an index in the result of Contents.Files.
 type OMEMembers interface {
 	Directories(file int) int
 	Bands(file, directory int) int
 }
 
-// Joined has the planes of an OME-TIFF in several files: image by image, each in its DimensionOrder.
+// Joined lists the planes of an OME-TIFF in several files: image by image, each in its
+// DimensionOrder. Every field has one entry per plane.
 type Joined struct {
 	File, Directory Numbers // File is an index in Contents.Files
-	Image           Numbers // for Contents.Listed
+	Image           Numbers // index among the images of the XML
 	Places          Places  // as the XML has them
 }
 
@@ -215,8 +223,8 @@ func (c *Contents) JoinedSeries(j Joined) ([]Series, error) {
 	return all, err
 }
 
-// Listed returns the description of a plane of Joined. It returns nil if the XML is not the one
-// that was joined.
+// Listed returns OME-XML that describes only one plane, given by its index in j. It returns nil if
+// c lacks the plane's image, which means that j was made from other XML.
 func (c *Contents) Listed(j Joined, plane, bands int) []byte {
 	if c.ome == nil || j.Image[plane] >= len(c.ome.images) {
 		return nil
@@ -225,14 +233,15 @@ func (c *Contents) Listed(j Joined, plane, bands int) []byte {
 	return c.ome.standalone(omeClaim{plane: [3]int{at.Z, at.C, at.T}, image: int32(j.Image[plane] + 1)}, bands, true)
 }
 
-// channels returns what fill says about the bands.
+// channels returns the names and colours that the image's elements Channel give its bands.
 func (m omeImage) channels() []Channel {
 	var a Axes
 	m.fill(&a)
 	return a.Channels
 }
 
-// accompanies reports whether the name is one such as "label image" or "slide.vsi - overview".
+// accompanies reports whether the image is an extra of a slide, not the scan itself: it has one
+// depth, one time, and a name such as "label image" or "slide.vsi - overview".
 func (m omeImage) accompanies() bool {
 	words := strings.FieldsFunc(strings.ToLower(m.image.get("Name")), func(r rune) bool { return !unicode.IsLetter(r) })
 	if n := len(words); n > 1 && words[n-1] == "image" {

@@ -42,7 +42,8 @@ func ListImages(images []ListedImage) []byte {
 	return []byte(b.String() + omeEnd)
 }
 
-// steps returns the attributes of an element Pixels that give them, for node.start.
+// steps returns the pixel size and the steps along z and time as attributes of Pixels, for
+// node.start.
 func (a Axes) steps() []any {
 	return slices.Concat(measure("PhysicalSizeX", a.X.Step, a.X.Unit), measure("PhysicalSizeY", a.Y.Step, a.Y.Unit),
 		measure("PhysicalSizeZ", a.Z.Step, a.Z.Unit), measure("TimeIncrement", a.T.Step, a.T.Unit))

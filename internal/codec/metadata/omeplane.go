@@ -17,6 +17,8 @@ type omeImage struct {
 	sizes               [3]int // planes along omeAxes
 }
 
+// omeAxes is the order of the axes in each [3]int that holds a plane's position or an image's
+// sizes.
 const omeAxes = "ZCT"
 
 // omeImages returns the images of a file whose planes have the given number of bands.
@@ -91,6 +93,7 @@ func (r omeRun) plane(directory int) (plane [3]int, ok bool) {
 	return plane, step == 0
 }
 
+// unnamedChannel returns edits that replace all elements Channel by one, without name or colour.
 func (m omeImage) unnamedChannel(bands int) []edit {
 	channels := m.pixels.all("Channel")
 	if len(channels) == 0 {

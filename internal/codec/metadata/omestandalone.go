@@ -72,7 +72,8 @@ func (x *omeIndex) standalone(claim omeClaim, bands int, moved bool) []byte {
 	return edited(x.root.source, edits)
 }
 
-// only leaves what is true of a single plane, and the first element TiffData.
+// only returns edits that reduce the element Pixels to the claimed plane. They keep the plane's
+// elements Channel and Plane, and the first element TiffData.
 func (p *omeParts) only(m omeImage, claim omeClaim) []edit {
 	edits := slices.Concat(m.pixels.set("SizeZ", 1), m.pixels.set("SizeC", m.bands), m.pixels.set("SizeT", 1))
 	kept := slices.Clone(p.blocks[:min(1, len(p.blocks))])
@@ -96,7 +97,9 @@ func (p *omeParts) only(m omeImage, claim omeClaim) []edit {
 // cuts are the parts of XML that hold some elements, in their order.
 type cuts []extent
 
-// cutsOf joins neighbours. Among many elements, the white space between them goes too.
+// cutsOf returns the byte ranges of the nodes, with adjacent ranges merged. If there are many
+// nodes, it also merges across white space (unless x.keepsSpace is set), so that few edits remove
+// them all.
 func (x *omeIndex) cutsOf(nodes []*node) (all cuts) {
 	const many = 256
 	loose := len(nodes) > many && !x.keepsSpace
@@ -113,7 +116,7 @@ func (x *omeIndex) cutsOf(nodes []*node) (all cuts) {
 	return all
 }
 
-// except removes the elements, but for some of them.
+// except returns edits that delete all ranges, apart from the kept elements within them.
 func (all cuts) except(kept ...*node) (edits []edit) {
 	slices.SortFunc(kept, func(a, b *node) int { return cmp.Compare(a.outer.from, b.outer.from) })
 	cut := func(from, to uint64) {

@@ -52,10 +52,11 @@ func (m *Metadata) placeScale(p Placement, width, height int) (ok bool) {
 	return ok
 }
 
-// hasScale reports whether a description is of a kind that placeScale changes.
+// hasScale reports whether a description is of a kind that can state the physical size of pixels.
 func hasScale(text []byte) bool { return isImageJ(text) || isSlide(text) || isOME(text) }
 
-// scaleInTexts returns such a description from the texts, unless EXIF has one.
+// scaleInTexts returns the first of m.Texts for which hasScale is true. It returns nil if there is
+// none, or if hasScale is true of the description in EXIF, which takes precedence.
 func (m Metadata) scaleInTexts() []byte {
 	for _, t := range m.Texts {
 		if hasScale([]byte(t.Text)) && !hasScale(m.description()) {

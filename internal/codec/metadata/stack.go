@@ -34,7 +34,7 @@ type Changes struct {
 	// that were not stored.
 	Moved, Revalued bool
 	Projected       bool // each page stands for all stored ones along the z axis
-	Banded          bool // and for all along c
+	Banded          bool // each page has the stored pages along c as its bands
 	AlongZ          bool // the pages lie elsewhere along z, as Series says
 }
 

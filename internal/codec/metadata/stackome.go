@@ -8,12 +8,15 @@ import (
 	"strings"
 )
 
+// This file makes the OME-XML of an output stack by editing the XML of its source. Each image gets
+// a new element Pixels, which merges the elements Pixels in the descriptions of its output pages.
+
 // omeSeries is an image of the source with the pages that come from it.
 type omeSeries struct {
 	omeImage
 	pages  []StackPage
 	planes [][3]int // of the pages, along omeAxes
-	known  Planes   // adds to what the pages say
+	known  Planes   // steps, channel names and colours, for pages whose XML lacks them
 }
 
 // ome returns the source's OME-XML with new elements Pixels, or nil if no image is left, and the number of

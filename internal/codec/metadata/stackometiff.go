@@ -74,7 +74,8 @@ func (s *Stack) arranged() (all []*omeSeries, known bool) {
 	return all, known
 }
 
-// withBandPages returns OME-XML in which each page of a series is an image, if they differ.
+// withBandPages returns new OME-XML for series whose pages may differ in size, bands or type. A
+// series of equal pages becomes one element Image. In any other series, each page becomes one.
 func (s *Stack) withBandPages(all []*omeSeries) []byte {
 	text, images := []byte(omeBegin), 0
 	add := func(m *omeSeries, s *Stack) {
@@ -127,7 +128,8 @@ func (m *omeSeries) order() string {
 	return "XY" + string([]byte{omeAxes[axes[0]], omeAxes[axes[1]], omeAxes[axes[2]]})
 }
 
-// steps returns what known adds to the attributes of a page's element Pixels, for node.start.
+// steps returns attributes for node.start: the steps along z and time from m.known, where the
+// element Pixels lacks them. A projection gets no step along z.
 func (m *omeSeries) steps(pixels *node, projected bool) (pairs []any) {
 	if pixels.get("PhysicalSizeZ") == "" && !projected {
 		pairs = measure("PhysicalSizeZ", m.known.Z.Step, m.known.Z.Unit)
@@ -138,7 +140,8 @@ func (m *omeSeries) steps(pixels *node, projected bool) (pairs []any) {
 	return pairs
 }
 
-// channel is like steps, for the element of channel c.
+// channel returns attributes for node.start: the name and colour of channel c from m.known, where
+// its element n lacks them.
 func (m *omeSeries) channel(c int, n *node) (pairs []any) {
 	if c < len(m.known.Names) && n.get("Name") == "" {
 		pairs = []any{"Name", escaped(m.known.Names[c])}

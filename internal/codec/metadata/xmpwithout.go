@@ -52,7 +52,8 @@ type chooser func(name xml.Name, value []byte) bool
 // libvips they are elements: <property><name>…</name>.
 var keyAttributes = []string{"name", "key", "Key", "K"}
 
-// without returns XML without the parts that gone chooses. A text takes its element with it.
+// without returns XML without the parts that gone chooses. If gone chooses character data, the
+// whole element around it is removed.
 func without(text []byte, gone chooser) []byte {
 	if gone == nil {
 		return text

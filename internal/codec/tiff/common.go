@@ -30,6 +30,9 @@ func (f *file) readCommon() *common {
 }
 
 // ofFirst gives the zero value if the first directory is damaged. It shares no directory, since that notes its errors.
+//
+// The returned function calls read on its own copy of the first directory, once, and caches the
+// result.
 func ofFirst[T any](f *file, read func(*directory) T) func() T {
 	return sync.OnceValue(func() (value T) {
 		if d, err := f.directoryAt(f.first); err == nil {

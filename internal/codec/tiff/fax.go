@@ -20,7 +20,7 @@ type faxReader struct {
 	a0          int  // how far the row is decoded
 	open        int  // the pixels before a0 that no run contains yet
 	atEnd       bool // the zeros of an end-of-line code were read, but not its 1
-	over        bool
+	over        bool // the data has ended; all further rows are white
 }
 
 // faxKind says how rows are coded.

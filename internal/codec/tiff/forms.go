@@ -5,7 +5,9 @@ import (
 	"slices"
 )
 
-// formReader compares the directories of pages while they are walked, which is much faster than parsing them.
+// formReader finds out whether consecutive pages have the same form, which is much faster than
+// parsing them. The form of a page is the raw bytes of the directory entries that determine its
+// size, samples and strips or tiles.
 type formReader struct {
 	*file
 	near, values *window
@@ -77,7 +79,7 @@ func (r *formReader) read(at uint64) bool {
 	return true
 }
 
-// value does not move the window of the walk.
+// value reads n bytes at an offset without moving r.near, which buffers the directories.
 func (r *formReader) value(at int64, n int) ([]byte, error) {
 	if r.near.holds(at, n) {
 		return r.near.bytes(at, n)

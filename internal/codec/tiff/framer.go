@@ -25,17 +25,19 @@ type PageWriter interface {
 	tables(pieces []uint32, at int64, big bool) [][]metadata.Tag
 }
 
-// Framer is the pyramid.Framer of a file of several pages.
+// Framer implements pyramid.Framer for a TIFF of several pages: once all pieces (encoded strips or
+// tiles) have their sizes, it makes the header before them and the directories after them. A plane
+// is a page of the output, from 0.
 //
-// The samples of all pages come first and follow each other without gaps, which is how ImageJ reads them.
-// Their levels and the directories follow. Levels are in SubIFDs, because readers cannot tell to which of
-// several pages an overview in the chain belongs.
+// The full-size samples of all pages come first and without gaps, which is how ImageJ reads them.
+// The reduced levels and the directories follow. Levels are in SubIFDs, because readers cannot tell
+// to which of several pages an overview in the chain belongs.
 type Framer struct {
 	Name  string // of the file, for notices
 	Count int
 	Page  func(plane int) PageWriter
 	Meta  func(plane int) (metadata.Metadata, error)
-	// Source is the TIFF of whose pages these are the results, and gives the axes. It may be nil.
+	// Source is the input TIFF, whose description gives the axes. It may be nil.
 	Source *io.SectionReader
 	Stored []int // the page of Source, from 1, for each plane
 	metadata.Changes
@@ -62,7 +64,7 @@ type framing struct {
 type framedPage struct {
 	meta          *metadata.Metadata // neighbours share it if they can
 	full, reduced int64              // the offsets of the full size, and of the other levels
-	stays         bool               // its own description
+	stays         bool               // the page keeps its own description, which names no axes
 }
 
 // Frame implements pyramid.Framer.

@@ -17,7 +17,8 @@ import (
 	"halorun/kernels/stats"
 )
 
-// Unmeasured returns options for a caller that needs only the header: any range replaces one that is Auto.
+// Unmeasured returns options for a caller that needs only the header. An arbitrary range replaces a
+// Scale that is Auto, so that Open does not read all samples.
 func (o Options) Unmeasured() Options {
 	if o.Scale != nil && o.Scale.Auto {
 		o.Scale = &Scale{Max: 1}
@@ -140,7 +141,8 @@ func (s *Stack) eachRow(do func(row []byte)) error {
 	return nil
 }
 
-// eachNumber calls do for some rows of a Strip, which it sorts.
+// eachNumber calls do for the wanted rows, which n numbers across the planes of a form. It sorts
+// wanted, so that planes which share chunks are read together.
 func (s *Stack) eachNumber(n *Numbering, wanted []chunkrows.Span, do func(row []byte)) error {
 	in := n.Info
 	slices.SortFunc(wanted, func(a, b chunkrows.Span) int { return a.Lo - b.Lo })

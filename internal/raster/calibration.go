@@ -31,7 +31,7 @@ func calibrate(a *Arrangement, c metadata.Calibration) {
 	}
 }
 
-// isAxis reports whether z has several planes, or the step of the planes around its one.
+// isAxis reports whether z has several planes, or a single plane with a known step.
 func isAxis(z metadata.Axis) bool { return z.Size > 1 || z.Step > 0 }
 
 // stepOfPlanes returns the step of c for the descriptions of the planes, at their level. It is 0 without an axis z.

@@ -12,9 +12,10 @@ import (
 
 const impliedUnit = "unit of the map" // a correction
 
-// Carry copies the fineness of a JPEG, and the metadata that the format of o can hold, and returns notices for the user
-// about the rest. Places and scales become those of the result, which lies on the input as p says. changed says that it
-// has other samples.
+// Carry gives o the metadata of the input that the output format can hold, and the quantisation
+// tables and subsampling of a JPEG. It returns notices about the metadata that is lost. Positions
+// and scales become those of the result, which lies on the input as p says. changed says that the
+// result has other samples than the input.
 func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List {
 	if o.Format == NoImage {
 		return nil
@@ -48,7 +49,10 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 	return slices.Concat(ofNodata, ofPlace, ofDescriptions, ofPalette, lost, o.finishZarr(), o.carryLegend(in, changed), o.markLabels(in))
 }
 
-// staysNotRGB returns Output.NotRGB. Older jobs get it only in tiles.
+// staysNotRGB reports whether the result's bands are marked as not being red, green and blue. The
+// input's mark stays if no operation has mixed the bands, or if there are more than three. With
+// KeepsAll or with channels from pages, three or more bands of measurements always get the mark.
+// Other jobs keep it only in tiled files, as earlier versions did.
 func (o Output) staysNotRGB(in Info, changed bool) bool {
 	bands := in.Meta.Derivation.Bands
 	unmixed := !changed || len(bands) > 0 && bands[0].From >= 0
@@ -152,7 +156,9 @@ func (o *Output) carryPalette(in Info, changed bool) (notices notice.List) {
 		Use("depth=8", "{} gives the colours")}
 }
 
-// followChannels decides whether bands that were pages become pages of a TIFF again. GDAL would not find those of a map.
+// followChannels sets From and BandPages: it decides whether bands that were pages of the input
+// become pages of a TIFF again. A map keeps its bands in one page, since GDAL would not find them
+// otherwise.
 func (o *Output) followChannels(in Info) {
 	o.From = nil
 	if in.Banded && o.Stacked && o.writes().Pages {

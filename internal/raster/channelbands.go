@@ -13,6 +13,10 @@ import (
 	"halorun/internal/storage"
 )
 
+// Files from microscopes often store each channel as a page. This file decides whether such pages
+// are read as the bands of one plane. They are if a page has fewer bands than Policy.LeastBands,
+// and the pages fit together. With Options.Known, the decision of the first opening holds.
+
 // AllChannels is the value of Policy.LeastBands that always makes channels bands.
 const AllChannels = math.MaxInt
 

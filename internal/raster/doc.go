@@ -11,6 +11,15 @@
 // piece that a file stores as a unit, such as a tile. A layer is a set of planes that share their
 // chunks. A partner is another input, which is read on the pixel grid of INPUT.
 //
+// A series is one of the images of a file, with its planes along z, channels and time. A page is a
+// plane as the file or the user counts it. A form is a set of planes that agree in size, samples
+// and storage, so that the same stages compute them. A list is a stack whose planes lie in files
+// that the user names. The root of an image is the file that Open gets, such as a zarr.json. A map
+// is a georeferenced image. "The reader" is Python code that opens files (Options.Reader).
+//
+// A correction is the name of a fix that changed the results for some images. Finished work whose
+// record lacks a correction of its image is done again; see recipe.Revisions.
+//
 // Rows are of Info.Type, interleaved and little-endian. By default, the samples are those that OpenCV 4.6 reads with
 // IMREAD_COLOR, except that grey has one channel. Options.Policy says what else is kept.
 //

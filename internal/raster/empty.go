@@ -53,7 +53,8 @@ func (r *Reader) Occupied() (*kernels.Occupied, error) {
 	return &kernels.Occupied{Areas: areas, Blank: blank}, nil
 }
 
-// allOthers reports whether a stack has few planes, and all but the first pass a test. It is true without a stack.
+// allOthers reports whether all planes after the first pass a test. It is true without a stack, and
+// false for a stack with several forms or too many planes to test.
 func (r *Reader) allOthers(test func(plane source.Source) bool) bool {
 	const mostPlanes = 64 // since each may list the files of all
 	s := r.stack

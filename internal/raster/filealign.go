@@ -95,7 +95,8 @@ func (l *fileList) align(all []fileFacts, names []string, grid view.Grid, o Opti
 	return nil
 }
 
-// setAreas sets Overlap, and Areas if any box of any file is cheap.
+// setAreas sets Overlap and Areas. Areas stays nil if no file leaves a part of the grid uncovered,
+// or if a file can only be decoded from its top.
 func (g *listGrid) setAreas(all []fileFacts, whole image.Rectangle) {
 	pixels := 0.0
 	for _, fit := range g.Files {
@@ -125,8 +126,9 @@ func (l *fileList) takesFirstFile(o Options) bool {
 	return takesFirst(o.Request) && cmp.Or(axis, o.usualAxis(inner)) == o.Along
 }
 
-// aligned returns nil if a file has the grid, and notices that do not name the file. anyLevel says that the user
-// has not chosen a level.
+// aligned returns how the file is fitted to a window of the grid, or nil if it needs no fitting.
+// The notices do not name the file. anyLevel allows reading a reduced level, since the user has
+// chosen none.
 func (f *fileFacts) aligned(window image.Rectangle, filter, gridName string, anyLevel bool) (*view.Fit, notice.List) {
 	if f.placing == nil {
 		return nil, f.notices

@@ -22,12 +22,14 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// fileFacts is what the header of a file says about its place in a stack.
+// fileFacts is what ListFiles has learned about one file of a list. ListFiles first reads all
+// headers. Then checkFiles compares each file with the first one, fileList.match pairs their bands
+// and planes, and fileList.align puts them on one pixel grid.
 type fileFacts struct {
 	root        string
 	err         error
 	inner       *metadata.Planes // where the planes of the file lie
-	alike       bool             // its planes are
+	alike       bool             // its planes have the same size, samples and chunks
 	layer       metadata.Numbers // of its planes
 	size        [2]int
 	turned      int // its orientation
@@ -44,7 +46,7 @@ type fileFacts struct {
 	levels  [][2]int  // Header.Overviews
 	chunks  chunkrows.Grid
 	placing *view.Placing // nil if it has the grid of the first file, and the job no other
-	notices notice.List   // about that
+	notices notice.List   // about how the file differs from the first one or from the grid
 }
 
 // ListFiles checks that files fit together as the planes of one image, along Options.Along. It returns the content of
@@ -106,7 +108,8 @@ func ListFiles(ctx context.Context, files []string, open Opener, o Options) (_ [
 // isPaged reports whether the file has a page for each channel.
 func (f *fileFacts) isPaged() bool { return f.inner != nil && f.inner.Channels() > 1 }
 
-// layersOfFiles returns fileList.Layer.
+// layersOfFiles returns the layer of each plane, numbered through all files. It returns nil if a
+// file has no layers, or if its planes are reordered.
 func layersOfFiles(all []fileFacts) (layers metadata.Numbers) {
 	first := 0
 	for i := range all {
@@ -122,6 +125,8 @@ func layersOfFiles(all []fileFacts) (layers metadata.Numbers) {
 	return layers
 }
 
+// read fills in the facts from the file's header. It runs again for a file whose channels must
+// become bands, or that must be warped.
 func (f *fileFacts) read(in storage.File, l *fileList, asked Options) (err error) {
 	defer source.Recover(&err)
 	info, err := in.Stat()

@@ -19,14 +19,16 @@ import (
 	"halorun/internal/worker"
 )
 
-// ListName is the name of the root of an image whose planes are files; see ListFiles. No store can have such a file.
+// ListName is the name of a list's root: a virtual file whose content ListFiles makes. No real file
+// can have this name.
 const ListName = "/dev/null/list"
 
 // fileList is the content of that root. It has all that ListFiles has found out, so that other processes open only the
 // files whose planes they read.
 type fileList struct {
 	Files []string // absolute paths or addresses; of a Zarr, that of its root file
-	// Inner says where the planes of each file lie. It is nil if the pages of the files need no source.
+	// Inner says where the planes within each file lie along z, channels and time. It is nil if
+	// each file is opened as a single plane.
 	Inner *metadata.Planes `json:",omitempty"`
 	// Alike says that all planes of a series have the same size, samples and chunks.
 	Alike bool
@@ -46,9 +48,9 @@ type fileList struct {
 
 // differences says in what the files of a list differ.
 type differences struct {
-	Scales   bool // or units, so none keeps either
+	Scales   bool // the scales or units differ, so all files lose both
 	Nodata   bool // the files mark missing samples differently, so all get one nodata value
-	Channels bool // only some have a page for each, so those become bands
+	Channels bool // only some files have a page for each channel; those pages become bands
 }
 
 // fileMatch says how a file gives the planes and bands of the first one. Each field may be nil.

@@ -60,6 +60,8 @@ func formKeyOf(r source.Source, o Options) formKey {
 var ErrForms = errors.New("the pages have too many different sizes or types")
 
 // survey finds the forms of all planes.
+// first is plane 0. If the Arrangement says that the planes of a series are alike, only the first
+// plane of each series is opened.
 func (s *Stack) survey(first source.Source) error {
 	a := s.planes.Arranged()
 	s.StackInfo = &StackInfo{Arrangement: a, Forms: []source.Form{{Info: first.Describe().Info, Reading: source.ReadingOf(first)}}}
@@ -138,7 +140,8 @@ func (s *Stack) firstOfVolumes() map[int]int {
 	return first
 }
 
-// takesStorage reports whether a plane differs from a form only in how it is stored. If so, it makes the form suit both.
+// takesStorage reports whether a plane with the key other can join the form f with the key own,
+// because they differ only in how they are stored. If so, it changes f.Reading to suit both.
 func takesStorage(f *source.Form, own, other formKey) bool {
 	how, also := &f.Reading, other.reading
 	other.reading, also.Widest = own.reading, how.Widest

@@ -6,7 +6,9 @@ import (
 	"halorun/internal/raster/view"
 )
 
-// findStrips sets the Strip of each Form. first reads plane 0.
+// findStrips sets the Strip of each Form that can have one. A Strip is not a strip of a TIFF: it
+// numbers the rows of a form's planes as one tall image, in which rows that share chunks lie
+// together. first reads plane 0.
 func (s *Stack) findStrips(first source.Source) error {
 	deepest := make([][]int, len(s.Forms))
 	for _, planes := range s.Layers() {
@@ -52,6 +54,8 @@ func (s *Stack) view() view.Stack {
 	return view.Stack{StackInfo: s.StackInfo, Plane: plane, Layer: s.lendLayer, Prefetches: s.prefetches, Budget: s.options.Budget()}
 }
 
+// lendLayer opens a layer for a caller that closes it. Its errors name the pages, and its decoded
+// pixels and damage count for the stack.
 func (s *Stack) lendLayer(planes []int) (source.Source, error) {
 	name := source.MessagePrefix(s.name) + s.PagesText(planes)
 	layer, err := s.openLayer(planes)

@@ -45,7 +45,7 @@ type Mask struct {
 	input *Reader
 	first int // the plane of its file that input reads
 	// Of sets these for Read.
-	warp   *partner   // the result of onto
+	warp   *partner   // the mask, warped to the CRS of INPUT if necessary
 	window *view.Grid // nil unless both ends of a global map are joined
 	// Corrections has those of the planes that were aligned so far.
 	Corrections []string

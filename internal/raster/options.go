@@ -50,7 +50,8 @@ type Options struct {
 
 	// Grid is GridUnion, GridIntersection or GridOfFile. "" is that of INPUT, or of its first file.
 	Grid string `json:"grid,omitempty"`
-	// Measures says that the one partner numbers the objects of INPUT.
+	// Measures says that the job measures objects in INPUT, and that the only partner has their
+	// labels.
 	Measures bool `json:"-"`
 	// Volumes gives the planes of a volume one Form, however each is stored.
 	Volumes bool `json:"-"`
@@ -67,14 +68,17 @@ type Options struct {
 	Stacking Stacking `json:"-"`
 	// MaxForms limits the length of StackInfo.Forms, each of which costs time and memory; 0 is no limit.
 	MaxForms int `json:"-"`
-	// Known is Info.Stack of another opening with the same options. It may be nil.
+	// Known is Info.Stack of an earlier opening with the same options, perhaps in another process.
+	// It saves reading the headers of all planes again. It may be nil.
 	Known *StackInfo `json:"-"`
 
 	// Voxels says that the size of a pixel decides about the levels of the result, so series that differ in it are another Form.
 	Voxels bool `json:"-"`
-	// Units says what the caller gives in units of the world. With any, planes with other places or pixel sizes are another
-	// Form. Pixel applies metadata.Metadata.ToScale. With Leading, level 0 stands for the smallest level that is not coarser,
-	// and AutoLevel for the smallest that is twice as fine.
+	// Units says which arguments of the job are in physical or map units. If any is, planes that
+	// differ in position or pixel size get different forms. Units.Pixel makes a fine resolution
+	// count as a pixel size. Units.Leading is the pixel size to which the chain first resizes. With
+	// it, level 0 stands for the smallest level that is not coarser, and AutoLevel for the smallest
+	// that is twice as fine.
 	Units kernels.Units `json:"-"`
 
 	file   source.File    // that is being read
@@ -88,7 +92,7 @@ type Stacking int
 // The values of Stacking.
 const (
 	EachPlane    Stacking = iota
-	OneSeries             // a Zarr of several series whose first one is a plane gives that
+	OneSeries             // a Zarr whose first series is one plane gives only that plane
 	ChannelPages          // a single plane whose channels were pages stays a stack, which can have a page for each
 	JoinPlanes            // as one image; see Info.Joined
 )

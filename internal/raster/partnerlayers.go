@@ -14,7 +14,9 @@ import (
 // if the same small area of all these planes is read in turn, as it is for a layer. Chunks that are too large for that are read
 // through the partner's own layers.
 
-// withLayers returns the planes with the layers of a partner if they have none of their own. first reads plane 0.
+// withLayers returns the arrangement of INPUT's planes. If they have no layers but a partner has,
+// they are grouped by the partner's layers, so that its chunks are decoded once. first reads plane
+// 0.
 func (all partners) withLayers(a *Arrangement, first source.Source) *Arrangement {
 	if how := source.ReadingOf(first); a.Layer != nil || len(a.Series) != 1 || !how.Direct || how.Chunks.Top != 0 {
 		return a
@@ -67,8 +69,8 @@ func (s *Stack) openLayer(planes []int) (source.Source, error) {
 // mostCovering is the most bytes of a chunk of covering, for callers without Options.Block.
 const mostCovering = 128 << 20
 
-// covering returns multiples of the chunks of a layer in which the larger chunks of a partner's planes are decoded only
-// once, or else as seldom as chunks of most pixels allow.
+// covering enlarges the chunks of INPUT (own) by whole multiples until one covers a chunk of the
+// partner, which is then decoded only once. An enlarged chunk is limited to most pixels.
 func covering(own, partner chunkrows.Grid, in Info, most int64) chunkrows.Grid {
 	if !partner.Any() || partner.Left != own.Left || partner.Top != own.Top {
 		return own

@@ -83,7 +83,7 @@ func (p *partner) matchPlanes(f file, input source.Arrangement, own *source.Arra
 	return err
 }
 
-// hasOrigin is Header.HasOrigin for the first series.
+// hasOrigin reports whether the file is a Zarr whose first series states an origin, even one of 0.
 func (f file) hasOrigin(o Options) bool {
 	if !f.Folder {
 		return false
@@ -97,8 +97,10 @@ func (f file) hasOrigin(o Options) bool {
 	return err == nil && m.HasOrigin
 }
 
-// withRule completes the grid of a plane of INPUT. One image that serves all series has no place among them.
-// Neither has a partner on an INPUT whose pixel size the user has corrected.
+// withRule adds to the grid of a plane of INPUT the rule by which the partner is aligned with it.
+// Physical positions are ignored in two cases: if the partner has fewer series than INPUT, since it
+// cannot lie at the position of each; and if the user has replaced the pixel size of INPUT without
+// choosing a grid.
 func (p *partner) withRule(on view.Grid) view.Grid {
 	own, _ := p.level(0) // it is open
 	if on.Image.Series > max(1, len(own.Arranged().Series)) {
@@ -124,7 +126,8 @@ func (p *partner) coversDepth() bool {
 	return p.planes != nil && !slices.ContainsFunc(p.planes, func(own []int) bool { return own == nil })
 }
 
-// onto returns the partner, or one that the reader warps onto a grid if it has another CRS.
+// onto returns the partner to read for a grid. That is p, unless p has another CRS and the Python
+// reader can warp it; then it is a warped copy.
 func (p *partner) onto(grid view.Grid) (*partner, error) {
 	if !p.job.Reader.Warps() || p.planes != nil && p.options.Reader == nil { // GDAL would give only the first page
 		return p, nil

@@ -20,12 +20,14 @@ import (
 type partners []*partner
 
 // partner is another input, whose planes are read on the grid of those of INPUT.
+// A partner with a single plane "serves all": that plane is paired with every plane of INPUT. Its
+// aligned views are then shared, and stay open until the Reader closes.
 type partner struct {
 	With
 	index   int // in Options.Partners
 	file    file
 	options Options
-	flags   bool    // the samples are picked from level 0, whatever the filter
+	flags   bool    // the samples are flags: picked from level 0, never filtered
 	planes  [][]int // for each plane of INPUT, as from view.Match. It is nil if plane 0 serves all.
 	match   view.Match
 	job     Options // of INPUT

@@ -54,7 +54,8 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 	return timed{r.source, &r.spent}.Read(source.BoxAt(x, y, r.source.Describe().PixelBytes(), dst))
 }
 
-// Cache is source.Cache.
+// Cache returns a cache for the wanted rows and columns, which decodes each chunk once. A memory of
+// 0 stands for the image's budget.
 func (r *Reader) Cache(wanted []chunkrows.Span, columns chunkrows.Span, memory int64) *chunkrows.Cache {
 	return source.Cache(timed{r.source, &r.spent}, wanted, columns, memory)
 }
@@ -79,7 +80,8 @@ func (r *Reader) EachRow(do func(row []byte)) error {
 	return source.EachRow(r.source, r.source.Describe().Bounds(), do)
 }
 
-// Share calls source.Chunks.Share, if there is one.
+// Share announces that a few goroutines will read all rows in turns, at most so many rows apart.
+// The source may then keep as many rows. 0 withdraws the announcement.
 func (r *Reader) Share(rows int) {
 	if share := r.source.Chunks().Share; share != nil {
 		share(rows)

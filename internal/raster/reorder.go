@@ -9,8 +9,9 @@ import (
 	"halorun/internal/scratch"
 )
 
-// Reorders reports whether the file has the samples in another order than its pieces. It is then written InChunks, and
-// through Reorder.
+// Reorders reports whether the encoded chunks (pieces) cannot simply follow each other in the file,
+// as for a .npy with another order of axes. The image is then written InChunks to a scratch file,
+// from which Reorder makes the result.
 func (o Output) Reorders() bool {
 	if o.isLone() {
 		return !o.tiled()

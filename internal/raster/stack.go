@@ -27,9 +27,9 @@ type Stack struct {
 	options  Options
 	partners partners // may be nil
 
-	prefetches bool // has an effect
+	prefetches bool // announcing reads to the store has an effect
 
-	closed source.Counter // of planes and layers
+	closed source.Counter // the decoded pixels and the damage of closed planes and layers
 }
 
 // Stack returns all planes, or nil unless Info has a Stack. The Reader itself reads the first one.
@@ -41,6 +41,7 @@ func (r *Reader) Stack() *Stack {
 }
 
 // openStack opens the planes that the options choose.
+// A single plane usually becomes an ordinary image, for which r.stack stays nil.
 func (r *Reader) openStack(f file, o Options) error {
 	from, err := f.planes(o)
 	if err != nil {
@@ -89,7 +90,8 @@ func (r *Reader) openStack(f file, o Options) error {
 	return nil
 }
 
-// open returns a plane with its partners. Errors of reading call it name.
+// open returns a plane with its partners. Errors of reading call it name. bare allows a header
+// without notices, and without the metadata that no operation uses.
 func (s *Stack) open(plane int, name string, bare bool) (source.Source, error) {
 	r, err := s.openOwn(plane, bare && s.partners == nil) // they need its place
 	if err == nil {
@@ -132,6 +134,8 @@ func (s *Stack) reader(plane int, bare bool) (*Reader, error) {
 	return &Reader{name: s.nameOf(plane), source: lent}, nil
 }
 
+// lend opens a plane for a caller that closes it, and checks that the plane still has the shape of
+// its form. Its decoded pixels and damage count for the stack.
 func (s *Stack) lend(plane int, bare bool) (source.Source, error) {
 	name := s.nameOf(plane)
 	r, err := s.open(plane, name, bare)

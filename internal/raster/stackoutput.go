@@ -22,7 +22,7 @@ type OutputStack struct {
 	// Only the process that completes OUTPUT has the rest.
 	// Input is the stack of whose planes these are the results.
 	Input *Stack
-	// Meta returns what Output.Meta would be for a plane alone.
+	// Meta returns the metadata that a plane would get as an image of its own.
 	Meta func(plane int) (metadata.Metadata, error)
 }
 

@@ -13,6 +13,10 @@ import (
 	"halorun/internal/storage"
 )
 
+// An OME-TIFF may spread its planes over several files, called members. Its OME-XML lists them by
+// name and UUID, and lies in INPUT or in a file to which INPUT refers. This file finds and checks
+// the members; tiffMembers reads them.
+
 // tiffFiles says where the planes of an OME-TIFF in several files are.
 type tiffFiles struct {
 	XML    string     // the name of the file that has the OME-XML; "" for INPUT
@@ -121,7 +125,8 @@ func readOMEXML(name string, o Options) ([]byte, error) {
 	return text, nil
 }
 
-// ownOMESet returns no files unless the OME-XML of a TIFF refers to others.
+// ownOMESet returns the set of files to which a TIFF belongs. The set is empty unless the OME-XML
+// refers to other files.
 func ownOMESet(src *io.SectionReader, o Options) (omeSet, error) {
 	text := tiff.ForeignDescription(src)
 	if text == nil {

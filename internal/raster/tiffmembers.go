@@ -16,7 +16,10 @@ import (
 	"halorun/internal/storage"
 )
 
-// tiffMembers reads the files of an OME-TIFF in several files. Few are open at a time, however many planes are.
+// tiffMembers reads the files (members) over which an OME-TIFF spreads its planes. It opens them on
+// demand, and keeps two counts. The holders of a file are reading it now, so it must stay open. The
+// users are open planes and running calls that may read any file soon. While there are users, up to
+// mostMembers files stay open; without users, every file without a holder is closed.
 type tiffMembers struct {
 	*tiffFiles
 	options  Options // for links
@@ -156,7 +159,9 @@ func (m tiffMember) hold() (_ storage.File, release func(), err error) {
 	}, nil
 }
 
-// take adds a holder to a file that was just opened. For nil, it returns the file if that is open, and otherwise nil.
+// take counts one more holder of this member, and marks it as most recently used. f is the newly
+// opened file. If f is nil, take looks among the open files, and returns nil if the member is not
+// open.
 func (m tiffMember) take(f *openMember) *openMember {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -221,7 +226,7 @@ func (m tiffMember) deliver(page *tiff.Image, d *source.Decoder) source.Source {
 	return source.OnClose(source.WithErrors(d, m.blame), m.use())
 }
 
-// with does nothing if the file cannot be opened, which reading reports.
+// with calls do with the open file. It ignores a failure to open the file, which reading reports.
 func (m tiffMember) with(do func(storage.Object)) {
 	if f, release, err := m.hold(); err == nil {
 		do(f.Object)

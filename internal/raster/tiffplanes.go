@@ -16,6 +16,14 @@ import (
 	"halorun/internal/storage"
 )
 
+// This file decides which pages of a TIFF are planes, and where they lie along z, channels and
+// time. The description in the TIFF (OME-XML, or that of ImageJ or tifffile) names the axes, and
+// Options.Axes may rename them. An OME-TIFF may have further planes in other files, its members; to
+// join is to read those files, too.
+//
+// One process walks through all directories and stores the result as a tiffIndex. The other
+// processes get the index in Options.Known, and skip the walk.
+
 // tiffSource has the planes of a TIFF.
 type tiffSource struct {
 	tiffIndex
@@ -33,7 +41,7 @@ type tiffIndex struct {
 	Split int `json:",omitempty"`
 }
 
-// tiffPlanes implements Decoding.stack.
+// tiffPlanes returns the stored planes of a TIFF. It implements Decoding.stack.
 func tiffPlanes(f file, o Options) (source.Planes, error) {
 	s := &tiffSource{file: f}
 	if o.Known != nil && o.Known.Index != nil {
@@ -69,6 +77,7 @@ func tiffPlanes(f file, o Options) (source.Planes, error) {
 
 func (s *tiffSource) Arranged() *Arrangement { return &s.Arrangement }
 
+// encode returns the tiffIndex as compressed JSON, which restore reads in another process.
 func (s *tiffSource) encode() []byte {
 	var b bytes.Buffer
 	w, _ := flate.NewWriter(&b, flate.BestSpeed) // the level is valid
@@ -96,12 +105,16 @@ func projectsOwnZ(o Options) bool {
 	return o.Project != "" && !strings.HasPrefix(o.Project, "t:") && o.Axes == ""
 }
 
+// follows reports whether the file's references to other files can be opened.
 func (f file) follows() bool {
 	_, ok := f.in.Object.(storage.Linker)
 	return ok
 }
 
 // joins reports whether the planes of other files are read, too.
+// If an image of this file continues in other files, they are read for a complete stack, for a
+// chosen series and for a projection. A projection along z does without them if this file's pages
+// form complete z stacks.
 func (s *tiffSource) joins(o Options) bool {
 	c := s.pages.Contents()
 	switch {
@@ -118,7 +131,8 @@ func (s *tiffSource) joins(o Options) bool {
 	return o.Project != ""
 }
 
-// arrangePages arranges the pages of this file.
+// arrangePages sets the Arrangement from the pages of this file alone. It returns an error if
+// planes that the options need are missing.
 func (s *tiffSource) arrangePages(o Options) (err error) {
 	a := &s.Arrangement
 	a.Count, a.Notices = s.pages.Pages(), s.pages.Notices()
@@ -127,7 +141,7 @@ func (s *tiffSource) arrangePages(o Options) (err error) {
 		var others notice.List
 		a.Count, others, err = s.pages.MainPages()
 		a.Notices.Add(others...)
-	case needsWhole(o), o.Series > 0, o.Project != "" && !projectsOwnZ(o): // as in joins
+	case needsWhole(o), o.Series > 0, o.Project != "" && !projectsOwnZ(o): // these need all planes
 		err = s.pages.CheckWhole()
 	case !projectsOwnZ(o):
 		if err := s.pages.CheckPlanes(); err != nil {
@@ -155,8 +169,9 @@ func (s *tiffSource) arrangePages(o Options) (err error) {
 	return nil
 }
 
-// arrangeForProjection needs less than whole axes: it is enough to know which pages differ only along z. If the series
-// do not say the same, each such stack becomes one.
+// arrangeForProjection prepares a projection along z, which only needs to know the z stacks: the
+// groups of pages that differ only in z. The series stay if they have as many z stacks as the
+// description, or if the user has chosen a series. Otherwise each z stack becomes a series.
 func (s *tiffSource) arrangeForProjection(o Options) error {
 	stacks, axes, err := s.pages.ZStacks()
 	if err != nil {

@@ -111,7 +111,8 @@ func (o Output) tileSide() int {
 	return side
 }
 
-// isHyperstack reports whether a stack whose bands are apart keeps ImageJ's description. Others get OME-XML.
+// isHyperstack reports whether a stack with a page for each band keeps ImageJ's description. Other
+// such stacks get OME-XML.
 func (o Output) isHyperstack() bool {
 	hasUniformPages := o.Stack != nil && o.Stack.Pages != nil && len(o.Stack.Forms) == 1
 	return o.BandPages && !o.Pyramid && hasUniformPages && o.Meta.IsImageJ()

@@ -22,6 +22,10 @@ import (
 	"halorun/internal/worker"
 )
 
+// A partner or mask may be a file of polygons instead of an image. A drawing is the polygons of one
+// plane, placed on one pixel grid; it is read like an image. Polygons may name their z and time.
+// Along an axis that INPUT lacks, all polygons are drawn together.
+
 // GeoJSON is a result of With.Recognise that names no Format.
 const GeoJSON = "geojson"
 
@@ -38,7 +42,7 @@ func isGeoJSON(in storage.File) bool {
 		beginsGeoJSON().Match(begin[:n]) && !strings.Contains(string(begin), `"stac_`) && FormatIn(in, Options{}) == ""
 }
 
-// Recognise is the function Recognise for a partner, which may also have polygons.
+// Recognise returns the name of the format of a partner's file, or GeoJSON for polygons.
 func (w With) Recognise(in storage.File) (string, error) {
 	if isGeoJSON(in) {
 		return GeoJSON, nil
@@ -126,7 +130,7 @@ func (p *partner) openVectors(o Options, input func() (source.Planes, error)) er
 	return err
 }
 
-// match returns partner.planes for polygons that name their planes.
+// match returns for each plane of INPUT the index of its z and time in v.places, which it fills.
 func (v *vectors) match(a *Arrangement) [][]int {
 	planes, numbers := slices.Repeat([][]int{{0}}, a.Count), map[polygons.Plane][]int{{}: {0}}
 	for _, series := range a.Series {

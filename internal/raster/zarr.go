@@ -73,7 +73,8 @@ func FormatAmong(p *zarr.Parent) string {
 	return "ome-zarr"
 }
 
-// ParentIn is zarr.Store.Parent for the root file of a Zarr, which is a storage.Linker.
+// ParentIn describes the OME-Zarr into which labels will be written. root must be a storage.Linker.
+// The result is nil unless the Zarr is one image of OME-Zarr.
 func ParentIn(root storage.File) (*zarr.Parent, error) {
 	info, err := root.Stat()
 	if err != nil {

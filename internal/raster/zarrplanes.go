@@ -86,7 +86,8 @@ func zarrPlanes(f file, o Options) (source.Planes, error) {
 	return s, s.arrange(o, store.Each)
 }
 
-// arrange sets the Arrangement. each is as zarr.Store.Each.
+// arrange sets the Arrangement from the index, which it first fills in if it is empty. each calls a
+// function for the numbers of all series, perhaps concurrently.
 func (s *arraySource) arrange(o Options, each func(int, func(int) error) error) (err error) {
 	s.whole = o.Planes != "" || o.Project != ""
 	if s.index.Series == nil {

@@ -58,12 +58,14 @@ func describesArray(name string, folder bool) bool {
 	return name == "zarr.json" || name == ".zarray"
 }
 
-// listZarr is a zarr.Lister.
+// listZarr yields the names of the chunks and metadata below a folder.
 func (o Options) listZarr(folder string) iter.Seq2[string, error] {
 	return storage.LinksIn(o.file.Context, o.file.Object, folder, BelongsToZarr)
 }
 
-// listChunks is the zarr.Lister for Stored. A broken link ends it with an error, since reading must report that link.
+// listChunks yields the files below an array's folder, to find out which chunks are stored. A file
+// that is accepted but never listed is a broken link. The sequence then ends with an error, so that
+// the chunk is not taken for empty space and reading reports it.
 func (o Options) listChunks(folder string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		unlisted := 0

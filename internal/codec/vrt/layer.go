@@ -103,11 +103,11 @@ type Axis struct {
 
 	shown interval // of the file; it may reach out of the file by less than a step
 	size  int      // of the file
-	first int      // of those that GDAL asks for
-	asked int      // how many they are
+	first int      // the first whole pixel that GDAL requests from the file
+	asked int      // how many pixels GDAL requests
 
 	from, to interval // SrcRect and DstRect
-	image    int      // its size
+	image    int      // the size of the image along this axis
 }
 
 // Axes returns the axes of a layer whose file has the given size.
@@ -180,15 +180,16 @@ func (a Axis) First(resampling string) int {
 	return max(0, a.first-radius*max(1, int(a.Step()+0.5)))
 }
 
-// Stretched returns the axis that GDAL reads before it averages. The whole pixels that it asks for, from Lo to
-// Hi-1, get all that the layer shows.
+// Stretched returns the axis that GDAL reads before it averages. It stretches the shown interval of
+// the file, whose ends may be fractions, over the whole pixels that GDAL requests.
 func (a Axis) Stretched() Axis {
 	a.Lo, a.Hi = a.first, a.first+a.asked
 	return a
 }
 
-// Covers returns the columns or rows of the file whose centres lie in column or row i of the image: those from lo
-// to hi-1. If that is smaller than theirs, it is the one at its beginning. GDAL's order of arithmetic decides the ties.
+// Covers returns the columns or rows of the file, lo to hi-1, whose centres lie in column or row i
+// of the image. If the image's pixels are smaller than the file's, it returns the one in which i
+// begins. GDAL's order of arithmetic decides the ties.
 func (a Axis) Covers(i int) (lo, hi float64) {
 	inFile := func(v float64) float64 { return float64((v-a.to.at)/a.to.size*a.from.size) + a.from.at }
 	at := float64(float64(i) / float64(a.image) * float64(a.image))

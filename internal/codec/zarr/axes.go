@@ -60,7 +60,8 @@ func (a axisName) role() role {
 // typeRoles has OME's types, and the letters of CF's attribute axis.
 var typeRoles = map[string]role{"time": timeRole, "channel": bandRole, "t": timeRole, "z": depthRole, "y": rowRole, "x": columnRole}
 
-// mayHaveCoordinates reports whether References names the variable of the axis.
+// mayHaveCoordinates reports whether the array with the axis's coordinates may be opened.
+// References leaves out those of time and z.
 func (a axisName) mayHaveCoordinates() bool { return a.role() != timeRole && a.role() != depthRole }
 
 // statedAxis returns the letter that GeoZarr or CF's coordinates give to an axis, or "".
@@ -84,8 +85,9 @@ var axisLetters = map[string]string{
 	"latitude": "y", "grid_latitude": "y", "projection_y_coordinate": "y", "north": "y", "n": "y",
 }
 
-// heedAxes gives the axes their stated roles, unless these agree with the rows and columns that the names give. So it
-// usually asks only for coordinates that are needed anyway.
+// heedAxes lets the attributes of GeoZarr or CF override the roles that the names of the axes
+// suggest. It first checks only the presumed rows and columns, whose coordinates are read anyway,
+// and stops if the attributes confirm both or say nothing.
 func (c *conventions) heedAxes() {
 	var named Image
 	if c.names == nil || c.given != "" || named.assign(c.array.Shape, c.names) != nil {
@@ -105,7 +107,8 @@ func (c *conventions) heedAxes() {
 	c.correct("stated axes of Zarr")
 }
 
-// assignGiven is assign with Store.Axes. These replace the names of a plain array, and must agree with OME's.
+// assignGiven decides which axes are columns, rows, bands and pages, taking the user's Store.Axes
+// into account. These replace the names of a plain array, and must agree with those of an OME-Zarr.
 func (m *Image) assignGiven(shape []int, names []axisName) error {
 	switch {
 	case m.given == "":
@@ -180,7 +183,8 @@ func (m *Image) assign(shape []int, names []axisName) error {
 		}
 		return -1
 	}
-	// The last axis of a role has it, unless it has one value. Axes without a known name fill the gaps.
+	// take chooses the axis for a role: the last one with that role and several values, else the
+	// last one with that role, else the last one without a role that fills accepts.
 	take := func(r role, fills func(i int) bool) int {
 		i := last(func(i int) bool { return roles[i] == r && shape[i] > 1 })
 		if i < 0 {

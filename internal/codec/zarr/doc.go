@@ -3,6 +3,12 @@
 // A Store has one Image, or the several of its Contents. A Plane reads one page of an Image, or the pages of a layer,
 // which share their chunks. Flat makes an Image of an array that lies in one file.
 //
+// A page is the rows, columns and bands at one position along the other axes, such as z and time. A
+// plain array is one without OME's metadata. Its place (georeferencing), scales and nodata come
+// from the conventions of GDAL, xarray, GeoZarr and CF (netCDF's Climate and Forecast conventions).
+// As in xarray, a variable is an array in a group. A correction names a fix that changed what is
+// read or written, so that finished work of earlier versions is done again.
+//
 // A Writer is the pyramid.Folder of an image. Each level is an array, and each band of the image a channel:
 //
 //	zarr.json          axes, levels and channels; written last

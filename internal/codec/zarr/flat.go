@@ -47,7 +47,8 @@ func (f *flat) chunk(m *Image, shape, order []int) []int {
 	return chunk
 }
 
-// find is chunkFiles.find. A chunk at the edge of the array reaches into other values, or beyond the file.
+// find returns the bytes of a chunk. A chunk at the edge of the array reaches into other values, or
+// beyond the file.
 func (f *flat) find(a *array, chunk []int) *io.SectionReader {
 	at := f.body
 	for axis, i := range chunk {

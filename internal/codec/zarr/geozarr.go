@@ -41,8 +41,9 @@ func (c *conventions) groupAt(folder string) *node {
 	return c.known[folder]
 }
 
-// inherit gives the array what its group and its pyramid state for it. root is Store.Name. Outside of the root's folder,
-// only an array without a CRS asks for its group, and only one of GeoZarr looks further.
+// inherit copies to the array the georeferencing that its group and its pyramid state for it. root
+// is Store.Name. Groups outside the root's folder are read sparingly: up to two levels up for an
+// array of GeoZarr, the parent for another array with named axes and no CRS, and otherwise none.
 func (c *conventions) inherit(root string) {
 	n, folder := c.array, c.array.folder
 	own := path.Join("/", root, "..", folder)

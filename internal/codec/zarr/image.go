@@ -32,9 +32,9 @@ type Image struct {
 	Notices     notice.List // for the user
 	Corrections []string    // name the reasons why earlier versions read something else
 
-	x, y, band   int  // indexes of axes; band is -1 if there is none
-	keepsAll     bool // channels get no names if a Writer has only numbered them
-	named        bool
+	x, y, band   int         // indexes of axes; band is -1 if there is none
+	keepsAll     bool        // channels get no names if a Writer has only numbered them
+	named        bool        // some axis has a known name or a type, so bands are not guessed
 	given        string      // Store.Axes
 	rgb          bool        // a Writer has written the bands as RGB
 	legend       string      // the colours and properties of labels, as JSON
@@ -239,6 +239,7 @@ func (s Store) readPlain(m *Image, root *node) error {
 	return c.readPlain(arrays)
 }
 
+// correct records that a correction applies to the image.
 func (m *Image) correct(name string) { m.Corrections = append(m.Corrections, name) }
 
 func (n *node) axisNames() (axes []axisName) {

@@ -20,10 +20,12 @@ const LabelsFolder = "labels"
 
 const labelKey = "image-label"
 
-// LegendKeyword is that of the text in which the metadata has the colours and properties of labels, as JSON.
+// LegendKeyword names the metadata.Text that holds the legend: OME's colours and properties of
+// labels, as JSON.
 const LegendKeyword = "colours and properties of labels"
 
-// legendKey is the attribute with the checksum of those that a Writer has copied. Others were added by the user.
+// legendKey is the attribute with the checksum of a legend that a Writer has copied. A legend
+// without that checksum was added or changed by the user.
 const legendKey = "copied_label_properties"
 
 func checksum(legend string) string { return fmt.Sprint(crc32.ChecksumIEEE([]byte(legend))) }
@@ -79,7 +81,8 @@ func (p *Parent) levels(full pyramid.Size) []pyramid.Size {
 	return all[:min(len(all), max(1, p.Levels))]
 }
 
-// spread returns an axis of that size. Without a step of its own, it covers the axis of the parent.
+// spread returns the axis of labels with size pixels. If own has no step, it gets the step and
+// origin with which the labels cover the parent's axis.
 func spread(own, parent metadata.Axis, size int) metadata.Axis {
 	if own.Step == 0 && parent.Size > 0 && (parent.Step > 0 || parent.Size != size) {
 		step := cmp.Or(parent.Step, 1)
@@ -135,7 +138,8 @@ func (p *Parent) LabelsFiles() (list string, others []pyramid.Entry) {
 	return "zarr.json", nil
 }
 
-// Listed returns the content of that file with a name added, or nil if it has the name. old is nil for a missing file.
+// Listed adds a name to the file that lists the labels, and returns the new content, or nil if the
+// name is listed already. old is the present content, or nil for a missing file.
 func (p *Parent) Listed(old []byte, name string) ([]byte, error) {
 	keys := []string{LabelsFolder}
 	if !p.Zarr2 {
@@ -191,7 +195,7 @@ func (p *Parent) ConsolidatedFile() string {
 	return "zarr.json"
 }
 
-// IsConsolidated reports whether that file has such copies.
+// IsConsolidated reports whether the content of ConsolidatedFile has copies of other metadata.
 func IsConsolidated(text []byte) bool {
 	var o object
 	_ = json.Unmarshal(quoteNonFinite(text), &o) // a damaged file hides nothing

@@ -10,13 +10,14 @@ import (
 type Needed struct {
 	Name string
 	Raw  int64 // the needed bytes, once they are decoded
-	// Most is more bytes than the file has, if all are needed. Otherwise it is 0, and Ranges yields those that are.
-	// That opens the file, and reads the index of a shard. Reading reports any errors.
+	// If the whole file is needed, Most is an upper bound of its size. Otherwise Most is 0, and
+	// Ranges yields the needed bytes. Ranges opens the file and reads the index of a shard; it
+	// leaves errors for reading to report.
 	Most   int64
 	Ranges func(yield func(at, n int64) bool)
 }
 
-// part is bytes of a chunk, as in Plane.values.
+// part is n bytes of a decoded chunk, from byte at on.
 type part struct {
 	chunk []int
 	at, n int

@@ -10,7 +10,7 @@ import (
 // work is the state of the chunk row that a Thread makes.
 type work struct {
 	ChunkRow
-	claimed  bool
+	claimed  bool // task and products are set
 	task     task
 	band     pyramid.Span // the rows on the sheet, without those that are left from the band before
 	products []product    // that are not complete
@@ -91,7 +91,8 @@ func (l *Thread) nextBand(ctx context.Context) error {
 	return l.sheet.put(z, y-keptRows, rows...)
 }
 
-// claim decides what the thread does for its chunk row.
+// claim records the task that the thread has got for its chunk row, and begins the fragments that
+// the next level still wants.
 func (l *Thread) claim(t task) {
 	w := &l.work
 	w.claimed, w.task = true, t

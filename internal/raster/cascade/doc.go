@@ -10,6 +10,10 @@
 // that share chunks. A page is a piece of the bytes of encoded chunks or of a fragment. A band is a
 // run of rows here, not a channel. The ledger is the durable record of finished work.
 //
+// The level above is the next larger one. A sheet is a thread's buffer for the pixels of a chunk
+// row. A rim is rows that a fragment passes on unreduced, because reducing them also needs rows of
+// another chunk row. Empty space is an area whose pixels are known to have one value, the blank.
+//
 // Making a chunk row gives its encoded chunks, and its rows at half the size. These are fragments, each for one
 // chunk row of the next level: two make such a chunk row, with one row of a neighbour if chunks overlap or the
 // height is odd. The thread that adds the last fragment makes the chunk row, and drops the fragments. So a Thread that

@@ -75,7 +75,8 @@ func (l *Thread) encode(ctx context.Context) (err error) {
 	return nil
 }
 
-// appendChunk is Container.Encode, but encodes each constant chunk only once.
+// appendChunk appends an encoded chunk to dst, and sets the sizes of its pieces. A chunk whose
+// pixels are all the same comes from a cache.
 func (l *Thread) appendChunk(dst []byte, sizes []uint32, at pyramid.Chunk, rows [][]byte) ([]byte, error) {
 	pixel := l.onlyPixel(at, rows)
 	if pixel == nil {

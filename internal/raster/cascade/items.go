@@ -37,7 +37,7 @@ type Items struct {
 	all      map[Key]*item
 	unsaved  map[Key]*item // some of all
 	pages    int           // how many were ever put in the spill buffer
-	obsolete []Saved       // removed by the next Save, which has what was made from them
+	obsolete []Saved       // dropped; Save removes them after saving what was made from them
 }
 
 type item struct {
@@ -109,7 +109,7 @@ func (s *Items) grow(it *item, page []byte) error {
 	return s.spill.Put(it.pages[len(it.pages)-1], page)
 }
 
-// add lets an item appear, unless it is there already.
+// add makes a complete item visible under its key. If the key is taken, it frees the new item.
 func (s *Items) add(k Key, it *item) {
 	s.mu.Lock()
 	if s.all[k] == nil {

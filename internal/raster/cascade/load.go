@@ -49,7 +49,8 @@ func (l *Thread) fillAround(b ChunkRow, fragments []Key) error {
 	return l.sheet.put(0, l.sheet.rows.Lo, slices.Repeat([][]byte{row}, l.sheet.rows.Len())...)
 }
 
-// loadPage takes the first rows of a part, and leaves the others in it.
+// loadPage puts a page, which has the next rows of part p, on the sheet and advances p.rows. Rims
+// are collected in l.rims instead, and reduced onto the sheet when the last one has arrived.
 func (l *Thread) loadPage(ctx context.Context, k Key, p *part, page []byte) error {
 	level, columns := k.Level, l.p.columnsOf(k)
 	if !p.rim {

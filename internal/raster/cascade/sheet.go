@@ -19,8 +19,8 @@ type sheet struct {
 
 	first         int // plane
 	rows, columns pyramid.Span
-	live          rowset.Set // unless nil, the other columns have any content
-	rowBytes, fit int        // how many rows are in memory
+	live          rowset.Set // the columns with valid pixels; nil: all
+	rowBytes, fit int        // the size of a row, and how many rows fit into memory
 	buffer        []byte
 	view          [][]byte
 }

@@ -7,6 +7,10 @@ import (
 	"halorun/kernels"
 )
 
+// This file saves work in chunk rows that are partly empty space. The live columns are those that
+// are read to encode the occupied chunks, or to reduce the occupied pixels. Only they need to be
+// copied to the sheet.
+
 // mostRuns limits the runs of columns that a thread reduces in a row, since each takes a reducer.
 const mostRuns = mostReducers / 2
 
@@ -51,6 +55,7 @@ func (p Pyramid) liveColumns(b ChunkRow) (live, reduced rowset.Set) {
 
 // copyLive copies b into the sheet's memory from an offset on. It leaves out the columns that are
 // not live.
+// It returns how many bytes of b fall into the memory; the rest belongs in the scratch file.
 func (s *sheet) copyLive(at int, b []byte) int {
 	memory := s.memory[:s.fit*s.rowBytes]
 	if s.live == nil || at+len(b) > len(memory) {
@@ -69,7 +74,8 @@ func (s *sheet) copyLive(at int, b []byte) int {
 	return len(b)
 }
 
-// liveRow is partRow, but fills empty columns instead of reducing them.
+// liveRow makes row y of a fragment's part. It reduces only the columns in l.toReduce, and fills
+// the others with the blank pixel. If l.toReduce is nil, it makes all columns from the sheet.
 func (l *Thread) liveRow(dst []byte, wanted reduction, p part, y int) error {
 	if l.toReduce == nil {
 		return l.partRow(dst, wanted, p, y)

@@ -11,6 +11,10 @@ import (
 )
 
 // Thread makes chunk rows, for one goroutine.
+//
+// In a volume, rows arrive in turns: the same run of rows for each plane of a slab, plane after
+// plane. No chunk row is complete before the last plane arrives. So the earlier planes put the rows
+// of the turn's first chunk row on sheet, and those of its later chunk rows on waiting.
 type Thread struct {
 	c        *Cascade
 	p        *Pyramid // of the plane that is on the sheet
@@ -30,7 +34,7 @@ type Thread struct {
 
 	work   work
 	banded bool     // its memory is enough for a chunk row, and so for the chunks that are encoded band by band
-	begun  [][]byte // these chunks
+	begun  [][]byte // the encoded bytes so far of each chunk that is made band by band
 	depth  int      // the least level that it makes
 	below  *Thread  // makes the chunk rows that a band completes, since the sheet is in use
 }

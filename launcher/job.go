@@ -21,13 +21,13 @@ type job struct {
 	agents   map[int]*agentProcess // the present agent, by the roster's index of its host
 	relaying []*agentProcess       // dismissed, but connections to other hosts pass through them
 	reached  chan reached
-	reaching int // how many values reached will still get
+	reaching int // attempts to reach a host that are under way; each sends to reached
 
 	checks map[int]context.CancelFunc // end the SpareCheck, by the roster's index of its host
 
-	ended     func() []string // jobs.Ended
+	ended     func() []string // the folders of ended jobs, whose checkpoints agents remove
 	epoch     uint32          // of key
-	key       []byte
+	key       []byte          // the secret that the ranks of that epoch share
 	committed bool
 	saved     time.Time      // when the ranks were last told to save
 	pause     *pausing       // while the job is being suspended

@@ -49,10 +49,10 @@ type Rank struct {
 	expiry  atomic.Int64 // how long the agent may be silent, in ns
 
 	questions     questions
-	first, second role
+	first, second role // in retries: as the rank whose call failed, and as the one that repeats it
 
 	remove []string // temporary files to remove if the launcher dies
-	keep   string
+	keep   string   // if this file exists, the job can be resumed, and the files in remove stay
 
 	mu      sync.Mutex
 	current *Membership

@@ -14,6 +14,10 @@ const pieceBytes = 256 << 10
 var errUnpaired = errors.New("the other rank of the retry has gone")
 
 // Pipe carries messages between the two members of a retry, which take turns. One goroutine may use it.
+//
+// In a retry, a call of user code has failed on one rank process, the first member. The launcher
+// chooses a second member to repeat the call. Messages travel through the launcher in pieces, and
+// the receiver confirms each piece with an empty one.
 type Pipe struct {
 	Host string // of the second member; only the first one gets it
 
@@ -29,6 +33,8 @@ type role struct {
 	next    chan *Pipe // has the latest one; nil if the launcher has no other member
 }
 
+// pair closes the present pipe of a role, and offers the pipe of the new retry, or nil, on its
+// channel.
 func (r *Rank) pair(p *control.Paired) {
 	role := &r.first
 	if p.Second {

@@ -16,7 +16,8 @@ type arrivals struct {
 	late    int       // how many growing no longer waits for
 }
 
-// newMachine takes a host that is printed for the first time for a late one, if any of those is unprinted.
+// newMachine returns the machine for a host that the provider has printed for the first time. The
+// machine counts as late if arrivals.late includes machines that the provider had not printed yet.
 func (g *grower) newMachine(h hostfiles.Host) *machine {
 	unprinted := g.arrivals.late
 	for _, m := range g.machines {
@@ -27,7 +28,8 @@ func (g *grower) newMachine(h hostfiles.Host) *machine {
 	return &machine{Host: h, phase: joining, listed: true, late: unprinted > 0, requested: g.arrivals.booting, deadline: time.Now().Add(g.Script.Timeout)}
 }
 
-// arrived measures the boot time by a machine that has joined. A late one counts only if it is the first.
+// arrived measures the boot time by a machine that has joined. A late machine sets the boot time
+// only if it is the only one that works.
 func (g *grower) arrived(m *machine) {
 	if m.late {
 		g.arrivals.late = max(0, g.arrivals.late-1)

@@ -116,9 +116,9 @@ type grower struct {
 	arrivals arrivals
 	warned   map[string]bool
 
-	asked     int // in the latest call
-	granted   int // in the latest call that has succeeded
-	delivered int // usable hosts that it has printed
+	asked     int // machines requested in the latest call of the provider
+	granted   int // machines requested in the latest call that has succeeded
+	delivered int // usable hosts that this successful call has printed
 	answered  time.Time
 	calling   bool
 	failure   string // of the latest call
@@ -214,7 +214,8 @@ func (g *grower) check() {
 	}
 }
 
-// dropSurplus keeps the machines that have worked longest.
+// dropSurplus drains the machines beyond the wanted number, and keeps those that have worked
+// longest. It forgets drained machines that the provider no longer lists.
 func (g *grower) dropSurplus() {
 	g.machines = slices.DeleteFunc(g.machines, func(m *machine) bool { return m.phase == drained && !m.listed })
 	slices.SortStableFunc(g.machines, func(a, b *machine) int { return int(a.phase - b.phase) })
@@ -254,7 +255,9 @@ func (g *grower) order(ctx context.Context, m *machine) {
 	})
 }
 
-// call asks the provider, if that is due.
+// call runs the provider in the background if the wanted number has changed. It repeats the call
+// with growing pauses until the wanted machines work and the drained ones are removed, and then
+// every listEvery unless none are wanted. It does nothing during another call or a Fleet.Remove.
 func (g *grower) call(ctx context.Context) {
 	var remove []*machine
 	var names []string

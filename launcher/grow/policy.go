@@ -10,11 +10,11 @@ const (
 	measureTime    = 3 * time.Second  // the least time over which throughput is measured
 	verdictTime    = 8 * time.Second  // the least such time before added ranks count as useless
 	firstPatience  = 20 * time.Second // for machines while the boot time is unknown
-	leastPatience  = 5 * time.Second
-	memoryTime     = 30 * time.Second
-	suspendedTime  = 10 * checkEvery // a longer gap between checks means that the job was stopped
-	agreeingChecks = 3
-	trickleIdles   = 3 // how many idle times a light load must last
+	leastPatience  = 5 * time.Second  // the shortest wait for machines
+	memoryTime     = 30 * time.Second // older progress no longer counts for the throughput
+	suspendedTime  = 10 * checkEvery  // a longer gap between checks means that the job was stopped
+	agreeingChecks = 3                // checks needed to measure throughput, or to find the job idle
+	trickleIdles   = 3                // how many idle times a light load must last
 )
 
 // Limits are the user's bounds for the number of machines.
@@ -27,12 +27,20 @@ type Limits struct {
 type check struct {
 	at            time.Time
 	done, waiting float64 // pixels
-	hosts, ranks  int     // that work, including the given ones
+	hosts, ranks  int     // that work, including those that are not from the provider
 	machines      int     // of the provider that work
 	late          int     // machines that do not work, and are no longer waited for
 }
 
 // policy decides how many machines are wanted.
+//
+// It grows in steps. A step doubles the machines; the first one adds as many as the job has hosts.
+// A step needs waiting work for more than two boot times. If the added ranks bring less than half
+// of the proportional gain in throughput, the present number becomes the ceiling. After a step that
+// has brought no machine, the next step is a probe, which asks for only one more.
+//
+// It shrinks to Min after Idle without work. It halves the machines if work waited at less than a
+// quarter of the checks during trickleIdles times Idle.
 type policy struct {
 	Limits
 	wanted  int
@@ -48,7 +56,7 @@ type policy struct {
 	active       time.Time // when there was work
 	empty        int       // checks in a row at which nothing waited
 	period       time.Time // since when checks and busy are counted
-	checks, busy int
+	checks, busy int       // all checks of the period, and those at which work waited
 }
 
 // step is the state before more machines were requested.

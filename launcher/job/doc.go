@@ -27,6 +27,6 @@
 //
 // Package listing searches for the images and has the rules for the names of their outputs.
 //
-// The package does not use signals, environment variables, the working folder or standard streams,
+// The package does not use signals, environment variables, the working folder or standard streams, // x
 // so one process can run several jobs at once.
 package job

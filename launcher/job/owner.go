@@ -55,7 +55,8 @@ func hasLostLease(job context.Context) bool {
 	return isA[*TakenOver](context.Cause(job)) || isA[*cutOff](context.Cause(job))
 }
 
-// whileOwner drops all messages once the job has lost a lease, since they only follow from that.
+// whileOwner is a log handler that drops all messages once the job has lost a lease, since later
+// errors are only consequences of that loss.
 type whileOwner struct {
 	slog.Handler
 	job context.Context
@@ -190,7 +191,8 @@ func saveIn(held *lease.Lease) func(*jobs.Job, string) error {
 
 func (k *jobRecord) storeError(err error) error { return fmt.Errorf("option checkpoint-dir: %w", err) }
 
-// leaveLocalDrafts removes the local drafts of a head that may wake up. A single image continues in a copy.
+// leaveLocalDrafts removes the local drafts of the former head, which may wake up and write to
+// them. A job on one image first copies its draft, and continues in the copy.
 func (k *jobRecord) leaveLocalDrafts() {
 	old := k.oldDrafts()
 	if draft := k.leftover(); k.Many == nil && draft != "" {

@@ -87,7 +87,7 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 	return plan, nil
 }
 
-// planImages returns what images would do.
+// planImages returns the plan of a job with many images.
 func (r *run) planImages(ctx context.Context) (*ManyPlan, error) {
 	if r.Many.Index {
 		return r.planIndex(ctx)

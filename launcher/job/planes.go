@@ -94,8 +94,9 @@ func (r *run) reportPlanes(s *recipe.Stack, log *imagesLog, failure error) error
 
 var pagesInError = lazy.Regexp(`(?:^|: )pages? (\d+)((?: to |, )[\d, …]+)?: `)
 
-// failedPlanes returns the planes that an error is about. The errors of ranks arrive as text, in which several pages
-// stand for a layer.
+// failedPlanes returns the planes that an error is about. The errors of ranks arrive as text, so it
+// looks for a page number there. If the text names several pages, all later planes with the same
+// value in in.Layer as the first one count, too.
 func failedPlanes(in *raster.StackInfo, err error) (planes rowset.Set) {
 	if err == nil {
 		return nil

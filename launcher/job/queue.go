@@ -106,6 +106,8 @@ func (q *queue) addEntries(ctx context.Context, s selector, name string, entries
 	q.tally.listed.Add(int64(len(entries)))
 	if err != nil {
 		clash, ok := errors.AsType[*listing.Clash](err)
+		// A clash fails only its image if the list streams, or if the clash is isolated and
+		// FailFast is off. Any other error ends the job.
 		if !ok || !q.streams && (!clash.Isolated || q.Many.FailFast) {
 			return err
 		}

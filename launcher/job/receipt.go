@@ -117,10 +117,12 @@ func (c *receipt) earlier(ctx context.Context) (all []*jobs.Receipt) {
 func (r *run) checkReceipts(ctx context.Context, c *receipt, earlier []*jobs.Receipt) error {
 	for _, old := range earlier {
 		switch {
-		case old.Key != sumOf(c.key):
-		case old.Result == "":
+		case old.Key != sumOf(c.key): // another INPUT, or other options
+		case old.Result == "": // the same job, but its files are unknown
 			r.again = true
-		case old.Result != c.result(ctx, ""):
+		case old.Result != c.result(ctx, ""): // OUTPUT or the table has changed since
+		// The key omits files of INPUT, or a reboot may have lost data that was not yet on the
+		// disk.
 		case c.partial || old.Boot != "" && old.Boot != machine.Boot():
 			r.again = true
 		default:
@@ -176,7 +178,8 @@ func (c *receipt) save(ctx context.Context, result string) {
 	}
 }
 
-// result returns jobs.Receipt.Result, or "" after an error. If draft is not "", it stands for OUTPUT.
+// result returns a checksum of the names, sizes and versions of the files of OUTPUT and the table,
+// or "" after an error. If draft is not "", it stands for OUTPUT.
 func (c *receipt) result(ctx context.Context, draft string) string {
 	h := xxh3.New128()
 	err := c.addOutput(ctx, h, draft)

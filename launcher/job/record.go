@@ -30,6 +30,8 @@ import (
 // jobRecord is what a running job stores so that it can be resumed: its description, in a folder
 // with a lock. One goroutine does all disk work, step by step. If the disk hangs, the job waits
 // only for a limited time, and the remaining steps follow when the disk responds again.
+//
+// A step is a function on the channel steps. That goroutine ends after a step that returns false.
 type jobRecord struct {
 	*Options
 	disk     disk
@@ -44,7 +46,7 @@ type jobRecord struct {
 	inputTag string                    // the version of INPUT or of its root file, if its store has versions
 	partners links.Partners            // of a job on one image
 	holder   holder                    // keeps other processes out
-	left     bool                      // see leavesDrafts
+	left     bool                      // after end: the drafts must stay, even if the job cannot be resumed
 	pages    string                    // the work folder of a stack that version 1327e39 began, or ""
 	aborted  bool                      // end has aborted the uploads
 
@@ -78,7 +80,8 @@ type holder interface {
 	proof() string
 	// openJournal sets the file of j, unless it cannot be kept.
 	openJournal(ctx context.Context, j *imageJournal) error
-	// finish is the rest of jobRecord.end. failedSaved says that the job has failed, and has a description.
+	// finish releases the lock or the lease, and removes the job unless it can be resumed.
+	// failedSaved says that the job has failed, and has a saved description.
 	finish(failure error, failedSaved bool) (resumable bool)
 }
 
@@ -297,7 +300,8 @@ func (k *jobRecord) file() string {
 
 func (k lockedFolder) proof() string { return jobs.File(k.Checkpoint.Root, k.job.ID) }
 
-// leftover returns the draft of OUTPUT from an earlier attempt, or "". That of a table follows it in the list.
+// leftover returns the draft of OUTPUT from an earlier attempt, or "". That draft is the first
+// entry of Job.Remove; the draft of a table comes after it.
 func (k *jobRecord) leftover() string {
 	if k == nil || !k.found || len(k.job.Remove) == 0 || k.pages != "" && strings.HasPrefix(k.job.Remove[0], k.pages) {
 		return ""

@@ -106,7 +106,7 @@ type RankReport struct {
 	Restarts     int     `json:"restarts"`
 	LostSeconds  float64 `json:"lost_seconds"` // from each loss until all ranks reconnected
 	MaxRSSBytes  int64   `json:"max_rss_bytes"`
-	// CodeMaxRSSBytes is the same for the processes of python and exec.
+	// CodeMaxRSSBytes is the peak resident memory of the rank's processes for python and exec.
 	CodeMaxRSSBytes int64 `json:"code_max_rss_bytes,omitempty"`
 }
 
@@ -236,6 +236,7 @@ type savedTiles struct {
 	again    int64            // how many tiles were computed more than once
 }
 
+// saved adds up the savedTiles from the results of all members.
 func saved(l *launcher.Result) *savedTiles {
 	s := &savedTiles{restored: make(map[int]int64), taken: make(map[string]int64)}
 	var planned, computed, redone int64

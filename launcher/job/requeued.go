@@ -9,8 +9,9 @@ import (
 	"halorun/internal/storage/local"
 )
 
-// Requeued names a job of an engine that may be started again, on a head that cannot see the earlier
-// checkpoints. The zero value is no such job.
+// Requeued identifies a job that an engine such as Slurm may start again, on a head that cannot see
+// the earlier checkpoints. Each start derives the names of its temporary files from Job and
+// Restarts, so that the next start can remove them. The zero value means that there is no such job.
 type Requeued struct {
 	Job      string
 	Restarts int

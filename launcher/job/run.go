@@ -72,9 +72,10 @@ type run struct {
 	// receipt is nil if the job leaves none. again says that an earlier job may have written the same OUTPUT.
 	receipt *receipt
 	again   bool
-	// ranksBegin stops answering Suspend, before the launcher does so.
+	// ranksBegin stops the goroutine that answers Suspend while no ranks run. It must be called
+	// before launcher.Run, which answers Suspend itself.
 	ranksBegin func()
-	inputsOpen func() // ends watchOpening
+	inputsOpen func() // stops watching for stuck calls of the reader in this process
 
 	owner     *ownership
 	committer *committer

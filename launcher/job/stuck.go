@@ -20,6 +20,7 @@ import (
 // A call of user code or of a reader is stuck if it takes far longer than the finished calls of its kind, on all ranks.
 // So nothing is stuck before one of them has finished.
 const (
+	// A stuck call has taken overMean times the mean, and overLongest times the longest call.
 	overMean, overLongest = 20, 2
 	// stuckTime is the least time for which a call is named while the job runs, and lastStuckTime when it is stopped.
 	stuckTime, lastStuckTime = 20 * time.Second, 2 * time.Second
@@ -37,10 +38,10 @@ type stuckWatch struct {
 type rankPace struct {
 	member.Pacing
 	host  string
-	named []string // places of running calls
+	named []string // the running calls already warned about, as Pace.Code plus Where
 }
 
-// watchStuck makes the launcher name stuck calls. The result must be called when it has returned.
+// watchStuck makes the launcher warn about stuck calls. Call end after launcher.Run has returned.
 func (r *run) watchStuck(ctx context.Context, c *launcher.Config) (end func()) {
 	if r.code == nil && r.Read.Reader == nil {
 		return func() {}
@@ -67,8 +68,8 @@ func (r *run) watchStuck(ctx context.Context, c *launcher.Config) (end func()) {
 	}
 }
 
-// watchOpening names stuck calls of the reader in this process, which opens the inputs before ranks start. The result
-// ends that, and may be called again.
+// watchOpening warns about stuck calls of the reader in this process, which opens the inputs before
+// ranks start. end stops the watching, and may be called more than once.
 func (r *run) watchOpening(ctx context.Context) (end func()) {
 	if r.Read.Reader == nil {
 		return func() {}
@@ -160,8 +161,9 @@ func (w *stuckWatch) stuck(rank int, least time.Duration) map[string]string {
 	return lines
 }
 
-// like sums up the finished calls with which one of a kind is compared. The first calls of processes may load a model,
-// so they count for later ones only while nothing else does.
+// like sums up the finished calls of a kind on all ranks, as the yardstick for a running call. The
+// first call of a process may load a model, so first calls are a kind of their own. They are the
+// yardstick for later calls only until one of those has finished.
 func (w *stuckWatch) like(kind worker.Kind) worker.Pace {
 	sums := make(map[worker.Kind]worker.Pace)
 	for _, rank := range w.ranks {

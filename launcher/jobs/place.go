@@ -60,10 +60,11 @@ func (p Place) OnHost() Place {
 // Folder returns the folder of a job.
 func (p Place) Folder(id string) string { return storage.Join(p.Root, id) }
 
-// Load is the function Load for any place.
+// Load reads the description of a job. If the job does not exist, the error is fs.ErrNotExist.
 func (p Place) Load(ctx context.Context, id string) (*Job, error) { return p.keeper().load(ctx, id) }
 
-// List is the function List for any place. In a store, it includes jobs that are Over but still have drafts.
+// List returns the jobs that can be resumed, the latest first. In a store, it includes jobs that
+// are Over but still have drafts.
 func (p Place) List(ctx context.Context) ([]*Job, error) { return p.keeper().list(ctx) }
 
 // Running reports by ID which of the jobs run.
@@ -118,7 +119,8 @@ func (p Place) AbortUploads(ctx context.Context, drafts []string) error {
 	return nil
 }
 
-// ErrUploadStays means that a job is kept, because nothing else knows its upload.
+// ErrUploadStays means that a job is kept because its upload could not be aborted. Only the job's
+// description names that upload, so a later removal needs it.
 var ErrUploadStays = errors.New("is kept, because its upload cannot be aborted")
 
 // Parse returns the description of the job id, which was read from a place with the given name.

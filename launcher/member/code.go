@@ -121,7 +121,8 @@ func (s *Spec) checkReader(self *client.Rank) error {
 	return beforeJoining(func() error { return read.Reader.Check(self.Context(), s.Folder == nil && read.Along == "") })
 }
 
-// beforeJoining returns the error of a check, unless that takes too long.
+// beforeJoining runs a check and returns its error. After half of joinTime it returns nil, and the
+// check goes on in the background.
 func beforeJoining(check func() error) error {
 	started := make(chan error, 1)
 	go func() { started <- check() }()

@@ -1,5 +1,9 @@
 // Package member contains the processes that the launcher starts for a job: agents, ranks, the
 // probes of 'halorun hosts check', the checks of spares, and the ranks of 'halorun bench comm'.
+//
+// An epoch is a period in which the job's ranks stay the same. The next one begins after a rank is
+// lost, or is planned when hosts join or leave. A member is one rank process; its ID stays the same
+// in all epochs, while its rank number may change.
 package member
 
 import (

@@ -25,7 +25,8 @@ type retrying struct {
 	self *client.Rank
 	many bool                // the job has many images
 	turn *semaphore.Weighted // held during a retry
-	// blamed says that a failure since the last success here did not recur on the other rank. turn guards it.
+	// blamed says that this host seems faulty: since the last success here, a call has failed here
+	// and then succeeded on another rank. turn guards it.
 	blamed bool
 
 	mu        sync.Mutex
@@ -231,7 +232,8 @@ func (r *retrying) serve(ctx context.Context) {
 	}
 }
 
-// answer is the other end of send.
+// answer receives a call that has failed on another rank, makes it here, and sends back its outcome
+// and its results.
 func (r *retrying) answer(ctx context.Context, pipe *client.Pipe) error {
 	var c call
 	b, err := pipe.Recv(ctx, nil)

@@ -8,8 +8,9 @@ func (n Nodata) In(t Type) (v float64, ok bool) {
 	return t.Nearest(v), ok && (t.IsFloat() || t.Nearest(v) == v)
 }
 
-// For returns the Nodata of samples that get the type t. The value stays if t has it. Otherwise floating
-// point has the nearest one, and integers their Spare: the nearest one is often 0, which masks need.
+// For returns the Nodata of an image after its conversion to type t. The value stays if t can
+// represent it. Otherwise a floating-point type gets the nearest value, and an integer type gets
+// its Spare. The nearest integer would often be 0, which masks need as a valid sample.
 func (n Nodata) For(t Type) Nodata {
 	v, ok := n.Value()
 	switch {

@@ -35,8 +35,8 @@ func shiftIn(words []uint32, sums []int32) {
 	}
 }
 
-// Nearest returns the first of up to 65,536 others in which the fewest bits differ, and their number. It
-// is above 128 if there are no others.
+// Nearest returns the index of the first of others with the least Hamming distance from a, and that
+// distance. others may have up to 65,536 elements. If it is empty, the distance is above 128.
 func (a Bits) Nearest(others []Bits) (index, distance int) {
 	least, done := 129<<16, 0
 	if len(others) >= 4 && fast() {

@@ -12,6 +12,13 @@
 //
 // The result of each step is rounded to float32. It is missing if an argument is, unless its function is a guard.
 // A guard gets NaN for missing arguments, and its result is missing if it is NaN.
+//
+// The guards are the functions valid and first, and also and, or and where if their condition calls
+// valid. A partner is an additional image that the formula reads by name (option with=NAME=FILE). A
+// position is a band given by its number, such as b1.
+//
+// Parse or Resolve turns text into a Formula. Formula.For binds it to a layout of pixels, which
+// gives a Program. A Machine runs a Program on rows.
 package formula
 
 import (

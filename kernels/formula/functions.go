@@ -19,7 +19,7 @@ type function struct {
 	one func(x, y, z float64) float64
 	// many gives the same results, rounded to float32, for a multiple of block values. dst may be x.
 	many  func(dst, x, y, z []float32)
-	guard bool // see the package's comment
+	guard bool // it gets NaN for missing arguments, and only a result of NaN is missing
 }
 
 // block is the number of values in the largest vector.

@@ -1,8 +1,9 @@
 package formula
 
-// Guards let a formula decide what becomes of missing samples. Those of and, or and where replace these functions if
-// a condition has valid, so that "where(valid(x) and x>0,x,0)" is never missing. All other formulas stay missing
-// wherever a band that they name is.
+// guards has the variants of "and", "or" and "where" that can give a valid result for a missing
+// argument. The parser chooses them if a condition calls valid, so that "where(valid(x) and
+// x>0,x,0)" is never missing. An expression without any guard is missing wherever one of its bands
+// is missing.
 var guards = map[string]*function{
 	"and": guard(2, func(x, y, _ float64) float64 { return bothKnown(x, y) }, func(dst, x, y, _ []float32) {
 		each(dst, x, y, bothKnown)

@@ -9,6 +9,9 @@ import (
 
 // Machine computes rows. It runs each instruction on a strip of pixels, so that all values stay in the cache. Only
 // one goroutine may use it at a time.
+//
+// The field strips has the machine's registers. Each holds one float32 for each current pixel: a
+// constant, a band of the input, or an intermediate result.
 type Machine struct {
 	*Formula
 	program *Program
@@ -89,20 +92,24 @@ func (m *Machine) storeAlpha() {
 	}
 }
 
-// compiler writes the code of a Machine.
+// compiler translates the postfix steps of a formula into the instructions of a Machine.
+//
+// Missing samples are loaded as NaN, but functions such as comparisons do not pass NaN on. So each
+// operand lists its masks: the strips whose NaNs make it missing. The compiler applies the masks
+// only to the arguments of guards and to the final result.
 type compiler struct {
 	*Machine
 	count   int            // of strips
 	numbers map[uint32]int // the strips of constants, by their bits
 	loaded  map[[2]int]int // those of samples, by input and band
-	own     []int          // those for the places of the stack
+	own     []int          // the strip for results at each depth of the stack
 	stack   []operand
 }
 
 // operand is a value on the stack.
 type operand struct {
-	step        // that has given it
-	strip int   // has its numbers
+	step        // the step that pushed the value
+	strip int   // the index of the strip with its numbers
 	masks []int // it is missing where one of these strips is NaN
 }
 

@@ -38,13 +38,13 @@ type parser struct {
 	token     string // in lower case; "" at the end
 	from, to  int    // the token's bytes in source
 	nesting   int
-	inBits    int    // how many first arguments of bit are open
-	steps     []step // of the current expression
-	widest    Input  // its first partner that stands for several bands
-	normal    []byte
-	mark      int // where the token begins in normal
-	resolves  bool
-	names     []string
+	inBits    int      // how many first arguments of bit are open
+	steps     []step   // of the current expression
+	widest    Input    // the expression's first partner without brackets that has several bands
+	normal    []byte   // the normal form of the text so far, which becomes Formula.String
+	mark      int      // where the token begins in normal
+	resolves  bool     // names are looked up (Resolve), not only collected (Parse)
+	names     []string // of the image's bands, if resolves is set
 	err       *Error
 }
 

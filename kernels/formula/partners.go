@@ -21,10 +21,10 @@ func (f *Formula) Numbers(input int) (bands []int) {
 	return bands
 }
 
-// TakesBits reports whether the formula has bit.
+// TakesBits reports whether the formula calls the function bit.
 func (f *Formula) TakesBits() bool { return f.has(func(s step) bool { return s.name == "bit" }) }
 
-// TakesBitsOf reports whether the first argument of some bit has a name.
+// TakesBitsOf reports whether name occurs in the first argument of a call of the function bit.
 func (f *Formula) TakesBitsOf(name string) bool { return slices.Contains(f.flags, name) }
 
 // OnlyEquates reports whether the formula uses a name only to compare it with whole numbers by == or !=, as in scl==9.
@@ -39,7 +39,8 @@ func (f *Formula) OnlyEquates(name string) bool {
 	return rest != f.text && !regexp.MustCompile(`\b`+regexp.QuoteMeta(name)+`\b`).MatchString(rest)
 }
 
-// RepeatsBands reports whether a band of the image meets each of several bands of a partner.
+// RepeatsBands reports whether an expression uses both a band of the image and all of several bands
+// of a partner, as in b1-dark. The image's band is then used again for each band of the partner.
 func (f *Formula) RepeatsBands() bool { return f.repeats }
 
 // word reads a name without quotes, and its brackets if it has any.

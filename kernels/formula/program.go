@@ -44,9 +44,9 @@ type input struct {
 	Input
 	offset, index int                // of its first sample, in bytes and in samples
 	masks         bool               // samples can be missing
-	hides         bool               // those with an alpha of 0 are
-	missing       float64            // NaN if no number is missing
-	marker        dtype.Gap[float32] // of that number as float32, if samples are rounded
+	hides         bool               // samples are missing where alpha is 0
+	missing       float64            // the nodata value, or NaN if there is none
+	marker        dtype.Gap[float32] // keeps valid samples from being rounded to nodata
 }
 
 // For returns the Program for an image, which must have the formula's Bands.

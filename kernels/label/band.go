@@ -13,12 +13,14 @@ import (
 	"halorun/kernels/internal/store"
 )
 
-// band is adjacent local rows that one thread sweeps.
+// band is a range of adjacent local rows that one thread labels in three sweeps. Between the
+// sweeps, each run has a record of 32 bits that links it to another run of its object, or says that
+// the object ends there. The last sweep replaces each record by the run's label.
 type band struct {
 	stretch
 	records store.Region // of its runs, and in the end their labels
-	summary store.Region // and later the answer to it, which is shorter
-	answer  int          // its bytes
+	summary store.Region // the encoded summary; rank 0's shorter answer later overwrites it
+	answer  int          // the length of that answer in bytes
 }
 
 // Resolve computes the labels together with all other ranks, in the given number of goroutines. It
@@ -111,7 +113,8 @@ func (w *worker) update(b *band, i int, step func(records []uint32)) error {
 	return b.records.Write(w.of.starts[i], rowbuf.Bytes(records))
 }
 
-// join is the first sweep.
+// join is the first sweep. It goes down the band, connects the runs of each row with those of the
+// row above, and stores their records. An extra empty row at the end finishes the last row.
 func (w *worker) join(b *band) error {
 	l, s := w.of, &w.sweep
 	s.reset()
@@ -130,6 +133,7 @@ func (w *worker) join(b *band) error {
 			}
 			w.runs = l.appendRuns(w.runs, marks, int(l.runs[i]))
 		}
+		// Runs in the band's first or last row are open, unless the image ends there.
 		if y == b.Lo && y > 0 || y == b.Hi-1 && b.Hi < l.height {
 			flag = openArea
 		}
@@ -188,7 +192,8 @@ func (w *worker) summarise(b *band) error {
 	return err
 }
 
-// border describes the row that the second sweep had last. It has the number i.
+// border returns the marks of local row i and the open object of each of its runs. Row i must be
+// the row of the latest call of sweep.gather.
 func (w *worker) border(i int) (border, error) {
 	if w.of.runs[i] == 0 {
 		return border{}, nil
@@ -205,7 +210,8 @@ func (b *band) take(answer []byte) error {
 	return b.summary.Write(0, answer)
 }
 
-// label is the third sweep.
+// label is the third sweep. It goes down the band and replaces the records by labels. Open objects
+// get their labels from rank 0's answer.
 func (w *worker) label(b *band) error {
 	answer, err := b.summary.Read(0, b.answer, &w.buffer)
 	if err != nil {

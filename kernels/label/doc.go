@@ -23,4 +23,9 @@
 // (forest.go). The share's summary has its open objects, the rows that touch other shares, and
 // counts of the closed objects (share.go). Rank 0 joins these rows in the same way, and answers
 // with labels (union.go).
+//
+// An object is open if it may continue in another band or share. It is kept if the Rule accepts its
+// area, and dropped otherwise. It begins at its first pixel in reading order, and labels count the
+// kept objects in that order, from 1. A node is an element of a union-find structure: a part of an
+// object. Local rows are the rows of this rank, and a lane is one goroutine.
 package label

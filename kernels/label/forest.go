@@ -8,7 +8,9 @@ import (
 	"halorun/kernels/internal/store"
 )
 
-// forest has a tree of nodes for each object. A parent is never a later node. Node 0 stands for none.
+// forest is a union-find structure with one tree for each object. A root is its own parent, and any
+// other parent has a lower number than its child. Node 0 stands for none. While runs are joined,
+// the field Label of a run holds its node.
 type forest struct {
 	parents store.Array[uint32]
 	areas   store.Array[uint64] // only if sized
@@ -32,7 +34,8 @@ func (f *forest) add(area uint64) uint32 {
 	return node
 }
 
-// area returns the area of a node. Unless the forest is sized, it is one that the rule keeps.
+// area returns the area of a node. A forest that is not sized stores no areas and returns 1, which
+// its Rule always keeps.
 func (f *forest) area(node int) uint64 {
 	if !f.sized {
 		return 1
@@ -118,12 +121,15 @@ func (v *Volume) step(z, y, dz, dy int) int {
 	return z*v.height + y
 }
 
-// join joins the runs of a piece with those of earlier rows in all, and returns its sheet. A run without a node takes that
-// of a run that it touches, or else a new one. So the nodes are in the order of their first voxels.
+// join connects the runs of piece p with the runs that they touch in earlier rows of the pieces
+// all. It returns p with its decoded runs. A run without a node takes the node of a run that it
+// touches, or else a new one. So the nodes are in the order of their first voxels.
 func (j *joiner) join(f *forest, all cursor, p *piece) (*sheet, error) {
 	if j.ctx.Err() != nil {
 		return nil, context.Cause(j.ctx)
 	}
+	// The runs of a fresh piece have no nodes yet. The border rows that rank 0 receives are not
+	// fresh: their nodes exist, and their areas are already counted.
 	v, fresh := j.of, p.at != ownMarks
 	s, err := j.sheet(p)
 	if err != nil {

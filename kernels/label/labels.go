@@ -109,7 +109,7 @@ func (l *Labels) Put(y int, row []byte) error {
 	return l.marks.Write(int64(i)*int64(l.rowBytes()), w.marks)
 }
 
-// Local writes row y as Put got it.
+// Local writes the marks of row y to dst, in the form that Put accepts.
 func (l *Labels) Local(y int, dst []byte) error {
 	w := l.lanes.Get().(*lane)
 	defer l.lanes.Put(w)

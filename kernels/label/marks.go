@@ -77,7 +77,7 @@ func (r Rule) layout(width int) layout {
 	return l
 }
 
-// MarkBytes returns the size of the marks of a row. It is at most that of its colours.
+// MarkBytes returns the size of the packed marks of a row. They always fit into a row of RGB.
 func (r Rule) MarkBytes(width int) int { return min(r.layout(width).planes*((width+7)/8), 3*width) }
 
 // narrow reports whether planes of whole bytes would exceed MarkBytes. Then the marks travel bit after bit. This
@@ -99,7 +99,7 @@ func (l layout) plane(marks []byte, n int) []uint64 {
 	return dtype.View[uint64](marks)[n*l.words:][:l.words]
 }
 
-// pack writes marks in the form that travels.
+// pack converts marks from whole words to the compact form of MarkBytes bytes that Put accepts.
 func (l layout) pack(dst, marks []byte) {
 	if l.narrow() {
 		clear(dst[:3*l.width])

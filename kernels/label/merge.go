@@ -31,7 +31,7 @@ var mostObjects uint64 = math.MaxUint32
 
 // summary is what other bands need to know about a band. Its nodes are the open objects.
 type summary struct {
-	closed      uint64   // objects that are kept
+	closed      uint64   // the number of closed objects that are kept
 	areas       []uint64 // of each node
 	gaps        []uint32 // closed objects that begin just before each node, and after the last one
 	top, bottom border   // empty at the edge of the image
@@ -130,7 +130,9 @@ func checkCount(n uint64) error {
 	return nil
 }
 
-// merger sweeps the summaries of all ranks, on rank 0. It holds one summary at a time.
+// merger finds the objects that span several bands, on rank 0. It sweeps the bands of all ranks as
+// a worker sweeps rows: a band takes the place of a row, and its open objects take the place of
+// runs. The merger has only one summary in memory at a time.
 type merger struct {
 	worker
 	post   Post
@@ -139,11 +141,11 @@ type merger struct {
 	closed uint64 // in all summaries
 }
 
-// layer is a band of any rank.
+// layer is what rank 0 remembers of one band of any rank between the sweeps.
 type layer struct {
 	Rows
-	rank, band int
-	nodes      int
+	rank, band int          // the band's owner, and its index in that rank's Labels.bands
+	nodes      int          // the number of its open objects
 	kept       store.Region // a record for each node, and the gaps
 }
 

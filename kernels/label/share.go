@@ -10,19 +10,26 @@ import (
 	"halorun/kernels/internal/store"
 )
 
-// share is the pieces that one thread joins. An object is open if it has a run in a row beside one
-// of another share.
+// share is the set of pieces that one thread labels.
+//
+// A section is a longest range of consecutive rows of the share. A border is a row that touches a
+// row of another share, and an object is open if it has a run in a border. The share's summary
+// lists each section, followed by the open objects that begin in it. These sections and open
+// objects are the entries, numbered from 0. Rank 0 answers each entry with one number, from which
+// the share can label its closed objects by counting.
 type share struct {
 	pieces cursor
 	// After summarise, the parent of an open root is openRoot plus its entry.
 	*forest
 	ends    []int          // for each section, the number of nodes up to its end
-	summary []store.Region // messages
-	entries int            // sections and open objects
-	// answers has a number for each entry: the objects that begin before the section, or the object's label.
+	summary []store.Region // cut into messages for rank 0
+	entries int            // the number of entries
+	// answers has rank 0's number for each entry. For a section, it counts the kept objects that
+	// begin before the section. For an open object, it is the label.
 	answers *store.Array[uint32]
 }
 
+// openRoot is a flag in forest.parents that marks the root of an open object.
 const openRoot = 1 << 31
 
 // mostShareWork keeps the nodes and entries of a share below openRoot.
@@ -104,7 +111,7 @@ func (j *joiner) summarise(s *share) error {
 	return cmp.Or(err, w.err, s.err())
 }
 
-// rootOf returns the root of a node after flatten.
+// rootOf returns the root of a node after flatten. An open root is less than its flagged parent.
 func (s *share) rootOf(node uint32) int { return int(min(node, s.parents.At(int(node)))) }
 
 // eachBorder passes the rows beside those of other shares to use, unless they have no runs.

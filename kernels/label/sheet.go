@@ -12,7 +12,7 @@ type sheet struct {
 	spans  []Span
 	starts []int // of each row in spans, and their end
 	buffer []byte
-	used   int // when; see reader.clock
+	used   int // reader.clock at the latest use
 }
 
 func (s *sheet) row(i int) []Span { return s.spans[s.starts[i]:s.starts[i+1]] }
@@ -20,7 +20,7 @@ func (s *sheet) row(i int) []Span { return s.spans[s.starts[i]:s.starts[i+1]] }
 // keptSheets is enough for a row and its neighbours, even if each is in another piece.
 const keptSheets = 6
 
-// reader has the sheets that one goroutine used last.
+// reader is one goroutine's cache of sheets. It replaces the least recently used sheet.
 type reader struct {
 	of     *Volume
 	sheets [keptSheets]sheet
@@ -28,8 +28,9 @@ type reader struct {
 	nodes  []byte
 }
 
-// sheet returns a piece in memory, with its runs. It stays valid until keptSheets others have been
-// used. The Label of a run is what the piece has kept, or else 0.
+// sheet returns a piece in memory, with its runs. The result stays valid until keptSheets other
+// pieces have been used. The Label of a run is its node or label from piece.kept, or 0 if
+// piece.kept is still empty.
 func (r *reader) sheet(p *piece) (*sheet, error) {
 	r.clock++
 	oldest := &r.sheets[0]

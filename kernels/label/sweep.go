@@ -24,12 +24,16 @@ type sweep struct {
 	areaAbove, area     []uint64
 	records             []uint32 // of the layer above
 	openAreas           []uint64 // by the index in the record
-	// For gather, of the layer below and the present one: the last record of a leading node's object, or
-	// the leader of another node.
+	// For gather, of the layer below and the present one. The leading node of an object is its
+	// first node in the layer. Its fate is the record with which the object ends further down: of
+	// kind ends or dropped. The fate of another node of the object is follows with the leading
+	// node's index. gather changes ends in fateBelow to continues if the object reaches up into the
+	// present layer, so the remaining ends are the objects that begin in the layer below.
 	fateBelow, fate []uint32
 	closed          uint64   // objects that begin below the present layer
 	opened          []opener // the open ones among them, from the last to the first
-	// For number: the labels that come from above and go down, each plus 1<<32.
+	// For number, by node: handed has the labels that the layer above passed to the present layer,
+	// and handing those for the layer below. 1<<32 is added, to tell label 0 from no label.
 	handed, handing []uint64
 	count           uint32   // the latest label
 	given           []uint32 // the labels of the open objects that have not begun

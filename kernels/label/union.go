@@ -25,7 +25,7 @@ const (
 	isShare   = iota // begins a summary
 	isSection        // the rows [a, b)
 	isObject         // an open object with the area a
-	isGap            // a closed objects that are kept
+	isGap            // a is a number of closed objects that are kept
 	isBorder         // the rows [a, b); their marks follow, and the entry of each run's object
 )
 
@@ -140,7 +140,13 @@ func (v *Volume) takeAnswers(answers []uint32) {
 	}
 }
 
-// union joins the open objects of all shares, on rank 0. Each entry of a share is a node of its forest.
+// union joins the open objects of all shares, on rank 0.
+//
+// A share's summary lists entries: its sections (ranges of consecutive rows) and its open objects.
+// Each entry becomes a node of the forest. A gap is the number of kept closed objects that begin
+// between an entry and the next. Borders are the rows that touch other shares; joining their runs
+// unites the nodes. The answer for a section is the number of kept objects that begin before it,
+// and the answer for an open object is its label.
 type union struct {
 	*joiner
 	*forest
@@ -152,7 +158,8 @@ type union struct {
 	first    uint32 // the first node of the latest share
 }
 
-// section is rows of one share. Its nodes are its own, and then those of the open objects that begin in it.
+// section is a range of consecutive rows of one share. Node first stands for the section itself.
+// The following nodes, before end, are the open objects that begin in the section.
 type section struct {
 	Rows
 	first, end int

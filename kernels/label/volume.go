@@ -20,7 +20,8 @@ type Volume struct {
 	pieces        []piece // by their numbers
 	marks         store.Region
 	unwritten     [32]unwritten // by the index of the piece
-	// store has what is read in order. Forests have their own, since they suffer most in a scratch file.
+	// store has the data that is read in order. Forests have their own share of the memory, because
+	// their random accesses are slowest in a scratch file.
 	store, forests store.Store
 
 	// Resolve sets these:
@@ -39,12 +40,13 @@ type piece struct {
 }
 
 const (
-	ownMarks   = -1       // the marks precede the nodes in piece.kept
+	ownMarks   = -1       // piece.at of a border on rank 0: piece.kept has marks, then nodes
 	pieceRuns  = 64 << 10 // the most runs that a piece can have, unless one row can have more
 	pieceBytes = int64(unsafe.Sizeof(piece{}) + unsafe.Sizeof(&piece{}))
 )
 
-// unwritten is marks that Put has collected, since a system call for each row would cost more than its labels.
+// unwritten buffers the marks of consecutive rows for Put. A write to the scratch file for each row
+// would take longer than labelling the row.
 type unwritten struct {
 	sync.Mutex
 	at    int64
@@ -117,7 +119,7 @@ func (v *Volume) Put(number int, row []byte) error {
 	return nil
 }
 
-// Local writes a row as Put got it.
+// Local writes the marks of a row to dst, in the form that Put accepts.
 func (v *Volume) Local(number int, dst []byte) error {
 	index, i := v.find(number)
 	u := &v.unwritten[index%len(v.unwritten)]
@@ -134,7 +136,9 @@ func (v *Volume) Local(number int, dst []byte) error {
 	return err
 }
 
-// Resolve is Labels.Resolve.
+// Resolve computes the labels together with all other ranks, in the given number of goroutines.
+// Call it after Put has stored all local rows. It starts from the marks, so it can be repeated
+// after a failure. post is nil if this rank has all rows.
 func (v *Volume) Resolve(ctx context.Context, lanes int, post Post) error {
 	for i := range v.unwritten {
 		if err := v.unwritten[i].flush(v.marks); err != nil {

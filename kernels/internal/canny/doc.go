@@ -13,6 +13,10 @@
 //
 // The hysteresis in package kernels then keeps the candidates that are connected to a strong pixel.
 // It works on bits, which PackLabels makes and UnpackBits turns into samples.
+//
+// For 8 bits, a row is cut into blocks of 64 pixels. The magnitudes of its even and odd pixels lie
+// in two separate arrays, the planes. The parts of a gradient are its components dx and dy. A block
+// is active if one of its magnitudes exceeds the lower threshold.
 package canny
 
 //go:generate sh ../../_asm/generate kernels/internal/canny

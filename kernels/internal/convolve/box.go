@@ -7,7 +7,8 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// BoxEighths returns how many of the n samples in a row are divided in float32.
+// BoxEighths rounds the n samples of a row down to a multiple of 8. The means of that many samples
+// are computed in float32. For 8 bits, the remaining means are computed in float64.
 func BoxEighths(n int) int { return n &^ 7 }
 
 // boxSample is a type of samples whose sums are exact.

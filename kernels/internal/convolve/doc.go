@@ -18,6 +18,11 @@
 //	Filter            any type  any kernel, as passes of a Summation
 //	NewBox, LargeBox  any type  equal weights, in a time that hardly depends on the size
 //	Averager          float32   samples that are weighted by alpha, or by 0 where they are missing
+//
+// Samples are the values in an image, and numbers are values of the type in which a filter adds
+// them up. A tap is one weight with its position. A term is a separable kernel, column · rowᵀ. The
+// reach is the radius of a kernel in pixels. A strip is a range of columns that is narrow enough to
+// stay in the cache. The reference is the plain loop against which a fast path is checked.
 package convolve
 
 //go:generate sh ../../_asm/generate kernels/internal/convolve

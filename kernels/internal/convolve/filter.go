@@ -92,7 +92,9 @@ func (f *Filter) errorIn(numbers dtype.Type) float64 {
 	return SumError(PrecisionOf(numbers == dtype.Float64), roundings, size) + underflow
 }
 
-// Numbers returns the type in which the fast path computes. Integers are exact if they can be.
+// Numbers returns the type in which the fast path computes. Unless Wide is set, float32 samples use
+// float32. Integer samples use the narrower type that gives exact results. If neither type does,
+// they use float32 as long as its error is within MaxDeepTolerance.
 func (f *Filter) Numbers() dtype.Type {
 	if f.Wide {
 		return dtype.Float64

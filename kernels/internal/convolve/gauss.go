@@ -207,6 +207,8 @@ func (p *Gauss) applyStrip(dst, src [][]byte, first int) {
 			mid := p.mid[(i-y)*p.midStride:][:p.midStride]
 			carry := p.carry[i*reach*p.group:][:reach*p.group]
 			copy(mid, carry)
+			// The left edge is mirrored in the first strip that gives results: the strip with group
+			// lag, or the last strip if the row ends before that group.
 			if first <= p.lag && p.lag < end || end == p.groups && end <= p.lag {
 				mirror(mid, p.left)
 			}
@@ -262,7 +264,8 @@ func (p *Gauss) pairBlock(to, a, b []byte, x int) {
 	p.code.pair(&to[0], &p.stage[0][0], &p.stage[1][0], 1)
 }
 
-// sumRow adds up column sums along a row. It has time to prefetch the samples next and older bytes after out.
+// sumRow adds up column sums along a row. Meanwhile it prefetches two source rows for the next
+// strip. next and older are their distances from out in bytes.
 func (p *Gauss) sumRow(out []byte, mid []int16, next, older int) {
 	steps, count := vec.FirstByte(p.row.Steps), len(p.row.Steps)
 	blocks := len(out) / GaussBlock

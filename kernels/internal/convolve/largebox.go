@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	BoxRadix     = 4
+	BoxRadix     = 4  // sums of one level that make a sum of the next level
 	LargeBoxRows = 32 // of results at a time
 	BoxRoundings = 40 // at most, along a row
 )
@@ -24,7 +24,7 @@ type LargeBox struct {
 	Strips
 	size                    int
 	ends, beginning, levels [][]byte  // buffers
-	up, down                []Summand // of size rows
+	up, down                []Summand // the size rows of a square, from the bottom and from the top
 	columns, join, result   *Summation
 	slide                   *Summation   // from a column to the next one; nil for floating point
 	rises                   []*Summation // from each level to the next

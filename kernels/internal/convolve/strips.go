@@ -74,7 +74,8 @@ const StripUnit = 16
 // StripUnits rounds n up to a multiple of StripUnit.
 func StripUnits(n int) int { return (n + StripUnit - 1) &^ (StripUnit - 1) }
 
-// NewStrips returns strips with about the given number of samples, but at least that of pixels.
+// NewStrips divides a row evenly into strips of up to about length samples or the given number of
+// pixels, whichever is wider.
 func NewStrips(in vec.Shape, samples, numbers dtype.Type, reach, length, pixels int) Strips {
 	bands := in.Channels / samples.Bytes()
 	count := (in.Width-1)/max(length/bands, pixels, 1) + 1

@@ -54,7 +54,7 @@ const (
 	sumFloor                        // rounds down, not to the nearest
 	sumKeeps                        // of two summands, the first sample stays if they differ by at most threshold
 	sumOneNaN                       // gives all NaNs the same bits
-	sumStreams                      // writes past the cache; only run sets it
+	sumStreams                      // writes past the cache; only Run sets it
 )
 
 func (s sumSteps) when(condition bool) sumSteps { return s * sumSteps(vec.OneIf(condition)) }
@@ -103,7 +103,7 @@ func (s *Summation) Grouped() *Summation {
 	return s
 }
 
-// Upcoming is memory that a summation asks for while it computes, because the next pass uses it.
+// Upcoming is memory that a summation prefetches while it computes, because the next pass uses it.
 type Upcoming struct {
 	row  []byte
 	size int // in bytes for each sum
@@ -171,7 +171,7 @@ func byteAt(b []byte, i int) *byte {
 	return &b[i]
 }
 
-// sumSpan is the portable run for at most a span of sums.
+// sumSpan is the portable Run for at most a span of sums.
 func sumSpan[F float32 | float64](s *Summation, dst, start []byte, rows [][]byte, x, n int) {
 	var all [span]F
 	sums := all[:n]

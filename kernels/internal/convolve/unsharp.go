@@ -65,7 +65,7 @@ func (a *UnsharpTable) MixRow(blurred, own []byte) {
 	a.mixSamples(blurred[done:], own[done:])
 }
 
-// mixSamples is the portable mixRow.
+// mixSamples is the portable MixRow.
 func (a *UnsharpTable) mixSamples(blurred, own []byte) {
 	own = own[:len(blurred)]
 	for i, b := range blurred {

@@ -21,9 +21,10 @@ type Layout struct {
 
 // Editor works on rows with missing samples. Alpha is never missing, and is left alone.
 type Editor interface {
-	// Find reports what a row has. Its alpha counts like other samples.
+	// Find reports whether a row has missing samples, valid samples, or both. It treats alpha like
+	// any other sample.
 	Find(row []byte) found
-	// mark makes set the missing samples of a row, including those of alpha.
+	// mark fills set with the samples of a row that are nodata or NaN, including those of alpha.
 	mark(set Set, row []byte)
 	// ZeroMissing copies a row, and makes missing samples 0.
 	ZeroMissing(dst, row []byte)

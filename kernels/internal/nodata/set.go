@@ -39,7 +39,7 @@ func (s Set) addAll(r vec.Span) {
 // window returns the 64 bits from bit i on.
 func (s Set) window(i int) uint64 { return s[i>>6]>>(i&63) | s[i>>6+1]<<1<<(^i&63) }
 
-// convolve.byteAt returns the address of the byte with bit i, for routines.
+// byteAt returns the address of the byte with bit i, for routines.
 func (s Set) byteAt(i int) *byte { return (*byte)(unsafe.Add(unsafe.Pointer(&s[i>>6]), i&63/8)) }
 
 // count returns the number of samples in a range.
@@ -82,8 +82,8 @@ func (s Set) Subtract(o Set) {
 	}
 }
 
-// Widen adds the samples of the same band within reach pixels of step samples, also beyond the row's end. It
-// overwrites spare.
+// Widen dilates the set by reach pixels to the left and right, each band separately. A pixel has
+// step samples. Widen may set bits beyond the row's end, and uses spare as scratch memory.
 func (s Set) Widen(reach, step int, spare Set) {
 	for done := 0; done < reach; {
 		by := min(done+1, reach-done) // with more, a bit would have to come back from beyond an end
@@ -117,8 +117,9 @@ func (s Set) Runs(r vec.Span, do func(samples vec.Span)) {
 	}
 }
 
-// Projection maps sets of the input's samples to sets of the result's. A sample of the result is in its set if any
-// of its band is, within the span of its pixel.
+// Projection maps a Set for a row of the input to a Set for a row of the result, whose width may
+// differ. Each pixel of the result has a span of input pixels. A sample of the result is set if any
+// sample of the same band in that span is set. The fields mixes and every change this rule.
 type Projection struct {
 	spans    []vec.Span // of samples of the input, for each pixel of the result; they never move left
 	from, to int        // samples in a pixel of the input and of the result
@@ -200,8 +201,8 @@ func NewMissingRows(p Layout) *MissingRows {
 	return &MissingRows{Editor: NewEditor(p), Colours: ColourSet(p)}
 }
 
-// Move drops the first rows, and looks at those of src that follow the remaining ones. It reports whether any row
-// has a missing sample.
+// Move slides the window of rows down, so that Rows[i] describes src[i]. It forgets the first drop
+// rows, and scans only the new rows of src. It reports whether any row has a missing sample.
 func (m *MissingRows) Move(drop int, src [][]byte) (some bool) {
 	drop = min(drop, len(m.Rows))
 	for _, set := range m.Rows[:drop] {

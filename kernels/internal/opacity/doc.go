@@ -9,6 +9,10 @@
 //
 // A Mixer makes the second layer and joins the averages of both. Blur and Resizer fuse these steps
 // with the average, for common cases.
+//
+// To weigh a row is to compute its second layer. A weighed pixel has its colours times alpha, then
+// alpha, then a mark that is 0 if the pixel is opaque. Where the average of the marks is 0, the
+// Mixer takes the colours of the first layer.
 package opacity
 
 //go:generate sh ../../_asm/generate kernels/internal/opacity

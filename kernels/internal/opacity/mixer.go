@@ -30,7 +30,7 @@ type mixer[T dtype.Number] struct {
 	vec.Extent[T]
 	colours int
 	vectors bool          // whether there is assembly for such pixels
-	numbers [6][4]float64 // see mixAlphaAVX2
+	numbers [6][4]float64 // constants for the assembly of Mix, each with a lane for each band
 }
 
 // NewMixer returns the Mixer for an average, a number of bands without alpha, and an instruction

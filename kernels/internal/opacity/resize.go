@@ -51,7 +51,8 @@ func (a *Resizer) Apply(dst, src [][]byte, out vec.Span) {
 	}
 }
 
-// weigh fills columns.
+// weigh fills a.columns with the second layer of the columns need of a.src. Columns outside the
+// image repeat its edge.
 func (a *Resizer) weigh(need vec.Span) {
 	column := func(x int) []float32 { return a.columns[(x-need.Lo)*a.Bands*acrossRows:][:a.Bands*acrossRows] }
 	inside, block := need.Clamp(a.in.Width), 16/a.in.Channels
@@ -65,7 +66,8 @@ func (a *Resizer) weigh(need vec.Span) {
 	}
 }
 
-// resize.addUp writes some pixels of the result to rows, from byte at on. columns begins with column origin.
+// addUp writes some pixels of the result to rows, from byte at on. a.columns begins with the
+// input's column origin.
 func (a *Resizer) addUp(rows *[acrossRows][]byte, at int, pixels vec.Span, origin int) {
 	add := addColumnsColourAVX2
 	if a.Bands == 3 {

@@ -5,9 +5,11 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// ExtremesOf returns the extremes of the finite samples other than nodata in two rows of
-// the same length. If there are
-// none, lowest is above highest. ok is false for integers without assembly: counting all is just as fast.
+// ExtremesOf returns the extremes of the finite samples other than nodata in two rows of the same
+// length. If there are none, lowest is above highest. nodata is NaN if no value is missing.
+//
+// ok is false for integers if they have nodata or the assembly cannot be used. A histogram of all
+// samples is then just as fast.
 func ExtremesOf(t dtype.Type, nodata float32, a, b []byte) (lowest, highest float32, ok bool) {
 	const most = 1 << 18 // assembly cannot be preempted
 	vector := 32

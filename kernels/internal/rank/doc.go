@@ -16,6 +16,9 @@
 //	MedianNetwork     median up to 7 × 7; needs AVX2
 //	MedianHistograms  median of any size, for 8 bits
 //	NewMedianRanks    median of any size and type, also with missing samples
+//
+// A square is the window of a median. In a volume, a window covers depth planes, whose rows are
+// interleaved: src[y*depth+k] is row y of plane k.
 package rank
 
 //go:generate sh ../../_asm/generate kernels/internal/rank

@@ -25,6 +25,9 @@ const (
 // Rectangles is the fast path of erosion and dilation with small windows. Its routine writes the extremes along
 // columns to a ring for each row, which stays in the first-level cache. A ring's beginning is repeated after its
 // end. One or two passes along the rings follow at a distance.
+//
+// With two passes, the near pass combines groups of about √width adjacent columns, and the far pass
+// combines these groups. Narrow windows need only the far pass, on single columns.
 type Rectangles struct {
 	routine  rectanglesRoutine
 	plan     ringPlan
@@ -98,7 +101,7 @@ func (r *Rectangles) BypassCache() { r.uncached = true }
 // blocks computes the bytes lo to hi of the first SquareRows rows.
 func (r *Rectangles) blocks(dst, src [][]byte, lo, hi int) {
 	from, to := max(0, lo-r.plan.margin), min(r.rowBytes, hi+r.plan.margin)
-	// The last row stands for those beyond it, and its own result overwrites theirs.
+	// Surplus rows point to the last row of dst, whose true result is written last.
 	for i := range r.dst {
 		r.dst[i] = vec.At(dst[min(i, len(dst)-1)], lo, hi-lo)
 	}

@@ -51,7 +51,7 @@ func (s *smallSquares) inside(lo, hi, rowBytes int) vec.Span {
 func (s *smallSquares) apply(dst [][]byte, dstAt int, src [][]byte, srcAt, n int) {
 	for y := 0; y < len(dst); y += SquareRows {
 		for x := 0; x < n; x += squareChunk {
-			// The last row stands for those beyond it, and its own result overwrites theirs.
+			// Surplus rows point to the last row of dst, whose true result is written last.
 			count := min(squareChunk, n-x)
 			for i := range s.dst {
 				s.dst[i] = vec.At(dst[min(y+i, len(dst)-1)], dstAt+x, count)

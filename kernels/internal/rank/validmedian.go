@@ -6,8 +6,10 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// validMedians is the fast path of small medians if samples may be missing. It computes the medians of all samples,
-// and then replaces the vectors that are near missing ones, with a slower network. Ranks do so at both edges.
+// validMedians is the fast path of small medians if samples may be missing. It first computes all
+// medians as if no sample were missing. A slower sorting network then recomputes the vectors of
+// results whose windows have a missing sample. At the left and right edges of the image, the
+// embedded medianRanks recomputes them instead.
 type validMedians[T dtype.Number] struct {
 	*medianRanks[T]
 	routine     validMedianRoutine

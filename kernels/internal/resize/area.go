@@ -54,8 +54,9 @@ func addCells[T dtype.Number](dst []int64, src []T, n, bands int) {
 	}
 }
 
-// CellMeans computes the means of cells of m × n samples of float32. OpenCV adds them up row by
-// row in groups of four, so that the sums of rows are not known.
+// CellMeans computes the means of cells of M × N samples of float32. OpenCV adds up a cell in
+// reading order, four samples at a time, and such a group may span rows. Separate horizontal and
+// vertical passes would round differently.
 type CellMeans struct {
 	in, Out     vec.Shape
 	M, N, Bands int

@@ -74,8 +74,8 @@ func (s Scaling) positions(add func(left int, part float32)) {
 	}
 }
 
-// LinearAxis weighs the two samples around the centre. Along rows, clamped, positions beyond the
-// centre of an edge's sample have its value.
+// LinearAxis weighs the two samples around the centre. clamped is for the horizontal axis: a
+// position beyond the centre of the first or last sample then gives that sample all the weight.
 func LinearAxis(s Scaling, clamped bool) *Axis {
 	a := s.Axis()
 	s.positions(func(left int, part float32) {
@@ -246,8 +246,9 @@ func (a *Axis) Covered(i int) vec.Span {
 	return vec.Span{Lo: a.Inside(int(math.Floor(from + sliver))), Hi: a.Inside(int(math.Ceil(from+a.Scale-sliver))-1) + 1}
 }
 
-// Covering returns the axis with a tiny weight more for all that a sample covers. So a result has a value
-// if only those samples are valid that the axis skips.
+// Covering returns a copy of the axis in which every input sample that a result covers has at least
+// a tiny weight. A shrinking filter may skip some of these samples. With the copy, a result still
+// gets a value if the skipped samples are the only valid ones.
 func (a *Axis) Covering() *Axis {
 	const tiny = 0x1p-30
 	wide := NewAxis(a.In, a.Out)

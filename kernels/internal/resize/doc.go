@@ -12,6 +12,10 @@
 // pass computes one sample by the plain loop.
 //
 // Halving, CellMeans and Picker resize both sides in one pass.
+//
+// A tap is one weight, and a window is the input samples of one result. A cell is the rectangle of
+// the input that one pixel of the result covers. The assembly computes a block of adjacent results
+// at a time, in rounds: each round adds the next few taps to all sums of the block.
 package resize
 
 //go:generate sh ../../_asm/generate kernels/internal/resize

@@ -9,10 +9,13 @@ import (
 	"halorun/kernels/simd"
 )
 
-// floatRow computes weighted sums in float32 along rows of 16 bits or of float32, from the first sample to
-// the last. Assembly computes the pixels inner. With up to four bands, it works on blocks, which are
-// vectors of results. Their samples are picked from two vectors or, if they lie further apart, are read
-// four at a time. With more bands, vectors take the bands of one pixel.
+// floatRow computes weighted sums in float32 along rows of 16 bits or of float32, from the first
+// tap to the last. Assembly computes the pixels in the span inner, and portable code those at both
+// ends of the row.
+//
+// With up to four bands, a block is one vector of results. The routine near picks the samples of a
+// tap from two adjacent vectors of the input. If they lie further apart, farGrey or farPixels reads
+// them four at a time. With more bands, manyBands fills its vectors with the bands of one pixel.
 type floatRow struct {
 	*Axis
 	bands, size int // size is that of a sample
@@ -85,8 +88,9 @@ func newFloatRow[T dtype.Number](by simd.Path, a *Axis, bands int) *floatRow {
 	return f
 }
 
-// within chooses inner as blocks of some pixels, so that routines stay within both rows. They read and
-// write the given numbers of samples too many.
+// within sets inner to as many blocks of the given number of pixels as the assembly can compute
+// without leaving the input row or the result row. reads and writes are the numbers of samples that
+// the routine accesses beyond those that it needs.
 func (f *floatRow) within(pixels, reads, writes int) {
 	lo := 0
 	for lo < f.Out && f.First[lo] < 0 {

@@ -229,7 +229,7 @@ func (t rowTable) part(samples vec.Span) *rowTable {
 	return &t
 }
 
-// vec.PixelsOf returns the pixels of the result that must be condensed for count blocks from block b on.
+// pixelsOf returns the pixels of the result that must be condensed for count blocks from block b on.
 func (t *rowTable) pixelsOf(b, count int) (lo, hi int) {
 	if t.copies == nil {
 		return 0, 0
@@ -242,7 +242,8 @@ func (t *rowTable) pixelsOf(b, count int) (lo, hi int) {
 // bitsOf returns a weight of float32 as it is.
 func bitsOf(w float32) int32 { return int32(math.Float32bits(w)) }
 
-// UsedFrom returns the first of n rows, from row i on, that is needed, or n.
+// UsedFrom returns the first index from i on for which used(y+index) is true, or n if there is none
+// below n. A nil function accepts all rows.
 func UsedFrom(i, n, y int, used func(y int) bool) int {
 	for used != nil && i < n && !used(y+i) {
 		i++
@@ -250,7 +251,7 @@ func UsedFrom(i, n, y int, used func(y int) bool) int {
 	return i
 }
 
-// touch asks for a row that will be read in parts, since processors do not foresee that.
+// touch prefetches a row that will be read in parts, a pattern that processors do not predict.
 func touch(row []byte) {
 	if vec.HasAVX2() && len(row) >= 64 {
 		touchRow(&row[0], len(row)/64)

@@ -45,7 +45,8 @@ func (s Scaling) Axis() *Axis {
 	return a
 }
 
-// samplesAt returns for each sample of the result that of the input under a point of it, from 0 to 1.
+// samplesAt returns for each result pixel the index of the input pixel under a point of it. point
+// is 0 for the result pixel's leading edge, and 0.5 for its centre.
 func (s Scaling) samplesAt(point float64) []int {
 	const noise = 1e-7 // a point on an edge belongs to the next sample, however step was rounded
 	at := make([]int, s.Out)
@@ -77,7 +78,8 @@ func overlapAxis(s Scaling) *Axis {
 	return a
 }
 
-// Centres returns for each sample of the result those of the input whose centres it covers, or else the one under its own.
+// Centres returns for each result pixel the input pixels whose centres it covers. If it covers no
+// centre, it gets the input pixel under its own centre.
 func (s Scaling) Centres() (all []vec.Span) {
 	const noise = 1e-7 // keeps the rounding of Step from moving a centre across an edge
 	edge := func(i int) int { return min(s.In, int(math.Ceil(max(0, s.at(float64(i)))-0.5-noise))) }

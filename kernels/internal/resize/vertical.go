@@ -20,8 +20,8 @@ type Vertical struct {
 	// mix computes row i from its input rows, which it may reorder. After the last one, src has
 	// room for another, which is the same row again.
 	mix func(dst []byte, src [][]byte, i int)
-	// Plain returns sample n of a row from its input samples, for Reference. The row has all
-	// samples.
+	// Plain computes sample n of a row by the plain loop. all is the number of samples in the row,
+	// since OpenCV rounds the last few differently.
 	Plain func(in []float64, weights []float32, n, all int) float64
 }
 
@@ -200,9 +200,9 @@ func wholeMix(in []float64, weights []float32) float64 {
 	return min(max(math.Floor(sum/(1<<22)), 0), 255)
 }
 
-// SumOrder says how rows of float32 are added up. OpenCV takes the first samples of a row, as many as
-// make whole groups, from the last to the first input row. The others, and all if group is 0, are taken
-// from the first to the last.
+// SumOrder reproduces the order in which OpenCV adds up rows of float32. OpenCV cuts a row into
+// groups of Group samples. Within whole groups, it adds from the last input row to the first. For
+// the remaining samples, and for all if Group is 0, it adds from the first row to the last.
 type SumOrder struct {
 	Group int
 	Rgb   bool // OpenCV counts the three bands from the last one

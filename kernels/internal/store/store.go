@@ -1,4 +1,5 @@
-// Package store keeps the bytes of a decision: in memory up to a limit, and then in a scratch file.
+// Package store keeps the working data of operations that need a whole image, such as labelling: in
+// memory up to a limit, and then in a scratch file.
 package store
 
 import (

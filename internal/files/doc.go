@@ -1,4 +1,7 @@
 // Package files writes files that are either complete or absent: a Pending file has a temporary
 // name until it is complete. The package also locks files, reserves disk space for them, and opens
 // streams such as FIFOs, whose reader may never come.
+//
+// A draft is a result under its temporary name. A Swap gives a draft that is a folder its final
+// name.
 package files

@@ -51,6 +51,7 @@ func (s *Swap) paths() map[string]*string {
 	return map[string]*string{"folder-from": &s.Folder.From, "folder-to": &s.Folder.To, "front-from": &s.Front.From, "front-to": &s.Front.To}
 }
 
+// in returns the path of a name in the folder that records the Swap.
 func (s *Swap) in(name string) string { return filepath.Join(s.Draft+SwapSuffix, name) }
 
 // Do moves the draft and removes the former version. After an error both are where they were.
@@ -138,6 +139,9 @@ func Settle(draft string) error {
 	return nil
 }
 
+// undo reverses the renames that were done: the new folder, recognised by its recorded inode,
+// returns to the draft, and the former version to its final names. It overwrites nothing, so a Swap
+// whose last rename was done stays in place.
 func (s *Swap) undo() error {
 	defer lockFolder(filepath.Dir(s.Folder.To))()
 	inode, _ := os.ReadFile(s.in("inode"))

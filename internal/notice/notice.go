@@ -49,7 +49,7 @@ func (k Kind) Of(format string, args ...any) Notice {
 	return Notice{Kind: k, Fact: fmt.Sprintf(format, args...)}
 }
 
-// Of is Other.Of.
+// Of returns a notice of the kind Other with the formatted fact.
 func Of(format string, args ...any) Notice { return Other.Of(format, args...) }
 
 // Use returns the notice with an option as its remedy. A further remedy only adds to the words of the first.
@@ -65,7 +65,8 @@ func (n Notice) Use(option, words string) Notice {
 // Advise returns the notice with a remedy that is not an option.
 func (n Notice) Advise(words string) Notice { return n.Use("", words) }
 
-// Keeps returns the notice about a loss that option keep-all prevents, and also the given option, which keeps what.
+// Keeps marks the notice as a loss that either option keep-all or the given option prevents. what
+// completes the sentence "… keeps".
 func (n Notice) Keeps(option, what string) Notice {
 	n.Keeping = Remedy{option, "option keep-all or {} keeps " + what}
 	return n

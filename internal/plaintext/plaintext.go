@@ -191,7 +191,8 @@ func (r *reader) hold(c rune) {
 	}
 }
 
-// release appends the held characters to the text, at the end of a cell without the invisible ones.
+// release appends the held characters to the text. cell says that a cell ends here, which drops the
+// invisible ones. text says that the whole text ends here, which drops Ctrl-Z.
 func (r *reader) release(cell, text bool) {
 	for _, c := range string(r.held) {
 		if cell && (c == byteOrderMark || c == zeroWidthSpace) || text && c == controlZ {

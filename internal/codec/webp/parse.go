@@ -181,7 +181,7 @@ func (m *Image) chunk(at, end int64) (c chunk, next int64, err error) {
 	return c, min(end, c.at+c.size+c.size&1), nil // chunks have an even number of bytes
 }
 
-// part reads metadata. The first chunk of each kind counts.
+// part reads a chunk of metadata. It drops an incomplete or oversized one with a notice.
 func (m *Image) part(c chunk, end int64, name string, most int64) ([]byte, error) {
 	switch {
 	case c.at+c.size > end:

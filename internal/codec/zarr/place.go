@@ -29,11 +29,13 @@ const sidecar = "pam.aux.xml"
 // conventions reads what an array and those beside it say in the ways of GDAL, xarray and CF.
 type conventions struct {
 	*Image
-	array  *node
-	open   Opener
-	names  []axisName       // nil unless each axis has one
-	known  map[string]*node // by folder, so that no file is requested twice
-	failed error            // of the store. Other errors become notices, but hosts must not differ in those.
+	array *node
+	open  Opener
+	names []axisName       // nil unless each axis has one
+	known map[string]*node // by folder, so that no file is requested twice
+	// failed is an error of the store, which fails the reading. Other errors become notices. This
+	// one may occur on one host only, and all hosts must find the same metadata.
+	failed error
 }
 
 func (m *Image) conventions(n *node, open Opener) *conventions {
@@ -117,12 +119,14 @@ func (n *node) hasDimensions() bool { return n.Attributes["_ARRAY_DIMENSIONS"] !
 
 func (n *node) mayHaveSidecar() bool { return slices.Contains(n.axisNames(), axisName{Name: "Band"}) }
 
-// isOfStore reports whether an error may not occur again. Some servers forbid what is missing.
+// isOfStore reports whether an error comes from the store, not from the content, and so may be
+// temporary. A denied permission does not count: some servers answer that way for missing files.
 func isOfStore(err error) bool {
 	return errors.As(err, new(readError)) && !errors.Is(err, fs.ErrPermission)
 }
 
-// check reports whether there is no error, and otherwise says what is lost.
+// check reports whether err is nil. It keeps an error of the store in c.failed, and turns any other
+// error into a notice that begins with lost.
 func (c *conventions) check(lost string, err error) bool {
 	if isOfStore(err) {
 		c.failed = cmp.Or(c.failed, err)
@@ -376,8 +380,8 @@ func (c *conventions) takeAsPixelSize(x, y *coordinates) bool {
 	return true
 }
 
-// readPlain reads the place, the nodata value and the measures of a plain array. bands has the array of each band, if
-// these lie apart.
+// readPlain reads the place and the nodata value of a plain array, and the names, units and scales
+// of its bands. bands is nil unless each band is an array of its own.
 func (c *conventions) readPlain(bands []*node) error {
 	m, n := c.Image, c.array
 	if bands != nil {
@@ -413,7 +417,9 @@ func (m *Image) setGeo(g metadata.GDAL) {
 	m.Notices.Add(lost...)
 }
 
-// readTags reads the place and the measures of an OME-Zarr from Halorun. Other programs change only level 0.
+// readTags reads the place, units and scales of an OME-Zarr that Halorun has written. They are
+// stored twice: as tags of GeoTIFF in the group, and as attributes of the levels. Other programs
+// change only level 0, so the tags are used only if they agree with its attributes.
 func (m *Image) readTags(group *node, first string, open Opener) error {
 	level, err := group.arrayAt(first, open, true)
 	if err != nil {

@@ -89,6 +89,10 @@ func (p *Plane) valueBytes() int {
 
 // Deliver sets the step that converts decoded rows. Bands that it does not read are not decoded, unless they share
 // a chunk with others. Chunks of several pages are kept in up to cacheBytes of memory.
+//
+// Deliver also chooses how chunks are decoded: only the needed bytes (inParts), whole and cached
+// for their other pages, or whole for a single use. Parts are preferred if the packing makes them
+// cheap, or if a large chunk does not fit into the cache.
 func (p *Plane) Deliver(step *samples.Step, cacheBytes int) {
 	p.step = step
 	packing, chunk, span := p.files.packing, p.files.chunkBytes(), p.span(p.x.size, p.y.size)
@@ -327,7 +331,9 @@ func (p *Plane) offsetOf(group []int, x, y int) int {
 	return p.offset + y%p.y.size*p.y.stride + x%p.x.size*p.x.stride + group[0]%p.band.size*p.band.stride
 }
 
-// pinnedKey returns the key under which a chunk of a distant Zarr is kept, if it is. That key takes no request.
+// pinnedKey returns the key of a remote chunk in sharedChunks. The key has the version of the whole
+// Zarr instead of the file's, so a lookup needs no request. ok is false if the Zarr is local or its
+// chunks are not cached.
 func (p *Plane) pinnedKey(chunk []int) (key chunkKey, ok bool) {
 	if p.cacheBytes == 0 || p.image.remote == nil {
 		return key, false

@@ -30,7 +30,7 @@ type Output struct {
 	Z           metadata.Axis  // of the stack that the image is a plane of
 	Compression string         // none, zstd, gzip, or zlib if Zarr2
 	Level       int
-	Fast        bool // as in zstdblock.Encoder
+	Fast        bool // zstd searches less; see zstdblock.Encoder.Fast
 }
 
 // Describe sets Axes, Geo and Legend.
@@ -51,7 +51,7 @@ type Writer struct {
 	Output
 	layout pyramid.Layout
 	fill   []byte // the sample that absent chunks consist of
-	dense  bool   // there is no fill value, which GDAL would take for nodata, and so no absent chunk
+	dense  bool   // all chunks are written, since GDAL would take a fill value for nodata
 }
 
 // NewWriter returns the Writer for o.

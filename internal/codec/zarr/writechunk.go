@@ -84,7 +84,8 @@ func (c *chunkWriter) take(w *Writer, planes [][][]byte, depth int, size pyramid
 	return w.dense || !bytes.HasPrefix(c.samples, w.fill) || !bytes.HasPrefix(c.samples, c.samples[n:])
 }
 
-// compressOnce is compress, but repeats the bytes of an equal constant chunk, as empty space and masks give them.
+// compressOnce appends the compressed chunk. If all its samples have the value of the previous
+// constant chunk, as in empty space and masks, it reuses that chunk's bytes.
 func (c *chunkWriter) compressOnce(dst []byte, w *Writer, size pyramid.Size) (_ []byte, err error) {
 	sample := c.samples[:len(w.fill)]
 	if !bytes.HasPrefix(c.samples, c.samples[len(sample):]) {

@@ -110,7 +110,8 @@ func (w *StackWriter) Metadata(read pyramid.ReadFile) (files []pyramid.Entry, er
 	return append(files, w.around(described)...), nil
 }
 
-// Windows come from some planes of each channel, so that the work of the head does not grow with the stack.
+// A channel's window is the range of values that viewers show from black to white. It is measured
+// on only some planes, so that writing the metadata takes no longer for a large stack.
 const (
 	mostSampled      = 32   // planes of a channel
 	mostSampledFiles = 4096 // unless there are more channels

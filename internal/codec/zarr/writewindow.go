@@ -17,8 +17,10 @@ import (
 // readPiece returns the file of a channel in the smallest level, or fs.ErrNotExist.
 type readPiece func(channel int) ([]byte, error)
 
-// withWindows returns the channels, each with a window. Few images of more than 8 bits fill their type, and would
-// look black in its range. So they get the range of the smallest level, which is one chunk in each slab.
+// withWindows returns the channels, each with a window: the range of values that viewers show from
+// black to white. Most images of more than 8 bits would look black in the range of their type. So
+// they get the range of the smallest level, which is one chunk in each slab (the planes that share
+// chunks).
 func (w *Writer) withWindows(slab int, read readPiece) ([]metadata.Channel, error) {
 	channels := slices.Clone(w.Axes.Channels)
 	for i := range channels {

@@ -144,7 +144,8 @@ func (c *code) describe(w bitWriter, buffer []byte) bitWriter {
 	return w.pad(buffer)
 }
 
-// step returns the state that has the symbol and leads to the given one, and how many bits of that choose it.
+// step encodes one symbol, going backwards. It returns the earlier state, in which a decoder emits
+// the symbol, and how many low bits of state the decoder must read to get from there to state.
 func (c *code) step(state uint32, symbol uint8) (earlier, n uint32) {
 	s := &c.steps[symbol&63]
 	n = (state + s.bits) >> 16

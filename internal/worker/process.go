@@ -30,7 +30,7 @@ const (
 
 // process is the user's program or interpreter, below its keeper.
 type process struct {
-	called map[Kind]bool
+	called map[Kind]bool // the kinds of calls that the process has had, for Kind.First
 
 	in, out  *os.File      // our ends of its stdin and stdout
 	answers  *bufio.Reader // of out
@@ -41,7 +41,7 @@ type process struct {
 	ooms     int           // machine.OOMKills at its start
 
 	interrupted atomic.Bool
-	answered    bool
+	answered    bool // it has answered at least one message
 	loaded      map[function]signature
 }
 

@@ -41,7 +41,7 @@ type slot struct {
 	process *process      // nil if none runs
 	info    *os.File      // for a program: the file that HALORUN_INFO names
 	scratch []byte
-	hinted  bool
+	hinted  bool // the user has got the hint about a program that does not answer
 	counted bool // the program has passed countAnswers
 
 	environment Environment // of the interpreter
@@ -93,8 +93,8 @@ func (a *answer) request(s signature, with []partnerArray) []byte {
 // crash is the end of a process that has not answered. Repeating the block may help.
 type crash struct {
 	text, stderr string
-	status       int // -1 if it was killed for hanging
-	answered     bool
+	status       int  // -1 if it was killed for hanging
+	answered     bool // the process had answered an earlier message
 }
 
 func (c *crash) Error() string { return c.text }

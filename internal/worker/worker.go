@@ -1,4 +1,13 @@
 // Package worker runs the code of the operations python and exec, and readers, in other processes.
+//
+// The code is the user's Python function or program. It gets blocks, which are parts of an image,
+// as .npy arrays through a pipe. A halo is the margin of neighbouring pixels around a block. A
+// partner is a further input of the job (--with), whose samples follow each block. A trial call
+// finds the type and the bands of the result. A [Reader] is a Python file that opens images.
+//
+// Each rank has a [Pool], with one slot for the Python interpreter and one for each program. A slot
+// starts its process again after a crash. The parent of that process is a keeper, which kills all
+// remaining descendants at the end.
 package worker
 
 import (
@@ -39,7 +48,8 @@ type Pool struct {
 	// Imported gets the interpreter's Environment whenever that has grown, before the call that caused it
 	// returns. It may be set before the first call.
 	Imported func(context.Context, Environment)
-	// Starting may be set in the same way. It is called before each process starts, which its error prevents.
+	// Starting is called before each process starts. If it fails, the process is not started. It
+	// may be set before the first call.
 	Starting func() error
 
 	config Config

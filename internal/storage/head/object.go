@@ -39,12 +39,13 @@ type Wanted struct {
 // Opened is a result of OpenAll.
 type Opened struct {
 	Object
-	Same bool // the copy is as good, so Start is empty
+	Same bool // Wanted.Copy matches the server's file, so Start is empty
 	Err  *Error
 }
 
-// OpenAll opens the first file, and prefetches as many of the others as take less time than a round trip. A small
-// file arrives whole. key is that of the identities.
+// OpenAll opens the first file, and prefetches as many of the others as take less time than a round
+// trip. A small file arrives whole. key is the key with which storage.Identify has computed each
+// Wanted.Copy.
 func (s *Store) OpenAll(ctx context.Context, key []byte, files ...Wanted) (opened []Opened, err error) {
 	q := question{Key: key}
 	for _, f := range files {

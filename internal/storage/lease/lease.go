@@ -18,6 +18,11 @@ import (
 	"halorun/internal/storage/web"
 )
 
+// The holder is the process that has the lease. It renews the lease by writing the State again in
+// every Period. Before its first write it creates its witness, the object FOLDER/owner-HOLDER. A
+// process that takes the lease over or sweeps the folder removes that witness. So a holder whose
+// witness is missing has lost the lease, even if the store has accepted its write.
+
 // Period is the interval at which a lease is renewed. Only tests change it.
 var Period = time.Second
 
@@ -191,7 +196,8 @@ func isUnanswered(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(*web.Error)) || errors.As(err, new(remote.SignError))
 }
 
-// write changes the state if this process still holds the lease. strict says that the caller acts on that.
+// write changes the state if this process still holds the lease. With strict, it always looks for
+// the witness afterwards, because the caller takes success as proof that it holds the lease.
 func (l *Lease) write(strict bool, change func(*State)) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -336,14 +342,14 @@ func (l *Lease) Content() json.RawMessage {
 	return l.state.Content
 }
 
-// Note replaces the content with the next renewal.
+// Note sets the content that the next write stores. It sends no request.
 func (l *Lease) Note(content json.RawMessage) {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	l.content = content
 }
 
-// Set replaces the content at once. After an error, it is as Note.
+// Set replaces the content at once. After an error, the next write tries to store it again.
 func (l *Lease) Set(content json.RawMessage) error {
 	l.Note(content)
 	return l.write(false, func(*State) {})
@@ -359,7 +365,7 @@ func (l *Lease) Journal() (holder string, pieces []Piece) {
 	return l.state.Holder, l.state.Journal
 }
 
-// SetJournal replaces State.Journal, and proves as much as Confirm.
+// SetJournal replaces State.Journal. Success proves that this process still holds the lease.
 func (l *Lease) SetJournal(pieces []Piece) error {
 	return l.write(true, func(st *State) { st.Journal = pieces })
 }
@@ -375,7 +381,7 @@ func (l *Lease) Confirm() error {
 	return l.write(true, func(*State) {})
 }
 
-// Insist repeats Confirm while the store fails. Its errors are those of Check.
+// Insist repeats Confirm while the store fails. It fails with ErrLost, ErrGivenUp or ctx's error.
 func (l *Lease) Insist(ctx context.Context) error {
 	for {
 		if err := l.Confirm(); err == nil || isFinal(err) {
@@ -389,8 +395,8 @@ func (l *Lease) Insist(ctx context.Context) error {
 	}
 }
 
-// Check is a cheap Insist. It sends nothing, but waits for a renewal that is overdue. Its errors are ErrLost,
-// ErrGivenUp and that of ctx.
+// Check verifies without a request that the lease is not lost. If the latest renewal is too old to
+// prove that, Check waits for the next. Its errors are ErrLost, ErrGivenUp and that of ctx.
 func (l *Lease) Check(ctx context.Context) error {
 	for {
 		l.mu.Lock()
@@ -440,15 +446,15 @@ func (l *Lease) End(content json.RawMessage) error {
 		if err == nil || isFinal(err) || !l.store.Client().Waits() {
 			return err
 		}
-		time.Sleep(Period) // as in Insist
+		time.Sleep(Period) // a store that refuses at once must not be flooded
 	}
 }
 
 // Retire ends the lease, and keeps its present content.
 func (l *Lease) Retire() error { return l.End(l.Content()) }
 
-// Sweep removes a folder whose lease is over or gone, and then the lease. Objects of others stay; owns is as in
-// storage.LockOptions.
+// Sweep removes a folder whose lease is over or gone, and then the lease. Within the folder it
+// removes only witnesses, and the names that owns accepts. owns may be nil.
 func Sweep(ctx context.Context, s *remote.Store, address string, owns func(name string) bool) error {
 	// Uploads that were under way may arrive after a listing.
 	for range 3 {
@@ -482,7 +488,8 @@ func isInFolder(address, object string, owns func(string) bool) bool {
 	return inside && (owns != nil && owns(name) || isWitness && isHolder(holder))
 }
 
-// purge removes the old versions of a lease and its folder, as far as their names continue the address with start.
+// purge removes the old versions that a versioned bucket keeps of a lease and its folder. It covers
+// the names that begin with address+start: start is Suffix for the lease alone, and "" for both.
 func purge(s *remote.Store, address, start string, owns func(string) bool) {
 	ctx, cancel := context.WithTimeout(web.Impatient(context.Background()), purgeTime)
 	defer cancel()

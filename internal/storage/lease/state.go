@@ -40,7 +40,7 @@ type State struct {
 	Journal []Piece         `json:"journal,omitempty"`
 	Content json.RawMessage `json:"content,omitempty"`
 
-	tag string
+	tag string // the version of the stored object; "" if there is none yet
 }
 
 // Piece says which holder has written a journal from a byte on, up to the next piece. What a former holder uploads
@@ -96,9 +96,10 @@ func (st *State) ended() bool {
 	return st.Released || st.Over || st.Processes != "" && st.Processes == processes() && st.PID > 0 && syscall.Kill(st.PID, 0) == syscall.ESRCH
 }
 
-// watch returns the state when its holder has ended, or has been silent for so many periods. Otherwise the error is
-// storage.ErrLocked. It counts its own reads instead of comparing clocks. The first late writes may be those of a
-// holder that has just been stopped.
+// watch returns the state when its holder has ended, or has been silent for so many periods.
+// Otherwise the error is storage.ErrLocked. It counts its own reads instead of comparing clocks.
+// late is the number of renewals that only restart the wait, since the last writes of a holder may
+// arrive after it was stopped.
 func watch(ctx context.Context, s *remote.Store, address string, st *State, periods, late int) (*State, error) {
 	const readsPerPeriod = 4
 	for silent := 0; !st.ended() && silent < periods*readsPerPeriod; silent++ {

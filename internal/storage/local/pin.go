@@ -12,14 +12,16 @@ type pin struct {
 	broken        atomic.Bool // for good, even if the file is restored
 }
 
-// Pin is for storage.Pin. Only its first call counts.
+// Pin records the file's size and modification time, so that reads fail once either has changed.
+// Only its first call counts. storage.Pin calls it.
 func (f *File) Pin() {
 	if st, err := f.file.Stat(); err == nil && st.Mode().IsRegular() {
 		f.pin.CompareAndSwap(nil, &pin{size: st.Size(), modTime: st.ModTime().UnixNano()})
 	}
 }
 
-// Failure is for storage.Failure. The kernel sets the time before it changes any byte, so a look after a read suffices.
+// Failure returns storage.ErrChanged if the file has changed since Pin. The kernel sets the time
+// before it changes any byte, so a check after a read suffices. storage.Failure calls it.
 func (f *File) Failure() error {
 	p := f.pin.Load()
 	if p == nil {

@@ -19,6 +19,10 @@ import (
 )
 
 // folderTarget is the storage.Target of an object that consists of many files.
+//
+// Writers fill a temporary folder, the draft, which Commit renames into place. A root is a file
+// that makes readers take the folder for an image. If Folder.Files is set, as for Deep Zoom, the
+// root ends up beside the folder, and swap.Front moves it there.
 type folderTarget struct {
 	storage.Folder
 	name  string // as the user gave it
@@ -47,7 +51,7 @@ func newFolderTarget(name string, f *storage.Folder) (t *folderTarget, err error
 	return t, err
 }
 
-// CheckFolder returns the error that Create would return for what has the name at present.
+// CheckFolder returns the error with which Create would refuse to replace what exists at name.
 func CheckFolder(name string, f *storage.Folder) error {
 	t, err := newFolderTarget(name, f)
 	if err != nil {
@@ -128,7 +132,7 @@ func (t *folderTarget) check() (full bool, err error) {
 		return nil
 	})
 	if err == nil && first != "" && !rooted {
-		err = storage.Foreign(name, first) // its names are alike by chance
+		err = storage.Foreign(name, first) // without a root, the names match ours only by chance
 	}
 	return err == nil && first != "", err
 }

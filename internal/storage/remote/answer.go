@@ -40,7 +40,8 @@ func (s *Store) Answer(ctx context.Context, message []byte) []byte {
 // AllowWrites lets ranks write and remove an object, and those below it as a folder. Create allows its own draft.
 func (s *Store) AllowWrites(name string) { count(s, s.allowed, strings.TrimSuffix(name, "/"), 1) }
 
-// count changes how many drafts or callers have given ranks a right.
+// count adds by to the number of drafts or callers that have given ranks the right key. The right
+// ends when that number is 0.
 func count[K comparable](s *Store, rights map[K]int, key K, by int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -51,6 +52,9 @@ func count[K comparable](s *Store, rights map[K]int, key K, by int) {
 }
 
 // permit returns an error if a rank asks to change what is not the job's.
+//
+// A rank may read anything, send parts and probes to the job's uploads, and write or remove the
+// names in s.allowed and those below them.
 func (s *Store) permit(q question) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

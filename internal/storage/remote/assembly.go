@@ -25,14 +25,17 @@ func Grid(l storage.Limits, size, most int64) (int64, error) {
 	return min(grid, l.Most), nil // a mere bound need not fit
 }
 
-// assembly cuts writes into parts, and sends those that are complete. Each writer of an upload has one. The launcher
-// has one more, for the pieces that the writers could not complete.
+// assembly cuts writes into the parts of an upload, and sends those that are complete. Parts count
+// from 1, and all but the last have draft.grid bytes. A piece is a range of bytes within a part.
+//
+// Each writer of an upload has an assembly. Several writers may share a part, so they pass the
+// pieces of their incomplete parts to the launcher, which joins them in an assembly of its own.
 type assembly struct {
 	store   *Store
 	draft   draft
 	limits  storage.Limits
 	sending *background
-	slots   chan struct{}
+	slots   chan struct{}                                               // holds a value for each part that is being sent
 	tell    func(ctx context.Context, p storage.Part, tag string) error // passes an ETag to the process that commits
 
 	mu     sync.Mutex
@@ -43,7 +46,7 @@ type assembly struct {
 	// content. So the parts in which it lies are sent only by Commit.
 	held   int64
 	end    int64 // of all writes
-	writes int64
+	writes int64 // counts the pieces that were added, as a clock for openPart.used
 }
 
 // openPart is a part that is incomplete or held. Offsets count from its start.
@@ -51,7 +54,7 @@ type openPart struct {
 	buffer
 	have     byterange.Set
 	unpassed byterange.Set // what the launcher does not have yet
-	used     int64         // the value of writes at the last one
+	used     int64         // assembly.writes at the latest write to this part
 }
 
 func (s *Store) newAssembly(ctx context.Context, d draft, l storage.Limits) *assembly {

@@ -25,6 +25,11 @@ const (
 )
 
 // folder is the Target of an object that consists of many files.
+//
+// An object store cannot rename a folder, so writers put the files at their final addresses. A
+// claim, which is the content of storage.MarkFile, says which job may write there; place.go has the
+// rules. The roots are the files that make readers take the folder for an image. They are held in
+// memory with the other top-level files until Commit, so no reader opens an unfinished image.
 type folder struct {
 	*place
 	how   storage.Folder
@@ -61,7 +66,8 @@ func (s *Store) newFolder(name string, how *storage.Folder) (*folder, error) {
 	return f, nil
 }
 
-// checkFolder returns an error if what has the name is in the way, and otherwise the name of the claim.
+// checkFolder returns an error if existing objects prevent writing the folder. Otherwise it returns
+// the address of the claim.
 func (s *Store) checkFolder(ctx context.Context, name string, how *storage.Folder) (mark string, err error) {
 	f, err := s.newFolder(name, how)
 	if err != nil {
@@ -81,7 +87,7 @@ func (s *Store) checkFolder(ctx context.Context, name string, how *storage.Folde
 // contents is what lies in the place of a folder.
 type contents struct {
 	sizes  map[string]int64
-	marked bool
+	marked bool // the folder has a claim
 	front  bool // the root beside the folder exists
 }
 
@@ -94,7 +100,7 @@ func (f *folder) exists(c contents) error {
 	return storage.Exists(f.folder)
 }
 
-// survey returns an error if the place has something that must never be replaced.
+// survey lists the folder. It returns an error if it finds something that must never be replaced.
 func (f *folder) survey(ctx context.Context) (c contents, err error) {
 	if c.sizes, c.marked, err = f.files(ctx, func() {}); err != nil {
 		return c, err
@@ -179,6 +185,7 @@ func (f *folder) resume(ctx context.Context, name string) error {
 	return err
 }
 
+// note records the files that the folder already has.
 func (f *folder) note(sizes map[string]int64) {
 	for file, size := range sizes {
 		f.found[fileID(f.folder+"/"+file, size)] = true
@@ -212,6 +219,8 @@ func (f *folder) begin(ctx context.Context) error {
 	if err == nil {
 		old, err = f.survey(ctx) // a whole job may have run since the first look
 	}
+	// The folder may be used if it is empty, if its files belong to the claim that was just taken
+	// over, or if the caller allows replacing them.
 	if err == nil && (!old.full() || taken || f.how.Replace) {
 		if !foreign {
 			f.seen.Store(&claimedAt)
@@ -383,7 +392,8 @@ func (f *folder) Abort(ctx context.Context) {
 	}
 	f.end()
 	if f.draft.kind == folderDraft {
-		// After an error the claim stays, and tells the next job. The new place does not renew what writers have seen.
+		// After an error the claim stays, so the next job sees that the folder is unfinished. Local
+		// writers share f.place, and a check of the claim through it would let them write again.
 		_ = f.store.placeOf(f.draft).abandon(context.WithoutCancel(ctx), f.claim.Owner, f.how.Owns)
 	}
 }

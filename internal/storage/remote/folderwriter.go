@@ -19,6 +19,10 @@ const (
 )
 
 // folderWriter implements storage.FolderWriter.
+//
+// It sends files to their final addresses in the background, as long as the folder has the draft's
+// claim. Top-level files go to the draft's owner instead, which holds them until Commit. Sync tells
+// the owner which files were sent, so that Commit can verify the folder.
 type folderWriter struct {
 	*place
 	name    string // of the draft
@@ -87,8 +91,8 @@ func (w *folderWriter) Put(ctx context.Context, file string, content []byte) err
 	}
 	object, end := wholeOf(key, bytes.Clone(content)), w.sending.begin()
 	if w.draft.kind == folderDraft {
-		// Lingering files take less than a quarter of the budget, so they never block the
-		// next file.
+		// A rank collects requests for grants into one message. With this urgency, the files that
+		// wait for it take less than a quarter of s.unsent, so they never block the next file.
 		object.early = s.orderEarly(Condition{Absent: true}.need(key, false), 4*float64(weight)/float64(s.unsent))
 	}
 	go func() {

@@ -31,6 +31,8 @@ func (s *Store) Wait(job context.Context, allow func(context.Context) error, man
 	s.client.Wait(web.Waiter{Job: job, Judge: s.judge, Resume: s.resume, Allow: allow})
 }
 
+// judge reports whether a failing request should wait for the store, which the launcher decides. It
+// returns storage.ErrCutOff if this host fails where the head succeeds.
 func (s *Store) judge(ctx context.Context, t web.Trouble) (bool, error) {
 	if s.isCutOff(ctx, t.Name, t.Write) {
 		return false, cutOff(t.Name, t.Cause)
@@ -47,7 +49,8 @@ func cutOff(name, cause string) error {
 	return fmt.Errorf("%s: %s: %w", name, cause, storage.ErrCutOff)
 }
 
-// waits is the launcher's part of judge.
+// waits decides in the launcher whether a failing request waits, and if so announces the outage.
+// Waiting needs a cause that may pass, and a server that has worked for the sender or the launcher.
 func (s *Store) waits(ctx context.Context, t web.Trouble) bool {
 	if !s.client.Waits() || t.Hopeless || !t.Known && !s.client.Knows(t.Server) {
 		return false
@@ -109,7 +112,8 @@ func (s *Store) isCutOff(ctx context.Context, name string, write bool) bool {
 	}
 }
 
-// lagsBehindHead begins and ends with the head, so that neither the start nor the end of an outage deceives it.
+// lagsBehindHead reports whether the head's probes get further than this rank's in every round. The
+// head probes first and last, so the start or end of an outage is not blamed on this host.
 func (s *Store) lagsBehindHead(ctx context.Context, n Need) bool {
 	own := unreached
 	for round := 0; ; round++ {

@@ -18,6 +18,11 @@ import (
 const pieceBytes = 704 << 10
 
 // partWriter implements storage.PartWriter.
+//
+// It sends complete parts to the store itself. The other parts are open: they lack bytes, or
+// contain the header, which only Commit sends. The writer passes their pieces (ranges of bytes) to
+// the launcher, which joins the pieces of all writers. That happens in Sync, and whenever more than
+// mostOpen parts are open.
 type partWriter struct {
 	*assembly
 	name     string // of the draft
@@ -101,7 +106,7 @@ func (w *partWriter) WriteAt(ctx context.Context, at int64, bufs ...[]byte) erro
 	}
 }
 
-// takeOldest removes the part that has rested longest, if too many are open.
+// takeOldest removes the open part that was written least recently, if too many are open.
 func (w *partWriter) takeOldest() (number int, oldest *openPart) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -70,7 +70,8 @@ func (p *place) key(file string) (string, error) {
 	return "", fmt.Errorf("%q is outside the folder", file)
 }
 
-// readClaim returns a claim of no draft if the file is not Halorun's.
+// readClaim returns the folder's claim. Its tag is "" if storage.MarkFile is missing, and its Draft
+// is also "" if Halorun has not written that file.
 func (p *place) readClaim(ctx context.Context) (c claim, err error) {
 	b, info, err := p.store.Get(ctx, p.mark(), 4096)
 	if errors.Is(err, web.ErrTooLarge) {
@@ -112,7 +113,8 @@ func (p *place) check(ctx context.Context, owner string) error {
 	return err
 }
 
-// checkOften is check, unless the last one is recent. One caller renews it early, so that the others need not wait.
+// checkOften checks the claim, unless it was seen recently. One caller repeats the check early, so
+// that the other callers need not wait.
 func (p *place) checkOften(ctx context.Context, owner string) error {
 	if p.seenWithin(claimCheck / 2) {
 		return nil
@@ -181,7 +183,7 @@ func (p *place) files(ctx context.Context, progress func()) (sizes map[string]in
 	return sizes, marked, nil
 }
 
-// roots returns the addresses of the roots.
+// roots returns the addresses of the files that make readers take the folder for an image.
 func (p *place) roots() (keys []string) {
 	for _, root := range p.draft.roots {
 		if key, err := p.key(root); err == nil {
@@ -224,7 +226,7 @@ func (p *place) remove(ctx context.Context, owner string, files []string, progre
 
 // removeClaimed removes objects, and gives up when the owner has lost the claim.
 func (p *place) removeClaimed(ctx context.Context, owner string, names []string) error {
-	if p.store.launcher != nil { // which sends the requests, and so must watch the claim
+	if p.store.launcher != nil { // the launcher sends a rank's removals, so it checks the claim
 		_, err := p.store.call(ctx, question{Verb: askRemove, Names: names, Folder: p.draft.String(), Owner: owner})
 		return err
 	}

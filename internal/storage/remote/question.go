@@ -20,30 +20,31 @@ import (
 type verb string
 
 const (
-	askSign       verb = "sign"
-	askExplain    verb = "explain"
-	askAdapt      verb = "adapt"
+	askSign       verb = "sign"    // return a Grant for Need
+	askExplain    verb = "explain" // turn the store's Status and Code into an error
+	askAdapt      verb = "adapt"   // may a new Grant succeed after Status and Code?
 	askCheckWrite verb = "check"
 	askRemove     verb = "remove"
 	askList       verb = "list"
 	askEndList    verb = "end list"
-	askWait       verb = "wait"
-	askResume     verb = "resume"
-	askProbe      verb = "probe"
+	askWait       verb = "wait"   // should the request in Trouble wait for the store?
+	askResume     verb = "resume" // a request that has waited got its answer
+	askProbe      verb = "probe"  // test whether the launcher reaches the store
 
 	// These go to the owner of a draft.
-	askOpen   verb = "open"
-	askPiece  verb = "piece"
-	askReport verb = "report"
-	askTag    verb = "tag"
-	askReset  verb = "reset"
-	askParts  verb = "parts"
-	askChoose verb = "choose"
-	askHold   verb = "hold"
-	askHeld   verb = "held"
+	askOpen   verb = "open"   // a writer begins, and learns what the store has
+	askPiece  verb = "piece"  // take Bytes of a part that the writer has not sent
+	askReport verb = "report" // note the parts or files that the writer has sent
+	askTag    verb = "tag"    // note the ETag of a part
+	askReset  verb = "reset"  // drop the bytes of unsent parts
+	askParts  verb = "parts"  // list the parts in the store
+	askChoose verb = "choose" // set the Parts that make the object
+	askHold   verb = "hold"   // keep a top-level File of a folder until Commit
+	askHeld   verb = "held"   // return a File that askHold has brought
 )
 
-// question is a call of the launcher, or of the owner of a draft. Each verb uses a few of the fields.
+// question is a request to the launcher, or to the owner of a draft, which is the storage.Target
+// that commits it. Each verb uses a few of the fields.
 type question struct {
 	Verb     verb
 	Need     Need        `json:",omitzero"`
@@ -168,7 +169,8 @@ const (
 	joinedTime = time.Hour
 )
 
-// line is a rank's way to the launcher.
+// line is a rank's connection to the launcher. It joins requests for grants into one message. Each
+// request has an urgency, and the message is due when these add up to 1, or after linger.
 type line struct {
 	ask func(context.Context, []byte) ([]byte, error)
 
@@ -180,6 +182,7 @@ type line struct {
 	timer   *time.Timer
 }
 
+// joined is a request for a Grant that shares its message with other requests.
 type joined struct {
 	need   Need
 	answer answer

@@ -40,7 +40,9 @@ func (s *Store) Root(ctx context.Context, name string, shapeOf func(key string) 
 			failure = err
 		}
 	}
-	// A signature may be valid for only the object itself, or for only listing a folder. Their users report errors.
+	// No root was found. If the name need not be a Zarr, a failed probe may mean nothing: a
+	// signature may be valid for only the object itself, or for only listing a folder. The code
+	// that later opens or lists the name reports any real error.
 	if failure == nil || shape == storage.AnyShape && ctx.Err() == nil && (errors.Is(failure, fs.ErrPermission) || !strings.HasSuffix(name, "/")) {
 		return name, nil
 	}

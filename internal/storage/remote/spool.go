@@ -104,7 +104,8 @@ func (s *Store) download(body io.Reader, info storage.Info) (*spool, error) {
 	return p, nil
 }
 
-// keepWhole is transfer.whole for an object that is being opened.
+// keepWhole stores an answer that has all of an object that is being opened. An empty object, or a
+// small one that is not on the web, stays in memory. Any other object gets a spool.
 func (o *object) keepWhole(body io.Reader, info storage.Info) (err error) {
 	if info.Size == 0 || info.Size > 0 && info.Size <= firstBytes && !storage.IsWeb(info.Name) {
 		o.first = make([]byte, info.Size)

@@ -139,6 +139,10 @@ func (t *transfer) aim(h http.Header) {
 }
 
 // receive reads an answer with status 2xx, and reports whether nothing is missing any more.
+//
+// The transfer is pinned once the object has a Tag, and each later answer must be of that version.
+// Before that, an answer with the whole object goes to t.whole, unless it is a range with a Tag.
+// Any other range must state the Tag and the size, or further ranges could not be matched with it.
 func (t *transfer) receive(response *http.Response) (done bool, err error) {
 	seen, from, to, err := describe(t.info.Name, response)
 	if err != nil {

@@ -17,6 +17,11 @@ import (
 )
 
 // upload is the Target of a file in parts. Only the launcher has one.
+//
+// Writers either write bytes at offsets, which are cut into parts of one size (the grid), or put
+// numbered parts and then choose those that make the object. In the first case, the embedded
+// assembly joins the pieces of parts that no single writer could complete. It holds back the parts
+// with the header until Commit, since the header may be written again.
 type upload struct {
 	*assembly
 	name    string // of the draft
@@ -201,7 +206,7 @@ func (u *upload) sendRest(ctx context.Context) (all []storage.Part, err error) {
 	return all, group.Wait()
 }
 
-// findAll returns an error unless the store has parts that no writer has reported.
+// findAll returns an error unless the store has all the given parts, which no writer has reported.
 func (u *upload) findAll(ctx context.Context, parts []storage.Part) error {
 	if len(parts) == 0 {
 		return nil

@@ -53,7 +53,7 @@ type Grid struct {
 	mu      sync.Mutex    // also guards the Run
 	changed chan struct{} // closed by signal; nil if nobody waits
 	results map[int]*result
-	calling bool
+	calling bool // a call of the user's code is running
 	cheap   int  // for how many more costly calls all calls still count as cheap
 	costly  bool // calls take much longer than storing their blocks would
 	run     *Run // nil between runs
@@ -155,8 +155,9 @@ func (g *Grid) drop(batch int) {
 	}
 }
 
-// Forget drops results that have served their purpose, and their checkpoints. Those of labels and rows are never made
-// into anything that has checkpoints. So they stay, but leave the memory.
+// Forget drops results that have served their purpose, and their checkpoints. If the code returns
+// labels or rows of a table, no later step has checkpoints. So with a Ledger these results are
+// kept, and only move to the scratch file.
 func (g *Grid) Forget(batches kernels.Rows) error {
 	stay := g.op.GivesBlocks() && g.Ledger != nil
 	if !stay && g.Ledger != nil {
@@ -275,7 +276,8 @@ func (g *Grid) resultOf(t task) (spill.Region, error) {
 	return g.store.keep(result)
 }
 
-// judge notes how long a call has taken for each byte.
+// judge decides from a call's time for each byte whether calls count as costly. While they do, the
+// store keeps fewer blocks in memory, since the scratch file adds little to their time.
 func (g *Grid) judge(pace time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -12,6 +12,11 @@ import (
 	"halorun/kernels/dtype"
 )
 
+// This file decides which samples of the code's result are missing. The inputs are the image and
+// its partners, the further inputs of the job. A hole is a sample of the result whose input was
+// missing or transparent. The gap is the value that marks missing samples. The mask is that of a
+// NumPy masked array, if the code has returned one.
+
 // surprises is a set of things in a result that the user must hear of.
 type surprises uint8
 
@@ -125,7 +130,8 @@ type number interface {
 	dtype.Number | int8 | uint32 | int32 | uint64 | int64 | float64
 }
 
-// find is marker.find for a row of one input. If that has other bands than the result, a pixel that lacks any lacks all.
+// find sets m.missing and m.clear for a row of one input, and reports whether it has set any. If
+// the input has another number of bands than the result, one missing band makes all bands missing.
 func find[T number](m *marker, in input, row []byte) (some bool) {
 	samples := dtype.View[T](row)
 	step, to := len(samples)/len(m.clear), len(m.missing)/len(m.clear)
@@ -156,6 +162,10 @@ func find[T number](m *marker, in input, row []byte) (some bool) {
 }
 
 // mark marks a row of the result. first is the number of its first sample in the mask.
+//
+// Masked samples become the gap, and so does NaN if the result has a nodata value. With op.Keeps,
+// holes become the gap if the result can mark them. With op.Spares, a valid sample that equals the
+// nodata value gets a neighbouring value.
 func mark[T number](m *marker, row []byte, first int) (found surprises) {
 	op, samples := m.op, dtype.View[T](row)
 	t, marks := op.Code.Type, op.OutPixel.Nodata != ""

@@ -15,7 +15,8 @@ func AsStored(b *worker.Block, own []dtype.Nodata) {
 	}
 }
 
-// unify undoes AsStored for samples like those of b.
+// unify replaces each band's own nodata value by the common one, which undoes AsStored. The samples
+// have the size, the bands and the type of b.
 func unify(samples []byte, b worker.Block) {
 	for band, value := range b.OwnNodata {
 		replace(samples, b, band, value, b.Nodata)

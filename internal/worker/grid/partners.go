@@ -8,7 +8,8 @@ import (
 	"halorun/kernels"
 )
 
-// input is the image or a partner in the pixels of a block.
+// input is the image or a partner in the pixels of a block. A partner is a further input of the job
+// (--with). In each pixel, the samples of the partners follow those of the image.
 type input struct {
 	kernels.Partner
 	at int // its first byte in a pixel

@@ -34,7 +34,7 @@ type strip struct {
 	next    int    // the first batch that may lack its result
 	wanted  int    // rows that the Run takes
 	last    int    // the row after them
-	taken   int
+	taken   int    // how many of the wanted rows have been taken
 }
 
 // Start returns the Run for sorted rows of the result. It must be ended.
@@ -109,8 +109,9 @@ func (r *Run) Load(ctx context.Context, in Source, mayJump bool) error {
 	}
 }
 
-// mayLoad reports whether Load should go on. It reads one strip ahead, so that calls go on while files are read and
-// written, unless that takes a scratch file for cheap calls. It reads more while ranks wait for nothing else.
+// mayLoad reports whether Load should go on. Load reads one strip ahead, so that calls go on while
+// files are read and written, unless that takes a scratch file for cheap calls. It reads further
+// ahead while more goroutines wait for tasks than are queued, and the first strip lacks results.
 func (r *Run) mayLoad() bool {
 	if len(r.unread) == 0 || len(r.open) == 0 {
 		return true

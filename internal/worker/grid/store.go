@@ -11,19 +11,20 @@ import (
 // store keeps blocks and their results: in memory up to a budget, and beyond it in a scratch file. It uses memory
 // again, since fresh pages cost more than copying a block. It is safe for concurrent use.
 type store struct {
-	most int64
-	unit int // the size of the largest batch; buffers have that capacity, or half of it, a quarter, and so on
+	most int64 // the limit for budget, from Config.Memory
+	unit int   // the size of the largest batch; buffers have that capacity, or half of it, a quarter, and so on
 
 	mu         sync.Mutex
-	budget     int64            // at most most
+	budget     int64            // the bytes that may be in memory at present
 	used, idle int64            // bytes of the buffers in use, and of those in free
 	free       map[int][][]byte // by capacity
 	heap       scratch.Heap
-	lacksFile  bool // it could not be made
+	lacksFile  bool // the scratch file could not be made
 	closed     bool
 }
 
-// leastBytes is the budget beside the blocks of a call, as long as the scratch file costs little beside the calls.
+// leastBytes is the budget beyond two batches while calls are costly, which means so slow that the
+// scratch file adds little to their time.
 const leastBytes = 2 << 20
 
 // adapt sets the budget for calls that are costly or not.

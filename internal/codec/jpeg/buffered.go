@@ -25,10 +25,10 @@ type buffered struct {
 	good    int           // the last row of MCUs for which the latest scan has data
 	scans   int           // number of scans so far
 	wrong   int           // number of scans that do not follow from those before
-	only    []bool
-	dc, ac  [4]huffman // for the components of the current scan
+	only    []bool        // for a row of blocks: which have only a DC coefficient
+	dc, ac  [4]huffman    // for the components of the current scan
 	smooth  bool
-	done    bool
+	done    bool // all scans have been read
 	guessed coefRow
 }
 

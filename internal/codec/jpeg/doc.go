@@ -27,4 +27,8 @@
 //
 // The package writes baseline files, with the same bytes as libjpeg's cjpeg -baseline -restart 1.
 // Each row of blocks is a segment between restart markers. Any process can encode a segment.
+//
+// An MCU (minimum coded unit) is the 8 × 8 blocks of a scan's components that cover the same
+// pixels. In the code, band numbers a row of MCUs; only a band of coefficients is the range that a
+// progressive scan codes. A plane holds the decoded samples of one component.
 package jpeg

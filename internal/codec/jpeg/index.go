@@ -16,7 +16,8 @@ type index struct {
 	markers int // how many were found
 }
 
-// period returns after how many rows of MCUs, and how many restart intervals, both end together.
+// period returns the length of a period, in rows of MCUs and in restart intervals. A period is the
+// shortest run after which a restart marker falls at the start of a row, where decoding can begin.
 func (s *scan) period() (bands, intervals int) {
 	common, rest := s.restart, s.mcusX
 	for rest > 0 {

@@ -147,8 +147,8 @@ type sequential struct {
 	mcu    []blockPlace
 	chunks [4]chunk
 	coefs  []int16
-	only   []bool
-	ranOut bool // the data ended within the chunk, so its last coefficient may be too large
+	only   []bool // for each block of coefs: it has only a DC coefficient
+	ranOut bool   // the data ended within the chunk, so its last coefficient may be too large
 }
 
 // chunk says where the coefficients of a component are stored.

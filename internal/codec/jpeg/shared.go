@@ -30,7 +30,7 @@ type shared struct {
 	changed      sync.Cond
 	first, next  int   // the ring has the rows of MCUs from first to next-1
 	users        []int // for each place in the ring, how many callers read from there on
-	busy, failed bool
+	busy, failed bool  // a caller is decoding row next; decoding that row has failed
 }
 
 // readRows reads the first of some rows, and returns their number. It leaves the others, and all errors, to a Stream.

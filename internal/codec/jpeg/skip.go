@@ -42,7 +42,8 @@ func stepOf(symbol uint8) uint {
 	return uint(symbol>>4) + 1
 }
 
-// blockDC is block if only the DC coefficient is needed.
+// blockDC decodes the DC coefficient of a block and skips the others. It returns false if the data
+// has an invalid code.
 func (e *entropy) blockDC(b *[64]int16, dc, ac *huffman, prior *int32) (ok bool) {
 	if ac.skips == nil {
 		ac.skips = newSkips(ac)

@@ -36,7 +36,8 @@ type averager struct {
 	counting      int
 	sums, weights []float64
 	before        [2][]float64 // the sums and weights of the planes before
-	// missing is the sample that does not count, or NaN. empty and other are gap.value and gap.other.
+	// missing is the sample that does not count, or NaN. empty is written where no source counts,
+	// and other replaces an average that equals missing.
 	missing, empty, other float64
 	addRows               func(a *averager, rows [3][]byte, w [3]float64, lo, hi int)
 	addColumns            func(a *averager, dst []byte, x, lo, hi int, scale float64)

@@ -40,7 +40,9 @@ type rowFilter func(dst []byte, src [][]byte, down, deep cover)
 // mostSources is the most rows that a rowFilter gets.
 const mostSources = 3 * 3
 
-// Grain returns a number of pixels. The results in a run of so many may depend on each other, by a rounding.
+// Grain returns the number of pixels at whose multiples a row of results may be split without
+// changing them. With alpha or nodata, bytes are averaged in runs of that length, and the content
+// of a run chooses between two methods that round differently.
 func (s Samples) Grain() int {
 	if s.hasByteAverager() && (s.Alpha || s.Nodata != "") {
 		return partPixels(s.Channels)
@@ -105,7 +107,7 @@ func (r *Reducer) RowOfPlane(dst []byte, z, y int, src [][]byte) {
 
 // axis is the width, the height or the depth of two levels, or a part of it.
 type axis struct {
-	from, to   int
+	from, to   int  // lengths in the larger and in the smaller level
 	first, all int  // of the smaller level: where the part begins, and the whole side
 	stretched  bool // a pixel covers parts of three
 }
@@ -115,8 +117,9 @@ func newAxis(r Rounding, from int) axis {
 	return axis{from: from, to: to, all: to, stretched: from > 2*to}
 }
 
-// cover has the parts of n planes, rows or columns that one of the next level covers, from twice its index on. They are
-// whole numbers, so that sums of integers are exact.
+// cover describes the n planes, rows or columns that pixel i of the smaller level covers, from
+// index 2·i on. weights are proportional to the covered share of each. They are whole numbers, so
+// that sums of integers are exact.
 type cover struct {
 	n       int
 	weights [3]float64
@@ -132,7 +135,7 @@ func (a axis) cover(i int) cover {
 	return cover{a.count(i), [3]float64{1, 1}}
 }
 
-// count returns cover.n.
+// count returns how many pixels of the larger level pixel i covers.
 func (a axis) count(i int) int {
 	if a.stretched {
 		return 3
@@ -140,7 +143,8 @@ func (a axis) count(i int) int {
 	return min(2, a.from-2*i)
 }
 
-// nearest takes the middle of three. The centre lies between two, and GDAL's overviews take the first of them.
+// nearest takes the middle of three sources along each axis. Of two sources it takes the first, as
+// GDAL's overviews do.
 func (r *Reducer) nearest(dst []byte, src [][]byte, down, deep cover) {
 	n, row := r.PixelBytes(), src[deep.n/3*down.n+down.n/3]
 	if r.across.stretched {

@@ -7,14 +7,14 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// isRoundedLimit reports whether a value for missing samples is the last float32 with too few digits.
+// isRoundedLimit reports whether a nodata value is ±math.MaxFloat32 printed with too few digits.
 func isRoundedLimit(v float64) bool {
 	return math.Abs(v) >= samples.NearLimit && math.Abs(v) < math.MaxFloat32
 }
 
-// withLimitMissing returns a filter that takes all samples from such a value to the last float32
-// for missing. A copy keeps them as they are, and some programs mark missing samples with the last
-// float32 whatever they call it.
+// withLimitMissing returns a filter that treats all samples from a rounded nodata value to
+// ±math.MaxFloat32 as missing. Some programs store the exact limit although they declare the
+// rounded value, and a job that only copies pixels leaves those samples unchanged.
 func withLimitMissing(filter rowFilter, value float32) rowFilter {
 	var rows [mostSources][]byte
 	return func(dst []byte, src [][]byte, down, deep cover) {

@@ -10,9 +10,9 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// opacity says where alpha comes from.
+// opacity says what the Step does with alpha.
 type opacity struct {
-	used bool // by a stage of its own
+	used bool // plan.mix adds stages that keep or flatten alpha
 	loss loss
 }
 

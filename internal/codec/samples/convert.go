@@ -11,7 +11,7 @@ import (
 
 type applier = func(dst, src []byte, w *work)
 
-// each adds a stage that converts sample by sample, and follows it with the value of missing samples.
+// each adds a stage that converts sample by sample. The nodata value is converted in the same way.
 func (p *plan) each(to dtype.Type, apply applier) {
 	c := &p.colours
 	if p.missing.stored() {

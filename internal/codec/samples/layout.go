@@ -5,6 +5,12 @@
 // A Step picks bands, looks up palettes, converts the type, marks missing samples, and keeps, drops or
 // flattens alpha. Decoders call it for each row while that row is in the processor's cache, so no copy of
 // the stored image exists.
+//
+// New first makes all decisions, in a plan, and then builds a chain: a gatherer, which copies the
+// picked bands out of the stored row, and stages, each of which converts the result of the one
+// before. A sample is missing if it has the nodata value or the file's mask hides it. If the file
+// has no single nodata value to offer, the spare value of the type (dtype.Type.Spare) marks missing
+// samples. A correction names a case in which earlier versions delivered other samples.
 package samples
 
 import (

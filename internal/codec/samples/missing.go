@@ -25,32 +25,35 @@ const (
 	respectedNodata = "nodata of calc and scale" // they ignored missing samples, or confused valid ones with them
 )
 
-// NearLimit is the size from which a value for missing samples is the last float32 with too few digits.
+// NearLimit is the magnitude from which a nodata value counts as a rounded ±math.MaxFloat32.
+// Programs often print that value with too few digits.
 const NearLimit = 3.4028e38
 
+// isLimit reports whether t is Float32 and v is ±math.MaxFloat32, possibly rounded.
 func isLimit(t dtype.Type, v float64) bool {
 	return t == dtype.Float32 && math.Abs(v) >= NearLimit && math.Abs(v) <= 3.403e38
 }
 
 // missing follows the value of missing samples through the stages.
 type missing struct {
-	value   float64 // among the samples of the last stage
+	value   float64 // the nodata value after the stages that were added so far
 	origin  origin
-	masks   bool    // the file's mask counts, if it has one
-	moves   bool    // a stage may give that value for other samples, too
-	rounded float32 // the value as it was given, if it stands for the last float32; otherwise 0
+	masks   bool    // the file's own nodata value and mask count, if it has any
+	moves   bool    // a stage changes valid samples that would collide with value
+	rounded float32 // the given value if it is a rounded ±math.MaxFloat32; otherwise 0
 }
 
-// origin says where missing samples come from.
+// origin says where missing samples come from. The order matters: from stored on, the file's own
+// samples may be missing, and from unified on, plan.unify replaces them.
 type origin int
 
 const (
 	noneMissing origin = iota
-	forOutside         // a spare value marks Policy.AddsMissing
-	declared           // only the result can have them
-	stored             // the file may have samples of that value
-	unified            // and the first stage replaces the stored values by a spare one
-	perBand            // because the picked bands have different values
+	forOutside         // the caller adds them (Policy.AddsMissing), with the spare value
+	declared           // no stored sample is nodata, but the result has a nodata value
+	stored             // stored samples may have the nodata value
+	unified            // the first stage replaces stored nodata by the spare value
+	perBand            // unified because the picked bands have different nodata values
 )
 
 func (m missing) any() bool    { return m.origin != noneMissing }
@@ -178,9 +181,9 @@ func (p *plan) holdNodata(text string, v float64) error {
 	return nil
 }
 
-// unround adds a stage for a value that is the last float32 with too few digits. Some programs mark
-// missing samples with the last float32 nevertheless, and others with the rounded value, so both
-// and all between are missing.
+// unround adds a stage if the nodata value is a rounded ±math.MaxFloat32. Some programs then store
+// the exact limit in missing samples, and others the rounded value. The stage changes the rounded
+// value, and all between the two, to the limit.
 func (p *plan) unround() {
 	rounded, last, c := p.missing.rounded, float32(p.missing.value), &p.colours
 	if rounded == 0 {
@@ -261,8 +264,9 @@ func (p *plan) freeSpareValue() {
 	})
 }
 
-// through converts the value with a stage. It returns a stage that gives the new value for missing samples
-// and NaN, and for no others.
+// through converts the nodata value with the stage apply, and returns the stage to use. If apply is
+// a lossy conversion to integers, the returned stage also turns NaN into the new nodata value, and
+// moves valid samples that land on that value to a neighbouring one.
 func (m *missing) through(from, to dtype.Type, apply applier, lossy bool) applier {
 	w, old, now := pool.Get().(*work), m.value, make([]byte, to.Bytes())
 	defer pool.Put(w)
@@ -309,8 +313,9 @@ func (p *plan) applyMask() {
 	})
 }
 
-// spare is for a value of missing samples that is not the file's. It returns the sample of that value,
-// the sample that replaces valid ones of it (nil for floating point), and the end of a notice about both.
+// spare returns the bytes of the current nodata value in type t. Valid integers may have that value
+// too: other is the sample that replaces them, or nil for floating point. text names both for a
+// notice.
 func (p *plan) spare(t dtype.Type) (sample, other []byte, text string) {
 	text = string(p.missing.text())
 	if !t.IsFloat() {

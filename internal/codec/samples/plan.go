@@ -17,10 +17,10 @@ type plan struct {
 	l Layout
 	o Options
 
-	keeps   bool    // the depth
+	keeps   bool    // the samples keep their type, by option or by default
 	usual   bool    // the image can become grey or RGB of 8 bits with these options
 	expands bool    // a palette or a model of colours gives RGB or grey of 8 bits
-	white   float64 // among the samples of the last stage
+	white   float64 // the value of white after the stages that were added so far
 	opacity opacity
 	missing missing
 }
@@ -53,6 +53,9 @@ func New(l Layout, o Options) (*Step, error) {
 	return p.Step, nil
 }
 
+// chooseDepth sets p.usual and p.keeps. An image is usual if it gives grey or RGB and its black and
+// white are known, from the file or from Options.Scale. Other images keep their type by default,
+// but the rule GreyOrRGB refuses them.
 func (p *plan) chooseDepth() error {
 	l, o, n := p.l, p.o, len(p.o.Bands)
 	coloured := n == 0 && l.NoColours == nil || n == 1 || n == 3

@@ -26,8 +26,8 @@ func (p *plan) pickedNodata() []dtype.Nodata {
 	return own
 }
 
-// widen chooses floating point if the caller takes that as well. NaN then marks missing samples, so valid ones
-// keep their values.
+// widen changes the delivered type to floating point if the Policy allows it. NaN then marks
+// missing samples, so no valid sample has to give up its value.
 func (p *plan) widen() {
 	switch rules := p.o.Policy; {
 	case !p.keeps || p.o.Scale != nil || p.Unscaled:

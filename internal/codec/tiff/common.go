@@ -29,10 +29,9 @@ func (f *file) readCommon() *common {
 	}
 }
 
-// ofFirst gives the zero value if the first directory is damaged. It shares no directory, since that notes its errors.
-//
-// The returned function calls read on its own copy of the first directory, once, and caches the
-// result.
+// ofFirst returns a function that calls read on the first directory once and caches the result,
+// which is the zero value if that directory is damaged. Each such function parses the directory
+// again: a directory records errors in itself, so it cannot be shared.
 func ofFirst[T any](f *file, read func(*directory) T) func() T {
 	return sync.OnceValue(func() (value T) {
 		if d, err := f.directoryAt(f.first); err == nil {

@@ -238,6 +238,7 @@ func (d *directory) list(tag uint16, limit int64) []uint64 {
 	return vs
 }
 
+// wholes returns the unsigned integers of an entry. More than limit values are an error.
 func (d *directory) wholes(e entry, limit int64) ([]uint64, error) {
 	if !isWhole(e.kind) {
 		return nil, fmt.Errorf("type %d is not an integer type", e.kind)

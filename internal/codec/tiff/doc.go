@@ -31,4 +31,15 @@
 // TIFF 6.0 (Adobe, 1992); TIFF Technical Notes 1 to 3; the BigTIFF design (libtiff, 2007);
 // ITU-T T.4 and T.6 (fax); LERC Byte Stream Specification (Esri); GeoTIFF 1.1 (OGC 19-008r4); Exif
 // 2.32 (CIPA DC-008); OpenSlide's notes on the formats of slide scanners.
+//
+// Terms:
+//   - A directory is an IFD. The chain is the linked list of directories that begins in the header.
+//   - A page is a directory of the chain that is neither a mask nor a reduced copy. Its levels are
+//     the page itself and its reduced copies. Slices are images of a stack that share one
+//     directory.
+//   - A block is a strip or tile. A cell is the blocks that cover the same pixels: one, or one per
+//     band if the bands are stored in separate planes. In a stack, plane means a 2D image instead.
+//   - When writing, a chunk is the pixels that are encoded at once. It becomes one or more pieces,
+//     such as a tile and its mask. Both terms come from package pyramid, imported as grid.
+//   - A description is the text of the tag ImageDescription. A slide is a scanned microscope slide.
 package tiff

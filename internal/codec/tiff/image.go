@@ -135,7 +135,7 @@ func (p *pyramid) nodata() string {
 	return strings.Replace(text, "-nan", "nan", 1) // as C prints some NaNs
 }
 
-// respelled returns the value for the text of GDAL's tag.
+// respelled converts the text of GDAL's nodata tag, with one spelling each for infinity and NaN.
 func respelled(text string) dtype.Nodata {
 	sign := text[:len(text)-len(strings.TrimLeft(text, "+-"))]
 	begins := func(start string) bool { return strings.HasPrefix(strings.ToLower(text[len(sign):]), start) }

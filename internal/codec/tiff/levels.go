@@ -37,6 +37,10 @@ const (
 
 // pyramid finds a page, from 1, and its levels. With number 0, the file must be a slide or have
 // only one page.
+//
+// Numbers beyond the last page choose the slices of a single directory, or else a slide's label and
+// macro images. A file of several pages is accepted with number 0 only if it has one main image,
+// which slideImage or hasOnePlane finds.
 func (f *file) pyramid(number int) (*pyramid, error) {
 	at, pageErr := f.page(number)
 	several, _ := errors.AsType[*PagesError](pageErr)
@@ -252,7 +256,8 @@ func ratio(a, b [2]int) [2]float64 {
 	return [2]float64{float64(a[0]) / float64(b[0]), float64(a[1]) / float64(b[1])}
 }
 
-// peek is like number, but takes a damaged tag for a missing one.
+// peek returns the first value of a tag, or missing if the tag is absent or damaged. Unlike number,
+// it does not set d.err.
 func (d *directory) peek(tag uint16, missing uint64) uint64 {
 	if vs, err := d.wholes(d.entries[tag], 1<<12); err == nil {
 		return vs[0]
@@ -268,6 +273,7 @@ func (d *directory) pixels() [2]int {
 // As in libtiff, the size of tiles alone makes tiles.
 func (d *directory) tiled() bool { return d.has(tagTileWidth) || d.has(tagTileHeight) }
 
+// page reports whether d is marked neither as a reduced copy nor as a mask.
 func (d *directory) page() bool {
 	return d.peek(tagNewSubfileType, 0)&(subfileReduced|subfileMask) == 0
 }

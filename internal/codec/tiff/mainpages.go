@@ -23,7 +23,8 @@ func (s *Source) MainPages() (pages int, notices notice.List, err error) {
 	return pages, notices, s.contents().CheckOneFile()
 }
 
-// CheckWhole is like CheckPlanes. It also refuses planes in other files, and a damaged link between pages.
+// CheckWhole returns an error unless all planes can be read from this file: it refuses planes that
+// are announced but missing, planes in other files, and a damaged link between pages.
 func (s *Source) CheckWhole() error {
 	if err := s.contents().CheckOneFile(); err != nil {
 		return err
@@ -89,7 +90,8 @@ func (s *Source) omeSlidePlanes(first *directory) int {
 		if err != nil || d.pixels() == full { // a "label" of the full size is a segmentation
 			return 0
 		}
-		// Without names, the rule is that of isPyramid.
+		// If the other images are not named as labels, they must look like them: smaller images in
+		// strips, after a tiled image with levels.
 		isSlide := first.tiled() && first.has(tagSubIFDs)
 		isThumbnail := !d.tiled() && d.pixels()[0] < full[0] && d.pixels()[1] < full[1]
 		if !labelled && !(isSlide && isThumbnail) {

@@ -68,8 +68,9 @@ func ungroup(row, groups []byte, size int, littleEndian bool) {
 	}
 }
 
-// sumBlocks undoes the differences in as much of a row as a vector routine can. It returns the rest,
-// which begins with pixel finished bytes.
+// sumBlocks undoes the differences in as much of a row as a vector routine can. pixel is the size
+// of a pixel in bytes. It returns the rest of the row, preceded by that many finished bytes, from
+// which the caller continues.
 func sumBlocks(sums func(row *byte, blocks, pixel int), row []byte, pixel int) []byte {
 	if !vectors || pixel < 1 || pixel > 16 || len(row) < 16 {
 		return row

@@ -14,7 +14,7 @@ type Index struct {
 	At          metadata.Numbers // the offsets of their directories
 	Number      metadata.Numbers // of each among all directories, from 0
 	Directories int
-	Slices      int `json:",omitempty"` // that take the place of the only page
+	Slices      int `json:",omitempty"` // if not 0, the slices of the only page count as pages
 }
 
 // Source reads any page of a file at a cost that does not grow with their number. It is safe for concurrent use.
@@ -25,8 +25,8 @@ type Source struct {
 
 	// Only List sets the rest.
 	cut     bool   // a link is damaged
-	forms   []bool // whether each page has the form of the page before it
-	uniform bool   // all have
+	forms   []bool // whether each page has the size, samples and blocks of the one before
+	uniform bool   // forms is true for all pages after the first
 }
 
 // Indexed returns the Source of a file that List has walked before. It reads only the header.
@@ -81,7 +81,7 @@ func (x Index) Stored(page int) int {
 	return x.Number[page]
 }
 
-// Page is the inverse of Stored.
+// Page returns the page for the number of a directory or slice. ok is false if that is not a page.
 func (x Index) Page(stored int) (page int, ok bool) {
 	if x.Slices > 0 {
 		return stored, stored < x.Slices
@@ -89,7 +89,7 @@ func (x Index) Page(stored int) (page int, ok bool) {
 	return slices.BinarySearch(x.Number, stored)
 }
 
-// stored returns Stored for so many pages at the start.
+// stored returns the directory or slice of each of the first pages.
 func (x Index) stored(pages int) []int {
 	all := make([]int, pages)
 	for page := range all {
@@ -131,13 +131,15 @@ func (s *Source) Alike(series metadata.Series) bool {
 type listed struct {
 	at         uint64 // the offset of its directory
 	standalone bool   // no masks or reduced copies follow it
-	bare       bool
-	describe   func(bands int) []byte
-	member     bool // describe is right, whatever the file says
+	// bare says that only the samples matter: descriptions and the resolution are not read.
+	bare     bool
+	describe func(bands int) []byte
+	member   bool // the caller gave describe; it overrides the page's own description
 }
 
-// Parse is the function Parse for a page, from 0. If bare is set, the Image lacks notices, descriptions and the
-// resolution. describe, unless nil, returns the description of a page that the OME-XML of another file lists.
+// Parse parses a page, from 0, without searching the chain for it. If bare is set, the Image lacks
+// descriptions, the resolution and the notices about them. describe, unless nil, returns the
+// description of a page that the OME-XML of another file lists.
 func (s *Source) Parse(page int, o Options, bare bool, describe func(bands int) []byte) (*Image, error) {
 	directory, next := min(page, len(s.At)-1), s.Directories
 	if directory+1 < len(s.At) {

@@ -111,7 +111,9 @@ func (s stackSource) imageJNames(channels int) []string {
 	return names
 }
 
-// imageJTags returns ImageJ's own tags with the items that hold for the stack. channels is as Framer.From.
+// imageJTags returns ImageJ's own tags with the items that still hold for the output. stored has
+// the source page, from 1, of each output page. If the source's channels have become bands
+// (changes.Banded), channels has the source channel, from 0, of each band.
 func (s stackSource) imageJTags(stored, channels []int, changes metadata.Changes) []metadata.Tag {
 	d, le, header := s.first, binary.LittleEndian, []byte("JIJI")
 	var sizes, data []byte
@@ -141,6 +143,9 @@ func (s stackSource) imageJTags(stored, channels []int, changes metadata.Changes
 }
 
 // imageJItems returns the items of a type that hold for the stack, and the size of the numbers in them.
+//
+// ImageJ's types are labl (labels of pages), info and prop (texts), rang (display ranges), luts
+// (lookup tables), roi (a region) and over (overlays).
 func imageJItems(kind string, items [][]byte, stored []int, s metadata.Changes) (kept [][]byte, numberBytes int) {
 	switch {
 	case kind == "labl":

@@ -50,7 +50,9 @@ func (t *Tiles) tables(pieces []uint32, at int64, big bool) [][]metadata.Tag {
 	return t.tileTables(pieces, at, big, big)
 }
 
-// tileTables is tables, whose sizes have 64 bits only if bigSizes.
+// tileTables returns the tags TileOffsets and TileByteCounts for each directory of a level. pieces
+// has the sizes of its encoded tiles, which begin at offset at. big gives the offsets 64 bits, and
+// bigSizes the sizes.
 func (t *Tiles) tileTables(pieces []uint32, at int64, big, bigSizes bool) [][]metadata.Tag {
 	all, frame := make([][]metadata.Tag, t.layout.Pieces), int64(0)
 	if t.Flavour == COG {
@@ -94,7 +96,8 @@ func (h *tileHeader) place() int64 {
 	return at
 }
 
-// front returns the file up to the tables, and makes these.
+// front returns the TIFF header and all directories. It also fills h.rear with the tables of tile
+// offsets and sizes, which follow the directories at h.rearAt.
 func (h *tileHeader) front() []byte {
 	h.rear = h.rear[:0]
 	all := make([][]*node, h.layout.Pieces) // by piece and level
@@ -202,7 +205,7 @@ func ofFurtherBand(m metadata.Metadata, band int) metadata.Metadata {
 	return metadata.Metadata{Geo: geo, Resolution: m.Resolution}
 }
 
-// putJPEG adds the tags of tiles in JPEG, if they are.
+// putJPEG adds the tags that JPEG tiles need. It does nothing for other compressions.
 func (t *Tiles) putJPEG(n *node) {
 	if t.jpeg == nil {
 		return

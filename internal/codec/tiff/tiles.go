@@ -34,13 +34,14 @@ type Tiled struct {
 	Fineness *jpeg.Fineness
 }
 
-// Tiles is the pyramid.File of a TIFF, or a PageWriter. The pieces of a block are its tiles, one for each plane, and then its mask.
+// Tiles encodes a tiled image, either as a whole TIFF (pyramid.File) or as a page of a stack
+// (PageWriter). The pieces of a chunk are its tiles, one for each plane, and then its mask.
 type Tiles struct {
 	Tiled
 	layout  grid.Layout
 	planes  int      // 1, or one for each band
-	tile    *Encoder // of an image that is one tile of one plane, in one strip
-	mask    *Encoder // the same for the bytes of a mask; may be nil
+	tile    *Encoder // encodes a tile of one plane as if it were an image of one strip
+	mask    *Encoder // encodes a tile of the mask, as bytes of 8 pixels; may be nil
 	jpeg    *jpeg.Encoder
 	buffers sync.Pool // of *tileBuffer
 }
@@ -172,7 +173,8 @@ func (t *Tiles) appendRows(dst []byte, start, piece, y, end int, rows [][]byte) 
 // frameBytes is the size of what stands before a tile of a COG, its length, and after it, a copy of its end.
 const frameBytes = 4
 
-// tileBuffer holds a tile that is not a part of the block's rows as they are.
+// tileBuffer holds a tile that must be built before it is encoded: a padded tile, some of the
+// bands, or a mask.
 type tileBuffer struct {
 	bytes []byte
 	rows  [][]byte

@@ -36,6 +36,9 @@ func (d *directory) volume() volume {
 	return d.findVolume()
 }
 
+// findVolume finds how the slices of d are stored. Either the tag ImageDepth declares them and the
+// tables list the blocks of all slices, or the tables list only the first slice and the others
+// follow it uncompressed, as in large files of ImageJ.
 func (d *directory) findVolume() volume {
 	s := volume{slices: d.declaredSlices(), layers: 1, deep: 1}
 	if s.slices == 1 {

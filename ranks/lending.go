@@ -51,7 +51,8 @@ const (
 	stopBorrowing // no further order follows
 )
 
-// loan comes before the samples of a batch.
+// loan is the message with which a lender announces a batch: the blocks for one call of user code.
+// The batch's samples follow in the next message.
 type loan struct {
 	Batch    int64 // -1 if the lender has no more
 	Released int64 // the first batch whose result the lender may still need

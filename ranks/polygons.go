@@ -6,7 +6,9 @@ import (
 	"halorun/internal/raster"
 )
 
-// parsePolygons reads the partners of GeoJSON while the head does, instead of after it. Opening INPUT reports errors.
+// parsePolygons parses the GeoJSON files among INPUT's partners (the further inputs that are read
+// beside it). Members on the head's host thus parse them while the head does, not afterwards.
+// Errors are ignored here, since opening INPUT reports them.
 func (i *input) parsePolygons() {
 	in := i.job.Input
 	for _, p := range in.With.Carried() {

@@ -47,7 +47,7 @@ type Rank struct {
 	ledger   *checkpoint.Ledger // nil without checkpoints
 	tried    []recipe.Kind      // the results of the trial calls
 	grids    []*grid.Grid       // by stage; nil where it runs no code
-	computed map[int]rowset.Set // by Rank.recorded
+	computed map[int]rowset.Set // this rank's rows, by the stage's number in the ledger
 
 	// For the present epoch:
 	world    *group.Group
@@ -60,7 +60,7 @@ type Rank struct {
 	memory   int64         // Job.usableMemory at the latest plan
 	planning time.Duration // of the latest plan
 	repeated float64       // on the head: the share of a remote INPUT that was read again
-	weights  []float64
+	weights  []float64     // on the head: the members' speeds, for the next plan; may be nil
 }
 
 // New returns a new Rank. The process started at began.

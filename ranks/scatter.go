@@ -71,7 +71,7 @@ func (r *Rank) scatterTall(in *compute.TallInput, reads [][]kernels.Rows) (s sup
 	}
 }
 
-// lendingRows returns the supply.lend for a reader of INPUT.
+// lendingRows wraps a reader of INPUT for rows that go to other ranks, and measures its time.
 func (r *Rank) lendingRows(read kernels.Reader) kernels.Reader {
 	return func(y int, dst [][]byte) error {
 		r.probe.Step("scatter", 0)
@@ -153,7 +153,8 @@ func (r *Rank) cache(st kernels.Stage, plan plan.Stage, s *supply) *chunkrows.Ca
 	return c
 }
 
-// using returns the supply.begin for a cache.
+// using returns a function that closes the cache when the stage's context ends. If INPUT can only
+// be read in order, the function also starts decoding ahead.
 func (r *Rank) using(c *chunkrows.Cache) func(context.Context, *errgroup.Group) {
 	return func(ctx context.Context, g *errgroup.Group) {
 		context.AfterFunc(ctx, func() { c.Close(context.Cause(ctx)) })

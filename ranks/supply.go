@@ -98,7 +98,8 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.
 	return readers
 }
 
-// threadReader supplies a thread with rows: from its own rank or from messages.
+// threadReader supplies a thread with rows. The reader mine reads the rows in own, which this rank
+// has itself. The reader sent gets all other rows from messages.
 type threadReader struct {
 	supply
 	own        rowset.Set

@@ -28,19 +28,19 @@ type tally struct {
 	decoded int64          // pixels, of earlier readers
 	damage  raster.Damage  // that they found
 
-	resumed, finished rowset.Set // planes finished by earlier attempts, and by this rank
-	seconds           map[int]float64
+	resumed, finished rowset.Set      // planes finished by earlier attempts, and by this rank
+	seconds           map[int]float64 // working time by plane; nil without Job.TimesPlanes
 	bytes             []int64
 	notices           []string
 
-	planned  int64
+	planned  int64 // rows that all ranks had to compute in this rank's first plan
 	tileRows int
 
 	epoch uint32
 	// Rows of all stages: in total, to be computed in this epoch, and computed by this rank before
 	// it.
 	all, left, before int64
-	whole             int // all rows that passed can count
+	whole             int // the sum of passed over all ranks when the job is complete
 	empty             int // rows of the last stage that need no work
 	sections          int // how many rows of the plan make one of OUTPUT; 0 means 1
 }
@@ -79,7 +79,7 @@ func (t *tally) plan(part compute.Part, first int, p plan.Plan, epoch uint32) {
 	}
 }
 
-// spare corrects the rows that are left by some that need not be computed.
+// spare subtracts rows that need not be computed from the rows that are left.
 func (t *tally) spare(rows int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -105,6 +105,7 @@ func (t *tally) work(plane int, took time.Duration, ends bool) {
 	}
 }
 
+// weigh stores the encoded size of each plane.
 func (t *tally) weigh(bytes []int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

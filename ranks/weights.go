@@ -13,6 +13,8 @@ import (
 // of signedFiles. The costs are rough, in nanoseconds; idle threads make up for a large error.
 func servingWeights(p *recipe.Image, readers []bool, head, threads int, inputBytes int64, files float64) []float64 {
 	const watching = 0.01 // of a thread, for each other member: ssh, progress and pace
+	// The costs are for a unit of Image.Work, for a byte that is decoded, encoded or sent, and for
+	// a signed file. compression is the assumed ratio of a compressed OUTPUT.
 	const worked, decoded, encoded, sent, signed, compression = 1.0 / 32, 1, 4, 1, 60e3, 8
 	in := float64(p.PixelsRead()) * float64(p.Stages[0].In.Channels)
 	out := float64(p.Output.Width) * float64(p.Rows()) * float64(p.Output.PixelBytes())

@@ -18,7 +18,7 @@ const gatherTime = 300 * time.Millisecond
 
 // arrival is a host that joins the job, or gets more ranks.
 type arrival struct {
-	ticket any  // nil if the host takes over from one with a notice
+	ticket any  // of the Order; nil if the roster itself has called the host, such as a spare
 	fresh  bool // the host had no agent
 	ranks  int
 	seats  []*seat // nil until an epoch begins with them

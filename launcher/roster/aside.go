@@ -9,6 +9,10 @@ import (
 	"halorun/launcher/control"
 )
 
+// apply counts a failure against the member on which it happened. After repeated failures, the
+// member or its whole host is set aside: it hands over its work and leaves the job. Failures count
+// as repeated if two of a living member's blocks or images fail in a row, or three of its last
+// eight, or if two have ended members on the host.
 func (b Blame) apply(r *Roster) {
 	m, second := r.seats.members[b.Member], r.seats.members[b.Second]
 	if r.isDecided() || !m.host.running || m.host.departure != nil || m.seat.aside {

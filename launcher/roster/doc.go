@@ -17,6 +17,11 @@
 // Ranks connect for a planned epoch while they still compute in the one before. A rank that has found
 // no free slot after a loss leaves like those of a departure, once another host has arrived.
 //
+// A member is drained once it has handed its finished work over to the others. A rank or a host is
+// set aside if it must leave because work fails there. A barred host takes over no lost ranks. A
+// crowded rank replaces a lost one on a host without a free slot. A notice is a warning that a host
+// will soon be taken away. The head has INPUT and OUTPUT, and runs on the launcher's machine.
+//
 // For any order of inputs (TestLaws):
 //
 //   - Each epoch has a rank that stays, and its head on this machine. A member that has left never returns.

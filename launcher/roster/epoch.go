@@ -57,6 +57,8 @@ func (e *epoch) pass(m *member, s stage) bool {
 func (e *epoch) allHave(s stage) bool { return e.count[s] == len(e.members) }
 
 // fence notes that a member waits at the fence. For the last one, it returns the values of all.
+//
+// A fence is a barrier at which the members exchange values.
 func (e *epoch) fence(m *member, values map[string][]byte) *control.Table {
 	maps.Copy(e.put, values)
 	e.pass(m, fenced)

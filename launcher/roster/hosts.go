@@ -33,7 +33,7 @@ type host struct {
 	fatalFailures int    // images that have ended its members, and then succeeded elsewhere
 	unreached     string // why its latest arrival got no agent
 
-	setAside []*member // without their host; their slots stay empty
+	setAside []*member // members set aside while the host stays; their slots stay empty
 
 	arrival   *arrival
 	departure *departure
@@ -57,6 +57,8 @@ type hosts struct {
 	all  []*host // by id
 	head *host
 	// A hostfile may list far more hosts than are in these lists, which most steps read.
+	//
+	// missed has the lost hosts that the roster tries to bring back (recall.go).
 	running, arriving, departing, missed []*host
 	gatherBy                             time.Time // until then, connected arrivals wait for the others
 	retried                              int       // further tries to replace departing hosts

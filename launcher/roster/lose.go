@@ -165,6 +165,9 @@ func (r *Roster) notStarted(m *member, err error) {
 
 // failed handles a rank's failure. Failures after the first one, and failures because the job is
 // being stopped, are not events.
+//
+// consequence means that another failure may have caused err. The roster then waits for causeTime,
+// so that it can report that failure instead.
 func (r *Roster) failed(m *member, err error, consequence bool) {
 	switch e := &r.epoch; {
 	case r.isDecided():

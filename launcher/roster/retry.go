@@ -97,7 +97,7 @@ func (r *Roster) pair(t *retry) {
 	}
 }
 
-// passPiece sends a piece to the other member of its retry.
+// passPiece forwards a part of a retry's data from one of its two members to the other.
 func (r *Roster) passPiece(from *member, p *control.Piece) {
 	for _, t := range r.retries.open {
 		to := t.second

@@ -41,7 +41,7 @@ type seat struct {
 	arriving bool // its first member has not joined the running job yet
 	crowded  bool // it stands in for a lost host, without a slot of its own
 	relieved bool // it was crowded, and a rank of a new host takes its place
-	aside    bool // its failures succeed elsewhere
+	aside    bool // it must leave, since work that fails on it or its host succeeds elsewhere
 	dropped  bool // permanently: other ranks do its work
 
 	lost    *loss  // from which the job has not recovered yet
@@ -66,7 +66,7 @@ func (s *seat) stays() bool {
 	return s.member != nil && s.Rank != HeadRank && !s.arriving && !s.mustLeave()
 }
 
-// settle ends the time that the seat's loss has cost.
+// settle closes the seat's open loss, if any, and adds its duration to LostSeconds.
 func (s *seat) settle(now time.Time) {
 	if s.lost != nil {
 		s.LostSeconds += now.Sub(s.lost.at).Seconds()
@@ -85,7 +85,8 @@ type member struct {
 	result  []byte // the latest that it reported
 
 	health health
-	// failures has a bit for each of its last 8 blocks or images, up to the latest that has succeeded only elsewhere.
+	// failures has a bit for each of 8 successive blocks or images of the member. A bit is set if
+	// that work failed here and then succeeded elsewhere. Bit 0 is the latest such failure.
 	failures uint8
 
 	attached         bool

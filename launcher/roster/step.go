@@ -5,8 +5,10 @@ import (
 	"halorun/launcher/control"
 )
 
-// Input is something that has happened. A Host of type int is an index into Config.Hosts, which Reach
-// continues. The nil Input only says that time has passed.
+// Input is something that has happened. The nil Input only says that time has passed.
+//
+// In inputs and actions, a field Host of type int is an index into Config.Hosts. Hosts that are
+// added later get the next numbers, which the launcher learns from Reach.
 type Input interface{ apply(*Roster) }
 
 type (
@@ -41,7 +43,7 @@ type (
 	Blame struct {
 		Member, Second uint32
 		Failure        string // one line about the first attempt
-		Successes      int
+		Successes      int    // of Member, between its previous failure and this one
 	}
 	// Hold says whether planned epochs must wait, because the job is being suspended.
 	Hold bool

@@ -57,7 +57,9 @@ func (c *Copy) Close() {
 	}
 }
 
-// Prepare takes the files that this host has. head says that they were scanned here.
+// Prepare finds out which files this host must receive. If the host sees the head's own files, it
+// uses them in place. Otherwise Prepare creates the job's tree, and links the cached files into it.
+// head says that this host is the head, which has scanned the files.
 func (c *Copy) Prepare(head bool) (err error) {
 	inPlace := head || inodeOf(c.Dir) == c.Inode && !slices.ContainsFunc(c.Files, func(f File) bool {
 		return c.meter.step() != nil || !f.isInPlace()
@@ -93,8 +95,9 @@ func (c *Copy) Prepare(head bool) (err error) {
 // maxOwnEntries limits the links to a host's own files, in each folder.
 const maxOwnEntries = 10_000
 
-// makeTree creates all folders. Where the code runs, they also lead to this host's own files of other names, as they
-// would without option send. A sent folder has nothing but what was sent.
+// makeTree creates the folders of the job's tree. The working directory and the folders of the code
+// also get symbolic links to this host's own files, unless a sent file has the same name. So the
+// code finds those files as it would without option send. A sent folder gets no such links.
 func (c *Copy) makeTree() error {
 	taken, folders := make(map[string]bool), []string{c.Dir}
 	for _, path := range c.Code {

@@ -17,4 +17,6 @@
 //   - No task ends with an error before task 0 has printed why, since mpirun then kills all others.
 //   - A task that has met task 0 prints nothing, unless it loses task 0.
 //   - The key passes only through PMI, a file that only the user can read, or a file that the user names.
+//
+// The engine is the program that has started the tasks: srun, mpirun or Kubernetes.
 package tasks

@@ -17,4 +17,11 @@
 // differently.
 //
 // A shorter answer is the beginning of a longer one. No image, however empty, gives a NaN.
+//
+// # Terms
+//
+// The names come from text search. A word is a cluster of keypoint descriptors. An image's terms
+// are its feature vector, and topics are the principal components of the terms. The kind of an
+// image is what it shows; a copy is the same image, perhaps resized, turned or cropped. A Detail
+// has an image's keypoints and its miniature, a tiny grey version.
 package find

@@ -52,7 +52,7 @@ type Dispatcher struct {
 	failed   chan struct{} // closed when failure is set
 	together *together     // the large image at work, or nil
 	blame    blame
-	outage   int            // weights of store errors since an image was done; FullOutage ends the job
+	outage   int            // weights of store errors in a row; FullOutage ends the job
 	outputs  sync.WaitGroup // outputs of large images that are being created or committed
 }
 

@@ -28,7 +28,7 @@ type Member struct {
 	meter             tally
 	store             store
 	memory            *semaphore.Weighted
-	spare             *semaphore.Weighted // memory for images whose codec or user code exceeds Job.Memory
+	spare             *semaphore.Weighted // for codecs and user code that exceed Job.Memory
 	spareBytes        int64               // the size of spare: this rank's share of SpareMemory
 	inbound, outbound *semaphore.Weighted // halves of Job.Transit
 	images            images

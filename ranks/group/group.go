@@ -1,4 +1,6 @@
 // Package group has the members of an epoch as one of them sees them, and their collectives for small values.
+//
+// A member is one process of a job. An epoch is a time in which the members stay the same.
 package group
 
 import "halorun/comm"

@@ -9,8 +9,9 @@ import (
 	"halorun/ranks/plan"
 )
 
-// HandOver makes the moves of a stage. All members follow the same order, so none waits for another that waits for it.
-// take gets the buffers of give as one message.
+// HandOver sends a stage's finished rows from the leaving members to those that stay. For each
+// move, the sender calls give, and the receiver calls take with those buffers joined into one
+// message. All members follow the same order, so they cannot deadlock.
 func (g *Group) HandOver(
 	ctx context.Context, stage int, moves []plan.Move, give func(kernels.Rows) ([][]byte, error), take func(kernels.Rows, []byte) error,
 ) error {

@@ -9,7 +9,8 @@ import (
 	"halorun/comm"
 )
 
-// WaitWith runs work in a group that serves it, and waits for the group.
+// WaitWith runs work in g, whose other goroutines support it, and waits for all of them. It returns
+// the error that RootCause chooses.
 func WaitWith(g *errgroup.Group, work func() error) (err error) {
 	g.Go(func() error {
 		err = work()

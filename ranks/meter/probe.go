@@ -11,7 +11,7 @@ import (
 type Probe struct {
 	Unit    int64                        // replaces the unit of shared file systems; see package sink
 	Turn    int                          // replaces the bytes that a thread is dealt at a time
-	Gain    time.Duration                // as Least in plan.Judge
+	Gain    time.Duration                // replaces the least time that a new plan must save
 	Plan    func(plan.Plan)              // receives each plan
 	Wrote   func(e byterange.Range)      // called before rows or pieces are written to a file
 	At      func(step string, stage int) // called at each step for each tile

@@ -29,6 +29,8 @@ const (
 
 // gain returns how much sooner a stage ends if all threads share what is left, and when it ends otherwise.
 // A thread's last few rows cannot be shared, and an interrupted thread repeats the work of as many.
+//
+// The parameter few is that number of rows.
 func gain(paces []Pace, few int64) (sooner, end time.Duration) {
 	var left, speed, longest float64
 	for _, p := range paces {
@@ -44,6 +46,8 @@ func gain(paces []Pace, few int64) (sooner, end time.Duration) {
 
 // ripe reports whether a new plan need not wait for threads that have nearly finished. Interrupting them would
 // cost more than their last rows.
+//
+// The plan need not wait if more than twice as many threads are idle as have nearly finished.
 func ripe(paces []Pace, few int64) bool {
 	idle, near := 0, 0
 	for _, p := range paces {

@@ -29,4 +29,11 @@
 // Members that leave or do not compute get no runs. What a leaving member holds is moved to ranks that stay.
 //
 // Where OUTPUT has segments or chunks, no run of the last stage begins inside one.
+//
+// # Terms
+//
+// A run is a range of successive rows, which a thread computes tile by tile. A member is a process
+// of the job; it holds the rows that it has finished or restored before this plan. A chunk row is
+// one row of a file's compressed tiles, or one strip. A segment is a run of OUTPUT's rows that is
+// encoded by itself. A partner is a further input that is read beside INPUT.
 package plan

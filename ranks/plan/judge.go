@@ -65,6 +65,9 @@ func (j *Judge) Hear(member int, threads []Pace, now time.Duration) Verdict {
 	return GoOn
 }
 
+// worthIt reports whether a new plan would save enough time, both in seconds and as a share of the
+// stage's duration. It must also interrupt few threads that have nearly finished, and the head or a
+// store must not be the bottleneck. If so, worthIt updates Repeated and, on several hosts, Weights.
 func (j *Judge) worthIt(now time.Duration) bool {
 	stage := j.Plan.Stages[j.Stage]
 	few := int64(max(stage.TileRows, stage.ChunkRows*3/2)) // a thread would decode these again

@@ -14,8 +14,9 @@ func NewLenders(calls []int) *Lenders {
 	return &Lenders{calls: calls, workers: make([]int, len(calls))}
 }
 
-// Next returns the lender for a rank that has found no call left at the rank former, which is itself at first. ok is
-// false if no rank has any.
+// Next returns the lender for an idle rank: the rank with the most calls for each worker. former is
+// the rank whose calls have all begun: the previous lender, or at first the idle rank itself. ok is
+// false if no rank has calls left.
 func (l *Lenders) Next(former int) (lender int, ok bool) {
 	l.calls[former] = 0
 	for rank, calls := range l.calls {

@@ -10,8 +10,10 @@ import (
 	"halorun/kernels"
 )
 
-// regionPlan gives each thread one share of a stack's rows, by their bytes. A border moves to where a turn of a layer
-// begins if that costs a thread at most a sixteenth of its share. Otherwise ranks send each other decoded rows.
+// regionPlan gives each thread one share of a stack's rows, by their bytes. Shares consist of
+// units: the smallest runs of rows that can be dealt out. A unit opens if it shares no chunk of
+// INPUT with the unit before it. A border between shares moves to such a unit if that costs a
+// thread at most a sixteenth of its share. Otherwise ranks send each other decoded rows.
 func regionPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
 	threads, units := j.Ranks*j.Threads, j.Regions[stage].Units(need)
 	p := Stage{TileRows: j.rows(stage, tilesize.Rows(s)), Runs: make([][]kernels.Rows, threads)}

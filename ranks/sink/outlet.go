@@ -14,13 +14,14 @@ import (
 // a comm.Mover, or a feed of a stream. A part is a run of a tile's rows that the head must write.
 // The outlet keeps each thread's latest tiles, so that the end of an epoch does not lose them.
 type outlet struct {
-	ctx    context.Context
-	held   func(kernels.Rows) ([][]byte, error) // reads rows computed under an earlier plan
-	thread map[int]int                          // thread of a part, by its first row
-	parts  []chan [][]byte                      // by thread
-	last   []computedTile                       // by thread: the previous tile, which the mover is sending
-	sent   []computedTile                       // by thread: the tile before it, which may still be in transit
-	stuck  []computedTile                       // by thread: the tile that could not be sent before the epoch ended
+	ctx context.Context
+	// held reads rows that were computed under an earlier plan.
+	held   func(kernels.Rows) ([][]byte, error)
+	thread map[int]int     // thread of a part, by its first row
+	parts  []chan [][]byte // by thread
+	last   []computedTile  // by thread: the previous tile, which the mover is sending
+	sent   []computedTile  // by thread: the tile before it, which may still be in transit
+	stuck  []computedTile  // by thread: the tile that could not be sent before the epoch ended
 }
 
 // computedTile is a tile and its rows. The slice may have more rows than the tile.

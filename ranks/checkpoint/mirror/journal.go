@@ -18,6 +18,8 @@ const journalPrefix = "journal-"
 const maxPieces, maxSmallChunks = 8, 32
 
 // Journal mirrors a file to which the holders of a lease append, one after the other.
+//
+// A piece is the range of the file that one holder has appended. The lease lists the pieces.
 type Journal struct {
 	folder
 	lease *lease.Lease

@@ -15,6 +15,10 @@ import (
 
 // Indexes without header.Grounds have all images on white, where white shapes are blank.
 
+// isBlank reports whether an image's miniature is all white.
+//
+// This file supports older indexes, whose header lacks Grounds. They put every transparent image on
+// a white background, so white shapes vanished and their images are blank in the index.
 func isBlank(d *features.Detail) bool { return slices.Min(d.Miniature[:]) >= 254 }
 
 // Describe returns the features with which to search for an image. missed means that the index must

@@ -3,6 +3,9 @@
 //
 // Percentiles are exact. Each pass over the image finds more leading bits of the samples that they need,
 // from a histogram of the samples that begin with the bits known so far.
+//
+// These bits are those of a sample's key: an unsigned integer of the same size that sorts as the
+// samples do. The leading bits that are known so far are the key's prefix.
 package stats
 
 import (
@@ -46,14 +49,15 @@ type Survey struct {
 
 type band struct {
 	Band
-	centre   float64 // is subtracted before squares are taken, so that they do not cancel
-	samples  [wanted]searched
-	prefixes []uint64   // of the samples, each once; each has a histogram
-	slots    [256]uint8 // a hash table of their indexes plus 1
-	start    int        // of its part of a Tally
+	centre   float64          // is subtracted before squares are taken, so that they do not cancel
+	samples  [wanted]searched // the minimum, the maximum, and the two around each percentile
+	prefixes []uint64         // of the samples, each once; each has a histogram
+	slots    [256]uint8       // a hash table of their indexes plus 1
+	start    int              // of its part of a Tally
 }
 
-// searched is the sample that comes after so many others whose keys have the same prefix.
+// searched is a sample whose value is being searched, such as the minimum. It has the index after,
+// from 0, among the sorted samples whose keys begin with prefix.
 type searched struct {
 	prefix uint64
 	after  int64

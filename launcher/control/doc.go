@@ -22,4 +22,6 @@
 // for Extreme-Scale Systems", EuroMPI 2010). A rank's Fence carries what the other ranks need to
 // know about it. When all ranks of the epoch have reached the fence, each gets the Table of all
 // values.
+//
+// A member is one rank process. It keeps its ID, while its rank number may change with each epoch.
 package control

@@ -58,7 +58,7 @@ type Start struct {
 	Dir     string     `json:"dir"`  // working folder of the ranks; "" is that of the agent
 	Bind    bool       `json:"bind"` // bind each rank to its own cores
 
-	Ended []string `json:"ended,omitempty"` // for jobs.SweepEnded
+	Ended []string `json:"ended,omitempty"` // folders of ended jobs, whose checkpoints can go
 
 	NoticeURL string `json:"notice_url"` // where the agent asks for interruption notices, or ""
 }

@@ -43,11 +43,11 @@ type meeting struct {
 	port     sync.Mutex   // held while the rank listens
 
 	// Guarded by Link.mu:
-	invites  bool // this is the launcher's end, and the rank has no attempt
-	due      time.Time
+	invites  bool      // this is the launcher's end, and the rank has ended its last attempt
+	due      time.Time // the earliest time for the next invitation
 	pause    time.Duration
-	key      []byte
-	unlisten context.CancelFunc // may be nil
+	key      []byte             // of the latest invitation
+	unlisten context.CancelFunc // makes the rank stop listening; may be nil
 	spared   int                // calls of SparePort that are not released
 }
 

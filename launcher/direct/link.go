@@ -40,7 +40,8 @@ const (
 	confirmEvery = window / 2
 )
 
-// Link is one end. Any goroutine may call Send, and one at a time Recv.
+// Link is one end. Any goroutine may call Send, and one at a time Recv. A message travels as a data
+// frame, whose position is the number of bytes in all earlier data frames of that direction.
 type Link struct {
 	control Control
 	ctx     context.Context // ends with control
@@ -61,8 +62,8 @@ type Link struct {
 	conn      *connection      // or nil
 	inbox     map[uint64]frame // by position
 	taken     uint64           // position of the next frame for Recv
-	told      uint64           // the latest value of taken that was sent
-	confirmed uint64           // the other end's told
+	told      uint64           // position up to which this end has confirmed data
+	confirmed uint64           // position up to which the other end has confirmed data
 }
 
 // connection is the result of an invitation.

@@ -59,7 +59,7 @@ type courier struct {
 type batch struct {
 	updates  []Update
 	bytes    int64
-	mistakes []string // attempts to remove from the store
+	mistakes []string // attempts that ended with usageStatus, and are removed from the store
 	ended    []string // attempts whose spools can then be deleted
 }
 
@@ -132,7 +132,7 @@ func (c *courier) collect(ctx context.Context, s Store, run string) (lives bool,
 			return false, spoolError{err}
 		}
 		lives = u.lives()
-		// the first line is missing or damaged
+		// Run differs if the spool's first line is missing or damaged.
 		if !u.isNews(entries, lives, more) || u.attempt.Run != run {
 			continue
 		}
@@ -320,6 +320,8 @@ func (h *History) Refresh(ctx context.Context) error {
 	return err
 }
 
+// refresh delivers the spools and marks killed attempts. left has the errors of unreadable spools,
+// which do not stop it.
 func (h *History) refresh(ctx context.Context) (left, err error) {
 	h.dropWaiting()
 	if s, ok := h.Store.(*sqlStore); ok && h.target.IsFile() {

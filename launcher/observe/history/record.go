@@ -145,8 +145,8 @@ func (r *Recorder) warnFailed(err error) {
 	r.warn("%v; the job continues, and %s", err, r.waiting("its history waits"))
 }
 
-// waiting explains what happens to lines that are not in the store. The given text is for lines
-// that wait.
+// waiting returns the end of a warning about undelivered lines: the text what and the folder in
+// which they wait. If that folder is temporary, it says instead that the lines will be lost.
 func (r *Recorder) waiting(what string) string {
 	if r.temporary != "" {
 		return "lines that are not delivered by the end of the job are lost, since this user has no folder for them"

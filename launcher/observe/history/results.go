@@ -20,8 +20,9 @@ func slack(t time.Time) time.Duration {
 	return 20 * time.Millisecond
 }
 
-// Results returns a function that reports whether a job has written a local file, which has not changed since. The file
-// is that job's OUTPUT, or lies in it if OUTPUT is a folder. It compares the time of the inode, which mv and cp -p cannot keep.
+// Results returns a function that reports whether a local file is the unchanged result of a job
+// with this OUTPUT. The file is OUTPUT, or lies in it. It counts if its mtime is after the start of
+// such a job, and its ctime is not after that job's end. mv and cp -p cannot preserve the ctime.
 func (h *History) Results(ctx context.Context, output string) (isResult func(path string) bool, err error) {
 	const most = 1000 // jobs with OUTPUTs of this name
 	all, err := h.Attempts(ctx, Query{Text: filepath.Base(output), Limit: most})

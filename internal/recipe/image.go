@@ -81,8 +81,9 @@ func (p *Image) placement(stages []kernels.Stage) metadata.Placement {
 	return metadata.Placement(kernels.PlacementOf(stages)).On(p.header.Shrinkage())
 }
 
-// Counts reports whether the rows of a stage count as work. Those of a stage that only copies do if they become
-// chunks, or if the job has no other work. Beside user code, nothing counts.
+// Counts reports whether the rows of a stage count as work. In a job with user code, only the
+// stages that run it count. Otherwise every stage that computes counts. A last stage that only
+// copies counts if OUTPUT has chunks, or if it is the only stage.
 func (p *Image) Counts(stage int) bool {
 	if p.RunsCode() {
 		return p.Stages[stage].Grid() != nil

@@ -62,6 +62,8 @@ func (p *Image) Grids() (all []*kernels.Grid) {
 	return all
 }
 
+// PackRuns encodes which blocks are skipped as run lengths for Skips.Sets. The first run counts
+// computed blocks, and may be 0.
 func PackRuns(skipped []bool) (runs []byte) {
 	for now := false; len(skipped) > 0; now = !now {
 		n := slices.Index(skipped, !now)

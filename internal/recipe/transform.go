@@ -15,6 +15,7 @@ type InputTransform struct {
 	First  bool // no operation comes before
 }
 
+// Of returns the description of the image that the code gets for an input.
 func (s InputTransform) Of(input metadata.Image) metadata.Image {
 	return input.Placed(s.Place).Computed(s.effect, s.bands)
 }

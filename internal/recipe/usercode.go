@@ -40,8 +40,9 @@ func (p *Image) RunsCode() bool {
 	return slices.ContainsFunc(p.Stages, func(s kernels.Stage) bool { return s.Grid() != nil })
 }
 
-// aroundGrid lets ranks compute strips of blocks in any order. A sequential INPUT is kept before. The result is kept
-// afterwards, unless OUTPUT takes each strip by itself.
+// aroundGrid adds stages that store the rows before and after user code, so that ranks can compute
+// its strips of blocks in any order. The code's input is stored if INPUT can only be read from top
+// to bottom. Its result is stored unless OUTPUT takes strips in any order.
 func (p *Image) aroundGrid(stream bool) {
 	if p.RunsCode() {
 		p.inOrder = slices.Clone(p.Stages)

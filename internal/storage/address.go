@@ -75,7 +75,8 @@ func Abs(name string) (string, error) {
 	return filepath.Abs(name)
 }
 
-// AbsFolder is Abs, which gives a prefix one name, with or without its final slash.
+// AbsFolder returns the absolute name of a folder. It drops the final slash of a folder in a
+// bucket, so that both spellings give the same name.
 func AbsFolder(name string) (string, error) {
 	if IsAddress(name) && !IsWeb(name) && !strings.HasSuffix(name, "//") {
 		name = strings.TrimSuffix(name, "/")

@@ -37,7 +37,9 @@ type Ahead struct {
 	err error
 }
 
-// chunk is a range that one request fetches. It stays while it is held or kept.
+// chunk is a range of bytes that one request fetches; it is unrelated to the chunks of an image. It
+// stays in memory while it is held or kept. A Prefetch or a running read holds it. A kept chunk is
+// cached: it counts against Ahead.budget until it is evicted.
 type chunk struct {
 	byterange.Range
 	holds  int   // by a prefetch and by running reads
@@ -237,7 +239,7 @@ func (a *Ahead) find(at int64) *chunk {
 	return nil
 }
 
-// free returns where the bytes from at on that no chunk has end.
+// free returns the first byte from at on that lies in a chunk, or else the object's size.
 func (a *Ahead) free(at int64) int64 {
 	if i := a.after(at); i < len(a.chunks) {
 		return max(at, a.chunks[i].From)

@@ -49,7 +49,8 @@ func Existing(ctx context.Context, from Finder, names []string, confined map[str
 	}
 }
 
-// describeAddresses is the part of Existing that takes requests.
+// describeAddresses returns the existing objects among the names that are addresses. It lists
+// folders that have many of the names, and sends a request for each remaining name.
 func describeAddresses(ctx context.Context, from Finder, names []string, confined map[string]bool) (map[string]Info, error) {
 	byFolder := map[string][]string{}
 	for _, name := range names {

@@ -5,8 +5,8 @@ import (
 	"net/url"
 )
 
-// Following returns the context for opening the files that an object names. Those of a file on the web stay
-// WithinOrigin.
+// Following returns the context for opening the files to which an object refers. If the object is
+// on the web, their requests follow no redirect to another origin.
 func Following(ctx context.Context, object string) context.Context {
 	if IsWeb(object) {
 		return WithinOrigin(ctx)

@@ -6,8 +6,14 @@ import (
 	"halorun/internal/byterange"
 )
 
-// guesses is what an Ahead knows about the reads that no Prefetch has announced. Several processes may read the
-// same object, so a guess costs only a small share of what they need. Only a stream has one reader.
+// guesses is the state from which an Ahead predicts the reads that no Prefetch has announced. It
+// knows three patterns. In a sequence, each read begins about where the last one ended, and
+// requests grow with the sequence. The stream is a range that Prefetch.Stream has declared to be
+// read in order. Small reads are taken for headers, such as the directories of a TIFF, and get the
+// bytes around them.
+//
+// Several processes may each read a part of the object, so a guess fetches only a small share of
+// what was read before. Only the stream is known to be needed in full.
 type guesses struct {
 	stream byterange.Range // is read in sequence
 	starts []int64         // where readers have entered it, as for each plane

@@ -133,8 +133,9 @@ func (l linked) Expect(ctx context.Context, e Expected, v *Prefetch) {
 	}
 }
 
-// LinksIn is Walker.Find for a folder that is named as for o's Link, but without a slash at its end. It yields paths
-// within that folder. The error is errors.ErrUnsupported if o's files cannot be listed.
+// LinksIn yields the objects at any depth below a folder, as paths within it. The folder is
+// absolute or relative to that of o, and has no final slash. takes chooses objects and folders by
+// their last names. The error is errors.ErrUnsupported if o's files cannot be listed.
 func LinksIn(ctx context.Context, o Object, folder string, takes func(name string, folder bool) bool) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		l, ok := o.(interface{ walker() (Walker, string) })

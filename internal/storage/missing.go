@@ -18,8 +18,9 @@ func WhyMissing(name string) string {
 	return "the file does not exist"
 }
 
-// MayBeHidden reports whether an error may only mean that an object is missing, since some web servers hide that. The
-// names are those of the object, and of the one that links to it.
+// MayBeHidden reports whether an error may only mean that an object is missing, since some web
+// servers deny access to missing files. The names are those of the object, and of the one that
+// links to it.
 func MayBeHidden(err error, names ...string) bool {
 	return errors.Is(err, fs.ErrPermission) && slices.ContainsFunc(names, IsWeb)
 }

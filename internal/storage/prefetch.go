@@ -28,6 +28,8 @@ type later struct {
 	started chan struct{}
 }
 
+// advised is the part of a Prefetch for one object: the ranges that Add got, and the fetched bytes
+// that stay in memory from Start to End.
 type advised struct {
 	*Ahead
 	ranges []byterange.Range
@@ -76,7 +78,8 @@ func (v *Prefetch) Later(n int64, fill func(*Prefetch)) {
 	}()
 }
 
-// Settle waits until all of Later is requested. Reads before that would request their bytes one by one.
+// Settle waits until the goroutines of Later have started their requests. Reads before that would
+// request their bytes one by one.
 func (v *Prefetch) Settle() {
 	for _, l := range v.later {
 		<-l.started

@@ -75,7 +75,9 @@ func (s nameSet) has(name string) bool {
 	return s[key]&bit != 0
 }
 
-// placeOf moves two bits of each of a name's last three numbers out of the name, and into the number of a bit.
+// placeOf returns the entry and the bit of a name in a nameSet. The last digits of the name's last
+// three numbers give two bits each, which choose the bit. The rest is hashed for the key. So up to
+// 4×4×4 neighbouring chunks share an entry.
 func placeOf(name string) (key, bit uint64) {
 	b := []byte(path.Clean(name))
 	isDigit := func(i int) bool { return i < len(b) && b[i] >= '0' && b[i] <= '9' }

@@ -92,8 +92,9 @@ func (s *Set) had(name string) bool {
 	return v.present.has(name)
 }
 
-// checkVersion returns an error if an open file is not the one that was surveyed. A file that is newer than all of
-// those may only have been put back, or have got another owner, so Check decides.
+// checkVersion returns an error if an open file is not the one that was surveyed. A time later than
+// that of all surveyed files proves no change: the file may have been moved away and back, or have
+// a new owner. In that case all files are compared with the survey again.
 func (p pinned) checkVersion(ctx context.Context, name string, info storage.Info) error {
 	s, now := p.set, stamps{touched: info.ChangeTime}
 	switch {
@@ -117,7 +118,8 @@ func (p pinned) checkVersion(ctx context.Context, name string, info storage.Info
 	return &Unseen{name}
 }
 
-// checkSince is Set.Check, unless that has passed after the given times.
+// checkSince compares all files with the survey, unless an earlier comparison has already accepted
+// the given times.
 func (p pinned) checkSince(ctx context.Context, now stamps) error {
 	s, v := p.set, &p.set.readState
 	v.mu.Lock()

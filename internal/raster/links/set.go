@@ -74,7 +74,7 @@ func (s *Set) Check(ctx context.Context, from storage.Store) error {
 	return err
 }
 
-// check is Check that also returns the files as they are now.
+// check compares the files with the survey, and returns a Set of them as they are now.
 func (s *Set) check(ctx context.Context, from storage.Store) (*Set, error) {
 	now, err := s.summarise(s.summed(ctx, from))
 	switch {
@@ -92,8 +92,8 @@ func (s *Set) check(ctx context.Context, from storage.Store) (*Set, error) {
 	return nil, fmt.Errorf("%s: %w", now.Change(ctx, from, s.Files, s.ModTime), ErrChanged)
 }
 
-// HadSum reports whether release 1327e39 gives the files that Sum. For it, a Zarr has all that lies in its folder, and
-// nothing else.
+// HadSum reports whether sum is the Sum that release 1327e39 would compute for the present files.
+// That release counted the files in a Zarr's folder, and none outside it.
 func (s *Set) HadSum(ctx context.Context, from storage.Store, sum string) bool {
 	now, err := s.scopeIn(ctx, from)
 	if err != nil || !slices.Contains(zarr.RootFiles, path.Base(s.Root)) {

@@ -148,7 +148,8 @@ func (s *scope) counts(name string, folder bool) bool {
 // mostMembers limits Set.Members.
 const mostMembers = 1 << 14
 
-// describesMember reports whether a file is one for Set.Members.
+// describesMember reports whether a file has the metadata of an array that lies directly in a
+// Zarr's group. Set.Members lists such files.
 func (s *scope) describesMember(name string) bool {
 	folder, file := path.Split(name)
 	if s.ForeignFolder != "" || file != "zarr.json" && file != ".zarray" {

@@ -18,7 +18,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Parent is what a VRT tells those among its members.
+// Parent is what a VRT passes on to a member that is itself a VRT.
 type Parent struct {
 	pool  *pool  // of the outermost VRT, so that its limits hold for all
 	key   string // of the member that the inner VRT is

@@ -250,7 +250,7 @@ func (l *layer) shown(area image.Rectangle) image.Rectangle {
 	return area.Intersect(image.Rect(l.x.Lo, l.y.Lo, l.x.Hi, l.y.Hi))
 }
 
-// paint is mosaic.paint for one layer.
+// paint paints the layer's part of an area onto the canvas, which has a box for each plane.
 func (l *layer) paint(area image.Rectangle, canvas []source.Box) error {
 	if err := l.member.prepare(); err != nil {
 		return err

@@ -41,6 +41,7 @@ func (s *pool) close() {
 	}
 }
 
+// parked is a decoder that stays open between two reads.
 type parked struct {
 	*decoder
 	memory int64 // 0 if it costs little to open the member again

@@ -33,7 +33,8 @@ func (m *mosaic) Prefetch(area image.Rectangle, v *storage.Prefetch) {
 	}
 }
 
-// isPrepared does not wait for a preparation.
+// isPrepared reports whether the member's header was read. It returns false instead of waiting for
+// a goroutine that holds the lock.
 func (s *member) isPrepared() bool {
 	if !s.mu.TryLock() {
 		return false

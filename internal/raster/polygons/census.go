@@ -9,7 +9,7 @@ import (
 	"halorun/internal/readable"
 )
 
-// ErrNoOverlap is an error of Census.
+// ErrNoOverlap means that all polygons lie outside the image.
 var ErrNoOverlap = errors.New("no polygon touches the image")
 
 // What the census finds out about a feature.

@@ -34,6 +34,7 @@ type path struct {
 	*extent // the paths of a polygon share it
 }
 
+// extent has the number of a polygon's feature, and its least and greatest x in pixels.
 type extent struct {
 	label       uint32
 	left, right float64
@@ -126,7 +127,8 @@ func (d *Drawing) index(ring path) {
 // within rounds down to a number from lo to hi.
 func within(v float64, lo, hi int) int { return min(max(int(math.Floor(v)), lo), hi) }
 
-// Spans yields those of an area, strip by strip, and in the order of the features. The caller must not keep them.
+// Spans yields the spans that polygons cover in an area, strip by strip, and in the order of the
+// features. The caller must not keep them.
 func (d *Drawing) Spans(area image.Rectangle) iter.Seq[[]Span] {
 	return func(yield func([]Span) bool) {
 		var s scan

@@ -164,7 +164,7 @@ func (t *tokens) isNull() bool {
 	return false
 }
 
-// value is skip that returns the JSON.
+// value moves to the last token of a value, and returns the value's JSON.
 func (t *tokens) value() string {
 	t.copied = bytes.Clone(t.token)
 	defer func() { t.copied = nil }()

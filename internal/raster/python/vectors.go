@@ -9,7 +9,8 @@ import (
 	"halorun/internal/worker"
 )
 
-// LoadVectors reads a file with the result of worker.Reader.ForVectors.
+// LoadVectors returns the polygons of a vector file, which Python converts to GeoJSON. The reader
+// must come from worker.Reader.ForVectors.
 func LoadVectors(in storage.File, name string, reader *worker.Reader) (*polygons.Set, error) {
 	if err := checkSameFile(in.Context, in, name); err != nil {
 		return nil, err

@@ -76,14 +76,14 @@ func (f File) Link(name string) (storage.File, error) {
 	return storage.File{Context: f.Context, Object: linked}, err
 }
 
-// Expect is storage.Linker.Expect.
+// Expect opens a linked file at an address in the background, and keeps it open until v ends.
 func (f File) Expect(e storage.Expected, v *storage.Prefetch) {
 	if l, ok := f.Object.(storage.Linker); ok {
 		l.Expect(f.Context, e, v)
 	}
 }
 
-// Prefetches is storage.Prefetches.
+// Prefetches reports whether a linked file is at an address, and so gains by Expect.
 func (f File) Prefetches(link string) bool { return storage.Prefetches(f.Object, link) }
 
 // Name returns the path or address of the image's file.

@@ -44,7 +44,8 @@ func (c *Counter) Tally() Tally {
 // is worse. It also says which file has the damage, so that max keeps the worst file, and of equal ones the first.
 type Damage int32
 
-// A Damage is its extent times damageSources, less the number of its partner. INPUT has the number 0.
+// A Damage is its extent times damageSources, less the number of the damaged file. INPUT has the
+// number 0, and the job's further inputs (partners) count from 1.
 const damageSources = 1 << 16
 
 // SpreadNaN is the least Damage: NaN was not marked as missing, and has spoiled a projection.

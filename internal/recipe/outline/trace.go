@@ -72,7 +72,8 @@ func (t *tracer) nextCorners(above []int32, first int32) int32 {
 	return y
 }
 
-// connect gives the edges of spans that overlap the same piece.
+// connect puts the spans above and below a row of corners into one piece if they share columns.
+// Each pair of edges bounds a span.
 func (t *tracer) connect(_ int32, above, below []int32) {
 	for ; len(below) > 0; below = below[2:] {
 		t.unite(below[0], below[1])

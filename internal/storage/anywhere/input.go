@@ -43,7 +43,8 @@ func (s Store) Admit(name string) (string, error) {
 	return storage.Public(name), nil
 }
 
-// Scan is remote.Store.Scan. It is only for addresses.
+// Scan yields the objects whose addresses begin with prefix. With shallow, it does not descend into
+// folders. For a path it yields errors.ErrUnsupported.
 func (s Store) Scan(ctx context.Context, prefix string, shallow bool) iter.Seq2[storage.Info, error] {
 	if !s.IsRemote(prefix) {
 		return func(yield func(storage.Info, error) bool) { yield(storage.Info{}, errors.ErrUnsupported) }

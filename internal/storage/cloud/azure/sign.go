@@ -68,7 +68,7 @@ func (s *service) Sign(ctx context.Context, n remote.Need) (remote.Grant, error)
 	return g, nil
 }
 
-// findWritable is find for a blob that is to be written.
+// findWritable resolves the address of a blob that is to be written. It refuses anonymous access.
 func (s *service) findWritable(address string) (place, error) {
 	p, err := s.find(address)
 	if err == nil && s.login.anonymous() {

@@ -89,6 +89,8 @@ type tokens struct {
 	worked               atomic.Bool
 }
 
+// explained wraps a new credential so that its errors give its name and a remedy, and never show
+// the secret. err is the error of creating the credential.
 func explained(name, remedy, secret string, c azcore.TokenCredential, err error) (string, azcore.TokenCredential, error) {
 	t := &tokens{source: c, name: name, remedy: remedy, secret: secret}
 	if err != nil {

@@ -51,7 +51,9 @@ func (s *service) CheckWrite(ctx context.Context, name string) error {
 	return err
 }
 
-// Begin implements remote.Service. Its mark shows the upload to other jobs, and finds leftovers that are in the way.
+// Begin implements remote.Service. It sends a mark: an uncommitted block of one byte whose ID
+// records the state of the upload. The mark shows the upload to other jobs. Sending it fails early
+// if another program has left incompatible blocks under the name.
 func (s *service) Begin(ctx context.Context, name, _ string) (string, error) {
 	p, err := s.findWritable(name)
 	if err != nil {

@@ -99,8 +99,8 @@ func (s *service) Adapt(ctx context.Context, n remote.Need, status int, code str
 	return s.encryptionOf(n.Name).kind != ""
 }
 
-// TakesUnequalParts implements remote.Adapter. Cloudflare R2 does not, and says so only at the commit. So a server
-// must be known to take them.
+// TakesUnequalParts implements remote.Adapter. Cloudflare R2 refuses parts of unequal size, but
+// only at the commit. So the result is true only for servers that are known to accept them.
 func (s *service) TakesUnequalParts(ctx context.Context, name string) bool {
 	if s.endpoint == nil || strings.Contains(s.endpoint.Host, ".amazonaws.") || s.endpoint.Host == "storage.googleapis.com" {
 		return true

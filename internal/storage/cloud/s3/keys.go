@@ -121,7 +121,8 @@ func findKeys(client http.RoundTripper, login string, getenv environment, p prof
 		"or use --login instance-role, or --login anonymous for public data")
 }
 
-// exportedKeys lets aws log in, since that takes its cache and its rules for roles.
+// exportedKeys gets the keys of a profile from the AWS CLI, since roles and single sign-on need
+// that program's cache and rules.
 func exportedKeys(getenv environment, source, name string) (*keyring, error) {
 	const command = "aws configure export-credentials"
 	for _, folder := range filepath.SplitList(getenv("PATH")) {

@@ -13,7 +13,7 @@ const (
 	leastPatience  = 5 * time.Second  // the shortest wait for machines
 	memoryTime     = 30 * time.Second // older progress no longer counts for the throughput
 	suspendedTime  = 10 * checkEvery  // a longer gap between checks means that the job was stopped
-	agreeingChecks = 3                // checks needed to measure throughput, or to find the job idle
+	agreeingChecks = 3                // checks needed to measure throughput or idleness
 	trickleIdles   = 3                // how many idle times a light load must last
 )
 

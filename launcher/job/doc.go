@@ -34,8 +34,8 @@
 //   - An attempt is one run of a job. Resuming the job begins another attempt.
 //   - A job's record keeps its description, a jobs.Job, for later attempts. The ledger has the
 //     finished tiles of an image. The journal has a folder.Record for each of many images.
-//   - A draft is an unfinished output: a temporary file or folder, or an upload. Its commit gives it
-//     the final name.
+//   - A draft is an unfinished output: a temporary file or folder, or an upload. Its commit gives
+//     it the final name.
 //   - An address is the URL of an object in a store such as S3, or on the web. A lease is a lock in
 //     a store, which its holder must keep renewing.
 //   - A partner is a further input that belongs to an image, such as its mask.

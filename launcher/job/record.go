@@ -46,7 +46,7 @@ type jobRecord struct {
 	inputTag string                    // the version of INPUT or of its root file, if its store has versions
 	partners links.Partners            // of a job on one image
 	holder   holder                    // keeps other processes out
-	left     bool                      // after end: the drafts must stay, even if the job cannot be resumed
+	left     bool                      // after end: the drafts must stay, resumable or not
 	pages    string                    // the work folder of a stack that version 1327e39 began, or ""
 	aborted  bool                      // end has aborted the uploads
 

@@ -21,7 +21,7 @@ import (
 type contents struct {
 	Series []string    `json:"series"` // their names; empty unless there are several
 	Axes   []zarr.Axis `json:"axes"`   // along which parameter page counts, the slowest first
-	Planes int         `json:"planes"` // that a result gets without parameter page
+	Planes int         `json:"planes"` // in a result without parameter page
 	Depth  int         `json:"depth"`  // planes along z
 	Bands  []string    `json:"bands"`  // their names, without alpha
 	RGB    bool        `json:"rgb"`
@@ -46,7 +46,7 @@ func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
 		return !slices.Contains([]string{"series", "project", "page"}, name)
 	})
 	v.Set("keep-all", "true")
-	v.Set("format", "tif") // which holds all
+	v.Set("format", "tif") // a TIFF can hold all planes and bands
 	o, err := parseOrder(v, s.Limits)
 	if err != nil {
 		return err
@@ -78,8 +78,8 @@ func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
 		c.setJPEG(tiff.JPEGFineness(f, d.Bytes))
 	}
 
-	// The client needs choices most of all for an image that cannot be read without one. So the description
-	// stands in for whatever fails below, and previews report the error.
+	// Some images can be read only after the client has chosen a series, a page or bands. So errors
+	// below are ignored, and the facts in d are used instead. Previews report the errors.
 	whole := o.recipe()
 	whole.Read.Series, whole.Read.Project, whole.Read.Page, whole.Read.LastPage = 0, "", 0, 0
 	all, err := raster.Arrange(f, whole.Reading().Unmeasured())
@@ -97,7 +97,7 @@ func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, c)
 }
 
-// setJPEG takes the fineness of a TIFF's blocks, which is nil unless they are JPEGs.
+// setJPEG sets Quality and Subsampling from the JPEG blocks of a TIFF. f is nil for other blocks.
 func (c *contents) setJPEG(f *jpeg.Fineness) {
 	if f == nil {
 		return
@@ -151,7 +151,7 @@ func axesOf(p metadata.Planes) []zarr.Axis {
 	return axes
 }
 
-// setBands takes the names, which may be nil, of n bands.
+// setBands sets Bands for an image of n bands, which include any alpha. names may be nil.
 func (c *contents) setBands(names []string, n int, alpha bool) {
 	if len(names) > n { // those of channels that are pages
 		n = len(names)

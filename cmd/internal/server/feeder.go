@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// window is the number of images that each client has with the dispatcher at a time. It is larger
-// than the number of ranks, and small enough that a long queue needs little memory.
+// window is the most images of one client that the feeder has passed to Ranks.Do at a time. It is
+// larger than the number of ranks, and small enough that a long queue needs little memory.
 const window = 256
 
 // feeder passes images on to the ranks: those of each client in order, and those of all clients
@@ -67,7 +67,8 @@ func (f *feeder) close() {
 	}
 }
 
-// enter makes wait wait for leave, too. It returns false after close.
+// enter registers work that bypasses the queue, so that wait blocks until the caller calls leave.
+// After close, it registers nothing and returns false.
 func (f *feeder) enter() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -80,7 +81,7 @@ func (f *feeder) enter() bool {
 
 func (f *feeder) leave() { f.done.Done() }
 
-// wait returns when all tasks have ended, or ctx.
+// wait returns when all tasks have ended, or when ctx ends.
 func (f *feeder) wait(ctx context.Context) {
 	ended := make(chan struct{})
 	go func() {

@@ -8,8 +8,12 @@ import (
 	"halorun/internal/storage/local"
 )
 
-// firstPage returns the order for the first page of the result of the file at path. pages is 0 unless the
-// result is a stack. It does not look at the other pages, which may be many or wrong.
+// firstPage narrows the order to the first page of its result, for previews and thumbnails of the
+// file at path. pages is the number of pages in the whole result, or 0 unless the result is a
+// stack. firstPage does not inspect the other pages, which may be many or damaged.
+//
+// A file is Banded if it stores each channel as a page, and these pages are read as the bands of
+// one plane.
 func (o *order) firstPage(ctx context.Context, path, name string) (first order, pages int, err error) {
 	first = order{Recipe: o.Recipe}
 	f, err := local.Open(ctx, path)
@@ -25,7 +29,7 @@ func (o *order) firstPage(ctx context.Context, path, name string) (first order, 
 	if read.Planes == "" && (read.Page > 0 || !raster.HasChannelBands(f, read)) {
 		return first, 0, nil
 	}
-	if read.Page > 0 { // as in raster.Open: the client has counted the pages
+	if read.Page > 0 { // the client's page number counts all planes
 		read.Planes = raster.AllPlanes
 	}
 	all, err := raster.Arrange(f, read)
@@ -43,7 +47,7 @@ func (o *order) firstPage(ctx context.Context, path, name string) (first order, 
 	if all.Banded { // one plane of channels may be written as a stack, unless it is chosen
 		first.Read.Page = page
 	}
-	if all.Banded && len(read.Bands) > 0 { // so that they still count channels
+	if all.Banded && len(read.Bands) > 0 { // so that the band numbers still select channels
 		first.KeepAll = "true"
 	}
 	if page == last && (!o.AllPages || read.Project != "") {

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// foreign receives the answer of a handler that knows nothing of problems. It turns the text of an
-// error into a problem. It also shortens the address of something new to its path, because only a
-// proxy may know the rest.
+// foreign is the ResponseWriter for the handlers of libraries, such as tusd and http.ServeContent.
+// It holds back their error responses, so that failure can return them as problems. It also
+// shortens a Location header to its path, because only a proxy may know the public scheme and host.
 type foreign struct {
 	http.ResponseWriter
 	status int // of an error, else 0

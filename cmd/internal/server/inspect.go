@@ -29,12 +29,13 @@ type estimate struct {
 	from   string // format of the input
 	format string // of the result
 	etag   string // with quotes
-	meant  uint32 // a checksum of what the notices depend on beside the ETag
+	meant  uint32 // a checksum of the notices' causes that the ETag does not cover
 
-	// Work as in recipe.Image, and the bytes of memory that one rank needs. Both are too low for
-	// operations such as trim, whose result only a rank can foresee.
+	// work is the estimate of recipe.Image.Work, and memory is the bytes that one rank needs. Both
+	// are too low for operations such as trim, whose result only a rank can foresee.
 	work, memory int64
-	// Bytes of the result without compression, and the bytes that its file has at least.
+	// samples is the bytes of the result without compression. least is the smallest size in bytes
+	// that the result's file can have.
 	samples, least int64
 	pixels         int64 // that are read
 
@@ -54,7 +55,8 @@ func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (est
 	return o.inspectOps(ctx, path, name, sum, light)
 }
 
-// inspectAll is inspect within the limit for the pixels of all planes.
+// inspectAll estimates the work on the file at path from its header. Unlike inspect, it also
+// refuses an input or a result whose planes together exceed the limit of pixels.
 func (o *order) inspectAll(ctx context.Context, path, name string, sum []byte) (estimate, error) {
 	e, err := o.forName(name).inspect(ctx, path, name, sum)
 	if err == nil && max(e.pixels, e.image.ResultPixels()) > o.Read.MaxPixels {
@@ -63,10 +65,12 @@ func (o *order) inspectAll(ctx context.Context, path, name string, sum []byte) (
 	return e, err
 }
 
-// maxForms limits the different pages of a stack. A small file could have millions, and each takes kilobytes to describe.
+// maxForms limits the forms in a stack, that is the different sizes and types of its pages. A small
+// file could have millions, and each takes kilobytes to describe.
 const maxForms = 4096
 
-// inspectOps is like inspect for the operations that ops makes of the chain.
+// inspectOps estimates the work on the file at path from its header. ops gets the order's chain,
+// and returns the operations to estimate.
 func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, ops func(kernels.Chain) []string) (e estimate, err error) {
 	f, err := local.Open(ctx, path)
 	if err != nil {
@@ -174,7 +178,8 @@ func light(chain kernels.Chain) []string {
 	return slices.DeleteFunc(slices.Clone(chain), func(c kernels.Call) bool { return c.Def.Content || c.Def.Decodes }).Open()
 }
 
-// etag identifies the bytes of the result. They depend on nothing else.
+// etag hashes all that the bytes of the result depend on: the input's checksum, the order, and the
+// revisions of the code. Settings that do not change the bytes are left out.
 func (o *order) etag(sum []byte, format string, revisions recipe.Revisions) (string, error) {
 	same := *o
 	same.Format, same.Read.MaxPixels = format, 0 // a limit does not change the bytes

@@ -110,8 +110,10 @@ func (s *Server) fill(ctx context.Context, j *store.Job, o *order, images []rece
 		}
 		j.Images = append(j.Images, p)
 	}
+	// deep says that some input is a stack or has other than plain samples. Without such an input,
+	// the operations can be stored as users see them, with their defaults written out.
 	if !deep {
-		o.Ops = o.Shown() // which then means the same
+		o.Ops = o.Shown() // the results stay the same
 	}
 	if j.Order, err = json.Marshal(o); err != nil {
 		return err

@@ -15,8 +15,9 @@ import (
 	"halorun/kernels"
 )
 
-// order is the recipe of a request, with operations as kernels.Chain.Open gives them. It is stored with a job. Without a
-// Format, results have that of their input.
+// order is the parsed parameters of a request. It is stored with a job. Its operations are
+// normalised, but omit defaults that depend on the sample type (kernels.Chain.Open). Without a
+// Format, each result has the format of its input.
 type order struct {
 	recipe.Recipe
 	AllPages bool `json:"all_pages,omitempty"` // page=all

@@ -2,7 +2,8 @@ package server
 
 import "sync"
 
-// volume sums up the images that are passed to the ranks.
+// volume counts the pixels that are passed to the ranks, for autoscaling. An image is open while
+// its call of Ranks.Do has not returned.
 type volume struct {
 	mu         sync.Mutex
 	open, done int64 // pixels

@@ -29,7 +29,10 @@ const (
 	previewWait = 10 * time.Second // for a copy; then the client asks again
 )
 
-// viewed is an upload of which a client wants to see a result.
+// viewed is an upload with the order whose result a client wants to preview.
+//
+// Ranks decode the upload once into a file of raw samples, called the copy. The server's own
+// process then applies the operations to parts of the copy; see package preview.
 type viewed struct {
 	id, path, name string
 	order          order // for the first page
@@ -61,8 +64,9 @@ func (s *Server) viewed(r *http.Request, v url.Values) (*viewed, error) {
 	return u, err
 }
 
-// settle gives u the chain and the description that ranks would have. Some operations need the decoded
-// image for this.
+// settle completes u once the decoded image p is available. It repeats the estimate with the
+// operations that need pixels, such as trim. It also adds the operations that make the copy give
+// the result that ranks would compute.
 func (u *viewed) settle(ctx context.Context, p *preview.Image) (err error) {
 	if len(light(u.chain)) < len(u.chain) {
 		chain, err := p.Trimmed(ctx, u.chain, u.image.Canvas)
@@ -74,7 +78,7 @@ func (u *viewed) settle(ctx context.Context, p *preview.Image) (err error) {
 			return err
 		}
 	}
-	if u.image.Input.Uninverted { // unlike the copy
+	if u.image.Input.Uninverted { // ranks would get 0 for white; the copy has 0 for black
 		u.chain = append(kernels.MustParse("invert"), u.chain...)
 	}
 	if raster.GreyOnly(u.format) {
@@ -83,8 +87,10 @@ func (u *viewed) settle(ctx context.Context, p *preview.Image) (err error) {
 	return nil
 }
 
-// copied returns the order for a copy of the samples that the operations get. It has no format yet. Since the copy has
-// other defaults than the result, the order spells out what these have chosen.
+// copied returns the order that decodes the upload into its copy. The caller sets the format. The
+// copy must have the samples that the operations would get in a job. The defaults for alpha, nodata
+// and depth depend on the operations and on the result's format, which this order lacks. So the
+// order states explicitly what those defaults have chosen.
 func (u *viewed) copied() order {
 	read, chosen, in := u.order.Read, u.order.Reading().Policy, u.image.Input
 	var copied order
@@ -150,7 +156,7 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Image, release
 		notices, err := s.do(ctx, Image{
 			Client: client, Preview: true, Name: u.name, Input: u.path, Output: path, Recipe: copied.Recipe, Time: s.Limits.Time,
 		})
-		// Those that the header gives are about the copy, not the result.
+		// Drop the notices that follow from the header: they describe the copy, not the result.
 		c.Notices = slices.DeleteFunc(notices, func(n string) bool { return slices.Contains(e.image.Input.Notices.Lines(), n) })
 		return c, err
 	})
@@ -246,7 +252,8 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	}
 	h := w.Header()
 	h.Set("Halorun-Preview", "approximate")
-	ownScale := u.pages > 1 && u.order.Read.Scale != nil && u.order.Read.Scale.Auto  // the result has that of all pages
+	// A job measures an automatic scale on all pages, but the preview only on the first.
+	ownScale := u.pages > 1 && u.order.Read.Scale != nil && u.order.Read.Scale.Auto
 	if part.Exact && !ownScale && !u.image.Reduced && u.image.Input.Palette == nil { // the copy has colours, not indexes
 		h.Set("Halorun-Preview", "exact")
 	}

@@ -111,7 +111,7 @@ func (s *Server) do(ctx context.Context, p Image) (notices []string, err error) 
 	return notices, err
 }
 
-// passes reports whether the reason for an error will pass, however long it takes.
+// passes reports whether an error is temporary, so that the image is tried again without a limit.
 func passes(err error) bool { return errors.Is(err, ErrLater) || isDiskFull(err) }
 
 func isDiskFull(err error) bool {

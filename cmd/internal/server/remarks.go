@@ -43,7 +43,9 @@ func (e *estimate) remarks(notices []string) *store.Remarks {
 	return r
 }
 
-// meantSum returns store.Remarks.Meant. It is 0 unless the request causes or silences a notice without changing the bytes.
+// meantSum returns a checksum of the parts of a request that change notices but not the result's
+// bytes: options without an effect, and defaults that the client has written out. It is 0 if there
+// are none. A stored result is reused only if both its ETag and this checksum match.
 func meantSum(chain kernels.Chain, p *recipe.Image) uint32 {
 	idle := slices.DeleteFunc(slices.Clone(p.Input.Notices), func(n notice.Notice) bool { return n.Kind != notice.Idle }).Lines()
 	return crc32.ChecksumIEEE([]byte(strings.Join(append(idle, chain.Meant()...), "\n")))

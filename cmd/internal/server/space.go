@@ -30,7 +30,9 @@ func (s *Server) checkSpace(bytes int64) error {
 	return nil
 }
 
-// promises are bytes that results under way will take.
+// promises reserve space for results that are being computed or recorded, so that two images do not
+// count on the same free bytes. There is one account for the disk, and one for the quota of each
+// client.
 type promises struct {
 	mu      sync.Mutex
 	bytes   map[string]int64 // by account

@@ -19,6 +19,7 @@ import (
 
 const thumbnailSide = 192 // pixels
 
+// unchanging is the Cache-Control for thumbnails of uploads and results, which never change.
 const unchanging = "private, max-age=86400"
 
 // uploadThumbnail answers with a small copy of an upload.

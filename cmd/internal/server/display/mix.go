@@ -57,9 +57,11 @@ type Screen struct {
 	Alpha bool
 }
 
-// sum has red, green, blue and the number of valid samples of a pixel, in 16 bits each.
+// sum packs four counters of 16 bits for a pixel, so that one addition adds a layer. From the
+// lowest bits on, they are red, green, blue and the number of valid samples.
 type sum uint64
 
+// valid counts one valid sample in a sum.
 const valid sum = 1 << 48
 
 func sumOf(rgb [3]byte) sum { return sum(rgb[0]) | sum(rgb[1])<<16 | sum(rgb[2])<<32 | valid }

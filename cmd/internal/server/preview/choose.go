@@ -63,7 +63,8 @@ func (p *Image) choose(plan *plan, n int, area func(kernels.Shape) kernels.Area)
 			return c, nil
 		}
 	}
-	for i := n - 1; c.Excerpt == nil; i-- { // the chain fits the whole image
+	// If all these layers are too small for the chain, try larger ones. Layer 0 always fits.
+	for i := n - 1; c.Excerpt == nil; i-- {
 		if stages := plan.on(p, i); stages != nil {
 			out := stages[len(stages)-1].Out
 			c = choice{Excerpt: kernels.NewExcerpt(stages, area(out)), layer: i, out: out}
@@ -75,7 +76,9 @@ func (p *Image) choose(plan *plan, n int, area func(kernels.Shape) kernels.Area)
 	return c, nil
 }
 
-// guide gives guesses on layer n the levels of the whole result on a smaller layer.
+// guide improves guesses on layer n. Some operations take their grey levels, such as a threshold,
+// from the whole image. guide computes the whole result on a smaller layer, and passes the levels
+// that it finds there to the guesses.
 func (p *Image) guide(ctx context.Context, plan *plan, n int, guesses ...*kernels.Excerpt) error {
 	for i := n + 1; i < len(p.layers); i++ {
 		stages := plan.on(p, i)
@@ -87,7 +90,7 @@ func (p *Image) guide(ctx context.Context, plan *plan, n int, guesses ...*kernel
 			continue
 		}
 		if small.Work() > p.budget {
-			return nil // the levels of what is near must do
+			return nil // too slow; the guesses use the levels of nearby pixels
 		}
 		if _, err := small.Compute(ctx, p.layers[i].read, threads()); err != nil {
 			return err

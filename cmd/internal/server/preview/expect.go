@@ -9,8 +9,9 @@ import (
 	"halorun/kernels"
 )
 
-// expect returns the size of the result's file. For a large result in a compressed format it is an
-// estimate from a sample. shown are rows that must do if a sample takes too long.
+// expect returns the size of the result's file. For a large result in a compressed format, it
+// compresses some patches of the result and extrapolates. If the patches take too long to compute,
+// it uses shown, the rows of the present view.
 func (p *Image) expect(ctx context.Context, plan *plan, o raster.Output, shown [][]byte) (int64, error) {
 	if o.InChunks() {
 		plain, times := withoutBlocks(o)
@@ -51,8 +52,9 @@ func (p *Image) expect(ctx context.Context, plan *plan, o raster.Output, shown [
 	return size, nil
 }
 
-// withoutBlocks returns an output that compresses a sample as o does, without filling blocks. The file of o
-// is so many times as large.
+// withoutBlocks returns an untiled output with the compression of the tiled output o, so that
+// patches are not padded to whole blocks. times is the ratio of o's file size to plain's, which
+// comes from pyramid levels and padding.
 func withoutBlocks(o raster.Output) (plain raster.Output, times float64) {
 	plain = o
 	plain.Format, plain.Tiling = "tiff", raster.Tiling{}

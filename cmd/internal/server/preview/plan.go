@@ -10,23 +10,25 @@ import (
 	"halorun/kernels"
 )
 
-// plan is a chain for an image and its layers.
+// plan holds the stages that apply one chain to the layers of an image, and caches what all views
+// of that result share.
 type plan struct {
 	chain   kernels.Chain // without operations whose result depends on the content, such as trim
-	guess   bool          // the chain was found on a smaller layer
+	guess   bool          // the crop that replaces a trim is approximate
 	canvas  kernels.Canvas
 	adapted kernels.Adapted // to the canvas
 	stages  []kernels.Stage
 
-	sizes      sync.Map // that expect has found
+	sizes      sync.Map // expected file sizes, by output settings
 	histograms sync.Map
-	surveyed   atomic.Pointer[[2][][]byte] // the rows that they count
+	// for histograms: patches, and a small whole result
+	surveyed atomic.Pointer[[2][][]byte]
 
 	mu    sync.Mutex
 	small map[int][]kernels.Stage // for smaller layers; nil if the chain does not fit one
 }
 
-// plans keeps the latest plans: while an image is moved, its chain stays.
+// plans keeps the latest plans, because the chain stays the same while a user pans and zooms.
 type plans struct {
 	mu     sync.Mutex
 	latest []namedPlan

@@ -52,9 +52,10 @@ func (p *plan) samples(rows [][]byte, band int) display.Samples {
 	return display.Samples{Rows: rows, Pixel: p.pixel(), Count: p.out().Channels / p.pixel().Type.Bytes(), Index: band - 1}
 }
 
-// histogram returns the same for all views of a result, so that it keeps its look while it is moved. The automatic range
-// is that of the bands in sharing. It covers patches of the result, which have its noise, and a small copy of it,
-// which misses no region.
+// histogram returns the histogram of a band of the result. It does not depend on the view, so that
+// the contrast stays while a user pans. The automatic range comes from the bands in sharing. The
+// range covers both patches of the result, which keep its noise, and the whole result on a small
+// layer, which misses no region.
 func (p *Image) histogram(ctx context.Context, plan *plan, band int, sharing []int) (display.Histogram, error) {
 	key := fmt.Sprint(band, sharing)
 	if h, known := plan.histograms.Load(key); known {
@@ -92,7 +93,8 @@ func (p *Image) histogram(ctx context.Context, plan *plan, band int, sharing []i
 	return h, nil
 }
 
-// show replaces the rows of a part by those for a screen, unless that shows them as they are.
+// show converts the samples of a part to the colours of a screen. Grey or RGB of 8 bits that needs
+// no conversion stays unchanged.
 func (p *Image) show(ctx context.Context, plan *plan, v View, part *Part) error {
 	m, channels := plan.describe(v), v.Show
 	if channels == nil {

@@ -35,7 +35,7 @@ type Store struct {
 	mu     sync.Mutex
 	number int // of the journal
 	jobs   map[string]*Job
-	lent   map[string]bool      // IDs of jobs that callers have, too
+	lent   map[string]bool      // jobs that callers hold; copied before a change
 	keys   map[[2]string]string // IDs of jobs by client and Idempotency-Key
 	made   map[[2]string]*End   // results by client and ETag
 	links  map[string]place     // images by the secret of their link
@@ -195,6 +195,7 @@ func (s *Store) claimNext() error {
 	return nil
 }
 
+// pause marks a point between two steps of a write at which tests can stop the store.
 func (s *Store) pause() {
 	if s.step != nil {
 		s.step()

@@ -9,6 +9,9 @@ import (
 
 // hasAveragedLevels reports whether the stored levels of labels cannot be trusted, since GDAL and others average them by
 // default. It looks at some borders between labels, where level 1 must only have numbers that are nearby in level 0.
+//
+// marked says that the file declares its samples to be labels. If no border is found, only the
+// levels of such a file are trusted.
 func (pl *plane) hasAveragedLevels(marked bool) bool {
 	stored := slices.DeleteFunc(slices.Clone(pl.levels), func(l *level) bool { return l.reader == nil })
 	if len(stored) < 2 {
@@ -48,8 +51,9 @@ func (pl *plane) hasAveragedLevels(marked bool) bool {
 	return borders == 0 && !marked
 }
 
-// arePicked reports whether each label of a reduced area is under or beside its pixel in the full area. The points are
-// their corners.
+// arePicked reports whether each label in coarse also occurs in fine, under or beside its pixel. at
+// and fineAt are the top left corners of the two areas, each in its own level. by is the size of a
+// coarse pixel in fine pixels.
 func arePicked(coarse, fine display.Samples, at, fineAt image.Point, by [2]float64) bool {
 	if len(coarse.Rows) == 0 || len(fine.Rows) == 0 {
 		return false

@@ -14,4 +14,9 @@
 //
 // An overview is made where a tile would otherwise take long: for levels far below a stored one, and for
 // files that are not decoded in small blocks. Its finished rows are shown while it is made.
+//
+// A page is one 2D image of the file, and a band is one sample of each of its pixels. A Look is the
+// user's choice of page, bands and ranges, and a view is a Look with its planes open. Labels are an
+// image whose samples number objects. They are picked, that is resampled by the nearest neighbour,
+// and never averaged. Inks are stored bands, such as CMYK, that the reader converts to RGB.
 package tiles

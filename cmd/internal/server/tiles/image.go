@@ -62,7 +62,7 @@ type Image struct {
 	widest int      // the most planes that a view has needed
 }
 
-// quickPixels are read before Open returns.
+// quickPixels is the most pixels that Open reads for the first view before it returns.
 const quickPixels = 16 << 20
 
 // Open reads the headers, and begins the first view. If that takes little time, Open waits for it, and so
@@ -120,6 +120,8 @@ func (p *Image) begin() error {
 	return nil
 }
 
+// countPages finds the number of pages, their places along z, channel and time, and whether
+// channels are stored as pages.
 func (p *Image) countPages() (err error) {
 	file := p.file(p.ctx)
 	var planes metadata.Planes // if they are unknown, pages are chosen by their number
@@ -232,7 +234,9 @@ type RequestError struct{ error }
 // ErrLater means that the plane was closed to make room for others. A new request opens it again.
 var ErrLater = errors.New("too many planes are in use")
 
-// plane returns one that has a band of a page, for a view that needs so many planes. The caller must call its users.Done.
+// plane returns a plane that has the given band of a page, and opens it if necessary. needed is the
+// number of planes that the caller's view uses at once. The caller must call users.Done on the
+// plane.
 func (p *Image) plane(page, band, needed int) (*plane, error) {
 	if page <= 1 {
 		page = p.firstPage
@@ -259,7 +263,9 @@ func (p *Image) plane(page, band, needed int) (*plane, error) {
 	return pl, nil
 }
 
-// The planes of the widest view always stay, and some more for other windows. Others stay if they cost little.
+// The latest Image.widest + sparePlanes planes always stay open; the spare ones serve other browser
+// windows. An older plane stays if none of its overviews is being made and they fit into
+// Config.Disk. The limit is mostPlanes or twice Image.widest, whichever is greater.
 const sparePlanes, mostPlanes = 2, 8
 
 // shrink closes the planes that exceed the limits.

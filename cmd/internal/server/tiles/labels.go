@@ -23,10 +23,12 @@ type Labels struct {
 	Notices []string
 
 	under *Image
-	pages [][]int // from 0, for each page of the image; nil if one serves all
+	// pages[i][0] is the page of the labels for page i of the image.
+	pages [][]int // both from 0; nil if the labels have one page
 }
 
-// OpenLabels opens a file, and aligns it with an image by the rules for partners.
+// OpenLabels opens a file of labels, and aligns it with p by its place on the map or by its size,
+// as 'halorun run --with' aligns a second input.
 func (p *Image) OpenLabels(ctx context.Context, c Config) (*Labels, error) {
 	c.labels = true
 	own, err := Open(ctx, c)
@@ -159,8 +161,9 @@ func (l *Labels) Tile(ctx context.Context, page, level, column, row int, outline
 	return t, err
 }
 
-// picks returns the pixel of a level under each pixel along a side of a tile and its margins. Those from first to before
-// end lie within the level's size.
+// picks maps one axis of a tile, with its margins, to a level of the labels. all has the level's
+// coordinate for each pixel of the tile. The range [first, end) covers the coordinates that lie
+// within the level.
 func picks(tile int, step, offset float64, size int) (all []int, first, end int) {
 	for i := -display.Margin; i < Side+display.Margin; i++ {
 		at := math.Floor(float64((float64(tile*Side+i)+0.5)*step) + offset)

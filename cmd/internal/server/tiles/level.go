@@ -27,11 +27,11 @@ type level struct {
 	Level
 	plane  *plane
 	origin *level         // the stored level from which it is made; a stored one is its own
-	above  *level         // of which it is the half; nil for a stored one
+	above  *level         // the level of twice the size; nil for a stored level
 	reader *raster.Reader // of a stored level
 	number int            // of a stored level, in the file
 	chunk  image.Point    // the size of what is computed and cached at once
-	wide   bool           // far more than a tile is decoded for a tile
+	wide   bool           // the file's blocks are far wider than a tile
 
 	overview *overview // nil: chunks are computed when they are needed
 	file     *scratch.File

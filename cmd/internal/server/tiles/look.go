@@ -14,9 +14,11 @@ type Look struct {
 	Page int // from 1
 	// Show replaces Bands and Scales, unless it is empty.
 	Show []display.Channel
-	// Usual gives the first view of the page: channels have their own colours, and labels one each.
+	// Usual asks for the web page's default colours: one for each channel, or for each label.
 	Usual bool
-	Bands []int // from 1: one as grey, three as red, green and blue, of which 0 stays dark, or others in their own colours
+	// Bands has band numbers. One band is shown as grey. Three are shown as red, green and blue,
+	// and a 0 leaves that colour dark. Any other number of bands are shown in their own colours.
+	Bands []int // from 1
 	// Scales has one range for all shown bands, or one for each. If one is nil, the band has the file's range, or else
 	// all of 8 bits, or else an automatic one.
 	Scales []*raster.Scale

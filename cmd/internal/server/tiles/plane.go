@@ -59,6 +59,7 @@ func (pl *plane) bands() int {
 	return pl.samples.Channels
 }
 
+// top returns the smallest level, which fits into one tile.
 func (pl *plane) top() *level { return pl.levels[len(pl.levels)-1] }
 
 func (p *Image) openPlane(page, band int) (*plane, error) {
@@ -75,7 +76,9 @@ func (p *Image) openPlane(page, band int) (*plane, error) {
 	return pl, nil
 }
 
-// chooseBands returns the reader of the full size, for a band as in has and those that are read with it.
+// chooseBands decides which bands the plane reads, and returns the reader of the full size. band
+// counts from 1, or is anyBand, or is 0 for the colours of a palette or of inks. Where possible,
+// the plane reads the whole group of up to mostShared bands that contains band.
 func (pl *plane) chooseBands(band int) (*raster.Reader, error) {
 	p := pl.owner
 	if p.labels {
@@ -93,6 +96,8 @@ func (pl *plane) chooseBands(band int) (*raster.Reader, error) {
 	first, last, n := max(1, band), max(1, band), pl.bands()
 	if err == nil {
 		stored := pl.stored
+		// If the reader delivers fewer bands than are stored, and alpha does not explain the
+		// difference, it has converted inks.
 		pl.colours = stored.Palette || n < stored.Bands-1 || n < stored.Bands && !pl.samples.Alpha && p.Read.Background == nil
 		if pl.visible = n; pl.colours {
 			pl.visible = stored.Bands

@@ -11,9 +11,9 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// inPrimaries finds the channels of a Look that has neither Show nor Usual: one band as grey, or three as red, green
-// and blue. Labels are numbers like any others, and each range of the file holds. The page never asks for such a Look,
-// but other clients of the routes rely on it.
+// inPrimaries finds the channels of a Look that has neither Show nor Usual: one band as grey, or
+// three as red, green and blue. Labels are shown as ordinary samples, and any display range in the
+// file is used. The web page never asks for such a Look, but other HTTP clients rely on it.
 func (v *view) inPrimaries(p *Image, pl *plane, bands []metadata.Channel, l *Look) (err error) {
 	rgb := !p.Paged && metadata.AreRGB(pl.channels) && (len(pl.channels) == 3 || len(pl.channels) == 4 && pl.samples.Alpha)
 	coloured := slices.ContainsFunc(bands, func(c metadata.Channel) bool { return len(primaries(c)) > 0 })

@@ -92,7 +92,7 @@ func (v *view) release() {
 	}
 }
 
-// later replaces an error that only comes from closing a plane.
+// later replaces an error by ErrLater if a plane of the view was closed in the meantime.
 func (v *view) later(err error) error {
 	if err != nil && slices.ContainsFunc(v.planes, func(pl *plane) bool { return pl.ctx.Err() != nil }) {
 		return ErrLater
@@ -125,7 +125,9 @@ type Tile struct {
 // patience is how long a request waits for overviews before it gets the finished rows.
 const patience = 400 * time.Millisecond
 
-// await waits a little for the overviews of some levels, and then for a turn, which done ends. t says how far they are.
+// await starts the overviews that the given levels need, and waits for them for at most patience.
+// It then takes one of Image.turns, which the caller releases with done. t has no pixels yet, only
+// the progress and the damage of the overviews.
 func (v *view) await(ctx context.Context, levels ...int) (t *Tile, done func(), err error) {
 	needed := v.overviews(levels...)
 	for _, o := range needed { // so that they are made side by side

@@ -35,4 +35,11 @@
 // lost cannot be repaired. The caller closes it, which also ends pending calls on the other ranks,
 // and joins a new World with the next epoch. World.Lose ends all calls at once if the caller learns
 // of a loss before the links do. Frames and handshakes from other epochs are rejected.
+//
+// # Terms
+//
+// An epoch is one generation of a job's ranks, with its own World. A member is one process, whose
+// ID is unique in the job. A receive is posted while it waits for a matching message, and a message
+// is early if it arrives before its receive. In a sparse world (Config.Sparse), most links are
+// connected on first use, with the help of one rank, the hub.
 package comm

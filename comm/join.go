@@ -394,6 +394,8 @@ func (r *reception) admit(ctx context.Context, c Link) {
 	w := r.world
 	rank := 0
 	t, err := acceptHandshake(ctx, c, w.cfg.Key, w.terms(w.cfg.Rank), w.identity(), func(id identity) error {
+		// The peer must be a higher rank of this world. Join accepts only the peers that it
+		// connects at once, and a later reception accepts only the others.
 		if id.epoch != w.cfg.Epoch || id.size != uint32(w.cfg.Size) ||
 			id.rank <= uint32(w.cfg.Rank) || id.rank >= id.size || w.meets(int(id.rank)) == r.later {
 			return fmt.Errorf("%w: not a higher rank of this epoch", ErrHandshake)

@@ -51,7 +51,9 @@ type link struct {
 	unread  bool  // no goroutine reads
 	bye     bool  // the peer has sent its bye frame
 
-	watched, called, dialed bool // the steps that arrange has started
+	// In a sparse world, this rank may ask the hub to report the peer's end (watched), ask for a
+	// connection (called), and dial the peer (dialed).
+	watched, called, dialed bool // arrange starts each of these steps only once
 
 	credit  int // bytes of the peer's window that this rank may still use
 	owed    int // bytes of this rank's window that are free again, but not yet reported to the peer

@@ -129,8 +129,9 @@ func reduceChain[T Number](ctx context.Context, w *World, tag Tag, v []T, op fun
 	return w.spread(ctx, last, tag, asBytes(v))
 }
 
-// sumCode has the addresses of the usual sums. Go cannot compare functions, and a call for each element takes
-// longer than its transfer. A sum at another address is only slower.
+// sumCode has the code addresses of the usual instances of Sum, since Go cannot compare functions.
+// fold recognises them and adds directly, because calling op for each element takes longer than
+// transferring the element. A sum that fold does not recognise is only slower.
 var sumCode = []uintptr{reflect.ValueOf(Sum[float64]).Pointer(), reflect.ValueOf(Sum[int64]).Pointer()}
 
 // fold combines the values of two or more ranks in rank order into out, which may be one of them. It

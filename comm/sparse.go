@@ -78,8 +78,8 @@ type hub struct {
 	world *World
 
 	mu       sync.Mutex
-	watchers map[int][]int
-	ends     map[int]note
+	watchers map[int][]int // by rank: the ranks to tell when it ends
+	ends     map[int]note  // by rank: noteGoodbye or noteLost, once it has ended
 }
 
 func (h *hub) relay(from int) {
@@ -201,6 +201,7 @@ func (l *link) dial(addrs []string) {
 	w.dialing <- struct{}{}
 	var c Link
 	var err error
+	// A suspension of the job can make an attempt time out, so such an attempt is repeated.
 	for again := true; again; {
 		pauses := w.pauses.Load()
 		c, _, err = w.dialAt(l.alive, l.peer, addrs)
@@ -221,7 +222,8 @@ func (l *link) dial(addrs []string) {
 	}
 }
 
-// opening is a listener that all pending calls of a rank share.
+// opening is the listener of a rank while it expects peers to dial. All links that wait in
+// link.call share it, and the last one closes it.
 type opening struct {
 	Listener
 	users int

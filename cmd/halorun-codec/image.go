@@ -22,7 +22,8 @@ type decodedImage struct {
 // A painter fills rows, of which the first is row top of the image.
 type painter func(rows [][]byte, top int)
 
-// ofRGBA returns an image of RGBA in a module's memory. Samples have so many bytes, the upper bits last.
+// ofRGBA returns an image of RGBA in a module's memory. bytes is the size of a sample. Samples are
+// little-endian, and only their highest byte is used.
 func ofRGBA(pixels []byte, width, height, stride, bytes int) *decodedImage {
 	paint := func(rows [][]byte, top int) {
 		for y, row := range rows {
@@ -35,7 +36,7 @@ func ofRGBA(pixels []byte, width, height, stride, bytes int) *decodedImage {
 	return &decodedImage{width, height, func() painter { return paint }, nil}
 }
 
-// band is reusable memory for rows that follow each other.
+// band is a reusable buffer for a strip of consecutive rows.
 type band struct {
 	bytes []byte
 	list  [][]byte

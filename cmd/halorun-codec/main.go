@@ -3,6 +3,9 @@
 //
 // It must be built with the tag nodynamic. Otherwise its packages use the host's libraries, whose
 // pixels differ between hosts.
+//
+// A module is a codec that was compiled to WebAssembly, and runs in wazero. A task is one request
+// from halorun to decode or encode; it arrives on a socket with its two open files.
 package main
 
 import (

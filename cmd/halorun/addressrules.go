@@ -56,7 +56,7 @@ func (addressRules) isMany(ctx context.Context, o *runOptions, mayAsk bool) (boo
 	return root == o.Input, nil // the listing reports other errors
 }
 
-// Only the job opens INPUT, which saves requests.
+// These methods do not ask the store, which saves requests. The job reports a missing INPUT.
 func (addressRules) checkInput(string, bool) error  { return nil }
 func (addressRules) checkMatches(*runOptions) error { return nil }
 func (addressRules) checkPages(string) error        { return nil }
@@ -86,7 +86,8 @@ func (addressRules) checkExisting(ctx context.Context, o *runOptions) error {
 	if o.Many != nil || strings.HasSuffix(o.Output, "/") {
 		return nil
 	}
-	// Keys that may only write are refused, and so is a missing object in S3 without the right to list.
+	// A refusal counts as a missing object. Stores refuse credentials that may only write, and S3
+	// answers with a refusal for a missing object if the credentials may not list.
 	if _, err := o.Store.Describe(ctx, o.Output); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 		return nil
 	} else if err != nil {

@@ -74,6 +74,7 @@ func (x *askedIndex) warnMoved() {
 	x.log.Warn(oneLine("warning: all results are missing from " + cmp.Or(x.Folder, "their folders") + "; run 'halorun index --update FOLDER INDEX' with their present folder"))
 }
 
+// warnOnWhite warns that the index must be updated to compare white shapes on a transparent ground.
 func (x *askedIndex) warnOnWhite() {
 	x.log.Warn("warning: this index cannot compare white shapes on a transparent ground; run 'halorun index --update FOLDER INDEX'")
 }

@@ -25,7 +25,9 @@ func outputExists(format string, a ...any) error {
 	return usageError{storage.Errorf(errOutputExists, format, a...)}
 }
 
-// unlessFinished leaves an error of checkExisting to a job with --resume, which may find that OUTPUT is its own result.
+// unlessFinished returns err, unless err says that OUTPUT exists and the job has --resume. OUTPUT
+// may then be the result of an earlier run of this job. So err goes into o.Existing, and the job
+// decides whether to report it.
 func (o *runOptions) unlessFinished(err error) error {
 	readsReceipts := o.Checkpoint.Resume && o.Checkpoint.Mode != checkpoint.Off && !o.dryRun
 	if !readsReceipts || !errors.Is(err, errOutputExists) {
@@ -35,8 +37,13 @@ func (o *runOptions) unlessFinished(err error) error {
 	return nil
 }
 
-// guardOutput protects an image that may be OUTPUT only because a shell has expanded a pattern. It returns a notice for
-// a job that succeeds, or "".
+// guardOutput protects against an unquoted pattern. If a folder has two JPEGs, the shell turns
+// 'halorun run *.jpg blur' into a command that overwrites the second one.
+//
+// If INPUT and OUTPUT are exactly what such a pattern matches, the job keeps a backup of OUTPUT. If
+// OUTPUT is only an image beside INPUT, and stderr is a terminal, guardOutput returns a notice to
+// print after the job succeeds. Neither happens if the history knows OUTPUT as the result of a job.
+// Jobs without operations are guarded by checkExisting instead.
 func (o *runOptions) guardOutput(ctx context.Context) (notice string) {
 	st, err := os.Stat(o.Output)
 	if err == nil && st.IsDir() && o.Many != nil && !o.Overwrite {
@@ -108,8 +115,8 @@ func folderPattern(first, second string) string {
 
 var globEscaper = strings.NewReplacer("*", `\*`, "?", `\?`, "[", `\[`, `\`, `\\`)
 
-// patternsOf returns the patterns that people type for two names: with their start, with both ends, with a word that they
-// share, and with the one letter in which they differ. One that does not apply is *.
+// patternsOf returns four patterns that a user may have typed to match both names: PREFIX*,
+// PREFIX*SUFFIX, *WORD* and PREFIX[ab]SUFFIX. A pattern that does not apply is *.
 func patternsOf(first, second string) [4]string {
 	const leastWord = 3
 	a, b, text := []rune(first), []rune(second), func(r []rune) string { return globEscaper.Replace(string(r)) }

@@ -66,8 +66,12 @@ func (o *runOptions) manyImages(c *cli.Context) (bool, error) {
 	return rulesOf(o.Input).isMany(c.Context, o, !c.Bool("print-job"))
 }
 
-// parseFolder parses the flags for a folder or list of images.
+// parseFolder decides whether the job has one image or many, and parses folderFlags. It sets
+// o.Stacked if --stack joins the files of INPUT into one image. It sets o.Many if INPUT means many
+// images, or if the pages of one file become separate outputs.
 func (o *runOptions) parseFolder(c *cli.Context) error {
+	// some says that a flag for many images is set. given names such a flag that does not come from
+	// a variable, for the error if INPUT is a single image.
 	given, some, has := "", false, cmdline.Typed(c)
 	// For one image, --update does nothing but replace a folder.
 	replaces := c.Bool("update") && !fromVariable(c, "update") && o.FolderFormat() != ""

@@ -15,8 +15,9 @@ import (
 	"halorun/kernels"
 )
 
-// foreignFlags has advice for flags of other programs that no name of Halorun leads to. needs is a command, or a flag
-// that a command must have.
+// foreignFlags has advice for flags that users know from other programs, and that resemble no flag
+// of Halorun. An entry applies if needs is the name of the command, or of one of its flags. So
+// "with" selects the commands that have --with, such as run.
 var foreignFlags = []struct{ names, needs, remedy string }{
 	{"no-sign-request", "login", "use --login anonymous"},
 	{"endpoint-url", "login", "set AWS_ENDPOINT_URL"},

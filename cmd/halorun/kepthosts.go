@@ -21,8 +21,9 @@ func hostsToKeep(hosts []hostfiles.Host) (lines []string) {
 
 type keptHostsKey struct{}
 
-// withKeptHosts returns a context in which the hosts stored with j replace its hostfile, if the
-// hostfile cannot be read again, or is watched and was left in a state that the job would ignore.
+// withKeptHosts prepares the context for resuming j. If j's hostfile is unusable, parseHosts then
+// takes the hosts that were stored with j. A hostfile is unusable if it cannot be read again, or if
+// j has --watch-hostfile and an edit has left the file invalid.
 func withKeptHosts(ctx context.Context, j *jobs.Job) context.Context {
 	_, invalid := watchedEdit(j)
 	if file := j.Flags["hostfile"]; len(file) == 0 || len(j.Hosts) == 0 || canReadAgain(file[0]) && !invalid {

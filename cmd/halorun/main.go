@@ -1,4 +1,20 @@
 // Command halorun filters and converts images with many processes on one or many machines.
+//
+// This package parses and checks command lines. Its comments use these terms:
+//
+// A rank is a worker process, and the launcher starts and watches the ranks. The fleet is the set
+// of hosts, which may change while a job runs. An engine is a scheduler such as Slurm or
+// Kubernetes. It provides either an allocation, which is a list of nodes, or tasks, which are
+// copies of this command that it has started. Task 0 runs the command for all tasks.
+//
+// A store is an object store, and an address is a name such as s3://BUCKET/KEY or a URL. To admit a
+// name is to check it and to take its secrets out. A partner is a further input, such as that of
+// --with. A stack is an image of several pages or planes.
+//
+// A job's record holds its arguments and flags for 'halorun resume'. Its board (observe.Board)
+// collects its progress and messages. A mistake is an error in the command line. A variable is an
+// environment variable that sets a flag. Since a variable may be set for all jobs, it is often
+// ignored where the typed flag would be a mistake.
 package main
 
 import (

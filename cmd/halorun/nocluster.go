@@ -22,7 +22,8 @@ func unusedEngine(c *cli.Context) *engine.Cluster {
 			return nil
 		}
 	}
-	found, _ := engine.Detect(engine.Auto, engine.This()) // nobody has asked for its variables
+	// without --cluster, errors do not matter
+	found, _ := engine.Detect(engine.Auto, engine.This())
 	return found
 }
 
@@ -50,10 +51,11 @@ const (
 	overlapTime, justStarted = 250 * time.Millisecond, 2 * time.Second
 )
 
-// claimOutput warns if the tasks of an engine write one OUTPUT, each for itself. Arguments do not show
-// that, because a script may give each task its own. So tasks 0 and 1 create the same hidden link beside
-// OUTPUT, and the one that finds it there warns. The link of a killed task is removed by its ranks, or
-// by the next such job.
+// claimOutput warns if an engine has started several tasks without --cluster, and each writes the
+// same OUTPUT. A task cannot tell this from its arguments, because a script may give each task its
+// own OUTPUT. So tasks 0 and 1 both try to create the same hidden symbolic link beside OUTPUT, the
+// claim. The task that finds the other's claim warns. The claim of a killed task is removed by its
+// ranks, or by the next such job.
 func (o *runOptions) claimOutput(log *slog.Logger) (release func()) {
 	release = func() {}
 	if o.unused == nil || o.unused.Task == nil || o.unused.Task.Index > 1 || o.unused.Task.Count == 1 || o.Output == "-" {

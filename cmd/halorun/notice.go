@@ -9,7 +9,8 @@ import (
 	"halorun/ranks/checkpoint"
 )
 
-// noticeSyncs is the interval of checkpoints that leaves little to write when a notice comes.
+// noticeSyncs is the interval of checkpoints on machines that may be taken away, such as Spot VMs.
+// It leaves little to write when the cloud announces an interruption.
 const noticeSyncs = 5 * time.Second
 
 func noticeFlags() []cli.Flag {

@@ -27,8 +27,11 @@ func pythonFlag() cli.Flag {
 	return &cli.StringFlag{Name: "python", Value: "python3", Usage: "run the operation python and --reader with the interpreter `PATH` on each host; it needs NumPy"}
 }
 
-// readerOf returns the reader for an input, or nil without --reader. If the input is a library's own name, it becomes the
-// file in that name.
+// readerOf returns the Python reader for an input, or nil without --reader.
+//
+// Libraries such as GDAL have their own names for datasets, which contain the name of a file, as in
+// NETCDF:"a.nc":t2m. readerOf replaces such an *input by the file, and keeps the rest of the name
+// in the reader's Form.
 func readerOf(c *cli.Context, input *string) (*worker.Reader, error) {
 	if c.String("reader") == "" {
 		return nil, nil
@@ -78,8 +81,9 @@ func isPresent(path string) bool {
 	return err == nil
 }
 
-// splitOwnName returns the file in a name such as NETCDF:"a.nc":t2m or /vsizip/a.zip/b.tif, and worker.Reader.Form. It
-// returns any other name as it is.
+// splitOwnName returns the file in a name such as NETCDF:"a.nc":t2m or /vsizip/a.zip/b.tif. form is
+// the name with worker.FileMark in place of the file. Names under /vsicurl, /vsis3 and /vsiaz
+// become addresses, and any other name stays unchanged; form is then "".
 func splitOwnName(name string) (file, form string) {
 	if address, ok := strings.CutPrefix(name, "/vsicurl/"); ok {
 		return address, ""

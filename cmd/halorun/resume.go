@@ -57,6 +57,7 @@ func resumeCommand() *cli.Command {
 				}
 			}
 			args := resumed(j, given, clusterOf(c) != nil)
+			// Operations, --python, --send and --reader can all bring code into a job.
 			if kernels.RunsCode(j.OpenOps()) || len(python) > 0 || len(j.Flags["send"]) > 0 || len(j.Flags["reader"])+len(j.Flags["reader-form"]) > 0 {
 				if err := prepareStoredCode(j, shared || j.Foreign, args); err != nil {
 					return err

@@ -9,8 +9,9 @@ import (
 	"halorun/launcher/job"
 )
 
-// rules say what an argument means, and what is refused in it. Users see other rules for paths, for addresses in
-// stores, and for URLs. All checks come before anything is read or written.
+// rules are the checks of an argument that depend on where its file lies: pathRules for this
+// machine, addressRules for stores, and urlRules for the web. rulesOf chooses among them. All
+// checks come before anything is read or written.
 type rules interface {
 	// isMany reports whether INPUT means many images. It asks a store only if it may.
 	isMany(ctx context.Context, o *runOptions, mayAsk bool) (bool, error)
@@ -37,7 +38,9 @@ type rules interface {
 	checkIndex(name string) error
 	// checkTable checks the value of --table.
 	checkTable(c *cli.Context, o *runOptions) error
-	// isHarmless reports whether a record that other users can write may name a table for an OUTPUT.
+	// isHarmless reports whether a resumed job may write this table, although other users could
+	// have put its name into the job's record. A local table must not exist yet. A table in a store
+	// must lie beside or inside output.
 	isHarmless(table, output string) bool
 	// checkpointRoot returns the value of --checkpoint-dir as an absolute name without a slash at its end.
 	checkpointRoot(dir string, admit func(string) (string, error)) (string, error)

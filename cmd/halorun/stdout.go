@@ -15,8 +15,8 @@ import (
 // because not all callers check for it.
 type stdout struct {
 	err error
-	// needed makes a closed stdout an error. It looks like the /dev/null of Python's DEVNULL, so only
-	// commands that are useless without their output set it.
+	// needed makes a closed stdout an error. A closed stdout cannot be told from Python's
+	// subprocess.DEVNULL, so only commands that are useless without their output set needed.
 	needed bool
 }
 

@@ -12,8 +12,10 @@ import (
 	"halorun/launcher/jobs"
 )
 
-// Whoever can write to a store can change a job in it. So only flags that run no command, contact no host and write
-// no other file are stored there, and taken from there. The settings of recipe.Settings are among them.
+// storedFlags lists the flags whose values are written to a job's record in a store, and are
+// trusted when it is read. The settings of recipe.Settings are allowed too. Any user who can write
+// to the store can change the record. So these flags run no command, contact no host and write no
+// other file, except as noted.
 var storedFlags = []string{
 	"np", "oversubscribe", "threads", "tile-rows", "overwrite", "fsync", "timeout", "max-pixels", "memory", "page", "output-name",
 	"update", "fail-fast", "allow-failures", "null", "list-dir", "split-pixels", "checkpoint", "verify-input", "heartbeat-timeout",

@@ -42,6 +42,7 @@ func (k *cluster) describeTask(c *cli.Context) (t tasks.Config, err error) {
 	for _, word := range history.RedactArgs(os.Args)[1:] {
 		t.Command = append(t.Command, strings.ToValidUTF8(word, "?"))
 	}
+	// Only Kubernetes restarts tasks, so in this file Restarted means that the tasks are pods.
 	if t.Restarted = k.Engine == engine.Kubernetes; t.Restarted {
 		t.Wait = podWait
 	}
@@ -180,8 +181,9 @@ func followTask0(c *cli.Context, t tasks.Config) error {
 	return exitWith(code)
 }
 
-// podLinger is how long the other pods outlive a pod 0 that has failed. A Job that fails deletes the pods
-// which it still takes for running, and with pod 0 the log that has the cause.
+// podLinger is how long the other pods outlive a pod 0 that has failed. When a Job fails,
+// Kubernetes deletes the pods that it still takes for running. If another pod failed first,
+// Kubernetes could delete pod 0, whose log has the cause.
 const podLinger = 8 * time.Second
 
 // tasksPart lets tasks join that come late or come back.

@@ -11,6 +11,12 @@ import (
 	"halorun/kernels/simd"
 )
 
+// This file runs ops that know nothing of alpha on images with alpha. It derives two images, called
+// layers. The first layer (plain) has the colours alone, and goes through the op itself. The second
+// exists only if the op averages. It has the colours times alpha, and alpha, in float32; making it
+// is called weighing. An opacity.Mixer takes each result from the first layer where all pixels that
+// it depends on are opaque, and elsewhere uses the averages of the second.
+
 // StagesWithAlpha builds the chain for 8-bit images whose last channel is alpha. The result has
 // alpha, too.
 func (c Chain) StagesWithAlpha(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{Alpha: true}) }

@@ -117,7 +117,8 @@ func (b largeBox) Tolerance() float64 {
 	return convolve.SumError(convolve.PrecisionOf(false), convolve.BoxRoundings+b.size*vec.OneIf(b.Type.IsFloat()), b.Largest())
 }
 
-// levels returns the number of levels, with that of the columns.
+// levels returns the number of levels of partial sums. The first has the sums of columns, and each
+// further level adds up convolve.BoxRadix sums of the level before it.
 func (b largeBox) levels() int {
 	n := 1
 	for count := b.size; count >= 2*convolve.BoxRadix; count /= convolve.BoxRadix {

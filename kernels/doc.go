@@ -57,4 +57,12 @@
 //	perpixel          tables, colours and arithmetic on single pixels
 //	opacity, nodata   averages with alpha and with missing samples
 //	vec, swar, srgb   what these packages share
+//
+// # Terms
+//
+// A partner is a further input of a job, whose samples follow the image's in each pixel. Labels are
+// samples that number objects or classes. A notice warns the user of a result that may surprise. A
+// volume is a stack of images along z, which are its planes; the type [Planes] instead has the
+// bands of one image. A type of samples computes if ops do arithmetic in it: uint8, uint16, int16
+// and float32. [Rows] also serves for ranges of columns, planes and blocks.
 package kernels

@@ -34,7 +34,8 @@ func NewGuess(stages []Stage, area Area) *Excerpt {
 	})
 }
 
-// newExcerpt asks decides which area a stage with a Global computes.
+// newExcerpt works back from the last stage to find the area that each stage must compute. For a
+// stage with a Global, decides returns the area that its decision sees if the area out is wanted.
 func newExcerpt(stages []Stage, area Area, decides func(s Stage, out Area) Area) *Excerpt {
 	e := &Excerpt{area: area}
 	for i := len(stages) - 1; i >= 0; i-- {

@@ -14,6 +14,9 @@ import (
 //
 // Blocks are numbered by z, y and x, and so are rows of blocks. Strips have the numbers of Layout, which in an image are
 // its rows. The Grid of a volume is followed by a Global at once.
+//
+// A block's halo is the margin of neighbouring pixels that the code also gets. A slab is the planes
+// of a volume that share their blocks. A batch is the blocks of one call.
 type Grid struct {
 	Op
 	Code              UserCode
@@ -93,7 +96,8 @@ func (g Grid) InVolume(planes int) *Grid {
 	return &g
 }
 
-// Layout numbers the rows of the result, so that a row of blocks is a turn. An image counts as one plane.
+// Layout numbers the pixel rows of all planes, so that those of a row of blocks are consecutive. An
+// image counts as one plane.
 func (g *Grid) Layout() slabs.Layout { return g.Blocks().Layout() }
 
 // InBytes returns the size of a pixel of the input without its partners.
@@ -118,7 +122,8 @@ func (g *Grid) Offered(yield func(at int, p Partner) bool) {
 	}
 }
 
-// Repacks reports whether a call needs one more block, since the code gets or returns other pixels than the rows have.
+// Repacks reports whether a call needs a spare buffer for each block, because the code gets or
+// returns other bands than the rows have.
 func (g *Grid) Repacks() bool { return g.HidesMask || g.AddsAlpha || len(g.With) > 0 }
 
 // OutShape implements Op.
@@ -155,7 +160,7 @@ func (g *Grid) Numbers(i int) Rows {
 	return Rows{first, first + planes.Len()*rows.Len()}
 }
 
-// RowAt returns the row of blocks that has a number.
+// RowAt returns the row of blocks that contains the pixel row with the given number of Layout.
 func (g *Grid) RowAt(number int) int {
 	l := g.Layout()
 	z, y := l.At(number)

@@ -93,8 +93,9 @@ func (h *histogram) total() (n int64) {
 	return n
 }
 
-// extremeKeys returns the lowest and the highest key of all ranks. Peers can only add, so the ranks vote
-// for one byte after the other, if the bytes before it are their own.
+// extremeKeys returns the lowest and the highest key of all ranks. Peers can only add, so the ranks
+// find each key byte by byte, from the highest. A rank votes for its own next byte if its higher
+// bytes equal those found so far. The greatest byte with a vote wins.
 func extremeKeys(peers Peers, lowest, highest int) (int, int, error) {
 	own, all := [2]int{math.MaxInt32 - lowest, highest - math.MinInt32}, [2]int{} // the greatest are wanted
 	for shift := 24; shift >= 0; shift -= 8 {

@@ -11,6 +11,11 @@ import (
 	"halorun/kernels/formula"
 )
 
+// This file has the rules by which Chain.Adapt changes calls to suit what the samples mean.
+// Measurements are bands that are not colours, so they should not be mixed into grey. Labels number
+// objects, so they are picked, which means copied, instead of averaged. A Canvas describes the
+// image that a call gets.
+
 // The keys of Args by which Chain.Adapt tells a call what its samples mean. No parameter has such a name.
 const (
 	eachBandKey = " each band" // three bands are not colours
@@ -99,7 +104,7 @@ func (c Call) ranks() bool {
 	return slices.Contains([]string{"median", "erode", "dilate", "open", "close"}, c.Def.Name)
 }
 
-// addOnLabels adds the ops of a call with sameTypeKey.
+// addOnLabels adds the ops that make labels float32, apply the call, and restore the labels' type.
 func (l *stageList) addOnLabels(call Call) error {
 	const exact = 1<<24 - 1
 	p := l.pixel()
@@ -265,6 +270,8 @@ func (c Chain) SeesHidden() bool {
 	})
 }
 
+// picks reports whether each pixel of the call's result is a copy of an input pixel, or is added
+// around the input.
 func (c Call) picks() bool {
 	switch c.Def.Name {
 	case "border":

@@ -11,6 +11,9 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
+// In this file, "ranks" are not processes. They are the general fast path, rank.NewMedianRanks,
+// which works with the positions of samples in sorted order.
+
 var _ = register(Definition{
 	Name: "median", Order: 22, Label: "Remove specks", Group: groupSmooth, Border: BorderReplicate, ownNodata: true, keeps: keepsUnits,
 	Summary: "remove specks and noise, and keep edges",

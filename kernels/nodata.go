@@ -13,9 +13,15 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// nodataRule is the layering for missing samples. A result that has none near it comes from the first
-// layer. Near one, an average weighs the valid samples, and is missing only if all that it covers is.
-// All other results are missing there.
+// nodataRule runs ops that know nothing of nodata on images with missing samples. It derives two
+// images, called layers. The first (plain) is the image with 0 for missing samples. The second
+// exists only for averages. It has each sample times a weight, and that weight, which is 0 for a
+// missing sample.
+//
+// An input sample is near a result if the ops read it for that result. The result covers the
+// samples at its own place, which for a filter is one. A result with no missing sample near it
+// comes from the first layer. Otherwise an average comes from the second layer, and is missing if
+// all that it covers is missing. The results of other ops are missing near a missing sample.
 type nodataRule struct {
 	resampling *resampling  // nil for ops that keep the size
 	mixes      bool         // each band of the result depends on all bands of the input

@@ -8,13 +8,17 @@ import (
 
 // nodataApplier is the fast path of nodataRule. It computes the first layer, and finds the samples that are near
 // missing ones, a bit for each. It computes the second layer only around those, in strips of columns.
+//
+// The first layer is the result of the ops on the image with 0 for missing samples. The second
+// layer averages only valid samples. A sample of the result is near a missing one if the ops read
+// that one for it. It is then either lost, which means missing, or averaged from the second layer.
 type nodataApplier struct {
 	*layered
 	*nodataRule
 	missing       *nodata.MissingRows // of src
 	target        nodata.Editor
 	columns, rows footprint
-	least         float64
+	least         float64   // the sum of weights below which valid samples do not count
 	colours       *Pipeline // computes the first layer in whole rows
 	coloursNext   int       // the row after its last ones
 	jumped        bool      // whether another image may have begun since then

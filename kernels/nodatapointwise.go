@@ -38,7 +38,7 @@ func computable(p Pixel) pointwise {
 	return op
 }
 
-// restored returns the inverse of computable.
+// restored returns the op that converts float32 back to the type and the nodata value of p.
 func restored(p Pixel) pointwise {
 	op := converted(dtype.Float32, p.Type, 1, 0)
 	value, ok := p.Nodata.In(p.Type)
@@ -89,7 +89,7 @@ func missingRestorer(p, result Pixel) func(dst, src []byte) {
 	return restore(p.Nodata, result.Nodata)
 }
 
-// restoreMissing is missingRestorer's function for references.
+// restoreMissing makes the results out missing exactly where the samples in are. References use it.
 func (p Pixel) restoreMissing(result Pixel, out, in []float64) {
 	row := func(values []float64) []byte {
 		b := make([]byte, len(values)*p.Type.Bytes())

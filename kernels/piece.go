@@ -14,7 +14,8 @@ type filter interface {
 	beside() int
 }
 
-// piece is a stage that computes only the columns that are needed.
+// piece is a stage that computes only the area that an Excerpt needs. Its pixels pass through the
+// areas source, in, out and result, in that order.
 type piece struct {
 	Stage
 	source Area // of the image that the piece reads
@@ -82,7 +83,8 @@ func narrowed(steps []Step, shape Shape, out Rows) (narrow []Step, in, have Rows
 	return append(narrow, last.narrow(have.Len())), in, have
 }
 
-// besideOf returns what beside does. ok is false if the op is not a filter.
+// besideOf returns how many columns on each side of a pixel the op's result depends on. ok is false
+// unless the op is a filter, or wraps only filters.
 func besideOf(op Op) (reach int, ok bool) {
 	switch op := op.(type) {
 	case filter:

@@ -9,11 +9,13 @@ import (
 	"halorun/kernels/simd"
 )
 
-// planeSums computes a plane as a weighted sum of planes, which a filter may then smooth. Samples are rounded only once,
-// at the end. Missing samples are left out, and colours are weighted by their alpha. Weights then must not be negative.
+// planeSums computes a plane as a weighted sum of planes, which a filter may then smooth. Samples
+// are rounded only once, at the end. Missing samples are left out, and colours are weighted by
+// their alpha. Weights then must not be negative.
 //
-// A second layer serves only the samples near one that is missing or not opaque. So all others have the
-// same bytes as without alpha and nodata.
+// The sums are images of float32, called layers. The first layer ignores alpha and nodata. The
+// second respects them, and serves only the samples near one that is missing or not opaque. So all
+// other samples have the same bytes as without alpha and nodata.
 type planeSums struct {
 	pixel        Pixel
 	within       []Op // the filter, if any: it takes float32, and keeps the shape
@@ -55,7 +57,8 @@ func (p planeSums) planesBytes(in Shape, rows, _ int) (n int64) {
 	return n + stepBytes
 }
 
-// work returns what sampler.samples does, for sums of so many planes. The second layer has no vector instructions.
+// work estimates the cost for each byte of a sum of so many planes, for Stage.Work. The second
+// layer has no vector instructions.
 func (p planeSums) work(planes int) int {
 	for _, op := range p.within {
 		planes += op.(sampler).samples() * 4 / p.pixel.Type.Bytes()

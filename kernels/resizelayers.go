@@ -10,8 +10,8 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// resampling stands for the ops that change an image's size by averages. It also knows how to do so
-// with second layers.
+// resampling stands for the ops that change an image's size by averages. It also has what is needed
+// to resize a second layer: a float32 copy whose samples are weighted by alpha, or by 0 if missing.
 type resampling struct {
 	Op
 	ops    []Op
@@ -25,8 +25,8 @@ func (r *resampling) Fit(Shape) ([]Op, error) { return r.ops, nil }
 
 // side describes columns or rows of a resampling for images with missing samples.
 type side struct {
-	near    *resize.Axis // that of the ops
-	weights *resize.Axis // replaces it near missing samples
+	near    *resize.Axis // the input samples and the weights that the ops use
+	weights *resize.Axis // replaces near around missing samples; no weight is negative
 }
 
 // sidesOf returns a function for resampling.sides. axes returns, for columns and rows, the axis of the

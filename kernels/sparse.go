@@ -180,8 +180,8 @@ type sparseRun struct {
 	in, out Rows
 }
 
-// runPixels divides the ends of runs within a row. OpenCV computes the last samples of a row in other ways, unless they
-// fill a vector.
+// runPixels aligns runs of columns: within a row, they begin and end at its multiples. OpenCV
+// computes the last samples of a row in other ways, unless they fill a vector.
 const runPixels = 64
 
 // wholeRuns extends columns to multiples of runPixels.

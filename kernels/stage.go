@@ -26,11 +26,11 @@ type Stage struct {
 	// Layout is zero unless the stage is Tall.
 	Layout slabs.Layout
 
-	floated dtype.Type // see Floated
-	notices []notice   // see Notices
+	floated dtype.Type // the first type that was made float32 for arithmetic; else uint8
+	notices []notice   // those that do not depend on samples
 	// sparse, unless nil, returns what is needed of the input of each step up to a Grid, and of their result.
 	sparse func() []Sparse
-	empty  *emptiness // see Within
+	empty  *emptiness // where the result is constant; nil unless Within has found that
 }
 
 // Floated returns the first type of samples that the stages make float32, because operations do not compute with it.
@@ -184,7 +184,8 @@ func (l stageList) out() Shape { return l[len(l)-1].Out }
 // pixel returns the pixel of the result so far.
 func (l stageList) pixel() Pixel { return l[len(l)-1].OutPixel }
 
-// respect says what ops take care of themselves. For the rest they get layers.
+// respect says whether ops handle alpha and missing samples themselves. If they do not, addAll
+// wraps them with withAlpha or withNodata.
 type respect struct{ alpha, nodata bool }
 
 // addAll adds ops of a definition.

@@ -55,7 +55,8 @@ func (s stitching) Decide(in Shape, runs []Rows, room Room) (_ Decision, err err
 	return stitchedWithPartners{layeredLabels{layers, d}, d}, nil
 }
 
-// stitched is FromBlocks and Labelled.
+// stitched is the decision that joins the labels of all blocks into objects of the whole image. It
+// implements FromBlocks and Labelled.
 type stitched struct {
 	*stitch.Labels
 	grid     *Grid

@@ -105,6 +105,11 @@ func (g *Grid) keepsMissing(h Holes, inherits bool) bool {
 }
 
 // chooseImagePixel chooses alpha and nodata for code that returns samples.
+//
+// The result has alpha if the code returns it, or if the input's alpha is added after the call. Its
+// nodata value is the one that the user has named. Otherwise it is the input's, if the type and the
+// bands are unchanged and a bool result does not need that value. Otherwise it is a spare value of
+// the type, if missing or transparent pixels must be marked.
 func (g *Grid) chooseImagePixel(h Holes) {
 	code, in := g.Code, g.InPixel
 	given := g.InBytes() / in.Type.Bytes()

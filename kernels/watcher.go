@@ -11,6 +11,10 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
+// Some notices hold only for certain samples, such as values that saturate in a cast. A Watcher
+// examines the rows that enter such an op, and each row may support or refute the notice. The
+// notice holds if some row of the image supports it, and none refutes it.
+
 // limits says which samples cause a notice: those below least or above most. Missing samples and
 // transparent pixels do not count.
 type limits struct {

@@ -313,7 +313,8 @@ func (c Chain) OnCopy(in Shape, at Placement) Chain {
 // wrapKey is the key of Args for the wrap of a crop.
 const wrapKey = " wrap"
 
-// wrap follows a crop whose box has other longitudes than the map. All numbers count columns of the crop's result.
+// wrap completes a crop whose box has longitudes that differ from the map's by a turn of 360
+// degrees, as across the date line. All numbers count columns of the crop's result.
 type wrap struct {
 	columns     Rows    // to keep; those from width on lie a turn earlier
 	width, turn int     // of the crop's result, and of 360 degrees
@@ -354,7 +355,7 @@ func (w World) aroundGlobe(wanted box) (_ Area, v value, _ error) {
 	return area, v, nil
 }
 
-// fit also works on the smaller copy of a preview.
+// fit returns the op of the wrap. It scales the columns, since in may be a preview's smaller copy.
 func (w wrap) fit(in Shape) ([]Op, error) {
 	scale := func(x int) int { return (x*in.Width + w.width - 1) / w.width }
 	columns := Rows{0, scale(w.columns.Len())}.shifted(scale(w.columns.Lo))

@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// Parts yields the lines of a table in parts, and must do so again. A header, constant or frame ends with its part.
+// Parts yields the lines of a table in parts. It is iterated several times, and must always yield
+// the same lines. A header, constant or frame ends with its part.
 type Parts = iter.Seq[io.Reader]
 
 // Table is a table whose columns are known, and whose rows are read when they are needed.
@@ -127,7 +128,7 @@ func (r *row) split(line []byte) error {
 	return nil
 }
 
-// section describes rows that follow each other.
+// section describes consecutive rows that share a header, constants and a frame.
 type section struct {
 	own       []Column // nil before the first header of a part
 	constants []Column

@@ -30,16 +30,16 @@ func (f *Func) local(kind byte, value string) string {
 // Int computes a value once, and returns a variable that holds it.
 func (f *Func) Int(value Int) Int { return Int(f.local(0x7f, string(value))) }
 
-// Vec is like Int, for a vector.
+// Vec computes a vector once, and returns a variable that holds it.
 func (f *Func) Vec(value Vec) Vec { return Vec(f.local(0x7b, string(value))) }
 
 // Set changes a parameter, or a variable that Int has returned.
 func (f *Func) Set(variable, value Int) { f.emit(string(value) + localSet + string(variable[1:])) }
 
-// SetVec is like Set, for a vector.
+// SetVec changes a variable that Vec has returned.
 func (f *Func) SetVec(variable, value Vec) { f.Set(Int(variable), Int(value)) }
 
-// SetLong is like Set, for a variable of 64 bits.
+// SetLong sets a variable of 64 bits to a value, which it extends with its sign.
 func (f *Func) SetLong(variable, value Int) { f.Set(variable, value+"\xac") }
 
 // Drop computes a value and ignores it.

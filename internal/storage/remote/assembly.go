@@ -35,7 +35,7 @@ type assembly struct {
 	draft   draft
 	limits  storage.Limits
 	sending *background
-	slots   chan struct{}                                               // holds a value for each part that is being sent
+	slots   chan struct{}
 	tell    func(ctx context.Context, p storage.Part, tag string) error // passes an ETag to the process that commits
 
 	mu     sync.Mutex

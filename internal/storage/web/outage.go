@@ -57,10 +57,10 @@ func HasWaited(ctx context.Context) bool { return ctx.Value(waitingKey{}) != nil
 type standing int
 
 const (
-	stranger  standing = iota
-	answering          // but only with errors
-	working
-	abandoned // a request has waited for all of Patience.Outage
+	stranger  standing = iota // it has never answered
+	answering                 // it has answered, but only with transient errors
+	working                   // it has given an answer that needs no repetition
+	abandoned                 // a request has waited for all of Patience.Outage
 )
 
 func (c *Client) standing(server string) standing {
@@ -72,7 +72,7 @@ func (c *Client) standing(server string) standing {
 // Knows reports whether a server has worked for this process, and so is worth waiting for.
 func (c *Client) Knows(server string) bool { return c.standing(server) == working }
 
-// wait is the part that one request has in an outage.
+// wait is the state of one request that may have to wait for the end of an outage.
 type wait struct {
 	*Client
 	waiter  *Waiter // nil unless the request has begun during a job
@@ -202,7 +202,7 @@ func (c *Client) IsHurried() bool {
 	return !c.outage.began.IsZero()
 }
 
-// hurried returns the Patience for those requests.
+// hurried returns the short Patience for requests after a job has ended during an outage.
 func (p Patience) hurried() Patience {
 	p.Attempts, p.Stall, p.Total = 3, time.Second, time.Second
 	return p

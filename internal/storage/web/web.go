@@ -123,7 +123,7 @@ type Answer struct {
 	Throttled bool
 
 	server string // the host of the last URL
-	waited bool
+	waited bool   // the request has begun to wait for the end of an outage
 }
 
 // OK reports whether the status is 2xx.
@@ -138,7 +138,8 @@ func (c *Client) Do(ctx context.Context, r *Request) (Answer, error) {
 	return c.do(ctx, r, c.Patience)
 }
 
-// hurry sends a request with little patience, and with none for a server that has used that up.
+// hurry sends a request after the job has ended during an outage. It tries only briefly, and fails
+// at once if the server has left an earlier such request unanswered.
 func (c *Client) hurry(ctx context.Context, r *Request) (Answer, error) {
 	address, _, err := r.Sign(ctx, false)
 	if err != nil {
@@ -158,6 +159,9 @@ func (c *Client) hurry(ctx context.Context, r *Request) (Answer, error) {
 	return answer, err
 }
 
+// do repeats a request until it gets a usable answer, the failure is final, or p is used up. A
+// request whose signature may have expired (refused) is signed again once (resigned). Progress in a
+// download starts all counts again. Failures do not count while the Waiter lets the request wait.
 func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error) {
 	var (
 		w                   = c.newWait()

@@ -12,7 +12,7 @@ import (
 // again, since fresh pages cost more than copying a block. It is safe for concurrent use.
 type store struct {
 	most int64 // the limit for budget, from Config.Memory
-	unit int   // the size of the largest batch; buffers have that capacity, or half of it, a quarter, and so on
+	unit int   // the size of the largest batch; buffers have that capacity, or 1/2, 1/4, … of it
 
 	mu         sync.Mutex
 	budget     int64            // the bytes that may be in memory at present

@@ -6,7 +6,7 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// The layout of type rowBlock.
+// The layout of resize.rowBlock.
 const (
 	rowBlockSource = 0
 	rowBlockResult = 16
@@ -15,6 +15,9 @@ const (
 
 // across generates the passes of resize along rows. A table says for each block which samples it
 // needs and how to weigh them.
+//
+// A block is one vector of results. Its part of the table begins with a shuffle index, followed by
+// the weights of each round. A round adds the next one or two taps to all results of the block.
 func across() {
 	for _, w := range []width{avx2, avx512} {
 		w.acrossSums("acrossLinear", "(Σ weight·sample) >> 4 as int16", func(sum VecVirtual, dst Mem) {
@@ -152,7 +155,8 @@ func (w width) acrossFloats() {
 	})
 }
 
-// acrossMeans splits weights, because products have 32 bits only for numbers of 16.
+// acrossMeans multiplies by the upper bits and by the lowest 8 bits of each weight separately,
+// because VPMADDWD takes only factors of 16 bits.
 func (w width) acrossMeans() {
 	w.rowPass("acrossMeans", "rounded means with weights of 22 bits after the point", pairBytes, func(p *rowPass, dst Mem) {
 		high, low := w.zero(), w.zero()
@@ -175,7 +179,7 @@ func (w width) acrossMeans() {
 	})
 }
 
-// The lower part of a weight of 22 bits after the point, and their sum's half.
+// A weight of a mean has meanBits fractional bits. Its lowest lowerBits are multiplied separately.
 const (
 	meanBits  = 22
 	lowerBits = 8

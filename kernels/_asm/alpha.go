@@ -10,8 +10,13 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// alpha generates the routines that make and join the layers of images with alpha. Shuffles and divisions limit
-// them, so wider vectors would gain little.
+// alpha generates the routines that make and join the layers of images with alpha. Shuffles and
+// divisions limit their speed, so wider vectors would gain little.
+//
+// Package opacity averages two layers. The first has the plain colours. The second, weighed layer
+// has each colour times alpha, then alpha, then a mark that is 0 for an opaque pixel. Mixing
+// divides the averaged products by the averaged alpha. It keeps the plain colours where the
+// averaged mark is 0 or the result is hidden (fully transparent).
 func alpha() {
 	byteLimits()
 	joinParts()
@@ -305,7 +310,8 @@ func moveBytes(n int, v Register, to Mem) {
 	}
 }
 
-// sharpen is the method mix of unsharp and deepUnsharp, for the averages v and the pixel at own.
+// sharpen applies an unsharp mask. It replaces the averages v by ownFactor·own + factor·v, where
+// own points to the input pixel. A sample that is within threshold of its average stays as it is.
 func (p alphaPixel) sharpen(w width, v VecVirtual, own Register, ownFactor, factor VecVirtual, threshold Mem) {
 	const atMost, toEven = 2, 8
 	mine, samples := w.vec(), XMM()
@@ -337,7 +343,8 @@ func (p alphaPixel) sharpen(w width, v VecVirtual, own Register, ownFactor, fact
 	VBLENDVPD(near, mine, v, v)
 }
 
-// mixAlpha gives each pixel a vector of float64.
+// mixAlpha generates a routine that computes results from the averages of both layers. It processes
+// one pixel at a time, with a lane of float64 for each band.
 func mixAlpha(name string, sharpens bool, doc string) {
 	avx2.routine(name, "(dst, plain, own *byte, sums *float32, n, t, colours int, numbers *[6][4]float64, white uint32)",
 		"is mixer.mix for n pixels of a dtype.Type, with 1 or 3 colours. It reads 16 bytes for each pixel.",

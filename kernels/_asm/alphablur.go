@@ -14,7 +14,10 @@ const (
 	weighedLayer = 2
 )
 
-// alphaBlur generates the routines of type alphaBlur, which also says what its planes are.
+// alphaBlur generates the routines of opacity.Blur, a Gaussian blur for 8 bits with alpha. The
+// pixels are split into planes of bytes, which are blurred like grey images and then joined. The
+// plain layer has a plane for each colour. The weighed layer has a plane for alpha, and then two
+// for each colour: the low and the high byte of colour × alpha.
 func alphaBlur() {
 	for _, w := range []width{avx2, avx512} {
 		w.planeRow()

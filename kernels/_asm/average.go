@@ -8,7 +8,8 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// average generates the two passes of floatFilter, which add up in float64 in the order of the portable code.
+// average generates the two passes of convolve.Averager, down columns and along rows. They add up
+// in float64 in the order of the portable code.
 func average() {
 	for _, w := range []width{avx2, avx512} {
 		w.averageDown("averageDown", 1, false)

@@ -9,7 +9,7 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// The layout of type bilateralTap.
+// The layout of bilateral.Tap.
 const (
 	tapOffset = 0
 	tapWeight = 8

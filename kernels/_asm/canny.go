@@ -7,7 +7,10 @@ import (
 )
 
 // canny generates the local part of Canny's edge detector, for blocks of 64 pixels.
-// kernels/internal/canny/detector.go describes the layout of the gradients.
+//
+// The magnitudes of a row's even and odd pixels lie in two separate arrays, the planes. The parts
+// are the components dx and dy of the gradients. A block is active if one of its magnitudes exceeds
+// the lower threshold. kernels/internal/canny/detector.go allocates all of these.
 func canny() {
 	for _, l2 := range []bool{false, true} {
 		name := ""
@@ -216,8 +219,8 @@ func (w width) cannyAny(l2 bool, mags []VecVirtual, low VecVirtual, none LabelRe
 // cannyRows holds the registers for labelling.
 type cannyRows struct {
 	dst, parts, active, blocks Register
-	here, above, below         [2]Register // index for all planes
-	at                         Register    // bytes of a magnitude
+	here, above, below         [2]Register // the even and the odd plane of each row
+	at                         Register    // the block's offset in all planes, in bytes
 	size                       int         // of a magnitude in bytes
 }
 

@@ -141,7 +141,8 @@ type relation uint64
 
 const isEqual, isLess, isUnordered, isEqualOrUnordered, isNotAtLeast relation = 0, 1, 3, 8, 9
 
-// where returns a function that sets the lanes of v, in which a has a relation to b, to those of to.
+// where emits the comparison r of a with b. The function that it returns copies to into v, only in
+// the lanes for which the comparison is true.
 func (l deepLoop) where(a VecVirtual, r relation, b VecVirtual) (set func(v, to VecVirtual)) {
 	if l.width == avx512 {
 		holds := K()

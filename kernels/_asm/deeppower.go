@@ -10,7 +10,8 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// deepPower has the steps of powerOf, in lanes of float64.
+// deepPower generates 2^(exponent·log₂|v|) with the sign of v, from two series in float64. Its
+// steps must be those of perpixel.PowerOf, so that both give the same bits.
 func (w width) deepPower() {
 	log2Series, exp2Series := make([]float64, 7), []float64{1}
 	for i := range log2Series {

@@ -24,12 +24,18 @@ const (
 )
 
 // codingPass is a routine that visits all groups of a block. It needs all registers, so they are assigned by hand.
+//
+// It decodes one pass over a bit plane of a JPEG 2000 code block. A group is 8 columns of a stripe
+// of 4 rows. Each mask of a group has 10 columns of 6 bits, for its samples and their neighbours.
+// So the sample below is 1 bit higher, and the sample to the right 6 bits. todo is the mask of the
+// samples that remain to be decoded, and at is the bit position of the current one. a and c are the
+// registers A and C of the MQ arithmetic decoder, and a decision is one bit that it decodes.
 type codingPass struct {
 	a, c, mq, lookups, group, significant, todo, at GPPhysical
 	mask                                            GPPhysical // each pass has its own use for it
 	context, bit, state, next, q                    GPPhysical // decide changes all but context
-	end                                             Mem
-	fills                                           int
+	end                                             Mem        // the address after the last group
+	fills                                           int        // calls of decide so far; each needs code to refill c
 }
 
 func ebcotPasses() {

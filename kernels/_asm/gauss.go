@@ -24,6 +24,10 @@ const (
 	gaussAhead = 4096
 )
 
+// gauss generates the three stages of convolve.Gauss: interleaving two rows into pairs of bytes,
+// adding up the pairs down columns into mid, and adding up mid along rows. A step has the weights
+// of one pair, for two adjacent results (even and odd). Between the stages, samples are in folded
+// order: two adjacent pixels are stored as R0 R1 G0 G1 B0 B1.
 func gauss() {
 	for _, channels := range []int{1, 3} {
 		gaussPairAVX512(channels)

@@ -17,6 +17,11 @@ const (
 
 // inflateBits holds the registers that read deflate data. Only the lowest byte of have counts, so
 // that whole entries can be subtracted from it.
+//
+// in points to the next input. acc has the unread bits, the next one lowest, and have counts them.
+// entry is the current code's entry in a Huffman table. From its lowest bit, an entry has 8 bits
+// for the length of the code with its extra bits, 4 for the length without them, 4 flags, and the
+// value to which the extra bits are added.
 type inflateBits struct{ in, acc, have, entry GPVirtual }
 
 // fill makes all 64 bits of acc correct, and counts at least 56 of them. A match takes at most 48,

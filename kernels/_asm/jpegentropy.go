@@ -173,6 +173,11 @@ func (b jpegBits) entries(next, done string, table Register, bits uint64, size u
 }
 
 // jpegDecode generates the Huffman decoding of blocks.
+//
+// A place describes one block of an MCU, and k is the zigzag position of the next coefficient. The
+// table of pairs decodes up to two AC coefficients in one look-up. The table of skips passes over
+// several of them, if only the DC coefficient is wanted. Where an entry does not apply, the code
+// that single emits decodes one Huffman code.
 func jpegDecode() {
 	avx2.routine("blocks", "(places *int, count, mcu int, coefs *int16, only *bool, prior *[4]int32, skip bool, "+
 		"in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, left int)",

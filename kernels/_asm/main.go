@@ -1,6 +1,16 @@
 // Command _asm generates the assembly of the operations and of the codecs, one family of routines
 // at a time. 'go generate' runs it. Its output is committed, so that users need neither this
 // command nor avo.
+//
+// A routine is one function in assembly, and a family is the routines of one generated file. The Go
+// code here runs only during generation: a call such as VPADDD emits an instruction, and a Go loop
+// unrolls code. repeat, each and loop emit loops of the assembly. The receiver w is the size of a
+// vector in bytes, so one method generates both AVX2 and AVX-512. The strings that follow the
+// signature in a call of routine are the routine's doc comment.
+//
+// A block is what one iteration of a routine's main loop processes. A tap is one weight of a
+// filter. Deep samples have more than 8 bits. In the names of routines, Words stands for uint16 and
+// Shorts for int16. To write past the cache is to use non-temporal stores.
 package main
 
 import (

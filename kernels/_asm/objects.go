@@ -5,7 +5,9 @@ import (
 	. "github.com/mmcloughlin/avo/operand"
 )
 
-// objectSums generates the routines that add pixels to the groups of package objects.
+// objectSums generates the routines that add pixels to the statistics of package objects. A group
+// has the statistics of eight bands in six vectors: the count of missing samples, the complement of
+// the minimum, the maximum, the sum, and the sums of squares of the even and of the odd bands.
 func objectSums() {
 	addToGroups("addBytes", 1, VPMOVZXBD)
 	addToGroups("addWords", 2, VPMOVZXWD)

@@ -23,8 +23,9 @@ var orderedTypes = []ordered{
 	{"Float32", VPMINSD, VPMAXSD, func(ops ...Op) { VSUBPS(ops...) }, true, 0x80000000},
 }
 
-// plainFloats are floats from 0 to infinity, which need no keys: their bits are in their order. Most images have
-// no others, so routines begin with a loop for them, and go on in one with keys when they meet another.
+// plainFloats are floats from +0 to infinity. Their bits compare correctly as integers, so they
+// need no keys. Most images have only such floats. So a routine begins with a loop for them, and
+// switches to a loop with keys at the first negative number or NaN.
 var plainFloats = ordered{name: "Plain", min: VPMINUD, max: VPMAXUD}
 
 // unlessPlain jumps to a label if a lane of greatest, an unsigned maximum, is no plain float. It overwrites greatest.

@@ -17,7 +17,10 @@ const (
 	byAlpha
 )
 
-// pyramidAverage generates the two steps of pyramid.averager, which compute in float64, and the loop for bytes.
+// pyramidAverage generates the averages for the next smaller level of a pyramid. addRows adds three
+// weighted rows in float64, and addColumns adds three weighted columns of these sums. If nodata or
+// alpha makes samples count differently, both also add up the weights, by which addColumns divides.
+// averageBytes does both steps in fixed point, for 8-bit samples that all count alike.
 func pyramidAverage() {
 	for _, w := range []width{avx2, avx512} {
 		w.addRows()

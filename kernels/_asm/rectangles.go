@@ -29,6 +29,11 @@ const (
 )
 
 // rectanglesLoop emits the parts of the loop for rectangles. Each computes a cache line of squareRows rows.
+//
+// The first part writes the extremes along columns to a ring buffer for each row. The near pass
+// combines a few adjacent columns into a second set of rings, and is skipped if its span is 0. The
+// far pass combines those values into the results. A pass reads the offsets 0, step, 2·step and so
+// on up to span, and runs lag bytes after the part before it. The plan has these distances.
 type rectanglesLoop struct {
 	width
 	extreme

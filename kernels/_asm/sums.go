@@ -58,6 +58,11 @@ var (
 )
 
 // sums generates weighted sums of rows for all types of samples, in float32, float64 and uint32.
+//
+// The routines interpret a convolve.Summation. A summand is a row with a weight. A group is
+// consecutive summands of equal weight, whose samples are added before one multiplication; the
+// field more of its first summand counts the others. Steps are the optional operations on the
+// finished sum. Samples are the values in memory, and numbers those of the type of the sums.
 func sums() {
 	for _, w := range []width{avx2, avx512} {
 		reals{w, ofFloat32}.sums()
@@ -318,7 +323,8 @@ func (g *summer) vectorsAt(row GPVirtual, t sampleType) func(i int) Mem {
 	}
 }
 
-// samplesOf is vectorsAt for the summand that comes some places after another one.
+// samplesOf returns a function that gives the address of vector i of the current block in a
+// summand's row. That summand lies places entries after the given one.
 func (g *summer) samplesOf(summand GPVirtual, places int, t sampleType) func(i int) Mem {
 	p := GP64()
 	MOVQ(Mem{Base: summand, Disp: places*summandSize + summandAt}, p)
@@ -389,7 +395,7 @@ func (g *summer) store(sums []VecVirtual, t sampleType) {
 	Label(over)
 }
 
-// words is samples for two vectors of AVX2 and a type of 16 bits.
+// words converts two AVX2 vectors of numbers to one register of 16-bit samples.
 func (r reals) words(a, b VecVirtual, t sampleType) VecVirtual {
 	pack, packed := VPACKSSDW, r.dwordVec()
 	if t == ofUint16 {

@@ -90,6 +90,8 @@ func tiffCutCodes() {
 	end()
 }
 
+// tiffExpandShort generates the LZW loop for strings of fewer than 8 bytes, each of which fits into
+// its entry of tails. The routine stops at the first code whose string is longer or incomplete.
 func tiffExpandShort() {
 	avx2.routine("expandShort", "(dst *byte, tails *uint64, lengths, codes *uint16, n int, next uint) (i, at int)",
 		"is expandShort for n ≥ 1 codes. dst has room for n words, and the tables for n entries after next.")

@@ -35,7 +35,7 @@ type codingPass struct {
 	mask                                            GPPhysical // each pass has its own use for it
 	context, bit, state, next, q                    GPPhysical // decide changes all but context
 	end                                             Mem        // the address after the last group
-	fills                                           int        // calls of decide so far; each needs code to refill c
+	fills                                           int        // refills of c, one for each decide
 }
 
 func ebcotPasses() {

@@ -229,7 +229,7 @@ func (t rowTable) part(samples vec.Span) *rowTable {
 	return &t
 }
 
-// pixelsOf returns the pixels of the result that must be condensed for count blocks from block b on.
+// pixelsOf returns the result pixels that must be condensed for count blocks from block b on.
 func (t *rowTable) pixelsOf(b, count int) (lo, hi int) {
 	if t.copies == nil {
 		return 0, 0

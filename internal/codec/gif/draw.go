@@ -36,7 +36,8 @@ func (m *Image) Rows() (func(dst []byte, y int), error) {
 	return canvas.row, nil
 }
 
-// Indexes is like Rows for the indexes of an image that is Indexed.
+// Indexes returns a function that writes the palette indexes of row y. Indexed must have reported
+// ok.
 func (m *Image) Indexes() (func(dst []byte, y int), error) {
 	image, err := m.decode(m.frames[0])
 	if err != nil {

@@ -34,7 +34,8 @@ func (m *Image) AnimatedAlpha() bool {
 	return m.Alpha && m.Codec == "avif" && (m.brand == "avis" || m.brand == "msf1")
 }
 
-// shown returns the number of the item with the colours or with alpha.
+// shown returns the number of the item with alpha if alpha is set, and otherwise that of the main
+// item.
 func (m *Image) shown(alpha bool) int {
 	if alpha {
 		return m.opacity()

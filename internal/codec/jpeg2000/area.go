@@ -97,7 +97,7 @@ func (m *Image) needed(q request, component int) image.Rectangle {
 	return image.Rectangle{nearest(q.area.Min), nearest(q.area.Max.Sub(one)).Add(one)}
 }
 
-// neededOf returns the part of those samples that a tile has.
+// neededOf returns the samples of a component that a request shows and that lie in the given tile.
 func (m *Image) neededOf(number int, q request, component int) image.Rectangle {
 	return m.needed(q, component).Intersect(m.samplesOf(m.tileBounds(number), component, q.level))
 }
@@ -152,6 +152,7 @@ func (m *Image) tileFor(w *worker, d *directory, number int, q request) (*tile, 
 	return m.loadTile(number, d, src)
 }
 
+// keptTile returns a tile from the cache, and loads it if necessary.
 func (m *Image) keptTile(d *directory, number int) (*tile, error) {
 	return m.tileCache.Get(context.Background(), number, m.tableLimit(), func() (*tile, int64, error) {
 		t, err := m.loadTile(number, d, &m.src)

@@ -1,5 +1,19 @@
 // Package jpeg2000 decodes JPEG 2000 Part 1 (ITU-T T.800): JP2 files and raw codestreams. It decodes any area at any
 // of the wavelet's resolutions, and only the code-blocks under it.
+//
+// Terms of the standard, whose sections and marker names (SOT, PLT, …) the comments cite:
+//   - The reference grid is the coordinate system of all components. It is cut into tiles, and each
+//     tile is stored in one or more tile-parts.
+//   - The wavelet turns a component of a tile into resolutions, which consist of subbands.
+//     Resolution 0 is the smallest, whereas level 0 is the full size.
+//   - A code-block is a rectangle of a subband that is coded by itself. A precinct groups the
+//     code-blocks of a rectangle of one resolution.
+//   - A layer is a step in quality. A packet holds one layer of one precinct, and the progression
+//     is the order of the packets.
+//   - The optional markers TLM and PLT list the lengths of tile-parts and of packets. PPM and PPT
+//     hold the headers of packets apart from their data.
+//
+// The tables of a tile are this package's record of its precincts, packets and code-blocks.
 package jpeg2000
 
 import (

@@ -100,8 +100,9 @@ func newTagTree(size image.Point) tagTree {
 	return t
 }
 
-// read returns the number at p if it is below limit, and -1 as the level. Otherwise it returns the level of the
-// largest square around p in which no number is.
+// read decodes the number at p. If it is below limit, read returns it with level -1. Otherwise
+// level is that of the largest square around p, of side 2^level, whose numbers are all at least
+// limit.
 func (t tagTree) read(h *headerBits, p image.Point, limit int) (value, level int) {
 	nodes := t.nodes
 	for level = t.top(); level >= 0; level-- {

@@ -39,7 +39,9 @@ func (m *Image) store(q request, component int, samples image.Rectangle, row fun
 	}
 }
 
-// covered returns the pixels that show the samples from lo to hi, of those from first to end.
+// covered returns the range of pixels, along one axis, that show the samples from lo to hi-1. The
+// component has the samples from first to end-1, each for ratio pixels. Its outermost samples also
+// fill the pixels beyond them.
 func covered(lo, hi, first, end, ratio int) (int, int) {
 	if lo == first {
 		lo = 0

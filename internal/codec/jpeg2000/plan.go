@@ -5,8 +5,8 @@ import (
 	"io"
 )
 
-// Grid cuts a level into areas that share few code-blocks, as chunkrows.Grid does. Left and Top say how far the first
-// area reaches out of the image.
+// Grid cuts a level into areas of Width × Height pixels that share few code-blocks. Left and Top
+// say how far the first area reaches out of the image.
 type Grid struct{ Width, Height, Left, Top int }
 
 const (

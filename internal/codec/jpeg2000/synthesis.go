@@ -110,7 +110,8 @@ type blockName struct {
 	window
 }
 
-// band decodes the coefficients of a window. It keeps the code-blocks that reach out of own for other areas.
+// band decodes the coefficients of a window. own is the part of the window that no neighbouring
+// area needs. Code-blocks that reach out of own are cached for the neighbours.
 func (s synthesis[T]) band(w window, own image.Rectangle, dst wavelet.Plane[T]) error {
 	clear(dst.Pix)
 	for p := range s.t.precinctsUnder(w) {

@@ -97,7 +97,8 @@ func cost(f *wasm.Func, encoder wasm.Int, kind int, at, context wasm.Int) (sum, 
 	return sum, used
 }
 
-// neighbours returns the addresses of the flags of a block's neighbours, less itAbove and itLeft.
+// neighbours returns two base addresses for the block at x, y. The flag that says whether its upper
+// neighbour has nonzero levels is at above+itAbove, and that of its left neighbour at left+itLeft.
 func neighbours(f *wasm.Func, iterator, x, y wasm.Int) (above, left wasm.Int) {
 	return f.Int(iterator.Add(x.Times(4))), f.Int(iterator.Add(y.Times(4)))
 }

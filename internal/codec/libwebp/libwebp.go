@@ -4,6 +4,11 @@
 //
 // The module has no names. The numbers of functions and the places of data here are those of one
 // build of libwebp 1.4.0, which its hash identifies.
+//
+// Go functions that take or return a wasm.Func do not process pixels: they emit WebAssembly, and
+// "returns func(a, b)" names the parameters of the emitted function. As in VP8, a macroblock has
+// 16×16 pixels, a subblock 4×4 samples, a mode is a way to predict them, and a level is a quantised
+// coefficient.
 package libwebp
 
 import (
@@ -59,8 +64,8 @@ const (
 	itEncoder     = 24
 	itMacroblock  = 28
 	itSubblock    = 88
-	itAbove       = 92  // for each block, 1 if its neighbour has a level other than 0
-	itLeft        = 128 // the same
+	itAbove       = 92  // for each block, 1 if the block above has a level other than 0
+	itLeft        = 128 // for each block, 1 if the block to its left has such a level
 )
 
 // probabilities is the offset in a VP8Encoder of the probabilities of tokens.

@@ -10,7 +10,8 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Size returns the shape as that of an image. bands is as for dropOnes.
+// Size drops leading dimensions of 1 from h.Shape, and returns the rest as the size of an image.
+// The shape (1, a, b) with b > 4 counts as a × b pixels, unless bands says that b counts bands.
 func (h *Header) Size(bands bool) (height, width, samples int, err error) {
 	dimensions, text := len(h.Shape), ShapeText(h.Shape)
 	h.dropOnes(bands)

@@ -8,6 +8,10 @@ import (
 	"halorun/kernels/dtype"
 )
 
+// The pieces are the results of Plane.Encode: chunks of whole rows, plane after plane. If the array
+// has another order of dimensions, Reorder builds the file block by block. A block is a contiguous
+// part of the final file, whose samples are gathered from the pieces.
+
 // blockBytes is the most that Reorder writes at a time. If x is a slow dimension, each block takes a pass over all pieces.
 const blockBytes = 16 << 20
 

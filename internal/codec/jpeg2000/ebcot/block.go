@@ -1,4 +1,7 @@
 // Package ebcot decodes the code-blocks of JPEG 2000 (ITU-T T.800, annexes C, D, E and H).
+//
+// A block is coded bit plane by bit plane, in up to three passes each. A pass goes through stripes
+// of four rows, column by column. A sample is significant once a 1 bit of its magnitude is decoded.
 package ebcot
 
 import (

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// This file serves images whose bands come from separate files. Place means georeferencing here.
+// This file serves images that are made of several files. Place means georeferencing here.
 
 // ComparePlace reports whether two images of width × height pixels have the same georeferencing,
 // within a hundredth of a pixel. If not, own and others describe m and other for an error message.

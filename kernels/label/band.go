@@ -25,28 +25,28 @@ type band struct {
 
 // Resolve computes the labels together with all other ranks, in the given number of goroutines. It
 // starts from the marks, so it can be repeated after a failure. post is nil if this rank has all rows.
-func (l *Labels) Resolve(ctx context.Context, lanes int, post Post) error {
-	if err := l.cut(lanes); err != nil {
+func (l *Labels) Resolve(ctx context.Context, threads int, post Post) error {
+	if err := l.cut(threads); err != nil {
 		return err
 	}
-	if err := l.eachBand(ctx, lanes, (*worker).summarise); err != nil {
+	if err := l.eachBand(ctx, threads, (*worker).summarise); err != nil {
 		return err
 	}
 	if err := l.exchange(ctx, post); err != nil {
 		return err
 	}
-	return l.eachBand(ctx, lanes, (*worker).label)
+	return l.eachBand(ctx, threads, (*worker).label)
 }
 
 // cut divides the local rows into bands, so that each thread can get an equal share of the work.
-func (l *Labels) cut(lanes int) (err error) {
+func (l *Labels) cut(threads int) (err error) {
 	l.bands = nil
 	l.store.Rewind(l.marks, int64(len(l.runs))*rowEntryBytes)
 	work := int64(len(l.runs)) * int64(l.words)
 	for _, n := range l.runs {
 		work += int64(n)
 	}
-	share, done := work/int64(lanes)+1, int64(0)
+	share, done := work/int64(threads)+1, int64(0)
 	for _, rest := range l.local {
 		for rest.Lo < rest.Hi {
 			b, size := band{stretch: rest}, int64(0)
@@ -72,23 +72,23 @@ func (l *Labels) readRecords(b *band, i int, buffer *[]byte) ([]uint32, error) {
 
 // worker sweeps bands.
 type worker struct {
-	lane
+	thread
 	ctx    context.Context
 	of     *Labels
 	sweep  sweep
 	buffer []byte
 }
 
-func (l *Labels) eachBand(ctx context.Context, lanes int, do func(*worker, *band) error) error {
+func (l *Labels) eachBand(ctx context.Context, threads int, do func(*worker, *band) error) error {
 	newWorker := func(ctx context.Context) *worker { return &worker{ctx: ctx, of: l, sweep: sweep{layout: l.layout}} }
-	return inLanes(ctx, lanes, l.bands, newWorker, do)
+	return inThreads(ctx, threads, l.bands, newWorker, do)
 }
 
-// inLanes calls do for all tasks, in goroutines that each have a worker.
-func inLanes[W, T any](ctx context.Context, lanes int, tasks []T, newWorker func(context.Context) W, do func(W, *T) error) error {
+// inThreads calls do for all tasks, in goroutines that each have a worker.
+func inThreads[W, T any](ctx context.Context, threads int, tasks []T, newWorker func(context.Context) W, do func(W, *T) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	var taken atomic.Int64
-	for range min(lanes, len(tasks)) {
+	for range min(threads, len(tasks)) {
 		g.Go(func() (err error) {
 			w := newWorker(ctx)
 			for i := int(taken.Add(1)); i <= len(tasks) && err == nil; i = int(taken.Add(1)) {

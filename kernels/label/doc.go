@@ -27,5 +27,5 @@
 // An object is open if it may continue in another band or share. It is kept if the Rule accepts its
 // area, and dropped otherwise. It begins at its first pixel in reading order, and labels count the
 // kept objects in that order, from 1. A node is an element of a union-find structure: a part of an
-// object. Local rows are the rows of this rank, and a lane is one goroutine.
+// object. Local rows are the rows of this rank, and a thread is one goroutine.
 package label

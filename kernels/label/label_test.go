@@ -109,10 +109,10 @@ func (s seat) Receive(from, limit int) ([]byte, error) {
 }
 
 type resolver interface {
-	Resolve(ctx context.Context, lanes int, post Post) error
+	Resolve(ctx context.Context, threads int, post Post) error
 }
 
-func resolve[T resolver](t testing.TB, all []T, lanes int, breaksAt int64) (*network, []error) {
+func resolve[T resolver](t testing.TB, all []T, threads int, breaksAt int64) (*network, []error) {
 	n, errs := &network{broken: make(chan struct{}), breaksAt: breaksAt}, make([]error, len(all))
 	for range all {
 		var links []chan []byte
@@ -123,7 +123,7 @@ func resolve[T resolver](t testing.TB, all []T, lanes int, breaksAt int64) (*net
 	}
 	var wg sync.WaitGroup
 	for rank, l := range all {
-		wg.Go(func() { errs[rank] = l.Resolve(t.Context(), lanes, seat{n, rank}) })
+		wg.Go(func() { errs[rank] = l.Resolve(t.Context(), threads, seat{n, rank}) })
 	}
 	wg.Wait()
 	return n, errs
@@ -191,7 +191,7 @@ func check(t *testing.T, name string, r Rule, rows [][]byte, owners []int, all [
 	}
 }
 
-// The labels are those of a flood fill for any ranks, lanes and memory, also after a Resolve that has failed.
+// The labels are those of a flood fill for any ranks, threads and memory, also after a Resolve that has failed.
 func TestEqualsFlood(t *testing.T) {
 	dir := t.TempDir()
 	for seed := range uint64(600) {

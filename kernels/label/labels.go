@@ -23,12 +23,12 @@ type Rows struct{ Lo, Hi int }
 // but Resolve and Close are safe for concurrent use.
 type Labels struct {
 	layout
-	height int
-	local  []stretch
-	store  store.Store
-	marks  store.Region
-	runs   []uint32 // how many each local row has
-	lanes  sync.Pool
+	height  int
+	local   []stretch
+	store   store.Store
+	marks   store.Region
+	runs    []uint32 // how many each local row has
+	threads sync.Pool
 
 	// Resolve sets these:
 	starts []int64 // where each local row's records begin in those of its band
@@ -42,8 +42,8 @@ type stretch struct {
 	first int
 }
 
-// lane is the memory of one goroutine.
-type lane struct {
+// thread is the memory of one goroutine.
+type thread struct {
 	marks, records []byte
 	runs, above    []Span
 }
@@ -75,7 +75,7 @@ func New(r Rule, width, height int, rows []Rows, memory int64, scratch func() (F
 	l.runs, l.starts = make([]uint32, n), make([]int64, n)
 	l.store.Limit, l.store.Create = memory, scratch
 	l.store.Rewind(store.Region{}, int64(n)*rowEntryBytes)
-	l.lanes.New = func() any { return new(lane) }
+	l.threads.New = func() any { return new(thread) }
 	var err error
 	l.marks, err = l.store.Allocate(int64(n) * int64(l.rowBytes()))
 	return l, err
@@ -101,8 +101,8 @@ func (l *Labels) readMarks(i int, buffer *[]byte) ([]byte, error) {
 
 // Put stores the marks of row y, as a Marker has written them.
 func (l *Labels) Put(y int, row []byte) error {
-	w, i := l.lanes.Get().(*lane), l.number(y)
-	defer l.lanes.Put(w)
+	w, i := l.threads.Get().(*thread), l.number(y)
+	defer l.threads.Put(w)
 	w.marks = rowbuf.Resized(w.marks, l.rowBytes())
 	l.unpack(w.marks, row)
 	l.runs[i] = uint32(l.countRuns(w.marks))
@@ -111,8 +111,8 @@ func (l *Labels) Put(y int, row []byte) error {
 
 // Local writes the marks of row y to dst, in the form that Put accepts.
 func (l *Labels) Local(y int, dst []byte) error {
-	w := l.lanes.Get().(*lane)
-	defer l.lanes.Put(w)
+	w := l.threads.Get().(*thread)
+	defer l.threads.Put(w)
 	marks, err := l.readMarks(l.number(y), &w.marks)
 	if err == nil {
 		l.pack(dst, marks)
@@ -125,12 +125,12 @@ func (l *Labels) Count() uint32 { return l.count }
 
 // Spans appends the runs of row y that have a label.
 func (l *Labels) Spans(y int, dst []Span) ([]Span, error) {
-	w := l.lanes.Get().(*lane)
-	defer l.lanes.Put(w)
+	w := l.threads.Get().(*thread)
+	defer l.threads.Put(w)
 	return l.spans(w, y, dst)
 }
 
-func (l *Labels) spans(w *lane, y int, dst []Span) ([]Span, error) {
+func (l *Labels) spans(w *thread, y int, dst []Span) ([]Span, error) {
 	b := &l.bands[sort.Search(len(l.bands), func(i int) bool { return l.bands[i].Hi > y })]
 	i := b.first + y - b.Lo
 	marks, err := l.readMarks(i, &w.marks)
@@ -159,8 +159,8 @@ func (l *Labels) Row(y int, dst []byte) error {
 
 // fillRow writes the pixel of each label in row y, and 0 for the background.
 func fillRow[T any](l *Labels, y int, row []T, pixelOf func(label uint32) T) (err error) {
-	w := l.lanes.Get().(*lane)
-	defer l.lanes.Put(w)
+	w := l.threads.Get().(*thread)
+	defer l.threads.Put(w)
 	w.runs, err = l.spans(w, y, w.runs[:0])
 	fill(row[:l.width], w.runs, pixelOf)
 	return err

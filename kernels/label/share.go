@@ -36,14 +36,14 @@ const openRoot = 1 << 31
 const mostShareWork = 1 << 30
 
 // cut divides the pieces into shares, so that each thread can get an equal part of the work.
-func (v *Volume) cut(lanes int) {
+func (v *Volume) cut(threads int) {
 	work := func(p *piece) int64 { return int64(p.runs + (p.Hi-p.Lo)*v.words) }
 	all, total := make(cursor, len(v.pieces)), int64(0)
 	for i := range v.pieces {
 		all[i], v.pieces[i].kept = &v.pieces[i], store.Region{}
 		total += work(all[i])
 	}
-	for most := min(total/int64(lanes)+1, mostShareWork); len(all) > 0; {
+	for most := min(total/int64(threads)+1, mostShareWork); len(all) > 0; {
 		n := 0
 		for done := int64(0); n < len(all) && done < most; n++ {
 			done += work(all[n])

@@ -139,7 +139,7 @@ func (v *Volume) Local(number int, dst []byte) error {
 // Resolve computes the labels together with all other ranks, in the given number of goroutines.
 // Call it after Put has stored all local rows. It starts from the marks, so it can be repeated
 // after a failure. post is nil if this rank has all rows.
-func (v *Volume) Resolve(ctx context.Context, lanes int, post Post) error {
+func (v *Volume) Resolve(ctx context.Context, threads int, post Post) error {
 	for i := range v.unwritten {
 		if err := v.unwritten[i].flush(v.marks); err != nil {
 			return err
@@ -147,19 +147,19 @@ func (v *Volume) Resolve(ctx context.Context, lanes int, post Post) error {
 	}
 	v.readers = &sync.Pool{New: func() any { return &reader{of: v} }}
 	v.store.Rewind(v.marks, v.ownBytes())
-	v.cut(lanes)
+	v.cut(threads)
 	defer func() {
 		v.shares = nil
 		v.forests.Rewind(store.Region{}, 0)
 	}()
 	newJoiner := func(ctx context.Context) *joiner { return &joiner{ctx: ctx, reader: reader{of: v}} }
-	if err := inLanes(ctx, lanes, v.shares, newJoiner, (*joiner).summarise); err != nil {
+	if err := inThreads(ctx, threads, v.shares, newJoiner, (*joiner).summarise); err != nil {
 		return err
 	}
 	if err := v.exchange(newJoiner(ctx), post); err != nil {
 		return err
 	}
-	return inLanes(ctx, lanes, v.shares, newJoiner, (*joiner).label)
+	return inThreads(ctx, threads, v.shares, newJoiner, (*joiner).label)
 }
 
 // Count returns the number of objects of all ranks.

@@ -129,7 +129,7 @@ func (v voxels) check(t *testing.T, name string, r Rule, all []*Volume) {
 	}
 }
 
-// The labels are those of a flood fill for any layout, ranks, lanes and memory, also after a Resolve that has failed.
+// The labels are those of a flood fill for any layout, ranks, threads and memory, also after a Resolve that has failed.
 func TestVolumeEqualsFlood(t *testing.T) {
 	dir := t.TempDir()
 	for seed := range uint64(400) {

@@ -183,7 +183,7 @@ func scratchIn(t testing.TB) func() (label.File, error) {
 	}
 }
 
-// job joins the labels of a function with random ranks, lanes and memory.
+// job joins the labels of a function with random ranks, threads and memory.
 func job(t testing.TB, r *rand.Rand, in image, g Grid, f function) (image, Counts) {
 	t.Helper()
 	ranks := 1 + r.IntN(4)
@@ -212,8 +212,8 @@ func job(t testing.TB, r *rand.Rand, in image, g Grid, f function) (image, Count
 	}
 	group, ctx := errgroup.WithContext(t.Context())
 	for rank, l := range all {
-		lanes := 1 + r.IntN(3)
-		group.Go(func() error { return l.Resolve(ctx, lanes, team{ctx, rank, pipe}) })
+		threads := 1 + r.IntN(3)
+		group.Go(func() error { return l.Resolve(ctx, threads, team{ctx, rank, pipe}) })
 	}
 	if err := group.Wait(); err != nil {
 		t.Fatal(err)

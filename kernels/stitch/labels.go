@@ -68,8 +68,8 @@ type Team interface {
 // mostLanes limits the goroutines of Resolve, and so their memory. The function takes far longer.
 const mostLanes = 4
 
-// lanes returns the most goroutines of Resolve, and about how much memory either they or Pack need for windows.
-func (g Grid) lanes() (lanes int, bytes int64) {
+// threads returns the most goroutines of Resolve, and about how much memory either they or Pack need for windows.
+func (g Grid) threads() (threads int, bytes int64) {
 	const mostBytes = 64 << 20
 	padded := int64(g.BlockWidth+2*g.Halo) * int64(g.BlockHeight+2*g.Halo) * int64(g.Layout().Thick+2*g.HaloZ)
 	if g.Planes <= 1 {
@@ -83,7 +83,7 @@ func (g Grid) lanes() (lanes int, bytes int64) {
 // WorkBytes returns about how much memory Pack and Resolve need beside that of Labels.
 func (g Grid) WorkBytes() int64 {
 	layout := g.Layout()
-	_, windows := g.lanes()
+	_, windows := g.threads()
 	slab := 2 * 4 * int64(layout.Thick) * int64(g.Height) // see joiner
 	return windows + slab + min(2*mostLanes*panelSpans, int64(g.Width)*int64(layout.Len()))*spanBytes
 }
@@ -118,7 +118,7 @@ func (l *Labels) Put(number int, packed []byte) error {
 
 // Resolve computes the labels together with all other ranks, in the given number of goroutines. team is nil if this
 // rank has all rows.
-func (l *Labels) Resolve(ctx context.Context, lanes int, team Team) error {
+func (l *Labels) Resolve(ctx context.Context, threads int, team Team) error {
 	if int64(l.grid.Layout().Len()) > math.MaxUint32 { // see node
 		return fmt.Errorf("cannot label a volume of %d rows in all planes; crop it", l.grid.Layout().Len())
 	}
@@ -128,7 +128,7 @@ func (l *Labels) Resolve(ctx context.Context, lanes int, team Team) error {
 			return err
 		}
 	}
-	if err := l.eachStrip(ctx, lanes, (*worker).summarise); err != nil {
+	if err := l.eachStrip(ctx, threads, (*worker).summarise); err != nil {
 		return err
 	}
 	for _, s := range l.strips {
@@ -139,7 +139,7 @@ func (l *Labels) Resolve(ctx context.Context, lanes int, team Team) error {
 	if err := m.number(); err != nil {
 		return err
 	}
-	return l.eachStrip(ctx, lanes, (*worker).label)
+	return l.eachStrip(ctx, threads, (*worker).label)
 }
 
 // worker is the memory of a goroutine in Resolve.
@@ -150,11 +150,11 @@ type worker struct {
 	labeller
 }
 
-func (l *Labels) eachStrip(ctx context.Context, lanes int, do func(w *worker, strip int) error) error {
+func (l *Labels) eachStrip(ctx context.Context, threads int, do func(w *worker, strip int) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	var taken atomic.Int64
-	most, _ := l.grid.lanes()
-	for range min(lanes, most, len(l.local)) {
+	most, _ := l.grid.threads()
+	for range min(threads, most, len(l.local)) {
 		g.Go(func() (err error) {
 			w := &worker{ctx: ctx, Labels: l}
 			w.indexes = make(map[[2]int]int)

@@ -140,10 +140,10 @@ func (r *reduction[T]) extreme(greatest bool) error {
 func (r *reduction[T]) sum(averages bool) error {
 	r.sums, r.counts = rowbuf.Zeroed(r.sums, r.size), rowbuf.Zeroed(r.counts, r.size)
 	err := r.eachPage(func(_ int, samples []T) {
-		sums, gaps := r.sums[:len(samples)], r.counts
+		sums, missingCount := r.sums[:len(samples)], r.counts
 		for i, v := range samples {
 			if r.missing(i, v) {
-				gaps[i]++
+				missingCount[i]++
 			} else {
 				sums[i] += float64(v)
 			}
@@ -247,23 +247,23 @@ func (r *reduction[T]) sortMiddles(all []byte, stride, first, n int) {
 	const blockBytes = 1024 // of each page, so that all stay in the processor's cache
 	kind, size, put := r.kind, r.kind.Bytes(), r.putter()
 	rows, sorted := make([][]byte, r.count), make([][]T, r.count)
-	spare, gaps := make([]byte, blockBytes), make([]int32, blockBytes)
+	spare, missingCount := make([]byte, blockBytes), make([]int32, blockBytes)
 	kind.Set(spare, 0, math.Inf(1))
 	last := dtype.View[T](spare)[0]
 	for at := 0; at < n; at += blockBytes / size {
 		columns := min(n-at, blockBytes/size)
-		clear(gaps)
+		clear(missingCount)
 		for page := range rows {
 			rows[page] = all[(page*stride+at)*size:][:columns*size]
 			if r.skips {
-				replaceMissing(dtype.View[T](rows[page]), gaps, r.nodata, last)
+				replaceMissing(dtype.View[T](rows[page]), missingCount, r.nodata, last)
 			}
 		}
 		kernels.SortAcross(kind, rows, spare[:columns*size])
 		for page, row := range rows {
 			sorted[page] = dtype.View[T](row)
 		}
-		for i, missing := range gaps[:columns] {
+		for i, missing := range missingCount[:columns] {
 			v := math.NaN()
 			if valid := r.count - int(missing); valid > 0 {
 				v = between(sorted[(valid-1)/2][i], sorted[valid/2][i])
@@ -274,12 +274,12 @@ func (r *reduction[T]) sortMiddles(all []byte, stride, first, n int) {
 }
 
 // replaceMissing sets each sample that is nodata or NaN to by, and adds 1 to its column's count.
-func replaceMissing[T number](samples []T, gaps []int32, nodata, by T) {
-	gaps = gaps[:len(samples)]
+func replaceMissing[T number](samples []T, missingCount []int32, nodata, by T) {
+	missingCount = missingCount[:len(samples)]
 	for i, v := range samples {
 		missing := one(v == nodata) | one(v != v)
 		samples[i] = [2]T{v, by}[missing&1]
-		gaps[i] += int32(missing)
+		missingCount[i] += int32(missing)
 	}
 }
 

@@ -124,9 +124,9 @@ func joined(bufs [][]byte) (all [][]byte) {
 // ReadAhead asks the kernel to read the first n bytes in the background.
 func (f *File) ReadAhead(n int64) { f.advise(n, unix.FADV_WILLNEED) }
 
-func (f *File) advise(n int64, remedy int) {
+func (f *File) advise(n int64, advice int) {
 	if raw, err := f.file.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { _ = unix.Fadvise(int(fd), 0, n, remedy) }) // it is only advice
+		_ = raw.Control(func(fd uintptr) { _ = unix.Fadvise(int(fd), 0, n, advice) }) // it is only advice
 	}
 }
 

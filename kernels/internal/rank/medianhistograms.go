@@ -52,8 +52,8 @@ func newColumnHistograms(columns int) columnHistograms {
 type windowCounts struct {
 	none   [medianBins]uint16 // zero counts, before the first bin
 	coarse [medianBins]uint16
-	fine   [medianBins][medianBins]uint16
-	at     [medianBins]int32 // 16 times the first column of the fine counts
+	_      [medianBins][medianBins]uint16 // the fine counts, which only the assembly uses
+	at     [medianBins]int32              // 16 times the first column of the fine counts
 }
 
 const countBias = 1 << 15

@@ -147,7 +147,9 @@ func (j Job) chunkStarts(stage int, s kernels.Stage, tiles []kernels.Rows) (star
 func (j Job) shares(first, end, all int, starts []int) []int {
 	n, before := j.Ranks*j.Threads, j.weightsBefore()
 	borders, rounding := make([]int, n+1), 1e-6
-	if j.Weights != nil { // otherwise a slightly smaller weight would cost a whole tile, which another thread then gets
+	// Rounding down gives a spare tile to the last thread, whose last tile may be short. If the tiles
+	// divide evenly, it would take a whole one from a slightly smaller weight.
+	if (end-first)%n == 0 {
 		rounding = 0.5
 	}
 	for i := range borders {

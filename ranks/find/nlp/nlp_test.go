@@ -23,7 +23,7 @@ func TestWeightsEqualOwn(t *testing.T) {
 }
 
 func TestLearn(t *testing.T) {
-	describe := func(p testscene.Picture) *features.Features { return features.Extract(p.Width, p.Height, 3, p.Samples) }
+	describe := func(p testscene.Image) *features.Features { return features.Extract(p.Width, p.Height, 3, p.Samples) }
 	sample := []*features.Features{features.Extract(1, 1, 1, []byte{0})}
 	for kind := range 4 {
 		sample = append(sample, describe(testscene.New(kind, 0)))

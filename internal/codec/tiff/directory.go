@@ -55,7 +55,10 @@ func openFile(src io.ReaderAt, size int64) (*file, error) {
 		f.big, f.first = true, f.order.Uint64(b[8:])
 	}
 	f = f.widened(b[:])
-	f.common = f.readCommon()
+	// Parsing returns to the first directory and its values many times.
+	first := &window{src: src}
+	_, _ = f.entryCount(first, f.first) // the next read reports an error
+	f.src, f.common = first, f.readCommon()
 	return f, nil
 }
 

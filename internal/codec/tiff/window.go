@@ -30,4 +30,12 @@ func (w *window) bytes(at int64, n int) ([]byte, error) {
 	return w.held[at-w.at:][:n], nil
 }
 
+// ReadAt implements io.ReaderAt. It does not move the window, so it is safe for concurrent use.
+func (w *window) ReadAt(b []byte, at int64) (int, error) {
+	if w.holds(at, len(b)) {
+		return copy(b, w.held[at-w.at:]), nil
+	}
+	return w.src.ReadAt(b, at)
+}
+
 func (w *window) holds(at int64, n int) bool { return at >= w.at && at-w.at <= int64(len(w.held)-n) }

@@ -37,6 +37,7 @@ func servingWeights(p *recipe.Image, readers []bool, head, threads int, inputByt
 }
 
 // signedFiles returns how many objects in a store a byte of OUTPUT's pixels makes, if OUTPUT is a folder.
+// Chunks other than JPEG count a quarter: ranks take about four times as long to encode them, so signing weighs less.
 func (j Job) signedFiles(p *recipe.Image) float64 {
 	if !storage.IsAddress(j.Output.Path) || !p.Output.InChunks() {
 		return 0
@@ -45,5 +46,9 @@ func (j Job) signedFiles(p *recipe.Image) float64 {
 	if _, ok := chunks.Container.(pyramid.Folder); !ok {
 		return 0
 	}
-	return float64(chunks.Pieces) / float64(chunks.ChunkBytes())
+	files := float64(chunks.Pieces) / float64(chunks.ChunkBytes())
+	if banded, ok := chunks.Container.(pyramid.Banded); ok && banded.BandRows() > 0 {
+		return files
+	}
+	return files / 4
 }

@@ -165,6 +165,7 @@ test-kubernetes: image
 
 # Every case instead of samples, and the race detector everywhere.
 test-long: export HALORUN_TEST_LONG = 1
+test-long: export GORACE = atexit_sleep_ms=0
 test-long: tools
 	CGO_ENABLED=1 $(GO) test -race -timeout 0 ./...
 	CGO_ENABLED=1 $(GO) test -race -timeout 0 ./kernels -rapid.checks=2000

@@ -18,7 +18,10 @@ func TestFewProcesses(t *testing.T) {
 		as = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWUSER, UidMappings: []syscall.SysProcIDMap{{ContainerID: user, HostID: id, Size: 1}}}
 	}
 	dir := t.TempDir()
-	program := testedProgram(t)
+	program, err := builtProgram() // under the race detector, the C library starts the threads
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, folder := range []string{dir, filepath.Dir(dir), filepath.Dir(filepath.Dir(program))} {
 		if err := os.Chmod(folder, 0o777); err != nil {
 			t.Fatal(err)

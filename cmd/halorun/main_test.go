@@ -70,7 +70,26 @@ var builtProgram = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(testsDir, "bin", "halorun")
+	return built.install("bin")
+})
+
+// racingProgram is builtProgram with this test binary as launcher and ranks. Under any other name than
+// halorun, it would run the tests again.
+var racingProgram = sync.OnceValues(func() (string, error) {
+	built, err := buildPrograms()
+	if err != nil {
+		return "", err
+	}
+	if built.whole, err = os.ReadFile("/proc/self/exe"); err != nil {
+		return "", err
+	}
+	path, err := built.install("racing")
+	return path, errors.Join(err, os.Remove(path+"-rank"))
+})
+
+// install writes the programs into a new folder of testsDir, and returns the path of halorun.
+func (p programs) install(folder string) (string, error) {
+	path := filepath.Join(testsDir, folder, "halorun")
 	if err := os.Mkdir(filepath.Dir(path), 0o777); err != nil {
 		return "", err
 	}
@@ -78,9 +97,9 @@ var builtProgram = sync.OnceValues(func() (string, error) {
 	// program that is open for writing.
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	return path, errors.Join(installProgram(path, built.whole), os.WriteFile(path+"-rank", built.ranks, 0o777), os.WriteFile(path+"-codec", built.codec, 0o777),
-		os.WriteFile(path+".notices", built.notices, 0o666))
-})
+	return path, errors.Join(installProgram(path, p.whole), os.WriteFile(path+"-rank", p.ranks, 0o777), os.WriteFile(path+"-codec", p.codec, 0o777),
+		os.WriteFile(path+".notices", p.notices, 0o666))
+}
 
 // installProgram writes a program in small pieces. After one large write the kernel would map it in huge pages, and
 // count nearly all of it as the memory of each process.
@@ -101,7 +120,7 @@ func testedProgram(t testing.TB) string {
 	t.Helper()
 	find := builtProgram
 	if testsample.Long() {
-		find = os.Executable
+		find = racingProgram
 	}
 	path, err := find()
 	if err != nil {
@@ -116,10 +135,7 @@ func TestScripts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := os.Getenv("PATH")
-	if !testsample.Long() { // otherwise testscript has put this test binary there
-		path = filepath.Dir(testedProgram(t)) + string(filepath.ListSeparator) + path
-	}
+	path := filepath.Dir(testedProgram(t)) + string(filepath.ListSeparator) + os.Getenv("PATH")
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
 		Setup: func(e *testscript.Env) error {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/zstdblock"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
 	"halorun/kernels/simd/simdtest"
 )
@@ -41,8 +42,9 @@ func encoded(t *testing.T, e *Encoder, z *zstdblock.Encoder, src []byte, size, w
 
 // A frame keeps the samples, and does not depend on earlier frames.
 func TestEncode(t *testing.T) {
-	rng, e, z := rand.New(rand.NewPCG(5, 6)), new(Encoder), zstdblock.NewEncoder(3)
-	for i := range 200 {
+	rounds, rng := testsample.Rounds(t, 200, 5, 6)
+	e, z := new(Encoder), zstdblock.NewEncoder(3)
+	for i := range rounds {
 		size, width, rarity := 1<<rng.IntN(4), 1+rng.IntN(70), 1<<rng.IntN(8)
 		src := make([]byte, size*(1+rng.IntN(1<<rng.IntN(13))+i%5/4*zstdblock.MaxPlane))
 		for at := range src {

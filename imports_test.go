@@ -166,3 +166,12 @@ func TestOnlyLauncherHasParquet(t *testing.T) {
 		}
 	}
 }
+
+// Newer versions of azblob import Apache Arrow, which takes over a minute to compile.
+func TestNoArrow(t *testing.T) {
+	for _, path := range linked(t, "./cmd/halorun") {
+		if strings.HasPrefix(path, "github.com/apache/arrow") {
+			t.Fatalf("halorun links %s; keep a version of azblob without it", path)
+		}
+	}
+}

@@ -34,7 +34,7 @@ func TestGolden(t *testing.T) {
 		t.Fatalf("only %d golden cases", len(manifest.Cases))
 	}
 	cases := manifest.Cases
-	if testing.Short() {
+	if testing.Short() && !testsample.Quick() {
 		cases = testsample.Cover(t, cases, func(c golden) []string { return []string{c.Input, strings.Join(c.Ops, " ")} })
 	}
 	for _, c := range cases {

@@ -38,7 +38,7 @@ func TestGoldenTypes(t *testing.T) {
 		cases := slices.DeleteFunc(manifest.Cases, func(c golden) bool {
 			return c.Tolerance == nil || filepath.Ext(c.Input) == ".tif" // those are about files
 		})
-		if testing.Short() {
+		if testing.Short() && !testsample.Quick() {
 			cases = testsample.Cover(t, cases, func(c golden) []string {
 				name, _, _ := strings.Cut(strings.Join(c.Ops, " "), ":")
 				return []string{c.Input, name}

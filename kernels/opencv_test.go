@@ -29,7 +29,7 @@ func TestOpenCV(t *testing.T) {
 		inputs[i].rows, inputs[i].Shape = readPNG(t, name)
 	}
 	lines := slices.Collect(strings.Lines(string(sums)))
-	if testing.Short() {
+	if testing.Short() && !testsample.Quick() {
 		lines = testsample.Cover(t, lines, func(line string) []string {
 			name, _, _ := strings.Cut(strings.Fields(line)[1], ":")
 			return []string{name}

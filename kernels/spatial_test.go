@@ -14,6 +14,7 @@ import (
 
 // TestLargestSizes checks windows that are much larger than the image.
 func TestLargestSizes(t *testing.T) {
+	testsample.Thorough(t)
 	testsample.AnyProcessor(t)
 	rng := rand.New(rand.NewPCG(7, 7))
 	type window struct {

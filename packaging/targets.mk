@@ -12,7 +12,7 @@ CURRENT  = $(shell test -e $(BIN)$(SUFFIX).notices -a -x $(BIN)-rank$(SUFFIX) -a
 ifneq ($(filter install,$(MAKECMDGOALS)),)
 install: $(if $(CURRENT),$(if $(filter build clean,$(MAKECMDGOALS)),build),build)
 endif
-install:
+install: ## install the programs and their manual under PREFIX
 	install -D -m 755 $(BIN)$(SUFFIX) "$(TO)"/bin/halorun
 	install -m 755 $(BIN)-rank$(SUFFIX) "$(TO)"/bin/halorun-rank
 	install -m 755 $(BIN)-codec$(SUFFIX) "$(TO)"/bin/halorun-codec
@@ -26,7 +26,7 @@ install:
 	$(abspath $(BIN)) completion zsh > "$(TO)"/share/zsh/site-functions/_halorun
 	$(abspath $(BIN)) completion fish > "$(TO)"/share/fish/vendor_completions.d/halorun.fish
 
-uninstall:
+uninstall: ## remove them again
 	cd "$(TO)" && rm -f bin/halorun bin/halorun-rank bin/halorun-codec share/man/man1/halorun.1 \
 		share/bash-completion/completions/halorun share/zsh/site-functions/_halorun \
 		share/fish/vendor_completions.d/halorun.fish share/doc/halorun/copyright share/doc/halorun/THIRD-PARTY-NOTICES \
@@ -34,7 +34,7 @@ uninstall:
 
 # Programs for all architectures, in one folder, so that a job can send each host its own.
 ARCHS ?= amd64 arm64
-dist: build
+dist: build ## build the programs for all ARCHS
 	for arch in $(ARCHS); do \
 		$(MAKE) build GOOS=linux GOARCH=$$arch BIN=bin/halorun SUFFIX=-linux-$$arch || exit 1; \
 	done
@@ -45,7 +45,7 @@ FORMATS     ?= deb rpm
 COMPRESSION ?= gzip
 MAINTAINER  ?= Halorun maintainers
 REVISION    ?= $(shell git rev-list --count HEAD 2>/dev/null || echo 1)
-packages: build
+packages: build ## build .deb and .rpm packages
 	set -e; umask 022; mkdir -p "$(PACKAGES)"; roots=$$(mktemp -d); trap 'rm -r "$$roots"' EXIT; \
 	for arch in $(ARCHS); do \
 		root=$$roots/$$arch; suffix=; \
@@ -62,7 +62,7 @@ packages: build
 	done
 
 # The Python package with the programs, as a wheel for each of ARCHS in the folder PACKAGES.
-wheel: build
+wheel: build ## build wheels of the Python package
 	set -e; mkdir -p "$(PACKAGES)"; \
 	for arch in $(ARCHS); do \
 		suffix=; \
@@ -76,7 +76,7 @@ wheel: build
 # The programs and their licences as a container image for GOARCH, in an OCI archive.
 IMAGE   ?= localhost/halorun:latest
 ARCHIVE ?= bin/halorun-image-$(shell GOARCH=$(GOARCH) $(GO) env GOARCH).tar
-image:
+image: ## build a container image
 	set -e; work=$$(mktemp -d); trap 'rm -r "$$work"' EXIT; root=$$work/root; arch=$$($(GO) env GOARCH); \
 	$(MAKE) build GOOS=linux BIN="$$work"/halorun SUFFIX=; \
 	install -D -t "$$root"/usr/bin "$$work"/halorun "$$work"/halorun-rank "$$work"/halorun-codec; \

@@ -48,7 +48,7 @@ func TestSameBytesWhileCarrying(t *testing.T) {
 	}
 	cases := uint64(len(chains))
 	if testsample.Long() {
-		cases = 400
+		cases = testsample.Share[uint64](400)
 	}
 	first := testsample.Seed(t)
 	for seed := first; seed < first+cases; seed++ {

@@ -119,7 +119,7 @@ func TestChangesCostNothing(t *testing.T) {
 	cases := uint64(12)
 	switch {
 	case testsample.Long():
-		cases = 3000
+		cases = testsample.Share[uint64](3000)
 	case testing.Short():
 		cases = 3
 	}

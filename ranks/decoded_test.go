@@ -41,7 +41,7 @@ func TestEachChunkIsDecodedOnce(t *testing.T) {
 	testImage(t, ppm, width, height, 3, 3)
 	cases, seed := 8, testsample.Seed(t)
 	if testsample.Long() {
-		cases = 500
+		cases = testsample.Share(500)
 	} else if testing.Short() {
 		cases = 1
 	}

@@ -172,7 +172,7 @@ func TestDeathsDoNotMatter(t *testing.T) {
 	cases := uint64(60)
 	switch {
 	case testsample.Long():
-		cases = 3000
+		cases = testsample.Share[uint64](3000)
 	case testing.Short():
 		cases = 15
 	}

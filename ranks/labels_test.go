@@ -25,7 +25,7 @@ func TestLabelsOfUserCode(t *testing.T) {
 	t.Parallel()
 	cases := uint64(4)
 	if testsample.Long() {
-		cases = 1000
+		cases = testsample.Share[uint64](1000)
 	}
 	in, first := filepath.Join(t.TempDir(), "in.ppm"), testsample.Seed(t)
 	testImage(t, in, 67, 90, 3, 4)

@@ -226,11 +226,9 @@ func TestSameBytes(t *testing.T) {
 			}
 		}
 	}
-	if !long {
-		outputs = testsample.Cover(t, outputs, func(o output) []string {
-			return []string{fmt.Sprint("picture ", o.testImage, o.format), fmt.Sprint("chain ", o.chain)}
-		})
-	}
+	outputs = testsample.Some(t, outputs, func(o output) []string {
+		return []string{fmt.Sprint("picture ", o.testImage, o.format), fmt.Sprint("chain ", o.chain)}
+	})
 	for _, o := range outputs {
 		i, j, p, ops := o.testImage, o.chain, images[o.testImage], chains[o.chain]
 		t.Run(fmt.Sprintf("%dx%dx%d/%s/%s", p.width, p.height, p.channels, o.format, ops), func(t *testing.T) {

@@ -39,7 +39,7 @@ func TestSameMeasurements(t *testing.T) {
 	t.Parallel()
 	cases := uint64(3)
 	if testsample.Long() {
-		cases = 600
+		cases = testsample.Share[uint64](600)
 	}
 	ppm, png := filepath.Join(t.TempDir(), "in.ppm"), filepath.Join(t.TempDir(), "in.png")
 	testImage(t, ppm, 22, 90, 3, 4)

@@ -52,7 +52,7 @@ func TestSamePyramid(t *testing.T) {
 	t.Parallel()
 	cases, first := uint64(30), testsample.Seed(t)
 	if testsample.Long() {
-		cases = 2000
+		cases = testsample.Share[uint64](2000)
 	} else if testing.Short() {
 		cases = 8
 	}

@@ -57,7 +57,7 @@ func TestRemoteBytesOnce(t *testing.T) {
 	testImage(t, ppm, 600, 2000, 3, 3)
 	cases, rng := 1, rand.New(rand.NewPCG(testsample.Seed(t), 0))
 	if testsample.Long() {
-		cases = 100
+		cases = testsample.Share(100)
 	}
 	for _, in := range []string{ppm, inBlocks(t, ppm, "-t -w 64 -l 48 -p separate"), inBlocks(t, ppm, "-c none -t -w 128 -l 128")} {
 		st, err := os.Stat(in)

@@ -31,7 +31,7 @@ func TestSameTable(t *testing.T) {
 	t.Parallel()
 	cases := uint64(10)
 	if testsample.Long() {
-		cases = 2000
+		cases = testsample.Share[uint64](2000)
 	} else if testing.Short() {
 		cases = 3
 	}

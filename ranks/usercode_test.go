@@ -126,7 +126,7 @@ func TestEachCallOnce(t *testing.T) {
 	inputs, first := []string{in, png, inBlocks(t, in, "-t -w 32 -l 16")}, testsample.Seed(t)
 	cases := uint64(20)
 	if testsample.Long() {
-		cases = 3000
+		cases = testsample.Share[uint64](3000)
 	}
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -199,7 +199,7 @@ func TestLossCostsABlock(t *testing.T) {
 	testImage(t, in, 12*8, 5*8, 3, 4)
 	first, cases := testsample.Seed(t), uint64(8)
 	if testsample.Long() {
-		cases = 1000
+		cases = testsample.Share[uint64](1000)
 	}
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -109,7 +109,7 @@ func TestVolumesEqualTheirReferences(t *testing.T) {
 	t.Parallel()
 	first, cases := testsample.Seed(t), uint64(12)
 	if testsample.Long() {
-		cases = 300
+		cases = testsample.Share[uint64](300)
 	}
 	for seed := first; seed < first+cases; seed++ {
 		rng := rand.New(rand.NewPCG(seed, 53))

@@ -108,7 +108,7 @@ func TestBlocksOfVolumes(t *testing.T) {
 	t.Parallel()
 	first, cases := testsample.Seed(t), uint64(12)
 	if testsample.Long() {
-		cases = 600
+		cases = testsample.Share[uint64](600)
 	}
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

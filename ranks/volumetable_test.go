@@ -120,7 +120,7 @@ func TestTablesAlongZ(t *testing.T) {
 	}
 	first, cases := testsample.Seed(t), uint64(len(kinds))
 	if testsample.Long() {
-		cases = 300
+		cases = testsample.Share[uint64](300)
 	}
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -28,7 +28,6 @@ func TestMain(m *testing.M) {
 		return
 	}
 	path, pathErr := codec.Path(runtime.GOARCH)
-	_ = os.Remove(path) // 'make test' keeps this program's folder, which may have the link already
 	if err = errors.Join(err, pathErr, os.Symlink(self, path), os.Setenv("XDG_CACHE_HOME", self+".cache")); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

@@ -10,9 +10,11 @@ import (
 	"halorun/internal/raster/codec"
 	"halorun/internal/scratch"
 	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 func TestMemoryOfDeepAVIF(t *testing.T) {
+	testsample.Thorough(t)
 	firstRow := func(name string) error {
 		r, err := open(t, "testdata/"+name, raster.Options{Request: raster.Request{MaxPixels: 1 << 26}})
 		if err != nil {
@@ -30,6 +32,7 @@ func TestMemoryOfDeepAVIF(t *testing.T) {
 
 // TestMemoryOfWebP encodes noise, which needs the most memory, with and without alpha.
 func TestMemoryOfWebP(t *testing.T) {
+	testsample.Thorough(t)
 	noise := make([]byte, 1600*1400*4)
 	rand.NewChaCha8([32]byte{}).Read(noise)
 	path := filepath.Join(t.TempDir(), "noise")

@@ -1,8 +1,8 @@
 // Command halorun-codec decodes HEIC and AVIF, and encodes WebP. halorun starts it only for such
 // images; see package codec. Users do not run it.
 //
-// It must be built with the tag nodynamic. Otherwise its packages use the host's libraries, whose
-// pixels differ between hosts.
+// It never calls the host's codecs, whose pixels differ between hosts. The tag nodynamic makes it a
+// static program.
 //
 // A module is a codec that was compiled to WebAssembly, and runs in wazero. A task is one request
 // from halorun to decode or encode; it arrives on a socket with its two open files.

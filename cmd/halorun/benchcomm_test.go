@@ -3,16 +3,19 @@ package main
 import (
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"halorun/cmd/tests/harness"
+	"halorun/internal/testutil/testsample"
 )
 
 // TestBenchComm runs an odd number of ranks beside a peer that fails, and one rank beside Open MPI.
 func TestBenchComm(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	run := func(t *testing.T, ranks, path string) (rows []commRow) {
-		c := halorun(t, "bench", "comm", "-n", ranks, "--duration", "1us", "--launch-timeout", "3m", "--json")
+		c := harness.Command(t, "bench", "comm", "-n", ranks, "--duration", "1us", "--launch-timeout", "3m", "--json")
 		c.Env = append(os.Environ(), "PATH="+path)
 		out, err := c.Output()
 		if err == nil {
@@ -43,11 +46,7 @@ func TestBenchComm(t *testing.T) {
 	})
 	t.Run("Open MPI", func(t *testing.T) {
 		t.Parallel()
-		for _, program := range []string{"mpirun.openmpi", "cc"} {
-			if _, err := exec.LookPath(program); err != nil {
-				t.Skipf("the peer needs Open MPI and a C compiler, which 'make test-services' installs: %v", err)
-			}
-		}
+		testsample.Need(t, "mpirun.openmpi", "cc")
 		for _, r := range run(t, "1", os.Getenv("PATH")) {
 			if r.Peer == "" || r.PeerMedianUS == nil {
 				t.Errorf("%+v", r)

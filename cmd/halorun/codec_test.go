@@ -7,27 +7,28 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"halorun/cmd/tests/harness"
+	"halorun/internal/testutil/testsample"
 )
 
 // TestCodec converts a folder with a HEIC, an AVIF and a WebP, also with another "host", which is this
 // machine behind a program that takes the place of ssh. That host gets halorun-codec only for such
 // images.
 func TestCodec(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
-	program, err := builtProgram()
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := harness.Built(t)
 	dir := t.TempDir()
 	ssh, cache := filepath.Join(dir, "ssh"), filepath.Join(dir, "cache")
 	script := "#!/bin/sh\nfor last; do :; done\nXDG_CACHE_HOME=" + cache + " exec sh -c \"$last\"\n"
-	writeProgram(t, ssh, []byte(script))
+	harness.WriteProgram(t, ssh, []byte(script))
 	files := map[string]string{
 		"in/a.heic": "../halorun-codec/testdata/turned.heic", "in/b.avif": "../halorun-codec/testdata/alpha.avif",
 		"in/c.webp": "../../internal/raster/testdata/pictures/lossy.webp", "plain/a.png": "../halorun-codec/testdata/picture.png",
 	}
 	for name, source := range files {
-		b, err := os.ReadFile(filepath.Join(sourceDir, source))
+		b, err := os.ReadFile(filepath.Join(harness.Root, "cmd/halorun", source))
 		path := filepath.Join(dir, name)
 		if err == nil {
 			err = os.MkdirAll(filepath.Dir(path), 0o777)
@@ -73,7 +74,7 @@ func TestCodec(t *testing.T) {
 
 	// Without halorun-codec, the message says how to get it.
 	inProcess := filepath.Join(dir, "halorun")
-	shareProgram(t, program, inProcess)
+	harness.ShareProgram(t, program, inProcess)
 	for _, args := range [][]string{{"in/a.heic", "x.png", "invert"}, {"plain/a.png", "x.webp", "invert"}, {"in", "missing", "invert"}} {
 		if said, err := run(inProcess, args...); err == nil || !strings.Contains(said, "halorun-codec") || !strings.Contains(said, "make install") {
 			t.Errorf("%v: %v: %s", args, err, said)

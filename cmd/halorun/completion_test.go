@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/progress/terminaltest"
@@ -33,10 +34,7 @@ func TestCompletion(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "results"), 0o777); err != nil {
 		t.Fatal(err)
 	}
-	program, err := builtProgram()
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := harness.Built(t)
 	cases := []struct{ typed, want string }{
 		{"halorun comple", "completion"},
 		{"halorun ho", "hosts"},

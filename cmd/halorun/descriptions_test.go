@@ -2,39 +2,18 @@ package main
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
 	"testing"
 
+	"halorun/cmd/tests/harness"
 	"halorun/internal/codec/tiff"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
 )
-
-// stackOf returns a TIFF with two grey pages of 2×2 pixels, and 2 pixels a unit. Only the first page has
-// the description.
-func stackOf(description string) []byte {
-	le := binary.LittleEndian
-	b := append([]byte("II*\x00....\x02\x00\x00\x00\x01\x00\x00\x00"), description+"\x00"...)
-	link := 4
-	for _, tag := range []uint32{270, 271} {
-		le.PutUint32(b[link:], uint32(len(b)))
-		entries := [][4]uint32{
-			{256, 3, 1, 2}, {257, 3, 1, 2}, {258, 3, 1, 8}, {262, 3, 1, 1}, {tag, 2, uint32(len(description) + 1), 16},
-			{273, 4, 1, 8}, {279, 4, 1, 4}, {282, 5, 1, 8}, {283, 5, 1, 8}, {296, 3, 1, 1},
-		}
-		b = le.AppendUint16(b, uint16(len(entries)))
-		for _, e := range entries {
-			b = le.AppendUint32(le.AppendUint32(le.AppendUint32(b, e[0]|e[1]<<16), e[2]), e[3])
-		}
-		link, b = len(b), le.AppendUint32(b, 0)
-	}
-	return b
-}
 
 // All pages have the scale of their stack. If another build has finished them without corrections, only
 // those with other bytes are converted again. The others are inspected once.
@@ -43,9 +22,9 @@ func TestPagesOfStacksAreDescribedAndCorrected(t *testing.T) {
 	e := &earlier{T: t, dir: t.TempDir()}
 	e.state = filepath.Join(e.dir, "state")
 	for name, content := range map[string][]byte{
-		"imagej.tif": stackOf("ImageJ=1\nimages=2\nunit=um\n"),
-		"ome.tif":    stackOf(`<OME><Image><Pixels SizeZ="2" PhysicalSizeX="0.5" PhysicalSizeY="0.5"/></Image></OME>`),
-		"cut.ppm":    testImage(20, 30, 3)[:99], // keeps the job unfinished
+		"imagej.tif": harness.StackOf("ImageJ=1\nimages=2\nunit=um\n"),
+		"ome.tif":    harness.StackOf(`<OME><Image><Pixels SizeZ="2" PhysicalSizeX="0.5" PhysicalSizeY="0.5"/></Image></OME>`),
+		"cut.ppm":    harness.Image(20, 30, 3)[:99], // keeps the job unfinished
 	} {
 		if err := errors.Join(os.MkdirAll(filepath.Join(e.dir, "many"), 0o777), os.WriteFile(filepath.Join(e.dir, "many", name), content, 0o666)); err != nil {
 			t.Fatal(err)

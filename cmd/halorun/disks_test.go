@@ -10,9 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testutil/testsample"
-
 	"golang.org/x/sys/unix"
+
+	"halorun/cmd/tests/harness"
+	"halorun/internal/testutil/testsample"
 )
 
 // tmpfs mounts a temporary file system for one test.
@@ -45,6 +46,7 @@ func remount(t *testing.T, dir string, flags uintptr, options string) {
 // If the disk is full, has no free inodes or is read-only, the job continues without checkpoints
 // and prints one line.
 func TestCheckpointsOnBadDisks(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	for options, why := range map[string]unix.Errno{"size=8k": unix.ENOSPC, "nr_inodes=4": unix.ENOSPC, "": unix.EROFS} {
 		for _, ext := range []string{"ppm", "png"} {
@@ -53,7 +55,7 @@ func TestCheckpointsOnBadDisks(t *testing.T) {
 			if why == unix.EROFS {
 				remount(t, dir, unix.MS_RDONLY, "")
 			}
-			args := append([]string{"run", "-n", "3", "--tile-rows", "16", "--checkpoint", "all", "--checkpoint-dir", filepath.Join(dir, "jobs"), f.in, f.out}, faultyOps...)
+			args := append([]string{"run", "-n", "3", "--tile-rows", "16", "--checkpoint", "all", "--checkpoint-dir", filepath.Join(dir, "jobs"), f.in, f.out}, harness.FaultyOps...)
 			status, _ := f.command(args...)
 			f.mustBeDone(status)
 			f.mustSay("checkpoint", why.Error())
@@ -122,12 +124,12 @@ func TestResumeThatFailsLosesNothing(t *testing.T) {
 		if status, _ := f.run("-n", "2", "--tile-rows", "16", "--checkpoint", "all", "--inject", "kill:at=rename"); status != -1 {
 			t.Fatalf("status %d, %s", status, f.stderr)
 		}
-		eventually(t, "the ranks are gone", func() bool {
+		harness.Eventually(t, "the ranks are gone", func() bool {
 			status, _ := f.run("-n", "2", "--resume", "--output-dir", "/proc/none")
 			return status != exitUsage
 		})
 		f.mustMention("halorun resume ")
-		if r := f.resumes("-n", "3"); restored(r) == 0 {
+		if r := f.resumes("-n", "3"); harness.Restored(r) == 0 {
 			t.Error("nothing was restored")
 		}
 	}
@@ -142,7 +144,7 @@ func TestReportOnBadDisks(t *testing.T) {
 	}
 	for _, dir := range []string{full, tmpfs(t, "nr_inodes=1")} {
 		f := newFaultyJob(t, "ppm")
-		args := append([]string{"run", "-n", "2", "--report", filepath.Join(dir, "r.json"), f.in, f.out}, faultyOps...)
+		args := append([]string{"run", "-n", "2", "--report", filepath.Join(dir, "r.json"), f.in, f.out}, harness.FaultyOps...)
 		status, _ := f.command(args...)
 		if status != exitFailed {
 			t.Errorf("status %d, %s", status, f.stderr)
@@ -171,6 +173,7 @@ func fill(path string) error {
 // With --fsync, a job fails if the disk accepts data but loses it later. The lost tiles do not
 // count as done.
 func TestDiskThatLosesWrites(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	below := tmpfs(t, "size=8m")
 	disk := filepath.Join(below, "disk")

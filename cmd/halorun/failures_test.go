@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"testing"
 
+	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
 )
 
@@ -130,7 +131,7 @@ func TestFailures(t *testing.T) {
 			if r.Ranks[c.victim.rank].Restarts == 0 {
 				t.Errorf("rank %d was not lost", c.victim.rank)
 			}
-			if got := redone(r); c.checkpoint == "all" && got > 4 {
+			if got := harness.Redone(r); c.checkpoint == "all" && got > 4 {
 				t.Errorf("%d tiles were done again: %s", got, f.stderr)
 			}
 			if lines := bytes.Count([]byte(f.stderr), []byte("\n")); lines != r.Restarts || r.Epochs > 1+r.Restarts || len(r.Events) != r.Restarts {
@@ -158,13 +159,14 @@ func TestTooManyRestarts(t *testing.T) {
 	}
 	status, r = f.run("-n", "2", "--resume")
 	f.mustBeDone(status)
-	if restored(r) == 0 {
+	if harness.Restored(r) == 0 {
 		t.Error("nothing was restored")
 	}
 }
 
 // A rank is replaced even if the kernel does not let it be killed.
 func TestFrozenRank(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	const root = "/sys/fs/cgroup/freezer"
 	if _, err := os.Stat(root); err != nil || os.Geteuid() != 0 {
@@ -185,7 +187,7 @@ func TestFrozenRank(t *testing.T) {
 	}
 	t.Cleanup(func() {
 		write("freezer.state", "THAWED")
-		eventually(t, "the rank is gone", func() bool { return os.Remove(group) == nil })
+		harness.Eventually(t, "the rank is gone", func() bool { return os.Remove(group) == nil })
 	})
 	var r report
 	done := make(chan int)
@@ -267,10 +269,10 @@ func TestStreamOutlivesItsHead(t *testing.T) {
 	}
 	for _, s := range testsample.Some(t, all, func(s stream) []string { return []string{s.format, s.at} }) {
 		f := newFaultyJob(t, s.format)
-		cmd := halorun(t, slices.Concat([]string{
+		cmd := harness.Command(t, slices.Concat([]string{
 			"run", "-n", "3", "--tile-rows", "16", "--format", s.format, "--inject", "kill:rank=0,at=" + s.at,
 			"--inject", "kill:rank=0,epoch=2,at=write,tile=2", f.in, "-",
-		}, faultyOps)...)
+		}, harness.FaultyOps)...)
 		got, err := cmd.Output()
 		if err != nil || !bytes.Equal(got, f.want) {
 			t.Errorf("%+v: %v, the right bytes: %t", s, err, bytes.Equal(got, f.want))

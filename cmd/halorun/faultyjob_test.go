@@ -14,12 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"halorun/cmd/tests/harness"
 	"halorun/launcher/jobs"
 )
-
-// faultyOps are the operations of faulty jobs. They form two stages, and the first ends with a
-// global decision.
-var faultyOps = []string{"blur:size=5", "edges:low=20,high=60", "blur:size=3"}
 
 // faultyFormats are the formats of OUTPUT. All ranks write a PPM or TIFF; only the head writes the
 // other formats.
@@ -29,20 +26,20 @@ var faultyFormats = []string{"ppm", "png", "tif", "jpg"}
 // image as in.ppm and in.png, of which only one rank can read rows, and want.FORMAT, written by
 // one undisturbed rank.
 var faultyFiles = sync.OnceValues(func() (string, error) {
-	program, err := builtProgram()
+	program, err := harness.Build()
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Join(testsDir, "faulty")
+	dir := filepath.Join(harness.TestsDir, "faulty")
 	if err := os.Mkdir(dir, 0o777); err != nil {
 		return "", err
 	}
-	if err := os.WriteFile(filepath.Join(dir, "in.ppm"), testImage(310, 400, 3), 0o666); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "in.ppm"), harness.Image(310, 400, 3), 0o666); err != nil {
 		return "", err
 	}
 	jobs := [][]string{{"in.png", "blur:size=1"}}
 	for _, format := range faultyFormats {
-		jobs = append(jobs, append([]string{"want." + format}, faultyOps...))
+		jobs = append(jobs, append([]string{"want." + format}, harness.FaultyOps...))
 	}
 	for _, job := range jobs {
 		cmd := exec.Command(program, append([]string{"run", "-n", "1", "--checkpoint", "off", "in.ppm"}, job...)...)
@@ -66,10 +63,7 @@ type faultyJob struct {
 // newFaultyJob prepares a job that writes a file in the given format.
 func newFaultyJob(t *testing.T, format string) *faultyJob {
 	t.Helper()
-	program, err := builtProgram()
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := harness.Built(t)
 	files, err := faultyFiles()
 	if err != nil {
 		t.Fatal(err)
@@ -102,7 +96,7 @@ func (f *faultyJob) ledger() string { return filepath.Join(f.dir, "ledger") }
 // run runs the job and returns its exit status and report.
 func (f *faultyJob) run(flags ...string) (int, report) {
 	f.Helper()
-	args := append([]string{"run", "--report", filepath.Join(f.dir, "r.json"), "--checkpoint-dir", f.ledger(), f.in, f.out}, faultyOps...)
+	args := append([]string{"run", "--report", filepath.Join(f.dir, "r.json"), "--checkpoint-dir", f.ledger(), f.in, f.out}, harness.FaultyOps...)
 	return f.command(append(args, flags...)...)
 }
 
@@ -116,7 +110,7 @@ func (f *faultyJob) command(args ...string) (int, report) {
 	if err := cmd.Start(); err != nil {
 		f.Fatal(err)
 	}
-	hangs := time.AfterFunc(hangTime, func() { _ = cmd.Process.Kill() })
+	hangs := time.AfterFunc(harness.HangTime, func() { _ = cmd.Process.Kill() })
 	_ = cmd.Wait() // the exit status is in ProcessState
 	f.stderr = stderr.String()
 	if !hangs.Stop() {
@@ -138,7 +132,7 @@ func (f *faultyJob) mustBeDone(status int) {
 	if status != 0 || err != nil || !bytes.Equal(got, f.want) {
 		f.Errorf("status %d, %v, the right bytes: %t; %s", status, err, bytes.Equal(got, f.want), f.stderr)
 	}
-	if left := temporaries(f.T, f.dir); len(left) > 0 {
+	if left := harness.Temporaries(f.T, f.dir); len(left) > 0 {
 		f.Errorf("left behind: %v", left)
 	}
 	left, _ := os.ReadDir(f.ledger())
@@ -184,33 +178,14 @@ func (f *faultyJob) processes() (pids []int) {
 // stoppedRank waits until a rank of the job has stopped itself, and returns its process ID.
 func (f *faultyJob) stoppedRank(rank int) (pid int) {
 	f.Helper()
-	eventually(f.T, fmt.Sprintf("rank %d has stopped", rank), func() bool {
+	harness.Eventually(f.T, fmt.Sprintf("rank %d has stopped", rank), func() bool {
 		for _, p := range f.processes() {
 			name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", p))
-			if state := stat(p); string(name) == fmt.Sprintf("halorun rank %d\n", rank) && len(state) > 0 && state[0] == "T" {
+			if state := harness.Stat(p); string(name) == fmt.Sprintf("halorun rank %d\n", rank) && len(state) > 0 && state[0] == "T" {
 				pid = p
 			}
 		}
 		return pid != 0
 	})
 	return pid
-}
-
-// redone returns the number of tiles that were computed more than once.
-func redone(r report) (tiles int64) {
-	for _, rank := range r.Ranks {
-		tiles += rank.TilesRedone
-	}
-	return tiles
-}
-
-// restored returns the number of tiles that came from checkpoints.
-func restored(r report) (tiles int64) {
-	for _, rank := range r.Ranks {
-		tiles += rank.TilesRestored
-	}
-	if r.Head != nil {
-		tiles += r.Head.TilesRestored
-	}
-	return tiles
 }

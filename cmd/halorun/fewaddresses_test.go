@@ -7,11 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
 )
 
 // Under 'ulimit -v', an image that needs more memory gets one line, not the output of Go's runtime.
 func TestFewAddresses(t *testing.T) {
+	testsample.Thorough(t)
 	if testsample.Long() {
 		t.Skip("the race detector needs terabytes of addresses")
 	}
@@ -34,8 +36,8 @@ func TestFewAddresses(t *testing.T) {
 		{[]string{"--scale", "auto", wide, dir + "/wide.zarr"}, exitUsage, 1},
 		{[]string{"-n", "1", in, dir + "/out"}, exitFailed, 2},
 	} {
-		args := append([]string{"--as=3000000000", testedProgram(t), "run", "--no-history", "--checkpoint", "off"}, c.args...)
-		cmd := halorun(t, append(args, "flip")...) // which needs whole rows
+		args := append([]string{"--as=3000000000", harness.Program(t), "run", "--no-history", "--checkpoint", "off"}, c.args...)
+		cmd := harness.Command(t, append(args, "flip")...) // which needs whole rows
 		var stderr strings.Builder
 		cmd.Path, cmd.Stderr = "/usr/bin/prlimit", &stderr
 		err := cmd.Run()

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testscene"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index/indextest"
@@ -37,7 +38,7 @@ func (a album) put(t *testing.T, name string, content []byte) {
 // ask runs a command in the folder, and checks its exit status and the facts on stderr.
 func (a album) ask(t *testing.T, line, stdin string, status int, facts ...string) string {
 	t.Helper()
-	c := halorun(t, strings.Fields(line)...)
+	c := harness.Command(t, strings.Fields(line)...)
 	c.Dir, c.Stdin = string(a), strings.NewReader(stdin)
 	out, err := c.Output()
 	said := fmt.Sprint(c.Stderr)
@@ -176,21 +177,21 @@ func (a album) testSheets(t *testing.T) {
 
 func TestFindLinksAndHints(t *testing.T) {
 	t.Parallel()
-	l := newIndexLab(t, 2)
-	a := album(l.dir)
-	l.draw("photos/copy.ppm", 0)
-	l.check(os.Symlink("0.ppm", l.path("photos/0-link.ppm")))
-	l.check(os.Symlink("1.ppm", l.path("photos/link.ppm")))
-	indextest.Write(t, l.path("photos"), l.path("x"))
+	l := harness.NewFolder(t, 2)
+	a := album(l.Dir)
+	l.Draw("photos/copy.ppm", 0)
+	l.Check(os.Symlink("0.ppm", l.Path("photos/0-link.ppm")))
+	l.Check(os.Symlink("1.ppm", l.Path("photos/link.ppm")))
+	indextest.Write(t, l.Path("photos"), l.Path("x"))
 	if got := a.ask(t, "find --duplicates x", "", 0); got != "photos/0.ppm\nphotos/copy.ppm\n" {
 		t.Errorf("%q", got)
 	}
-	l.check(os.Rename(l.path("photos"), l.path("moved")))
+	l.Check(os.Rename(l.Path("photos"), l.Path("moved")))
 	a.ask(t, "find x moved/1.ppm", "", 0, "--update")
 	a.ask(t, "find --duplicates x", "", 0, "--update")
-	b := l.read("x")
+	b := l.Read("x")
 	b[len(b)-1]++
-	l.write("x", b)
+	l.Write("x", b)
 	a.ask(t, "find x moved/1.ppm", "", exitInput, "--update")
 }
 

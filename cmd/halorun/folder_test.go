@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"halorun/cmd/tests/harness"
 )
 
 // photoFolder creates a folder of images.
@@ -88,7 +90,7 @@ func TestFolderLosses(t *testing.T) {
 	t.Parallel()
 	in := photoFolder(t, 60)
 	want := filepath.Join(t.TempDir(), "want")
-	if out, err := halorun(t, "run", "-n", "1", in, want, "blur:size=5", "edges").Output(); err != nil {
+	if out, err := harness.Command(t, "run", "-n", "1", in, want, "blur:size=5", "edges").Output(); err != nil {
 		t.Fatal(err, out)
 	}
 	wants := outputs(t, want)
@@ -118,7 +120,7 @@ func losesRank(t *testing.T, in string, wants map[string]string, options []strin
 	out, dir := filepath.Join(t.TempDir(), "out"), t.TempDir()
 	log, r := filepath.Join(dir, "log"), filepath.Join(dir, "r.json")
 	args := append([]string{"run", "-n", "3", "--threads", "2", "--pictures-log", log, "--report", r, "--tile-rows", "7"}, options...)
-	job := halorun(t, append(args, in, out, "blur:size=5", "edges")...)
+	job := harness.Command(t, append(args, in, out, "blur:size=5", "edges")...)
 	job.Env = append(os.Environ(), "XDG_STATE_HOME="+dir)
 	if err := job.Run(); err != nil {
 		t.Fatal(err)
@@ -146,7 +148,7 @@ func TestFolderPoison(t *testing.T) {
 	t.Parallel()
 	in, dir := photoFolder(t, 24), t.TempDir()
 	out, log := filepath.Join(dir, "out"), filepath.Join(dir, "log")
-	job := halorun(t, "run", "-n", "2", "--threads", "2", "--pictures-log", log, "--split-pixels", "1427",
+	job := harness.Command(t, "run", "-n", "2", "--threads", "2", "--pictures-log", log, "--split-pixels", "1427",
 		"--inject", "kill:picture=002.pgm", "--inject", "kill:picture=006.pgm", "--inject", "kill:picture=009.pgm", in, out, "invert") // both ranks compute the last image
 	job.Env = append(os.Environ(), "XDG_STATE_HOME="+dir)
 	err := job.Run()
@@ -176,7 +178,7 @@ func TestFolderResume(t *testing.T) {
 	dir := t.TempDir()
 	out, state, log := filepath.Join(dir, "out"), filepath.Join(dir, "state"), filepath.Join(dir, "log")
 	want := filepath.Join(dir, "want")
-	if err := halorun(t, "run", "-n", "1", in, want, "invert").Run(); err != nil {
+	if err := harness.Command(t, "run", "-n", "1", in, want, "invert").Run(); err != nil {
 		t.Fatal(err)
 	}
 	var names []string
@@ -190,7 +192,7 @@ func TestFolderResume(t *testing.T) {
 	}
 	defer r.Close()
 	args := []string{"run", "-n", "2", "--list-dir", in, "--checkpoint-dir", state, "--pictures-log", log, "@-", out, "invert"}
-	job := halorun(t, args...)
+	job := harness.Command(t, args...)
 	job.Stdin = r
 	if err := job.Start(); err != nil {
 		t.Fatal(err)
@@ -199,22 +201,22 @@ func TestFolderResume(t *testing.T) {
 	if _, err := w.WriteString(first); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "all that are listed are recorded", func() bool {
+	harness.Eventually(t, "all that are listed are recorded", func() bool {
 		b, _ := os.ReadFile(log)
 		return bytes.Count(b, []byte("\n")) == 20
 	})
-	agents := childrenOf(job.Process.Pid)
+	agents := harness.ChildrenOf(job.Process.Pid)
 	pids := agents
 	for _, a := range agents {
-		pids = append(pids, childrenOf(a)...)
+		pids = append(pids, harness.ChildrenOf(a)...)
 	}
 	if err := job.Process.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
 	_ = job.Wait()
 	w.Close()
-	eventually(t, "all processes are gone", func() bool { return gone(pids) })
-	eventually(t, "the temporary folder is gone", func() bool { return len(temporaries(t, out)) == 0 })
+	harness.Eventually(t, "all processes are gone", func() bool { return gone(pids) })
+	harness.Eventually(t, "the temporary folder is gone", func() bool { return len(harness.Temporaries(t, out)) == 0 })
 	if got := len(outputs(t, out)); got != 20 {
 		t.Errorf("%d files, not 20", got)
 	}
@@ -222,7 +224,7 @@ func TestFolderResume(t *testing.T) {
 	if err != nil || len(jobs) != 1 {
 		t.Fatalf("%v, %v", jobs, err)
 	}
-	again := halorun(t, "resume", "--checkpoint-dir", state, "--pictures-log", log, "--report", filepath.Join(dir, "r.json"), jobs[0].Name())
+	again := harness.Command(t, "resume", "--checkpoint-dir", state, "--pictures-log", log, "--report", filepath.Join(dir, "r.json"), jobs[0].Name())
 	again.Stdin = strings.NewReader(strings.Join(names, "\n"))
 	if err := again.Run(); err != nil {
 		t.Fatal(err)
@@ -246,12 +248,12 @@ func TestFolderDisk(t *testing.T) {
 	in, dir := photoFolder(t, 12), t.TempDir()
 	out := filepath.Join(dir, "out")
 	args := []string{"run", "-n", "2", "--checkpoint-dir", filepath.Join(dir, "state"), in, out, "invert"}
-	full := halorun(t, append(args, "--inject", "diskfull:at=write")...)
+	full := harness.Command(t, append(args, "--inject", "diskfull:at=write")...)
 	b, err := full.Output()
 	if exit, ok := err.(*exec.ExitError); !ok || exit.ExitCode() != exitFailed {
 		t.Fatalf("%v, %s", err, b)
 	}
-	if err := halorun(t, append(args, "--resume")...).Run(); err != nil {
+	if err := harness.Command(t, append(args, "--resume")...).Run(); err != nil {
 		t.Fatal(err)
 	}
 	if got := len(outputs(t, out)); got != 12 {

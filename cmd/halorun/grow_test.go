@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"halorun/cmd/tests/harness"
 	"halorun/launcher/grow"
 )
 
@@ -17,19 +18,19 @@ type standIn string
 
 func newStandIn(t *testing.T) (s standIn, flags []string) {
 	s = standIn(t.TempDir())
-	writeProgram(t, s.path("machines"), []byte(`#!/bin/sh
+	harness.WriteProgram(t, s.path("machines"), []byte(`#!/bin/sh
 cd "${0%/*}"
 grep -h "$0" "$XDG_STATE_HOME"/halorun/machines/*.json | grep -q "\"wanted\":$1," || exit 1
 seq -f 'vm%g port=1' "$1" | tee have
 echo "$1" >> calls
 `))
-	writeProgram(t, s.path("ssh"), []byte(pretendedSSH))
+	harness.WriteProgram(t, s.path("ssh"), []byte(pretendedSSH))
 	t.Cleanup(func() {
 		if left := s.read("have"); len(left) > 0 {
 			t.Errorf("machines are left: %q", left)
 		}
 	})
-	return s, []string{"--provider", "command:" + s.path("machines"), "--ssh", s.path("ssh"), "--remote-path", testedProgram(t), "--log-file", s.path("log")}
+	return s, []string{"--provider", "command:" + s.path("machines"), "--ssh", s.path("ssh"), "--remote-path", harness.Program(t), "--log-file", s.path("log")}
 }
 
 func (s standIn) path(name string) string { return filepath.Join(string(s), name) }
@@ -41,7 +42,7 @@ func (s standIn) read(name string) []string {
 
 func (s standIn) await(t *testing.T, calls ...string) {
 	t.Helper()
-	eventually(t, fmt.Sprint("the calls are ", calls), func() bool { return slices.Equal(slices.Compact(s.read("calls")), calls) })
+	harness.Eventually(t, fmt.Sprint("the calls are ", calls), func() bool { return slices.Equal(slices.Compact(s.read("calls")), calls) })
 }
 
 // A long job grows, and gives its machines back however it ends.
@@ -51,20 +52,20 @@ func TestGrowJob(t *testing.T) {
 		t.Run(signal.String(), func(t *testing.T) {
 			t.Parallel()
 			s, flags := newStandIn(t)
-			if err := os.WriteFile(s.path("a.ppm"), ppm(8, 20000, 1), 0o666); err != nil {
+			if err := os.WriteFile(s.path("a.ppm"), harness.NoisyImage(8, 20000, 1), 0o666); err != nil {
 				t.Fatal(err)
 			}
 			if input == "*.ppm" {
 				flags = append(flags, "--split-pixels", "1000")
 			}
-			job := halorun(t, append([]string{
+			job := harness.Command(t, append([]string{
 				"run", "-n", "2", "--grow", "0:1", "--inject", "slow:at=compute", "--tile-rows", "1", "--format", "ppm", s.path(input), s.path("out"), "invert",
 			}, flags...)...)
 			if err := job.Start(); err != nil {
 				t.Fatal(err)
 			}
 			defer job.Process.Kill()
-			eventually(t, "the machine joins", func() bool { return slices.Contains(s.read("log"), "joined;") })
+			harness.Eventually(t, "the machine joins", func() bool { return slices.Contains(s.read("log"), "joined;") })
 			_ = job.Process.Signal(signal)
 			_ = job.Wait()
 			s.await(t, "1", "0")
@@ -76,17 +77,17 @@ func TestGrowJob(t *testing.T) {
 func TestGrowAfterPowerFailure(t *testing.T) {
 	t.Parallel()
 	s, flags := newStandIn(t)
-	server := serves(t, s.path("data"), append(flags, "--grow", "2:3")...)
+	server := harness.Serve(t, s.path("data"), append(flags, "--grow", "2:3")...)
 	s.await(t, "2")
-	for _, pid := range childrenOf(server.cmd.Process.Pid) {
+	for _, pid := range harness.ChildrenOf(server.Cmd.Process.Pid) {
 		if b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); strings.Contains(string(b), grow.WatcherName) {
 			_ = syscall.Kill(pid, syscall.SIGKILL)
 		}
 	}
-	server.kill()
-	server = serves(t, s.path("data"), append(flags, "--grow", "1:3")...)
+	server.Kill()
+	server = harness.Serve(t, s.path("data"), append(flags, "--grow", "1:3")...)
 	s.await(t, "2", "0", "1")
-	server.end()
+	server.End()
 	s.await(t, "2", "0", "1", "0")
 }
 
@@ -96,7 +97,7 @@ func TestGrowMistakes(t *testing.T) {
 		"--grow 3": "MAX", "--grow 1:": "MAX", "--grow 3:2": "MAX", "--grow 0:2": "--provider", "--provider command:true": "--grow",
 		"--grow 0:2 --provider azure": "command:", "--grow 0:2 --provider command:./missing": "./missing",
 	} {
-		c := halorun(t, strings.Fields("serve --listen 127.0.0.1:0 "+flags)...)
+		c := harness.Command(t, strings.Fields("serve --listen 127.0.0.1:0 "+flags)...)
 		if err := c.Start(); err != nil {
 			t.Fatal(err)
 		}

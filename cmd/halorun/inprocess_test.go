@@ -7,15 +7,19 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"halorun/cmd/tests/harness"
+	"halorun/internal/testutil/testsample"
 )
 
 // The launcher computes a small image itself, with the same bytes and report keys as ranks. Flags
 // for ranks start ranks.
 func TestSmallImagesNeedNoRanks(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	dir := t.TempDir()
 	in := filepath.Join(dir, "in.ppm")
-	if err := os.WriteFile(in, testImage(301, 203, 3), 0o666); err != nil {
+	if err := os.WriteFile(in, harness.Image(301, 203, 3), 0o666); err != nil {
 		t.Fatal(err)
 	}
 	type done struct {
@@ -26,7 +30,7 @@ func TestSmallImagesNeedNoRanks(t *testing.T) {
 	run := func(format string, flags ...string) done {
 		t.Helper()
 		out, file := filepath.Join(dir, "out."+format), filepath.Join(dir, "report.json")
-		c := halorun(t, slices.Concat([]string{"run", "--report", file}, flags, []string{in, out, "blur:size=5", "otsu"})...)
+		c := harness.Command(t, slices.Concat([]string{"run", "--report", file}, flags, []string{in, out, "blur:size=5", "otsu"})...)
 		if err := c.Run(); err != nil {
 			t.Fatalf("%v: %v", flags, err)
 		}

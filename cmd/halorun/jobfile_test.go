@@ -16,6 +16,8 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/cmd/halorun/cmdline/jobfile"
+	"halorun/cmd/tests/harness"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/job"
 )
 
@@ -352,6 +354,7 @@ func TestRepeatedValues(t *testing.T) {
 // Each flag of each command has an environment variable. An error names the variable, or the line
 // of the job file, with the wrong value.
 func TestWrongVariables(t *testing.T) {
+	testsample.Thorough(t)
 	inOwnFolders(t)
 	wrong := map[string]string{
 		"np": "0", "hostfile": "nowhere.txt", "host": ",", "map-by": "x", "oversubscribe": "maybe", "threads": "0", "tile-rows": "-1", "quality": "0", "subsampling": "422", "dpi": "0", "timeout": "0s",
@@ -429,7 +432,7 @@ func TestResumeWithVariables(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The launcher dies just before the final rename.
-	job := halorun(t, "run", "-n", "1", "--checkpoint", "all", "--inject", "kill:at=rename", "--quality", "31", big, "out.jpg", "gray")
+	job := harness.Command(t, "run", "-n", "1", "--checkpoint", "all", "--inject", "kill:at=rename", "--quality", "31", big, "out.jpg", "gray")
 	_ = job.Run()
 	t.Setenv("HALORUN_QUALITY", "99")
 	t.Setenv("HALORUN_NP", "many")
@@ -457,7 +460,7 @@ func TestResumeWithVariables(t *testing.T) {
 }
 
 func halorunOutput(t *testing.T, args ...string) (string, error) {
-	cmd := halorun(t, args...)
+	cmd := harness.Command(t, args...)
 	out, err := cmd.Output()
 	return string(out), err
 }

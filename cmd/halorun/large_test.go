@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"halorun/cmd/tests/harness"
 	"halorun/launcher/jobs"
 )
 
@@ -24,7 +24,7 @@ func stoppedFolder(t *testing.T, format string, signal syscall.Signal) (f *fault
 	cmd := exec.Command(f.program, append([]string{
 		"run", "--checkpoint-dir", f.ledger(), "--checkpoint", "60", "--tile-rows", "16", "-n", "1", "--threads", "1", "--heartbeat-timeout", "1m",
 		"--split-pixels", "1000", "--output-name", "{stem}." + format, "--inject", "stop:rank=0,at=compute,stage=1,tile=10", filepath.Dir(f.in), f.dir,
-	}, faultyOps...)...)
+	}, harness.FaultyOps...)...)
 	cmd.Dir = f.dir
 	if err := errors.Join(os.WriteFile(f.in, content, 0o666), cmd.Start()); err != nil {
 		t.Fatal(err)
@@ -32,7 +32,7 @@ func stoppedFolder(t *testing.T, format string, signal syscall.Signal) (f *fault
 	f.stoppedRank(0)
 	_ = cmd.Process.Signal(signal)
 	_ = cmd.Wait()
-	eventually(t, "the ranks are gone", func() bool { return len(f.processes()) == 0 })
+	harness.Eventually(t, "the ranks are gone", func() bool { return len(f.processes()) == 0 })
 	all, err := jobs.List(f.ledger())
 	if len(all) != 1 {
 		t.Fatalf("%d jobs can be resumed, %v", len(all), err)
@@ -54,8 +54,8 @@ func TestLargeResume(t *testing.T) {
 			if format == "png" || len(r.Ranks) == 2 && r.Ranks[0].Tiles+r.Ranks[1].Tiles == 0 { // a PNG keeps only whole segments
 				least = 25
 			}
-			if restored(r) < least {
-				t.Errorf("%d tiles were restored, want at least %d", restored(r), least)
+			if harness.Restored(r) < least {
+				t.Errorf("%d tiles were restored, want at least %d", harness.Restored(r), least)
 			}
 		})
 	}
@@ -73,8 +73,8 @@ func TestLargeChanged(t *testing.T) {
 	}
 	status, r := f.command("resume", "--checkpoint-dir", f.ledger(), "--report", "r.json", id)
 	f.mustBeDone(status)
-	if restored(r) > 0 {
-		t.Errorf("%d tiles were restored", restored(r))
+	if harness.Restored(r) > 0 {
+		t.Errorf("%d tiles were restored", harness.Restored(r))
 	}
 }
 
@@ -82,29 +82,7 @@ func TestLargeRemoved(t *testing.T) {
 	t.Parallel()
 	f, id := stoppedFolder(t, "ppm", syscall.SIGKILL)
 	status, _ := f.command("jobs", "--checkpoint-dir", f.ledger(), "--remove", id)
-	if left, _ := os.ReadDir(f.ledger()); status != 0 || len(left)+len(temporaries(t, f.dir)) > 0 {
-		t.Errorf("status %d; left behind: %v, %v", status, left, temporaries(t, f.dir))
+	if left, _ := os.ReadDir(f.ledger()); status != 0 || len(left)+len(harness.Temporaries(t, f.dir)) > 0 {
+		t.Errorf("status %d; left behind: %v, %v", status, left, harness.Temporaries(t, f.dir))
 	}
-}
-
-// A large file that only the head has crosses the network once.
-func TestClusterLarge(t *testing.T) {
-	t.Parallel()
-	l := newInstalledLab(t, 2)
-	content := testImage(1000, 1000, 3)
-	l.Run("h1", "mkdir", "/tmp/in")
-	l.write(l.Path("h1", "/tmp/in/a.ppm"), content, 0o644)
-	l.must("h1", "run", "/tmp/in/a.ppm", "/tmp/want.ppm", "edges")
-	l.must("h1", "run", "--host", "h2", "--checkpoint", "60", "--split-pixels", "1", "--report", "/tmp/r.json", "/tmp/in", "/tmp/out", "edges")
-	var r report
-	if err := json.Unmarshal(l.read("h1", "/tmp/r.json"), &r); err != nil {
-		t.Fatal(err)
-	}
-	if got := r.Ranks[0].BytesReceived; got > int64(len(content))*3/2 {
-		t.Errorf("the rank received %d bytes of %d", got, len(content))
-	}
-	if !bytes.Equal(l.read("h1", "/tmp/out/a.ppm"), l.read("h1", "/tmp/want.ppm")) {
-		t.Error("other bytes than alone")
-	}
-	l.mustBeClean("h1", "h2")
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
 	"halorun/launcher/jobs"
 	"halorun/launcher/member"
@@ -20,14 +21,14 @@ import (
 func (f *faultyJob) halfDone(flags ...string) (id string) {
 	f.Helper()
 	args := append([]string{"run", "--checkpoint-dir", f.ledger(), "--checkpoint", "all", "--tile-rows", "16", "-n", "3", "--heartbeat-timeout", "1m",
-		"--inject", "stop:rank=2,at=compute,stage=1,tile=4", f.in, f.out}, faultyOps...)
+		"--inject", "stop:rank=2,at=compute,stage=1,tile=4", f.in, f.out}, harness.FaultyOps...)
 	cmd := exec.Command(f.program, append(args, flags...)...)
 	cmd.Dir = f.dir
 	if err := cmd.Start(); err != nil {
 		f.Fatal(err)
 	}
 	// The other ranks have stored their tiles and wait for rank 2.
-	eventually(f.T, "most is in the ledger", func() bool {
+	harness.Eventually(f.T, "most is in the ledger", func() bool {
 		all, _ := jobs.List(f.ledger())
 		if len(all) == 1 {
 			id = all[0].ID
@@ -36,7 +37,7 @@ func (f *faultyJob) halfDone(flags ...string) (id string) {
 	})
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
-	eventually(f.T, "the job can be resumed", func() bool {
+	harness.Eventually(f.T, "the job can be resumed", func() bool {
 		unlock, err := jobs.Lock(f.ledger(), id)
 		if err == nil {
 			unlock()
@@ -49,7 +50,7 @@ func (f *faultyJob) halfDone(flags ...string) (id string) {
 // resumes continues the job as soon as its old processes have ended.
 func (f *faultyJob) resumes(flags ...string) (r report) {
 	f.Helper()
-	eventually(f.T, "the ranks are gone", func() bool {
+	harness.Eventually(f.T, "the ranks are gone", func() bool {
 		var status int
 		if status, r = f.run(append(flags, "--resume")...); status == exitUsage { // the old processes are still running
 			return false
@@ -119,7 +120,7 @@ func TestResume(t *testing.T) {
 			t.Parallel()
 			f := newFaultyJob(t, c.format)
 			id := f.halfDone()
-			temps := temporaries(t, f.dir)
+			temps := harness.Temporaries(t, f.dir)
 			if len(temps) != 1 {
 				t.Fatalf("temporary files: %v", temps)
 			}
@@ -128,8 +129,8 @@ func TestResume(t *testing.T) {
 			}
 			status, r := f.command("resume", "--checkpoint-dir", f.ledger(), "--report", filepath.Join(f.dir, "r.json"), "-n", "2", "--tile-rows", "23", "--heartbeat-timeout", "5s", id)
 			f.mustBeDone(status)
-			if restored(r) > 0 != c.damage.restores {
-				t.Errorf("%d tiles were restored; %s", restored(r), f.stderr)
+			if harness.Restored(r) > 0 != c.damage.restores {
+				t.Errorf("%d tiles were restored; %s", harness.Restored(r), f.stderr)
 			}
 		})
 	}
@@ -252,8 +253,8 @@ func TestDamagedRecords(t *testing.T) {
 		status, r := f.run("-n", "3", "--tile-rows", "16", "--checkpoint", "all", "--inject", "corrupt:rank=1,stage=0,tile=1", "--inject", "corrupt:rank=1,stage=1,tile=1",
 			"--inject", "kill:rank=1,at=compute,stage=1,tile=4")
 		f.mustBeDone(status)
-		if restored(r) == 0 || redone(r) == 0 {
-			t.Errorf("%s: %d tiles were restored and %d done again", format, restored(r), redone(r))
+		if harness.Restored(r) == 0 || harness.Redone(r) == 0 {
+			t.Errorf("%s: %d tiles were restored and %d done again", format, harness.Restored(r), harness.Redone(r))
 		}
 	}
 }
@@ -282,13 +283,14 @@ func TestCheckpointsAreGivenUp(t *testing.T) {
 	}
 	// The same holds if the folder cannot be created.
 	f := newFaultyJob(t, "ppm")
-	status, _ := f.command(append([]string{"run", "-n", "2", "--checkpoint", "all", "--checkpoint-dir", "/proc/none", f.in, f.out}, faultyOps...)...)
+	status, _ := f.command(append([]string{"run", "-n", "2", "--checkpoint", "all", "--checkpoint-dir", "/proc/none", f.in, f.out}, harness.FaultyOps...)...)
 	f.mustBeDone(status)
 	f.mustSay("checkpoint", "/proc/none")
 }
 
 // If the disk of OUTPUT is full or broken, the job ends, and its finished tiles can be resumed.
 func TestBadDiskIsResumable(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	for what, why := range member.DiskErrors {
 		for _, format := range []string{"ppm", "png"} {

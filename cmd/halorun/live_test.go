@@ -18,6 +18,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/cmd/tests/harness"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/observe/progress/terminaltest"
 )
 
@@ -66,7 +68,7 @@ func (p *pseudoTerminal) afterBar() string {
 func heldHere(t *testing.T, state string, flags ...string) (*exec.Cmd, *pseudoTerminal, *os.File) {
 	t.Helper()
 	in := filepath.Join(t.TempDir(), "in.pgm")
-	if err := os.WriteFile(in, testImage(3000, 3000, 1), 0o666); err != nil {
+	if err := os.WriteFile(in, harness.Image(3000, 3000, 1), 0o666); err != nil {
 		t.Fatal(err)
 	}
 	terminal := newPseudoTerminal(t, 80, 24)
@@ -75,7 +77,7 @@ func heldHere(t *testing.T, state string, flags ...string) (*exec.Cmd, *pseudoTe
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { read.Close() })
-	job := halorun(t, append([]string{"run", "-n", "2", "--format", "pgm", in, "-", "invert"}, flags...)...)
+	job := harness.Command(t, append([]string{"run", "-n", "2", "--format", "pgm", in, "-", "invert"}, flags...)...)
 	job.Stdout, job.Stdin, job.Stderr = write, terminal.File, terminal.File
 	job.Env = append(os.Environ(), "TERM=xterm", "HALORUN_PROGRESS=", "XDG_STATE_HOME="+state)
 	job.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
@@ -87,7 +89,7 @@ func heldHere(t *testing.T, state string, flags ...string) (*exec.Cmd, *pseudoTe
 		_ = job.Process.Kill()
 		_ = job.Wait()
 	})
-	eventually(t, "there is a bar", func() bool { return strings.Contains(terminal.shown(), "[=") })
+	harness.Eventually(t, "there is a bar", func() bool { return strings.Contains(terminal.shown(), "[=") })
 	return job, terminal, read
 }
 
@@ -110,13 +112,13 @@ func TestLiveView(t *testing.T) {
 				}
 			}
 			signal(syscall.SIGTSTP)
-			eventually(t, "it is suspended, without a bar", func() bool {
-				fields := stat(job.Process.Pid)
+			harness.Eventually(t, "it is suspended, without a bar", func() bool {
+				fields := harness.Stat(job.Process.Pid)
 				return len(fields) > 0 && fields[0] == "T" && strings.HasSuffix(terminal.shown(), "\x1b[J")
 			})
 			shown := len(terminal.shown())
 			signal(syscall.SIGCONT)
-			eventually(t, "the job continues, with a bar", func() bool { return strings.Contains(terminal.shown()[shown:], "[=") })
+			harness.Eventually(t, "the job continues, with a bar", func() bool { return strings.Contains(terminal.shown()[shown:], "[=") })
 			fact := ""
 			if end == "done" {
 				if n, err := io.Copy(io.Discard, output); err != nil || n < 9_000_000 {
@@ -131,7 +133,7 @@ func TestLiveView(t *testing.T) {
 			if got := job.ProcessState.ExitCode(); got != map[string]int{"done": 0, "interrupted": 130}[end] {
 				t.Errorf("exit status %d", got)
 			}
-			eventually(t, "the bar is gone, and at most one line follows", func() bool {
+			harness.Eventually(t, "the bar is gone, and at most one line follows", func() bool {
 				_, after, gone := strings.Cut(terminal.afterBar(), "\x1b[J")
 				return gone && strings.Contains(after, fact) && (after == "") == (fact == "") && (after == "" || strings.Index(after, "\r\n") == len(after)-2)
 			})
@@ -152,7 +154,7 @@ func TestTopAndMetrics(t *testing.T) {
 	job, terminal, _ := heldHere(t, state, "--metrics", ":0")
 	top := func(args ...string) string {
 		t.Helper()
-		cmd := halorun(t, append([]string{"top"}, args...)...)
+		cmd := harness.Command(t, append([]string{"top"}, args...)...)
 		cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+state)
 		out, err := cmd.Output()
 		if err != nil {
@@ -182,14 +184,14 @@ func TestTopAndMetrics(t *testing.T) {
 	// On a terminal, the view is updated until q is pressed.
 	other := newPseudoTerminal(t, 100, 30)
 	before, _ := unix.IoctlGetTermios(int(other.Fd()), unix.TCGETS)
-	live := halorun(t, "top", "--interval", "100ms")
+	live := harness.Command(t, "top", "--interval", "100ms")
 	live.Stdin, live.Stdout, live.Stderr = other.File, other.File, other.File
 	live.Env = append(os.Environ(), "TERM=xterm", "HALORUN_PROGRESS=", "XDG_STATE_HOME="+state)
 	live.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	if err := live.Start(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it is drawn thrice", func() bool { return strings.Count(other.shown(), "RANK  HOST") > 2 })
+	harness.Eventually(t, "it is drawn thrice", func() bool { return strings.Count(other.shown(), "RANK  HOST") > 2 })
 	if _, err := other.keyboard.Write([]byte("q")); err != nil {
 		t.Fatal(err)
 	}
@@ -220,7 +222,7 @@ func TestTopAndMetrics(t *testing.T) {
 	if h := get("healthz"); !strings.Contains(h, `"heard":2`) {
 		t.Errorf("%s", h)
 	}
-	second := halorun(t, "run", "--metrics", strings.TrimSuffix(strings.TrimPrefix(url, "http://"), "/"), "../../testdata/camera.png", filepath.Join(t.TempDir(), "out.png"), "invert")
+	second := harness.Command(t, "run", "--metrics", strings.TrimSuffix(strings.TrimPrefix(url, "http://"), "/"), "../../testdata/camera.png", filepath.Join(t.TempDir(), "out.png"), "invert")
 	second.Stderr = nil
 	var exit *exec.ExitError
 	if _, err := second.Output(); !asExit(err, &exit) || exit.ExitCode() != exitStart || !strings.Contains(string(exit.Stderr), syscall.EADDRINUSE.Error()) {
@@ -250,7 +252,7 @@ exec sleep 300
 		t.Fatal(err)
 	}
 	terminal := newPseudoTerminal(t, 100, 30)
-	top := halorun(t, "top", "--host", "far", "--ssh", ssh, "--interval", "5m")
+	top := harness.Command(t, "top", "--host", "far", "--ssh", ssh, "--interval", "5m")
 	top.Stdin, top.Stdout, top.Stderr = terminal.File, terminal.File, terminal.File
 	top.Env = append(os.Environ(), "TERM=xterm")
 	top.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
@@ -260,7 +262,7 @@ exec sleep 300
 	ended := make(chan error, 1)
 	go func() { ended <- top.Wait() }()
 	defer top.Process.Kill()
-	eventually(t, "the job is shown", func() bool { return strings.Contains(terminal.shown(), "aabbccdd") })
+	harness.Eventually(t, "the job is shown", func() bool { return strings.Contains(terminal.shown(), "aabbccdd") })
 	if _, err := terminal.keyboard.Write([]byte("q")); err != nil {
 		t.Fatal(err)
 	}
@@ -279,7 +281,7 @@ func TestLiveCommit(t *testing.T) {
 	t.Parallel()
 	state := t.TempDir()
 	in := filepath.Join(state, "in.pgm")
-	if err := os.WriteFile(in, testImage(300, 700, 1), 0o666); err != nil { // larger than a pipe's buffer, smaller than the output queue
+	if err := os.WriteFile(in, harness.Image(300, 700, 1), 0o666); err != nil { // larger than a pipe's buffer, smaller than the output queue
 		t.Fatal(err)
 	}
 	read, write, err := os.Pipe()
@@ -287,7 +289,7 @@ func TestLiveCommit(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer read.Close()
-	job := halorun(t, "run", "-n", "2", "--metrics", ":0", "--heartbeat-timeout", "1s", "--format", "pgm", in, "-", "invert")
+	job := harness.Command(t, "run", "-n", "2", "--metrics", ":0", "--heartbeat-timeout", "1s", "--format", "pgm", in, "-", "invert")
 	job.Stdout, job.Stderr = write, nil
 	job.Env = append(os.Environ(), "XDG_STATE_HOME="+state)
 	stderr, err := job.StderrPipe()
@@ -303,8 +305,8 @@ func TestLiveCommit(t *testing.T) {
 	lines := bufio.NewScanner(stderr)
 	lines.Scan()
 	url := regexp.MustCompile(`http://\S+/`).FindString(lines.Text())
-	eventually(t, "no rank is heard any more", func() bool {
-		cmd := halorun(t, "top", "--json")
+	harness.Eventually(t, "no rank is heard any more", func() bool {
+		cmd := harness.Command(t, "top", "--json")
 		cmd.Env = job.Env
 		out, err := cmd.Output()
 		var snap struct {
@@ -349,13 +351,14 @@ func asExit(err error, exit **exec.ExitError) bool {
 // The progress in the JSON stream never decreases, even after losses, and is complete only at the
 // end. Each line is JSON.
 func TestProgressOverLosses(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	dir := t.TempDir()
 	in := filepath.Join(dir, "in.ppm")
-	if err := os.WriteFile(in, testImage(900, 700, 3), 0o666); err != nil {
+	if err := os.WriteFile(in, harness.Image(900, 700, 3), 0o666); err != nil {
 		t.Fatal(err)
 	}
-	job := halorun(t, "run", "-n", "3", "--progress", "json", "-x", "HALORUN_KERNELS=go", "--inject", "kill:rank=1,at=compute,tile=3", "--inject", "kill:rank=2,at=compute,tile=0,epoch=2", "--tile-rows", "20",
+	job := harness.Command(t, "run", "-n", "3", "--progress", "json", "-x", "HALORUN_KERNELS=go", "--inject", "kill:rank=1,at=compute,tile=3", "--inject", "kill:rank=2,at=compute,tile=0,epoch=2", "--tile-rows", "20",
 		in, filepath.Join(dir, "out.ppm"), "bilateral", "blur:size=31", "edges")
 	job.Env = append(os.Environ(), "XDG_STATE_HOME="+dir)
 	job.Stderr = nil
@@ -390,26 +393,5 @@ func TestProgressOverLosses(t *testing.T) {
 	}
 	if kinds["begin"] != 1 || kinds["end"] != 1 || kinds["event"] < 2 {
 		t.Errorf("%v", kinds)
-	}
-}
-
-// 'halorun top --host' watches a job on another host over ssh.
-func TestClusterTop(t *testing.T) {
-	t.Parallel()
-	l := newInstalledLab(t, 2)
-	job := l.held("h1,h2", 2)
-	eventually(t, "it is seen from the other host", func() bool {
-		e := l.halorun("h2", "top", "--host", "root@h1", "--remote-path", l.exe)
-		return e.status == 0 && strings.Contains(e.stdout, "running") && strings.Contains(e.stdout, "\n1     h2 ")
-	})
-	l.fails(exitStart, "h2", []string{"top", "--host", "h1", "--remote-path", "/no/halorun"}, "--remote-path")
-	l.fails(exitStart, "h2", []string{"top", "--host", "nowhere"}, "nowhere")
-	l.fails(exitUsage, "h2", []string{"top", "--host", "h1", "--remote-path", l.exe, "beef"}, "beef")
-	for _, pid := range l.processes("h1")["halorun"] {
-		_ = syscall.Kill(pid, syscall.SIGKILL) // a 'halorun top' may be among them, and end by itself
-	}
-	_ = job.Wait()
-	if e := l.halorun("h2", "top", "--host", "h1", "--remote-path", l.exe, "--json"); !strings.Contains(e.stdout, `"jobs":[]`) {
-		t.Errorf("%+v", e)
 	}
 }

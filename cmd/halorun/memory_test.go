@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
 )
 
@@ -34,12 +35,10 @@ func TestParseSize(t *testing.T) {
 // TestMemory checks that no process of a job uses more than --memory, even with operations that
 // decide over the whole image, and that the result is the same.
 func TestMemory(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	dir := t.TempDir()
-	exe, err := builtProgram() // the race detector would need several times as much memory
-	if err != nil {
-		t.Fatal(err)
-	}
+	exe := harness.Built(t) // the race detector would need several times as much memory
 	// The pattern repeats, and its edges run from top to bottom, beyond the rows that are in memory
 	// at a time.
 	const width, height, pattern = 16384, 12000, 512
@@ -122,10 +121,7 @@ func TestFolderMemory(t *testing.T) {
 	testsample.Need(t, "cjpeg")
 	t.Parallel()
 	dir := t.TempDir()
-	exe, err := builtProgram()
-	if err != nil {
-		t.Fatal(err)
-	}
+	exe := harness.Built(t)
 	photos := filepath.Join(dir, "photos")
 	const width, height = 5200, 6000 // a progressive JPEG of this size has 60 MiB of coefficients
 	pgm := fmt.Appendf(nil, "P5\n%d %d\n255\n", width, height)

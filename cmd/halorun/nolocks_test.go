@@ -9,9 +9,10 @@ import (
 	"testing"
 	"unsafe"
 
-	"halorun/internal/testutil/testsample"
-
 	"golang.org/x/sys/unix"
+
+	"halorun/cmd/tests/harness"
+	"halorun/internal/testutil/testsample"
 )
 
 // refuseLocks makes file locks fail in this goroutine and in the processes that it starts.
@@ -43,7 +44,7 @@ func TestHomeWithoutLocks(t *testing.T) {
 	t.Parallel()
 	for _, reason := range []unix.Errno{unix.ENOSYS, unix.ENOLCK, unix.EOPNOTSUPP} {
 		t.Run(unix.ErrnoName(reason), func(t *testing.T) {
-			dir, program := t.TempDir(), testedProgram(t)
+			dir, program := t.TempDir(), harness.Program(t)
 			if err := os.WriteFile(filepath.Join(dir, "in.pgm"), []byte("P5 2 2 255 abcd"), 0o666); err != nil {
 				t.Fatal(err)
 			}

@@ -7,29 +7,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
-)
 
-// cloudOf answers a machine with the given name; for "" it knows no name. Its events evict the machine
-// that evicted returns.
-func cloudOf(name string, evicted func() any) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case !strings.HasSuffix(r.URL.Path, "/name"):
-			fmt.Fprintf(w, `{"Events": [{"EventType": "Preempt", "Resources": [%q]}]}`, evicted())
-		case name == "":
-			http.NotFound(w, r)
-		default:
-			fmt.Fprint(w, name)
-		}
-	}
-}
+	"halorun/cmd/tests/harness"
+)
 
 // evictWhen returns the URL of a cloud that evicts this machine when due reports true.
 func evictWhen(t *testing.T, due func() bool) string {
-	s := httptest.NewServer(cloudOf("true", func() any { return fmt.Sprint(due()) }))
+	s := httptest.NewServer(harness.CloudOf("true", func() any { return fmt.Sprint(due()) }))
 	t.Cleanup(s.Close)
 	return s.URL
 }
@@ -38,8 +24,8 @@ func TestNoticeOnHead(t *testing.T) {
 	t.Parallel()
 	for format, atOnce := range map[string]bool{"jpg": false, "tif": true} {
 		f := newFaultyJob(t, format)
-		in := testImage(16, 8000, 3)
-		f.in, f.want = filepath.Join(f.dir, "in.ppm"), runs(t, in, format, "blur")
+		in := harness.Image(16, 8000, 3)
+		f.in, f.want = filepath.Join(f.dir, "in.ppm"), harness.ResultOf(t, in, format, "blur")
 		if err := os.WriteFile(f.in, in, 0o666); err != nil {
 			t.Fatal(err)
 		}
@@ -55,7 +41,7 @@ func TestNoticeOnHead(t *testing.T) {
 		}
 		status, r = f.command("resume", "--checkpoint-dir", f.ledger(), "--notice-url", "", r.Job)
 		f.mustBeDone(status)
-		if !atOnce && restored(r) == 0 {
+		if !atOnce && harness.Restored(r) == 0 {
 			t.Error("no tile was restored")
 		}
 	}
@@ -64,28 +50,11 @@ func TestNoticeOnHead(t *testing.T) {
 func TestNoticeEndsServer(t *testing.T) {
 	t.Parallel()
 	var due atomic.Bool
-	server := followCommand(t, launchServer(t, t.TempDir(), "-n", "1", "--notice-url", evictWhen(t, due.Load)).cmd)
-	server.await("http://", "")
+	server := harness.Follow(t, harness.NewServer(t, t.TempDir(), "-n", "1", "--notice-url", evictWhen(t, due.Load)).Cmd)
+	server.Await("http://", "")
 	due.Store(true)
-	server.await("Preempt", "")
-	server.mustExit(0)
-}
-
-// The spare takes over from an evicted host, and the head from the last one.
-func TestClusterNotices(t *testing.T) {
-	t.Parallel()
-	l := newInstalledLab(t, 3)
-	var evicted atomic.Value
-	evicted.Store("vm-h2")
-	for _, h := range []string{"h1", "h2", "h3"} {
-		go http.Serve(l.Listen(h, "127.0.0.1:8099"), cloudOf("vm-"+h, evicted.Load))
-	}
-	job, finish := startSlowJob(t, l, "--host", "h2", "--spare", "h3:2", "--notice-url", "http://127.0.0.1:8099/")
-	job.await("h3", "joined")
-	job.await("h2", "left")
-	evicted.Store("vm-h3")
-	job.await("h3", "left")
-	finish()
+	server.Await("Preempt", "")
+	server.MustExit(0)
 }
 
 // A server that gets a notice while it starts ends as it does later.
@@ -99,7 +68,7 @@ func TestNoticeWhileServerStarts(t *testing.T) {
 		}
 	}))
 	defer cloud.Close()
-	server := followCommand(t, exec.Command(testedProgram(t), "serve", "--listen", "127.0.0.1:0", "--data-dir", t.TempDir(), "--notice-url", cloud.URL+"/events"))
-	server.await("notice", "Preempt")
-	server.mustExit(0)
+	server := harness.Follow(t, exec.Command(harness.Program(t), "serve", "--listen", "127.0.0.1:0", "--data-dir", t.TempDir(), "--notice-url", cloud.URL+"/events"))
+	server.Await("notice", "Preempt")
+	server.MustExit(0)
 }

@@ -7,6 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"halorun/cmd/tests/harness"
+	"halorun/internal/testutil/testsample"
 )
 
 // pretendedSSH starts hosts on this machine. The host "down" cannot be reached, and "mute" never answers.
@@ -23,7 +26,7 @@ type orderedJob struct {
 func newOrderedJob(t *testing.T) *orderedJob {
 	j := &orderedJob{t: t, dir: t.TempDir()}
 	j.write("ssh", pretendedSSH)
-	j.write("in.ppm", string(ppm(4, 20000, 1)))
+	j.write("in.ppm", string(harness.NoisyImage(4, 20000, 1)))
 	return j
 }
 
@@ -34,7 +37,7 @@ func (j *orderedJob) write(name, text string) {
 }
 
 func (j *orderedJob) command(line string) *exec.Cmd {
-	c := halorun(j.t, strings.Fields(line)...)
+	c := harness.Command(j.t, strings.Fields(line)...)
 	c.Dir = j.dir
 	c.Env = append(os.Environ(), "XDG_STATE_HOME="+j.dir, "TMPDIR="+j.dir, "HALORUN_SSH=sh ssh", "HALORUN_REMOTE_PATH="+c.Path)
 	return c
@@ -53,7 +56,7 @@ func (j *orderedJob) begin(line string) *exec.Cmd {
 func (j *orderedJob) start(line string) {
 	j.cmd = j.begin(line)
 	var rows []struct{ Job string }
-	eventually(j.t, "the job is listed", func() bool {
+	harness.Eventually(j.t, "the job is listed", func() bool {
 		out, _ := j.command("jobs --json --state running").Output()
 		return json.Unmarshal(out, &rows) == nil && len(rows) == 1
 	})
@@ -70,6 +73,7 @@ func (j *orderedJob) order(verb, hosts string, want int) {
 const endlessJob = "run in.ppm out.ppm invert --tile-rows 1 --inject slow:at=compute"
 
 func TestOrders(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	for name, line := range map[string]string{
 		"run": endlessJob + " --no-history --checkpoint off", "serve": "serve --listen 127.0.0.1:0 --data-dir data",
@@ -89,7 +93,7 @@ func TestOrders(t *testing.T) {
 			j.order("remove", "localhost", exitUsage)
 			j.order("add", "u@d:x", exitUsage)
 			waiting := j.begin("hosts add " + j.id + " u@mute")
-			eventually(t, "the host is being connected to", func() bool {
+			harness.Eventually(t, "the host is being connected to", func() bool {
 				_, err := os.Stat(filepath.Join(j.dir, "asked"))
 				return err == nil
 			})

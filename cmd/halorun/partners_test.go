@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"slices"
@@ -53,37 +52,6 @@ func TestPartnersInJobFiles(t *testing.T) {
 		}
 		if o, _ := parsed(t, append([]string{"--job", "job.yaml"}, args...)...); !slices.Equal(o.Read.With, want) {
 			t.Errorf("%s: %v: %+v", text, o.mistake, o.Read.With)
-		}
-	}
-}
-
-// Hosts that lack a partner, or have another file of its name, change no byte, and the head decodes nothing for them.
-func TestClusterPartners(t *testing.T) {
-	t.Parallel()
-	l := newInstalledLab(t, 3)
-	l.Run("h1", "mkdir", l.shared("many"), "/tmp/own")
-	for path, bands := range map[string]string{l.shared("many/a.tif"): "1", "/tmp/own/a.tif": "2", "/tmp/flat.tif": "3", "/tmp/flat.zarr": "3"} {
-		l.write(l.shared("in.ppm"), testImage(120, 160, 3), 0o644)
-		l.must("h1", "run", "--block", "16", "--bands", bands, l.shared("in.ppm"), path)
-	}
-	l.Run("h3", "cp", l.shared("many/a.tif"), "/tmp/flat.tif")
-	run := func(flat string, args ...string) []byte {
-		args = slices.Concat([]string{"run", "--report", l.shared("r.json"), "--with", "own=/tmp/own/{name}", "--with", "flat=" + flat}, args)
-		l.must("h1", append(args, "calc:expr=b1-own+2*flat", "blur:size=3")...)
-		defer l.remove("h1", "/tmp/a.tif")
-		return l.read("h1", "/tmp/a.tif")
-	}
-	want := run("/tmp/flat.tif", l.shared("many/a.tif"), "/tmp/a.tif")
-	for _, args := range [][]string{
-		{"/tmp/flat.tif", l.shared("many/a.tif"), "/tmp/a.tif", "--inject", "kill:rank=1,at=compute,tile=1"},
-		{"/tmp/flat.tif", l.shared("many"), "/tmp"}, {"/tmp/flat.zarr", l.shared("many"), "/tmp"},
-		{"/tmp/flat.zarr", l.shared("many"), "/tmp", "--split-pixels", "100"},
-	} {
-		if !bytes.Equal(run(args[0], append(args[1:], "--host", "h2,h3")...), want) {
-			t.Errorf("%v: the bytes differ from those of one host", args)
-		}
-		if head := l.report().Head; head != nil && head.DecodedPixels > 0 {
-			t.Errorf("%v: the head has decoded %d pixels", args, head.DecodedPixels)
 		}
 	}
 }

@@ -8,39 +8,14 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"halorun/cmd/tests/harness"
+	"halorun/internal/testutil/testsample"
 )
-
-// patience is how long tests wait for a condition, and hangTime how long for a command. Only a test that fails waits
-// so long, even on a busy machine.
-const patience, hangTime = time.Minute, 5 * time.Minute
-
-// eventually waits until the condition holds, and fails the test after patience.
-func eventually(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	if !within(patience, holds) {
-		t.Fatalf("after %v, still waiting until %s", patience, what)
-	}
-}
-
-// within reports whether the condition holds within the limit. It polls, because conditions concern
-// other processes, which cannot notify the test.
-func within(limit time.Duration, holds func() bool) bool {
-	// Many conditions read all of /proc. Growing pauses leave CPU time to the processes that are watched.
-	const least, most = 5 * time.Millisecond, 25 * time.Millisecond
-	for began := time.Now(); !holds(); {
-		waited := time.Since(began)
-		if waited > limit {
-			return false
-		}
-		time.Sleep(min(least+waited/10, most))
-	}
-	return true
-}
 
 // slowJob starts a job that would take minutes. It returns the job and the process IDs of its ranks
 // when they are running.
@@ -52,38 +27,17 @@ func slowJob(t *testing.T, dir string, flags ...string) (job *exec.Cmd, ranks []
 	if err := os.WriteFile(in, append(fmt.Appendf(nil, "P5\n%d %d\n255\n", width, height), pixels...), 0o666); err != nil {
 		t.Fatal(err)
 	}
-	job = halorun(t, append([]string{"run", "-n", "2", "--max-restarts", "0", "--checkpoint", "off", in, filepath.Join(dir, "out.ppm"), "blur:size=1023", "blur:size=1021", "blur:size=1019"}, flags...)...)
+	job = harness.Command(t, append([]string{"run", "-n", "2", "--max-restarts", "0", "--checkpoint", "off", in, filepath.Join(dir, "out.ppm"), "blur:size=1023", "blur:size=1021", "blur:size=1019"}, flags...)...)
 	job.Env = append(os.Environ(), "HALORUN_KERNELS=go")
 	if err := job.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = job.Process.Kill() })
-	eventually(t, "the ranks work", func() bool {
-		ranks = childrenOf(job.Process.Pid)
-		return len(ranks) == 2 && attached(ranks[0]) && attached(ranks[1]) && len(temporaries(t, dir)) == 1
+	harness.Eventually(t, "the ranks work", func() bool {
+		ranks = harness.ChildrenOf(job.Process.Pid)
+		return len(ranks) == 2 && attached(ranks[0]) && attached(ranks[1]) && len(harness.Temporaries(t, dir)) == 1
 	})
 	return job, ranks
-}
-
-// stat returns the fields of /proc/PID/stat after the name: state, parent, …
-func stat(pid int) []string {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return nil
-	}
-	return strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
-}
-
-func childrenOf(parent int) []int {
-	var pids []int
-	names, _ := filepath.Glob("/proc/[0-9]*")
-	for _, n := range names {
-		pid, _ := strconv.Atoi(filepath.Base(n))
-		if f := stat(pid); len(f) > 1 && f[1] == strconv.Itoa(parent) {
-			pids = append(pids, pid)
-		}
-	}
-	return pids
 }
 
 // attached reports whether a rank process knows its rank, which is then part of its name.
@@ -95,27 +49,18 @@ func attached(pid int) bool {
 // gone reports whether all processes have ended.
 func gone(pids []int) bool {
 	for _, pid := range pids {
-		if f := stat(pid); len(f) > 0 && f[0] != "Z" {
+		if f := harness.Stat(pid); len(f) > 0 && f[0] != "Z" {
 			return false
 		}
 	}
 	return true
 }
 
-func temporaries(t testing.TB, dir string) []string {
-	t.Helper()
-	names, err := filepath.Glob(filepath.Join(dir, ".*halorun-*"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return names
-}
-
 // checkNothingLeft checks that no process, temporary file or output is left.
 func checkNothingLeft(t *testing.T, dir string, pids []int) {
 	t.Helper()
-	eventually(t, "all processes are gone", func() bool { return gone(pids) })
-	eventually(t, "the temporary file is gone", func() bool { return len(temporaries(t, dir)) == 0 })
+	harness.Eventually(t, "all processes are gone", func() bool { return gone(pids) })
+	harness.Eventually(t, "the temporary file is gone", func() bool { return len(harness.Temporaries(t, dir)) == 0 })
 	if _, err := os.Stat(filepath.Join(dir, "out.ppm")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("out.ppm: %v", err)
 	}
@@ -174,7 +119,7 @@ func TestStoppedLauncher(t *testing.T) {
 	if err := job.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	if within(time.Second, func() bool { return gone(pids[:1]) || gone(pids[1:]) || len(temporaries(t, dir)) == 0 }) {
+	if harness.Within(time.Second, func() bool { return gone(pids[:1]) || gone(pids[1:]) || len(harness.Temporaries(t, dir)) == 0 }) {
 		t.Error("a rank has given up")
 	}
 	if err := job.Process.Kill(); err != nil {
@@ -187,6 +132,7 @@ func TestStoppedLauncher(t *testing.T) {
 // TestKilled kills one process of a job, also while the others are stopped, and checks that no
 // process is left.
 func TestKilled(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	for name, who := range map[string]int{"launcher": -1, "rank 0": 0, "rank 1": 1} {
 		for _, stopped := range []bool{false, true} {

@@ -5,14 +5,16 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"halorun/cmd/tests/harness"
 )
 
 // TestServeTellsOfSamples checks that what the ranks find in the samples reaches the client.
 func TestServeTellsOfSamples(t *testing.T) {
 	t.Parallel()
-	s := serves(t, t.TempDir(), "-n", "1")
+	s := harness.Serve(t, t.TempDir(), "-n", "1")
 	for op, noticed := range map[string]bool{"bc:alpha=1,beta=-200": true, "bc:alpha=1,beta=-200,negative=abs": false} {
-		answer, err := http.Post(strings.TrimSuffix(s.url, "/")+"/v1/convert?op="+op, "image/x-portable-pixmap", bytes.NewReader(ppm(8, 8, 1)))
+		answer, err := http.Post(strings.TrimSuffix(s.URL, "/")+"/v1/convert?op="+op, "image/x-portable-pixmap", bytes.NewReader(harness.NoisyImage(8, 8, 1)))
 		if err != nil {
 			t.Fatal(err)
 		}

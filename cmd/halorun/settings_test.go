@@ -6,13 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/cmd/tests/harness"
 	"halorun/internal/recipe"
 )
 
 // Each setting is a flag and a documented parameter of the server. No flag for reading or writing is
 // without a setting, which would ignore it.
 func TestSettingsHaveFlags(t *testing.T) {
-	api, err := os.ReadFile(sourceDir + "/../internal/server/openapi.json")
+	api, err := os.ReadFile(harness.Root + "/cmd/internal/server/openapi.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
 	"halorun/kernels"
 )
@@ -16,12 +17,10 @@ import (
 // TestShapesMemory applies every operation that changes an image's shape to 140 megapixels, of
 // which no process may hold more than 64 MiB. A sample has one operation for each way of reading INPUT.
 func TestShapesMemory(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	dir := t.TempDir()
-	exe, err := builtProgram()
-	if err != nil {
-		t.Fatal(err)
-	}
+	exe := harness.Built(t)
 	const width, height = 14_000, 10_000
 	in := filepath.Join(dir, "in.pgm")
 	f, err := os.Create(in)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/cmd/tests/harness"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/storage/local"
 	"halorun/internal/storage/storagetest"
@@ -21,7 +22,7 @@ func TestStackInOneFile(t *testing.T) {
 	t.Parallel()
 	e := &earlier{T: t, dir: t.TempDir()}
 	e.state = filepath.Join(e.dir, "state")
-	in := stackOf(`<OME><Image><Pixels SizeZ="2" PhysicalSizeX="0.5" PhysicalSizeY="0.5"/></Image></OME>`)
+	in := harness.StackOf(`<OME><Image><Pixels SizeZ="2" PhysicalSizeX="0.5" PhysicalSizeY="0.5"/></Image></OME>`)
 	if err := os.WriteFile(filepath.Join(e.dir, "in.tif"), in, 0o666); err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +65,7 @@ func TestStackInZarr(t *testing.T) {
 	t.Parallel()
 	e := &earlier{T: t, dir: t.TempDir()}
 	e.state = filepath.Join(e.dir, "state")
-	in := stackOf(`<OME><Image><Pixels SizeT="2" TimeIncrement="30" PhysicalSizeX="0.5" PhysicalSizeY="0.5"/></Image></OME>`)
+	in := harness.StackOf(`<OME><Image><Pixels SizeT="2" TimeIncrement="30" PhysicalSizeX="0.5" PhysicalSizeY="0.5"/></Image></OME>`)
 	if err := os.WriteFile(filepath.Join(e.dir, "in.tif"), in, 0o666); err != nil {
 		t.Fatal(err)
 	}
@@ -114,10 +115,10 @@ func TestStackRefusals(t *testing.T) {
 			t.Errorf("%s: status %d; %s", line, status, stderr)
 		}
 	}
-	whole := stackOf("a stack")
+	whole := harness.StackOf("a stack")
 	write("in.tif", whole)
 	write("cut.tif", whole[:len(whole)-126])
-	write("part.tif", stackOf(`<OME UUID="a"><Image><Pixels SizeZ="4"><TiffData PlaneCount="2"/><TiffData FirstZ="2"><UUID>b</UUID></TiffData></Pixels></Image></OME>`))
+	write("part.tif", harness.StackOf(`<OME UUID="a"><Image><Pixels SizeZ="4"><TiffData PlaneCount="2"/><TiffData FirstZ="2"><UUID>b</UUID></TiffData></Pixels></Image></OME>`))
 	run("run cut.tif a.zarr", exitInput, "cut off")
 	run("run -n 1 --format zarr cut.* out", exitFailed, "cut off")
 	run("run --pyramid part.tif a.ome.tif", exitInput, "other files")

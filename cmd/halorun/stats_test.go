@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/cmd/tests/harness"
 	"halorun/kernels/dtype"
 )
 
@@ -38,7 +39,7 @@ func writeHyperstack(t *testing.T, name string, width, height int) {
 
 func outputOf(t *testing.T, line string) []byte {
 	t.Helper()
-	out, err := halorun(t, strings.Fields(line)...).Output()
+	out, err := harness.Command(t, strings.Fields(line)...).Output()
 	if err != nil {
 		t.Fatalf("%s: %v", line, err)
 	}
@@ -94,7 +95,7 @@ func TestStatsOfStacks(t *testing.T) {
 		}
 	}
 	for args, notes := range map[string]bool{"": true, "--bands 2": true, "--page 1": false} {
-		cmd := halorun(t, strings.Fields("info --stats in.tif "+args)...)
+		cmd := harness.Command(t, strings.Fields("info --stats in.tif "+args)...)
 		cmd.Stderr = nil
 		out, err := cmd.CombinedOutput()
 		if err != nil || strings.Contains(string(out), "--page all") != notes {
@@ -116,7 +117,7 @@ func TestProject(t *testing.T) {
 	if got := dtype.View[uint16](outputOf(t, "run --page 2 --depth keep --format raw channels.tif -")); got[0] != 1400 {
 		t.Errorf("the second channel begins with %d", got[0])
 	}
-	c := halorun(t, "run", "--project", "max", "in.tif", "out.png")
+	c := harness.Command(t, "run", "--project", "max", "in.tif", "out.png")
 	if err := c.Run(); err == nil || !strings.Contains(fmt.Sprint(c.Stderr), "--page") {
 		t.Errorf("two channels into a PNG: %v", err)
 	}

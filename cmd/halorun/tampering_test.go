@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"halorun/cmd/tests/harness"
 )
 
 // held starts a job in which one rank stops in the middle, calls meanwhile, continues the rank, and
@@ -68,7 +70,7 @@ func TestTemporaryFileChangesMeanwhile(t *testing.T) {
 	t.Parallel()
 	f := newFaultyJob(t, "ppm")
 	status := f.held(func() {
-		temp := temporaries(t, f.dir)[0]
+		temp := harness.Temporaries(t, f.dir)[0]
 		content, err := os.ReadFile(temp)
 		if err := errors.Join(err, os.WriteFile(filepath.Join(f.dir, "copy"), content, 0o666), os.Rename(filepath.Join(f.dir, "copy"), temp)); err != nil {
 			t.Error(err)
@@ -83,7 +85,7 @@ func TestTemporaryFileChangesMeanwhile(t *testing.T) {
 	if status, _ := f.run("-n", "2", "--tile-rows", "16", "--checkpoint", "all", "--inject", "kill:at=rename"); status != -1 {
 		t.Fatalf("status %d, %s", status, f.stderr)
 	}
-	temp, err := os.OpenFile(temporaries(t, f.dir)[0], os.O_APPEND|os.O_WRONLY, 0)
+	temp, err := os.OpenFile(harness.Temporaries(t, f.dir)[0], os.O_APPEND|os.O_WRONLY, 0)
 	if err == nil {
 		_, err = temp.Write(make([]byte, 1000))
 		err = errors.Join(err, temp.Close())
@@ -102,8 +104,8 @@ func TestReportThatNobodyReads(t *testing.T) {
 	if err := syscall.Mkfifo(fifo, 0o666); err != nil {
 		t.Fatal(err)
 	}
-	for limit := time.Second; limit < hangTime; limit *= 2 { // until the job itself ends in time
-		args := append([]string{"run", "-n", "2", "--checkpoint", "off", "--report", fifo, "--timeout", limit.String(), f.in, f.out}, faultyOps...)
+	for limit := time.Second; limit < harness.HangTime; limit *= 2 { // until the job itself ends in time
+		args := append([]string{"run", "-n", "2", "--checkpoint", "off", "--report", fifo, "--timeout", limit.String(), f.in, f.out}, harness.FaultyOps...)
 		if status, _ := f.command(args...); status == 0 {
 			t.Errorf("status %d", status)
 		}

@@ -13,25 +13,27 @@ import (
 	"testing"
 	"time"
 
+	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/jobs"
 )
 
-// The tests in this file stand in for engines by their variables. 'make test-services' runs real ones.
+// The tests in this file stand in for engines by their variables. cmd/tests/engines has real ones.
 
 // task starts the job with the variables of a task of srun. Later variables win.
-func (f *faultyJob) task(index, count int, env []string, flags ...string) *followed {
+func (f *faultyJob) task(index, count int, env []string, flags ...string) *harness.Followed {
 	f.Helper()
-	cmd := exec.Command(f.program, slices.Concat([]string{"run", "--tile-rows", "8", "--report", "r.json"}, flags, []string{f.in, f.out}, faultyOps)...)
+	cmd := exec.Command(f.program, slices.Concat([]string{"run", "--tile-rows", "8", "--report", "r.json"}, flags, []string{f.in, f.out}, harness.FaultyOps)...)
 	cmd.Dir = f.dir
 	cmd.Env = slices.Concat(os.Environ(), []string{
-		unhurried, "XDG_STATE_HOME=" + f.ledger(), "SLURM_JOB_ID=7", "SLURM_STEP_ID=0", fmt.Sprint("SLURM_PROCID=", index),
+		harness.Unhurried, "XDG_STATE_HOME=" + f.ledger(), "SLURM_JOB_ID=7", "SLURM_STEP_ID=0", fmt.Sprint("SLURM_PROCID=", index),
 		fmt.Sprint("SLURM_STEP_NUM_TASKS=", count), fmt.Sprint("SLURM_STEP_TASKS_PER_NODE=", count),
 	}, env)
-	return followCommand(f.T, cmd)
+	return harness.Follow(f.T, cmd)
 }
 
-func (f *faultyJob) tasks(count int, env []string, flags ...string) (all []*followed) {
+func (f *faultyJob) tasks(count int, env []string, flags ...string) (all []*harness.Followed) {
 	for i := range count {
 		all = append(all, f.task(i, count, env, append([]string{"--cluster", "auto"}, flags...)...))
 	}
@@ -39,21 +41,21 @@ func (f *faultyJob) tasks(count int, env []string, flags ...string) (all []*foll
 }
 
 // endAlike checks that all tasks end with a status, and that only task 0 prints. It returns that text.
-func endAlike(status int, all ...*followed) string {
+func endAlike(status int, all ...*harness.Followed) string {
 	for i, task := range all {
-		task.mustExit(status)
-		if i > 0 && len(task.said) > 1 {
-			task.t.Errorf("task %d prints %q", i, task.said)
+		task.MustExit(status)
+		if i > 0 && len(task.Said) > 1 {
+			task.T.Errorf("task %d prints %q", i, task.Said)
 		}
 	}
-	return strings.TrimSpace(strings.Join(all[0].said, "\n"))
+	return strings.TrimSpace(strings.Join(all[0].Said, "\n"))
 }
 
 // done checks OUTPUT, and that nothing is left beside it. It returns the report.
 func (f *faultyJob) done() report {
 	f.Helper()
-	if got, err := os.ReadFile(f.out); !bytes.Equal(got, f.want) || len(temporaries(f, f.dir)) > 0 {
-		f.Errorf("OUTPUT differs (%v), or %v is left", err, temporaries(f, f.dir))
+	if got, err := os.ReadFile(f.out); !bytes.Equal(got, f.want) || len(harness.Temporaries(f, f.dir)) > 0 {
+		f.Errorf("OUTPUT differs (%v), or %v is left", err, harness.Temporaries(f, f.dir))
 	}
 	_, r := f.command("version") // reads the report
 	return r
@@ -62,7 +64,7 @@ func (f *faultyJob) done() report {
 // unfinished waits until the job has stored a part of its work.
 func (f *faultyJob) unfinished() {
 	f.Helper()
-	eventually(f.T, "a part is done", func() bool {
+	harness.Eventually(f.T, "a part is done", func() bool {
 		all, _ := jobs.List(filepath.Join(f.ledger(), "halorun", "jobs"))
 		return len(all) > 0 && all[0].Computed > 0.05
 	})
@@ -72,7 +74,7 @@ func TestTasksFormOneJob(t *testing.T) {
 	t.Parallel()
 	f := newFaultyJob(t, "png")
 	endAlike(0, f.tasks(3, nil)...)
-	if r := f.done(); r.Size != 3 || redone(r) > 0 || slices.ContainsFunc(r.Ranks, func(r rankReport) bool { return r.Tiles == 0 }) {
+	if r := f.done(); r.Size != 3 || harness.Redone(r) > 0 || slices.ContainsFunc(r.Ranks, func(r rankReport) bool { return r.Tiles == 0 }) {
 		t.Errorf("%+v", r)
 	}
 	endAlike(0, f.tasks(3, []string{"SLURM_MEM_PER_NODE=300"}, "--inject", "kill:rank=2,at=compute,tile=3")...)
@@ -102,20 +104,21 @@ func TestTasksThatDoNotFit(t *testing.T) {
 
 // A requeued job continues if it sees its checkpoints. Either way, its earlier starts leave nothing.
 func TestRequeue(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	for _, shared := range []bool{true, false} {
 		f := newFaultyJob(t, "ppm")
 		first := f.tasks(2, nil, "--resume", "--inject", "slow:at=compute", "--tile-rows", "1")
 		f.unfinished()
 		_ = first[0].Process.Kill()
-		first[0].mustExit(-1)
-		first[1].mustExit(exitFailed)
+		first[0].MustExit(-1)
+		first[1].MustExit(exitFailed)
 		env := []string{"SLURM_RESTART_COUNT=1"}
 		if !shared {
 			env = append(env, "XDG_STATE_HOME="+t.TempDir())
 		}
 		endAlike(0, f.tasks(3, env, "--resume")...)
-		if r := f.done(); shared != (restored(r) > 0) {
+		if r := f.done(); shared != (harness.Restored(r) > 0) {
 			t.Errorf("shared %v: %+v", shared, r)
 		}
 	}
@@ -126,41 +129,42 @@ func TestSaveSignal(t *testing.T) {
 	t.Parallel()
 	f := newFaultyJob(t, "ppm")
 	job := f.task(0, 1, nil, "-n", "1", "--tile-rows", "1", "--inject", "slow:at=compute", "--progress", "json")
-	job.await(`"fraction":0.`, "")
+	job.Await(`"fraction":0.`, "")
 	_ = job.Process.Signal(syscall.SIGUSR1)
-	job.await("SIGUSR1", "")
+	job.Await("SIGUSR1", "")
 	f.unfinished()
 	_ = job.Process.Signal(syscall.SIGTERM)
-	job.mustExit(exitSignalBase + int(syscall.SIGTERM))
-	list := halorun(t, "jobs", "--checkpoint-dir", filepath.Join(f.ledger(), "halorun", "jobs"), "--state", "resumable")
+	job.MustExit(exitSignalBase + int(syscall.SIGTERM))
+	list := harness.Command(t, "jobs", "--checkpoint-dir", filepath.Join(f.ledger(), "halorun", "jobs"), "--state", "resumable")
 	if out, err := list.Output(); err != nil || !bytes.Contains(out, []byte(" %")) || bytes.Contains(out, []byte(" 0 %")) {
 		t.Errorf("%s, %v", out, err)
 	}
-	f.task(0, 1, nil, "--resume").mustExit(0)
-	if r := f.done(); restored(r) == 0 {
+	f.task(0, 1, nil, "--resume").MustExit(0)
+	if r := f.done(); harness.Restored(r) == 0 {
 		t.Errorf("%+v", r)
 	}
 }
 
 // Without --cluster, tasks and allocations work as single jobs, but one line names the flag.
 func TestFlagIsNamed(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	f := newFaultyJob(t, "ppm")
-	named := func(all ...*followed) (lines int) {
+	named := func(all ...*harness.Followed) (lines int) {
 		for _, task := range all {
-			task.mustExit(0)
-			lines += strings.Count(strings.Join(task.said, "\n"), "--cluster")
+			task.MustExit(0)
+			lines += strings.Count(strings.Join(task.Said, "\n"), "--cluster")
 		}
 		f.done()
 		return lines
 	}
 	// Task 0 is stopped while it claims OUTPUT.
 	first := f.task(0, 3, nil, "-n", "1", "--inject", "slow:at=compute")
-	eventually(t, "task 0 has begun", func() bool { return len(temporaries(t, f.dir)) > 0 })
+	harness.Eventually(t, "task 0 has begun", func() bool { return len(harness.Temporaries(t, f.dir)) > 0 })
 	_ = first.Process.Signal(syscall.SIGSTOP)
 	other := newFaultyJob(t, "ppm")
 	second, third, apart := f.task(1, 3, nil), f.task(2, 3, nil), other.task(1, 3, nil)
-	second.await("--cluster", f.out)
+	second.Await("--cluster", f.out)
 	_ = first.Process.Signal(syscall.SIGCONT)
 	if n := named(first, second, third, apart); n != 1 {
 		t.Errorf("%d lines", n)
@@ -172,24 +176,6 @@ func TestFlagIsNamed(t *testing.T) {
 	}
 	if named(f.task(0, 1, []string{"SLURM_JOB_ID="}, "--cluster", "auto")) != 0 {
 		t.Error("auto outside any engine is not a plain job")
-	}
-}
-
-// A stand-in for PBS: a file of nodes, which are reached over ssh.
-func TestClusterPBS(t *testing.T) {
-	t.Parallel()
-	l := newInstalledLab(t, 2)
-	in, nodes := l.shared("in.ppm"), l.shared("nodes")
-	l.write(in, testImage(64, 400, 3), 0o666)
-	l.write(nodes, []byte("h1\nh2\nh2\n"), 0o666)
-	l.must("h1", "run", in, "/tmp/want.ppm", "blur")
-	l.Run("h1", "env", "PBS_NODEFILE="+nodes, l.exe, "run", "--cluster", "auto", "--report", l.shared("r.json"), in, "/tmp/out.ppm", "blur")
-	var hosts []string
-	for _, r := range l.report().Ranks {
-		hosts = append(hosts, r.Host)
-	}
-	if same := bytes.Equal(l.read("h1", "/tmp/out.ppm"), l.read("h1", "/tmp/want.ppm")); !same || fmt.Sprint(hosts) != "[h1 h2 h2]" {
-		t.Errorf("same bytes: %v; hosts %v", same, hosts)
 	}
 }
 
@@ -208,20 +194,20 @@ func TestJoinWaits(t *testing.T) {
 	}
 	address := free.Addr().String()
 	free.Close()
-	host := followCommand(t, exec.Command(f.program, "join", address, "--key-file", key, "--slots", "1", "--wait", "1m"))
+	host := harness.Follow(t, exec.Command(f.program, "join", address, "--key-file", key, "--slots", "1", "--wait", "1m"))
 	listen := []string{"-n", "1", "--join-listen", address, "--key-file", key}
 	killed := f.task(0, 1, nil, append(listen, "--tile-rows", "1", "--inject", "slow:at=compute")...)
-	killed.await("joined", "")
+	killed.Await("joined", "")
 	_ = killed.Process.Kill()
-	killed.mustExit(-1)
-	host.await(address, "again")
+	killed.MustExit(-1)
+	host.Await(address, "again")
 	next := f.task(0, 1, nil, append(listen, "--tile-rows", "1", "--inject", "slow:at=compute")...)
-	next.await("joined", "")
+	next.Await("joined", "")
 	_ = next.Process.Signal(syscall.SIGTERM)
-	host.mustExit(0)
-	next.mustExit(exitSignalBase + int(syscall.SIGTERM))
+	host.MustExit(0)
+	next.MustExit(exitSignalBase + int(syscall.SIGTERM))
 	began := time.Now()
-	f.task(0, 1, nil, listen...).mustExit(0)
+	f.task(0, 1, nil, listen...).MustExit(0)
 	if time.Since(began) < leastOpen {
 		t.Error("the job has not waited for hosts")
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/cmd/tests/harness"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 	"halorun/ranks/checkpoint/journal"
@@ -74,7 +75,7 @@ func (e *earlier) run(args ...string) (status int, r report, stdout, stderr stri
 	if args[0] != "jobs" {
 		args = slices.Insert(slices.Clone(args), 1, "--report", "r.json")
 	}
-	cmd := halorun(e.T, args...)
+	cmd := harness.Command(e.T, args...)
 	var out, errs bytes.Buffer
 	cmd.Dir, cmd.Env = e.dir, append(os.Environ(), "XDG_STATE_HOME="+e.state)
 	cmd.Stdout, cmd.Stderr = &out, &errs
@@ -139,7 +140,7 @@ func TestReleasedState(t *testing.T) {
 				continue
 			}
 			status, r, _, stderr := e.run("resume", j.Job)
-			if restored(r) == 0 {
+			if harness.Restored(r) == 0 {
 				t.Errorf("%s: nothing was restored; %s", j.Job, stderr)
 			}
 			e.wants(status, stderr)
@@ -156,8 +157,8 @@ func TestOtherRevisionStartsAgain(t *testing.T) {
 		e := leftBy(t, "4260c46")
 		e.edit(unfinished, func(j *jobs.Job) { j.Revisions = map[string]int{"edges": -1} })
 		status, r, _, stderr := e.run(command...)
-		if restored(r) != 0 || r.Job != unfinished || strings.Count(stderr, "\n") != 1 || !strings.Contains(stderr, "edges") {
-			t.Errorf("%v: job %s, %d tiles restored; %s", command, r.Job, restored(r), stderr)
+		if harness.Restored(r) != 0 || r.Job != unfinished || strings.Count(stderr, "\n") != 1 || !strings.Contains(stderr, "edges") {
+			t.Errorf("%v: job %s, %d tiles restored; %s", command, r.Job, harness.Restored(r), stderr)
 		}
 		e.wants(status, stderr)
 	}
@@ -183,7 +184,7 @@ func TestOtherFlagsAreNoticed(t *testing.T) {
 	}
 	e.edit(unfinished, func(j *jobs.Job) { j.Flags["quality"], j.Flags["format"] = []string{"0x50"}, []string{"PNM"} })
 	status, r, _, stderr := e.run(again("--quality", "80", "--format", "pnm")...)
-	if restored(r) == 0 {
+	if harness.Restored(r) == 0 {
 		t.Errorf("nothing was restored; %s", stderr)
 	}
 	e.wants(status, stderr)
@@ -195,7 +196,7 @@ func TestLaterParameters(t *testing.T) {
 	e := leftBy(t, "4260c46")
 	e.edit(unfinished, func(j *jobs.Job) { j.Ops[1] = "edges:low=100,high=200" })
 	status, r, _, stderr := e.run("run", "--resume", "in.ppm", "out.ppm", "blur:size=5", "edges", "heatmap")
-	if restored(r) == 0 {
+	if harness.Restored(r) == 0 {
 		t.Errorf("nothing was restored; %s", stderr)
 	}
 	e.wants(status, stderr)
@@ -208,7 +209,7 @@ func TestOtherRevisionOfSomeImages(t *testing.T) {
 	e := &earlier{T: t, dir: t.TempDir()}
 	e.state = filepath.Join(e.dir, "state")
 	for _, name := range []string{"a.ppm", "b.ppm", "c.ppm"} {
-		content := testImage(20, 30, 3)
+		content := harness.Image(20, 30, 3)
 		if name == "c.ppm" {
 			content = content[:99]
 		}

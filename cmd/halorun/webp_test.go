@@ -8,16 +8,15 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"halorun/cmd/tests/harness"
 )
 
 // TestPinnedWebP adds to launcher/job's TestPinnedOutputs the format that needs halorun-codec.
 func TestPinnedWebP(t *testing.T) {
 	t.Parallel()
-	program, err := builtProgram()
-	if err != nil {
-		t.Fatal(err)
-	}
-	in, file := filepath.Join(sourceDir, "../../testdata/coffee.png"), filepath.Join(t.TempDir(), "out.webp")
+	program := harness.Built(t)
+	in, file := filepath.Join(harness.Root, "testdata/coffee.png"), filepath.Join(t.TempDir(), "out.webp")
 	for _, c := range []struct {
 		flags     []string
 		out, want string

@@ -19,6 +19,7 @@ import (
 	"halorun/internal/codec/samples"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 // readBytes reads a complete image from a file with the given content. It also checks that
@@ -329,6 +330,7 @@ func TestTrailingBytesAreIgnored(t *testing.T) {
 
 // Random changes lead to an error or to some image, never to a panic.
 func TestFlippedBytes(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, f := range fixtures(t) {

@@ -9,10 +9,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -26,10 +24,6 @@ import (
 
 const testPython = "/usr/bin/python3"
 
-var noNumPy = sync.OnceValue(func() error {
-	return exec.Command(testPython, "-c", "import importlib.util as u; assert u.find_spec('numpy')").Run()
-})
-
 func newPool(t testing.TB) *Pool {
 	p := NewPool(Config{Python: testPython, Files: make(map[string][]byte)}, Place{Host: "node7", Rank: 5, LocalRank: 1, LocalSize: 2, Threads: 3})
 	t.Cleanup(p.Close)
@@ -38,9 +32,7 @@ func newPool(t testing.TB) *Pool {
 
 // python adds a file to the pool. The file does not exist on this host.
 func python(t testing.TB, p *Pool, source string) kernels.UserCode {
-	if err := noNumPy(); err != nil {
-		testsample.Skip(t, testPython, " has no NumPy: ", err)
-	}
+	testsample.Need(t, "python:numpy")
 	sum := fmt.Sprintf("%x", sha256.Sum256([]byte(source)))
 	p.config.Files[sum] = []byte(source)
 	return kernels.UserCode{Op: "python", Path: "/absent/model.py", Sum: sum, Bands: 1}

@@ -19,7 +19,7 @@ func TestDeathsDoNotMatter(t *testing.T) {
 	cases := uint64(40)
 	switch {
 	case testsample.Long():
-		cases = 2000
+		cases = testsample.Share[uint64](2000)
 	case testing.Short():
 		cases = 10
 	}

@@ -65,7 +65,7 @@ def write(name, items, *links):
     open(name, "wb").write(begin + described(len(begin) + len(described(0)) + 8) + box(b"mdat", data))
 
 
-if __name__ == "__main__":  # bench/sections uses the functions
+if __name__ == "__main__":  # bench/scripts/sections uses the functions
     os.chdir(os.path.dirname(os.path.abspath(__file__)))
     photo = cv2.rotate(cv2.imread("picture.png"), cv2.ROTATE_90_CLOCKWISE)
     alpha = np.fromfunction(lambda y, x: (3 * x + y) % 256, (66, 86)).astype(np.uint8)

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/testutil/testsample"
 )
 
 // memory is a file in memory.
@@ -169,6 +170,7 @@ func (z zeros) ReadAt(b []byte, at int64) (int, error) {
 
 // Images that are too large for a TIFF become BigTIFFs.
 func TestBigWhereNeeded(t *testing.T) {
+	testsample.Thorough(t)
 	t.Parallel()
 	for _, test := range []struct {
 		width, height int

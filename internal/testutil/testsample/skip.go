@@ -10,35 +10,56 @@ import (
 	"testing"
 )
 
-// Skip skips a test that this machine or user cannot run. 'make test' lists such tests at its end, from the
-// file that HALORUN_TEST_SKIPPED names.
-func Skip(t testing.TB, why ...any) {
-	t.Helper()
-	if f, err := os.OpenFile(os.Getenv("HALORUN_TEST_SKIPPED"), os.O_WRONLY|os.O_APPEND, 0); err == nil {
-		fmt.Fprintf(f, "%s: %s\n", fmt.Sprint(why...), t.Name())
-		f.Close()
+// modeVariable is "quick" in 'make test', which uses no tools beyond Go, and so is the same on every machine. It is
+// "check" in 'make check', which installs all tools. Without it, tests use the tools that they find.
+const modeVariable = "HALORUN_TEST_MODE"
+
+// Quick reports whether 'make test' runs the tests.
+func Quick() bool { return os.Getenv(modeVariable) == "quick" }
+
+// Thorough declares a test that costs too much for 'make test'. All other runs have it.
+func Thorough(t testing.TB) {
+	if Quick() {
+		t.Skip("'make check' runs it") // because newcomers wait for 'make test'
 	}
-	t.Skip(why...) // because the machine or user lacks what the caller names
 }
 
-// Need skips a test unless this machine has these tools: programs, patterns of files, or modules
-// of Debian's Python, as in python:numpy. Under make, the test fails instead, because 'make tools'
-// must install every tool.
+// Need calls Missing unless this machine has these tools: programs, patterns of files, or modules
+// of Debian's Python, as in python:numpy.
 func Need(t testing.TB, tools ...string) {
 	t.Helper()
 	for _, tool := range tools {
-		files, _ := filepath.Glob(strings.Replace(tool, "python:", "/usr/lib/python3/dist-packages/", 1))
-		if _, err := exec.LookPath(tool); err != nil && files == nil {
-			end := t.Skip // because plain 'go test' must pass without 'make tools'
-			if os.Getenv("HALORUN_TEST_SKIPPED") != "" {
-				end = t.Fatal
-			}
-			end(tool, "is missing; run 'make tools'")
+		if Quick() || !installed(tool) {
+			Missing(t, tool)
 		}
 	}
 }
 
-// Slow declares a long test. Runs with -short skip it: those of 'make test' under the race detector, and
+func installed(tool string) bool {
+	files, _ := filepath.Glob(strings.Replace(tool, "python:", "/usr/lib/python3/dist-packages/", 1))
+	_, err := exec.LookPath(tool)
+	return err == nil || files != nil
+}
+
+// Missing skips a test that lacks a tool. In 'make check' the test fails instead.
+func Missing(t testing.TB, tool string) {
+	t.Helper()
+	if os.Getenv(modeVariable) == "check" {
+		t.Fatalf("needs %s; add it to .ci/tools", tool)
+	}
+	t.Skipf("needs %s, which 'make check' provides", tool) // because Go alone must be enough
+}
+
+// SkipMark begins the message of Skip. The summary of a run lists these tests.
+const SkipMark = "cannot run here: "
+
+// Skip skips a test that this machine or user cannot run.
+func Skip(t testing.TB, why ...any) {
+	t.Helper()
+	t.Skip(SkipMark + fmt.Sprint(why...)) // because the machine or user lacks what the caller names
+}
+
+// Slow declares a long test. Runs with -short skip it: 'make test', the run under the race detector, and
 // the samples for other processors.
 func Slow(t testing.TB) {
 	if testing.Short() {

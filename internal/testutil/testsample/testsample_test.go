@@ -51,3 +51,23 @@ func TestLongTestsGetAll(t *testing.T) {
 		t.Errorf("long: %v and %v", some, places)
 	}
 }
+
+func TestSharesHaveEveryCaseOnce(t *testing.T) {
+	all := []int{0, 1, 2, 3, 4, 5, 6}
+	for _, shares := range [][]string{{"1"}, {"1/1"}, {"1/3", "2/3", "3/3"}} {
+		var got []int
+		drawn := 0
+		for _, share := range shares {
+			t.Setenv("HALORUN_TEST_LONG", share)
+			got = append(got, Some(t, all, nil)...)
+			drawn += Share(100)
+		}
+		slices.Sort(got)
+		if !slices.Equal(got, all) {
+			t.Errorf("%s have the cases %v", shares, got)
+		}
+		if drawn < 100 || drawn >= 100+len(shares) {
+			t.Errorf("%s draw %d of 100 cases", shares, drawn)
+		}
+	}
+}

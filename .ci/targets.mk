@@ -1,0 +1,96 @@
+# The targets that check Halorun with tools beyond Go. The Makefile includes this file.
+
+CHECKS := lint test-programs test-packages test-race test-processors
+.PHONY: check tools $(CHECKS) test-nlp test-vectors test-kernels test-kubernetes test-long soak
+
+# Results are not cached, since each run tests other random samples. 'make lint' runs 'go vet'.
+TIMEOUT ?= 60m
+CHECK_FLAGS = -vet=off -count=1 -ldflags='-s -w' -timeout $(TIMEOUT)
+CHECK = env HALORUN_TEST_MODE=check $(TEST) '' $(CHECK_FLAGS)
+# Many tests wait for processes or servers, so one package more runs than there are processors.
+WAITING = -p $$(($$(nproc) + 1))
+
+check: $(CHECKS) ## install tools, and run all linters and tests
+
+tools: ## install the tools of 'make check'; without root, name Debian's packages
+	@.ci/tools tests .ci/tools services
+
+lint: tools ## run gofmt, vet, staticcheck, and the linters of scripts
+	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$unformatted" ]; then echo "gofmt -w is needed for: $$unformatted"; exit 1; fi
+	$(GO) vet -tags=$(TAGS),services,kubernetes ./...
+	$(GO) -C packaging vet ./...
+	GOGC=400 GOMEMLIMIT=6GiB $(GO) tool staticcheck -tags=$(TAGS),services,kubernetes ./...
+	.ci/lint-scripts
+
+# The race detector makes tests several times slower. It runs only for packages whose goroutines
+# share memory, and for a sample of whole jobs. test-long uses it everywhere.
+JOBS   := $(addprefix halorun/,ranks ranks/folder)
+RACING := $(JOBS) $(addprefix halorun/,comm launcher launcher/agent launcher/client launcher/control launcher/testcluster \
+	launcher/jobs launcher/member launcher/tasks launcher/observe launcher/observe/messages launcher/observe/monitor \
+	launcher/observe/progress launcher/job/listing internal/storage/head ranks/checkpoint/journal ranks/checkpoint/ledger)
+ALL     = $(shell $(GO) list ./...)
+PIXELS  = $(filter halorun/kernels% halorun/internal/codec/% halorun/internal/raster%,$(ALL))
+OTHERS  = $(filter-out halorun/cmd/halorun halorun/cmd/tests/% $(RACING) $(PIXELS),$(ALL))
+
+FOLDERS ?= ./cmd/halorun ./cmd/tests/...
+test-programs: tools build ## test the programs: command line, browser, cluster, engines, stores; or only FOLDERS
+	.ci/tools services $(CHECK) -tags=$(TAGS),services $(FOLDERS)
+
+# Operations and codecs have hundreds of properties, so each draws fewer cases than rapid's 100.
+test-packages: tools test-nlp ## test the other packages
+	RAPID_CHECKS=$${RAPID_CHECKS:-30} $(CHECK) $(PIXELS)
+	.ci/tools services $(CHECK) $(WAITING) -tags=$(TAGS),services $(JOBS) $(OTHERS)
+
+test-race: tools ## test the packages that share memory, under the race detector
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(CHECK) $(WAITING) -race -short $(RACING)
+
+# The adapter is a module of its own. A workspace replaces the package that it adapts by a stand-in.
+test-nlp:
+	GOWORK="$(CURDIR)/ranks/find/nlp/testdata/standin.work" $(GO) test $(CHECK_FLAGS) -vet=all ./ranks/find/nlp
+
+# A sample of the tests of packages with assembly runs with each other instruction set, on an old processor
+# and on arm64. Without AVX-512, the tests with the best instruction set already use AVX2.
+VECTORS := $(addprefix ./kernels/,. dtype features formula orient) \
+	$(addprefix ./kernels/internal/,bilateral canny convolve opacity perpixel rank relief resize) \
+	$(addprefix ./internal/codec/,blosc hevc inflate jpeg jpeg2000/ebcot jpeg2000/wavelet png pyramid samples)
+SAMPLES := $(addprefix sample-,neon nehalem purego go $(if $(shell grep -ls avx512_vbmi2 /proc/cpuinfo),avx2))
+# With -short, rapid draws a fifth of the checks, rounded down: fewer than 5 would be none.
+SHORT ?= -short
+MANY  ?= 10
+FEW   ?= 5
+SAMPLE = HALORUN_TEST_MODE=check HALORUN_TEST_SAMPLE=$(@:sample-%=%) $(GO) test $(CHECK_FLAGS) $(SHORT)
+.PHONY: $(SAMPLES)
+$(SAMPLES): tools
+
+test-processors: $(SAMPLES) ## test samples for other processors, and check the generated assembly
+	GO='$(GO)' .ci/check-assembly
+	GOOS=linux GOARCH=arm64 $(GO) build -ldflags='-s -w' -o /dev/null ./cmd/halorun
+
+test-kernels: test-vectors $(SAMPLES) ## test operations and codecs with every instruction set
+test-vectors: tools
+	$(CHECK) $(VECTORS)
+
+sample-avx2 sample-go:
+	RAPID_CHECKS=$(MANY) HALORUN_KERNELS=$(@:sample-%=%) $(SAMPLE) $(VECTORS)
+sample-purego:
+	RAPID_CHECKS=$(MANY) $(SAMPLE) -tags purego $(VECTORS)
+# With GLib before 2.76, a process that qemu forks can wait forever for a lock of GLib's slice
+# allocator (https://gitlab.com/qemu-project/qemu/-/issues/285). Tests fork to run cjpeg and djpeg.
+sample-nehalem sample-neon: export G_SLICE = always-malloc
+sample-nehalem:
+	RAPID_CHECKS=$(FEW) GOARCH=amd64 $(SAMPLE) -exec 'qemu-x86_64 -cpu Nehalem' $(VECTORS)
+sample-neon:
+	RAPID_CHECKS=$(FEW) HALORUN_KERNELS=neon GOARCH=arm64 $(SAMPLE) -exec qemu-aarch64 $(VECTORS)
+
+# 'make check' leaves out the targets below.
+
+test-long: $(if $(PART),tools build) ## run one PART of all cases, under the race detector; without PART, list them
+	HALORUN_TEST_PROGRAM='$(abspath $(BIN))' GO='$(GO)' .ci/test-long $(PART)
+
+test-kubernetes: image ## apply the manifests with real pods, as root
+	HALORUN_TEST_IMAGE="$(ARCHIVE)" .ci/tools kubernetes $(CHECK) -tags=$(TAGS),kubernetes ./cmd/tests/kubernetes
+
+SECONDS ?= 600
+soak: tools build ## cause random faults on a cluster for some SECONDS, as root; SEED repeats them
+	HALORUN_SOAK_SECONDS=$(SECONDS) HALORUN_TEST_SEED=$(SEED) HALORUN_TEST_MODE=check HALORUN_TEST_PROGRAM='$(abspath $(BIN))' .ci/tools stores \
+		$(GO) test $(CHECK_FLAGS) -v -timeout 0 -tags=$(TAGS),services -run TestSoak ./cmd/tests/cluster ./cmd/tests/stores

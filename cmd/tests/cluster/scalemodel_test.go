@@ -1,0 +1,123 @@
+package cluster
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"halorun/bench"
+	"halorun/bench/plots"
+	"halorun/bench/scaling"
+	"halorun/cmd/tests/harness"
+)
+
+// scaledRows multiplies the height of a benchmark's image by HALORUN_BENCH_SCALE, if that is set.
+func scaledRows(rows int) int {
+	if scale, err := strconv.ParseFloat(os.Getenv("HALORUN_BENCH_SCALE"), 64); err == nil {
+		return max(64, int(scale*float64(rows)))
+	}
+	return rows
+}
+
+// BenchmarkScaleModel prints the wall times of a job on hosts of 0.1 core each, and their forecast from
+// jobs on 1 and 4 hosts. Only the head has the files. It needs root and two idle cores.
+// HALORUN_BENCH_PLOT names an SVG file for the speed-up.
+func BenchmarkScaleModel(b *testing.B) {
+	l := harness.NewInstalledLab(b, 16)
+	size := bench.Size{Width: 32768, Height: scaledRows(32768)}
+	if err := size.PaintTiled(b.Context(), l.Path("h1", "/tmp/in.tif")); err != nil {
+		b.Fatal(err)
+	}
+	var hosts []string
+	for i := range 16 {
+		hosts = append(hosts, fmt.Sprint("h", i+1))
+		l.Throttle(hosts[i], 0.1)
+	}
+	measure := func(n int, flags string) *scaling.Study {
+		cmd := l.Throttled("h1", l.Exe, strings.Fields("bench scaling --json --quiet --repeat 1 --launch-timeout 1m --out /tmp/scaling --host "+
+			strings.Join(hosts[:n], ",")+" "+flags+" --compression deflate /tmp/in.tif blur edges")...)
+		cmd.Stderr = os.Stderr
+		out, err := cmd.Output()
+		if err != nil {
+			b.Fatal(err)
+		}
+		s, err := parseStudy(string(out))
+		if err != nil {
+			b.Fatal(err)
+		}
+		return s
+	}
+	few := measure(4, "--model --ranks 1,4")
+	if few.Model == nil {
+		b.Fatal(few.Warnings)
+	}
+	ideal := plots.Line{Style: plots.Style{Name: "ideal", Colour: plots.DarkGrey, Width: 1, Dashes: []float64{1.5, 2}}}
+	ceiling := plots.Line{Style: plots.Style{Name: "CPU time of the busiest rank", Colour: plots.Vermillion, Width: 1.4, Dashes: []float64{5, 3}, Marker: plots.Square}}
+	whole := plots.Line{Style: plots.Style{Name: "whole job, with ssh logins", Colour: plots.Blue, Width: 1.6, Marker: plots.Disc}}
+	one := few.Points[0]
+	fmt.Println("\n| hosts | time | speed-up | ceiling | work | forecast | its error |\n| --- | --- | --- | --- | --- | --- | --- |")
+	for _, p := range append(few.Points, measure(16, "--ranks 8,16").Points...) {
+		speedup, most := one.Wall.Median/p.Wall.Median, one.CPU/p.MostCPU
+		ideal.X, ceiling.Y, whole.Y = append(ideal.X, float64(p.Ranks)), append(ceiling.Y, most), append(whole.Y, speedup)
+		for _, f := range few.Model.Points {
+			if f.Ranks == p.Ranks {
+				fmt.Printf("| %d | %.1f s | %.2f | %.2f | %.2f | %.1f s | %+.0f %% |\n", p.Ranks, p.Wall.Median, speedup, most, p.CPU/one.CPU, f.Wall, 100*(f.Wall/p.Wall.Median-1))
+				b.Logf("%d: %+.2v", f.Ranks, f.Parts)
+			}
+		}
+	}
+	if path := os.Getenv("HALORUN_BENCH_PLOT"); path != "" {
+		ideal.Y, ceiling.X, whole.X = ideal.X, ideal.X, ideal.X
+		plot := plots.Plot{
+			X:     plots.LogAxis("hosts, simulated on one machine", 8, ideal.X...),
+			Y:     plots.LogAxis("speed-up", 8, slices.Concat(ideal.Y, ceiling.Y, whole.Y)...),
+			Lines: []plots.Line{ideal, ceiling, whole},
+			Notes: []string{
+				"Each host is a network namespace with 0.1 core. Only the first has the files.",
+				fmt.Sprintf("Blur and edges of a %.0f-megapixel slide; one host takes %.0f s.", float64(size.Width*size.Height)/1e6, one.Wall.Median),
+			},
+		}
+		svg, err := plot.SVG()
+		if err == nil {
+			err = os.WriteFile(path, svg, 0o666)
+		}
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+// BenchmarkSlowHost reports how many times as long a job takes if one of four hosts has half the speed. The
+// ideal is 8/7.
+func BenchmarkSlowHost(b *testing.B) {
+	l := harness.NewInstalledLab(b, 5)
+	if err := (bench.Size{Width: 8192, Height: 16384}).PaintTiled(b.Context(), l.Shared("in.tif")); err != nil {
+		b.Fatal(err)
+	}
+	for i, cores := range []float64{0.2, 0.2, 0.2, 0.2, 0.1} {
+		l.Throttle(fmt.Sprint("h", i+1), cores)
+	}
+	wall := func(hosts, chain string) float64 {
+		began := time.Now()
+		args := append([]string{"run", "--quiet", "--host", hosts, "--compression", "deflate", l.Shared("in.tif"), l.Shared("out.tif")}, strings.Fields(chain)...)
+		if out, err := l.Throttled("h1", l.Exe, args...).CombinedOutput(); err != nil {
+			b.Fatalf("%v: %s", err, out)
+		}
+		return time.Since(began).Seconds()
+	}
+	wall("h1,h2,h3,h4,h5", "crop:x=0,y=0,width=8,height=8") // sends the program
+	for name, chain := range map[string]string{"edges": "blur edges", "sharpen": "sharpen"} {
+		b.ReportMetric(wall("h1,h2,h5,h4", chain)/wall("h1,h2,h3,h4", chain), name)
+	}
+}
+
+// parseStudy parses scaling.json.
+func parseStudy(text string) (*scaling.Study, error) {
+	s := new(scaling.Study)
+	return s, json.Unmarshal([]byte(text), s)
+}

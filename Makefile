@@ -8,7 +8,7 @@ include packaging/flags.mk
 
 build: export GOGC = 400
 build: ## build bin/halorun, halorun-rank for its ranks, and halorun-codec for HEIC, AVIF and WebP
-	$(if $(OBSTACLE),$(error cannot build a current $(BIN): $(OBSTACLE); run 'make build' with Go, as the owner of this folder))
+	$(if $(OBSTACLE),$(error cannot build a current $(BIN): $(OBSTACLE)))
 	@mkdir -p $(dir $(BIN)) && rm -f $(BIN)$(SUFFIX).sources && $(SOURCES) > $(BIN)$(SUFFIX).building
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)$(SUFFIX) ./cmd/halorun
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)-rank$(SUFFIX) ./cmd/halorun-rank
@@ -37,5 +37,5 @@ help: ## list the targets
 clean: ## remove bin
 	rm -rf bin
 
-# Checking everything; installing and packing; measuring.
+# These files have the targets that check, install, pack and measure.
 include .ci/targets.mk packaging/targets.mk bench/targets.mk

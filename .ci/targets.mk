@@ -1,19 +1,20 @@
 # The targets that check Halorun with tools beyond Go. The Makefile includes this file.
 
 CHECKS := lint test-programs test-packages test-race test-processors
+.NOTPARALLEL:
 .PHONY: check tools $(CHECKS) test-nlp test-vectors test-kernels test-kubernetes test-long soak
 
 # Results are not cached, since each run tests other random samples. 'make lint' runs 'go vet'.
 TIMEOUT ?= 60m
 CHECK_FLAGS = -vet=off -count=1 -ldflags='-s -w' -timeout $(TIMEOUT)
 CHECK = env HALORUN_TEST_MODE=check $(TEST) '' $(CHECK_FLAGS)
-# Many tests wait for processes or servers, so one package more runs than there are processors.
+# Many tests wait for processes or servers, so run one more package than there are processors.
 WAITING = -p $$(($$(nproc) + 1))
 
 check: $(CHECKS) ## install tools, and run all linters and tests
 
-tools: ## install the tools of 'make check'; without root, name Debian's packages
-	@.ci/tools tests .ci/tools services
+tools: ## install the Debian packages that tests need; without root, name them
+	@.ci/tools tests
 
 lint: tools ## run gofmt, vet, staticcheck, and the linters of scripts
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$unformatted" ]; then echo "gofmt -w is needed for: $$unformatted"; exit 1; fi
@@ -32,12 +33,13 @@ ALL     = $(shell $(GO) list ./...)
 PIXELS  = $(filter halorun/kernels% halorun/internal/codec/% halorun/internal/raster%,$(ALL))
 OTHERS  = $(filter-out halorun/cmd/halorun halorun/cmd/tests/% $(RACING) $(PIXELS),$(ALL))
 
+# Each of these folders runs enough tests at once to fill the machine.
 FOLDERS ?= ./cmd/halorun ./cmd/tests/...
-test-programs: tools build ## test the programs: command line, browser, cluster, engines, stores; or only FOLDERS
-	.ci/tools services $(CHECK) -tags=$(TAGS),services $(FOLDERS)
+test-programs: tools build ## run the tests in cmd/halorun and cmd/tests, or in FOLDERS
+	.ci/tools services $(CHECK) -p 2 -tags=$(TAGS),services $(FOLDERS)
 
 # Operations and codecs have hundreds of properties, so each draws fewer cases than rapid's 100.
-test-packages: tools test-nlp ## test the other packages
+test-packages: tools test-nlp ## test the packages outside cmd/halorun and cmd/tests
 	RAPID_CHECKS=$${RAPID_CHECKS:-30} $(CHECK) $(PIXELS)
 	.ci/tools services $(CHECK) $(WAITING) -tags=$(TAGS),services $(JOBS) $(OTHERS)
 
@@ -84,8 +86,8 @@ sample-neon:
 
 # 'make check' leaves out the targets below.
 
-test-long: $(if $(PART),tools build) ## run one PART of all cases, under the race detector; without PART, list them
-	HALORUN_TEST_PROGRAM='$(abspath $(BIN))' GO='$(GO)' .ci/test-long $(PART)
+test-long: ## run one PART of the long tests, or list the parts
+	@HALORUN_TEST_PROGRAM='$(abspath $(BIN))' GO='$(GO)' .ci/test-long $(PART)
 
 test-kubernetes: image ## apply the manifests with real pods, as root
 	HALORUN_TEST_IMAGE="$(ARCHIVE)" .ci/tools kubernetes $(CHECK) -tags=$(TAGS),kubernetes ./cmd/tests/kubernetes

@@ -1,19 +1,20 @@
 # How the programs are compiled and marked. The Makefile includes this file.
 
-# Builds, tests and linters share the build cache only if their flags are the same, so these are exported.
+# These are exported, because builds, tests and linters share the cache only with the same flags.
 TAGS := urfave_cli_no_docs,nodynamic
 export CGO_ENABLED := 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) -buildvcs=false -trimpath -tags=$(TAGS)
 
-# The compiler is faster without debug information, which the linker would drop,
+# The compiler is faster without debug information, which the linker would drop.
 GOFLAGS += -gcflags=all=-dwarf=false
-# without inlining in code that touches no pixels: command lines, databases, logins, plots, and what is never called,
+# Inlining takes time too. It is off in code that touches no pixels: command lines, databases,
+# logins, plots, and what is never called.
 NOT_INLINED := halorun/cmd/halorun halorun/launcher/job halorun/launcher/observe halorun/bench/scaling \
 	modernc.org go.mongodb.org github.com/jackc github.com/Azure github.com/AzureAD golang.org/x/net go.yaml.in \
 	gonum.org/v1/plot codeberg.org golang.org/x/image/draw google.golang.org/protobuf github.com/andybalholm/brotli \
 	github.com/twpayne/go-geom github.com/tetratelabs/wazero/internal/engine/interpreter
 GOFLAGS += $(foreach path,$(NOT_INLINED),'-gcflags=$(path)/...=-dwarf=false -l')
-# and with less garbage collection and fewer threads. Go already runs one compiler for each core.
+# Each compiler collects less garbage and uses fewer threads, since Go runs one for each core.
 GOFLAGS += '-toolexec=env GOGC=400 GOMAXPROCS=$(shell expr \( $$(getconf _NPROCESSORS_ONLN) + 3 \) / 4)'
 
 RELEASE := $(shell sed -n 's/^const Release = "\(.*\)"$$/\1/p' internal/version/version.go)
@@ -26,5 +27,5 @@ MARK    := halorun build $(RELEASE)+$(COMMIT)
 SOURCES := find Makefile go.mod go.sum cmd internal $(sort $(dir $(wildcard */*.go))) \
 	\( -name testdata -o -name '[._]*' -o -name '*_test.go' -o -name '*.md' \) -prune -o -type f -exec cksum {} + | \
 	LC_ALL=C sort -u | cksum
-OBSTACLE = $(shell if ! command -v $(GO) >/dev/null; then echo '$(GO) is not in PATH'; \
-	elif git rev-parse 2>&1 | grep -q safe.directory; then echo 'git does not trust this folder'; fi)
+OBSTACLE = $(shell if ! command -v $(GO) >/dev/null; then echo "$(GO) is not in PATH; add it, or install Go, and run 'make build'"; \
+	elif git rev-parse 2>&1 | grep -q safe.directory; then echo "git does not trust this folder; run 'make build' as its owner"; fi)

@@ -7,7 +7,7 @@
 PREFIX  ?= /usr/local
 DESTDIR ?=
 TO      := $(DESTDIR)$(PREFIX)
-CURRENT  = $(shell test -e $(BIN)$(SUFFIX).notices -a -x $(BIN)-rank$(SUFFIX) -a -x $(BIN)-codec$(SUFFIX) && $(abspath $(BIN)) man >/dev/null 2>&1 && \
+CURRENT  = $(shell test -e $(BIN)$(SUFFIX).notices -a -x $(BIN)-rank$(SUFFIX) -a -x $(BIN)-codec$(SUFFIX) && "$(abspath $(BIN))" man >/dev/null 2>&1 && \
 	test "$$($(SOURCES))" = "$$(cat $(BIN)$(SUFFIX).sources 2>/dev/null)" && echo yes)
 ifneq ($(filter install,$(MAKECMDGOALS)),)
 install: $(if $(CURRENT),$(if $(filter build clean,$(MAKECMDGOALS)),build),build)
@@ -21,12 +21,12 @@ install: ## install the programs and their manual under PREFIX
 	install -D -m 755 -t "$(TO)"/share/halorun/azure packaging/azure/*
 	install -d "$(TO)"/share/man/man1 "$(TO)"/share/bash-completion/completions \
 		"$(TO)"/share/zsh/site-functions "$(TO)"/share/fish/vendor_completions.d
-	$(abspath $(BIN)) man > "$(TO)"/share/man/man1/halorun.1
-	$(abspath $(BIN)) completion bash > "$(TO)"/share/bash-completion/completions/halorun
-	$(abspath $(BIN)) completion zsh > "$(TO)"/share/zsh/site-functions/_halorun
-	$(abspath $(BIN)) completion fish > "$(TO)"/share/fish/vendor_completions.d/halorun.fish
+	"$(abspath $(BIN))" man > "$(TO)"/share/man/man1/halorun.1
+	"$(abspath $(BIN))" completion bash > "$(TO)"/share/bash-completion/completions/halorun
+	"$(abspath $(BIN))" completion zsh > "$(TO)"/share/zsh/site-functions/_halorun
+	"$(abspath $(BIN))" completion fish > "$(TO)"/share/fish/vendor_completions.d/halorun.fish
 
-uninstall: ## remove them again
+uninstall: ## remove the installed files
 	cd "$(TO)" && rm -f bin/halorun bin/halorun-rank bin/halorun-codec share/man/man1/halorun.1 \
 		share/bash-completion/completions/halorun share/zsh/site-functions/_halorun \
 		share/fish/vendor_completions.d/halorun.fish share/doc/halorun/copyright share/doc/halorun/THIRD-PARTY-NOTICES \

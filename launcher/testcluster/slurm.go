@@ -65,7 +65,7 @@ func (c *Cluster) StartSlurm() *Slurm {
 	c.t.Helper()
 	for _, program := range []string{"munged", "slurmctld", "slurmd", "srun"} {
 		if _, err := exec.LookPath(program); err != nil {
-			c.t.Fatalf("%v; 'make tools' installs it", err)
+			c.t.Fatalf("%v; 'make check' provides it", err)
 		}
 	}
 	s := &Slurm{c: c, dir: c.path("slurm")}

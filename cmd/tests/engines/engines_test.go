@@ -551,7 +551,7 @@ func isOfStep(pid int) bool {
 }
 
 // BenchmarkSrun times a tiny job on 4 nodes. For comparison, it times tasks that do nothing. It
-// needs root, and the programs that 'make tools' installs.
+// needs root, and the programs that 'make check' provides.
 //
 //	go test -tags services -run xxx -bench Srun ./cmd/tests/engines
 func BenchmarkSrun(b *testing.B) {

@@ -74,8 +74,8 @@ func Mosaic(ppm []byte, width, height int, prefix string) (vrt []byte, sources m
 	return append(vrt, "</VRTDataset>"...), sources
 }
 
-// CloudOf answers a machine with the given name; for "" it knows no name. Its events evict the machine
-// that evicted returns.
+// CloudOf mocks the metadata service of a machine, whose name may be empty. Its events evict the
+// machine that evicted returns.
 func CloudOf(name string, evicted func() any) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		switch {

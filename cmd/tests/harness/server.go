@@ -102,7 +102,7 @@ func (s *Server) Ask(method, path string, body []byte) (int, []byte, error) {
 	return answer.StatusCode, b, err
 }
 
-// Must is ask for requests that succeed.
+// Must is Ask for requests that succeed.
 func (s *Server) Must(method, path string, body []byte) []byte {
 	s.T.Helper()
 	status, b, err := s.Ask(method, path, body)

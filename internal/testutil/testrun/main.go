@@ -3,7 +3,7 @@
 //
 //	testrun TEXT [ARGUMENT...]
 //
-// TEXT ends the last line.
+// TEXT is appended to the summary.
 package main
 
 import (

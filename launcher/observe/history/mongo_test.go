@@ -26,7 +26,7 @@ func mongod(t *testing.T) string {
 	var log bytes.Buffer
 	server.Stdout, server.Stderr, server.SysProcAttr = &log, &log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := server.Start(); err != nil {
-		t.Fatalf("%v; 'make tools' installs MongoDB", err)
+		t.Fatalf("%v; 'make check' provides MongoDB", err)
 	}
 	ready := false
 	t.Cleanup(func() {

@@ -58,7 +58,7 @@ const guard = `folder=$1; shift; "$@" </dev/null >"$folder/log" 2>&1 & read -r _
 func (s *server) start(program string, args func(port, folder string) []string, env ...string) error {
 	path, err := exec.LookPath(program)
 	if err != nil {
-		return fmt.Errorf("%w; 'make tools' installs it", err)
+		return fmt.Errorf("%w; 'make check' provides it", err)
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -372,6 +372,7 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 		o.DropAlpha(o.Output)
 	}
 	if c.IsSet("memory") {
+		releaseCode()
 		if o.Memory, err = parseSize("memory", c.String("memory")); err != nil {
 			return err
 		}

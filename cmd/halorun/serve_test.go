@@ -322,6 +322,9 @@ func TestServeClients(t *testing.T) {
 	if status, b, err := s.Ask("POST", "/v1/jobs?op=gray", harness.NoisyImage(9, 9, 1)); status != http.StatusUnauthorized {
 		t.Errorf("without a token: status %d, %v: %s", status, err, b)
 	}
+	if status, b, err := s.Ask("GET", "/v1/jobs", nil); status != http.StatusUnauthorized {
+		t.Errorf("the list without a token: status %d, %v: %s", status, err, b)
+	}
 	s.Token = ada
 	id := submit(s, "/v1/jobs?op=gray", harness.NoisyImage(9, 9, 1)).ID
 	s.Token = bob

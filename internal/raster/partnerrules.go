@@ -68,6 +68,43 @@ func placesOf(p source.Planes) metadata.Places {
 	return nil
 }
 
+// zeroOrigin is the correction for a partner that lacksPosition.
+const zeroOrigin = "labels and masks with an origin of 0"
+
+// lacksPosition reports whether labels or a mask would miss INPUT only because they state an origin of 0. The first and
+// the last plane stand for all series.
+func (p *partner) lacksPosition(own *seriesPlanes, input func() (source.Planes, error)) (offset bool) {
+	if p.match.Rule == view.EdgeToEdge || p.job.Grid != "" {
+		return false
+	}
+	ownEnds := endGrids(own, p.options)
+	if !ownEnds[0].StatesZero() || !ownEnds[1].StatesZero() {
+		return false
+	}
+	from, err := input()
+	if err != nil {
+		return false // reading INPUT reports it
+	}
+	for i, grid := range endGrids(withSeries(from), p.job) {
+		if !ownEnds[i].SameButForOrigin(grid) {
+			return false
+		}
+		offset = offset || ownEnds[i].IsOffset(grid)
+	}
+	return offset
+}
+
+// endGrids returns the grids of the first and the last plane. That of an unreadable plane is zero.
+func endGrids(planes *seriesPlanes, o Options) (ends [2]view.Grid) {
+	for i, plane := range []int{0, planes.Arranged().Count - 1} {
+		if s, err := planes.open(plane, o); err == nil {
+			ends[i] = view.GridOf(s.Describe(), "")
+			s.Close()
+		}
+	}
+	return ends
+}
+
 // matchPlanes finds the planes of the partner for those of INPUT, whose file is f.
 func (p *partner) matchPlanes(f file, input source.Arrangement, own *source.Arrangement) (err error) {
 	if p.job.PixelSize.Z > 0 { // it is not that of the partner

@@ -126,6 +126,10 @@ func (p *partner) open(f file, o Options, input func() (source.Planes, error)) (
 		p.options.Series = o.Series
 		own, err = p.level(0)
 	}
+	if err == nil && p.lacksPosition(own, input) {
+		p.match.Rule = view.EdgeToEdge
+		p.match.Corrections = append(p.match.Corrections, zeroOrigin)
+	}
 	if err != nil || own.Arranged().Count == 1 || p.Name == GridName {
 		return err
 	}

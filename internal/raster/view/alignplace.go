@@ -53,6 +53,8 @@ func (t Grid) PlaceOn(grid Grid, outsideOption string) (p Placing, notices notic
 		return placeByOrigin(own, other), nil, nil
 	case !sameCorner(own, other):
 		notices = originNotices(own, other, grid.Name)
+	case grid.Rule == EdgeToEdge && t.StatesZero() && t.IsOffset(grid):
+		notices = DepthNotices(t.Image.Z, grid.Image.Z, grid.Name)
 	case !t.sameField(grid):
 		notices.Addf("by their pixel sizes, it shows another area than %s, but the two are aligned edge to edge", grid.Name)
 	case t.Image.PixelSize == nil && grid.Rule != AsMask && !t.isLevelOf(grid):

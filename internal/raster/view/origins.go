@@ -118,6 +118,33 @@ func goByOrigin(own, other []span) bool {
 	return !sameLength && (slices.EqualFunc(own, other, span.contains) || slices.EqualFunc(other, own, span.contains))
 }
 
+// StatesZero reports whether an image that is not a map states an origin of 0 along all axes. An OME-Zarr does so even
+// if it was made of an image without a position.
+func (t Grid) StatesZero() bool {
+	return t.statesOrigin && !t.hasPlace() && t.Image.Origin == [2]float64{} && t.Image.Z.Origin == 0
+}
+
+// SameButForOrigin reports whether an image has the dimensions and the pixel size of a grid's full level. A single
+// plane fits any depth.
+func (t Grid) SameButForOrigin(grid Grid) bool {
+	own, other := t.spans(grid)
+	if own == nil || t.Full != grid.Full {
+		return false
+	}
+	other[0].step /= grid.OnFull[0]
+	other[1].step /= grid.OnFull[4]
+
+	z, gridZ := spanOf(t.Image.Z, grid.Image.Z.Unit, true), spanOf(grid.Image.Z, grid.Image.Z.Unit, true)
+	otherStep := z.step > 0 && gridZ.step > 0 && !z.sameStep(gridZ)
+	sameDepth := z.size == 1 || (z.size == gridZ.size && !otherStep)
+	return sameDepth && slices.EqualFunc(own, other, span.sameStep)
+}
+
+// IsOffset reports whether two images begin at different places, in the plane or along z.
+func (t Grid) IsOffset(grid Grid) bool {
+	return !sameCorner(t.spans(grid)) || (t.Image.Z.Size > 1 && t.Image.Z.Origin != grid.Image.Z.Origin)
+}
+
 // placeByOrigin returns how an image lies on a grid, given the axes x and y of both.
 func placeByOrigin(own, grid []span) Placing {
 	of := func(s []span) metadata.Placement {

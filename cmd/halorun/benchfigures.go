@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 
@@ -10,6 +11,7 @@ import (
 	measure "halorun/bench"
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/files"
+	"halorun/internal/table"
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/launcher/observe/progress"
@@ -54,7 +56,7 @@ func benchFigures(c *cli.Context) error {
 		if c.String("out") == "" {
 			return usage("--out must not be empty")
 		}
-		if err := checkFolder("--out", c.String("out")); err != nil {
+		if err := cmp.Or(checkFolder("--out", c.String("out")), checkReplaceable("--out", c.String("out"), table.FormatCSV)); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/raster"
+	"halorun/internal/table"
 	"halorun/kernels"
 )
 
@@ -50,7 +51,7 @@ func (o *runOptions) checkMetricsPath(c *cli.Context) error {
 }
 
 // checkWritten returns an error if the file of one of the flags would overwrite a file that the job
-// reads or writes, the file of one of otherFlags, or an image.
+// reads or writes, the file of one of otherFlags, or one of another format.
 func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) error {
 	type file struct {
 		what string
@@ -107,10 +108,30 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 				return usage("--%s %s may be a chunk or the metadata of %s; name a file beside it", flag, name, input.File)
 			}
 		}
-		if isImage(name) {
-			return usage("--%s %s is an image and will not be overwritten; name another file", flag, name)
+		format := table.FormatCSV
+		if flag == "table" {
+			format, _ = table.FormatOf(name)
+		}
+		if err := checkReplaceable("--"+flag, name, format); err != nil {
+			return err
 		}
 		taken = append(taken, this)
+	}
+	return nil
+}
+
+// checkReplaceable returns an error if a table, report or log would destroy a file of another format.
+func checkReplaceable(what, path string, format table.Format) error {
+	f, _, err := files.OpenRegular(path, os.O_RDONLY)
+	if err != nil {
+		return nil // it is new, or a stream
+	}
+	defer f.Close()
+	if isImage(path) {
+		return usage("%s %s is an image and will not be overwritten; name another file", what, path)
+	}
+	if err := format.CheckReplaceable(f); err != nil {
+		return usage("%s %s: %v", what, path, err)
 	}
 	return nil
 }

@@ -19,12 +19,12 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/cmd/internal/orders"
-	"halorun/internal/sleep"
-	"halorun/launcher/job"
-
 	"halorun/cmd/internal/server"
 	"halorun/cmd/internal/server/pool"
 	"halorun/cmd/internal/server/store"
+	"halorun/internal/sleep"
+	"halorun/internal/table"
+	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/monitor"
 	"halorun/ranks"
@@ -162,6 +162,9 @@ func serverLog(c *cli.Context) (*slog.Logger, error) {
 	name := c.String("log-file")
 	if name == "" {
 		return slog.New(printed), nil
+	}
+	if err := checkReplaceable("--log-file", name, table.FormatCSV); err != nil {
+		return nil, err
 	}
 	f, err := openLogFile(name)
 	if err != nil {

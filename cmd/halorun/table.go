@@ -92,6 +92,10 @@ func (o *runOptions) checkTableOutput() error {
 			return usage("the table %s is the same file as the Python file", o.Output)
 		}
 	}
+	format, _ := table.FormatOf(o.Output)
+	if err := checkReplaceable("the table", o.Output, format); err != nil {
+		return err
+	}
 	return cmp.Or(o.checkBesidePartners(o.Output), rulesOf(o.Output).checkOutput(o), asUsageError(o.CheckOutput()))
 }
 

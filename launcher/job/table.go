@@ -128,6 +128,12 @@ func (r *run) createTable(ctx context.Context, name string, o storage.Options) (
 		}
 	}
 	format, _ := table.FormatOf(r.Table)
+	if old, err := storage.Open(ctx, r.Store, name); err == nil {
+		defer old.Close()
+		if err := format.CheckReplaceable(old); err != nil {
+			return nil, optionErrorf("", "the table %s: %v", name, err)
+		}
+	}
 	o.Type = format.MediaType()
 	return r.committer.createOutput(ctx, name, o)
 }
@@ -170,8 +176,8 @@ func (r *run) encodeTable(ctx context.Context, target storage.Target, t *table.T
 
 // tableError turns err into an error about writing the table. It returns nil for nil.
 func (r *run) tableError(err error) error {
-	if err == nil {
-		return nil
+	if err == nil || isA[*OptionError](err) {
+		return err
 	}
 	return &sink.Error{Name: r.Table, Err: err}
 }

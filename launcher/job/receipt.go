@@ -14,6 +14,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"halorun/internal/codec/zarr"
 	"halorun/internal/machine"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
@@ -241,11 +242,21 @@ func (c *receipt) addFolder(ctx context.Context, to io.Writer, folder string, co
 		if err != nil {
 			return err
 		}
-		if name := strings.TrimPrefix(info.Name, folder); counts(name) {
+		if name := strings.TrimPrefix(info.Name, folder); counts(name) && !c.isAddedLabel(name) {
 			addVersion(to, name, info)
 		}
 	}
 	return nil
+}
+
+// isAddedLabel reports whether a file lies among the labels of an output. A later step of a pipeline may have added those.
+func (c *receipt) isAddedLabel(name string) bool {
+	for dir := filepath.Dir(name); dir != "." && dir != "/"; dir = filepath.Dir(dir) {
+		if filepath.Base(dir) == zarr.LabelsFolder && (c.outputs == nil || c.isOutput(filepath.Dir(dir))) {
+			return true
+		}
+	}
+	return false
 }
 
 // addVersion writes what identifies the content of a file on all hosts.

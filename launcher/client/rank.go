@@ -190,7 +190,7 @@ func (r *Rank) listen(cancel context.CancelCauseFunc) {
 		}
 	}
 	if r.ctx.Err() == nil {
-		removeTemporary(r.remove, r.keep)
+		RemoveTemporary(r.remove, r.keep)
 	}
 	cancel(ErrAbandoned)
 }
@@ -263,9 +263,9 @@ func (r *Rank) suspend(on bool) {
 	}
 }
 
-// removeTemporary removes the temporary files of a job whose launcher has died. If the file keep
+// RemoveTemporary removes the temporary files of a job whose launcher has died. If the file keep
 // exists, the job can be resumed, and the files stay.
-func removeTemporary(files []string, keep string) {
+func RemoveTemporary(files []string, keep string) {
 	if _, err := os.Stat(keep); keep != "" && err == nil {
 		return
 	}

@@ -41,6 +41,9 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	c.HeadInterrupted = func(why string) { stop(interrupted{why}) }
 	configure(&c)
 	r.checkCode(&c)
+	if !r.allLocal() {
+		defer member.Guard(&c)()
+	}
 	logStuck := r.watchStuck(ctx, &c)
 	r.stopSuspendHandler()
 	result, err = launcher.Run(ctx, c)

@@ -25,6 +25,7 @@ const (
 	ProbeName   = "probe"
 	SpareName   = "spare"
 	TrafficName = "traffic"
+	guardName   = "guard"
 )
 
 // Main returns the function for a process of a job, or nil for any other command line.
@@ -41,6 +42,8 @@ func Main(args []string) func(context.Context) error {
 		return probeMain
 	case SpareName:
 		return spareMain
+	case guardName:
+		return guardMain
 	case TrafficName:
 		return trafficMain
 	}

@@ -2,6 +2,11 @@
 # azure-hosts.sh GROUP USER@HEAD SLOTS lists the running machines in the head's hosts.txt and known_hosts.
 set -eu
 slots=${3:?usage: azure-hosts.sh GROUP USER@HEAD SLOTS} group=$1 head=$2
-addresses=$(az vm list --resource-group "$group" --show-details --query "[?powerState=='VM running'].privateIps" --output tsv)
+# az asks for each machine in turn, and fails if one is deleted meanwhile.
+for tries_left in 4 3 2 1 0; do
+	addresses=$(az vm list --resource-group "$group" --show-details --query "[?powerState=='VM running'].privateIps" --output tsv) && break
+	[ $tries_left -gt 0 ] || exit 1
+	sleep 1
+done
 echo "$addresses" | ssh "$head" 'ssh-keyscan -t ed25519 -f - > .ssh/known_hosts 2> scan.log'
 echo "$addresses" | sort -V | sed "s/\$/ slots=$slots/" | ssh "$head" tee hosts.txt

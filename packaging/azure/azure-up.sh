@@ -1,11 +1,15 @@
 #!/bin/sh
 # azure-up.sh [GROUP [REGION [SIZE [HOSTS]]]] creates a network and machines, and prints the public address of
-# the head. Variables: MY_ADDRESS, IMAGE, PRIORITY (Regular or Spot), STORAGE (the name of a new storage account).
+# the head. Variables: MY_ADDRESS, IMAGE, PRIORITY (Regular or Spot), STORAGE (the name of a new storage account),
+# OUTBOUND (yes gives all machines a way to the internet, through a NAT gateway that Azure bills).
 set -eu
 : "${MY_ADDRESS:?set it to the public IPv4 address of your own machine}"
-group=${1:-halorun} region=${2:-westeurope} size=${3:-Standard_D4as_v5} hosts=${4:-4}
+group=${1:-halorun} region=${2:-} size=${3:-Standard_D4as_v5} hosts=${4:-4}
 image=${IMAGE:-Debian:debian-12:12-gen2:latest}
 [ -f ~/.ssh/halorun-head ] || ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/halorun-head
+case ${OUTBOUND:=no} in yes | no) ;; *) echo "OUTBOUND=$OUTBOUND: use yes or no" >&2; exit 2 ;; esac
+# An existing group keeps its region.
+[ -n "$region" ] || region=$(az group show --name "$group" --query location --output tsv 2>/dev/null) || region=swedencentral
 
 az group create --name "$group" --location "$region" --output none
 if [ -n "${STORAGE:-}" ]; then
@@ -27,6 +31,11 @@ az network nsg rule create --resource-group "$group" --nsg-name halorun --name s
 # The service endpoint lets machines without a way to the internet reach Blob storage.
 az network vnet subnet update --resource-group "$group" --vnet-name net --name hosts --network-security-group halorun \
 	${STORAGE:+--service-endpoints Microsoft.Storage} --output none
+if [ "$OUTBOUND" = yes ]; then
+	az network public-ip create --resource-group "$group" --name outbound --sku Standard --output none
+	az network nat gateway create --resource-group "$group" --name outbound --public-ip-addresses outbound --output none
+	az network vnet subnet update --resource-group "$group" --vnet-name net --name hosts --nat-gateway outbound --output none
+fi
 
 set -- --priority "${PRIORITY:-Regular}"
 [ "$2" != Spot ] || set -- "$@" --eviction-policy Delete --os-disk-delete-option Delete --nic-delete-option Delete
@@ -37,7 +46,11 @@ while [ "$i" -lt "$hosts" ]; do
 	az vm create --resource-group "$group" --name "vm$i" --image "$image" --size "$size" --ppg near \
 		--vnet-name net --subnet hosts --nsg '' --public-ip-address "$address" --accelerated-networking true \
 		--admin-username azureuser --ssh-key-values ~/.ssh/id_ed25519.pub ~/.ssh/halorun-head.pub \
-		--storage-sku Premium_LRS --os-disk-size-gb 128 "$@" --output none
+		--storage-sku Premium_LRS --os-disk-size-gb 128 "$@" --output none || {
+		status=$?
+		[ "$2" != Spot ] || echo "vm$i was not created; free trials and students' subscriptions have no Spot VMs, so try PRIORITY=Regular" >&2
+		exit $status
+	}
 	i=$((i + 1))
 done
 az vm show --resource-group "$group" --name vm0 --show-details --query publicIps --output tsv

@@ -28,7 +28,7 @@ var commands = map[string]command{
 	"group delete":               {"name yes", "no-wait", deleteGroup},
 	"ppg create":                 {named, "", createPlacement},
 	"network vnet create":        {named + "address-prefixes subnet-name subnet-prefixes", "", createNetwork},
-	"network vnet subnet update": {named + "vnet-name network-security-group", "service-endpoints", updateSubnet},
+	"network vnet subnet update": {named + "vnet-name", "network-security-group service-endpoints nat-gateway", updateSubnet},
 	"network nsg create":         {named, "", createSecurityGroup},
 	"network nsg rule create":    {named + "nsg-name priority", "access protocol destination-port-ranges source-address-prefixes", createRule},
 	"vm create":                  {modelRequired + "size", modelOptional + "public-ip-address private-ip-address os-disk-delete-option nic-delete-option", createMachine},
@@ -43,6 +43,7 @@ var commands = map[string]command{
 
 	"network public-ip create":     {named + "sku", "", createAddress},
 	"network nic ip-config update": {named + "nic-name public-ip-address", "", attachAddress},
+	"network nat gateway create":   {named + "public-ip-addresses", "", createGateway},
 	"provider register":            {"namespace wait", "", registerProvider},
 	"storage account create":       {named + "location sku", "min-tls-version", createAccount},
 	"storage account list":         {"resource-group", "", listAccounts},

@@ -1,12 +1,17 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 )
 
 // group is a resource group.
 type group struct {
+	Location              string
+	Outbound              bool // machines without a public address reach the internet
+	JustEvicted           bool // the next list still has the machine, and fails to get its details
+	Gateways              []string
 	Placements, Providers []string
 	Addresses             []string // names of public addresses
 	Accounts              map[string]account
@@ -28,10 +33,13 @@ func (r request) missing(flag string) error {
 }
 
 func createGroup(r request) (any, error) {
+	if r.value("location") == "westeurope" {
+		return nil, errors.New("(RequestDisallowedByAzure) the region is not accepting new customers")
+	}
 	if r.groups[r.value("name")] == nil {
 		r.groups[r.value("name")] = &group{
 			Subnets: map[string]netip.Prefix{}, Priorities: map[string]map[string]int{}, Sets: map[string]*set{},
-			Accounts: map[string]account{},
+			Accounts: map[string]account{}, Location: r.value("location"),
 		}
 	}
 	return object{"name": r.value("name")}, nil
@@ -43,7 +51,7 @@ func showGroup(r request) (any, error) {
 	if r.groups[r.value("name")] == nil {
 		return nil, r.missing("name")
 	}
-	return object{"id": groupID(r.value("name"))}, nil
+	return object{"id": groupID(r.value("name")), "location": r.groups[r.value("name")].Location}, nil
 }
 
 func deleteGroup(r request) (any, error) {

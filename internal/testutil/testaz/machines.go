@@ -34,6 +34,7 @@ type machine struct {
 	Address, PublicAddress string
 	Set, InstanceID        string // empty outside scale sets
 	Deallocated, Identity  bool
+	Failed                 bool // Azure could not allocate it
 }
 
 func (r request) readModel(size string) (model, error) {
@@ -49,6 +50,8 @@ func (r request) readModel(size string) (model, error) {
 		return m, fmt.Errorf("(InvalidParameter) size %s does not exist or cannot boot %s", size, image)
 	case slices.Contains([]string{"root", "admin", "administrator", "user", "test"}, r.value("admin-username")):
 		return m, fmt.Errorf("user name %s is reserved", r.value("admin-username"))
+	case m.Spot && os.Getenv("TESTAZ_TRIAL") != "":
+		return m, errors.New("(OperationNotAllowed) this offer has no Spot machines")
 	case r.has("eviction-policy") && r.value("priority") != "Spot":
 		return m, errors.New("--eviction-policy needs --priority Spot")
 	}
@@ -111,10 +114,13 @@ func (r request) namedMachine() *machine {
 }
 
 func (r request) describe(m *machine) object {
-	o := object{"name": m.Name, "osProfile": object{"computerName": m.ComputerName}}
+	o := object{"name": m.Name, "osProfile": object{"computerName": m.ComputerName}, "provisioningState": "Succeeded"}
+	if m.Failed {
+		o["provisioningState"] = "Failed"
+	}
 	if r.has("show-details") {
 		o["privateIps"], o["publicIps"], o["powerState"] = m.Address, m.PublicAddress, "VM running"
-		if m.Deallocated {
+		if m.Deallocated || m.Failed {
 			o["powerState"] = "VM deallocated"
 		}
 	}
@@ -129,6 +135,10 @@ func showMachine(r request) (any, error) {
 }
 
 func listMachines(r request) (any, error) {
+	if r.has("show-details") && r.JustEvicted {
+		r.JustEvicted = false
+		return nil, partialError{fmt.Errorf("%w a listed machine is gone", errNotFound)}
+	}
 	all := []any{}
 	for _, m := range r.visibleMachines() {
 		all = append(all, r.describe(m))
@@ -146,6 +156,7 @@ func evictMachine(r request) (any, error) {
 		return nil, fmt.Errorf("(OperationNotAllowed) %s is not a Spot machine", m.Name)
 	}
 	r.Machines = slices.DeleteFunc(r.Machines, func(other *machine) bool { return other == m })
+	r.JustEvicted = true
 	return nil, nil
 }
 

@@ -4,6 +4,9 @@
 // It keeps its resources in $AZURE_CONFIG_DIR, by default ~/.azure. The file ADDRESS.keys there has
 // the authorized keys of the machine with that private address, for the sshd of a test.
 //
+// The subscription is a new one. TESTAZ_TRIAL makes it one without Spot machines, and TESTAZ_CAPACITY is the
+// number of machines that a scale set can get.
+//
 // As with az, the exit status is 1 for a refused request, 2 for a wrong command line and 3 for a
 // missing resource.
 package main
@@ -23,6 +26,9 @@ var (
 	errUsage    = errors.New("wrong command line")
 	errNotFound = errors.New("(ResourceNotFound)")
 )
+
+// partialError is that of a request which has changed resources before it failed.
+type partialError struct{ error }
 
 func main() {
 	dir := cmp.Or(os.Getenv("AZURE_CONFIG_DIR"), filepath.Join(os.Getenv("HOME"), ".azure"))
@@ -66,10 +72,10 @@ func run(dir string, args []string, stdout io.Writer) error {
 		return fmt.Errorf("%w resource group %s", errNotFound, r.value("resource-group"))
 	}
 	answer, err := cmd.run(r)
-	if err != nil {
+	if err != nil && !errors.As(err, new(partialError)) {
 		return err
 	}
-	if err := save(dir, r.groups); err != nil {
+	if err := cmp.Or(save(dir, r.groups), err); err != nil {
 		return err
 	}
 	return writeAnswer(stdout, answer, given)

@@ -29,7 +29,7 @@ func setUp(t *testing.T, flags string) {
 	if err := os.WriteFile("key.pub", []byte("ssh-ed25519 AAAA\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	az(t, "group create -n GROUP --location westeurope")
+	az(t, "group create -n GROUP --location swedencentral")
 	az(t, "network vnet create -g GROUP -n net --address-prefixes 10.0.0.0/16 --subnet-name hosts --subnet-prefixes 10.0.0.0/29")
 	az(t, newSet+flags)
 }
@@ -94,7 +94,7 @@ func TestRefusals(t *testing.T) {
 		"vmss delete-instances -g GROUP -n pool --instance-ids 0",
 		"vmss delete-instances -g GROUP -n pool --instance-ids",
 		"group delete -n GROUP",
-		"storage account create -g GROUP -n unregistered --location westeurope --sku Standard_LRS",
+		"storage account create -g GROUP -n unregistered --location swedencentral --sku Standard_LRS",
 		"storage container-rm create -g GROUP --storage-account missing -n pictures",
 		"network nic ip-config update -g GROUP --nic-name vmVMNic -n ipconfigvm --public-ip-address missing",
 	} {

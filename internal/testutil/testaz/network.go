@@ -26,7 +26,11 @@ func updateSubnet(r request) (any, error) {
 	if !r.Subnets[r.value("vnet-name")+"/"+r.value("name")].IsValid() {
 		return nil, r.missing("name")
 	}
-	if r.Priorities[r.value("network-security-group")] == nil {
+	if r.has("nat-gateway") && !slices.Contains(r.Gateways, r.value("nat-gateway")) {
+		return nil, r.missing("nat-gateway")
+	}
+	r.Outbound = r.Outbound || r.has("nat-gateway")
+	if r.has("network-security-group") && r.Priorities[r.value("network-security-group")] == nil {
 		return nil, r.missing("network-security-group")
 	}
 	return object{"name": r.value("name")}, nil
@@ -34,6 +38,14 @@ func updateSubnet(r request) (any, error) {
 
 func createAddress(r request) (any, error) {
 	r.Addresses = append(r.Addresses, r.value("name"))
+	return nil, nil
+}
+
+func createGateway(r request) (any, error) {
+	if !slices.Contains(r.Addresses, r.value("public-ip-addresses")) {
+		return nil, r.missing("public-ip-addresses")
+	}
+	r.Gateways = append(r.Gateways, r.value("name"))
 	return nil, nil
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/sha256"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,14 +50,21 @@ func (r request) resize(flag string) (any, error) {
 	have := r.instances(name)
 	surplus := have[min(wanted, len(have)):]
 	r.Machines = slices.DeleteFunc(r.Machines, func(m *machine) bool { return slices.Contains(surplus, m) })
-	for range wanted - len(have) {
+	capacity, unlimited := strconv.Atoi(os.Getenv("TESTAZ_CAPACITY"))
+	var shortage error
+	for i := len(have); i < wanted; i++ {
 		address, err := r.freeAddress(s.Subnet, "")
 		if err != nil {
 			return nil, err
 		}
-		r.Machines = append(r.Machines, s.newInstance(name, address.String()))
+		m := s.newInstance(name, address.String())
+		if unlimited == nil && i >= capacity {
+			m.Failed = true
+			shortage = partialError{fmt.Errorf("(AllocationFailed) %s", m.Name)}
+		}
+		r.Machines = append(r.Machines, m)
 	}
-	return object{"name": name}, nil
+	return object{"name": name}, shortage
 }
 
 // newInstance follows

@@ -64,6 +64,7 @@ type Config struct {
 	RestartsInRow   bool          // only restarts without progress between them count; see Measure
 	Shrink          bool          // continue without lost ranks instead of replacing them
 	KeepSlots       bool          // continue without lost ranks that find no free slot
+	OutageWait      time.Duration // for a lost host, before a head that is not among Hosts takes over
 	Spares          []int         // indexes of Hosts that start without ranks but get an agent
 	Fleet           *Fleet        // adds and removes hosts while the job runs; may be nil
 

@@ -45,7 +45,12 @@ func (l *launch) start(ctx context.Context, name string) (*job, error) {
 			j.result.Hosts = append(j.result.Hosts, r)
 		}
 	}
-	plan.Placement = slices.DeleteFunc(plan.Placement, func(id int) bool { return c.SkipUnreachable && j.agents[id] == nil })
+	for _, id := range plan.Placement {
+		if c.SkipUnreachable && j.agents[id] == nil {
+			plan.Hosts[id].Skipped++
+		}
+	}
+	plan.Placement = slices.DeleteFunc(plan.Placement, func(id int) bool { return plan.Hosts[id].Skipped > 0 })
 	j.roster = roster.New(plan)
 	return j, l.checkReached(ctx, l.requiredErrors(ctx, hosts, errs))
 }
@@ -68,7 +73,7 @@ func (l *launch) plan(ctx context.Context, name string) roster.Config {
 	plan := roster.Config{
 		Head: slices.Index(here, true), Threads: c.Threads, MaxRestarts: c.MaxRestarts, RestartWindow: c.RestartWindow,
 		Shrink: c.Shrink, KeepSlots: c.KeepSlots, StartTimeout: c.StartTimeout, Excused: c.Excused,
-		RestartsInRow: c.RestartsInRow, Measure: c.Measure,
+		RestartsInRow: c.RestartsInRow, Measure: c.Measure, OutageWait: c.OutageWait,
 		Recalls: func(h hostfiles.Host) bool { return l.transportTo(h) == l.ssh }, // an engine decides about its own hosts
 	}
 	ids := make([]int, len(c.Hosts))

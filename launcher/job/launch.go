@@ -2,12 +2,16 @@ package job
 
 import (
 	"context"
+	"time"
 
 	"halorun/launcher"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
 	"halorun/launcher/roster"
 )
+
+// outageWait is enough for a switch to restart, or for the maintenance of a cloud machine.
+const outageWait = time.Minute
 
 // launch runs the ranks. configure sets the options that only one kind of job needs.
 func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*launcher.Config)) (result *launcher.Result, err error) {
@@ -28,6 +32,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	}
 	c.Events = r.event
 	c.Measure = measureRows
+	c.OutageWait = outageWait
 	c.KeepSlots = r.code != nil // user code chooses its GPU by its slot
 	if spec.Addresses {
 		c.Answer = r.owner.answer

@@ -9,6 +9,7 @@
 //	loss        Gone ─► a new member for each vacant seat (replace.go, hosts.go) ─► next epoch
 //	arrival     Reach ─► planned epoch with new seats ─► all have joined: the host works
 //	recall      a lost host ─► Reach, at growing intervals (recall.go) ─► arrival
+//	outage      no host is left ─► wait for a recall (outage.go) ─► else the head takes over
 //	departure   planned epoch in which its members get no work ─► they are drained
 //	            ─► planned epoch without them ─► all have joined: Dismiss
 //	failure     user code fails ─► a second member computes the block (retry.go) ─► it succeeds there,

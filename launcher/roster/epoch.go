@@ -36,6 +36,7 @@ type epoch struct {
 
 	consequence error // the first error that another failure may have caused
 	complaints  complaints
+	outage      outage
 
 	// Deadlines; the zero time is none.
 	attachBy  time.Time // for new members

@@ -276,6 +276,7 @@ func randomConfig(rng *rand.Rand) Config {
 	}
 	if rng.IntN(4) > 0 {
 		c.Recalls = func(hostfiles.Host) bool { return true }
+		c.OutageWait = time.Duration(rng.IntN(3)) * time.Second
 	}
 	for i := range 2 + rng.IntN(4) {
 		h := Host{Host: entry(i, 1+rng.IntN(2)), Machine: fmt.Sprint(i)}

@@ -123,6 +123,9 @@ func (r *Roster) hasFinished(m *member, f *control.Finished) {
 		if f.UserCode {
 			err.Message, err.Traceback, _ = strings.Cut(f.Message, "\n")
 		}
+		if f.Status == control.StatusStart && f.UserCode && r.standsInForAll(m) {
+			err.Status, err.Message = control.StatusRanks, "no host is left, and the head cannot take over: "+err.Message
+		}
 		r.failed(m, err, f.Consequence)
 	}
 }

@@ -56,6 +56,8 @@ func (r *Roster) recallHosts() {
 			r.endRecall(h)
 		case !h.barred || h.arrival != nil || h.reaching || c.asked:
 			c.at = time.Time{}
+		case c.at.IsZero() && r.inOutage():
+			c.at = r.now.Add(firstRecall)
 		case c.at.IsZero():
 			c.at, c.wait = r.now.Add(c.wait), min(2*c.wait, lastRecall)
 		case !r.passed(&c.at):
@@ -82,11 +84,15 @@ func (r *Roster) recalled(h *host) {
 // takeBack lets a lost host that has an agent join like an added one.
 func (r *Roster) takeBack(h *host, a *arrival) {
 	a.ranks = min(a.ranks, max(1, h.Slots)) // it may have taken over ranks during an outage, or have fewer slots by now
+	if r.inOutage() {                       // the vacant seats come first
+		h.barred, a.fresh = false, false
+		a.ranks = max(0, a.ranks-r.seats.vacant())
+	}
 	if a.ranks == 0 {
 		h.barred = false
 		r.hostEvent(HostJoined, h, "answers again", "it is ready to take over lost ranks")
 		return
 	}
 	h.arrival, r.hosts.arriving = a, append(r.hosts.arriving, h)
-	r.hostEvent(HostArriving, h, "was lost, and is arriving again", "")
+	r.hostEvent(HostArriving, h, "answers now, and is arriving", "")
 }

@@ -29,7 +29,7 @@ func (r *Roster) replaceRanks() {
 			}
 		}
 	}
-	if slices.ContainsFunc(r.hosts.all, func(h *host) bool { return h.reaching }) {
+	if r.seats.vacant() > 0 || slices.ContainsFunc(r.hosts.all, func(h *host) bool { return h.reaching }) {
 		return
 	}
 	for _, s := range r.seats.all {
@@ -50,7 +50,7 @@ func (r *Roster) replaceRanks() {
 // mostCrowded limits a host's ranks beyond its slots, so that the head survives the loss of all others.
 const mostCrowded = 32
 
-// replace fills or drops a vacant seat, or else asks for an agent.
+// replace fills or drops a vacant seat, or else asks or waits for an agent.
 func (r *Roster) replace(s *seat) {
 	h, crowded := r.hosts.head, false
 	if s != r.seats.head && h.running { // the head is never barred, so there is a place
@@ -65,6 +65,9 @@ func (r *Roster) replace(s *seat) {
 	if relieved || s != r.seats.head && shrinks && r.seats.anyStays() {
 		s.dropped = true
 		r.reportLoss(s, RankDropped, "the other ranks take over the rows of "+RankLabel(s.Rank))
+		return
+	}
+	if crowded && h == r.hosts.head && s.host != h && r.awaitsHosts() {
 		return
 	}
 	if h.running {

@@ -23,6 +23,8 @@ type Config struct {
 	Shrink       bool          // continue without lost ranks instead of replacing them
 	KeepSlots    bool          // continue without lost ranks that find no free slot
 	StartTimeout time.Duration // how long to wait while no rank starts or attaches
+	// OutageWait is how long a job that has lost all hosts waits for one, before a head without slots takes over.
+	OutageWait time.Duration
 	// Excused reports whether the loss of a member does not count against MaxRestarts.
 	Excused func(member uint32) bool
 
@@ -36,6 +38,7 @@ type Host struct {
 	Machine string // the same for agents on one machine; "" if no agent runs
 	Spare   bool
 	Failed  bool // it was not reached
+	Skipped int  // the ranks that it would have had then
 }
 
 const (
@@ -77,6 +80,12 @@ func New(c Config) *Roster {
 		r.seats.addHead(r.hosts.head, firstEpoch)
 	}
 	r.noteRanks()
+	for i, h := range r.hosts.all {
+		if ranks := c.Hosts[i].Skipped; ranks > 0 && c.MaxRestarts > 0 { // it may still be booting
+			h.recall.ranks = ranks
+			r.beginRecall(h)
+		}
+	}
 	return r
 }
 
@@ -97,7 +106,7 @@ func (r *Roster) Step(now time.Time, inputs ...Input) []Action {
 // Deadline returns when Step must be called even if nothing happens, or the zero time.
 func (r *Roster) Deadline() (first time.Time) {
 	e := &r.epoch
-	all := []time.Time{e.attachBy, e.endBy, e.verdictAt, e.linkBy, r.hosts.gatherBy, r.retries.proofBy}
+	all := []time.Time{e.attachBy, e.endBy, e.verdictAt, e.linkBy, e.outage.until, r.hosts.gatherBy, r.retries.proofBy}
 	for _, h := range r.hosts.missed {
 		all = append(all, h.recall.at)
 	}
@@ -154,10 +163,14 @@ func (r *Roster) advance() {
 	if r.passed(&e.verdictAt) {
 		r.resolveStuck()
 	}
+	r.passed(&e.outage.until)
 	if r.failure == nil && e.broken {
 		r.replaceRanks()
 	}
 	r.recallHosts()
+	if r.failure == nil && r.inOutage() { // a host that kept its agent may have been taken back just now
+		r.replaceRanks()
+	}
 	r.passed(&r.retries.proofBy)
 	if !r.isDecided() {
 		r.pairRetries()

@@ -142,6 +142,11 @@ func (ss *seats) ranks() []*seat {
 	return filter(ss.all, func(s *seat) bool { return s.member != nil && s.Rank != HeadRank })
 }
 
+// vacant returns how many seats wait for a member.
+func (ss *seats) vacant() int {
+	return len(filter(ss.all, func(s *seat) bool { return s.member == nil && !s.dropped }))
+}
+
 // load returns how many ranks each host runs.
 func (ss *seats) load() map[*host]int {
 	load := make(map[*host]int)

@@ -1,0 +1,39 @@
+package roster
+
+import (
+	"fmt"
+	"time"
+)
+
+// outage is the wait of a job whose ranks could only go to a head without slots. That may be a login node, or lack
+// what the user's code needs.
+type outage struct {
+	began bool
+	until time.Time // zero once the wait is over
+}
+
+// awaitsHosts reports whether vacant seats wait for a lost host instead of going to the head.
+func (r *Roster) awaitsHosts() bool {
+	o, head, wait := &r.epoch.outage, r.hosts.head, r.config.OutageWait
+	headComputes := r.seats.load()[head] > 0
+	if !head.reserve || headComputes || wait == 0 || len(r.hosts.missed) == 0 {
+		return false
+	}
+	if !o.began {
+		// A host that returns at the last moment needs one more attempt.
+		*o = outage{began: true, until: r.now.Add(wait + 2*firstRecall)}
+		for _, h := range r.hosts.missed {
+			h.recall.at = time.Time{}
+		}
+		r.do(Event{
+			Time: r.now, Kind: HostUnreached, Cause: Unconnected, Rank: AgentRank, Host: head.label, What: "all hosts are lost",
+			Action: fmt.Sprintf("the job waits up to %.0f s for one to return, and then continues on the head", wait.Seconds()),
+		})
+	}
+	return r.inOutage()
+}
+
+func (r *Roster) inOutage() bool { return !r.epoch.outage.until.IsZero() }
+
+// standsInForAll reports whether a member runs on a head without slots, because no host is left.
+func (r *Roster) standsInForAll(m *member) bool { return m.seat.crowded && m.host.reserve }

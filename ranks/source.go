@@ -160,6 +160,7 @@ func (i *input) openShared(ctx context.Context) (f storage.File, ok bool) {
 // isInput reports whether a file is the head's INPUT. The files to which it refers must be the head's, too.
 func (i *input) isInput(f storage.File) bool {
 	id, err := storage.Identify(f, i.world.Key)
+	i.cutOff.Note(err)
 	in := i.job.Input
 	same := err == nil && id.Same(i.id) && (id.Tag != "" || id.ModTime == i.id.ModTime)
 	return same && (in.Links == nil || i.onHeadHost() || in.Links.IsHere(i.life, in.store()))

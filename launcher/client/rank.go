@@ -243,6 +243,11 @@ func (r *Rank) Drained(result []byte) error {
 	return r.conn.Send(&control.Drained{Result: result, MaxRSSBytes: machine.MaxRSS()})
 }
 
+// Stalled tells the launcher that this rank has been waiting for a file.
+func (r *Rank) Stalled(file string, lasted time.Duration) error {
+	return r.conn.Send(&control.Stalled{File: file, Lasted: lasted})
+}
+
 // CutOff tells the launcher that this rank goes on without a store that its host cannot reach.
 func (r *Rank) CutOff(why string) error { return r.conn.Send(&control.CutOff{Why: why}) }
 

@@ -3,6 +3,7 @@ package control
 import (
 	"encoding/binary"
 	"fmt"
+	"time"
 )
 
 // Message is a pointer to one of the types below.
@@ -121,6 +122,16 @@ type CutOff struct {
 	Why    string `json:"why"`
 }
 
+// Stalled says that a member has been waiting for a file system. It is repeated every StallEvery.
+type Stalled struct {
+	Member uint32        `json:"member"`
+	File   string        `json:"file"`
+	Lasted time.Duration `json:"lasted"`
+}
+
+// StallEvery is how often a member looks for calls that hang.
+const StallEvery = 5 * time.Second
+
 // Progress is the result that a member would have if it ended now.
 type Progress struct {
 	Member uint32 `json:"member"`
@@ -191,6 +202,7 @@ type Finished struct {
 	UserCode    bool   `json:"user_code"`   // has failed: Message names the host, and a traceback may follow its first line
 	CutOff      bool   `json:"cut_off"`     // only this host cannot reach a store
 	Scratch     bool   `json:"scratch"`     // this host's scratch folder has failed
+	Disk        bool   `json:"disk"`        // a disk or mount has failed, maybe only on this host
 	// Unseen says that this host no longer finds a file of INPUT that the head may still see.
 	Unseen      bool   `json:"unseen"`
 	Spoiled     bool   `json:"spoiled"` // the job's checkpoints cannot be trusted
@@ -335,6 +347,8 @@ func MemberOf(m Message) *uint32 {
 		return &m.Member
 	case *Question:
 		return &m.Member
+	case *Stalled:
+		return &m.Member
 	case *CutOff:
 		return &m.Member
 	case *Called:
@@ -394,6 +408,7 @@ var made = [...]func() Message{
 	43: func() Message { return new(Files) },
 	44: func() Message { return new(Fetch) },
 	45: func() Message { return new(Stock) },
+	46: func() Message { return new(Stalled) },
 }
 
 func (*Hello) kind() byte        { return 1 }
@@ -441,6 +456,7 @@ func (*CutOff) kind() byte       { return 42 }
 func (*Files) kind() byte        { return 43 }
 func (*Fetch) kind() byte        { return 44 }
 func (*Stock) kind() byte        { return 45 }
+func (*Stalled) kind() byte      { return 46 }
 
 // appendBody appends the message's body to b.
 func (d *Data) appendBody(b []byte) []byte {

@@ -234,7 +234,7 @@ func (b *batch) connect(c *launcher.Config) {
 // progress evaluates a rank's latest result.
 func (b *batch) progress(rank int, member uint32, host string, result []byte) {
 	b.Board.Progress(rank, member, host, result)
-	b.record.progress(member, result)
+	b.record.progress(member, host, result)
 	if b.tally.follow(b.dispatcher) != nil {
 		return // the error is reported at the end of the job
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -332,7 +333,7 @@ func (rec *jobRecord) begin(remove []string) {
 }
 
 // progress evaluates a rank's latest result.
-func (rec *jobRecord) progress(member uint32, result []byte) {
+func (rec *jobRecord) progress(member uint32, host string, result []byte) {
 	var r ranks.Result
 	if rec == nil || json.Unmarshal(result, &r) != nil {
 		return
@@ -352,7 +353,7 @@ func (rec *jobRecord) progress(member uint32, result []byte) {
 	}
 	rec.count(member, r.Rows, 0, r.Kept > 0 && (!rec.runsCode || r.Tiles > 0)) // code may fail on its first block
 	if r.Checkpoint != "" {
-		rec.warn(errors.New(r.Checkpoint)) // other hosts may still write checkpoints
+		rec.warn(fmt.Errorf("host %s: %s", host, r.Checkpoint)) // other hosts may still write checkpoints
 	}
 }
 

@@ -220,7 +220,7 @@ func (r *run) make(ctx context.Context, img *image, record *jobRecord) (err erro
 			c.Progress = func(rank int, member uint32, host string, result []byte) {
 				followTrial(result)
 				r.Board.Progress(rank, member, host, result)
-				record.progress(member, result)
+				record.progress(member, host, result)
 			}
 		})
 	}

@@ -49,7 +49,7 @@ func runMany(self *client.Rank, inject *injector, work *rankWork) error {
 		case <-ended:
 			result, _ := json.Marshal(work.result())
 			if failure != nil {
-				return sendFailure(epoch, "", failure, result)
+				return sendFailure(epoch, failure, result)
 			}
 			if err := epoch.Done(result); err != nil && epoch.Context().Err() == nil {
 				return err

@@ -62,10 +62,6 @@ func (work *rankWork) reportOutcome(self *client.Rank, epoch *client.Membership,
 			e.Quit(err)
 		}
 	} else if self.Context().Err() != nil || !e.Recovers(err) {
-		prefix := ""
-		if errors.As(err, new(*scratch.Error)) && epoch.Host != epoch.Hosts[epoch.Head] {
-			prefix = "host " + epoch.Host + ": "
-		}
-		e.Quit(cmp.Or(sendFailure(epoch, prefix, err, result), errReported))
+		e.Quit(cmp.Or(sendFailure(epoch, err, result), errReported))
 	}
 }

@@ -10,12 +10,15 @@ import (
 	"time"
 
 	"halorun/comm"
+	"halorun/internal/files"
+	"halorun/internal/machine"
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
 	"halorun/internal/scratch"
 	"halorun/internal/secret"
+	"halorun/internal/sleep"
 	"halorun/internal/storage"
 	"halorun/internal/worker"
 	"halorun/launcher/client"
@@ -44,13 +47,16 @@ func rankMain(ctx context.Context, began time.Time) error {
 		return err
 	}
 	defer self.Detach()
+	if spec.Folder == nil || !spec.Folder.Serves { // idle ranks of a server must not wake up
+		go reportStalls(self)
+	}
 	spec.connectStores(self)
 	workers := spec.openWorkers(self)
 	defer workers.Close()
 	defer codec.Stop()
 	defer worker.StopReaders()
 	if err := cmp.Or(spec.checkCodeOnJoin(self, workers), spec.checkReader(self)); err != nil {
-		return sendFailure(self.Membership, "", err, nil)
+		return sendFailure(self.Membership, err, nil)
 	}
 	spec.shareRetries(self, workers)
 	checkpoints := &spec.Job.Checkpoint
@@ -119,6 +125,16 @@ func progressLoop(self *client.Rank, work *rankWork) {
 	}
 }
 
+// reportStalls tells the launcher of calls that hang in a file system.
+func reportStalls(self *client.Rank) {
+	var stalls machine.Stalls
+	for sleep.For(self.Context(), control.StallEvery) {
+		if file, looks := stalls.Look(); looks > 0 {
+			_ = self.Stalled(file, time.Duration(looks)*control.StallEvery) // an error means that the agent is gone
+		}
+	}
+}
+
 func sendProgress(self *client.Rank, work *rankWork) {
 	result, _ := json.Marshal(work.result())
 	_ = self.Progress(result) // an error means that the agent is gone
@@ -132,9 +148,8 @@ func sendDrained(self *client.Rank, work *rankWork) {
 }
 
 // sendFailure tells the launcher that this rank has failed with err, and returns only the error of
-// sending. prefix precedes the message, unless user code has failed. result is the rank's result so
-// far as JSON, or nil.
-func sendFailure(epoch *client.Membership, prefix string, err error, result []byte) error {
+// sending. result is the rank's result so far as JSON, or nil.
+func sendFailure(epoch *client.Membership, err error, result []byte) error {
 	if e, ok := errors.AsType[*worker.StartError](err); ok {
 		return epoch.FailUserCode(control.StatusStart, secret.Hide(e.Error()), result)
 	}
@@ -148,9 +163,15 @@ func sendFailure(epoch *client.Membership, prefix string, err error, result []by
 		err = &recipe.UsageError{Err: e}
 	}
 	file, unseen := errors.AsType[*links.Unseen](err)
+	inScratch := errors.As(err, new(*scratch.Error))
+	onDisk := files.IsFault(err) && !causedByOtherRank(err) && exitStatus(err) != control.StatusStart
+	prefix := ""
+	if (inScratch || onDisk) && epoch.Host != epoch.Hosts[epoch.Head] {
+		prefix = "host " + epoch.Host + ": "
+	}
 	return epoch.FailWith(control.Finished{
 		Status: exitStatus(err), Message: prefix + Cause(err).Error(), Result: result, Consequence: causedByOtherRank(err),
-		CutOff: errors.Is(err, storage.ErrCutOff), Scratch: errors.As(err, new(*scratch.Error)),
+		CutOff: errors.Is(err, storage.ErrCutOff), Scratch: inScratch, Disk: onDisk,
 		Spoiled: errors.Is(err, ranks.ErrTwoVersions), Unseen: unseen && !storage.IsAddress(file.Name),
 	})
 }

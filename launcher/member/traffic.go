@@ -32,7 +32,7 @@ func trafficMain(ctx context.Context) error {
 	ctx = self.Context()
 	world, err := comm.Join(ctx, config)
 	if err != nil {
-		return sendFailure(self.Membership, "", joinError{err}, nil)
+		return sendFailure(self.Membership, joinError{err}, nil)
 	}
 	defer world.Abandon()
 	self.OnPause(world.Suspend)
@@ -48,7 +48,7 @@ func trafficMain(ctx context.Context) error {
 		err = world.Close()
 	}
 	if err != nil {
-		return sendFailure(self.Membership, "", err, nil)
+		return sendFailure(self.Membership, err, nil)
 	}
 	result, _ := json.Marshal(measured)
 	return self.Done(result)

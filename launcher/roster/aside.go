@@ -93,8 +93,10 @@ const mostCrashes = 3
 // maySuspect reports whether a member's host may be set aside although the work itself may be to blame. The fault would
 // then follow to the next host, so only a few hosts go in this way.
 func (r *Roster) maySuspect(m *member) bool {
-	return r.hasOtherHost(m) && r.suspects < max(2, len(r.hosts.running)/4)
+	return r.hasOtherHost(m) && r.hasFewSuspects()
 }
+
+func (r *Roster) hasFewSuspects() bool { return r.suspects < max(2, len(r.hosts.running)/4) }
 
 // checkCrashLoop sets a host aside on which a rank has died mostCrashes times in a row before it had finished any
 // work. With Config.Excused, the caller knows more and sends a Blame, so this is the last resort before the job would end.
@@ -128,19 +130,20 @@ func (r *Roster) detoured(m *member, why string) {
 	}
 	r.do(Event{
 		Time: r.now, Kind: Detoured, Cause: CutOff, Member: m.Member, Rank: AgentRank, Host: m.Label,
-		What: "host " + m.Label + ": " + why, Action: "it works without the store, which puts more load on the head",
+		What: "host " + m.Label + ": " + why, Action: "the head reads and writes for it, which puts more load on the head",
 	})
 }
 
 // giveUp reports whether a member has failed only because of its host, which is then given up. Its ranks cannot hand over
-// their work, so they count as lost. A scratch disk that is too small may be so on all hosts.
+// their work, so they count as lost. A scratch disk that is too small may be so on all hosts, and
+// a file may be unreadable for all.
 func (r *Roster) giveUp(m *member, f *control.Finished) bool {
 	cause := Failed
 	switch {
 	case m.host == r.hosts.head || r.isDecided() || r.config.MaxRestarts == 0:
 		return false
-	case f.Scratch && r.hasSpare():
-	case f.Scratch && r.maySuspect(m):
+	case (f.Scratch || f.Disk) && r.hasSpare():
+	case f.Scratch && r.maySuspect(m), f.Disk && r.hasFewSuspects():
 		r.suspects++
 	case f.CutOff:
 		cause = CutOff
@@ -148,10 +151,15 @@ func (r *Roster) giveUp(m *member, f *control.Finished) bool {
 		return false
 	}
 	r.progressed(m, f.Result)
-	m.host.barred = true
-	Disconnected{Host: m.host.id, Cause: cause, How: "is set aside: " + strings.TrimPrefix(f.Message, "host "+m.Label+": ")}.apply(r)
-	r.endRecall(m.host)
+	r.abandon(m.host, cause, strings.TrimPrefix(f.Message, "host "+m.Label+": "))
 	return true
+}
+
+// abandon sets a host aside without waiting for its work.
+func (r *Roster) abandon(h *host, cause Cause, why string) {
+	h.barred = true
+	Disconnected{Host: h.id, Cause: cause, How: "is set aside: " + why}.apply(r)
+	r.endRecall(h)
 }
 
 // restartBlindHost gives a host new members if one of them no longer finds a file of INPUT, and

@@ -14,6 +14,7 @@ const (
 	Retried       Kind = "retried"   // work that has failed on a rank has succeeded on another one
 	SetAside      Kind = "aside"     // a host or a rank leaves, because that has happened repeatedly
 	Detoured      Kind = "detoured"  // a host works without a store that it cannot reach
+	Stalled       Kind = "stalled"   // the job waits for the disk or mount of a host
 	AgentLost     Kind = "lost"      // a host without ranks is lost
 	HostUnreached Kind = "unreached" // a host that was to take over ranks; another attempt follows
 	HostArriving  Kind = "arriving"

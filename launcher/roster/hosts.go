@@ -38,6 +38,7 @@ type host struct {
 	arrival   *arrival
 	departure *departure
 	recall    recall
+	stall     stall
 	drained   []int // the ranks that have ended there on purpose
 }
 

@@ -84,6 +84,8 @@ func (r *Roster) hear(m *member, message control.Message) {
 		}
 	case *control.CutOff:
 		r.detoured(m, message.Why)
+	case *control.Stalled:
+		r.stalled(m, message)
 	case *control.Called:
 		r.called(m, message)
 	case *control.Piece:

@@ -4,19 +4,20 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"halorun/internal/files"
 	"halorun/internal/storage"
 )
 
-// CutOff remembers that this member's host cannot reach a store. The head then reads and writes for the member, which
+// CutOff remembers that this member's host cannot reach a store or a mount. The head then reads and writes for the member, which
 // must not stall each later plan with another attempt.
 type CutOff struct {
-	Tell  func(error) // gets the first storage.ErrCutOff; may be nil
+	Tell  func(error) // gets the first such error; may be nil
 	known atomic.Bool
 }
 
 // Note takes an error that the member can work around.
 func (c *CutOff) Note(err error) {
-	if errors.Is(err, storage.ErrCutOff) && !c.known.Swap(true) && c.Tell != nil {
+	if (errors.Is(err, storage.ErrCutOff) || files.IsFault(err)) && !c.known.Swap(true) && c.Tell != nil {
 		c.Tell(err)
 	}
 }

@@ -122,7 +122,11 @@ func (m *member) mark(at int64) (storage.Mark, error) {
 
 // join opens the draft if this member can write the offered file, and reports whether it can.
 func (m *member) join(o offer) bool {
-	if o.File == nil || m.open() != nil {
+	if o.File == nil {
+		return false
+	}
+	if err := m.open(); err != nil {
+		m.CutOff.Note(err)
 		return false
 	}
 	if !m.isOffered(o) {

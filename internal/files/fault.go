@@ -1,0 +1,21 @@
+package files
+
+import (
+	"errors"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// faults are the errors of a broken disk or mount. FUSE gives ENOTCONN and ECONNABORTED after its program has died, and
+// the kernel makes a damaged file system read-only.
+var faults = []unix.Errno{
+	unix.EIO, unix.ESTALE, unix.EREMOTEIO, unix.ENOLINK, unix.EHOSTDOWN, unix.ETIMEDOUT, unix.ENOTCONN, unix.ECONNABORTED,
+	unix.ESHUTDOWN, unix.EROFS, unix.EUCLEAN,
+}
+
+// IsFault reports whether an error in reading or writing a file may be the fault of this host's disk or mount.
+func IsFault(err error) bool {
+	errno, ok := errors.AsType[unix.Errno](err)
+	return ok && slices.Contains(faults, errno)
+}

@@ -1,0 +1,87 @@
+package machine
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// Stalls finds the threads of this process that hang in a file system. Such a call has no deadline, and may be
+// anywhere: in INPUT, OUTPUT, checkpoints or scratch files. So Stalls asks the kernel, which costs those calls nothing.
+type Stalls struct {
+	looks map[string]int // by thread and call: at how many looks in a row it has not run
+}
+
+// These system calls have a file or a folder as their first argument, and those of byName a name as their second.
+var (
+	byDescriptor = []uintptr{
+		unix.SYS_READ, unix.SYS_PREAD64, unix.SYS_PREADV, unix.SYS_WRITE, unix.SYS_PWRITE64, unix.SYS_PWRITEV, unix.SYS_FSTAT,
+		unix.SYS_FSTATFS, unix.SYS_GETDENTS64, unix.SYS_FTRUNCATE, unix.SYS_FALLOCATE, unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNCFS,
+	}
+	byName = []uintptr{
+		unix.SYS_OPENAT, unix.SYS_NEWFSTATAT, unix.SYS_STATX, unix.SYS_MKDIRAT, unix.SYS_UNLINKAT, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2,
+	}
+)
+
+// Look returns the file for which a thread has waited longest, and at how many looks it has not run since. Looks are
+// counted instead of time, so that a suspended process does not seem to hang.
+func (s *Stalls) Look() (file string, looks int) {
+	earlier := s.looks
+	s.looks = make(map[string]int)
+	threads, _ := filepath.Glob("/proc/self/task/*")
+	for _, thread := range threads {
+		call, _ := os.ReadFile(thread + "/syscall")
+		awaited := fileOfCall(string(call))
+		if awaited == "" {
+			continue
+		}
+
+		// A call that makes progress wakes up now and then.
+		status, _ := os.ReadFile(thread + "/status")
+		_, switches, _ := strings.Cut(string(status), "voluntary_ctxt_switches")
+		key := thread + string(call) + switches
+		s.looks[key] = earlier[key] + 1
+		if earlier[key] > looks {
+			file, looks = awaited, earlier[key]
+		}
+	}
+	return file, looks
+}
+
+// fileOfCall returns the file in a line of /proc/PID/syscall, or "" if the thread waits for something else.
+func fileOfCall(line string) string {
+	var number uintptr
+	var fd, name uint64
+	if _, err := fmt.Sscan(line, &number, &fd, &name); err != nil {
+		return ""
+	}
+	switch {
+	case slices.Contains(byName, number):
+		return cmp.Or(textAt(int64(name)), "a file")
+	case number == unix.SYS_CLOSE: // a network file system writes then, and the descriptor is gone already
+		return "a file"
+	case slices.Contains(byDescriptor, number):
+		path, _ := os.Readlink(fmt.Sprint("/proc/self/fd/", fd))
+		if filepath.IsAbs(path) && !strings.HasPrefix(path, "/proc/") { // pipes and sockets have no path
+			return strings.TrimSuffix(path, " (deleted)")
+		}
+	}
+	return ""
+}
+
+// textAt returns the string of C at an address of this process.
+func textAt(address int64) string {
+	memory, err := os.Open("/proc/self/mem")
+	if err != nil {
+		return ""
+	}
+	defer memory.Close()
+	b := make([]byte, unix.PathMax)
+	_, _ = memory.ReadAt(b, address) // the rest stays zero
+	return unix.ByteSliceToString(b)
+}

@@ -71,3 +71,14 @@ func (i inherited) Write(context.Context, string) (storage.Writer, error) {
 	}
 	return local.Stream(os.NewFile(uintptr(i.file.FD), i.file.Name)), nil
 }
+
+// Sets returns the files of an input and of its partners.
+func (f File) Sets() (all []*links.Set) {
+	if f.Links != nil {
+		all = append(all, f.Links)
+	}
+	for _, p := range f.With.Carried() {
+		all = append(all, p.Files)
+	}
+	return all
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"iter"
+	"slices"
 	"strings"
 	"sync"
 
@@ -33,17 +34,23 @@ func Existing(ctx context.Context, from Finder, names []string, confined map[str
 			yield(Info{}, err)
 			return
 		}
-		for _, name := range names {
-			info, exists := found[name]
-			if !IsAddress(name) {
-				info, err = from.Describe(ctx, name)
-				exists = err == nil
-			}
-			if exists && !yield(info, nil) {
-				return
-			} else if ctx.Err() != nil {
+		for batch := range slices.Chunk(names, LookUpBatch) {
+			infos := make([]Info, len(batch))
+			LookUp(len(batch), func(i int) {
+				if IsAddress(batch[i]) {
+					infos[i] = found[batch[i]]
+				} else if info, err := from.Describe(ctx, batch[i]); err == nil {
+					infos[i] = info
+				}
+			})
+			if ctx.Err() != nil {
 				yield(Info{}, context.Cause(ctx))
 				return
+			}
+			for _, info := range infos {
+				if info.Name != "" && !yield(info, nil) {
+					return
+				}
 			}
 		}
 	}

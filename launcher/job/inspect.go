@@ -85,6 +85,11 @@ func (r *run) inspect(ctx context.Context) (*image, error) {
 	if err := s.pinFiles(ctx, p); err != nil {
 		return p, err
 	}
+	if !r.allLocal() {
+		for _, set := range input.Sets() {
+			set.ShareFingerprints()
+		}
+	}
 	p.job.Ops = p.Ops // now with the contents of files that other hosts lack
 	if err := r.loadCode(ctx, p.job.Chain()); err != nil {
 		return p, &OptionError{Err: err}

@@ -23,6 +23,11 @@ func runOne(self *client.Rank, inject *injector, work *rankWork) error {
 	if self.Files == 0 {
 		job = job.Elsewhere()
 	}
+	if self.Epoch > 1 && !self.Planned { // the process before this one may have trusted a sample of its host's files
+		for _, set := range job.Input.Sets() {
+			set.Fingerprints = nil
+		}
+	}
 	job.CutOff = func(err error) { _ = self.CutOff(err.Error()) } // an error means that the agent is gone
 	for next := self.Membership; ; {
 		epoch, e := next, work.epoch(self, next, fail)

@@ -2,6 +2,7 @@ package links
 
 import (
 	"encoding/binary"
+	"iter"
 	"path"
 	"sync"
 
@@ -52,18 +53,29 @@ func (l *nameList) pack() []byte {
 // nameSet has a bit for each name. Neighbours in a grid share an entry, so a million chunks take about 3 MB.
 type nameSet map[uint64]uint64
 
+// namesIn yields the names in a result of pack.
+func namesIn(packed []byte) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		if packed == nil {
+			return
+		}
+		d, _ := unpacker()
+		b, _ := d.DecodeAll(packed, nil) // the launcher has made it
+		for name := ""; len(b) > 0; {
+			shared, n := binary.Uvarint(b)
+			rest, m := binary.Uvarint(b[n:])
+			name, b = name[:shared]+string(b[n+m:][:rest]), b[n+m+int(rest):]
+			if !yield(name) {
+				return
+			}
+		}
+	}
+}
+
 // unpackNames reads the result of pack.
 func unpackNames(packed []byte) nameSet {
 	set := make(nameSet)
-	if packed == nil {
-		return set
-	}
-	d, _ := unpacker()
-	b, _ := d.DecodeAll(packed, nil) // the launcher has made it
-	for name := ""; len(b) > 0; {
-		shared, n := binary.Uvarint(b)
-		rest, m := binary.Uvarint(b[n:])
-		name, b = name[:shared]+string(b[n+m:][:rest]), b[n+m+int(rest):]
+	for name := range namesIn(packed) {
 		key, bit := placeOf(name)
 		set[key] |= bit
 	}

@@ -24,6 +24,7 @@ type readState struct {
 	unpack   sync.Once
 	present  nameSet
 	timeless atomic.Bool  // the server's modification times say nothing
+	sampled  atomic.Bool  // IsHere has trusted a sample of the files
 	unseen   atomic.Int64 // since when a file is awaited, as a Unix time in nanoseconds, or 0
 
 	mu      sync.Mutex
@@ -97,6 +98,8 @@ func (s *Set) had(name string) bool {
 func (p pinned) checkVersion(ctx context.Context, name string, info storage.Info) error {
 	s, now := p.set, stamps{touched: info.ChangeTime}
 	switch {
+	case s.readState.sampled.Load() && s.isOther(name, info):
+		return &Unseen{name}
 	case info.Tag == "": // Sum has all such files
 	case s.Partial:
 		return p.checkAge(ctx, name, info)

@@ -57,6 +57,10 @@ type Set struct {
 	Present    []byte `json:"present,omitempty"`
 	ChangeTime int64  `json:"change_time,omitempty"`
 
+	// Fingerprints has those of all files, sorted, or is nil; see fingerprints.go.
+	Fingerprints []byte   `json:"fingerprints,omitempty"`
+	fingerprints []uint64 // of the survey
+
 	mu        sync.Mutex
 	scope     *scope // nil until it is needed
 	readState readState
@@ -123,8 +127,11 @@ var verdicts sync.Map
 
 // IsHere reports whether a store has the very files that were surveyed, and no others. It opens none but the
 // root file. Copies do not count, since their content may differ; Fetch compares them one by one. An address is the
-// same for all hosts.
+// same for all hosts. With Fingerprints it looks only at a sample, and opening any other copy fails.
 func (s *Set) IsHere(ctx context.Context, from storage.Store) bool {
+	if s.Fingerprints != nil {
+		return s.readState.sampled.Load() || s.seemsHere(ctx, from)
+	}
 	key := [3]any{from, s.Root, s.Exact}
 	if same, ok := verdicts.Load(key); ok {
 		return same.(bool)

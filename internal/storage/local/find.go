@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"iter"
 	"os"
+	"path"
 	"slices"
 	"strings"
 
@@ -34,7 +35,11 @@ func infoOf(path string, st *unix.Stat_t) storage.Info {
 // Find implements storage.Finder. It follows symbolic links, except those that make a loop.
 func (Store) Find(ctx context.Context, folder string, takes func(name string, folder bool) bool) iter.Seq2[storage.Info, error] {
 	return func(yield func(storage.Info, error) bool) {
-		if err := (finder{ctx, takes, yield}).walk(folder, nil); err != nil && err != fs.SkipAll {
+		entries, err := entriesOf(folder, nil)
+		if err == nil {
+			err = finder{ctx, takes, yield}.walk(entries)
+		}
+		if err != nil && err != fs.SkipAll {
 			yield(storage.Info{}, err)
 		}
 	}
@@ -46,37 +51,90 @@ type finder struct {
 	yield func(storage.Info, error) bool
 }
 
-// walk yields what is in a folder. above has the folders that lead to it.
-func (f finder) walk(folder string, above []storage.Version) error {
+// entry is a name that a walk has found.
+type entry struct {
+	path  string
+	above []storage.Version // the folders that lead to it
+	file  *storage.Info     // set once it is known to be a file that is taken
+}
+
+// entriesOf returns the sorted entries of a folder, whose name is "" or ends with a slash.
+func entriesOf(folder string, above []storage.Version) ([]entry, error) {
 	dir, err := os.OpenFile(cmp.Or(folder, "."), os.O_RDONLY|unix.O_DIRECTORY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return nil, nil
 	} else if err != nil {
-		return err
+		return nil, err
 	}
 	defer dir.Close()
+
 	names, err := dir.Readdirnames(0)
-	if err != nil {
-		return err
+	slices.Sort(names)
+	entries := make([]entry, len(names))
+	for i, name := range names {
+		entries[i] = entry{path: folder + name, above: above}
 	}
-	slices.SortFunc(names, strings.Compare)
-	fd := int(dir.Fd())
-	for _, name := range names {
-		var st unix.Stat_t
-		err := cmp.Or(context.Cause(f.ctx), unix.Fstatat(fd, name, &st, 0))
-		switch info, isFolder := infoOf(folder+name, &st), st.Mode&unix.S_IFMT == unix.S_IFDIR; {
-		case err == unix.ENOENT, err == unix.ELOOP: // a broken link
-			f.takes(name, false)
-		case err != nil:
-			return &fs.PathError{Op: "stat", Path: info.Name, Err: err}
-		case !f.takes(name, isFolder), isFolder && slices.Contains(above, info.Version):
-		case isFolder:
-			if err := f.walk(info.Name+"/", append(above, info.Version)); err != nil {
-				return err
+	return entries, err
+}
+
+// walk yields the files among and below the entries, in order. It goes down many folders together, since a Zarr may have
+// only one chunk in each.
+func (f finder) walk(entries []entry) error {
+	for len(entries) > 0 {
+		if file := entries[0].file; file != nil {
+			if !f.yield(*file, nil) {
+				return fs.SkipAll
 			}
-		case !f.yield(info, nil):
-			return fs.SkipAll
+			entries = entries[1:]
+			continue
 		}
+
+		n := min(len(entries), storage.LookUpBatch)
+		below, err := f.expand(entries[:n])
+		if err == nil {
+			err = f.walk(below)
+		}
+		if err != nil {
+			return err
+		}
+		entries = entries[n:]
 	}
 	return nil
+}
+
+// expand describes the files that are taken, and replaces each such folder by its entries.
+func (f finder) expand(entries []entry) ([]entry, error) {
+	stats, errs := make([]unix.Stat_t, len(entries)), make([]error, len(entries))
+	storage.LookUp(len(entries), func(i int) {
+		if entries[i].file == nil {
+			errs[i] = cmp.Or(context.Cause(f.ctx), unix.Stat(entries[i].path, &stats[i]))
+		}
+	})
+
+	found := make([][]entry, len(entries))
+	var folders []int
+	for i, e := range entries {
+		name, info := path.Base(e.path), infoOf(e.path, &stats[i])
+		switch isFolder := stats[i].Mode&unix.S_IFMT == unix.S_IFDIR; {
+		case e.file != nil:
+			found[i] = entries[i : i+1]
+		case errs[i] == unix.ENOENT, errs[i] == unix.ELOOP: // a broken link
+			f.takes(name, false)
+		case errs[i] != nil:
+			return nil, &fs.PathError{Op: "stat", Path: e.path, Err: errs[i]}
+		case !f.takes(name, isFolder), isFolder && slices.Contains(e.above, info.Version):
+		case isFolder:
+			entries[i].above = append(slices.Clip(e.above), info.Version)
+			folders = append(folders, i)
+		default:
+			found[i] = []entry{{file: &info}}
+		}
+	}
+
+	clear(errs)
+	storage.LookUp(len(folders), func(n int) {
+		i := folders[n]
+		found[i], errs[i] = entriesOf(entries[i].path+"/", entries[i].above)
+	})
+	return slices.Concat(found...), cmp.Or(errs...)
 }

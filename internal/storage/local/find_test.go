@@ -1,0 +1,44 @@
+package local
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"halorun/internal/storage"
+)
+
+// Checksums of earlier releases depend on the order of a plain walk.
+func TestFindEqualsWalk(t *testing.T) {
+	dir, random := t.TempDir()+"/", rand.New(rand.NewPCG(1, 1))
+	for i := range 3 * storage.LookUpBatch {
+		folder := dir
+		for depth := range random.IntN(4) {
+			folder += fmt.Sprint(random.IntN(storage.LookUpBatch>>(4*depth)), "/")
+		}
+		if err := errors.Join(os.MkdirAll(folder, 0o777), os.WriteFile(fmt.Sprint(folder, i, ".0"), nil, 0o666)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	var want, got []string
+	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if e.Name() == "1" {
+			return fs.SkipDir
+		} else if !e.IsDir() {
+			want = append(want, path)
+		}
+		return err
+	})
+	for info, failed := range (Store{}).Find(t.Context(), dir, func(name string, _ bool) bool { return name != "1" }) {
+		got, err = append(got, info.Name), errors.Join(err, failed)
+	}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("%d files, want %d in the order of a walk: %v", len(got), len(want), err)
+	}
+}

@@ -3,6 +3,7 @@ package cloud
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,13 +25,17 @@ type webService struct {
 	queries map[string]string        // by name; "" for a URL that was given without one
 	folders map[string]string        // the first query in each folder
 	wide    map[string]string        // by origin: the first SAS that covers more than one blob
+	marks   map[string]bool          // that distinguish has put into names
 	users   map[string]*url.Userinfo // by origin
 }
 
 var errURL = errors.New("invalid URL; write https://HOST/PATH, and escape special characters of a password, such as / as %2F")
 
 func newWebService() *webService {
-	return &webService{queries: map[string]string{}, folders: map[string]string{}, wide: map[string]string{}, users: map[string]*url.Userinfo{}}
+	return &webService{
+		queries: map[string]string{}, folders: map[string]string{}, wide: map[string]string{},
+		marks: map[string]bool{}, users: map[string]*url.Userinfo{},
+	}
 }
 
 // admit remembers the secrets of a URL, and returns it without them.
@@ -54,7 +59,7 @@ func (w *webService) admit(address string) (string, error) {
 	if user := w.users[origin]; user != nil && u.User != nil && user.String() != u.User.String() {
 		return "", errors.New("another URL of this server has another user or password; use one for each server")
 	} else if known && query != "" && query != earlier && (earlier != "" || !isWide(query)) {
-		return "", errors.New("another URL differs from this one only in its query, which is not a part of the name; give each a job of its own")
+		name, earlier = w.distinguish(name, query), ""
 	}
 	w.queries[name] = cmp.Or(earlier, query)
 	if u.User != nil {
@@ -67,6 +72,28 @@ func (w *webService) admit(address string) (string, error) {
 		w.wide[origin] = query
 	}
 	return name, nil
+}
+
+// distinguish returns a name for a URL that differs from an earlier one only in its query. A checksum of the query comes
+// before the extension, so the name reveals no secret, and stays with its image when a list changes.
+func (w *webService) distinguish(name, query string) string {
+	mark := fmt.Sprintf("~%.8x", sha256.Sum256([]byte(name+"?"+query)))
+	w.marks[mark] = true
+
+	_, key := storage.Split(name)
+	base := strings.LastIndexByte(strings.TrimSuffix(key, "/"), '/') + 1
+	end := base + strings.IndexAny(key[base:]+".", "./")
+	return storage.Origin(name) + "/" + key[:end] + mark + key[end:]
+}
+
+// withoutMarks undoes distinguish in the path of a URL, or of a file below it.
+func (w *webService) withoutMarks(path string) string {
+	for _, rest := range strings.Split(path, "~")[1:] {
+		if mark := "~" + rest[:min(16, len(rest))]; w.marks[mark] {
+			path = strings.Replace(path, mark, "", 1)
+		}
+	}
+	return path
 }
 
 // isWide reports whether a query is the SAS of a container, folder or account.
@@ -105,7 +132,7 @@ func (w *webService) Sign(_ context.Context, n remote.Need) (remote.Grant, error
 	if user := w.users[storage.Origin(n.Name)]; user != nil {
 		host = user.String() + "@" + host
 	}
-	signed := storage.Scheme(n.Name) + "://" + host + "/" + escape(path, "?#\"<>\\^`{|}")
+	signed := storage.Scheme(n.Name) + "://" + host + "/" + escape(w.withoutMarks(path), "?#\"<>\\^`{|}")
 	if query := w.queryOf(n.Name); query != "" {
 		signed += "?" + escape(query, `"<>`)
 	}

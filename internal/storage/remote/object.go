@@ -102,6 +102,9 @@ func (s *Store) Describe(ctx context.Context, name string) (storage.Info, error)
 		return nil
 	}
 	err := t.run(ctx)
+	if err == nil {
+		s.noteDescribed(name)
+	}
 	return o.info, err
 }
 

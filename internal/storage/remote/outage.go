@@ -55,14 +55,29 @@ func (s *Store) waits(ctx context.Context, t web.Trouble) bool {
 	if !s.client.Waits() || t.Hopeless || !t.Known && !s.client.Knows(t.Server) {
 		return false
 	}
-	if t.Declined && s.many.Load() {
-		// If the server knows that an object beside it is missing, the fault is that of one image.
-		if r, _ := s.probe(ctx, Need{Name: t.Name + storage.MarkFile, Probe: true}); r > unreached {
+	if s.many.Load() && (t.Declined || storage.IsWeb(t.Name)) {
+		// If the server answers for another object, the fault is that of one image.
+		if r, _ := s.probe(ctx, Need{Name: s.otherThan(t.Name), Probe: true}); r > unreached {
 			return false
 		}
 	}
 	s.client.Announce(t)
 	return true
+}
+
+// noteDescribed remembers a URL that works.
+func (s *Store) noteDescribed(name string) {
+	if storage.IsWeb(name) {
+		s.described.Store(storage.Origin(name), name)
+	}
+}
+
+// otherThan returns another URL that has worked on the same server, or else a missing object beside the given one.
+func (s *Store) otherThan(name string) string {
+	if other, ok := s.described.Load(storage.Origin(name)); ok && other != name {
+		return other.(string)
+	}
+	return storage.Join(storage.Dir(name), storage.MarkFile)
 }
 
 // reach says how far a probe has got.

@@ -2,11 +2,13 @@ package remote
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"slices"
 	"sync"
+	"time"
 
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
@@ -92,6 +94,9 @@ func (s *Store) download(body io.Reader, info storage.Info) (*spool, error) {
 	if err != nil {
 		return nil, err
 	}
+	if info.Size < 0 && s.many.Load() {
+		body = &unsized{Reader: body, name: info.Name, until: time.Now().Add(s.client.Patience.Total)}
+	}
 	info, err = measure(body, info, func(body io.Reader) (int64, error) {
 		return io.CopyBuffer(io.NewOffsetWriter(file, 0), body, make([]byte, 256<<10))
 	})
@@ -102,6 +107,24 @@ func (s *Store) download(body io.Reader, info storage.Info) (*spool, error) {
 	p := &spool{info: info, file: file, users: 1}
 	s.spools.add(p)
 	return p, nil
+}
+
+// unsized is the answer without a size for one of many images. It may be the endless stream of a camera.
+type unsized struct {
+	io.Reader
+	name  string
+	until time.Time
+	bytes int64
+}
+
+func (u *unsized) Read(b []byte) (int, error) {
+	const most = 4 << 30
+	if u.bytes > most || time.Now().After(u.until) {
+		return 0, fmt.Errorf("%s: the answer has no size, and does not end; if it is a large image, give it a job of its own", u.name)
+	}
+	n, err := u.Reader.Read(b)
+	u.bytes += int64(n)
+	return n, err
 }
 
 // keepWhole stores an answer that has all of an object that is being opened. An empty object, or a

@@ -44,9 +44,10 @@ type Store struct {
 	services Services // nil in a rank
 	launcher *line    // nil in the launcher
 
-	many    atomic.Bool // as given to Wait
-	probing singleflight.Group
-	traits  sync.Map // by origin
+	many      atomic.Bool // as given to Wait
+	probing   singleflight.Group
+	traits    sync.Map // by origin
+	described sync.Map // by origin: the latest URL that Describe has found
 
 	lastRoot atomic.Pointer[foundRoot] // saves round trips, since several steps of a job ask for the root of INPUT
 

@@ -130,7 +130,11 @@ func (c *Client) exchange(ctx context.Context, r *Request, u *url.URL, signed ht
 	if !isTransient(response.StatusCode, "") && !c.Knows(u.Host) {
 		c.servers.Store(u.Host, working)
 	}
-	response.Body = &download{ReadCloser: response.Body, watch: watch, count: &c.bytesRead, broken: broken}
+	body := &download{ReadCloser: response.Body, watch: watch, count: &c.bytesRead, broken: broken}
+	if r.Follow {
+		body.patience = 3 * stall
+	}
+	response.Body = body
 	return receive(r, response)
 }
 

@@ -75,12 +75,26 @@ type download struct {
 	watch  *watchdog
 	count  *atomic.Int64
 	broken func(error) error
+
+	// An answer from the web may trickle without end. After patience, it must have come at leastRate.
+	patience, waited time.Duration // 0 is endless patience
+	bytes            int64
 }
 
+// leastRate is in bytes a second.
+const leastRate = 1 << 10
+
 func (d *download) Read(b []byte) (int, error) {
+	if d.patience > 0 && d.waited > d.patience && float64(d.bytes) < leastRate*d.waited.Seconds() {
+		return 0, &failure{cause: "the server sends less than 1 KiB a second", remedy: "check the URL", final: true}
+	}
+
+	began := time.Now()
 	d.watch.watch()
 	n, err := d.ReadCloser.Read(b)
 	d.watch.rest()
+	d.waited += min(time.Since(began), watchSteps*d.watch.step) // this process may have been suspended
+	d.bytes += int64(n)
 	d.count.Add(int64(n))
 	if err != nil && err != io.EOF {
 		err = d.broken(err)

@@ -222,6 +222,8 @@ func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error)
 			}
 			if waits {
 				over, e.excused, e.excusedTime = false, e.failures, e.spent
+			} else if r.Follow && c.Knows(answer.server) && e.stalls >= strangerStalls {
+				over = true // the later URLs of a list wait for this one
 			}
 		}
 		if over {

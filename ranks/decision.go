@@ -59,6 +59,7 @@ func (r *Rank) putTile(d *stageDecision, stage int, tile kernels.Rows, rows [][]
 	err := compute.EachRow(tile.Lo, rows, d.Put)
 	stop()
 	if err != nil || r.part.Image.Stages[stage].Forgets() {
+		r.ledger.Skip(tile)
 		return err
 	}
 	r.mu.Lock()

@@ -213,7 +213,7 @@ func TestDeathsDoNotMatter(t *testing.T) {
 			job.Read.MaxPixels, job.Quality = 1<<30, 90
 			job.Checkpoint = checkpoint.Options{
 				Mode: []string{checkpoint.Off, checkpoint.Every, checkpoint.Auto}[rng.IntN(3)], Every: time.Millisecond,
-				Dir: t.TempDir(), Name: "first",
+				Dir: t.TempDir(), Name: "first", Eager: seed%4 != 0,
 			}
 			bucket := anyBucket(t, rng, job.Format)
 			for attempt := range 3 {

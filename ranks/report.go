@@ -62,6 +62,7 @@ type Result struct {
 	Since      int64  `json:"since"`
 	Rows       int64  `json:"rows"`       // finished rows of OUTPUT that this rank knows of
 	Kept       int64  `json:"kept"`       // size of the ledger in bytes
+	Unkept     int64  `json:"unkept"`     // computed rows of all stages that are not in the ledger
 	Checkpoint string `json:"checkpoint"` // why there are no more checkpoints, or ""
 	// Tried has the results of the trial calls of python and exec.
 	Tried []recipe.Kind `json:"tried,omitempty"`
@@ -92,6 +93,7 @@ func (r *Rank) Result() *Result {
 	res.Tried = r.tried
 	r.mu.Unlock()
 	res.Kept, res.Checkpoint = ledger.Status()
+	res.Unkept = ledger.Skipped()
 	ahead := r.rowsAhead()
 	r.tally.mu.Lock()
 	defer r.tally.mu.Unlock()

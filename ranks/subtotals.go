@@ -104,11 +104,12 @@ func (r *Rank) keepSubtotal(stage int, subtotal kernels.Rows) error {
 	d.have = append(d.have, subtotal) // With would join subtotals
 	r.mu.Unlock()
 	if !r.ledger.Active() {
+		r.ledger.Skip(subtotal)
 		return nil
 	}
 	rows, err := r.readSubtotal(stage, subtotal)
 	if err == nil {
-		r.ledger.Keep(r.ledgerStage(stage), subtotal, rows, false)
+		r.ledger.Keep(r.ledgerStage(stage), subtotal, rows, true)
 		r.ledger.Commit(nil)
 	}
 	return err

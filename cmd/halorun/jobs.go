@@ -257,8 +257,10 @@ func formatDuration(d time.Duration) string {
 // donePercent returns how much of a job is done, or "-" if that is unknown.
 func donePercent(r history.Row) string {
 	switch {
+	case r.Ledger != nil && r.Ledger.Computed > 0:
+		return fmt.Sprintf("%d %%", int(100*r.Ledger.Computed))
 	case r.Ledger != nil && r.Ledger.Rows > 0:
-		return fmt.Sprintf("%d %%", max(100*r.Ledger.Done/r.Ledger.Rows, int64(min(99, 100*r.Ledger.Computed))))
+		return fmt.Sprintf("%d %%", 100*r.Ledger.Done/r.Ledger.Rows)
 	case r.Ledger != nil:
 		return "0 %"
 	case r.State == observe.Done:

@@ -61,6 +61,9 @@ func (w *SegmentWriter) WriteSegment(y int, segment []byte) error {
 	return w.join(segment)
 }
 
+// Offset returns where the next segment begins in a file whose format has Parts.
+func (w *SegmentWriter) Offset() int64 { return w.to.At }
+
 // WriteRows implements Writer.
 func (w *SegmentWriter) WriteRows(y int, rows [][]byte) error {
 	if w.err != nil {

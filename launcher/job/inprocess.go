@@ -22,6 +22,19 @@ import (
 // Options.InProcess allows it, this process does such a job itself.
 const smallWork = 1 << 31
 
+// codingWork estimates the work of decoding and encoding, in the unit of smallWork. Without it, a plain conversion of
+// gigapixels would count as small, and have no checkpoints.
+func (img *image) codingWork() (work int64) {
+	const perByte = 6
+	if img.Packed || img.Least > 0 {
+		work += perByte * img.PixelsRead() * int64(img.Stages[0].In.Channels)
+	}
+	if out := img.Output; out.InChunks() || out.Encoder() != nil {
+		work += perByte * img.Rows() * int64(out.Width*out.PixelBytes())
+	}
+	return work
+}
+
 // cancelTimeout is how long a cancelled job may take to end. Its threads may then still finish
 // their tiles, but nobody uses them.
 const cancelTimeout = 200 * time.Millisecond

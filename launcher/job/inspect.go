@@ -107,7 +107,7 @@ func (r *run) inspect(ctx context.Context) (*image, error) {
 	}
 	s.reportInput(p, r.report)
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
-	small := p.Work() < smallWork && r.Store.FitsPrivate(r.Output, p.Output.Most())
+	small := p.Work()+p.codingWork() < smallWork && r.Store.FitsPrivate(r.Output, p.Output.Most())
 	p.inProcess = r.InProcess && small && !s.limited && r.code == nil && r.FolderFormat() == ""
 	if p.inProcess {
 		r.Launch.Placement, r.report.Size = r.Launch.Placement[:1], 1

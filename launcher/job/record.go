@@ -65,6 +65,7 @@ type jobRecord struct {
 	mu           sync.Mutex
 	rows         map[uint32]int64        // rows or images done, by member
 	parts        map[uint32]observe.Part // by member, for a single image
+	unkept       map[uint32]int64        // rows of parts that have no checkpoint
 	unsaved      int64                   // rows of parts since the last save
 	all          int64                   // number of images, if there are many
 	rowsOfOutput int64                   // after a trial call, or 0
@@ -124,7 +125,7 @@ const (
 func (o *Options) newRecord() *jobRecord {
 	rec := &jobRecord{
 		Options: o, disk: realDisk, stepTimeout: stepTimeout, steps: make(chan func() bool, maxSteps), advanced: make(chan struct{}, 1),
-		rows: make(map[uint32]int64), parts: make(map[uint32]observe.Part),
+		rows: make(map[uint32]int64), parts: make(map[uint32]observe.Part), unkept: make(map[uint32]int64),
 	}
 	rec.holder = lockedFolder{rec}
 	return rec
@@ -231,6 +232,9 @@ func (rec *jobRecord) save() {
 	}
 	rec.job.Rows = cmp.Or(rec.all, rec.rowsOfOutput, rec.job.Rows)
 	if all, computed, _, ok := observe.RowsOf(slices.Collect(maps.Values(rec.parts))); ok {
+		for _, rows := range rec.unkept {
+			computed -= float64(rows)
+		}
 		rec.job.Computed = max(rec.job.Computed, computed/all)
 	}
 	rec.mu.Unlock()
@@ -349,6 +353,9 @@ func (rec *jobRecord) progress(member uint32, host string, result []byte) {
 			}
 		}
 		rec.parts[member] = part
+		if !rec.eager { // a stack needs no tiles of the planes that it has finished
+			rec.unkept[member] = r.Unkept
+		}
 		rec.mu.Unlock()
 	}
 	rec.count(member, r.Rows, 0, r.Kept > 0 && (!rec.runsCode || r.Tiles > 0)) // code may fail on its first block

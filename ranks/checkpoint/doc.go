@@ -1,6 +1,6 @@
 // Package checkpoint records a rank's finished work, and restores it after a loss or in a later attempt.
 //
-//	Keep, InPlace, SaveItems ──► files in Options.Dir ──► Commit: synced, or uploaded to Options.Mirror
+//	Keep, InPlace, Append, SaveItems ──► files in Options.Dir ──► Commit: synced, or uploaded to Options.Mirror
 //
 //	Load: the head shares the files ──► Offer, Placed, Adopt ──► a new plan ──► Restore
 //

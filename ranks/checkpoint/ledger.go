@@ -41,15 +41,17 @@ type Ledger struct {
 	lost   atomic.Pointer[error]          // why OUTPUT could not be synced
 
 	spent, bytes atomic.Int64 // time (ns) and bytes of storing tiles
+	skipped      atomic.Int64 // finished rows of all stages without a record
 
 	pacer  *Pacer
 	output atomic.Pointer[func() error] // syncs OUTPUT; the latest one that Commit got
 	urgent atomic.Bool                  // Save was called, so tiles are recorded at any cost
 	closed bool                         // guarded by pacer.Hold
 
-	items   items
-	batches batches
-	loaded  loaded
+	items    items
+	batches  batches
+	appended appended
+	loaded   loaded
 }
 
 // medium makes the files in Options.Dir outlast their process.
@@ -145,6 +147,7 @@ func (l *Ledger) Close() {
 	defer l.pacer.Hold()()
 	l.closed = true
 	if w := l.writer.Load(); w != nil {
+		l.recordAppended()
 		_ = w.Close() // unsynced records may be lost
 	}
 	for _, s := range l.loaded.segments {

@@ -57,9 +57,25 @@ func (l *Ledger) record(write func(*ledger.Writer) error) {
 	}
 }
 
+// Skip counts a finished tile that gets no record.
+func (l *Ledger) Skip(tile kernels.Rows) {
+	if l != nil {
+		l.skipped.Add(int64(tile.Len()))
+	}
+}
+
+// Skipped returns the rows of these tiles. It may be called at any time.
+func (l *Ledger) Skipped() int64 {
+	if l == nil {
+		return 0
+	}
+	return l.skipped.Load()
+}
+
 // InPlace records that a tile is in OUTPUT.
 func (l *Ledger) InPlace(stage int, tile kernels.Rows, rows [][]byte) {
 	if !l.Active() {
+		l.Skip(tile)
 		return
 	}
 	l.member.Probe.Step("checkpoint", stage)
@@ -72,6 +88,7 @@ func (l *Ledger) InPlace(stage int, tile kernels.Rows, rows [][]byte) {
 // Keep stores a tile in the ledger. In mode Auto it does so only if that is cheap enough, or if always is set.
 func (l *Ledger) Keep(stage int, tile kernels.Rows, rows [][]byte, always bool) {
 	if !l.Active() {
+		l.Skip(tile)
 		return
 	}
 	n := int64(tile.Len() * len(rows[0]))
@@ -82,6 +99,7 @@ func (l *Ledger) Keep(stage int, tile kernels.Rows, rows [][]byte, always bool) 
 		}
 		allowed := autoShare * float64(time.Since(l.member.Began)) * float64(l.member.Threads)
 		if float64(l.spent.Load())+pace*float64(n) > allowed {
+			l.Skip(tile)
 			return
 		}
 	}
@@ -172,6 +190,7 @@ func (l *Ledger) Save() {
 		return
 	}
 	l.SaveItems(true)
+	l.recordAppended()
 	if l.writer.Load() != nil {
 		l.sync(l.latestOutput())
 	}

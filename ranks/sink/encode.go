@@ -73,6 +73,7 @@ func (t *tiles) encodedStage() int { return t.Stage + 1 }
 // records the tile only if that is cheap.
 func (t *tiles) encodeNew(e encoded, tile kernels.Rows, rows [][]byte, always bool) (_ encoded, err error) {
 	if e, err = t.encode(e, tile, rows); err != nil || !t.Ledger.Active() {
+		t.Ledger.Skip(tile)
 		return e, err
 	}
 	e = append(e, make([]byte, tile.Len()-1)...)

@@ -30,9 +30,13 @@ type segments struct {
 func newSegments(m *member) *segments {
 	s := &segments{stream: newStream(m)}
 	s.buffers.New = func() any { return new([]byte) }
-	s.wrote = func(segment []byte) {
+	s.wrote = func(row int, segment []byte) {
 		size := len(segment) - s.noteBytes()
 		s.joined = append(s.joined, piece{Key: len(s.joined), Sizes: []uint32{uint32(size)}, Note: bytes.Clone(segment[size:]), Written: true})
+		s.Ledger.Append(row, segment, s.noteBytes())
+		if s.Ledger.TrustsDraft() {
+			s.Ledger.Commit(nil) // the kernel writes the draft in its own time, and a checksum shows what it has not
+		}
 	}
 	s.to = filePlacer(m, s)
 	return s
@@ -41,6 +45,9 @@ func newSegments(m *member) *segments {
 // Open implements Sink.
 func (s *segments) Open(ctx context.Context, g *group.Group, resumed bool) (plan.Output, error) {
 	o, _, err := s.survey(ctx, g, resumed)
+	if err == nil && resumed && !s.complete && s.Ledger.Found() && !storage.IsAddress(s.File.Path) {
+		err = s.recover(ctx, &o)
+	}
 	s.inOrder = o.Sequential
 	switch {
 	case err != nil || s.complete:

@@ -65,13 +65,6 @@ func (f fileSite) recover(_ context.Context, done rowset.Set, placed []checkpoin
 	return g.Wait()
 }
 
-// restored counts rows that a lost member, or an earlier attempt, has written.
-func (s *inPlace) restored(rows kernels.Rows, member int) {
-	s.add(&s.written, rows)
-	s.Meter.CountRestored(member)
-	s.Meter.Rows.Add(int64(rows.Len()))
-}
-
 // offer puts the mark into the first rows that are still to be written and have room for it.
 func (f fileSite) offer(done rowset.Set) (o rowOffer, err error) {
 	header, rowBytes := f.sink.Output.Layout()

@@ -17,13 +17,14 @@ import (
 )
 
 // stream is the sink of an OUTPUT that is written from top to bottom. The threads encode their tiles, which consist of
-// whole segments, and the head joins the segments. What a lost head has received is lost, too.
+// whole segments, and the head joins the segments. What a lost head has received is lost, too, unless the
+// sink is a segments.
 type stream struct {
 	*tiles
 	// On the head:
 	writer raster.Writer // nil before the first plan
 	order  *order
-	wrote  func(segment []byte) // unless nil, gets each segment after it is written
+	wrote  func(row int, segment []byte) // unless nil, gets each segment after it is written
 }
 
 func newStream(m *member) *stream {
@@ -75,7 +76,12 @@ func (s *stream) Write(ctx context.Context, start Threads) error {
 			s.Ledger.Commit(nil)
 		} else {
 			turn := &buffers[thread]
-			if message, err = s.encodeNew(turn[1], tile, rows, false); err != nil {
+			if s.wrote != nil && !s.FromCode && s.Ledger.TrustsDraft() {
+				message, err = s.encode(turn[1], tile, rows)
+			} else {
+				message, err = s.encodeNew(turn[1], tile, rows, false)
+			}
+			if err != nil {
 				return nil, err
 			}
 			turn[0], turn[1] = message, turn[0]
@@ -200,7 +206,7 @@ func (s *stream) writeSegment(rows kernels.Rows, segment []byte) error {
 	}
 	err := w.WriteSegment(rows.Lo, segment)
 	if err == nil && s.wrote != nil {
-		s.wrote(segment)
+		s.wrote(rows.Lo, segment)
 	}
 	return err
 }

@@ -51,6 +51,13 @@ func (t *tiles) add(set *rowset.Set, rows kernels.Rows) {
 	*set = set.With(rows)
 }
 
+// restored counts rows that a lost member, or an earlier attempt, has written.
+func (t *tiles) restored(rows kernels.Rows, member int) {
+	t.add(&t.written, rows)
+	t.Meter.CountRestored(member)
+	t.Meter.Rows.Add(int64(rows.Len()))
+}
+
 // claim tells the head before a plan which rows a member holds, and which it has written.
 type claim struct {
 	Held                    []kernels.Rows

@@ -1,0 +1,93 @@
+package checkpoint
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"math"
+	"sync"
+	"time"
+
+	"halorun/internal/rowset"
+	"halorun/ranks/checkpoint/ledger"
+	"halorun/ranks/meter"
+)
+
+// The draft of a compressed file that is written in order already holds its finished bytes. So the ledger gets only
+// their sizes and checksums: a record of this stage is a tile of one row, which has a list of Appended as JSON.
+const appendedStage = batchStages - 1
+
+// appendEvery is the shortest interval between two such records.
+const appendEvery = 250 * time.Millisecond
+
+// Appended describes encoded rows that follow the rows above them in the draft of OUTPUT.
+type Appended struct {
+	Row, Size int
+	Note      []byte // what the writer needs beside the bytes in the file
+	Sum       uint64 // of both
+}
+
+// appended has what is not recorded yet.
+type appended struct {
+	mu      sync.Mutex
+	pending []Appended
+	last    time.Time
+}
+
+// TrustsDraft reports whether Append is enough for a draft on the head's disk. Other modes than Auto also keep the
+// tiles that the head has not written yet, and a ledger in a store outlasts that disk.
+func (l *Ledger) TrustsDraft() bool { return l != nil && l.onlyCheap() && l.options.Mirror == "" }
+
+// Append records that the head has written encoded rows, whose last bytes are a note. A gap would make all later
+// records useless, so those of the first seconds follow later.
+func (l *Ledger) Append(row int, encoded []byte, noteBytes int) {
+	if l == nil || l.options.Mode != Auto || l.failed.Load() != nil {
+		return
+	}
+	defer l.member.Meter.Time(meter.Checkpoint)()
+	size, a := len(encoded)-noteBytes, &l.appended
+	a.mu.Lock()
+	a.pending = append(a.pending, Appended{row, size, bytes.Clone(encoded[size:]), ledger.Sum([][]byte{encoded})})
+	due := time.Since(a.last) >= appendEvery
+	a.mu.Unlock()
+
+	if due && l.Active() {
+		l.member.Probe.Step("checkpoint", l.last)
+		l.recordAppended()
+	}
+}
+
+func (l *Ledger) recordAppended() {
+	a := &l.appended
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(a.pending) == 0 {
+		return
+	}
+	list, _ := json.Marshal(a.pending) // numbers can be marshalled
+	rows := [][]byte{list}
+	l.record(func(w *ledger.Writer) error {
+		return w.Add(entry(appendedStage, rowset.One(a.pending[0].Row), rows), rows)
+	})
+	a.pending, a.last = nil, time.Now()
+}
+
+// Appended returns the records of Append in this member's share of the ledger. Found must be true.
+func (l *Ledger) Appended() (all []Appended) {
+	for t := range l.records(Wanted{Stage: appendedStage, Height: math.MaxInt}) {
+		var some []Appended
+		if rows := t.read(); rows != nil && json.Unmarshal(rows[0], &some) == nil {
+			all = append(all, some...)
+		}
+	}
+	return all
+}
+
+// In returns the encoded rows with their note, or nil unless the draft has them at an offset.
+func (a Appended) In(draft io.ReaderAt, at int64) []byte {
+	b := append(make([]byte, a.Size, a.Size+len(a.Note)), a.Note...)
+	if _, err := draft.ReadAt(b[:a.Size], at); err != nil || ledger.Sum([][]byte{b}) != a.Sum {
+		return nil
+	}
+	return b
+}

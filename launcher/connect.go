@@ -165,7 +165,12 @@ func (l *launch) deliver(ctx context.Context, a *agentProcess) (_ *agentProcess,
 	if l.files == nil {
 		return a, nil
 	}
-	if a.delivered, err = l.files.Deliver(ctx, a.holder, a.local); err == nil {
+	a.delivered, err = l.files.Deliver(ctx, a.holder, a.local)
+	// A head without slots may have another processor, or little space. If it must take over, its ranks unpack.
+	if err == nil && (!a.local || a.host.Slots > 0) {
+		err = l.files.Unpack(ctx, a.holder)
+	}
+	if err == nil {
 		return a, nil
 	}
 	stop := new(control.Stop)

@@ -16,12 +16,14 @@ import (
 	"halorun/hostfiles"
 	"halorun/internal/readable"
 	"halorun/internal/version"
+	"halorun/internal/worker"
 	"halorun/launcher"
 	"halorun/launcher/engine"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/observe/progress"
+	"halorun/launcher/sent"
 )
 
 const (
@@ -51,7 +53,7 @@ func checkCommand() *cli.Command {
 		Usage: "test ssh, disk, memory, clocks and connections of hosts",
 		Flags: slices.Concat(hostFlags()[1:3], clusterFlags(), podFlags(), connectFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "wdir", Usage: "check the folder `DIR` in which ranks would run"},
-			jsonFlag(),
+			pythonFlag(), pythonEnvFlag(), sendFlag(), jsonFlag(),
 		}),
 		Action: onCluster(withoutArguments("hosts check", checkHosts)),
 	}
@@ -135,6 +137,13 @@ func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, err
 		config.Placement = append(config.Placement, i)
 	}
 	var err error
+	if config.Send, spec.Code, err = codeToCheck(ctx, c); err != nil {
+		return nil, asUsageError(err)
+	}
+	if config.Send != nil {
+		log := newCommandLog(false, false)
+		config.Notices = func(text string) { log.Info(nameFlags(text)) }
+	}
 	if config.Spec, err = json.Marshal(spec); err != nil {
 		return nil, err
 	}
@@ -145,6 +154,28 @@ func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, err
 	found := newCheck(result, config.RemotePath, err)
 	found.addRemedy(spec.Network)
 	return found, nil
+}
+
+// codeToCheck returns what a job with the same flags would send, and how it would start Python. Both are nil unless the
+// command line has such flags.
+func codeToCheck(ctx context.Context, c *cli.Context) (*sent.Set, *member.Code, error) {
+	typed := func(name string) bool { return c.IsSet(name) && !fromVariable(c, name) }
+	if !typed("python") && !typed("send") && !c.IsSet("python-env") {
+		return nil, nil, nil
+	}
+	o := job.Options{Python: pythonOf(c), PythonEnv: c.String("python-env"), Send: c.StringSlice("send")}
+	code := &member.Code{Config: worker.Config{Python: o.Python}}
+	code.Dir, _ = os.Getwd() // without one, Python starts where its rank does
+
+	_, err := o.OpenPythonEnv(ctx) // without a reader, there is nothing to release
+	if err != nil || len(o.Send) == 0 {
+		return o.Launch.Send, code, err
+	}
+	set, err := o.ScanSend(ctx, nil, nil)
+	if err == nil {
+		code.UseSent(set)
+	}
+	return o.Launch.Send, code, err
 }
 
 // newCheck combines the reports of the launcher and of the processes on the hosts.
@@ -166,7 +197,7 @@ func newCheck(result *launcher.Result, remotePath string, failure error) *check 
 		switch {
 		case h.Err != nil:
 			one.Program = ""
-			one.Problems = append(one.Problems, oneLine(h.Err.Error()))
+			one.Problems = append(one.Problems, oneLine(nameFlags(h.Err.Error())))
 		case h.Sent > 0 || h.Fetched:
 			one.Program = "sent"
 		case remotePath != "" && !h.Local:
@@ -216,6 +247,9 @@ func (h *hostCheck) findProblems(p member.Probed) {
 		problem("%s; create it, or choose another folder with --wdir", p.Facts.FolderError)
 	case p.Facts.Folder != "" && p.Facts.DiskFreeBytes < minDisk:
 		problem("%s has only %s left; 'df -h %[1]s' there shows more, or choose another folder with --wdir", p.Facts.Folder, readable.Bytes(float64(p.Facts.DiskFreeBytes)))
+	}
+	if p.PythonError != "" {
+		h.Problems = append(h.Problems, oneLine(p.PythonError))
 	}
 	if p.Facts.Cores > 0 && p.Facts.MemoryAvailable < minMemory {
 		problem("only %s of memory is free; 'ps aux --sort -rss | head' there shows what uses it", readable.Bytes(float64(p.Facts.MemoryAvailable)))
@@ -271,6 +305,9 @@ func (c *check) print(to io.Writer, colours bool) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
+	if err := c.printPythons(to); err != nil {
+		return err
+	}
 	if err := c.printPairs(to, func(s string) string { return paint(31, s) }); err != nil {
 		return err
 	}
@@ -284,6 +321,18 @@ func (c *check) print(to io.Writer, colours bool) error {
 		fmt.Fprintln(to, ">", a)
 	}
 	return nil
+}
+
+// printPythons lists the hosts whose Python was checked, and works.
+func (c *check) printPythons(to io.Writer) error {
+	w, header := newColumns(to), "\nHOST\tPYTHON\tNUMPY\n"
+	for _, h := range c.Hosts {
+		if h.Python != "" {
+			fmt.Fprintf(w, "%s%s\t%s\t%s\n", header, h.Host, oneLine(h.Python), oneLine(h.NumPy))
+			header = ""
+		}
+	}
+	return w.Flush()
 }
 
 // printPairs summarizes the connections between hosts and lists those that failed.

@@ -22,7 +22,7 @@ var topics = []cmdline.Topic{
 	{Heading: "for stacks and planes", Flags: "page project stack axes series"},
 	{Heading: "for reading", Flags: "input-level reader geometry strict login with with-filter with-nodata grid"},
 	{Heading: "for many images", Flags: "output-name update fail-fast allow-failures pictures-log null list-dir split-pixels"},
-	{Heading: "for your own code", Flags: "mask python send"},
+	{Heading: "for your own code", Flags: "mask python python-env send"},
 	{Heading: "for job files and plans", Flags: "job print-job dry-run"},
 	{Heading: "for processes and memory", Flags: "np threads memory scratch-dir tile-rows bind-to x wdir"},
 	{Heading: "for limits", Flags: "timeout max-pixels max-bytes max-ops max-time max-pictures max-stored max-queue min-free"},

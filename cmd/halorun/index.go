@@ -15,7 +15,7 @@ func forIndex(name string) bool {
 	if recipe.SettingNamed(name) != nil {
 		return name == "bands" || name == "scale" || name == "strict"
 	}
-	return !slices.Contains([]string{"job", "print-job", "tile-rows", "python", "send", "overwrite", "table", "qupath", "fsync", "keep-times", "output-name", "split-pixels", "with", "mask",
+	return !slices.Contains([]string{"job", "print-job", "tile-rows", "python", "python-env", "send", "overwrite", "table", "qupath", "fsync", "keep-times", "output-name", "split-pixels", "with", "mask",
 		"with-nodata", "reader", "reader-form"}, name)
 }
 

@@ -32,7 +32,7 @@ func infoCommand() *cli.Command {
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "json", Usage: "print JSON: a list with an object for each FILE"},
 			&cli.BoolFlag{Name: "stats", Usage: "also print minimum, maximum, mean, deviation and percentiles of each band"},
-			readerFlags()[0], pythonFlag(), loginFlag(),
+			readerFlags()[0], pythonFlag(), pythonEnvFlag(), loginFlag(),
 		}, statsFlags()...),
 		Action: func(c *cli.Context) error {
 			if c.Bool("stats") {
@@ -94,6 +94,11 @@ func describeFiles(c *cli.Context) (failure error) {
 		return err
 	}
 	defer stop()
+	release, err := openReaderEnv(c)
+	if err != nil {
+		return err
+	}
+	defer release()
 	var all []describedFile
 	stores := storesOf(c)
 	for _, name := range c.Args().Slice() {

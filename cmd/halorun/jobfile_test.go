@@ -63,7 +63,7 @@ var samples = map[string][]string{
 	"np": {"1", "7"}, "host": {"a:2,b:8", "vm[01-03]:4"}, "map-by": {"slot", "node"}, "threads": {"3"}, "tile-rows": {"1", "99"},
 	"format": {"png", "TIFF"}, "quality": {"1", "77", "keep"}, "compression": {"3", "zstd:4"}, "table": {"t.csv"}, "report": {"r.json", "4", "a b: c #d"}, "timeout": {"90s", "1h3m"},
 	"with": {"nir=a,b=c.tif", "dark=d/{{x}}: y.tif"}, "with-filter": {"area"}, "with-nodata": {"nir=0"}, "grid": {"union"},
-	"qupath": {"auto"}, "channels": {"measurements"}, "mask": {"tissue.png"}, "send": {"weights.pt"}, "reader": {"gdal"},
+	"qupath": {"auto"}, "channels": {"measurements"}, "mask": {"tissue.png"}, "send": {"weights.pt"}, "python-env": {"env.tar.gz"}, "reader": {"gdal"},
 	"block": {"256"}, "block-z": {"64"}, "pixel-size": {"0.325um", "1,2,3nm"}, "subsampling": {"444"}, "dpi": {"300", "204x98"}, "pyramid-filter": {"mode"},
 	"geometry": {"4x5x3:2"}, "stack": {"t"}, "axes": {"zyx"}, "series": {"0", "3"}, "page": {"2", "10-20"}, "input-level": {"1", "auto"}, "bands": {"2", "4,3,2"}, "scale": {"0,4095", "auto"}, "project": {"max", "t:std"}, "depth": {"keep", "16"}, "nodata": {"file", "-9999"}, "background": {"white", "#ff8000", "1;2;3"}, "max-pixels": {"123456789012"}, "memory": {"256MiB", "300000000"},
 	"scratch-dir": {"/tmp"}, "checkpoint": {"off", "all", "2.5"}, "checkpoint-dir": {"kept"}, "verify-input": {"full"}, "ssh": {"ssh -F 'x'"},
@@ -96,7 +96,7 @@ func TestPrintJob(t *testing.T) {
 			case f.Name == "resume": // excludes --checkpoint off
 			case f.Name == "key-file": // needs --join-listen
 			case f.Name == "with" || f.Name == "with-nodata": // they need operations that use a partner; see TestPartnersInJobFiles
-			case f.Name == "send" || f.Name == "mask": // they need python or exec
+			case f.Name == "send" || f.Name == "python-env" || f.Name == "mask": // they need python or exec
 			case f.Name == "join-listen":
 				args = append(args, "--join-listen", values[0], "--key-file", samples["key-file"][0])
 			case f.Name == "block" || f.Name == "pyramid-filter": // they need a TIFF, with levels

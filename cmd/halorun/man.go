@@ -52,7 +52,7 @@ func manPage(app *cli.App) *cmdline.Page {
 			{What: "~/.local/state/halorun/run", Meaning: "sockets of running jobs and servers, for halorun top, jobs and hosts"},
 			{What: "~/.local/state/halorun/tasks", Meaning: "with --cluster: where task 0 leaves its address for the other tasks"},
 			{What: "~/.cache/halorun", Meaning: "on other hosts: the copy of halorun"},
-			{What: "~/.cache/halorun/sent", Meaning: "on other hosts: the files of --send"},
+			{What: "~/.cache/halorun/sent", Meaning: "the files of --send, and the environments of --python-env"},
 			{What: "~/.cache/halorun/codec", Meaning: "compiled code for HEIC, AVIF and WebP; may be deleted at any time"},
 			{What: ".NAME.halorun-*", Meaning: "next to OUTPUT: the unfinished image"},
 			{What: "OUTPUT/failed.tsv", Meaning: "with many images: those that failed, and why"},

@@ -17,7 +17,7 @@ const measureUsage = "IMAGE LABELS TABLE"
 
 // measureFlags returns the flags of run that measure has. It writes no images, and runs no code but a reader.
 func measureFlags() []cli.Flag {
-	lacks := []string{"overwrite", "keep-times", "table", "send"}
+	lacks := []string{"overwrite", "keep-times", "table"}
 	for _, f := range slices.Concat(jobFileFlags(), imageFlags(), partnerFlags()) {
 		lacks = append(lacks, f.Names()[0])
 	}

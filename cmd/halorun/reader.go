@@ -13,6 +13,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/worker"
 	"halorun/kernels"
+	"halorun/launcher/job"
 	"halorun/launcher/job/listing"
 )
 
@@ -25,6 +26,28 @@ func readerFlags() []cli.Flag {
 
 func pythonFlag() cli.Flag {
 	return &cli.StringFlag{Name: "python", Value: "python3", Usage: "run the operation python and --reader with the interpreter `PATH` on each host; it needs NumPy"}
+}
+
+func pythonEnvFlag() cli.Flag {
+	return &cli.StringFlag{Name: "python-env", Usage: "run python, exec and --reader in the environment that conda-pack or venv-pack has put into `FILE`; each host gets and unpacks it once"}
+}
+
+// pythonOf returns --python. The interpreter of --python-env comes before one that a variable names for all jobs.
+func pythonOf(c *cli.Context) string {
+	if c.String("python-env") != "" && fromVariable(c, "python") && !fromVariable(c, "python-env") {
+		return "python3"
+	}
+	return absProgram(c.String("python"))
+}
+
+// openReaderEnv unpacks --python-env for a command that runs a reader, but no job.
+func openReaderEnv(c *cli.Context) (release func(), err error) {
+	o := job.Options{Log: newCommandLog(c.Bool("quiet"), false)}
+	if c.String("reader") != "" {
+		o.PythonEnv, o.Read.Reader = c.String("python-env"), new(worker.Reader)
+	}
+	release, err = o.OpenPythonEnv(c.Context)
+	return release, asUsageError(err)
 }
 
 // readerOf returns the Python reader for an input, or nil without --reader.
@@ -49,7 +72,7 @@ func readerOf(c *cli.Context, input *string) (*worker.Reader, error) {
 	case *input == "-":
 		return nil, usage("--reader needs a file that it can open by its name, not stdin; save it to a file")
 	}
-	r.Python, r.Calls, r.Form = absProgram(c.String("python")), c.Int("threads"), c.String("reader-form")
+	r.Python, r.Calls, r.Form = pythonOf(c), c.Int("threads"), c.String("reader-form")
 	r.Timeout = timeout
 	r.Dir, _ = os.Getwd() // without one, the reader starts where its rank does
 	if r.Form == "" {

@@ -57,8 +57,10 @@ func resumeCommand() *cli.Command {
 				}
 			}
 			args := resumed(j, given, clusterOf(c) != nil)
-			// Operations, --python, --send and --reader can all bring code into a job.
-			if kernels.RunsCode(j.OpenOps()) || len(python) > 0 || len(j.Flags["send"]) > 0 || len(j.Flags["reader"])+len(j.Flags["reader-form"]) > 0 {
+			bringsCode := slices.ContainsFunc([]string{"python-env", "send", "reader", "reader-form"}, func(name string) bool {
+				return len(j.Flags[name]) > 0
+			})
+			if kernels.RunsCode(j.OpenOps()) || len(python) > 0 || bringsCode {
 				if err := prepareStoredCode(j, shared || j.Foreign, args); err != nil {
 					return err
 				}
@@ -128,7 +130,7 @@ func resumed(j *jobs.Job, given map[string][]string, granted bool) []string {
 var placementFlags = []string{"np", "hostfile", "host", "oversubscribe", "map-by", "spare", "cluster"}
 
 // pathFlags lists the flags whose value is a file or folder.
-var pathFlags = []string{"hostfile", "table", "report", "output-dir", "log-file", "checkpoint-dir", "pictures-log", "list-dir", "metrics-file", "key-file"}
+var pathFlags = []string{"hostfile", "table", "report", "output-dir", "log-file", "checkpoint-dir", "pictures-log", "list-dir", "metrics-file", "key-file", "python-env"}
 
 // flagsOf returns the flags that were given, by name, with absolute paths.
 func flagsOf(c *cli.Context) map[string][]string {

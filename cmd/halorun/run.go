@@ -68,8 +68,8 @@ func runCommand() *cli.Command {
 			cmdline.OneOf(&cli.StringFlag{Name: "bind-to", Value: "none", Usage: "`core`: give each rank its own cores; none: let the kernel decide"}, "core", "none"),
 			&cli.StringSliceFlag{Name: "x", Usage: "set `NAME[=VALUE]` in the ranks' environment; can be repeated"},
 			cmdline.Matching(&cli.StringFlag{Name: "wdir", Usage: "run the ranks in the folder `DIR`"}, absolute, `^/`),
-			pythonFlag(),
-			&cli.StringSliceFlag{Name: "send", Usage: "take the file or folder `PATH`, such as a module or weights, to all hosts for python and exec; can be repeated"},
+			pythonFlag(), pythonEnvFlag(),
+			sendFlag(),
 			&cli.BoolFlag{Name: "tag-output", Usage: "put [rank@host] before each line that a rank prints"},
 			&cli.StringFlag{Name: "output-dir", Usage: "write what each rank prints to a file of its own in `DIR`"},
 		}),
@@ -354,7 +354,7 @@ func (o *runOptions) checkExisting(ctx context.Context) error {
 // too.
 func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	o.Threads, o.TileRows, o.Fsync, o.Scratch = c.Int("threads"), c.Int("tile-rows"), c.Bool("fsync"), c.String("scratch-dir")
-	o.Python, o.OwnThreads = absProgram(c.String("python")), c.IsSet("threads")
+	o.Python, o.OwnThreads = pythonOf(c), c.IsSet("threads")
 	if err := parseRecipe(c, &o.Recipe); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -10,26 +11,37 @@ import (
 	"halorun/kernels"
 )
 
-// parseSend parses --send, after the flags of checkpoints. Its paths are recorded as they are given, since
-// 'halorun resume' enters the job's directory.
+func sendFlag() cli.Flag {
+	return &cli.StringSliceFlag{Name: "send", Usage: "take the file or folder `PATH`, such as a module or weights, to all hosts for python and exec; can be repeated"}
+}
+
+// parseSend parses --send and --python-env, after the flags of checkpoints. The paths of --send are recorded as they
+// are given, since 'halorun resume' enters the job's directory.
 func (o *runOptions) parseSend(c *cli.Context) error {
-	paths := c.StringSlice("send")
-	switch {
-	case len(paths) == 0:
-		return nil
-	case kernels.RunsCode(o.Ops), len(o.Ops) == 0 && c.Bool("print-job"):
-	case fromVariable(c, "send"): // a variable is for all jobs
-		delete(o.Checkpoint.Flags, "send")
-		return nil
-	default:
-		return usage("--send works only with the operations python and exec")
+	given := map[string][]string{"send": c.StringSlice("send")}
+	if archive := c.String("python-env"); archive != "" {
+		given["python-env"] = []string{archive}
 	}
-	for _, path := range paths {
-		if path == "" || storage.IsAddress(path) {
-			return usage("--send %.200q: name a file or folder of this machine", secret.HideName(path))
+	for _, flag := range []string{"send", "python-env"} {
+		switch {
+		case len(given[flag]) == 0, o.runsCode(), len(o.Ops) == 0 && c.Bool("print-job"):
+		case fromVariable(c, flag): // a variable is for all jobs
+			delete(o.Checkpoint.Flags, flag)
+			delete(given, flag)
+		default:
+			return usage("--%s works only with the operations python and exec, or with --reader", flag)
+		}
+		for _, path := range given[flag] {
+			if path == "" || storage.IsAddress(path) {
+				return usage("--%s %.200q: name a file or folder of this machine", flag, secret.HideName(path))
+			}
 		}
 	}
-	o.Send = paths
+
+	o.Send, o.PythonEnv = given["send"], cmp.Or(given["python-env"]...)
+	if len(o.Send) == 0 {
+		return nil
+	}
 	for _, flag := range append(slices.Clip(pathFlags), "job", "log-db") {
 		o.Unsent = append(o.Unsent, c.String(flag))
 	}

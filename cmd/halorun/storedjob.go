@@ -22,8 +22,8 @@ var storedFlags = []string{
 	"max-restarts", "on-failure", "quiet", "verbose", "progress", "log-format", "no-history", "tag-output", "with-nodata",
 	"keep-times", "qupath",
 	"with", "mask", // name files to read, as INPUT does
-	"table",                                   // checkStoredTable limits where it may lie
-	"python", "send", "reader", "reader-form", // only for the command that prepareStoredCode prints: resume refuses such a job
+	"table",                                                 // checkStoredTable limits where it may lie
+	"python", "python-env", "send", "reader", "reader-form", // only for the command that prepareStoredCode prints: resume refuses such a job
 }
 
 // flagsForStore returns the flags of a job in a store. Those that may not be there keep only their names.

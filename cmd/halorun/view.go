@@ -38,7 +38,7 @@ func viewCommand() *cli.Command {
 			cmdline.AnyOf(&cli.StringFlag{Name: "scale", DefaultText: "0,255 for 8 bits, else auto", Usage: "begin with `MIN,MAX` as black and white; auto: the 0.5 and 99.5 percentiles of a small level"}, source.ScaleAuto),
 			cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: raster.NodataFile, Usage: "show samples of the value `V` as transparent: a number, nan, file for GDAL's tag or mask, or none"}, raster.NodataFile, raster.NodataNone, "nan"),
 			&cli.StringFlag{Name: "background", DefaultText: "a chequered pattern", Usage: "show `COLOUR` behind alpha: white, ff8000 or 255,128,0"},
-			readerFlags()[0], pythonFlag(),
+			readerFlags()[0], pythonFlag(), pythonEnvFlag(),
 		}, slices.DeleteFunc(readFlags(), func(f cli.Flag) bool { return !slices.Contains(asInRun, f.Names()[0]) }), []cli.Flag{
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:0", DefaultText: "a free port on this machine", Usage: "answer requests at `ADDR`; :8080: only this machine, 0.0.0.0:8080: all networks"},
 		}, clientFlags(), []cli.Flag{
@@ -106,6 +106,11 @@ func viewFile(c *cli.Context) error {
 
 // show opens the image and its labels, and serves them until ctx ends.
 func (s *serveOptions) show(ctx context.Context, c *cli.Context, shown tiles.Config) (err error) {
+	release, err := openReaderEnv(c)
+	if err != nil {
+		return err
+	}
+	defer release()
 	name, layers := c.Args().First(), c.Args().Tail()
 	if shown.Read.Reader, err = readerOf(c, &name); err != nil {
 		return err

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/machine"
+	"halorun/internal/pythonenv"
 	"halorun/internal/secret"
 )
 
@@ -69,6 +70,7 @@ func (pool *Pool) startProcess(args, env []string, prints *os.File) (_ *process,
 	for _, f := range theirs[:2] {
 		_, _ = unix.FcntlInt(f.Fd(), unix.F_SETPIPE_SZ, size) // small pipes are only slower
 	}
+	args = pythonenv.Activated(os.Getenv(pythonenv.PrefixVariable), args...)
 	cmd := &exec.Cmd{
 		Path: "/proc/self/exe", Args: append([]string{keeperName, strconv.Itoa(syscall.Getpgrp())}, args...), Env: env,
 		Stdin: theirs[0], Stdout: theirs[1], Stderr: theirs[2], ExtraFiles: []*os.File{theirs[lifelineFD], prints},

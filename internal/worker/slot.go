@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/codec/npy"
+	"halorun/internal/pythonenv"
 	"halorun/kernels"
 )
 
@@ -118,7 +119,16 @@ func (s *slot) ready(ctx context.Context, code kernels.UserCode) error {
 }
 
 // findInterpreter returns choices if that is a program, or else the first of its parts between colons that is one.
+// An interpreter that was sent with the job comes first, then one in the job's environment.
 func findInterpreter(choices string) (string, error) {
+	choices = cmp.Or(os.Getenv(pythonenv.SentVariable), choices)
+	if prefix := os.Getenv(pythonenv.PrefixVariable); prefix != "" && !strings.Contains(choices, "/") {
+		if python, err := exec.LookPath(prefix + "/bin/" + choices); err == nil {
+			return python, nil
+		} else if choices == "python3" {
+			return prefix + "/bin/python", nil
+		}
+	}
 	_, err := exec.LookPath(choices)
 	if err == nil {
 		return choices, nil
@@ -128,11 +138,11 @@ func findInterpreter(choices string) (string, error) {
 			return python, nil
 		}
 	}
-	return "", fmt.Errorf("cannot run %s: %w; install Python with NumPy there, or name an interpreter with --python", choices, errors.Unwrap(err))
+	return "", fmt.Errorf("cannot run %s: %w; install Python with NumPy there, name one with --python, or send one with --python-env", choices, errors.Unwrap(err))
 }
 
 func (s *slot) start(code kernels.UserCode) (err error) {
-	if check := s.pool.Starting; check != nil {
+	for _, check := range s.pool.Starting {
 		if err := check(); err != nil {
 			return err
 		}

@@ -205,6 +205,8 @@ func (a *agent) handleMessages() error {
 			a.takeFiles(m)
 		case *control.Fetch:
 			a.fetchFiles(m)
+		case *control.Unpack:
+			a.answerStock(func(*control.Stock) error { return a.stock.Unpack() })
 		case *control.Start:
 			a.stopSharing() // a rank may need the port
 			if !a.begun.Swap(true) && m.NoticeURL != "" {

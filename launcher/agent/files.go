@@ -64,6 +64,7 @@ func (a *agent) fetchFiles(m *control.Fetch) {
 // answerStock does work in the background, so that a slow disk stops no heartbeats.
 func (a *agent) answerStock(work func(*control.Stock) error) {
 	s, done := a.stock, make(chan *control.Stock, 1)
+	before := s.Progress()
 	s.working.Go(func() {
 		answer := new(control.Stock)
 		if err := work(answer); err != nil {
@@ -79,7 +80,7 @@ func (a *agent) answerStock(work func(*control.Stock) error) {
 				a.send(answer)
 				return
 			case <-time.After(busyEvery):
-				a.send(&control.Stock{Busy: true, Progress: s.Progress()})
+				a.send(&control.Stock{Busy: true, Progress: s.Progress() - before})
 			}
 		}
 	}()

@@ -21,13 +21,16 @@ type Fetch struct {
 	Token   string `json:"token"` // the secret that the sharing agent demands
 }
 
+// Unpack tells an agent that has all files to unpack their Python environment. It answers with Stock.
+type Unpack struct{}
+
 // FilesMember stands for the agent itself in Data and Credit.
 const FilesMember = math.MaxUint32
 
 // Stock says which files a host has. While an agent works on its answer, it regularly sends one that is Busy.
 type Stock struct {
 	Busy     bool  `json:"busy"`
-	Progress int64 `json:"progress"` // grows unless the work hangs
+	Progress int64 `json:"progress"` // about the bytes of this work so far; grows unless the work hangs
 
 	Complete bool   `json:"complete"`
 	Lacks    int64  `json:"lacks"`    // bytes

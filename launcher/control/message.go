@@ -409,6 +409,7 @@ var made = [...]func() Message{
 	44: func() Message { return new(Fetch) },
 	45: func() Message { return new(Stock) },
 	46: func() Message { return new(Stalled) },
+	47: func() Message { return new(Unpack) },
 }
 
 func (*Hello) kind() byte        { return 1 }
@@ -457,6 +458,7 @@ func (*Files) kind() byte        { return 43 }
 func (*Fetch) kind() byte        { return 44 }
 func (*Stock) kind() byte        { return 45 }
 func (*Stalled) kind() byte      { return 46 }
+func (*Unpack) kind() byte       { return 47 }
 
 // appendBody appends the message's body to b.
 func (d *Data) appendBody(b []byte) []byte {

@@ -22,6 +22,9 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	defer lines.close()
 	spec.Network, spec.Inject, spec.Code, spec.Addresses = r.Network, r.Inject, r.code, r.Store.Remote != nil
 	c := r.Launch
+	if c.Send != nil {
+		spec.PythonEnv = c.Send.Environment
+	}
 	if err := spec.Configure(&c); err != nil {
 		return nil, err
 	}

@@ -55,6 +55,11 @@ type PlannedImage struct {
 func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 	o.setDefaults()
 	r := newRun(&o, nil)
+	release, err := o.OpenPythonEnv(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
 	if o.Many != nil {
 		many, err := r.planImages(ctx)
 		if err != nil {

@@ -45,7 +45,11 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	}
 	usage := watchUsage(ctx)
 	r.stopOpeningWatch = r.watchOpening(ctx)
-	err := do(ctx)
+	release, err := o.OpenPythonEnv(ctx)
+	defer release()
+	if err == nil {
+		err = do(ctx)
+	}
 	r.stopOpeningWatch()
 	if err == errFinished { // the earlier job may have been killed after its commit
 		err = r.listLabels(ctx)

@@ -6,13 +6,55 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"halorun/internal/raster"
+	"halorun/internal/worker"
 	"halorun/launcher/job/listing"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/sent"
 )
+
+// OpenPythonEnv adds the archive of PythonEnv to what the job sends. A reader also runs in this process, which then uses
+// the environment until release is called.
+func (o *Options) OpenPythonEnv(ctx context.Context) (release func(), err error) {
+	release = func() {}
+	if o.PythonEnv == "" {
+		return release, nil
+	}
+	archive, err := sent.ScanEnvironment(ctx, o.PythonEnv)
+	if err != nil {
+		return release, &OptionError{"python-env", err}
+	}
+	o.Launch.Send = o.Launch.Send.WithEnvironment(archive)
+	if o.Read.Reader == nil {
+		return release, nil
+	}
+
+	slow := time.AfterFunc(3*time.Second, func() { o.Log.Info("unpacking " + o.PythonEnv + " on this machine, for the reader") })
+	defer slow.Stop()
+	unuse, err := sent.UseEnvironment(ctx, archive)
+	if err != nil {
+		return release, &worker.StartError{Text: err.Error()}
+	}
+	return unuse, nil
+}
+
+// ScanSend adds the files of option send to what the job sends. unsent and code are as for sent.Scan.
+func (o *Options) ScanSend(ctx context.Context, unsent, code []string) (*sent.Set, error) {
+	set, err := sent.Scan(ctx, o.Send, append(unsent, o.PythonEnv), code)
+	if err != nil {
+		return nil, &OptionError{"send", err}
+	}
+	set.FindPython(o.Python)
+	earlier := o.Launch.Send
+	o.Launch.Send = set
+	if o.PythonEnv != "" {
+		o.Launch.Send = set.WithEnvironment(*earlier.Environment)
+	}
+	return set, nil
+}
 
 // scanSent sums the files of option send, and tells the code where to find them.
 func (r *run) scanSent(ctx context.Context) error {
@@ -22,18 +64,21 @@ func (r *run) scanSent(ctx context.Context) error {
 	if err := r.checkSendsNoOutput(); err != nil {
 		return err
 	}
+	if r.code == nil { // the files are for a reader
+		_, err := r.ScanSend(ctx, r.unsent(ctx), nil)
+		return err
+	}
 	var code []string
 	for _, call := range r.code.Calls {
 		if call.Path != "" {
 			code = append(code, call.Path)
 		}
 	}
-	set, err := sent.Scan(ctx, r.Send, r.unsent(ctx), code)
+	set, err := r.ScanSend(ctx, r.unsent(ctx), code)
 	if err != nil {
-		return &OptionError{"send", err}
+		return err
 	}
-	r.Launch.Send, r.code.Dir, r.code.Imports = set, set.Dir, set.Imports()
-	r.code.Sent, r.code.Paths = set.Files[:min(len(set.Files), sent.ListedFiles)], make(map[string]string)
+	r.code.UseSent(set)
 	for i, path := range code {
 		r.code.Paths[path] = set.Code[i]
 	}

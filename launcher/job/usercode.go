@@ -15,10 +15,10 @@ import (
 	"halorun/ranks/sink"
 )
 
-// loadCode sets r.code if the chain has python or exec.
+// loadCode sets r.code if the chain has python or exec, and finds the files to send.
 func (r *run) loadCode(ctx context.Context, chain kernels.Chain) error {
 	if chain.UserCode() == nil {
-		return nil
+		return r.scanSent(ctx)
 	}
 	files, err := chain.CodeFiles()
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"halorun/internal/machine"
+	"halorun/internal/pythonenv"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/launcher/client"
@@ -26,6 +27,12 @@ type Code struct {
 	Sent []sent.File `json:"sent,omitempty"`
 }
 
+// UseSent tells the code where it finds the files of option send.
+func (c *Code) UseSent(set *sent.Set) {
+	c.Dir, c.Imports = set.Dir, set.Imports()
+	c.Sent, c.Paths = set.Files[:min(len(set.Files), sent.ListedFiles)], make(map[string]string)
+}
+
 // newPool returns a Pool whose code finds the sent files where this host has them.
 func (c *Code) newPool(place worker.Place) *worker.Pool {
 	root := os.Getenv(sent.RootVariable)
@@ -37,14 +44,14 @@ func (c *Code) newPool(place worker.Place) *worker.Pool {
 	}
 	pool := worker.NewPool(c.Config, place)
 	var mu sync.Mutex
-	pool.Starting = func() error {
+	pool.Starting = append(pool.Starting, func() error {
 		mu.Lock()
 		defer mu.Unlock()
 		if err := sent.Unchanged(c.Sent); err != nil {
 			return fmt.Errorf("%w; restore it and resume the job, or start again", err)
 		}
 		return nil
-	}
+	})
 	return pool
 }
 
@@ -86,6 +93,12 @@ func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
 	place := placeOf(self)
 	place.Threads = cmp.Or(s.Code.Threads, max(1, machine.CPUs()/place.LocalSize))
 	pool := s.Code.newPool(place)
+	if s.PythonEnv != nil && os.Getenv(pythonenv.PrefixVariable) == "" { // a head without slots has not unpacked it
+		pool.Starting = append(pool.Starting, sync.OnceValue(func() error {
+			_, err := sent.UseEnvironment(self.Context(), *s.PythonEnv) // a later job releases it
+			return err
+		}))
+	}
 	pool.Imported = func(ctx context.Context, e worker.Environment) { sendImported(ctx, self, place, e) }
 	return pool
 }

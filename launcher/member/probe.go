@@ -12,6 +12,8 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/machine"
+	"halorun/kernels"
+	"halorun/launcher/client"
 	"halorun/launcher/control"
 )
 
@@ -23,12 +25,17 @@ type Facts struct {
 	Folder          string `json:"folder"` // the working folder
 	DiskFreeBytes   uint64 `json:"disk_free_bytes"`
 	FolderError     string `json:"folder_error"`
+
+	// These versions are known only if the check has asked for them.
+	Python string `json:"python,omitempty"`
+	NumPy  string `json:"numpy,omitempty"`
 }
 
 // Probed is the report of a probe.
 type Probed struct {
-	Facts Facts      `json:"facts"`
-	Ways  []comm.Way `json:"ways"`
+	Facts       Facts      `json:"facts"`
+	Ways        []comm.Way `json:"ways"`
+	PythonError string     `json:"python_error"`
 }
 
 // probeMain runs a probe, which checks a host and its connections.
@@ -43,11 +50,24 @@ func probeMain(ctx context.Context) error {
 	}
 	p := Probed{Facts: findFacts()}
 	p.Ways, err = comm.Probe(self.Context(), config)
+	if spec.Code != nil && self.Rank < self.Ranks {
+		p.findPython(self, spec.Code)
+	}
 	result, _ := json.Marshal(p)
 	if err != nil {
 		return self.Fail(control.StatusStart, err.Error(), result, causedByOtherRank(err))
 	}
 	return self.Done(result)
+}
+
+// findPython loads a function as a job would.
+func (p *Probed) findPython(self *client.Rank, code *Code) {
+	const name = "check"
+	code.Calls = []kernels.UserCode{{Op: "python", Path: "<halorun>/" + name, Sum: name}}
+	code.Files = map[string][]byte{name: []byte("import numpy\ndef same(block): return block\n")}
+	found := (&SpareOrder{Host: self.Host, Rank: self.Rank, Code: code}).check(self.Context())
+	p.Facts.Python, p.Facts.NumPy = found.Environment.Python, found.Environment.Modules["numpy"]
+	p.PythonError = found.Error
 }
 
 // findFacts collects the facts about this host.

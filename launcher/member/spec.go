@@ -12,6 +12,7 @@ import (
 	"halorun/internal/version"
 	"halorun/launcher"
 	"halorun/launcher/client"
+	"halorun/launcher/sent"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 )
@@ -37,6 +38,8 @@ type Spec struct {
 	Network Network     `json:"network"`
 	Inject  []Injection `json:"inject"`
 	Code    *Code       `json:"code,omitempty"` // set if the job has python or exec
+	// PythonEnv is the archive of option python-env on the head, or nil.
+	PythonEnv *sent.File `json:"python_env,omitempty"`
 	// Addresses says that the launcher answers the questions of a remote.Store.
 	Addresses bool `json:"addresses"`
 	// Traffic is set instead of Job for the ranks of TrafficName.

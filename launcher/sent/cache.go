@@ -108,8 +108,10 @@ func (j *jobFolder) evict(bytes int64) error {
 type StoreError struct{ Err error }
 
 func (e *StoreError) Error() string {
-	return fmt.Sprintf("cannot store the files of option send: %v; free some space, or set XDG_CACHE_HOME on the host to another folder", e.Err)
+	return fmt.Sprintf("cannot store the files of option send or option python-env: %v; %s", e.Err, storeRemedy)
 }
+
+const storeRemedy = "free some space, or set XDG_CACHE_HOME on the host to another folder"
 
 func (e *StoreError) Unwrap() error { return e.Err }
 
@@ -137,7 +139,7 @@ func prune(cache string, kept int64, now time.Time) {
 	for _, e := range slices.Backward(entries) { // jobs come first, since their links count as use
 		info, err := e.Info()
 		switch path := filepath.Join(cache, e.Name()); {
-		case err != nil:
+		case err != nil, e.Name() == pythonName:
 		case !strings.HasPrefix(e.Name(), jobPrefix):
 			if info.Sys().(*syscall.Stat_t).Nlink == 1 {
 				unused = append(unused, info)
@@ -146,6 +148,7 @@ func prune(cache string, kept int64, now time.Time) {
 			_ = os.RemoveAll(path)
 		}
 	}
+	defer pruneEnvironments(cache, int(min(kept, keptEnvironments)), now)
 	slices.SortFunc(unused, func(a, b fs.FileInfo) int { return lastUse(b).Compare(lastUse(a)) })
 	for _, info := range unused {
 		if kept -= info.Size(); kept < 0 || now.Sub(lastUse(info)) > keptTime {

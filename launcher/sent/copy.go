@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"halorun/internal/pythonenv"
 )
 
 // Copy has the files of one job on one host. Prepare comes first, then Receive until nothing lacks. Only Progress
@@ -19,6 +21,7 @@ type Copy struct {
 	folder  *jobFolder // nil until one is needed
 	root    string     // precedes the head's absolute paths on this host; "" in place
 	named   string     // the folder in which ranks find each Root by its name
+	prefix  string     // the unpacked Environment, or ""
 	lacking []int      // indexes of Files
 }
 
@@ -47,7 +50,17 @@ func (c *Copy) Progress() int64 { return c.meter.count.Load() }
 
 // Env returns the variables of the processes that use the files.
 func (c *Copy) Env() []string {
-	return []string{RootVariable + "=" + c.root, FolderVariable + "=" + c.named}
+	var env []string
+	if c.prefix != "" {
+		env = append(env, pythonenv.PrefixVariable+"="+c.prefix)
+	}
+	if len(c.Roots) > 0 {
+		env = append(env, RootVariable+"="+c.root, FolderVariable+"="+c.named)
+	}
+	if c.Python != "" {
+		env = append(env, pythonenv.SentVariable+"="+c.root+c.Python)
+	}
+	return env
 }
 
 // Close removes all but the cached content.
@@ -106,6 +119,9 @@ func (c *Copy) makeTree() error {
 	open := slices.Clone(folders)
 	for _, r := range c.Roots {
 		taken[r.Path], folders = true, append(folders, filepath.Dir(r.Path))
+	}
+	if archive := c.Environment; archive != nil {
+		taken[archive.Path], folders = true, append(folders, filepath.Dir(archive.Path))
 	}
 	for _, dir := range slices.Concat(folders, c.Folders) {
 		if err := os.MkdirAll(c.root+dir, 0o700); err != nil {

@@ -1,11 +1,12 @@
 // Package sent keeps the files of option send: their list on the head, and their copy on other hosts.
 //
-//	scan.go     finds and sums the files on the head
-//	set.go      their list, and what Python imports from it
-//	sums.go     what records keep of it
-//	copy.go     gives one job on one host its files
-//	stream.go   moves their content; package transport says from where
-//	cache.go    keeps content for later jobs
+//	scan.go          finds and sums the files on the head
+//	set.go           their list, and what Python imports from it
+//	sums.go          what records keep of it
+//	copy.go          gives one job on one host its files
+//	stream.go        moves their content; package transport says from where
+//	environment.go   unpacks the archive of option python-env
+//	cache.go         keeps content for later jobs
 //
 // The files pass from host to host as the program does, before a host counts as reached.
 //

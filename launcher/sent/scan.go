@@ -85,9 +85,11 @@ func Scan(ctx context.Context, paths, unsent, code []string) (*Set, error) {
 	}
 	slices.SortStableFunc(s.Roots, func(a, b Root) int { return cmp.Compare(a.Path, b.Path) })
 	s.Roots = slices.CompactFunc(s.Roots, func(a, b Root) bool { return a.Path == b.Path })
-	slices.SortFunc(s.Files, func(a, b File) int { return cmp.Compare(a.Path, b.Path) })
+	slices.SortFunc(s.Files, byPath)
 	return s.Set, s.sum()
 }
+
+func byPath(a, b File) int { return cmp.Compare(a.Path, b.Path) }
 
 func (s *scan) addRoot(given, path string) error {
 	info, err := os.Stat(given)

@@ -29,6 +29,9 @@ type Set struct {
 	Files   []File   `json:"files"`
 	Folders []string `json:"folders"` // among the Roots and in them
 	Code    []string `json:"code"`    // the job's Python files, which travel in its description
+
+	Environment *File  `json:"environment,omitempty"` // the archive of a Python environment, which is among the Files
+	Python      string `json:"python,omitempty"`      // the job's interpreter, if it is among the Files
 }
 
 // Root is a path that the user has named.
@@ -141,6 +144,17 @@ func (s *Set) filesOf(path string) []File {
 	first, _ := find(path + "/")
 	end, _ := find(path + "0") // the byte after the slash
 	return s.Files[first:end]
+}
+
+// FindPython sets Python if the interpreter with this path is one of the Files.
+func (s *Set) FindPython(python string) {
+	python, _ = filepath.Abs(python) // "" is no file
+	if named, _ := os.Getwd(); within(named, python) {
+		python = filepath.Join(s.Dir, strings.TrimPrefix(python, named))
+	}
+	if found := s.filesOf(python); len(found) == 1 && found[0].Path == python {
+		s.Python = python
+	}
 }
 
 // Imports returns the entries of sys.path with which Python finds the sent modules, packages and archives.

@@ -29,6 +29,10 @@ func (s *Set) Sums() (sums Sums) {
 	if len(s.Files) <= ListedFiles {
 		sums.Files = s.byName(s.Files)
 	}
+	if archive := s.Environment; archive != nil { // its name does not matter
+		delete(sums.Files, s.name(archive.Path))
+		sums.Roots["of option python-env"] = archive.Sum
+	}
 	return sums
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"halorun/internal/readable"
@@ -18,6 +19,8 @@ const (
 	stallTime = time.Minute
 	// noticeBytes is how much a host must lack for the user to be told why the job starts late.
 	noticeBytes = 256 << 20
+	// progressEvery is the shortest time between two notices about the progress of any hosts.
+	progressEvery = 10 * time.Second
 )
 
 // ErrLost says that the stream of a Holder has ended.
@@ -32,6 +35,8 @@ type Holder struct {
 	sharing chan *control.Sharing
 	alive   context.Context
 	lose    context.CancelCauseFunc
+
+	progressed func(bytes int64) // of the present request; may be nil
 }
 
 func NewHolder(name string, a *Agent) *Holder {
@@ -92,9 +97,12 @@ func (h *Holder) ask(ctx context.Context, m control.Message) (*control.Stock, er
 			if s.Progress != progress {
 				progress = s.Progress
 				stalled.Reset(stallTime)
+				if h.progressed != nil {
+					h.progressed(progress)
+				}
 			}
 		case <-stalled.C:
-			return nil, fmt.Errorf("the files of option send have made no progress for %v; check its disk, and that of this machine", stallTime)
+			return nil, fmt.Errorf("the files of option send or option python-env have made no progress for %v; check its disk, and that of this machine", stallTime)
 		case <-h.alive.Done():
 			return nil, ErrLost
 		case <-ctx.Done():
@@ -110,7 +118,8 @@ type Files struct {
 	set     *sent.Set
 	sources *sources
 	told    sync.Once
-	turns   sync.Map // by control.Machine.ID: a channel that holds a value while one of its agents gets the files
+	toldAt  atomic.Int64 // of the latest notice of progress, in Unix nanoseconds
+	turns   sync.Map     // by control.Machine.ID: a channel that holds a value while one of its agents gets the files
 }
 
 // Files returns the Files of a job.
@@ -153,10 +162,36 @@ func (f *Files) Deliver(ctx context.Context, h *Holder, head bool) (d Delivered,
 	if stock.Complete && !head {
 		f.sources.add(&source{holder: h})
 	}
+	h.progressed = f.progress(h, "received", "the job's files", stock.Lacks)
 	for done := stock.Complete; !done && err == nil; {
 		done, err = f.transfer(ctx, h, &d)
 	}
 	return d, err
+}
+
+// Unpack returns when a host that has all files has unpacked their Python environment, if there is one.
+func (f *Files) Unpack(ctx context.Context, h *Holder) error {
+	if f.set.Environment == nil {
+		return nil
+	}
+	h.progressed = f.progress(h, "unpacked", "the Python environment", f.set.Environment.Size)
+	stock, err := h.ask(ctx, new(control.Unpack))
+	if err == nil && stock.Error != "" {
+		err = errors.New(stock.Error)
+	}
+	return err
+}
+
+// progress returns a Holder.progressed that tells the user of long work.
+func (f *Files) progress(h *Holder, verb, what string, total int64) func(int64) {
+	began := time.Now()
+	return func(bytes int64) {
+		last, now := f.toldAt.Load(), time.Now()
+		due := now.Sub(began) > progressEvery/2 && now.Sub(time.Unix(0, last)) > progressEvery
+		if due && total >= noticeBytes/8 && f.toldAt.CompareAndSwap(last, now.UnixNano()) {
+			f.setup.Notice(fmt.Sprintf("host %s has %s %d %% of %s", h.name, verb, min(99, 100*bytes/total), what))
+		}
+	}
 }
 
 // transfer lets a host fetch from one source. If that fails, it returns neither done nor an error.

@@ -114,7 +114,9 @@ func (s *Spec) checkCodeOnJoin(self *client.Rank, pool *worker.Pool) error {
 	if pool == nil || !self.Planned {
 		return nil
 	}
-	return beforeJoining(func() error { return pool.Start(self.Context(), s.Code.Calls) })
+	return beforeJoining(func() error {
+		return startTwice(self.Context(), func() error { return pool.Start(self.Context(), s.Code.Calls) })
+	})
 }
 
 // checkReader returns an error if this host lacks the library of the job's reader, or the files that it shall open.

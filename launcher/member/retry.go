@@ -66,7 +66,13 @@ func (s *Spec) shareRetries(self *client.Rank, pool *worker.Pool) {
 func (r *retryingWorkers) joinedLate() bool { return r.self.Epoch > 1 }
 
 func (r *retryingWorkers) Start(ctx context.Context, code []kernels.UserCode) error {
-	err := r.Workers.Start(ctx, code)
+	start := func() error { return r.Workers.Start(ctx, code) }
+	var err error
+	if r.self.Ranks > 1 {
+		err = startTwice(ctx, start)
+	} else {
+		err = start()
+	}
 	if r.joinedLate() && errors.As(err, new(*worker.StartError)) {
 		return nil // its blocks will fail in the same way, and be retried
 	}

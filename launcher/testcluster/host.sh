@@ -11,6 +11,8 @@ mount -n --bind "$dir/h$i/resolv.conf" /etc/resolv.conf
 mount -n -t tmpfs -o mode=755 run /mnt
 mount -n --move /mnt /run
 mkdir -p /run/sshd
+cat /proc/sys/kernel/random/uuid >/run/boot_id
+mount -n --bind /run/boot_id /proc/sys/kernel/random/boot_id
 mount -n -t tmpfs -o size=256m,mode=1777 shm /dev/shm
 # Assemble the new /tmp first: once mounted, it hides the folders that must stay visible.
 mount -n -t tmpfs -o size=2g,mode=1777 tmp /mnt
@@ -23,7 +25,7 @@ for keep in "$dir" "$@"; do
 	esac
 done
 mount -n --move /mnt /tmp
-mount -n -t tmpfs -o size=512m,mode=700 home /root
+mount -n -t tmpfs -o size=2g,mode=700 home /root
 mkdir -m 700 /root/.ssh
 cp "$dir/ssh_config" /root/.ssh/config
 chmod 600 /root/.ssh/config

@@ -28,6 +28,7 @@ type soak struct {
 	cut, off map[string]bool
 	dropped  map[string]bool // hosts that drop packets
 	blind    map[string]bool // hosts that see no chunks of the shared stacks
+	mount    *mount          // through which h3 sees the shared inputs, or nil
 	calls    bool            // the job calls a function of soakModels
 	outage   atomic.Bool     // of the server that has INPUT
 	wants    map[string][]byte
@@ -48,7 +49,7 @@ func (s *soak) over() bool {
 // TestSoak runs jobs while random ranks, agents, hosts and launchers are killed, stopped, cut off
 // and powered off. In some jobs, INPUT is on a server that is down now and then, or a host fails every block.
 // The head's cable is cut, too. Some jobs are stacks, of whose chunks a host may lose sight. Some have a function that
-// returns labels or rows, and may hang.
+// returns labels or rows, and may hang. In 'make soak', a host has a slow mount, which may fail or hang.
 // Each job must end with the right bytes, at the latest after it is resumed. The
 // test ends after a number of faults, or after HALORUN_SOAK_SECONDS. HALORUN_TEST_SEED repeats the
 // order of faults, but not their exact times.
@@ -69,16 +70,17 @@ func TestSoak(t *testing.T) {
 		s.most, s.end, side = 0, time.Now().Add(time.Duration(seconds)*time.Second), 1600
 		places = append(places, "h1:6,h2:6,h3:6") // so many ranks connect on demand
 	}
-	s.Write(s.Shared("in.ppm"), harness.Image(side, side, 3), 0o644)
-	s.Write(s.Path("h1", "/tmp/in.ppm"), s.Read("h1", s.Shared("in.ppm")), 0o644)
-	writeTiled(s.Lab, s.Shared("in.ppm"), "/tmp/in.tif")
-	address := s.serve(s.Shared("in.ppm"))
+	s.Run("h1", "mkdir", s.Shared("in"))
+	s.Write(s.Shared("in/in.ppm"), harness.Image(side, side, 3), 0o644)
+	s.Write(s.Path("h1", "/tmp/in.ppm"), s.Read("h1", s.Shared("in/in.ppm")), 0o644)
+	writeTiled(s.Lab, s.Shared("in/in.ppm"), "/tmp/in.tif")
+	address := s.serve(s.Shared("in/in.ppm"))
 	s.Write(s.Path("h2", "/tmp/broken-gpu"), nil, 0o644)
 	for name, depth := range map[string]int{"deep.zarr": 2, "flat.zarr": 1} {
 		z := teststack.Zarr{Shape: [4]int{3, 3, side/3 | 1, side/4 | 1}, Chunk: [4]int{depth, depth, side / 16, side / 7}}
-		z.Write(t, s.Shared(name))
+		z.Write(t, s.Shared("in/"+name))
 		z.Write(t, s.Path("h1", "/tmp/"+name))
-		s.Run("h1", "sh", "-c", `mkdir "$0.bare" && ln "$0"/.z* "$0.bare"`, s.Shared(name))
+		s.Run("h1", "sh", "-c", `mkdir "$0.bare" && ln "$0"/.z* "$0.bare"`, s.Shared("in/"+name))
 	}
 	jobs, stacks, resumed, refused, broken := 0, 0, 0, 0, 0
 	for ; !s.over() && !t.Failed(); jobs++ {
@@ -109,6 +111,10 @@ func TestSoak(t *testing.T) {
 			flags = append(flags, "--on-failure", "shrink")
 		}
 		s.Run("h1", "mkdir", j.dir)
+		if s.most == 0 && jobs%4 == 3 {
+			j.in = j.original
+			s.mount = newMount(s.Lab, "h3", s.Shared("in"))
+		}
 		args := slices.Concat([]string{"run"}, flags, j.args())
 		for attempt := 0; ; attempt++ {
 			faults := 20 * time.Second
@@ -139,6 +145,10 @@ func TestSoak(t *testing.T) {
 			t.Errorf("%v: other bytes", args)
 		}
 		s.calm()
+		if s.mount != nil {
+			s.mount.unmount()
+			s.mount = nil
+		}
 		s.MustBeClean("h1", "h2", "h3", "h4", "h5")
 	}
 	var list []string
@@ -178,9 +188,9 @@ var soakChains = []string{"blur:size=1023 edges:low=20,high=60 blur:size=1023", 
 
 // anyImage returns a job on one plane, which is also at the address.
 func (s *soak) anyImage(address string) soakJob {
-	places := []string{s.Shared("in.ppm"), "/tmp/in.ppm", "/tmp/in.tif", address}
+	places := []string{s.Shared("in/in.ppm"), "/tmp/in.ppm", "/tmp/in.tif", address}
 	j := soakJob{
-		in: s.pick(places...), original: s.Shared("in.ppm"),
+		in: s.pick(places...), original: s.Shared("in/in.ppm"),
 		dir: s.pick(s.Shared("out"), "/tmp/out"), out: s.pick("a.ppm", "a.png", "a.tif"), ops: strings.Fields(s.pick(soakChains...)),
 	}
 	if j.out == "a.tif" && s.rng.IntN(2) == 0 { // it can hold the floats
@@ -223,7 +233,7 @@ func (s *soak) anyStack() soakJob {
 	chain := s.pick(soakChains[0], soakChains[1], "blur:size=9 sharpen", "rotate:angle=90 blur:size=1023", "median:size=15 otsu components")
 	written := strings.Fields(s.pick("a.ome.zarr --block 64", "a.ome.tif --block 64 --pyramid", "a.tif --page all", "a.npy"))
 	return soakJob{
-		in: s.pick(s.Shared(name), "/tmp/"+name), original: s.Shared(name), dir: s.pick(s.Shared("out"), "/tmp/out"), out: written[0],
+		in: s.pick(s.Shared("in/"+name), "/tmp/"+name), original: s.Shared("in/" + name), dir: s.pick(s.Shared("out"), "/tmp/out"), out: written[0],
 		flags: append(written[1:], "--split-pixels", "1000"), ops: strings.Fields(chain), table: strings.HasSuffix(chain, "components"),
 	}
 }
@@ -304,6 +314,10 @@ func (s *soak) fault() (launcher bool) {
 	kind, pick := s.rng.IntN(26), s.rng.Uint64()
 	what := ""
 	switch {
+	case s.mount != nil && s.mount.state.Load() == works && kind < 9: // it stays so until the job has ended
+		s.mount.state.Store([]int32{fails, hangs}[pick%2])
+		what = []string{"failing mount", "hanging mount"}[pick%2]
+	case s.mount != nil && host == "h3" && kind >= 17: // its processes may not end, and its folders are covered
 	case kind == 25 || s.cut["h1"] && kind > 21:
 		what = s.toggleCable("h1") + " of the head"
 	case kind > 21 && s.calls && !s.off[host]:
@@ -373,7 +387,7 @@ func (s *soak) toggleSight(host string) string {
 		script, what = `umount --lazy "$zarr"`, "chunks in sight"
 	}
 	s.blind[host] = !s.blind[host]
-	s.Run(host, "sh", "-ec", "for zarr; do "+script+"; done", "sh", s.Shared("deep.zarr"), s.Shared("flat.zarr"))
+	s.Run(host, "sh", "-ec", "for zarr; do "+script+"; done", "sh", s.Shared("in/deep.zarr"), s.Shared("in/flat.zarr"))
 	return what
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"halorun/internal/secret"
 	"halorun/internal/storage"
-	"halorun/kernels"
 )
 
 func sendFlag() cli.Flag {

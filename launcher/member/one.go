@@ -7,7 +7,6 @@ import (
 	"errors"
 
 	"halorun/comm"
-	"halorun/internal/scratch"
 	"halorun/launcher/client"
 	"halorun/ranks"
 )

@@ -1,14 +1,12 @@
 package sink
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
 	"halorun/internal/raster"
 	"halorun/internal/rowset"
 	"halorun/internal/storage"
-	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/group"

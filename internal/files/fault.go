@@ -3,6 +3,7 @@ package files
 import (
 	"errors"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -14,8 +15,12 @@ var faults = []unix.Errno{
 	unix.ESHUTDOWN, unix.EROFS, unix.EUCLEAN,
 }
 
-// IsFault reports whether an error in reading or writing a file may be the fault of this host's disk or mount.
+// IsFault reports whether an error in reading or writing a file may be the fault of this host's disk or mount. Of the
+// errors of a decoder, or of a reader in Python, only the text may be left.
 func IsFault(err error) bool {
-	errno, ok := errors.AsType[unix.Errno](err)
-	return ok && slices.Contains(faults, errno)
+	if errno, ok := errors.AsType[unix.Errno](err); ok || err == nil {
+		return slices.Contains(faults, errno)
+	}
+	text := strings.ToLower(err.Error())
+	return slices.ContainsFunc(faults, func(e unix.Errno) bool { return strings.Contains(text, strings.ToLower(e.Error())) })
 }

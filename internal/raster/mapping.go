@@ -1,8 +1,8 @@
 package raster
 
 import (
-	"errors"
 	"runtime/debug"
+	"syscall"
 
 	"halorun/internal/raster/source"
 	"halorun/internal/storage"
@@ -28,7 +28,7 @@ func (r *Reader) ReadArea(y, x int, dst [][]byte) (err error) {
 		switch p := recover().(type) {
 		case nil:
 		case interface{ Addr() uintptr }: // which only faults have; see debug.SetPanicOnFault
-			err = errors.New("the file was truncated while it was read, or the disk has failed")
+			err = storage.Errorf(syscall.EIO, "the file was truncated while it was read, or the disk has failed")
 		default:
 			panic(p)
 		}

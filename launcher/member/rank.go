@@ -20,6 +20,8 @@ import (
 	"halorun/internal/secret"
 	"halorun/internal/sleep"
 	"halorun/internal/storage"
+	"halorun/internal/storage/head"
+	"halorun/internal/storage/web"
 	"halorun/internal/worker"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
@@ -153,7 +155,8 @@ func sendFailure(epoch *client.Membership, err error, result []byte) error {
 	if e, ok := errors.AsType[*worker.StartError](err); ok {
 		return epoch.FailUserCode(control.StatusStart, secret.Hide(e.Error()), result)
 	}
-	if e, ok := errors.AsType[*worker.Error](err); ok {
+	onDisk := isOwnDiskFault(err)
+	if e, ok := errors.AsType[*worker.Error](err); ok && !onDisk {
 		if exitStatus(err) == control.StatusInput { // a reader has failed
 			return epoch.FailUserCode(control.StatusInput, secret.Hide(Cause(err).Error()), result)
 		}
@@ -164,16 +167,24 @@ func sendFailure(epoch *client.Membership, err error, result []byte) error {
 	}
 	file, unseen := errors.AsType[*links.Unseen](err)
 	inScratch := errors.As(err, new(*scratch.Error))
-	onDisk := files.IsFault(err) && !causedByOtherRank(err) && exitStatus(err) != control.StatusStart
 	prefix := ""
 	if (inScratch || onDisk) && epoch.Host != epoch.Hosts[epoch.Head] {
 		prefix = "host " + epoch.Host + ": "
 	}
 	return epoch.FailWith(control.Finished{
-		Status: exitStatus(err), Message: prefix + Cause(err).Error(), Result: result, Consequence: causedByOtherRank(err),
+		Status: exitStatus(err), Message: prefix + secret.Hide(Cause(err).Error()), Result: result,
+		Consequence: causedByOtherRank(err), UserCode: errors.As(err, new(*worker.Error)),
 		CutOff: errors.Is(err, storage.ErrCutOff), Scratch: inScratch, Disk: onDisk,
 		Spoiled: errors.Is(err, ranks.ErrTwoVersions), Unseen: unseen && !storage.IsAddress(file.Name),
 	})
+}
+
+// isOwnDiskFault reports whether another host might not have met an error, since it has other disks and mounts.
+func isOwnDiskFault(err error) bool {
+	ofHead := errors.As(err, new(*head.Error)) || errors.As(err, new(*links.ReadError))
+	ofNetwork := causedByOtherRank(err) || exitStatus(err) == control.StatusStart || errors.As(err, new(*web.Error))
+	ofFunction := errors.As(err, new(*worker.Error)) && exitStatus(err) != control.StatusInput
+	return files.IsFault(err) && !ofHead && !ofNetwork && !ofFunction
 }
 
 // joinError is the error of a rank that could not connect to the other ranks.

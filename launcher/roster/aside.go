@@ -151,7 +151,8 @@ func (r *Roster) giveUp(m *member, f *control.Finished) bool {
 		return false
 	}
 	r.progressed(m, f.Result)
-	r.abandon(m.host, cause, strings.TrimPrefix(f.Message, "host "+m.Label+": "))
+	line, _, _ := strings.Cut(f.Message, "\n") // without a reader's traceback
+	r.abandon(m.host, cause, strings.TrimPrefix(line, "host "+m.Label+": "))
 	return true
 }
 

@@ -13,12 +13,16 @@ func TestHeadWithoutSlotsWaits(t *testing.T) {
 	for _, keep := range []bool{false, true} {
 		for down, onHead := range map[time.Duration]bool{8 * time.Second: false, time.Minute: false, 70 * time.Second: true} {
 			w := newCluster(recalling(Config{KeepSlots: keep, OutageWait: time.Minute}), 0, 3, 1)
+			w.config.MaxRestarts = 3
 			want := w.loads()
 			w.step(Disconnected{Host: 1, Cause: Silent})
 			w.step(Disconnected{Host: 2, Cause: Unconnected})
 			w.pass(down, true)
 			w.pass(lastRecall, false)
 
+			if w.end != nil {
+				t.Fatal(w.end.Err)
+			}
 			ran := slices.ContainsFunc(w.seats.members, func(m *member) bool { return m.host == w.hosts.head && m.Rank != HeadRank })
 			if ran != onHead {
 				t.Errorf("KeepSlots %v, down for %v: ranks on the head: %v", keep, down, ran)

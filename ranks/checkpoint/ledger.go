@@ -23,7 +23,7 @@ type Member struct {
 	Began   time.Time
 	Meter   *meter.Meter
 	Probe   meter.Probe
-	Stopped func(error) // gets the error that ends the recording; may be nil
+	Stopped func(error) // gets the error that ends the recording in a store; may be nil
 }
 
 // Ledger is a member's part of a job's ledger. A nil pointer records and restores nothing.

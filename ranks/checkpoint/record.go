@@ -41,7 +41,7 @@ func (l *Ledger) Active() bool {
 // stop ends recording. The job continues.
 func (l *Ledger) stop(err error) {
 	text := fmt.Sprintf("checkpoint: %v", err)
-	if l.failed.CompareAndSwap(nil, &text) && l.member.Stopped != nil {
+	if l.failed.CompareAndSwap(nil, &text) && l.member.Stopped != nil && l.options.Mirror != "" {
 		l.member.Stopped(err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/files"
 	"halorun/internal/machine"
 	"halorun/internal/storage"
 )
@@ -59,8 +60,11 @@ var boot = sync.OnceValue(machine.Boot)
 // ReadAt implements storage.Object.
 func (f *File) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
 	n, err := f.transfer(ctx, at, bufs, f.file.ReadAt, unix.Preadv)
-	if changed := f.Failure(); changed != nil {
-		return 0, changed
+	if p := f.pin.Load(); p != nil && err != io.EOF && files.IsFault(err) {
+		p.fault.Store(new(err))
+	}
+	if failure := f.Failure(); failure != nil {
+		return 0, failure
 	}
 	return n, err
 }

@@ -9,7 +9,8 @@ import (
 // pin is the version to which a File is held.
 type pin struct {
 	size, modTime int64
-	broken        atomic.Bool // for good, even if the file is restored
+	broken        atomic.Bool           // for good, even if the file is restored
+	fault         atomic.Pointer[error] // of the disk, which a decoder must not forgive as damage
 }
 
 // Pin records the file's size and modification time, so that reads fail once either has changed.
@@ -20,8 +21,8 @@ func (f *File) Pin() {
 	}
 }
 
-// Failure returns storage.ErrChanged if the file has changed since Pin. The kernel sets the time
-// before it changes any byte, so a check after a read suffices. storage.Failure calls it.
+// Failure returns storage.ErrChanged if the file has changed since Pin, or the error of its disk. The kernel sets the
+// time before it changes any byte, so a check after a read suffices. storage.Failure calls it.
 func (f *File) Failure() error {
 	p := f.pin.Load()
 	if p == nil {
@@ -32,6 +33,9 @@ func (f *File) Failure() error {
 	}
 	if p.broken.Load() {
 		return storage.ErrChanged
+	}
+	if fault := p.fault.Load(); fault != nil {
+		return *fault
 	}
 	return nil
 }

@@ -29,6 +29,7 @@ type Epoch struct {
 	// These tell the launcher that this member
 	Joined  func() error          // works in this epoch,
 	Drained func()                // leaves and has no work any more,
+	CutOff  func(error)           // works without a store or a mount,
 	Stuck   func(*comm.RankError) // cannot continue without another one,
 	Quit    func(error)           // must be replaced by a new process.
 }
@@ -90,6 +91,7 @@ func (t *EpochRunner) Enter(e Epoch, job Job, work func(context.Context, *comm.W
 	t.world, t.gate, t.ended = world, NewGate(), make(chan struct{})
 	context.AfterFunc(t.ctx, func() { e.Lose(world) })
 	job.Head, job.Ranks, job.Leaving, job.Shrink, job.Drained, job.Gate = e.Head, e.Ranks, e.Leaving, e.Shrink, e.Drained, t.gate
+	job.CutOff = e.CutOff
 	go func() {
 		defer close(t.ended)
 		defer t.stop() // nobody needs to wait at the gate any more

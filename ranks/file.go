@@ -6,9 +6,15 @@ import (
 	"errors"
 	"os"
 
+	"halorun/comm"
+	"halorun/internal/files"
+	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
+	"halorun/internal/storage/head"
 	"halorun/internal/storage/local"
+	"halorun/internal/storage/web"
+	"halorun/internal/worker"
 	"halorun/ranks/sink"
 )
 
@@ -81,4 +87,12 @@ func (f File) Sets() (all []*links.Set) {
 		all = append(all, p.Files)
 	}
 	return all
+}
+
+// IsDiskFault reports whether another host might not have met an error, since it has other disks and mounts.
+func IsDiskFault(err error) bool {
+	ofHead := errors.As(err, new(*head.Error)) || errors.As(err, new(*links.ReadError))
+	ofNetwork := errors.As(err, new(*comm.RankError)) || errors.As(err, new(*web.Error))
+	ofFunction := errors.As(err, new(*worker.Error)) && !errors.As(err, new(*raster.InputError))
+	return files.IsFault(err) && !ofHead && !ofNetwork && !ofFunction
 }

@@ -57,7 +57,7 @@ func Finish(ctx context.Context, prefix string) error {
 		return fmt.Errorf("it needs the interpreter %s, which this host lacks; install that, or use conda-pack", python)
 	}
 
-	args := []string{"-I", prefix + "/bin/conda-unpack"}
+	args := []string{"-Es", prefix + "/bin/conda-unpack"}
 	if _, err := os.Stat(args[1]); err != nil {
 		args = []string{"-I", "-c", ""}
 	}

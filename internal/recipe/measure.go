@@ -69,6 +69,11 @@ func (p *Image) measuringNotices(info raster.Info) (notices notice.List) {
 	if !p.Stages[0].Measures() {
 		return nil
 	}
+	for i, n := range info.Notices {
+		if n.Remedy.Option == "grid=union" { // measure has no such option
+			info.Notices[i].Remedy = notice.Remedy{}
+		}
+	}
 	if slices.ContainsFunc(info.Bands, metadata.Meaning.IsScaled) {
 		notices.Add(notice.Of("the table has the stored numbers of IMAGE, although its bands have a scale or an offset").
 			Use("unscale", "{} applies them"))

@@ -18,6 +18,7 @@ func (work *rankWork) epoch(self *client.Rank, m *client.Membership, quit func(e
 		Context: m.Context(), Latest: m.Latest(), Planned: m.Planned, Key: m.Key,
 		Ranks: m.Ranks, Leaving: m.Leaving, Head: m.Head, Shrink: m.Shrink,
 		Linked: m.Linked, Fence: m.Fence, Joined: sync.OnceValue(m.Joined), Quit: quit,
+		CutOff:  func(err error) { _ = self.CutOff(err.Error()) }, // an error means that the agent is gone
 		Drained: func() { sendDrained(self, work) },
 		Join: func(ctx context.Context) (*comm.World, error) {
 			config, err := work.spec.Network.config(self, m)

@@ -27,7 +27,6 @@ func runOne(self *client.Rank, inject *injector, work *rankWork) error {
 			set.Fingerprints = nil
 		}
 	}
-	job.CutOff = func(err error) { _ = self.CutOff(err.Error()) } // an error means that the agent is gone
 	for next := self.Membership; ; {
 		epoch, e := next, work.epoch(self, next, fail)
 		if !epoch.Planned {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"halorun/comm"
-	"halorun/internal/files"
 	"halorun/internal/machine"
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
@@ -20,8 +19,6 @@ import (
 	"halorun/internal/secret"
 	"halorun/internal/sleep"
 	"halorun/internal/storage"
-	"halorun/internal/storage/head"
-	"halorun/internal/storage/web"
 	"halorun/internal/worker"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
@@ -155,7 +152,7 @@ func sendFailure(epoch *client.Membership, err error, result []byte) error {
 	if e, ok := errors.AsType[*worker.StartError](err); ok {
 		return epoch.FailUserCode(control.StatusStart, secret.Hide(e.Error()), result)
 	}
-	onDisk := isOwnDiskFault(err)
+	onDisk := ranks.IsDiskFault(err) && exitStatus(err) != control.StatusStart
 	if e, ok := errors.AsType[*worker.Error](err); ok && !onDisk {
 		if exitStatus(err) == control.StatusInput { // a reader has failed
 			return epoch.FailUserCode(control.StatusInput, secret.Hide(Cause(err).Error()), result)
@@ -177,14 +174,6 @@ func sendFailure(epoch *client.Membership, err error, result []byte) error {
 		CutOff: errors.Is(err, storage.ErrCutOff), Scratch: inScratch, Disk: onDisk,
 		Spoiled: errors.Is(err, ranks.ErrTwoVersions), Unseen: unseen && !storage.IsAddress(file.Name),
 	})
-}
-
-// isOwnDiskFault reports whether another host might not have met an error, since it has other disks and mounts.
-func isOwnDiskFault(err error) bool {
-	ofHead := errors.As(err, new(*head.Error)) || errors.As(err, new(*links.ReadError))
-	ofNetwork := causedByOtherRank(err) || exitStatus(err) == control.StatusStart || errors.As(err, new(*web.Error))
-	ofFunction := errors.As(err, new(*worker.Error)) && exitStatus(err) != control.StatusInput
-	return files.IsFault(err) && !ofHead && !ofNetwork && !ofFunction
 }
 
 // joinError is the error of a rank that could not connect to the other ranks.

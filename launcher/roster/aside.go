@@ -159,7 +159,11 @@ func (r *Roster) giveUp(m *member, f *control.Finished) bool {
 // abandon sets a host aside without waiting for its work.
 func (r *Roster) abandon(h *host, cause Cause, why string) {
 	h.barred = true
-	Disconnected{Host: h.id, Cause: cause, How: "is set aside: " + why}.apply(r)
+	how := "is set aside: " + why
+	if h.Name != h.label { // one machine has several names
+		how = "(" + h.Name + ") " + how
+	}
+	Disconnected{Host: h.id, Cause: cause, How: how}.apply(r)
 	r.endRecall(h)
 }
 

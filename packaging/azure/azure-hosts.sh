@@ -3,10 +3,11 @@
 set -eu
 slots=${3:?usage: azure-hosts.sh GROUP USER@HEAD SLOTS} group=$1 head=$2
 # az asks for each machine in turn, and fails if one is deleted meanwhile.
-for tries_left in 4 3 2 1 0; do
-	addresses=$(az vm list --resource-group "$group" --show-details --query "[?powerState=='VM running'].privateIps" --output tsv) && break
-	[ $tries_left -gt 0 ] || exit 1
-	sleep 1
+running() { az vm list --resource-group "$group" --show-details --query "[?powerState=='VM running'].privateIps" --output tsv; }
+for pause in 1 1 2 4; do
+	addresses=$(running 2>/dev/null) && break
+	sleep $pause
 done
+addresses=${addresses:-$(running)} # the last try shows its error
 echo "$addresses" | ssh "$head" 'ssh-keyscan -t ed25519 -f - > .ssh/known_hosts 2> scan.log'
 echo "$addresses" | sort -V | sed "s/\$/ slots=$slots/" | ssh "$head" tee hosts.txt

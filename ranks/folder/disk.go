@@ -110,6 +110,7 @@ func (toDisk) canWrite(m *Member, k mark) bool {
 	}
 	f, st, err := files.OpenRegular(filepath.Join(m.job.Temp, k.Name), os.O_RDONLY)
 	if err != nil {
+		m.cutOff.Note(err)
 		return false
 	}
 	defer f.Close()
@@ -120,6 +121,7 @@ func (toDisk) canWrite(m *Member, k mark) bool {
 	}
 	b := make([]byte, len(k.Content))
 	if _, err := f.ReadAt(b, 0); err != nil || string(b) != string(k.Content) {
+		m.cutOff.Note(err)
 		return false
 	}
 	return unix.Access(m.job.Temp, unix.W_OK|unix.X_OK) == nil && unix.Access(m.job.Output, unix.W_OK|unix.X_OK) == nil

@@ -23,7 +23,7 @@ func (fromHead) fetch(ctx context.Context, th *thread, w *work, _ *downloads) er
 
 // open opens an image's file, or a copy of it from the Dispatcher.
 func (fromHead) open(ctx context.Context, th *thread, w *work) (err error) {
-	if w.Links != nil && w.Links.IsHere(w.ctx, w.Store) {
+	if w.Links != nil && !th.cutOff.Known() && w.Links.IsHere(w.ctx, w.Store) {
 		return w.opened(w.Entry.Open(w.ctx))
 	}
 	if w.Links != nil { // the Dispatcher sends the files that this host lacks while they are read
@@ -47,8 +47,12 @@ func (fromHead) open(ctx context.Context, th *thread, w *work) (err error) {
 // openShared opens the Dispatcher's file if this host has access to the same file. Otherwise it
 // returns nil.
 func (th *thread) openShared(ctx context.Context, w *work) storage.Object {
+	if th.cutOff.Known() {
+		return nil
+	}
 	f, err := local.Open(ctx, w.In)
 	if err != nil {
+		th.noteMount(err)
 		return nil // the Dispatcher tells why, or sends the bytes
 	}
 	st, _ := f.Stat() // after an error, it is not the same
@@ -59,6 +63,13 @@ func (th *thread) openShared(ctx context.Context, w *work) storage.Object {
 	}
 	f.Close()
 	return nil
+}
+
+// noteMount takes an error in reading an input. After a fault of this host's mount, the Dispatcher sends all inputs.
+func (th *thread) noteMount(err error) {
+	if !th.here {
+		th.cutOff.Note(err)
+	}
 }
 
 // isSame reports whether an open file is the Dispatcher's. One question serves the rest of a batch.
@@ -81,6 +92,7 @@ func (th *thread) isSame(ctx context.Context, f storage.File, w *work) bool {
 	theirs := th.identities[w]
 	delete(th.identities, w)
 	mine, err := storage.Identify(f, th.key)
+	th.noteMount(err)
 	return err == nil && theirs != nil && mine.Same(*theirs)
 }
 

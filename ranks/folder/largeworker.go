@@ -108,7 +108,11 @@ func (s *largeWorker) turn(p *largePart, l *largeJob) {
 		}
 	}
 	conclude := func(table *Rows, err error) {
-		if fault := hostFault(err); fault != nil {
+		fault := hostFault(err)
+		if !s.here && ranks.IsDiskFault(err) {
+			fault = err
+		}
+		if fault != nil {
 			s.group.Go(func() error { return fault })
 			return
 		}

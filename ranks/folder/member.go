@@ -17,6 +17,7 @@ import (
 	"halorun/internal/storage/head"
 	"halorun/kernels"
 	"halorun/ranks"
+	"halorun/ranks/group"
 	"halorun/ranks/meter"
 )
 
@@ -36,6 +37,7 @@ type Member struct {
 	kept              partnerCache
 	polygons          raster.KeptPolygons
 	epochs            epochs
+	cutOff            group.CutOff // from a mount
 
 	job     *Job
 	link    Link
@@ -67,6 +69,7 @@ func (m *Member) Run(ctx context.Context, link Link, job Job, threads bool) erro
 	m.job, m.link, m.memory = &job, metered{link, &m.meter}, semaphore.NewWeighted(job.Memory)
 	m.spareBytes, m.images.table, m.images.scratch = job.spare(m.epochs.get().Local), job.tableFile(), job.Scratch
 	m.images.outlines = job.Outlines
+	m.cutOff.Tell = m.epochs.get().CutOff
 	m.job.findCode()
 	m.trials.known = make(map[trialKey]*Trial)
 	m.spare = semaphore.NewWeighted(m.spareBytes)

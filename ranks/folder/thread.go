@@ -133,6 +133,9 @@ func (th *thread) compute(ctx context.Context) error {
 			w.err = w.withTimeLimit(th.Member.compute)
 			th.recordTimes(time.Since(began), w.took)
 			for i := 0; w.err != nil && isTransient(w.err) && i < len(retryPauses) && w.ctx.Err() == nil; i++ {
+				if f, ok := w.file.Object.(*local.File); ok {
+					th.noteMount(f.Failure())
+				}
 				sleep.For(w.ctx, retryPauses[i])
 				if w.err = w.withTimeLimit(th.open); w.err == nil {
 					w.err = w.withTimeLimit(th.Member.compute)

@@ -3,6 +3,7 @@ package group
 import (
 	"errors"
 	"sync/atomic"
+	"syscall"
 
 	"halorun/internal/files"
 	"halorun/internal/storage"
@@ -17,7 +18,8 @@ type CutOff struct {
 
 // Note takes an error that the member can work around.
 func (c *CutOff) Note(err error) {
-	if (errors.Is(err, storage.ErrCutOff) || files.IsFault(err)) && !c.known.Swap(true) && c.Tell != nil {
+	broken := files.IsFault(err) && !errors.Is(err, syscall.EROFS) // a mount may be read-only on purpose
+	if (errors.Is(err, storage.ErrCutOff) || broken) && !c.known.Swap(true) && c.Tell != nil {
 		c.Tell(err)
 	}
 }

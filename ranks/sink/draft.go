@@ -145,6 +145,7 @@ func (m *member) isOffered(o offer) bool {
 	defer f.Close()
 	id, err := storage.Identify(f, m.group.Key)
 	if err != nil || !id.Same(*o.File) {
+		m.CutOff.Note(err)
 		return false
 	}
 	if written, err := m.file.Stat(m.Life); err != nil || written.Device != id.Device || written.Inode != id.Inode {

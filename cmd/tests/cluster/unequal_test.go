@@ -32,6 +32,10 @@ func TestClusterBadMounts(t *testing.T) {
 			{name: "INPUT from the start", folder: "in", job: "in/many/0.ppm out/a.png invert"},
 			{name: "INPUT", folder: "in", job: "in/a.zarr out/a.npy invert", spared: 8},
 			{name: "checkpoints", folder: "kept", job: "--checkpoint all --checkpoint-dir kept in/many/0.ppm out/a.png invert"},
+			{name: "saved chunks", folder: "kept", job: "--checkpoint all --checkpoint-dir kept --block 64 in/a.zarr out/a.dzi", spared: 30},
+			{name: "OUTPUT", folder: "out", job: "--block 64 in/many/0.ppm out/a.dzi", spared: 8},
+			{name: "scratch", folder: "kept", job: "--scratch-dir kept --memory 96MiB in/many/0.ppm out/a.ppm resize:800% transpose resize:5%"},
+			{name: "large input", folder: "in", job: "--split-pixels 1 --format npy in/*.zarr out/many invert", spared: 8},
 			{name: "many inputs", folder: "in", job: "--inject slow:at=write in/many out/many invert"},
 			{name: "many outputs", folder: "out", job: "--inject slow:at=write in/many out/many invert", spared: 1},
 		} {

@@ -257,8 +257,8 @@ func formatDuration(d time.Duration) string {
 // donePercent returns how much of a job is done, or "-" if that is unknown.
 func donePercent(r history.Row) string {
 	switch {
-	case r.Ledger != nil && r.Ledger.Computed > 0:
-		return fmt.Sprintf("%d %%", int(100*r.Ledger.Computed))
+	case r.Ledger != nil && r.Ledger.Computed != nil:
+		return fmt.Sprintf("%d %%", min(99, int(*r.Ledger.Computed*100)))
 	case r.Ledger != nil && r.Ledger.Rows > 0:
 		return fmt.Sprintf("%d %%", 100*r.Ledger.Done/r.Ledger.Rows)
 	case r.Ledger != nil:

@@ -11,7 +11,7 @@ import (
 )
 
 func sendFlag() cli.Flag {
-	return &cli.StringSliceFlag{Name: "send", Usage: "take the file or folder `PATH`, such as a module or weights, to all hosts for python and exec; can be repeated"}
+	return &cli.StringSliceFlag{Name: "send", Usage: "take the file or folder `PATH`, such as a module or weights, to all hosts for python, exec and --reader; can be repeated"}
 }
 
 // parseSend parses --send and --python-env, after the flags of checkpoints. The paths of --send are recorded as they

@@ -66,7 +66,7 @@ func (f *faultyJob) unfinished() {
 	f.Helper()
 	harness.Eventually(f.T, "a part is done", func() bool {
 		all, _ := jobs.List(filepath.Join(f.ledger(), "halorun", "jobs"))
-		return len(all) > 0 && all[0].Computed > 0.05
+		return len(all) > 0 && all[0].Computed != nil && *all[0].Computed > 0.05
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Stalls finds the threads of this process that hang in a file system. Such a call has no deadline, and may be
+// Stalls finds the threads of this process and its descendants that hang in a file system. Such a call has no deadline, and may be
 // anywhere: in INPUT, OUTPUT, checkpoints or scratch files. So Stalls asks the kernel, which costs those calls nothing.
 type Stalls struct {
 	looks map[string]int // by thread and call: at how many looks in a row it has not run
@@ -33,11 +33,10 @@ var (
 func (s *Stalls) Look() (file string, looks int) {
 	earlier := s.looks
 	s.looks = make(map[string]int)
-	threads, _ := filepath.Glob("/proc/self/task/*")
-	for _, thread := range threads {
+	for _, thread := range threadsOf("self") {
 		call, _ := os.ReadFile(thread + "/syscall")
-		awaited := fileOfCall(string(call))
-		if awaited == "" {
+		awaited := fileOfCall(thread, string(call))
+		if awaited == "" || awaitsStream(thread, awaited) {
 			continue
 		}
 
@@ -53,8 +52,28 @@ func (s *Stalls) Look() (file string, looks int) {
 	return file, looks
 }
 
+// threadsOf returns the folders in /proc of the threads of a process and its descendants.
+func threadsOf(pid string) []string {
+	threads, _ := filepath.Glob("/proc/" + pid + "/task/*")
+	for _, thread := range threads {
+		children, _ := os.ReadFile(thread + "/children")
+		for _, child := range strings.Fields(string(children)) {
+			threads = append(threads, threadsOf(child)...)
+		}
+	}
+	return threads
+}
+
+// awaitsStream reports whether a file is a named pipe or a device. A call of stat might hang, too.
+func awaitsStream(thread, file string) bool {
+	function, _ := os.ReadFile(thread + "/wchan")
+	opensPipe := string(function) == "wait_for_partner" && !strings.HasPrefix(thread, "/proc/self/") // only users' code means to
+	isDevice := strings.HasPrefix(file, "/dev/") || strings.HasPrefix(file, "/proc/")
+	return opensPipe || strings.Contains(string(function), "pipe") || isDevice
+}
+
 // fileOfCall returns the file in a line of /proc/PID/syscall, or "" if the thread waits for something else.
-func fileOfCall(line string) string {
+func fileOfCall(thread, line string) string {
 	var number uintptr
 	var fd, name uint64
 	if _, err := fmt.Sscan(line, &number, &fd, &name); err != nil {
@@ -62,21 +81,21 @@ func fileOfCall(line string) string {
 	}
 	switch {
 	case slices.Contains(byName, number):
-		return cmp.Or(textAt(int64(name)), "a file")
+		return cmp.Or(textAt(thread, int64(name)), "a file")
 	case number == unix.SYS_CLOSE: // a network file system writes then, and the descriptor is gone already
 		return "a file"
 	case slices.Contains(byDescriptor, number):
-		path, _ := os.Readlink(fmt.Sprint("/proc/self/fd/", fd))
-		if filepath.IsAbs(path) && !strings.HasPrefix(path, "/proc/") { // pipes and sockets have no path
+		path, _ := os.Readlink(fmt.Sprint(thread, "/fd/", fd))
+		if filepath.IsAbs(path) { // pipes and sockets have no path
 			return strings.TrimSuffix(path, " (deleted)")
 		}
 	}
 	return ""
 }
 
-// textAt returns the string of C at an address of this process.
-func textAt(address int64) string {
-	memory, err := os.Open("/proc/self/mem")
+// textAt returns the C string at an address of a thread.
+func textAt(thread string, address int64) string {
+	memory, err := os.Open(thread + "/mem")
 	if err != nil {
 		return ""
 	}

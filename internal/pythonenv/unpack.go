@@ -34,10 +34,12 @@ func Unpack(archive *io.SectionReader, prefix string) error {
 
 	u := unpacker{root: root, made: make(map[string]bool), content: bufio.NewReaderSize(nil, 256<<10)}
 	err = eachEntry(archive, u.add)
-	if err == nil || errors.As(err, new(refusal)) || errors.As(err, new(syscall.Errno)) {
+	errno, ofDisk := errors.AsType[syscall.Errno](err)
+	entriesClash := errno == syscall.ENOTDIR || errno == syscall.EEXIST || errno == syscall.ENOENT
+	if err == nil || errors.As(err, new(refusal)) || (ofDisk && !entriesClash) {
 		return err
 	}
-	return fmt.Errorf("it is damaged, or not an archive (%w); make it again with conda-pack or venv-pack", err)
+	return fmt.Errorf("it is damaged, or not an archive (%v); make it again with conda-pack or venv-pack", err)
 }
 
 type unpacker struct {
@@ -93,7 +95,8 @@ func (u unpacker) create(name string, h *tar.Header, content io.Reader) error {
 
 func (u unpacker) write(name string, h *tar.Header, content io.Reader) error {
 	u.content.Reset(content)
-	if strings.HasPrefix(name, "bin/python") || strings.Contains(name, "/_multiarray_umath.") { // a venv has only NumPy's code
+	isNumPy, _ := path.Match("lib*/*/site-packages/numpy/*/_multiarray_umath.*", name) // a venv has no interpreter
+	if strings.HasPrefix(name, "bin/python") || isNumPy {
 		start, _ := u.content.Peek(20)
 		if other := foreignSystem(start); other != "" {
 			return refusal(fmt.Sprintf("it is for %s, but this host has Linux on %s; pack it on a system like this host", other, runtime.GOARCH))

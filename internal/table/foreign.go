@@ -10,6 +10,7 @@ import (
 var signatures = []struct{ start, kind string }{
 	{"SQLite format 3", "a database"}, {"PK\x03\x04", "a ZIP file or a spreadsheet"}, {"\x89HDF", "an HDF5 file"},
 	{"%PDF", "a PDF"}, {"<", "XML or HTML"}, {"#!", "a script"},
+	{"P5\n", "an image"}, {"P6\n", "an image"}, {"SIMPLE  =", "an image"}, // these may begin without control characters
 }
 
 // CheckReplaceable returns an error if an existing file is plainly of another format than f. Any format may replace plain

@@ -174,7 +174,7 @@ func saveIn(held *lease.Lease) func(*jobs.Job, string) error {
 	var saved []byte // without the progress
 	return func(j *jobs.Job, _ string) error {
 		rest := *j
-		rest.Rows, rest.Done, rest.Computed = 0, 0, 0
+		rest.Rows, rest.Done, rest.Computed = 0, 0, nil
 		whole, _ := json.Marshal(j) // a description can be marshalled
 		essence, _ := json.Marshal(&rest)
 		if bytes.Equal(essence, saved) {

@@ -235,7 +235,7 @@ func (rec *jobRecord) save() {
 		for _, rows := range rec.unkept {
 			computed -= float64(rows)
 		}
-		rec.job.Computed = max(rec.job.Computed, computed/all)
+		rec.job.Computed = new(max(*cmp.Or(rec.job.Computed, new(0.0)), computed/all))
 	}
 	rec.mu.Unlock()
 	rec.job.Environments = rec.environments.marshal()

@@ -62,8 +62,8 @@ type Job struct {
 	With []Partner `json:"with,omitempty"`
 
 	// Computed is the part of all stages together that checkpoints keep, from 0 to 1. Done counts the last stage,
-	// kept or not.
-	Computed float64 `json:"computed,omitempty"`
+	// kept or not. It is nil for many images.
+	Computed *float64 `json:"computed,omitempty"`
 
 	// Settings are the options that affect OUTPUT. Jobs of version 4260c46 have none.
 	Settings  map[string]string `json:"settings,omitempty"`

@@ -151,9 +151,14 @@ func (r *Roster) giveUp(m *member, f *control.Finished) bool {
 		return false
 	}
 	r.progressed(m, f.Result)
-	line, _, _ := strings.Cut(f.Message, "\n") // without a reader's traceback
-	r.abandon(m.host, cause, strings.TrimPrefix(line, "host "+m.Label+": "))
+	r.abandon(m.host, cause, whyFailed(m, f))
 	return true
+}
+
+// whyFailed returns a member's message without its host and without a reader's traceback.
+func whyFailed(m *member, f *control.Finished) string {
+	line, _, _ := strings.Cut(f.Message, "\n")
+	return strings.TrimPrefix(line, "host "+m.Label+": ")
 }
 
 // abandon sets a host aside without waiting for its work.
@@ -173,11 +178,16 @@ func (r *Roster) abandon(h *host, cause Cause, why string) {
 func (r *Roster) restartBlindHost(m *member, f *control.Finished) bool {
 	others := filter(r.epoch.members, func(o *member) bool { return o.host == m.host && o.isAlive() })
 	spent := slices.ContainsFunc(others, func(o *member) bool { return r.restarts(o.seat) >= r.config.MaxRestarts })
-	if !f.Unseen || m.Label == r.hosts.head.label || r.isDecided() || spent {
+	// The only host gets a second try after a fault of its mount, since the head may lack what the job needs.
+	secondTry := f.Disk && !r.hasOtherHost(m) && !r.hasSpare() && r.restarts(m.seat) == 0
+	if !(f.Unseen || secondTry) || m.Label == r.hosts.head.label || r.isDecided() || spent {
 		return false
 	}
 	r.progressed(m, f.Result)
 	err := &RankDied{Rank: AgentRank, Host: m.Label, Cause: Failed, How: "has lost sight of a file of INPUT"}
+	if secondTry {
+		err.How = "has failed: " + whyFailed(m, f)
+	}
 	for _, o := range others {
 		r.lose(o, err)
 	}

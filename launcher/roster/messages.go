@@ -112,7 +112,7 @@ func (r *Roster) progressed(m *member, result []byte) {
 }
 
 func (r *Roster) hasFinished(m *member, f *control.Finished) {
-	if r.giveUp(m, f) || r.restartBlindHost(m, f) {
+	if r.restartBlindHost(m, f) || r.giveUp(m, f) {
 		return
 	}
 	if f.Epoch != r.epoch.number && (f.Status == 0 || f.Consequence) || !r.epoch.pass(m, finished) {

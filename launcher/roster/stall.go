@@ -24,8 +24,7 @@ func (r *Roster) stalled(m *member, s *control.Stalled) {
 		h.stall.told = false
 	}
 	h.stall.seen = r.now
-	// The head's INPUT or OUTPUT may be a pipe or a terminal.
-	if s.Lasted < stallTime || r.isDecided() || h == r.hosts.head {
+	if s.Lasted < stallTime || r.isDecided() {
 		return
 	}
 

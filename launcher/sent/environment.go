@@ -116,7 +116,10 @@ func (c *Copy) unpackOnce(name string) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(c.use(prefix), c.unpackAt(prefix)); err != nil {
+	if err = c.use(prefix); err == nil {
+		err = c.unpackAt(prefix)
+	}
+	if err != nil {
 		c.whileBusy(func(context.Context) { _ = os.RemoveAll(prefix) }) // a later job removes the rest
 		return err
 	}

@@ -21,9 +21,9 @@ import (
 // Each item of a pyramid is a file of the ledger, which is then its only copy. So checkpoints take no further
 // space, and a fragment's file is removed when it is used up.
 
-// saveEvery is the shortest interval at which mode Auto saves fragments. The interval grows if saving would take more
-// than autoShare. A chunk row whose fragments are lost is computed again, but not encoded again.
-const saveEvery = 2 * time.Second
+// saveEvery is the shortest interval at which mode Auto saves fragments. It grows up to saveAtLeastEvery if saving would
+// take more than autoShare. A chunk row whose fragments are lost is computed again, but not encoded again.
+const saveEvery, saveAtLeastEvery = time.Second, 4 * time.Second
 
 // items is what a member knows of the files of items.
 type items struct {
@@ -69,8 +69,9 @@ func (l *Ledger) SaveItems(urgent bool) {
 	s.mu.Unlock()
 	if due && l.Active() {
 		l.record(func(*ledger.Writer) error { return c.Save(l.saveItem) })
+		cheap := time.Duration(float64(time.Since(began))/autoShare) / time.Duration(l.member.Threads)
 		s.mu.Lock()
-		s.next = began.Add(max(saveEvery, time.Duration(float64(time.Since(began))/autoShare)/time.Duration(l.member.Threads)))
+		s.next = began.Add(min(max(saveEvery, cheap), saveAtLeastEvery))
 		s.mu.Unlock()
 	}
 	stop()

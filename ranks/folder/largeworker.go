@@ -109,7 +109,7 @@ func (s *largeWorker) turn(p *largePart, l *largeJob) {
 	}
 	conclude := func(table *Rows, err error) {
 		fault := hostFault(err)
-		if !s.here && ranks.IsDiskFault(err) {
+		if !s.here && ranks.IsDiskFault(err) && e.Context.Err() == nil { // otherwise it tells of a lost host
 			fault = err
 		}
 		if fault != nil {

@@ -80,11 +80,11 @@ func (m *mount) Read(cancel <-chan struct{}, in *fuse.ReadIn, b []byte) (fuse.Re
 	return m.RawFileSystem.Read(cancel, in, b)
 }
 
-func (m *mount) Write(cancel <-chan struct{}, in *fuse.WriteIn, b []byte) (uint32, fuse.Status) {
+func (m *mount) Writev(cancel <-chan struct{}, in *fuse.WriteIn, b [][]byte) (uint32, fuse.Status) {
 	if !m.answers() {
 		return 0, fuse.EIO
 	}
-	return m.RawFileSystem.Write(cancel, in, b)
+	return m.RawFileSystem.Writev(cancel, in, b)
 }
 
 // answers waits while the mount hangs, and reports whether it works.

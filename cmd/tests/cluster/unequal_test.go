@@ -43,7 +43,7 @@ func TestClusterBadMounts(t *testing.T) {
 			all = append(all, f)
 		}
 	}
-	features := func(f fault) []string { return []string{map[int32]string{fails: f.name}[f.state]} } // a hang takes 30 s
+	features := func(f fault) []string { return []string{f.folder, fmt.Sprint(f.state)} }
 
 	for _, f := range testsample.Some(t, all, features) {
 		t.Run(f.name, func(t *testing.T) {
@@ -70,6 +70,9 @@ func TestClusterBadMounts(t *testing.T) {
 			}
 			if struck := m.spared.Load() < 0; struck && !strings.Contains(e.Stderr, "h3") {
 				t.Error("no line names the host")
+			}
+			if strings.Contains(e.Stderr, "h2 is set aside") {
+				t.Error("a sound host is set aside")
 			}
 			l.Run("h1", "diff", "-r", l.Shared("want"), l.Shared("out"))
 		})

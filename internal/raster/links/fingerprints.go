@@ -22,7 +22,7 @@ const (
 	fingerprintBytes                    = 8
 )
 
-// fingerprint is a checksum of what no copy of a local file shares with it.
+// fingerprint is a checksum of the name, size, times and inode of a local file.
 func fingerprint(name string, f storage.Info) uint64 {
 	b := []byte(path.Clean(name))
 	for _, n := range []int64{f.Size, f.ModTime, f.ChangeTime, int64(f.Inode)} {
@@ -33,11 +33,11 @@ func fingerprint(name string, f storage.Info) uint64 {
 
 // ShareFingerprints sets Fingerprints, for a job on several hosts.
 func (s *Set) ShareFingerprints() {
-	if !s.Tiles || len(s.fingerprints) < leastFingerprints || len(s.fingerprints) < s.Files {
+	if !s.Tiles || len(s.surveyed) < leastFingerprints || len(s.surveyed) < s.Files {
 		return
 	}
-	slices.Sort(s.fingerprints)
-	s.Fingerprints, _ = binary.Append(nil, binary.LittleEndian, s.fingerprints) // numbers can be encoded
+	slices.Sort(s.surveyed)
+	s.Fingerprints, _ = binary.Append(nil, binary.LittleEndian, s.surveyed) // numbers can be encoded
 }
 
 // isSurveyed reports whether Fingerprints has a file.

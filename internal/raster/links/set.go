@@ -59,7 +59,7 @@ type Set struct {
 
 	// Fingerprints has those of all files, sorted, or is nil; see fingerprints.go.
 	Fingerprints []byte   `json:"fingerprints,omitempty"`
-	fingerprints []uint64 // of the survey
+	surveyed     []uint64 // the fingerprints that the survey has found
 
 	mu        sync.Mutex
 	scope     *scope // nil until it is needed

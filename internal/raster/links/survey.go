@@ -322,7 +322,7 @@ func (s *Set) summarise(files iter.Seq2[storage.Info, error]) (*Set, error) {
 			continue
 		}
 		if now.Files <= mostFingerprints {
-			now.fingerprints = append(now.fingerprints, fingerprint(f.Name, f))
+			now.surveyed = append(now.surveyed, fingerprint(f.Name, f))
 		}
 		now.Boot, now.Devices = f.Boot, now.Devices*1000003+f.Device
 		b = binary.LittleEndian.AppendUint64(b, uint64(f.ModTime))

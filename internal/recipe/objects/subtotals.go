@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"halorun/kernels"
@@ -37,6 +38,14 @@ func (p *Pages) Subtotal(rows kernels.Rows) (b []byte, err error) {
 	p.mu.Lock()
 	runs, ok := p.subtotals[rows]
 	p.mu.Unlock()
+
+	size := 0
+	for _, number := range slices.Concat(runs...) {
+		size += int(p.spill.Size(number)) + binary.MaxVarintLen64
+	}
+	if ok {
+		b = make([]byte, 0, size+rows.Len()) // a checkpoint pads it to rows of equal length
+	}
 	for _, r := range runs {
 		for _, number := range r {
 			if b, err = p.spill.Read(appendAll(b, uint64(p.spill.Size(number))), number, 0); err != nil {

@@ -41,7 +41,7 @@ func newWebService() *webService {
 // admit remembers the secrets of a URL, and returns it without them.
 func (w *webService) admit(address string) (string, error) {
 	address, _, _ = strings.Cut(strings.TrimRight(address, " "), "#")
-	address, query, _ := strings.Cut(address, "?")
+	address, query, hasQuery := strings.Cut(address, "?")
 	authority, path := storage.Split(address)
 	u, err := url.Parse("//" + authority)
 	if err != nil || u.Hostname() == "" {
@@ -58,7 +58,7 @@ func (w *webService) admit(address string) (string, error) {
 	earlier, known := w.queries[name]
 	if user := w.users[origin]; user != nil && u.User != nil && user.String() != u.User.String() {
 		return "", errors.New("another URL of this server has another user or password; use one for each server")
-	} else if known && query != "" && query != earlier && (earlier != "" || !isWide(query)) {
+	} else if known && hasQuery && query != earlier && !(min(query, earlier) == "" && isWide(query+earlier)) {
 		name, earlier = w.distinguish(name, query), ""
 	}
 	w.queries[name] = cmp.Or(earlier, query)
@@ -75,7 +75,7 @@ func (w *webService) admit(address string) (string, error) {
 }
 
 // distinguish returns a name for a URL that differs from an earlier one only in its query. A checksum of the query comes
-// before the extension, so the name reveals no secret, and stays with its image when a list changes.
+// before the extension, so the name reveals no secret.
 func (w *webService) distinguish(name, query string) string {
 	mark := fmt.Sprintf("~%.8x", sha256.Sum256([]byte(name+"?"+query)))
 	w.marks[mark] = true

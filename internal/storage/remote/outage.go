@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"halorun/internal/storage"
@@ -57,7 +58,11 @@ func (s *Store) waits(ctx context.Context, t web.Trouble) bool {
 	}
 	if s.many.Load() && (t.Declined || storage.IsWeb(t.Name)) {
 		// If the server answers for another object, the fault is that of one image.
-		if r, _ := s.probe(ctx, Need{Name: s.otherThan(t.Name), Probe: true}); r > unreached {
+		answers := func(name string) bool {
+			r, _ := s.probe(ctx, Need{Name: name, Probe: true})
+			return r > unreached
+		}
+		if slices.ContainsFunc(s.othersThan(t.Name), answers) {
 			return false
 		}
 	}
@@ -72,12 +77,12 @@ func (s *Store) noteDescribed(name string) {
 	}
 }
 
-// otherThan returns another URL that has worked on the same server, or else a missing object beside the given one.
-func (s *Store) otherThan(name string) string {
+// othersThan returns another URL that has worked on the same server, and a missing object.
+func (s *Store) othersThan(name string) (others []string) {
 	if other, ok := s.described.Load(storage.Origin(name)); ok && other != name {
-		return other.(string)
+		others = append(others, other.(string))
 	}
-	return storage.Join(storage.Dir(name), storage.MarkFile)
+	return append(others, storage.Join(storage.Dir(name), storage.MarkFile))
 }
 
 // reach says how far a probe has got.

@@ -98,6 +98,9 @@ func (c *Catalog) address(line string, end byte, dir string) (address, name stri
 	}
 	address = storage.Public(line)
 	if c.Admit != nil {
+		if storage.IsWeb(line) && !strings.ContainsAny(line, "?# ") {
+			line += "?" // it is another image than the same URL with a query
+		}
 		if address, err = c.Admit(line); err != nil {
 			return "", "", err
 		}

@@ -142,15 +142,27 @@ func (w *Writer) add(e Entry, rows [][]byte) (Place, error) {
 		at += copy((*plain)[at:], r)
 	}
 	e.Sum = xxhash.Sum64((*plain)[recordSize:])
-	packed := w.buffers.get(recordSize + s2.MaxEncodedLen(size))
-	defer w.buffers.put(packed)
-	n := len(s2.Encode((*packed)[recordSize:], (*plain)[recordSize:]))
 	b, k := *plain, kindPlain
-	if n < size {
-		b, k = (*packed)[:recordSize+n], kindPacked
+	if isWorthPacking(b[recordSize:]) {
+		packed := w.buffers.get(recordSize + s2.MaxEncodedLen(size))
+		defer w.buffers.put(packed)
+		if n := len(s2.Encode((*packed)[recordSize:], b[recordSize:])); n < size {
+			b, k = (*packed)[:recordSize+n], kindPacked
+		}
 	}
 	recordOf(e, k).put(b)
 	return w.append(b, w.damaged(e))
+}
+
+// isWorthPacking reports whether a sample shrinks to a third. Packing noisy rows takes several times
+// as long as writing them.
+func isWorthPacking(b []byte) bool {
+	const sample = 8 << 10
+	if len(b) < 4*sample {
+		return true
+	}
+	packed := s2.EstimateBlockSize(b[len(b)/2:][:sample])
+	return packed >= 0 && packed < sample/3
 }
 
 func (w *Writer) damaged(e Entry) bool { return w.options.Damage != nil && w.options.Damage(e.Stage) }

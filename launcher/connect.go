@@ -166,7 +166,8 @@ func (l *launch) deliver(ctx context.Context, a *agentProcess) (_ *agentProcess,
 		return a, nil
 	}
 	a.delivered, err = l.files.Deliver(ctx, a.holder, a.local)
-	// A head without slots may have another processor, or little space. If it must take over, its ranks unpack.
+	// A head without slots may have another processor, or little space. If it must take over, its
+	// ranks unpack.
 	if err == nil && (!a.local || a.host.Slots > 0) {
 		err = l.files.Unpack(ctx, a.holder)
 	}

@@ -89,7 +89,8 @@ func (f File) Sets() (all []*links.Set) {
 	return all
 }
 
-// IsDiskFault reports whether another host might not have met an error, since it has other disks and mounts.
+// IsDiskFault reports whether another host might not have met an error, since it has other disks
+// and mounts.
 func IsDiskFault(err error) bool {
 	ofHead := errors.As(err, new(*head.Error)) || errors.As(err, new(*links.ReadError))
 	ofNetwork := errors.As(err, new(*comm.RankError)) || errors.As(err, new(*web.Error))

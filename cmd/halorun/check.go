@@ -156,8 +156,8 @@ func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, err
 	return found, nil
 }
 
-// codeToCheck returns what a job with the same flags would send, and how it would start Python. Both are nil unless the
-// command line has such flags.
+// codeToCheck returns what a job with the same flags would send, and how it would start Python.
+// Both are nil unless the command line has such flags.
 func codeToCheck(ctx context.Context, c *cli.Context) (*sent.Set, *member.Code, error) {
 	typed := func(name string) bool { return c.IsSet(name) && !fromVariable(c, name) }
 	if !typed("python") && !typed("send") && !c.IsSet("python-env") {
@@ -221,7 +221,7 @@ func newCheck(result *launcher.Result, remotePath string, failure error) *check 
 			}
 		}
 	}
-	if failure != nil {
+	if failure != nil && (len(result.Ranks) > 0 || len(found.Problems) == 0) { // otherwise it follows from those
 		found.Problems = append(found.Problems, oneLine(failure.Error()))
 	}
 	found.OK = len(found.Problems) == 0

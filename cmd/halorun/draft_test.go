@@ -9,7 +9,8 @@ import (
 	"halorun/cmd/tests/harness"
 )
 
-// With the default checkpoints, a compressed file is continued in its draft, up to the first damage.
+// With the default checkpoints, a compressed file is continued in its draft, up to the first
+// damage.
 func TestResumeFromDraft(t *testing.T) {
 	t.Parallel()
 	const width, height, tileRows = 256, 8192, 16

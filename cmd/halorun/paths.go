@@ -120,7 +120,8 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 	return nil
 }
 
-// checkReplaceable returns an error if a table, report or log would destroy a file of another format.
+// checkReplaceable returns an error if a table, report or log would destroy a file of another
+// format.
 func checkReplaceable(what, path string, format table.Format) error {
 	f, _, err := files.OpenRegular(path, os.O_RDONLY)
 	if err != nil {

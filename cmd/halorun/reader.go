@@ -32,7 +32,8 @@ func pythonEnvFlag() cli.Flag {
 	return &cli.StringFlag{Name: "python-env", Usage: "run python, exec and --reader in the environment that conda-pack or venv-pack has put into `FILE`; each host gets and unpacks it once"}
 }
 
-// pythonOf returns --python. The interpreter of --python-env comes before one that a variable names for all jobs.
+// pythonOf returns --python. The interpreter of --python-env comes before one that a variable names
+// for all jobs.
 func pythonOf(c *cli.Context) string {
 	if c.String("python-env") != "" && fromVariable(c, "python") && !fromVariable(c, "python-env") {
 		return "python3"

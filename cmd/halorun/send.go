@@ -14,8 +14,8 @@ func sendFlag() cli.Flag {
 	return &cli.StringSliceFlag{Name: "send", Usage: "take the file or folder `PATH`, such as a module or weights, to all hosts for python, exec and --reader; can be repeated"}
 }
 
-// parseSend parses --send and --python-env, after the flags of checkpoints. The paths of --send are recorded as they
-// are given, since 'halorun resume' enters the job's directory.
+// parseSend parses --send and --python-env, after the flags of checkpoints. The paths of --send are
+// recorded as they are given, since 'halorun resume' enters the job's directory.
 func (o *runOptions) parseSend(c *cli.Context) error {
 	given := map[string][]string{"send": c.StringSlice("send")}
 	if archive := c.String("python-env"); archive != "" {

@@ -8,15 +8,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// faults are the errors of a broken disk or mount. FUSE gives ENOTCONN and ECONNABORTED after its program has died, and
-// the kernel makes a damaged file system read-only.
+// faults are the errors of a broken disk or mount. FUSE gives ENOTCONN and ECONNABORTED after its
+// program has died, and the kernel makes a damaged file system read-only.
 var faults = []unix.Errno{
 	unix.EIO, unix.ESTALE, unix.EREMOTEIO, unix.ENOLINK, unix.EHOSTDOWN, unix.ETIMEDOUT, unix.ENOTCONN, unix.ECONNABORTED,
 	unix.ESHUTDOWN, unix.EROFS, unix.EUCLEAN,
 }
 
-// IsFault reports whether an error in reading or writing a file may be the fault of this host's disk or mount. Of the
-// errors of a decoder, or of a reader in Python, only the text may be left.
+// IsFault reports whether an error in reading or writing a file may be the fault of this host's
+// disk or mount. Of the errors of a decoder, or of a reader in Python, only the text may be left.
 func IsFault(err error) bool {
 	if errno, ok := errors.AsType[unix.Errno](err); ok || err == nil {
 		return slices.Contains(faults, errno)

@@ -11,13 +11,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Stalls finds the threads of this process and its descendants that hang in a file system. Such a call has no deadline, and may be
-// anywhere: in INPUT, OUTPUT, checkpoints or scratch files. So Stalls asks the kernel, which costs those calls nothing.
+// Stalls finds the threads of this process and its descendants that hang in a file system. Such a
+// call has no deadline, and may be anywhere: in INPUT, OUTPUT, checkpoints or scratch files. So
+// Stalls asks the kernel, which costs those calls nothing.
 type Stalls struct {
 	looks map[string]int // by thread and call: at how many looks in a row it has not run
 }
 
-// These system calls have a file or a folder as their first argument, and those of byName a name as their second.
+// These system calls have a file or a folder as their first argument, and those of byName a name as
+// their second.
 var (
 	byDescriptor = []uintptr{
 		unix.SYS_READ, unix.SYS_PREAD64, unix.SYS_PREADV, unix.SYS_WRITE, unix.SYS_PWRITE64, unix.SYS_PWRITEV, unix.SYS_FSTAT,
@@ -28,8 +30,8 @@ var (
 	}
 )
 
-// Look returns the file for which a thread has waited longest, and at how many looks it has not run since. Looks are
-// counted instead of time, so that a suspended process does not seem to hang.
+// Look returns the file for which a thread has waited longest, and at how many looks it has not run
+// since. Looks are counted instead of time, so that a suspended process does not seem to hang.
 func (s *Stalls) Look() (file string, looks int) {
 	earlier := s.looks
 	s.looks = make(map[string]int)
@@ -72,7 +74,8 @@ func awaitsStream(thread, file string) bool {
 	return opensPipe || strings.Contains(string(function), "pipe") || isDevice
 }
 
-// fileOfCall returns the file in a line of /proc/PID/syscall, or "" if the thread waits for something else.
+// fileOfCall returns the file in a line of /proc/PID/syscall, or "" if the thread waits for
+// something else.
 func fileOfCall(thread, line string) string {
 	var number uintptr
 	var fd, name uint64

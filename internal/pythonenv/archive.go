@@ -14,7 +14,8 @@ import (
 	"github.com/ulikunitz/xz"
 )
 
-// eachEntry calls visit for the entries of a ZIP or tar file. That may be compressed with gzip, bzip2, xz or zstd.
+// eachEntry calls visit for the entries of a ZIP or tar file. That may be compressed with gzip,
+// bzip2, xz or zstd.
 func eachEntry(archive *io.SectionReader, visit func(*tar.Header, io.Reader) error) (err error) {
 	buffered := bufio.NewReaderSize(archive, 256<<10)
 	start, _ := buffered.Peek(4) // reading reports the error

@@ -20,15 +20,16 @@ const (
 	SentVariable = "HALORUN_PYTHON_SENT"
 )
 
-// activation runs its arguments in the environment $0. The scripts of conda's packages tell GDAL and PROJ where
-// their data is. They must not touch stdin and stdout, which carry the blocks.
+// activation runs its arguments in the environment $0. The scripts of conda's packages tell GDAL
+// and PROJ where their data is. They must not touch stdin and stdout, which carry the blocks.
 const activation = `export PATH="$0/bin:$PATH" PYTHONNOUSERSITE=1; unset PYTHONHOME
 if [ -e "$0/pyvenv.cfg" ]; then export VIRTUAL_ENV="$0"; else export CONDA_PREFIX="$0"; fi
 load() { [ ! -e "$1" ] || . "$1"; }
 for script in "$0"/etc/conda/activate.d/*.sh; do load "$script" </dev/null >/dev/null; done
 exec "$@"`
 
-// Activated returns the command that runs args in an unpacked environment. For the prefix "" it returns args.
+// Activated returns the command that runs args in an unpacked environment. For the prefix "" it
+// returns args.
 func Activated(prefix string, args ...string) []string {
 	if prefix == "" {
 		return args
@@ -40,7 +41,8 @@ func Activated(prefix string, args ...string) []string {
 	return append([]string{shell, "-c", activation, prefix}, args...)
 }
 
-// Finish corrects the paths in an environment that was unpacked at prefix, and checks that its Python runs.
+// Finish corrects the paths in an environment that was unpacked at prefix, and checks that its
+// Python runs.
 func Finish(ctx context.Context, prefix string) error {
 	python := prefix + "/bin/python"
 	if _, err := os.Lstat(python); err != nil {

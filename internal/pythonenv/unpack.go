@@ -23,8 +23,8 @@ type refusal string
 
 func (r refusal) Error() string { return string(r) }
 
-// Unpack writes the files of an archive into an empty folder, and none outside it. An error of the disk wraps its
-// syscall.Errno.
+// Unpack writes the files of an archive into an empty folder, and none outside it. An error of the
+// disk wraps its syscall.Errno.
 func Unpack(archive *io.SectionReader, prefix string) error {
 	root, err := os.OpenRoot(prefix)
 	if err != nil {
@@ -55,7 +55,8 @@ func (u unpacker) add(h *tar.Header, content io.Reader) error {
 		return leaves
 	}
 
-	// Symbolic links may lead anywhere, as that of a venv's interpreter does. The root follows none that leaves it.
+	// Symbolic links may lead anywhere, as that of a venv's interpreter does. The root follows none
+	// that leaves it.
 	err := u.create(name, h, content)
 	onDisk := errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError))
 	if onDisk && !errors.As(err, new(syscall.Errno)) {

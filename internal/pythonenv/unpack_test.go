@@ -15,7 +15,8 @@ import (
 	"halorun/internal/testutil/testfacts"
 )
 
-// packed returns a .tar.gz. An entry is "NAME=CONTENT", "NAME -> TARGET" or, as a hard link, "NAME == TARGET".
+// packed returns a .tar.gz. An entry is "NAME=CONTENT", "NAME -> TARGET" or, as a hard link, "NAME
+// == TARGET".
 func packed(entries ...string) []byte {
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)

@@ -71,8 +71,8 @@ func placesOf(p source.Planes) metadata.Places {
 // zeroOrigin is the correction for a partner that lacksPosition.
 const zeroOrigin = "labels and masks with an origin of 0"
 
-// lacksPosition reports whether labels or a mask would miss INPUT only because they state an origin of 0. The first and
-// the last plane stand for all series.
+// lacksPosition reports whether labels or a mask would miss INPUT only because they state an origin
+// of 0. The first and the last plane stand for all series.
 func (p *partner) lacksPosition(own *seriesPlanes, input func() (source.Planes, error)) (offset bool) {
 	if p.match.Rule == view.EdgeToEdge || p.job.Grid != "" {
 		return false

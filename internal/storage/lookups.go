@@ -8,7 +8,8 @@ import (
 // LookUpBatch is how many files a caller of LookUp should take at a time.
 const LookUpBatch = 512
 
-// LookUp calls look for the numbers below n, many at a time. On a file server, each look at a file is a round trip.
+// LookUp calls look for the numbers below n, many at a time. On a file server, each look at a file
+// is a round trip.
 func LookUp(n int, look func(i int)) {
 	const atOnce = 32
 	var next atomic.Int64

@@ -6,15 +6,17 @@ import (
 	"strings"
 )
 
-// signatures has the first bytes of files that a table, report or log might be named after by mistake.
+// signatures has the first bytes of files that a table, report or log might be named after by
+// mistake.
 var signatures = []struct{ start, kind string }{
 	{"SQLite format 3", "a database"}, {"PK\x03\x04", "a ZIP file or a spreadsheet"}, {"\x89HDF", "an HDF5 file"},
 	{"%PDF", "a PDF"}, {"<", "XML or HTML"}, {"#!", "a script"},
+	{"import ", "a script"}, {"def ", "a script"}, {"ncols ", "a map"}, {"NCOLS ", "a map"},
 	{"P5\n", "an image"}, {"P6\n", "an image"}, {"SIMPLE  =", "an image"}, // these may begin without control characters
 }
 
-// CheckReplaceable returns an error if an existing file is plainly of another format than f. Any format may replace plain
-// text, and a file that cannot be read. Reports and logs count as CSV.
+// CheckReplaceable returns an error if an existing file is plainly of another format than f. Any
+// format may replace plain text, and a file that cannot be read. Reports and logs count as CSV.
 func (f Format) CheckReplaceable(file io.ReaderAt) error {
 	start := make([]byte, 1024)
 	n, _ := file.ReadAt(start, 0)

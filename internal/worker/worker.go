@@ -48,8 +48,8 @@ type Pool struct {
 	// Imported gets the interpreter's Environment whenever that has grown, before the call that caused it
 	// returns. It may be set before the first call.
 	Imported func(context.Context, Environment)
-	// Starting has functions to call before each process starts. If one fails, the process is not started. It
-	// may be set before the first call.
+	// Starting has functions to call before each process starts. If one fails, the process is not
+	// started. It may be set before the first call.
 	Starting []func() error
 
 	config Config

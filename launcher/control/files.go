@@ -21,7 +21,8 @@ type Fetch struct {
 	Token   string `json:"token"` // the secret that the sharing agent demands
 }
 
-// Unpack tells an agent that has all files to unpack their Python environment. It answers with Stock.
+// Unpack tells an agent that has all files to unpack their Python environment. It answers with
+// Stock.
 type Unpack struct{}
 
 // FilesMember stands for the agent itself in Data and Credit.

@@ -22,8 +22,8 @@ import (
 // Options.InProcess allows it, this process does such a job itself.
 const smallWork = 1 << 31
 
-// codingWork estimates the work of decoding and encoding, in the unit of smallWork. Without it, a plain conversion of
-// gigapixels would count as small, and have no checkpoints.
+// codingWork estimates the work of decoding and encoding, in the unit of smallWork. Without it, a
+// plain conversion of gigapixels would count as small, and have no checkpoints.
 func (img *image) codingWork() (work int64) {
 	const perByte = 6
 	if img.Packed || img.Least > 0 {

@@ -110,7 +110,16 @@ func (in *inputList) find(ctx context.Context, found listing.Find, unreadable on
 		return asInputError(err)
 	}
 	defer list.Close()
-	err = in.catalog.Read(list, m.End, m.Dir, resolveListedName, found)
+
+	// A first pass shows which URLs differ only in their query, so that their names do not depend
+	// on their order. The second one reports errors.
+	text, err := io.ReadAll(io.LimitReader(list, maxList))
+	if bytes.Contains(text, []byte("?")) {
+		_ = in.catalog.Read(bytes.NewReader(text), m.End, m.Dir, resolveListedName, func(_, _ string) error { return nil })
+	}
+	if err == nil {
+		err = in.catalog.Read(io.MultiReader(bytes.NewReader(text), list), m.End, m.Dir, resolveListedName, found)
+	}
 	if err != nil && !isA[*listing.Clash](err) {
 		return &raster.InputError{Name: m.List, Err: err}
 	}

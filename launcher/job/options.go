@@ -72,7 +72,8 @@ type Options struct {
 	Memory   int64
 	Scratch  string // folder on each host for data that does not fit into memory
 	Python   string // the interpreter of the operation python on each host; "" is python3
-	// PythonEnv is an archive of conda-pack or venv-pack, in which code and readers run on all hosts, or "".
+	// PythonEnv is an archive of conda-pack or venv-pack, in which code and readers run on all
+	// hosts, or "".
 	PythonEnv string
 	// Send has the files and folders that all hosts get for python and exec. Those in Unsent are left out of
 	// folders, like the job's own inputs and outputs.

@@ -249,7 +249,8 @@ func (c *receipt) addFolder(ctx context.Context, to io.Writer, folder string, co
 	return nil
 }
 
-// isAddedLabel reports whether a file lies among the labels of an output. A later step of a pipeline may have added those.
+// isAddedLabel reports whether a file lies among the labels of an output. A later step of a
+// pipeline may have added those.
 func (c *receipt) isAddedLabel(name string) bool {
 	for dir := filepath.Dir(name); dir != "." && dir != "/"; dir = filepath.Dir(dir) {
 		if filepath.Base(dir) == zarr.LabelsFolder && (c.outputs == nil || c.isOutput(filepath.Dir(dir))) {

@@ -16,8 +16,8 @@ import (
 	"halorun/launcher/sent"
 )
 
-// OpenPythonEnv adds the archive of PythonEnv to what the job sends. A reader also runs in this process, which then uses
-// the environment until release is called.
+// OpenPythonEnv adds the archive of PythonEnv to what the job sends. A reader also runs in this
+// process, which then uses the environment until release is called.
 func (o *Options) OpenPythonEnv(ctx context.Context) (release func(), err error) {
 	release = func() {}
 	if o.PythonEnv == "" {
@@ -41,7 +41,8 @@ func (o *Options) OpenPythonEnv(ctx context.Context) (release func(), err error)
 	return unuse, nil
 }
 
-// ScanSend adds the files of option send to what the job sends. unsent and code are as for sent.Scan.
+// ScanSend adds the files of option send to what the job sends. unsent and code are as for
+// sent.Scan.
 func (o *Options) ScanSend(ctx context.Context, unsent, code []string) (*sent.Set, error) {
 	set, err := sent.Scan(ctx, o.Send, append(unsent, o.PythonEnv), code)
 	if err != nil {

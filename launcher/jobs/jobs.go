@@ -61,8 +61,8 @@ type Job struct {
 	// With describes the partners of a job on one image.
 	With []Partner `json:"with,omitempty"`
 
-	// Computed is the part of all stages together that checkpoints keep, from 0 to 1. Done counts the last stage,
-	// kept or not. It is nil for many images.
+	// Computed is the part of all stages together that checkpoints keep, from 0 to 1. Done counts
+	// the last stage, kept or not. It is nil for many images.
 	Computed *float64 `json:"computed,omitempty"`
 
 	// Settings are the options that affect OUTPUT. Jobs of version 4260c46 have none.

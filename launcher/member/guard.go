@@ -19,8 +19,8 @@ type guardOrder struct {
 	Keep   string
 }
 
-// Guard starts a process that removes the job's temporary files if this one dies. Ranks do that, too, but they start
-// only after the logins to all hosts. release ends the process.
+// Guard starts a process that removes the job's temporary files if this one dies. Ranks do that,
+// too, but they start only after the logins to all hosts. release ends the process.
 func Guard(c *launcher.Config) (release func()) {
 	cmd := exec.Command(cmp.Or(c.Executable, "/proc/self/exe"), guardName)
 	cmd.Args[0] = "halorun"

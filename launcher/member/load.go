@@ -13,10 +13,12 @@ import (
 	"halorun/internal/worker"
 )
 
-// startTwice calls start, and once more if the code fails to load. Ranks that all download the same weights into one
-// cache may spoil each other's files. So one rank of the host tries again first, when no other one loads.
+// startTwice calls start, and once more if the code fails to load. Ranks that all download the same
+// weights into one cache may spoil each other's files. So one rank of the host tries again first,
+// when no other one loads.
 //
-// The ranks of a host have the same parent. Two of its folders in /proc serve as locks that leave no file behind.
+// The ranks of a host have the same parent. Two of its folders in /proc serve as locks that leave
+// no file behind.
 func startTwice(ctx context.Context, start func() error) error {
 	loading, leading := openLock(""), openLock("/task")
 	defer loading.Close()

@@ -178,7 +178,8 @@ func (r *Roster) abandon(h *host, cause Cause, why string) {
 func (r *Roster) restartBlindHost(m *member, f *control.Finished) bool {
 	others := filter(r.epoch.members, func(o *member) bool { return o.host == m.host && o.isAlive() })
 	spent := slices.ContainsFunc(others, func(o *member) bool { return r.restarts(o.seat) >= r.config.MaxRestarts })
-	// The only host gets a second try after a fault of its mount, since the head may lack what the job needs.
+	// The only host gets a second try after a fault of its mount, since the head may lack what the
+	// job needs.
 	secondTry := f.Disk && !r.hasOtherHost(m) && !r.hasSpare() && r.restarts(m.seat) == 0
 	if !(f.Unseen || secondTry) || m.Label == r.hosts.head.label || r.isDecided() || spent {
 		return false

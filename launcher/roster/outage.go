@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// outage is the wait of a job whose ranks could only go to a head without slots. That may be a login node, or lack
-// what the user's code needs.
+// outage is the wait of a job whose ranks could only go to a head without slots. That may be a
+// login node, or lack what the user's code needs.
 type outage struct {
 	began bool
 	until time.Time // zero once the wait is over

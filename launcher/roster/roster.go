@@ -23,7 +23,8 @@ type Config struct {
 	Shrink       bool          // continue without lost ranks instead of replacing them
 	KeepSlots    bool          // continue without lost ranks that find no free slot
 	StartTimeout time.Duration // how long to wait while no rank starts or attaches
-	// OutageWait is how long a job that has lost all hosts waits for one, before a head without slots takes over.
+	// OutageWait is how long a job that has lost all hosts waits for one, before a head without
+	// slots takes over.
 	OutageWait time.Duration
 	// Excused reports whether the loss of a member does not count against MaxRestarts.
 	Excused func(member uint32) bool

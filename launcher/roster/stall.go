@@ -11,13 +11,13 @@ import (
 const (
 	// stallTime is how long a member may hang in a file system before its host is named.
 	stallTime = 25 * time.Second
-	// lastHostStallTime is how long the only host may hang before the head takes over. No other host shows whether the
-	// file server still works.
+	// lastHostStallTime is how long the only host may hang before the head takes over. No other
+	// host shows whether the file server still works.
 	lastHostStallTime = 90 * time.Second
 )
 
-// stalled handles a member that hangs in a file system. Its host is set aside, unless the file server seems to hang for
-// all hosts. Then the job waits, as the mounts do.
+// stalled handles a member that hangs in a file system. Its host is set aside, unless the file
+// server seems to hang for all hosts. Then the job waits, as the mounts do.
 func (r *Roster) stalled(m *member, s *control.Stalled) {
 	h := m.host
 	if !r.hangs(h) {

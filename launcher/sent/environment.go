@@ -20,8 +20,8 @@ import (
 	"halorun/internal/sleep"
 )
 
-// The archive of a Python environment travels as one of the Files. Each host then unpacks it into a folder that never
-// moves, since conda writes that path into its programs:
+// The archive of a Python environment travels as one of the Files. Each host then unpacks it into a
+// folder that never moves, since conda writes that path into its programs:
 //
 //	sent/python/SHA-256-123/    the environment
 //	sent/python/SHA-256         a link to it, made when it is complete
@@ -89,8 +89,9 @@ func (c *Copy) Unpack() (err error) {
 	return nil
 }
 
-// unpackOnce unpacks the environment unless the link with the given name leads to it. Other jobs, and hosts that share
-// the cache, wait for the first one. Without locks they all unpack it, and one folder gets the name.
+// unpackOnce unpacks the environment unless the link with the given name leads to it. Other jobs,
+// and hosts that share the cache, wait for the first one. Without locks they all unpack it, and one
+// folder gets the name.
 func (c *Copy) unpackOnce(name string) error {
 	if c.take(name) {
 		return nil
@@ -190,7 +191,8 @@ func (m metered) ReadAt(b []byte, at int64) (int, error) {
 	return n, cmp.Or(stopped, err)
 }
 
-// pruneEnvironments removes the environments that no job uses, except for some that are complete and were used last.
+// pruneEnvironments removes the environments that no job uses, except for some that are complete
+// and were used last.
 func pruneEnvironments(cache string, kept int, now time.Time) {
 	used := make(map[string]bool)
 	jobs, _ := os.ReadDir(cache)

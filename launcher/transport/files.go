@@ -169,7 +169,8 @@ func (f *Files) Deliver(ctx context.Context, h *Holder, head bool) (d Delivered,
 	return d, err
 }
 
-// Unpack returns when a host that has all files has unpacked their Python environment, if there is one.
+// Unpack returns when a host that has all files has unpacked their Python environment, if there is
+// one.
 func (f *Files) Unpack(ctx context.Context, h *Holder) error {
 	if f.set.Environment == nil {
 		return nil

@@ -13,8 +13,9 @@ import (
 	"halorun/ranks/meter"
 )
 
-// The draft of a compressed file that is written in order already holds its finished bytes. So the ledger gets only
-// their sizes and checksums: a record of this stage is a tile of one row, which has a list of Appended as JSON.
+// The draft of a compressed file that is written in order already holds its finished bytes. So the
+// ledger gets only their sizes and checksums: a record of this stage is a tile of one row, which
+// has a list of Appended as JSON.
 const appendedStage = batchStages - 1
 
 // appendEvery is the shortest interval between two such records.
@@ -34,12 +35,13 @@ type appended struct {
 	last    time.Time
 }
 
-// TrustsDraft reports whether Append is enough for a draft on the head's disk. Other modes than Auto also keep the
-// tiles that the head has not written yet, and a ledger in a store outlasts that disk.
+// TrustsDraft reports whether Append is enough for a draft on the head's disk. Other modes than
+// Auto also keep the tiles that the head has not written yet, and a ledger in a store outlasts that
+// disk.
 func (l *Ledger) TrustsDraft() bool { return l != nil && l.onlyCheap() && l.options.Mirror == "" }
 
-// Append records that the head has written encoded rows, whose last bytes are a note. A gap would make all later
-// records useless, so those of the first seconds follow later.
+// Append records that the head has written encoded rows, whose last bytes are a note. A gap would
+// make all later records useless, so those of the first seconds follow later.
 func (l *Ledger) Append(row int, encoded []byte, noteBytes int) {
 	if l == nil || l.options.Mode != Auto || l.failed.Load() != nil {
 		return

@@ -21,8 +21,9 @@ import (
 // Each item of a pyramid is a file of the ledger, which is then its only copy. So checkpoints take no further
 // space, and a fragment's file is removed when it is used up.
 
-// saveEvery is the shortest interval at which mode Auto saves fragments. It grows up to saveAtLeastEvery if saving would
-// take more than autoShare. A chunk row whose fragments are lost is computed again, but not encoded again.
+// saveEvery is the shortest interval at which mode Auto saves fragments. It grows up to
+// saveAtLeastEvery if saving would take more than autoShare. A chunk row whose fragments are lost
+// is computed again, but not encoded again.
 const saveEvery, saveAtLeastEvery = time.Second, 4 * time.Second
 
 // items is what a member knows of the files of items.

@@ -65,7 +65,8 @@ func (th *thread) openShared(ctx context.Context, w *work) storage.Object {
 	return nil
 }
 
-// noteMount takes an error in reading an input. After a fault of this host's mount, the Dispatcher sends all inputs.
+// noteMount takes an error in reading an input. After a fault of this host's mount, the Dispatcher
+// sends all inputs.
 func (th *thread) noteMount(err error) {
 	if !th.here {
 		th.cutOff.Note(err)

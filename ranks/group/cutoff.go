@@ -9,8 +9,8 @@ import (
 	"halorun/internal/storage"
 )
 
-// CutOff remembers that this member's host cannot reach a store or a mount. The head then reads and writes for the member, which
-// must not stall each later plan with another attempt.
+// CutOff remembers that this member's host cannot reach a store or a mount. The head then reads and
+// writes for the member, which must not stall each later plan with another attempt.
 type CutOff struct {
 	Tell  func(error) // gets the first such error; may be nil
 	known atomic.Bool

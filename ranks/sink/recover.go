@@ -13,8 +13,8 @@ import (
 	"halorun/ranks/plan"
 )
 
-// recover lets a new head continue the draft that a lost one, or an earlier attempt, has written as a stream. It adds
-// the rows that the draft has to o.Done. All members call it.
+// recover lets a new head continue the draft that a lost one, or an earlier attempt, has written as
+// a stream. It adds the rows that the draft has to o.Done. All members call it.
 func (s *segments) recover(ctx context.Context, o *plan.Output) error {
 	isNew := s.file == nil
 	if err := group.Broadcast(ctx, s.group, &isNew); err != nil || !isNew {
@@ -38,7 +38,8 @@ func (s *segments) recover(ctx context.Context, o *plan.Output) error {
 	return s.File.failure(err)
 }
 
-// replay gives the writer the segments of the draft, up to the first one that is missing or damaged.
+// replay gives the writer the segments of the draft, up to the first one that is missing or
+// damaged.
 func (s *segments) replay(records []checkpoint.Appended) error {
 	draft, err := storage.Open(s.Life, s.File.Store, s.File.Path)
 	if err != nil {

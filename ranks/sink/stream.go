@@ -17,8 +17,8 @@ import (
 )
 
 // stream is the sink of an OUTPUT that is written from top to bottom. The threads encode their tiles, which consist of
-// whole segments, and the head joins the segments. What a lost head has received is lost, too, unless
-// segments.recover restores it from the draft.
+// whole segments, and the head joins the segments. What a lost head has received is lost, too,
+// unless segments.recover restores it from the draft.
 type stream struct {
 	*tiles
 	// On the head:

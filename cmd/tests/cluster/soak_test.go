@@ -49,10 +49,10 @@ func (s *soak) over() bool {
 // TestSoak runs jobs while random ranks, agents, hosts and launchers are killed, stopped, cut off
 // and powered off. In some jobs, INPUT is on a server that is down now and then, or a host fails every block.
 // The head's cable is cut, too. Some jobs are stacks, of whose chunks a host may lose sight. Some have a function that
-// returns labels or rows, and may hang. In 'make soak', a host has a slow mount, which may fail or hang.
-// Each job must end with the right bytes, at the latest after it is resumed. The
-// test ends after a number of faults, or after HALORUN_SOAK_SECONDS. HALORUN_TEST_SEED repeats the
-// order of faults, but not their exact times.
+// returns labels or rows, and may hang. In 'make soak', a host has a slow mount, which may fail or
+// hang. Each job must end with the right bytes, at the latest after it is resumed. The test ends
+// after a number of faults, or after HALORUN_SOAK_SECONDS. HALORUN_TEST_SEED repeats the order of
+// faults, but not their exact times.
 func TestSoak(t *testing.T) {
 	testsample.Need(t, "gdal_translate", "python:scipy")
 	t.Parallel()

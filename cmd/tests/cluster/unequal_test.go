@@ -19,7 +19,8 @@ func removePython(l *harness.Lab, hosts ...string) {
 	}
 }
 
-// A job ends with the right bytes if a mount of one host fails or hangs, and a line names that host.
+// A job ends with the right bytes if a mount of one host fails or hangs, and a line names that
+// host.
 func TestClusterBadMounts(t *testing.T) {
 	t.Parallel()
 	type fault struct {

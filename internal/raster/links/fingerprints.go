@@ -13,9 +13,9 @@ import (
 	"halorun/internal/storage"
 )
 
-// With the fingerprints of all files, a host need not look at them all to trust its own: it looks at a sample, and
-// compares each chunk when it opens it. A few chunks are not worth that, and the fingerprints of very many would
-// make the job's description too large.
+// With the fingerprints of all files, a host need not look at them all to trust its own: it looks
+// at a sample, and compares each chunk when it opens it. A few chunks are not worth that, and the
+// fingerprints of very many would make the job's description too large.
 const (
 	sampledFiles                        = 8
 	leastFingerprints, mostFingerprints = 8 * sampledFiles, 1 << 17
@@ -65,7 +65,8 @@ func (s *Set) seemsHere(ctx context.Context, from storage.Store) bool {
 	return true
 }
 
-// isOther reports whether an open file shows that seemsHere was wrong. The host's next process then compares all files.
+// isOther reports whether an open file shows that seemsHere was wrong. The host's next process then
+// compares all files.
 func (s *Set) isOther(name string, f storage.Info) bool {
 	isChunk := s.had(name) || within(s.scope, name, s.scope.counts)
 	return isChunk && !s.isSurveyed(name, f)

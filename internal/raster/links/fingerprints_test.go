@@ -27,7 +27,8 @@ func (*looking) Find(context.Context, string, func(string, bool) bool) iter.Seq2
 	panic("the host lists the chunks")
 }
 
-// A host that trusts a sample reads no chunk but those of the survey, even if another has their size and time.
+// A host that trusts a sample reads no chunk but those of the survey, even if another has their
+// size and time.
 func TestHostsLookAtASample(t *testing.T) {
 	dir, chunks := newZarr(t, 100)
 	s := survey(t, dir+".zarray")

@@ -127,7 +127,8 @@ var verdicts sync.Map
 
 // IsHere reports whether a store has the very files that were surveyed, and no others. It opens none but the
 // root file. Copies do not count, since their content may differ; Fetch compares them one by one. An address is the
-// same for all hosts. With Fingerprints it looks only at a sample, and opening any other copy fails.
+// same for all hosts. With Fingerprints it looks only at a sample, and opening any other copy
+// fails.
 func (s *Set) IsHere(ctx context.Context, from storage.Store) bool {
 	if s.Fingerprints != nil {
 		return s.readState.sampled.Load() || s.seemsHere(ctx, from)

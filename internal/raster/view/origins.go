@@ -118,14 +118,14 @@ func goByOrigin(own, other []span) bool {
 	return !sameLength && (slices.EqualFunc(own, other, span.contains) || slices.EqualFunc(other, own, span.contains))
 }
 
-// StatesZero reports whether an image that is not a map states an origin of 0 along all axes. An OME-Zarr does so even
-// if it was made of an image without a position.
+// StatesZero reports whether an image that is not a map states an origin of 0 along all axes. An
+// OME-Zarr does so even if it was made of an image without a position.
 func (t Grid) StatesZero() bool {
 	return t.statesOrigin && !t.hasPlace() && t.Image.Origin == [2]float64{} && t.Image.Z.Origin == 0
 }
 
-// SameButForOrigin reports whether an image has the dimensions and the pixel size of a grid's full level. A single
-// plane fits any depth.
+// SameButForOrigin reports whether an image has the dimensions and the pixel size of a grid's full
+// level. A single plane fits any depth.
 func (t Grid) SameButForOrigin(grid Grid) bool {
 	own, other := t.spans(grid)
 	if own == nil || t.Full != grid.Full {

@@ -25,6 +25,7 @@ type webService struct {
 	queries map[string]string        // by name; "" for a URL that was given without one
 	folders map[string]string        // the first query in each folder
 	wide    map[string]string        // by origin: the first SAS that covers more than one blob
+	shared  map[string]bool          // the names that have come with several queries
 	marks   map[string]bool          // that distinguish has put into names
 	users   map[string]*url.Userinfo // by origin
 }
@@ -34,7 +35,7 @@ var errURL = errors.New("invalid URL; write https://HOST/PATH, and escape specia
 func newWebService() *webService {
 	return &webService{
 		queries: map[string]string{}, folders: map[string]string{}, wide: map[string]string{},
-		marks: map[string]bool{}, users: map[string]*url.Userinfo{},
+		marks: map[string]bool{}, shared: map[string]bool{}, users: map[string]*url.Userinfo{},
 	}
 }
 
@@ -58,7 +59,10 @@ func (w *webService) admit(address string) (string, error) {
 	earlier, known := w.queries[name]
 	if user := w.users[origin]; user != nil && u.User != nil && user.String() != u.User.String() {
 		return "", errors.New("another URL of this server has another user or password; use one for each server")
-	} else if known && hasQuery && query != earlier && !(min(query, earlier) == "" && isWide(query+earlier)) {
+	}
+	sameImage := query == earlier || (min(query, earlier) == "" && isWide(query+earlier))
+	if known && hasQuery && (!sameImage || w.shared[name]) {
+		w.shared[name] = true
 		name, earlier = w.distinguish(name, query), ""
 	}
 	w.queries[name] = cmp.Or(earlier, query)
@@ -74,8 +78,8 @@ func (w *webService) admit(address string) (string, error) {
 	return name, nil
 }
 
-// distinguish returns a name for a URL that differs from an earlier one only in its query. A checksum of the query comes
-// before the extension, so the name reveals no secret.
+// distinguish returns a name for a URL that differs from another one only in its query. A checksum
+// of the query comes before the extension, so the name reveals no secret.
 func (w *webService) distinguish(name, query string) string {
 	mark := fmt.Sprintf("~%.8x", sha256.Sum256([]byte(name+"?"+query)))
 	w.marks[mark] = true

@@ -76,8 +76,8 @@ func entriesOf(folder string, above []storage.Version) ([]entry, error) {
 	return entries, err
 }
 
-// walk yields the files among and below the entries, in order. It goes down many folders together, since a Zarr may have
-// only one chunk in each.
+// walk yields the files among and below the entries, in order. It goes down many folders together,
+// since a Zarr may have only one chunk in each.
 func (f finder) walk(entries []entry) error {
 	for len(entries) > 0 {
 		if file := entries[0].file; file != nil {

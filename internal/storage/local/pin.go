@@ -21,8 +21,9 @@ func (f *File) Pin() {
 	}
 }
 
-// Failure returns storage.ErrChanged if the file has changed since Pin, or the error of its disk. The kernel sets the
-// time before it changes any byte, so a check after a read suffices. storage.Failure calls it.
+// Failure returns storage.ErrChanged if the file has changed since Pin, or the error of its disk.
+// The kernel sets the time before it changes any byte, so a check after a read suffices.
+// storage.Failure calls it.
 func (f *File) Failure() error {
 	p := f.pin.Load()
 	if p == nil {

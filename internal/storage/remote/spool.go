@@ -109,7 +109,8 @@ func (s *Store) download(body io.Reader, info storage.Info) (*spool, error) {
 	return p, nil
 }
 
-// unsized is the answer without a size for one of many images. It may be the endless stream of a camera.
+// unsized is the answer without a size for one of many images. It may be the endless stream of a
+// camera.
 type unsized struct {
 	io.Reader
 	name  string

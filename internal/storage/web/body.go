@@ -76,7 +76,8 @@ type download struct {
 	count  *atomic.Int64
 	broken func(error) error
 
-	// An answer from the web may trickle without end. After patience, it must have come at leastRate.
+	// An answer from the web may trickle without end. After patience, it must have come at
+	// leastRate.
 	patience, waited time.Duration // 0 is endless patience
 	bytes            int64
 }

@@ -4,8 +4,8 @@
 // It keeps its resources in $AZURE_CONFIG_DIR, by default ~/.azure. The file ADDRESS.keys there has
 // the authorized keys of the machine with that private address, for the sshd of a test.
 //
-// The subscription is a new one. TESTAZ_TRIAL makes it one without Spot machines, and TESTAZ_CAPACITY is the
-// number of machines that a scale set can get.
+// The subscription is a new one. TESTAZ_TRIAL makes it one without Spot machines, and
+// TESTAZ_CAPACITY is the number of machines that a scale set can get.
 //
 // As with az, the exit status is 1 for a refused request, 2 for a wrong command line and 3 for a
 // missing resource.

@@ -9,7 +9,8 @@ import (
 
 func TestMain(m *testing.M) { testscript.Main(m, map[string]func(){"az": main}) }
 
-// TestScripts runs the scripts for Azure on its bad days. cmd/tests/cluster has the good one, with real hosts.
+// TestScripts runs the scripts for Azure on its bad days. cmd/tests/cluster has the good one, with
+// real hosts.
 func TestScripts(t *testing.T) {
 	scripts, err := filepath.Abs("../../../packaging/azure")
 	if err != nil {

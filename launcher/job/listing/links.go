@@ -33,7 +33,9 @@ func allowsReferences(ctx context.Context, s anywhere.Store, path, root string) 
 }
 
 // isZarr reports whether the root file of an image lies within the image.
-func isZarr(path, root string) bool { return strings.HasPrefix(root, strings.TrimRight(path, "/")+"/") }
+func isZarr(path, root string) bool {
+	return root != path && strings.HasPrefix(root, strings.TrimRight(path, "/")+"/")
+}
 
 // Open opens an image as a job on many images does.
 func Open(ctx context.Context, s anywhere.Store, path string) (storage.File, error) {

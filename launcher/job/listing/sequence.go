@@ -5,8 +5,9 @@ import (
 	"context"
 )
 
-// requestsAhead is how many requests a listing has under way.
-const requestsAhead = 32
+// A listing has requestsAhead requests under way, and stepsAhead answers may wait for an earlier
+// one. So the retries of several bad URLs run side by side.
+const requestsAhead, stepsAhead = 32, 1 << 13
 
 // sequence takes steps in the order in which they were added, while the requests for later steps are under way.
 // Until the first request, the caller's goroutine takes them.
@@ -14,6 +15,7 @@ type sequence struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc // with the error of a step
 	steps  chan func() error       // nil until the first request
+	slots  chan struct{}           // has a value for each request under way
 	done   chan struct{}
 }
 
@@ -38,13 +40,16 @@ func (o *sequence) then(step func() error) error {
 // after starts a request, and adds a step that waits for it.
 func (o *sequence) after(request func(context.Context), step func() error) error {
 	if o.steps == nil {
-		o.steps, o.done = make(chan func() error, requestsAhead), make(chan struct{})
+		o.steps, o.done = make(chan func() error, stepsAhead), make(chan struct{})
+		o.slots = make(chan struct{}, requestsAhead)
 		go o.run()
 	}
+	o.slots <- struct{}{}
 	answered := make(chan struct{})
 	go func() {
 		defer close(answered)
 		request(o.ctx)
+		<-o.slots
 	}()
 	return o.then(func() error {
 		<-answered

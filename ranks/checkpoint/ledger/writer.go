@@ -154,8 +154,8 @@ func (w *Writer) add(e Entry, rows [][]byte) (Place, error) {
 	return w.append(b, w.damaged(e))
 }
 
-// isWorthPacking reports whether a sample shrinks to a third. Packing noisy rows takes several times
-// as long as writing them.
+// isWorthPacking reports whether a sample shrinks to a third. Packing noisy rows takes several
+// times as long as writing them.
 func isWorthPacking(b []byte) bool {
 	const sample = 8 << 10
 	if len(b) < 4*sample {

@@ -100,6 +100,9 @@ func draw(t *rapid.T, v reflect.Value) {
 			for i := range n {
 				draw(t, v.Index(i))
 			}
+		case reflect.Pointer:
+			v.Set(reflect.New(v.Type().Elem()))
+			draw(t, v.Elem())
 		case reflect.Struct:
 			for i := range v.NumField() {
 				draw(t, v.Field(i))

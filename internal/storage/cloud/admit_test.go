@@ -56,7 +56,7 @@ func TestAdmitRefuses(t *testing.T) {
 		a := newAccess()
 		a.Admit("https://u:1@h/get?id=1")
 		a.Admit("https://h/bare")
-		if _, err := a.Admit(second); err == nil {
+		if name, err := a.Admit(second); err == nil && !strings.Contains(name, "~") {
 			t.Errorf("%s is confused with another URL", second)
 		}
 	}

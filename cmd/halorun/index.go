@@ -50,7 +50,7 @@ func (o *runOptions) checkIndexArgs(c *cli.Context) error {
 	switch {
 	case o.args < 2:
 		return usage("%s is missing: halorun index [flags] INPUT INDEX", []string{"INPUT", "INDEX"}[o.args])
-	case o.args > 2:
+	case len(o.Ops) > 0:
 		return usage("too many arguments: halorun index [flags] INPUT INDEX; if the shell has expanded a pattern, quote the pattern")
 	case o.Input == "" || o.Output == "":
 		return usage("INPUT and INDEX must not be empty")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -31,49 +32,79 @@ func keys(c *cli.Command) []cmdline.Flag {
 	return slices.DeleteFunc(cmdline.Flags(c), func(f cmdline.Flag) bool { return f.Name == "job" || f.Name == "print-job" })
 }
 
-// readJob fills in what the command line lacks from the job file, if there is one. Environment
-// variables take precedence over the file.
+// allKeys returns the flags that a job file of any command may have.
+func allKeys() []cmdline.Flag {
+	return keys(&cli.Command{Flags: append(runCommand().Flags, addFlag())})
+}
+
+// readJob takes the job from the command line and from the job file, if there is one.
 func (o *runOptions) readJob(c *cli.Context) error {
-	o.Input, o.Output = c.Args().Get(0), c.Args().Get(1)
-	if c.Command.Name == "measure" {
-		o.Output, o.args = c.Args().Get(2), 2
-		return checkMeasureArgs(c.Args().Slice())
-	}
-	if c.NArg() > 2 {
-		o.Ops = c.Args().Slice()[2:]
-	}
-	o.args = min(c.NArg(), 3)
+	file, err := readJobFile(c)
+	return cmp.Or(err, o.takeJob(c, cmp.Or(file, new(jobfile.File))))
+}
+
+// readJobFile returns the file of --job, or nil.
+func readJobFile(c *cli.Context) (*jobfile.File, error) {
 	name := c.String("job")
 	if name == "" {
-		return nil
+		return nil, nil
 	}
 	if c.IsSet("resume-job") { // Halorun never records --job, and the file could name code
-		return usage("the record of job %s names a job file, so it was edited; repeat its 'halorun run' command with --resume", c.String("resume-job"))
+		return nil, usage("the record of job %s names a job file, so it was edited; repeat its 'halorun run' command with --resume", c.String("resume-job"))
 	}
 	if err := localFlag(c, "job"); err != nil {
-		return err
+		return nil, err
 	}
-	file, err := jobfile.Read(name, os.Stdin, keys(c.Command))
+	file, err := jobfile.Read(name, os.Stdin, allKeys())
 	if err != nil {
-		return usageError{err}
+		return nil, usageError{err}
 	}
-	if c.NArg() < 1 {
-		o.Input = file.Input
+	return file, nil
+}
+
+// takeArgs takes the arguments of the command line, and those that it lacks from a job file.
+func (o *runOptions) takeArgs(c *cli.Context, file *jobfile.File) error {
+	args, measures := c.Args().Slice(), c.Command.Name == "measure"
+	names, fromFile := []*string{&o.Input, &o.Output}, []string{file.Input, file.Output}
+	if measures {
+		names, fromFile = slices.Insert(names, 1, &o.labels), slices.Insert(fromFile, 1, file.Labels)
 	}
-	if c.NArg() < 2 {
-		o.Output = file.Output
-	}
-	if c.NArg() < 3 {
-		o.Ops = file.Ops
-	}
-	o.args = 3
-	for i, given := range []bool{o.Input != "", o.Output != "", len(o.Ops) > 0} {
-		if !given {
-			o.args = min(o.args, i)
+	for i, name := range names {
+		*name = fromFile[i]
+		if i < len(args) {
+			*name = args[i]
+		} else if i == len(args) && *name != "" {
+			args = append(args, *name)
 		}
 	}
-	typed, origins := cmdline.Typed(c), originsOf(c)
+	o.args = min(len(args), len(names))
+
+	switch {
+	case measures && len(file.Ops) > 0:
+		return usage("%s: halorun measure has no operations; use 'halorun run --job'", file.Where("ops"))
+	case measures:
+		return checkMeasureArgs(args, c.Bool("print-job"))
+	case file.Labels != "":
+		return usage("%s: this job measures labels; use 'halorun measure --job'", file.Where("labels"))
+	case len(args) > 2:
+		o.Ops = args[2:]
+	default:
+		o.Ops = file.Ops
+	}
+	return nil
+}
+
+// takeJob fills in what the command line and the variables lack from a job file, which may be empty.
+func (o *runOptions) takeJob(c *cli.Context, file *jobfile.File) error {
+	if err := o.takeArgs(c, file); err != nil || file.Name == "" {
+		return err
+	}
+
+	typed, origins, known := cmdline.Typed(c), originsOf(c), flagNames(c)
 	for _, v := range file.Flags {
+		if !slices.Contains(known, v.Flag.Name) {
+			return usage("%s: halorun %s has no flag %s; remove this key", file.Where(v.Flag.Name), c.Command.Name, v.Flag.Name)
+		}
 		if err := origins.Set(c, v.Flag, typed, file.Where(v.Flag.Name), v.Values); err != nil {
 			return usageError{err}
 		}
@@ -83,7 +114,7 @@ func (o *runOptions) readJob(c *cli.Context) error {
 			return usageError{err}
 		}
 	}
-	if name == "-" && slices.Contains([]string{"-", "@-", "/dev/stdin", "/dev/fd/0", "/proc/self/fd/0"}, o.Input) {
+	if c.String("job") == "-" && slices.Contains([]string{"-", "@-", "/dev/stdin", "/dev/fd/0", "/proc/self/fd/0"}, o.Input) {
 		return usage("--job -: stdin holds the job file and cannot be INPUT %s, too; use a file for one of them", o.Input)
 	}
 	return nil
@@ -132,10 +163,10 @@ func (o *runOptions) printJob(c *cli.Context) error {
 	if o.mistake != nil {
 		return o.mistake
 	}
-	if o.InputQuery {
-		o.Log.Warn("the job file lacks the query and password of INPUT or --with, which may be secret; add them if the URL needs them")
+	if o.InputQuery || storage.Public(o.labels) != o.labels {
+		o.Log.Warn("the job file lacks the query and password of INPUT, LABELS or --with, which may be secret; add them if the URL needs them")
 	}
-	f := &jobfile.File{Input: o.Input, Output: o.Output, Ops: o.Ops}
+	f := &jobfile.File{Input: o.Input, Labels: storage.Public(o.labels), Output: o.Output, Ops: o.Ops}
 	for _, key := range keys(c.Command) {
 		// Flags for many images may come from variables. They do not apply to a single image.
 		if !c.IsSet(key.Name) || o.Many == nil && isBatchFlag(key.Name) {
@@ -181,7 +212,7 @@ func schemaCommand() *cli.Command {
 	return &cli.Command{
 		Name: "schema", Usage: "print the JSON schema of job files (run --job)",
 		Action: withoutArguments("schema", func(c *cli.Context) error {
-			b, err := jobfile.Schema(keys(runCommand()))
+			b, err := jobfile.Schema(allKeys())
 			if err != nil {
 				return err
 			}

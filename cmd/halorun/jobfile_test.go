@@ -23,7 +23,7 @@ import (
 
 // The committed schema matches the flags.
 func TestSchema(t *testing.T) {
-	want, err := jobfile.Schema(keys(runCommand()))
+	want, err := jobfile.Schema(allKeys())
 	if err != nil {
 		t.Fatal(err)
 	}

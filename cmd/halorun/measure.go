@@ -18,7 +18,7 @@ const measureUsage = "IMAGE LABELS TABLE"
 // measureFlags returns the flags of run that measure has. It writes no images, and runs no code but a reader.
 func measureFlags() []cli.Flag {
 	lacks := []string{"overwrite", "keep-times", "table"}
-	for _, f := range slices.Concat(jobFileFlags(), imageFlags(), partnerFlags()) {
+	for _, f := range slices.Concat(imageFlags(), partnerFlags()) {
 		lacks = append(lacks, f.Names()[0])
 	}
 	return slices.DeleteFunc(runCommand().Flags, func(f cli.Flag) bool { return slices.Contains(lacks, f.Names()[0]) })
@@ -37,16 +37,16 @@ func measureCommand() *cli.Command {
 			"with IMAGE by its place on the map or by its size. If both have planes along z, an object spans all planes of its volume; '--page all' measures " +
 			"each plane by itself. For many images, LABELS is one file, a folder with the same names, or a pattern such as 'masks/{stem}.tif'.\n\n" +
 			"LABELS may also be GeoJSON with polygons. Its features count from 1, and their properties become columns.\n\n" +
-			"Hosts, progress and 'halorun resume' work as with 'halorun run'.",
+			"Hosts, job files, progress and 'halorun resume' work as with 'halorun run'.",
 		Flags:  append(measureFlags(), addFlag()),
 		Action: runJob,
 	}
 }
 
-// checkMeasureArgs returns an error if the arguments of halorun measure are wrong.
-func checkMeasureArgs(args []string) error {
+// checkMeasureArgs returns an error if the arguments of halorun measure are wrong. A printed job may lack some.
+func checkMeasureArgs(args []string, printed bool) error {
 	switch {
-	case len(args) < 3:
+	case len(args) < 3 && !printed:
 		return usage("%s is missing: halorun measure [flags] %s", strings.Fields(measureUsage)[len(args)], measureUsage)
 	case len(args) > 3:
 		return usage("too many arguments: halorun measure [flags] %s; if the shell has expanded a pattern, quote the pattern", measureUsage)
@@ -58,7 +58,7 @@ func checkMeasureArgs(args []string) error {
 
 // parseLabels makes LABELS the job's partner, after parseFolder. A folder has the labels of each image under its name.
 func (o *runOptions) parseLabels(c *cli.Context) error {
-	if err := o.addPartner("LABELS ", labelsPartner, c.Args().Get(1)); err != nil {
+	if err := o.addPartner("LABELS ", labelsPartner, o.labels); err != nil {
 		return err
 	}
 	with := &o.Read.With[0]

@@ -102,7 +102,8 @@ func runJob(c *cli.Context) error {
 type runOptions struct {
 	job.Options
 	chain   kernels.Chain // of Ops, once checkOps has accepted them
-	args    int           // how many of INPUT, OUTPUT and OP are given, 3 for any number of OPs
+	args    int           // how many files the arguments name
+	labels  string        // LABELS of halorun measure
 	index   bool          // the command is halorun index
 	command string        // its name, for messages
 	// onlyTable says for messages what makes OUTPUT a table, or is "".
@@ -129,7 +130,7 @@ func (o *runOptions) parse(c *cli.Context, mistake error) {
 		Options: job.Options{
 			Input: o.Input, Output: o.Output, Table: c.String("table"), Stdin: os.Stdin, Stdout: os.Stdout, Recipe: o.Recipe, TagOutput: c.Bool("tag-output"), OutputDir: c.String("output-dir"),
 		},
-		index: c.Command.Name == "index", command: c.Command.Name,
+		index: c.Command.Name == "index", command: c.Command.Name, labels: o.labels,
 		args: o.args, report: c.String("report"), timeout: c.Duration("timeout"), dryRun: c.Bool("dry-run"), json: c.Bool("json"), answer: c.App.Writer,
 	}
 	switch o.command {
@@ -350,8 +351,7 @@ func (o *runOptions) checkExisting(ctx context.Context) error {
 	return rulesOf(o.Output).checkExisting(ctx, o)
 }
 
-// parseJob parses the flags that describe how a job runs. 'halorun bench scaling' has these flags,
-// too.
+// parseJob parses the flags that describe how a job runs.
 func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	o.Threads, o.TileRows, o.Fsync, o.Scratch = c.Int("threads"), c.Int("tile-rows"), c.Bool("fsync"), c.String("scratch-dir")
 	o.Python, o.OwnThreads = pythonOf(c), c.IsSet("threads")

@@ -24,6 +24,9 @@ func withVariables(app *cli.App) {
 		}
 		command.Action = func(c *cli.Context) error {
 			wanted := func(flag string) bool {
+				if (name == "measure" || name == "bench scaling") && (flag == "job" || flag == "print-job") {
+					return false // such a variable is meant for run and convert
+				}
 				switch name {
 				case "resume":
 					return slices.Contains(resumeVariables, flag)

@@ -23,6 +23,7 @@ import (
 type File struct {
 	Name          string // for messages
 	Input, Output string // "" if missing
+	Labels        string // set in a job of halorun measure, whose Output is the table
 	Ops           []string
 	Flags         []Value // in the order of the file
 	lines         map[string]int
@@ -37,6 +38,14 @@ type Value struct {
 
 // Where returns the place of a key for messages, such as job.yaml:4.
 func (f *File) Where(key string) string { return place(f.Name, f.lines[key]) }
+
+// Command returns the command that runs the job.
+func (f *File) Command() string {
+	if f.Labels != "" {
+		return "measure"
+	}
+	return "run"
+}
 
 // CheckOps returns an error with the line of the first wrong operation.
 func (f *File) CheckOps() error {
@@ -57,6 +66,7 @@ func place(name string, line int) string { return fmt.Sprintf("%s:%d", name, max
 const (
 	inputKey  = "input"
 	outputKey = "output"
+	labelsKey = "labels"
 	opsKey    = "ops"
 	schemaKey = "$schema" // editors look for this key
 )
@@ -163,6 +173,8 @@ func (f *File) set(key, value *yaml.Node, flags []cmdline.Flag) error {
 		f.Input, err = f.text(inputKey, value)
 	case outputKey:
 		f.Output, err = f.text(outputKey, value)
+	case labelsKey:
+		f.Labels, err = f.text(labelsKey, value)
 	case opsKey:
 		err = f.operations(value)
 	default:
@@ -188,7 +200,7 @@ func lookup(key string, flags []cmdline.Flag) (cmdline.Flag, bool) {
 
 // unknown returns the error for a key that is neither a flag nor an argument.
 func (f *File) unknown(key *yaml.Node, flags []cmdline.Flag) error {
-	name, all := strings.TrimLeft(key.Value, "-"), []string{inputKey, outputKey, opsKey}
+	name, all := strings.TrimLeft(key.Value, "-"), []string{inputKey, labelsKey, outputKey, opsKey}
 	for _, flag := range flags {
 		all = append(all, flag.Name)
 	}

@@ -15,12 +15,15 @@ import (
 
 // Write writes f as YAML.
 func (f *File) Write(w io.Writer) error {
-	root := &yaml.Node{Kind: yaml.MappingNode, HeadComment: "halorun run --job THIS_FILE"}
+	root := &yaml.Node{Kind: yaml.MappingNode, HeadComment: "halorun " + f.Command() + " --job THIS_FILE"}
 	add := func(key string, value *yaml.Node) {
 		root.Content = append(root.Content, scalar("!!str", key), value)
 	}
 	if f.Input != "" {
 		add(inputKey, scalar("!!str", f.Input))
+	}
+	if f.Labels != "" {
+		add(labelsKey, scalar("!!str", f.Labels))
 	}
 	if f.Output != "" {
 		add(outputKey, scalar("!!str", f.Output))

@@ -49,6 +49,7 @@ func Schema(flags []cmdline.Flag) ([]byte, error) {
 		{schemaKey, &schema{Description: "path or URL of this schema, for editors"}},
 		{inputKey, name("INPUT: an image, - for stdin, a folder, a pattern such as photos/*.jpg, or @FILE for a list of names")},
 		{outputKey, name("OUTPUT: an image, - for stdout, or a folder")},
+		{labelsKey, name("LABELS of halorun measure, whose IMAGE is input, and whose TABLE is output")},
 		{opsKey, &schema{Description: "the operations in their order, as name or name:key=value,key=value",
 			AnyOf: []*schema{{Type: "array", Items: &schema{Type: "string"}}, {Type: "string"}}}},
 	}

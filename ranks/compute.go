@@ -126,6 +126,7 @@ func (w *threadWork) finish(tile compute.Tile, rows [][]byte) (next [][]byte, er
 		w.unfinished = 0
 		w.leaveGate()
 	}
+	w.meter.Worked()
 	w.round.advance(w.thread, tile.Counted.Len(), starved)
 	return next, nil
 }

@@ -97,3 +97,14 @@ func IsDiskFault(err error) bool {
 	ofFunction := errors.As(err, new(*worker.Error)) && !errors.As(err, new(*raster.InputError))
 	return files.IsFault(err) && !ofHead && !ofNetwork && !ofFunction
 }
+
+// StoredBytes returns the size of all files of an input and its partners, given that of its root file.
+func (f File) StoredBytes(root int64) (bytes int64) {
+	if f.Links == nil {
+		bytes = root
+	}
+	for _, set := range f.Sets() {
+		bytes += set.Bytes
+	}
+	return bytes
+}

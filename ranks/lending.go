@@ -204,6 +204,7 @@ func (l *lending) borrow(ctx context.Context, lender, batch int) error {
 	if err != nil {
 		return err
 	}
+	l.meter.Worked()
 	l.probe.Step("compute", l.stage)
 	return l.run.Give(ctx, batch, func(result []byte) error { return l.world.Send(ctx, lender, l.returned, result) })
 }

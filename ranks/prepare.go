@@ -99,7 +99,7 @@ func (r *Rank) makePlan(known plan.Job) plan.Plan {
 	j := r.job.forPlanner(r.image, r.part, known, r.world.Spread())
 	j.Input.Fetched, j.Turn, j.Weights = r.fetches(), r.probe.Turn, r.weights
 	if j.Weights == nil && j.Spread {
-		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Threads, r.input.storedBytes(), r.job.signedFiles(r.image))
+		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Threads, r.job.Input.StoredBytes(r.input.id.Size), r.job.signedFiles(r.image))
 	}
 	if r.part.Image.HasTable() && !r.measured {
 		j.ForTable = r.part.Image.TableStages()

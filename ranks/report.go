@@ -43,6 +43,7 @@ type Seconds struct {
 type Result struct {
 	Report
 	Usage
+	Worked meter.Worked `json:"worked"`
 	// RestoredOf counts the restored tiles by the lost member of this attempt that had stored them.
 	RestoredOf map[int]int64 `json:"restored_of,omitempty"`
 	// Taken counts the tiles that this rank, as the sink, has received. The keys are from meter.TakenKey.
@@ -93,6 +94,7 @@ func (r *Rank) Result() *Result {
 	res.Tried = r.tried
 	r.mu.Unlock()
 	res.Kept, res.Checkpoint = ledger.Status()
+	res.Worked = r.meter.Work.Latest()
 	res.Unkept = ledger.Skipped()
 	ahead := r.rowsAhead()
 	r.tally.mu.Lock()

@@ -104,18 +104,6 @@ func (i *input) openSource() (o inputOffer, err error) {
 	return o, nil
 }
 
-// storedBytes returns the size of all files of INPUT and its partners.
-func (i *input) storedBytes() int64 {
-	bytes := i.id.Size
-	if set := i.job.Input.Links; set != nil {
-		bytes = set.Bytes
-	}
-	for _, p := range i.job.Input.With.Carried() {
-		bytes += p.Files.Bytes
-	}
-	return bytes
-}
-
 // joinSource opens INPUT if this rank can access the same files as the head, and reports whether it
 // can.
 func (i *input) joinSource(o inputOffer) bool {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/raster/codec"
+	"halorun/ranks/meter"
 )
 
 // Usage is a process's use of its host's resources. Seconds are totals so far.
@@ -29,8 +30,6 @@ type Usage struct {
 	CodeMaxRSSBytes int64 `json:"code_max_rss_bytes,omitempty"`
 }
 
-var processBegan = time.Now()
-
 // youngSeconds is the age up to which OwnUsage leaves out the threads' waits. They are too short to
 // matter, and reading them would be a large part of a small job. Later calls include them.
 const youngSeconds = 0.05
@@ -47,7 +46,7 @@ func OwnUsage() Usage {
 	sampled.Lock()
 	defer sampled.Unlock()
 	u := Usage{
-		AgeSeconds: time.Since(processBegan).Seconds(), DiskSeconds: sampled.DiskSeconds, CPUSeconds: codec.RunningTime().Seconds(),
+		AgeSeconds: time.Since(meter.Began).Seconds(), DiskSeconds: sampled.DiskSeconds, CPUSeconds: codec.RunningTime().Seconds(),
 		ResidentBytes: secondNumber("/proc/self/statm") * int64(os.Getpagesize()),
 	}
 	for _, who := range []int{unix.RUSAGE_SELF, unix.RUSAGE_CHILDREN} {

@@ -155,6 +155,7 @@ func (w *threadWork) collectBlocks(ctx context.Context, rows rowset.Set) error {
 		d.have = d.have.With(strip)
 		w.mu.Unlock()
 		w.recordTimes()
+		w.meter.Worked()
 		if !held.Has(strip) {
 			w.countTile(w.stage, strip)
 			w.probe.Step("compute", w.stage)

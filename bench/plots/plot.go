@@ -1,11 +1,14 @@
 package plots
 
 import (
+	"fmt"
+
 	"gonum.org/v1/plot/vg"
 )
 
 // Plot is a diagram with two axes.
 type Plot struct {
+	Title string
 	X, Y  Axis
 	Lines []Line
 	Bars  []Bar   // stacked, over whole numbers of the X axis
@@ -41,16 +44,18 @@ type Style struct {
 // half the size, for a column.
 const (
 	Width  = 396
-	Height = 274
+	Height = 292
 )
 
 // Distances, in points.
 const (
-	margin     = 8
-	letters    = 10 // size of the font
-	small      = 8.5
-	lineHeight = 13
-	tickLength = 4
+	margin      = 8
+	letters     = 10 // size of the font
+	large       = 11
+	titleHeight = 18
+	small       = 8.5
+	lineHeight  = 13
+	tickLength  = 4
 )
 
 // draw draws the plot on a canvas of Width by Height.
@@ -71,7 +76,8 @@ func (f *Plot) draw(c vg.Canvas, face *faces) {
 		area.x1 = Width - margin - max(6, p.width(letters, f.X.Ticks[n-1].Label)/2)
 	}
 	legend := f.legend(&p, Width-margin-area.x0)
-	area.y1 = Height - margin - legend.height() - 6
+	area.y1 = Height - margin - titleHeight - legend.height() - 6
+	p.text(large, area.x0, Height-margin-large, p.shortened(f.Title, area.x1-area.x0), Black)
 	f.axes(&p, area)
 	legend.draw(&p, area)
 	for _, b := range f.Bars {
@@ -85,6 +91,15 @@ func (f *Plot) draw(c vg.Canvas, face *faces) {
 		y := margin + vg.Length(len(f.Notes)-1-i)*(small+3) + 2
 		p.text(small, area.x0, y, n, DarkGrey)
 	}
+}
+
+// shortened returns as much of a title as fits into a width.
+func (p *pen) shortened(title string, width vg.Length) string {
+	runes := []rune(fmt.Sprintf("%.200s", title))
+	for p.width(large, string(runes)) > width {
+		runes = append(runes[:len(runes)-2], '…')
+	}
+	return string(runes)
 }
 
 // frame is the area of the data.

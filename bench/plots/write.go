@@ -3,6 +3,8 @@ package plots
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/xml"
+	"fmt"
 	"hash/crc32"
 	"slices"
 
@@ -25,7 +27,11 @@ func (f *Plot) SVG() ([]byte, error) {
 	if _, err := c.WriteTo(&b); err != nil {
 		return nil, err
 	}
-	return b.Bytes(), nil
+
+	// The letters are outlines, which a screen reader cannot read.
+	var title bytes.Buffer
+	_ = xml.EscapeText(&title, []byte(f.Title)) // a Buffer does not fail
+	return bytes.Replace(b.Bytes(), []byte("<g "), fmt.Appendf(nil, "<title>%s</title>\n<g ", &title), 1), nil
 }
 
 // PNG returns the plot as a PNG.

@@ -1,16 +1,16 @@
 package scaling
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/launcher"
 	"halorun/launcher/job"
-	"halorun/launcher/jobs"
 	"halorun/launcher/roster"
 )
 
@@ -36,7 +36,7 @@ func tooLarge(ranks int, format string, args ...any) error {
 
 // Runner runs jobs.
 type Runner struct {
-	// for all jobs, except INPUT, OUTPUT and the placement of ranks
+	// for all jobs, except INPUT and the placement of ranks. They write beside its OUTPUT.
 	Options job.Options
 	Launch  func(ranks int) launcher.Config // hosts of the ranks, and how to reach them
 	Flags   []string                        // the options as text, for the results
@@ -45,39 +45,46 @@ type Runner struct {
 
 // options returns the options of a job. The user's options for reading INPUT do not apply to
 // images that were created here.
-func (r *Runner) options(ranks int, in input, out string) job.Options {
+func (r *Runner) options(ranks int, in input) job.Options {
 	o := r.Options
-	o.Input, o.Output, o.Launch = in.name, out, r.Launch(ranks)
+	o.Input, o.Launch = in.name, r.Launch(ranks)
 	if in.own {
 		o.Read = raster.Options{Request: raster.Request{MaxPixels: o.Read.MaxPixels}, Strip: o.Read.Strip}
 	}
 	return o
 }
 
-// timed runs a job and returns its report. It replaces the output by its checksum, and repeats jobs
-// that were suspended.
-func (r *Runner) timed(ctx context.Context, ranks int, in input, out string) (Run, *job.Report, error) {
-	for {
-		report, err := r.Run(ctx, r.options(ranks, in, out))
-		if report.Resumable {
-			_ = jobs.Remove(r.Options.Checkpoint.Root, report.Job) // it will not be resumed
-		}
-		switch {
-		case err != nil && ctx.Err() != nil:
-			return Run{}, nil, err
-		case err != nil:
-			return Run{}, nil, &JobError{ranks, err}
-		case slices.ContainsFunc(report.Events, func(e roster.Event) bool { return e.Kind == roster.JobSuspended }):
-			continue // its time is meaningless
-		}
-		run := runOf(report)
-		run.fileBytes = fileBytes(in.name, out)
-		if report.Serial() {
-			run.rawBytes = imageOf(report.Input).bytes() - float64(fileBytes(in.name))
-		}
-		if run.Checksum, err = checksum(ctx, out); err != nil {
-			return Run{}, nil, err
-		}
-		return run, report, os.Remove(out)
+// diverted calls do with a job that writes into folders of its own, and then removes these.
+func (w *workFolder) diverted(ctx context.Context, o job.Options, do func(job.Options, outputs) error) error {
+	folders, err := o.Divert(ctx, w.outputsName)
+	written := outputs{o.Store, folders}
+	if err == nil {
+		err = do(o, written)
 	}
+	return cmp.Or(err, written.remove(ctx))
+}
+
+// timed runs a job and returns its report. It repeats a job that was suspended, whose time is meaningless.
+func (r *Runner) timed(ctx context.Context, w *workFolder, ranks int, in input) (run Run, report *job.Report, err error) {
+	err = w.diverted(ctx, r.options(ranks, in), func(o job.Options, written outputs) error {
+		report, err = r.Run(ctx, o)
+		if report.Resumable { // it will not be resumed
+			_ = job.Place(o.Checkpoint.Root, o.Store).Remove(context.WithoutCancel(ctx), report.Job)
+		}
+		if failed, ok := errors.AsType[*job.ImagesFailed](err); ok { // their list is about to be removed
+			failed.List, failed.Table = "the lines above", ""
+		}
+		if err != nil {
+			return cmp.Or[error](context.Cause(ctx), &JobError{ranks, err})
+		}
+
+		run = runOf(report)
+		run.Checksum, run.fileBytes, err = written.checksum(ctx)
+		run.fileBytes += report.BytesBefore
+		return err
+	})
+	if err == nil && slices.ContainsFunc(report.Events, func(e roster.Event) bool { return e.Kind == roster.JobSuspended }) {
+		return r.timed(ctx, w, ranks, in)
+	}
+	return run, report, err
 }

@@ -22,13 +22,3 @@ func (w *workFolder) diskSpeed() (float64, error) {
 	err = f.Sync()
 	return float64(len(data)) / time.Since(began).Seconds(), err
 }
-
-// fileBytes returns the total size of the files that exist.
-func fileBytes(names ...string) (sum int64) {
-	for _, name := range names {
-		if st, err := os.Stat(name); err == nil {
-			sum += st.Size()
-		}
-	}
-	return sum
-}

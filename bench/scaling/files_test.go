@@ -179,7 +179,7 @@ func TestPage(t *testing.T) {
 	if strings.Contains(page, "<b>") || !strings.Contains(page, "a&lt;b&gt;.png") {
 		t.Error("a name is taken for HTML")
 	}
-	if n := strings.Count(page, "<svg"); n != 3 {
+	if n := strings.Count(page, "<svg"); n != 4 {
 		t.Errorf("%d plots", n)
 	}
 	if len(s.Warnings) == 0 || s.Model == nil {

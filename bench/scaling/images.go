@@ -80,7 +80,10 @@ func (p *Plan) images(ctx context.Context, w *workFolder) (all []input, err erro
 // number of ranks, since they apply to all.
 func (p *Plan) check(ctx context.Context, w *workFolder, i int, in input) error {
 	ranks := p.Places[i].Ranks
-	_, err := job.MakePlan(ctx, p.Jobs.options(ranks, in, p.output(w)))
+	err := w.diverted(ctx, p.Jobs.options(ranks, in), func(o job.Options, _ outputs) error {
+		_, err := job.MakePlan(ctx, o)
+		return err
+	})
 	if err == nil {
 		return nil
 	}
@@ -102,9 +105,6 @@ func (p *Plan) given(ctx context.Context, w *workFolder) (all []input, err error
 	return all, nil
 }
 
-// output returns the path for OUTPUT.
-func (p *Plan) output(w *workFolder) string { return w.file("output." + p.Format) }
-
 // stack creates an image for each place with one copy of INPUT for each rank, one below the other.
 // Halorun itself converts INPUT to a PNM and the result back.
 func (p *Plan) stack(ctx context.Context, w *workFolder, all []input) error {
@@ -117,6 +117,7 @@ func (p *Plan) stack(ctx context.Context, w *workFolder, all []input) error {
 	convert := func(in, out string, read raster.Options) error {
 		_, err := p.Jobs.Run(ctx, job.Options{
 			Input: in, Output: out, Recipe: recipe.Recipe{Ops: []string{same}, Read: read}, Launch: launcher.Config{Size: 1}, InProcess: true, Suspend: p.Jobs.Options.Suspend,
+			Store: p.Jobs.Options.Store,
 		})
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 func imageOf(p job.ImageReport) Image {
-	return Image{p.Width, p.Height, p.Channels, p.Depth, p.Format, p.Codec}
+	return Image{Width: p.Width, Height: p.Height, Channels: p.Channels, Depth: p.Depth, Format: p.Format, Codec: p.Codec}
 }
 
 // runOf extracts a run from a job's report.
@@ -43,6 +43,10 @@ func runOf(r *job.Report) (run Run) {
 		run.mostBytes = max(run.mostBytes, h.BytesSent+h.BytesReceived)
 	}
 	run.addCPU(r)
+	run.timeline = r.Timeline()
+	if r.Serial() {
+		run.rawBytes = imageOf(r.Input).bytes() - float64(r.BytesBefore)
+	}
 	return run
 }
 

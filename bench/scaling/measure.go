@@ -26,7 +26,6 @@ type Plan struct {
 	Input     string
 	Synthetic *bench.Size // used instead of Input, if set
 	Tiled     bool        // Synthetic is a TIFF of JPEG tiles
-	Format    string      // extension of the outputs
 	Weak      bool
 	Repeat    int
 	Model     bool
@@ -66,6 +65,10 @@ func (p *Plan) Measure(ctx context.Context) (study *Study, err error) {
 			err = fmt.Errorf("remove %s: %w", w.dir, cerr)
 		}
 	}()
+	// A measurement that was killed has left its outputs.
+	if err := w.diverted(ctx, p.Jobs.Options, func(job.Options, outputs) error { return nil }); err != nil {
+		return nil, err
+	}
 	inputs, err := p.images(ctx, w)
 	if err != nil {
 		return nil, err
@@ -105,6 +108,10 @@ func (p *Plan) warmUp(ctx context.Context, w *workFolder, study *Study, inputs [
 		}
 		point.WarmUp = &warm
 		point.Input, point.Output, study.Ops = imageOf(report.Input), imageOf(report.Output), report.Ops
+		if report.Images != nil && !p.Weak {
+			point.Input.Count = report.Images.Done
+			point.Input.Pixels = study.Points[0].WarmUp.decoded
+		}
 		if other := p.other(i); p.Weak && other > 0 {
 			check, _, err := p.run(ctx, w, other, inputs[i])
 			if err != nil {
@@ -146,8 +153,8 @@ func (p *Plan) other(i int) int {
 }
 
 func (p *Plan) run(ctx context.Context, w *workFolder, ranks int, in input) (Run, *job.Report, error) {
-	run, report, err := p.Jobs.timed(ctx, ranks, in, p.output(w))
-	if errors.Is(err, os.ErrNotExist) && ctx.Err() == nil {
+	run, report, err := p.Jobs.timed(ctx, w, ranks, in)
+	if in.own && errors.Is(err, os.ErrNotExist) && ctx.Err() == nil {
 		err = fmt.Errorf("%w; another process has deleted files in %s", err, w.dir)
 	}
 	return run, report, err

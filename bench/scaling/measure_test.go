@@ -59,8 +59,9 @@ func stage(t *testing.T, s *standIn, numbers ...int) *Plan {
 		Jobs: Runner{Options: job.Options{Recipe: recipe.Recipe{Ops: []string{"invert"}}}, Run: s.run, Launch: func(ranks int) launcher.Config {
 			return launcher.Config{Hosts: []hostfiles.Host{{Name: "here"}}, Placement: make([]int, ranks)}
 		}},
-		Threads: 1, Cores: 2, Synthetic: &bench.Size{Width: 4, Height: 2}, Input: "synthetic:4x2", Format: "ppm", Repeat: 3, Out: filepath.Join(t.TempDir(), "out"),
+		Threads: 1, Cores: 2, Synthetic: &bench.Size{Width: 4, Height: 2}, Input: "synthetic:4x2", Repeat: 3, Out: filepath.Join(t.TempDir(), "out"),
 	}
+	p.Jobs.Options.Output = p.Out + "/output.ppm"
 	if err := os.Mkdir(p.Out, 0o777); err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,8 @@ import (
 
 	"halorun/bench"
 	"halorun/internal/readable"
+	"halorun/internal/recipe"
+	"halorun/launcher/job"
 )
 
 // Model is a forecast for more ranks than were measured. The time of a job with p ranks is
@@ -150,13 +152,16 @@ func (p *Plan) empty(ctx context.Context, w *workFolder) ([]Empty, error) {
 	if err := (bench.Size{Width: 8, Height: 8}).Outline(in); err != nil {
 		return nil, err
 	}
-	jobs := p.Jobs
-	jobs.Options.Ops = []string{"invert"}
+	jobs, o := p.Jobs, p.Jobs.Options
+	jobs.Options = job.Options{
+		Output: in, Recipe: recipe.Recipe{Ops: []string{"invert"}},
+		Store: o.Store, Network: o.Network, Threads: o.Threads, Checkpoint: o.Checkpoint, Suspend: o.Suspend,
+	}
 	all := make([]Empty, len(p.Places))
 	walls := make([][]float64, len(all))
 	for range 1 + min(p.Repeat, emptyJobs) {
 		for i, place := range p.Places {
-			run, _, err := jobs.timed(ctx, place.Ranks, input{in, true}, w.file("empty-output."+p.Format))
+			run, _, err := jobs.timed(ctx, w, place.Ranks, input{in, true})
 			if err != nil {
 				return nil, err
 			}
@@ -183,6 +188,7 @@ func fitModel(s *Study, empty []Empty, network Network) *Model {
 		m.unit /= float64(s.Base)
 	}
 	m.fitLaunch()
+	m.Launch += max(0, s.Points[0].Lost.Start-empty[0].Wall.Median) // an empty job loads no code and lists no files
 	m.fitSteps(s)
 	m.fitBytes(s)
 	m.fitHosts(s)

@@ -2,6 +2,7 @@ package scaling
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"html"
 	"strings"
@@ -29,7 +30,7 @@ func (s *Study) page(svgs [][]byte) []byte {
 	if s.Mode == Weak {
 		mode = "Weak scaling"
 	}
-	say("<h1>%s of <code>%s</code></h1>\n", mode, strings.Join(s.Ops, " "))
+	say("<h1>%s of <code>%s</code></h1>\n", mode, cmp.Or(strings.Join(s.Ops, " "), s.Input))
 	say("<dl>\n")
 	row := func(name, value string) { say("<dt>%s</dt><dd>%s</dd>\n", name, value) }
 	row("image", s.imageText())
@@ -90,8 +91,10 @@ func (s *Study) page(svgs [][]byte) []byte {
 		switch i {
 		case 0:
 			draw(0, 2)
-		case 1:
+		case 2:
 			draw(2, 3)
+		case 4:
+			draw(3, 4)
 		}
 	}
 	say("<p class=\"note\">%s Imbalance is the compute time of the slowest rank relative to the mean, minus 1. Moved are the bytes that ranks sent to each other.</p>\n</body>\n</html>\n",

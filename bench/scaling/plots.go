@@ -2,6 +2,7 @@ package scaling
 
 import (
 	"fmt"
+	"path"
 	"slices"
 
 	"halorun/bench/plots"
@@ -18,11 +19,19 @@ const mostLabels = 11 // labels on an axis of ranks
 
 func (s *Study) plots() []plot {
 	names := plotNames()
-	return []plot{
-		{names[0], s.speedupCaption(), s.speedupPlot()},
-		{names[1], s.efficiencyCaption(), s.efficiencyPlot()},
+	measured := s.Points[len(s.Points)-1].Ranks // all of a forecast would squeeze the measured points
+	all := []plot{
+		{names[0], s.speedupCaption(), s.speedupPlot("Speed-up", measured)},
+		{names[1], s.efficiencyCaption(), s.efficiencyPlot(measured)},
 		{names[2], "Mean time of a thread in each step, in the run closest to the median. Steps overlap, so their sum may exceed the wall time (diamonds). The rest is the time before the ranks start and after they end.", s.timePlot()},
 	}
+	if s.Model != nil {
+		all = append(all, plot{names[3], s.speedupCaption(), s.speedupPlot("Forecast", mostForecast)})
+	}
+	for _, p := range all {
+		p.Title += ": " + path.Base(s.Input) + ", " + s.opsText()
+	}
+	return all
 }
 
 // curve is a quantity as a function of the number of ranks, measured and forecast.
@@ -32,7 +41,7 @@ type curve struct {
 	ahead, forecast         []float64 // ranks and values of the forecast
 }
 
-func (s *Study) curve(of func(p Point, wall float64) float64, ahead func(f Forecast) float64) (c curve) {
+func (s *Study) curve(mostRanks int, of func(p Point, wall float64) float64, ahead func(f Forecast) float64) (c curve) {
 	for _, p := range s.Points {
 		c.ranks = append(c.ranks, float64(p.Ranks))
 		c.value = append(c.value, of(p, p.Wall.Median))
@@ -41,7 +50,9 @@ func (s *Study) curve(of func(p Point, wall float64) float64, ahead func(f Forec
 	}
 	if s.Model != nil {
 		for _, f := range s.Model.Points {
-			c.ahead, c.forecast = append(c.ahead, float64(f.Ranks)), append(c.forecast, ahead(f))
+			if f.Ranks >= s.Base && f.Ranks <= mostRanks {
+				c.ahead, c.forecast = append(c.ahead, float64(f.Ranks)), append(c.forecast, ahead(f))
+			}
 		}
 	}
 	return c
@@ -108,8 +119,9 @@ func (s *Study) forecastNotes() []string {
 
 var idealStyle = plots.Style{Name: "ideal", Colour: plots.DarkGrey, Width: 1, Dashes: []float64{1.5, 2}}
 
-func (s *Study) speedupPlot() *plots.Plot {
-	c := s.curve(func(p Point, wall float64) float64 { v, _ := s.gain(p, wall); return v }, func(f Forecast) float64 { return f.Speedup })
+func (s *Study) speedupPlot(title string, mostRanks int) *plots.Plot {
+	c := s.curve(mostRanks, func(p Point, wall float64) float64 { v, _ := s.gain(p, wall); return v },
+		func(f Forecast) float64 { return f.Speedup })
 	ranks := slices.Concat(c.ranks, c.ahead)
 	x := plots.LogAxis("number of ranks", mostLabels, ranks...)
 	ideal := plots.Line{Style: idealStyle}
@@ -121,11 +133,15 @@ func (s *Study) speedupPlot() *plots.Plot {
 		label = "scaled speed-up"
 	}
 	values := slices.Concat(c.value, c.low, c.high, c.forecast, ideal.Y)
-	return &plots.Plot{X: x, Y: plots.LogAxis(label, mostLabels, values...), Lines: append([]plots.Line{ideal}, c.lines()...), Notes: s.forecastNotes()}
+	return &plots.Plot{
+		Title: title, X: x, Y: plots.LogAxis(label, mostLabels, values...),
+		Lines: append([]plots.Line{ideal}, c.lines()...), Notes: s.forecastNotes(),
+	}
 }
 
-func (s *Study) efficiencyPlot() *plots.Plot {
-	c := s.curve(func(p Point, wall float64) float64 { _, v := s.gain(p, wall); return 100 * v }, func(f Forecast) float64 { return 100 * f.Efficiency })
+func (s *Study) efficiencyPlot(mostRanks int) *plots.Plot {
+	c := s.curve(mostRanks, func(p Point, wall float64) float64 { _, v := s.gain(p, wall); return 100 * v },
+		func(f Forecast) float64 { return 100 * f.Efficiency })
 	ranks := slices.Concat(c.ranks, c.ahead)
 	x := plots.LogAxis("number of ranks", mostLabels, ranks...)
 	ideal := plots.Line{Style: idealStyle, X: []float64{x.Lo, x.Hi}, Y: []float64{100, 100}}
@@ -137,7 +153,10 @@ func (s *Study) efficiencyPlot() *plots.Plot {
 	if s.Mode == Weak {
 		label = "weak efficiency (%)"
 	}
-	return &plots.Plot{X: x, Y: plots.LinearAxis(label, 0, 1.02*most), Lines: append([]plots.Line{ideal}, c.lines()...), Notes: s.forecastNotes()}
+	return &plots.Plot{
+		Title: "Efficiency", X: x, Y: plots.LinearAxis(label, 0, 1.02*most),
+		Lines: append([]plots.Line{ideal}, c.lines()...), Notes: s.forecastNotes(),
+	}
 }
 
 // partStyles returns the styles of the steps and of the remaining time.
@@ -156,7 +175,7 @@ func partStyles() []plots.Style {
 }
 
 func (s *Study) timePlot() *plots.Plot {
-	f := &plots.Plot{Parts: partStyles()}
+	f := &plots.Plot{Title: "Time by step", Parts: partStyles()}
 	wall := plots.Line{Style: plots.Style{Name: "wall time", Colour: plots.Black, Marker: plots.Diamond}}
 	most := 0.0
 	f.X = plots.Axis{Label: "number of ranks", Lo: 0.4, Hi: float64(len(s.Points)) + 0.6}

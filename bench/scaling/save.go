@@ -71,7 +71,7 @@ func putFile(name string, b []byte) error {
 	return p.Put(b)
 }
 
-// Names returns the names of the files that Save writes.
+// Names returns the names of the files that Save may write.
 func Names() []string {
 	names := []string{"scaling.json", "scaling.csv", "report.html"}
 	for _, f := range plotNames() {
@@ -80,4 +80,4 @@ func Names() []string {
 	return names
 }
 
-func plotNames() []string { return []string{"speedup", "efficiency", "time"} }
+func plotNames() []string { return []string{"speedup", "efficiency", "time", "forecast"} }

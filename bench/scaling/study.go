@@ -1,11 +1,13 @@
 package scaling
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
 
 	"halorun/bench"
+	"halorun/launcher/job"
 	"halorun/ranks"
 )
 
@@ -48,9 +50,12 @@ type Image struct {
 	Depth    int    `json:"depth"`
 	Format   string `json:"format"`
 	Codec    string `json:"codec"`
+	// Count and Pixels are set for many images or planes, whose sizes may differ.
+	Count  int     `json:"count,omitempty"`
+	Pixels float64 `json:"pixels,omitempty"`
 }
 
-func (p Image) pixels() float64 { return float64(p.Width) * float64(p.Height) }
+func (p Image) pixels() float64 { return cmp.Or(p.Pixels, float64(p.Width)*float64(p.Height), 1) }
 
 // bytes returns the size of the decoded image.
 func (p Image) bytes() float64 { return p.pixels() * float64(p.Channels*max(1, p.Depth/8)) }
@@ -69,6 +74,9 @@ type Point struct {
 	// maximum of all ranks. Both are from the run whose time is closest to the median.
 	Steps   Steps `json:"seconds"`
 	Slowest Steps `json:"slowest_seconds"`
+	// Timeline and Lost are from that run, too.
+	Timeline []job.Span `json:"timeline"`
+	Lost     Lost       `json:"lost_seconds"`
 	// median over runs of (maximum / mean of the ranks' compute times) - 1
 	Imbalance float64 `json:"imbalance"`
 	Bytes     int64   `json:"bytes_moved"`
@@ -110,6 +118,7 @@ type Run struct {
 	CPU       float64 `json:"cpu_seconds"`
 	Limit     string  `json:"limit"` // what limited the job's speed
 
+	timeline       []job.Span
 	decoded        float64 // pixels
 	mostCPU        float64
 	busy           float64 // seconds of all threads
@@ -197,6 +206,7 @@ func (s *Study) settle() {
 		base := &s.Points[0]
 		size := ratio(p.Input.pixels(), base.Input.pixels())
 		p.Ceiling, p.Work = ratio(size*base.MostCPU, p.MostCPU), ratio(p.CPU, size*base.CPU)
+		p.Timeline, p.Lost = append([]job.Span{}, typical.timeline...), lostIn(typical)
 		p.MPixelPerS = p.Input.pixels() / 1e6 / p.Wall.Median
 	}
 	s.compare()

@@ -1,6 +1,7 @@
 package scaling
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -58,16 +59,24 @@ type Table struct {
 }
 
 func (s *Study) title() string {
-	return fmt.Sprintf("%s scaling: %s; %s", s.Mode, s.imageText(), strings.Join(s.Ops, " "))
+	return fmt.Sprintf("%s scaling: %s; %s", s.Mode, s.imageText(), s.opsText())
 }
+
+func (s *Study) opsText() string { return cmp.Or(strings.Join(s.Ops, " "), "no operations") }
 
 // imageText describes INPUT and OUTPUT.
 func (s *Study) imageText() string {
 	p := s.Points[len(s.Points)-1]
+	if p.Input.Count > 0 {
+		return fmt.Sprintf("%s, %s, %s megapixels", s.Input, readable.Count(p.Input.Count, "image"), readable.Number(p.Input.Pixels/1e6))
+	}
 	size := fmt.Sprintf("%d × %d", p.Input.Width, p.Input.Height)
 	if s.Mode == Weak {
 		first := s.Points[0].Input
 		size = fmt.Sprintf("%d × %d for each rank", first.Width, first.Height/max(1, s.Base))
+	}
+	if p.Output.Width == 0 {
+		p.Output.Format = "a table"
 	}
 	return fmt.Sprintf("%s, %s, %s to %s", s.Input, size, p.Input.Format, p.Output.Format)
 }
@@ -97,7 +106,7 @@ func (s *Study) sameText() string {
 
 // tables returns the tables of the measurements and of the model.
 func (s *Study) tables() []Table {
-	all := []Table{s.gains(), s.ceilings(), s.split()}
+	all := []Table{s.gains(), s.ceilings(), s.split(), s.losses()}
 	if s.Model != nil {
 		all = append(all, s.Model.forecast(), s.Model.forecastParts(), s.Model.terms())
 		if len(s.Model.Costs) > 0 {

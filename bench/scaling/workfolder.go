@@ -1,6 +1,7 @@
 package scaling
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -9,11 +10,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// workFolder is the folder for images and outputs while jobs run. Its name is fixed, so that the
+// workFolder is the folder for generated images while jobs run. Its name is fixed, so that the
 // next run finds the files that a killed one has left.
 type workFolder struct {
 	dir  string
 	lock *os.File
+	// outputsName names the folders of job.Options.Divert. It follows from dir, so the lock covers them, too.
+	outputsName string
 }
 
 // workFolderName is hidden. Jobs on folders skip names like this one.
@@ -27,8 +30,12 @@ func newWorkFolder(out string) (*workFolder, error) {
 	if err := os.Mkdir(w.dir, 0o777); err != nil && !errors.Is(err, os.ErrExist) {
 		return nil, err
 	}
+	host, _ := os.Hostname()
+	abs, _ := filepath.Abs(w.dir)
+	w.outputsName = fmt.Sprintf("%s-%.4x", workFolderName, sha256.Sum256([]byte(host+abs)))
+
 	var err error
-	if w.lock, err = os.Open(w.dir); err != nil {
+	if w.lock, err = os.OpenFile(w.dir, os.O_RDONLY|unix.O_NOFOLLOW, 0); err != nil {
 		return nil, err
 	}
 	err = unix.Flock(int(w.lock.Fd()), unix.LOCK_EX|unix.LOCK_NB)
@@ -45,9 +52,7 @@ func (w *workFolder) file(name string) string { return filepath.Join(w.dir, name
 func (w *workFolder) empty() error {
 	entries, err := os.ReadDir(w.dir)
 	for _, e := range entries {
-		if e.Type().IsRegular() {
-			err = errors.Join(err, os.Remove(w.file(e.Name())))
-		}
+		err = errors.Join(err, os.RemoveAll(w.file(e.Name())))
 	}
 	return err
 }

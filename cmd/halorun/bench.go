@@ -146,7 +146,7 @@ func subjectsOf(ops []string) (subjects []measure.Subject, err error) {
 // benchChain parses the operations of a benchmark.
 func benchChain(ops []string) (kernels.Chain, error) {
 	if kernels.RunsCode(ops) {
-		return nil, errors.New("benchmarks run no user code; measure python and exec with 'halorun run --report FILE'")
+		return nil, errors.New("this benchmark runs no user code; measure python and exec with 'halorun bench scaling'")
 	}
 	return kernels.Parse(ops)
 }

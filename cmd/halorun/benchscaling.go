@@ -21,8 +21,6 @@ import (
 	"halorun/bench/prices"
 	"halorun/bench/scaling"
 	"halorun/cmd/halorun/cmdline"
-	"halorun/internal/raster"
-	"halorun/internal/storage/local"
 	"halorun/internal/version"
 	"halorun/launcher"
 	"halorun/launcher/job"
@@ -36,12 +34,14 @@ func benchScalingCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "scaling",
 		Usage:     "measure how much faster a job gets with more ranks",
-		ArgsUsage: "INPUT OP [OP...]",
-		Description: "INPUT is an image, or synthetic:WIDTHxHEIGHT for a generated one, which is always the same. Each job runs like 'halorun run' and is timed " +
+		ArgsUsage: "[INPUT [OP...]]",
+		Description: "--job names any job of convert, run or measure, as their --print-job writes it. Its own outputs stay untouched. " +
+			"Or give an INPUT of 'halorun run', or synthetic:WIDTHxHEIGHT for a generated image, which is always the same. Each job runs like 'halorun run' and is timed " +
 			"from start to end. Jobs with different numbers of ranks take turns, after a warm-up run of each. All outputs are compared.\n\n" +
 			"The results are written to the folder --out: report.html, scaling.json, scaling.csv, and plots of speed-up, efficiency and time as SVG and PNG. " +
 			"Flags that 'halorun run' also has apply to the jobs.",
 		Flags: slices.Concat([]cli.Flag{
+			jobFileFlags()[0],
 			&cli.StringFlag{Name: "ranks", DefaultText: "1, 2, 4 and so on, up to the cores or slots", Usage: "`LIST` of numbers of ranks, such as 1,2,4,8"},
 			&cli.BoolFlag{Name: "weak", Usage: "weak scaling: N ranks get an image N times as high"},
 			&cli.BoolFlag{Name: "tiled", Usage: "generate a tiled, compressed image for synthetic:WIDTHxHEIGHT: a TIFF of JPEG tiles, like a slide"},
@@ -53,14 +53,14 @@ func benchScalingCommand() *cli.Command {
 			&cli.BoolFlag{Name: "json", Usage: "print scaling.json instead of tables"},
 			&cli.BoolFlag{Name: "quiet", Usage: "print only results and errors"},
 		}, hostFlags()[1:], clusterFlags(), podFlags(), jobFlags()),
-		Action: onCluster(benchScaling),
+		Action: benchScaling,
 	}
 }
 
 // jobFlags returns the flags of run that make sense for jobs that are compared.
 func jobFlags() (flags []cli.Flag) {
 	names := append(slices.Clone(inputFlags()), "threads", "tile-rows", "format", "quality", "subsampling", "compression", "block", "block-z", "pyramid", "pyramid-filter", "fsync", "strip", "strict", "max-pixels", "memory", "scratch-dir",
-		"checkpoint", "checkpoint-dir", "verify-input", "heartbeat-timeout", "max-restarts", "spare", "bind-to", "x", "wdir")
+		"checkpoint", "checkpoint-dir", "verify-input", "heartbeat-timeout", "max-restarts", "spare", "bind-to", "x", "wdir", "python", "python-env", "send", "login")
 	for _, f := range connectFlags() {
 		names = append(names, f.Names()[0])
 	}
@@ -77,11 +77,12 @@ func inputFlags() []string {
 	return []string{"geometry", "page", "project", "input-level", "bands", "unscale", "depth", "scale", "nodata", "keep-all", "keep-alpha", "background"}
 }
 
-func benchScaling(c *cli.Context) (err error) {
+// measureScaling measures the job of the command line of, as the command line c says.
+func measureScaling(c, of *cli.Context, o *runOptions) (err error) {
 	log := newCommandLog(c.Bool("quiet"), false)
 	ctx, signals, stop := watchSignals(c.Context, c.Duration("timeout"), log, progress.NewConsole(os.Stderr))
 	defer stop()
-	p, err := parseScaling(ctx, c)
+	p, err := parseScaling(ctx, c, of, o)
 	if err != nil {
 		return err
 	}
@@ -115,23 +116,13 @@ func benchScaling(c *cli.Context) (err error) {
 
 // parseScaling parses the command line. On a mistake, nothing was run or written, but --out may
 // have been created.
-func parseScaling(ctx context.Context, c *cli.Context) (p *scaling.Plan, err error) {
-	if c.NArg() < 2 {
-		return nil, usage("%s is missing: halorun bench scaling [flags] INPUT OP [OP...]", []string{"INPUT", "OP"}[c.NArg()])
-	}
+func parseScaling(ctx context.Context, c, of *cli.Context, o *runOptions) (p *scaling.Plan, err error) {
 	p = &scaling.Plan{
-		Version: version.Build(), Command: slices.Concat([]string{"halorun"}, os.Args[1:]), Cores: usableCores(), Input: c.Args().First(), Weak: c.Bool("weak"),
+		Version: version.Build(), Command: slices.Concat([]string{"halorun"}, os.Args[1:]), Cores: usableCores(), Input: o.Input, Weak: c.Bool("weak"),
 		Tiled: c.Bool("tiled"), Repeat: c.Int("repeat"), Model: c.Bool("model"), Out: c.String("out"),
 	}
-	ops := c.Args().Tail()
-	switch {
-	case c.String("page") == allPages:
-		return nil, usage("--page all makes many images; use a single page")
-	case p.Out == "":
+	if p.Out == "" {
 		return nil, usage("--out must not be empty")
-	}
-	if _, err := benchChain(ops); err != nil {
-		return nil, usageError{err}
 	}
 	if c.IsSet("prices") {
 		p.Model = true
@@ -139,20 +130,14 @@ func parseScaling(ctx context.Context, c *cli.Context) (p *scaling.Plan, err err
 			return nil, usage("--prices %q: %v", c.String("prices"), err)
 		}
 	}
-	o := new(runOptions)
-	if err := o.parseJob(c); err != nil {
-		return nil, err
-	}
-	o.printNotice(newCommandLog(c.Bool("quiet"), false))
-	o.Ops, o.InProcess, o.Checkpoint.Flags, p.Threads = ops, false, nil, o.Threads
 	if err := scalingInput(p); err != nil {
 		return nil, err
 	}
-	if err := scalingFormat(p, c.String("format")); err != nil {
+	if err := o.parseToMeasure(of, p); err != nil {
 		return nil, err
 	}
-	o.Format = p.Format
-	p.Jobs = scaling.Runner{Options: o.Options, Flags: jobArguments(c), Run: job.Run, Launch: func(ranks int) launcher.Config {
+	o.printNotice(newCommandLog(c.Bool("quiet"), false))
+	p.Jobs = scaling.Runner{Options: o.Options, Flags: jobArguments(of), Run: job.Run, Launch: func(ranks int) launcher.Config {
 		here := o.hostOptions
 		here.np = ranks
 		l := o.Launch
@@ -163,21 +148,15 @@ func parseScaling(ctx context.Context, c *cli.Context) (p *scaling.Plan, err err
 		}
 		return l
 	}}
-	if err := placeScaling(ctx, c, p); err != nil {
-		return nil, err
-	}
-	return p, createFolder(p.Out)
+	return p, placeScaling(ctx, c, of, o.hostOptions, p)
 }
 
 // usableCores returns the number of CPUs that jobs can use. In a container, it may be smaller than
 // the machine's.
 func usableCores() int { return min(cores(), runtime.GOMAXPROCS(0)) }
 
-// scalingInput returns an error unless INPUT is a single image that can be read repeatedly.
+// scalingInput returns an error unless INPUT can be read repeatedly.
 func scalingInput(p *scaling.Plan) error {
-	if err := onlyLocal("INPUT", p.Input); err != nil {
-		return err
-	}
 	size, ok, err := measure.ParseSynthetic(p.Input)
 	if err != nil {
 		return usageError{err}
@@ -186,18 +165,15 @@ func scalingInput(p *scaling.Plan) error {
 		p.Synthetic = &size
 		return nil
 	}
-	st, err := os.Stat(local.Root(p.Input))
+	name := strings.TrimPrefix(p.Input, "@")
+	st, err := os.Stat(name)
 	switch {
 	case p.Tiled:
 		return usage("--tiled works only with a generated image; use synthetic:WIDTHxHEIGHT as INPUT")
-	case p.Input == "":
-		return usage("INPUT must not be empty")
-	case p.Input == "-" || err == nil && !st.Mode().IsRegular() && !st.IsDir():
+	case name == "-" || err == nil && !st.Mode().IsRegular() && !st.IsDir():
 		return usage("INPUT %s is a stream, which can be read only once; use a file or synthetic:WIDTHxHEIGHT", p.Input)
-	case err == nil && st.IsDir() || strings.HasPrefix(p.Input, "@"):
-		return usage("INPUT %s means many images; use a single one or synthetic:WIDTHxHEIGHT", p.Input)
-	case err != nil:
-		return &raster.InputError{Name: p.Input, Err: err}
+	case err == nil && st.IsDir() && isInside(p.Out+"/file", name):
+		return usage("--out %s is inside INPUT, so its plots would become inputs; choose another folder", p.Out)
 	}
 	for _, name := range scaling.Names() {
 		if locate(filepath.Join(p.Out, name), nil).same(locate(p.Input, nil)) {
@@ -207,32 +183,12 @@ func scalingInput(p *scaling.Plan) error {
 	return nil
 }
 
-// scalingFormat sets the format of outputs: that of --format, or else that of INPUT.
-func scalingFormat(p *scaling.Plan, format string) error {
-	p.Format = "ppm"
-	if format != "" {
-		_, err := raster.FormatOf("x." + format)
-		p.Format = format
-		if err != nil {
-			return usageError{err}
-		}
-	} else if p.Tiled {
-		p.Format = "tif"
-	} else if p.Synthetic == nil {
-		ext := strings.TrimPrefix(filepath.Ext(p.Input), ".")
-		if _, err := raster.FormatOf("x." + ext); err == nil {
-			p.Format = strings.ToLower(ext)
-		}
-	}
-	return nil
-}
-
 // jobArguments returns the flags that apply to the jobs, as text.
 func jobArguments(c *cli.Context) (flags []string) {
 	set := flagsOf(c)
-	for _, own := range []string{"ranks", "weak", "tiled", "repeat", "model", "prices", "out", "timeout", "quiet", "format"} {
-		delete(set, own)
-	}
+	maps.DeleteFunc(set, func(name string, values []string) bool {
+		return name == "format" || name == "overwrite" || name == "quiet" || isSecret(name, values)
+	})
 	for _, name := range slices.Sorted(maps.Keys(set)) {
 		for _, v := range set[name] {
 			flags = append(flags, "--"+name+"="+v)
@@ -243,11 +199,8 @@ func jobArguments(c *cli.Context) (flags []string) {
 
 // placeScaling sets the hosts, and for each number of ranks where the ranks run and how many cores
 // they have.
-func placeScaling(ctx context.Context, c *cli.Context, p *scaling.Plan) error {
-	o, err := parseHosts(c)
-	if err != nil {
-		return err
-	}
+func placeScaling(ctx context.Context, c, of *cli.Context, o hostOptions, p *scaling.Plan) error {
+	o.np = 0
 	numbers, err := rankNumbers(c, o, p.Cores, p.Threads)
 	if err != nil {
 		return err
@@ -264,7 +217,7 @@ func placeScaling(ctx context.Context, c *cli.Context, p *scaling.Plan) error {
 			for _, h := range hosts {
 				p.Hosts = append(p.Hosts, scaling.Host{Host: h.String(), Slots: h.Slots, Cores: max(1, h.Slots)})
 			}
-			if machines, err = measureHosts(ctx, c, o, p); err != nil {
+			if machines, err = measureHosts(ctx, of, o, p); err != nil {
 				return err
 			}
 		}

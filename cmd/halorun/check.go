@@ -160,7 +160,8 @@ func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, err
 // Both are nil unless the command line has such flags.
 func codeToCheck(ctx context.Context, c *cli.Context) (*sent.Set, *member.Code, error) {
 	typed := func(name string) bool { return c.IsSet(name) && !fromVariable(c, name) }
-	if !typed("python") && !typed("send") && !c.IsSet("python-env") {
+	asked := typed("python") || typed("send") || c.IsSet("python-env")
+	if !asked || c.Command.Name != "check" { // bench scaling probes the hosts, too
 		return nil, nil, nil
 	}
 	o := job.Options{Python: pythonOf(c), PythonEnv: c.String("python-env"), Send: c.StringSlice("send")}

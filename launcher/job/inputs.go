@@ -42,7 +42,7 @@ func (o *Options) newInputList(c *conversion) *inputList {
 	return &inputList{
 		Options: o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)),
 		catalog: &listing.Catalog{Store: o.Store, Admit: o.Admit, Only: o.Many.File, Reader: o.Read.Reader},
-		skip:    c.into, tiles: !c.writesPyramids(), stdin: o.Stdin, streams: o.Many.List == "-",
+		skip:    cmp.Or(o.diverted, c.into), tiles: !c.writesPyramids(), stdin: o.Stdin, streams: o.Many.List == "-",
 	}
 }
 

@@ -106,6 +106,7 @@ func (r *run) inspect(ctx context.Context) (*image, error) {
 		p.job.Large, p.job.TableKey, p.job.TimesPlanes = r.Split, path.Base(storage.Public(r.Input)), r.ImagesLog != ""
 	}
 	s.reportInput(p, r.report)
+	r.report.BytesBefore = input.StoredBytes(p.job.InputID.Size)
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
 	small := p.Work()+p.codingWork() < smallWork && r.Store.FitsPrivate(r.Output, p.Output.Most())
 	p.inProcess = r.InProcess && small && !s.limited && r.code == nil && r.FolderFormat() == ""

@@ -32,7 +32,8 @@ type process struct {
 	ranks.Result
 	rank    int
 	host    string
-	threads int // 0 for a head that is not a rank
+	threads int       // 0 for a head that is not a rank
+	ended   time.Time // when the launcher got the result; zero for a lost member
 }
 
 // busy returns for how many seconds the threads ran or waited for a processor, as a sum. The times
@@ -51,16 +52,16 @@ func processesOf(l *launcher.Result) (all []process) {
 		}
 	}
 	for _, rank := range slices.Concat(l.Ranks, headOf(l)) {
-		add := func(host string, result []byte) {
-			p := process{rank: rank.Rank, host: host, threads: rank.Threads}
+		add := func(host string, result []byte, ended time.Time) {
+			p := process{rank: rank.Rank, host: host, threads: rank.Threads, ended: ended}
 			if json.Unmarshal(result, &p.Result) == nil { // a rank that failed early has no result
 				all = append(all, p)
 			}
 		}
 		for _, lost := range rank.Lost {
-			add(cmp.Or(lostOn[lost.Member], rank.Host), lost.Result)
+			add(cmp.Or(lostOn[lost.Member], rank.Host), lost.Result, time.Time{})
 		}
-		add(rank.Host, rank.Result)
+		add(rank.Host, rank.Result, rank.Ended)
 	}
 	return all
 }

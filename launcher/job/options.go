@@ -105,7 +105,8 @@ type Options struct {
 	// AlsoKeeps ends the notices that advise option keep-all.
 	AlsoKeeps string
 
-	logged []string // for Report.Notices
+	diverted string   // OUTPUT before Divert, whose images are no inputs
+	logged   []string // for Report.Notices
 }
 
 // Checkpoint says what a job stores for a later attempt, and whether it continues an earlier job.

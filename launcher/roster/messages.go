@@ -118,6 +118,7 @@ func (r *Roster) hasFinished(m *member, f *control.Finished) {
 	if f.Epoch != r.epoch.number && (f.Status == 0 || f.Consequence) || !r.epoch.pass(m, finished) {
 		return
 	}
+	m.seat.Ended = r.now
 	m.seat.Result, m.seat.MaxRSSBytes = f.Result, max(m.seat.MaxRSSBytes, f.MaxRSSBytes)
 	r.progressed(m, f.Result)
 	if f.Status != 0 {

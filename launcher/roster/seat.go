@@ -17,6 +17,7 @@ type RankResult struct {
 	CPUs        []int // that it was bound to, if any
 	MaxRSSBytes int64
 	Result      []byte         // what the rank gave to Done or Fail
+	Ended       time.Time      // when Result came
 	Lost        []Lost         // its earlier members
 	Restarts    int            // how many of Lost ended before they had finished their epoch
 	LostSeconds float64        // from each loss until all ranks were connected again

@@ -31,6 +31,7 @@ func (j *Job) batchTime() time.Duration {
 // the image, and took also includes opening it.
 func (th *thread) recordTimes(computing, took time.Duration) {
 	th.meter.busy.Add(int64(computing))
+	th.meter.worked()
 	average(&th.meanTime, took)
 	average(&th.computing, computing)
 }

@@ -226,6 +226,7 @@ func (m *counters) setShare(r *ranks.Rank) {
 	if m.share != r {
 		m.addShare(&m.large)
 		m.share = r
+		m.worked()
 	}
 }
 

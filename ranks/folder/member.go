@@ -278,8 +278,9 @@ func (m *Member) Close() { m.store.clear() }
 type Result struct {
 	ranks.Report
 	ranks.Usage
-	Epoch  uint32 `json:"epoch"`    // latest epoch
-	Images int64  `json:"pictures"` // finished by this member
+	Worked meter.Worked `json:"worked"`
+	Epoch  uint32       `json:"epoch"`    // latest epoch
+	Images int64        `json:"pictures"` // finished by this member
 
 	// Of the present large image:
 	Kept       int64  `json:"kept,omitempty"`
@@ -289,6 +290,7 @@ type Result struct {
 // Result returns the results so far. It may be called at any time.
 func (m *Member) Result() *Result {
 	r := &Result{Report: m.meter.report(), Usage: ranks.OwnUsage(), Epoch: m.epochs.get().Number, Images: m.meter.images.Load()}
+	r.Worked = m.meter.work.Latest()
 	if large := m.meter.shared(); large != nil {
 		r.Kept, r.Checkpoint = large.Kept, large.Checkpoint
 	}
@@ -304,6 +306,7 @@ type counters struct {
 
 	sent, received atomic.Int64 // bytes over the link
 	busy, asking   atomic.Int64 // in which threads computed, and waited for inputs; in ns
+	work           meter.Work
 
 	mu    sync.Mutex
 	large ranks.Report // of large images that are over
@@ -331,6 +334,11 @@ func (l metered) Recv(ctx context.Context) ([]byte, error) {
 
 func (m *counters) start(began time.Time) {
 	m.once.Do(func() { m.started.Store(int64(time.Since(began))) })
+}
+
+// worked notes the end of an image, or of a share in a large one.
+func (m *counters) worked() {
+	m.work.Note(time.Duration(m.wait.Load()+m.asking.Load()+m.gather.Load()), 0)
 }
 
 // since adds the time since began to sum.

@@ -29,6 +29,8 @@ type Meter struct {
 	Rows     atomic.Int64 // finished rows of OUTPUT that the rank knows of
 	Restored atomic.Int64 // tiles; see CountRestored
 
+	Work Work
+
 	spent [activities]atomic.Int64
 
 	mu         sync.Mutex

@@ -1,0 +1,140 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/bench/scaling"
+	"halorun/cmd/halorun/cmdline"
+	"halorun/cmd/halorun/cmdline/jobfile"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+)
+
+// benchScaling gives its job to the parser of halorun run or measure, and then measures it.
+func benchScaling(c *cli.Context) error {
+	file, err := jobToMeasure(c)
+	if err != nil {
+		return err
+	}
+	unmeasured := unmeasuredFlags()
+	file.Flags = slices.DeleteFunc(file.Flags, func(v jobfile.Value) bool { return slices.Contains(unmeasured, v.Flag.Name) })
+
+	command := c.App.Command(file.Command())
+	command.Action = func(of *cli.Context) error {
+		if err := passFlags(c, of); err != nil {
+			return err
+		}
+		applies := func(flag string) bool { return c.IsSet("job") && !slices.Contains(unmeasured, flag) }
+		origins, err := cmdline.Environment(of, os.Getenv, applies)
+		if err != nil {
+			return usageError{err}
+		}
+		maps.Copy(originsOf(of), origins)
+
+		o := new(runOptions)
+		if err := o.takeJob(of, file); err != nil {
+			return err
+		}
+		return onCluster(func(of *cli.Context) error { return measureScaling(c, of, o) })(of)
+	}
+	return c.App.RunContext(c.Context, []string{"halorun", command.Name})
+}
+
+// unmeasuredFlags returns the flags of a job that would change its ranks, skip its work, or report on it.
+func unmeasuredFlags() []string {
+	names := []string{
+		"job", "print-job", "np", "skip-unreachable", "on-failure", "resume", "dry-run", "timeout",
+		"report", "json", "progress", "pictures-log", "output-dir",
+	}
+	for _, f := range slices.Concat(metricsFlags(), onEndFlags(), logFlags(), historyFlags(), fleetFlags()) {
+		names = append(names, f.Names()[0])
+	}
+	return names
+}
+
+// passFlags gives the job of the command line of those flags of c that are meant for it.
+func passFlags(c, of *cli.Context) error {
+	for _, f := range slices.Concat(hostFlags()[1:], clusterFlags(), podFlags(), jobFlags()) {
+		name := f.Names()[0]
+		if !c.IsSet(name) {
+			continue
+		}
+		values := []string{fmt.Sprint(c.Value(name))}
+		if _, repeats := f.(*cli.StringSliceFlag); repeats {
+			values = c.StringSlice(name)
+		}
+		for _, value := range values {
+			if of.Set(name, value) != nil && !fromVariable(c, name) {
+				return usage("--%s does not work with a job of halorun %s; leave it out", name, of.Command.Name)
+			}
+		}
+	}
+	return of.Set("quiet", fmt.Sprint(c.Bool("quiet")))
+}
+
+// jobToMeasure returns the file of --job, or else a job for the arguments.
+func jobToMeasure(c *cli.Context) (*jobfile.File, error) {
+	switch hasFile := c.String("job") != ""; {
+	case hasFile && c.Args().Present():
+		return nil, usage("--job names INPUT and the operations; leave out %q", c.Args().First())
+	case hasFile && c.Bool("weak"):
+		return nil, usage("--weak makes larger images, but --job runs a job as it is; name INPUT and operations instead")
+	case hasFile:
+		return readJobFile(c)
+	case c.Args().First() == "":
+		return nil, usage("INPUT is missing: halorun bench scaling [flags] INPUT [OP...], or --job FILE")
+	}
+
+	// The outputs have the format of --format, or else that of INPUT.
+	input, extension := c.Args().First(), "ppm"
+	name := strings.TrimRight(storage.Public(input), "/")
+	if c.IsSet("format") {
+		extension = cmp.Or(cmp.Or(raster.Named(c.String("format")).Extensions...), c.String("format"))
+	} else if _, err := raster.FormatOf(name); err == nil {
+		extension = path.Ext(name)[1:]
+	} else if c.Bool("tiled") {
+		extension = "tif"
+	}
+	return &jobfile.File{Input: input, Output: path.Join(c.String("out"), ".output."+extension), Ops: c.Args().Tail()}, nil
+}
+
+// parseToMeasure parses and checks the job of a measurement.
+func (o *runOptions) parseToMeasure(c *cli.Context, p *scaling.Plan) error {
+	if st, err := os.Stat(o.Output); o.Output == "-" || (err == nil && !st.IsDir() && !st.Mode().IsRegular()) {
+		return usage("OUTPUT %s is a stream, whose bytes cannot be compared; name a file in the job", o.Output)
+	}
+	if err := createFolder(p.Out); err != nil {
+		return err
+	}
+	if p.Synthetic != nil {
+		o.Input = os.DevNull // the image is painted later
+	}
+	_ = c.Set("overwrite", "true") // the jobs write beside OUTPUT; measure needs no such flag
+	o.parse(c, nil)
+	if o.mistake != nil {
+		return o.mistake
+	}
+	if p.Weak && o.Many != nil {
+		return usage("--weak stacks one image, but INPUT %s means many; name a single one", o.Input)
+	}
+
+	if p.Synthetic == nil {
+		p.Input = o.Input // without secrets
+	}
+	for i, arg := range p.Command {
+		p.Command[i] = storage.Public(arg)
+	}
+	p.Threads = o.Threads
+	o.InProcess, o.ChoseRanks = false, true
+	o.Log = newCommandLog(true, false) // each run would repeat the notices
+	o.Checkpoint.Flags = nil
+	return nil
+}

@@ -152,13 +152,21 @@ func assign(claims [][]kernels.Rows, need rowset.Set, whole bool) (held [][]kern
 
 // Decoders returns by member the rows of INPUT that it decodes: whole chunk rows. If several runs need
 // a chunk row, the lowest one gets it, because that run begins with it while the others end with it.
-// The head decodes what no reader needs.
+// But a run that needs only a halo of it would have to send nearly all of it, and leaves it to the
+// run above. The head decodes what no reader needs.
 func (p Plan) Decoders(st kernels.Stage, plan Stage, chunks chunkrows.Grid, head int) []rowset.Set {
 	of, end := make([]rowset.Set, len(p.Readers)), st.In.Height
-	for _, run := range slices.Backward(plan.SortedRuns(p.Threads)) {
+	runs := slices.DeleteFunc(plan.SortedRuns(p.Threads), func(run Owned) bool {
+		return run.Held || !p.Readers[run.Rank] || st.InRows(run.Rows).Len() == 0
+	})
+	for i, run := range slices.Backward(runs) {
 		need := st.InRows(run.Rows)
 		rows := kernels.Rows(chunks.Around(need)).Clamp(end)
-		if !run.Held && p.Readers[run.Rank] && need.Len() > 0 && rows.Len() > 0 {
+		first := kernels.Rows(chunks.Around(rowset.One(need.Lo)))
+		if i > 0 && st.InRows(runs[i-1].Rows).Intersect(first).Len() > 4*need.Intersect(first).Len() {
+			rows.Lo = min(first.Hi, rows.Hi)
+		}
+		if rows.Len() > 0 {
 			of[run.Rank] = append(of[run.Rank], rows)
 			of[head] = append(of[head], kernels.Rows{Lo: rows.Hi, Hi: end})
 			end = rows.Lo

@@ -18,6 +18,7 @@ type Epoch struct {
 	// Ranks members compute, of which the last Leaving only hand over their work. Head is the
 	// member that has INPUT and OUTPUT. Shrink is how often the height of tiles is halved.
 	Ranks, Leaving, Head, Shrink int
+	Crowded                      []int // see Job
 
 	// Join connects all members of the epoch in a new world.
 	Join func(context.Context) (*comm.World, error)
@@ -92,6 +93,7 @@ func (t *EpochRunner) Enter(e Epoch, job Job, work func(context.Context, *comm.W
 	context.AfterFunc(t.ctx, func() { e.Lose(world) })
 	job.Head, job.Ranks, job.Leaving, job.Shrink, job.Drained, job.Gate = e.Head, e.Ranks, e.Leaving, e.Shrink, e.Drained, t.gate
 	job.CutOff = e.CutOff
+	job.Crowded = e.Crowded
 	go func() {
 		defer close(t.ended)
 		defer t.stop() // nobody needs to wait at the gate any more

@@ -60,6 +60,8 @@ type Job struct {
 	TileRows int `json:"tile_rows"` // 0: chosen by the head
 	Threads  int `json:"threads"`   // threads per rank
 	Shrink   int `json:"shrink"`    // number of times to halve the tile height, to save memory
+	// Crowded has the ranks that replace lost ones on a host without a free slot.
+	Crowded []int `json:"-"`
 	// Memory is the number of bytes that a process may use; 0 means as much as its host can spare.
 	Memory    int64  `json:"memory"`
 	Decoder   int64  `json:"decoder"`              // minimum for decoding INPUT, within Memory; see FitMemory

@@ -100,6 +100,7 @@ func (r *Rank) makePlan(known plan.Job) plan.Plan {
 	j.Input.Fetched, j.Turn, j.Weights = r.fetches(), r.probe.Turn, r.weights
 	if j.Weights == nil && j.Spread {
 		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Threads, r.job.Input.StoredBytes(r.input.id.Size), r.job.signedFiles(r.image))
+		shareSlots(j.Weights[:j.Ranks], r.job.Crowded, r.world.Host)
 	}
 	if r.part.Image.HasTable() && !r.measured {
 		j.ForTable = r.part.Image.TableStages()

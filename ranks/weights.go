@@ -36,6 +36,21 @@ func servingWeights(p *recipe.Image, readers []bool, head, threads int, inputByt
 	return weights
 }
 
+// shareSlots lowers the weights of the ranks on hosts with crowded ones, so that such a host gets no
+// more work than its slots can do.
+func shareSlots(weights []float64, crowded []int, hostOf func(rank int) string) {
+	ranks, slots := make(map[string]float64), make(map[string]float64)
+	for rank := range weights {
+		ranks[hostOf(rank)]++
+		if !slices.Contains(crowded, rank) {
+			slots[hostOf(rank)]++
+		}
+	}
+	for rank := range weights {
+		weights[rank] *= max(1, slots[hostOf(rank)]) / ranks[hostOf(rank)]
+	}
+}
+
 // signedFiles returns how many objects in a store a byte of OUTPUT's pixels makes, if OUTPUT is a folder.
 // Chunks other than JPEG count a quarter: ranks take about four times as long to encode them, so signing weighs less.
 func (j Job) signedFiles(p *recipe.Image) float64 {

@@ -318,6 +318,7 @@ func (a *agent) welcome(s *control.Start, r control.Assigned) *control.Welcome {
 	return &control.Welcome{
 		Job: s.Job, Epoch: s.Epoch, Rank: r.Rank, Member: r.Member, Local: r.Local, Hosts: s.Hosts, Size: s.Size, Head: s.Head, Files: len(a.files.Inherited),
 		Threads: s.Threads, Key: s.Key, Spec: s.Spec, Shrink: s.Shrink, Remove: a.files.Remove, Keep: a.files.Keep, Leaving: s.Leaving, Planned: s.Planned,
+		Crowded: s.Crowded,
 	}
 }
 

@@ -24,6 +24,7 @@ type Membership struct {
 	Host       string
 	Hosts      []string // the host of each rank
 	Key        []byte   // the epoch's secret key
+	Crowded    []int    // the ranks that have no slot of their own
 	Shrink     int      // how often to halve the height of tiles, to save memory
 
 	conn    *control.Conn
@@ -48,7 +49,8 @@ func newMembership(ctx context.Context, conn *control.Conn, w *control.Welcome, 
 	m := &Membership{
 		Epoch: w.Epoch, Rank: w.Rank, Size: len(w.Hosts), Ranks: w.Size, Head: w.Head, Host: w.Hosts[w.Rank], Hosts: w.Hosts, Key: w.Key,
 		Leaving: w.Leaving, Planned: w.Planned,
-		Shrink: w.Shrink, conn: conn, put: make(map[string][]byte), table: make(map[string][]byte), nextSet: make(chan struct{}),
+		Shrink: w.Shrink, Crowded: w.Crowded,
+		conn: conn, put: make(map[string][]byte), table: make(map[string][]byte), nextSet: make(chan struct{}),
 	}
 	if w.Planned && before != nil {
 		m.ctx, m.cancel = before.ctx, before.cancel

@@ -44,13 +44,14 @@ type Pong struct {
 type Start struct {
 	Job     string     `json:"job"`
 	Epoch   uint32     `json:"epoch"`
-	Hosts   []string   `json:"hosts"`   // of all members, by number
-	Size    int        `json:"size"`    // how many members compute: numbers 0 to Size-1
-	Head    int        `json:"head"`    // the member that reads INPUT and writes OUTPUT
-	Leaving int        `json:"leaving"` // how many of the last numbers below Size hand over their work
-	Planned bool       `json:"planned"` // no member is lost: the previous epoch lasts until all change over
-	Ranks   []Assigned `json:"ranks"`   // the members on this agent's host
-	Shrink  int        `json:"shrink"`  // how often to halve the height of tiles, to save memory
+	Hosts   []string   `json:"hosts"`             // of all members, by number
+	Size    int        `json:"size"`              // how many members compute: numbers 0 to Size-1
+	Head    int        `json:"head"`              // the member that reads INPUT and writes OUTPUT
+	Leaving int        `json:"leaving"`           // how many of the last numbers below Size hand over their work
+	Planned bool       `json:"planned"`           // no member is lost: the previous epoch lasts until all change over
+	Ranks   []Assigned `json:"ranks"`             // the members on this agent's host
+	Shrink  int        `json:"shrink"`            // how often to halve the height of tiles, to save memory
+	Crowded []int      `json:"crowded,omitempty"` // the ranks that have no slot of their own
 	Threads int        `json:"threads"`
 	Key     []byte     `json:"key"`
 	Spec    []byte     `json:"spec"` // describes the job; only ranks interpret it
@@ -94,9 +95,10 @@ type Welcome struct {
 	Threads int      `json:"threads"`
 	Key     []byte   `json:"key"`
 	Spec    []byte   `json:"spec"`
-	Shrink  int      `json:"shrink"` // how often to halve the height of tiles
-	Remove  []string `json:"remove"` // temporary files that the rank removes if the launcher dies
-	Keep    string   `json:"keep"`   // if this file exists, they stay: the job can be resumed
+	Shrink  int      `json:"shrink"`            // how often to halve the height of tiles
+	Crowded []int    `json:"crowded,omitempty"` // the ranks that have no slot of their own
+	Remove  []string `json:"remove"`            // temporary files that the rank removes if the launcher dies
+	Keep    string   `json:"keep"`              // if this file exists, they stay: the job can be resumed
 }
 
 // Gone tells ranks that one of them is lost. The epoch ends.

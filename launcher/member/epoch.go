@@ -16,7 +16,7 @@ import (
 func (work *rankWork) epoch(self *client.Rank, m *client.Membership, quit func(error)) ranks.Epoch {
 	return ranks.Epoch{
 		Context: m.Context(), Latest: m.Latest(), Planned: m.Planned, Key: m.Key,
-		Ranks: m.Ranks, Leaving: m.Leaving, Head: m.Head, Shrink: m.Shrink,
+		Ranks: m.Ranks, Leaving: m.Leaving, Head: m.Head, Shrink: m.Shrink, Crowded: m.Crowded,
 		Linked: m.Linked, Fence: m.Fence, Joined: sync.OnceValue(m.Joined), Quit: quit,
 		CutOff:  func(err error) { _ = self.CutOff(err.Error()) }, // an error means that the agent is gone
 		Drained: func() { sendDrained(self, work) },

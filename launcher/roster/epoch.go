@@ -94,15 +94,19 @@ func (r *Roster) begin() {
 	}
 	numberLocally(numbered)
 	var labels []string
+	var crowded []int
 	assigned := make(map[*host][]control.Assigned)
 	for number, m := range e.members {
 		m.has, m.numbers, labels = [stages]bool{}, append(m.numbers, number), append(labels, m.Label)
 		assigned[m.host] = append(assigned[m.host], control.Assigned{Rank: number, Member: m.Member, Local: m.local})
+		if m.seat.crowded {
+			crowded = append(crowded, number)
+		}
 	}
 	for _, h := range r.hosts.running {
 		r.do(Send{h.id, &control.Start{
 			Epoch: e.number, Hosts: labels, Size: len(staying) + len(leaving), Leaving: len(leaving), Head: r.seats.head.member.number(),
-			Planned: e.number > firstEpoch && !before.broken, Shrink: e.shrink, Ranks: assigned[h],
+			Planned: e.number > firstEpoch && !before.broken, Shrink: e.shrink, Crowded: crowded, Ranks: assigned[h],
 		}})
 	}
 }

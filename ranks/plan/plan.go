@@ -108,7 +108,7 @@ func (j Job) divide(i int, need rowset.Set, former [][]kernels.Rows) Stage {
 	s, last := j.Stages[i], len(j.Stages)-1
 	switch {
 	case s.Grid() != nil:
-		return gridPlan(i, s, j, need)
+		return gridPlan(i, s, j, need, former)
 	case j.Plane == AllPlanes:
 		return regionPlan(i, s, j, need)
 	case i == last && j.Output.ChunkHeight > 0:

@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"slices"
+
 	"halorun/internal/rowset"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
@@ -11,29 +13,67 @@ import (
 //
 // Each rank gets successive strips, with an equal share of the blocks that are not skipped. It has one process for the
 // code, so it uses one thread. No run, and so no tile, has rows of two strips.
-func gridPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
+func gridPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]kernels.Rows) Stage {
 	g := s.Grid()
-	costs, all := make([]int, g.Strips()), 0
+	costs := make([]int, g.Strips())
 	for i := range costs {
 		if len(need.Within(g.Strip(i))) > 0 {
 			costs[i] = stripCost(g, g.Strip(i))
-			all += costs[i]
 		}
 	}
 	p := Stage{TileRows: min(j.rows(stage, tilesize.Rows(s)), g.Height), Runs: make([][]kernels.Rows, j.Ranks*j.Threads)}
-	before := 0
-	for i, cost := range costs {
-		if cost == 0 {
-			continue
+	for strip, rank := range stripOwners(costs, formerOwners(g, j, former), j.Ranks) {
+		if costs[strip] > 0 {
+			p.Runs[rank*j.Threads] = append(p.Runs[rank*j.Threads], need.Within(g.Strip(strip))...)
 		}
-		thread := (before + cost/2) * j.Ranks / all * j.Threads
-		if before == 0 {
-			thread = 0
-		}
-		p.Runs[thread] = append(p.Runs[thread], need.Within(g.Strip(i))...)
-		before += cost
 	}
 	return p
+}
+
+// formerOwners returns the rank that had each strip in the previous plan, or -1.
+func formerOwners(g *kernels.Grid, j Job, former [][]kernels.Rows) []int {
+	owners := slices.Repeat([]int{-1}, g.Strips())
+	for thread, runs := range former[:min(len(former), j.Ranks*j.Threads)] {
+		for _, run := range runs {
+			for strip := g.StripAt(run.Lo); strip <= g.StripAt(run.Hi-1); strip++ {
+				owners[strip] = thread / j.Threads
+			}
+		}
+	}
+	return owners
+}
+
+// stripOwners returns the rank of each strip that has a cost. A rank keeps its strips as far as its
+// share goes, since it has results for them. The other strips fill up the shares, in order.
+func stripOwners(costs, former []int, ranks int) []int {
+	all := 0
+	for _, cost := range costs {
+		all += cost
+	}
+
+	// Shares are in units of 1/ranks.
+	owners, room := slices.Repeat([]int{-1}, len(costs)), slices.Repeat([]int{all}, ranks)
+	for strip, rank := range former {
+		if rank >= 0 && room[rank] > 0 {
+			owners[strip] = rank
+			room[rank] = max(0, room[rank]-costs[strip]*ranks)
+		}
+	}
+
+	rank := max(0, slices.IndexFunc(room, func(n int) bool { return n > 0 }))
+	filled, end := 0, room[rank]
+	for strip, cost := range costs {
+		if cost == 0 || owners[strip] >= 0 {
+			continue
+		}
+		for filled > 0 && filled+cost/2*ranks >= end {
+			rank++
+			end += room[rank]
+		}
+		owners[strip] = rank
+		filled += cost * ranks
+	}
+	return owners
 }
 
 // stripCost counts the blocks in some rows. One that is skipped must still be written.

@@ -21,7 +21,8 @@ const appendedStage = batchStages - 1
 // appendEvery is the shortest interval between two such records.
 const appendEvery = 250 * time.Millisecond
 
-// Appended describes encoded rows that follow the rows above them in the draft of OUTPUT.
+// Appended describes encoded rows that follow the rows above them in the draft of OUTPUT. In a
+// folder, Row is the number of a chunk row, and Note has the sizes of its files.
 type Appended struct {
 	Row, Size int
 	Note      []byte // what the writer needs beside the bytes in the file
@@ -30,9 +31,10 @@ type Appended struct {
 
 // appended has what is not recorded yet.
 type appended struct {
-	mu      sync.Mutex
-	pending []Appended
-	last    time.Time
+	mu        sync.Mutex
+	pending   []Appended
+	last      time.Time
+	syncFiles func() // from AppendFiles
 }
 
 // TrustsDraft reports whether Append is enough for a draft on the head's disk. Other modes than
@@ -57,6 +59,18 @@ func (l *Ledger) Append(row int, encoded []byte, noteBytes int) {
 		l.member.Probe.Step("checkpoint", l.last)
 		l.recordAppended()
 	}
+}
+
+// AppendFiles notes a chunk row that is in a folder, for the next SaveItems. sync makes such files durable.
+func (l *Ledger) AppendFiles(record Appended, sync func()) {
+	if l == nil || l.failed.Load() != nil {
+		return
+	}
+	a := &l.appended
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.pending = append(a.pending, record)
+	a.syncFiles = sync
 }
 
 func (l *Ledger) recordAppended() {

@@ -60,6 +60,7 @@ func (l *Ledger) SaveItems(urgent bool) {
 	c, s := l.items.of.Load(), &l.items
 	l.member.Probe.Step("checkpoint", l.last)
 	stop := l.member.Meter.Time(meter.Checkpoint)
+	l.recordAppended()
 	l.record(func(*ledger.Writer) error { return c.SaveChunks(l.saveItem) }) // the writer creates the folder
 	began := time.Now()
 	s.mu.Lock()
@@ -108,6 +109,13 @@ func (l *Ledger) syncItems() error {
 	l.items.unsynced = nil
 	l.items.mu.Unlock()
 	l.medium.syncItems(files)
+
+	l.appended.mu.Lock()
+	syncFiles := l.appended.syncFiles
+	l.appended.mu.Unlock()
+	if syncFiles != nil {
+		syncFiles()
+	}
 	return nil
 }
 

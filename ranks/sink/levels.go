@@ -206,8 +206,7 @@ func (s *levels) Write(ctx context.Context, start Threads) error {
 		madeOne, err := s.threads[thread].Put(working, plane, tile.Lo-s.cascade.Top(plane), rows[:tile.Len()])
 		stop()
 		if madeOne && err == nil {
-			s.Ledger.SaveItems(false)
-			err = s.to.encoded(s.freshKeys)
+			err = s.keepFresh()
 			s.step("gather")
 			select {
 			case made <- struct{}{}:
@@ -223,6 +222,12 @@ func (s *levels) Write(ctx context.Context, start Threads) error {
 		}
 		return err
 	})
+}
+
+// keepFresh passes new chunk rows to the placer, and what that leaves to the ledger.
+func (s *levels) keepFresh() error {
+	defer s.Ledger.SaveItems(false)
+	return s.to.encoded(s.freshKeys)
 }
 
 // Finish implements Sink.

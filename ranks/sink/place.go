@@ -29,7 +29,7 @@ func folderPlacer(m *member, from *levels) placer {
 	if m.uploads() {
 		return &toPrefix{uploads: newUploads(m), from: from, noticed: make(map[int]bool)}
 	}
-	return toFolder{atEnd{m}, from}
+	return &toFolder{atEnd: atEnd{m}, from: from}
 }
 
 // atEnd is the part of a placer that does nothing before place, except that the head begins the draft.
@@ -191,43 +191,4 @@ func (p *toStream) append(at int64, b []byte) error {
 	sent := p.sent
 	p.sent = max(sent, at+int64(len(b)))
 	return p.watched().WriteAt(p.Life, sent, b[min(sent-at, int64(len(b))):])
-}
-
-// toFolder writes the files of all members, and then the metadata.
-type toFolder struct {
-	atEnd
-	from *levels
-}
-
-func (p toFolder) place(ctx context.Context, all []piece) (err error) {
-	var to places
-	to.Runs, _ = runsOf(all, 0)
-	if p.group.IsHead() && p.group.Size() > 1 {
-		if to.Offer, err = p.offer(0); err != nil {
-			return err
-		}
-	}
-	err = p.together(ctx, &to, func(ctx context.Context, own, viaHead storage.FolderWriter) error {
-		threads := p.plan.Threads
-		if own == nil {
-			own, threads = viaHead, 1
-		}
-		var keys []int
-		for _, r := range to.Runs {
-			for key := r.From; key < r.To && r.Member == p.group.Rank(); key++ {
-				keys = append(keys, key)
-			}
-		}
-		return inThreads(ctx, threads, keys, func(ctx context.Context, _ int, key int) error {
-			p.step("write")
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			return p.from.cascade.Files(p.from.cascade.At(key), func(name string, content []byte) error { return own.Put(ctx, name, content) })
-		})
-	})
-	if err != nil || !p.group.IsHead() {
-		return err
-	}
-	return p.File.failure(p.from.putMetadata(p.Life, p.file))
 }

@@ -192,7 +192,7 @@ func (s *levels) makeSeams(ctx context.Context, tag comm.Tag, work seamWork, thr
 		return threads[thread].Make(ctx, b)
 	})
 	if err == nil && len(work.Make) > 0 {
-		s.Ledger.SaveItems(false)
+		err = s.keepFresh()
 	}
 	return err
 }

@@ -125,7 +125,14 @@ func (s *levels) survey(ctx context.Context, resumed bool) (tables rowset.Set, e
 
 // adopt adds this member's claim to the head's inventory, and returns one for the orphans that it has adopted.
 func (s *levels) adopt(ctx context.Context, all *inventory, own itemClaim) (itemClaim, error) {
-	own.Orphans = s.Ledger.Orphans()
+	folder, _ := s.to.(*toFolder)
+	if folder != nil {
+		if err := folder.open(ctx, true); err != nil {
+			return own, err
+		}
+	}
+	inDraft := folder.orphans()
+	own.Orphans = slices.AppendSeq(s.Ledger.Orphans(), maps.Keys(inDraft))
 	wanted, err := group.Consult(ctx, s.group, own, func(claims []itemClaim) ([][]cascade.Key, error) {
 		if s.finished {
 			return make([][]cascade.Key, len(claims)), nil
@@ -136,6 +143,11 @@ func (s *levels) adopt(ctx context.Context, all *inventory, own itemClaim) (item
 		return own, err
 	}
 	writers, err := s.Ledger.Adopt(ctx, wanted)
+	for _, k := range wanted {
+		if record, ok := inDraft[k]; ok && err == nil && folder.adopt(record) {
+			writers[k] = -1
+		}
+	}
 	for k, writer := range writers {
 		if k.Level == 0 && k.IsChunks() {
 			s.adopted[k.ChunkRow] = writer

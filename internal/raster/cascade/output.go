@@ -57,14 +57,20 @@ func (c *Cascade) Files(b ChunkRow, put func(name string, content []byte) error)
 	if err != nil {
 		return err
 	}
-	p, i := c.Of(b.Plane), 0
+	i := 0
 	return c.Bytes(b, func(page []byte) (err error) {
 		for ; len(page) > 0 && err == nil; i++ {
 			if n := sizes[i]; n > 0 {
-				err = put(c.Folder.Name(p.chunk(b, i/p.Pieces), i%p.Pieces), page[:n])
+				err = put(c.FileName(b, i), page[:n])
 				page = page[n:]
 			}
 		}
 		return err
 	})
+}
+
+// FileName returns the name of a chunk row's piece i in the Folder.
+func (c *Cascade) FileName(b ChunkRow, i int) string {
+	p := c.Of(b.Plane)
+	return c.Folder.Name(p.chunk(b, i/p.Pieces), i%p.Pieces)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -30,7 +31,7 @@ func writeFolder(ctx context.Context, draft string) (storage.Writer, error) {
 	return folderWriter{Of(mark), draft}, nil
 }
 
-// Put does not truncate, so that a replaced process that still writes the same bytes does no harm.
+// Put does not empty the file first, so that a replaced process that still writes the same bytes does no harm.
 func (w folderWriter) Put(ctx context.Context, name string, content []byte) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -51,6 +52,9 @@ func (w folderWriter) Put(ctx context.Context, name string, content []byte) erro
 		return err
 	}
 	_, err = f.Write(content)
+	if end, _ := f.Seek(0, io.SeekEnd); err == nil && end > int64(len(content)) { // a model may not repeat its result
+		err = f.Truncate(int64(len(content)))
+	}
 	closed := f.Close()
 	if err == nil {
 		err = closed

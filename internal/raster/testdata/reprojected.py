@@ -27,6 +27,9 @@ def case(name: str, dtype: str, bands: int, grid: dict[str, Any], method: str, n
     d = gdal.GetDriverByName("MEM").CreateCopy("", gdal_array.OpenArray(samples))
     d.SetProjection("EPSG:4326")
     d.SetGeoTransform([0, 0.5, 0, 88, 0, -0.5] if grid is GREENWICH else [14, 0.001, 0, 46, 0, -0.001])
+    if name.startswith("zone"):  # the neighbouring one of UTM
+        d.SetProjection("EPSG:32632")
+        d.SetGeoTransform([889000, 30, 0, 5103000, 0, -30])
     if nodata is not None:
         d.GetRasterBand(1).SetNoDataValue(nodata)
     if name.startswith("alpha"):
@@ -59,4 +62,8 @@ case("none", "u1", 1, FINE, "", 7, "none")
 case("alpha16", "u2", 2, FINE, "")
 case("within", "i2", 1, WIDE, "area")
 case("globe", "i2", 1, GREENWICH, "", -1)
+case("zone", "u1", 3, FINE, "")
+case("zone-nodata", "u2", 2, WIDE, "", 20)
+case("zone-float", "f4", 1, COARSE, "", -9999)
+case("zone-none", "i4", 1, FINE, "", 17, "none")
 print(json.dumps(cases))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import html
 import importlib
 import math
@@ -166,10 +167,15 @@ def system_of(crs: str) -> Any:
     return system
 
 
+@functools.lru_cache(16)
+def transformation_of(source: str, target: str) -> Any:
+    return gdal.osr.CoordinateTransformation(system_of(source), system_of(target))
+
+
 def projected(source: str, target: str, points: Any) -> Any:
     """Returns a row of x and one of y in another CRS. Points without a place there become NaN."""
     if gdal:
-        transformation = gdal.osr.CoordinateTransformation(system_of(source), system_of(target))
+        transformation = transformation_of(source, target)
 
     def move(some: Any) -> Any:
         try:
@@ -293,6 +299,67 @@ def holds(dtype: Any, value: float | None) -> bool:
     return numpy.iinfo(dtype).min <= value <= numpy.iinfo(dtype).max and value == int(value)
 
 
+def share_datum(*grids: Grid) -> bool:
+    """Reports whether projected grids differ only by a formula, so that PROJ has no choice to make."""
+    texts = [system_of(g.crs).ExportToWkt() if gdal else rasterio.crs.CRS.from_user_input(g.crs).to_wkt() for g in grids]
+    datums = [re.findall(r'^PROJCS.*?(DATUM\["[^"]+"),SPHEROID\["[^"]*"(,[\d.]+,[\d.]+).*?(PRIMEM\["[^"]+")', text) for text in texts]
+    return bool(datums[0]) and datums[0] == datums[1] and not re.search("TOWGS84|EXTENSION", "".join(texts))
+
+
+class Nearest:
+    """Gives the samples of GDAL's exact nearest neighbour, but projects 49 points of a block instead of all.
+
+    A polynomial gives the other points. GDAL gets each block in which the polynomial's error could pick another pixel.
+    """
+
+    NODES, DEGREE = numpy.cos(numpy.linspace(0, math.pi, 7)), 4
+
+    def __init__(self, file: Grid, grid: Grid, source: Any, exact: Any, nodata: list[Any]) -> None:
+        self.file, self.grid, self.source, self.exact, self.nodata = file, grid, source.read, exact, nodata
+        self.places = functools.lru_cache(8)(self.find_places)  # bands and mask may be read one after the other
+
+    def find_places(self, x: int, y: int, width: int, height: int) -> Any:
+        """Returns the file's column and row for each pixel of a window, or None if one is in doubt."""
+        nodes = numpy.meshgrid(x + (self.NODES + 1) / 2 * width, y + (self.NODES + 1) / 2 * height)
+        known = self.file.find(self.grid.crs, self.grid.on_map(numpy.reshape(nodes, (2, -1)))).reshape(numpy.shape(nodes))
+        powers = numpy.vander(self.NODES, self.DEGREE + 1)
+        fit = numpy.linalg.pinv(powers)
+        terms = fit @ known @ fit.T
+        doubt = 16 * abs(powers @ terms @ powers.T - known).max() + 1e-8
+        if not doubt < 1e-4:  # also NaN
+            return None
+
+        across, down = (numpy.vander((2 * numpy.arange(n) + 1) / n - 1, self.DEGREE + 1) for n in (width, height))
+        places = down @ terms @ across.T
+        whole = numpy.floor(places)
+        places -= whole
+        return whole.astype(int) if doubt < places.min() and places.max() < 1 - doubt else None
+
+    def block(self, bands: list[int], *window: int) -> Any:
+        places = self.places(*window)
+        if places is None:
+            return self.exact.read(bands, *window)
+        x, y = places.clip(0, self.file.size[:, None, None] - 1)
+        inside = (x == places[0]) & (y == places[1])
+        if bands[0] > len(self.nodata):  # the mask
+            return inside[None].astype(self.exact.dtype) * 255
+
+        left, top = int(x.min()), int(y.min())
+        width, height = int(x.max()) + 1 - left, int(y.max()) + 1 - top
+        found = self.source(bands, left, top, width, height).reshape(len(bands), -1).take((y - top) * width + x - left, axis=1)
+        fill = numpy.array([self.nodata[n - 1] or 0 for n in bands], found.dtype)[:, None, None]
+        if found.dtype.kind == "f" and (numpy.isclose(found, fill) | ~numpy.isfinite(found)).any():  # GDAL has rules for these
+            return self.exact.read(bands, *window)
+        return numpy.where(inside, found, fill)
+
+    def read(self, bands: list[int], x: int, y: int, width: int, height: int) -> Any:
+        side, right, bottom = self.exact.chunks[-1], x + width, y + height
+        return numpy.block([
+            [self.block(bands, left, top, min(side, right - left), min(side, bottom - top)) for left in range(x, right, side)]
+            for top in range(y, bottom, side)
+        ])
+
+
 def warp(r: Any, name: str, to: dict[str, Any]) -> None:
     """Moves an open file onto a grid, which is a Warp of reader.go. Both libraries read the same VRT, in fixed blocks."""
     if not r.crs or r.transform is None:
@@ -341,6 +408,10 @@ def warp(r: Any, name: str, to: dict[str, Any]) -> None:
     )
     warped = by_osgeo(text, NO_LEVELS) if gdal else by_rasterio(text, NO_LEVELS)
     size = warped.shape[-2:]
+    plain_samples = dtype.name not in ("int8", "int64", "uint64") and dtype.kind in "iuf"
+    plain_holes = not r.alpha and not hasattr(r, "valid") and len(set(map(str, values))) == 1
+    if settings["ResampleAlg"] == "NearestNeighbour" and plain_samples and plain_holes and share_datum(file, grid):
+        warped = Nearest(file, grid, r, warped, values)
     vars(r).update(vars(Raster(lambda *window: warped.read(*window).view(dtype), count, size, (side, side), dtype)))
     r.valid = Raster(lambda _, *window: warped.read([count + 1], *window), 1, size, size, dtype) if masked else None
     r.transform, r.crs, r.levels = grid.transform(), grid.crs, []

@@ -92,6 +92,7 @@ var families = map[string]map[string]func(){
 	"internal/recipe/objects": {
 		"groups": objectSums,
 	},
+	"internal/codec/zstdblock": {"huffman": huffmanStream},
 	"internal/codec/blosc": {
 		"shuffle":   bloscShuffle,
 		"unshuffle": bloscUnshuffle,

@@ -32,7 +32,7 @@ type Encoder struct {
 	library *zstd.Encoder
 	other   []byte // the library's frame
 	matcher
-	huffman huff0.Scratch
+	huffman huffman
 	codes   [3]code
 }
 
@@ -114,8 +114,7 @@ func (e *Encoder) appendLiterals(dst []byte) []byte {
 	const raw, repeated, coded, longSizes = 0, 1, 2, 3 << 2
 	n, kind, body := uint64(len(e.literals)), uint64(raw), e.literals
 	if n >= 64 { // fewer do not pay for a code
-		e.huffman.Reuse = huff0.ReusePolicyNone
-		switch out, _, err := huff0.Compress4X(e.literals, &e.huffman); err {
+		switch out, err := e.huffman.compress(e.literals); err {
 		case nil:
 			header := coded | longSizes | n<<4 | uint64(len(out))<<22
 			return append(binary.LittleEndian.AppendUint32(append(dst, byte(header)), uint32(header>>8)), out...)

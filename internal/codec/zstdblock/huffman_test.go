@@ -1,0 +1,29 @@
+package zstdblock
+
+import (
+	"bytes"
+	"math"
+	"testing"
+
+	"github.com/klauspost/compress/huff0"
+
+	"halorun/internal/testutil/testsample"
+)
+
+func TestHuffmanEqualsLibrary(t *testing.T) {
+	var own huffman
+	rounds, random := testsample.Rounds(t, 400, 1, 2)
+	for range rounds {
+		src := make([]byte, 64+random.IntN(blockBytes-63))
+		middle, spread := 256*random.Float64(), math.Exp2(11*random.Float64()-4)
+		for i := range src {
+			src[i] = byte(int(middle + spread*random.NormFloat64()))
+		}
+
+		want, _, wantErr := huff0.Compress4X(src, nil)
+		got, err := own.compress(src)
+		if err != wantErr || !bytes.Equal(got, want) {
+			t.Fatalf("%d bytes of %g ± %g: %d bytes, %v; want %d, %v", len(src), middle, spread, len(got), err, len(want), wantErr)
+		}
+	}
+}

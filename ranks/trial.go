@@ -1,9 +1,11 @@
 package ranks
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"math"
+	"sync"
 
 	"halorun/comm"
 	"halorun/internal/recipe"
@@ -13,35 +15,58 @@ import (
 )
 
 // prepareCode starts the job's code on all ranks. The head gets the results of the trial calls, or nil
-// if none are needed. If it does not compute, rank 0 makes these calls.
+// if none are needed.
 func (r *Rank) prepareCode(ctx context.Context) (results []recipe.Kind, err error) {
 	if !kernels.RunsCode(r.job.Ops) {
 		return nil, nil
 	}
 	chain := r.job.Chain()
-	ranks := r.world.Ranks
-	// A later member starts the code with its first block, so that other ranks do not wait while it loads a model.
-	if r.world.Rank() < ranks && r.world.Epoch() == firstEpoch && r.plans == 0 {
-		err = r.job.Caller.Workers.Start(ctx, chain.UserCode())
+	load := sync.OnceValue(func() error {
+		// A later member starts the code with its first block, so that other ranks do not wait while it loads a model.
+		if r.world.Rank() >= r.world.Ranks || r.world.Epoch() != firstEpoch || r.plans > 0 {
+			return nil
+		}
+		return r.job.Caller.Workers.Start(ctx, chain.UserCode())
+	})
+	if chain.Untried() < 0 || r.job.Results != nil {
+		return nil, load()
 	}
-	if err != nil || chain.Untried() < 0 || r.job.Results != nil {
+
+	tag, trier := r.world.Tag(), r.trier()
+	if !r.world.IsHead() {
+		if err = load(); err == nil && r.world.Rank() == trier {
+			err = serveTrials(ctx, r.world, tag, r.job.Caller)
+		}
 		return nil, err
 	}
-	tag, try := r.world.Tag(), r.job.Caller.TryBlock
-	if r.job.Head == ranks && r.world.Rank() == 0 {
-		return nil, serveTrials(ctx, r.world, tag, r.job.Caller)
-	} else if r.job.Head == ranks {
-		try = func(ctx context.Context, t compute.Trial) (recipe.Kind, error) {
-			return requestTrial(ctx, r.world, tag, t)
+
+	// All ranks wait for the trial, so the head reads its block while the code loads.
+	go load()
+	if results = r.tried; results == nil {
+		results, err = compute.TryAll(ctx, r.job.Recipe, r.input.source.Reader, func(ctx context.Context, t compute.Trial) (recipe.Kind, error) {
+			if trier != r.job.Head {
+				return requestTrial(ctx, r.world, trier, tag, t)
+			}
+			if err := load(); err != nil {
+				return recipe.Kind{}, err
+			}
+			return r.job.Caller.TryBlock(ctx, t)
+		})
+	}
+	if err == nil && trier != r.job.Head {
+		err = r.world.Send(ctx, trier, tag)
+	}
+	return results, cmp.Or(load(), err)
+}
+
+// trier returns the rank that makes the trial calls. The head's host has the most else to do.
+func (r *Rank) trier() int {
+	for rank := range r.world.Staying() {
+		if !r.world.BesideHead(rank) {
+			return rank
 		}
 	}
-	if results = r.tried; r.world.IsHead() && results == nil {
-		results, err = compute.TryAll(ctx, r.job.Recipe, r.input.source.Reader, try)
-	}
-	if err == nil && r.world.Rank() == ranks {
-		err = r.world.Send(ctx, 0, tag)
-	}
-	return results, err
+	return r.job.Head % r.world.Ranks // a head that does not compute follows the ranks
 }
 
 // describeTried describes the image after the trial calls, and checks what the launcher could only assume.
@@ -62,15 +87,15 @@ func (r *Rank) describeTried(o inputOffer) (err error) {
 	return nil
 }
 
-func requestTrial(ctx context.Context, w *group.Group, tag comm.Tag, t compute.Trial) (found recipe.Kind, err error) {
+func requestTrial(ctx context.Context, w *group.Group, trier int, tag comm.Tag, t compute.Trial) (found recipe.Kind, err error) {
 	samples := t.Block.Samples
 	t.Block.Samples = nil
 	b, _ := json.Marshal(t) // it has only numbers and texts
-	if err = w.Send(ctx, 0, tag, b); err == nil {
-		err = w.Send(ctx, 0, tag, samples)
+	if err = w.Send(ctx, trier, tag, b); err == nil {
+		err = w.Send(ctx, trier, tag, samples)
 	}
 	if err == nil {
-		b, err = w.RecvBytes(ctx, 0, tag, group.MaxValue)
+		b, err = w.RecvBytes(ctx, trier, tag, group.MaxValue)
 	}
 	if err == nil {
 		err = json.Unmarshal(b, &found)

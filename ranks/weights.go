@@ -48,6 +48,9 @@ func shareSlots(weights []float64, crowded []int, hostOf func(rank int) string) 
 	}
 	for rank := range weights {
 		weights[rank] *= max(1, slots[hostOf(rank)]) / ranks[hostOf(rank)]
+		if slots[hostOf(rank)] > 0 && slices.Contains(crowded, rank) {
+			weights[rank] /= 2 // it also needs its own buffers and halos
+		}
 	}
 }
 

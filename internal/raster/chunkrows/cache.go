@@ -28,8 +28,9 @@ type Cache struct {
 	closed    bool
 	budget    int // how many more slabs may be allocated
 	heap      scratch.Heap
-	ahead     bool // only Ahead decodes
-	urgent    int  // the row before which readers wait for Ahead
+	ahead     bool      // only Ahead decodes
+	urgent    int       // the row before which readers wait for Ahead
+	awaited   *chunkRow // by the latest call of Take
 	windows   []*window
 	spare     int64 // memory for windows
 	err       error
@@ -123,8 +124,20 @@ func (c *Cache) Only(needed kernels.Sparse) {
 	}
 }
 
-// Take copies the rows from y on to dst.
-func (c *Cache) Take(y int, dst [][]byte) error { return c.take(nil, y, dst) }
+// Take copies the rows from y on to dst, for another rank. That one waits, so readers decode its chunk
+// row before their own.
+func (c *Cache) Take(y int, dst [][]byte) error {
+	c.mu.Lock()
+	c.awaited, _, _ = c.locate(Span{y, y + 1})
+	c.mu.Unlock()
+	return c.take(nil, y, dst)
+}
+
+// canHelp reports whether a reader can decode a piece for Take. From a store, it would only wait, too.
+func (c *Cache) canHelp() bool {
+	b := c.awaited
+	return b != nil && b.begun < len(c.pieces) && len(c.idle) > 0 && !c.ahead && c.src.Prefetch == nil
+}
 
 // take fills dst with the rows from y on, and advances the Reader's window w, which may be nil.
 func (c *Cache) take(w *window, y int, dst [][]byte) error {
@@ -141,6 +154,8 @@ func (c *Cache) take(w *window, y int, dst [][]byte) error {
 		switch {
 		case b == nil || s.wanted < end-y:
 			return fmt.Errorf("row %d was requested more often than planned", y)
+		case c.canHelp():
+			c.decodePiece(c.awaited)
 		case c.decoded(b):
 			c.unlocked(func() error { return c.copyRows(b, s, y-b.Lo, dst[:end-y]) })
 			c.want(Span{y, end}, -1)

@@ -36,6 +36,7 @@ type levels struct {
 
 	todo    cascade.Todo              // for all members together
 	left    map[cascade.ChunkRow]bool // on the head: chunk rows of reduced levels that no member has reported as made
+	load    []int                     // on the head: the width of the seams that each member has got
 	closed  map[cascade.ChunkRow]bool // those that the head has reported as made, if this member had fragments of them
 	adopted map[cascade.ChunkRow]int  // writers of the restored chunk rows of level 0, or -1
 }

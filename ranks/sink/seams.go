@@ -47,6 +47,7 @@ func (s *levels) beginSeams() {
 	s.closed = make(map[cascade.ChunkRow]bool)
 	if s.group.IsHead() {
 		s.left = s.reducedRows()
+		s.load = make([]int, s.group.Size())
 	}
 }
 
@@ -63,17 +64,32 @@ func (s *levels) reducedRows() map[cascade.ChunkRow]bool {
 
 // closeSeams makes the chunk rows that are left after all threads have ended. Members keep the fragments that they
 // give away, in case the other one is lost.
+//
+// Each level takes a round, in which most members are idle. So encoding waits for the last round.
 func (s *levels) closeSeams(ctx context.Context) error {
-	tag := s.group.Tag()
+	tag, putOff := s.group.Tag(), s.cascade.ReduceFirst()
 	for {
 		work, err := s.reportHolding(ctx, false, s.lastRound)
-		if err != nil || work.Over {
+		if err != nil {
 			return err
+		}
+		if work.Over {
+			work.Make = putOff()
 		}
 		if err := s.makeSeams(ctx, tag, work, s.threads[:s.plan.Threads]); err != nil {
 			return err
 		}
+		if work.Over {
+			return s.keepSeams(work)
+		}
 	}
+}
+
+func (s *levels) keepSeams(work seamWork) error {
+	if len(work.Make) == 0 {
+		return nil
+	}
+	return s.keepFresh()
 }
 
 // closeSeamsMeanwhile closes seams while the threads compute. The channel made gets a value when a
@@ -95,6 +111,9 @@ func (s *levels) closeSeamsMeanwhile(ctx context.Context, tag comm.Tag, made <-c
 			s.cascade.Forgo(b)
 		}
 		if err := s.makeSeams(ctx, tag, work, s.threads[s.plan.Threads:]); err != nil {
+			return err
+		}
+		if err := s.keepSeams(work); err != nil {
 			return err
 		}
 	}
@@ -144,7 +163,7 @@ func (s *levels) seams(all []seamReport) []seamWork {
 			delete(s.left, b)
 		}
 	}
-	work, load := make([]seamWork, len(all)), make([]int, len(all))
+	work, load := make([]seamWork, len(all)), s.load
 	holders, begun := make(map[cascade.Key][]int), make(map[cascade.ChunkRow]bool)
 	for m, h := range all {
 		for _, k := range h.Fragments {
@@ -186,15 +205,11 @@ func (s *levels) makeSeams(ctx context.Context, tag comm.Tag, work seamWork, thr
 	if err := s.moveItems(ctx, tag, work.Moves); err != nil {
 		return err
 	}
-	err := inThreads(ctx, len(threads), work.Make, func(ctx context.Context, thread int, b cascade.ChunkRow) error {
+	return inThreads(ctx, len(threads), work.Make, func(ctx context.Context, thread int, b cascade.ChunkRow) error {
 		s.step("gather")
 		defer s.Meter.Time(meter.Write)()
 		return threads[thread].Make(ctx, b)
 	})
-	if err == nil && len(work.Make) > 0 {
-		err = s.keepFresh()
-	}
-	return err
 }
 
 // inThreads calls do for all values, in at most the given number of goroutines.

@@ -97,7 +97,7 @@ func (l *Thread) claim(t task) {
 	w := &l.work
 	w.claimed, w.task = true, t
 	for _, k := range l.p.products(w.ChunkRow) {
-		if t != nothing && l.c.wants(k.ChunkRow) {
+		if t != nothing && t != onlyEncode && l.c.wants(k.ChunkRow) {
 			w.products = append(w.products, product{k, new(item), l.p.parts(k)})
 		}
 	}
@@ -109,7 +109,7 @@ func (l *Thread) useBand(ctx context.Context) (complete []ChunkRow, err error) {
 	if !w.claimed { // not earlier, since the first rows also come to the thread that makes the chunk row above
 		l.claim(l.c.claim(w.ChunkRow))
 	}
-	if w.task == encode {
+	if w.task >= encode {
 		err = l.encode(ctx)
 	}
 	for i := 0; err == nil && i < len(w.products); i++ {

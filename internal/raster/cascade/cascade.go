@@ -72,9 +72,10 @@ type Cascade struct {
 	constants constants
 
 	mu      sync.Mutex
-	todo    Todo       // without the chunk rows that a Thread has begun
-	made    []ChunkRow // since the last call of Made
-	fresh   []ChunkRow // since the last call of Fresh
+	todo    Todo              // without the chunk rows that a Thread has begun
+	made    []ChunkRow        // since the last call of Made
+	fresh   []ChunkRow        // since the last call of Fresh
+	later   map[ChunkRow]bool // reduced, but not encoded; nil unless ReduceFirst holds
 	threads []*Thread
 }
 
@@ -87,6 +88,7 @@ func New(p *Planes, budget int64, create scratch.Maker) *Cascade {
 // Thread may be at work.
 func (c *Cascade) Follow(todo Todo) {
 	c.todo, c.made, c.fresh = Todo{todo.of, slices.Clone(todo.tasks)}, nil, nil
+	c.later = nil
 	for _, l := range c.threads {
 		l.next = -1
 		l.abandon()
@@ -112,6 +114,31 @@ func (c *Cascade) Fresh() (fresh []ChunkRow) {
 	defer c.mu.Unlock()
 	fresh, c.fresh = c.fresh, nil
 	return fresh
+}
+
+// ReduceFirst lets Make give only the fragments, for which other processes may wait. The function that
+// it returns ends this, and has the chunk rows that Make must still encode. No Thread may be at work
+// during either call.
+func (c *Cascade) ReduceFirst() (end func() []ChunkRow) {
+	c.later = make(map[ChunkRow]bool)
+	return func() (all []ChunkRow) {
+		for b := range c.later {
+			*c.todo.task(b) = onlyEncode
+			all = append(all, b)
+		}
+		c.later = nil
+		return all
+	}
+}
+
+// putOff reports whether a chunk row is to be encoded later.
+func (c *Cascade) putOff(b ChunkRow) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.later != nil {
+		c.later[b] = true
+	}
+	return c.later != nil
 }
 
 // claim returns what the caller must do for a chunk row: nothing if another has begun it, or if a fragment is

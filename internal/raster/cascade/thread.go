@@ -183,6 +183,9 @@ func (l *Thread) Make(ctx context.Context, b ChunkRow) error {
 	if t == nothing {
 		return nil
 	}
+	if t == encode && l.c.putOff(b) {
+		t = reduce
+	}
 	l.turnTo(b.Plane)
 	l.begin(b)
 	l.claim(t)
@@ -203,11 +206,14 @@ func (l *Thread) finish(ctx context.Context) error {
 	if b.Level > 0 {
 		c.made = append(c.made, b)
 	}
-	if l.work.task == encode {
+	if l.work.task >= encode {
 		c.fresh = append(c.fresh, b)
 	}
+	isPutOff := c.later[b]
 	c.mu.Unlock()
-	c.release(b)
+	if !isPutOff {
+		c.release(b)
+	}
 	for i := 0; err == nil && i < len(complete); i++ {
 		err = l.Make(ctx, complete[i])
 	}

@@ -40,6 +40,7 @@ const (
 	nothing task = iota
 	reduce       // its chunks are there, but a fragment is missing
 	encode
+	onlyEncode // its fragments are made; only for a Thread that has put it off
 )
 
 func (t Todo) task(b ChunkRow) *task { return &t.tasks[t.of.Number(b)] }

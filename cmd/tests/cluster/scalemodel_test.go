@@ -4,14 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"halorun/bench"
-	"halorun/bench/plots"
 	"halorun/bench/scaling"
 	"halorun/cmd/tests/harness"
 )
@@ -26,7 +24,6 @@ func scaledRows(rows int) int {
 
 // BenchmarkScaleModel prints the wall times of a job on hosts of 0.1 core each, and their forecast from
 // jobs on 1 and 4 hosts. Only the head has the files. It needs root and two idle cores.
-// HALORUN_BENCH_PLOT names an SVG file for the speed-up.
 func BenchmarkScaleModel(b *testing.B) {
 	l := harness.NewInstalledLab(b, 16)
 	size := bench.Size{Width: 32768, Height: scaledRows(32768)}
@@ -56,38 +53,15 @@ func BenchmarkScaleModel(b *testing.B) {
 	if few.Model == nil {
 		b.Fatal(few.Warnings)
 	}
-	ideal := plots.Line{Style: plots.Style{Name: "ideal", Colour: plots.DarkGrey, Width: 1, Dashes: []float64{1.5, 2}}}
-	ceiling := plots.Line{Style: plots.Style{Name: "CPU time of the busiest rank", Colour: plots.Vermillion, Width: 1.4, Dashes: []float64{5, 3}, Marker: plots.Square}}
-	whole := plots.Line{Style: plots.Style{Name: "whole job, with ssh logins", Colour: plots.Blue, Width: 1.6, Marker: plots.Disc}}
 	one := few.Points[0]
 	fmt.Println("\n| hosts | time | speed-up | ceiling | work | forecast | its error |\n| --- | --- | --- | --- | --- | --- | --- |")
 	for _, p := range append(few.Points, measure(16, "--ranks 8,16").Points...) {
 		speedup, most := one.Wall.Median/p.Wall.Median, one.CPU/p.MostCPU
-		ideal.X, ceiling.Y, whole.Y = append(ideal.X, float64(p.Ranks)), append(ceiling.Y, most), append(whole.Y, speedup)
 		for _, f := range few.Model.Points {
 			if f.Ranks == p.Ranks {
 				fmt.Printf("| %d | %.1f s | %.2f | %.2f | %.2f | %.1f s | %+.0f %% |\n", p.Ranks, p.Wall.Median, speedup, most, p.CPU/one.CPU, f.Wall, 100*(f.Wall/p.Wall.Median-1))
 				b.Logf("%d: %+.2v", f.Ranks, f.Parts)
 			}
-		}
-	}
-	if path := os.Getenv("HALORUN_BENCH_PLOT"); path != "" {
-		ideal.Y, ceiling.X, whole.X = ideal.X, ideal.X, ideal.X
-		plot := plots.Plot{
-			X:     plots.LogAxis("hosts, simulated on one machine", 8, ideal.X...),
-			Y:     plots.LogAxis("speed-up", 8, slices.Concat(ideal.Y, ceiling.Y, whole.Y)...),
-			Lines: []plots.Line{ideal, ceiling, whole},
-			Notes: []string{
-				"Each host is a network namespace with 0.1 core. Only the first has the files.",
-				fmt.Sprintf("Blur and edges of a %.0f-megapixel slide; one host takes %.0f s.", float64(size.Width*size.Height)/1e6, one.Wall.Median),
-			},
-		}
-		svg, err := plot.SVG()
-		if err == nil {
-			err = os.WriteFile(path, svg, 0o666)
-		}
-		if err != nil {
-			b.Fatal(err)
 		}
 	}
 }

@@ -1,0 +1,119 @@
+package cluster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"halorun/bench/plots"
+	"halorun/cmd/tests/harness"
+	"halorun/internal/testutil/testsample"
+)
+
+// BenchmarkBesideDask prints the times of two jobs on 1 to 8 hosts of 0.2 cores each, without their start, for
+// Halorun and dask.distributed. It needs root and two idle cores. PEER_DASK names an environment with
+// dask, and HALORUN_BENCH_PLOT an SVG file for the speed-up.
+func BenchmarkBesideDask(b *testing.B) {
+	testsample.Need(b, cmp.Or(os.Getenv("PEER_DASK"), "PEER_DASK")+"/bin/python")
+	l := harness.NewInstalledLab(b, 8)
+	python, script := l.Shared("env/bin/python"), l.Shared("distributed_dask.py")
+	// The hosts do not see this machine's home folder.
+	share := `cp -al "$PEER_DASK" "$0/env" || cp -aT "$PEER_DASK" "$0/env"; cp ../../../bench/scripts/peers/distributed_dask.py "$0"`
+	if out, err := exec.Command("sh", "-ec", share, l.Dir).CombinedOutput(); err != nil {
+		b.Fatalf("%v: %s", err, out)
+	}
+	l.Run("h1", python, script, "write", fmt.Sprint(scaledRows(24576)))
+	all := strings.Fields("h1 h2 h3 h4 h5 h6 h7 h8")
+	for _, host := range all {
+		l.Throttle(host, 0.2)
+	}
+
+	run := func(head, program string, args ...string) (out string, seconds float64) {
+		cmd, began := l.Throttled(head, program, args...), time.Now()
+		text, err := cmd.Output()
+		if failed, ok := errors.AsType[*exec.ExitError](err); ok {
+			b.Errorf("%v: %s", err, failed.Stderr)
+		}
+		return string(text), time.Since(began).Seconds()
+	}
+	own := onOneToEight(all, func(hosts []string) (seconds [2]float64) {
+		for job, op := range []string{"blur:size=17,sigma=2", "python:function=median,block=1024,halo=1,file=@" + script} {
+			convert := func(input string) float64 {
+				_, took := run(hosts[0], l.Exe, "convert", "--host", strings.Join(hosts, ","), "--launch-timeout", "1m", "--python", python,
+					"--overwrite", l.Shared(input+".zarr"), l.Shared(fmt.Sprint(input, len(hosts), ".zarr")), op)
+				return took
+			}
+			start := min(convert("tiny"), convert("tiny"))
+			seconds[job] = convert(strings.ToLower(daskJobs[job])) - start
+		}
+		return seconds
+	})
+	dask := onOneToEight(all, func(hosts []string) (seconds [2]float64) {
+		args := []string{script, "run"}
+		for _, host := range hosts {
+			args = append(args, l.Address(host))
+		}
+		out, _ := run(hosts[0], python, args...)
+		if _, err := fmt.Sscan(out, &seconds[0], &seconds[1]); err != nil {
+			b.Error(err)
+		}
+		return seconds
+	})
+	if !b.Failed() {
+		showBesideDask(b, own, dask)
+	}
+}
+
+var daskJobs = [2]string{"Gaussian", "function"}
+
+// onOneToEight returns the seconds of daskJobs on 1, 2, 4 and 8 hosts. The first three run side by side.
+func onOneToEight(hosts []string, measure func(hosts []string) [2]float64) (seconds [4][2]float64) {
+	var running sync.WaitGroup
+	for i := range 3 {
+		running.Go(func() { seconds[i] = measure(hosts[1<<i : 2<<i]) })
+	}
+	running.Wait()
+	seconds[3] = measure(hosts)
+	return seconds
+}
+
+func showBesideDask(b *testing.B, own, dask [4][2]float64) {
+	hosts := []float64{1, 2, 4, 8}
+	plot := plots.Plot{
+		Title: "Speed-up in a scale model", X: plots.LogAxis("hosts", 8, hosts...), Y: plots.LogAxis("speed-up", 8, hosts...),
+		Lines: []plots.Line{{Style: plots.Style{Name: "ideal", Colour: plots.DarkGrey, Width: 1, Dashes: []float64{1.5, 2}}, X: hosts, Y: hosts}},
+		Notes: []string{"Each host is a network namespace with 0.2 cores. Times are without the start."},
+	}
+	fmt.Println("\n| job | 1 host | 2 hosts | 4 hosts | 8 hosts | speed-up |\n| --- | --- | --- | --- | --- | --- |")
+	for job, name := range daskJobs {
+		add := func(program string, colour plots.Colour, seconds [4][2]float64) {
+			line := plots.Line{Style: plots.Style{Name: name + ", " + program, Colour: colour, Width: 1.4, Marker: plots.Disc}, X: hosts}
+			if job == 1 {
+				line.Marker, line.Dashes = plots.Square, []float64{5, 3}
+			}
+			fmt.Printf("| %s", line.Name)
+			for _, s := range seconds {
+				line.Y = append(line.Y, seconds[0][job]/s[job])
+				fmt.Printf(" | %.1f s", s[job])
+			}
+			fmt.Printf(" | %.1f |\n", line.Y[3])
+			plot.Lines = append(plot.Lines, line)
+		}
+		add("Halorun", plots.Blue, own)
+		add("dask", plots.Vermillion, dask)
+	}
+
+	svg, err := plot.SVG()
+	if path := os.Getenv("HALORUN_BENCH_PLOT"); err == nil && path != "" {
+		err = os.WriteFile(path, svg, 0o666)
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+}

@@ -11,7 +11,12 @@ CHECK = env HALORUN_TEST_MODE=check $(TEST) '' $(CHECK_FLAGS)
 # Many tests wait for processes or servers, so run one more package than there are processors.
 WAITING = -p $$(($$(nproc) + 1))
 
-check: $(CHECKS) ## install tools, and run all linters and tests
+# The checks that only compute use the time in which the others wait. Their output follows at the end.
+COMPUTING := lint test-processors
+check: tools build ## install tools, and run all linters and tests
+	@log=$$(mktemp); nice -n 19 $(MAKE) $(COMPUTING) >$$log 2>&1 & \
+		$(MAKE) $(filter-out $(COMPUTING),$(CHECKS)); status=$$?; \
+		wait $$! || status=$$?; cat $$log; rm $$log; exit $$status
 
 tools: ## install the Debian packages that tests need; without root, name them
 	@.ci/tools tests

@@ -1,5 +1,19 @@
-"""Draws the README's plot of whole jobs from the tables of docs/benchmarks.md."""
+"""Sums up the tables of docs/benchmarks.md: as its first table, and as the README's plot of whole jobs."""
 import re
+from statistics import geometric_mean
+
+from tables import ratio
+
+# The rows of the first table: a heading of the page, a peer, and the tables that compare with it.
+AREAS = [("Simulated hosts", "dask", ["dask"]),
+         ("Photographs", "libvips", ["photos", "folders"]),
+         ("Whole jobs", "libvips", ["jobs", "deep-jobs"]),
+         ("Whole jobs", "OpenCV", ["jobs"]),
+         ("Pyramids", "libvips", ["pyramids"]),
+         ("Pyramids", "GDAL", ["pyramids"]),
+         ("Maps", "GDAL", ["inputs", "grids"]),
+         ("Volumes", "dask", ["stacks", "volumes"]),
+         ("Functions and models", "dask", ["functions"])]
 
 # For each peer: the label of a job, the name of its table, and how its row begins.
 JOBS = {
@@ -18,10 +32,28 @@ PANEL, BAR, JOB = 300, 200, 58  # pixels: the width of a panel and of the longer
 OWN, PEER = "#1f6feb", "#9aa4af"
 
 
+def table_of(page: str, name: str) -> str:
+    return re.split(rf"<!-- table {name}(?::.*)? -->", page)[1].split("<!-- end -->")[0].strip()
+
+
+def time_ratios(table: str, peer: str) -> list[float]:
+    """Returns the first ratio of each row that has a time of the peer."""
+    rows = [row for row in table.splitlines() if peer in row and re.search(r"\d m?s\b", row)]
+    return [float(re.findall(r"\| \**(\d+\.\d\d)\** \|", row)[0]) for row in rows]
+
+
+def results(page: str) -> str:
+    lines = ["| section | beside | time ratio, geometric mean | jobs won |", "| --- | --- | --- | --- |"]
+    for heading, peer, tables in AREAS:
+        if found := [max(value, 0.01) for name in tables for value in time_ratios(table_of(page, name), peer)]:
+            link, won = f"[{heading}](#{heading.lower().replace(' ', '-')})", sum(value < 1 for value in found)
+            lines.append(f"| {link} | {peer} | {ratio(geometric_mean(found), 1)} | {won} of {len(found)} |")
+    return "\n".join(lines)
+
+
 def times(page: str, table: str, start: str) -> list[tuple[str, str]]:
     """Returns number and unit of Halorun's time and of the peer's, or nothing if the section failed."""
-    text = page.split(f"<!-- table {table}:")[1].split("<!-- end -->")[0]
-    row = re.search(rf"^\| {start}.*", text, re.MULTILINE)
+    row = re.search(rf"^\| {start}.*", table_of(page, table), re.MULTILINE)
     return re.findall(r"([\d.]+) (m?s)\b", row[0])[:2] if row else []
 
 

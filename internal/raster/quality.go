@@ -15,7 +15,8 @@ const (
 	// is made from another format.
 	KeepQuality = -1
 
-	// The qualities of ChooseQuality. docs/benchmarks.md has the measurements.
+	// The qualities of ChooseQuality. Above 85, JPEGs from the web would grow. WebP has the same
+	// SSIM at 80, about 0.965. bench/scripts/quality measures this.
 	photoJPEG, photoWebP = 85, 80
 
 	keepQuality = "keep" // KeepQuality for users

@@ -90,9 +90,9 @@ func showBesideDask(b *testing.B, own, dask [4][2]float64) {
 		Lines: []plots.Line{{Style: plots.Style{Name: "ideal", Colour: plots.DarkGrey, Width: 1, Dashes: []float64{1.5, 2}}, X: hosts, Y: hosts}},
 		Notes: []string{"Each host is a network namespace with 0.2 cores. Times are without the start."},
 	}
-	fmt.Println("\n| job | 1 host | 2 hosts | 4 hosts | 8 hosts | speed-up |\n| --- | --- | --- | --- | --- | --- |")
+	fmt.Println("\n| job | 1 host | 2 hosts | 4 hosts | 8 hosts | speed-up | time ratio on 8 |\n| --- | --- | --- | --- | --- | --- | --- |")
 	for job, name := range daskJobs {
-		add := func(program string, colour plots.Colour, seconds [4][2]float64) {
+		add := func(program string, colour plots.Colour, seconds [4][2]float64, ratio string) {
 			line := plots.Line{Style: plots.Style{Name: name + ", " + program, Colour: colour, Width: 1.4, Marker: plots.Disc}, X: hosts}
 			if job == 1 {
 				line.Marker, line.Dashes = plots.Square, []float64{5, 3}
@@ -102,11 +102,11 @@ func showBesideDask(b *testing.B, own, dask [4][2]float64) {
 				line.Y = append(line.Y, seconds[0][job]/s[job])
 				fmt.Printf(" | %.1f s", s[job])
 			}
-			fmt.Printf(" | %.1f |\n", line.Y[3])
+			fmt.Printf(" | %.1f | %s |\n", line.Y[3], ratio)
 			plot.Lines = append(plot.Lines, line)
 		}
-		add("Halorun", plots.Blue, own)
-		add("dask", plots.Vermillion, dask)
+		add("Halorun", plots.Blue, own, "")
+		add("dask", plots.Vermillion, dask, fmt.Sprintf("%.2f", own[3][job]/dask[3][job]))
 	}
 
 	svg, err := plot.SVG()

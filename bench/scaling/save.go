@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 
 	"halorun/internal/files"
@@ -40,6 +41,9 @@ func (s *Study) Save(dir string) (names []string, err error) {
 	}
 	if err := put("scaling.csv", lines.Bytes()); err != nil {
 		return nil, err
+	}
+	for _, name := range []string{"forecast.svg", "forecast.png"} {
+		_ = os.Remove(filepath.Join(dir, name)) // of an earlier study, if there is one
 	}
 	var svgs [][]byte
 	for _, f := range s.plots() {

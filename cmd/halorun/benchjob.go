@@ -28,22 +28,22 @@ func benchScaling(c *cli.Context) error {
 	file.Flags = slices.DeleteFunc(file.Flags, func(v jobfile.Value) bool { return slices.Contains(unmeasured, v.Flag.Name) })
 
 	command := c.App.Command(file.Command())
-	command.Action = func(of *cli.Context) error {
-		if err := passFlags(c, of); err != nil {
+	command.Action = func(jobLine *cli.Context) error {
+		if err := passFlags(c, jobLine); err != nil {
 			return err
 		}
 		applies := func(flag string) bool { return c.IsSet("job") && !slices.Contains(unmeasured, flag) }
-		origins, err := cmdline.Environment(of, os.Getenv, applies)
+		origins, err := cmdline.Environment(jobLine, os.Getenv, applies)
 		if err != nil {
 			return usageError{err}
 		}
-		maps.Copy(originsOf(of), origins)
+		maps.Copy(originsOf(jobLine), origins)
 
 		o := new(runOptions)
-		if err := o.takeJob(of, file); err != nil {
+		if err := o.takeJob(jobLine, file); err != nil {
 			return err
 		}
-		return onCluster(func(of *cli.Context) error { return measureScaling(c, of, o) })(of)
+		return onCluster(func(jobLine *cli.Context) error { return measureScaling(c, jobLine, o) })(jobLine)
 	}
 	return c.App.RunContext(c.Context, []string{"halorun", command.Name})
 }
@@ -60,8 +60,8 @@ func unmeasuredFlags() []string {
 	return names
 }
 
-// passFlags gives the job of the command line of those flags of c that are meant for it.
-func passFlags(c, of *cli.Context) error {
+// passFlags copies the job's flags from c to jobLine.
+func passFlags(c, jobLine *cli.Context) error {
 	for _, f := range slices.Concat(hostFlags()[1:], clusterFlags(), podFlags(), jobFlags()) {
 		name := f.Names()[0]
 		if !c.IsSet(name) {
@@ -72,12 +72,12 @@ func passFlags(c, of *cli.Context) error {
 			values = c.StringSlice(name)
 		}
 		for _, value := range values {
-			if of.Set(name, value) != nil && !fromVariable(c, name) {
-				return usage("--%s does not work with a job of halorun %s; leave it out", name, of.Command.Name)
+			if jobLine.Set(name, value) != nil && !fromVariable(c, name) {
+				return usage("--%s does not work with a job of halorun %s; leave it out", name, jobLine.Command.Name)
 			}
 		}
 	}
-	return of.Set("quiet", fmt.Sprint(c.Bool("quiet")))
+	return jobLine.Set("quiet", fmt.Sprint(c.Bool("quiet")))
 }
 
 // jobToMeasure returns the file of --job, or else a job for the arguments.
@@ -122,6 +122,9 @@ func (o *runOptions) parseToMeasure(c *cli.Context, p *scaling.Plan) error {
 	if o.mistake != nil {
 		return o.mistake
 	}
+	if err := o.checkResultsFolder(p.Out); err != nil {
+		return err
+	}
 	if p.Weak && o.Many != nil {
 		return usage("--weak stacks one image, but INPUT %s means many; name a single one", o.Input)
 	}
@@ -136,5 +139,21 @@ func (o *runOptions) parseToMeasure(c *cli.Context, p *scaling.Plan) error {
 	o.InProcess, o.ChoseRanks = false, true
 	o.Log = newCommandLog(true, false) // each run would repeat the notices
 	o.Checkpoint.Flags = nil
+	return nil
+}
+
+// checkResultsFolder returns an error if the results of a measurement would replace a file of its job.
+func (o *runOptions) checkResultsFolder(out string) error {
+	used := []string{strings.TrimPrefix(o.Input, "@"), o.Output, o.Table, o.labels}
+	for _, partner := range o.Read.With {
+		used = append(used, partner.File)
+	}
+	for _, result := range scaling.Names() {
+		for _, name := range used {
+			if name != "" && locate(path.Join(out, result), nil).same(locate(name, nil)) {
+				return usage("%s of the job would be overwritten by the results; choose another --out", name)
+			}
+		}
+	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
@@ -77,12 +76,12 @@ func inputFlags() []string {
 	return []string{"geometry", "page", "project", "input-level", "bands", "unscale", "depth", "scale", "nodata", "keep-all", "keep-alpha", "background"}
 }
 
-// measureScaling measures the job of the command line of, as the command line c says.
-func measureScaling(c, of *cli.Context, o *runOptions) (err error) {
+// measureScaling measures the job of jobLine, with the flags of bench scaling in c.
+func measureScaling(c, jobLine *cli.Context, o *runOptions) (err error) {
 	log := newCommandLog(c.Bool("quiet"), false)
 	ctx, signals, stop := watchSignals(c.Context, c.Duration("timeout"), log, progress.NewConsole(os.Stderr))
 	defer stop()
-	p, err := parseScaling(ctx, c, of, o)
+	p, err := parseScaling(ctx, c, jobLine, o)
 	if err != nil {
 		return err
 	}
@@ -116,7 +115,7 @@ func measureScaling(c, of *cli.Context, o *runOptions) (err error) {
 
 // parseScaling parses the command line. On a mistake, nothing was run or written, but --out may
 // have been created.
-func parseScaling(ctx context.Context, c, of *cli.Context, o *runOptions) (p *scaling.Plan, err error) {
+func parseScaling(ctx context.Context, c, jobLine *cli.Context, o *runOptions) (p *scaling.Plan, err error) {
 	p = &scaling.Plan{
 		Version: version.Build(), Command: slices.Concat([]string{"halorun"}, os.Args[1:]), Cores: usableCores(), Input: o.Input, Weak: c.Bool("weak"),
 		Tiled: c.Bool("tiled"), Repeat: c.Int("repeat"), Model: c.Bool("model"), Out: c.String("out"),
@@ -133,11 +132,11 @@ func parseScaling(ctx context.Context, c, of *cli.Context, o *runOptions) (p *sc
 	if err := scalingInput(p); err != nil {
 		return nil, err
 	}
-	if err := o.parseToMeasure(of, p); err != nil {
+	if err := o.parseToMeasure(jobLine, p); err != nil {
 		return nil, err
 	}
 	o.printNotice(newCommandLog(c.Bool("quiet"), false))
-	p.Jobs = scaling.Runner{Options: o.Options, Flags: jobArguments(of), Run: job.Run, Launch: func(ranks int) launcher.Config {
+	p.Jobs = scaling.Runner{Options: o.Options, Flags: jobArguments(jobLine), Run: job.Run, Launch: func(ranks int) launcher.Config {
 		here := o.hostOptions
 		here.np = ranks
 		l := o.Launch
@@ -148,7 +147,7 @@ func parseScaling(ctx context.Context, c, of *cli.Context, o *runOptions) (p *sc
 		}
 		return l
 	}}
-	return p, placeScaling(ctx, c, of, o.hostOptions, p)
+	return p, placeScaling(ctx, c, jobLine, o.hostOptions, p)
 }
 
 // usableCores returns the number of CPUs that jobs can use. In a container, it may be smaller than
@@ -175,11 +174,6 @@ func scalingInput(p *scaling.Plan) error {
 	case err == nil && st.IsDir() && isInside(p.Out+"/file", name):
 		return usage("--out %s is inside INPUT, so its plots would become inputs; choose another folder", p.Out)
 	}
-	for _, name := range scaling.Names() {
-		if locate(filepath.Join(p.Out, name), nil).same(locate(p.Input, nil)) {
-			return usage("INPUT %s would be overwritten by %s; choose another --out", p.Input, name)
-		}
-	}
 	return nil
 }
 
@@ -199,7 +193,7 @@ func jobArguments(c *cli.Context) (flags []string) {
 
 // placeScaling sets the hosts, and for each number of ranks where the ranks run and how many cores
 // they have.
-func placeScaling(ctx context.Context, c, of *cli.Context, o hostOptions, p *scaling.Plan) error {
+func placeScaling(ctx context.Context, c, jobLine *cli.Context, o hostOptions, p *scaling.Plan) error {
 	o.np = 0
 	numbers, err := rankNumbers(c, o, p.Cores, p.Threads)
 	if err != nil {
@@ -217,7 +211,7 @@ func placeScaling(ctx context.Context, c, of *cli.Context, o hostOptions, p *sca
 			for _, h := range hosts {
 				p.Hosts = append(p.Hosts, scaling.Host{Host: h.String(), Slots: h.Slots, Cores: max(1, h.Slots)})
 			}
-			if machines, err = measureHosts(ctx, of, o, p); err != nil {
+			if machines, err = measureHosts(ctx, jobLine, o, p); err != nil {
 				return err
 			}
 		}

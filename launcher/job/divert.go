@@ -30,8 +30,9 @@ func (o *Options) Divert(ctx context.Context, name string) (folders []string, er
 		if strings.HasPrefix(path, outermost+"/") {
 			beside = storage.Dir(outermost)
 		}
-		if _, key := storage.Split(path); storage.IsAddress(path) && key == "" {
-			beside = path // a whole bucket
+		// A folder of results may be a mount point, or all that the user may write to.
+		if o.Many != nil && !o.Many.Index && !o.OnlyTable() && strings.HasPrefix(path+"/", output+"/") {
+			beside = output
 		}
 		// The job would make the missing folders of its tables.
 		for listing.TableFields(beside) >= 0 || (!o.Store.IsRemote(beside) && o.Store.IsMissing(ctx, beside)) {
@@ -57,6 +58,9 @@ func (o *Options) Divert(ctx context.Context, name string) (folders []string, er
 		if at := listing.TableFields(table); at >= 0 {
 			o.Tables.Root = table[:at-1]
 		}
+	}
+	if err == nil && o.Table != "" && listing.TableFields(o.Table) < 0 {
+		err = o.Store.MakeFolder(storage.Dir(o.Table), true)
 	}
 	if err == nil && o.Parent != nil {
 		err = o.Store.MakeFolder(storage.Dir(o.Output), true)

@@ -105,7 +105,7 @@ type Options struct {
 	// AlsoKeeps ends the notices that advise option keep-all.
 	AlsoKeeps string
 
-	diverted string   // OUTPUT before Divert, whose images are no inputs
+	diverted string   // OUTPUT before Divert, whose images are not inputs
 	logged   []string // for Report.Notices
 }
 

@@ -18,7 +18,7 @@ func (r *Report) Timeline() (all []Span) {
 			continue
 		}
 
-		// The clocks of hosts differ, so a process tells only its age.
+		// The clocks of hosts differ, so a process reports only its age.
 		born := p.ended.Sub(r.began).Seconds() - p.AgeSeconds
 		length := max(0, p.Worked.Until-p.Seconds.Start)
 		s := Span{Rank: p.rank, From: born + p.Seconds.Start}

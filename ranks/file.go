@@ -98,7 +98,8 @@ func IsDiskFault(err error) bool {
 	return files.IsFault(err) && !ofHead && !ofNetwork && !ofFunction
 }
 
-// StoredBytes returns the size of all files of an input and its partners, given that of its root file.
+// StoredBytes returns the size of all files of an input and its partners, given that of its root
+// file.
 func (f File) StoredBytes(root int64) (bytes int64) {
 	if f.Links == nil {
 		bytes = root

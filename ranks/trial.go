@@ -22,7 +22,8 @@ func (r *Rank) prepareCode(ctx context.Context) (results []recipe.Kind, err erro
 	}
 	chain := r.job.Chain()
 	load := sync.OnceValue(func() error {
-		// A later member starts the code with its first block, so that other ranks do not wait while it loads a model.
+		// A later member starts the code with its first block, so that other ranks do not wait
+		// while it loads a model.
 		if r.world.Rank() >= r.world.Ranks || r.world.Epoch() != firstEpoch || r.plans > 0 {
 			return nil
 		}
@@ -59,7 +60,7 @@ func (r *Rank) prepareCode(ctx context.Context) (results []recipe.Kind, err erro
 	return results, cmp.Or(load(), err)
 }
 
-// trier returns the rank that makes the trial calls. The head's host has the most else to do.
+// trier returns the rank that makes the trial calls. The head's host is the busiest.
 func (r *Rank) trier() int {
 	for rank := range r.world.Staying() {
 		if !r.world.BesideHead(rank) {

@@ -36,8 +36,8 @@ func servingWeights(p *recipe.Image, readers []bool, head, threads int, inputByt
 	return weights
 }
 
-// shareSlots lowers the weights of the ranks on hosts with crowded ones, so that such a host gets no
-// more work than its slots can do.
+// shareSlots lowers the weights of the ranks on hosts with crowded ones, so that such a host gets
+// no more work than its slots can do.
 func shareSlots(weights []float64, crowded []int, hostOf func(rank int) string) {
 	ranks, slots := make(map[string]float64), make(map[string]float64)
 	for rank := range weights {

@@ -64,7 +64,8 @@ func (w *workFolder) diverted(ctx context.Context, o job.Options, do func(job.Op
 	return cmp.Or(err, written.remove(ctx))
 }
 
-// timed runs a job and returns its report. It repeats a job that was suspended, whose time is meaningless.
+// timed runs a job and returns its report. It repeats a job that was suspended, whose time is
+// meaningless.
 func (r *Runner) timed(ctx context.Context, w *workFolder, ranks int, in input) (run Run, report *job.Report, err error) {
 	err = w.diverted(ctx, r.options(ranks, in), func(o job.Options, written outputs) error {
 		report, err = r.Run(ctx, o)

@@ -1,6 +1,7 @@
 package scaling
 
-// Lost is the time of a job in which a rank did not work on tiles or images, in seconds and as a mean over the ranks.
+// Lost is the time of a job in which a rank did not work on tiles or images, in seconds and as a
+// mean over the ranks.
 type Lost struct {
 	Start   float64 `json:"start"`
 	Head    float64 `json:"head"`

@@ -34,7 +34,8 @@ func (o outputs) list(ctx context.Context) (all []storage.Info, _ error) {
 	return all, nil
 }
 
-// checksum returns the 128-bit XXH3 hash of a single file, or else that of the names and hashes of all, and their size.
+// checksum returns the 128-bit XXH3 hash of a single file, or else that of the names and hashes of
+// all, and their size.
 func (o outputs) checksum(ctx context.Context) (sum string, bytes int64, _ error) {
 	files, err := o.list(ctx)
 	if err != nil {

@@ -15,7 +15,8 @@ import (
 type workFolder struct {
 	dir  string
 	lock *os.File
-	// outputsName names the folders of job.Options.Divert. It follows from dir, so the lock covers them, too.
+	// outputsName names the folders of job.Options.Divert. It follows from dir, so the lock covers
+	// them, too.
 	outputsName string
 }
 

@@ -48,7 +48,8 @@ func benchScaling(c *cli.Context) error {
 	return c.App.RunContext(c.Context, []string{"halorun", command.Name})
 }
 
-// unmeasuredFlags returns the flags of a job that would change its ranks, skip its work, or report on it.
+// unmeasuredFlags returns the flags of a job that would change its ranks, skip its work, or report
+// on it.
 func unmeasuredFlags() []string {
 	names := []string{
 		"job", "print-job", "np", "skip-unreachable", "on-failure", "resume", "dry-run", "timeout",
@@ -142,7 +143,8 @@ func (o *runOptions) parseToMeasure(c *cli.Context, p *scaling.Plan) error {
 	return nil
 }
 
-// checkResultsFolder returns an error if the results of a measurement would replace a file of its job.
+// checkResultsFolder returns an error if the results of a measurement would replace a file of its
+// job.
 func (o *runOptions) checkResultsFolder(out string) error {
 	used := []string{strings.TrimPrefix(o.Input, "@"), o.Output, o.Table, o.labels}
 	for _, partner := range o.Read.With {

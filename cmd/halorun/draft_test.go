@@ -4,6 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"halorun/cmd/tests/harness"
@@ -52,5 +56,48 @@ func TestResumeFromDraft(t *testing.T) {
 				t.Errorf("%d tiles were kept, want %d to %d", kept, least, most)
 			}
 		})
+	}
+}
+
+// The files in the draft of a Zarr are its checkpoint. Those that are lost or damaged are computed
+// again.
+func TestResumeFromFolderDraft(t *testing.T) {
+	t.Parallel()
+	f := newFaultyJob(t, "zarr")
+	f.in = f.dir + "/in.ppm"
+	image := harness.Image(32, 1024, 3)
+	clear(image[len(image)-32*32*3:])
+	if err := os.WriteFile(f.in, image, 0o666); err != nil {
+		t.Fatal(err)
+	}
+	job := func(words ...string) []string {
+		flags := strings.Fields("run --resume --report r.json --format ome-zarr-0.4 --block 32 --tile-rows 32")
+		return slices.Concat(flags, []string{"--checkpoint-dir", f.ledger(), f.in}, words, []string{"exec:command=cat,block=32"})
+	}
+	f.command(job("want.zarr", "-n", "1")...)
+	f.command(job(f.out, "-n", "1", "--max-restarts", "0", "--inject", "kill:at=compute,tile=24")...)
+
+	chunks, _ := filepath.Glob(f.dir + "/.*/0/0/[37]/0")
+	if len(chunks) != 2 {
+		t.Fatalf("the draft has the chunks %q: %s", chunks, f.stderr)
+	}
+	if err := errors.Join(os.Remove(chunks[0]), os.WriteFile(chunks[1], make([]byte, 4096), 0o666)); err != nil {
+		t.Fatal(err)
+	}
+	// A model has found something in the last chunk, and will not again.
+	if err := os.CopyFS(filepath.Join(chunks[1], "../../31"), os.DirFS(filepath.Dir(chunks[1]))); err != nil {
+		t.Fatal(err)
+	}
+
+	status, r := f.command(job(f.out, "-n", "3")...)
+	if diff, err := exec.Command("diff", "-r", f.dir+"/want.zarr", f.out).CombinedOutput(); status != 0 || err != nil {
+		t.Fatalf("status %d: %s%s", status, f.stderr, diff)
+	}
+	var computed int64
+	for _, rank := range r.Ranks {
+		computed += rank.Tiles
+	}
+	if computed >= 32 {
+		t.Errorf("all %d tiles were computed again", computed)
 	}
 }

@@ -94,7 +94,8 @@ func (o *runOptions) takeArgs(c *cli.Context, file *jobfile.File) error {
 	return nil
 }
 
-// takeJob fills in what the command line and the variables lack from a job file, which may be empty.
+// takeJob fills in what the command line and the variables lack from a job file, which may be
+// empty.
 func (o *runOptions) takeJob(c *cli.Context, file *jobfile.File) error {
 	if err := o.takeArgs(c, file); err != nil || file.Name == "" {
 		return err

@@ -43,7 +43,8 @@ func measureCommand() *cli.Command {
 	}
 }
 
-// checkMeasureArgs returns an error if the arguments of halorun measure are wrong. A printed job may lack some.
+// checkMeasureArgs returns an error if the arguments of halorun measure are wrong. A printed job
+// may lack some.
 func checkMeasureArgs(args []string, printed bool) error {
 	switch {
 	case len(args) < 3 && !printed:

@@ -6,8 +6,9 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// huffmanStream generates the writer of Zstandard's literals. Codes enter a register from the top. Four
-// of 11 bits and a rest of 7 never reach its lowest bits, where the lengths of the codes leave garbage.
+// huffmanStream generates the writer of Zstandard's literals. Codes enter a register from the top.
+// Four of 11 bits and a rest of 7 never reach its lowest bits, where the lengths of the codes leave
+// garbage.
 func huffmanStream() {
 	avx2.routine("huffmanStream", "(dst, src *byte, codes *uint64, n int) int",
 		"writes the codes of n bytes, from the last one on, and the end mark.", "It returns their size. dst needs 8 more bytes.")

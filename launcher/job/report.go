@@ -56,7 +56,8 @@ type Report struct {
 	Seams        *kernels.SeamCounts `json:"seams,omitempty"`        // with returns=labels
 	Notices      []string            `json:"notices,omitempty"`      // about images, including the verbose ones
 
-	// BytesBefore and BytesAfter are the sizes of the inputs that this attempt has done, and in a folder of their outputs.
+	// BytesBefore and BytesAfter are the sizes of the inputs that this attempt has done, and in a
+	// folder of their outputs.
 	BytesBefore, BytesAfter int64 `json:"-"`
 
 	// Resumable says that the job failed, and that its finished work is kept for another attempt.

@@ -6,7 +6,8 @@ type Span struct {
 	// From and To are seconds since the job began.
 	From float64 `json:"from"`
 	To   float64 `json:"to"`
-	// For so many seconds of that, a thread has waited for the head, and for other ranks, disks or stores.
+	// For so many seconds of that, a thread has waited for the head, and for other ranks, disks or
+	// stores.
 	Head    float64 `json:"head"`
 	Waiting float64 `json:"waiting"`
 }

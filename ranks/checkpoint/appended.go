@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"halorun/internal/rowset"
@@ -31,10 +32,10 @@ type Appended struct {
 
 // appended has what is not recorded yet.
 type appended struct {
-	mu        sync.Mutex
-	pending   []Appended
-	last      time.Time
-	syncFiles func() // from AppendFiles
+	mu      sync.Mutex
+	pending []Appended
+	last    time.Time
+	inFiles atomic.Bool // AppendFiles has been called
 }
 
 // TrustsDraft reports whether Append is enough for a draft on the head's disk. Other modes than
@@ -61,8 +62,9 @@ func (l *Ledger) Append(row int, encoded []byte, noteBytes int) {
 	}
 }
 
-// AppendFiles notes a chunk row that is in a folder, for the next SaveItems. sync makes such files durable.
-func (l *Ledger) AppendFiles(record Appended, sync func()) {
+// AppendFiles notes a chunk row that is in a folder, for the next SaveItems. Its files are not
+// synced: their checksum shows what a power failure has lost.
+func (l *Ledger) AppendFiles(record Appended) {
 	if l == nil || l.failed.Load() != nil {
 		return
 	}
@@ -70,7 +72,7 @@ func (l *Ledger) AppendFiles(record Appended, sync func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.pending = append(a.pending, record)
-	a.syncFiles = sync
+	a.inFiles.Store(true)
 }
 
 func (l *Ledger) recordAppended() {

@@ -61,7 +61,9 @@ func (l *Ledger) SaveItems(urgent bool) {
 	l.member.Probe.Step("checkpoint", l.last)
 	stop := l.member.Meter.Time(meter.Checkpoint)
 	l.recordAppended()
-	l.record(func(*ledger.Writer) error { return c.SaveChunks(l.saveItem) }) // the writer creates the folder
+	if !l.appended.inFiles.Load() { // otherwise other threads are moving their chunks to the draft
+		l.record(func(*ledger.Writer) error { return c.SaveChunks(l.saveItem) }) // the writer creates the folder
+	}
 	began := time.Now()
 	s.mu.Lock()
 	due := urgent || l.costly || !l.onlyCheap() || began.After(s.next)
@@ -109,13 +111,6 @@ func (l *Ledger) syncItems() error {
 	l.items.unsynced = nil
 	l.items.mu.Unlock()
 	l.medium.syncItems(files)
-
-	l.appended.mu.Lock()
-	syncFiles := l.appended.syncFiles
-	l.appended.mu.Unlock()
-	if syncFiles != nil {
-		syncFiles()
-	}
 	return nil
 }
 

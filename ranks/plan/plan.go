@@ -155,6 +155,7 @@ func assign(claims [][]kernels.Rows, need rowset.Set, whole bool) (held [][]kern
 // But a run that needs only a halo of it would have to send nearly all of it, and leaves it to the
 // run above. The head decodes what no reader needs.
 func (p Plan) Decoders(st kernels.Stage, plan Stage, chunks chunkrows.Grid, head int) []rowset.Set {
+	const haloPart = 4 // rows count as a halo if the run above needs this many times more
 	of, end := make([]rowset.Set, len(p.Readers)), st.In.Height
 	runs := slices.DeleteFunc(plan.SortedRuns(p.Threads), func(run Owned) bool {
 		return run.Held || !p.Readers[run.Rank] || st.InRows(run.Rows).Len() == 0
@@ -163,7 +164,7 @@ func (p Plan) Decoders(st kernels.Stage, plan Stage, chunks chunkrows.Grid, head
 		need := st.InRows(run.Rows)
 		rows := kernels.Rows(chunks.Around(need)).Clamp(end)
 		first := kernels.Rows(chunks.Around(rowset.One(need.Lo)))
-		if i > 0 && st.InRows(runs[i-1].Rows).Intersect(first).Len() > 4*need.Intersect(first).Len() {
+		if i > 0 && st.InRows(runs[i-1].Rows).Intersect(first).Len() > haloPart*need.Intersect(first).Len() {
 			rows.Lo = min(first.Hi, rows.Hi)
 		}
 		if rows.Len() > 0 {

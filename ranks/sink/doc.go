@@ -17,7 +17,8 @@
 //
 //	encode ──► keep ──► send sizes to the head ──► get places ──► write
 //
-// Files of a folder need no places, and are written as soon as they are encoded (folder.go, uploads.go).
+// Files of a folder need no places, so by default they are written as soon as they are encoded
+// (folder.go, uploads.go).
 //
 // A member writes to a file only if it can prove that this is the head's file: by storage.Identity, and on another
 // host also by a mark that the head has written into it (draft.go). Otherwise it writes through the head's store. If

@@ -11,13 +11,14 @@ import (
 
 	"halorun/internal/raster/cascade"
 	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/ledger"
 	"halorun/ranks/group"
 )
 
-// toFolder places pieces that are files on a disk. They need no places, so a member that can open the
-// draft writes each at once, and the draft is its checkpoint. Other pieces follow at the end.
+// toFolder places pieces that are files on a disk. They need no places, so a member that can open
+// the draft writes each at once, and the draft is its checkpoint. Other pieces follow at the end.
 type toFolder struct {
 	atEnd
 	from    *levels
@@ -81,7 +82,7 @@ func (p *toFolder) writeEarly(key int) error {
 	record := checkpoint.Appended{Row: key, Sum: sum.Sum64()}
 	record.Note, _ = binary.Append(nil, binary.LittleEndian, sizes) // numbers have a fixed size
 	p.keep(record)
-	p.Ledger.AppendFiles(record, p.sync)
+	p.Ledger.AppendFiles(record)
 	return nil
 }
 
@@ -91,14 +92,6 @@ func (p *toFolder) keep(record checkpoint.Appended) {
 	c.Drop(c.At(record.Row).Chunks())
 	c.Adopt(c.At(record.Row).Chunks(), inFolder{p, record})
 	p.written.Store(record.Row, true)
-}
-
-// sync makes the files durable. If it fails, their checksums show what is lost.
-func (p *toFolder) sync() {
-	if draft, err := p.File.Store.Write(p.Life, p.File.Path); err == nil {
-		_ = draft.Sync(p.Life)
-		draft.Close()
-	}
 }
 
 // orphans returns the chunk rows that this member could take over from the draft. p may be nil.
@@ -200,5 +193,25 @@ func (p *toFolder) place(ctx context.Context, all []piece) (err error) {
 	if err != nil || !p.group.IsHead() {
 		return err
 	}
+	if p.FromCode && !p.File.Private {
+		if err := local.RemoveExisting(p.File.Path, p.emptyFiles(all)); err != nil {
+			return p.File.failure(err)
+		}
+	}
 	return p.File.failure(p.from.putMetadata(p.Life, p.file))
+}
+
+// emptyFiles yields the names of the chunks that need no file. A lost member may have written one,
+// since a model need not repeat its result.
+func (p *toFolder) emptyFiles(all []piece) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		c := p.from.cascade
+		for _, row := range all {
+			for i, size := range row.Sizes {
+				if size == 0 && !yield(c.FileName(c.At(row.Key), i)) {
+					return
+				}
+			}
+		}
+	}
 }

@@ -225,7 +225,7 @@ func (s *levels) Write(ctx context.Context, start Threads) error {
 	})
 }
 
-// keepFresh passes new chunk rows to the placer, and what that leaves to the ledger.
+// keepFresh passes new chunk rows to the placer, and saves the rest in the ledger.
 func (s *levels) keepFresh() error {
 	defer s.Ledger.SaveItems(false)
 	return s.to.encoded(s.freshKeys)
@@ -318,7 +318,7 @@ func (s *levels) count() int { return s.cascade.Len() }
 
 func (s *levels) describe(key int) (p piece, err error) {
 	p.Key = key
-	if s.cascade.Folder == nil || s.Weigh != nil {
+	if s.cascade.Folder == nil || s.Weigh != nil || s.FromCode {
 		p.Sizes, err = s.cascade.Sizes(s.cascade.At(key))
 	}
 	return p, err

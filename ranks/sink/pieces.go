@@ -16,7 +16,7 @@ import (
 // piece describes encoded bytes whose place depends on the sizes of all pieces before them.
 type piece struct {
 	Key     int      // its number in the order of the file
-	Sizes   []uint32 `json:",omitempty"` // of its segment or chunks; nil in a folder
+	Sizes   []uint32 `json:",omitempty"` // of its segment or chunks; may be nil in a folder
 	Note    []byte   `json:",omitempty"` // what the header or trailer needs to know of a segment
 	Written bool     `json:",omitempty"` // the head has already written it in order
 

@@ -16,9 +16,9 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// BenchmarkBesideDask prints the times of two jobs on 1 to 8 hosts of 0.2 cores each, without their start, for
-// Halorun and dask.distributed. It needs root and two idle cores. PEER_DASK names an environment with
-// dask, and HALORUN_BENCH_PLOT an SVG file for the speed-up.
+// BenchmarkBesideDask prints the times of two jobs on 1 to 8 hosts of 0.2 cores each, without their
+// start, for Halorun and dask.distributed. It needs root and two idle cores. PEER_DASK names an
+// environment with dask, and HALORUN_BENCH_PLOT an SVG file for the speed-up.
 func BenchmarkBesideDask(b *testing.B) {
 	testsample.Need(b, cmp.Or(os.Getenv("PEER_DASK"), "PEER_DASK")+"/bin/python")
 	l := harness.NewInstalledLab(b, 8)
@@ -72,7 +72,8 @@ func BenchmarkBesideDask(b *testing.B) {
 
 var daskJobs = [2]string{"Gaussian", "function"}
 
-// onOneToEight returns the seconds of daskJobs on 1, 2, 4 and 8 hosts. The first three run side by side.
+// onOneToEight returns the seconds of daskJobs on 1, 2, 4 and 8 hosts. The first three run side by
+// side.
 func onOneToEight(hosts []string, measure func(hosts []string) [2]float64) (seconds [4][2]float64) {
 	var running sync.WaitGroup
 	for i := range 3 {

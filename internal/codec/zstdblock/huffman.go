@@ -76,8 +76,9 @@ func countBytes(src []byte) (counts [256]uint32) {
 	return counts
 }
 
-// learnCodes sets the codes from their lengths (RFC 8878, 4.2.1.3). The library tells only the size
-// for given counts, so each question packs the lengths of seven symbols into the digits of a size.
+// learnCodes sets the codes from their lengths (RFC 8878, 4.2.1.3). The library reports only the
+// size for given counts, so each question packs the lengths of seven symbols into the digits of a
+// size.
 func (h *huffman) learnCodes(counts *[256]uint32) {
 	var room [17]uint64 // by length: the share of all bit strings that its codes take
 	for first := 0; first < len(counts); first += 7 {

@@ -116,9 +116,9 @@ func (c *Cascade) Fresh() (fresh []ChunkRow) {
 	return fresh
 }
 
-// ReduceFirst lets Make give only the fragments, for which other processes may wait. The function that
-// it returns ends this, and has the chunk rows that Make must still encode. No Thread may be at work
-// during either call.
+// ReduceFirst lets Make give only the fragments, for which other processes may wait. The function
+// that it returns ends this, and has the chunk rows that Make must still encode. No Thread may be
+// at work during either call.
 func (c *Cascade) ReduceFirst() (end func() []ChunkRow) {
 	c.later = make(map[ChunkRow]bool)
 	return func() (all []ChunkRow) {

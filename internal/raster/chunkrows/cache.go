@@ -124,8 +124,8 @@ func (c *Cache) Only(needed kernels.Sparse) {
 	}
 }
 
-// Take copies the rows from y on to dst, for another rank. That one waits, so readers decode its chunk
-// row before their own.
+// Take copies the rows from y on to dst, for another rank. That rank waits, so readers decode its
+// chunk row before their own.
 func (c *Cache) Take(y int, dst [][]byte) error {
 	c.mu.Lock()
 	c.awaited, _, _ = c.locate(Span{y, y + 1})
@@ -133,7 +133,8 @@ func (c *Cache) Take(y int, dst [][]byte) error {
 	return c.take(nil, y, dst)
 }
 
-// canHelp reports whether a reader can decode a piece for Take. From a store, it would only wait, too.
+// canHelp reports whether a reader can decode a piece for Take. From a store, it would only wait
+// for the download.
 func (c *Cache) canHelp() bool {
 	b := c.awaited
 	return b != nil && b.begun < len(c.pieces) && len(c.idle) > 0 && !c.ahead && c.src.Prefetch == nil

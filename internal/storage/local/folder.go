@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"golang.org/x/sys/unix"
 
@@ -31,7 +33,8 @@ func writeFolder(ctx context.Context, draft string) (storage.Writer, error) {
 	return folderWriter{Of(mark), draft}, nil
 }
 
-// Put does not empty the file first, so that a replaced process that still writes the same bytes does no harm.
+// Put does not empty the file first, so that a replaced process that still writes the same bytes
+// does no harm.
 func (w folderWriter) Put(ctx context.Context, name string, content []byte) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -90,4 +93,25 @@ func (w folderWriter) Sync(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	return os.NewSyscallError("syncfs", unix.Syncfs(int(w.file.Fd())))
+}
+
+// RemoveExisting removes files from a folder. It costs little if most of them do not exist.
+func RemoveExisting(folder string, names iter.Seq[string]) error {
+	existing := sync.OnceValues(func() (map[string]bool, error) {
+		found := make(map[string]bool)
+		return found, fs.WalkDir(os.DirFS(folder), ".", func(name string, _ fs.DirEntry, err error) error {
+			found[name] = true
+			return err
+		})
+	})
+	for name := range names {
+		found, err := existing()
+		if err == nil && found[name] {
+			err = os.Remove(filepath.Join(folder, name))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -63,7 +63,8 @@ func TestResumeFromDraft(t *testing.T) {
 // again.
 func TestResumeFromFolderDraft(t *testing.T) {
 	t.Parallel()
-	f := newFaultyJob(t, "zarr")
+	f := newFaultyJob(t, "jpg")
+	f.out = f.dir + "/out.zarr"
 	f.in = f.dir + "/in.ppm"
 	image := harness.Image(32, 1024, 3)
 	clear(image[len(image)-32*32*3:])
@@ -90,6 +91,7 @@ func TestResumeFromFolderDraft(t *testing.T) {
 	}
 
 	status, r := f.command(job(f.out, "-n", "3")...)
+	_ = os.Remove(f.out + "/0/0/31") // an empty folder may stay
 	if diff, err := exec.Command("diff", "-r", f.dir+"/want.zarr", f.out).CombinedOutput(); status != 0 || err != nil {
 		t.Fatalf("status %d: %s%s", status, f.stderr, diff)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -108,9 +109,10 @@ func (p *Plan) warmUp(ctx context.Context, w *workFolder, study *Study, inputs [
 		}
 		point.WarmUp = &warm
 		point.Input, point.Output, study.Ops = imageOf(report.Input), imageOf(report.Output), report.Ops
+		study.output = strings.TrimPrefix(filepath.Base(p.Jobs.Options.Output), ".")
 		if report.Images != nil && !p.Weak {
 			point.Input.Count = report.Images.Done
-			point.Input.Pixels = study.Points[0].WarmUp.decoded
+			point.Input.Pixels = float64(report.Pixels)
 		}
 		if other := p.other(i); p.Weak && other > 0 {
 			check, _, err := p.run(ctx, w, other, inputs[i])

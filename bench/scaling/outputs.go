@@ -3,6 +3,7 @@ package scaling
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -71,7 +72,7 @@ func (o outputs) hash(ctx context.Context, file storage.Info) (xxh3.Uint128, err
 // remove removes the folders, even after ctx has ended.
 func (o outputs) remove(ctx context.Context) (failure error) {
 	for _, folder := range o.folders {
-		if err := o.removeFolder(context.WithoutCancel(ctx), folder); err != nil {
+		if err := o.removeFolder(context.WithoutCancel(ctx), folder); err != nil && !errors.Is(err, os.ErrNotExist) {
 			failure = fmt.Errorf("cannot remove %s: %w", folder, err)
 		}
 	}

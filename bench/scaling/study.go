@@ -31,6 +31,8 @@ type Study struct {
 	Differ    []string  `json:"differ"`    // differing outputs
 	Warnings  []string  `json:"warnings"`
 	Model     *Model    `json:"model,omitempty"`
+
+	output string // the last part of the name of OUTPUT
 }
 
 // Host is a host with ranks.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 
 	"halorun/bench"
@@ -62,7 +63,12 @@ func (s *Study) title() string {
 	return fmt.Sprintf("%s scaling: %s; %s", s.Mode, s.imageText(), s.opsText())
 }
 
-func (s *Study) opsText() string { return cmp.Or(strings.Join(s.Ops, " "), "no operations") }
+// opsText returns the operations, without the folders and checksums of their files. A job without
+// operations is named by its OUTPUT.
+func (s *Study) opsText() string {
+	ops := regexp.MustCompile(`/[^=#]*/([^/#]*)#[0-9a-f]{64}`).ReplaceAllString(strings.Join(s.Ops, " "), "$1")
+	return cmp.Or(ops, "to "+s.output)
+}
 
 // imageText describes INPUT and OUTPUT.
 func (s *Study) imageText() string {

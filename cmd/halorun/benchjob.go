@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"maps"
 	"os"
 	"path"
@@ -89,7 +90,11 @@ func jobToMeasure(c *cli.Context) (*jobfile.File, error) {
 	case hasFile && c.Bool("weak"):
 		return nil, usage("--weak makes larger images, but --job runs a job as it is; name INPUT and operations instead")
 	case hasFile:
-		return readJobFile(c)
+		file, err := readJobFile(c)
+		if err == nil && (file.Input == "" || file.Output == "") {
+			err = usage("--job %s lacks input or output; write it with --print-job", c.String("job"))
+		}
+		return file, err
 	case c.Args().First() == "":
 		return nil, usage("INPUT is missing: halorun bench scaling [flags] INPUT [OP...], or --job FILE")
 	}
@@ -138,7 +143,7 @@ func (o *runOptions) parseToMeasure(c *cli.Context, p *scaling.Plan) error {
 	}
 	p.Threads = o.Threads
 	o.InProcess, o.ChoseRanks = false, true
-	o.Log = newCommandLog(true, false) // each run would repeat the notices
+	o.Log = slog.New(logTo(os.Stderr, logText, slog.LevelError)) // each run would repeat the notices
 	o.Checkpoint.Flags = nil
 	return nil
 }

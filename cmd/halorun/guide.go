@@ -118,7 +118,9 @@ func intros() map[string]cmdline.Intro {
 				"--json", "print JSON"),
 		},
 		"bench scaling": {
-			Examples: rows("halorun bench scaling synthetic:8000x8000 blur", "on this machine"),
+			Examples: rows(
+				"halorun bench scaling synthetic:8000x8000 blur", "on this machine",
+				"halorun bench scaling --job job.yaml", "any job of --print-job"),
 			Usual: rows(
 				"--ranks LIST", "the numbers of ranks to try, such as 1,2,4,8",
 				"--hostfile FILE", "run on the hosts in FILE, over SSH",

@@ -59,6 +59,7 @@ type Report struct {
 	// BytesBefore and BytesAfter are the sizes of the inputs that this attempt has done, and in a
 	// folder of their outputs.
 	BytesBefore, BytesAfter int64 `json:"-"`
+	Pixels                  int64 `json:"-"` // of those inputs, in a job on many images
 
 	// Resumable says that the job failed, and that its finished work is kept for another attempt.
 	Resumable bool `json:"-"`

@@ -33,7 +33,8 @@ type tally struct {
 	blocks   recipe.Blocks // of the images that are done
 	seams    *kernels.SeamCounts
 
-	before, after int64           // bytes of the images that this attempt has done
+	before, after int64 // bytes of the images that this attempt has done
+	pixels        int64
 	paged         map[string]bool // the inputs with pages that before includes
 }
 
@@ -97,6 +98,7 @@ func (t *tally) follow(d *folder.Dispatcher) error {
 // addBytes counts the sizes of an image that is done. The caller holds the lock.
 func (t *tally) addBytes(r *folder.Record) {
 	t.after += r.Bytes
+	t.pixels += r.Pixels()
 	if !t.paged[r.In] {
 		t.before += r.Size
 	}
@@ -197,6 +199,7 @@ func (t *tally) summarize(r *Report) {
 	defer t.mu.Unlock()
 	t.notices.log(t.Options)
 	r.BytesBefore, r.BytesAfter = t.before, t.after
+	r.Pixels = t.pixels
 	r.Seams = t.seams
 	if r.Mask != nil {
 		r.Mask.Blocks = t.blocks

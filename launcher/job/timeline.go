@@ -1,5 +1,9 @@
 package job
 
+import (
+	"slices"
+)
+
 // Span is the time in which a rank had tiles or images. Scripts rely on its JSON names.
 type Span struct {
 	Rank int `json:"rank"`
@@ -37,6 +41,8 @@ func (r *Report) Timeline() (all []Span) {
 			s.Head = min(p.Worked.ForHead/threads, idle*p.Worked.ForHead/waits)
 		}
 		s.Waiting = idle - s.Head
+		// An earlier launch, such as that of a trial call, belongs to the start.
+		all = slices.DeleteFunc(all, func(earlier Span) bool { return earlier.Rank == s.Rank })
 		all = append(all, s)
 	}
 	return all

@@ -11,11 +11,12 @@ type sizeTotals struct {
 func (v *sizeTotals) end(e *Entry, r *Record) {
 	v.open -= e.Size
 	if r.State == Done {
-		v.bytes, v.pixels = v.bytes+e.Size, v.pixels+r.pixels()
+		v.bytes, v.pixels = v.bytes+e.Size, v.pixels+r.Pixels()
 	}
 }
 
-func (r *Record) pixels() int64 { return int64(r.Width) * int64(r.Height) * int64(max(1, r.Planes)) }
+// Pixels returns those of all planes of the input.
+func (r *Record) Pixels() int64 { return int64(r.Width) * int64(r.Height) * int64(max(1, r.Planes)) }
 
 // Pixels returns how many pixels of the images of Add are done, and how many wait. Files whose
 // headers are unread count with the pixels per byte of the others.
@@ -36,10 +37,10 @@ func (d *Dispatcher) Pixels() (done, waiting float64) {
 		}
 	}
 	for _, t := range d.large {
-		begun(t, t.job.Record.pixels(), 0)
+		begun(t, t.job.Record.Pixels(), 0)
 	}
 	if g := d.largeRun; g != nil {
-		begun(g.ticket, g.ticket.job.Record.pixels(), g.part)
+		begun(g.ticket, g.ticket.job.Record.Pixels(), g.part)
 	}
 	return math.Round(done), waiting + float64(v.open)*float64(v.pixels+1)/float64(v.bytes+1)
 }

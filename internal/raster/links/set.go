@@ -31,6 +31,7 @@ type Set struct {
 	// Devices is a checksum of the files' devices, which is valid only within Boot.
 	Boot    string `json:"boot"`
 	Devices uint64 `json:"devices"`
+	Volumes uint64 `json:"volumes"` // a checksum of volumeOf
 
 	// Inherited is a checksum of what the groups around a Zarr state for it, or nil. Only Survey sets it.
 	Inherited []byte `json:"inherited,omitempty"`
@@ -138,7 +139,8 @@ func (s *Set) IsHere(ctx context.Context, from storage.Store) bool {
 		return same.(bool)
 	}
 	now, err := s.summarise(s.Local(ctx, from))
-	same := err == nil && now.Exact == s.Exact && (now.Boot != s.Boot || now.Devices == s.Devices)
+	same := err == nil && now.Exact == s.Exact && now.Volumes == s.Volumes
+	same = same && (now.Boot != s.Boot || now.Devices == s.Devices)
 	if err == nil {
 		verdicts.Store(key, same)
 	}

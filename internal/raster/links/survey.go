@@ -325,6 +325,7 @@ func (s *Set) summarise(files iter.Seq2[storage.Info, error]) (*Set, error) {
 			now.surveyed = append(now.surveyed, fingerprint(f.Name, f))
 		}
 		now.Boot, now.Devices = f.Boot, now.Devices*1000003+f.Device
+		now.Volumes = now.Volumes*1000003 + volumeOf(f.Name, f.Device)
 		b = binary.LittleEndian.AppendUint64(b, uint64(f.ModTime))
 		sum.Write(b)
 		exact.Write(binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, f.Inode), uint64(f.ChangeTime)))

@@ -399,7 +399,7 @@ func TestWrongVariables(t *testing.T) {
 	for path, c := range cmdline.Commands(newApp()) {
 		for _, f := range cmdline.Flags(c) {
 			variable := cmdline.Variable(f.Name)
-			if f.Kind != cmdline.Text && f.Kind != cmdline.Lines && (path != "resume" || slices.Contains(resumeVariables, f.Name)) {
+			if f.Kind != cmdline.Text && f.Kind != cmdline.Lines && readsVariable(path, f.Name) {
 				t.Run(path+" "+variable, func(t *testing.T) {
 					t.Setenv(variable, "nonsense")
 					err := mistakeOf(strings.Fields(path)...)

@@ -15,6 +15,17 @@ import (
 // that has begun.
 var resumeVariables = []string{"cluster", "rendezvous", "checkpoint-dir", "login", "quiet", "verbose", "progress", "metrics", "metrics-file", "on-end", "on-end-timeout", "log-format", "log-file", "log-db", "no-history"}
 
+// readsVariable reports whether a command takes a flag from its variable.
+func readsVariable(command, flag string) bool {
+	switch command {
+	case "resume":
+		return slices.Contains(resumeVariables, flag)
+	case "measure", "bench scaling":
+		return flag != "job" && flag != "print-job" // such a variable is meant for run and convert
+	}
+	return true
+}
+
 // withVariables lets all commands read flags that were not typed from environment variables.
 func withVariables(app *cli.App) {
 	for name, command := range cmdline.Commands(app) {
@@ -24,16 +35,7 @@ func withVariables(app *cli.App) {
 		}
 		command.Action = func(c *cli.Context) error {
 			wanted := func(flag string) bool {
-				if (name == "measure" || name == "bench scaling") && (flag == "job" || flag == "print-job") {
-					return false // such a variable is meant for run and convert
-				}
-				switch name {
-				case "resume":
-					return slices.Contains(resumeVariables, flag)
-				case "run", "measure", "index":
-					return !c.IsSet("resume-job") // a resumed job keeps its own flags
-				}
-				return true
+				return readsVariable(name, flag) && !c.IsSet("resume-job") // a resumed job keeps its own flags
 			}
 			origins, err := cmdline.Environment(c, os.Getenv, wanted)
 			if err != nil {

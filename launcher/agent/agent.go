@@ -188,13 +188,7 @@ func (a *agent) handleMessages() error {
 		case m, ok = <-a.in.Messages:
 		}
 		if !ok {
-			if errors.Is(a.in.Broken, control.ErrProtocol) {
-				return fmt.Errorf("invalid message from the launcher: %w", a.in.Broken)
-			}
-			if silence := time.Duration(a.silence.Load()); silence > 0 {
-				return fmt.Errorf("%w: no sign of life for %v", ErrLauncherGone, silence)
-			}
-			return ErrLauncherGone
+			return a.whyClosed()
 		}
 		switch m := m.(type) {
 		case *control.Ping:
@@ -394,4 +388,15 @@ func (a *agent) watchNotices(ctx context.Context, url string) {
 	if err == nil {
 		a.send(&control.Interruption{Why: "got an interruption notice (" + kind + ")"})
 	}
+}
+
+// whyClosed explains the end of the launcher's messages.
+func (a *agent) whyClosed() error {
+	if errors.Is(a.in.Broken, control.ErrProtocol) {
+		return fmt.Errorf("invalid message from the launcher: %w", a.in.Broken)
+	}
+	if silence := time.Duration(a.silence.Load()); silence > 0 {
+		return fmt.Errorf("%w: no sign of life for %v", ErrLauncherGone, silence)
+	}
+	return ErrLauncherGone
 }

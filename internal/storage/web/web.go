@@ -186,7 +186,7 @@ func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error)
 		answer, err := c.attempt(ctx, r, url, header, stall)
 		answer.Repeated, answer.Throttled, answer.waited = repeated, throttled, w.waiting
 		throttled = throttled || answer.Status == http.StatusTooManyRequests
-		refused = err == nil && answer.mayHaveExpired() && !resigned && !r.SignsOnce
+		refused = err == nil && !resigned && r.mayHaveExpired(answer)
 		if refused {
 			resigned = true
 			continue
@@ -210,7 +210,7 @@ func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error)
 		if f.stalled {
 			e.spent, e.stalls, t.Stalled = e.spent+stall, e.stalls+1, stall
 		}
-		unknown := f.unsent && c.standing(answer.server) == stranger && e.isEnoughForStranger()
+		unknown := f.unsent && c.givesUpOnStranger(answer, e)
 		pause := p.pause(e.failures, answer.Header.Get("Retry-After"))
 		e.spent += pause
 		over := f.final || unknown || e.exceeds(p)
@@ -250,13 +250,14 @@ func (e effort) exceeds(p Patience) bool {
 	return e.failures-e.excused >= p.Attempts || e.spent-e.excusedTime > p.Total || e.spent > p.Outage
 }
 
-func (e effort) isEnoughForStranger() bool {
-	return e.failures >= strangerAttempts || e.stalls >= strangerStalls
+// givesUpOnStranger reports whether a server that has never answered has had its attempts.
+func (c *Client) givesUpOnStranger(a Answer, e effort) bool {
+	return c.standing(a.server) == stranger && (e.failures >= strangerAttempts || e.stalls >= strangerStalls)
 }
 
 // mayHaveExpired reports whether the request may succeed with a new signature.
-func (a Answer) mayHaveExpired() bool {
-	return a.Status == http.StatusForbidden || a.Code == "ExpiredToken"
+func (r *Request) mayHaveExpired(a Answer) bool {
+	return !r.SignsOnce && (a.Status == http.StatusForbidden || a.Code == "ExpiredToken")
 }
 
 // trouble describes a failed attempt for a Waiter.

@@ -138,6 +138,7 @@ func (s *simulation) decide() {
 		part := s.layout.Next(compute.State{Done: out.Done})
 		s.layout = part.Layout
 		out.Done, s.head.left = part.Done, s.head.reducedRows()
+		s.head.load = make([]int, s.ranks)
 		return plan.Decide(plan.Job{
 			Stages: part.Image.Stages, Plane: plan.AllPlanes, Regions: part.Orders, Input: plan.Input{Readers: readers}, Output: out,
 			Ranks: s.ranks, Threads: s.threads, Spread: true, MostRows: []int{out.ChunkHeight},

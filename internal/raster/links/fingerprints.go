@@ -22,10 +22,10 @@ const (
 	fingerprintBytes                    = 8
 )
 
-// fingerprint is a checksum of the name, size, times, inode and file system of a local file.
+// fingerprint is a checksum of the name, size, times and inode of a local file.
 func fingerprint(name string, f storage.Info) uint64 {
 	b := []byte(path.Clean(name))
-	for _, n := range []int64{f.Size, f.ModTime, f.ChangeTime, int64(f.Inode), int64(volumeOf(name, f.Device))} {
+	for _, n := range []int64{f.Size, f.ModTime, f.ChangeTime, int64(f.Inode)} {
 		b = binary.LittleEndian.AppendUint64(b, uint64(n))
 	}
 	return xxh3.Hash(b)

@@ -139,8 +139,7 @@ func (s *Set) IsHere(ctx context.Context, from storage.Store) bool {
 		return same.(bool)
 	}
 	now, err := s.summarise(s.Local(ctx, from))
-	same := err == nil && now.Exact == s.Exact && now.Volumes == s.Volumes
-	same = same && (now.Boot != s.Boot || now.Devices == s.Devices)
+	same := err == nil && now.Exact == s.Exact && s.mayShareDisks(now)
 	if err == nil {
 		verdicts.Store(key, same)
 	}

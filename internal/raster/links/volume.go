@@ -29,3 +29,12 @@ func volumeOf(name string, device uint64) uint64 {
 	volumes.Store(device, id)
 	return id
 }
+
+// mayShareDisks reports whether two surveys may have seen the same file systems. One host may mount
+// what is the other's own.
+func (s *Set) mayShareDisks(other *Set) bool {
+	if s.Boot == other.Boot {
+		return s.Devices == other.Devices
+	}
+	return s.Volumes == 0 || other.Volumes == 0 || s.Volumes == other.Volumes
+}

@@ -81,8 +81,8 @@ func (l plane) Run(ctx context.Context, t *Thread, task Task, put Consumer) (err
 		}
 		if len(t.tile) < rows.Len() {
 			height, rowBytes := max(rows.Len(), min(t.TileRows, t.highest)), stage.Out.RowBytes()
-			t.buffers.tile = rowbuf.Resized(t.buffers.tile, height*rowBytes)
-			t.tile = rowbuf.In(t.buffers.tile, height, rowBytes)
+			t.buffers.tile = rowbuf.Resized(t.buffers.tile, tileOffset+height*rowBytes)
+			t.tile = rowbuf.In(t.buffers.tile[tileOffset:], height, rowBytes)
 		}
 		for _, step := range rowset.Cut(rowset.Set{rows}, cmp.Or(t.stepRows, rows.Len())) {
 			if ctx.Err() != nil {
@@ -136,3 +136,8 @@ func (l plane) Sampling() Part                                   { return plane{
 func (l plane) TableImage(*raster.Reader) (*recipe.Image, error) { return l.image, nil }
 func (l plane) calling(stage int) (*recipe.Image, int)           { return l.image, stage }
 func (l plane) afterCalls() plane                                { return l }
+
+// tileOffset is where a tile begins in its page of memory. AMD's Zen 3 copies three times slower to
+// an address that is 1 to 31 bytes further into its page than the source. At offset 0, rows of
+// whole pages would meet this case in each write to a file with a short header.
+const tileOffset = 512

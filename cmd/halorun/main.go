@@ -60,6 +60,7 @@ func main() {
 			os.Exit(status(err))
 		}
 		machine.DelayCollection()
+		machine.FitQuota()
 	}
 	cli.HelpPrinter = func(w io.Writer, template string, data any) { newGuide().Print(w, template, data) }
 	app, out := newApp(os.Args[1:]...), newStdout(os.Args)

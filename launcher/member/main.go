@@ -14,6 +14,7 @@ import (
 	"context"
 	"time"
 
+	"halorun/internal/machine"
 	"halorun/internal/version"
 	"halorun/launcher/agent"
 )
@@ -35,8 +36,10 @@ func Main(args []string) func(context.Context) error {
 	}
 	switch args[1] {
 	case AgentName:
+		machine.FitQuota()
 		return func(ctx context.Context) error { return agent.Run(ctx, version.Build()) }
 	case RankName:
+		machine.FitQuota()
 		return func(ctx context.Context) error { return rankMain(ctx, time.Now()) }
 	case ProbeName:
 		return probeMain

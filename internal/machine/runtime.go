@@ -15,3 +15,11 @@ func DelayCollection() {
 	usual := debug.SetGCPercent(300)
 	runtime.AddCleanup(new([32]byte), func(percent int) { debug.SetGCPercent(percent) }, usual)
 }
+
+// FitQuota runs goroutines on one thread if the process may use at most one CPU. Go would keep two,
+// and the second one spends the quota on spinning. It leaves the user's GOMAXPROCS alone.
+func FitQuota() {
+	if runtime.GOMAXPROCS(0) == 2 && os.Getenv("GOMAXPROCS") == "" && CPUs() == 1 {
+		runtime.GOMAXPROCS(1)
+	}
+}

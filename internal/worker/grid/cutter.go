@@ -44,7 +44,7 @@ type target struct {
 const (
 	chunkBytes = 512 << 10
 	wideBytes  = 2 << 20
-	wideRows   = 32
+	wideRows   = 128
 )
 
 func newCutter(op *kernels.Grid, s *store, source Source) (*cutter, error) {

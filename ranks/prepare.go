@@ -82,8 +82,12 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 	if known.Input.Readers, err = group.Gather(ctx, r.world, reads); err != nil {
 		return fmt.Errorf("collect the file access of all ranks: %w", err)
 	}
+	idle, err := r.findIdle(ctx)
+	if err != nil {
+		return fmt.Errorf("collect the free CPUs of all ranks: %w", err)
+	}
 	if r.world.IsHead() {
-		r.plan = r.makePlan(known)
+		r.plan = r.makePlan(known, idle)
 	}
 	if err := group.Broadcast(ctx, r.world, &r.plan); err != nil {
 		return fmt.Errorf("broadcast the plan: %w", err)
@@ -94,13 +98,17 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 	return r.adoptPlan(ctx)
 }
 
-// makePlan decides the plan on the head. known has what the members have reported.
-func (r *Rank) makePlan(known plan.Job) plan.Plan {
+// makePlan decides the plan on the head. known and idle have what the members have reported.
+func (r *Rank) makePlan(known plan.Job, idle []bool) plan.Plan {
 	j := r.job.forPlanner(r.image, r.part, known, r.world.Spread())
 	j.Input.Fetched, j.Turn, j.Weights = r.fetches(), r.probe.Turn, r.weights
 	if j.Weights == nil && j.Spread {
 		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Threads, r.job.Input.StoredBytes(r.input.id.Size), r.job.signedFiles(r.image))
-		shareSlots(j.Weights[:j.Ranks], r.job.Crowded, r.world.Host)
+	}
+	for rank := range j.Weights {
+		if idle != nil && idle[rank] {
+			j.Weights[rank] = 0
+		}
 	}
 	if r.part.Image.HasTable() && !r.measured {
 		j.ForTable = r.part.Image.TableStages()

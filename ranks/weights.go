@@ -1,11 +1,14 @@
 package ranks
 
 import (
+	"context"
 	"slices"
 
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/machine"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
+	"halorun/ranks/group"
 )
 
 // servingWeights returns the shares of the members. The head watches the other hosts, and passes on INPUT and
@@ -36,22 +39,25 @@ func servingWeights(p *recipe.Image, readers []bool, head, threads int, inputByt
 	return weights
 }
 
-// shareSlots lowers the weights of the ranks on hosts with crowded ones, so that such a host gets
-// no more work than its slots can do.
-func shareSlots(weights []float64, crowded []int, hostOf func(rank int) string) {
-	ranks, slots := make(map[string]float64), make(map[string]float64)
-	for rank := range weights {
-		ranks[hostOf(rank)]++
-		if !slices.Contains(crowded, rank) {
-			slots[hostOf(rank)]++
+// findIdle tells the head by member whether it should get no rows. That is so for a crowded rank
+// if other ranks have the slots of its host, and use all CPUs there. All members call it.
+func (r *Rank) findIdle(ctx context.Context) ([]bool, error) {
+	if len(r.job.Crowded) == 0 {
+		return nil, nil
+	}
+	self, earlier, withSlots := r.world.Rank(), 0, 0
+	for rank := range r.world.Staying() {
+		if r.world.Host(rank) != r.world.Host(self) {
+			continue
+		}
+		if !slices.Contains(r.job.Crowded, rank) {
+			withSlots++
+		} else if rank < self {
+			earlier++
 		}
 	}
-	for rank := range weights {
-		weights[rank] *= max(1, slots[hostOf(rank)]) / ranks[hostOf(rank)]
-		if slots[hostOf(rank)] > 0 && slices.Contains(crowded, rank) {
-			weights[rank] /= 2 // it also needs its own buffers and halos
-		}
-	}
+	isFull := (withSlots+earlier)*r.job.threads() >= machine.CPUs()
+	return group.Gather(ctx, r.world, slices.Contains(r.job.Crowded, self) && withSlots > 0 && isFull)
 }
 
 // signedFiles returns how many objects in a store a byte of OUTPUT's pixels makes, if OUTPUT is a folder.

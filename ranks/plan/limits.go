@@ -41,5 +41,5 @@ func (l *limits) share(thread int) float64 { return l.most * (l.weights[thread+1
 // clamp moves the end of a thread's units, so that neither this thread nor the later ones get too much.
 func (l *limits) clamp(thread, first, end int) int {
 	latest := sort.SearchFloat64s(l.before, l.before[first]+l.share(thread)) - 1
-	return max(min(end, latest), l.earliest[thread+1])
+	return max(min(end, latest), l.earliest[thread+1], first)
 }

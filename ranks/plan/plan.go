@@ -150,12 +150,14 @@ func assign(claims [][]kernels.Rows, need rowset.Set, whole bool) (held [][]kern
 	return held, need.Without(rowset.Union(held...))
 }
 
+// haloPart says which rows of a chunk row count as a halo: those of which another run needs so many times more.
+const haloPart = 4
+
 // Decoders returns by member the rows of INPUT that it decodes: whole chunk rows. If several runs need
 // a chunk row, the lowest one gets it, because that run begins with it while the others end with it.
 // But a run that needs only a halo of it would have to send nearly all of it, and leaves it to the
 // run above. The head decodes what no reader needs.
 func (p Plan) Decoders(st kernels.Stage, plan Stage, chunks chunkrows.Grid, head int) []rowset.Set {
-	const haloPart = 4 // rows count as a halo if the run above needs this many times more
 	of, end := make([]rowset.Set, len(p.Readers)), st.In.Height
 	runs := slices.DeleteFunc(plan.SortedRuns(p.Threads), func(run Owned) bool {
 		return run.Held || !p.Readers[run.Rank] || st.InRows(run.Rows).Len() == 0

@@ -23,8 +23,9 @@ func contiguousPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [
 	}
 	borders := j.shares(0, len(tiles), all, j.chunkStarts(stage, s, tiles))
 	taken := make([]bool, len(tiles))
-	if stage == 0 && j.Input.Chunks.Any() {
-		former = nil // a new plan has an empty cache, so continuing a run saves nothing
+	// A new plan has an empty cache, so continuing a run helps only a pyramid, whose fragments stay.
+	if stage == 0 && j.Input.Chunks.Any() && j.Output.ChunkHeight == 0 {
+		former = nil
 	}
 	take := func(l, from, end int) int {
 		for ; from < len(tiles) && tiles[from].Lo < end && len(p.Runs[l]) < borders[l+1]-borders[l]; from++ {
@@ -133,7 +134,12 @@ func (j Job) chunkStarts(stage int, s kernels.Stage, tiles []kernels.Rows) (star
 	}
 	above := math.MinInt
 	for i, tile := range tiles {
-		if top := j.Input.Chunks.Around(s.InRows(tile)).Lo; top > above {
+		// A high tile may have a halo above. That is less to send than the tile before it.
+		need := s.InRows(tile)
+		if need.Len()*haloPart > j.Input.Chunks.Height {
+			need.Lo += need.Len() / (haloPart + 1)
+		}
+		if top := j.Input.Chunks.Around(need).Lo; top > above {
 			starts, above = append(starts, i), top
 		}
 	}
@@ -145,25 +151,37 @@ func (j Job) chunkStarts(stage int, s kernels.Stage, tiles []kernels.Rows) (star
 // eight chunk rows a thread, all runs consist of whole ones; with fewer, all threads still have work, and more
 // rows are sent.
 func (j Job) shares(first, end, all int, starts []int) []int {
-	n, before := j.Ranks*j.Threads, j.weightsBefore()
-	borders, rounding := make([]int, n+1), 1e-6
-	// Rounding down gives a spare tile to the last thread, whose last tile may be short. If the tiles
-	// divide evenly, it would take a whole one from a slightly smaller weight.
-	if (end-first)%n == 0 {
-		rounding = 0.5
+	n, weights := j.Ranks*j.Threads, j.weightsBefore()
+	before := make([]float64, end-first+1)
+	for i := range before {
+		before[i] = float64(i)
 	}
-	for i := range borders {
-		at := first + int(before[i]/before[n]*float64(end-first)+rounding)
-		borders[i] = at
-		k, _ := slices.BinarySearch(starts, at)
-		limit := (all/n + 15) / 16
-		for _, start := range starts[max(0, k-1):min(k+1, len(starts))] {
-			if distance := max(start-at, at-start); distance <= limit && all >= 8*n {
-				borders[i], limit = start, distance
-			}
+	limits := newLimits(before, weights)
+
+	borders, taken := []int{first}, 0
+	for thread := range n {
+		// Rounding down gives a spare tile to the last thread, whose last tile may be short.
+		want := int(weights[thread+1]/weights[n]*float64(end-first) + 1e-6)
+		taken = limits.clamp(thread, taken, want)
+		border := first + taken
+		if all >= 8*n {
+			border = nearestWithin(starts, border, (all/n+4)/16)
 		}
+		borders = append(borders, max(border, borders[thread]))
 	}
 	return borders
+}
+
+// nearestWithin returns the one of starts that is nearest to a tile, or the tile if none is within the limit.
+func nearestWithin(starts []int, tile, limit int) int {
+	nearest := tile
+	k, _ := slices.BinarySearch(starts, tile)
+	for _, start := range starts[max(0, k-1):min(k+1, len(starts))] {
+		if distance := max(start-tile, tile-start); distance <= limit {
+			nearest, limit = start, distance
+		}
+	}
+	return nearest
 }
 
 // weightsBefore returns the weight of the threads before each thread, and then that of all.

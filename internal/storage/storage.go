@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"strings"
 )
 
 // Store is a place where objects lie. Names have slashes between folders.
@@ -104,6 +105,12 @@ type FolderWriter interface {
 
 // MarkFile is the file by which processes recognise a draft that is a folder. Commit leaves it out.
 const MarkFile = ".halorun-mark"
+
+// LedgerFolder may hold checkpoints in a draft that is a folder on a disk. Commit leaves it out.
+const LedgerFolder = ".halorun-ledger"
+
+// LeftOut reports whether Commit leaves out a file of a draft that is a folder.
+func LeftOut(name string) bool { return name == MarkFile || strings.HasPrefix(name, LedgerFolder+"/") }
 
 // Entry is an object or a folder in a listing.
 type Entry struct {

@@ -226,7 +226,7 @@ func (c *receipt) addOutput(ctx context.Context, to io.Writer, draft string) err
 			return err
 		}
 	}
-	return c.addFolder(ctx, to, place, func(name string) bool { return draft == "" || name != storage.MarkFile })
+	return c.addFolder(ctx, to, place, func(name string) bool { return draft == "" || !storage.LeftOut(name) })
 }
 
 func (c *receipt) addFile(ctx context.Context, to io.Writer, path string) error {

@@ -3,8 +3,10 @@ package checkpoint
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"io"
 	"math"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -85,6 +87,11 @@ func (l *Ledger) recordAppended() {
 	list, _ := json.Marshal(a.pending) // numbers can be marshalled
 	rows := [][]byte{list}
 	l.record(func(w *ledger.Writer) error {
+		if l.draft.used.Load() {
+			f := l.newItemFile(fmt.Sprint(listMark, l.items.files.Add(1)))
+			_, err := f.Write(func(yield func([]byte, error) bool) { yield(list, nil) })
+			return err
+		}
 		return w.Add(entry(appendedStage, rowset.One(a.pending[0].Row), rows), rows)
 	})
 	a.pending, a.last = nil, time.Now()
@@ -92,10 +99,22 @@ func (l *Ledger) recordAppended() {
 
 // Appended returns the records of Append in this member's share of the ledger. Found must be true.
 func (l *Ledger) Appended() (all []Appended) {
-	for t := range l.records(Wanted{Stage: appendedStage, Height: math.MaxInt}) {
+	add := func(list []byte) {
 		var some []Appended
-		if rows := t.read(); rows != nil && json.Unmarshal(rows[0], &some) == nil {
+		if json.Unmarshal(list, &some) == nil {
 			all = append(all, some...)
+		}
+	}
+	for t := range l.records(Wanted{Stage: appendedStage, Height: math.MaxInt}) {
+		if rows := t.read(); rows != nil {
+			add(rows[0])
+		}
+	}
+	for _, name := range l.loaded.itemFiles {
+		if strings.Contains(name, listMark) {
+			for list := range l.itemFile(name).Pages() { // nil if it is damaged
+				add(list)
+			}
 		}
 	}
 	return all

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -30,11 +31,11 @@ const saveEvery, saveAtLeastEvery = time.Second, 4 * time.Second
 type items struct {
 	of    atomic.Pointer[cascade.Cascade] // nil unless OUTPUT is in chunks
 	bytes atomic.Int64                    // of the encoded chunks in the ledger
+	files atomic.Int64                    // how many this member has written
 	tried map[string]bool                 // names of the files of other members that it has read
 
 	mu       sync.Mutex
 	next     time.Time         // when fragments are saved next
-	files    int               // how many files this member has written
 	unsynced []ledger.PageFile // its files that are not durable yet
 }
 
@@ -60,7 +61,6 @@ func (l *Ledger) SaveItems(urgent bool) {
 	c, s := l.items.of.Load(), &l.items
 	l.member.Probe.Step("checkpoint", l.last)
 	stop := l.member.Meter.Time(meter.Checkpoint)
-	l.recordAppended()
 	if !l.appended.inFiles.Load() { // otherwise other threads are moving their chunks to the draft
 		l.record(func(*ledger.Writer) error { return c.SaveChunks(l.saveItem) }) // the writer creates the folder
 	}
@@ -71,6 +71,9 @@ func (l *Ledger) SaveItems(urgent bool) {
 		s.next = began.Add(saveEvery)
 	}
 	s.mu.Unlock()
+	if due || !l.draft.used.Load() { // in the draft, each list takes a file
+		l.recordAppended()
+	}
 	if due && l.Active() {
 		l.record(func(*ledger.Writer) error { return c.Save(l.saveItem) })
 		cheap := time.Duration(float64(time.Since(began))/autoShare) / time.Duration(l.member.Threads)
@@ -87,10 +90,7 @@ func (l *Ledger) saveItem(k cascade.Key, pages cascade.Pages) (cascade.Saved, er
 		return nil, err
 	}
 	s := &l.items
-	s.mu.Lock()
-	s.files++
-	f := ledger.NewPageFile(l.options.Dir, l.name+fmt.Sprintf(itemName, k.Level, k.Row, k.From, s.files, k.Plane), l.options.ID)
-	s.mu.Unlock()
+	f := l.newItemFile(fmt.Sprintf(itemName, k.Level, k.Row, k.From, s.files.Add(1), k.Plane))
 	size, err := f.Write(pages)
 	if err != nil {
 		return nil, err
@@ -100,7 +100,9 @@ func (l *Ledger) saveItem(k cascade.Key, pages cascade.Pages) (cascade.Saved, er
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.unsynced = append(s.unsynced, f)
+	if filepath.Dir(f.Path) != l.draft.dir {
+		s.unsynced = append(s.unsynced, f)
+	}
 	return f, nil
 }
 
@@ -147,7 +149,7 @@ func (l *Ledger) Adopt(ctx context.Context, keys []cascade.Key) (writers map[cas
 	writers = make(map[cascade.Key]int)
 	for _, name := range names {
 		l.items.tried[name] = true
-		if f := (ledger.PageFile{Path: l.options.Dir + "/" + name, ID: l.options.ID}); isWhole(f) {
+		if f := l.itemFile(name); isWhole(f) {
 			k, _ := itemKey(name)
 			c.Adopt(k, f)
 			writers[k] = l.writerOf(name)

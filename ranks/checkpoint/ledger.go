@@ -51,6 +51,7 @@ type Ledger struct {
 	items    items
 	batches  batches
 	appended appended
+	draft    draftFiles
 	loaded   loaded
 }
 

@@ -35,6 +35,8 @@ type segment struct {
 
 func (l *Ledger) seen() []string {
 	names, _ := ledger.Segments(l.options.Dir) // an unreadable folder counts as empty
+	inDraft, _ := ledger.Segments(l.draft.dir)
+	names = append(names, inDraft...)
 	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, l.options.Prefix) })
 }
 

@@ -42,8 +42,8 @@ func (p *toFolder) open(ctx context.Context, _ bool) error {
 	if err == nil {
 		err = group.Broadcast(ctx, p.group, &o)
 	}
-	if err == nil && p.file == nil {
-		p.join(o)
+	if err == nil && p.file == nil && p.join(o) && !p.group.BesideHead(p.group.Rank()) {
+		p.Ledger.KeepInDraft()
 	}
 	return err
 }

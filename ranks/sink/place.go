@@ -29,6 +29,7 @@ func folderPlacer(m *member, from *levels) placer {
 	if m.uploads() {
 		return &toPrefix{uploads: newUploads(m), from: from, noticed: make(map[int]bool)}
 	}
+	m.Ledger.LookInDraft(m.File.Path)
 	return &toFolder{atEnd: atEnd{m}, from: from}
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -299,5 +300,30 @@ func TestClusterResume(t *testing.T) {
 	}
 	if _, err := os.Stat(old); !os.IsNotExist(err) {
 		t.Errorf("%s: %v; want it removed, because it was unfinished for 14 days", old, err)
+	}
+}
+
+// The chunks that a host has written into a shared Zarr count after its loss, although no other
+// host can read its ledger.
+func TestClusterKeepsChunksOfLostHost(t *testing.T) {
+	t.Parallel()
+	const tiles, finished = 64, 24 // of both ranks, and of the lost one
+	l := harness.NewInstalledLab(t, 2)
+	l.Write(l.Shared("in.ppm"), harness.Image(32, 32*tiles, 3), 0o644)
+	run := func(out, flags string) {
+		flags = "run --block 32 --tile-rows 32 --report " + l.Shared("r.json") + " " + flags
+		args := append(strings.Fields(flags), l.Shared("in.ppm"), l.Shared(out), "exec:command=cat,block=32")
+		if e := l.Halorun("h1", args...); e.Status != 0 {
+			t.Fatalf("%+v", e)
+		}
+	}
+
+	run("want.zarr", "-n 1")
+	run("out.zarr", fmt.Sprint("-n 2 --host h1,h2 --on-failure shrink --inject kill:rank=1,at=write,tile=", finished))
+	if diff, err := exec.Command("diff", "-r", l.Shared("want.zarr"), l.Shared("out.zarr")).CombinedOutput(); err != nil {
+		t.Errorf("the results differ: %s", diff)
+	}
+	if computed := l.Report().Ranks[0].Tiles; computed > tiles-finished/3 {
+		t.Errorf("the remaining rank has computed %d of %d tiles", computed, tiles)
 	}
 }

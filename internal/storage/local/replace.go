@@ -173,7 +173,7 @@ func (t *folderTarget) equalsDraft() bool {
 	from, to := t.swap.Folder.From, t.swap.Folder.To
 	each := func(a, b string, same func(a, b string) bool) bool {
 		return walk(a, func(entry string, e fs.DirEntry) error {
-			if !e.IsDir() && entry != storage.MarkFile && !same(filepath.Join(a, entry), filepath.Join(b, entry)) {
+			if !e.IsDir() && !storage.LeftOut(entry) && !same(filepath.Join(a, entry), filepath.Join(b, entry)) {
 				return fs.ErrExist
 			}
 			return nil
@@ -233,8 +233,10 @@ func (t *folderTarget) move() (err error) {
 			}
 		}
 	}
-	if err := os.Remove(filepath.Join(s.Draft, storage.MarkFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	for _, name := range []string{storage.LedgerFolder, storage.MarkFile} {
+		if err := os.RemoveAll(filepath.Join(s.Draft, name)); err != nil {
+			return err
+		}
 	}
 	if err = s.Do(); errors.Is(err, fs.ErrExist) && !s.Replace { // another job was quicker
 		return storage.Exists(t.Place(t.name))

@@ -299,11 +299,13 @@ func (r *peersRun) once(ctx context.Context, p *peer, memory bool) (total Cost, 
 }
 
 func (r *peersRun) attempt(ctx context.Context, p *peer, memory bool) (total Cost, err error) {
+	// The old output goes last, since a virtual machine gets memory that was just freed much sooner.
+	settle(r.dir)
 	out := filepath.Join(r.dir, p.output)
 	if err := os.Remove(out); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return Cost{}, err
 	}
-	settle(r.dir)
+
 	over := fmt.Errorf("timed out after %v (--timeout)", r.Timeout)
 	limited, cancel := context.WithTimeoutCause(ctx, r.Timeout, over)
 	defer cancel()

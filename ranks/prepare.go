@@ -105,9 +105,9 @@ func (r *Rank) makePlan(known plan.Job, idle []bool) plan.Plan {
 	if j.Weights == nil && j.Spread {
 		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Threads, r.job.Input.StoredBytes(r.input.id.Size), r.job.signedFiles(r.image))
 	}
-	for rank := range j.Weights {
-		if idle != nil && idle[rank] {
-			j.Weights[rank] = 0
+	for member, isIdle := range idle {
+		if isIdle {
+			j.Weights[member] = 0
 		}
 	}
 	if r.part.Image.HasTable() && !r.measured {

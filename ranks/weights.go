@@ -39,25 +39,23 @@ func servingWeights(p *recipe.Image, readers []bool, head, threads int, inputByt
 	return weights
 }
 
-// findIdle tells the head by member whether it should get no rows. That is so for a crowded rank
-// if other ranks have the slots of its host, and use all CPUs there. All members call it.
-func (r *Rank) findIdle(ctx context.Context) ([]bool, error) {
-	if len(r.job.Crowded) == 0 {
+// findIdle gives the head the members that should get no rows: crowded ranks for which their host
+// has no CPU left. All members call it.
+func (r *Rank) findIdle(ctx context.Context) (byMember []bool, err error) {
+	if len(r.job.Crowded) == 0 || !r.world.Spread() {
 		return nil, nil
 	}
-	self, earlier, withSlots := r.world.Rank(), 0, 0
+
+	// Ranks with a slot get CPUs first, and then the crowded ones in their order.
+	self, before := r.world.Rank(), 0
 	for rank := range r.world.Staying() {
-		if r.world.Host(rank) != r.world.Host(self) {
-			continue
-		}
-		if !slices.Contains(r.job.Crowded, rank) {
-			withSlots++
-		} else if rank < self {
-			earlier++
+		comesFirst := rank < self || !slices.Contains(r.job.Crowded, rank)
+		if comesFirst && r.world.Host(rank) == r.world.Host(self) {
+			before++
 		}
 	}
-	isFull := (withSlots+earlier)*r.job.threads() >= machine.CPUs()
-	return group.Gather(ctx, r.world, slices.Contains(r.job.Crowded, self) && withSlots > 0 && isFull)
+	isIdle := slices.Contains(r.job.Crowded, self) && before*r.job.threads() >= machine.CPUs()
+	return group.Gather(ctx, r.world, isIdle)
 }
 
 // signedFiles returns how many objects in a store a byte of OUTPUT's pixels makes, if OUTPUT is a folder.

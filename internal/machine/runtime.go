@@ -17,7 +17,8 @@ func DelayCollection() {
 }
 
 // FitQuota runs goroutines on one thread if the process may use at most one CPU. Go would keep two,
-// and the second one spends the quota on spinning. It leaves the user's GOMAXPROCS alone.
+// and the second one spends the quota on spinning. It leaves the user's GOMAXPROCS alone. Like the
+// threads of a job, the number does not follow a quota that is raised later.
 func FitQuota() {
 	if runtime.GOMAXPROCS(0) == 2 && os.Getenv("GOMAXPROCS") == "" && CPUs() == 1 {
 		runtime.GOMAXPROCS(1)

@@ -13,10 +13,11 @@ import (
 )
 
 // A draft that is a folder outlasts the hosts that write to it, but their ledgers do not. So members
-// on other hosts than the head keep in the draft what makes their chunk rows count: the checksums,
-// and the fragments. These files are closed but not synced, like the chunks themselves.
+// on hosts other than the head keep the checksums and the fragments of their chunk rows in the
+// draft. These files are closed but not synced, like the chunks themselves.
 
-// The names of files in the draft have draftMark. Those with a list of Appended have listMark, too.
+// The names of files in the draft have draftMark. Those with a list of Appended have listMark, too:
+// Load shares them like items, but they have no itemKey.
 const draftMark, listMark = ".draft", itemMark + "list_"
 
 // draftFiles is the part of a ledger that lies in the draft.
@@ -43,9 +44,11 @@ func (l *Ledger) KeepInDraft() {
 	}
 }
 
+func isInDraft(name string) bool { return strings.Contains(name, draftMark+itemMark) }
+
 // dirOf returns the folder of a file of the ledger.
 func (l *Ledger) dirOf(name string) string {
-	if strings.Contains(name, draftMark+itemMark) {
+	if isInDraft(name) {
 		return l.draft.dir
 	}
 	return l.options.Dir

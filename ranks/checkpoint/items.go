@@ -100,7 +100,7 @@ func (l *Ledger) saveItem(k cascade.Key, pages cascade.Pages) (cascade.Saved, er
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if filepath.Dir(f.Path) != l.draft.dir {
+	if !isInDraft(filepath.Base(f.Path)) {
 		s.unsynced = append(s.unsynced, f)
 	}
 	return f, nil

@@ -150,7 +150,7 @@ func assign(claims [][]kernels.Rows, need rowset.Set, whole bool) (held [][]kern
 	return held, need.Without(rowset.Union(held...))
 }
 
-// haloPart says which rows of a chunk row count as a halo: those of which another run needs so many times more.
+// A run's rows of a chunk row count as a halo if the run above needs haloPart times as many.
 const haloPart = 4
 
 // Decoders returns by member the rows of INPUT that it decodes: whole chunk rows. If several runs need

@@ -127,14 +127,15 @@ func (j Job) tiles(stage, auto int, need rowset.Set) (Stage, []kernels.Rows) {
 }
 
 // chunkStarts returns the numbers of the tiles whose input begins in another chunk row of INPUT than
-// that of the tile before, and then len(tiles). A run that begins there needs no rows from above.
+// that of the tile before, and then len(tiles). A run that begins there needs at most a halo from above.
 func (j Job) chunkStarts(stage int, s kernels.Stage, tiles []kernels.Rows) (starts []int) {
 	if stage > 0 || !j.Input.Chunks.Any() {
 		return nil
 	}
 	above := math.MinInt
 	for i, tile := range tiles {
-		// A high tile may have a halo above. That is less to send than the tile before it.
+		// If a run began after a high tile, all rows of that tile would be sent. So its halo does
+		// not count here; Plan.Decoders leaves that to the run above.
 		need := s.InRows(tile)
 		if need.Len()*haloPart > j.Input.Chunks.Height {
 			need.Lo += need.Len() / (haloPart + 1)
@@ -157,16 +158,14 @@ func (j Job) shares(first, end, all int, starts []int) []int {
 		before[i] = float64(i)
 	}
 	limits := newLimits(before, weights)
+	leeway := (all/n + 4) / 16 // rounded up only if little is missing, since both borders may move
 
 	borders, taken := []int{first}, 0
 	for thread := range n {
 		// Rounding down gives a spare tile to the last thread, whose last tile may be short.
 		want := int(weights[thread+1]/weights[n]*float64(end-first) + 1e-6)
 		taken = limits.clamp(thread, taken, want)
-		border := first + taken
-		if all >= 8*n {
-			border = nearestWithin(starts, border, (all/n+4)/16)
-		}
+		border := nearestWithin(starts, first+taken, leeway)
 		borders = append(borders, max(border, borders[thread]))
 	}
 	return borders

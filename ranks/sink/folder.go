@@ -42,10 +42,15 @@ func (p *toFolder) open(ctx context.Context, _ bool) error {
 	if err == nil {
 		err = group.Broadcast(ctx, p.group, &o)
 	}
-	if err == nil && p.file == nil && p.join(o) && !p.group.BesideHead(p.group.Rank()) {
+	if err != nil || p.file != nil {
+		return err
+	}
+
+	joined := p.join(o)
+	if joined && !p.group.BesideHead(p.group.Rank()) {
 		p.Ledger.KeepInDraft()
 	}
-	return err
+	return nil
 }
 
 func (p *toFolder) encoded(keys iter.Seq[int]) error {

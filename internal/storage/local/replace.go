@@ -233,10 +233,14 @@ func (t *folderTarget) move() (err error) {
 			}
 		}
 	}
-	for _, name := range []string{storage.LedgerFolder, storage.MarkFile} {
-		if err := os.RemoveAll(filepath.Join(s.Draft, name)); err != nil {
+	if ledger := filepath.Join(s.Draft, storage.LedgerFolder); os.RemoveAll(ledger) != nil {
+		// A rank may have saved a last checkpoint meanwhile.
+		if err := os.RemoveAll(ledger); err != nil {
 			return err
 		}
+	}
+	if err := os.Remove(filepath.Join(s.Draft, storage.MarkFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
 	if err = s.Do(); errors.Is(err, fs.ErrExist) && !s.Replace { // another job was quicker
 		return storage.Exists(t.Place(t.name))

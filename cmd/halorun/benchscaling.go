@@ -141,6 +141,7 @@ func parseScaling(ctx context.Context, c, jobLine *cli.Context, o *runOptions) (
 		here.np = ranks
 		l := o.Launch
 		l.Spares = nil
+		l.Fleet = launcher.NewFleet()          // a shared one would add the hosts of earlier runs
 		l.Hosts, l.Placement, _ = here.place() // parseJob has reported any error
 		for _, spare := range o.Launch.Spares {
 			l.Spares, l.Hosts = append(l.Spares, len(l.Hosts)), append(l.Hosts, o.Launch.Hosts[spare])

@@ -42,6 +42,20 @@ func TestClusterScaling(t *testing.T) {
 	if page := l.Read("h1", l.Shared("scaling/report.html")); !bytes.Contains(page, []byte("<dd>h3: ")) {
 		t.Error("the page does not say which hosts there were")
 	}
+
+	// The hosts of one run do not join the next, although its job lasts long enough for that.
+	l.Write(l.Shared("job.yaml"), []byte("input: /tmp/in.ppm\noutput: /tmp/out.ppm\nops: ['exec:command=sleep 1; cat']\n"), 0o644)
+	measured := l.Halorun("h1", "bench", "scaling", "--host", "h1,h2", "--repeat", "1", "--json", "--out", l.Shared("scaling"), "--job", l.Shared("job.yaml"))
+	study, err := parseStudy(measured.Stdout)
+	if err != nil || len(study.Points) != 2 {
+		t.Fatalf("%+v, %v", measured, err)
+	}
+	for _, p := range study.Points {
+		if p.Runs[0].Ranks != p.Ranks {
+			t.Errorf("the run for %d ranks had %d", p.Ranks, p.Runs[0].Ranks)
+		}
+	}
+
 	// Two names of the same machine count as one host.
 	e := l.Halorun("h1", "bench", "scaling", "--host", "h2:1,10.77.0.2:1", "--ranks", "2", "--repeat", "1", "--json", "--quiet", "--out", l.Shared("scaling"), "/tmp/in.ppm", "invert")
 	s, err := parseStudy(e.Stdout)

@@ -161,7 +161,7 @@ func emptyOutput(t testing.TB, format string) ranks.File {
 func content(t testing.TB, path string) (all []byte) {
 	t.Helper()
 	if err := filepath.WalkDir(path, func(name string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() || e.Name() == storage.MarkFile {
+		if err != nil || e.IsDir() || storage.LeftOut(strings.TrimPrefix(name, path+"/")) {
 			return err
 		}
 		b, err := os.ReadFile(name)

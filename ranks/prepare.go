@@ -82,7 +82,7 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 	if known.Input.Readers, err = group.Gather(ctx, r.world, reads); err != nil {
 		return fmt.Errorf("collect the file access of all ranks: %w", err)
 	}
-	idle, err := r.findIdle(ctx)
+	idle, err := r.job.findIdle(ctx, r.world)
 	if err != nil {
 		return fmt.Errorf("collect the free CPUs of all ranks: %w", err)
 	}

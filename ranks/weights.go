@@ -41,21 +41,21 @@ func servingWeights(p *recipe.Image, readers []bool, head, threads int, inputByt
 
 // findIdle gives the head the members that should get no rows: crowded ranks for which their host
 // has no CPU left. All members call it.
-func (r *Rank) findIdle(ctx context.Context) (byMember []bool, err error) {
-	if len(r.job.Crowded) == 0 || !r.world.Spread() {
+func (j Job) findIdle(ctx context.Context, g *group.Group) (byMember []bool, err error) {
+	if len(j.Crowded) == 0 || !g.Spread() {
 		return nil, nil
 	}
 
 	// Ranks with a slot get CPUs first, and then the crowded ones in their order.
-	self, before := r.world.Rank(), 0
-	for rank := range r.world.Staying() {
-		comesFirst := rank < self || !slices.Contains(r.job.Crowded, rank)
-		if comesFirst && r.world.Host(rank) == r.world.Host(self) {
+	self, before := g.Rank(), 0
+	for rank := range g.Staying() {
+		comesFirst := rank < self || !slices.Contains(j.Crowded, rank)
+		if comesFirst && g.Host(rank) == g.Host(self) {
 			before++
 		}
 	}
-	isIdle := slices.Contains(r.job.Crowded, self) && before*r.job.threads() >= machine.CPUs()
-	return group.Gather(ctx, r.world, isIdle)
+	isIdle := slices.Contains(j.Crowded, self) && before*j.threads() >= machine.CPUs()
+	return group.Gather(ctx, g, isIdle)
 }
 
 // signedFiles returns how many objects in a store a byte of OUTPUT's pixels makes, if OUTPUT is a folder.

@@ -1,6 +1,6 @@
 module halorun/kernels/_asm
 
-go 1.26
+go 1.26.4
 
 require github.com/mmcloughlin/avo v0.5.0
 

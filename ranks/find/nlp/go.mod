@@ -1,6 +1,6 @@
 module halorun/ranks/find/nlp
 
-go 1.26.0
+go 1.26.4
 
 require (
 	github.com/james-bowman/nlp v0.0.0-20210511120306-26d441fa0ded

@@ -2,7 +2,7 @@
 
 CHECKS := lint test-programs test-packages test-race test-posix test-processors check-darwin
 .NOTPARALLEL:
-.PHONY: check tools $(CHECKS) build-posix test-nlp test-vectors test-kernels test-kubernetes test-long soak
+.PHONY: check tools $(CHECKS) build-posix test-nlp test-vectors test-kernels test-kubernetes explore soak
 
 # Results are not cached, since each run tests other random samples. 'make lint' runs 'go vet'.
 TIMEOUT ?= 60m
@@ -105,8 +105,9 @@ sample-neon:
 
 # 'make check' leaves out the targets below.
 
-test-long: ## run one PART of the long tests, or list the parts
-	@HALORUN_TEST_PROGRAM='$(abspath $(BIN))' GO='$(GO)' .ci/test-long $(PART)
+MINUTES ?= 60
+explore: build ## spend some MINUTES on fuzzing, new seeds and the race detector; ONLY chooses tests
+	@HALORUN_TEST_PROGRAM='$(abspath $(BIN))' $(GO) run ./internal/testutil/explore -minutes '$(MINUTES)' -only '$(value ONLY)'
 
 test-kubernetes: image ## apply the manifests with real pods, as root
 	HALORUN_TEST_IMAGE="$(ARCHIVE)" .ci/tools kubernetes $(CHECK) -tags=$(TAGS),kubernetes ./cmd/tests/kubernetes

@@ -189,7 +189,7 @@ func reductions(ctx context.Context, w *comm.World, count int) error {
 
 // TestCollectives checks every number of ranks up to 9. A sample has the large messages only for three of them.
 func TestCollectives(t *testing.T) {
-	withLarge := testsample.Some(t, []int{2, 3, 4, 5, 6, 7, 8, 9}, func(n int) []string { return []string{fmt.Sprint(n <= 3)} })
+	withLarge := testsample.Cover(t, []int{2, 3, 4, 5, 6, 7, 8, 9}, func(n int) []string { return []string{fmt.Sprint(n <= 3)} })
 	for _, memory := range []bool{false, true} {
 		for n := 1; n <= 9; n++ {
 			if memory && n%3 != 2 {

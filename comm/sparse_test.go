@@ -29,10 +29,7 @@ func shift(ctx context.Context, w *comm.World, d int) error {
 // TestSparseConnections makes the calls of a blur, and counts the connections.
 func TestSparseConnections(t *testing.T) {
 	// Not parallel: hundreds of ranks would starve tests that have deadlines.
-	worlds := []int{2, 3, 7, 18, 65}
-	if testsample.Long() {
-		worlds = append(worlds, 257)
-	}
+	worlds := []int{2, 3, 7, 18, 64 + int(testsample.Seed(t)%200)}
 	for _, n := range worlds {
 		hub := []int{0, n / 2, n - 1}[n%3]
 		var ends atomic.Int64

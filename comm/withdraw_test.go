@@ -13,7 +13,6 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
-	"halorun/internal/testutil/testsample"
 )
 
 // TestWithdraw lets each rank withdraw at a random moment, round after round on the same links. Received
@@ -22,9 +21,6 @@ func TestWithdraw(t *testing.T) {
 	t.Parallel()
 	const n = 3
 	rounds := comm.Tag(12)
-	if testsample.Long() {
-		rounds = 40
-	}
 	sizes := []int{1, 3000, 200 << 10, 700 << 10}
 	message := func(tag comm.Tag, i int) []byte {
 		return bytes.Repeat([]byte{byte(i)}, sizes[(int(tag)/2+i)%len(sizes)])

@@ -267,7 +267,7 @@ func TestHysteresis(t *testing.T) {
 	features := func(s setup) []string {
 		return []string{s.image + s.room, s.image + s.owner, fmt.Sprint(s.owner, s.room, s.ranks)}
 	}
-	for _, s := range testsample.Some(t, all, features) {
+	for _, s := range testsample.Cover(t, all, features) {
 		labels := images[s.image]
 		of := make([]int, len(labels))
 		for y := range of {

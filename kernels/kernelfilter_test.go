@@ -51,7 +51,6 @@ func kernelText(size int, entry func(i, j int) float64) string {
 // Rows of several strips, and hundreds of bands, give the reference's result on every path. With -short it checks
 // each operation with one type and one shape.
 func TestFiltersOfLongRows(t *testing.T) {
-	testsample.NotIn(t, "avx2", "go", "purego", "nehalem") // it runs every path itself
 	ops := []string{
 		"blur:size=3", "blur:size=9", "blur:size=13", "box:size=5", "box:size=9", "box:size=35", "emboss", "unsharp:threshold=3",
 		"unsharp:amount=90", "bilateral:d=3", "conv:kernel=0.1 0 0.3;0.2 -0.7 0;0 1 0.05,delta=3", "conv:kernel=1 -2 3 0 500",

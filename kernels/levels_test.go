@@ -24,7 +24,6 @@ func histogramOf(t *tally) *histogram {
 
 // TestTally counts rows of all lengths and types, and finds their extremes. With -short it draws a fifth.
 func TestTally(t *testing.T) {
-	testsample.NotIn(t, "nehalem") // to save time under emulation
 	rng := rand.New(rand.NewPCG(3, 3))
 	memory := simdtest.Fenced(t, 4*150, false)
 	step := 1
@@ -56,7 +55,6 @@ func TestTally(t *testing.T) {
 
 // TestTallyIsWide checks that counts may exceed the range of a counter of words.
 func TestTallyIsWide(t *testing.T) {
-	testsample.NotIn(t, "nehalem") // to save time under emulation
 	tally := newTally(Pixel{}, false)
 	row := make([]byte, 1<<10)
 	tally.add(row[:0])

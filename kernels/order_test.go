@@ -39,7 +39,6 @@ func awkwardImage(rng *rand.Rand, s Shape, pixel Pixel) typedImage {
 // Operations that compare samples give the bits of their reference on all paths: with NaNs, both zeros,
 // missing samples, and pixels that are larger than registers and strips.
 func TestOrderBits(t *testing.T) {
-	testsample.NotIn(t, "avx2", "go", "purego", "nehalem") // it runs every path itself
 	type test struct {
 		op    string
 		pixel Pixel

@@ -9,7 +9,7 @@ import (
 
 // TestStageMemory checks that a pipeline does not need more memory than Stage.Memory returns.
 func TestStageMemory(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	testsample.AnyProcessor(t)
 	for _, ops := range [][]string{
 		{"invert"}, {"blur:size=5"}, {"blur:size=31"}, {"blur:size=301"}, {"blur:size=1023"}, {"sharpen", "sketch", "heatmap"}, {"hsv"},

@@ -47,7 +47,6 @@ func TestBrightness(t *testing.T) {
 // TestDeepRows checks that all paths give the same bytes for 16 bits and floats: at all lengths around
 // the blocks, between fences, and with NaN, infinities and both zeros.
 func TestDeepRows(t *testing.T) {
-	testsample.NotIn(t, "avx2", "go", "purego", "nehalem") // it runs every path itself
 	defer func(chosen simd.Path) { vec.Path = chosen }(vec.Path)
 	const longest = 132
 	stride := 1

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"halorun/internal/testutil/testsample"
 	"halorun/kernels/internal/vec"
 	"halorun/kernels/internal/vectest"
 	"halorun/kernels/simd"
@@ -14,7 +13,6 @@ import (
 
 // TestHalves compares the routines that halve rows of larger samples with the portable code.
 func TestHalves(t *testing.T) {
-	testsample.NotIn(t, "avx2", "go", "purego", "nehalem") // it runs every path itself
 	for _, check := range []func(*testing.T, simd.Path){halvesArePortable[uint16], halvesArePortable[int16], halvesArePortable[float32]} {
 		vectest.EachVectorPath(t, check)
 	}

@@ -14,7 +14,7 @@ import (
 
 // TestLargestSizes checks windows that are much larger than the image.
 func TestLargestSizes(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	testsample.AnyProcessor(t)
 	rng := rand.New(rand.NewPCG(7, 7))
 	type window struct {
@@ -30,7 +30,7 @@ func TestLargestSizes(t *testing.T) {
 			all = append(all, window{op, s})
 		}
 	}
-	for _, w := range testsample.Some(t, all, func(w window) []string { return []string{w.op, fmt.Sprint(w.shape)} }) {
+	for _, w := range testsample.Cover(t, all, func(w window) []string { return []string{w.op, fmt.Sprint(w.shape)} }) {
 		rows := vectest.Noisy(rng, vec.Shape(w.shape))
 		got, _ := runChain(t, []string{w.op}, rows, w.shape)
 		if diff := vectest.Difference(got, reference(t, []string{w.op}, rows, w.shape)); diff != "" {

@@ -47,9 +47,6 @@ func TestSameBytesWhileCarrying(t *testing.T) {
 		"median exec:command=a,block=20,halo=2,type=uint8,bands=1 threshold components calc:expr=b1-p[3]",
 	}
 	cases := uint64(len(chains))
-	if testsample.Long() {
-		cases = testsample.Share[uint64](400)
-	}
 	first := testsample.Seed(t)
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

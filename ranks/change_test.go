@@ -117,10 +117,7 @@ func newChanging(t *testing.T, job ranks.Job) *changing {
 func TestChangesCostNothing(t *testing.T) {
 	t.Parallel()
 	cases := uint64(12)
-	switch {
-	case testsample.Long():
-		cases = testsample.Share[uint64](3000)
-	case testing.Short():
+	if testing.Short() {
 		cases = 3
 	}
 	in := filepath.Join(t.TempDir(), "in.ppm")

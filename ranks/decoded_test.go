@@ -40,9 +40,7 @@ func TestEachChunkIsDecodedOnce(t *testing.T) {
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
 	testImage(t, ppm, width, height, 3, 3)
 	cases, seed := 8, testsample.Seed(t)
-	if testsample.Long() {
-		cases = testsample.Share(500)
-	} else if testing.Short() {
+	if testing.Short() {
 		cases = 1
 	}
 	for i, file := range []struct {

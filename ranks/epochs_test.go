@@ -170,10 +170,7 @@ func (d *disaster) mustAddUp(t *testing.T, done bool) {
 func TestDeathsDoNotMatter(t *testing.T) {
 	t.Parallel()
 	cases := uint64(60)
-	switch {
-	case testsample.Long():
-		cases = testsample.Share[uint64](3000)
-	case testing.Short():
+	if testing.Short() {
 		cases = 15
 	}
 	first := testsample.Seed(t)

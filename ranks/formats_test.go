@@ -73,9 +73,6 @@ func TestFormats(t *testing.T) {
 	ops := []string{"edges:low=20,high=60", "blur:size=5"}
 	colour := []string{"blur:size=9"}
 	all, step := inputs(t, t.TempDir()), len(setups)
-	if testsample.Long() {
-		step = 1
-	}
 	turn := int(testsample.Seed(t) % 1000)
 	for f, format := range []string{"pam", "npy", "raw", "rgb", "gray"} {
 		for c, ops := range [][]string{ops, colour} {

@@ -24,9 +24,6 @@ func renumber(b worker.Block, result []byte) {
 func TestLabelsOfUserCode(t *testing.T) {
 	t.Parallel()
 	cases := uint64(4)
-	if testsample.Long() {
-		cases = testsample.Share[uint64](1000)
-	}
 	in, first := filepath.Join(t.TempDir(), "in.ppm"), testsample.Seed(t)
 	testImage(t, in, 67, 90, 3, 4)
 	for seed := first; seed < first+cases; seed++ {

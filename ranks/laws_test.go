@@ -214,7 +214,7 @@ func TestSameBytes(t *testing.T) {
 	images := []struct{ width, height, channels int }{{67, 90, 3}, {64, 5, 3}, {1, 130, 1}, {131, 1, 3}, {40, 71, 1}}
 	sizes := []int{1, 2, 3, 4, 5, 7, 8}
 	tiles := []int{1, 2, 7, 64, 0}
-	long := testsample.Long()
+	turn := int(testsample.Seed(t) % 1000)
 	var paths []string
 	type output struct {
 		testImage, chain int
@@ -230,7 +230,7 @@ func TestSameBytes(t *testing.T) {
 			}
 		}
 	}
-	outputs = testsample.Some(t, outputs, func(o output) []string {
+	outputs = testsample.Cover(t, outputs, func(o output) []string {
 		return []string{fmt.Sprint("picture ", o.testImage, o.format), fmt.Sprint("chain ", o.chain)}
 	})
 	for _, o := range outputs {
@@ -239,11 +239,10 @@ func TestSameBytes(t *testing.T) {
 			t.Parallel()
 			job := ranks.Job{Input: ranks.File{Name: paths[i], Path: paths[i]}, Recipe: recipe.Recipe{Ops: ops, Format: o.format}}
 			want := run(t, job, setup{size: 1})
-			// Vary sizes and tile heights with the chain, so that all pairs occur. A long run
-			// checks every pair with every chain.
+			// Vary sizes and tile heights with the chain, so that all pairs occur.
 			for k, n := range sizes {
 				for l, tileRows := range tiles {
-					if !long && l != (k+j+i)%len(tiles) {
+					if l != (turn+k+j+i)%len(tiles) {
 						continue
 					}
 					s := setup{
@@ -280,7 +279,7 @@ func TestAnyHead(t *testing.T) {
 		}
 	}
 	features := func(c test) []string { return []string{fmt.Sprint(c.Format, c.Ops), fmt.Sprint(c.size, c.head)} }
-	for _, c := range testsample.Some(t, all, features) {
+	for _, c := range testsample.Cover(t, all, features) {
 		t.Run(fmt.Sprint(features(c)), func(t *testing.T) {
 			t.Parallel()
 			job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: c.Recipe}

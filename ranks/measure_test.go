@@ -38,9 +38,6 @@ func measuringUnder(t *testing.T, in ranks.File, labels string) ranks.Job {
 func TestSameMeasurements(t *testing.T) {
 	t.Parallel()
 	cases := uint64(3)
-	if testsample.Long() {
-		cases = testsample.Share[uint64](600)
-	}
 	ppm, png := filepath.Join(t.TempDir(), "in.ppm"), filepath.Join(t.TempDir(), "in.png")
 	testImage(t, ppm, 22, 90, 3, 4)
 	must(t, os.WriteFile(png, run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Format: "png"}}, setup{size: 1}), 0o666))

@@ -52,9 +52,7 @@ func must(t *testing.T, err error) {
 func TestSamePyramid(t *testing.T) {
 	t.Parallel()
 	cases, first := uint64(30), testsample.Seed(t)
-	if testsample.Long() {
-		cases = testsample.Share[uint64](2000)
-	} else if testing.Short() {
+	if testing.Short() {
 		cases = 8
 	}
 	for seed := first; seed < first+cases; seed++ {

@@ -55,24 +55,19 @@ func TestRemoteBytesOnce(t *testing.T) {
 	const header = 80 << 10
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
 	testImage(t, ppm, 600, 2000, 3, 3)
-	cases, rng := 1, rand.New(rand.NewPCG(testsample.Seed(t), 0))
-	if testsample.Long() {
-		cases = testsample.Share(100)
-	}
+	rng := rand.New(rand.NewPCG(testsample.Seed(t), 0))
 	for _, in := range []string{ppm, inBlocks(t, ppm, "-t -w 64 -l 48 -p separate"), inBlocks(t, ppm, "-c none -t -w 128 -l 128")} {
 		st, err := os.Stat(in)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for range cases {
-			job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Format: []string{"jpeg", "ppm"}[rng.IntN(2)]}}
-			job.Ops = [][]string{{"blur"}, {"rotate:angle=90"}, {"rotate:angle=180"}}[rng.IntN(3)]
-			want, store := run(t, job, setup{size: 1}), new(remoteStore)
-			job.Input.Store = store
-			s := setup{size: 1 + rng.IntN(5), threads: 1 + rng.IntN(3), hosts: rng.IntN(2), tight: rng.IntN(3) == 0, stream: rng.IntN(3) == 0}
-			if got := run(t, job, s); !bytes.Equal(got, want) || store.bytes.Load() > st.Size()+int64(s.size+1)*header {
-				t.Errorf("%s to %s, %+v: same bytes: %v; %d of %d bytes read", job.Ops, job.Format, s, bytes.Equal(got, want), store.bytes.Load(), st.Size())
-			}
+		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Format: []string{"jpeg", "ppm"}[rng.IntN(2)]}}
+		job.Ops = [][]string{{"blur"}, {"rotate:angle=90"}, {"rotate:angle=180"}}[rng.IntN(3)]
+		want, store := run(t, job, setup{size: 1}), new(remoteStore)
+		job.Input.Store = store
+		s := setup{size: 1 + rng.IntN(5), threads: 1 + rng.IntN(3), hosts: rng.IntN(2), tight: rng.IntN(3) == 0, stream: rng.IntN(3) == 0}
+		if got := run(t, job, s); !bytes.Equal(got, want) || store.bytes.Load() > st.Size()+int64(s.size+1)*header {
+			t.Errorf("%s to %s, %+v: same bytes: %v; %d of %d bytes read", job.Ops, job.Format, s, bytes.Equal(got, want), store.bytes.Load(), st.Size())
 		}
 	}
 }

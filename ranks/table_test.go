@@ -30,9 +30,7 @@ func withTable(t *testing.T, job ranks.Job) ranks.Job {
 func TestSameTable(t *testing.T) {
 	t.Parallel()
 	cases := uint64(10)
-	if testsample.Long() {
-		cases = testsample.Share[uint64](2000)
-	} else if testing.Short() {
+	if testing.Short() {
 		cases = 3
 	}
 	ppm, png := filepath.Join(t.TempDir(), "in.ppm"), filepath.Join(t.TempDir(), "in.png")

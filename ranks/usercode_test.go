@@ -125,9 +125,6 @@ func TestEachCallOnce(t *testing.T) {
 	must(t, os.WriteFile(png, run(t, codeJob(in, nil, "png"), setup{size: 1}), 0o666))
 	inputs, first := []string{in, png, inBlocks(t, in, "-t -w 32 -l 16")}, testsample.Seed(t)
 	cases := uint64(20)
-	if testsample.Long() {
-		cases = testsample.Share[uint64](3000)
-	}
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -199,9 +196,6 @@ func TestLossCostsABlock(t *testing.T) {
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	testImage(t, in, 12*8, 5*8, 3, 4)
 	first, cases := testsample.Seed(t), uint64(8)
-	if testsample.Long() {
-		cases = testsample.Share[uint64](1000)
-	}
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

@@ -111,9 +111,6 @@ func arrayOf(npy []byte) []byte { return npy[bytes.IndexByte(npy[10:], '\n')+11:
 func TestVolumesEqualTheirReferences(t *testing.T) {
 	t.Parallel()
 	first, cases := testsample.Seed(t), uint64(12)
-	if testsample.Long() {
-		cases = testsample.Share[uint64](300)
-	}
 	for seed := first; seed < first+cases; seed++ {
 		rng := rand.New(rand.NewPCG(seed, 53))
 		z, ops := teststack.Any(rng, 13+rng.IntN(8), []int{11, 70, 139}[rng.IntN(3)]), anyVolumeChain(rng)

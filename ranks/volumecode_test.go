@@ -107,9 +107,6 @@ func (k *trialKeeper) Try(ctx context.Context, code kernels.UserCode, b worker.B
 func TestBlocksOfVolumes(t *testing.T) {
 	t.Parallel()
 	first, cases := testsample.Seed(t), uint64(12)
-	if testsample.Long() {
-		cases = testsample.Share[uint64](600)
-	}
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

@@ -119,9 +119,6 @@ func TestTablesAlongZ(t *testing.T) {
 		{ops: "crop:z=1 threshold components", byPlane: true, dropped: true},
 	}
 	first, cases := testsample.Seed(t), uint64(len(kinds))
-	if testsample.Long() {
-		cases = testsample.Share[uint64](300)
-	}
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

@@ -28,7 +28,10 @@ func TestMain(m *testing.M) {
 		return
 	}
 	path := codec.Path(version.Target)
-	if err = errors.Join(err, os.Symlink(self, path), os.Setenv("XDG_CACHE_HOME", self+".cache")); err != nil {
+	if _, missing := os.Lstat(path); missing != nil { // the workers of a fuzz function find it
+		err = errors.Join(err, os.Symlink(self, path))
+	}
+	if err = errors.Join(err, os.Setenv("XDG_CACHE_HOME", self+".cache")); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}

@@ -62,9 +62,6 @@ func patchwork(r *rand.Rand, width, height, channels int) []byte {
 // TestBytesOfLibwebp compares the tuned encoder with the unchanged module.
 func TestBytesOfLibwebp(t *testing.T) {
 	r, cases, most := rand.New(rand.NewPCG(testsample.Seed(t), 0)), 24, 100
-	if testsample.Long() {
-		cases, most = 1000, 400
-	}
 	for i := range cases {
 		width, height, channels := 1+r.IntN(most), 1+r.IntN(most), 1+i%4
 		quality := []int{1, 100, 1 + r.IntN(100)}[i%3]

@@ -14,7 +14,7 @@ import (
 )
 
 func TestMemoryOfDeepAVIF(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	firstRow := func(name string) error {
 		r, err := open(t, "testdata/"+name, raster.Options{Request: raster.Request{MaxPixels: 1 << 26}})
 		if err != nil {
@@ -32,7 +32,7 @@ func TestMemoryOfDeepAVIF(t *testing.T) {
 
 // TestMemoryOfWebP encodes noise, which needs the most memory, with and without alpha.
 func TestMemoryOfWebP(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	noise := make([]byte, 1600*1400*4)
 	rand.NewChaCha8([32]byte{}).Read(noise)
 	path := filepath.Join(t.TempDir(), "noise")

@@ -13,7 +13,7 @@ import (
 	"halorun/internal/codec/heif"
 )
 
-func fixture(t *testing.T, name string) []byte {
+func fixture(t testing.TB, name string) []byte {
 	t.Helper()
 	b, err := os.ReadFile("testdata/" + name + ".heic")
 	if err != nil {
@@ -90,6 +90,31 @@ func TestTilesEqualLibheif(t *testing.T) {
 			if !compareDecoders(t, file, false) {
 				t.Fatal("it is refused")
 			}
+		}
+	})
+}
+
+// FuzzDecode covers package hevc and the painting of its tiles. They run outside the sandbox of WebAssembly.
+func FuzzDecode(f *testing.F) {
+	for _, name := range []string{"stream420", "stream422", "stream444", "streamgrey", "streamlossless", "tiles", "deep", "alpha"} {
+		f.Add(fixture(f, name))
+	}
+	f.Fuzz(func(t *testing.T, file []byte) {
+		m, err := heif.Parse(io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file))), int64(len(file)))
+		if err != nil || m.Codec == "avif" || m.ModuleMemory() > 256<<20 {
+			return
+		}
+		p := decodeTiles(m, m.Alpha)
+		if p == nil {
+			return
+		}
+		defer p.memory.Free()
+
+		var whole, last band
+		p.newPainter()(whole.rows(3*p.width, p.height), 0)
+		p.newPainter()(last.rows(3*p.width, 1), p.height-1)
+		if !bytes.HasSuffix(whole.bytes, last.bytes) {
+			t.Error("the last row alone differs from that of the whole image")
 		}
 	})
 }

@@ -12,7 +12,7 @@ import (
 
 // TestBenchComm runs an odd number of ranks beside a peer that fails, and one rank beside Open MPI.
 func TestBenchComm(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	run := func(t *testing.T, ranks, path string) (rows []commRow) {
 		c := harness.Command(t, "bench", "comm", "-n", ranks, "--duration", "1us", "--launch-timeout", "3m", "--json")

@@ -16,7 +16,7 @@ import (
 // machine behind a program that takes the place of ssh. That host gets halorun-codec only for such
 // images.
 func TestCodec(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	program := harness.Built(t)
 	dir := t.TempDir()

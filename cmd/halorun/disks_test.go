@@ -19,7 +19,7 @@ import (
 // If the disk is full, has no free inodes or is read-only, the job continues without checkpoints
 // and prints one line.
 func TestCheckpointsOnBadDisks(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	for options, why := range map[string]unix.Errno{"size=8k": unix.ENOSPC, "nr_inodes=4": unix.ENOSPC, "": unix.EROFS} {
 		for _, ext := range []string{"ppm", "png"} {
@@ -146,7 +146,7 @@ func fill(path string) error {
 // With --fsync, a job fails if the disk accepts data but loses it later. The lost tiles do not
 // count as done.
 func TestDiskThatLosesWrites(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	below := tmpfs(t, "size=8m")
 	disk := filepath.Join(below, "disk")

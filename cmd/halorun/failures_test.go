@@ -119,7 +119,7 @@ func (l loss) flags() []string {
 // nothing is left behind. Only tiles that were in progress or not stored are computed again.
 func TestFailures(t *testing.T) {
 	t.Parallel()
-	for _, c := range testsample.Some(t, allLosses(), loss.features) {
+	for _, c := range testsample.Cover(t, allLosses(), loss.features) {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			t.Parallel()
 			f := newFaultyJob(t, c.format)
@@ -166,7 +166,7 @@ func TestTooManyRestarts(t *testing.T) {
 
 // A rank is replaced even if the kernel does not let it be killed.
 func TestFrozenRank(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	const root = "/sys/fs/cgroup/freezer"
 	if _, err := os.Stat(root); err != nil || os.Geteuid() != 0 {
@@ -267,7 +267,7 @@ func TestStreamOutlivesItsHead(t *testing.T) {
 			all = append(all, stream{format, at})
 		}
 	}
-	for _, s := range testsample.Some(t, all, func(s stream) []string { return []string{s.format, s.at} }) {
+	for _, s := range testsample.Cover(t, all, func(s stream) []string { return []string{s.format, s.at} }) {
 		f := newFaultyJob(t, s.format)
 		cmd := harness.Command(t, slices.Concat([]string{
 			"run", "-n", "3", "--tile-rows", "16", "--format", s.format, "--inject", "kill:rank=0,at=" + s.at,

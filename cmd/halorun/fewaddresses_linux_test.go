@@ -13,9 +13,9 @@ import (
 
 // Under 'ulimit -v', an image that needs more memory gets one line, not the output of Go's runtime.
 func TestFewAddresses(t *testing.T) {
-	testsample.Thorough(t)
-	if testsample.Long() {
-		t.Skip("the race detector needs terabytes of addresses")
+	testsample.Slow(t)
+	if testsample.Racing() {
+		testsample.Skip(t, "the race detector needs terabytes of addresses")
 	}
 	t.Parallel()
 	dir := t.TempDir()

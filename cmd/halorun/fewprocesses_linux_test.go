@@ -14,7 +14,7 @@ import (
 
 // If the user may start only a few processes, the error is one line, not the output of Go's runtime.
 func TestFewProcesses(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	// A user without other processes: for root another one, and for others one of a namespace.
 	const user = 4713
 	as := &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: user, Gid: user}}

@@ -79,7 +79,7 @@ func TestIndexSameBytes(t *testing.T) {
 }
 
 func TestIndexKilled(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	l := harness.NewFolder(t, 2)
 	l.Run(0, "index photos x")
@@ -108,7 +108,7 @@ func TestIndexKilled(t *testing.T) {
 }
 
 func TestIndexUpdate(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	l := harness.NewFolder(t, 2)
 	l.Run(0, "index --update photos x")
@@ -167,7 +167,7 @@ func TestIndexMistakes(t *testing.T) {
 }
 
 func TestIndexScale(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	l := harness.NewFolder(t, 1)
 	a := album(l.Dir)

@@ -16,7 +16,7 @@ import (
 // The launcher computes a small image itself, with the same bytes and report keys as ranks. Flags
 // for ranks start ranks.
 func TestSmallImagesNeedNoRanks(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	in := filepath.Join(dir, "in.ppm")

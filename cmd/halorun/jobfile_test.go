@@ -352,7 +352,7 @@ func TestRepeatedValues(t *testing.T) {
 // Each flag of each command has an environment variable. An error names the variable, or the line
 // of the job file, with the wrong value.
 func TestWrongVariables(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	inOwnFolders(t)
 	wrong := map[string]string{
 		"np": "0", "hostfile": "nowhere.txt", "host": ",", "map-by": "x", "oversubscribe": "maybe", "threads": "0", "tile-rows": "-1", "quality": "0", "subsampling": "422", "dpi": "0", "timeout": "0s",

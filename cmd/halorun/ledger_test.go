@@ -115,7 +115,7 @@ func TestResume(t *testing.T) {
 			all = append(all, resumed{format, d})
 		}
 	}
-	for _, c := range testsample.Some(t, all, func(c resumed) []string { return []string{c.format, c.damage.name} }) {
+	for _, c := range testsample.Cover(t, all, func(c resumed) []string { return []string{c.format, c.damage.name} }) {
 		t.Run(c.format+"/"+c.damage.name, func(t *testing.T) {
 			t.Parallel()
 			f := newFaultyJob(t, c.format)
@@ -290,7 +290,7 @@ func TestCheckpointsAreGivenUp(t *testing.T) {
 
 // If the disk of OUTPUT is full or broken, the job ends, and its finished tiles can be resumed.
 func TestBadDiskIsResumable(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	for what, why := range member.DiskErrors {
 		for _, format := range []string{"ppm", "png"} {

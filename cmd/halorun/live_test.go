@@ -351,7 +351,7 @@ func asExit(err error, exit **exec.ExitError) bool {
 // The progress in the JSON stream never decreases, even after losses, and is complete only at the
 // end. Each line is JSON.
 func TestProgressOverLosses(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	in := filepath.Join(dir, "in.ppm")

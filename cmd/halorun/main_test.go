@@ -50,7 +50,7 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"status": status0, "names": names, "clean": clean, "need": need, "thorough": thorough,
+			"status": status0, "names": names, "clean": clean, "need": need, "slow": slow,
 		},
 	})
 }
@@ -60,9 +60,9 @@ func need(ts *testscript.TestScript, _ bool, tools []string) {
 	testsample.Need(ts.Value("t").(testing.TB), tools...)
 }
 
-// thorough implements "thorough", as testsample.Thorough does.
-func thorough(ts *testscript.TestScript, _ bool, _ []string) {
-	testsample.Thorough(ts.Value("t").(testing.TB))
+// slow implements "slow", as testsample.Slow does.
+func slow(ts *testscript.TestScript, _ bool, _ []string) {
+	testsample.Slow(ts.Value("t").(testing.TB))
 }
 
 // status0 implements "status N command args...": the exit status must be N and stdout empty. If N

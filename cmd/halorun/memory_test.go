@@ -35,7 +35,7 @@ func TestParseSize(t *testing.T) {
 // TestMemory checks that no process of a job uses more than --memory, even with operations that
 // decide over the whole image, and that the result is the same.
 func TestMemory(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	exe := harness.Built(t) // the race detector would need several times as much memory

@@ -73,7 +73,7 @@ func (j *orderedJob) order(verb, hosts string, want int) {
 const endlessJob = "run in.ppm out.ppm invert --tile-rows 1 --inject slow:at=compute"
 
 func TestOrders(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	for name, line := range map[string]string{
 		"run": endlessJob + " --no-history --checkpoint off", "serve": "serve --listen 127.0.0.1:0 --data-dir data",

@@ -204,7 +204,7 @@ func TestServeSIGTERM(t *testing.T) {
 // TestServeKills checks that every accepted image ends once, as done or failed, whatever is killed.
 func TestServeKills(t *testing.T) {
 	testsample.Linux(t)
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	seed := testsample.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 12))

@@ -17,7 +17,7 @@ import (
 // TestShapesMemory applies every operation that changes an image's shape to 140 megapixels, of
 // which no process may hold more than 64 MiB. A sample has one operation for each way of reading INPUT.
 func TestShapesMemory(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	exe := harness.Built(t)
@@ -58,7 +58,7 @@ func TestShapesMemory(t *testing.T) {
 		{"areas", "rotate:angle=3", [2]int{width, height}},
 		{"areas", "affine:matrix=0.1 0 0;0 0.1 0,width=1400,height=1000", [2]int{1400, 1000}},
 	}
-	for _, c := range testsample.Some(t, changes, func(c change) []string { return []string{c.reads} }) {
+	for _, c := range testsample.Cover(t, changes, func(c change) []string { return []string{c.reads} }) {
 		op, want := c.op, c.want
 		report := filepath.Join(dir, "report.json")
 		args := []string{"run", "-n", "2", "--memory", "64MiB", "--checkpoint", "off", "--scratch-dir", dir, "--report", report, "--format", "pgm", in, "-"}

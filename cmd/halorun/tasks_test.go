@@ -104,7 +104,7 @@ func TestTasksThatDoNotFit(t *testing.T) {
 
 // A requeued job continues if it sees its checkpoints. Either way, its earlier starts leave nothing.
 func TestRequeue(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	for _, shared := range []bool{true, false} {
 		f := newFaultyJob(t, "ppm")
@@ -147,7 +147,7 @@ func TestSaveSignal(t *testing.T) {
 
 // Without --cluster, tasks and allocations work as single jobs, but one line names the flag.
 func TestFlagIsNamed(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	f := newFaultyJob(t, "ppm")
 	named := func(all ...*harness.Followed) (lines int) {

@@ -13,7 +13,7 @@ import (
 
 // A job follows its hostfile. It can be resumed whatever has become of the file, and with other hosts.
 func TestWatchHostfile(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	j := newOrderedJob(t)
 	if got := exitCode(t, j.begin(endlessJob+" --watch-hostfile")); got != exitUsage {

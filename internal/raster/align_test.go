@@ -79,9 +79,6 @@ func mapOf(width, height int, crs string, transform ...float64) view.Grid {
 func TestAlignmentEqualsGDALWarp(t *testing.T) {
 	testsample.Need(t, "python:osgeo")
 	dir, seed, count := t.TempDir(), testsample.Seed(t), 30
-	if testsample.Long() {
-		count = 1000
-	}
 	if out, err := exec.Command("/usr/bin/python3", "testdata/warps.py", dir, fmt.Sprint(seed), fmt.Sprint(count)).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

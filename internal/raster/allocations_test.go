@@ -1,7 +1,3 @@
-// The race detector changes what is allocated.
-
-//go:build !race
-
 package raster
 
 import (
@@ -10,10 +6,15 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
+
+	"halorun/internal/testutil/testsample"
 )
 
 // Rows longer than the buffer are read in pieces. Neither long rows nor many rows take more memory.
 func TestConversionInPieces(t *testing.T) {
+	if testsample.Racing() {
+		testsample.Skip(t, "the race detector changes what is allocated")
+	}
 	files := map[string]struct {
 		options   Options
 		header    string

@@ -70,7 +70,7 @@ var keepingAll = samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedA
 
 // Scenes with shuffled bands, shifted places, other containers and other marks for holes combine like the plain ones.
 func TestStorageDoesNotMatterInProjections(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(testsample.Seed(t), 0))
 	for trial := range 36 {

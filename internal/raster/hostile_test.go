@@ -329,7 +329,7 @@ func TestTrailingBytesAreIgnored(t *testing.T) {
 
 // Random changes lead to an error or to some image, never to a panic.
 func TestFlippedBytes(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, f := range fixtures(t) {

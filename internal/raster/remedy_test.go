@@ -85,7 +85,7 @@ func TestRemoteFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if name, _ := Recognise(openFile(t, f.path()).source.Describe().File.File, Options{}); Named(name).Reads.NeedsProgram() && !testsample.Long() {
+		if name, _ := Recognise(openFile(t, f.path()).source.Describe().File.File, Options{}); Named(name).Reads.NeedsProgram() && testing.Short() {
 			continue
 		}
 		want := readAll(t, openFile(t, f.path())).data

@@ -97,9 +97,6 @@ func readInThreads(r *Reader, threads int) ([]byte, error) {
 
 func TestVRTEqualsGDAL(t *testing.T) {
 	count := 20
-	if testsample.Long() {
-		count = 1000
-	}
 	compareWithGDAL(t, "mosaics.py", testsample.Seed(t), count, func(_ dtype.Type, got, want []byte) bool { return bytes.Equal(got, want) })
 }
 

@@ -216,7 +216,7 @@ func TestAnyContainerIsLikeAnyOther(t *testing.T) {
 			}
 		}
 	}
-	routes = testsample.Some(t, routes, func(r route) []string { return []string{fmt.Sprint(r.seed, r.from), r.from + " " + r.to} })
+	routes = testsample.Cover(t, routes, func(r route) []string { return []string{fmt.Sprint(r.seed, r.from), r.from + " " + r.to} })
 	for seed := range uint64(images) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		image, ops := randomImage(t, rng, metadata.Kind(seed%3))

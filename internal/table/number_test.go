@@ -22,9 +22,6 @@ func TestAppendInt(t *testing.T) {
 
 func TestFloatsEqualThoseOfStrconv(t *testing.T) {
 	rng, rounds := rand.New(rand.NewPCG(testsample.Seed(t), 0)), 20_000
-	if testsample.Long() {
-		rounds *= 500
-	}
 	for range rounds {
 		n := int64(rng.Uint64()) >> rng.IntN(64)
 		// Few binary digits give ties, and few decimal digits give short texts.

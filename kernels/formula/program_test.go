@@ -86,7 +86,7 @@ func TestMachineEqualsPixel(t *testing.T) {
 	const width = 35
 	best, memory := path, simdtest.Fenced(t, width*8*8, false)
 	defer func() { path = best }()
-	rounds, rng := testsample.Rounds(t, 1500, 5, 1)
+	rounds, rng := testsample.Rounds(t, 1500)
 	numbers := []float64{0, 0, 1, 3, 3, -7, 2.5, 255, 1<<24 + 1, 1<<32 - 1, 1<<32 - 2, -1 << 31, 1e30, math.NaN(), math.Inf(1)}
 	for range rounds {
 		inputs := []Input{{Bands: 2}, {Name: "p", Bands: 2}, {Name: "q", Bands: 1}}

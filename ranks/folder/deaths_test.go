@@ -17,10 +17,7 @@ import (
 func TestDeathsDoNotMatter(t *testing.T) {
 	t.Parallel()
 	cases := uint64(40)
-	switch {
-	case testsample.Long():
-		cases = testsample.Share[uint64](2000)
-	case testing.Short():
+	if testing.Short() {
 		cases = 10
 	}
 	first := testsample.Seed(t)

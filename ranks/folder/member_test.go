@@ -237,7 +237,7 @@ func TestSameBytes(t *testing.T) {
 	features := func(s setup) []string {
 		return []string{fmt.Sprint(s.size, s.head), fmt.Sprint(s.large, s.onlyHeadReads)}
 	}
-	for _, s := range testsample.Some(t, all, features) {
+	for _, s := range testsample.Cover(t, all, features) {
 		t.Run(fmt.Sprintf("%+v", s), func(t *testing.T) {
 			t.Parallel()
 			out, log := t.TempDir(), journalFile(t)

@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -23,6 +24,8 @@ import (
 	"halorun/ranks/sink/upload"
 )
 
+var terapixel = flag.Bool("terapixel", false, "also simulate the job of docs/design.md")
+
 // scale is the size of a simulated job, which writes a grey COG.
 type scale struct{ ranks, threads, width, height, section int }
 
@@ -31,7 +34,7 @@ type scale struct{ ranks, threads, width, height, section int }
 func TestHeadGrowsWithTheSum(t *testing.T) {
 	const width, low, high = 1 << 15, 1 << 14, 1 << 17
 	scales := []scale{{4, 2, width, low, 2048}, {1000, 2, width, low, 2048}, {4, 2, width, high, 2048}, {1000, 2, width, high, 2048}}
-	if testsample.Long() {
+	if *terapixel {
 		scales = append(scales, scale{1000, 8, 1e6, 1e6, 0})
 	}
 	seed := testsample.Seed(t)

@@ -127,7 +127,6 @@ func (c *churn) total() (n int) {
 }
 
 // A job ends with the same bytes while hosts join, leave, are evicted and fail. Only faults cost tiles.
-// HALORUN_TEST_LONG makes it 100 changes in each job.
 func TestClusterChanges(t *testing.T) {
 	t.Parallel()
 	l := harness.NewInstalledLab(t, 5)
@@ -137,9 +136,6 @@ func TestClusterChanges(t *testing.T) {
 		go http.Serve(l.Listen(fmt.Sprint("h", i+1), "127.0.0.1:8000"), harness.CloudOf("", evicted.Load))
 	}
 	changes, tiles := 8, 400
-	if testsample.Long() {
-		changes, tiles = 100, 8000
-	}
 	rng := rand.New(rand.NewPCG(testsample.Seed(t), 0))
 	tiled := rng.IntN(2) // this job has compressed files that only the head can open
 	for job, faulty := range []map[string]bool{nil, {}} {

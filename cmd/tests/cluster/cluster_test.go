@@ -64,7 +64,7 @@ func TestClusterLaws(t *testing.T) {
 			}
 		}
 	}
-	for _, j := range testsample.Some(t, jobs, func(j job) []string { return []string{j.in, j.out, j.hosts} }) {
+	for _, j := range testsample.Cover(t, jobs, func(j job) []string { return []string{j.in, j.out, j.hosts} }) {
 		l.Must("h1", append([]string{"run", "--host", j.hosts, j.in, j.out}, strings.Fields(j.ops)...)...)
 		if got := l.Read("h1", j.out); !bytes.Equal(got, j.want) {
 			t.Errorf("%s to %s on %s: the bytes differ from those of one rank", j.in, j.out, j.hosts)
@@ -304,7 +304,7 @@ func TestClusterLaunchFailures(t *testing.T) {
 			{"crashes", "truncate -s 100000 "}, {"crashes", "dd if=/dev/zero bs=1000 seek=1000 count=3000 conv=notrunc status=none of="},
 			{"no agent", "truncate -s 0 "}, {"no agent", "echo echo hi >"}, {"no agent", "chmod 600 "}, {"no agent", "head -c 1000000 /dev/urandom >"},
 		}
-		for _, damage := range testsample.Some(t, damages, func(d damage) []string { return []string{d.what} }) {
+		for _, damage := range testsample.Cover(t, damages, func(d damage) []string { return []string{d.what} }) {
 			l.Run("h2", "sh", "-c", damage.how+program)
 			e := l.Halorun("h1", job("h2")...)
 			if e.Status != 0 || strings.Count(e.Stderr, "\n") > 1 || e.Stderr != "" && !strings.Contains(e.Stderr, "h2") {

@@ -3,11 +3,11 @@ package cluster
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,6 +18,8 @@ import (
 	"halorun/launcher/job"
 	"halorun/launcher/roster"
 )
+
+var sharedOutput = flag.Bool("shared-output", false, "let all hosts see OUTPUT in TestClusterRecovery, as docs/benchmarks.md does")
 
 // recoveryOps form two stages, and the first ends with a global decision.
 var recoveryOps = []string{"blur:size=31", "edges:low=20,high=60", "blur:size=5"}
@@ -186,10 +188,11 @@ func TestClusterRecovery(t *testing.T) {
 		private bool // OUTPUT's folder exists only on h1
 	}
 	var cases []disturbed
-	for _, f := range faults {
-		cases = append(cases, disturbed{f, false}, disturbed{f, true})
+	turn := int(testsample.Seed(t) % 2)
+	for i, f := range faults {
+		cases = append(cases, disturbed{f, !*sharedOutput && (turn+i)%2 == 0})
 	}
-	for _, c := range testsample.Some(t, cases, func(c disturbed) []string { return []string{c.name, strconv.FormatBool(c.private)} }) {
+	for _, c := range cases {
 		t.Run(fmt.Sprintf("%s/private=%t", c.name, c.private), func(t *testing.T) {
 			out := s.Shared("out.ppm")
 			if c.private {

@@ -46,7 +46,7 @@ func TestClusterBadMounts(t *testing.T) {
 	}
 	features := func(f fault) []string { return []string{f.folder, fmt.Sprint(f.state)} }
 
-	for _, f := range testsample.Some(t, all, features) {
+	for _, f := range testsample.Cover(t, all, features) {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
 			l := harness.NewInstalledLab(t, 3)

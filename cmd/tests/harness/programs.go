@@ -16,11 +16,11 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// Program returns the path of the halorun that most tests start. That is Built, but in long tests a
-// program with the race detector, which also runs the ranks.
+// Program returns the path of the halorun that most tests start. That is Built, but under the race
+// detector a program that has it too, and that also runs the ranks.
 func Program(t testing.TB) string {
 	t.Helper()
-	if testsample.Long() {
+	if testsample.Racing() {
 		return must(t, buildRacing)
 	}
 	return Built(t)

@@ -42,7 +42,7 @@ func encoded(t *testing.T, e *Encoder, z *zstdblock.Encoder, src []byte, size, w
 
 // A frame keeps the samples, and does not depend on earlier frames.
 func TestEncode(t *testing.T) {
-	rounds, rng := testsample.Rounds(t, 200, 5, 6)
+	rounds, rng := testsample.Rounds(t, 200)
 	e, z := new(Encoder), zstdblock.NewEncoder(3)
 	for i := range rounds {
 		size, width, rarity := 1<<rng.IntN(4), 1+rng.IntN(70), 1<<rng.IntN(8)

@@ -1,7 +1,3 @@
-// The race detector changes what is allocated.
-
-//go:build !race
-
 package jpeg
 
 import (
@@ -15,6 +11,9 @@ import (
 
 // A Stream takes about as much memory as Memory says, and no more for more rows.
 func TestMemory(t *testing.T) {
+	if testsample.Racing() {
+		testsample.Skip(t, "the race detector changes what is allocated")
+	}
 	testsample.AnyProcessor(t)
 	p := newImage(1600, 1200, 3)
 	for i := range p.data {

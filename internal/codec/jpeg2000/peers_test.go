@@ -223,9 +223,7 @@ func cropped(pixels []byte, all, area image.Rectangle) (part []byte) {
 func TestEqualsOpenJPEG(t *testing.T) {
 	// The seed is fixed, since opj_compress crashes or writes invalid files for about one setting in a hundred.
 	rounds, random := 30, rand.New(rand.NewPCG(54, 1))
-	if testsample.Long() {
-		rounds = 300
-	} else if testing.Short() {
+	if testing.Short() {
 		rounds = 3
 	}
 	for range rounds {

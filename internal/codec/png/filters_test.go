@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/testutil/testsample"
 	"halorun/kernels/simd"
 	"halorun/kernels/simd/simdtest"
 )
@@ -41,7 +40,6 @@ func paethRows(rng *rand.Rand) (row, above []byte) {
 // TestFilterRoundTrip compares all implementations of the filters with the standard, and undoes
 // them, for all lengths around those of vectors.
 func TestFilterRoundTrip(t *testing.T) {
-	testsample.NotIn(t, "go", "purego", "nehalem", "neon") // it runs their portable path itself
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(1, 2))
 	longRow, longAbove := paethRows(rng)

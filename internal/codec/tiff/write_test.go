@@ -170,7 +170,7 @@ func (z zeros) ReadAt(b []byte, at int64) (int, error) {
 
 // Images that are too large for a TIFF become BigTIFFs.
 func TestBigWhereNeeded(t *testing.T) {
-	testsample.Thorough(t)
+	testsample.Slow(t)
 	t.Parallel()
 	for _, test := range []struct {
 		width, height int

@@ -13,7 +13,7 @@ import (
 
 func TestHuffmanEqualsLibrary(t *testing.T) {
 	var own huffman
-	rounds, random := testsample.Rounds(t, 400, 1, 2)
+	rounds, random := testsample.Rounds(t, 400)
 	for range rounds {
 		src := simdtest.Fenced(t, 64+random.IntN(blockBytes-63), random.IntN(2) == 0)
 		middle, spread := 256*random.Float64(), math.Exp2(11*random.Float64()-4)

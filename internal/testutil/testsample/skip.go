@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -17,13 +18,6 @@ const modeVariable = "HALORUN_TEST_MODE"
 
 // Quick reports whether 'make test' runs the tests.
 func Quick() bool { return os.Getenv(modeVariable) == "quick" }
-
-// Thorough declares a test that costs too much for 'make test'. All other runs have it.
-func Thorough(t testing.TB) {
-	if Quick() {
-		t.Skip("'make check' runs it") // because newcomers wait for 'make test'
-	}
-}
 
 // Need calls Missing unless this machine has these tools: programs, patterns of files, or modules
 // of Debian's Python, as in python:numpy.
@@ -54,13 +48,14 @@ func Missing(t testing.TB, tool string) {
 // SkipMark begins the message of Skip. The summary of a run lists these tests.
 const SkipMark = "cannot run here: "
 
-// Skip skips a test that this machine or user cannot run.
+// Skip skips a test that cannot run here. The test finds that out by trying, not by asking for its user:
+// root in a container may do less than root elsewhere.
 func Skip(t testing.TB, why ...any) {
 	t.Helper()
 	t.Skip(SkipMark + fmt.Sprint(why...)) // because the machine or user lacks what the caller names
 }
 
-// Linux declares a test that needs more than POSIX, such as /proc or /dev/full.
+// Linux is Skip for a test that needs more than POSIX, such as /proc or /dev/full.
 func Linux(t testing.TB) {
 	t.Helper()
 	if runtime.GOOS != "linux" {
@@ -84,10 +79,8 @@ func AnyProcessor(t testing.TB) {
 	}
 }
 
-// NotIn skips a test in some samples for other processors, except in 'make test-long'. The samples are
-// avx2, go, purego, nehalem and neon.
-func NotIn(t testing.TB, samples ...string) {
-	if !Long() && slices.Contains(samples, os.Getenv("HALORUN_TEST_SAMPLE")) {
-		t.Skip("not in this sample") // because other runs cover the same code
-	}
+// Racing reports whether the tests run under the race detector.
+func Racing() bool {
+	build, ok := debug.ReadBuildInfo()
+	return ok && slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }

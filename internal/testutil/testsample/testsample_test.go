@@ -37,37 +37,8 @@ func TestCover(t *testing.T) {
 	}
 }
 
-func TestLongTestsGetAll(t *testing.T) {
-	all := []int{0, 1, 2, 3, 4, 5, 6}
-	alike := func(int) []string { return []string{"a"} }
-	t.Setenv("HALORUN_TEST_LONG", "")
-	some, places := Some(t, all, alike), Places(t, len(all), 3)
-	if len(some) != 1 || len(places) != 3 || places[0] > 2 || places[1]/3 != 1 || places[2] != 6 {
-		t.Errorf("samples: %v and %v", some, places)
-	}
-	t.Setenv("HALORUN_TEST_LONG", "1")
-	some, places = Some(t, all, alike), Places(t, len(all), 3)
-	if !slices.Equal(some, all) || !slices.Equal(places, all) {
-		t.Errorf("long: %v and %v", some, places)
-	}
-}
-
-func TestSharesHaveEveryCaseOnce(t *testing.T) {
-	all := []int{0, 1, 2, 3, 4, 5, 6}
-	for _, shares := range [][]string{{"1"}, {"1/1"}, {"1/3", "2/3", "3/3"}} {
-		var got []int
-		drawn := 0
-		for _, share := range shares {
-			t.Setenv("HALORUN_TEST_LONG", share)
-			got = append(got, Some(t, all, nil)...)
-			drawn += Share(100)
-		}
-		slices.Sort(got)
-		if !slices.Equal(got, all) {
-			t.Errorf("%s have the cases %v", shares, got)
-		}
-		if drawn < 100 || drawn >= 100+len(shares) {
-			t.Errorf("%s draw %d of 100 cases", shares, drawn)
-		}
+func TestPlaces(t *testing.T) {
+	if places := Places(t, 7, 3); len(places) != 3 || places[0] > 2 || places[1]/3 != 1 || places[2] != 6 {
+		t.Errorf("the places are %v, want one in each run of 3", places)
 	}
 }

@@ -54,7 +54,7 @@ func TestBilateralRow(t *testing.T) {
 // TestMultiplyAdd checks that results are rounded only once, even if the float64 result is the
 // midpoint between two float32 numbers.
 func TestMultiplyAdd(t *testing.T) {
-	rounds, rng := testsample.Rounds(t, 200000, 6, 6)
+	rounds, rng := testsample.Rounds(t, 200000)
 	middles := 0
 	for range rounds {
 		v, w := float32(rng.IntN(256)), math.Ldexp(1+rng.Float64(), -rng.IntN(110))

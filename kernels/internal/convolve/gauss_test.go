@@ -64,7 +64,6 @@ func gaussEqualsTwoPass(t *testing.T, by simd.Path) {
 
 // TestGaussLarge compares the assembly with the portable code for filters that are wider than several strips.
 func TestGaussLarge(t *testing.T) {
-	testsample.NotIn(t, "avx2", "go", "purego", "nehalem") // it runs every path itself
 	vectest.EachVectorPath(t, gaussLarge)
 }
 
@@ -182,7 +181,7 @@ func gaussCodeIsPlain(t *testing.T, by simd.Path) {
 
 // TestBinomial compares the columns of 3 × 3 and 5 × 5 samples with the double sum.
 func TestBinomial(t *testing.T) {
-	rounds, rng := testsample.Rounds(t, 30, 1, 7)
+	rounds, rng := testsample.Rounds(t, 30)
 	for reach := 1; reach <= 2; reach++ {
 		taps := GaussianTaps(2*reach+1, 0)
 		for _, channels := range []int{1, 3} {

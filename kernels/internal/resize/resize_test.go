@@ -7,7 +7,6 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/vec"
 	"halorun/kernels/internal/vectest"
@@ -87,7 +86,6 @@ func downCodeIsPortable(t *testing.T, by simd.Path) {
 // TestRowTable compares the routines that compute rows with the portable code, for larger and
 // smaller results. Memory next to all rows is inaccessible.
 func TestRowTable(t *testing.T) {
-	testsample.NotIn(t, "avx2", "go", "purego", "nehalem") // it runs every path itself
 	vectest.EachVectorPath(t, rowTableIsPortable)
 }
 
@@ -153,7 +151,6 @@ func rowTableIsPortable(t *testing.T, by simd.Path) {
 // TestFloatRow compares the routines for rows of larger samples with the portable code. Memory next to all
 // rows is inaccessible.
 func TestFloatRow(t *testing.T) {
-	testsample.NotIn(t, "avx2", "go", "purego", "nehalem") // it runs every path itself
 	for _, check := range []func(*testing.T, simd.Path){floatRowIsPortable[uint16], floatRowIsPortable[int16], floatRowIsPortable[float32]} {
 		vectest.EachVectorPath(t, check)
 	}

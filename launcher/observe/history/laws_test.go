@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
 	"reflect"
 	"regexp"
 	"slices"
@@ -23,11 +22,7 @@ import (
 )
 
 // Each run tests a sample of queries; -rapid.checks sets its size.
-func init() {
-	if os.Getenv("HALORUN_TEST_LONG") == "" {
-		_ = flag.Set("rapid.checks", "25")
-	}
-}
+func init() { _ = flag.Set("rapid.checks", "25") }
 
 // isNewer reports whether err is a NewerError about schema 7.
 func isNewer(err error) bool {

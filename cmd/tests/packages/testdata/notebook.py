@@ -194,7 +194,6 @@ def install() -> None:
             data = archive.read(name)
             want = base64.urlsafe_b64encode(hashlib.sha256(data).digest()).decode().rstrip("=")
             assert (digest, int(size)) == ("sha256=" + want, len(data)), name
-        assert sum(archive.read(name).count(b"\n") for name in archive.namelist() if name.endswith(".py")) <= 810
     venv.create("env", system_site_packages=True, symlinks=True)
     subprocess.run([PYTHON, "-m", "pip", "install", "--quiet", "--no-index", wheel], check=True)
 

@@ -49,7 +49,7 @@ func randomBlock(rng *rand.Rand) *Block {
 func TestAllPathsAndPartsAgree(t *testing.T) {
 	best := useAVX2
 	defer func() { useAVX2 = best }()
-	rounds, rng := testsample.Rounds(t, 400, 1, 54)
+	rounds, rng := testsample.Rounds(t, 400)
 	var used Decoder
 	for round := range rounds {
 		b := randomBlock(rng)
@@ -99,7 +99,7 @@ func TestRegionOfInterest(t *testing.T) {
 }
 
 func TestUnstuffEqualsOneLongSum(t *testing.T) {
-	rounds, rng := testsample.Rounds(t, 500, 2, 54)
+	rounds, rng := testsample.Rounds(t, 500)
 	var m mq
 	for range rounds {
 		data := noise(rng, rng.IntN(40))

@@ -84,7 +84,7 @@ func checkWindow[T Sample](t *testing.T, rng *rand.Rand, scratch *Scratch[T]) {
 }
 
 func TestWindowsEqualTheWholeTransform(t *testing.T) {
-	rounds, rng := testsample.Rounds(t, 1000, 1, 54)
+	rounds, rng := testsample.Rounds(t, 1000)
 	var ints Scratch[int32]
 	var floats Scratch[float32]
 	best := useAVX2

@@ -2,6 +2,7 @@ package files
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 
 	"halorun/internal/testutil/testsample"
@@ -9,8 +10,9 @@ import (
 
 // as runs do with the file permissions of an ordinary user.
 func as(t *testing.T, do func()) {
-	if os.Getuid() == 0 {
-		testsample.Linux(t)
+	closed := filepath.Join(t.TempDir(), "closed")
+	if os.WriteFile(closed, nil, 0) == nil && os.WriteFile(closed, nil, 0) == nil {
+		testsample.Skip(t, "permissions do not stop this user")
 	}
 	do()
 }

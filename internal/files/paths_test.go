@@ -14,18 +14,8 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// passable gives all users access to a test's folder and to its parent, which belongs to the same
-// test.
-func passable(t *testing.T, dir string) {
-	t.Helper()
-	if err := errors.Join(os.Chmod(dir, 0o755), os.Chmod(filepath.Dir(dir), 0o755)); err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestPendingWithoutRights(t *testing.T) {
 	dir := t.TempDir()
-	passable(t, dir)
 	if err := os.Chmod(dir, 0o555); err != nil {
 		t.Fatal(err)
 	}
@@ -166,11 +156,7 @@ func TestReserve(t *testing.T) {
 // A file in a folder that may not be written is overwritten, as is one that is mounted alone.
 func TestPendingOverwrites(t *testing.T) {
 	dir := t.TempDir()
-	passable(t, dir)
 	t.Setenv("TMPDIR", t.TempDir())
-	if err := os.Chmod(os.TempDir(), 0o777); err != nil {
-		t.Fatal(err)
-	}
 	name := filepath.Join(dir, "out")
 	if err := errors.Join(os.WriteFile(name, []byte("a long old text"), 0o666), os.Chmod(name, 0o666), os.Chmod(dir, 0o555)); err != nil {
 		t.Fatal(err)

@@ -85,11 +85,11 @@ func newPending(name, temp string, nameless bool) (*Pending, error) {
 		p.nameless = f
 	}
 	if f == nil {
-		f, err = os.OpenFile(p.temp, os.O_CREATE|os.O_EXCL|os.O_WRONLY, perm)
+		f, err = p.create(p.temp, perm, nameless)
 		if err != nil && st != nil && (errors.Is(err, fs.ErrPermission) || errors.Is(err, unix.EROFS)) {
 			// The file may be written, but not its folder: in a container, a single file may be mounted.
 			elsewhere := filepath.Join(os.TempDir(), filepath.Base(p.temp))
-			if g, tempErr := os.OpenFile(elsewhere, os.O_CREATE|os.O_EXCL|os.O_WRONLY, perm); tempErr == nil {
+			if g, tempErr := p.create(elsewhere, perm, nameless); tempErr == nil {
 				f, err, p.temp, p.overwrite = g, nil, elsewhere, true
 			}
 		}
@@ -97,9 +97,6 @@ func newPending(name, temp string, nameless bool) (*Pending, error) {
 			return nil, err
 		}
 		defer f.Close()
-	}
-	if nameless {
-		p.unwatch = platform.RemoveAtDeath(p.temp)
 	}
 
 	p.made, err = f.Stat()
@@ -111,6 +108,18 @@ func newPending(name, temp string, nameless bool) (*Pending, error) {
 		return nil, err
 	}
 	return p, nil
+}
+
+// create creates the temporary file. A watched one is removed if this process dies.
+func (p *Pending) create(path string, perm fs.FileMode, watched bool) (*os.File, error) {
+	if watched {
+		p.unwatch = platform.RemoveAtDeath(path)
+	}
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, perm)
+	if err != nil && watched {
+		p.unwatch()
+	}
+	return f, err
 }
 
 // Put writes b as the whole file and commits it. If that fails, it removes the temporary file.
@@ -232,7 +241,8 @@ func (p *Pending) Commit() error {
 	if err != nil {
 		return err
 	}
-	if !os.SameFile(st, p.made) || p.Size > 0 && st.Size() != p.Size {
+	same := st.Mode().IsRegular() && (os.SameFile(st, p.made) || inodesChange(p.temp))
+	if !same || (p.Size > 0 && st.Size() != p.Size) {
 		return fmt.Errorf("another process has replaced or truncated the temporary file %s", p.temp)
 	}
 	if !p.overwrite {
@@ -246,6 +256,21 @@ func (p *Pending) Commit() error {
 	}
 	p.forget()
 	return nil
+}
+
+// inodesChange reports whether a file beside path gets another inode number when it is written. On
+// FAT and exFAT, macOS derives the number from the first cluster, so it does not identify a file.
+func inodesChange(path string) bool {
+	trial, err := NewNameless(filepath.Join(filepath.Dir(path), rand.Text()))
+	if err != nil {
+		return false
+	}
+	defer trial.Abort()
+	if os.WriteFile(trial.Path(), []byte{0}, 0o600) != nil {
+		return false
+	}
+	written, err := os.Stat(trial.Path())
+	return err == nil && !os.SameFile(written, trial.made)
 }
 
 // copyNameless makes the temporary file a copy of the file without a name.

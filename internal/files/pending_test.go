@@ -238,22 +238,15 @@ func TestPendingErrors(t *testing.T) {
 	if err := p.Commit(); err != nil {
 		t.Errorf("long name: %v", err)
 	}
-	if os.Getuid() != 0 { // root may write everywhere
-		locked := filepath.Join(dir, "locked")
-		if err := os.WriteFile(locked, nil, 0o444); err != nil {
-			t.Fatal(err)
-		}
+	locked := filepath.Join(dir, "locked")
+	if err := os.WriteFile(locked, nil, 0o444); err != nil {
+		t.Fatal(err)
+	}
+	as(t, func() {
 		if _, err := NewPending(locked); !errors.Is(err, fs.ErrPermission) {
 			t.Errorf("a file that may not be written: %v", err)
 		}
-		if err := os.Chmod(dir, 0o555); err != nil {
-			t.Fatal(err)
-		}
-		defer os.Chmod(dir, 0o777) // allows the removal of the folder
-		if _, err := NewPending(filepath.Join(dir, "out")); !errors.Is(err, fs.ErrPermission) {
-			t.Errorf("a folder that may not be written: %v", err)
-		}
-	}
+	})
 }
 
 // TestResumePending checks that only temporary files of the same name are accepted.
@@ -305,5 +298,25 @@ func TestPendingWritesThrough(t *testing.T) {
 		if st, err := os.Stat(path); err != nil || st.Mode().IsRegular() {
 			t.Errorf("%s was replaced or removed", path)
 		}
+	}
+}
+
+func TestCommitRefusesAnotherFile(t *testing.T) {
+	dir := t.TempDir()
+	p, err := NewPending(filepath.Join(dir, "out"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	other := filepath.Join(dir, "other")
+	if err := errors.Join(os.WriteFile(other, []byte("other"), 0o666), os.Rename(other, p.Path())); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := p.Commit(); !testfacts.States(err, p.Path()) {
+		t.Errorf("Commit returned %v", err)
+	}
+	p.Abort()
+	if got := names(t, dir); got != "" {
+		t.Errorf("the folder has %s", got)
 	}
 }

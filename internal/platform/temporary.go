@@ -1,5 +1,14 @@
 package platform
 
+import (
+	"crypto/rand"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
+
 // Alias is a further path of a file or folder.
 type Alias struct {
 	Path   string
@@ -12,4 +21,35 @@ func (a Alias) Close() error {
 		return nil
 	}
 	return a.remove()
+}
+
+// TempFile creates a file in dir that vanishes when it is closed, or when this process dies. Its
+// Name is for messages, and cannot be opened.
+func TempFile(dir string) (*os.File, error) {
+	path := filepath.Join(dir, "halorun-"+rand.Text()[:10])
+	if f, _ := Nameless(dir, 0o600); f != nil {
+		return withName(f, path)
+	}
+
+	cancel := RemoveAtDeath(path)
+	defer cancel()
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Remove(path); err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
+}
+
+// withName closes f, and returns the same file with another Name.
+func withName(f *os.File, name string) (*os.File, error) {
+	defer f.Close()
+	fd, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, 3)
+	if err != nil {
+		return nil, &fs.PathError{Op: "open", Path: name, Err: err}
+	}
+	return os.NewFile(uintptr(fd), name), nil
 }

@@ -28,7 +28,7 @@ func Nameless(dir string, perm fs.FileMode) (f *os.File, path string) {
 }
 
 // RemoveAtDeath stands in for Nameless on systems that lack it: the file is removed if this process
-// dies before it calls cancel.
+// dies before it calls cancel. Call it before creating the file, so that the file is never unwatched.
 func RemoveAtDeath(path string) (cancel func()) { return func() {} }
 
 // Share gives an empty file without a name a path at which this process and its children can open

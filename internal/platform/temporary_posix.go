@@ -17,18 +17,11 @@ import (
 
 // MemoryFile takes space in the folder for temporary files.
 func MemoryFile(name string) (*os.File, error) {
-	f, err := os.CreateTemp("", "halorun-*")
+	f, err := TempFile(os.TempDir())
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
-	defer os.Remove(f.Name())
-
-	fd, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, 3)
-	if err != nil {
-		return nil, err
-	}
-	return os.NewFile(uintptr(fd), name), nil
+	return withName(f, name)
 }
 
 func Nameless(string, fs.FileMode) (*os.File, string) { return nil, "" }
@@ -41,7 +34,7 @@ func Share(f *os.File) (Alias, error) {
 	dir, _ := filepath.Split(f.Name())
 	dir, _ = filepath.Abs(cmp.Or(dir, os.TempDir())) // children may have another working folder
 	path := filepath.Join(dir, "halorun-"+rand.Text())
-	cancel := RemoveAtDeath(path) // first, so that the file never exists unwatched
+	cancel := RemoveAtDeath(path)
 	named, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
 		cancel()

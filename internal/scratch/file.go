@@ -19,13 +19,7 @@ type Maker = func() (*os.File, error)
 
 // In returns a Maker of files in dir. If dir is empty, it uses the host's folder for temporary files.
 func In(dir string) Maker {
-	return func() (*os.File, error) {
-		f, err := os.CreateTemp(Folder(dir), "halorun-*")
-		if err != nil {
-			return nil, err
-		}
-		return f, os.Remove(f.Name())
-	}
+	return func() (*os.File, error) { return platform.TempFile(Folder(dir)) }
 }
 
 // Folder returns the folder that In uses.

@@ -169,14 +169,12 @@ func (in *inheritedFiles) input(ctx context.Context, name, root string, stdin *o
 
 func (in *inheritedFiles) spool(ctx context.Context, name string, from *os.File) (ranks.File, error) {
 	dir := os.TempDir()
-	f, err := os.CreateTemp(dir, "halorun-")
-	if err == nil {
-		in.owned = append(in.owned, f)
-		err = os.Remove(f.Name())
-	}
+	f, err := platform.TempFile(dir)
 	if err != nil {
 		return ranks.File{}, fmt.Errorf("spool %s to %s (TMPDIR): %w", name, dir, errors.Unwrap(err))
 	}
+	in.owned = append(in.owned, f)
+
 	done := make(chan error, 1)
 	go func() { done <- copyFile(name, f, from, dir) }()
 	select {

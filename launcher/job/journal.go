@@ -56,14 +56,8 @@ func (rec lockedFolder) openJournal(_ context.Context, j *imageJournal) (err err
 
 // newJournalFile returns a file that vanishes when it is closed.
 func newJournalFile() (*os.File, error) {
-	f, err := os.CreateTemp("", "halorun-")
-	if err == nil {
-		err = os.Remove(f.Name())
-	}
-	if err != nil {
-		return nil, journalFileError(err)
-	}
-	return f, nil
+	f, err := platform.TempFile(os.TempDir())
+	return f, journalFileError(err)
 }
 
 // journalFileError returns nil for nil.

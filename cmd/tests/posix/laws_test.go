@@ -3,6 +3,8 @@ package posix
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -30,12 +32,13 @@ func TestSameBytes(t *testing.T) {
 		"in place": "in.ppm OUT/a.ppm median:5",
 		"stream":   "--fsync in.ppm OUT/a.png blur",
 		"zarr":     "--fsync --overwrite in.ppm OUT/a.ome.zarr blur",
-		"codec":    harness.Root + "/cmd/halorun-codec/testdata/alpha.avif OUT/a.webp invert",
+		"codec":    "alpha.avif OUT/a.webp invert",
 		"table":    objects,
 		"folder":   "--fsync --overwrite --table OUT/a.csv --format tif photos OUT/all gray otsu components",
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFolder(t)
+			f.Check(os.Symlink(harness.Root+"/cmd/halorun-codec/testdata/alpha.avif", f.Path("alpha.avif")))
 			for _, ranks := range []string{"", "-n 3 "} { // the second job replaces the result
 				f.run(0, "run "+ranks+line)
 				f.mustEqual("run " + line)
@@ -88,16 +91,20 @@ func TestNoOrphans(t *testing.T) {
 			harness.WriteProgram(t, f.Path("hang"), []byte("#!/bin/sh\ntrap '' TERM HUP\nsleep 600 &\n: >started$HALORUN_RANK\nwait\n"))
 			launcher := harness.Follow(t, f.command("run --checkpoint off "+c.flags+" in.ppm OUT/a.png exec:command=./hang,block=64"))
 
-			// A watcher that is just starting has its parent's command line, and would become a victim.
 			harness.Eventually(t, "the program runs on each rank", func() bool {
 				started, _ := filepath.Glob(f.Path("started*"))
 				return len(started) >= c.ranks
 			})
 
-			for pid, line := range f.processes() {
-				if c.victim != "" && strings.HasPrefix(line, c.victim) {
-					_ = syscall.Kill(pid, c.signal) // it may have ended
+			victims := f.processes()
+			maps.DeleteFunc(victims, func(_ int, line string) bool { return c.victim == "" || !strings.HasPrefix(line, c.victim) })
+			for pid := range victims {
+				for _, child := range harness.ChildrenOf(pid) {
+					delete(victims, child) // a watcher that is just starting has its parent's command line
 				}
+			}
+			for pid := range victims {
+				_ = syscall.Kill(pid, c.signal) // it may have ended
 			}
 			_ = launcher.Process.Kill() // it may have given up
 			f.mustBeClean()

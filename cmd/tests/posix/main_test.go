@@ -25,7 +25,7 @@ func withoutProc(t *testing.T, command ...string) []string {
 	t.Helper()
 	testsample.Need(t, "unshare", "mount")
 	words := []string{"unshare", "--mount"}
-	if os.Geteuid() != 0 {
+	if exec.Command("unshare", "--mount", "true").Run() != nil {
 		words = append(words, "--map-root-user")
 	}
 	words = append(words, "sh", "-c", `mount -t tmpfs none /sys && mount -t tmpfs none /proc && exec "$@"`, "sh")

@@ -40,7 +40,7 @@ func (l *shortListener) Accept() (comm.Link, error) {
 // TestAcceptOutlastsLackOfDescriptors checks that ranks connect even if unknown peers use up all
 // file descriptors for a while.
 func TestAcceptOutlastsLackOfDescriptors(t *testing.T) {
-	transport := &short{TCP: comm.TCP{Interface: "lo"}}
+	transport := &short{TCP: comm.TCP{Interface: "127.0.0.1"}}
 	transport.failures.Store(20)
 	commtest.Run(t, 3, commtest.Options{Config: func(c *comm.Config) { c.Transport = transport }},
 		func(ctx context.Context, w *comm.World) error { return w.Barrier(ctx) })

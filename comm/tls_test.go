@@ -14,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"halorun/comm"
 	"halorun/comm/commtest"
 	"halorun/internal/testutil/testfacts"
@@ -210,25 +208,23 @@ func TestWaysAreTriedInTurn(t *testing.T) {
 	}
 }
 
-// refusing returns an address that refuses connections. A socket keeps its port from all others.
+// refusing returns an address that refuses connections: the near end of a connection, which keeps its
+// port from all others. For a socket that is only bound, macOS would drop the packets.
 func refusing(t *testing.T) string {
 	t.Helper()
-	syscall.ForkLock.RLock()
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0)
-	unix.CloseOnExec(fd)
-	syscall.ForkLock.RUnlock()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { unix.Close(fd) })
-	if err := unix.Bind(fd, &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}); err != nil {
-		t.Fatal(err)
-	}
-	at, err := unix.Getsockname(fd)
+	t.Cleanup(func() { listener.Close() })
+
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}} // an unbound socket shares its port
+	conn, err := dialer.Dial("tcp", listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	return fmt.Sprint("127.0.0.1:", at.(*unix.SockaddrInet4).Port)
+	t.Cleanup(func() { conn.Close() })
+	return conn.LocalAddr().String()
 }
 
 // misled is a Bootstrap in which the addresses of rank 0 start with one of rank 1.

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
 )
@@ -169,10 +171,10 @@ func TestFrozenRank(t *testing.T) {
 	testsample.Slow(t)
 	t.Parallel()
 	const root = "/sys/fs/cgroup/freezer"
-	if _, err := os.Stat(root); err != nil || os.Geteuid() != 0 {
+	if err := unix.Access(root, unix.W_OK); err != nil {
 		// A frozen process behaves like one that waits for a dead disk or network file system.
 		// There is no other way to simulate that.
-		testsample.Skip(t, "only root can freeze processes, and with cgroups of version 1 only so that they cannot be killed")
+		testsample.Skip(t, "cannot freeze processes with cgroups of version 1: ", err)
 	}
 	f := newFaultyJob(t, "ppm")
 	group := filepath.Join(root, fmt.Sprintf("halorun-test-%d", os.Getpid()))

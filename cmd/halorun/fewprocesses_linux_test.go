@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -14,12 +15,12 @@ import (
 
 // If the user may start only a few processes, the error is one line, not the output of Go's runtime.
 func TestFewProcesses(t *testing.T) {
-	testsample.Slow(t)
-	// A user without other processes: for root another one, and for others one of a namespace.
+	testsample.Need(t, "/usr/bin/prlimit")
+	// A user without other processes: another one if that is allowed, or else one of a namespace.
 	const user = 4713
 	as := &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: user, Gid: user}}
-	if id := os.Getuid(); id != 0 {
-		as = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWUSER, UidMappings: []syscall.SysProcIDMap{{ContainerID: user, HostID: id, Size: 1}}}
+	if trial := (&exec.Cmd{Path: "/bin/sh", Dir: "/", SysProcAttr: as}); trial.Run() != nil {
+		as = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWUSER, UidMappings: []syscall.SysProcIDMap{{ContainerID: user, HostID: os.Getuid(), Size: 1}}}
 	}
 	dir := t.TempDir()
 	program := harness.Static(t) // otherwise the C library starts the threads
@@ -36,7 +37,7 @@ func TestFewProcesses(t *testing.T) {
 		var stderr bytes.Buffer
 		c.Stderr = &stderr
 		err := c.Run()
-		if c.Process == nil && os.Getuid() != 0 {
+		if c.Process == nil {
 			testsample.Skip(t, "no user namespaces: ", err)
 		}
 		if c.ProcessState.ExitCode() != exitStart || strings.Count(stderr.String(), "\n") != 1 || !strings.Contains(stderr.String(), "ulimit -u") {

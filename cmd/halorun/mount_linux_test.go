@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -12,14 +11,9 @@ import (
 // tmpfs mounts a temporary file system for one test.
 func tmpfs(t *testing.T, options string) string {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		// Only a mounted file system can be full or broken, and only root can mount. CI runs as
-		// root.
-		testsample.Skip(t, "a file system can only be mounted by root")
-	}
 	dir := t.TempDir()
 	if err := unix.Mount("halorun-test", dir, "tmpfs", 0, options); err != nil {
-		t.Fatal(err)
+		testsample.Skip(t, "cannot mount a file system: ", err)
 	}
 	t.Cleanup(func() {
 		if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {

@@ -11,6 +11,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 func must(t *testing.T, err error) {
@@ -178,13 +181,23 @@ func TestChangesAreNoticed(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	project(t, "loop/a", "odd/\xff", "huge", "deep/er/a", "deep/b", "empty/.git/HEAD")
+	project(t, "loop/a", "huge", "deep/er/a", "deep/b", "empty/.git/HEAD")
 	must(t, errors.Join(os.Symlink(".", "loop/again"), os.Truncate("huge", maxBytes+1), os.Symlink("deep/er", "short"), syscall.Mkfifo("fifo", 0o600)))
 	for path, want := range map[string]string{
-		"missing": "no such file", "loop": "loop/again", "odd": "UTF-8", "huge": "limit", "short/../b": "after a link", "fifo": "neither", "empty": "no files",
+		"missing": "no such file", "loop": "loop/again", "huge": "limit", "short/../b": "after a link", "fifo": "neither", "empty": "no files",
 	} {
 		if _, err := Scan(t.Context(), []string{path}, nil, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", path, err, want)
 		}
+	}
+}
+
+func TestNamesMustBeText(t *testing.T) {
+	project(t, "odd/a")
+	if err := os.WriteFile("odd/\xff", nil, 0o666); err != nil {
+		testsample.Skip(t, "the file system takes only UTF-8: ", err)
+	}
+	if _, err := Scan(t.Context(), []string{"odd"}, nil, nil); !testfacts.States(err, "UTF-8") {
+		t.Errorf("Scan returned %v", err)
 	}
 }

@@ -58,15 +58,16 @@ type host struct {
 	first  int       // the host's PID 1, as seen from this machine
 }
 
-// Up starts n hosts and stops them when the test ends. It skips the test unless root runs it.
+// Up starts n hosts and stops them when the test ends. It skips the test where namespaces are forbidden.
 func Up(t testing.TB, n int) *Cluster {
 	t.Helper()
 	testsample.Linux(t)
-	if os.Geteuid() != 0 {
-		testsample.Skip(t, "only root can create network namespaces") // with network devices; CI runs as root
-	}
 	findSbin()
 	testsample.Need(t, "ip", "sshd", "ssh", "ssh-keygen", "nft", "nsenter", "unshare", "bash")
+	trial := exec.Command("unshare", "--net", "--mount", "ip", "link", "add", "br0", "type", "bridge")
+	if out, err := trial.CombinedOutput(); err != nil {
+		testsample.Skip(t, "cannot create network namespaces: ", string(out))
+	}
 	dir, err := os.MkdirTemp("/tmp", "halorun-cluster-")
 	if err != nil {
 		t.Fatal(err)

@@ -36,7 +36,7 @@ func TestAgentScript(t *testing.T) {
 			t.Errorf("%s", text)
 		}
 		for _, shell := range []string{"sh", "bash"} {
-			if out, err := exec.Command(shell, "-n", "-c", text).CombinedOutput(); err != nil {
+			if out, err := exec.Command(shell, "-n", "-c", text).CombinedOutput(); err != nil && !errors.Is(err, exec.ErrNotFound) {
 				t.Errorf("%s: %v: %s", shell, err, out)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote"
 	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/job/listing"
 	"halorun/ranks/folder"
 )
@@ -203,6 +204,8 @@ func TestListPages(t *testing.T) {
 
 // Patterns match the same files as in bash with globstar.
 func TestGlob(t *testing.T) {
+	testsample.Linux(t) // the bash of macOS has no globstar
+	testsample.Need(t, "bash")
 	dir, out := t.TempDir(), ""
 	for _, name := range []string{
 		"p/a.jpg", "p/b.png", "p/s/c.jpg", "p/s/t/d.jpg", "p/s/.hid/e.jpg", "p/.f.jpg", "p/s/t/g.txt", "p/out/h.jpg", "p/a[1].jpg", "q/s/i.jpg", "p/x*y/j.jpg",

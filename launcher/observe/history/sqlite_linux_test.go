@@ -2,7 +2,6 @@ package history
 
 import (
 	"errors"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -14,16 +13,11 @@ import (
 )
 
 func TestReadOnlyDisk(t *testing.T) {
-	if os.Geteuid() != 0 {
-		// Permissions do not stop root, so the test needs a read-only file system, which only root
-		// can mount. CI runs as root.
-		testsample.Skip(t, "a file system can only be mounted by root")
-	}
 	for _, name := range []string{"closed", "open"} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			if err := unix.Mount("halorun-test", dir, "tmpfs", 0, ""); err != nil {
-				t.Fatal(err)
+				testsample.Skip(t, "cannot mount a file system: ", err)
 			}
 			t.Cleanup(func() {
 				if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
@@ -66,7 +60,7 @@ func TestReadOnlySeesChanges(t *testing.T) {
 		}
 		write(observe.Alive()[0])
 		if err := unix.Mount(filepath.Dir(target.path), view, "", unix.MS_BIND, ""); err != nil {
-			testsample.Skip(t, "a file system can only be mounted by root: ", err)
+			testsample.Skip(t, "cannot mount a file system: ", err)
 		}
 		t.Cleanup(func() { _ = unix.Unmount(view, unix.MNT_DETACH) })
 		if err := unix.Mount("", view, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY, ""); err != nil {

@@ -12,7 +12,7 @@ import (
 
 // The reader dicom sorts, places and rescales slices, names all that is odd, and names no patient.
 func TestDICOM(t *testing.T) {
-	testsample.Need(t, "python:numpy", "python:pydicom")
+	testsample.Need(t, "python:numpy", "python:pydicom", "python:PIL")
 	runWith(t, "/usr/bin/python3", "testdata/dicomseries.py")
 }
 

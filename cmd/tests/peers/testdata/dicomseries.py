@@ -3,6 +3,7 @@
 Usage: dicomseries.py HALORUN [CHECK...]
 """
 
+import io
 import json
 import os
 import pathlib
@@ -342,6 +343,33 @@ def load(name, image):
     stack = numpy.array([numpy.load(path) for path in image["files"]]) * image["factor"]
     return [stack.view(Stack), lambda: stack[:, :3, 1:].view(Stack)]
 """
+
+
+def compressed(frame: numpy.ndarray, syntax: uid.UID) -> tuple[bytes, numpy.ndarray]:
+    """Returns a compressed frame, and the samples that it decodes to."""
+    if syntax == uid.RLELossless:  # a segment for each byte of a sample, with a literal run for each row
+        planes = (frame >> 8).astype("u1"), frame.astype("u1")
+        high, low = (b"".join(bytes([len(row) - 1]) + row.tobytes() for row in plane) for plane in planes)
+        return struct.pack("<3I52x", 2, 64, 64 + len(high)) + high + low, frame
+
+    from PIL import Image
+
+    file = io.BytesIO()
+    Image.fromarray(frame.squeeze()).save(file, "JPEG" if syntax == uid.JPEGBaseline8Bit else "JPEG2000", no_jp2=True)
+    return file.getvalue(), numpy.asarray(Image.open(file))
+
+
+def check_compressed() -> None:
+    deep = noise(3, 40, 48)
+    shallow = (deep >> 4).astype("u1")
+    for syntax, pixels, fragments in (uid.RLELossless, deep, 1), (uid.JPEGBaseline8Bit, shallow, 2), (uid.JPEG2000Lossless, shallow, 3):
+        frames, want = zip(*(compressed(frame, syntax) for frame in pixels))
+        save("frames.dcm", pixels, syntax, PixelData=pydicom.encaps.encapsulate(list(frames), fragments))
+        halorun("--overwrite", "frames.dcm", "frames.npy")
+        same("frames.npy", want)
+
+        os.truncate("frames.dcm", os.path.getsize("frames.dcm") - 100)
+        assert "cut off" in halorun("frames.dcm", "cut.npy", fails=True)
 
 
 def check_own_reader():

@@ -1,7 +1,8 @@
-"""Writes the inputs of outputs.tsv. It needs GDAL, Pillow and tifffile, whose versions decide the bytes."""
+"""Writes the inputs of outputs.tsv. It needs GDAL, nibabel, Pillow and tifffile, whose versions decide the bytes."""
 import json
 import pathlib
 
+import nibabel
 import numpy as np
 import tifffile
 from osgeo import gdal, gdal_array
@@ -87,3 +88,4 @@ array = {'zarr_format': 2, 'shape': [2, HEIGHT, WIDTH], 'chunks': [1, HEIGHT, WI
 for z, plane in enumerate(ramp('<u2', 2, 5000)):
     (zarr / f'{z}.0.0').write_bytes(plane.tobytes())
 tifffile.imwrite('wide.tif', np.tile(ramp('u1')[0, :4], (1, 6600)), tile=(16, 4096), compression='zlib')
+nibabel.Nifti1Image(ramp('i2', 3, 3000).T, np.diag([-0.5, 0.5, 2, 1])).to_filename('scan.nii')

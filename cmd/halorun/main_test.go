@@ -46,6 +46,7 @@ func TestScripts(t *testing.T) {
 			e.Setenv("PICTURES", images)
 			e.Setenv("XDG_STATE_HOME", filepath.Join(e.WorkDir, ".state"))
 			e.Setenv("PATH", path)
+			e.Vars = append(e.Vars, harness.Instruments()...)
 			e.Values["t"] = e.T()
 			return nil
 		},

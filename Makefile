@@ -10,8 +10,8 @@ include packaging/flags.mk
 # The programs that hosts get, too. The arguments are the go command, its system, and the end of the
 # names. The empty line separates the commands of several calls.
 define build-helpers
-$(1) build -ldflags '$(LDFLAGS)$(if $(filter darwin,$(2)), "-buildid=$(MARK)")' -o $(BIN)-rank$(3) ./cmd/halorun-rank
-$(1) build -ldflags '-s -w' -o $(BIN)-codec$(3) ./cmd/halorun-codec
+$(1) build $(BUILD_FLAGS) -ldflags '$(LDFLAGS)$(if $(filter darwin,$(2)), "-buildid=$(MARK)")' -o $(BIN)-rank$(3) ./cmd/halorun-rank
+$(1) build $(BUILD_FLAGS) -ldflags '-s -w' -o $(BIN)-codec$(3) ./cmd/halorun-codec
 $(if $(filter darwin,$(2)),,@tail -c 99 $(BIN)-rank$(3) | LC_ALL=C grep -aqF '$(MARK)' || echo '$(MARK)' >> $(BIN)-rank$(3))
 
 endef
@@ -20,11 +20,14 @@ build: export GOGC = 400
 build: ## build bin/halorun, halorun-rank for its ranks, and halorun-codec for HEIC, AVIF and WebP
 	$(if $(OBSTACLE),$(error cannot build a current $(BIN): $(OBSTACLE)))
 	@mkdir -p $(dir $(BIN)) && rm -f $(BIN)$(SUFFIX).sources && $(SOURCES) > $(BIN)$(SUFFIX).building
-	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)$(SUFFIX) ./cmd/halorun
+	$(GO) build $(BUILD_FLAGS) -ldflags '$(LDFLAGS)' -o $(BIN)$(SUFFIX) ./cmd/halorun
 	$(call build-helpers,$(GO),$(SYSTEM),$(SUFFIX))
 	$(foreach arch,$(HOST_ARCHS),$(call build-helpers,GOOS=linux GOARCH=$(arch) $(GO),linux,-linux-$(arch)))
 	GO='$(GO)' packaging/notices > $(BIN)$(SUFFIX).notices
 	@mv $(BIN)$(SUFFIX).building $(BIN)$(SUFFIX).sources
+
+# The seeds are fixed, so that no test fails by chance. 'make explore' tries others.
+SEEDS = HALORUN_TEST_SEED=$(or $(SEED),1) RAPID_SEED=$(or $(SEED),1)
 
 # TEST runs 'go test' on the built programs, and counts the results.
 TEST = HALORUN_TEST_PROGRAM='$(abspath $(BIN))' $(GO) run ./internal/testutil/testrun
@@ -37,7 +40,7 @@ QUICK := ./hostfiles ./comm ./cmd/halorun ./cmd/halorun-codec ./cmd/internal/ser
 	$(addprefix ./internal/,raster raster/links table files worker/grid storage storage/anywhere codec/...)
 
 test: build ## run the main tests, with Go alone
-	@HALORUN_TEST_MODE=quick HALORUN_TEST_SEED=1 RAPID_SEED=1 RAPID_CHECKS=50 $(TEST) "; 'make check' runs all tests" \
+	@HALORUN_TEST_MODE=quick $(SEEDS) RAPID_CHECKS=50 $(TEST) "; 'make check' runs all tests" \
 		-short -count=1 -vet=off -ldflags='-s -w' -timeout 30m $(QUICK)
 
 help: ## list the targets

@@ -1,21 +1,22 @@
 # The targets that check Halorun with tools beyond Go. The Makefile includes this file.
 
-CHECKS := lint test-programs test-packages test-race test-posix test-processors check-darwin
+CHECKS := lint test-programs test-packages test-race test-posix test-seeds test-processors check-darwin
 .NOTPARALLEL:
-.PHONY: check tools $(CHECKS) build-posix test-nlp test-vectors test-kernels test-kubernetes explore soak
+.PHONY: check tools $(CHECKS) build-posix test-nlp test-vectors test-kernels test-kubernetes explore soak \
+	test-arm64 cover record-release
 
-# Results are not cached, since each run tests other random samples. 'make lint' runs 'go vet'.
+# Results are not cached, since Go does not see the tools that tests start. 'make lint' runs 'go vet'.
 TIMEOUT ?= 60m
 CHECK_FLAGS = -vet=off -count=1 -ldflags='-s -w' -timeout $(TIMEOUT)
-CHECK = env HALORUN_TEST_MODE=check $(TEST) '' $(CHECK_FLAGS)
+CHECK = env HALORUN_TEST_MODE=check $(SEEDS) $(TEST) '' $(CHECK_FLAGS)
 # Many tests wait for processes or servers, so run one more package than there are processors.
 WAITING = -p $$(($$(nproc) + 1))
 
 # The checks that only compute use the time in which the others wait. Their output follows at the end.
 COMPUTING := lint test-processors check-darwin
 check: tools build ## install tools, and run all linters and tests
-	@log=$$(mktemp); nice -n 19 $(MAKE) $(COMPUTING) >$$log 2>&1 & \
-		$(MAKE) $(filter-out $(COMPUTING),$(CHECKS)); status=$$?; \
+	@log=$$(mktemp); nice -n 19 $(MAKE) -o build $(COMPUTING) >$$log 2>&1 & \
+		$(MAKE) -o build $(filter-out $(COMPUTING),$(CHECKS)); status=$$?; \
 		wait $$! || status=$$?; cat $$log; rm $$log; exit $$status
 
 tools: ## install the Debian packages that tests need; without root, name them
@@ -29,9 +30,11 @@ lint: tools ## run gofmt, vet, staticcheck, and the linters of scripts
 	.ci/lint-scripts
 
 # The race detector makes tests several times slower. It runs only for packages whose goroutines
-# share memory, and for a sample of whole jobs. test-long uses it everywhere.
-JOBS   := $(addprefix halorun/,ranks ranks/folder)
-RACING := $(JOBS) $(addprefix halorun/,comm launcher launcher/agent launcher/client launcher/control launcher/testcluster \
+# share memory, and for a sample of whole jobs. 'make explore' uses it everywhere.
+# The packages in BOTH also run without it, with their slow tests and their servers.
+BOTH   := $(addprefix halorun/,ranks ranks/folder launcher/job cmd/internal/server internal/storage/remote internal/worker)
+RACING := $(BOTH) halorun/internal/raster/chunkrows \
+	$(addprefix halorun/,comm launcher launcher/agent launcher/client launcher/control launcher/testcluster \
 	launcher/jobs launcher/member launcher/tasks launcher/observe launcher/observe/messages launcher/observe/monitor \
 	launcher/observe/progress launcher/job/listing internal/storage/head ranks/checkpoint/journal ranks/checkpoint/ledger)
 ALL     = $(shell $(GO) list ./...)
@@ -39,17 +42,20 @@ PIXELS  = $(filter halorun/kernels% halorun/internal/codec/% halorun/internal/ra
 OTHERS  = $(filter-out halorun/cmd/halorun halorun/cmd/tests/% $(RACING) $(PIXELS),$(ALL))
 
 # Each of these folders runs enough tests at once to fill the machine.
-FOLDERS ?= ./cmd/halorun ./cmd/tests/...
+FOLDERS ?= ./cmd/halorun $(filter-out %/arm64,$(filter halorun/cmd/tests/%,$(ALL)))
 test-programs: tools build build-posix ## run the tests in cmd/halorun and cmd/tests, or in FOLDERS
 	HALORUN_TEST_POSIX_PROGRAM='$(abspath $(POSIX_BIN))' .ci/tools services $(CHECK) -p 2 -tags=$(TAGS),services $(FOLDERS)
 
 # Operations and codecs have hundreds of properties, so each draws fewer cases than rapid's 100.
 test-packages: tools test-nlp ## test the packages outside cmd/halorun and cmd/tests
 	RAPID_CHECKS=$${RAPID_CHECKS:-30} $(CHECK) $(PIXELS)
-	.ci/tools services $(CHECK) $(WAITING) -tags=$(TAGS),services $(JOBS) $(OTHERS)
+	.ci/tools services $(CHECK) $(WAITING) -tags=$(TAGS),services $(BOTH) $(OTHERS)
 
-test-race: tools ## test the packages that share memory, under the race detector
+test-race: tools build ## test the packages that share memory, under the race detector
 	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(CHECK) $(WAITING) -race -short $(RACING)
+
+test-seeds: tools build ## repeat the failures in .ci/failed-seeds
+	HALORUN_TEST_MODE=check HALORUN_TEST_PROGRAM='$(abspath $(BIN))' sh -ex .ci/failed-seeds
 
 # The tag posix selects on Linux the way that macOS takes. cmd/tests/posix runs the laws with these programs.
 POSIX_BIN = $(dir $(BIN))posix/halorun
@@ -78,14 +84,18 @@ SAMPLES := $(addprefix sample-,neon nehalem purego go $(if $(shell grep -ls avx5
 SHORT ?= -short
 MANY  ?= 10
 FEW   ?= 5
-SAMPLE = HALORUN_TEST_MODE=check HALORUN_TEST_SAMPLE=$(@:sample-%=%) $(GO) test $(CHECK_FLAGS) $(SHORT)
+SAMPLE = HALORUN_TEST_MODE=check $(SEEDS) HALORUN_TEST_SAMPLE=$(@:sample-%=%) $(GO) test $(CHECK_FLAGS) $(SHORT)
 .PHONY: $(SAMPLES)
 $(SAMPLES): tools
 
-test-processors: $(SAMPLES) ## test samples for other processors, and check the generated assembly
+test-processors: $(SAMPLES) test-arm64 ## test samples for other processors, and check the generated assembly
 	GO='$(GO)' .ci/check-assembly
 	HALORUN_TEST_MODE=check $(GO) -C kernels/_asm test $(CHECK_FLAGS) .
-	GOOS=linux GOARCH=arm64 $(GO) build -ldflags='-s -w' -o /dev/null ./cmd/halorun
+
+ARM64_BIN = $(dir $(BIN))arm64/halorun
+test-arm64: tools build ## run whole jobs on an emulated arm64
+	GOARCH=arm64 $(MAKE) build BIN='$(ARM64_BIN)'
+	HALORUN_TEST_ARM64_PROGRAM='$(abspath $(ARM64_BIN))' $(CHECK) ./cmd/tests/arm64
 
 test-kernels: test-vectors $(SAMPLES) ## test operations and codecs with every instruction set
 test-vectors: tools
@@ -97,7 +107,7 @@ sample-purego:
 	RAPID_CHECKS=$(MANY) $(SAMPLE) -tags purego $(VECTORS)
 # With GLib before 2.76, a process that qemu forks can wait forever for a lock of GLib's slice
 # allocator (https://gitlab.com/qemu-project/qemu/-/issues/285). Tests fork to run cjpeg and djpeg.
-sample-nehalem sample-neon: export G_SLICE = always-malloc
+sample-nehalem sample-neon test-arm64: export G_SLICE = always-malloc
 sample-nehalem:
 	RAPID_CHECKS=$(FEW) GOARCH=amd64 $(SAMPLE) -exec 'qemu-x86_64 -cpu Nehalem' $(VECTORS)
 sample-neon:
@@ -108,6 +118,29 @@ sample-neon:
 MINUTES ?= 60
 explore: build ## spend some MINUTES on fuzzing, new seeds and the race detector; ONLY chooses tests
 	@HALORUN_TEST_PROGRAM='$(abspath $(BIN))' $(GO) run ./internal/testutil/explore -minutes '$(MINUTES)' -only '$(value ONLY)'
+
+# Processes on other hosts and programs of other builds cannot write their counts, so their tests are left out.
+COVER    := bin/cover
+COUNTING := -cover -coverpkg=halorun/...
+PACKAGES ?= $(filter-out $(addprefix halorun/cmd/tests/,arm64 cluster engines packages posix),$(ALL))
+cover: tools ## report the coverage by room, of all tests or those in PACKAGES
+	rm -rf $(COVER) && mkdir -p $(COVER) && touch $(COVER)/python.txt
+	$(MAKE) build BIN=$(COVER)/halorun BUILD_FLAGS='$(COUNTING)'
+	-HALORUN_TEST_PROGRAM='$(abspath $(COVER))/halorun' PYTHONPATH='$(abspath .ci/cover)' $(SEEDS) RAPID_CHECKS=30 \
+		.ci/tools services $(GO) run ./internal/testutil/testrun '' $(CHECK_FLAGS) $(COUNTING) -tags=$(TAGS),services \
+		-exec 'env "GOCOVERDIR=$(abspath $(COVER))"' $(PACKAGES) -args -test.gocoverdir='$(abspath $(COVER))'
+	$(GO) tool covdata textfmt -i $(COVER) -o $(COVER)/go.txt
+	@find $(COVER) -name 'cov*.*' -delete
+	@python3 -S -B .ci/cover/report.py $(COVER)
+
+REV ?= HEAD
+record-release: tools build ## record what the commit REV promises and stores, in cmd/tests/releases
+	rm -rf bin/.release && git clone --quiet --no-checkout . bin/.release
+	commit=$$(git rev-parse --verify '$(REV)^{commit}') && git -C bin/.release checkout --quiet $$commit
+	$(MAKE) -C bin/.release build
+	.ci/tools stores $(CHECK) ./cmd/tests/releases -run TestRecord -record '$(abspath bin/.release)'
+	rm -rf bin/.release
+	.ci/tools stores $(CHECK) ./cmd/tests/releases
 
 test-kubernetes: image ## apply the manifests with real pods, as root
 	HALORUN_TEST_IMAGE="$(ARCHIVE)" .ci/tools kubernetes $(CHECK) -tags=$(TAGS),kubernetes ./cmd/tests/kubernetes

@@ -40,8 +40,8 @@ func TestArithmetic(t *testing.T) {
 		if got, err = decoded(file, 7); err != nil {
 			r.Fatal("cut", args, err)
 		}
-		if !bytes.Equal(got.data, want.data) && !bytes.Equal(want.data, djpegDamaged(t, file, "JSIMD_FORCENONE=1").data) {
-			return // values overflow, so djpeg's vector code and its plain code disagree
+		if !bytes.Equal(got.data, want.data) && overflows(t, file, want) {
+			return
 		}
 		same(t, fmt.Sprint("cut ", args), got, want)
 	})

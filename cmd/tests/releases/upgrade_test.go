@@ -1,6 +1,7 @@
 package releases
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,6 +10,8 @@ import (
 	"halorun/cmd/tests/harness"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
+	"halorun/ranks/checkpoint/journal"
+	"halorun/ranks/folder"
 )
 
 const resumeEdges = "run --resume in/a.ppm halted/edges.ppm blur:size=5 edges heatmap"
@@ -77,21 +80,35 @@ func TestMigratedStack(t *testing.T) {
 	root := w.Path("state/halorun/jobs")
 	old, err := jobs.Load(root, w.unfinished("stack.ome.tif"))
 	w.Check(err)
-	work := old.Remove[1]
-	pages, err := filepath.Glob(work + "/*.ome.tif")
-	w.Check(err)
-	w.Check(os.Truncate(pages[0], 300))
+	work, sound := old.Remove[1], w.finishedPages(old)-1
+	w.Check(os.Truncate(work+"/1.ome.tif", 300))
 
-	if status, _, stderr := w.try("resume -n 1 --max-restarts 0 --inject kill:rank=0,at=compute " + old.ID); status == 0 {
+	const again = "run --resume --block 16 in/volume.zarr halted/stack.ome.tif blur -n 1 --max-restarts 0"
+	if status, _, stderr := w.try(again + " --inject kill:rank=0,at=compute"); status == 0 {
 		t.Fatalf("the job has survived its only rank; %s", stderr)
 	}
-	if r := w.report("resume -n 2 " + old.ID); r.Job != old.ID || r.Images.Resumed != len(pages)-1 {
-		t.Errorf("job %s, %+v, want %d resumed", r.Job, r.Images, len(pages)-1)
+	if r := w.report("resume -n 2 " + old.ID); r.Job != old.ID || r.Images.Resumed != sound {
+		t.Errorf("job %s, %+v, want %d resumed", r.Job, r.Images, sound)
 	}
 	w.mustHaveResult("halted", "stack.ome.tif")
 	for _, path := range []string{work, filepath.Join(root, old.ID)} {
 		if _, err := os.Stat(path); err == nil {
 			t.Errorf("%s is left", path)
+		}
+	}
+}
+
+// finishedPages counts those in the journal of a job.
+func (w workspace) finishedPages(j *jobs.Job) (pages int) {
+	records := journal.NewReader(bytes.NewReader(w.Read("state/halorun/jobs/"+j.ID+"/pictures.seg")), journal.ID(j.Ledger))
+	for {
+		r, err := folder.Next(records)
+		w.Check(err)
+		if r == nil {
+			return pages
+		}
+		if r.State == folder.Done {
+			pages++
 		}
 	}
 }

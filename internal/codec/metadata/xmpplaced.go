@@ -2,11 +2,12 @@ package metadata
 
 import (
 	"bytes"
-	"regexp"
 	"strconv"
+
+	"halorun/internal/lazy"
 )
 
-var xmpNumber = regexp.MustCompile(`^\s*[0-9./]+\s*$`)
+var xmpNumber = lazy.Regexp(`^\s*[0-9./]+\s*$`)
 
 // placedXMP returns an XMP packet whose properties for the size of the image, if there are any,
 // have the given values. If transposed, the resolutions along x and y are exchanged.
@@ -25,7 +26,7 @@ func placedXMP(xmp []byte, width, height int, transposed bool) []byte {
 		}
 	}
 	// Other text, such as a quote, could break the XML in its new place.
-	isNumber := func(at []extent) bool { return len(at) == 1 && xmpNumber.Match(at[0].in(xmp)) }
+	isNumber := func(at []extent) bool { return len(at) == 1 && xmpNumber().Match(at[0].in(xmp)) }
 	if x, y := tiff["XResolution"], tiff["YResolution"]; transposed && isNumber(x) && isNumber(y) {
 		edits = append(edits, edit{x[0], string(y[0].in(xmp))}, edit{y[0], string(x[0].in(xmp))})
 	}

@@ -26,6 +26,10 @@ func (m macFAT) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.At
 	return status
 }
 
+func (macFAT) Tmpfile(<-chan struct{}, *fuse.CreateIn, *fuse.CreateOut) fuse.Status {
+	return fuse.ENOSYS
+}
+
 func TestInodesThatChange(t *testing.T) {
 	testsample.Slow(t)
 	t.Parallel()

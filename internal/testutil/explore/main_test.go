@@ -53,10 +53,10 @@ func TestTimeIsDivided(t *testing.T) {
 }
 
 const faultyTests = `package faulty
-import ("os"; "testing")
-func TestSound(t *testing.T) {}
-func TestSeed(t *testing.T) { if seed := os.Getenv("HALORUN_TEST_SEED"); seed == "77" { t.Error("the fault") } }
-func FuzzLength(f *testing.F) { f.Fuzz(func(t *testing.T, b []byte) { if len(b) > 3 { t.Error("the fault") } }) }
+	import ("os"; "testing")
+	func TestSound(t *testing.T) {}
+	func TestSeed(t *testing.T) { if seed := os.Getenv("HALORUN_TEST_SEED"); seed == "77" { t.Error("the fault") } }
+	func FuzzLength(f *testing.F) { f.Fuzz(func(t *testing.T, b []byte) { if len(b) > 3 { t.Error("the fault") } }) }
 `
 
 func TestPrintedCommandRepeatsFailure(t *testing.T) {

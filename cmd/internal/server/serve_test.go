@@ -238,6 +238,8 @@ func (s *service) below(base, method, path string, body []byte, headers ...strin
 	if a.body, err = io.ReadAll(answer.Body); err != nil {
 		s.t.Fatal(err)
 	}
+	r = r.Clone(r.Context()) // after an early answer, the client still sends the request
+	r.Body = nil
 	r.URL.Path, r.URL.RawPath = cmp.Or(strings.TrimPrefix(r.URL.Path, base), "/"), strings.TrimPrefix(r.URL.RawPath, base)
 	s.checkAnswer(r, a)
 	return a

@@ -44,7 +44,7 @@ func (w *webService) admit(address string) (string, error) {
 	address, _, _ = strings.Cut(strings.TrimRight(address, " "), "#")
 	address, query, hasQuery := strings.Cut(address, "?")
 	authority, path := storage.Split(address)
-	u, err := url.Parse("//" + authority)
+	u, err := url.Parse("http://" + authority) // without a scheme, a host may have several colons
 	if err != nil || u.Hostname() == "" {
 		return "", errURL
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote/remotetest"
@@ -69,6 +70,9 @@ func FuzzKeys(f *testing.F) {
 		p, _ := listing.ParsePattern("", "png", nil)
 		if out, err := p.Name(key, 1, 1); err == nil && !filepath.IsLocal(out) {
 			t.Errorf("local output %q", out)
+		}
+		if !utf8.ValidString(key) { // the Lister refuses it first
+			return
 		}
 		p.Keys = true
 		if out, err := p.Name(key, 1, 1); err == nil && out[:strings.LastIndex(out, "/")+1] != key[:strings.LastIndex(key, "/")+1] {

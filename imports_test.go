@@ -131,13 +131,13 @@ var portable = strings.Fields(`
 	F_DUPFD_CLOEXEC F_GETFL FcntlInt Flock Fstat Getpagesize Getpgid Getpgrp Getpid
 	Getrlimit Getrusage Getsockname GetsockoptInt Getwd ICANON IoctlGetInt IoctlGetWinsize Kill
 	LOCK_EX LOCK_NB LOCK_SH LOCK_UN Linkat Lstat MAP_ANON MAP_ANONYMOUS MAP_NORESERVE MAP_PRIVATE
-	MAP_SHARED MSG_NOSIGNAL Mmap Mprotect Munmap OPOST O_ACCMODE O_CLOEXEC O_DIRECTORY O_NOCTTY
-	O_NOFOLLOW O_NONBLOCK O_RDONLY O_RDWR Openat PROT_NONE PROT_READ PROT_WRITE
+	MAP_SHARED MSG_NOSIGNAL Mmap Mprotect Munmap OPOST O_ACCMODE O_CLOEXEC O_CREAT O_DIRECTORY O_EXCL O_NOCTTY
+	O_NOFOLLOW O_NONBLOCK O_RDONLY O_RDWR O_WRONLY Open Openat PROT_NONE PROT_READ PROT_WRITE
 	ParseSocketControlMessage ParseUnixRights RLIMIT_AS RLIMIT_CORE RLIMIT_CPU RLIM_INFINITY
 	RUSAGE_CHILDREN RUSAGE_SELF RawConn Read Recvmsg Rename Rlimit Rusage SEEK_HOLE SHUT_RDWR
 	SOL_SOCKET SO_TYPE S_IFCHR S_IFDIR S_IFIFO S_IFMT S_IFSOCK Seek Sendmsg SetNonblock Setrlimit Setsid
 	Shutdown Signal SignalName SockaddrUnix Stat Stat_t SysProcAttr TIOCGPGRP TIOCGWINSZ Termios
-	Uname UnixRights Unlinkat Utimes Utsname VMIN VTIME W_OK WaitStatus X_OK`)
+	Uname UnixRights Unlinkat Utimes Utsname VMIN VTIME W_OK WaitStatus Write X_OK`)
 
 func TestOnlyPlatformKnowsTheSystem(t *testing.T) {
 	forTests := []string{"cmd/tests", "launcher/testcluster", "launcher/observe/progress/terminaltest"}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,7 +15,6 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
-	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 	"halorun/internal/storage/head"
 	"halorun/ranks/group"
@@ -29,8 +29,9 @@ func (i *input) share(ctx context.Context, fetchers []int, work func(context.Con
 	tag := i.world.Tag()
 	if i.world.IsHead() {
 		g, ctx := errgroup.WithContext(ctx)
+		whole := i.reader() // work may replace it by that of a plane
 		for _, rank := range fetchers {
-			g.Go(func() error { return i.serveInput(ctx, i.world.Conn(rank, tag)) })
+			g.Go(func() error { return i.serveInput(ctx, i.world.Conn(rank, tag), whole) })
 		}
 		return group.WaitWith(g, func() error { return work(ctx) })
 	}
@@ -57,24 +58,32 @@ func (i *input) share(ctx context.Context, fetchers []int, work func(context.Con
 }
 
 // serveInput offers a rank the files of INPUT and its partners, and no others.
-func (i *input) serveInput(ctx context.Context, c head.Conn) error {
+func (i *input) serveInput(ctx context.Context, c head.Conn, whole *raster.Reader) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	in := i.job.Input
 	return head.Serve(ctx, c, head.Inputs(func(ctx context.Context, name string) (o storage.Object, err error) {
 		i.probe.Step("scatter", 0)
 		defer i.meter.Time(meter.Read)()
-		o = offered{i.source.file, i.id.Size, func(err error) { cancel(&raster.InputError{Name: in.Name, Err: err}) }}
-		if set := cmp.Or(in.With.Carried().Holding(ctx, in.store(), name), in.Links); set != nil {
+		fail := func(err error) { cancel(&raster.InputError{Name: in.Name, Err: err}) }
+		o = offered{i.source.file, i.id.Size, fail}
+		if name == inflatedName {
+			content, err := whole.Inflated()
+			if err != nil {
+				fail(err)
+				return nil, err
+			}
+			o = offered{content, content.Size(), fail}
+		} else if set := cmp.Or(in.With.Carried().Holding(ctx, in.store(), name), in.Links); set != nil {
 			o, err = set.Offer(in.store()).Open(ctx, name)
 		}
-		return observed{o, func(_ int, took time.Duration, _ error) { i.meter.Add(meter.Read, took) }}, err
+		return observed{o, func(took time.Duration, _ error) { i.meter.Add(meter.Read, took) }}, err
 	}))
 }
 
-// offered is the head's open INPUT. Its reads keep the file's context, and it stays open.
+// offered is the head's open INPUT, or its inflated content. Its reads keep the file's context, and it stays open.
 type offered struct {
-	file storage.File
+	file io.ReaderAt
 	size int64
 	fail func(error)
 }
@@ -82,8 +91,12 @@ type offered struct {
 func (o offered) Stat(context.Context) (storage.Info, error) { return storage.Info{Size: o.size}, nil }
 func (o offered) Close() error                               { return nil }
 
-func (o offered) ReadAt(_ context.Context, at int64, bufs ...[]byte) (int, error) {
-	n, err := o.file.Object.ReadAt(o.file.Context, at, bufs...)
+func (o offered) ReadAt(_ context.Context, at int64, bufs ...[]byte) (n int, err error) {
+	for ; len(bufs) > 0 && err == nil; bufs = bufs[1:] {
+		var more int
+		more, err = o.file.ReadAt(bufs[0], at+int64(n))
+		n += more
+	}
 	if err == io.EOF {
 		err = ErrInputChanged
 	}
@@ -91,6 +104,31 @@ func (o offered) ReadAt(_ context.Context, at int64, bufs ...[]byte) (int, error
 		o.fail(err)
 	}
 	return n, err
+}
+
+// inflatedName stands for the content of a gzipped INPUT. The head inflates it once, and a rank fetches only its part.
+const inflatedName = "\x00inflated"
+
+// inflatedBy implements raster.Options.Inflated.
+func inflatedBy(ctx context.Context, from links.Head) func(size int64) io.ReaderAt {
+	var once sync.Once
+	content := storage.File{Context: ctx}
+	return func(size int64) io.ReaderAt {
+		once.Do(func() {
+			requests := failing(from.Store.OpenKnown(storage.Info{Name: inflatedName, Size: size}), from.Fail)
+			content.Object = storage.ReadAhead(ctx, requests, size, int64(from.Budget))
+		})
+		return content
+	}
+}
+
+// failing returns an object whose failed reads call fail.
+func failing(o storage.Object, fail func(error)) storage.Object {
+	return observed{o, func(_ time.Duration, err error) {
+		if err != nil {
+			fail(err)
+		}
+	}}
 }
 
 // dialHead returns the way to the head's files. A failed read calls fail, since a decoder may take it for damage that it
@@ -124,14 +162,10 @@ func (i *input) fetchInput(ctx context.Context, from links.Head, fail func(error
 		}
 		return f, err
 	}
-	requests := observed{from.Store.OpenKnown(storage.Info{Size: size}), func(size int, _ time.Duration, err error) {
-		if err != nil {
-			fail(fmt.Errorf("fetch %d bytes of %s: %w", size, in.Name, err))
-		}
-	}}
+	requests := failing(from.Store.OpenKnown(storage.Info{Size: size}), func(err error) { fail(fmt.Errorf("fetch %s: %w", in.Name, err)) })
 	var o storage.Object = storage.ReadAhead(ctx, requests, size, int64(from.Budget))
 	if !i.timesRequests() {
-		o = observed{o, func(_ int, took time.Duration, _ error) { i.fetched.Add(int64(took)) }}
+		o = observed{o, func(took time.Duration, _ error) { i.fetched.Add(int64(took)) }}
 	}
 	return storage.File{Context: ctx, Object: o}, nil
 }
@@ -145,15 +179,15 @@ func (i *input) timesRequests() bool {
 // observed reports each read of an object.
 type observed struct {
 	storage.Object
-	report func(size int, took time.Duration, err error)
+	report func(took time.Duration, err error)
 }
 
 func (o observed) Unwrap() storage.Object { return o.Object }
 
 func (o observed) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
-	began, size := time.Now(), rowbuf.Length(bufs)
+	began := time.Now()
 	n, err := o.Object.ReadAt(ctx, at, bufs...)
-	o.report(size, time.Since(began), err)
+	o.report(time.Since(began), err)
 	return n, err
 }
 

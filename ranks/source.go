@@ -71,6 +71,9 @@ func (j Job) openSource(ctx context.Context) (*source, error) {
 func (j Job) readFrom(f storage.File, head *links.Head) (*source, error) {
 	o := j.readOptions()
 	o.OpenPartner = j.Input.With.From(j.Input.store(), head)
+	if head != nil && j.Input.Links == nil {
+		o.Inflated = inflatedBy(f.Context, *head)
+	}
 	reader, err := raster.Open(f, j.Input.Name, o)
 	if err != nil {
 		f.Close()

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -36,7 +37,6 @@ func namesMany(name string, err error) bool {
 
 // describeMany describes each image of a folder, a pattern or a list, and completes their set.
 func (r *describer) describeMany(set *describedFile, stores *cloud.Access, read raster.Options) error {
-	const batchSize = 256 // images whose descriptions wait for their turn
 	c := r.c
 
 	var o runOptions
@@ -60,31 +60,29 @@ func (r *describer) describeMany(set *describedFile, stores *cloud.Access, read 
 		s.Read.Strict = true
 	}
 
-	// Images are read side by side, but added up in their order, so that the figures are the same
-	// for any threads.
 	var pooled pooledStats
 	failed := 0
-	for batch := range slices.Chunk(found, batchSize) {
-		images, errs := r.describeBatch(batch, catalog, stores, read)
-		if c.Context.Err() != nil {
-			return context.Cause(c.Context)
+	take := func(d describedFile, err error) {
+		if in, ok := errors.AsType[*raster.InputError](err); ok {
+			err = in.Err
 		}
-		for i, d := range images {
-			if err := errs[i]; err != nil {
-				if in, ok := errors.AsType[*raster.InputError](err); ok {
-					err = in.Err
-				}
-				r.fail(&d, &raster.InputError{Name: d.File, Err: err})
-				failed++
-			}
-			pooled.add(d, read)
-			r.addRow(d)
-			if c.Bool("json") {
-				set.Images = append(set.Images, d)
-			} else if r.table == "" {
-				fmt.Fprintln(c.App.Writer, d.line())
-			}
+		if err != nil {
+			r.fail(&d, &raster.InputError{Name: d.File, Err: err})
+			failed++
 		}
+		pooled.add(d, read)
+		r.addRow(d)
+		if c.Bool("json") {
+			set.Images = append(set.Images, d)
+		} else if r.table == "" {
+			fmt.Fprintln(c.App.Writer, d.line())
+		}
+	}
+	err = r.surveyor.withHosts(c.Context, set.File, stores, func(ctx context.Context, onHosts job.Compute) {
+		manyReader{r.surveyor, catalog, stores, read, onHosts}.describeAll(ctx, found, take)
+	})
+	if err != nil {
+		return err
 	}
 
 	if failed == len(found) && o.Stacked.List != "" {
@@ -109,49 +107,84 @@ func (o *runOptions) shownPath(f listing.Found) string {
 	return strings.Replace(f.Path, "//"+f.Name, "/"+f.Name, 1)
 }
 
-// describeBatch gives each small image to one thread. Then all ranks measure the large ones, one
-// after the other.
-func (r *describer) describeBatch(batch []listing.Found, catalog *listing.Catalog, stores *cloud.Access, read raster.Options) ([]describedFile, []error) {
+// manyReader describes and measures the images of one folder, pattern or list.
+type manyReader struct {
+	surveyor *surveyor // nil without --stats
+	catalog  *listing.Catalog
+	stores   *cloud.Access
+	read     raster.Options
+	onHosts  job.Compute // nil if this process measures the small images
+}
+
+// describeAll reads images side by side, but passes them on in their order, so that sums are the same for any
+// threads and hosts.
+func (m manyReader) describeAll(ctx context.Context, found []listing.Found, take func(describedFile, error)) {
+	batchSize := 256 // images whose descriptions wait for their turn
+	if m.onHosts != nil {
+		batchSize *= min(len(m.surveyor.Launch.Placement), 64)
+	}
+	for batch := range slices.Chunk(found, batchSize) {
+		images, errs := m.describeBatch(ctx, batch)
+		if ctx.Err() != nil {
+			return
+		}
+		for i, d := range images {
+			take(d, errs[i])
+		}
+	}
+}
+
+// describeBatch gives each image to one thread. With hosts, that reads only the header. Otherwise it also measures a
+// small image, and then all ranks measure the large ones, one after the other.
+func (m manyReader) describeBatch(ctx context.Context, batch []listing.Found) ([]describedFile, []error) {
 	const requestsPerThread = 4
-	threads := cores()
-	if r.surveyor != nil {
-		threads = min(threads, len(r.surveyor.Launch.Placement))
+	threads, s := cores(), m.surveyor
+	if s != nil {
+		threads = min(threads, len(s.Launch.Placement))
 	}
 	if storage.IsAddress(batch[0].Path) {
 		threads *= requestsPerThread
 	}
 
 	images, errs := make([]describedFile, len(batch)), make([]error, len(batch))
+	var measuring sync.WaitGroup
 	var g errgroup.Group
 	g.SetLimit(threads)
 	for i, f := range batch {
 		g.Go(func() error {
-			images[i].File = f.Name
-			errs[i] = images[i].describeListed(r.c.Context, f.Path, catalog, r.surveyor, read)
+			d := &images[i]
+			d.File = f.Name
+			e, err := m.describe(ctx, d, f.Path)
+			if errs[i] = err; err == nil && m.onHosts != nil {
+				compute := func(o runOptions) ([]byte, error) { return m.onHosts(ctx, o.Request, e) }
+				measuring.Go(func() { d.Stats, errs[i] = s.measure(d.File, d.Description, compute) })
+			}
 			return nil
 		})
 	}
 	_ = g.Wait() // errs has the errors
+	measuring.Wait()
 
 	for i := range images {
 		if d := &images[i]; errs[i] == job.ErrLarge {
-			d.Stats, errs[i] = r.surveyor.measure(batch[i].Path, d.Description, r.surveyor.asJob(stores, nil))
+			d.Stats, errs[i] = s.measure(batch[i].Path, d.Description, s.asJob(m.stores, nil))
 		}
 	}
 	return images, errs
 }
 
-// describeListed completes d for one of many images, unless it returns job.ErrLarge. s is nil
-// without --stats.
-func (d *describedFile) describeListed(ctx context.Context, path string, catalog *listing.Catalog, s *surveyor, read raster.Options) error {
+// describe completes d, except for the figures of an image that ranks must measure: all with hosts, and
+// otherwise those for which it returns job.ErrLarge.
+func (m manyReader) describe(ctx context.Context, d *describedFile, path string) (folder.Entry, error) {
+	s, read := m.surveyor, m.read
 	absolute, _ := storage.Abs(path) // Entry reports the error
-	e, err := catalog.Entry(ctx, absolute)
+	e, err := m.catalog.Entry(ctx, absolute)
 	if err != nil {
-		return err
+		return e, err
 	}
 	f, err := e.Open(ctx)
 	if err != nil {
-		return err
+		return e, err
 	}
 
 	if d.Description, err = raster.DescribeWith(f, d.File, read); err == nil {
@@ -161,6 +194,8 @@ func (d *describedFile) describeListed(ctx context.Context, path string, catalog
 
 	isCheap := err == nil && int64(d.Width)*int64(d.Height) <= folder.DefaultLarge && !storage.IsAddress(path)
 	switch {
+	case m.onHosts != nil:
+		f.Close()
 	case err == nil && s != nil:
 		d.Stats, err = s.measure(d.File, d.Description, func(o runOptions) ([]byte, error) { return job.ComputeSmall(ctx, o.Request, f) })
 	case isCheap:
@@ -168,7 +203,7 @@ func (d *describedFile) describeListed(ctx context.Context, path string, catalog
 	default:
 		f.Close()
 	}
-	return err
+	return e, err
 }
 
 // checkSamples decodes one page, since the header of a truncated file is sound. It closes f.

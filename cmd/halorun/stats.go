@@ -24,6 +24,7 @@ import (
 	"halorun/internal/storage/local"
 	"halorun/kernels/stats"
 	"halorun/launcher/job"
+	"halorun/ranks/folder"
 )
 
 // surveyor measures the images of info --stats.
@@ -158,6 +159,30 @@ func (s *surveyor) asJob(stores *cloud.Access, f *os.File) func(runOptions) ([]b
 		}
 		return <-result, nil
 	}
+}
+
+// withHosts calls describe while ranks on the given hosts wait for its images. Without hosts, its Compute is nil.
+// s is nil without --stats.
+func (s *surveyor) withHosts(ctx context.Context, name string, stores *cloud.Access, describe func(context.Context, job.Compute)) error {
+	hasHosts := s != nil && !s.AllLocal()
+	if hasHosts && s.Read.Reader == nil {
+		o := s.runOptions
+		o.ID, o.Input, o.Store = job.NewID(), name, stores.Store
+		o.Many, o.Ask = new(job.Many), describe
+		o.Split = cmp.Or(o.Split, folder.DefaultLarge)
+		o.userLog = o.Log
+		o.Events, o.Lines = o.event, o.reporter.line // the rows show the progress
+
+		var err error
+		s.signals.runSuspendable(ctx, func() { _, err = job.Run(ctx, o.Request) })
+		return asUsageError(err)
+	}
+
+	if hasHosts {
+		s.Log.Info("with --reader, this machine measures the small images of a folder, and the hosts share only large ones")
+	}
+	describe(ctx, nil)
+	return context.Cause(ctx)
 }
 
 // countsChannels reports whether the numbers of the measured bands are those of d.Image.

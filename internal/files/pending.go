@@ -134,6 +134,26 @@ func (p *Pending) Put(b []byte) error {
 	return err
 }
 
+// PutNew does what NewPendingAt and Put do, for a name that does not exist, with a fifth of their system
+// calls. It reports whether it has succeeded. Otherwise nothing has changed, and a Pending finds the reason.
+func PutNew(name, temp string, content []byte) bool {
+	var st unix.Stat_t
+	if unix.Lstat(name, &st) != unix.ENOENT {
+		return false
+	}
+	fd, err := unix.Open(temp, unix.O_CREAT|unix.O_EXCL|unix.O_WRONLY|unix.O_CLOEXEC, 0o666)
+	if err != nil {
+		return false
+	}
+
+	written, _ := unix.Write(fd, content)
+	if unix.Close(fd) != nil || written != len(content) || unix.Rename(temp, name) != nil {
+		_ = os.Remove(temp)
+		return false
+	}
+	return true
+}
+
 // beside returns the start of the path of every temporary file for a target. Eight hexadecimal
 // digits follow.
 func beside(target string) string {

@@ -18,11 +18,28 @@ func DelayCollection() {
 	runtime.AddCleanup(new([32]byte), func(percent int) { debug.SetGCPercent(percent) }, usual)
 }
 
+// CollectOften is for a process whose heap is large and has few pointers. Collecting is then cheap, and as much
+// garbage would not be. It leaves the user's GOGC alone.
+func CollectOften() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(15)
+	}
+}
+
 // FitQuota runs goroutines on one thread if the process may use at most one CPU. Go would keep two,
 // and the second one spends the quota on spinning. It leaves the user's GOMAXPROCS alone. Like the
 // threads of a job, the number does not follow a quota that is raised later.
 func FitQuota() {
 	if runtime.GOMAXPROCS(0) == 2 && os.Getenv("GOMAXPROCS") == "" && platform.CPUs() == 1 {
 		runtime.GOMAXPROCS(1)
+	}
+}
+
+// KeepThreadFree lets Go run one goroutine beside so many that compute. While all its threads are busy, Go looks at the
+// network only every 10 ms, and each step of an answer waits as long for its turn. The kernel wakes a free thread at
+// once, also on a single core. It leaves the user's GOMAXPROCS alone.
+func KeepThreadFree(computing int) {
+	if runtime.GOMAXPROCS(0) <= computing && os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(computing + 1)
 	}
 }

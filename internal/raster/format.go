@@ -164,8 +164,10 @@ func find(matches func(*Format) bool) *Format {
 	if i := slices.IndexFunc(formats, matches); i >= 0 {
 		return formats[i]
 	}
-	return new(Format)
+	return &noFormat
 }
+
+var noFormat Format
 
 // Named returns the format with the given name, or the zero Format.
 func Named(name string) *Format {

@@ -66,6 +66,30 @@ func (g *gunzipped) reserve(size int64, create scratch.Maker) (_ *scratch.File, 
 	return g.file, g.size - size, err
 }
 
+// Inflated returns the content of a gzipped NIfTI, for Options.Inflated on another host.
+func (r *Reader) Inflated() (*io.SectionReader, error) { return r.inflated() }
+
+// inflated implements Reader.Inflated.
+func (f file) inflated(o Options) (*io.SectionReader, error) {
+	v, err := readVolume(f.src)
+	if err != nil {
+		return nil, err
+	}
+	return o.gunzipped.content(f.source(), v.PlaneAt(v.Count), o.Scratch)
+}
+
+// mostRatio is the compression beyond which a host fetches and inflates a whole file, such as a mask, sooner than it
+// fetches its part of the content.
+const mostRatio = 16
+
+// gunzip returns the first size bytes in a file: from the host that has it, or else from a scratch file.
+func (o Options) gunzip(g *gunzipped, f source.File, size int64) (io.ReaderAt, error) {
+	if o.Inflated != nil && size/mostRatio < f.Size {
+		return o.Inflated(size), nil
+	}
+	return g.content(f, size, o.Scratch)
+}
+
 // content returns the first size bytes in a file. The first call inflates them all, since only the end has the checksum.
 func (g *gunzipped) content(f source.File, size int64, create scratch.Maker) (*io.SectionReader, error) {
 	info, err := f.Stat()

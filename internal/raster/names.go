@@ -14,7 +14,9 @@ import (
 // ByExtension returns the format that the name of an input suggests, or the zero Format.
 func ByExtension(name string) *Format {
 	ext := extension(name)
-	return find(func(f *Format) bool { return (f.Fits(ext) && !f.Writes.Video) || slices.Contains(f.Others, ext) })
+	return find(func(f *Format) bool {
+		return (slices.Contains(f.Extensions, ext) && !f.Writes.Video) || slices.Contains(f.Others, ext)
+	})
 }
 
 // extension returns the last extension of a name in lower case, without its dot. A slash may follow the name
@@ -24,8 +26,8 @@ func extension(name string) string {
 	if ext := last(strings.TrimRight(name, "/")); ext == "zarr" {
 		return ext
 	}
-	if strings.HasSuffix(strings.ToLower(name), "."+gzippedNIfTI) {
-		return gzippedNIfTI
+	if strings.HasSuffix(strings.ToLower(name), "."+GzippedNIfTI) {
+		return GzippedNIfTI
 	}
 	return last(name)
 }
@@ -34,8 +36,8 @@ func extension(name string) string {
 // that of a TIFF if the result is written in chunks. Older outputs keep it in their names.
 func SplitName(name string, inChunks bool) (stem, ext string) {
 	ext = filepath.Ext(name)
-	if extension(name) == gzippedNIfTI {
-		ext = name[len(name)-len("."+gzippedNIfTI):]
+	if extension(name) == GzippedNIfTI {
+		ext = name[len(name)-len("."+GzippedNIfTI):]
 	}
 	stem = strings.TrimSuffix(name, ext)
 	if f := ByExtension(name); strings.EqualFold(filepath.Ext(stem), ".ome") && (f.Folder || inChunks && f.Writes.container != nil) {

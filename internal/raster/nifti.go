@@ -18,11 +18,12 @@ import (
 	"halorun/kernels/dtype"
 )
 
-const gzippedNIfTI = "nii.gz"
+// GzippedNIfTI is the name of a format, and its extension.
+const GzippedNIfTI = "nii.gz"
 
 var (
 	_ = register(niftiFormat("nii", "NIfTI", 92, nifti.Recognise))
-	_ = register(niftiFormat(gzippedNIfTI, "gzipped NIfTI", 93, func(begin []byte) bool {
+	_ = register(niftiFormat(GzippedNIfTI, "gzipped NIfTI", 93, func(begin []byte) bool {
 		inner, _ := gunzipHeader(bytes.NewReader(begin)) // the first bytes suffice
 		return nifti.Recognise(inner)
 	}))
@@ -172,7 +173,7 @@ func (v *niftiVolume) header(plane int) *source.Header {
 			return nil, option.Errorf("max-pixels", "=%d: the %d planes have more, and are inflated together", most, v.Count)
 		}
 		return h.Decoder(source.Chunks{WholeRows: true}, func(b source.Box) error {
-			content, err := all.content(h.File, v.PlaneAt(v.Count), v.options.Scratch)
+			content, err := v.options.gunzip(all, h.File, v.PlaneAt(v.Count))
 			if err != nil {
 				return err
 			}

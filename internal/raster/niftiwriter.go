@@ -112,7 +112,7 @@ func niftiPlane(o Output) (pyramid.Container, error) {
 
 // Encode implements pyramid.Container.
 func (p niftiPieces) Encode(dst []byte, sizes []uint32, c pyramid.Chunk, rows [][]byte) ([]byte, error) {
-	if p.out.Format != gzippedNIfTI {
+	if p.out.Format != GzippedNIfTI {
 		return p.Plane.Encode(dst, sizes, c, rows)
 	}
 	all := appendGzipped(dst, rows...)
@@ -149,7 +149,7 @@ func niftiStack(o Output, planes *cascade.Planes) error {
 
 // packed returns a part of the file as it is stored.
 func (o Output) packed(b []byte) []byte {
-	if o.Format == gzippedNIfTI {
+	if o.Format == GzippedNIfTI {
 		return appendGzipped(nil, b)
 	}
 	return b

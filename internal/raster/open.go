@@ -2,6 +2,7 @@ package raster
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -61,6 +62,7 @@ func open(f storage.File, name string, o Options) (*Reader, error) {
 	}
 	o.gunzipped = gunzippedFor(f, o)
 	r := &Reader{name: name, root: f, release: sync.OnceFunc(o.gunzipped.Close)}
+	r.inflated = sync.OnceValues(func() (*io.SectionReader, error) { return known.inflated(o) })
 	if known.isList() {
 		o.pool = newFilePool()
 		r.pool = o.pool

@@ -3,6 +3,7 @@ package raster
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"math"
 	"slices"
@@ -38,6 +39,8 @@ type Options struct {
 
 	file source.File // that is being read
 	pool *filePool   // of a list; may be nil
+	// Inflated, unless nil, returns what Reader.Inflated does on the host that has the file, which is not a list.
+	Inflated func(size int64) io.ReaderAt `json:"-"`
 	// gunzipped belongs to the Reader. It may be nil.
 	gunzipped *gunzipped
 	parent    *mosaic.Parent // nil unless the file is a source of a VRT

@@ -22,6 +22,7 @@ type Reader struct {
 
 	// These may be nil.
 
+	inflated func() (*io.SectionReader, error)
 	release  func()    // closes Options.gunzipped
 	root     io.Closer // the file that was opened
 	pool     *filePool // of a list

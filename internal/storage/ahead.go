@@ -70,7 +70,7 @@ const (
 // ReadAhead returns an Ahead for an object that answers one request at a time, until ctx ends. It keeps about
 // budget bytes.
 func ReadAhead(ctx context.Context, o Object, size, budget int64) *Ahead {
-	return &Ahead{Object: o, life: ctx, size: size, capacity: budget, budget: budget}
+	return &Ahead{Object: o, life: ctx, size: size, capacity: budget, budget: budget, guesses: guesses{credit: min(size/creditShare, budget)}}
 }
 
 // Remote returns an Ahead for an object in a store at an address. known has bytes of the same version.

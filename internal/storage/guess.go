@@ -58,14 +58,14 @@ func (a *Ahead) requestOnMiss(at, n int64) *extent {
 	case at > before.To+mostGap:
 		before.sequence = 0
 	}
-	if !a.remote || n > headerBytes {
+	around := min(smallAhead, a.credit/4)
+	if n > headerBytes || (!a.remote && around <= n) {
 		return a.requestInSequence(at, max(n, readAheadBytes(before.sequence)), before.sequence)
 	}
-	if at < min(firstHeaders, before.To+smallAhead) {
+	if a.remote && at < min(firstHeaders, before.To+smallAhead) {
 		return a.requestInSequence(before.To, at-before.To+smallAhead, 0)
 	}
 	// The values of a directory lie before or after it.
-	around := min(smallAhead, a.credit/4)
 	from, n := max(before.To, at-around/4), max(n, leastHeader, readAheadBytes(before.sequence))
 	a.credit /= 2 // a long chain of directories gains nothing
 	c := a.requestInSequence(from, at-from+max(n, around), before.sequence)

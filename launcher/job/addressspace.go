@@ -11,7 +11,7 @@ import (
 // runs out of memory. The job must then plan with a memory limit. Half of the address space stays
 // free if possible, because the heap does not reuse all addresses.
 func (s *inspector) lacksAddressSpace() bool {
-	if !machine.HasAddressLimit() || !s.allLocal() {
+	if !machine.HasAddressLimit() || !s.AllLocal() {
 		return false
 	}
 	all, _ := platform.SharedMemory()

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path"
 
+	"halorun/internal/pathmap"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/version"
@@ -23,7 +24,7 @@ func (f *folderJob) newFolderReceipt(j *jobs.Job) *receipt {
 	}
 	c := f.newManyReceipt(j)
 	if c != nil && !f.OnlyTable() {
-		c.outputs = make(map[string]bool)
+		c.outputs = new(pathmap.Map[struct{}])
 	}
 	return c
 }
@@ -51,19 +52,19 @@ func (c *receipt) addEntry(ctx context.Context, e *folder.Entry, name string) {
 	if c.outputs == nil {
 		return
 	}
-	c.outputs[e.Out] = true
+	c.outputs.Add(e.Out)
 	if how := raster.FolderOf(c.format); how != nil {
-		c.outputs[how.Place(e.Out)] = true
+		c.outputs.Add(how.Place(e.Out))
 	}
 }
 
 // isOutput reports whether a name in OUTPUT belongs to one of the images.
 func (c *receipt) isOutput(name string) bool {
 	if c.format == raster.PatchFolder {
-		return c.outputs[storage.LooseOwner(name)]
+		return c.outputs.Find(storage.LooseOwner(name)) != 0
 	}
 	for ; name != "." && name != "/"; name = path.Dir(name) {
-		if c.outputs[name] {
+		if c.outputs.Find(name) != 0 {
 			return true
 		}
 	}

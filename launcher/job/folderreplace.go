@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"halorun/internal/pathmap"
 	"halorun/internal/storage"
 	"halorun/ranks/folder"
 )
@@ -42,11 +43,11 @@ func (f *folderJob) checkEntry(ctx context.Context, l *listPass, e *folder.Entry
 // inputFolders indexes the inputs by all folders above them. It shows whether an output that is a
 // folder, such as a Zarr, contains an input, without searching that folder.
 type inputFolders struct {
-	added []string          // inputs that are not yet indexed
-	one   map[string]string // an input in each folder, by the folder's real path
+	added pathmap.Map[struct{}] // inputs that are not yet indexed
+	one   map[string]string     // an input in each folder, by the folder's real path
 }
 
-func (f *inputFolders) add(path string) { f.added = append(f.added, path) }
+func (f *inputFolders) add(path string) { f.added.Add(path) }
 
 // in returns an input that lies in a folder or is that folder, or "". key gives all spellings of a
 // path one name.
@@ -54,12 +55,13 @@ func (f *inputFolders) in(store storage.Keeper, folder string, key func(string) 
 	if f.one == nil {
 		f.one = make(map[string]string)
 	}
-	for _, input := range f.added {
+	for id := range f.added.IDs() {
+		input := f.added.Path(id)
 		path, err := store.RealName(strings.TrimRight(input, "/"))
 		for ; err == nil && f.one[key(path)] == ""; path = storage.Dir(path) {
 			f.one[key(path)] = input
 		}
 	}
-	f.added = nil
+	f.added = pathmap.Map[struct{}]{}
 	return f.one[key(folder)]
 }

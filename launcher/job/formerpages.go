@@ -19,7 +19,7 @@ type formerPages struct{ inputs, outputs map[string]bool }
 
 // add notes a listed image.
 func (p *formerPages) add(l *listPass, e *folder.Entry) {
-	if !l.Many.Pages || len(l.earlier) == 0 || l.OnlyTable() {
+	if !l.Many.Pages || l.earlier.Len() == 0 || l.OnlyTable() {
 		return
 	}
 	if p.inputs == nil {
@@ -30,11 +30,14 @@ func (p *formerPages) add(l *listPass, e *folder.Entry) {
 
 // logFormerPages names those outputs after all images have ended. They stay, as do those of removed inputs.
 func (f *folderJob) logFormerPages(ctx context.Context) {
+	if f.former.inputs == nil {
+		return
+	}
 	for _, failed := range f.tally.failures {
 		delete(f.former.inputs, failed.in) // its pages may not have been counted
 	}
 	left := make(map[string][]*folder.Record)
-	for _, r := range f.journal.earlier {
+	for r := range f.journal.earlier.All {
 		if r.State != folder.Done || !f.former.inputs[r.In] || f.former.outputs[r.Out] {
 			continue
 		}

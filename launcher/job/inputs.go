@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"halorun/internal/files"
+	"halorun/internal/machine"
 	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/internal/storage"
@@ -75,10 +76,18 @@ func (in *inputList) awaitStdin(ctx context.Context) error {
 	}
 }
 
+// longList is the number of images from which their list takes more memory than the program.
+const longList = 100_000
+
 // all returns the images that find passes on, in the order that {n} counts.
 func (in *inputList) all(find func(listing.Find) error) (all []listing.Found, _ error) {
 	err := find(func(path, name string) error {
-		all = append(all, listing.Found{Path: path, Name: name})
+		if strings.HasSuffix(path, name) {
+			name = path[len(path)-len(name):] // they share their memory
+		}
+		if all = append(all, listing.Found{Path: path, Name: name}); len(all) == longList {
+			machine.CollectOften()
+		}
 		return nil
 	})
 	if in.Many.List == "" {

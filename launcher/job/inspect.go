@@ -102,7 +102,7 @@ func (s *inspector) inspect(ctx context.Context) (*image, error) {
 // completeJob adds what ranks need to find the same input on any host.
 func (s *inspector) completeJob(ctx context.Context, img *image, in storage.File) (err error) {
 	job := &img.job
-	if !s.allLocal() {
+	if !s.AllLocal() {
 		for _, set := range job.Input.Sets() {
 			set.ShareFingerprints()
 		}
@@ -126,7 +126,7 @@ func (s *inspector) findFiles(ctx context.Context, img *image) (err error) {
 	// Ranks decode their own parts of a JPEG if all can open it, and if there are not many more
 	// ranks than processors.
 	n := img.ranks
-	img.job.Read.SkipsRows = s.allLocal() && n > 1 && n <= 4*platform.CPUs() && s.Threads <= 4
+	img.job.Read.SkipsRows = s.AllLocal() && n > 1 && n <= 4*platform.CPUs() && s.Threads <= 4
 	if err := s.openInput(ctx, img); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
@@ -231,5 +231,5 @@ func (s *inspector) withPageRemedy(err error, format string) error {
 	return s.inputError(err)
 }
 
-// allLocal reports whether all ranks run on this machine because no hosts were given.
-func (o *Request) allLocal() bool { return len(o.Launch.Hosts) == 1 && o.Launch.Hosts[0].Origin == "" }
+// AllLocal reports whether all ranks run on this machine because no hosts were given.
+func (o *Request) AllLocal() bool { return len(o.Launch.Hosts) == 1 && o.Launch.Hosts[0].Origin == "" }

@@ -22,7 +22,7 @@ type imageJournal struct {
 	attempt   string
 	file      *os.File
 	mirrored  *mirrored // nil unless the journal is in a store
-	earlier   folder.Earlier
+	earlier   *folder.Earlier
 	compacted bool // this attempt has rewritten the file
 }
 

@@ -60,7 +60,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, c launcher.Config) (
 		r.codeWatch.checkCode(&c, r.code)
 		l.logStuck = r.codeWatch.watchStuck(ctx, &c)
 	}
-	if !r.allLocal() {
+	if !r.AllLocal() {
 		l.unguard = member.Guard(&c)
 	}
 

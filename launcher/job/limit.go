@@ -28,10 +28,13 @@ type Verdict struct {
 
 // figures are all that a Verdict depends on.
 type figures struct {
-	hosts  []HostReport // the head comes first
-	serial bool         // one thread must decode all of INPUT
-	whole  bool         // one thread must encode all of OUTPUT
-	code   bool         // the job has python or exec, whose time depends on the content of a block
+	hosts     []HostReport // the head comes first
+	serial    bool         // one thread must decode all of INPUT
+	gzipped   bool         // the head may inflate INPUT for all hosts
+	whole     bool         // one thread must encode all of OUTPUT
+	video     bool         // the head encodes OUTPUT after the ranks have ended
+	headLeads bool         // a process on the head has used over twice the CPU time of any other
+	code      bool         // the job has python or exec, whose time depends on the content of a block
 }
 
 const (
@@ -70,11 +73,14 @@ func (f figures) verdict() Verdict {
 	// Other hosts had ranks, and each of those hosts waited for much of its time.
 	starved := slices.ContainsFunc(f.hosts[1:], func(h HostReport) bool { return h.Threads > 0 }) &&
 		!slices.ContainsFunc(f.hosts[1:], func(h HostReport) bool { return h.part(h.BusySeconds) > 1-muchTime })
+	alone := head.part(f.headAlone())
 	switch {
 	case head.DiskSeconds > max(leastSeconds, head.seconds()): // mostly before ranks began
 		return is(LimitDisk, head.Host)
 	case loginSeconds(f.hosts) > max(leastSeconds, head.seconds()):
 		return is(LimitStart, "")
+	case f.video && (alone > mostTime || f.headLeads):
+		return is(LimitEncoding, head.Host)
 	case waited < muchTime && loss < slowLoss:
 		return is(LimitComputing, "")
 	case waited < muchTime:
@@ -87,18 +93,42 @@ func (f figures) verdict() Verdict {
 		return is(LimitSlowHost, slow)
 	case coding && f.whole && head.steps.Write > head.steps.Read:
 		return is(LimitEncoding, head.Host)
-	case coding && f.serial:
+	case coding && f.serial, f.gzipped && alone > muchTime:
 		return is(LimitDecoding, head.Host)
 	case slow != "":
 		return is(LimitSlowHost, slow)
 	case head.seconds() < leastSeconds:
 		return is(LimitStart, "")
+	case starved && alone > mostTime:
+		return is(LimitComputing, head.Host)
 	case f.code && head.part(head.steps.Compute)/float64(max(1, head.Threads)) > mostTime:
 		return is(LimitComputing, "")
 	case starved && head.part(float64(head.BytesSent+head.BytesReceived)) > leastTraffic:
 		return is(LimitNetwork, head.Host)
 	}
 	return is(LimitComputing, "")
+}
+
+// headAlone returns for how many seconds the head worked for the other hosts, beyond its share as a rank. It is 0
+// unless that was more than the work of their average thread.
+func (f figures) headAlone() float64 {
+	var others Load
+	for _, h := range f.hosts[1:] {
+		others.Threads += h.Threads
+		others.Share += h.Share
+		others.CPUSeconds += h.CPUSeconds
+		others.BusySeconds += h.threadSeconds()
+	}
+	if others.Share == 0 || others.CPUSeconds == 0 {
+		return 0
+	}
+
+	head := f.hosts[0]
+	cpu := head.CPUSeconds - head.Share*others.CPUSeconds/others.Share
+	if cpu < others.CPUSeconds/float64(others.Threads) {
+		return 0
+	}
+	return cpu * max(1, others.BusySeconds/others.CPUSeconds) // under a quota, a CPU second takes longer
 }
 
 // loginSeconds returns the seconds until all hosts had answered. Sending the program happens once,
@@ -171,6 +201,10 @@ func (r *Report) Remedy() string {
 		why += ", or a smaller block"
 	}
 	switch r.Limit {
+	case LimitComputing:
+		if r.LimitHost != "" {
+			why = "the processor of " + r.LimitHost + " is busy serving them; use a shared folder or a faster head"
+		}
 	case LimitDecoding:
 		why = "only " + r.LimitHost + " can decode INPUT; convert it to TIFF once, which all hosts can decode"
 	case LimitEncoding:

@@ -22,7 +22,7 @@ type listPass struct {
 	*inputList
 	*conversion
 	lister  *listing.Lister
-	earlier folder.Earlier
+	earlier *folder.Earlier
 	outputs *folder.Outputs // that exist
 	// confirm is called for each image that another build of Halorun has finished, if this build
 	// would give the same result.
@@ -46,7 +46,7 @@ type selector interface {
 }
 
 // newListPass returns a listPass that must be closed.
-func newListPass(ctx context.Context, in *inputList, c *conversion, earlier folder.Earlier) *listPass {
+func newListPass(ctx context.Context, in *inputList, c *conversion, earlier *folder.Earlier) *listPass {
 	c.names.Keys = in.Store.IsRemote(c.into)
 	in.catalog.Earlier = earlier
 	l := &listPass{
@@ -96,8 +96,8 @@ func (l *listPass) jobError(err error) error {
 
 // keepNames reserves the outputs of earlier attempts for their images.
 func (l *listPass) keepNames() {
-	for in, r := range l.earlier {
-		l.lister.Keep(in.In, in.Page, r.Out)
+	for r := range l.earlier.All {
+		l.lister.Keep(r.In, r.Page, r.Out)
 	}
 }
 
@@ -115,8 +115,10 @@ func (l *listPass) visitWithPrefetch(ctx context.Context, all []listing.Found, f
 	return l.catalog.Prefetch(ctx, func(found listing.Find) error { return visitAll(all, found) }, found)
 }
 
+// visitAll calls found for each image, and empties its place in the list.
 func visitAll(all []listing.Found, found listing.Find) error {
-	for _, p := range all {
+	for i, p := range all {
+		all[i] = listing.Found{}
 		if err := found(p.Path, p.Name); err != nil {
 			return err
 		}
@@ -188,7 +190,7 @@ func (l *listPass) pages(ctx context.Context, e *folder.Entry) (int, error) {
 // an object whose pages an earlier attempt has counted.
 func (l *listPass) pagesAhead(ctx context.Context, e *folder.Entry) int {
 	for _, page := range []int{0, max(1, l.Read.Page)} {
-		if r := l.earlier[folder.Source{In: e.In, Page: page}]; r != nil && r.Tag != "" && r.Tag == e.Tag && r.Build == folder.Build() {
+		if r := l.earlier.OfSource(folder.Source{In: e.In, Page: page}); r != nil && r.Tag != "" && r.Tag == e.Tag && r.Build == folder.Build() {
 			return r.PageCount
 		}
 	}

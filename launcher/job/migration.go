@@ -81,7 +81,7 @@ func (rec *jobRecord) adoptPages(ctx context.Context, img *image) error {
 	}
 	outputs := folder.NewOutputs(ctx, rec.Store, rec.pages)
 	defer outputs.Close()
-	img.job.PageFiles = pageFiles(ctx, e, slices.Collect(maps.Values(j.earlier)), rec.pages, outputs)
+	img.job.PageFiles = pageFiles(ctx, e, slices.Collect(j.earlier.All), rec.pages, outputs)
 	return nil
 }
 
@@ -117,10 +117,13 @@ func pageFiles(ctx context.Context, e folder.Entry, pages []*folder.Record, dir 
 
 // pagesByStack returns the records of the planes that version 1327e39 has computed for a folder job, by their inputs.
 func (f *folderJob) pagesByStack() map[string][]*folder.Record {
+	if f.Many.Pages || !f.journal.earlier.HasPages() {
+		return nil
+	}
 	all := make(map[string][]*folder.Record)
-	for source, r := range f.journal.earlier {
-		if source.Page > 0 && !f.Many.Pages {
-			all[source.In] = append(all[source.In], r)
+	for r := range f.journal.earlier.All {
+		if r.Page > 0 {
+			all[r.In] = append(all[r.In], r)
 		}
 	}
 	return all

@@ -91,14 +91,15 @@ func (j *imageJob) plan(context.Context) (_ *Plan, err error) {
 
 // planImages lists the images to be done and the names of their outputs. With Many.Update, identify must come first.
 func (b *batch) planImages(ctx context.Context, s selector) (_ *Plan, err error) {
-	var earlier folder.Earlier
+	journal := &imageJournal{id: b.id}
+	defer journal.close()
 	if b.Many.Update {
-		if earlier, err = b.readUpdateJournal(ctx); err != nil {
+		if err := b.readUpdateJournal(ctx, journal); err != nil {
 			return nil, err
 		}
 	}
 	p := &ManyPlan{Ops: b.report.Ops, Size: len(b.Launch.Placement), Outputs: []PlannedImage{}}
-	l := newListPass(ctx, b.inputs, b.conversion, earlier)
+	l := newListPass(ctx, b.inputs, b.conversion, journal.earlier)
 	defer l.close()
 	add := func(path, name string) error {
 		for entries, err := range l.lister.Add(path, name) {

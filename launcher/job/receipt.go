@@ -15,6 +15,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"halorun/internal/codec/zarr"
+	"halorun/internal/pathmap"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
@@ -49,11 +50,11 @@ type receipt struct {
 	fsync      bool   // outputs are on the disk when they are committed
 
 	name    string
-	output  string          // absolute
-	key     hash.Hash       // of INPUT and the options
-	partial bool            // key leaves out files of INPUT
-	outputs map[string]bool // the names in OUTPUT, if that is a folder of many images
-	saved   string          // the latest jobs.Receipt.Result
+	output  string                 // absolute
+	key     hash.Hash              // of INPUT and the options
+	partial bool                   // key leaves out files of INPUT
+	outputs *pathmap.Map[struct{}] // the names in OUTPUT, if that is a folder of many images
+	saved   string                 // the latest jobs.Receipt.Result
 }
 
 // mayRerun reports whether an engine may start this very command again.

@@ -153,6 +153,7 @@ func (o *Request) NewReport() *Report {
 func (r *Report) describe(p *recipe.Image) {
 	in := p.Input
 	r.Ops, r.figures.serial = p.Ops, !p.Direct
+	r.figures.gzipped = in.Format == raster.GzippedNIfTI
 	r.Input = ImageReport{r.Input.Path, in.Width, in.Height, in.Channels, in.Depth, in.Format, in.Codec, in.Type, in.Nodata, false}
 	r.describeOutput(p.Output)
 	r.Output.Assumed = p.Untried
@@ -163,6 +164,7 @@ func (r *Report) describeOutput(out raster.Output) {
 		out = raster.Output{Format: out.Format}
 	}
 	r.figures.whole = out.Beside() > 0
+	r.figures.video = raster.Named(out.Format).Writes.Video
 	r.Output = ImageReport{r.Output.Path, out.Width, out.Height, out.Channels, 8 * out.Type.Bytes(), out.Format, out.Codec(), out.Type, out.Nodata, false}
 }
 

@@ -47,7 +47,8 @@ func (r *run) run(ctx context.Context) (err error) {
 	return job.commit(ctx)
 }
 
-// prepared is a job whose Request was checked against its input: an imageJob, a folderJob or an indexJob.
+// prepared is a job whose Request was checked against its input: an imageJob, a folderJob, an indexJob
+// or an askedJob.
 type prepared interface {
 	// plan returns what the job would do. It replaces begin, compute and commit.
 	plan(context.Context) (*Plan, error)
@@ -71,6 +72,8 @@ func (r *run) inspect(ctx context.Context) (_ prepared, err error) {
 	switch {
 	case r.Many == nil:
 		return r.newImageJob(ctx)
+	case r.Ask != nil:
+		return &askedJob{batch: r.newBatch("", &conversion{recipe: r.Recipe})}, nil
 	case r.Many.Index:
 		return r.newIndexJob()
 	}

@@ -2,6 +2,7 @@ package job
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -75,14 +76,30 @@ func (s sidecars) folderMayHaveAny(dir string) bool {
 	}
 	some, known := s.folders[dir]
 	if !known {
-		entries, err := os.ReadDir(dir)
-		some = err != nil || slices.ContainsFunc(entries, func(e os.DirEntry) bool {
-			name := strings.ToLower(e.Name())
-			return slices.ContainsFunc(sidecarEnds, func(end string) bool { return strings.HasSuffix(name, end) })
-		})
+		some = mayHaveSidecars(dir)
 		s.folders[dir] = some
 	}
 	return some
+}
+
+// mayHaveSidecars reads a folder in portions, since it may have millions of names.
+func mayHaveSidecars(dir string) bool {
+	f, err := os.Open(dir)
+	if err != nil {
+		return true
+	}
+	defer f.Close()
+
+	isSidecar := func(name string) bool {
+		name = strings.ToLower(name)
+		return slices.ContainsFunc(sidecarEnds, func(end string) bool { return strings.HasSuffix(name, end) })
+	}
+	for {
+		names, err := f.Readdirnames(1000)
+		if err != nil || slices.ContainsFunc(names, isSidecar) {
+			return err != io.EOF
+		}
+	}
 }
 
 // staleSidecars returns a notice if GDAL would combine a new OUTPUT with files that were made for an earlier one.

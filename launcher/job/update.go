@@ -10,11 +10,9 @@ import (
 
 	"halorun/internal/platform"
 	"halorun/internal/storage"
-	"halorun/internal/version"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/checkpoint/mirror"
-	"halorun/ranks/folder"
 	"halorun/ranks/sink"
 )
 
@@ -28,17 +26,16 @@ func (b *batch) updateJournalPath() string {
 	return storage.Join(b.resultsFolder, updatesName+hex.EncodeToString(b.id[:8]))
 }
 
-// readUpdateJournal returns what earlier jobs with Many.Update have recorded, without changing
-// anything.
-func (b *batch) readUpdateJournal(ctx context.Context) (folder.Earlier, error) {
+// readUpdateJournal reads what earlier jobs with Many.Update have recorded, without changing anything.
+func (b *batch) readUpdateJournal(ctx context.Context, j *imageJournal) error {
 	file, err := b.placeOf(b.into).fetchUpdateJournal(ctx, b.updateJournalPath())
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil // this would be the first job
+		return nil // this would be the first job
 	} else if err != nil {
-		return nil, &sink.Error{Name: b.updateJournalPath(), Err: err}
+		return &sink.Error{Name: b.updateJournalPath(), Err: err}
 	}
-	defer file.Close()
-	return folder.ReadEarlier(file, b.id, platform.Boot(), version.Exact())
+	j.file = file
+	return j.read()
 }
 
 func (b *batch) errUpdateRunning() error {

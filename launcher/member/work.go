@@ -27,9 +27,8 @@ func newRankWork(began time.Time, spec Spec, probe meter.Probe) *rankWork {
 	}
 	if spec.Folder == nil {
 		limitMemory(spec.Job.Memory)
-		if (spec.Job.InChunks() || spec.Job.Measures() || spec.Code != nil && spec.Job.Memory > 0) && os.Getenv("GOGC") == "" {
-			// Rows of blocks are large and have no pointers. So collecting is cheap, and as much garbage would not be.
-			debug.SetGCPercent(15)
+		if spec.Job.InChunks() || spec.Job.Measures() || (spec.Code != nil && spec.Job.Memory > 0) {
+			machine.CollectOften() // its heap is rows of blocks
 		}
 		work.oneImage = ranks.New(began, probe)
 		return work

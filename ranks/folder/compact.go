@@ -10,7 +10,7 @@ import (
 // begin must call Begin.
 //
 // A record is unproven if its output may have been lost when the machine went down.
-func (all Earlier) AppendTo(log *journal.Log, from *journal.Reader, begin func() error) error {
+func (all *Earlier) AppendTo(log *journal.Log, from *journal.Reader, begin func() error) error {
 	// Records that precede every attempt stay unproven.
 	err := all.appendSome(log, from, true)
 	if err == nil {
@@ -22,8 +22,8 @@ func (all Earlier) AppendTo(log *journal.Log, from *journal.Reader, begin func()
 	return all.appendSome(log, from, false)
 }
 
-func (all Earlier) appendSome(log *journal.Log, from *journal.Reader, unproven bool) error {
-	for _, r := range all {
+func (all *Earlier) appendSome(log *journal.Log, from *journal.Reader, unproven bool) error {
+	for r := range all.All {
 		if r.unproven != unproven {
 			continue
 		}
@@ -56,9 +56,9 @@ func (r *Record) pieces() []int64 {
 }
 
 // Bytes estimates the size of the journal that AppendTo writes.
-func (all Earlier) Bytes() (sum int64) {
+func (all *Earlier) Bytes() (sum int64) {
 	const record = 1 << 10
-	for _, r := range all {
+	for r := range all.All {
 		sum += record
 		if r.Table != nil {
 			sum += r.Table.Size()

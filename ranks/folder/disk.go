@@ -65,6 +65,16 @@ func (toDisk) commit(p *pendingOutput, r *Record) error {
 	return p.publish(r.Durable)
 }
 
+// putNew commits an output that replaces no file, and reports whether it has.
+func (s *draftStore) putNew(e *Entry, content []byte, r *Record) bool {
+	var o storage.Options
+	path := storage.Join(s.job.Output, e.Out)
+	if (toDisk{}).prepare(s, e, &o) != nil || o.Draft == "" || !files.PutNew(path, o.Draft, content) {
+		return false
+	}
+	return s.job.measure(s.ctx, path, r) == nil
+}
+
 func (toDisk) sync(j *Job) error { return platform.SyncTree(j.Output) }
 
 // mark describes a file in Job.Temp. Members that can read this file share the Dispatcher's output

@@ -90,15 +90,11 @@ func (d *Dispatcher) Add(entries ...*Entry) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, e := range entries {
-		d.add(&ticket{Entry: e})
+		d.lastN = max(d.lastN, e.N)
+		d.queue.addListed(e)
 		d.sizeTotals.open += e.Size
 	}
 	d.deal()
-}
-
-func (d *Dispatcher) add(t *ticket) {
-	d.lastN = max(d.lastN, t.N)
-	d.queue.add(t)
 }
 
 // End says that no more images will be added. When all are finished, the members' work ends.
@@ -120,8 +116,9 @@ func (d *Dispatcher) Do(ctx context.Context, e Entry) (*Record, error) {
 		d.mu.Unlock()
 		return nil, err
 	}
-	e.N = d.lastN + 1
-	d.add(t)
+	d.lastN++
+	e.N = d.lastN
+	d.queue.add(t)
 	d.deal()
 	d.mu.Unlock()
 	select {
@@ -286,6 +283,7 @@ func (d *Dispatcher) conclude(t *ticket, r *Record) {
 		return
 	}
 	t.finished = true
+	r.Large = r.Large || t.job != nil
 	if r.State == Done {
 		d.blame.inRow = 0
 	}

@@ -7,18 +7,39 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strconv"
+	"sync"
 
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/notice"
+	"halorun/internal/pathmap"
 	"halorun/internal/platform"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/ranks/checkpoint/journal"
 )
 
-// Earlier holds the latest record of each image from earlier attempts at a job.
-type Earlier map[Source]*Record
+// Earlier finds the latest record of each image from earlier attempts at a job. It holds only their places, so the
+// journal must stay open. It is safe for concurrent use, and nil has no records.
+type Earlier struct {
+	places pathmap.Map[recordPlace] // by Source.key
+	pieces map[int64][]int64        // of the records with tables, by their offsets
+	builds pathmap.Map[struct{}]
+	paged  bool
+
+	mu      sync.Mutex
+	journal *journal.Reader
+	last    *Record // the steps for an image ask for its record one after the other
+	lastID  pathmap.ID
+}
+
+// recordPlace is the offset of a record in the journal, and what later records say about it.
+type recordPlace struct {
+	at       int64
+	build    pathmap.ID
+	unproven bool
+}
 
 // Source identifies an image: the path of its input and the page.
 type Source struct {
@@ -26,8 +47,73 @@ type Source struct {
 	Page int
 }
 
+func (s Source) key() string { return s.In + "#" + strconv.Itoa(s.Page) }
+
 // Of returns the record of an image, or nil.
-func (all Earlier) Of(e *Entry) *Record { return all[Source{e.In, e.Page}] }
+func (all *Earlier) Of(e *Entry) *Record { return all.OfSource(Source{e.In, e.Page}) }
+
+// OfSource is Of without an entry.
+func (all *Earlier) OfSource(s Source) *Record {
+	if all.Len() == 0 {
+		return nil
+	}
+	return all.record(all.places.Find(s.key()))
+}
+
+// Len returns the number of images with a record.
+func (all *Earlier) Len() int {
+	if all == nil {
+		return 0
+	}
+	return all.places.Len()
+}
+
+// HasPages reports whether any record is that of a page.
+func (all *Earlier) HasPages() bool { return all != nil && all.paged }
+
+// All yields the records, in the order in which their images first ended.
+func (all *Earlier) All(yield func(*Record) bool) {
+	for i := range all.Len() {
+		if r := all.record(pathmap.ID(i + 1)); r != nil && !yield(r) {
+			return
+		}
+	}
+}
+
+// record returns nil for 0, and if the journal cannot be read any more. The image is then computed again.
+func (all *Earlier) record(id pathmap.ID) *Record {
+	if id == 0 {
+		return nil
+	}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if id == all.lastID {
+		return all.last
+	}
+
+	place := all.places.At(id)
+	b, _ := all.journal.RecordAt(place.at) // parsing fails, too
+	r, err := parseRecord(b)
+	if err != nil {
+		return nil
+	}
+	r.Build, r.unproven = all.builds.Path(place.build), place.unproven
+	if pieces := all.pieces[place.at]; pieces != nil && r.Table != nil {
+		r.Table.at = pieces
+	} else {
+		r.Table = nil
+	}
+	all.last, all.lastID = r, id
+	return r
+}
+
+func parseRecord(b []byte) (*Record, error) {
+	r := new(Record)
+	err := json.Unmarshal(b, r)
+	r.Notices.Add(notice.Plain(r.OldNotices...)...)
+	r.OldNotices = nil
+	return r, err
+}
 
 // Next returns the next record of a journal, or nil if there is none yet.
 func Next(r *journal.Reader) (*Record, error) {
@@ -47,10 +133,7 @@ func (l unclaimedPieces) next(r *journal.Reader) (*Record, int64, error) {
 			l.add(b, r.Last())
 			continue
 		}
-		record := new(Record)
-		err = json.Unmarshal(b, record)
-		record.Notices.Add(notice.Plain(record.OldNotices...)...)
-		record.OldNotices = nil
+		record, err := parseRecord(b)
 		l.claim(record)
 		return record, r.Last(), err
 	}
@@ -59,14 +142,10 @@ func (l unclaimedPieces) next(r *journal.Reader) (*Record, int64, error) {
 // ReadEarlier reads a journal. It marks outputs as unproven if they may have been lost when the
 // machine went down. It ignores failures under another version of the program, because this version
 // may be able to read the image.
-func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (Earlier, error) {
-	all := make(Earlier)
+func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (*Earlier, error) {
+	all := &Earlier{journal: journal.NewReader(f, id), pieces: make(map[int64][]int64)}
 	var attempt *Record
-	type placed struct {
-		*Record
-		at int64 // offset in the journal
-	}
-	var unproven []placed
+	var unproven []pathmap.ID // of this attempt
 	r, loose := journal.NewReader(f, id), make(unclaimedPieces)
 	for {
 		one, at, err := loose.next(r)
@@ -79,22 +158,39 @@ func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (Earlier, e
 		case one.Attempt != "":
 			attempt, unproven = one, nil
 		case one.Synced:
-			for _, r := range unproven {
-				r.unproven = r.unproven && r.at >= one.Bytes
-			}
+			unproven = slices.DeleteFunc(unproven, func(image pathmap.ID) bool {
+				place := all.places.At(image)
+				place.unproven = place.unproven && place.at >= one.Bytes
+				return !place.unproven
+			})
 		case one.State == "" && one.Build != "": // from Dispatcher.Confirm
-			if done := all[Source{one.In, one.Page}]; done != nil {
-				done.Build = one.Build
+			if image := all.places.Find(Source{one.In, one.Page}.key()); image != 0 {
+				all.places.At(image).build = all.builds.Add(one.Build)
 			}
 		case !one.ends(), one.State == Failed && (attempt == nil || attempt.Version != version):
 		default:
-			all[Source{one.In, one.Page}] = one
+			image := all.add(one, at)
 			if one.State == Done && !one.Durable && (attempt == nil || attempt.Boot != boot || boot == "") {
-				one.unproven = true
-				unproven = append(unproven, placed{one, at})
+				all.places.At(image).unproven = true
+				unproven = append(unproven, image)
 			}
 		}
 	}
+}
+
+// add makes a record the latest of its image.
+func (all *Earlier) add(r *Record, at int64) pathmap.ID {
+	image := all.places.Add(Source{r.In, r.Page}.key())
+	place := all.places.At(image)
+	if place.build != 0 {
+		delete(all.pieces, place.at)
+	}
+	*place = recordPlace{at: at, build: all.builds.Add(r.Build)}
+	if r.Table != nil {
+		all.pieces[at] = r.Table.at
+	}
+	all.paged = all.paged || r.Page > 0
+	return image
 }
 
 // Counts reports whether the record makes it unnecessary to compute the image again. The input and

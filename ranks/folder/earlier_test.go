@@ -27,11 +27,11 @@ func TestReleasedJournal(t *testing.T) {
 		t.Fatal(err)
 	}
 	all, err := folder.ReadEarlier(f, journal.ID(id), platform.Boot(), "0.2.0")
-	if err != nil || len(all) != 2 {
-		t.Fatalf("%d records, %v", len(all), err)
+	if err != nil || all.Len() != 2 {
+		t.Fatalf("%d records, %v", all.Len(), err)
 	}
-	for source, r := range all {
-		if r.State != folder.Done || r.Size != 17764 || r.Bytes != 17764 || r.Width != 61 || r.Height != 97 || filepath.Base(source.In) != r.Out || len(r.Revisions) != 0 {
+	for r := range all.All {
+		if r.State != folder.Done || r.Size != 17764 || r.Bytes != 17764 || r.Width != 61 || r.Height != 97 || filepath.Base(r.In) != r.Out || len(r.Revisions) != 0 {
 			t.Errorf("%+v", r)
 		}
 	}

@@ -37,7 +37,7 @@ func (fromHead) open(ctx context.Context, th *thread, w *work) (err error) {
 	if th.peek(ctx, w) {
 		return nil
 	}
-	w.file.Object, err = th.fetchFile(ctx, w, w.In)
+	w.file.Object, err = th.fetchInput(ctx, w)
 	w.remote = err == nil
 	return err
 }
@@ -107,13 +107,47 @@ func (c copiedFile) Stat(ctx context.Context) (storage.Info, error) {
 	return info, err
 }
 
+// fetchInput copies an image's file into memory. Small files of a batch come in one answer.
+func (th *thread) fetchInput(ctx context.Context, w *work) (storage.Object, error) {
+	if th.copies[w] == nil && len(w.later) > 0 && w.Size <= head.WholeBytes {
+		batch := append([]*work{w}, w.later...)
+		var wanted []head.Wanted
+		for _, w := range batch {
+			wanted = append(wanted, head.Wanted{Name: w.In})
+		}
+		opened, err := w.head.OpenAll(ctx, nil, wanted...)
+		if err != nil {
+			return nil, err
+		}
+		th.copies = make(map[*work]*head.Opened)
+		for i := range opened {
+			th.copies[batch[i]] = &opened[i]
+		}
+	}
+
+	c := th.copies[w]
+	delete(th.copies, w) // a retry gets the file again
+	if c == nil || c.Err != nil || int64(len(c.Start)) != c.Info.Size {
+		return th.fetchFile(ctx, w, w.In)
+	}
+	return inMemory(w.In, func(to io.Writer) (int64, error) {
+		_, err := to.Write(c.Start)
+		return c.Info.ModTime, err
+	})
+}
+
 // fetchFile copies a file of the Dispatcher into a file in memory. The record of the image names the input.
 func (th *thread) fetchFile(ctx context.Context, w *work, name string) (storage.Object, error) {
-	f, err := platform.MemoryFile(w.In)
+	return inMemory(w.In, func(to io.Writer) (int64, error) { return w.head.Copy(ctx, name, to) })
+}
+
+// inMemory returns a file in memory with what fill writes.
+func inMemory(name string, fill func(io.Writer) (modTime int64, err error)) (storage.Object, error) {
+	f, err := platform.MemoryFile(name)
 	if err != nil {
 		return nil, err
 	}
-	modTime, err := w.head.Copy(ctx, name, io.NewOffsetWriter(f, 0))
+	modTime, err := fill(io.NewOffsetWriter(f, 0))
 	switch {
 	case err == nil:
 		return copiedFile{local.Of(f), modTime}, nil
@@ -128,20 +162,28 @@ func (th *thread) fetchFile(ctx context.Context, w *work, name string) (storage.
 	return nil, err
 }
 
-// sendOutput writes an output to the Dispatcher's store. The Dispatcher then commits and records it.
-func (th *thread) sendOutput(ctx context.Context, w *work, r *Record) error {
+// sendOutput gives an output to the Dispatcher, which commits and records it. A small one travels with its record, which
+// sendOutput then returns to be reported.
+func (th *thread) sendOutput(ctx context.Context, w *work, r *Record) (*Record, error) {
 	r.Rank = th.rank()
 	th.at("gather")
+	if !th.job.durable() { // otherwise each output of a batch would wait for the sync of the one before it
+		if r.output = w.out.outputBuffer.small(ctx); r.output != nil {
+			th.meter.images.Add(1)
+			return r, nil
+		}
+	}
+
 	// w.head may have failed in reading ahead, after the image was computed. Writes take no answers from it.
 	to, err := head.Dial(toHead{th.Member, w}).Write(ctx, "")
 	if err == nil {
 		err = w.out.outputBuffer.copyTo(ctx, to)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	th.meter.images.Add(1)
-	return send(ctx, th.link, &report{Kind: tellPut, Thread: th.number, Record: r})
+	return nil, send(ctx, th.link, &report{Kind: tellPut, Thread: th.number, Record: r})
 }
 
 // toHead is the part of a member's link that is about the files of one image. Its store needs no Close, since

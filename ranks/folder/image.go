@@ -97,6 +97,7 @@ func (w *work) record(state string) *Record {
 	}
 	if w.image != nil {
 		r.Width, r.Height = w.image.Input.Width, w.image.Input.Height
+		r.Large = w.spare
 		r.Notices = slices.Concat(w.image.Input.Notices, raster.DamageNotices(w.damage, w.With.Options()),
 			notice.Plain(w.watcher.Findings().Notices()...), w.notices)
 		r.Seams = w.watcher.Seams().Total()

@@ -258,6 +258,7 @@ type Record struct {
 	Width   int    `json:"width,omitempty"` // of the input
 	Height  int    `json:"height,omitempty"`
 	Rank    int    `json:"rank,omitempty"`
+	Large   bool   `json:"large,omitempty"` // it exceeds Job.Large or Job.ImageMemory
 
 	// Only images with addresses have these fields.
 	Tag       string `json:"tag,omitempty"`        // the ETag of the input
@@ -289,7 +290,8 @@ type Record struct {
 	// Blocks is zero without a mask.
 	Blocks recipe.Blocks `json:"blocks,omitzero"`
 
-	unproven bool // the output may have been lost when the machine went down
+	output   []byte // a small one on its way to the Dispatcher, or nil
+	unproven bool   // the output may have been lost when the machine went down
 }
 
 // ChainSum returns a checksum of operations.

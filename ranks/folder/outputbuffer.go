@@ -66,6 +66,19 @@ func (p *outputBuffer) read(ctx context.Context, r byterange.Range, b []byte) ([
 	return b, err
 }
 
+// small returns the output if it is one file that can travel with others, and otherwise nil.
+func (p *outputBuffer) small(ctx context.Context) []byte {
+	st, err := p.Stat(ctx)
+	if err != nil || len(p.files) > 0 || st.Size == 0 || st.Size > pieceBytes/2 {
+		return nil
+	}
+	content, err := p.read(ctx, byterange.Range{To: st.Size}, nil)
+	if err != nil {
+		return nil // copyTo reports it
+	}
+	return content
+}
+
 var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
 
 // copyTo writes the complete output.

@@ -18,6 +18,8 @@ type queue struct {
 
 	// Clients with waiting images. It is the turn of the first one.
 	previews, others []*client
+	// later has the images of a long list that are more than a window away. count includes them.
+	later packedEntries
 }
 
 // client is the previews or the other images of a client that wait.
@@ -53,8 +55,22 @@ func (q *queue) add(t *ticket) {
 	q.count++
 }
 
+// addListed adds an image that nobody waits for or cancels. The queue may return a copy of its entry.
+func (q *queue) addListed(e *Entry) {
+	if q.count < window && q.later.count == 0 {
+		q.add(&ticket{Entry: e})
+		return
+	}
+	q.later.push(*e)
+	q.count++
+}
+
 // first returns the next image without removing it, or nil.
 func (q *queue) first() *ticket {
+	for q.later.count > 0 && q.count-q.later.count < window {
+		q.count--
+		q.add(&ticket{Entry: q.later.pop()})
+	}
 	for _, clients := range []*[]*client{&q.previews, &q.others} {
 		for len(*clients) > 0 {
 			c := (*clients)[0]

@@ -157,3 +157,17 @@ func (o *servedFiles) commit(r *Record) {
 	end.Sample, end.Rank = r.Sample, r.Rank
 	s.finish(end)
 }
+
+// commitSmall is commit for an output that has come with its record.
+func (s *service) commitSmall(r *Record, content []byte) {
+	if t := s.ticket(r.N); t != nil && s.store.putNew(t.Entry, content, r) {
+		s.finish(r)
+		return
+	}
+	o := &servedFiles{service: s, image: r.N}
+	var to storage.Writer
+	if to, o.err = o.create(); o.err == nil {
+		o.err = to.WriteAt(s.store.ctx, 0, content)
+	}
+	o.commit(r)
+}

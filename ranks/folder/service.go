@@ -1,7 +1,9 @@
 package folder
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -84,7 +86,7 @@ func (s *service) run() error {
 		if err == nil && inner != nil {
 			err = s.serve(image, inner)
 		} else if err == nil {
-			err = s.handle(&r)
+			err = s.handle(&r, b)
 		}
 		if err != nil {
 			// Only a broken program sends this. Its images wait until the launcher ends it.
@@ -93,7 +95,7 @@ func (s *service) run() error {
 	}
 }
 
-func (s *service) handle(r *report) error {
+func (s *service) handle(r *report, message []byte) error {
 	switch r.Kind {
 	case askCheck:
 		s.sending.Go(func() { s.check(r) })
@@ -104,8 +106,8 @@ func (s *service) handle(r *report) error {
 		s.sending.Go(func() { o.commit(r.Record) })
 		return nil
 	case tellEnd:
-		s.finish(r.Ends...)
-		return nil
+		_, outputs, _ := bytes.Cut(message, beforeOutputs)
+		return s.takeEnds(r.Ends, r.Sizes, outputs)
 	case tellPart:
 		s.progress(r.N, r.Part, r.Pixels)
 		return nil
@@ -160,16 +162,30 @@ func (s *service) handle(r *report) error {
 	return nil
 }
 
-// finish handles the records of images that the member had.
-func (s *service) finish(ends ...*Record) {
+// takeEnds commits the outputs that have come with records, and finishes their images.
+func (s *service) takeEnds(ends []*Record, sizes []int, outputs []byte) error {
+	for i, r := range ends {
+		if i >= len(sizes) || sizes[i] < 0 || sizes[i] > len(outputs) {
+			return errors.New("invalid message: a record without its output")
+		}
+		if sizes[i] == 0 {
+			s.finish(r)
+		} else {
+			s.commitSmall(r, outputs[:sizes[i]])
+		}
+		outputs = outputs[sizes[i]:]
+	}
+	return nil
+}
+
+// finish handles the record of an image that the member had.
+func (s *service) finish(r *Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, r := range ends {
-		if t := s.has[r.N]; t != nil {
-			s.release(t)
-			if !s.retryElsewhere(t, r) {
-				s.conclude(t, r)
-			}
+	if t := s.has[r.N]; t != nil {
+		s.release(t)
+		if !s.retryElsewhere(t, r) {
+			s.conclude(t, r)
 		}
 	}
 	s.deal()

@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/sleep"
 	"halorun/internal/storage"
+	"halorun/internal/storage/head"
 	"halorun/internal/storage/local"
 	"halorun/ranks/sink"
 )
@@ -29,7 +30,8 @@ type thread struct {
 	first      sync.Mutex // held for the one image that is opened ahead
 	opening    sync.Mutex // compute also opens images, when it tries them again
 	identities map[*work]*storage.Identity
-	checked    chan string // answers askCheck
+	copies     map[*work]*head.Opened // of the inputs of a batch
+	checked    chan string            // answers askCheck
 }
 
 // fetch asks for images and opens them, one ahead of compute.
@@ -181,6 +183,7 @@ func (w *work) drop() {
 // together if they are done quickly.
 func (th *thread) put(ctx context.Context) (err error) {
 	var ends []*Record // to be reported
+	var bytes int      // of the outputs in ends
 	var late <-chan time.Time
 	var held time.Duration // the CPU time when late was set
 	flush := func() error {
@@ -190,8 +193,8 @@ func (th *thread) put(ctx context.Context) (err error) {
 		}
 		defer since(&th.meter.gather, time.Now())
 		all := ends
-		ends = nil
-		return send(ctx, th.link, &report{Kind: tellEnd, Thread: th.number, Ends: all})
+		ends, bytes = nil, 0
+		return sendEnds(ctx, th.link, th.number, all)
 	}
 	putNow := func(w *work) error {
 		end, err := th.putOne(ctx, w)
@@ -200,8 +203,9 @@ func (th *thread) put(ctx context.Context) (err error) {
 		}
 		if end != nil {
 			ends = append(ends, end)
+			bytes += len(end.output)
 		}
-		if len(w.later) == 0 || w.err != nil || late != nil && cpuTime()-held > unreportedCPU {
+		if len(w.later) == 0 || w.err != nil || bytes >= pieceBytes || (late != nil && cpuTime()-held > unreportedCPU) {
 			return flush()
 		}
 		if late == nil {
@@ -243,9 +247,8 @@ func (th *thread) putOne(ctx context.Context, w *work) (*Record, error) {
 		began := time.Now()
 		th.at("write")
 		if w.out.outputBuffer != nil {
-			err := th.sendOutput(ctx, w, r)
-			since(&th.meter.write, began)
-			return nil, err
+			defer since(&th.meter.write, began)
+			return th.sendOutput(ctx, w, r)
 		}
 		w.err = retry(ctx, func() (err error) {
 			if err = th.fault("write"); err == nil {

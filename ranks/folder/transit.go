@@ -143,7 +143,7 @@ func (toStore) put(ctx context.Context, th *thread, w *work, now func(*work) err
 		if err != nil {
 			return err
 		}
-		return send(ctx, th.link, &report{Kind: tellEnd, Thread: th.number, Ends: []*Record{end}})
+		return sendEnds(ctx, th.link, th.number, []*Record{end})
 	})
 	return nil
 }

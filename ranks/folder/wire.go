@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -46,6 +47,7 @@ type report struct {
 	Threads int       `json:"lanes,omitempty"`  // with tellReady: how many ask for images
 	Record  *Record   `json:"record,omitempty"` // with tellPut
 	Ends    []*Record `json:"ends,omitempty"`   // with tellEnd
+	Sizes   []int     `json:"sizes,omitempty"`  // with tellEnd: of the outputs that follow the report
 	Large   *largeJob `json:"large,omitempty"`
 	Epoch   *place    `json:"epoch,omitempty"`
 	Verdict *verdict  `json:"verdict,omitempty"`
@@ -145,6 +147,7 @@ func parse(b []byte, v any) (image int, inner []byte, err error) {
 		}
 		return int(binary.BigEndian.Uint64(b[1:])), b[filesHeaderBytes:], nil
 	}
+	b, _, _ = bytes.Cut(b, beforeOutputs)
 	if err := json.Unmarshal(b, v); err != nil {
 		return 0, nil, fmt.Errorf("invalid message: %w", err)
 	}
@@ -157,4 +160,20 @@ func send(ctx context.Context, to Link, v any) error {
 		return err
 	}
 	return to.Send(ctx, b)
+}
+
+// beforeOutputs ends a report of the kind tellEnd. Compact JSON has no such byte.
+var beforeOutputs = []byte{'\n'}
+
+// sendEnds sends records, and the outputs that they have.
+func sendEnds(ctx context.Context, to Link, thread int, ends []*Record) (err error) {
+	r, parts := report{Kind: tellEnd, Thread: thread, Ends: ends}, [][]byte{nil, beforeOutputs}
+	for _, end := range ends {
+		r.Sizes = append(r.Sizes, len(end.output))
+		parts = append(parts, end.output)
+	}
+	if parts[0], err = json.Marshal(r); err != nil {
+		return err
+	}
+	return to.Send(ctx, parts...)
 }

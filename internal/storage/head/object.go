@@ -58,7 +58,7 @@ func (s *Store) OpenAll(ctx context.Context, key []byte, files ...Wanted) (opene
 		}
 		var starts [][]byte
 		for i, r := range all {
-			if i >= len(files) || r.Bytes < 0 || r.Bytes > min(r.Size, wholeBytes) {
+			if i >= len(files) || r.Bytes < 0 || r.Bytes > min(r.Size, WholeBytes) {
 				return errAnswer
 			}
 			starts = append(starts, make([]byte, r.Bytes))

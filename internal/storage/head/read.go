@@ -44,7 +44,7 @@ func (s *Server) open(ctx context.Context, q question) error {
 			r, start = failure(err), nil
 		}
 		replies, starts = append(replies, r), append(starts, start)
-		if rowbuf.Length(starts) >= mostPiece || r.Size > wholeBytes && !r.Same {
+		if rowbuf.Length(starts) >= mostPiece || r.Size > WholeBytes && !r.Same {
 			break // more would take longer than a round trip
 		}
 	}
@@ -61,7 +61,7 @@ func isSame(f storage.File, info storage.Info, copied *storage.Identity, key []b
 }
 
 func startOf(f storage.File, size int64) ([]byte, error) {
-	if size > wholeBytes {
+	if size > WholeBytes {
 		size = startBytes
 	}
 	b := make([]byte, size)

@@ -16,7 +16,7 @@ const (
 	mostFile   = math.MaxInt32 // bytes of Put and Get
 	mostDrafts = 64            // of a connection
 
-	wholeBytes = 128 << 10 // a file up to this size is sent when it is opened
+	WholeBytes = 128 << 10 // a file up to this size is sent when it is opened
 	startBytes = 16 << 10  // of a larger file, for its header
 
 	// MostMessage is the size of a piece with the names before it.

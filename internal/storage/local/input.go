@@ -2,9 +2,11 @@ package local
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"halorun/internal/storage"
 )
@@ -19,6 +21,8 @@ func ZarrRoot(path string) string {
 		root := strings.TrimRight(path, "/") + "/" + name
 		if st, err := os.Stat(root); err == nil && st.Mode().IsRegular() && path != "" {
 			return root
+		} else if errors.Is(err, syscall.ENOTDIR) {
+			break
 		}
 	}
 	return ""
@@ -29,8 +33,11 @@ func Root(path string) string {
 	if root := ZarrRoot(path); root != "" {
 		return root
 	}
+	if !strings.EqualFold(filepath.Ext(path), ".vrt") {
+		return path
+	}
 	// GDAL looks for the sources of a symbolic link beside its target.
-	if st, err := os.Lstat(path); err == nil && st.Mode()&os.ModeSymlink != 0 && strings.EqualFold(filepath.Ext(path), ".vrt") {
+	if st, err := os.Lstat(path); err == nil && st.Mode()&os.ModeSymlink != 0 {
 		if target, err := filepath.EvalSymlinks(path); err == nil {
 			return target
 		}

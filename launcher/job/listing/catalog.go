@@ -18,8 +18,8 @@ type Catalog struct {
 	Store anywhere.Store
 	// Admit checks an address in a list, and returns it without secrets. It may be nil.
 	Admit   func(name string) (string, error)
-	Only    bool           // there is one INPUT, whose name then need not allow references to other files
-	Earlier folder.Earlier // spares a look into objects that are known to be images; may be nil
+	Only    bool            // there is one INPUT, whose name then need not allow references to other files
+	Earlier *folder.Earlier // spares a look into objects that are known to be images; may be nil
 	// The Reader of Search opens the images, and is asked for the files behind each.
 	Search
 	// RemoteList says that the list is at an address. Its author must not choose among the files of this machine,

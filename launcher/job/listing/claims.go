@@ -27,20 +27,23 @@ type source struct {
 // converted to JPEG, they become a.jpg and a.png.jpg, whichever is added first. An image whose
 // format has LowPriority never gets the usual output of an image in another format.
 func (l *Lister) Claim(path, name string) {
-	if out, err := l.pattern.Name(name, 1, 1); err == nil && !l.pattern.counts && !raster.ByExtension(name).LowPriority {
-		l.usual[l.Spelled(out)] = path
+	out, badName := l.pattern.Name(name, 1, 1)
+	path, err := l.abs(path)
+	if badName != nil || err != nil || l.pattern.counts {
+		return
 	}
-	if l.Pages != nil || l.pattern.counts || !l.pattern.keepsExtension(name) {
-		return // the output's name is still unknown, or another image may have it
+	if !raster.ByExtension(name).LowPriority {
+		l.outputs.Put(l.Spelled(out)).usual = l.inputs.Add(path)
 	}
-	if out, err := l.pattern.Name(name, 1, 1); err == nil {
+	// Otherwise the output's name is still unknown, or another image may have it.
+	if l.Pages == nil && l.pattern.keepsExtension(name) {
 		l.claim(out, path)
 	}
 }
 
 // Protect registers a remote input before it is added, so that Add refuses an earlier image whose
 // output would overwrite that input. The Lister does not ask a store which objects exist.
-func (l *Lister) Protect(address string) { l.files[file{address: address}] = address }
+func (l *Lister) Protect(address string) { l.protect(address, address) }
 
 // Settled reports whether the image called name can be added, now that a listing in byte order has
 // reached the name next. That is so once the listing has passed all names with the same stem, since
@@ -54,36 +57,37 @@ func (l *Lister) Settled(name, next string) bool {
 // Keep reserves the output that an image had in an earlier run, so that images which were added
 // since then do not get it.
 func (l *Lister) Keep(path string, page int, out string) {
-	if (l.pattern.Keys || filepath.IsLocal(filepath.FromSlash(out))) && l.claim(out, path) {
-		l.earlier[folder.Source{In: path, Page: page}] = out
+	isInside := l.pattern.Keys || filepath.IsLocal(filepath.FromSlash(out))
+	switch {
+	case !isInside || !l.claim(out, path):
+	case page == 0:
+		l.inputs.Put(path).earlier = l.outputs.Add(out)
+	default:
+		l.pages[folder.Source{In: path, Page: page}] = out
 	}
 }
 
-// claim reserves the output out for the input at path, and reports whether it was still free.
+// claim reserves the output out for the input at an absolute path, and reports whether it was still free.
 func (l *Lister) claim(out, path string) bool {
-	out = l.Spelled(out)
-	path, err := storage.Abs(path)
-	if err != nil || l.claims[out] != "" {
+	o := l.outputs.Put(l.Spelled(out))
+	if o.claimer != 0 {
 		return false
 	}
-	l.claims[out] = path
+	o.claimer = l.inputs.Add(path)
 	return true
 }
 
 // owner returns another input that has or claims an output, or "".
 func (l *Lister) owner(out, path string) string {
-	out = l.Spelled(out)
-	if other := l.outputs[out]; other != "" {
-		return other
+	switch o := l.outputs.Get(l.Spelled(out)); {
+	case o.owner != 0:
+		return l.inputs.Path(o.owner)
+	case o.claimer == 0 && raster.ByExtension(path).LowPriority:
+		return l.inputs.Path(o.usual)
+	case o.claimer != l.inputs.Find(path):
+		return l.inputs.Path(o.claimer)
 	}
-	switch other := l.claims[out]; {
-	case other == path:
-		return ""
-	case other == "" && raster.ByExtension(path).LowPriority:
-		return l.usual[out]
-	default:
-		return other
-	}
+	return ""
 }
 
 // alternativeName returns a free output for an image whose usual output belongs to another one. If

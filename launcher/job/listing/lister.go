@@ -1,16 +1,20 @@
 package listing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"iter"
-	"maps"
 	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
 	"unicode/utf8"
 
 	"halorun/internal/casefold"
+	"halorun/internal/pathmap"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
@@ -31,32 +35,62 @@ type Lister struct {
 	// Partners finds and describes the partners of an image. It may be nil.
 	Partners func(name string, n, page int) (links.Partners, error)
 
-	output   string
-	pattern  *Pattern
-	n        int                      // how many images have been listed
-	inputs   map[string]bool          // the paths already added, and the files that they stand for
-	outputs  map[string]string        // input by output
-	claims   map[string]string        // input by reserved output, for images that have not been added yet
-	usual    map[string]string        // input by usual output, except for formats of low priority
-	earlier  map[folder.Source]string // outputs of an earlier run
-	files    map[file]string          // inputs
-	existing map[file]string          // outputs that already exist
-	paired   map[*links.Partner]bool  // the partners whose files are in files
+	output  string
+	pattern *Pattern
+	dir     func() (string, error) // the working folder
+	n       int                    // how many images have been listed
+
+	inputs  pathmap.Map[input]
+	outputs pathmap.Map[output]      // by their Spelled names
+	files   pathmap.Map[fileUse]     // by fileOf
+	pages   map[folder.Source]string // the outputs of pages in an earlier run
+	paired  map[*links.Partner]bool  // the partners whose files are in files
 
 	spellings casefold.Spellings // of the output folder
 }
 
-// file identifies a file.
-type file struct {
-	device, inode uint64
-	address       string // "" if it has an inode
+type input struct {
+	added   bool       // or another input that stands for it is
+	earlier pathmap.ID // its output in an earlier run
 }
+
+// output has the inputs that want a name.
+type output struct {
+	owner   pathmap.ID
+	claimer pathmap.ID // has reserved it before it is added
+	usual   pathmap.ID // the Pattern gives it this name; not for formats of low priority
+}
+
+// fileUse says whether a file is an input, or an output that already exists.
+type fileUse struct{ input, output pathmap.ID }
+
+// file identifies a file: by its inode, or else by its address.
+type file = string
 
 func fileOf(name string, device, inode uint64) file {
 	if device == 0 && inode == 0 {
-		return file{address: name}
+		return name
 	}
-	return file{device: device, inode: inode}
+	return strconv.FormatUint(device, 36) + "/" + strconv.FormatUint(inode, 36)
+}
+
+// protect notes a file of an input, unless it is the output of another image, which it then returns.
+func (l *Lister) protect(f file, name string) (output string) {
+	use := l.files.Put(f)
+	if use.output != 0 && l.outputs.At(use.output).owner != 0 {
+		return l.outputs.Path(use.output)
+	}
+	use.input = l.inputs.Add(name)
+	return ""
+}
+
+// abs is storage.Abs without its system calls.
+func (l *Lister) abs(path string) (string, error) {
+	if filepath.IsAbs(path) || storage.IsAddress(path) {
+		return storage.Abs(path)
+	}
+	dir, err := l.dir()
+	return filepath.Join(dir, path), err
 }
 
 // inputFiles returns the paths of what no output may replace: the input, and the sources of a VRT.
@@ -74,9 +108,7 @@ func inputFiles(e *folder.Entry) map[file]string {
 func NewLister(output string, p *Pattern) *Lister {
 	return &Lister{
 		Describe: folder.NewEntry, output: output, pattern: p, spellings: casefold.In(output),
-		inputs: make(map[string]bool), outputs: make(map[string]string),
-		claims: make(map[string]string), usual: make(map[string]string), earlier: make(map[folder.Source]string),
-		files: make(map[file]string), existing: make(map[file]string), paired: make(map[*links.Partner]bool),
+		dir: sync.OnceValues(os.Getwd), pages: make(map[folder.Source]string), paired: make(map[*links.Partner]bool),
 	}
 }
 
@@ -126,17 +158,17 @@ func (l *Lister) Add(path, name string) iter.Seq2[[]*folder.Entry, error] {
 // firstEntry returns the entry of a file's first page, without number and output, and the number of
 // the file's entries.
 func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages int, err error) {
-	path, err = storage.Abs(path)
+	path, err = l.abs(path)
 	if l.spellings != nil && casefold.IsBelow(path, l.output) {
 		path = l.Spelled(path) // so that fileAt finds the same inode
 	}
-	if err != nil || l.inputs[path] {
+	if err != nil || l.inputs.Get(path).added {
 		return first, 0, err
 	}
-	l.inputs[path] = true
+	l.inputs.Put(path).added = true
 	first, statErr := l.Describe(path) // a missing file is reported when it is opened
 	for _, member := range joinedFiles(&first) {
-		l.inputs[member] = true
+		l.inputs.Put(member).added = true
 	}
 	bad := func(clash Clash) (folder.Entry, int, error) {
 		first.In = path
@@ -152,12 +184,11 @@ func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages int, e
 	}
 	if statErr == nil {
 		for f, name := range inputFiles(&first) {
-			if mine, ok := l.existing[f]; ok && name == path {
+			if mine := l.protect(f, name); mine != "" && name == path {
 				return bad(Clash{Why: fmt.Sprintf("it is also the output %s of another image", mine)})
-			} else if ok {
+			} else if mine != "" {
 				return bad(Clash{Why: fmt.Sprintf("its source %s is also the output %s of another image", name, mine)})
 			}
-			l.files[f] = name
 		}
 	}
 	pages = 1
@@ -199,8 +230,7 @@ func (l *Lister) entries(first folder.Entry, name string, pages int) ([]*folder.
 		}
 		if clash != nil {
 			for _, before := range all[:i] {
-				delete(l.outputs, l.Spelled(before.Out))
-				maps.DeleteFunc(l.existing, func(_ file, out string) bool { return out == before.Out })
+				l.outputs.Put(l.Spelled(before.Out)).owner = 0
 			}
 			return nil, clash
 		}
@@ -226,10 +256,9 @@ func (l *Lister) pair(e *folder.Entry, name string, n int) *Clash {
 			root.Links = p.Files
 		}
 		for f, name := range inputFiles(&root) {
-			if mine, ok := l.existing[f]; ok {
+			if mine := l.protect(f, name); mine != "" {
 				return &Clash{Why: fmt.Sprintf("the file %s of its %s is also the output %s of another image", name, p.Title(), mine)}
 			}
-			l.files[f] = name
 		}
 		l.paired[p] = true
 	}
@@ -245,11 +274,14 @@ func (l *Lister) out(in source) (string, *Clash) {
 	if err != nil {
 		return "", &Clash{Why: fmt.Sprintf("invalid output name: %v", err), Isolated: true}
 	}
-	if earlier := l.earlier[in.Source]; earlier != "" {
-		out = earlier
+	self := l.inputs.Add(in.In)
+	if in.Page == 0 {
+		out = cmp.Or(l.outputs.Path(l.inputs.At(self).earlier), out)
+	} else {
+		out = cmp.Or(l.pages[in.Source], out)
 	}
 	switch other := l.owner(out, in.In); {
-	case l.outputs[l.Spelled(out)] == in.In:
+	case l.outputs.Get(l.Spelled(out)).owner == self:
 		return "", &Clash{Why: fmt.Sprintf("several pages have the same output %s; add {page} to option output-name", out)}
 	case other != "" && l.pattern.groups != nil:
 		return "", &Clash{Why: fmt.Sprintf("its output %s is also the output of %s; choose an option output-name with all names of the pattern", out, other)}
@@ -259,15 +291,15 @@ func (l *Lister) out(in source) (string, *Clash) {
 		out = l.alternativeName(in, other)
 	}
 	if f, isFolder, ok := l.fileAt(out); ok {
-		if input, ok := l.files[f]; ok {
+		if input := l.inputs.Path(l.files.Get(f).input); input != "" {
 			return "", &Clash{Why: fmt.Sprintf("its output %s would overwrite the input %s", out, input)}
 		}
 		if format, _ := l.pattern.Tiling.FormatFor(l.pattern.format, out); isFolder && !raster.Named(format).Folder {
 			return "", &Clash{Why: fmt.Sprintf("its output %s is a folder", out), Isolated: true}
 		}
-		l.existing[f] = out
+		l.files.Put(f).output = l.outputs.Add(l.Spelled(out))
 	}
-	l.outputs[l.Spelled(out)] = in.In
+	l.outputs.Put(l.Spelled(out)).owner = self
 	return out, nil
 }
 
@@ -275,14 +307,14 @@ func (l *Lister) out(in source) (string, *Clash) {
 func (l *Lister) fileAt(out string) (f file, isFolder, ok bool) {
 	name := storage.Join(l.output, out)
 	if l.pattern.Keys {
-		return file{address: name}, false, true
+		return name, false, true
 	}
 	st, err := os.Stat(l.Spelled(name))
 	if err != nil {
 		return f, false, false
 	}
 	v := local.VersionOf(st)
-	return file{device: v.Device, inode: v.Inode}, st.IsDir(), true
+	return fileOf(name, v.Device, v.Inode), st.IsDir(), true
 }
 
 // Listed returns the number of images listed.

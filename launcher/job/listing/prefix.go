@@ -136,7 +136,7 @@ func (s *scan) choose(info storage.Info, name string, hasOwner bool) error {
 		}
 		return nil
 	}
-	if r := s.Earlier[folder.Source{In: info.Name}]; r != nil && r.Tag == info.Tag && r.Format != "" {
+	if r := s.Earlier.OfSource(folder.Source{In: info.Name}); r != nil && r.Tag == info.Tag && r.Format != "" {
 		format, unknown = r.Format, nil
 	} else if info.Size > 0 && !isKnownByName(name) && s.Reader == nil {
 		return s.after(func(ctx context.Context) {

@@ -1,0 +1,89 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+
+	"halorun/launcher/member"
+	"halorun/launcher/observe/messages"
+	"halorun/ranks/folder"
+)
+
+// Compute has ranks do for one image what ComputeSmall does, however large it is. Many calls may wait at once.
+type Compute func(context.Context, Request, folder.Entry) ([]byte, error)
+
+// askedJob deals out the images that Request.Ask asks for. Their results pass through a temporary folder, and the
+// job keeps nothing.
+type askedJob struct {
+	*batch
+	asked atomic.Int64
+}
+
+// begin implements prepared.
+func (a *askedJob) begin(ctx context.Context) (_ context.Context, err error) {
+	if a.into, err = os.MkdirTemp("", "halorun-"); err != nil {
+		return ctx, journalFileError(err)
+	}
+	a.temp, a.journal = filepath.Join(a.into, folder.TempName(a.ID)), new(imageJournal)
+	a.dispatcher = folder.NewDispatcher(a.ranksJob(), nil)
+	return ctx, nil
+}
+
+// compute implements prepared.
+func (a *askedJob) compute(ctx context.Context) error {
+	asking, stop := context.WithCancelCause(ctx)
+	var asker sync.WaitGroup
+	defer asker.Wait()
+	asker.Go(func() {
+		a.Ask(asking, a.computeOne)
+		a.dispatcher.End()
+	})
+
+	c := a.launchConfig()
+	c.Progress = a.Board.Progress
+	err := a.launch(ctx, member.Spec{Folder: new(a.ranksJob())}, c)
+	if a.ranks != nil {
+		_, err = a.release(ctx, err)
+	}
+	stop(err)
+	return err
+}
+
+// computeOne implements Compute.
+func (a *askedJob) computeOne(ctx context.Context, o Request, e folder.Entry) ([]byte, error) {
+	e.Out, e.Recipe = fmt.Sprint(a.asked.Add(1), ".raw"), new(o.Simplified())
+	e.Recipe.Read.MaxPixels = a.Read.MaxPixels
+	r, err := a.dispatcher.Do(ctx, e)
+	switch {
+	case err != nil:
+		<-ctx.Done() // the job fails, and not the image
+		return nil, err
+	case r.State == folder.Failed:
+		return nil, errors.New(r.Reason)
+	case r.Large: // as in the job of its own that it has without hosts
+		for _, line := range r.Notices.Lines() {
+			a.Log.Info(messages.OneLine(o.Input + ": " + a.Words(line)))
+		}
+	}
+
+	path := filepath.Join(a.into, e.Out)
+	defer os.Remove(path)
+	return os.ReadFile(path)
+}
+
+// end implements prepared.
+func (a *askedJob) end(_ context.Context, err error) error {
+	if a.dispatcher != nil {
+		a.dispatcher.Close()
+		_ = os.RemoveAll(a.into)
+	}
+	return err
+}
+
+func (a *askedJob) commit(context.Context) error        { return nil }
+func (a *askedJob) plan(context.Context) (*Plan, error) { return nil, errors.ErrUnsupported }

@@ -7,6 +7,7 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/machine"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
 	"halorun/internal/rowset"
@@ -88,6 +89,9 @@ func (r *Rank) enter(w *comm.World, key []byte, job Job) {
 	}
 	r.world = &group.Group{World: w, Key: key, Head: job.Head, Ranks: job.ranks(w.Size()), Leaving: job.Leaving}
 	r.input.world = r.world
+	if r.world.IsHead() && r.world.Spread() { // all hosts may wait for its answers
+		machine.KeepThreadFree(job.threads())
+	}
 	r.job, r.round, r.weights = job, nil, nil
 }
 

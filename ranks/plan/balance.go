@@ -83,7 +83,9 @@ func headBound(paces []Pace, head int) bool {
 	for _, p := range paces {
 		all.Done, all.Busy, all.Starved = all.Done+p.Done, all.Busy+p.Busy, all.Starved+p.Starved
 	}
-	fed := slices.ContainsFunc(slices.Delete(slices.Clone(paces), head, head+1), func(p Pace) bool { return p.Starved < p.Busy/20 })
+	// A wait counts only when its tile is done, so a rank without any may have waited all the time.
+	isFed := func(p Pace) bool { return p.Done > 0 && p.Starved < p.Busy/20 }
+	fed := slices.ContainsFunc(slices.Delete(slices.Clone(paces), head, head+1), isFed)
 	return !fed && all.Starved > all.Busy/4 && (paces[head].Busy == 0 || paces[head].speed() < 1.5*all.speed())
 }
 

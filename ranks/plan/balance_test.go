@@ -15,11 +15,12 @@ func TestWhenToPlanAgain(t *testing.T) {
 		paces []Pace // the head comes first
 		want  bool
 	}{
-		"a slow host":          {[]Pace{idle, idle, idle, slow}, true},
-		"others finish soon":   {[]Pace{idle, near, near, slow}, false},
-		"one slow link":        {[]Pace{idle, idle, starved}, true},
-		"the head's network":   {[]Pace{idle, starved, starved, starved}, true},
-		"the head's processor": {[]Pace{{Done: 30, Busy: 10e9}, starved, starved}, false},
+		"a slow host":            {[]Pace{idle, idle, idle, slow}, true},
+		"others finish soon":     {[]Pace{idle, near, near, slow}, false},
+		"one slow link":          {[]Pace{idle, idle, starved}, true},
+		"the head's network":     {[]Pace{idle, starved, starved, starved}, true},
+		"the head's processor":   {[]Pace{{Done: 30, Busy: 10e9}, starved, starved}, false},
+		"a store serves in turn": {[]Pace{{Done: 30, Busy: 10e9}, starved, starved, {Left: 100, Busy: 10e9}}, false},
 	} {
 		if got := ripe(c.paces, 10) && !headBound(c.paces, 0); got != c.want {
 			t.Errorf("%s: %v", name, got)

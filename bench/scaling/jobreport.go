@@ -61,7 +61,7 @@ func (run *Run) addCPU(r *job.Report) {
 		run.decoded += float64(rank.DecodedPixels)
 		on[rank.Host] += rank.CPUSeconds
 	}
-	run.Limit = r.Limit
+	run.Limit, run.LimitHost = r.Limit, r.LimitHost
 	for _, h := range r.Hosts {
 		run.busy += h.BusySeconds * float64(max(1, h.Threads))
 		if h.Local {

@@ -27,16 +27,21 @@ func lostIn(run Run) (lost Lost) {
 	return lost
 }
 
+// parts returns the seconds of work, and then those of each field of Lost.
+func (p Point) parts() []float64 {
+	lost := p.Lost
+	work := p.typical.Wall - lost.Start - lost.Head - lost.Waiting - lost.Uneven - lost.End
+	return []float64{max(0, work), lost.Start, lost.Head, lost.Waiting, lost.Uneven, lost.End}
+}
+
 func (s *Study) losses() Table {
 	t := Table{Title: "Where time is lost", Head: []string{"RANKS", "WORK", "START", "HEAD", "WAITING", "UNEVEN", "END", "SUM"}, Notes: []string{
 		"seconds of the mean rank, in the run closest to the median. It loses time at the start (logins, loading code), waiting for " +
 			"the head, waiting for other ranks or storage, through uneven shares, and at the end (last levels, writing, commit)",
 	}}
 	for _, p := range s.Points {
-		lost, wall := p.Lost, p.typical.Wall
-		work := wall - lost.Start - lost.Head - lost.Waiting - lost.Uneven - lost.End
 		row := []string{p.label()}
-		for _, seconds := range []float64{max(0, work), lost.Start, lost.Head, lost.Waiting, lost.Uneven, lost.End, wall} {
+		for _, seconds := range append(p.parts(), p.typical.Wall) {
 			row = append(row, secondsNumber(seconds))
 		}
 		t.Rows = append(t.Rows, row)

@@ -23,7 +23,7 @@ func (s *Study) plots() []plot {
 	all := []plot{
 		{names[0], s.speedupCaption(), s.speedupPlot("Speed-up", measured)},
 		{names[1], s.efficiencyCaption(), s.efficiencyPlot(measured)},
-		{names[2], "Mean time of a thread in each step, in the run closest to the median. Steps overlap, so their sum may exceed the wall time (diamonds). The rest is the time before the ranks start and after they end.", s.timePlot()},
+		{names[2], "The table of lost time: seconds of the mean rank, in the run closest to the median. Diamonds show the wall times of all runs.", s.timePlot()},
 	}
 	if s.Model != nil {
 		all = append(all, plot{names[3], s.speedupCaption(), s.speedupPlot("Forecast", mostForecast)})
@@ -159,36 +159,27 @@ func (s *Study) efficiencyPlot(mostRanks int) *plots.Plot {
 	}
 }
 
-// partStyles returns the styles of the steps and of the remaining time.
+// partStyles returns the styles of Point.parts.
 func partStyles() []plots.Style {
 	return []plots.Style{
+		{Name: "work", Colour: plots.Blue},
 		{Name: "start", Colour: plots.Grey},
-		{Name: "read", Colour: plots.SkyBlue, Hatch: plots.Rising},
-		{Name: "scatter", Colour: plots.Yellow},
-		{Name: "halo", Colour: plots.Vermillion, Hatch: plots.Crossed},
-		{Name: "compute", Colour: plots.Blue},
-		{Name: "checkpoint", Colour: plots.Purple, Hatch: plots.Flat},
-		{Name: "gather", Colour: plots.Orange, Hatch: plots.Falling},
-		{Name: "write", Colour: plots.Green, Hatch: plots.Upright},
-		{Name: "rest", Colour: plots.White},
+		{Name: "head", Colour: plots.Vermillion, Hatch: plots.Crossed},
+		{Name: "waiting", Colour: plots.Yellow},
+		{Name: "uneven", Colour: plots.SkyBlue, Hatch: plots.Rising},
+		{Name: "end", Colour: plots.Green, Hatch: plots.Upright},
 	}
 }
 
 func (s *Study) timePlot() *plots.Plot {
-	f := &plots.Plot{Title: "Time by step", Parts: partStyles()}
+	f := &plots.Plot{Title: "Where time is lost", Parts: partStyles()}
 	wall := plots.Line{Style: plots.Style{Name: "wall time", Colour: plots.Black, Marker: plots.Diamond}}
 	most := 0.0
 	f.X = plots.Axis{Label: "number of ranks", Lo: 0.4, Hi: float64(len(s.Points)) + 0.6}
 	for i, p := range s.Points {
 		at := float64(i + 1)
-		b := plots.Bar{At: at}
-		for _, v := range p.Steps.list() {
-			b.Parts = append(b.Parts, *v)
-		}
-		sum := p.Steps.sum()
-		b.Parts = append(b.Parts, max(0, p.Wall.Median-sum))
-		most = max(most, sum, p.Wall.Max)
-		f.Bars = append(f.Bars, b)
+		most = max(most, p.Wall.Max)
+		f.Bars = append(f.Bars, plots.Bar{At: at, Parts: p.parts()})
 		f.X.Ticks = append(f.X.Ticks, plots.Tick{At: at, Label: p.label()})
 		wall.X, wall.Y = append(wall.X, at), append(wall.Y, p.Wall.Median)
 		wall.Low, wall.High = append(wall.Low, p.Wall.Min), append(wall.High, p.Wall.Max)
@@ -196,7 +187,7 @@ func (s *Study) timePlot() *plots.Plot {
 			f.Notes = []string{crowded + " " + crowdedText}
 		}
 	}
-	f.Y = plots.LinearAxis("time of a thread (s)", 0, 1.02*most)
+	f.Y = plots.LinearAxis("time of a rank (s)", 0, 1.02*most)
 	f.Lines = []plots.Line{wall}
 	return f
 }

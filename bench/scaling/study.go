@@ -119,6 +119,7 @@ type Run struct {
 	Bytes     int64   `json:"bytes_moved"`
 	CPU       float64 `json:"cpu_seconds"`
 	Limit     string  `json:"limit"` // what limited the job's speed
+	LimitHost string  `json:"limit_host"`
 
 	timeline       []job.Span
 	decoded        float64 // pixels

@@ -152,7 +152,8 @@ func (s *Study) ceilings() Table {
 	}}
 	for _, p := range s.Points {
 		t.Rows = append(t.Rows, []string{
-			fmt.Sprint(p.Ranks), bench.SecondsText(p.CPU), bench.SecondsText(p.MostCPU), fmt.Sprintf("%.2f", p.Ceiling), percent(max(0, p.Work-1)), p.typical.Limit,
+			fmt.Sprint(p.Ranks), bench.SecondsText(p.CPU), bench.SecondsText(p.MostCPU), fmt.Sprintf("%.2f", p.Ceiling), percent(max(0, p.Work-1)),
+			strings.TrimSuffix(p.typical.Limit+" on "+p.typical.LimitHost, " on "),
 		})
 	}
 	return t

@@ -26,6 +26,14 @@ build: ## build bin/halorun, halorun-rank for its ranks, and halorun-codec for H
 	GO='$(GO)' packaging/notices > $(BIN)$(SUFFIX).notices
 	@mv $(BIN)$(SUFFIX).building $(BIN)$(SUFFIX).sources
 
+# build-commit builds a commit in the new clone OTHER.
+OTHER := bin/.other
+define build-commit
+rm -rf $(OTHER) && git clone --quiet --no-checkout . $(OTHER)
+commit=$$(git rev-parse --verify '$(1)^{commit}') && git -C $(OTHER) checkout --quiet $$commit
+$(MAKE) -C $(OTHER) build BIN=bin/halorun
+endef
+
 # The seeds are fixed, so that no test fails by chance. 'make explore' tries others.
 SEEDS = HALORUN_TEST_SEED=$(or $(SEED),1) RAPID_SEED=$(or $(SEED),1)
 

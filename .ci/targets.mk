@@ -135,11 +135,8 @@ cover: tools ## report the coverage by room, of all tests or those in PACKAGES
 
 REV ?= HEAD
 record-release: tools build ## record what the commit REV promises and stores, in cmd/tests/releases
-	rm -rf bin/.release && git clone --quiet --no-checkout . bin/.release
-	commit=$$(git rev-parse --verify '$(REV)^{commit}') && git -C bin/.release checkout --quiet $$commit
-	$(MAKE) -C bin/.release build
-	.ci/tools stores $(CHECK) ./cmd/tests/releases -run TestRecord -record '$(abspath bin/.release)'
-	rm -rf bin/.release
+	$(call build-commit,$(REV))
+	.ci/tools stores $(CHECK) ./cmd/tests/releases -run TestRecord -record '$(abspath $(OTHER))'
 	.ci/tools stores $(CHECK) ./cmd/tests/releases
 
 test-kubernetes: image ## apply the manifests with real pods, as root

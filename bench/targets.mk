@@ -3,9 +3,16 @@
 .PHONY: benchmarks bench bench-peers bench-pyramids bench-stores bench-functions bench-kernels
 
 # Measures docs/benchmarks.md again: all sections, or those in SECTIONS. BENCHMARKS has the flags of the script.
-benchmarks: build ## measure docs/benchmarks.md again, or some of its SECTIONS
+benchmarks: build ## measure docs/benchmarks.md again, or some of its SECTIONS; or compare with the commit BESIDE
+ifdef BESIDE
+	$(call build-commit,$(BESIDE))
+	HALORUN_TEST_PROGRAM='$(abspath $(BIN))' HALORUN_BENCH_BESIDE='$(abspath $(OTHER))' \
+		$(GO) test -vet=off -v -timeout 0 -run '^$$' -bench '^BenchmarkBeside$$' -benchtime 1x ./cmd/tests/cluster
+	$(BIN) bench diff --fail-over 1.05 $(OTHER)/old.json $(OTHER)/new.json
+else
 	$(GO) test -vet=off -c -o bin/ -tags=$(TAGS),services ./cmd/tests/cluster ./cmd/tests/engines ./ranks/find
 	.ci/tools benchmarks bench/scripts/benchmarks $(BENCHMARKS) $(SECTIONS)
+endif
 
 # Figures of this machine, for 'halorun bench diff' to compare with others.
 FIGURES ?= bin/figures-$(COMMIT).json

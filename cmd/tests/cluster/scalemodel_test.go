@@ -22,9 +22,9 @@ func scaledRows(rows int) int {
 	return rows
 }
 
-// BenchmarkScaleModel prints the wall times of a job on hosts of 0.1 core each, and their forecast from
+// BenchmarkForecast prints the wall times of a job on hosts of 0.1 core each, and their forecast from
 // jobs on 1 and 4 hosts. Only the head has the files. It needs root and two idle cores.
-func BenchmarkScaleModel(b *testing.B) {
+func BenchmarkForecast(b *testing.B) {
 	l := harness.NewInstalledLab(b, 16)
 	size := bench.Size{Width: 32768, Height: scaledRows(32768)}
 	if err := size.PaintTiled(b.Context(), l.Path("h1", "/tmp/in.tif")); err != nil {
@@ -36,7 +36,7 @@ func BenchmarkScaleModel(b *testing.B) {
 		l.Throttle(hosts[i], 0.1)
 	}
 	measure := func(n int, flags string) *scaling.Study {
-		cmd := l.Throttled("h1", l.Exe, strings.Fields("bench scaling --json --quiet --repeat 1 --launch-timeout 1m --out /tmp/scaling --host "+
+		cmd := l.Throttled("h1", l.Exe, strings.Fields("bench scaling --json --quiet --repeat 3 --launch-timeout 1m --out /tmp/scaling --host "+
 			strings.Join(hosts[:n], ",")+" "+flags+" --compression deflate /tmp/in.tif blur edges")...)
 		cmd.Stderr = os.Stderr
 		out, err := cmd.Output()

@@ -15,7 +15,7 @@ NOT_INLINED := halorun/cmd/halorun halorun/launcher/job halorun/launcher/observe
 	github.com/twpayne/go-geom github.com/tetratelabs/wazero/internal/engine/interpreter
 GOFLAGS += $(foreach path,$(NOT_INLINED),'-gcflags=$(path)/...=-dwarf=false -l')
 # Each compiler collects less garbage and uses fewer threads, since Go runs one for each core.
-GOFLAGS += '-toolexec=env GOGC=400 GOMAXPROCS=$(shell expr \( $$(getconf _NPROCESSORS_ONLN) + 3 \) / 4)'
+GOFLAGS += '-toolexec=env GOGC=400 GOMAXPROCS=$(shell expr \( $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 3 \) / 4)'
 
 RELEASE := $(shell sed -n 's/^const Release = "\(.*\)"$$/\1/p' internal/version/version.go)
 COMMIT  := $(shell git describe --always --exclude '*' --abbrev=12 --dirty 2>/dev/null || echo unknown)
@@ -30,9 +30,11 @@ ARCHS      ?= amd64 arm64
 HOST_ARCHS := $(if $(filter darwin,$(SYSTEM)),$(ARCHS))
 FOR_HOSTS  := $(foreach arch,$(HOST_ARCHS),rank-linux-$(arch) codec-linux-$(arch))
 
+# BusyBox may lack cksum, and macOS md5sum.
+CHECKSUM := $(shell command -v cksum || echo md5sum)
 # A command that prints a checksum of the sources. It needs neither Go nor git, which root often lacks.
 SOURCES := find Makefile go.mod go.sum cmd internal $(sort $(dir $(wildcard */*.go))) \
-	\( -name testdata -o -name '[._]*' -o -name '*_test.go' -o -name '*.md' \) -prune -o -type f -exec cksum {} + | \
-	LC_ALL=C sort -u | cksum
+	\( -name testdata -o -name '[._]*' -o -name '*_test.go' -o -name '*.md' \) -prune -o -type f -exec $(CHECKSUM) {} + | \
+	LC_ALL=C sort -u | $(CHECKSUM)
 OBSTACLE = $(shell if ! command -v $(GO) >/dev/null; then echo "$(GO) is not in PATH; add it, or install Go, and run 'make build'"; \
 	elif git rev-parse 2>&1 | grep -q safe.directory; then echo "git does not trust this folder; run 'make build' as its owner"; fi)

@@ -1,9 +1,9 @@
 # The targets that check Halorun with tools beyond Go. The Makefile includes this file.
 
-CHECKS := lint test-programs test-packages test-race test-posix test-seeds test-processors check-darwin
+CHECKS := lint test-programs test-packages test-race test-posix test-seeds test-arm64 test-processors check-darwin
 .NOTPARALLEL:
 .PHONY: check tools $(CHECKS) build-posix test-nlp test-vectors test-kernels test-kubernetes explore soak \
-	test-arm64 cover record-release
+	cover record-release
 
 # Results are not cached, since Go does not see the tools that tests start. 'make lint' runs 'go vet'.
 TIMEOUT ?= 60m
@@ -88,7 +88,7 @@ SAMPLE = HALORUN_TEST_MODE=check $(SEEDS) HALORUN_TEST_SAMPLE=$(@:sample-%=%) $(
 .PHONY: $(SAMPLES)
 $(SAMPLES): tools
 
-test-processors: $(SAMPLES) test-arm64 ## test samples for other processors, and check the generated assembly
+test-processors: $(SAMPLES) ## test samples for other processors, and check the generated assembly
 	GO='$(GO)' .ci/check-assembly
 	HALORUN_TEST_MODE=check $(GO) -C kernels/_asm test $(CHECK_FLAGS) .
 

@@ -43,7 +43,7 @@ func emulated(t *testing.T) string {
 // A job has the same bytes on arm64 as on this machine.
 func TestSameBytes(t *testing.T) {
 	program := emulated(t)
-	const patient = " --heartbeat-timeout 5m "
+	const patient = " --launch-timeout 5m --heartbeat-timeout 5m "
 	for output, line := range map[string]string{
 		"edges.png":     "rocket.jpg OUT blur:size=5 edges -n 3 --inject kill:rank=1,at=compute" + patient,
 		"small.jpg":     "rocket.jpg OUT thumbnail:200 unsharp",

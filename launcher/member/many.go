@@ -40,9 +40,10 @@ func runMany(self *client.Rank, inject *injector, work *rankWork) error {
 			return err
 		}
 		if epoch == self.Membership {
+			computes := epoch.Rank < epoch.Ranks // the loop replaces epoch
 			go func() {
 				defer close(ended)
-				failure = work.manyImages.Run(self.Context(), link, *work.spec.Folder, epoch.Rank < epoch.Ranks)
+				failure = work.manyImages.Run(self.Context(), link, *work.spec.Folder, computes)
 			}()
 		}
 		select {

@@ -29,8 +29,9 @@ build: ## build bin/halorun, halorun-rank for its ranks, and halorun-codec for H
 # build-commit builds a commit in the new clone OTHER.
 OTHER := bin/.other
 define build-commit
+@git rev-parse --quiet --verify '$(1)^{commit}' || { echo '$(1) is not a commit of this clone' >&2; exit 1; }
 rm -rf $(OTHER) && git clone --quiet --no-checkout . $(OTHER)
-commit=$$(git rev-parse --verify '$(1)^{commit}') && git -C $(OTHER) checkout --quiet $$commit
+git -C $(OTHER) checkout --quiet $$(git rev-parse '$(1)^{commit}')
 $(MAKE) -C $(OTHER) build BIN=bin/halorun
 endef
 

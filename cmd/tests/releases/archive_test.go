@@ -14,13 +14,14 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// sameAs is the PAX record of a file whose content is in an earlier archive. Its value is the checksum.
-// So a release adds only what it stores in another way.
+// sameAs is the PAX record of a file whose content is in an earlier archive. Its value is the
+// checksum. So a release adds only what it stores in another way.
 const sameAs = "HALORUN.same"
 
 func checksum(content []byte) string { return fmt.Sprintf("%.8x", sha256.Sum256(content)) }
 
-// readArchive calls do for each entry. It takes from known and adds to it: contents by their checksums.
+// readArchive calls do for each entry. It takes from known and adds to it: contents by their
+// checksums.
 func (w workspace) readArchive(r release, known map[string][]byte, do func(*tar.Header, []byte)) {
 	packed, err := os.ReadFile(r.archive())
 	w.Check(err)

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// facts are what a program may rely on. A key begins with its kind, as in "command run --np". The value
-// is a default, a type or a checksum, or is empty.
+// facts are what a program may rely on. A key begins with its kind, as in "command run --np". The
+// value is a default, a type or a checksum, or is empty.
 type facts map[string]string
 
 func (f facts) add(value any, key ...string) { f[strings.Join(key, " ")] = fmt.Sprint(value) }
@@ -27,7 +27,8 @@ func (w workspace) promised(r release) facts {
 	return all
 }
 
-// mustKeep checks that found has each fact that begins with prefix, from this release and all earlier ones.
+// mustKeep checks that found has each fact that begins with prefix, from this release and all
+// earlier ones.
 func (w workspace) mustKeep(prefix string, found facts) {
 	w.Helper()
 	count := 0

@@ -67,7 +67,8 @@ const fields = `{"type": "FeatureCollection", "features": [
 {"type": "Feature", "properties": {"parcel": 0}, "geometry": {"type": "Polygon", "coordinates": [[[5, 5], [60, 9], [40, 40], [5, 5]]]}},
 {"type": "Feature", "properties": {"parcel": 1}, "geometry": {"type": "Polygon", "coordinates": [[[9, 30], [70, 30], [70, 50], [9, 48], [9, 30]]]}}]}`
 
-// writeInputs writes the folder in. The facts of all releases depend on these files, so only add new ones.
+// writeInputs writes the folder in. The facts of all releases depend on these files, so only add
+// new ones.
 func (w workspace) writeInputs() {
 	w.Write("in/a.ppm", picture(120, 200, 1))
 	w.Write("in/deep.npy", npy(75, 203, 1))

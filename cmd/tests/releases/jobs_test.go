@@ -90,7 +90,8 @@ var samples = []sample{
 	{6, "video.mkv", "convert --quality 100 kept/clip.mkv OUT invert", midway},
 }
 
-// revised lists the unfinished jobs that start again, because a revision has changed since their release.
+// revised lists the unfinished jobs that start again, because a revision has changed since their
+// release.
 var revised = map[release][]string{"01-4260c46": {"deflate.tif"}}
 
 // into returns the line with its output in a folder.
@@ -162,6 +163,6 @@ func (w workspace) mustResume(line string) {
 	w.Helper()
 	r := w.report(line)
 	if harness.Restored(r) == 0 && (r.Images == nil || r.Images.Resumed == 0) {
-		w.Errorf("%s has done everything again", line)
+		w.Errorf("%s has used none of the checkpoints of %s; see Releases in CONTRIBUTING.md", line, w.release)
 	}
 }

@@ -23,7 +23,8 @@ var (
 	sharedFlags    = regexp.MustCompile(`^These flags are described under halorun ([a-z ]+):(.*)`)
 )
 
-// findCommands finds the flags of each command in the manual, which is made from their declarations.
+// findCommands finds the flags of each command in the manual, which is made from their
+// declarations.
 func findCommands(w workspace, found facts) {
 	entries := make(map[string]string) // by command and flag
 	command := ""

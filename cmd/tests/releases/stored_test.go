@@ -137,7 +137,8 @@ func useServer(w workspace) {
 	}
 }
 
-// withStore returns a workspace that reaches a new folder in MinIO, and a job with its checkpoints there.
+// withStore returns a workspace that reaches a new folder in MinIO, and a job with its checkpoints
+// there.
 func withStore(w workspace) (workspace, *cloudtest.Store, string) {
 	testsample.Need(w.T, "minio")
 	store := cloudtest.S3(w.T)

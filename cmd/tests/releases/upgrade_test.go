@@ -16,8 +16,8 @@ import (
 
 const resumeEdges = "run --resume in/a.ppm halted/edges.ppm blur:size=5 edges heatmap"
 
-// changedEdges returns the folder of the first release, after a change to the record of its unfinished
-// job, and the job's ID.
+// changedEdges returns the folder of the first release, after a change to the record of its
+// unfinished job, and the job's ID.
 func changedEdges(t *testing.T, change func(*jobs.Job)) (workspace, string) {
 	t.Parallel()
 	w := leftBy(t, "01-4260c46")
@@ -72,8 +72,8 @@ func TestLaterParameters(t *testing.T) {
 	w.mustHaveResult("halted", "edges.ppm")
 }
 
-// Release 1327e39 kept each page of a stack in a file. The sound ones survive the migration and another
-// failure, and nothing is left behind.
+// Release 1327e39 kept each page of a stack in a file. The sound ones survive the migration and
+// another failure, and nothing is left behind.
 func TestMigratedStack(t *testing.T) {
 	t.Parallel()
 	w := leftBy(t, "03-1327e39")

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// variables and flags decide what a trial finds. Its run and the command that repeats it share them.
+// variables and flags decide what a trial finds. Its run and the command that repeats it share
+// them.
 func (t trial) variables() []string {
 	variables := []string{fmt.Sprint("HALORUN_TEST_SEED=", t.seed), fmt.Sprint("RAPID_SEED=", t.seed)}
 	if t.method == race {

@@ -16,6 +16,7 @@ import (
 	"os/signal"
 	"regexp"
 	"slices"
+	"strconv"
 	"syscall"
 	"time"
 )
@@ -23,15 +24,16 @@ import (
 func main() {
 	log.SetFlags(0)
 	log.SetPrefix("explore: ")
-	minutes := flag.Float64("minutes", 60, "the time for everything, compiling included")
+	given := flag.String("minutes", "60", "the time for everything, compiling included")
 	only := flag.String("only", "", "a regular expression for METHOD FOLDER TEST, as in 'fuzz ./comm FuzzSpan'")
 	flag.Parse()
 	wanted, err := regexp.Compile(*only)
 	if err != nil {
 		log.Fatalf("ONLY: %v", err)
 	}
-	if !(*minutes > 0 && *minutes <= 1e6) {
-		log.Fatalf("MINUTES is %v; use a number above 0, up to a million", *minutes)
+	minutes, _ := strconv.ParseFloat(*given, 64) // 0 after an error
+	if !(minutes > 0 && minutes <= 1e6) {
+		log.Fatalf("MINUTES is %q; use a number above 0, up to a million", *given)
 	}
 
 	trials, err := listTrials(wanted)
@@ -45,7 +47,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	e := explorer{out: os.Stdout, run: goTest}
-	e.explore(ctx, trials, time.Duration(*minutes*float64(time.Minute)))
+	e.explore(ctx, trials, time.Duration(minutes*float64(time.Minute)))
 	if len(e.failures) > 0 {
 		os.Exit(1)
 	}
@@ -84,7 +86,7 @@ func (e *explorer) explore(ctx context.Context, trials map[method][]trial, total
 		ctx, cancel := context.WithTimeout(ctx, total/time.Duration(shares)*time.Duration(m.share))
 		runs := e.spend(ctx, trials[m])
 		cancel()
-		summary += fmt.Sprintf("%s: %d of %d trials ran, in %d runs\n", m.name, min(runs, len(trials[m])), len(trials[m]), runs)
+		summary += fmt.Sprintf("%s: %d of %d trials finished\n", m.name, min(runs, len(trials[m])), len(trials[m]))
 	}
 
 	fmt.Fprintf(e.out, "%s%d failed\n", summary, len(e.failures))
@@ -144,7 +146,7 @@ func (e *explorer) try(ctx context.Context, t trial) bool {
 		fmt.Fprintf(e.out, "ok    %s (%s%s)\n", t, took, inputsTried(output))
 		return true
 	case len(failed) == 0 && ctx.Err() != nil:
-		fmt.Fprintf(e.out, "cut   %s (%s%s)\n", t, took, inputsTried(output))
+		fmt.Fprintf(e.out, "cut   %s (%s%s): the time is up\n", t, took, inputsTried(output))
 		return false
 	case len(failed) > 0: // otherwise the process has crashed, and any of its tests may be the cause
 		t.tests = failed

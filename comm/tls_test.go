@@ -208,8 +208,8 @@ func TestWaysAreTriedInTurn(t *testing.T) {
 	}
 }
 
-// refusing returns an address that refuses connections: the near end of a connection, which keeps its
-// port from all others. For a socket that is only bound, macOS would drop the packets.
+// refusing returns an address that refuses connections: the near end of a connection, which keeps
+// its port from all others. For a socket that is only bound, macOS would drop the packets.
 func refusing(t *testing.T) string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

@@ -70,8 +70,7 @@ func (i *input) serveInput(ctx context.Context, c head.Conn, whole *raster.Reade
 		if name == inflatedName {
 			content, err := whole.Inflated()
 			if err != nil {
-				fail(err)
-				return nil, err
+				return nil, err // the rank tries it itself
 			}
 			o = offered{content, content.Size(), fail}
 		} else if set := cmp.Or(in.With.Carried().Holding(ctx, in.store(), name), in.Links); set != nil {
@@ -81,7 +80,8 @@ func (i *input) serveInput(ctx context.Context, c head.Conn, whole *raster.Reade
 	}))
 }
 
-// offered is the head's open INPUT, or its inflated content. Its reads keep the file's context, and it stays open.
+// offered is the head's open INPUT, or its inflated content. Its reads keep the file's context, and
+// it stays open.
 type offered struct {
 	file io.ReaderAt
 	size int64
@@ -106,20 +106,21 @@ func (o offered) ReadAt(_ context.Context, at int64, bufs ...[]byte) (n int, err
 	return n, err
 }
 
-// inflatedName stands for the content of a gzipped INPUT. The head inflates it once, and a rank fetches only its part.
+// inflatedName stands for the content of a gzipped INPUT. The head inflates it once, and a rank
+// fetches only its part.
 const inflatedName = "\x00inflated"
 
 // inflatedBy implements raster.Options.Inflated.
-func inflatedBy(ctx context.Context, from links.Head) func(size int64) io.ReaderAt {
-	var once sync.Once
-	content := storage.File{Context: ctx}
-	return func(size int64) io.ReaderAt {
-		once.Do(func() {
-			requests := failing(from.Store.OpenKnown(storage.Info{Name: inflatedName, Size: size}), from.Fail)
-			content.Object = storage.ReadAhead(ctx, requests, size, int64(from.Budget))
-		})
-		return content
-	}
+func inflatedBy(ctx context.Context, from links.Head) func() io.ReaderAt {
+	return sync.OnceValue(func() io.ReaderAt {
+		opened, err := from.Store.OpenAll(ctx, nil, head.Wanted{Name: inflatedName})
+		if err != nil || opened[0].Err != nil {
+			return nil
+		}
+		content := &opened[0].Object
+		ahead := storage.ReadAhead(ctx, failing(content, from.Fail), content.Info.Size, int64(from.Budget))
+		return storage.File{Context: ctx, Object: ahead}
+	})
 }
 
 // failing returns an object whose failed reads call fail.

@@ -9,7 +9,8 @@ import (
 	"halorun/ranks"
 )
 
-// With one thread for its own rows and its answers, a head starves the hosts, and new plans then repeat their work.
+// With one thread for its own rows and its answers, a head starves the hosts, and new plans then
+// repeat their work.
 func TestHeadKeepsThreadFree(t *testing.T) {
 	t.Setenv("GOMAXPROCS", "")
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))

@@ -94,7 +94,8 @@ func TestTilesEqualLibheif(t *testing.T) {
 	})
 }
 
-// FuzzDecode covers package hevc and the painting of its tiles. They run outside the sandbox of WebAssembly.
+// FuzzDecode covers package hevc and the painting of its tiles. They run outside the sandbox of
+// WebAssembly.
 func FuzzDecode(f *testing.F) {
 	for _, name := range []string{"stream420", "stream422", "stream444", "streamgrey", "streamlossless", "tiles", "deep", "alpha"} {
 		f.Add(fixture(f, name))

@@ -10,9 +10,9 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
+	"unicode/utf8"
 
-	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
@@ -116,65 +116,74 @@ type manyReader struct {
 	onHosts  job.Compute // nil if this process measures the small images
 }
 
-// describeAll reads images side by side, but passes them on in their order, so that sums are the same for any
-// threads and hosts.
+// describeAll reads images side by side, but passes them on in their order, so that sums are the
+// same for any threads and hosts.
 func (m manyReader) describeAll(ctx context.Context, found []listing.Found, take func(describedFile, error)) {
-	batchSize := 256 // images whose descriptions wait for their turn
-	if m.onHosts != nil {
-		batchSize *= min(len(m.surveyor.Launch.Placement), 64)
-	}
-	for batch := range slices.Chunk(found, batchSize) {
-		images, errs := m.describeBatch(ctx, batch)
-		if ctx.Err() != nil {
-			return
+	threads, ahead := m.limits(found[0].Path)
+	free := semaphore.NewWeighted(threads)
+	waiting := make(chan *listedImage, ahead)
+	go func() {
+		defer close(waiting)
+		for _, f := range found {
+			if free.Acquire(ctx, 1) != nil {
+				return
+			}
+			image := &listedImage{describedFile: describedFile{File: f.Name}, path: f.Path, done: make(chan error, 1)}
+			go func() { image.done <- m.complete(ctx, image, func() { free.Release(1) }) }()
+			waiting <- image
 		}
-		for i, d := range images {
-			take(d, errs[i])
+	}()
+
+	for image := range waiting {
+		err := <-image.done
+		if s := m.surveyor; err == job.ErrLarge && free.Acquire(ctx, threads) == nil { // its ranks get the whole machine
+			image.Stats, err = s.measure(image.path, image.Description, s.asJob(m.stores, nil))
+			free.Release(threads)
+		}
+		if ctx.Err() == nil {
+			take(image.describedFile, err)
 		}
 	}
 }
 
-// describeBatch gives each image to one thread. With hosts, that reads only the header. Otherwise it also measures a
-// small image, and then all ranks measure the large ones, one after the other.
-func (m manyReader) describeBatch(ctx context.Context, batch []listing.Found) ([]describedFile, []error) {
-	const requestsPerThread = 4
-	threads, s := cores(), m.surveyor
-	if s != nil {
-		threads = min(threads, len(s.Launch.Placement))
+// listedImage is an image that waits for its turn.
+type listedImage struct {
+	describedFile
+	path string
+	done chan error
+}
+
+// limits returns how many images like the first this process reads at a time, and how many may
+// wait.
+func (m manyReader) limits(first string) (threads int64, ahead int) {
+	const requestsPerThread, aheadPerRank, mostAhead = 4, 256, 16384
+	ranks := cores()
+	if m.surveyor != nil {
+		ranks = len(m.surveyor.Launch.Placement)
 	}
-	if storage.IsAddress(batch[0].Path) {
+	threads = int64(min(cores(), ranks))
+	if storage.IsAddress(first) {
 		threads *= requestsPerThread
 	}
-
-	images, errs := make([]describedFile, len(batch)), make([]error, len(batch))
-	var measuring sync.WaitGroup
-	var g errgroup.Group
-	g.SetLimit(threads)
-	for i, f := range batch {
-		g.Go(func() error {
-			d := &images[i]
-			d.File = f.Name
-			e, err := m.describe(ctx, d, f.Path)
-			if errs[i] = err; err == nil && m.onHosts != nil {
-				compute := func(o runOptions) ([]byte, error) { return m.onHosts(ctx, o.Request, e) }
-				measuring.Go(func() { d.Stats, errs[i] = s.measure(d.File, d.Description, compute) })
-			}
-			return nil
-		})
-	}
-	_ = g.Wait() // errs has the errors
-	measuring.Wait()
-
-	for i := range images {
-		if d := &images[i]; errs[i] == job.ErrLarge {
-			d.Stats, errs[i] = s.measure(batch[i].Path, d.Description, s.asJob(m.stores, nil))
-		}
-	}
-	return images, errs
+	return threads, min(ranks*aheadPerRank, mostAhead)
 }
 
-// describe completes d, except for the figures of an image that ranks must measure: all with hosts, and
-// otherwise those for which it returns job.ErrLarge.
+// complete describes an image, releases its thread, and then waits for the hosts, if there are any.
+func (m manyReader) complete(ctx context.Context, image *listedImage, release func()) error {
+	if absolute, _ := storage.Abs(image.path); !utf8.ValidString(absolute) { // no rank could get its name
+		m.onHosts = nil
+	}
+	e, err := m.describe(ctx, &image.describedFile, image.path)
+	release()
+	if err == nil && m.onHosts != nil {
+		compute := func(o runOptions) ([]byte, error) { return m.onHosts(ctx, o.Request, e) }
+		image.Stats, err = m.surveyor.measure(image.File, image.Description, compute)
+	}
+	return err
+}
+
+// describe completes d, except for the figures of an image that ranks must measure: all with hosts,
+// and otherwise those for which it returns job.ErrLarge.
 func (m manyReader) describe(ctx context.Context, d *describedFile, path string) (folder.Entry, error) {
 	s, read := m.surveyor, m.read
 	absolute, _ := storage.Abs(path) // Entry reports the error

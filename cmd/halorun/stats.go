@@ -161,10 +161,11 @@ func (s *surveyor) asJob(stores *cloud.Access, f *os.File) func(runOptions) ([]b
 	}
 }
 
-// withHosts calls describe while ranks on the given hosts wait for its images. Without hosts, its Compute is nil.
-// s is nil without --stats.
+// withHosts calls describe while ranks on the given hosts wait for its images. Without hosts, its
+// Compute is nil. s is nil without --stats.
 func (s *surveyor) withHosts(ctx context.Context, name string, stores *cloud.Access, describe func(context.Context, job.Compute)) error {
-	hasHosts := s != nil && !s.AllLocal()
+	// With too little memory, each image becomes a job of its own, which says what it needs.
+	hasHosts := s != nil && !s.AllLocal() && folder.ImageMemoryOf(s.Memory) >= folder.MinMemory
 	if hasHosts && s.Read.Reader == nil {
 		o := s.runOptions
 		o.ID, o.Input, o.Store = job.NewID(), name, stores.Store

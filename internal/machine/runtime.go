@@ -18,8 +18,8 @@ func DelayCollection() {
 	runtime.AddCleanup(new([32]byte), func(percent int) { debug.SetGCPercent(percent) }, usual)
 }
 
-// CollectOften is for a process whose heap is large and has few pointers. Collecting is then cheap, and as much
-// garbage would not be. It leaves the user's GOGC alone.
+// CollectOften is for a process whose heap is large and has few pointers. Collecting is then cheap,
+// and saves much memory. It leaves the user's GOGC alone.
 func CollectOften() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(15)
@@ -35,9 +35,10 @@ func FitQuota() {
 	}
 }
 
-// KeepThreadFree lets Go run one goroutine beside so many that compute. While all its threads are busy, Go looks at the
-// network only every 10 ms, and each step of an answer waits as long for its turn. The kernel wakes a free thread at
-// once, also on a single core. It leaves the user's GOMAXPROCS alone.
+// KeepThreadFree lets Go run one goroutine beside so many that compute. While all its threads are
+// busy, Go looks at the network only every 10 ms, and each step of an answer waits as long for its
+// turn. The kernel wakes a free thread at once, also on a single core. It leaves the user's
+// GOMAXPROCS alone.
 func KeepThreadFree(computing int) {
 	if runtime.GOMAXPROCS(0) <= computing && os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(computing + 1)

@@ -1,7 +1,8 @@
 // Package pathmap is a map for the paths of millions of files.
 //
-// A path takes about 20 bytes beside its last name, since each folder is stored once. If the values have no
-// pointers, the garbage collector has nothing to scan. Go's map takes several times as much.
+// A path takes about 20 bytes beside its last name, since each folder is stored once. If the values
+// have no pointers, the garbage collector has nothing to scan. Go's map takes several times as
+// much.
 package pathmap
 
 import (

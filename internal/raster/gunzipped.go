@@ -78,14 +78,15 @@ func (f file) inflated(o Options) (*io.SectionReader, error) {
 	return o.gunzipped.content(f.source(), v.PlaneAt(v.Count), o.Scratch)
 }
 
-// mostRatio is the compression beyond which a host fetches and inflates a whole file, such as a mask, sooner than it
-// fetches its part of the content.
+// mostRatio is the compression beyond which a host fetches and inflates a whole file, such as a
+// mask, sooner than it fetches its part of the content.
 const mostRatio = 16
 
-// gunzip returns the first size bytes in a file: from the host that has it, or else from a scratch file.
+// gunzip returns the first size bytes in a file: from the host that has it, or else from a scratch
+// file.
 func (o Options) gunzip(g *gunzipped, f source.File, size int64) (io.ReaderAt, error) {
-	if o.Inflated != nil && size/mostRatio < f.Size {
-		return o.Inflated(size), nil
+	if o.Inflated != nil && size/mostRatio < f.Size && o.Inflated() != nil {
+		return o.Inflated(), nil
 	}
 	return g.content(f, size, o.Scratch)
 }

@@ -39,8 +39,9 @@ type Options struct {
 
 	file source.File // that is being read
 	pool *filePool   // of a list; may be nil
-	// Inflated, unless nil, returns what Reader.Inflated does on the host that has the file, which is not a list.
-	Inflated func(size int64) io.ReaderAt `json:"-"`
+	// Inflated returns what Reader.Inflated does on the host that has the file, or nil if that
+	// fails. It is nil on that host, and for a list of files.
+	Inflated func() io.ReaderAt `json:"-"`
 	// gunzipped belongs to the Reader. It may be nil.
 	gunzipped *gunzipped
 	parent    *mosaic.Parent // nil unless the file is a source of a VRT

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,27 +10,31 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"halorun/internal/files"
+	"halorun/internal/scratch"
 	"halorun/launcher/member"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/folder"
 )
 
-// Compute has ranks do for one image what ComputeSmall does, however large it is. Many calls may wait at once.
+// Compute has ranks do for one image what ComputeSmall does, however large it is. Many calls may
+// wait at once.
 type Compute func(context.Context, Request, folder.Entry) ([]byte, error)
 
-// askedJob deals out the images that Request.Ask asks for. Their results pass through a temporary folder, and the
-// job keeps nothing.
+// askedJob deals out the images that Request.Ask asks for. Their results pass through a temporary
+// folder, and the job keeps nothing.
 type askedJob struct {
 	*batch
 	asked atomic.Int64
 }
 
 // begin implements prepared.
-func (a *askedJob) begin(ctx context.Context) (_ context.Context, err error) {
-	if a.into, err = os.MkdirTemp("", "halorun-"); err != nil {
-		return ctx, journalFileError(err)
+func (a *askedJob) begin(ctx context.Context) (context.Context, error) {
+	dir, err := filepath.Abs(filepath.Join(scratch.Folder(a.Scratch), folder.TempName(a.ID)))
+	if err = cmp.Or(err, os.Mkdir(dir, 0o700)); err != nil {
+		return ctx, &scratch.Error{Name: dir, What: "cannot create it", Err: files.WithoutPath(err)}
 	}
-	a.temp, a.journal = filepath.Join(a.into, folder.TempName(a.ID)), new(imageJournal)
+	a.into, a.temp, a.journal = dir, dir, new(imageJournal)
 	a.dispatcher = folder.NewDispatcher(a.ranksJob(), nil)
 	return ctx, nil
 }

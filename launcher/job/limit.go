@@ -109,8 +109,8 @@ func (f figures) verdict() Verdict {
 	return is(LimitComputing, "")
 }
 
-// headAlone returns for how many seconds the head worked for the other hosts, beyond its share as a rank. It is 0
-// unless that was more than the work of their average thread.
+// headAlone returns for how many seconds the head worked for the other hosts, beyond its share as a
+// rank. It is 0 unless that was more than the work of their average thread.
 func (f figures) headAlone() float64 {
 	var others Load
 	for _, h := range f.hosts[1:] {

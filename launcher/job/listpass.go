@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -164,9 +165,9 @@ func (l *listPass) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Rec
 	return len(changed) == 0
 }
 
-// outputsError returns the job's error if the folder for the outputs could not be listed.
+// outputsError returns the job's error if the outputs or their records could not be read.
 func (l *listPass) outputsError() error {
-	if err := l.outputs.Err(); err != nil {
+	if err := cmp.Or(l.outputs.Err(), l.earlier.Err()); err != nil {
 		return &sink.Error{Name: l.Output, Err: err}
 	}
 	return nil

@@ -34,8 +34,8 @@ type Request struct {
 	Stdin, Stdout *os.File
 	Table         string // file or address for the table of objects; "" if none is wanted
 	Many          *Many  // set if INPUT is many images or pages
-	// Ask, unless nil, replaces INPUT and OUTPUT of a job with Many. The job ends when it returns. It must return when
-	// its context ends.
+	// Ask, unless nil, replaces INPUT and OUTPUT of a job with Many. The job ends when it returns.
+	// It must return when its context ends.
 	Ask func(context.Context, Compute)
 	// Tables is set by ParseTable if the name of the table has fields. The job then creates missing folders.
 	Tables     *listing.Tables

@@ -47,8 +47,8 @@ func (r *run) run(ctx context.Context) (err error) {
 	return job.commit(ctx)
 }
 
-// prepared is a job whose Request was checked against its input: an imageJob, a folderJob, an indexJob
-// or an askedJob.
+// prepared is a job whose Request was checked against its input: an imageJob, a folderJob, an
+// indexJob or an askedJob.
 type prepared interface {
 	// plan returns what the job would do. It replaces begin, compute and commit.
 	plan(context.Context) (*Plan, error)

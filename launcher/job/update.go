@@ -26,7 +26,8 @@ func (b *batch) updateJournalPath() string {
 	return storage.Join(b.resultsFolder, updatesName+hex.EncodeToString(b.id[:8]))
 }
 
-// readUpdateJournal reads what earlier jobs with Many.Update have recorded, without changing anything.
+// readUpdateJournal reads what earlier jobs with Many.Update have recorded, without changing
+// anything.
 func (b *batch) readUpdateJournal(ctx context.Context, j *imageJournal) error {
 	file, err := b.placeOf(b.into).fetchUpdateJournal(ctx, b.updateJournalPath())
 	if errors.Is(err, fs.ErrNotExist) {

@@ -58,7 +58,8 @@ type host struct {
 	first  int       // the host's PID 1, as seen from this machine
 }
 
-// Up starts n hosts and stops them when the test ends. It skips the test where namespaces are forbidden.
+// Up starts n hosts and stops them when the test ends. It skips the test where namespaces are
+// forbidden.
 func Up(t testing.TB, n int) *Cluster {
 	t.Helper()
 	testsample.Linux(t)

@@ -44,7 +44,7 @@ func (all *Earlier) appendSome(log *journal.Log, from *journal.Reader, unproven 
 			return err
 		}
 	}
-	return nil
+	return all.Err()
 }
 
 // pieces returns the offsets in the journal at which the text of the image's table is stored.

@@ -219,10 +219,12 @@ func (d *Dispatcher) Serve(member uint32, link Link) {
 		has: make(map[int]*ticket), perThread: make(map[int]int), freed: make(map[int]time.Time),
 	}
 	s.sending.Go(s.sendOrders)
+	s.committing.SetLimit(16)
 	err := s.run()
 	cancel()
 	s.outbox.Close()
 	s.sending.Wait()
+	_ = s.committing.Wait() // the records have the errors
 	for _, f := range s.files {
 		f.abort()
 	}

@@ -15,11 +15,10 @@
 // by tile (thread.go, image.go). Meanwhile it opens and reads ahead its next image, and commits
 // the previous one. No thread waits for the images of other threads.
 //
-// Small images are dealt out and reported in batches, which shrink towards the end (batch.go). Small
-// files and outputs that pass the Dispatcher travel in those batches, too. The
-// Dispatcher's CPU time counts as work of the threads on its host, which pause for it, except in a
-// server (throttle.go). Between hosts a Link is a TLS connection, or passes ssh (package
-// launcher/direct).
+// Small images are dealt out and reported in batches, which shrink towards the end (batch.go).
+// Small files and outputs that pass the Dispatcher travel in those batches, too. The Dispatcher's
+// CPU time counts as work of the threads on its host, which pause for it, except in a server
+// (throttle.go). Between hosts a Link is a TLS connection, or passes ssh (package launcher/direct).
 //
 // Each member has its own Link to the Dispatcher (wire.go, service.go). Members do not know each
 // other, so a lost member costs only its own images: the others go on while the launcher starts a

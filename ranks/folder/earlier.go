@@ -2,8 +2,10 @@ package folder
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -20,8 +22,8 @@ import (
 	"halorun/ranks/checkpoint/journal"
 )
 
-// Earlier finds the latest record of each image from earlier attempts at a job. It holds only their places, so the
-// journal must stay open. It is safe for concurrent use, and nil has no records.
+// Earlier finds the latest record of each image from earlier attempts at a job. It holds only their
+// places, so the journal must stay open. It is safe for concurrent use, and nil has no records.
 type Earlier struct {
 	places pathmap.Map[recordPlace] // by Source.key
 	pieces map[int64][]int64        // of the records with tables, by their offsets
@@ -32,6 +34,7 @@ type Earlier struct {
 	journal *journal.Reader
 	last    *Record // the steps for an image ask for its record one after the other
 	lastID  pathmap.ID
+	err     error
 }
 
 // recordPlace is the offset of a record in the journal, and what later records say about it.
@@ -80,7 +83,17 @@ func (all *Earlier) All(yield func(*Record) bool) {
 	}
 }
 
-// record returns nil for 0, and if the journal cannot be read any more. The image is then computed again.
+// Err returns the first error in reading a record again. Such a record seems to be missing.
+func (all *Earlier) Err() error {
+	if all == nil {
+		return nil
+	}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.err
+}
+
+// record returns nil for 0.
 func (all *Earlier) record(id pathmap.ID) *Record {
 	if id == 0 {
 		return nil
@@ -92,9 +105,10 @@ func (all *Earlier) record(id pathmap.ID) *Record {
 	}
 
 	place := all.places.At(id)
-	b, _ := all.journal.RecordAt(place.at) // parsing fails, too
+	b, unread := all.journal.RecordAt(place.at)
 	r, err := parseRecord(b)
 	if err != nil {
+		all.err = cmp.Or(all.err, fmt.Errorf("cannot read its list of finished images again: %w", cmp.Or(unread, err)))
 		return nil
 	}
 	r.Build, r.unproven = all.builds.Path(place.build), place.unproven

@@ -162,8 +162,8 @@ func inMemory(name string, fill func(io.Writer) (modTime int64, err error)) (sto
 	return nil, err
 }
 
-// sendOutput gives an output to the Dispatcher, which commits and records it. A small one travels with its record, which
-// sendOutput then returns to be reported.
+// sendOutput gives an output to the Dispatcher, which commits and records it. A small one travels
+// with its record, which sendOutput then returns to be reported.
 func (th *thread) sendOutput(ctx context.Context, w *work, r *Record) (*Record, error) {
 	r.Rank = th.rank()
 	th.at("gather")

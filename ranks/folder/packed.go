@@ -6,11 +6,12 @@ import (
 	"reflect"
 )
 
-// packedEntries holds entries in their order, in about 40 bytes each. With its ticket, an entry takes 600.
+// packedEntries holds entries in their order, in about 40 bytes each. With its ticket, an entry
+// takes 600.
 type packedEntries struct {
 	count int
-	// bytes has the fields in which most entries differ. A text has only what follows the beginning that it shares
-	// with that of the entry before it.
+	// bytes has the fields in which most entries differ. A text has only what follows the beginning
+	// that it shares with that of the entry before it.
 	bytes          bytes.Buffer
 	pushed, popped [3]string
 	// runs has the other fields, once for all neighbours that share them.

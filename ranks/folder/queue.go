@@ -55,7 +55,8 @@ func (q *queue) add(t *ticket) {
 	q.count++
 }
 
-// addListed adds an image that nobody waits for or cancels. The queue may return a copy of its entry.
+// addListed adds an image that nobody waits for or cancels. The queue may return a copy of its
+// entry.
 func (q *queue) addListed(e *Entry) {
 	if q.count < window && q.later.count == 0 {
 		q.add(&ticket{Entry: e})

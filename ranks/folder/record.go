@@ -37,7 +37,7 @@ func (c *recorder) add(r *Record) {
 	own.Notices = slices.Clone(r.Notices)
 	c.fresh = append(c.fresh, &own)
 	kept := *r
-	kept.Traceback = ""
+	kept.Traceback, kept.Large = "", false
 	b, err := json.Marshal(&kept)
 	if err == nil {
 		err = c.log.Append(b)

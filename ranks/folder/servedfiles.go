@@ -159,7 +159,9 @@ func (o *servedFiles) commit(r *Record) {
 }
 
 // commitSmall is commit for an output that has come with its record.
-func (s *service) commitSmall(r *Record, content []byte) {
+func (s *service) commitSmall(r *Record) {
+	content := r.output
+	r.output = nil
 	if t := s.ticket(r.N); t != nil && s.store.putNew(t.Entry, content, r) {
 		s.finish(r)
 		return

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"halorun/internal/backlog"
 )
 
@@ -38,6 +40,8 @@ type service struct {
 
 	outbox  *backlog.Backlog[order]
 	sending sync.WaitGroup
+	// committing has the batches of small outputs. Its limit makes the member wait for a slow disk.
+	committing errgroup.Group
 }
 
 // tickets returns the member's images in their order.
@@ -164,17 +168,25 @@ func (s *service) handle(r *report, message []byte) error {
 
 // takeEnds commits the outputs that have come with records, and finishes their images.
 func (s *service) takeEnds(ends []*Record, sizes []int, outputs []byte) error {
+	var small []*Record
 	for i, r := range ends {
 		if i >= len(sizes) || sizes[i] < 0 || sizes[i] > len(outputs) {
 			return errors.New("invalid message: a record without its output")
 		}
 		if sizes[i] == 0 {
 			s.finish(r)
-		} else {
-			s.commitSmall(r, outputs[:sizes[i]])
+			continue
 		}
-		outputs = outputs[sizes[i]:]
+		r.output, outputs = bytes.Clone(outputs[:sizes[i]]), outputs[sizes[i]:]
+		small = append(small, r)
 	}
+
+	s.committing.Go(func() error {
+		for _, r := range small {
+			s.commitSmall(r)
+		}
+		return nil
+	})
 	return nil
 }
 

@@ -34,8 +34,8 @@ func (c *comparison) measure(name string, seconds func(program string) float64) 
 	}
 }
 
-// BenchmarkBeside runs the main jobs with today's program, and with that of the checkout HALORUN_BENCH_BESIDE. It
-// writes old.json and new.json there, for 'halorun bench diff'.
+// BenchmarkBeside runs the main jobs with today's program, and with that of the checkout
+// HALORUN_BENCH_BESIDE. It writes old.json and new.json there, for 'halorun bench diff'.
 func BenchmarkBeside(b *testing.B) {
 	checkout := os.Getenv("HALORUN_BENCH_BESIDE")
 	if checkout == "" {

@@ -33,6 +33,10 @@ func TestHeadInflatesOnce(t *testing.T) {
 		}
 	}
 
+	if e := l.HalorunWith([]string{"TMPDIR=/missing"}, "h1", onHosts...); e.Status != 0 {
+		t.Errorf("without scratch on the head: %+v", e)
+	}
+
 	damaged := l.Read("h1", "/tmp/in.nii.gz")
 	damaged[len(damaged)/2]++
 	l.Write(l.Path("h1", "/tmp/in.nii.gz"), damaged, 0o666)
@@ -48,6 +52,7 @@ func TestStatsOnHosts(t *testing.T) {
 	}
 	photo := l.Read("h1", "/tmp/in/rgb.jpg")
 	l.Write(l.Path("h1", "/tmp/in/cut.jpg"), photo[:len(photo)-30], 0o666)
+	l.Write(l.Path("h1", "/tmp/in/\xff.jpg"), photo, 0o666)
 
 	line := []string{"info", "--stats", "--json", "/tmp/in"}
 	want, got := l.Halorun("h1", line...), l.Halorun("h1", append(line, "--host", "h2,h3")...)

@@ -15,15 +15,16 @@ import (
 	"halorun/cmd/tests/harness"
 )
 
-// scaleModel is hosts with a part of a core each, on which the plainest job runs: 'blur edges' of a slide.
+// scaleModel is hosts with a part of a core each, on which the plainest job runs: 'blur edges' of a
+// slide.
 type scaleModel struct {
 	*harness.Lab
 	hosts []string
 	bound bool // each host has one CPU
 }
 
-// layouts says where the files of the job lie. In the control, each host does its share as a job of its own, which
-// shows what the machine allows.
+// layouts says where the files of the job lie. In the control, each host does its share as a job of
+// its own, which shows what the machine allows.
 var layouts = []string{"control", "shared files", "files on the head"}
 
 func newScaleModel(b *testing.B, hosts int) *scaleModel {
@@ -78,7 +79,8 @@ func (m *scaleModel) seconds(heads []string, program, line string) float64 {
 	return time.Since(began).Seconds()
 }
 
-// job returns the seconds of the job in one of the layouts, or on "one host". With tiny, the image has nearly no pixels.
+// job returns the seconds of the job in one of the layouts, or on "one host". With tiny, the image
+// has nearly no pixels.
 func (m *scaleModel) job(program, layout string, tiny bool) float64 {
 	heads, where := m.hosts[:1], "--remote-path "+program+" --host "+strings.Join(m.hosts, ",")
 	in, out := "/tmp/slide.tif", "/tmp/out.tif"
@@ -103,7 +105,8 @@ func (m *scaleModel) work(layout string) float64 {
 
 func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
-// BenchmarkScaleModel prints the times of the job on 8 hosts, in five rounds. It needs root and two idle cores.
+// BenchmarkScaleModel prints the times of the job on 8 hosts, in five rounds. It needs root and two
+// idle cores.
 func BenchmarkScaleModel(b *testing.B) {
 	m := newScaleModel(b, 8)
 	one := m.work("one host")

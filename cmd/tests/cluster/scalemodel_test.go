@@ -22,8 +22,8 @@ func scaledRows(rows int) int {
 	return rows
 }
 
-// BenchmarkForecast prints the wall times of a job on hosts of 0.1 core each, and their forecast from
-// jobs on 1 and 4 hosts. Only the head has the files. It needs root and two idle cores.
+// BenchmarkForecast prints the wall times of a job on hosts of 0.1 core each, and their forecast
+// from jobs on 1 and 4 hosts. Only the head has the files. It needs root and two idle cores.
 func BenchmarkForecast(b *testing.B) {
 	l := harness.NewInstalledLab(b, 16)
 	size := bench.Size{Width: 32768, Height: scaledRows(32768)}

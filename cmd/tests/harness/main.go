@@ -55,8 +55,8 @@ func findRoot() (string, error) {
 	}
 }
 
-// Instruments returns the variables by which 'make cover' and the race detector reach programs. A test
-// that builds an environment from nothing adds them.
+// Instruments returns the variables by which 'make cover' and the race detector reach programs. A
+// test that builds an environment from nothing adds them.
 func Instruments() (env []string) {
 	for _, name := range []string{"GOCOVERDIR", "GORACE", "PYTHONPATH"} {
 		if value := os.Getenv(name); value != "" {

@@ -67,7 +67,8 @@ func (l *Lister) Keep(path string, page int, out string) {
 	}
 }
 
-// claim reserves the output out for the input at an absolute path, and reports whether it was still free.
+// claim reserves the output out for the input at an absolute path, and reports whether it was still
+// free.
 func (l *Lister) claim(out, path string) bool {
 	o := l.outputs.Put(l.Spelled(out))
 	if o.claimer != 0 {

@@ -76,7 +76,7 @@ func (c *Catalog) joins(ctx context.Context, e *folder.Entry) bool {
 
 // joinedFiles returns the paths of all files of a multi-file OME-TIFF, if the entry stands for all
 // of them (Entry.Joins). Otherwise it returns nil.
-func joinedFiles(e *folder.Entry) map[file]string {
+func joinedFiles(e *folder.Entry) map[string]string {
 	if !e.Joins {
 		return nil
 	}

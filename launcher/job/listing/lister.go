@@ -64,18 +64,17 @@ type output struct {
 // fileUse says whether a file is an input, or an output that already exists.
 type fileUse struct{ input, output pathmap.ID }
 
-// file identifies a file: by its inode, or else by its address.
-type file = string
-
-func fileOf(name string, device, inode uint64) file {
+// fileOf identifies a file: by its inode, or else by its address.
+func fileOf(name string, device, inode uint64) string {
 	if device == 0 && inode == 0 {
 		return name
 	}
 	return strconv.FormatUint(device, 36) + "/" + strconv.FormatUint(inode, 36)
 }
 
-// protect notes a file of an input, unless it is the output of another image, which it then returns.
-func (l *Lister) protect(f file, name string) (output string) {
+// protect notes a file of an input, unless it is the output of another image, which it then
+// returns.
+func (l *Lister) protect(f, name string) (output string) {
 	use := l.files.Put(f)
 	if use.output != 0 && l.outputs.At(use.output).owner != 0 {
 		return l.outputs.Path(use.output)
@@ -94,8 +93,9 @@ func (l *Lister) abs(path string) (string, error) {
 }
 
 // inputFiles returns the paths of what no output may replace: the input, and the sources of a VRT.
-func inputFiles(e *folder.Entry) map[file]string {
-	all := map[file]string{fileOf(e.In, e.Device, e.Inode): e.In}
+// Their keys are from fileOf.
+func inputFiles(e *folder.Entry) map[string]string {
+	all := map[string]string{fileOf(e.In, e.Device, e.Inode): e.In}
 	if e.Links != nil && !e.Links.Tiles {
 		for f := range e.Links.All(context.Background(), e.Store) {
 			all[fileOf(f.Name, f.Device, f.Inode)] = f.Name
@@ -304,7 +304,7 @@ func (l *Lister) out(in source) (string, *Clash) {
 }
 
 // fileAt identifies the file that an output would replace, if there may be one.
-func (l *Lister) fileAt(out string) (f file, isFolder, ok bool) {
+func (l *Lister) fileAt(out string) (f string, isFolder, ok bool) {
 	name := storage.Join(l.output, out)
 	if l.pattern.Keys {
 		return name, false, true

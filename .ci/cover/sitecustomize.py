@@ -43,13 +43,17 @@ def record(path: str, line: int) -> None:
         lines.write(f"{path}:{line}\n")
 
 
-def trace(frame: FrameType, _event: str, _value: object) -> Callable | None:
+def trace(frame: FrameType, event: str, value: object) -> Callable | None:
     code = frame.f_code
     path = None if code.co_filename.startswith(LIBRARIES) else sources().get(code)
     if path is None:
         return None
-    record(path, frame.f_lineno)
-    return trace
+
+    def trace_line(frame: FrameType, _event: str, _value: object) -> Callable:
+        record(path, frame.f_lineno)
+        return trace_line
+
+    return trace_line(frame, event, value)
 
 
 if "GOCOVERDIR" in os.environ:

@@ -28,19 +28,17 @@ type askedJob struct {
 	asked atomic.Int64
 }
 
-// begin implements prepared.
-func (a *askedJob) begin(ctx context.Context) (context.Context, error) {
+// dealOut is the whole job.
+func (a *askedJob) dealOut(ctx context.Context) error {
 	dir, err := filepath.Abs(filepath.Join(scratch.Folder(a.Scratch), folder.TempName(a.ID)))
 	if err = cmp.Or(err, os.Mkdir(dir, 0o700)); err != nil {
-		return ctx, &scratch.Error{Name: dir, What: "cannot create it", Err: files.WithoutPath(err)}
+		return &scratch.Error{Name: dir, What: "cannot create it", Err: files.WithoutPath(err)}
 	}
+	defer os.RemoveAll(dir)
 	a.into, a.temp, a.journal = dir, dir, new(imageJournal)
 	a.dispatcher = folder.NewDispatcher(a.ranksJob(), nil)
-	return ctx, nil
-}
+	defer a.dispatcher.Close()
 
-// compute implements prepared.
-func (a *askedJob) compute(ctx context.Context) error {
 	asking, stop := context.WithCancelCause(ctx)
 	var asker sync.WaitGroup
 	defer asker.Wait()
@@ -51,7 +49,7 @@ func (a *askedJob) compute(ctx context.Context) error {
 
 	c := a.launchConfig()
 	c.Progress = a.Board.Progress
-	err := a.launch(ctx, member.Spec{Folder: new(a.ranksJob())}, c)
+	err = a.launch(ctx, member.Spec{Folder: new(a.ranksJob())}, c)
 	if a.ranks != nil {
 		_, err = a.release(ctx, err)
 	}
@@ -80,15 +78,3 @@ func (a *askedJob) computeOne(ctx context.Context, o Request, e folder.Entry) ([
 	defer os.Remove(path)
 	return os.ReadFile(path)
 }
-
-// end implements prepared.
-func (a *askedJob) end(_ context.Context, err error) error {
-	if a.dispatcher != nil {
-		a.dispatcher.Close()
-		_ = os.RemoveAll(a.into)
-	}
-	return err
-}
-
-func (a *askedJob) commit(context.Context) error        { return nil }
-func (a *askedJob) plan(context.Context) (*Plan, error) { return nil, errors.ErrUnsupported }

@@ -32,6 +32,9 @@ func Run(ctx context.Context, request Request) (*Report, error) {
 //
 //	request → inspect → prepared job → ranks → commit
 func (r *run) run(ctx context.Context) (err error) {
+	if r.Ask != nil { // it has neither INPUT nor OUTPUT
+		return (&askedJob{batch: r.newBatch("", &conversion{recipe: r.Recipe})}).dealOut(ctx)
+	}
 	job, err := r.inspect(ctx)
 	if err != nil {
 		return err
@@ -47,8 +50,7 @@ func (r *run) run(ctx context.Context) (err error) {
 	return job.commit(ctx)
 }
 
-// prepared is a job whose Request was checked against its input: an imageJob, a folderJob, an
-// indexJob or an askedJob.
+// prepared is a job whose Request was checked against its input: an imageJob, a folderJob or an indexJob.
 type prepared interface {
 	// plan returns what the job would do. It replaces begin, compute and commit.
 	plan(context.Context) (*Plan, error)
@@ -72,8 +74,6 @@ func (r *run) inspect(ctx context.Context) (_ prepared, err error) {
 	switch {
 	case r.Many == nil:
 		return r.newImageJob(ctx)
-	case r.Ask != nil:
-		return &askedJob{batch: r.newBatch("", &conversion{recipe: r.Recipe})}, nil
 	case r.Many.Index:
 		return r.newIndexJob()
 	}
@@ -108,7 +108,8 @@ type run struct {
 func newRun(o *Request, stop context.CancelCauseFunc) *run {
 	owner, report := &ownership{store: o.Store, stop: stop}, o.NewReport()
 	return &run{
-		Request: o, report: report, notices: noticeLog{o, report}, owner: owner, codeWatch: newCodeWatch(o, report.environments),
+		releaseEnv: func() {},
+		Request:    o, report: report, notices: noticeLog{o, report}, owner: owner, codeWatch: newCodeWatch(o, report.environments),
 		committer: &committer{store: o.Store, owner: owner, output: o.Output, backup: o.Backup, board: o.Board, log: o.Log, inject: o.Inject},
 	}
 }

@@ -156,13 +156,6 @@ func (s *Steps) list() []*float64 {
 	return []*float64{&s.Start, &s.Read, &s.Scatter, &s.Halo, &s.Compute, &s.Checkpoint, &s.Gather, &s.Write}
 }
 
-func (s *Steps) sum() (sum float64) {
-	for _, v := range s.list() {
-		sum += *v
-	}
-	return sum
-}
-
 // The modes.
 const (
 	Strong = "strong"

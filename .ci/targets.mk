@@ -123,7 +123,7 @@ explore: build ## spend some MINUTES on fuzzing, new seeds and the race detector
 COVER    := bin/cover
 COUNTING := -cover -coverpkg=halorun/...
 PACKAGES ?= $(filter-out $(addprefix halorun/cmd/tests/,arm64 cluster engines packages posix),$(ALL))
-cover: tools ## report the coverage by room, of all tests or those in PACKAGES
+cover: tools ## report the coverage by group of packages, of all tests or those in PACKAGES
 	rm -rf $(COVER) && mkdir -p $(COVER) && touch $(COVER)/python.txt
 	$(MAKE) build BIN=$(COVER)/halorun BUILD_FLAGS='$(COUNTING)'
 	-HALORUN_TEST_PROGRAM='$(abspath $(COVER))/halorun' PYTHONPATH='$(abspath .ci/cover)' $(SEEDS) RAPID_CHECKS=30 \

@@ -33,6 +33,15 @@ func TestHeadInflatesOnce(t *testing.T) {
 		}
 	}
 
+	// A gzipped partner must not get the inflated content of INPUT.
+	l.Must("h1", "convert", "--quiet", "/tmp/in.nii.gz", "/tmp/other.nii.gz", "invert")
+	difference := []string{"convert", "--quiet", "--overwrite", "--with", "other=/tmp/other.nii.gz"}
+	l.Must("h1", append(difference, "/tmp/in.nii.gz", "/tmp/want.nii", "calc:expr=b1-other")...)
+	l.Must("h1", append(difference, "--host", "h2,h3,h4", "/tmp/in.nii.gz", "/tmp/got.nii", "calc:expr=b1-other")...)
+	if !bytes.Equal(l.Read("h1", "/tmp/got.nii"), l.Read("h1", "/tmp/want.nii")) {
+		t.Error("with a partner, the bytes differ")
+	}
+
 	if e := l.HalorunWith([]string{"TMPDIR=/missing"}, "h1", onHosts...); e.Status != 0 {
 		t.Errorf("without scratch on the head: %+v", e)
 	}

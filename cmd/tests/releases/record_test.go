@@ -17,7 +17,7 @@ var checkout = flag.String("record", "", "record the release that is built in th
 // TestRecord adds a release to testdata, for 'make record-release'.
 func TestRecord(t *testing.T) {
 	if *checkout == "" {
-		t.Skip("only 'make record-release' runs it")
+		t.Skip("only 'make record-release' runs it") // because it writes to testdata
 	}
 	commit, err := exec.Command("git", "-C", *checkout, "rev-parse", "HEAD").Output()
 	if err != nil {

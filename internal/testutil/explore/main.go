@@ -24,7 +24,7 @@ import (
 func main() {
 	log.SetFlags(0)
 	log.SetPrefix("explore: ")
-	given := flag.String("minutes", "60", "the time for everything, compiling included")
+	given := flag.String("minutes", "60", "total time, including compilation")
 	only := flag.String("only", "", "a regular expression for METHOD FOLDER TEST, as in 'fuzz ./comm FuzzSpan'")
 	flag.Parse()
 	wanted, err := regexp.Compile(*only)

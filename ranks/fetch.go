@@ -26,14 +26,22 @@ const fetchBytes = 4 << 20
 
 // share runs work while the ranks that cannot open INPUT fetch its compressed bytes from the head.
 func (i *input) share(ctx context.Context, fetchers []int, work func(context.Context) error) error {
-	tag := i.world.Tag()
+	tag, openedTag := i.world.Tag(), i.world.Tag()
 	if i.world.IsHead() {
 		g, ctx := errgroup.WithContext(ctx)
 		whole := i.reader() // work may replace it by that of a plane
 		for _, rank := range fetchers {
 			g.Go(func() error { return i.serveInput(ctx, i.world.Conn(rank, tag), whole) })
 		}
-		return group.WaitWith(g, func() error { return work(ctx) })
+		return group.WaitWith(g, func() error {
+			// Reading a header takes several round trips, and each is slower once the head computes.
+			for _, rank := range fetchers {
+				if _, err := i.world.Recv(ctx, rank, openedTag); err != nil {
+					return err
+				}
+			}
+			return work(ctx)
+		})
 	}
 	if !slices.Contains(fetchers, i.world.Rank()) {
 		return work(ctx)
@@ -48,7 +56,9 @@ func (i *input) share(ctx context.Context, fetchers []int, work func(context.Con
 	}
 	if err == nil {
 		i.setSource(s)
-		err = work(ctx)
+		if err = i.world.Send(ctx, i.job.Head, openedTag); err == nil {
+			err = work(ctx)
+		}
 		i.setSource(nil)
 	}
 	if err = group.RootCause(context.Cause(ctx), err); err != nil {

@@ -88,6 +88,10 @@ func (r *Rank) scatterPlane(st kernels.Stage, plan plan.Stage, reads [][]kernels
 	if p.Chunks.Any() {
 		s.setDecoders(r.plan.Decoders(st, plan, p.Chunks, r.job.Head))
 		s.onDemand = r.plan.Readers
+		// With one run each, a thread's last halo lies in the chunk row with which the next one begins.
+		if st.Rearrange == nil && !slices.ContainsFunc(plan.Runs, func(runs []kernels.Rows) bool { return len(runs) > 1 }) {
+			s.onDemand = make([]bool, r.world.Size())
+		}
 	} else {
 		s.have = []comm.Placed{{Rank: r.job.Head, Rect: group.Rect(all, in.RowBytes())}}
 		for m, reads := range r.plan.Readers {

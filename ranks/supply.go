@@ -162,13 +162,13 @@ func (s *supply) wantedOf(member int) (all [][]kernels.Rows) {
 }
 
 // bufferedReader returns a reader for the runs of rows in all, in their order. A goroutine calls
-// fetch to fill the rows of all[i]: one run in advance if ahead is set, and otherwise on demand.
+// fetch to fill the rows of all[i]: up to two runs in advance if ahead is set, and otherwise on demand.
 func bufferedReader(ctx context.Context, g *errgroup.Group, all []kernels.Rows, rowBytes int, ahead bool, fetch func(i int, rows [][]byte) error) kernels.Reader {
 	type message struct {
 		at   kernels.Rows
 		rows [][]byte
 	}
-	ready, free := make(chan message), make(chan [][]byte, 2)
+	ready, free := make(chan message, 1), make(chan [][]byte, 2)
 	highest := 0
 	for _, c := range all {
 		highest = max(highest, c.Len())
@@ -176,6 +176,8 @@ func bufferedReader(ctx context.Context, g *errgroup.Group, all []kernels.Rows, 
 	current := message{rows: rowbuf.New(highest, rowBytes)}
 	if ahead {
 		free <- rowbuf.New(highest, rowBytes)
+		free <- current.rows
+		current.rows = nil
 	}
 	var failed error // written before ready is closed
 	g.Go(func() error {

@@ -43,6 +43,14 @@ type window struct {
 	size, done int64
 }
 
+func (c *Cache) newWindow(wanted []Span) *window {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w := &window{wanted: wanted}
+	c.windows = append(c.windows, w)
+	return w
+}
+
 // advance ends the batches that a reader has left behind, and starts new ones. The reader is at row y.
 func (c *Cache) advance(w *window, y int) {
 	here := sort.Search(len(c.chunkRows), func(i int) bool { return c.chunkRows[i].Hi > y })

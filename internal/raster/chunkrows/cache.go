@@ -129,16 +129,32 @@ func (c *Cache) Only(needed kernels.Sparse) {
 // chunk row before their own.
 func (c *Cache) Take(y int, dst [][]byte) error {
 	c.mu.Lock()
-	c.awaited, _, _ = c.locate(Span{y, y + 1})
+	b, _, _ := c.locate(Span{y, y + 1})
+	c.awaited = b
 	c.mu.Unlock()
-	return c.take(nil, y, dst)
+	if b == nil || c.src.Prefetch == nil {
+		return c.take(nil, y, dst)
+	}
+
+	// No reader's window may be near, and each chunk would then be a request.
+	w := c.newWindow([]Span{b.Span})
+	if err := c.take(w, y, dst); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.windows = slices.DeleteFunc(c.windows, func(other *window) bool { return other == w })
+	return nil
 }
 
-// canHelp reports whether a reader can decode a piece for Take. From a store, it would only wait
-// for the download.
+// canHelp reports whether a reader can decode a piece for Take. From a store, Take requests it first.
 func (c *Cache) canHelp() bool {
 	b := c.awaited
-	return b != nil && b.begun < len(c.pieces) && len(c.idle) > 0 && !c.ahead && c.src.Prefetch == nil
+	if b == nil || b.begun == len(c.pieces) || len(c.idle) == 0 || c.ahead {
+		return false
+	}
+	t := b.batch(b.begun)
+	return c.src.Prefetch == nil || (t != nil && t.started)
 }
 
 // take fills dst with the rows from y on, and advances the Reader's window w, which may be nil.
@@ -200,10 +216,7 @@ func (c *Cache) Reader(wanted []Span) func(y int, dst [][]byte) error {
 func (c *Cache) Ranger(wanted []Span) func(y int, dst [][]byte) error {
 	var w *window
 	if c.src.Prefetch != nil && len(wanted) > 0 {
-		w = &window{wanted: wanted}
-		c.mu.Lock()
-		c.windows = append(c.windows, w)
-		c.mu.Unlock()
+		w = c.newWindow(wanted)
 	}
 	return func(y int, dst [][]byte) error { return c.take(w, y, dst) }
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"image"
 	"os"
 	"slices"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/scratch"
+	"halorun/internal/storage"
 	"halorun/kernels"
 )
 
@@ -162,5 +164,23 @@ func TestSpaceOfHalo(t *testing.T) {
 	var st syscall.Stat_t
 	if err = errors.Join(err, syscall.Fstat(int(file.Fd()), &st), c.Take(1, row)); err != nil || row[0][0] != pixel(0, 1) || st.Blocks*512 > src.ChunkRowBytes()*3/2 {
 		t.Errorf("%d bytes for bands of %d; %v", st.Blocks*512, src.ChunkRowBytes(), err)
+	}
+}
+
+// The chunks of a neighbour's halo are requested together, although no reader is near them.
+func TestHaloIsPrefetched(t *testing.T) {
+	var prefetched, read image.Rectangle
+	src := Source{Grid: Grid{Width: 16, Height: 16}, PixelBytes: 1, Columns: Span{0, 64}, Gap: 1}
+	src.Prefetch = func(area image.Rectangle, _ *storage.Prefetch) { prefetched = prefetched.Union(area) }
+	src.Read = func(x, y int, dst [][]byte) error {
+		read = read.Union(image.Rect(x, y, x+len(dst[0]), y+len(dst)))
+		return nil
+	}
+	c := New(src, []Span{{0, 160}}, 1<<20, nil)
+	if err := c.Take(159, [][]byte{make([]byte, 64)}); err != nil {
+		t.Fatal(err)
+	}
+	if read.Empty() || prefetched != read {
+		t.Errorf("prefetched %v, read %v", prefetched, read)
 	}
 }

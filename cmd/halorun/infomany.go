@@ -170,10 +170,11 @@ func (m manyReader) limits(first string) (threads int64, ahead int) {
 
 // complete describes an image, releases its thread, and then waits for the hosts, if there are any.
 func (m manyReader) complete(ctx context.Context, image *listedImage, release func()) error {
-	if absolute, _ := storage.Abs(image.path); !utf8.ValidString(absolute) { // no rank could get its name
+	absolute, _ := storage.Abs(image.path) // describe reports the error
+	if !utf8.ValidString(absolute) {       // no rank could get its name
 		m.onHosts = nil
 	}
-	e, err := m.describe(ctx, &image.describedFile, image.path)
+	e, err := m.describe(ctx, &image.describedFile, absolute)
 	release()
 	if err == nil && m.onHosts != nil {
 		compute := func(o runOptions) ([]byte, error) { return m.onHosts(ctx, o.Request, e) }
@@ -186,8 +187,7 @@ func (m manyReader) complete(ctx context.Context, image *listedImage, release fu
 // and otherwise those for which it returns job.ErrLarge.
 func (m manyReader) describe(ctx context.Context, d *describedFile, path string) (folder.Entry, error) {
 	s, read := m.surveyor, m.read
-	absolute, _ := storage.Abs(path) // Entry reports the error
-	e, err := m.catalog.Entry(ctx, absolute)
+	e, err := m.catalog.Entry(ctx, path)
 	if err != nil {
 		return e, err
 	}

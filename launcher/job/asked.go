@@ -21,8 +21,8 @@ import (
 // wait at once.
 type Compute func(context.Context, Request, folder.Entry) ([]byte, error)
 
-// askedJob deals out the images that Request.Ask asks for. Their results pass through a temporary
-// folder, and the job keeps nothing.
+// askedJob deals out the images that Request.Ask asks for. The results of large ones pass through a
+// temporary folder, and the job keeps nothing.
 type askedJob struct {
 	*batch
 	asked atomic.Int64
@@ -36,7 +36,9 @@ func (a *askedJob) dealOut(ctx context.Context) error {
 	}
 	defer os.RemoveAll(dir)
 	a.into, a.temp, a.journal = dir, dir, new(imageJournal)
-	a.dispatcher = folder.NewDispatcher(a.ranksJob(), nil)
+	j := a.ranksJob()
+	j.Returns = true
+	a.dispatcher = folder.NewDispatcher(j, nil)
 	defer a.dispatcher.Close()
 
 	asking, stop := context.WithCancelCause(ctx)
@@ -49,7 +51,7 @@ func (a *askedJob) dealOut(ctx context.Context) error {
 
 	c := a.launchConfig()
 	c.Progress = a.Board.Progress
-	err = a.launch(ctx, member.Spec{Folder: new(a.ranksJob())}, c)
+	err = a.launch(ctx, member.Spec{Folder: &j}, c)
 	if a.ranks != nil {
 		_, err = a.release(ctx, err)
 	}
@@ -73,8 +75,5 @@ func (a *askedJob) computeOne(ctx context.Context, o Request, e folder.Entry) ([
 			a.Log.Info(messages.OneLine(o.Input + ": " + a.Words(line)))
 		}
 	}
-
-	path := filepath.Join(a.into, e.Out)
-	defer os.Remove(path)
-	return os.ReadFile(path)
+	return a.dispatcher.Take(r)
 }

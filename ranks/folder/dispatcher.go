@@ -3,6 +3,8 @@ package folder
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -133,6 +135,16 @@ func (d *Dispatcher) Do(ctx context.Context, e Entry) (*Record, error) {
 		d.cancel(t)
 		return nil, context.Cause(ctx)
 	}
+}
+
+// Take returns the output of an image that is done, and removes it.
+func (d *Dispatcher) Take(r *Record) ([]byte, error) {
+	if r.output != nil {
+		return r.output, nil
+	}
+	path := filepath.Join(d.job.Output, r.Out)
+	defer os.Remove(path)
+	return os.ReadFile(path)
 }
 
 // refusal returns why no image can be added. d.mu must be held.

@@ -70,6 +70,9 @@ type Job struct {
 	// the job.
 	Serves bool `json:"serves"`
 
+	// Returns says that small outputs reach the caller of Dispatcher.Do without becoming files.
+	Returns bool `json:"returns,omitempty"`
+
 	// Checkpoint is for the journal, and for the tiles of large images.
 	Checkpoint checkpoint.Options `json:"checkpoint"`
 }

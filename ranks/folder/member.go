@@ -141,7 +141,8 @@ func (m *Member) handshake(ctx context.Context, threads bool) error {
 		return errors.New(o.Reason)
 	}
 	m.key, m.here = o.Key, o.Mark.Boot == m.boot
-	m.store.begin(ctx, m.job, fmt.Sprintf("m%d", m.epochs.get().Member), m.job.destination().canWrite(m, *o.Mark))
+	writes := !m.job.Returns && m.job.destination().canWrite(m, *o.Mark)
+	m.store.begin(ctx, m.job, fmt.Sprintf("m%d", m.epochs.get().Member), writes)
 	m.ready, m.cpuBefore = time.Now(), cpuTime()
 	e := m.epochs.get()
 	r := &report{Kind: tellReady, Head: e.Rank == e.Head}

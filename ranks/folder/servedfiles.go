@@ -160,6 +160,10 @@ func (o *servedFiles) commit(r *Record) {
 
 // commitSmall is commit for an output that has come with its record.
 func (s *service) commitSmall(r *Record) {
+	if s.job.Returns {
+		s.finish(r)
+		return
+	}
 	content := r.output
 	r.output = nil
 	if t := s.ticket(r.N); t != nil && s.store.putNew(t.Entry, content, r) {

@@ -22,14 +22,16 @@ def median(block: np.ndarray) -> np.ndarray:
 def new_array(name: str, shape: tuple[int, int]) -> Any:
     import zarr
     codec = zarr.codecs.BloscCodec(cname="zstd", clevel=1, shuffle="shuffle")
-    return zarr.create_array(FOLDER / name, shape=shape, chunks=(CHUNK, CHUNK), dtype="u2", compressors=codec, dimension_names=("y", "x"))
+    return zarr.create_array(FOLDER / name, shape=shape, chunks=(CHUNK, CHUNK), dtype="u2", compressors=codec, dimension_names=("y", "x"), overwrite=True)
 
 async def write(rows: str) -> None:
     """Writes the inputs: bright cells with a camera's noise."""
     random = np.random.default_rng(1)
     cells = scipy.ndimage.gaussian_filter(random.random((CHUNK, CHUNK)), 6, mode="wrap") > 0.513
     chunk = random.poisson(np.where(cells, 1000, 150)).astype("u2")
-    for name, (height, width) in {"tiny": (64, 64), "gaussian": (int(rows), 8192), "function": (int(rows) // 2, 4096)}.items():
+    jobs = {"gaussian": (int(rows), 8192), "function": (int(rows) // 2, 4096)}
+    eighths = {f"{name}-eighth": (height // 8, width) for name, (height, width) in jobs.items()}
+    for name, (height, width) in {"tiny": (64, 64), **jobs, **eighths}.items():
         new_array(f"{name}.zarr", (height, width))[:] = np.tile(chunk, (height // CHUNK + 1, 8))[:height, :width]
 
 def quiet_server(address: str) -> dict[str, Any]:

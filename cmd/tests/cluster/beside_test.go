@@ -106,7 +106,7 @@ func (c *comparison) onThisMachine(b *testing.B) {
 
 // onHosts includes the start of each job in its time.
 func (c *comparison) onHosts(b *testing.B) {
-	m := newScaleModel(b, 8)
+	m := newScaleModel(b, 8, 24576)
 	for side, program := range c.programs {
 		dir := m.Shared(fmt.Sprint("program", side))
 		m.Run("h1", "mkdir", dir)

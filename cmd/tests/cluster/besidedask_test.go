@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"halorun/bench"
 	"halorun/bench/plots"
 	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
@@ -42,18 +43,23 @@ func BenchmarkBesideDask(b *testing.B) {
 		}
 		return string(text), time.Since(began).Seconds()
 	}
-	own := onOneToEight(all, func(hosts []string) (seconds [2]float64) {
+	convert := func(hosts []string, suffix string) (seconds [2]float64) {
 		for job, op := range []string{"blur:size=17,sigma=2", "python:function=median,block=1024,halo=1,file=@" + script} {
-			convert := func(input string) float64 {
+			of := func(input string) float64 {
 				_, took := run(hosts[0], l.Exe, "convert", "--host", strings.Join(hosts, ","), "--launch-timeout", "1m", "--python", python,
-					"--overwrite", l.Shared(input+".zarr"), l.Shared(fmt.Sprint(input, len(hosts), ".zarr")), op)
+					"--overwrite", l.Shared(input+".zarr"), l.Shared(input+hosts[0]+".zarr"), op)
 				return took
 			}
-			start := min(convert("tiny"), convert("tiny"))
-			seconds[job] = convert(strings.ToLower(daskJobs[job])) - start
+			start := min(of("tiny"), of("tiny"))
+			seconds[job] = of(strings.ToLower(daskJobs[job])+suffix) - start
 		}
 		return seconds
-	})
+	}
+	var control runs
+	for range daskRounds {
+		control.add(slowest(all, func(host string) [2]float64 { return convert([]string{host}, "-eighth") }))
+	}
+	own := onOneToEight(all, func(hosts []string) [2]float64 { return convert(hosts, "") })
 	dask := onOneToEight(all, func(hosts []string) (seconds [2]float64) {
 		args := []string{script, "run"}
 		for _, host := range hosts {
@@ -66,25 +72,51 @@ func BenchmarkBesideDask(b *testing.B) {
 		return seconds
 	})
 	if !b.Failed() {
-		showBesideDask(b, own, dask)
+		showBesideDask(b, own, dask, control)
 	}
 }
 
 var daskJobs = [2]string{"Gaussian", "function"}
 
-// onOneToEight returns the seconds of daskJobs on 1, 2, 4 and 8 hosts. The first three run side by
-// side.
-func onOneToEight(hosts []string, measure func(hosts []string) [2]float64) (seconds [4][2]float64) {
-	var running sync.WaitGroup
-	for i := range 3 {
-		running.Go(func() { seconds[i] = measure(hosts[1<<i : 2<<i]) })
+const daskRounds = 3
+
+// runs has the seconds of each of daskJobs, by round.
+type runs [2][]float64
+
+func (r *runs) add(seconds [2]float64) {
+	for job := range r {
+		r[job] = append(r[job], seconds[job])
 	}
-	running.Wait()
-	seconds[3] = measure(hosts)
-	return seconds
 }
 
-func showBesideDask(b *testing.B, own, dask [4][2]float64) {
+// slowest measures all hosts at once.
+func slowest(hosts []string, measure func(host string) [2]float64) (most [2]float64) {
+	results := make(chan [2]float64)
+	for _, host := range hosts {
+		go func() { results <- measure(host) }()
+	}
+	for range hosts {
+		for job, seconds := range <-results {
+			most[job] = max(most[job], seconds)
+		}
+	}
+	return most
+}
+
+// onOneToEight measures on 1, 2, 4 and 8 hosts. The first three run side by side.
+func onOneToEight(hosts []string, measure func(hosts []string) [2]float64) (all [4]runs) {
+	for range daskRounds {
+		var running sync.WaitGroup
+		for i := range 3 {
+			running.Go(func() { all[i].add(measure(hosts[1<<i : 2<<i])) })
+		}
+		running.Wait()
+		all[3].add(measure(hosts))
+	}
+	return all
+}
+
+func showBesideDask(b *testing.B, own, dask [4]runs, control runs) {
 	hosts := []float64{1, 2, 4, 8}
 	plot := plots.Plot{
 		Title: "Speed-up in a scale model", X: plots.LogAxis("hosts", 8, hosts...), Y: plots.LogAxis("speed-up", 8, hosts...),
@@ -93,21 +125,22 @@ func showBesideDask(b *testing.B, own, dask [4][2]float64) {
 	}
 	fmt.Println("\n| job | 1 host | 2 hosts | 4 hosts | 8 hosts | speed-up | time ratio on 8 |\n| --- | --- | --- | --- | --- | --- | --- |")
 	for job, name := range daskJobs {
-		add := func(program string, colour plots.Colour, seconds [4][2]float64, ratio string) {
+		add := func(program string, colour plots.Colour, seconds [4]runs, ratio string) {
 			line := plots.Line{Style: plots.Style{Name: name + ", " + program, Colour: colour, Width: 1.4, Marker: plots.Disc}, X: hosts}
 			if job == 1 {
 				line.Marker, line.Dashes = plots.Square, []float64{5, 3}
 			}
 			fmt.Printf("| %s", line.Name)
 			for _, s := range seconds {
-				line.Y = append(line.Y, seconds[0][job]/s[job])
-				fmt.Printf(" | %.1f s", s[job])
+				line.Y = append(line.Y, bench.Median(seconds[0][job])/bench.Median(s[job]))
+				fmt.Print(" | ", spread(s[job], " s"))
 			}
 			fmt.Printf(" | %.1f | %s |\n", line.Y[3], ratio)
 			plot.Lines = append(plot.Lines, line)
 		}
 		add("Halorun", plots.Blue, own, "")
-		add("dask", plots.Vermillion, dask, fmt.Sprintf("%.2f", own[3][job]/dask[3][job]))
+		add("dask", plots.Vermillion, dask, fmt.Sprintf("%.2f", bench.Median(own[3][job])/bench.Median(dask[3][job])))
+		fmt.Printf("| %s, control | | | | %s | %.1f | |\n", name, spread(control[job], " s"), bench.Median(own[0][job])/bench.Median(control[job]))
 	}
 
 	svg, err := plot.SVG()

@@ -8,28 +8,17 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
+	"halorun/bench"
 	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/teststack"
 )
 
-// hostUsage is what a job takes of its hosts.
-type hostUsage struct {
-	cpu  []float64 // seconds of all processes, by host
-	sent float64   // bytes of the head's network card
-}
-
-// addUsage adds to u what the hosts have used so far, times a factor.
-func addUsage(l *harness.Lab, u *hostUsage, factor float64) {
-	add := func(to *float64, text string, unit float64) {
-		n, err := strconv.ParseFloat(text, 64)
-		if err != nil {
-			l.T.Fatal(err)
-		}
-		*to += factor * n * unit
-	}
-	for i := range u.cpu {
+// addCPU adds the CPU seconds that each host has used so far, times a factor.
+func addCPU(l *harness.Lab, cpu []float64, factor float64) {
+	for i := range cpu {
 		host := fmt.Sprint("h", i+1)
 		l.MustBeClean(host)
 		for _, pid := range l.Pids(host) {
@@ -38,35 +27,37 @@ func addUsage(l *harness.Lab, u *hostUsage, factor float64) {
 				continue // its parent has its time
 			}
 			for _, ticks := range strings.Fields(string(stat[bytes.LastIndexByte(stat, ')'):]))[12:16] { // utime to cstime
-				add(&u.cpu[i], ticks, 0.01)
+				n, err := strconv.ParseFloat(ticks, 64)
+				if err != nil {
+					l.T.Fatal(err)
+				}
+				cpu[i] += factor * n / 100
 			}
 		}
 	}
-	_, card, _ := strings.Cut(l.Run("h1", "cat", "/proc/net/dev"), "eth0:")
-	add(&u.sent, strings.Fields(card)[8], 1)
 }
 
-// usageOf runs a job on the first hosts, with further variables. It leaves out what a tiny job takes.
-func usageOf(l *harness.Lab, hosts int, env []string, args ...string) hostUsage {
+// cpuOfJob runs a job on the first hosts, with further variables. It leaves out what a tiny job takes.
+func cpuOfJob(l *harness.Lab, hosts int, env []string, args ...string) []float64 {
 	names := make([]string, hosts)
 	for i := range names {
 		names[i] = fmt.Sprint("h", i+1)
 	}
-	u := hostUsage{cpu: make([]float64, hosts)}
+	cpu := make([]float64, hosts)
 	run := func(factor float64, args ...string) {
-		addUsage(l, &u, -factor)
+		addCPU(l, cpu, -factor)
 		cmd := l.Command("h1", l.Exe, append([]string{"run", "--quiet", "--threads", "1", "--host", strings.Join(names, ",")}, args...)...)
 		cmd.Env = append(cmd.Environ(), env...)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			l.T.Fatalf("%v: %s", err, out)
 		}
-		u.cpu[0] += factor * (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
-		addUsage(l, &u, factor)
+		cpu[0] += factor * (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+		addCPU(l, cpu, factor)
 	}
 	l.Write(l.Shared("tiny.ppm"), harness.Image(64, 64, 3), 0o644)
 	run(-1, l.Shared("tiny.ppm"), l.Shared("tiny-out.ppm"), "invert")
 	run(1, args...)
-	return u
+	return cpu
 }
 
 // BenchmarkJobHosts runs a job on 8 hosts that share the files. The ceiling is the CPU time of one host, divided by that
@@ -89,17 +80,49 @@ func jobOnHosts(b *testing.B, hosts int) {
 		b.Fatal(err)
 	}
 	words[0], words[1] = filepath.Join(copied, words[0]), out
-	job := func(hosts int) (hostUsage, []byte) {
-		u := usageOf(l, hosts, nil, words...)
+	printCeiling(b, hosts, func(hosts int) ([]float64, []byte) {
+		cpu := cpuOfJob(l, hosts, nil, words...)
 		defer l.Run("h1", "rm", "-r", out)
-		return u, teststack.Content(b, l.Path("h1", out))
+		return cpu, teststack.Content(b, l.Path("h1", out))
+	})
+}
+
+// BenchmarkControlHosts prints the ceiling of independent jobs, which is what the machine allows.
+func BenchmarkControlHosts(b *testing.B) {
+	l := harness.NewInstalledLab(b, 8)
+	printCeiling(b, 8, func(hosts int) ([]float64, []byte) {
+		if err := (bench.Size{Width: 16384, Height: scaledRows(49152) / hosts}).PaintTiled(b.Context(), l.Shared("in.tif")); err != nil {
+			b.Fatal(err)
+		}
+		cpu := make([]float64, hosts)
+		var running sync.WaitGroup
+		for i := range cpu {
+			running.Go(func() {
+				cmd := l.Command(fmt.Sprint("h", i+1), l.Exe, "run", "--threads", "1", "--compression", "deflate", l.Shared("in.tif"), "/tmp/out.tif", "blur", "edges")
+				if out, err := cmd.CombinedOutput(); err != nil {
+					b.Errorf("%v: %s", err, out)
+					return
+				}
+				cpu[i] = (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+			})
+		}
+		running.Wait()
+		return cpu, []byte("shares are not compared")
+	})
+}
+
+// printCeiling runs a job on one host and on all, in three rounds. The job returns each host's CPU
+// seconds, and its result.
+func printCeiling(b *testing.B, hosts int, job func(hosts int) ([]float64, []byte)) {
+	var ceilings []float64
+	for range 3 {
+		one, want := job(1)
+		all, got := job(hosts)
+		if len(want) == 0 || !bytes.Equal(got, want) {
+			b.Errorf("%d hosts give other bytes than one", hosts)
+		}
+		b.Logf("CPU seconds of one host: %.2f; of %d: %.2f", one, hosts, all)
+		ceilings = append(ceilings, one[0]/slices.Max(all))
 	}
-	one, want := job(1)
-	all, got := job(hosts)
-	if !bytes.Equal(got, want) {
-		b.Errorf("%d hosts give other bytes than one", hosts)
-	}
-	b.Logf("CPU seconds of one host: %.2f; of %d: %.2f", one.cpu, hosts, all.cpu)
-	b.ReportMetric(one.cpu[0]/slices.Max(all.cpu), "ceiling")
-	b.ReportMetric(all.sent/float64(len(teststack.Content(b, folder))), "sent")
+	fmt.Println("ceiling:", spread(ceilings, ""))
 }

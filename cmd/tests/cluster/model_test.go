@@ -27,9 +27,9 @@ type scaleModel struct {
 // its own, which shows what the machine allows.
 var layouts = []string{"control", "shared files", "files on the head"}
 
-func newScaleModel(b *testing.B, hosts int) *scaleModel {
+func newScaleModel(b *testing.B, hosts, rows int) *scaleModel {
 	m := &scaleModel{Lab: harness.NewInstalledLab(b, hosts)}
-	rows := scaledRows(24576)
+	rows = scaledRows(rows)
 	for name, size := range map[string]bench.Size{
 		"slide.tif": {Width: 16384, Height: rows}, "share.tif": {Width: 16384, Height: rows / hosts}, "tiny.tif": {Width: 64, Height: 64},
 	} {
@@ -103,12 +103,15 @@ func (m *scaleModel) work(layout string) float64 {
 	return m.job(m.Exe, layout, false) - m.job(m.Exe, layout, true)
 }
 
-func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+// spread formats the median of some runs with its unit, then the least and the most.
+func spread(values []float64, unit string) string {
+	return fmt.Sprintf("%.1f%s (%.1f, %.1f)", bench.Median(values), unit, slices.Min(values), slices.Max(values))
+}
 
 // BenchmarkScaleModel prints the times of the job on 8 hosts, in five rounds. It needs root and two
 // idle cores.
 func BenchmarkScaleModel(b *testing.B) {
-	m := newScaleModel(b, 8)
+	m := newScaleModel(b, 8, 49152)
 	one := m.work("one host")
 	fmt.Println("\n| 8 hosts | time (least, most) | speed-up | of the control | in the worst round |\n| --- | --- | --- | --- | --- |")
 	for _, suffix := range []string{"", ", one CPU each"} {
@@ -120,9 +123,9 @@ func BenchmarkScaleModel(b *testing.B) {
 			}
 		}
 		for _, layout := range layouts {
-			s := seconds[layout]
-			fmt.Printf("| %s | %.1f s (%.1f, %.1f) | %.2f | %.2f | %.2f |\n", layout+suffix, median(s), slices.Min(s), slices.Max(s),
-				one/median(s), median(seconds["control"])/median(s), slices.Min(ofControl[layout]))
+			median := bench.Median(seconds[layout])
+			fmt.Printf("| %s | %s | %.2f | %.2f | %.2f |\n", layout+suffix, spread(seconds[layout], " s"),
+				one/median, bench.Median(seconds["control"])/median, slices.Min(ofControl[layout]))
 		}
 		m.bind()
 	}

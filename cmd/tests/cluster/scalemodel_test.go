@@ -22,22 +22,17 @@ func scaledRows(rows int) int {
 	return rows
 }
 
-// BenchmarkForecast prints the wall times of a job on hosts of 0.1 core each, and their forecast
+// BenchmarkForecast prints the wall times of a job on hosts of 0.075 cores each, and their forecast
 // from jobs on 1 and 4 hosts. Only the head has the files. It needs root and two idle cores.
 func BenchmarkForecast(b *testing.B) {
-	l := harness.NewInstalledLab(b, 16)
-	size := bench.Size{Width: 32768, Height: scaledRows(32768)}
-	if err := size.PaintTiled(b.Context(), l.Path("h1", "/tmp/in.tif")); err != nil {
-		b.Fatal(err)
-	}
-	var hosts []string
-	for i := range 16 {
-		hosts = append(hosts, fmt.Sprint("h", i+1))
-		l.Throttle(hosts[i], 0.1)
+	m := newScaleModel(b, 16, 32768)
+	independent := func(n int) float64 { // the seconds of a share on each of n hosts
+		some := scaleModel{Lab: m.Lab, hosts: m.hosts[:n]}
+		return bench.Median([]float64{some.work("control"), some.work("control"), some.work("control")})
 	}
 	measure := func(n int, flags string) *scaling.Study {
-		cmd := l.Throttled("h1", l.Exe, strings.Fields("bench scaling --json --quiet --repeat 3 --launch-timeout 1m --out /tmp/scaling --host "+
-			strings.Join(hosts[:n], ",")+" "+flags+" --compression deflate /tmp/in.tif blur edges")...)
+		cmd := m.Throttled("h1", m.Exe, strings.Fields("bench scaling --json --quiet --repeat 3 --launch-timeout 1m --out /tmp/scaling --host "+
+			strings.Join(m.hosts[:n], ",")+" "+flags+" --compression deflate /tmp/slide.tif blur edges")...)
 		cmd.Stderr = os.Stderr
 		out, err := cmd.Output()
 		if err != nil {
@@ -53,13 +48,18 @@ func BenchmarkForecast(b *testing.B) {
 	if few.Model == nil {
 		b.Fatal(few.Warnings)
 	}
-	one := few.Points[0]
-	fmt.Println("\n| hosts | time | speed-up | ceiling | work | forecast | its error |\n| --- | --- | --- | --- | --- | --- | --- |")
+	one, share := few.Points[0], independent(1)
+	fmt.Println("\n| hosts | time (least, most) | speed-up | control | ceiling | work | forecast | its error |\n| --- | --- | --- | --- | --- | --- | --- | --- |")
 	for _, p := range append(few.Points, measure(16, "--ranks 8,16").Points...) {
 		speedup, most := one.Wall.Median/p.Wall.Median, one.CPU/p.MostCPU
+		control := 1.0
+		if p.Ranks > 1 {
+			control = float64(p.Ranks) * share / independent(p.Ranks)
+		}
 		for _, f := range few.Model.Points {
 			if f.Ranks == p.Ranks {
-				fmt.Printf("| %d | %.1f s | %.2f | %.2f | %.2f | %.1f s | %+.0f %% |\n", p.Ranks, p.Wall.Median, speedup, most, p.CPU/one.CPU, f.Wall, 100*(f.Wall/p.Wall.Median-1))
+				fmt.Printf("| %d | %.1f s (%.1f, %.1f) | %.2f | %.2f | %.2f | %.2f | %.1f s | %+.0f %% |\n", p.Ranks, p.Wall.Median, p.Wall.Min, p.Wall.Max,
+					speedup, control, most, p.CPU/one.CPU, f.Wall, 100*(f.Wall/p.Wall.Median-1))
 				b.Logf("%d: %+.2v", f.Ranks, f.Parts)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/comm"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
@@ -34,12 +35,7 @@ func (i *input) share(ctx context.Context, fetchers []int, work func(context.Con
 			g.Go(func() error { return i.serveInput(ctx, i.world.Conn(rank, tag), whole) })
 		}
 		return group.WaitWith(g, func() error {
-			// Reading a header takes several round trips, and each is slower once the head computes.
-			for _, rank := range fetchers {
-				if _, err := i.world.Recv(ctx, rank, openedTag); err != nil {
-					return err
-				}
-			}
+			i.awaitHeaders(ctx, fetchers, openedTag)
 			return work(ctx)
 		})
 	}
@@ -65,6 +61,19 @@ func (i *input) share(ctx context.Context, fetchers []int, work func(context.Con
 		return err
 	}
 	return from.Store.Close(ctx)
+}
+
+// awaitHeaders gives the fetchers a moment to open INPUT. That takes several round trips, and each is
+// slower once the head computes.
+func (i *input) awaitHeaders(ctx context.Context, fetchers []int, tag comm.Tag) {
+	ctx, cancel := context.WithTimeoutCause(ctx, 300*time.Millisecond, comm.ErrWithdrawn)
+	defer cancel()
+	for _, rank := range fetchers {
+		if _, err := i.world.Recv(ctx, rank, tag); err != nil { // serveInput reports a lost rank
+			i.world.Discard(tag, tag)
+			return
+		}
+	}
 }
 
 // serveInput offers a rank the files of INPUT and its partners, and no others.

@@ -89,8 +89,9 @@ func (r *Rank) scatterPlane(st kernels.Stage, plan plan.Stage, reads [][]kernels
 		s.setDecoders(r.plan.Decoders(st, plan, p.Chunks, r.job.Head))
 		s.onDemand = r.plan.Readers
 		// With one run each, a thread's last halo lies in the chunk row with which the next one begins.
-		if st.Rearrange == nil && !slices.ContainsFunc(plan.Runs, func(runs []kernels.Rows) bool { return len(runs) > 1 }) {
-			s.onDemand = make([]bool, r.world.Size())
+		oneRunEach := !slices.ContainsFunc(plan.Runs, func(runs []kernels.Rows) bool { return len(runs) > 1 })
+		if oneRunEach && st.Rearrange == nil {
+			s.onDemand = make([]bool, r.world.Size()) // ranks still ask, but two messages ahead
 		}
 	} else {
 		s.have = []comm.Placed{{Rank: r.job.Head, Rect: group.Rect(all, in.RowBytes())}}

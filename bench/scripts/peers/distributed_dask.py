@@ -4,6 +4,7 @@ The peer of BenchmarkBesideDask. Halorun takes the function median from this fil
 """
 import asyncio
 import os
+import shutil
 import subprocess
 import sys
 import time
@@ -76,6 +77,7 @@ async def run(head: str, *others: str) -> None:
             began = time.monotonic()
             await client.compute(tasks_of(job, f"dask-{job}-{len(others)}.zarr"))
             print(time.monotonic() - began)
+            shutil.rmtree(FOLDER / f"dask-{job}-{len(others)}.zarr")
 
 if __name__ == "__main__":
     os.environ.update(OMP_NUM_THREADS="1", BLOSC_NTHREADS="1")

@@ -46,8 +46,10 @@ func BenchmarkBesideDask(b *testing.B) {
 	convert := func(hosts []string, suffix string) (seconds [2]float64) {
 		for job, op := range []string{"blur:size=17,sigma=2", "python:function=median,block=1024,halo=1,file=@" + script} {
 			of := func(input string) float64 {
+				output := l.Shared(input + hosts[0] + ".zarr")
+				defer os.RemoveAll(output)
 				_, took := run(hosts[0], l.Exe, "convert", "--host", strings.Join(hosts, ","), "--launch-timeout", "1m", "--python", python,
-					"--overwrite", l.Shared(input+".zarr"), l.Shared(input+hosts[0]+".zarr"), op)
+					l.Shared(input+".zarr"), output, op)
 				return took
 			}
 			start := min(of("tiny"), of("tiny"))
@@ -133,14 +135,14 @@ func showBesideDask(b *testing.B, own, dask [4]runs, control runs) {
 			fmt.Printf("| %s", line.Name)
 			for _, s := range seconds {
 				line.Y = append(line.Y, bench.Median(seconds[0][job])/bench.Median(s[job]))
-				fmt.Print(" | ", spread(s[job], " s"))
+				fmt.Print(" | ", spread(s[job]))
 			}
 			fmt.Printf(" | %.1f | %s |\n", line.Y[3], ratio)
 			plot.Lines = append(plot.Lines, line)
 		}
 		add("Halorun", plots.Blue, own, "")
 		add("dask", plots.Vermillion, dask, fmt.Sprintf("%.2f", bench.Median(own[3][job])/bench.Median(dask[3][job])))
-		fmt.Printf("| %s, control | | | | %s | %.1f | |\n", name, spread(control[job], " s"), bench.Median(own[0][job])/bench.Median(control[job]))
+		fmt.Printf("| %s, control | | | | %s | %.1f | |\n", name, spread(control[job]), bench.Median(own[0][job])/bench.Median(control[job]))
 	}
 
 	svg, err := plot.SVG()

@@ -90,15 +90,18 @@ func jobOnHosts(b *testing.B, hosts int) {
 // BenchmarkControlHosts prints the ceiling of independent jobs, which is what the machine allows.
 func BenchmarkControlHosts(b *testing.B) {
 	l := harness.NewInstalledLab(b, 8)
-	printCeiling(b, 8, func(hosts int) ([]float64, []byte) {
-		if err := (bench.Size{Width: 16384, Height: scaledRows(49152) / hosts}).PaintTiled(b.Context(), l.Shared("in.tif")); err != nil {
+	input := func(hosts int) string { return l.Shared(fmt.Sprint("in", hosts, ".tif")) }
+	for _, hosts := range []int{1, 8} {
+		if err := (bench.Size{Width: 16384, Height: scaledRows(49152) / hosts}).PaintTiled(b.Context(), input(hosts)); err != nil {
 			b.Fatal(err)
 		}
+	}
+	printCeiling(b, 8, func(hosts int) ([]float64, []byte) {
 		cpu := make([]float64, hosts)
 		var running sync.WaitGroup
 		for i := range cpu {
 			running.Go(func() {
-				cmd := l.Command(fmt.Sprint("h", i+1), l.Exe, "run", "--threads", "1", "--compression", "deflate", l.Shared("in.tif"), "/tmp/out.tif", "blur", "edges")
+				cmd := l.Command(fmt.Sprint("h", i+1), l.Exe, "run", "--threads", "1", "--compression", "deflate", input(hosts), "/tmp/out.tif", "blur", "edges")
 				if out, err := cmd.CombinedOutput(); err != nil {
 					b.Errorf("%v: %s", err, out)
 					return
@@ -124,5 +127,5 @@ func printCeiling(b *testing.B, hosts int, job func(hosts int) ([]float64, []byt
 		b.Logf("CPU seconds of one host: %.2f; of %d: %.2f", one, hosts, all)
 		ceilings = append(ceilings, one[0]/slices.Max(all))
 	}
-	fmt.Println("ceiling:", spread(ceilings, ""))
+	fmt.Printf("ceiling: %.2f (%.2f, %.2f)\n", bench.Median(ceilings), slices.Min(ceilings), slices.Max(ceilings))
 }

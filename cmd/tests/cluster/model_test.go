@@ -103,9 +103,9 @@ func (m *scaleModel) work(layout string) float64 {
 	return m.job(m.Exe, layout, false) - m.job(m.Exe, layout, true)
 }
 
-// spread formats the median of some runs with its unit, then the least and the most.
-func spread(values []float64, unit string) string {
-	return fmt.Sprintf("%.1f%s (%.1f, %.1f)", bench.Median(values), unit, slices.Min(values), slices.Max(values))
+// spread formats the median of some seconds, then the least and the most.
+func spread(values []float64) string {
+	return fmt.Sprintf("%.1f s (%.1f, %.1f)", bench.Median(values), slices.Min(values), slices.Max(values))
 }
 
 // BenchmarkScaleModel prints the times of the job on 8 hosts, in five rounds. It needs root and two
@@ -124,7 +124,7 @@ func BenchmarkScaleModel(b *testing.B) {
 		}
 		for _, layout := range layouts {
 			median := bench.Median(seconds[layout])
-			fmt.Printf("| %s | %s | %.2f | %.2f | %.2f |\n", layout+suffix, spread(seconds[layout], " s"),
+			fmt.Printf("| %s | %s | %.2f | %.2f | %.2f |\n", layout+suffix, spread(seconds[layout]),
 				one/median, bench.Median(seconds["control"])/median, slices.Min(ofControl[layout]))
 		}
 		m.bind()

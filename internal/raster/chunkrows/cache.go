@@ -129,15 +129,14 @@ func (c *Cache) Only(needed kernels.Sparse) {
 // chunk row before their own.
 func (c *Cache) Take(y int, dst [][]byte) error {
 	c.mu.Lock()
-	b, _, _ := c.locate(Span{y, y + 1})
-	c.awaited = b
+	c.awaited, _, _ = c.locate(Span{y, y + 1})
 	c.mu.Unlock()
-	if b == nil || c.src.Prefetch == nil {
+	if c.src.Prefetch == nil {
 		return c.take(nil, y, dst)
 	}
 
 	// No reader's window may be near, and each chunk would then be a request.
-	w := c.newWindow([]Span{b.Span})
+	w := c.newWindow([]Span{{y, y + len(dst)}})
 	if err := c.take(w, y, dst); err != nil {
 		return err
 	}
@@ -147,14 +146,14 @@ func (c *Cache) Take(y int, dst [][]byte) error {
 	return nil
 }
 
-// canHelp reports whether a reader can decode a piece for Take. From a store, Take requests it first.
+// canHelp reports whether a reader can decode a piece for Take. It does not wait for a store.
 func (c *Cache) canHelp() bool {
 	b := c.awaited
 	if b == nil || b.begun == len(c.pieces) || len(c.idle) == 0 || c.ahead {
 		return false
 	}
 	t := b.batch(b.begun)
-	return c.src.Prefetch == nil || (t != nil && t.started)
+	return c.src.Prefetch == nil || (t != nil && t.started && !t.prefetch.Late())
 }
 
 // take fills dst with the rows from y on, and advances the Reader's window w, which may be nil.

@@ -177,7 +177,7 @@ func TestHaloIsPrefetched(t *testing.T) {
 		return nil
 	}
 	c := New(src, []Span{{0, 160}}, 1<<20, nil)
-	if err := c.Take(159, [][]byte{make([]byte, 64)}); err != nil {
+	if err := c.Take(143, [][]byte{make([]byte, 64), make([]byte, 64)}); err != nil {
 		t.Fatal(err)
 	}
 	if read.Empty() || prefetched != read {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,9 @@ import (
 	"time"
 	"unicode"
 
+	"halorun/internal/readable"
 	"halorun/internal/storage"
+	"halorun/launcher/job"
 	"halorun/launcher/observe/history"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/checkpoint"
@@ -40,49 +43,81 @@ func (o *runOptions) unlessFinished(err error) error {
 // guardOutput protects against an unquoted pattern. If a folder has two JPEGs, the shell turns
 // 'halorun run *.jpg blur' into a command that overwrites the second one.
 //
-// If INPUT and OUTPUT are exactly what such a pattern matches, the job keeps a backup of OUTPUT. If
-// OUTPUT is only an image beside INPUT, and stderr is a terminal, guardOutput returns a notice to
-// print after the job succeeds. Neither happens if the history knows OUTPUT as the result of a job.
+// If INPUT and OUTPUT are exactly what such a pattern matches, the job keeps a backup of OUTPUT. For
+// another OUTPUT that exists, guardOutput returns a notice to print after the job succeeds. Neither
+// happens if the history knows OUTPUT as the result of a job.
 // Jobs without operations are guarded by checkExisting instead.
 func (o *runOptions) guardOutput(ctx context.Context) (notice string) {
 	st, err := os.Stat(o.Output)
-	if err == nil && st.IsDir() && o.Many != nil && !o.Overwrite {
+	if err == nil && st.IsDir() && o.Many != nil {
 		o.guardFolder(ctx)
 	}
-	if err != nil || !st.Mode().IsRegular() || len(o.Ops) == 0 || o.Overwrite || o.Input == "-" || o.Output == "-" || filepath.Dir(o.Input) != filepath.Dir(o.Output) {
+	if err != nil || !st.Mode().IsRegular() || len(o.Ops) == 0 || o.Overwrite || o.Output == "-" {
 		return ""
 	}
-	expanded := isExpansion(o.Input, o.Output)
-	if !expanded && !(progress.IsTerminal(os.Stderr) && isImage(o.Output)) || o.knownResults(ctx)(o.Output) {
+	isBeside := o.Input != "-" && filepath.Dir(o.Input) == filepath.Dir(o.Output)
+	expanded := isBeside && isExpansion(o.Input, o.Output)
+	mayBeSlip := expanded || (isBeside && progress.IsTerminal(os.Stderr) && isImage(o.Output))
+	tells := !o.history.off && !o.reporter.quiet && st.Size() > 0 // mktemp leaves an empty file
+	if (!mayBeSlip && !tells) || o.knownResults(ctx)(o.Output) {
 		return ""
 	}
+	if !mayBeSlip {
+		return replacedNotice([]string{o.Output})
+	}
+
 	cure := fmt.Sprintf("if the shell has expanded a pattern such as %s, quote it and name a folder: '%[1]s' out/", o.likelyPattern())
 	if !expanded {
 		return fmt.Sprintf("OUTPUT %s existed and was replaced; %s", o.Output, cure)
 	}
-	o.Backup = func(names ...string) {
-		o.Log.Warn(oneLine(fmt.Sprintf("OUTPUT %s existed, and is kept as %s; %s; otherwise add --overwrite", o.Output, names[0], cure)))
+	o.Backup = func(name string) {
+		o.Log.Warn(oneLine(fmt.Sprintf("OUTPUT %s existed, and is kept as %s; %s; otherwise add --overwrite", o.Output, name, cure)))
 	}
 	return ""
 }
 
-// guardFolder protects the images in a folder that may be OUTPUT only because a shell has expanded
-// a pattern.
+// guardFolder protects the files in a folder OUTPUT that may be originals.
 func (o *runOptions) guardFolder(ctx context.Context) {
-	pattern := folderPattern(o.Input, o.Output)
-	if pattern == "" {
-		return
+	// Most jobs replace nothing, and then do not ask the history.
+	results := sync.OnceValue(func() func(string) bool { return o.knownResults(ctx) })
+	slip := sync.OnceValue(func() string { return o.folderSlip(ctx) })
+	o.Guard = &job.Guard{
+		IsResult:    func(path string) bool { return results()(path) },
+		NeedsBackup: func(holdsInputs bool) bool { return !o.Overwrite && (holdsInputs || slip() != "") },
 	}
-	results := sync.OnceValue(func() func(string) bool { return o.knownResults(ctx) }) // most jobs replace nothing
-	o.IsResult = func(path string) bool { return results()(path) }
-	o.Backup = func(names ...string) {
-		kept := "1 file in OUTPUT was replaced, and is kept as " + names[0]
-		if len(names) > 1 {
-			kept = fmt.Sprintf("%d files in OUTPUT were replaced, and are kept as %s and so on", len(names), names[0])
+	o.Guard.Report = func(kept, lost []string) {
+		if len(lost) > 0 {
+			o.Log.Warn(replacedNotice(lost))
 		}
-		const text = "%s; if the shell has expanded %s, quote it and name a new folder: '%[2]s*' out/; otherwise add --overwrite"
-		o.Log.Warn(oneLine(fmt.Sprintf(text, kept, pattern)))
+		if len(kept) == 0 {
+			return
+		}
+		fact := "1 file in OUTPUT was replaced, and is kept as " + kept[0]
+		if len(kept) > 1 {
+			fact = fmt.Sprintf("%d files in OUTPUT were replaced, and are kept as %s and so on", len(kept), kept[0])
+		}
+		cure := cmp.Or(slip(), "to keep results apart from the inputs, name a new folder")
+		o.Log.Warn(oneLine(fact + "; " + cure + "; otherwise add --overwrite"))
 	}
+}
+
+func replacedNotice(names []string) string {
+	return oneLine("replaced " + readable.Count(len(names), "file that is not known as a result: ", "files that are not known as results, such as ") + names[0])
+}
+
+// folderSlip says which mistake may have made a folder OUTPUT, or returns "".
+func (o *runOptions) folderSlip(ctx context.Context) string {
+	swapped := false
+	if isList := o.Many.List != ""; isList || !isInside(o.Input, o.Output) { // a folder is not its own source
+		o.askHistory(ctx, func(ctx context.Context, h *history.History) (err error) {
+			swapped, err = h.IsSource(ctx, o.Output, o.Input)
+			return err
+		})
+	}
+	if pattern := folderPattern(o.Input, o.Output); pattern != "" && !swapped {
+		return fmt.Sprintf("if the shell has expanded %s, quote it and name a new folder: '%[1]s*' out/", pattern)
+	}
+	return when(swapped, "an earlier job has made INPUT from OUTPUT, so restore the backups if the two are swapped")
 }
 
 // folderPattern returns a pattern such as */, 20*/raw/ or *_raw/ of which a shell makes exactly these two folders, or "".
@@ -189,15 +224,20 @@ const historyTime = 10 * time.Second
 // knownResults returns a function that reports whether the history says that a job has written a file of OUTPUT.
 func (o *runOptions) knownResults(ctx context.Context) (isResult func(path string) bool) {
 	isResult = func(string) bool { return false }
-	if o.history.off || o.history.err != nil {
-		return isResult
-	}
-	ctx, cancel := context.WithTimeout(ctx, historyTime)
-	defer cancel()
-	// After an error, OUTPUT gets a backup.
-	_ = history.Use(ctx, o.history.target, func(text string) { o.Log.Warn(oneLine(text)) }, func(h *history.History) (err error) {
+	o.askHistory(ctx, func(ctx context.Context, h *history.History) (err error) {
 		isResult, err = h.Results(ctx, o.Output)
 		return err
 	})
 	return isResult
+}
+
+// askHistory calls ask, unless the history is off or unavailable.
+func (o *runOptions) askHistory(ctx context.Context, ask func(context.Context, *history.History) error) {
+	if o.history.off || o.history.err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, historyTime)
+	defer cancel()
+	warn := func(text string) { o.Log.Warn(oneLine(text)) }
+	_ = history.Use(ctx, o.history.target, warn, func(h *history.History) error { return ask(ctx, h) }) // no file is known then
 }

@@ -2,22 +2,14 @@ package job
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"halorun/internal/files"
-	"halorun/internal/storage"
-	"halorun/internal/storage/local"
-	"halorun/ranks/folder"
 )
 
 // replaceOutput calls commit, which moves OUTPUT into place. With Request.Backup, it first keeps
@@ -40,54 +32,6 @@ func (c *committer) replaceOutput(commit func() error) error {
 	}
 	c.backup(backup)
 	return err
-}
-
-// backups has the backup of each output of a folder that needs one, by the output's path.
-type backups struct {
-	mu sync.Mutex
-	of map[string]string
-}
-
-// backUpOutput keeps the file that an image's output will replace, unless a known job has written it.
-func (f *folderJob) backUpOutput(ctx context.Context, l *listPass, e *folder.Entry) error {
-	if f.Backup == nil || f.OnlyTable() {
-		return nil
-	}
-	path, r := storage.Join(f.into, e.Out), l.earlier.Of(e)
-	old, err := os.Stat(path)
-	if err != nil || !old.Mode().IsRegular() {
-		return nil
-	}
-	recorded := r != nil && r.Out == e.Out && r.IsAmong(ctx, l.outputs)
-	if recorded || f.IsResult(path) {
-		return nil
-	}
-	backup, _, err := backUp(path, old)
-	if err != nil {
-		return err
-	}
-	f.backups.mu.Lock()
-	defer f.backups.mu.Unlock()
-	if f.backups.of == nil {
-		f.backups.of = make(map[string]string)
-	}
-	f.backups.of[path] = backup
-	return nil
-}
-
-// settleBackups removes the backups of files that have kept their bytes, as when a job is repeated, and tells of the others.
-func (f *folderJob) settleBackups() {
-	f.backups.mu.Lock()
-	defer f.backups.mu.Unlock()
-	var kept []string
-	for path, backup := range f.backups.of {
-		if !local.SameContent(path, backup) || os.Remove(backup) != nil {
-			kept = append(kept, filepath.Join(f.Output, strings.TrimPrefix(backup, f.into)))
-		}
-	}
-	if slices.Sort(kept); len(kept) > 0 {
-		f.Backup(kept...)
-	}
 }
 
 // backUp keeps a file as NAME~. If that name is taken, it uses NAME.~1~, NAME.~2~ and so on, as cp does.

@@ -21,8 +21,8 @@ import (
 type committer struct {
 	store  anywhere.Store
 	owner  *ownership
-	output string                // OUTPUT
-	backup func(names ...string) // gets the new name of a replaced OUTPUT; nil if that is not kept
+	output string            // OUTPUT
+	backup func(name string) // gets the new name of a replaced OUTPUT; nil if that is not kept
 	board  *observe.Board
 	log    *slog.Logger
 	inject []member.Injection // failures for tests

@@ -26,9 +26,9 @@ type folderJob struct {
 	sidecars sidecars
 	replaces bool // outputs that are folders may be replaced
 	// oldPages returns the records of the planes that an old version computed singly, by input.
-	oldPages func() map[string][]*folder.Record
-	former   formerPages
-	backups  backups
+	oldPages  func() map[string][]*folder.Record
+	former    formerPages
+	strangers strangers
 }
 
 // begin implements prepared.
@@ -94,7 +94,7 @@ func (f *folderJob) commit(ctx context.Context) error {
 // end implements prepared.
 func (f *folderJob) end(ctx context.Context, err error) error {
 	f.close(ctx, err)
-	f.settleBackups()
+	f.reportReplaced()
 	return err
 }
 
@@ -205,7 +205,7 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 	}
 	err := f.checkEntry(ctx, q.listPass, e)
 	if err == nil {
-		err = f.backUpOutput(ctx, q.listPass, e)
+		err = f.guardOutput(ctx, q.listPass, e)
 	}
 	if err == nil {
 		f.adoptPages(ctx, q.listPass, e)

@@ -3,9 +3,12 @@ package job
 import (
 	"context"
 	"fmt"
+	"os"
 	"strings"
+	"time"
 
 	"halorun/internal/storage"
+	"halorun/launcher/job/listing"
 	"halorun/ranks/sink"
 )
 
@@ -20,8 +23,8 @@ func (f *folderJob) failedList() string {
 	return storage.Join(f.resultsFolder, failedName)
 }
 
-// writeFailed writes the list of failed images, or removes an old list. It returns its name. A job that has
-// failed does not wait long for a store, which may be the cause.
+// writeFailed replaces this job's lines in the list of failed images, and returns the list's name. A job
+// that has failed does not wait long for a store, which may be the cause.
 func (f *folderJob) writeFailed(ctx context.Context, hasFailed bool) (string, error) {
 	t := f.tally
 	t.mu.Lock()
@@ -37,17 +40,53 @@ func (f *folderJob) writeFailed(ctx context.Context, hasFailed bool) (string, er
 	}
 	ctx = finalWriteContext(ctx, f.Store, f.into)
 	name := f.failedList()
-	var err error
-	if list != nil {
-		err = f.Store.Save(ctx, name, list, storage.SaveOptions{})
-	} else if f.Store.Has(ctx, name) { // most jobs then need no right to delete
-		err = f.Store.Remove(ctx, name)
+	if list == nil && !f.Store.Has(ctx, name) { // most jobs then need no right to read or delete
+		return name, nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, editTimeout)
+	defer cancel()
+	err := f.Store.Edit(ctx, name, func(old []byte) []byte { return append(f.linesOfOthers(ctx, old), list...) })
 	if err != nil {
 		return name, &sink.Error{Name: name, Err: err}
 	}
 	return name, nil
 }
+
+// editTimeout is far longer than a thousand jobs take to edit the list at once.
+const editTimeout = 30 * time.Minute
+
+// linesOfOthers returns the lines of a list that belong to other jobs with the same OUTPUT. The caller
+// holds the tally's lock.
+func (f *folderJob) linesOfOthers(ctx context.Context, list []byte) (others []byte) {
+	for line := range strings.Lines(string(list)) {
+		field, reason, _ := strings.Cut(line, "\t")
+		in, page := fromTSV.Replace(field), 0
+		_, _ = fmt.Sscanf(reason, "page %d: ", &page) // most lines have none
+
+		isOtherPage := page > 0 && f.Read.Page > 0 && (page < f.Read.Page || page > max(f.Read.Page, f.Read.LastPage))
+		isOwn := f.tally.inputs.Find(in) != 0 && !isOtherPage
+		if !isOwn && !f.wasInInput(ctx, in) && strings.HasSuffix(line, "\n") {
+			others = append(others, line...)
+		}
+	}
+	return others
+}
+
+// wasInInput reports whether a name lies in the folder or pattern INPUT, but is no longer that of a file.
+func (f *folderJob) wasInInput(ctx context.Context, name string) bool {
+	root, err := storage.AbsFolder(f.inputs.searched())
+	if err != nil || f.Many.List != "" {
+		return false
+	}
+	name, _ = storage.Abs(name)
+	if !listing.Covers(root, name) {
+		return false
+	}
+	st, err := os.Stat(name)
+	return (err == nil && st.IsDir()) || f.Store.IsMissing(ctx, name)
+}
+
+var fromTSV = strings.NewReplacer(`\\`, "\\", `\t`, "\t", `\n`, "\n", `\r`, "\r")
 
 // tsv escapes a text so that it is one field.
 var tsv = strings.NewReplacer("\\", `\\`, "\t", `\t`, "\n", `\n`, "\r", `\r`)

@@ -65,10 +65,9 @@ type Request struct {
 	Fsync     bool         // wait until OUTPUT is on the disk
 	KeepTimes bool         // outputs, which must be on a disk, get the modification times of their inputs
 	Overwrite bool         // replace outputs that are folders
-	// Backup, if set, keeps each local file that an output replaces under another name, and gets these names. In a
-	// folder, it leaves out the files of which IsResult says that a job has written them.
-	Backup   func(names ...string)
-	IsResult func(path string) bool
+	// Backup, if set, keeps the local file that a single OUTPUT replaces under another name, and gets that name.
+	Backup func(name string)
+	Guard  *Guard // of the files in a local folder OUTPUT; may be nil
 	// Existing, if set, is the error of a job with Checkpoint.Resume whose OUTPUT is not its own earlier result.
 	Existing error
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"halorun/internal/pathmap"
 	"halorun/internal/recipe"
 	"halorun/internal/secret"
 	"halorun/kernels"
@@ -26,6 +27,7 @@ type tally struct {
 	mu       sync.Mutex
 	done     int
 	resumed  int
+	inputs   pathmap.Map[struct{}] // that have ended
 	failures []failure
 	final    int  // failures that only a job with other options avoids
 	traced   bool // a traceback has been logged
@@ -166,6 +168,7 @@ func (t *tally) resume(r *folder.Record) {
 
 // forward hands an image's record to the job, the notices and the log. The caller holds the lock.
 func (t *tally) forward(r *folder.Record) {
+	t.inputs.Add(r.In)
 	output := t.job.collect(r)
 	if r.State != folder.Failed {
 		t.blocks, t.seams = t.blocks.Plus(r.Blocks), t.seams.Plus(r.Seams)

@@ -3,6 +3,7 @@ package local
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"iter"
 	"os"
@@ -81,3 +82,28 @@ func (Store) Sync(path string) error { return files.SyncFile(path) }
 
 // SyncAll implements storage.Keeper.
 func (Store) SyncAll(path string) error { return platform.SyncTree(path) }
+
+// Edit is that of package anywhere. Without locks, the last of two simultaneous edits wins.
+func (s Store) Edit(ctx context.Context, path string, edit func(old []byte) []byte) error {
+	f, err := awaitLock(ctx, path)
+	if errors.Is(err, fs.ErrPermission) { // another user's file can still be replaced
+		f, err = os.Open(path)
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	old, err := io.ReadAll(f)
+	if err != nil {
+		return err
+	}
+
+	content := edit(old)
+	if len(content) == 0 {
+		return os.Remove(path)
+	}
+	if err = s.Save(ctx, path, content, storage.SaveOptions{}); err != nil && len(old) == 0 {
+		_ = os.Remove(path) // it was only the lock
+	}
+	return err
+}

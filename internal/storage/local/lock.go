@@ -6,10 +6,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/files"
 	"halorun/internal/platform"
+	"halorun/internal/sleep"
 	"halorun/internal/storage"
 )
 
@@ -76,4 +80,28 @@ func (Store) IsLocked(_ context.Context, dir string) bool {
 	}
 	defer f.Close()
 	return platform.IsLocked(f)
+}
+
+// awaitLock opens or creates a file, and waits for its lock. The holder may replace the file.
+func awaitLock(ctx context.Context, name string) (*os.File, error) {
+	path, err := files.Target(name)
+	if err != nil {
+		return nil, err
+	}
+	for {
+		f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o666)
+		if err != nil {
+			return nil, err
+		}
+		if err = platform.Lock(f); err == nil && inPlace(f) {
+			return f, nil
+		}
+		f.Close()
+		if err != nil && !errors.Is(err, platform.ErrLocked) && !errors.Is(err, syscall.ESTALE) {
+			return nil, err
+		}
+		if !sleep.For(ctx, 10*time.Millisecond) {
+			return nil, context.Cause(ctx)
+		}
+	}
 }

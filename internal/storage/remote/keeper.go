@@ -1,13 +1,17 @@
 package remote
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"iter"
+	"math/rand/v2"
 	"strings"
+	"time"
 
+	"halorun/internal/sleep"
 	"halorun/internal/storage"
 )
 
@@ -69,4 +73,27 @@ func (s *Store) HasParts(ctx context.Context, draft string) bool {
 	parts, err := upload.Parts(ctx)
 	isGone := errors.Is(err, fs.ErrNotExist) || errors.Is(err, storage.ErrPartsLost) || errors.Is(err, storage.ErrNoDraft)
 	return len(parts) > 0 || err != nil && !isGone
+}
+
+// Edit is that of package anywhere. Stores remove without a condition, so an edit in that moment is lost.
+func (s *Store) Edit(ctx context.Context, name string, edit func(old []byte) []byte) error {
+	for {
+		old, info, err := s.Get(ctx, name, 1<<30)
+		unchanged := Condition{Tag: info.Tag, Absent: errors.Is(err, fs.ErrNotExist)}
+		if err != nil && !unchanged.Absent && !errors.Is(err, fs.ErrPermission) { // a job may have only the right to write
+			return err
+		}
+
+		content := edit(old)
+		switch {
+		case len(content) == 0:
+			return s.Remove(ctx, name)
+		case bytes.Equal(content, old):
+			return nil
+		}
+		_, err = s.Put(ctx, name, int64(len(content)), storage.Bytes(content), unchanged)
+		if !errors.Is(err, ErrCondition) || !sleep.For(ctx, rand.N(200*time.Millisecond)) {
+			return err
+		}
+	}
 }

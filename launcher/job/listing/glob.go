@@ -163,4 +163,19 @@ func (g *glob) list(dir string) []fs.DirEntry {
 	return all
 }
 
+// Covers reports whether a path matches a pattern, or lies in a folder that does.
+func Covers(pattern, path string) bool {
+	return covers(strings.Split(strings.TrimRight(pattern, "/"), "/"), strings.Split(path, "/"))
+}
+
+func covers(parts, names []string) bool {
+	switch {
+	case len(parts) == 0 || len(names) == 0:
+		return len(parts) == 0
+	case parts[0] == "**":
+		return covers(parts[1:], names) || covers(parts, names[1:])
+	}
+	return (parts[0] == names[0] || matches(parts[0], names[0])) && covers(parts[1:], names[1:])
+}
+
 func isHidden(name string) bool { return strings.HasPrefix(name, ".") }

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"halorun/internal/casefold"
+	"halorun/internal/files"
 	"halorun/internal/pathmap"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
@@ -47,6 +48,7 @@ type Lister struct {
 	paired  map[*links.Partner]bool  // the partners whose files are in files
 
 	spellings casefold.Spellings // of the output folder
+	outside   int                // so many of the first inputs lie outside it
 }
 
 type input struct {
@@ -59,6 +61,7 @@ type output struct {
 	owner   pathmap.ID
 	claimer pathmap.ID // has reserved it before it is added
 	usual   pathmap.ID // the Pattern gives it this name; not for formats of low priority
+	existed bool
 }
 
 // fileUse says whether a file is an input, or an output that already exists.
@@ -298,6 +301,7 @@ func (l *Lister) out(in source) (string, *Clash) {
 			return "", &Clash{Why: fmt.Sprintf("its output %s is a folder", out), Isolated: true}
 		}
 		l.files.Put(f).output = l.outputs.Add(l.Spelled(out))
+		l.outputs.Put(l.Spelled(out)).existed = true
 	}
 	l.outputs.Put(l.Spelled(out)).owner = self
 	return out, nil
@@ -315,6 +319,22 @@ func (l *Lister) fileAt(out string) (f string, isFolder, ok bool) {
 	}
 	v := local.VersionOf(st)
 	return fileOf(name, v.Device, v.Inode), st.IsDir(), true
+}
+
+// Existed reports whether something had the name of a local output when its image was added.
+func (l *Lister) Existed(out string) bool { return l.outputs.Get(l.Spelled(out)).existed }
+
+// OutputHoldsInputs reports whether an input that is claimed or added lies in the local output folder.
+func (l *Lister) OutputHoldsInputs() bool {
+	lastDir := ""
+	for ; l.outside < l.inputs.Len(); l.outside++ {
+		dir := filepath.Dir(l.inputs.Path(pathmap.ID(l.outside + 1)))
+		if dir != lastDir && files.IsWithin(dir, l.output) {
+			return true
+		}
+		lastDir = dir
+	}
+	return false
 }
 
 // Listed returns the number of images listed.

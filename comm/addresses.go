@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"halorun/internal/notice"
 )
 
 // PortRange is a range of ports on which a rank may listen. The zero value means any free port.
@@ -107,7 +109,7 @@ func candidates(own []ownAddress, iface string, preferred []string) ([]netip.Add
 		if iface == "" {
 			return nil, fmt.Errorf("other hosts cannot reach any address of this host: %s", strings.Join(there, ", "))
 		}
-		return nil, fmt.Errorf("this host has no interface, address or network %s; change option iface; available: %s", iface, strings.Join(there, ", "))
+		return nil, notice.Errorf("this host has no interface, address or network %s; change option iface; available: %s", iface, strings.Join(there, ", "))
 	}
 	slices.SortStableFunc(found, func(a, b netip.Addr) int { return rank(preferred, a) - rank(preferred, b) })
 	return found, nil

@@ -7,6 +7,8 @@ import (
 	"net"
 	"strings"
 	"syscall"
+
+	"halorun/internal/notice"
 )
 
 var (
@@ -84,12 +86,14 @@ type connectError struct {
 	err error
 }
 
-func (e *connectError) Error() string {
+func (e *connectError) Error() string { return e.Words().String() }
+
+func (e *connectError) Words() notice.Text {
 	from := "this host"
 	if a, err := sourceFor(e.to); err == nil {
 		from = a.String()
 	}
-	var what, why string
+	var what, why notice.Text
 	var timeout net.Error
 	switch {
 	case errors.Is(e.err, syscall.ECONNREFUSED):
@@ -100,9 +104,9 @@ func (e *connectError) Error() string {
 		what, why = "connection timed out", "a firewall may block it (on Azure: a network security group); "+
 			"select an open network with option iface, or open ports with option port-range"
 	default:
-		return fmt.Sprintf("no connection from %s to %s: %v", from, e.to, e.err)
+		return notice.Textf("no connection from %s to %s: %v", from, e.to, e.err)
 	}
-	return fmt.Sprintf("no connection from %s to %s: %s; %s", from, e.to, what, why)
+	return notice.Textf("no connection from %s to %s: %s; %s", from, e.to, what, why)
 }
 
 func (e *connectError) Unwrap() error { return e.err }

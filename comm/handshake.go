@@ -11,6 +11,8 @@ import (
 	"io"
 	"net"
 	"slices"
+
+	"halorun/internal/notice"
 )
 
 // Before anything else, two ranks prove to each other that they have the job's key. All messages
@@ -161,7 +163,7 @@ func acceptHandshake(ctx context.Context, l Link, key []byte, agreed terms, me i
 // reject a peer.
 func dropped(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: the peer closed the connection; its key, epoch, rank or option no-encrypt may differ", ErrHandshake)
+		return notice.Errorf("%w: the peer closed the connection; its key, epoch, rank or option no-encrypt may differ", ErrHandshake)
 	}
 	return err
 }

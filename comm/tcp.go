@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/sleep"
 )
@@ -103,7 +104,7 @@ func (t TCP) listenOn(ctx context.Context, lc net.ListenConfig, a netip.Addr) (*
 		case !errors.Is(err, syscall.EADDRINUSE):
 			return nil, err
 		case port >= t.Ports.Last:
-			return nil, fmt.Errorf("%w in %v on %v; widen option port-range to at least as many ports as a host has ranks", errNoPort, t.Ports, a)
+			return nil, notice.Errorf("%w in %v on %v; widen option port-range to at least as many ports as a host has ranks", errNoPort, t.Ports, a)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/convolve"
 )
@@ -35,9 +36,9 @@ var _ = register(Definition{
 		}
 		return checkGaussian(a)
 	},
-	notice: func(a Args, _ operand) notice {
+	notice: func(a Args, _ operand) surprise {
 		n := narrowWindow("blur", "", a)
-		if n.text == "" && hasSizeZ(a) {
+		if n.Fact == "" && hasSizeZ(a) {
 			n = narrowWindow("blur", "-z", gaussianAlongZ(a))
 		}
 		return n
@@ -95,16 +96,16 @@ func gaussianSize(a Args) int {
 }
 
 // narrowWindow returns a notice if the kernel ends before ±2 σ. axis ends the names of both parameters.
-func narrowWindow(op, axis string, a Args) notice {
+func narrowWindow(op, axis string, a Args) surprise {
 	size, sigma := gaussianSize(a), a.Float("sigma")
 	if float64(size) >= 4*sigma {
-		return notice{}
+		return surprise{}
 	}
 	cure := fmt.Sprintf("size%s=0 fits the window to sigma%[1]s", axis)
 	if 4*sigma > maxGaussian {
 		cure = fmt.Sprintf("even size%s=0 gives at most %d pixels, so make the image smaller first", axis, maxGaussian)
 	}
-	return notice{text: fmt.Sprintf("%s: the window of size%s=%d cuts off sigma%s=%s, so the blur is weaker; %s", op, axis, size, axis, readableNumber(sigma), cure)}
+	return surprise{Notice: notice.Of("%s: the window of size%s=%d cuts off sigma%s=%s, so the blur is weaker; %s", op, axis, size, axis, readableNumber(sigma), cure)}
 }
 
 // gaussianFor returns OpenCV's GaussianBlur for a type of samples.

@@ -3,6 +3,7 @@ package kernels
 import (
 	"math"
 
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/perpixel"
 	"halorun/kernels/internal/vec"
@@ -30,12 +31,12 @@ var _ = register(Definition{
 })
 
 // brighterResults returns the notice for defaults that make an image brighter although the user wants it darker.
-func brighterResults(a Args, _ operand) notice {
+func brighterResults(a Args, _ operand) surprise {
 	if a["alpha"].omitted && a.Float("beta") < 0 {
-		return notice{text: "brightness-contrast: alpha is 1.5 by default, so parts of the image became brighter; alpha=1,negative=clip only darkens"}
+		return surprise{Notice: notice.Of("brightness-contrast: alpha is 1.5 by default, so parts of the image became brighter; alpha=1,negative=clip only darkens")}
 	}
 	if !a["negative"].omitted {
-		return notice{}
+		return surprise{}
 	}
 	gain, offset := float64(float32(a.Float("alpha"))), float64(float32(a.Float("beta")))
 	if !a.Type().IsFloat() {
@@ -50,8 +51,8 @@ func brighterResults(a Args, _ operand) notice {
 	case offset < 0:
 		harmless.least = math.Inf(1)
 	}
-	return notice{samples: &harmless,
-		text: "brightness-contrast: results below 0 became positive, so the darkest parts turned brighter; negative=clip makes them black"}
+	return surprise{samples: &harmless,
+		Notice: notice.Of("brightness-contrast: results below 0 became positive, so the darkest parts turned brighter; negative=clip makes them black")}
 }
 
 func brightnessContrast(t dtype.Type, alpha, beta float64) pointwise {

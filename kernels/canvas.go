@@ -5,6 +5,7 @@ import (
 
 	"halorun/internal/codec/icc"
 	"halorun/internal/colour"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 	"halorun/kernels/projection"
 )
@@ -110,7 +111,7 @@ func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
 		a.noteGround(call, canvas.World)
 		a.Wrapped = a.Wrapped || call.Args[wrapKey].wrap != nil
 		if text := call.Args.Text(wrapKey); text != "" {
-			a.notice("%s", text)
+			a.notice("%s", notice.Text(text))
 		}
 		call = a.forClasses(call)
 		if call.Def.RunsCode {

@@ -2,9 +2,9 @@ package kernels
 
 import (
 	"errors"
-	"fmt"
 	"math"
 
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -46,7 +46,7 @@ func (a Args) stretches() bool { return a.Float("from") != 0 || a.Float("to") !=
 
 // lostInCast returns the notices for values, labels and NaN that the new type cannot hold. Integers of more than 16 bits
 // count as labels, since components and other programs write them so.
-func lostInCast(a Args, in operand) (n notice) {
+func lostInCast(a Args, in operand) (n surprise) {
 	kind, _ := dtype.Parse(a.Text("type"))
 	if kind.IsFloat() {
 		return n
@@ -55,19 +55,19 @@ func lostInCast(a Args, in operand) (n notice) {
 	numbers := in.Type.IsFloat() && !in.labels
 	if !a.stretches() {
 		n.samples = &limits{least: least - 0.5, most: most + 0.5}
-		n.text = fmt.Sprintf("cast: values beyond %.0f to %.0f saturated in %v", least, most, kind)
+		n.Fact = notice.Textf("cast: values beyond %.0f to %.0f saturated in %v", least, most, kind)
 		switch {
 		case numbers || !in.labels && in.Type.Bytes() <= 2:
-			n.text += "; from= and to= scale a range to the type"
+			n.Fact += "; from= and to= scale a range to the type"
 		case kind == dtype.Uint16:
-			n.text += ", so different labels became the same; leave cast out"
+			n.Fact += ", so different labels became the same; leave cast out"
 		default:
-			n.text += ", so different labels became the same; use type=uint16, or leave cast out"
+			n.Fact += ", so different labels became the same; use type=uint16, or leave cast out"
 		}
 	}
 	if numbers && in.Nodata == "" {
-		n.next = &notice{samples: &limits{nan: true},
-			text: "cast: NaN became a valid 0; to keep it missing, add option keep-all if calc makes it, or option nodata=nan if INPUT has it"}
+		n.next = &surprise{samples: &limits{nan: true},
+			Notice: notice.Of("cast: NaN became a valid 0; to keep it missing, add option keep-all if calc makes it, or option nodata=nan if INPUT has it")}
 	}
 	return n
 }

@@ -3,11 +3,11 @@ package kernels
 import (
 	_ "embed"
 	"encoding/hex"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/perpixel"
 )
@@ -52,10 +52,10 @@ func inColourMap(a Args, channels int, name string) []Op {
 }
 
 // missedRange returns the notice for an image that gets only the colours at the ends of a map.
-func missedRange(a Args, _ operand) notice {
+func missedRange(a Args, _ operand) surprise {
 	white := a.Type().White()
-	return notice{samples: &limits{most: white, all: true},
-		text: fmt.Sprintf("no sample lies within the colour map's range of 0 to %g, so the result has only the colours of its ends; "+
+	return surprise{samples: &limits{most: white, all: true},
+		Notice: notice.Of("no sample lies within the colour map's range of 0 to %g, so the result has only the colours of its ends; "+
 			"put autocontrast before the map, or cast:from=MIN,to=MAX", white)}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"gonum.org/v1/gonum/mat"
 
+	"halorun/internal/notice"
 	"halorun/internal/plaintext"
 	"halorun/internal/portable"
 	"halorun/internal/readable"
@@ -83,10 +84,10 @@ func parseKernel(text string) (*mat.Dense, error) {
 		return k, nil
 	}
 	if text == "" {
-		return nil, fmt.Errorf("must not be empty; use @FILE.csv, rows like 1 2 1;2 4 2;1 2 1, or one of %s", kernelNames)
+		return nil, notice.Errorf("must not be empty; use rows like 1 2 1;2 4 2;1 2 1, or one of %s, or @FILE.csv on the command line", kernelNames)
 	}
 	if !strings.ContainsAny(text, "0123456789") {
-		return nil, fmt.Errorf("unknown kernel; use @FILE.csv, rows like 1 2 1;2 4 2;1 2 1, or one of %s", kernelNames)
+		return nil, notice.Errorf("unknown kernel; use rows like 1 2 1;2 4 2;1 2 1, or one of %s, or @FILE.csv on the command line", kernelNames)
 	}
 	if strings.ContainsAny(text, "\r\n") {
 		return nil, errors.New("must be a single line; separate rows with semicolons")

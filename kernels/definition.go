@@ -90,7 +90,7 @@ type Definition struct {
 	// fills reports whether the operation adds pixels of the colour in valueParam. It may be nil.
 	fills func(a Args) bool
 	// notice says why the result may surprise, for arguments that Build accepts. It may be nil.
-	notice func(a Args, in operand) notice
+	notice func(a Args, in operand) surprise
 }
 
 // keeping is how much of the meaning of bands an operation keeps.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 	"halorun/kernels/formula"
 	"halorun/kernels/projection"
@@ -151,8 +152,8 @@ func (l *stageList) addOnLabels(call Call) error {
 	if err := l.addCall(call.with(sameTypeKey, value{}), true); err != nil {
 		return err
 	}
-	rounded := notice{samples: &limits{least: -exact, most: exact},
-		text: call.Def.Name + ": labels beyond 16,777,216 were rounded, so different ones may have become the same; number them again with components:by=value"}
+	rounded := surprise{samples: &limits{least: -exact, most: exact},
+		Notice: notice.Of("%s: labels beyond 16,777,216 were rounded, so different ones may have become the same; number them again with components:by=value", call.Def.Name)}
 	return l.addAll(call.Def, respect{nodata: true}, watched([]Op{restored(p)}, rounded, l.pixel())...)
 }
 
@@ -196,7 +197,7 @@ func (a *Adapted) noteInputs(f *formula.Formula) {
 	}
 	for i, p := range a.Result.With {
 		if p.Scaled && f.Numbers(i+1) != nil {
-			a.notice("%s", ScaleIgnored(p.Name))
+			a.notice("%s", notice.Text(ScaleIgnored(p.Name)))
 		}
 	}
 }
@@ -226,7 +227,7 @@ func (a *Adapted) notePositions(f *formula.Formula) error {
 }
 
 func (a *Adapted) notice(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(a.Notices, text) {
+	if text := string(notice.Textf(format, args...)); !slices.Contains(a.Notices, text) {
 		a.Notices = append(a.Notices, text)
 	}
 }

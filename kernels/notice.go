@@ -5,20 +5,21 @@ import (
 	"math/bits"
 	"slices"
 
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/vec"
 )
 
-// notice is what an operation says about a result that may surprise. See Definition.notice.
-type notice struct {
-	// text names the cure after a semicolon. It has nothing that differs between images of a folder,
-	// which then share one line. "" means no notice.
-	text   string
+// surprise is what an operation says about a result that may surprise. See Definition.notice.
+type surprise struct {
+	// Notice has nothing that differs between images of a folder,
+	// which then share one line. Without a fact, there is none.
+	notice.Notice
 	onMaps bool // it holds only for a georeferenced image
 	// samples is set if the notice depends on the samples that the operation gets. Its first op must
 	// then be pointwise.
 	samples *limits
-	next    *notice // another one that depends on samples; may be nil
+	next    *surprise // another one that depends on samples; may be nil
 }
 
 // operand describes the image that an operation gets.
@@ -37,8 +38,8 @@ func Notices(stages []Stage) (always, onMaps []string) {
 			if n.onMaps {
 				list = &onMaps
 			}
-			if !slices.Contains(*list, n.text) {
-				*list = append(*list, n.text)
+			if text := string(n.Words()); !slices.Contains(*list, text) {
+				*list = append(*list, text)
 			}
 		}
 	}
@@ -46,9 +47,9 @@ func Notices(stages []Stage) (always, onMaps []string) {
 }
 
 // addNotice adds a notice to the last stage, unless it depends on samples.
-func (l stageList) addNotice(n notice) {
+func (l stageList) addNotice(n surprise) {
 	last := &l[len(l)-1]
-	if n.text != "" && n.samples == nil {
+	if n.Fact != "" && n.samples == nil {
 		last.notices = append(last.notices, n)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/png"
 	"halorun/internal/lru"
+	"halorun/internal/notice"
 	"halorun/internal/sizing"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/perpixel"
@@ -48,12 +49,12 @@ var _ = register(Definition{
 		}
 		return nil
 	},
-	notice: func(a Args, in operand) notice {
+	notice: func(a Args, in operand) surprise {
 		over, err := overlayOf(a)
 		if err != nil || overlayArea(over, a, in.Shape).In(image.Rect(0, 0, in.Width, in.Height)) {
-			return notice{}
+			return surprise{}
 		}
-		return notice{text: "overlay: the picture does not fit into the image, and was cut off; scale it, as with width=25%, or move it with x and y"}
+		return surprise{Notice: notice.Of("overlay: the picture does not fit into the image, and was cut off; scale it, as with width=25%%, or move it with x and y")}
 	},
 	reduce: reduceOverlay,
 	Build: func(a Args, _ int) ([]Op, error) {

@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"halorun/internal/lru"
+	"halorun/internal/notice"
 	"halorun/internal/spelling"
 	"halorun/kernels/dtype"
 )
@@ -168,7 +169,7 @@ func ParseWithoutFiles(args []string) (Chain, error) { return parse(args, false)
 
 func parse(args []string, files bool) (Chain, error) {
 	if len(args) == 0 {
-		return nil, fmt.Errorf("no operations given; 'halorun ops' lists them")
+		return nil, notice.Usage.Errorf("op", "no operations given; 'halorun ops' lists them")
 	}
 	if len(args) > maxOps {
 		return nil, fmt.Errorf("too many operations: %d; the limit is %d", len(args), maxOps)
@@ -245,10 +246,10 @@ func parseCall(arg string, files bool) (Call, error) {
 	name = strings.ToLower(strings.TrimSpace(name))
 	def := registry[name]
 	if def == nil {
-		return Call{}, fmt.Errorf("unknown operation %q; %s'halorun ops' lists them", Brief(name), unknownHint(arg, files))
+		return Call{}, notice.Usage.Errorf("op", "unknown operation %q; %s'halorun ops' lists them", Brief(name), notice.Text(unknownHint(arg, files)))
 	}
 	if def.RunsCode && !files {
-		return Call{}, fmt.Errorf("%s runs code, which is not allowed in a request; use 'halorun run' on the command line", def.Name)
+		return Call{}, notice.Errorf("%s runs code, which is not allowed in a request; use 'halorun run' on the command line", def.Name)
 	}
 	if !hasParams {
 		return def.plainCall(), nil

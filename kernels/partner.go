@@ -2,9 +2,9 @@ package kernels
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"slices"
+
+	"halorun/internal/notice"
 )
 
 // Partner describes another input of a job, which lies on the grid of the image.
@@ -82,7 +82,7 @@ func (c Chain) CheckPartners(with Partners) error {
 	last := c.LastUser(with)
 	for _, call := range c[:max(0, last)] {
 		if call.losesPartners() {
-			return fmt.Errorf("%s moves pixels away from those of option with; put it after %s (only crop, trim and resize without a canvas may come before)", call.Def.Name, c[last].Def.Name)
+			return notice.Errorf("%s moves pixels away from those of option with; put it after %s (only crop, trim and resize without a canvas may come before)", call.Def.Name, c[last].Def.Name)
 		}
 	}
 	return nil
@@ -101,7 +101,7 @@ func (l *stageList) addWide(call Call, labels bool, with Partners, later Chain, 
 	case call.uses(with):
 		return l.addUser(call, labels, with, passes)
 	case call.losesPartners():
-		return errors.New("moves pixels away from those of option with; put it after calc, python or exec")
+		return notice.Errorf("moves pixels away from those of option with; put it after calc, python or exec")
 	case call.Def.Name == "crop": // it moves whole pixels, and Stage.Narrowed must see it
 		return l.addCall(call, labels)
 	case call.Def.Name == "resize":
@@ -176,14 +176,14 @@ func (l *stageList) addResize(call Call, labels bool, with Partners, later Chain
 func (l stageList) resized(call Call, p Partner, in Shape) (Stage, error) {
 	if p.LikeLabels && !p.Labels && call.resamplesVoxels() && call.Args["filter"].omitted {
 		p.Labels = true
-		l.addNotice(notice{text: fmt.Sprintf("resize: the samples of %s look like labels, so they were picked; add filter=linear for measurements", p.Name)})
+		l.addNotice(surprise{Notice: notice.Of("resize: the samples of %s look like labels, so they were picked; add filter=linear for measurements", p.Name)})
 	}
 
 	inexact := !p.Type.IsFloat() && p.Type.Bytes() >= 4 // in float32
 	if !call.picks() && (p.Labels || inexact) {
 		call = call.with("filter", value{text: "nearest-exact"})
 		if !p.Labels {
-			l.addNotice(notice{text: fmt.Sprintf("resize: %s may hold flags or labels, so its samples were picked as by nearest-exact; to average them, convert its file with cast:type=float32", p.Name)})
+			l.addNotice(surprise{Notice: notice.Of("resize: %s may hold flags or labels, so its samples were picked as by nearest-exact; to average them, convert its file with cast:type=float32", p.Name)})
 		}
 	}
 	alone := newStageList(in, p.Pixel)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/internal/rowbuf"
 	"halorun/kernels/projection"
 )
@@ -73,14 +74,14 @@ func watchesNaN(op projecting) bool {
 	return op.reducer.SpreadsNaN() && op.reducer.In.Type.Computes()
 }
 
-func noticeOfProjection(a Args, in operand) notice {
+func noticeOfProjection(a Args, in operand) surprise {
 	switch op := newProjecting(a, in.Pixel, 1); {
 	case watchesNaN(op):
-		return notice{samples: &limits{nan: true}, text: "project: a NaN in any plane made the result NaN; option nodata=nan leaves it out"}
+		return surprise{samples: &limits{nan: true}, Notice: notice.Of("project: a NaN in any plane made the result NaN; option nodata=nan leaves it out")}
 	case in.Alpha && !op.reducer.Hides:
-		return notice{text: "project: transparent pixels count like any others; option nodata=alpha leaves them out"}
+		return surprise{Notice: notice.Of("project: transparent pixels count like any others; option nodata=alpha leaves them out")}
 	}
-	return notice{}
+	return surprise{}
 }
 
 // forProjection returns the call of project that knows the planes of the canvas.

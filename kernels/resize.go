@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"halorun/internal/notice"
 	"halorun/internal/sizing"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/resize"
@@ -64,7 +65,7 @@ var _ = register(Definition{
 		}
 		return checkCanvas(a, others+a.Text("voxel"))
 	},
-	notice: func(a Args, in operand) notice {
+	notice: func(a Args, in operand) surprise {
 		width, height := resizeTarget(a).Of(in.Width, in.Height)
 		return filterNotice(a, in, width, height)
 	},
@@ -103,19 +104,19 @@ func checkFilter(a Args) error {
 func belowHalf(in, out int) bool { return 2*out+1 < in }
 
 // filterNotice returns the notice about the filter for a result of the given size.
-func filterNotice(a Args, in operand, width, height int) notice {
+func filterNotice(a Args, in operand, width, height int) surprise {
 	shifted := func(s resize.Scaling) bool { return !slices.Equal(resize.LeftSamples(s), resize.MiddleSamples(s)) }
 	sides := scalingsOf(a, in.Shape, Shape{width, height, in.Channels})
 	switch filter := a.Text("filter"); {
 	case checkSize(Shape{width, height, in.Channels}) != nil: // resizeTo reports it
 	case filter == "linear" && a["filter"].omitted && in.labels && (width != in.Width || height != in.Height):
-		return notice{text: "resize: the default filter blends the numbers of labels; add filter=nearest-exact"}
+		return surprise{Notice: notice.Of("resize: the default filter blends the numbers of labels; add filter=nearest-exact")}
 	case filter == "linear" && a["filter"].omitted && (belowHalf(in.Width, width) || belowHalf(in.Height, height)):
-		return notice{text: "resize: the default filter skips pixels below half the size, which can give false patterns; add filter=area or filter=lanczos3"}
+		return surprise{Notice: notice.Of("resize: the default filter skips pixels below half the size, which can give false patterns; add filter=area or filter=lanczos3")}
 	case filter == "nearest" && (shifted(sides[0]) || shifted(sides[1])):
-		return notice{onMaps: true, text: "filter=nearest shifts a map by up to half a pixel of the result; filter=nearest-exact keeps its position"}
+		return surprise{onMaps: true, Notice: notice.Of("filter=nearest shifts a map by up to half a pixel of the result; filter=nearest-exact keeps its position")}
 	}
-	return notice{}
+	return surprise{}
 }
 
 // pickingFilters has the positions of the samples for the filters that do not average. Those of mode hold along z.

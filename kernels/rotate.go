@@ -1,6 +1,10 @@
 package kernels
 
-import "math"
+import (
+	"math"
+
+	"halorun/internal/notice"
+)
 
 var _ = register(Definition{
 	Name: "rotate", Order: 67, Label: "Rotate", Group: groupSize, Border: BorderNone, keeps: keepsUnits,
@@ -13,13 +17,13 @@ var _ = register(Definition{
 		valueParam,
 	},
 	fills: func(a Args) bool { return math.Mod(a.Float("angle"), 90) != 0 },
-	notice: func(a Args, _ operand) notice {
+	notice: func(a Args, _ operand) surprise {
 		const straightening = 15 // degrees up to which people want the same frame
 		angle := a.Float("angle")
 		if !a["expand"].omitted || math.Mod(angle, 90) == 0 || math.Abs(angle) <= straightening {
-			return notice{}
+			return surprise{}
 		}
-		return notice{text: "rotate: the corners of the image were cut off; expand=true keeps them"}
+		return surprise{Notice: notice.Of("rotate: the corners of the image were cut off; expand=true keeps them")}
 	},
 	Build: func(a Args, _ int) ([]Op, error) {
 		angle := a.Float("angle")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 	"halorun/kernels/slabs"
 )
@@ -27,7 +28,7 @@ type Stage struct {
 	Layout slabs.Layout
 
 	floated dtype.Type // the first type that was made float32 for arithmetic; else uint8
-	notices []notice   // those that do not depend on samples
+	notices []surprise // those that do not depend on samples
 	// sparse, unless nil, returns what is needed of the input of each step up to a Grid, and of their result.
 	sparse func() []Sparse
 	empty  *emptiness // where the result is constant; nil unless Within has found that
@@ -127,7 +128,7 @@ func (l *stageList) addCall(call Call, labels bool) error {
 	}
 	bands := p.Bands(with.Without(l.out()))
 	if call.Def.colours && bands != 1 && bands != 3 {
-		return fmt.Errorf("%w, and this one has %d bands; choose one or three with option bands", errBands, bands)
+		return notice.Errorf("%w, and this one has %d bands; choose one or three with option bands", errBands, bands)
 	}
 	if to := p.withTransparency(); to != p && call.fillsTransparently() {
 		all := []Rows{{0, l.out().Width}}
@@ -151,7 +152,7 @@ func (l *stageList) addCall(call Call, labels bool) error {
 	if err != nil {
 		return err
 	}
-	var n notice
+	var n surprise
 	if call.Def.notice != nil {
 		n = call.Def.notice(a, in)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/relief"
 	"halorun/kernels/internal/vec"
@@ -156,11 +157,11 @@ func reduceGround(a Args, r reduction) bool {
 	return true
 }
 
-func noGround(a Args, _ operand) notice {
+func noGround(a Args, _ operand) surprise {
 	if _, known := groundOf(a); known {
-		return notice{}
+		return surprise{}
 	}
-	return notice{text: "the image is not a map, so a pixel counts as 1 in the unit of the heights; spacing= gives its size"}
+	return surprise{Notice: notice.Of("the image is not a map, so a pixel counts as 1 in the unit of the heights; spacing= gives its size")}
 }
 
 // onTerrain returns the ops that compute a function of the rise towards east and north, as float32.

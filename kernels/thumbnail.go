@@ -29,7 +29,7 @@ var _ = register(Definition{
 		}
 		return checkCanvas(a, fit+fill)
 	},
-	notice: func(a Args, in operand) notice {
+	notice: func(a Args, in operand) surprise {
 		width, height := thumbnailTarget(a).Of(in.Width, in.Height)
 		return filterNotice(a, in, width, height)
 	},

@@ -19,7 +19,7 @@ var _ = register(Definition{
 		{Name: "threshold", Label: "Ignored differences", Kind: KindInt, level: spanLevel, Max: 255, Usual: Range{0, 50}, Step: 1, Doc: "differences up to this value are ignored"},
 	},
 	Check:  checkGaussian,
-	notice: func(a Args, _ operand) notice { return narrowWindow("unsharp", "", a) },
+	notice: func(a Args, _ operand) surprise { return narrowWindow("unsharp", "", a) },
 	Build: func(a Args, _ int) ([]Op, error) {
 		if t := a.Type(); t != dtype.Uint8 {
 			return []Op{deepUnsharp{deepGaussian(t, gaussianSize(a), a.Float("sigma")), a.Float("amount"), a.Float("threshold")}}, nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 
+	"halorun/internal/notice"
 	"halorun/kernels/slabs"
 	"halorun/kernels/stitch"
 )
@@ -112,12 +113,12 @@ func checkLabels(a Args) error {
 }
 
 // noticeOfSeams warns if python or exec returns labels for several blocks without a halo.
-func noticeOfSeams(a Args, in operand) notice {
+func noticeOfSeams(a Args, in operand) surprise {
 	code := userCode("", a)
 	if code.Returns != ReturnsLabels || code.Halo > 0 || code.Block == 0 || code.Block >= max(in.Width, in.Height) {
-		return notice{}
+		return surprise{}
 	}
-	return notice{text: "returns=labels: without a halo, objects end at the edges of blocks; add a halo that exceeds the largest object, such as halo=64"}
+	return surprise{Notice: notice.Of("returns=labels: without a halo, objects end at the edges of blocks; add a halo that exceeds the largest object, such as halo=64")}
 }
 
 // SeamCounts says how many objects of returns=labels may differ from those of the whole image.

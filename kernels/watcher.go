@@ -35,7 +35,7 @@ type watch struct {
 }
 
 // watched returns the ops of a call with its notice, if that depends on samples that can occur.
-func watched(ops []Op, n notice, p Pixel) []Op {
+func watched(ops []Op, n surprise, p Pixel) []Op {
 	if n.next != nil {
 		ops = watched(ops, *n.next, p)
 	}
@@ -44,7 +44,7 @@ func watched(ops []Op, n notice, p Pixel) []Op {
 		return ops
 	}
 	first := ops[0].(pointwise)
-	first.watch = &watch{*n.samples, n.text, p, first.watch}
+	first.watch = &watch{*n.samples, string(n.Words()), p, first.watch}
 	return append([]Op{first}, ops[1:]...)
 }
 

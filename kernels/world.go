@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode"
 
+	"halorun/internal/notice"
 	"halorun/internal/portable"
 	"halorun/kernels/internal/resize"
 )
@@ -41,7 +42,7 @@ type Ground struct {
 }
 
 // errNoWorld is for callers that know only the shape of an image.
-var errNoWorld = errors.New("needs the georeferencing or the pixel size of a file; give the size in pixels, or use 'halorun run'")
+var errNoWorld = notice.Errorf("needs the georeferencing or the pixel size of a file; give the size in pixels, or use 'halorun run'")
 
 // Units says what a chain gives in units of the world.
 type Units struct {
@@ -193,7 +194,7 @@ func resolveCrop(call Call, w World) (Call, error) {
 	case w.Map != Placement{}:
 		return call, errors.New("on a map, the box is in the units of its CRS; leave out " + unit)
 	case w.Metres == Placement{}:
-		return call, errors.New(w.NoMetres)
+		return call, notice.Text(w.NoMetres).Err()
 	default:
 		size := w.pixelSize()
 		w.Map = scaled(size[0]*perMetre[unit], size[1]*perMetre[unit])
@@ -301,11 +302,11 @@ func resolveResize(call Call, w World) (Call, error) {
 	case voxel == "":
 		wanted, sides = [3]float64{pixel, pixel}, sides[:2]
 	case !(w.Spacing > 0):
-		return call, errors.New("INPUT has no planes along z with a known, even distance; " +
+		return call, notice.Errorf("INPUT has no planes along z with a known, even distance; " +
 			"give it with option pixel-size=X,Y,Z, or use resize:pixel for single planes")
 	}
 	if w.Metres == (Placement{}) {
-		return call, errors.New(w.NoMetres)
+		return call, notice.Text(w.NoMetres).Err()
 	}
 
 	inPlane := w.pixelSize()

@@ -3,13 +3,13 @@ package launcher
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 	"halorun/launcher/process"
 	"halorun/launcher/roster"
@@ -171,7 +171,7 @@ func (a *agentProcess) loss(heartbeat time.Duration) roster.Disconnected {
 		if strings.HasPrefix(a.host.Origin, "task ") { // its node may have others
 			what = "has lost " + a.host.Origin + ": "
 		}
-		return roster.Disconnected{Host: a.id, Cause: cause, How: what + fmt.Sprintf(format, args...)}
+		return roster.Disconnected{Host: a.id, Cause: cause, How: notice.Quote(what) + notice.Textf(format, args...)}
 	}
 	switch {
 	case errors.Is(a.in.Broken, control.ErrProtocol):

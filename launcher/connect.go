@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/launcher/agent"
 	"halorun/launcher/control"
 	"halorun/launcher/process"
@@ -184,7 +185,7 @@ func (l *launch) deliver(ctx context.Context, a *agentProcess) (_ *agentProcess,
 	case ctx.Err() != nil:
 		err = context.Cause(ctx)
 	case errors.Is(err, transport.ErrLost):
-		err = roster.OfHost(a.host, fmt.Errorf("the files of option send did not arrive: it %s", a.loss(l.config.Heartbeat).How))
+		err = roster.OfHost(a.host, notice.Errorf("the files of option send did not arrive: it %s", a.loss(l.config.Heartbeat).How))
 	default:
 		stop.Refused, err = err.Error(), roster.OfHost(a.host, err)
 	}

@@ -22,6 +22,7 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/launcher"
 	"halorun/launcher/agent"
@@ -278,7 +279,7 @@ func passedOn() ([]string, error) {
 func wait(_ context.Context, r *client.Rank, _ spec) error {
 	announce(r)
 	<-r.Context().Done()
-	return r.Fail(1, context.Cause(r.Context()).Error(), fmt.Appendf(nil, "how far rank %d came", r.Rank), true)
+	return r.Fail(1, notice.TextOf(context.Cause(r.Context())), fmt.Appendf(nil, "how far rank %d came", r.Rank), true)
 }
 
 // announce prints the PIDs of the agent and this rank.

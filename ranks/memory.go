@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"halorun/internal/machine"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/readable"
@@ -227,7 +228,7 @@ func (j *Job) FitMemory(p *recipe.Image, size int) error {
 }
 
 // otherRemedies returns what else would make a job fit that needs least bytes, such as ", or fewer threads per rank".
-func (j Job) otherRemedies(p *recipe.Image, size int, least int64) (advice string) {
+func (j Job) otherRemedies(p *recipe.Image, size int, least int64) (advice notice.Text) {
 	const smallBlock = 128
 	most := j.Memory - (least - j.formMemory(p, size)) // a stack needs more than its largest plane
 	single := j

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/launcher"
@@ -20,11 +21,13 @@ type JobError struct {
 	Err   error
 }
 
-func (e *JobError) Error() string {
+func (e *JobError) Error() string { return e.Words().String() }
+
+func (e *JobError) Words() notice.Text {
 	if e.Ranks == 0 {
 		return job.Message(e.Err)
 	}
-	return fmt.Sprintf("with %s: %s", readable.Count(e.Ranks, "rank"), job.Message(e.Err))
+	return notice.Textf("with %s: %s", readable.Count(e.Ranks, "rank"), job.Message(e.Err))
 }
 
 func (e *JobError) Unwrap() error { return e.Err }

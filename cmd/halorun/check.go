@@ -16,6 +16,7 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/readable"
 	"halorun/internal/version"
@@ -145,7 +146,7 @@ func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, err
 	}
 	if config.Send != nil {
 		log := newCommandLog(false, false)
-		config.Notices = func(text string) { log.Info(nameFlags(text)) }
+		config.Notices = func(text string) { log.Info(text) }
 	}
 	if config.Spec, err = json.Marshal(spec); err != nil {
 		return nil, err
@@ -196,7 +197,7 @@ func newCheck(result *launcher.Result, remotePath string, failure error) *check 
 		switch {
 		case h.Err != nil:
 			one.Program = ""
-			one.Problems = append(one.Problems, oneLine(nameFlags(h.Err.Error())))
+			one.Problems = append(one.Problems, oneLine(notice.TextOf(h.Err).In(asFlag)))
 		case h.Sent > 0 || h.Fetched:
 			one.Program = "sent"
 		case remotePath != "" && !h.Local:

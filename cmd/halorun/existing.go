@@ -13,8 +13,8 @@ import (
 	"time"
 	"unicode"
 
+	"halorun/internal/notice"
 	"halorun/internal/readable"
-	"halorun/internal/storage"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/history"
 	"halorun/launcher/observe/progress"
@@ -25,7 +25,7 @@ var errOutputExists = errors.New("OUTPUT exists")
 
 // outputExists returns the usage error for an OUTPUT that is in the way.
 func outputExists(format string, a ...any) error {
-	return usageError{storage.Errorf(errOutputExists, format, a...)}
+	return usageError{notice.Because(errOutputExists, format, a...)}
 }
 
 // unlessFinished returns err, unless err says that OUTPUT exists and the job has --resume. OUTPUT

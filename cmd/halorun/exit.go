@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 	"halorun/launcher/job"
 	"halorun/launcher/observe"
@@ -47,7 +48,9 @@ func exitStatuses() []cmdline.Row {
 // usageError is a mistake in the command line.
 type usageError struct{ error }
 
-func (e usageError) Error() string { return nameFlags(e.error.Error()) }
+func (e usageError) Error() string { return notice.TextOf(e.error).In(asFlag) }
+
+func (e usageError) Words() notice.Text { return notice.TextOf(e.error) }
 
 func (e usageError) Unwrap() error { return e.error }
 
@@ -58,7 +61,7 @@ type reportError struct{ error }
 
 func (e reportError) Unwrap() error { return e.error }
 
-func usage(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
+func usage(format string, args ...any) error { return usageError{notice.Errorf(format, args...)} }
 
 // asUsageError turns a mistake in a job's options into a usageError that names the flags.
 func asUsageError(err error) error {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"fmt"
 	"log/slog"
 	"os"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"halorun/cmd/halorun/cmdline"
 	"halorun/comm"
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/readable"
 	"halorun/internal/secret"
@@ -47,7 +47,7 @@ func (o *hostOptions) printNotice(log *slog.Logger) {
 		return
 	}
 	if _, err := (comm.TCP{Interface: o.iface}).Candidates(); err != nil {
-		log.Warn(oneLine(nameFlags(fmt.Sprintf("--iface is ignored on a single host, but %v", err))))
+		log.Warn(oneLine(notice.Textf("--iface is ignored on a single host, but %v", err).In(asFlag)))
 	}
 }
 

@@ -105,7 +105,7 @@ func factsOf(m metadata.Image) *ImageFacts {
 		f.BandNodata = append(f.BandNodata, cmp.Or(string(n), raster.NodataNone))
 	}
 	for _, n := range m.Ignored {
-		f.Ignored = append(f.Ignored, n.Fact)
+		f.Ignored = append(f.Ignored, n.Fact.String())
 	}
 	return f
 }

@@ -377,7 +377,7 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 
 	// The place of OUTPUT may decide its format, and the format decides about alpha.
 	if o.Output != "" && !o.index && !o.OnlyTable() && !c.Bool("print-job") {
-		o.Words = nameFlags
+		o.Wording = asFlag
 		o.Parent, o.Format = o.FindParent(c.Context)
 	}
 	if c.IsSet("keep-alpha") && !c.Bool("keep-alpha") {
@@ -497,7 +497,7 @@ func (o *runOptions) checkFailure(c *cli.Context) error {
 func (o *runOptions) run(ctx context.Context) (err error) {
 	ignoreClosedPipes()
 	began := time.Now()
-	o.ID, o.Words = job.NewID(), nameFlags
+	o.ID, o.Wording = job.NewID(), asFlag
 
 	// Those who watch the job also learn of a mistake in its command line.
 	report := o.NewReport()
@@ -645,7 +645,7 @@ func (o *runOptions) event(e roster.Event) {
 	if e.Planned() {
 		o.userLog.Info(oneLine(e.String()))
 	} else if e.Kind != roster.JobFailed && e.Action != "" { // a failed job's error is printed at its end
-		o.userLog.Warn(nameFlags(oneLine(e.String())))
+		o.userLog.Warn(oneLine(e.In(asFlag)))
 	}
 }
 

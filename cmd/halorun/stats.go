@@ -47,7 +47,7 @@ func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
 		return nil, func() {}, nil
 	}
 	s = new(surveyor)
-	s.Stats, s.Format, s.Output, s.Words = true, "raw", "-", nameFlags
+	s.Stats, s.Format, s.Output, s.Wording = true, "raw", "-", asFlag
 	if s.reporter, s.Log, err = newReporter(c, true); err == nil {
 		err = s.parseJob(c)
 	}

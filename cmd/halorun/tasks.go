@@ -18,6 +18,7 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/files"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/sleep"
 	"halorun/internal/version"
@@ -137,7 +138,7 @@ func (k *cluster) gather(c *cli.Context, t tasks.Config) error {
 		}
 	}()
 	if t.Restarted { // pods wait for minutes
-		defer time.AfterFunc(taskWait, func() { log.Info(nameFlags("waiting for the other pods; " + t.Rendezvous.Remedy())) }).Stop()
+		defer time.AfterFunc(taskWait, func() { log.Info("waiting for the other pods; " + t.Rendezvous.Remedy().In(asFlag)) }).Stop()
 	}
 	if err := k.conductor.Gather(ctx, c.Bool("skip-unreachable")); err != nil {
 		return err
@@ -171,7 +172,7 @@ func followTask0(c *cli.Context, t tasks.Config) error {
 	}}
 	code, err := f.Follow(leave)
 	if err != nil {
-		return &tasks.Error{Status: code, Text: err.Error()}
+		return &tasks.Error{Status: code, Text: notice.TextOf(err)}
 	}
 	if t.Restarted && code != 0 {
 		sleep.For(leave, podLinger)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os/signal"
 	"runtime/debug"
 	"slices"
@@ -88,19 +87,11 @@ func parseView(c *cli.Context) (s *serveOptions, shown tiles.Config, err error) 
 		return nil, shown, err
 	}
 	r.Read.Spare = folder.SpareMemory()
-	shown = tiles.Config{Read: r.Read, Disk: s.config.Limits.Previews, Scratch: scratch.In(c.String("scratch-dir")), Log: slog.New(inFlags{s.log.Handler()})}
+	shown = tiles.Config{Read: r.Read, Disk: s.config.Limits.Previews, Scratch: scratch.In(c.String("scratch-dir")), Log: s.log, Wording: asFlag}
 	if shown.Memory, err = parseSize("memory", c.String("memory")); err == nil && shown.Memory < leastViewMemory {
 		err = usage("--memory: view needs at least %d MiB", leastViewMemory>>20)
 	}
 	return s, shown, err
-}
-
-// inFlags prints messages in one line, with flags instead of options.
-type inFlags struct{ slog.Handler }
-
-func (h inFlags) Handle(ctx context.Context, r slog.Record) error {
-	r.Message = oneLine(nameFlags(r.Message))
-	return h.Handler.Handle(ctx, r)
 }
 
 // viewFile shows an image until a signal ends the program, which is then a success.
@@ -169,7 +160,7 @@ func (s *serveOptions) show(ctx context.Context, c *cli.Context, shown tiles.Con
 			defer l.Close()
 			labels = append(labels, l)
 		case c.NArg() == 1 && ctx.Err() == nil: // the user has only asked for the image
-			shown.Log.Warn(fmt.Sprint("labels left out: ", err))
+			shown.Log.Warn("labels left out: " + message(err))
 		default:
 			return err
 		}

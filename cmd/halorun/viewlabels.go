@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"path"
 	"path/filepath"
 	"strings"
@@ -42,8 +41,7 @@ func openLayer(ctx context.Context, stores *cloud.Access, image *tiles.Image, na
 	if err != nil && image.Read.Axes != "" { // an array of labels names no axes either
 		c.Read.Axes = strings.ReplaceAll(image.Read.Axes, "c", "")
 		withAxes, again := image.OpenLabels(ctx, c)
-		bad, isOption := errors.AsType[*option.Error](again)
-		if !isOption || bad.Name != "axes" { // otherwise the labels have other axes
+		if option.Blamed(again) != "axes" { // otherwise the labels have other axes
 			l, err = withAxes, again
 		}
 	}

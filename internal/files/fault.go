@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 )
 
@@ -18,11 +19,26 @@ var faults = []unix.Errno{
 }
 
 // IsFault reports whether an error in reading or writing a file may be the fault of this host's
-// disk or mount. Of the errors of a decoder, or of a reader in Python, only the text may be left.
+// disk or mount.
 func IsFault(err error) bool {
-	if errno, ok := errors.AsType[unix.Errno](err); ok || err == nil {
-		return slices.Contains(faults, errno)
+	errno, _ := errors.AsType[unix.Errno](err)
+	return slices.Contains(faults, errno)
+}
+
+// FaultIn returns the fault that a message of another program names, or nil.
+func FaultIn(message string) error {
+	for _, errno := range faults {
+		if strings.Contains(strings.ToLower(message), strings.ToLower(errno.Error())) {
+			return errno
+		}
 	}
-	text := strings.ToLower(err.Error())
-	return slices.ContainsFunc(faults, func(e unix.Errno) bool { return strings.Contains(text, strings.ToLower(e.Error())) })
+	return nil
+}
+
+// WithLimitRemedy adds the remedy to a message about too many open files. Python and ssh give only words.
+func WithLimitRemedy(t notice.Text) notice.Text {
+	if s := string(t); !strings.Contains(s, "oo many open files") || strings.Contains(s, "open files in system") || strings.Contains(s, "ulimit -n") {
+		return t
+	}
+	return t + "; raise 'ulimit -n' on that host, or use fewer ranks or threads"
 }

@@ -1,5 +1,6 @@
-// Package notice describes what users should know about a job that succeeds: what was lost, ignored, guessed
-// or chosen. Code decides by a notice's Kind and Remedy, never by its words. Reports get the text.
+// Package notice describes what users should know about a job. A Notice says what was lost, ignored, guessed
+// or chosen, and an Error why the job has failed. Code decides by their kinds, never by their words. Both
+// consist of Texts, which only the terminal and the server finish.
 package notice
 
 import (
@@ -37,8 +38,8 @@ func (k Kind) IsVerbose() bool { return k == Turned || k == Detail }
 
 // Notice is one line for the user.
 type Notice struct {
-	Kind Kind   `json:",omitempty"`
-	Fact string // what happened
+	Kind Kind `json:",omitempty"`
+	Fact Text // what happened
 	// Form is the format of Fact, or "". Notices that differ only in numbers or names have the same.
 	Form string `json:",omitempty"`
 	// Items has the lines that the beginning of Fact enumerates, or is "".
@@ -50,17 +51,17 @@ type Notice struct {
 
 // Remedy is what the user can do.
 type Remedy struct {
-	Option string // NAME or NAME=VALUE, as in package option; "" if no option helps
-	Words  string // in which {} stands for the Option
-	// Command says that the words name a command of Halorun.
-	Command bool `json:",omitempty"`
+	Option string // NAME or NAME=VALUE, as in a Text; "" if no option helps
+	Words  Text   // in which {} stands for the Option
 }
 
-func (r Remedy) String() string { return strings.Replace(r.Words, "{}", "option "+r.Option, 1) }
+func (r Remedy) text() Text {
+	return Text(strings.Replace(string(r.Words), "{}", string(Textf("option %s", r.Option)), 1))
+}
 
 // Of returns a notice of this kind with the formatted fact.
 func (k Kind) Of(format string, args ...any) Notice {
-	return Notice{Kind: k, Fact: fmt.Sprintf(format, args...), Form: format}
+	return Notice{Kind: k, Fact: Textf(format, args...), Form: format}
 }
 
 // Of returns a notice of the kind Other with the formatted fact.
@@ -82,7 +83,7 @@ func (n Notice) Joined(other Notice) Notice {
 	all = slices.Compact(all)
 	all = all[:min(len(all), most)]
 
-	n.Fact = Enumerate(all) + strings.TrimPrefix(n.Fact, Enumerate(own))
+	n.Fact = Quote(Enumerate(all)) + n.Fact.Without(Enumerate(own))
 	n.Items = strings.Join(all, "\n")
 	return n
 }
@@ -97,37 +98,34 @@ func Enumerate(words []string) string {
 }
 
 // Use returns the notice with an option as its remedy. A further remedy only adds to the words of the first.
-func (n Notice) Use(option, words string) Notice {
+func (n Notice) Use(option string, words Text) Notice {
 	r := Remedy{Option: option, Words: words}
 	if n.Remedy.Words == "" {
 		n.Remedy = r
 	} else {
-		n.Remedy.Words += "; " + r.String()
+		n.Remedy.Words += "; " + r.text()
 	}
 	return n
 }
 
 // Advise returns the notice with a remedy that is not an option.
-func (n Notice) Advise(words string) Notice { return n.Use("", words) }
-
-// Run returns the notice with a remedy that needs the command line.
-func (n Notice) Run(words string) Notice {
-	n.Remedy = Remedy{Words: words, Command: true}
-	return n
-}
+func (n Notice) Advise(words Text) Notice { return n.Use("", words) }
 
 // Keeps marks the notice as a loss that either option keep-all or the given option prevents. what
 // completes the sentence "… keeps".
 func (n Notice) Keeps(option, what string) Notice {
-	n.Keeping = Remedy{Option: option, Words: "option keep-all or {} keeps " + what}
+	n.Keeping = Remedy{Option: option, Words: "option keep-all or {} keeps " + Quote(what)}
 	return n
 }
 
-func (n Notice) String() string {
+func (n Notice) String() string { return n.Words().String() }
+
+// Words returns the fact and the remedies.
+func (n Notice) Words() Text {
 	text := n.Fact
 	for _, r := range []Remedy{n.Remedy, n.Keeping} {
 		if r.Words != "" {
-			text += "; " + r.String()
+			text += "; " + r.text()
 		}
 	}
 	return text
@@ -136,10 +134,18 @@ func (n Notice) String() string {
 // List has notices in the order in which they are shown.
 type List []Notice
 
-// Plain returns notices of packages that have only texts.
-func Plain(texts ...string) (l List) {
+// Plain returns notices of packages that have only Texts, or strings that are stored or promised Texts.
+func Plain[T ~string](texts ...T) (l List) {
 	for _, text := range texts {
-		l.Add(Notice{Fact: text})
+		l.Add(Notice{Fact: Text(text)})
+	}
+	return l
+}
+
+// Quoted returns notices with the words of another program.
+func Quoted(lines ...string) (l List) {
+	for _, line := range lines {
+		l.Add(Notice{Fact: Quote(line)})
 	}
 	return l
 }
@@ -160,7 +166,7 @@ func (l List) About(prefix string) (named List) {
 		if n.Kind.IsVerbose() {
 			kind = Detail
 		}
-		n.Kind, n.Fact, n.Form = kind, prefix+n.Fact, "%s"+cmp.Or(n.Form, n.Fact)
+		n.Kind, n.Fact, n.Form = kind, Quote(prefix)+n.Fact, "%s"+cmp.Or(n.Form, string(n.Fact))
 		named.Add(n)
 	}
 	return named
@@ -172,9 +178,12 @@ func (l List) Without(kinds ...Kind) List {
 }
 
 // Lines returns the texts of Merged.
-func (l List) Lines() (lines []string) {
+func (l List) Lines() []string { return l.In(Neutral) }
+
+// In is Lines in a wording.
+func (l List) In(w Wording) (lines []string) {
 	for _, n := range l.Merged() {
-		lines = append(lines, n.String())
+		lines = append(lines, n.Words().In(w))
 	}
 	return lines
 }
@@ -188,13 +197,13 @@ func (l List) Merged() (merged List) {
 		case n.Keeping.Option == "":
 			merged.Add(n)
 		case first < 0:
-			first, facts = len(merged), []string{n.Fact}
+			first, facts = len(merged), []string{string(n.Fact)}
 			merged.Add(n)
 		default:
-			if !slices.Contains(facts, n.Fact) {
-				facts = append(facts, n.Fact)
+			if !slices.Contains(facts, string(n.Fact)) {
+				facts = append(facts, string(n.Fact))
 			}
-			merged[first] = Notice{Fact: strings.Join(facts, "; "), Keeping: Remedy{Option: "keep-all", Words: "{} keeps all of this"}}
+			merged[first] = Notice{Fact: Text(strings.Join(facts, "; ")), Keeping: Remedy{Option: "keep-all", Words: "{} keeps all of this"}}
 		}
 	}
 	return merged

@@ -3,7 +3,6 @@ package raster
 import (
 	"cmp"
 	"encoding/binary"
-	"errors"
 	"slices"
 
 	"halorun/internal/codec/metadata"
@@ -43,7 +42,7 @@ func (c *Cutout) Inside(row kernels.Rows) (runs []kernels.Rows) {
 // Cut draws the polygons on an image of a size, which lies on a plane of INPUT as at says.
 func (m *Mask) Cut(in Info, width, height int, at metadata.Placement) (*Cutout, notice.List, error) {
 	if m.vectors == nil {
-		return nil, nil, m.blame(errors.New("it is an image; name a file of polygons, or use it in calc with option with"))
+		return nil, nil, m.blame(notice.Errorf("it is an image; name a file of polygons, or use it in calc with option with"))
 	}
 	in.OnFull = at.On(cmp.Or(in.OnFull, metadata.Identity))
 	grid := view.Grid{Name: m.input.name, Width: width, Height: height, Image: in.Placed(at)}
@@ -54,7 +53,7 @@ func (m *Mask) Cut(in Info, width, height int, at metadata.Placement) (*Cutout, 
 
 	area := m.vectors.drawings[drawn.Planes[0]].Extent()
 	if area.Empty() {
-		return nil, nil, m.blame(errors.New("no polygon touches one of the series; choose another with option series"))
+		return nil, nil, m.blame(notice.Errorf("no polygon touches one of the series; choose another with option series"))
 	}
 
 	c := &Cutout{Runs: make([][]byte, area.Dy())}
@@ -68,7 +67,7 @@ func (m *Mask) Cut(in Info, width, height int, at metadata.Placement) (*Cutout, 
 		c.Runs[y], ends[y] = row, run.Hi
 	})
 	if size > mostCutoutBytes {
-		err = m.blame(errors.New("its edges cross too many rows for crop; name the file in option with, and use calc:expr=where(NAME,b[*],nan)"))
+		err = m.blame(notice.Errorf("its edges cross too many rows for crop; name the file in option with, and use calc:expr=where(NAME,b[*],nan)"))
 	}
 	return c, notices, err
 }

@@ -1,10 +1,9 @@
 package raster
 
 import (
-	"errors"
-
 	"halorun/internal/codec/deepzoom"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 )
 
@@ -27,7 +26,7 @@ func deepZoomContainer(o Output) (pyramid.Container, error) {
 	}
 	d.Quality, d.Fineness = o.JPEG()
 	if o.Alpha && !d.PNG {
-		return nil, errors.New("JPEG tiles cannot hold alpha; use option compression=png")
+		return nil, notice.Errorf("JPEG tiles cannot hold alpha; use option compression=png")
 	}
 	return deepzoom.NewWriter(d), nil
 }

@@ -154,7 +154,7 @@ func (z *deepZoom) inTile(b pyramid.Chunk, err error) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("damaged Deep Zoom: the tile %s%s is missing", z.folder, z.Tile(b))
 	case errors.As(err, &system):
-		return fmt.Errorf("cannot %s %s%s: %v", system.Op, z.folder, z.Tile(b), system.Err)
+		return fmt.Errorf("cannot %s %s%s: %w", system.Op, z.folder, z.Tile(b), system.Err)
 	}
 	return fmt.Errorf("%s%s: %w", z.folder, z.Tile(b), err)
 }

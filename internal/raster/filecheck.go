@@ -127,8 +127,10 @@ func (l *fileList) check(ctx context.Context, open Opener, o Options) (_ []byte,
 // severalSeries is the error of a file with several series, and has their number.
 type severalSeries int
 
-func (n severalSeries) Error() string {
-	return fmt.Sprintf("it has %d series; choose one with option series", int(n))
+func (n severalSeries) Error() string { return n.Words().String() }
+
+func (n severalSeries) Words() notice.Text {
+	return notice.Textf("it has %d series; choose one with option series", int(n))
 }
 
 // splitIntoSeries makes each series of the list's only file a file of its own.

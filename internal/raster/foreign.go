@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )
 
@@ -34,8 +35,9 @@ const dicomAt, dicomMark = 128, "DICM"
 
 // foreign lists well-known formats that Halorun does not read. Their beginnings are patterns of package path.
 var foreign = []struct {
-	kind, remedy string
-	begins       []string
+	kind   string
+	remedy notice.Text
+	begins []string
 }{
 	{"DICOM", viaDICOM + "'dcm2niix' makes a NIfTI of it", []string{strings.Repeat("?", dicomAt) + dicomMark, "\b\x00[\x00\x05\b\x16]\x00[\x04\nCU][\x00SLI]"}},
 	{"JPEG XL", viaGDAL + "'djxl' or " + byMagick, []string{"????JXL ", "\u00ff\n"}},
@@ -73,24 +75,26 @@ type FormatError struct {
 	Kind string // such as DICOM; "" if unknown
 	// Links means that the format is known, but that this file's references must not be followed.
 	Links bool
-	what  string
+	what  notice.Text
 }
 
 // Reader returns the built-in reader that opens the file, or "" if there is none, or a choice.
 func (e *FormatError) Reader() string {
 	for name, via := range map[string]string{"gdal": viaGDAL, "openslide": viaOpenSlide, "bioio": viaBioio, "dicom": viaDICOM, "video": viaVideo} {
-		if strings.HasPrefix(e.what, e.Kind+"; "+via) {
+		if strings.HasPrefix(string(e.what), e.Kind+"; "+via) {
 			return name
 		}
 	}
 	return ""
 }
 
-func (e *FormatError) Error() string {
+func (e *FormatError) Error() string { return e.Words().String() }
+
+func (e *FormatError) Words() notice.Text {
 	if e.Links {
-		return fmt.Sprintf("unsupported format (%s): %v", e.Kind, source.ErrNoLinks)
+		return notice.Textf("unsupported format (%s): %v", e.Kind, source.ErrNoLinks)
 	}
-	return fmt.Sprintf("unsupported format (%s); supported: %s, and raw images with option geometry", e.what, Titles("and", recognisable))
+	return notice.Textf("unsupported format (%s); supported: %s, and raw images with option geometry", e.what, Titles("and", recognisable))
 }
 
 // unsupported returns the error for a file that begins so.
@@ -100,7 +104,7 @@ func unsupported(name string, begin []byte) *FormatError {
 	for _, f := range foreign {
 		for _, pattern := range f.begins {
 			if matches, _ := path.Match(pattern+"*", text); matches {
-				return &FormatError{Kind: f.kind, what: f.kind + "; " + f.remedy}
+				return &FormatError{Kind: f.kind, what: notice.Textf("%s; %s", f.kind, f.remedy)}
 			}
 		}
 	}
@@ -114,7 +118,7 @@ func unsupported(name string, begin []byte) *FormatError {
 	if slices.Contains(namesOfENVI, strings.ToLower(path.Ext(name))) {
 		what += "; with a .hdr beside it, it may be ENVI; " + viaGDAL + byGDAL
 	}
-	return &FormatError{what: what}
+	return &FormatError{what: notice.Quote(what)}
 }
 
 // foreignByName returns an error for formats that only their names tell, and otherwise nil.

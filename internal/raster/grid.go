@@ -118,7 +118,7 @@ func (o Options) extent(grid view.Grid, areas []image.Rectangle) (image.Rectangl
 		return all, option.Errorf("grid", " intersection: no pixel lies in all files; use union, or leave out some files")
 	}
 	if max(all.Dx(), all.Dy()) > source.MaxSide || int64(all.Dx()*all.Dy()) > o.MaxPixels {
-		return all, fmt.Errorf("option grid: %w", &source.SizeError{Width: all.Dx(), Height: all.Dy(), Most: o.MaxPixels})
+		return all, notice.Errorf("option grid: %w", &source.SizeError{Width: all.Dx(), Height: all.Dy(), Most: o.MaxPixels})
 	}
 	return all, nil
 }

@@ -57,16 +57,16 @@ func (o Output) checkSamples() error {
 		return fmt.Errorf("%s cannot hold %s samples; write %s, let your code return %s, or end the chain with cast:type=%[4]s,from=MIN,to=MAX",
 			title, o.Type, o.holders(), types[0])
 	case !w.holdsBands(o.Colours()):
-		return fmt.Errorf("%s cannot hold %d bands; write %s, or choose 1 or 3 with option bands", title, o.Colours(), o.holders())
+		return notice.Errorf("%s cannot hold %d bands; write %s, or choose 1 or 3 with option bands", title, o.Colours(), o.holders())
 	case !slices.Contains(types, o.Type) && !slices.Contains(unsignedTypes, o.Type) && !types[0].IsFloat():
-		return fmt.Errorf("%s cannot hold %s samples; write %s, or end the chain with cast:type=%s,from=MIN,to=MAX; "+
+		return notice.Errorf("%s cannot hold %s samples; write %s, or end the chain with cast:type=%s,from=MIN,to=MAX; "+
 			"if they come from INPUT, option scale=auto or option scale=MIN,MAX converts them, too", title, o.Type, o.holders(), types[0])
 	case !slices.Contains(types, o.Type):
 		depth := "8"
 		if types[0].IsFloat() {
 			depth = "float"
 		}
-		return fmt.Errorf("%s cannot hold %s samples; write %s, or convert them with option depth=%s or with cast:type=%s at the end of the chain",
+		return notice.Errorf("%s cannot hold %s samples; write %s, or convert them with option depth=%s or with cast:type=%s at the end of the chain",
 			title, o.Type, o.holders(), depth, types[0])
 	}
 	return nil

@@ -72,7 +72,7 @@ func openJPEG2000(src *io.SectionReader, o Options) (*jpeg2000.Image, *source.He
 // withReader names the way to open what the decoder of JPEG 2000 does not support.
 func withReader(err error) error {
 	if errors.As(err, new(*jpeg2000.UnsupportedError)) {
-		return fmt.Errorf("%w; option reader=gdal opens it", err)
+		return notice.Errorf("%w; option reader=gdal opens it", err)
 	}
 	return err
 }
@@ -98,11 +98,11 @@ func jpeg2000Layout(m *jpeg2000.Image) samples.Layout {
 	case !l.NotRGB && (colours == 3 || m.Channels == 4):
 		l.Colours = 3
 	default:
-		l.NoColours = fmt.Errorf("the JPEG 2000 has %d bands; choose one for grey, or three for red, green and blue, with option bands", m.Channels)
+		l.NoColours = notice.Errorf("the JPEG 2000 has %d bands; choose one for grey, or three for red, green and blue, with option bands", m.Channels)
 	}
 	if m.Signed {
 		l.Type, l.Bits = [...]dtype.Type{1: dtype.Int8, 2: dtype.Int16}[m.SampleBytes()], 8*m.SampleBytes()
-		l.NoRange = errors.New("JPEG 2000 with signed samples needs option scale=MIN,MAX: MIN becomes black and MAX white")
+		l.NoRange = notice.Errorf("JPEG 2000 with signed samples needs option scale=MIN,MAX: MIN becomes black and MAX white")
 	}
 	return l
 }

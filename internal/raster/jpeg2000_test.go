@@ -124,7 +124,7 @@ func TestDamageNamesItsPartner(t *testing.T) {
 		notices := DamageNotices(r.Damage(), with)
 		r.Close()
 		for _, name := range []string{"/red", "/nir"} {
-			if len(notices) != 1 || strings.Contains(notices[0].Fact, name) != (cut == name) {
+			if len(notices) != 1 || strings.Contains(notices[0].String(), name) != (cut == name) {
 				t.Errorf("%s is cut: %q", cut, notices)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"runtime/debug"
 	"syscall"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )
@@ -28,7 +29,7 @@ func (r *Reader) ReadArea(y, x int, dst [][]byte) (err error) {
 		switch p := recover().(type) {
 		case nil:
 		case interface{ Addr() uintptr }: // which only faults have; see debug.SetPanicOnFault
-			err = storage.Errorf(syscall.EIO, "the file was truncated while it was read, or the disk has failed")
+			err = notice.Because(syscall.EIO, "the file was truncated while it was read, or the disk has failed")
 		default:
 			panic(p)
 		}

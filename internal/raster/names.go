@@ -86,13 +86,13 @@ func FormatOf(name string) (string, error) {
 	case f.Fits(ext):
 		return f.Name, nil
 	case ext == "":
-		return "", fmt.Errorf("%s: the name has no extension to choose the format by; add one of .%s, or use option format", name, strings.Join(OutputExtensions(), ", ."))
+		return "", notice.Errorf("%s: the name has no extension to choose the format by; add one of .%s, or use option format", name, strings.Join(OutputExtensions(), ", ."))
 	case Named(ext).Writes.Video:
-		return "", fmt.Errorf("%s: to write a video, add option format=%s", name, ext)
+		return "", notice.Errorf("%s: to write a video, add option format=%s", name, ext)
 	case len(Named(ext).Extensions) > 0:
-		return "", fmt.Errorf("%s: .%s is not an extension; end the name with .%s and add option format=%[2]s", name, ext, Named(ext).Extension())
+		return "", notice.Errorf("%s: .%s is not an extension; end the name with .%s and add option format=%[2]s", name, ext, Named(ext).Extension())
 	case ext == "csv", ext == "parquet", ext == "geojson":
-		return "", fmt.Errorf("unsupported output format %q; for a table, add returns=rows to python or exec, or write an image and use option table", ext)
+		return "", notice.Errorf("unsupported output format %q; for a table, add returns=rows to python or exec, or write an image and use option table", ext)
 	case ext == "avif":
 		return "", fmt.Errorf("unsupported output format %q; write webp, or write png and convert that with libavif's avifenc", ext)
 	default:
@@ -124,7 +124,7 @@ func (o Output) NameNotices(name string) notice.List {
 	case named.Name == "", slices.Contains(netpbmFormats, named.Name) && slices.Contains(netpbmFormats, own.Name):
 	case named != ByExtension("x."+own.Extension()) && !own.Fits(extension(base)):
 		return notice.List{notice.Of("%s is written as %s, although its name says %s", base, own.Title, named.Title).
-			Use("format", "end the name with ."+own.Extension()+", or change {}")}
+			Use("format", notice.Textf("end the name with .%s, or change {}", own.Extension()))}
 	case named.Name != "tiff":
 	case kind == ".ome" && o.Format != "ome-tiff" && !o.Meta.IsOME() && o.Stack == nil: // the Frame of a stack knows
 		return notice.List{notice.Of("the result has no OME-XML, although its name ends in .ome%s", filepath.Ext(base)).

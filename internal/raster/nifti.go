@@ -13,6 +13,7 @@ import (
 	"halorun/internal/codec/nifti"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
 	"halorun/kernels/dtype"
@@ -147,7 +148,7 @@ func (v *niftiVolume) header(plane int) *source.Header {
 		l.Bands, l.Alpha = 4, 4
 	}
 	if v.Type != dtype.Uint8 {
-		l.NoRange = fmt.Errorf("a NIfTI of %v needs option scale=MIN,MAX: MIN becomes black and MAX white", v.Type)
+		l.NoRange = notice.Errorf("a NIfTI of %v needs option scale=MIN,MAX: MIN becomes black and MAX white", v.Type)
 	}
 	h := source.NewHeader(v.Width, v.Height, l)
 	if v.Labels && v.Bands == 1 {

@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/npy"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/notice"
 	"halorun/internal/raster/cascade"
 )
 
@@ -65,7 +66,7 @@ func npyPlane(o Output) (pyramid.Container, error) {
 func npyStack(o Output, planes *cascade.Planes) error {
 	s, title := o.Stack, Named(o.Format).Title
 	if len(s.Series) > 1 {
-		return fmt.Errorf("a %s holds one image, and the file has %d series; choose one with option series=N, or write OME-TIFF or OME-Zarr", title, len(s.Series))
+		return notice.Errorf("a %s holds one image, and the file has %d series; choose one with option series=N, or write OME-TIFF, or OME-Zarr on the command line", title, len(s.Series))
 	}
 	same := func(a, b int) bool {
 		return s.Forms[a].Channels == s.Forms[b].Channels && s.Forms[a].Type == s.Forms[b].Type

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"io/fs"
 	"math"
 	"slices"
 	"strconv"
@@ -188,13 +187,7 @@ func (w With) Notices(l ...notice.Notice) notice.List {
 }
 
 // Blame makes an error name the partner.
-func (w With) Blame(err error) error {
-	text := w.prefix() + (&InputError{Name: w.Shown, Err: err}).Error()
-	if errors.Is(err, fs.ErrNotExist) || errors.As(err, new(*fs.PathError)) { // InputError would take these for errors of INPUT
-		return errors.New(text)
-	}
-	return storage.Errorf(err, "%s", text)
-}
+func (w With) Blame(err error) error { return source.InPart(w.prefix(), w.Shown, err) }
 
 // Values of options. A third one of option strip is "true".
 const (

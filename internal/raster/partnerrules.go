@@ -1,7 +1,6 @@
 package raster
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -218,7 +217,7 @@ func (p *partner) checkIndexes(own, input *source.Header) error {
 	if !own.HasIndexes() || !input.Step.LookedUp || !slices.Contains(p.job.Joined, p.Name) {
 		return nil
 	}
-	return errors.New("calc would mix the indexes of this palette with the colours of INPUT's; add option bands=1 to get the indexes of both")
+	return notice.Errorf("calc would mix the indexes of this palette with the colours of INPUT's; add option bands=1 to get the indexes of both")
 }
 
 // notices returns all that may surprise about the partner of a plane of INPUT.

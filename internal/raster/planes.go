@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
@@ -48,7 +49,7 @@ func (f file) planes(o Options) (source.Planes, error) {
 	count, banded := from.Arranged().Count, from.Arranged().Banded
 	from, err = pageRange(from, o)
 	if err != nil && banded {
-		return nil, fmt.Errorf("%w, since a page has all channels here; option bands chooses among them", err)
+		return nil, notice.Errorf("%w, since a page has all channels here; option bands chooses among them", err)
 	}
 	if err != nil || o.Planes != "" || from.Arranged().Count == 1 {
 		return from, err
@@ -61,11 +62,11 @@ func (f file) planes(o Options) (source.Planes, error) {
 	}
 	switch {
 	case o.LastPage > 0:
-		return nil, fmt.Errorf("option page=%s is a range, but the result holds one page: %w", o.PagesText(), several)
+		return nil, notice.Errorf("option page=%s is a range, but the result holds one page: %w", o.PagesText(), several)
 	case f.Name == ByReader && len(from.Arranged().Series) > 1:
-		return nil, fmt.Errorf("it has %d series, but the result holds one; choose it with option series=N, or convert all to OME-TIFF or OME-Zarr", len(from.Arranged().Series))
+		return nil, notice.Errorf("it has %d series, but the result holds one; choose it with option series=N, or convert all to OME-TIFF, or to OME-Zarr on the command line", len(from.Arranged().Series))
 	case banded && len(o.Bands) > 0 && !o.Policy.KeepsAll:
-		return nil, fmt.Errorf("the file has %d planes with all their channels; add option keep-all, and option page=N for only one of them", count)
+		return nil, notice.Errorf("the file has %d planes with all their channels; add option keep-all, and option page=N for only one of them", count)
 	case o.Project != "" && from.Arranged().Series[0].T.Size == count:
 		_, method := view.SplitProject(o.Project)
 		return nil, option.Errorf("project", " leaves %d pages, one for each time; option project=t:%s reduces time, and option page=N chooses one",

@@ -33,7 +33,7 @@ func (f file) projected(from source.Planes, o Options) (source.Planes, error) {
 	all := from.Arranged()
 	if all.Count == 1 && f.Reads.pages == nil && o.Axes == "" && o.Along == "" {
 		return nil, option.Errorf("project", " works only with the pages of a TIFF or Zarr, not with %s; "+
-			"option axes names the planes of an array, and option stack joins files", f.Title)
+			"option axes names the planes of an array; option stack joins files", f.Title)
 	}
 	return view.Project(from, o.Project, o.UsualAxis(all.Series...))
 }

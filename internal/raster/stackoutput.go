@@ -2,7 +2,6 @@ package raster
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"halorun/internal/codec/metadata"
@@ -50,7 +49,7 @@ func (e stackError) Unwrap() error      { return e.error }
 
 func (o Output) checkStack() error {
 	if !Named(o.Format).HoldsPages() && (o.Stack.Count > 1 || !o.Stack.AlongZ) {
-		return stackError{fmt.Errorf("%s cannot hold a stack; choose one plane with option page=N", Named(o.Format).Title)}
+		return stackError{notice.Errorf("%s cannot hold a stack; choose one plane with option page=N", Named(o.Format).Title)}
 	}
 	for _, form := range o.Stack.Forms {
 		if err := form.checkPlane(); err != nil {
@@ -162,7 +161,7 @@ func (s *OutputStack) stripsText() bool { return s.Strip >= metadata.StripText }
 // checkArrays returns an error unless each series can be an array. same compares the samples of two Forms, and differ
 // says what planes must have in common.
 func (s *OutputStack) checkArrays(same func(a, b int) bool, differ error) error {
-	const remedy = "write OME-TIFF, or choose one with option page"
+	const remedy notice.Text = "write OME-TIFF, or choose one with option page"
 	if s.Series == nil {
 		return lacking(errors.New(s.NoAxes))
 	}
@@ -172,9 +171,9 @@ func (s *OutputStack) checkArrays(same func(a, b int) bool, differ error) error 
 			plane := series.Plane(i)
 			switch a, b := &s.Forms[s.Form[plane]], &s.Forms[s.Form[first]]; {
 			case !same(s.Form[plane], s.Form[first]):
-				return fmt.Errorf("page %d: %w; %s", s.Page(plane), differ, remedy)
+				return notice.Errorf("page %d: %w; %s", s.Page(plane), differ, remedy)
 			case a.Width != b.Width || a.Height != b.Height:
-				return fmt.Errorf("page %d has %d×%d pixels, and page %d has %d×%d: %w; %s",
+				return notice.Errorf("page %d has %d×%d pixels, and page %d has %d×%d: %w; %s",
 					s.Page(plane), a.Width, a.Height, s.Page(first), b.Width, b.Height, differ, remedy)
 			}
 		}

@@ -253,5 +253,5 @@ func (s *tiffSource) open(plane int, request Request) (source.Source, error) {
 
 // lacking adds a remedy to an error about missing planes.
 func lacking(err error) error {
-	return fmt.Errorf("%w; choose one plane with option page=N, or write each to a folder with option page=all", err)
+	return notice.Errorf("%w; choose one plane with option page=N, or write each to a folder with option page=all on the command line", err)
 }

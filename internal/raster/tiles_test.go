@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -244,7 +243,7 @@ func TestTilesRefuse(t *testing.T) {
 	} {
 		for _, o := range outputs {
 			o.Width, o.Height, o.Format, o.Compression, o.Quality = 10, 10, "tiff", "jpeg", 90
-			if e, ok := errors.AsType[*option.Error](o.Check()); !ok || e.Name != name {
+			if e := o.Check(); option.Blamed(e) != name {
 				t.Errorf("%+v: %v", o, o.Check())
 			}
 		}

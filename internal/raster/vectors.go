@@ -49,7 +49,7 @@ func (w With) Recognise(in storage.File) (string, error) {
 	}
 	format, err := Recognise(in, Options{})
 	if errors.As(err, new(*FormatError)) && namesVectors().MatchString(w.File) {
-		err = errors.New("polygons must be GeoJSON; option reader=gdal reads other formats")
+		err = notice.Errorf("polygons must be GeoJSON; option reader=gdal reads other formats")
 	}
 	return format, err
 }
@@ -190,7 +190,7 @@ func (p *partner) projected(on view.Grid) (*polygons.Set, error) {
 		return nil, fmt.Errorf("%s, but %s has no geotransform; if they are pixels, remove the member crs", v.Units(on), on.Name)
 	case !isMap || crs == "" || metadata.SameCRS(v.System(), crs):
 	case v.reader == nil:
-		return nil, fmt.Errorf("%s, but %s has another CRS (%s); option reader=gdal reprojects them", v.Units(on), on.Name, polygons.Title(crs))
+		return nil, notice.Errorf("%s, but %s has another CRS (%s); option reader=gdal reprojects them", v.Units(on), on.Name, polygons.Title(crs))
 	default:
 		ctx := p.file.in.Context
 		window, err := v.reader.WindowOf(ctx, warpOnto(on, "", ""))
@@ -228,7 +228,7 @@ func (p *partner) census() (notice.List, error) {
 		return p.Notices(notice.Of("%v, so it gets no rows; %s", err, v.Units(v.first))), nil
 	}
 	if err == polygons.ErrNoOverlap {
-		err = fmt.Errorf("%w; %s; 'halorun info' shows the size and place of the image", err, v.Units(v.first))
+		err = notice.Errorf("%w; %s; 'halorun info' shows the size and place of the image", err, v.Units(v.first))
 	}
 	if err != nil {
 		return nil, p.blame(err)

@@ -3,7 +3,6 @@ package raster
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"math"
 	"slices"
@@ -46,14 +45,14 @@ func (frames) Frame(func(int) [][]uint32) (pyramid.Frame, error) { return pyrami
 func videoStack(o Output, planes *cascade.Planes) error {
 	s := o.Stack
 	if len(s.Series) > 1 {
-		return errors.New("a video holds one series; choose it with option series=N")
+		return notice.Errorf("a video holds one series; choose it with option series=N")
 	}
 	if slices.ContainsFunc(s.Forms, func(f Output) bool { return frameRows(f) != frameRows(o) }) {
-		return errors.New("the frames of a video must have the same size, bands and type; choose some with option page=N-M")
+		return notice.Errorf("the frames of a video must have the same size, bands and type; choose some with option page=N-M")
 	}
 	for plane, at := range s.Places() {
 		if s.Series != nil && at.T+at.Z+at.C != plane {
-			return errors.New("the frames of a video lie along one axis, and this stack has several; " +
+			return notice.Errorf("the frames of a video lie along one axis, and this stack has several; " +
 				"reduce z with option project=max, and choose channels with option bands")
 		}
 	}
@@ -133,7 +132,7 @@ func (o Output) CheckEncoder(ctx context.Context) (notice.List, error) {
 	}
 	v, _ := o.video()
 	notices, err := v.Check(ctx)
-	return notice.Plain(notices...), err
+	return notice.Quoted(notices...), err
 }
 
 // encodeVideo is Reorder for a video. The encoder needs a file in which it can seek.

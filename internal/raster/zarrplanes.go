@@ -104,7 +104,7 @@ func (s *arraySource) arrange(o Options, each func(int, func(int) error) error) 
 		s.starts, s.Count = append(s.starts, s.Count), s.Count+series.Pages
 	}
 	if s.Count > source.MaxArrayPlanes {
-		return fmt.Errorf("the Zarr has %d planes, more than the limit of %d; choose a part with option series=N", s.Count, source.MaxArrayPlanes)
+		return notice.Errorf("the Zarr has %d planes, more than the limit of %d; choose a part with option series=N", s.Count, source.MaxArrayPlanes)
 	}
 	s.Groups, s.Notices = s.index.Groups, s.index.Notices
 	s.setSeries()

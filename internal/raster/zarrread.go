@@ -3,7 +3,6 @@ package raster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"image"
 	"io"
 	"io/fs"
@@ -197,7 +196,7 @@ func (m *zarrImage) header(page int, cache int64, o Options) (*source.Header, er
 		d := m.decoder(h, p, o)
 		d.Cost.Memory.Full += shared
 		if most := o.MostForChunk(); each > most {
-			return nil, fmt.Errorf("decoding a chunk of this Zarr takes %s of memory, more than the limit of %s; raise option memory, or save the array with smaller chunks",
+			return nil, notice.Errorf("decoding a chunk of this Zarr takes %s of memory, more than the limit of %s; raise option memory, or save the array with smaller chunks",
 				source.Mebibytes(each, true), source.Mebibytes(most, false))
 		}
 		return d, nil
@@ -254,7 +253,7 @@ func (m *zarrImage) layout(p *zarr.Plane) samples.Layout {
 	}
 	l.NotRGB, l.BeginsWithRGB = l.NotRGB || !m.rgb, m.RGB
 	if m.Type != dtype.Uint8 {
-		l.NoRange = fmt.Errorf("a %s of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", m.title(), m.Name)
+		l.NoRange = notice.Errorf("a %s of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", m.title(), m.Name)
 	}
 	return l
 }

@@ -340,7 +340,7 @@ func (d *draft) checkOutput() error {
 		if !p.Stages[p.TableStages()-1].Connects() {
 			colours = "components:by=value,show=colours at the end"
 		}
-		return fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF (option format=tif), .npy or OME-Zarr, "+
+		return notice.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF (option format=tif), .npy or OME-Zarr, "+
 			"or get an image with %s", raster.Named(d.sampleFormat()).Title, colours)
 	}
 	p.Output.FromCode = p.RunsCode()

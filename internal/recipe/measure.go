@@ -103,7 +103,7 @@ func (p *Image) measuringNotices(info raster.Info) (notices notice.List) {
 	}
 	if looksSwapped(p.Input) {
 		notices.Add(notice.Of("IMAGE looks more like labels than LABELS does").
-			Run("if they are swapped, run 'halorun measure IMAGE LABELS TABLE' in this order"))
+			Advise("if they are swapped, run 'halorun measure IMAGE LABELS TABLE' in this order"))
 	}
 	return notices
 }

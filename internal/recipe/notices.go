@@ -12,7 +12,7 @@ import (
 // unusedOptionNotices returns notices about the options of the encoder that the user has given, but
 // that change nothing.
 func (r Recipe) unusedOptionNotices(out raster.Output) (notices notice.List) {
-	add := func(option, why, remedy string) {
+	add := func(option, why string, remedy notice.Text) {
 		notices.Add(notice.Idle.Of("option %s has no effect: %s", option, why).Advise(remedy))
 	}
 	switch {
@@ -51,7 +51,7 @@ func (q Request) strippedProfileNotices(p *Image) notice.List {
 	if !q.Read.Strip || q.Stats || q.isForFeatures() || p.findsObjects || greyed {
 		return nil
 	}
-	what, remedy := "colour profile", "add {} to convert the colours, or option profile=keep"
+	what, remedy := "colour profile", notice.Text("add {} to convert the colours, or option profile=keep")
 	if space.AdobeRGB && len(space.Profile) == 0 {
 		what, remedy = "EXIF that names Adobe RGB", "use {} to convert the colours"
 	} else if q.Read.KeepsProfile() {

@@ -2,7 +2,6 @@ package recipe_test
 
 import (
 	"crypto/sha256"
-	"errors"
 	"reflect"
 	"strings"
 	"testing"
@@ -56,7 +55,7 @@ func FuzzSettings(f *testing.F) {
 		for _, s := range recipe.Settings() {
 			var r, again recipe.Recipe
 			if err := s.Parse(&r, text); err != nil {
-				if e, ok := errors.AsType[*option.Error](err); !ok || e.Name != s.Name || strings.Contains(e.Error(), "\n") {
+				if option.Blamed(err) != s.Name || strings.Contains(err.Error(), "\n") {
 					t.Errorf("%s %q: %v", s.Name, text, err)
 				}
 			} else if own := s.Text(&r); own != "" && (s.Parse(&again, own) != nil || !reflect.DeepEqual(again, r)) {

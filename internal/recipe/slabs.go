@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/regions"
 )
@@ -13,7 +14,7 @@ import (
 // planes that are computed together, one range of rows (a turn) after the other.
 
 // errFlatBlocks returns the error for option block-z on an image without z.
-func errFlatBlocks(why string) error {
+func errFlatBlocks(why notice.Text) error {
 	return option.Errorf("block-z", " needs planes along z, but %s", why)
 }
 
@@ -21,7 +22,7 @@ func errFlatBlocks(why string) error {
 // memory can be estimated.
 func (s *Stack) setOutputZ() error {
 	if s.Input.Series == nil {
-		return errFlatBlocks("the planes of INPUT fit no axes: " + s.Input.NoAxes)
+		return errFlatBlocks("the planes of INPUT fit no axes: " + notice.Quote(s.Input.NoAxes))
 	}
 	if !slices.ContainsFunc(s.Input.Series, func(series metadata.Series) bool { return series.Z.Size > 1 }) {
 		return errFlatBlocks("the job has none; if the axes of INPUT are misnamed, name them with option axes, as in axes=zyx")

@@ -134,7 +134,7 @@ func (q Request) describeStack(info raster.Info, _ raster.Reading) (*Image, erro
 		ofVolumes, err = s.measureVolumes(q.Read)
 	} else if slices.ContainsFunc(chain, kernels.Call.AlongZ) || q.keepsPartners { // a trial call reads a box
 		if err := s.findVolumes(); err != nil {
-			return nil, errNoZ(chain, err.Error())
+			return nil, errNoZ(chain, notice.TextOf(err))
 		}
 		err = s.describeVolumes()
 	}
@@ -142,11 +142,11 @@ func (q Request) describeStack(info raster.Info, _ raster.Reading) (*Image, erro
 		return nil, err
 	}
 	if f := raster.Named(q.Format); s.Volumes != nil && s.Result.Count > 1 && !q.holdsPlanes() {
-		remedy := "as with crop:z=N,planes=1"
+		remedy := notice.Text("as with crop:z=N,planes=1")
 		if s.axis != "" {
 			remedy = "by choosing its planes with option page, option series or option bands"
 		}
-		return nil, fmt.Errorf("the result has %d planes, but Halorun writes only one as %s; write OME-Zarr or TIFF, or keep one, %s",
+		return nil, notice.Errorf("the result has %d planes, but Halorun writes only one as %s; write OME-Zarr or TIFF, or keep one, %s",
 			s.Result.Count, f.Title, remedy)
 	}
 	if q.BlockZ > 0 {

@@ -2,17 +2,17 @@ package recipe
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/recipe/objects"
 	"halorun/internal/table"
 	"halorun/kernels"
 )
 
 // ErrNoLabels means that a job has a table, but its chain finds no objects.
-var ErrNoLabels = errors.New("option table needs the operation components, which finds the objects; add it, as in 'otsu components', or give python or exec returns=labels")
+var ErrNoLabels = notice.Errorf("option table needs the operation components, which finds the objects; add it, as in 'otsu components', or give python or exec returns=labels")
 
 // labelPlacement says how the labels of an image lie on INPUT.
 type labelPlacement struct {

@@ -1,7 +1,6 @@
 package recipe
 
 import (
-	"fmt"
 	"slices"
 
 	"halorun/internal/codec/metadata"
@@ -121,7 +120,7 @@ func (p *Image) GridNotices(ranks int) (notices notice.List) {
 				Advise("a smaller batch keeps more of them busy"))
 		case grid.Batches(&smaller) > calls:
 			notices.Add(notice.Of("%s has only %s for %d ranks, so some will be idle", g.Code.Op, readable.Count(calls, "block"), ranks).
-				Advise(fmt.Sprintf("a smaller block, such as block=%d, keeps more of them busy", smaller.Code.Block)))
+				Advise(notice.Textf("a smaller block, such as block=%d, keeps more of them busy", smaller.Code.Block)))
 		}
 	}
 	return slices.Compact(notices)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/regions"
 	"halorun/kernels"
 )
@@ -40,16 +41,16 @@ func (s *Stack) VolumeOf(plane int) (v *Volume, z int) {
 }
 
 // errNoZ returns the error for a call along z on an image that has no such axis.
-func errNoZ(chain kernels.Chain, why string) error {
+func errNoZ(chain kernels.Chain, why notice.Text) error {
 	call := chain[slices.IndexFunc(chain, kernels.Call.AlongZ)]
 	name := kernels.Short(call.Open())
 	if isProject(call) {
-		return fmt.Errorf("%s combines planes, but %s", name, why)
+		return notice.Errorf("%s combines planes, but %s", name, why)
 	}
 	if call.Def.RunsCode { // its text is long, and may have an assumed result
 		name = call.Def.Name + " with block-z or halo-z"
 	}
-	return fmt.Errorf("%s works along z, but %s", name, why)
+	return notice.Errorf("%s works along z, but %s", name, why)
 }
 
 // findVolumes sets Volumes without their passes, unless a projection has done so. Its error says
@@ -76,7 +77,7 @@ func (s *Stack) findVolumes() error {
 		s.firstVolumes = append(s.firstVolumes, len(s.Volumes))
 	}
 	if !slices.ContainsFunc(s.Volumes, func(v *Volume) bool { return len(v.In) > 1 }) {
-		return errors.New("the job reads no planes along z; leave out option project, or name the axes of INPUT with option axes=zyx")
+		return notice.Errorf("the job reads no planes along z; leave out option project, or name the axes of INPUT with option axes=zyx")
 	}
 	return s.checkVolumes()
 }

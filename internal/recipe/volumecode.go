@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"
 )
@@ -46,7 +47,7 @@ func (s *Stack) tallStage(v *Volume, pass int) kernels.Stage {
 func (p *Image) TrialVolume(in *raster.StackInfo, plane int, chain kernels.Chain) (v *Volume, z metadata.Axis, err error) {
 	s := &Stack{Input: in, Forms: []*Image{p}}
 	if err := s.findVolumes(); err != nil {
-		return nil, z, errNoZ(chain, err.Error())
+		return nil, z, errNoZ(chain, notice.TextOf(err))
 	}
 	v = s.VolumeFrom(plane)
 	if v.Passes, err = p.passes(len(v.In)); err != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"halorun/internal/notice"
 	"halorun/kernels"
 )
 
@@ -33,11 +34,11 @@ func (p *Image) checkTableAlongZ() error {
 	const noOutlines = "GeoJSON cannot hold the objects of a volume; name a .csv or .parquet table"
 	switch {
 	case stage.OverVolume && p.table.outlines && stage.Measures():
-		return errors.New(noOutlines + "; option page=all measures each plane by itself")
+		return notice.Errorf(noOutlines + "; option page=all measures each plane by itself")
 	case stage.OverVolume && p.table.outlines:
 		return errors.New(noOutlines)
 	case !stage.OverVolume && slices.ContainsFunc(later, alongZ):
-		return errors.New("option table cannot describe the objects of single planes if a later operation works along z; " +
+		return notice.Errorf("option table cannot describe the objects of single planes if a later operation works along z; " +
 			"find objects in the volume, as components:connectivity=26 does, or run the later operations in a job of their own")
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 )
 
@@ -98,14 +99,16 @@ type Error struct {
 	Err  error
 }
 
-func (e *Error) Error() string {
-	s := "scratch file"
+func (e *Error) Error() string { return e.Words().String() }
+
+func (e *Error) Words() notice.Text {
+	s := notice.Text("scratch file")
 	if e.Name != "" {
-		s += " " + e.Name
+		s += " " + notice.Quote(e.Name)
 	}
-	s = fmt.Sprintf("%s: %s: %v", s, e.What, e.Err)
+	s = notice.Textf("%s: %s: %v", s, e.What, e.Err)
 	if remedy := files.InodeRemedy(&fs.PathError{Op: e.What, Path: e.Name, Err: e.Err}); remedy != "" {
-		s += remedy + ", or set option scratch-dir"
+		s += notice.Text(remedy) + ", or set option scratch-dir"
 	} else if errors.Is(e.Err, unix.ENOSPC) || errors.Is(e.Err, unix.EDQUOT) || errors.Is(e.Err, unix.EFBIG) {
 		s += "; free space there, allow more memory, or set option scratch-dir"
 	} else if errors.Is(e.Err, fs.ErrNotExist) || errors.Is(e.Err, fs.ErrPermission) {

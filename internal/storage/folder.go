@@ -1,12 +1,12 @@
 package storage
 
 import (
-	"fmt"
 	"iter"
 	"path"
 	"strings"
 
 	"halorun/internal/lazy"
+	"halorun/internal/notice"
 )
 
 // Folder describes an object that consists of many files. Its draft is a folder.
@@ -93,13 +93,18 @@ func (f *Folder) FirstInput(matches func(name string) bool) string {
 
 // Holds is the error for a folder with one of Folder.Inputs.
 func Holds(name, input string) error {
-	return &KeptError{name, "is not replaced: it holds the input " + input + "; choose another name"}
+	return &KeptError{name, "is not replaced: it holds the input " + notice.Quote(input) + "; choose another name"}
 }
 
 // KeptError says why an object that consists of many files cannot have its name.
-type KeptError struct{ Name, Why string }
+type KeptError struct {
+	Name string
+	Why  notice.Text
+}
 
-func (e *KeptError) Error() string { return e.Name + " " + e.Why }
+func (e *KeptError) Error() string { return e.Words().String() }
+
+func (e *KeptError) Words() notice.Text { return notice.Quote(e.Name) + " " + e.Why }
 
 // Exists is the error for a folder that may not be replaced without Folder.Replace.
 func Exists(name string) error {
@@ -108,12 +113,12 @@ func Exists(name string) error {
 
 // Annotated is the error for a folder with an attribute that Folder.Added returns.
 func Annotated(name, entry, attribute string) error {
-	return &KeptError{name, fmt.Sprintf("is not replaced: its %s has the attribute %.40q, which Halorun would not write; remove that, or choose another name", entry, attribute)}
+	return &KeptError{name, notice.Textf("is not replaced: its %s has the attribute %.40q, which Halorun would not write; remove that, or choose another name", entry, attribute)}
 }
 
 // Foreign is the error for a folder with an entry that Folder.Owns refuses.
 func Foreign(name, entry string) error {
-	return &KeptError{name, fmt.Sprintf("is not replaced: it holds %q, which Halorun would not write; move that away, or choose another name", entry)}
+	return &KeptError{name, notice.Textf("is not replaced: it holds %q, which Halorun would not write; move that away, or choose another name", entry)}
 }
 
 // Shape says where the root file of an object lies, as far as its name tells. Only callers know formats.

@@ -3,7 +3,6 @@ package storage
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"iter"
 	"strings"
@@ -117,16 +116,3 @@ type Entry struct {
 	Name   string // within the listed folder
 	Folder bool
 }
-
-// Errorf returns an error that errors.Is takes for kind, and whose text need not repeat that of kind.
-func Errorf(kind error, format string, a ...any) error {
-	return kindError{fmt.Sprintf(format, a...), kind}
-}
-
-type kindError struct {
-	text string
-	kind error
-}
-
-func (e kindError) Error() string { return e.text }
-func (e kindError) Unwrap() error { return e.kind }

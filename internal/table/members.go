@@ -3,6 +3,8 @@ package table
 import (
 	"encoding/json"
 	"slices"
+
+	"halorun/internal/notice"
 )
 
 // Hidden columns travel in lines, but are not among Table.Columns.
@@ -49,7 +51,7 @@ func (p *Properties) ForTable(showsIDs, hasOutlines bool) *Properties {
 
 // DroppedNotices names the members of features that the file will lack. Detections must be set,
 // if the file is GeoJSON.
-func (t *Table) DroppedNotices() (all []string) {
+func (t *Table) DroppedNotices() (all []notice.Text) {
 	hasMaps := slices.ContainsFunc(t.systems, func(crs string) bool { return crs != Pixels })
 	detects := t.Detections == Always || t.Detections == UnlessMap && !hasMaps
 	if _, ok := t.named[hiddenMark+ID]; ok && !detects {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/kernels"
 )
 
@@ -152,6 +153,7 @@ type Array struct {
 	Alpha, HasValid bool
 	Labels          bool
 	Notices         []string
+	Chosen          notice.List `json:"-"` // names the reader, unless the user has
 	// Corrections names the revisions of reading that apply (see recipe.Revisions). Only built-in
 	// readers have any.
 	Corrections []string
@@ -194,6 +196,8 @@ type question struct {
 	Images *Images `json:"images,omitempty"`
 	// Files asks for the JSON of their []Image instead.
 	Files []string `json:"files,omitempty"`
+
+	path string // of the image
 }
 
 // where names the question's place in messages.
@@ -218,7 +222,7 @@ func (r *Reader) Check(ctx context.Context, opens bool) error {
 		_, err = r.Open(ctx, r.Input)
 	}
 	if e, ok := errors.AsType[*Error](err); ok {
-		return &StartError{e.Text}
+		return &StartError{e.Error()}
 	}
 	return err
 }
@@ -231,7 +235,7 @@ func (r *Reader) Open(ctx context.Context, file string) (*Array, error) {
 		return nil, fmt.Errorf("%s needs a library: %s", r.Chosen, missing.Text)
 	}
 	if r.Chosen != "" {
-		a.Notices = slices.Insert(a.Notices, 0, fmt.Sprintf("read as %s, with option reader=%s", r.Chosen, r.Name))
+		a.Chosen.Addf("read as %s, with option reader=%s", r.Chosen, r.Name)
 	}
 	return a, err
 }
@@ -251,7 +255,7 @@ func (r *Reader) askJSON(ctx context.Context, q *question, answer any) error {
 
 // about returns the question about a file. part may be nil.
 func (r *Reader) about(file string, part *Part) *question {
-	q := &question{Name: OwnName(r.Form, file), Part: part, Warp: r.warp, Series: r.series}
+	q := &question{Name: OwnName(r.Form, file), Part: part, Warp: r.warp, Series: r.series, path: file}
 	if r.isRoot(file) {
 		q.Images = r.Images
 	}
@@ -319,9 +323,9 @@ func (r *Reader) ask(ctx context.Context, q *question, room func(n int) []byte) 
 			}
 			c, crashed := errors.AsType[*crash](err)
 			if !crashed {
-				return &Error{Text: s.pool.describe(code, "", err)}
+				return readFailure(ctx, q, s.pool.describe(code, "", err))
 			} else if attempt == attempts {
-				return &Error{Text: s.pool.describe(code, q.where(), err)}
+				return readFailure(ctx, q, s.pool.describe(code, q.where(), err))
 			}
 			s.pool.tellRestart(code, q.where(), c, attempt+1)
 		}

@@ -20,6 +20,7 @@ import (
 	"strings"
 	"sync"
 
+	"halorun/internal/notice"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
@@ -226,7 +227,7 @@ func (p *Pool) compute(ctx context.Context, a *answer) error {
 			case err == nil, ctx.Err() != nil, errors.As(err, new(*StartError)):
 				return err
 			case !crashed:
-				return &Error{Text: p.describe(a.code, a.where(), err), Differs: a.differs}
+				return &Error{Text: notice.Quote(p.describe(a.code, a.where(), err)), Differs: a.differs}
 			case a.code.Op == "python":
 			case c.answered && c.status == 0: // a program may end after any answer
 				continue
@@ -238,7 +239,7 @@ func (p *Pool) compute(ctx context.Context, a *answer) error {
 				c.text = fmt.Sprintf("failed %d times: %s", attempts, c.text)
 			}
 			if failures == attempts || a.blocks[0].Once {
-				return &Error{Text: p.describe(a.code, a.where(), c)}
+				return &Error{Text: notice.Quote(p.describe(a.code, a.where(), c))}
 			}
 			p.tellRestart(a.code, a.where(), c, failures+1)
 		}
@@ -299,16 +300,20 @@ func (p *Pool) Close() {
 // Error says that the code has failed on a call. The first line of its text names the code, the host, the blocks
 // and the reason. A traceback, or the end of the process's stderr, may follow.
 type Error struct {
-	Text    string
-	Differs bool // the result has another type, other bands or, for a whole image, another size than the code names
+	Text    notice.Text
+	Cause   error `json:"-"` // the I/O error behind the failure of a reader, or nil
+	Differs bool  // the result has another type, other bands or, for a whole image, another size than the code names
 }
 
-func (e *Error) Error() string { return e.Text }
+func (e *Error) Error() string        { return e.Text.String() }
+func (e *Error) Unwrap() error        { return e.Cause }
+func (e *Error) Words() notice.Text   { return e.Text }
+func (e *Error) Blamed() notice.Blame { return notice.Blame{Kind: notice.UserCode} }
 
 // Remark adds a text to the first line.
 func (e *Error) Remark(text string) {
-	line, _, _ := strings.Cut(e.Text, "\n")
-	e.Text = line + " (" + text + ")" + e.Text[len(line):]
+	line, _ := e.Text.Cut("\n")
+	e.Text = line + notice.Textf(" (%s)", text) + e.Text[len(line):]
 }
 
 // StartError says that the code cannot run on a host. Its text is like that of an Error.

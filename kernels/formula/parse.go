@@ -11,20 +11,23 @@ import (
 	"unicode/utf8"
 
 	"halorun/internal/lru"
+	"halorun/internal/notice"
 )
 
 // Error is a mistake in a formula.
 type Error struct {
 	At      int    // the character, from 1
 	Rest    string // the beginning of the text from there on
-	Problem string
+	Problem notice.Text
 }
 
-func (e *Error) Error() string {
+func (e *Error) Error() string { return e.Words().String() }
+
+func (e *Error) Words() notice.Text {
 	if e.Rest == "" {
-		return fmt.Sprintf("at character %d, the end: %s", e.At, e.Problem)
+		return notice.Textf("at character %d, the end: %s", e.At, e.Problem)
 	}
-	return fmt.Sprintf("at character %d, %q: %s", e.At, e.Rest, e.Problem)
+	return notice.Textf("at character %d, %q: %s", e.At, e.Rest, e.Problem)
 }
 
 // Parse reads a formula for images with the given number of bands. Its error is an *Error.
@@ -125,7 +128,7 @@ func (p *parser) rest() string { return strings.TrimLeftFunc(p.source[p.to:], un
 func (p *parser) fail(format string, args ...any) {
 	if p.err == nil {
 		rest := fmt.Sprintf("%.16s", p.source[p.from:])
-		p.err = &Error{utf8.RuneCountInString(p.source[:p.from]) + 1, rest, fmt.Sprintf(format, args...)}
+		p.err = &Error{utf8.RuneCountInString(p.source[:p.from]) + 1, rest, notice.Textf(format, args...)}
 	}
 	p.token = ""
 }

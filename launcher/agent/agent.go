@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/machine"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/launcher/control"
 	"halorun/launcher/jobs"
@@ -283,7 +284,7 @@ func (a *agent) start(s *control.Start) {
 			err = a.startRank(s, r, cpus[i])
 		}
 		if err != nil {
-			a.send(&control.Exited{Member: r.Member, Error: err.Error()})
+			a.send(&control.Exited{Member: r.Member, Error: notice.TextOf(err)})
 		}
 	}
 }
@@ -293,7 +294,7 @@ func (a *agent) start(s *control.Start) {
 func checkThreads(ranks, threads int) error {
 	err := machine.CheckThreads(ranks * (machine.RuntimeThreads + threads + 1))
 	if err != nil && ranks > 1 {
-		err = fmt.Errorf("%w, or use fewer ranks (option np)", err)
+		err = notice.Errorf("%w, or use fewer ranks (option np)", err)
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/launcher/control"
 	"halorun/launcher/process"
@@ -164,7 +165,7 @@ func (a *agent) listen(c *child) {
 // rejectRank reports a rank that has sent an invalid message, and closes its stream. Later messages
 // are ignored.
 func (a *agent) rejectRank(c *child, err error) {
-	a.send(&control.Finished{Member: c.member, Status: 1, Message: fmt.Sprintf("sent an invalid message: %v", err)})
+	a.send(&control.Finished{Member: c.member, Status: 1, Message: notice.Textf("sent an invalid message: %v", err)})
 	c.conn.Close()
 	for range c.in.Messages {
 	}

@@ -12,6 +12,7 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/keytls"
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 	"halorun/launcher/process"
 	"halorun/launcher/sent"
@@ -68,7 +69,7 @@ func (a *agent) answerStock(work func(*control.Stock) error) {
 	s.working.Go(func() {
 		answer := new(control.Stock)
 		if err := work(answer); err != nil {
-			answer.Error, answer.Final = err.Error(), errors.As(err, new(*sent.StoreError))
+			answer.Error, answer.Final = notice.TextOf(err), errors.As(err, new(*sent.StoreError))
 		}
 		answer.Complete, answer.Lacks = s.Complete(), s.Lacks()
 		done <- answer

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"sync"
 
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/launcher/control"
 )
@@ -183,7 +184,7 @@ func (m *Membership) Joined() error { return m.conn.Send(&control.Joined{Epoch: 
 // Stuck tells the launcher that this rank cannot continue without another rank. closed says that
 // the other rank has closed their connection. status is the job's exit status if the launcher finds
 // no remedy.
-func (m *Membership) Stuck(rank int, closed bool, status int, message string) error {
+func (m *Membership) Stuck(rank int, closed bool, status int, message notice.Text) error {
 	return m.conn.Send(&control.Stuck{Epoch: m.Epoch, Rank: rank, Closed: closed, Status: status, Message: message})
 }
 
@@ -197,17 +198,11 @@ func (m *Membership) Done(result []byte) error {
 // Fail tells the launcher, instead of Done, that this rank has failed, and with which exit status
 // the job should end (0 means 1). consequence says that another rank's failure caused the error;
 // users then see that failure.
-func (m *Membership) Fail(status int, message string, result []byte, consequence bool) error {
+func (m *Membership) Fail(status int, message notice.Text, result []byte, consequence bool) error {
 	if status == 0 {
 		status = 1
 	}
 	return m.finish(&control.Finished{Status: status, Message: message, Consequence: consequence, Result: result})
-}
-
-// FailUserCode tells the launcher that python or exec has failed on this rank. message names the
-// host, and a traceback may follow its first line.
-func (m *Membership) FailUserCode(status int, message string, result []byte) error {
-	return m.finish(&control.Finished{Status: status, Message: message, UserCode: true, Result: result})
 }
 
 // FailWith tells the launcher that this rank has failed in the way that f describes.

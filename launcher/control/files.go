@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"halorun/internal/notice"
 	"halorun/launcher/sent"
 )
 
@@ -33,12 +34,12 @@ type Stock struct {
 	Busy     bool  `json:"busy"`
 	Progress int64 `json:"progress"` // about the bytes of this work so far; grows unless the work hangs
 
-	Complete bool   `json:"complete"`
-	Lacks    int64  `json:"lacks"`    // bytes
-	Received int64  `json:"received"` // bytes, since the last Fetch
-	Notice   string `json:"notice"`
-	Error    string `json:"error"`
-	Final    bool   `json:"final"` // another source would not help against Error
+	Complete bool        `json:"complete"`
+	Lacks    int64       `json:"lacks"`    // bytes
+	Received int64       `json:"received"` // bytes, since the last Fetch
+	Notice   string      `json:"notice"`
+	Error    notice.Text `json:"error"`
+	Final    bool        `json:"final"` // another source would not help against Error
 }
 
 // Stream is a Link as a stream of bytes.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 )
 
@@ -113,12 +114,12 @@ type Gone struct {
 
 // Stuck says that a member cannot continue without another rank.
 type Stuck struct {
-	Member  uint32 `json:"member"`
-	Epoch   uint32 `json:"epoch"`
-	Rank    int    `json:"rank"`   // the other rank
-	Closed  bool   `json:"closed"` // the other rank has closed the connection, maybe rightly
-	Status  int    `json:"status"` // the job's exit status if there is no remedy
-	Message string `json:"message"`
+	Member  uint32      `json:"member"`
+	Epoch   uint32      `json:"epoch"`
+	Rank    int         `json:"rank"`   // the other rank
+	Closed  bool        `json:"closed"` // the other rank has closed the connection, maybe rightly
+	Status  int         `json:"status"` // the job's exit status if there is no remedy
+	Message notice.Text `json:"message"`
 }
 
 // CutOff says that a member goes on without a store that only its host cannot reach.
@@ -199,15 +200,16 @@ type Line struct {
 
 // Finished says how a member's work in an epoch ended.
 type Finished struct {
-	Member      uint32 `json:"member"`
-	Epoch       uint32 `json:"epoch"`
-	Status      int    `json:"status"` // 0, or the exit status for the job
-	Message     string `json:"message"`
-	Consequence bool   `json:"consequence"` // another rank's failure caused the error
-	UserCode    bool   `json:"user_code"`   // has failed: Message names the host, and a traceback may follow its first line
-	CutOff      bool   `json:"cut_off"`     // only this host cannot reach a store
-	Scratch     bool   `json:"scratch"`     // this host's scratch folder has failed
-	Disk        bool   `json:"disk"`        // a disk or mount has failed, maybe only on this host
+	Member  uint32      `json:"member"`
+	Epoch   uint32      `json:"epoch"`
+	Status  int         `json:"status"` // 0, or the exit status for the job
+	Message notice.Text `json:"message"`
+	notice.Blame
+	Consequence bool `json:"consequence"` // another rank's failure caused the error
+	UserCode    bool `json:"user_code"`   // has failed: Message names the host, and a traceback may follow its first line
+	CutOff      bool `json:"cut_off"`     // only this host cannot reach a store
+	Scratch     bool `json:"scratch"`     // this host's scratch folder has failed
+	Disk        bool `json:"disk"`        // a disk or mount has failed, maybe only on this host
 	// Unseen says that this host no longer finds a file of INPUT that the head may still see.
 	Unseen      bool   `json:"unseen"`
 	Spoiled     bool   `json:"spoiled"` // the job's checkpoints cannot be trusted
@@ -224,7 +226,7 @@ type Exited struct {
 	MaxRSSBytes int64           `json:"max_rss_bytes"`
 	Memory      bool            `json:"memory"` // the kernel killed it because memory ran out
 	Hung        int64           `json:"hung"`   // silence after which the agent killed it, in ns, or 0
-	Error       string          `json:"error"`
+	Error       notice.Text     `json:"error"`
 }
 
 // Joined says that a member is connected to all other members.

@@ -8,10 +8,11 @@
 package engine
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
+
+	"halorun/internal/notice"
 )
 
 // The values of option cluster.
@@ -80,7 +81,7 @@ func Detect(choice string, p Process) (*Cluster, error) {
 	if choice == Auto {
 		return nil, nil
 	}
-	return nil, errors.New(outside[choice] + ", or use option cluster=auto")
+	return nil, notice.Errorf("%s, or use option cluster=auto", outside[choice])
 }
 
 // outside says what to do if the variables of an engine are missing.

@@ -3,7 +3,6 @@ package job
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -69,10 +68,10 @@ func (a *askedJob) computeOne(ctx context.Context, o Request, e folder.Entry) ([
 		<-ctx.Done() // the job fails, and not the image
 		return nil, err
 	case r.State == folder.Failed:
-		return nil, errors.New(r.Reason)
+		return nil, r.Reason.Err()
 	case r.Large: // as in the job of its own that it has without hosts
-		for _, line := range r.Notices.Lines() {
-			a.Log.Info(messages.OneLine(o.Input + ": " + a.Words(line)))
+		for _, line := range r.Notices.In(a.Wording) {
+			a.Log.Info(messages.OneLine(o.Input + ": " + line))
 		}
 	}
 	return a.dispatcher.Take(r)

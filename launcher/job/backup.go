@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"halorun/internal/files"
+	"halorun/internal/notice"
 )
 
 // replaceOutput calls commit, which moves OUTPUT into place. With Request.Backup, it first keeps
@@ -44,7 +45,7 @@ func backUp(name string, old fs.FileInfo) (backup string, isNew bool, err error)
 		if err := duplicate(name, backup, old); err == nil {
 			return backup, true, nil
 		} else if !errors.Is(err, fs.ErrExist) {
-			return "", false, fmt.Errorf("cannot keep the old file as %s: %w; replace it with option overwrite", backup, err)
+			return "", false, notice.Errorf("cannot keep the old file as %s: %w; replace it with option overwrite", backup, err)
 		}
 		backup = fmt.Sprintf("%s.~%d~", name, n)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"halorun/internal/notice"
 	"halorun/launcher"
 	"halorun/launcher/member"
 	"halorun/launcher/observe/messages"
@@ -14,12 +15,12 @@ import (
 type codeWatch struct {
 	hasReader    bool
 	environments *environments
-	warn         func(lines ...string)
+	warn         func(lines ...notice.Text)
 	stopOpening  func() // ends watchOpening; it may be called more than once
 }
 
 func newCodeWatch(o *Request, known *environments) *codeWatch {
-	return &codeWatch{hasReader: o.Read.Reader != nil, environments: known, warn: func(lines ...string) {
+	return &codeWatch{hasReader: o.Read.Reader != nil, environments: known, warn: func(lines ...notice.Text) {
 		for _, line := range lines {
 			o.Log.Warn(messages.OneLine(o.Words(line)))
 		}

@@ -51,7 +51,7 @@
 //
 //   - cmp.Or(context.Cause(ctx), err) reports why the job was stopped, if it was, instead of the
 //     error that followed from stopping it.
-//   - Messages say "option NAME". Request.Words translates that, for example to "--NAME".
+//   - Messages say "option NAME". Request.Wording spells that, for example to "--NAME".
 //
 // The package does not use signals, environment variables, the working folder or standard streams,
 // so one process can run several jobs at once.

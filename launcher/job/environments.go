@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"halorun/internal/notice"
 	"halorun/internal/readable"
 	"halorun/internal/worker"
 )
@@ -74,7 +75,7 @@ func newEnvironments() *environments {
 }
 
 // add notes the latest state of an interpreter. It returns a warning if that shows a new difference, or "".
-func (e *environments) add(p *interpreter) (warning string) {
+func (e *environments) add(p *interpreter) (warning notice.Text) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if i := slices.IndexFunc(e.all, func(o *interpreter) bool { return o.id == p.id }); i >= 0 {
@@ -114,7 +115,7 @@ func (e *environments) add(p *interpreter) (warning string) {
 }
 
 // describeMix returns the warning about two interpreters that differ.
-func describeMix(a, b *interpreter) string {
+func describeMix(a, b *interpreter) notice.Text {
 	const most = 3
 	ofA, ofB := a.versions(), b.versions()
 	names := differing(ofA, ofB)
@@ -132,9 +133,9 @@ func describeMix(a, b *interpreter) string {
 		}
 		return fmt.Sprintf("%s on host %s (%s)", strings.Join(shown, ", "), p.host, p.role)
 	}
-	text := fmt.Sprintf("Python environments differ, so OUTPUT may mix their results: %s, but %s", has(a, ofA), has(b, ofB))
+	text := notice.Textf("Python environments differ, so OUTPUT may mix their results: %s, but %s", has(a, ofA), has(b, ofB))
 	if len(names) > most {
-		text += fmt.Sprintf(", and %s (see option report)", readable.Count(len(names)-most, "more module"))
+		text += notice.Textf(", and %s (see option report)", readable.Count(len(names)-most, "more module"))
 	}
 	if a.earlier {
 		return text + "; for a uniform result, run the job again from the beginning"

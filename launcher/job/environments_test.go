@@ -1,7 +1,6 @@
 package job
 
 import (
-	"errors"
 	"fmt"
 	"testing"
 
@@ -21,7 +20,7 @@ func onHost(host, python string, modules ...string) *interpreter {
 func mustWarn(t *testing.T, e *environments, p *interpreter, facts ...string) {
 	t.Helper()
 	warning := e.add(p)
-	if len(facts) == 0 && warning != "" || len(facts) > 0 && !testfacts.States(errors.New(warning), facts...) {
+	if len(facts) == 0 && warning != "" || len(facts) > 0 && !testfacts.States(warning.Err(), facts...) {
 		t.Errorf("%+v: %q, want %q", p, warning, facts)
 	}
 }

@@ -7,7 +7,9 @@ import (
 	"syscall"
 	"unicode"
 
+	"halorun/internal/files"
 	"halorun/internal/machine"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/secret"
 	"halorun/internal/worker"
@@ -32,11 +34,17 @@ type OptionError struct {
 	Err    error
 }
 
-func (e *OptionError) Error() string {
+func (e *OptionError) Error() string { return e.Words().String() }
+
+func (e *OptionError) Words() notice.Text {
 	if e.Option == "" {
-		return e.Err.Error()
+		return notice.TextOf(e.Err)
 	}
-	return "option " + e.Option + ": " + e.Err.Error()
+	return notice.Textf("option %s: %v", e.Option, e.Err)
+}
+
+func (e *OptionError) Blamed() notice.Blame {
+	return notice.Blame{Kind: notice.Usage, Subject: e.Option}
 }
 
 func (e *OptionError) Unwrap() error { return e.Err }
@@ -45,7 +53,7 @@ func (e *OptionError) Unwrap() error { return e.Err }
 func (e *OptionError) ExitStatus() int { return StatusOptions }
 
 func optionErrorf(option, format string, args ...any) error {
-	return &OptionError{option, fmt.Errorf(format, args...)}
+	return &OptionError{option, notice.Errorf(format, args...)}
 }
 
 // ImagesFailed says that more images failed than allowed.
@@ -106,19 +114,23 @@ func Status(err error) int {
 
 // Message returns err as one line for users, without the queries of URLs. It leaves out the rank if
 // INPUT, OUTPUT or an option is to blame, because any rank would have failed in the same way.
-func Message(err error) string {
-	if failed, ok := errors.AsType[*roster.RankFailed](err); ok && (failed.Status == StatusInput || failed.Status == StatusFailed || failed.Status == StatusOptions) {
-		return secret.Hide(messages.OneLine(failed.Message))
+func Message(err error) notice.Text {
+	text := notice.TextOf(err)
+	if readerTraceback(err) != "" {
+		text, _ = text.Cut(notice.Quote("\n" + readerTraceback(err)))
 	}
-	return secret.Hide(messages.OneLine(strings.TrimSuffix(err.Error(), "\n"+readerTraceback(err))))
+	if failed, ok := errors.AsType[*roster.RankFailed](err); ok && (failed.Status == StatusInput || failed.Status == StatusFailed || failed.Status == StatusOptions) {
+		text = failed.Message
+	}
+	return files.WithLimitRemedy(notice.Text(secret.Hide(messages.OneLine(string(text)))))
 }
 
 // readerTraceback returns the traceback of a reader that has failed in this process, or "".
 func readerTraceback(err error) (lines string) {
 	if e, ok := errors.AsType[*worker.Error](err); ok {
-		_, lines, _ = strings.Cut(e.Text, "\n")
+		_, lines, _ = strings.Cut(e.Error(), "\n")
 	} else if e, ok := errors.AsType[*worker.StartError](err); ok {
-		_, lines, _ = strings.Cut(e.Text, "\n")
+		_, lines, _ = strings.Cut(e.Error(), "\n")
 	}
 	return lines
 }

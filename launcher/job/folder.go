@@ -170,7 +170,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 func (f *folderJob) checkWrite(ctx context.Context) error {
 	probe := f.failedList()
 	if err := f.Store.CheckWrite(ctx, probe, nil); err != nil {
-		return outputError(f.Output, storage.Errorf(err, "%s", strings.TrimPrefix(err.Error(), probe+": ")))
+		return outputError(f.Output, notice.Because(err, "%s", strings.TrimPrefix(err.Error(), probe+": ")))
 	}
 	if f.table == nil {
 		return nil
@@ -212,9 +212,9 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 		q.add(e)
 	}
 	if err != nil && f.Many.FailFast && !q.streams {
-		return &listing.Clash{In: e.In, Why: f.failureReason(err)}
+		return &listing.Clash{In: e.In, Why: failureReason(err)}
 	} else if err != nil {
-		f.tally.fail(e, f.failureReason(err))
+		f.tally.fail(e, notice.BlameOf(err).Kind, failureReason(err))
 	}
 	return nil
 }
@@ -226,7 +226,7 @@ func (f *folderJob) wants(ctx context.Context, l *listPass, e *folder.Entry) boo
 	}
 	err := f.checkEntry(ctx, l, e)
 	if err != nil {
-		f.Log.Error(messages.OneLine(e.In + ": " + f.failureReason(err)))
+		f.Log.Error(messages.OneLine(e.In + ": " + f.Words(failureReason(err))))
 	}
 	return err == nil
 }

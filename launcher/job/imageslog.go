@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"halorun/internal/files"
+	"halorun/internal/notice"
 	"halorun/ranks/folder"
 	"halorun/ranks/sink"
 )
@@ -47,15 +48,12 @@ func createImagesLog(ctx context.Context, name string) (*imagesLog, error) {
 	return &imagesLog{file: file, stop: stop}, nil
 }
 
-func (l *imagesLog) write(r *folder.Record, output string, words func(string) string) {
+func (l *imagesLog) write(r *folder.Record, output string, w notice.Wording) {
 	if l == nil || l.lost != nil {
 		return
 	}
-	notices := r.Notices.Lines()
-	for i, text := range notices {
-		notices[i] = words(text)
-	}
-	b, err := json.Marshal(ImageLine{r.In, r.Page, output, r.State, r.Kind, r.Reason, r.Width, r.Height, r.Bytes, r.Rank, r.Seconds, notices})
+	notices := r.Notices.In(w)
+	b, err := json.Marshal(ImageLine{r.In, r.Page, output, r.State, r.Kind, r.Reason.In(w), r.Width, r.Height, r.Bytes, r.Rank, r.Seconds, notices})
 	if err == nil {
 		_, err = l.file.Write(append(b, '\n'))
 	}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
@@ -66,9 +67,9 @@ func (u *indexUpdate) adoptSamples() error {
 		if given[name] == old[name] {
 			continue
 		}
-		made := "without option " + name
+		made := notice.Textf("without option %s", name)
 		if old[name] != "" {
-			made = "with option " + name + "=" + old[name]
+			made = notice.Textf("with option %s=%s", name, old[name])
 		}
 		return optionErrorf("", "%s was made %s; omit option %s, or replace the index by omitting option update", u.output, made, name)
 	}

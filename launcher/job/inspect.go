@@ -208,21 +208,21 @@ func (s *inspector) withPageRemedy(err error, format string) error {
 		return err
 	}
 	out, whole := raster.Named(format), s.Read.LastPage == 0
-	channels := ""
+	var channels notice.Text
 	if !s.KeepsAll() && pages.Format == "" && whole {
 		channels = "; option keep-all reads channels as bands"
 	}
 	switch {
 	case s.Cuts():
-		err = fmt.Errorf("%s; choose one with option page=N, cut each with option page=all, or combine them with option project=max%s", pages.Count(), channels)
+		err = notice.Errorf("%s; choose one with option page=N, cut each with option page=all, or combine them with option project=max%s", pages.Count(), channels)
 	case (raster.Output{Format: format}).InChunks() && !out.Writes.Stacks:
-		err = fmt.Errorf("%s, but %s holds one%s; choose a page with option page=N, or write OME-Zarr or OME-TIFF", pages.Count(), out.Title, channels)
+		err = notice.Errorf("%s, but %s holds one%s; choose a page with option page=N, or write OME-Zarr or OME-TIFF", pages.Count(), out.Title, channels)
 	case out.Writes.Pages && pages.Format != "":
-		err = fmt.Errorf("%s; keep all planes and channels with option keep-all, or choose one with option page=N", pages.Count())
+		err = notice.Errorf("%s; keep all planes and channels with option keep-all, or choose one with option page=N", pages.Count())
 	case whole && out.HoldsPages() && !out.Writes.Stacks:
-		err = fmt.Errorf("%w, as an animation; option project=max combines them%s", pages, channels)
+		err = notice.Errorf("%w, as an animation; option project=max combines them%s", pages, channels)
 	case whole && !out.Writes.AnyBands && !s.OnlyTable() && !s.Stats:
-		err = fmt.Errorf("%w and a folder as OUTPUT; option project=max combines them%s", pages, channels)
+		err = notice.Errorf("%w and a folder as OUTPUT; option project=max combines them%s", pages, channels)
 	case channels != "":
 		err = fmt.Errorf("%w%s", pages, channels)
 	default:

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/zarr"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/launcher/observe/messages"
@@ -43,7 +44,7 @@ func (o *Request) FindParent(ctx context.Context) (parent *zarr.Parent, format s
 		parent, err = raster.ParentIn(f)
 	}
 	if err != nil {
-		o.Log.Warn(messages.OneLine(o.Words(fmt.Sprintf("OUTPUT %s is not listed among the labels of its image, which cannot be read: %v", o.Output, err))))
+		o.Log.Warn(messages.OneLine(o.Words(notice.Textf("OUTPUT %s is not listed among the labels of its image, which cannot be read: %v", o.Output, err))))
 	}
 	if parent == nil {
 		return nil, o.Format
@@ -51,7 +52,7 @@ func (o *Request) FindParent(ctx context.Context) (parent *zarr.Parent, format s
 
 	own := raster.FormatAmong(parent)
 	if o.Format != "" && o.Format != own {
-		o.Log.Warn(o.Words(fmt.Sprintf("OUTPUT %s is not listed among the labels of its image, which has the format %s; leave out option format", o.Output, own)))
+		o.Log.Warn(o.Words(notice.Textf("OUTPUT %s is not listed among the labels of its image, which has the format %s; leave out option format", o.Output, own)))
 		return nil, o.Format
 	}
 	return parent, own

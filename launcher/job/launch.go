@@ -48,7 +48,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, c launcher.Config) (
 		l.lines.line(rank, host, stream, line)
 	}
 	c.Events = r.event
-	c.Notices = func(text string) { r.Log.Info(r.Words(text)) }
+	c.Notices = func(text string) { r.Log.Info(text) }
 	if c.Fleet != nil {
 		r.Board.FollowHosts(c.Fleet.Hosts)
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
@@ -203,11 +204,11 @@ func (l *listPass) pagesAhead(ctx context.Context, e *folder.Entry) int {
 }
 
 // failureReason returns why an image fails in this process, without the name of its input.
-func (o *Request) failureReason(err error) string {
+func failureReason(err error) notice.Text {
 	if in, ok := errors.AsType[*raster.InputError](err); ok {
 		err = &raster.InputError{Err: in.Err}
 	} else if kept, ok := errors.AsType[*storage.KeptError](err); ok {
 		err = fmt.Errorf("its output %w", kept)
 	}
-	return o.Words(err.Error())
+	return notice.TextOf(err)
 }

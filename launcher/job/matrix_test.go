@@ -68,7 +68,7 @@ func runRow(t *testing.T, dir string, fields []string) []string {
 		t.Errorf("%s runs, but has no plan: %v", fields, unplanned)
 	}
 	if err != nil {
-		log.WriteString(job.Message(err))
+		log.WriteString(job.Message(err).String())
 	}
 	sum := sha256.New()
 	_ = fs.WalkDir(os.DirFS(dir), ".", func(name string, _ fs.DirEntry, _ error) error {

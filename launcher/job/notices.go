@@ -46,7 +46,7 @@ func (o noticeLog) ofInput(l notice.List) {
 
 // log logs a notice about one or several images.
 func (o noticeLog) log(subject string, n notice.Notice) {
-	line := messages.OneLine(subject + ": " + o.Words(n.String()))
+	line := messages.OneLine(subject + ": " + o.Words(n.Words()))
 	if n.Keeping.Option != "" {
 		line += o.AlsoKeeps
 	}
@@ -82,10 +82,10 @@ func (n *notices) add(r *folder.Record) {
 		n.done++
 	}
 	for _, own := range r.Notices {
-		form := fmt.Sprint(own.Kind, cmp.Or(own.Form, own.Fact))
+		form := fmt.Sprint(own.Kind, cmp.Or(own.Form, string(own.Fact)))
 		one := n.known[form]
 		if one != nil && one.last == r { // it must not hide another loss of the same image
-			form, one = own.Fact, n.known[own.Fact]
+			form, one = string(own.Fact), n.known[string(own.Fact)]
 		}
 		switch {
 		case one == nil && len(n.known) == maxNotices:
@@ -128,7 +128,7 @@ func (n *notices) log(o noticeLog) {
 		o.log(subject, one.Notice)
 	}
 	if n.more > 0 {
-		o.Log.Info(o.Words(thousands(n.more) + " more notices about images; option pictures-log writes all of them to a file"))
+		o.Log.Info(thousands(n.more) + o.Words(" more notices about images; option pictures-log writes all of them to a file"))
 	}
 }
 

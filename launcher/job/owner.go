@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"halorun/internal/files"
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/lease"
@@ -190,7 +191,7 @@ func saveIn(held *lease.Lease) func(*jobs.Job, string) error {
 }
 
 func (rec *jobRecord) storeError(err error) error {
-	return fmt.Errorf("option checkpoint-dir: %w", err)
+	return notice.Errorf("option checkpoint-dir: %w", err)
 }
 
 // discardOldHeadDrafts removes the local drafts of the former head, which may wake up and write to

@@ -100,7 +100,7 @@ func logPartnerSidecars(o *Request, all links.Partners, folders, told map[string
 		}
 		for _, text := range (sidecars{store: o.Store, folders: folders}).notices(p.File) {
 			if !told[p.Name+text] {
-				o.Log.Info(o.Words(p.Notices(notice.Notice{Fact: text})[0].String()))
+				o.Log.Info(o.Words(p.Notices(notice.Plain(text)...)[0].Words()))
 			}
 			told[p.Name+text] = true
 		}

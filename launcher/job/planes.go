@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"halorun/internal/lazy"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/rowset"
@@ -80,13 +81,13 @@ func (r *run) reportPlanes(s *recipe.Stack, log *imagesLog, failure error) error
 		line.Notices = in.Notices
 		switch {
 		case failed.Has(one):
-			line.State, line.Kind, line.Reason = folder.Failed, failureKind(failure), r.Words(Message(failure))
+			line.State, line.Kind, line.Reason = folder.Failed, failureKind(failure), Message(failure)
 		case resumed.Has(one):
 			line.State = "resumed"
 		case !finished.Has(one):
 			continue
 		}
-		log.write(line, filepath.Base(r.Output), r.Words)
+		log.write(line, filepath.Base(r.Output), r.Wording)
 	}
 	return log.failure()
 }
@@ -100,7 +101,7 @@ func failedPlanes(in *raster.StackInfo, err error) (planes rowset.Set) {
 	if err == nil {
 		return nil
 	}
-	found := pagesInError().FindStringSubmatch(Message(err))
+	found := pagesInError().FindStringSubmatch(Message(err).String())
 	if found == nil {
 		return nil
 	}
@@ -122,7 +123,7 @@ func failureKind(err error) string {
 	if InUserCode(err) {
 		return folder.CodeFailed
 	}
-	return folder.BadData
+	return folder.KindOf(notice.BlameOf(err).Kind)
 }
 
 // stackNotices returns what the head has found while it described a stack.

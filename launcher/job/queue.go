@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"halorun/internal/notice"
 	"halorun/internal/readable"
 	"halorun/launcher/job/listing"
 	"halorun/ranks/folder"
@@ -111,7 +112,7 @@ func (q *queue) addEntries(ctx context.Context, s selector, name string, entries
 		if !ok || !q.streams && (!clash.Isolated || q.Many.FailFast) {
 			return err
 		}
-		q.tally.fail(entries[0], q.Words(clash.Why))
+		q.tally.fail(entries[0], clash.Kind, clash.Why)
 		return nil
 	}
 	for _, e := range entries {
@@ -140,6 +141,6 @@ func (q *queue) unreadable(path string, err error) error {
 		return err
 	}
 	q.tally.listed.Add(1)
-	q.tally.fail(&folder.Entry{In: path}, unreadableReason(err))
+	q.tally.fail(&folder.Entry{In: path}, notice.IO, notice.Quote(unreadableReason(err)))
 	return nil
 }

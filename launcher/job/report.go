@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"halorun/internal/files"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
@@ -64,7 +65,7 @@ type Report struct {
 	// Resumable says that the job failed, and that its finished work is kept for another attempt.
 	Resumable bool `json:"-"`
 	began     time.Time
-	words     func(string) string
+	wording   notice.Wording
 	ownCounts func() web.Counts
 	processes []process
 	opening   float64 // seconds that the launcher waited for INPUT, which may be a pipe
@@ -139,7 +140,7 @@ type LauncherReport struct {
 func (o *Request) NewReport() *Report {
 	r := &Report{
 		Version: version.Build(), Job: o.ID, Size: len(o.Launch.Placement), BindTo: "none", Ops: []string{}, Ranks: []RankReport{}, Hosts: []HostReport{},
-		Events: []roster.Event{}, began: time.Now(), words: o.Words, ownCounts: o.Store.Remote.Counts, environments: newEnvironments(),
+		Events: []roster.Event{}, began: time.Now(), wording: o.Wording, ownCounts: o.Store.Remote.Counts, environments: newEnvironments(),
 	}
 	r.Input.Path, r.Output.Path, r.With = o.Input, o.Output, partnerReports(o.Read.With)
 	r.Mask = maskReport(o.Read.With, recipe.Blocks{})
@@ -286,10 +287,7 @@ func headOf(l *launcher.Result) []roster.RankResult {
 func (r *Report) End(err error) {
 	r.State, r.ExitStatus, r.Error, r.Traceback = observe.Done, Status(err), "", Traceback(err)
 	if err != nil {
-		r.State, r.Error = observe.Failed, Message(err)
-		if r.words != nil {
-			r.Error = r.words(r.Error)
-		}
+		r.State, r.Error = observe.Failed, Message(err).In(r.wording)
 	}
 	if own, ok := errors.AsType[interface {
 		error

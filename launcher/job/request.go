@@ -11,6 +11,7 @@ import (
 	"halorun/hostfiles"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/machine"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/anywhere"
@@ -105,9 +106,8 @@ type Request struct {
 	Lines func(rank int, host, stream, line, tagged string) error
 	// Suspend gets a function to pause the job. The job continues when the function returns.
 	Suspend <-chan func()
-	// Words translates a message for the user, for example "option quality" to "--quality". nil
-	// leaves messages as they are.
-	Words func(string) string
+	// Wording spells options for the user. nil is notice.Neutral.
+	Wording notice.Wording
 	// AlsoKeeps ends the notices that advise option keep-all.
 	AlsoKeeps string
 
@@ -165,9 +165,6 @@ func (o Request) withDefaults() *Request {
 	}
 	if o.Board == nil {
 		o.Board = observe.NewBoard(observe.Job{ID: o.ID, Run: o.ID})
-	}
-	if o.Words == nil {
-		o.Words = func(text string) string { return text }
 	}
 	if o.Events == nil {
 		o.Events = func(roster.Event) {}
@@ -251,3 +248,6 @@ func (o *Request) pattern(r recipe.Recipe) (*listing.Pattern, error) {
 	p.Tiling.Pyramid = r.Pyramid || r.Read.Reader != nil // so results are TIFFs, which hold whatever a reader gives
 	return p, nil
 }
+
+// Words finishes a message for the user.
+func (o *Request) Words(t notice.Text) string { return t.In(o.Wording) }

@@ -116,7 +116,7 @@ func TestErrors(t *testing.T) {
 		o := job.Request{Input: in, Output: filepath.Join(t.TempDir(), "out.png"), Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 1}}
 		c.change(&o)
 		report, err := job.Run(c.ctx, o)
-		if !c.is(err) || report.ExitStatus != c.status || job.Status(err) != c.status || report.State != observe.Failed || report.Error != job.Message(err) {
+		if !c.is(err) || report.ExitStatus != c.status || job.Status(err) != c.status || report.State != observe.Failed || report.Error != job.Message(err).String() {
 			t.Errorf("%s: %v, status %d, report %+v", name, err, job.Status(err), report)
 		}
 		if entries, _ := os.ReadDir(filepath.Dir(o.Output)); len(entries) > 0 {

@@ -116,8 +116,9 @@ func (s *inspector) findGroup(ctx context.Context, in *inputList) (*listing.Grou
 // sidecars.
 func (in *inputList) stackNotices(files raster.Files, folders map[string]bool) notice.List {
 	var notices []string
+	var gaps notice.List
 	if in.Read.Grid == "" || in.Read.Project == "" { // the tiles of a mosaic lie at their own places
-		notices = listing.GapNotices(files)
+		gaps = notice.Quoted(listing.GapNotices(files)...)
 	}
 	if in.Read.Reader.GroupsFiles() {
 		notices = append(notices, "the files were stacked by their names, whatever their headers say; without option stack or axes in INPUT, the reader sorts them")
@@ -127,7 +128,7 @@ func (in *inputList) stackNotices(files raster.Files, folders map[string]bool) n
 		notices = append(notices, beside.notices(name)...)
 	}
 	slices.Sort(notices)
-	return notice.Plain(slices.Compact(notices)...)
+	return append(gaps, notice.Plain(slices.Compact(notices)...)...)
 }
 
 // findGroups calls found for each group of the files of INPUT.

@@ -3,13 +3,13 @@ package job
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
 	"sync"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/internal/worker"
 	"halorun/launcher"
 	"halorun/launcher/member"
@@ -97,7 +97,7 @@ func (cw *codeWatch) watchOpening(ctx context.Context) {
 }
 
 // add takes the news of a rank, and returns a line for each of its calls that is newly stuck.
-func (w *stuckWatch) add(rank int, host string, news member.Pacing) (lines []string) {
+func (w *stuckWatch) add(rank int, host string, news member.Pacing) (lines []notice.Text) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	before, now := w.ranks[rank], &rankPace{Pacing: news, host: host}
@@ -120,7 +120,7 @@ func (w *stuckWatch) countNamed() (n int) {
 }
 
 // last returns lines for the calls that were stuck when the job was stopped.
-func (w *stuckWatch) last() (lines []string) {
+func (w *stuckWatch) last() (lines []notice.Text) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, rank := range slices.Sorted(maps.Keys(w.ranks)) {
@@ -130,8 +130,8 @@ func (w *stuckWatch) last() (lines []string) {
 }
 
 // stuck returns a line for each stuck call of a rank that has taken at least some time, by its place.
-func (w *stuckWatch) stuck(rank int, least time.Duration) map[string]string {
-	lines, of := make(map[string]string), w.ranks[rank]
+func (w *stuckWatch) stuck(rank int, least time.Duration) map[string]notice.Text {
+	lines, of := make(map[string]notice.Text), w.ranks[rank]
 	for _, p := range of.Paces {
 		for _, call := range p.Running {
 			if call.Took < least {
@@ -141,13 +141,13 @@ func (w *stuckWatch) stuck(rank int, least time.Duration) map[string]string {
 			if baseline.Done == 0 || call.Took < max(overMean*baseline.Sum/time.Duration(baseline.Done), overLongest*baseline.Longest) {
 				continue
 			}
-			remedy := "add timeout= to the operation"
+			remedy := notice.Text("add timeout= to the operation")
 			if p.Reader {
 				remedy = "add :timeout= to option reader"
 			}
 			const text = "%s on %s%s: %s has waited for %v, while others took at most %v; to try such a call again, %s"
 			who, longest := roster.RankLabel(rank), max(baseline.Longest, 100*time.Millisecond)
-			lines[p.Code+call.Where] = fmt.Sprintf(text, p.Code, of.host, call.Where, who, call.Took.Round(time.Second), longest, remedy)
+			lines[p.Code+call.Where] = notice.Textf(text, p.Code, of.host, call.Where, who, call.Took.Round(time.Second), longest, remedy)
 		}
 	}
 	return lines

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"errors"
 	"testing"
 	"time"
 
@@ -37,7 +36,7 @@ func TestStuckCalls(t *testing.T) {
 		lines := append(w.add(7, "vm3", news), w.add(7, "vm3", news)...)
 		if len(lines) > 1 || (len(lines) == 1) != c.named || (len(w.last()) == 1) != c.atEnd {
 			t.Errorf("%s: %q, and at the end %q", name, lines, w.last())
-		} else if c.named && !testfacts.States(errors.New(lines[0]), "y=640", "7", "vm3", "timeout=") {
+		} else if c.named && !testfacts.States(lines[0].Err(), "y=640", "7", "vm3", "timeout=") {
 			t.Errorf("%s: %q", name, lines)
 		}
 	}

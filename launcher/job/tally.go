@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"halorun/internal/files"
+	"halorun/internal/notice"
 	"halorun/internal/pathmap"
 	"halorun/internal/recipe"
 	"halorun/internal/secret"
@@ -51,11 +53,12 @@ type collector interface {
 type failure struct{ in, reason string }
 
 // failureOf returns an image's failure. For a page, the reason includes its number.
-func failureOf(r *folder.Record) failure {
+func failureOf(r *folder.Record, w notice.Wording) failure {
+	reason := files.WithLimitRemedy(r.Reason).In(w)
 	if r.Page > 0 {
-		return failure{r.In, fmt.Sprintf("page %d: %s", r.Page, r.Reason)}
+		return failure{r.In, fmt.Sprintf("page %d: %s", r.Page, reason)}
 	}
-	return failure{r.In, r.Reason}
+	return failure{r.In, reason}
 }
 
 // ImagesReport counts the images in a report.
@@ -82,7 +85,6 @@ func (t *tally) follow(d *folder.Dispatcher) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, r := range d.Recorded() {
-		t.translate(r)
 		switch r.State {
 		case folder.Done:
 			t.done++
@@ -109,16 +111,9 @@ func (t *tally) addBytes(r *folder.Record) {
 	}
 }
 
-// translate replaces the names of options in the reason of a failure by those that the user knows.
-func (t *tally) translate(r *folder.Record) {
-	if r.Traceback == "" { // the text of an exception is the user's
-		r.Reason = t.Words(r.Reason)
-	}
-}
-
 // failed adds a failure and logs it. The caller holds the lock.
 func (t *tally) failed(r *folder.Record) {
-	f := failureOf(r)
+	f := failureOf(r, t.Wording)
 	t.failures = append(t.failures, f)
 	if r.Paged {
 		t.final++
@@ -141,8 +136,8 @@ func (t *tally) logTraceback(text string) {
 func (f failure) line() string { return messages.OneLine(f.in + ": " + f.reason) }
 
 // fail adds the failure of an image that no rank will get.
-func (t *tally) fail(e *folder.Entry, reason string) {
-	r := &folder.Record{In: e.In, Page: e.Page, State: folder.Failed, Kind: folder.BadData, Reason: reason}
+func (t *tally) fail(e *folder.Entry, kind notice.Fault, reason notice.Text) {
+	r := &folder.Record{In: e.In, Page: e.Page, State: folder.Failed, Kind: folder.KindOf(kind), Reason: reason}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.failed(r)
@@ -153,7 +148,6 @@ func (t *tally) fail(e *folder.Entry, reason string) {
 func (t *tally) resume(r *folder.Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.translate(r)
 	if r.State == folder.Failed {
 		t.failed(r)
 	} else {
@@ -176,7 +170,7 @@ func (t *tally) forward(r *folder.Record) {
 	if r.State == folder.Done || !t.Many.Update { // an earlier update has shown the others
 		t.notices.add(r)
 	}
-	t.imagesLog.write(r, output, t.Words)
+	t.imagesLog.write(r, output, t.Wording)
 }
 
 // ended returns how many images are done, and how many are done or have failed.

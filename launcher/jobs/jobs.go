@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"halorun/internal/files"
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/launcher/sent"
@@ -142,7 +143,7 @@ func Root() (string, error) {
 	}
 	home, err := homeFolder()
 	if err != nil {
-		return "", fmt.Errorf("no folder for checkpoints: %w; set option checkpoint-dir", err)
+		return "", notice.Errorf("no folder for checkpoints: %w; set option checkpoint-dir", err)
 	}
 	return filepath.Join(home, ".local", "state", "halorun", "jobs"), nil
 }

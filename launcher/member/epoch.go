@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"halorun/comm"
+	"halorun/internal/notice"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
 	"halorun/ranks"
@@ -42,7 +43,7 @@ func (work *rankWork) epoch(self *client.Rank, m *client.Membership, quit func(e
 			if lost.Op == comm.JoinWith && work.manyImages == nil { // a job with many images has started long ago
 				status = control.StatusStart
 			}
-			_ = m.Stuck(lost.Rank, errors.Is(lost, comm.ErrLost), status, lost.Error()) // an error means that the agent is gone
+			_ = m.Stuck(lost.Rank, errors.Is(lost, comm.ErrLost), status, notice.TextOf(lost)) // an error means that the agent is gone
 		},
 	}
 }

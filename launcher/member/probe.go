@@ -10,6 +10,7 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/machine"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/kernels"
 	"halorun/launcher/client"
@@ -54,7 +55,7 @@ func probeMain(ctx context.Context) error {
 	}
 	result, _ := json.Marshal(p)
 	if err != nil {
-		return self.Fail(control.StatusStart, err.Error(), result, causedByOtherRank(err))
+		return self.Fail(control.StatusStart, notice.TextOf(err), result, causedByOtherRank(err))
 	}
 	return self.Done(result)
 }

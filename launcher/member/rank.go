@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"halorun/comm"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
@@ -149,15 +150,19 @@ func sendDrained(self *client.Rank, work *rankWork) {
 // sendFailure tells the launcher that this rank has failed with err, and returns only the error of
 // sending. result is the rank's result so far as JSON, or nil.
 func sendFailure(epoch *client.Membership, err error, result []byte) error {
+	words := func(err error) notice.Text { return notice.Text(secret.Hide(string(notice.TextOf(err)))) }
+	inUserCode := func(status int, err error) error {
+		return epoch.FailWith(control.Finished{Status: status, Message: words(err), Blame: notice.BlameOf(err), UserCode: true, Result: result})
+	}
 	if e, ok := errors.AsType[*worker.StartError](err); ok {
-		return epoch.FailUserCode(control.StatusStart, secret.Hide(e.Error()), result)
+		return inUserCode(control.StatusStart, e)
 	}
 	onDisk := ranks.IsDiskFault(err) && exitStatus(err) != control.StatusStart
 	if e, ok := errors.AsType[*worker.Error](err); ok && !onDisk {
 		if exitStatus(err) == control.StatusInput { // a reader has failed
-			return epoch.FailUserCode(control.StatusInput, secret.Hide(Cause(err).Error()), result)
+			return inUserCode(control.StatusInput, Cause(err))
 		}
-		return epoch.FailUserCode(control.StatusFailed, secret.Hide(e.Error()), result)
+		return inUserCode(control.StatusFailed, e)
 	}
 	if e, ok := errors.AsType[*worker.PartnerError](err); ok {
 		err = &recipe.UsageError{Err: e}
@@ -169,7 +174,7 @@ func sendFailure(epoch *client.Membership, err error, result []byte) error {
 		prefix = "host " + epoch.Host + ": "
 	}
 	return epoch.FailWith(control.Finished{
-		Status: exitStatus(err), Message: prefix + secret.Hide(Cause(err).Error()), Result: result,
+		Status: exitStatus(err), Message: notice.Quote(prefix) + words(Cause(err)), Blame: notice.BlameOf(err), Result: result,
 		Consequence: causedByOtherRank(err), UserCode: errors.As(err, new(*worker.Error)),
 		CutOff: errors.Is(err, storage.ErrCutOff), Scratch: inScratch, Disk: onDisk,
 		Spoiled: errors.Is(err, ranks.ErrTwoVersions), Unseen: unseen && !storage.IsAddress(file.Name),

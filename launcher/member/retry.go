@@ -164,7 +164,7 @@ func (r *retryingWorkers) retry(ctx context.Context, c call, results [][]byte, f
 		return o.Results, o.Error // this host's error would hide the real one
 	}
 	if e, ok := errors.AsType[*worker.Error](failure); ok && o.host != "" && o.host != r.self.Host {
-		e.Text = line + " (it also fails on " + o.host + ")" + e.Text[len(line):]
+		e.Remark("it also fails on " + o.host)
 	}
 	return o.Results, failure
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"halorun/comm"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/traffic"
 	"halorun/launcher/client"
@@ -56,7 +57,7 @@ func trafficMain(ctx context.Context) error {
 func standBy(self *client.Rank) error {
 	for {
 		if err := self.Fence(self.Context()); err != nil {
-			return self.Fail(control.StatusStart, err.Error(), nil, true)
+			return self.Fail(control.StatusStart, notice.TextOf(err), nil, true)
 		}
 		if _, err := self.Get(self.Context(), joinedKey); err == nil {
 			return self.Done(nil)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/internal/readable"
 )
 
@@ -165,6 +166,6 @@ func (r *Roster) refuse(h *host, err error) {
 	if h.arrival.fresh {
 		r.dismiss(h, err.Error())
 	}
-	r.do(Event{Time: r.now, Kind: HostRefused, Cause: causeOf(err), Rank: AgentRank, Host: h.Name, What: OfHost(h.Host, err).Error(), Action: "it does not join"})
+	r.do(Event{Time: r.now, Kind: HostRefused, Cause: causeOf(err), Rank: AgentRank, Host: h.Name, What: OfHost(h.Host, err).Error(), Words: notice.TextOf(OfHost(h.Host, err)), Action: "it does not join"})
 	r.endArrival(h, err)
 }

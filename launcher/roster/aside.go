@@ -4,8 +4,8 @@ import (
 	"errors"
 	"math/bits"
 	"slices"
-	"strings"
 
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 )
 
@@ -156,17 +156,17 @@ func (r *Roster) giveUp(m *member, f *control.Finished) bool {
 }
 
 // whyFailed returns a member's message without its host and without a reader's traceback.
-func whyFailed(m *member, f *control.Finished) string {
-	line, _, _ := strings.Cut(f.Message, "\n")
-	return strings.TrimPrefix(line, "host "+m.Label+": ")
+func whyFailed(m *member, f *control.Finished) notice.Text {
+	line, _ := f.Message.Cut("\n")
+	return line.Without("host " + m.Label + ": ")
 }
 
 // abandon sets a host aside without waiting for its work.
-func (r *Roster) abandon(h *host, cause Cause, why string) {
+func (r *Roster) abandon(h *host, cause Cause, why notice.Text) {
 	h.barred = true
 	how := "is set aside: " + why
 	if h.Name != h.label { // one machine has several names
-		how = "(" + h.Name + ") " + how
+		how = notice.Textf("(%s) %s", h.Name, how)
 	}
 	Disconnected{Host: h.id, Cause: cause, How: how}.apply(r)
 	r.endRecall(h)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 )
 
@@ -64,8 +65,10 @@ type StartError struct {
 	Err  error
 }
 
-func (e *StartError) Error() string {
-	text := fmt.Sprintf("start %s: %v", process(e.Rank, e.Host), e.Err)
+func (e *StartError) Error() string { return e.Words().String() }
+
+func (e *StartError) Words() notice.Text {
+	text := notice.Textf("start %s: %v", process(e.Rank, e.Host), e.Err)
 	if e.Rank != AgentRank && errors.As(e.Err, new(*control.NoAnswer)) {
 		text += "; on a busy host, raise option launch-timeout"
 	}
@@ -79,19 +82,22 @@ type RankFailed struct {
 	Rank    int
 	Host    string
 	Status  int // the exit status that it asks for; never 0
-	Message string
+	Message notice.Text
+	notice.Blame
 	Spoiled bool // the job's checkpoints cannot be trusted
 
 	UserCode  bool   // python or exec has failed; Message names the host
 	Traceback string // of UserCode; several lines, or ""
 }
 
-func (e *RankFailed) Error() string {
+func (e *RankFailed) Error() string { return e.Words().String() }
+
+func (e *RankFailed) Words() notice.Text {
 	if e.UserCode {
 		return e.Message
 	}
 	who := process(e.Rank, e.Host) + ": "
-	return who + strings.TrimPrefix(e.Message, who) // the message may already begin with it
+	return notice.Quote(who) + e.Message.Without(who) // the message may already begin with it
 }
 
 // RankDied says that a rank or an agent ended before its work was done.
@@ -99,14 +105,16 @@ type RankDied struct {
 	Rank  int // or AgentRank, or HeadRank
 	Host  string
 	Cause Cause
-	How   string // the rest of the sentence, such as "was killed by SIGSEGV"
+	How   notice.Text // the rest of the sentence, such as "was killed by SIGSEGV"
 }
 
-func (e *RankDied) Error() string {
+func (e *RankDied) Error() string { return e.Words().String() }
+
+func (e *RankDied) Words() notice.Text {
 	if e.Rank == AgentRank {
-		return "host " + e.Host + " " + e.How
+		return notice.Textf("host %s %s", e.Host, e.How)
 	}
-	return process(e.Rank, e.Host) + " " + e.How
+	return notice.Textf("%s %s", process(e.Rank, e.Host), e.How)
 }
 
 // tooOften says that a rank was lost after it had used up its restarts.
@@ -116,8 +124,10 @@ type tooOften struct {
 	restarts int
 }
 
-func (e *tooOften) Error() string {
-	return fmt.Sprintf("%v; %s had already been replaced %d times (option max-restarts)", e.err, RankLabel(e.rank), e.restarts)
+func (e *tooOften) Error() string { return e.Words().String() }
+
+func (e *tooOften) Words() notice.Text {
+	return notice.Textf("%v; %s had already been replaced %d times (option max-restarts)", e.err, RankLabel(e.rank), e.restarts)
 }
 
 func (e *tooOften) Unwrap() error { return e.err }
@@ -129,7 +139,7 @@ func howOf(err error) string {
 		if died.Rank == AgentRank {
 			return fmt.Sprintf("ran on host %s, which %s", died.Host, died.How)
 		}
-		return died.How
+		return died.How.String()
 	}
 	return err.Error()
 }
@@ -165,7 +175,7 @@ func OfHost(h hostfiles.Host, err error) error {
 		return err
 	}
 	if died, ok := err.(*RankDied); ok && died.Rank == AgentRank {
-		err = errors.New("it " + strings.TrimSuffix(died.How, "."))
+		err = notice.Text("it " + strings.TrimSuffix(string(died.How), ".")).Err()
 	}
 	return &HostError{Host: h.Name, Err: err}
 }

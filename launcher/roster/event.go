@@ -1,8 +1,11 @@
 package roster
 
 import (
+	"cmp"
 	"strings"
 	"time"
+
+	"halorun/internal/notice"
 )
 
 // Kind is what an event means for the job, as one word for programs.
@@ -36,11 +39,16 @@ type Event struct {
 	Host   string    `json:"host"`
 	What   string    `json:"what"`
 	Action string    `json:"action"` // what the launcher did about it
+
+	Words notice.Text `json:"-"` // of What, if that is an error
 }
 
 // String returns what happened and what follows, on one line.
-func (e Event) String() string {
-	text := strings.TrimSpace(e.What)
+func (e Event) String() string { return e.In(notice.Neutral) }
+
+// In is String in a wording.
+func (e Event) In(w notice.Wording) string {
+	text := strings.TrimSpace(cmp.Or(e.Words.In(w), e.What))
 	if e.Action != "" {
 		text += "; " + e.Action
 	}

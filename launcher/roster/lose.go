@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 )
 
@@ -147,7 +148,7 @@ func (r *Roster) breakEpoch(m *member, err error) {
 func (r *Roster) reportLoss(s *seat, kind Kind, action string) {
 	if l := s.lost; l != nil && !l.told {
 		l.told = true
-		r.do(Event{Time: l.at, Kind: kind, Cause: causeOf(l.err), Member: l.Member, Rank: l.Rank, Host: l.Label, What: l.err.Error(), Action: action})
+		r.do(Event{Time: l.at, Kind: kind, Cause: causeOf(l.err), Member: l.Member, Rank: l.Rank, Host: l.Label, What: l.err.Error(), Words: notice.TextOf(l.err), Action: action})
 	}
 }
 
@@ -182,5 +183,5 @@ func (r *Roster) failed(m *member, err error, consequence bool) {
 	default:
 		return
 	}
-	r.do(Event{Time: r.now, Kind: JobFailed, Cause: causeOf(err), Member: m.Member, Rank: m.Rank, Host: m.Label, What: err.Error(), Action: "the job ends"})
+	r.do(Event{Time: r.now, Kind: JobFailed, Cause: causeOf(err), Member: m.Member, Rank: m.Rank, Host: m.Label, What: err.Error(), Words: notice.TextOf(err), Action: "the job ends"})
 }

@@ -2,12 +2,11 @@ package roster
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"strings"
 	"syscall"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 )
 
@@ -21,7 +20,7 @@ func (in Received) apply(r *Roster) {
 
 // Invalid returns the loss of an agent that has broken the protocol.
 func Invalid(host int, why error) Disconnected {
-	return Disconnected{host, Nonsense, fmt.Sprintf("is lost: its agent sent an invalid message: %v", why)}
+	return Disconnected{host, Nonsense, notice.Textf("is lost: its agent sent an invalid message: %v", why)}
 }
 
 // receive returns an error if the message is invalid.
@@ -122,9 +121,10 @@ func (r *Roster) hasFinished(m *member, f *control.Finished) {
 	m.seat.Result, m.seat.MaxRSSBytes = f.Result, max(m.seat.MaxRSSBytes, f.MaxRSSBytes)
 	r.progressed(m, f.Result)
 	if f.Status != 0 {
-		err := &RankFailed{Rank: m.Rank, Host: m.Label, Status: f.Status, Message: f.Message, Spoiled: f.Spoiled, UserCode: f.UserCode}
+		err := &RankFailed{Rank: m.Rank, Host: m.Label, Status: f.Status, Message: f.Message, Blame: f.Blame, Spoiled: f.Spoiled, UserCode: f.UserCode}
 		if f.UserCode {
-			err.Message, err.Traceback, _ = strings.Cut(f.Message, "\n")
+			line, rest := f.Message.Cut("\n")
+			err.Message, err.Traceback = line, rest.String()
 		}
 		if f.Status == control.StatusStart && f.UserCode && r.standsInForAll(m) {
 			err.Status, err.Message = control.StatusRanks, "no host is left, and the head cannot take over: "+err.Message
@@ -152,13 +152,13 @@ func (r *Roster) hasExited(m *member, x *control.Exited) {
 	}
 	switch {
 	case x.Error != "":
-		r.notStarted(m, errors.New(x.Error))
+		r.notStarted(m, x.Error.Err())
 	case m.has[finished] && !e.broken:
 		// Its result counts, not how the process exited.
 	case !m.attached:
 		r.notStarted(m, fmt.Errorf("the process %s", how))
 	default:
 		e.starved = e.starved || x.Memory && r.config.MaxRestarts > 0
-		r.lose(m, &RankDied{Rank: m.Rank, Host: m.Label, Cause: cause, How: how})
+		r.lose(m, &RankDied{Rank: m.Rank, Host: m.Label, Cause: cause, How: notice.Quote(how)})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 )
 
@@ -235,5 +236,5 @@ func (r *Roster) hostEvent(kind Kind, h *host, what, action string) {
 
 // hostFailure reports what follows from the error of a host.
 func (r *Roster) hostFailure(kind Kind, h *host, err error, action string) {
-	r.do(Event{Time: r.now, Kind: kind, Cause: causeOf(err), Rank: AgentRank, Host: h.Name, What: err.Error(), Action: action})
+	r.do(Event{Time: r.now, Kind: kind, Cause: causeOf(err), Rank: AgentRank, Host: h.Name, What: err.Error(), Words: notice.TextOf(err), Action: action})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 )
 
@@ -35,7 +36,7 @@ func (r *Roster) stalled(m *member, s *control.Stalled) {
 	switch {
 	case replaceable && !r.hangs(r.hosts.head) && r.hasFewSuspects() && r.config.MaxRestarts > 0:
 		r.suspects++
-		r.abandon(h, Failed, why)
+		r.abandon(h, Failed, notice.Quote(why))
 	case !h.stall.told:
 		h.stall.told = true
 		r.do(Event{

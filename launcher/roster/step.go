@@ -2,6 +2,7 @@ package roster
 
 import (
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 )
 
@@ -23,7 +24,7 @@ type (
 	Disconnected struct {
 		Host  int
 		Cause Cause
-		How   string // the rest of a sentence that begins with the host
+		How   notice.Text // the rest of a sentence that begins with the host
 	}
 	// Reached answers Reach.
 	Reached struct {

@@ -2,7 +2,6 @@ package roster
 
 import (
 	"cmp"
-	"errors"
 	"time"
 
 	"halorun/launcher/control"
@@ -49,9 +48,9 @@ func (r *Roster) resolveStuck() {
 	by, about, text := first.by, first.about, first.message.Message
 	switch {
 	case by.seat.arriving:
-		r.refuse(by.host, errors.New(text))
+		r.refuse(by.host, text.Err())
 	case about != nil && about.seat.arriving:
-		r.refuse(about.host, errors.New(text))
+		r.refuse(about.host, text.Err())
 	case r.config.MaxRestarts == 0 || about == nil || e.number == firstEpoch && !e.allHave(joined):
 		// The ranks have never been connected: users must correct the network first.
 		r.failed(by, &RankFailed{Rank: by.Rank, Host: by.Label, Status: first.message.Status, Message: text}, false)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"halorun/internal/files"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/readable"
 )
@@ -106,8 +107,10 @@ func (j *jobFolder) evict(bytes int64) error {
 // StoreError says that a host cannot keep the files, wherever they come from.
 type StoreError struct{ Err error }
 
-func (e *StoreError) Error() string {
-	return fmt.Sprintf("cannot store the files of option send or option python-env: %v; %s", e.Err, storeRemedy)
+func (e *StoreError) Error() string { return e.Words().String() }
+
+func (e *StoreError) Words() notice.Text {
+	return notice.Textf("cannot store the files of option send or option python-env: %v; %s", e.Err, storeRemedy)
 }
 
 const storeRemedy = "free some space, or set XDG_CACHE_HOME on the host to another folder"

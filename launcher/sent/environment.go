@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/pythonenv"
 	"halorun/internal/sleep"
@@ -85,7 +86,7 @@ func (c *Copy) Unpack() (err error) {
 		err = fmt.Errorf("cannot unpack it into %s: %w; %s", filepath.Dir(name), errno, storeRemedy)
 	}
 	if err != nil {
-		return fmt.Errorf("option python-env %s: %w", filepath.Base(c.Environment.Path), cmp.Or(context.Cause(c.meter.ctx), err))
+		return notice.Errorf("option python-env %s: %w", filepath.Base(c.Environment.Path), cmp.Or(context.Cause(c.meter.ctx), err))
 	}
 	return nil
 }

@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"halorun/internal/notice"
 )
 
 // A receiver writes a list of indexes of Set.Files as JSON, and the sender answers with the content of those files.
@@ -23,6 +25,8 @@ func (c *Copy) Serve(conn io.ReadWriter) error { return c.serve(conn, c.root) }
 
 // ReadError says that a sender cannot read a file.
 type ReadError struct{ error }
+
+func (e *ReadError) Unwrap() error { return e.error }
 
 func (s *Set) serve(conn io.ReadWriter, root string) error {
 	requests, to := json.NewDecoder(conn), bufio.NewWriterSize(conn, piece)
@@ -48,7 +52,7 @@ func (s *Set) serve(conn io.ReadWriter, root string) error {
 func (f File) send(to io.Writer, root string) error {
 	file, err := os.Open(root + f.Path)
 	if err != nil {
-		return fmt.Errorf("option send: %w", err)
+		return notice.Errorf("option send: %w", err)
 	}
 	defer file.Close()
 	// With its ReadFrom, a bufio.Writer would pass large reads on to that of a connection.

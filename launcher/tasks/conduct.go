@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/internal/readable"
 	"halorun/launcher/control"
 	"halorun/launcher/join"
@@ -47,7 +48,7 @@ func (c *Conductor) Gather(ctx context.Context, partly bool) error {
 	}
 	in, err := c.listen()
 	if err != nil {
-		return &Error{control.StatusStart, "listen for the other tasks: " + err.Error()}
+		return &Error{control.StatusStart, "listen for the other tasks: " + notice.TextOf(err)}
 	}
 	go (&join.Server{Key: in.Key, Version: c.Version, Accepted: c.accept, Refused: func(from string, why error) {
 		c.Warn(fmt.Sprintf("host %s cannot join: %v", from, why))
@@ -70,7 +71,7 @@ func (c *Conductor) Gather(ctx context.Context, partly bool) error {
 	case errors.Is(err, context.DeadlineExceeded): // PMI does not say who is missing
 		return c.timedOut(fmt.Sprintf("some of the %d tasks", c.Count))
 	case err != nil:
-		return &Error{control.StatusStart, err.Error()}
+		return &Error{control.StatusStart, notice.TextOf(err)}
 	}
 	return c.check(partly)
 }
@@ -101,7 +102,7 @@ func (c *Conductor) check(partly bool) error {
 }
 
 func (c *Config) timedOut(who string) error {
-	return &Error{control.StatusStart, fmt.Sprintf("%s did not arrive within %v (option launch-timeout); %s", who, c.Wait, c.Rendezvous.Remedy())}
+	return &Error{control.StatusStart, notice.Textf("%s did not arrive within %v (option launch-timeout); %s", who, c.Wait, c.Rendezvous.Remedy())}
 }
 
 // accept handles a connection whose other end has the key.
@@ -150,7 +151,7 @@ func (c *Conductor) enter(s *session) {
 	case c.status != nil:
 		s.send(order{Exit: c.status})
 	case c.gathered && err != nil:
-		s.send(order{Exit: new(control.StatusUsage), Why: err.Error()})
+		s.send(order{Exit: new(control.StatusUsage), Why: notice.TextOf(err)})
 	case c.gathered:
 		c.sessions[s.index] = s
 		go func() {

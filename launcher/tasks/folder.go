@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"halorun/internal/files"
+	"halorun/internal/notice"
 )
 
 // Folder is a Rendezvous through a file in a folder that all tasks see.
@@ -33,7 +34,7 @@ func (f Folder) path() string { return filepath.Join(f.Dir, url.PathEscape(f.Gro
 
 func (f Folder) Announce(_ context.Context, in Invitation) error {
 	if err := f.write(in); err != nil {
-		return fmt.Errorf("write the address of task 0: %w; name another folder with option rendezvous", err)
+		return notice.Errorf("write the address of task 0: %w; name another folder with option rendezvous", err)
 	}
 	go f.prune()
 	return nil
@@ -89,6 +90,6 @@ func (f Folder) Find(context.Context) (in Invitation, err error) {
 	return in, json.NewDecoder(io.LimitReader(file, 1<<16)).Decode(&in)
 }
 
-func (f Folder) Remedy() string {
-	return fmt.Sprintf("check that all tasks run this command, see the same folder %s (option rendezvous), and can connect to task 0", f.Dir)
+func (f Folder) Remedy() notice.Text {
+	return notice.Textf("check that all tasks run this command, see the same folder %s (option rendezvous), and can connect to task 0", f.Dir)
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 	"halorun/launcher/join"
 )
@@ -95,7 +96,7 @@ func (f *Follower) meet(leave context.Context, again bool) (conn net.Conn, err e
 	} else if final(why) {
 		return nil, fmt.Errorf("task %d cannot join task 0: %w", f.Index, why)
 	}
-	return nil, fmt.Errorf("task %d did not reach task 0 within %v (option launch-timeout): %w; %s", f.Index, f.Wait, why, f.Rendezvous.Remedy())
+	return nil, notice.Errorf("task %d did not reach task 0 within %v (option launch-timeout): %w; %s", f.Index, f.Wait, why, f.Rendezvous.Remedy())
 }
 
 // dialAny tries all addresses at once, since some may lead nowhere from here.
@@ -159,7 +160,7 @@ func (f *Follower) serve(leave context.Context, conn net.Conn) (status int, err 
 			case !ok:
 				return 0, errBroken
 			case o.Why != "" && o.Exit != nil:
-				return *o.Exit, errors.New(o.Why)
+				return *o.Exit, o.Why.Err()
 			case o.Exit != nil:
 				return *o.Exit, nil
 			}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"halorun/internal/notice"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -112,6 +114,6 @@ func (p *PMI) Find(ctx context.Context) (in Invitation, err error) {
 	return in, nil
 }
 
-func (p *PMI) Remedy() string {
+func (p *PMI) Remedy() notice.Text {
 	return "check that all tasks run this command, and can connect to task 0"
 }

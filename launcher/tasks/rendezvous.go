@@ -2,7 +2,8 @@ package tasks
 
 import (
 	"context"
-	"fmt"
+
+	"halorun/internal/notice"
 )
 
 // Invitation says how to reach task 0.
@@ -23,7 +24,7 @@ type Rendezvous interface {
 	// Find may wait until ctx ends. It is called again if it fails, or if its result does not work.
 	Find(ctx context.Context) (Invitation, error)
 	// Remedy says what users should check if tasks do not meet.
-	Remedy() string
+	Remedy() notice.Text
 }
 
 // Service is the Rendezvous of pods, which know task 0's address and the key from the start.
@@ -40,6 +41,6 @@ func (s Service) Find(context.Context) (Invitation, error) {
 	return Invitation{Addresses: []string{s.Address}, Key: s.Key}, nil
 }
 
-func (s Service) Remedy() string {
-	return fmt.Sprintf("check that all pods run at once, and that a headless Service lets them reach %s", s.Address)
+func (s Service) Remedy() notice.Text {
+	return notice.Textf("check that all pods run at once, and that a headless Service lets them reach %s", s.Address)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 	"halorun/launcher/transport"
 )
@@ -32,17 +33,19 @@ type About struct {
 
 // order is a message of task 0 in a session. Without Exit, it asks for an agent.
 type order struct {
-	Exit *int   `json:"exit,omitempty"`
-	Why  string `json:"why,omitempty"` // for the task to print
+	Exit *int        `json:"exit,omitempty"`
+	Why  notice.Text `json:"why,omitempty"` // for the task to print
 }
 
 // Error says why tasks do not form a job.
 type Error struct {
 	Status int
-	Text   string
+	Text   notice.Text
 }
 
-func (e *Error) Error() string { return e.Text }
+func (e *Error) Error() string { return e.Words().String() }
+
+func (e *Error) Words() notice.Text { return e.Text }
 
 func (e *Error) ExitStatus() int { return e.Status }
 
@@ -98,7 +101,7 @@ func (s *session) difference(own []string) error {
 	}
 	for i := range max(len(own), len(s.Command)) {
 		if i >= min(len(own), len(s.Command)) || own[i] != s.Command[i] {
-			return &Error{control.StatusUsage, fmt.Sprintf("the tasks have different command lines: task %d on host %s has %s where task 0 has %s; "+
+			return &Error{control.StatusUsage, notice.Textf("the tasks have different command lines: task %d on host %s has %s where task 0 has %s; "+
 				"give all the same, or omit option cluster to run separate jobs", s.index, s.Name, word(s.Command, i), word(own, i))}
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"halorun/internal/notice"
 )
 
 // AgentEnded says that an agent ended before it sent its Hello.
@@ -18,15 +20,17 @@ type AgentEnded struct {
 // Exit statuses of a shell that cannot execute or find a file.
 const notExecutable, notFound = 126, 127
 
-func (e *AgentEnded) Error() string {
+func (e *AgentEnded) Error() string { return e.Words().String() }
+
+func (e *AgentEnded) Words() notice.Text {
 	err := WithReason(errors.New("the agent "+e.how), e.stderr)
 	if e.lacksLibrary() {
-		return fmt.Sprintf("%v; the program needs a C library (glibc) that this host lacks; 'make build' makes static programs", err)
+		return notice.Textf("%v; the program needs a C library (glibc) that this host lacks; 'make build' makes static programs", err)
 	}
 	if !e.damaged() {
-		return fmt.Sprintf("%v; if no program may run there (mounted with noexec), %s", err, elsewhere)
+		return notice.Textf("%v; if no program may run there (mounted with noexec), %s", err, elsewhere)
 	}
-	return err.Error()
+	return notice.TextOf(err)
 }
 
 // lacksLibrary reports whether the dynamic loader has refused the program, or is missing itself. A shell
@@ -44,7 +48,7 @@ func (e *AgentEnded) damaged() bool {
 }
 
 // elsewhere says what to do about a folder that cannot hold the program.
-const elsewhere = "set XDG_CACHE_HOME on the host to another folder, or install Halorun there and use option remote-path"
+const elsewhere notice.Text = "set XDG_CACHE_HOME on the host to another folder, or install Halorun there and use option remote-path"
 
 // errCache says that the program cannot be written.
 var errCache = &stagingError{errors.New("cannot write to the cache folder")}
@@ -63,11 +67,13 @@ type OtherBuild struct {
 	theirs, ours string
 }
 
-func (e *OtherBuild) Error() string {
+func (e *OtherBuild) Error() string { return e.Words().String() }
+
+func (e *OtherBuild) Words() notice.Text {
 	if e.here {
-		return fmt.Sprintf("%s on this machine has version %s, but the launcher has version %s; build both from the same commit (make dist)", e.path, e.theirs, e.ours)
+		return notice.Textf("%s on this machine has version %s, but the launcher has version %s; build both from the same commit (make dist)", e.path, e.theirs, e.ours)
 	}
-	return fmt.Sprintf("%s has version %s there, but the launcher has version %s; install the same version on all hosts, or omit option remote-path", e.path, e.theirs, e.ours)
+	return notice.Textf("%s has version %s there, but the launcher has version %s; install the same version on all hosts, or omit option remote-path", e.path, e.theirs, e.ours)
 }
 
 // NotRun says that ssh or srun has failed before the script ran on the host.
@@ -78,7 +84,7 @@ func (e *NotRun) Error() string {
 }
 
 // ErrHeldBack says that an agent has started, but that messages do not pass when they are sent.
-var ErrHeldBack = errors.New("the agent started, but its answers do not arrive; " +
+var ErrHeldBack = notice.Errorf("the agent started, but its answers do not arrive; " +
 	"the program that connects (option ssh) must not hold back output, as srun does without --unbuffered")
 
 // WithReason appends to err the line of stderr that says most: the agent's own error, or else the

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/internal/readable"
 	"halorun/launcher/control"
 	"halorun/launcher/sent"
@@ -84,7 +85,7 @@ func (h *Holder) Close() { h.lose(ErrLost) }
 // ask sends a message that the agent answers with Stock, and waits while it makes progress.
 func (h *Holder) ask(ctx context.Context, m control.Message) (*control.Stock, error) {
 	if err := h.agent.Conn.Send(m); errors.Is(err, control.ErrTooLarge) {
-		return nil, errors.New("the paths of option send are too many and too long; name fewer")
+		return nil, notice.Errorf("the paths of option send are too many and too long; name fewer")
 	}
 	stalled := time.NewTimer(stallTime)
 	defer stalled.Stop()
@@ -102,7 +103,7 @@ func (h *Holder) ask(ctx context.Context, m control.Message) (*control.Stock, er
 				}
 			}
 		case <-stalled.C:
-			return nil, fmt.Errorf("the files of option send or option python-env have made no progress for %v; check its disk, and that of this machine", stallTime)
+			return nil, notice.Errorf("the files of option send or option python-env have made no progress for %v; check its disk, and that of this machine", stallTime)
 		case <-h.alive.Done():
 			return nil, ErrLost
 		case <-ctx.Done():
@@ -149,7 +150,7 @@ func (f *Files) Deliver(ctx context.Context, h *Holder, head bool) (d Delivered,
 		return d, err
 	}
 	if stock.Error != "" {
-		return d, errors.New(stock.Error)
+		return d, stock.Error.Err()
 	}
 	if stock.Notice != "" {
 		f.setup.Notice(fmt.Sprintf("host %s: %s", h.name, stock.Notice))
@@ -178,7 +179,7 @@ func (f *Files) Unpack(ctx context.Context, h *Holder) error {
 	h.progressed = f.progress(h, "unpacked", "the Python environment", f.set.Environment.Size)
 	stock, err := h.ask(ctx, new(control.Unpack))
 	if err == nil && stock.Error != "" {
-		err = errors.New(stock.Error)
+		err = stock.Error.Err()
 	}
 	return err
 }
@@ -221,7 +222,7 @@ func (f *Files) transfer(ctx context.Context, h *Holder, d *Delivered) (done boo
 	case stock.Complete:
 		added = &source{holder: h}
 	case stock.Final || t.from == nil:
-		return false, errors.New(stock.Error)
+		return false, stock.Error.Err()
 	default:
 		f.sources.fallBack(t)
 	}

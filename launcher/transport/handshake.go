@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 	"halorun/launcher/process"
 )
@@ -140,7 +141,7 @@ func (s *Setup) explain(a *attempt, err error, late bool, timeout time.Duration)
 	case late:
 		return &NotRun{append(stderr, (&control.NoAnswer{Limit: timeout}).Error())}
 	case err == errCache:
-		return fmt.Errorf("%w; %s", WithReason(err, stderr), elsewhere)
+		return notice.Errorf("%w; %s", WithReason(err, stderr), elsewhere)
 	case unfit:
 		return WithReason(err, stderr)
 	case scripted && !a.loggedIn && e.Status == Broken:

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/internal/secret"
 	"halorun/launcher/control"
 	"halorun/launcher/process"
@@ -68,7 +69,7 @@ func (t Srun) reach(ctx context.Context, s *Setup, h hostfiles.Host) (*Agent, er
 		return step{p}, nil
 	}, func() {})
 	if errors.As(err, new(*NotRun)) {
-		err = fmt.Errorf("%w; try 'srun --overlap -N1 -n1 -w %s true'; a busy Slurm needs more time (option launch-timeout)", err, h.Name)
+		err = notice.Errorf("%w; try 'srun --overlap -N1 -n1 -w %s true'; a busy Slurm needs more time (option launch-timeout)", err, h.Name)
 	}
 	return a, err
 }

@@ -1,9 +1,10 @@
 package folder
 
 import (
-	"fmt"
 	"slices"
 	"strings"
+
+	"halorun/internal/notice"
 )
 
 // A rank may be lost because of its image: the image needs more memory than the machine has, or
@@ -82,6 +83,6 @@ func (s *lossHistory) lostTooManyRanks(j *Job) bool {
 func (s *lossHistory) record(e *Entry) *Record {
 	return &Record{
 		N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, State: Failed, Kind: RankLost, Members: slices.Clone(s.lost),
-		Reason: fmt.Sprintf("its rank was lost %d times while processing this image; last time: %s", s.deaths, s.how),
+		Reason: notice.Textf("its rank was lost %d times while processing this image; last time: %s", s.deaths, s.how),
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/ranks"
@@ -108,7 +109,7 @@ func (d *Dispatcher) identifyLarge(ctx context.Context, l *largeJob) (sum string
 // checkInput returns an error if the input or a partner has changed since openLarge.
 func (l *largeJob) checkInput(ctx context.Context) error {
 	if err := l.Entry.With.Check(ctx, l.Entry.Store); err != nil {
-		return ioError{err}
+		return notice.IO.Wrap(err)
 	}
 	f, err := l.Entry.Open(ctx)
 	if err != nil {

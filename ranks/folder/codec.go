@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
 	"halorun/internal/storage"
@@ -36,7 +37,7 @@ func (th *thread) fetchCodec(ctx context.Context, w *work) error {
 	}
 	sent, err := th.fetchFile(ctx, w, codecPrefix+version.Target)
 	if err != nil {
-		return ioError{err}
+		return notice.IO.Wrap(err)
 	}
 	defer sent.Close()
 	if err := installCodec(storage.File{Context: ctx, Object: sent}); err != nil {
@@ -72,7 +73,7 @@ func openCodec(ctx context.Context, target string) (storage.Object, error) {
 	case err == nil && !strings.Contains(target, "/"):
 		return local.Store{}.Open(ctx, path)
 	case target != version.Target:
-		return nil, fmt.Errorf("this format needs %s for %s; 'make dist' builds it", path, target)
+		return nil, notice.Errorf("this format needs %s for %s; 'make dist' builds it", path, target)
 	}
 	return nil, codec.ErrMissing
 }

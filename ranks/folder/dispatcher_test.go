@@ -169,7 +169,7 @@ func TestTime(t *testing.T) {
 		e := p.entry(t, name)
 		e.Time = time.Nanosecond
 		r, err := a.dispatcher.Do(t.Context(), e)
-		if err != nil || r.State != folder.Failed || r.Kind != folder.BadData || !strings.HasPrefix(r.Reason, "takes longer than 1ns") {
+		if err != nil || r.State != folder.Failed || r.Kind != folder.BadData || !strings.HasPrefix(r.Reason.String(), "takes longer than 1ns") {
 			t.Errorf("%s: %+v, %v", name, r, err)
 		}
 	}

@@ -1,9 +1,9 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"slices"
 	"strings"
@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"halorun/internal/files"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
-	"halorun/internal/raster/links"
 	"halorun/internal/sleep"
 	"halorun/internal/storage"
 	"halorun/internal/storage/web"
@@ -31,11 +31,6 @@ var transient = []error{
 
 // errChanged means that a file's bytes differ from what the Dispatcher had announced.
 var errChanged = errors.New("file changed while it was read")
-
-// ioError marks an error whose Kind is IOError, although it has no cause that says so.
-type ioError struct{ error }
-
-func (e ioError) Unwrap() error { return e.error }
 
 func isTransient(err error) bool {
 	if errors.As(err, new(*StoreError)) {
@@ -77,23 +72,25 @@ func (j *Job) fatal(err error) error {
 // Failure is the error of a job that stops at the first failed image.
 type Failure struct{ Record }
 
-func (e *Failure) Error() string { return fmt.Sprintf("%s: %s", e.In, e.Reason) }
+func (e *Failure) Error() string { return e.Words().String() }
+
+func (e *Failure) Words() notice.Text { return notice.Textf("%s: %s", e.In, e.Reason) }
+
+// curable lists the errors without a kind that say nothing about the image's content.
+var curable = []error{fs.ErrNotExist, fs.ErrPermission, codec.ErrMissing, codec.ErrVersion, storage.ErrUnseen, notice.IO}
+
+// KindOf returns the Record.Kind for a kind of error.
+func KindOf(k notice.Fault) string {
+	return cmp.Or(map[notice.Fault]string{notice.IO: IOError, notice.UserCode: CodeFailed}[k], BadData)
+}
 
 // failed returns the record of a failed image.
 func failed(e *Entry, err error) *Record {
-	r := &Record{N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, Tag: e.Tag, With: e.partnersSum(), State: Failed, Kind: BadData, Reason: strings.TrimPrefix(reason(err), e.In+": ")}
+	r := &Record{N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, Tag: e.Tag, With: e.partnersSum(), State: Failed, Kind: KindOf(notice.BlameOf(err).Kind), Reason: reason(err).Without(e.In + ": ")}
 	if pages, ok := errors.AsType[*raster.PagesError](err); ok {
-		r.Paged, r.Reason = true, pages.Count()+"; start a new job with option page=all"
+		r.Paged, r.Reason = true, notice.Textf("%s; start a new job with option page=all", pages.Count())
 	}
-	var errno syscall.Errno
-	var out *sink.Error
-	if errors.As(err, &errno) || errors.As(err, &out) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || isTransient(err) {
-		r.Kind = IOError
-	}
-	if errors.Is(err, codec.ErrMissing) || errors.Is(err, codec.ErrVersion) || errors.As(err, new(*links.ReadError)) || errors.Is(err, storage.ErrUnseen) {
-		r.Kind = IOError
-	}
-	if errors.As(err, new(ioError)) {
+	if errors.As(err, new(*sink.Error)) || isTransient(err) || slices.ContainsFunc(curable, func(e error) bool { return errors.Is(err, e) }) {
 		r.Kind = IOError
 	}
 	if store, ok := errors.AsType[*StoreError](err); ok {
@@ -104,15 +101,13 @@ func failed(e *Entry, err error) *Record {
 	if stopsAllOutputs(err) {
 		r.Kind = DiskFull
 	}
-	if errors.As(err, new(*memoryError)) {
+	if errors.Is(err, notice.NoMemory) {
 		r.Kind = RankLost // it may succeed with more memory
 	}
 	if code, ok := errors.AsType[*worker.Error](err); ok {
 		r.blameCode(code)
 	}
-	if page := pageOf(err); !strings.HasPrefix(r.Reason, page) {
-		r.Reason = page + r.Reason
-	}
+	r.Reason = notice.Quote(pageOf(err)) + r.Reason.Without(pageOf(err))
 	return r
 }
 
@@ -125,18 +120,18 @@ func pageOf(err error) string {
 }
 
 // reason returns the error on one line, without the image's name.
-func reason(err error) string {
+func reason(err error) notice.Text {
 	var in *raster.InputError
-	text := err.Error()
+	text := notice.TextOf(err)
 	if errors.As(err, &in) {
-		text = (&raster.InputError{Err: in.Err}).Error()
+		text = (&raster.InputError{Err: in.Err}).Words()
 	}
-	return strings.Map(func(r rune) rune {
+	return notice.Text(strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
 			return ' '
 		}
 		return r
-	}, strings.TrimSpace(text))
+	}, strings.TrimSpace(string(text))))
 }
 
 // retryPauses are the pauses before each retry.

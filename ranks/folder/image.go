@@ -202,7 +202,7 @@ func (m *Member) plan(w *work, p *recipe.Image) (err error) {
 	if m.job.Features {
 		w.image.Input.Notices = recipe.FeatureNotices(w.image.Input.Notices)
 		if m.job.Memory > 0 && memory > m.job.ImageMemory {
-			err = &memoryError{fmt.Errorf("reducing it needs %d MiB; raise option memory", (memory+ranks.ProgramBytes)>>20+1)}
+			err = notice.NoMemory.Errorf("", "reducing it needs %d MiB; raise option memory", (memory+ranks.ProgramBytes)>>20+1)
 		}
 	} else if w.need > m.job.ImageMemory && !w.spare {
 		w.large, err = m.newLargeJob(w)

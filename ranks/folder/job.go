@@ -242,26 +242,26 @@ type Record struct {
 	// Members are the lost ranks of a failure of kind RankLost.
 	Members []uint32 `json:"members,omitempty"`
 
-	N       int    `json:"n,omitempty"`
-	In      string `json:"input,omitempty"`
-	Page    int    `json:"page,omitempty"` // of the input, from 1; 0 unless each page is an image
-	Out     string `json:"output,omitempty"`
-	Size    int64  `json:"size,omitempty"`     // of the input
-	ModTime int64  `json:"mod_time,omitempty"` // of the input, ns
-	Sample  []byte `json:"sample,omitempty"`   // checksum of parts of the input
-	With    string `json:"with,omitempty"`     // checksum of the partners
-	State   string `json:"state,omitempty"`
-	Kind    string `json:"kind,omitempty"`    // of a failure
-	Reason  string `json:"reason,omitempty"`  // of a failure
-	Paged   bool   `json:"paged,omitempty"`   // it failed because only one page can be chosen
-	Bytes   int64  `json:"bytes,omitempty"`   // of the output
-	Written []byte `json:"written,omitempty"` // checksum of parts of the output, with Job.Update
-	Folder  string `json:"folder,omitempty"`  // the format of an output of many files
-	Durable bool   `json:"durable,omitempty"`
-	Width   int    `json:"width,omitempty"` // of the input
-	Height  int    `json:"height,omitempty"`
-	Rank    int    `json:"rank,omitempty"`
-	Large   bool   `json:"large,omitempty"` // it exceeds Job.Large or Job.ImageMemory; the journal leaves it out
+	N       int         `json:"n,omitempty"`
+	In      string      `json:"input,omitempty"`
+	Page    int         `json:"page,omitempty"` // of the input, from 1; 0 unless each page is an image
+	Out     string      `json:"output,omitempty"`
+	Size    int64       `json:"size,omitempty"`     // of the input
+	ModTime int64       `json:"mod_time,omitempty"` // of the input, ns
+	Sample  []byte      `json:"sample,omitempty"`   // checksum of parts of the input
+	With    string      `json:"with,omitempty"`     // checksum of the partners
+	State   string      `json:"state,omitempty"`
+	Kind    string      `json:"kind,omitempty"`    // of a failure
+	Reason  notice.Text `json:"reason,omitempty"`  // of a failure
+	Paged   bool        `json:"paged,omitempty"`   // it failed because only one page can be chosen
+	Bytes   int64       `json:"bytes,omitempty"`   // of the output
+	Written []byte      `json:"written,omitempty"` // checksum of parts of the output, with Job.Update
+	Folder  string      `json:"folder,omitempty"`  // the format of an output of many files
+	Durable bool        `json:"durable,omitempty"`
+	Width   int         `json:"width,omitempty"` // of the input
+	Height  int         `json:"height,omitempty"`
+	Rank    int         `json:"rank,omitempty"`
+	Large   bool        `json:"large,omitempty"` // it exceeds Job.Large or Job.ImageMemory; the journal leaves it out
 
 	// Only images with addresses have these fields.
 	Tag       string `json:"tag,omitempty"`        // the ETag of the input

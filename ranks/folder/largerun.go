@@ -2,7 +2,6 @@ package folder
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"time"
 
@@ -166,7 +165,7 @@ func (run *largeRun) lose(s *service, died bool, how error) {
 func (run *largeRun) fail(v verdict) {
 	d := run.dispatcher
 	if v.Fatal {
-		d.fail(&sink.Error{Name: d.job.Output, Err: errors.New(v.Failed.Reason)})
+		d.fail(&sink.Error{Name: d.job.Output, Err: v.Failed.Reason.Err()})
 	} else if run.failure == nil {
 		run.failure = v.Failed
 		d.forgetLarge(false)

@@ -9,6 +9,7 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/backlog"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/scratch"
 	"halorun/ranks"
@@ -38,15 +39,10 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 		l.Job.Memory = max(j.ImageMemory+ranks.ProgramBytes, l.Job.MinMemory(w.image, size))
 	}
 	if err := l.Job.FitMemory(w.image, size); err != nil {
-		return nil, &memoryError{err}
+		return nil, notice.NoMemory.Wrap(err)
 	}
 	return l, nil
 }
-
-// memoryError says that an image needs more memory than it may use.
-type memoryError struct{ error }
-
-func (e *memoryError) Unwrap() error { return e.error }
 
 // largePart is a member's part of the current large image. It lasts across epochs.
 type largePart struct {

@@ -3,11 +3,11 @@ package folder
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 )
@@ -69,7 +69,7 @@ func (fromHead) checkLinks(ctx context.Context, th *thread, w *work) error {
 	select {
 	case reason := <-th.checked:
 		if reason != "" {
-			return &raster.InputError{Err: ioError{errors.New(reason)}}
+			return &raster.InputError{Err: notice.IO.Errorf("", "%s", reason)}
 		}
 		return nil
 	case <-th.quit:

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 	"sync"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
@@ -106,10 +106,10 @@ func (m *Member) planWithTrial(ctx context.Context, w *work, assumed *recipe.Ima
 		delete(all.known, key)
 	case err == nil && typical && all.known[key] == nil:
 		all.known[key] = w.trial
-	case err != nil && !errors.As(err, new(*memoryError)):
+	case err != nil && !errors.Is(err, notice.NoMemory):
 		// Other code may return what OUTPUT can hold, and an image's own trial may find another
 		// size.
-		err = &worker.Error{Text: err.Error(), Differs: w.borrowed && m.job.callsWhole()}
+		err = &worker.Error{Text: notice.TextOf(err), Differs: w.borrowed && m.job.callsWhole()}
 	}
 	return err
 }
@@ -117,7 +117,7 @@ func (m *Member) planWithTrial(ctx context.Context, w *work, assumed *recipe.Ima
 // try makes the trial calls for an image.
 func (m *Member) try(ctx context.Context, w *work, assumed *recipe.Image) ([]recipe.Kind, error) {
 	// An assumed result shows whether the blocks fit into the memory. Other errors may not hold for the real one.
-	if err := m.plan(w, assumed); errors.As(err, new(*memoryError)) {
+	if err := m.plan(w, assumed); errors.Is(err, notice.NoMemory) {
 		return nil, err
 	}
 	w.image, w.large = nil, nil
@@ -135,8 +135,9 @@ func (m *Member) try(ctx context.Context, w *work, assumed *recipe.Image) ([]rec
 
 // blameCode completes the record of an image on which the user's code has failed.
 func (r *Record) blameCode(err *worker.Error) {
-	first, rest, _ := strings.Cut(err.Text, "\n")
-	r.Kind, r.Reason, r.Traceback, r.Differs = CodeFailed, reason(errors.New(first)), rest, err.Differs
+	first, rest := err.Words().Cut("\n")
+	r.Kind, r.Reason = KindOf(notice.BlameOf(err).Kind), reason(first.Err())
+	r.Traceback, r.Differs = rest.String(), err.Differs
 }
 
 // retryWithOwnTrial queues an image again, for a trial of its own, if it has failed because its

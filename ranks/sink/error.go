@@ -2,12 +2,11 @@ package sink
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
-	"strings"
 
 	"halorun/internal/files"
+	"halorun/internal/notice"
 )
 
 // Error means that OUTPUT could not be written.
@@ -16,26 +15,30 @@ type Error struct {
 	Err  error
 }
 
-func (e *Error) Error() string { return e.text() + files.InodeRemedy(e.Err) }
+func (e *Error) Error() string { return e.Words().String() }
 
-func (e *Error) text() string {
+func (e *Error) Words() notice.Text { return e.text() + notice.Quote(files.InodeRemedy(e.Err)) }
+
+func (e *Error) text() notice.Text {
 	// Omit the path in err, which is that of a temporary file.
 	var path *fs.PathError
 	if errors.As(e.Err, &path) && path.Op == "write" {
-		return fmt.Sprintf("write %s: %v", e.Name, path.Err)
+		return notice.Textf("write %s: %v", e.Name, path.Err)
 	}
 	var link *os.LinkError
 	if errors.As(e.Err, &link) {
-		return fmt.Sprintf("write %s: cannot %s the temporary file: %v", e.Name, link.Op, link.Err)
+		return notice.Textf("write %s: cannot %s the temporary file: %v", e.Name, link.Op, link.Err)
 	}
 	if path != nil && path.Op == "mkdir" {
-		return fmt.Sprintf("write %s: cannot create the folder: %v", e.Name, path.Err)
+		return notice.Textf("write %s: cannot create the folder: %v", e.Name, path.Err)
 	}
 	if path != nil {
-		return fmt.Sprintf("write %s: cannot %s the file: %v", e.Name, path.Op, path.Err)
+		return notice.Textf("write %s: cannot %s the file: %v", e.Name, path.Op, path.Err)
 	}
-	return fmt.Sprintf("write %s: %s", e.Name, strings.TrimPrefix(fmt.Sprint(e.Err), e.Name+": ")) // stores name the object, too
+	return notice.Textf("write %s: %s", e.Name, notice.TextOf(e.Err).Without(e.Name+": ")) // stores name the object, too
 }
+
+func (e *Error) Blamed() notice.Blame { return notice.Blame{Subject: e.Name} }
 
 func (e *Error) Unwrap() error { return e.Err }
 

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"halorun/internal/machine"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/raster/source"
@@ -127,15 +128,15 @@ func (o *order) formats(f storage.File) (from, to string, err error) {
 
 // refusal returns the problem for an error in describing the file at path.
 func (o *order) refusal(err error, path, name string) error {
-	if wrong := new(option.Error); errors.As(err, new(*source.SizeError)) || errors.As(err, &wrong) && wrong.Name == "max-pixels" {
+	if errors.As(err, new(*source.SizeError)) || option.Blamed(err) == "max-pixels" {
 		return tooManyPixels(name, o.Read.MaxPixels)
 	}
 	if errors.Is(err, raster.ErrForms) {
 		return exceeded(http.StatusRequestEntityTooLarge, "pages", 0, "%s: the pages have more than %d different sizes or types; choose some with parameter page=N-M", name, maxForms)
 	}
 	if errors.As(err, new(*raster.InputError)) || errors.Is(err, raster.ErrStack) {
-		reason := strings.ReplaceAll(strings.TrimPrefix(err.Error(), name+": "), path, "the image")
-		return problemf(http.StatusUnprocessableEntity, "%s: %s", name, forClient(reason))
+		reason := notice.TextOf(err).Without(name + ": ")
+		return problemf(http.StatusUnprocessableEntity, "%s: %s", name, strings.ReplaceAll(forClient(reason), path, "the image"))
 	}
 	return mistake(err)
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"halorun/cmd/internal/convert"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
@@ -132,7 +133,11 @@ func mistake(err error) error {
 	if err == nil || errors.As(err, &p) {
 		return err
 	}
-	return problemf(http.StatusBadRequest, "%s", forClient(err.Error()))
+	text := notice.TextOf(err)
+	if option.Blamed(err) == "op" {
+		text += "; /v1/ops lists them"
+	}
+	return problemf(http.StatusBadRequest, "%s", forClient(text))
 }
 
 // storedQuery returns the parameters of a stored order. They are empty if another version of Halorun has

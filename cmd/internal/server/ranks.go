@@ -66,9 +66,14 @@ type Image struct {
 }
 
 // ImageError says why an image cannot be computed. Clients see it.
-type ImageError struct{ Name, Reason string }
+type ImageError struct {
+	Name   string
+	Reason notice.Text
+}
 
-func (e *ImageError) Error() string { return e.Name + ": " + e.Reason }
+func (e *ImageError) Error() string { return e.Words().String() }
+
+func (e *ImageError) Words() notice.Text { return notice.Textf("%s: %s", e.Name, e.Reason) }
 
 // ErrLater reports that no rank could compute an image, for a reason that will pass.
 var ErrLater = errors.New("no ranks are available")

@@ -86,7 +86,7 @@ func FuzzNoticesHeader(f *testing.F) {
 func TestRemedyIsForClients(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	s.ranks.before = func(_ context.Context, p Image) error {
-		return &ImageError{p.Name, p.Input + " and /var/tmp/x fail; raise option memory, or use option scale, or all with option update=all; run 'make install'; use --fast"}
+		return &ImageError{p.Name, notice.Quote(p.Input) + " and /var/tmp/x fail; raise option memory, or use option scale, or all with option update=all; run 'make install'; use --fast"}
 	}
 	for query, fact := range map[string]string{
 		"op=flip": "parameter scale", "op=blurr": "/v1/ops", "op=conv:kernel=none": "rows like", "op=overlay:picture=x": "overlay", "op=conv:kernel=@a": "conv",
@@ -110,7 +110,7 @@ func TestRemediesForClients(t *testing.T) {
 	}{
 		{lost.Use("scale=auto", "{} helps"), "lost; parameter scale=auto helps"},
 		{lost.Use("reader=gdal", "{} helps"), "lost"},
-		{lost.Run("look at it"), "lost"},
+		{lost.Advise("run 'halorun info'"), "lost"},
 		{lost.Advise("write a TIFF"), "lost; write a TIFF"},
 	} {
 		if got := noticeForClient(c.notice); got != c.want {

@@ -69,7 +69,7 @@ func (r *inProcess) Do(ctx context.Context, p Image) (notice.List, error) {
 	}
 	notices, err := computeDirectly(ctx, p)
 	if bad := new(raster.InputError); errors.As(err, &bad) {
-		err = &ImageError{p.Name, bad.Err.Error()}
+		err = &ImageError{p.Name, notice.TextOf(bad.Err)}
 	}
 	return notices, err
 }

@@ -16,6 +16,7 @@ import (
 	"halorun/cmd/internal/server/display"
 	"halorun/cmd/internal/server/tiles"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/source"
 	"halorun/internal/scratch"
@@ -116,7 +117,7 @@ func (v *Viewer) parseLook(r *http.Request) (look tiles.Look, err error) {
 	query, err := queryOf(r)
 	if text := query.Get("page"); err == nil && text != "" {
 		if look.Page, err = strconv.Atoi(text); err != nil || look.Page < 1 || look.Page > v.image.Pages {
-			err = fmt.Errorf("option page %.20q: use a number from 1 to %d", text, v.image.Pages)
+			err = notice.Errorf("option page %.20q: use a number from 1 to %d", text, v.image.Pages)
 		}
 	}
 	for text := range strings.SplitSeq(query.Get("bands"), ",") {

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"math"
 	"sync"
+
+	"halorun/internal/notice"
 )
 
 // steps is the number of levels that linear light is rounded to. It is so large that no sample of
@@ -24,7 +26,7 @@ type Conversion struct {
 // ErrSpace says that a profile is for CMYK, which needs NewInks, or for a rare space.
 var ErrSpace = errors.New("the ICC profile is neither for RGB nor for grey")
 
-var errDamaged = errors.New("its ICC profile is damaged; without option profile, the colours stay as they are")
+var errDamaged = notice.Errorf("its ICC profile is damaged; without option profile, the colours stay as they are")
 
 // New returns the conversion from a profile, or nil if its colours are sRGB already.
 func New(profile []byte) (*Conversion, error) {

@@ -86,7 +86,7 @@ func UnreadFrames(frames int) notice.List {
 }
 
 // UnreadImages returns the notice about a file of several images that cannot be chosen.
-func UnreadImages(images int, remedy string) notice.List {
+func UnreadImages(images int, remedy notice.Text) notice.List {
 	if images < 2 {
 		return nil
 	}

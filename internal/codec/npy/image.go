@@ -19,11 +19,11 @@ func (h *Header) Size(bands bool) (height, width, samples int, err error) {
 	if len(h.Shape) == 2 || len(h.Shape) == 3 {
 		return s[0], s[1], s[2], nil
 	}
-	remedy := "change the shape with numpy.reshape"
-	if example := map[int]string{4: "zyxc", 5: "tzyxc"}[dimensions]; example != "" {
+	remedy := notice.Text("change the shape with numpy.reshape")
+	if example := map[int]notice.Text{4: "zyxc", 5: "tzyxc"}[dimensions]; example != "" {
 		remedy = "name its dimensions with option axes, such as option axes=" + example
 	}
-	return 0, 0, 0, fmt.Errorf("unsupported .npy shape %s; supported: (height, width) and (height, width, bands); %s", text, remedy)
+	return 0, 0, 0, notice.Errorf("unsupported .npy shape %s; supported: (height, width) and (height, width, bands); %s", text, remedy)
 }
 
 // dropOnes drops leading dimensions of 1, such as those of a batch, as long as the rest is an image.
@@ -53,7 +53,7 @@ func Misreading(shape []int, dimensions int, what string) notice.List {
 	}
 	n := notice.Of("the %s %s was read as (height, width, bands)", what, ShapeText(shape))
 	if dimensions > len(shape) {
-		words := fmt.Sprintf("option axes names its %d dimensions in another way, such as {}", dimensions)
+		words := notice.Textf("option axes names its %d dimensions in another way, such as {}", dimensions)
 		return notice.List{n.Use("axes="+"tzcyx"[max(0, 5-dimensions):], words)}
 	}
 	return notice.List{n.Use("axes=cyx", "for bands first, use {}, and for a stack option axes=zyx")}
@@ -73,7 +73,7 @@ func (h *Header) Layout(bands int) (l samples.Layout, err error) {
 	}
 	l.NotRGB = l.NotRGB || t.IsFloat() || t.IsSigned()
 	if t != dtype.Uint8 {
-		l.NoRange = fmt.Errorf(".npy type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", h.Descr)
+		l.NoRange = notice.Errorf(".npy type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", h.Descr)
 	}
 	if l.NoColours != nil {
 		l.NoColours = fmt.Errorf(".npy shape %s: %w", ShapeText(h.Shape), l.NoColours)

@@ -15,12 +15,12 @@ package samples
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 
 	"halorun/internal/codec/icc"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/colour"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -159,7 +159,7 @@ func (o Options) keepsAlpha() bool {
 func Plain(n, bits int) Layout {
 	l := Layout{Type: Unsigned(bits), Bits: bits, Bands: n, Colours: n, NotRGB: n != 3}
 	if n != 1 && n != 3 {
-		l.Colours, l.NoColours = 0, fmt.Errorf("the image has %d bands; choose one for grey, or three for red, green and blue, with option bands, such as option bands=1", n)
+		l.Colours, l.NoColours = 0, notice.Errorf("the image has %d bands; choose one for grey, or three for red, green and blue, with option bands, such as option bands=1", n)
 	}
 	return l
 }

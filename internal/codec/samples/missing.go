@@ -112,7 +112,7 @@ func (p *plan) chooseNodata() error {
 		p.Notices.Add(notice.Missing.Of("no sample counts as missing: the file has neither GDAL's value for missing samples nor a mask"))
 	case ok && tagged && !sameNodata(l.Type, own, v):
 		p.Notices.Add(notice.Of("the file's nodata value %s now counts as data, since option nodata names another", p.Tag).
-			Run("'halorun help change nodata' says how to replace it"))
+			Advise("'halorun help change nodata' says how to replace it"))
 	}
 	if !ok || isLong && !exact(text, v) && p.passesOn(text) {
 		return nil

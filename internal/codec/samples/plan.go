@@ -1,7 +1,6 @@
 package samples
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -68,7 +67,7 @@ func (p *plan) chooseDepth() error {
 		return l.NoColours
 	case o.Policy.Depth != GreyOrRGB:
 	case l.Palette != nil && (p.Chosen || o.Scale != nil):
-		return errors.New("option bands and option scale do not work with a palette; leave them out")
+		return notice.Errorf("option bands and option scale do not work with a palette; leave them out")
 	case l.NoRange != nil && o.Scale == nil:
 		return l.NoRange
 	case n == 0 && l.NoColours != nil:
@@ -118,11 +117,11 @@ func (p *plan) checkBands() error {
 	}
 	switch {
 	case len(p.Picked) > MaxBands:
-		return fmt.Errorf("the image has %d bands; choose at most %d with option bands", len(p.Picked), MaxBands)
+		return notice.Errorf("the image has %d bands; choose at most %d with option bands", len(p.Picked), MaxBands)
 	case p.expands && o.Scale != nil && l.Palette != nil:
-		return errors.New("option scale does not work with the colours of a palette; leave it out, or scale the indexes with option bands=1")
+		return notice.Errorf("option scale does not work with the colours of a palette; leave it out, or scale the indexes with option bands=1")
 	case p.expands && o.Scale != nil:
-		return errors.New("option scale works with the colours of this image only if option bands chooses some of them")
+		return notice.Errorf("option scale works with the colours of this image only if option bands chooses some of them")
 	}
 	return nil
 }

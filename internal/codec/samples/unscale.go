@@ -1,17 +1,17 @@
 package samples
 
 import (
-	"errors"
 	"math"
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
-var errUnscaledRange = errors.New("option unscale gives floating point, which needs option scale=MIN,MAX or auto: MIN becomes black and MAX white")
+var errUnscaledRange = notice.Errorf("option unscale gives floating point, which needs option scale=MIN,MAX or auto: MIN becomes black and MAX white")
 
 // chooseUnscaling applies Options.Unscale if it changes any band that may be delivered. The samples are then
 // measurements, whatever else the file says about them.

@@ -60,7 +60,7 @@ func (p *pyramid) channelNotices(l layout, bands []int) notice.List {
 	if remedy.Option == "" {
 		fact += "; the samples were read as they are stored"
 	}
-	return notice.List{{Kind: notice.Colours, Fact: fact, Remedy: remedy}}
+	return notice.List{{Kind: notice.Colours, Fact: notice.Quote(fact), Remedy: remedy}}
 }
 
 // channelColours returns the names of the declared colours, or nil.

@@ -7,13 +7,14 @@ import (
 
 	"halorun/internal/codec/jpeg2000"
 	"halorun/internal/files"
+	"halorun/internal/notice"
 )
 
 // damaged says that a file is damaged. All kinds of early ends become errShort.
 func damaged(err error) error {
 	other, ok := errors.AsType[*jpeg2000.UnsupportedError](err)
 	if ok {
-		return fmt.Errorf("%w, in a TIFF; if it is a slide, option reader=openslide opens it", other)
+		return notice.Errorf("%w, in a TIFF; if it is a slide, option reader=openslide opens it", other)
 	}
 	if !errors.Is(err, errShort) && files.IsEOF(err) {
 		err = errShort

@@ -1,7 +1,6 @@
 package tiff
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -235,7 +234,7 @@ func (m *Image) Deliver(step *samples.Step) (err error) {
 		return fmt.Errorf("unsupported TIFF with %d large tiles side by side, each with %d×%d pixels; make the tiles smaller with tiffcp -t -w 256 -l 256",
 			b.across, b.blockW, b.blockH)
 	case l.logLuv && step.Converted && step.Type == m.Stored.Type:
-		return errors.New("option scale does not work with SGI LogLuv; leave it out")
+		return notice.Errorf("option scale does not work with SGI LogLuv; leave it out")
 	case l.lab() && !step.Chosen:
 		m.Notices.Add(notice.Of("CIE Lab became RGB of 8 bits").Use("bands=1,2,3", "{} reads the stored numbers"))
 	case l.logLuv:

@@ -8,6 +8,7 @@ import (
 	"iter"
 
 	"halorun/internal/codec/jpeg"
+	"halorun/internal/notice"
 )
 
 // jpegImage parses a strip or tile compressed as JPEG, which must have width×height pixels. Some
@@ -116,7 +117,7 @@ func (r *jpegRows) Read(b []byte) (int, error) {
 
 func (r *jpegRows) close() { r.stream.Close() }
 
-var errStrict = errors.New("its JPEG data is damaged; leave out option strict to read it anyway")
+var errStrict = notice.Errorf("its JPEG data is damaged; leave out option strict to read it anyway")
 
 // accept records the damage of a strip or tile, or refuses it.
 func (u *unpacker) accept(d jpeg.Damage) error {

@@ -8,6 +8,8 @@ import (
 	"io"
 	"math"
 	"slices"
+
+	"halorun/internal/notice"
 )
 
 // lerc decodes a blob of LERC (Esri, LERC Byte Stream Specification). The samples of a pixel are its
@@ -102,13 +104,13 @@ func (l *lerc) readHeader() error {
 	le := binary.LittleEndian
 	b := l.b
 	if bytes.HasPrefix(b, []byte("CntZImage ")) { // libtiff never writes it
-		return errors.New("unsupported LERC1 data; supported: Lerc2; option reader=gdal opens it; convert the file with gdal_translate -co COMPRESS=DEFLATE")
+		return notice.Errorf("unsupported LERC1 data; supported: Lerc2; option reader=gdal opens it; convert the file with gdal_translate -co COMPRESS=DEFLATE")
 	}
 	if len(b) < 10 || string(b[:6]) != "Lerc2 " {
-		return errors.New("unsupported LERC data; supported: Lerc2; option reader=gdal opens it; convert the file with gdal_translate -co COMPRESS=DEFLATE")
+		return notice.Errorf("unsupported LERC data; supported: Lerc2; option reader=gdal opens it; convert the file with gdal_translate -co COMPRESS=DEFLATE")
 	}
 	if l.version = int(le.Uint32(b[6:])); l.version < 3 || l.version > 6 {
-		return fmt.Errorf("unsupported version %d of LERC; supported: 3 to 6; option reader=gdal opens it; convert the file with gdal_translate -co COMPRESS=DEFLATE", l.version)
+		return notice.Errorf("unsupported version %d of LERC; supported: 3 to 6; option reader=gdal opens it; convert the file with gdal_translate -co COMPRESS=DEFLATE", l.version)
 	}
 	names := []*int{nil, &l.height, &l.width, &l.depth, &l.valid, &l.side, &l.size, &l.kind} // nil: checksum
 	l.depth = 1
@@ -241,7 +243,7 @@ func (l *lerc) readValues() error {
 		case 1, 2:
 			return l.readHuffman(mode == 1)
 		default:
-			return errors.New("unsupported LERC data of lossless floating point; option reader=gdal opens it; convert the file with gdal_translate -co COMPRESS=DEFLATE")
+			return notice.Errorf("unsupported LERC data of lossless floating point; option reader=gdal opens it; convert the file with gdal_translate -co COMPRESS=DEFLATE")
 		}
 	}
 	return l.readBlocks()

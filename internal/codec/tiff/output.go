@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -74,7 +75,7 @@ func (o Output) Check() error {
 	case o.Level < 0 || o.Level > most:
 		return fmt.Errorf("unsupported level %d of TIFF compression %s; supported: 0 to %d", o.Level, o.Compression, most)
 	case o.Compression == Group4 && o.Width > MaxGroup4Width:
-		return fmt.Errorf("a strip of group4 has at most %d pixels per row; add option block=512", MaxGroup4Width)
+		return notice.Errorf("a strip of group4 has at most %d pixels per row; add option block=512", MaxGroup4Width)
 	case o.Predictor == 3 && !o.Type.IsFloat():
 		return fmt.Errorf("TIFF predictor 3 is for floating point, and the result is %s; use predictor=2", o.Type)
 	case (number != compressNone || o.HasMask()) && o.segments() > maxSegments:

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"halorun/internal/files"
+	"halorun/internal/notice"
 )
 
 // maxDirectories is the most directories that are visited.
@@ -157,12 +158,14 @@ type PagesError struct {
 	Format string // "" for TIFF
 }
 
-func (e *PagesError) Error() string {
-	among := ""
+func (e *PagesError) Error() string { return e.Words().String() }
+
+func (e *PagesError) Words() notice.Text {
+	var among notice.Text
 	if e.Pages > 0 {
-		among = fmt.Sprintf(" from 1 to %d", e.Pages)
+		among = notice.Textf(" from 1 to %d", e.Pages)
 	}
-	return fmt.Sprintf("%s; choose one%s with option page=N, or all with option page=all", e.Count(), among)
+	return notice.Textf("%s; choose one%s with option page=N, or all with option page=all", e.Count(), among)
 }
 
 // Count says how many pages there are.

@@ -2,11 +2,11 @@ package tiff
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/lazy"
+	"halorun/internal/notice"
 )
 
 // The formats of slide scanners.
@@ -146,7 +146,7 @@ const convertSlide = "option reader=openslide opens it; convert it with: vips %s
 // supported returns an error for a level of a slide that needs another program.
 func (p *pyramid) supported(l level) error {
 	if p.scanner == hamamatsu && max(l.shown[0], l.shown[1]) > maxJPEGSide && l.jpegPixels() != l.shown {
-		return fmt.Errorf("unsupported NDPI slide of %d×%d pixels, beyond JPEG's limit of %d a side; "+convertSlide, l.shown[0], l.shown[1], maxJPEGSide, "openslideload")
+		return notice.Errorf("unsupported NDPI slide of %d×%d pixels, beyond JPEG's limit of %d a side; "+convertSlide, l.shown[0], l.shown[1], maxJPEGSide, "openslideload")
 	}
 	return nil
 }

@@ -2,13 +2,13 @@ package tiff
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"image/color"
 	"slices"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -39,7 +39,7 @@ func (d *directory) samples(l layout) (s samples.Layout, err error) {
 	many := l.samples > colours+1 || l.samples == 2 && len(l.extra) > 0 && !l.alpha() && s.Palette == nil
 	s.Unknown = s.Palette != nil || s.Model != nil
 	if many && l.photometric != colourInks {
-		s.NoColours = fmt.Errorf("the TIFF has %d bands; %s", l.samples, chooseBands)
+		s.NoColours = notice.Errorf("the TIFF has %d bands; %s", l.samples, chooseBands)
 	} else {
 		s.Colours = colours
 	}
@@ -77,9 +77,9 @@ func (l layout) noRange() error {
 	const needs = " needs option scale=MIN,MAX: MIN becomes black and MAX white"
 	switch {
 	case l.format == sampleFloat:
-		return errors.New("TIFF with floating-point samples" + needs)
+		return notice.Errorf("TIFF with floating-point samples" + needs)
 	case l.format == sampleSigned:
-		return errors.New("TIFF with signed samples" + needs)
+		return notice.Errorf("TIFF with signed samples" + needs)
 	case l.bits > 16:
 		return fmt.Errorf("TIFF with %d bits per sample"+needs, l.bits)
 	}
@@ -87,21 +87,21 @@ func (l layout) noRange() error {
 }
 
 // chooseBands is the advice in errors about bands.
-const chooseBands = "choose one band for grey, or three for red, green and blue, with option bands"
+const chooseBands notice.Text = "choose one band for grey, or three for red, green and blue, with option bands"
 
 // unknownColours returns an error if the image has colours that cannot be converted.
 func (l layout) unknownColours() error {
 	switch usual := l.format == sampleUnsigned && (l.bits == 8 || l.bits == 16); {
 	case l.colours() == 0:
-		return fmt.Errorf("unsupported TIFF photometric interpretation %d; supported: grey, RGB, palettes, CMYK, YCbCr and CIE Lab; convert the file to RGB with tiff2rgba, or %s", l.photometric, chooseBands)
+		return notice.Errorf("unsupported TIFF photometric interpretation %d; supported: grey, RGB, palettes, CMYK, YCbCr and CIE Lab; convert the file to RGB with tiff2rgba, or %s", l.photometric, chooseBands)
 	case l.photometric == colourInks && (!usual || l.samples < 4 || !l.cmyk):
-		return fmt.Errorf("unsupported TIFF with %d inks of %d bits; supported: CMYK with 8 or 16 bits; otherwise %s", l.samples, l.bits, chooseBands)
+		return notice.Errorf("unsupported TIFF with %d inks of %d bits; supported: CMYK with 8 or 16 bits; otherwise %s", l.samples, l.bits, chooseBands)
 	case l.lab() && !usual:
-		return fmt.Errorf("unsupported TIFF with CIE Lab colours of %d bits; supported: 8 and 16; otherwise %s", l.bits, chooseBands)
+		return notice.Errorf("unsupported TIFF with CIE Lab colours of %d bits; supported: 8 and 16; otherwise %s", l.bits, chooseBands)
 	case l.photometric == colourMap && l.format != sampleUnsigned:
-		return errors.New("unsupported TIFF palette for samples that are not unsigned; read them with option bands=1")
+		return notice.Errorf("unsupported TIFF palette for samples that are not unsigned; read them with option bands=1")
 	case l.samples < l.colours():
-		return fmt.Errorf("TIFF with only %d samples per pixel, but photometric interpretation %d needs %d; read one band as grey with option bands=1", l.samples, l.photometric, l.colours())
+		return notice.Errorf("TIFF with only %d samples per pixel, but photometric interpretation %d needs %d; read one band as grey with option bands=1", l.samples, l.photometric, l.colours())
 	}
 	return nil
 }

@@ -2,13 +2,12 @@ package tiff
 
 import (
 	"encoding/binary"
-	"errors"
-	"fmt"
 	"sync"
 
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
 	grid "halorun/internal/codec/pyramid"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
@@ -100,13 +99,13 @@ func (t *Tiles) prepare(tile Output) (err error) {
 	case tile.Compression != JPEG:
 		return tile.Check()
 	case t.Type != dtype.Uint8:
-		err = fmt.Errorf("%s samples; use deflate or zstd, or convert them with option depth=8 or option scale=auto", t.Type)
+		err = notice.Errorf("%s samples; use deflate or zstd, or convert them with option depth=8 or option scale=auto", t.Type)
 	case t.Palette != nil:
-		err = errors.New("the indexes of a palette; use deflate or zstd, or get the colours with option depth=8")
+		err = notice.Errorf("the indexes of a palette; use deflate or zstd, or get the colours with option depth=8")
 	case tile.Alpha:
-		err = errors.New("alpha; use deflate or zstd, or add option background=white")
+		err = notice.Errorf("alpha; use deflate or zstd, or add option background=white")
 	case tile.Channels != 1 && tile.Channels != 3:
-		err = fmt.Errorf("%d bands; use deflate or zstd, or choose 1 or 3 with option bands", tile.Channels)
+		err = notice.Errorf("%d bands; use deflate or zstd, or choose 1 or 3 with option bands", tile.Channels)
 	default:
 		t.jpeg, err = jpeg.NewEncoder(jpeg.Options{Width: t.Side, Height: t.Side, Channels: tile.Channels, Quality: t.Quality, Fineness: t.Fineness})
 		return err

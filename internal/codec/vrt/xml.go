@@ -10,6 +10,8 @@ import (
 	"io"
 	"strconv"
 	"strings"
+
+	"halorun/internal/notice"
 )
 
 // node is an element of XML. As in GDAL, names match in any case, and attributes count as children.
@@ -156,8 +158,10 @@ func damaged(format string, args ...any) error {
 // UnsupportedError names a feature of VRT that Halorun does not have.
 type UnsupportedError struct{ Feature string }
 
-func (e *UnsupportedError) Error() string {
-	return fmt.Sprintf("unsupported VRT (%s); option reader=gdal opens it; 'gdal_translate' makes a TIFF of it", e.Feature)
+func (e *UnsupportedError) Error() string { return e.Words().String() }
+
+func (e *UnsupportedError) Words() notice.Text {
+	return notice.Textf("unsupported VRT (%s); option reader=gdal opens it; 'gdal_translate' makes a TIFF of it", e.Feature)
 }
 
 func unsupported(format string, args ...any) error {

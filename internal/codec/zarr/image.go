@@ -199,7 +199,7 @@ func (m *Image) choose(n *node, open Opener) (*node, error) {
 }
 
 func fieldsError(what, example string) error {
-	return fmt.Errorf("the Zarr is %s, not one image; write all fields to an OME-Zarr, choose one with option series=N, "+
+	return notice.Errorf("the Zarr is %s, not one image; write all fields to an OME-Zarr, choose one with option series=N, "+
 		"or add its folder to the path, such as %.80q", what, example)
 }
 

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"halorun/internal/lazy"
+	"halorun/internal/notice"
 )
 
 // File is an open file of a Zarr.
@@ -35,8 +36,10 @@ const maxJSON = 32 << 20
 // unsupportedError reports a feature that Halorun cannot read, as opposed to a damaged Zarr.
 type unsupportedError struct{ error }
 
+func (e unsupportedError) Unwrap() error { return e.error }
+
 func unsupportedf(format string, args ...any) error {
-	return unsupportedError{fmt.Errorf("unsupported "+format, args...)}
+	return unsupportedError{notice.Errorf("unsupported "+format, args...)}
 }
 
 // readError is an error of the store.
@@ -54,7 +57,7 @@ func inFile(name string, err error) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("damaged Zarr: %s is missing", name)
 	case errors.As(err, &system):
-		return fmt.Errorf("cannot %s %s: %v", system.Op, name, system.Err)
+		return fmt.Errorf("cannot %s %s: %w", system.Op, name, system.Err)
 	case errors.As(err, new(unsupportedError)), errors.As(err, new(readError)):
 		return fmt.Errorf("%s: %w", name, err)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -12,6 +11,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/notice"
 )
 
 // ErrPagesDiffer says that pages cannot be the planes of one array.
@@ -212,7 +212,7 @@ func (shown sampledPlanes) channels(p metadata.Planes) (all []metadata.Channel) 
 func (s Stack) folderOf(i int) (string, error) {
 	switch path := s.Series[i].Path; {
 	case s.Groups != nil && !plainPath(path):
-		return "", fmt.Errorf("cannot write a field with the path %.80q; choose one field with option series=N", path)
+		return "", notice.Errorf("cannot write a field with the path %.80q; choose one field with option series=N", path)
 	case s.Groups != nil:
 		return path + "/", nil
 	case len(s.Series) > 1:

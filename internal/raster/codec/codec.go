@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/version"
 )
@@ -65,7 +66,7 @@ const Name = "halorun-codec"
 var ErrMissing = errors.New("this format needs the program " + Name + " beside halorun; 'make install' puts it there")
 
 // ErrVersion follows the path of a program that has another Protocol.
-var ErrVersion = errors.New("is of another version; 'make install' replaces it")
+var ErrVersion = notice.Errorf("is of another version; 'make install' replaces it")
 
 // Path returns where the program must lie for a version.Target: in the folder of this
 // program, and with the same ending.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 	"halorun/internal/storage/head"
 )
@@ -88,11 +89,11 @@ func (f *fetcher) Open(ctx context.Context, name string) (storage.Object, error)
 	case r.Err != nil && r.Err.Missing:
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
 	case r.Err != nil && r.Err.Unseen:
-		return nil, storage.Errorf(storage.ErrUnseen, "%s", r.Err.Text)
+		return nil, notice.Because(storage.ErrUnseen, "%s", r.Err.Text)
 	case r.Err != nil && r.Err.Changed:
-		return nil, storage.Errorf(ErrChanged, "%s", r.Err.Text)
+		return nil, notice.Because(ErrChanged, "%s", r.Err.Text)
 	case r.Err != nil:
-		return nil, errors.New(r.Err.Text)
+		return nil, notice.IO.Errorf(name, "%s", r.Err.Text)
 	case r.Same:
 		if o, err := f.own.Open(ctx, name); err == nil {
 			storage.Pin(o)
@@ -226,3 +227,5 @@ func (l large) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error
 type ReadError struct{ Name, Reason string }
 
 func (e *ReadError) Error() string { return e.Name + ": " + e.Reason }
+
+func (e *ReadError) Blamed() notice.Blame { return notice.Blame{Kind: notice.IO, Subject: e.Name} }

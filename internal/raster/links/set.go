@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"halorun/internal/codec/zarr"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
@@ -91,7 +92,7 @@ func (s *Set) check(ctx context.Context, from storage.Store) (*Set, error) {
 		return nil, ErrChanged
 	case now.Files < s.Files:
 		const text = "only %d of its %d files can be found now; resume the job when the others are back"
-		return nil, storage.Errorf(storage.ErrUnseen, text, now.Files, s.Files)
+		return nil, notice.Because(storage.ErrUnseen, text, now.Files, s.Files)
 	}
 	now.Partial = s.Partial
 	return nil, fmt.Errorf("%s: %w", now.Change(ctx, from, s.Files, s.ModTime), ErrChanged)

@@ -2,13 +2,13 @@ package mosaic
 
 import (
 	"cmp"
-	"fmt"
 	"image/color"
 	"slices"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/vrt"
+	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
 	"halorun/internal/storage"
@@ -57,10 +57,10 @@ func describe(d *vrt.Dataset, o source.Request) *source.Header {
 	case colours == 1, colours == 3 && l.Alpha%4 == 0 && (t == dtype.Uint8 || !l.NotRGB):
 		l.Colours = colours
 	default:
-		l.NoColours = fmt.Errorf("the VRT has %d bands; choose one for grey, or three for red, green and blue, with option bands", n)
+		l.NoColours = notice.Errorf("the VRT has %d bands; choose one for grey, or three for red, green and blue, with option bands", n)
 	}
 	if t != dtype.Uint8 && t != dtype.Uint16 {
-		l.NoRange = fmt.Errorf("VRT with samples of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", t)
+		l.NoRange = notice.Errorf("VRT with samples of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", t)
 	}
 	if l.Palette == nil && slices.ContainsFunc(d.Bands, func(b vrt.Band) bool { return b.Palette != nil }) {
 		h.Notices.AddDropped("palette dropped: the VRT has other bands beside its indexes")

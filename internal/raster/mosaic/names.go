@@ -35,15 +35,13 @@ func LinkName(parent source.File, f *vrt.File) (string, error) {
 
 // Blame makes an error name the member.
 func Blame(s *vrt.File, err error) error {
-	switch path := new(fs.PathError); {
+	switch {
 	case errors.Is(err, ErrNesting):
 		return ErrNesting
 	case errors.Is(err, ErrMultiplies):
 		return ErrMultiplies
 	case errors.Is(err, fs.ErrNotExist) && !s.BesideVRT && !filepath.IsAbs(s.Name):
 		return fmt.Errorf("source %s: the file does not exist; its name is relative to the folder in which gdalbuildvrt ran, so work there", s.Name)
-	case errors.Is(err, fs.ErrNotExist), errors.As(err, &path): // InputError would take these for errors of the VRT
-		return errors.New("source " + (&source.InputError{Name: s.Name, Err: err}).Error())
 	}
-	return fmt.Errorf("source %s: %w", s.Name, err)
+	return source.InPart("source ", s.Name, err)
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )
 
@@ -83,7 +84,7 @@ func setTuples(h *source.Header, src *io.SectionReader, o source.Request, body i
 		return nil, source.Damaged("pam", fmt.Errorf("its TUPLTYPE %s does not match its DEPTH %d", tupleType, depth))
 	default:
 		l.Colours, l.Unknown = 0, name == "CMYK" // other types are taken for data
-		l.NoColours = fmt.Errorf("unsupported PAM TUPLTYPE %.40q; supported: GRAYSCALE, RGB and BLACKANDWHITE, also with _ALPHA; for other types choose one or three bands with option bands", tupleType)
+		l.NoColours = notice.Errorf("unsupported PAM TUPLTYPE %.40q; supported: GRAYSCALE, RGB and BLACKANDWHITE, also with _ALPHA; for other types choose one or three bands with option bands", tupleType)
 	}
 	if err := h.SetRows(body, src.Size()); err != nil {
 		return nil, source.Damaged("pam", err)

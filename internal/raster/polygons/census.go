@@ -25,7 +25,7 @@ func (s *Set) Census(ctx context.Context, united bool, drawings ...*Drawing) (no
 	switch {
 	case len(s.polygons) > 0 || s.eachFeature && len(s.points) > 0:
 	case s.measured && len(s.points) > 0:
-		return nil, errors.New("the file has no polygons; option overlap=each measures points")
+		return nil, notice.Errorf("the file has no polygons; option overlap=each measures points")
 	default:
 		return nil, errors.New("the file has no polygons; points and lines need a buffer around them")
 	}
@@ -67,7 +67,7 @@ func (s *Set) notices(facts []byte) (notices notice.List) {
 	for _, f := range facts {
 		count[f]++
 	}
-	tell := func(n int, what, remedy string) {
+	tell := func(n int, what string, remedy notice.Text) {
 		told := notice.Of(what, readable.Count(n, "feature"))
 		if s.measured && remedy != "" {
 			told = told.Use("overlap=each", remedy)

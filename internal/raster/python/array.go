@@ -54,13 +54,13 @@ func checkSameFile(ctx context.Context, in storage.File, name string) error {
 	host, _ := os.Hostname() // only the message needs it
 	own, err := local.Open(ctx, name)
 	if err != nil {
-		return fmt.Errorf("option reader needs the file at this path on every host, but %s cannot open it", host)
+		return notice.Errorf("option reader needs the file at this path on every host, but %s cannot open it", host)
 	}
 	defer own.Close()
 	here, err := storage.Identify(own, []byte(salt))
 	wanted, failed := storage.Identify(in, []byte(salt))
 	if err == nil && failed == nil && (here.Size != wanted.Size || !bytes.Equal(here.Sample, wanted.Sample)) {
-		return fmt.Errorf("option reader needs the file at this path on every host, but %s has another one there", host)
+		return notice.Errorf("option reader needs the file at this path on every host, but %s has another one there", host)
 	}
 	return cmp.Or(err, failed)
 }
@@ -94,7 +94,7 @@ func (l *Array) nameAxes(o source.Request) error {
 	for i, letter := range l.axes {
 		known := strings.ContainsRune("tczyx", letter) && strings.IndexRune(l.axes, letter) == i
 		if !known && shape[i] > 1 || !strings.Contains(l.axes, "y") || !strings.Contains(l.axes, "x") {
-			return fmt.Errorf("the reader's shape %s has the axes %s; name y, x and any of t, c and z, each once, with option axes", text, l.axes)
+			return notice.Errorf("the reader's shape %s has the axes %s; name y, x and any of t, c and z, each once, with option axes", text, l.axes)
 		}
 	}
 	return nil

@@ -45,7 +45,7 @@ func (l *Array) describe(h *source.Header, level, plane int) (err error) {
 	n := len(values)
 	err = cmp.Or(checkBands("nodata", l.Nodata, n), checkBands("scale", l.Scale, n), checkBands("offset", l.Offset, n))
 	if err != nil {
-		return fmt.Errorf("%w; give one for each band, or leave out option axes if it turns bands into planes", err)
+		return notice.Errorf("%w; give one for each band, or leave out option axes if it turns bands into planes", err)
 	}
 	h.SetNodata(values)
 	h.Corrections = slices.Clone(l.Corrections)
@@ -56,7 +56,7 @@ func (l *Array) describe(h *source.Header, level, plane int) (err error) {
 	h.Samples.Type, _ = npy.TypeName(l.Descr)
 	var lost notice.List
 	h.Meta, lost = l.metadata(h.Stored, plane)
-	h.Notices = slices.Concat(notice.Plain(l.Array.Notices...), l.unused, lost, l.misread)
+	h.Notices = slices.Concat(l.Array.Chosen, notice.Quoted(l.Array.Notices...), l.unused, lost, l.misread)
 	return nil
 }
 
@@ -94,7 +94,7 @@ func (l *Array) layout() (samples.Layout, error) {
 	s.NoColours = samples.Plain(colours, s.Bits).NoColours
 	if s.NoRange != nil {
 		name, _ := npy.TypeName(l.Descr)
-		s.NoRange = fmt.Errorf("an array of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", name)
+		s.NoRange = notice.Errorf("an array of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", name)
 	}
 	if alpha {
 		s.Bands, s.Alpha = bands, bands

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/worker"
 )
@@ -53,7 +54,7 @@ func LoadSeries(f source.File, name string, reader *worker.Reader, chosen int, i
 			return nil, inSeries(n, len(all), err)
 		}
 		if s.add(s.Arrays[n]); s.Count > source.MaxArrayPlanes {
-			return nil, fmt.Errorf("the series have more than %d planes; choose one with option series=N", source.MaxArrayPlanes)
+			return nil, notice.Errorf("the series have more than %d planes; choose one with option series=N", source.MaxArrayPlanes)
 		}
 	}
 	if !slices.Contains(s.Arrays, nil) {

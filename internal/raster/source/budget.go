@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"halorun/internal/notice"
 	"halorun/internal/scratch"
 )
 
@@ -60,7 +61,7 @@ func (n Need) Check(b Budget, width, height int) error {
 	if bytes <= b.Memory {
 		return nil
 	}
-	return fmt.Errorf("decoding %d×%d pixels takes %s of memory, more than the limit of %s; raise option memory, or convert the image to PPM or uncompressed TIFF, which need almost none",
+	return notice.Errorf("decoding %d×%d pixels takes %s of memory, more than the limit of %s; raise option memory, or convert the image to PPM or uncompressed TIFF, which need almost none",
 		width, height, Mebibytes(bytes, true), Mebibytes(b.Memory, false))
 }
 

@@ -7,9 +7,9 @@ import (
 	"io"
 	"io/fs"
 	"regexp"
-	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 )
@@ -21,18 +21,24 @@ type InputError struct {
 	Err  error
 }
 
-func (e *InputError) Error() string {
+func (e *InputError) Error() string { return e.Words().String() }
+
+func (e *InputError) Words() notice.Text {
 	var path *fs.PathError
 	switch {
 	case errors.Is(e.Err, fs.ErrNotExist):
-		return MessagePrefix(e.Name) + storage.WhyMissing(e.Name) + ownNameRemedy(e.Name)
+		return notice.Quote(MessagePrefix(e.Name)+storage.WhyMissing(e.Name)) + ownNameRemedy(e.Name)
 	case errors.As(e.Err, &path):
-		return fmt.Sprintf("%scannot %s the file: %v", MessagePrefix(e.Name), path.Op, path.Err)
+		return notice.Textf("%scannot %s the file: %v", MessagePrefix(e.Name), path.Op, path.Err)
 	}
-	return MessagePrefix(e.Name) + strings.TrimPrefix(fmt.Sprint(e.Err), MessagePrefix(e.Name)) // stores name the object, too
+	return notice.Quote(MessagePrefix(e.Name)) + notice.TextOf(e.Err).Without(MessagePrefix(e.Name)) // stores name the object, too
 }
 
 func (e *InputError) Unwrap() error { return e.Err }
+
+func (e *InputError) Blamed() notice.Blame {
+	return notice.Blame{Kind: notice.BadInput, Subject: e.Name}
+}
 
 // MessagePrefix returns the start of a message about an image: its name, unless that is empty.
 func MessagePrefix(name string) string {
@@ -43,7 +49,7 @@ func MessagePrefix(name string) string {
 }
 
 // ownNameRemedy returns a clause for a missing file whose name looks like one of GDAL's, and otherwise "".
-func ownNameRemedy(name string) string {
+func ownNameRemedy(name string) notice.Text {
 	isOwn, _ := regexp.MatchString(`^(/vsi\w+/|[A-Z][A-Z0-9_]+:)`, name)
 	if !isOwn || storage.IsAddress(name) {
 		return ""
@@ -53,13 +59,22 @@ func ownNameRemedy(name string) string {
 
 // InFile makes an error name a file of the image, unless that name is "". err may be nil.
 func InFile(name string, err error) error {
-	switch {
-	case name == "", err == nil, errors.As(err, new(*scratch.Error)):
+	if name == "" || err == nil || errors.As(err, new(*scratch.Error)) {
 		return err
-	case errors.Is(err, fs.ErrNotExist), errors.As(err, new(*fs.PathError)): // InputError would take these for errors of the root
-		return errors.New((&InputError{name, err}).Error())
 	}
-	return fmt.Errorf("%s: %w", name, err)
+	return InPart("", name, err)
+}
+
+// InPart returns the error about a file that has some role for the image, such as "source ". It keeps
+// the cause, but not the parts of it that an InputError would take for those of the image's own file.
+func InPart(role, name string, err error) error {
+	cause := err
+	if errors.Is(err, fs.ErrNotExist) {
+		cause = nil
+	} else if path, ok := errors.AsType[*fs.PathError](err); ok {
+		cause = notice.IO.Wrap(path.Err)
+	}
+	return notice.Because(cause, "%s%v", role, &InputError{name, err})
 }
 
 // UnlessFailed returns the error of a failed read of a file if there was one, and otherwise err. Parsers and
@@ -81,8 +96,10 @@ type SizeError struct {
 	Most          int64
 }
 
-func (e *SizeError) Error() string {
-	return fmt.Sprintf("the image has %d×%d pixels, more than option max-pixels=%d allows", e.Width, e.Height, e.Most)
+func (e *SizeError) Error() string { return e.Words().String() }
+
+func (e *SizeError) Words() notice.Text {
+	return notice.Textf("the image has %d×%d pixels, more than option max-pixels=%d allows", e.Width, e.Height, e.Most)
 }
 
 // Refuse marks a decoder's error as one about a file that is not damaged.

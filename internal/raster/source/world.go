@@ -1,10 +1,10 @@
 package source
 
 import (
-	"fmt"
 	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/kernels"
 )
 
@@ -36,11 +36,11 @@ func (in Info) World(units kernels.Units) (w kernels.World) {
 	case angles:
 		w.NoMetres = "the map is in degrees, so its pixels have no single size in metres; project it first, as with gdalwarp -t_srs, or " + instead
 	case s.Source == metadata.ByResolution:
-		w.NoMetres = fmt.Sprintf("the image has no pixel size, since a resolution of up to %d dpi is for printing; give it with option pixel-size, or %s", metadata.PrintDPI, instead)
+		w.NoMetres = string(notice.Textf("the image has no pixel size, since a resolution of up to %d dpi is for printing; give it with option pixel-size, or %s", metadata.PrintDPI, instead))
 	case s.Source == metadata.ByGeoTIFF:
 		w.NoMetres = "the map does not name its unit, so the pixel size is unknown; assign its CRS, as with gdal_translate -a_srs, or " + instead
 	default:
-		w.NoMetres = fmt.Sprintf("the unit of the pixel size, %.30q, is not a known length; %s", s.Unit, instead)
+		w.NoMetres = string(notice.Textf("the unit of the pixel size, %.30q, is not a known length; %s", s.Unit, instead))
 	}
 	return w
 }

@@ -112,7 +112,7 @@ func (t Grid) placeOnMap(grid Grid, outsideOption string) (p Placing, notices no
 	case own == other && t.Image.CRS+grid.Image.CRS == "":
 		notices.Addf("its user-defined CRS cannot be compared with that of %s, and is assumed to be the same", grid.Name)
 	case !metadata.SameCRS(t.Image.CRS, grid.Image.CRS):
-		return p, nil, fmt.Errorf("it has %w (%s) than %s (%s); add option reader=gdal, or reproject it with: %s",
+		return p, nil, notice.Errorf("it has %w (%s) than %s (%s); add option reader=gdal, or reproject it with: %s",
 			ErrCRS, own, grid.Name, other, t.warpCommand(grid.crsOption(), outsideOption))
 	}
 	p = Placing{Width: grid.Width, Height: grid.Height, Grid: *grid.Image.Transform(), Image: *t.Image.Transform(), stated: true}

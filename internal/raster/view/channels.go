@@ -161,7 +161,7 @@ func (b *ChannelBands) Open(plane int, o source.Request) (source.Source, error) 
 }
 
 func errNotBands(plane, other int) error {
-	return fmt.Errorf("pages %d and %d cannot be bands of one image, since they differ in size, type or nodata; "+
+	return notice.Errorf("pages %d and %d cannot be bands of one image, since they differ in size, type or nodata; "+
 		"choose one with option page=N, without option keep-all", min(plane, other)+1, max(plane, other)+1)
 }
 
@@ -177,7 +177,7 @@ func layoutOfChannels(h *source.Header, bands int) samples.Layout {
 		l.Nodata = h.Nodata
 	}
 	if l.Type != dtype.Uint8 && (l.Type != dtype.Uint16 || h.Depth != 16) {
-		l.NoRange = fmt.Errorf("samples of type %v need option scale=MIN,MAX: MIN becomes black and MAX white", l.Type)
+		l.NoRange = notice.Errorf("samples of type %v need option scale=MIN,MAX: MIN becomes black and MAX white", l.Type)
 	}
 	return l
 }

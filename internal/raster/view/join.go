@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )
 
@@ -21,11 +22,11 @@ func (s Stack) Join(first source.Source, channel metadata.Numbers) (source.Sourc
 	for _, f := range s.Forms {
 		pages := fmt.Sprintf("pages %d and %d", s.Page(0), s.Page(f.Plane))
 		if f.Info.Type != h.Type || f.Info.Channels != h.Channels {
-			return nil, fmt.Errorf("%s differ in type or bands (%d of %v, %d of %v); choose pages that are alike with option page=N or option page=N-M",
+			return nil, notice.Errorf("%s differ in type or bands (%d of %v, %d of %v); choose pages that are alike with option page=N or option page=N-M",
 				pages, h.Channels, h.Type, f.Info.Channels, f.Info.Type)
 		}
 		if f.Info.Nodata != h.Nodata {
-			return nil, fmt.Errorf("%s differ in nodata; name one value with option nodata=V", pages)
+			return nil, notice.Errorf("%s differ in nodata; name one value with option nodata=V", pages)
 		}
 		h.Width = max(h.Width, f.Info.Width)
 		cost.Work, cost.FromTop = max(cost.Work, f.Reading.Least), cost.FromTop || !f.Reading.Direct
@@ -33,7 +34,7 @@ func (s Stack) Join(first source.Source, channel metadata.Numbers) (source.Sourc
 	j := &source.Joined{StackInfo: s.StackInfo, Channel: channel}
 	j.Channels = slices.Max(j.Channel) + 1
 	if j.Channels*h.Channels > mostJoinedBands {
-		return nil, fmt.Errorf("its channels have more than %d bands together; choose one page with option page=N", mostJoinedBands)
+		return nil, notice.Errorf("its channels have more than %d bands together; choose one page with option page=N", mostJoinedBands)
 	}
 	h.Stack, h.Joined = nil, j
 	h.Full, h.Meta = [2]int{}, metadata.Metadata{}

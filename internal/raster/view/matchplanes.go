@@ -1,11 +1,11 @@
 package view
 
 import (
-	"errors"
 	"math"
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )
 
@@ -31,8 +31,8 @@ func (m *Match) Planes(input, partner *source.Arrangement) ([][]int, error) {
 		}
 		return planes, nil
 	}
-	mismatch := errors.New("it has " + partner.CountText() + ", but INPUT has " + input.CountText() +
-		"; along each axis a partner needs one plane, or as many as INPUT; cut it out with 'halorun run' and option page")
+	mismatch := notice.Errorf("it has %s, but INPUT has %s"+
+		"; along each axis a partner needs one plane, or as many as INPUT; cut it out with 'halorun run' and option page", partner.CountText(), input.CountText())
 	if input.Series == nil || len(partner.Series) != 1 && len(partner.Series) != len(input.Series) {
 		return nil, mismatch
 	}

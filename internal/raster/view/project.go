@@ -49,9 +49,9 @@ func Project(from source.Planes, how, usualAxis string) (source.Planes, error) {
 func Projected(all *source.Arrangement, axis string) (left source.Arrangement, along [][]int, err error) {
 	switch {
 	case all.Series == nil:
-		return left, nil, errors.New(all.NoAxes + "; name the axes with option axes")
+		return left, nil, notice.Errorf("%s; name the axes with option axes", all.NoAxes)
 	case axis == "t" && !all.HasAxes() && all.Series[0].T.Size <= 1 && all.Count > 1:
-		return left, nil, errors.New("the file names no axis t; name it with option axes, such as option axes=tyx")
+		return left, nil, notice.Errorf("the file names no axis t; name it with option axes, such as option axes=tyx")
 	}
 
 	left, along = withoutAxis(all, axis)
@@ -160,7 +160,7 @@ func markProjected(h *source.Header, planes int) {
 	}
 }
 
-var errPalettes = errors.New("the planes have different palettes; get their colours with option depth=8")
+var errPalettes = notice.Errorf("the planes have different palettes; get their colours with option depth=8")
 
 // PalettesDiffer is the notice of a projection that could otherwise keep a palette.
 var PalettesDiffer = notice.Of("palette dropped: the planes have different palettes, so one index may stand for several colours")

@@ -2,7 +2,6 @@ package view
 
 import (
 	"cmp"
-	"fmt"
 	"image"
 	"math"
 	"slices"
@@ -138,7 +137,7 @@ func (p *projection) widen(h *source.Header, n int, o source.Request) (err error
 	}
 	l, all := samples.Plain(h.Channels, 8*p.out.Type.Bytes()), o.ForStep()
 	l.Type = p.out.Type
-	l.NoRange = fmt.Errorf("the %s has type %v, and needs option scale=MIN,MAX or auto: MIN becomes black and MAX white", p.method, l.Type)
+	l.NoRange = notice.Errorf("the %s has type %v, and needs option scale=MIN,MAX or auto: MIN becomes black and MAX white", p.method, l.Type)
 	if l.Type == dtype.Uint16 && o.Depth != samples.Eight {
 		l.NoRange = nil
 	}

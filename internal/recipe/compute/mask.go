@@ -57,7 +57,7 @@ func readMask(r recipe.Recipe, p *recipe.Image, in *raster.Reader) (_ *recipe.Sk
 
 	if !s.overlaps {
 		notices.Add(mask.Notices(notice.Of("it does not overlap the blocks of INPUT, so none is computed").
-			Run("compare their places with 'halorun info'"))...)
+			Advise("compare their places with 'halorun info'"))...)
 	} else if !s.computes {
 		notices.Add(mask.Notices(notice.Of("it is 0 or missing under all blocks, or covers less than min-mask, so none is computed"))...)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"halorun/internal/machine"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/tilesize"
@@ -48,7 +49,7 @@ func CheckHostMemory(p *recipe.Image, threads int) error {
 	all, _ := machine.Memory()
 	need := int64(threads) * p.ZWindowBytes
 	if need > all {
-		return &recipe.UsageError{Err: fmt.Errorf("the halos along z need %d MiB, and a host has only %d MiB; use smaller sizes along z, a smaller option block, or fewer threads",
+		return &recipe.UsageError{Err: notice.Errorf("the halos along z need %d MiB, and a host has only %d MiB; use smaller sizes along z, a smaller option block, or fewer threads",
 			need>>20, all>>20)}
 	}
 	for _, s := range p.Stages {

@@ -8,6 +8,7 @@ import (
 	"math"
 	"strconv"
 
+	"halorun/internal/notice"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/objects"
 	"halorun/internal/table"
@@ -90,7 +91,7 @@ func (c Caller) checkColumns(columns *table.Same, code kernels.UserCode, at work
 		return fmt.Sprintf("block at %v", at)
 	})
 	if err != nil {
-		return &worker.Error{Text: fmt.Sprintf("%s: %v", code.Op, err)}
+		return &worker.Error{Text: notice.Textf("%s: %v", code.Op, err)}
 	}
 	return nil
 }

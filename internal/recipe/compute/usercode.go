@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/table"
 	"halorun/internal/worker"
@@ -34,9 +34,9 @@ func (c Caller) blame(err error) error {
 	if !ok || c.Plane == nil {
 		return err
 	}
-	e.Text = fmt.Sprintf("page %d: %s", c.Page, e.Text)
+	e.Text = notice.Textf("page %d: %s", c.Page, e.Text)
 	if e.Differs {
-		line, _, _ := strings.Cut(e.Text, "\n")
+		line, _, _ := strings.Cut(e.Error(), "\n")
 		return &raster.InputError{Name: c.Name, Err: errors.New(line)}
 	}
 	return err
@@ -78,7 +78,7 @@ func (c Caller) NewGrid(life context.Context, part Part, stage int, w *kernels.W
 			return returned, err
 		}
 		if b := blocks[0]; c.Borrowed && slices.Equal(b.Corner(), first) && !marksAs(kindReturned(code, returned[0], b), code) {
-			return nil, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier image", Differs: true}
+			return nil, &worker.Error{Text: notice.Quote(code.Op) + " returned another kind of array than for an earlier image", Differs: true}
 		}
 		return returned, nil
 	}

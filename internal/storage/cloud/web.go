@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/web"
@@ -169,24 +170,24 @@ func (w *webService) Explain(n remote.Need, status int, code string) error {
 	w.mu.Unlock()
 	switch refused := status == http.StatusUnauthorized || status == http.StatusForbidden; {
 	case status == http.StatusNotFound || status == http.StatusGone:
-		return storage.Errorf(fs.ErrNotExist, "%s: not found: %s", n.Name, what)
+		return notice.Because(fs.ErrNotExist, "%s: not found: %s", n.Name, what)
 	case refused && web.ExpiredOn(query) != "":
-		return storage.Errorf(fs.ErrPermission, "%s: access denied: %s; its signature expired on %s, so get a new URL", n.Name, what, web.ExpiredOn(query))
+		return notice.Because(fs.ErrPermission, "%s: access denied: %s; its signature expired on %s, so get a new URL", n.Name, what, web.ExpiredOn(query))
 	case refused && hasSecret:
-		return storage.Errorf(fs.ErrPermission, "%s: access denied: %s; check that its signature or password is complete and has not expired, and quote the URL in a shell", n.Name, what)
+		return notice.Because(fs.ErrPermission, "%s: access denied: %s; check that its signature or password is complete and has not expired, and quote the URL in a shell", n.Name, what)
 	case refused:
-		return storage.Errorf(fs.ErrPermission, "%s: access denied: %s; give the URL with its signature or password, or write az:// or s3:// for an object in a store", n.Name, what)
+		return notice.Because(fs.ErrPermission, "%s: access denied: %s; give the URL with its signature or password, or write az:// or s3:// for an object in a store", n.Name, what)
 	}
 	return fmt.Errorf("%s: %s; check the URL", n.Name, what)
 }
 
 func readOnly(name string) error {
-	return storage.Errorf(errors.ErrUnsupported, "%s: a URL can only be read; write to a path, az://CONTAINER/KEY or s3://BUCKET/KEY", name)
+	return notice.Because(errors.ErrUnsupported, "%s: a URL can only be read; write to a path, az://CONTAINER/KEY or s3://BUCKET/KEY", name)
 }
 
 func (*webService) List(_ context.Context, prefix string, _ bool) iter.Seq2[storage.Info, error] {
 	return func(yield func(storage.Info, error) bool) {
-		yield(storage.Info{}, storage.Errorf(errors.ErrUnsupported, "%s: a folder on the web cannot be listed; name its images in a list (@FILE), or use az:// or s3://", prefix))
+		yield(storage.Info{}, notice.Because(errors.ErrUnsupported, "%s: a folder on the web cannot be listed; name its images in a list (@FILE), or use az:// or s3://", prefix))
 	}
 }
 

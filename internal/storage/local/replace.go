@@ -16,6 +16,7 @@ import (
 
 	"halorun/internal/casefold"
 	"halorun/internal/files"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/storage"
 )
@@ -45,7 +46,7 @@ func newFolderTarget(name string, f *storage.Folder) (t *folderTarget, err error
 		return t, err
 	}
 	if ext := filepath.Ext(f.Roots[0]); !strings.EqualFold(filepath.Ext(name), ext) {
-		return nil, &storage.KeptError{Name: name, Why: fmt.Sprintf("must end in %s, or viewers would not find its files", ext)}
+		return nil, &storage.KeptError{Name: name, Why: notice.Textf("must end in %s, or viewers would not find its files", ext)}
 	}
 	// Viewers derive one name from the other, so following a link would part them.
 	for _, path := range []string{name, f.Place(name)} {
@@ -108,7 +109,9 @@ func (t *folderTarget) check() (full bool, err error) {
 		return old != nil, err
 	}
 	name, place := t.Place(t.name), t.swap.Folder.To
-	kept := func(name, why string) (bool, error) { return false, &storage.KeptError{Name: name, Why: why} }
+	kept := func(name, why string) (bool, error) {
+		return false, &storage.KeptError{Name: name, Why: notice.Quote(why)}
+	}
 	if st, err := os.Lstat(t.swap.Front.To); err == nil && !st.Mode().IsRegular() {
 		return kept(t.name, "exists and is not a file; choose another name")
 	} else if err == nil && unix.Access(t.swap.Front.To, unix.W_OK) != nil {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 )
 
@@ -131,7 +132,7 @@ func (s *Store) disown(o owner) {
 func (s *Store) Create(ctx context.Context, name string, o storage.Options) (storage.Target, error) {
 	target, err := s.create(ctx, name, o)
 	if errors.Is(err, storage.ErrNoDraft) {
-		err = storage.Errorf(errors.Join(err, storage.ErrPartsLost), "%v", err)
+		err = notice.Because(errors.Join(err, storage.ErrPartsLost), "%v", err)
 	}
 	return target, err
 }
@@ -157,7 +158,7 @@ func checkName(ctx context.Context, name string, f *storage.Folder) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case storage.IsWeb(name):
-		return storage.Errorf(errors.ErrUnsupported, "%s: writing to the web is unsupported; use az:// or s3://", name)
+		return notice.Because(errors.ErrUnsupported, "%s: writing to the web is unsupported; use az:// or s3://", name)
 	case f == nil && key == "":
 		return &storage.KeptError{Name: name, Why: "has no key; add the name of a file"}
 	}
@@ -189,7 +190,7 @@ func (s *Store) openDraft(ctx context.Context, name string) (storage.Object, err
 		return privateFile{p}, context.Cause(ctx)
 	}
 	d, _ := parseDraft(name)
-	return nil, storage.Errorf(errors.ErrUnsupported, "%s: reading an unfinished object is unsupported", d.name)
+	return nil, notice.Because(errors.ErrUnsupported, "%s: reading an unfinished object is unsupported", d.name)
 }
 
 // CheckWrite returns the error that Create would, for the lack of a right or a folder that is in the way. f may be nil.

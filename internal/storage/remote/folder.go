@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/internal/sleep"
 	"halorun/internal/storage"
 )
@@ -65,7 +66,7 @@ func (s *Store) newFolder(name string, how *storage.Folder) (*folder, error) {
 	// Viewers find the files of a root that lies beside them by its extension.
 	ext := path.Ext(how.Roots[0])
 	if how.HasFront() && !strings.EqualFold(path.Ext(name), ext) {
-		return nil, &storage.KeptError{Name: name, Why: fmt.Sprintf("must end in %s, or viewers would not find its files", ext)}
+		return nil, &storage.KeptError{Name: name, Why: notice.Textf("must end in %s, or viewers would not find its files", ext)}
 	}
 
 	wouldReplace := func(input string) bool { return input == name || strings.HasPrefix(input+"/", f.folder+"/") }
@@ -430,7 +431,7 @@ func (f *folder) verify(ctx context.Context) error {
 		c.Aborted = true
 		err = f.writeClaim(ctx, c, c.tag)
 	}
-	return cmp.Or(err, fmt.Errorf("%s: another process has %s; run the job again with option overwrite", f.folder, flaw))
+	return cmp.Or(err, notice.Errorf("%s: another process has %s; run the job again with option overwrite", f.folder, flaw))
 }
 
 // flawOf says what another process has done to a folder with the given files, or returns "".

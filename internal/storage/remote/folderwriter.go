@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 )
 
@@ -52,7 +53,7 @@ func (w *folderWriter) Stat(ctx context.Context) (storage.Info, error) {
 }
 
 func (w *folderWriter) WriteAt(context.Context, int64, ...[]byte) error {
-	return storage.Errorf(errors.ErrUnsupported, "%s: writing to the claim of a folder is unsupported", w.folder)
+	return notice.Because(errors.ErrUnsupported, "%s: writing to the claim of a folder is unsupported", w.folder)
 }
 
 // isHeld reports whether a file is at the top of the draft, where the roots are. Commit writes those.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/notice"
 	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 	"halorun/internal/storage/web"
@@ -52,7 +53,7 @@ func (s *Store) Open(ctx context.Context, name string) (storage.Object, error) {
 	}
 	if slices.Contains([]string{"gzip", "deflate", "br", "zstd"}, o.encoding) {
 		o.Close()
-		return nil, storage.Errorf(errors.ErrUnsupported, "%s: Content-Encoding %s is unsupported; store the file without it", name, o.encoding)
+		return nil, notice.Because(errors.ErrUnsupported, "%s: Content-Encoding %s is unsupported; store the file without it", name, o.encoding)
 	}
 	return s.cached(o), nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 	"halorun/internal/storage/web"
 )
@@ -108,13 +109,13 @@ var kinds = []error{
 
 // failure is an error of the launcher as a rank gets it.
 type failure struct {
-	Text  string
+	Text  notice.Text
 	Kinds uint               `json:",omitempty"` // a bit for each of kinds
 	Kept  *storage.KeptError `json:",omitempty"`
 }
 
 func failureOf(err error) *failure {
-	f := &failure{Text: err.Error()}
+	f := &failure{Text: notice.TextOf(err)}
 	for i, kind := range kinds {
 		if errors.Is(err, kind) {
 			f.Kinds |= 1 << i
@@ -124,7 +125,8 @@ func failureOf(err error) *failure {
 	return f
 }
 
-func (f *failure) Error() string { return f.Text }
+func (f *failure) Error() string      { return f.Text.String() }
+func (f *failure) Words() notice.Text { return f.Text }
 
 func (f *failure) Unwrap() (all []error) {
 	for i, kind := range kinds {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/worker"
 )
@@ -185,7 +186,7 @@ func (g *Grouping) arrange(group *Group) error {
 		}
 		m := all[i]
 		if m.plane < i {
-			return fmt.Errorf("%s and %s are both %s; give their difference a name in the pattern, or join them with option stack",
+			return notice.Errorf("%s and %s are both %s; give their difference a name in the pattern, or join them with option stack",
 				all[i-1].name, m.name, group.planeText(m.plane))
 		}
 		group.Members[i], group.texts[i] = m.name, m.texts
@@ -235,7 +236,7 @@ func (g *Grouping) checkComplete(group *Group, usual [][]string, groups int) err
 			err = cmp.Or(g.compareWithUsual(group, a.Name, own, usual[axis]), g.checkCounter(group, a, own))
 		}
 		if err != nil {
-			return fmt.Errorf("%w; to join the files that exist, convert them alone, with a plain pattern and option stack=%s", err, a.Name)
+			return notice.Errorf("%w; to join the files that exist, convert them alone, with a plain pattern and option stack=%s", err, a.Name)
 		}
 
 		stray := slices.IndexFunc(own, func(place string) bool { return !number.MatchString(place) })

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/internal/plaintext"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
@@ -30,7 +31,7 @@ func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, n
 			return nil
 		}
 		if strings.ContainsRune(text, 0) {
-			return fmt.Errorf("name %q contains a zero byte; if zero bytes end the names, use option null", redacted(text))
+			return notice.Errorf("name %q contains a zero byte; if zero bytes end the names, use option null", redacted(text))
 		}
 		if address, name, err := c.address(text, end, dir); err != nil {
 			return err

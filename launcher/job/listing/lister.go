@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"iter"
 	"os"
@@ -15,6 +14,7 @@ import (
 
 	"halorun/internal/casefold"
 	"halorun/internal/files"
+	"halorun/internal/notice"
 	"halorun/internal/pathmap"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
@@ -124,11 +124,15 @@ const maxPages = 1 << 20
 
 // Clash means that an image cannot be computed because of its name or the name of its output.
 type Clash struct {
-	In, Why  string
+	In       string
+	Why      notice.Text
+	Kind     notice.Fault
 	Isolated bool // other images are not concerned
 }
 
-func (e *Clash) Error() string { return e.In + ": " + e.Why }
+func (e *Clash) Error() string { return e.Words().String() }
+
+func (e *Clash) Words() notice.Text { return notice.Textf("%s: %s", e.In, e.Why) }
 
 // pagesAtOnce is the most pages that get their outputs at once. It takes a fraction of a second.
 const pagesAtOnce = 1 << 14
@@ -183,14 +187,14 @@ func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages int, e
 		return bad(Clash{Why: "file names must be valid UTF-8; rename it", Isolated: true})
 	}
 	if errors.As(statErr, new(*raster.InputError)) {
-		return bad(Clash{Why: statErr.Error(), Isolated: true})
+		return bad(Clash{Why: notice.TextOf(statErr), Kind: notice.BlameOf(statErr).Kind, Isolated: true})
 	}
 	if statErr == nil {
 		for f, name := range inputFiles(&first) {
 			if mine := l.protect(f, name); mine != "" && name == path {
-				return bad(Clash{Why: fmt.Sprintf("it is also the output %s of another image", mine)})
+				return bad(Clash{Why: notice.Textf("it is also the output %s of another image", mine)})
 			} else if mine != "" {
-				return bad(Clash{Why: fmt.Sprintf("its source %s is also the output %s of another image", name, mine)})
+				return bad(Clash{Why: notice.Textf("its source %s is also the output %s of another image", name, mine)})
 			}
 		}
 	}
@@ -201,19 +205,19 @@ func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages int, e
 			pages, err = l.Pages(&first)
 		}
 		if errors.As(err, new(*folder.StoreError)) {
-			return bad(Clash{Why: err.Error(), Isolated: true})
+			return bad(Clash{Why: notice.TextOf(err), Kind: notice.BlameOf(err).Kind, Isolated: true})
 		} else if err != nil || pages < 1 {
 			pages, first.Page = 1, 0 // the error is reported when the file is opened
 		}
 		if first.Page > 0 && l.Among != nil {
 			from, last, err := l.Among(pages)
 			if err != nil {
-				return bad(Clash{Why: err.Error(), Isolated: true})
+				return bad(Clash{Why: notice.TextOf(err), Kind: notice.BlameOf(err).Kind, Isolated: true})
 			}
 			first.Page, pages = from, last-from+1
 		}
 		if pages > maxPages {
-			return bad(Clash{Why: fmt.Sprintf("%d pages exceed the limit of %d pages per file", pages, maxPages), Isolated: true})
+			return bad(Clash{Why: notice.Textf("%d pages exceed the limit of %d pages per file", pages, maxPages), Isolated: true})
 		}
 	}
 	return first, pages, nil
@@ -260,7 +264,7 @@ func (l *Lister) pair(e *folder.Entry, name string, n int) *Clash {
 		}
 		for f, name := range inputFiles(&root) {
 			if mine := l.protect(f, name); mine != "" {
-				return &Clash{Why: fmt.Sprintf("the file %s of its %s is also the output %s of another image", name, p.Title(), mine)}
+				return &Clash{Why: notice.Textf("the file %s of its %s is also the output %s of another image", name, p.Title(), mine)}
 			}
 		}
 		l.paired[p] = true
@@ -275,7 +279,7 @@ func (l *Lister) out(in source) (string, *Clash) {
 	}
 	out, err := l.pattern.Name(in.name, in.n, in.page)
 	if err != nil {
-		return "", &Clash{Why: fmt.Sprintf("invalid output name: %v", err), Isolated: true}
+		return "", &Clash{Why: notice.Textf("invalid output name: %v", err), Isolated: true}
 	}
 	self := l.inputs.Add(in.In)
 	if in.Page == 0 {
@@ -285,20 +289,20 @@ func (l *Lister) out(in source) (string, *Clash) {
 	}
 	switch other := l.owner(out, in.In); {
 	case l.outputs.Get(l.Spelled(out)).owner == self:
-		return "", &Clash{Why: fmt.Sprintf("several pages have the same output %s; add {page} to option output-name", out)}
+		return "", &Clash{Why: notice.Textf("several pages have the same output %s; add {page} to option output-name", out)}
 	case other != "" && l.pattern.groups != nil:
-		return "", &Clash{Why: fmt.Sprintf("its output %s is also the output of %s; choose an option output-name with all names of the pattern", out, other)}
+		return "", &Clash{Why: notice.Textf("its output %s is also the output of %s; choose an option output-name with all names of the pattern", out, other)}
 	case other != "" && !l.pattern.named:
-		return "", &Clash{Why: fmt.Sprintf("its output %s is also the output of %s; use option output-name='{name}.{ext}'", out, other)}
+		return "", &Clash{Why: notice.Textf("its output %s is also the output of %s; use option output-name='{name}.{ext}'", out, other)}
 	case other != "":
 		out = l.alternativeName(in, other)
 	}
 	if f, isFolder, ok := l.fileAt(out); ok {
 		if input := l.inputs.Path(l.files.Get(f).input); input != "" {
-			return "", &Clash{Why: fmt.Sprintf("its output %s would overwrite the input %s", out, input)}
+			return "", &Clash{Why: notice.Textf("its output %s would overwrite the input %s", out, input)}
 		}
 		if format, _ := l.pattern.Tiling.FormatFor(l.pattern.format, out); isFolder && !raster.Named(format).Folder {
-			return "", &Clash{Why: fmt.Sprintf("its output %s is a folder", out), Isolated: true}
+			return "", &Clash{Why: notice.Textf("its output %s is a folder", out), Isolated: true}
 		}
 		l.files.Put(f).output = l.outputs.Add(l.Spelled(out))
 		l.outputs.Put(l.Spelled(out)).existed = true

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 )
 
 // complaints are parts of the lines that ssh prints when it fails, with what users can do. Earlier ones say
@@ -59,12 +60,14 @@ func Said(h hostfiles.Host, said string) error {
 	return &Error{host: h, stderr: strings.Split(said, "\n")}
 }
 
-func (e *Error) Error() string {
+func (e *Error) Error() string { return e.Words().String() }
+
+func (e *Error) Words() notice.Text {
 	reason, try := e.reason()
 	if e.jump {
-		return fmt.Sprintf("ssh to jump host %s: %s; %s", e.host.Name, reason, e.fill(try))
+		return notice.Textf("ssh to jump host %s: %s; %s", e.host.Name, reason, e.fill(try))
 	}
-	return fmt.Sprintf("ssh: %s; %s", reason, e.fill(try))
+	return notice.Textf("ssh: %s; %s", reason, e.fill(try))
 }
 
 // isRefusal reports whether an sshd closed the connection without a reason, as it does when too many
@@ -120,7 +123,7 @@ func tidy(line string) string {
 }
 
 // fill puts the host into an advice.
-func (e *Error) fill(try string) string {
+func (e *Error) fill(try string) notice.Text {
 	h, address := e.host, e.settings.address(e.host)
 	// The unknown key may be that of a jump host, written as NAME or [NAME]:PORT.
 	if _, after, ok := strings.Cut(strings.Join(e.stderr, "\n"), keyUnknown+" "); ok {
@@ -141,7 +144,8 @@ func (e *Error) fill(try string) string {
 		known, keyscan = fmt.Sprintf(`"[%s]:%d"`, known, port), fmt.Sprintf("-p %d %s", port, keyscan)
 	}
 	known = cmp.Or(e.settings["hostkeyalias"], known)
-	return strings.NewReplacer("{host}", address.Name, "{dest}", destination(h), "{origin}", origin, "{known}", known, "{keyscan}", keyscan).Replace(try)
+	names := strings.NewReplacer("{host}", address.Name, "{dest}", destination(h), "{origin}", string(notice.Quote(origin)), "{known}", known, "{keyscan}", keyscan)
+	return notice.Text(names.Replace(try))
 }
 
 // destination returns a host as users type it after ssh.

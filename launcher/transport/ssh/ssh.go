@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/internal/readable"
 	"halorun/launcher/process"
 	"halorun/launcher/transport"
@@ -47,7 +48,7 @@ func (t *Transport) Reach(ctx context.Context, s *transport.Setup, h hostfiles.H
 	return t.login(ctx, s, h, t.settingsFor(ctx, destinationArgs(h)...), func(args []string) (process.Program, error) {
 		p, err := s.Start(args, nil)
 		if errors.As(err, new(*exec.Error)) {
-			err = fmt.Errorf("%w; install it, or choose another program with option ssh", err)
+			err = notice.Errorf("%w; install it, or choose another program with option ssh", err)
 		}
 		return p, err
 	})

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
@@ -20,10 +21,10 @@ import (
 
 // The reasons why a file is refused. They come within a *raster.InputError.
 var (
-	ErrNotIndex = errors.New("not an index of images; make one with 'halorun index FOLDER INDEX'")
+	ErrNotIndex = notice.Errorf("not an index of images; make one with 'halorun index FOLDER INDEX'")
 	ErrVersion  = errors.New("make it again with 'halorun index FOLDER INDEX'")
-	ErrDamaged  = errors.New("the index is damaged or incomplete; make it again with 'halorun index FOLDER INDEX'")
-	ErrRecord   = errors.New("the record of an image is damaged; repair it with 'halorun index --update FOLDER INDEX'")
+	ErrDamaged  = notice.Errorf("the index is damaged or incomplete; make it again with 'halorun index FOLDER INDEX'")
+	ErrRecord   = notice.Errorf("the record of an image is damaged; repair it with 'halorun index --update FOLDER INDEX'")
 )
 
 // Index is an open index, with its images sorted by name. It is safe for concurrent use.

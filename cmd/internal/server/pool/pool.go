@@ -190,7 +190,7 @@ func (p *Pool) Do(ctx context.Context, image server.Image) (notices notice.List,
 	case r.Kind == folder.DiskFull:
 		return nil, fmt.Errorf("%w: %s", server.ErrDiskFull, r.Reason)
 	case r.Kind == folder.IOError:
-		return nil, errors.New(r.Reason)
+		return nil, r.Reason.Err()
 	}
 	return nil, &server.ImageError{Name: image.Name, Reason: r.Reason}
 }

@@ -15,13 +15,14 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/lru"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 )
 
-// Config says what is shown. Only Log may be left out.
+// Config says what is shown. Only Log and Wording may be left out.
 type Config struct {
 	File storage.Object // stays open
 	Name string         // for messages
@@ -31,6 +32,7 @@ type Config struct {
 	Disk    int64 // bytes for overviews, unless a file that is read from top to bottom needs more
 	Scratch scratch.Maker
 	Log     *slog.Logger
+	Wording notice.Wording
 
 	labels bool // band 1 is read as it is stored, and never averaged
 }
@@ -232,6 +234,8 @@ func (l lentLinker) Unwrap() storage.Object { return l.Object }
 
 // RequestError means that the image has no such tile or look.
 type RequestError struct{ error }
+
+func (e RequestError) Unwrap() error { return e.error }
 
 // ErrLater means that the plane was closed to make room for others. A new request opens it again.
 var ErrLater = errors.New("too many planes are in use")

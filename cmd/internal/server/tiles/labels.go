@@ -46,7 +46,7 @@ func (p *Image) OpenLabels(ctx context.Context, c Config) (*Labels, error) {
 func (l *Labels) align(ctx context.Context) (err error) {
 	if l.Pages > 1 {
 		if l.pages, err = new(rasterview.Match).Planes(l.under.arranged, l.arranged); err != nil {
-			return errors.New(strings.NewReplacer("INPUT", l.under.Name, "a partner needs", "labels need").Replace(err.Error()))
+			return notice.Text(strings.NewReplacer("INPUT", string(notice.Quote(l.under.Name)), "a partner needs", "labels need").Replace(string(notice.TextOf(err)))).Err()
 		}
 	}
 	o, err := l.over(l.under.First().Page)
@@ -54,7 +54,7 @@ func (l *Labels) align(ctx context.Context) (err error) {
 		return err
 	}
 	defer o.release()
-	l.Notices = append(o.placeNotices.Lines(), o.notices...)
+	l.Notices = append(o.placeNotices.In(l.under.Wording), o.notices...)
 	if o.stored.Bands > 1 && !(o.stored.Bands == 2 && o.samples.Alpha) {
 		return fmt.Errorf("labels have one band, not %d; to see another image, start another 'halorun view'", o.stored.Bands)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/readable"
@@ -55,7 +56,7 @@ func (o *overview) start() {
 		switch o.err = o.pass(); {
 		case !large || pl.ctx.Err() != nil:
 		case o.err != nil:
-			log.Error(o.err.Error())
+			log.Error(notice.TextOf(o.err).In(pl.owner.Wording))
 		default:
 			log.Info(fmt.Sprintf("the overview is complete after %.1f s", time.Since(began).Seconds()))
 		}
@@ -115,8 +116,10 @@ const (
 // DiskError means that an overview does not fit on the disk.
 type DiskError struct{ Needed, Free int64 }
 
-func (e *DiskError) Error() string {
-	return fmt.Sprintf("an overview takes %s of temporary files, but only %s are free; choose another folder with option scratch-dir, or make a pyramid",
+func (e *DiskError) Error() string { return e.Words().String() }
+
+func (e *DiskError) Words() notice.Text {
+	return notice.Textf("an overview takes %s of temporary files, but only %s are free; choose another folder with option scratch-dir, or make a pyramid",
 		readable.Bytes(float64(e.Needed)), readable.Bytes(float64(e.Free)))
 }
 

@@ -148,10 +148,10 @@ func (pl *plane) reopen(old *raster.Reader) (*raster.Reader, error) {
 		if n.Remedy.Option == "scale" { // here it does not change the samples
 			n = notice.Notice{Fact: n.Fact}
 		}
-		pl.notices = append(pl.notices, n.String())
+		pl.notices = append(pl.notices, n.Words().In(pl.owner.Wording))
 	}
 	if len(pl.meta.ICC) > mostICC {
-		pl.meta.ICC, pl.notices = nil, append(pl.notices, "the colour profile is too large to be shown; option profile=srgb applies it")
+		pl.meta.ICC, pl.notices = nil, append(pl.notices, notice.Text("the colour profile is too large to be shown; option profile=srgb applies it").In(pl.owner.Wording))
 	}
 	return r, nil
 }
@@ -180,7 +180,7 @@ func (pl *plane) addLevels(full *raster.Reader) error {
 	for i := 1; i < pl.stored.Levels+len(pl.stored.Slabs) && !last.isTile(); i++ {
 		r, err := pl.owner.open(pl.ctx, pl.readLevel(i))
 		if err != nil {
-			pl.notices = append(pl.notices, fmt.Sprintf("level %d is not used: %v", i, err))
+			pl.notices = append(pl.notices, notice.Textf("level %d is not used: %v", i, err).In(pl.owner.Wording))
 			continue
 		}
 		next := pl.storedLevel(r, i)

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 )
 
@@ -26,7 +27,7 @@ func (s *service) Purge(ctx context.Context, prefix string, ours func(string) bo
 				return err
 			}
 			if len(left) > 0 {
-				return storage.Errorf(fs.ErrPermission, "%s: the credentials lack the right s3:DeleteObjectVersion", prefix)
+				return notice.Because(fs.ErrPermission, "%s: the credentials lack the right s3:DeleteObjectVersion", prefix)
 			}
 		}
 	}

@@ -1,0 +1,53 @@
+package worker
+
+import (
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"halorun/internal/files"
+	"halorun/internal/lazy"
+	"halorun/internal/notice"
+)
+
+// optionRemedy matches the remedy with which a built-in reader names an option.
+var optionRemedy = lazy.Regexp(`; use option [a-z-]+=\w+$`)
+
+// readFailure returns the error of a reader that has not answered a question.
+func readFailure(ctx context.Context, q *question, text string) error {
+	remedy := optionRemedy().FindString(text)
+	e := &Error{Text: notice.Quote(strings.TrimSuffix(text, remedy)) + notice.Text(remedy), Cause: files.FaultIn(text)}
+	if e.Cause != nil {
+		return e
+	}
+
+	// Many libraries report a failed read as damage.
+	paths := append([]string{q.path}, q.Files...)
+	if q.Images != nil {
+		paths = q.Images.Files()
+	}
+	if path, fault := firstFault(ctx, paths); fault != nil {
+		e.Text, e.Cause = notice.Textf("cannot read %s: %v", filepath.Base(path), fault), fault
+	}
+	return e
+}
+
+// firstFault reads the first GiB of some files, and returns the first error of a disk or mount.
+func firstFault(ctx context.Context, paths []string) (string, error) {
+	left := int64(1 << 30)
+	for i := 0; i < len(paths) && left > 0 && ctx.Err() == nil; i++ {
+		f, _, err := files.OpenRegular(paths[i], os.O_RDONLY)
+		if err == nil {
+			var n int64
+			n, err = io.CopyN(io.Discard, f, left)
+			left -= n
+			f.Close()
+		}
+		if files.IsFault(err) {
+			return paths[i], files.WithoutPath(err)
+		}
+	}
+	return "", nil
+}

@@ -5,8 +5,11 @@ import (
 	"testing"
 
 	"halorun/internal/codec/deepzoom"
+	"halorun/internal/codec/samples"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/source/sourcetest"
+	"halorun/internal/scratch"
+	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
 )
@@ -79,6 +82,18 @@ func TestLawsOfFormats(t *testing.T) {
 		}
 		seen[checkLaws(t, "dzi", func(t *testing.T) *Reader { return opened(t)(Open(pyramid.root("a/"+deepzoom.Description), "a", o)) })] = true
 	}
+
+	for path, o := range paths {
+		o.MaxPixels, o.Depth = 1<<24, DepthKeep
+		checkFaults(t, local.Store{}, path, o)
+	}
+	o := Options{Request: Request{MaxPixels: 1 << 24, Depth: DepthKeep}, Page: 1}
+	for name := range cases {
+		root, _ := zarrs.root(name).Stat()
+		checkFaults(t, zarrs, root.Name, o)
+	}
+	checkFaults(t, pyramid, "a/"+deepzoom.Description, o)
+
 	for _, f := range append(Formats(), readerFormat()) {
 		if f.Reads.Codec != "" && !f.Reads.NeedsProgram() && !seen[f.Name] {
 			t.Errorf("no file has the format %s", f.Name)
@@ -100,5 +115,7 @@ func TestLawsOfLists(t *testing.T) {
 		"partners": {StackOptions: StackOptions{Along: "c"}, PartnerOptions: PartnerOptions{With: []With{{Name: "a", File: names[0]}}}},
 	} {
 		checkLaws(t, name, func(t *testing.T) *Reader { return opened(t)(s.stackOf(names, o)) })
+		o.MaxPixels, o.Policy.Depth, o.Planes, o.Scratch = 1<<20, samples.KeepDepth, MainPlanes, scratch.InMemory
+		checkFaults(t, s, ListName, o)
 	}
 }

@@ -90,10 +90,13 @@ func headBound(paces []Pace, head int) bool {
 }
 
 // weights returns the shares of the ranks in the next plan. Those that had no rows count as average.
-func weights(paces []Pace) []float64 {
+func weights(paces []Pace, few int64) []float64 {
 	all, sum, n := make([]float64, len(paces)), 0.0, 0.0
 	for i, p := range paces {
 		if p.Busy > 0 {
+			if p.Left > 0 { // as in gain; it may only have waited for its first halo
+				p.Done = max(p.Done, few)
+			}
 			all[i], sum, n = p.speed(), sum+p.speed(), n+1
 		}
 	}

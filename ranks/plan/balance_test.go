@@ -56,7 +56,7 @@ func TestGain(t *testing.T) {
 	if sooner, _ := gain(paces, 500); sooner > 0 {
 		t.Errorf("a last tile is shared: %v", sooner)
 	}
-	j := Job{Ranks: 4, Threads: 1, Weights: weights(paces)}
+	j := Job{Ranks: 4, Threads: 1, Weights: weights(paces, 0)}
 	if got := j.shares(0, 70, 70, nil); !slices.Equal(got, []int{0, 20, 30, 50, 70}) {
 		t.Error(got)
 	}
@@ -94,5 +94,13 @@ func TestJudgeOfThreads(t *testing.T) {
 		if got != c.want || j.Weights != nil {
 			t.Errorf("%+v: verdict %d, weights %v", c, got, j.Weights)
 		}
+	}
+}
+
+// A rank that has waited for its first rows keeps a share in the next plan.
+func TestLateStarterKeepsShare(t *testing.T) {
+	w := weights([]Pace{{Done: 600, Left: 1800, Busy: 2e9}, {Left: 2400, Busy: 2e9}}, 384)
+	if w[1] < w[0]/2 {
+		t.Error(w)
 	}
 }

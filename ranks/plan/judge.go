@@ -87,7 +87,7 @@ func (j *Judge) worthIt(now time.Duration) bool {
 	}
 	j.Repeated = repeated
 	if j.Spread { // on one host, speeds mostly tell what the finished rows have cost
-		j.Weights = weights(members)
+		j.Weights = weights(members, few)
 	}
 	return true
 }

@@ -43,29 +43,22 @@ func (o *runOptions) unlessFinished(err error) error {
 // guardOutput protects against an unquoted pattern. If a folder has two JPEGs, the shell turns
 // 'halorun run *.jpg blur' into a command that overwrites the second one.
 //
-// If INPUT and OUTPUT are exactly what such a pattern matches, the job keeps a backup of OUTPUT. For
-// another OUTPUT that exists, guardOutput returns a notice to print after the job succeeds. Neither
-// happens if the history knows OUTPUT as the result of a job.
+// If INPUT and OUTPUT are exactly what such a pattern matches, the job keeps a backup of OUTPUT. If
+// OUTPUT is only an image beside INPUT, and stderr is a terminal, guardOutput returns a notice to
+// print after the job succeeds. Neither happens if the history knows OUTPUT as the result of a job.
 // Jobs without operations are guarded by checkExisting instead.
 func (o *runOptions) guardOutput(ctx context.Context) (notice string) {
 	st, err := os.Stat(o.Output)
 	if err == nil && st.IsDir() && o.Many != nil {
 		o.guardFolder(ctx)
 	}
-	if err != nil || !st.Mode().IsRegular() || len(o.Ops) == 0 || o.Overwrite || o.Output == "-" {
+	if err != nil || !st.Mode().IsRegular() || len(o.Ops) == 0 || o.Overwrite || o.Input == "-" || o.Output == "-" || filepath.Dir(o.Input) != filepath.Dir(o.Output) {
 		return ""
 	}
-	isBeside := o.Input != "-" && filepath.Dir(o.Input) == filepath.Dir(o.Output)
-	expanded := isBeside && isExpansion(o.Input, o.Output)
-	mayBeSlip := expanded || (isBeside && progress.IsTerminal(os.Stderr) && isImage(o.Output))
-	tells := !o.history.off && !o.reporter.quiet && st.Size() > 0 // mktemp leaves an empty file
-	if (!mayBeSlip && !tells) || o.knownResults(ctx)(o.Output) {
+	expanded := isExpansion(o.Input, o.Output)
+	if !expanded && !(progress.IsTerminal(os.Stderr) && isImage(o.Output)) || o.knownResults(ctx)(o.Output) {
 		return ""
 	}
-	if !mayBeSlip {
-		return replacedNotice([]string{o.Output})
-	}
-
 	cure := fmt.Sprintf("if the shell has expanded a pattern such as %s, quote it and name a folder: '%[1]s' out/", o.likelyPattern())
 	if !expanded {
 		return fmt.Sprintf("OUTPUT %s existed and was replaced; %s", o.Output, cure)

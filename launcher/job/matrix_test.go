@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/table"
@@ -20,7 +21,8 @@ import (
 )
 
 // matrix has the inputs, which its make.py has written, and outputs.tsv. Each line of that has a job: INPUT, flags,
-// OUTPUT and operations. Its exit status, key, layout, the checksum of its files and its messages follow.
+// OUTPUT and operations. Its exit status, key, layout, the checksum of its files and its notices follow,
+// and the kind and subject of its error.
 const matrix = "testdata/matrix/"
 
 // Jobs of all kinds give what is recorded. Only those with exec or a folder as OUTPUT start a process. To add a job,
@@ -68,7 +70,8 @@ func runRow(t *testing.T, dir string, fields []string) []string {
 		t.Errorf("%s runs, but has no plan: %v", fields, unplanned)
 	}
 	if err != nil {
-		log.WriteString(job.Message(err).String())
+		blame := notice.BlameOf(err)
+		fmt.Fprintf(&log, "error(%s) %s", blame.Kind, blame.Subject)
 	}
 	sum := sha256.New()
 	_ = fs.WalkDir(os.DirFS(dir), ".", func(name string, _ fs.DirEntry, _ error) error {

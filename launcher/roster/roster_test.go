@@ -1,7 +1,6 @@
 package roster
 
 import (
-	"errors"
 	"reflect"
 	"slices"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 )
 
@@ -114,7 +114,7 @@ func TestFollow(t *testing.T) {
 		},
 		"a rank cannot be started": {
 			script: []step{{0, &control.Exited{Member: 1, Error: "no room"}}},
-			want:   &StartError{Rank: 1, Host: "h", Err: errors.New("no room")},
+			want:   &StartError{Rank: 1, Host: "h", Err: notice.Text("no room").Err()},
 		},
 		"a rank does not attach": {
 			only: []step{attached(0)},

@@ -9,6 +9,10 @@ import (
 	"os"
 	"path"
 	"strings"
+	"sync/atomic"
+
+	"halorun/internal/files"
+	"halorun/internal/notice"
 )
 
 // Linker is an Object that may refer to others, as a VRT does to its sources, and the metadata of a Zarr to
@@ -64,7 +68,7 @@ func Linked(o Object, s Opener, name string) Object { return LinkedIn("", o, s, 
 // LinkedIn returns an object whose links can be followed, for a job that began in the given working
 // directory.
 func LinkedIn(dir string, o Object, s Opener, name string) Object {
-	return linked{Object: o, cache: &linkCache{store: s, name: name, root: o}, name: name, dir: dir, root: true}.withMapper()
+	return linked{Object: o, cache: &linkCache{store: s, name: name, root: o}, fault: new(atomic.Pointer[error]), name: name, dir: dir, root: true}.withMapper()
 }
 
 func (l linked) withMapper() Object {
@@ -82,7 +86,8 @@ type mappedLinked struct {
 type linked struct {
 	Object
 	cache *linkCache
-	root  bool // owns the cache
+	fault *atomic.Pointer[error] // the first one of any linked file
+	root  bool                   // owns the cache
 	name  string
 	dir   string // "": that of this process
 }
@@ -120,10 +125,35 @@ func (l linked) Link(ctx context.Context, link string) (_ Object, err error) {
 		return nil, err
 	}
 	if l.Object, err = l.cache.open(ctx, l.name); err != nil {
+		l.noteFault(err)
 		return nil, err
 	}
 	l.root = false
 	return l.withMapper(), nil
+}
+
+func (l linked) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
+	n, err := l.Object.ReadAt(ctx, at, bufs...)
+	if err != nil && !l.root {
+		l.noteFault(err)
+	}
+	return n, err
+}
+
+func (l linked) noteFault(err error) {
+	if files.IsFault(err) && !IsAddress(l.name) {
+		name := strings.TrimPrefix(l.name, Beside(l.cache.name, ""))
+		l.fault.CompareAndSwap(nil, new(notice.IO.Errorf(l.name, "cannot read %s: %w", name, files.WithoutPath(err))))
+	}
+}
+
+// Failure makes the root answer for the disks of all its files. A parser does without a file of
+// metadata that it cannot read, and would then describe another image.
+func (l linked) Failure() error {
+	if fault := l.fault.Load(); fault != nil && l.root {
+		return *fault
+	}
+	return Failure(l.Object)
 }
 
 func (l linked) Expect(ctx context.Context, e Expected, v *Prefetch) {

@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"halorun/internal/files"
 )
 
 // maxVariables limits the arrays of a group that are read if it has no consolidated metadata.
@@ -34,6 +36,9 @@ func (s Store) variables(n *node) (map[string]*node, error) {
 	}
 	for name, err := range s.List(n.folder) {
 		folder := path.Dir(name)
+		if files.IsFault(err) {
+			return nil, err
+		}
 		if err != nil || len(all) == maxVariables { // the user can still name an array
 			break
 		} else if name != nodeFile(folder, n.Format) || folder == "." || strings.Contains(folder, "/") {

@@ -47,8 +47,8 @@ type readError struct{ error }
 
 func (e readError) Unwrap() error { return e.error }
 
-// inFile adds the name of a file to an error. Errors of the file system are not wrapped, since callers would take
-// them to be about the root file.
+// inFile adds the name of a file to an error. It leaves out a PathError, which callers would take
+// to be about the root file.
 func inFile(name string, err error) error {
 	var system *fs.PathError
 	switch {

@@ -160,82 +160,110 @@ func (c *Client) hurry(ctx context.Context, r *Request) (Answer, error) {
 	return answer, err
 }
 
-// do repeats a request until it gets a usable answer, the failure is final, or p is used up. A
-// request whose signature may have expired (refused) is signed again once (resigned). Progress in a
-// download starts all counts again. Failures do not count while the Waiter lets the request wait.
+// do repeats a request until it gets a usable answer, the failure is final, or p is used up.
 func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error) {
-	var (
-		w                   = c.newWait()
-		e                   effort
-		repeated, throttled bool
-		refused, resigned   bool
-	)
-	defer func() { w.release() }()
-	for attempts := 1; ; attempts++ {
-		if err := w.allow(ctx, r); err != nil {
-			return Answer{Repeated: repeated}, err
-		}
-		url, header, err := r.Sign(ctx, refused)
+	s := series{wait: c.newWait(), request: r, limits: p}
+	defer func() { s.release() }()
+	for {
+		url, header, err := s.sign(ctx)
 		if err != nil {
-			return Answer{Repeated: repeated}, err
+			return Answer{Repeated: s.repeated}, err
 		}
-		if attempts > 1 {
-			c.retries.Add(1)
-		}
-		wanted, stall := r.Header.Get("Range"), min(p.Stall<<min(e.stalls, 8), max(p.Stall, p.Total/2))
-		answer, err := c.attempt(ctx, r, url, header, stall)
-		answer.Repeated, answer.Throttled, answer.waited = repeated, throttled, w.waiting
-		throttled = throttled || answer.Status == http.StatusTooManyRequests
-		refused = err == nil && !resigned && r.mayHaveExpired(answer)
-		if refused {
-			resigned = true
-			continue
-		}
-		var f *failure
+
+		wanted := r.Header.Get("Range")
+		answer, err := s.send(ctx, url, header)
+		f, failed := errors.AsType[*failure](err)
 		switch {
+		case s.refused:
+			s.resigned = true
+			continue
 		case err != nil && ctx.Err() != nil:
 			return answer, context.Cause(ctx)
-		case !errors.As(err, &f):
-			if w.waiting {
-				w.waiter.Resume(ctx)
+		case !failed:
+			if s.waiting {
+				s.waiter.Resume(ctx)
 			}
 			return answer, err
 		}
-		repeated = repeated || !f.unsent
+
+		// Progress in a download starts all counts again.
 		if r.Header.Get("Range") != wanted {
-			e, resigned = effort{}, false
+			s.effort = effort{}
 		}
-		t := f.trouble(r, answer)
-		e.failures++
-		if f.stalled {
-			e.spent, e.stalls, t.Stalled = e.spent+stall, e.stalls+1, stall
-		}
-		unknown := f.unsent && c.givesUpOnStranger(answer, e)
-		pause := p.pause(e.failures, answer.Header.Get("Retry-After"))
-		e.spent += pause
-		over := f.final || unknown || e.exceeds(p)
-		if w.waiter != nil && (over || e.spent > quietTime) {
-			ctx, t.Lasted = w.join(ctx), e.spent-pause
-			waits, err := w.judge(ctx, t)
-			if err != nil {
-				return answer, err
-			}
-			if waits {
-				over, e.excused, e.excusedTime = false, e.failures, e.spent
-			} else if r.Follow && c.Knows(answer.server) && e.stalls >= strangerStalls {
-				over = true // the later URLs of a list wait for this one
-			}
-		}
-		if over {
-			return answer, &Error{Name: r.Name, Host: c.Host, Method: r.Method, Attempts: attempts, Status: answer.Status, Cause: f.cause, Remedy: f.remedy}
-		}
-		if e.spent > quietTime && w.waiter == nil {
-			c.Warn("%s: %s; trying again", r.Name, f.cause)
-		}
-		if !sleep.For(ctx, pause) {
-			return answer, context.Cause(ctx)
+		if ctx, err = s.backOff(ctx, f, answer); err != nil {
+			return answer, err
 		}
 	}
+}
+
+// series is the attempts of one request.
+type series struct {
+	*wait
+	effort
+	request             *Request
+	limits              Patience
+	attempts            int
+	repeated, throttled bool // as in Answer
+	refused             bool // the next attempt needs a new signature
+}
+
+// sign returns the URL and headers of the next attempt, if the Waiter allows one.
+func (s *series) sign(ctx context.Context) (string, http.Header, error) {
+	if err := s.allow(ctx, s.request); err != nil {
+		return "", nil, err
+	}
+	return s.request.Sign(ctx, s.refused)
+}
+
+// send makes one attempt, and adds to its answer what happened to the earlier ones.
+func (s *series) send(ctx context.Context, url string, header http.Header) (Answer, error) {
+	s.attempts++
+	if s.attempts > 1 {
+		s.retries.Add(1)
+	}
+	answer, err := s.attempt(ctx, s.request, url, header, s.limits.stall(s.stalls))
+	answer.Repeated, answer.Throttled, answer.waited = s.repeated, s.throttled, s.waiting
+
+	s.throttled = s.throttled || answer.Status == http.StatusTooManyRequests
+	s.refused = err == nil && !s.resigned && s.request.mayHaveExpired(answer)
+	return answer, err
+}
+
+// backOff pauses after a failure. It returns the context of the next attempt, or the error that ends
+// the request.
+func (s *series) backOff(ctx context.Context, f *failure, answer Answer) (context.Context, error) {
+	r := s.request
+	trouble := s.count(f, answer)
+	pause := s.limits.pause(s.failures, answer.Header.Get("Retry-After"))
+	s.spent += pause
+	unknown := f.unsent && s.givesUpOnStranger(answer, s.effort)
+	over := f.final || unknown || s.exceeds(s.limits)
+
+	// Failures do not count while the Waiter lets the request wait.
+	if s.waiter != nil && (over || s.spent > quietTime) {
+		ctx = s.join(ctx)
+		waits, err := s.judge(ctx, trouble)
+		switch {
+		case err != nil:
+			return nil, err
+		case waits:
+			over = false
+			s.excused, s.excusedTime = s.failures, s.spent
+		case r.Follow && s.Knows(answer.server) && s.stalls >= strangerStalls:
+			over = true // the later URLs of a list wait for this one
+		}
+	}
+	if over {
+		return nil, &Error{Name: r.Name, Host: s.Host, Method: r.Method, Attempts: s.attempts, Status: answer.Status, Cause: f.cause, Remedy: f.remedy}
+	}
+
+	if s.spent > quietTime && s.waiter == nil {
+		s.Warn("%s: %s; trying again", r.Name, f.cause)
+	}
+	if !sleep.For(ctx, pause) {
+		return nil, context.Cause(ctx)
+	}
+	return ctx, nil
 }
 
 // effort counts the failed attempts of a request since it last made progress.
@@ -244,6 +272,7 @@ type effort struct {
 	failures, stalls int
 	excused          int           // of failures, since they were those of an outage
 	excusedTime      time.Duration // of spent
+	resigned         bool          // the request has got its one new signature
 }
 
 func (e effort) exceeds(p Patience) bool {
@@ -260,12 +289,26 @@ func (r *Request) mayHaveExpired(a Answer) bool {
 	return !r.SignsOnce && (a.Status == http.StatusForbidden || a.Code == "ExpiredToken")
 }
 
-// trouble describes a failed attempt for a Waiter.
-func (f *failure) trouble(r *Request, answer Answer) Trouble {
-	return Trouble{
-		Name: r.Name, Cause: f.cause, Server: answer.server, Write: r.writes(),
-		Declined: r.Receive != nil && answer.Status >= 400, Hopeless: f.final || f.flaw,
+// count records a failed attempt, and describes it for a Waiter.
+func (s *series) count(f *failure, answer Answer) Trouble {
+	s.failures++
+	s.repeated = s.repeated || !f.unsent
+	var stalled time.Duration
+	if f.stalled {
+		stalled = s.limits.stall(s.stalls)
+		s.spent += stalled
+		s.stalls++
 	}
+	return Trouble{
+		Name: s.request.Name, Cause: f.cause, Server: answer.server, Write: s.request.writes(),
+		Declined: s.request.Receive != nil && answer.Status >= 400, Hopeless: f.final || f.flaw,
+		Lasted: s.spent, Stalled: stalled,
+	}
+}
+
+// stall returns the time for which no byte may move, after some earlier stalls.
+func (p Patience) stall(earlier int) time.Duration {
+	return min(p.Stall<<min(earlier, 8), max(p.Stall, p.Total/2))
 }
 
 // pause returns the time before the next attempt. Jitter keeps ranks that failed together from returning together.

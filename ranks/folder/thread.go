@@ -131,44 +131,65 @@ func (th *thread) compute(ctx context.Context) error {
 			w.err = errReturned
 		}
 		if w.err == nil && w.large == nil {
-			began := time.Now()
-			w.err = w.withTimeLimit(th.Member.compute)
-			th.recordTimes(time.Since(began), w.took)
-			for i := 0; w.err != nil && isTransient(w.err) && i < len(retryPauses) && w.ctx.Err() == nil; i++ {
-				if f, ok := w.file.Object.(*local.File); ok {
-					th.noteMount(f.Failure())
-				}
-				sleep.For(w.ctx, retryPauses[i])
-				if w.err = w.withTimeLimit(th.open); w.err == nil {
-					w.err = w.withTimeLimit(th.Member.compute)
-				}
-			}
-			if w.err == nil && w.checksPartners() { // wherever the input is, only the Dispatcher may have them
-				w.err = fromHead{}.checkLinks(w.ctx, th, w)
-			} else if w.err == nil && w.checksLinks() {
-				w.err = w.origin().checkLinks(w.ctx, th, w)
+			th.computeWithRetries(w)
+			if w.err == nil {
+				w.err = th.checkLinkedFiles(w)
 			}
 		}
 		w.close()
-		if w.err != nil && context.Cause(w.ctx) == errReturned {
-			w.err = errReturned
-		}
-		if ctx.Err() != nil {
-			w.drop()
-			return context.Cause(ctx)
-		}
-		if err := th.job.fatal(w.err); err != nil {
+
+		if err := th.passToPut(ctx, w); err != nil {
 			w.drop()
 			return err
 		}
-		select {
-		case th.computed <- w:
-		case <-ctx.Done():
-			w.drop()
-			return context.Cause(ctx)
-		}
 	}
 	return nil
+}
+
+// computeWithRetries computes an image and sets w.err. After a transient error it opens the image again.
+func (th *thread) computeWithRetries(w *work) {
+	began := time.Now()
+	w.err = w.withTimeLimit(th.Member.compute)
+	th.recordTimes(time.Since(began), w.took)
+
+	for _, pause := range retryPauses {
+		if w.err == nil || !isTransient(w.err) || w.ctx.Err() != nil {
+			return
+		}
+		if f, ok := w.file.Object.(*local.File); ok {
+			th.noteMount(f.Failure())
+		}
+		sleep.For(w.ctx, pause)
+		if w.err = w.withTimeLimit(th.open); w.err == nil {
+			w.err = w.withTimeLimit(th.Member.compute)
+		}
+	}
+}
+
+func (th *thread) checkLinkedFiles(w *work) error {
+	switch {
+	case w.checksPartners(): // wherever the input is, only the Dispatcher may have them
+		return fromHead{}.checkLinks(w.ctx, th, w)
+	case w.checksLinks():
+		return w.origin().checkLinks(w.ctx, th, w)
+	}
+	return nil
+}
+
+// passToPut sends an image to put, even a failed one, or returns the error that ends the thread.
+func (th *thread) passToPut(ctx context.Context, w *work) error {
+	if w.err != nil && context.Cause(w.ctx) == errReturned {
+		w.err = errReturned
+	}
+	if err := cmp.Or(context.Cause(ctx), th.job.fatal(w.err)); err != nil {
+		return err
+	}
+	select {
+	case th.computed <- w:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }
 
 // drop removes the incomplete output.

@@ -171,56 +171,81 @@ func framed(all []piece, f *raster.Frame, head int) []upload.Piece {
 // sendParts sends this member's parts to the store, and its pieces of other parts to their senders. All members follow
 // the same order, so the first part that is left can always go on.
 func (p *toObject) sendParts(ctx context.Context, parts []upload.Part, f *raster.Frame) error {
-	tag, self := p.group.Tag(), p.group.Rank()
-	received := scratch.NewSpill(p.SpillBytes, p.Output.Scratch)
-	defer received.Close()
+	x := &partExchange{toObject: p, frame: f, tag: p.group.Tag(), self: p.group.Rank()}
+	x.received = scratch.NewSpill(p.SpillBytes, p.Output.Scratch)
+	defer x.received.Close()
+
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(uploadsAtOnce + 1)
-	g.Go(func() error {
-		for _, part := range parts {
-			for _, run := range part.Runs {
-				if run.Member == self && part.Sender != self {
-					if err := p.sendPages(ctx, tag, part.Sender, p.content(run, f)); err != nil {
-						return err
-					}
-				}
-			}
-		}
-		return nil
-	})
-	pages := 0
+	g.Go(func() error { return x.contribute(ctx, parts) })
 	for _, part := range parts {
-		if part.Sender != self || ctx.Err() != nil {
+		if part.Sender != x.self || ctx.Err() != nil {
 			continue
 		}
-		var runs []storage.Content
-		first := pages
-		for _, run := range part.Runs {
-			if run.Member == self {
-				runs = append(runs, p.content(run, f))
-				continue
-			}
-			for left := run.Size; left > 0; pages++ {
-				page, err := p.group.RecvBytes(ctx, run.Member, tag, math.MaxInt)
-				if err == nil {
-					err = received.Put(pages, page)
-				}
-				if err != nil {
-					return group.WaitWith(g, func() error { return err })
-				}
-				left, runs = left-int64(len(page)), append(runs, pageOn(received, pages))
-			}
+		content, drop, err := x.collect(ctx, part)
+		if err != nil {
+			return group.WaitWith(g, func() error { return err })
 		}
-		end := pages
 		g.Go(func() error {
-			err := p.putPart(ctx, part.Part, joined(runs))
-			for page := first; page < end; page++ {
-				received.Drop(page)
-			}
-			return err
+			defer drop()
+			return p.putPart(ctx, part.Part, content)
 		})
 	}
 	return g.Wait()
+}
+
+// partExchange moves pieces to the members that send their parts to the store.
+type partExchange struct {
+	*toObject
+	frame    *raster.Frame
+	tag      comm.Tag
+	self     int
+	received *scratch.Spill
+	pages    int // received so far
+}
+
+// contribute sends this member's pieces of other members' parts.
+func (x *partExchange) contribute(ctx context.Context, parts []upload.Part) error {
+	for _, part := range parts {
+		for _, run := range part.Runs {
+			if run.Member == x.self && part.Sender != x.self {
+				if err := x.sendPages(ctx, x.tag, part.Sender, x.content(run, x.frame)); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// collect receives the other members' pages of a part, and returns its content. drop frees these pages.
+func (x *partExchange) collect(ctx context.Context, part upload.Part) (_ storage.Content, drop func(), _ error) {
+	var runs []storage.Content
+	first := x.pages
+	for _, run := range part.Runs {
+		if run.Member == x.self {
+			runs = append(runs, x.content(run, x.frame))
+			continue
+		}
+		for left := run.Size; left > 0; x.pages++ {
+			page, err := x.group.RecvBytes(ctx, run.Member, x.tag, math.MaxInt)
+			if err == nil {
+				err = x.received.Put(x.pages, page)
+			}
+			if err != nil {
+				return nil, nil, err
+			}
+			left -= int64(len(page))
+			runs = append(runs, pageOn(x.received, x.pages))
+		}
+	}
+
+	end := x.pages
+	return joined(runs), func() {
+		for page := first; page < end; page++ {
+			x.received.Drop(page)
+		}
+	}, nil
 }
 
 func (p *toObject) sendPages(ctx context.Context, tag comm.Tag, to int, content storage.Content) error {

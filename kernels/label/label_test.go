@@ -146,7 +146,7 @@ func runsOfRanks(owners []int, ranks int) [][]Rows {
 		if y > 0 && owners[y-1] == rank {
 			runs[rank][len(runs[rank])-1].Hi++
 		} else {
-			runs[rank] = append(runs[rank], Rows{y, y + 1})
+			runs[rank] = append(runs[rank], Rows{Lo: y, Hi: y + 1})
 		}
 	}
 	return runs

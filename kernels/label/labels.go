@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"halorun/internal/rowbuf"
+	"halorun/internal/span"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/store"
 )
@@ -17,7 +18,7 @@ const MaxWidth = indexBits / 2
 type File = store.File
 
 // Rows is the interval of rows [Lo, Hi).
-type Rows struct{ Lo, Hi int }
+type Rows = span.Span
 
 // Labels holds the rows of one rank. Call Put for each of them, then Resolve, then Row and Spans. All methods
 // but Resolve and Close are safe for concurrent use.

@@ -200,7 +200,7 @@ func (m *merger) list(rows []uint64) error {
 			rows = dtype.View[uint64](b)
 		}
 		for i := range len(rows) / 2 {
-			m.layers = append(m.layers, layer{Rows: Rows{int(rows[2*i]), int(rows[2*i+1])}, rank: rank, band: i})
+			m.layers = append(m.layers, layer{Rows: Rows{Lo: int(rows[2*i]), Hi: int(rows[2*i+1])}, rank: rank, band: i})
 		}
 	}
 	slices.SortFunc(m.layers, func(a, b layer) int { return cmp.Compare(a.Lo, b.Lo) })

@@ -137,7 +137,7 @@ func (j *joiner) eachBorder(s *share, use func(rows Rows, marks []byte, runs []S
 			}
 			runs := rows.spans[rows.starts[lo]:rows.starts[hi]]
 			if len(runs) > 0 {
-				use(Rows{p.Lo + lo, p.Lo + hi}, rows.marks[lo*size:hi*size], runs)
+				use(Rows{Lo: p.Lo + lo, Hi: p.Lo + hi}, rows.marks[lo*size:hi*size], runs)
 			}
 		}
 	}

@@ -216,7 +216,7 @@ func (u *union) read(b []byte) error {
 	for len(b) > 0 {
 		r := dtype.View[record](b[:recordBytes])[0]
 		b = b[recordBytes:]
-		rows, next := Rows{int(r.a), int(r.b)}, u.parents.Len()
+		rows, next := Rows{Lo: int(r.a), Hi: int(r.b)}, u.parents.Len()
 		if uint64(next) >= math.MaxUint32 {
 			return fmt.Errorf("components: %w at the borders between ranks and threads; use fewer of them, or crop the volume", ErrTooMany)
 		}

@@ -78,7 +78,7 @@ func NewVolume(r Rule, width int, order slabs.Layout, rows []Rows, memory int64,
 			z, y := order.At(rest.Lo)
 			_, turn := order.Turn(z, y)
 			first, n := z*v.height+y, min(rest.Hi-rest.Lo, turn.Hi-y, v.pieceRows())
-			v.pieces = append(v.pieces, piece{Rows: Rows{first, first + n}, number: rest.Lo, at: size})
+			v.pieces = append(v.pieces, piece{Rows: Rows{Lo: first, Hi: first + n}, number: rest.Lo, at: size})
 			rest.Lo, size = rest.Lo+n, size+int64(n*v.rowBytes())
 		}
 	}

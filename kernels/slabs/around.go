@@ -1,18 +1,16 @@
 package slabs
 
-type span = struct{ Lo, Hi int }
-
 // Around returns the rows, columns or planes of some blocks with their halo. Unless pad is 0, the
 // last block is first enlarged to that size.
-func Around(blocks span, pad, halo int) span {
+func Around(blocks Span, pad, halo int) Span {
 	if pad > 0 {
 		blocks.Hi = (blocks.Hi + pad - 1) / pad * pad
 	}
-	return span{blocks.Lo - halo, blocks.Hi + halo}
+	return Span{blocks.Lo - halo, blocks.Hi + halo}
 }
 
 // Needs returns the part of a side that Around has or mirrors. Padding may mirror rows before the halo.
-func Needs(blocks span, pad, halo, side int) span {
+func Needs(blocks Span, pad, halo, side int) Span {
 	all := Around(blocks, pad, halo)
-	return span{max(0, min(all.Lo, 2*side-1-all.Hi)), min(all.Hi, side)}
+	return Span{max(0, min(all.Lo, 2*side-1-all.Hi)), min(all.Hi, side)}
 }

@@ -1,16 +1,12 @@
 package pyramid
 
+import "halorun/internal/span"
+
 // Size is that of a level, in pixels.
 type Size struct{ Width, Height int }
 
 // Span is the rows or columns from Lo to Hi-1.
-type Span struct{ Lo, Hi int }
-
-// Len returns their number.
-func (s Span) Len() int { return max(0, s.Hi-s.Lo) }
-
-// Intersect returns what s and o have in common.
-func (s Span) Intersect(o Span) Span { return Span{max(s.Lo, o.Lo), min(s.Hi, o.Hi)} }
+type Span = span.Span
 
 // Rounding says what becomes of an odd side in the next level.
 type Rounding int
@@ -39,9 +35,9 @@ func (r Rounding) Levels(full Size, smallest int) []Size {
 // Sources returns the rows of a level with the given height from which rows of the next level are made.
 func (r Rounding) Sources(rows Span, height int) Span {
 	if r == Down && height%2 == 1 {
-		return Span{2 * rows.Lo, min(2*rows.Hi+1, height)}
+		return Span{Lo: 2 * rows.Lo, Hi: min(2*rows.Hi+1, height)}
 	}
-	return Span{2 * rows.Lo, min(2*rows.Hi, height)}
+	return Span{Lo: 2 * rows.Lo, Hi: min(2*rows.Hi, height)}
 }
 
 // Layout divides an image into levels and chunks.
@@ -78,12 +74,12 @@ func (l Layout) Across(level int) int { return (l.Levels[level].Width-1)/l.Chunk
 
 // Rows returns the rows of a chunk row, with its overlap.
 func (l Layout) Rows(level, row int) Span {
-	return Span{row*l.Chunk.Height - l.Overlap, (row+1)*l.Chunk.Height + l.Overlap + l.Overhang}.Intersect(Span{0, l.Levels[level].Height})
+	return Span{Lo: row*l.Chunk.Height - l.Overlap, Hi: (row+1)*l.Chunk.Height + l.Overlap + l.Overhang}.Clamp(l.Levels[level].Height)
 }
 
 // Columns returns the columns of a chunk, with its overlap.
 func (l Layout) Columns(level, column int) Span {
-	return Span{column*l.Chunk.Width - l.Overlap, (column+1)*l.Chunk.Width + l.Overlap + l.Overhang}.Intersect(Span{0, l.Levels[level].Width})
+	return Span{Lo: column*l.Chunk.Width - l.Overlap, Hi: (column+1)*l.Chunk.Width + l.Overlap + l.Overhang}.Clamp(l.Levels[level].Width)
 }
 
 // Depth returns the number of planes in a level.
@@ -103,7 +99,7 @@ func (l Layout) SlabOf(z int) int { return z / max(1, l.Thick) }
 // Slab returns the planes of a slab.
 func (l Layout) Slab(level, slab int) Span {
 	thick := max(1, l.Thick)
-	return Span{slab * thick, min((slab+1)*thick, l.Depth(level))}
+	return Span{Lo: slab * thick, Hi: min((slab+1)*thick, l.Depth(level))}
 }
 
 // SourcePlanes returns the planes of the level above from which some planes of a level are made.

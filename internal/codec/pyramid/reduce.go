@@ -54,7 +54,7 @@ func (s Samples) Grain() int {
 func (l Layout) SourceColumns(from int, columns Span, grain int) Span {
 	width := l.Levels[from].Width
 	if grain > 1 { // the choice of the arithmetic always looks one pixel further
-		return Span{2 * columns.Lo, min(2*columns.Hi+1, width)}
+		return Span{Lo: 2 * columns.Lo, Hi: min(2*columns.Hi+1, width)}
 	}
 	return l.Rounding.Sources(columns, width)
 }

@@ -77,7 +77,7 @@ func (r reduction) stretchesBytes() bool {
 func (r reduction) run(place func(i int, row []byte) []byte) (rows [][]byte) {
 	red := NewReducer(r.Samples, r.filter, r.rounding, r.from)
 	for y := range r.rounding.Half(r.from.Height) {
-		s := r.rounding.Sources(Span{y, y + 1}, r.from.Height)
+		s := r.rounding.Sources(Span{Lo: y, Hi: y + 1}, r.from.Height)
 		var src [][]byte
 		for i, row := range r.rows[s.Lo:s.Hi] {
 			src = append(src, place(i, row))
@@ -97,7 +97,7 @@ func covered(r Rounding, side, i, j int) int {
 	if r == Up {
 		small, large = 1, 2
 	}
-	return Span{i * large, (i + 1) * large}.Intersect(Span{j * small, (j + 1) * small}).Len()
+	return Span{Lo: i * large, Hi: (i + 1) * large}.Intersect(Span{Lo: j * small, Hi: (j + 1) * small}).Len()
 }
 
 // exact returns a finite sample with all its bits.

@@ -20,7 +20,7 @@ func TestVoxelsEqualTheirDefinition(t *testing.T) {
 		filter, from, depth := []Filter{Average, Average, Mode, Nearest}[rng.IntN(4)], Size{2 + rng.IntN(40), 2 + rng.IntN(4)}, 2+rng.IntN(4)
 		l := Layout{Levels: []Size{from, {from.Width / 2, from.Height / 2}}, Depths: []int{depth, depth / 2}}
 		z, y := rng.IntN(depth/2), rng.IntN(from.Height/2)
-		planes, rows := l.SourcePlanes(1, Span{z, z + 1}), Down.Sources(Span{y, y + 1}, from.Height)
+		planes, rows := l.SourcePlanes(1, Span{Lo: z, Hi: z + 1}), Down.Sources(Span{Lo: y, Hi: y + 1}, from.Height)
 		src := slices.Collect(slices.Chunk(make([]byte, planes.Len()*rows.Len()*from.Width*s.PixelBytes()), from.Width*s.PixelBytes()))
 		for _, row := range src {
 			for i := range from.Width * s.Channels {
@@ -28,10 +28,10 @@ func TestVoxelsEqualTheirDefinition(t *testing.T) {
 			}
 		}
 		got := make([]byte, from.Width/2*s.PixelBytes())
-		l.ReducerOf(s, filter, 0, Span{0, l.Levels[1].Width}).RowOfPlane(got, z, y, src)
+		l.ReducerOf(s, filter, 0, Span{Lo: 0, Hi: l.Levels[1].Width}).RowOfPlane(got, z, y, src)
 		for x := range from.Width / 2 {
 			var sum, total float64
-			counts, columns := make(map[float64]int), Down.Sources(Span{x, x + 1}, from.Width)
+			counts, columns := make(map[float64]int), Down.Sources(Span{Lo: x, Hi: x + 1}, from.Width)
 			for j, row := range src {
 				for i := columns.Lo; i < columns.Hi; i++ {
 					v := s.Type.At(row, i*s.Channels)

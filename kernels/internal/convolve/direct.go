@@ -45,9 +45,6 @@ type Finish struct {
 	Abs   bool
 }
 
-// interval stands for the samples lo to hi of a row.
-type interval struct{ lo, hi int }
-
 const (
 	stripSamples = 1024
 	rowsInPlace  = 3 // most rows of a kernel without copies: a cache with eight ways has space for two lines of each
@@ -97,7 +94,7 @@ func (d *Direct) Apply(dst, src [][]byte, _ vec.Span) {
 	n, pad := d.in.RowBytes(), d.edges.pad
 	if d.reach > rowsInPlace/2 || n <= d.strip {
 		for lo := 0; lo < n; lo += d.strip {
-			d.fromCopies(dst, src, interval{lo, min(lo+d.strip, n)})
+			d.fromCopies(dst, src, vec.Span{Lo: lo, Hi: min(lo+d.strip, n)})
 		}
 		return
 	}
@@ -109,13 +106,13 @@ func (d *Direct) Apply(dst, src [][]byte, _ vec.Span) {
 		}
 	}
 	if pad > 0 {
-		d.fromCopies(dst, src, interval{0, d.end}, interval{n - d.end, n})
+		d.fromCopies(dst, src, vec.Span{Lo: 0, Hi: d.end}, vec.Span{Lo: n - d.end, Hi: n})
 	}
 }
 
 // fromCopies computes the given parts of all rows: one strip, or both ends. The copies of the parts
 // are next to each other.
-func (d *Direct) fromCopies(dst, src [][]byte, parts ...interval) {
+func (d *Direct) fromCopies(dst, src [][]byte, parts ...vec.Span) {
 	pad := d.edges.pad
 	loaded := 0 // number of rows of src
 	for y, out := range dst {
@@ -126,19 +123,19 @@ func (d *Direct) fromCopies(dst, src [][]byte, parts ...interval) {
 		for ; loaded <= y+2*d.reach; loaded++ {
 			to := d.copies[loaded-y+at]
 			for _, p := range parts {
-				d.edges.copy(to, src[loaded], p.lo, p.hi)
-				to = to[p.hi-p.lo+2*pad:]
+				d.edges.copy(to, src[loaded], p.Lo, p.Hi)
+				to = to[p.Hi-p.Lo+2*pad:]
 			}
 		}
 		rows := d.copies[at:]
-		if p := parts[0]; len(parts) == 1 && (p.hi-p.lo >= tapsBlock || d.small == nil) {
-			d.samples(out[p.lo:p.hi], rows, pad)
+		if p := parts[0]; len(parts) == 1 && (p.Hi-p.Lo >= tapsBlock || d.small == nil) {
+			d.samples(out[p.Lo:p.Hi], rows, pad)
 			continue
 		}
 		d.samples(d.result, rows, pad)
 		from := 0
 		for _, p := range parts {
-			from += copy(out[p.lo:p.hi], d.result[from:]) + 2*pad
+			from += copy(out[p.Lo:p.Hi], d.result[from:]) + 2*pad
 		}
 	}
 }

@@ -2,7 +2,6 @@
 package lru
 
 import (
-	"container/list"
 	"context"
 	"sync"
 )
@@ -10,16 +9,15 @@ import (
 // Cache is safe for concurrent use. The zero value is empty.
 type Cache[K comparable, V any] struct {
 	mu      sync.Mutex
-	entries map[K]*entry[V]
-	recent  list.List // of the keys of loaded entries; the latest comes first
-	bytes   int64
+	loading map[K]*entry[V]
+	values  List[K, V]
 }
 
 type entry[V any] struct {
-	value V
-	bytes int64
-	place *list.Element // in recent; nil until the value is loaded
-	done  chan struct{} // closed when loading has ended
+	value  V
+	bytes  int64
+	loaded bool
+	done   chan struct{} // closed when loading has ended
 }
 
 // Get returns the value of a key. If it is missing, one caller loads the value and its size while
@@ -29,25 +27,24 @@ type entry[V any] struct {
 func (c *Cache[K, V]) Get(ctx context.Context, key K, limit int64, load func() (V, int64, error)) (none V, _ error) {
 	for ctx.Err() == nil {
 		c.mu.Lock()
-		e := c.entries[key]
-		switch {
-		case e == nil:
-			if c.entries == nil {
-				c.entries = make(map[K]*entry[V])
+		if value, found := c.values.Use(key); found {
+			c.mu.Unlock()
+			return value, nil
+		}
+		e := c.loading[key]
+		if e == nil {
+			if c.loading == nil {
+				c.loading = make(map[K]*entry[V])
 			}
 			e = &entry[V]{done: make(chan struct{})}
-			c.entries[key] = e
+			c.loading[key] = e
 			c.mu.Unlock()
 			return c.fill(key, e, limit, load)
-		case e.place != nil:
-			c.recent.MoveToFront(e.place)
-			c.mu.Unlock()
-			return e.value, nil
 		}
 		c.mu.Unlock()
 		select {
 		case <-e.done:
-			if e.place != nil { // the value is valid even if it was dropped since
+			if e.loaded { // the value is valid even if it was dropped since
 				return e.value, nil
 			}
 		case <-ctx.Done():
@@ -58,49 +55,39 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K, limit int64, load func() (
 
 // fill loads a new entry. It wakes the waiting callers even if load panics.
 func (c *Cache[K, V]) fill(key K, e *entry[V], limit int64, load func() (V, int64, error)) (_ V, err error) {
-	loaded := false
 	defer func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		defer close(e.done)
-		if !loaded {
-			delete(c.entries, key)
+		delete(c.loading, key)
+		if !e.loaded {
 			return
 		}
-		e.place = c.recent.PushFront(key)
-		c.bytes += e.bytes
-		for c.bytes > limit && c.recent.Len() > 1 {
-			c.remove(c.recent.Back().Value.(K))
+		c.values.Add(key, e.value, e.bytes)
+		for c.values.Bytes() > limit && c.values.Len() > 1 {
+			oldest, _ := c.values.Oldest()
+			c.values.Remove(oldest)
 		}
 	}()
 	e.value, e.bytes, err = load()
-	loaded = err == nil
+	e.loaded = err == nil
 	return e.value, err
-}
-
-// remove drops a value if it is loaded. c.mu must be held.
-func (c *Cache[K, V]) remove(key K) {
-	if e := c.entries[key]; e != nil && e.place != nil {
-		c.recent.Remove(e.place)
-		c.bytes -= e.bytes
-		delete(c.entries, key)
-	}
 }
 
 // Delete drops the value of a key, unless it is still being loaded.
 func (c *Cache[K, V]) Delete(key K) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.remove(key)
+	c.values.Remove(key)
 }
 
 // DeleteFunc drops the loaded values whose keys match.
 func (c *Cache[K, V]) DeleteFunc(matches func(K) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for key := range c.entries {
+	for key := range c.values.places {
 		if matches(key) {
-			c.remove(key)
+			c.values.Remove(key)
 		}
 	}
 }

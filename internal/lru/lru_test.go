@@ -48,8 +48,8 @@ func TestKeepsTheLatestValues(t *testing.T) {
 			for bytes() > limit && len(kept) > 1 {
 				kept = kept[1:]
 			}
-			if c.bytes != bytes() || len(c.entries) != len(kept) {
-				t.Fatalf("%d bytes in %d entries, want %v", c.bytes, len(c.entries), kept)
+			if c.values.Bytes() != bytes() || c.values.Len() != len(kept) {
+				t.Fatalf("%d bytes in %d entries, want %v", c.values.Bytes(), c.values.Len(), kept)
 			}
 		}
 	})

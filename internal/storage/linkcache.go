@@ -1,11 +1,12 @@
 package storage
 
 import (
-	"container/list"
 	"context"
 	"errors"
 	"io/fs"
 	"sync"
+
+	"halorun/internal/lru"
 )
 
 // Expected is an object that a Linker should open in the background, if it is at an address.
@@ -49,20 +50,17 @@ type linkCache struct {
 
 	mu         sync.Mutex
 	entries    map[string]*linkEntry
-	idle       list.List // of the entries without holders, the oldest first
-	idleBytes  int64
-	recentSize int64 // bytes of the largest of the latest objects that were loaded
+	idle       lru.List[string, *linkEntry] // the entries without holders
+	recentSize int64                        // bytes of the largest of the latest objects that were loaded
 	openSlots  chan struct{}
 	closed     bool
 }
 
 type linkEntry struct {
 	Expected
-	holders     int
-	idleElement *list.Element // in idle
-	bytes       int64         // counted in idleBytes
-	dropped     bool          // from entries
-	cancel      context.CancelFunc
+	holders int
+	dropped bool // from entries
+	cancel  context.CancelFunc
 
 	skipQueue func()        // lets it pass the other requests
 	ready     chan struct{} // closed when the fields below are set
@@ -76,10 +74,7 @@ func (c *linkCache) hold(ctx context.Context, want Expected) *linkEntry {
 	e := c.entries[want.Name]
 	if e != nil {
 		e.holders++
-		if e.idleElement != nil {
-			c.idle.Remove(e.idleElement)
-			c.idleBytes, e.idleElement = c.idleBytes-e.bytes, nil
-		}
+		c.idle.Remove(e.Name)
 		return e
 	}
 	if c.entries == nil {
@@ -134,10 +129,10 @@ func (c *linkCache) release(e *linkEntry) {
 	case failed, e.holders == 0 && (e.Most > 0 || e.dropped):
 		c.drop(e)
 	case e.holders == 0:
-		e.bytes = entryOverhead + cachedBytes(e.object)
-		e.idleElement, c.idleBytes = c.idle.PushBack(e), c.idleBytes+e.bytes
-		for c.idleBytes > KeptBytes {
-			c.drop(c.idle.Front().Value.(*linkEntry))
+		c.idle.Add(e.Name, e, entryOverhead+cachedBytes(e.object))
+		for c.idle.Bytes() > KeptBytes {
+			_, oldest := c.idle.Oldest()
+			c.drop(oldest)
 		}
 	}
 }
@@ -146,12 +141,9 @@ func (c *linkCache) release(e *linkEntry) {
 func (c *linkCache) drop(e *linkEntry) {
 	if !e.dropped {
 		delete(c.entries, e.Name)
+		c.idle.Remove(e.Name)
 	}
 	e.dropped = true
-	if e.idleElement != nil {
-		c.idle.Remove(e.idleElement)
-		c.idleBytes, e.idleElement = c.idleBytes-e.bytes, nil
-	}
 	if e.holders > 0 {
 		return
 	}

@@ -1,9 +1,9 @@
 package view
 
 import (
-	"container/list"
 	"sync"
 
+	"halorun/internal/lru"
 	"halorun/internal/raster/source"
 )
 
@@ -14,13 +14,12 @@ type recent struct {
 
 	mu   sync.Mutex
 	all  map[int]*kept
-	idle list.List // of numbers, the oldest first
+	idle lru.List[int, source.Source] // those without users
 }
 
 type kept struct {
 	open  func() (source.Source, error)
 	users int
-	place *list.Element // in idle, if there are no users
 }
 
 func newRecent(keep int, open func(number int) (source.Source, error)) *recent {
@@ -37,9 +36,8 @@ func (r *recent) borrow(number int) (_ source.Source, done func(), _ error) {
 			return r.open(number)
 		})}
 		r.all[number] = k
-	} else if k.users == 0 {
-		r.idle.Remove(k.place)
 	}
+	r.idle.Remove(number)
 	k.users++
 	r.mu.Unlock()
 	s, err := k.open()
@@ -50,7 +48,7 @@ func (r *recent) borrow(number int) (_ source.Source, done func(), _ error) {
 		if k.users == 0 && err != nil { // the next user tries again
 			delete(r.all, number)
 		} else if k.users == 0 {
-			k.place = r.idle.PushBack(number)
+			r.idle.Add(number, s, 0)
 			r.trim()
 		}
 	}
@@ -70,8 +68,8 @@ func (r *recent) has(number int) bool {
 // trim closes the oldest unused sources. r.mu must be held.
 func (r *recent) trim() {
 	for r.idle.Len() > r.keep {
-		number := r.idle.Remove(r.idle.Front()).(int)
-		s, _ := r.all[number].open() // it has succeeded
+		number, s := r.idle.Oldest()
+		r.idle.Remove(number)
 		s.Close()
 		delete(r.all, number)
 	}

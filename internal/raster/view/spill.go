@@ -1,12 +1,12 @@
 package view
 
 import (
-	"container/list"
 	"image"
 	"io/fs"
 	"runtime"
 	"sync"
 
+	"halorun/internal/lru"
 	"halorun/internal/raster/source"
 	"halorun/internal/scratch"
 )
@@ -24,10 +24,9 @@ type Spill struct {
 	spare    int64 // bytes of cells up to which none goes for that reason
 
 	mu      sync.Mutex
-	cells   map[cellKey]*cell
-	recent  list.List // of the cells, the one used longest ago first
-	bytes   int64     // of cells in memory
-	painted int64     // pixels
+	cells   lru.List[cellKey, *cell]
+	bytes   int64 // of cells in memory
+	painted int64 // pixels
 	heap    scratch.Heap
 	closed  bool
 }
@@ -39,9 +38,9 @@ type cellKey struct {
 
 type cell struct {
 	key     cellKey
-	place   *list.Element // nil once it has left the spill buffer
-	left    int           // uses
-	used    int64         // Spill.painted at the last use
+	listed  bool  // in Spill.cells
+	left    int   // uses
+	used    int64 // Spill.painted at the last use
 	readers int
 	size    int64
 	spills  bool
@@ -56,7 +55,7 @@ type cell struct {
 func NewSpill(b source.Budget, width int) *Spill {
 	// Each goroutine reads its own rows, and may pause for a row of OUTPUT's chunks.
 	patience := int64(runtime.GOMAXPROCS(0)+1) * max(512*int64(width), 4<<20)
-	return &Spill{memory: b.Memory, patience: patience, cells: map[cellKey]*cell{}, heap: scratch.Heap{Make: b.Scratch}}
+	return &Spill{memory: b.Memory, patience: patience, heap: scratch.Heap{Make: b.Scratch}}
 }
 
 // take returns the pixels of an area in a cell, for that many of the cell's uses. They are valid until done is called.
@@ -107,7 +106,7 @@ func (g *Cells) decodeCell(c *cell, area image.Rectangle, memory []byte) (err er
 func (s *Spill) has(g *Cells, whole image.Rectangle) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.cells[cellKey{g.Key, whole.Min}] != nil
+	return s.cells.Has(cellKey{g.Key, whole.Min})
 }
 
 // reserve returns a cell, which the caller must release. If it is fresh, the caller must decode it.
@@ -116,49 +115,46 @@ func (s *Spill) reserve(g *Cells, whole image.Rectangle, uses int) (c *cell, fre
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.painted += int64(uses)
-	for s.recent.Len() > 0 && (s.spare == 0 || s.bytes > s.spare) {
-		oldest := s.recent.Front().Value.(*cell)
+	for s.cells.Len() > 0 && (s.spare == 0 || s.bytes > s.spare) {
+		_, oldest := s.cells.Oldest()
 		if s.painted-oldest.used <= s.patience {
 			break
 		}
 		s.remove(oldest)
 	}
-	c = s.cells[key]
-	if fresh = c == nil; fresh {
+	c, found := s.cells.Use(key)
+	if !found {
 		c = &cell{key: key, size: int64(whole.Dx() * whole.Dy() * g.PixelBytes), at: -1, ready: make(chan struct{})}
 		if !g.AnyArea {
 			c.left = g.Uses(whole)
 		}
 		c.spills = c.left > uses && s.bytes+c.size > s.memory && s.heap.Make != nil
 		if c.left > uses && (c.spills || s.bytes+c.size <= s.memory) {
-			s.cells[key], c.place = c, s.recent.PushBack(c)
+			s.cells.Add(key, c, 0)
+			c.listed = true
 		}
 		if !c.spills {
 			s.bytes += c.size
 		}
 	}
 	c.readers, c.left, c.used = c.readers+1, c.left-uses, s.painted
-	if c.place != nil {
-		s.recent.MoveToBack(c.place)
-	}
-	return c, fresh
+	return c, !found
 }
 
 func (s *Spill) release(c *cell) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c.readers--
-	if c.place == nil || c.left <= 0 || c.err != nil {
+	if !c.listed || c.left <= 0 || c.err != nil {
 		s.remove(c)
 	}
 }
 
 // remove takes a cell from the spill buffer, and frees it unless it is being read. s.mu must be held.
 func (s *Spill) remove(c *cell) {
-	if c.place != nil {
-		delete(s.cells, c.key)
-		s.recent.Remove(c.place)
-		c.place = nil
+	if c.listed {
+		s.cells.Remove(c.key)
+		c.listed = false
 	}
 	switch {
 	case c.readers > 0:

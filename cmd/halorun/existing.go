@@ -110,7 +110,7 @@ func (o *runOptions) folderSlip(ctx context.Context) string {
 	if pattern := folderPattern(o.Input, o.Output); pattern != "" && !swapped {
 		return fmt.Sprintf("if the shell has expanded %s, quote it and name a new folder: '%[1]s*' out/", pattern)
 	}
-	return when(swapped, "an earlier job has made INPUT from OUTPUT, so restore the backups if the two are swapped")
+	return when(swapped, "an earlier job has written from OUTPUT to the folder of INPUT, so restore the backups if the two are swapped")
 }
 
 // folderPattern returns a pattern such as */, 20*/raw/ or *_raw/ of which a shell makes exactly these two folders, or "".

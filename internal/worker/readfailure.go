@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"halorun/internal/files"
@@ -15,23 +16,30 @@ import (
 // optionRemedy matches the remedy with which a built-in reader names an option.
 var optionRemedy = lazy.Regexp(`; use option [a-z-]+=\w+$`)
 
+// namedPath matches a file with an extension in a message.
+var namedPath = lazy.Regexp(`/[^\s'":]+\.\w+`)
+
 // readFailure returns the error of a reader that has not answered a question.
 func readFailure(ctx context.Context, q *question, text string) error {
 	remedy := optionRemedy().FindString(text)
 	e := &Error{Text: notice.Quote(strings.TrimSuffix(text, remedy)) + notice.Text(remedy), Cause: files.FaultIn(text)}
-	if e.Cause != nil {
-		return e
-	}
-
-	// Many libraries report a failed read as damage.
-	paths := append([]string{q.path}, q.Files...)
+	header := strings.TrimSuffix(q.path, filepath.Ext(q.path)) + ".hdr" // as of ENVI
+	paths := slices.Concat([]string{q.path, header}, q.Files, namedPath().FindAllString(text, 8))
 	if q.Images != nil {
 		paths = q.Images.Files()
+	}
+	e.blameDisk(ctx, paths)
+	return e
+}
+
+// blameDisk looks for an I/O error in the files of an image. Many libraries report one as damage.
+func (e *Error) blameDisk(ctx context.Context, paths []string) {
+	if e.Cause != nil {
+		return
 	}
 	if path, fault := firstFault(ctx, paths); fault != nil {
 		e.Text, e.Cause = notice.Textf("cannot read %s: %v", filepath.Base(path), fault), fault
 	}
-	return e
 }
 
 // firstFault reads the first GiB of some files, and returns the first error of a disk or mount.

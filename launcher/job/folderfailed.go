@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,7 +46,14 @@ func (f *folderJob) writeFailed(ctx context.Context, hasFailed bool) (string, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, editTimeout)
 	defer cancel()
-	err := f.Store.Edit(ctx, name, func(old []byte) []byte { return append(f.linesOfOthers(ctx, old), list...) })
+	var others []byte
+	err := f.Store.Edit(ctx, name, func(old []byte) []byte {
+		others = f.linesOfOthers(ctx, old)
+		return slices.Concat(others, list)
+	})
+	if err == nil && list == nil && others != nil && !hasFailed {
+		f.Log.Info(name + " stays, since it lists images that are not in this job; remove it if they no longer matter")
+	}
 	if err != nil {
 		return name, &sink.Error{Name: name, Err: err}
 	}
@@ -58,6 +66,11 @@ const editTimeout = 30 * time.Minute
 // linesOfOthers returns the lines of a list that belong to other jobs with the same OUTPUT. The caller
 // holds the tally's lock.
 func (f *folderJob) linesOfOthers(ctx context.Context, list []byte) (others []byte) {
+	folders := make(map[string]bool) // of this job's inputs
+	for id := range f.tally.inputs.IDs() {
+		folders[storage.Dir(f.tally.inputs.Path(id))] = true
+	}
+
 	for line := range strings.Lines(string(list)) {
 		field, reason, _ := strings.Cut(line, "\t")
 		in, page := fromTSV.Replace(field), 0
@@ -65,7 +78,8 @@ func (f *folderJob) linesOfOthers(ctx context.Context, list []byte) (others []by
 
 		isOtherPage := page > 0 && f.Read.Page > 0 && (page < f.Read.Page || page > max(f.Read.Page, f.Read.LastPage))
 		isOwn := f.tally.inputs.Find(in) != 0 && !isOtherPage
-		if !isOwn && !f.wasInInput(ctx, in) && strings.HasSuffix(line, "\n") {
+		isDeleted := f.Many.List != "" && folders[storage.Dir(in)] && !strings.Contains(reason, storage.WhyMissing(in)) && f.Store.IsMissing(ctx, in)
+		if !isOwn && !isDeleted && !f.wasInInput(ctx, in) && strings.HasSuffix(line, "\n") {
 			others = append(others, line...)
 		}
 	}

@@ -27,7 +27,7 @@ func isParameter(name string) bool {
 
 // forClient returns an error in the words of the API, without the remedies that no request can follow.
 func forClient(t notice.Text) string {
-	isUnknown := func(option string) bool { return recipe.SettingNamed(option) == nil }
+	isUnknown := func(option string) bool { return !isParameter(option) }
 	return t.Offering(func(c notice.Choice) bool { return !c.Command && !slices.ContainsFunc(c.Options, isUnknown) }).In(asParameter)
 }
 

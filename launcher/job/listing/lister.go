@@ -332,8 +332,10 @@ func (l *Lister) Existed(out string) bool { return l.outputs.Get(l.Spelled(out))
 func (l *Lister) OutputHoldsInputs() bool {
 	lastDir := ""
 	for ; l.outside < l.inputs.Len(); l.outside++ {
-		dir := filepath.Dir(l.inputs.Path(pathmap.ID(l.outside + 1)))
-		if dir != lastDir && files.IsWithin(dir, l.output) {
+		path := l.inputs.Path(pathmap.ID(l.outside + 1))
+		dir := filepath.Dir(path)
+		target, _ := os.Readlink(path) // "" unless it is a link
+		if (dir != lastDir && files.IsWithin(dir, l.output)) || (target != "" && files.IsWithin(path, l.output)) {
 			return true
 		}
 		lastDir = dir

@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"math"
-	"sync"
 
 	"halorun/internal/codec/tiff"
 	"halorun/internal/scratch"
@@ -34,19 +33,22 @@ func (o Output) Reorder(ctx context.Context, collect func(io.WriterAt) error, wr
 	if o.writes().Video {
 		return o.encodeVideo(ctx, file, collect, write)
 	}
-	pieces := &measuredFile{File: file}
-	if err := collect(pieces); err != nil {
+	if err := collect(file); err != nil {
 		return err
 	}
 	if o.isLone() {
-		return encodeLone(ctx, o, pieces, write)
+		return encodeLone(ctx, o, file, write)
 	}
 	if o.isTIFF() {
-		return o.Chunks().Container.(*tiff.Strips).Reorder(io.NewSectionReader(pieces, 0, pieces.size), o.Stack.Count, write)
+		size, err := file.Descriptor().Seek(0, io.SeekEnd)
+		if err != nil {
+			return err
+		}
+		return o.Chunks().Container.(*tiff.Strips).Reorder(io.NewSectionReader(file, 0, size), o.Stack.Count, write)
 	}
 	a := o.array()
 	header := a.Header()
-	body := io.NewSectionReader(pieces, int64(len(header)), math.MaxInt64)
+	body := io.NewSectionReader(file, int64(len(header)), math.MaxInt64)
 	if o.isNIfTI() {
 		header = o.niftiHeader().Bytes()
 	}
@@ -54,18 +56,4 @@ func (o Output) Reorder(ctx context.Context, collect func(io.WriterAt) error, wr
 		return err
 	}
 	return a.Reorder(body, func(b []byte) error { return write(o.packed(b)) })
-}
-
-// measuredFile is a scratch file that knows its size.
-type measuredFile struct {
-	*scratch.File
-	mu   sync.Mutex
-	size int64
-}
-
-func (f *measuredFile) WriteAt(b []byte, at int64) (int, error) {
-	f.mu.Lock()
-	f.size = max(f.size, at+int64(len(b)))
-	f.mu.Unlock()
-	return f.File.WriteAt(b, at)
 }

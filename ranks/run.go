@@ -29,8 +29,8 @@ func (r *Rank) run(ctx context.Context) error {
 			more, err = r.nextPart(ctx)
 		}
 	}
-	if err == nil && r.job.Cuts() && r.job.Table.Name != "" && r.world.IsHead() {
-		err = r.table().Replace(ctx, r.image.ListPatches)
+	if err == nil && r.world.IsHead() && r.job.Table.Name != "" && r.image.ListsPieces() {
+		err = r.table().Replace(ctx, r.image.ListPieces)
 	}
 	if err != nil {
 		return err

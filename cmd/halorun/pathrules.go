@@ -141,7 +141,7 @@ func (pathRules) checkExisting(_ context.Context, o *runOptions) error {
 func (pathRules) checkIndex(name string) error { return checkFolder("INDEX", name) }
 
 func (pathRules) checkTable(c *cli.Context, o *runOptions) error {
-	inOutputFolder := (o.Many != nil || o.Cuts()) && isInside(o.Table, o.Output)
+	inOutputFolder := (o.Many != nil || o.OutputKind().IsLoose()) && isInside(o.Table, o.Output)
 	if _, err := os.Stat(path.Dir(o.Table)); err != nil && (o.Tables != nil || inOutputFolder) {
 		return nil // the job creates the folder
 	}

@@ -261,7 +261,7 @@ func (o *runOptions) checkOutput(ctx context.Context) error {
 	if o.Many != nil {
 		o.Parent = nil // OUTPUT is no image
 		check = o.checkFolders
-	} else if o.Cuts() {
+	} else if o.OutputKind().IsLoose() {
 		check = func() error { return rulesOf(o.Output).checkOutputFolder(o) }
 	}
 	if err := check(); err != nil {

@@ -27,7 +27,7 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 		return usageError{err}
 	}
 	switch _, labels := o.chain.BeforeLabels(); {
-	case !labels && !o.Cuts():
+	case !labels && o.OutputKind().Areas == nil:
 		return usageError{recipe.ErrNoLabels}
 	case !utf8.ValidString(o.Table):
 		return usage("file names must be valid UTF-8: rename %q", o.Table)
@@ -35,7 +35,7 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 		return usage("--table %s is not a regular file; name a file such as objects.csv", o.Table)
 	case o.Table == o.Input || o.Table == strings.TrimSuffix(o.Output, "/"):
 		return usage("--table %s is also INPUT or OUTPUT; name another file", o.Table)
-	case o.Many == nil && ((isInside(o.Table, o.Output) && !o.Cuts()) || isInside(o.Table, o.Input)):
+	case o.Many == nil && ((isInside(o.Table, o.Output) && !o.OutputKind().IsLoose()) || isInside(o.Table, o.Input)):
 		return usage("--table %s is inside INPUT or OUTPUT; name a file beside it", o.Table)
 	}
 	return cmp.Or(o.checkBesidePartners(o.Table), rulesOf(o.Table).checkTable(c, o))

@@ -8,9 +8,9 @@ import (
 )
 
 var _ = register(Format{
-	Name: "dzi", Title: "Deep Zoom", Extensions: []string{"dzi"}, Folder: true, order: 37,
-	layout: storage.Folder{Roots: []string{deepzoom.Description}, Files: deepzoom.TileFolder, Owns: ownsInDeepZoom},
-	Reads:  deepZoomDecoding,
+	Name: "dzi", Title: "Deep Zoom", Extensions: []string{"dzi"}, order: 37,
+	kind:  OutputKind{folder: &storage.Folder{Roots: []string{deepzoom.Description}, Files: deepzoom.TileFolder, Owns: ownsInDeepZoom}},
+	Reads: deepZoomDecoding,
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/deepzoom", Doc: "a pyramid in NAME_files, grey or RGB; JPEG tiles of quality 75, or PNG tiles"},
 		Alpha: true, Quality: true, Compressions: []Compression{{Name: "jpeg"}, {Name: "png", Least: 1, Most: 9, Usual: 1}}, Usual: "jpeg",

@@ -1,9 +1,6 @@
 package raster
 
-import (
-	"halorun/internal/lazy"
-	"halorun/internal/storage"
-)
+import "halorun/internal/lazy"
 
 // The names in an OME-Zarr. Words in lower case, such as labels, are not taken for the rows of a plate.
 const (
@@ -22,15 +19,4 @@ var (
 func matcher(pattern string) func(string) bool {
 	compiled := lazy.Regexp(pattern)
 	return func(name string) bool { return compiled().MatchString(name) }
-}
-
-// FolderOf says how a result of the given format is stored. It returns nil if that is one file.
-func FolderOf(format string) *storage.Folder {
-	if format == PatchFolder {
-		return new(patchLayout)
-	}
-	if f := Named(format); f.Folder {
-		return new(f.layout)
-	}
-	return nil
 }

@@ -12,7 +12,6 @@ import (
 	"halorun/internal/raster/codec"
 	"halorun/internal/raster/source"
 	"halorun/internal/readable"
-	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
 
@@ -27,13 +26,13 @@ type Format struct {
 	Data        bool     // such files are often not images, so folders leave them out
 	Scan        bool     // the files have a place in three dimensions; folders have them only on request
 	Ambiguous   bool     // other kinds of files have the same extension, so folders go by the content
-	Folder      bool     // an image consists of many files, and its container is a pyramid.Folder
+	Folder      bool     // an image consists of many files; register takes that from kind
 	LowPriority bool     // in a folder, other images get their usual outputs first, as they did before the format was read
 	Reads       Decoding
 	Writes      Encoding
 
-	order  int            // in lists
-	layout storage.Folder // of the files, if Folder is set
+	order int // in lists
+	kind  OutputKind
 }
 
 // Code describes what reads or writes a format.
@@ -98,7 +97,7 @@ type Encoding struct {
 	Levels       Levels
 	Masks        Masks
 	Stacks       bool // a file or folder holds all planes of a stack
-	// Video means that another program encodes the planes as frames. Only Tiling.FormatFor goes by the extension, so
+	// Video means that the planes become the frames of a video. Only Tiling.FormatFor goes by the extension, so
 	// that folders with such names, and such files in folders, stay what they were.
 	Video bool
 	// Pages means that a stack is a plain row of pages. Channels that were pages become pages again, and an image in
@@ -151,6 +150,9 @@ const (
 var formats []*Format
 
 func register(f Format) *Format {
+	if f.kind.folder != nil {
+		f.Folder, f.kind.Name = true, f.Name
+	}
 	i, _ := slices.BinarySearchFunc(formats, f.order, func(g *Format, order int) int { return g.order - order })
 	formats = slices.Insert(formats, i, &f)
 	return &f

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"strconv"
 	"strings"
 
@@ -43,11 +44,17 @@ func (p Patches) CheckFor(format string) error {
 	return nil
 }
 
-// PatchFolder stands for the format of patches in FolderOf.
-const PatchFolder = "patches"
+var patchKind = OutputKind{
+	Name: "patches", folder: &looseFolder,
+	PageRemedy: "choose one with option page=N, cut each with option page=all, or combine them with option project=max",
+	Areas:      func(o Output) iter.Seq[kernels.Area] { return o.Cut.Areas },
+	pieces: func(o Output) (pyramid.Container, error) {
+		return patchFolder{o.Cut, pyramid.Size{Width: o.Width, Height: o.Height}}, nil
+	},
+}
 
-// The root of patches is never published. It shows that their draft is complete.
-var patchLayout = storage.Folder{Roots: []string{"complete"}, Files: storage.Loose, Owns: func(string) bool { return true }}
+// The root of loose pieces is never published. It shows that their draft is complete.
+var looseFolder = storage.Folder{Roots: []string{"complete"}, Files: storage.Loose, Owns: func(string) bool { return true }}
 
 // Cut says how an Output is cut into Patches.
 type Cut struct {
@@ -112,7 +119,7 @@ func (f patchFolder) Name(b pyramid.Chunk, piece int) string {
 }
 
 func (patchFolder) Metadata(pyramid.ReadFile) ([]pyramid.Entry, error) {
-	return []pyramid.Entry{{Name: patchLayout.Roots[0]}}, nil
+	return []pyramid.Entry{{Name: looseFolder.Roots[0]}}, nil
 }
 
 func (f patchFolder) Encode(dst []byte, sizes []uint32, b pyramid.Chunk, rows [][]byte) ([]byte, error) {

@@ -12,7 +12,7 @@ import (
 
 // InChunks reports whether the image is written by a Container.
 func (o Output) InChunks() bool {
-	return o.Cut != nil || o.tiled() || o.isNIfTI() || (o.Stacked || o.Stack != nil) && o.writes().Stacks || o.Reorders()
+	return o.OutputKind().pieces != nil || o.tiled() || o.isNIfTI() || (o.Stacked || o.Stack != nil) && o.writes().Stacks || o.Reorders()
 }
 
 // tiled reports whether the image alone would be written InChunks, too.
@@ -22,8 +22,8 @@ func (o Output) tiled() bool {
 }
 
 func (o Output) container() (pyramid.Container, error) {
-	if o.Cut != nil {
-		return patchFolder{o.Cut, pyramid.Size{Width: o.Width, Height: o.Height}}, nil
+	if pieces := o.OutputKind().pieces; pieces != nil {
+		return pieces(o)
 	}
 	if o.tiled() {
 		return o.writes().container(o)

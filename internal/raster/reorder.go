@@ -13,7 +13,7 @@ import (
 // as for a .npy with another order of axes. The image is then written InChunks to a scratch file,
 // from which Reorder makes the result.
 func (o Output) Reorders() bool {
-	if o.isLone() || o.writes().Video {
+	if o.isLone() || o.OutputKind().Join != nil {
 		return !o.tiled()
 	}
 	if o.hasAxes() || o.isNIfTI() {
@@ -30,8 +30,8 @@ func (o Output) Reorder(ctx context.Context, collect func(io.WriterAt) error, wr
 		return err
 	}
 	defer file.Close()
-	if o.writes().Video {
-		return o.encodeVideo(ctx, file, collect, write)
+	if join := o.OutputKind().Join; join != nil {
+		return join(ctx, o, file, collect, write)
 	}
 	if err := collect(file); err != nil {
 		return err

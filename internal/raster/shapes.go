@@ -7,7 +7,7 @@ func ShapeOf(name string) storage.Shape {
 	switch f := ByExtension(name); {
 	case f.Name == "":
 		return storage.AnyShape
-	case f.Folder && f.layout.Files == "":
+	case f.Folder && f.kind.folder.Files == "":
 		return storage.RootInside
 	}
 	return storage.OwnRoot

@@ -18,14 +18,14 @@ import (
 )
 
 // The pieces of a video are the plain rows of its frames. So checkpoints keep them like those of any stack, and
-// Reorder passes them to an encoder.
+// Join passes them to an encoder.
 var _, _ = register(videoFormat("mp4", "MP4", 900)), register(videoFormat("mkv", "Matroska", 901))
 
 func videoFormat(name, title string, order int) Format {
-	return Format{Name: name, Title: title, Extensions: []string{name}, order: order, Writes: Encoding{
+	kind := OutputKind{pieces: func(o Output) (pyramid.Container, error) { return frameRows(o), nil }, Join: encodeVideo}
+	return Format{Name: name, Title: title, Extensions: []string{name}, order: order, kind: kind, Writes: Encoding{
 		Code:  Code{Codec: "ffmpeg", Doc: "H.264 video with the times and the sound of INPUT, through PyAV or ffmpeg"},
 		Types: unsignedTypes, Quality: true, MaxSide: 16384, Stacks: true, Video: true, usualQuality: photoWebP,
-		plane: func(o Output) (pyramid.Container, error) { return frameRows(o), nil },
 		stack: videoStack,
 	}}
 }
@@ -135,8 +135,8 @@ func (o Output) CheckEncoder(ctx context.Context) (notice.List, error) {
 	return notice.Quoted(notices...), err
 }
 
-// encodeVideo is Reorder for a video. The encoder needs a file in which it can seek.
-func (o Output) encodeVideo(ctx context.Context, file *scratch.File, collect func(io.WriterAt) error, write func([]byte) error) error {
+// encodeVideo implements OutputKind.Join. The encoder needs a file in which it can seek.
+func encodeVideo(ctx context.Context, o Output, file *scratch.File, collect func(io.WriterAt) error, write func([]byte) error) error {
 	v, _ := o.video()
 	if err := v.Encode(ctx, file.Descriptor(), collect); err != nil {
 		return err

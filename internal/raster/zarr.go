@@ -13,14 +13,14 @@ import (
 )
 
 var _ = register(Format{
-	Name: "ome-zarr", Title: "OME-Zarr", Extensions: []string{"ome.zarr", "zarr"}, Folder: true, order: 35, layout: zarrLayout,
+	Name: "ome-zarr", Title: "OME-Zarr", Extensions: []string{"ome.zarr", "zarr"}, order: 35, kind: OutputKind{folder: &zarrLayout},
 	Reads: zarrDecoding,
 	Writes: zarrEncoding("version 0.5: a pyramid with shards", "zstd:3",
 		Compression{Name: "zstd", Least: 1, Most: 22, Usual: 3}, Compression{Name: "gzip", Least: 1, Most: 9, Usual: 6}),
 })
 
 var _ = register(Format{
-	Name: "ome-zarr-0.4", Title: "OME-Zarr 0.4", Extensions: []string{"ome.zarr", "zarr"}, Folder: true, order: 36, layout: zarrLayout,
+	Name: "ome-zarr-0.4", Title: "OME-Zarr 0.4", Extensions: []string{"ome.zarr", "zarr"}, order: 36, kind: OutputKind{folder: &zarrLayout},
 	Writes: zarrEncoding("for older viewers: a pyramid with a file for each chunk", "zlib:6",
 		Compression{Name: "zlib", Least: 1, Most: 9, Usual: 6}, Compression{Name: "zstd", Least: 1, Most: 22, Usual: 3},
 		Compression{Name: "gzip", Least: 1, Most: 9, Usual: 6}),

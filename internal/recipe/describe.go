@@ -51,7 +51,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Image, err
 	}
 
 	if info.Stack != nil && q.Cuts() {
-		return nil, option.Errorf("patches", " are cut from single planes; choose one with option page=N, cut each with option page=all, or combine them with option project=max")
+		return nil, option.Errorf("patches", " are cut from single planes; %s", q.OutputKind().PageRemedy)
 	}
 
 	describe := q.describePlane
@@ -272,7 +272,9 @@ func (d *draft) describeEffect() (err error) {
 	p.makesAlpha = slices.ContainsFunc(d.chain, func(c kernels.Call) bool { return makesBands(c) && c.Args.Bool("alpha") })
 	p.mayAddAlpha = d.Cutouts != nil || p.makesAlpha || slices.ContainsFunc(d.chain, addsTransparent)
 	p.place = p.placement(p.Stages)
-	if d.Table && !d.Cuts() {
+	if d.OutputKind().Areas != nil {
+		p.patchName = cmp.Or(d.PatchName, d.Output)
+	} else if d.Table {
 		if p.table, err = p.placeLabels(d.Outlines); err != nil {
 			return err
 		}

@@ -2,7 +2,6 @@ package recipe
 
 import (
 	"bufio"
-	"cmp"
 	"fmt"
 	"io"
 
@@ -35,7 +34,6 @@ func (d *draft) cutPatches(read raster.Info) {
 	}
 	count := func(length int) int { return (length-side)/d.Patches.Stride + 1 }
 	p.Output.Cut = &raster.Cut{Patches: d.Patches, Across: count(p.Output.Width), Down: count(p.Output.Height), At: at}
-	p.patchName = cmp.Or(d.PatchName, d.Output)
 }
 
 // skipPatches leaves out the patches that an element of Skips.Sets names, and the work for them.
@@ -48,9 +46,11 @@ func (p *Image) skipPatches(runs []byte) {
 // Place says how the result lies on the input.
 func (p *Image) Place() metadata.Placement { return p.place }
 
-// ListPatches writes the table of an image with patches. A patch lies where its top left corner
-// does.
-func (p *Image) ListPatches(to io.Writer) error {
+// ListsPieces reports whether a table of the image lists the files of its pieces, and not objects.
+func (p *Image) ListsPieces() bool { return p.Output.OutputKind().Areas != nil }
+
+// ListPieces writes that table. A piece lies where its top left corner does.
+func (p *Image) ListPieces(to io.Writer) error {
 	placed := *p
 	placed.table = &labelPlacement{place: p.place}
 	places := placed.RowPlaces(nil)
@@ -67,10 +67,10 @@ func (p *Image) ListPatches(to io.Writer) error {
 	line = table.AppendHeader(placed.TableFrame().Append(line), append(columns, table.Column{Type: table.Outline}))
 	_, _ = w.Write(line)
 
-	for a := range p.Output.Cut.Areas {
+	for a := range p.Output.OutputKind().Areas(p.Output) {
 		x, y := a.Columns.Lo, a.Rows.Lo
 		line = table.AppendText(line[:0], storage.LooseFile(p.patchName, raster.PatchEntry(x, y)))
-		line = fmt.Appendf(line, ",%d,%d,%d,%[3]d,", x, y, a.Rows.Len())
+		line = fmt.Appendf(line, ",%d,%d,%d,%d,", x, y, a.Columns.Len(), a.Rows.Len())
 		for _, place := range places {
 			f := place.Factors
 			position := float64(f[0]*float64(x)) + float64(f[1]*float64(y)) + f[3]
@@ -79,8 +79,8 @@ func (p *Image) ListPatches(to io.Writer) error {
 
 		left, top := int32(x), int32(y)
 		right, bottom := int32(a.Columns.Hi), int32(a.Rows.Hi)
-		square := []table.Corner{{X: right, Y: top}, {X: right, Y: bottom}, {X: left, Y: bottom}, {X: left, Y: top}}
-		line = append(table.AppendVector(line, table.AppendRing(nil, square, false)), '\n')
+		outline := []table.Corner{{X: right, Y: top}, {X: right, Y: bottom}, {X: left, Y: bottom}, {X: left, Y: top}}
+		line = append(table.AppendVector(line, table.AppendRing(nil, outline, false)), '\n')
 		_, _ = w.Write(line)
 	}
 	return w.Flush()

@@ -100,17 +100,8 @@ func (r Recipe) InChunks() bool { return raster.Output{Format: r.Format, Tiling:
 // Cuts reports whether the result is written as patches.
 func (r Recipe) Cuts() bool { return r.Patches.Side > 0 }
 
-// FolderKind returns the argument of raster.FolderOf if the result, in the chosen Format, has many
-// files. Otherwise it returns "".
-func (r Recipe) FolderKind() string {
-	switch {
-	case r.Cuts():
-		return raster.PatchFolder
-	case raster.Named(r.Format).Folder:
-		return r.Format
-	}
-	return ""
-}
+// OutputKind returns the kind of the result, in the chosen Format.
+func (r Recipe) OutputKind() *raster.OutputKind { return raster.KindOf(r.Format, r.Cuts()) }
 
 // OnlyTable reports whether a table is the only result. The chain then ends with the stage that has its lines.
 func (r Recipe) OnlyTable() bool { return r.Format == raster.NoImage }

@@ -18,7 +18,7 @@ type RowPlace struct {
 // movesRows reports whether rows may have other positions than on INPUT. The answer does not depend on what
 // the operations do to this image, so all images of a folder get the same columns.
 func (p *Image) movesRows() bool {
-	return len(p.Ops) > 1 || p.Input.OnFull != metadata.Placement{} || p.Output.Cut != nil
+	return len(p.Ops) > 1 || p.Input.OnFull != metadata.Placement{} || p.ListsPieces()
 }
 
 // RowPlaces returns the columns for the pixels of INPUT at its full size, and for its map or its physical unit.
@@ -42,7 +42,7 @@ func (p *Image) RowPlaces(header []byte) (all []RowPlace) {
 
 		addAxis("x", [4]float64{t[0], t[1], 0, t[2]}, pixel[0])
 		addAxis("y", [4]float64{t[3], t[4], 0, t[5]}, pixel[4])
-		if stepZ != 0 && p.Output.Cut == nil && p.Stages[p.TableStages()-1].Layout.IsVolume() {
+		if stepZ != 0 && !p.ListsPieces() && p.Stages[p.TableStages()-1].Layout.IsVolume() {
 			addAxis("z", [4]float64{2: stepZ * at.scaleZ, float64(stepZ * at.shiftZ)}, stepZ/planes)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"path"
 
 	"halorun/internal/pathmap"
-	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/version"
 	"halorun/launcher/jobs"
@@ -53,14 +52,14 @@ func (c *receipt) addEntry(ctx context.Context, e *folder.Entry, name string) {
 		return
 	}
 	c.outputs.Add(e.Out)
-	if how := raster.FolderOf(c.format); how != nil {
-		c.outputs.Add(how.Place(e.Out))
+	if c.folder != nil {
+		c.outputs.Add(c.folder.Place(e.Out))
 	}
 }
 
 // isOutput reports whether a name in OUTPUT belongs to one of the images.
 func (c *receipt) isOutput(name string) bool {
-	if c.format == raster.PatchFolder {
+	if c.folder != nil && c.folder.Files == storage.Loose {
 		return c.outputs.Find(storage.LooseOwner(name)) != 0
 	}
 	for ; name != "." && name != "/"; name = path.Dir(name) {

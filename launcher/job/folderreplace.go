@@ -19,7 +19,7 @@ func (f *folderJob) checkEntry(ctx context.Context, l *listPass, e *folder.Entry
 	r := l.earlier.Of(e)
 	e.Replace = f.replaces || r != nil && r.State == folder.Done && r.Out == e.Out
 	how := (&folder.Job{Recipe: f.recipe}).FolderOf(e)
-	if how == nil || f.Cuts() { // listing the patches for each image would take long, so their commit decides
+	if how == nil || how.Files == storage.Loose { // listing those files for each image would take long, so their commit decides
 		return nil
 	}
 	for _, p := range e.With {

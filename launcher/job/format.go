@@ -21,7 +21,7 @@ func (o *Request) CheckOutput() error {
 	return err
 }
 
-// FolderFormat returns the recipe.Recipe.FolderKind of the results if it is certain that each
+// FolderFormat returns the raster.OutputKind.Name of the results if it is certain that each
 // consists of many files, or "".
 func (o *Request) FolderFormat() string {
 	name := o.Output
@@ -32,13 +32,13 @@ func (o *Request) FolderFormat() string {
 	}
 	r := o.Recipe
 	r.Format, _ = o.FormatFor(o.Format, name)
-	return r.FolderKind()
+	return r.OutputKind().Name
 }
 
-// resultPath returns the name under which the result of one image is stored. Patches lie beside the
-// name that the image would get in a folder job.
+// resultPath returns the name under which the result of one image is stored. Loose pieces lie
+// beside the name that the image would get in a folder job.
 func resultPath(o *Request) string {
-	if !o.Cuts() {
+	if !o.OutputKind().IsLoose() {
 		return o.Output
 	}
 	names, _ := o.pattern(o.Recipe)

@@ -211,7 +211,7 @@ func (j *imageJob) commit(ctx context.Context) error {
 	}
 
 	finished := j.out.Path
-	if j.KeepTimes || j.Cuts() {
+	if j.KeepTimes || j.OutputKind().IsLoose() {
 		finished = "" // the draft lacks the date or the names
 	}
 	j.receipt.beforeCommit(ctx, finished)

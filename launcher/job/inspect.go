@@ -67,8 +67,8 @@ func (s *inspector) inspect(ctx context.Context) (*image, error) {
 		return img, err
 	}
 
-	if s.Cuts() {
-		img.job.PatchName = path.Base(resultPath(s.Request))
+	if result := resultPath(s.Request); result != s.Output {
+		img.job.PatchName = path.Base(result)
 	}
 
 	// INPUT and its partners may each have many files.
@@ -213,8 +213,8 @@ func (s *inspector) withPageRemedy(err error, format string) error {
 		channels = "; option keep-all reads channels as bands"
 	}
 	switch {
-	case s.Cuts():
-		err = notice.Errorf("%s; choose one with option page=N, cut each with option page=all, or combine them with option project=max%s", pages.Count(), channels)
+	case s.OutputKind().PageRemedy != "":
+		err = notice.Errorf("%s; %s%s", pages.Count(), s.OutputKind().PageRemedy, channels)
 	case (raster.Output{Format: format}).InChunks() && !out.Writes.Stacks:
 		err = notice.Errorf("%s, but %s holds one%s; choose a page with option page=N, or write OME-Zarr or OME-TIFF", pages.Count(), out.Title, channels)
 	case out.Writes.Pages && pages.Format != "":

@@ -32,7 +32,7 @@ type figures struct {
 	serial    bool         // one thread must decode all of INPUT
 	gzipped   bool         // the head may inflate INPUT for all hosts
 	whole     bool         // one thread must encode all of OUTPUT
-	video     bool         // the head encodes OUTPUT after the ranks have ended
+	joined    bool         // the head makes OUTPUT of the pieces after the ranks have ended
 	headLeads bool         // a process on the head has used over twice the CPU time of any other
 	code      bool         // the job has python or exec, whose time depends on the content of a block
 }
@@ -79,7 +79,7 @@ func (f figures) verdict() Verdict {
 		return is(LimitDisk, head.Host)
 	case loginSeconds(f.hosts) > max(leastSeconds, head.seconds()):
 		return is(LimitStart, "")
-	case f.video && (alone > mostTime || f.headLeads):
+	case f.joined && (alone > mostTime || f.headLeads):
 		return is(LimitEncoding, head.Host)
 	case waited < muchTime && loss < slowLoss:
 		return is(LimitComputing, "")

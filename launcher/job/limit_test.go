@@ -26,7 +26,7 @@ func TestVerdict(t *testing.T) {
 		"PNG, slow link":    {figures{serial: true}, []host{sending, waiting}, LimitNetwork, "h1", true},
 		"head takes over":   {figures{}, []host{{busy: 10, cpu: 10, compute: 5, share: 0.9, mb: 9}, waiting}, LimitNetwork, "h1", true},
 		"WebP":              {figures{whole: true}, []host{{busy: 10, cpu: 10, write: 9, share: 0.3}, waiting}, LimitEncoding, "h1", true},
-		"video":             {figures{video: true, headLeads: true}, []host{{busy: 5, cpu: 5, write: 5, mb: 100}, waiting, waiting}, LimitEncoding, "h1", true},
+		"video":             {figures{joined: true, headLeads: true}, []host{{busy: 5, cpu: 5, write: 5, mb: 100}, waiting, waiting}, LimitEncoding, "h1", true},
 		"gzipped volume":    {figures{gzipped: true}, []host{{busy: 5, cpu: 5, mb: 100}, waiting}, LimitDecoding, "h1", true},
 		"busy launcher":     {figures{}, []host{{cpu: 9, mb: 100}, waiting, waiting}, LimitComputing, "h1", true},
 		"disk":              {figures{}, []host{{busy: 2, disk: 8, mb: 100}, waiting}, LimitDisk, "h1", true},

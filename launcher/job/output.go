@@ -35,7 +35,8 @@ func (j *imageJob) openOutput(ctx context.Context) (*output, error) {
 		return nil, outputError(j.Output, err)
 	}
 
-	if j.Cuts() {
+	result := resultPath(j.Request)
+	if result != j.Output { // it lies within OUTPUT
 		if err := j.Store.MakeFolder(j.Output, false); err != nil {
 			return nil, outputError(j.Output, err)
 		}
@@ -47,14 +48,14 @@ func (j *imageJob) openOutput(ctx context.Context) (*output, error) {
 	}
 	o.Size, o.Most = j.img.draftSize()
 	o.Type = j.img.Output.MediaType()
-	o.Draft = j.requeuedDraftPath(o.Resume, strings.TrimRight(resultPath(j.Request), "/"))
+	o.Draft = j.requeuedDraftPath(o.Resume, strings.TrimRight(result, "/"))
 
 	if o.Private { // such a draft may ask the store only at the end
 		if err := j.Store.CheckWrite(ctx, j.Output, nil); err != nil {
 			return nil, cmp.Or(context.Cause(ctx), outputError(j.Output, err))
 		}
 	}
-	target, err := j.committer.createOutput(ctx, resultPath(j.Request), o)
+	target, err := j.committer.createOutput(ctx, result, o)
 	if errors.Is(err, local.ErrStream) {
 		// Open it here, because it may be a file of this process, such as /dev/stdout.
 		f, err := files.OpenStream(ctx, j.Output, os.O_WRONLY)

@@ -43,11 +43,11 @@ type receipt struct {
 	checkpoint *Checkpoint
 	report     *Report
 	log        *slog.Logger
-	format     string // of outputs that are folders, or ""
-	patches    string // the Loose object in OUTPUT if the job cuts one image, or ""
-	table      string // the name of the table, or ""
-	many       bool   // the job has many images
-	fsync      bool   // outputs are on the disk when they are committed
+	folder     *storage.Folder // nil unless an output has many files
+	loose      string          // the Loose object in OUTPUT of a job on one image, or ""
+	table      string          // the name of the table, or ""
+	many       bool            // the job has many images
+	fsync      bool            // outputs are on the disk when they are committed
 
 	name    string
 	output  string                 // absolute
@@ -68,11 +68,11 @@ func (r *run) newReceipt(j *jobs.Job) *receipt {
 	output := strings.TrimRight(j.Output, "/")
 	c := &receipt{
 		store: r.Store, checkpoint: &r.Checkpoint, report: r.report, log: r.Log,
-		format: r.FolderFormat(), table: r.Table, naming: r.Tables, many: r.Many != nil, fsync: r.Fsync,
+		folder: raster.FolderOf(r.FolderFormat()), table: r.Table, naming: r.Tables, many: r.Many != nil, fsync: r.Fsync,
 		name: hashedName(j.Input + "\x00" + output), output: output, key: xxh3.New128(),
 	}
-	if r.Cuts() && r.Many == nil {
-		c.patches = filepath.Base(resultPath(r.Request))
+	if r.OutputKind().IsLoose() && r.Many == nil {
+		c.loose = filepath.Base(resultPath(r.Request))
 	}
 	table := r.Table
 	if table != "" {
@@ -171,7 +171,7 @@ func (c *receipt) beforeCommit(ctx context.Context, draft string) {
 // afterCommit records the finished files.
 func (c *receipt) afterCommit(ctx context.Context) {
 	// A folder has the files that its draft has shown. A single file may have been copied.
-	if c != nil && (c.many || c.format == "" || c.saved == "") {
+	if c != nil && (c.many || c.folder == nil || c.saved == "") {
 		c.save(ctx, c.result(ctx, ""))
 	}
 }
@@ -211,14 +211,14 @@ func (c *receipt) result(ctx context.Context, draft string) string {
 }
 
 func (c *receipt) addOutput(ctx context.Context, to io.Writer, draft string) error {
-	how := raster.FolderOf(c.format)
+	how := c.folder
 	switch {
 	case c.outputs != nil:
 		return c.addFolder(ctx, to, c.output, c.isOutput)
 	case c.tables != nil: // they are OUTPUT
 		return nil
-	case c.format == raster.PatchFolder:
-		return c.addFolder(ctx, to, c.output, func(name string) bool { return name != c.patches })
+	case c.loose != "":
+		return c.addFolder(ctx, to, c.output, func(name string) bool { return name != c.loose })
 	case how == nil && draft != "":
 		return c.addFile(ctx, to, draft)
 	case how == nil:
@@ -245,8 +245,8 @@ func (c *receipt) addFile(ctx context.Context, to io.Writer, path string) error 
 // addFolder adds those files in and below a folder whose relative names count.
 func (c *receipt) addFolder(ctx context.Context, to io.Writer, folder string, counts func(name string) bool) error {
 	folder += "/"
-	takes := func(name string, _ bool) bool { // patches share their folder with any number of files
-		return c.patches == "" || storage.LooseOwner(name) == c.patches
+	takes := func(name string, _ bool) bool { // loose pieces share their folder with any number of files
+		return c.loose == "" || storage.LooseOwner(name) == c.loose
 	}
 	for info, err := range c.store.Find(ctx, folder, takes) {
 		if err != nil {

@@ -165,7 +165,7 @@ func (r *Report) describeOutput(out raster.Output) {
 		out = raster.Output{Format: out.Format}
 	}
 	r.figures.whole = out.Beside() > 0
-	r.figures.video = raster.Named(out.Format).Writes.Video
+	r.figures.joined = out.OutputKind().Join != nil
 	r.Output = ImageReport{r.Output.Path, out.Width, out.Height, out.Channels, 8 * out.Type.Bytes(), out.Format, out.Codec(), out.Type, out.Nodata, false}
 }
 

@@ -13,6 +13,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
+	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/table"
@@ -144,7 +145,7 @@ func (o Request) withDefaults() *Request {
 	if o.Read.MaxPixels == 0 {
 		o.Read.MaxPixels = DefaultMaxPixels
 	}
-	if format := o.FolderFormat(); format != "" && !o.Cuts() {
+	if format := o.FolderFormat(); raster.Named(format).Folder {
 		o.Format = format // its defaults differ, so keys must name it
 	}
 	if o.OnlyTable() {
@@ -244,7 +245,7 @@ func (o *Request) pattern(r recipe.Recipe) (*listing.Pattern, error) {
 	if err != nil {
 		return nil, &OptionError{"output-name", err}
 	}
-	p.Tiling, p.ByReader, p.Patches = r.Tiling, r.Read.Reader != nil, r.Cuts()
+	p.Tiling, p.ByReader, p.Loose = r.Tiling, r.Read.Reader != nil, r.OutputKind().IsLoose()
 	p.Tiling.Pyramid = r.Pyramid || r.Read.Reader != nil // so results are TIFFs, which hold whatever a reader gives
 	return p, nil
 }

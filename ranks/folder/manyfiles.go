@@ -16,7 +16,7 @@ import (
 
 // FolderOf says how an image's output is stored, or returns nil if it is one file.
 func (j *Job) FolderOf(e *Entry) *storage.Folder {
-	f := raster.FolderOf(j.recipe(e).FolderKind())
+	f := raster.FolderOf(j.recipe(e).OutputKind().Name)
 	if f != nil {
 		// A rank may have been lost between its commit and its report.
 		f.Replace, f.Again, f.Inputs = e.Replace, true, Inputs(e.Store, e.In, e.Links)

@@ -99,7 +99,7 @@ func (s *draftStore) prepare(e *Entry, o storage.Options) (*pendingOutput, error
 }
 
 func (s *draftStore) pendingOf(e *Entry, t storage.Target) *pendingOutput {
-	return &pendingOutput{Target: t, store: s, format: s.job.recipe(e).FolderKind()}
+	return &pendingOutput{Target: t, store: s, format: s.job.recipe(e).OutputKind().Name}
 }
 
 // commit gives the output its final name and describes it in the image's record.

@@ -87,7 +87,7 @@ type offer struct {
 
 // markedPath returns the file by which members recognise the draft.
 func (m *member) markedPath() string {
-	if raster.Named(m.Output.Format).Folder || m.Output.Cut != nil {
+	if raster.FolderOf(m.Output.OutputKind().Name) != nil {
 		return m.File.Path + "/" + storage.MarkFile
 	}
 	return m.File.Path

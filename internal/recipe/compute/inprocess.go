@@ -19,8 +19,8 @@ import (
 // must not keep them. The rows of a stack are numbered through all planes, and come as recipe.Stack.Order says. Unless table
 // is nil, it gets the table of the job. Several goroutines may use p at the same time.
 func (t Thread) All(ctx context.Context, p *recipe.Image, put func(y int, rows [][]byte) error, table io.Writer) error {
-	if table != nil && p.Output.Cut != nil {
-		if err := p.ListPatches(table); err != nil {
+	if table != nil && p.ListsPieces() {
+		if err := p.ListPieces(table); err != nil {
 			return err
 		}
 	}

@@ -36,7 +36,7 @@ func dividedPlane(p *recipe.Image) (plane *recipe.Image, count int) {
 		}
 		plane, count = s.Forms[0], s.Input.Count
 	}
-	if !plane.Output.InChunks() || plane.Output.Cut != nil || !plane.Streams() || !plane.Parts || p.Untried || !plane.Stages[0].HasSections() {
+	if !plane.Output.InChunks() || plane.Output.OutputKind().IsLoose() || !plane.Streams() || !plane.Parts || p.Untried || !plane.Stages[0].HasSections() {
 		return nil, 0
 	}
 	return plane, count

@@ -30,7 +30,7 @@ type Pattern struct {
 	Keys   bool          // the outputs are at an address, where the folders of inputs stay as they are, even .. and empty ones
 	// ByReader says that a reader opens the inputs. The stem of a.nii.gz is then a.nii, unless the outputs are NIfTI.
 	ByReader bool
-	Patches  bool // the outputs are cut into plain files, so those of OME-TIFF and Zarr are TIFFs
+	Loose    bool // the outputs are cut into plain files, so those of OME-TIFF and Zarr are TIFFs
 
 	groups *Grouping
 	parts  []part
@@ -235,7 +235,7 @@ func (p *Pattern) split(name string) (stem, ext string) {
 	if end := p.parts[len(p.parts)-1].text; p.format != "" || end != "" { // wording the error for each name is slow
 		format, _ = p.Tiling.FormatFor(p.format, end)
 	}
-	stem, ext = raster.SplitName(name, p.Patches || p.Tiling.Asked() || raster.Output{Format: format}.InChunks())
+	stem, ext = raster.SplitName(name, p.Loose || p.Tiling.Asked() || raster.Output{Format: format}.InChunks())
 	if p.ByReader && raster.ByExtension(name).Scan && !raster.Named(format).Scan {
 		ext = path.Ext(name)
 		stem = strings.TrimSuffix(name, ext)
@@ -248,7 +248,7 @@ func (p *Pattern) split(name string) (stem, ext string) {
 
 // ext returns the output's extension for an input with the extension in.
 func (p *Pattern) ext(in string) string {
-	if p.Patches {
+	if p.Loose {
 		in = strings.NewReplacer("ome.", "", "zarr", "tif", "nii.gz", "tif", "nii", "tif").Replace(in)
 	}
 	format := cmp.Or(p.format, p.Tiling.DefaultFormat(in))

@@ -3,6 +3,7 @@ package raster_test
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -22,15 +23,19 @@ import (
 // convert runs a whole job with three ranks on a store, and returns the result.
 func convert(t *testing.T, s storage.Store, in, out string, r recipe.Recipe) []byte {
 	t.Helper()
-	target, err := s.Create(t.Context(), out, storage.Options{})
-	if err == nil {
-		r.Format, err = raster.FormatOf(out)
-	}
+	runJob(t, s, in, out, ranks.Job{Recipe: r})
+	return storagetest.Get(t, s, out)
+}
+
+// runJob computes a job with three ranks, and commits its result.
+func runJob(t *testing.T, s storage.Store, in, out string, job ranks.Job) {
+	t.Helper()
+	job.Format, job.Read.MaxPixels, job.TileRows = raster.ByExtension(out).Name, 1<<20, 3
+	target, err := s.Create(t.Context(), out, storage.Options{Folder: raster.FolderOf(job.OutputKind().Name)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Read.MaxPixels = 1 << 20
-	job := ranks.Job{Input: ranks.File{Path: in, Store: s}, Output: ranks.File{Path: target.Draft(), Store: s}, Recipe: r, TileRows: 3}
+	job.Input, job.Output = ranks.File{Path: in, Store: s}, ranks.File{Name: out, Path: target.Draft(), Store: s}
 	commtest.Run(t, 3, commtest.Options{Memory: true}, func(ctx context.Context, w *comm.World) error {
 		r := ranks.New(time.Now(), meter.Probe{})
 		defer r.Close()
@@ -39,7 +44,6 @@ func convert(t *testing.T, s storage.Store, in, out string, r recipe.Recipe) []b
 	if err := target.Commit(t.Context(), false); err != nil {
 		t.Fatal(err)
 	}
-	return storagetest.Get(t, s, out)
 }
 
 // Jobs on the store in memory give the same bytes as on local files. Each reads the result of the one before.
@@ -76,5 +80,24 @@ func TestToyJob(t *testing.T) {
 	}
 	if (raster.Output{Image: metadata.Image{Width: 256, Height: 1, Channels: 1}, Format: "toy"}).Check() == nil || !slices.Contains(raster.OutputExtensions(), "toy") {
 		t.Error("its limit is ignored, or it is not listed")
+	}
+}
+
+// The pieces of a kind of output that one file has added are written, committed and listed.
+func TestToyKind(t *testing.T) {
+	s, dir := local.Store{}, t.TempDir()+"/"
+	storagetest.Put(t, s, dir+"in", []byte("P5 2 4 255\nabcdefgh"))
+	storagetest.Put(t, s, dir+"table", nil)
+	runJob(t, s, dir+"in", dir+"out.row", ranks.Job{Table: ranks.File{Name: "table", Path: dir + "table", Store: s}})
+
+	table := storagetest.Get(t, s, dir+"table")
+	for y, want := range []string{"ab", "cd", "ef", "gh"} {
+		name := fmt.Sprintf("out_0_%d.row", y)
+		if got := storagetest.Get(t, s, dir+name); string(got) != want {
+			t.Errorf("%s has %q, want %q", name, got, want)
+		}
+		if !bytes.Contains(table, fmt.Appendf(nil, "%s,0,%d,2,1,", name, y)) {
+			t.Errorf("the table lacks %s: %q", name, table)
+		}
 	}
 }

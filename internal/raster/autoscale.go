@@ -26,29 +26,18 @@ func (o Options) Unmeasured() Options {
 	return o
 }
 
-// openMeasured opens an image whose Scale is Auto, after measuring its samples to find the scale.
-func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
-	trial, err := Open(f, name, o.Unmeasured()) // fails before the long part
+// measureScale returns the range for a Scale that is Auto, and otherwise nil. It measures all bands
+// of all planes, so that these can be compared. The notice names the range.
+func measureScale(f storage.File, name string, o Options) (*Scale, notice.List, error) {
+	if o.Scale == nil || !o.Scale.Auto {
+		return nil, nil, nil
+	}
+	trial, err := open(f, name, o.Unmeasured()) // fails before the long part
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	trial.discard()
-	scale, notices, err := measure(f, name, o)
-	if err != nil {
-		return nil, err
-	}
-	o.Scale = scale
-	r, err := Open(f, name, o)
-	if err == nil {
-		h := r.source.Describe()
-		h.Measured, h.Notices = scale, append(h.Notices, notices...)
-	}
-	return r, err
-}
 
-// measure returns the range for a Scale that is Auto, from all bands of all planes, so that these can be compared. The
-// notice names the range.
-func measure(f storage.File, name string, o Options) (_ *Scale, _ notice.List, _ error) {
 	o.Known, o.Scale, o.Depth, o.Nodata = nil, nil, DepthKeep, cmp.Or(o.Nodata, NodataFile)
 	o.Policy.Depth, o.Policy.Palette = samples.StoredValue, samples.Colours
 	if o.Policy.Alpha == samples.AlphaForCaller {
@@ -58,7 +47,7 @@ func measure(f storage.File, name string, o Options) (_ *Scale, _ notice.List, _
 	o.Alpha, o.Background = "", nil
 	o.GreyOrRGB, o.SRGB, o.SkipsRows = false, false, false
 
-	r, err := Open(f, name, o)
+	r, err := open(f, name, o)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -90,10 +90,9 @@ func HasChannelBands(in storage.File, o Options) bool {
 		return false
 	}
 	f, err := recognise(in, o)
-	return err == nil && f.hasChannelBands(o)
-}
-
-func (f file) hasChannelBands(o Options) bool {
+	if err != nil {
+		return false
+	}
 	from, err := f.withChannels(o)
 	return from != nil || err != nil
 }

@@ -4,8 +4,8 @@
 //	Output, NewWriter ──► Writer: Begin, WriteRows, Finish
 //
 // Each format is one Format value, which its own file registers. Files are objects of package storage. Package source
-// has the contract for reading, and package view the views. Options chooses the views: planes.go those of a stack,
-// open.go those of a plane. With Options.Planes, a Reader may also have a Stack, which reads all planes.
+// has the contract for reading, and package view the views. Options chooses the views, and open.go lists them in their
+// order. With Options.Planes, a Reader may also have a Stack, which reads all planes.
 //
 // A plane is one two-dimensional part of an image, and a stack is several planes. A chunk is a
 // piece that a file stores as a unit, such as a tile. A layer is a set of planes that share their

@@ -15,6 +15,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/option"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
 	"halorun/internal/storage"
@@ -77,7 +78,9 @@ func (f file) isList() bool { return f.Name == "list" }
 
 // checked returns the file with a list that is checked, if it has one.
 func (f file) checked(o Options) (file, error) {
-	if !f.isList() {
+	if !f.isList() && o.Along != "" {
+		return f, option.Errorf("stack", " needs a folder, a pattern or a list of files as INPUT")
+	} else if !f.isList() {
 		return f, nil
 	}
 	l, err := readList(f.src)

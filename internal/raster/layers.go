@@ -89,13 +89,12 @@ func (s *Stack) lendLayer(planes []int) (source.Source, error) {
 	return s.counted(source.Checked(layer, name)), nil
 }
 
-// join makes r read all planes of its stack as one; see Info.Joined. After an error, r is discarded.
+// join makes r read all planes of its stack as one; see Info.Joined.
 func (r *Reader) join() error {
 	s := r.stack
 	s.options.ByPlane = s.Numbering() == nil
 	all, err := s.view().Join(r.source, view.ChannelsOf(s.planes.Planes))
 	if err != nil {
-		r.discard()
 		return err
 	}
 	r.source = source.Checked(all, r.name)

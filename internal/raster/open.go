@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -30,16 +31,15 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 	if o.Units.Leading > 0 {
 		o = o.forPixel(f, name)
 	}
-	if o.Scale != nil && o.Scale.Auto {
-		return openMeasured(f, name, o)
+	measured, ofScale, err := measureScale(f, name, o)
+	if err != nil {
+		return nil, err
 	}
+	o.Scale = cmp.Or(measured, o.Scale)
 
 	r, err := open(f, name, o)
-	if err == nil && o.Stacking == JoinPlanes && r.stack != nil {
-		err = r.join()
-	}
-	if err = source.UnlessFailed(f, err); err != nil {
-		return nil, &InputError{Name: name, Err: err}
+	if err != nil {
+		return nil, err
 	}
 
 	in := &r.source.Describe().Info
@@ -49,10 +49,18 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 	if o.PixelSize.Z > 0 && !hasDepth(in) {
 		in.Notices.Addf("the result has no planes along z, so the z step of option pixel-size is not used")
 	}
+	in.Measured, in.Notices = measured, append(in.Notices, ofScale...)
 	return r, nil
 }
 
-func open(f storage.File, name string, o Options) (*Reader, error) {
+// open recognises a file, parses it, and puts the views over it. Its level and scale are decided.
+func open(f storage.File, name string, o Options) (_ *Reader, err error) {
+	defer func() {
+		if err = source.UnlessFailed(f, err); err != nil {
+			err = &InputError{Name: name, Err: err}
+		}
+	}()
+
 	known, err := recognise(f, o)
 	if err == nil {
 		known, err = known.checked(o)
@@ -85,10 +93,24 @@ func open(f storage.File, name string, o Options) (*Reader, error) {
 }
 
 func (r *Reader) open(f file, o Options) error {
-	if f.isList() || o.Planes != "" || o.LastPage > 0 || o.Rearranges() || f.hasChannelBands(o) {
-		return r.openStack(f, o)
+	from, err := f.planes(o)
+	if err == nil && o.Stacking == OneSeries && o.Planes == MainPlanes && f.Folder && areSeparate(from.Arranged()) {
+		o.Planes = "" // an array holds only the first image
+		from, err = f.planes(o)
 	}
-	return r.openPlane(f, o)
+
+	switch {
+	case err != nil:
+		return err
+	case from == nil:
+		return r.openPlane(f, o)
+	}
+	return r.openStack(f, from, o)
+}
+
+// areSeparate reports whether there are several images, of which the first is a single plane.
+func areSeparate(a *Arrangement) bool {
+	return len(a.Series) > 1 && len(a.Series[0].Places) == 1 && a.Groups == nil
 }
 
 // openPlane opens a page without looking at the others.
@@ -122,6 +144,28 @@ func (f file) open(o Options) (source.Source, error) {
 	return o.file.Open(h, o.Request)
 }
 
+// The views lie over a file in this order:
+//
+//	all planes   file.viewsOver     a series, channels as bands, a projection
+//	             file.planes        a range of pages
+//	each plane   Options.complete   upright, sRGB, a level
+//	             Stack.open         the job's grid, the partners
+
+// viewsOver returns the planes through the views that arrange them. from is the result of
+// withChannels.
+func (f file) viewsOver(from source.Planes, o Options) (_ source.Planes, err error) {
+	if o.Page > 0 && o.Planes == MainPlanes { // the user has counted the pages, which may include a label
+		o.Planes = AllPlanes
+	}
+	if from == nil {
+		from, err = f.series(o)
+	}
+	if err == nil && o.Project != "" {
+		from, err = f.projected(from, o)
+	}
+	return from, err
+}
+
 // complete puts the views over a plane that was just opened, and describes the result. After an error, the plane is closed.
 func (o Options) complete(stored source.Source, failed error) (s source.Source, err error) {
 	if failed != nil {
@@ -140,42 +184,22 @@ func (o Options) complete(stored source.Source, failed error) (s source.Source, 
 	o.explainAlpha(upright.Describe().Notices)
 	upright.Describe().Notices.Add(o.noticesOfFile(stored)...)
 
-	if s, err = stackViews(upright, o.planeViews()); err != nil {
-		return nil, err
+	// These views change samples.
+	s = upright
+	if o.SRGB {
+		if s, err = view.SRGB(s); err != nil {
+			return nil, err
+		}
 	}
 
 	h := s.Describe()
+	h.Altered = h.Altered || s != upright
 	if !h.SRGB && len(h.Meta.ICC) <= metadata.MaxICC {
 		h.Space = icc.SpaceOf(h.Meta)
 	}
 	o.takeMeta(h, stored.Describe().Orientation, o.Units)
 	h.Recoloured = h.Recoloured || h.Altered || h.Projected > 1
 	return view.Level(s, o.Copy, o.Policy.FindsObjects()), nil
-}
-
-// planeView puts a view over a plane. It returns the plane itself if there is nothing to change.
-type planeView func(source.Source) (source.Source, error)
-
-// planeViews returns the views that the options put over each upright plane of INPUT, the lowest
-// first.
-func (o Options) planeViews() (views []planeView) {
-	if o.SRGB {
-		views = append(views, view.SRGB)
-	}
-	return views
-}
-
-// stackViews puts views over a plane, and notes in its header if one of them alters it.
-func stackViews(plane source.Source, views []planeView) (source.Source, error) {
-	for _, over := range views {
-		v, err := over(plane)
-		if err != nil {
-			return nil, err
-		}
-		v.Describe().Altered = plane.Describe().Altered || v != plane
-		plane = v
-	}
-	return plane, nil
 }
 
 // checkPlane returns an error if the upright view of a plane cannot be read. It raises its budget if that helps.

@@ -40,9 +40,15 @@ func (o Options) NamesPlanes() bool {
 	return o.Axes != "" || o.Along != "" || o.Series > 0 || o.Grid != ""
 }
 
-// planes returns the source of the planes that the options choose.
+// planes returns the planes that the options choose, or nil for a page that is read without looking
+// at the others.
 func (f file) planes(o Options) (source.Planes, error) {
-	from, err := f.views(o)
+	bands, err := f.withChannels(o)
+	needsAll := bands != nil || f.isList() || o.Planes != "" || o.LastPage > 0 || o.Rearranges()
+	if err != nil || !needsAll {
+		return nil, err
+	}
+	from, err := f.viewsOver(bands, o)
 	if err != nil {
 		return nil, err
 	}
@@ -80,20 +86,11 @@ func (f file) planes(o Options) (source.Planes, error) {
 
 // views returns the file's planes through the views that o chooses, before pages are selected.
 func (f file) views(o Options) (source.Planes, error) {
-	if o.Along != "" && !f.isList() {
-		return nil, option.Errorf("stack", " needs a folder, a pattern or a list of files as INPUT")
+	bands, err := f.withChannels(o)
+	if err != nil {
+		return nil, err
 	}
-	from, err := f.withChannels(o)
-	if o.Page > 0 && o.Planes == MainPlanes { // the user has counted the pages, which may include a label
-		o.Planes = AllPlanes
-	}
-	if from == nil && err == nil {
-		from, err = f.series(o)
-	}
-	if err == nil && o.Project != "" {
-		return f.projected(from, o)
-	}
-	return from, err
+	return f.viewsOver(bands, o)
 }
 
 // series returns the stored planes of the series that the options choose.

@@ -44,20 +44,9 @@ func (r *Reader) Stack() *Stack {
 
 // openStack opens the planes that the options choose.
 // A single plane usually becomes an ordinary image, for which r.stack stays nil.
-func (r *Reader) openStack(f file, o Options) error {
-	from, err := f.planes(o)
-	if err != nil {
-		return err
-	}
+func (r *Reader) openStack(f file, from source.Planes, o Options) (err error) {
 	a := from.Arranged()
 	s := &Stack{StackInfo: o.Known, name: r.name, file: f, planes: withSeries(from), options: o}
-
-	// An array holds only the first of several separate images.
-	separateImages := len(a.Series) > 1 && len(a.Series[0].Places) == 1 && a.Groups == nil
-	if o.Stacking == OneSeries && o.Planes == MainPlanes && f.Folder && separateImages {
-		o.Planes = ""
-		return r.open(f, o)
-	}
 
 	// Decide whether the planes stay a stack. A stack keeps its depth.
 	s.options.PixelSize.Z = stepOfPlanes(a, o.PixelSize)
@@ -102,6 +91,9 @@ func (r *Reader) openStack(f file, o Options) error {
 	first.Notices = slices.Concat(first.Notices, a.Notices)
 	if !single {
 		r.stack, first.Stack = s, s.StackInfo
+	}
+	if !single && o.Stacking == JoinPlanes {
+		return r.join()
 	}
 	return nil
 }

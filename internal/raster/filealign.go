@@ -159,8 +159,8 @@ func (p *filePlanes) openAligned(plane int, o Request) (source.Source, error) {
 	own := g.Files[plane/p.each]
 	o.Level = max(0, o.Level) // AutoLevel would choose other grids
 	o.Policy.AddsMissing = g.MarksOutside && (p.list.Bands == nil || own != nil && own.Partial)
-	if o.Policy.AddsMissing && o.Project != "" && !takesFirst(o) && o.Adapt == nil { // it would count transparent pixels
-		o.Adapt = view.HeedMask
+	if o.Policy.AddsMissing && o.Project != "" && !takesFirst(o) { // it would count transparent pixels
+		o.MaskAsNodata = true
 	}
 	if own == nil {
 		return p.openStored(plane, o)

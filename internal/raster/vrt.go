@@ -36,19 +36,30 @@ type vrtMembers struct{}
 
 func (vrtMembers) HasChunks(name string) bool { return ByExtension(name).Name == "tiff" }
 
-func (vrtMembers) Open(f storage.File, request Request, parent *mosaic.Parent) (source.Source, error) {
-	o := Options{Request: request, Page: 1, MetaOptions: MetaOptions{Strip: true}, parent: parent}
-	o.Adapt = func(h *source.Header, own *Request) error {
-		if !Named(h.Format).Data { // GDAL ignores orientations, but not the order of an array
-			h.Orientation = 1
-		}
-		return request.Adapt(h, own)
-	}
-	r, err := open(f, "", o)
+func (vrtMembers) Parse(in storage.File, request Request, parent *mosaic.Parent) (*source.Header, error) {
+	o := Options{Request: request, Page: 1, parent: parent}
+	f, err := recognise(in, o)
 	if err != nil {
 		return nil, err
 	}
-	return r.source, nil
+	o.file = f.source()
+	h, err := f.Reads.parse(f.src, o)
+	if err == nil {
+		h.File, h.Format = o.file, f.Name
+	}
+	return h, err
+}
+
+func (vrtMembers) Open(h *source.Header, request Request) (source.Source, error) {
+	if !Named(h.Format).Data { // GDAL ignores orientations, but not the order of an array
+		h.Orientation = 1
+	}
+	o := Options{Request: request, MetaOptions: MetaOptions{Strip: true}}
+	s, err := o.complete(h.File.Open(h, request))
+	if err != nil {
+		return nil, err
+	}
+	return source.Checked(s, ""), nil
 }
 
 // surprisesOf returns notices about the layers whose samples can differ from GDAL's, or from what users expect.

@@ -17,9 +17,10 @@ import (
 
 // Formats is all that a mosaic needs of the formats of its members.
 type Formats interface {
-	// Open returns the first page of a file as source.Checked does, but not turned upright. Closing it leaves the file
-	// open. The Parent is for a file that is a VRT, too.
-	Open(storage.File, source.Request, *Parent) (source.Source, error)
+	// Parse returns the header of a file's first page. The Parent is for a file that is a VRT, too.
+	Parse(storage.File, source.Request, *Parent) (*source.Header, error)
+	// Open returns that page as source.Checked does. Closing it leaves the file open.
+	Open(*source.Header, source.Request) (source.Source, error)
 	// HasChunks reports whether the blocks that a VRT states for a file can be read in any order.
 	HasChunks(name string) bool
 }

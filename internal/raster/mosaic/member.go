@@ -53,9 +53,11 @@ const (
 	maskFile
 )
 
-// open opens the member's file, or one beside it, for the samples that GDAL reads. choose gets the header as
-// the format has parsed it, and returns the bands and whether the mask or key follows them.
-func (s *member) open(ending string, level int, choose func(*source.Header) (bands []int, mask bool, err error)) (r source.Source, err error) {
+// bandChoice returns the bands to read from a file, and whether its mask or key follows them.
+type bandChoice func(*source.Header) (bands []int, mask bool, err error)
+
+// open opens the member's file, or one beside it, for the samples that GDAL reads.
+func (s *member) open(ending string, level int, choose bandChoice) (r source.Source, err error) {
 	m, outer := s.mosaic, s.mosaic.request
 	if m.depth >= MaxNesting {
 		return nil, ErrNesting
@@ -85,26 +87,34 @@ func (s *member) open(ending string, level int, choose func(*source.Header) (ban
 	if level < 0 {
 		o.Level, o.Shrink = 0, 1<<-level
 	}
-	o.Adapt = func(h *source.Header, o *source.Request) (err error) {
-		l, mask := &h.Stored, false
-		if h.Format == "gif" && l.Palette == nil {
-			return errors.New("unsupported GIF whose first frame does not fill the image; convert it with gdal_translate")
-		}
-		o.Bands, mask, err = choose(h)
-		if isConverted(*l) {
-			o.Bands = nil
-		}
-		if !mask {
-			l.Masked, l.Key = false, nil
-		}
-		l.Palette, l.ClearPalette, l.Alpha, l.Associated, l.Nodata, l.Nodatas = nil, false, 0, false, "", nil
-		return err
+	h, err := m.formats.Parse(f, o, &Parent{m.pool, s.Key + ending, m.depth + 1})
+	if err == nil {
+		o.Bands, err = asInGDAL(h, choose)
 	}
-	r, err = m.formats.Open(f, o, &Parent{m.pool, s.Key + ending, m.depth + 1})
+	if err == nil {
+		r, err = m.formats.Open(h, o)
+	}
 	if err = source.UnlessFailed(f, err); err != nil {
 		return nil, err
 	}
 	return source.OnClose(r, func() { f.Close() }), nil
+}
+
+// asInGDAL returns Request.Bands, and leaves only plain samples in the header.
+func asInGDAL(h *source.Header, choose bandChoice) ([]int, error) {
+	l := &h.Stored
+	if h.Format == "gif" && l.Palette == nil {
+		return nil, errors.New("unsupported GIF whose first frame does not fill the image; convert it with gdal_translate")
+	}
+	bands, mask, err := choose(h)
+	if isConverted(*l) {
+		bands = nil
+	}
+	if !mask {
+		l.Masked, l.Key = false, nil
+	}
+	l.Palette, l.ClearPalette, l.Alpha, l.Associated, l.Nodata, l.Nodatas = nil, false, 0, false, "", nil
+	return bands, err
 }
 
 // isConverted reports whether GDAL gives a file's colours as RGB and opaque alpha, not as they are stored.

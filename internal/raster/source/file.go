@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/storage"
 )
 
@@ -33,6 +34,17 @@ func (f File) Open(h *Header, o Request) (Source, error) {
 			return nil, err
 		}
 	}
+
+	if o.NoPalette && h.Stored.Bands == 1 {
+		o.Bands = []int{1}
+	}
+	if o.HiddenAsNaN && h.Stored.HasAlpha() && o.Nodata == samples.Transparent {
+		o.Policy.Use = samples.ToFloats
+	}
+	if o.MaskAsNodata && h.Stored.Masked && o.Heeds() {
+		o.Nodata = cmp.Or(o.Nodata, samples.File)
+	}
+
 	if h.Width < 1 || h.Height < 1 {
 		return nil, h.CheckSize(f.Size, o)
 	}

@@ -62,8 +62,15 @@ type Request struct {
 	// Needs has the only bands that the caller uses. It may be nil. See Info.Narrowed.
 	Needs *formula.Uses `json:"-"`
 
-	// Adapt lets a view change the parsed header of a plane under it, and the request, before the samples are chosen.
-	// It may be nil.
+	// Views that combine planes ask for these. They apply only to the planes of files.
+
+	// MaskAsNodata makes masked pixels missing where they would be transparent.
+	MaskAsNodata bool `json:"-"`
+	// HiddenAsNaN makes NaN the mark of a Nodata that is samples.Transparent.
+	HiddenAsNaN bool `json:"-"`
+	// NoPalette delivers a single band as it is stored.
+	NoPalette bool `json:"-"`
+	// Adapt changes the request for a parsed header. It may be nil.
 	Adapt func(*Header, *Request) error `json:"-"`
 }
 

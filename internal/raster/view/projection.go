@@ -1,7 +1,6 @@
 package view
 
 import (
-	"cmp"
 	"image"
 	"math"
 	"slices"
@@ -35,7 +34,7 @@ func newProjection(from source.Planes, stacks [][]int, method string, o source.R
 	widens, gain := methods.Widens(method), 1.0
 	if widens { // the options convert the result, whose range is not that of the pages
 		pages.Depth, pages.Scale, pages.GreyOrRGB, pages.Alpha = samples.Keep, nil, false, samples.Drop
-		pages.Adapt = heedHidden
+		pages.MaskAsNodata, pages.HiddenAsNaN = true, true // any other value would change the white pixels
 	}
 	first, err := from.Open(stacks[0][0], pages)
 	if err != nil {
@@ -111,20 +110,9 @@ func (p *projection) checkPage(first, other *source.Info, plane int) error {
 }
 
 // HeedMask makes masked pixels missing where they would be transparent.
-func HeedMask(h *source.Header, o *source.Request) error {
-	if h.Stored.Masked && o.Heeds() {
-		o.Nodata = cmp.Or(o.Nodata, samples.File)
-	}
+func HeedMask(_ *source.Header, o *source.Request) error {
+	o.MaskAsNodata = true
 	return nil
-}
-
-// heedHidden is HeedMask for a projection that drops alpha. NaN marks transparent pixels, since any
-// other value would change the white ones.
-func heedHidden(h *source.Header, o *source.Request) error {
-	if h.Stored.HasAlpha() && o.Nodata == samples.Transparent {
-		o.Policy.Use = samples.ToFloats
-	}
-	return HeedMask(h, o)
 }
 
 // widen gives the sum, the deviation or the count of n pages its own type, and changes the header

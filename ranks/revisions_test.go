@@ -101,7 +101,7 @@ func convert(t *testing.T, path, op, format, compression string) []byte {
 	}
 	defer in.Close()
 	job := ranks.Job{Recipe: recipe.Recipe{Ops: []string{op}, Format: format, Compression: compression}, Output: ranks.File{Name: "out"}}
-	if job.Crops, _, err = compute.Trim(t.Context(), recipe.Request{Recipe: job.Recipe}, in); err != nil {
+	if job.Crops, _, err = compute.Trim(t.Context(), recipe.Request{Recipe: job.Recipe}, in, nil); err != nil {
 		t.Fatal(err)
 	}
 	p, err := job.Describe(in.Info(), in.Reading())

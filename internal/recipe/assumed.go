@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"errors"
 	"slices"
 
 	"halorun/internal/codec/metadata"
@@ -27,6 +28,8 @@ func (q Request) describeAssumed(chain kernels.Chain, info raster.Info, reading 
 		if p, err = q.Describe(info, reading); err == nil {
 			p.assumed = p.Ops
 			p.Untried, p.Ops, p.Input.Notices, p.revisions = true, ops, info.Notices, RevisionsOf(info.Format, q.Read, chain, q.Format)
+		}
+		if err == nil || errors.As(err, new(undrawn)) {
 			break
 		}
 	}

@@ -18,42 +18,59 @@ import (
 // Cutouts has the polygons of crop, drawn on each grid on which the chain needs them. Only the
 // process that calls compute.Prepare reads their file:
 //
-//	FILE ─► Describe, while the file is open ─► Findings.Cutouts ─► Describe, in all processes
+//	FILE ─► DrawCutouts ─► Findings.Cutouts ─► Describe, in all processes
 type Cutouts struct {
 	ByGrid      map[string]*raster.Cutout
 	Corrections []string `json:",omitempty"`
 	// GreyAlpha and ColourAlpha say which images without nodata get alpha for the outside.
 	GreyAlpha, ColourAlpha bool
-
-	file    *raster.Mask // nil after Close
-	notices notice.List
-	err     error
 }
 
-// OpenCutouts opens the file of crop:polygons. It returns nil if the job has none.
-func (r Recipe) OpenCutouts(in *raster.Reader) (*Cutouts, error) {
-	file, err := in.OpenMask(raster.CutlineName)
-	if file == nil {
-		return nil, err
-	}
-	c, chain := &Cutouts{ByGrid: map[string]*raster.Cutout{}, file: file}, r.Chain()
+// NewCutouts returns Cutouts without any grid.
+func (r Recipe) NewCutouts() *Cutouts {
+	c, chain := &Cutouts{ByGrid: map[string]*raster.Cutout{}}, r.Chain()
 
 	// Formats for pictures have no nodata value. In others, alpha keeps white pixels white, unless
 	// operations would see what it hides.
 	c.GreyAlpha = !r.OnlyTable() && !raster.Named(r.sampleFormat()).Writes.AnyBands
 	suitsAlpha := raster.HoldsAlpha(r.alphaFormat()) && !raster.Named(r.Format).Array() && r.Read.Alpha != raster.AlphaDrop
 	c.ColourAlpha = c.GreyAlpha || suitsAlpha && !chain.KeepsDepth() && !chain.SeesHidden()
-	return c, nil
+	return c
 }
 
-// Close closes the file, and returns the notices and the first error of drawing. c may be nil.
-func (c *Cutouts) Close() (notice.List, error) {
-	if c == nil || c.file == nil {
-		return nil, nil
+// undrawn is the error of Describe for the grids that Cutouts lacks.
+type undrawn []struct {
+	key  string
+	in   raster.Info
+	size kernels.World
+	at   metadata.Placement
+}
+
+func (undrawn) Error() string {
+	return "crop:polygons needs the size of the image before the job starts; give python and exec their type, bands and zoom"
+}
+
+// DrawCutouts draws the polygons, unless they are nil, on each grid that Describe needs.
+func (q Request) DrawCutouts(polygons *raster.Mask, in *raster.Reader) (all notice.List, _ error) {
+	for polygons != nil {
+		_, err := q.Describe(in.Info(), in.Reading()) // the caller's description reports other errors
+		grids, lacksAny := errors.AsType[undrawn](err)
+		if !lacksAny {
+			break
+		}
+		for _, grid := range grids {
+			if q.Cutouts.ByGrid[grid.key] != nil {
+				continue
+			}
+			drawn, notices, err := polygons.Cut(grid.in, grid.size.Width, grid.size.Height, grid.at)
+			if err != nil {
+				return nil, err
+			}
+			q.Cutouts.ByGrid[grid.key], all = drawn, append(all, notices...)
+		}
+		q.Cutouts.Corrections = polygons.Corrections
 	}
-	c.file.Close()
-	c.file = nil
-	return c.notices, c.err
+	return all, nil
 }
 
 // cut implements kernels.Canvas.Cut.
@@ -63,18 +80,8 @@ func (d *draft) cut(on kernels.Canvas, at kernels.Placement) (extent kernels.Are
 	// Series may lie apart, and trim may move each plane differently.
 	key := fmt.Sprint(in.World(kernels.Units{Box: true}).Map, in.CRS, size.Width, size.Height, int(math.Round(at[2])), int(math.Round(at[5])))
 	found := c.ByGrid[key]
-	switch {
-	case found != nil:
-	case c.file == nil:
-		return extent, nil, marks, errors.New("crop:polygons needs the size of the image before the job starts; give python and exec their type, bands and zoom")
-	default:
-		var notices notice.List
-		if found, notices, err = c.file.Cut(in, size.Width, size.Height, metadata.Placement(at)); err != nil {
-			c.err = cmp.Or(c.err, err)
-			return extent, nil, marks, err
-		}
-		c.ByGrid[key], c.notices = found, append(c.notices, notices...)
-		c.Corrections = c.file.Corrections
+	if found == nil {
+		return extent, nil, marks, undrawn{{key, in, size, metadata.Placement(at)}}
 	}
 
 	switch {

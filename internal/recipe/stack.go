@@ -2,6 +2,7 @@ package recipe
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -207,6 +208,7 @@ func (q Request) describeForms(in *raster.StackInfo, chain kernels.Chain) (*Stac
 		crops string
 	}
 	known, columns := make(map[variant]int), new(table.Same)
+	var missing undrawn // of all forms, so that one pass finds them
 	for plane := 0; plane < in.Count && (plane == 0 || in.Form != nil || q.Crops != nil); plane++ {
 		v, one := variant{form: in.FormOf(plane)}, q
 		form := in.Forms[v.form]
@@ -218,6 +220,10 @@ func (q Request) describeForms(in *raster.StackInfo, chain kernels.Chain) (*Stac
 		if _, ok := known[v]; !ok {
 			one.stacked, one.Results = true, q.Results[slices.Index(kinds, KindOf(form.Info))*len(q.Results)/len(kinds):]
 			p, err := one.Describe(form.Info, form.Reading)
+			if grids, ok := errors.AsType[undrawn](err); ok {
+				known[v], missing = -1, append(missing, grids...)
+				continue
+			}
 			if err != nil && plane > 0 {
 				err = fmt.Errorf("page %d: %w", in.Page(plane), err)
 			}
@@ -231,6 +237,9 @@ func (q Request) describeForms(in *raster.StackInfo, chain kernels.Chain) (*Stac
 			known[v], s.Forms = len(s.Forms), append(s.Forms, p)
 		}
 		s.form = append(s.form, known[v])
+	}
+	if missing != nil {
+		return nil, missing
 	}
 	if len(s.Forms) == 1 {
 		s.form = nil

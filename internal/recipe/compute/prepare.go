@@ -1,7 +1,6 @@
 package compute
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -44,22 +43,24 @@ func Prepare(ctx context.Context, q recipe.Request, in *raster.Reader) (_ *recip
 
 // FindCrops adds to the Findings of q what trim and crop:polygons leave of an input, and returns
 // its Image.
-func FindCrops(ctx context.Context, q *recipe.Request, in *raster.Reader) (p *recipe.Image, err error) {
-	if q.Cutouts, err = q.OpenCutouts(in); err != nil {
+func FindCrops(ctx context.Context, q *recipe.Request, in *raster.Reader) (*recipe.Image, error) {
+	polygons, err := in.OpenMask(raster.CutlineName)
+	if err != nil {
 		return nil, err
-	}
-	if q.Crops, q.OfTrim, err = Trim(ctx, *q, in); err == nil {
-		p, err = Describe(*q, in)
+	} else if polygons != nil {
+		defer polygons.Close()
+		q.Cutouts = q.NewCutouts()
 	}
 
-	// The description of code before its trial call hides errors of later operations.
-	notices, failed := q.Cutouts.Close()
-	if err = cmp.Or(failed, err); err != nil {
+	if q.Crops, q.OfTrim, err = Trim(ctx, *q, in, polygons); err != nil {
+		return nil, err
+	}
+	notices, err := q.DrawCutouts(polygons, in)
+	if err != nil {
 		return nil, err
 	}
 	q.OfTrim.Add(notices...)
-	p.Input.Notices.Add(notices...)
-	return p, nil
+	return Describe(*q, in)
 }
 
 // Describe returns the Image of an open input, with the notices among the Findings.

@@ -13,13 +13,19 @@ import (
 
 // Trim returns Findings.Crops. The size of a result must be known before ranks can share the work,
 // so this reads the input once for each trim and computes the operations before it.
-func Trim(ctx context.Context, r recipe.Request, in *raster.Reader) (crops [][]string, notices notice.List, _ error) {
+func Trim(ctx context.Context, r recipe.Request, in *raster.Reader, polygons *raster.Mask) (crops [][]string, notices notice.List, _ error) {
 	for i, op := range r.Ops {
 		if kernels.NewRemains(op) == nil {
 			continue
 		}
 		first := r.Beginning(r.Ops[:i], in)
 		first.Crops = crops
+		ofPolygons, err := first.DrawCutouts(polygons, in)
+		if err != nil {
+			return nil, nil, err
+		}
+		notices.Add(ofPolygons...)
+
 		before, err := first.Describe(in.Info(), in.Reading())
 		if err != nil {
 			return nil, nil, err

@@ -88,9 +88,10 @@ func (p typedImage) resizedPartner(t testing.TB, op string, labels bool) typedIm
 }
 
 // An operation gives the image the same samples with and without partners. crop and resize do to each partner what
-// they do to it alone, and the others leave the partners as they are.
+// they do to it alone, and the others leave the partners as they are. Any other move of pixels is refused, also
+// before the image is known.
 func TestCarriedEqualsAlone(t *testing.T) {
-	defs := slices.DeleteFunc(computed(), func(d Definition) bool { return Call{Def: &d}.losesPartners() })
+	defs := computed()
 	others := []string{
 		"cast:type=uint16", "calc:expr=b1/3;b1", "components:by=value", "components:show=colours", "otsu", "edges", "equalize",
 		"resize:width=50%", "resize:width=130%,filter=lanczos3", "resize:width=17,filter=area", "resize:width=61%,filter=nearest",
@@ -102,14 +103,16 @@ func TestCarriedEqualsAlone(t *testing.T) {
 			op = drawOp(r, rapid.SampledFrom(defs).Draw(r, "op"), Shape{in.Width, in.Height, in.Bands(in.Shape)})
 		}
 		alone, err := in.stagesWith(t, nil, false, labels, op)
-		if err != nil || hasCanvas(MustParse(op)[0].Args) { // a canvas refuses partners
+		if err != nil {
 			return
 		}
 		with, partners := drawPartners(r, in.Shape)
 		wide, planes := in.withPartners(partners)
 		stages, err := wide.stagesWith(t, with, true, labels, op)
-		if err != nil {
-			r.Fatal(err)
+		if early := MustParse(op, "calc:expr=p").CheckPartners(with); (early == nil) != (err == nil) {
+			r.Fatalf("%s: the chain says %v, but its stages %v", op, early, err)
+		} else if err != nil {
+			return
 		}
 		result := in.through(t, 1, alone...)
 		if result.Width != in.Width || result.Height != in.Height {

@@ -69,7 +69,7 @@ func TestEachChunkOnce(t *testing.T) {
 	job := ranks.Job{Input: ranks.File{Name: dir, Path: set.Root, Links: set}, Recipe: recipe.Recipe{Ops: []string{"blur:size=3"}, Format: "pgm"}}
 	want := run(t, job, setup{size: 1})
 
-	job.Read.Chunks = zarr.Chunk // the launcher has searched for one
+	job.Chunks = zarr.Chunk // the launcher has searched for one
 	mu, opened := new(sync.Mutex), make(map[string]int)
 	s := setup{size: 3, head: 3, threads: 2, reports: make([]*ranks.Report, 4)}
 	got := runWorld(t, job, s, func(m int) member {

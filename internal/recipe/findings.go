@@ -1,11 +1,11 @@
 package recipe
 
 import (
-	"cmp"
 	"slices"
 
 	"halorun/internal/codec/zarr"
 	"halorun/internal/notice"
+	"halorun/internal/raster"
 	"halorun/kernels"
 )
 
@@ -13,6 +13,9 @@ import (
 type Findings struct {
 	// compute.Prepare finds these.
 
+	// Measured and Chunks are those of raster.Info. They spare other processes the search.
+	Measured *raster.Scale `json:"measured,omitempty"`
+	Chunks   zarr.Found    `json:"chunks,omitempty"`
 	// Crops has for each plane the crops that replace the operations trim.
 	Crops [][]string `json:"crops,omitempty"`
 	// Cutouts is nil unless the chain has crop:polygons.
@@ -48,11 +51,9 @@ func (q Request) OpsOf(plane int) []string {
 	return ops
 }
 
-// Pinned returns the recipe from which other processes get the image p without measuring or searching again. Its
-// operations have the contents of files that other hosts lack.
+// Pinned returns the recipe with the operations of p, which have the contents of files that other
+// hosts lack.
 func (r Recipe) Pinned(p *Image) Recipe {
 	r.Ops = p.Ops
-	r.Read.Scale = cmp.Or(p.Input.Measured, r.Read.Scale)
-	r.Read.Chunks = p.Input.Chunks
 	return r
 }

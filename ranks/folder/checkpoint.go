@@ -51,6 +51,9 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pendingOu
 	if e.With != nil {
 		facts["with"] = e.partnersSum()
 	}
+	if j.Measured != nil {
+		facts["scale"] = j.Measured.String()
+	}
 	if j.Results != nil {
 		facts["results"] = fmt.Sprint(j.Results)
 	}

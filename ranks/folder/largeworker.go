@@ -21,6 +21,7 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 	j, out, size := m.job, w.image.Output, m.epochs.get().Size
 	q := w.request
 	q.Read = j.Reading(w.Entry)
+	q.Ops = w.image.Ops
 	if w.image.Stack == nil {
 		q.Results = nil // its operations have them
 	}
@@ -29,7 +30,7 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 	l.Record.Rank = m.rank()
 	l.Bytes, _ = out.Size()
 	l.Job = ranks.Job{
-		Recipe: q.Pinned(w.image), Findings: q.Findings, Resources: j.Resources, Caller: j.caller(w),
+		Recipe: q.Recipe, Findings: q.Findings, Resources: j.Resources, Caller: j.caller(w),
 		Input:  ranks.File{Path: w.In, Links: w.Links, With: w.With},
 		Output: ranks.File{Name: w.Out, Path: j.Output}, // FitMemory needs to know its store; the draft replaces Path
 		Table:  j.tableFile(), Outlines: j.Outlines, Large: j.Large, TileRows: j.TileRows, Fsync: j.durable(),

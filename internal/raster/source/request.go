@@ -22,7 +22,7 @@ type Request struct {
 	// costs less than receiving rows from another one. At most four goroutines may read, each from top to bottom.
 	SkipsRows bool `json:"apart,omitempty"`
 	// Chunks is Info.Chunks of an earlier opening, which saves the requests for finding that out.
-	Chunks zarr.Found `json:"chunks,omitempty"`
+	Chunks zarr.Found `json:"-"`
 	// ByPlane says that planes are read one by one, even if they have layers.
 	ByPlane bool `json:"-"`
 	// Bare allows a header that lacks notices, and metadata that no operation uses.

@@ -15,6 +15,7 @@ func Prepare(ctx context.Context, q recipe.Request, in *raster.Reader) (_ *recip
 	if err != nil {
 		return nil, none, err
 	}
+	q.Measured, q.Chunks = p.Input.Measured, p.Input.Chunks
 
 	// Look for empty space. For a small crop, listing all files would take longer than looking for its own.
 	const leastPart = 16

@@ -73,7 +73,7 @@ func TestFilesAsPlanes(t *testing.T) {
 		}
 		r.Close()
 		before := s.opened.Load()
-		r, err = s.stackOf(names, Options{StackOptions: StackOptions{Along: "z"}, FormOptions: FormOptions{Known: r.Info().Stack}})
+		r, err = s.stackOf(names, Options{StackOptions: StackOptions{Along: "z"}, Resources: Resources{Known: r.Info().Stack}})
 		check(r, err, planes[0])
 		if opened, open := s.opened.Load()-before, s.open.Load(); opened != 1 || open != 0 {
 			t.Errorf("%d files were opened for one plane, and %d are still open", opened, open)

@@ -33,12 +33,12 @@ func ScopeOf(in storage.File) (*Scope, error) {
 	if err != nil || f.Reads.scope == nil {
 		return nil, nil // Open reports the error
 	}
-	return f.Reads.scope(f.src, Options{file: source.File{File: in}})
+	return f.Reads.scope(f.src, Options{Resources: Resources{file: source.File{File: in}}})
 }
 
 // linksOf returns options with which the source of a recognised file can open others.
 func linksOf(src *io.SectionReader) Options {
 	outer, _, _ := src.Outer()
 	in, _ := outer.(storage.File)
-	return Options{file: source.File{File: in}}
+	return Options{Resources: Resources{file: source.File{File: in}}}
 }

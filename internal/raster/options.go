@@ -35,15 +35,27 @@ type Options struct {
 	PartnerOptions
 	StackOptions
 	FormOptions `json:"-"`
+	Resources   `json:"-"`
+}
 
-	file source.File // that is being read
-	pool *filePool   // of a list; may be nil
+// Resources has the open files and the caches of one process. They are never stored or sent, and
+// each may be nil.
+type Resources struct {
+	// OpenPartner opens a With.File. Without it, INPUT must be a storage.Linker that can.
+	OpenPartner Opener
+	// Polygons spares parsing a partner again.
+	Polygons *KeptPolygons
+	// Known is Info.Stack of an earlier opening with the same options, perhaps in another process.
+	// It saves reading the headers of all planes again.
+	Known *StackInfo
 	// Inflated returns what Reader.Inflated does on the host that has the file, or nil if that
 	// fails. It is nil on that host, and for a list of files.
-	Inflated func() io.ReaderAt `json:"-"`
-	// gunzipped belongs to the Reader. It may be nil.
-	gunzipped *gunzipped
-	parent    *mosaic.Parent // nil unless the file is a source of a VRT
+	Inflated func() io.ReaderAt
+
+	file      source.File    // that is being read
+	pool      *filePool      // of a list
+	gunzipped *gunzipped     // belongs to the Reader
+	parent    *mosaic.Parent // of a source of a VRT
 }
 
 // MetaOptions say what happens to the metadata of a plane.
@@ -62,10 +74,6 @@ type MetaOptions struct {
 type PartnerOptions struct {
 	// With has the partners, which are read on the grid of INPUT; see Info.With. It also has MaskFile and GridFile.
 	With []With `json:"with,omitempty"`
-	// OpenPartner opens the File of each. If it is nil, INPUT must be a storage.Linker that can.
-	OpenPartner Opener `json:"-"`
-	// Polygons spares parsing a partner again. It may be nil.
-	Polygons *KeptPolygons `json:"-"`
 	// WithFilter resamples the partners, and the files of a stack; "" is FilterNearest.
 	WithFilter string `json:"with_filter,omitempty"`
 	// Grid is GridUnion, GridIntersection, GridOfFile, or a CRS and a pixel size. "" is that of
@@ -116,9 +124,6 @@ type FormOptions struct {
 
 	// MaxForms limits the length of StackInfo.Forms, each of which costs time and memory; 0 is no limit.
 	MaxForms int
-	// Known is Info.Stack of an earlier opening with the same options, perhaps in another process.
-	// It saves reading the headers of all planes again. It may be nil.
-	Known *StackInfo
 }
 
 // FormRule is the type of Options.Forms.

@@ -80,7 +80,7 @@ func TestStoppedTimeLapses(t *testing.T) {
 				t.Errorf("projection: %v", err)
 			}
 
-			indexed, err := tiffPlanes(f, Options{FormOptions: FormOptions{Known: &StackInfo{Arrangement: a}}})
+			indexed, err := tiffPlanes(f, Options{Resources: Resources{Known: &StackInfo{Arrangement: a}}})
 			if err != nil {
 				t.Fatal(err)
 			}

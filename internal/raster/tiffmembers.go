@@ -41,7 +41,7 @@ type openMember struct {
 const mostMembers = 16
 
 func newTIFFMembers(f file, root *tiff.Source, files *tiffFiles) *tiffMembers {
-	m := &tiffMembers{tiffFiles: files, options: Options{file: f.source()}}
+	m := &tiffMembers{tiffFiles: files, options: Options{Resources: Resources{file: f.source()}}}
 	for i := range files.Files {
 		m.sources = append(m.sources, sync.OnceValues(func() (*tiff.Source, error) {
 			s, err := tiff.Indexed(io.NewSectionReader(tiffMember{m, i}, 0, files.Files[i].Size), files.Files[i].Pages)

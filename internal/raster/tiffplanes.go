@@ -236,7 +236,7 @@ func (s *tiffSource) Open(plane int, request Request) (source.Source, error) {
 }
 
 func (s *tiffSource) open(plane int, request Request) (source.Source, error) {
-	o := Options{Request: request, file: s.file.source()}
+	o := Options{Request: request, Resources: Resources{file: s.file.source()}}
 	if s.Split > 0 {
 		plane, o.Bands, o.Needs = plane/s.Split, []int{plane%s.Split + 1}, nil
 	}

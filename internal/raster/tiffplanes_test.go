@@ -152,7 +152,7 @@ func TestTIFFPlanesArePages(t *testing.T) {
 			t.Fatal(err)
 		}
 		a := walked.Arranged()
-		indexed, err := tiffPlanes(f, Options{StackOptions: StackOptions{Planes: AllPlanes}, FormOptions: FormOptions{Known: &StackInfo{Arrangement: a}}})
+		indexed, err := tiffPlanes(f, Options{StackOptions: StackOptions{Planes: AllPlanes}, Resources: Resources{Known: &StackInfo{Arrangement: a}}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -191,7 +191,7 @@ func TestCostOfTIFFPlaneDoesNotGrow(t *testing.T) {
 			t.Errorf("%v: %q", size, info.Meta.EXIF)
 		}
 		read.Store(0)
-		if s, err = tiffPlanes(f, Options{StackOptions: StackOptions{Planes: MainPlanes}, FormOptions: FormOptions{Known: &StackInfo{Arrangement: s.Arranged()}}}); err != nil {
+		if s, err = tiffPlanes(f, Options{StackOptions: StackOptions{Planes: MainPlanes}, Resources: Resources{Known: &StackInfo{Arrangement: s.Arranged()}}}); err != nil {
 			t.Fatal(err)
 		}
 		planeOfSource(t, s, 901, true)
@@ -263,7 +263,7 @@ func TestOMETIFFInSeveralFiles(t *testing.T) {
 	for c := range 3 {
 		f, s, err := open(name(c), Options{StackOptions: StackOptions{Planes: MainPlanes}})
 		if err == nil {
-			_, s, err = open(name(c), Options{FormOptions: FormOptions{Known: &StackInfo{Arrangement: s.Arranged()}}})
+			_, s, err = open(name(c), Options{Resources: Resources{Known: &StackInfo{Arrangement: s.Arranged()}}})
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -37,7 +37,7 @@ type vrtMembers struct{}
 func (vrtMembers) HasChunks(name string) bool { return ByExtension(name).Name == "tiff" }
 
 func (vrtMembers) Parse(in storage.File, request Request, parent *mosaic.Parent) (*source.Header, error) {
-	o := Options{Request: request, Page: 1, parent: parent}
+	o := Options{Request: request, Page: 1, Resources: Resources{parent: parent}}
 	f, err := recognise(in, o)
 	if err != nil {
 		return nil, err

@@ -196,7 +196,7 @@ func (s *arraySource) Open(plane int, o Request) (source.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	own := Options{Request: o, file: s.source()}
+	own := Options{Request: o, Resources: Resources{file: s.source()}}
 	cache := own.zarrCache()
 	if s.index.Series[i].Depths != nil && s.whole && !o.ByPlane { // other pages are read through layers
 		cache = 0
@@ -227,5 +227,5 @@ func (s *arraySource) OpenLayer(planes []int, o Request) (source.Source, error) 
 		p = m.Layer(level, pages)
 	}
 	p.Deliver(h.Step, 0)
-	return h.File.Explained(m.decoder(h, p, Options{file: h.File})), nil
+	return h.File.Explained(m.decoder(h, p, Options{Resources: Resources{file: h.File}})), nil
 }

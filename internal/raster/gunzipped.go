@@ -67,15 +67,12 @@ func (g *gunzipped) reserve(size int64, create scratch.Maker) (_ *scratch.File, 
 }
 
 // Inflated returns the content of a gzipped NIfTI, for Options.Inflated on another host.
-func (r *Reader) Inflated() (*io.SectionReader, error) { return r.inflated() }
-
-// inflated implements Reader.Inflated.
-func (f file) inflated(o Options) (*io.SectionReader, error) {
-	v, err := readVolume(f.src)
+func (r *Reader) Inflated() (*io.SectionReader, error) {
+	v, err := readVolume(r.file.src)
 	if err != nil {
 		return nil, err
 	}
-	return o.gunzipped.content(f.source(), v.PlaneAt(v.Count), o.Scratch)
+	return r.options.gunzipped.content(r.file.source(), v.PlaneAt(v.Count), r.options.Scratch)
 }
 
 // mostRatio is the compression beyond which a host fetches and inflates a whole file, such as a

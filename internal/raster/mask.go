@@ -43,7 +43,6 @@ func (o PartnerOptions) withNamed(name string) *With {
 type Mask struct {
 	*partner
 	input *Reader
-	first int // the plane of its file that input reads
 	// Of sets these for Read.
 	warp   *partner   // the mask, warped to the CRS of INPUT if necessary
 	window *view.Grid // nil unless both ends of a global map are joined
@@ -51,32 +50,22 @@ type Mask struct {
 	Corrections []string
 }
 
-// maskOpener returns Reader.openMask for a plane of the file.
-func (f file) maskOpener(o Options, plane int) func(*Reader, string) (*Mask, error) {
-	return func(input *Reader, name string) (*Mask, error) {
-		with := o.withNamed(name)
-		if with == nil {
-			return nil, nil
-		}
-		p := newPartner(*with, o)
-		p.options.Unscale = false
-		if err := p.open(f, o, func() (source.Planes, error) { return f.views(o) }); err != nil {
-			partners{p}.Close()
-			return nil, p.blame(err)
-		}
-		return &Mask{partner: p, input: input, first: plane}, nil
-	}
-}
-
 func (p *partner) blame(err error) error { return &InputError{Err: p.Blame(err)} }
 
 // OpenMask opens the entry of Options.With that has MaskName or CutlineName. It returns nil if
 // there is none. All errors of a mask are of type *InputError.
 func (r *Reader) OpenMask(name string) (*Mask, error) {
-	if r.openMask == nil {
+	if r.options == nil || r.options.withNamed(name) == nil {
 		return nil, nil
 	}
-	return r.openMask(r, name)
+	o := *r.options
+	p := newPartner(*o.withNamed(name), o)
+	p.options.Unscale = false
+	if err := p.open(r.file, o, func() (source.Planes, error) { return r.file.views(o) }); err != nil {
+		partners{p}.Close()
+		return nil, p.blame(err)
+	}
+	return &Mask{partner: p, input: r}, nil
 }
 
 // Close closes the file.
@@ -104,7 +93,7 @@ func (m *Mask) Of(plane int) (own MaskPlane, _ notice.List, err error) {
 		grid.Name = m.input.name
 	}
 	grid.Width, grid.Height = in.Info().FullSize()
-	grid, own.Planes = m.withRule(grid), m.planesOf(m.first+plane)
+	grid, own.Planes = m.withRule(grid), m.planesOf(m.input.first+plane)
 	if m.vectors != nil {
 		return m.ofPolygons(own.Planes[0], grid, in.Info())
 	}

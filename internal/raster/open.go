@@ -3,7 +3,6 @@ package raster
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -69,12 +68,10 @@ func open(f storage.File, name string, o Options) (_ *Reader, err error) {
 		return nil, err
 	}
 	o.gunzipped = gunzippedFor(f, o)
-	r := &Reader{name: name, root: f, release: sync.OnceFunc(o.gunzipped.Close)}
-	r.inflated = sync.OnceValues(func() (*io.SectionReader, error) { return known.inflated(o) })
 	if known.isList() {
 		o.pool = newFilePool()
-		r.pool = o.pool
 	}
+	r := &Reader{name: name, file: known, release: sync.OnceFunc(o.gunzipped.Close)}
 	if err := r.open(known, o); err != nil {
 		r.discard()
 		return nil, err
@@ -93,6 +90,7 @@ func open(f storage.File, name string, o Options) (_ *Reader, err error) {
 }
 
 func (r *Reader) open(f file, o Options) error {
+	r.options = &o
 	from, err := f.planes(o)
 	if err == nil && o.Stacking == OneSeries && o.Planes == MainPlanes && f.Folder && areSeparate(from.Arranged()) {
 		o.Planes = "" // an array holds only the first image
@@ -123,9 +121,8 @@ func (r *Reader) openPlane(f file, o Options) error {
 		s.Close()
 		return err
 	}
-	plane := max(0, o.Page-1)
-	r.openMask = f.maskOpener(o, plane)
-	if s, err = r.partners.join(s, r.name, plane, 1); err == nil {
+	r.first = max(0, o.Page-1)
+	if s, err = r.partners.join(s, r.name, r.first, 1); err == nil {
 		r.source = source.Checked(s, r.name)
 	}
 	return err

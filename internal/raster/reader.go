@@ -1,7 +1,6 @@
 package raster
 
 import (
-	"io"
 	"sync/atomic"
 	"time"
 
@@ -17,19 +16,18 @@ import (
 type Reader struct {
 	name   string
 	source source.Source // is Checked
+	first  int           // the first plane of the file that it reads
 	spent  atomic.Int64  // nanoseconds
 	mapped atomic.Int64  // pixels of ReadArea
 
 	// These may be nil.
 
-	inflated func() (*io.SectionReader, error)
-	release  func()    // closes Options.gunzipped
-	root     io.Closer // the file that was opened
-	pool     *filePool // of a list
-	stack    *Stack    // of which it reads the first plane, or all as one
+	file     file     // that was opened
+	options  *Options // with which it was opened
+	release  func()   // closes Options.gunzipped
+	stack    *Stack   // of which it reads the first plane, or all as one
 	jobGrid  *jobGrid
 	partners partners
-	openMask func(input *Reader, name string) (*Mask, error)
 	// Locate returns where Options.Page lies in its stack, or nil if the file has no stack.
 	Locate func() (*table.Plane, error)
 }
@@ -154,10 +152,10 @@ func (r *Reader) grid() view.Grid { return view.GridOf(r.source.Describe(), r.na
 // Close closes the file.
 func (r *Reader) Close() error {
 	r.discard()
-	if r.root == nil {
+	if r.options == nil {
 		return nil
 	}
-	return r.root.Close()
+	return r.file.in.Close()
 }
 
 // discard releases a result of Open, but leaves its file open.
@@ -172,7 +170,7 @@ func (r *Reader) discard() {
 	if r.jobGrid != nil {
 		r.jobGrid.Close()
 	}
-	if r.pool != nil {
-		r.pool.Close()
+	if r.options != nil && r.options.pool != nil {
+		r.options.pool.Close()
 	}
 }

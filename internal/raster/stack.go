@@ -62,7 +62,7 @@ func (r *Reader) openStack(f file, from source.Planes, o Options) (err error) {
 	if s.partners, err = f.openPartners(o); err != nil {
 		return err
 	}
-	r.partners, r.openMask = s.partners, f.maskOpener(o, a.First)
+	r.partners, r.first = s.partners, a.First
 	if err := s.chooseGrid(); err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -93,7 +92,6 @@ func (m Metadata) calibrated(c Calibration, t dtype.Type) (_ Metadata, notices n
 	default:
 		m.rewriteEXIF(func(text []byte) []byte { return k.describeOther(text, losses) })
 		text = c.ome(Metadata{EXIF: m.EXIF}.OMEXML(OMEForm{Width: k.Width, Height: k.Height, Bands: k.StoredBands, Type: t}))
-		m.EXIF = withDescriptionField(m.EXIF)
 	}
 	m.setDescription(text)
 	if ResolutionIn(m.EXIF) != nil {
@@ -129,25 +127,4 @@ func (c Calibration) ome(text []byte) []byte {
 		edits = append(edits, edit{image.pixels.outer, parseTree(image.pixels.editedText(positions)).withAttributes(steps...)})
 	}
 	return edited(text, edits)
-}
-
-// withDescriptionField returns EXIF data in which setDescription finds its field.
-func withDescriptionField(data []byte) []byte {
-	e, err := openEXIF(data)
-	if err != nil {
-		e = exif{[]byte("II*\x00\x00\x00\x00\x00"), binary.LittleEndian}
-	}
-	f, _ := e.description()
-	if f.at > 0 {
-		return data
-	}
-	entries := make(map[uint16][]byte)
-	fields, _, _ := e.directory(e.first())
-	for _, f := range fields {
-		entries[f.tag] = e.b[f.at:][:fieldBytes]
-	}
-	const typeASCII = 2
-	empty, _ := binary.Append(nil, e.order, []uint16{tagDescription, typeASCII}) // all have fixed sizes
-	entries[tagDescription], _ = binary.Append(empty, e.order, []uint32{1, 0})
-	return e.withFirst(entries)
 }

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/xml"
 	"html"
 	"slices"
@@ -138,12 +139,19 @@ func (m *Metadata) rewriteEXIF(change func([]byte) []byte) {
 	}
 }
 
-// setDescription replaces the description that EXIF has, or removes it if the text is nil.
+// setDescription sets the description, or removes it if the text is nil.
 func (m *Metadata) setDescription(text []byte) {
 	e, err := openEXIF(bytes.Clone(m.EXIF))
 	if err != nil {
-		return
+		e = exif{[]byte(emptyEXIF), binary.LittleEndian}
 	}
+	if f, _ := e.description(); f.at == 0 {
+		const typeASCII = 2
+		entries := e.entries()
+		entries[tagDescription] = e.encode([]uint16{tagDescription, typeASCII}, []uint32{1, 0})
+		e.b = e.withFirst(entries)
+	}
+
 	f, _ := e.description()
 	fields, _, _ := e.directory(e.first())
 	table := e.table(e.first(), fields)

@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"encoding/binary"
 	"slices"
 
 	"halorun/internal/notice"
@@ -171,11 +170,8 @@ func (m *Metadata) render(from Image) {
 		a.X, a.Y = Axis{}, Axis{}
 	}
 	form := OMEForm{Width: k.Width, Height: k.Height, Bands: k.StoredBands, Type: k.StoredType}
-	text := append(form.xmlWithPixels(Metadata{}.newOMEImage(a), nil), 0)
-	const typeASCII, afterDirectory = 2, 8 + 2 + fieldBytes + 4
-	exif, _ := binary.Append([]byte("II*\x00\x08\x00\x00\x00"), binary.LittleEndian, []uint16{1, tagDescription, typeASCII})
-	exif, _ = binary.Append(exif, binary.LittleEndian, []uint32{uint32(len(text)), afterDirectory, 0}) // all have fixed sizes
-	m.EXIF, m.Dialect, k.Shifted = slices.Concat(exif, text), OME, false
+	m.EXIF, m.Dialect, k.Shifted = nil, OME, false
+	m.setDescription(form.xmlWithPixels(Metadata{}.newOMEImage(a), nil))
 
 	const printed = 1000 // larger pixels, in micrometres, are those of maps
 	microns := [2]float64{a.X.Step * micrometres[a.X.Unit], a.Y.Step * micrometres[a.Y.Unit]}

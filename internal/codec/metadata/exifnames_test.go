@@ -11,7 +11,7 @@ func TestNoticesNameWhatTheFileHad(t *testing.T) {
 		"a bird":                          "[description dropped: it cannot hold such metadata]",
 		"ImageJ=1\n":                      "[description of the axes dropped: it cannot hold such metadata]",
 	} {
-		m := Metadata{EXIF: withDescriptionField(nil)}
+		var m Metadata
 		m.setDescription([]byte(text))
 		if m, notices := (Capacity{}).Carried("it", 1, m); fmt.Sprint(notices) != want || m.EXIF != nil {
 			t.Errorf("%q: %q", text, notices)

@@ -60,7 +60,7 @@ func TestDescriptionsOfLaterPagesAreNamed(t *testing.T) {
 
 func TestEntriesOfTifffileAreNamed(t *testing.T) {
 	for text, want := range map[string]int{`{"shape": [3, 4], "axes": "YX"}`: 0, `{"shape": [3, 4], "exposure": 2}`: 1, "a note": 0} {
-		m := Metadata{EXIF: withDescriptionField(nil)}
+		var m Metadata
 		m.setDescription([]byte(text))
 		if notices := m.OMENotices(); len(notices) != want {
 			t.Errorf("%s: %v", text, notices)

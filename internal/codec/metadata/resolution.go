@@ -228,35 +228,46 @@ func (r Resolution) into(data []byte) []byte {
 		return data
 	}
 	if len(data) == 0 {
-		data = []byte("II*\x00\x00\x00\x00\x00")
+		data = []byte(emptyEXIF)
 	}
 	e, err := openEXIF(data)
 	if err != nil {
 		return data
 	}
-	entries := map[uint16][]byte{tagXResolution: nil, tagYResolution: nil, tagResolutionUnit: nil}
+	entries := e.entries()
+	entries[tagXResolution], entries[tagYResolution], entries[tagResolutionUnit] = nil, nil, nil
+	after := uint32(len(e.b) + len(e.b)%2 + 2 + len(entries)*fieldBytes + 4)
+	entries[tagXResolution] = e.encode([]uint16{tagXResolution, typeRational}, []uint32{1, after})
+	entries[tagYResolution] = e.encode([]uint16{tagYResolution, typeRational}, []uint32{1, after + 8})
+	entries[tagResolutionUnit] = e.encode([]uint16{tagResolutionUnit, typeShort}, uint32(1), []uint16{unit, 0})
+	return append(e.withFirst(entries), e.encode(x, y)...)
+}
+
+// emptyEXIF is a header without a directory.
+const emptyEXIF = "II*\x00\x00\x00\x00\x00"
+
+// entries returns the fields of the first directory by their tags.
+func (e exif) entries() map[uint16][]byte {
+	entries := make(map[uint16][]byte)
 	fields, _, _ := e.directory(e.first())
 	for _, f := range fields {
 		entries[f.tag] = e.b[f.at:][:fieldBytes]
 	}
-	encode := func(values ...any) (b []byte) {
-		for _, v := range values {
-			b, _ = binary.Append(b, e.order, v) // all have fixed sizes
-		}
-		return b
+	return entries
+}
+
+func (e exif) encode(values ...any) (b []byte) {
+	for _, v := range values {
+		b, _ = binary.Append(b, e.order, v) // all have fixed sizes
 	}
-	after := uint32(len(e.b) + len(e.b)%2 + 2 + len(entries)*fieldBytes + 4)
-	entries[tagXResolution] = encode([]uint16{tagXResolution, typeRational}, []uint32{1, after})
-	entries[tagYResolution] = encode([]uint16{tagYResolution, typeRational}, []uint32{1, after + 8})
-	entries[tagResolutionUnit] = encode([]uint16{tagResolutionUnit, typeShort}, uint32(1), []uint16{unit, 0})
-	return append(e.withFirst(entries), encode(x, y)...)
+	return b
 }
 
 // withFirst returns the data with a new first directory at their end. entries has its fields by their tags.
 func (e exif) withFirst(entries map[uint16][]byte) []byte {
 	b := append(bytes.Clone(e.b), make([]byte, len(e.b)%2)...)
 	e.order.PutUint32(b[4:], uint32(len(b)))
-	b, _ = binary.Append(b, e.order, uint16(len(entries))) // it has a fixed size
+	b = append(b, e.encode(uint16(len(entries)))...)
 	for _, tag := range slices.Sorted(maps.Keys(entries)) {
 		b = append(b, entries[tag]...)
 	}

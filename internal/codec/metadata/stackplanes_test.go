@@ -65,7 +65,7 @@ func FuzzPlanes(f *testing.F) {
 			_, _ = c.JoinedSeries(j)
 			c.Listed(j, 0, 1)
 		}
-		m := Metadata{EXIF: withDescriptionField(nil)}
+		var m Metadata
 		m.setDescription(text)
 		m, _ = m.WithAxes("", m.Written(1), Placement{4, 0, 8, 0, 4, 8})
 		if _, err := json.Marshal([]any{m.Axes, p}); err != nil {

@@ -61,7 +61,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 // carryFineness sets Fineness. Its tables turn with the image.
 func (o *Output) carryFineness(in Info, p metadata.Placement) {
 	o.Fineness = in.Fineness
-	if in.Fineness == nil || source.Transposes(in.Meta.Edits.Orientation) == p.Transposes() {
+	if in.Fineness == nil || source.Transposes(in.Turned) == p.Transposes() {
 		return
 	}
 	o.Fineness = new(in.Fineness.Transposed())

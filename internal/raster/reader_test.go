@@ -64,7 +64,7 @@ func TestInfo(t *testing.T) {
 	for name, want := range tests {
 		r := openFile(t, fixture{Image: name}.path())
 		got := r.Info()
-		got.Meta, got.Place = metadata.Metadata{}, metadata.Affine{}
+		got.Meta, got.Place, got.Turned = metadata.Metadata{}, metadata.Affine{}, 0
 		got.Bands, got.FileBands = nil, nil
 		if name == "p5-100.pgm" {
 			want.info.White = 100

@@ -34,7 +34,7 @@ func (o MetaOptions) takeMeta(in *source.Header, orientation int, units kernels.
 	if o.Stripped() == metadata.StripAll {
 		turned = nil
 	} else {
-		m.Meta.Edits.SRGB, in.Recoloured = in.SRGB, in.SRGB || in.Step.Converted
+		in.Recoloured = in.SRGB || in.Step.Converted
 	}
 	var beyond notice.List
 	m.Meta, beyond = m.Meta.Limited()

@@ -73,7 +73,7 @@ func (p *Image) carry(info raster.Info) (notices notice.List) {
 	info.Meta.Derivation.Copied = p.picks
 	if p.findsObjects { // nothing that describes the values of the input holds for labels or their colours
 		info.Meta = info.Meta.InSRGB().WithoutNoData()
-		info.Meta.Edits.SRGB = false
+		info.SRGB = false
 		info.Meta.Colours, info.Palette, info.Intensities, info.NotRGB = nil, nil, false, false
 	}
 	// The levels of whatever is computed from labels are picked, too.

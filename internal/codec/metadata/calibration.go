@@ -56,7 +56,7 @@ func (m *Image) Calibrate(c Calibration) {
 		at.X.setOrigin(p[2], old.Unit)
 		at.Y.setOrigin(p[5], old.Unit)
 	}
-	m.Place, m.Meta.Edits.Calibration = placeOf(at, &size), c
+	m.Place, m.Calibration = placeOf(at, &size), c
 	if old.InSpace() {
 		m.Place = old.calibrated(c)
 	}

@@ -4,7 +4,7 @@
 //
 // The typed fields of an [Image] are the only truth. The codec of the input fills a [Metadata] with
 // foreign text, and Read parses that. Views and operations change the typed fields, and note what
-// they did in [Edits] and in the [Derivation]. A writer brings the text up to date from these,
+// they did in the [Derivation]. A writer brings the text up to date from both,
 // renders the fields that no text has, and names what its format does not take. The text changes
 // earlier where channels become bands, and for nodata and labels. The bytes come from untrusted
 // files, so every step checks them.

@@ -4,32 +4,13 @@ import (
 	"slices"
 
 	"halorun/internal/notice"
-	"halorun/kernels/dtype"
 )
-
-// Edits records what has happened to an image since it was read, in this order. The typed fields follow at once, and the
-// foreign text only in Image.UpToDate.
-type Edits struct {
-	Unscaled    bool        `json:",omitempty"`
-	NoUnits     bool        `json:",omitempty"`
-	Grid        *OnGrid     `json:",omitempty"`
-	Orientation int         `json:",omitempty"` // that was applied
-	Calibration Calibration `json:",omitzero"`
-	Strip       Strip       `json:",omitempty"`
-	SRGB        bool        `json:",omitempty"` // the colours were converted
-	Moves       []Move      `json:",omitempty"`
-}
 
 // Move says how an image of Width × Height pixels lies on the one before.
 type Move struct {
 	Placement     Placement
 	Width, Height int
-}
-
-// OnGrid is a Move onto the grid of another image, whose GeoTIFF tags then hold.
-type OnGrid struct {
-	Move
-	Other Metadata
+	Geo           []Tag `json:",omitempty"` // of the grid, for Image.OnGrid
 }
 
 // Unscale drops the scales and offsets, which were applied or do not hold. noUnits drops the units, too.
@@ -41,16 +22,23 @@ func (m *Image) Unscale(noUnits bool) {
 			m.FileBands[i].measure("unittype", b.Unit)
 		}
 	}
-	m.Meta.Edits.Unscaled, m.Meta.Edits.NoUnits = true, noUnits
+	m.NoScales, m.NoUnits = true, noUnits
 }
 
-// Moved is Placed, but also records the move for the foreign text.
-func (m Image) Moved(to Move) Image {
-	m.Meta.Edits.Moves = append(slices.Clip(m.Meta.Edits.Moves), to)
-	return m.Placed(to.Placement)
+// AsGrid returns the description with no foreign text but the GeoTIFF tags of its present pixels.
+func (m Image) AsGrid() Image {
+	tags := m.Meta.Geo
+	if m.OnGrid != nil {
+		tags = m.OnGrid.Geo
+	}
+	if m.OnLevel != nil {
+		tags, _ = placeGeo(tags, m.OnLevel.Placement.tidy())
+	}
+	m.Meta, m.OnGrid, m.OnLevel = Metadata{Geo: tags}, nil, nil
+	return m
 }
 
-// On returns the description of an image that lies on m, and has the pixels of a grid.
+// On returns the description of an image that lies on m, and has the pixels of a grid from AsGrid.
 func (m Image) On(grid Image, to Move) Image {
 	m = m.Placed(to.Placement)
 	m.Map, m.CRS = grid.Map, grid.CRS
@@ -66,14 +54,15 @@ func (m Image) On(grid Image, to Move) Image {
 	default:
 		m.Place.SetOrigin([2]float64{})
 	}
-	m.Meta.Edits.Grid = &OnGrid{to, grid.Meta}
+	to.Geo = grid.Meta.Geo
+	m.OnGrid = &to
 	m.Meta.Derivation = m.Meta.Derivation.placed(to.Placement.tidy(), to.Width, to.Height)
 	return m
 }
 
 // Upright notes that the pixels were turned according to an orientation, 1 to 8. The position is then unknown.
 func (m *Image) Upright(orientation int) (notices notice.List) {
-	m.Meta.Edits.Orientation = orientation
+	m.Turned = orientation
 	if orientation == 1 {
 		return nil
 	}
@@ -112,55 +101,49 @@ func (m *Image) dropMap() {
 }
 
 // UpToDate returns Meta with foreign text that is true of the image, and notices about the parts that could not follow.
-func (m Image) UpToDate() (Metadata, notice.List) {
-	meta, notices := m.Meta.edited(m.Type)
-	if m.Meta.Edits.Strip == StripText {
+func (m Image) UpToDate() (meta Metadata, notices notice.List) {
+	meta = m.Meta
+	apply := func(changed Metadata, lost notice.List) {
+		meta = changed
+		notices.Add(lost...)
+	}
+	if m.NoScales {
+		meta = meta.WithoutScales()
+	}
+	if m.NoUnits {
+		meta = meta.withoutUnits()
+	}
+
+	if to := m.OnGrid; to != nil {
+		apply(meta.placeText(to.Placement.tidy(), to.Width, to.Height))
+		meta = meta.withPlace(to.Geo)
+	}
+	if k := meta.Derivation; m.Turned > 4 || meta.Orientation() > 4 { // the decoder of HEIC turns by itself
+		meta = meta.sized(k.Width, k.Height, m.Turned > 4)
+	}
+	if m.Turned > 0 {
+		apply(meta.standalone().upright(m.Turned))
+	}
+	if m.Calibration.X > 0 {
+		apply(meta.calibrated(m.Calibration, m.Type))
+	}
+	if m.Stripped == StripPlace {
+		apply(meta.withoutPlace())
+	}
+	if m.SRGB && m.Stripped != StripAll {
+		meta = meta.InSRGB()
+	}
+	if to := m.OnLevel; to != nil {
+		apply(meta.Placed(to.Placement, to.Width, to.Height))
+	}
+
+	if m.Stripped == StripText {
 		meta.Geo = m.geoWithoutText(meta)
 	}
 	if meta.Dialect == Unwritten {
 		meta.render(m)
 	}
 	return meta, notices
-}
-
-// edited applies the Edits to the text of an image with samples of a type.
-func (m Metadata) edited(t dtype.Type) (_ Metadata, notices notice.List) {
-	e := m.Edits
-	m.Edits = Edits{}
-	apply := func(edited Metadata, lost notice.List) {
-		m = edited
-		notices.Add(lost...)
-	}
-	if e.Unscaled {
-		m = m.WithoutScales()
-	}
-	if e.NoUnits {
-		m = m.withoutUnits()
-	}
-	if g := e.Grid; g != nil {
-		other, _ := g.Other.edited(t)
-		apply(m.placeText(g.Placement.tidy(), g.Width, g.Height))
-		m = m.withPlace(other.Geo)
-	}
-	if k := m.Derivation; e.Orientation > 4 || m.Orientation() > 4 { // the decoder of HEIC turns by itself
-		m = m.sized(k.Width, k.Height, e.Orientation > 4)
-	}
-	if e.Orientation > 0 {
-		apply(m.standalone().upright(e.Orientation))
-	}
-	if e.Calibration.X > 0 {
-		apply(m.calibrated(e.Calibration, t))
-	}
-	if e.Strip == StripPlace {
-		apply(m.withoutPlace())
-	}
-	if e.SRGB {
-		m = m.InSRGB()
-	}
-	for _, to := range e.Moves {
-		apply(m.Placed(to.Placement, to.Width, to.Height))
-	}
-	return m, notices
 }
 
 // render gives m the typed fields of an image as OME-XML, for formats that have only a description.

@@ -67,7 +67,7 @@ func bandItem(role, value string) string {
 // first file. names and items have the name and the BandItems of each band.
 func (m Metadata) WithBands(names, items []string, isMap bool) Metadata {
 	m = m.withGDALItems(nil)
-	m.Derivation, m.Edits.Unscaled, m.Edits.NoUnits = Stored(len(names)), false, false
+	m.Derivation = Stored(len(names))
 	text := ""
 	for i, name := range names {
 		own := items[i]

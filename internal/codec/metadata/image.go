@@ -28,6 +28,9 @@ type Image struct {
 	White       float64    `json:",omitempty"` // the sample that is white, if it is less than the greatest of Type
 	Palette     Palette    `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Intensities bool       `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
+	SRGB        bool       `json:",omitempty"` // the colours are converted to sRGB
+	NoScales    bool       `json:",omitempty"` // the file's scales and offsets do not hold; see Unscale
+	NoUnits     bool       `json:",omitempty"` // nor do its units
 
 	// Missing data.
 	Alpha     bool           // the last sample of each pixel is alpha; colours are not multiplied by it
@@ -45,11 +48,16 @@ type Image struct {
 	// Metres is the length of the unit of Place. It is 0 if that is unknown or for printing, and without ToScale.
 	Metres float64 `json:",omitempty"`
 	// SlideCorner is the corner of a slide's bounds, from which QuPath counts pixels. It is in pixels of level 0.
-	SlideCorner [2]float64 `json:",omitzero"`
+	SlideCorner [2]float64  `json:",omitzero"`
+	Calibration Calibration `json:",omitzero"`  // of level 0, if the user has given it
+	Turned      int         `json:",omitempty"` // the orientation that was applied
+	OnLevel     *Move       `json:",omitempty"` // nil unless the pixels are those of a reduced level
+	OnGrid      *Move       `json:",omitempty"` // nil unless they are those of another grid
 
 	// Meta has the foreign text, as the file stores it: profile, EXIF, XMP, tags and descriptions. Only a writer brings it
 	// up to date. Stripping it changes no other field.
-	Meta Metadata
+	Meta     Metadata
+	Stripped Strip `json:",omitempty"`
 	// Ignored names what the file states and Halorun does not use.
 	Ignored notice.List `json:",omitempty"`
 }

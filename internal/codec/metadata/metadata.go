@@ -31,7 +31,6 @@ type Metadata struct {
 	// These are not stored in files.
 	Dialect    Dialect    `json:"dialect,omitempty"` // of the description; Image.Read sets it
 	Derivation Derivation `json:"picture,omitzero"`
-	Edits      Edits      `json:"edits,omitzero"`
 
 	// Ignored names what the file states and Halorun does not use. Codecs fill it. It is neither in Sum nor in any file.
 	Ignored notice.List `json:"-"`

@@ -126,8 +126,8 @@ func (m *Image) setFileBands(channels []Channel) {
 			band(i).Role = Stain
 		}
 	}
-	if e := m.Meta.Edits; e.Unscaled {
-		m.Unscale(e.NoUnits)
+	if m.NoScales {
+		m.Unscale(m.NoUnits)
 	}
 }
 

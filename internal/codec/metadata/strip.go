@@ -18,19 +18,19 @@ const (
 
 // Strip drops the foreign text that no writer will need. It keeps the profile.
 func (m *Image) Strip(s Strip) {
-	m.Meta.Edits.Strip = s
+	m.Stripped = s
 	if s < StripText {
 		return
 	}
 
 	old := m.Meta
-	m.Meta = Metadata{ICC: old.ICC, Colours: old.Colours, Edits: old.Edits}
-	given := old.Edits.Calibration.X > 0
+	m.Meta = Metadata{ICC: old.ICC, Colours: old.Colours}
+	given := m.Calibration.X > 0
 	if s == StripText || given {
 		m.Meta.Derivation = old.Derivation
 	}
 	if s == StripAll {
-		m.Meta.Edits.Grid, m.Meta.Derivation.Channels, m.Meta.Derivation.Paged = nil, nil, false
+		m.OnGrid, m.Meta.Derivation.Channels, m.Meta.Derivation.Paged = nil, nil, false
 		if given {
 			m.Meta.Dialect = Unwritten
 		}
@@ -53,7 +53,7 @@ func (m *Image) Strip(s Strip) {
 
 // Stated returns the image without the typed fields that results must not state.
 func (m Image) Stated() Image {
-	switch e := m.Meta.Edits; e.Strip {
+	switch m.Stripped {
 	case StripPlace:
 		m.dropMap()
 	case StripAll:
@@ -64,10 +64,10 @@ func (m Image) Stated() Image {
 			m.Place = placeOf(Axes{}, m.PixelSize())
 		}
 		m.Place.SetOrigin([2]float64{})
-		if e.Calibration.X == 0 {
+		if m.Calibration.X == 0 {
 			m.Place = Affine{}
 		}
-		if e.Calibration.Z == 0 {
+		if m.Calibration.Z == 0 {
 			m.Z = Axis{Size: m.Z.Size}
 		}
 	}

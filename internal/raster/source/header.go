@@ -43,7 +43,6 @@ type Header struct {
 	File      File
 	Step      *samples.Step // from Stored to Info
 	Budget    *Budget       // for each stream that begins; the owner of the source may change it
-	SRGB      bool          // the colours are converted to sRGB
 	Regridded bool          // the pixels are those of another image's grid
 	// Altered says that a view or a profile changes the samples. So they cannot be mapped from the
 	// file, or read in layers.

@@ -44,8 +44,7 @@ func GridOf(h *source.Header, name string) Grid {
 	width, height := h.FullSize()
 	t := Grid{Name: name, Width: h.Width, Height: h.Height, Image: h.Placed(h.Shrinkage()), Full: [2]int{width, height}, shrunk: width > h.Width}
 	t.OnFull = h.Shrinkage().On(cmp.Or(h.OnFull, metadata.Identity))
-	// A long list of files keeps all its grids.
-	t.Image.Meta = metadata.Metadata{Geo: h.Meta.Geo, Edits: metadata.Edits{Grid: h.Meta.Edits.Grid, Moves: h.Meta.Edits.Moves}}
+	t.Image = t.Image.AsGrid() // a long list of files keeps all its grids
 	if len(h.Levels) > 0 {
 		t.Full = h.Levels[0]
 	}

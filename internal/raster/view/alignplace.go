@@ -146,7 +146,8 @@ func (t Grid) heightNotices(grid Grid) (notices notice.List) {
 func (t Grid) Window(area image.Rectangle) Grid {
 	shift := metadata.Placement{1, 0, float64(area.Min.X), 0, 1, float64(area.Min.Y)}
 	t.Width, t.Height = area.Dx(), area.Dy()
-	t.Image, t.Full = t.Image.Moved(metadata.Move{Placement: shift, Width: t.Width, Height: t.Height}), [2]int{t.Width, t.Height}
+	t.Image, t.Full = t.Image.Placed(shift), [2]int{t.Width, t.Height}
+	t.Image.Meta, _ = t.Image.Meta.Placed(shift, t.Width, t.Height)
 	return t
 }
 

@@ -193,10 +193,8 @@ func (b *ChannelBands) describe(h *source.Header, plane int, whole source.Reques
 			items = append(items, b.list.Items[channel*len(b.list.Items)/b.source.Arranged().Count])
 		}
 		h.Meta = h.Meta.WithBands(stored.Names, items, h.IsMap())
+		h.NoScales, h.NoUnits = b.list.NoScales, b.list.NoScales
 		h.ReadBands(len(stored.Names))
-		if b.list.NoScales {
-			h.Unscale(true)
-		}
 		return nil
 	}
 	b.mu.Lock()

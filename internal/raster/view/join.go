@@ -37,7 +37,8 @@ func (s Stack) Join(first source.Source, channel metadata.Numbers) (source.Sourc
 		return nil, notice.Errorf("its channels have more than %d bands together; choose one page with option page=N", mostJoinedBands)
 	}
 	h.Stack, h.Joined = nil, j
-	h.Full, h.Meta = [2]int{}, metadata.Metadata{}
+	h.Full = [2]int{}
+	h.Meta, h.Stripped = metadata.Metadata{}, metadata.StripNothing
 	t := &tall{s, s.Numbering(), newRecent(keptOpen, s.Plane)}
 	var d *source.Decoder
 	if t.Numbering != nil {

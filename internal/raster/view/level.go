@@ -35,7 +35,8 @@ func Level(from source.Source, o source.Copy, findsObjects bool) source.Source {
 			h.Corrections = append(h.Corrections, "positions of objects in levels")
 		}
 		h.Meta.Derivation.Resampled = true
-		h.Image = h.Moved(metadata.Move{Placement: place, Width: h.Width, Height: h.Height})
+		h.Image = h.Placed(place)
+		h.OnLevel = &metadata.Move{Placement: place, Width: h.Width, Height: h.Height}
 	}
 	return &v
 }

@@ -29,11 +29,6 @@ func (f File) Open(h *Header, o Request) (Source, error) {
 	}
 	h.Read(h.Stored.Bands)
 	h.setRoles()
-	if o.Adapt != nil {
-		if err := o.Adapt(h, &o); err != nil {
-			return nil, err
-		}
-	}
 
 	if o.NoPalette && h.Stored.Bands == 1 {
 		o.Bands = []int{1}

@@ -70,8 +70,6 @@ type Request struct {
 	HiddenAsNaN bool `json:"-"`
 	// NoPalette delivers a single band as it is stored.
 	NoPalette bool `json:"-"`
-	// Adapt changes the request for a parsed header. It may be nil.
-	Adapt func(*Header, *Request) error `json:"-"`
 }
 
 // Scale is the range of samples that becomes 0 to white. Integers stop at the ends of their type, and

@@ -73,18 +73,13 @@ func (b *ChannelBands) forChannel(o source.Request) source.Request {
 	whole := source.Request{
 		MaxPixels: o.MaxPixels, Limits: o.Limits, Copy: o.Copy, Bare: o.Bare, Axes: o.Axes, Strict: o.Strict, Depth: samples.Keep, Stored: o.Stored,
 		Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll}, Nodata: o.GivenNodata(),
+		MaskAsNodata: true, NoPalette: true, // the palette of a channel is only for the screen
 	}
 	whole.Spare, whole.Shrink = 0, 0
 
 	becomesFloat := o.ForStep().Policy.Use == samples.ToFloats && o.Depth != samples.Eight && o.Depth != samples.Sixteen
 	if b.list != nil && b.list.Floats && (o.Policy.Depth == samples.StoredValue || becomesFloat) {
 		whole.Depth = samples.Float // NaN displaces no valid sample
-	}
-	whole.Adapt = func(h *source.Header, o *source.Request) error {
-		if h.Stored.Bands == 1 { // a palette is only for the screen
-			o.Bands = []int{1}
-		}
-		return HeedMask(h, o)
 	}
 	return whole
 }

@@ -109,12 +109,6 @@ func (p *projection) checkPage(first, other *source.Info, plane int) error {
 	return nil
 }
 
-// HeedMask makes masked pixels missing where they would be transparent.
-func HeedMask(_ *source.Header, o *source.Request) error {
-	o.MaskAsNodata = true
-	return nil
-}
-
 // widen gives the sum, the deviation or the count of n pages its own type, and changes the header
 // of the first page to suit it.
 func (p *projection) widen(h *source.Header, n int, o source.Request) (err error) {

@@ -40,6 +40,8 @@ type Job struct {
 	recipe.Recipe                  // with a Format
 	recipe.Findings                // the result of Inspect
 	Caller          compute.Caller `json:"caller,omitzero"`
+	// Caches has what this process keeps between two openings of INPUT.
+	Caches raster.Resources `json:"-"`
 	// Table, if it has a Name, gets the lines of package table. Its Path is an existing file, which the
 	// head fills from its beginning, in any epoch. It is complete when Run succeeds on the head.
 	Table File `json:"table,omitzero"`

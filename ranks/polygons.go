@@ -16,8 +16,8 @@ func (i *input) parsePolygons() {
 			continue
 		}
 		if f, err := p.Open(i.life, in.store(), nil); err == nil {
-			i.job.Read.Polygons = cmp.Or(i.job.Read.Polygons, new(raster.KeptPolygons))
-			_, _ = i.job.Read.Polygons.Parse(p.Name, f)
+			i.job.Caches.Polygons = cmp.Or(i.job.Caches.Polygons, new(raster.KeptPolygons))
+			_, _ = i.job.Caches.Polygons.Parse(p.Name, f)
 			f.Close()
 		}
 	}

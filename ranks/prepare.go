@@ -200,7 +200,7 @@ func (r *Rank) prepareInput(ctx context.Context) (o inputOffer, err error) {
 // shareIndex spares this member the search for the planes of a stack, once it has their description.
 func (r *Rank) shareIndex() {
 	if r.image != nil {
-		r.job.Read.Known = r.image.Input.Stack
+		r.job.Caches.Known = r.image.Input.Stack
 	}
 }
 

@@ -49,6 +49,7 @@ type source struct {
 // readOptions returns the options for reading INPUT.
 func (j Job) readOptions() raster.Options {
 	o := j.Reading()
+	o.Resources = j.Caches
 	o.Scale, o.Chunks = cmp.Or(j.Measured, o.Scale), j.Chunks
 	o.Memory, _ = j.decodingBytes()
 	if j.Table.Name != "" {

@@ -50,10 +50,3 @@ func (q Request) OpsOf(plane int) []string {
 	}
 	return ops
 }
-
-// Pinned returns the recipe with the operations of p, which have the contents of files that other
-// hosts lack.
-func (r Recipe) Pinned(p *Image) Recipe {
-	r.Ops = p.Ops
-	return r
-}

@@ -96,7 +96,7 @@ func (j *imageJob) chooseRanks() {
 		return
 	}
 	worker.StopReaders() // the ranks have their own
-	img.job.Read.Polygons = nil
+	img.job.Caches.Polygons = nil
 	img.setSectionWidth(compute.WidthFor(img.Image, img.ranks*j.Threads))
 }
 

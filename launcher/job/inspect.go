@@ -107,7 +107,7 @@ func (s *inspector) completeJob(ctx context.Context, img *image, in storage.File
 			set.ShareFingerprints()
 		}
 	}
-	job.Recipe = job.Pinned(img.Image)
+	job.Ops = img.Ops // with the contents of files that other hosts lack
 	if img.Stack != nil {
 		job.Large, job.TableKey, job.TimesPlanes = s.Split, s.inputName(), s.ImagesLog != ""
 	}
@@ -145,7 +145,7 @@ func (s *inspector) findFiles(ctx context.Context, img *image) (err error) {
 
 // readHeader describes the image and its result, and shares out the memory of the ranks.
 func (s *inspector) readHeader(ctx context.Context, img *image, in storage.File) (err error) {
-	img.job.Read.With, img.job.Read.Polygons = img.job.Input.With.Options(), new(raster.KeptPolygons)
+	img.job.Read.With, img.job.Caches.Polygons = img.job.Input.With.Options(), new(raster.KeptPolygons)
 	if img.limited = s.lacksAddressSpace(); img.limited {
 		img.job.Memory = machine.AddressBudget()
 	}

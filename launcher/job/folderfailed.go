@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zeebo/xxh3"
+
 	"halorun/internal/storage"
 	"halorun/launcher/job/listing"
 	"halorun/ranks/sink"
@@ -66,10 +68,8 @@ const editTimeout = 30 * time.Minute
 // linesOfOthers returns the lines of a list that belong to other jobs with the same OUTPUT. The caller
 // holds the tally's lock.
 func (f *folderJob) linesOfOthers(ctx context.Context, list []byte) (others []byte) {
-	folders := make(map[string]bool) // of this job's inputs
-	for id := range f.tally.inputs.IDs() {
-		folders[storage.Dir(f.tally.inputs.Path(id))] = true
-	}
+	slices.Sort(f.tally.inputs)
+	slices.Sort(f.tally.folders)
 
 	for line := range strings.Lines(string(list)) {
 		field, reason, _ := strings.Cut(line, "\t")
@@ -77,8 +77,8 @@ func (f *folderJob) linesOfOthers(ctx context.Context, list []byte) (others []by
 		_, _ = fmt.Sscanf(reason, "page %d: ", &page) // most lines have none
 
 		isOtherPage := page > 0 && f.Read.Page > 0 && (page < f.Read.Page || page > max(f.Read.Page, f.Read.LastPage))
-		isOwn := f.tally.inputs.Find(in) != 0 && !isOtherPage
-		isDeleted := f.Many.List != "" && folders[storage.Dir(in)] && !strings.Contains(reason, storage.WhyMissing(in)) && f.Store.IsMissing(ctx, in)
+		isOwn := f.tally.inputs.has(in) && !isOtherPage
+		isDeleted := f.Many.List != "" && f.tally.folders.has(storage.Dir(in)) && !strings.Contains(reason, storage.WhyMissing(in)) && f.Store.IsMissing(ctx, in)
 		if !isOwn && !isDeleted && !f.wasInInput(ctx, in) && strings.HasSuffix(line, "\n") {
 			others = append(others, line...)
 		}
@@ -98,6 +98,21 @@ func (f *folderJob) wasInInput(ctx context.Context, name string) bool {
 	}
 	st, err := os.Stat(name)
 	return (err == nil && st.IsDir()) || f.Store.IsMissing(ctx, name)
+}
+
+// nameSet has the checksums of names, since there may be millions.
+type nameSet []uint64
+
+func (s *nameSet) add(name string) {
+	if sum := xxh3.HashString(name); len(*s) == 0 || (*s)[len(*s)-1] != sum {
+		*s = append(*s, sum)
+	}
+}
+
+// has needs a sorted set.
+func (s nameSet) has(name string) bool {
+	_, found := slices.BinarySearch(s, xxh3.HashString(name))
+	return found
 }
 
 var fromTSV = strings.NewReplacer(`\\`, "\\", `\t`, "\t", `\n`, "\n", `\r`, "\r")

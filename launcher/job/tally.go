@@ -9,9 +9,9 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/notice"
-	"halorun/internal/pathmap"
 	"halorun/internal/recipe"
 	"halorun/internal/secret"
+	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
@@ -29,7 +29,8 @@ type tally struct {
 	mu       sync.Mutex
 	done     int
 	resumed  int
-	inputs   pathmap.Map[struct{}] // that have ended
+	inputs   nameSet // that have ended
+	folders  nameSet // of those
 	failures []failure
 	final    int  // failures that only a job with other options avoids
 	traced   bool // a traceback has been logged
@@ -162,7 +163,8 @@ func (t *tally) resume(r *folder.Record) {
 
 // forward hands an image's record to the job, the notices and the log. The caller holds the lock.
 func (t *tally) forward(r *folder.Record) {
-	t.inputs.Add(r.In)
+	t.inputs.add(r.In)
+	t.folders.add(storage.Dir(r.In))
 	output := t.job.collect(r)
 	if r.State != folder.Failed {
 		t.blocks, t.seams = t.blocks.Plus(r.Blocks), t.seams.Plus(r.Seams)

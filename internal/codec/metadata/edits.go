@@ -54,6 +54,9 @@ func (m Image) On(grid Image, to Move) Image {
 	default:
 		m.Place.SetOrigin([2]float64{})
 	}
+	if m.OnLevel != nil && grid.Transform() != nil { // the tags of the grid are those of the level already
+		to.Placement, m.OnLevel = to.Placement.On(m.OnLevel.Placement), nil
+	}
 	to.Geo = grid.Meta.Geo
 	m.OnGrid = &to
 	m.Meta.Derivation = m.Meta.Derivation.placed(to.Placement.tidy(), to.Width, to.Height)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"image"
+	"slices"
 	"sync"
 
 	"halorun/internal/codec/metadata"
@@ -66,6 +67,9 @@ func (g *CommonGrid) View(from source.Source, fit *Fit, plane, views int) source
 	v.Key, v.Spill = fmt.Sprint(plane, stored.Shape(), stored.Step.Picked), g.spill
 	g.mu.Unlock()
 	h := v.Header
+	if h.OnLevel != nil && g.Image.Transform() != nil {
+		h.Corrections = append(slices.Clip(h.Corrections), "place of a level on a grid")
+	}
 	h.Image = h.On(g.Image, metadata.Move{Placement: p.Relative(), Width: p.Width, Height: p.Height})
 	h.Nodata, h.Downsample = stored.Nodata, [2]float64{}
 	v.setChunks(cmp.Or(g.Chunks, chunkrows.Grid{Width: usualChunk, Height: usualChunk}))

@@ -125,3 +125,12 @@ func (t Text) Offering(has func(Choice) bool) Text {
 
 // Err returns the error with these words.
 func (t Text) Err() error { return Because(nil, "%s", t) }
+
+// Redacted returns the text as hide changes the finished message. Quoting must not conceal a secret from hide.
+func (t Text) Redacted(hide func(string) string) Text {
+	want := hide(t.String())
+	if own := Text(hide(string(t))); own.String() == want {
+		return own
+	}
+	return Quote(want)
+}

@@ -3,6 +3,7 @@ package notice
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
 	"testing"
 )
@@ -32,5 +33,12 @@ func TestInnermostBlame(t *testing.T) {
 		if got := BlameOf(err); got != want {
 			t.Errorf("%v: %v, want %v", err, got, want)
 		}
+	}
+}
+
+func TestRedacted(t *testing.T) {
+	hide := strings.NewReplacer(";Key=secret", "").Replace
+	if got := Textf("%s failed", "a;Key=secret").Redacted(hide).String(); got != "a failed" {
+		t.Error(got)
 	}
 }

@@ -36,18 +36,19 @@ type vrtMembers struct{}
 
 func (vrtMembers) HasChunks(name string) bool { return ByExtension(name).Name == "tiff" }
 
-func (vrtMembers) Parse(in storage.File, request Request, parent *mosaic.Parent) (*source.Header, error) {
+func (vrtMembers) Parse(in storage.File, request Request, parent *mosaic.Parent) (*source.Header, func(), error) {
 	o := Options{Request: request, Page: 1, Resources: Resources{parent: parent}}
+	o.gunzipped = gunzippedFor(in, o)
 	f, err := recognise(in, o)
 	if err != nil {
-		return nil, err
+		return nil, o.gunzipped.Close, err
 	}
 	o.file = f.source()
 	h, err := f.Reads.parse(f.src, o)
 	if err == nil {
 		h.File, h.Format = o.file, f.Name
 	}
-	return h, err
+	return h, o.gunzipped.Close, err
 }
 
 func (vrtMembers) Open(h *source.Header, request Request) (source.Source, error) {

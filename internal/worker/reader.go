@@ -285,7 +285,7 @@ func (r *Reader) Behind(ctx context.Context, images ...string) (paths []string, 
 // Read fills dst with the samples of a part, little-endian. Errors are as for Pool.Call.
 func (r *Reader) Read(ctx context.Context, file string, part Part, dst []byte) error {
 	err := r.ask(ctx, r.about(file, &part), func(int) []byte { return dst })
-	if e, ok := errors.AsType[*Error](err); ok && !r.isRoot(file) {
+	if e, ok := errors.AsType[*Error](err); ok && e.Cause == nil && !r.isRoot(file) {
 		others, _ := r.Behind(ctx, file) // the first error is the one to report
 		e.blameDisk(ctx, others)
 	}

@@ -21,8 +21,9 @@ var namedPath = lazy.Regexp(`/[^\s'":]+\.\w+`)
 
 // readFailure returns the error of a reader that has not answered a question.
 func readFailure(ctx context.Context, q *question, text string) error {
+	line, _, _ := strings.Cut(text, "\n")
 	remedy := optionRemedy().FindString(text)
-	e := &Error{Text: notice.Quote(strings.TrimSuffix(text, remedy)) + notice.Text(remedy), Cause: files.FaultIn(text)}
+	e := &Error{Text: notice.Quote(strings.TrimSuffix(text, remedy)) + notice.Text(remedy), Cause: files.FaultIn(line)}
 	header := strings.TrimSuffix(q.path, filepath.Ext(q.path)) + ".hdr" // as of ENVI
 	paths := slices.Concat([]string{q.path, header}, q.Files, namedPath().FindAllString(text, 8))
 	if q.Images != nil {
@@ -42,9 +43,9 @@ func (e *Error) blameDisk(ctx context.Context, paths []string) {
 	}
 }
 
-// firstFault reads the first GiB of some files, and returns the first error of a disk or mount.
+// firstFault reads the first 256 MiB of some files, and returns the first error of a disk or mount.
 func firstFault(ctx context.Context, paths []string) (string, error) {
-	left := int64(1 << 30)
+	left := int64(256 << 20)
 	for i := 0; i < len(paths) && left > 0 && ctx.Err() == nil; i++ {
 		f, _, err := files.OpenRegular(paths[i], os.O_RDONLY)
 		if err == nil {

@@ -122,7 +122,7 @@ func Message(err error) notice.Text {
 	if failed, ok := errors.AsType[*roster.RankFailed](err); ok && (failed.Status == StatusInput || failed.Status == StatusFailed || failed.Status == StatusOptions) {
 		text = failed.Message
 	}
-	return files.WithLimitRemedy(notice.Text(secret.Hide(messages.OneLine(string(text)))))
+	return files.WithLimitRemedy(notice.Text(messages.OneLine(string(text))).Redacted(secret.Hide))
 }
 
 // readerTraceback returns the traceback of a reader that has failed in this process, or "".

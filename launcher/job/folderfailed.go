@@ -78,18 +78,22 @@ func (f *folderJob) linesOfOthers(ctx context.Context, list []byte) (others []by
 
 		isOtherPage := page > 0 && f.Read.Page > 0 && (page < f.Read.Page || page > max(f.Read.Page, f.Read.LastPage))
 		isOwn := f.tally.inputs.has(in) && !isOtherPage
-		isDeleted := f.Many.List != "" && f.tally.folders.has(storage.Dir(in)) && !strings.Contains(reason, storage.WhyMissing(in)) && f.Store.IsMissing(ctx, in)
-		if !isOwn && !isDeleted && !f.wasInInput(ctx, in) && strings.HasSuffix(line, "\n") {
+		if !isOwn && !f.wasInInput(ctx, in, reason) && strings.HasSuffix(line, "\n") {
 			others = append(others, line...)
 		}
 	}
 	return others
 }
 
-// wasInInput reports whether a name lies in the folder or pattern INPUT, but is no longer that of a file.
-func (f *folderJob) wasInInput(ctx context.Context, name string) bool {
+// wasInInput reports whether a name lies in the folder or pattern INPUT, or beside the local files of a
+// list, but is no longer that of a file.
+func (f *folderJob) wasInInput(ctx context.Context, name, reason string) bool {
+	if f.Many.List != "" {
+		existed := !strings.Contains(reason, storage.WhyMissing(name))
+		return existed && !storage.IsAddress(name) && f.tally.folders.has(storage.Dir(name)) && f.Store.IsMissing(ctx, name)
+	}
 	root, err := storage.AbsFolder(f.inputs.searched())
-	if err != nil || f.Many.List != "" {
+	if err != nil {
 		return false
 	}
 	name, _ = storage.Abs(name)

@@ -150,7 +150,7 @@ func sendDrained(self *client.Rank, work *rankWork) {
 // sendFailure tells the launcher that this rank has failed with err, and returns only the error of
 // sending. result is the rank's result so far as JSON, or nil.
 func sendFailure(epoch *client.Membership, err error, result []byte) error {
-	words := func(err error) notice.Text { return notice.Text(secret.Hide(string(notice.TextOf(err)))) }
+	words := func(err error) notice.Text { return notice.TextOf(err).Redacted(secret.Hide) }
 	inUserCode := func(status int, err error) error {
 		return epoch.FailWith(control.Finished{Status: status, Message: words(err), Blame: notice.BlameOf(err), UserCode: true, Result: result})
 	}

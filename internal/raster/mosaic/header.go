@@ -18,7 +18,7 @@ import (
 // Formats is all that a mosaic needs of the formats of its members.
 type Formats interface {
 	// Parse returns the header of a file's first page. The Parent is for a file that is a VRT, too.
-	Parse(storage.File, source.Request, *Parent) (*source.Header, error)
+	Parse(storage.File, source.Request, *Parent) (_ *source.Header, release func(), _ error)
 	// Open returns that page as source.Checked does. Closing it leaves the file open.
 	Open(*source.Header, source.Request) (source.Source, error)
 	// HasChunks reports whether the blocks that a VRT states for a file can be read in any order.

@@ -87,7 +87,7 @@ func (s *member) open(ending string, level int, choose bandChoice) (r source.Sou
 	if level < 0 {
 		o.Level, o.Shrink = 0, 1<<-level
 	}
-	h, err := m.formats.Parse(f, o, &Parent{m.pool, s.Key + ending, m.depth + 1})
+	h, release, err := m.formats.Parse(f, o, &Parent{m.pool, s.Key + ending, m.depth + 1})
 	if err == nil {
 		o.Bands, err = asInGDAL(h, choose)
 	}
@@ -95,9 +95,13 @@ func (s *member) open(ending string, level int, choose bandChoice) (r source.Sou
 		r, err = m.formats.Open(h, o)
 	}
 	if err = source.UnlessFailed(f, err); err != nil {
+		release()
 		return nil, err
 	}
-	return source.OnClose(r, func() { f.Close() }), nil
+	return source.OnClose(r, func() {
+		release()
+		f.Close()
+	}), nil
 }
 
 // asInGDAL returns Request.Bands, and leaves only plain samples in the header.

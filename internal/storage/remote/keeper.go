@@ -86,10 +86,13 @@ func (s *Store) Edit(ctx context.Context, name string, edit func(old []byte) []b
 
 		content := edit(old)
 		switch {
-		case len(content) == 0:
-			return s.Remove(ctx, name)
-		case bytes.Equal(content, old):
+		case bytes.Equal(content, old) && (len(old) > 0 || unchanged.Absent):
 			return nil
+		case len(content) == 0:
+			if now, err := s.Describe(ctx, name); err == nil && info.Tag != "" && now.Tag != info.Tag {
+				continue
+			}
+			return s.Remove(ctx, name)
 		}
 		_, err = s.Put(ctx, name, int64(len(content)), storage.Bytes(content), unchanged)
 		if !errors.Is(err, ErrCondition) || !sleep.For(ctx, rand.N(200*time.Millisecond)) {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+
+	"halorun/internal/notice"
 )
 
 // In a sparse world, most links are connected by their first Send. The two ranks arrange this with
@@ -131,7 +133,7 @@ func (w *World) followNotes() {
 		case noteDial:
 			l.arrange(&l.dialed, func() { l.dial(strings.Split(n.Text, ",")) })
 		case noteFailed:
-			l.failUnconnected(errors.New(n.Text))
+			l.failUnconnected(notice.Text(n.Text).Err())
 		case noteGoodbye:
 			l.failUnconnected(ErrGoodbye)
 		case noteLost:
@@ -156,7 +158,7 @@ func (l *link) tell(kind noteKind, text string) {
 
 // giveUp tells both ends why they get no connection.
 func (l *link) giveUp(err error) {
-	l.tell(noteFailed, err.Error())
+	l.tell(noteFailed, string(notice.TextOf(err)))
 	l.failUnconnected(err)
 }
 

@@ -370,7 +370,7 @@ func paramNames(d *Definition) (ns []string) {
 // parse reads a value and checks the parameter's limits. files allows it to open a file.
 func (p Param) parse(s string, files bool) (value, error) {
 	fail := func(format string, args ...any) (value, error) {
-		return value{}, fmt.Errorf("%s=%q: %s", p.Name, Brief(s), fmt.Sprintf(format, args...))
+		return value{}, notice.Errorf("%s=%q: %s", p.Name, Brief(s), notice.Textf(format, args...))
 	}
 	switch p.Kind {
 	case KindBool:

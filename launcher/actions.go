@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/launcher/control"
 	"halorun/launcher/process"
@@ -138,7 +139,7 @@ func (j *job) dismiss(d roster.Dismiss) {
 		j.relaying = append(j.relaying, a)
 		a.out.Post(new(control.Start)) // ends its ranks
 	default:
-		a.out.Post(&control.Stop{Refused: d.Refused})
+		a.out.Post(&control.Stop{Refused: notice.Quote(d.Refused)})
 		j.ending.Go(func() { a.end(stopTime) })
 	}
 }

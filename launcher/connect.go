@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -187,7 +186,7 @@ func (l *launch) deliver(ctx context.Context, a *agentProcess) (_ *agentProcess,
 	case errors.Is(err, transport.ErrLost):
 		err = roster.OfHost(a.host, notice.Errorf("the files of option send did not arrive: it %s", a.loss(l.config.Heartbeat).How))
 	default:
-		stop.Refused, err = err.Error(), roster.OfHost(a.host, err)
+		stop.Refused, err = notice.TextOf(err), roster.OfHost(a.host, err)
 	}
 	a.out.Post(stop)
 	a.end(stopTime)
@@ -225,7 +224,7 @@ func (l *launch) reachThrough(ctx context.Context, h hostfiles.Host, via transpo
 
 func (l *launch) notice(ctx context.Context, format string, args ...any) {
 	if f := l.config.Notices; f != nil {
-		text := fmt.Sprintf(format, args...)
+		text := notice.Textf(format, args...)
 		l.reporter.report(ctx, func() { f(text) })
 	}
 }

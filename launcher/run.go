@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/launcher/agent"
 	"halorun/launcher/control"
@@ -82,7 +83,7 @@ type Config struct {
 	// that blocks delays the ranks, but the context can still end the job.
 	Lines   func(rank int, host, stream, line string)
 	Events  func(roster.Event)
-	Notices func(string)
+	Notices func(notice.Text)
 
 	// Progress gets the result that a rank would have if it ended now. It is called like Lines.
 	Progress func(rank int, member uint32, host string, result []byte)

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/testutil/testsample"
 	"halorun/launcher"
@@ -101,7 +102,7 @@ esac
 	c.LaunchTimeout = time.Hour
 	c.Placement, c.Spares, c.SSH, c.RemotePath, c.MaxRestarts = []int{0}, []int{1, 2}, []string{ssh}, exe, 3
 	var notices []string
-	c.Notices = func(text string) { notices = append(notices, text) }
+	c.Notices = func(text notice.Text) { notices = append(notices, text.String()) }
 	result, err := run(t, c)
 	if err != nil || result.Restarts != 0 {
 		t.Errorf("%d restarts, %v", result.Restarts, err)

@@ -19,6 +19,7 @@ import (
 
 	measure "halorun/bench"
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/readable"
 	"halorun/internal/traffic"
@@ -68,7 +69,7 @@ func benchComm(c *cli.Context) error {
 	if o.np == 0 && len(o.hosts) == 0 {
 		o.np = 2
 	}
-	config := launcher.Config{Threads: 1, Job: job.NewID(), Notices: func(text string) { log.Warn(text) }}
+	config := launcher.Config{Threads: 1, Job: job.NewID(), Notices: func(text notice.Text) { log.Warn(text.In(asFlag)) }}
 	if config.Hosts, config.Placement, err = o.place(); err != nil {
 		return err
 	}

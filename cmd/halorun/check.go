@@ -146,7 +146,7 @@ func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, err
 	}
 	if config.Send != nil {
 		log := newCommandLog(false, false)
-		config.Notices = func(text string) { log.Info(text) }
+		config.Notices = func(text notice.Text) { log.Info(text.In(asFlag)) }
 	}
 	if config.Spec, err = json.Marshal(spec); err != nil {
 		return nil, err

@@ -148,7 +148,7 @@ type agent struct {
 	spawner  *process.Spawner
 	begun    atomic.Bool    // the launcher has announced an epoch
 	save     chan os.Signal // gets SIGUSR1; nil in the launcher, which handles that itself
-	refused  string         // why the launcher does not let this host join
+	refused  notice.Text    // why the launcher does not let this host join
 
 	executable  string         // the program of the ranks
 	parentDeath syscall.Signal // that the kernel sends to ranks when this process dies

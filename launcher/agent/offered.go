@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/launcher/control"
 	"halorun/launcher/process"
@@ -35,7 +35,7 @@ func Offer(leave context.Context, conn net.Conn, executable, version string) err
 	err := a.serve(version)
 	switch {
 	case a.refused != "":
-		return fmt.Errorf("host %s: %w: %s", thisMachine(version).Name, ErrRefused, a.refused)
+		return notice.Errorf("host %s: %w: %s", thisMachine(version).Name, ErrRefused, a.refused)
 	case leave.Err() != nil && !a.begun.Load():
 		return nil
 	}

@@ -322,7 +322,7 @@ type Answer Question
 
 // Stop tells a rank to end, and an agent to end its ranks and itself.
 type Stop struct {
-	Refused string `json:"refused,omitempty"` // why an offered host cannot join
+	Refused notice.Text `json:"refused,omitempty"` // why an offered host cannot join
 }
 
 // MemberOf returns the field that names the member, if an agent sends m about one, and otherwise nil.

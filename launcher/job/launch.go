@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/launcher"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
@@ -48,7 +49,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, c launcher.Config) (
 		l.lines.line(rank, host, stream, line)
 	}
 	c.Events = r.event
-	c.Notices = func(text string) { r.Log.Info(text) }
+	c.Notices = func(text notice.Text) { r.Log.Info(r.Words(text)) }
 	if c.Fleet != nil {
 		r.Board.FollowHosts(c.Fleet.Hosts)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/worker"
 	"halorun/launcher/job/listing"
@@ -38,7 +39,7 @@ func (o *Request) OpenPythonEnv(ctx context.Context) (env *sent.Set, release fun
 	defer slow.Stop()
 	unuse, err := sent.UseEnvironment(ctx, archive)
 	if err != nil {
-		return nil, release, &worker.StartError{Text: err.Error()}
+		return nil, release, &worker.StartError{Text: o.Words(notice.TextOf(err))}
 	}
 	return env, unuse, nil
 }

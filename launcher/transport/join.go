@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/launcher/control"
 	"halorun/launcher/process"
 )
@@ -30,7 +31,7 @@ const declineTime = time.Second
 func (j Joined) Decline(why string) {
 	defer j.Close()
 	_ = j.SetDeadline(time.Now().Add(declineTime))
-	_ = control.NewConn(j, j).Send(&control.Stop{Refused: why}) // the agent may be gone
+	_ = control.NewConn(j, j).Send(&control.Stop{Refused: notice.Quote(why)}) // the agent may be gone
 	_, _ = io.Copy(io.Discard, j)
 }
 

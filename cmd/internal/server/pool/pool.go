@@ -157,7 +157,7 @@ func (p *Pool) run(d *folder.Dispatcher, job *folder.Job) error {
 			p.Log.Warn(e.String())
 		}
 	}
-	c.Notices = func(text string) { p.Log.Info(text) }
+	c.Notices = func(text notice.Text) { p.Log.Info(text.String()) }
 	_, err := launcher.Run(p.ctx, c)
 	return err
 }

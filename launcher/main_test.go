@@ -61,7 +61,7 @@ var roles = map[string]func() error{
 	},
 	"trash-agent": func() error {
 		fmt.Print("\nhalorun control 3\ntrash, not a message")
-		time.Sleep(1000 * time.Second) // the launcher must end this process
+		time.Sleep(1000 * time.Second) // because the launcher must end this process
 		return nil
 	},
 	"old-agent": func() error { return agent.Run(context.Background(), "0.1.0") },
@@ -396,7 +396,7 @@ func echo(ctx context.Context, r *client.Rank, s spec) error {
 
 func sleep() error {
 	for {
-		time.Sleep(time.Hour) // until killed; the runtime would end an empty select as a deadlock
+		time.Sleep(time.Hour) // until killed, because the runtime would end an empty select as a deadlock
 	}
 }
 

@@ -80,7 +80,8 @@ func (o *runOptions) guardFolder(ctx context.Context) {
 	}
 	o.Guard.Report = func(kept, lost []string) {
 		if len(lost) > 0 {
-			o.Log.Warn(replacedNotice(lost))
+			count := readable.Count(len(lost), "file that is not known as a result: ", "files that are not known as results, such as ")
+			o.Log.Warn(oneLine("replaced " + count + lost[0]))
 		}
 		if len(kept) == 0 {
 			return
@@ -92,10 +93,6 @@ func (o *runOptions) guardFolder(ctx context.Context) {
 		cure := cmp.Or(slip(), "to keep results apart from the inputs, name a new folder")
 		o.Log.Warn(oneLine(fact + "; " + cure + "; otherwise add --overwrite"))
 	}
-}
-
-func replacedNotice(names []string) string {
-	return oneLine("replaced " + readable.Count(len(names), "file that is not known as a result: ", "files that are not known as results, such as ") + names[0])
 }
 
 // folderSlip says which mistake may have made a folder OUTPUT, or returns "".

@@ -67,7 +67,7 @@ func TestWaitsForAnotherLoad(t *testing.T) {
 			go func() {
 				defer func() { _ = recover() }()
 				_, _ = c.Get(t.Context(), 0, 1, func() (string, int64, error) {
-					time.Sleep(time.Minute) // on synctest's clock, so until the second reader waits
+					time.Sleep(time.Minute) // because synctest's clock moves only when the second reader waits
 					return "first", 1, first()
 				})
 			}()

@@ -85,8 +85,8 @@ func (f *folderJob) linesOfOthers(ctx context.Context, list []byte) (others []by
 	return others
 }
 
-// wasInInput reports whether a name lies in the folder or pattern INPUT, or beside the local files of a
-// list, but is no longer that of a file.
+// wasInInput reports whether a name belongs to INPUT, and is now missing or a folder. For a list, the
+// name must lie beside one of its local files.
 func (f *folderJob) wasInInput(ctx context.Context, name, reason string) bool {
 	if f.Many.List != "" {
 		existed := !strings.Contains(reason, storage.WhyMissing(name))

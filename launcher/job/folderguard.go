@@ -78,7 +78,8 @@ func (f *folderJob) reportReplaced() {
 			kept = append(kept, filepath.Join(f.Output, strings.TrimPrefix(file.backup, f.into)))
 		}
 	}
-	if slices.Sort(kept); f.Guard != nil {
+	slices.Sort(kept)
+	if f.Guard != nil {
 		f.Guard.Report(kept, lost)
 	}
 }

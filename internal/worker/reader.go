@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,6 +29,17 @@ var (
 	//go:embed readers/*.py
 	builtIn embed.FS
 )
+
+// ownModules returns the sources of the modules that built-in readers import.
+func ownModules() map[string]string {
+	modules := make(map[string]string)
+	paths, _ := fs.Glob(builtIn, "readers/halorun_*.py") // the pattern is valid
+	for _, path := range paths {
+		source, _ := builtIn.ReadFile(path)
+		modules[strings.TrimSuffix(filepath.Base(path), ".py")] = string(source)
+	}
+	return modules
+}
 
 // returnsArrays is kernels.UserCode.Returns for the function load of a Reader.
 const returnsArrays = "arrays"
@@ -110,10 +122,15 @@ func NewReader(name string) (*Reader, error) {
 	return &Reader{Name: "@" + path, Source: source}, err
 }
 
+// releasedSums are the sums under which jobs have recorded the built-in readers.
+var releasedSums = map[string]string{
+	"bioio": "fb73cbd7c7af", "dicom": "b60ed32d91cb", "gdal": "65d73bdd7876", "openslide": "a25bcdc013bf", "video": "a024ca260592",
+}
+
 // Identity returns a text that changes with all that decides which samples are read from a file.
-// The reader gdal keeps the sum of its first release, and names corrections for the files whose samples have changed since.
+// A built-in reader keeps its sum, and names corrections for the files whose samples have changed since.
 func (r *Reader) Identity() string {
-	sum := cmp.Or(map[string]string{"gdal": "65d73bdd7876"}[r.Name], r.sum())
+	sum := cmp.Or(releasedSums[r.Name], r.sum())
 	return strings.TrimSpace(fmt.Sprintf("%s sha256:%.12s %s", r.title(), sum, r.Form))
 }
 

@@ -71,8 +71,9 @@ type request struct {
 
 // sources are the user's file, and rows.py or arrays.py.
 type sources struct {
-	Source     []byte `json:"source"`
-	RowsScript string `json:"rows_script"`
+	Source     []byte            `json:"source"`
+	RowsScript string            `json:"rows_script"`
+	Modules    map[string]string `json:"modules,omitempty"` // that readers import, by name
 	Locations
 }
 
@@ -189,9 +190,9 @@ func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
 	if !ok {
 		return errors.New("the job does not contain this file; start the job again")
 	}
-	files := &sources{source, rowsScript, s.pool.config.Locations}
+	files := &sources{Source: source, RowsScript: rowsScript, Locations: s.pool.config.Locations}
 	if code.Returns == returnsArrays {
-		files.RowsScript = arraysScript
+		files.RowsScript, files.Modules = arraysScript, ownModules()
 	}
 	message, _ := json.Marshal(request{Function: functionOf(code), Load: files, Returns: code.Returns})
 	if !s.process.answered {

@@ -428,6 +428,23 @@ def own_module(script: str) -> ModuleType:
     return module
 
 
+class OwnModules:
+    """Imports the modules of the built-in readers, whose sources come from the rank."""
+
+    def __init__(self, sources: dict[str, str]) -> None:
+        self.sources = sources
+
+    def find_spec(self: Any, name: str, path: object = None, target: object = None) -> Any:
+        return importlib.machinery.ModuleSpec(name, self) if name in self.sources else None
+
+    def create_module(self, spec: object) -> None:
+        return None
+
+    def exec_module(self, module: ModuleType) -> None:
+        name = module.__name__
+        exec(compile(self.sources[name], f"<halorun>/{name}.py", "exec", dont_inherit=True), vars(module))  # noqa: S102
+
+
 @functools.lru_cache(maxsize=1)
 def row_encoder(script: str) -> Callable[..., bytes]:
     """Returns the function encode of rows.py."""
@@ -566,6 +583,7 @@ def serve(streams: Streams) -> None:
                 if request.get("returns") == "rows":
                     row_encoder(rows_script)  # so that the first call is as quick as the others
                 if request.get("returns") == "arrays":
+                    sys.meta_path.insert(0, OwnModules(load["modules"]))
                     own_module(rows_script)  # before the file's folder can hide its imports
                 if (path, digest) not in modules:
                     source = base64.b64decode(load["source"] or "")

@@ -85,13 +85,13 @@ func (i *input) serveInput(ctx context.Context, c head.Conn, whole *raster.Reade
 		i.probe.Step("scatter", 0)
 		defer i.meter.Time(meter.Read)()
 		fail := func(err error) { cancel(&raster.InputError{Name: in.Name, Err: err}) }
-		o = offered{i.source.file, i.id.Size, fail}
+		o = offered{i.source.file, i.info(), fail}
 		if name == inflatedName {
 			content, err := whole.Inflated()
 			if err != nil {
 				return nil, err // the rank tries it itself
 			}
-			o = offered{content, content.Size(), fail}
+			o = offered{content, storage.Info{Size: content.Size()}, fail}
 		} else if set := cmp.Or(in.With.Carried().Holding(ctx, in.store(), name), in.Links); set != nil {
 			o, err = set.Offer(in.store()).Open(ctx, name)
 		}
@@ -99,15 +99,20 @@ func (i *input) serveInput(ctx context.Context, c head.Conn, whole *raster.Reade
 	}))
 }
 
+// info describes INPUT as a file of the head.
+func (i *input) info() storage.Info {
+	return storage.Info{Name: i.job.Input.Path, Size: i.id.Size, Version: storage.Version{ModTime: i.id.ModTime}}
+}
+
 // offered is the head's open INPUT, or its inflated content. Its reads keep the file's context, and
 // it stays open.
 type offered struct {
 	file io.ReaderAt
-	size int64
+	info storage.Info
 	fail func(error)
 }
 
-func (o offered) Stat(context.Context) (storage.Info, error) { return storage.Info{Size: o.size}, nil }
+func (o offered) Stat(context.Context) (storage.Info, error) { return o.info, nil }
 func (o offered) Close() error                               { return nil }
 
 func (o offered) ReadAt(_ context.Context, at int64, bufs ...[]byte) (n int, err error) {
@@ -182,7 +187,7 @@ func (i *input) fetchInput(ctx context.Context, from links.Head, fail func(error
 		}
 		return f, err
 	}
-	requests := failing(from.Store.OpenKnown(storage.Info{Size: size}), func(err error) { fail(fmt.Errorf("fetch %s: %w", in.Name, err)) })
+	requests := failing(from.Store.OpenKnown(i.info()), func(err error) { fail(fmt.Errorf("fetch %s: %w", in.Name, err)) })
 	var o storage.Object = storage.ReadAhead(ctx, requests, size, int64(from.Budget))
 	if !i.timesRequests() {
 		o = observed{o, func(took time.Duration, _ error) { i.fetched.Add(int64(took)) }}

@@ -98,6 +98,7 @@ func (j Job) threads() int { return max(1, j.Threads) }
 // Use makes this process reach all files of the job through s.
 func (j *Job) Use(s anywhere.Store) {
 	j.Input.Store, j.Output.Store, j.Table.Store, j.Checkpoint.Store = s, s, s, s
+	j.Read.Reader = j.Read.Reader.In(s)
 }
 
 // Elsewhere returns the job for a member that inherits no files, such as a member on another host

@@ -174,7 +174,7 @@ func describeFiles(c *cli.Context) error {
 // describeArgument describes one FILE. It returns only the errors that end the command.
 func (r *describer) describeArgument(name string, stores *cloud.Access) (describedFile, error) {
 	d := describedFile{File: name}
-	reader, err := readerOfImage(r.c, &d.File)
+	reader, err := readerOfImage(r.c, stores, &d.File)
 	if err != nil {
 		return d, err
 	}

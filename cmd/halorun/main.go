@@ -70,7 +70,7 @@ func main() {
 		err = app.RunContext(context.Background(), flagsFirst(app, os.Args))
 	}
 	codec.Stop()
-	worker.StopReaders()
+	worker.CloseReaders()
 	if err == nil {
 		err = out.err
 	}

@@ -13,7 +13,8 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/storage"
-	"halorun/internal/storage/local"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/cloud"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/launcher/job"
@@ -38,16 +39,18 @@ func openReaderEnv(c *cli.Context) (release func(), err error) {
 	return release, asUsageError(err)
 }
 
-// suitedReader returns the built-in reader for a local file in a format that Halorun refuses, and the name of that
+// suitedReader returns the built-in reader for a file in a format that Halorun refuses, and the name of that
 // format. A resumed job has recorded its reader, and a shared record must not lead to one.
-func suitedReader(c *cli.Context, input string) (name, kind string) {
+func suitedReader(c *cli.Context, store anywhere.Store, input string) (name, kind string) {
 	if !slices.Contains(flagNames(c), "reader") || c.IsSet("resume-job") || c.Bool("print-job") || c.String("geometry") != "" {
 		return "", ""
 	}
-	if st, err := os.Stat(input); err != nil || !st.Mode().IsRegular() || isOwnStream(input) {
+	// The name of an object in a bucket decides whether it is worth a request.
+	inBucket := store.IsRemote(input) && !storage.IsWeb(input) && filepath.Ext(input) != "" && raster.ByExtension(input).Name == ""
+	if st, err := os.Stat(input); !inBucket && (err != nil || !st.Mode().IsRegular() || isOwnStream(input)) {
 		return "", ""
 	}
-	f, err := local.Open(c.Context, input)
+	f, err := storage.Open(c.Context, store, input)
 	if err != nil {
 		return "", "" // the job reports it
 	}
@@ -65,11 +68,11 @@ func suitedReader(c *cli.Context, input string) (name, kind string) {
 // Libraries such as GDAL have their own names for datasets, which contain the name of a file, as in
 // NETCDF:"a.nc":t2m. readerOf replaces such an *input by the file, and keeps the rest of the name
 // in the reader's Form.
-func readerOf(c *cli.Context, input *string) (*worker.Reader, error) {
+func readerOf(c *cli.Context, store anywhere.Store, input *string) (*worker.Reader, error) {
 	name, limit := splitReader(c)
 	kind := ""
 	if c.String("reader") == "" {
-		if name, kind = suitedReader(c, *input); name == "" {
+		if name, kind = suitedReader(c, store, *input); name == "" {
 			return nil, nil
 		}
 	}
@@ -87,27 +90,23 @@ func readerOf(c *cli.Context, input *string) (*worker.Reader, error) {
 	}
 	r.Python, r.Calls, r.Form = pythonOf(c), c.Int("threads"), c.String("reader-form")
 	r.Timeout, r.Chosen = timeout, kind
+	r.Store, r.Scratch = store, c.String("scratch-dir")
 	r.Dir, _ = os.Getwd() // without one, the reader starts where its rank does
 	if r.Form == "" {
 		*input, r.Form = splitOwnName(*input)
-	}
-	if !storage.IsAddress(*input) && !strings.HasPrefix(*input, "@") && *input != "" {
-		r.Input, _ = filepath.Abs(*input) // opening it reports the error
-		for strings.ContainsAny(r.Input, "*?[{") && !isPresent(r.Input) {
-			r.Input = filepath.Dir(r.Input)
-		}
 	}
 	return r, nil
 }
 
 // readerOfImage is readerOf for commands that open one image without a job. If the reader groups the files of a folder,
 // *input becomes their root file.
-func readerOfImage(c *cli.Context, input *string) (*worker.Reader, error) {
-	r, err := readerOf(c, input)
-	if !r.GroupsFiles() || c.String("stack") != "" || isFileOrMissing(*input) {
+func readerOfImage(c *cli.Context, stores *cloud.Access, input *string) (*worker.Reader, error) {
+	public, _ := stores.Admit(*input) // opening it reports the error
+	r, err := readerOf(c, stores.Store, input)
+	if !r.GroupsFiles() || c.String("stack") != "" || (isFileOrMissing(*input) && !storage.IsPrefix(public)) {
 		return r, err
 	}
-	o := job.Request{Input: *input, Log: newCommandLog(c.Bool("quiet"), false)}
+	o := job.Request{Input: *input, Store: stores.Store, Log: newCommandLog(c.Bool("quiet"), false)}
 	o.Read.Reader = r
 	*input, err = job.ImagesAsSeries(c.Context, o)
 	return r, err
@@ -170,7 +169,7 @@ func splitOwnName(name string) (file, form string) {
 func (o *runOptions) parseReader(c *cli.Context) (err error) {
 	input := o.Input
 	o.VideoPython = pythonOf(c)
-	o.Read.Reader, err = readerOf(c, &input)
+	o.Read.Reader, err = readerOf(c, o.Store, &input)
 	switch {
 	case o.Read.Reader == nil:
 		return err

@@ -166,7 +166,7 @@ func (s *surveyor) asJob(stores *cloud.Access, f *os.File) func(runOptions) ([]b
 func (s *surveyor) withHosts(ctx context.Context, name string, stores *cloud.Access, describe func(context.Context, job.Compute)) error {
 	// With too little memory, each image becomes a job of its own, which says what it needs.
 	hasHosts := s != nil && !s.AllLocal() && folder.ImageMemoryOf(s.Memory) >= folder.MinMemory
-	if hasHosts && s.Read.Reader == nil {
+	if hasHosts {
 		o := s.runOptions
 		o.ID, o.Input, o.Store = job.NewID(), name, stores.Store
 		o.Many, o.Ask = new(job.Many), describe
@@ -179,9 +179,6 @@ func (s *surveyor) withHosts(ctx context.Context, name string, stores *cloud.Acc
 		return asUsageError(err)
 	}
 
-	if hasHosts {
-		s.Log.Info("with --reader, this machine measures the small images of a folder, and the hosts share only large ones")
-	}
 	describe(ctx, nil)
 	return context.Cause(ctx)
 }

@@ -120,14 +120,14 @@ func (s *serveOptions) show(ctx context.Context, c *cli.Context, shown tiles.Con
 	}
 	defer release()
 	name, layers := c.Args().First(), c.Args().Tail()
-	if shown.Read.Reader, err = readerOfImage(c, &name); err != nil {
+	stores := storesOf(c)
+	if shown.Read.Reader, err = readerOfImage(c, stores, &name); err != nil {
 		return err
 	}
 	reader := shown.Read.Reader
 	if reader != nil {
 		reader.Calls = min(cores(), 4)
 	}
-	stores := storesOf(c)
 	in, err := openImage(ctx, stores, &name)
 	if errors.Is(err, job.ErrFolder) {
 		return fmt.Errorf("%w; if it holds slices, join them first: halorun convert --stack z FOLDER volume.ome.zarr", err)

@@ -151,7 +151,7 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 		if ending != "" {
 			scope.Names = append(scope.Names, name+ending)
 		}
-		if l.ByReader || !refersToFiles(name) {
+		if (l.ByReader && !isZarrRoot(name)) || !refersToFiles(name) {
 			continue
 		}
 		in, err := o.file.Link(name)

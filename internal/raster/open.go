@@ -71,7 +71,12 @@ func open(f storage.File, name string, o Options) (_ *Reader, err error) {
 	if known.isList() {
 		o.pool = newFilePool()
 	}
-	r := &Reader{name: name, file: known, release: sync.OnceFunc(o.gunzipped.Close)}
+	var releaseCopies func()
+	o.Reader, releaseCopies = o.Reader.Holding()
+	r := &Reader{name: name, file: known, release: sync.OnceFunc(func() {
+		o.gunzipped.Close()
+		releaseCopies()
+	})}
 	if err := r.open(known, o); err != nil {
 		r.discard()
 		return nil, err

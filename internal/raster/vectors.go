@@ -109,8 +109,15 @@ func (p *partner) openVectors(o Options, input func() (source.Planes, error)) er
 	switch {
 	case p.Form == "" && isGeoJSON(in):
 		v.Set, err = v.kept.Parse(p.Name, in)
-	case v.reader != nil && !isReadable(in) && o.Reader.FindsVectors(in.Context, p.Form, info.Name):
-		v.Set, err = v.kept.get(p.Name, info, func() (*polygons.Set, error) { return python.LoadVectors(in, info.Name, v.reader) })
+	case v.reader != nil && !isReadable(in):
+		own, release := v.reader.Holding()
+		defer release()
+		if !storage.IsAddress(info.Name) {
+			own, err = own.Through(in, info.Name)
+		}
+		if err == nil && own.FindsVectors(in.Context, p.Form, info.Name) {
+			v.Set, err = v.kept.get(p.Name, info, func() (*polygons.Set, error) { return python.LoadVectors(in, info.Name, own) })
+		}
 	}
 	if v.Set == nil {
 		return err

@@ -92,6 +92,9 @@ func (f *File) Close() {
 	}
 }
 
+// Copying is the Error.What of a file that no memory could replace.
+const Copying = "cannot copy the image for its reader"
+
 // Error describes a failed operation on a scratch file.
 type Error struct {
 	Name string
@@ -107,10 +110,14 @@ func (e *Error) Words() notice.Text {
 		s += " " + notice.Quote(e.Name)
 	}
 	s = notice.Textf("%s: %s: %v", s, e.What, e.Err)
+	full := notice.Text("; free space there, allow more memory, or set option scratch-dir")
+	if e.What == Copying {
+		full = "; free space there, or set option scratch-dir"
+	}
 	if remedy := files.InodeRemedy(&fs.PathError{Op: e.What, Path: e.Name, Err: e.Err}); remedy != "" {
 		s += notice.Text(remedy) + ", or set option scratch-dir"
 	} else if errors.Is(e.Err, unix.ENOSPC) || errors.Is(e.Err, unix.EDQUOT) || errors.Is(e.Err, unix.EFBIG) {
-		s += "; free space there, allow more memory, or set option scratch-dir"
+		s += full
 	} else if errors.Is(e.Err, fs.ErrNotExist) || errors.Is(e.Err, fs.ErrPermission) {
 		s += "; choose another folder with option scratch-dir"
 	}

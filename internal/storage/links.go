@@ -187,6 +187,28 @@ func LinksIn(ctx context.Context, o Object, folder string, takes func(name strin
 	}
 }
 
+// Bundler is an Opener that knows which files belong to an image.
+type Bundler interface {
+	// FilesOf returns the further files of an image, unless they are certain to be on this host's
+	// disks. bytes is the size of all its files, or 0 if that is unknown.
+	FilesOf(image string) (names []string, bytes int64)
+}
+
+// FilesOf asks the Bundler through which o opens its links, if there is one.
+func FilesOf(o Object, image string) (names []string, bytes int64) {
+	if b, ok := unwrap[Bundler](o); ok {
+		return b.FilesOf(image)
+	}
+	return nil, 0
+}
+
+func (l linked) FilesOf(image string) ([]string, int64) {
+	if b, ok := l.cache.store.(Bundler); ok {
+		return b.FilesOf(image)
+	}
+	return nil, 0
+}
+
 // walker returns the object's store if that can list, and its name.
 func (l linked) walker() (Walker, string) {
 	w, _ := l.cache.store.(Walker)

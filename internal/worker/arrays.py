@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import functools
+import gc
 import hashlib
 import json
 import os
@@ -11,6 +12,7 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
+import halorun_files
 import numpy
 
 LETTERS = {
@@ -24,6 +26,8 @@ LETTERS = {
 
 # The images that questions have brought, by their sum.
 IMAGES: dict[str, list[dict[str, Any]]] = {}
+# The folders with the copies of files that may be open.
+COPIES: set[str] = set()
 
 
 class Refusal(Exception):
@@ -93,10 +97,44 @@ def level_of(array: Any) -> dict[str, Any]:
     return {"shape": shape, "chunks": sizes or None, "downsample": downsample, "corner": corner}
 
 
-def group_files(load: Callable[..., Any], paths: list[str]) -> list[dict[str, Any]]:
+def renamed(value: Any, names: dict[str, str]) -> Any:
+    """Replaces the names of files in all that JSON can hold."""
+    if isinstance(value, dict):
+        return {renamed(key, names): renamed(item, names) for key, item in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [renamed(item, names) for item in value]
+    return names.get(os.fspath(value), value) if isinstance(value, (str, os.PathLike)) else value
+
+
+def copies_of(files: list[str]) -> dict[str, str]:
+    """Returns the path of the copy of each file, and of its folder."""
+    return {name: halorun_files.copy_of(name) for file in files for name in (file, os.path.dirname(file))}
+
+
+def headers_of(load: Callable[..., Any], paths: list[str]) -> list[Any]:
+    """Returns None for a file that cannot be read, which group_files then tries itself."""
+    headers = []
+    halorun_files.prefetch(paths, halorun_files.BUFFER)
+    for path in paths:
+        try:
+            headers.append(sys.modules[load.__module__].halorun_header(path))
+        except OSError:
+            headers.append(None)
+    return headers
+
+
+def call_group_files(load: Callable[..., Any], paths: list[str], headers: list[Any] | None) -> Any:
+    function = sys.modules[load.__module__].group_files
+    if not halorun_files.copied:
+        return function(paths, headers) if headers else function(paths)
+    copies = copies_of(paths)
+    return renamed(list(function(renamed(paths, copies))), {copy: name for name, copy in copies.items()})
+
+
+def group_files(load: Callable[..., Any], paths: list[str], headers: list[Any] | None) -> list[dict[str, Any]]:
     """Returns what the reader's function of this name says, as the type Image of images.go has it."""
     known, taken, images = set(paths), set(), []
-    for image in sys.modules[load.__module__].group_files(paths):
+    for image in call_group_files(load, paths, headers):
         if not isinstance(image, dict) or not isinstance(image.get("name"), str):
             raise Refusal("group_files must return a dict with a name and files for each image")
         name, files = image["name"], [os.fspath(file) for file in listed(image.get("files"))]
@@ -104,7 +142,7 @@ def group_files(load: Callable[..., Any], paths: list[str]) -> list[dict[str, An
             raise Refusal(f"group_files has named an image {name!r:.80}; give a name like that of a file, without folders")
         if not files or not known.issuperset(files):
             raise Refusal(f"the image {name} needs files, and only those that group_files has got")
-        folder = os.path.commonpath([os.path.dirname(file) for file in files])
+        folder = os.path.commonprefix(files).rpartition("/")[0] or "/"
         if (folder, name) in taken:
             raise Refusal(f"group_files has named two images in {folder} {name}; give each its own name")
         taken.add((folder, name))
@@ -126,21 +164,23 @@ def refuse(image: dict[str, Any]) -> None:
 
 
 @functools.lru_cache(maxsize=64)
-def series_of(load: Callable[..., Any], name: str, warp: str, images: str) -> list[Any]:
+def series_of(load: Callable[..., Any], name: str, warp: str, images: str, served: bool) -> list[Any]:
     """Returns an array for each series, or a function that opens it. warp is JSON, and images a key of IMAGES. Both may be empty."""
     if not images:
         return as_series(load(name, json.loads(warp)) if warp else load(name))
     series: list[Any] = []
     for image in IMAGES[images]:
         own = {"name": image["Name"], "files": image["Files"], **image["More"]}
+        if halorun_files.copied:
+            own = renamed(own, copies_of(own["files"]))
         series += [functools.partial(refuse, image)] if image.get("Error") else as_series(load(own["files"][0], own))
     return series
 
 
 @functools.lru_cache(maxsize=64)
-def levels_of(load: Callable[..., Any], name: str, warp: str, images: str, series: int) -> list[Any]:
+def levels_of(load: Callable[..., Any], name: str, warp: str, images: str, served: bool, series: int) -> list[Any]:
     """Returns the array of a series and its reduced copies. They stay open for the next question."""
-    arrays = series_of(load, name, warp, images)
+    arrays = series_of(load, name, warp, images, served)
     array = arrays[min(series, len(arrays) - 1)]  # the caller learns the count, and reports a number that is too large
     if callable(array) and not hasattr(array, "shape"):
         array = array()
@@ -154,8 +194,16 @@ def sum_of(files: list[str]) -> str:
     try:
         facts = [(os.stat(file).st_size, os.stat(file).st_mtime_ns) for file in files]
     except OSError as error:
-        raise Refusal(f"its file {error.filename}: {error.strerror}; every host needs it at this path") from None
+        raise Refusal(f"its file {error.filename}: {error.strerror}") from None
     return hashlib.sha256(repr(facts).encode()).hexdigest() if files else ""
+
+
+def paths_in(name: str) -> list[str]:
+    """Returns a file, or those below a folder. Halorun finds those of a Zarr itself."""
+    if any(os.path.exists(os.path.join(name, root)) for root in ("zarr.json", ".zarray", ".zgroup")):
+        return []
+    below = [os.path.join(folder, file) for folder, _, files in os.walk(name) for file in files]
+    return list(filter(os.path.isfile, [name, *below]))
 
 
 def times_of(array: Any) -> dict[str, Any]:
@@ -201,7 +249,7 @@ def describe(levels: list[Any]) -> dict[str, Any]:
         "corrections": texts(array, "halorun_corrections"),
         "hasvalid": attribute(array, "valid") is not None,
         "files": sum_of(files),
-        "paths": [file for file in files if os.path.isfile(file)],
+        "paths": [path for file in files for path in paths_in(file)],
         **{name: texts(array, name) for name in ("channels", "band_units", "notices")},
     }
 
@@ -230,14 +278,30 @@ def as_json(value: Any) -> Any:
     return numpy.frombuffer(json.dumps(value).encode(), "u1")
 
 
+def close_removed_copies() -> None:
+    """A removed file takes its space on the disk until it is closed."""
+    if not all(map(os.path.isdir, COPIES)):
+        COPIES.clear()
+        levels_of.cache_clear()
+        series_of.cache_clear()
+        gc.collect()
+
+
 def answer(load: Callable[[str], Any], question: dict[str, Any]) -> Any:
     """Returns an array of bytes."""
+    halorun_files.served, halorun_files.copied = question["served"], question["copied"]
+    halorun_files.directory = question["dir"]
+    if question["copied"] and question["copied"] not in COPIES:
+        close_removed_copies()
+        COPIES.add(question["copied"])
+    if "headers_of" in question:
+        return as_json(headers_of(load, question["headers_of"]))
     if "files" in question:
-        return as_json(group_files(load, question["files"]))
+        return as_json(group_files(load, question["files"], question.get("headers")))
     images = question.get("images", {})
     if images.get("All"):
         IMAGES[images["Sum"]] = images["All"]
-    opened = load, question["name"], json.dumps(question["warp"]) if "warp" in question else "", images.get("Sum", "")
+    opened = load, question["name"], json.dumps(question["warp"]) if "warp" in question else "", images.get("Sum", ""), question["served"]
     levels = levels_of(*opened, question.get("series", 0))
     if "part" in question:
         return read(levels, **question["part"]).reshape(-1).view("u1")

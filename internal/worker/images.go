@@ -6,14 +6,17 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
+
+	"halorun/internal/storage"
 )
 
 // Image is what the function group_files of a Reader says about an image of one or more files.
 type Image struct {
 	Name  string          // like that of a file; the output is named after it
 	Dir   string          // the innermost folder that has all Files
-	Files []string        // absolute paths
+	Files []string        // absolute paths, or addresses
 	Error string          `json:",omitempty"` // says why the image cannot be read
 	More  json.RawMessage // the other keys, which only load knows
 }
@@ -48,12 +51,47 @@ func (r *Reader) GroupsFiles() bool {
 	return r != nil && (bytes.HasPrefix(r.Source, []byte(start[1:])) || bytes.Contains(r.Source, []byte(start)))
 }
 
-// GroupFiles sorts files with absolute paths into images. Errors are as for Pool.Call.
-func (r *Reader) GroupFiles(ctx context.Context, files []string) (all []Image, _ error) {
+// ReadsHeaders reports whether GroupFiles takes the results of Headers. r may be nil.
+func (r *Reader) ReadsHeaders() bool {
+	return r != nil && r.Name == "dicom" && bytes.Contains(r.Source, []byte("halorun_header"))
+}
+
+// Headers returns a list in JSON, with what GroupFiles needs to know about each file. root is the
+// first file, and links to the others.
+func (r *Reader) Headers(root storage.File, files []string) (headers json.RawMessage, _ error) {
+	own, err := r.forMany(files).Through(root, files[0])
+	if err == nil {
+		err = own.askJSON(root.Context, &question{Name: files[0], HeadersOf: files}, &headers)
+	}
+	return headers, err
+}
+
+// GroupFiles sorts files with absolute names into images. Any of their headers may be missing.
+// Errors are as for Pool.Call.
+func (r *Reader) GroupFiles(ctx context.Context, files []string, headers []json.RawMessage) (all []Image, _ error) {
+	own, release := r.forMany(files).Holding()
+	defer release()
+	hasAddresses := slices.ContainsFunc(files, storage.IsAddress)
+	own.served = hasAddresses && r.takesFileObjects()
+	q := &question{Name: storage.Dir(files[0]), Files: files, Headers: headers}
+	err := own.askJSON(ctx, q, &all)
+	if !hasAddresses || own.served || (err == nil && len(all) > 0 && all[0].Error == "") {
+		return all, err
+	}
+
+	// The function needs more than the names.
+	if err := own.copy(ctx, q.Name, func() ([]string, int64, error) { return files, 0, nil }); err != nil {
+		return nil, err
+	}
+	err = own.askJSON(ctx, q, &all)
+	return all, err
+}
+
+// forMany returns a Reader that has its Timeout for each of some files.
+func (r *Reader) forMany(files []string) *Reader {
 	patient := *r
 	patient.Timeout = time.Duration(min(float64(r.Timeout)*float64(len(files)), 1<<62))
-	err := patient.askJSON(ctx, &question{Name: r.Input, Files: files}, &all)
-	return all, err
+	return &patient
 }
 
 // With returns a Reader that opens the root of images as those images. If images is nil, it returns r.

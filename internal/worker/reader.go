@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"embed"
 	"encoding/json"
@@ -15,11 +16,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/copies"
 	"halorun/kernels"
 )
 
@@ -57,14 +59,29 @@ type Reader struct {
 	Images *Images `json:"images,omitempty"`
 	// Timeout limits the opening of a file, and the reading of a Part; 0 means no limit.
 	Timeout time.Duration `json:"timeout,omitempty"`
-	// Input is the absolute path of the job's file or folder, which every host needs. It may be "".
-	Input string `json:"input,omitempty"`
+	// Scratch is the folder for copies of files, as for scratch.In. The processes of one Job share them.
+	Scratch string `json:"scratch,omitempty"`
+	Job     string `json:"job"`
+	// Store is this process's way to addresses.
+	Store anywhere.Store `json:"-"`
 
 	// Chosen is the kind of INPUT, such as DICOM, if that has chosen the reader. It is "" if the user has.
 	Chosen string `json:"chosen,omitempty"`
 
-	warp   *Warp // may be nil
-	series int   // from 0
+	warp   *Warp          // may be nil
+	series int            // from 0
+	holder *copies.Holder // nil unless it is a result of Holding
+	access
+}
+
+// In returns a Reader with the given Store. r may be nil.
+func (r *Reader) In(s anywhere.Store) *Reader {
+	if r == nil {
+		return nil
+	}
+	own := *r
+	own.Store = s
+	return &own
 }
 
 // Warp is a grid onto which GDAL warps files.
@@ -99,13 +116,14 @@ func OwnName(form, file string) string {
 
 // NewReader returns the Reader that is built in, or the one in @FILE.
 func NewReader(name string) (*Reader, error) {
+	job := rand.Text()[:10]
 	path, own := strings.CutPrefix(name, "@")
 	if !own {
 		source, err := builtIn.ReadFile("readers/by_" + name + ".py")
 		if err != nil {
 			return nil, errors.New("use bioio, dicom, gdal, openslide, video, or @ and the name of a Python file")
 		}
-		return &Reader{Name: name, Source: source}, nil
+		return &Reader{Name: name, Source: source, Job: job}, nil
 	}
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -119,7 +137,7 @@ func NewReader(name string) (*Reader, error) {
 		return nil, errors.New("name a Python file, not a folder or a pipe")
 	}
 	source, err := os.ReadFile(path)
-	return &Reader{Name: "@" + path, Source: source}, err
+	return &Reader{Name: "@" + path, Source: source, Job: job}, err
 }
 
 // releasedSums are the sums under which jobs have recorded the built-in readers.
@@ -214,6 +232,14 @@ type question struct {
 	// Files asks for the JSON of their []Image instead.
 	Files []string `json:"files,omitempty"`
 
+	Headers []json.RawMessage `json:"headers,omitempty"` // of Files
+	// HeadersOf asks for the JSON of their headers instead.
+	HeadersOf []string `json:"headers_of,omitempty"`
+
+	Served bool   `json:"served"` // as in access
+	Copied string `json:"copied"`
+	Dir    string `json:"dir"` // as in Reader
+
 	path string // of the image
 }
 
@@ -225,23 +251,18 @@ func (q *question) where() string {
 	return fmt.Sprintf(", chunk at %v of %s", q.Part.At, filepath.Base(q.Name))
 }
 
-// Check returns a *StartError if this host lacks Input, or a library that the Python file imports. If opens is set,
-// load must also open Input.
-func (r *Reader) Check(ctx context.Context, opens bool) error {
-	err := r.use(ctx, position{}, func(ctx context.Context, s *slot, code kernels.UserCode) error {
-		if _, err := os.Stat(r.Input); err != nil && r.Input != "" {
-			missing := fmt.Errorf("%s: %w; a reader needs its files at the same path on every host", r.Input, errors.Unwrap(err))
-			return &StartError{s.pool.describe(code, "", missing)}
-		}
-		return s.ready(ctx, code)
-	})
-	if err == nil && opens && r.Input != "" && r.Images == nil {
-		_, err = r.Open(ctx, r.Input)
+// Check returns a *StartError if this host lacks a library that the Python file imports. Unless file is "",
+// load must also open that, for which it may need a plugin.
+func (r *Reader) Check(ctx context.Context, file string) error {
+	err := r.use(ctx, position{}, func(ctx context.Context, s *slot, code kernels.UserCode) error { return s.ready(ctx, code) })
+	if err != nil || file == "" {
+		return err
 	}
-	if e, ok := errors.AsType[*Error](err); ok {
+	_, err = r.Open(ctx, file)
+	if e, ok := errors.AsType[*Error](err); ok && e.Cause == nil {
 		return &StartError{e.Error()}
 	}
-	return err
+	return nil // the head stands in for a bad mount
 }
 
 // Open describes a file. Errors are as for Pool.Call.
@@ -257,11 +278,12 @@ func (r *Reader) Open(ctx context.Context, file string) (*Array, error) {
 	return a, err
 }
 
+const mostAnswerBytes = 1 << 30
+
 func (r *Reader) askJSON(ctx context.Context, q *question, answer any) error {
-	const mostBytes = 1 << 30
 	var text []byte
 	err := r.ask(ctx, q, func(n int) []byte {
-		text = make([]byte, min(n, mostBytes))
+		text = make([]byte, min(n, mostAnswerBytes))
 		return text
 	})
 	if err != nil {
@@ -272,31 +294,31 @@ func (r *Reader) askJSON(ctx context.Context, q *question, answer any) error {
 
 // about returns the question about a file. part may be nil.
 func (r *Reader) about(file string, part *Part) *question {
-	q := &question{Name: OwnName(r.Form, file), Part: part, Warp: r.warp, Series: r.series, path: file}
+	q := &question{Part: part, Warp: r.warp, Series: r.series, path: file}
+	if r.copied != "" {
+		q.path = copies.Path(r.copied, file)
+	}
+	q.Name = OwnName(r.Form, q.path)
 	if r.isRoot(file) {
 		q.Images = r.Images
 	}
 	return q
 }
 
-// Behind returns the paths of the other files that load names for some images, which have absolute paths. Images at
-// addresses have none. r may be nil. Errors are as for Pool.Call.
-func (r *Reader) Behind(ctx context.Context, images ...string) (paths []string, _ error) {
-	for _, image := range images {
-		if r == nil || !filepath.IsAbs(image) {
-			continue
-		}
-		if r.isRoot(image) {
-			paths = append(paths, r.Images.Files()...)
-			continue
-		}
-		a, err := r.Open(ctx, image)
-		if err != nil {
-			return nil, err
-		}
-		paths = append(paths, slices.DeleteFunc(a.Paths, func(path string) bool { return path == image })...)
+// Behind returns the other files that load names for an image with an absolute name. At an address,
+// only Images have any. r may be nil. Errors are as for Pool.Call.
+func (r *Reader) Behind(ctx context.Context, image string) ([]string, error) {
+	if r != nil && r.isRoot(image) {
+		return r.Images.Files(), nil
 	}
-	return paths, nil
+	if r == nil || !filepath.IsAbs(image) {
+		return nil, nil
+	}
+	a, err := r.Open(ctx, image)
+	if err != nil {
+		return nil, err
+	}
+	return append([]string(nil), slices.DeleteFunc(a.Paths, func(path string) bool { return path == image })...), nil
 }
 
 // Read fills dst with the samples of a part, little-endian. Errors are as for Pool.Call.
@@ -312,8 +334,15 @@ func (r *Reader) Read(ctx context.Context, file string, part Part, dst []byte) e
 // ask repeats a question until an interpreter answers, or the attempts are used up. room returns the place for an answer
 // of n bytes.
 func (r *Reader) ask(ctx context.Context, q *question, room func(n int) []byte) error {
-	read := func(from *bufio.Reader) error {
-		h, err := readHeader(from)
+	q.Served, q.Copied, q.Dir = r.served, r.copied, r.Dir
+	var unread error // of a served file
+	read := func(p *process) error {
+		h, err := readHeader(p.answers)
+		for ; err == nil && h.Descr == requestType && len(h.Shape) == 1; h, err = readHeader(p.answers) {
+			if unread = r.serve(ctx, p, h.Shape[0]); unread != nil {
+				return &refusal{rest: -1} // which ends the interpreter
+			}
+		}
 		if err != nil {
 			return err
 		}
@@ -324,7 +353,7 @@ func (r *Reader) ask(ctx context.Context, q *question, room func(n int) []byte) 
 		if len(dst) != h.Shape[0] {
 			return &refusal{fmt.Sprintf("returned %d bytes instead of %d; did the file change?", h.Shape[0], len(dst)), -1}
 		}
-		_, err = io.ReadFull(from, dst)
+		_, err = io.ReadFull(p.answers, dst)
 		return err
 	}
 	var at position
@@ -338,10 +367,13 @@ func (r *Reader) ask(ctx context.Context, q *question, room func(n int) []byte) 
 			}
 			line, _ := json.Marshal(request{Function: functionOf(code), Question: s.process.shortened(*q)})
 			err := s.process.timed(Kind{Code: nameOf(code), Reader: true, Opens: q.Part == nil}, q.where, func() error {
-				return s.exchange(ctx, code, [][]byte{append(line, '\n')}, r.Timeout, read)
+				return s.exchange(ctx, code, [][]byte{append(line, '\n')}, r.Timeout, func(*bufio.Reader) error { return read(s.process) })
 			})
 			if err == nil || ctx.Err() != nil {
 				return err
+			}
+			if unread != nil {
+				return unread
 			}
 			c, crashed := errors.AsType[*crash](err)
 			if !crashed {
@@ -365,118 +397,4 @@ func (p *process) shortened(q question) *question {
 	}
 	p.images[sum] = true
 	return &q
-}
-
-// interpreters are those of this process for one Reader.
-type interpreters struct {
-	code  kernels.UserCode
-	turns chan struct{} // holds a value for each Pool in use
-	idle  []*Pool       // the last one was used last
-	all   []*Pool
-	at    map[*Pool]position
-}
-
-// readers outlast the opening of an image, since an interpreter takes longer to start than most images to read.
-var readers struct {
-	sync.Mutex
-	place    Place
-	imported func(context.Context, Environment)
-	of       map[[3]string]*interpreters
-}
-
-// PlaceReaders says where this process runs. imported gets the interpreter's Environment whenever
-// that has grown. PlaceReaders must be called before any Reader is used.
-func PlaceReaders(at Place, imported func(context.Context, Environment)) {
-	readers.Lock()
-	defer readers.Unlock()
-	readers.place, readers.imported = at, imported
-}
-
-// StopReaders ends the interpreters of all Readers. A later call starts them again.
-func StopReaders() {
-	readers.Lock()
-	var pools []*Pool
-	for _, some := range readers.of {
-		pools = append(pools, some.all...)
-	}
-	readers.of = nil
-	readers.Unlock()
-	for _, p := range pools {
-		p.Close()
-	}
-}
-
-// use calls do with an interpreter, as soon as one is free.
-func (r *Reader) use(ctx context.Context, at position, do func(context.Context, *slot, kernels.UserCode) error) error {
-	some := r.interpreters()
-	select {
-	case some.turns <- struct{}{}:
-		defer func() { <-some.turns }()
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-	pool := some.take(r, at)
-	defer func() {
-		readers.Lock()
-		defer readers.Unlock()
-		some.idle = append(some.idle, pool)
-		some.at[pool] = cmp.Or(at, some.at[pool])
-	}()
-	return pool.use(ctx, some.code, func(ctx context.Context, s *slot) error { return do(ctx, s, some.code) })
-}
-
-func (r *Reader) interpreters() *interpreters {
-	readers.Lock()
-	defer readers.Unlock()
-	key := [3]string{r.Name, r.Python, string(r.Source)}
-	if readers.of == nil {
-		readers.of = make(map[[3]string]*interpreters)
-	}
-	if readers.of[key] == nil {
-		code := kernels.UserCode{Op: "python", Sum: r.sum(), Function: "load", Returns: returnsArrays, Command: r.title()}
-		code.Timeout = r.Timeout
-		var own bool
-		code.Path, own = strings.CutPrefix(r.Name, "@")
-		if !own {
-			code.Path = "<halorun>/by_" + r.Name + ".py" // in no folder, so that no file there can replace a library
-		}
-		readers.of[key] = &interpreters{code: code, turns: make(chan struct{}, max(1, r.Calls)), at: make(map[*Pool]position)}
-	}
-	return readers.of[key]
-}
-
-// take returns a Pool that is not in use.
-func (some *interpreters) take(r *Reader, at position) *Pool {
-	readers.Lock()
-	defer readers.Unlock()
-	if i := some.choose(at); i >= 0 {
-		pool := some.idle[i]
-		some.idle = slices.Delete(some.idle, i, i+1)
-		return pool
-	}
-	place := readers.place
-	if place.Host == "" {
-		place.Host, _ = os.Hostname() // only messages need it
-	}
-	pool := NewPool(Config{Python: r.Python, Dir: r.Dir, Files: map[string][]byte{some.code.Sum: r.Source}}, place)
-	pool.Imported = readers.imported
-	some.all = append(some.all, pool)
-	return pool
-}
-
-// choose returns an index in idle, or -1 for a new Pool. A thread that reads a video keeps its interpreter, since
-// any other would have to decode the frames since the last key frame again.
-func (some *interpreters) choose(at position) int {
-	if at.frame == 0 || len(some.idle) == 0 {
-		return len(some.idle) - 1
-	}
-	for _, before := range []position{{at.file, at.frame - 1}, at, {}} {
-		if i := slices.IndexFunc(some.idle, func(p *Pool) bool { return some.at[p] == before }); i >= 0 {
-			return i
-		}
-	}
-	if len(some.all) < cap(some.turns) {
-		return -1
-	}
-	return 0
 }

@@ -21,9 +21,15 @@ var namedPath = lazy.Regexp(`/[^\s'":]+\.\w+`)
 
 // readFailure returns the error of a reader that has not answered a question.
 func readFailure(ctx context.Context, q *question, text string) error {
+	if q.Copied != "" {
+		text = strings.ReplaceAll(text, q.Copied, "")
+	}
 	line, _, _ := strings.Cut(text, "\n")
 	remedy := optionRemedy().FindString(text)
 	e := &Error{Text: notice.Quote(strings.TrimSuffix(text, remedy)) + notice.Text(remedy), Cause: files.FaultIn(line)}
+	if q.Served || q.Copied != "" { // the files with these names were not read
+		return e
+	}
 	header := strings.TrimSuffix(q.path, filepath.Ext(q.path)) + ".hdr" // as of ENVI
 	paths := slices.Concat([]string{q.path, header}, q.Files, namedPath().FindAllString(text, 8))
 	if q.Images != nil {

@@ -24,8 +24,8 @@ func (r *Reader) ForVectors(form string) *Reader {
 
 // FindsVectors reports whether r is the reader gdal, and finds features but no image in a file.
 func (r *Reader) FindsVectors(ctx context.Context, form, file string) bool {
-	own, layers := r.ForVectors(""), []byte{0}
-	return own != nil && own.ReadBytes(ctx, "layers\x00"+OwnName(form, file), 0, layers) == nil && layers[0] > 0
+	own, layers := r.ForVectors("layers\x00"+OwnName(form, FileMark)), []byte{0}
+	return own != nil && own.ReadBytes(ctx, file, 0, layers) == nil && layers[0] > 0
 }
 
 // ReadBytes fills dst with the bytes from an offset on. r must be a result of ForVectors.

@@ -117,6 +117,11 @@ class Streams:
         data = text.encode(errors="backslashreplace")
         self.write(header_of(f"|S{len(data)}", ()) + data)
 
+    def ask(self, request: dict[str, Any], content: bytes) -> bytes:
+        """Returns the rank's reply to a request about a file (requests.go)."""
+        self.write_answer([json.dumps(request).encode() + b"\n" + content], None)
+        return self.input.read(int.from_bytes(self.input.read(8), "little"))
+
     def write_answer(self, extras: list[bytes], array: Any) -> None:
         start = b"".join([header_of("|V1", (len(extra),)) + extra for extra in extras])
         if array is None:
@@ -584,7 +589,7 @@ def serve(streams: Streams) -> None:
                     row_encoder(rows_script)  # so that the first call is as quick as the others
                 if request.get("returns") == "arrays":
                     sys.meta_path.insert(0, OwnModules(load["modules"]))
-                    own_module(rows_script)  # before the file's folder can hide its imports
+                    own_module(rows_script).halorun_files.ask = streams.ask  # before the file's folder can hide its imports
                 if (path, digest) not in modules:
                     source = base64.b64decode(load["source"] or "")
                     file = load.get("paths", {}).get(path, path)

@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"sync"
 
 	"halorun/internal/notice"
+	"halorun/internal/worker"
 	"halorun/launcher"
 	"halorun/launcher/member"
 	"halorun/launcher/observe/messages"
@@ -31,11 +33,17 @@ func newCodeWatch(o *Request, known *environments) *codeWatch {
 // code is nil for a job that has only a reader.
 func (cw *codeWatch) checkCode(c *launcher.Config, code *member.Code) {
 	others := c.Answer
+	var told sync.Map
 	c.Answer = func(ctx context.Context, question []byte) []byte {
 		if news, ok := member.ParseImported(question); ok {
 			cw.compareEnvironment(&interpreter{
 				id: fmt.Sprint(news.Member, ".", news.Start), host: news.Host, role: fmt.Sprint("rank ", news.Rank), Environment: news.Environment,
 			})
+		} else if answer, text, ok := worker.AnswerNote(ctx, question); ok {
+			if _, again := told.LoadOrStore(text, true); !again && text != "" {
+				cw.warn(notice.Quote(text))
+			}
+			return answer
 		} else if others != nil {
 			return others(ctx, question)
 		}

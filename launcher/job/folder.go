@@ -131,7 +131,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 		return nil, &OptionError{Err: err}
 	}
 	if r.Read.Reader != nil { // the listing needs it, and would blame each image for a missing library
-		if err := r.Read.Reader.Check(ctx, false); err != nil {
+		if err := r.Read.Reader.Check(ctx, ""); err != nil {
 			return nil, err
 		}
 	}

@@ -131,6 +131,12 @@ func (rec *jobRecord) recordLinks(ctx context.Context, set *links.Set) (err erro
 		if set.HadSum(ctx, rec.Store, old.Links.Sum) {
 			return nil
 		}
+		// The readers of earlier versions named fewer files. None of these was touched since the job began.
+		namesMore := rec.Read.Reader != nil && old.Version != rec.job.Version && set.Files > old.Links.Files
+		if namesMore && max(set.ChangeTime, set.ModTime) < old.Begun.UnixNano() {
+			old.Sample = rec.job.Sample
+			return nil
+		}
 		return rec.inputError(rec.linksChanged(ctx, old.ID, old.Links, set))
 	}
 	if rec.job.Full, err = rec.hasher().linksSum(ctx, set); err != nil {

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"halorun/internal/notice"
+	"halorun/internal/raster/links"
 	"halorun/internal/readable"
 	"halorun/launcher/job/listing"
 	"halorun/ranks/folder"
@@ -66,7 +67,14 @@ func (q *queue) close() {
 
 // fill lists all images. It calls begin if ranks may start before the list is complete.
 func (q *queue) fill(ctx context.Context, s selector, begin func()) error {
+	q.catalog.Headers = func(ctx context.Context, files *links.Set) []byte {
+		begin()
+		return q.dispatcher.Headers(ctx, files)
+	}
 	err := s.each(ctx, q.listPass, func(path, name string) error {
+		if q.Read.Reader.ReadsHeaders() {
+			q.dispatcher.AwaitEnd()
+		}
 		err := q.addFile(ctx, s, path, name, begin)
 		if err == nil && q.queued > 0 && q.startsEarly {
 			begin()

@@ -58,13 +58,9 @@ func (s *inspector) openFiles(ctx context.Context, img *image) (err error) {
 	list, err := raster.ListFiles(ctx, files, func(ctx context.Context, name string) (storage.File, error) {
 		return s.Store.OpenInput(ctx, name, raster.ShapeOf)
 	}, read)
-	var behind []string
-	if err == nil {
-		behind, err = s.Read.Reader.Behind(ctx, names...)
-	}
 	var set *links.Set
 	if err == nil {
-		set, err = links.DescribeList(ctx, s.Store, list, behind...)
+		set, err = links.DescribeList(ctx, s.Store, list, s.Read.Reader, names)
 	}
 	if err != nil {
 		return s.inputError(err)

@@ -12,6 +12,7 @@ import (
 
 	"halorun/internal/platform"
 	"halorun/internal/pythonenv"
+	"halorun/internal/storage/local"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/launcher/client"
@@ -119,7 +120,7 @@ func (s *Spec) checkCodeOnJoin(self *client.Rank, pool *worker.Pool) error {
 	})
 }
 
-// checkReader returns an error if this host lacks the library of the job's reader, or the files that it shall open.
+// checkReader returns an error if this host lacks the library of the job's reader.
 func (s *Spec) checkReader(self *client.Rank) error {
 	read := s.Job.Read
 	if s.Folder != nil {
@@ -129,11 +130,24 @@ func (s *Spec) checkReader(self *client.Rank) error {
 		return nil
 	}
 	place := placeOf(self)
-	worker.PlaceReaders(place, func(ctx context.Context, e worker.Environment) {
+	worker.PlaceReaders(place, self.Ask, func(ctx context.Context, e worker.Environment) {
 		e.Start = -e.Start // the interpreters of functions count upwards
 		sendImported(ctx, self, place, e)
 	})
-	return beforeJoining(func() error { return read.Reader.Check(self.Context(), s.Folder == nil && read.Along == "") })
+	return beforeJoining(func() error { return read.Reader.Check(self.Context(), s.ownInput(self.Context())) })
+}
+
+// ownInput returns the path of INPUT if that is one file, and this host has it. Otherwise it returns "".
+func (s *Spec) ownInput(ctx context.Context) string {
+	f, err := local.Open(ctx, s.Job.Input.Path)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	if s.Job.Input.Links != nil || s.Job.InputID.Check(f) != nil {
+		return ""
+	}
+	return s.Job.Input.Path
 }
 
 // beforeJoining runs a check and returns its error. After half of joinTime it returns nil, and the

@@ -54,7 +54,7 @@ func rankMain(ctx context.Context, began time.Time) error {
 	workers := spec.openWorkers(self)
 	defer workers.Close()
 	defer codec.Stop()
-	defer worker.StopReaders()
+	defer worker.CloseReaders()
 	if err := cmp.Or(spec.checkCodeOnJoin(self, workers), spec.checkReader(self)); err != nil {
 		return sendFailure(self.Membership, err, nil)
 	}

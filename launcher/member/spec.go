@@ -67,6 +67,7 @@ func (s *Spec) connectStores(self *client.Rank) {
 		store.Remote.LimitUnsent(s.Folder.Transit / 2)
 	}
 	s.Folder.Store, s.Folder.Checkpoint.Store = store, store
+	s.Folder.Read.Reader = s.Folder.Read.Reader.In(store)
 }
 
 // Configure makes the launcher start ranks with this description.

@@ -19,6 +19,9 @@ func (d *Dispatcher) deal() {
 		return
 	}
 	d.drain()
+	if d.awaitsEnd && !d.complete {
+		return
+	}
 	d.dealSmall()
 	d.dealLarge()
 	d.dealSmall() // a large image that has failed may wait again, for a trial of its own

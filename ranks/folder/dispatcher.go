@@ -47,6 +47,7 @@ type Dispatcher struct {
 	pings      map[int]*ping
 	lastPing   int
 	complete   bool  // no more images will be added
+	awaitsEnd  bool  // no image is dealt out before the list is complete
 	stopped    error // why the remaining images are not computed; nil unless Stop was called
 	loaded     bool  // all ranks have loaded the user's code
 	ended      bool  // all images are done or have failed
@@ -289,6 +290,11 @@ func (d *Dispatcher) requeue(t *ticket) {
 
 // conclude records that an image is done or has failed. d.mu must be held.
 func (d *Dispatcher) conclude(t *ticket, r *Record) {
+	if t.OnlyHeaders {
+		t.finished = true
+		t.done(r)
+		return
+	}
 	if t.cancelled || d.retryWithOwnTrial(t, r) {
 		return
 	}

@@ -25,10 +25,11 @@ import (
 // Earlier finds the latest record of each image from earlier attempts at a job. It holds only their
 // places, so the journal must stay open. It is safe for concurrent use, and nil has no records.
 type Earlier struct {
-	places pathmap.Map[recordPlace] // by Source.key
-	pieces map[int64][]int64        // of the records with tables, by their offsets
-	builds pathmap.Map[struct{}]
-	paged  bool
+	places  pathmap.Map[recordPlace] // by Source.key
+	pieces  map[int64][]int64        // of the records with tables, by their offsets
+	headers map[string]int64         // the offsets of their records, by headersKey
+	builds  pathmap.Map[struct{}]
+	paged   bool
 
 	mu      sync.Mutex
 	journal *journal.Reader
@@ -157,7 +158,7 @@ func (l unclaimedPieces) next(r *journal.Reader) (*Record, int64, error) {
 // machine went down. It ignores failures under another version of the program, because this version
 // may be able to read the image.
 func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (*Earlier, error) {
-	all := &Earlier{journal: journal.NewReader(f, id), pieces: make(map[int64][]int64)}
+	all := &Earlier{journal: journal.NewReader(f, id), pieces: make(map[int64][]int64), headers: make(map[string]int64)}
 	var attempt *Record
 	var unproven []pathmap.ID // of this attempt
 	r, loose := journal.NewReader(f, id), make(unclaimedPieces)
@@ -171,6 +172,8 @@ func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (*Earlier, 
 			return all, nil
 		case one.Attempt != "":
 			attempt, unproven = one, nil
+		case one.Headers != nil:
+			all.headers[one.In] = at
 		case one.Synced:
 			unproven = slices.DeleteFunc(unproven, func(image pathmap.ID) bool {
 				place := all.places.At(image)

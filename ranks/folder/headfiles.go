@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/platform"
 	"halorun/internal/raster"
+	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/head"
 	"halorun/internal/storage/local"
@@ -34,6 +35,9 @@ func (fromHead) open(ctx context.Context, th *thread, w *work) (err error) {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if th.job.Read.Reader != nil { // it reads only parts, or makes a copy on a disk
+		return w.opened((&links.Set{Root: w.In, Single: true}).Fetch(w.ctx, head.Inputs(noFile), *w.toHead()))
+	}
 	if th.peek(ctx, w) {
 		return nil
 	}
@@ -41,6 +45,8 @@ func (fromHead) open(ctx context.Context, th *thread, w *work) (err error) {
 	w.remote = err == nil
 	return err
 }
+
+func noFile(context.Context, string) (storage.Object, error) { return nil, fs.ErrNotExist }
 
 // openShared opens the Dispatcher's file if this host has access to the same file. Otherwise it
 // returns nil.

@@ -2,6 +2,7 @@ package folder
 
 import (
 	"cmp"
+	"encoding/json"
 	"os"
 	"strconv"
 	"strings"
@@ -123,7 +124,7 @@ func (j *Job) recipe(e *Entry) recipe.Recipe {
 	if e.With != nil {
 		r.Read.With = e.With.Options()
 	}
-	r.Read.Reader = r.Read.Reader.With(e.Images)
+	r.Read.Reader = j.Read.Reader.With(e.Images)
 	r.Format, _ = r.FormatFor(r.Format, e.Out) // describe reports an error
 	return r
 }
@@ -167,6 +168,8 @@ type Entry struct {
 	Links *links.Set `json:"links,omitempty"`
 	// Images is set if the reader has grouped the files in Links. No file then needs to have the name In.
 	Images *worker.Images `json:"images,omitempty"`
+	// OnlyHeaders says that the entry is not an image; see Dispatcher.Headers.
+	OnlyHeaders bool `json:"only_headers,omitempty"`
 	// With has the partners, which replace the patterns in the job's recipe. Unpaired is the error of finding them.
 	With     links.Partners `json:"with,omitempty"`
 	Unpaired error          `json:"-"`
@@ -292,6 +295,9 @@ type Record struct {
 	Traceback string `json:"traceback,omitempty"` // the lines after Reason; the journal leaves them out
 	// Blocks is zero without a mask.
 	Blocks recipe.Blocks `json:"blocks,omitzero"`
+
+	// Headers is the result of Dispatcher.Headers. Such a record has no state.
+	Headers json.RawMessage `json:"headers,omitempty"`
 
 	output   []byte // a small one on its way to the Dispatcher, or nil
 	unproven bool   // the output may have been lost when the machine went down

@@ -61,6 +61,9 @@ func (th *thread) fetch(ctx context.Context) error {
 func (th *thread) fetchOne(ctx context.Context, w *work) error {
 	th.first.Lock()
 	defer th.first.Unlock()
+	if w.OnlyHeaders {
+		return th.readHeaders(ctx, w)
+	}
 	w.began = time.Now()
 	th.at("read")
 	w.err = w.withTimeLimit(th.open)

@@ -109,6 +109,9 @@ func (f *fetcher) Open(ctx context.Context, name string) (storage.Object, error)
 	return storage.ReadAhead(f.ctx, large{&r.Object, f}, r.Info.Size, aheadBytes), nil
 }
 
+// FilesOf implements storage.Bundler.
+func (f *fetcher) FilesOf(image string) ([]string, int64) { return f.set.filesOf(image) }
+
 // Find implements storage.Walker. It knows only Set.Members.
 func (f *fetcher) Find(_ context.Context, folder string, _ func(string, bool) bool) iter.Seq2[storage.Info, error] {
 	return func(yield func(storage.Info, error) bool) {

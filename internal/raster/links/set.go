@@ -42,6 +42,8 @@ type Set struct {
 
 	// Behind has the absolute paths of the files that a Python reader names for the image.
 	Behind []string `json:"behind,omitempty"`
+	// BehindEach has the same for each image in a List.
+	BehindEach map[string][]string `json:"behind_each,omitempty"`
 
 	// Single says that the root is the only file, and that no reference in it is followed. Only a Partner has such a Set.
 	Single bool `json:"single,omitempty"`
@@ -224,6 +226,34 @@ func (c confined) Load(ctx context.Context, name string, most int64) (storage.Ob
 		return storage.Load(ctx, c.store, name, most)
 	}
 	return c.pinned.Load(ctx, name, most)
+}
+
+// FilesOf implements storage.Bundler.
+func (c confined) FilesOf(image string) ([]string, int64) {
+	if isPath(image) {
+		return nil, 0
+	}
+	return c.set.filesOf(image)
+}
+
+// filesOf returns the further files of the image of the Set, or of one in its List.
+func (s *Set) filesOf(image string) ([]string, int64) {
+	if s.List == nil {
+		return slices.Collect(namesIn(s.Present)), s.Bytes
+	}
+	names, known := s.BehindEach[image]
+	if !known { // it is the target of a symbolic link
+		names = s.Behind
+	}
+	names = slices.Clone(names)
+	if s.Tiles { // it may be a Zarr
+		for name := range namesIn(s.Present) {
+			if storage.IsBelow(name, image) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names, 0
 }
 
 // Find implements storage.Walker.

@@ -21,6 +21,7 @@ import (
 	"halorun/internal/codec/zarr"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
+	"halorun/internal/worker"
 )
 
 // Survey describes the image with the given root file. It opens only that file, the VRTs in a VRT, and the groups
@@ -61,9 +62,21 @@ func DescribeFiles(ctx context.Context, from storage.Store, root string, behind 
 	return (&Set{Root: root, Behind: behind, Partial: true}).describeFiles(ctx, from)
 }
 
-// DescribeList returns the Set of the files in a result of raster.ListFiles. It may be Partial.
-func DescribeList(ctx context.Context, from storage.Store, list []byte, behind ...string) (*Set, error) {
-	return (&Set{Root: raster.ListName, List: list, Behind: behind, Partial: true}).describeFiles(ctx, from)
+// DescribeList returns the Set of the files in a result of raster.ListFiles, and of those that a
+// reader names for their images. reader may be nil. The Set may be Partial.
+func DescribeList(ctx context.Context, from storage.Store, list []byte, reader *worker.Reader, images []string) (*Set, error) {
+	s := &Set{Root: raster.ListName, List: list, BehindEach: make(map[string][]string), Partial: true}
+	for _, image := range images {
+		behind, err := reader.Behind(ctx, image)
+		if err != nil {
+			return nil, err
+		}
+		s.Behind, s.BehindEach[image] = append(s.Behind, behind...), behind
+	}
+	if s.Behind == nil {
+		s.BehindEach = nil
+	}
+	return s.describeFiles(ctx, from)
 }
 
 func (s *Set) describeFiles(ctx context.Context, from storage.Store) (*Set, error) {
@@ -300,7 +313,8 @@ func inFolder(folder string, err error) error {
 
 // summarise returns a Set of the given files. The scope must be known unless they begin with an error.
 func (s *Set) summarise(files iter.Seq2[storage.Info, error]) (*Set, error) {
-	now, sum, exact := &Set{Root: s.Root, Dir: s.Dir, List: s.List, Behind: s.Behind, Single: s.Single}, sha256.New(), sha256.New()
+	now := &Set{Root: s.Root, Dir: s.Dir, List: s.List, Behind: s.Behind, BehindEach: s.BehindEach, Single: s.Single}
+	sum, exact := sha256.New(), sha256.New()
 	folder, _ := path.Split(s.Root)
 	var b []byte
 	var names nameList

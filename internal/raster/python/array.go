@@ -1,12 +1,10 @@
 package python
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -17,8 +15,6 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
-	"halorun/internal/storage"
-	"halorun/internal/storage/local"
 	"halorun/internal/worker"
 )
 
@@ -43,26 +39,6 @@ func (l *Array) prepare(o source.Request) error {
 	}
 	l.dropOddLevels()
 	return l.arrange(o)
-}
-
-// checkSameFile returns an error unless a library that opens a name gets the given file, which may be that of another host.
-func checkSameFile(ctx context.Context, in storage.File, name string) error {
-	if storage.IsAddress(name) {
-		return nil
-	}
-	const salt = "reader"
-	host, _ := os.Hostname() // only the message needs it
-	own, err := local.Open(ctx, name)
-	if err != nil {
-		return notice.Errorf("option reader needs the file at this path on every host, but %s cannot open it", host)
-	}
-	defer own.Close()
-	here, err := storage.Identify(own, []byte(salt))
-	wanted, failed := storage.Identify(in, []byte(salt))
-	if err == nil && failed == nil && (here.Size != wanted.Size || !bytes.Equal(here.Sample, wanted.Sample)) {
-		return notice.Errorf("option reader needs the file at this path on every host, but %s has another one there", host)
-	}
-	return cmp.Or(err, failed)
 }
 
 // nameAxes takes the axes from Request.Axes, from the array, or else from the rules of .npy.

@@ -24,11 +24,13 @@ type Series struct {
 // or 0. index is Arrangement.Index from another process, or nil.
 func LoadSeries(f source.File, name string, reader *worker.Reader, chosen int, index []byte, o source.Request) (*Series, error) {
 	ctx := cmp.Or(f.Context, context.Background())
-	if err := checkSameFile(ctx, f.File, f.Name()); err != nil {
+	reader, release := reader.Holding()
+	defer release()
+	reader, err := reader.OfSeries(max(0, chosen-1)).Through(f.File, name)
+	if err != nil {
 		return nil, err
 	}
 	var all []*worker.Array
-	var err error
 	if index != nil {
 		err = json.Unmarshal(index, &all)
 	} else {

@@ -12,9 +12,6 @@ import (
 // LoadVectors returns the polygons of a vector file, which Python converts to GeoJSON. The reader
 // must come from worker.Reader.ForVectors.
 func LoadVectors(in storage.File, name string, reader *worker.Reader) (*polygons.Set, error) {
-	if err := checkSameFile(in.Context, in, name); err != nil {
-		return nil, err
-	}
 	a, err := reader.Open(in.Context, name)
 	if err != nil {
 		return nil, err

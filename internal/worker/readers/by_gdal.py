@@ -8,10 +8,12 @@ import html
 import importlib
 import math
 import os
+import pathlib
 import re
 from collections.abc import Callable
 from typing import Any
 
+import halorun_files
 import numpy
 
 os.environ.setdefault("GDAL_CACHEMAX", "256")  # MB; by default each rank would take 5 % of the memory
@@ -137,14 +139,44 @@ def by_rasterio(name: str, level: int | None = None) -> Any:
     return r
 
 
+def file_in(name: str, exists: Callable[[str], bool] = os.path.isfile) -> str:
+    """Returns the file in a name such as a.tif, NETCDF:"a.nc":t2m or /vsizip/a.zip/b.tif, or else ""."""
+    starts = [0, *(found.end() for found in re.finditer(r'^/vsi\w+/|[:"{]', name))]
+    ends = [len(name), *(found.start() for found in re.finditer(r'[:"}/?]', name))]
+    return next((name[start:end] for start in starts for end in ends if start < end and exists(name[start:end])), "")
+
+
+def copy_of(name: str) -> str:
+    name = re.sub("^/vsi(s3|az)/", r"/\1/", name)
+    return halorun_files.copy_of(os.path.join(halorun_files.directory, name))
+
+
+def point_at_copies() -> None:
+    """Rewrites the copied VRTs whose sources have absolute names, or names in the head's working folder."""
+
+    def moved(found: re.Match[str]) -> str:
+        name = html.unescape(found[2])
+        file = file_in(name, lambda part: os.path.isfile(copy_of(part)))
+        if not file or (re.search("""relativeToVRT=["']1""", found[1], re.IGNORECASE) and not os.path.isabs(file)):
+            return found[0]
+        return found[1] + html.escape(name.replace(file, copy_of(file), 1))
+
+    for path in list(pathlib.Path(halorun_files.copied).rglob("*.[vV][rR][tT]")):
+        text = re.sub(r"(<Source(?:Filename|Dataset)\b[^>]*>)([^<]+)", moved, os.fsdecode(path.read_bytes()))
+        own = path.with_suffix(f".{os.getpid()}")  # other ranks have links to the same file
+        own.write_bytes(os.fsencode(text))
+        own.replace(path)
+
+
 def with_sources(files: list[str]) -> list[str]:
     """Adds the files behind each VRT but the first, since GDAL does not list those of all nested ones."""
     found = [file for file in files if not re.match("/vsi|[^/]*:", file)]  # GDAL's own names are no paths
+    found += dict.fromkeys(filter(None, (file_in(name) for name in files[1:] if re.match("/vsi|[^/]*:", name))))
     known = set(map(os.path.realpath, found))
     for i, file in enumerate(found):  # it grows meanwhile
         if i == 0 or not file.lower().endswith(".vrt") or not os.path.exists(file):
             continue
-        for source in (gdal.OpenEx(file).GetFileList() if gdal else rasterio.open(file).files) or []:
+        for source in map(file_in, (gdal.OpenEx(file).GetFileList() if gdal else rasterio.open(file).files) or []):
             if os.path.exists(source) and os.path.realpath(source) not in known:
                 known.add(os.path.realpath(source))
                 found.append(source)
@@ -471,6 +503,8 @@ def read_times(r: Any) -> None:
 
 def load(name: str, grid: dict[str, Any] | None = None) -> Any:
     name = re.sub("^(s3|az)://", r"/vsi\1/", re.sub("^(?=https?://)", "/vsicurl/", name))
+    if halorun_files.copied:
+        point_at_copies()
     try:
         r = by_osgeo(name) if gdal else by_rasterio(name)
     except (OSError, RuntimeError):

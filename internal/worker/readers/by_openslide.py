@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
+import re
 from typing import Any
 
 import numpy
@@ -39,6 +41,29 @@ def check_version(name: str) -> None:
         raise ValueError(f"DICOM needs OpenSlide 4, not {version}; install it, or name another interpreter with --python")
 
 
+def companions(name: str, properties: Any) -> list[str]:
+    """Returns the other files that OpenSlide reads for a slide. https://openslide.org/formats/"""
+    vendor, folder, stem = properties.get("openslide.vendor"), os.path.dirname(name), os.path.splitext(name)[0]
+    if vendor == "mirax":
+        paths = [os.path.join(stem, file) for file in os.listdir(stem)]
+    elif vendor == "hamamatsu":
+        paths = [os.path.join(folder, file) for key, file in properties.items() if re.match(r"hamamatsu\.(\w+File|MacroImage)", key)]
+    elif vendor == "dicom":
+        series = re.escape(properties.get("dicom.SeriesInstanceUID", "")).encode() + rb"(?![\d.])"
+        paths = [entry.path for entry in os.scandir(folder) if entry.is_file() and re.search(series, start_of(entry.path))]
+    else:
+        paths = []
+    return sorted(path for path in paths if path != name and os.path.isfile(path))
+
+
+def start_of(path: str) -> bytes:
+    """Returns the bytes of a DICOM file among which its series is named."""
+    with contextlib.suppress(PermissionError), open(path, "rb") as file:
+        if file.read(132)[128:] == b"DICM":
+            return file.read(1 << 18)
+    return b""
+
+
 def load(name: str) -> Any:
     check_version(name)
     slide = openslide.OpenSlide(name)
@@ -47,6 +72,7 @@ def load(name: str) -> Any:
     size = [slide.properties.get(f"openslide.mpp-{axis}") for axis in "xy"]
     if all(size):
         first.pixel_size = size
+    first.files = companions(name, slide.properties)
     first.halorun_bounds = [slide.properties.get(f"openslide.bounds-{axis}", 0) for axis in "xy"]
     if profile := getattr(slide, "color_profile", None):  # since OpenSlide 4
         first.profile = profile.tobytes()

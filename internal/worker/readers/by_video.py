@@ -1,6 +1,6 @@
 """The reader video: the frames of a video as planes along t, through PyAV 10 or later.
 
-Opening a file lists its packets. Each packet gets its number as its time stamp before it is decoded, so a frame
+The first process of a job that opens a file lists its packets for all. Each packet gets its number as its time stamp before it is decoded, so a frame
 names its packet. A decoder that has begun at a key frame must deliver just the listed frames, in their order.
 """
 
@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import json
 import logging
 import math
-import os
 import re
 import struct
+import zlib
 from array import array
 from collections.abc import Iterator
 from fractions import Fraction
@@ -21,6 +22,7 @@ from typing import Any, BinaryIO
 import av
 import av.filter
 import av.logging
+import halorun_files as files
 import numpy
 
 NONE = -(1 << 63)  # an unknown time stamp or position
@@ -32,6 +34,9 @@ LONGEST_BOUNDARY = 80  # bytes, with its dashes and line ends; RFC 2046
 LENIENT = {"metadata_errors": "replace"} if hasattr(av.container.Container, "metadata_errors") else {}  # as later versions are
 ATTACHED_PICTURE, INTRA = 0x400, 1  # as FFmpeg numbers that disposition, and that type of picture
 REPAIR = "'ffmpeg -i FILE new.mp4' saves what is left"
+# The attributes of a Video in its index. The lists are stored as differences, which compress well.
+FACTS = ("notices", "size", "alpha", "target", "dtype", "rgb", "turns", "shape", "chunks", "halorun_rest", "halorun_video")
+LISTS = ("pts", "dts", "positions", "sizes", "keys", "order", "starts")
 # The other containers have no time stamps for frames that are stored out of order.
 STATE_TIMES = {"mov", "matroska", "mpegts", "flv", "nut", "mxf", "ivf", "ogg"}
 HAVE_NO_TIMES = {"mjpeg", "mpjpeg", "h264", "hevc"}
@@ -75,8 +80,8 @@ def boxes(file: BinaryIO, start: int, end: int, *path: bytes) -> Iterator[tuple[
 
 def track_matrix(name: str, track: int) -> tuple[int, ...] | None:
     """Returns the display matrix of a track of an MP4, which older versions of PyAV hide."""
-    with open(name, "rb") as file:
-        for start, _ in boxes(file, 0, os.path.getsize(name), b"moov", b"trak", b"tkhd"):
+    with files.open_file(name) as file:
+        for start, _ in boxes(file, 0, files.size(name), b"moov", b"trak", b"tkhd"):
             file.seek(start)
             header = file.read(96).ljust(96, b"\0")
             number_at, matrix_at = (20, 52) if header[0] else (12, 40)
@@ -97,18 +102,32 @@ class Video:
         self.notices: list[str] = []
         self.frames: Iterator[tuple[int, Any]] = iter(())
         self.number, self.pixels = -1, None  # of the frame that was read last
+        self.graphs: dict[str, Any] = {}
+        self.restore(files.once(name, self.make_index))
+
+    def make_index(self) -> bytes:
+        """Returns all that takes a pass over the file to know."""
         self.list_packets()
-        first = self.list_frames()
-        self.describe(first)
+        self.describe(self.list_frames())
+        index = {name: getattr(self, name) for name in FACTS}
+        index.update({name: numpy.diff(getattr(self, name), prepend=0).tolist() for name in LISTS})
+        index["times"] = numpy.diff(self.times.view("i8"), prepend=0).tolist()
+        return zlib.compress(json.dumps(index).encode())
+
+    def restore(self, packed: bytes) -> None:
+        index = json.loads(zlib.decompress(packed))
+        vars(self).update(index)
+        vars(self).update({name: numpy.cumsum(index[name], dtype="i8") for name in LISTS})
+        self.times = numpy.cumsum(index["times"], dtype="i8").view("f8")
 
     def open(self) -> None:
         if self.container:
             self.container.close()
         kind = None
-        if os.path.isfile(self.name):
-            with open(self.name, "rb") as file:
+        if files.is_file(self.name):
+            with files.open_file(self.name) as file:
                 kind = "mjpeg" if file.read(3) == b"\xff\xd8\xff" else None  # FFmpeg takes a .jpg for one frame
-        self.container = container = av.open(self.name, format=kind, **LENIENT)
+        self.container = container = av.open(files.Served(self.name) if files.served else self.name, format=kind, **LENIENT)
         self.kind = container.format.name.split(",")[0]
         streams = [s for s in container.streams.video if not is_cover(s)]
         if not streams:
@@ -149,9 +168,9 @@ class Video:
         complaints = [text.strip() for _, source, text in log if source == self.container.format.name != self.decoder.name]
         if self.kind == "avi" and len(keys) and self.dts[-1] + 1 < self.stream.frames - 1:
             complaints.append(f"{len(keys)} of {self.stream.frames} frames")
-        if self.kind == "mov" and os.path.isfile(self.name):
-            size = os.path.getsize(self.name)
-            with open(self.name, "rb") as file:
+        if self.kind == "mov" and files.is_file(self.name):
+            size = files.size(self.name)
+            with files.open_file(self.name) as file:
                 complaints += [f"{end - size} bytes are missing" for _, end in boxes(file, 0, size, b"mdat") if end > size]
         if self.kind == "mpegts" and all(self.container.size % length for length in (188, 192, 204)):
             self.notices.append("the video may be truncated: it does not consist of whole packets")
@@ -160,11 +179,13 @@ class Video:
 
     def packets_from(self, first: int) -> Iterator[Any]:
         """Returns the packets from a number on, for a decoder that has forgotten all earlier ones."""
-        assert self.container
+        if first and not self.container:
+            next(self.decode(0))  # the first frame may have settings for all
         position, stamps = self.positions[first], [int(n) for n in (self.pts[first], self.dts[first]) if n != NONE]
         # Containers seek by different stamps, and some overshoot.
         for stamp in [*stamps, min(stamps) - int(2 / self.stream.time_base)] if first and stamps and position != NONE else []:
             with contextlib.suppress(av.FFmpegError):
+                assert self.container
                 self.container.seek(stamp, stream=self.stream)
                 packets = self.demux()
                 for packet in packets:
@@ -182,6 +203,8 @@ class Video:
         started = False
         for number, packet in enumerate(packets, first):
             if packet is not None:
+                if number >= len(self.sizes) or packet.size != self.sizes[number]:
+                    raise VideoError("the packets differ from those that the head has found; give all hosts the same PyAV")
                 packet.pts = packet.dts = number
             try:
                 frames = self.decoder.decode(packet)
@@ -206,7 +229,7 @@ class Video:
             seen += [n for n, _ in itertools.islice(frames, PROBED_FRAMES)]
         if order is None or order[: len(seen)].tolist() != seen:
             order = numpy.array(seen + [n for n, _ in frames])
-            self.notices.append("each rank decodes the whole video once more, since its packets do not say which frames it has")
+            self.notices.append("the whole video is decoded once more, since its packets do not say which frames it has")
         elif self.kind == "mov":
             order = self.within_edits(order)
         if not self.keys[0] and packet:
@@ -271,7 +294,6 @@ class Video:
         self.dtype, self.rgb = "<u2" if deep else "u1", bands > 1
 
         self.turns = self.upright(first)
-        self.graphs: dict[str, Any] = {}
         transposed = self.turns and self.turns[0][0] == "transpose"
         sides = self.size if transposed else self.size[::-1]
         self.shape, self.chunks = (len(self.order), *sides, bands), (1, *sides, bands)
@@ -333,7 +355,7 @@ class Video:
 
     def upright(self, frame: Any) -> list[Any]:
         """Returns the filters for the display matrix."""
-        matrix = track_matrix(self.name, self.stream.id) if self.kind == "mov" and os.path.isfile(self.name) else None
+        matrix = track_matrix(self.name, self.stream.id) if self.kind == "mov" and files.is_file(self.name) else None
         with contextlib.suppress(ValueError):  # PyAV does not know all kinds of side data
             if matrix is None and (data := frame.side_data.get("DISPLAYMATRIX")):
                 matrix = struct.unpack("=9i", bytes(data))
@@ -380,7 +402,7 @@ class Video:
             packet, frame = next(frames, (None, None))
             if packet != self.order[number] or frame is None or frame.is_corrupt:
                 raise VideoError(f"the video is damaged at frame {number + 1}; {REPAIR}")
-            if (frame.width, frame.height) != self.size:
+            if (frame.width, frame.height) != tuple(self.size):
                 raise VideoError(f"frame {number + 1} has {frame.width}×{frame.height} pixels, unlike the first; 'ffmpeg -i FILE new.mp4' scales it")
             yield number, frame
 

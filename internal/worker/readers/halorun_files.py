@@ -16,6 +16,8 @@ BUFFER = 16 << 10  # bytes; the head sends as many when a file is opened
 # These are set for each question.
 ask: Callable[[dict[str, Any], bytes], bytes]
 served = False  # the rank reads the files
+copied = ""  # the folder with their copies, if they have any
+directory = ""  # the working folder on the head
 
 
 class Served(io.RawIOBase):
@@ -45,6 +47,11 @@ class Served(io.RawIOBase):
         return len(data)
 
 
+def copy_of(name: str) -> str:
+    """Returns the same as Path of package copies."""
+    return copied + os.path.normpath("/" + name.replace("://", "/", 1).lstrip("/"))
+
+
 def open_file(name: str) -> Any:
     return io.BufferedReader(Served(name), BUFFER) if served else open(name, "rb")
 
@@ -59,7 +66,7 @@ def size(name: str) -> int:
 
 
 def prefetch(names: Sequence[str], most: int) -> None:
-    """Says that up to most bytes from the start of some files will be read soon. At most 16 may wait."""
+    """Says that up to most bytes from the start of some files will be read soon."""
     if served and names and not os.path.isabs(names[0]):
         ask({"verb": "prefetch", "names": list(names), "bytes": most}, b"")
 

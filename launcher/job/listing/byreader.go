@@ -20,8 +20,8 @@ import (
 func (c *Catalog) GroupByReader(ctx context.Context, files []Found, left *Omitted) (groups []*Group, _ error) {
 	var paths []string
 	for _, f := range files {
-		if storage.IsAddress(f.Path) || !utf8.ValidString(f.Path) {
-			return nil, &Clash{In: f.Path, Why: "this reader needs files on a disk, with names in UTF-8; download or rename them"}
+		if !utf8.ValidString(f.Path) {
+			return nil, &Clash{In: f.Path, Why: "this reader needs names in UTF-8; rename the file"}
 		}
 		paths = append(paths, f.Path)
 	}
@@ -29,7 +29,8 @@ func (c *Catalog) GroupByReader(ctx context.Context, files []Found, left *Omitte
 	if err != nil || paths == nil {
 		return nil, err
 	}
-	images, err := c.Reader.GroupFiles(ctx, slices.Compact(slices.Sorted(slices.Values(paths))))
+	sorted := slices.Compact(slices.Sorted(slices.Values(paths)))
+	images, err := c.Reader.GroupFiles(ctx, sorted, c.headers(ctx, sorted))
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +40,7 @@ func (c *Catalog) GroupByReader(ctx context.Context, files []Found, left *Omitte
 		names[paths[i]] = f.Name
 	}
 	for _, image := range images {
-		own, first := filepath.Join(image.Dir, image.Name), image.Files[0]
+		own, first := storage.Join(image.Dir, image.Name), image.Files[0]
 		beside, _ := filepath.Rel(filepath.Dir(first), own) // both are absolute
 		name := path.Join(path.Dir(names[first]), beside)
 		if !filepath.IsLocal(name) { // a list has named files outside its folder
@@ -62,7 +63,7 @@ func (c *Catalog) readerEntry(ctx context.Context, path string, images *worker.I
 	if reason := images.All[0].Error; reason != "" {
 		return e, &raster.InputError{Err: errors.New(reason)}
 	}
-	if e.Links, err = links.Survey(ctx, c.Store, images.Root(), images.Files()...); err != nil {
+	if e.Links, err = links.Survey(ctx, listedStore{c.Store, c}, images.Root(), images.Files()...); err != nil {
 		return e, &raster.InputError{Err: err}
 	}
 	e.Size, e.ModTime = e.Links.Bytes, e.Links.ModTime

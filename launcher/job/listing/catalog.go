@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"halorun/internal/raster"
+	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/ranks/folder"
@@ -31,6 +32,9 @@ type Catalog struct {
 	// Reading returns the options for reading an image. If it is nil, each file of a multi-file
 	// OME-TIFF is an image of its own.
 	Reading func(path string) raster.Options
+
+	// Headers has ranks read the headers of files; see folder.Dispatcher.Headers. If it is nil, this process does.
+	Headers func(context.Context, *links.Set) []byte
 
 	Pairing  *Pairing       // for Prefetch; may be nil
 	Stacking raster.Options // for joining the files of a group

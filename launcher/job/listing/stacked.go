@@ -66,11 +66,7 @@ func describeList(ctx context.Context, store anywhere.Store, reader *worker.Read
 	if err != nil {
 		return nil, err
 	}
-	behind, err := reader.Behind(ctx, paths...)
-	if err != nil {
-		return nil, err
-	}
-	set, err := links.DescribeList(ctx, store, list, behind...)
+	set, err := links.DescribeList(ctx, store, list, reader, paths)
 	if err != nil {
 		return nil, err
 	}

@@ -131,9 +131,7 @@ func (rec *jobRecord) recordLinks(ctx context.Context, set *links.Set) (err erro
 		if set.HadSum(ctx, rec.Store, old.Links.Sum) {
 			return nil
 		}
-		// The readers of earlier versions named fewer files. None of these was touched since the job began.
-		namesMore := rec.Read.Reader != nil && old.Version != rec.job.Version && set.Files > old.Links.Files
-		if namesMore && max(set.ChangeTime, set.ModTime) < old.Begun.UnixNano() {
+		if rec.namesMoreFiles(old, old.Links, set) {
 			old.Sample = rec.job.Sample
 			return nil
 		}
@@ -143,6 +141,13 @@ func (rec *jobRecord) recordLinks(ctx context.Context, set *links.Set) (err erro
 		return rec.inputError(err)
 	}
 	return nil
+}
+
+// namesMoreFiles reports whether the reader of an earlier version has named only some files of a Set,
+// and none was touched since its job began.
+func (rec *jobRecord) namesMoreFiles(old *jobs.Job, named jobs.Links, set *links.Set) bool {
+	untouched := max(set.ChangeTime, set.ModTime) < old.Begun.UnixNano()
+	return rec.Read.Reader != nil && old.Version != rec.job.Version && set.Files > named.Files && untouched
 }
 
 func recordOf(set *links.Set) jobs.Links {

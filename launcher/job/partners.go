@@ -128,8 +128,8 @@ func (rec *jobRecord) checkPartners(ctx context.Context, old *jobs.Job) error {
 	}
 	for i, p := range rec.partners {
 		// Earlier versions have recorded only the root of the files that a reader names.
-		onlyRoot := old.With[i].Links.Sum == p.RootSum && !p.HasWorldFile
-		if onlyRoot && max(p.Files.ModTime, p.Files.ChangeTime) < old.Begun.UnixNano() {
+		hadFewer := (old.With[i].Links.Sum == p.RootSum || rec.namesMoreFiles(old, old.With[i].Links, p.Files)) && !p.HasWorldFile
+		if hadFewer && max(p.Files.ModTime, p.Files.ChangeTime) < old.Begun.UnixNano() {
 			old.With[i].Links, old.With[i].Full = rec.job.With[i].Links, rec.job.With[i].Full
 		}
 

@@ -10,6 +10,7 @@ import math
 import os
 import pathlib
 import re
+from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
@@ -168,15 +169,29 @@ def point_at_copies() -> None:
         own.replace(path)
 
 
+def count_stems(folder: str) -> Counter[str]:
+    return Counter(path.name.split(".")[0] for path in pathlib.Path(folder).glob("*"))
+
+
+def files_of(name: str) -> list[str]:
+    try:
+        return (gdal.OpenEx(name, gdal.OF_RASTER).GetFileList() if gdal else rasterio.open(name).files) or []
+    except (AttributeError, OSError, RuntimeError):  # a sidecar is not an image, and reading reports a bad source
+        return []
+
+
 def with_sources(files: list[str]) -> list[str]:
-    """Adds the files behind each VRT but the first, since GDAL does not list those of all nested ones."""
+    """Adds the files behind each source of a VRT, which GDAL does not list: nested sources, headers, overviews and masks."""
     found = [file for file in files if not re.match("/vsi|[^/]*:", file)]  # GDAL's own names are no paths
     found += dict.fromkeys(filter(None, (file_in(name) for name in files[1:] if re.match("/vsi|[^/]*:", name))))
     known = set(map(os.path.realpath, found))
+    stems_in = functools.lru_cache(None)(count_stems)
     for i, file in enumerate(found):  # it grows meanwhile
-        if i == 0 or not file.lower().endswith(".vrt") or not os.path.exists(file):
+        folder, stem = os.path.dirname(file), os.path.basename(file).split(".")[0]
+        has_sidecars = found[0].lower().endswith(".vrt") and stems_in(folder)[stem] > 1
+        if i == 0 or not (has_sidecars or file.lower().endswith(".vrt")):
             continue
-        for source in map(file_in, (gdal.OpenEx(file).GetFileList() if gdal else rasterio.open(file).files) or []):
+        for source in map(file_in, files_of(file)):
             if os.path.exists(source) and os.path.realpath(source) not in known:
                 known.add(os.path.realpath(source))
                 found.append(source)

@@ -14,7 +14,17 @@ import halorun_files
 import numpy
 from halorun_dicom_common import DicomError, reading
 from halorun_dicom_fragments import BLOCK, CUT_OFF, Fragments
-from halorun_dicom_tags import BIG_ENDIAN, DEFLATED, EXPLICIT, IMPLICIT, UNDEFINED_LENGTH, Start, Tags, hint, scan
+from halorun_dicom_tags import (
+    BIG_ENDIAN,
+    DEFLATED,
+    EXPLICIT,
+    IMPLICIT,
+    UNDEFINED_LENGTH,
+    Start,
+    Tags,
+    hint,
+    scan,
+)
 
 PIXEL_ELEMENTS = {0x10: "PixelData", 0x08: "FloatPixelData", 0x09: "DoubleFloatPixelData"}
 PIXEL_TAGS = ("Rows", "Columns", "SamplesPerPixel", "PhotometricInterpretation", "PlanarConfiguration", "BitsAllocated", "BitsStored", "PixelRepresentation")

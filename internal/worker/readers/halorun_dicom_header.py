@@ -12,7 +12,15 @@ from typing import Any
 
 import halorun_files
 import numpy
-from halorun_dicom_common import DicomError, Slice, checksum, fault_of, normal_of, pack, series_key
+from halorun_dicom_common import (
+    DicomError,
+    Slice,
+    checksum,
+    fault_of,
+    normal_of,
+    pack,
+    series_key,
+)
 from halorun_dicom_file import File, library
 from halorun_dicom_tags import Start, Tags, first_item, hint, numbers, words
 
@@ -88,14 +96,6 @@ def slice_of(file: File, index: int) -> Slice:
         rescale=(slope or 1.0, intercept) if is_rescaled else (1.0, 0.0), limits=(0, 0), order=order, clocks=(trigger / 1000, acquired), notices=notices,
         repetition=hint(get("RepetitionTime", "MRTimingAndRelatedParameters")) / 1000,
     )  # fmt: skip
-
-
-@functools.lru_cache(maxsize=256)
-def normal_of(orientation: tuple[float, ...]) -> Any:
-    """Returns None unless the directions of rows and columns are unit vectors at about a right angle."""
-    normal = numpy.cross(orientation[:3], orientation[3:])
-    length = numpy.linalg.norm(normal)
-    return normal / length if abs(length - 1) < 0.01 else None
 
 
 def csa_numbers(data: Any, name: bytes, count: int) -> list[float]:

@@ -11,7 +11,18 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 import numpy
-from halorun_dicom_common import DROPPED, NOTICES, DicomError, Plan, Slice, are_copies, base_name, normal_of, series_key, unpack
+from halorun_dicom_common import (
+    DROPPED,
+    NOTICES,
+    DicomError,
+    Plan,
+    Slice,
+    are_copies,
+    base_name,
+    normal_of,
+    series_key,
+    unpack,
+)
 
 T = TypeVar("T")
 

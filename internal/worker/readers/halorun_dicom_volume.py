@@ -53,7 +53,7 @@ class Volume:
             halorun_files.prefetch([self.plan["files"][number] for number in numbers], min(most, MOST_AHEAD))
 
     def read_plane(self, plane: int, box: tuple[slice, ...], out: Any) -> None:
-        if len(self.plan["planes"]) == len(self.plan["files"]):
+        if len(self.plan["planes"]) <= len(self.plan["files"]):  # each slice has its own file
             self.prefetch(plane)
         number, index, slope, intercept = self.plan["planes"][plane]
         file, side, (rows, columns, _) = self.file(number), self.plan["mosaic"], self.shape[2:]

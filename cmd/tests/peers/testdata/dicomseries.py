@@ -3,15 +3,19 @@
 Usage: dicomseries.py HALORUN [CHECK...]
 """
 
+import importlib
 import io
 import json
 import os
 import pathlib
+import re
 import shutil
 import struct
 import subprocess
 import sys
 import warnings
+from typing import Any
+from unittest import mock
 
 import numpy
 import pydicom
@@ -22,6 +26,8 @@ warnings.simplefilter("ignore")
 HALORUN, SECRET, STUDY = os.path.abspath(sys.argv[1]), "Mustermann", "2.25.4711081547110815"
 READERS = pathlib.Path(__file__).resolve().parents[4] / "internal/worker/readers"
 rng = numpy.random.default_rng(89)
+sys.dont_write_bytecode, sys.path[0] = True, str(READERS)
+by_dicom = importlib.import_module("by_dicom")
 
 
 def halorun(*args, fails=False, reader="dicom", verb="convert"):
@@ -89,11 +95,16 @@ def outputs(folder):
 
 def opened(paths):
     """Returns the array that the reader itself makes of some files."""
-    sys.dont_write_bytecode, sys.path[0] = True, str(READERS)
-    import by_dicom
+    names = [path if "://" in path else os.path.abspath(path) for path in paths]
+    headers = json.dumps([by_dicom.halorun_header(name) for name in names])
+    assert SECRET not in headers and STUDY not in headers and "/" not in headers, headers
+    [image] = by_dicom.group_files(names, json.loads(headers))
+    assert [image] == by_dicom.group_files(names)
+    return by_dicom.load(names[0], json.loads(json.dumps(image)))[0]()
 
-    [image] = by_dicom.group_files([os.path.abspath(path) for path in paths])
-    return by_dicom.open_image(image)
+
+def read_all(image: Any) -> numpy.ndarray:
+    return image[tuple(slice(0, size) for size in image.shape)].squeeze()
 
 
 def check_study():
@@ -275,15 +286,14 @@ def check_damage():
         assert len(said.splitlines()) == 1 and name in said, said
 
     # No damage may give another kind of error, which could quote the file.
-    opened([os.path.abspath("numbered/IM0")])
     for n in range(400):
         damaged = bytearray(content[: None if n % 4 else rng.integers(132, len(content))])
         damaged[rng.integers(132, len(damaged) + 1) - 1] = rng.integers(256)
         pathlib.Path(f"fuzzed{n}").write_bytes(damaged)
         try:
-            image = sys.modules["by_dicom"].load(os.path.abspath(f"fuzzed{n}"))[0]()
-            image[tuple(slice(0, size) for size in image.shape)]
-        except sys.modules["by_dicom"].DicomError as error:
+            image = by_dicom.load(os.path.abspath(f"fuzzed{n}"))[0]()
+            read_all(image)
+        except by_dicom.DicomError as error:
             assert SECRET not in str(error)
 
 
@@ -370,6 +380,92 @@ def check_compressed() -> None:
 
         os.truncate("frames.dcm", os.path.getsize("frames.dcm") - 100)
         assert "cut off" in halorun("frames.dcm", "cut.npy", fails=True)
+
+
+def check_scanner() -> None:
+    """The scanner knows each tag that the reader names, and gives the header that pydicom gives."""
+    needed = {name: (tag, vr.decode()) for tag, (vr, name) in importlib.import_module("halorun_dicom_tags").NEEDED.items()}
+    source = "".join((READERS / f"halorun_dicom_{part}.py").read_text() for part in ("file", "fragments", "header", "slide"))
+    sequences = [name + "Sequence" for name in re.findall(r'get\("\w+", "(\w+)"\)', source)]
+    for name in re.findall(r"[\"'.]([A-Z]\w+)", source) + sequences:
+        tag = pydicom.datadict.tag_for_keyword(name)
+        if tag and not name.endswith("PixelData"):
+            assert needed[name] == (tag, pydicom.datadict.dictionary_VR(tag)), name
+
+    frames = [dataset(PlanePositionSequence=[dataset(ImagePositionPatient=[0, 0, z])], ReferencedImageSequence=[dataset(Rows=7)]) for z in (1, 2)]
+    frames[0].is_undefined_length_sequence_item = True
+    for element in frames[0]:
+        element.is_undefined_length = True
+    tags = {"ImageOrientationPatient": [1, 0, 0, 0, 1, 0], "PixelSpacing": [1, 2], "ImageType": ["DERIVED", "P"], "StackID": SECRET}
+    for syntax in uid.ExplicitVRLittleEndian, uid.ImplicitVRLittleEndian:
+        save("good", noise(2, 2, 2), syntax, PerFrameFunctionalGroupsSequence=frames, AcquisitionTime="120000", **tags)
+        with mock.patch("pydicom.dcmread", side_effect=ValueError):
+            read_all(opened(["good"]))
+        for _ in range(100):
+            content = bytearray(pathlib.Path("good").read_bytes())
+            content[rng.integers(132, len(content))] = rng.choice([rng.integers(256), *b" \0\\1"])
+            pathlib.Path("changed").write_bytes(content)
+            got = by_dicom.halorun_header("changed")
+            with mock.patch("halorun_dicom_file.scan", side_effect=ValueError):
+                want = by_dicom.halorun_header("changed")
+            assert {**got, "layout": None} == {**want, "layout": None}, (got, want, content)
+
+
+def check_rescale() -> None:
+    for n, (sign, slope, intercept) in enumerate([(0, -1, 4095), (1, 1, 2048), (1, -300, 7), (0, 1, 3e9), (0, 0.1, -3)]):
+        pixels, paths = series(f"{n}/", range(2), PixelRepresentation=sign, RescaleSlope=slope, RescaleIntercept=intercept)
+        pixels[pixels >= 2048] -= sign * 4096
+        got = read_all(opened(paths))
+        assert (got == (pixels * slope + intercept).astype(got.dtype)).all(), n
+
+
+class Rank:
+    """Serves the current folder as s3://b/."""
+
+    def __init__(self) -> None:
+        self.reads: list[int] = []
+        self.announced: list[str] = []
+        self.indexes: dict[str, bytes] = {}
+
+    def ask(self, request: dict[str, Any], data: bytes) -> bytes:
+        if request["verb"] == "prefetch":
+            self.announced += request["names"]
+            return b""
+        name = request["name"].replace("s3://b/", "")
+        if request["verb"] == "size":
+            return b"%d" % os.path.getsize(name)
+        if request["verb"] == "read":
+            self.reads.append(request["bytes"])
+            return pathlib.Path(name).read_bytes()[request["at"] :][: request["bytes"]]
+        if request["verb"] == "remember":
+            self.indexes[name] = data
+        return self.indexes.get(name, b"")
+
+
+def check_served() -> None:
+    """Each frame takes one read, and only a file without a valid table of offsets is searched."""
+    rank = Rank()
+    with mock.patch.multiple("halorun_files", served=True, ask=rank.ask, create=True):
+        pixels, paths = series("study/", range(9))
+        names = [f"s3://b/{path}" for path in [*paths, shutil.copy(paths[0], "study/copy")]]
+        image = opened(names)
+        rank.reads.clear()
+        assert (read_all(image) == pixels).all()
+        assert rank.reads == [2 * pixels[0].size] * 9, rank.reads
+        assert rank.announced == names[2:9], rank.announced
+
+        pixels = noise(4, 1100, 128)
+        frames = [compressed(frame, uid.RLELossless)[0] for frame in pixels]
+        basic = pydicom.encaps.encapsulate(frames)
+        bare, offsets, _ = pydicom.encaps.encapsulate_extended(frames)
+        wrong = basic[:12] + struct.pack("<I", 100) + basic[16:]
+        for name, content in {"basic": basic, "extended": bare, "bare": bare, "wrong": wrong}.items():
+            save(name, pixels, uid.RLELossless, PixelData=content, ExtendedOffsetTable=offsets if name == "extended" else None)
+            image = opened([f"s3://b/{name}"])
+            assert (name in rank.indexes) == (name == "bare"), name
+            rank.reads.clear()
+            assert (read_all(image) == pixels.squeeze()).all(), name
+            assert len(rank.reads) == 4 or name == "wrong", rank.reads
 
 
 def check_own_reader():

@@ -221,6 +221,8 @@ class Scanner:
                 raise ValueError("not an item")
             if size == UNDEFINED_LENGTH:
                 item, at = self.elements(at, self.start.size, needed, (ITEM_END,))
+                if LENGTH.unpack_from(self.start.content, at + 4)[0]:
+                    raise ValueError("a delimiter has a length")
                 at += 8
             else:
                 item, at = self.elements(at, at + size, needed)

@@ -23,7 +23,7 @@ class Volume:
         self.chunks, self.rgb = (1, 1, *self.shape[2:]), self.shape[-1] == 3
         vars(self).update(plan["attributes"])
         self.layouts = plan.get("layouts") or [None] * len(plan["files"])
-        self.files: dict[int, File] = {}
+        self.opened: dict[int, File] = {}
         self.last = LastFrame()
         self.run = range(0)  # the planes that were last read in a row
         self.announced = 0  # the plane at which prefetching continues
@@ -31,13 +31,13 @@ class Volume:
             self.file(0).share_index()
 
     def file(self, number: int) -> File:
-        if number not in self.files:
-            if len(self.files) == KEPT_FILES:
-                del self.files[next(iter(self.files))]
+        if number not in self.opened:
+            if len(self.opened) == KEPT_FILES:
+                del self.opened[next(iter(self.opened))]
             file, layout = File(self.plan["files"][number]), self.layouts[number]
             with reading(file.path):
-                self.files[number] = file.restore(self.plan["encodings"][layout[0]], *layout[1:]) if layout else file.read_header()
-        return self.files[number]
+                self.opened[number] = file.restore(self.plan["encodings"][layout[0]], *layout[1:]) if layout else file.read_header()
+        return self.opened[number]
 
     def prefetch(self, plane: int) -> None:
         """Looks further ahead the longer planes are read in a row, since the next ones may belong to other ranks."""

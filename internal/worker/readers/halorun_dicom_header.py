@@ -100,7 +100,7 @@ def slice_of(file: File, index: int) -> Slice:
 
 def csa_numbers(data: Any, name: bytes, count: int) -> list[float]:
     """Returns a field of the image header of Siemens. https://nipy.org/nibabel/dicom/siemens_csa.html"""
-    header = data.CSAHeader if isinstance(data, Tags) else data.private_block(0x29, "SIEMENS CSA HEADER")[0x10].value
+    header = data["CSAHeader"] if isinstance(data, Tags) else data.private_block(0x29, "SIEMENS CSA HEADER")[0x10].value
     at, found = header.index(name + b"\0") + 84, []
     for _ in range(count):
         length = struct.unpack_from("<4i", header, at)[1]

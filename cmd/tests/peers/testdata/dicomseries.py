@@ -83,10 +83,10 @@ def series(prefix, depths, orientation=(1, 0, 0, 0, 1, 0), along=(0, 0, 1), size
     return pixels[..., 0].astype(float), paths
 
 
-def same(path, want):
+def same(path, want, atol=0):
     got = numpy.load(path).squeeze()
     assert got.shape == numpy.squeeze(want).shape, got.shape
-    numpy.testing.assert_allclose(got, numpy.squeeze(want), rtol=1e-6)
+    numpy.testing.assert_allclose(got, numpy.squeeze(want), rtol=1e-6, atol=atol)
 
 
 def outputs(folder):
@@ -376,7 +376,7 @@ def check_compressed() -> None:
         frames, want = zip(*(compressed(frame, syntax) for frame in pixels))
         save("frames.dcm", pixels, syntax, PixelData=pydicom.encaps.encapsulate(list(frames), fragments))
         halorun("--overwrite", "frames.dcm", "frames.npy")
-        same("frames.npy", want)
+        same("frames.npy", want, atol=int(syntax == uid.JPEGBaseline8Bit))  # pylibjpeg and Pillow round differently
 
         os.truncate("frames.dcm", os.path.getsize("frames.dcm") - 100)
         assert "cut off" in halorun("frames.dcm", "cut.npy", fails=True)

@@ -128,8 +128,9 @@ func (o *runOptions) readerJoins() bool {
 // listDirAdvice is for a list whose images have all failed.
 const listDirAdvice = "if the paths of the list start from another folder, name that with --list-dir"
 
-// parseList parses how a list names its images.
+// parseList parses how a list names its images, and how a folder is searched.
 func (o *runOptions) parseList(c *cli.Context, m *job.Many) (err error) {
+	o.FollowLinks = c.Bool("follow-links")
 	if !c.Bool("null") {
 		m.End = '\n'
 	}

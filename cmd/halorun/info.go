@@ -39,7 +39,7 @@ func infoCommand() *cli.Command {
 			{Name: "json", Value: false, Usage: "print JSON: a list with an object for each FILE"},
 			{Name: "stats", Value: false, Usage: "also print minimum, maximum, mean, deviation and percentiles of each band"},
 			reworded("table", "write a row for each image to `FILE`: .parquet, or else CSV"),
-		}, flagsNamed(readerFlags+"login null list-dir"), flagsWith(option.Stats)),
+		}, flagsNamed(readerFlags+"login null list-dir follow-links"), flagsWith(option.Stats)),
 		Action: func(c *cli.Context) error {
 			if c.Bool("stats") {
 				return onCluster(describeFiles)(c)

@@ -222,7 +222,7 @@ func dashed(flag string) string {
 
 // isMany reports whether a flag is only for many images.
 func isMany(flag string) bool {
-	return is(flag, option.ForMany) || flag == "list-dir"
+	return is(flag, option.ForMany) || flag == "list-dir" || flag == "follow-links"
 }
 
 // Typed flags override the environment, which overrides the job file. A list of hosts replaces any

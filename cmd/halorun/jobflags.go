@@ -255,6 +255,10 @@ func workFlags() []option.Flag {
 			Default: "the working folder",
 		},
 		{
+			Name: "follow-links", Value: false, Topic: option.Folders, Is: option.Jobs | option.Stored,
+			Usage: "in a folder or a pattern with **, follow symbolic links to folders and Zarrs",
+		},
+		{
 			Name: "split-pixels", Value: int64(folder.DefaultLarge), Topic: option.Folders,
 			Is:     option.Measure | option.Stored | option.ForMany,
 			Usage:  "with many images: all ranks share an image of more than `P` pixels",

@@ -37,7 +37,7 @@ type inputList struct {
 type onUnreadable = func(path string, err error) error
 
 func newInputList(o *Request, c *conversion) *inputList {
-	search := listing.Search{Reader: o.Read.Reader, Format: o.Format}
+	search := listing.Search{Reader: o.Read.Reader, Format: o.Format, FollowLinks: o.FollowLinks}
 	return &inputList{
 		Request: o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)),
 		catalog: &listing.Catalog{Store: o.Store, Admit: o.Admit, Only: o.Many.File, Search: search, Stacking: o.Read},

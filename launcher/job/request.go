@@ -46,6 +46,8 @@ type Request struct {
 	// Only List, End, Dir and File count. nil stands for a folder or a pattern.
 	Stacked *Many
 	Groups  *listing.Grouping // nil unless INPUT is a pattern with named parts
+	// FollowLinks makes the search of INPUT enter symbolic links to folders.
+	FollowLinks bool
 	// ImagesLog is a file that gets a line of JSON for each of many images, or for each plane of a stack. All ranks
 	// may share one of them that has more pixels than Split.
 	ImagesLog string

@@ -119,7 +119,7 @@ func (r *run) unsent(ctx context.Context) []string {
 			paths = append(paths, path)
 			return nil
 		}
-		_, _ = listing.Search{Format: r.Format}.Glob(ctx, input, r.Output, add, func(string, error) error { return nil }) // the listing reports errors
+		_, _ = listing.Search{Format: r.Format, FollowLinks: r.FollowLinks}.Glob(ctx, input, r.Output, add, func(string, error) error { return nil }) // the listing reports errors
 	}
 	return paths
 }

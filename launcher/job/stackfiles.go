@@ -18,7 +18,7 @@ import (
 // stackedInputs returns the files of an INPUT that option stack or the reader makes one image.
 func stackedInputs(o Request) *inputList {
 	o.Many = cmp.Or(o.Stacked, new(Many))
-	search := listing.Search{Reader: o.Read.Reader, Format: o.Format}
+	search := listing.Search{Reader: o.Read.Reader, Format: o.Format, FollowLinks: o.FollowLinks}
 	return &inputList{
 		Request: &o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)),
 		catalog: &listing.Catalog{Store: o.Store, Admit: o.Admit, Search: search},
@@ -135,6 +135,11 @@ func (in *inputList) findGroups(ctx context.Context, found listing.Find, unreada
 	}
 
 	groups, folders := in.Groups.Group(files), map[string]bool{}
+	if in.Read.Along == "" && in.Read.Reader.GroupsFiles() {
+		if groups, err = in.catalog.SplitByReader(ctx, in.Groups, groups, &in.omitted); err != nil {
+			return err
+		}
+	}
 	for _, g := range groups {
 		if g.Err == nil && in.Read.Along != "" {
 			g.Files.Notices.Add(in.stackNotices(g.Files, folders)...)

@@ -20,14 +20,14 @@ func IsGlob(name string) bool { return strings.ContainsAny(name, `*?[`) }
 
 // Glob calls find for each file that a pattern matches, sorted by path, as a shell does. It matches
 // hidden files only if the pattern contains their dot. Between slashes, ** matches any number of
-// folders; at the end it matches all files below a folder. It does not follow symbolic links to
-// folders, and it omits the folder skip. Names are relative to the last folder before the first
+// folders; at the end it matches all files below a folder. It follows symbolic links as
+// Walk does, and it omits the folder skip. Names are relative to the last folder before the first
 // wildcard. Brackets also match themselves, since folders have names such as [2024]. It calls
 // unreadable as Walk does, unless there are no matches. It leaves out cameras' raw files and,
 // if the pattern ends in *, what is no image, and returns them.
 func (s Search) Glob(ctx context.Context, pattern, skip string, find Find, unreadable func(path string, err error) error) (left Omitted, err error) {
-	left.search = s
-	g := &glob{skips: sameFolderAs(skip), found: make(map[string]bool), closed: make(map[string]error)}
+	left = Omitted{search: s, links: s.folderLinks(skip)}
+	g := &glob{skips: sameFolderAs(skip), links: left.links, found: make(map[string]bool), closed: make(map[string]error)}
 	parts := strings.Split(filepath.Clean(pattern), "/")
 	plain := 0 // how many parts come before the first wildcard
 	for plain < len(parts)-1 && (!IsGlob(parts[plain]) || !strings.ContainsAny(parts[plain], "*?") && exists(strings.Join(parts[:plain+1], "/"))) {
@@ -80,6 +80,7 @@ func exists(path string) bool {
 // glob is the state of the expansion of one pattern.
 type glob struct {
 	skips func(string, fs.FileInfo) bool
+	links folderLinks
 	paths []string
 	found map[string]bool
 
@@ -125,8 +126,8 @@ func (g *glob) expandDeep(dir string, rest []string) {
 	for _, e := range g.list(dir) {
 		switch {
 		case isHidden(e.Name()):
-		case e.IsDir() && local.ZarrRoot(dir+e.Name()) == "":
-			if st, _ := e.Info(); !g.skips(dir+e.Name(), st) {
+		case targetType(dir+e.Name(), e).IsDir() && local.ZarrRoot(dir+e.Name()) == "":
+			if st, _ := e.Info(); !g.skips(dir+e.Name(), st) && (e.IsDir() || g.links.follows(dir+e.Name())) {
 				g.expandDeep(dir+e.Name()+"/", rest)
 			}
 		case len(rest) == 0:

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
@@ -21,6 +22,8 @@ type Grouping struct {
 	base  string // the folder before the first wildcard, with its slash
 	parts matcher
 	stack string // the axis along which the wildcards run, or ""
+
+	groupOf sync.Map // by the name of an image: that of its group, if a reader has found several in it
 }
 
 // ParseGrouping returns nil if a pattern has no named parts. The folders that exist on this machine
@@ -108,6 +111,7 @@ func (g *Grouping) Glob() string {
 
 // Values returns the text of each of the Names in the name of a group, or of one of its files.
 func (g *Grouping) Values(name string) (values []string) {
+	name, _ = g.cutSeries(name)
 	named := g.parts.values(g.parts.match(name))
 	for _, field := range g.Names {
 		values = append(values, named[field])

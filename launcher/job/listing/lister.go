@@ -291,7 +291,7 @@ func (l *Lister) out(in source) (string, *Clash) {
 	case l.outputs.Get(l.Spelled(out)).owner == self:
 		return "", &Clash{Why: notice.Textf("several pages have the same output %s; add {page} to option output-name", out)}
 	case other != "" && l.pattern.groups != nil:
-		return "", &Clash{Why: notice.Textf("its output %s is also the output of %s; choose an option output-name with all names of the pattern", out, other)}
+		return "", &Clash{Why: notice.Textf("its output %s is also the output of %s; choose an option output-name with {stem}, which has all names of the pattern and of a reader's series", out, other)}
 	case other != "" && !l.pattern.named:
 		return "", &Clash{Why: notice.Textf("its output %s is also the output of %s; use option output-name='{name}.{ext}'", out, other)}
 	case other != "":

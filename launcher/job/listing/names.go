@@ -24,7 +24,8 @@ import (
 //	{page}  the page of the input, from 1; {page:4} pads it with zeros
 //
 // {{ and }} stand for braces. With a Grouping, its Names are fields, too, unless they are among
-// these. The stem of a group is their values, joined by _, and it has no subfolder.
+// these. The stem of a group is their values, joined by _, and it has no subfolder. If a reader finds
+// several images in a group, the stem of each ends with its name.
 type Pattern struct {
 	Tiling raster.Tiling // of the outputs
 	Keys   bool          // the outputs are at an address, where the folders of inputs stay as they are, even .. and empty ones
@@ -153,10 +154,12 @@ func (p *Pattern) fieldsOf(in string, n, page int) fields {
 		return v
 	}
 
-	v.texts = p.groups.parts.match(in)
+	group, series := p.groups.cutSeries(in)
+	v.texts = p.groups.parts.match(group)
 	v.named = p.groups.parts.values(v.texts)
 	_, ext := raster.SplitName(v.name, true)
 	v.dir, v.stem, v.ext = "", strings.Join(p.groups.Values(in), "_"), strings.TrimPrefix(ext, ".")
+	v.stem += strings.ReplaceAll(strings.TrimSuffix(series, ext), "/", "_")
 	v.name = v.stem + ext
 	return v
 }

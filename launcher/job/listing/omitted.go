@@ -31,6 +31,7 @@ type Omitted struct {
 
 	formats, nifti, backups, sidecars kinds
 	linking                           bool // some of formats refer to other files
+	links                             folderLinks
 	search                            Search
 }
 
@@ -71,6 +72,13 @@ func (f *Omitted) Lines() (lines []string) {
 			text = "%s left out because of %s: %s; to read a .vrt or .dzi, name it by a pattern or in a list"
 		}
 		lines = append(lines, fmt.Sprintf(text, readable.Count(n, "file"), formats, &f.formats))
+	}
+	if n := len(f.links.skipped); n > 0 {
+		why := "; to take such links, add --follow-links"
+		if f.links.follow {
+			why = ": --follow-links follows each link once, and none into a loop or into OUTPUT"
+		}
+		lines = append(lines, readable.Count(n, "link to a folder or Zarr", "links to folders or Zarrs")+" left out"+why)
 	}
 	if f.unused > 0 {
 		lines = append(lines, readable.Count(f.unused, "file")+" left out, in which the reader finds no image")

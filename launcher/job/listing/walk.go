@@ -27,15 +27,17 @@ type Search struct {
 	Reader *worker.Reader
 	// Format is that of the outputs, or "". NIfTI files count only if it is NIfTI.
 	Format string
+	// FollowLinks makes symbolic links to folders count as folders.
+	FollowLinks bool
 }
 
 // Walk calls find for each image in dir and its subfolders, sorted by name. Images are regular
 // files, or symbolic links to them, that have the extension or content of an image, and Zarr folders. Walk omits
-// hidden, temporary and backup files, hidden folders, symbolic links to folders, and the folder
+// hidden, temporary and backup files, hidden folders, links that it does not follow, and the folder
 // skip. It calls unreadable for each subfolder that it cannot read, and goes on if that returns nil.
 // It returns the files that it leaves out because of their format.
 func (s Search) Walk(ctx context.Context, dir, skip string, find Find, unreadable func(path string, err error) error) (left Omitted, err error) {
-	w := &walker{skips: sameFolderAs(skip), find: find, unreadable: unreadable, left: Omitted{search: s}}
+	w := &walker{skips: sameFolderAs(skip), find: find, unreadable: unreadable, left: Omitted{search: s, links: s.folderLinks(skip)}}
 	err = w.walk(ctx, dir, "")
 	return w.left, err
 }
@@ -49,16 +51,21 @@ type walker struct {
 
 // walk visits the entries of dir, whose name relative to the first folder is below.
 func (w *walker) walk(ctx context.Context, dir, below string) error {
-	for e, err := range (local.Store{}).List(ctx, dir) {
-		path, name := dir+string(filepath.Separator)+e.Name, below+e.Name
-		switch {
-		case err != nil && (below == "" || ctx.Err() != nil):
-		case err != nil && slices.Contains(systemFolders, filepath.Base(dir)):
-			return nil
-		case err != nil:
-			return w.unreadable(dir, err)
-		case isTemporary(e.Name):
-		case e.Folder:
+	entries, err := os.ReadDir(dir)
+	switch {
+	case ctx.Err() != nil, err != nil && below == "":
+		return cmp.Or(context.Cause(ctx), err)
+	case err != nil && slices.Contains(systemFolders, filepath.Base(dir)):
+		return nil
+	case err != nil:
+		return w.unreadable(dir, err)
+	}
+
+	for _, e := range entries {
+		path, name := dir+string(filepath.Separator)+e.Name(), below+e.Name()
+		switch target := targetType(path, e); {
+		case isTemporary(e.Name()):
+		case e.IsDir(), target.IsDir() && w.left.links.follows(path):
 			if st, missing := os.Stat(path); missing == nil && w.skips(path, st) {
 				break
 			}
@@ -67,7 +74,7 @@ func (w *walker) walk(ctx context.Context, dir, below string) error {
 			} else {
 				err = w.walk(ctx, path, name+"/")
 			}
-		case w.left.takesFile(ctx, path):
+		case target.IsRegular() && w.left.takesFile(ctx, path):
 			err = w.find(path, name)
 		}
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/semaphore"
 
 	"halorun/internal/codec/metadata"
@@ -35,14 +36,19 @@ func namesMany(name string, err error) bool {
 	return !isPresent(name) && (isPattern || strings.HasPrefix(name, "@"))
 }
 
+// listingOptions returns the options for finding the files of a folder, a pattern or a list without a job.
+func listingOptions(c *cli.Context, input string, stores *cloud.Access, read raster.Options) (*runOptions, error) {
+	o := new(runOptions)
+	o.Input, o.Stdin, o.Log, o.Read = input, os.Stdin, newCommandLog(c.Bool("quiet"), false), read
+	o.Stacked, o.Checkpoint.Flags = new(job.Many), map[string][]string{}
+	return o, cmp.Or(o.admit(stores), o.parseList(c, o.Stacked))
+}
+
 // describeMany describes each image of a folder, a pattern or a list, and completes their set.
 func (r *describer) describeMany(set *describedFile, stores *cloud.Access, read raster.Options) error {
 	c := r.c
 
-	var o runOptions
-	o.Input, o.Stdin, o.Log, o.Read = set.File, os.Stdin, r.log, read
-	o.Stacked, o.Checkpoint.Flags = new(job.Many), map[string][]string{}
-	err := cmp.Or(o.admit(stores), o.parseList(c, o.Stacked))
+	o, err := listingOptions(c, set.File, stores, read)
 	set.File = o.Input // without secrets, also after an error
 	if err != nil {
 		return err

@@ -99,16 +99,18 @@ func readerOf(c *cli.Context, store anywhere.Store, input *string) (*worker.Read
 }
 
 // readerOfImage is readerOf for commands that open one image without a job. If the reader groups the files of a folder,
-// *input becomes their root file.
+// a pattern or a list, *input becomes their root file.
 func readerOfImage(c *cli.Context, stores *cloud.Access, input *string) (*worker.Reader, error) {
 	public, _ := stores.Admit(*input) // opening it reports the error
 	r, err := readerOf(c, stores.Store, input)
-	if !r.GroupsFiles() || c.String("stack") != "" || (isFileOrMissing(*input) && !storage.IsPrefix(public)) {
+	many := !isFileOrMissing(*input) || storage.IsPrefix(public) || namesMany(public, os.ErrNotExist)
+	if !r.GroupsFiles() || c.String("stack") != "" || !many {
 		return r, err
 	}
-	o := job.Request{Input: *input, Store: stores.Store, Log: newCommandLog(c.Bool("quiet"), false)}
-	o.Read.Reader = r
-	*input, err = job.ImagesAsSeries(c.Context, o)
+	o, err := listingOptions(c, *input, stores, raster.Options{Reader: r})
+	if err == nil {
+		*input, err = job.ImagesAsSeries(c.Context, o.Request)
+	}
 	return r, err
 }
 

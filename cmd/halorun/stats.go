@@ -47,6 +47,7 @@ func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
 		return nil, func() {}, nil
 	}
 	s = new(surveyor)
+	s.FollowLinks = c.Bool("follow-links")
 	s.Stats, s.Format, s.Output, s.Wording = true, "raw", "-", asFlag
 	if s.reporter, s.Log, err = newReporter(c, true); err == nil {
 		err = s.parseJob(c)

@@ -165,6 +165,8 @@ type With struct {
 	// the reader's load gets, with worker.FileMark for the file.
 	MayNeedReader bool   `json:"may_need_reader,omitempty"`
 	Form          string `json:"form,omitempty"`
+	// Images is set if the partner is a folder, whose files Options.Reader has grouped.
+	Images *worker.Images `json:"images,omitempty"`
 }
 
 // Opener opens the root file of an image, as a storage.Linker if it may refer to others.

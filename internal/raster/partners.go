@@ -119,7 +119,7 @@ func (p *partner) open(f file, o Options, input func() (source.Planes, error)) (
 		}
 	}
 	if p.MayNeedReader && o.Reader != nil && (p.Form != "" || p.Along != "" || !isReadable(p.file.in)) {
-		reader := *o.Reader
+		reader := *o.Reader.With(p.Images)
 		reader.Form, p.options.Reader = p.Form, &reader
 	}
 	known, err := recognise(p.file.in, p.options)

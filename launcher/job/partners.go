@@ -78,7 +78,7 @@ func (s *inspector) describePartners(ctx context.Context, asked recipe.Recipe, g
 		if with.Along != "" {
 			p, err = pairing.DescribeStacked(ctx, with)
 		} else {
-			p, err = links.DescribePartner(ctx, s.Store, with.With, s.Read.Reader, func(string) bool { return true })
+			p, err = pairing.DescribeOne(ctx, with.With, func(string) bool { return true })
 		}
 		if err != nil {
 			return nil, &raster.InputError{Err: err}

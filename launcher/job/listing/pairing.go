@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +16,8 @@ import (
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/local"
+	"halorun/internal/worker"
 	"halorun/ranks/folder"
 )
 
@@ -209,7 +212,7 @@ func (p *Pairing) survey(ctx context.Context, with raster.With, t partnerPattern
 	shared := !t.uses(AnyField)
 	_, ext := raster.SplitName(with.File, true)
 	// A partner may refer to other files only if its extension allows that, or if the user has named this very file.
-	partner, err := links.DescribePartner(ctx, p.store, with, p.read.Reader, func(root string) bool {
+	partner, err := p.DescribeOne(ctx, with, func(root string) bool {
 		return shared || raster.Named("ome-tiff").Fits(strings.TrimPrefix(ext, ".")) || allowsReferences(ctx, p.store, with.File, root)
 	})
 	if err != nil {
@@ -220,6 +223,42 @@ func (p *Pairing) survey(ctx context.Context, with raster.With, t partnerPattern
 		return nil, with.Blame(err)
 	}
 	return partner, nil
+}
+
+// DescribeOne is links.DescribePartner, but also takes a folder in which the reader finds one image.
+func (p *Pairing) DescribeOne(ctx context.Context, with raster.With, follows func(root string) bool) (*links.Partner, error) {
+	if p.read.Reader.GroupsFiles() {
+		if st, err := os.Stat(local.Root(with.File)); err == nil && st.IsDir() {
+			if with.Images, err = p.imageIn(ctx, with.File); err != nil {
+				return nil, with.Blame(err)
+			}
+			// The Form keeps Halorun from reading the first file by itself.
+			with.File, with.Form = with.Images.Root(), worker.FileMark
+		}
+	}
+	return links.DescribePartner(ctx, p.store, with, p.read.Reader.With(with.Images), follows)
+}
+
+// imageIn returns the only image that the reader finds in a folder.
+func (p *Pairing) imageIn(ctx context.Context, dir string) (*worker.Images, error) {
+	c := Catalog{Store: p.store, Search: Search{Reader: p.read.Reader, FollowLinks: true}}
+	var files []Found
+	left, err := c.Walk(ctx, dir, "", func(path, name string) error {
+		files = append(files, Found{path, name})
+		return nil
+	}, func(_ string, err error) error { return err })
+	if err != nil {
+		return nil, err
+	}
+
+	groups, err := c.GroupByReader(ctx, files, &left)
+	if err != nil {
+		return nil, err
+	}
+	if len(groups) != 1 {
+		return nil, fmt.Errorf("the reader finds %d images in the folder; name a folder with one, or pair images by a pattern such as /{dir}", len(groups))
+	}
+	return groups[0].Images, nil
 }
 
 // prefetching wraps a search, so that it describes the partners of the next images meanwhile. An

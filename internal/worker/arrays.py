@@ -241,6 +241,9 @@ def describe(levels: list[Any]) -> dict[str, Any]:
         "offset": floats(array, "offset") if not isinstance(array, numpy.memmap) else [],  # there it counts bytes
         "times": times_of(array),
         "rest": texts(array, "halorun_rest"),
+        "items": listed(attribute(array, "halorun_items")),
+        "colours": texts(array, "halorun_colours"),
+        "position": floats(array, "halorun_position", 3),
         "palette": palette,
         "profile": base64.b64encode(attribute(array, "profile") or b"").decode(),
         "rgb": None if rgb is None else bool(rgb),

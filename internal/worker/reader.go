@@ -182,6 +182,9 @@ type Array struct {
 	Scale, Offset   []float64
 	Times           metadata.Coordinates // along t
 	Rest            []string             // as in metadata.Metadata; only built-in readers have any
+	Items           []metadata.GDALItem
+	Colours         []string   // of the bands, as in metadata.Channel
+	Position        [3]float64 // of a microscope's stage, in Unit
 	Palette         [][4]uint8
 	Profile         []byte
 	RGB             *bool

@@ -19,8 +19,15 @@ type GDAL struct {
 	SRS       string      // WKT; may be ""
 	Transform []float64   // as in Georeferencing; may be nil
 	Items     [][2]string // names and values
+	Others    []GDALItem
 	Bands     []GDALBand
 	Channels  bool // the descriptions of the bands are the names of channels, which may be stains
+}
+
+// GDALItem is an item of any domain.
+type GDALItem struct {
+	Name, Value, Domain string
+	Band                int // from 1; 0 is the dataset
 }
 
 // GDALBand is what they say about a band.
@@ -102,6 +109,16 @@ func (g GDAL) items() string {
 	}
 	for _, item := range g.Items {
 		add(item[0], "", item[1])
+	}
+	for _, item := range g.Others {
+		attributes := ""
+		if item.Band > 0 {
+			attributes = fmt.Sprintf(` sample="%d"`, item.Band-1)
+		}
+		if item.Domain != "" {
+			attributes += ` domain="` + escape(item.Domain) + `"`
+		}
+		add(item.Name, attributes, item.Value)
 	}
 	for i, band := range g.Bands {
 		sample := fmt.Sprintf(` sample="%d"`, i)

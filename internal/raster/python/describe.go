@@ -138,13 +138,31 @@ func (l *Array) axis(letter byte) (a metadata.Axis) {
 	}
 	if i >= 0 && i < len(l.PixelSize) && l.PixelSize[i] > 0 {
 		a.Step, a.Unit = l.PixelSize[i], strings.Replace(cmp.Or(l.Unit, "µm"), "um", "µm", 1)
+		a.Origin = l.Position[strings.IndexByte("xyz", letter)]
 	}
 	return a
 }
 
+// gdal returns the transform and GDAL's items. If bands have become planes, rest only names their items.
+func (l *Array) gdal(bands int, rest *metadata.Rest) metadata.GDAL {
+	g := metadata.GDAL{Transform: l.Transform}
+	for _, item := range l.Items {
+		ofBands := item.Band > 0 || strings.HasPrefix(item.Name, "NETCDF_DIM_")
+		switch {
+		case ofBands && bands != len(l.BandNames):
+			rest.Saw("GDAL's items of bands")
+		case item.Band == 0 && item.Domain == "" && item.Name == "AREA_OR_POINT":
+			g.Items = append(g.Items, [2]string{item.Name, item.Value})
+		default:
+			g.Others = append(g.Others, item)
+		}
+	}
+	return g
+}
+
 // metadata describes a plane of level 0: a map as GDAL does, and all else by its axes.
 func (l *Array) metadata(s samples.Layout, plane int) (m metadata.Metadata, notices notice.List) {
-	g := metadata.GDAL{Transform: l.Transform}
+	g := l.gdal(s.Bands, &m.Rest)
 	g.SRS, _ = metadata.CRSAsWKT(l.CRS)
 	if g.SRS == "" && l.CRS != "" {
 		notices.AddDropped("the reader's crs %.60q dropped: give WKT or EPSG:N", l.CRS)
@@ -155,12 +173,12 @@ func (l *Array) metadata(s samples.Layout, plane int) (m metadata.Metadata, noti
 	if len(l.BandNames) != s.Bands && strings.Join(l.BandNames, "") != "" {
 		notices.Addf("band names dropped: the reader's attribute channels has %s for %s", readable.Count(len(l.BandNames), "name"), readable.Count(s.Bands, "band"))
 	}
-	isMap, scaled := len(l.Transform) > 0, false
+	isMap, described := len(l.Transform) > 0, len(g.Others) > 0
 	a := metadata.Axes{X: l.axis('x'), Y: l.axis('y'), Z: l.axis('z'), T: l.axis('t'), Place: l.scan().Place}
 	if l.Affine != (metadata.Matrix{}) && !a.Place.InSpace() {
 		notices.AddDropped("the reader's affine dropped: its voxels have no volume, or there is a transform, too")
 	}
-	a.Z.Origin = float64(a.Z.Step * float64(plane%a.Z.Size))
+	a.Z.Origin += float64(a.Z.Step * float64(plane%a.Z.Size))
 	a.T.Coordinates = a.T.Coordinates.Slice(plane/a.Z.Size, plane/a.Z.Size+1)
 	if times := len(l.Times.Values); a.T.Coordinates == nil && times == s.Bands {
 		notices.Add(notice.Dropped.Of("dates dropped: the %d times count as bands", times).Use("axes=tyx", "{} makes planes of them, with their dates"))
@@ -175,14 +193,15 @@ func (l *Array) metadata(s samples.Layout, plane int) (m metadata.Metadata, noti
 		if len(l.BandNames) == s.Bands {
 			b.Description = l.BandNames[band]
 		}
-		scaled = scaled || b.Scale != 1 || b.Offset != 0 || b.Unit != ""
+		described = described || b.Scale != 1 || b.Offset != 0 || b.Unit != ""
 		apart := b.Description == "" && s.Bands > 1 && s.Type != dtype.Uint8 && s.NotRGB
-		g.Bands, a.Channels = append(g.Bands, b), append(a.Channels, metadata.Channel{Name: b.Description, Apart: apart})
+		g.Bands = append(g.Bands, b)
+		a.Channels = append(a.Channels, metadata.Channel{Name: b.Description, Colour: ofBand(l.Colours, band, s.Bands), Apart: apart})
 	}
 	if !isMap || l.Count > 1 || a.T.Coordinates != nil {
 		m.Axes, m.Derivation = &a, metadata.Stored(s.Bands)
 	}
-	if isMap || scaled {
+	if isMap || described {
 		var lost notice.List
 		m.Geo, lost = g.Tags()
 		notices.Add(lost...)

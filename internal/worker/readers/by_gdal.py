@@ -52,7 +52,8 @@ except Exception as of_osgeo:  # noqa: BLE001 - a library for another NumPy may 
 OF_BAND, OF_DATASET = 0, 2
 OF_COLOUR = 10  # the item NODATA_VALUES
 
-BOOKKEEPING = re.compile("AREA_OR_POINT|LAYER_TYPE|NODATA_VALUES|STATISTICS_|TIFFTAG_(SOFTWARE|.?RESOLUTION)|OVR_")
+BOOKKEEPING = re.compile("LAYER_TYPE|NODATA_VALUES|TIFFTAG_(SOFTWARE|.?RESOLUTION|M..SAMPLEVALUE)|OVR_")
+DOMAINS_OF_FILE = re.compile("IMAGE_STRUCTURE|(DERIVED_)?SUBDATASETS|RPC|GEOLOCATION|COLOR_PROFILE|EXIF|LocationInfo|.*vrt_sources|(xml|json):.*")
 
 NO_LEVELS = -1  # as a level: the full size, without reduced copies and metadata
 
@@ -75,6 +76,28 @@ class Raster:
 def check_bands(count: int, names: list[str]) -> None:
     if not count:
         raise ValueError(f"the file has no bands of its own; name one of its {len(names)} subdatasets, such as {', '.join(names[:3])}")
+
+
+def domains_of(driver: str, list_all: Callable[[], Any]) -> list[str]:
+    """Returns the domains whose items describe the image. Most drivers fill further ones with the structure of their files."""
+    names = list_all() if driver in ("GTiff", "VRT") else ["IMAGERY"]
+    return sorted({"", *(name for name in names or [] if not DOMAINS_OF_FILE.fullmatch(name))})
+
+
+def items_of(r: Any, warped: bool) -> list[dict[str, Any]]:
+    """Returns the items that stay true, as the type metadata.GDALItem has them."""
+    found = []
+    for band, domains in enumerate(r.domains):
+        for domain, items in domains.items():
+            for name, value in sorted((items or {}).items(), key=str):
+                if not isinstance(name, str) or BOOKKEEPING.match(name):
+                    continue
+                of_grid = domain == "TILING_SCHEME" or re.match("STATISTICS_|AREA_OR_POINT|.*#(GeoTransform|spatial_ref|crs_wkt)$", name)
+                says_nothing = name == "AREA_OR_POINT" and (value != "Point" or not r.transform)
+                if not says_nothing and not (warped and of_grid):
+                    text = value.decode("latin-1") if isinstance(value, bytes) else value  # osgeo gives bytes unless they are UTF-8
+                    found.append({"name": name, "value": text, "domain": domain, "band": band})
+    return found
 
 
 def by_osgeo(name: str, level: int | None = None) -> Any:
@@ -106,6 +129,7 @@ def by_osgeo(name: str, level: int | None = None) -> Any:
     r.colours = [gdal.GetColorInterpretationName(b.GetColorInterpretation()).lower() for b in bands]
     r.layer_type = first.GetMetadataItem("LAYER_TYPE")
     r.items, r.band_items = d.GetMetadata(), [b.GetMetadata() for b in bands]
+    r.domains = [{name: o.GetMetadata(name) for name in domains_of(r.driver, o.GetMetadataDomainList)} for o in (d, *bands)]
     r.legend = any(b.GetCategoryNames() or b.GetDefaultRAT() for b in bands)
     if table := first.GetColorTable():
         r.palette = [table.GetColorEntry(n) for n in range(table.GetCount())]
@@ -135,6 +159,7 @@ def by_rasterio(name: str, level: int | None = None) -> Any:
     r.band_units, r.points, r.colours = d.units, d.gcps[0] or d.rpcs, [c.name for c in d.colorinterp]
     r.layer_type, r.legend = d.tags(1).get("LAYER_TYPE"), False  # rasterio does not read categories
     r.items, r.band_items = d.tags(), [d.tags(n) for n in d.indexes]
+    r.domains = [{name: d.tags(n, name) for name in domains_of(r.driver, functools.partial(d.tag_namespaces, n))} for n in (0, *d.indexes)]
     if r.colours[0] == "palette":
         r.palette = [colour for _, colour in sorted(d.colormap(1).items())]
     return r
@@ -534,10 +559,11 @@ def load(name: str, grid: dict[str, Any] | None = None) -> Any:
     if r.legend:
         r.notices.append("category names or attribute table dropped: the classes keep only their numbers")
     read_times(r)
-    if any(not BOOKKEEPING.match(key) for items in (r.items, *r.band_items) for key in items):
-        r.halorun_rest = ["GDAL's other metadata"]
+    r.halorun_items = items_of(r, bool(grid))
     r.labels = r.layer_type == "thematic" and r.axes == "yx" and numpy.dtype(r.dtype).kind in "iu"
     r.halorun_corrections = ["labels of GDAL"] if r.labels else []
+    if r.halorun_items:
+        r.halorun_corrections.append("items of GDAL")
     if hasattr(r, "valid") and r.masks[0] != OF_DATASET:
         r.halorun_corrections.append("masks of GDAL")
     elif OF_BAND in r.masks:

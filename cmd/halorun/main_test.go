@@ -34,18 +34,23 @@ type harnessed struct{ m *testing.M }
 func (h harnessed) Run() int { return harness.Run(h.m) }
 
 // TestScripts runs the scripts in testdata/script. Each script is a user's session.
-func TestScripts(t *testing.T) {
+func TestScripts(t *testing.T) { runScripts(t, "*", "/usr/bin/python3") }
+
+// runScripts runs the scripts whose names match a pattern. They get python as $PYTHON.
+func runScripts(t *testing.T, pattern, python string) {
+	files, _ := filepath.Glob("testdata/script/" + pattern + ".txtar") // testscript fails without files
 	images, err := filepath.Abs("../../testdata")
 	if err != nil {
 		t.Fatal(err)
 	}
 	path := filepath.Dir(harness.Program(t)) + string(filepath.ListSeparator) + os.Getenv("PATH")
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata/script",
+		Files: files,
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("PICTURES", images)
 			e.Setenv("XDG_STATE_HOME", filepath.Join(e.WorkDir, ".state"))
 			e.Setenv("PATH", path)
+			e.Setenv("PYTHON", python)
 			e.Vars = append(e.Vars, harness.Instruments()...)
 			e.Values["t"] = e.T()
 			return nil

@@ -160,7 +160,7 @@ class Scene:
         self.notices += planes.notices
         self.halorun_corrections = list(planes.corrections)
 
-        self.add_channels(image)
+        self.add_channels()
         if all(planes.steps[:2]):
             self.pixel_size = [abs(step or 0) for step in planes.steps]
             if any(planes.position) and numpy.isfinite(planes.position).all():
@@ -169,13 +169,14 @@ class Scene:
         if size["T"] > 1 and not folded:
             self.add_times(image)
 
-    def add_channels(self, image: Any) -> None:
+    def add_channels(self) -> None:
         channels, samples = self.size["C"], self.size["S"]
         self.rgb = channels == 1 and samples in (3, 4)
         self.alpha = self.rgb and samples == 4
         if not self.rgb:
+            names = self.planes.names or [f"Channel:{self.series_name.replace('Image:', '')}:{c}" for c in range(channels)]  # as in bioio
             endings = {1: [""], 3: [" red", " green", " blue"]}.get(samples, [f" {n}" for n in range(samples)])
-            self.channels = [f"{channel}{ending}" for channel in self.planes.names or image.channel_names for ending in endings]
+            self.channels = [f"{channel}{ending}" for channel in names for ending in endings]
 
         # Black would hide a channel.
         colours = [colour.upper() if re.fullmatch("(?!0{6})[0-9A-Fa-f]{6}", colour) else "" for colour in self.planes.colours]

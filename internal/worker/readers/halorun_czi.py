@@ -1,4 +1,4 @@
-"""The scenes of a CZI. bioio-czi decodes each tile of a mosaic several times, and mixes scenes that overlap."""
+"""The scenes of a CZI. bioio-czi decodes each tile several times, mixes scenes that overlap, and gives blue for all of RGB."""
 
 from __future__ import annotations
 
@@ -13,7 +13,6 @@ from typing import Any
 import aicspylibczi
 import numpy
 from bioio_czi.channels import get_channel_names
-from bioio_czi.pixel_sizes import get_physical_pixel_sizes
 from halorun_planes import Planes
 
 CACHE_BYTES = 128 << 20
@@ -79,11 +78,15 @@ class Scene(Planes):
         if "C" in self.sizes:
             self.names = get_channel_names(xml, reader.current_scene_index, {"C": (0, self.sizes["C"])}) or ()
         self.colours = [colour_of(xml, c) for c in range(self.sizes.get("C", 1))]
-        self.steps = get_physical_pixel_sizes(xml)[::-1]
-        with contextlib.suppress(TypeError, ValueError):  # the file lacks a position, or the size of a pixel
+        metres = [xml.findtext(f"Metadata/Scaling/Items/Distance[@Id='{letter}']/Value") for letter in "XYZ"]
+        metres[1] = metres[1] or metres[0]  # square pixels may have only x
+        self.steps = [float(step or 0) / 1e-6 for step in metres]
+        with contextlib.suppress(LookupError, ValueError):  # the file lacks a position
             self.add_position(first, f"Metadata/Information/Image/Dimensions/S/Scenes/Scene[@Index='{number}']")
         if is_mosaic and len(reader.scenes) > 1:
             self.corrections = ["scenes of CZI mosaics"]
+        elif self.sizes["S"] == 3 and not is_mosaic:
+            self.corrections = ["RGB of CZI"]
 
     def add_planes(self) -> int:
         """Sorts the tiles into planes, and returns the number of the first tile of the first plane."""

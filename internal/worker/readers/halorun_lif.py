@@ -51,7 +51,8 @@ class Scene(Planes):
             self.sizes[letter] = count
             self.strides[letter] = int(dimension.get("BytesInc"))
             steps[letter] = float(dimension.get("Length")) / (count - 1) * (1e6 if dimension.get("Unit") == "m" else 1)
-        self.steps, self.interval = [steps.get(letter) for letter in "XYZ"], steps.get("T")
+        self.steps = [steps.get("X"), steps.get("Y", steps.get("X")), steps.get("Z")]  # a scan along x and z has one row
+        self.interval = steps.get("T")
         self.chunks = {"Y": 256, "X": 4096}
         self.add_channels(xml)
         self.add_tiles(stage_positions(xml.find("Attachment[@Name='TileScanInfo']")))

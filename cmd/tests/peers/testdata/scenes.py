@@ -57,7 +57,7 @@ pathlib.Path("bioio_npz-1.dist-info/METADATA").write_text("Metadata-Version: 2.1
 pathlib.Path("bioio_npz-1.dist-info/entry_points.txt").write_text("[bioio.readers]\nbioio-npz = bioio_npz\n")
 pathlib.Path("bioio_npz.py").write_text(PLUGIN)
 os.environ["PYTHONPATH"] = os.getcwd()
-convert = ["convert", "--python", sys.executable, "--reader", "bioio"]
+convert = ["convert", "--threads", "1", "--python", sys.executable, "--reader", "bioio"]
 
 # The name of a scene has its dimensions.
 rng = numpy.random.default_rng(89)
@@ -114,6 +114,6 @@ assert (info["channels"], info["pixel_size"]["x"], info["z_step"]["size"]) == ([
 
 assert "--series" in halorun(*convert, "scenes.npz", "one.png", fails=True)
 pathlib.Path("cut.lif").write_bytes(pathlib.Path("in/leica.lif").read_bytes()[:-9])
-assert len(halorun(*convert, "-n", "1", "--series", "9", "cut.lif", "cut.ome.tif", fails=True).splitlines()) == 1
+assert "incomplete" in halorun(*convert, "-n", "1", "--series", "9", "cut.lif", "cut.ome.tif", fails=True).splitlines()[-1]
 pathlib.Path("cells.czi").write_bytes(b"ZISRAWFILE" + bytes(99))
 assert "bioio-czi" in halorun(*convert, "cells.czi", "cells.ome.tif", fails=True)

@@ -53,7 +53,7 @@ func (r *Reader) GroupsFiles() bool {
 
 // ReadsHeaders reports whether GroupFiles takes the results of Headers. r may be nil.
 func (r *Reader) ReadsHeaders() bool {
-	return r != nil && r.Name == "dicom" && bytes.Contains(r.Source, []byte("halorun_header"))
+	return r != nil && r.Name == "dicom"
 }
 
 // Headers returns a list in JSON, with what GroupFiles needs to know about each file. root is the
@@ -80,7 +80,7 @@ func (r *Reader) GroupFiles(ctx context.Context, files []string, headers []json.
 	}
 
 	// The function needs more than the names.
-	if err := own.copy(ctx, q.Name, func() ([]string, int64, error) { return files, 0, nil }); err != nil {
+	if err := own.copy(ctx, files[0], func() ([]string, int64, error) { return files, 0, nil }); err != nil {
 		return nil, err
 	}
 	err = own.askJSON(ctx, q, &all)

@@ -27,9 +27,9 @@ func TestServiceReaders(t *testing.T) {
 	runWith(t, os.Getenv("HALORUN_TEST_READERS_PYTHON"), "testdata/readerpeers.py")
 }
 
-// TestDICOM also holds for pydicom 3.
+// TestDICOM also holds for the newest pydicom, with pylibjpeg.
 func TestServiceDICOM(t *testing.T) {
-	runWith(t, os.Getenv("HALORUN_TEST_READERS_PYTHON"), "testdata/dicomseries.py")
+	runWith(t, os.Getenv("HALORUN_TEST_BIOIO_PYTHON"), "testdata/dicomseries.py")
 }
 
 // Each scene of a file reaches OUTPUT through bioio.

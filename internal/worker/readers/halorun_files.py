@@ -13,8 +13,9 @@ from typing import Any
 
 BUFFER = 16 << 10  # bytes; the head sends as many when a file is opened
 
+ask: Any = None  # becomes Streams.ask of worker.py
+
 # These are set for each question.
-ask: Callable[[dict[str, Any], bytes], bytes]
 served = False  # the rank reads the files
 copied = ""  # the folder with their copies, if they have any
 directory = ""  # the working folder on the head

@@ -4,8 +4,6 @@ package cluster
 
 import (
 	"fmt"
-	"io"
-	"net"
 	"os"
 	"strings"
 	"testing"
@@ -13,28 +11,6 @@ import (
 	"halorun/cmd/tests/harness"
 	"halorun/internal/storage/cloud/cloudtest"
 )
-
-// forward passes the connections of a listener on to an address.
-func forward(from net.Listener, to string) {
-	for {
-		client, err := from.Accept()
-		if err != nil {
-			return
-		}
-		go func() {
-			defer client.Close()
-			server, err := net.Dial("tcp", to)
-			if err != nil {
-				return
-			}
-			go func() {
-				defer server.Close()
-				_, _ = io.Copy(server, client) // the client sees a broken connection
-			}()
-			_, _ = io.Copy(client, server)
-		}()
-	}
-}
 
 // BenchmarkStoreHosts is BenchmarkJobHosts with a copy of the folder in MinIO. The word FOLDER stands
 // for that copy.

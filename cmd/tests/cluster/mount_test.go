@@ -33,7 +33,10 @@ type mount struct {
 }
 
 // newMount covers a folder on a host with a slow mount of the same files.
-func newMount(l *harness.Lab, host, dir string) *mount {
+func newMount(l *harness.Lab, host, dir string) *mount { return newMountOf(l, host, dir, dir) }
+
+// newMountOf is newMount with the files of another folder of this machine.
+func newMountOf(l *harness.Lab, host, dir, source string) *mount {
 	l.T.Helper()
 	device, err := os.OpenFile("/dev/fuse", os.O_RDWR, 0)
 	if err != nil {
@@ -46,7 +49,7 @@ func newMount(l *harness.Lab, host, dir string) *mount {
 		l.T.Fatalf("%v: %s", err, out)
 	}
 
-	root, rootErr := fs.NewLoopbackRoot(dir)
+	root, rootErr := fs.NewLoopbackRoot(source)
 	fd, err := unix.FcntlInt(device.Fd(), unix.F_DUPFD_CLOEXEC, 3) // the server closes it
 	if err := errors.Join(rootErr, err, unix.SetNonblock(fd, false)); err != nil {
 		l.T.Fatal(err)

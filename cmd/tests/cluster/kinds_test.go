@@ -1,0 +1,255 @@
+package cluster
+
+import (
+	"cmp"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"halorun/cmd/tests/harness"
+	"halorun/cmd/tests/kinds"
+	"halorun/internal/raster"
+	"halorun/internal/testutil/testsample"
+)
+
+var allCases = flag.Bool("all-cases", false, "let TestAllKinds run each kind with each fault in each place")
+
+// A kindFault comes in the middle of the work. A job of few tiles or reads may end before that, so
+// earlier moments follow until the fault has happened.
+type kindFault struct {
+	name     string
+	run      func(j *kindJob, moment int) (happened bool)
+	moments  []int
+	attempts int // how often the same bytes may travel
+}
+
+var kindFaults = []kindFault{
+	{"undisturbed", (*kindJob).undisturbed, []int{0}, 1},
+	{"killed-rank", (*kindJob).killRank, []int{1, 0}, 2},
+	{"bad-mount", (*kindJob).breakMount, []int{4, 0}, 2},
+	{"resumed", (*kindJob).killAndResume, []int{2, 0}, 2},
+}
+
+// Each kind of input and of output gives the bytes of one rank, wherever its files lie and whatever
+// fails, and the head's traffic stays in proportion. The sample of any seed has each pair of kind and
+// place, of kind and fault, and of place and fault.
+func TestAllKinds(t *testing.T) {
+	t.Parallel()
+	l := newKindLab(t)
+	random := rand.New(rand.NewPCG(testsample.Seed(t), 0))
+	firstPlace := random.IntN(len(kindPlaces))
+
+	for i, o := range random.Perm(max(len(kinds.Inputs), len(kinds.Outputs))) {
+		in, out := kinds.Inputs[i%len(kinds.Inputs)], kinds.Outputs[o%len(kinds.Outputs)]
+		t.Run(in.Name+"-to-"+out.Name, func(t *testing.T) {
+			alone := l.newJob(t, in, out)
+			alone.finish("-n", "1")
+			want := alone.results()
+			if len(want) == 0 {
+				t.Fatal("one rank has written nothing")
+			}
+
+			for f, fault := range kindFaults {
+				for p, place := range kindPlaces {
+					if p != (firstPlace+i+f)%len(kindPlaces) && !*allCases {
+						continue
+					}
+					t.Run(place+","+fault.name, func(t *testing.T) { fault.check(t, alone, place, want) })
+				}
+			}
+		})
+	}
+}
+
+func (f kindFault) check(t *testing.T, alone *kindJob, place string, want map[string]string) {
+	for _, moment := range f.moments {
+		j := alone.movedTo(t, place)
+		happened := f.run(j, moment)
+		j.checkTraffic(sizeOf(want), f.attempts)
+		j.checkResults(want)
+		j.MustBeClean(kindHosts...)
+		if happened {
+			return
+		}
+	}
+	t.Error("the fault has not happened")
+}
+
+func (j *kindJob) format() *raster.Format { return raster.Named(cmp.Or(j.out.Format, j.out.Name)) }
+
+// flattens reports whether the planes of the input must become one.
+func (j *kindJob) flattens() bool {
+	return j.in.Flatten != "" && (!j.format().Writes.Stacks || j.out.Ops != "")
+}
+
+// line returns the job's command line. Its blur makes ranks depend on each other's rows.
+func (j *kindJob) line(flags ...string) []string {
+	format := j.format()
+	output := "OUT/a." + format.Extensions[0]
+	if j.in.Many || j.out.Loose {
+		output = "OUT/all/"
+	}
+	parts := []string{"convert --format", format.Name, j.out.Flags, j.in.Args, output, j.in.Op, "blur:size=3", j.out.Ops}
+	if j.flattens() {
+		parts = append(parts, j.in.Flatten)
+	}
+
+	words := strings.Fields(strings.Join(parts, " "))
+	paths := strings.NewReplacer("IN/", j.root+"/in/", "OUT/", j.root+"/out/", "DATA/", j.Shared("data")+"/")
+	for i, word := range words {
+		words[i] = paths.Replace(word)
+	}
+	return slices.Concat(words, j.flags, flags)
+}
+
+func (j *kindJob) finish(flags ...string) { j.succeed(j.line(flags...)...) }
+
+func (j *kindJob) succeed(args ...string) harness.Ended {
+	e := j.HalorunWith(j.env, "h1", args...)
+	j.T.Logf("halorun %s\n%s", strings.Join(args, " "), e.Stderr)
+	if e.Status != 0 {
+		j.T.Fatalf("status %d", e.Status)
+	}
+	return e
+}
+
+func (j *kindJob) undisturbed(int) bool {
+	j.finish()
+	if r := j.Report(); r.Restarts != 0 {
+		j.T.Errorf("ranks were lost: %v", r.Events)
+	}
+	return true
+}
+
+func (j *kindJob) killRank(tile int) bool {
+	j.finish("--inject", fmt.Sprint("kill:at=compute,tile=", tile))
+	return j.Report().Restarts > 0
+}
+
+// breakMount gives h3 a mount that fails after some reads and writes. It has the job's files. If these
+// are in S3, it has the checkpoints and the scratch files.
+func (j *kindJob) breakMount(spared int) bool {
+	dir := j.root
+	var flags []string
+	if j.place == inS3 {
+		dir = j.Shared("job")
+		flags = []string{"--checkpoint", "all", "--checkpoint-dir", dir, "--scratch-dir", dir}
+		if j.in.Many {
+			flags = append(flags, "--split-pixels", "1") // only shared images have checkpoints on hosts
+		}
+	}
+	j.Run("h3", "mkdir", "-p", dir)
+	m := newMountOf(j.Lab, "h3", dir, j.Path("h1", dir))
+	defer m.unmount()
+	m.spared.Store(int32(spared))
+	m.state.Store(fails)
+	j.detoured = j.place == shared || j.in.Many
+
+	j.finish(flags...)
+	return m.spared.Load() < 0
+}
+
+// killAndResume kills the launcher while a rank stands still in the middle of its work.
+func (j *kindJob) killAndResume(tile int) bool {
+	step := "checkpoint"
+	if j.in.Many || tile == 0 {
+		step = "compute"
+	}
+	line := j.line("--checkpoint", "all", "--inject", fmt.Sprintf("stop:at=%s,tile=%d", step, tile))
+	done := make(chan harness.Ended, 1)
+	go func() { done <- j.HalorunWith(j.env, "h1", line...) }()
+
+	stopped := func(pid int) bool { return slices.Index(harness.Stat(pid), "T") == 0 }
+	harness.Within(harness.HangTime, func() bool { return len(done) > 0 || slices.ContainsFunc(j.Ranks(kindHosts...), stopped) })
+	if len(done) > 0 {
+		if e := <-done; e.Status != 0 {
+			j.T.Fatalf("%v: %+v", line, e)
+		}
+		return false
+	}
+	j.Kill("h1", "halorun", syscall.SIGKILL)
+	<-done
+	j.MustBeClean(kindHosts...)
+
+	list := j.succeed("jobs", "--json", "--state", "resumable")
+	var jobs []struct{ Job string }
+	if err := json.Unmarshal([]byte(list.Stdout), &jobs); err != nil || len(jobs) != 1 {
+		j.T.Fatalf("want one job to resume: %v, %+v", err, list)
+	}
+	j.succeed(append([]string{"resume", jobs[0].Job}, j.flags...)...)
+	j.T.Logf("%d tiles were restored", harness.Restored(j.Report()))
+	return true
+}
+
+func (j *kindJob) checkResults(want map[string]string) {
+	got := j.results()
+	for name, content := range want {
+		if got[name] != content {
+			j.T.Errorf("%s differs from that of one rank; it has %d bytes, want %d", name, len(got[name]), len(content))
+		}
+		delete(got, name)
+	}
+	for name := range got {
+		j.T.Errorf("%s is left over", name)
+	}
+}
+
+// checkTraffic bounds what has passed the head's cable, by the kernel's count, and its use of S3.
+func (j *kindJob) checkTraffic(outputBytes, attempts int) {
+	if j.out.Rereads {
+		attempts++
+	}
+	const chatter = 200_000 // ssh, plans, reports and the source of a reader
+	limit := func(payload int) int { return attempts * (payload*13/10 + chatter) }
+
+	toSend := j.inputBytes
+	switch {
+	case j.in.Route == kinds.Decoded:
+		toSend = kindSamples
+	case j.place != onHead && !j.detoured:
+		toSend = 0
+	case j.in.Route == kinds.Copies || j.flattens():
+		toSend *= len(kindHosts) - 1
+	}
+	toReceive := outputBytes
+	manyFiles := j.in.Many || j.out.Loose || j.format().Folder
+	switch {
+	case manyFiles && j.place != onHead && !j.detoured:
+		toReceive = 0
+	case j.out.Joined:
+		toReceive = max(kindSamples, outputBytes)
+	}
+
+	sent, received := j.headTraffic()
+	sent, received = sent-j.sentBefore, received-j.receivedBefore
+	j.T.Logf("TRAFFIC in %d sent %d out %d received %d store %v", j.inputBytes/1000, sent/1000, outputBytes/1000, received/1000, j.Report().Launcher.Stores)
+	if sent > limit(toSend) {
+		j.T.Errorf("the head has sent %d bytes, want at most %d", sent, limit(toSend))
+	}
+	if received > limit(toReceive) {
+		j.T.Errorf("the head has received %d bytes, want at most %d", received, limit(toReceive))
+	}
+
+	r := j.Report()
+	asked := r.Launcher.Stores
+	if r.Head != nil {
+		asked = asked.Plus(r.Head.Stores)
+	}
+	if int(asked.BytesRead) > limit(j.inputBytes) || int(asked.BytesWritten) > limit(outputBytes) {
+		j.T.Errorf("the head's use of S3 is %+v, for %d bytes of input and %d of output", asked, j.inputBytes, outputBytes)
+	}
+}
+
+// headTraffic returns the bytes that the head has exchanged with other hosts so far.
+func (j *kindJob) headTraffic() (sent, received int) {
+	_, counts, _ := strings.Cut(j.Run("h1", "cat", "/proc/net/dev"), "eth0:")
+	fields := strings.Fields(counts)
+	_, err := fmt.Sscan(fields[8]+" "+fields[0], &sent, &received)
+	j.check(err)
+	return sent, received
+}

@@ -42,7 +42,7 @@ SEEDS = HALORUN_TEST_SEED=$(or $(SEED),1) RAPID_SEED=$(or $(SEED),1)
 TEST = HALORUN_TEST_PROGRAM='$(abspath $(BIN))' $(GO) run ./internal/testutil/testrun
 
 # Compiling tests takes as long as running them, so 'make test' leaves some packages to 'make check'.
-QUICK := ./hostfiles ./comm ./cmd/halorun ./cmd/halorun-codec ./cmd/internal/server/store \
+QUICK := ./hostfiles ./comm ./cmd/halorun ./cmd/halorun-codec ./cmd/internal/server/store ./cmd/tests/kinds \
 	$(addprefix ./launcher/,. job jobs observe roster sent transport) \
 	$(addprefix ./ranks/,. checkpoint/... folder plan) \
 	$(addprefix ./kernels/,. dtype formula stats) \

@@ -117,7 +117,7 @@ sample-neon:
 
 MINUTES ?= 60
 explore: build ## spend some MINUTES on fuzzing, new seeds and the race detector; ONLY chooses tests
-	@HALORUN_TEST_PROGRAM='$(abspath $(BIN))' $(GO) run ./internal/testutil/explore -minutes '$(MINUTES)' -only '$(subst ','\'',$(value ONLY))'
+	@HALORUN_TEST_PROGRAM='$(abspath $(BIN))' .ci/tools services $(GO) run ./internal/testutil/explore -minutes '$(MINUTES)' -only '$(subst ','\'',$(value ONLY))'
 
 # Processes on other hosts and programs of other builds cannot write their counts, so their tests are left out.
 COVER    := bin/cover

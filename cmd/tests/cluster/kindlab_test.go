@@ -136,7 +136,9 @@ func (j *kindJob) movedTo(t *testing.T, place string) *kindJob {
 		moved.root = "/tmp/job"
 	}
 	moved.makeFolders()
-	moved.check(os.RemoveAll(j.Path("h1", "/root/.local/state/halorun"))) // what a failed case has left
+	for _, host := range kindHosts {
+		moved.check(os.RemoveAll(j.Path(host, "/root/.local/state/halorun"))) // what a failed case has left
+	}
 
 	if place == inS3 {
 		moved.useS3()

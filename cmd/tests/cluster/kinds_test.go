@@ -131,23 +131,27 @@ func (j *kindJob) killRank(tile int) bool {
 	return j.Report().Restarts > 0
 }
 
-// breakMount gives h3 a mount that fails after some reads and writes. It has the job's files. If these
-// are in S3, it has the checkpoints and the scratch files.
+// breakMount gives h3 a mount that fails after some reads and writes, or with 0 at any look-up. It
+// has the checkpoints and the scratch files, and the job's files unless these are in S3.
 func (j *kindJob) breakMount(spared int) bool {
 	dir := j.root
 	var flags []string
 	if j.place == inS3 {
 		dir = j.Shared("job")
-		flags = []string{"--checkpoint", "all", "--checkpoint-dir", dir, "--scratch-dir", dir}
 		if j.in.Many {
-			flags = append(flags, "--split-pixels", "1") // only shared images have checkpoints on hosts
+			flags = []string{"--split-pixels", "1"} // only shared images have checkpoints on hosts
 		}
 	}
+	flags = append(flags, "--checkpoint", "all", "--checkpoint-dir", dir, "--scratch-dir", dir)
+	j.Run("h2", "mkdir", "-p", dir)
 	j.Run("h3", "mkdir", "-p", dir)
 	m := newMountOf(j.Lab, "h3", dir, j.Path("h1", dir))
 	defer m.unmount()
 	m.spared.Store(int32(spared))
 	m.state.Store(fails)
+	if spared == 0 {
+		m.state.Store(dead)
+	}
 	j.detoured = j.place == shared || j.in.Many
 
 	j.finish(flags...)
@@ -156,11 +160,11 @@ func (j *kindJob) breakMount(spared int) bool {
 
 // killAndResume kills the launcher while a rank stands still in the middle of its work.
 func (j *kindJob) killAndResume(tile int) bool {
-	step := "checkpoint"
-	if j.in.Many || tile == 0 {
-		step = "compute"
+	line := j.line("--checkpoint", "all", "--inject", fmt.Sprint("stop:at=checkpoint,tile=", tile))
+	if !j.in.Many {
+		tile *= 4 // this stops the ranks of jobs in which only the head has checkpoints
 	}
-	line := j.line("--checkpoint", "all", "--inject", fmt.Sprintf("stop:at=%s,tile=%d", step, tile))
+	line = append(line, "--inject", fmt.Sprint("stop:at=compute,tile=", tile))
 	done := make(chan harness.Ended, 1)
 	go func() { done <- j.HalorunWith(j.env, "h1", line...) }()
 

@@ -21,6 +21,7 @@ const (
 	works int32 = iota
 	fails
 	hangs
+	dead // even look-ups fail
 )
 
 // mount is a host's view of a shared folder, as through a file server with latency.
@@ -72,6 +73,9 @@ func newMountOf(l *harness.Lab, host, dir, source string) *mount {
 
 func (m *mount) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
 	m.looks.Add(1)
+	if m.state.Load() == dead && !m.answers() {
+		return fuse.EIO
+	}
 	time.Sleep(3 * time.Millisecond) // the round trip
 	return m.RawFileSystem.Lookup(cancel, in, name, out)
 }

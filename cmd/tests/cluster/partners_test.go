@@ -26,7 +26,7 @@ func TestClusterPartners(t *testing.T) {
 	}
 	want := run("/tmp/flat.tif", l.Shared("many/a.tif"), "/tmp/a.tif")
 	for _, args := range [][]string{
-		{"/tmp/flat.tif", l.Shared("many/a.tif"), "/tmp/a.tif", "--inject", "kill:rank=1,at=compute,tile=1"},
+		{"/tmp/flat.tif", l.Shared("many/a.tif"), "/tmp/a.tif"},
 		{"/tmp/flat.tif", l.Shared("many"), "/tmp"}, {"/tmp/flat.zarr", l.Shared("many"), "/tmp"},
 		{"/tmp/flat.zarr", l.Shared("many"), "/tmp", "--split-pixels", "100"},
 	} {

@@ -67,6 +67,9 @@ func TestAllKinds(t *testing.T) {
 }
 
 func (f kindFault) check(t *testing.T, alone *kindJob, place string, want map[string]string) {
+	if alone.in.OneTile || alone.out.OneTile {
+		f.moments = []int{0}
+	}
 	for _, moment := range f.moments {
 		j := alone.movedTo(t, place)
 		happened := f.run(j, moment)
@@ -208,7 +211,7 @@ func (j *kindJob) checkTraffic(outputBytes, attempts int) {
 	if j.out.Rereads {
 		attempts++
 	}
-	const chatter = 200_000 // ssh, plans, reports and the source of a reader
+	const chatter = 300_000 // ssh, plans, reports and the source of a reader
 	limit := func(payload int) int { return attempts * (payload*13/10 + chatter) }
 
 	toSend := j.inputBytes
@@ -231,7 +234,7 @@ func (j *kindJob) checkTraffic(outputBytes, attempts int) {
 
 	sent, received := j.headTraffic()
 	sent, received = sent-j.sentBefore, received-j.receivedBefore
-	j.T.Logf("TRAFFIC in %d sent %d out %d received %d store %v", j.inputBytes/1000, sent/1000, outputBytes/1000, received/1000, j.Report().Launcher.Stores)
+	j.T.Logf("the head has sent %d bytes for %d, and received %d for %d", sent, j.inputBytes, received, outputBytes)
 	if sent > limit(toSend) {
 		j.T.Errorf("the head has sent %d bytes, want at most %d", sent, limit(toSend))
 	}

@@ -21,6 +21,7 @@ type Input struct {
 	Op      string
 	Flatten string // the flags that make one plane of it, for an output that holds no more
 	Many    bool   // it is many images
+	OneTile bool   // a fault can only come at the beginning; saying so saves a run
 	Route   Route
 	Needs   string // for testsample.Need
 	Python  string // the variable that names its interpreter; "": Debian's
@@ -35,6 +36,7 @@ type Output struct {
 	Loose   bool // OUTPUT is a folder, also for one image
 	Joined  bool // the head gets the samples, and encodes them
 	Rereads bool // Ops read the input twice
+	OneTile bool // as in Input
 }
 
 // Inputs has the formats, then the readers, and then the ways to combine files.
@@ -59,7 +61,7 @@ var Inputs = []Input{
 	{Name: "nii.gz", Make: "write a.nii.gz", Args: "IN/a.nii.gz"},
 	{Name: "raw", Make: "write a.raw", Args: "--geometry 256x1024x3 IN/a.raw"},
 
-	{Name: "bioio", Make: "draw czi", Args: "--reader bioio IN/a.czi", Route: Copies, Python: "HALORUN_TEST_BIOIO_PYTHON"},
+	{Name: "bioio", Make: "draw czi", Args: "--reader bioio IN/a.czi", OneTile: true, Route: Copies, Python: "HALORUN_TEST_BIOIO_PYTHON"},
 	{Name: "dicom", Make: "draw series", Args: "--reader dicom IN/", Flatten: "--project max", Needs: "python:pydicom"},
 	{Name: "gdal", Make: `gdal_translate -of ENVI "$PPM" a.img`, Args: "--reader gdal IN/a.img", Route: Copies, Needs: "python:osgeo"},
 	{Name: "openslide", Make: "write a.tif --block 64 --compression deflate", Args: "--reader openslide IN/a.tif", Route: Copies, Needs: "python:openslide"},
@@ -70,7 +72,7 @@ var Inputs = []Input{
 	{Name: "stack", Make: "for b in 1 2 3; do write $b.tif --block 64 --bands $b; done", Args: "--stack z IN/", Flatten: "--project max"},
 	{Name: "folder", Make: "for y in 0 1 2 3 4 5 6 7; do write $y.png crop:y=${y}00,width=256,height=128; done", Args: "IN/", Many: true},
 	{
-		Name: "partners", Make: "write a.tif --block 64 --bands 1 && write b.tif --block 64 --bands 2 && write c.zarr --block 64 --bands 3",
+		Name: "partners", Make: "write a.tif --block 64 --bands 1 && write b.tif --block 64 --bands 2 && write c.zarr --format ome-zarr-0.4 --block 128 --bands 3",
 		Args: "--with p=IN/b.tif --with q=IN/c.zarr IN/a.tif", Op: "calc:expr=(b1+p+q)/3 cast:type=uint8",
 	},
 }
@@ -87,14 +89,14 @@ var Outputs = []Output{
 	{Name: "ome-zarr", Flags: "--block 64"},
 	{Name: "ome-zarr-0.4", Flags: "--block 128"},
 	{Name: "dzi", Flags: "--block 128"},
-	{Name: "webp", Joined: true},
+	{Name: "webp", Joined: true, OneTile: true},
 	{Name: "bmp"},
-	{Name: "gif", Joined: true},
+	{Name: "gif", Joined: true, OneTile: true},
 	{Name: "ppm"},
 	{Name: "pgm"},
 	{Name: "pnm"},
 	{Name: "pam"},
-	{Name: "pfm", Ops: "cast:type=float32"},
+	{Name: "pfm", Ops: "cast:type=float32", OneTile: true},
 	{Name: "npy"},
 	{Name: "nii"},
 	{Name: "nii.gz"},

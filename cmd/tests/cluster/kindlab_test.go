@@ -155,7 +155,9 @@ func (j *kindJob) useS3() {
 	testsample.Need(j.T, "minio")
 	j.store = cloudtest.S3(j.T)
 	j.root = j.store.Folder
-	j.env = slices.Concat(j.env, j.store.Env())
+	// Hosts have no variables to override, and GDAL takes an empty AWS_NO_SIGN_REQUEST for yes.
+	keys := slices.DeleteFunc(j.store.Env(), func(variable string) bool { return strings.HasSuffix(variable, "=") })
+	j.env = slices.Concat(j.env, keys)
 	address := strings.TrimPrefix(j.store.Endpoint, "http://")
 	j.cluster.forwarding.Do(func() {
 		for _, host := range kindHosts {
@@ -171,7 +173,7 @@ func (j *kindJob) useS3() {
 			"CPL_AWS_AUTODETECT_EC2=NO", "CPL_AWS_EC2_API_ROOT_URL=" + j.store.Endpoint, "CPL_MACHINE_IS_GCE=NO",
 		}
 		j.env = append(j.env, own...)
-		for _, variable := range append(own, j.store.Env()...) {
+		for _, variable := range append(own, keys...) {
 			name, _, _ := strings.Cut(variable, "=")
 			j.flags = append(j.flags, "-x", name)
 		}

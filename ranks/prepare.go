@@ -257,6 +257,7 @@ func (j Job) forSink(p *recipe.Image) sink.Config {
 		Output: p.Output, File: j.Output.draft(), Stage: last, Threads: j.threads(), Fsync: j.Fsync,
 		Reserve: j.Caller.Workers != nil, FromCode: p.Stages[last].Grid() != nil, SequentialInput: !p.Direct,
 	}
+	c.RunsCode = p.RunsCode()
 	c.Occupied, c.Blank = p.Stages[last].Occupies()
 	return c
 }

@@ -54,7 +54,12 @@ func (w *chunkWriter) Finish() error {
 	if !w.out.Reorders() {
 		return w.writeFile(w.to)
 	}
-	collect := func(to io.WriterAt) error { return w.writeFile(io.NewOffsetWriter(to, 0)) }
+	return w.reorder(w.writeFile)
+}
+
+// reorder passes the pieces that write gives through Output.Reorder.
+func (w *chunkWriter) reorder(write func(io.Writer) error) error {
+	collect := func(to io.WriterAt) error { return write(io.NewOffsetWriter(to, 0)) }
 	return w.out.Reorder(w.to.Context, collect, func(b []byte) error {
 		_, err := w.to.Write(b)
 		return err

@@ -18,6 +18,7 @@ type OutputStack struct {
 	Name  string // of OUTPUT, for notices; may be ""
 	Strip metadata.Strip
 	Given metadata.Calibration // by the user, which Strip leaves
+	Turns bool                 // a chain along z computes some rows of many planes at a time
 
 	// Only the process that completes OUTPUT has the rest.
 	// Input is the stack of whose planes these are the results.
@@ -29,7 +30,9 @@ type OutputStack struct {
 // Planes describes an Output that is written InChunks, with all its planes. Check must have accepted it.
 func (o Output) Planes() *cascade.Planes {
 	if o.Stack == nil {
-		return cascade.One(o.Chunks())
+		plane := cascade.One(o.Chunks())
+		plane.Segments = o.Segments()
+		return plane
 	}
 	planes, err := o.stackPlanes()
 	if err != nil {

@@ -5,7 +5,10 @@ import (
 	"context"
 	"io"
 	"math"
+	"os"
 	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/npy"
@@ -13,16 +16,17 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/scratch"
+	"halorun/internal/storage"
 	"halorun/internal/worker"
 	"halorun/kernels/dtype"
 )
 
-// The pieces of a video are the plain rows of its frames. So checkpoints keep them like those of any stack, and
-// Join passes them to an encoder.
+// A video is a row of segments, which ranks encode apart, and which the head joins with the sound. Frames
+// that wait for the rest of their segment are kept as plain rows.
 var _, _ = register(videoFormat("mp4", "MP4", 900)), register(videoFormat("mkv", "Matroska", 901))
 
 func videoFormat(name, title string, order int) Format {
-	kind := OutputKind{pieces: func(o Output) (pyramid.Container, error) { return frameRows(o), nil }, Join: encodeVideo}
+	kind := OutputKind{pieces: func(o Output) (pyramid.Container, error) { return frameRows(o), nil }, Join: joinVideo}
 	return Format{Name: name, Title: title, Extensions: []string{name}, order: order, kind: kind, Writes: Encoding{
 		Code:  Code{Codec: "ffmpeg", Doc: "H.264 video with the times and the sound of INPUT, through PyAV or ffmpeg"},
 		Types: unsignedTypes, Quality: true, MaxSide: 16384, Stacks: true, Video: true, usualQuality: photoWebP,
@@ -56,9 +60,32 @@ func videoStack(o Output, planes *cascade.Planes) error {
 				"reduce z with option project=max, and choose channels with option bands")
 		}
 	}
-	planes.File = frameRows(o)
+	planes.File, planes.Segments = frameRows(o), o.Segments()
 	return nil
 }
+
+// Segments returns cascade.Planes.Segments. They depend only on the number of frames, and checkpoints rely on them.
+func (o Output) Segments() (bounds []int) {
+	const usualFrames, usualRanks = 250, 8 // x264 has a key frame after so many anyway
+	if !o.writes().Video {
+		return nil
+	}
+	frames := 1
+	if o.Stack != nil {
+		frames = o.Stack.Count
+	}
+	count := (frames + usualFrames - 1) / usualFrames
+	if count > usualRanks { // so that 2, 4 and 8 ranks get equal shares
+		count -= count % usualRanks
+	}
+	for i := range count + 1 {
+		bounds = append(bounds, i*frames/count)
+	}
+	return bounds
+}
+
+// InTurns reports whether the planes of a stack are not computed one after the other.
+func (o Output) InTurns() bool { return o.Stack != nil && o.Stack.Turns }
 
 // carryVideo sets OnInput, and returns m without what the encoder takes from a video.
 func (o *Output) carryVideo(in Info, m metadata.Metadata, p metadata.Placement) metadata.Metadata {
@@ -81,7 +108,7 @@ func (o *Output) carryVideo(in Info, m metadata.Metadata, p metadata.Placement) 
 func (o Output) video() (v worker.Video, notices notice.List) {
 	const rate = 25                     // frames a second
 	const shortest, longest = 0.001, 60 // seconds between the frames of a stack
-	v = worker.Video{Python: o.Python, Format: o.Format, Width: o.Width, Height: o.Height, Grey: o.Channels == 1, Deep: o.Type == dtype.Uint16}
+	v = worker.Video{Format: o.Format, Width: o.Width, Height: o.Height, Grey: o.Channels == 1, Deep: o.Type == dtype.Uint16}
 	v.Quality = o.Quality
 	if o.Quality == KeepQuality {
 		v.Quality = photoWebP
@@ -126,29 +153,63 @@ func (o Output) video() (v worker.Video, notices notice.List) {
 
 // CheckEncoder returns an error if the result is a video that this host cannot encode. The notices say what
 // becomes of the other streams of INPUT.
-func (o Output) CheckEncoder(ctx context.Context) (notice.List, error) {
+func (o Output) CheckEncoder(ctx context.Context, input storage.File) (notice.List, error) {
 	if !o.writes().Video {
 		return nil, nil
 	}
-	v, _ := o.video()
-	notices, err := v.Check(ctx)
+	notices, err := o.join(ctx, input, nil, nil)
 	return notice.Quoted(notices...), err
 }
 
-// encodeVideo implements OutputKind.Join. The encoder needs a file in which it can seek.
-func encodeVideo(ctx context.Context, o Output, file *scratch.File, collect func(io.WriterAt) error, write func([]byte) error) error {
+// join calls worker.Encoder.Join. input is the root file of INPUT, or zero.
+func (o Output) join(ctx context.Context, input storage.File, segments io.Reader, file *os.File) ([]string, error) {
+	e, err := worker.FindEncoder(ctx, o.Python)
+	if err != nil {
+		return nil, err
+	}
 	v, _ := o.video()
-	if err := v.Encode(ctx, file.Descriptor(), collect); err != nil {
+	var source *io.SectionReader
+	if v.Source != "" && !storage.IsWeb(v.Source) {
+		if info, _ := input.Stat(); info.Name == v.Source && !info.IsOnDisk() { // it has been read before
+			source = io.NewSectionReader(input, 0, info.Size)
+		}
+	}
+	return e.Join(ctx, v, source, segments, file)
+}
+
+// joinVideo implements OutputKind.Join. FFmpeg needs a file in which it can seek.
+func joinVideo(ctx context.Context, o Output, file *scratch.File, collect func(io.WriterAt) error, write func([]byte) error) error {
+	var input storage.File
+	if o.Stack != nil && o.Stack.Input != nil {
+		input = o.Stack.Input.file.in
+	}
+	segments, to := io.Pipe()
+	var joiner errgroup.Group
+	joiner.Go(func() error {
+		_, err := o.join(ctx, input, segments, file.Descriptor())
+		segments.CloseWithError(err)
+		return err
+	})
+	err := collect(inSequence{to})
+	to.CloseWithError(err)
+	if err := cmp.Or(err, joiner.Wait()); err != nil {
 		return err
 	}
+
 	buffer := make([]byte, storedBytes)
-	for {
-		n, err := file.Descriptor().Read(buffer)
+	for at := int64(0); ; at += storedBytes {
+		n, err := file.Descriptor().ReadAt(buffer, at)
 		if err == io.EOF {
-			return nil
+			return write(buffer[:n])
 		}
 		if err = cmp.Or(err, write(buffer[:n])); err != nil {
 			return err
 		}
+		file.Discard(at, storedBytes)
 	}
 }
+
+// inSequence takes bytes that come in their order.
+type inSequence struct{ io.Writer }
+
+func (w inSequence) WriteAt(b []byte, _ int64) (int, error) { return w.Write(b) }

@@ -167,7 +167,7 @@ func (q Request) describeStack(info raster.Info, _ raster.Reading) (*Image, erro
 	for _, f := range s.Forms {
 		out.Forms, notices, p.Untried = append(out.Forms, f.Output), append(notices, f.Input.Notices...), p.Untried || f.Untried
 	}
-	p.Output.Stack = out
+	p.Output.Stack, out.Turns = out, s.Volumes != nil
 	if err := cmp.Or(p.Output.Check(), q.checkVoxels(&p, chain)); err != nil {
 		return nil, err
 	}
@@ -292,19 +292,29 @@ func (s *Stack) order() {
 		s.orderSlabs(layers)
 		return
 	}
+	if s.Out.Segments != nil && !slices.IsSorted(layers) {
+		layers = nil
+	}
 	first, t := forms[s.Forms[0]], s.framesAxis()
 	s.Order = regions.New(s.Input.Count, layers, func(plane int) regions.Form {
 		f := first
 		if s.form != nil {
 			f = forms[s.Plane(plane)]
 		}
-		if t != nil { // runs consist of whole frames, and begin at key frames
+		// Runs consist of whole frames, and begin at the key frames of OUTPUT, or else of INPUT.
+		if s.Out.Segments != nil {
+			f.Step, f.Joins = f.Height, plane > s.Out.SegmentAt(plane).Lo
+		} else if t != nil {
 			_, isKey := slices.BinarySearch(t.Video.Keys, t.Values[plane])
 			f.Step, f.Joins = f.Height, !isKey
 		}
 		return f
 	})
+	s.Order.Divisible = s.hasFrames() && s.Forms[0].RunsCode()
 }
+
+// hasFrames reports whether INPUT or OUTPUT is a video.
+func (s *Stack) hasFrames() bool { return s.framesAxis() != nil || s.Out.Segments != nil }
 
 // framesAxis returns nil unless the planes of INPUT are the frames of a video.
 func (s *Stack) framesAxis() *metadata.Coordinates {
@@ -318,10 +328,14 @@ func (s *Stack) framesAxis() *metadata.Coordinates {
 // RowsTogether returns about how many rows of the result are decoded together: a turn, or the frames from one key frame
 // to the next.
 func (s *Stack) RowsTogether() int {
-	if s.framesAxis() != nil {
-		return s.Order.Len() / len(s.Order.Units(rowset.Set{{Hi: s.Order.Len()}}))
+	if !s.hasFrames() {
+		return s.Order.Turn()
 	}
-	return s.Order.Turn()
+	rows := s.Order.Len() / len(s.Order.Units(rowset.Set{{Hi: s.Order.Len()}}))
+	if s.Order.Divisible { // most of their time is that of the code, which is not repeated
+		return max(s.Order.Turn(), rows/8)
+	}
+	return rows
 }
 
 // regionForm returns the form of a plane's regions, for chunks of OUTPUT of the given height.

@@ -47,6 +47,9 @@ type Form struct {
 
 // Order numbers the rows of all planes. It does not change.
 type Order struct {
+	// Divisible says that Form.Joins only saves some decoding or waiting, which is not worth idle threads.
+	Divisible bool
+
 	form   func(plane int) Form
 	planes []int // layer by layer
 	firsts []int // by layer: its first index in planes. The last is their number.
@@ -170,6 +173,21 @@ type Unit struct {
 	Bytes int64 // of its result
 	// Opens says that it shares no chunk of INPUT with the unit before it, halos aside.
 	Opens bool
+}
+
+// UnitsFor is Units for so many threads.
+func (o *Order) UnitsFor(numbers rowset.Set, threads int) []Unit {
+	all := o.Units(numbers)
+	if !o.Divisible || 4*len(all) > 3*threads {
+		return all
+	}
+	divided := *o
+	divided.form = func(plane int) Form {
+		f := o.form(plane)
+		f.Joins = false
+		return f
+	}
+	return divided.Units(numbers)
 }
 
 // Units cuts a set of numbers wherever a run may begin.

@@ -52,6 +52,9 @@ type Version struct {
 	Tag string `json:",omitempty"`
 }
 
+// IsOnDisk reports whether the object is a file that this host has opened itself.
+func (v Version) IsOnDisk() bool { return v.Device != 0 || v.Inode != 0 }
+
 // Options are those of a new Target.
 type Options struct {
 	Size    int64  // of the complete object, whose space is then reserved; 0 if it is unknown

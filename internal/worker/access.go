@@ -83,7 +83,7 @@ func (r *Reader) isHere(name string) bool {
 	others, _ := storage.FilesOf(r.root.Object, name)
 	for _, name := range slices.DeleteFunc(append(others, r.info.Name), storage.IsAddress) {
 		info, err := r.describe(r.root.Context, name)
-		if err != nil || (info.Device == 0 && info.Inode == 0) {
+		if err != nil || !info.IsOnDisk() {
 			return false
 		}
 	}

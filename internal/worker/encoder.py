@@ -1,6 +1,8 @@
-"""Encodes the raw frames on stdin, which come as IVF, into descriptor 3. video.go has the arguments.
+"""Encodes the segments of videos, and joins them with the sound. encoder.go is the other side.
 
-With an empty stdin it only checks that it could, and prints notices.
+Each order is a line of JSON (videoOrder in video.go). Raw frames follow one with Stamps, and the
+answer is their segment, as NUT. While it joins, this script asks for the bytes that it needs.
+Each other message begins with its length.
 """
 
 from __future__ import annotations
@@ -16,7 +18,6 @@ import itertools
 import json
 import logging
 import os
-import struct
 from collections.abc import Iterator
 from fractions import Fraction
 from typing import Any
@@ -34,7 +35,8 @@ except (ImportError, ValueError):
     sys.exit(LACKS_PYAV)
 
 TICK = Fraction(1, 360000)
-USUAL_RATE = 25
+DELAY = 2  # frames by which decoding is ahead, for x264's pyramid of B-frames
+LEAD = 1 << 40  # is added to the time stamps in a segment, since NUT has no negative ones
 MOMENT = 1e-4  # seconds; more than rounding, and less than a frame
 SLIP = 0.1  # seconds; more than the jitter of time stamps
 LENIENT = {"metadata_errors": "replace"} if hasattr(av.container.Container, "metadata_errors") else {}  # as later versions are
@@ -56,6 +58,89 @@ MATRICES = {
 TRANSFERS = {"bt470m": "gamma22", "bt470bg": "gamma28"}  # the encoder has other names for these
 
 
+STDIN = open(0, "rb", buffering=1 << 16)  # noqa: SIM115
+UNFINISHED = []  # PyAV 10 may crash when it frees an output that has no packets
+
+
+def send(message: bytes) -> None:
+    sys.stdout.buffer.write(len(message).to_bytes(8, "little") + message)
+    sys.stdout.buffer.flush()
+
+
+def fetch(size: int, at: int = -1) -> bytes:
+    """Returns bytes of the source, or else the next ones of the segments."""
+    send(json.dumps({"At": at, "Bytes": size}).encode())
+    return STDIN.read(int.from_bytes(STDIN.read(8), "little"))
+
+
+class Source:
+    """The source, if this host lacks its file."""
+
+    def __init__(self, name: str, size: int) -> None:
+        self.name, self.size, self.at = name, size, 0
+
+    def read(self, size: int) -> bytes:
+        data = fetch(size, self.at)
+        self.at += len(data)
+        return data
+
+    def seek(self, offset: int, whence: int) -> int:
+        self.at = max(0, offset + (0, self.at, self.size)[whence])
+        return self.at
+
+    def tell(self) -> int:
+        return self.at
+
+
+def add_pictures(output: Any, video: dict[str, Any]) -> tuple[Any, str]:
+    """Returns a new stream for the frames, and the name of its matrix for the filter scale."""
+    stream = output.add_stream("libx264", rate=Fraction(video["Step"]).limit_denominator(60000) ** -1)
+    encoder = stream.codec_context
+    encoder.width, encoder.height, encoder.pix_fmt = video["Width"], video["Height"], video["Pixels"]
+    encoder.time_base = stream.time_base = TICK
+    encoder.thread_count, encoder.thread_type, encoder.bit_rate = 1, "FRAME", 0
+    options = {"crf": video["CRF"], "x264-params": video["Parameters"], "colorspace": video["Matrix"], "color_range": "tv"}
+    decoded_by, primaries, transfer = video["Colours"]
+    if primaries:
+        options.update(color_primaries=primaries, color_trc=TRANSFERS.get(transfer, transfer))
+    if decoded_by in MATRICES:
+        options["colorspace"] = decoded_by
+    if video["Aspect"]:
+        encoder.sample_aspect_ratio = Fraction(video["Aspect"]).limit_denominator(200)
+    encoder.options = dict(options)
+    return stream, MATRICES[options["colorspace"]]
+
+
+def read_frame(frame: Any) -> None:
+    plane, row = frame.planes[0], frame.width * frame.format.bits_per_pixel // 8
+    memory = memoryview(plane)
+    for part in [memory] if plane.line_size == row else (memory[y * plane.line_size :][:row] for y in range(frame.height)):
+        if STDIN.readinto(part) < len(part):
+            raise EOFError("a frame is incomplete")
+
+
+def encode_segment(video: dict[str, Any]) -> bytes:
+    segment = io.BytesIO()
+    output = av.open(segment, "w", format="nut")
+    stream, matrix = add_pictures(output, video)
+
+    frame, graph = av.VideoFrame(video["Width"], video["Height"], video["Raw"]), av.filter.Graph()
+    nodes = [graph.add("buffer", f"video_size={frame.width}x{frame.height}:pix_fmt={video['Raw']}:time_base={TICK}")]
+    for name, arguments in [("scale", f"{video['Scale']}{matrix}:threads=1"), ("format", video["Pixels"]), ("buffersink", None)]:
+        nodes.append(graph.add(name, arguments))
+        nodes[-2].link_to(nodes[-1])
+    graph.configure()
+
+    for stamp in video["Stamps"]:
+        read_frame(frame)
+        frame.pts, frame.time_base = stamp + LEAD, TICK
+        graph.push(frame)
+        output.mux(stream.encode(graph.pull()))
+    output.mux(stream.encode(None))
+    output.close()
+    return segment.getvalue()
+
+
 def silence(samples: int, layout: str, rate: int) -> Iterator[Any]:
     for left in range(samples, 0, -rate):
         frame = av.AudioFrame("flt", layout, min(left, rate))
@@ -73,7 +158,7 @@ def resampled(packet: Any, resampler: Any) -> Iterator[Any]:
 class Writer:
     def __init__(self, video: dict[str, Any], target: Any) -> None:
         self.video, self.is_mp4 = video, video["Format"] == "mp4"
-        self.first, self.last = video["Times"]
+        self.first, self.last = video["First"], video["Last"]
         self.origin, self.end = self.first, float("inf")  # of the result, on the clock of the source
         self.offsets = [0.0]  # seconds to add to the source's time stamps, at first and after each restart
         self.notices: list[str] = []
@@ -81,27 +166,12 @@ class Writer:
         if self.is_mp4 and isinstance(target, str):
             options.update(movflags="+faststart", movie_timescale=str(1 / TICK))
         self.output = av.open(target, "w", format="mp4" if self.is_mp4 else "matroska", container_options=options)
-        self.source = av.open(video["Source"], **LENIENT) if video["Source"] else None
+        self.pictures, _ = add_pictures(self.output, video)
+        self.source = self.open_source() if video["Source"] else None
 
-    def add_pictures(self, count: int, pixels: str, matrix: str, crf: str) -> None:
-        step = (self.last - self.first) / (count - 1) if count > 1 else 1 / USUAL_RATE
-        self.pictures = self.output.add_stream("libx264", rate=Fraction(step).limit_denominator(60000) ** -1)
-        encoder = self.pictures.codec_context
-        encoder.width, encoder.height, encoder.pix_fmt = self.video["Width"], self.video["Height"], pixels
-        encoder.time_base = self.pictures.time_base = TICK
-        encoder.thread_count, encoder.thread_type = 0, "FRAME"
-        encoder.gop_size, encoder.bit_rate = 250, 0
-        options = {"crf": crf, "colorspace": matrix, "color_range": "tv"}
-        if self.source:
-            self.find_range()
-            decoded_by, primaries, transfer = self.video["Colours"]
-            options.update(color_primaries=primaries, color_trc=TRANSFERS.get(transfer, transfer))
-            if decoded_by in MATRICES:
-                options["colorspace"] = decoded_by
-        if self.video["Aspect"]:
-            encoder.sample_aspect_ratio = Fraction(self.video["Aspect"]).limit_denominator(200)
-        self.matrix = MATRICES[options["colorspace"]]
-        encoder.options = options
+    def open_source(self) -> Any:
+        name, size = self.video["Source"], self.video["SourceBytes"]
+        return av.open(Source(name, size) if size else name, **LENIENT)
 
     def demux(self, source: Any, stream: Any) -> Iterator[Any]:
         """Yields the packets of a stream, with time stamps that go on where those of joined files restart.
@@ -164,7 +234,7 @@ class Writer:
 
     def packets(self, index: int) -> Iterator[Any]:
         """Yields the packets of a sound track that lie beside the frames, on the clock of the result."""
-        with av.open(self.video["Source"], **LENIENT) as source:
+        with self.open_source() as source:
             stream, latest = source.streams.audio[index], None
             shift = round(self.origin / stream.time_base)
             for packet in self.demux(source, stream):
@@ -206,50 +276,48 @@ class Writer:
 
         return (packet for frame in frames() for packet in track.encode(frame) if self.is_mp4 or packet.pts >= 0)
 
-    def encode(self, stdin: Any, count: int, raw: str, scale: str) -> Iterator[Any]:
-        """Yields the packets of the frames."""
-        width, height, graph = self.video["Width"], self.video["Height"], av.filter.Graph()
-        nodes = [graph.add("buffer", f"video_size={width}x{height}:pix_fmt={raw}:time_base={TICK}")]
-        for name, arguments in [("scale", scale + self.matrix), ("format", self.pictures.codec_context.pix_fmt), ("buffersink", None)]:
-            nodes.append(graph.add(name, arguments))
-            nodes[-2].link_to(nodes[-1])
-        graph.configure()
+    def frames(self) -> Iterator[Any]:
+        """Yields the packets of all segments. Each is decoded at the time of an earlier frame, also across segments."""
+        shift, step = round((self.first - self.origin) / TICK), round(self.video["Step"] / TICK)
+        times = [shift - n * step for n in range(DELAY, 0, -1)]
+        while size := int.from_bytes(fetch(8), "little"):
+            unparsed = {"fflags": "+nofillin+noparse", "probesize": "32", "codec_whitelist": "none"}
+            with av.open(io.BytesIO(fetch(size)), format="nut", container_options=unparsed) as segment:
+                if segment.streams[0].codec_context.extradata != self.pictures.codec_context.extradata:
+                    raise ValueError("a segment comes from another encoder; start the job again")
+                packets = [packet for packet in segment.demux() if packet.size]
+                for packet in packets:
+                    packet.pts += shift - LEAD
+                times = times[-DELAY:] + sorted(packet.pts for packet in packets)
+                for packet, time in zip(packets, times):
+                    packet.dts, packet.stream = time, self.pictures
+                    yield packet
 
-        shift = round((self.first - self.origin) / TICK)
-        for _ in range(count):
-            size, stamp = struct.unpack("<Iq", stdin.read(12))
-            frame = av.VideoFrame(width, height, raw)
-            plane, row = frame.planes[0], size // height
-            memory = memoryview(plane)
-            for y in range(height):
-                if stdin.readinto(memory[y * plane.line_size :][:row]) < row:
-                    raise EOFError("a frame is incomplete")
-            frame.pts, frame.time_base = stamp + shift, TICK
-            graph.push(frame)
-            yield from self.pictures.encode(graph.pull())
-        yield from self.pictures.encode(None)
+
+def join(video: dict[str, Any]) -> bytes:
+    writer = Writer(video, video["Target"] or io.BytesIO())
+    tracks = writer.add_sound()
+    writer.output.start_encoding()
+    if video["Target"]:
+        if tracks:
+            writer.find_range()
+        for packet in heapq.merge(writer.frames(), *tracks, key=lambda p: p.dts * float(p.time_base)):
+            writer.output.mux(packet)
+        writer.output.close()
+    else:
+        UNFINISHED.append(writer)
+    return json.dumps({"Notices": writer.notices}).encode()
 
 
 def main() -> None:
-    text, raw, pixels, matrix, crf, scale = sys.argv[1:7]
     logging.disable()
-    stdin = open(0, "rb", buffering=1 << 18)  # noqa: SIM115
-    header = stdin.read(32)
-    count = int.from_bytes(header[24:28], "little")
-
-    writer = Writer(json.loads(text), sys.argv[7] if header else io.BytesIO())
-    writer.add_pictures(count, pixels, matrix, crf)
-    tracks = writer.add_sound()
-    writer.output.start_encoding()
-    if not header:
-        print("\n".join(writer.notices), flush=True)
-        os._exit(0)  # PyAV 10 may crash when it frees an output that has no packets
-    for packet in heapq.merge(writer.encode(stdin, count, raw, scale), *tracks, key=lambda p: p.dts * p.time_base):
-        writer.output.mux(packet)
-    writer.output.close()
+    try:
+        for video in map(json.loads, STDIN):
+            send(encode_segment(video) if video["Stamps"] else join(video))
+    except Exception as error:  # noqa: BLE001 (the user gets one line)
+        print(f"PyAV: {getattr(error, 'strerror', None) or error}", file=sys.stderr, flush=True)
+        os._exit(1)
+    os._exit(0)
 
 
-try:
-    main()
-except Exception as error:  # noqa: BLE001 (the user gets one line)
-    sys.exit(f"PyAV: {getattr(error, 'strerror', None) or error}")
+main()

@@ -42,8 +42,9 @@ func PlaceReaders(at Place, launcher func(context.Context, []byte) ([]byte, erro
 	readers.place, readers.launcher, readers.imported = at, launcher, imported
 }
 
-// StopReaders ends the interpreters of all Readers. A later call starts them again.
+// StopReaders ends the interpreters of all Readers and Encoders. A later call starts them again.
 func StopReaders() {
+	stopEncoders()
 	readers.Lock()
 	var pools []*Pool
 	for _, some := range readers.of {

@@ -3,7 +3,6 @@ package worker
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -36,8 +35,7 @@ func (r *Reader) serve(ctx context.Context, p *process, n int) error {
 
 	reply, err := r.reply(ctx, q)
 	if err == nil {
-		_, _ = p.in.Write(binary.LittleEndian.AppendUint64(nil, uint64(len(reply))))
-		_, _ = p.in.Write(reply)
+		_, _ = p.in.Write(withLength(reply))
 	}
 	return err
 }

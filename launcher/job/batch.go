@@ -11,6 +11,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
 	"halorun/internal/version"
+	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/launcher"
 	"halorun/launcher/control"
@@ -57,10 +58,25 @@ type conversion struct {
 	// features makes ranks write the features of each image for an index, and checksums makes them
 	// record the checksum of each output.
 	features, checksums bool
+	encoder             int // as in folder.Job
 }
 
 func (c *conversion) writesPyramids() bool {
 	return (raster.Output{Format: c.recipe.Format}).InChunks() || c.recipe.Asked()
+}
+
+// findEncoder sets c.encoder if the outputs are videos.
+func (c *conversion) findEncoder(ctx context.Context) error {
+	out, _ := c.names.Name("a.png", 1, 1) // the lister reports an error
+	format, _ := c.recipe.FormatFor(c.recipe.Format, out)
+	if (raster.Output{Format: format}).Segments() == nil {
+		return nil
+	}
+	e, err := worker.FindEncoder(ctx, c.recipe.VideoPython)
+	if err == nil {
+		c.encoder = e.Sum
+	}
+	return err
 }
 
 // newBatch changes nothing on any disk, so a plan can use it, too.
@@ -156,6 +172,7 @@ func (b *batch) ranksJob() folder.Job {
 	j := folder.Job{
 		ID: b.report.Job, Store: b.Store, Output: b.into, Temp: b.temp,
 		Recipe: b.recipe, Features: b.features, Table: b.Table != "", Outlines: b.needsOutlines(), Update: b.checksums,
+		Encoder:   b.encoder,
 		Resources: b.Resources, ImageMemory: folder.ImageMemoryOf(b.Memory), TileRows: b.TileRows, Fsync: b.Fsync, Large: b.Split,
 		FailFast: b.Many.FailFast, Patience: folder.DefaultPatience, Checkpoint: b.record.checkpoint(b.journal.attempt),
 		Restarts: b.Launch.MaxRestarts, RestartsInRow: b.Launch.RestartsInRow,

@@ -144,6 +144,9 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 	if r.OnlyTable() {
 		c.names = listing.TablePattern(path.Base(output))
 	}
+	if err := c.findEncoder(ctx); err != nil {
+		return nil, err
+	}
 	if c.pairing, err = r.pairing(c.recipe); err != nil {
 		return nil, err
 	}

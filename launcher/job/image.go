@@ -69,7 +69,7 @@ func (r *run) newImageJob(ctx context.Context) (*imageJob, error) {
 	if img.Stack != nil {
 		report.Ops = s.shownOps(img.Image)
 	}
-	ofEncoder, err := img.Output.CheckEncoder(ctx)
+	ofEncoder, err := img.Output.CheckEncoder(ctx, img.source(ctx))
 	if err != nil {
 		img.close()
 		return nil, cmp.Or(context.Cause(ctx), err)

@@ -32,7 +32,7 @@ type figures struct {
 	serial    bool         // one thread must decode all of INPUT
 	gzipped   bool         // the head may inflate INPUT for all hosts
 	whole     bool         // one thread must encode all of OUTPUT
-	joined    bool         // the head makes OUTPUT of the pieces after the ranks have ended
+	joined    bool         // OUTPUT is a video, of which the head may encode more than its share
 	headLeads bool         // a process on the head has used over twice the CPU time of any other
 	code      bool         // the job has python or exec, whose time depends on the content of a block
 }

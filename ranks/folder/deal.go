@@ -120,6 +120,9 @@ func (d *Dispatcher) give(i int, tickets ...*ticket) {
 	d.requests = slices.Delete(d.requests, i, i+1)
 	var entries []*Entry
 	now := time.Now()
+	if all := d.turns + len(tickets) + d.queue.count; d.complete && all < len(d.hosts) && tickets[0].turn == 0 {
+		tickets[0].Among = all
+	}
 	for _, t := range tickets {
 		d.turns++
 		t.by, t.thread, t.turn, t.given, t.part = r.by, r.thread, d.turns, now, 0

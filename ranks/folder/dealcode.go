@@ -30,10 +30,6 @@ func (d *Dispatcher) dealToRank() bool {
 	if least < 0 {
 		return false
 	}
-	// If the job has fewer images than ranks, tell the member how many, for gainsBySharing.
-	if t, all := d.queue.first(), d.turns+d.queue.count; d.complete && all < len(d.hosts) && t.turn == 0 {
-		t.Among = all
-	}
 	d.give(least, d.queue.takeBatch(d.requests[least].batchSize, threads)...)
 	return true
 }

@@ -14,6 +14,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/head"
 	"halorun/internal/storage/local"
+	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/sink"
@@ -195,7 +196,6 @@ func (m *Member) plan(w *work, p *recipe.Image) (err error) {
 		w.need += w.size
 	}
 
-	pixels := w.image.Pixels() * int64(max(1, w.image.Input.Projected))
 	// Sharing an image does not help a codec or a function that needs all of it in one place.
 	codecs, whole := w.image.Least+w.image.Output.Beside(), m.job.callsWhole()
 	w.spare = w.need > m.job.ImageMemory && w.need <= m.spareBytes && (whole || codecs > m.job.ImageMemory/2)
@@ -206,10 +206,30 @@ func (m *Member) plan(w *work, p *recipe.Image) (err error) {
 		}
 	} else if w.need > m.job.ImageMemory && !w.spare {
 		w.large, err = m.newLargeJob(w)
-	} else if (!whole || w.image.Stack != nil) && (pixels > m.job.Large || m.gainsBySharing(w)) {
+	} else if m.lacksEncoder(w) { // it sends its frames to the head
+		w.large, err = m.newLargeJob(w)
+	} else if (!whole || w.image.Stack != nil) && (m.isLarge(w) || m.gainsBySharing(w)) {
 		w.large, _ = m.newLargeJob(w) // if sharing it takes too much memory, this thread computes it
 	}
 	return err
+}
+
+// isLarge reports whether an image has work for all ranks. A video has if it has segments for them.
+func (m *Member) isLarge(w *work) bool {
+	if bounds := w.image.Output.Segments(); bounds != nil && m.job.Large == DefaultLarge {
+		segments := len(bounds) - 1
+		return segments >= 3*m.epochs.get().Ranks*m.job.threads() || (w.Among > 0 && segments > w.Among)
+	}
+	return w.image.Pixels()*int64(max(1, w.image.Input.Projected)) > m.job.Large
+}
+
+// lacksEncoder reports whether the output is a video, and this host would not encode it as the head does.
+func (m *Member) lacksEncoder(w *work) bool {
+	if w.image.Output.Segments() == nil {
+		return false
+	}
+	own, err := worker.FindEncoder(w.ctx, w.image.Output.Python)
+	return err != nil || own.Sum != m.job.Encoder
 }
 
 // sampleKey selects the blocks of a file for its Sample.

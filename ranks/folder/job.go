@@ -44,6 +44,8 @@ type Job struct {
 	// Features says that outputs have the features of the results; see recipe.ForFeatures. One thread computes
 	// such an image, however large it is.
 	Features bool `json:"features,omitempty"`
+	// Encoder is the worker.Encoder.Sum of the Dispatcher's host if outputs are videos.
+	Encoder int `json:"encoder,omitempty"`
 	// Table says that the journal gets each image's table of objects.
 	Table bool `json:"table,omitempty"`
 	// Outlines gives the rows of objects their outlines.
@@ -178,7 +180,6 @@ type Entry struct {
 
 	Replace bool `json:"replace,omitempty"` // the output may replace a folder that is not empty
 
-	// For python and exec:
 	OwnTrial bool `json:"own_trial,omitempty"` // the Trial of another image has not held for this one
 	Among    int  `json:"among,omitempty"`     // the number of images of a job that has more ranks; otherwise 0
 

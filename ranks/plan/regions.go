@@ -15,7 +15,8 @@ import (
 // INPUT with the unit before it. A border between shares moves to such a unit if that costs a
 // thread at most a sixteenth of its share. Otherwise ranks send each other decoded rows.
 func regionPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
-	threads, units := j.Ranks*j.Threads, j.Regions[stage].Units(need)
+	threads := j.Ranks * j.Threads
+	units := j.Regions[stage].UnitsFor(need, threads)
 	p := Stage{TileRows: j.rows(stage, tilesize.Rows(s)), Runs: make([][]kernels.Rows, threads)}
 	before, opening := make([]float64, len(units)+1), []int{len(units)}
 	for i, u := range slices.Backward(units) {

@@ -11,7 +11,8 @@
 //	                    store; in chunks
 //
 // A piece is encoded bytes whose place depends on the sizes of all pieces before them. It is a
-// chunk row (levels.go) or a segment, which is a run of rows that is encoded by itself
+// chunk row (levels.go), some frames of a video (video.go) or a segment,
+// which is a run of rows that is encoded by itself
 // (segments.go). All pieces follow one algorithm, and a placer does its last steps for a file, a
 // stream, a folder or an upload:
 //

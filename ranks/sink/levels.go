@@ -233,8 +233,15 @@ func (s *levels) keepFresh() error {
 
 // Finish implements Sink.
 func (s *levels) Finish(ctx context.Context) error {
+	return s.finish(ctx, s.closeSeams, func() ([]piece, error) {
+		return s.placePieces(ctx, s, s.to, slices.AppendSeq(slices.Collect(s.ownKeys), s.emptyKeys), nil)
+	})
+}
+
+// finish makes the pieces that need several members, joins the tables, and places all pieces.
+func (s *levels) finish(ctx context.Context, makeRest func(context.Context) error, place func() ([]piece, error)) error {
 	if !s.complete {
-		if err := s.closeSeams(ctx); err != nil {
+		if err := makeRest(ctx); err != nil {
 			return err
 		}
 		if s.Table != nil {
@@ -242,7 +249,7 @@ func (s *levels) Finish(ctx context.Context) error {
 				return err
 			}
 		}
-		all, err := s.placePieces(ctx, s, s.to, slices.AppendSeq(slices.Collect(s.ownKeys), s.emptyKeys), nil)
+		all, err := place()
 		if err != nil {
 			return err
 		}

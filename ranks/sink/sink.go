@@ -50,6 +50,7 @@ type Config struct {
 	Reserve bool
 	// FromCode means that the last stage runs user code, whose results are always worth a checkpoint.
 	FromCode bool
+	RunsCode bool // in any stage
 	// SequentialInput means that tiles are dealt in turn, so no rank has a long run of them.
 	SequentialInput bool
 	// Occupied, unless nil, says that all other pixels of an image are Blank.
@@ -82,6 +83,8 @@ func New(c Config) Sink {
 	switch {
 	case c.Output.Format == raster.NoImage:
 		return onlyTables{newLevels(m)}
+	case c.Output.Segments() != nil:
+		return newVideo(m)
 	case c.Output.InChunks():
 		return newLevels(m)
 	case m.inPieces(true):

@@ -19,16 +19,16 @@ import (
 
 // itemClaim tells the head which items a member has.
 type itemClaim struct {
-	Chunks    rowset.Set // the numbers of chunk rows
-	Tables    rowset.Set // planes
-	Fragments []cascade.Key
+	Chunks    rowset.Set    // the numbers of chunk rows
+	Tables    rowset.Set    // planes
+	Fragments []cascade.Key // and the segments of a video
 	Orphans   []cascade.Key `json:",omitempty"` // items that it could adopt
 }
 
 func (s *levels) claim(keys []cascade.Key) (c itemClaim) {
 	for _, k := range keys {
 		switch {
-		case k.IsFragment():
+		case k.IsFragment(), k.IsSegment():
 			c.Fragments = append(c.Fragments, k)
 		case k.IsChunks():
 			c.Chunks = append(c.Chunks, rowset.One(s.cascade.Number(k.ChunkRow)))
@@ -70,10 +70,10 @@ func (v *inventory) add(claims []itemClaim) {
 
 func (v *inventory) has(k cascade.Key) bool {
 	switch {
-	case k.IsFragment():
+	case k.IsFragment(), k.IsSegment():
 		return v.fragments[k]
 	case k.IsChunks():
-		return v.chunks[v.of.Number(k.ChunkRow)]
+		return v.chunks[v.of.Number(k.ChunkRow)] || v.fragments[v.of.SegmentOf(k.Plane)]
 	}
 	return v.tables.Has(rowset.One(k.Plane))
 }

@@ -16,6 +16,9 @@ type Planes struct {
 	// One of these two is nil.
 	File   pyramid.Framer
 	Folder pyramid.Files
+	// Segments has the first plane of each segment of a video, and then the number of planes. Otherwise it is nil.
+	Segments []int
+	Encoder  int // is part of their keys, so that those of another encoder do not count
 
 	form          []int        // by plane
 	voxels        []voxelPlace // by plane; nil if there is no volume
@@ -185,7 +188,8 @@ func (s *Planes) Has(k Key) bool {
 	}
 	p := s.Of(k.Plane)
 	exists := 0 <= k.Level && k.Level < len(p.Levels) && 0 <= k.Row && k.Row < s.owned(k.Plane, k.Level)
-	return k == TableOf(k.Plane) || exists && !p.isEmpty(k.ChunkRow) && (k.IsChunks() || k.IsFragment() && k.Level > 0 && p.hasFragment(k))
+	return k == TableOf(k.Plane) || k == s.SegmentOf(k.Plane) ||
+		exists && !p.isEmpty(k.ChunkRow) && (k.IsChunks() || k.IsFragment() && k.Level > 0 && p.hasFragment(k))
 }
 
 // ChunkRowBytes returns the largest Pyramid.ChunkRowBytes.

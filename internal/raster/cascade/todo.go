@@ -14,7 +14,7 @@ type Key struct {
 }
 
 // Values of Key.From for items that are not fragments.
-const encoded, table = -1, -2
+const encoded, table, segment = -1, -2, -3
 
 // TableOf returns the key of a plane's table of objects, which a Cascade only keeps.
 func TableOf(plane int) Key { return Key{ChunkRow{Plane: plane}, table} }

@@ -63,12 +63,17 @@ func (r *Reader) Through(root storage.File, name string) (*Reader, error) {
 		own.served = true
 		return &own, nil
 	case isAddress:
-		if _, err := own.Open(root.Context, name); !errors.As(err, new(*Error)) {
+		_, err := own.Open(root.Context, name)
+		if !errors.As(err, new(*Error)) || (r.Name == "gdal" && strings.Contains(err.Error(), "ValueError")) { // it has opened the file
 			return &own, err
 		}
 	}
 
-	err = own.copy(root.Context, versionOf(info), func() ([]string, int64, error) { return own.filesOf(name) })
+	key := versionOf(info)
+	if r.isRoot(name) { // images may share their first file
+		key += r.Images.Sum
+	}
+	err = own.copy(root.Context, key, func() ([]string, int64, error) { return own.filesOf(name) })
 	if err == nil && strings.HasPrefix(r.Name, "@") && !r.isRoot(name) {
 		err = own.checkNamesFiles(name)
 	}

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import base64
 import functools
-import gc
 import hashlib
 import json
 import os
@@ -26,8 +25,6 @@ LETTERS = {
 
 # The images that questions have brought, by their sum.
 IMAGES: dict[str, list[dict[str, Any]]] = {}
-# The folders with the copies of files that may be open.
-COPIES: set[str] = set()
 
 
 class Refusal(Exception):
@@ -281,22 +278,10 @@ def as_json(value: Any) -> Any:
     return numpy.frombuffer(json.dumps(value).encode(), "u1")
 
 
-def close_removed_copies() -> None:
-    """A removed file takes its space on the disk until it is closed."""
-    if not all(map(os.path.isdir, COPIES)):
-        COPIES.clear()
-        levels_of.cache_clear()
-        series_of.cache_clear()
-        gc.collect()
-
-
 def answer(load: Callable[[str], Any], question: dict[str, Any]) -> Any:
     """Returns an array of bytes."""
     halorun_files.served, halorun_files.copied = question["served"], question["copied"]
     halorun_files.directory = question["dir"]
-    if question["copied"] and question["copied"] not in COPIES:
-        close_removed_copies()
-        COPIES.add(question["copied"])
     if "headers_of" in question:
         return as_json(headers_of(load, question["headers_of"]))
     if "files" in question:

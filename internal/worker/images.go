@@ -75,11 +75,12 @@ func (r *Reader) GroupFiles(ctx context.Context, files []string, headers []json.
 	own.served = hasAddresses && r.takesFileObjects()
 	q := &question{Name: storage.Dir(files[0]), Files: files, Headers: headers}
 	err := own.askJSON(ctx, q, &all)
-	if !hasAddresses || own.served || (err == nil && len(all) > 0 && all[0].Error == "") {
+	usable := Images{All: slices.DeleteFunc(slices.Clone(all), func(image Image) bool { return image.Error != "" })}
+	if !hasAddresses || own.served || len(usable.Files()) >= len(files) {
 		return all, err
 	}
 
-	// The function needs more than the names.
+	// The function may have left out what it could not open.
 	if err := own.copy(ctx, files[0], func() ([]string, int64, error) { return files, 0, nil }); err != nil {
 		return nil, err
 	}

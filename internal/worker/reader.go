@@ -20,6 +20,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
+	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/copies"
 	"halorun/kernels"
@@ -274,6 +275,9 @@ func (r *Reader) Open(ctx context.Context, file string) (*Array, error) {
 	err := r.askJSON(ctx, r.about(file, nil), a)
 	if missing, ok := errors.AsType[*StartError](err); ok && r.Chosen != "" { // the file is then simply unsupported
 		return nil, fmt.Errorf("%s needs a library: %s", r.Chosen, missing.Text)
+	}
+	if storage.IsAddress(file) && r.copied != "" {
+		a.Files = "" // the times of copies say nothing
 	}
 	if r.Chosen != "" {
 		a.Chosen.Addf("read as %s, with option reader=%s", r.Chosen, r.Name)

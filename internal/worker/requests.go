@@ -3,15 +3,20 @@ package worker
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"syscall"
 
 	"halorun/internal/storage"
 )
 
 // fileRequest is what halorun_files.py asks while it works on an answer. It comes as an array of the
-// type requestType, with a line of JSON and then the content. The reply is a length of 8 bytes, and as many bytes.
+// type requestType, with a line of JSON and then the content. The reply is a length of 8 bytes, and as many bytes,
+// or a negative errno.
 type fileRequest struct {
 	Verb, Name string
 	Names      []string
@@ -34,6 +39,10 @@ func (r *Reader) serve(ctx context.Context, p *process, n int) error {
 	}
 
 	reply, err := r.reply(ctx, q)
+	if errors.Is(err, fs.ErrPermission) && r.root.Object == nil { // GroupFiles goes on with the other files
+		_ = binary.Write(p.in, binary.LittleEndian, -int64(syscall.EACCES))
+		return nil
+	}
 	if err == nil {
 		_, _ = p.in.Write(withLength(reply))
 	}

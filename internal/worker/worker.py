@@ -120,7 +120,10 @@ class Streams:
     def ask(self, request: dict[str, Any], content: bytes) -> bytes:
         """Returns the rank's reply to a request about a file (requests.go)."""
         self.write_answer([json.dumps(request).encode() + b"\n" + content], None)
-        return self.input.read(int.from_bytes(self.input.read(8), "little"))
+        size = int.from_bytes(self.input.read(8), "little", signed=True)
+        if size < 0:
+            raise OSError(-size, os.strerror(-size))
+        return self.input.read(size)
 
     def write_answer(self, extras: list[bytes], array: Any) -> None:
         start = b"".join([header_of("|V1", (len(extra),)) + extra for extra in extras])

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/hex"
@@ -176,6 +177,10 @@ func (rec *jobRecord) resumeEarlier(ctx context.Context) error {
 	// The root of a stack of files is what one version has found out about them. Links covers the files themselves.
 	if rec.Read.Along != "" && old.Version != rec.job.Version && old.Links.Began == 0 {
 		old.Size, old.Sample = rec.job.Size, rec.job.Sample
+	}
+	// A reader now names files that Links has covered before.
+	if rec.Read.Reader != nil && old.Version != rec.job.Version && bytes.HasPrefix(rec.job.Sample, old.Sample) {
+		old.Sample = rec.job.Sample
 	}
 	switch {
 	case old.Size != rec.job.Size:

@@ -44,7 +44,13 @@ func TestAllKinds(t *testing.T) {
 	random := rand.New(rand.NewPCG(testsample.Seed(t), 0))
 	firstPlace := random.IntN(len(kindPlaces))
 
-	for i, o := range random.Perm(max(len(kinds.Inputs), len(kinds.Outputs))) {
+	// The video always becomes a video, since no other input has sound or several segments.
+	outputs := random.Perm(max(len(kinds.Inputs), len(kinds.Outputs)))
+	video := slices.IndexFunc(kinds.Inputs, func(in kinds.Input) bool { return in.Name == "video" })
+	mp4 := slices.IndexFunc(outputs, func(o int) bool { return kinds.Outputs[o%len(kinds.Outputs)].Name == "mp4" })
+	outputs[video], outputs[mp4] = outputs[mp4], outputs[video]
+
+	for i, o := range outputs {
 		in, out := kinds.Inputs[i%len(kinds.Inputs)], kinds.Outputs[o%len(kinds.Outputs)]
 		t.Run(in.Name+"-to-"+out.Name, func(t *testing.T) {
 			alone := l.newJob(t, in, out)

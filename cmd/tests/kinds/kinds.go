@@ -103,6 +103,8 @@ var Outputs = []Output{
 	{Name: "raw"},
 	{Name: "rgb"},
 	{Name: "gray"},
+	{Name: "mp4", Joined: true, OneTile: true},
+	{Name: "mkv", Joined: true, OneTile: true},
 
 	{Name: "patches", Format: "png", Flags: "--patches 128", Loose: true},
 
@@ -110,6 +112,3 @@ var Outputs = []Output{
 	{Name: ".parquet", Format: "tiff", Flags: "--table OUT/t.parquet", Ops: objects, Rereads: true},
 	{Name: ".geojson", Format: "tiff", Flags: "--table OUT/t.geojson", Ops: objects, Rereads: true},
 }
-
-// WrittenVideo has the only outputs that are exempt from the law, since the head encodes them alone.
-var WrittenVideo = []string{"mp4", "mkv"}

@@ -43,7 +43,7 @@ func TestEachKindHasARow(t *testing.T) {
 		if f.Reads.Codec != "" {
 			inputs = append(inputs, f.Name)
 		}
-		if f.Writes.Codec != "" && !slices.Contains(WrittenVideo, f.Name) {
+		if f.Writes.Codec != "" {
 			outputs = append(outputs, f.Name)
 		}
 	}

@@ -28,6 +28,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/files"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 )
@@ -112,7 +113,12 @@ func (f *Folder) Copy(ctx context.Context, h *Holder, image Image) (string, erro
 		return "", err
 	}
 	c.names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if err := f.fill(ctx, c, image, bytes); err != nil {
+	err = f.fill(ctx, c, image, bytes)
+	if files.IsFull(err) {
+		f.keepOnly(new(Holder))
+		err = f.fill(ctx, c, image, bytes)
+	}
+	if err != nil {
 		f.remove(c)
 		return "", err
 	}
@@ -139,9 +145,13 @@ func (f *Folder) hold(h *Holder, key string) *copied {
 // Release ends the use of the copies.
 func (h *Holder) Release() {
 	f := h.folder.Swap(nil)
-	if f == nil {
-		return
+	if f != nil {
+		f.keepOnly(h)
 	}
+}
+
+// keepOnly makes the copies of h the released ones.
+func (f *Folder) keepOnly(h *Holder) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, c := range f.released {
@@ -158,11 +168,23 @@ func (h *Holder) Release() {
 func (f *Folder) remove(c *copied) {
 	_ = os.RemoveAll(c.dir)
 	for _, name := range c.names {
+		removeUnused(f.sharedPath(c, name))
+	}
+}
+
+// removeUnused removes a file that has no other name. It also empties it, since a library may keep it open.
+func removeUnused(path string) {
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return
+	}
+	defer file.Close()
+	hasNames := func(n uint64) bool {
 		var st unix.Stat_t
-		shared := f.sharedPath(c, name)
-		if unix.Stat(shared, &st) == nil && st.Nlink == 1 {
-			_ = os.Remove(shared)
-		}
+		return unix.Fstat(int(file.Fd()), &st) == nil && uint64(st.Nlink) == n
+	}
+	if hasNames(1) && os.Remove(path) == nil && hasNames(0) { // another process may have linked it meanwhile
+		_ = file.Truncate(0)
 	}
 }
 

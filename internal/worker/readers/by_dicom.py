@@ -12,11 +12,9 @@ from __future__ import annotations
 
 import functools
 import importlib.util
-import os
 import warnings
 from typing import Any
 
-import halorun_files
 from halorun_dicom_common import DicomError, Plan, reading
 
 if not importlib.util.find_spec("pydicom"):
@@ -60,8 +58,6 @@ def open_image(plan: Plan) -> Any:
 
 
 def load(name: str, image: Plan | None = None) -> Any:
-    if not halorun_files.served and not os.path.isabs(name):
-        raise DicomError("pydicom reads only files on a disk; download this one")
     images = [image] if image else group_files([name])
     if not images:
         raise DicomError("the file is no DICOM image; if it is a DICOMDIR or a report, name its folder")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -128,19 +129,27 @@ func (r *Reader) filesOf(name string) ([]string, int64, error) {
 		return slices.DeleteFunc(names, storage.IsAddress), bytes, nil // the library opens those itself
 	}
 
-	var listed int64
-	for info, err := range r.companions(name) {
-		if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, fs.ErrPermission) {
-			break
-		} else if err != nil {
-			return nil, 0, err
-		}
-		if info.Tag != "" { // otherwise it is a folder
-			names = append(names, info.Name)
-			listed += info.Size
+	sizes := map[string]int64{r.info.Name: r.info.Size}
+	if name != r.info.Name {
+		names = []string{name + "/"}
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		for info, err := range r.companions(name) {
+			if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, fs.ErrPermission) {
+				break
+			} else if err != nil {
+				return nil, 0, err
+			}
+			if info.Tag != "" { // otherwise it is a folder
+				sizes[info.Name] = info.Size
+			}
 		}
 	}
-	return names, max(bytes, listed), nil
+	bytes = 0
+	for _, size := range sizes {
+		bytes += size
+	}
+	return slices.Collect(maps.Keys(sizes)), bytes, nil
 }
 
 // companions yields the objects that may belong to an address. No library has named them, so it goes by their names.
@@ -148,8 +157,8 @@ func (r *Reader) companions(name string) iter.Seq2[storage.Info, error] {
 	ctx, extension := r.root.Context, strings.ToLower(path.Ext(name))
 	stem := strings.TrimSuffix(name, path.Ext(name))
 	switch {
-	case name != r.info.Name: // a Zarr
-		return r.Store.Scan(ctx, name+"/", false)
+	case storage.IsPrefix(name): // a Zarr
+		return r.Store.Scan(ctx, name, false)
 	case extension == ".mrxs":
 		return r.Store.Scan(ctx, stem+"/", false)
 	case r.Name == "openslide" && slices.Contains([]string{".dcm", ".vms", ".vmu"}, extension):
@@ -173,14 +182,14 @@ func (r *Reader) copy(ctx context.Context, key string, list func() ([]string, in
 func (r *Reader) checkNamesFiles(name string) error {
 	remedy := "name all files that load opens in the attribute files, and find them from its argument"
 	if storage.IsAddress(name) {
-		remedy = "name the others like it, with another extension"
+		remedy = "in a store, the attribute files can name only objects that differ in their extension"
 	}
 	a, err := r.Open(r.root.Context, name)
-	if e, ok := errors.AsType[*Error](err); ok && e.Cause == nil {
+	if e, ok := errors.AsType[*Error](err); ok && e.Cause == nil && (!storage.IsAddress(name) || strings.Contains(e.Error(), "No such file")) {
 		line, _ := e.Text.Cut("\n")
 		e.Text = line + notice.Textf(", in a copy of the image's files; %s", remedy)
-	} else if err == nil && a.Files == "" && !storage.IsAddress(name) {
-		tellLauncher(r.root.Context, note{Notice: fmt.Sprintf("reader %s names no files, so hosts get only the one of INPUT; %s", r.title(), remedy)})
+	} else if err == nil && len(a.Paths) == 0 && a.Files == "" {
+		tellLauncher(r.root.Context, note{Notice: fmt.Sprintf("reader %s names no files, so a copy of INPUT may lack some; %s", r.title(), remedy)})
 	}
 	return err
 }

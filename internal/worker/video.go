@@ -70,7 +70,7 @@ func (v Video) order() videoOrder {
 		Video: v, First: v.Times[0], Last: v.Times[last], Step: 1.0 / 25,
 		Raw: v.pixels().name, Pixels: "yuv420p", Matrix: "smpte170m", CRF: fmt.Sprint(float64(510-4*v.Quality) / 10),
 		// These make the bytes the same on any processor, and the headers the same for all segments.
-		Scale:      "out_range=tv:flags=bicubic+accurate_rnd+bitexact:out_color_matrix=",
+		Scale:      "out_range=tv:flags=bilinear+accurate_rnd+bitexact:out_color_matrix=",
 		Parameters: "threads=1:cpu-independent=1:stitchable=1:keyint=500",
 	}
 	if o.Last > o.First {

@@ -183,7 +183,7 @@ func (in *inputList) errNoImages() error {
 		err = fmt.Errorf("no images found; %s", strings.Join(in.omitted.Lines(), "; "))
 	case in.Many.List != "":
 		err = errors.New("the list is empty")
-	case listing.IsGlob(in.searched()):
+	case listing.IsGlob(in.searched()), in.Read.Reader != nil:
 		err = errors.New("no files match")
 	}
 	name := strings.TrimPrefix(in.Input, "@")

@@ -233,7 +233,10 @@ func (c confined) FilesOf(image string) ([]string, int64) {
 	if isPath(image) {
 		return nil, 0
 	}
-	return c.set.filesOf(image)
+	if c.set.List != nil {
+		return c.set.filesOf(image)
+	}
+	return slices.Clone(c.set.scope.Names), c.set.Bytes // a Partial Set has not listed them
 }
 
 // filesOf returns the further files of the image of the Set, or of one in its List.

@@ -6,7 +6,7 @@
 // So the file system counts the users of a file. It has these laws:
 //
 //   - A host fetches each byte once while any of its processes holds the image.
-//   - A process keeps the images that it holds, and those that it has released last.
+//   - A process keeps the images that it holds, and for a moment those that it has released last.
 //   - When the last process has ended, even by SIGKILL, nothing is left.
 package copies
 
@@ -16,6 +16,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	mathrand "math/rand/v2"
 	"os"
 	"os/exec"
 	"path"
@@ -25,11 +26,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
+	"halorun/internal/platform"
 	"halorun/internal/scratch"
+	"halorun/internal/sleep"
 	"halorun/internal/storage"
 )
 
@@ -55,6 +59,7 @@ type Folder struct {
 	mu       sync.Mutex
 	images   map[string]*copied // by Image.Key
 	released []*copied          // still held, since a next stage or page opens them again
+	expiry   *time.Timer        // of released
 }
 
 type copied struct {
@@ -77,6 +82,7 @@ func New(dir, job string) (*Folder, error) {
 		return nil, err
 	}
 	f := &Folder{shared: shared, own: filepath.Join(shared, rand.Text()[:8]), images: make(map[string]*copied)}
+	f.expiry = time.AfterFunc(keptTime, f.expire)
 
 	f.watcher = exec.Command("/bin/sh", "-c", removal, f.shared, f.own)
 	f.watcher.Env = []string{"PATH=/bin:/usr/bin:" + os.Getenv("PATH")}
@@ -113,17 +119,44 @@ func (f *Folder) Copy(ctx context.Context, h *Holder, image Image) (string, erro
 		return "", err
 	}
 	c.names = slices.Compact(slices.Sorted(slices.Values(names)))
-	err = f.fill(ctx, c, image, bytes)
-	if files.IsFull(err) {
-		f.keepOnly(new(Holder))
+	for began := time.Now(); ; {
 		err = f.fill(ctx, c, image, bytes)
-	}
-	if err != nil {
+		if err == nil {
+			c.complete = true
+			return c.dir, nil
+		}
 		f.remove(c)
-		return "", err
+		if !files.IsFull(err) || time.Since(began) > longestWait || !f.makeSpace(ctx, h, c, bytes) {
+			return "", err
+		}
 	}
-	c.complete = true
-	return c.dir, nil
+}
+
+const (
+	keptTime    = 10 * time.Second // of released copies
+	longestWait = time.Hour        // for other images to leave the disk
+)
+
+// makeSpace waits a moment for other images to leave the disk, and reports whether that can help. A
+// Holder with other images must not wait, since two could wait for each other.
+func (f *Folder) makeSpace(ctx context.Context, h *Holder, c *copied, bytes int64) bool {
+	f.mu.Lock()
+	hadReleased, holdsOthers := f.released != nil, len(h.held) > 1
+	f.keepOnly(nil)
+	f.mu.Unlock()
+	if hadReleased || holdsOthers {
+		return hadReleased
+	}
+
+	var others int64
+	entries, _ := os.ReadDir(f.shared)
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && !e.IsDir() && !strings.HasPrefix(e.Name(), sum(c.key)) {
+			others += info.Size()
+		}
+	}
+	disk, _ := platform.DiskAt(f.shared)
+	return others > 0 && bytes <= disk.Free+others && sleep.For(ctx, mathrand.N(400*time.Millisecond))
 }
 
 func (f *Folder) hold(h *Holder, key string) *copied {
@@ -145,15 +178,24 @@ func (f *Folder) hold(h *Holder, key string) *copied {
 // Release ends the use of the copies.
 func (h *Holder) Release() {
 	f := h.folder.Swap(nil)
-	if f != nil {
-		f.keepOnly(h)
+	if f == nil {
+		return
 	}
-}
-
-// keepOnly makes the copies of h the released ones.
-func (f *Folder) keepOnly(h *Holder) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.keepOnly(h.held)
+	h.held = nil
+	f.expiry.Reset(keptTime)
+}
+
+func (f *Folder) expire() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.keepOnly(nil)
+}
+
+// keepOnly replaces the released copies. f.mu must be held.
+func (f *Folder) keepOnly(released []*copied) {
 	for _, c := range f.released {
 		c.holders--
 		if c.holders == 0 {
@@ -161,7 +203,7 @@ func (f *Folder) keepOnly(h *Holder) {
 			f.remove(c)
 		}
 	}
-	f.released, h.held = h.held, nil
+	f.released = released
 }
 
 // remove leaves to the watcher what it cannot remove.
@@ -189,5 +231,7 @@ func removeUnused(path string) {
 }
 
 func (f *Folder) sharedPath(c *copied, name string) string {
-	return fmt.Sprintf("%s/%x", f.shared, sha256.Sum224([]byte(c.key+"\x00"+name)))
+	return filepath.Join(f.shared, sum(c.key)+sum(name))
 }
+
+func sum(text string) string { return fmt.Sprintf("%x", sha256.Sum224([]byte(text))) }

@@ -116,5 +116,6 @@ func (f *Folder) fillFile(ctx context.Context, path string, image Image, name st
 }
 
 func diskError(folder string, err error) error {
-	return &scratch.Error{Name: "in " + filepath.Dir(folder), What: scratch.Copying, Err: files.WithoutPath(err)}
+	host, _ := os.Hostname()
+	return &scratch.Error{Name: "in " + host + ":" + filepath.Dir(folder), What: scratch.Copying, Err: files.WithoutPath(err)}
 }

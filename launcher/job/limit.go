@@ -209,6 +209,9 @@ func (r *Report) Remedy() string {
 		why = "only " + r.LimitHost + " can decode INPUT; convert it to TIFF once, which all hosts can decode"
 	case LimitEncoding:
 		why = "only " + r.LimitHost + " can encode OUTPUT; write TIFF, PNG or JPEG, which all hosts can encode"
+		if r.figures.joined {
+			why = r.LimitHost + " has encoded most of the video; give all hosts its PyAV, or use fewer hosts for a short video"
+		}
 	case LimitDisk:
 		why = "the disk or pipe of " + r.LimitHost + " is the limit; use a faster disk or compressed files"
 	case LimitNetwork:

@@ -9,5 +9,5 @@ import (
 
 // The script for video also holds for the newest PyAV.
 func TestServiceNewestPyAV(t *testing.T) {
-	runScripts(t, "video", os.Getenv("HALORUN_TEST_BIOIO_PYTHON"))
+	runScripts(t, "videosegments", os.Getenv("HALORUN_TEST_BIOIO_PYTHON"))
 }

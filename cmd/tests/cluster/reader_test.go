@@ -10,7 +10,8 @@ import (
 	"halorun/launcher/control"
 )
 
-// Hosts read their own parts with a reader. One that lacks the file or the library is named before work begins.
+// Hosts read their own parts with a reader. One that lacks the file gets a copy. One that lacks the
+// library is named before work begins.
 func TestClusterReader(t *testing.T) {
 	testsample.Need(t, "python:numpy")
 	t.Parallel()
@@ -25,13 +26,15 @@ func TestClusterReader(t *testing.T) {
 	run := func(reader, input string) []string {
 		return []string{"run", "--host", "h1,h2", "--python", "/usr/bin/python3", "--reader", reader, input, l.Shared("out.npy")}
 	}
-	l.Fails(control.StatusStart, "h1", run("@/tmp/r.py", "/tmp/in.bin"), "h2", "/tmp/in.bin")
 	e := l.Halorun("h1", run("@/tmp/needy.py", l.Shared("in.bin"))...)
 	line, _, _ := strings.Cut(e.Stderr, "\n") // a traceback follows
 	if e.Status != control.StatusStart || !strings.Contains(line, "h2") || !strings.Contains(line, "only_here") {
 		t.Errorf("without the library: %+v", e)
 	}
-	l.Must("h1", run("@/tmp/r.py", l.Shared("in.bin"))...)
+	e = l.Halorun("h1", run("@/tmp/r.py", "/tmp/in.bin")...)
+	if e.Status != 0 || !strings.Contains(e.Stderr, "reader @r.py names no files") {
+		t.Errorf("with a file that only the head has: %+v", e)
+	}
 	if !bytes.HasSuffix(l.Read("h1", l.Shared("out.npy")), input[len(input)-30000:]) {
 		t.Error("the result has other samples than the file")
 	}

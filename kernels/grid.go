@@ -184,8 +184,11 @@ func (g *Grid) RowAt(number int) int {
 }
 
 // Reach returns the planes and the rows of the i-th row of blocks with its padding and its halo.
-// They may lie outside the input.
+// They may lie outside the input. Frames count from the first one of the block.
 func (g *Grid) Reach(i int) (planes, rows Rows) {
+	if g.Code.Frames > 0 {
+		return Rows{Hi: g.Code.Frames}, g.around(g.Rows(i))
+	}
 	return slabs.Around(g.Slab(i), g.Code.PadZ, g.Code.HaloZ), g.around(g.Rows(i))
 }
 
@@ -278,7 +281,7 @@ const (
 // BlockMemory returns the bytes of the blocks of a call, and of those that wait. tight says that memory is limited.
 func (g *Grid) BlockMemory(tight bool) int64 {
 	call, waiting := int64(g.BatchBytes()), int64(waitingBytes)
-	if g.Repacks() || g.Code.Zoom != "" {
+	if g.Repacks() || g.Code.Zoom != "" || g.Code.Frames > 0 {
 		call *= 2
 	}
 	if tight {

@@ -26,7 +26,9 @@ func (s Stage) Skipping(skipped []bool) Stage {
 	g.Skipped = skipped
 	before, _ := s.Cut()
 	s = s.WithGrid(&g)
-	s.sparse = sync.OnceValue(func() []Sparse { return before.trace(g.patches()) })
+	if g.Code.Frames == 0 { // other frames may have other masks
+		s.sparse = sync.OnceValue(func() []Sparse { return before.trace(g.patches()) })
+	}
 	return s
 }
 

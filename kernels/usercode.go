@@ -65,6 +65,8 @@ var gridParams = []Param{
 	{Name: "batch", Label: "Batch", Kind: KindInt, Max: 65536, Usual: Range{0, 64}, Step: 1, optional: true, Doc: "the code gets up to so many blocks of equal size as one array; with 0 it gets one block"},
 	{Name: "block-z", Label: "Block along z", Kind: KindText, Normalise: unlessEmpty(normaliseBlock), optional: true, Doc: "1 to 65536, or whole: the planes of a block, which is then (Z, H, W); 64 if only halo-z is given"},
 	{Name: "halo-z", Label: "Halo along z", Kind: KindText, Normalise: unlessEmpty(normaliseHalo), optional: true, Doc: "0 to 4096: planes before and after each block that the code also sees; 0 if only block-z is given"},
+	{Name: "halo-t", Label: "Halo along t", Kind: KindText, Normalise: unlessEmpty(normaliseHalo), optional: true,
+		Doc: "0 to 4096: frames before and after each frame that the code also sees, as for motion; a block is then (2N+1, H, W)"},
 	{Name: "pad", Label: "Pad", Kind: KindBool, optional: true, Doc: "blocks at the edges are mirrored to the full size, and cut back"},
 	{Name: "min-mask", Label: "Least mask", Kind: KindText, Normalise: unlessEmpty(normaliseShare), optional: true,
 		Doc: "the least share of a block that the mask must cover, such as 50%"},
@@ -95,6 +97,9 @@ func checkUserCode(needed, missing string) func(Args) error {
 		}
 		if (a.Text("names") != "" || a.Bool("alpha")) && a.Text("returns") != "pixels" {
 			return errors.New("names and alpha work only with returns=pixels; leave them out")
+		}
+		if a.Text("halo-t") != "" && hasBlocksAlongZ(a) {
+			return errors.New("halo-t does not work with block-z or halo-z; without them, each plane along z gets its own frames")
 		}
 		if err := checkZoom(a); err != nil {
 			return err
@@ -240,6 +245,8 @@ type UserCode struct {
 	Batch     int // the most blocks of a call; 0 means one block, without an axis for the batch
 	// BlockZ is the most planes of a block, or 0 if blocks have no axis z.
 	BlockZ, HaloZ int
+	// Frames is the length of a block's axis t, or 0 if it has none. The result is that of the middle frame.
+	Frames int
 	// Pad and PadZ are the side and the planes to whose multiples blocks are mirrored, or 0.
 	Pad, PadZ int
 	MinMask   float64 // the least share of a block that a mask must cover
@@ -272,6 +279,9 @@ func userCode(op string, a Args) UserCode {
 		planes, _ = strconv.Atoi(cmp.Or(a.Text("block-z"), strconv.Itoa(usualBlockZ)))
 		u.BlockZ = cmp.Or(planes, math.MaxInt32)
 		u.HaloZ, _ = strconv.Atoi(a.Text("halo-z"))
+	}
+	if halo, err := strconv.Atoi(a.Text("halo-t")); err == nil {
+		u.Frames = 2*halo + 1
 	}
 	u.Alpha, u.Zoom = a.Bool("alpha"), a.Text("zoom")
 	if n := u.divisor(); n > 0 { // all that the code gets must shrink to whole pixels

@@ -37,9 +37,9 @@ func CodeKeepsAll(args []string) bool {
 	return slices.ContainsFunc(skim(args, true).UserCode(), UserCode.KeepsAll)
 }
 
-// KeepsAll reports whether the call has missing= or names=, or returns labels. A job then keeps all by default.
+// KeepsAll reports whether the call has missing=, names= or halo-t=, or returns labels. A job then keeps all by default.
 func (u UserCode) KeepsAll() bool {
-	return u.Missing != "" || u.Names != "" || u.Returns == ReturnsLabels
+	return u.Missing != "" || u.Names != "" || u.Frames > 0 || u.Returns == ReturnsLabels
 }
 
 // MayFill reports whether the user has allowed the code to fill missing pixels.

@@ -80,13 +80,16 @@ func (r ratio) of(length int) int { return (length*r.out + r.in - 1) / r.in }
 func (r ratio) step() float64 { return float64(r.in) / float64(r.out) }
 
 // Result returns the grid that has the same blocks in the pixels of the result, as if the input had
-// been resized before the call. Without zoom, that is g.
+// been resized before the call. Its blocks have no axis t. Without zoom and halo-t, that is g.
 func (g *Grid) Result() *Grid {
-	if g.Code.Zoom == "" {
+	if g.Code.Zoom == "" && g.Code.Frames == 0 {
 		return g
 	}
 	r := *g
-	r.Code.Zoom = ""
+	r.Code.Zoom, r.Code.Frames = "", 0
+	if g.Code.Zoom == "" {
+		return &r
+	}
 	r.In.Width, r.In.Height = g.Out.Width, g.Out.Height
 	r.Width, r.Height = g.zoomX.of(g.Width), g.zoomY.of(g.Height)
 	r.Code.Halo, r.Code.Pad = g.zoomX.of(g.Code.Halo), g.zoomX.of(g.Code.Pad)

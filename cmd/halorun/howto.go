@@ -107,6 +107,8 @@ func howTos() []cmdline.Row {
 		"Filter or shrink a video (movie, MP4, MKV) with its sound, or extract its frames",
 		"halorun convert camera.mp4 people.parquet python:file=@detect.py,block=whole,returns=rows",
 		"Detect objects in each frame of a video with your own function; the table has the times",
+		"halorun convert camera.mp4 motion.csv python:file=@motion.py,block=whole,halo-t=1,returns=rows",
+		"Measure motion, optical flow or the difference between frames: your function gets the previous, the present and the next frame as block[0], block[1] and block[2]. It must not remember a frame, since ranks share them",
 		"halorun convert moving.gif moving.webp --page all resize:50%",
 		"Convert or resize an animated GIF or WebP, and keep the animation",
 		"halorun convert map.tif cog.tif --format cog",

@@ -59,6 +59,9 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Image, err
 		describe = q.describeStack
 	}
 	p, err := describe(info, reading)
+	if err == nil && !q.stacked && !q.keepsPartners {
+		err = p.findTimelines()
+	}
 	if err != nil {
 		return p, err
 	}

@@ -21,6 +21,8 @@ type Image struct {
 	// be wrong, and the image cannot be computed.
 	Untried bool
 	Stack   *Stack // nil unless the image is the first plane of a stack
+	// Timelines has an element for each plane of Stack. It is nil without halo-t.
+	Timelines []Timeline
 	// ZWindowBytes is the memory of a thread for the planes of a chain that works along z.
 	ZWindowBytes int64
 	assumed      []string    // the operations of stages, if Untried

@@ -130,10 +130,11 @@ func (a *answer) batchAxis() []int {
 // shape returns the dimensions of the call's arrays, without bands.
 func (a *answer) shape() []int {
 	b := a.blocks[0]
-	if b.Depth == 0 {
+	depth := max(b.Depth, a.code.Frames)
+	if depth == 0 {
 		return append(a.batchAxis(), b.Height, b.Width)
 	}
-	return append(a.batchAxis(), b.Depth, b.Height/b.Depth, b.Width)
+	return append(a.batchAxis(), depth, b.Height/depth, b.Width)
 }
 
 // resultShape returns the dimensions that the answer must have, without bands.
@@ -142,7 +143,36 @@ func (a *answer) resultShape() []int {
 	if a.code.Zoom != "" {
 		copy(s[len(s)-2:], a.blocks[0].Zoomed[:])
 	}
+	if a.code.Frames > 0 {
+		return slices.Delete(s, len(s)-3, len(s)-2)
+	}
 	return s
+}
+
+// withoutFrames returns the shape of an answer without its axis t, which the code may have kept, and
+// the length of that axis, or 1.
+func (a *answer) withoutFrames(s []int) ([]int, int) {
+	t, want := len(a.batchAxis()), a.resultShape()
+	if a.code.Frames == 0 || len(s) < t+3 || s[t] != a.code.Frames {
+		return s, 1
+	}
+	// A block may have as many rows as frames.
+	if len(s) == t+3 && slices.Equal(s[:t+2], want) {
+		bands := cmp.Or(a.code.Bands, a.blocks[0].Bands)
+		if bands > 1 || !slices.Equal(s[t+1:], want[t:]) {
+			return s, 1
+		}
+	}
+	return slices.Concat(s[:t], s[t+1:]), s[t]
+}
+
+// cutBits returns n bits of a Result.Mask, from the given one on.
+func cutBits(mask []byte, first, n int) []byte {
+	part := make([]byte, (n+7)/8)
+	for i := range n {
+		part[i/8] |= mask[(first+i)/8] >> ((first + i) % 8) & 1 << (i % 8)
+	}
+	return part
 }
 
 // bytesType is the type of the arrays in which the interpreter sends Result.Mask and Result.Rows.
@@ -221,6 +251,7 @@ func (a *answer) readArray(r io.Reader, h *npy.Header, scratch *[]byte) error {
 		r = bytes.NewReader(transpose(all, h.Shape, size))
 	}
 	each := int(total) / len(a.blocks)
+	_, frames := a.withoutFrames(h.Shape)
 	for i, b := range a.blocks {
 		var samples []byte
 		if !rows && len(a.results[i]) == each { // the plain case is read straight into the result
@@ -231,6 +262,11 @@ func (a *answer) readArray(r io.Reader, h *npy.Header, scratch *[]byte) error {
 		}
 		if _, err := io.ReadFull(r, samples); err != nil {
 			return err
+		}
+		one := each / frames
+		samples = samples[frames/2*one:][:one]
+		if mask := a.returned[i].Mask; frames > 1 && len(mask) > 0 {
+			a.returned[i].Mask = cutBits(mask, frames/2*one/size, one/size)
 		}
 		if h.Descr[0] == '>' {
 			swap(samples, size)
@@ -276,7 +312,8 @@ func (a *answer) check(h *npy.Header, name string) string {
 	if a.code.Returns == kernels.ReturnsRows {
 		return a.checkVectors(h.Shape)
 	}
-	s, want, labels := h.Shape, a.resultShape(), a.code.Returns == kernels.ReturnsLabels
+	s, _ := a.withoutFrames(h.Shape)
+	want, labels := a.resultShape(), a.code.Returns == kernels.ReturnsLabels
 	y := len(want) - 2 // the axis of the height
 	hasAxes := (len(s) == y+2 || len(s) == y+3) && slices.Equal(s[:y], want[:y])
 	resized := hasAxes && !slices.Equal(s[y:y+2], want[y:])
@@ -290,7 +327,7 @@ func (a *answer) check(h *npy.Header, name string) string {
 		if !labels {
 			shapes += " or " + strings.TrimSuffix(shapes, ")") + ", bands)"
 		}
-		return fmt.Sprintf("returned shape %s instead of %s; %s", npy.ShapeText(s), shapes, a.hint(s))
+		return fmt.Sprintf("returned shape %s instead of %s; %s", npy.ShapeText(h.Shape), shapes, a.hint(s))
 	}
 	bands := append(slices.Clip(s), 1)[len(want)]
 	switch {
@@ -370,6 +407,8 @@ func (a *answer) hint(s []int) string {
 		return "return at least one pixel"
 	case !slices.Equal(inner, want) && slices.Equal(s[:n], inner):
 		return "keep the halo, Halorun cuts it off"
+	case a.code.Frames > 0 && len(s) > n && slices.Equal(s[1:n+1], want):
+		return "with halo-t, return the result of the middle frame, with the bands last"
 	case a.hasBandsFirst(s):
 		return fmt.Sprintf("put the bands last, as numpy.moveaxis(result, %d, -1) does", len(a.batchAxis()))
 	case len(s) > n+1 && s[0] == 1 && !batch:

@@ -43,6 +43,9 @@ func (a *answer) info() map[string]any {
 	if a.code.AlongZ() {
 		info["halo_z"], info["depth"], info["voxel_size"] = a.code.HaloZ, b.Planes, nil
 	}
+	if a.code.Frames > 0 {
+		info["halo_t"] = a.code.Frames / 2
+	}
 	if b.OwnNodata != nil {
 		values := make([]any, b.Bands)
 		for i, own := range b.OwnNodata {

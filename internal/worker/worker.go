@@ -123,7 +123,7 @@ func (p *Pool) Start(ctx context.Context, code []kernels.UserCode) error {
 // Block is a block of an image or a volume, with its halo.
 type Block struct {
 	Height, Width, Bands int
-	Depth                int    // 0 in an image. Height counts the rows of all planes.
+	Depth                int    // 0 in an image. Height counts the rows of all planes or frames.
 	Core                 [3]int // its size along x, y and z without halo and padding
 	Zoomed               [2]int // the height and the width of each plane of its result; zero without zoom
 	Type                 dtype.Type
@@ -181,7 +181,7 @@ type Result struct {
 
 // ResultBytes returns the size of the samples that the code returns for a block.
 func ResultBytes(code kernels.UserCode, b Block) int {
-	pixels := cmp.Or(max(1, b.Depth)*b.Zoomed[0]*b.Zoomed[1], b.Height*b.Width)
+	pixels := cmp.Or(max(1, b.Depth)*b.Zoomed[0]*b.Zoomed[1], b.Height*b.Width/max(1, code.Frames))
 	switch code.Returns {
 	case kernels.ReturnsRows:
 		return 0

@@ -66,6 +66,9 @@ func (t Thread) allStages(ctx context.Context, p Part, rows kernels.Rows, put Co
 	stages, last := p.Image.Stages, len(p.Image.Stages)-1
 	progress := shares{to: t.Progress, all: RowsOf(stages[:last]) + rows.Len()}
 	for i, stage := range stages[:last] {
+		if i < p.Image.StageAlongT() { // the window has its result
+			continue
+		}
 		decision, err := t.newDecision(p, stage)
 		if err != nil {
 			return err
@@ -122,6 +125,9 @@ func (t Thread) oneStage(ctx context.Context, p Part, i int, rows kernels.Rows, 
 		return t.Compute(ctx, p, i, runs, put)
 	}
 	tasks := p.Tasks(i, runs)
+	if stage.Grid().Code.Frames > 0 {
+		t.plane = nil // the window has read it
+	}
 	if tasks == nil { // a mask leaves out all blocks
 		return t.callBlocks(ctx, p, i, rows, put, d)
 	}

@@ -72,6 +72,8 @@ func checkCall(code kernels.UserCode, need int64) error {
 	sizes := "block, halo"
 	if code.AlongZ() {
 		sizes += ", block-z, halo-z"
+	} else if code.Frames > 0 {
+		sizes += ", halo-t"
 	}
 	return &recipe.UsageError{Err: fmt.Errorf("%s: a call needs %d MiB, and a host has only %d MiB; use a smaller %s or batch", code.Op, need>>20, all>>20, sizes)}
 }

@@ -127,6 +127,9 @@ func readerOf(p *kernels.Pipeline) kernels.Reader {
 }
 
 func (l plane) BeforeCalls(_ context.Context, t Thread, stage int) grid.Source {
+	if l.image.Stages[stage].Grid().Code.Frames > 0 {
+		return t.window.read
+	}
 	before, _ := l.image.Stages[stage].Cut()
 	return grid.FromRows(readerOf(watched(l.image, t.Watcher, before, t.Rows)))
 }

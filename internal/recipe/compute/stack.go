@@ -33,7 +33,7 @@ type stack struct {
 func newStack(p *recipe.Image, needed func(*raster.Numbering) kernels.Sparse) *stack {
 	s := &stack{Stack: p.Stack, image: p, inputs: make([]*TallInput, len(p.Stack.Strips))}
 	for i, strip := range s.Strips {
-		if strip == nil {
+		if strip == nil || (p.Timelines != nil && len(s.Strips) > 1) { // a task has only one input
 			continue
 		}
 		form := s.Plane(s.Input.Forms[i].Plane)
@@ -51,7 +51,7 @@ func newStack(p *recipe.Image, needed func(*raster.Numbering) kernels.Sparse) *s
 func (s *stack) allPlanes(l Layout) Part {
 	p := tallPart(l, s.image.Tall(s.image.Output.Width, s.Order.Len()), s.Order)
 	p.ChunkRows = s.RowsTogether()
-	if len(s.inputs) == 1 {
+	if len(s.inputs) == 1 && s.image.Timelines == nil { // a frame for another rank would make a decoder jump
 		p.Input = s.inputs[0]
 	}
 	return p
@@ -112,7 +112,7 @@ func (s *stack) canShare(plane int) bool {
 	if p.HasTable() && (len(series) != 1 || series[0].Guessed) {
 		return false // planes may have scales of their own, which only their thread reads
 	}
-	return !p.Streams() && p.Direct && !s.SharesChunks(plane) && !s.Out.Deep() && !s.HasPageFile(plane)
+	return !p.Streams() && p.Direct && !s.SharesChunks(plane) && !s.Out.Deep() && !s.HasPageFile(plane) && s.image.Timelines == nil
 }
 
 // paysToShare reports whether a plane is large, and so few are left that a fifth of the time would be unused.
@@ -167,7 +167,7 @@ func (s *stack) memory(rows func(plane int, strip *raster.Numbering) int) Memory
 	m := Memory{Forms: s.Forms, Cache: mostHeld}
 	m.Lists = eachPlane*int64(max(s.Input.Count, s.Result.Count)) + eachChunkRow*int64(s.Out.Len())
 	for i, strip := range s.Strips {
-		if strip != nil {
+		if s.inputs[i] != nil {
 			m.Held = max(m.Held, int64(rows(s.Input.Forms[i].Plane, strip)*strip.Depth)*int64(s.inputs[i].RowBytes))
 		}
 	}
@@ -184,12 +184,25 @@ func (s *stack) Tasks(_ int, runs []kernels.Rows) (all []Task) {
 }
 
 func (s *stack) Reads(tasks []Task) (all []kernels.Rows) {
+	s.eachRead(tasks, func(plane int, rows kernels.Rows) { all = s.numbersOf(plane).appendTo(all, plane, rows) })
+	return all
+}
+
+// eachRead calls read for the rows of INPUT that some tasks read, in their order. It returns how often they use each frame.
+func (s *stack) eachRead(tasks []Task, read func(plane int, rows kernels.Rows)) map[frame]int {
+	uses := make(map[frame]int)
 	for _, t := range tasks {
-		for _, rows := range s.inputRanges(t.Planes.Lo, t.Rows) {
-			all = s.numbersOf(t.Planes.Lo).appendTo(all, t.Planes.Lo, rows)
+		n := t.Planes.Lo
+		ranges := s.inputRanges(n, t.Rows)
+		if s.image.Timelines != nil {
+			s.countUses(uses, s.Plane(n).InOrder(), n, read)
+			ranges = ranges[1:]
+		}
+		for _, rows := range ranges {
+			read(n, rows)
 		}
 	}
-	return all
+	return uses
 }
 
 func (s *stack) numbersOf(plane int) rowNumbers { return s.StripOf(plane).Runs }
@@ -230,9 +243,7 @@ func (s *stack) Run(ctx context.Context, outer *Thread, task Task, put Consumer)
 	if finished := s.openPageFile(ctx, n); finished != nil {
 		err = s.copyPageFile(ctx, t, task, l, finished, put)
 	} else {
-		p := l.part()
-		p.Plane = n
-		err = t.allStages(ctx, p, task.Rows, put)
+		err = s.runPlane(ctx, outer, t, l, n, task.Rows, put)
 	}
 	if err == nil {
 		t.worked(n, began, task.Rows.Hi == l.image.Output.Height)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"halorun/internal/raster"
+	"halorun/internal/spill"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
 )
@@ -38,7 +39,9 @@ type Thread struct {
 
 	plane, samples planeInput // of the first stage, and of the table; nil unless the thread computes a whole plane
 	buffers        *buffers
-	stepRows       int // unless 0, the rows after which a tile can be cancelled
+	frames         *frames     // nil without halo-t
+	window         frameWindow // the input of the plane's last code with halo-t
+	stepRows       int         // unless 0, the rows after which a tile can be cancelled
 
 	// The tasks of one call of Compute share these.
 	pipeline *kernels.Pipeline
@@ -58,6 +61,11 @@ func (t Thread) Compute(ctx context.Context, p Part, stage int, runs []kernels.R
 	t.buffers = cmp.Or(t.buffers, new(buffers))
 	for _, task := range tasks {
 		t.highest, progress.all = max(t.highest, task.Rows.Len()), progress.all+task.Len()
+	}
+	if s, ok := p.Layout.(*stack); ok && s.image.Timelines != nil {
+		t.frames = &frames{uses: s.eachRead(tasks, func(int, kernels.Rows) {}), held: make(map[frame]spill.Region)}
+		t.frames.heap.Make = s.image.Output.Scratch
+		defer func() { t.frames.heap.Close() }()
 	}
 	return t.withRows(p, tasks, func(t *Thread, tasks []Task) error {
 		for _, task := range tasks {

@@ -161,13 +161,17 @@ func trialBlock(ctx context.Context, r recipe.Request, ops []string, rest kernel
 	crop := fmt.Sprintf("crop:x=%d,y=%d,width=%d,height=%d", area.Columns.Lo, area.Rows.Lo, area.Columns.Len(), area.Rows.Len())
 	ops = append(slices.Clip(ops), crop)
 	block, err := grid.One(ctx, g, number, func(planes, _ kernels.Rows, use func(int, kernels.Reader) error) error {
-		take := func(z int, rows [][]byte) error {
-			return use(z, func(y int, dst [][]byte) error {
+		take := func(z int, rows [][]byte) (err error) {
+			read := func(y int, dst [][]byte) error {
 				for i, row := range dst {
 					copy(row[area.Columns.Lo*g.In.Channels:], rows[y+i-area.Rows.Lo])
 				}
 				return nil
-			})
+			}
+			for i := 0; i < max(1, code.Frames) && err == nil; i++ { // the plane stands in for its neighbours
+				err = use(z+i, read)
+			}
+			return err
 		}
 		switch {
 		case !computed: // the block begins with zeros

@@ -51,6 +51,10 @@ func (g *Grid) compute(numbers []int, samples []byte) ([]byte, error) {
 	}
 	for i, b := range blocks {
 		unify(given[i].Samples, given[i])
+		if frames := op.Code.Frames; frames > 0 {
+			b.Samples, b.Height = share(b.Samples, frames/2, frames), b.Height/frames
+			given[i].Height = b.Height
+		}
 		if zoomed != nil {
 			b = onResult(op, b, blockOf(op.Result(), numbers[i], zoomed), returned[i])
 			given[i].Height, given[i].Width = b.Height, b.Width

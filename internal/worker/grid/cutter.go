@@ -53,25 +53,28 @@ func newCutter(op *kernels.Grid, s *store, source Source) (*cutter, error) {
 	rows := min(max(1, chunkBytes/size, min(wideRows, wideBytes/size)), op.In.Height)
 	c := &cutter{op: op, store: s, source: source, rows: rows, kept: 2*op.Code.Halo + op.Code.Pad}
 	var err error
-	if c.kept > 0 && op.Down() > 1 && !op.Code.AlongZ() {
+	if c.kept > 0 && op.Down() > 1 && !c.isDeep() {
 		c.shared, err = s.alloc(min(c.kept, op.In.Height) * size)
 	}
 	return c, err
 }
+
+// isDeep reports whether blocks have an axis z or t.
+func (c *cutter) isDeep() bool { return c.op.Code.AlongZ() || c.op.Code.Frames > 0 }
 
 func (c *cutter) close() { c.store.drop(c.shared) }
 
 // cut reads the input of a row of blocks, and fills those blocks whose target has a region.
 func (c *cutter) cut(ctx context.Context, row int, to []target) error {
 	planes, rows := c.op.Reach(row)
-	if c.op.Code.AlongZ() && c.op.SkipsRow(row) {
+	if c.isDeep() && c.op.SkipsRow(row) {
 		return nil
 	}
-	depth := c.op.Layout().Depth
+	depth := max(c.op.Layout().Depth, c.op.Code.Frames)
 	slab, inside := Needs(c.op, c.op.Slab(row), c.op.Rows(row))
 	err := c.source(slab, inside, func(z int, read kernels.Reader) error {
 		c.read = read
-		if c.op.Code.AlongZ() { // a halo of all planes would be too much to share
+		if c.isDeep() { // a halo of all planes would be too much to share
 			c.next = 0
 		}
 		return c.cutPlane(ctx, rows, inside, indexIn(planes, z, depth)*rows.Len(), to)

@@ -78,7 +78,8 @@ func (d *BlockRows) PutBlock(block int, result []byte) error {
 // Results returns a function that gives one result after the other, and then io.EOF. It leaves out empty ones, and gives
 // very long ones in parts. A result is valid until the next call.
 func (d *BlockRows) Results() func() (block int, result []byte, err error) {
-	from := bufio.NewReaderSize(io.MultiReader(io.NewSectionReader(d.file, 0, d.size), bytes.NewReader(d.rest)), 64<<10)
+	buffered := int(min(d.size+int64(len(d.rest)), 64<<10))
+	from := bufio.NewReaderSize(io.MultiReader(io.NewSectionReader(d.file, 0, d.size), bytes.NewReader(d.rest)), buffered)
 	var result []byte
 	return func() (int, []byte, error) {
 		block, err := binary.ReadUvarint(from)

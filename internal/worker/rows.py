@@ -30,7 +30,8 @@ def encode(result: Any, axes: Sequence[str]) -> bytes:
     if count == 0:
         return b""
     signs = {name: "+" for name in axes if name in values}  # for table.IsCentred
-    columns = {name: place_column(name, values.pop(name, [0] * count)) for name in axes}
+    corner = Column("int64", 0, ["0"] * count)
+    columns = {name: place_column(name, values.pop(name)) if name in values else corner for name in axes}
     columns.update((name, column_of(name, own)) for name, own in values.items())
     check_names(columns)
     header = ",".join(f"{c.type} {c.length} {signs.get(name, '')}0 {escaped(name)}" for name, c in columns.items())

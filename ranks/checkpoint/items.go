@@ -89,6 +89,9 @@ func (l *Ledger) saveItem(k cascade.Key, pages cascade.Pages) (cascade.Saved, er
 	if err := l.member.Probe.Fail("checkpoint"); err != nil {
 		return nil, err
 	}
+	if table := l.recordTable(k, pages); table != nil {
+		return table, nil
+	}
 	s := &l.items
 	f := l.newItemFile(fmt.Sprintf(itemName, k.Level, k.Row, k.From, s.files.Add(1), k.Plane))
 	size, err := f.Write(pages)
@@ -127,6 +130,11 @@ func (l *Ledger) Orphans() (keys []cascade.Key) {
 			keys = append(keys, k)
 		}
 	}
+	for t := range l.records(allTables) {
+		if k := cascade.TableOf(t.Lo); l.items.of.Load().Has(k) {
+			keys = append(keys, k)
+		}
+	}
 	return keys
 }
 
@@ -153,6 +161,16 @@ func (l *Ledger) Adopt(ctx context.Context, keys []cascade.Key) (writers map[cas
 			k, _ := itemKey(name)
 			c.Adopt(k, f)
 			writers[k] = l.writerOf(name)
+		}
+	}
+	for t := range l.records(allTables) {
+		k := cascade.TableOf(t.Lo)
+		if !wanted[k] {
+			continue
+		}
+		if rows := t.read(); rows != nil {
+			c.Adopt(k, smallTable(rows[0]))
+			writers[k] = t.in.member
 		}
 	}
 	return writers, nil

@@ -78,12 +78,16 @@ func (s *Items) Put(k Key, pages Pages) error {
 // Fill keeps what fill writes, which must not be empty, as an item.
 func (s *Items) Fill(k Key, fill func(io.Writer) error) error {
 	return s.Put(k, func(yield func([]byte, error) bool) {
-		w := bufio.NewWriterSize(pageWriter(yield), 64<<10)
+		w := writers.Get().(*bufio.Writer)
+		defer writers.Put(w)
+		w.Reset(pageWriter(yield))
 		if err := cmp.Or(fill(w), w.Flush()); err != nil && !errors.Is(err, errEnough) {
 			yield(nil, err)
 		}
 	})
 }
+
+var writers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 64<<10) }}
 
 // pageWriter yields what is written.
 type pageWriter func([]byte, error) bool

@@ -265,6 +265,10 @@ func (a *answer) readArray(r io.Reader, h *npy.Header, scratch *[]byte) error {
 		}
 		one := each / frames
 		samples = samples[frames/2*one:][:one]
+		if frames > 1 && len(a.results[i]) == one { // convert expects the plain case in its place
+			copy(a.results[i], samples)
+			samples = a.results[i]
+		}
 		if mask := a.returned[i].Mask; frames > 1 && len(mask) > 0 {
 			a.returned[i].Mask = cutBits(mask, frames/2*one/size, one/size)
 		}

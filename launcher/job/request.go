@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/table"
+	"halorun/kernels"
 	"halorun/launcher"
 	"halorun/launcher/job/listing"
 	"halorun/launcher/member"
@@ -239,6 +241,9 @@ func (a Allowance) covers(failed, of int) bool {
 // pattern returns the pattern for names of outputs.
 func (o *Request) pattern(r recipe.Recipe) (*listing.Pattern, error) {
 	m := cmp.Or(o.Many, new(Many))
+	if m.Pages && kernels.RunsCode(r.Ops) && slices.ContainsFunc(r.Chain().UserCode(), func(c kernels.UserCode) bool { return c.Frames > 0 }) {
+		return nil, optionErrorf("page", "halo-t needs the frames together; leave out option page, and write a video, a table or a stack")
+	}
 	name := m.Name
 	if name == "" && m.Pages {
 		name = listing.DefaultPagePattern

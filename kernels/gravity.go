@@ -44,10 +44,10 @@ func (a Args) gravitate(columns, rows int) (left, top int) {
 
 // toBox returns the op that pads a resized image to canvas, or cuts it to fill, if either is given.
 func toBox(a Args) []Op {
-	width, height := parseBox(a.Text("canvas") + a.Text("fill"))
-	if width == 0 {
+	if a.Text("canvas")+a.Text("fill") == "" {
 		return nil
 	}
+	width, height := outerBox(a)
 	return []Op{moved(func(in Shape) (_ []Op, err error) {
 		if !hasCanvas(a) {
 			x, y := a.gravitate(in.Width-width, in.Height-height)

@@ -72,6 +72,9 @@ func (p Param) reduced(v float64, by int) float64 {
 func reduceSides(names ...string) func(Args, reduction) bool {
 	return func(a Args, r reduction) bool {
 		side := func(n int) int { return max(1, (n+r.by/2)/r.by) }
+		if n := a.Int("multiple"); n > 1 {
+			a["multiple"] = value{number: float64(side(n))}
+		}
 		for _, name := range names {
 			text := a.Text(name)
 			width, height := parseBox(text)

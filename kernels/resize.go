@@ -21,6 +21,9 @@ var (
 	filterDoc   = "auto is lanczos3 for RGB, and otherwise area to shrink and linear to enlarge; area and lanczos3 suit smaller results; linear, cubic and lanczos4 alias there, since they skip pixels; nearest and nearest-exact keep the values of masks, and mode takes the most frequent class"
 )
 
+var multipleParam = Param{Name: "multiple", Label: "Multiple of", Kind: KindInt, Default: 1, Min: 1, Max: 4096, Usual: Range{1, 32}, Step: 1, optional: true,
+	Doc: "rounds width and height to a multiple of this; 2 suits video"}
+
 var _ = register(Definition{
 	Name: "resize", Order: 60, Label: "Change size", Group: groupSize, Aliases: []string{"scale"},
 	Border: BorderReplicate, keeps: keepsUnits,
@@ -37,7 +40,7 @@ var _ = register(Definition{
 		{Name: "planes", Label: "Planes", Kind: KindText, Normalise: normaliseLength, optional: true, Doc: "planes along z, or a percentage; width and height do not follow it"},
 		{Name: "voxel", Label: "Voxel size", Kind: KindText, Normalise: normaliseVoxel, optional: true,
 			Doc: "the size of the result's voxels, such as 1mm or 0.5,0.5,2um; the default filter is then linear, and picks labels"},
-		canvasParam, canvasValueParam, gravityParam,
+		canvasParam, canvasValueParam, gravityParam, multipleParam,
 	},
 	alongZ: func(a Args) bool { return a.Text("planes")+a.Text("voxel") != "" },
 	defaults: func(a Args) {
@@ -52,12 +55,14 @@ var _ = register(Definition{
 		sides := a.Text("width") + a.Text("height")
 		others := sides + a.Text("fit") + a.Text("pixel") + a.Text("planes")
 		switch {
-		case others+a.Text("voxel")+a.Text("canvas") == "":
+		case others+a.Text("voxel")+a.Text("canvas") == "" && a.Int("multiple") <= 1:
 			return errors.New("the size is missing; use width=800, height=50%, fit=1200x1200 or pixel=0.5um")
 		case a.Text("voxel") != "" && others != "":
 			return errors.New("voxel sets all three sides; leave out width, height, fit, pixel and planes")
 		case a.Text("pixel") != "" && sides+a.Text("fit") != "":
 			return errors.New("use either pixel, or width, height or fit")
+		case a.Text("pixel")+a.Text("voxel") != "" && a.Int("multiple") > 1:
+			return errors.New("multiple would change the size that pixel or voxel sets; if that is meant, add a second operation such as resize:multiple=2")
 		case sides != "" && a.Text("fit") != "":
 			return errors.New("use either fit, or width and height")
 		case a.Text("planes")+a.Text("voxel") != "" && a.Text("light") == "linear":
@@ -86,10 +91,10 @@ var _ = register(Definition{
 
 // resizeTarget returns the size of resize's result, without a canvas.
 func resizeTarget(a Args) sizing.Target {
-	if fit := a.Text("fit") + a.Text("canvas"); fit != "" {
-		return boxOf(fit, sizing.Within)
+	if a.Text("fit")+a.Text("canvas") != "" {
+		return boxOf(a, sizing.Within)
 	}
-	return sizing.Target{Width: a.Text("width"), Height: a.Text("height")}
+	return sizing.Target{Width: a.Text("width"), Height: a.Text("height"), Multiple: a.Int("multiple")}
 }
 
 // checkFilter returns an error if the parameters filter and light contradict each other.

@@ -76,8 +76,16 @@ func parseBox(text string) (width, height int) {
 	return width, height
 }
 
-// boxOf returns the Target of a normalised box.
-func boxOf(text string, fit sizing.Fit) sizing.Target {
-	width, height, _ := strings.Cut(text, "x")
-	return sizing.Target{Width: width, Height: height, Fit: fit}
+// boxOf returns the Target of the parameter fit, fill or canvas.
+func boxOf(a Args, fit sizing.Fit) sizing.Target {
+	if width, height, ok := strings.Cut(a.Text("fit"), "x"); ok {
+		return sizing.Target{Width: width, Height: height, Fit: fit, Multiple: a.Int("multiple")}
+	}
+	width, height := outerBox(a)
+	return sizing.Target{Width: strconv.Itoa(width), Height: strconv.Itoa(height), Fit: fit}
+}
+
+// outerBox returns the rounded size of the parameter fill or canvas.
+func outerBox(a Args) (width, height int) {
+	return sizing.Target{Multiple: a.Int("multiple")}.Of(parseBox(a.Text("canvas") + a.Text("fill")))
 }

@@ -17,7 +17,7 @@ var _ = register(Definition{
 		{Name: "fit", Label: "Fit into", Kind: KindText, Normalise: normaliseBox, Doc: "WIDTHxHEIGHT of a box that the result fits into, with the same proportions; a smaller image keeps its size"},
 		{Name: "fill", Label: "Fill", Kind: KindText, Normalise: normaliseBox, Doc: "WIDTHxHEIGHT of the result; what does not fit is cut off"},
 		{Name: "filter", Label: "Method", Kind: KindChoice, Text: "lanczos3", Choices: filters, Doc: filterDoc},
-		lightParam, canvasParam, canvasValueParam, gravityParam,
+		lightParam, canvasParam, canvasValueParam, gravityParam, multipleParam,
 	},
 	Check: func(a Args) error {
 		fit, fill := a.Text("fit"), a.Text("fill")
@@ -42,10 +42,10 @@ var _ = register(Definition{
 
 // thumbnailTarget returns the size before anything is cut off or added.
 func thumbnailTarget(a Args) sizing.Target {
-	if fill := a.Text("fill"); fill != "" {
-		return boxOf(fill, sizing.Around)
+	if a.Text("fill") != "" {
+		return boxOf(a, sizing.Around)
 	}
-	return boxOf(a.Text("fit")+a.Text("canvas"), sizing.Below)
+	return boxOf(a, sizing.Below)
 }
 
 // Shrink returns by how much a decoder may shrink an image of shape in before the chain: 1, 2, 4 or
@@ -90,6 +90,7 @@ func (c Chain) Pinned(in Shape) Chain {
 	args := maps.Clone(c[0].Args)
 	args["width"], args["height"], args["fit"] = value{text: formatNumber(float64(width))}, value{text: formatNumber(float64(height))}, value{}
 	args["fill"], args["canvas"] = value{}, value{}
+	args["multiple"] = value{number: 1}
 	resize := Call{registry["resize"], args}
 	if toBox(c[0].Args) == nil {
 		return append(Chain{resize}, c[1:]...)

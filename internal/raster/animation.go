@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"math"
 	"slices"
 	"sync"
 
@@ -84,6 +85,9 @@ func (a *animation) leave(p player) {
 	slices.SortFunc(a.idle, func(a, b player) int { return a.frame - b.frame })
 }
 
+// Plays reports whether the format is written as a video or an animation.
+func (f *Format) Plays() bool { return f.Writes.Video || f.Writes.animate != nil }
+
 // animates reports whether the planes of the stack become the frames of one file.
 func (o Output) animates() bool {
 	return o.Stack != nil && o.Stack.Count > 1 && o.writes().animate != nil
@@ -97,8 +101,14 @@ func (o Output) played() (a metadata.Animation, notices notice.List) {
 	if len(s.Series) == 1 {
 		a, timed = s.Series[0].Played(s.Count)
 	}
+	if o.Rate > 0 {
+		a.Delays, timed = make([]int, s.Count), true
+		for i := range a.Delays { // rounding the times instead of the delays keeps the speed
+			a.Delays[i] = int(math.Round(float64(i+1)*1000/o.Rate) - math.Round(float64(i)*1000/o.Rate))
+		}
+	}
 	switch {
-	case !timed || (s.Series[0].Animation.Delays == nil && slices.Max(a.Delays) > longestDelay):
+	case !timed || (slices.Max(a.Delays) > longestDelay && s.Series[0].Animation.Delays == nil):
 		a = metadata.Animation{Delays: slices.Repeat([]int{usualDelay}, s.Count)}
 		notices.Addf("the planes have no times that an animation can hold, so each is shown for %d ms", usualDelay)
 	case o.Format == "gif" && slices.ContainsFunc(a.Delays, func(delay int) bool { return delay%10 != 0 || delay > longestDelay }):

@@ -27,7 +27,7 @@ func (s *Stack) guessLabels(first *source.Header) error {
 			continue
 		}
 		like, err := s.looksLikeLabels(func(plane int) (source.Source, error) {
-			return p.view(a.First+plane, a.Count, view.GridOf(first, s.name))
+			return p.view(a.Original(plane), a.Count, view.GridOf(first, s.name))
 		})
 		if err != nil {
 			return p.Blame(err)

@@ -33,7 +33,7 @@ func TestVolumesInAListKeepTheirLayers(t *testing.T) {
 }
 
 func TestPagesText(t *testing.T) {
-	a := &Arrangement{First: 10}
+	a := &Arrangement{Chosen: []int{10, 11, 12, 13, 14, 15, 16, 17, 18}}
 	for want, planes := range map[string][]int{
 		"page 12": {1}, "pages 11 to 13": {0, 1, 2}, "pages 11, 14": {0, 3}, "pages 11, 13, 15, …, 19": {0, 2, 4, 6, 8},
 	} {

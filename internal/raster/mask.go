@@ -93,7 +93,7 @@ func (m *Mask) Of(plane int) (own MaskPlane, _ notice.List, err error) {
 		grid.Name = m.input.name
 	}
 	grid.Width, grid.Height = in.Info().FullSize()
-	grid, own.Planes = m.withRule(grid), m.planesOf(m.input.first+plane)
+	grid, own.Planes = m.withRule(grid), m.planesOf(m.input.planes.Original(plane))
 	if m.vectors != nil {
 		return m.ofPolygons(own.Planes[0], grid, in.Info())
 	}

@@ -81,13 +81,13 @@ func open(f storage.File, name string, o Options) (_ *Reader, err error) {
 		r.discard()
 		return nil, err
 	}
-	if o.Page > 0 && r.stack == nil {
+	if (o.Page > 0 || o.ChoosesTimes()) && r.stack == nil {
 		r.Locate = func() (*table.Plane, error) {
 			from, err := known.views(o)
 			if err != nil || from.Arranged().Count < max(2, o.Page) { // a page of a damaged stack stays readable
 				return nil, storage.Failure(f.Object)
 			}
-			at := from.Arranged().Locations()[o.Page-1]
+			at := from.Arranged().Locations()[r.planes.Original(0)]
 			return &table.Plane{Z: at.Z, T: at.T}, nil
 		}
 	}
@@ -126,8 +126,8 @@ func (r *Reader) openPlane(f file, o Options) error {
 		s.Close()
 		return err
 	}
-	r.first = max(0, o.Page-1)
-	if s, err = r.partners.join(s, r.name, r.first, 1); err == nil {
+	r.planes = &Arrangement{Count: 1, Chosen: []int{max(0, o.Page-1)}}
+	if s, err = r.partners.join(s, r.name, r.planes.Original(0), 1); err == nil {
 		r.source = source.Checked(s, r.name)
 	}
 	return err
@@ -149,7 +149,7 @@ func (f file) open(o Options) (source.Source, error) {
 // The views lie over a file in this order:
 //
 //	all planes   file.viewsOver     a series, channels as bands, a projection
-//	             file.planes        a range of pages
+//	             file.planes        a range of pages, times
 //	each plane   Options.complete   upright, sRGB, a level
 //	             Stack.open         the job's grid, the partners
 

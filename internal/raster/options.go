@@ -15,6 +15,7 @@ import (
 	"halorun/internal/option"
 	"halorun/internal/raster/mosaic"
 	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
 	"halorun/internal/storage"
 	"halorun/internal/worker"
 	"halorun/kernels"
@@ -97,6 +98,10 @@ type StackOptions struct {
 	// Planes is MainPlanes or AllPlanes for a stack, which Page and LastPage may limit. "" reads one plane.
 	Planes   string `json:"planes,omitempty"`
 	LastPage int    `json:"last_page,omitempty"`
+	// Times chooses among the same pages, or among the planes that a projection along t reduces.
+	Times view.Times `json:"times,omitzero"`
+	// Rate is the number of frames a second at which the planes are played; 0 keeps their times.
+	Rate float64 `json:"rate,omitempty"`
 	// Along has the axes along which the files of INPUT lie: some of t, c and z. "" means that
 	// INPUT is one image.
 	Along string `json:"along,omitempty"`

@@ -26,6 +26,8 @@ type Output struct {
 	Level       int                 // of the compression, if it has levels
 	Predictor   int                 `json:",omitempty"` // of the compression, as in TIFF; 0 for the default
 	Bilevel     [2]byte             `json:",omitzero"`  // the samples that Group 4 stores as 0 and as 1
+	Rate        float64             `json:",omitempty"` // as in Options
+	HasSound    bool                `json:",omitempty"` // INPUT has sound, and the result is a video
 	DPI         metadata.Resolution `json:",omitzero"`  // replaces the resolution in Carry, unless it is zero
 	Tiling
 	Cut *Cut `json:"-"` // nil unless the image is written as patches

@@ -31,7 +31,7 @@ func (all partners) withLayers(a *Arrangement, first source.Source) *Arrangement
 		layered.Layer = make(metadata.Numbers, a.Count)
 		numbers, served := map[[2]int]int{}, map[int]int{}
 		for i := range layered.Layer {
-			plane := p.planes[a.First+i][0]
+			plane := p.planes[a.Original(i)][0]
 			key := [2]int{own[plane], served[plane]} // a volume that serves all times is a layer at each
 			served[plane]++
 			if _, known := numbers[key]; !known {
@@ -129,7 +129,7 @@ func (s *Stack) partnerLayer(p *partner, planes []int, chunks chunkrows.Grid) (s
 		}
 		return partnerView{source.Checked(layer, ""), p}, layer.Chunks().Grid, nil
 	}
-	layer, err := view.Concat(singly(planes), func(one []int) (source.Source, error) { return p.view(s.First+one[0], s.Count, on) })
+	layer, err := view.Concat(singly(planes), func(one []int) (source.Source, error) { return p.view(s.Original(one[0]), s.Count, on) })
 	if err == nil && p.planes != nil {
 		most := cmp.Or(4*s.options.Block, mostCovering) // half of the memory that a decoder may take for a chunk
 		chunks = covering(chunks, source.ReadingOf(layer).Chunks, in, most/int64(len(planes)*in.PixelBytes()))
@@ -146,7 +146,7 @@ func (p *partner) uncachedLayers(planes []int, of *Arrangement, on view.Grid, gr
 	if layers == nil || !p.coversDepth() {
 		return nil
 	}
-	r, err := p.aligned(p.planes[of.First+planes[0]][0], on, 1)
+	r, err := p.aligned(p.planes[of.Original(planes[0])][0], on, 1)
 	if err != nil {
 		return nil // reading its planes reports it
 	}
@@ -158,7 +158,7 @@ func (p *partner) uncachedLayers(planes []int, of *Arrangement, on view.Grid, gr
 	}
 	last := -1
 	for _, plane := range planes {
-		plane = p.planes[of.First+plane][0]
+		plane = p.planes[of.Original(plane)][0]
 		switch {
 		case plane <= last:
 			return nil

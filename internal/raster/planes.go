@@ -12,8 +12,28 @@ import (
 	"halorun/internal/storage"
 )
 
-// Arrange returns the planes that the options give, before Page and LastPage choose among them.
-func Arrange(in storage.File, o Options) (_ *Arrangement, err error) {
+// Arrange returns the planes that the options give, before Page, LastPage and Times choose among them.
+func Arrange(in storage.File, o Options) (*Arrangement, error) {
+	from, err := viewsOf(in, o)
+	if err != nil {
+		return nil, err
+	}
+	return from.Arranged(), nil
+}
+
+// Choose returns the planes of Arrange that Page, LastPage and Times choose.
+func Choose(in storage.File, o Options) (*Arrangement, error) {
+	from, err := viewsOf(in, o)
+	if err == nil {
+		from, err = pageRange(from, o)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return from.Arranged(), nil
+}
+
+func viewsOf(in storage.File, o Options) (_ source.Planes, err error) {
 	defer func() { err = source.UnlessFailed(in, err) }()
 	f, err := recognise(in, Options{Request: Request{Bands: []int{1}}, Geometry: o.Geometry, Reader: o.Reader}) // as in Pages
 	if err == nil {
@@ -23,12 +43,14 @@ func Arrange(in storage.File, o Options) (_ *Arrangement, err error) {
 		return nil, err
 	}
 	o.Page, o.LastPage = 0, 0
-	from, err := f.views(o)
-	if err != nil {
-		return nil, err
-	}
-	return from.Arranged(), nil
+	return f.views(o)
 }
+
+// ChoosesTimes reports whether option every or option time is set.
+func (o Options) ChoosesTimes() bool { return o.Times != view.Times{} }
+
+// AsksForFrames reports whether an option is set that is meant for several planes.
+func (o Options) AsksForFrames() bool { return o.LastPage > 0 || o.ChoosesTimes() || o.Rate > 0 }
 
 // Rearranges reports whether the options give other planes than the pages of a file.
 func (o Options) Rearranges() bool {
@@ -44,7 +66,7 @@ func (o Options) NamesPlanes() bool {
 // at the others.
 func (f file) planes(o Options) (source.Planes, error) {
 	bands, err := f.withChannels(o)
-	needsAll := bands != nil || f.isList() || o.Planes != "" || o.LastPage > 0 || o.Rearranges()
+	needsAll := bands != nil || f.isList() || o.Planes != "" || o.AsksForFrames() || o.Rearranges()
 	if err != nil || !needsAll {
 		return nil, err
 	}
@@ -54,7 +76,7 @@ func (f file) planes(o Options) (source.Planes, error) {
 	}
 	count, banded := from.Arranged().Count, from.Arranged().Banded
 	from, err = pageRange(from, o)
-	if err != nil && banded {
+	if err != nil && banded && max(o.Page, o.LastPage) > count {
 		return nil, notice.Errorf("%w, since a page has all channels here; option bands chooses among them", err)
 	}
 	if err != nil || o.Planes != "" || from.Arranged().Count == 1 {
@@ -69,6 +91,8 @@ func (f file) planes(o Options) (source.Planes, error) {
 	switch {
 	case o.LastPage > 0:
 		return nil, notice.Errorf("option page=%s is a range, but the result holds one page: %w", o.PagesText(), several)
+	case o.ChoosesTimes() && o.Project == "":
+		return nil, notice.Errorf("%d pages are chosen, but the result holds one; add option page=all with a folder as OUTPUT, or write a video or a TIFF", from.Arranged().Count)
 	case f.Name == ByReader && len(from.Arranged().Series) > 1:
 		return nil, notice.Errorf("it has %d series, but the result holds one; choose it with option series=N, or convert all to OME-TIFF, or to OME-Zarr on the command line", len(from.Arranged().Series))
 	case banded && len(o.Bands) > 0 && !o.Policy.KeepsAll:
@@ -114,7 +138,7 @@ func (f file) stored(o Options) (source.Planes, error) {
 		return f.Reads.stack(f, o)
 	case o.Axes != "":
 		return nil, option.Errorf("axes", " works only with a .npy, a Zarr or a TIFF as INPUT, not with %s", f.Title)
-	case f.Reads.frames != nil && (o.Planes == AllPlanes || o.LastPage > 0 || strings.HasPrefix(o.Project, "t:")):
+	case f.Reads.frames != nil && (o.Planes == AllPlanes || o.AsksForFrames() || strings.HasPrefix(o.Project, "t:")):
 		return f.animation(o)
 	}
 	return onePlane{f, o}, nil
@@ -135,13 +159,19 @@ func (p onePlane) Open(_ int, o Request) (source.Source, error) {
 	return p.open(p.options)
 }
 
-// pageRange returns the view of Options.Page and LastPage.
+// pageRange returns the view of Options.Page, LastPage and Times.
 func pageRange(from source.Planes, o Options) (source.Planes, error) {
 	first, last, err := o.PagesOf(from.Arranged().Count)
 	if err != nil {
 		return nil, err
 	}
-	chosen, fit := view.Pages(from, first, last)
+	if o.reducesTime(from.Arranged()) {
+		o.Times = view.Times{}
+	}
+	chosen, fit, err := view.Pages(from, first, last, o.Times)
+	if err != nil {
+		return nil, err
+	}
 	if !fit && o.Stacking != JoinPlanes {
 		chosen.Arranged().Notices.Addf("the pages %d to %d do not fill the stack's axes, so they lie along z", first, last)
 	}

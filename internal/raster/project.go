@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -35,5 +36,17 @@ func (f file) projected(from source.Planes, o Options) (source.Planes, error) {
 		return nil, option.Errorf("project", " works only with the pages of a TIFF or Zarr, not with %s; "+
 			"option axes names the planes of an array; option stack joins files", f.Title)
 	}
+	if o.reducesTime(all) {
+		var err error
+		if from, _, err = view.Pages(from, 1, all.Count, o.Times); err != nil {
+			return nil, err
+		}
+	}
 	return view.Project(from, o.Project, o.UsualAxis(all.Series...))
+}
+
+// reducesTime reports whether Project works along t. a has the planes before or after it.
+func (o Options) reducesTime(a *Arrangement) bool {
+	axis, _ := view.SplitProject(o.Project)
+	return o.Project != "" && !a.Projected && cmp.Or(axis, o.UsualAxis(a.Series...)) == "t"
 }

@@ -16,7 +16,7 @@ import (
 type Reader struct {
 	name   string
 	source source.Source // is Checked
-	first  int           // the first plane of the file that it reads
+	planes *Arrangement  // those of the file that it reads
 	spent  atomic.Int64  // nanoseconds
 	mapped atomic.Int64  // pixels of ReadArea
 

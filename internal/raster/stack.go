@@ -54,7 +54,7 @@ func (r *Reader) openStack(f file, from source.Planes, o Options) (err error) {
 	if a.Banded && o.Stacking == ChannelPages && o.Page == 0 && len(o.Bands) != 1 && o.Needs == nil {
 		single = false // only a stack can have a page for each channel
 	}
-	if (!single || o.LastPage > 0) && o.Scale == nil {
+	if (!single || o.LastPage > 0 || (o.ChoosesTimes() && o.Planes != "")) && o.Scale == nil {
 		s.options.Depth = cmp.Or(o.Depth, DepthKeep)
 	}
 
@@ -62,7 +62,7 @@ func (r *Reader) openStack(f file, from source.Planes, o Options) (err error) {
 	if s.partners, err = f.openPartners(o); err != nil {
 		return err
 	}
-	r.partners, r.first = s.partners, a.First
+	r.partners, r.planes = s.partners, a
 	if err := s.chooseGrid(); err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (s *Stack) open(plane int, name string, bare bool) (source.Source, error) {
 	r, err := s.openOwn(plane, bare && s.partners == nil) // they need its place
 	if err == nil {
 		a := s.planes.Arranged()
-		r, err = s.partners.join(r, s.name, a.First+plane, a.Count)
+		r, err = s.partners.join(r, s.name, a.Original(plane), a.Count)
 	}
 	if err != nil {
 		return nil, err

@@ -87,7 +87,7 @@ func (o Output) Segments() (bounds []int) {
 // InTurns reports whether the planes of a stack are not computed one after the other.
 func (o Output) InTurns() bool { return o.Stack != nil && o.Stack.Turns }
 
-// carryVideo sets OnInput, and returns m without what the encoder takes from a video.
+// carryVideo sets OnInput and HasSound, and returns m without what the encoder takes from a video.
 func (o *Output) carryVideo(in Info, m metadata.Metadata, p metadata.Placement) metadata.Metadata {
 	if !o.writes().Video {
 		return m
@@ -99,7 +99,9 @@ func (o *Output) carryVideo(in Info, m metadata.Metadata, p metadata.Placement) 
 
 	m.EXIF = nil // it has only the times
 	if o.Stacked {
-		m.Rest = slices.DeleteFunc(slices.Clone(m.Rest), func(p metadata.Part) bool { return p.Name == "the sound" })
+		isSound := func(p metadata.Part) bool { return p.Name == "the sound" }
+		o.HasSound = slices.ContainsFunc(m.Rest, isSound)
+		m.Rest = slices.DeleteFunc(slices.Clone(m.Rest), isSound)
 	}
 	return m
 }
@@ -120,14 +122,14 @@ func (o Output) video() (v worker.Video, notices notice.List) {
 	}
 	if count > 1 && o.Stack.Series != nil {
 		t = o.Stack.Series[0].T
-		if delays := o.Stack.Series[0].Animation.Delays; len(delays) > 0 && slices.Min(delays) != slices.Max(delays) {
+		if delays := o.Stack.Series[0].Animation.Delays; o.Rate == 0 && len(delays) > 0 && slices.Min(delays) != slices.Max(delays) {
 			notices.AddDropped("the last frame's delay dropped: the video keeps only the time at which each frame begins")
 		}
 	}
 	v.Times = t.Seconds()
 	plays := len(v.Times) == count
 	if from := t.Video(); from != nil && plays {
-		v.Source, v.Colours = from.Path, from.Colours
+		v.Source, v.End, v.Colours = from.Path, from.End, from.Colours
 		if p := o.OnInput; from.Aspect != 1 {
 			v.Aspect = math.Hypot(p[0]*from.Aspect, p[3]) / math.Hypot(p[1]*from.Aspect, p[4])
 		}
@@ -136,9 +138,14 @@ func (o Output) video() (v worker.Video, notices notice.List) {
 		step := v.Times[i] - v.Times[i-1]
 		plays = step >= shortest && step <= longest
 	}
-	if !plays {
+	if o.Rate > 0 {
+		v.SetRate(count, o.Rate)
+		if o.HasSound && v.Source == "" {
+			notices.AddDropped("the sound dropped: it does not fit the frames at %.5g a second", o.Rate)
+		}
+	} else if !plays {
 		notices.Addf("the video has %d frames a second, since INPUT states no times from 1 ms to 1 min apart", rate)
-		v.Times = metadata.Axis{Size: count, Step: 1.0 / rate, Unit: "s"}.Seconds()
+		v.SetRate(count, rate)
 	}
 
 	if v.Deep {
@@ -146,7 +153,7 @@ func (o Output) video() (v worker.Video, notices notice.List) {
 	}
 	if v.IsOdd() {
 		notices.Add(notice.Of("the video is 4:4:4, which not every player shows, since %d×%d has an odd side", o.Width, o.Height).
-			Advise("even sides give 4:2:0"))
+			Advise("even sides give 4:2:0, as with resize:multiple=2"))
 	}
 	return v, notices
 }

@@ -175,6 +175,21 @@ func readingFlags() []Setting {
 			Words:   []string{AllPages}, Open: true,
 			Limits: option.Matching(pageForm, `^(`+AllPages+`|0*[1-9][0-9]*(-0*[1-9][0-9]*)?)$`),
 		}, parsePages, func(r *Recipe) string { return r.Read.PagesText() }},
+		{option.Flag{
+			Name: "every", Topic: option.Planes, Is: option.Measure,
+			Usage:   "read one frame along t for each `STEP`: a count such as 5, or a duration such as 2s, for the first frame at or after each multiple",
+			Default: "all frames",
+		}, parseEvery, everyText},
+		{option.Flag{
+			Name: "time", Topic: option.Planes, Is: option.Measure,
+			Usage:   "read the frames and the sound in the range `FROM-TO` since the first frame, without its end, such as 10m-15m",
+			Default: "all frames",
+		}, parseTime, timeText},
+		field(option.Flag{
+			Name: "fps", Topic: option.Planes, Is: option.ForImages,
+			Usage:   "play a video or an animation at an even `RATE` of frames a second, such as 30 or 30000/1001; no frame is added or left out",
+			Default: "frames keep their times",
+		}, func(r *Recipe) *float64 { return &r.Read.Rate }, parseRate, func(rate float64) string { return fmt.Sprint(rate) }),
 		field(option.Flag{
 			Name: "project", Topic: option.Planes, Is: ofReading | option.Stats,
 			Usage: "reduce the z axis of a stack, or all pages if it has no axes, by `METHOD`: " + projection.Listed + "; t:METHOD reduces time; --page then counts the results",

@@ -93,7 +93,7 @@ func (r Recipe) levelsSuffice() bool {
 // holdsPlanes reports whether OUTPUT may get several planes. They become an animation only on request.
 func (r Recipe) holdsPlanes() bool {
 	f := raster.Named(r.Format)
-	asked := r.Read.Planes == raster.AllPlanes || r.Read.LastPage > r.Read.Page
+	asked := r.Read.Planes == raster.AllPlanes || r.Read.LastPage > r.Read.Page || (r.Read.Page == 0 && r.Read.AsksForFrames())
 	return !r.Cuts() && (f.Writes.Stacks || (f.HoldsPages() && asked))
 }
 
@@ -106,7 +106,7 @@ func (r Recipe) planes(chain kernels.Chain) (planes string, whole bool) {
 	// A chain along z may leave a single plane.
 	stacks := r.holdsPlanes() || r.Format != "" && slices.ContainsFunc(chain, kernels.Call.AlongZ)
 	whole = whole && stacks
-	asked := o.Project != "" || o.LastPage > 0 || r.Read.NamesPlanes() || r.keepsAll(chain)
+	asked := o.Project != "" || o.AsksForFrames() || r.Read.NamesPlanes() || r.keepsAll(chain)
 	if o.Planes == "" && (whole || asked) && stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
 		return raster.MainPlanes, whole
 	}

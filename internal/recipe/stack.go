@@ -158,6 +158,7 @@ func (q Request) describeStack(info raster.Info, _ raster.Reading) (*Image, erro
 	}
 	out := &raster.OutputStack{Arrangement: s.Result, Form: s.resultForms(), Name: q.Output, Strip: q.Read.Stripped(), Given: q.Read.PixelSize}
 	out.Changes, out.Changes.Projected, out.AlongZ = p.Changes(), s.Result.Projected, s.Result != s.Input.Arrangement
+	out.AlongT = q.Read.ChoosesTimes() && s.Input.Chosen != nil
 	for _, c := range chain {
 		out.Moved = out.Moved || c.Def.Content // trim may cut any page, even if it spares the first
 		out.Revalued = out.Revalued || c.Def.Decodes
@@ -305,8 +306,9 @@ func (s *Stack) order() {
 		if s.Out.Segments != nil {
 			f.Step, f.Joins = f.Height, plane > s.Out.SegmentAt(plane).Lo
 		} else if t != nil {
-			_, isKey := slices.BinarySearch(t.Video.Keys, t.Values[plane])
-			f.Step, f.Joins = f.Height, !isKey
+			next, isKey := slices.BinarySearch(t.Video.Keys, t.Values[plane])
+			followsKey := plane > 0 && next > 0 && t.Video.Keys[next-1] > t.Values[plane-1] // which is not chosen
+			f.Step, f.Joins = f.Height, !isKey && !followsKey
 		}
 		return f
 	})

@@ -13,6 +13,7 @@ type Target struct {
 	// Width and Height are numbers of pixels, percentages such as 50%, or "" for a side in proportion.
 	Width, Height string
 	Fit           Fit
+	Multiple      int // both sides are rounded to a multiple of it, unless it is 0
 }
 
 // Fit says how a result with the proportions of the input lies in the box Width × Height.
@@ -28,6 +29,26 @@ const (
 
 // Of returns the size of the result for an input.
 func (t Target) Of(inWidth, inHeight int) (width, height int) {
+	width, height = t.unrounded(inWidth, inHeight)
+	return t.rounded(width, inWidth, t.Width), t.rounded(height, inHeight, t.Height)
+}
+
+// rounded returns the nearest multiple that Fit allows, but at least Multiple.
+func (t Target) rounded(side, in int, box string) int {
+	if t.Multiple <= 1 {
+		return side
+	}
+	side += t.Multiple / 2
+	switch t.Fit {
+	case Within:
+		side = min(side, Length(box, in))
+	case Below:
+		side = min(side, Length(box, in), in)
+	}
+	return max(1, side/t.Multiple) * t.Multiple
+}
+
+func (t Target) unrounded(inWidth, inHeight int) (width, height int) {
 	width, height = Length(t.Width, inWidth), Length(t.Height, inHeight)
 	boxIsNarrow := width*inHeight < height*inWidth
 	switch {

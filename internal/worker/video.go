@@ -19,12 +19,31 @@ type Video struct {
 	Times []float64 `json:"-"`
 	// Source is the video on whose clock they lie, and whose sound is copied. It may be "".
 	Source  string
+	End     float64   // the time on that clock at which the chosen range ends; 0 is the end of Source
 	Colours [3]string // of Source, as in metadata.Video
 	Aspect  float64   // a pixel's width divided by its height; 0 states none
 }
 
 // ticks are those of a second; all usual rates divide it.
 const ticks = 360_000
+
+// SetRate gives the frames even times. It clears Source and End if the sound would be out of step.
+func (v *Video) SetRate(frames int, rate float64) {
+	const unnoticed = 0.045 // seconds between picture and sound
+	even := make([]float64, frames)
+	for i := range even {
+		even[i] = float64(i) / rate
+		if v.Source != "" && math.Abs(v.Times[i]-v.Times[0]-even[i]) > unnoticed {
+			v.Source, v.End = "", 0
+		}
+	}
+	if v.Source != "" {
+		for i := range even {
+			even[i] += v.Times[0]
+		}
+	}
+	v.Times = even
+}
 
 // IsOdd reports whether the width or the height is odd, which rules out 4:2:0.
 func (v Video) IsOdd() bool { return v.Width%2+v.Height%2 > 0 }

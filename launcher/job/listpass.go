@@ -67,8 +67,7 @@ func newListPass(ctx context.Context, in *inputList, c *conversion, earlier *fol
 	}
 	in.catalog.Pairing = c.pairing
 	if in.Many.Pages {
-		l.lister.Pages = func(e *folder.Entry) (int, error) { return l.pages(ctx, e) }
-		l.lister.Among = in.Read.PagesOf
+		l.lister.Pages = func(e *folder.Entry) ([]int, error) { return l.chosenPages(ctx, e) }
 		in.catalog.Pages = l.pagesAhead
 	} else if !c.features {
 		in.catalog.Reading = c.reading
@@ -174,6 +173,24 @@ func (l *listPass) outputsError() error {
 	return nil
 }
 
+// chosenPages implements listing.Lister.Pages.
+func (l *listPass) chosenPages(ctx context.Context, e *folder.Entry) ([]int, error) {
+	if l.Read.ChoosesTimes() {
+		return e.ChosenPages(ctx, l.pageReading())
+	}
+	count, err := l.pages(ctx, e)
+	if errors.As(err, new(*folder.StoreError)) {
+		return nil, err
+	} else if err != nil || count < 1 {
+		return nil, nil
+	}
+	first, last, err := l.Read.PagesOf(count)
+	if err != nil {
+		return nil, err
+	}
+	return listing.PageRange(first, last)
+}
+
 // pages returns how many pages of an image the job converts, if it converts more than one.
 func (l *listPass) pages(ctx context.Context, e *folder.Entry) (int, error) {
 	switch {
@@ -182,15 +199,23 @@ func (l *listPass) pages(ctx context.Context, e *folder.Entry) (int, error) {
 	case l.Read.Geometry != nil:
 		return 1, nil
 	}
+	return e.Pages(ctx, l.pageReading())
+}
+
+// pageReading returns the options by which pages are counted.
+func (l *listPass) pageReading() raster.Options {
 	page, read := l.Recipe, l.Read
 	page.Read.Page = 1
 	read.Policy.LeastBands = page.Reading().Policy.LeastBands
-	return e.Pages(ctx, read)
+	return read
 }
 
 // pagesAhead returns the number of pages of a remote image, or 0 after an error. It does not read
 // an object whose pages an earlier attempt has counted.
 func (l *listPass) pagesAhead(ctx context.Context, e *folder.Entry) int {
+	if l.Read.ChoosesTimes() { // which needs more than their number
+		return 0
+	}
 	for _, page := range []int{0, max(1, l.Read.Page)} {
 		if r := l.earlier.OfSource(folder.Source{In: e.In, Page: page}); r != nil && r.Tag != "" && r.Tag == e.Tag && r.Build == folder.Build() {
 			return r.PageCount

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"path/filepath"
 	"slices"
+	"sort"
 	"strconv"
 
 	"halorun/internal/lazy"
@@ -106,8 +107,8 @@ func failedPlanes(in *raster.StackInfo, err error) (planes rowset.Set) {
 		return nil
 	}
 	page, _ := strconv.Atoi(found[1]) // out of range if it is too long for a page
-	first := page - in.Page(0)
-	if first < 0 || first >= in.Count {
+	first := sort.Search(in.Count, func(plane int) bool { return in.Page(plane) >= page })
+	if first == in.Count || in.Page(first) != page {
 		return nil
 	}
 	planes = rowset.Set{{Lo: first, Hi: first + 1}}

@@ -10,7 +10,7 @@ import (
 )
 
 func TestFailedPlanes(t *testing.T) {
-	in := &raster.StackInfo{Arrangement: &raster.Arrangement{Count: 6, First: 10, Layer: []int{0, 0, 1, 2, 1, 2}}}
+	in := &raster.StackInfo{Arrangement: &raster.Arrangement{Count: 6, Chosen: []int{10, 11, 12, 13, 14, 15}, Layer: []int{0, 0, 1, 2, 1, 2}}}
 	for message, want := range map[string]rowset.Set{
 		"a.zarr: page 11: python failed":            {{Lo: 0, Hi: 1}},
 		"a.zarr: pages 11 to 12: damaged Zarr":      {{Lo: 0, Hi: 2}},

@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -125,6 +126,24 @@ func (e *Entry) Pages(ctx context.Context, o raster.Options) (int, error) {
 		return 0, &StoreError{error: failed}
 	}
 	return pages, err
+}
+
+// ChosenPages returns the pages of raster.Choose.
+func (e *Entry) ChosenPages(ctx context.Context, o raster.Options) (pages []int, _ error) {
+	f, err := e.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	o.Reader = o.Reader.With(e.Images)
+	a, err := raster.Choose(f, o)
+	if err = cmp.Or(storage.Failure(f.Object), err); err != nil {
+		return nil, err
+	}
+	for plane := range a.Count {
+		pages = append(pages, a.Page(plane))
+	}
+	return pages, nil
 }
 
 func countPages(f storage.File, o raster.Options) (int, error) {

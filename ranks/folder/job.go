@@ -16,6 +16,7 @@ import (
 	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
+	"halorun/internal/raster/view"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
 	"halorun/internal/scratch"
@@ -136,6 +137,9 @@ func (j *Job) Reading(e *Entry) raster.Options {
 	r := j.recipe(e)
 	if e.Page > 0 {
 		r.Read.Page, r.Read.LastPage = e.Page, 0
+		if r.Read.Project == "" { // the page is among the chosen ones
+			r.Read.Times = view.Times{}
+		}
 	}
 	o := r.Reading()
 	o.Memory, o.Scratch, o.OpenPartner = j.ImageMemory, scratch.In(j.Scratch), e.With.From(e.Store, nil)

@@ -28,6 +28,8 @@ type Video struct {
 	// Colours has FFmpeg's names of the matrix, the primaries and the transfer. The matrix is "" for RGB and grey.
 	Colours [3]string
 	Aspect  float64 // an upright pixel's width divided by its height
+	// End has the seconds of the first frame after a chosen range, or 0 if there is none.
+	End float64 `json:",omitempty"`
 }
 
 // Video returns the video whose frames lie along the axis, or nil.
@@ -42,12 +44,53 @@ func (a Axis) Video() *Video {
 func (a Axis) Seconds() []float64 {
 	all := make([]float64, max(1, a.Size))
 	for i := range all {
-		all[i] = float64(i) * a.Step * seconds[a.Unit]
+		all[i] = float64(i) * a.Step * secondsOf(a.Unit)
 		if c := a.Coordinates; c != nil && i < len(c.Values) {
 			all[i] = c.Values[i] * secondsOf(c.Unit)
 		}
 	}
 	return all
+}
+
+// Elapsed returns the seconds since the first plane along T, also for dates. ok is false unless they ascend.
+func (a Axis) Elapsed() (all []float64, ok bool) {
+	if c := a.Coordinates; c.AreDates() {
+		a.Coordinates = &Coordinates{Values: c.Values, Unit: strings.Fields(c.Unit)[0]}
+	}
+	all = a.Seconds()
+	for i := range slices.Backward(all) {
+		all[i] -= all[0]
+	}
+	return all, slices.IsSorted(all) && (len(all) == 1 || all[len(all)-1] > 0)
+}
+
+// only returns the axis of some planes along T, which keep their times. end is the first plane after their range.
+func (a Axis) only(planes []int, end int) Axis {
+	stride := (planes[len(planes)-1] - planes[0]) / max(1, len(planes)-1)
+	part := a
+	part.Size, part.Coordinates = len(planes), nil
+	part.Origin += float64(a.Step * float64(planes[0]))
+	part.Step *= float64(max(1, stride))
+	values := make([]float64, len(planes))
+	for i, t := range planes {
+		values[i] = a.Origin + float64(a.Step*float64(t))
+		if a.Step > 0 && t != planes[0]+i*stride {
+			part.Step, part.Coordinates = 0, &Coordinates{Values: values, Unit: a.Unit}
+		}
+	}
+
+	if c := a.Coordinates; c != nil && end <= len(c.Values) {
+		for i, t := range planes {
+			values[i] = c.Values[t]
+		}
+		part.Coordinates = &Coordinates{values, c.Unit, c.Calendar, c.Video}
+		if c.Video != nil && end < len(c.Values) {
+			cut := *c.Video
+			cut.End = c.Values[end]
+			part.Coordinates.Video = &cut
+		}
+	}
+	return part
 }
 
 // Slice returns the coordinates of the planes from lo to hi-1, or nil if c lacks some. c may be nil.

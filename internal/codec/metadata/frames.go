@@ -56,6 +56,29 @@ func (p Planes) Played(planes int) (a Animation, ok bool) {
 	return a, slices.Min(a.Delays) >= 0 && slices.Max(a.Delays) > 0
 }
 
+// FitTimes shrinks T to the times that Places has. Each frame lasts until the next one, and the last one at least
+// until the frame end.
+func (p *Planes) FitTimes(end int) {
+	var used []int
+	for _, at := range p.Places {
+		used = append(used, at.T)
+		end = max(end, at.T+1)
+	}
+	slices.Sort(used)
+	used = slices.Compact(used)
+	for i, at := range p.Places {
+		p.Places[i].T, _ = slices.BinarySearch(used, at.T)
+	}
+	p.T = p.T.only(used, end)
+
+	if delays := p.Animation.Delays; end <= len(delays) {
+		p.Animation.Delays = nil
+		for i, next := range append(used[1:], end) {
+			p.Animation.Delays = append(p.Animation.Delays, total(delays[used[i]:next]))
+		}
+	}
+}
+
 // NoFrameError says that an animation has no such frame.
 type NoFrameError struct{ Frame, Frames int }
 

@@ -37,6 +37,7 @@ type Changes struct {
 	Projected       bool // each page stands for all stored ones along the z axis
 	Banded          bool // each page has the stored pages along c as its bands
 	AlongZ          bool // the pages lie elsewhere along z, as Series says
+	AlongT          bool // the pages are chosen along t, so only Series has their step
 }
 
 // StackPage is a page of a Stack.

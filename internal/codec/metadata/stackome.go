@@ -124,6 +124,9 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 	if projected || s.AlongZ {
 		edits = append(edits, p.unset("PhysicalSizeZ", "PhysicalSizeZUnit")...)
 	}
+	if s.AlongT {
+		edits = append(edits, p.unset("TimeIncrement", "TimeIncrementUnit")...)
+	}
 	var b strings.Builder
 	tag := &node{source: p.source, outer: extent{p.outer.from, p.inner.from}}
 	start, order := append(bytes.TrimRight(tag.editedText(edits), "/>"), '>'), cmp.Or(m.pixels.attr("DimensionOrder"), omeAxes)
@@ -155,12 +158,21 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 	for j, page := range m.pages {
 		at, own := m.planes[j], page.pixels.childrenNamed("Plane")
 		// Uneven times are known only if each plane states its own, also if that is 0.
-		if c := m.known.T.Coordinates.Slice(at[2], at[2]+1); len(own) == 0 && c != nil && omeTimeUnits().MatchString(c.Unit) {
+		t := m.known.T.ofPlane(at[2])
+		c := t.Coordinates
+		if s.AlongT && c == nil && t.Step > 0 {
+			c = &Coordinates{Values: []float64{t.Origin}, Unit: t.Unit}
+		}
+		timed := c != nil && omeTimeUnits().MatchString(c.Unit)
+		if (len(own) == 0 || (projected && s.AlongT)) && timed {
 			fmt.Fprintf(&b, `<%sPlane TheZ="%d" TheC="%d" TheT="%d" DeltaT="%s" DeltaTUnit="%s"/>`,
 				p.prefix(), at[0], at[1], at[2], decimal(c.Values[0]), c.Unit)
 		}
 		for _, n := range own {
 			at := at
+			if s.AlongT && timed && n.attr("DeltaT") == "" {
+				n = parseTree([]byte(n.withAttributes("DeltaT", decimal(c.Values[0]), "DeltaTUnit", c.Unit)))
+			}
 			if !projected {
 				if page.BandPages {
 					at[1] = at[1]*page.Form.Bands + n.count("TheC", 0)

@@ -51,9 +51,9 @@ type Arrangement struct {
 	Projected bool             `json:",omitempty"`
 	// Banded says that the bands of a plane are stored as pages. Pages then has the first of them.
 	Banded bool `json:",omitempty"`
-	// First is raster.Options.Page for the first plane alone, less 1.
-	First   int         `json:",omitempty"`
-	Notices notice.List `json:",omitempty"`
+	// Chosen has the number of each plane in the whole stack, from 0. It is nil if this is the whole stack.
+	Chosen  metadata.Numbers `json:",omitempty"`
+	Notices notice.List      `json:",omitempty"`
 	// Index is what spares other processes the search for the planes; see raster.Options.Known.
 	Index []byte `json:",omitempty"`
 }
@@ -110,7 +110,15 @@ func (a *Arrangement) Places() metadata.Places {
 }
 
 // Page returns the number by which users know a plane.
-func (a *Arrangement) Page(plane int) int { return a.First + plane + 1 }
+func (a *Arrangement) Page(plane int) int { return a.Original(plane) + 1 }
+
+// Original returns the number that a plane has in the whole stack, from 0.
+func (a *Arrangement) Original(plane int) int {
+	if a.Chosen == nil {
+		return plane
+	}
+	return a.Chosen[plane]
+}
 
 // PagesText names some planes, which are in ascending order.
 func (a *Arrangement) PagesText(planes []int) string {

@@ -87,7 +87,7 @@ func TestLaws(t *testing.T) {
 		}
 	}
 	check("pages", 2, 1, func(c *cube) source.Source {
-		pages, _ := Pages(c, 2, 5)
+		pages, _, _ := Pages(c, 2, 5, Times{})
 		return layer(pages, 2, 3)
 	})
 	check("series", 1, 1, func(c *cube) source.Source {

@@ -201,7 +201,7 @@ func TestRangesOfPages(t *testing.T) {
 		{5, 12, true, metadata.Axis{Size: 4, Step: 2, Origin: 1}, metadata.Axis{Size: 2, Step: 10, Origin: 10}, metadata.Numbers{0, 0, 1, 1, 2, 2, 3, 3}},
 		{4, 5, false, metadata.Axis{Size: 2}, metadata.Axis{Size: 1}, nil},
 	} {
-		from, fit := Pages(c, want.first, want.last)
+		from, fit, _ := Pages(c, want.first, want.last, Times{})
 		a := from.Arranged()
 		if s := a.Series[0]; a.Page(0) != want.first || s.Z != want.z || s.T != want.t || s.Places[0] != (metadata.Place{}) ||
 			fit != want.fit || !slices.Equal(a.Layer, want.layers) {

@@ -8,7 +8,7 @@ import (
 	"halorun/internal/raster/source"
 )
 
-// subset is the view of some planes of a source: a series, or a range of pages.
+// subset is the view of some planes of a source: a series, or chosen pages.
 type subset struct {
 	source.Arrangement
 	source source.Planes
@@ -83,43 +83,61 @@ func Series(from source.Planes, n int) (source.Planes, error) {
 	return s, nil
 }
 
-// Pages returns the planes from first to last, which count from 1. If they do not fill the axes, they lie along z, and
-// fit is false.
-func Pages(from source.Planes, first, last int) (_ source.Planes, fit bool) {
+// Pages returns the planes from first to last, which count from 1, at the chosen times. If they do not fill the axes,
+// they lie along z, and fit is false.
+func Pages(from source.Planes, first, last int, times Times) (_ source.Planes, fit bool, err error) {
 	all := from.Arranged()
-	if last-first+1 == all.Count {
-		return from, true
+	var planes, ends []int
+	if times == (Times{}) {
+		for plane := first - 1; plane < last; plane++ {
+			planes = append(planes, plane)
+		}
+		ends = make([]int, len(all.Series))
+	} else if planes, ends, err = times.choose(all, first-1, last); err != nil {
+		return nil, false, err
 	}
-	planes := make([]int, last-first+1)
-	for i := range planes {
-		planes[i] = first - 1 + i
+	if len(planes) == all.Count {
+		return from, true, nil
 	}
-	s := newSubset(from, planes)
-	s.First, s.InWhole = first-1, all.Locations()[first-1:last]
-	if s.Series = seriesWithin(all.Series, first-1, last); s.Series != nil {
-		return s, true
+
+	s, locations := newSubset(from, planes), all.Locations()
+	s.Chosen = planes
+	for _, plane := range planes {
+		s.InWhole = append(s.InWhole, locations[plane])
+	}
+	s.Series = seriesWithin(all.Series, planes, ends)
+	if last-first+1 == all.Count && len(s.Series) == len(all.Series) { // a plate stays a plate
+		s.Groups = all.Groups
+		for n := range s.Series {
+			s.Series[n].Path = all.Series[n].Path
+		}
+	}
+	if s.Series != nil {
+		return s, true, nil
 	}
 	along := metadata.Planes{Z: metadata.Axis{Size: s.Count}, T: metadata.Axis{Size: 1}, Places: make(metadata.Places, s.Count)}
 	for z := range along.Places {
 		along.Places[z].Z = z
 	}
 	s.Series, s.Alike = []metadata.Series{{Planes: along}}, all.Alike && len(all.Series) <= 1
-	return s, s.Count == 1
+	return s, s.Count == 1, nil
 }
 
-// seriesWithin returns the parts of all series that the planes from lo to hi-1 have, or nil if a part has gaps.
-func seriesWithin(all []metadata.Series, lo, hi int) (parts []metadata.Series) {
-	for _, series := range all {
+// seriesWithin returns the parts of all series that some planes have, or nil if a part has gaps. ends is as from
+// Times.choose.
+func seriesWithin(all []metadata.Series, planes, ends []int) (parts []metadata.Series) {
+	for n, series := range all {
 		part := metadata.Series{Planes: series.Planes, Name: series.Name}
 		part.Places = nil
 		for i, at := range series.Places {
-			if plane := series.Plane(i); plane >= lo && plane < hi {
-				part.Places, part.Of = append(part.Places, at), append(part.Of, plane-lo)
+			if plane, ok := slices.BinarySearch(planes, series.Plane(i)); ok {
+				part.Places, part.Of = append(part.Places, at), append(part.Of, plane)
 			}
 		}
 		if part.Places == nil {
 			continue
 		}
+		part.FitTimes(ends[n])
 		if !fitAxes(&part.Planes, series.Channels()) {
 			return nil
 		}
@@ -131,22 +149,17 @@ func seriesWithin(all []metadata.Series, lo, hi int) (parts []metadata.Series) {
 	return parts
 }
 
-// fitAxes shrinks the axes of a stack that had a number of channels to its places, and reports whether these fill them.
+// fitAxes shrinks z and c of a stack that had a number of channels to its places, and reports whether these fill them.
 func fitAxes(p *metadata.Planes, channels int) bool {
 	lo, hi := p.Places[0], p.Places[0]
 	for _, at := range p.Places {
-		lo = metadata.Place{Z: min(lo.Z, at.Z), C: min(lo.C, at.C), T: min(lo.T, at.T)}
-		hi = metadata.Place{Z: max(hi.Z, at.Z), C: max(hi.C, at.C), T: max(hi.T, at.T)}
+		lo = metadata.Place{Z: min(lo.Z, at.Z), C: min(lo.C, at.C)}
+		hi = metadata.Place{Z: max(hi.Z, at.Z), C: max(hi.C, at.C)}
 	}
 	for i, at := range p.Places {
-		p.Places[i] = metadata.Place{Z: at.Z - lo.Z, C: at.C - lo.C, T: at.T - lo.T}
+		p.Places[i] = metadata.Place{Z: at.Z - lo.Z, C: at.C - lo.C, T: at.T}
 	}
 	p.Z.Size, p.Z.Origin = hi.Z-lo.Z+1, p.Z.Origin+float64(p.Z.Step*float64(lo.Z))
-	p.T.Size, p.T.Origin = hi.T-lo.T+1, p.T.Origin+float64(p.T.Step*float64(lo.T))
-	p.T.Coordinates = p.T.Coordinates.Slice(lo.T, hi.T+1)
-	if delays := p.Animation.Delays; hi.T < len(delays) {
-		p.Animation.Delays = delays[lo.T : hi.T+1]
-	}
 	for _, list := range []*[]string{&p.Names, &p.Colours} {
 		if each := len(*list) / channels; each > 0 {
 			*list = (*list)[lo.C*each : (hi.C+1)*each]

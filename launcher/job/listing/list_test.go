@@ -106,7 +106,7 @@ func TestManyPagesAreListedInPortions(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := listing.NewLister(t.TempDir(), p)
-	l.Pages = func(*folder.Entry) (int, error) { return 1e6, nil }
+	l.Pages = func(*folder.Entry) ([]int, error) { return listing.PageRange(1, 1e6) }
 	pages, portions := 0, 0
 	for entries, err := range l.Add("/a.tif", "a.tif") {
 		for _, e := range entries {
@@ -182,7 +182,10 @@ func TestListPages(t *testing.T) {
 		}
 		l := listing.NewLister(t.TempDir(), p)
 		if pages != nil {
-			l.Pages = func(e *folder.Entry) (int, error) { return pages(e.In) }
+			l.Pages = func(e *folder.Entry) ([]int, error) {
+				count, _ := pages(e.In)
+				return listing.PageRange(1, count)
+			}
 		}
 		var got []string
 		for _, name := range []string{"a.tif", "b.jpg", "bad.tif"} {

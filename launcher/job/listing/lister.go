@@ -26,11 +26,9 @@ import (
 // Lister makes entries of listed files. It ensures that no two images have the same output, and
 // that no output overwrites an input.
 type Lister struct {
-	// Pages returns the number of pages of an input; each page becomes an image. If Pages is nil,
+	// Pages returns the numbers of the pages to convert, or none if opening the input will report an error. If it is nil,
 	// each input is one image.
-	Pages func(*folder.Entry) (int, error)
-	// Among returns the range of pages to convert, for an input with count pages. It may be nil.
-	Among func(count int) (first, last int, err error)
+	Pages func(*folder.Entry) ([]int, error)
 	// Describe returns the entry of an input, without its output. The default knows only local files.
 	Describe func(path string) (folder.Entry, error)
 	// Partners finds and describes the partners of an image. It may be nil.
@@ -122,6 +120,17 @@ func (l *Lister) Spelled(name string) string { return l.spellings.First(name) }
 // pages as it has bytes.
 const maxPages = 1 << 20
 
+// PageRange returns the numbers from first to last, for Lister.Pages.
+func PageRange(first, last int) (pages []int, _ error) {
+	if count := last - first + 1; count > maxPages {
+		return nil, notice.Errorf("%d pages exceed the limit of %d pages per file", count, maxPages)
+	}
+	for page := first; page <= last; page++ {
+		pages = append(pages, page)
+	}
+	return pages, nil
+}
+
 // Clash means that an image cannot be computed because of its name or the name of its output.
 type Clash struct {
 	In       string
@@ -143,13 +152,13 @@ const pagesAtOnce = 1 << 14
 func (l *Lister) Add(path, name string) iter.Seq2[[]*folder.Entry, error] {
 	return func(yield func([]*folder.Entry, error) bool) {
 		first, pages, err := l.firstEntry(path, name)
-		for done := 0; done < pages && err == nil; done += pagesAtOnce {
+		for done := 0; done < len(pages) && err == nil; done += pagesAtOnce {
 			var all []*folder.Entry
-			if all, err = l.entries(first, name, min(pagesAtOnce, pages-done)); err == nil {
+			first.Page = pages[done]
+			if all, err = l.entries(first, name, pages[done:min(done+pagesAtOnce, len(pages))]); err == nil {
 				if !yield(all, nil) {
 					return
 				}
-				first.Page += pagesAtOnce
 			}
 		}
 		if clash, ok := errors.AsType[*Clash](err); ok {
@@ -162,24 +171,24 @@ func (l *Lister) Add(path, name string) iter.Seq2[[]*folder.Entry, error] {
 	}
 }
 
-// firstEntry returns the entry of a file's first page, without number and output, and the number of
+// firstEntry returns the entry of a file's first page, without number and output, and the pages of
 // the file's entries.
-func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages int, err error) {
+func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages []int, err error) {
 	path, err = l.abs(path)
 	if l.spellings != nil && casefold.IsBelow(path, l.output) {
 		path = l.Spelled(path) // so that fileAt finds the same inode
 	}
 	if err != nil || l.inputs.Get(path).added {
-		return first, 0, err
+		return first, nil, err
 	}
 	l.inputs.Put(path).added = true
 	first, statErr := l.Describe(path) // a missing file is reported when it is opened
 	for _, member := range joinedFiles(&first) {
 		l.inputs.Put(member).added = true
 	}
-	bad := func(clash Clash) (folder.Entry, int, error) {
+	bad := func(clash Clash) (folder.Entry, []int, error) {
 		first.In = path
-		return first, 0, &clash
+		return first, nil, &clash
 	}
 	if valid := utf8.ValidString(path) && utf8.ValidString(name); !valid && errors.Is(statErr, fs.ErrNotExist) {
 		return bad(Clash{Why: "the file does not exist; if its name has other letters, save the list as UTF-8", Isolated: true})
@@ -198,39 +207,24 @@ func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages int, e
 			}
 		}
 	}
-	pages = 1
 	if l.Pages != nil {
 		first.Page = 1
-		if pages = first.PageCount; pages == 0 {
-			pages, err = l.Pages(&first)
-		}
-		if errors.As(err, new(*folder.StoreError)) {
+		if pages, err = l.Pages(&first); err != nil {
 			return bad(Clash{Why: notice.TextOf(err), Kind: notice.BlameOf(err).Kind, Isolated: true})
-		} else if err != nil || pages < 1 {
-			pages, first.Page = 1, 0 // the error is reported when the file is opened
 		}
-		if first.Page > 0 && l.Among != nil {
-			from, last, err := l.Among(pages)
-			if err != nil {
-				return bad(Clash{Why: notice.TextOf(err), Kind: notice.BlameOf(err).Kind, Isolated: true})
-			}
-			first.Page, pages = from, last-from+1
-		}
-		if pages > maxPages {
-			return bad(Clash{Why: notice.Textf("%d pages exceed the limit of %d pages per file", pages, maxPages), Isolated: true})
-		}
+	}
+	if pages == nil {
+		pages = []int{0}
 	}
 	return first, pages, nil
 }
 
-// entries returns the entries of consecutive pages, beginning with first. Its error is a *Clash.
-func (l *Lister) entries(first folder.Entry, name string, pages int) ([]*folder.Entry, error) {
-	all := make([]*folder.Entry, pages)
+// entries returns the entries of some pages of the file of first. Its error is a *Clash.
+func (l *Lister) entries(first folder.Entry, name string, pages []int) ([]*folder.Entry, error) {
+	all := make([]*folder.Entry, len(pages))
 	for i := range all {
 		e := first
-		if e.Page > 0 {
-			e.Page += i
-		}
+		e.Page = pages[i]
 		clash := l.pair(&e, name, l.n+1+i)
 		if clash == nil {
 			e.Out, clash = l.out(source{folder.Source{In: e.In, Page: e.Page}, name, l.n + 1 + i, max(1, e.Page)})
@@ -244,7 +238,7 @@ func (l *Lister) entries(first folder.Entry, name string, pages int) ([]*folder.
 		e.N = l.n + 1 + i
 		all[i] = &e
 	}
-	l.n += pages
+	l.n += len(pages)
 	return all, nil
 }
 

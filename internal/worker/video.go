@@ -59,7 +59,7 @@ func (v Video) pixels() pixelFormat {
 	case v.Grey && v.Deep:
 		return pixelFormat{"gray16le", "Y1\x00\x10", 2}
 	case v.Grey:
-		return pixelFormat{"gray", "Y1\x00\x08", 1}
+		return pixelFormat{"gray", "Y800", 1}
 	case v.Deep:
 		return pixelFormat{"rgb48le", "RGB0", 6}
 	}

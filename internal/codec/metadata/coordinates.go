@@ -75,7 +75,7 @@ func (a Axis) only(planes []int, end int) Axis {
 	for i, t := range planes {
 		values[i] = a.Origin + float64(a.Step*float64(t))
 		if a.Step > 0 && t != planes[0]+i*stride {
-			part.Step, part.Coordinates = 0, &Coordinates{Values: values, Unit: a.Unit}
+			part = Axis{Size: len(planes), Coordinates: &Coordinates{Values: values, Unit: a.Unit}}
 		}
 	}
 

@@ -3,6 +3,8 @@ package worker
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -20,6 +22,7 @@ type interpreters struct {
 	idle  []*Pool       // the last one was used last
 	all   []*Pool
 	at    map[*Pool]position
+	step  map[*Pool]int // the distance between its last two frames
 }
 
 // readers outlast the opening of an image, since an interpreter takes longer to start than most images to read.
@@ -71,7 +74,9 @@ func (r *Reader) use(ctx context.Context, at position, do func(context.Context, 
 		readers.Lock()
 		defer readers.Unlock()
 		some.idle = append(some.idle, pool)
-		some.at[pool] = cmp.Or(at, some.at[pool])
+		if before := some.at[pool]; at.frame > 0 && at != before {
+			some.at[pool], some.step[pool] = at, max(at.frame-before.frame, before.frame-at.frame)
+		}
 	}()
 	return pool.use(ctx, some.code, func(ctx context.Context, s *slot) error { return do(ctx, s, some.code) })
 }
@@ -91,7 +96,10 @@ func (r *Reader) interpreters() *interpreters {
 		if !own {
 			code.Path = "<halorun>/by_" + r.Name + ".py" // in no folder, so that no file there can replace a library
 		}
-		readers.of[key] = &interpreters{code: code, turns: make(chan struct{}, max(1, r.Calls)), at: make(map[*Pool]position)}
+		readers.of[key] = &interpreters{
+			code: code, turns: make(chan struct{}, max(1, r.Calls)),
+			at: make(map[*Pool]position), step: make(map[*Pool]int),
+		}
 	}
 	return readers.of[key]
 }
@@ -129,5 +137,19 @@ func (some *interpreters) choose(at position) int {
 	if len(some.all) < cap(some.turns) {
 		return -1
 	}
-	return 0
+
+	// The thread may skip frames, about as many as before.
+	nearest, least := 0, math.MaxInt
+	for i, p := range some.idle {
+		step := at.frame - some.at[p].frame
+		if some.at[p].file == at.file && step > 0 && step < min(least, 2*some.step[p]+1) {
+			nearest, least = i, step
+		}
+	}
+	return nearest
+}
+
+// Key identifies what a result of Through opens, within a job.
+func (r *Reader) Key() string {
+	return fmt.Sprintln(r.Job, r.Name, r.Form, r.warp, r.info, r.copied, cmp.Or(r.Images, new(Images)).Sum)
 }

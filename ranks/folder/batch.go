@@ -55,7 +55,7 @@ func (th *thread) batchSize() int {
 // takeBatch removes the next image and up to batchSize-1 more. Batches shrink with the queue, so that
 // all threads end together.
 func (q *queue) takeBatch(batchSize, threads int) []*ticket {
-	most := min(batchSize, batchImages, q.count/(2*max(1, threads)))
+	most := min(batchSize, batchImages, (q.count-q.reserved)/(2*max(1, threads)))
 	batch := []*ticket{q.take()}
 	for bytes := batch[0].Size; len(batch) < most; {
 		// In a server, each image may have other operations, so that its size says little.

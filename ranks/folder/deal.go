@@ -69,7 +69,7 @@ func (d *Dispatcher) dealNext() bool {
 	if d.job.code != nil {
 		return d.dealToRank()
 	}
-	if d.queue.first() == nil {
+	if d.queue.count == 0 {
 		return false
 	}
 	least := -1
@@ -85,7 +85,7 @@ func (d *Dispatcher) dealNext() bool {
 	for _, s := range d.services {
 		threads += s.threads
 	}
-	d.give(least, d.queue.takeBatch(d.requests[least].batchSize, threads)...)
+	d.give(least, d.queue.takeFor(d.requests[least], threads)...)
 	return true
 }
 

@@ -13,7 +13,7 @@ import (
 
 // dealToRank deals out the next image of a job with python or exec, and reports whether it could.
 func (d *Dispatcher) dealToRank() bool {
-	if !d.allLoaded() || d.queue.first() == nil {
+	if !d.allLoaded() || d.queue.count == 0 {
 		return false
 	}
 	least, threads, speeds := -1, 0, 0
@@ -30,7 +30,7 @@ func (d *Dispatcher) dealToRank() bool {
 	if least < 0 {
 		return false
 	}
-	d.give(least, d.queue.takeBatch(d.requests[least].batchSize, threads)...)
+	d.give(least, d.queue.takeFor(d.requests[least], threads)...)
 	return true
 }
 

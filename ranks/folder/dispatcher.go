@@ -81,9 +81,13 @@ type ticket struct {
 // log, unless log is nil. Close must be called when all calls of Serve have returned.
 func NewDispatcher(job Job, log *journal.Log) *Dispatcher {
 	job.findCode()
+	q := queue{serves: job.Serves}
+	if job.Read.Reader != nil && !job.Serves {
+		q.runs = make(map[threadID][]*ticket)
+	}
 	return &Dispatcher{
 		job: &job, key: randomBytes(32), record: newRecorder(&job, log),
-		queue: queue{serves: job.Serves}, blame: blame{excused: make(map[uint32]bool)},
+		queue: q, blame: blame{excused: make(map[uint32]bool)},
 		services: make(map[uint32]*service), pings: make(map[int]*ping), failed: make(chan struct{}),
 	}
 }

@@ -16,6 +16,7 @@
 // the previous one. No thread waits for the images of other threads.
 //
 // Small images are dealt out and reported in batches, which shrink towards the end (batch.go).
+// The pages of a reader are dealt out in runs (pages.go).
 // Small files and outputs that pass the Dispatcher travel in those batches, too. The Dispatcher's
 // CPU time counts as work of the threads on its host, which pause for it, except in a server
 // (throttle.go). Between hosts a Link is a TLS connection, or passes ssh (package launcher/direct).

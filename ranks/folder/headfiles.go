@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"time"
 
 	"halorun/internal/platform"
 	"halorun/internal/raster"
-	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/head"
 	"halorun/internal/storage/local"
@@ -35,8 +35,8 @@ func (fromHead) open(ctx context.Context, th *thread, w *work) (err error) {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if th.job.Read.Reader != nil { // it reads only parts, or makes a copy on a disk
-		return w.opened((&links.Set{Root: w.In, Single: true}).Fetch(w.ctx, head.Inputs(noFile), *w.toHead()))
+	if th.job.Read.Reader != nil || w.Page > 1 { // a reader reads only parts, or makes a copy on a disk
+		return th.openInParts(w)
 	}
 	if th.peek(ctx, w) {
 		return nil
@@ -62,7 +62,8 @@ func (th *thread) openShared(ctx context.Context, w *work) storage.Object {
 	st, _ := f.Stat() // after an error, it is not the same
 	sameInode := st.Device == w.Device && st.Inode == w.Inode
 	sameSizeAndTime := st.Size == w.Size && st.ModTime == w.ModTime
-	if th.here && sameInode || !th.here && sameSizeAndTime && th.isSame(ctx, f, w) {
+	if th.here && sameInode || !th.here && sameSizeAndTime && ((w.Page > 0 && st == th.same) || th.isSame(ctx, f, w)) {
+		th.same = st
 		return f.Object
 	}
 	f.Close()
@@ -80,7 +81,7 @@ func (th *thread) noteMount(err error) {
 // isSame reports whether an open file is the Dispatcher's. One question serves the rest of a batch.
 func (th *thread) isSame(ctx context.Context, f storage.File, w *work) bool {
 	if th.identities[w] == nil {
-		batch := append([]*work{w}, w.later...)
+		batch := w.withLaterFiles()
 		var names []string
 		for _, w := range batch {
 			names = append(names, w.In)
@@ -101,6 +102,11 @@ func (th *thread) isSame(ctx context.Context, f storage.File, w *work) bool {
 	return err == nil && theirs != nil && mine.Same(*theirs)
 }
 
+// withLaterFiles returns the image, and the rest of its batch without further pages.
+func (w *work) withLaterFiles() []*work {
+	return slices.DeleteFunc(append([]*work{w}, w.later...), func(other *work) bool { return other != w && other.Page > 1 })
+}
+
 // copiedFile is a copy that reports when its original was modified.
 type copiedFile struct {
 	*local.File
@@ -116,7 +122,7 @@ func (c copiedFile) Stat(ctx context.Context) (storage.Info, error) {
 // fetchInput copies an image's file into memory. Small files of a batch come in one answer.
 func (th *thread) fetchInput(ctx context.Context, w *work) (storage.Object, error) {
 	if th.copies[w] == nil && len(w.later) > 0 && w.Size <= head.WholeBytes {
-		batch := append([]*work{w}, w.later...)
+		batch := w.withLaterFiles()
 		var wanted []head.Wanted
 		for _, w := range batch {
 			wanted = append(wanted, head.Wanted{Name: w.In})

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"halorun/internal/lru"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/storage/head"
@@ -34,6 +35,7 @@ type Member struct {
 	inbound, outbound *semaphore.Weighted // halves of Job.Transit
 	trials            trials
 	kept              partnerCache
+	reads             lru.Cache[smallRead, []byte]
 	polygons          raster.KeptPolygons
 	epochs            epochs
 	cutOff            group.CutOff // from a mount

@@ -20,6 +20,9 @@ type queue struct {
 	previews, others []*client
 	// later has the images of a long list that are more than a window away. count includes them.
 	later packedEntries
+	// runs has the reserved pages (pages.go), which count includes, too. It is nil without a reader.
+	runs     map[threadID][]*ticket
+	reserved int
 }
 
 // client is the previews or the other images of a client that wait.
@@ -66,9 +69,9 @@ func (q *queue) addListed(e *Entry) {
 	q.count++
 }
 
-// first returns the next image without removing it, or nil.
+// first returns the next image that is not reserved, or nil.
 func (q *queue) first() *ticket {
-	for q.later.count > 0 && q.count-q.later.count < window {
+	for q.later.count > 0 && q.count-q.reserved-q.later.count < window {
 		q.count--
 		q.add(&ticket{Entry: q.later.pop()})
 	}

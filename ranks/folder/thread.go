@@ -30,6 +30,7 @@ type thread struct {
 	first      sync.Mutex // held for the one image that is opened ahead
 	opening    sync.Mutex // compute also opens images, when it tries them again
 	identities map[*work]*storage.Identity
+	same       storage.Info           // the latest file that has proved to be the Dispatcher's
 	copies     map[*work]*head.Opened // of the inputs of a batch
 	checked    chan string            // answers askCheck
 }

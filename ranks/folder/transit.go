@@ -34,6 +34,9 @@ type downloads struct {
 
 // fetch starts to fetch an image at an address, and returns when the thread wants another.
 func (fromStore) fetch(ctx context.Context, th *thread, w *work, d *downloads) error {
+	if w.Page > 0 && th.job.Read.Reader != nil { // it keeps the file open, and needs the pages in order
+		return th.fetchOne(ctx, w)
+	}
 	budget := w.Size
 	if budget > min(maxWholeDownload, th.job.Transit/2) || w.Page > 0 && budget > maxWholePagedDownload || w.Tag == "" {
 		budget = 0

@@ -20,6 +20,8 @@ type Head struct {
 	// Fail is told why a read has failed, since a decoder may take that for damage that it can forgive.
 	Fail   func(error)
 	Budget int // for small files that were fetched, in bytes
+	// Root spares the request that opens the root file. It may be nil.
+	Root *head.Object
 }
 
 // aheadBytes is the memory of each open large file, for bytes that were fetched ahead.
@@ -39,6 +41,9 @@ func (s *Set) key() []byte { return []byte(s.Exact) }
 func (s *Set) Fetch(ctx context.Context, own storage.Store, from Head) (storage.File, error) {
 	f := &fetcher{Head: from, ctx: ctx, own: own, set: s}
 	f.known, f.runs = make(map[string]head.Opened), make(map[string]int)
+	if from.Root != nil {
+		f.keep(head.Opened{Object: *from.Root})
+	}
 	o, err := s.openRoot(ctx, f)
 	if err != nil {
 		return storage.File{}, err

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/lru"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/worker"
@@ -20,6 +21,12 @@ type Series struct {
 	starts []int    // the first plane of each
 }
 
+// arranged has the latest stacks without their files. Each page that becomes an image opens its file
+// again, and describing and arranging take time for every plane.
+var arranged lru.Cache[string, *Series]
+
+const arrangedBytes = 64 << 20
+
 // LoadSeries opens a file with a reader, which gets the given name. chosen is the only series that will be read, from 1,
 // or 0. index is Arrangement.Index from another process, or nil.
 func LoadSeries(f source.File, name string, reader *worker.Reader, chosen int, index []byte, o source.Request) (*Series, error) {
@@ -30,6 +37,39 @@ func LoadSeries(f source.File, name string, reader *worker.Reader, chosen int, i
 	if err != nil {
 		return nil, err
 	}
+
+	key := fmt.Sprintln(reader.Key(), name, chosen, index == nil, o.Axes, len(o.Bands), o.Copy)
+	shared, err := arranged.Get(ctx, key, arrangedBytes, func() (*Series, int64, error) {
+		const stackBytes, planeBytes = 1 << 20, 48
+		s, err := arrangeSeries(ctx, name, reader, chosen, index, o)
+		if err != nil {
+			return nil, 0, err
+		}
+		return s, stackBytes + planeBytes*int64(s.Count), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	s := *shared
+	s.Arrays, s.Series, s.Notices = slices.Clone(s.Arrays), slices.Clone(s.Series), slices.Clip(s.Notices)
+	buffers := make(chan []byte, max(1, reader.Calls))
+	for n, a := range s.Arrays {
+		if a == nil {
+			continue
+		}
+		if s.Count == 1 || a.Files != "" { // the key does not cover other files
+			arranged.Delete(key)
+		}
+		own := *a
+		own.file, own.name, own.ctx = f, name, ctx
+		own.reader, own.buffers = reader.OfSeries(n), buffers
+		s.Arrays[n] = &own
+	}
+	return &s, nil
+}
+
+func arrangeSeries(ctx context.Context, name string, reader *worker.Reader, chosen int, index []byte, o source.Request) (_ *Series, err error) {
 	var all []*worker.Array
 	if index != nil {
 		err = json.Unmarshal(index, &all)
@@ -46,10 +86,9 @@ func LoadSeries(f source.File, name string, reader *worker.Reader, chosen int, i
 			return nil, err
 		}
 	}
-	buffers := make(chan []byte, max(1, reader.Calls))
 	for n, described := range all {
 		if described != nil {
-			s.Arrays[n] = &Array{Array: described, file: f, reader: reader.OfSeries(n), ctx: ctx, name: name, buffers: buffers}
+			s.Arrays[n] = &Array{Array: described}
 			err = s.Arrays[n].prepare(o)
 		}
 		if err != nil {

@@ -38,6 +38,9 @@ const (
 	// window bounds the memory of both ends: Send waits while so many bytes are not confirmed.
 	window       = 2 << 20
 	confirmEvery = window / 2
+	// confirmInSend applies to an end that sends anyway. When a rank exits, its connection breaks, and
+	// the launcher repeats all that is not confirmed.
+	confirmInSend = 64 << 10
 )
 
 // Link is one end. Any goroutine may call Send, and one at a time Recv. A message travels as a data
@@ -102,6 +105,9 @@ func (l *Link) Send(ctx context.Context, parts ...[]byte) error {
 			return err
 		}
 	}
+	if confirmation := l.confirmation(confirmInSend); confirmation != nil {
+		l.write(confirmation)
+	}
 	f := newFrame(kindData, l.sent, parts...)
 	l.sent = f.end()
 	l.inviteIfDue(time.Now())
@@ -150,6 +156,9 @@ func (l *Link) Recv(ctx context.Context) ([]byte, error) {
 	l.lent.free()
 	for ended := error(nil); ; ended = l.await(ctx, l.arrived) {
 		if l.lent = l.take(); l.lent != nil {
+			if confirmation := l.confirmation(confirmEvery); confirmation != nil {
+				go l.write(confirmation)
+			}
 			return l.lent.body(), nil
 		}
 		if ended != nil {
@@ -165,11 +174,18 @@ func (l *Link) take() frame {
 	f := l.inbox[l.taken]
 	delete(l.inbox, l.taken)
 	l.taken += uint64(len(f))
-	if l.taken >= l.told+confirmEvery {
-		l.told = l.taken
-		go l.write(newFrame(kindConfirm, l.told, nil))
-	}
 	return f
+}
+
+// confirmation returns the frame that confirms what was taken, or nil if that is fewer bytes than least.
+func (l *Link) confirmation(least uint64) frame {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.taken < l.told+least {
+		return nil
+	}
+	l.told = l.taken
+	return newFrame(kindConfirm, l.told, nil)
 }
 
 // deliver handles data or a confirmation. Both may arrive twice and out of order.

@@ -87,7 +87,8 @@ func open(f storage.File, name string, o Options) (_ *Reader, err error) {
 			if err != nil || from.Arranged().Count < max(2, o.Page) { // a page of a damaged stack stays readable
 				return nil, storage.Failure(f.Object)
 			}
-			at := from.Arranged().Locations()[r.planes.Original(0)]
+			plane := r.planes.Original(0)
+			at := from.Arranged().LocationsIn(plane, plane+1)[0]
 			return &table.Plane{Z: at.Z, T: at.T}, nil
 		}
 	}

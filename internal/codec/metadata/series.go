@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"iter"
 )
 
 // Series is one of the images of a file, such as a position of the stage or a field of a well.
@@ -74,6 +75,21 @@ func (all *Numbers) UnmarshalJSON(text []byte) error {
 		*all = append(*all, n)
 	}
 	return nil
+}
+
+// Within yields the series' planes from lo to hi-1 with their places. Without Of, it visits no others.
+func (s Series) Within(lo, hi int) iter.Seq2[int, Place] {
+	first, end := 0, len(s.Places)
+	if s.Of == nil {
+		first, end = lo, min(hi, end)
+	}
+	return func(yield func(int, Place) bool) {
+		for i := first; i < end; i++ {
+			if plane := s.Plane(i); plane >= lo && plane < hi && !yield(plane, s.Places[i]) {
+				return
+			}
+		}
+	}
 }
 
 // Places is a list that is short as JSON.

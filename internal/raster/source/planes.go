@@ -82,14 +82,17 @@ type Location struct {
 }
 
 // Locations returns the Location of each plane. A range of pages keeps those of the whole stack.
-func (a *Arrangement) Locations() []Location {
+func (a *Arrangement) Locations() []Location { return a.LocationsIn(0, a.Count) }
+
+// LocationsIn returns the Locations of the planes from lo to hi-1.
+func (a *Arrangement) LocationsIn(lo, hi int) []Location {
 	if len(a.InWhole) == a.Count {
-		return a.InWhole
+		return a.InWhole[lo:hi]
 	}
-	all := make([]Location, a.Count)
+	all := make([]Location, hi-lo)
 	for _, series := range a.Series {
-		for i, at := range series.Places {
-			all[series.Plane(i)] = Location{at, series.Path}
+		for plane, at := range series.Within(lo, hi) {
+			all[plane-lo] = Location{at, series.Path}
 		}
 	}
 	return all

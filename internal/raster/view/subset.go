@@ -100,10 +100,10 @@ func Pages(from source.Planes, first, last int, times Times) (_ source.Planes, f
 		return from, true, nil
 	}
 
-	s, locations := newSubset(from, planes), all.Locations()
+	s, locations := newSubset(from, planes), all.LocationsIn(first-1, last)
 	s.Chosen = planes
 	for _, plane := range planes {
-		s.InWhole = append(s.InWhole, locations[plane])
+		s.InWhole = append(s.InWhole, locations[plane-first+1])
 	}
 	s.Series = seriesWithin(all.Series, planes, ends)
 	if last-first+1 == all.Count && len(s.Series) == len(all.Series) { // a plate stays a plate
@@ -129,8 +129,8 @@ func seriesWithin(all []metadata.Series, planes, ends []int) (parts []metadata.S
 	for n, series := range all {
 		part := metadata.Series{Planes: series.Planes, Name: series.Name}
 		part.Places = nil
-		for i, at := range series.Places {
-			if plane, ok := slices.BinarySearch(planes, series.Plane(i)); ok {
+		for stored, at := range series.Within(planes[0], planes[len(planes)-1]+1) {
+			if plane, ok := slices.BinarySearch(planes, stored); ok {
 				part.Places, part.Of = append(part.Places, at), append(part.Of, plane)
 			}
 		}

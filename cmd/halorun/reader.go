@@ -90,6 +90,7 @@ func readerOf(c *cli.Context, store anywhere.Store, input *string) (*worker.Read
 	}
 	r.Python, r.Calls, r.Form = pythonOf(c), c.Int("threads"), c.String("reader-form")
 	r.Timeout, r.Chosen = timeout, kind
+	r.Salvage = name == "video" && c.Bool("salvage")
 	r.Store, r.Scratch = store, c.String("scratch-dir")
 	r.Dir, _ = os.Getwd() // without one, the reader starts where its rank does
 	if r.Form == "" {

@@ -282,6 +282,7 @@ def answer(load: Callable[[str], Any], question: dict[str, Any]) -> Any:
     """Returns an array of bytes."""
     halorun_files.served, halorun_files.copied = question["served"], question["copied"]
     halorun_files.directory = question["dir"]
+    halorun_files.salvage = question.get("salvage", False)
     if "headers_of" in question:
         return as_json(headers_of(load, question["headers_of"]))
     if "files" in question:

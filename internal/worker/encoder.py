@@ -12,6 +12,7 @@ import sys
 # Files in the working folder must not replace the modules below.
 sys.path[:] = [folder for folder in sys.path if folder]
 
+import contextlib
 import heapq
 import io
 import itertools
@@ -39,6 +40,8 @@ DELAY = 2  # frames by which decoding is ahead, for x264's pyramid of B-frames
 LEAD = 1 << 40  # is added to the time stamps in a segment, since NUT has no negative ones
 MOMENT = 1e-4  # seconds; more than rounding, and less than a frame
 SLIP = 0.1  # seconds; more than the jitter of time stamps
+TIGHT_SLIP = 0.025  # seconds, where the sound is known to have gaps and overlaps
+LEAP = 600  # seconds; a time stamp that is so far off belongs to another clock, or is damaged
 LENIENT = {"metadata_errors": "replace"} if hasattr(av.container.Container, "metadata_errors") else {}  # as later versions are
 MP4_SOUND = {"aac", "mp3", "mp3float", "ac3", "eac3", "alac", "opus", "libopus"}
 MKV_SOUND = MP4_SOUND | {"vorbis", "flac", "mp2", "dca", "truehd", "pcm_u8", "pcm_s16le", "pcm_s16be", "pcm_s24le", "pcm_s32le", "pcm_f32le"}
@@ -143,24 +146,109 @@ def encode_segment(video: dict[str, Any]) -> bytes:
 
 def silence(samples: int, layout: str, rate: int) -> Iterator[Any]:
     for left in range(samples, 0, -rate):
-        frame = av.AudioFrame("flt", layout, min(left, rate))
+        frame = av.AudioFrame("s32", layout, min(left, rate))
         frame.sample_rate = rate
         frame.planes[0].update(bytes(frame.planes[0].buffer_size))
         yield frame
 
 
-def resampled(packet: Any, resampler: Any) -> Iterator[Any]:
-    for frame in packet.decode():
-        frame.pts = None
-        yield from resampler.resample(frame)
+class Track:
+    """Takes the packets of a sound track that lie beside the frames, and copies them."""
+
+    def __init__(self, writer: Writer, source: Any, target: Any) -> None:
+        self.writer, self.target, self.tick = writer, target, float(source.time_base)
+        self.shift = -round(writer.origin / source.time_base)  # from the source's stamps to those of the result
+        self.joins = writer.flaws.get("joins", [])[::-1]  # the next one is last
+        self.previous = self.latest = float("-inf")  # the last stamp of the source, and of the result
+        self.ended = False
+
+    def follow_joins(self, packet: Any) -> None:
+        """Between the frames of two files, only its stamp says which of them a packet belongs to."""
+        restarts = not 0 <= (packet.pts - self.previous) * self.tick < LEAP and self.previous > float("-inf")
+        while self.joins and (packet.pos or 0) > self.joins[-1]["after" if restarts else "before"]:
+            self.shift = round((self.joins.pop()["offset"] - self.writer.origin) / self.tick)
+            restarts = False
+        self.previous = packet.pts
+
+    def take(self, packet: Any) -> Iterator[Any]:
+        writer = self.writer
+        if self.joins:
+            self.follow_joins(packet)
+        stamp = packet.pts + self.shift
+        time = stamp * self.tick + writer.origin
+        outlasts_part = self.joins and time >= self.joins[-1]["time"]
+        if stamp < self.latest or outlasts_part or (writer.is_mended and time > writer.last + LEAP):
+            return
+        self.ended = time >= writer.end
+        # Decoders need the packet before the first one. An MP4 hides it, but Matroska would delay all frames.
+        if not self.ended and stamp >= (-2 * (packet.duration or 0) if writer.is_mp4 else 0):
+            packet.pts = packet.dts = stamp
+            yield from self.convert(packet)
+            self.latest = stamp
+
+    def convert(self, packet: Any) -> Iterator[Any]:
+        if packet.pts == self.latest and self.writer.is_mp4:  # only Matroska allows equal stamps, as TrueHD has
+            return
+        if self.writer.flaws.get("salvaged") and decoded(packet) is None:
+            return
+        packet.stream = self.target
+        yield packet
+
+    def finish(self) -> list[Any]:
+        return []
+
+
+class EncodedTrack(Track):
+    """Encodes the sound again, with silence in its gaps."""
+
+    at: int | None = None  # the next sample
+    form: Any = None  # of the frames that the resampler takes
+
+    def convert(self, packet: Any) -> Iterator[Any]:
+        layout, rate = self.target.codec_context.layout.name, self.target.codec_context.sample_rate
+        due, slip = round(packet.pts * self.tick * rate), (TIGHT_SLIP if self.writer.is_mended else SLIP) * rate
+        if self.at is None:
+            self.at = min(due, 0) if self.writer.is_mended else due
+        if self.at - due > slip:  # it overlaps earlier packets
+            return
+        gap = due - self.at if due - self.at > slip else 0
+        for frame in itertools.chain(silence(gap, layout, rate), self.resampled(packet, layout, rate)):
+            frame.pts, frame.time_base = self.at, Fraction(1, rate)
+            self.at += frame.samples
+            yield from self.encode(frame)
+
+    def resampled(self, packet: Any, layout: str, rate: int) -> Iterator[Any]:
+        for frame in decoded(packet) or []:
+            form = frame.format.name, frame.layout.name, frame.sample_rate
+            if form != self.form:
+                # Integers cannot hold the huge values of damaged sound, at which the encoder fails.
+                self.form, self.resampler = form, av.AudioResampler("s32", layout, rate)
+            frame.pts = None
+            yield from self.resampler.resample(frame)
+
+    def encode(self, frame: Any) -> list[Any]:
+        return [packet for packet in self.target.encode(frame) if self.writer.is_mp4 or packet.pts >= 0]
+
+    def finish(self) -> list[Any]:
+        return self.encode(None)
+
+
+def decoded(packet: Any) -> Any:
+    """Returns the frames of a packet of sound, or None if it is damaged."""
+    try:
+        return packet.decode()
+    except av.FFmpegError:
+        return None
 
 
 class Writer:
     def __init__(self, video: dict[str, Any], target: Any) -> None:
         self.video, self.is_mp4 = video, video["Format"] == "mp4"
         self.first, self.last = video["First"], video["Last"]
-        self.origin, self.end = self.first, float("inf")  # of the result, on the clock of the source
-        self.offsets = [0.0]  # seconds to add to the source's time stamps, at first and after each restart
+        self.origin, self.end = self.first, video.get("End") or float("inf")  # of the result, on the clock of the source
+        self.flaws = json.loads(video.get("Flaws") or "{}")  # as by_video.py has found them
+        # Players ignore gaps and overlaps in the stamps of sound, so a copy would fall out of step.
+        self.is_mended = bool(self.flaws.get("slips"))
         self.notices: list[str] = []
         options = {"fflags": "+bitexact"}
         if self.is_mp4 and isinstance(target, str):
@@ -171,110 +259,56 @@ class Writer:
 
     def open_source(self) -> Any:
         name, size = self.video["Source"], self.video["SourceBytes"]
-        return av.open(Source(name, size) if size else name, **LENIENT)
+        options = {"fflags": "+sortdts"} if self.flaws.get("salvaged") else {}  # as in by_video.py
+        return av.open(Source(name, size) if size else name, container_options=options, **LENIENT)
 
-    def demux(self, source: Any, stream: Any) -> Iterator[Any]:
-        """Yields the packets of a stream, with time stamps that go on where those of joined files restart.
-
-        The frames are listed first and set the offsets, so the sound stays beside them.
-        """
-        part = 0
-        latest, duration = float("-inf"), 0  # of the previous packet
-        has_edits = source.format.name.startswith("mov")  # whose hidden packets go back in time
-        for packet in source.demux(stream):
-            if packet.dts is not None and not has_edits:
-                time = packet.dts * stream.time_base
-                if time < latest - SLIP:
-                    part += 1
-                if part == len(self.offsets):
-                    self.offsets.append(self.offsets[-1] + latest + duration - time)
-                latest, duration = time, (packet.duration or 0) * stream.time_base
-
-                offset = round(self.offsets[part] / stream.time_base)
-                packet.dts += offset
-                if packet.pts is not None:
-                    packet.pts += offset
-            yield packet
-
-    def find_range(self) -> None:
-        """Finds the part of the source's sound that belongs to the frames."""
-        assert self.source
-        stream = self.source.streams.video[0]
-        start = float((stream.start_time or 0) * stream.time_base)
-        if self.first < start + MOMENT:  # the sound may begin before the first frame, and end after the last one
+    def add_sound(self) -> dict[int, Track]:
+        """Adds the streams, and returns their tracks by the index in the source."""
+        if not self.source or not self.source.streams.audio:
+            return {}
+        pictures = self.source.streams.video[0]
+        if self.first < (pictures.start_time or 0) * pictures.time_base + MOMENT:  # the sound may begin before the first frame
             self.origin = min(self.first, max(0, (self.source.start_time or 0) / av.time_base))
-        stamps = (p.dts if p.pts is None or self.source.format.name == "avi" else p.pts for p in self.demux(self.source, stream))
-        times = (float(stamp * stream.time_base) for stamp in stamps if stamp is not None)
-        self.end = min((time for time in times if time > self.last + MOMENT), default=self.end)
 
-    def add_sound(self) -> list[Iterator[Any]]:
-        """Adds the streams, and returns the packets of each."""
-        if not self.source:
-            return []
-        tracks = []
+        tracks: dict[int, Track] = {}
         for index, stream in enumerate(self.source.streams.audio):
             if stream.codec_context is None:
                 self.notices.append(f"sound track {index + 1} dropped: PyAV does not know its codec")
                 continue
             name, rate = stream.codec_context.name, stream.codec_context.sample_rate
-            if name not in (MP4_SOUND if self.is_mp4 else MKV_SOUND):
-                self.notices.append(f"the sound becomes AAC: it cannot stay {name} in this format")
+            if self.is_mended or name not in (MP4_SOUND if self.is_mp4 else MKV_SOUND):
+                why = "a copy would fall out of step at joins and gaps" if self.is_mended else f"it cannot stay {name} in this format"
+                self.notices.append(f"the sound becomes AAC: {why}")
                 track = self.output.add_stream("aac", rate=rate if rate in AAC_RATES else AAC_RATES[-1])
                 channels = len(stream.codec_context.layout.channels)
                 track.codec_context.layout = AAC_LAYOUTS.get(channels, "stereo")
                 if channels not in AAC_LAYOUTS:
                     self.notices.append(f"the sound's {channels} channels become stereo")
-                tracks.append(self.encoded(index, track))
+                tracks[stream.index] = EncodedTrack(self, stream, track)
             else:
                 copy = getattr(self.output, "add_stream_from_template", self.output.add_stream)
                 track = copy(template=stream)
-                tracks.append(self.copied(index, track))
+                tracks[stream.index] = Track(self, stream, track)
             track.metadata.update({key: text for key, text in stream.metadata.items() if key in ("language", "title")})
         return tracks
 
-    def packets(self, index: int) -> Iterator[Any]:
-        """Yields the packets of a sound track that lie beside the frames, on the clock of the result."""
-        with self.open_source() as source:
-            stream, latest = source.streams.audio[index], None
-            shift = round(self.origin / stream.time_base)
-            for packet in self.demux(source, stream):
-                if packet.pts is None or latest is not None and packet.pts < latest:
-                    continue
-                if packet.pts * stream.time_base >= self.end:
-                    return
-                latest = packet.pts
-                packet.pts = packet.dts = latest - shift
-                # Decoders need the packet before the first one. An MP4 hides it, but Matroska would delay all frames.
-                if packet.pts >= (-2 * (packet.duration or 0) if self.is_mp4 else 0):
-                    yield packet
+    def sound(self, tracks: dict[int, Track]) -> Iterator[Any]:
+        """Yields the packets of all tracks, in one pass over the source."""
+        if not self.source or not tracks:
+            return
+        for packet in self.demux([self.source.streams[index] for index in tracks]):
+            track = tracks[packet.stream.index]
+            yield from track.take(packet)
+            if track.ended and all(other.ended for other in tracks.values()):
+                break
+        for track in tracks.values():
+            yield from track.finish()
 
-    def copied(self, index: int, track: Any) -> Iterator[Any]:
-        latest = None
-        for packet in self.packets(index):
-            if packet.pts != latest or not self.is_mp4:  # only Matroska allows equal stamps, as TrueHD has
-                latest = packet.pts
-                packet.stream = track
-                yield packet
-
-    def encoded(self, index: int, track: Any) -> Iterator[Any]:
-        layout, rate = track.codec_context.layout.name, track.codec_context.sample_rate
-
-        def frames() -> Iterator[Any]:
-            resampler, at = av.AudioResampler("flt", layout, rate), None
-            for packet in self.packets(index):
-                due = round(packet.pts * packet.time_base * rate)
-                if at is None:
-                    at = due
-                if at - due > SLIP * rate:  # it overlaps earlier packets
-                    continue
-                gap = due - at if due - at > SLIP * rate else 0
-                for frame in itertools.chain(silence(gap, layout, rate), resampled(packet, resampler)):
-                    frame.pts, frame.time_base = at, Fraction(1, rate)
-                    at += frame.samples
-                    yield frame
-            yield None
-
-        return (packet for frame in frames() for packet in track.encode(frame) if self.is_mp4 or packet.pts >= 0)
+    def demux(self, streams: list[Any]) -> Iterator[Any]:
+        assert self.source
+        # The reader has judged the damage. PyAV fails after the last packet if a stream has appeared on the way.
+        with contextlib.suppress(av.InvalidDataError, IndexError):
+            yield from (packet for packet in self.source.demux(streams) if packet.pts is not None)
 
     def frames(self) -> Iterator[Any]:
         """Yields the packets of all segments. Each is decoded at the time of an earlier frame, also across segments."""
@@ -299,10 +333,13 @@ def join(video: dict[str, Any]) -> bytes:
     tracks = writer.add_sound()
     writer.output.start_encoding()
     if video["Target"]:
-        if tracks:
-            writer.find_range()
-        for packet in heapq.merge(writer.frames(), *tracks, key=lambda p: p.dts * float(p.time_base)):
-            writer.output.mux(packet)
+        for packet in heapq.merge(writer.frames(), writer.sound(tracks), key=lambda p: p.dts * float(p.time_base)):
+            try:
+                writer.output.mux(packet)
+            except av.FFmpegError as error:
+                if isinstance(error, OSError) or packet.stream.type != "audio":
+                    raise
+                raise ValueError(f"the sound cannot be copied ({error.strerror}); if it is damaged, --salvage takes what is intact") from None
         writer.output.close()
     else:
         UNFINISHED.append(writer)

@@ -63,6 +63,8 @@ type Reader struct {
 	// Scratch is the folder for copies of files, as for scratch.In. The processes of one Job share them.
 	Scratch string `json:"scratch,omitempty"`
 	Job     string `json:"job"`
+	// Salvage lets the reader video take the intact frames of a damaged file.
+	Salvage bool `json:"salvage,omitempty"`
 	// Store is this process's way to addresses.
 	Store anywhere.Store `json:"-"`
 
@@ -150,7 +152,11 @@ var releasedSums = map[string]string{
 // A built-in reader keeps its sum, and names corrections for the files whose samples have changed since.
 func (r *Reader) Identity() string {
 	sum := cmp.Or(releasedSums[r.Name], r.sum())
-	return strings.TrimSpace(fmt.Sprintf("%s sha256:%.12s %s", r.title(), sum, r.Form))
+	text := strings.TrimSpace(fmt.Sprintf("%s sha256:%.12s %s", r.title(), sum, r.Form))
+	if r.Salvage {
+		text += " salvage"
+	}
+	return text
 }
 
 func (r *Reader) sum() string { return fmt.Sprintf("%x", sha256.Sum256(r.Source)) }
@@ -244,6 +250,8 @@ type question struct {
 	Copied string `json:"copied"`
 	Dir    string `json:"dir"` // as in Reader
 
+	Salvage bool `json:"salvage,omitempty"`
+
 	path string // of the image
 }
 
@@ -301,7 +309,7 @@ func (r *Reader) askJSON(ctx context.Context, q *question, answer any) error {
 
 // about returns the question about a file. part may be nil.
 func (r *Reader) about(file string, part *Part) *question {
-	q := &question{Part: part, Warp: r.warp, Series: r.series, path: file}
+	q := &question{Part: part, Warp: r.warp, Series: r.series, Salvage: r.Salvage, path: file}
 	if r.copied != "" {
 		q.path = copies.Path(r.copied, file)
 	}

@@ -23,9 +23,11 @@ import av
 import av.filter
 import av.logging
 import halorun_files as files
+import halorun_video_bytes as coded
+import halorun_video_flaws as flaws
 import numpy
+from halorun_video_flaws import NONE
 
-NONE = -(1 << 63)  # an unknown time stamp or position
 USUAL_RATE = 25
 PROBED_FRAMES = 8
 MOST_LEADING_FRAMES = 64
@@ -33,10 +35,13 @@ MOST_DELAYED_FRAMES = 20  # 16 B-frames, the frame after them, and the delay of 
 LONGEST_BOUNDARY = 80  # bytes, with its dashes and line ends; RFC 2046
 LENIENT = {"metadata_errors": "replace"} if hasattr(av.container.Container, "metadata_errors") else {}  # as later versions are
 ATTACHED_PICTURE, INTRA = 0x400, 1  # as FFmpeg numbers that disposition, and that type of picture
-REPAIR = "'ffmpeg -i FILE new.mp4' saves what is left"
+REPAIR = "--salvage takes the intact frames"
+FEW_STRAYS = 0.05  # of the time stamps
+WHITE, MANY_HIGHLIGHTS = 236, 0.02  # nominal white with a level of noise, and a share of a frame's pixels
+FEW_PIXELS = 20e6  # of a whole video, which is then decoded in a moment
 # The attributes of a Video in its index. The lists are stored as differences, which compress well.
-FACTS = ("notices", "size", "alpha", "target", "dtype", "rgb", "turns", "shape", "chunks", "halorun_rest", "halorun_video")
-LISTS = ("pts", "dts", "positions", "sizes", "keys", "order", "starts")
+FACTS = ("notices", "size", "alpha", "target", "dtype", "rgb", "turns", "shape", "chunks", "halorun_rest", "halorun_video", "halorun_corrections", "skips")
+LISTS = ("pts", "dts", "positions", "sizes", "keys", "order", "starts", "runs", "firsts", "ends")
 # The other containers have no time stamps for frames that are stored out of order.
 STATE_TIMES = {"mov", "matroska", "mpegts", "flv", "nut", "mxf", "ivf", "ogg"}
 HAVE_NO_TIMES = {"mjpeg", "mpjpeg", "h264", "hevc"}
@@ -102,13 +107,19 @@ class Video:
         self.notices: list[str] = []
         self.frames: Iterator[tuple[int, Any]] = iter(())
         self.number, self.pixels = -1, None  # of the frame that was read last
+        self.halorun_corrections: list[str] = []
+        self.skips = False  # whether frames before the wanted one may stay undecoded
+        self.wanted = 0
+        self.skipped: set[int] = set()  # their packets
         self.graphs: dict[str, Any] = {}
         self.restore(files.once(name, self.make_index))
 
     def make_index(self) -> bytes:
         """Returns all that takes a pass over the file to know."""
-        self.list_packets()
-        self.describe(self.list_frames())
+        damaged, is_cut = self.list_packets()
+        # The first frame, the first packet and the end of the packets of each run. Only a salvaged video has several.
+        self.runs, self.firsts, self.ends = numpy.array([[0], [0], [len(self.sizes)]])
+        self.describe(self.salvage(damaged, is_cut) if files.salvage else self.list_frames())
         index = {name: getattr(self, name) for name in FACTS}
         index.update({name: numpy.diff(getattr(self, name), prepend=0).tolist() for name in LISTS})
         index["times"] = numpy.diff(self.times.view("i8"), prepend=0).tolist()
@@ -119,6 +130,8 @@ class Video:
         vars(self).update(index)
         vars(self).update({name: numpy.cumsum(index[name], dtype="i8") for name in LISTS})
         self.times = numpy.cumsum(index["times"], dtype="i8").view("f8")
+        self.frame_of = numpy.full(len(self.sizes), len(self.order))
+        self.frame_of[self.order] = numpy.arange(len(self.order))
 
     def open(self) -> None:
         if self.container:
@@ -127,7 +140,9 @@ class Video:
         if files.is_file(self.name):
             with files.open_file(self.name) as file:
                 kind = "mjpeg" if file.read(3) == b"\xff\xd8\xff" else None  # FFmpeg takes a .jpg for one frame
-        self.container = container = av.open(files.Served(self.name) if files.served else self.name, format=kind, **LENIENT)
+        options = {"fflags": "+sortdts"} if files.salvage else {}  # an AVI is then read by its index, and keeps its times
+        source = files.Served(self.name) if files.served else self.name
+        self.container = container = av.open(source, format=kind, container_options=options, **LENIENT)
         self.kind = container.format.name.split(",")[0]
         streams = [s for s in container.streams.video if not is_cover(s)]
         if not streams:
@@ -147,46 +162,88 @@ class Video:
                 if packet.size:
                     end = (packet.pos or 0) + packet.size
                     yield packet
+        except IndexError:  # PyAV fails after the last packet if a stream has appeared on the way
+            return
         except av.InvalidDataError:
             # FFmpeg fails at the boundary that ends a camera's multipart stream.
             if self.kind != "mpjpeg" or self.container.size - end > LONGEST_BOUNDARY:
                 raise
 
-    def list_packets(self) -> None:
-        """Reads the file once without decoding it."""
-        facts = array("q")
+    def list_packets(self) -> tuple[list[int], bool]:
+        """Reads the file once without decoding it. Returns the damaged packets, and whether the end is missing."""
+        facts, marked, complaints = array("q"), [], []
         with av.logging.Capture() as log:
             self.open()
-            for packet in self.demux():
-                if packet.is_corrupt:
-                    raise VideoError(f"the video is truncated or damaged near frame {len(facts) // 5 + 1}; {REPAIR}")
-                facts.extend(NONE if n is None else n for n in (packet.pts, packet.dts, packet.pos, packet.size, packet.is_keyframe))
+            try:
+                for number, packet in enumerate(self.demux()):
+                    if packet.is_corrupt:
+                        marked.append(number)
+                    facts.extend(NONE if n is None else n for n in (packet.pts, packet.dts, packet.pos, packet.size, packet.is_keyframe))
+            except av.InvalidDataError as error:
+                complaints.append(reason(error))
+        if not facts:
+            raise VideoError("the video has no frame that can be decoded")
         self.pts, self.dts, self.positions, self.sizes, keys = numpy.frombuffer(facts, "i8").reshape(-1, 5).T
         self.keys = keys > 0
+        self.restarts = flaws.restarts(self)
+        damaged = flaws.without_seams(self, marked)
+        self.has_seams = bool(marked or self.restarts)
 
         assert self.container
-        complaints = [text.strip() for _, source, text in log if source == self.container.format.name != self.decoder.name]
-        if self.kind == "avi" and len(keys) and self.dts[-1] + 1 < self.stream.frames - 1:
-            complaints.append(f"{len(keys)} of {self.stream.frames} frames")
+        complaints += self.missing_end()
+        logged = [text.strip() for _, source, text in log if source == self.container.format.name != self.decoder.name]
+        if self.kind == "mpegts" and self.summary().count(": Video: ") > len(self.container.streams.video):
+            self.notices.append("a video stream that begins later in the file is not read")
+        if files.salvage:
+            return damaged, bool(complaints or (logged and not self.reaches_end()) or (self.is_ragged() and not damaged))
+        if damaged:
+            raise VideoError(f"the video is truncated or damaged near frame {damaged[0] + 1}; {REPAIR}")
+        if complaints or logged:
+            raise VideoError(f"the video is truncated or damaged ({(logged + complaints)[-1]}); {REPAIR}")
+        if self.is_ragged():
+            self.notices.append(f"the video may be truncated: it does not consist of whole packets; {REPAIR}")
+        return [], False
+
+    def is_ragged(self) -> bool:
+        assert self.container
+        return self.kind == "mpegts" and all(self.container.size % length for length in coded.TS_LENGTHS)
+
+    def reaches_end(self) -> bool:
+        """Reports whether the frames last as long as the file states."""
+        assert self.container
+        end = (int(self.pts.max()) + flaws.GAP * flaws.usual_step(self.pts)) * self.stream.time_base
+        if stated := re.fullmatch(r"(\d+):(\d+):(\d+\.\d+)", self.stream.metadata.get("DURATION", "")):
+            return bool(end >= int(stated[1]) * 3600 + int(stated[2]) * 60 + float(stated[3]))
+        return bool(end * av.time_base >= (self.container.duration or math.inf))
+
+    def is_unordered(self) -> bool:
+        return bool(self.decoder.has_b_frames) and self.kind not in STATE_TIMES
+
+    def missing_end(self) -> list[str]:
+        complaints = []
+        if self.kind == "avi" and self.dts[-1] + 1 < self.stream.frames - 1:
+            complaints.append(f"{len(self.keys)} of {self.stream.frames} frames")
         if self.kind == "mov" and files.is_file(self.name):
             size = files.size(self.name)
             with files.open_file(self.name) as file:
                 complaints += [f"{end - size} bytes are missing" for _, end in boxes(file, 0, size, b"mdat") if end > size]
-        if self.kind == "mpegts" and all(self.container.size % length for length in (188, 192, 204)):
-            self.notices.append("the video may be truncated: it does not consist of whole packets")
-        if complaints:
-            raise VideoError(f"the video is truncated or damaged ({complaints[-1]}); {REPAIR}")
+        return complaints
 
     def packets_from(self, first: int) -> Iterator[Any]:
         """Returns the packets from a number on, for a decoder that has forgotten all earlier ones."""
         if first and not self.container:
-            next(self.decode(0))  # the first frame may have settings for all
+            if self.firsts[0]:
+                self.open()
+            next(self.decode(self.firsts[0]))  # the first frame may have settings for all
         position, stamps = self.positions[first], [int(n) for n in (self.pts[first], self.dts[first]) if n != NONE]
         # Containers seek by different stamps, and some overshoot.
-        for stamp in [*stamps, min(stamps) - int(2 / self.stream.time_base)] if first and stamps and position != NONE else []:
+        targets = [(stamp, False) for stamp in [*stamps, min(stamps) - int(2 / self.stream.time_base)]] if first and stamps else []
+        if first and self.kind in ("mpegts", "h264", "hevc", "mjpeg"):  # their stamps may restart, or be missing
+            targets.insert(0, (int(position), True))
+        for target, in_bytes in targets if position != NONE else []:
             with contextlib.suppress(av.FFmpegError):
                 assert self.container
-                self.container.seek(stamp, stream=self.stream)
+                self.container.seek(target, stream=self.stream, unsupported_byte_offset=in_bytes)
                 packets = self.demux()
                 for packet in packets:
                     same_time = self.kind != "mov" or packet.pts == self.pts[first]  # edits may repeat a packet
@@ -198,16 +255,20 @@ class Video:
         return itertools.islice(self.demux(), first, None)
 
     def decode(self, first: int) -> Iterator[tuple[int, Any]]:
-        """Yields the frames from a packet on, each with the number of its packet."""
-        packets = itertools.chain(self.packets_from(first), [None])
+        """Yields the frames from a packet to the end of its run, each with the number of its packet."""
+        end = self.ends[numpy.searchsorted(self.ends, first, "right")]
+        packets = itertools.chain(itertools.islice(self.packets_from(first), end - first if files.salvage else None), [None])
         started = False
         for number, packet in enumerate(packets, first):
             if packet is not None:
                 if number >= len(self.sizes) or packet.size != self.sizes[number]:
                     raise VideoError("the packets differ from those that the head has found; give all hosts the same PyAV")
+                if self.skips and started and self.wanted and self.frame_of[number] < self.wanted and coded.is_disposable(self.decoder, packet):
+                    self.skipped.add(number)
+                    continue
                 packet.pts = packet.dts = number
             try:
-                frames = self.decoder.decode(packet)
+                frames = coded.decode(self.decoder, packet)
             except av.FFmpegError:
                 if started or number == 0 and self.keys[0]:
                     raise
@@ -215,6 +276,20 @@ class Video:
             for frame in frames:
                 started = True
                 yield frame.pts, frame
+
+    def salvage(self, damaged: list[int], is_cut: bool) -> Any:
+        """Does the same as list_frames, for the intact frames alone."""
+        runs = list(flaws.intact_runs(self, damaged, is_cut))
+        if not runs:
+            raise VideoError("the video has no intact frame")
+        firsts, ends, orders = zip(*runs)
+        self.firsts, self.ends, self.order = numpy.array(firsts), numpy.array(ends), numpy.concatenate(orders)
+        self.runs = numpy.cumsum([0, *map(len, orders[:-1])])
+        self.starts = numpy.concatenate([run + self.starts_in(numpy.array(order)) for run, order in zip(self.runs, orders)])
+        self.times = self.seconds()
+        if spans := flaws.left_out(self, is_cut):
+            self.notices.append(f"{len(self.order)} intact frames salvaged; left out: {spans}")
+        return next(self.decode(firsts[0]))[1]
 
     def list_frames(self) -> Any:
         """Sets the packet and the time of each frame, and returns the first frame."""
@@ -230,8 +305,9 @@ class Video:
         if order is None or order[: len(seen)].tolist() != seen:
             order = numpy.array(seen + [n for n, _ in frames])
             self.notices.append("the whole video is decoded once more, since its packets do not say which frames it has")
-        elif self.kind == "mov":
-            order = self.within_edits(order)
+        else:
+            order = self.within_edits(order) if self.kind == "mov" else order
+            self.skips = self.decoder.name == "h264" and not first.interlaced_frame
         if not self.keys[0] and packet:
             self.notices.append(f"the first {packet} frames dropped: the video does not begin with a key frame")
         self.order = order
@@ -247,14 +323,17 @@ class Video:
 
     def order_by_stamps(self, first: int) -> Any:
         """Returns the packet of each frame, or None if only decoding can tell."""
-        name, known = self.decoder.name, self.dts[self.dts != NONE]
-        unordered = self.decoder.has_b_frames and self.kind not in STATE_TIMES
+        name, pts = self.decoder.name, flaws.continued(self, self.pts)
+        stamped = numpy.flatnonzero(self.dts != NONE)
+        goes_back = not set(stamped[1:][numpy.diff(self.dts[stamped]) < 0]) <= set(self.restarts)
         may_be_empty = name == "mpeg4" and self.sizes.min() < 8  # the size of a frame that is not coded
-        if unordered or may_be_empty or (self.pts == NONE).any() or (numpy.diff(known) < 0).any():
+        if self.is_unordered() or may_be_empty or (pts == NONE).any() or goes_back or not self.keys[self.restarts].all():
             return None
-        order = numpy.argsort(self.pts, kind="stable")
-        order = order[self.pts[order] >= self.pts[first]]
-        steps = numpy.diff(self.pts[order])
+        if any(pts[n : n + flaws.REORDERED].min() < pts[n] for n in self.restarts):  # an open group may lose its first frames
+            return None
+        order = numpy.argsort(pts, kind="stable")
+        order = order[pts[order] >= pts[first]]
+        steps = numpy.diff(pts[order])
         hides_frames = name in ("vp8", "libvpx") and len(steps) and steps.min() * 4 < numpy.median(steps)
         return None if (steps == 0).any() or hides_frames else order
 
@@ -270,16 +349,34 @@ class Video:
 
     def seconds(self) -> Any:
         """Returns the time of each frame."""
-        candidates = [self.pts[self.order]]
-        if self.decoder.has_b_frames and self.kind not in STATE_TIMES:
-            candidates.insert(0 if self.kind == "avi" else 1, self.dts[numpy.sort(self.order)])
-        for stamps in candidates if self.kind not in HAVE_NO_TIMES else []:
-            if stamps.min() != NONE and (numpy.diff(stamps) > 0).all():
-                return stamps * float(self.stream.time_base.numerator) / self.stream.time_base.denominator
+        places = numpy.sort(self.order)
+        for run, end, first in zip(self.runs, [*self.runs[1:], len(places)], self.firsts):
+            if first and end - run > 1:  # the frames that lead an open group are missing
+                places[run] = places[run + 1] - 1
+        candidates = [flaws.continued(self, self.pts)[self.order]]
+        if self.is_unordered():
+            candidates.insert(0 if self.kind == "avi" else 1, flaws.continued(self, self.dts)[places])
+        if self.restarts:
+            self.halorun_corrections.append("times of joined videos")
+            self.notices.append("the video's time stamps restart, as in joined files; each part's times go on from the part before")
+
+        usable = [stamps for stamps in candidates if stamps.min() != NONE and self.kind not in HAVE_NO_TIMES]
+        for stamps in sorted(usable, key=lambda stamps: bool((numpy.diff(stamps) <= 0).any())):
+            mended = without_strays(stamps)
+            strays = numpy.count_nonzero(mended != stamps)
+            if strays > max(1, FEW_STRAYS * len(stamps)) or (len(stamps) > 1 and mended[0] == mended[-1]):
+                continue
+            if strays:
+                self.notices.append(f"frames whose time stamps are out of order get the time of a neighbour: {strays} of {len(stamps)}")
+            if (numpy.diff(mended) == 0).any():
+                self.halorun_corrections.append("repeated times of videos")
+            return mended * float(self.stream.time_base.numerator) / self.stream.time_base.denominator
+
         rate = Fraction(self.stream.guessed_rate or self.stream.average_rate or USUAL_RATE)
         self.notices.append(f"the video states no ascending times; {float(rate):g} frames a second are assumed")
         start = float((self.stream.start_time or 0) * self.stream.time_base)  # the sound counts from there
-        return start + numpy.arange(len(self.order)) * float(rate.denominator) / rate.numerator
+        counts = places if len(self.runs) > 1 else numpy.arange(len(self.order))
+        return start + counts * float(rate.denominator) / rate.numerator
 
     def describe(self, first: Any) -> None:
         layout, self.size = first.format, (first.width, first.height)
@@ -320,6 +417,25 @@ class Video:
             "colours": [matrix if is_yuv else "", primaries, transfer],
             "aspect": float(1 / aspect if transposed else aspect),
         }
+        if self.has_seams or files.salvage:  # encoder.py needs these for the sound
+            slips = bool(self.restarts) or flaws.sound_slips(self)
+            self.halorun_video["flaws"] = json.dumps({"joins": list(flaws.joins(self)), "salvaged": files.salvage, "slips": slips})
+
+        is_full = re.search(rf"Stream #0:{self.stream.index}\b.*[( ]pc[,)]", summary)
+        share = 0 if is_full else max(map(highlights, self.samples(first)))
+        if share > MANY_HIGHLIGHTS:
+            self.notices.append(f"highlights cut off: {share:.0%} of a frame's pixels are above nominal white, where RGB ends")
+
+    def samples(self, first: Any) -> Iterator[Any]:
+        """Yields some frames from all over the video, at a small share of the cost of all."""
+        yield first
+        with contextlib.suppress(av.FFmpegError, VideoError):  # damage counts only where frames are read
+            if math.prod(self.shape[:3]) < FEW_PIXELS:
+                yield from (frame for _, frame in itertools.islice(self.decode(self.firsts[0]), 4, None, 4))
+                return
+            count = min(3 + len(self.order) // 500, 32)
+            for start in numpy.unique(self.starts[numpy.linspace(0, len(self.starts) - 1, count).astype(int)])[1:]:
+                yield from (frame for _, frame in itertools.islice(self.decode(self.order[start]), 1))
 
     def summary(self) -> str:
         """Returns what ffprobe prints. Older versions of PyAV give some facts only there."""
@@ -373,9 +489,11 @@ class Video:
         """Returns the samples of a frame. Unlike reformat in older versions of PyAV, filters heed range and matrix."""
         if frame.format.name not in self.graphs:
             graph = self.graphs[frame.format.name] = av.filter.Graph()
+            if hasattr(graph, "threads"):  # otherwise it has one for each core, which these filters leave idle
+                graph.threads = 1
             nodes = [graph.add("buffer", f"video_size={frame.width}x{frame.height}:pix_fmt={frame.format.name}:time_base=1/1{colours(frame)}")]
             for name, arguments in [*self.turns, ("scale", "flags=bicubic"), ("format", self.target), ("buffersink", None)]:
-                nodes.append(graph.add(name, arguments))
+                nodes.append(graph.add(name, arguments, threads="1") if arguments is None else graph.add(name, f"{arguments}:threads=1"))
                 nodes[-2].link_to(nodes[-1])
             graph.configure()
         graph = self.graphs[frame.format.name]
@@ -386,31 +504,39 @@ class Video:
         return rows[:, : width * bands].reshape(height, width, bands)
 
     def frames_from(self, start: int) -> Iterator[tuple[int, Any]]:
-        """Yields the frames from a key frame on, with their numbers."""
-        key = self.order[start]
-        frames = self.decode(key if start else 0)
-        if start:
+        """Yields the frames from a key frame to the end of its run, with their numbers."""
+        key, run = self.order[start], self.run_of(start)
+        end = self.runs[run + 1] if run + 1 < len(self.runs) else len(self.order)
+        self.skipped.clear()
+        if start == self.runs[run]:
+            frames: Iterator[Any] = itertools.dropwhile(lambda pair: files.salvage and pair[0] != key, self.decode(self.firsts[run]))
+        else:
+            frames = self.decode(key)
             # The frames that lead an open group refer to the group before it.
             leading = set(self.order[max(0, start - MOST_LEADING_FRAMES) : start].tolist())
             packet, frame = next((pair for pair in frames if pair[0] not in leading), (None, None))
             if packet != key or frame is None or frame.is_corrupt or int(frame.pict_type) > INTRA:
-                self.starts = self.starts[:1]  # the marks are wrong, or the picture is refreshed bit by bit
-                yield from self.frames_from(0)
+                self.starts = self.runs  # the marks are wrong, or the picture is refreshed bit by bit
+                yield from self.frames_from(int(self.runs[run]))
                 return
             frames = itertools.chain([(key, frame)], frames)
-        for number in range(start, len(self.order)):
-            packet, frame = next(frames, (None, None))
+        numbers = (n for n in range(start, end) if self.order[n] not in self.skipped)
+        for (packet, frame), number in zip(itertools.chain(frames, [(None, None)]), numbers):
             if packet != self.order[number] or frame is None or frame.is_corrupt:
                 raise VideoError(f"the video is damaged at frame {number + 1}; {REPAIR}")
             if (frame.width, frame.height) != tuple(self.size):
                 raise VideoError(f"frame {number + 1} has {frame.width}×{frame.height} pixels, unlike the first; 'ffmpeg -i FILE new.mp4' scales it")
             yield number, frame
 
+    def run_of(self, frame: int) -> int:
+        return int(self.runs.searchsorted(frame, "right")) - 1
+
     def frame(self, wanted: int) -> Any:
         if wanted == self.number:
             return self.pixels
         start = self.starts[numpy.searchsorted(self.starts, wanted, "right") - 1]
-        goes_on = 0 <= self.number < wanted and start <= self.number + 1
+        goes_on = 0 <= self.number < wanted and start <= self.number + 1 and self.runs[self.run_of(wanted)] <= self.number
+        self.wanted = wanted
         self.number = -1  # after an error, decoding begins again
         if not goes_on:
             self.frames = self.frames_from(int(start))
@@ -426,6 +552,22 @@ class Video:
         return frames[0][None] if len(frames) == 1 else numpy.stack(frames)
 
 
+def without_strays(stamps: Any) -> Any:
+    """Returns stamps that never go back. Either the early ones or the late ones are moved, whichever are fewer."""
+    ways = numpy.maximum.accumulate(stamps), numpy.minimum.accumulate(stamps[::-1])[::-1]
+    return min(ways, key=lambda way: numpy.count_nonzero(way != stamps))
+
+
+def highlights(frame: Any) -> float:
+    """Returns the share of the pixels whose luma lies above the limited range."""
+    if not re.fullmatch(r"yuva?\d+p(\d+le)?|nv12|nv21|yuyv422|uyvy422", frame.format.name):
+        return 0
+    bits = frame.format.components[0].bits
+    rows = numpy.frombuffer(frame.planes[0], "<u2" if bits > 8 else "u1").reshape(frame.height, -1)
+    luma = rows if frame.format.is_planar else rows[:, frame.format.name.index("y") :: 2]
+    return float((luma[::3, : frame.width] > WHITE << (bits - 8)).mean())
+
+
 def is_cover(stream: Any) -> bool:
     if hasattr(stream, "disposition"):
         return bool(int(getattr(stream.disposition, "value", stream.disposition)) & ATTACHED_PICTURE)
@@ -437,6 +579,16 @@ def colours(frame: Any) -> str:
     return f":range={int(frame.color_range)}:colorspace={int(frame.colorspace)}" if av.library_versions["libavfilter"][0] >= 10 else ""
 
 
+def advice(name: str) -> str:
+    """Returns the remedy for a file that fails before its first frame."""
+    if files.is_file(name) and coded.read(name, 4, 4) == b"ftyp":
+        size = files.size(name)
+        with files.open_file(name) as file:
+            if not any(end <= size for _, end in boxes(file, 0, size, b"moov")):
+                return "even --salvage needs the index (moov) that this MP4 lacks; a tool such as untrunc may rebuild it"
+    return "nothing can be salvaged" if files.salvage else f"{REPAIR}, if it has any"
+
+
 def load(name: str) -> Any:
     logging.disable()  # FFmpeg complains about the frames that lead an open group
     av.logging.set_level(av.logging.ERROR)
@@ -446,4 +598,4 @@ def load(name: str) -> Any:
     except av.error.ProtocolNotFoundError:
         raise VideoError("FFmpeg cannot read this kind of URL; download the file") from None
     except av.FFmpegError as error:
-        raise VideoError(f"the file is damaged, truncated or not a video ({reason(error)})") from None
+        raise VideoError(f"the file is damaged, truncated or not a video ({reason(error)}); {advice(name)}") from None

@@ -18,6 +18,7 @@ ask: Any = None  # becomes Streams.ask of worker.py
 # These are set for each question.
 served = False  # the rank reads the files
 copied = ""  # the folder with their copies, if they have any
+salvage = False  # a damaged video gives its intact frames
 directory = ""  # the working folder on the head
 
 

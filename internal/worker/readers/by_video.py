@@ -195,7 +195,12 @@ class Video:
         if self.kind == "mpegts" and self.summary().count(": Video: ") > len(self.container.streams.video):
             self.notices.append("a video stream that begins later in the file is not read")
         if files.salvage:
-            return damaged, bool(complaints or (logged and not self.reaches_end()) or (self.is_ragged() and not damaged))
+            gives_up = bool(logged) and not self.reaches_end()
+            if gives_up and not re.search("prematurely|partial file", logged[-1]):  # at damage, which may begin in the last packet
+                damaged.append(len(keys) - 1)
+            return damaged, bool(complaints or gives_up or (self.is_ragged() and not damaged))
+        if self.kind == "avi" and self.dts[-1] + 2 == self.stream.frames:  # one frame is lost, or the header counts wrongly
+            damaged += flaws.before_holes(self)
         if damaged:
             raise VideoError(f"the video is truncated or damaged near frame {damaged[0] + 1}; {REPAIR}")
         if complaints or logged:

@@ -123,7 +123,8 @@ def before_holes(video: Any) -> list[int]:
     if video.kind == "mpegts" and files.is_file(video.name):
         last = len(video.sizes) - 1
         pauses = numpy.flatnonzero(numpy.diff(video.dts) > GAP * usual_step(video.dts))
-        is_cut = video.is_ragged() and not is_padded(coded.transport_flags(video, last))
+        flags = coded.transport_flags(video, last)
+        is_cut = not len(flags) or (video.is_ragged() and not is_padded(flags))
         return [n for n in pauses if not len(coded.transport_flags(video, n))] + [last] * is_cut
     if video.kind not in ("matroska", "flv", "avi"):
         return []
@@ -137,7 +138,8 @@ def before_holes(video: Any) -> list[int]:
             found += [n] if (numpy.diff(between) > GAP * step).any() else []
         elif files.is_file(video.name) and not re.search(rb"ix\d\d|idx1|JUNK|LIST|RIFF|\d\d[a-z]{2}", coded.read(video.name, start, 13)):
             found.append(n)
-            video.notices.append(f"the times after frame {n + 1} may be too early: the AVI has no index to say how much is missing there")
+            if n + 1 < len(video.sizes):
+                video.notices.append(f"the times after the damage near frame {n + 1} may be too early: the AVI has no index")
     return [n for n in found if n >= 0]
 
 
@@ -150,7 +152,7 @@ def unread_places(video: Any) -> Iterator[int]:
         for packet in video.container.demux():
             position = packet.pos or position
             sizes[position] = sizes.get(position, 0) + packet.size
-    starts = sorted(sizes)
+    starts = sorted(sizes) + ([video.container.size] if video.kind == "avi" else [])
     return (start + sizes[start] for start, following in zip(starts, starts[1:]) if following - start - sizes[start] > LONGEST_FRAMING)
 
 

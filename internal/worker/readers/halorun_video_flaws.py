@@ -126,7 +126,8 @@ def before_holes(video: Any) -> list[int]:
         flags = coded.transport_flags(video, last)
         is_cut = not len(flags) or (video.is_ragged() and not is_padded(flags))
         return [n for n in pauses if not len(coded.transport_flags(video, n))] + [last] * is_cut
-    if video.kind not in ("matroska", "flv", "avi"):
+    lacks_frames = video.kind == "avi" and video.dts[-1] + 1 != video.stream.frames
+    if video.kind not in ("matroska", "flv") and not lacks_frames:
         return []
 
     found, stamps, step = [], known(video.pts), usual_step(video.pts)
@@ -138,7 +139,7 @@ def before_holes(video: Any) -> list[int]:
             found += [n] if (numpy.diff(between) > GAP * step).any() else []
         elif files.is_file(video.name) and not re.search(rb"ix\d\d|idx1|JUNK|LIST|RIFF|\d\d[a-z]{2}", coded.read(video.name, start, 13)):
             found.append(n)
-            if n + 1 < len(video.sizes):
+            if len(found) == 1 and n + 1 < len(video.sizes):
                 video.notices.append(f"the times after the damage near frame {n + 1} may be too early: the AVI has no index")
     return [n for n in found if n >= 0]
 
@@ -153,7 +154,8 @@ def unread_places(video: Any) -> Iterator[int]:
             position = packet.pos or position
             sizes[position] = sizes.get(position, 0) + packet.size
     starts = sorted(sizes) + ([video.container.size] if video.kind == "avi" else [])
-    return (start + sizes[start] for start, following in zip(starts, starts[1:]) if following - start - sizes[start] > LONGEST_FRAMING)
+    ends = (start + sizes[start] for start in starts[:-1])
+    return (end for end, following in zip(ends, starts[1:]) if following - end > LONGEST_FRAMING)
 
 
 def try_run(video: Any, first: int, end: int) -> tuple[list[int], int]:

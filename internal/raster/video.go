@@ -129,7 +129,7 @@ func (o Output) video() (v worker.Video, notices notice.List) {
 	v.Times = t.Seconds()
 	plays := len(v.Times) == count
 	if from := t.Video(); from != nil && plays {
-		v.Source, v.End, v.Colours = from.Path, from.End, from.Colours
+		v.Source, v.End, v.Colours, v.Flaws = from.Path, from.End, from.Colours, from.Flaws
 		if p := o.OnInput; from.Aspect != 1 {
 			v.Aspect = math.Hypot(p[0]*from.Aspect, p[3]) / math.Hypot(p[1]*from.Aspect, p[4])
 		}

@@ -147,6 +147,10 @@ func readingFlags() []Setting {
 			Default: "none",
 		}},
 		{Flag: option.Flag{Name: "reader-form", Is: option.Measure | option.Code}}, // worker.Reader.Form of a job that resumes
+		{Flag: option.Flag{
+			Name: "salvage", Value: false, Topic: option.Reading, Is: option.Measure | option.Stored,
+			Usage: "take the intact frames of a video that is cut off or damaged, and name the times that are left out",
+		}},
 		field(option.Flag{
 			Name: "geometry", Topic: option.Reading, Is: ofReading,
 			Usage: "size of a raw 8-bit INPUT: `G` is WIDTHxHEIGHTxCHANNELS[:OFFSET], OFFSET in bytes",

@@ -61,8 +61,8 @@ MATRICES = {
 TRANSFERS = {"bt470m": "gamma22", "bt470bg": "gamma28"}  # the encoder has other names for these
 
 
-STDIN = open(0, "rb", buffering=1 << 16)  # noqa: SIM115
-UNFINISHED = []  # PyAV 10 may crash when it frees an output that has no packets
+STDIN = io.BufferedReader(io.FileIO(0), 1 << 16)
+UNFINISHED: list[Writer] = []  # PyAV 10 may crash when it frees an output that has no packets
 
 
 def send(message: bytes) -> None:

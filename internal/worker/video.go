@@ -22,6 +22,7 @@ type Video struct {
 	End     float64   // the time on that clock at which the chosen range ends; 0 is the end of Source
 	Colours [3]string // of Source, as in metadata.Video
 	Aspect  float64   // a pixel's width divided by its height; 0 states none
+	Flaws   string    // of Source, as in metadata.Video
 }
 
 // ticks are those of a second; all usual rates divide it.

@@ -30,6 +30,8 @@ type Video struct {
 	Aspect  float64 // an upright pixel's width divided by its height
 	// End has the seconds of the first frame after a chosen range, or 0 if there is none.
 	End float64 `json:",omitempty"`
+	// Flaws is what by_video.py tells encoder.py about joins and damage, so that the sound stays in step.
+	Flaws string `json:",omitempty"`
 }
 
 // Video returns the video whose frames lie along the axis, or nil.

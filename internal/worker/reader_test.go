@@ -108,7 +108,7 @@ func TestGDALKeepsMissingColour(t *testing.T) {
 			t.Fatal(err)
 		}
 		a, err := r.Open(t.Context(), path)
-		if err != nil || a.HasValid != masked || (len(a.Corrections) > 0) != masked {
+		if err != nil || a.HasValid != masked || slices.Contains(a.Corrections, "masks of GDAL") != masked {
 			t.Errorf("%s: %+v, %v", item, a, err)
 		}
 	}

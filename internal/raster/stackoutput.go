@@ -191,7 +191,7 @@ func (o Output) stackNotices() notice.List {
 		_, notices := o.played()
 		return notices
 	}
-	if o.writes().Video && (s != nil || !o.Stacked) {
+	if o.IsVideo() && (s != nil || !o.Stacked) {
 		_, notices := o.video()
 		return notices
 	}

@@ -21,8 +21,8 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// A video is a row of segments, which ranks encode apart, and which the head joins with the sound. Frames
-// that wait for the rest of their segment are kept as plain rows.
+// A video is a sequence of segments. Ranks encode them separately, and the head joins them with the
+// sound. Frames that wait for the rest of their segment are kept as plain rows.
 var _, _ = register(videoFormat("mp4", "MP4", 900)), register(videoFormat("mkv", "Matroska", 901))
 
 func videoFormat(name, title string, order int) Format {
@@ -64,10 +64,13 @@ func videoStack(o Output, planes *cascade.Planes) error {
 	return nil
 }
 
+// IsVideo reports whether the format is that of a video.
+func (o Output) IsVideo() bool { return o.writes().Video }
+
 // Segments returns cascade.Planes.Segments. They depend only on the number of frames, and checkpoints rely on them.
 func (o Output) Segments() (bounds []int) {
 	const usualFrames, usualRanks = 250, 8 // x264 has a key frame after so many anyway
-	if !o.writes().Video {
+	if !o.IsVideo() {
 		return nil
 	}
 	frames := 1
@@ -89,7 +92,7 @@ func (o Output) InTurns() bool { return o.Stack != nil && o.Stack.Turns }
 
 // carryVideo sets OnInput and HasSound, and returns m without what the encoder takes from a video.
 func (o *Output) carryVideo(in Info, m metadata.Metadata, p metadata.Placement) metadata.Metadata {
-	if !o.writes().Video {
+	if !o.IsVideo() {
 		return m
 	}
 	o.OnInput = p
@@ -161,7 +164,7 @@ func (o Output) video() (v worker.Video, notices notice.List) {
 // CheckEncoder returns an error if the result is a video that this host cannot encode. The notices say what
 // becomes of the other streams of INPUT.
 func (o Output) CheckEncoder(ctx context.Context, input storage.File) (notice.List, error) {
-	if !o.writes().Video {
+	if !o.IsVideo() {
 		return nil, nil
 	}
 	notices, err := o.join(ctx, input, nil, nil)

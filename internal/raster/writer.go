@@ -40,7 +40,7 @@ type destination struct {
 // writes the same bytes in order.
 func NewWriter(ctx context.Context, f storage.Writer, o Output, stream bool) Writer {
 	to := destination{&storage.Cursor{Context: ctx, Writer: f}, stream}
-	if o.Segments() != nil {
+	if o.IsVideo() {
 		return newVideoWriter(newChunkWriter(o, to.Cursor))
 	}
 	if o.InChunks() {

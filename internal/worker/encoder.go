@@ -21,7 +21,7 @@ import (
 //go:embed encoder.py
 var videoScript string
 
-// Encoder is this host's way to H.264: PyAV, or else the program ffmpeg. It is safe for concurrent use.
+// Encoder encodes H.264 with PyAV, or else with the program ffmpeg. It is safe for concurrent use.
 type Encoder struct {
 	// Sum is a checksum of a test clip, which also names the versions of the libraries. Only
 	// segments of encoders with the same Sum are joined. It is never 0.
@@ -32,7 +32,7 @@ type Encoder struct {
 	idle   []*child // interpreters, since PyAV takes as long to import as 20 frames to encode
 }
 
-// encoders has those that this process has found, by the argument of FindEncoder.
+// encoders caches the results of FindEncoder, by interpreter.
 var encoders struct {
 	sync.Mutex
 	of map[string]*Encoder

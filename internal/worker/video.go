@@ -1,7 +1,6 @@
 package worker
 
 import (
-	_ "embed"
 	"fmt"
 	"math"
 	"sort"
@@ -25,7 +24,7 @@ type Video struct {
 	Flaws   string    // of Source, as in metadata.Video
 }
 
-// ticks are those of a second; all usual rates divide it.
+// ticks is the number of units of a time stamp in a second; all usual rates divide it.
 const ticks = 360_000
 
 // SetRate gives the frames even times. It clears Source and End if the sound would be out of step.
@@ -73,7 +72,7 @@ func (v Video) FrameBytes() int { return v.Width * v.Height * v.pixels().bytes }
 // videoOrder is what an encoder is told. With Stamps it encodes a segment, and otherwise it joins all.
 type videoOrder struct {
 	Video
-	First, Last, Step float64 // the times of two frames, and the mean time between frames
+	First, Last, Step float64 // the times of the first and the last frame, and the mean step
 	Raw, Pixels       string  // the formats of the frames that it gets, and of those in the file
 	Scale, Matrix     string  // for the filter between them; encoder.py prefers the matrix of Source
 	CRF, Parameters   string  // of x264
@@ -108,7 +107,7 @@ func (v Video) order() videoOrder {
 	return o
 }
 
-// stamps returns those of some frames. One that repeats the time before it gets the next tick.
+// stamps returns the time stamps of some frames. A frame that repeats a time gets the next tick.
 func (v Video) stamps(frames kernels.Rows) (all []int64) {
 	for i := frames.Lo; i < frames.Hi; i++ {
 		repeats := i - sort.SearchFloat64s(v.Times[:i], v.Times[i])

@@ -69,7 +69,7 @@ func (c *conversion) writesPyramids() bool {
 func (c *conversion) findEncoder(ctx context.Context) error {
 	out, _ := c.names.Name("a.png", 1, 1) // the lister reports an error
 	format, _ := c.recipe.FormatFor(c.recipe.Format, out)
-	if (raster.Output{Format: format}).Segments() == nil {
+	if !(raster.Output{Format: format}).IsVideo() {
 		return nil
 	}
 	e, err := worker.FindEncoder(ctx, c.recipe.VideoPython)

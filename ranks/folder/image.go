@@ -233,7 +233,7 @@ func (m *Member) plan(w *work, p *recipe.Image) (err error) {
 	return err
 }
 
-// isLarge reports whether an image has work for all ranks. A video has if it has segments for them.
+// isLarge reports whether an image has work for all ranks. For a video, its segments count.
 func (m *Member) isLarge(w *work) bool {
 	if bounds := w.image.Output.Segments(); bounds != nil && m.job.Large == DefaultLarge {
 		segments := len(bounds) - 1
@@ -244,7 +244,7 @@ func (m *Member) isLarge(w *work) bool {
 
 // lacksEncoder reports whether the output is a video, and this host would not encode it as the head does.
 func (m *Member) lacksEncoder(w *work) bool {
-	if w.image.Output.Segments() == nil {
+	if !w.image.Output.IsVideo() {
 		return false
 	}
 	own, err := worker.FindEncoder(w.ctx, w.image.Output.Python)

@@ -55,7 +55,7 @@ func (q *queue) reserveRun() []*ticket {
 	return run
 }
 
-// splitLongestRun takes all of a run that fits into a batch.
+// splitLongestRun removes the second half of the longest run, or all of it if it fits into a batch.
 func (q *queue) splitLongestRun(batchSize int) (longest []*ticket) {
 	var owner threadID
 	for id, run := range q.runs {
@@ -84,7 +84,7 @@ func (m *Member) openInParts(w *work) error {
 	return w.opened(f, err)
 }
 
-// keptReads is a file whose small reads outlast it, since each page repeats those of the headers and the Sample.
+// keptReads caches the small reads of a file, since each page reads the headers and the Sample again.
 type keptReads struct {
 	storage.Object
 	info storage.Info

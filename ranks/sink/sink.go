@@ -83,7 +83,7 @@ func New(c Config) Sink {
 	switch {
 	case c.Output.Format == raster.NoImage:
 		return onlyTables{newLevels(m)}
-	case c.Output.Segments() != nil:
+	case c.Output.IsVideo():
 		return newVideo(m)
 	case c.Output.InChunks():
 		return newLevels(m)

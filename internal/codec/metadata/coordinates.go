@@ -28,7 +28,7 @@ type Video struct {
 	// Colours has FFmpeg's names of the matrix, the primaries and the transfer. The matrix is "" for RGB and grey.
 	Colours [3]string
 	Aspect  float64 // an upright pixel's width divided by its height
-	// End has the seconds of the first frame after a chosen range, or 0 if there is none.
+	// End has the seconds at which a chosen range ends, or 0 for the end of the file.
 	End float64 `json:",omitempty"`
 	// Flaws is what by_video.py tells encoder.py about joins and damage, so that the sound stays in step.
 	Flaws string `json:",omitempty"`
@@ -40,6 +40,15 @@ func (a Axis) Video() *Video {
 		return nil
 	}
 	return a.Coordinates.Video
+}
+
+// EndVideoBy sets the End of the axis's video, if it has one that ends later.
+func (a *Axis) EndVideoBy(seconds float64) {
+	if v := a.Video(); v != nil && (v.End == 0 || v.End > seconds) {
+		c, cut := *a.Coordinates, *v
+		cut.End, c.Video = seconds, &cut
+		a.Coordinates = &c
+	}
 }
 
 // Seconds returns the time of each plane along T. All are 0 if the axis has dates, or no unit of time.
@@ -86,10 +95,8 @@ func (a Axis) only(planes []int, end int) Axis {
 			values[i] = c.Values[t]
 		}
 		part.Coordinates = &Coordinates{values, c.Unit, c.Calendar, c.Video}
-		if c.Video != nil && end < len(c.Values) {
-			cut := *c.Video
-			cut.End = c.Values[end]
-			part.Coordinates.Video = &cut
+		if end < len(c.Values) {
+			part.EndVideoBy(c.Values[end])
 		}
 	}
 	return part

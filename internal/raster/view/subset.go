@@ -96,7 +96,8 @@ func Pages(from source.Planes, first, last int, times Times) (_ source.Planes, f
 	} else if planes, ends, err = times.choose(all, first-1, last); err != nil {
 		return nil, false, err
 	}
-	if len(planes) == all.Count {
+	cutsSound := times.To > 0 && len(all.Series) == 1 && all.Series[0].T.Video() != nil
+	if len(planes) == all.Count && !cutsSound {
 		return from, true, nil
 	}
 
@@ -106,6 +107,9 @@ func Pages(from source.Planes, first, last int, times Times) (_ source.Planes, f
 		s.InWhole = append(s.InWhole, locations[plane-first+1])
 	}
 	s.Series = seriesWithin(all.Series, planes, ends)
+	if cutsSound && s.Series != nil { // the next frame may come much later, or never
+		s.Series[0].T.EndVideoBy(all.Series[0].T.Coordinates.Values[0] + times.To.Seconds())
+	}
 	if last-first+1 == all.Count && len(s.Series) == len(all.Series) { // a plate stays a plate
 		s.Groups = all.Groups
 		for n := range s.Series {

@@ -58,4 +58,10 @@ func TestChosenFramesLastUntilTheRangeEnds(t *testing.T) {
 	if end := s.T.Video().End; end != 0.15 {
 		t.Errorf("end: %v", end)
 	}
+	for _, to := range []time.Duration{110 * time.Millisecond, time.Second} {
+		got, _, _ = Pages(all, 1, 6, Times{To: to})
+		if end := got.Arranged().Series[0].T.Video().End; end != to.Seconds() {
+			t.Errorf("a range to %v ends at %v", to, end)
+		}
+	}
 }

@@ -54,7 +54,11 @@ func (r *Reader) openStack(f file, from source.Planes, o Options) (err error) {
 	if a.Banded && o.Stacking == ChannelPages && o.Page == 0 && len(o.Bands) != 1 && o.Needs == nil {
 		single = false // only a stack can have a page for each channel
 	}
-	if (!single || o.LastPage > 0 || (o.ChoosesTimes() && o.Planes != "")) && o.Scale == nil {
+	timed := o.ChoosesTimes() && o.Planes != ""
+	if timed && o.Project == "" {
+		single = false // a lone chosen frame keeps its page number, too
+	}
+	if (!single || o.LastPage > 0 || timed) && o.Scale == nil {
 		s.options.Depth = cmp.Or(o.Depth, DepthKeep)
 	}
 

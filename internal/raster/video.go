@@ -123,7 +123,7 @@ func (o Output) video() (v worker.Video, notices notice.List) {
 	if o.Stack != nil {
 		count = o.Stack.Count
 	}
-	if count > 1 && o.Stack.Series != nil {
+	if o.Stack != nil && o.Stack.Series != nil && (count > 1 || o.HasSound) {
 		t = o.Stack.Series[0].T
 		if delays := o.Stack.Series[0].Animation.Delays; o.Rate == 0 && len(delays) > 0 && slices.Min(delays) != slices.Max(delays) {
 			notices.AddDropped("the last frame's delay dropped: the video keeps only the time at which each frame begins")

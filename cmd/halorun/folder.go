@@ -68,8 +68,9 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	// a variable, for the error if INPUT is a single image.
 	given, some := "", false
 	has := cmdline.Typed(c)
+	takesList := o.Read.Along != "" || strings.HasPrefix(o.Input, "@") // even if its files are one image
 	for _, name := range namesWith(option.ForMany) {
-		if has(name) && (name != "null" || o.Read.Along == "") {
+		if has(name) && (name != "null" || !takesList) {
 			some = true
 			if !fromVariable(c, name) && !(name == "update" && replaces) {
 				given = name

@@ -11,7 +11,7 @@ import json
 import numbers
 import os
 import tempfile
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, overload
 
@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
     Name: TypeAlias = "str | os.PathLike[str]"
     Image: TypeAlias = "Name | ArrayLike"
+    Input: TypeAlias = "Image | Iterable[Name]"
 
 __all__ = ["Blocks", "Error", "Notice", "UsageError", "Viewer"]
 __all__ += ["blocks", "convert", "info", "measure", "program", "read", "resume", "run", "view"]
@@ -57,12 +58,13 @@ def blocks(function: Callable[..., Any], **parameters: Any) -> Blocks:
 
 
 @overload
-def convert(input: Image, output: None, *operations: str | Blocks, **flags: Any) -> NDArray[Any]: ...
+def convert(input: Input, output: None, *operations: str | Blocks, **flags: Any) -> NDArray[Any]: ...
 @overload
-def convert(input: Image, output: Name, *operations: str | Blocks, **flags: Any) -> dict[str, Any]: ...
-def convert(input: Image, output: Name | None, *operations: str | Blocks, **flags: Any) -> Any:
-    """Applies operations to a file, a URL, a folder or an array. Returns the report, or an array if output is None.
+def convert(input: Input, output: Name, *operations: str | Blocks, **flags: Any) -> dict[str, Any]: ...
+def convert(input: Input, output: Name | None, *operations: str | Blocks, **flags: Any) -> Any:
+    """Applies operations to a file, a URL, a folder, a list of paths or an array.
 
+    Returns the report, or an array if output is None.
     It keeps all that output can hold. resume is on, so the same call continues a job that was interrupted.
     with_={name: file or array} names further inputs.
     """
@@ -70,16 +72,16 @@ def convert(input: Image, output: Name | None, *operations: str | Blocks, **flag
 
 
 @overload
-def run(input: Image, output: None, *operations: str | Blocks, **flags: Any) -> NDArray[Any]: ...
+def run(input: Input, output: None, *operations: str | Blocks, **flags: Any) -> NDArray[Any]: ...
 @overload
-def run(input: Image, output: Name, *operations: str | Blocks, **flags: Any) -> dict[str, Any]: ...
-def run(input: Image, output: Name | None, *operations: str | Blocks, **flags: Any) -> Any:
+def run(input: Input, output: Name, *operations: str | Blocks, **flags: Any) -> dict[str, Any]: ...
+def run(input: Input, output: Name | None, *operations: str | Blocks, **flags: Any) -> Any:
     """Is like convert(), but with OpenCV's defaults. keep_all is on."""
     return _job("run", [input], output, operations, {"keep-all": True, **_flags.checked(flags)})
 
 
 def measure(
-    image: Image, labels: Image, table: Name, *, add: str | Sequence[str] | None = None, **flags: Any
+    image: Input, labels: Image, table: Name, *, add: str | Sequence[str] | None = None, **flags: Any
 ) -> dict[str, Any]:
     """Writes a row for each object of labels, with the intensities of image, to table. Returns the report.
 
@@ -95,7 +97,8 @@ def resume(job: str, **flags: Any) -> dict[str, Any]:
 
 
 def read(
-    input: Name, *, x: int = 0, y: int = 0, width: int | None = None, height: int | None = None, **flags: Any
+    input: Name | Iterable[Name],
+    *, x: int = 0, y: int = 0, width: int | None = None, height: int | None = None, **flags: Any,
 ) -> NDArray[Any]:
     """Returns the samples of an image, or of a window that lies within it, as (t, z, y, x, bands) without axes of 1.
 
@@ -116,14 +119,23 @@ def read(
         result = os.path.join(folder, "result.npy")
         given = {key: value for key, value in window.items() if value}
         crop = [_flags.operation("crop", given)] if given else []
-        _execute(Call(options), "run", options, [_flags.path(input), result, *crop])
-        return numpy.load(result)
+        name = _files.Names(input).save(Path(folder), options) if _files.is_list(input) else _flags.path(input)
+        _execute(Call(options), "run", options, [name, result, *crop])
+        return _load(result)
 
 
-def info(input: Name, **flags: Any) -> dict[str, Any]:
-    """Returns the file's entry of 'halorun info --json'. stats=True also measures its samples."""
+@overload
+def info(input: Name, **flags: Any) -> dict[str, Any]: ...  # type: ignore[overload-overlap]
+@overload
+def info(input: Iterable[Name], **flags: Any) -> list[dict[str, Any]]: ...
+def info(input: Any, **flags: Any) -> Any:
+    """Returns the file's entry of 'halorun info --json', or all entries for a list. stats=True also measures samples."""
     options = {**_flags.by_key(flags), "json": True}
-    return Call().answer(["info", *_flags.words(options), "--", _flags.path(input)])[0]
+    many = _files.is_list(input)
+    with tempfile.TemporaryDirectory(prefix="halorun-") as folder:
+        name = _files.Names(input).save(Path(folder), options) if many else _flags.path(input)
+        entries = Call().answer(["info", *_flags.words(options), "--", name])
+    return entries[0].get("pictures", entries) if many else entries[0]
 
 
 def view(image: Image, *labels: Image, **flags: Any) -> Viewer:
@@ -150,7 +162,9 @@ def _execute(call: Call, command: str, options: dict[str, Any], arguments: list[
 
 
 def _job(command: str, images: list[Any], output: Any, operations: Sequence[Any], options: dict[str, Any]) -> Any:
-    def source(value: Any, role: str) -> str | _files.Array:
+    def source(value: Any, role: str) -> str | _files.Array | _files.Names:
+        if role == "input" and _files.is_list(value):
+            return _files.Names(value)
         if not hasattr(value, "__array__"):
             return _flags.path(value, placeholders=role != "input")
         if numpy.asarray(value).dtype == bool and role != "mask" and any(isinstance(op, Blocks) for op in operations):
@@ -191,7 +205,9 @@ def _job(command: str, images: list[Any], output: Any, operations: Sequence[Any]
 
     with _files.folder(*identity) as folder:
 
-        def place(each: str | _files.Array, placeholders: bool = True) -> str:
+        def place(each: str | _files.Array | _files.Names, placeholders: bool = True) -> str:
+            if isinstance(each, _files.Names):
+                return each.save(folder, options)
             return each if isinstance(each, str) else _flags.path(each.save(folder), placeholders)
 
         call, done = Call(options), False
@@ -228,9 +244,13 @@ def _python(operation: Blocks, folder: Path, options: dict[str, Any], functions:
     return _flags.operation("python", {"file": f"@{file}", "function": "function", **operation.parameters})
 
 
-def _result(file: str, report: dict[str, Any], masked: bool) -> NDArray[Any]:
+def _load(file: str) -> NDArray[Any]:
     if os.path.isdir(file):
         raise UsageError('many images need a folder as output; stack="z" makes them one array')
-    array = numpy.load(file)
+    return numpy.load(file)
+
+
+def _result(file: str, report: dict[str, Any], masked: bool) -> NDArray[Any]:
+    array = _load(file)
     nodata = float(report["output"].get("nodata", "nan"))
     return numpy.ma.MaskedArray(array, numpy.isnan(array) | (array == nodata)) if masked else array

@@ -1,4 +1,4 @@
-"""Keeps the arrays and functions of a job as files, for as long as the job can be resumed."""
+"""Keeps the arrays, lists and functions of a job as files, for as long as the job can be resumed."""
 
 import contextlib
 import fcntl
@@ -6,13 +6,14 @@ import hashlib
 import os
 import shutil
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
 import numpy
 
+from . import _flags
 from ._program import UsageError
 
 KEPT_SECONDS = 30 * 24 * 3600  # longer than the program keeps jobs and receipts
@@ -54,6 +55,39 @@ def clean(path: Path, keep: list[Path]) -> None:
     for file in path.glob("*.*"):
         if file.with_suffix(".py") not in keep:
             file.unlink()
+
+
+def is_list(value: Any) -> bool:
+    """Reports whether an input is many names, such as a list, the result of Path.glob, or a column of a table."""
+    if hasattr(value, "__array__"):
+        return numpy.ndim(value) == 1 and numpy.asarray(value).dtype.kind in "OTU"
+    return isinstance(value, Iterable) and not isinstance(value, (str, bytes, os.PathLike, Mapping))
+
+
+class Names:
+    """A list of files that the program is to read."""
+
+    def __init__(self, values: Iterable[Any]) -> None:
+        self.names = []
+        for value in sorted(values, key=str) if isinstance(values, (set, frozenset)) else values:
+            if not isinstance(value, (str, os.PathLike)):
+                raise UsageError(f"input: a list takes paths and URLs, not {type(value).__name__}; give samples as one NumPy array")
+            name = _flags.path(value)
+            if not name or "\0" in name:
+                raise UsageError(f"input: {name!r} is not a file's name; remove it from the list")
+            self.names.append(name)
+        if not self.names:
+            raise UsageError("input: the list is empty; name at least one file")
+
+    def __repr__(self) -> str:
+        return "list"  # so that update=True takes a longer list for the same job
+
+    def save(self, folder: Path, options: dict[str, Any]) -> str:
+        """Returns INPUT, and adds the flag that it needs to options."""
+        options["null"] = True  # in lines, the program would interpret quotes, commas and blanks
+        path = folder / "input.list"
+        path.write_bytes(b"".join(os.fsencode(name) + b"\0" for name in self.names))
+        return f"@{path}"
 
 
 class Array:

@@ -35,6 +35,16 @@ class Pickler(cloudpickle.CloudPickler):
         if isinstance(value, functools._lru_cache_wrapper) and getattr(value, "__module__", "") == "__main__":
             # Such a function would be pickled as a name in the notebook, which ranks lack.
             return (lambda f, how: functools.lru_cache(**how)(f)), (value.__wrapped__, value.cache_parameters())
+        if sys.version_info >= (3, 14):
+            import annotationlib
+
+            # Lazy annotations may name what only type checkers import. Such annotations travel as texts.
+            if isinstance(value, annotationlib.ForwardRef):
+                return annotationlib.ForwardRef, (value.__forward_arg__,)
+            if isinstance(value, types.FunctionType):
+                with contextlib.suppress(Exception):
+                    return super().reducer_override(value)
+                value = with_annotations(value, annotationlib.get_annotations(value, format=annotationlib.Format.STRING))
         return super().reducer_override(value)
 
 
@@ -77,6 +87,14 @@ class Fingerprinter(Pickler):
             # This list has the submodules that happen to be imported, in the order of their imports.
             reduced[2][1].pop("_cloudpickle_submodules", None)
         return reduced
+
+
+def with_annotations(function: types.FunctionType, annotations: dict[str, str]) -> types.FunctionType:
+    copy = types.FunctionType(function.__code__, function.__globals__, closure=function.__closure__)
+    for name in "__name__", "__qualname__", "__module__", "__doc__", "__defaults__", "__kwdefaults__", "__dict__":
+        setattr(copy, name, getattr(function, name))
+    copy.__annotations__ = annotations
+    return copy
 
 
 def file_of(module: object) -> str:

@@ -44,6 +44,8 @@ class Notice(UserWarning):
 def program() -> str:
     """Returns the path of the program that came with this package, or else of the one in PATH."""
     site = Path(__file__).parent.parent
+    if (site / "pyproject.toml").exists():  # a clone, which 'pip install -e' may have installed
+        site = next((Path(folder) for folder in sys.path if os.path.exists(f"{folder}/halorun.pth")), site)
     for record in site.glob("halorun-*.dist-info/RECORD"):
         rows = csv.reader(record.read_text(encoding="utf-8").splitlines())
         recorded = [site / row[0] for row in rows if row and row[0].endswith("bin/halorun")]
@@ -52,13 +54,15 @@ def program() -> str:
                 return os.path.realpath(path)
     if found := shutil.which("halorun"):
         return found
-    raise Error("the program halorun is not in PATH; install the wheel, or run 'make install'")
+    raise Error("the program halorun is not in PATH; in its repository, run 'pip install ./packaging/python' or 'make install'")
 
 
 def start(arguments: list[str], stdout: Any, stderr: Any) -> subprocess.Popen[str]:
     """Starts the program, which gets SIGTERM when the calling thread ends or this process is killed."""
     variables = dict(os.environ)
-    if any(word.startswith(("python:", "--reader=")) for word in arguments):
+    names_code = any(word.startswith(("python:", "--reader=")) for word in arguments)
+    has_interpreter = arguments[0] == "resume" or os.getenv("HALORUN_PYTHON_ENV")
+    if names_code or not has_interpreter:  # the program may choose a reader itself
         # Hosts that lack this interpreter use one of the same version, or else python3.
         variables.setdefault("HALORUN_PYTHON", "{}:python{}.{}:python3".format(sys.executable, *sys.version_info))
     prctl = getattr(ctypes.CDLL(None), "prctl", lambda *_: 0)  # only Linux has it

@@ -3,6 +3,7 @@ module halorun/packaging
 go 1.26.4
 
 require (
+	github.com/BurntSushi/toml v1.6.0
 	github.com/google/go-containerregistry v0.22.1
 	github.com/goreleaser/nfpm/v2 v2.48.0
 )

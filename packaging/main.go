@@ -16,7 +16,7 @@ import (
 	"github.com/goreleaser/nfpm/v2/files"
 	_ "github.com/goreleaser/nfpm/v2/rpm"
 
-	"halorun/packaging/spdx"
+	"halorun/packaging/pyproject"
 )
 
 const description = `distributed batch image processing, in the style of MPI
@@ -24,7 +24,7 @@ Halorun resizes, crops, filters and converts one photograph, a folder of
 thousands, or an image that is larger than memory.`
 
 func main() {
-	info := &nfpm.Info{Name: "halorun", Description: description, Section: "graphics", Priority: "optional", License: spdx.Licences}
+	info := &nfpm.Info{Name: "halorun", Description: description, Section: "graphics", Priority: "optional"}
 	flag.StringVar(&info.Arch, "arch", "", "architecture, as in GOARCH")
 	flag.StringVar(&info.Version, "version", "", "version of Halorun")
 	flag.StringVar(&info.Release, "revision", "", "number that orders the packages of one version")
@@ -35,7 +35,6 @@ func main() {
 	out := flag.String("out", "", "folder for the package")
 	flag.Parse()
 	info.Deb.Compression, info.RPM.Compression = *compression, *compression
-	info.Deb.Fields = map[string]string{"License": info.License} // nfpm leaves it out of a .deb
 	if err := pack(info, *format, *root, *out); err != nil {
 		fmt.Fprintf(os.Stderr, "make the %s package for %s: %v\n", *format, info.Arch, err)
 		os.Exit(1)
@@ -44,6 +43,13 @@ func main() {
 
 // pack writes a package into the folder out and prints its path.
 func pack(info *nfpm.Info, format, root, out string) error {
+	project, err := pyproject.Read()
+	if err != nil {
+		return err
+	}
+	info.License = project.License
+	info.Deb.Fields = map[string]string{"License": info.License} // nfpm leaves it out of a .deb
+
 	packager, err := nfpm.Get(format)
 	if err != nil {
 		return err

@@ -1,6 +1,6 @@
 # The targets that install and pack Halorun. The Makefile includes this file.
 
-.PHONY: install uninstall dist packages wheel image
+.PHONY: install uninstall dist packages wheel sdist-metadata image
 
 # The programs, their licences and man page, the completions of three shells, and the scripts for Azure.
 # A current build is installed as it is.
@@ -71,9 +71,16 @@ wheel: build ## build wheels of the Python package
 		if [ linux-$$arch != $(SYSTEM)-$$($(GO) env GOHOSTARCH) ]; then \
 			suffix=-linux-$$arch; $(MAKE) build GOOS=linux GOARCH=$$arch SUFFIX=$$suffix; \
 		fi; \
-		$(GO) -C packaging run ./wheel -arch $$arch -version $(RELEASE) -source "$(CURDIR)" \
+		$(GO) -C packaging run ./wheel $(WHEEL_FLAGS) -arch $$arch -version $(RELEASE) -source "$(CURDIR)" \
 			-program "$(abspath $(BIN))" -suffix "$$suffix" -out "$$(realpath "$(PACKAGES)")"; \
 	done
+
+# What python/halorun_build.py adds to a source archive.
+sdist-metadata:
+	$(GO) -C packaging run ./wheel -sdist -version $(RELEASE) -out "$(abspath $(PACKAGES))"
+	GO='$(GO)' packaging/notices > "$(PACKAGES)"/THIRD-PARTY-NOTICES
+	cp LICENSE "$(PACKAGES)"
+	echo $(COMMIT) > "$(PACKAGES)"/COMMIT
 
 # The programs and their licences as a container image for GOARCH, in an OCI archive.
 IMAGE   ?= localhost/halorun:latest

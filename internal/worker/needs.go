@@ -4,9 +4,10 @@ package worker
 // It returns nil for any other name. The extras in packaging/python/pyproject.toml are the same.
 func Needs(reader string) []string {
 	return map[string][]string{
-		"bioio":     {"bioio", "bioio-czi", "bioio-lif>=2", "bioio-nd2"},
+		// A plugin that has no wheels for some Python must not block the other formats there.
+		"bioio":     {"bioio", "bioio-czi; python_version < '3.14'", "bioio-lif>=2; python_version >= '3.11'", "bioio-nd2"},
 		"dicom":     {"pydicom>=2.3", "pillow", "pylibjpeg", "pylibjpeg-libjpeg", "pylibjpeg-openjpeg"},
-		"gdal":      {"rasterio>=1.3"},
+		"gdal":      {"rasterio>=1.2"},
 		"openslide": {"openslide-python>=1.4", "openslide-bin"},
 		"video":     {"av>=10"},
 	}[reader]

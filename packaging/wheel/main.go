@@ -17,22 +17,8 @@ import (
 	"strings"
 	"time"
 
-	"halorun/packaging/spdx"
+	"halorun/packaging/pyproject"
 )
-
-const metadata = `Metadata-Version: 2.4
-Name: halorun
-Version: %s
-Summary: Image operations and your own functions on large images, over many machines
-License-Expression: %s
-License-File: LICENSE
-License-File: THIRD-PARTY-NOTICES
-Classifier: Operating System :: POSIX :: Linux
-Classifier: Typing :: Typed
-Requires-Python: >=3.9
-Requires-Dist: numpy
-Requires-Dist: cloudpickle>=2.2
-`
 
 var machines = map[string]string{"amd64": "x86_64", "arm64": "aarch64"}
 
@@ -43,6 +29,7 @@ type wheel struct {
 	arch, version   string
 	source          string // the root of the repository
 	program, suffix string // as BIN and SUFFIX of the Makefile
+	editable, sdist bool
 }
 
 func main() {
@@ -52,6 +39,8 @@ func main() {
 	flag.StringVar(&w.source, "source", "", "root of the repository")
 	flag.StringVar(&w.program, "program", "", "path of halorun without the suffix; the other programs lie beside it")
 	flag.StringVar(&w.suffix, "suffix", "", "end of the programs' names, such as -linux-arm64")
+	flag.BoolVar(&w.editable, "editable", false, "import the Python package from the repository")
+	flag.BoolVar(&w.sdist, "sdist", false, "write only the file PKG-INFO, for a source archive")
 	out := flag.String("out", "", "folder for the wheel")
 	flag.Parse()
 	if err := w.write(*out); err != nil {
@@ -62,11 +51,20 @@ func main() {
 
 // write writes the wheel into a folder and prints its path.
 func (w wheel) write(folder string) error {
+	project, err := pyproject.Read()
+	if err != nil {
+		return err
+	}
+	metadata := project.Metadata(w.version)
+	if w.sdist {
+		return os.WriteFile(filepath.Join(folder, "PKG-INFO"), metadata, 0o666)
+	}
+
 	machine, ok := machines[w.arch]
 	if !ok {
 		return fmt.Errorf("unsupported architecture; use one of %s", slices.Sorted(maps.Keys(machines)))
 	}
-	name := "halorun-" + w.version
+	name := project.Name + "-" + w.version
 	sources, err := w.sources(name)
 	if err != nil {
 		return err
@@ -80,13 +78,16 @@ func (w wheel) write(folder string) error {
 		}
 		a.add(to, data)
 	}
+	if w.editable {
+		a.add("halorun.pth", []byte(w.source+"/packaging/python\n"))
+	}
 	var tags []string
 	description := "Wheel-Version: 1.0\nGenerator: halorun\nRoot-Is-Purelib: false\n"
 	for _, platform := range platforms {
 		tags = append(tags, platform+"_"+machine)
 		description += "Tag: py3-none-" + platform + "_" + machine + "\n"
 	}
-	a.add(name+".dist-info/METADATA", fmt.Appendf(nil, metadata, w.version, spdx.Licences))
+	a.add(name+".dist-info/METADATA", metadata)
 	a.add(name+".dist-info/WHEEL", []byte(description))
 	if err := a.close(name + ".dist-info/RECORD"); err != nil {
 		return err
@@ -107,6 +108,9 @@ func (w wheel) sources(name string) (map[string]string, error) {
 	}
 	for _, kind := range []string{"", "-rank", "-codec"} {
 		sources[name+".data/scripts/halorun"+kind] = w.program + kind + w.suffix
+	}
+	if w.editable {
+		return sources, nil
 	}
 	folder := filepath.Join(w.source, "packaging/python/halorun")
 	entries, err := os.ReadDir(folder)

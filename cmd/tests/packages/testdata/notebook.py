@@ -108,6 +108,20 @@ text = 'a,"b\\\\ é'
 op = halorun.blocks(lambda block, p, q, info: p + q + (info.args == text), args=text)
 assert np.array_equal(halorun.run(a, None, op, with_={"p": pathlib.Path(name), "q": a}, np=1), 2 * a + 1)
 
+# A list keeps odd names, and a reader that the program chooses runs in this interpreter.
+np.save(' "b\\n.npy', a + 1)
+assert np.array_equal(halorun.convert([pathlib.Path(' "b\\n.npy'), name], None, stack="z", np=1), [a + 1, a])
+assert [entry["width"] for entry in halorun.info(iter([name, "mask.pbm"]))] == [16, 3]
+refused(lambda: halorun.convert([], "out/"), "empty")
+refused(lambda: halorun.convert([a], "out/"), "ndarray")
+pathlib.Path("a.dcm").write_bytes(bytes(128) + b"DICM" + bytes(99))
+try:
+    halorun.info("a.dcm")
+except halorun.Error as error:
+    assert "[dicom]" in str(error) and "env/bin/python" in str(error), error
+else:
+    raise AssertionError("no error")
+
 def broken(block):
     return {}["the key"]  # the line
 try:
@@ -179,6 +193,7 @@ def check_licences(wheel: Path) -> None:
     (folder,) = (path for path in zipfile.Path(wheel).iterdir() if path.name.endswith(".dist-info"))
     metadata = email.message_from_bytes((folder / "METADATA").read_bytes())
     assert "LGPL-3.0" in metadata["License-Expression"] and "License" not in metadata
+    assert 'av>=10; extra == "video"' in metadata.get_all("Requires-Dist", [])
     texts = [(folder / "licenses" / name).read_bytes().decode() for name in metadata.get_all("License-File", [])]
     assert any("libde265" in text for text in texts)
 

@@ -67,7 +67,7 @@ def is_list(value: Any) -> bool:
 class Names:
     """A list of files that the program is to read."""
 
-    def __init__(self, values: Iterable[Any]) -> None:
+    def __init__(self, values: Any) -> None:
         self.names = []
         for value in sorted(values, key=str) if isinstance(values, (set, frozenset)) else values:
             if not isinstance(value, (str, os.PathLike)):

@@ -6,6 +6,7 @@ import atexit
 import contextlib
 import csv
 import ctypes
+import importlib.util
 import json
 import os
 import shutil
@@ -57,12 +58,21 @@ def program() -> str:
     raise Error("the program halorun is not in PATH; in its repository, run 'pip install ./packaging/python' or 'make install'")
 
 
+def only_path_has_readers() -> bool:
+    """Reports whether PyAV and pydicom are missing here, while python3 in PATH has one of them."""
+    modules, python = ("av", "pydicom"), shutil.which("python3")
+    if python in (None, sys.executable) or any(map(importlib.util.find_spec, modules)):
+        return False
+    probe = f"import importlib.util, sys; sys.exit(not any(map(importlib.util.find_spec, {modules})))"
+    return subprocess.call(["python3", "-c", probe], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) == 0
+
+
 def start(arguments: list[str], stdout: Any, stderr: Any) -> subprocess.Popen[str]:
     """Starts the program, which gets SIGTERM when the calling thread ends or this process is killed."""
     variables = dict(os.environ)
     names_code = any(word.startswith(("python:", "--reader=")) for word in arguments)
     has_interpreter = arguments[0] == "resume" or os.getenv("HALORUN_PYTHON_ENV")
-    if names_code or not has_interpreter:  # the program may choose a reader itself
+    if names_code or not (has_interpreter or only_path_has_readers()):  # the program may choose a reader itself
         # Hosts that lack this interpreter use one of the same version, or else python3.
         variables.setdefault("HALORUN_PYTHON", "{}:python{}.{}:python3".format(sys.executable, *sys.version_info))
     prctl = getattr(ctypes.CDLL(None), "prctl", lambda *_: 0)  # only Linux has it

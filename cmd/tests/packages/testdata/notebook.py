@@ -115,8 +115,10 @@ assert [entry["width"] for entry in halorun.info(iter([name, "mask.pbm"]))] == [
 refused(lambda: halorun.convert([], "out/"), "empty")
 refused(lambda: halorun.convert([a], "out/"), "ndarray")
 pathlib.Path("a.dcm").write_bytes(bytes(128) + b"DICM" + bytes(99))
+import unittest.mock
 try:
-    halorun.info("a.dcm")
+    with unittest.mock.patch.dict("os.environ", PATH="/nowhere"):
+        halorun.info("a.dcm")
 except halorun.Error as error:
     assert "[dicom]" in str(error) and "env/bin/python" in str(error), error
 else:

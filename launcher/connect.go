@@ -171,7 +171,7 @@ func (l *launch) deliver(ctx context.Context, a *agentProcess) (_ *agentProcess,
 	a.delivered, err = l.files.Deliver(ctx, a.holder, a.local)
 	// A head without slots may have another processor, or little space. If it must take over, its
 	// ranks unpack.
-	if err == nil && (!a.local || a.host.Slots > 0) {
+	if err == nil && (!a.local || (a.host.Slots > 0 && !l.config.Send.NotForHead)) {
 		err = l.files.Unpack(ctx, a.holder)
 	}
 	if err == nil {

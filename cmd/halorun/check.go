@@ -141,7 +141,7 @@ func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, err
 		config.Placement = append(config.Placement, i)
 	}
 	var err error
-	if config.Send, spec.Code, err = codeToCheck(ctx, c); err != nil {
+	if config.Send, spec.Code, err = codeToCheck(ctx, c, config); err != nil {
 		return nil, asUsageError(err)
 	}
 	if config.Send != nil {
@@ -162,16 +162,17 @@ func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, err
 
 // codeToCheck returns what a job with the same flags would send, and how it would start Python.
 // Both are nil unless the command line has such flags.
-func codeToCheck(ctx context.Context, c *cli.Context) (*sent.Set, *member.Code, error) {
+func codeToCheck(ctx context.Context, c *cli.Context, hosts launcher.Config) (*sent.Set, *member.Code, error) {
 	asked := forThisJob(c, "python") || forThisJob(c, "send") || c.IsSet("python-env")
 	if !asked || c.Command.Name != "check" { // bench scaling probes the hosts, too
 		return nil, nil, nil
 	}
 	o := job.Request{Python: pythonOf(c), PythonEnv: c.String("python-env"), Send: c.StringSlice("send")}
+	o.BasePython, o.Launch, o.Log = basePython(c), hosts, newCommandLog(false, false)
 	code := &member.Code{Config: worker.Config{Python: o.Python}}
 	code.Dir, _ = os.Getwd() // without one, Python starts where its rank does
 
-	set, _, err := o.OpenPythonEnv(ctx) // without a reader, there is nothing to release
+	set, _, err := o.OpenPythonEnv(ctx) // a later job releases the head's own environment
 	if err == nil && len(o.Send) > 0 {
 		set, err = o.ScanSend(ctx, set, nil, code)
 	}

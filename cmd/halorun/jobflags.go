@@ -420,7 +420,7 @@ func rankFlags() []option.Flag {
 		},
 		{
 			Name: "python-env", Topic: option.UserCode, Is: option.Measure | option.Scaling | option.Code | option.Path,
-			Usage: "run python, exec and --reader in the environment that conda-pack or venv-pack has put into `FILE`; each host gets and unpacks it once",
+			Usage: "run python, exec and --reader with the packages of `FILE`: requirements.txt, or an archive of conda-pack or venv-pack; auto: those that the script names; each host gets them once",
 		},
 		{
 			Name: "send", Value: []string{}, Topic: option.UserCode, Is: option.Measure | option.Scaling | option.Code,

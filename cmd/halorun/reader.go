@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/pythonenv"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
@@ -20,9 +21,17 @@ import (
 	"halorun/launcher/job"
 )
 
-// pythonOf returns --python. The interpreter of --python-env comes before one that a variable names
-// for all jobs.
+// pythonOf returns the interpreter that runs code.
 func pythonOf(c *cli.Context) string {
+	if pythonenv.NamesNeeds(c.String("python-env")) {
+		return "python3" // of the environment
+	}
+	return basePython(c)
+}
+
+// basePython returns --python. The interpreter of --python-env comes before one that a variable names
+// for all jobs.
+func basePython(c *cli.Context) string {
 	if c.String("python-env") != "" && fromVariable(c, "python") && !fromVariable(c, "python-env") {
 		return "python3"
 	}
@@ -31,9 +40,20 @@ func pythonOf(c *cli.Context) string {
 
 // openReaderEnv unpacks --python-env for a command that runs a reader, but no job.
 func openReaderEnv(c *cli.Context) (release func(), err error) {
-	o := job.Request{Log: newCommandLog(c.Bool("quiet"), false)}
-	if c.String("reader") != "" {
-		o.PythonEnv, o.Read.Reader = c.String("python-env"), new(worker.Reader)
+	o := job.Request{Log: newCommandLog(c.Bool("quiet"), false), BasePython: basePython(c)}
+	if name, _ := splitReader(c); name != "" {
+		o.Read.Reader, _ = worker.NewReader(name) // readerOf reports the error
+	} else if pythonenv.NamesNeeds(c.String("python-env")) {
+		for _, input := range c.Args().Slice() {
+			stores := storesOf(c)
+			input, _ = stores.Admit(input) // opening it reports the error
+			if name, _ := suitedReader(c, stores.Store, input); name != "" {
+				o.Read.Reader, o.Packages = new(worker.Reader), append(o.Packages, worker.Needs(name)...)
+			}
+		}
+	}
+	if o.Read.Reader != nil {
+		o.PythonEnv = c.String("python-env")
 	}
 	_, release, err = o.OpenPythonEnv(c.Context)
 	return release, asUsageError(err)

@@ -13,6 +13,7 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/option"
+	"halorun/internal/pythonenv"
 	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/launcher/engine"
@@ -155,7 +156,8 @@ func flagsOf(c *cli.Context) map[string][]string {
 		if name == "log-db" {
 			values[0] = absoluteDatabase(values[0])
 		}
-		if is(name, option.Path) && values[0] != "" && (name != "report" || values[0] != "-") {
+		isWord := (name == "report" && values[0] == "-") || (name == "python-env" && pythonenv.IsAuto(values[0]))
+		if is(name, option.Path) && values[0] != "" && !isWord {
 			if abs, err := storage.Abs(values[0]); err == nil {
 				values = []string{storage.Public(abs)}
 			}

@@ -6,8 +6,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/internal/option"
+	"halorun/internal/pythonenv"
 	"halorun/internal/secret"
 	"halorun/internal/storage"
+	"halorun/launcher/job"
 )
 
 // parseSend parses --send and --python-env, after the flags of checkpoints. The paths of --send are
@@ -20,6 +22,7 @@ func (o *runOptions) parseSend(c *cli.Context) error {
 	for _, flag := range []string{"send", "python-env"} {
 		switch {
 		case len(given[flag]) == 0, o.runsCode(), len(o.Ops) == 0 && c.Bool("print-job"):
+		case flag == "python-env" && pythonenv.NamesNeeds(c.String(flag)) && job.WritesVideo(&o.Request, c.String("output-name")):
 		case fromVariable(c, flag): // a variable is for all jobs
 			delete(o.Checkpoint.Flags, flag)
 			delete(given, flag)
@@ -34,6 +37,10 @@ func (o *runOptions) parseSend(c *cli.Context) error {
 	}
 
 	o.Send, o.PythonEnv = given["send"], cmp.Or(given["python-env"]...)
+	o.BasePython = basePython(c)
+	if pythonenv.NamesNeeds(o.PythonEnv) && c.IsSet("python") && o.Checkpoint.Flags != nil {
+		o.Checkpoint.Flags["python"] = []string{o.BasePython} // not an ignored variable
+	}
 	if len(o.Send) == 0 {
 		return nil
 	}

@@ -120,7 +120,9 @@ func foreignSystem(start []byte) string {
 	}
 	switch string(start[:4]) {
 	case "\xcf\xfa\xed\xfe", "\xca\xfe\xba\xbe":
-		return "macOS"
+		if runtime.GOOS != "darwin" {
+			return "macOS"
+		}
 	case elf.ELFMAG:
 		machine := elf.Machine(binary.LittleEndian.Uint16(start[18:]))
 		arch := cmp.Or(map[elf.Machine]string{elf.EM_X86_64: "amd64", elf.EM_AARCH64: "arm64"}[machine], machine.String())

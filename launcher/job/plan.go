@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"halorun/internal/files"
+	"halorun/internal/pythonenv"
 	"halorun/internal/recipe"
 	"halorun/launcher/job/listing"
 	"halorun/launcher/observe/messages"
@@ -58,6 +59,10 @@ type PlannedImage struct {
 func MakePlan(ctx context.Context, request Request) (*Plan, error) {
 	r := newRun(request.withDefaults(), nil)
 	defer func() { r.releaseEnv() }()
+	compares := r.Checkpoint.Resume || (r.Many != nil && r.Many.Update)
+	if pythonenv.NamesNeeds(r.PythonEnv) && !compares && !headNeedsPython(r.Request) {
+		r.PythonEnv = "" // the plan does not depend on the packages
+	}
 	job, err := r.inspect(ctx)
 	if err != nil {
 		return nil, err

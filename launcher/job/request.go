@@ -85,8 +85,10 @@ type Request struct {
 	machine.Resources
 	Python string // the interpreter of the operation python on each host; "" is python3
 	// PythonEnv is an archive of conda-pack or venv-pack, in which code and readers run on all
-	// hosts, or "".
-	PythonEnv string
+	// hosts, or "". If it names needs (see pythonenv.NamesNeeds), the job makes the archive for
+	// the interpreter BasePython, and adds Packages.
+	PythonEnv, BasePython string
+	Packages              []string
 	// Send has the files and folders that all hosts get for python and exec. Those in Unsent are left out of
 	// folders, like the job's own inputs and outputs.
 	Send, Unsent []string

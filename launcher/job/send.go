@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"halorun/internal/notice"
+	"halorun/internal/pythonenv"
 	"halorun/internal/raster"
 	"halorun/internal/worker"
 	"halorun/launcher/job/listing"
@@ -26,22 +27,35 @@ func (o *Request) OpenPythonEnv(ctx context.Context) (env *sent.Set, release fun
 	if o.PythonEnv == "" {
 		return nil, release, nil
 	}
-	archive, err := sent.ScanEnvironment(ctx, o.PythonEnv)
-	if err != nil {
-		return nil, release, &OptionError{"python-env", err}
+	find := scanEnv
+	if pythonenv.NamesNeeds(o.PythonEnv) {
+		find = resolveEnv
 	}
-	env = env.WithEnvironment(archive)
-	if o.Read.Reader == nil {
-		return env, release, nil
+	env, own, err := find(ctx, o)
+	if own == nil {
+		return env, release, err
 	}
 
-	slow := time.AfterFunc(3*time.Second, func() { o.Log.Info("unpacking " + o.PythonEnv + " on this machine, for the reader") })
+	slow := time.AfterFunc(3*time.Second, func() { o.Log.Info("unpacking the Python environment on this machine") })
 	defer slow.Stop()
-	unuse, err := sent.UseEnvironment(ctx, archive)
+	unuse, err := sent.UseEnvironment(ctx, *own.Environment)
 	if err != nil {
 		return nil, release, &worker.StartError{Text: o.Words(notice.TextOf(err))}
 	}
 	return env, unuse, nil
+}
+
+// scanEnv is resolveEnv for the user's archive.
+func scanEnv(ctx context.Context, o *Request) (env, own *sent.Set, err error) {
+	archive, err := sent.ScanEnvironment(ctx, o.PythonEnv)
+	if err != nil {
+		return nil, nil, &OptionError{"python-env", err}
+	}
+	env = env.WithEnvironment(archive)
+	if o.Read.Reader == nil {
+		return env, nil, nil
+	}
+	return env, env, nil
 }
 
 // ScanSend returns the files of option send together with env, which is the result of OpenPythonEnv. It tells the code
@@ -67,6 +81,7 @@ func (o *Request) ScanSend(ctx context.Context, env *sent.Set, unsent []string, 
 	}
 	if env != nil {
 		set = set.WithEnvironment(*env.Environment)
+		set.Lock, set.NotForHead = env.Lock, env.NotForHead
 	}
 	return set, nil
 }

@@ -12,6 +12,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
+	"halorun/internal/pythonenv"
 	"halorun/kernels"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
@@ -43,6 +44,11 @@ func probeMain(ctx context.Context) error {
 	self, spec, err := attach(ctx)
 	if err != nil {
 		return err
+	}
+	if spec.AskPython != "" {
+		python, _ := pythonenv.Probe(self.Context(), spec.AskPython) // the zero value says that it is missing
+		result, _ := json.Marshal(python.Platform)
+		return self.Done(result)
 	}
 	config, err := spec.Network.withTunnels(self, self.Membership)
 	if err != nil {

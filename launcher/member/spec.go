@@ -42,6 +42,8 @@ type Spec struct {
 	Code    *Code       `json:"code,omitempty"` // set if the job has python or exec
 	// PythonEnv is the archive of option python-env on the head, or nil.
 	PythonEnv *sent.File `json:"python_env,omitempty"`
+	// AskPython makes a probe report only the pythonenv.Platform of this interpreter.
+	AskPython string `json:"ask_python,omitempty"`
 	// Addresses says that the launcher answers the questions of a remote.Store.
 	Addresses bool `json:"addresses"`
 	// Traffic is set instead of Job for the ranks of TrafficName.

@@ -141,7 +141,7 @@ func prune(cache string, kept int64, now time.Time) {
 	for _, e := range slices.Backward(entries) { // jobs come first, since their links count as use
 		info, err := e.Info()
 		switch path := filepath.Join(cache, e.Name()); {
-		case err != nil, e.Name() == pythonName:
+		case err != nil, e.Name() == pythonName, e.Name() == resolvedName:
 		case !strings.HasPrefix(e.Name(), jobPrefix):
 			if info.Sys().(*syscall.Stat_t).Nlink == 1 {
 				unused = append(unused, info)

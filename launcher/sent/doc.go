@@ -6,6 +6,7 @@
 //	copy.go          gives one job on one host its files
 //	stream.go        moves their content; package transport says from where
 //	environment.go   unpacks the archive of option python-env
+//	resolved.go      keeps the locks and archives that uv makes for it
 //	cache.go         keeps content for later jobs
 //
 // The files pass from host to host as the program does, before a host counts as reached.

@@ -81,6 +81,9 @@ func (c *Copy) Unpack() (err error) {
 		prune(c.folder.cache, 0, time.Now())
 		err = c.unpackOnce(name)
 	}
+	if err == nil {
+		err = pythonenv.Check(c.meter.ctx, c.prefix)
+	}
 
 	if errno, ok := errors.AsType[unix.Errno](err); ok {
 		err = fmt.Errorf("cannot unpack it into %s: %w; %s", filepath.Dir(name), errno, storeRemedy)

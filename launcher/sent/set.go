@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"halorun/internal/platform"
+	"halorun/internal/pythonenv"
 )
 
 const (
@@ -34,6 +35,9 @@ type Set struct {
 
 	Environment *File  `json:"environment,omitempty"` // the archive of a Python environment, which is among the Files
 	Python      string `json:"python,omitempty"`      // the job's interpreter, if it is among the Files
+
+	Lock       *pythonenv.Lock `json:"-"` // of an Environment from Resolve
+	NotForHead bool            `json:"-"` // the head uses another Environment
 }
 
 // Root is a path that the user has named.

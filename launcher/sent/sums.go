@@ -6,12 +6,16 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"halorun/internal/pythonenv"
 )
 
 // Sums are checksums by path. They identify the files of a job, and are zero if it has none.
 type Sums struct {
 	Roots map[string]string `json:"paths"`
 	Files map[string]string `json:"files,omitempty"` // nil beyond ListedFiles; they only tell which file has changed
+
+	Lock *pythonenv.Lock `json:"python_lock,omitempty"` // can make the environment again
 }
 
 // ListedFiles is how many files the description of a job may list. It is written every second.
@@ -32,6 +36,7 @@ func (s *Set) Sums() (sums Sums) {
 	if archive := s.Environment; archive != nil { // its name does not matter
 		delete(sums.Files, s.name(archive.Path))
 		sums.Roots["of option python-env"] = archive.Sum
+		sums.Lock = s.Lock
 	}
 	return sums
 }

@@ -1,0 +1,127 @@
+package pythonenv
+
+import (
+	"archive/tar"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"halorun/internal/files"
+	"halorun/internal/notice"
+)
+
+// IsAuto reports whether a value of option python-env stands for the metadata of the job's scripts.
+func IsAuto(value string) bool {
+	if value != "auto" {
+		return false
+	}
+	_, err := os.Lstat(value)
+	return err != nil
+}
+
+// NamesNeeds reports whether such a value is auto or a file of requirements, and not an archive.
+func NamesNeeds(value string) bool {
+	if !slices.Contains([]string{".txt", ".in", ".lock"}, strings.ToLower(filepath.Ext(value))) {
+		return IsAuto(value)
+	}
+	f, info, err := files.OpenRegular(value, os.O_RDONLY)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	return eachEntry(io.NewSectionReader(f, 0, info.Size()), func(*tar.Header, io.Reader) error { return fs.SkipAll }) != fs.SkipAll
+}
+
+// Needs is what uv resolves.
+type Needs struct {
+	Python   string   // on each host, as for Probe
+	Packages []string // as in PEP 508
+	File     string   // of requirements, or ""
+	Scripts  []Script
+}
+
+// Script has the inline metadata of a Python file, as TOML.
+type Script struct{ name, metadata string }
+
+// AddScript adds the metadata of the file with an absolute path, if it has any (PEP 723).
+func (n *Needs) AddScript(path string, source []byte) error {
+	text := strings.NewReplacer("\r\n", "\n", "\ufeff", "").Replace(string(source))
+	begun := len(regexp.MustCompile(`(?m)^# /// script\s*$`).FindAllString(text, -1))
+	block := regexp.MustCompile(`(?m)^# /// script\n((?:#(?: .*)?\n)*?)# ///$`).FindStringSubmatch(text)
+	if begun == 0 {
+		return nil
+	} else if begun > 1 || block == nil {
+		return fmt.Errorf("%s has invalid inline metadata; write one block of comments from '# /// script' to '# ///'", path)
+	}
+	metadata := regexp.MustCompile(`(?m)^# ?`).ReplaceAllString(block[1], "")
+
+	// uv will read it in another folder.
+	places := regexp.MustCompile(`\b(path|url|find-links)\s*=\s*(\[[^]]*|"[^"]*"|'[^']*')`)
+	metadata = places.ReplaceAllStringFunc(metadata, func(setting string) string {
+		return regexp.MustCompile(`"[^"]*"|'[^']*'`).ReplaceAllStringFunc(setting, func(quoted string) string {
+			if quoted[1] == '/' || strings.Contains(quoted, ":") {
+				return quoted
+			}
+			return strconv.Quote(filepath.Join(filepath.Dir(path), quoted[1:len(quoted)-1]))
+		})
+	})
+	n.Scripts = append(n.Scripts, Script{filepath.Base(path), metadata})
+	return nil
+}
+
+// Key changes with the needs, but not with the code of a script.
+func (n Needs) Key() string {
+	h := sha256.New()
+	fmt.Fprintln(h, n.Python, n.Packages)
+	for _, s := range n.Scripts {
+		fmt.Fprintln(h, s.metadata)
+	}
+
+	includes := regexp.MustCompile(`(?m)^\s*(?:-[rc]|--requirement|--constraint)[ =]*(\S+)`)
+	paths := []string{n.File}
+	for i := 0; i < len(paths); i++ {
+		text, _ := os.ReadFile(paths[i]) // uv reports the error
+		fmt.Fprintf(h, "%q %q", paths[i], text)
+		for _, include := range includes.FindAllStringSubmatch(string(text), -1) {
+			path := include[1]
+			if !filepath.IsAbs(path) {
+				path = filepath.Join(filepath.Dir(paths[i]), path)
+			}
+			if !slices.Contains(paths, path) {
+				paths = append(paths, path)
+			}
+		}
+	}
+	return fmt.Sprintf("%.12x", h.Sum(nil))
+}
+
+// checkPython applies requires-python, which 'uv pip' ignores.
+func (s Script) checkPython(p Platform) error {
+	required := regexp.MustCompile(`(?m)^\s*requires-python\s*=\s*["'](.*?)["']`).FindStringSubmatch(s.metadata)
+	if required == nil {
+		return nil
+	}
+	for _, clause := range regexp.MustCompile(`([<>=!~]=?)\s*(\d+(?:\.\d+){0,2})(\.\*)?`).FindAllStringSubmatch(required[1], -1) {
+		var want [3]int
+		given, _ := fmt.Sscanf(clause[2], "%d.%d.%d", &want[0], &want[1], &want[2])
+		order := slices.Compare(p.Python[:], want[:])
+		if clause[3] != "" {
+			order = slices.Compare(p.Python[:given], want[:given])
+		}
+		fails := map[string]bool{
+			"<": order >= 0, "<=": order > 0, ">": order <= 0, ">=": order < 0, "==": order != 0, "!=": order == 0,
+			"~=": order < 0 || !slices.Equal(p.Python[:max(0, given-1)], want[:max(0, given-1)]),
+		}
+		if fails[clause[1]] {
+			return notice.Errorf("%s requires Python %s, but the hosts have %s; name another with option python", s.name, required[1], p.version())
+		}
+	}
+	return nil
+}

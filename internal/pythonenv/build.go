@@ -90,7 +90,7 @@ func (n Needs) Build(ctx context.Context, lock *Lock, work, archive string) erro
 func (n Needs) install(ctx context.Context, lock Lock, work, prefix string) error {
 	args := []string{
 		"pip", "install", "--quiet", "--color=never", "--only-binary=:all:", "--prefix", prefix, "--constraint", work + "/locked.txt",
-		"--python-platform", lock.target(), "--python-version", lock.version(),
+		"--python-platform", lock.target(), "--python-version", lock.version(), "--no-python-downloads",
 	}
 	if own, err := Probe(ctx, n.Python+":python3"); err == nil {
 		args = append(args, "--python", own.Path)

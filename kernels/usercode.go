@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"halorun/internal/lazy"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -29,7 +30,7 @@ var _ = register(Definition{
 		{Name: "function", Label: "Function", Kind: KindText, Normalise: normaliseIdentifier, optional: true, Doc: "its name, if the file has several functions"},
 	}, gridParams...),
 	Check: checkUserCode("file", "missing file; use file=@model.py"),
-	Build: buildGrid("python"), notice: noticeOfSeams, alongZ: hasBlocksAlongZ,
+	Build: buildGrid("python"), notice: noticeOfCode, alongZ: hasBlocksAlongZ,
 })
 
 var _ = register(Definition{
@@ -41,7 +42,7 @@ var _ = register(Definition{
 		{Name: "command", Label: "Command", Kind: KindText, Normalise: normaliseFreeText, optional: true, Doc: "a command line for sh; put it in double quotes if it has commas"},
 	}, gridParams...),
 	Check: checkUserCode("command", "missing command; use command=./program"),
-	Build: buildGrid("exec"), notice: noticeOfSeams, alongZ: hasBlocksAlongZ,
+	Build: buildGrid("exec"), notice: noticeOfCode, alongZ: hasBlocksAlongZ,
 })
 
 // Values of UserCode.Returns.
@@ -63,6 +64,8 @@ var gridParams = []Param{
 	{Name: "without", Label: "Without", Kind: KindText, Normalise: normaliseNames, optional: true, Doc: "names of other inputs that the code does not get, separated by spaces"},
 	{Name: "returns", Label: "Returns", Kind: KindChoice, Text: "pixels", optional: true, Choices: []string{"pixels", ReturnsLabels, ReturnsRows}, Doc: "labels are numbers of objects, which are joined across blocks; rows make OUTPUT a table"},
 	{Name: "batch", Label: "Batch", Kind: KindInt, Max: 65536, Usual: Range{0, 64}, Step: 1, optional: true, Doc: "the code gets up to so many blocks of equal size as one array; with 0 it gets one block"},
+	{Name: "batch-images", Label: "Batch of images", Kind: KindInt, Max: 4096, Usual: Range{0, 64}, Step: 1, optional: true,
+		Doc: "with block=whole, the code gets up to so many images or frames of one shape as one array"},
 	{Name: "block-z", Label: "Block along z", Kind: KindText, Normalise: unlessEmpty(normaliseBlock), optional: true, Doc: "1 to 65536, or whole: the planes of a block, which is then (Z, H, W); 64 if only halo-z is given"},
 	{Name: "halo-z", Label: "Halo along z", Kind: KindText, Normalise: unlessEmpty(normaliseHalo), optional: true, Doc: "0 to 4096: planes before and after each block that the code also sees; 0 if only block-z is given"},
 	{Name: "halo-t", Label: "Halo along t", Kind: KindText, Normalise: unlessEmpty(normaliseHalo), optional: true,
@@ -101,7 +104,7 @@ func checkUserCode(needed, missing string) func(Args) error {
 		if a.Text("halo-t") != "" && hasBlocksAlongZ(a) {
 			return errors.New("halo-t does not work with block-z or halo-z; without them, each plane along z gets its own frames")
 		}
-		if err := checkZoom(a); err != nil {
+		if err := cmp.Or(checkBatchImages(a), checkZoom(a)); err != nil {
 			return err
 		}
 		if a.Text("returns") == ReturnsLabels {
@@ -118,6 +121,28 @@ func checkUserCode(needed, missing string) func(Args) error {
 		}
 		return userCode("", a).checkNodata()
 	}
+}
+
+func checkBatchImages(a Args) error {
+	switch {
+	case a.Int("batch-images") == 0:
+		return nil
+	case a.Text("block") != "whole":
+		return errors.New("batch-images takes whole images; add block=whole, or use batch for the blocks of one image")
+	case a.Int("batch") > 0 || hasBlocksAlongZ(a):
+		return errors.New("batch-images does not work with batch, block-z or halo-z; leave them out")
+	}
+	return nil
+}
+
+func noticeOfCode(a Args, in operand) surprise {
+	block := userCode("", a).Block
+	isOneBlock := !hasBlocksAlongZ(a) && (block == 0 || block >= max(in.Width, in.Height))
+	if n := a.Int("batch"); n > 1 && isOneBlock {
+		return surprise{Notice: notice.Of("batch=%d gives batches of one, since the image is one block; "+
+			"for several images or frames in a call, use block=whole,batch-images=%d", n, n)}
+	}
+	return noticeOfSeams(a, in)
 }
 
 var hashedPath = lazy.Regexp(`(?s)^/.*#[0-9a-f]{64}$`)
@@ -243,6 +268,7 @@ type UserCode struct {
 	Without   string        // names of partners, separated by spaces
 	Returns   string
 	Batch     int // the most blocks of a call; 0 means one block, without an axis for the batch
+	Images    int // equals Batch if the blocks of a call are different images; otherwise 0
 	// BlockZ is the most planes of a block, or 0 if blocks have no axis z.
 	BlockZ, HaloZ int
 	// Frames is the length of a block's axis t, or 0 if it has none. The result is that of the middle frame.
@@ -297,6 +323,8 @@ func userCode(op string, a Args) UserCode {
 	u.Timeout, _ = time.ParseDuration(a.Text("timeout"))
 	u.Missing, u.Nodata = strings.TrimPrefix(a.Text("missing"), "auto"), dtype.Nodata(a.Text("nodata"))
 	u.Without, u.Returns, u.Batch = a.Text("without"), strings.TrimPrefix(a.Text("returns"), "pixels"), a.Int("batch")
+	u.Images = a.Int("batch-images")
+	u.Batch = max(u.Batch, u.Images)
 	if u.Returns == ReturnsRows { // nobody makes these pixels
 		u.Bands = 1
 		return u

@@ -111,9 +111,13 @@ func (j Job) writerBytes(p *recipe.Image) int64 {
 }
 
 // overheadBytes returns the memory that an image needs for its metadata, for writing, for bytes of a remote INPUT, and for
-// halos along z.
+// halos along z or batches of frames.
 func (j Job) overheadBytes(p *recipe.Image) int64 {
-	return metadataCopies*p.Input.Meta.Bytes() + j.writerBytes(p) + p.Fetching(j.threads()) + int64(j.threads())*p.ZWindowBytes
+	thread := p.ZWindowBytes
+	if p.Output.Stacked {
+		thread += p.BatchBytes()
+	}
+	return metadataCopies*p.Input.Meta.Bytes() + j.writerBytes(p) + p.Fetching(j.threads()) + int64(j.threads())*thread
 }
 
 // available returns the part of Job.Memory that is left after metadata, decoder, rows decoded ahead,

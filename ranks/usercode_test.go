@@ -47,6 +47,9 @@ func (m *mirror) Try(context.Context, kernels.UserCode, worker.Block) (worker.Re
 func (m *mirror) Call(_ context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error) {
 	for i, b := range blocks {
 		m.compute(code, b, results[i])
+		for at := 0; at < len(results[i]) && code.Images > 0; at++ { // the batch must show in the result
+			results[i][at] += blocks[(i+1)%len(blocks)].Samples[at]
+		}
 	}
 	return make([]worker.Result, len(blocks)), nil
 }

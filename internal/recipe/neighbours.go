@@ -15,10 +15,35 @@ type Timeline struct {
 	At     int // the index of the plane that it describes
 }
 
-// StageAlongT returns the last stage whose code has halo-t, or -1.
-func (p *Image) StageAlongT() int {
+// SpansImages reports whether the code of a stage has halo-t or batch-images.
+func SpansImages(s kernels.Stage) bool {
+	g := s.Grid()
+	return g != nil && (g.Code.Frames > 0 || g.Code.Images > 0)
+}
+
+// BatchImages returns the number of planes in a window of batch-images, or 0.
+func (p *Image) BatchImages() (n int) {
+	for _, g := range p.Grids() {
+		n = max(n, g.Code.Images)
+	}
+	return n
+}
+
+// BatchBytes returns the memory for the input, the blocks and the results of such a window.
+func (p *Image) BatchBytes() (n int64) {
+	for _, g := range p.Grids() {
+		n += 3 * int64(g.Code.Images) * int64(g.BlockBytes())
+	}
+	return n
+}
+
+// HoldsFrames reports whether the calls for a plane of the Stack need other planes.
+func (p *Image) HoldsFrames() bool { return p.Stack.Volumes == nil && p.HeldStage() >= 0 }
+
+// HeldStage returns the last stage that SpansImages, or -1. Its input is computed ahead, and held.
+func (p *Image) HeldStage() int {
 	for i, s := range slices.Backward(p.Stages) {
-		if g := s.Grid(); g != nil && g.Code.Frames > 0 {
+		if SpansImages(s) {
 			return i
 		}
 	}
@@ -36,17 +61,22 @@ func (p *Image) BeforeCode(stage int) *Image {
 
 // findTimelines sets Timelines if the chain has halo-t.
 func (p *Image) findTimelines() error {
-	s, stage := p.Stack, p.StageAlongT()
+	s, stage := p.Stack, p.HeldStage()
 	switch {
 	case stage < 0:
+		return nil
+	case p.HasTable() && p.TableStages() <= stage:
+		return errors.New("batch-images and halo-t cannot follow the objects of a table; use two jobs")
+	case !slices.ContainsFunc(p.Grids(), func(g *kernels.Grid) bool { return g.Code.Frames > 0 }):
+		if s != nil && s.Volumes != nil {
+			p.Input.Notices.Addf("batch-images gives batches of one beside project or work along z; use two jobs")
+		}
 		return nil
 	case s == nil:
 		return notice.Errorf("halo-t needs a stack along t, but the job reads single planes; " +
 			"write one video, table, OME-Zarr, TIFF or .npy, and use option axes=tyx for an array")
 	case s.Volumes != nil:
 		return errors.New("halo-t does not work beside project or work along z; use two jobs")
-	case p.HasTable() && p.TableStages() <= stage:
-		return errors.New("halo-t cannot follow the objects of a table; use two jobs")
 	}
 
 	p.Timelines = make([]Timeline, s.Input.Count)

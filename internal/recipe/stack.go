@@ -297,21 +297,26 @@ func (s *Stack) order() {
 		layers = nil
 	}
 	first, t := forms[s.Forms[0]], s.framesAxis()
+	window := max(1, s.Forms[0].BatchImages())
 	s.Order = regions.New(s.Input.Count, layers, func(plane int) regions.Form {
 		f := first
 		if s.form != nil {
 			f = forms[s.Plane(plane)]
 		}
-		// Runs consist of whole frames, and begin at the key frames of OUTPUT, or else of INPUT.
+		// Runs consist of whole frames, and begin at the key frames of OUTPUT, or else with the
+		// first window of batch-images after one of INPUT.
 		if s.Out.Segments != nil {
 			f.Step, f.Joins = f.Height, plane > s.Out.SegmentAt(plane).Lo
+		} else if plane%window > 0 {
+			f.Joins = true
 		} else if t != nil {
 			next, isKey := slices.BinarySearch(t.Video.Keys, t.Values[plane])
-			followsKey := plane > 0 && next > 0 && t.Video.Keys[next-1] > t.Values[plane-1] // which is not chosen
+			followsKey := plane > 0 && next > 0 && t.Video.Keys[next-1] > t.Values[plane-window]
 			f.Step, f.Joins = f.Height, !isKey && !followsKey
 		}
 		return f
 	})
+	s.Order.Window = window
 	s.Order.Divisible = s.hasFrames() && s.Forms[0].RunsCode()
 }
 

@@ -49,6 +49,8 @@ type Form struct {
 type Order struct {
 	// Divisible says that Form.Joins only saves some decoding or waiting, which is not worth idle threads.
 	Divisible bool
+	// Window is the number of planes that stay together even then. It may be 0.
+	Window int
 
 	form   func(plane int) Form
 	planes []int // layer by layer
@@ -184,7 +186,7 @@ func (o *Order) UnitsFor(numbers rowset.Set, threads int) []Unit {
 	divided := *o
 	divided.form = func(plane int) Form {
 		f := o.form(plane)
-		f.Joins = false
+		f.Joins = f.Joins && plane%max(1, o.Window) > 0
 		return f
 	}
 	return divided.Units(numbers)

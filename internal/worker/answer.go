@@ -105,6 +105,8 @@ func (a *answer) where() string {
 		return fmt.Sprintf(", trial block at %v", first.Corner())
 	case len(a.blocks) == 1:
 		return fmt.Sprintf(", block at %v", first.Corner())
+	case a.code.Images > 0:
+		return fmt.Sprintf(", batch of %d images", len(a.blocks))
 	}
 	return fmt.Sprintf(", %d blocks from %v to %v", len(a.blocks), first.Corner(), last.Corner())
 }

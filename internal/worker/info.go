@@ -24,11 +24,13 @@ type Info struct {
 
 // info returns what the code learns about its blocks.
 func (a *answer) info() map[string]any {
-	b := a.blocks[0]
-	info := map[string]any{
-		"halo": a.code.Halo, "width": b.ImageWidth, "height": b.ImageHeight,
-		"name": b.Name, "page": b.Page, "args": a.code.Args, "nodata": number(b.Nodata.Value()), "trial": a.trial,
-		"transform": nil, "crs": orNil(b.Image.CRS), "pixel_size": nil, "pixel_unit": nil,
+	info := a.infoOf(a.blocks[0])
+	if a.code.Images > 0 {
+		var each []map[string]any
+		for _, b := range a.blocks {
+			each = append(each, a.infoOf(b))
+		}
+		listValues(info, each, "name", "page", "width", "height", "nodata", "transform", "crs", "pixel_size", "pixel_unit")
 	}
 	for axis, name := range Axes(a.code) {
 		places := make([]int, len(a.blocks))
@@ -39,6 +41,38 @@ func (a *answer) info() map[string]any {
 		if a.code.Batch == 0 {
 			info[name] = places[0]
 		}
+	}
+	return info
+}
+
+// listValues gives info a list with the value of each image: for some keys, and for what describes
+// the bands of the images and their partners.
+func listValues(info map[string]any, each []map[string]any, keys ...string) {
+	for _, key := range append(keys, "channels", "scale", "offset") {
+		var values []any
+		for _, one := range each {
+			values = append(values, one[key])
+		}
+		info[key] = values
+	}
+	partners, _ := info["partners"].(partnerInfo)
+	for name, about := range partners {
+		var theirs []map[string]any
+		for _, one := range each {
+			theirs = append(theirs, one["partners"].(partnerInfo)[name])
+		}
+		listValues(about, theirs)
+	}
+}
+
+type partnerInfo map[string]map[string]any
+
+// infoOf returns what the code learns about the image of a block.
+func (a *answer) infoOf(b Block) map[string]any {
+	info := map[string]any{
+		"halo": a.code.Halo, "width": b.ImageWidth, "height": b.ImageHeight,
+		"name": b.Name, "page": b.Page, "args": a.code.Args, "nodata": number(b.Nodata.Value()), "trial": a.trial,
+		"transform": nil, "crs": orNil(b.Image.CRS), "pixel_size": nil, "pixel_unit": nil,
 	}
 	if a.code.AlongZ() {
 		info["halo_z"], info["depth"], info["voxel_size"] = a.code.HaloZ, b.Planes, nil
@@ -66,7 +100,7 @@ func (a *answer) info() map[string]any {
 	if len(b.With) == 0 {
 		return info
 	}
-	partners := map[string]any{}
+	partners := partnerInfo{}
 	for i, p := range b.With {
 		about := map[string]any{"index": i + 1, "nodata": number(p.Nodata.In(p.Type))}
 		describeBands(about, b.WithBands[p.Name], p.Bands)

@@ -191,7 +191,7 @@ func ResultBytes(code kernels.UserCode, b Block) int {
 	return pixels * code.Bands * code.Type.Bytes()
 }
 
-// Call computes blocks in one call of the code. They differ only in their places and samples, and there is one unless
+// Call computes blocks in one call of the code. They differ only in their Info and samples, and there is one unless
 // the code has a Batch. Each result has ResultBytes; results may be nil for rows. The error is an *Error or a
 // *StartError, unless ctx has ended. That kills the process; a later call starts another.
 func (p *Pool) Call(ctx context.Context, code kernels.UserCode, blocks []Block, results [][]byte) ([]Result, error) {

@@ -201,6 +201,7 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 	}
 	if r := f.finished(ctx, q.listPass, e); r != nil {
 		f.tally.resume(r)
+		q.dispatcher.AddFinished(*e)
 		return nil
 	}
 	if err := q.outputsError(); err != nil {

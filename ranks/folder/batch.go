@@ -46,7 +46,7 @@ func average(mean *atomic.Int64, took time.Duration) {
 
 // batchSize returns how many images like its last ones the thread computes in the time of a batch.
 func (th *thread) batchSize() int {
-	if meanTime := time.Duration(th.meanTime.Load()); meanTime > 0 {
+	if meanTime := time.Duration(th.meanTime.Load()); meanTime > 0 && th.job.images == 0 {
 		return int(th.job.batchTime() / meanTime)
 	}
 	return 1
@@ -57,6 +57,9 @@ func (th *thread) batchSize() int {
 func (q *queue) takeBatch(batchSize, threads int) []*ticket {
 	most := min(batchSize, batchImages, (q.count-q.reserved)/(2*max(1, threads)))
 	batch := []*ticket{q.take()}
+	if q.images > 0 {
+		return q.completeWindow(batch)
+	}
 	for bytes := batch[0].Size; len(batch) < most; {
 		// In a server, each image may have other operations, so that its size says little.
 		bytes += q.first().Size

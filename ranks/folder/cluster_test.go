@@ -166,6 +166,7 @@ func (p *photos) begin(t testing.TB, s setup, out string, log *os.File, change f
 		}
 		if earlier.Of(es[0]).Counts(t.Context(), es[0], folder.NewOutputs(t.Context(), a.job.Store, out)) {
 			a.resumed++
+			a.dispatcher.AddFinished(*es[0])
 			return nil
 		}
 		es[0].Recipe = p.tasks[name]

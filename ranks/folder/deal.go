@@ -35,13 +35,13 @@ func (d *Dispatcher) deal() {
 }
 
 func (d *Dispatcher) dealSmall() {
-	for d.failure == nil && len(d.requests) > 0 && (d.dealIsolated() || d.dealRetry() || d.dealNext()) {
+	for d.failure == nil && len(d.requests) > 0 && (d.dealIsolated() || d.dealWindow() || d.dealRetry() || d.dealNext()) {
 	}
 }
 
 // smallImagesEnded reports whether all small images are finished. d.mu must be held.
 func (d *Dispatcher) smallImagesEnded() bool {
-	return d.queue.count == 0 && len(d.suspects) == 0 && len(d.retries) == 0 && d.dealt == 0
+	return d.queue.count == 0 && len(d.suspects) == 0 && len(d.retries) == 0 && len(d.windows) == 0 && d.dealt == 0
 }
 
 // dealIsolated gives a suspect to a rank that has no image, and reports whether it did.
@@ -49,7 +49,7 @@ func (d *Dispatcher) dealIsolated() bool {
 	if len(d.suspects) == 0 {
 		return false
 	}
-	i := slices.IndexFunc(d.requests, func(r *request) bool { return len(r.by.has) == 0 && !d.worksOnLarge(r.by) })
+	i := slices.IndexFunc(d.requests, d.isIdle)
 	if i < 0 {
 		return false
 	}
@@ -59,6 +59,8 @@ func (d *Dispatcher) dealIsolated() bool {
 	d.give(i, t)
 	return true
 }
+
+func (d *Dispatcher) isIdle(r *request) bool { return len(r.by.has) == 0 && !d.worksOnLarge(r.by) }
 
 // worksOnLarge reports whether a member computes its part of a large image.
 func (d *Dispatcher) worksOnLarge(s *service) bool { return d.largeRun != nil && d.largeRun.waits[s] }

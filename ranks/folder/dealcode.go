@@ -30,7 +30,14 @@ func (d *Dispatcher) dealToRank() bool {
 	if least < 0 {
 		return false
 	}
-	d.give(least, d.queue.takeFor(d.requests[least], threads)...)
+	tickets := d.queue.takeFor(d.requests[least], threads)
+	if d.job.images > 0 && len(tickets) > 1 {
+		w := &listWindow{tickets: tickets}
+		for _, t := range tickets {
+			t.within = w
+		}
+	}
+	d.give(least, tickets...)
 	return true
 }
 
@@ -52,10 +59,11 @@ func (s *service) speed() int { return s.succeeded + 1 }
 // others need to empty the queue. Early estimates are poor, so it also must not have more images
 // than it has finished.
 func (s *service) mayTakeMore(others int) bool {
+	calls := len(s.has) / max(1, s.job.images)
 	if others == 0 { // hosts may still join
-		return len(s.has) < max(s.threads, s.speed())
+		return calls < max(s.threads, s.speed())
 	}
-	return len(s.has) < s.speed() && 2*len(s.has)*others < s.queue.count*s.speed()
+	return calls < s.speed() && 2*len(s.has)*others < s.queue.count*s.speed()
 }
 
 // leaveTime is how long a member that leaves may go on with images on which the user's code works.

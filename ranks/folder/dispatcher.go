@@ -36,12 +36,13 @@ type Dispatcher struct {
 	lastN      int
 	queue      queue
 	sizeTotals sizeTotals
-	suspects   []*ticket // each waits for a rank without other images
-	retries    []*ticket // each has failed once, and waits for another member
-	large      []*ticket // large images that wait
-	dealt      int       // number of images that threads have
-	turns      int       // number of images that threads have got so far
-	hosts      []string  // of each rank in the latest epoch; "" if it has not been there yet
+	suspects   []*ticket     // each waits for a rank without other images
+	retries    []*ticket     // each has failed once, and waits for another member
+	windows    []*listWindow // each has images that wait again
+	large      []*ticket     // large images that wait
+	dealt      int           // number of images that threads have
+	turns      int           // number of images that threads have got so far
+	hosts      []string      // of each rank in the latest epoch; "" if it has not been there yet
 	services   map[uint32]*service
 	requests   []*request
 	pings      map[int]*ping
@@ -67,6 +68,7 @@ type ticket struct {
 	first       *attempt      // nil unless it has failed once
 	job         *largeJob     // nil unless the image is large
 	done        func(*Record) // may be nil; gets nil if Stop was called before a member began
+	within      *listWindow   // nil if the image is dealt out by itself
 	cancelled   bool
 	finished    bool
 	by          *service // that has it, or nil; the next fields describe its turn there
@@ -81,7 +83,7 @@ type ticket struct {
 // log, unless log is nil. Close must be called when all calls of Serve have returned.
 func NewDispatcher(job Job, log *journal.Log) *Dispatcher {
 	job.findCode()
-	q := queue{serves: job.Serves}
+	q := queue{serves: job.Serves, images: job.images}
 	if job.Read.Reader != nil && !job.Serves {
 		q.runs = make(map[threadID][]*ticket)
 	}
@@ -98,8 +100,10 @@ func (d *Dispatcher) Add(entries ...*Entry) {
 	defer d.mu.Unlock()
 	for _, e := range entries {
 		d.lastN = max(d.lastN, e.N)
-		d.queue.addListed(e)
-		d.sizeTotals.open += e.Size
+		d.queue.fill(e)
+		if !e.Filler {
+			d.sizeTotals.open += e.Size
+		}
 	}
 	d.deal()
 }
@@ -109,6 +113,7 @@ func (d *Dispatcher) End() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.complete = true
+	d.queue.endWindow()
 	d.deal()
 }
 
@@ -258,9 +263,12 @@ func (d *Dispatcher) lose(s *service, err error) {
 	delete(d.services, s.member)
 	d.requests = slices.DeleteFunc(d.requests, func(r *request) bool { return r.by == s })
 	died := !errors.Is(err, context.Canceled)
+	if died {
+		d.loseWindows(s)
+	}
 	for _, t := range s.tickets() {
 		d.release(t)
-		if died {
+		if died && t.within == nil {
 			d.suspect(t, s, err)
 		}
 		d.requeue(t)
@@ -274,7 +282,7 @@ func (d *Dispatcher) lose(s *service, err error) {
 // requeue lets an image wait again, or fails it if it has ended too many ranks. d.mu must be held.
 func (d *Dispatcher) requeue(t *ticket) {
 	switch {
-	case t.cancelled:
+	case t.cancelled, t.Filler:
 	case d.tryOtherHost(t):
 		d.retries = append(d.retries, t)
 	case t.lostTooManyRanks(d.job):
@@ -283,6 +291,10 @@ func (d *Dispatcher) requeue(t *ticket) {
 		d.drop(t)
 	case t.job != nil:
 		d.large = append(d.large, t)
+	case t.within != nil:
+		if !slices.Contains(d.windows, t.within) {
+			d.windows = append(d.windows, t.within)
+		}
 	case t.deaths > 0:
 		d.suspects = append(d.suspects, t)
 	case t.first != nil:

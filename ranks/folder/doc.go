@@ -91,12 +91,14 @@
 // # The user's code
 //
 // All threads of a member share its processes for python and exec, and its trial calls (usercode.go). Images are
-// then dealt out by the speed of each rank (dealcode.go).
+// then dealt out by the speed of each rank (dealcode.go). With batch-images, a thread gets fixed windows of
+// the list (windows.go).
 //
 // # Laws
 //
 // The output of an image is the same, byte for byte, as that of a job for this image alone. It
-// does not depend on the rank, the order, lost members or other images.
+// does not depend on the rank, the order, lost members or other images. With batch-images, it may depend on
+// the other images of its window.
 //
 // An image gets its final name only when it is complete, and is recorded as done only after that.
 // A recorded image is not computed again, in this attempt or a later one, as long as its output

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"slices"
 	"time"
 
 	"halorun/internal/platform"
@@ -102,9 +101,17 @@ func (th *thread) isSame(ctx context.Context, f storage.File, w *work) bool {
 	return err == nil && theirs != nil && mine.Same(*theirs)
 }
 
-// withLaterFiles returns the image, and the rest of its batch without further pages.
+// withLaterFiles returns the image, and the rest of its batch without further pages. Of a window
+// it returns as much as a batch could have.
 func (w *work) withLaterFiles() []*work {
-	return slices.DeleteFunc(append([]*work{w}, w.later...), func(other *work) bool { return other != w && other.Page > 1 })
+	all, bytes := []*work{w}, w.Size
+	for _, other := range w.later[:min(len(w.later), batchImages-1)] {
+		bytes += other.Size
+		if other.Page <= 1 && bytes <= batchBytes {
+			all = append(all, other)
+		}
+	}
+	return all
 }
 
 // copiedFile is a copy that reports when its original was modified.

@@ -29,6 +29,8 @@ type work struct {
 	head     *head.Store   // the Dispatcher's files
 	answers  chan []byte   // to its requests; see toHead
 	later    []*work       // the rest of its batch
+	among    int           // the number of images that were dealt out together
+	call     *compute.Call // its latest one with batch-images, or nil
 	took     time.Duration // the time so far that counts against Entry.Time
 	began    time.Time
 	file     storage.File
@@ -54,8 +56,9 @@ type work struct {
 	table    *Rows // nil until all rows are sent
 
 	trial    *Trial
-	borrowed bool  // the Trial is that of another image
-	trialErr error // of the user's code, which is not called again if the image is opened again
+	block    kernels.Shape // that its first code gets, if it needs a Trial
+	borrowed bool          // the Trial is that of another image
+	trialErr error         // of the user's code, which is not called again if the image is opened again
 }
 
 func (w *work) close() {
@@ -217,7 +220,11 @@ func (m *Member) plan(w *work, p *recipe.Image) (err error) {
 
 	// Sharing an image does not help a codec or a function that needs all of it in one place.
 	codecs, whole := w.image.Least+w.image.Output.Beside(), m.job.callsWhole()
-	w.spare = w.need > m.job.ImageMemory && w.need <= m.spareBytes && (whole || codecs > m.job.ImageMemory/2)
+	spare := m.spareBytes
+	if m.job.images > 0 && spare > 0 { // a large image leaves its batch, which must not depend on the ranks
+		spare = SpareMemory()
+	}
+	w.spare = w.need > m.job.ImageMemory && w.need <= spare && (whole || codecs > m.job.ImageMemory/2)
 	if m.job.Features {
 		w.image.Input.Notices = recipe.FeatureNotices(w.image.Input.Notices)
 		if m.job.Memory > 0 && memory > m.job.ImageMemory {
@@ -230,7 +237,7 @@ func (m *Member) plan(w *work, p *recipe.Image) (err error) {
 	} else if (!whole || w.image.Stack != nil) && (m.isLarge(w) || m.gainsBySharing(w)) {
 		w.large, _ = m.newLargeJob(w) // if sharing it takes too much memory, this thread computes it
 	}
-	return err
+	return cmp.Or(m.checkWindow(w), err)
 }
 
 // isLarge reports whether an image has work for all ranks. For a video, its segments count.
@@ -286,7 +293,7 @@ func (j *Job) request(e *Entry) (recipe.Request, error) {
 func (m *Member) reserve(ctx context.Context, w *work) (release func(), err error) {
 	memory, need := m.memory, min(w.need, m.job.ImageMemory)
 	if w.spare {
-		memory, need = m.spare, w.need
+		memory, need = m.spare, min(w.need, m.spareBytes)
 	}
 	if err := memory.Acquire(ctx, need); err != nil {
 		return nil, context.Cause(ctx)
@@ -294,8 +301,10 @@ func (m *Member) reserve(ctx context.Context, w *work) (release func(), err erro
 	return func() { memory.Release(need) }, nil
 }
 
-// compute writes the image's output under a temporary name.
-func (m *Member) compute(ctx context.Context, w *work) (err error) {
+type step func(context.Context, *work) error
+
+// guard runs a step with the memory that the image needs.
+func (m *Member) guard(ctx context.Context, w *work, do step) (err error) {
 	defer func() {
 		// An image that crashes a codec or kernel must not end the other images.
 		if e := recover(); e != nil {
@@ -312,6 +321,11 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	}
 	defer release()
 	w.image = w.image.InOrder()
+	return do(ctx, w)
+}
+
+// compute writes the image's output under a temporary name.
+func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	m.atImage(w.Entry)
 	if w.out, err = m.store.create(w.Entry, w.image.Output.MediaType()); err != nil {
 		return &sink.Error{Name: w.Out, Err: m.job.outputFailure(err)}

@@ -40,6 +40,7 @@ type Job struct {
 	Store   anywhere.Store  `json:"-"` // this process's way to inputs and outputs
 	Workers compute.Workers `json:"-"` // of this process; nil without python and exec
 	code    kernels.Chain   // of Recipe, if it has python or exec; otherwise nil
+	images  int             // in a window of batch-images, or 0
 
 	recipe.Recipe // of each image without its own; without a Format, the name of the output decides
 	// Features says that outputs have the features of the results; see recipe.ForFeatures. One thread computes
@@ -184,6 +185,7 @@ type Entry struct {
 
 	Replace bool `json:"replace,omitempty"` // the output may replace a folder that is not empty
 
+	Filler   bool `json:"filler,omitempty"`    // it is finished, and only completes the batches of its window
 	OwnTrial bool `json:"own_trial,omitempty"` // the Trial of another image has not held for this one
 	Among    int  `json:"among,omitempty"`     // the number of images of a job that has more ranks; otherwise 0
 

@@ -33,6 +33,7 @@ type Member struct {
 	spare             *semaphore.Weighted // for codecs and user code that exceed Job.ImageMemory
 	spareBytes        int64               // the size of spare: this rank's share of SpareMemory
 	inbound, outbound *semaphore.Weighted // halves of Job.Transit
+	windows           *semaphore.Weighted // for the images that wait for their batches
 	trials            trials
 	kept              partnerCache
 	reads             lru.Cache[smallRead, []byte]
@@ -73,6 +74,7 @@ func (m *Member) Run(ctx context.Context, link Link, job Job, threads bool) erro
 	m.job.findCode()
 	m.trials.known = make(map[trialKey]*Trial)
 	m.spare = semaphore.NewWeighted(m.spareBytes)
+	m.windows = semaphore.NewWeighted(m.windowMemory())
 	m.inbound, m.outbound = semaphore.NewWeighted(job.Transit/2), semaphore.NewWeighted(job.Transit/2)
 	if err := m.handshake(ctx, threads); err != nil {
 		return cause(ctx, err)
@@ -224,7 +226,7 @@ func (m *Member) begin(ctx context.Context, entries []*Entry) (all []*work) {
 		all = append(all, w)
 	}
 	for i, w := range all {
-		w.later = all[i+1:]
+		w.later, w.among = all[i+1:], len(all)
 	}
 	return all
 }

@@ -39,6 +39,9 @@ func (q *queue) takeFor(r *request, threads int) []*ticket {
 	}
 
 	n := min(len(run), batchSize)
+	for n < len(run) && q.together(run[0].Entry, run[n].Entry) {
+		n++
+	}
 	q.runs[id] = run[n:]
 	q.count -= n
 	q.reserved -= n
@@ -50,6 +53,7 @@ func (q *queue) reserveRun() []*ticket {
 	for len(run) < runPages && q.first() != nil && q.first().In == run[0].In {
 		run = append(run, q.take())
 	}
+	run = q.completeWindow(run)
 	q.count += len(run)
 	q.reserved += len(run)
 	return run
@@ -66,6 +70,9 @@ func (q *queue) splitLongestRun(batchSize int) (longest []*ticket) {
 	left := len(longest) / 2
 	if len(longest) <= batchSize {
 		left = 0
+	}
+	for left > 0 && q.together(longest[left-1].Entry, longest[left].Entry) {
+		left--
 	}
 	q.runs[owner] = longest[:left]
 	return longest[left:]

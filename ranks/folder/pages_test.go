@@ -73,3 +73,17 @@ func TestPagesShareReadsOfOneVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestPagesComeInWindows(t *testing.T) {
+	const images, pages, threads = 7, 2503, 3
+	q := queue{images: images, runs: make(map[threadID][]*ticket)}
+	for n := range images * 1000 {
+		q.fill(&Entry{N: n + 1, In: fmt.Sprint(n / pages), Page: n%pages + 1})
+	}
+	for turn := 0; q.count > 0; turn++ {
+		got := q.takeFor(&request{new(service), turn % threads, 1}, threads)
+		if len(got) != images || got[0].N%images != 1 {
+			t.Fatalf("a thread got %d images from %d on; want one window", len(got), got[0].N)
+		}
+	}
+}

@@ -23,6 +23,9 @@ type queue struct {
 	// runs has the reserved pages (pages.go), which count includes, too. It is nil without a reader.
 	runs     map[threadID][]*ticket
 	reserved int
+
+	images  int      // as in Job
+	filling []*Entry // the window that is being listed
 }
 
 // client is the previews or the other images of a client that wait.
@@ -50,7 +53,7 @@ func (q *queue) add(t *ticket) {
 	}
 	c := (*clients)[i]
 	t.window = c.added
-	if !q.serves {
+	if !q.serves && q.images == 0 {
 		t.window /= window
 	}
 	c.added++

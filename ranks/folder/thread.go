@@ -55,6 +55,9 @@ func (th *thread) fetch(ctx context.Context) error {
 				return err
 			}
 		}
+		if th.job.images > 0 { // windows must not mix
+			d.Wait()
+		}
 	}
 }
 
@@ -130,30 +133,43 @@ const readAhead = 32 << 20
 // compute computes the opened images.
 func (th *thread) compute(ctx context.Context) error {
 	defer close(th.computed)
+	if th.job.images > 0 {
+		return th.computeWindows(ctx)
+	}
 	for w := range th.opened {
-		if th.epochs.get().isLeaving() {
-			w.err = errReturned
-		}
-		if w.err == nil && w.large == nil {
-			th.computeWithRetries(w)
-			if w.err == nil {
-				w.err = th.checkLinkedFiles(w)
-			}
-		}
-		w.close()
-
-		if err := th.passToPut(ctx, w); err != nil {
-			w.drop()
+		if err := th.finish(ctx, w); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// computeWithRetries computes an image and sets w.err. After a transient error it opens the image again.
-func (th *thread) computeWithRetries(w *work) {
+// finish computes what is left of an image, and passes it on.
+func (th *thread) finish(ctx context.Context, w *work) error {
+	if th.epochs.get().isLeaving() || w.Filler {
+		w.err = errReturned
+	}
+	if w.err == nil && w.large == nil {
+		th.computeWithRetries(w, th.Member.compute)
+		if w.err == nil {
+			w.err = th.checkLinkedFiles(w)
+		}
+	}
+	w.close()
+	w.call = nil
+
+	err := th.passToPut(ctx, w)
+	if err != nil {
+		w.drop()
+	}
+	return err
+}
+
+// computeWithRetries runs a step of an image and sets w.err. After a transient error it opens the image again.
+func (th *thread) computeWithRetries(w *work, do step) {
+	guarded := func(ctx context.Context, w *work) error { return th.guard(ctx, w, do) }
 	began := time.Now()
-	w.err = w.withTimeLimit(th.Member.compute)
+	w.err = w.withTimeLimit(guarded)
 	th.recordTimes(time.Since(began), w.took)
 
 	for _, pause := range retryPauses {
@@ -165,7 +181,7 @@ func (th *thread) computeWithRetries(w *work) {
 		}
 		sleep.For(w.ctx, pause)
 		if w.err = w.withTimeLimit(th.open); w.err == nil {
-			w.err = w.withTimeLimit(th.Member.compute)
+			w.err = w.withTimeLimit(guarded)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,10 +18,13 @@ import (
 	"halorun/kernels"
 )
 
-// findCode sets j.code.
+// findCode sets j.code and j.images.
 func (j *Job) findCode() {
 	if kernels.RunsCode(j.Ops) {
 		j.code = j.Chain()
+	}
+	for _, c := range j.code.UserCode() {
+		j.images = max(j.images, c.Images)
 	}
 }
 
@@ -34,7 +38,7 @@ func (j *Job) caller(w *work) compute.Caller {
 	if j.code == nil {
 		return compute.Caller{}
 	}
-	return compute.Caller{Workers: j.Workers, Name: path.Base(storage.Public(w.In)), Page: j.Reading(w.Entry).Page, Borrowed: w.borrowed}
+	return compute.Caller{Workers: j.Workers, Name: path.Base(storage.Public(w.In)), Page: j.Reading(w.Entry).Page, Borrowed: w.borrowed, Call: w.call}
 }
 
 // startCode waits until this rank has loaded the user's code, or the other ranks have finished all images.
@@ -72,13 +76,19 @@ type trialKey struct {
 	recipe.Kind
 	alpha, mask, nodata, narrowed bool
 	format, partners              string
+	block                         kernels.Shape // zero unless batches have results with a size of their own
 }
 
 // planWithTrial plans an image whose operations need a Trial. Later images borrow the Trial, unless
 // its results have made this image fail, or have a size of their own.
 func (m *Member) planWithTrial(ctx context.Context, w *work, assumed *recipe.Image) error {
 	in, all := w.reader.Info(), &m.trials
-	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Mask == metadata.MaskIsAlpha, in.Nodata != "", in.Narrowed, w.request.Format, fmt.Sprint(in.With)}
+	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Mask == metadata.MaskIsAlpha, in.Nodata != "", in.Narrowed, w.request.Format, fmt.Sprint(in.With), kernels.Shape{}}
+	if grids := assumed.Grids(); len(grids) > 0 {
+		w.block = grids[0].In
+	}
+	sized := key
+	sized.block = w.block
 	typical := in.Stack == nil || len(in.Stack.Forms) == 1 // the key holds for all planes
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -86,7 +96,7 @@ func (m *Member) planWithTrial(ctx context.Context, w *work, assumed *recipe.Ima
 		return w.trialErr
 	}
 	if w.trial == nil && !w.OwnTrial && typical {
-		w.trial = all.known[key]
+		w.trial = cmp.Or(all.known[sized], all.known[key])
 		w.borrowed = w.trial != nil
 	}
 	if w.trial == nil {
@@ -104,6 +114,9 @@ func (m *Member) planWithTrial(ctx context.Context, w *work, assumed *recipe.Ima
 	switch {
 	case err == nil && slices.ContainsFunc(w.trial.Results, func(k recipe.Kind) bool { return k.Size != "" }):
 		delete(all.known, key)
+		if m.job.images > 0 && typical {
+			all.known[sized] = w.trial
+		}
 	case err == nil && typical && all.known[key] == nil:
 		all.known[key] = w.trial
 	case err != nil && !errors.Is(err, notice.NoMemory):

@@ -24,6 +24,9 @@ func (t Thread) All(ctx context.Context, p *recipe.Image, put func(y int, rows [
 			return err
 		}
 	}
+	if c := t.Caller.Call; c != nil {
+		t.window = c.input
+	}
 	if p.Stack == nil {
 		t = t.forPlane(t.decoding(p, 0))
 		t.Table = func(_ int, fill func(io.Writer) error) error {
@@ -66,7 +69,7 @@ func (t Thread) allStages(ctx context.Context, p Part, rows kernels.Rows, put Co
 	stages, last := p.Image.Stages, len(p.Image.Stages)-1
 	progress := shares{to: t.Progress, all: RowsOf(stages[:last]) + rows.Len()}
 	for i, stage := range stages[:last] {
-		if i < p.Image.StageAlongT() { // the window has its result
+		if t.window != nil && i < p.Image.HeldStage() { // the window has its result
 			continue
 		}
 		decision, err := t.newDecision(p, stage)
@@ -125,7 +128,7 @@ func (t Thread) oneStage(ctx context.Context, p Part, i int, rows kernels.Rows, 
 		return t.Compute(ctx, p, i, runs, put)
 	}
 	tasks := p.Tasks(i, runs)
-	if stage.Grid().Code.Frames > 0 {
+	if t.window != nil {
 		t.plane = nil // the window has read it
 	}
 	if tasks == nil { // a mask leaves out all blocks

@@ -17,7 +17,7 @@ func MemoryOfAll(p *recipe.Image) int64 {
 	var most, kept int64
 	if p.Stack != nil {
 		for _, form := range p.Stack.Forms {
-			most = max(most, MemoryOfAll(form.InOrder()))
+			most = max(most, MemoryOfAll(form.InOrder())+form.BatchBytes())
 		}
 		for _, v := range p.Stack.Volumes {
 			kept = max(kept, int64(len(v.Passes)-1))

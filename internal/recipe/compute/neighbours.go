@@ -18,20 +18,30 @@ type frame struct{ plane, stage int }
 
 // frames holds those that the later tasks of a thread need.
 type frames struct {
-	uses  map[frame]int // that are left
-	held  map[frame]spill.Region
-	free  []spill.Region
-	bytes int64 // of all regions
-	heap  scratch.Heap
+	useCounts // that are left
+	calls     map[batchWindow][]*Call
+	held      map[frame]spill.Region
+	free      []spill.Region
+	bytes     int64 // of all regions
+	heap      scratch.Heap
+}
+
+type useCounts struct {
+	uses     map[frame]int
+	callUses map[batchWindow]int
 }
 
 // windowOf returns the frames from which the image p of a plane is computed, or nil if it reads INPUT.
 func (s *stack) windowOf(p *recipe.Image, plane int) (window []frame) {
-	stage := p.StageAlongT()
+	stage := p.HeldStage()
 	if stage < 0 {
 		return nil
 	}
-	g, line := p.Stages[stage].Grid(), s.image.Timelines[plane]
+	g := p.Stages[stage].Grid()
+	if g.Code.Frames == 0 {
+		return []frame{{plane, stage}}
+	}
+	line := s.image.Timelines[plane]
 	for i := range g.Code.Frames {
 		other := line.Planes[g.Border().At(line.At+i-g.Code.Frames/2, len(line.Planes))]
 		window = append(window, frame{other, stage})
@@ -45,22 +55,43 @@ func ascending(window []frame) []frame {
 }
 
 // countUses adds the uses of frames for the image p of a plane, and calls read for the planes of INPUT that are new.
-func (s *stack) countUses(uses map[frame]int, p *recipe.Image, plane int, read func(plane int, rows kernels.Rows)) {
+func (s *stack) countUses(c useCounts, p *recipe.Image, plane int, read func(plane int, rows kernels.Rows)) {
+	w := s.batchWindowOf(p, plane)
+	c.callUses[w]++
+	for n := w.Lo; n < w.Hi && c.callUses[w] == 1; n++ {
+		s.countFrames(c, s.upTo(w, n), n, read)
+	}
+	s.countFrames(c, p, plane, read)
+}
+
+func (s *stack) countFrames(c useCounts, p *recipe.Image, plane int, read func(int, kernels.Rows)) {
 	window := s.windowOf(p, plane)
 	if window == nil {
 		read(plane, p.Stages[0].InRows(allRows(p.Stages[0])[0]))
 	}
 	for _, f := range ascending(window) {
-		uses[f]++
-		if uses[f] == 1 {
-			s.countUses(uses, s.Plane(f.plane).InOrder().BeforeCode(f.stage), f.plane, read)
+		c.uses[f]++
+		if c.uses[f] == 1 {
+			s.countUses(c, s.Plane(f.plane).InOrder().BeforeCode(f.stage), f.plane, read)
 		}
 	}
 }
 
 // runPlane computes some rows of plane n with the thread t. outer has the rows of all planes.
-func (s *stack) runPlane(ctx context.Context, outer *Thread, t Thread, l plane, n int, rows kernels.Rows, put Consumer) error {
-	window, kept := s.windowOf(l.image, n), t.frames
+func (s *stack) runPlane(ctx context.Context, outer *Thread, t Thread, l plane, n int, rows kernels.Rows, put Consumer) (err error) {
+	if w := s.batchWindowOf(l.image, n); w.Len() > 0 {
+		if t.Caller.Call, err = s.callOf(ctx, outer, w, n); err != nil {
+			return err
+		}
+	}
+	p := l.part()
+	p.Plane = n
+	return s.withFrames(ctx, outer, t, l.image, n, func(t Thread) error { return t.allStages(ctx, p, rows, put) })
+}
+
+// withFrames calls use with a copy of t that has the frames for the image p of plane n.
+func (s *stack) withFrames(ctx context.Context, outer *Thread, t Thread, p *recipe.Image, n int, use func(Thread) error) error {
+	window, kept := s.windowOf(p, n), t.frames
 	for _, f := range ascending(window) {
 		if err := s.hold(ctx, outer, f); err != nil {
 			return err
@@ -70,9 +101,7 @@ func (s *stack) runPlane(ctx context.Context, outer *Thread, t Thread, l plane, 
 	for _, f := range window {
 		t.window = append(t.window, kept.held[f])
 	}
-	p := l.part()
-	p.Plane = n
-	return t.allStages(ctx, p, rows, put)
+	return use(t)
 }
 
 // hold computes a frame, unless the thread has it.
@@ -93,13 +122,16 @@ func (s *stack) hold(ctx context.Context, outer *Thread, f frame) (err error) {
 		return err
 	}
 	t.frames.held[f] = r
-	put := rowsTo(func(y int, row []byte) error { return r.Write(int64(y*len(row)), row) })
-	return s.runPlane(ctx, outer, t, plane{image: p}, f.plane, kernels.Rows{Hi: g.In.Height}, put)
+	return s.runPlane(ctx, outer, t, plane{image: p}, f.plane, kernels.Rows{Hi: g.In.Height}, into(r))
+}
+
+func into(r spill.Region) Consumer {
+	return rowsTo(func(y int, row []byte) error { return r.Write(int64(y*len(row)), row) })
 }
 
 // alloc returns a region for the input of g.
 func (k *frames) alloc(g *kernels.Grid, limited bool) (spill.Region, error) {
-	size, budget := int64(g.In.Height*g.In.RowBytes()), int64(g.BlockBytes())
+	size, budget := int64(g.In.Height*g.In.RowBytes()), int64(max(1, g.Code.Images)*g.BlockBytes())
 	if i := slices.IndexFunc(k.free, func(r spill.Region) bool { return r.Size == size }); i >= 0 {
 		r := k.free[i]
 		k.free = slices.Delete(k.free, i, i+1)

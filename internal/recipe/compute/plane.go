@@ -127,7 +127,7 @@ func readerOf(p *kernels.Pipeline) kernels.Reader {
 }
 
 func (l plane) BeforeCalls(_ context.Context, t Thread, stage int) grid.Source {
-	if l.image.Stages[stage].Grid().Code.Frames > 0 {
+	if t.window != nil && stage == l.image.HeldStage() {
 		return t.window.read
 	}
 	before, _ := l.image.Stages[stage].Cut()

@@ -33,7 +33,7 @@ type stack struct {
 func newStack(p *recipe.Image, needed func(*raster.Numbering) kernels.Sparse) *stack {
 	s := &stack{Stack: p.Stack, image: p, inputs: make([]*TallInput, len(p.Stack.Strips))}
 	for i, strip := range s.Strips {
-		if strip == nil || (p.Timelines != nil && len(s.Strips) > 1) { // a task has only one input
+		if strip == nil || (p.HoldsFrames() && len(s.Strips) > 1) { // a task has only one input
 			continue
 		}
 		form := s.Plane(s.Input.Forms[i].Plane)
@@ -51,7 +51,7 @@ func newStack(p *recipe.Image, needed func(*raster.Numbering) kernels.Sparse) *s
 func (s *stack) allPlanes(l Layout) Part {
 	p := tallPart(l, s.image.Tall(s.image.Output.Width, s.Order.Len()), s.Order)
 	p.ChunkRows = s.RowsTogether()
-	if len(s.inputs) == 1 && s.image.Timelines == nil { // a frame for another rank would make a decoder jump
+	if len(s.inputs) == 1 && !s.image.HoldsFrames() { // a frame for another rank would make a decoder jump
 		p.Input = s.inputs[0]
 	}
 	return p
@@ -112,7 +112,7 @@ func (s *stack) canShare(plane int) bool {
 	if p.HasTable() && (len(series) != 1 || series[0].Guessed) {
 		return false // planes may have scales of their own, which only their thread reads
 	}
-	return !p.Streams() && p.Direct && !s.SharesChunks(plane) && !s.Out.Deep() && !s.HasPageFile(plane) && s.image.Timelines == nil
+	return !p.Streams() && p.Direct && !s.SharesChunks(plane) && !s.Out.Deep() && !s.HasPageFile(plane) && !s.image.HoldsFrames()
 }
 
 // paysToShare reports whether a plane is large, and so few are left that a fifth of the time would be unused.
@@ -189,12 +189,12 @@ func (s *stack) Reads(tasks []Task) (all []kernels.Rows) {
 }
 
 // eachRead calls read for the rows of INPUT that some tasks read, in their order. It returns how often they use each frame.
-func (s *stack) eachRead(tasks []Task, read func(plane int, rows kernels.Rows)) map[frame]int {
-	uses := make(map[frame]int)
+func (s *stack) eachRead(tasks []Task, read func(plane int, rows kernels.Rows)) useCounts {
+	uses := useCounts{make(map[frame]int), make(map[batchWindow]int)}
 	for _, t := range tasks {
 		n := t.Planes.Lo
 		ranges := s.inputRanges(n, t.Rows)
-		if s.image.Timelines != nil {
+		if s.image.HoldsFrames() {
 			s.countUses(uses, s.Plane(n).InOrder(), n, read)
 			ranges = ranges[1:]
 		}

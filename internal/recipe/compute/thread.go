@@ -39,8 +39,8 @@ type Thread struct {
 
 	plane, samples planeInput // of the first stage, and of the table; nil unless the thread computes a whole plane
 	buffers        *buffers
-	frames         *frames     // nil without halo-t
-	window         frameWindow // the input of the plane's last code with halo-t
+	frames         *frames     // nil unless the stack HoldsFrames
+	window         frameWindow // the input of the plane's HeldStage, or nil
 	stepRows       int         // unless 0, the rows after which a tile can be cancelled
 
 	// The tasks of one call of Compute share these.
@@ -62,8 +62,9 @@ func (t Thread) Compute(ctx context.Context, p Part, stage int, runs []kernels.R
 	for _, task := range tasks {
 		t.highest, progress.all = max(t.highest, task.Rows.Len()), progress.all+task.Len()
 	}
-	if s, ok := p.Layout.(*stack); ok && s.image.Timelines != nil {
-		t.frames = &frames{uses: s.eachRead(tasks, func(int, kernels.Rows) {}), held: make(map[frame]spill.Region)}
+	if s, ok := p.Layout.(*stack); ok && s.image.HoldsFrames() {
+		t.frames = &frames{useCounts: s.eachRead(tasks, func(int, kernels.Rows) {}), held: make(map[frame]spill.Region)}
+		t.frames.calls = make(map[batchWindow][]*Call)
 		t.frames.heap.Make = s.image.Output.Scratch
 		defer func() { t.frames.heap.Close() }()
 	}

@@ -25,6 +25,8 @@ type Caller struct {
 	Plane *metadata.Image `json:"-"`
 	// Borrowed says that the trial calls were those of another image.
 	Borrowed bool `json:"borrowed,omitempty"`
+	// Call stands for the code with batch-images. Without it, the image is a batch of one.
+	Call *Call `json:"-"`
 }
 
 // blame adds the page of a stack to an error of the user's code. If the code has returned another
@@ -67,7 +69,11 @@ func (c Caller) NewGrid(life context.Context, part Part, stage int, w *kernels.W
 			b.Name, b.Page, b.Image, b.WithBands = c.Name, c.Page, image, p.Input.WithBands
 			b.StepZ = stepZ(p.AxisZ, image)
 		}
-		returned, err := c.Workers.Call(ctx, code, blocks, results)
+		exchange := c.Workers.Call
+		if c.Call != nil && code.Images > 0 {
+			exchange = c.Call.exchange
+		}
+		returned, err := exchange(ctx, code, blocks, results)
 		if err != nil {
 			return nil, c.blame(err)
 		}

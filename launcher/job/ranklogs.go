@@ -16,6 +16,8 @@ type lineSink struct {
 	*Request
 	files []io.WriteCloser // by rank, if OutputDir is set
 	once  sync.Once        // for the first write error
+
+	warnings rankWarnings
 }
 
 // openLines creates a file for each rank in OutputDir, if that is set.
@@ -48,7 +50,7 @@ func (s *lineSink) line(rank int, host, stream, line string) {
 	var err error
 	if rank >= 0 && rank < len(s.files) {
 		_, err = io.WriteString(s.files[rank], tagged+"\n")
-	} else {
+	} else if s.TagOutput || stream != "stderr" || !s.warnings.repeats(rank, line) {
 		err = s.Lines(rank, host, stream, line, tagged)
 	}
 	if err != nil && len(s.files) > 0 {

@@ -20,6 +20,7 @@ sys.path[:] = [folder for folder in sys.path if folder]
 
 import ast
 import base64
+import contextlib
 import functools
 import hashlib
 import importlib.machinery
@@ -31,7 +32,7 @@ import operator
 import os
 import signal
 import traceback
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from inspect import Parameter
 from types import ModuleType
 from typing import Any
@@ -44,6 +45,7 @@ MAX_VERSION = 100
 MODULES_IN_A_STRING = 500
 LEAST_SPLICE = 32 << 10  # bytes; fewer are copied more quickly
 M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3  # from glibc's malloc.h
+LOADING_THRESHOLD = 200_000  # new objects between two collections of garbage
 
 
 class Refusal(Exception):
@@ -299,6 +301,34 @@ def import_numpy() -> None:
     gc.enable()
 
 
+@contextlib.contextmanager
+def rare_collections() -> Iterator[None]:
+    """Speeds up imports such as PyTorch's, which make many objects but little garbage."""
+    if not hasattr(gc, "get_threshold"):  # PyPy
+        yield
+        return
+    usual = gc.get_threshold()
+    gc.set_threshold(LOADING_THRESHOLD)
+    try:
+        yield
+    finally:
+        if gc.get_threshold()[0] == LOADING_THRESHOLD:  # the user's code may have set its own
+            gc.set_threshold(*usual)
+
+
+def keep_bytecode_of_packages() -> None:
+    """uv installs no bytecode, so each rank would compile PyTorch in each job. The user's folders still get none."""
+    loader: Any = importlib.machinery.SourceFileLoader
+    write = loader.set_data
+
+    def set_data(self: Any, path: str, *arguments: Any, **options: Any) -> None:
+        if "/site-packages/" in path:
+            write(self, path, *arguments, **options)
+
+    loader.set_data = set_data
+    sys.dont_write_bytecode = bool(os.environ.get("PYTHONDONTWRITEBYTECODE"))
+
+
 def load_module(path: str, digest: str, source: bytes) -> ModuleType:
     folder, name = os.path.split(os.path.splitext(path)[0])
     if name in sys.modules or "." in name:
@@ -315,7 +345,8 @@ def load_module(path: str, digest: str, source: bytes) -> ModuleType:
     if os.path.isdir(folder):
         sys.path.insert(0, folder)
     sys.argv = [path]
-    exec(code, vars(module))  # noqa: S102
+    with rare_collections():
+        exec(code, vars(module))  # noqa: S102
     return module
 
 
@@ -376,6 +407,24 @@ def find_function(module: ModuleType, name: str, advice: str) -> Function:
     if not callable(function):
         raise Refusal(f"the file has no function {name}; {advice or choice}")
     return Function(function)
+
+
+def without_tensors(value: Any, torch: Any) -> Any:
+    """Replaces PyTorch's tensors by arrays. NumPy itself refuses gradients, other devices and bfloat16."""
+    if isinstance(value, torch.Tensor):
+        tensor = value.detach().cpu()
+        if tensor.layout != torch.strided:
+            tensor = tensor.to_dense()
+        if tensor.is_floating_point() and tensor.dtype not in (torch.float16, torch.float64):
+            tensor = tensor.float()
+        return tensor.numpy()
+    if isinstance(value, Mapping):
+        return {key: without_tensors(item, torch) for key, item in value.items()}
+    if isinstance(value, list):
+        return [without_tensors(item, torch) for item in value]
+    if isinstance(value, tuple):
+        return getattr(value, "_make", tuple)(without_tensors(item, torch) for item in value)
+    return value
 
 
 def as_array(result: Any) -> Any:
@@ -488,6 +537,8 @@ def by_block(result: Any, count: int) -> Any:
 
 def as_answer(result: Any, request: dict[str, Any], rows_script: str) -> tuple[list[bytes], Any]:
     """Returns the arguments of Streams.write_answer."""
+    if "Tensor" in attributes_of("torch"):
+        result = without_tensors(result, sys.modules["torch"])
     places = request.get("places", [])
     if request.get("returns") != "rows":
         return as_pixels(result, places, request.get("returns") == "labels")
@@ -626,6 +677,9 @@ def main() -> None:
     os.dup2(prints, 1)
     os.close(prints)
     streams.tune()
+    keep_bytecode_of_packages()
+    os.environ.setdefault("THP_MEM_ALLOC_ENABLE", "1")  # PyTorch maps large tensors again for each batch
+    os.environ.setdefault("HF_HUB_DISABLE_PROGRESS_BARS", "1")  # each rank would draw its own
     try:
         serve(streams)
     except (EOFError, BrokenPipeError):  # the rank has ended

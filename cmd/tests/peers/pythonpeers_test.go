@@ -41,4 +41,8 @@ func TestServiceONNXRuntime(t *testing.T) {
 	runWith(t, os.Getenv("HALORUN_TEST_ONNX_PYTHON"), "testdata/pooling.py")
 }
 
+func TestServicePyTorch(t *testing.T) {
+	runWith(t, os.Getenv("HALORUN_TEST_TORCH_PYTHON"), "testdata/classes.py")
+}
+
 func runPeers(t *testing.T, script string) { runWith(t, os.Getenv("HALORUN_TEST_PYTHON"), script) }

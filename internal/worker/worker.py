@@ -678,7 +678,6 @@ def main() -> None:
     os.close(prints)
     streams.tune()
     keep_bytecode_of_packages()
-    os.environ.setdefault("THP_MEM_ALLOC_ENABLE", "1")  # PyTorch maps large tensors again for each batch
     os.environ.setdefault("HF_HUB_DISABLE_PROGRESS_BARS", "1")  # each rank would draw its own
     try:
         serve(streams)

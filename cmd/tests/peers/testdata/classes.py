@@ -21,7 +21,7 @@ def _pixels(block):
 
 def _rows(images):
     half = torch.full((len(images),), 0.5, dtype=torch.bfloat16, requires_grad=True)
-    return {**classify(images), "half": half, "pair": [(h, h) for h in half], "sparse": half.to_sparse()}
+    return {**classify(images.astype("u1")), "half": half, "pair": [(h, h) for h in half], "sparse": half.to_sparse()}
 """
 
 

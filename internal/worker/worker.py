@@ -351,8 +351,11 @@ def load_module(path: str, digest: str, source: bytes) -> ModuleType:
 
 
 def parameters_of(function: Any, follow_wrapped: bool) -> list[Parameter]:
+    options: dict[str, Any] = {"follow_wrapped": follow_wrapped}
+    if sys.version_info >= (3, 14):  # annotations may name what only type checkers import
+        options["annotation_format"] = importlib.import_module("annotationlib").Format.STRING
     try:
-        return list(inspect.signature(function, follow_wrapped=follow_wrapped).parameters.values())
+        return list(inspect.signature(function, **options).parameters.values())
     except (TypeError, ValueError):  # functions in C may have no signature
         return [Parameter("args", Parameter.VAR_POSITIONAL)]
 
@@ -580,14 +583,27 @@ def read_partners(streams: Streams, request: dict[str, Any], function: Function)
     return info, arrays
 
 
-# What the built-in readers import, by the names under which users find it.
+# The packages of each built-in reader on PyPI, as in needs.go, and in Debian.
 PACKAGES = {
-    "av": "PyAV (av of pip or conda, python3-av of Debian)",
-    "bioio": "bioio with the format's plugin (such as bioio-nd2 of pip)",
-    "openslide": "openslide-python (python3-openslide of Debian)",
-    "pydicom": "pydicom (python3-pydicom of Debian)",
+    "bioio": ("bioio bioio-czi bioio-lif bioio-nd2", ""),
+    "dicom": ("pydicom pillow pylibjpeg pylibjpeg-libjpeg pylibjpeg-openjpeg", "python3-pydicom"),
+    "gdal": ("rasterio", "python3-gdal"),
+    "openslide": ("openslide-python openslide-bin", "python3-openslide"),
+    "video": ("av", "python3-av"),
 }
-LIBRARIES = {f"<halorun>/by_{reader}.py": module for reader, module in {"bioio": "bioio", "dicom": "pydicom", "video": "av"}.items()}
+
+
+def what_to_install(module: str | None, path: str) -> str:
+    if module == "halorun":  # that name on PyPI is not ours
+        return "packaging/python of Halorun's repository"
+    reader = path.partition("<halorun>/by_")[2][: -len(".py")]
+    if reader not in PACKAGES:
+        return "it"
+
+    pypi, debian = PACKAGES[reader]
+    ways = f"'pip install {pypi}'" + (f", or {debian} of Debian" if debian else "")
+    included = module in (None, reader, *pypi.split())
+    return f"{'' if included else 'it and '}the libraries of the extra [{reader}] ({ways})"
 
 
 def explain(error: BaseException, path: str, can_send: bool) -> str:
@@ -602,9 +618,7 @@ def explain(error: BaseException, path: str, can_send: bool) -> str:
         return str(error)
     if isinstance(error, ModuleNotFoundError):
         send = " send it with --send," if can_send else ""
-        what = PACKAGES.get(str(error.name), "it") if built_in else "it"
-        if error.name == "numpy" and path in LIBRARIES:  # it is imported first, and the library is missing, too
-            what = f"it and {PACKAGES[LIBRARIES[path]]}"
+        what = what_to_install(error.name, path)
         reason += f"; install {what} for {sys.executable} on this host,{send} or name another interpreter with --python"
     if not report.stack and not isinstance(error, SyntaxError):
         return reason

@@ -23,12 +23,14 @@ const (
 	gather
 	allgather
 	allreduce
+	reduce
+	alltoall
 )
 
 func (c collective) String() string {
 	names := [...]string{
 		barrier: "barrier", bcast: "bcast", scatter: "scatter", gather: "gather",
-		allgather: "allgather", allreduce: "allreduce",
+		allgather: "allgather", allreduce: "allreduce", reduce: "reduce", alltoall: "alltoall",
 	}
 	if int(c) >= len(names) || names[c] == "" {
 		return fmt.Sprintf("collective %d", uint32(c))

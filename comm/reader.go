@@ -119,9 +119,11 @@ func readUntil[T any](ctx context.Context, l *link, done chan T) {
 		return
 	}
 	stop := context.AfterFunc(ctx, l.interrupt)
+	setPoll(l.conn, l.world.cfg.Poll)
 	for ok := true; ok && len(done) == 0 && ctx.Err() == nil; {
 		_, ok = l.readFrame()
 	}
+	setPoll(l.conn, 0)
 	stop()
 	l.mu.Lock()
 	defer l.mu.Unlock()

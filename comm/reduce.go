@@ -10,21 +10,13 @@ import (
 	"halorun/internal/rowbuf"
 )
 
-// Number is an element type for Allreduce. All ranks run the same binary on little-endian machines,
-// so values are sent as they are in memory.
-type Number interface {
-	~int | ~int8 | ~int16 | ~int32 | ~int64 |
-		~uint | ~uint8 | ~uint16 | ~uint32 | ~uint64 |
-		~float32 | ~float64
-}
-
-// Sum is an operation for Allreduce.
+// Sum is an operation for Reduce and Allreduce.
 func Sum[T Number](a, b T) T { return a + b }
 
-// Min is an operation for Allreduce.
+// Min is an operation for Reduce and Allreduce.
 func Min[T Number](a, b T) T { return min(a, b) }
 
-// Max is an operation for Allreduce.
+// Max is an operation for Reduce and Allreduce.
 func Max[T Number](a, b T) T { return max(a, b) }
 
 // smallReduce is the largest size in bytes, of all ranks together, for which Allreduce sends all
@@ -60,6 +52,35 @@ func Allreduce[T Number](ctx context.Context, w *World, v []T, op func(a, b T) T
 		}
 		return reduce(ctx, w, tag, v, op)
 	})
+}
+
+// Reduce is Allreduce, but only the root gets the result. On other ranks, v stays as it is.
+func Reduce[T Number](ctx context.Context, w *World, root int, v []T, op func(a, b T) T) error {
+	w.checkRoot(root)
+	return w.collect(ctx, reduce, func(ctx context.Context, tag Tag) error {
+		// The last piece is shorter than the others, so the root notices any difference in length.
+		for piece := reducePiece / int(unsafe.Sizeof(*new(T))); len(v) >= piece; v = v[piece:] {
+			if err := reduceAt(ctx, w, root, tag, v[:piece], op); err != nil {
+				return err
+			}
+		}
+		return reduceAt(ctx, w, root, tag, v, op)
+	})
+}
+
+// reduceAt sends the values of all ranks to the root, which combines them.
+func reduceAt[T Number](ctx context.Context, w *World, root int, tag Tag, v []T, op func(a, b T) T) error {
+	if w.Rank() != root {
+		return w.send(ctx, root, tag, [][]byte{Bytes(v)})
+	}
+	memory := scratch.Get().(*[]uint64)
+	defer scratch.Put(memory)
+	values, parts := valuesOf(w, v, memory)
+	if err := w.exchange(ctx, tag, parts, func([]posting) error { return nil }); err != nil {
+		return err
+	}
+	fold(v, values, op)
+	return nil
 }
 
 // scratch holds the memory for the values of other ranks, as *[]uint64.

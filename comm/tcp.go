@@ -215,6 +215,7 @@ func (t TCP) link(c *net.TCPConn) (Link, error) {
 type tcpLink struct {
 	*net.TCPConn
 	timeout time.Duration
+	poller  poller
 
 	mu      sync.Mutex
 	restore *time.Timer // resets the timeout after a suspension

@@ -66,6 +66,10 @@ type Config struct {
 	// Window limits the early bytes that a receiver stores for each peer. Zero means 1 MiB
 	// or 4 × EagerLimit, whichever is greater.
 	Window int
+
+	// Poll is how long a call that waits for a message over TCP keeps asking for it before it sleeps.
+	// That makes short messages faster if each rank has a core of its own. Zero sleeps at once.
+	Poll time.Duration
 }
 
 const minKey = 16
@@ -255,6 +259,20 @@ func (w *World) Close() error {
 // Its cause says which rank was lost and why. Lose does not block.
 func (w *World) Lose(rank int, why error) {
 	w.fail(w.wrap("lost", rank, 0, why))
+}
+
+// Err returns a *RankError if the link to a peer is broken, and otherwise nil. Links that either rank
+// has closed properly, or that this rank has given up, do not count.
+func (w *World) Err() error {
+	for l := range w.eachLink {
+		l.mu.Lock()
+		err, closed := l.err, l.bye || l.err == ErrGoodbye || l.err == ErrClosed
+		l.mu.Unlock()
+		if err != nil && !closed && !errors.Is(err, ErrGivenUp) {
+			return w.wrap("lost", l.peer, 0, err)
+		}
+	}
+	return nil
 }
 
 // fail breaks all links. Those without a connection come first, or they would blame the hub.

@@ -18,7 +18,7 @@ import (
 // folder here that contains it.
 var rooms = []string{
 	"cmd", "cmd/internal/server", "cmd/internal/convert", "bench",
-	"launcher/job", "launcher/job/listing", "launcher/member", "launcher/observe", "launcher",
+	"launcher/job", "launcher/job/listing", "launcher/member", "launcher/spmd", "launcher/signals", "launcher/observe", "launcher",
 	"ranks/find", "ranks/folder", "ranks", "ranks/sink", "ranks/checkpoint", "ranks/group", "ranks/meter", "ranks/plan",
 	"internal/recipe/compute", "internal/recipe", "internal/raster", "internal/raster/mosaic", "internal/raster/python", "internal/raster/polygons", "internal/raster/view",
 	"internal/raster/source", "internal/raster/chunkrows", "internal/raster/resample", "internal/worker", "internal/storage",
@@ -44,7 +44,8 @@ var rules = []struct {
 }{
 	{"only commands measure", []string{"cmd/internal/server"}, []string{"bench"}, nil},
 	{"a job serves no HTTP", []string{"launcher/job", "launcher/job/listing"}, []string{"net/http"}, nil},
-	{"processes know no pixels", []string{"launcher/observe", "launcher"}, pixels, []string{"ranks/checkpoint/mirror"}},
+	{"processes know no pixels", []string{"launcher/spmd", "launcher/signals", "launcher/observe", "launcher"}, pixels,
+		[]string{"ranks/checkpoint/mirror"}},
 	{"only commands have credentials", rooms[3:], []string{"internal/storage/cloud"}, nil},
 	{"plans are pure", []string{"ranks/plan"}, []string{"comm", "context", "golang.org/x/sync", "internal/storage", "io", "net", "os", "sync"}, nil},
 	{"a picture is described without ranks", []string{"internal/recipe/compute", "internal/recipe", "internal/raster", "internal/worker"},

@@ -66,6 +66,7 @@ type Config struct {
 	RestartsInRow   bool          // only restarts without progress between them count; see Measure
 	Shrink          bool          // continue without lost ranks instead of replacing them
 	KeepSlots       bool          // continue without lost ranks that find no free slot
+	FixedSize       bool          // replace lost ranks however crowded the hosts are, and add none when a lost host returns
 	OutageWait      time.Duration // for a lost host, before a head that is not among Hosts takes over
 	Spares          []int         // indexes of Hosts that start without ranks but get an agent
 	Fleet           *Fleet        // adds and removes hosts while the job runs; may be nil
@@ -124,6 +125,12 @@ type Config struct {
 // DefaultLaunchTimeout is the default of Config.LaunchTimeout.
 const DefaultLaunchTimeout = 10 * time.Second
 
+// DefaultHeartbeat is the default of Config.Heartbeat.
+const DefaultHeartbeat = 5 * time.Second
+
+// OutageWait is enough for a switch to restart, or for the maintenance of a cloud machine.
+const OutageWait = time.Minute
+
 func (c *Config) setDefaults() {
 	if c.Fanout == 0 {
 		c.Fanout = 32
@@ -133,7 +140,7 @@ func (c *Config) setDefaults() {
 	}
 	c.StartTimeout = cmp.Or(c.StartTimeout, max(c.LaunchTimeout, DefaultLaunchTimeout))
 	if c.Heartbeat == 0 {
-		c.Heartbeat = 5 * time.Second
+		c.Heartbeat = DefaultHeartbeat
 	}
 	if c.Fleet == nil {
 		c.Fleet = NewFleet()

@@ -27,6 +27,7 @@ import (
 	"halorun/launcher/job"
 	"halorun/launcher/member"
 	"halorun/launcher/observe/progress"
+	"halorun/launcher/signals"
 )
 
 func benchCommCommand() *cli.Command {
@@ -87,7 +88,7 @@ func benchComm(c *cli.Context) error {
 	// One thread, as in Open MPI. With more, Go wakes a second thread for each message.
 	config.Env = []string{"GOMAXPROCS=" + cmp.Or(os.Getenv("GOMAXPROCS"), "1")}
 
-	ctx, _, stop := watchSignals(c.Context, 0, log, progress.NewConsole(os.Stderr))
+	ctx, _, stop := signals.Watch(c.Context, 0, log, progress.NewConsole(os.Stderr))
 	defer stop()
 	began := time.Now()
 	result, err := launcher.Run(ctx, config)

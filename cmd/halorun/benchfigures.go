@@ -16,6 +16,7 @@ import (
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/launcher/observe/progress"
+	"halorun/launcher/signals"
 	"halorun/ranks/sink"
 )
 
@@ -65,13 +66,13 @@ func benchFigures(c *cli.Context) error {
 		}
 	}
 	f.Halorun = platform.Executable()
-	ctx, signals, stop := watchSignals(c.Context, 0, log, progress.NewConsole(os.Stderr))
+	ctx, watcher, stop := signals.Watch(c.Context, 0, log, progress.NewConsole(os.Stderr))
 	defer stop()
-	f.Suspend = signals.suspend
+	f.Suspend = watcher.Suspend
 	var figures *measure.Figures
 	run := func() { figures, err = measure.MeasureFigures(ctx, f) }
 	if !c.IsSet("out") {
-		signals.runSuspendable(ctx, run)
+		watcher.RunSuspendable(ctx, run)
 		if err != nil {
 			return err
 		}
@@ -82,7 +83,7 @@ func benchFigures(c *cli.Context) error {
 	if err != nil {
 		return &sink.Error{Name: c.String("out"), Err: err}
 	}
-	signals.runSuspendable(ctx, run)
+	watcher.RunSuspendable(ctx, run)
 	if err != nil {
 		out.Abort()
 		return err

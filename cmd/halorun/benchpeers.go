@@ -12,6 +12,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/version"
 	"halorun/launcher/observe/progress"
+	"halorun/launcher/signals"
 )
 
 func benchPeersCommand() *cli.Command {
@@ -69,11 +70,11 @@ func benchPeers(c *cli.Context) error {
 	p.Progress = func(text string) { log.Debug(text) }
 	var err error
 	p.Halorun = platform.Executable()
-	ctx, signals, stop := watchSignals(c.Context, 0, log, progress.NewConsole(os.Stderr))
+	ctx, watcher, stop := signals.Watch(c.Context, 0, log, progress.NewConsole(os.Stderr))
 	defer stop()
-	p.Suspend = signals.suspend
+	p.Suspend = watcher.Suspend
 	var report *measure.PeersReport
-	signals.runSuspendable(ctx, func() { report, err = measure.Peers(ctx, p) })
+	watcher.RunSuspendable(ctx, func() { report, err = measure.Peers(ctx, p) })
 	switch {
 	case err != nil:
 		return err

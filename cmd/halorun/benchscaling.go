@@ -27,6 +27,7 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/progress"
+	"halorun/launcher/signals"
 	"halorun/ranks/sink"
 )
 
@@ -69,16 +70,16 @@ func scalingFlags() []option.Flag {
 // measureScaling measures the job of jobLine, with the flags of bench scaling in c.
 func measureScaling(c, jobLine *cli.Context, o *runOptions) (err error) {
 	log := newCommandLog(c.Bool("quiet"), false)
-	ctx, signals, stop := watchSignals(c.Context, c.Duration("timeout"), log, progress.NewConsole(os.Stderr))
+	ctx, watcher, stop := signals.Watch(c.Context, c.Duration("timeout"), log, progress.NewConsole(os.Stderr))
 	defer stop()
 	p, err := parseScaling(ctx, c, jobLine, o)
 	if err != nil {
 		return err
 	}
 	p.Say = func(text string) { log.Info(oneLine(text)) }
-	p.Jobs.Options.Suspend = signals.suspend
+	p.Jobs.Options.Suspend = watcher.Suspend
 	var study *scaling.Study
-	signals.runSuspendable(ctx, func() { study, err = p.Measure(ctx) })
+	watcher.RunSuspendable(ctx, func() { study, err = p.Measure(ctx) })
 	if cause := context.Cause(ctx); cause != nil && err != nil {
 		return cause
 	}

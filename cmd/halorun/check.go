@@ -22,12 +22,14 @@ import (
 	"halorun/internal/version"
 	"halorun/internal/worker"
 	"halorun/launcher"
+	"halorun/launcher/client"
 	"halorun/launcher/engine"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/observe/progress"
 	"halorun/launcher/sent"
+	"halorun/launcher/signals"
 	"halorun/launcher/tunnel"
 )
 
@@ -107,7 +109,7 @@ func checkHosts(c *cli.Context) error {
 		return usage("hosts check: name the hosts with --hostfile FILE, --host LIST or --cluster auto")
 	}
 	console := progress.NewConsole(os.Stderr)
-	ctx, _, stop := watchSignals(c.Context, 0, slog.New(messages.Text(console, slog.LevelInfo)), console)
+	ctx, _, stop := signals.Watch(c.Context, 0, slog.New(messages.Text(console, slog.LevelInfo)), console)
 	defer stop()
 	found, err := probeHosts(ctx, c, o)
 	if err != nil {
@@ -258,7 +260,7 @@ func (h *hostCheck) findProblems(p member.Probed) {
 }
 
 // addRemedy adds the command that opens ports on Azure if hosts cannot connect to each other.
-func (c *check) addRemedy(n member.Network) {
+func (c *check) addRemedy(n client.Network) {
 	closed := slices.ContainsFunc(c.Pairs, func(p pairCheck) bool { return p.Error != "" })
 	if !closed {
 		return

@@ -4,16 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"syscall"
-	"time"
-
-	"golang.org/x/sys/unix"
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/notice"
 	"halorun/launcher/control"
 	"halorun/launcher/job"
-	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 )
 
@@ -25,8 +20,8 @@ const (
 	exitInput      = control.StatusInput
 	exitStart      = control.StatusStart
 	exitRanks      = control.StatusRanks
-	exitTimeout    = 124
-	exitSignalBase = 128
+	exitTimeout    = control.StatusTimeout
+	exitSignalBase = control.StatusSignal
 )
 
 // exitStatuses returns the meaning of each exit status for the man page and docs/reference.
@@ -73,24 +68,6 @@ func asUsageError(err error) error {
 	}
 	return err
 }
-
-// signalError means that a signal stopped the job.
-type signalError struct{ signal syscall.Signal }
-
-func (e signalError) Error() string { return "stopped by " + unix.SignalName(e.signal) }
-
-func (e signalError) ExitStatus() int { return exitSignalBase + int(e.signal) }
-
-func (e signalError) State() string { return observe.Interrupted }
-
-// timeoutError means that the job took longer than --timeout.
-type timeoutError struct{ after time.Duration }
-
-func (e timeoutError) Error() string { return fmt.Sprintf("timed out after %v (--timeout)", e.after) }
-
-func (e timeoutError) ExitStatus() int { return exitTimeout }
-
-func (e timeoutError) State() string { return observe.Timeout }
 
 // startError gives its error the exit status of a job that could not be started.
 type startError struct{ error }

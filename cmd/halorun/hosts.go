@@ -20,8 +20,8 @@ import (
 	"halorun/kernels"
 	"halorun/kernels/simd"
 	"halorun/launcher"
+	"halorun/launcher/client"
 	"halorun/launcher/engine"
-	"halorun/launcher/member"
 )
 
 // hostOptions holds the values of --np and hostFlags.
@@ -145,7 +145,7 @@ func (o *hostOptions) place() ([]hostfiles.Host, []int, error) {
 }
 
 // parseConnect parses connectFlags into l and n.
-func parseConnect(c *cli.Context, l *launcher.Config, n *member.Network) error {
+func parseConnect(c *cli.Context, l *launcher.Config, n *client.Network) error {
 	l.SSH, l.SSHArgs = strings.Fields(c.String("ssh")), c.StringSlice("ssh-arg")
 	l.Fanout, l.LaunchTimeout, l.RemotePath = c.Int("fanout"), c.Duration("launch-timeout"), c.String("remote-path")
 	n.Interface, n.NoEncrypt, n.Ports = c.String("iface"), c.Bool("no-encrypt"), c.String("port-range")

@@ -24,6 +24,7 @@ import (
 	"halorun/launcher/join"
 	"halorun/launcher/member"
 	"halorun/launcher/roster"
+	"halorun/launcher/signals"
 )
 
 func joinCommand() *cli.Command {
@@ -61,9 +62,9 @@ func offerThisMachine(c *cli.Context) error {
 	if err != nil {
 		return usage("--key-file: %v", err)
 	}
-	ignoreClosedPipes()
+	signals.IgnoreClosedPipes()
 	log := newCommandLog(c.Bool("quiet"), false)
-	leave, stop := signal.NotifyContext(c.Context, endSignals()...)
+	leave, stop := signal.NotifyContext(c.Context, signals.Ending()...)
 	defer stop()
 	defer context.AfterFunc(leave, func() {
 		stop()

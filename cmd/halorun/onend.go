@@ -19,6 +19,7 @@ import (
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/platform"
 	"halorun/internal/secret"
+	"halorun/launcher/signals"
 )
 
 const defaultOnEndTimeout = time.Minute
@@ -45,7 +46,7 @@ func (e onEnd) run(report []byte, s *reporter) error {
 	s.closeDisplay()
 	ctx, cancel := context.WithTimeoutCause(context.Background(), e.timeout, fmt.Errorf("timed out after %v (--on-end-timeout)", e.timeout))
 	defer cancel()
-	ctx, stop := signal.NotifyContext(ctx, endSignals()...)
+	ctx, stop := signal.NotifyContext(ctx, signals.Ending()...)
 	defer stop()
 
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", e.command)

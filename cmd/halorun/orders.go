@@ -13,6 +13,7 @@ import (
 	"halorun/cmd/internal/orders"
 	"halorun/hostfiles"
 	"halorun/internal/option"
+	"halorun/launcher/signals"
 )
 
 // ordersAge is the age at which a job opens its socket, so that small jobs do not pay for it.
@@ -95,10 +96,10 @@ func sendOrder(c *cli.Context) error {
 		return err
 	}
 	id, timeout := c.Args().First(), c.Duration("timeout")
-	ctx, cancel := context.WithTimeoutCause(c.Context, timeout, timeoutError{timeout})
+	ctx, cancel := context.WithTimeoutCause(c.Context, timeout, signals.TimedOut{After: timeout})
 	defer cancel()
 	p, err := orders.Find(ctx, id)
-	if isA[timeoutError](err) {
+	if isA[signals.TimedOut](err) {
 		return err
 	} else if err != nil {
 		return usage("job %q: %w; 'halorun jobs' lists the IDs", id, err)

@@ -31,6 +31,7 @@ import (
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/progress"
 	"halorun/launcher/roster"
+	"halorun/launcher/signals"
 	"halorun/ranks"
 	"halorun/ranks/sink"
 )
@@ -495,7 +496,7 @@ func (o *runOptions) checkFailure(c *cli.Context) error {
 
 // run runs the job and writes its report.
 func (o *runOptions) run(ctx context.Context) (err error) {
-	ignoreClosedPipes()
+	signals.IgnoreClosedPipes()
 	began := time.Now()
 	o.ID, o.Wording = job.NewID(), asFlag
 
@@ -505,9 +506,9 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 	defer func() { err = o.reporter.end(o.Board, report, err) }()
 	recorder := o.record()
 	o.printNotices()
-	ctx, signals, stop := watchSignals(ctx, o.timeout, o.Log, o.reporter.console)
+	ctx, watcher, stop := signals.Watch(ctx, o.timeout, o.Log, o.reporter.console)
 	defer stop()
-	o.Suspend, o.Launch.Save = signals.suspend, signals.save
+	o.Suspend, o.Launch.Save = watcher.Suspend, watcher.Save
 	o.Checkpoint.Settings = settingsOf
 	metricsFile, err := o.startMetricsFile()
 
@@ -515,7 +516,7 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 		err = o.printPlan(ctx)
 	} else if err == nil {
 		defer o.claimOutput(o.Log)()
-		report, err = o.runGuarded(ctx, signals, report)
+		report, err = o.runGuarded(ctx, watcher, report)
 	}
 	if cause := context.Cause(ctx); cause != nil && err != nil {
 		err = cause
@@ -562,13 +563,13 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 
 // runGuarded runs the job while its metrics are served, and guards what OUTPUT replaces. It returns the given report if
 // the job cannot begin.
-func (o *runOptions) runGuarded(ctx context.Context, signals *signals, report *job.Report) (*job.Report, error) {
+func (o *runOptions) runGuarded(ctx context.Context, watcher *signals.Watcher, report *job.Report) (*job.Report, error) {
 	replaced := o.guardOutput(ctx)
 	stop, err := o.serve()
 	if err != nil {
 		return report, err
 	}
-	signals.runSuspendable(ctx, func() { report, err = o.runWithFleet(ctx, report) })
+	watcher.RunSuspendable(ctx, func() { report, err = o.runWithFleet(ctx, report) })
 	stop()
 
 	if replaced != "" && err == nil {
@@ -644,7 +645,7 @@ func (o *runOptions) event(e roster.Event) {
 	o.reporter.event(e)
 	if e.Planned() {
 		o.userLog.Info(oneLine(e.String()))
-	} else if e.Kind != roster.JobFailed && e.Action != "" { // a failed job's error is printed at its end
+	} else if e.Remedied() {
 		o.userLog.Warn(oneLine(e.In(asFlag)))
 	}
 }

@@ -27,6 +27,7 @@ import (
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/monitor"
+	"halorun/launcher/signals"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 )
@@ -257,7 +258,7 @@ func (s *serveOptions) parseRanks(c *cli.Context) error {
 
 // run answers requests until a signal ends the server.
 func (s *serveOptions) run(ctx context.Context) error {
-	ignoreClosedPipes()
+	signals.IgnoreClosedPipes()
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	s.hosts.printNotice(s.log)

@@ -24,6 +24,7 @@ import (
 	"halorun/internal/storage/local"
 	"halorun/kernels/stats"
 	"halorun/launcher/job"
+	"halorun/launcher/signals"
 	"halorun/ranks/folder"
 )
 
@@ -31,7 +32,7 @@ import (
 type surveyor struct {
 	runOptions
 	ctx     context.Context
-	signals *signals
+	watcher *signals.Watcher
 
 	onlyFirst bool // no flag has chosen among the pages
 }
@@ -68,8 +69,8 @@ func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
 		s.onlyFirst = s.Read.Page == 0
 		s.Read.Page = max(1, s.Read.Page)
 	}
-	s.ctx, s.signals, stop = watchSignals(c.Context, c.Duration("timeout"), s.Log, s.reporter.console)
-	c.Context, s.Suspend = s.ctx, s.signals.suspend
+	s.ctx, s.watcher, stop = signals.Watch(c.Context, c.Duration("timeout"), s.Log, s.reporter.console)
+	c.Context, s.Suspend = s.ctx, s.watcher.Suspend
 	return s, stop, nil
 }
 
@@ -152,7 +153,7 @@ func (s *surveyor) asJob(stores *cloud.Access, f *os.File) func(runOptions) ([]b
 		o.Stdout = to
 		report := o.NewReport()
 		o.watch(report)
-		s.signals.runSuspendable(s.ctx, func() { report, err = job.Run(s.ctx, o.Request) })
+		s.watcher.RunSuspendable(s.ctx, func() { report, err = job.Run(s.ctx, o.Request) })
 		to.Close()
 		o.Board.Finish(report.Ended())
 		if err = o.reporter.end(o.Board, report, asUsageError(err)); err != nil {
@@ -176,7 +177,7 @@ func (s *surveyor) withHosts(ctx context.Context, name string, stores *cloud.Acc
 		o.Events, o.Lines = o.event, o.reporter.line // the rows show the progress
 
 		var err error
-		s.signals.runSuspendable(ctx, func() { _, err = job.Run(ctx, o.Request) })
+		s.watcher.RunSuspendable(ctx, func() { _, err = job.Run(ctx, o.Request) })
 		return asUsageError(err)
 	}
 

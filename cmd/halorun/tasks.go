@@ -28,6 +28,7 @@ import (
 	"halorun/launcher/join"
 	"halorun/launcher/member"
 	"halorun/launcher/observe/history"
+	"halorun/launcher/signals"
 	"halorun/launcher/tasks"
 )
 
@@ -120,12 +121,12 @@ func (k *cluster) gather(c *cli.Context, t tasks.Config) error {
 	ctx, cancel := context.WithCancelCause(c.Context)
 	defer cancel(nil)
 	ends := make(chan os.Signal, 1)
-	signal.Notify(ends, endSignals()...)
+	signal.Notify(ends, signals.Ending()...)
 	defer signal.Stop(ends) // the command handles later ones
 	go func() {
 		select {
 		case s := <-ends:
-			cancel(signalError{s.(syscall.Signal)})
+			cancel(signals.Stopped{Signal: s.(syscall.Signal)})
 		case <-ctx.Done():
 		}
 	}()
@@ -155,12 +156,12 @@ func (k *cluster) gather(c *cli.Context, t tasks.Config) error {
 
 // followTask0 makes this process any other task.
 func followTask0(c *cli.Context, t tasks.Config) error {
-	ignoreClosedPipes()
+	signals.IgnoreClosedPipes()
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGTSTP) // task 0 gets it too, and suspends all ranks
 	if input := c.Args().First(); input == "-" || input == "@-" || c.String("job") == "-" {
 		go io.Copy(io.Discard, os.Stdin) // srun gives it to all tasks, and waits for the slowest
 	}
-	leave, stop := signal.NotifyContext(c.Context, endSignals()...)
+	leave, stop := signal.NotifyContext(c.Context, signals.Ending()...)
 	defer stop()
 	defer context.AfterFunc(leave, stop)() // so that a second signal kills
 	f := &tasks.Follower{Config: t, Agent: func(leave context.Context, conn net.Conn) error {

@@ -21,6 +21,7 @@ import (
 	"halorun/internal/scratch"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/monitor"
+	"halorun/launcher/signals"
 	"halorun/ranks/folder"
 )
 
@@ -101,7 +102,7 @@ func viewFile(c *cli.Context) error {
 		return err
 	}
 	debug.SetMemoryLimit(shown.Memory)
-	ignoreClosedPipes()
+	signals.IgnoreClosedPipes()
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends this process at once

@@ -16,6 +16,9 @@ const (
 	StatusInput  = 3 // unreadable, not an image, damaged, beyond the limits
 	StatusStart  = 4 // a host or rank could not be started
 	StatusRanks  = 5 // ranks failed too often
+
+	StatusTimeout = 124
+	StatusSignal  = 128 // plus the number of the signal that has stopped the job
 )
 
 // NoAnswer says that a process did not answer in time.

@@ -92,24 +92,14 @@ func Status(err error) int {
 	if err == nil {
 		return StatusDone
 	}
-	if own, ok := errors.AsType[interface {
-		error
-		ExitStatus() int
-	}](err); ok {
-		return own.ExitStatus()
-	}
-	if failed, ok := errors.AsType[*roster.RankFailed](err); ok {
-		return failed.Status
-	}
+	otherwise := StatusFailed
 	switch {
-	case isA[*roster.RankDied](err):
-		return StatusRanks
-	case isA[*roster.StartError](err), isA[*worker.StartError](err), isA[*roster.HostError](err), isA[*machine.FewThreads](err), isA[*machine.FewAddresses](err):
-		return StatusStart
+	case isA[*worker.StartError](err), isA[*machine.FewThreads](err), isA[*machine.FewAddresses](err):
+		otherwise = StatusStart
 	case isA[*raster.InputError](err):
-		return StatusInput
+		otherwise = StatusInput
 	}
-	return StatusFailed
+	return roster.ExitStatus(err, otherwise)
 }
 
 // Message returns err as one line for users, without the queries of URLs. It leaves out the rank if

@@ -2,7 +2,6 @@ package job
 
 import (
 	"context"
-	"time"
 
 	"halorun/internal/notice"
 	"halorun/launcher"
@@ -10,9 +9,6 @@ import (
 	"halorun/launcher/observe"
 	"halorun/launcher/roster"
 )
-
-// outageWait is enough for a switch to restart, or for the maintenance of a cloud machine.
-const outageWait = time.Minute
 
 // launched has the ranks of a job, and what accompanies them.
 type launched struct {
@@ -33,7 +29,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, c launcher.Config) (
 		return err
 	}
 	c.Threads, c.Job, c.Suspend = r.Threads, r.report.Job, r.Suspend
-	c.OutageWait = outageWait
+	c.OutageWait = launcher.OutageWait
 	c.KeepSlots = r.code != nil // user code chooses its GPU by its slot
 	if spec.Addresses {
 		c.Answer = r.owner.answer

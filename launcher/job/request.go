@@ -20,6 +20,7 @@ import (
 	"halorun/internal/table"
 	"halorun/kernels"
 	"halorun/launcher"
+	"halorun/launcher/client"
 	"halorun/launcher/job/listing"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
@@ -80,7 +81,7 @@ type Request struct {
 	// Launch says where ranks run, how hosts are reached, and what happens if one is lost. This
 	// package sets the other fields.
 	Launch   launcher.Config
-	Network  member.Network
+	Network  client.Network
 	TileRows int // 0 means a height that suits the image
 	machine.Resources
 	Python string // the interpreter of the operation python on each host; "" is python3

@@ -150,7 +150,7 @@ func (s *Spec) ownInput(ctx context.Context) string {
 	return s.Job.Input.Path
 }
 
-// beforeJoining runs a check and returns its error. After half of joinTime it returns nil, and the
+// beforeJoining runs a check and returns its error. After half of client.JoinTime it returns nil, and the
 // check goes on in the background.
 func beforeJoining(check func() error) error {
 	started := make(chan error, 1)
@@ -158,7 +158,7 @@ func beforeJoining(check func() error) error {
 	select {
 	case err := <-started:
 		return err
-	case <-time.After(joinTime / 2): // the other ranks must not give up on a host that loads a large model
+	case <-time.After(client.JoinTime / 2): // the other ranks must not give up on a host that loads a large model
 		return nil
 	}
 }

@@ -18,11 +18,11 @@ func (work *rankWork) epoch(self *client.Rank, m *client.Membership, quit func(e
 	return ranks.Epoch{
 		Context: m.Context(), Latest: m.Latest(), Planned: m.Planned, Key: m.Key,
 		Ranks: m.Ranks, Leaving: m.Leaving, Head: m.Head, Shrink: m.Shrink, Crowded: m.Crowded,
-		Linked: m.Linked, Fence: m.Fence, Joined: sync.OnceValue(m.Joined), Quit: quit,
+		Linked: m.Linked, Fence: m.Fence, Lose: m.Lose, Joined: sync.OnceValue(m.Joined), Quit: quit,
 		CutOff:  func(err error) { _ = self.CutOff(err.Error()) }, // an error means that the agent is gone
 		Drained: func() { sendDrained(self, work) },
 		Join: func(ctx context.Context) (*comm.World, error) {
-			config, err := work.spec.Network.withTunnels(self, m)
+			config, err := work.spec.Network.WithTunnels(self, m)
 			if err != nil {
 				return nil, err
 			}
@@ -32,11 +32,6 @@ func (work *rankWork) epoch(self *client.Rank, m *client.Membership, quit func(e
 			}
 			self.OnPause(world.Suspend)
 			return world, nil
-		},
-		Lose: func(world *comm.World) {
-			if gone, ok := errors.AsType[*client.Gone](context.Cause(m.Context())); ok {
-				world.Lose(max(gone.Rank, 0), gone)
-			}
 		},
 		Stuck: func(lost *comm.RankError) {
 			status := control.StatusRanks

@@ -13,7 +13,7 @@ import (
 // runMany does the work of a rank on many images. It continues while other ranks are lost and
 // replaced; epochs matter only for large images.
 func runMany(self *client.Rank, inject *injector, work *rankWork) error {
-	world, err := work.spec.Network.config(self, self.Membership)
+	world, err := work.spec.Network.Config(self, self.Membership)
 	if err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func probeMain(ctx context.Context) error {
 		result, _ := json.Marshal(python.Platform)
 		return self.Done(result)
 	}
-	config, err := spec.Network.withTunnels(self, self.Membership)
+	config, err := spec.Network.WithTunnels(self, self.Membership)
 	if err != nil {
 		return err
 	}

@@ -179,3 +179,20 @@ func OfHost(h hostfiles.Host, err error) error {
 	}
 	return &HostError{Host: h.Name, Err: err}
 }
+
+// ExitStatus returns the status for an error that names its own, or for an error of this package.
+func ExitStatus(err error, otherwise int) int {
+	var own interface{ ExitStatus() int }
+	var failed *RankFailed
+	switch {
+	case errors.As(err, &own):
+		return own.ExitStatus()
+	case errors.As(err, &failed):
+		return failed.Status
+	case errors.As(err, new(*RankDied)):
+		return control.StatusRanks
+	case errors.As(err, new(*StartError)), errors.As(err, new(*HostError)):
+		return control.StatusStart
+	}
+	return otherwise
+}

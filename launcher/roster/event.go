@@ -59,3 +59,6 @@ func (e Event) In(w notice.Wording) string {
 func (e Event) Planned() bool {
 	return e.Kind == HostArriving || e.Kind == HostJoined || e.Kind == HostDraining || e.Kind == HostLeft
 }
+
+// Remedied reports whether the job goes on after a fault. A failed job's error is printed at its end instead.
+func (e Event) Remedied() bool { return e.Kind != JobFailed && e.Action != "" }

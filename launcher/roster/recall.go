@@ -26,6 +26,9 @@ func (r *Roster) flaps(h *host) bool {
 
 // noteRanks remembers with how many ranks the hosts would return.
 func (r *Roster) noteRanks() {
+	if r.config.FixedSize {
+		return
+	}
 	for h, ranks := range r.seats.load() {
 		h.recall.ranks = ranks
 	}

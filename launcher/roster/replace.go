@@ -38,7 +38,7 @@ func (r *Roster) replaceRanks() {
 			if died, ok := errors.AsType[*RankDied](s.lost.err); ok && died.Rank != s.Rank {
 				action += " " + RankLabel(s.Rank) // the error names a host or another rank
 			}
-			if r.epoch.starved {
+			if r.epoch.starved && !r.config.FixedSize {
 				action += ", with smaller tiles to save memory"
 			}
 			r.reportLoss(s, RankReplaced, action)
@@ -61,7 +61,7 @@ func (r *Roster) replace(s *seat) {
 	}
 	// A host that has joined before the loss relieves the head like one that joins after it.
 	relieved := crowded && h == r.hosts.head && slices.ContainsFunc(r.seats.all, func(o *seat) bool { return o.stays() && o.host.joined })
-	shrinks := r.config.Shrink || crowded && (r.config.KeepSlots || r.seats.load()[h] >= h.Slots+mostCrowded)
+	shrinks := r.config.Shrink || crowded && !r.config.FixedSize && (r.config.KeepSlots || r.seats.load()[h] >= h.Slots+mostCrowded)
 	if relieved || s != r.seats.head && shrinks && r.seats.anyStays() {
 		s.dropped = true
 		r.reportLoss(s, RankDropped, "the other ranks take over the rows of "+RankLabel(s.Rank))

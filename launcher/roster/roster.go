@@ -23,6 +23,7 @@ type Config struct {
 	Measure      func(lost []byte, all [][]byte) (done float64, worked bool)
 	Shrink       bool          // continue without lost ranks instead of replacing them
 	KeepSlots    bool          // continue without lost ranks that find no free slot
+	FixedSize    bool          // replace lost ranks however crowded the hosts are, and add none when a lost host returns
 	StartTimeout time.Duration // how long to wait while no rank starts or attaches
 	// OutageWait is how long a job that has lost all hosts waits for one, before a head without
 	// slots takes over.

@@ -25,7 +25,8 @@ func (e *AgentEnded) Error() string { return e.Words().String() }
 func (e *AgentEnded) Words() notice.Text {
 	err := WithReason(errors.New("the agent "+e.how), e.stderr)
 	if e.lacksLibrary() {
-		return notice.Textf("%v; the program needs a C library (glibc) that this host lacks; 'make build' makes static programs", err)
+		return notice.Textf("%v; the program needs a C library (such as glibc) that this host lacks; "+
+			"build it with CGO_ENABLED=0, as Halorun's 'make build' does", err)
 	}
 	if !e.damaged() {
 		return notice.Textf("%v; if no program may run there (mounted with noexec), %s", err, elsewhere)

@@ -134,7 +134,7 @@ func (b *binaries) forMachine(machine string) (*binary, error) {
 	for target, m := range machines {
 		if m == machine {
 			path, _ := filepath.EvalSymlinks(b.executable)
-			return nil, notice.Errorf("it is %s (%s), but this program is for %s; put a build for it at %s (for Linux: make dist), "+
+			return nil, notice.Errorf("it is %s (%s), but this program is for %s; put a build for it at %s (set GOARCH; for Halorun: make dist), "+
 				"or install one on the host and set option remote-path", machine, target, version.Target, buildsFor(path, target)[0])
 		}
 	}

@@ -25,6 +25,7 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/sleep"
 	"halorun/launcher"
+	"halorun/launcher/client"
 	"halorun/launcher/control"
 	"halorun/launcher/direct"
 	"halorun/launcher/member"
@@ -35,7 +36,7 @@ import (
 // Config says where and how ranks run. Launch, Dir and Temp are required.
 type Config struct {
 	Launch  launcher.Config // as in job.Request; this package sets the other fields
-	Network member.Network
+	Network client.Network
 	machine.Resources
 	Dir  string // contains all results
 	Temp string // in Dir, for incomplete results; nothing else may use paths that begin with it

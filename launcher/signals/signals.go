@@ -1,7 +1,9 @@
-package main
+// Package signals lets a user or scheduler stop, suspend and continue a job.
+package signals
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -11,27 +13,29 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/launcher/control"
+	"halorun/launcher/observe"
 	"halorun/launcher/observe/progress"
 )
 
-// signals lets a user or scheduler stop, suspend and continue a job by signals.
-type signals struct {
+// Watcher handles the signals of a launcher.
+type Watcher struct {
 	log     *slog.Logger
 	console *progress.Console
-	suspend chan func()    // sends a function that stops this process to the launcher, which suspends the ranks first
-	save    chan os.Signal // gets SIGUSR1
+	Suspend chan func()    // sends a function that stops this process to the launcher, which suspends the ranks first
+	Save    chan os.Signal // gets SIGUSR1
 	running chan bool      // receives true when ranks start to run, and false when they have ended
 }
 
-// watchSignals returns a context that ends at the first signal to stop, or when the timeout
-// expires. Its cause is a signalError or a timeoutError. Time while the job is suspended does not
+// Watch returns a context that ends at the first signal to stop, or when the timeout
+// expires. Its cause is a Stopped or a TimedOut. Time while the job is suspended does not
 // count. A second signal kills this process.
-func watchSignals(ctx context.Context, timeout time.Duration, log *slog.Logger, console *progress.Console) (context.Context, *signals, func()) {
+func Watch(ctx context.Context, timeout time.Duration, log *slog.Logger, console *progress.Console) (context.Context, *Watcher, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	s := &signals{log: log, console: console, suspend: make(chan func()), save: make(chan os.Signal, 1), running: make(chan bool)}
+	s := &Watcher{log: log, console: console, Suspend: make(chan func()), Save: make(chan os.Signal, 1), running: make(chan bool)}
 	ends, stops := make(chan os.Signal, 1), make(chan os.Signal, 1)
-	signal.Notify(ends, endSignals()...)
-	signal.Notify(s.save, syscall.SIGUSR1)
+	signal.Notify(ends, Ending()...)
+	signal.Notify(s.Save, syscall.SIGUSR1)
 	if !signal.Ignored(syscall.SIGTSTP) {
 		signal.Notify(stops, syscall.SIGTSTP)
 	}
@@ -42,8 +46,8 @@ func watchSignals(ctx context.Context, timeout time.Duration, log *slog.Logger, 
 	}
 }
 
-// endSignals returns the signals that stop a job.
-func endSignals() []os.Signal {
+// Ending returns the signals that stop a job.
+func Ending() []os.Signal {
 	// In scripts, shells make background jobs ignore SIGINT, so that ^C on the terminal does not
 	// stop them. A SIGINT that is sent to this process on purpose must still stop it.
 	all := []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT}
@@ -53,23 +57,23 @@ func endSignals() []os.Signal {
 	return all
 }
 
-// ignoreClosedPipes lets a job continue when the reader of stderr has closed it. Writing to a
+// IgnoreClosedPipes lets a job continue when the reader of stderr has closed it. Writing to a
 // closed stdout still returns an error.
-func ignoreClosedPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
+func IgnoreClosedPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
 
-func (s *signals) watch(ctx context.Context, cancel context.CancelCauseFunc, timeout time.Duration, ends, stops chan os.Signal) {
+func (s *Watcher) watch(ctx context.Context, cancel context.CancelCauseFunc, timeout time.Duration, ends, stops chan os.Signal) {
 	limit := newLimit(timeout)
-	var pending chan<- func() // s.suspend while a suspension is pending, else nil
+	var pending chan<- func() // s.Suspend while a suspension is pending, else nil
 	stop := func() { limit.exclude(s.suspendSelf) }
 	running := false
 	for {
 		select {
 		case sig := <-ends:
 			signal.Stop(ends) // so that a second signal kills
-			cancel(signalError{sig.(syscall.Signal)})
+			cancel(Stopped{sig.(syscall.Signal)})
 			return
 		case <-limit.expired:
-			cancel(timeoutError{timeout})
+			cancel(TimedOut{timeout})
 			return
 		case <-ctx.Done():
 			return
@@ -80,7 +84,7 @@ func (s *signals) watch(ctx context.Context, cancel context.CancelCauseFunc, tim
 			}
 		case <-stops:
 			if running {
-				pending = s.suspend
+				pending = s.Suspend
 			} else {
 				stop()
 			}
@@ -91,7 +95,7 @@ func (s *signals) watch(ctx context.Context, cancel context.CancelCauseFunc, tim
 }
 
 // suspendSelf stops this process until SIGCONT.
-func (s *signals) suspendSelf() {
+func (s *Watcher) suspendSelf() {
 	s.log.Info("suspended; continue with 'fg' or SIGCONT")
 	continued := make(chan os.Signal, 1)
 	signal.Notify(continued, syscall.SIGCONT)
@@ -137,8 +141,8 @@ func (l *limit) exclude(f func()) {
 	l.timer.Reset(max(l.left, 0))
 }
 
-// runSuspendable calls f, which runs ranks that can be suspended.
-func (s *signals) runSuspendable(ctx context.Context, f func()) {
+// RunSuspendable calls f, which runs ranks that can be suspended.
+func (s *Watcher) RunSuspendable(ctx context.Context, f func()) {
 	tell := func(running bool) {
 		select {
 		case s.running <- running:
@@ -149,3 +153,21 @@ func (s *signals) runSuspendable(ctx context.Context, f func()) {
 	defer tell(false)
 	f()
 }
+
+// Stopped means that a signal stopped the job.
+type Stopped struct{ Signal syscall.Signal }
+
+func (e Stopped) Error() string { return "stopped by " + unix.SignalName(e.Signal) }
+
+func (e Stopped) ExitStatus() int { return control.StatusSignal + int(e.Signal) }
+
+func (e Stopped) State() string { return observe.Interrupted }
+
+// TimedOut means that the job took longer than --timeout.
+type TimedOut struct{ After time.Duration }
+
+func (e TimedOut) Error() string { return fmt.Sprintf("timed out after %v (--timeout)", e.After) }
+
+func (e TimedOut) ExitStatus() int { return control.StatusTimeout }
+
+func (e TimedOut) State() string { return observe.Timeout }

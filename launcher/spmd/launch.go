@@ -1,0 +1,116 @@
+package spmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+	"time"
+
+	"halorun/hostfiles"
+	"halorun/internal/notice"
+	"halorun/internal/platform"
+	"halorun/internal/version"
+	"halorun/launcher"
+	"halorun/launcher/control"
+	"halorun/launcher/observe/progress"
+	"halorun/launcher/roster"
+	"halorun/launcher/signals"
+)
+
+var (
+	ranksFlag    = flag.Int("n", 0, "start `N` processes, called ranks (default: one per core or slot)")
+	hostFlag     = flag.String("host", "", "run on the hosts in `LIST`, such as a:2,b:2 (2 slots each) or vm[01-16]")
+	hostfileFlag = flag.String("hostfile", "", "run on the hosts listed in `FILE`, in the syntax of Open MPI or MPICH")
+	sshFlag      = flag.String("ssh", "ssh", "connect with `PROGRAM`, which must accept ssh's arguments")
+)
+
+const (
+	maxRestarts = 3                // of one rank, without a newly saved step between them
+	startTime   = 10 * time.Minute // for what a rank does before Main
+)
+
+// launch starts the ranks, and returns when they have ended.
+func launch() error {
+	dir, _ := os.Getwd() // without it, ranks stay in their agent's folder
+	c := launcher.Config{
+		AgentArgs: []string{agentArgument}, RankArgs: os.Args[1:], Env: []string{rankVariable + "=1"},
+		Version: version.Build(), Threads: 1, Spec: []byte(dir), StartTimeout: startTime,
+		FixedSize: true, MaxRestarts: maxRestarts, RestartsInRow: true, OutageWait: launcher.OutageWait,
+		Lines: printLine, Events: printEvent, Notices: func(text notice.Text) { say(text.In(asFlag)) },
+	}
+	if err := applyFlags(&c); err != nil {
+		return usageError{err}
+	}
+	saved := &steps{ranks: c.Size}
+	c.Serve, c.Measure = saved.serve, saved.measure
+
+	signals.IgnoreClosedPipes()
+	ctx, watcher, stop := signals.Watch(context.Background(), 0, slog.New(slog.DiscardHandler), progress.NewConsole(os.Stderr))
+	defer stop()
+	c.Suspend = watcher.Suspend
+	var err error
+	watcher.RunSuspendable(ctx, func() { _, err = launcher.Run(ctx, c) })
+	return err
+}
+
+// applyFlags sets the number of ranks, their hosts, and the way to these.
+func applyFlags(c *launcher.Config) (err error) {
+	given := make(map[string]bool)
+	flag.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	c.SSH = strings.Fields(*sshFlag)
+
+	var parser hostfiles.Parser
+	switch n := *ranksFlag; {
+	case given["n"] && (n < 1 || n > roster.MaxRanks):
+		return fmt.Errorf("-n %d: the number of ranks must be 1 to %d", n, roster.MaxRanks)
+	case len(c.SSH) == 0:
+		return errors.New("--ssh: name a program")
+	case given["hostfile"] && given["host"]:
+		return errors.New("--hostfile and --host: use only one of them")
+	case given["hostfile"]:
+		c.Hosts, err = parser.Read(*hostfileFlag)
+	case given["host"]:
+		c.Hosts, err = parser.ParseList(*hostFlag)
+	default:
+		c.Size = cmp.Or(n, platform.CPUs())
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if parser.Notice != "" {
+		say(parser.Notice)
+	}
+
+	c.Placement, err = hostfiles.Place(c.Hosts, *ranksFlag, hostfiles.BySlot, false)
+	c.Size = len(c.Placement)
+	if c.Size > roster.MaxRanks {
+		return fmt.Errorf("the hosts have %d slots, but the limit is %d ranks; use -n", c.Size, roster.MaxRanks)
+	}
+	return err
+}
+
+type usageError struct{ error }
+
+func (e usageError) Unwrap() error { return e.error }
+
+func (usageError) ExitStatus() int { return control.StatusUsage }
+
+func printLine(_ int, _, stream, line string) {
+	to := os.Stderr
+	if stream == "stdout" {
+		to = os.Stdout
+	}
+	fmt.Fprintln(to, line)
+}
+
+func printEvent(e roster.Event) {
+	if e.Remedied() {
+		say(e.In(asFlag))
+	}
+}

@@ -88,19 +88,17 @@ func swapHalo(ctx context.Context, world *comm.World, peer int, m *mat.Dense, ed
 }
 
 // diffuse computes a row of the next step, and returns its largest change.
-func diffuse(next, above, row, below []float64) (largest float64) {
+func diffuse(next, above, row, below []float64) float64 {
+	var largest uint64 // positive floats have the order of their bits, which Go compares faster
 	next[0], next[len(row)-1] = 0, 0
 	next, above, below = next[:len(row)], above[:len(row)], below[:len(row)] // spares the loop its bounds checks
 	for x := 1; x < len(row)-1; x++ {
 		// The conversion forbids a fused multiply-add, so all processors agree.
 		mean := float64((above[x] + below[x] + row[x-1] + row[x+1] + row[x]) * 0.2)
-		change := math.Abs(mean - row[x])
-		if change > largest {
-			largest = change
-		}
 		next[x] = mean
+		largest = max(largest, math.Float64bits(math.Abs(mean-row[x])))
 	}
-	return largest
+	return math.Float64frombits(largest)
 }
 
 func writePNG(plate *mat.Dense) error {

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -49,9 +48,6 @@ type manifest struct {
 
 const manifestName = "/halorun-wheels.json"
 
-//go:embed bytecode.py
-var bytecodeScript []byte
-
 // Build writes an archive for the lock's platform, and sets its Versions. It keeps those that the
 // lock already has. The same lock gives the same bytes. work is a temporary folder.
 func (n Needs) Build(ctx context.Context, lock *Lock, work, archive string) error {
@@ -66,8 +62,10 @@ func (n Needs) Build(ctx context.Context, lock *Lock, work, archive string) erro
 	if len(named) == 1 && prefix+"/"+named[0] != lib {
 		_ = os.Rename(prefix+"/"+named[0], lib) // ReadDir fails, too
 	}
-	site := lib + "/site-packages/"
-	entries, err := os.ReadDir(site)
+	entries, err := os.ReadDir(lib + "/site-packages")
+	if err != nil {
+		return err
+	}
 	lock.Versions = make(map[string]string)
 	for _, e := range entries {
 		if wheel, ok := strings.CutSuffix(e.Name(), ".dist-info"); ok {
@@ -77,11 +75,7 @@ func (n Needs) Build(ctx context.Context, lock *Lock, work, archive string) erro
 	}
 
 	about, _ := json.Marshal(manifest{n.Python, lock.Platform})
-	err = cmp.Or(err,
-		os.WriteFile(prefix+manifestName, about, 0o600),
-		os.WriteFile(site+"_halorun_bytecode.py", bytecodeScript, 0o600),
-		os.WriteFile(site+"_halorun_bytecode.pth", []byte("import _halorun_bytecode\n"), 0o600))
-	if err != nil {
+	if err := os.WriteFile(prefix+manifestName, about, 0o600); err != nil {
 		return err
 	}
 	return pack(ctx, prefix, archive)

@@ -326,7 +326,8 @@ def keep_bytecode_of_packages() -> None:
             write(self, path, *arguments, **options)
 
     loader.set_data = set_data
-    sys.dont_write_bytecode = bool(os.environ.get("PYTHONDONTWRITEBYTECODE"))
+    in_our_cache = "HALORUN_PYTHON_PREFIX" in os.environ
+    sys.dont_write_bytecode = bool(os.environ.get("PYTHONDONTWRITEBYTECODE")) and not in_our_cache
 
 
 def load_module(path: str, digest: str, source: bytes) -> ModuleType:

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -77,12 +76,9 @@ func TestResolve(t *testing.T) {
 	if err := c.Unpack(); err != nil {
 		t.Fatal(err)
 	}
-	args := pythonenv.Activated(c.prefix, "env", "PYTHONDONTWRITEBYTECODE=1", "toy")
+	args := pythonenv.Activated(c.prefix, "toy")
 	if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); string(out) != "1\n" {
 		t.Errorf("%s: %v", out, err)
-	}
-	if kept, _ := filepath.Glob(c.prefix + "/lib/*/*/__pycache__/toy.*"); kept == nil {
-		t.Error("the bytecode is not kept")
 	}
 
 	// Other hosts get the newest wheel that they can run.

@@ -6,6 +6,7 @@ import (
 	"context"
 	_ "embed"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os/exec"
 	"slices"
@@ -37,11 +38,16 @@ func Probe(ctx context.Context, choices string) (found Interpreter, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for python := range strings.SplitSeq(choices, ":") {
+		probe := exec.CommandContext(ctx, python, "-I", "-S", "-c", probeScript)
+		probe.WaitDelay = time.Second // a wrapper's child may keep the pipes open
 		var out []byte
-		if out, err = exec.CommandContext(ctx, python, "-I", "-S", "-c", probeScript).Output(); err == nil {
+		if out, err = probe.Output(); err == nil || errors.Is(err, exec.ErrWaitDelay) {
 			err = json.Unmarshal(out[max(0, bytes.LastIndexByte(out, '{')):], &found) // a wrapper may print, too
 			break
 		}
+	}
+	if err != nil && ctx.Err() != nil {
+		return Interpreter{}, fmt.Errorf("%s did not answer: %w", choices, context.Cause(ctx))
 	}
 	if err != nil || !found.Usual {
 		return Interpreter{}, notice.Errorf("%s is missing, or is not a standard CPython; install it, or name another with option python, or use conda-pack", choices)

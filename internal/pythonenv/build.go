@@ -26,7 +26,7 @@ import (
 
 // Lock is what uv has chosen. It has no addresses, so a record can neither leak a password nor bring code.
 type Lock struct {
-	Needs string `json:"needs"` // their Key
+	Needs string `json:"needs"` // Needs.Key
 	Platform
 	Versions map[string]string `json:"versions"` // by package
 }
@@ -40,7 +40,7 @@ func (l Lock) Public() map[string]string {
 	return public
 }
 
-// manifest replaces the interpreter in an archive of Build.
+// manifest says which interpreter an archive of Build needs, since it contains none.
 type manifest struct {
 	Python string
 	For    Platform
@@ -60,7 +60,7 @@ func (n Needs) Build(ctx context.Context, lock *Lock, work, archive string) erro
 	lib := prefix + "/lib/python" + lock.release()
 	named, _ := fs.Glob(os.DirFS(prefix), "lib/python3*")
 	if len(named) == 1 && prefix+"/"+named[0] != lib {
-		_ = os.Rename(prefix+"/"+named[0], lib) // ReadDir fails, too
+		_ = os.Rename(prefix+"/"+named[0], lib) // if this fails, so does ReadDir
 	}
 	entries, err := os.ReadDir(lib + "/site-packages")
 	if err != nil {
@@ -131,7 +131,7 @@ func (n Needs) install(ctx context.Context, lock Lock, work, prefix string) erro
 	return nil
 }
 
-// pack leaves out what depends on the time or on the head.
+// pack writes the archive. It leaves out what depends on the time or on the head.
 func pack(ctx context.Context, prefix, archive string) error {
 	f, err := os.Create(archive)
 	if err != nil {

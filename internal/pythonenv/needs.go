@@ -26,7 +26,7 @@ func IsAuto(value string) bool {
 	return err != nil
 }
 
-// NamesNeeds reports whether such a value is auto or a file of requirements, and not an archive.
+// NamesNeeds reports whether option python-env is auto or a file of requirements, and not an archive.
 func NamesNeeds(value string) bool {
 	if !slices.Contains([]string{".txt", ".in", ".lock"}, strings.ToLower(filepath.Ext(value))) {
 		return IsAuto(value)
@@ -36,7 +36,10 @@ func NamesNeeds(value string) bool {
 		return false
 	}
 	defer f.Close()
-	return eachEntry(io.NewSectionReader(f, 0, info.Size()), func(*tar.Header, io.Reader) error { return fs.SkipAll }) != fs.SkipAll
+
+	stop := func(*tar.Header, io.Reader) error { return fs.SkipAll }
+	isArchive := eachEntry(io.NewSectionReader(f, 0, info.Size()), stop) == fs.SkipAll
+	return !isArchive
 }
 
 // Needs is what uv resolves.
@@ -62,7 +65,7 @@ func (n *Needs) AddScript(path string, source []byte) error {
 	}
 	metadata := regexp.MustCompile(`(?m)^# ?`).ReplaceAllString(block[1], "")
 
-	// uv will read it in another folder.
+	// Paths must be absolute, since uv reads the metadata in another folder.
 	places := regexp.MustCompile(`\b(path|url|find-links)\s*=\s*(\[[^]]*|"[^"]*"|'[^']*')`)
 	metadata = places.ReplaceAllStringFunc(metadata, func(setting string) string {
 		return regexp.MustCompile(`"[^"]*"|'[^']*'`).ReplaceAllStringFunc(setting, func(quoted string) string {

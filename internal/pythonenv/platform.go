@@ -26,14 +26,14 @@ type Platform struct {
 // Interpreter is a Python of this host.
 type Interpreter struct {
 	Platform
-	Path  string // outside any venv
-	Usual bool   // CPython with its global lock
+	Path     string // outside any venv
+	Standard bool   // CPython with its global lock
 }
 
 //go:embed probe.py
 var probeScript string
 
-// Probe describes the first interpreter that this host has, of choices with colons between them.
+// Probe describes the first of the choices that runs on this host. Colons separate them.
 func Probe(ctx context.Context, choices string) (found Interpreter, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -49,7 +49,7 @@ func Probe(ctx context.Context, choices string) (found Interpreter, err error) {
 	if err != nil && ctx.Err() != nil {
 		return Interpreter{}, fmt.Errorf("%s did not answer: %w", choices, context.Cause(ctx))
 	}
-	if err != nil || !found.Usual {
+	if err != nil || !found.Standard {
 		return Interpreter{}, notice.Errorf("%s is missing, or is not a standard CPython; install it, or name another with option python, or use conda-pack", choices)
 	}
 	return found, nil

@@ -17,6 +17,6 @@ found = {
     "glibc": glibc,
     "python": sys.version_info[:3],
     "path": os.path.realpath(getattr(sys, "_base_executable", sys.executable)),
-    "usual": sys.implementation.name == "cpython" and "t" not in sys.abiflags,
+    "standard": sys.implementation.name == "cpython" and "t" not in sys.abiflags,
 }
 print(json.dumps(found))

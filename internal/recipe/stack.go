@@ -304,7 +304,7 @@ func (s *Stack) order() {
 			f = forms[s.Plane(plane)]
 		}
 		// Runs consist of whole frames, and begin at the key frames of OUTPUT, or else with the
-		// first window of batch-images after one of INPUT.
+		// first window of batch-images after a key frame of INPUT.
 		if s.Out.Segments != nil {
 			f.Step, f.Joins = f.Height, plane > s.Out.SegmentAt(plane).Lo
 		} else if plane%window > 0 {

@@ -101,8 +101,8 @@ func (th *thread) isSame(ctx context.Context, f storage.File, w *work) bool {
 	return err == nil && theirs != nil && mine.Same(*theirs)
 }
 
-// withLaterFiles returns the image, and the rest of its batch without further pages. Of a window
-// it returns as much as a batch could have.
+// withLaterFiles returns the image, and the rest of its batch without further pages. A window
+// of batch-images may be larger, so the result stays within batchImages and batchBytes.
 func (w *work) withLaterFiles() []*work {
 	all, bytes := []*work{w}, w.Size
 	for _, other := range w.later[:min(len(w.later), batchImages-1)] {

@@ -38,7 +38,7 @@ func (q *queue) completeWindow(all []*ticket) []*ticket {
 	return all
 }
 
-// fill adds an entry as soon as its window is listed.
+// fill holds an entry back until its whole window is listed.
 func (q *queue) fill(e *Entry) {
 	if len(q.filling) > 0 && !q.together(q.filling[0], e) {
 		q.endWindow()

@@ -131,7 +131,7 @@ func callBatch(ctx context.Context, w Workers, batch []*Call) {
 	}
 	if err != nil && !slices.ContainsFunc(batch, func(c *Call) bool { return c.err != nil }) {
 		reason, _, _ := strings.Cut(err.Error(), "\n")
-		batch[0].watcher.Note("images ran alone, since only their batch failed: " + reason)
+		batch[0].watcher.Note("a batch failed, but each of its images succeeded alone: " + reason)
 	}
 }
 

@@ -111,7 +111,7 @@ func (r *Roster) checkCrashLoop(m *member, err error, worked bool) {
 	if r.config.Excused != nil && r.restarts(s) < r.config.MaxRestarts {
 		return
 	}
-	if s.crashes >= mostCrashes && r.maySuspect(m) {
+	if s.crashes >= mostCrashes && !r.config.FixedSize && r.maySuspect(m) {
 		r.suspects++
 		r.setHostAside(m, died.Cause, ", because "+RankLabel(m.Rank)+" keeps dying there")
 	}

@@ -29,6 +29,8 @@
 //   - A planned epoch begins only after all members have joined the one before.
 //   - Commit comes once, after all members of one epoch have finished.
 //   - With Config.KeepSlots, only this machine gets more ranks than it has slots.
+//   - With Config.FixedSize, no loss or recall changes the number of ranks. Orders, notices, retries,
+//     spares, skipped hosts and Config.Shrink still may.
 //   - Each order and each retry gets an answer, and only running agents get messages.
 //   - When the faults end, so does the job.
 package roster

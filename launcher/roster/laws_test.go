@@ -117,6 +117,7 @@ func (w *world) sent(to *fakeAgent, s Send) {
 			must(m.Epoch == w.start.Epoch+1 && !w.committed, "epochs follow each other until Commit")
 			must(!m.Planned || w.allAre(1), "a planned epoch follows one that all have joined")
 			must(m.Size > m.Leaving, "a rank stays")
+			must(!w.config.FixedSize || (m.Size == len(w.config.Placement) && m.Leaving == 0), "a fixed size never changes")
 			w.start, w.members = m, map[uint32]int{}
 		}
 		if h := w.hosts.all[s.Host]; w.config.KeepSlots && h != w.hosts.head {
@@ -232,7 +233,11 @@ func (w *world) order(o Order) {
 // disturb causes a loss, an order or a notice, or lets time pass.
 func (w *world) disturb() {
 	h := w.rand.IntN(len(w.hosts.all))
-	switch a, kind := w.agents[h], w.rand.IntN(15); {
+	kind := w.rand.IntN(15)
+	if w.config.FixedSize {
+		kind = []int{4, 5, 6, 8, 8, 9}[kind%6] // only losses and time
+	}
+	switch a := w.agents[h]; {
 	case kind >= 10 && a != nil && len(a.working) > 0:
 		w.fail(a, a.working[w.rand.IntN(len(a.working))], kind == 10)
 	case kind < 4 && !w.Recovering():
@@ -246,6 +251,7 @@ func (w *world) disturb() {
 		w.step(Hold(w.rand.IntN(4) == 0))
 	case kind == 6:
 		w.step(Disconnected{Host: h, Cause: []Cause{Silent, Unconnected}[w.rand.IntN(2)]})
+	case w.config.FixedSize && len(a.working) == 0:
 	case kind == 7 || len(a.working) == 0:
 		a.out = append(a.out, &control.Interruption{})
 	case kind == 8:
@@ -270,6 +276,7 @@ func (w *world) fail(a *fakeAgent, member uint32, cutOff bool) {
 
 func randomConfig(rng *rand.Rand) Config {
 	c := Config{MaxRestarts: []int{0, 1, 99, 99, 99, 99}[rng.IntN(6)], Shrink: rng.IntN(4) == 0, KeepSlots: rng.IntN(2) == 0, StartTimeout: time.Minute}
+	c.FixedSize = !c.Shrink && rng.IntN(4) == 0
 	if rng.IntN(2) == 0 {
 		c.RestartsInRow = true
 		c.Measure = func([]byte, [][]byte) (float64, bool) { return 0, false }

@@ -61,7 +61,8 @@ func (r *Roster) replace(s *seat) {
 	}
 	// A host that has joined before the loss relieves the head like one that joins after it.
 	relieved := crowded && h == r.hosts.head && slices.ContainsFunc(r.seats.all, func(o *seat) bool { return o.stays() && o.host.joined })
-	shrinks := r.config.Shrink || crowded && !r.config.FixedSize && (r.config.KeepSlots || r.seats.load()[h] >= h.Slots+mostCrowded)
+	full := crowded && (r.config.KeepSlots || r.seats.load()[h] >= h.Slots+mostCrowded)
+	shrinks := r.config.Shrink || (full && !r.config.FixedSize)
 	if relieved || s != r.seats.head && shrinks && r.seats.anyStays() {
 		s.dropped = true
 		r.reportLoss(s, RankDropped, "the other ranks take over the rows of "+RankLabel(s.Rank))

@@ -29,13 +29,13 @@ func Recv[T Number](ctx context.Context, w *World, from int, tag Tag, v []T) (in
 	n, err := w.Recv(ctx, from, tag, Bytes(v))
 	size := int(unsafe.Sizeof(*new(T)))
 	if err == nil && n%size != 0 {
-		err = w.wrap(opRecv, from, tag, fmt.Errorf("message has %d bytes, which do not make a %T", n, v))
+		err = w.wrap(opRecv, from, tag, fmt.Errorf("message has %d bytes, not a multiple of %d; send and receive the same type", n, size))
 	}
 	return n / size, err
 }
 
-// Alltoall copies send[j] of rank i to recv[i] of rank j, for all i and j. Both must have the same
-// length, and recv must not overlap send.
+// Alltoall copies send[j] of rank i to recv[i] of rank j, for all i and j. These two slices must have
+// the same length. send and recv have one slice for each rank, and must not overlap.
 func Alltoall[T Number](ctx context.Context, w *World, send, recv [][]T) error {
 	from, into := bytesOfParts(w, send), bytesOfParts(w, recv)
 	return w.collect(ctx, alltoall, func(ctx context.Context, tag Tag) error {

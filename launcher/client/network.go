@@ -81,8 +81,8 @@ const pollTime = 200 * time.Microsecond
 // joinedKey is put before the fence that follows the fences of comm.Join.
 const joinedKey = "ranks.joined"
 
-// JoinRanks connects the ranks that compute, for many small messages. A head without a rank must call it,
-// too, since every fence waits for it. It gets no World.
+// JoinRanks connects the ranks that compute, and lets them poll if each has a core. A head without a
+// rank gets no World, but must call JoinRanks too, since every fence waits for the head.
 func (n Network) JoinRanks(self *Rank, e *Membership) (*comm.World, error) {
 	ctx := e.Context()
 	for e.Rank >= e.Ranks {

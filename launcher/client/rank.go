@@ -63,6 +63,11 @@ type Rank struct {
 
 // Attach connects a rank process to the agent that started it, over descriptor 3.
 func Attach(ctx context.Context) (*Rank, error) {
+	return AttachWith(ctx, func() { os.Exit(control.StatusFailed) })
+}
+
+// AttachWith is like Attach. exit must end the process when the launcher or the agent has died.
+func AttachWith(ctx context.Context, exit func()) (*Rank, error) {
 	// Otherwise the descriptor may belong to the Go runtime, which must keep it.
 	address, _ := unix.Getsockname(controlFD)
 	if _, isLocal := address.(*unix.SockaddrUnix); !isLocal {
@@ -77,7 +82,7 @@ func Attach(ctx context.Context) (*Rank, error) {
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", err)
 	}
-	r, err := attach(ctx, socket, func() { os.Exit(control.StatusFailed) })
+	r, err := attach(ctx, socket, exit)
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", err)
 	}

@@ -8,8 +8,11 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"runtime/debug"
 	"strings"
+	"syscall"
 	"time"
+	"unicode/utf8"
 
 	"halorun/hostfiles"
 	"halorun/internal/notice"
@@ -41,25 +44,40 @@ func launch() error {
 		AgentArgs: []string{agentArgument}, RankArgs: os.Args[1:], Env: []string{rankVariable + "=1"},
 		Version: version.Build(), Threads: 1, Spec: []byte(dir), StartTimeout: startTime,
 		FixedSize: true, MaxRestarts: maxRestarts, RestartsInRow: true, OutageWait: launcher.OutageWait,
-		Lines: printLine, Events: printEvent, Notices: func(text notice.Text) { say(text.In(asFlag)) },
+		Events: printEvent, Notices: func(text notice.Text) { say(text.In(asFlag)) },
 	}
 	if err := applyFlags(&c); err != nil {
 		return usageError{err}
 	}
 	saved := &steps{ranks: c.Size}
 	c.Serve, c.Measure = saved.serve, saved.measure
+	debug.SetGCPercent(20) // dropped steps would otherwise double the memory
 
 	signals.IgnoreClosedPipes()
 	ctx, watcher, stop := signals.Watch(context.Background(), 0, slog.New(slog.DiscardHandler), progress.NewConsole(os.Stderr))
 	defer stop()
 	c.Suspend = watcher.Suspend
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	c.Lines = func(_ int, _, stream, line string) {
+		if err := printLine(stream, line); err != nil {
+			fail(err)
+		}
+	}
+
 	var err error
 	watcher.RunSuspendable(ctx, func() { _, err = launcher.Run(ctx, c) })
-	return err
+	return cmp.Or(err, context.Cause(ctx)) // the last lines may fail after the ranks have finished
 }
 
 // applyFlags sets the number of ranks, their hosts, and the way to these.
 func applyFlags(c *launcher.Config) (err error) {
+	for _, arg := range c.RankArgs {
+		if !utf8.ValidString(arg) { // ranks would get other bytes
+			return fmt.Errorf("argument %q: use valid UTF-8", arg)
+		}
+	}
+
 	given := make(map[string]bool)
 	flag.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	c.SSH = strings.Fields(*sshFlag)
@@ -101,12 +119,20 @@ func (e usageError) Unwrap() error { return e.error }
 
 func (usageError) ExitStatus() int { return control.StatusUsage }
 
-func printLine(_ int, _, stream, line string) {
-	to := os.Stderr
-	if stream == "stdout" {
-		to = os.Stdout
+// errUnread says that the reader of stdout has closed it.
+var errUnread = signals.Stopped{Signal: syscall.SIGPIPE}
+
+// printLine fails only for stdout, which may carry the program's results.
+func printLine(stream, line string) error {
+	if stream != "stdout" {
+		fmt.Fprintln(os.Stderr, line)
+		return nil
 	}
-	fmt.Fprintln(to, line)
+	_, err := fmt.Println(line)
+	if errors.Is(err, syscall.EPIPE) {
+		return errUnread
+	}
+	return err
 }
 
 func printEvent(e roster.Event) {

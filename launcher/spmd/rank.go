@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"syscall"
 
 	"halorun/comm"
 	"halorun/internal/notice"
@@ -24,11 +25,10 @@ type rank struct {
 }
 
 func runRank(run func(context.Context, *comm.World) error) error {
-	self, err := client.Attach(context.Background())
+	self, err := client.AttachWith(context.Background(), exitWithChildren)
 	if err != nil {
 		return err
 	}
-	defer self.Detach()
 	_ = os.Chdir(string(self.Spec)) // as with mpirun, a host that lacks the launcher's folder uses the home folder
 
 	r := &rank{self: self, run: run, launcher: stepLink{link: self.Link()}}
@@ -51,7 +51,18 @@ func runRank(run func(context.Context, *comm.World) error) error {
 			world.Abandon()
 		}
 	}
+
+	self.Detach()
+	if errors.Is(context.Cause(self.Context()), client.ErrAbandoned) {
+		exitWithChildren()
+	}
 	return nil
+}
+
+// exitWithChildren kills the rank's process group, which a dead agent can no longer do.
+func exitWithChildren() {
+	_ = syscall.Kill(-os.Getpid(), syscall.SIGKILL) // fails only if the program has left its group
+	os.Exit(control.StatusFailed)
 }
 
 // work calls the function, and reports how it has ended.

@@ -67,7 +67,9 @@ func exit(err error) {
 	if err == nil {
 		os.Exit(0)
 	}
-	say(notice.TextOf(err).In(asFlag))
+	if !errors.Is(err, errUnread) {
+		say(notice.TextOf(err).In(asFlag))
+	}
 	if failed, ok := errors.AsType[*roster.RankFailed](err); ok && failed.Traceback != "" {
 		fmt.Fprintln(os.Stderr, failed.Traceback)
 	}

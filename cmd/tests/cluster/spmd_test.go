@@ -37,6 +37,9 @@ func TestHeatIsTheSameOnAnyRanks(t *testing.T) {
 		want = got
 	}
 
+	unwritable := exec.Command("sh", "-c", `"$0" -n 1 -size 9 -steps 1 -out "$0.png" 1</dev/null`, heat)
+	harness.Follow(t, unwritable).MustExit(control.StatusFailed)
+
 	linked, err := exec.Command("go", "list", "-deps", "halorun/launcher/spmd").Output()
 	heavy := regexp.MustCompile(`.*(codec|kernels|Azure|aws|minio).*`).Find(linked)
 	if err != nil || heavy != nil {
@@ -61,6 +64,7 @@ func TestOwnProgram(t *testing.T) {
 		{"-n 2 -fault return", "the peer has said goodbye", control.StatusFailed},
 		{"-n 2 -fault order", "save steps in ascending order", control.StatusFailed},
 		{"-n 2 -fault exit", "replaced 3 times", control.StatusRanks},
+		{"-n 1 \xff", "use valid UTF-8", control.StatusUsage},
 		{"-n 3 --host h1,h2", "on 2 hosts; add slots", control.StatusUsage},
 	} {
 		job := start(c.line)

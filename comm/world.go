@@ -261,9 +261,9 @@ func (w *World) Lose(rank int, why error) {
 	w.fail(w.wrap("lost", rank, 0, why))
 }
 
-// Err returns a *RankError if the link to a peer is broken, and otherwise nil. Links that either rank
+// Broken returns a *RankError if the link to a peer is broken, and otherwise nil. Links that either rank
 // has closed properly, or that this rank has given up, do not count.
-func (w *World) Err() error {
+func (w *World) Broken() error {
 	for l := range w.eachLink {
 		l.mu.Lock()
 		err, closed := l.err, l.bye || l.err == ErrGoodbye || l.err == ErrClosed

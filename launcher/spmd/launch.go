@@ -70,7 +70,7 @@ func launch() error {
 	return cmp.Or(err, context.Cause(ctx)) // the last lines may fail after the ranks have finished
 }
 
-// applyFlags sets the number of ranks, their hosts, and the way to these.
+// applyFlags sets the number of ranks, their hosts, and the ssh command.
 func applyFlags(c *launcher.Config) (err error) {
 	for _, arg := range c.RankArgs {
 		if !utf8.ValidString(arg) { // ranks would get other bytes

@@ -33,7 +33,7 @@ func runRank(run func(context.Context, *comm.World) error) error {
 
 	r := &rank{self: self, run: run, launcher: stepLink{link: self.Link()}}
 	for epoch := self.Membership; epoch != nil; {
-		if os.Getenv("GOMAXPROCS") == "" { // a further thread would wake for each message, on the core of another rank
+		if os.Getenv("GOMAXPROCS") == "" { // an extra thread would wake for each message, on the core of another rank
 			runtime.GOMAXPROCS(max(1, epoch.Cores()))
 		}
 		world, err := client.Network{Heartbeat: launcher.DefaultHeartbeat}.JoinRanks(self, epoch)
@@ -71,8 +71,8 @@ func (r *rank) work(epoch *client.Membership, world *comm.World) {
 	ctx := context.WithValue(epoch.Context(), saverKey{}, &saver{&r.launcher, epoch})
 	err := r.call(ctx, world)
 
-	// The function may have put the error of a lost peer into other words, so ask the world.
-	broken := world.Err()
+	// The function may have replaced the error of a lost peer, so ask the world.
+	broken := world.Broken()
 	if err == nil && (world.Rank() > 0 || !epoch.HasHub()) {
 		_ = world.Close() // a peer that still waits for this rank fails, and reports that
 	}

@@ -59,13 +59,14 @@ func (s *steps) keep(r record) {
 	parts := s.incomplete[r.Step]
 	parts[r.Rank], s.latest[r.Rank] = r, r.Step
 	if len(parts) == s.ranks {
-		s.complete = parts
+		if r.Step >= s.complete[0].Step { // a new call of the function may save an early step again
+			s.complete = parts
+		}
 		maps.DeleteFunc(s.incomplete, func(step int64, _ map[int32]record) bool { return step <= r.Step })
 	}
 }
 
-// measure is launcher.Config.Measure. It says that a lost rank has worked, since the launcher would
-// otherwise set its host aside, and go on with fewer ranks.
+// measure is launcher.Config.Measure. A newly saved step is progress, however briefly the lost rank ran.
 func (s *steps) measure([]byte, [][]byte) (done float64, worked bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -56,7 +56,7 @@ func heat(ctx context.Context, world *comm.World) error {
 		if step%1000 == 0 {
 			err = spmd.Save(ctx, step, rows(now, 1, h+1))
 		}
-		err = cmp.Or(err, swapHalo(ctx, world, rank-1, now, 1, 0), swapHalo(ctx, world, rank+1, now, h, h+1))
+		err = cmp.Or(err, swapHalo(ctx, world, now, h, rank%2 == 0), swapHalo(ctx, world, now, h, rank%2 == 1))
 		change[0] = 0
 		for y := 1; y <= h; y++ {
 			change[0] = max(change[0], diffuse(next.RawRowView(y), now.RawRowView(y-1), now.RawRowView(y), now.RawRowView(y+1)))
@@ -80,7 +80,11 @@ func rows(m *mat.Dense, lo, hi int) []byte {
 }
 
 // swapHalo sends a neighbour the row at the edge, and receives its row as the halo.
-func swapHalo(ctx context.Context, world *comm.World, peer int, m *mat.Dense, edge, halo int) (err error) {
+func swapHalo(ctx context.Context, world *comm.World, m *mat.Dense, h int, down bool) (err error) {
+	peer, edge, halo := world.Rank()-1, 1, 0
+	if down { // even ranks begin with this, so that all pairs swap at once
+		peer, edge, halo = world.Rank()+1, h, h+1
+	}
 	if peer >= 0 && peer < world.Size() {
 		_, err = world.Sendrecv(ctx, peer, 0, [][]byte{rows(m, edge, edge+1)}, peer, 0, [][]byte{rows(m, halo, halo+1)})
 	}

@@ -401,7 +401,7 @@ func (a *answer) hint(s []int) string {
 	}
 	if batch {
 		if len(s) == 0 || s[0] != len(a.blocks) {
-			return "with batch=, return a result for each block, along the first axis"
+			return "in a batch, return a result for each block, along the first axis"
 		}
 		s = s[1:]
 	}

@@ -450,7 +450,7 @@ def is_masked(result: Any) -> bool:
 def for_each(convert: Callable[[Any], Any], results: Any, places: list[list[int]]) -> list[Any]:
     """Converts the results of a batch."""
     if len(results) != len(places):
-        raise Refusal(f"returned {len(results)} results for a batch of {len(places)}; with batch=, return one for each block")
+        raise Refusal(f"returned {len(results)} results for a batch of {len(places)}; return one for each block")
     converted = []
     for result, place in zip(results, places):
         try:

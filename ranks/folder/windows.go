@@ -11,6 +11,7 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/recipe/compute"
 	"halorun/kernels"
+	"halorun/ranks"
 )
 
 // With batch-images=N, each N entries of the list are a window, which one thread gets as a whole.
@@ -166,10 +167,15 @@ func (m *Member) windowMemory() int64 { return max(m.job.ImageMemory, m.spareByt
 
 // checkWindow refuses an image whose batches would exceed the user's limit.
 func (m *Member) checkWindow(w *work) error {
-	if bytes := w.image.BatchBytes(); m.job.Memory > 0 && bytes > m.job.ImageMemory {
-		return notice.NoMemory.Errorf("", "a batch of such images needs %d MiB; raise option memory, or lower batch-images", bytes>>20+1)
+	bytes := w.image.BatchBytes()
+	if m.job.Memory == 0 || bytes <= m.job.ImageMemory {
+		return nil
 	}
-	return nil
+	if m.job.Transit > 0 { // it takes a quarter of a higher limit, too
+		bytes += bytes / 3
+	}
+	bytes += ranks.ProgramBytes
+	return notice.NoMemory.Errorf("", "a batch of such images needs %d MiB; raise option memory, or lower batch-images", bytes>>20+1)
 }
 
 // advance computes an image up to its next call.

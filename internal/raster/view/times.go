@@ -15,7 +15,7 @@ type Times struct {
 	Every    int           `json:"every,omitempty"`    // chooses the multiples of this number
 	Interval time.Duration `json:"interval,omitempty"` // chooses the first frame at or after each multiple
 	From     time.Duration `json:"from,omitempty"`
-	To       time.Duration `json:"to,omitempty"` // is not included; 0 is no limit
+	To       time.Duration `json:"to,omitempty"` // is not included; 0 means no limit
 }
 
 // choose returns the chosen planes from lo to hi-1, and for each series the first t after the range.

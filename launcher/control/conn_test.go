@@ -105,7 +105,9 @@ func draw(t *rapid.T, v reflect.Value) {
 			draw(t, v.Elem())
 		case reflect.Struct:
 			for i := range v.NumField() {
-				draw(t, v.Field(i))
+				if v.Type().Field(i).Tag != `json:"-"` {
+					draw(t, v.Field(i))
+				}
 			}
 		default:
 			panic("no way to draw a " + v.Type().String())

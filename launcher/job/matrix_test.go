@@ -16,6 +16,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/table"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher"
 	"halorun/launcher/job"
 )
@@ -28,6 +29,7 @@ const matrix = "testdata/matrix/"
 // Jobs of all kinds give what is recorded. Only those with exec or a folder as OUTPUT start a process. To add a job,
 // append its four fields, and run this test with HALORUN_UPDATE=1. HALORUN_MATRIX names another file of jobs.
 func TestPinnedMatrix(t *testing.T) {
+	testsample.Slow(t)
 	t.Parallel()
 	file := cmp.Or(os.Getenv("HALORUN_MATRIX"), matrix+"outputs.tsv")
 	recorded, err := os.ReadFile(file)

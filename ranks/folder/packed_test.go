@@ -6,11 +6,14 @@ import (
 	"reflect"
 	"testing"
 
+	"halorun/internal/testutil/testsample"
+
 	"pgregory.net/rapid"
 )
 
 // Whenever entries are added and taken, the queue gives each one back once and unchanged.
 func TestLongQueueKeepsEntries(t *testing.T) {
+	testsample.Slow(t)
 	rapid.Check(t, func(t *rapid.T) {
 		random := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 		var q queue

@@ -13,6 +13,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
+	"halorun/internal/testutil/testsample"
 )
 
 // drawn returns a PNG with noise that grows from top to bottom.
@@ -40,6 +41,7 @@ func drawn(t *testing.T, width, height, channels int, meta metadata.Metadata) []
 
 // TestPreviewIsLikeResult checks the samples of exact previews, and the expected size.
 func TestPreviewIsLikeResult(t *testing.T) {
+	testsample.Slow(t)
 	s := start(t, t.TempDir(), nil)
 	in := drawn(t, 211, 170, 4, metadata.Metadata{})
 	id := s.upload("a.png", in, len(in))

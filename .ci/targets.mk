@@ -51,9 +51,10 @@ test-packages: tools test-nlp ## test the packages outside cmd/halorun and cmd/t
 	RAPID_CHECKS=$${RAPID_CHECKS:-30} $(CHECK) $(PIXELS)
 	.ci/tools services $(CHECK) $(WAITING) -tags=$(TAGS),services $(BOTH) $(OTHERS)
 
-# TestPinnedOutputs would take a minute here. It runs in 'make test' and in test-packages.
+# These would take minutes here. test-packages runs them, and 'make explore' adds the race detector.
+LONG := PinnedOutputs|NeighbouringFrames|EmptySpaceOfAStack|RanksUploadTheirParts|PreviewNamesColours|FindAfterUpdate
 test-race: tools build ## test the packages that share memory, under the race detector
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(CHECK) $(WAITING) -race -short -skip '^TestPinnedOutputs$$' $(RACING)
+	RAPID_CHECKS=$${RAPID_CHECKS:-50} CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(CHECK) $(WAITING) -race -short -skip '^Test($(LONG))$$' $(RACING)
 
 test-seeds: tools build ## repeat the failures in .ci/failed-seeds
 	HALORUN_TEST_MODE=check HALORUN_TEST_PROGRAM='$(abspath $(BIN))' sh -ex .ci/failed-seeds

@@ -29,7 +29,8 @@ func TestServiceReaders(t *testing.T) {
 
 // TestDICOM also holds for the newest pydicom, with pylibjpeg.
 func TestServiceDICOM(t *testing.T) {
-	runWith(t, os.Getenv("HALORUN_TEST_BIOIO_PYTHON"), "testdata/dicomseries.py")
+	runWith(t, os.Getenv("HALORUN_TEST_BIOIO_PYTHON"), "testdata/dicomseries.py",
+		"study", "slide", "damage", "compressed", "scanner", "rescale", "served")
 }
 
 // Each scene of a file reaches OUTPUT through bioio.

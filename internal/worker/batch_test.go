@@ -112,11 +112,11 @@ func TestBatches(t *testing.T) {
 	})
 
 	for _, c := range []struct{ returns, expression, facts string }{
-		{"", "1 / 0", "ZeroDivisionError 3 100 300"}, {"", "b[0]", "a batch"}, {"", "[b[0]]", "1 3 batch="},
+		{"", "1 / 0", "ZeroDivisionError 3 100 300"}, {"", "b[0]", "batch, first axis"}, {"", "[b[0]]", "1 3 batch"},
 		{"", "[b[0], None, b[2]]", "None 200"}, {"", "[b[0], b[1], b[2].T]", "same"}, {"", "np.stack([b, b], 1)", "moveaxis"},
 		{"labels", "np.where(b == 1, -4, b)", "-4 200"}, {"labels", "b / 2", "2.5"}, {"labels", "b * np.nan", "NaN"},
 		{"labels", "np.stack([b, b], -1)", "band"},
-		{"rows", "b[:2, 0]", "2 3 batch="}, {"rows", "1.5", "float"}, {"rows", "{'score': [1]}", "score"},
+		{"rows", "b[:2, 0]", "2 3 batch"}, {"rows", "1.5", "float"}, {"rows", "{'score': [1]}", "score"},
 	} {
 		code.Returns, code.Args = c.returns, c.expression
 		_, _, err := callBatch(t, p, code, batchOf(3, small))

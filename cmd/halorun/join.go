@@ -92,7 +92,7 @@ func offerThisMachine(c *cli.Context) error {
 			return startError{fmt.Errorf("join %s: %w", address, err)}
 		case errors.Is(err, agent.ErrLauncherGone) && c.IsSet("wait") && leave.Err() == nil:
 			log.Warn(fmt.Sprintf("the connection to %s ended; connecting again for up to %v", address, c.Duration("wait")))
-			time.Sleep(join.LongestPause) // a head that drops every connection must not keep both busy
+			time.Sleep(join.LongestPause) // because a head that drops every connection must not keep both busy
 		case err == agent.ErrLauncherGone:
 			return fmt.Errorf("join %s: the connection ended: the job or server was killed, or has given up this host", address)
 		default:

@@ -76,7 +76,7 @@ func (m *mount) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, o
 	if m.state.Load() == dead && !m.answers() {
 		return fuse.EIO
 	}
-	time.Sleep(3 * time.Millisecond) // the round trip
+	time.Sleep(3 * time.Millisecond) // because a network mount needs a round trip
 	return m.RawFileSystem.Lookup(cancel, in, name, out)
 }
 

@@ -21,8 +21,8 @@ type Series struct {
 	starts []int    // the first plane of each
 }
 
-// arranged has the latest stacks without their files. Each page that becomes an image opens its file
-// again, and describing and arranging take time for every plane.
+// arranged caches the latest stacks, without their files. Each page that becomes an image opens its
+// file again. Without the cache, it would also list all planes again.
 var arranged lru.Cache[string, *Series]
 
 const arrangedBytes = 64 << 20

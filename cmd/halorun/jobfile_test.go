@@ -63,7 +63,7 @@ func parsed(t rapid.TB, args ...string) (o *runOptions, printed string) {
 var samples = map[string][]string{
 	"np": {"1", "7"}, "host": {"a:2,b:8", "vm[01-03]:4"}, "map-by": {"slot", "node"}, "threads": {"3"}, "tile-rows": {"1", "99"},
 	"format": {"png", "TIFF"}, "quality": {"1", "77", "keep"}, "compression": {"3", "zstd:4"}, "table": {"t.csv"}, "report": {"r.json", "4", "a b: c #d"}, "timeout": {"90s", "1h3m"},
-	"with": {"nir=a,b=c.tif", "dark=d/{{x}}: y.tif"}, "with-filter": {"area"}, "with-nodata": {"nir=0"}, "grid": {"union"},
+	"with": {"nir=a,b=c.tif", "dark=d/{{x}}: y.tif"}, "with-filter": {"area"}, "with-nodata": {"nir=0"}, "grid": {"union"}, "reslice": {"RAS,1mm"},
 	"qupath": {"auto"}, "channels": {"measurements"}, "mask": {"tissue.png"}, "send": {"weights.pt"}, "python-env": {"env.tar.gz"}, "reader": {"gdal"},
 	"block": {"256"}, "patches": {"256", "64,32"}, "block-z": {"64"}, "pixel-size": {"0.325um", "1,2,3nm"}, "subsampling": {"444"}, "dpi": {"300", "204x98"}, "pyramid-filter": {"mode"},
 	"geometry": {"4x5x3:2"}, "stack": {"t"}, "axes": {"zyx"}, "series": {"0", "3"}, "page": {"2", "10-20"}, "input-level": {"1", "auto"}, "bands": {"2", "4,3,2"}, "scale": {"0,4095", "auto"}, "project": {"max", "t:std"}, "depth": {"keep", "16"}, "nodata": {"file", "-9999"}, "background": {"white", "#ff8000", "1;2;3"}, "max-pixels": {"123456789012"}, "memory": {"256MiB", "300000000"},
@@ -358,7 +358,7 @@ func TestWrongVariables(t *testing.T) {
 	inOwnFolders(t)
 	wrong := map[string]string{
 		"np": "0", "hostfile": "nowhere.txt", "host": ",", "map-by": "x", "oversubscribe": "maybe", "threads": "0", "tile-rows": "-1", "quality": "0", "subsampling": "422", "dpi": "0", "timeout": "0s",
-		"geometry": "x", "with": "x", "with-filter": "x", "with-nodata": "x", "grid": "-", "stack": "x", "axes": "x", "series": "x", "page": "0", "input-level": "x", "bands": "0", "scale": "x", "project": "x", "depth": "x", "nodata": "x", "background": "x", "max-pixels": "0", "memory": "x", "scratch-dir": "x", "checkpoint": "x", "verify-input": "x",
+		"geometry": "x", "with": "x", "with-filter": "x", "with-nodata": "x", "grid": "-", "reslice": "RAP", "stack": "x", "axes": "x", "series": "x", "page": "0", "input-level": "x", "bands": "0", "scale": "x", "project": "x", "depth": "x", "nodata": "x", "background": "x", "max-pixels": "0", "memory": "x", "scratch-dir": "x", "checkpoint": "x", "verify-input": "x",
 		"ssh": " ", "fanout": "0", "launch-timeout": "1ns", "remote-path": "x", "port-range": "x", "heartbeat-timeout": "1ns", "max-restarts": "-1", "on-failure": "x",
 		"spare": ",", "bind-to": "x", "x": "=", "wdir": "x", "report": "nowhere/r.json", "job": "nowhere.yaml",
 	}

@@ -32,9 +32,9 @@ func (o *runOptions) parsePartners(c *cli.Context) error {
 	if len(values) > mostPartners {
 		return usage("--with is given %d times; the limit is %d; make the files the bands of one input with --stack c", len(values), mostPartners)
 	}
-	if c.IsSet("with-filter") && len(values) == 0 && o.Read.Along+o.Read.Grid == "" && !c.Bool("print-job") {
+	if c.IsSet("with-filter") && len(values) == 0 && o.Read.Along+o.Read.Grid+o.Read.Reslice == "" && !c.Bool("print-job") {
 		if !fromVariable(c, "with-filter") { // a variable is for all jobs
-			return usage("--with-filter works only with --with, --stack or --grid")
+			return usage("--with-filter works only with --with, --stack, --grid or --reslice")
 		}
 		o.Read.WithFilter = ""
 	}
@@ -81,6 +81,9 @@ func (o *runOptions) parseGrid(c *cli.Context) error {
 	if err := o.Read.CheckGrid(); err != nil {
 		return usageError{err}
 	}
+	if o.Read.Reslice == raster.GridOfFile {
+		return o.addPartner("--reslice ", raster.ResliceName, c.String("reslice"))
+	}
 	if o.Read.Grid != raster.GridOfFile {
 		return nil
 	}
@@ -116,7 +119,8 @@ func (o *runOptions) parseCutline(c *cli.Context) error {
 // namesFile reports whether the value of a flag is a FILE like that of --with.
 func namesFile(flag, value string) bool {
 	grid, _ := raster.ParseGrid(value)
-	return flag == "mask" || flag == "grid" && grid == raster.GridOfFile
+	voxels, _ := raster.ParseReslice(value)
+	return flag == "mask" || (flag == "grid" && grid == raster.GridOfFile) || (flag == "reslice" && voxels == raster.GridOfFile)
 }
 
 // addPartner takes the secrets out of an address. Messages begin with flag.

@@ -226,7 +226,7 @@ func (o *runOptions) recordReader() {
 			recorded[i] = with.Name + "=" + with.OwnName()
 		}
 	}
-	for flag, with := range map[string]*raster.With{"mask": o.Read.MaskFile(), "grid": o.Read.GridFile()} {
+	for flag, with := range map[string]*raster.With{"mask": o.Read.MaskFile(), "grid": o.Read.GridFile(), "reslice": o.Read.ResliceFile()} {
 		if with != nil && with.Form != "" {
 			o.Checkpoint.Flags[flag] = []string{with.OwnName()}
 		}

@@ -198,7 +198,7 @@ func (f *Format) Capacity() samples.Capacity {
 	}
 	w := f.Writes
 	lossy := w.Quality || w.OneBitAlpha // a GIF chooses its own colours
-	return samples.Capacity{Types: w.types(), AnyBands: w.AnyBands, Palette: w.Palette, Profile: w.Meta.ICC, Lossy: lossy}
+	return samples.Capacity{Types: w.types(), AnyBands: w.AnyBands, Palette: w.Palette, Profile: w.Meta.ICC, Lossy: lossy, Scan: f.Scan}
 }
 
 // Titles lists the formats that match, such as "PNG, TIFF or PAM" for the conjunction "or".

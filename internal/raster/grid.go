@@ -76,8 +76,12 @@ func (o Options) lattice() *worker.Warp {
 	return w
 }
 
-// CheckGrid returns an error if Options.Grid needs GDAL, and the job has no such reader.
+// CheckGrid returns an error if Options.Grid needs GDAL, and the job has no such reader, or if
+// Reslice is set, too.
 func (o Options) CheckGrid() error {
+	if o.Grid != "" && o.Reslice != "" {
+		return option.Errorf("reslice", " and option grid both choose the grid; give only one")
+	}
 	if o.lattice() != nil && !o.Reader.Warps() {
 		return option.Errorf("grid", " %s needs GDAL, which does the warping; add option reader=gdal", o.Grid)
 	}
@@ -87,9 +91,9 @@ func (o Options) CheckGrid() error {
 // GridFile returns the entry of With whose file gives the grid, or nil.
 func (o PartnerOptions) GridFile() *With { return o.withNamed(GridName) }
 
-// gridOfFile reads the grid of GridFile. f is INPUT.
+// gridOfFile reads the grid of GridFile or ResliceFile. f is INPUT.
 func (o Options) gridOfFile(f file) (grid view.Grid, err error) {
-	p := newPartner(*o.GridFile(), o)
+	p := newPartner(*cmp.Or(o.GridFile(), o.ResliceFile()), o)
 	defer partners{p}.Close()
 	p.job.Axes = ""
 	if err = p.open(f, o, nil); err == nil {
@@ -197,9 +201,16 @@ func (s *Stack) chooseGrid() error {
 	if err != nil {
 		return err
 	}
+	if grid.Image.Z.Size > 1 && !view.VoxelGridOf(grid.Image, own.Image).KeepsZ(own.Image) {
+		s.planes.Arranged().Notices.Add(notice.Of("option grid changes only x and y, but %s has other planes along z", grid.Name).
+			Use("reslice="+grid.Name, "{} in its place resamples all three axes"))
+	}
 	fit, more := p.Within(area).Fit(first.Describe().Info, nil, o.WithFilter, grid.Name)
 	if fit == nil {
 		return nil
+	}
+	if fit.Partial && o.Policy.Holds.Scan && o.GivenNodata() == "" {
+		more.Add(notice.Of("other programs take the missing voxels of a NIfTI for data").Use("nodata=0", "{} fills them with 0"))
 	}
 	s.grid = &jobGrid{grid.Window(area).Common(chunkrows.Grid{}, o.WithFilter), fit, append(notices, more...)}
 	o.Policy.AddsMissing, o.ByPlane = fit.Partial, true

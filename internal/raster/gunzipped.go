@@ -19,6 +19,7 @@ import (
 // once, in whatever order and however often its planes are read. It is safe for concurrent use.
 type gunzipped struct {
 	contents lru.Cache[storage.Info, *io.SectionReader]
+	volumes  sync.Map // of Options.decoded, whose bricks share the scratch file
 
 	mu   sync.Mutex
 	file *scratch.File // nil until it is needed
@@ -114,9 +115,12 @@ func (g *gunzipped) content(f source.File, size int64, create scratch.Maker) (*i
 func (g *gunzipped) Close() {
 	const soon = 2 * time.Second
 	g.mu.Lock()
-	waits := g.file != nil && g.input != storage.Info{}
+	used := g.file != nil
 	g.mu.Unlock()
-	if waits {
+	for range g.volumes.Range {
+		used = true
+	}
+	if used && g.input != (storage.Info{}) {
 		time.AfterFunc(soon, g.release)
 	} else {
 		g.release()

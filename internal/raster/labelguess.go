@@ -13,7 +13,7 @@ import (
 // guessLabels notes in the forms whether the stack and its partners look like labels, since few
 // files of scans mark theirs. first describes the first plane.
 func (s *Stack) guessLabels(first *source.Header) error {
-	like, err := s.looksLikeLabels(func(plane int) (source.Source, error) { return s.openOwn(plane, false) })
+	like, err := looksLikeLabels(s.Count, func(plane int) (source.Source, error) { return s.openOwn(plane, false) })
 	if err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func (s *Stack) guessLabels(first *source.Header) error {
 		if p.planes == nil { // its only view may be a stream, which the job still needs
 			continue
 		}
-		like, err := s.looksLikeLabels(func(plane int) (source.Source, error) {
+		like, err := looksLikeLabels(s.Count, func(plane int) (source.Source, error) {
 			return p.view(a.Original(plane), a.Count, view.GridOf(first, s.name))
 		})
 		if err != nil {
@@ -39,12 +39,12 @@ func (s *Stack) guessLabels(first *source.Header) error {
 	return nil
 }
 
-// looksLikeLabels weighs the middle of some planes.
-func (s *Stack) looksLikeLabels(open func(plane int) (source.Source, error)) (bool, error) {
+// looksLikeLabels weighs the middle of some of so many planes.
+func looksLikeLabels(count int, open func(plane int) (source.Source, error)) (bool, error) {
 	const planes, enough = 16, 1 << 14
-	e, n := labelEvidence{values: map[float64]bool{}}, min(planes, s.Count)
+	e, n := labelEvidence{values: map[float64]bool{}}, min(planes, count)
 	for i := range n {
-		r, err := open((2*i + 1) * s.Count / (2 * n))
+		r, err := open((2*i + 1) * count / (2 * n))
 		if err != nil {
 			return false, err
 		}

@@ -112,6 +112,7 @@ func niftiPlane(o Output) (pyramid.Container, error) {
 
 // Encode implements pyramid.Container.
 func (p niftiPieces) Encode(dst []byte, sizes []uint32, c pyramid.Chunk, rows [][]byte) ([]byte, error) {
+	rows = p.out.zeroed(rows...)
 	if p.out.Format != GzippedNIfTI {
 		return p.Plane.Encode(dst, sizes, c, rows)
 	}
@@ -145,6 +146,27 @@ func niftiStack(o Output, planes *cascade.Planes) error {
 		planes.Forms[i].Container = plane
 	}
 	return nil
+}
+
+// zeroed applies ZeroesMissing to copies of some rows.
+func (o Output) zeroed(rows ...[]byte) (all [][]byte) {
+	nodata, marks := o.Nodata.In(o.Type)
+	if !marks || !o.ZeroesMissing {
+		return rows
+	}
+	var band metadata.Meaning
+	band.Scale, band.Offset = o.commonScale()
+	zero := o.Type.Sample(band.Zero())
+	for _, row := range rows {
+		row = bytes.Clone(row)
+		for sample := range slices.Chunk(row, len(zero)) {
+			if v := o.Type.At(sample, 0); v == nodata || v != v {
+				copy(sample, zero)
+			}
+		}
+		all = append(all, row)
+	}
+	return all
 }
 
 // packed returns a part of the file as it is stored.

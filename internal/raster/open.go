@@ -23,8 +23,8 @@ import (
 // After success, Close closes f; after an error, the caller still has to.
 // Errors are of type *InputError. For a Scale that is Auto, Open reads the whole image.
 func Open(f storage.File, name string, o Options) (*Reader, error) {
-	o.SkipsRows = o.SkipsRows && o.Partners() == nil && o.Grid == ""
-	if o.Grid != "" { // a smaller copy would be another grid
+	o.SkipsRows = o.SkipsRows && o.Partners() == nil && o.Grid+o.Reslice == ""
+	if o.Grid+o.Reslice != "" { // a smaller copy would be another grid
 		o.Copy, o.Units.Leading = source.Copy{Level: max(0, o.Level)}, 0
 	}
 	if o.Units.Leading > 0 {
@@ -149,7 +149,7 @@ func (f file) open(o Options) (source.Source, error) {
 
 // The views lie over a file in this order:
 //
-//	all planes   file.viewsOver     a series, channels as bands, a projection
+//	all planes   file.viewsOver     a series, channels as bands, other voxels, a projection
 //	             file.planes        a range of pages, times
 //	each plane   Options.complete   upright, sRGB, a level
 //	             Stack.open         the job's grid, the partners
@@ -162,6 +162,9 @@ func (f file) viewsOver(from source.Planes, o Options) (_ source.Planes, err err
 	}
 	if from == nil {
 		from, err = f.series(o)
+	}
+	if err == nil && o.Reslice != "" {
+		from, err = f.resliced(from, o)
 	}
 	if err == nil && o.Project != "" {
 		from, err = f.projected(from, o)

@@ -75,11 +75,14 @@ type MetaOptions struct {
 type PartnerOptions struct {
 	// With has the partners, which are read on the grid of INPUT; see Info.With. It also has MaskFile and GridFile.
 	With []With `json:"with,omitempty"`
-	// WithFilter resamples the partners, and the files of a stack; "" is FilterNearest.
+	// WithFilter resamples the partners, and the files of a stack; "" is FilterNearest, or with
+	// Reslice what suits the samples.
 	WithFilter string `json:"with_filter,omitempty"`
 	// Grid is GridUnion, GridIntersection, GridOfFile, or a CRS and a pixel size. "" is that of
 	// INPUT, or of its first file.
 	Grid string `json:"grid,omitempty"`
+	// Reslice is GridOfFile, or three letters with an optional size of voxels; see ParseReslice.
+	Reslice string `json:"reslice,omitempty"`
 	// EachFeature says that each feature is measured over all its pixels, also where later ones
 	// overlap it.
 	EachFeature bool `json:"each_feature,omitempty"`
@@ -185,6 +188,9 @@ func (w With) Title() string { return w.prefix() + w.Shown }
 
 // isPartner is false for the files of options, whose names no partner can have.
 func (w With) isPartner() bool { return !strings.HasPrefix(w.Name, "--") }
+
+// isGrid reports whether only the grid of the file is used.
+func (w With) isGrid() bool { return w.Name == GridName || w.Name == ResliceName }
 
 func (w With) prefix() string {
 	if !w.isPartner() {

@@ -53,6 +53,8 @@ type Output struct {
 	FromCode    bool          `json:"-"` // user code has chosen the type and the bands, and its rows are costly
 	Corrections []string      `json:"-"` // of Meta; see recipe.Revisions. Carry sets them.
 	Scratch     scratch.Maker `json:"-"` // for chunks, and compressed TIFFs written to a stream; may be nil if there is no stream
+
+	ZeroesMissing bool `json:",omitempty"` // a NIfTI gets 0 for missing samples
 }
 
 // PixelBytes returns the size of a pixel in the rows of WriteRows.

@@ -119,6 +119,9 @@ func (p *partner) matchPlanes(f file, input source.Arrangement, own *source.Arra
 		p.match.StatesZero = [2]bool{f.hasOrigin(p.job), p.file.hasOrigin(p.options)}
 	}
 	p.planes, err = p.match.Planes(&input, own)
+	if p.ends = err == nil && !p.coversDepth() && p.isPartner() && !p.job.Measures; p.ends {
+		p.match.Corrections = append(p.match.Corrections, "planes beyond a partner")
+	}
 	if err != nil && p.Along != "" && p.job.Project != "" {
 		return option.Errorf("project", " combines the planes before they meet those of the partner; use the operation project")
 	}
@@ -238,7 +241,7 @@ func (p *partner) notices(own, input *source.Header) notice.List {
 		all.Addf("planes are paired by their numbers, so its %s meets %s of INPUT", dates[0], dates[1])
 	}
 	if p.match.Resampled && slices.Contains([]string{"linear", "area"}, p.job.WithFilter) {
-		all.Addf("option with-filter works within planes; along z, the nearest plane is taken")
+		all.Addf("option with-filter works within planes; along z, the nearest plane is taken, unless option reslice names INPUT")
 	}
 	if p.job.Unscale && input.Unscaled != own.Unscaled && !p.flags && !p.job.Measures && p.vectors == nil {
 		all.Addf("of this file and INPUT, only one has a scale or an offset, so option unscale leaves the stored numbers of the other")

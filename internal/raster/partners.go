@@ -29,6 +29,7 @@ type partner struct {
 	options Options
 	flags   bool    // the samples are flags: picked from level 0, never filtered
 	planes  [][]int // for each plane of INPUT, as from view.Match. It is nil if plane 0 serves all.
+	ends    bool    // some planes of INPUT lie beyond it, and are missing
 	match   view.Match
 	job     Options // of INPUT
 
@@ -152,7 +153,7 @@ func (p *partner) open(f file, o Options, input func() (source.Planes, error)) (
 		p.match.Rule = view.EdgeToEdge
 		p.match.Corrections = append(p.match.Corrections, zeroOrigin)
 	}
-	if err != nil || (own.Arranged().Count == 1 && !p.match.InSpace) || p.Name == GridName {
+	if err != nil || (own.Arranged().Count == 1 && !p.match.InSpace) || p.isGrid() {
 		return err
 	}
 	from, err := input()
@@ -197,7 +198,7 @@ func (p *partner) aligned(plane int, on view.Grid, reads int) (source.Source, er
 	if p.vectors != nil {
 		return p.drawn(plane, on)
 	}
-	a := view.Alignment{Name: p.Shown, Filter: p.job.WithFilter, Flags: p.flags, Budget: p.options.Budget(), Reads: reads}
+	a := view.Alignment{Name: p.Shown, Filter: p.job.WithFilter, Flags: p.flags, Ends: p.ends, Budget: p.options.Budget(), Reads: reads}
 	own, err := p.onto(plane, on)
 	if err != nil {
 		return nil, err

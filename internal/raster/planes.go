@@ -59,7 +59,7 @@ func (o Options) Rearranges() bool {
 
 // NamesPlanes reports whether the user has said where planes lie, or has chosen their series.
 func (o Options) NamesPlanes() bool {
-	return o.Axes != "" || o.Along != "" || o.Series > 0 || o.Grid != ""
+	return o.Axes != "" || o.Along != "" || o.Series > 0 || o.Grid != "" || o.Reslice != ""
 }
 
 // planes returns the planes that the options choose, or nil for a page that is read without looking

@@ -30,14 +30,15 @@ func scanOf(planes source.Planes, o Options) (_ metadata.Image, ok bool) {
 	return m, m.Place.InSpace()
 }
 
-// reorient gives a partner the axes of INPUT if both are scans. own has the partner's planes.
+// reorient gives a partner the axes of INPUT if both are scans, or the voxels of a resliced INPUT.
+// own has the partner's planes.
 func (p *partner) reorient(own *seriesPlanes, input func() (source.Planes, error)) (*seriesPlanes, error) {
 	mayBeScan := p.file.Scan || p.file.isList() || p.options.Reader != nil
-	if !mayBeScan || p.Name == GridName {
+	if (!mayBeScan && p.job.Reslice == "") || p.isGrid() {
 		return own, nil
 	}
 	scan, ok := scanOf(own, p.options)
-	if !ok {
+	if !ok && p.job.Reslice == "" {
 		return own, nil
 	}
 	if band := scan.FileBand(0); p.file.Scan && ((p.job.Measures && band.IsScaled()) || (p.IsMask() && band.Offset != 0)) {
@@ -47,6 +48,9 @@ func (p *partner) reorient(own *seriesPlanes, input func() (source.Planes, error
 	from, err := input()
 	if err != nil {
 		return nil, err
+	}
+	if resliced, ok := from.(*view.Resliced); ok {
+		return p.resliced(own, resliced)
 	}
 	grid, ok := scanOf(from, p.job)
 	if !ok || !grid.Place.Meets(scan.Place) {
@@ -64,7 +68,8 @@ func (p *partner) reorient(own *seriesPlanes, input func() (source.Planes, error
 	if z.Step > 0 {
 		grid.Z = z
 	}
-	p.levels[0] = withSeries(view.Reoriented(own.Planes, scan, grid, turn))
+	turned := &view.Resliced{VoxelGrid: turn.Grid(scan, grid), From: own.Planes, Bricks: &p.job.decoded(p.Name).Bricks}
+	p.levels[0] = withSeries(turned.Arrange())
 	p.match.InSpace = z.Step > 0 && (p.job.Measures || p.levels[0].Arranged().Series[0].Z.Size > 1)
 	return p.levels[0], nil
 }

@@ -16,7 +16,7 @@ func (o MetaOptions) takeMeta(in *source.Header, orientation int, units kernels.
 	m.Meta.Derivation = bandsAsRead(in)
 	m.SetBands(m.Meta.Derivation)
 	turned := m.Upright(orientation)
-	if o.PixelSize.X > 0 {
+	if o.PixelSize.X > 0 && !in.Regridded {
 		m.Calibrate(o.PixelSize)
 	}
 	m.DropBarePositions()

@@ -122,8 +122,8 @@ func (p *partner) openVectors(o Options, input func() (source.Planes, error)) er
 	if v.Set == nil {
 		return err
 	}
-	if p.Name == GridName {
-		return errors.New("polygons have no grid; name an image, union or intersection")
+	if p.isGrid() {
+		return errors.New("polygons have no grid; name an image")
 	}
 	if o.Measures { // the copy is kept, since the projected polygons are kept under it
 		v.Set, _ = v.kept.get(p.Name+" measured", [2]any{v.Set, o.EachFeature}, func() (*polygons.Set, error) {

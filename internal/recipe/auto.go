@@ -57,7 +57,7 @@ func (r Recipe) bilevelAfter(chain kernels.Chain, in raster.Info) [2]byte {
 		fills = []string{"", "0", "1"}
 	}
 	addsGrey := slices.ContainsFunc(chain, func(c kernels.Call) bool { return !slices.Contains(fills, c.Args.Text("value")) })
-	readsGrey := r.Read.Project+r.Read.WithFilter != "" || r.Read.SRGB || r.Read.Background != nil
+	readsGrey := r.Read.Project+r.Read.WithFilter+r.Read.Reslice != "" || r.Read.SRGB || r.Read.Background != nil
 	if addsGrey || readsGrey || !chain.Picks() || chain.Polygons() != nil {
 		return [2]byte{}
 	}

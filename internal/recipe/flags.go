@@ -123,11 +123,11 @@ func readingFlags() []Setting {
 			Name: "with", Value: []string{}, Topic: option.Reading, Is: option.Stored,
 			Usage: "read another input, called a partner, on INPUT's grid, for calc, python and exec: `NAME=FILE`, such as nir=B08.tif; FILE may have the placeholders of --output-name; can be repeated",
 		}},
-		field(option.Flag{
-			Name: "with-filter", Topic: option.Reading,
-			Usage:   "resample the files of --with and --stack by `METHOD`: nearest, linear or area",
-			Default: view.FilterNearest, Words: []string{view.FilterNearest, view.FilterLinear, view.FilterArea},
-		}, func(r *Recipe) *string { return &r.Read.WithFilter }, parseWithFilter, strings.Clone),
+		{option.Flag{
+			Name: "with-filter", Topic: option.Reading, Is: option.Measure,
+			Usage:   "resample the files of --with, --stack, --grid and --reslice by `METHOD`: nearest, linear or area",
+			Default: "nearest; linear with --reslice", Words: []string{view.FilterNearest, view.FilterLinear, view.FilterArea},
+		}, parseWithFilter, func(r *Recipe) string { return r.Read.WithFilter }},
 		{Flag: option.Flag{
 			Name: "with-nodata", Value: []string{}, Topic: option.Reading, Is: option.Stored,
 			Usage: "give a partner its value for missing samples: `NAME=V`, such as nir=0; can be repeated",
@@ -137,6 +137,10 @@ func readingFlags() []Setting {
 			Usage:   "put all inputs on the grid of `FILE`, on their union or intersection, or on a CRS and a pixel size, such as EPSG:3035,30m",
 			Default: "that of INPUT, or of its first file",
 		}, func(r *Recipe) *string { return &r.Read.Grid }, raster.ParseGrid, strings.Clone),
+		field(option.Flag{
+			Name: "reslice", Topic: option.Reading, Is: option.Measure,
+			Usage: "resample volumes in 3-D onto the voxels of `FILE`; three letters, such as RAS, only swap and flip the axes; RAS,1mm gives an upright grid",
+		}, func(r *Recipe) *string { return &r.Read.Reslice }, raster.ParseReslice, strings.Clone),
 		{Flag: option.Flag{
 			Name: "mask", Topic: option.UserCode, Is: option.Stored,
 			Usage: "skip the patches, and the blocks of python and exec, under which `FILE` is all 0; it has any resolution, and is aligned and named as for --with",

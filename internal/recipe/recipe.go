@@ -170,6 +170,7 @@ func (r Recipe) Shown() []string {
 func (r Recipe) output() (o raster.Output, err error) {
 	o.Format, o.Quality, o.Tiling = r.Format, cmp.Or(r.Quality, raster.UsualQuality(r.Format)), r.Tiling
 	o.Subsampling, o.DPI = r.Subsampling, r.DPI
+	o.ZeroesMissing = r.Read.Reslice != "" && r.Read.GivenNodata() == "" && raster.Named(r.Format).Scan
 	o.Rate = r.Read.Rate
 	if o.Rate > 0 && r.Format != "" && !raster.Named(r.Format).Plays() {
 		return o, option.Errorf("fps", " works only with %s as OUTPUT; option every chooses frames", raster.Titles("or", (*raster.Format).Plays))

@@ -124,14 +124,15 @@ func levelText(r *Recipe) string {
 	return raster.FormatLevel(r.Read.Level)
 }
 
-func parseWithFilter(s string) (string, error) {
-	switch s {
-	case view.FilterNearest:
-		return "", nil
-	case view.FilterLinear, view.FilterArea:
-		return s, nil
+// parseWithFilter runs after option reslice is parsed, which has another default.
+func parseWithFilter(r *Recipe, s string) error {
+	if s != view.FilterNearest && s != view.FilterLinear && s != view.FilterArea {
+		return option.Errorf("with-filter", " %.20q: use nearest, linear or area", s)
 	}
-	return "", option.Errorf("with-filter", " %.20q: use nearest, linear or area", s)
+	if s != view.FilterNearest || r.Read.Reslice != "" {
+		r.Read.WithFilter = s
+	}
+	return nil
 }
 
 func parseChannels(s string) (samples.ChannelRule, error) {

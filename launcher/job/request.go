@@ -202,6 +202,9 @@ func (o *Request) Settings() map[string]string {
 	if grid := o.Read.GridFile(); grid != nil {
 		settings["grid"] = grid.OwnName()
 	}
+	if grid := o.Read.ResliceFile(); grid != nil {
+		settings["reslice"] = grid.OwnName()
+	}
 	for _, with := range o.Read.With {
 		if with.Nodata != "" {
 			settings["with-nodata"] = strings.TrimSpace(settings["with-nodata"] + " " + with.Name + "=" + with.Nodata)

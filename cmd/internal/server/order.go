@@ -55,7 +55,7 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 			}
 		case name == "page" && values[0] == "all":
 			o.AllPages = true
-		case name == "with" || name == "mask" || name == "grid" || name == "send":
+		case name == "with" || name == "mask" || name == "grid" || name == "reslice" || name == "send":
 			err = fmt.Errorf("parameter %s: the server opens no file that a request names; use 'halorun run --%[1]s'", name)
 		case name == "reader":
 			err = errors.New("parameter reader: the server runs no code that a request names; use 'halorun run --reader'")

@@ -32,12 +32,40 @@ func (v Vector) Major() (axis int) {
 	return axis
 }
 
-func (v Vector) cross(w Vector) Vector {
+// Cross returns the vector product.
+func (v Vector) Cross(w Vector) Vector {
 	return Vector{sum(v[1], w[2], -v[2], w[1], 0), sum(v[2], w[0], -v[0], w[2], 0), sum(v[0], w[1], -v[1], w[0], 0)}
 }
 
 // Column returns the step along an axis, from 0, or the origin for 3.
 func (m Matrix) Column(i int) Vector { return Vector{m[0][i], m[1][i], m[2][i]} }
+
+// At returns where the matrix takes a point.
+func (m Matrix) At(point Vector) (to Vector) {
+	for k, row := range m {
+		to[k] = point.Dot(Vector(row[:3])) + row[3]
+	}
+	return to
+}
+
+// Around returns the box around the image of another. Both are a middle and its distances to the faces.
+func (m Matrix) Around(middle, reach Vector) (_, around Vector) {
+	for k, row := range m {
+		around[k] = reach.Dot(Vector{math.Abs(row[0]), math.Abs(row[1]), math.Abs(row[2])})
+	}
+	return m.At(middle), around
+}
+
+// After returns the matrix that applies first and then m.
+func (m Matrix) After(first Matrix) (both Matrix) {
+	for k, row := range m {
+		for i := range row {
+			both[k][i] = first.Column(i).Dot(Vector(row[:3]))
+		}
+		both[k][3] += row[3]
+	}
+	return both
+}
 
 // Scaled returns the matrix whose first columns are multiplied by factors.
 func (m Matrix) Scaled(factors ...float64) Matrix {
@@ -55,7 +83,7 @@ func (m Matrix) Directions() Matrix {
 }
 
 // Determinant returns the volume of a voxel. It is negative if the axes are mirrored.
-func (m Matrix) Determinant() float64 { return m.Column(0).cross(m.Column(1)).Dot(m.Column(2)) }
+func (m Matrix) Determinant() float64 { return m.Column(0).Cross(m.Column(1)).Dot(m.Column(2)) }
 
 // Valid reports whether all numbers are finite, and voxels have a volume.
 func (m Matrix) Valid() bool {
@@ -99,6 +127,24 @@ func (m Image) Voxels(unit string) Matrix {
 	return v.Scaled(ofPlace, ofPlace, cmp.Or(z.Step*ofZ*ofPlace, 1), ofPlace)
 }
 
+// VolumeSize returns the numbers of voxels along x, y and z.
+func (m Image) VolumeSize() [3]int { return [3]int{m.Width, m.Height, max(1, m.Z.Size)} }
+
+// Resliced drops the text that describes the stored planes.
+func (m *Metadata) Resliced() {
+	if text := m.description(); isSlide(text) || m.Dialect == OME && parseTree(text) != nil && parseTree(text).saysMoreThanAxes() {
+		m.Rest.Saw("the description")
+	} else if m.Dialect < OME && m.EXIF != nil {
+		m.Rest.Saw("EXIF")
+	}
+	m.outdateRest()
+	m.Dialect, m.EXIF, m.Resolution = Unwritten, nil, nil
+	m.Derivation.Moved, m.Derivation.Resampled = true, true
+}
+
+// Zero returns the stored sample that stands for 0.
+func (b Meaning) Zero() float64 { return 0 - b.Offset/cmp.Or(b.Scale, 1) }
+
 // VoxelsOn returns the matrix that takes the voxels of a scan to those of another one.
 func (m Image) VoxelsOn(other Image) (on Matrix) {
 	from, to := m.Voxels(m.Place.Unit), other.Voxels(m.Place.Unit)
@@ -106,7 +152,7 @@ func (m Image) VoxelsOn(other Image) (on Matrix) {
 		from[row][3] -= to[row][3]
 	}
 	for row := range on { // Cramer's rule
-		normal := to.Column((row + 1) % 3).cross(to.Column((row + 2) % 3))
+		normal := to.Column((row + 1) % 3).Cross(to.Column((row + 2) % 3))
 		for i := range on[row] {
 			on[row][i] = normal.Dot(from.Column(i)) / to.Determinant()
 		}

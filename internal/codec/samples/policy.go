@@ -131,6 +131,7 @@ type Capacity struct {
 	AnyBands bool
 	Palette  bool
 	Profile  int  // bytes
+	Scan     bool // it has an affine, but no nodata value
 	Lossy    bool // it is only for looking at
 }
 

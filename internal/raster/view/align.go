@@ -57,6 +57,7 @@ type Alignment struct {
 	Open   func(level int) (source.Source, error) // each call returns another source
 	Filter string                                 // "" is FilterNearest
 	Flags  bool                                   // its samples are picked from level 0, whatever the filter
+	Ends   bool                                   // other planes of the grid lie outside the image
 	Beyond notice.List                            // for an image that reaches beyond the grid
 	Budget source.Budget
 	Reads  int // how often each pixel of the grid will be read, at least 1
@@ -97,7 +98,9 @@ func (a Alignment) Onto(t Grid) (source.Source, error) {
 		p = p.reduced(by)
 		notices.Add(levelNotices(a.Filter, h.Info)...)
 	}
-	v := newAligned(r, p.cover(h.Info, a.Filter), max(1, a.Reads), true)
+	c := p.cover(h.Info, a.Filter)
+	c.ends = a.Ends
+	v := newAligned(r, c, max(1, a.Reads), true)
 	notices.Add(v.notices(t.Name)...)
 	if !v.inside.Empty() && p.ReachesBeyond(h.Width, h.Height) {
 		notices.Add(a.Beyond...)

@@ -19,6 +19,7 @@ type cover struct {
 	all        image.Rectangle // of the grid
 	inside     image.Rectangle // its part that needs the image
 	twin       *cover          // of the copy that Placing.Turn gives; may be nil
+	ends       bool            // as in Alignment
 	unfiltered bool            // the image has classes, so the filter does not apply
 }
 
@@ -60,7 +61,7 @@ func (c *cover) gaps(area image.Rectangle) []image.Rectangle {
 }
 
 // isPartial reports whether the image leaves out a part of the grid.
-func (c *cover) isPartial() bool { return len(c.gaps(c.all)) > 0 }
+func (c *cover) isPartial() bool { return c.ends || len(c.gaps(c.all)) > 0 }
 
 // sampler returns the Sampler for c.inside.
 func (c *cover) sampler(cells *Cells) Sampler {

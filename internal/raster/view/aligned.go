@@ -111,7 +111,7 @@ func (v *aligned) bytes() int64 { return int64(v.Size.X) * int64(v.Size.Y) * int
 
 // changesNothing reports whether the image itself is as good as the view.
 func (v *aligned) changesNothing() bool {
-	return v.isIdentity() && (v.AnyArea && v.Source.Chunks().CheapColumns() || v.InOrder && !v.Shared)
+	return !v.ends && v.isIdentity() && (v.AnyArea && v.Source.Chunks().CheapColumns() || v.InOrder && !v.Shared)
 }
 
 // waiting returns about how many bytes of cells wait for further uses.

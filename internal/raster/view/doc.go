@@ -6,13 +6,13 @@
 //
 // These choose or combine the planes of a stack:
 //
-//	stored planes ─► Series ─► ChannelsAsBands ─► Project ─► Pages
+//	stored planes ─► Series ─► ChannelsAsBands ─► Resliced ─► Project ─► Pages
 //
 // These change one plane:
 //
 //	plane ─► Upright ─► SRGB ─► Level ─► Alignment.Onto ─► WithPartners or Mask
 //
-// Reoriented gives a partner that is a scan the axes of INPUT. Tall and Join read a whole stack as one plane.
+// Resliced also gives a partner that is a scan the axes of INPUT. Tall and Join read a whole stack as one plane.
 //
 // A view owns the sources under it, and closes them. It fills a box part by part, along the chunks of those sources
 // (source.Box.Assemble). If its pixels lie on another grid, a Sampler does that, and a Spill keeps each decoded chunk until

@@ -190,6 +190,44 @@ def partners() -> None:
 
 
 @check
+def reslice() -> None:
+    voxels = noise(12, 10, 8, kind="u2")
+    voxels[5, 5, 4] = 65535
+    a = save("a.nii.gz", voxels)
+    halorun("convert --reslice RAS a.nii.gz ras.nii")
+    same_as("ras.nii", nibabel.as_closest_canonical(a))
+    halorun("convert -n 3 --reslice a.nii.gz ras.nii back.nii")
+    same_as("back.nii", a)
+
+    # Voxels outside are missing, also those of a partner, and a NIfTI has 0 for them.
+    a.slicer[2:9, :, 3:6].to_filename("part.nii")
+    inside = numpy.zeros(a.shape, bool)
+    inside[2:9, :, 3:6] = True
+    halorun("convert --reslice a.nii.gz part.nii filled.nii")
+    same("filled.nii", voxels * inside, a.affine)
+    halorun("convert --reslice a.nii.gz --nodata 999 part.nii 999.nii")
+    same("999.nii", numpy.where(inside, voxels, 999), a.affine)
+    halorun("convert --reslice a.nii.gz --with p=part.nii ras.nii sum.nii calc:expr=b1+p")
+    same("sum.nii", 2.0 * voxels * inside, a.affine)
+    halorun("convert --reslice a.nii.gz part.nii plus.nii calc:expr=b1+1")
+    same("plus.nii", (voxels + 1.0) * inside, a.affine)
+    a.slicer[:, :, 3:6].to_filename("slab.nii")
+    halorun("convert --with p=slab.nii a.nii.gz beyond.nii calc:expr=p")
+    same("beyond.nii", numpy.where(inside[2], voxels, numpy.nan), a.affine)
+    save("ones.nii", numpy.ones(a.shape, "u1"))
+    halorun("measure --reslice ones.nii part.nii ones.nii part.csv")
+    assert_allclose(float(rows("part.csv")[0]["mean_1"]), voxels[inside].mean(), rtol=1e-6)
+
+    save("labels.nii", noise(12, 10, 8) % 2 * 100)
+    assert "look like labels" in halorun("convert --reslice LPS,1mm labels.nii upright.nii")
+    upright = nibabel.load("upright.nii", mmap=False)
+    assert_allclose(upright.affine[:3, :3], numpy.diag([-1, -1, 1]))
+    assert_array_equal(numpy.unique(upright.dataobj), [0, 100])
+    said = halorun("convert --grid a.nii.gz part.nii grid.nii")
+    assert "--reslice a.nii.gz" in said and "--nodata 0" in said, said
+
+
+@check
 def measure() -> None:
     sheared = STRAIGHT @ [[1, 0, 0, 0], [0, 1, 0.5, 0], [0, 0, 1, 0], [0, 0, 0, 1]]
     for i, affine in enumerate([OBLIQUE, sheared]):

@@ -38,6 +38,9 @@ func (o *runOptions) parsePartners(c *cli.Context) error {
 		}
 		o.Read.WithFilter = ""
 	}
+	if c.Command.Name == "measure" && o.Read.Reslice == "" && fromVariable(c, "with-filter") {
+		o.Read.WithFilter = "" // it is meant for the jobs of run
+	}
 	for _, value := range values {
 		name, given, _ := strings.Cut(value, "=")
 		if given == "" || strings.ContainsAny(name, ":/") {

@@ -82,12 +82,12 @@ func (f file) resliced(from source.Planes, o Options) (source.Planes, error) {
 			size[0], size[1], size[2], source.MaxArrayPlanes)
 	}
 
-	cannotMark := o.Policy.Holds.Scan || !o.Policy.Holds.Type(dtype.Float32)
+	isPicture := !o.Policy.Holds.Type(dtype.Float32)
 	onlyMoves := o.Policy.Use == samples.Picks && o.Project == ""
 	switch {
 	case o.Measures:
 		v.Outside = view.OutsideMasked
-	case cannotMark && onlyMoves, o.Nodata == NodataNone, own.HasLabels():
+	case isPicture, o.Policy.Holds.Scan && onlyMoves, o.Nodata == NodataNone, own.HasLabels():
 		v.Outside = view.OutsideZero
 	case o.Known != nil && o.Project == "":
 		v.Known = &o.Known.Forms[0].Info

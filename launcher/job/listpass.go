@@ -68,6 +68,7 @@ func newListPass(ctx context.Context, in *inputList, c *conversion, earlier *fol
 	in.catalog.Pairing = c.pairing
 	if in.Many.Pages {
 		l.lister.Pages = func(e *folder.Entry) ([]int, error) { return l.chosenPages(ctx, e) }
+		l.lister.PagesNeedPartners = in.Read.ResliceFile() != nil
 		in.catalog.Pages = l.pagesAhead
 	} else if !c.features {
 		in.catalog.Reading = c.reading
@@ -176,7 +177,7 @@ func (l *listPass) outputsError() error {
 // chosenPages implements listing.Lister.Pages.
 func (l *listPass) chosenPages(ctx context.Context, e *folder.Entry) ([]int, error) {
 	if l.Read.ChoosesTimes() {
-		return e.ChosenPages(ctx, l.pageReading())
+		return e.ChosenPages(ctx, l.pageReading(e))
 	}
 	count, err := l.pages(ctx, e)
 	if errors.As(err, new(*folder.StoreError)) {
@@ -199,21 +200,24 @@ func (l *listPass) pages(ctx context.Context, e *folder.Entry) (int, error) {
 	case l.Read.Geometry != nil:
 		return 1, nil
 	}
-	return e.Pages(ctx, l.pageReading())
+	return e.Pages(ctx, l.pageReading(e))
 }
 
 // pageReading returns the options by which pages are counted.
-func (l *listPass) pageReading() raster.Options {
+func (l *listPass) pageReading(e *folder.Entry) raster.Options {
 	page, read := l.Recipe, l.Read
 	page.Read.Page = 1
 	read.Policy.LeastBands = page.Reading().Policy.LeastBands
+	if e.With != nil {
+		read.With, read.OpenPartner = e.With.Options(), e.With.From(e.Store, nil)
+	}
 	return read
 }
 
 // pagesAhead returns the number of pages of a remote image, or 0 after an error. It does not read
 // an object whose pages an earlier attempt has counted.
 func (l *listPass) pagesAhead(ctx context.Context, e *folder.Entry) int {
-	if l.Read.ChoosesTimes() { // which needs more than their number
+	if l.Read.ChoosesTimes() || l.lister.PagesNeedPartners { // their number in the file is not enough
 		return 0
 	}
 	for _, page := range []int{0, max(1, l.Read.Page)} {

@@ -55,6 +55,7 @@ type voxelRow struct {
 	left   int             // its first column
 	start  metadata.Vector // where column 0 lies
 	taps   [3][]tap
+	line   []float64 // for blendLines
 	dst    []byte
 }
 
@@ -92,7 +93,7 @@ func (r *voxelRow) setTaps(axis int) {
 
 // sample fills a box from the voxels of a window.
 func (p *reslicedPlane) sample(b source.Box, voxels []byte, window voxelBox) {
-	r := &voxelRow{reslicedPlane: p, voxels: voxels, window: window, left: b.Min.X}
+	r := &voxelRow{reslicedPlane: p, voxels: voxels, window: window, left: b.Min.X, line: make([]float64, window.size()[0])}
 	for axis := range r.taps {
 		r.taps[axis] = make([]tap, b.Dx())
 	}
@@ -158,6 +159,10 @@ func blendRow[T dtype.Number | int32 | float64](r *voxelRow) {
 	}
 	xs, step := r.taps[0], r.out.Channels
 	ys, zs := r.taps[1][:len(xs)], r.taps[2][:len(xs)]
+	if r.On[1][0] == 0 && r.On[2][0] == 0 && step == 1 && !marks {
+		blendLines[T](r, rounder)
+		return
+	}
 	for band := range r.stored.Channels {
 		dst, src := dtype.View[T](r.dst)[band:], dtype.View[T](r.voxels)[band:]
 		for i, x := range xs {
@@ -179,6 +184,31 @@ func blendRow[T dtype.Number | int32 | float64](r *voxelRow) {
 			if v != v || (marks && T(v) == nodata) {
 				r.average(i)
 			}
+		}
+	}
+}
+
+// blendLines is blendRow for a row of one band that runs along the stored rows. It mixes the four
+// nearest of these first.
+func blendLines[T dtype.Number | int32 | float64](r *voxelRow, rounder float64) {
+	y, z := r.taps[1][0], r.taps[2][0]
+	if y.at+z.at < 0 {
+		return
+	}
+	dst, line := dtype.View[T](r.dst), r.line
+	row := func(at int32) []T { return dtype.View[T](r.voxels)[at:][:len(line)] }
+	a, b, c, d := row(z.at+y.at), row(z.at+y.next), row(z.next+y.at), row(z.next+y.next)
+	for i := range line {
+		front, back := between(float64(a[i]), float64(b[i]), y.part), between(float64(c[i]), float64(d[i]), y.part)
+		line[i] = between(front, back, z.part)
+	}
+	for i, x := range r.taps[0] {
+		if x.at < 0 {
+			continue
+		}
+		v := between(line[x.at], line[x.next], x.part) + rounder - rounder
+		if dst[i] = T(v); v != v {
+			r.average(i)
 		}
 	}
 }

@@ -29,6 +29,8 @@ type Lister struct {
 	// Pages returns the numbers of the pages to convert, or none if opening the input will report an error. If it is nil,
 	// each input is one image.
 	Pages func(*folder.Entry) ([]int, error)
+	// PagesNeedPartners says that Pages needs Entry.With.
+	PagesNeedPartners bool
 	// Describe returns the entry of an input, without its output. The default knows only local files.
 	Describe func(path string) (folder.Entry, error)
 	// Partners finds and describes the partners of an image. It may be nil.
@@ -209,6 +211,9 @@ func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages []int,
 	}
 	if l.Pages != nil {
 		first.Page = 1
+		if l.PagesNeedPartners {
+			first.With, _ = l.Partners(name, l.n+1, 1) // pair reports the error
+		}
 		if pages, err = l.Pages(&first); err != nil {
 			return bad(Clash{Why: notice.TextOf(err), Kind: notice.BlameOf(err).Kind, Isolated: true})
 		}

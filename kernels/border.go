@@ -17,14 +17,19 @@ var _ = register(Definition{
 		{Name: "type", Label: "Content", Kind: KindChoice, Text: "constant", Choices: []string{"constant", "replicate", "reflect", "reflect-101", "wrap"},
 			Doc: "one colour, the edge's pixels, the image mirrored with or without its edge (reflect-101), or the image again"},
 		valueParam,
+		{Name: "front", Label: "Front", Kind: KindInt, Max: maxPlanes, Usual: Range{0, 100}, Step: 1, optional: true, Doc: "planes before the first one along z; all does not set it"},
+		{Name: "back", Label: "Back", Kind: KindInt, Max: maxPlanes, Usual: Range{0, 100}, Step: 1, optional: true, Doc: "planes after the last one"},
 	},
+	alongZ: func(a Args) bool { return addedPlanes(a) > 0 },
 	fills: func(a Args) bool {
-		return a.Text("type") == "constant" && max(a.side("top"), a.side("bottom"), a.side("left"), a.side("right")) > 0
+		return a.Text("type") == "constant" && max(a.side("top"), a.side("bottom"), a.side("left"), a.side("right"), addedPlanes(a)) > 0
 	},
 	Build: func(a Args, _ int) ([]Op, error) {
 		return []Op{moved(framed(a))}, nil
 	},
 })
+
+func addedPlanes(a Args) int { return a.Int("front") + a.Int("back") }
 
 // side returns the width of one side of a border.
 func (a Args) side(name string) int {
@@ -46,29 +51,41 @@ type frame struct {
 
 // framed returns the function that fits the op to images.
 func framed(a Args) func(in Shape) ([]Op, error) {
-	return func(in Shape) ([]Op, error) {
+	return func(in Shape) (_ []Op, err error) {
 		f := &frame{in: in, kind: a.Type(), top: a.side("top"), left: a.side("left")}
 		f.out = Shape{in.Width + f.left + a.side("right"), in.Height + f.top + a.side("bottom"), in.Channels}
 		if err := checkSize(f.out); err != nil {
 			return nil, err
 		}
+		along := planeFrame{front: a.Int("front"), back: a.Int("back"), at: BorderReplicate.At, kind: f.kind}
+		var within Op = f
 		switch a.Text("type") {
 		case "constant":
-			var err error
 			f.pixel, err = a.addedPixel(in)
-			return []Op{f}, err
+			along.pixel = f.pixel
 		case "replicate":
 			f.at = BorderReplicate.At
-			return []Op{f}, nil
-		case "reflect":
-			f.at = func(i, n int) int { i = modulo(i, 2*n); return min(i, 2*n-1-i) }
-		case "reflect-101":
-			f.at = BorderReflect101.At
-		case "wrap":
-			f.at = modulo
+		default:
+			f.at = repeatingBorders[a.Text("type")]
+			along.at, along.reorders = f.at, true
+			within = newReordered(f)
 		}
-		return []Op{newReordered(f)}, nil
+
+		switch {
+		case addedPlanes(a) == 0:
+			return []Op{within}, err
+		case f.out == in:
+			return []Op{along}, err
+		}
+		return []Op{within, along}, err
 	}
+}
+
+// repeatingBorders has frame.at for the types that repeat the image in another order.
+var repeatingBorders = map[string]func(i, n int) int{
+	"reflect":     func(i, n int) int { return min(modulo(i, 2*n), modulo(-1-i, 2*n)) },
+	"reflect-101": BorderReflect101.At,
+	"wrap":        modulo,
 }
 
 // modulo returns the remainder of i/n from 0 to n−1.

@@ -8,9 +8,13 @@ var _ = register(Definition{
 	Summary: "mirror left and right, or top and bottom",
 	Doc:     "swaps left and right, or top and bottom (flip)",
 	Params: []Param{
-		{Name: "axis", Label: "Direction", Kind: KindChoice, Text: "x", Choices: []string{"x", "y"}, Doc: "x swaps left and right, y top and bottom"},
+		{Name: "axis", Label: "Direction", Kind: KindChoice, Text: "x", Choices: []string{"x", "y", "z"}, Doc: "x swaps left and right, y top and bottom, z the first and last planes of a volume"},
 	},
+	alongZ: func(a Args) bool { return a.Text("axis") == "z" },
 	Build: func(a Args, _ int) ([]Op, error) {
+		if a.Text("axis") == "z" {
+			return []Op{planeFrame{flips: true, reorders: true}}, nil
+		}
 		return []Op{moved(func(in Shape) ([]Op, error) {
 			if a.Text("axis") == "y" {
 				return []Op{newTurn(in, false, false, true)}, nil

@@ -192,8 +192,8 @@ func parse(args []string, files bool) (Chain, error) {
 		if c.Def.Content && len(chain.UserCode()) > 0 {
 			return nil, fmt.Errorf("%s cannot follow python or exec, because it needs their result before the job starts; put it first, or run it as a second job", c.Def.Name)
 		}
-		if c.Def.Content && slices.ContainsFunc(chain, Call.AlongZ) {
-			return nil, fmt.Errorf("%s cannot follow an operation along z, because it looks at each plane by itself; use crop", c.Def.Name)
+		if c.Def.Content && !c.AlongZ() && slices.ContainsFunc(chain, Call.AlongZ) {
+			return nil, fmt.Errorf("%s cannot follow an operation along z, because it looks at each plane by itself; use crop, or trim:over=volume", c.Def.Name)
 		}
 		if chain.ReturnsRows() {
 			return nil, fmt.Errorf("%s cannot follow returns=rows, whose result is a table; put it first, or leave it out", c.Def.Name)

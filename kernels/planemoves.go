@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"halorun/internal/sizing"
+	"halorun/kernels/dtype"
 	"halorun/kernels/internal/resize"
 )
 
@@ -77,6 +78,83 @@ func (c planeCrop) ReferencePlanes(in []Planes) []Planes {
 	return in[r.Lo:r.Hi]
 }
 
+// planeFrame is border and flip along z.
+type planeFrame struct {
+	unmoved
+	front, back int
+	flips       bool
+	reorders    bool
+	at          func(z, planes int) int // the plane that stands for one outside
+	pixel       []byte                  // fills the added planes, unless it is nil
+	kind        dtype.Type
+	planes      int // of the input; BindPlanes sets it
+}
+
+// Reorders reports whether InPlanes may decrease.
+func (f planeFrame) Reorders() bool { return f.reorders }
+
+// OutPlanes implements Volumetric.
+func (f planeFrame) OutPlanes(planes int) (int, error) {
+	return limitedPlanes("border", f.front+planes+f.back)
+}
+
+// limitedPlanes returns the n planes of an operation's result, or an error if they are too many.
+func limitedPlanes(op string, n int) (int, error) {
+	if n > maxPlanes {
+		return 0, fmt.Errorf("%s: the result would have %d planes; the limit is %d", op, n, maxPlanes)
+	}
+	return n, nil
+}
+
+// InPlanes implements Volumetric.
+func (f planeFrame) InPlanes(z, planes int) Rows {
+	if f.flips {
+		return Rows{planes - 1 - z, planes - z}
+	}
+	return Rows{0, 1}.shifted(f.at(z-f.front, planes))
+}
+
+// PlaceZ implements PlaneMover.
+func (f planeFrame) PlaceZ(planes int) (scale, shift float64) {
+	if f.flips {
+		return -1, float64(planes)
+	}
+	return 1, float64(-f.front)
+}
+
+// BindPlanes implements Volumetric.
+func (f planeFrame) BindPlanes(_ Shape, planes int) PlanesApplier {
+	f.planes = planes
+	return f
+}
+
+func (f planeFrame) fills(z, planes int) bool {
+	return f.pixel != nil && (z < f.front || z >= f.front+planes)
+}
+
+// ApplyPlanes implements PlanesApplier.
+func (f planeFrame) ApplyPlanes(dst [][]byte, src [][][]byte, z int, _ Rows) {
+	for i, row := range dst {
+		if f.fills(z, f.planes) {
+			fillPixels(row, f.pixel)
+		} else {
+			copy(row, src[0][i])
+		}
+	}
+}
+
+// ReferencePlanes implements Volumetric.
+func (f planeFrame) ReferencePlanes(in []Planes) (out []Planes) {
+	for z := range f.front + len(in) + f.back {
+		plane := in[f.InPlanes(z, len(in)).Lo]
+		if f.fills(z, len(in)) {
+			plane = eachSample(plane, func(c, _, _ int) float64 { return f.kind.At(f.pixel, c) })
+		}
+		out = append(out, plane)
+	}
+	return out
+}
+
 // planeResize is resize along z.
 type planeResize struct {
 	unmoved
@@ -103,17 +181,16 @@ func (r planeResize) scaling(planes int) resize.Scaling {
 
 // OutPlanes implements Volumetric.
 func (r planeResize) OutPlanes(planes int) (int, error) {
-	n := sizing.Length(r.length, planes)
-	if n > maxPlanes {
-		return 0, fmt.Errorf("resize: the result would have %d planes; the limit is %d", n, maxPlanes)
-	}
-	return n, nil
+	return limitedPlanes("resize", sizing.Length(r.length, planes))
 }
 
 // Notices says why the result for a volume of so many planes may surprise.
 func (r planeResize) Notices(planes int) []string {
 	if r.usual && belowHalf(planes, sizing.Length(r.length, planes)) {
 		return []string{"resize: the default filter skips planes below half their number, so thin objects can vanish; add filter=area"}
+	}
+	if r.filter == "nearest" && nearestShifts(r.scaling(planes)) {
+		return []string{nearestNotice}
 	}
 	return nil
 }

@@ -98,6 +98,8 @@ func (c Call) planesAfter(planes int) int {
 	case !c.AlongZ() || planes == 0:
 	case c.Def.Name == "crop":
 		planes, _ = planeCrop{z: c.Args.Int("z"), planes: c.Args.Int("planes")}.OutPlanes(planes)
+	case c.Def.Name == "border":
+		planes += addedPlanes(c.Args)
 	case c.Def.Name == "resize":
 		planes, _ = newPlaneResize(c.Args).OutPlanes(planes)
 	}

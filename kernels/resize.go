@@ -108,9 +108,14 @@ func checkFilter(a Args) error {
 // belowHalf reports whether a side shrinks to less than half. Half of an odd side may be rounded down.
 func belowHalf(in, out int) bool { return 2*out+1 < in }
 
+const nearestNotice = "filter=nearest shifts a map or volume by up to half a pixel of the result; filter=nearest-exact keeps its position"
+
+func nearestShifts(s resize.Scaling) bool {
+	return !slices.Equal(resize.LeftSamples(s), resize.MiddleSamples(s))
+}
+
 // filterNotice returns the notice about the filter for a result of the given size.
 func filterNotice(a Args, in operand, width, height int) surprise {
-	shifted := func(s resize.Scaling) bool { return !slices.Equal(resize.LeftSamples(s), resize.MiddleSamples(s)) }
 	sides := scalingsOf(a, in.Shape, Shape{width, height, in.Channels})
 	switch filter := a.Text("filter"); {
 	case checkSize(Shape{width, height, in.Channels}) != nil: // resizeTo reports it
@@ -118,8 +123,8 @@ func filterNotice(a Args, in operand, width, height int) surprise {
 		return surprise{Notice: notice.Of("resize: the default filter blends the numbers of labels; add filter=nearest-exact")}
 	case filter == "linear" && a["filter"].omitted && (belowHalf(in.Width, width) || belowHalf(in.Height, height)):
 		return surprise{Notice: notice.Of("resize: the default filter skips pixels below half the size, which can give false patterns; add filter=area or filter=lanczos3")}
-	case filter == "nearest" && (shifted(sides[0]) || shifted(sides[1])):
-		return surprise{onMaps: true, Notice: notice.Of("filter=nearest shifts a map by up to half a pixel of the result; filter=nearest-exact keeps its position")}
+	case filter == "nearest" && (nearestShifts(sides[0]) || nearestShifts(sides[1])):
+		return surprise{onMaps: true, Notice: notice.Of(nearestNotice)}
 	}
 	return surprise{}
 }

@@ -155,6 +155,12 @@ type sideBySidePlanes struct{ *sideBySide }
 // sideBySideMover is sideBySidePlanes if the steps are PlaneMovers.
 type sideBySideMover struct{ sideBySidePlanes }
 
+// Notices returns those of the image's own step.
+func (s sideBySideMover) Notices(planes int) []string {
+	r, _ := s.parts[0].along().(planeResize) // the zero value has none
+	return r.Notices(planes)
+}
+
 // PlaceZ implements PlaneMover.
 func (s sideBySideMover) PlaceZ(planes int) (scale, shift float64) {
 	return s.parts[0].along().(PlaneMover).PlaceZ(planes)

@@ -16,7 +16,10 @@ var _ = register(Definition{
 	Doc:     "cuts off an even border: all edges like the top left pixel",
 	Params: []Param{
 		{Name: "tolerance", Label: "Tolerance", Kind: KindInt, level: spanLevel, Default: 10, Max: 255, Usual: Range{0, 100}, Step: 1, Doc: "greatest difference between a sample of the border and the top left pixel"},
+		{Name: "over", Label: "Border of", Kind: KindChoice, Text: "plane", Choices: overParam.Choices, optional: true,
+			Doc: "volume cuts one box out of all planes, also along z"},
 	},
+	alongZ: overVolume,
 	Build: func(Args, int) ([]Op, error) {
 		return nil, errors.New("the image must be measured first")
 	},
@@ -31,6 +34,7 @@ type Remains struct {
 	background []byte  // the top left pixel
 	alpha      bool    // its last sample is alpha
 	area       Area    // of all pixels that differ from it so far
+	planes     Rows    // that have such pixels
 }
 
 // NewRemains returns the Remains for an operation if it is a valid call of trim, or nil.
@@ -55,6 +59,9 @@ func (r *Remains) SetPixel(p Pixel) error {
 		return fmt.Errorf("%s: %w", r.call, err)
 	}
 	r.pixel, r.tolerance = p, a.Float("tolerance")
+	if given := r.call.Args["tolerance"]; given.omitted && overVolume(a) {
+		r.tolerance = min(r.tolerance, given.number) // a share of 16 bits would take a CT's soft tissue for air
+	}
 	r.missing = math.NaN()
 	if v, ok := p.Nodata.In(p.Type); ok {
 		r.missing = v
@@ -65,6 +72,11 @@ func (r *Remains) SetPixel(p Pixel) error {
 // Add looks at the next rows of an image, from top to bottom. y is the first one. A pixel has
 // channels bytes. alpha reports whether its last sample is alpha.
 func (r *Remains) Add(y int, rows [][]byte, channels int, alpha bool) {
+	r.AddPlane(0, y, rows, channels, alpha)
+}
+
+// AddPlane is Add for plane z of a volume. After the first row, rows may come in any order.
+func (r *Remains) AddPlane(z, y int, rows [][]byte, channels int, alpha bool) {
 	if r.background == nil {
 		r.alpha = alpha
 		r.background = append(r.background, rows[0][:channels]...)
@@ -79,14 +91,28 @@ func (r *Remains) Add(y int, rows [][]byte, channels int, alpha bool) {
 			continue
 		}
 		right := width
+		if rest := row[r.area.Columns.Hi*channels:]; len(rest) > 0 && bytes.HasPrefix(rest, rest[channels:]) && r.isBorder(rest) {
+			right = r.area.Columns.Hi // one pixel repeats up to the edge
+		}
 		for right > r.area.Columns.Hi && r.isBorder(row[(right-1)*channels:]) {
 			right--
 		}
-		if r.area.Empty() {
-			r.area = Area{Rows{y + i, y + i}, Rows{left, right}}
-		}
-		r.area.Rows.Hi = y + i + 1
-		r.area.Columns = Rows{min(r.area.Columns.Lo, left), max(r.area.Columns.Hi, right)}
+		r.include(Rows{z, z + 1}, Area{Rows{y + i, y + i + 1}, Rows{left, right}})
+	}
+}
+
+func (r *Remains) include(planes Rows, a Area) {
+	if r.area.Empty() {
+		r.planes, r.area = planes, a
+	}
+	r.planes = r.planes.hull(planes)
+	r.area = Area{r.area.Rows.hull(a.Rows), r.area.Columns.hull(a.Columns)}
+}
+
+// Join adds what remains of another image of the same size.
+func (r *Remains) Join(other *Remains) {
+	if !other.area.Empty() {
+		r.include(other.planes, other.area)
 	}
 }
 
@@ -116,5 +142,9 @@ func (r *Remains) isBorder(row []byte) bool {
 
 // Crop returns the operation that cuts out what remains. ok is false if nothing would remain.
 func (r *Remains) Crop() (op string, ok bool) {
-	return fmt.Sprintf("crop:x=%d,y=%d,width=%d,height=%d", r.area.Columns.Lo, r.area.Rows.Lo, r.area.Columns.Len(), r.area.Rows.Len()), !r.area.Empty()
+	op = fmt.Sprintf("crop:x=%d,y=%d,width=%d,height=%d", r.area.Columns.Lo, r.area.Rows.Lo, r.area.Columns.Len(), r.area.Rows.Len())
+	if r.call.AlongZ() {
+		op += fmt.Sprintf(",z=%d,planes=%d", r.planes.Lo, r.planes.Len())
+	}
+	return op, !r.area.Empty()
 }

@@ -18,7 +18,7 @@ type Volumetric interface {
 	// to do.
 	OutPlanes(planes int) (int, error)
 	// InPlanes returns the planes that plane z of the result needs. They may lie outside the volume. Neither end
-	// decreases with z.
+	// decreases with z, unless the op has a method Reorders that returns true. Such an op only copies one plane.
 	InPlanes(z, planes int) Rows
 	// BindPlanes returns the fast path for a volume whose planes have the shape in.
 	BindPlanes(in Shape, planes int) PlanesApplier

@@ -38,7 +38,7 @@ func drawVolume(t *rapid.T, p typedImage) (v typedVolume) {
 // drawAlongZ draws a call that works along z. picks says that it only picks or subtracts samples.
 func drawAlongZ(t *rapid.T, planes int) (op string, picks bool) {
 	odd := func(name string, least int) int { return 2*rapid.IntRange(least/2, 3).Draw(t, name) + 1 }
-	kinds := []string{"blur", "box", "median", "median", "cube", "shape", "shape", "shape", "crop", "resize", "resize", "project"}
+	kinds := []string{"blur", "box", "median", "median", "cube", "shape", "shape", "shape", "crop", "resize", "resize", "project", "flip", "border"}
 	switch rapid.SampledFrom(kinds).Draw(t, "kind") {
 	case "blur":
 		sigma := rapid.Float64Range(0.5, 3)
@@ -49,6 +49,11 @@ func drawAlongZ(t *rapid.T, planes int) (op string, picks bool) {
 		return fmt.Sprintf("median:size=%d,size-z=%d", min(5, odd("size", 1)), odd("size-z", 3)), true
 	case "project":
 		return "project:" + rapid.SampledFrom([]string{"max", "first", "mean", "median", "mode", "p90", "sum", "std", "count"}).Draw(t, "method"), true
+	case "flip":
+		return "flip:z", true
+	case "border":
+		kind := rapid.SampledFrom(registry["border"].param("type").Choices).Draw(t, "type")
+		return fmt.Sprintf("border:front=%d,back=%d,type=%s", odd("front", 1)-1, odd("back", 1), kind), true
 	case "cube":
 		return "median:size-z=3", true
 	case "shape":

@@ -32,6 +32,7 @@ func (o Output) isRGB() bool {
 func (o Output) niftiHeader() *nifti.Header {
 	h := &nifti.Header{Width: o.Width, Height: o.Height, Type: o.Type, Bands: 1, Components: o.Channels, Labels: o.Kind == metadata.Labels}
 	h.Place, h.Z, h.T = o.Place, o.Z, o.T
+	h.Unoriented = o.Stripped == metadata.StripAll
 	h.Scale, h.Offset = o.commonScale()
 	if o.isRGB() {
 		h.Bands, h.Components = o.Channels, 1
@@ -40,6 +41,9 @@ func (o Output) niftiHeader() *nifti.Header {
 		s := o.Stack.series()[0]
 		if s.Z.Step > 0 { // a projection lies where its first plane does
 			h.Z = s.Z
+		}
+		if o.Stack.MirrorsZ {
+			h.Place.Matrix = h.Place.Matrix.Scaled(1, 1, -1)
 		}
 		h.Z.Size, h.T, h.Components = s.Z.Size, withEvenStep(s.T), h.Components*s.Channels()
 	}
@@ -61,6 +65,13 @@ func (o *Output) carryToNIfTI(in Info, m metadata.Metadata, p metadata.Placement
 	m, notices := m.WithAxes("NIfTI", in.Image, p)
 	a := in.Axes()
 	o.Z, o.T = a.Z, a.T
+	o.Stripped = in.Stripped
+	if o.Stripped == metadata.StripAll {
+		o.Corrections = append(o.Corrections, "orientation of a stripped NIfTI")
+		notices.Add(notice.Of("the NIfTI states no orientation after option strip, so viewers may swap left and right").
+			Use("strip=text", "{} keeps the affine"))
+	}
+
 	scale, offset := o.commonScale()
 	hadScale := slices.ContainsFunc(in.Bands, metadata.Meaning.IsScaled)
 	for _, b := range in.Meta.Derivation.Bands { // a sum of planes loses the scale while it is read

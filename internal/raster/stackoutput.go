@@ -19,6 +19,8 @@ type OutputStack struct {
 	Strip metadata.Strip
 	Given metadata.Calibration // by the user, which Strip leaves
 	Turns bool                 // a chain along z computes some rows of many planes at a time
+	// MirrorsZ says that the axis z of Series runs against that of the forms' Place.
+	MirrorsZ bool
 
 	// Only the process that completes OUTPUT has the rest.
 	// Input is the stack of whose planes these are the results.

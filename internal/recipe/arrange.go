@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"math"
 	"slices"
 
 	"halorun/internal/codec/metadata"
@@ -19,7 +20,32 @@ func (s *Stack) Source(plane int) int {
 
 // SourceAt returns the plane of INPUT that is nearest to plane z of part.
 func (v *Volume) SourceAt(part PlaneStages, z int) int {
-	return v.In[min(len(v.In)-1, int(float64(part.scaleZ*(float64(z)+0.5))+part.shiftZ))]
+	return v.In[v.nearest(float64(part.scaleZ*(float64(z)+0.5))+part.shiftZ)]
+}
+
+// nearest returns the index in In for a position along z, which may lie in an added border.
+func (v *Volume) nearest(z float64) int { return kernels.BorderReplicate.At(int(z), len(v.In)) }
+
+// isMirrored reports whether z of OUTPUT runs against that of INPUT.
+func (v *Volume) isMirrored() bool { return v.last().scaleZ < 0 }
+
+// resultZ returns the axis z of a volume in OUTPUT. Its step is never negative; see
+// raster.OutputStack.MirrorsZ.
+func (s *Stack) resultZ(v *Volume, scale float64) metadata.Axis {
+	in, form := s.Input.Series[v.series].Z, s.Forms[0]
+	z := in.Placed(scale, v.last().shiftZ)
+	if !v.isMirrored() {
+		return z
+	}
+
+	z.Step, z.Origin = math.Abs(z.Step), -z.Origin
+	if f := raster.Named(form.Output.Format); !f.Scan {
+		z.Origin = 0
+		if in.Origin != 0 && !form.OnlyTable() {
+			form.Input.Notices.AddDropped("position along z dropped: %s cannot hold that of a mirrored volume", f.Title)
+		}
+	}
+	return z
 }
 
 // last returns the PlaneStages whose result goes to OUTPUT.
@@ -55,7 +81,7 @@ func (s *Stack) arrange() {
 	if s.axis == "z" && s.Forms[0].Input.Place.InSpace() { // a projection lies where its first plane does
 		for _, v := range s.Volumes {
 			z := &s.Result.Series[v.series].Z
-			*z = s.Input.Series[v.series].Z.Placed(1, v.last().shiftZ)
+			*z = s.resultZ(v, math.Copysign(1, v.last().scaleZ))
 			z.Size = 1
 		}
 	}
@@ -73,7 +99,7 @@ func (s *Stack) arrangeSeries(i int) {
 	channels, first := series.Channels(), s.Result.Count
 	own := s.Volumes[s.firstVolumes[i]:s.firstVolumes[i+1]]
 	last := own[0].last()
-	series.Z = series.Z.Placed(last.scaleZ, last.shiftZ)
+	series.Z = s.resultZ(own[0], last.scaleZ)
 	series.Z.Size = last.Planes
 	if last.Canvas.World.Planes > 0 { // the user has chosen the step
 		series.Z = series.Z.Snapped()

@@ -50,7 +50,7 @@ type Image struct {
 	kind         metadata.Kind    // of the result
 	calculated   []int            // the bands of the input, from 1, whose stored numbers calc gets
 	compares     bool             // a threshold gets the stored numbers, or those of option unscale
-	mapNotices   notice.List      // of the operations, if the input is a map
+	mapNotices   notice.List      // of the operations, if the input is a map or a volume
 	patchName    string           // see Findings.PatchName
 	raster.Reading
 
@@ -94,7 +94,7 @@ func (p *Image) carry(info raster.Info) (notices notice.List) {
 	if p.compares {
 		notices.Add(thresholdNotices(info)...)
 	}
-	if p.mapNotices != nil && info.IsMap() {
+	if info.IsMap() || info.Place.InSpace() || (p.Output.Stacked && info.Z.Size > 1) {
 		notices.Add(p.mapNotices...)
 	}
 	return notices

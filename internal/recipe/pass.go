@@ -41,6 +41,12 @@ func (part PlaneStages) Out() kernels.Shape        { return part.Stages[len(part
 func (part PlaneStages) Copies() bool              { return len(part.Stages) == 1 && !part.Stages[0].Computes() }
 func (part PlaneStages) StreamsRows() bool         { return len(part.Stages) == 1 && !part.RunsCode() }
 
+// Reorders reports whether the step after part copies planes in another order.
+func (part PlaneStages) Reorders() bool {
+	op, ok := part.Then.Op.(interface{ Reorders() bool })
+	return ok && op.Reorders()
+}
+
 // Reads returns the rows of its input that part needs for some rows of its result.
 func (part PlaneStages) Reads(rows kernels.Rows) kernels.Rows {
 	if len(part.Stages) > 1 {
@@ -77,11 +83,12 @@ func (p *Image) passes(planes int) (all []*Pass, err error) {
 			endPlaneStages(before, step)
 			s = after
 			scale, shift = placeZ(scale, shift, step.Op, planes)
-			if op, ok := step.Op.(interface{ Notices(planes int) []string }); ok {
-				p.Input.Notices.Add(notice.Plain(op.Notices(planes)...)...)
-			}
+			given := planes
 			if planes, err = step.Op.(kernels.Volumetric).OutPlanes(planes); err != nil {
 				return nil, err
+			}
+			if op, ok := step.Op.(interface{ Notices(planes int) []string }); ok {
+				p.Input.Notices.Add(notice.Plain(op.Notices(given)...)...)
 			}
 		}
 		if !whole[i].OverVolume && i < len(whole)-1 {
@@ -150,6 +157,10 @@ func (p *Pass) Trace(b Box) []Box {
 	for i, l := range slices.Backward(p.PlaneStages) {
 		if l.Then.Op != nil {
 			first, last := l.Along().InPlanes(b.Planes.Lo, l.Planes), l.Along().InPlanes(b.Planes.Hi-1, l.Planes)
+			for z := b.Planes.Lo; z < b.Planes.Hi && l.Reorders(); z++ {
+				in := l.Along().InPlanes(z, l.Planes)
+				first.Lo, last.Hi = min(first.Lo, in.Lo), max(last.Hi, in.Hi)
+			}
 			b = Box{kernels.Rows{Lo: first.Lo, Hi: last.Hi}.Clamp(l.Planes), l.Then.Op.InRows(b.Rows).Clamp(l.Then.In.Height)}
 		}
 		all[i] = b

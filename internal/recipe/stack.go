@@ -158,6 +158,7 @@ func (q Request) describeStack(info raster.Info, _ raster.Reading) (*Image, erro
 	}
 	out := &raster.OutputStack{Arrangement: s.Result, Form: s.resultForms(), Name: q.Output, Strip: q.Read.Stripped(), Given: q.Read.PixelSize}
 	out.Changes, out.Changes.Projected, out.AlongZ = p.Changes(), s.Result.Projected, s.Result != s.Input.Arrangement
+	out.MirrorsZ = slices.ContainsFunc(s.Volumes, (*Volume).isMirrored)
 	out.AlongT = q.Read.ChoosesTimes() && s.Input.Chosen != nil
 	for _, c := range chain {
 		out.Moved = out.Moved || c.Def.Content // trim may cut any page, even if it spares the first
@@ -209,6 +210,7 @@ func (q Request) describeForms(in *raster.StackInfo, chain kernels.Chain) (*Stac
 		crops string
 	}
 	known, columns := make(map[variant]int), new(table.Same)
+	cropsDiffer := slices.ContainsFunc(q.Crops, func(own []string) bool { return !slices.Equal(own, q.Crops[0]) })
 	var missing undrawn // of all forms, so that one pass finds them
 	for plane := 0; plane < in.Count && (plane == 0 || in.Form != nil || q.Crops != nil); plane++ {
 		v, one := variant{form: in.FormOf(plane)}, q
@@ -216,7 +218,7 @@ func (q Request) describeForms(in *raster.StackInfo, chain kernels.Chain) (*Stac
 		if q.Crops != nil {
 			v.crops = strings.Join(q.Crops[plane], " ")
 			one.Ops, one.Crops = q.OpsOf(plane), nil
-			form.Reading.Parts = false // all planes must be read with the same columns
+			form.Reading.Parts = form.Reading.Parts && !cropsDiffer // all planes must be read with the same columns
 		}
 		if _, ok := known[v]; !ok {
 			one.stacked, one.Results = true, q.Results[slices.Index(kinds, KindOf(form.Info))*len(q.Results)/len(kinds):]

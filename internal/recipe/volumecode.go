@@ -65,5 +65,9 @@ func (s *Stack) VolumeFrom(plane int) *Volume {
 
 // ResultAt returns where along z a plane of INPUT lies in the result, which may be outside it.
 func (v *Volume) ResultAt(plane int) int {
-	return int(math.Floor((float64(slices.Index(v.In, plane)) - v.last().shiftZ) / v.last().scaleZ))
+	edge := slices.Index(v.In, plane)
+	if v.isMirrored() {
+		edge++
+	}
+	return int(math.Floor((float64(edge) - v.last().shiftZ) / v.last().scaleZ))
 }

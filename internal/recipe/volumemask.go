@@ -48,16 +48,16 @@ func (p *Image) volumes() []*Volume {
 	return p.Stack.Volumes
 }
 
-// under returns the planes of INPUT under some planes of part.
+// under returns the planes of INPUT under some planes of part, or the nearest one.
 func (v *Volume) under(part PlaneStages, planes kernels.Rows) []int {
 	inInput := func(z int) float64 { return float64(part.scaleZ*float64(z)) + part.shiftZ }
 
 	// A plane that they only touch does not count.
-	margin := OverlapTolerance * min(1, part.scaleZ)
-	first, end := inInput(planes.Lo)+margin, inInput(planes.Hi)-margin
+	margin := OverlapTolerance * min(1, math.Abs(part.scaleZ))
+	from, to := inInput(planes.Lo), inInput(planes.Hi)
+	first, end := min(from, to)+margin, max(from, to)-margin
 
-	under := kernels.Rows{Lo: int(first), Hi: int(math.Ceil(end))}.Clamp(len(v.In))
-	return v.In[under.Lo:under.Hi]
+	return v.In[v.nearest(first) : v.nearest(math.Ceil(end)-1)+1]
 }
 
 // SkipsByShare returns Skips.Volumes. covered gives the mask's share of each block in a plane of INPUT.

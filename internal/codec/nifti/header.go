@@ -29,6 +29,7 @@ type Header struct {
 	Big           bool
 	Scale, Offset float64
 	Labels        bool
+	Unoriented    bool // Bytes writes neither an sform nor a qform
 
 	Body int64 // where the samples begin
 	Rest metadata.Rest

@@ -67,7 +67,8 @@ func (h *Header) writeAxes(k block) {
 	k.set(pixdim, handed, step[0], step[1], step[2], t.Step, 1, 1, 1)
 	k.set(timeOffset, t.Origin)
 	k.set(units, float64(max(0, slices.Index(lengths, unit))+8*max(0, slices.Index(times, t.Unit))))
-	if h.Place.InSpace() && h.Place.World == 0 && nearly(m, h.centred(step)) { // the orientation is still unknown
+	stillUnknown := h.Place.InSpace() && h.Place.World == 0 && nearly(m, h.centred(step))
+	if h.Unoriented || stillUnknown {
 		return
 	}
 

@@ -1,6 +1,7 @@
 package compute
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -20,6 +21,14 @@ func Trim(ctx context.Context, r recipe.Request, in *raster.Reader, polygons *ra
 		}
 		first := r.Beginning(r.Ops[:i], in)
 		first.Crops = crops
+		find := cropsOf
+		if kernels.AlongZ([]string{op}) {
+			if in.Info().Stack == nil { // Describe refuses the chain
+				break
+			}
+			find = cropsOfVolumes
+			first.Meant, first.Resources = r.Meant, r.Resources
+		}
 		ofPolygons, err := first.DrawCutouts(polygons, in)
 		if err != nil {
 			return nil, nil, err
@@ -30,7 +39,10 @@ func Trim(ctx context.Context, r recipe.Request, in *raster.Reader, polygons *ra
 		if err != nil {
 			return nil, nil, err
 		}
-		found, err := cropsOf(ctx, before, in, op)
+		if err := machine.CheckAddresses(MemoryOfAll(before)); err != nil {
+			return nil, nil, err
+		}
+		found, err := find(ctx, before, Thread{Input: in, Memory: first.Memory / 4}, op)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -47,16 +59,13 @@ func Trim(ctx context.Context, r recipe.Request, in *raster.Reader, polygons *ra
 }
 
 // cropsOf returns for each plane of the result the crop that a trim makes of it.
-func cropsOf(ctx context.Context, p *recipe.Image, in *raster.Reader, trim string) ([]string, error) {
-	if err := machine.CheckAddresses(MemoryOfAll(p)); err != nil {
-		return nil, err
-	}
+func cropsOf(ctx context.Context, p *recipe.Image, t Thread, trim string) ([]string, error) {
 	var crops []string
 	for range p.Planes {
 		crops = append(crops, "crop")
 	}
 	begun := make(map[int]*kernels.Remains)
-	return crops, All(ctx, p, in, func(y int, rows [][]byte) error {
+	return crops, t.All(ctx, p, func(y int, rows [][]byte) error {
 		plane, of := 0, p
 		if s := p.Stack; s != nil {
 			plane = s.Out.PlaneAt(y)
@@ -76,5 +85,47 @@ func cropsOf(ctx context.Context, p *recipe.Image, in *raster.Reader, trim strin
 			delete(begun, plane)
 		}
 		return nil
-	})
+	}, nil)
+}
+
+// cropsOfVolumes is cropsOf for trim:over=volume. Each time and channel has its own border, but all
+// planes of a series get the same crop, so that they stay one array.
+func cropsOfVolumes(ctx context.Context, p *recipe.Image, t Thread, trim string) (crops []string, _ error) {
+	type volume struct{ series, time, channel int }
+	s := p.Stack
+	places, seriesOf := s.Result.Places(), s.Result.SeriesOfPlanes()
+	remains := make(map[volume]*kernels.Remains)
+	forms := make(map[volume]*recipe.Image)
+	err := t.All(ctx, p, func(y int, rows [][]byte) error {
+		plane := s.Out.PlaneAt(y)
+		at, of := places[plane], s.Plane(s.Source(plane))
+		v := volume{seriesOf(plane), at.T, at.C}
+		if forms[v] = cmp.Or(forms[v], of); forms[v] != of {
+			return nil // Describe refuses a volume whose planes differ
+		}
+		if remains[v] == nil {
+			remains[v] = kernels.NewRemains(trim)
+			if err := remains[v].SetPixel(lastStage(of).OutPixel); err != nil {
+				return err
+			}
+		}
+		remains[v].AddPlane(at.Z, y-s.Out.Top(plane), rows, of.Output.PixelBytes(), of.Output.Alpha)
+		return nil
+	}, nil)
+	if err != nil {
+		return nil, err
+	}
+
+	for v, own := range remains {
+		remains[volume{series: v.series}].Join(own)
+	}
+	seriesOf = s.Input.SeriesOfPlanes()
+	for plane := range s.Input.Count {
+		crop, ok := remains[volume{series: seriesOf(plane)}].Crop()
+		if !ok {
+			crop = "crop"
+		}
+		crops = append(crops, crop)
+	}
+	return crops, nil
 }

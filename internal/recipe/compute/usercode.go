@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"strings"
 
@@ -101,5 +102,5 @@ func stepZ(z metadata.Axis, image metadata.Image) float64 {
 	if image.PixelSize() == nil {
 		return 0
 	}
-	return z.StepIn(image.Place.Unit)
+	return math.Abs(z.StepIn(image.Place.Unit))
 }

@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/recipe"
 	"halorun/internal/rowbuf"
+	"halorun/internal/scratch"
 	"halorun/kernels"
 	"halorun/kernels/projection"
 )
@@ -59,7 +60,8 @@ type window struct {
 	planes  [][][]byte
 	applier kernels.PlanesApplier
 	src     [][][]byte
-	before  [][]byte // their input, if a step along z computes it
+	before  [][]byte      // their input, if a step along z computes it
+	all     *scratch.File // has all planes of the box, if the step reorders them
 }
 
 // run passes each plane of the box to take, which must not keep the rows.
@@ -101,6 +103,7 @@ func (w *walk) release() {
 	for _, v := range w.windows {
 		w.thread.buffers.planes.put(v.planes...)
 		w.thread.buffers.planes.put(v.before)
+		v.all.Close()
 	}
 }
 
@@ -189,6 +192,9 @@ func (w *walk) stepAlong(ctx context.Context, i, z int, rows kernels.Rows, dst [
 	if r := l.Reducer(); r != nil {
 		return w.reduce(ctx, i, r, dst)
 	}
+	if l.Reorders() {
+		return w.pick(ctx, i, l.Along().InPlanes(z, l.Planes).Lo, dst)
+	}
 
 	op := l.Along()
 	planes, needed, border := op.InPlanes(z, l.Planes), op.InRows(rows), op.Border()
@@ -209,6 +215,24 @@ func (w *walk) stepAlong(ctx context.Context, i, z int, rows kernels.Rows, dst [
 	}
 	v.applier.ApplyPlanes(dst, v.src[:planes.Len()], z, rows)
 	return nil
+}
+
+// pick copies any plane z of PlaneStages[i]. The first call computes the whole box into a scratch
+// file, so that INPUT is read in order, and memory does not grow with the number of planes.
+func (w *walk) pick(ctx context.Context, i, z int, dst [][]byte) (err error) {
+	v, planes, b := &w.windows[i], w.boxes[i].Planes, rowbuf.Join(dst)
+	if v.all == nil {
+		v.all, err = scratch.New(w.PlaneStages[i].Output.Scratch)
+		for k := 0; k < planes.Len() && err == nil; k++ {
+			if err = w.plane(ctx, i, planes.Lo+k, dst); err == nil {
+				_, err = v.all.WriteAt(b, int64(k*len(b)))
+			}
+		}
+	}
+	if err == nil {
+		_, err = v.all.ReadAt(b, int64((z-planes.Lo)*len(b)))
+	}
+	return err
 }
 
 // reduce computes the projection after PlaneStages[i]. It needs no window, so its memory does not

@@ -57,7 +57,7 @@ func (l *Layout) appendAlongZ(b []byte, o *object) []byte {
 	b = appendNumber(table.AppendInt(append(b, ','), int64(o.back-o.front)), z)
 	w := l.world
 	if w != nil && w.alongZ != nil {
-		b = appendNumber(appendNumber(b, float64(w.z[0]*z)+w.z[1]), area*w.area*w.z[0]*w.shear)
+		b = appendNumber(appendNumber(b, float64(w.z[0]*z)+w.z[1]), area*w.area*math.Abs(w.z[0])*w.shear)
 	}
 	return b
 }

@@ -119,6 +119,41 @@ def header() -> None:
 
 
 @check
+def along_z() -> None:
+    voxels = numpy.full((12, 150, 9, 2), -1000, "i2")
+    voxels[..., 1] = 500
+    voxels[2:7, 70:140, 1:4, 0] = noise(5, 70, 3)
+    voxels[4:9, 3:80, 3:6, 1] = noise(5, 77, 3)
+    a = save("a.nii.gz", voxels)
+    box = a.slicer[2:9, 3:140, 1:6]
+    for i, (words, want) in enumerate([
+        ("trim:over=volume", box),
+        ("flip:z", a.slicer[:, :, 8::-1]),
+        ("flip:z crop:z=5,planes=1", a.slicer[:, :, 3:2:-1]),
+        ("-n 3 flip:z border:front=2,type=replicate trim:over=volume", box.slicer[:, :, 4::-1]),
+    ]):
+        halorun(f"convert a.nii.gz {i}.nii {words}")
+        same_as(f"{i}.nii", want)
+    modes: dict[str, Any] = {"replicate": "edge", "reflect": "symmetric", "reflect-101": "reflect"}
+    for kind in ["constant", "wrap", *modes]:
+        halorun(f"convert -n 2 a.nii.gz {kind}.nii border:left=1,front=3,back=8,type={kind}")
+        padded = numpy.pad(voxels, [(1, 0), (0, 0), (3, 8), (0, 0)], modes.get(kind, kind))
+        same(f"{kind}.nii", padded, a.affine @ nibabel.affines.from_matvec(numpy.eye(3), [-1, 0, -3]))
+
+
+@check
+def sides_and_places() -> None:
+    a = save("a.nii", noise(12, 12, 12))
+    assert "--strip=text" in halorun("convert --strip a.nii bare.nii")
+    header = nibabel.load("bare.nii").header
+    assert header["sform_code"] == header["qform_code"] == 0
+    halorun("convert --strip=text a.nii text.nii")
+    same_as("text.nii", a)
+    for i, size in enumerate(["width=4", "planes=4", "width=4,planes=4"]):
+        assert halorun(f"convert a.nii {i}.nii resize:{size},filter=nearest").count("nearest-exact") == 1
+
+
+@check
 def moves() -> None:
     a = save("a.nii.gz", noise(12, 10, 8))
     for i, (words, want) in enumerate([

@@ -12,6 +12,9 @@ func asFlag(name string, hasValue bool) string {
 	if declaration(name).Name == "" {
 		return notice.Neutral(name, hasValue)
 	}
+	if name == "strip" && hasValue { // a switch takes no next word
+		return "--strip="
+	}
 	return "--" + name + when(hasValue, " ")
 }
 

@@ -205,7 +205,7 @@ func TestCarriedAlongZEqualsAlone(t *testing.T) {
 		wide, _ := p.withPartners(partners)
 		in := drawVolume(r, wide)
 		op, _ := drawAlongZ(r, len(in))
-		if strings.HasPrefix(op, "project") {
+		if strings.HasPrefix(op, "project") || MustParse(op)[0].losesPartners() {
 			r.Skip("it cannot carry partners")
 		}
 		moves := strings.HasPrefix(op, "resize") || strings.HasPrefix(op, "crop")

@@ -247,7 +247,10 @@ func (d describedFile) print(w io.Writer) {
 	}
 	line("format", raster.Named(d.Format).Title, d.Kind, when(d.MoreBytes, "at least ")+readable.Bytes(float64(d.Bytes)))
 	line("size", fmt.Sprintf("%d × %d", d.Width, d.Height), when(d.Orientation > 1, fmt.Sprint("after orientation ", d.Orientation)))
-	line("sample type", d.Type, when(d.Labels, "labels"))
+	line("sample type", d.Type, when(d.Labels, "labels"), when(d.StoredBits > 0, readable.Count(d.StoredBits, "bit")+" stored"))
+	if v := d.Window; v != nil {
+		line("window", when(v.Width > 0, fmt.Sprintf("centre %.7g, width %.7g", v.Center, v.Width)), strings.ToLower(v.Function))
+	}
 	line("bands", strconv.Itoa(d.Bands), when(d.Alpha, "with alpha"), when(d.Palette, "with a palette"), when(d.Planar, "in separate planes"))
 	if d.Channels != nil {
 		line("channels", channelNames(d.Channels)...)

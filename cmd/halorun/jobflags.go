@@ -226,7 +226,7 @@ func workFlags() []option.Flag {
 		},
 		{
 			Name: "output-name", Topic: option.Folders, Is: option.Stored | option.ForImages | option.ForMany,
-			Usage:   "with many images: `NAME` of each, made of {stem}, {ext}, {name}, {dir}, {n}, {page}",
+			Usage:   "with many images: `NAME` of each, made of {stem}, {ext}, {name}, {dir}, {n}, {page}, {description}",
 			Default: listing.DefaultPattern + "; with --page all: " + listing.DefaultPagePattern,
 		},
 		{

@@ -349,10 +349,13 @@ func ParseNodata(s string) (string, error) {
 	return string(dtype.NodataOf(v)), nil
 }
 
-// ParseScale parses MIN,MAX or auto.
+// ParseScale parses MIN,MAX, auto or window.
 func ParseScale(s string) (*Scale, error) {
 	if s == source.ScaleAuto {
 		return &Scale{Auto: true}, nil
+	}
+	if s == source.ScaleWindow {
+		return &Scale{Max: 1, Window: true}, nil
 	}
 	if strings.HasSuffix(s, "%") { // as in ImageMagick
 		return nil, option.Errorf("scale", " %.20q: this sets the range of the values; to change the size, use the operation resize:width=%.20[1]s,filter=lanczos3", s)
@@ -365,7 +368,7 @@ func ParseScale(s string) (*Scale, error) {
 		*[]*float64{&scale.Min, &scale.Max}[i] = v
 	}
 	if !ok || !(scale.Min < scale.Max) || math.IsInf(scale.Max-scale.Min, 0) {
-		return nil, option.Errorf("scale", " %q: use MIN,MAX with MIN less than MAX, such as 0,4095, or auto", s)
+		return nil, option.Errorf("scale", " %q: use MIN,MAX with MIN less than MAX, such as 0,4095, or auto or window", s)
 	}
 	return scale, nil
 }

@@ -233,8 +233,8 @@ func readingFlags() []Setting {
 		}, func(r *Recipe, s string) error { return r.Read.SetDepth(s) }, func(r *Recipe) string { return r.Read.DepthText() }}),
 		field(option.Flag{
 			Name: "scale", Topic: option.Samples, Is: ofReading | option.Index,
-			Usage:   "`MIN,MAX` become black and white, of 8 bits or of --depth, before the operations; auto: the 0.5 and 99.5 percentiles",
-			Default: "the range of the type", Words: []string{source.ScaleAuto}, Open: true,
+			Usage:   "`MIN,MAX` become black and white, of 8 bits or of --depth, before the operations; auto: the 0.5 and 99.5 percentiles; window: as a DICOM file asks",
+			Default: "the range of the type", Words: []string{source.ScaleAuto, source.ScaleWindow}, Open: true,
 		}, func(r *Recipe) **raster.Scale { return &r.Read.Scale }, raster.ParseScale, (*raster.Scale).String),
 		field(option.Flag{
 			Name: "nodata", Topic: option.Samples, Is: ofReading | option.Stats,

@@ -247,6 +247,7 @@ def describe(levels: list[Any]) -> dict[str, Any]:
         "alpha": attribute(array, "alpha") is True,
         "labels": attribute(array, "labels") is True,
         "corrections": texts(array, "halorun_corrections"),
+        "display": attribute(array, "halorun_display"),
         "hasvalid": attribute(array, "valid") is not None,
         "files": sum_of(files),
         "paths": [path for file in files for path in paths_in(file)],
@@ -254,9 +255,12 @@ def describe(levels: list[Any]) -> dict[str, Any]:
     }
 
 
-def read(levels: list[Any], level: int, box: list[list[int]], order: list[int], valid: bool) -> Any:
+def read(levels: list[Any], level: int, box: list[list[int]], order: list[int], valid: bool, window: dict[str, Any] | None = None) -> Any:
     array = levels[level].valid if valid else levels[level]
-    found = array[tuple(slice(*span) for span in box)]
+    spans = tuple(slice(*span) for span in box)
+    if window:
+        return numpy.ascontiguousarray(array.halorun_windowed(spans, **window).transpose(order), "<f4")
+    found = array[spans]
     if hasattr(found, "mask") and isinstance(found, numpy.ma.MaskedArray):
         nodata = listed(attribute(levels[0], "nodata"))
         if len(nodata) == 1 or found.dtype.kind == "f":
@@ -294,4 +298,7 @@ def answer(load: Callable[[str], Any], question: dict[str, Any]) -> Any:
     levels = levels_of(*opened, question.get("series", 0))
     if "part" in question:
         return read(levels, **question["part"]).reshape(-1).view("u1")
-    return as_json({**describe(levels), "series_count": len(series_of(*opened))})
+    described = {**describe(levels), "series_count": len(series_of(*opened))}
+    if question.get("descriptions") and hasattr(levels[0], "halorun_description"):
+        described["series_name"] = levels[0].halorun_description()
+    return as_json(described)

@@ -151,5 +151,5 @@ func (some *interpreters) choose(at position) int {
 
 // Key identifies what a result of Through opens, within a job.
 func (r *Reader) Key() string {
-	return fmt.Sprintln(r.Job, r.Name, r.Form, r.Salvage, r.warp, r.info, r.copied, cmp.Or(r.Images, new(Images)).Sum)
+	return fmt.Sprintln(r.Job, r.Name, r.Form, r.Salvage, r.Descriptions, r.warp, r.info, r.copied, cmp.Or(r.Images, new(Images)).Sum)
 }

@@ -71,6 +71,9 @@ type Reader struct {
 	// Chosen is the kind of INPUT, such as DICOM, if that has chosen the reader. It is "" if the user has.
 	Chosen string `json:"chosen,omitempty"`
 
+	// Descriptions makes the description of a DICOM series its name. That text may name the patient.
+	Descriptions bool `json:"-"`
+
 	warp   *Warp          // may be nil
 	series int            // from 0
 	holder *copies.Holder // nil unless it is a result of Holding
@@ -197,6 +200,7 @@ type Array struct {
 	RGB             *bool
 	Alpha, HasValid bool
 	Labels          bool
+	Display         *Display `json:",omitempty"`
 	Notices         []string
 	Chosen          notice.List `json:"-"` // names the reader, unless the user has
 	// Corrections names the revisions of reading that apply (see recipe.Revisions). Only built-in
@@ -204,6 +208,21 @@ type Array struct {
 	Corrections []string
 	Files       string   // a checksum of the sizes and times of all its files; "" if it names none
 	Paths       []string // of those files, absolute and without folders
+}
+
+// Display is what a DICOM image states about showing its samples.
+type Display struct {
+	Bits    int              // that are stored
+	Window  *metadata.Window // the first one; may be nil
+	Lacking bool             // some planes have no window
+	Varies  bool             // the planes differ in their windows
+	Padding []string         // the sample that is padding, or the ends of their range
+}
+
+// Windowing asks an Array with a Display for float32, with 0 for black and 1 for white.
+type Windowing struct {
+	Nodata string `json:"nodata"` // the sample that becomes NaN, or ""
+	Uncut  bool   `json:"uncut"`  // values beyond black and white stay, as a mean needs them
 }
 
 // ArrayLevel is an Array or a reduced copy of it.
@@ -216,11 +235,12 @@ type ArrayLevel struct {
 
 // Part is a part of an Array.
 type Part struct {
-	Level int      `json:"level"`
-	Box   [][2]int `json:"box"`   // the range of each dimension
-	Order []int    `json:"order"` // in which the dimensions are delivered
-	Valid bool     `json:"valid"` // asks for a byte of the attribute valid instead of each sample
-	At    Corner   `json:"-"`     // for messages
+	Level  int        `json:"level"`
+	Box    [][2]int   `json:"box"`   // the range of each dimension
+	Order  []int      `json:"order"` // in which the dimensions are delivered
+	Valid  bool       `json:"valid"` // asks for a byte of the attribute valid instead of each sample
+	At     Corner     `json:"-"`     // for messages
+	Window *Windowing `json:"window,omitempty"`
 	// Frame is the frame of a video, from 1, and otherwise 0.
 	Frame int `json:"-"`
 }
@@ -250,7 +270,8 @@ type question struct {
 	Copied string `json:"copied"`
 	Dir    string `json:"dir"` // as in Reader
 
-	Salvage bool `json:"salvage,omitempty"`
+	Salvage      bool `json:"salvage,omitempty"`
+	Descriptions bool `json:"descriptions,omitempty"`
 
 	path string // of the image
 }
@@ -309,7 +330,7 @@ func (r *Reader) askJSON(ctx context.Context, q *question, answer any) error {
 
 // about returns the question about a file. part may be nil.
 func (r *Reader) about(file string, part *Part) *question {
-	q := &question{Part: part, Warp: r.warp, Series: r.series, Salvage: r.Salvage, path: file}
+	q := &question{Part: part, Warp: r.warp, Series: r.series, Salvage: r.Salvage, Descriptions: r.Descriptions, path: file}
 	if r.copied != "" {
 		q.path = copies.Path(r.copied, file)
 	}

@@ -149,6 +149,35 @@ func (e *Entry) ChosenPages(ctx context.Context, o raster.Options) (pages []int,
 	return pages, nil
 }
 
+// SeriesNames returns the name of the series of each page; for DICOM, that is its description.
+// If the options choose one page, the names begin there.
+func (e *Entry) SeriesNames(ctx context.Context, o raster.Options) ([]string, error) {
+	f, err := e.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	if o.Reader != nil {
+		o.Reader = new(*o.Reader.With(e.Images))
+		o.Reader.Descriptions = true
+	}
+	a, err := raster.Arrange(f, o)
+	if err != nil {
+		return nil, err
+	}
+
+	names := make([]string, a.Count)
+	for _, series := range a.Series {
+		for plane := range series.Within(0, a.Count) {
+			names[plane] = series.Name
+		}
+	}
+	if e.Page == 0 && o.Page > 0 {
+		return names[min(o.Page-1, a.Count):], nil
+	}
+	return names, nil
+}
+
 func countPages(f storage.File, o raster.Options) (int, error) {
 	if !o.Rearranges() && !raster.HasChannelBands(f, o) {
 		return raster.Pages(f, o.Level)

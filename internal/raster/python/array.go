@@ -25,11 +25,12 @@ type Array struct {
 	file    source.File
 	reader  *worker.Reader
 	ctx     context.Context
-	name    string      // of the file
-	axes    string      // a letter for each dimension; those that are not in tczyx have the length 1
-	unused  notice.List // about levels
-	misread notice.List // about how the shape was read
-	buffers chan []byte // for the cells of all planes
+	name    string            // of the file
+	axes    string            // a letter for each dimension; those that are not in tczyx have the length 1
+	unused  notice.List       // about levels
+	misread notice.List       // about how the shape was read
+	buffers chan []byte       // for the cells of all planes
+	window  *worker.Windowing // may be nil
 }
 
 // prepare finds the axes, the levels and the planes of what the reader has described.
@@ -154,6 +155,7 @@ func (l *Array) Header(planes []int, o source.Request) (*source.Header, error) {
 		h.Full = h.Levels[0]
 	}
 	h.Deliver = func(s *samples.Step) (source.Source, error) {
+		h.Notices.Add(l.displayNotices(s, o)...)
 		r := l.cells(h, level, planes, s)
 		d := h.Decoder(source.Chunks{Grid: r.Grid, Work: r.work(), Packed: true}, r.read)
 		d.Decoded = r.decoded.Load

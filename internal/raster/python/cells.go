@@ -180,7 +180,7 @@ func (c *loadedCell) corner() worker.Corner {
 
 // part returns the cell's part of the array, with its axes in the given order.
 func (c *loadedCell) part(bands [2]int, order string) worker.Part {
-	p := worker.Part{Level: c.level, Box: slices.Repeat([][2]int{{0, 1}}, len(c.axes)), At: c.corner()}
+	p := worker.Part{Level: c.level, Box: slices.Repeat([][2]int{{0, 1}}, len(c.axes)), Window: c.window, At: c.corner()}
 	if c.Times.Video != nil {
 		p.Frame = c.t[1]
 	}

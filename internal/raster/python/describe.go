@@ -54,6 +54,9 @@ func (l *Array) describe(h *source.Header, level, plane int) (err error) {
 	}
 	h.Samples = source.Samples{Bands: n, Alpha: h.Stored.Alpha > 0, Palette: h.Stored.Palette != nil, Planar: h.Stored.Planar}
 	h.Samples.Type, _ = npy.TypeName(l.Descr)
+	if d := l.Display; d != nil {
+		h.Samples.StoredBits, h.Samples.Window, h.Windowed = d.Bits, d.Window, l.window != nil
+	}
 	var lost notice.List
 	h.Meta, lost = l.metadata(h.Stored, plane)
 	h.Notices = slices.Concat(l.Array.Chosen, notice.Quoted(l.Array.Notices...), l.unused, lost, l.misread)
@@ -95,6 +98,9 @@ func (l *Array) layout() (samples.Layout, error) {
 	if s.NoRange != nil {
 		name, _ := npy.TypeName(l.Descr)
 		s.NoRange = notice.Errorf("an array of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", name)
+		if l.Display != nil {
+			s.NoRange = notice.Errorf("%w; option scale=window takes them from the file", s.NoRange)
+		}
 	}
 	if alpha {
 		s.Bands, s.Alpha = bands, bands

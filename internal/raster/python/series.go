@@ -180,6 +180,9 @@ func (s *Series) OpenLayer(planes []int, o source.Request) (source.Source, error
 	for i, plane := range planes {
 		own[i] = plane - s.starts[after-1]
 	}
+	if o.Scale.IsWindow() && array.Display != nil {
+		array, o = array.windowed(o)
+	}
 	h, err := array.Header(own, o)
 	if err != nil {
 		return nil, err

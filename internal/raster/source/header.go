@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/icc"
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
@@ -36,7 +37,8 @@ type Header struct {
 	// has already compared the size of the image with that of the file.
 	Expansion int64
 
-	Samples Samples // for users; zero: as in Stored
+	Samples  Samples // for users; zero: as in Stored
+	Windowed bool    // the decoder applies the window; see Scale
 
 	// File.Open and views set the rest.
 
@@ -63,6 +65,10 @@ type Samples struct {
 	Alpha   bool   `json:"alpha"`
 	Palette bool   `json:"palette"`
 	Planar  bool   `json:"planar"`
+
+	// Only DICOM states these.
+	StoredBits int              `json:"stored_bits,omitempty"`
+	Window     *metadata.Window `json:"window,omitempty"`
 }
 
 // CheckSize compares the size in the header with the limits and with the size of the file, before

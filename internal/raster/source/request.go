@@ -78,15 +78,26 @@ type Scale struct {
 	Min  float64 `json:"min"`
 	Max  float64 `json:"max"`
 	Auto bool    `json:"auto,omitempty"` // raster.Open measures the range
+	// Window has the decoder apply the file's window, which gives samples from Min to Max.
+	Window bool `json:"window,omitempty"`
 }
 
-// ScaleAuto is the text of a Scale that is Auto.
-const ScaleAuto = "auto"
+// IsWindow reports whether s has Window. s may be nil.
+func (s *Scale) IsWindow() bool { return s != nil && s.Window }
+
+// These are the texts of a Scale with Auto, and with Window.
+const (
+	ScaleAuto   = "auto"
+	ScaleWindow = "window"
+)
 
 // String returns the text that raster.ParseScale reads as s.
 func (s *Scale) String() string {
 	if s.Auto {
 		return ScaleAuto
+	}
+	if s.Window {
+		return ScaleWindow
 	}
 	return fmt.Sprintf("%v,%v", s.Min, s.Max)
 }

@@ -27,6 +27,9 @@ func (h *Header) Open(o Request) (Source, error) {
 
 // chooseSamples sets Step, and describes its result.
 func (h *Header) chooseSamples(o Request) (err error) {
+	if o.Scale.IsWindow() && !h.Windowed {
+		return option.Errorf("scale", " window: only scans and radiographs in DICOM have a window; use MIN,MAX or auto")
+	}
 	if o.Bands, err = h.bandNumbers(o); err != nil {
 		return err
 	}
@@ -52,6 +55,10 @@ func (h *Header) chooseSamples(o Request) (err error) {
 	s, err := samples.New(layout, want)
 	if err != nil {
 		return err
+	}
+
+	if h.Windowed { // no factor leads back to the file's values
+		s.Gain = 0
 	}
 
 	// Computed samples may no longer be classes.

@@ -32,6 +32,9 @@ type projection struct {
 func newProjection(from source.Planes, stacks [][]int, method string, o source.Request) (*projection, error) {
 	p, pages := &projection{method: method}, o
 	widens, gain := methods.Widens(method), 1.0
+	if widens && o.Scale.IsWindow() {
+		return nil, option.Errorf("scale", " window does not fit the %s of planes; use MIN,MAX or auto", method)
+	}
 	if widens { // the options convert the result, whose range is not that of the pages
 		pages.Depth, pages.Scale, pages.GreyOrRGB, pages.Alpha = samples.Keep, nil, false, samples.Drop
 		pages.MaskAsNodata, pages.HiddenAsNaN = true, true // any other value would change the white pixels

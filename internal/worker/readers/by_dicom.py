@@ -6,6 +6,7 @@ its own modules, since the head needs few of them.
 
 Any text in a file may name the patient: a description, a UID, or a value that pydicom quotes in an
 error or a warning. Only numbers, paths and the reader's own words may reach a header, a name or a message.
+The exception is description_of, which is called only for {description} in the name of an output.
 """
 
 from __future__ import annotations
@@ -45,6 +46,14 @@ def group_files(paths: list[str], headers: list[Any] | None = None) -> list[Plan
     return plans_of({path: own_header(path) if header is None else header for path, header in given})
 
 
+def description_of(path: str) -> str:
+    from halorun_dicom_file import File
+    from halorun_dicom_tags import words
+
+    with reading(path):
+        return " ".join(words(File(path).all_tags.get("SeriesDescription")))
+
+
 def open_image(plan: Plan) -> Any:
     from halorun_dicom_slide import open_slide
     from halorun_dicom_volume import Volume
@@ -54,6 +63,7 @@ def open_image(plan: Plan) -> Any:
     image: Any = open_slide(plan["files"]) if "slide" in plan else Volume(plan)
     if plan["name"].startswith("series-"):
         image.series_name = plan["name"]
+    image.halorun_description = functools.partial(description_of, plan["files"][0])
     return image
 
 

@@ -19,9 +19,11 @@ Plan = dict  # an image of group_files
 DROPPED = "DICOM tags dropped, also those about the patient; paths and pixels are not anonymised"
 NOTICES = {
     "inverted": "MONOCHROME1 inverted, so that greater samples are brighter",
+    "rescaled": "MONOCHROME1 not inverted, since its rescale gives real values; the file shows greater samples darker",
     "text": "the pixels have burned-in text, which may name the patient",
 }
 KINDS = ("echo", "image type", "size", "mosaic", "pixel size", "stack", "segment")
+COMPONENTS = ("magnitude", "swi", "phase", "real", "imaginary", "fieldmap")
 
 
 class DicomError(Exception):
@@ -95,6 +97,9 @@ class Slice:
     repetition: float  # of an MR, in seconds, or 0
     notices: list[str]  # keys of NOTICES
     stack_order: int = 0  # among the hashed stacks of its file
+    window: dict[str, Any] | None = None
+    facts: Any = None  # the result of facts_of for its file
+    component: str = COMPONENTS[0]
 
 
 def pack(slices: list[Slice]) -> list[Any]:
@@ -105,14 +110,16 @@ def pack(slices: list[Slice]) -> list[Any]:
         limits = None if math.isinf(one.limits[1]) else one.limits
         place = position, one.orientation, one.spacing, one.thickness
         time = one.order, one.clocks, one.repetition
-        rows.append((one.index, [one.kind[name] for name in KINDS], *place, one.rescale, limits, *time, one.notices, one.stack_order))
+        rest = one.notices, one.stack_order, one.window, one.facts, one.component
+        rows.append((one.index, [one.kind[name] for name in KINDS], *place, one.rescale, limits, *time, *rest))
     return [column[:1] if column.count(column[0]) == len(column) else column for column in zip(*rows)]
 
 
 def unpack(path: str, columns: list[Any]) -> Iterator[Slice]:
     count = len(columns[0])
     for row in zip(*[column if len(column) == count else column * count for column in columns]):
-        index, kind, position, orientation, spacing, thickness, rescale, limits, order, clocks, repetition, notices, stack_order = row
+        index, kind, position, orientation, spacing, thickness, rescale, limits, order, clocks, repetition, *rest = row
+        notices, stack_order, window, facts, component = rest
         yield Slice(
             path=path,
             index=index,
@@ -128,6 +135,9 @@ def unpack(path: str, columns: list[Any]) -> Iterator[Slice]:
             repetition=repetition,
             notices=notices,
             stack_order=stack_order,
+            window=window,
+            facts=facts,
+            component=component,
         )
 
 

@@ -11,11 +11,12 @@ import tempfile
 from collections.abc import Iterator
 from typing import Any
 
+import numpy
 import pydicom
 import pydicom.encaps
 from halorun_dicom_common import DicomError
 from halorun_dicom_fragments import CODESTREAM_STARTS
-from halorun_dicom_tags import DEFLATED, UNDEFINED_LENGTH
+from halorun_dicom_tags import BIG_ENDIAN, DEFLATED, UNDEFINED_LENGTH
 
 logging.getLogger("pydicom").disabled = True
 
@@ -25,6 +26,7 @@ if IS_PYDICOM_2:
 else:
     from pydicom import pixels
 
+PALETTE_TABLES = range(0x00281201, 0x00281205)
 DECODER_ERRORS = rb"Error: In|Corrupt JPEG data: (?!\d extraneous)|Premature end"  # some devices pad their JPEGs
 
 
@@ -35,6 +37,10 @@ def parse(start: Any) -> tuple[Any, Any]:
     if data.file_meta.get("TransferSyntaxUID") == DEFLATED:
         start.seek(0)
         data = pydicom.dcmread(start)
+    if data.file_meta.get("TransferSyntaxUID") == BIG_ENDIAN:
+        for table in (data[tag] for tag in PALETTE_TABLES if tag in data):
+            if table.VR == "OW" and table.value:  # pydicom takes these words as little-endian
+                table.value = numpy.frombuffer(table.value, "u2").byteswap().tobytes()
     return data.file_meta, data
 
 
@@ -76,7 +82,7 @@ def decode(file: Any, content: bytes) -> Any:
     one.BitsStored, one.PixelRepresentation = file.data.BitsAllocated, 0
     one.update(file.pixel_tags())
     one.HighBit = one.BitsStored - 1
-    one.add_new(file.element, file.vr, content)
+    one.add_new(file.element, "OB" if file.swaps_bytes() else file.vr, content)
     one[file.element].is_undefined_length = file.length == UNDEFINED_LENGTH
     try:
         with checked_stderr() if file.length == UNDEFINED_LENGTH else contextlib.nullcontext():
@@ -100,6 +106,10 @@ def check_codestream(content: bytes, width: int) -> None:
 
 
 def advice_for(syntax: Any) -> str:
+    if re.fullmatch(r"1\.2\.840\.10008\.1\.2\.4\.20[123]", syntax):
+        return "needs a decoder for HTJ2K (High-Throughput JPEG 2000); install pydicom 3, pylibjpeg and pylibjpeg-openjpeg"
+    if re.fullmatch(r"1\.2\.840\.10008\.1\.2(\.\d{1,3}){1,3}", syntax.name):
+        return f"has the standard transfer syntax {syntax}, which this pydicom does not know; update pydicom, or export it without compression"
     if syntax.name == syntax:
         return "has a private transfer syntax; export it as standard DICOM"
     if "JPEG" not in syntax.name or "XL" in syntax.name:

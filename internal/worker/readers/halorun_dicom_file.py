@@ -48,6 +48,12 @@ class File:
         with halorun_files.open_file(self.path) as file:
             return self.parse(Start(file, halorun_files.size(self.path)))
 
+    @functools.cached_property
+    def all_tags(self) -> Any:
+        """The data set of pydicom, which also has tables and texts."""
+        with halorun_files.open_file(self.path) as file:
+            return library().parse(Start(file, halorun_files.size(self.path)))[1]
+
     def parse(self, start: Start) -> File:
         try:
             meta, self.data = scan(start)
@@ -145,6 +151,13 @@ class File:
         is_regular = bits in (8, 16, 32) and data.get("BitsStored") in range(1, bits + 1) and sign in (0, 1)
         return f"<{'ui'[sign]}{bits // 8}" if is_raw and is_grey and is_regular else ""
 
+    def swaps_bytes(self) -> bool:
+        """Reports whether each big-endian word holds several samples, the first in its low bits."""
+        return bool(self.syntax == BIG_ENDIAN and self.vr == "OW" and self.data.BitsAllocated <= 8)
+
+    def swaps_palette(self) -> bool:
+        return bool(self.syntax == BIG_ENDIAN and self.data.get("PhotometricInterpretation") == "PALETTE COLOR")
+
     def stored(self, frame: int) -> Any:
         """Returns the samples of a frame, with RGB in place of YCbCr."""
         data, bits = self.data, self.frame_bits()
@@ -153,7 +166,12 @@ class File:
         at, skipped = divmod(frame * bits, 8)
         if self.plain_type:
             return numpy.frombuffer(self.read(self.start + at, bits // 8), self.plain_type).reshape(data.Rows, data.Columns)
-        content = self.read(self.start + at, (skipped + bits + 15) // 16 * 2)
+        size = (skipped + bits + 15) // 16 * 2
+        if self.swaps_bytes():
+            pairs = self.read(self.start + at - at % 2, size + 2)
+            content = numpy.frombuffer(pairs, "u2", len(pairs) // 2).byteswap().tobytes()[at % 2 :][:size]
+        else:
+            content = self.read(self.start + at, size)
         if data.BitsAllocated == 1:  # such frames need not begin with a byte
             return numpy.unpackbits(numpy.frombuffer(content, "u1"), bitorder="little")[skipped:][:bits].reshape(data.Rows, data.Columns)
         return library().decode(self, content)
@@ -164,19 +182,22 @@ class File:
             raise ValueError("too many bits")
         return (-(2 ** (bits - 1)), 2 ** (bits - 1) - 1) if self.data.get("PixelRepresentation") == 1 else (0, 2**bits - 1)
 
-    def samples(self, frame: int) -> Any:
-        """Returns a frame as RGB, or as grey values that grow with brightness, before the rescale."""
+    def samples(self, frame: int, inverts: bool) -> Any:
+        """Returns a frame as RGB or grey, before the rescale. With inverts, the values of MONOCHROME1 grow with brightness."""
         array, photometric = self.stored(frame), self.data.get("PhotometricInterpretation")
         if array.ndim == 3 or array.dtype.kind == "f":
-            return -array if photometric == "MONOCHROME1" else array
+            return -array if inverts and photometric == "MONOCHROME1" else array
         low, high = self.stored_range()
         unused = 8 * array.itemsize - (high - low).bit_length()
         if unused > 0 and (array.min() < low or array.max() > high):  # these bits may hold an overlay
             array = (array << unused) >> unused
         if photometric == "PALETTE COLOR":
             return library().pixels.apply_color_lut(array, self.data)[..., :3]
-        if photometric == "MONOCHROME1":
+        if inverts and photometric == "MONOCHROME1":
             array = array.dtype.type(low + high) - array
+        return self.through_modality_lut(array)
+
+    def through_modality_lut(self, array: Any) -> Any:
         return library().pixels.apply_modality_lut(array, self.data) if self.data.get("ModalityLUTSequence") else array
 
     def sample_range(self) -> tuple[float, float]:
@@ -192,12 +213,12 @@ class File:
 class LastFrame:
     """Keeps the frame that an array has read last, since a mosaic has many slices."""
 
-    def __init__(self) -> None:
-        self.key = ("", 0)
+    def __init__(self, inverts: bool = True) -> None:
+        self.key, self.inverts = ("", 0), inverts
 
     def read(self, file: File, frame: int) -> Any:
         if self.key != (file.path, frame):
             with reading(file.path):
-                self.samples = file.samples(frame)
+                self.samples = file.samples(frame, self.inverts)
             self.key = file.path, frame
         return self.samples

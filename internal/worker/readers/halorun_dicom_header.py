@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import math
 import os
@@ -23,11 +24,15 @@ from halorun_dicom_common import (
 )
 from halorun_dicom_file import File, library
 from halorun_dicom_tags import Start, Tags, first_item, hint, numbers, words
+from halorun_dicom_window import window_of
 
 SLIDE_CLASS = "1.2.840.10008.5.1.4.1.1.77.1.6"
 MODALITIES = {"CR", "CT", "DX", "MG", "MR", "NM", "OCT", "OPT", "OT", "PT", "RF", "RTDOSE", "RTIMAGE", "SEG", "SM", "US", "XA"}
 # The words of ImageType that tell the images of a series apart.
 CONTRASTS = {"LOCALIZER", "DERIVED", "ADC", "P", "PHASE", "R", "REAL", "I", "IMAGINARY", "W", "WATER", "F", "FAT", "IP", "OP", "IN_PHASE", "OUT_PHASE"}
+# These tell apart slices that would otherwise lie along t.
+PHILIPS_COMPONENTS = {"SW_M": "swi", "SW_P": "phase", "SW_R": "real", "SW_I": "imaginary", "PHASE MAP": "phase", "B0": "fieldmap"}
+GE_COMPONENTS = {1: "phase", 2: "real", 3: "imaginary"}
 
 
 def is_dicom(start: bytes) -> bool:
@@ -39,6 +44,55 @@ def seconds(time: Any) -> float:
     """Returns the seconds since midnight of a TM, or of the end of a DT."""
     found = re.match(r"(?:\d{8})?(\d\d):?(\d\d):?(\d\d(?:\.\d+)?)", str(time or ""))
     return 3600 * int(found[1]) + 60 * int(found[2]) + float(found[3]) if found else 0.0
+
+
+def optional(data: Any, name: str, tag: int = 0) -> Any:
+    """Returns None for a missing or damaged element. pydicom knows a private one only by its tag."""
+    with contextlib.suppress(Exception):  # pydicom raises all kinds
+        return data.get(name) if isinstance(data, Tags) else data[tag or name].value
+    return None
+
+
+def component_of(data: Any, image_type: list[str]) -> str:
+    """Returns one of COMPONENTS."""
+    for word in image_type:
+        if component := PHILIPS_COMPONENTS.get(word.replace("_FFE", "")):
+            return component
+    if data.get("Modality") != "MR" or optional(data, "GECreator", 0x00430010) not in (None, "GEMS_PARM_01"):
+        return "magnitude"
+    code = optional(data, "GEImageType", 0x0043102F)
+    return GE_COMPONENTS.get(int(hint(code)), "magnitude")
+
+
+def padding_of(file: File) -> list[int]:
+    """Returns the ends of the range of padding, after a modality LUT but before a rescale or an inversion."""
+    values = [optional(file.data, name) for name in ("PixelPaddingValue", "PixelPaddingRangeLimit")]
+    if not isinstance(values[0], int) or file.element != "PixelData":
+        return []
+    low, high = file.stored_range()
+    ends = numpy.array([value for value in values if isinstance(value, int)]).astype("i2" if low < 0 else "u2").astype(int)
+    if ends.max() < low or ends.min() > high:
+        return []
+    return list(map(int, file.through_modality_lut(ends.clip(low, high))))
+
+
+def facts_of(file: File) -> dict[str, Any]:
+    """Returns what holds for all slices of a file."""
+    data = file.data
+    facts: dict[str, Any] = {"bits": int(hint(data.get("BitsStored") or data.get("BitsAllocated")))}
+    if padding := padding_of(file):
+        facts["padding"] = padding
+    if data.get("ModalityLUTSequence"):
+        facts["table"] = True
+    if file.swaps_bytes() or file.swaps_palette():
+        facts["swapped"] = True
+    if data.get("Modality") == "PT":
+        time, index = optional(data, "FrameReferenceTime"), optional(data, "ImageIndex")
+        if time is not None and "GATED" not in words(optional(data, "SeriesType")):
+            facts["time"] = hint(time) / 1000
+        if index is not None:
+            facts["index"] = hint(index)
+    return facts
 
 
 def slice_of(file: File, index: int) -> Slice:
@@ -95,6 +149,7 @@ def slice_of(file: File, index: int) -> Slice:
         thickness=abs(hint(get("SpacingBetweenSlices", "PixelMeasures")) or hint(get("SliceThickness", "PixelMeasures"))),
         rescale=(slope or 1.0, intercept) if is_rescaled else (1.0, 0.0), limits=(0, 0), order=order, clocks=(trigger / 1000, acquired), notices=notices,
         repetition=hint(get("RepetitionTime", "MRTimingAndRelatedParameters")) / 1000,
+        window=None if is_colour else window_of(data, index), component=component_of(data, image_type),
     )  # fmt: skip
 
 
@@ -136,8 +191,9 @@ def slices_of(file: File) -> list[Slice]:
         slices = tiles_of(data, first)
     else:
         slices = frames_like(first, data, file.count)
+    facts = facts_of(file)
     for one in slices:
-        one.limits = limits
+        one.limits, one.facts = limits, facts
     return slices
 
 

@@ -12,6 +12,7 @@ from typing import Any, TypeVar
 
 import numpy
 from halorun_dicom_common import (
+    COMPONENTS,
     DROPPED,
     NOTICES,
     DicomError,
@@ -27,6 +28,7 @@ from halorun_dicom_common import (
 T = TypeVar("T")
 
 DAY = 86400  # seconds
+MOST_SHEAR = 5e-5  # half of what SimpleITK accepts
 LPS_TO_RAS = numpy.diag([-1.0, -1, 1, 1])
 
 
@@ -89,9 +91,14 @@ def name_of(one: Slice) -> str:
 
 def along_time(slices: list[Slice], notices: list[str]) -> list[Slice]:
     """Sorts the slices at one position, and leaves out those from copies of a file."""
+    of_pet = [name for name in ("time", "index") if all(name in one.facts for one in slices)]
+
+    def when(one: Slice) -> tuple[Any, ...]:
+        return [one.facts[name] for name in of_pet], one.order, one.index
+
     kept: list[Slice] = []
-    for one in sorted(slices, key=lambda one: (one.order, one.index, one.path)):
-        if not kept or (one.order, one.index) != (kept[-1].order, kept[-1].index):
+    for one in sorted(slices, key=lambda one: (when(one), one.path)):
+        if not kept or when(one) != when(kept[-1]):
             kept.append(one)
         elif are_copies(one.path, kept[-1].path):
             notices.append("files that are copies of others were left out")
@@ -121,7 +128,14 @@ def arrange(slices: list[Slice], notices: list[str]) -> list[list[Slice]]:
     return places
 
 
-def place_of(places: list[list[Slice]], notices: list[str]) -> Plan:
+def rounding_of(positions: Any, normal: Any) -> float:
+    """Returns by how many millimetres rounding may have moved one oblique slice against another."""
+    if numpy.count_nonzero(abs(normal) > 1e-6) == 1:
+        return 0.0
+    return next((math.sqrt(3) / 10**digits for digits in (1, 2) if abs(positions - positions.round(digits)).max() < 1e-4), 0.0)
+
+
+def place_of(places: list[list[Slice]], notices: list[str], corrections: list[str]) -> Plan:
     """Returns the attributes pixel_size and affine. Uneven slices get their mean step, so that left and right stay true."""
     first = places[0][0]
     if first.position is None:
@@ -133,17 +147,27 @@ def place_of(places: list[list[Slice]], notices: list[str]) -> Plan:
     distance = float(step @ normal)
     even = positions[0, 0] + numpy.arange(count)[:, None, None] * step
     error = numpy.linalg.norm(positions - even, axis=2).max()
-    if error > distance / 10:
+    rounding = rounding_of(positions, normal)
+    noise = min(rounding, distance / 4)
+    if error > max(noise, distance / 10):
         notices.append(f"{unevenness(places, positions[:, 0] @ normal)}; they were stacked with their mean step, and lie up to {error:.3g} mm off")
-    elif error > distance / 100:
+    elif error > max(noise, distance / 100):
         notices.append(f"the steps between slices are uneven: slices lie up to {error:.2g} mm off their places in the result")
 
     shift = float(numpy.linalg.norm(step - distance * normal))
-    if shift * (count - 1) > min(first.spacing) / 10:
+    if shift * (count - 1) > max(rounding, min(first.spacing) / 10):
         tilt = math.degrees(math.atan2(shift, distance))
         notices.append(f"gantry tilt of {tilt:.3g}°: the slices were not resampled, so only the affine of a NIfTI has their shear")
+    elif shift > MOST_SHEAR * distance:
+        step = distance * normal
+        corrections.append("shear of rounded DICOM positions")
+
+    directions = numpy.array(orientation, float).reshape(2, 3)
+    if MOST_SHEAR < abs(directions[0] @ directions[1]) < 2e-3:  # as from three decimals
+        directions[1] = numpy.cross(normal, directions[0])
+        corrections.append("shear of rounded DICOM directions")
     affine = numpy.eye(4)
-    affine[:3] = numpy.column_stack([*(numpy.reshape(orientation, (2, 3)) * numpy.reshape(first.spacing, (2, 1))), step, first.position])
+    affine[:3] = numpy.column_stack([*(directions * numpy.reshape(first.spacing, (2, 1))), step, first.position])
     depth = [float(f"{distance:.9g}")] if count > 1 or first.thickness else []
     return {"pixel_size": [*first.spacing, *depth], "affine": (LPS_TO_RAS @ affine + 0.0).tolist()}
 
@@ -180,9 +204,39 @@ def times_of(slices: list[Slice]) -> list[float] | None:
     return repeated.round(6).tolist() if repeated.any() else None
 
 
+def pet_times(slices: list[Slice]) -> list[float] | None:
+    times = numpy.array([one.facts.get("time", math.nan) for one in slices])
+    return (times - times[0]).round(6).tolist() if len(times) > 1 and (numpy.diff(times) > 0).all() else None
+
+
+def display_of(slices: list[Slice], inverts: bool, dtype: str) -> Plan:
+    """Returns the type Display of reader.go."""
+    padding = []
+    for one in slices if slices[0].kind["size"][2] == 1 else ():
+        slope, intercept = one.rescale
+        for value in one.facts.get("padding", ()):
+            padding.append(sum(one.limits) - value if inverts and "inverted" in one.notices else value * slope + intercept)
+    ends = numpy.array([min(padding), max(padding)] if padding else []).astype(dtype)
+    return {
+        "bits": max(one.facts["bits"] for one in slices),
+        "window": next((one.window for one in slices if one.window), None),
+        "lacking": any(one.window is None for one in slices),
+        "varies": any(one.window != slices[0].window for one in slices),
+        "padding": [str(end) for end in numpy.unique(ends)],
+    }
+
+
 def plan_of(name: str, slices: list[Slice], notices: list[str]) -> Plan:
     files = sorted({one.path for one in slices})
-    notices = [DROPPED, *notices, *(NOTICES[notice] for one in slices for notice in one.notices)]
+    corrections = ["big-endian DICOM"] if any("swapped" in one.facts for one in slices) else []
+
+    # MONOCHROME1 concerns only the display (PS3.3, C.7.6.3.1.2), so real values must stay.
+    inverts = not any("inverted" in one.notices and (one.rescale != (1, 0) or "table" in one.facts) for one in slices)
+    texts = NOTICES
+    if not inverts:
+        texts = {**NOTICES, "inverted": NOTICES["rescaled"]}
+        corrections.append("MONOCHROME1 with a rescale")
+    notices = [DROPPED, *notices, *(texts[notice] for one in slices for notice in one.notices)]
     try:
         places = arrange(slices, notices)
     except DicomError as error:
@@ -195,12 +249,40 @@ def plan_of(name: str, slices: list[Slice], notices: list[str]) -> Plan:
     if numpy.diff([one.order[0] for one in places[0]]).max(initial=0) > 1:
         notices.append("the temporal positions have a gap; later times take the place of the missing ones")
 
-    attributes = {**place_of(places, notices), "times": times_of(places[0]), "notices": list(dict.fromkeys(notices))}
+    seconds = times_of(places[0]) or pet_times(places[0])
+    is_reordered = any(one.order > later.order for place in places for one, later in zip(place, place[1:]))
+    if is_reordered or seconds != times_of(places[0]):
+        corrections.append("frames of PET")
+
+    ordered, dtype = [one for volume in zip(*places) for one in volume], type_of(slices)
+    display = display_of(ordered, inverts, dtype)
+    attributes = place_of(places, notices, corrections)
+    attributes.update(times=seconds, notices=list(dict.fromkeys(notices)), halorun_corrections=corrections, halorun_display=display)
     number = {path: n for n, path in enumerate(files)}
-    planes = [[number[one.path], one.index, *one.rescale] for volume in zip(*places) for one in volume]
+    planes = [[number[one.path], one.index, *one.rescale] for one in ordered]
     kind = slices[0].kind
     shape = [times, len(places), *kind["size"]]
-    return {"name": name, "files": files, "shape": shape, "dtype": type_of(slices), "mosaic": kind["mosaic"], "planes": planes, "attributes": attributes}
+    return {
+        "name": name, "files": files, "shape": shape, "dtype": dtype, "mosaic": kind["mosaic"], "planes": planes, "attributes": attributes,
+        "inverts": inverts, "windows": [one.window for one in ordered] if display["varies"] else None,
+    }  # fmt: skip
+
+
+def plan_with_components(name: str, slices: list[Slice], notices: list[str]) -> Plan:
+    """Returns the plan of the first component, such as the magnitude. Its key "others" has those of the rest."""
+    parts = sorted(grouped(slices, lambda one: one.component), key=lambda part: COMPONENTS.index(part[0].component))
+    if len(parts) == 1 or len({tuple(one.position.round(1)) for one in slices}) == len(slices):
+        return plan_of(name, slices, notices)
+    notices = [*notices, f"a series was split into {' and '.join(part[0].component for part in parts)}"]
+    plans = [plan_of(part[0].component, part, notices) for part in parts]
+    for plan in plans:
+        if "error" not in plan:
+            plan["attributes"]["halorun_corrections"].append("magnitude and phase")
+    return {**plans[0], "name": name, "others": plans[1:]}
+
+
+def with_others(image: Plan) -> list[Plan]:
+    return [image, *image.get("others", ())]
 
 
 def file_name(path: str) -> str:
@@ -214,10 +296,11 @@ def images_of(series: Series) -> list[Plan]:
     differences = [what for what in parts[0][0].kind if len({part[0].kind[what] for part in parts}) > 1] if parts else []
     notices = [f"a series was split, since its slices differ in {' and '.join(differences)}"] if differences else []
     for n, part in enumerate(parts, 1):
-        images.append(plan_of(f"{series.name}-{n}" if differences else series.name, part, notices))
+        images.append(plan_with_components(f"{series.name}-{n}" if differences else series.name, part, notices))
 
     for image in images if series.damaged else ():  # any of them may lack a slice
-        image.update(files=[*image["files"], *series.damaged], error=next(iter(series.damaged.values())))
+        for plan in with_others(image):
+            plan.update(files=[*plan["files"], *series.damaged], error=next(iter(series.damaged.values())))
     if not images:
         images = [{"name": base_name(path), "files": [path], "error": error} for path, error in series.damaged.items()]
 
@@ -257,7 +340,7 @@ def plans_of(headers: dict[str, Any]) -> list[Plan]:
     images = [(key, image) for key, series in found.items() for image in images_of(series)]
 
     def place(image: Plan) -> tuple[str, str]:
-        folders = {path.rpartition("/")[0] for path in image["files"]}
+        folders = {path.rpartition("/")[0] for plan in with_others(image) for path in plan["files"]}
         common = os.path.commonprefix([folder.split("/") for folder in folders])
         return "/".join(common), image["name"]
 
@@ -266,6 +349,9 @@ def plans_of(headers: dict[str, Any]) -> list[Plan]:
         for key, image in same if len(same) > 1 else ():
             image["name"] += "-" + (key[:8] if "planes" in image else key[16:24])
     plans = sorted((image for _, image in images), key=place)
+
+    # Further components come last, so that they change the number of no other series.
+    plans += [{**other, "name": f"{plan['name']}-{other['name']}"} for plan in plans for other in plan.pop("others", ())]
     note_lost_slices(plans, unreadable)
     for plan in plans:
         if "planes" in plan:

@@ -1,7 +1,8 @@
 """Reads the tags that the reader dicom needs, and skips all others (PS3.5, chapter 7).
 
-The values equal those of pydicom. The scanner takes only regular little-endian files, and raises
-ValueError for all others, which pydicom then reads.
+The values equal those of pydicom, except that "US or SS" is always unsigned.
+The scanner takes only regular little-endian files, and raises ValueError for all others, which
+pydicom then reads.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ PIXELS = {0x7FE00008, 0x7FE00009, 0x7FE00010}
 AFTER_META = range(0x00030000, 1 << 32)
 LONG_VRS = set(b"OB OD OF OL OV OW SQ SV UC UN UR UT UV".split())
 SHORT_VRS = set(b"AE AS AT CS DA DS DT FD FL IS LO LT PN SH SL SS ST TM UI UL US".split())
-BINARY = {b"US": "<H", b"UL": "<I", b"SL": "<i", b"FD": "<d"}
+BINARY = {b"US": "<H", b"SS": "<h", b"US or SS": "<H", b"UL": "<I", b"SL": "<i", b"FD": "<d"}
 PLAIN_TEXT = re.compile(rb"(?! )[ -~]*")
 ELEMENT, LENGTH = struct.Struct("<HH2sH"), struct.Struct("<I")
 NEEDED = {
@@ -81,14 +82,24 @@ NEEDED = {
     0x00280100: (b"US", "BitsAllocated"),
     0x00280101: (b"US", "BitsStored"),
     0x00280103: (b"US", "PixelRepresentation"),
+    0x00280120: (b"US or SS", "PixelPaddingValue"),
+    0x00280121: (b"US or SS", "PixelPaddingRangeLimit"),
     0x00280301: (b"CS", "BurnedInAnnotation"),
+    0x00281050: (b"DS", "WindowCenter"),
+    0x00281051: (b"DS", "WindowWidth"),
     0x00281052: (b"DS", "RescaleIntercept"),
     0x00281053: (b"DS", "RescaleSlope"),
+    0x00281056: (b"CS", "VOILUTFunction"),
     0x00282000: (b"OB", "ICCProfile"),
     0x00283000: (b"SQ", "ModalityLUTSequence"),
+    0x00283002: (b"US or SS", "LUTDescriptor"),
+    0x00283010: (b"SQ", "VOILUTSequence"),
     0x00289110: (b"SQ", "PixelMeasuresSequence"),
+    0x00289132: (b"SQ", "FrameVOILUTSequence"),
     0x00289145: (b"SQ", "PixelValueTransformationSequence"),
     0x0040074A: (b"DS", "ZOffsetInSlideCoordinateSystem"),
+    0x00430010: (b"LO", "GECreator"),
+    0x0043102F: (b"SS", "GEImageType"),
     0x00480006: (b"UL", "TotalPixelMatrixColumns"),
     0x00480007: (b"UL", "TotalPixelMatrixRows"),
     0x00480008: (b"SQ", "TotalPixelMatrixOriginSequence"),
@@ -101,6 +112,9 @@ NEEDED = {
     0x00480303: (b"UL", "TotalPixelMatrixFocalPlanes"),
     0x00540022: (b"SQ", "DetectorInformationSequence"),
     0x00540080: (b"US", "SliceVector"),
+    0x00541000: (b"CS", "SeriesType"),
+    0x00541300: (b"DS", "FrameReferenceTime"),
+    0x00541330: (b"US", "ImageIndex"),
     0x0062000A: (b"SQ", "SegmentIdentificationSequence"),
     0x0062000B: (b"US", "ReferencedSegmentNumber"),
     0x3004000C: (b"DS", "GridFrameOffsetVector"),
@@ -189,7 +203,7 @@ class Scanner:
 
             if tag in needed:
                 usual, name = needed[tag]
-                if vr and vr != usual:
+                if vr and vr not in usual:
                     raise ValueError("unusual VR")
                 found[name], at = self.items(at, length, needed) if usual == b"SQ" else self.value(at, length, usual)
                 if name == "ImageType" and "MOSAIC" in found[name]:

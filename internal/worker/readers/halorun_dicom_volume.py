@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from typing import Any
 
 import halorun_files
 import numpy
 from halorun_dicom_common import DicomError, Plan, base_name, reading
 from halorun_dicom_file import File, LastFrame
+from halorun_dicom_tags import BIG_ENDIAN
+from halorun_dicom_window import TABLE, item_of, through_table, through_window
 
 KEPT_FILES = 16
+WINDOWED_ROWS = 128  # at a time, since each step makes a copy in float64
 AHEAD = 8  # slices
 MOST_AHEAD = 4 << 20  # bytes of a file
 
@@ -24,7 +28,7 @@ class Volume:
         vars(self).update(plan["attributes"])
         self.layouts = plan.get("layouts") or [None] * len(plan["files"])
         self.opened: dict[int, File] = {}
-        self.last = LastFrame()
+        self.last = LastFrame(plan.get("inverts", True))
         self.run = range(0)  # the planes that were last read in a row
         self.announced = 0  # the plane at which prefetching continues
         if len(plan["files"]) == 1:
@@ -74,10 +78,50 @@ class Volume:
         else:
             out[...] = samples.astype("f8") * slope + intercept
 
+    def brightness(self, plane: int, samples: Any) -> Any:
+        """Applies the window of a plane to its samples. Without one, the range of the stored bits counts."""
+        number, index, slope, intercept = self.plan["planes"][plane]
+        window = self.plan["windows"][plane] if self.plan["windows"] else self.plan["attributes"]["halorun_display"]["window"]
+        file, values = self.file(number), samples.astype("f8")
+        with reading(file.path):
+            low, high = sorted(slope * limit + intercept for limit in file.sample_range())
+            is_negative = file.data.get("PhotometricInterpretation") == "MONOCHROME1"
+            if is_negative and self.last.inverts:  # the window is meant for the file's own values
+                values = (low + high if file.element == "PixelData" else 0) - values
+
+            if window and window["function"] == TABLE:
+                table = item_of(file.all_tags, index).VOILUTSequence[0]
+                shown = through_table(values, table, ">" if file.syntax == BIG_ENDIAN else "<", low < 0)
+            elif window:
+                shown = through_window(values, **window)
+            elif file.element == "PixelData":
+                shown = (values - low) / (high - low)
+            else:
+                raise DicomError("has floating point without a window; choose the scale auto or MIN,MAX")
+        return 1 - shown if is_negative else shown
+
+    def halorun_windowed(self, box: tuple[slice, ...], nodata: str, uncut: bool) -> Any:
+        """Returns a box as the type Windowing of reader.go says."""
+
+        def read(plane: int, area: tuple[slice, ...], out: Any) -> None:
+            samples = numpy.empty(out.shape, self.dtype)
+            self.read_plane(plane, area, samples)
+            for y in range(0, len(out), WINDOWED_ROWS):
+                out[y : y + WINDOWED_ROWS] = self.brightness(plane, samples[y : y + WINDOWED_ROWS])
+            if not uncut:
+                out.clip(0, 1, out=out)
+            if nodata:
+                out[samples == float(nodata)] = numpy.nan
+
+        return self.gather(box, "f4", read)
+
     def __getitem__(self, box: tuple[slice, ...]) -> Any:
+        return self.gather(box, self.dtype, self.read_plane)
+
+    def gather(self, box: tuple[slice, ...], dtype: Any, read: Callable[..., None]) -> Any:
         spans = [range(size)[span] for size, span in zip(self.shape, box)]
-        result = numpy.empty([len(span) for span in spans], self.dtype)
+        result = numpy.empty([len(span) for span in spans], dtype)
         for t, volume in zip(spans[0], result):
             for z, out in zip(spans[1], volume):
-                self.read_plane(t * self.shape[1] + z, box[2:], out)
+                read(t * self.shape[1] + z, box[2:], out)
         return result

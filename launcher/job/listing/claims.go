@@ -15,8 +15,9 @@ import (
 // source is an image that needs a name for its output.
 type source struct {
 	folder.Source
-	name    string // relative to the input folder, with slashes
-	n, page int    // the values of {n} and {page}, from 1
+	name    string   // relative to the input folder, with slashes
+	n, page int      // the values of {n} and {page}, from 1
+	pattern *Pattern // with the image's description
 }
 
 // Claim announces an image before it is added, so that the names of outputs depend less on the
@@ -29,7 +30,7 @@ type source struct {
 func (l *Lister) Claim(path, name string) {
 	out, badName := l.pattern.Name(name, 1, 1)
 	path, err := l.abs(path)
-	if badName != nil || err != nil || l.pattern.counts {
+	if badName != nil || err != nil || l.pattern.counts || l.pattern.describes {
 		return
 	}
 	if !raster.ByExtension(name).LowPriority {
@@ -95,7 +96,7 @@ func (l *Lister) owner(out, path string) string {
 // the inputs have different names, the output keeps the input's extension. Otherwise it gets the
 // input's parent folders. The last resort is a number.
 func (l *Lister) alternativeName(in source, other string) string {
-	whole := l.pattern.whole()
+	whole := in.pattern.whole()
 	free := func(p *Pattern, name string) (string, bool) {
 		out, err := p.Name(name, in.n, in.page)
 		return out, err == nil && l.owner(out, in.In) == ""
@@ -107,7 +108,7 @@ func (l *Lister) alternativeName(in source, other string) string {
 	} else if above, ok := strings.CutSuffix(strings.TrimPrefix(in.In, storage.Scheme(in.In)+":/"), "/"+in.name); ok {
 		for name := in.name; above != "" && above != "/"; above = path.Dir(above) {
 			name = path.Join(path.Base(above), name)
-			if out, ok := free(l.pattern, name); ok {
+			if out, ok := free(in.pattern, name); ok {
 				return out
 			}
 		}

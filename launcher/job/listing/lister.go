@@ -8,6 +8,7 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"unicode/utf8"
@@ -33,6 +34,8 @@ type Lister struct {
 	PagesNeedPartners bool
 	// Describe returns the entry of an input, without its output. The default knows only local files.
 	Describe func(path string) (folder.Entry, error)
+	// SeriesNames returns the name of the series of each page, for {description}.
+	SeriesNames func(*folder.Entry) ([]string, error)
 	// Partners finds and describes the partners of an image. It may be nil.
 	Partners func(name string, n, page int) (links.Partners, error)
 
@@ -226,13 +229,25 @@ func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages []int,
 
 // entries returns the entries of some pages of the file of first. Its error is a *Clash.
 func (l *Lister) entries(first folder.Entry, name string, pages []int) ([]*folder.Entry, error) {
+	var descriptions []string
+	if l.pattern.describes {
+		var err error
+		if descriptions, err = l.SeriesNames(&first); err != nil {
+			return nil, &Clash{Why: notice.TextOf(err), Kind: notice.BlameOf(err).Kind, Isolated: true}
+		}
+	}
+
 	all := make([]*folder.Entry, len(pages))
 	for i := range all {
 		e := first
 		e.Page = pages[i]
+		in := source{folder.Source{In: e.In, Page: e.Page}, name, l.n + 1 + i, max(1, e.Page), l.pattern}
+		if in.page <= len(descriptions) {
+			in.pattern = l.pattern.described(safeName(descriptions[in.page-1]))
+		}
 		clash := l.pair(&e, name, l.n+1+i)
 		if clash == nil {
-			e.Out, clash = l.out(source{folder.Source{In: e.In, Page: e.Page}, name, l.n + 1 + i, max(1, e.Page)})
+			e.Out, clash = l.out(in)
 		}
 		if clash != nil {
 			for _, before := range all[:i] {
@@ -276,7 +291,12 @@ func (l *Lister) out(in source) (string, *Clash) {
 	if l.pattern.format == raster.NoImage {
 		return l.pattern.parts[0].text, nil
 	}
-	out, err := l.pattern.Name(in.name, in.n, in.page)
+	p := in.pattern
+	out, err := p.Name(in.name, in.n, in.page)
+	if p.description != "" && !p.named && !slices.Contains([]string{"", in.In}, l.owner(out, in.In)) { // a scan was repeated
+		stem := p.fieldsOf(in.name, in.n, in.page).stem
+		out, err = p.described(p.description+"-"+stem).Name(in.name, in.n, in.page)
+	}
 	if err != nil {
 		return "", &Clash{Why: notice.Textf("invalid output name: %v", err), Isolated: true}
 	}

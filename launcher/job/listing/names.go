@@ -23,6 +23,8 @@ import (
 //	{n}     the image's position in the list, from 1; {n:4} pads it with zeros to four digits
 //	{page}  the page of the input, from 1; {page:4} pads it with zeros
 //
+// {description} is the name of the image's series, or else its stem. A Grouping's field of that name wins.
+//
 // {{ and }} stand for braces. With a Grouping, its Names are fields, too, unless they are among
 // these. The stem of a group is their values, joined by _, and it has no subfolder. If a reader finds
 // several images in a group, the stem of each ends with its name.
@@ -39,6 +41,9 @@ type Pattern struct {
 	named  bool   // there is a {stem} or {name}
 	counts bool   // there is an {n}
 	format string // of all outputs; if empty, the extension of each output decides
+
+	describes   bool // there is a {description} that no Grouping fills
+	description string
 }
 
 // part is either literal text or a field.
@@ -59,11 +64,17 @@ func ParsePattern(text, format string, groups *Grouping) (*Pattern, error) {
 	if strings.HasPrefix(text, "/") {
 		return nil, fmt.Errorf("%q: output names must be relative to OUTPUT", text)
 	}
-	p, err := parseFields(cmp.Or(text, DefaultPattern), groups.names())
+	more := groups.names()
+	isPart := slices.Contains(more, descriptionField)
+	if !isPart {
+		more = append(slices.Clip(more), descriptionField)
+	}
+	p, err := parseFields(cmp.Or(text, DefaultPattern), more)
 	if err != nil {
 		return nil, err
 	}
 	p.format, p.groups = format, groups
+	p.describes = !isPart && slices.Contains(p.parts, part{field: descriptionField})
 	example := "a/b.png"
 	if groups != nil {
 		example, p.named = groups.filled(nil, ""), false // a longer name would lose the values
@@ -171,7 +182,11 @@ func (p *Pattern) fill(values fields) (string, error) {
 		b.WriteString(values.dir)
 	}
 	for _, f := range p.parts {
-		b.WriteString(values.of(f))
+		if p.describes && f.field == descriptionField {
+			b.WriteString(cmp.Or(p.description, values.stem))
+		} else {
+			b.WriteString(values.of(f))
+		}
 	}
 	return p.clean(b.String())
 }

@@ -95,6 +95,9 @@ func (p *Image) begin() error {
 		return err
 	}
 	defer v.release()
+	if p.Read.Scale.IsWindow() {
+		return RequestError{option.Errorf("scale", " window does not work in the viewer; use MIN,MAX or auto")}
+	}
 	if s := p.Read.Scale; s != nil && !s.Auto && v.stored.Palette && v.own {
 		return RequestError{option.Errorf("scale", " does not work with the colours of a palette; leave it out, or scale the indexes with option bands=1")}
 	}

@@ -120,7 +120,7 @@ func setRanges(channels []display.Channel, l Look) {
 	for i, s := range scales[:min(len(scales), len(channels))] {
 		switch {
 		case s == nil:
-		case s.Auto:
+		case s.Auto, s.Window:
 			channels[i].Range = nil
 		default:
 			channels[i].Range = &display.Range{s.Min, s.Max}

@@ -61,7 +61,7 @@ def save(path, pixels, syntax=uid.ExplicitVRLittleEndian, **values):
     d = dataset(**(usual | values))
     d.file_meta = pydicom.dataset.FileMetaDataset()
     d.file_meta.TransferSyntaxUID = syntax
-    d.is_little_endian, d.is_implicit_VR = True, syntax == uid.ImplicitVRLittleEndian
+    d.is_little_endian, d.is_implicit_VR = syntax != uid.ExplicitVRBigEndian, syntax == uid.ImplicitVRLittleEndian
     if "PixelData" in d:
         d["PixelData"].VR, d["PixelData"].is_undefined_length = "OB" if syntax.is_compressed else "OW", syntax.is_compressed
     os.makedirs(os.path.dirname(path) or ".", exist_ok=True)
@@ -385,11 +385,11 @@ def check_compressed() -> None:
 def check_scanner() -> None:
     """The scanner knows each tag that the reader names, and gives the header that pydicom gives."""
     needed = {name: (tag, vr.decode()) for tag, (vr, name) in importlib.import_module("halorun_dicom_tags").NEEDED.items()}
-    source = "".join((READERS / f"halorun_dicom_{part}.py").read_text() for part in ("file", "fragments", "header", "slide"))
+    source = "".join((READERS / f"halorun_dicom_{part}.py").read_text() for part in ("file", "fragments", "header", "slide", "window"))
     sequences = [name + "Sequence" for name in re.findall(r'get\("\w+", "(\w+)"\)', source)]
     for name in re.findall(r"[\"'.]([A-Z]\w+)", source) + sequences:
         tag = pydicom.datadict.tag_for_keyword(name)
-        if tag and not name.endswith("PixelData"):
+        if tag and not name.endswith(("PixelData", "LUTData")):
             assert needed[name] == (tag, pydicom.datadict.dictionary_VR(tag)), name
 
     frames = [dataset(PlanePositionSequence=[dataset(ImagePositionPatient=[0, 0, z])], ReferencedImageSequence=[dataset(Rows=7)]) for z in (1, 2)]
@@ -417,6 +417,61 @@ def check_rescale() -> None:
         pixels[pixels >= 2048] -= sign * 4096
         got = read_all(opened(paths))
         assert (got == (pixels * slope + intercept).astype(got.dtype)).all(), n
+
+
+def check_window() -> None:
+    """Each kind of window equals pydicom's, and only names of outputs have the description."""
+    util = importlib.import_module("pydicom.pixel_data_handlers.util")
+    table = pydicom.Dataset()
+    table.add_new("LUTDescriptor", "US", [3000, 500, 12])
+    table.add_new("LUTData", "OW", noise(3000).tobytes())
+    kinds: list[dict[str, Any]] = [{"VOILUTFunction": name} for name in ("LINEAR", "LINEAR_EXACT", "SIGMOID")]
+    kinds += [{"VOILUTSequence": [table]}, {"RescaleSlope": 2, "RescaleIntercept": -1024}, {"WindowWidth": 1}, {"WindowWidth": None}]
+    want = {}
+    for n, kind in enumerate(kinds * 2):
+        is_negative = n >= len(kinds)
+        tags = {"WindowCenter": [2000, 7], "WindowWidth": [900, 7], "SeriesDescription": f"../T2* {n}.ome", **kind}
+        save(f"in/{n}.dcm", noise(9, 7), PhotometricInterpretation=f"MONOCHROME{2 - is_negative}", **tags)
+        d = pydicom.dcmread(f"in/{n}.dcm")
+        shown = util.apply_voi_lut(util.apply_modality_lut(d.pixel_array, d), d)
+        shown = (shown - d.get("RescaleIntercept", 0)) / d.get("RescaleSlope", 1) / 4095
+        want[f"out/T2star_{n}_ome.npy"] = 255 * (1 - shown if is_negative else shown)
+    said = halorun("-n", "1", "--scale", "window", "--output-name", "{description}.npy", "in", "out/")
+    assert "has no window" in said, said
+    for name, samples in want.items():
+        same(name, samples, atol=0.501)
+
+    frames = [dataset(FrameVOILUTSequence=[dataset(WindowCenter=center, WindowWidth=101)]) for center in (0.5, 25.5)]
+    save("frames", 0 * noise(2, 1, 1), PerFrameFunctionalGroupsSequence=frames)
+    assert opened(["frames"]).halorun_windowed((slice(None),) * 5, "", False).ravel().tolist() == [0.5, 0.25]
+
+    save("chest.dcm", noise(4, 4), PhotometricInterpretation="MONOCHROME1", PixelPaddingValue=5)
+    said = halorun("chest.dcm", "chest.png")
+    assert "--scale window" in said and "--nodata 4090" in said, said
+
+
+def check_corrections() -> None:
+    pixels, paths = series("negative/", range(2), PhotometricInterpretation="MONOCHROME1", each=lambda n: {"RescaleIntercept": -n})
+    assert (read_all(opened(paths)) == pixels - [[[0]], [[1]]]).all()
+
+    frames = [series(f"pet/{t}-", range(2), Modality="PT", FrameReferenceTime=500 * t, AcquisitionNumber=-t) for t in range(3)]
+    pet = opened([path for _, paths in frames for path in paths])
+    assert (read_all(pet) == [pixels for pixels, _ in frames]).all()
+    assert (pet.times, pet.halorun_corrections) == ([0, 0.5, 1], ["frames of PET"])
+
+    paths = [path for kind in ("SW_P", "SW_M") for path in series(f"mr/{kind}", range(2), ImageType=["ORIGINAL", kind])[1]]
+    plans = by_dicom.group_files(paths + series("mr/next", range(2), SeriesNumber=3)[1])
+    assert [plan["name"] for plan in plans] == ["series-002-CT", "series-003-CT", "series-002-CT-phase"]
+    assert [bool(plan["attributes"]["halorun_corrections"]) for plan in plans] == [True, False, True]
+
+    positions = (numpy.arange(5)[:, None] * [0, -0.28, 0.96]).round(1).tolist()
+    _, paths = series("rounded/", range(5), (1, 0, 0, 0, 0.96, 0.28), each=lambda n: {"ImagePositionPatient": positions[n]})
+    axes = numpy.array(opened(paths).affine)[:3, :3]
+    assert abs(numpy.triu(axes.T @ axes, 1)).max() < 1e-9
+
+    colour = rng.integers(0, 256, (2, 3, 3, 3), "u1")
+    save("big", colour, uid.ExplicitVRBigEndian, PixelData=colour.ravel().view("u2").byteswap().tobytes())
+    assert (read_all(opened(["big"])) == colour).all()
 
 
 class Rank:

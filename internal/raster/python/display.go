@@ -1,0 +1,52 @@
+package python
+
+import (
+	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
+	"halorun/internal/raster/source"
+	"halorun/internal/worker"
+	"halorun/kernels/dtype"
+)
+
+// windowed returns the array to which the reader applies the file's window, and the request for it.
+func (l *Array) windowed(o source.Request) (*Array, source.Request) {
+	own, described := *l, *l.Array
+	described.Descr = "<f4"
+	own.Array, own.window = &described, &worker.Windowing{Uncut: o.Project != ""}
+	if given := o.GivenNodata(); given != "" && given != samples.None {
+		own.window.Nodata, o.Nodata = given, "nan"
+	}
+	return &own, o
+}
+
+// displayNotices reports where the result of a step differs from how the file wants to be shown.
+func (l *Array) displayNotices(s *samples.Step, o source.Request) (notices notice.List) {
+	d, holds := l.Display, o.Policy.Holds
+	if d == nil || l.Size(0, 'c') > 1 {
+		return nil
+	}
+
+	reduces := s.Converted && s.Type == dtype.Uint8
+	isPicture := holds.Types != nil && !holds.AnyBands
+	isRadiograph := holds.Palette && !l.Affine.Valid() // also a TIFF of it is for looking at
+	switch {
+	case l.window != nil && d.Lacking:
+		notices.Add(notice.Of("a plane has no window, so the range of its %d bits became black to white", d.Bits).
+			Use("scale=auto", "{} measures the samples"))
+	case l.window != nil && d.Varies:
+		notices.Add(notice.Of("the planes have different windows, and each got its own").Use("scale=MIN,MAX", "{} treats all alike"))
+	case o.Scale == nil && l.Descr != "|u1" && (reduces || isPicture || isRadiograph):
+		notices.Add(notice.Of("no window was applied to the samples of %d bits, so the result may look black", d.Bits).
+			Use("scale=window", "{} shows them as the file asks"))
+	}
+
+	switch {
+	case o.GivenNodata() != "":
+	case len(d.Padding) == 1:
+		notices.Add(notice.Of("the padding outside the scan counts as valid samples").Use("nodata="+d.Padding[0], "{} makes it missing"))
+	case len(d.Padding) == 2:
+		notices.Add(notice.Of("the padding outside the scan, from %s to %s, counts as valid samples", d.Padding[0], d.Padding[1]).
+			Use("nodata", "{} makes one value missing"))
+	}
+	return notices
+}

@@ -37,15 +37,16 @@ func (l *Array) displayNotices(s *samples.Step, o source.Request) (notices notic
 		notices.Add(notice.Of("the planes have different windows, and each got its own").Use("scale=MIN,MAX", "{} treats all alike"))
 	case o.Scale == nil && l.Descr != "|u1" && (reduces || isPicture || isRadiograph):
 		notices.Add(notice.Of("no window was applied to the samples of %d bits, so the result may look black", d.Bits).
-			Use("scale=window", "{} shows them as the file asks"))
+			Use("scale=window", "{} applies the file's window, or else the range of these bits"))
 	}
 
 	switch {
 	case o.GivenNodata() != "":
 	case len(d.Padding) == 1:
-		notices.Add(notice.Of("the padding outside the scan counts as valid samples").Use("nodata="+d.Padding[0], "{} makes it missing"))
+		notices.Add(notice.Of("samples of %s are padding outside the scan, but count as valid", d.Padding[0]).
+			Use("nodata="+d.Padding[0], "{} makes them missing"))
 	case len(d.Padding) == 2:
-		notices.Add(notice.Of("the padding outside the scan, from %s to %s, counts as valid samples", d.Padding[0], d.Padding[1]).
+		notices.Add(notice.Of("samples from %s to %s are padding outside the scan, but count as valid", d.Padding[0], d.Padding[1]).
 			Use("nodata", "{} makes one value missing"))
 	}
 	return notices

@@ -273,7 +273,7 @@ def plan_with_components(name: str, slices: list[Slice], notices: list[str]) -> 
     parts = sorted(grouped(slices, lambda one: one.component), key=lambda part: COMPONENTS.index(part[0].component))
     if len(parts) == 1 or len({tuple(one.position.round(1)) for one in slices}) == len(slices):
         return plan_of(name, slices, notices)
-    notices = [*notices, f"a series was split into {' and '.join(part[0].component for part in parts)}"]
+    notices = [*notices, f"a series was split into its components: {', '.join(part[0].component for part in parts)}"]
     plans = [plan_of(part[0].component, part, notices) for part in parts]
     for plan in plans:
         if "error" not in plan:

@@ -250,7 +250,7 @@ def plan_of(name: str, slices: list[Slice], notices: list[str]) -> Plan:
         notices.append("the temporal positions have a gap; later times take the place of the missing ones")
 
     seconds = times_of(places[0]) or pet_times(places[0])
-    is_reordered = any(one.order > later.order for place in places for one, later in zip(place, place[1:]))
+    is_reordered = any(place[t - 1].order > place[t].order for place in places for t in range(1, times))
     if is_reordered or seconds != times_of(places[0]):
         corrections.append("frames of PET")
 

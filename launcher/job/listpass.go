@@ -59,7 +59,7 @@ func newListPass(ctx context.Context, in *inputList, c *conversion, earlier *fol
 		l.outputs = folder.NewOutputs(ctx, in.Store, c.into)
 	}
 	l.lister.Describe = func(path string) (folder.Entry, error) { return in.catalog.Entry(ctx, path) }
-	l.lister.SeriesNames = func(e *folder.Entry) ([]string, error) { return e.SeriesNames(ctx, l.pageReading()) }
+	l.lister.SeriesNames = func(e *folder.Entry) ([]string, error) { return e.SeriesNames(ctx, l.pageReading(e)) }
 	folders, told := map[string]bool{}, map[string]bool{}
 	l.lister.Partners = func(name string, n, page int) (links.Partners, error) {
 		all, err := c.pairing.Of(ctx, name, n, page)

@@ -31,6 +31,7 @@ const (
 	Idle      // an option changes nothing for this image
 	Detail    // nothing was lost, ignored, guessed or chosen
 	Stretched // samples of few bits became 0 to 255
+	Outside   // the value of pixels outside a file
 )
 
 // IsVerbose reports whether only verbose logs and reports show notices of this kind.

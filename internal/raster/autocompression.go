@@ -74,5 +74,8 @@ func (o Output) StillTrue(read notice.List) notice.List {
 	if o.Compression == Group4 {
 		return read.Without(notice.Stretched)
 	}
+	if o.ZeroesMissing {
+		return read.Without(notice.Outside)
+	}
 	return read
 }

@@ -60,7 +60,8 @@ func (o Output) checkSamples() error {
 		return notice.Errorf("%s cannot hold %d bands; write %s, or choose 1 or 3 with option bands", title, o.Colours(), o.holders())
 	case !slices.Contains(types, o.Type) && !slices.Contains(unsignedTypes, o.Type) && !types[0].IsFloat():
 		return notice.Errorf("%s cannot hold %s samples; write %s, or end the chain with cast:type=%s,from=MIN,to=MAX; "+
-			"if they come from INPUT, option scale=auto or option scale=MIN,MAX converts them, too", title, o.Type, o.holders(), types[0])
+			"if they come from INPUT, option scale=auto or option scale=MIN,MAX converts them, too, as does option scale=window for DICOM",
+			title, o.Type, o.holders(), types[0])
 	case !slices.Contains(types, o.Type):
 		depth := "8"
 		if types[0].IsFloat() {
@@ -77,7 +78,7 @@ func (o Output) Notices() notice.List {
 	if o.Format == NoImage {
 		return nil
 	}
-	return slices.Concat(o.stackNotices(), o.nodataNotices(), o.alphaNotices())
+	return slices.Concat(o.stackNotices(), o.nodataNotices(), o.alphaNotices(), o.niftiNotices())
 }
 
 func (o Output) marksMissing() bool { return o.writes().Meta.Geo > 0 || o.writes().Meta.Axes }

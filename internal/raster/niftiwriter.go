@@ -91,6 +91,21 @@ func (o *Output) carryToNIfTI(in Info, m metadata.Metadata, p metadata.Placement
 	return m, notices
 }
 
+// niftiNotices reports what viewers will show otherwise than the user may expect.
+func (o Output) niftiNotices() (notices notice.List) {
+	if !o.isNIfTI() || (o.Stacked && o.Stack == nil) {
+		return nil
+	}
+	h := o.niftiHeader()
+	if h.AssumesOrientation() {
+		notices.Addf("the result's affine is assumed, since INPUT states no orientation; left and right may be swapped")
+	}
+	if fill, given := o.Fill.Value(); given && (h.Scale != 1 || h.Offset != 0) {
+		notices.Add(notice.Of("option nodata is a stored number, which scale and offset turn into %.7g", fill*h.Scale+h.Offset))
+	}
+	return notices
+}
+
 // withEvenStep returns the axis of time with a step, if it has only coordinates in seconds, and these are evenly spaced.
 func withEvenStep(t metadata.Axis) metadata.Axis {
 	c := t.Coordinates
@@ -159,15 +174,19 @@ func niftiStack(o Output, planes *cascade.Planes) error {
 	return nil
 }
 
-// zeroed applies ZeroesMissing to copies of some rows.
+// zeroed applies ZeroesMissing or Fill to copies of some rows.
 func (o Output) zeroed(rows ...[]byte) (all [][]byte) {
 	nodata, marks := o.Nodata.In(o.Type)
-	if !marks || !o.ZeroesMissing {
+	fill, given := o.Fill.In(o.Type)
+	switch {
+	case marks && o.ZeroesMissing:
+		var band metadata.Meaning
+		band.Scale, band.Offset = o.commonScale()
+		fill = band.Zero()
+	case !given || o.Nodata != "nan":
 		return rows
 	}
-	var band metadata.Meaning
-	band.Scale, band.Offset = o.commonScale()
-	zero := o.Type.Sample(band.Zero())
+	zero := o.Type.Sample(fill)
 	for _, row := range rows {
 		row = bytes.Clone(row)
 		for sample := range slices.Chunk(row, len(zero)) {

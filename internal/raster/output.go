@@ -11,6 +11,7 @@ import (
 	"halorun/internal/codec/zarr"
 	"halorun/internal/raster/source"
 	"halorun/internal/scratch"
+	"halorun/kernels/dtype"
 )
 
 // Output describes an image to be written, and its format.
@@ -54,7 +55,8 @@ type Output struct {
 	Corrections []string      `json:"-"` // of Meta; see recipe.Revisions. Carry sets them.
 	Scratch     scratch.Maker `json:"-"` // for chunks, and compressed TIFFs written to a stream; may be nil if there is no stream
 
-	ZeroesMissing bool `json:",omitempty"` // a NIfTI gets 0 for missing samples
+	ZeroesMissing bool         `json:",omitempty"` // a NIfTI gets 0 for missing samples
+	Fill          dtype.Nodata `json:",omitempty"` // or else this value, if they have become NaN
 }
 
 // PixelBytes returns the size of a pixel in the rows of WriteRows.

@@ -11,6 +11,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe/objects"
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 )
 
 // Recipe says what to do with an image: how to read it, the chain, and how to write the result. The
@@ -170,7 +171,11 @@ func (r Recipe) Shown() []string {
 func (r Recipe) output() (o raster.Output, err error) {
 	o.Format, o.Quality, o.Tiling = r.Format, cmp.Or(r.Quality, raster.UsualQuality(r.Format)), r.Tiling
 	o.Subsampling, o.DPI = r.Subsampling, r.DPI
-	o.ZeroesMissing = r.Read.Reslice != "" && r.Read.GivenNodata() == "" && raster.Named(r.Format).Scan
+	resamples := r.Read.Reslice == raster.GridOfFile || strings.Contains(r.Read.Reslice, ",")
+	if resamples && raster.Named(r.Format).Scan {
+		o.Fill = dtype.Nodata(r.Read.GivenNodata())
+		o.ZeroesMissing = o.Fill == ""
+	}
 	o.Rate = r.Read.Rate
 	if o.Rate > 0 && r.Format != "" && !raster.Named(r.Format).Plays() {
 		return o, option.Errorf("fps", " works only with %s as OUTPUT; option every chooses frames", raster.Titles("or", (*raster.Format).Plays))

@@ -43,6 +43,13 @@ func (h *Header) Bytes() []byte {
 	return k.b
 }
 
+// AssumesOrientation reports whether Bytes states an affine that follows from an assumed one.
+func (h *Header) AssumesOrientation() bool {
+	k := block{b: make([]byte, headerBytes[0])}
+	h.writeAxes(k)
+	return h.Place.InSpace() && h.Place.World == 0 && k.get(formCodes, 1) != 0
+}
+
 // writeAxes writes the steps and their units, the sform, and a qform unless the voxels are sheared.
 func (h *Header) writeAxes(k block) {
 	image := metadata.Image{Place: h.Place, Z: h.Z}

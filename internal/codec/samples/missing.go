@@ -279,7 +279,7 @@ func (p *plan) freeSpareValue() {
 		return
 	}
 	sample, other, text := p.spare(p.Type)
-	p.Notices.Addf("pixels outside a file became %s", text)
+	p.Notices.Add(notice.Outside.Of("pixels outside a file became %s", text))
 	if other == nil {
 		return
 	}

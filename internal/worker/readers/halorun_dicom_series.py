@@ -157,7 +157,7 @@ def place_of(places: list[list[Slice]], notices: list[str], corrections: list[st
     shift = float(numpy.linalg.norm(step - distance * normal))
     if shift * (count - 1) > max(rounding, min(first.spacing) / 10):
         tilt = math.degrees(math.atan2(shift, distance))
-        notices.append(f"gantry tilt of {tilt:.3g}°: the slices were not resampled, so only the affine of a NIfTI has their shear")
+        notices.append(f"gantry tilt of {tilt:.3g}°: only the affine of a NIfTI has the shear, unless the scan is resliced, as to RAS,1mm")
     elif shift > MOST_SHEAR * distance:
         step = distance * normal
         corrections.append("shear of rounded DICOM positions")

@@ -147,6 +147,14 @@ def sides_and_places() -> None:
     assert "--strip=text" in halorun("convert --strip a.nii bare.nii")
     header = nibabel.load("bare.nii").header
     assert header["sform_code"] == header["qform_code"] == 0
+    for name, chain in {"blurred": "blur", "x": "crop:width=5,height=5", "z": "flip:z"}.items():
+        said = halorun(f"convert bare.nii {name}.nii {chain}")
+        assert ("assumed" in said) == (nibabel.load(f"{name}.nii").header["sform_code"] != 0), said
+    halorun("convert --reslice RAS,1mm --nodata -1024 a.nii filled.nii calc:expr=b1")
+    assert nibabel.load("filled.nii").dataobj[0, 0, 0] == -1024
+    save("nan.nii", numpy.full((4, 4, 4), numpy.nan, "f4"))
+    halorun("convert --reslice RAS nan.nii turned.nii calc:expr=b1")
+    assert numpy.isnan(nibabel.load("turned.nii").dataobj).all()
     halorun("convert --strip=text a.nii text.nii")
     same_as("text.nii", a)
     for i, size in enumerate(["width=4", "planes=4", "width=4,planes=4"]):

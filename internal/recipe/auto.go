@@ -39,7 +39,6 @@ func (r Recipe) chooseEncoding(img *Image, chain kernels.Chain) {
 	switch oneBit := bilevel != [2]byte{} && out.SuitsGroup4(); {
 	case out.Compression == raster.Group4, auto && oneBit:
 		out.SetGroup4(bilevel)
-		img.Input.Notices = out.StillTrue(img.Input.Notices)
 	case auto:
 		out.ChooseCompression(img.Input, img.kind)
 	case oneBit && r.Compression == "" && strings.HasPrefix(img.Input.Compression, "CCITT"):

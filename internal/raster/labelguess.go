@@ -39,7 +39,7 @@ func (s *Stack) guessLabels(first *source.Header) error {
 	return nil
 }
 
-// looksLikeLabels weighs the middle of some of so many planes.
+// looksLikeLabels examines the middle of a few planes out of count.
 func looksLikeLabels(count int, open func(plane int) (source.Source, error)) (bool, error) {
 	const planes, enough = 16, 1 << 14
 	e, n := labelEvidence{values: map[float64]bool{}}, min(planes, count)

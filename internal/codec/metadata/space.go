@@ -48,7 +48,7 @@ func (m Matrix) At(point Vector) (to Vector) {
 	return to
 }
 
-// Around returns the box around the image of another. Both are a middle and its distances to the faces.
+// Around returns the bounds of a transformed box. A box is a middle and its distances to the faces.
 func (m Matrix) Around(middle, reach Vector) (_, around Vector) {
 	for k, row := range m {
 		around[k] = reach.Dot(Vector{math.Abs(row[0]), math.Abs(row[1]), math.Abs(row[2])})

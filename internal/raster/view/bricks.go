@@ -29,6 +29,7 @@ type cellOfVolume struct {
 	samples string
 	volume  int // its first plane
 	box     voxelBox
+	brick   [3]int
 }
 
 type brickedCell struct {
@@ -46,7 +47,7 @@ type volume struct {
 	from    source.Planes
 	planes  []int
 	request source.Request
-	stored  *source.Header // of its first plane
+	stored  *source.Header // of one of its planes
 	samples string         // differs if the request gives other samples
 	all     voxelBox
 	cell    [3]int
@@ -130,7 +131,7 @@ func brickAt(cell, brick voxelBox) int {
 
 // load returns a cell, which it decodes the first time.
 func (v *volume) load(cell voxelBox) (brickedCell, error) {
-	return v.cells.Get(context.Background(), cellOfVolume{v.samples, v.planes[0], cell}, 0, func() (kept brickedCell, _ int64, _ error) {
+	return v.cells.Get(context.Background(), cellOfVolume{v.samples, v.planes[0], cell, v.brick}, 0, func() (kept brickedCell, _ int64, _ error) {
 		voxels, err := v.decode(cell)
 		defer source.Recycle(voxels)
 		if err != nil {

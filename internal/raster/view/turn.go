@@ -62,7 +62,7 @@ func (t Turn) Placement() metadata.Placement {
 // turnTo returns the turn that makes the axes of a scan point to some letters instead of its own.
 func turnTo(letters, own string) (t Turn) {
 	for i := range t {
-		axis, _ := Direction(letters[i])
+		axis, _ := worldAxis(letters[i])
 		t[i].From = strings.IndexAny(own, [...]string{"RL", "AP", "SI"}[axis])
 		t[i].Reversed = own[t[i].From] != letters[i]
 	}

@@ -33,7 +33,7 @@ func (p *reslicedPlane) setFilter(filter string) error {
 			p.reach[k] = metadata.Vector(row[:3]).Length() / 2
 		}
 	}
-	if 8*p.reach[0]*p.reach[1]*p.reach[2]*float64(p.stored.PixelBytes()) > mostBytes {
+	if max(1, 2*p.reach[0])*max(1, 2*p.reach[1])*max(1, 2*p.reach[2])*float64(p.stored.PixelBytes()) > mostBytes {
 		return option.Errorf("reslice", ": one new voxel would average more than 64 MiB; choose smaller voxels")
 	}
 	return nil
@@ -45,6 +45,7 @@ type tap struct {
 	part     float64 // the weight of next
 }
 
+// beyond makes the sum of three taps negative, without overflow.
 const beyond = math.MinInt32 / 4
 
 // voxelRow is a row of a plane, with the stored voxels around it.
@@ -120,8 +121,11 @@ func (p *reslicedPlane) sample(b source.Box, voxels []byte, window voxelBox) {
 		}
 		if fill != nil {
 			fill(r)
+			if p.outside == nil || p.filter == FilterAny {
+				continue
+			}
 		}
-		for x := 0; (fill == nil || (p.outside != nil && p.filter != FilterAny)) && x < b.Dx(); x++ {
+		for x := range b.Dx() {
 			if r.taps[0][x].at+r.taps[1][x].at+r.taps[2][x].at < 0 {
 				copy(row[x*b.PixelBytes:], p.outside)
 				continue

@@ -47,12 +47,12 @@ func EdgeToEdgeOn(size, other [3]int) (on metadata.Matrix, ok bool) {
 
 // KeepsZ reports whether the grid has the planes of its volume, as far as that is known.
 func (g VoxelGrid) KeepsZ(volume metadata.Image) bool {
-	moves := math.Abs(g.On[2][2]-1)*float64(g.Size[2])+math.Abs(g.On[2][3]) > tolerance
+	moves := math.Abs((g.On[2][2]-1)*float64(g.Size[2]))+math.Abs(g.On[2][3]) > tolerance
 	return g.Size[2] == volume.Z.Size && !moves
 }
 
-// Direction returns the axis of the world that a letter of RAS or LPI names, and its sign.
-func Direction(letter byte) (axis int, sign float64) {
+// worldAxis returns the axis of the world that a letter of RAS or LPI names, and its sign.
+func worldAxis(letter byte) (axis int, sign float64) {
 	i := strings.IndexByte("RASLPI", letter)
 	return i % 3, float64(1 - i/3*2)
 }
@@ -72,7 +72,7 @@ func GridAlong(volume metadata.Image, letters string, steps metadata.Vector) Vox
 	var upright metadata.Matrix
 	middle, reach := own.Around(middleOf(voxelBox{hi: size}))
 	for i, step := range steps {
-		row, sign := Direction(letters[i])
+		row, sign := worldAxis(letters[i])
 		count := min(max(1, math.Round(2*reach[row]/step+1e-4)), source.MaxSide)
 		upright[row][i] = sign * step
 		upright[row][3] = middle[row] - float64(upright[row][i]*(count-1)/2)

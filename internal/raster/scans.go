@@ -68,10 +68,16 @@ func (p *partner) reorient(own *seriesPlanes, input func() (source.Planes, error
 	if z.Step > 0 {
 		grid.Z = z
 	}
-	turned := &view.Resliced{VoxelGrid: turn.Grid(scan, grid), From: own.Planes, Bricks: &p.job.decoded(p.Name).Bricks}
+	turned := &view.Resliced{VoxelGrid: turn.Grid(scan, grid), From: own.Planes, Bricks: &p.decoded().Bricks}
 	p.levels[0] = withSeries(turned.Arrange())
 	p.match.InSpace = z.Step > 0 && (p.job.Measures || p.levels[0].Arranged().Series[0].Z.Size > 1)
 	return p.levels[0], nil
+}
+
+// decoded returns the decodedVolume of this version of the partner, which may change while INPUT is open.
+func (p *partner) decoded() *decodedVolume {
+	info, _ := p.file.in.Stat() // reading it reports the error
+	return p.job.decoded(fmt.Sprint(p.Name, info.Version))
 }
 
 // compareScans returns an error unless a file has the voxels of the first one. Files that are stacked along z may lie

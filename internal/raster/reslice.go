@@ -175,7 +175,7 @@ func (p *partner) resliced(planes *seriesPlanes, input *view.Resliced) (*seriesP
 		v.Filter = view.FilterNearest
 	}
 	p.levels[0] = withSeries(v.Arrange())
-	return p.levels[0], p.job.decoded(p.Name).serve(v, p.options)
+	return p.levels[0], p.decoded().serve(v, p.options)
 }
 
 // decodedVolume is what all views of one file share, also those of other pages.

@@ -108,6 +108,9 @@ func (v *vipsSteps) add(call peerCall, canny []string) error {
 		n := a.Int("size")
 		v.rank(n, n, n*n/2)
 	case "erode", "dilate", "open", "close":
+		if shape := a.Text("shape"); shape != "rectangle" {
+			return needs{"morphology with shape=" + shape}
+		}
 		width, height := rectangle(call)
 		least, greatest := 0, width*height-1
 		for _, index := range map[string][]int{"erode": {least}, "dilate": {greatest}, "open": {least, greatest}, "close": {greatest, least}}[name] {

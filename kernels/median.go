@@ -188,7 +188,8 @@ func (m cuboidMedian) BindPlanes(in Shape, _ int) PlanesApplier {
 
 // ReferencePlanes implements Volumetric.
 func (m cuboidMedian) ReferencePlanes(in []Planes) []Planes {
-	return referenceOfPicks(in, rank.Rectangle{Width: m.size, Height: m.size}, m.reachZ, m.pixel, lesserMedian)
+	square := rank.Rectangle{Width: m.size, Height: m.size}
+	return referenceOfPicks(in, rank.Window{Rectangle: square}, m.reachZ, m.pixel, lesserMedian)
 }
 
 // interleaver gives an Applier the first row of each plane, then the second, and so on. Alpha stays as it is.

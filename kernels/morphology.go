@@ -8,7 +8,7 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// Flat grey morphology with a rectangle (Serra 1982): an erosion returns the minimum of the samples
+// Flat grey morphology (Serra 1982): an erosion returns the minimum of the samples
 // in the window, a dilation their maximum. Samples outside the image are ignored. Every window
 // that reaches beyond an edge also contains the samples at this edge, so these can replace the
 // samples outside. Missing samples are ignored too, and stay missing. Without nodata, a NaN in the
@@ -29,20 +29,23 @@ func registerMorphology(d Definition) struct{} {
 
 // morphologyParams are the parameters of all morphological operations.
 var morphologyParams = []Param{
-	{Name: "size", Label: "Size", Kind: KindInt, Default: 3, Min: 1, Max: 255, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width and height of the rectangle"},
-	{Name: "width", Label: "Width", Kind: KindInt, Max: 255, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width of the rectangle; 0 means size"},
-	{Name: "height", Label: "Height", Kind: KindInt, Max: 255, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "height of the rectangle; 0 means size"},
+	{Name: "size", Label: "Size", Kind: KindInt, Default: 3, Min: 1, Max: 255, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width and height of the window"},
+	{Name: "width", Label: "Width", Kind: KindInt, Max: 255, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width of the window; 0 means size"},
+	{Name: "height", Label: "Height", Kind: KindInt, Max: 255, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "height of the window; 0 means size"},
 	sizeZParam(255),
+	{Name: "shape", Label: "Shape", Kind: KindChoice, Text: "rectangle", Choices: []string{"rectangle", rank.Ellipse, rank.Cross}, optional: true,
+		Doc: "of the window, the same in each of its planes; ellipse with equal sides is a disc"},
 }
 
-// rectangleOf returns the rectangle for the arguments of a call.
-func rectangleOf(a Args) rank.Rectangle {
-	return rank.Rectangle{Width: cmp.Or(a.Int("width"), a.Int("size")), Height: cmp.Or(a.Int("height"), a.Int("size"))}
+// morphologyWindow returns the window for the arguments of a call.
+func morphologyWindow(a Args) rank.Window {
+	bounds := rank.Rectangle{Width: cmp.Or(a.Int("width"), a.Int("size")), Height: cmp.Or(a.Int("height"), a.Int("size"))}
+	return rank.Window{Rectangle: bounds, Shape: a.Text("shape")}
 }
 
 // morphological is an erosion or a dilation.
 type morphological struct {
-	rank.Rectangle
+	rank.Window
 	greatest bool
 	pixel    Pixel
 }
@@ -51,7 +54,7 @@ type morphological struct {
 func sequence(a Args, steps ...bool) []Op {
 	var ops []Op
 	for _, greatest := range steps {
-		m := morphological{rectangleOf(a), greatest, a.Pixel()}
+		m := morphological{morphologyWindow(a), greatest, a.Pixel()}
 		if hasSizeZ(a) {
 			ops = append(ops, cuboidExtreme{m, reachZ(a.Int("size-z") / 2)})
 		} else {
@@ -68,7 +71,7 @@ func (m morphological) Border() Border          { return BorderReplicate }
 
 // asUpper returns the difference whose upper part is m.
 func (m morphological) asUpper() morphologicalDifference {
-	return morphologicalDifference{m.Rectangle, []bool{m.greatest}, nil, m.pixel}
+	return morphologicalDifference{m.Window, []bool{m.greatest}, nil, m.pixel}
 }
 
 // scratchBytes implements scratcher.
@@ -79,6 +82,9 @@ func (m morphological) Bind(in Shape) Applier {
 		return m.asUpper().bindNodata(in, false)
 	}
 	routines := rank.ExtremeOf(m.pixel.Type, m.greatest)
+	if !m.Filled() {
+		return fastPath{rank.NewRuns(m.Window, routines, vec.Shape(in))}
+	}
 	if m.FitsRings(m.pixel.Type, vec.Shape(in)) {
 		return fastPath{rank.NewRectangles(m.Rectangle, routines, vec.Shape(in))}
 	}
@@ -92,7 +98,8 @@ func (m morphological) Reference(in Planes) Planes {
 	return eachSample(in, func(c, y, x int) float64 {
 		best := in[c].At(y, x)
 		for i := max(0, y-m.Height/2); i <= min(h-1, y+m.Height/2); i++ {
-			for j := max(0, x-m.Width/2); j <= min(w-1, x+m.Width/2); j++ {
+			reach := m.Reach(i - y)
+			for j := max(0, x-reach); j <= min(w-1, x+reach); j++ {
 				switch v := in[c].At(i, j); {
 				case isMissing(v):
 				case m.greatest:
@@ -113,14 +120,14 @@ func (m morphological) Reference(in Planes) Planes {
 // dilations (true) of the same input. The difference must never be negative. It is limited to
 // the type's range.
 type morphologicalDifference struct {
-	rank.Rectangle
+	rank.Window
 	upper, lower []bool
 	pixel        Pixel
 }
 
 // differenceOf returns the difference for the arguments of a call.
 func differenceOf(a Args, upper, lower []bool) []Op {
-	m := morphologicalDifference{rectangleOf(a), upper, lower, a.Pixel()}
+	m := morphologicalDifference{morphologyWindow(a), upper, lower, a.Pixel()}
 	if hasSizeZ(a) {
 		return []Op{newCuboidDifference(m, reachZ(a.Int("size-z")/2))}
 	}
@@ -141,7 +148,7 @@ func (m morphologicalDifference) Reference(in Planes) Planes {
 	after := func(steps []bool) Planes {
 		out := in
 		for _, greatest := range steps {
-			out = morphological{m.Rectangle, greatest, m.pixel}.Reference(out)
+			out = morphological{m.Window, greatest, m.pixel}.Reference(out)
 		}
 		return out
 	}
@@ -244,7 +251,7 @@ type extremesChain struct {
 func (m morphologicalDifference) chain(steps []bool, in Shape) *extremesChain {
 	c := &extremesChain{half: m.Height / 2, reach: m.reach()}
 	for _, greatest := range steps {
-		c.steps = append(c.steps, morphological{m.Rectangle, greatest, m.pixel}.Bind(in))
+		c.steps = append(c.steps, morphological{m.Window, greatest, m.pixel}.Bind(in))
 	}
 	if len(steps) > 0 {
 		c.result = makeRows(Shape{in.Width, m.block(in), in.Channels})

@@ -27,7 +27,7 @@ func (m morphologicalDifference) bindNodata(in Shape, subtracts bool) Applier {
 
 // validStage returns an erosion or dilation of samples that are all valid.
 func (m morphologicalDifference) validStage(in Shape, greatest bool) Stage {
-	return Stage{In: in, Out: in, Steps: []Step{{Op: morphological{m.Rectangle, greatest, Pixel{Type: m.pixel.Type}}, In: in, Out: in}}}
+	return Stage{In: in, Out: in, Steps: []Step{{Op: morphological{m.Window, greatest, Pixel{Type: m.pixel.Type}}, In: in, Out: in}}}
 }
 
 // nodataBytes returns the memory of a nodataMorphology.

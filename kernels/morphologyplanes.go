@@ -49,7 +49,7 @@ func (m cuboidExtreme) ReferencePlanes(in []Planes) []Planes {
 	if m.greatest {
 		pick = slices.Max
 	}
-	return referenceOfPicks(in, m.Rectangle, m.reachZ, m.pixel, pick)
+	return referenceOfPicks(in, m.Window, m.reachZ, m.pixel, pick)
 }
 
 type cuboidExtremeApplier struct {
@@ -149,7 +149,7 @@ func (m cuboidDifference) Reference(in Planes) Planes { return m.ReferencePlanes
 func (m cuboidDifference) samples() int               { return 1 + 2*m.extreme(erosion).samples() }
 
 func (m cuboidDifference) extreme(greatest bool) cuboidExtreme {
-	return cuboidExtreme{morphological{m.Rectangle, greatest, m.pixel}, m.step}
+	return cuboidExtreme{morphological{m.Window, greatest, m.pixel}, m.step}
 }
 
 // planesBytes implements planeKeeper. Every difference has two steps.

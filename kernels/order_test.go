@@ -48,6 +48,7 @@ func TestOrderBits(t *testing.T) {
 	for _, op := range []string{
 		"median:size=3", "median:size=5", "median:size=7", "median:size=11", "erode:size=3", "dilate:size=3", "erode:size=5", "dilate:size=5",
 		"open:size=7", "close:width=9,height=3", "gradient:size=3", "tophat:size=9", "blackhat:width=1,height=5",
+		"erode:size=11,shape=ellipse", "tophat:width=15,height=5,shape=ellipse", "gradient:width=19,height=5,shape=cross",
 		"erode:width=17,height=1", "dilate:width=1,height=15", "open:width=3,height=35", "gradient:width=15,height=3", "edges", "edges:low=200%,high=300%,l2=true",
 	} {
 		for kind := range dtype.Float32 + 1 {

@@ -53,7 +53,7 @@ func TestRowsInAnyOrder(t *testing.T) {
 		{"box", boxFilter{size: 9}, boxFilter{size: 9}.Bind(s)},
 		{"median of 5", medianFilter{size: 5}, medianFilter{size: 5}.Bind(s)},
 		{"median", medianFilter{size: 9}, medianFilter{size: 9}.Bind(s)},
-		{"tophat", morphologicalDifference{rank.Rectangle{Width: 9, Height: 9}, nil, []bool{erosion, dilation}, Pixel{}}, nil},
+		{"tophat", morphologicalDifference{rank.Window{Rectangle: rank.Rectangle{Width: 9, Height: 9}}, nil, []bool{erosion, dilation}, Pixel{}}, nil},
 		{"bilateral", &byteBilateral{bilateral.NewByteFilter(3, 75, 75, 3)}, nil},
 	} {
 		if c.a == nil {

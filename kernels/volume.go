@@ -258,7 +258,7 @@ func (p Pixel) copyAlpha(dst, src []byte, s Shape) {
 
 // referenceOfPicks is the reference of an op that picks one of the valid samples in a cuboid around each sample. Alpha and
 // missing samples stay. The border rule is replicate.
-func referenceOfPicks(in []Planes, r rank.Rectangle, reach reachZ, p Pixel, pick func(samples []float64) float64) []Planes {
+func referenceOfPicks(in []Planes, r rank.Window, reach reachZ, p Pixel, pick func(samples []float64) float64) []Planes {
 	missing, isMissing := nodataOf(p)
 	var samples []float64
 	return eachVoxel(in, p, func(z, band, y, x int) float64 {
@@ -275,13 +275,14 @@ func referenceOfPicks(in []Planes, r rank.Rectangle, reach reachZ, p Pixel, pick
 	})
 }
 
-// cuboidAt yields the samples of a rectangle in each plane.
-func cuboidAt(planes []Planes, band, y, x int, r rank.Rectangle) iter.Seq[float64] {
+// cuboidAt yields the samples of a window in each plane.
+func cuboidAt(planes []Planes, band, y, x int, r rank.Window) iter.Seq[float64] {
 	h, w := planes[0][0].Dims()
 	return func(yield func(float64) bool) {
 		for _, plane := range planes {
 			for i := y - r.Height/2; i <= y+r.Height/2; i++ {
-				for j := x - r.Width/2; j <= x+r.Width/2; j++ {
+				reach := r.Reach(i - y)
+				for j := x - reach; j <= x+reach; j++ {
 					if !yield(plane[band].At(BorderReplicate.At(i, h), BorderReplicate.At(j, w))) {
 						return
 					}

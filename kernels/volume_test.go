@@ -58,7 +58,8 @@ func drawAlongZ(t *rapid.T, planes int) (op string, picks bool) {
 		return "median:size-z=3", true
 	case "shape":
 		name := rapid.SampledFrom([]string{"erode", "dilate", "open", "close", "gradient", "tophat", "blackhat"}).Draw(t, "name")
-		return fmt.Sprintf("%s:width=%d,height=%d,size-z=%d", name, odd("width", 1), odd("height", 1), odd("size-z", 3)), true
+		shape := rapid.SampledFrom(registry[name].param("shape").Choices).Draw(t, "shape")
+		return fmt.Sprintf("%s:shape=%s,width=%d,height=%d,size-z=%d", name, shape, odd("width", 1), odd("height", 1), odd("size-z", 3)), true
 	case "crop":
 		z := rapid.IntRange(0, planes-1).Draw(t, "z")
 		return fmt.Sprintf("crop:z=%d,planes=%d", z, rapid.IntRange(1, planes-z).Draw(t, "length")), true

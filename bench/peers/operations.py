@@ -36,7 +36,8 @@ def unsharp(a):
 
 def morphology(kind):
     def of(a):
-        element = np.ones((a["height"] or a["size"], a["width"] or a["size"]), np.uint8)
+        shape = {"ellipse": cv2.MORPH_ELLIPSE, "cross": cv2.MORPH_CROSS}.get(a.get("shape"), cv2.MORPH_RECT)
+        element = cv2.getStructuringElement(shape, (a["width"] or a["size"], a["height"] or a["size"]))
         return lambda x: cv2.morphologyEx(x, kind, element)
     return of
 

@@ -45,7 +45,7 @@ func howTos() []cmdline.Row {
 		"Convert 16 bits or floats to 8 bits (uint8, byte): from the whole range of the type, or stretched for display",
 		"halorun convert in.tif out.tif median:3",
 		"Filter, and keep 16 bits, alpha, nodata and all planes",
-		"halorun convert in.tif out.tif tophat:51",
+		"halorun convert in.tif out.tif tophat:51,shape=ellipse",
 		"Subtract or remove an uneven background, much like a rolling ball; the size must exceed that of the objects",
 		"halorun info --stats in.tif\nhalorun info --stats --page all stack.ome.tif",
 		"Show size, metadata and statistics: minimum, maximum, mean and percentiles of the histogram",

@@ -57,6 +57,10 @@ for size in [1, 3, 5, 7]:
     OPS[f"laplacian:size={size}"] = lambda x, n=size: cv2.convertScaleAbs(cv2.Laplacian(gray(x), cv2.CV_16S, ksize=n))
 for size, sigma, amount, threshold in [(5, 0, 1, 0), (31, 0, 0.5, 0), (9, 2.5, 0.1, 0), (7, 1.3, 2.7, 3)]:
     OPS[f"unsharp:size={size},sigma={sigma},amount={amount},threshold={threshold}"] = unsharp(size, sigma, amount, threshold)
+for name, shape, width, height in [("erode", "ellipse", 51, 51), ("dilate", "ellipse", 9, 1), ("tophat", "ellipse", 7, 21), ("close", "cross", 9, 5)]:
+    element = cv2.getStructuringElement(getattr(cv2, "MORPH_" + shape.upper()), (width, height))
+    kind = getattr(cv2, "MORPH_" + name.upper())
+    OPS[f"{name}:shape={shape},width={width},height={height}"] = lambda x, k=kind, e=element: cv2.morphologyEx(x, k, e)
 
 here = os.path.dirname(os.path.abspath(__file__))
 pictures = [cv2.imread(name) for name in sorted(glob.glob(here + "/../../testdata/golden/inputs/*.png"))]

@@ -73,6 +73,14 @@ func (r *ExtremeRoutines) OfRows(dst *byte, rows []*byte, n int) {
 	}
 }
 
+// ofShifted is OfRows for the rows that begin at some offsets in a line. It overwrites scratch.
+func (r *ExtremeRoutines) ofShifted(dst, line *byte, offsets []int, scratch []*byte, n int) {
+	for i, offset := range offsets {
+		scratch[i] = vec.Add(line, offset)
+	}
+	r.OfRows(dst, scratch[:len(offsets)], n)
+}
+
 // extremeSamples is the portable ofRows for samples of several bytes.
 func extremeSamples[T dtype.Number](dst *byte, rows []*byte, n int, greatest bool) {
 	to := dtype.View[T](unsafe.Slice(dst, n))
@@ -154,7 +162,7 @@ const (
 // NewExtremes returns the filter for any window and any instruction set.
 func NewExtremes(r Rectangle, routines *ExtremeRoutines, in vec.Shape) *Extremes {
 	pixels := min(r.Width/2, in.Width-1)
-	e := &Extremes{Rectangle: r, routines: routines, in: in, reach: r.Side(in), passes: windowPasses(2*pixels+1, in.Channels)}
+	e := &Extremes{Rectangle: r, routines: routines, in: in, reach: r.Side(in), passes: windowPasses(1, 2*pixels+1, in.Channels)}
 	padded := min(r.Strip(in, ExtremeStrip), in.RowBytes()) + 2*e.reach
 	lines := ExtremeBlock
 	if r.Height <= FewRows {
@@ -168,10 +176,11 @@ func NewExtremes(r Rectangle, routines *ExtremeRoutines, in vec.Shape) *Extremes
 	return e
 }
 
-// windowPasses returns the passes that build windows of size pixels from single pixels.
-func windowPasses(size, channels int) (passes [][]int) {
+// windowPasses returns the passes that build windows of size pixels from those of covered pixels.
+// Their order does not matter.
+func windowPasses(covered, size, channels int) (passes [][]int) {
 	const direct, parts = 6, 4
-	for covered := 1; covered < size; {
+	for covered < size {
 		count := parts
 		if size <= direct {
 			count = size
@@ -277,11 +286,7 @@ func (e *Extremes) along(dst, line []byte, start, n int) {
 		if i < len(e.passes)-1 {
 			to = unsafe.SliceData(e.prefixes[i%2])
 		}
-		pointers := e.rows[:len(pass)]
-		for j, d := range pass {
-			pointers[j] = vec.Add(from, d)
-		}
-		e.routines.OfRows(to, pointers, whole)
+		e.routines.ofShifted(to, from, pass, e.rows, whole)
 		from = to
 	}
 }

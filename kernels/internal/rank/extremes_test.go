@@ -64,7 +64,7 @@ func TestExtremeRows(t *testing.T) {
 func TestWindowPasses(t *testing.T) {
 	for size := 1; size < 256; size++ {
 		covered := map[int]bool{0: true}
-		for _, pass := range windowPasses(size, 3) {
+		for _, pass := range windowPasses(1, size, 3) {
 			next := map[int]bool{}
 			for _, d := range pass {
 				for at := range covered {

@@ -107,7 +107,9 @@ func medianOfCubes3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channel
 func medianOfCubes3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func slideColumnsAVX2(planes *byte, stride int, plus *byte, minus *byte, n int) { panic("not amd64") }
+func slideColumnsAVX2(planes *byte, columns int, plus *byte, minus *byte, step int, n int) {
+	panic("not amd64")
+}
 func histogramRowAVX2(dst *byte, channels int, planes *byte, stride int, size int, window *byte, n int) {
 	panic("not amd64")
 }

@@ -184,15 +184,15 @@ func medianOfCubes3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channel
 //go:noescape
 func medianOfCubes3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
-// slideColumnsAVX2 adds the samples plus to the histograms of n columns and removes minus.
-// The planes of the histograms are stride bytes apart.
+// slideColumnsAVX2 adds the samples plus to the histograms of n > 0 columns and removes minus.
+// Samples are step bytes apart, and planes 16·columns bytes.
 //
 //go:noescape
-func slideColumnsAVX2(planes *byte, stride int, plus *byte, minus *byte, n int)
+func slideColumnsAVX2(planes *byte, columns int, plus *byte, minus *byte, step int, n int)
 
 // histogramRowAVX2 computes the medians of n windows of size columns, which start one column apart.
 // The results are channels bytes apart. window points to a windowCounts with the coarse counts of
-// the first size−1 columns.
+// the first size−1 columns. size is odd, and at least 3.
 //
 //go:noescape
 func histogramRowAVX2(dst *byte, channels int, planes *byte, stride int, size int, window *byte, n int)

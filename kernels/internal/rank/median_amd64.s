@@ -26829,90 +26829,340 @@ blockFloat32:
 	VZEROUPPER
 	RET
 
-DATA fromHere<>+0(SB)/1, $0x00
-DATA fromHere<>+1(SB)/1, $0x00
-DATA fromHere<>+2(SB)/1, $0x00
-DATA fromHere<>+3(SB)/1, $0x00
-DATA fromHere<>+4(SB)/1, $0x00
-DATA fromHere<>+5(SB)/1, $0x00
-DATA fromHere<>+6(SB)/1, $0x00
-DATA fromHere<>+7(SB)/1, $0x00
-DATA fromHere<>+8(SB)/1, $0x00
-DATA fromHere<>+9(SB)/1, $0x00
-DATA fromHere<>+10(SB)/1, $0x00
-DATA fromHere<>+11(SB)/1, $0x00
-DATA fromHere<>+12(SB)/1, $0x00
-DATA fromHere<>+13(SB)/1, $0x00
-DATA fromHere<>+14(SB)/1, $0x00
-DATA fromHere<>+15(SB)/1, $0x00
-DATA fromHere<>+16(SB)/1, $0x01
-DATA fromHere<>+17(SB)/1, $0x01
-DATA fromHere<>+18(SB)/1, $0x01
-DATA fromHere<>+19(SB)/1, $0x01
-DATA fromHere<>+20(SB)/1, $0x01
-DATA fromHere<>+21(SB)/1, $0x01
-DATA fromHere<>+22(SB)/1, $0x01
-DATA fromHere<>+23(SB)/1, $0x01
-DATA fromHere<>+24(SB)/1, $0x01
-DATA fromHere<>+25(SB)/1, $0x01
-DATA fromHere<>+26(SB)/1, $0x01
-DATA fromHere<>+27(SB)/1, $0x01
-DATA fromHere<>+28(SB)/1, $0x01
-DATA fromHere<>+29(SB)/1, $0x01
-DATA fromHere<>+30(SB)/1, $0x01
-DATA fromHere<>+31(SB)/1, $0x01
-GLOBL fromHere<>(SB), RODATA|NOPTR, $32
+DATA singles<>+0(SB)/1, $0x01
+DATA singles<>+1(SB)/1, $0x01
+DATA singles<>+2(SB)/1, $0x01
+DATA singles<>+3(SB)/1, $0x01
+DATA singles<>+4(SB)/1, $0x01
+DATA singles<>+5(SB)/1, $0x01
+DATA singles<>+6(SB)/1, $0x01
+DATA singles<>+7(SB)/1, $0x01
+DATA singles<>+8(SB)/1, $0x01
+DATA singles<>+9(SB)/1, $0x01
+DATA singles<>+10(SB)/1, $0x01
+DATA singles<>+11(SB)/1, $0x01
+DATA singles<>+12(SB)/1, $0x01
+DATA singles<>+13(SB)/1, $0x01
+DATA singles<>+14(SB)/1, $0x01
+DATA singles<>+15(SB)/1, $0x01
+DATA singles<>+16(SB)/1, $0x00
+DATA singles<>+17(SB)/1, $0x01
+DATA singles<>+18(SB)/1, $0x01
+DATA singles<>+19(SB)/1, $0x01
+DATA singles<>+20(SB)/1, $0x01
+DATA singles<>+21(SB)/1, $0x01
+DATA singles<>+22(SB)/1, $0x01
+DATA singles<>+23(SB)/1, $0x01
+DATA singles<>+24(SB)/1, $0x01
+DATA singles<>+25(SB)/1, $0x01
+DATA singles<>+26(SB)/1, $0x01
+DATA singles<>+27(SB)/1, $0x01
+DATA singles<>+28(SB)/1, $0x01
+DATA singles<>+29(SB)/1, $0x01
+DATA singles<>+30(SB)/1, $0x01
+DATA singles<>+31(SB)/1, $0x01
+DATA singles<>+32(SB)/1, $0x00
+DATA singles<>+33(SB)/1, $0x00
+DATA singles<>+34(SB)/1, $0x01
+DATA singles<>+35(SB)/1, $0x01
+DATA singles<>+36(SB)/1, $0x01
+DATA singles<>+37(SB)/1, $0x01
+DATA singles<>+38(SB)/1, $0x01
+DATA singles<>+39(SB)/1, $0x01
+DATA singles<>+40(SB)/1, $0x01
+DATA singles<>+41(SB)/1, $0x01
+DATA singles<>+42(SB)/1, $0x01
+DATA singles<>+43(SB)/1, $0x01
+DATA singles<>+44(SB)/1, $0x01
+DATA singles<>+45(SB)/1, $0x01
+DATA singles<>+46(SB)/1, $0x01
+DATA singles<>+47(SB)/1, $0x01
+DATA singles<>+48(SB)/1, $0x00
+DATA singles<>+49(SB)/1, $0x00
+DATA singles<>+50(SB)/1, $0x00
+DATA singles<>+51(SB)/1, $0x01
+DATA singles<>+52(SB)/1, $0x01
+DATA singles<>+53(SB)/1, $0x01
+DATA singles<>+54(SB)/1, $0x01
+DATA singles<>+55(SB)/1, $0x01
+DATA singles<>+56(SB)/1, $0x01
+DATA singles<>+57(SB)/1, $0x01
+DATA singles<>+58(SB)/1, $0x01
+DATA singles<>+59(SB)/1, $0x01
+DATA singles<>+60(SB)/1, $0x01
+DATA singles<>+61(SB)/1, $0x01
+DATA singles<>+62(SB)/1, $0x01
+DATA singles<>+63(SB)/1, $0x01
+DATA singles<>+64(SB)/1, $0x00
+DATA singles<>+65(SB)/1, $0x00
+DATA singles<>+66(SB)/1, $0x00
+DATA singles<>+67(SB)/1, $0x00
+DATA singles<>+68(SB)/1, $0x01
+DATA singles<>+69(SB)/1, $0x01
+DATA singles<>+70(SB)/1, $0x01
+DATA singles<>+71(SB)/1, $0x01
+DATA singles<>+72(SB)/1, $0x01
+DATA singles<>+73(SB)/1, $0x01
+DATA singles<>+74(SB)/1, $0x01
+DATA singles<>+75(SB)/1, $0x01
+DATA singles<>+76(SB)/1, $0x01
+DATA singles<>+77(SB)/1, $0x01
+DATA singles<>+78(SB)/1, $0x01
+DATA singles<>+79(SB)/1, $0x01
+DATA singles<>+80(SB)/1, $0x00
+DATA singles<>+81(SB)/1, $0x00
+DATA singles<>+82(SB)/1, $0x00
+DATA singles<>+83(SB)/1, $0x00
+DATA singles<>+84(SB)/1, $0x00
+DATA singles<>+85(SB)/1, $0x01
+DATA singles<>+86(SB)/1, $0x01
+DATA singles<>+87(SB)/1, $0x01
+DATA singles<>+88(SB)/1, $0x01
+DATA singles<>+89(SB)/1, $0x01
+DATA singles<>+90(SB)/1, $0x01
+DATA singles<>+91(SB)/1, $0x01
+DATA singles<>+92(SB)/1, $0x01
+DATA singles<>+93(SB)/1, $0x01
+DATA singles<>+94(SB)/1, $0x01
+DATA singles<>+95(SB)/1, $0x01
+DATA singles<>+96(SB)/1, $0x00
+DATA singles<>+97(SB)/1, $0x00
+DATA singles<>+98(SB)/1, $0x00
+DATA singles<>+99(SB)/1, $0x00
+DATA singles<>+100(SB)/1, $0x00
+DATA singles<>+101(SB)/1, $0x00
+DATA singles<>+102(SB)/1, $0x01
+DATA singles<>+103(SB)/1, $0x01
+DATA singles<>+104(SB)/1, $0x01
+DATA singles<>+105(SB)/1, $0x01
+DATA singles<>+106(SB)/1, $0x01
+DATA singles<>+107(SB)/1, $0x01
+DATA singles<>+108(SB)/1, $0x01
+DATA singles<>+109(SB)/1, $0x01
+DATA singles<>+110(SB)/1, $0x01
+DATA singles<>+111(SB)/1, $0x01
+DATA singles<>+112(SB)/1, $0x00
+DATA singles<>+113(SB)/1, $0x00
+DATA singles<>+114(SB)/1, $0x00
+DATA singles<>+115(SB)/1, $0x00
+DATA singles<>+116(SB)/1, $0x00
+DATA singles<>+117(SB)/1, $0x00
+DATA singles<>+118(SB)/1, $0x00
+DATA singles<>+119(SB)/1, $0x01
+DATA singles<>+120(SB)/1, $0x01
+DATA singles<>+121(SB)/1, $0x01
+DATA singles<>+122(SB)/1, $0x01
+DATA singles<>+123(SB)/1, $0x01
+DATA singles<>+124(SB)/1, $0x01
+DATA singles<>+125(SB)/1, $0x01
+DATA singles<>+126(SB)/1, $0x01
+DATA singles<>+127(SB)/1, $0x01
+DATA singles<>+128(SB)/1, $0x00
+DATA singles<>+129(SB)/1, $0x00
+DATA singles<>+130(SB)/1, $0x00
+DATA singles<>+131(SB)/1, $0x00
+DATA singles<>+132(SB)/1, $0x00
+DATA singles<>+133(SB)/1, $0x00
+DATA singles<>+134(SB)/1, $0x00
+DATA singles<>+135(SB)/1, $0x00
+DATA singles<>+136(SB)/1, $0x01
+DATA singles<>+137(SB)/1, $0x01
+DATA singles<>+138(SB)/1, $0x01
+DATA singles<>+139(SB)/1, $0x01
+DATA singles<>+140(SB)/1, $0x01
+DATA singles<>+141(SB)/1, $0x01
+DATA singles<>+142(SB)/1, $0x01
+DATA singles<>+143(SB)/1, $0x01
+DATA singles<>+144(SB)/1, $0x00
+DATA singles<>+145(SB)/1, $0x00
+DATA singles<>+146(SB)/1, $0x00
+DATA singles<>+147(SB)/1, $0x00
+DATA singles<>+148(SB)/1, $0x00
+DATA singles<>+149(SB)/1, $0x00
+DATA singles<>+150(SB)/1, $0x00
+DATA singles<>+151(SB)/1, $0x00
+DATA singles<>+152(SB)/1, $0x00
+DATA singles<>+153(SB)/1, $0x01
+DATA singles<>+154(SB)/1, $0x01
+DATA singles<>+155(SB)/1, $0x01
+DATA singles<>+156(SB)/1, $0x01
+DATA singles<>+157(SB)/1, $0x01
+DATA singles<>+158(SB)/1, $0x01
+DATA singles<>+159(SB)/1, $0x01
+DATA singles<>+160(SB)/1, $0x00
+DATA singles<>+161(SB)/1, $0x00
+DATA singles<>+162(SB)/1, $0x00
+DATA singles<>+163(SB)/1, $0x00
+DATA singles<>+164(SB)/1, $0x00
+DATA singles<>+165(SB)/1, $0x00
+DATA singles<>+166(SB)/1, $0x00
+DATA singles<>+167(SB)/1, $0x00
+DATA singles<>+168(SB)/1, $0x00
+DATA singles<>+169(SB)/1, $0x00
+DATA singles<>+170(SB)/1, $0x01
+DATA singles<>+171(SB)/1, $0x01
+DATA singles<>+172(SB)/1, $0x01
+DATA singles<>+173(SB)/1, $0x01
+DATA singles<>+174(SB)/1, $0x01
+DATA singles<>+175(SB)/1, $0x01
+DATA singles<>+176(SB)/1, $0x00
+DATA singles<>+177(SB)/1, $0x00
+DATA singles<>+178(SB)/1, $0x00
+DATA singles<>+179(SB)/1, $0x00
+DATA singles<>+180(SB)/1, $0x00
+DATA singles<>+181(SB)/1, $0x00
+DATA singles<>+182(SB)/1, $0x00
+DATA singles<>+183(SB)/1, $0x00
+DATA singles<>+184(SB)/1, $0x00
+DATA singles<>+185(SB)/1, $0x00
+DATA singles<>+186(SB)/1, $0x00
+DATA singles<>+187(SB)/1, $0x01
+DATA singles<>+188(SB)/1, $0x01
+DATA singles<>+189(SB)/1, $0x01
+DATA singles<>+190(SB)/1, $0x01
+DATA singles<>+191(SB)/1, $0x01
+DATA singles<>+192(SB)/1, $0x00
+DATA singles<>+193(SB)/1, $0x00
+DATA singles<>+194(SB)/1, $0x00
+DATA singles<>+195(SB)/1, $0x00
+DATA singles<>+196(SB)/1, $0x00
+DATA singles<>+197(SB)/1, $0x00
+DATA singles<>+198(SB)/1, $0x00
+DATA singles<>+199(SB)/1, $0x00
+DATA singles<>+200(SB)/1, $0x00
+DATA singles<>+201(SB)/1, $0x00
+DATA singles<>+202(SB)/1, $0x00
+DATA singles<>+203(SB)/1, $0x00
+DATA singles<>+204(SB)/1, $0x01
+DATA singles<>+205(SB)/1, $0x01
+DATA singles<>+206(SB)/1, $0x01
+DATA singles<>+207(SB)/1, $0x01
+DATA singles<>+208(SB)/1, $0x00
+DATA singles<>+209(SB)/1, $0x00
+DATA singles<>+210(SB)/1, $0x00
+DATA singles<>+211(SB)/1, $0x00
+DATA singles<>+212(SB)/1, $0x00
+DATA singles<>+213(SB)/1, $0x00
+DATA singles<>+214(SB)/1, $0x00
+DATA singles<>+215(SB)/1, $0x00
+DATA singles<>+216(SB)/1, $0x00
+DATA singles<>+217(SB)/1, $0x00
+DATA singles<>+218(SB)/1, $0x00
+DATA singles<>+219(SB)/1, $0x00
+DATA singles<>+220(SB)/1, $0x00
+DATA singles<>+221(SB)/1, $0x01
+DATA singles<>+222(SB)/1, $0x01
+DATA singles<>+223(SB)/1, $0x01
+DATA singles<>+224(SB)/1, $0x00
+DATA singles<>+225(SB)/1, $0x00
+DATA singles<>+226(SB)/1, $0x00
+DATA singles<>+227(SB)/1, $0x00
+DATA singles<>+228(SB)/1, $0x00
+DATA singles<>+229(SB)/1, $0x00
+DATA singles<>+230(SB)/1, $0x00
+DATA singles<>+231(SB)/1, $0x00
+DATA singles<>+232(SB)/1, $0x00
+DATA singles<>+233(SB)/1, $0x00
+DATA singles<>+234(SB)/1, $0x00
+DATA singles<>+235(SB)/1, $0x00
+DATA singles<>+236(SB)/1, $0x00
+DATA singles<>+237(SB)/1, $0x00
+DATA singles<>+238(SB)/1, $0x01
+DATA singles<>+239(SB)/1, $0x01
+DATA singles<>+240(SB)/1, $0x00
+DATA singles<>+241(SB)/1, $0x00
+DATA singles<>+242(SB)/1, $0x00
+DATA singles<>+243(SB)/1, $0x00
+DATA singles<>+244(SB)/1, $0x00
+DATA singles<>+245(SB)/1, $0x00
+DATA singles<>+246(SB)/1, $0x00
+DATA singles<>+247(SB)/1, $0x00
+DATA singles<>+248(SB)/1, $0x00
+DATA singles<>+249(SB)/1, $0x00
+DATA singles<>+250(SB)/1, $0x00
+DATA singles<>+251(SB)/1, $0x00
+DATA singles<>+252(SB)/1, $0x00
+DATA singles<>+253(SB)/1, $0x00
+DATA singles<>+254(SB)/1, $0x00
+DATA singles<>+255(SB)/1, $0x01
+GLOBL singles<>(SB), RODATA|NOPTR, $256
 
-// func slideColumnsAVX2(planes *byte, stride int, plus *byte, minus *byte, n int)
+// func slideColumnsAVX2(planes *byte, columns int, plus *byte, minus *byte, step int, n int)
 // Requires: AVX
-TEXT ·slideColumnsAVX2(SB), NOSPLIT, $0-40
-	MOVQ  planes+0(FP), AX
-	MOVQ  stride+8(FP), CX
-	MOVQ  plus+16(FP), DX
-	MOVQ  minus+24(FP), BX
-	MOVQ  n+32(FP), SI
-	LEAQ  fromHere<>+16(SB), DI
-	TESTQ SI, SI
-	JZ    columnDone
+TEXT ·slideColumnsAVX2(SB), NOSPLIT, $0-48
+	MOVQ    planes+0(FP), AX
+	MOVQ    columns+8(FP), CX
+	MOVQ    plus+16(FP), DX
+	MOVQ    minus+24(FP), BX
+	MOVQ    n+40(FP), SI
+	LEAQ    singles<>+0(SB), DI
+	MOVQ    CX, R8
+	SHLQ    $0x04, R8
+	ADDQ    AX, R8
+	SUBQ    DX, BX
+	MOVBQZX (DX), R9
+	MOVBQZX (DX)(BX*1), R10
+	MOVQ    step+32(FP), R11
+	DECQ    SI
+	TESTQ   SI, SI
+	JZ      columnDone
 
 column:
 	VMOVDQU (AX), X0
-	MOVBQZX (DX), R8
-	MOVQ    R8, R9
-	ANDQ    $0x0f, R9
-	SHRQ    $0x04, R8
-	MOVQ    DI, R10
-	SUBQ    R8, R10
-	VPADDB  (R10), X0, X0
-	INCQ    R8
-	IMULQ   CX, R8
-	MOVQ    DI, R10
-	SUBQ    R9, R10
-	VMOVDQU (AX)(R8*1), X1
-	VPADDB  (R10), X1, X1
-	VMOVDQU X1, (AX)(R8*1)
-	MOVBQZX (BX), R8
-	MOVQ    R8, R9
-	ANDQ    $0x0f, R9
-	SHRQ    $0x04, R8
-	MOVQ    DI, R10
-	SUBQ    R8, R10
-	VPSUBB  (R10), X0, X0
-	INCQ    R8
-	IMULQ   CX, R8
-	MOVQ    DI, R10
-	SUBQ    R9, R10
-	VMOVDQU (AX)(R8*1), X1
-	VPSUBB  (R10), X1, X1
-	VMOVDQU X1, (AX)(R8*1)
+	MOVQ    R9, R12
+	ANDQ    $+240, R12
+	VPADDB  (DI)(R12*1), X0, X0
+	SUBQ    R12, R9
+	ADDQ    R9, R9
+	IMULQ   CX, R12
+	VMOVDQU (DI)(R9*8), X1
+	MOVQ    R10, R13
+	ANDQ    $+240, R13
+	VPSUBB  (DI)(R13*1), X0, X0
+	SUBQ    R13, R10
+	ADDQ    R10, R10
+	IMULQ   CX, R13
+	VMOVDQU (DI)(R10*8), X2
+	ADDQ    R11, DX
+	MOVBQZX (DX), R9
+	MOVBQZX (DX)(BX*1), R10
 	VMOVDQU X0, (AX)
-	ADDQ    $0x10, AX
-	INCQ    DX
-	INCQ    BX
+	VMOVDQU (R8)(R12*1), X0
+	VPADDB  X1, X0, X0
+	VMOVDQU X0, (R8)(R12*1)
+	VMOVDQU (R8)(R13*1), X0
+	VPSUBB  X2, X0, X0
+	VMOVDQU X0, (R8)(R13*1)
+	ADDQ    $0x00000010, AX
+	ADDQ    $0x00000010, R8
 	DECQ    SI
 	JNZ     column
 
 columnDone:
+	VMOVDQU (AX), X0
+	MOVQ    R9, DX
+	ANDQ    $+240, DX
+	VPADDB  (DI)(DX*1), X0, X0
+	SUBQ    DX, R9
+	ADDQ    R9, R9
+	IMULQ   CX, DX
+	VMOVDQU (DI)(R9*8), X1
+	MOVQ    R10, BX
+	ANDQ    $+240, BX
+	VPSUBB  (DI)(BX*1), X0, X0
+	SUBQ    BX, R10
+	ADDQ    R10, R10
+	IMULQ   CX, BX
+	VMOVDQU (DI)(R10*8), X2
+	VMOVDQU X0, (AX)
+	VMOVDQU (R8)(DX*1), X0
+	VPADDB  X1, X0, X0
+	VMOVDQU X0, (R8)(DX*1)
+	VMOVDQU (R8)(BX*1), X0
+	VPSUBB  X2, X0, X0
+	VMOVDQU X0, (R8)(BX*1)
+	ADDQ    $0x00000010, AX
+	ADDQ    $0x00000010, R8
 	VZEROUPPER
 	RET
 
@@ -26923,92 +27173,96 @@ TEXT ·histogramRowAVX2(SB), NOSPLIT, $0-56
 	MOVQ         planes+16(FP), CX
 	MOVQ         window+40(FP), DX
 	MOVQ         size+32(FP), BX
-	MOVQ         BX, DI
-	IMULQ        DI, DI
-	SHRQ         $0x01, DI
-	LEAQ         -32767(DI), DI
-	VMOVD        DI, X0
+	MOVQ         BX, SI
+	IMULQ        SI, SI
+	SHRQ         $0x01, SI
+	LEAQ         -32767(SI), SI
+	VMOVD        SI, X0
 	VPBROADCASTW X0, Y0
-	VPCMPEQW     Y1, Y1, Y1
-	VPSLLW       $0x0f, Y1, Y1
+	VMOVDQU      32(DX), Y1
 	SHLQ         $0x04, BX
-	LEAQ         -16(BX), SI
-	VMOVDQU      32(DX), Y2
-	XORQ         R8, R8
+	XORQ         SI, SI
+	LEAQ         -16(BX), DI
+	MOVQ         n+48(FP), R8
+	VPMOVZXBW    (CX)(DI*1), Y2
+	VPADDW       Y2, Y1, Y1
+	VMOVDQU      Y1, 32(DX)
+	VPCMPGTW     Y1, Y0, Y2
+	VPMOVMSKB    Y2, R9
+	POPCNTL      R9, R9
 
-pixel:
-	LEAQ      (CX)(R8*1), R9
-	VPMOVZXBW (R9)(SI*1), Y3
-	VPADDW    Y3, Y2, Y2
-	VMOVDQU   Y2, 32(DX)
-	VPCMPGTW  Y2, Y0, Y3
-	VPMOVMSKB Y3, R10
-	POPCNTL   R10, R10
-	MOVWQSX   30(DX)(R10*1), R11
-	MOVQ      R10, R13
-	SHLQ      $0x04, R13
-	ADDQ      DX, R13
-	VMOVDQU   64(R13), Y3
-	MOVLQSX   576(DX)(R10*2), R15
-	MOVL      R8, 576(DX)(R10*2)
-	MOVQ      R10, R12
-	SHRQ      $0x01, R12
-	INCQ      R12
-	IMULQ     stride+24(FP), R12
-	ADDQ      CX, R12
-	MOVQ      R8, R14
-	SUBQ      R15, R14
-	JZ        counted
-	ADDQ      R14, R14
-	CMPQ      R14, BX
-	JGT       recount
+bin:
+	MOVQ    R9, R10
+	LEAQ    2(R10), R11
+	SHRQ    $0x01, R11
+	IMULQ   stride+24(FP), R11
+	ADDQ    CX, R11
+	MOVQ    SI, R12
+	MOVLQSX 576(DX)(R10*2), R9
+	SUBQ    R9, R12
+	ADDQ    R12, R12
+	CMPQ    R12, BX
+	JGT     recount
+	LEAQ    (R10)(R10*1), R12
+	VMOVDQU 64(DX)(R12*8), Y2
+	LEAQ    (R11)(BX*1), R12
 
 slide:
-	ADDQ      R12, R15
-	VPMOVZXBW (R15)(BX*1), Y4
-	VPMOVZXBW (R15), Y5
-	SUBQ      R12, R15
-	VPSUBW    Y5, Y4, Y4
-	VPADDW    Y4, Y3, Y3
-	ADDQ      $0x10, R15
-	CMPQ      R15, R8
+	VPMOVZXBW -16(R12)(R9*1), Y3
+	VPADDW    Y3, Y2, Y2
+	VPMOVZXBW (R11)(R9*1), Y3
+	VPSUBW    Y3, Y2, Y2
+	ADDQ      $0x10, R9
+	CMPQ      R9, SI
 	JLT       slide
-	VMOVDQU   Y3, 64(R13)
-	JMP       counted
+	JMP       pixel
 
 recount:
-	VMOVDQA Y1, Y3
-	MOVQ    R12, R15
-	ADDQ    R8, R15
-	MOVQ    R15, R12
-	ADDQ    BX, R12
+	VPXOR Y2, Y2, Y2
+	MOVQ  SI, R9
 
-column:
-	VPMOVZXBW (R15), Y4
-	VPADDW    Y4, Y3, Y3
-	ADDQ      $0x10, R15
-	CMPQ      R15, R12
-	JLT       column
-	VMOVDQU   Y3, 64(R13)
+columns:
+	VPMOVZXBW (R11)(R9*1), Y3
+	VPADDW    Y3, Y2, Y2
+	VPMOVZXBW 16(R11)(R9*1), Y3
+	VPADDW    Y3, Y2, Y2
+	ADDQ      $0x20, R9
+	CMPQ      R9, DI
+	JLT       columns
 
-counted:
-	MOVQ         DI, R12
-	SUBQ         R11, R12
-	SUBQ         $+32768, R12
-	VMOVD        R12, X4
-	VPBROADCASTW X4, Y4
-	VPCMPGTW     Y3, Y4, Y3
-	VPMOVMSKB    Y3, R11
-	POPCNTL      R11, R11
-	SHRQ         $0x01, R11
-	SHLQ         $0x03, R10
-	ADDQ         R10, R11
-	MOVB         R11, (AX)
+pixel:
+	VPMOVZXBW    (R11)(DI*1), Y3
+	VPADDW       Y3, Y2, Y2
+	VPBROADCASTW 30(DX)(R10*1), Y3
+	VPADDW       Y3, Y2, Y3
+	VPCMPGTW     Y3, Y0, Y3
+	VPMOVMSKB    Y3, R9
+	POPCNTL      R9, R9
+	SHRQ         $0x01, R9
+	LEAQ         (R9)(R10*8), R9
+	MOVB         R9, (AX)
 	ADDQ         channels+8(FP), AX
-	VPMOVZXBW    (R9), Y3
+	VPMOVZXBW    (CX)(SI*1), Y3
+	VPSUBW       Y3, Y1, Y1
+	VPMOVZXBW    (R11)(SI*1), Y3
 	VPSUBW       Y3, Y2, Y2
-	ADDQ         $0x10, R8
-	DECQ         n+48(FP)
-	JNZ          pixel
+	ADDQ         $0x00000010, SI
+	ADDQ         $0x00000010, DI
+	DECQ         R8
+	JZ           done
+	VPMOVZXBW    (CX)(DI*1), Y3
+	VPADDW       Y3, Y1, Y1
+	VMOVDQU      Y1, 32(DX)
+	VPCMPGTW     Y1, Y0, Y3
+	VPMOVMSKB    Y3, R9
+	POPCNTL      R9, R9
+	CMPQ         R9, R10
+	JEQ          pixel
+	LEAQ         (R10)(R10*1), R11
+	VMOVDQU      Y2, 64(DX)(R11*8)
+	MOVL         SI, 576(DX)(R10*2)
+	JMP          bin
+
+done:
 	VZEROUPPER
 	RET

@@ -72,16 +72,16 @@ func TestMedianHistograms(t *testing.T) {
 				for j := range samples[i] {
 					samples[i][j] = byte(255 - rng.IntN(spread))
 				}
-				a.slide(samples[i], zeros)
-				b.slideWords(samples[i], zeros)
+				a.slide(0, columns, samples[i], zeros, 1)
+				b.slideWords(0, columns, samples[i], zeros, 1)
 			}
 			for _, old := range samples {
 				next := make([]byte, columns)
 				for j := range next {
 					next[j] = byte(rng.IntN(256))
 				}
-				a.slide(next, old)
-				b.slideWords(next, old)
+				a.slide(0, columns, next, old, 1)
+				b.slideWords(0, columns, next, old, 1)
 				if !bytes.Equal(a.planes, b.planes) {
 					t.Fatalf("size %d, %d pixels: histograms differ", size, pixels)
 				}

@@ -22,9 +22,8 @@ type MedianHistograms struct {
 	in     vec.Shape
 	pixels int // of a row at a time
 	strips []columnHistograms
-	next   int // the row for which the histograms are valid
-	plus   []byte
-	zeros  []byte
+	next   int    // the row for which the histograms are valid
+	top    []byte // the row that leaves the histograms next
 	window windowCounts
 }
 
@@ -38,16 +37,15 @@ const (
 // for each coarse bin.
 type columnHistograms struct {
 	planes []byte
-	stride int    // bytes in a plane
-	top    []byte // the samples of the top row, which the next row removes
+	stride int // bytes in a plane
 }
 
 func newColumnHistograms(columns int) columnHistograms {
 	stride := columns * medianBins
-	return columnHistograms{planes: make([]byte, (medianBins+1)*stride), stride: stride, top: make([]byte, columns)}
+	return columnHistograms{planes: make([]byte, (medianBins+1)*stride), stride: stride}
 }
 
-// windowCounts holds the sum of several columns' histograms. All counts are stored minus 2^15. The
+// windowCounts holds the sum of several columns' histograms. Coarse counts are stored minus 2^15. The
 // assembly depends on its layout.
 type windowCounts struct {
 	none   [medianBins]uint16 // zero counts, before the first bin
@@ -72,7 +70,7 @@ func NewMedianHistograms(size int, in vec.Shape) *MedianHistograms {
 	for range strips {
 		m.strips = append(m.strips, newColumnHistograms(columns))
 	}
-	m.plus, m.zeros = make([]byte, columns), make([]byte, columns)
+	m.top = make([]byte, in.RowBytes())
 	for i := range m.window.none {
 		m.window.none[i] = countBias
 	}
@@ -82,8 +80,14 @@ func NewMedianHistograms(size int, in vec.Shape) *MedianHistograms {
 // Apply implements vec.Applier. The outer loop goes over strips, so that their histograms stay in the
 // cache.
 func (m *MedianHistograms) Apply(dst, src [][]byte, out vec.Span) {
+	if len(dst) == 0 {
+		return
+	}
 	goesOn := out.Lo == m.next
 	m.next = out.Hi
+	if !goesOn {
+		clear(m.top)
+	}
 	i := 0
 	for lo := 0; lo < m.in.Width; lo += m.pixels {
 		for channel := range m.in.Channels {
@@ -91,50 +95,35 @@ func (m *MedianHistograms) Apply(dst, src [][]byte, out vec.Span) {
 			i++
 		}
 	}
+	copy(m.top, src[len(dst)-1])
 }
 
 // strip computes the medians of one channel from pixel lo on.
 func (m *MedianHistograms) strip(h *columnHistograms, dst, src [][]byte, lo, channel int, goesOn bool) {
 	pixels := min(m.pixels, m.in.Width-lo)
-	columns := pixels + m.size - 1
+	columns, c := pixels+m.size-1, m.in.Channels
+
+	// The columns from first to end lie in the image. The others repeat its edges.
+	left := lo - m.size/2
+	first, end := max(0, -left), min(columns, m.in.Width-left)
+	firstSample, lastSample := (left+first)*c+channel, (left+end-1)*c+channel
+	slide := func(plus, minus []byte) {
+		h.slide(0, first, plus[firstSample:], minus[firstSample:], 0)
+		h.slide(first, end, plus[firstSample:], minus[firstSample:], c)
+		h.slide(end, columns, plus[lastSample:], minus[lastSample:], 0)
+	}
+
+	top := m.top
 	if !goesOn {
 		h.countZeros(m.size)
-		for _, row := range src[:m.size] {
-			m.gather(m.plus[:columns], row, lo, channel)
-			h.slide(m.plus[:columns], m.zeros[:columns])
+		for _, row := range src[:m.size-1] {
+			slide(row, top)
 		}
-		m.gather(h.top[:columns], src[0], lo, channel)
 	}
 	for y, out := range dst {
-		if goesOn || y > 0 {
-			m.gather(m.plus[:columns], src[y+m.size-1], lo, channel)
-			h.slide(m.plus[:columns], h.top[:columns])
-			m.gather(h.top[:columns], src[y], lo, channel)
-		}
-		m.row(out[lo*m.in.Channels+channel:], h, pixels)
-	}
-}
-
-// gather collects the samples of one channel from all columns that the squares from pixel lo on
-// contain.
-func (m *MedianHistograms) gather(to []byte, row []byte, lo, channel int) {
-	c := m.in.Channels
-	lo -= m.size / 2
-	first := max(0, -lo)
-	end := min(len(to), m.in.Width-lo)
-	if c == 1 {
-		copy(to[first:end], row[lo+first:])
-	} else {
-		samples := row[(lo+first)*c+channel:]
-		for i := range to[first:end] {
-			to[first+i] = samples[i*c]
-		}
-	}
-	for i := range first {
-		to[i] = to[first]
-	}
-	for i := end; i < len(to); i++ {
-		to[i] = to[end-1]
+		slide(src[y+m.size-1], top)
+		top = src[y]
+		m.row(out[lo*c+channel:], h, pixels)
 	}
 }
 
@@ -156,20 +145,20 @@ func addCounts(to, counts *byte, sign uint64) {
 	swar.Store(to, swar.Size, swar.Load(to, swar.Size)+swar.Load(counts, swar.Size)*sign)
 }
 
-// slide adds the samples plus to the histograms and removes the samples minus.
-func (h *columnHistograms) slide(plus, minus []byte) {
-	if vec.HasAVX2() {
-		slideColumnsAVX2(&h.planes[0], h.stride, &plus[0], &minus[0], len(plus))
+// slide adds the samples plus to the histograms of the columns lo to hi, and removes the samples
+// minus. Samples are step bytes apart.
+func (h *columnHistograms) slide(lo, hi int, plus, minus []byte, step int) {
+	if vec.HasAVX2() && lo < hi {
+		slideColumnsAVX2(&h.planes[lo*medianBins], h.stride/medianBins, &plus[0], &minus[0], step, hi-lo)
 		return
 	}
-	h.slideWords(plus, minus)
+	h.slideWords(lo, hi, plus, minus, step)
 }
 
 // slideWords is the portable slide.
-func (h *columnHistograms) slideWords(plus, minus []byte) {
-	minus = minus[:len(plus)]
-	for i, p := range plus {
-		m := minus[i]
+func (h *columnHistograms) slideWords(lo, hi int, plus, minus []byte, step int) {
+	for i := lo; i < hi; i++ {
+		p, m := plus[(i-lo)*step], minus[(i-lo)*step]
 		if p == m {
 			continue
 		}

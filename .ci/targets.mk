@@ -79,7 +79,7 @@ test-nlp:
 # A sample of the tests of packages with assembly runs with each other instruction set, on an old processor
 # and on arm64. Without AVX-512, the tests with the best instruction set already use AVX2.
 VECTORS := $(addprefix ./kernels/,. dtype features formula orient) \
-	$(addprefix ./kernels/internal/,bilateral canny convolve opacity perpixel rank relief resize) \
+	$(addprefix ./kernels/internal/,bilateral canny convolve fft opacity perpixel rank relief resize) \
 	$(addprefix ./internal/codec/,blosc hevc inflate jpeg jpeg2000/ebcot jpeg2000/wavelet png pyramid samples zstdblock)
 SAMPLES := $(addprefix sample-,neon nehalem purego go $(if $(shell grep -ls avx512_vbmi2 /proc/cpuinfo),avx2))
 # With -short, rapid draws a fifth of the checks, rounded down: fewer than 5 would be none.

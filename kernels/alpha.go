@@ -41,7 +41,7 @@ func withAlpha(in Shape, p Pixel, op Op) Op {
 		l.plain, l.Average = stageOf(p.colours(in), p.opaque(), r.ops...), &convolve.Average{Gain: 1, Light: r.light}
 		l.averages = floatStage(in, bands, r.floats(Shape{in.Width, in.Height, 4 * bands})...)
 	} else if l.plain, l.Average = stageOf(p.colours(in), p.opaque(), op), averageOf(op, p); l.Average != nil {
-		l.averages = floatStage(in, bands, floatFilter{l.Terms})
+		l.averages = floatStage(in, bands, averagesOf(op, l.Terms, in))
 	}
 	l.out, l.to = l.plain.Out, l.plain.OutPixel
 	l.out.Channels, l.to.Alpha = l.out.Channels+l.to.Type.Bytes(), true

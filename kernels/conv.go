@@ -21,7 +21,10 @@ var _ = register(Definition{
 		{Name: "scale", Label: "Factor", Kind: KindFloat, Default: 1, Min: -1000, Max: 1000, Usual: Range{-5, 5}, Step: 0.1, Doc: "factor for the kernel"},
 		{Name: "normalize", Label: "Keep the brightness", Kind: KindBool, Doc: "first divide the kernel by the sum of its entries, unless the sum is 0"},
 		{Name: "delta", Label: "Offset", Kind: KindFloat, level: spanLevel, Min: -65536, Max: 65536, Usual: Range{-128, 128}, Step: 1, Doc: "offset that is added to the result"},
+		{Name: "method", Label: "Method", Kind: KindChoice, Text: "exact", Choices: []string{"exact", "fast"}, optional: true,
+			Doc: "fast allows the Fourier transform for a large kernel, even if that changes the rounding"},
 	},
+	choose: cheapestConv,
 	Build: func(a Args, _ int) ([]Op, error) {
 		kernel, err := parseKernel(a.Text("kernel"))
 		if err != nil {
@@ -105,6 +108,8 @@ func (k *correlation) scratchBytes(in Shape) int64 {
 	}
 	return paddedBytes(in, 3*convolve.BatchRows+k.scheme.Rows, k.beside()) * int64(4<<vec.OneIf(k.scheme.Wide))
 }
+
+func (k *correlation) Sums() convolve.Sums { return k.scheme.Sums(k.kernel) }
 
 // average implements averaging.
 func (k *correlation) average() *convolve.Average {

@@ -91,6 +91,8 @@ type Definition struct {
 	fills func(a Args) bool
 	// notice says why the result may surprise, for arguments that Build accepts. It may be nil.
 	notice func(a Args, in operand) surprise
+	// choose, unless it is nil, returns what replaces the only op of Build for an image of shape in.
+	choose func(op Op, a Args, in Shape) (Op, surprise)
 }
 
 // keeping is how much of the meaning of bands an operation keeps.

@@ -50,7 +50,7 @@
 //
 // The fast paths and their assembly are in the packages of the folder internal:
 //
-//	convolve          linear filters
+//	convolve, fft     linear filters
 //	rank              minima, maxima and medians
 //	resize            changes of size
 //	relief            slope and shade of terrain

@@ -67,7 +67,7 @@ func (e *eachBand) Reference(in Planes) (out Planes) {
 // Bind implements Op. All bands share one pipeline, since there may be a thousand.
 func (e *eachBand) Bind(in Shape) Applier {
 	a, size := &eachBandApplier{eachBand: e, width: in.Width}, e.grey.In.Channels
-	a.pipeline = NewPipeline(e.grey.narrow(in.Width), func(y int, dst [][]byte) error {
+	a.pipeline = NewPipeline(e.grey.narrow(Rows{Hi: in.Width}), func(y int, dst [][]byte) error {
 		for i, row := range dst {
 			rowbuf.CopyParts(row, size, a.src[y-a.first+i][a.band*size:], in.Channels, size, in.Width)
 		}

@@ -109,11 +109,14 @@ func (s Step) ofConstant(pixel []byte) []byte {
 	reach, isFilter := besideOf(s.Op)
 	_, isDown := s.Op.(*verticalPass)
 	layers, isLayered := s.Op.(*layered)
-	if isLayered && !isFilter && !layers.from.weighsNothing(pixel) {
+	if isLayered && (!isFilter || layers.transforms()) && !layers.from.weighsNothing(pixel) {
+		return nil
+	}
+	if f, ok := s.Op.(fourier); ok && !f.by.EqualsDirect() && slices.Max(pixel) > 0 { // cells at the edges may round differently
 		return nil
 	}
 	if isFilter || isDown { // columns differ only at the end of a row
-		s = s.narrow(min(s.In.Width, (reach/runPixels+1)*2*runPixels+s.In.Width%runPixels))
+		s = s.narrow(Rows{Hi: min(s.In.Width, (reach/runPixels+1)*2*runPixels+s.In.Width%runPixels)})
 	}
 	if max(s.In.RowBytes(), s.Out.RowBytes()) > longestTried {
 		return nil

@@ -21,3 +21,10 @@ func (f fastPath) bypassCache() {
 		b.BypassCache()
 	}
 }
+
+// forget drops the results that the fast path has computed ahead.
+func (f fastPath) forget() {
+	if ahead, ok := f.inner.(interface{ Forget() }); ok {
+		ahead.Forget()
+	}
+}

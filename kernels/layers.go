@@ -61,6 +61,13 @@ func (l *layered) Reference(in Planes) Planes    { return l.rule.reference(l, in
 // InRows implements Op.
 func (l *layered) InRows(out Rows) Rows { return l.plain.InRows(out).hull(l.averages.InRows(out)) }
 
+// transforms reports whether the ops of the layers are of type fourier.
+func (l *layered) transforms() bool {
+	own, _ := besideAll(l.plain, l.averages)
+	direct, _ := besideAll(l.plain.direct(), l.averages.direct())
+	return own != direct
+}
+
 // keepsRows implements rowKeeper.
 func (l *layered) keepsRows() int {
 	bytes := l.plain.Memory()

@@ -67,7 +67,9 @@ func withNodata(in Shape, p Pixel, def *Definition, ownAlpha bool, ops []Op) (op
 	l.out, l.to = l.plain.Out, l.plain.OutPixel
 	bands := p.Bands(in)
 	rule.marks, rule.mixes = l.to.Nodata, (def.colours || def.eachBand) && !ownAlpha || l.to.Bands(l.out) != bands
-	if l.Average != nil {
+	if l.Average != nil && rule.resampling == nil {
+		l.averages = floatStage(in, 2*bands, averagesOf(ops[0], l.Terms, in))
+	} else if l.Average != nil {
 		l.averages, _ = rule.second(l, Rows{0, l.out.Width})
 	}
 	if !global {
@@ -112,13 +114,11 @@ func positiveAverageOf(op Op, p Pixel) *convolve.Average {
 }
 
 // second returns the stage that computes some columns of the second layer, and the columns that it reads.
-// For a filter, these are also the columns of its result. See nodata.Editor.Weigh for its bands.
+// For a filter, these must be all. See nodata.Editor.Weigh for its bands.
 func (r *nodataRule) second(l *layered, out Rows) (s Stage, in Rows) {
 	bands := 2 * l.from.Bands(l.in)
 	if r.resampling == nil {
-		f := floatFilter{l.Terms}
-		in = out.Grow(f.beside()).Clamp(l.in.Width)
-		return floatStage(Shape{Width: in.Len(), Height: l.in.Height}, bands, f), in
+		return l.averages, out
 	}
 	sides := r.resampling.sides()
 	columns, read := sides[0].weights.Part(vec.Span(out))
@@ -140,14 +140,14 @@ func (r *nodataRule) footprints(l *layered) (columns, rows footprint) {
 		}
 		return of(r.resampling.sides()[0]), of(r.resampling.sides()[1])
 	}
-	reach := r.reach(l)
+	reach, plain := r.reach(l), l.plain.direct()
 	return footprint{func(x int) vec.Span { return one(x).Grow(reach).Clamp(l.in.Width) }, one},
-		footprint{func(y int) vec.Span { return vec.Span(l.plain.InRows(Rows{y, y + 1})) }, one}
+		footprint{func(y int) vec.Span { return vec.Span(plain.InRows(Rows{y, y + 1})) }, one}
 }
 
 // reach returns how many columns on each side are near a pixel, for ops that keep the size.
 func (r *nodataRule) reach(l *layered) (reach int) {
-	for _, step := range l.plain.Steps {
+	for _, step := range l.plain.direct().Steps {
 		n, ok := besideOf(step.Op)
 		if !ok {
 			n = step.reads(1) / 2

@@ -98,11 +98,17 @@ func (a *nodataApplier) Apply(dst, src [][]byte, out Rows) {
 	}
 	switch {
 	case a.Average == nil:
-	case a.resampling == nil:
+	case a.sumsDirectly():
 		a.averageFiltered(dst, out)
 	default:
 		a.averageResampled(dst, out)
 	}
+}
+
+// sumsDirectly reports whether there is a second layer that is neither resampled nor transformed.
+func (a *nodataApplier) sumsDirectly() bool {
+	_, ok := a.averages.last().(floatFilter)
+	return ok
 }
 
 // computeRows computes the first layer.
@@ -122,7 +128,7 @@ func (a *nodataApplier) computeRows(dst [][]byte, out Rows) {
 func (a *nodataApplier) computeValidRuns(dst [][]byte, out Rows) bool {
 	const most = 4 // islands, since each needs its own pipeline
 	_, narrows := besideAll(a.plain)
-	if !narrows || a.Average == nil || a.resampling != nil || a.from.Alpha {
+	if !narrows || !a.sumsDirectly() || a.from.Alpha {
 		return false
 	}
 	clear(a.needed)
@@ -145,7 +151,7 @@ func (a *nodataApplier) computeValidRuns(dst [][]byte, out Rows) bool {
 	}
 	for _, island := range islands {
 		in := around(island)
-		stage := a.plain.narrow(in.Len())
+		stage := a.plain.narrow(in)
 		for i, row := range run(a.firstLayer(stage, in), out, nil, stage.Out) {
 			part := pixelsOf(dst[i], island, a.out)
 			copy(part, pixelsOf(row, island.shifted(-in.Lo), a.out))
@@ -267,10 +273,13 @@ type resampledStrip struct {
 	shape Shape     // of its result
 }
 
-// averageResampled averages the valid samples near missing ones, for a resampling.
+// averageResampled averages the valid samples near missing ones, for a resampling or a transform.
 func (a *nodataApplier) averageResampled(dst [][]byte, out Rows) {
 	// A strip is much wider than what it shares with its neighbours, and reads enough to pay for the calls.
 	width := max(128, max(256, 2*a.columns.near(a.out.Width/2).Len())*a.out.Width/a.in.Width&^7)
+	if a.resampling == nil {
+		width = a.out.Width
+	}
 	if a.strips == nil {
 		a.strips = make([]resampledStrip, (a.out.Width+width-1)/width)
 		a.sums = [][]byte{vec.Aligned(min(width, a.out.Width) * a.averages.Out.Channels)}

@@ -80,7 +80,7 @@ func narrowed(steps []Step, shape Shape, out Rows) (narrow []Step, in, have Rows
 		return append(narrow, steps...), Rows{0, shape.Width}, Rows{0, last.Out.Width}
 	}
 	narrow, in, have = narrowed(steps[:len(steps)-1], shape, out.Grow(reach).Clamp(last.In.Width))
-	return append(narrow, last.narrow(have.Len())), in, have
+	return append(narrow, last.narrow(have)), in, have
 }
 
 // besideOf returns how many columns on each side of a pixel the op's result depends on. ok is false
@@ -114,24 +114,29 @@ func besideAll(stages ...Stage) (reach int, ok bool) {
 	return reach, true
 }
 
-// narrow returns the step of a filter for rows of the given width.
-func (s Step) narrow(width int) Step {
+// narrow returns the step of a filter for some of its columns.
+func (s Step) narrow(columns Rows) Step {
+	width := columns.Len()
 	s.In.Width, s.Out.Width = width, width
+	if f, ok := s.Op.(fourier); ok {
+		f.left += columns.Lo
+		s.Op = f
+	}
 	if l, ok := s.Op.(*layered); ok {
 		narrow := *l
 		narrow.in.Width, narrow.out.Width = width, width
-		narrow.plain, narrow.averages = l.plain.narrow(width), l.averages.narrow(width)
+		narrow.plain, narrow.averages = l.plain.narrow(columns), l.averages.narrow(columns)
 		s.Op = &narrow
 	}
 	return s
 }
 
-func (s Stage) narrow(width int) Stage {
-	s.In.Width, s.Out.Width = width, width
+func (s Stage) narrow(columns Rows) Stage {
+	s.In.Width, s.Out.Width = columns.Len(), columns.Len()
 	steps := s.Steps
 	s.Steps = nil
 	for _, step := range steps {
-		s.Steps = append(s.Steps, step.narrow(width))
+		s.Steps = append(s.Steps, step.narrow(columns))
 	}
 	return s
 }

@@ -137,6 +137,7 @@ func blockOf(s Stage) int {
 		block = max(block, 64) // so that blocks of a turned image are not much longer than wide
 	}
 	// If the stage shrinks its input, each row needs several more of the input.
+	s = s.direct()
 	if more := s.InRows(middle(s.Out.Height, block)).Len() - s.InRows(middle(s.Out.Height, 1)).Len(); more > block {
 		block = max(1, block*block/more)
 	}
@@ -163,6 +164,9 @@ func middle(height, n int) Rows {
 func (p *Pipeline) forget() {
 	for n := p.final; n != nil; n = n.before {
 		n.in.drop(len(n.in.rows))
+		if f, ok := n.apply.(fastPath); ok {
+			f.forget()
+		}
 	}
 }
 

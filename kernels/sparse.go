@@ -268,6 +268,6 @@ func (a *sparseApplier) bindRun(out Rows) sparseRun {
 	case crop:
 		return sparseRun{crop{}, a.inColumns(out), out}
 	}
-	narrow := a.narrow(out.Len())
+	narrow := a.narrow(out)
 	return sparseRun{narrow.Op.Bind(narrow.In), out, out}
 }

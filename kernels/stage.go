@@ -156,6 +156,9 @@ func (l *stageList) addCall(call Call, labels bool) error {
 	if call.Def.notice != nil {
 		n = call.Def.notice(a, in)
 	}
+	if call.Def.choose != nil {
+		ops[0], n = call.Def.choose(ops[0], a, l.out())
+	}
 	l.addNotice(n)
 	l.noteRounding(ops)
 	err = l.addAll(call.Def, respect{call.Def.ownAlpha, call.Def.ownNodata}, watched(ops, n, p)...)
@@ -305,7 +308,7 @@ func (s Stage) sectionReach() (reach int, ok bool) {
 func (s Stage) Section(out Rows) (section Stage, have Rows) {
 	reach, _ := s.sectionReach()
 	have = wholeRuns(out.Grow(reach)).Clamp(s.In.Width)
-	section = s.narrow(have.Len())
+	section = s.narrow(have)
 	if s.empty == nil {
 		return section, have
 	}

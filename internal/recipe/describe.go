@@ -187,6 +187,11 @@ func (d *draft) build(more ...kernels.Call) (err error) {
 	if err != nil {
 		return err
 	}
+	for i, s := range stages {
+		if p.Limited && 8*s.Memory() > d.Memory {
+			stages[i] = s.Lean()
+		}
+	}
 	if d.Cutouts != nil {
 		p.corrections = d.Cutouts.Corrections
 	}

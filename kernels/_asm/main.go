@@ -47,6 +47,9 @@ var families = map[string]map[string]func(){
 		"unsharp":  unsharp,
 		"weigh":    weigh,
 	},
+	"kernels/internal/fft": {
+		"passes": fourier,
+	},
 	"kernels/internal/nodata": {
 		"missing": missingSamples,
 	},

@@ -17,6 +17,7 @@
 //	Direct            8 bits    any kernel of integers
 //	Scheme            8 bits    any kernel of real numbers
 //	Filter            any type  any kernel, as passes of a Summation
+//	Fourier           any type  large kernels
 //	NewBox, LargeBox  any type  equal weights, in a time that hardly depends on the size
 //	Averager          float32   samples that are weighted by alpha, or by 0 where they are missing
 //

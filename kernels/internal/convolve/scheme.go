@@ -22,6 +22,7 @@ type Scheme struct {
 	Rows, columns int // of the kernel
 	Terms         []Term
 	kernel        *mat.Dense // nil if there are terms
+	whole         *mat.Dense // the kernel before the gain, if sums are exact
 	Wide          bool       // use float64 instead of float32
 	Bytes         bool       // sums fit into 16 bits; only without terms
 	gain, delta   float64
@@ -108,7 +109,7 @@ func wholeScheme(kernel *mat.Dense, gain, delta float64, wide bool) (Scheme, boo
 	}
 	whole := mat.DenseCopyOf(kernel)
 	whole.Scale(1/unit, kernel)
-	s := Scheme{kernel: whole, Wide: wide, gain: gain * unit, delta: delta}
+	s := Scheme{kernel: whole, whole: whole, Wide: wide, gain: gain * unit, delta: delta}
 	s.Rows, s.columns = kernel.Dims()
 	sum := vec.White * absoluteSum(whole)
 	// The steps after the sum are exact too, if their bits fit.

@@ -1,6 +1,7 @@
 package kernels
 
 import (
+	"math"
 	"slices"
 
 	"halorun/internal/notice"
@@ -28,10 +29,11 @@ type fourier struct {
 func cheapestConv(op Op, a Args, in Shape) (Op, surprise) {
 	direct := op.(directConv)
 	sums := direct.Sums()
-	by, cost := convolve.NewFourier(sums, vec.Shape(in))
+	fast := a.Text("method") == "fast"
+	by, cost := convolve.NewFourier(sums, vec.Shape(in), convolve.MaxDeepTolerance*float64(vec.OneIf(fast)))
 	_, hasNodata := a.Pixel().Nodata.In(sums.Type)
 	same := by.EqualsDirect() && !hasNodata && !a.Pixel().Alpha
-	if a.Text("method") == "fast" && cost < sums.Cost || same && 2*cost < sums.Cost { // the transform needs more memory
+	if (fast && cost < sums.Cost) || (same && 2*cost < sums.Cost) { // the transform needs more memory
 		return fourier{direct, by, in.Height, 0}, surprise{}
 	}
 
@@ -66,7 +68,7 @@ func (f fourier) Tolerance() float64 {
 	if f.by.EqualsDirect() {
 		return f.directConv.Tolerance()
 	}
-	return f.directConv.Tolerance() + f.by.Unit(f.by.Type.White()+1)
+	return f.directConv.Tolerance() + f.by.Unit((f.by.Type.White()+1)*math.Abs(f.by.Gain))
 }
 
 // averagesOf returns the op for the second layer of a filter with some terms.
@@ -76,7 +78,7 @@ func averagesOf(op Op, terms convolve.Terms, in Shape) Op {
 		return floatFilter{terms}
 	}
 	floats := convolve.Filter{Type: dtype.Float32, Kernel: f.by.Kernel, Gain: f.by.Gain}
-	f.by, _ = convolve.NewFourier(floats.Sums(), vec.Shape(in))
+	f.by, _ = convolve.NewFourier(floats.Sums(), vec.Shape(in), 0)
 	f.directConv = &kernelFilter{floats}
 	return f
 }

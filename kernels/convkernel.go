@@ -1,6 +1,7 @@
 package kernels
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +13,7 @@ import (
 
 	"gonum.org/v1/gonum/mat"
 
+	"halorun/internal/lru"
 	"halorun/internal/notice"
 	"halorun/internal/plaintext"
 	"halorun/internal/portable"
@@ -46,20 +48,26 @@ var kernelNames = strings.Join(slices.Sorted(maps.Keys(namedKernels)), ", ")
 // normaliseKernel returns the entries of the kernel, separated by commas, with semicolons between
 // rows.
 func normaliseKernel(text string) (string, error) {
-	kernel, err := parseKernel(text)
-	if err != nil {
-		return "", err
-	}
-	return formatKernel(kernel), nil
+	return normalised("text "+text, func() (*mat.Dense, error) { return parseKernel(text) })
 }
 
 // normaliseKernelFile returns the normalised kernel for the content of a file.
 func normaliseKernelFile(b []byte) (string, error) {
-	kernel, err := parseKernelFile(b)
-	if err != nil {
-		return "", err
-	}
-	return formatKernel(kernel), nil
+	return normalised("file "+string(b), func() (*mat.Dense, error) { return parseKernelFile(b) })
+}
+
+// kernelTexts spares parsing a large kernel each time that a job looks at its chain.
+var kernelTexts lru.Cache[string, string]
+
+func normalised(key string, parse func() (*mat.Dense, error)) (string, error) {
+	return kernelTexts.Memo(key, func() (string, int64, error) {
+		kernel, err := parse()
+		if err != nil {
+			return "", 0, err
+		}
+		text := formatKernel(kernel)
+		return text, int64(len(key) + len(text) + 100), nil
+	})
 }
 
 func formatKernel(kernel *mat.Dense) string {
@@ -126,7 +134,14 @@ func (k *kernelRows) add(label string, entries []string) error {
 		return fmt.Errorf("%s has %s, but %s has %d; all rows must have the same length", label, readable.Count(len(entries), "entry", "entries"), k.first, k.length)
 	}
 	for j, e := range entries {
-		v, err := strconv.ParseFloat(plainNumber(e), 64)
+		v, err := strconv.ParseFloat(e, 64)
+		if err != nil {
+			v, err = strconv.ParseFloat(plainNumber(e), 64)
+		}
+		if err == nil && portable.IsFinite(v) {
+			k.entries = append(k.entries, cmp.Or(v)) // without the sign of −0
+			continue
+		}
 		at := fmt.Sprintf("%s, entry %d", label, j+1)
 		switch {
 		case strings.TrimSpace(e) == "":
@@ -137,13 +152,8 @@ func (k *kernelRows) add(label string, entries []string) error {
 			return fmt.Errorf("%s is only a minus sign; write negative numbers without a blank, such as -0.5", at)
 		case err != nil:
 			return fmt.Errorf("%s is not a number: %q", at, Brief(strings.TrimSpace(e)))
-		case !portable.IsFinite(v):
-			return fmt.Errorf("%s is %v; entries must be finite", at, v)
 		}
-		if v == 0 {
-			v = 0 // removes the sign of −0
-		}
-		k.entries = append(k.entries, v)
+		return fmt.Errorf("%s is %v; entries must be finite", at, v)
 	}
 	if k.count == 0 {
 		k.first, k.length = label, len(entries)

@@ -5,9 +5,13 @@
 package fft
 
 // These are never called here.
-func splitAVX2(line *float64, twiddles *float64, quarter int, groups int)       { panic("not amd64") }
-func joinAVX2(line *float64, twiddles *float64, quarter int, groups int)        { panic("not amd64") }
-func pairsAVX2(line *float64, n int)                                            { panic("not amd64") }
-func multiplyAVX2(line *float64, by *float64, n int)                            { panic("not amd64") }
+func split32AVX2(line *float64, twiddles *float64, quarter int, groups int)     { panic("not amd64") }
+func join32AVX2(line *float64, twiddles *float64, quarter int, groups int)      { panic("not amd64") }
+func pairs32AVX2(line *float64, n int)                                          { panic("not amd64") }
+func multiply32AVX2(line *float64, by *float64, n int)                          { panic("not amd64") }
+func split64AVX2(line *float64, twiddles *float64, quarter int, groups int)     { panic("not amd64") }
+func join64AVX2(line *float64, twiddles *float64, quarter int, groups int)      { panic("not amd64") }
+func pairs64AVX2(line *float64, n int)                                          { panic("not amd64") }
+func multiply64AVX2(line *float64, by *float64, n int)                          { panic("not amd64") }
 func roundAVX2(line *float64, large *float64, n int)                            { panic("not amd64") }
 func transposeAVX2(dst *float64, dstStep int, src *float64, srcStep int, n int) { panic("not amd64") }

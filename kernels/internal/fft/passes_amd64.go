@@ -4,25 +4,45 @@
 
 package fft
 
-// splitAVX2 is split.
+// split32AVX2 is split.
 //
 //go:noescape
-func splitAVX2(line *float64, twiddles *float64, quarter int, groups int)
+func split32AVX2(line *float64, twiddles *float64, quarter int, groups int)
 
-// joinAVX2 is join.
+// join32AVX2 is join.
 //
 //go:noescape
-func joinAVX2(line *float64, twiddles *float64, quarter int, groups int)
+func join32AVX2(line *float64, twiddles *float64, quarter int, groups int)
 
-// pairsAVX2 is pairs.
+// pairs32AVX2 is pairs.
 //
 //go:noescape
-func pairsAVX2(line *float64, n int)
+func pairs32AVX2(line *float64, n int)
 
-// multiplyAVX2 is multiply.
+// multiply32AVX2 is multiply.
 //
 //go:noescape
-func multiplyAVX2(line *float64, by *float64, n int)
+func multiply32AVX2(line *float64, by *float64, n int)
+
+// split64AVX2 is split.
+//
+//go:noescape
+func split64AVX2(line *float64, twiddles *float64, quarter int, groups int)
+
+// join64AVX2 is join.
+//
+//go:noescape
+func join64AVX2(line *float64, twiddles *float64, quarter int, groups int)
+
+// pairs64AVX2 is pairs.
+//
+//go:noescape
+func pairs64AVX2(line *float64, n int)
+
+// multiply64AVX2 is multiply.
+//
+//go:noescape
+func multiply64AVX2(line *float64, by *float64, n int)
 
 // roundAVX2 is Round for n vectors.
 //

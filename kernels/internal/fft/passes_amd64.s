@@ -4,9 +4,246 @@
 
 #include "textflag.h"
 
-// func splitAVX2(line *float64, twiddles *float64, quarter int, groups int)
+// func split32AVX2(line *float64, twiddles *float64, quarter int, groups int)
 // Requires: AVX
-TEXT ·splitAVX2(SB), NOSPLIT, $0-32
+TEXT ·split32AVX2(SB), NOSPLIT, $0-32
+	MOVQ line+0(FP), AX
+	MOVQ twiddles+8(FP), CX
+	MOVQ quarter+16(FP), DX
+	MOVQ DX, BX
+	SHLQ $0x06, BX
+	LEAQ (BX)(BX*2), SI
+	MOVQ groups+24(FP), DI
+
+group:
+	MOVQ CX, R8
+	MOVQ DX, R9
+
+point:
+	VMOVDQU      (AX), Y0
+	VMOVDQU      32(AX), Y1
+	VMOVDQU      (AX)(BX*2), Y2
+	VMOVDQU      32(AX)(BX*2), Y3
+	VADDPS       Y2, Y0, Y4
+	VADDPS       Y3, Y1, Y5
+	VSUBPS       Y2, Y0, Y0
+	VSUBPS       Y3, Y1, Y1
+	VMOVDQU      (AX)(BX*1), Y2
+	VMOVDQU      32(AX)(BX*1), Y3
+	VMOVDQU      (AX)(SI*1), Y6
+	VMOVDQU      32(AX)(SI*1), Y7
+	VADDPS       Y6, Y2, Y8
+	VADDPS       Y7, Y3, Y9
+	VSUBPS       Y6, Y2, Y2
+	VSUBPS       Y7, Y3, Y3
+	VADDPS       Y8, Y4, Y6
+	VADDPS       Y9, Y5, Y7
+	VSUBPS       Y8, Y4, Y4
+	VSUBPS       Y9, Y5, Y5
+	VADDPS       Y3, Y0, Y8
+	VADDPS       Y2, Y1, Y9
+	VSUBPS       Y3, Y0, Y0
+	VSUBPS       Y2, Y1, Y1
+	VMOVUPD      Y6, (AX)
+	VMOVUPD      Y7, 32(AX)
+	VBROADCASTSD 16(R8), Y2
+	VBROADCASTSD 24(R8), Y3
+	VMULPS       Y2, Y4, Y6
+	VMULPS       Y3, Y5, Y7
+	VSUBPS       Y7, Y6, Y6
+	VMULPS       Y2, Y5, Y2
+	VMULPS       Y3, Y4, Y3
+	VADDPS       Y3, Y2, Y2
+	VMOVUPD      Y6, (AX)(BX*1)
+	VMOVUPD      Y2, 32(AX)(BX*1)
+	VBROADCASTSD (R8), Y2
+	VBROADCASTSD 8(R8), Y3
+	VMULPS       Y2, Y8, Y4
+	VMULPS       Y3, Y1, Y5
+	VSUBPS       Y5, Y4, Y4
+	VMULPS       Y2, Y1, Y1
+	VMULPS       Y3, Y8, Y2
+	VADDPS       Y2, Y1, Y1
+	VMOVUPD      Y4, (AX)(BX*2)
+	VMOVUPD      Y1, 32(AX)(BX*2)
+	VBROADCASTSD 32(R8), Y1
+	VBROADCASTSD 40(R8), Y2
+	VMULPS       Y1, Y0, Y3
+	VMULPS       Y2, Y9, Y4
+	VSUBPS       Y4, Y3, Y3
+	VMULPS       Y1, Y9, Y1
+	VMULPS       Y2, Y0, Y0
+	VADDPS       Y0, Y1, Y0
+	VMOVUPD      Y3, (AX)(SI*1)
+	VMOVUPD      Y0, 32(AX)(SI*1)
+	ADDQ         $0x00000040, AX
+	ADDQ         $0x00000030, R8
+	DECQ         R9
+	JNZ          point
+	ADDQ         SI, AX
+	DECQ         DI
+	JNZ          group
+	VZEROUPPER
+	RET
+
+// func join32AVX2(line *float64, twiddles *float64, quarter int, groups int)
+// Requires: AVX
+TEXT ·join32AVX2(SB), NOSPLIT, $0-32
+	MOVQ line+0(FP), AX
+	MOVQ twiddles+8(FP), CX
+	MOVQ quarter+16(FP), DX
+	MOVQ DX, BX
+	SHLQ $0x06, BX
+	LEAQ (BX)(BX*2), SI
+	MOVQ groups+24(FP), DI
+
+group:
+	MOVQ CX, R8
+	MOVQ DX, R9
+
+point:
+	VMOVDQU      (AX), Y0
+	VMOVDQU      32(AX), Y1
+	VMOVDQU      (AX)(BX*1), Y2
+	VMOVDQU      32(AX)(BX*1), Y3
+	VBROADCASTSD 16(R8), Y4
+	VBROADCASTSD 24(R8), Y5
+	VMULPS       Y4, Y2, Y6
+	VMULPS       Y5, Y3, Y7
+	VADDPS       Y7, Y6, Y6
+	VMULPS       Y4, Y3, Y3
+	VMULPS       Y5, Y2, Y2
+	VSUBPS       Y2, Y3, Y2
+	VADDPS       Y6, Y0, Y3
+	VADDPS       Y2, Y1, Y4
+	VSUBPS       Y6, Y0, Y0
+	VSUBPS       Y2, Y1, Y1
+	VMOVDQU      (AX)(BX*2), Y2
+	VMOVDQU      32(AX)(BX*2), Y5
+	VBROADCASTSD (R8), Y6
+	VBROADCASTSD 8(R8), Y7
+	VMULPS       Y6, Y2, Y8
+	VMULPS       Y7, Y5, Y9
+	VADDPS       Y9, Y8, Y8
+	VMULPS       Y6, Y5, Y5
+	VMULPS       Y7, Y2, Y2
+	VSUBPS       Y2, Y5, Y2
+	VMOVDQU      (AX)(SI*1), Y5
+	VMOVDQU      32(AX)(SI*1), Y6
+	VBROADCASTSD 32(R8), Y7
+	VBROADCASTSD 40(R8), Y9
+	VMULPS       Y7, Y5, Y10
+	VMULPS       Y9, Y6, Y11
+	VADDPS       Y11, Y10, Y10
+	VMULPS       Y7, Y6, Y6
+	VMULPS       Y9, Y5, Y5
+	VSUBPS       Y5, Y6, Y5
+	VADDPS       Y10, Y8, Y6
+	VADDPS       Y5, Y2, Y7
+	VSUBPS       Y10, Y8, Y8
+	VSUBPS       Y5, Y2, Y2
+	VADDPS       Y6, Y3, Y5
+	VADDPS       Y7, Y4, Y9
+	VSUBPS       Y6, Y3, Y3
+	VSUBPS       Y7, Y4, Y4
+	VADDPS       Y2, Y0, Y6
+	VADDPS       Y8, Y1, Y7
+	VSUBPS       Y2, Y0, Y0
+	VSUBPS       Y8, Y1, Y1
+	VMOVUPD      Y5, (AX)
+	VMOVUPD      Y9, 32(AX)
+	VMOVUPD      Y3, (AX)(BX*2)
+	VMOVUPD      Y4, 32(AX)(BX*2)
+	VMOVUPD      Y6, (AX)(SI*1)
+	VMOVUPD      Y1, 32(AX)(SI*1)
+	VMOVUPD      Y0, (AX)(BX*1)
+	VMOVUPD      Y7, 32(AX)(BX*1)
+	ADDQ         $0x00000040, AX
+	ADDQ         $0x00000030, R8
+	DECQ         R9
+	JNZ          point
+	ADDQ         SI, AX
+	DECQ         DI
+	JNZ          group
+	VZEROUPPER
+	RET
+
+// func pairs32AVX2(line *float64, n int)
+// Requires: AVX
+TEXT ·pairs32AVX2(SB), NOSPLIT, $0-16
+	MOVQ line+0(FP), AX
+	MOVQ n+8(FP), CX
+
+block:
+	VMOVDQU (AX), Y0
+	VMOVDQU 32(AX), Y1
+	VMOVDQU 64(AX), Y2
+	VMOVDQU 96(AX), Y3
+	VADDPS  Y2, Y0, Y4
+	VADDPS  Y3, Y1, Y5
+	VSUBPS  Y2, Y0, Y0
+	VSUBPS  Y3, Y1, Y1
+	VMOVUPD Y4, (AX)
+	VMOVUPD Y5, 32(AX)
+	VMOVUPD Y0, 64(AX)
+	VMOVUPD Y1, 96(AX)
+	ADDQ    $0x00000080, AX
+	SUBQ    $0x00000001, CX
+	CMPQ    CX, $0x00000001
+	JGE     block
+	TESTQ   CX, CX
+	JZ      done
+	IMUL3Q  $0x00000080, CX, CX
+	LEAQ    -128(AX)(CX*1), AX
+	MOVQ    $0x00000001, CX
+	JMP     block
+
+done:
+	VZEROUPPER
+	RET
+
+// func multiply32AVX2(line *float64, by *float64, n int)
+// Requires: AVX, MMX+
+TEXT ·multiply32AVX2(SB), NOSPLIT, $0-24
+	MOVQ line+0(FP), AX
+	MOVQ by+8(FP), CX
+	MOVQ n+16(FP), DX
+
+block:
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (AX), Y0
+	VMOVDQU    32(AX), Y1
+	VMOVDQU    (CX), Y2
+	VMOVDQU    32(CX), Y3
+	VMULPS     Y2, Y0, Y4
+	VMULPS     Y3, Y1, Y5
+	VADDPS     Y5, Y4, Y4
+	VMULPS     Y2, Y1, Y1
+	VMULPS     Y3, Y0, Y0
+	VSUBPS     Y0, Y1, Y0
+	VMOVUPD    Y4, (AX)
+	VMOVUPD    Y0, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	SUBQ       $0x00000001, DX
+	CMPQ       DX, $0x00000001
+	JGE        block
+	TESTQ      DX, DX
+	JZ         done
+	IMUL3Q     $0x00000040, DX, BX
+	LEAQ       -64(AX)(BX*1), AX
+	IMUL3Q     $0x00000040, DX, BX
+	LEAQ       -64(CX)(BX*1), CX
+	MOVQ       $0x00000001, DX
+	JMP        block
+
+done:
+	VZEROUPPER
+	RET
+
+// func split64AVX2(line *float64, twiddles *float64, quarter int, groups int)
+// Requires: AVX
+TEXT ·split64AVX2(SB), NOSPLIT, $0-32
 	MOVQ line+0(FP), AX
 	MOVQ twiddles+8(FP), CX
 	MOVQ quarter+16(FP), DX
@@ -86,9 +323,9 @@ point:
 	VZEROUPPER
 	RET
 
-// func joinAVX2(line *float64, twiddles *float64, quarter int, groups int)
+// func join64AVX2(line *float64, twiddles *float64, quarter int, groups int)
 // Requires: AVX
-TEXT ·joinAVX2(SB), NOSPLIT, $0-32
+TEXT ·join64AVX2(SB), NOSPLIT, $0-32
 	MOVQ line+0(FP), AX
 	MOVQ twiddles+8(FP), CX
 	MOVQ quarter+16(FP), DX
@@ -168,9 +405,9 @@ point:
 	VZEROUPPER
 	RET
 
-// func pairsAVX2(line *float64, n int)
+// func pairs64AVX2(line *float64, n int)
 // Requires: AVX
-TEXT ·pairsAVX2(SB), NOSPLIT, $0-16
+TEXT ·pairs64AVX2(SB), NOSPLIT, $0-16
 	MOVQ line+0(FP), AX
 	MOVQ n+8(FP), CX
 
@@ -202,39 +439,40 @@ done:
 	VZEROUPPER
 	RET
 
-// func multiplyAVX2(line *float64, by *float64, n int)
-// Requires: AVX
-TEXT ·multiplyAVX2(SB), NOSPLIT, $0-24
+// func multiply64AVX2(line *float64, by *float64, n int)
+// Requires: AVX, MMX+
+TEXT ·multiply64AVX2(SB), NOSPLIT, $0-24
 	MOVQ line+0(FP), AX
 	MOVQ by+8(FP), CX
 	MOVQ n+16(FP), DX
 
 block:
-	VMOVDQU (AX), Y0
-	VMOVDQU 32(AX), Y1
-	VMOVDQU (CX), Y2
-	VMOVDQU 32(CX), Y3
-	VMULPD  Y2, Y0, Y4
-	VMULPD  Y3, Y1, Y5
-	VADDPD  Y5, Y4, Y4
-	VMULPD  Y2, Y1, Y1
-	VMULPD  Y3, Y0, Y0
-	VSUBPD  Y0, Y1, Y0
-	VMOVUPD Y4, (AX)
-	VMOVUPD Y0, 32(AX)
-	ADDQ    $0x00000040, AX
-	ADDQ    $0x00000040, CX
-	SUBQ    $0x00000001, DX
-	CMPQ    DX, $0x00000001
-	JGE     block
-	TESTQ   DX, DX
-	JZ      done
-	IMUL3Q  $0x00000040, DX, BX
-	LEAQ    -64(AX)(BX*1), AX
-	IMUL3Q  $0x00000040, DX, BX
-	LEAQ    -64(CX)(BX*1), CX
-	MOVQ    $0x00000001, DX
-	JMP     block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (AX), Y0
+	VMOVDQU    32(AX), Y1
+	VMOVDQU    (CX), Y2
+	VMOVDQU    32(CX), Y3
+	VMULPD     Y2, Y0, Y4
+	VMULPD     Y3, Y1, Y5
+	VADDPD     Y5, Y4, Y4
+	VMULPD     Y2, Y1, Y1
+	VMULPD     Y3, Y0, Y0
+	VSUBPD     Y0, Y1, Y0
+	VMOVUPD    Y4, (AX)
+	VMOVUPD    Y0, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	SUBQ       $0x00000001, DX
+	CMPQ       DX, $0x00000001
+	JGE        block
+	TESTQ      DX, DX
+	JZ         done
+	IMUL3Q     $0x00000040, DX, BX
+	LEAQ       -64(AX)(BX*1), AX
+	IMUL3Q     $0x00000040, DX, BX
+	LEAQ       -64(CX)(BX*1), CX
+	MOVQ       $0x00000001, DX
+	JMP        block
 
 done:
 	VZEROUPPER

@@ -67,7 +67,7 @@ var samples = map[string][]string{
 	"qupath": {"auto"}, "channels": {"measurements"}, "mask": {"tissue.png"}, "send": {"weights.pt"}, "python-env": {"env.tar.gz"}, "reader": {"gdal"},
 	"block": {"256"}, "patches": {"256", "64,32"}, "block-z": {"64"}, "pixel-size": {"0.325um", "1,2,3nm"}, "subsampling": {"444"}, "dpi": {"300", "204x98"}, "pyramid-filter": {"mode"},
 	"geometry": {"4x5x3:2"}, "stack": {"t"}, "axes": {"zyx"}, "series": {"0", "3"}, "page": {"2", "10-20"}, "input-level": {"1", "auto"}, "bands": {"2", "4,3,2"}, "scale": {"0,4095", "auto"}, "project": {"max", "t:std"}, "depth": {"keep", "16"}, "nodata": {"file", "-9999"}, "background": {"white", "#ff8000", "1;2;3"}, "max-pixels": {"123456789012"}, "memory": {"256MiB", "300000000"},
-	"every": {"5", "2s"}, "time": {"1s-1m", "1:30-"}, "fps": {"30"},
+	"every": {"5", "2s"}, "time": {"1s-1m", "1:30-"}, "fps": {"30"}, "warp-error": {"0.125"},
 	"scratch-dir": {"/tmp"}, "checkpoint": {"off", "all", "2.5"}, "checkpoint-dir": {"kept"}, "verify-input": {"full"}, "ssh": {"ssh -F 'x'"},
 	"ssh-arg": {"-v", "-oX=a,b", "-oY= z "}, "fanout": {"2"}, "launch-timeout": {"3s"}, "remote-path": {"/opt/halorun"}, "port-range": {"4000-4999"}, "iface": {"eth0"},
 	"heartbeat-timeout": {"700ms"}, "max-restarts": {"0"}, "on-failure": {"shrink"}, "spare": {"z1,z2"}, "bind-to": {"core"}, "profile": {"srgb"}, "x": {"A=1", "B=x, y", "C=", " D= both ends\t"},
@@ -106,6 +106,7 @@ func TestPrintJob(t *testing.T) {
 			case f.Name == "keep-times": // excludes streams
 			case f.Name == "patches": // needs a folder
 			case f.Name == "block-z": // needs a Zarr
+			case f.Name == "warp-error": // needs --reader
 			case f.Name == "fps": // needs a video or an animation
 			case f.Name == "pyramid":
 				if slices.Contains(args, "TIFF") {

@@ -41,6 +41,12 @@ func (o *runOptions) parsePartners(c *cli.Context) error {
 	if c.Command.Name == "measure" && o.Read.Reslice == "" && fromVariable(c, "with-filter") {
 		o.Read.WithFilter = "" // it is meant for the jobs of run
 	}
+	if o.Read.WarpError > 0 && !o.Read.Reader.Warps() && !c.Bool("print-job") {
+		if !fromVariable(c, "warp-error") {
+			return usage("--warp-error needs GDAL, which does the warping; add --reader gdal")
+		}
+		o.Read.WarpError = 0
+	}
 	for _, value := range values {
 		name, given, _ := strings.Cut(value, "=")
 		if given == "" || strings.ContainsAny(name, ":/") {

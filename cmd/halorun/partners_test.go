@@ -19,6 +19,7 @@ func TestWrongPartnerFlags(t *testing.T) {
 		"--with B12=a.tif": "B12 band", "--with info=a.tif": "info", "--with Sqrt=a.tif": "Sqrt calc", "--with a=a.tif --with A=b.tif": "A earlier",
 		"--with a=a.tif --with-nodata b=0": "b=0", "--with a=a.tif --with-nodata a=x": "a=x", "--grid -": "stdin",
 		"--with a=-": "stdin", "--with a=/dev/fd/5": "/dev/fd/5", "--with a=gs://b/a.tif": "URL", "--with-filter area": "--with --stack",
+		"--warp-error 0.125": "--reader gdal", "--warp-error -1": "-1 0.125", "--warp-error nan": "nan", "--warp-error inf": "inf",
 		"--with https://me:sesame@h/a.tif?sig=sesame": "NAME=FILE", strings.Repeat("--with a=a.tif ", 65): "65 64",
 	} {
 		err := mistakeOf(append(strings.Fields("run "+flags), "in.tif", "out.tif", "calc:expr=b1")...)

@@ -102,7 +102,7 @@ func (l *fileList) check(ctx context.Context, open Opener, o Options) (_ []byte,
 	}
 	survey(func(f *fileFacts) bool {
 		if o.Reader.Warps() && !l.OwnGrids && needsWarp(f.own, grid) {
-			f.match.Warp = new(warpOnto(unbounded(grid), o.WithFilter, o.Nodata))
+			f.match.Warp = new(o.warpOnto(unbounded(grid), o.Nodata))
 		}
 		return f.match.Warp != lattice
 	})

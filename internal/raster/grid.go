@@ -72,6 +72,7 @@ func (o Options) lattice() *worker.Warp {
 	w := latticeOf(o.Grid)
 	if w != nil {
 		w.Filter, w.Nodata = o.WithFilter, o.GivenNodata()
+		w.MaxError = o.WarpError
 	}
 	return w
 }
@@ -143,8 +144,9 @@ func needsWarp(own, grid view.Grid) bool {
 }
 
 // warpOnto describes a grid to the reader. nodata is as Request.Nodata.
-func warpOnto(grid view.Grid, filter, nodata string) worker.Warp {
-	w := worker.Warp{CRS: grid.Image.CRS, Transform: grid.Image.Georeferencing().Transform, Width: grid.Width, Height: grid.Height, Filter: filter}
+func (o PartnerOptions) warpOnto(grid view.Grid, nodata string) worker.Warp {
+	w := worker.Warp{CRS: grid.Image.CRS, Transform: grid.Image.Georeferencing().Transform, Width: grid.Width, Height: grid.Height}
+	w.Filter, w.MaxError = o.WithFilter, o.WarpError
 	w.Nodata = Request{Nodata: nodata}.GivenNodata()
 	return w
 }
@@ -195,7 +197,7 @@ func (s *Stack) chooseGrid() error {
 		return err
 	}
 	if o.Reader.Warps() && needsWarp(own, grid) {
-		return s.warp(warpOnto(grid, o.WithFilter, o.Nodata))
+		return s.warp(o.warpOnto(grid, o.Nodata))
 	}
 	p, notices, err := own.PlaceOn(grid, view.OutsideOption(first.Describe().Info))
 	if err != nil {

@@ -78,6 +78,8 @@ type PartnerOptions struct {
 	// WithFilter resamples the partners, and the files of a stack; "" is FilterNearest, or with
 	// Reslice what suits the samples.
 	WithFilter string `json:"with_filter,omitempty"`
+	// WarpError is worker.Warp.MaxError for all files.
+	WarpError float64 `json:"warp_error,omitempty"`
 	// Grid is GridUnion, GridIntersection, GridOfFile, or a CRS and a pixel size. "" is that of
 	// INPUT, or of its first file.
 	Grid string `json:"grid,omitempty"`

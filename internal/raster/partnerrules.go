@@ -182,7 +182,7 @@ func (p *partner) onto(plane int, grid view.Grid) (*partner, error) {
 	if err != nil || !needsWarp(own, grid) {
 		return p, err
 	}
-	w := warpOnto(grid, p.job.WithFilter, p.Nodata)
+	w := p.job.warpOnto(grid, p.Nodata)
 	if p.flags || p.job.Measures {
 		w.Filter = ""
 	}

@@ -200,7 +200,7 @@ func (p *partner) projected(on view.Grid) (*polygons.Set, error) {
 		return nil, notice.Errorf("%s, but %s has another CRS (%s); option reader=gdal reprojects them", v.Units(on), on.Name, polygons.Title(crs))
 	default:
 		ctx := p.file.in.Context
-		window, err := v.reader.WindowOf(ctx, warpOnto(on, "", ""))
+		window, err := v.reader.WindowOf(ctx, PartnerOptions{}.warpOnto(on, ""))
 		if err != nil {
 			return nil, err
 		}

@@ -72,9 +72,23 @@ func TestWarpEqualsGDAL(t *testing.T) {
 	grid, path := cases[0].Warp, filepath.Join(dir, "plain.tif")
 	grid.Width, grid.Height = 900, 700
 	_, all := readUpwards(t, path, reader.Warped(grid))
+	near := grid
 	grid.Width, grid.Height = 0, 0
 	in, window := readUpwards(t, path, reader.Warped(grid))
 	if in.Width != 805 || in.Height != 563 || !bytes.Equal(bytes.ReplaceAll(all, []byte{0}, nil), bytes.ReplaceAll(window, []byte{0}, nil)) {
 		t.Errorf("the window of %s does not have the pixels of the file", in.Shape())
+	}
+
+	// A tolerance changes only the pixels that lie so near to an edge of one in the file.
+	near.MaxError = 0.125
+	_, approximate := readUpwards(t, path, reader.Warped(near))
+	changed := 0
+	for i := range all {
+		if all[i] != approximate[i] {
+			changed++
+		}
+	}
+	if changed == 0 || changed > len(all)/16 {
+		t.Errorf("the tolerance changes %d of %d bytes", changed, len(all))
 	}
 }

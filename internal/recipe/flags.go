@@ -138,6 +138,11 @@ func readingFlags() []Setting {
 			Default: "that of INPUT, or of its first file",
 		}, func(r *Recipe) *string { return &r.Read.Grid }, raster.ParseGrid, strings.Clone),
 		field(option.Flag{
+			Name: "warp-error", Topic: option.Reading, Is: option.Measure,
+			Usage:   "warp faster with --reader gdal, by letting positions be off by `PIXELS` of the file, as gdalwarp -et does; 0.125 is usual",
+			Default: "0, which is exact",
+		}, func(r *Recipe) *float64 { return &r.Read.WarpError }, parseWarpError, func(pixels float64) string { return fmt.Sprint(pixels) }),
+		field(option.Flag{
 			Name: "reslice", Topic: option.Reading, Is: option.Measure,
 			Usage: "resample volumes in 3-D onto the voxels of `FILE`; three letters, such as RAS, only swap and flip the axes; RAS,1mm gives an upright grid",
 		}, func(r *Recipe) *string { return &r.Read.Reslice }, raster.ParseReslice, strings.Clone),

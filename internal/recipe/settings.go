@@ -135,6 +135,14 @@ func parseWithFilter(r *Recipe, s string) error {
 	return nil
 }
 
+func parseWarpError(s string) (float64, error) {
+	pixels, err := strconv.ParseFloat(s, 64)
+	if err != nil || !(pixels >= 0) || math.IsInf(pixels, 0) {
+		return 0, option.Errorf("warp-error", " %.20q: use a number of pixels such as 0.125, or 0 for exact positions", s)
+	}
+	return pixels, nil
+}
+
 func parseChannels(s string) (samples.ChannelRule, error) {
 	rule, ok := map[string]samples.ChannelRule{"colours": samples.AsColours, "measurements": samples.AsMeasurements}[s]
 	if !ok {

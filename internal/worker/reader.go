@@ -98,6 +98,7 @@ type Warp struct {
 	Filter        string    // nearest, linear, area or ""
 	Nodata        string    // replaces the file's value: a number, "none" or ""
 	Unit          string    `json:",omitempty"` // of Transform: m, km or deg; "" is that of the CRS
+	MaxError      float64   `json:",omitempty"` // of positions, in pixels of the file, as gdalwarp's -et
 }
 
 // Warps reports whether Warped works. r may be nil.

@@ -26,7 +26,9 @@ const smallWork = 1 << 31
 // plain conversion of gigapixels would count as small, and have no checkpoints.
 func (img *image) codingWork() (work int64) {
 	const perByte = 6
-	if img.job.Read.Reader != nil { // it may warp, or take any time
+	if img.job.Read.WarpError > 0 { // 10 megapixels take as long as starting GDAL on a rank
+		work += 8 * perByte * img.PixelsRead()
+	} else if img.job.Read.Reader != nil { // it may warp, or take any time
 		work += 40 * perByte * img.PixelsRead()
 	} else if img.Packed || img.Least > 0 {
 		work += perByte * img.PixelsRead() * int64(img.Stages[0].In.Channels)

@@ -491,17 +491,20 @@ def warp(r: Any, name: str, to: dict[str, Any]) -> None:
         "Transformer": transformer_of(file, grid),
         "BandList": "".join(band_mapping(n, value) for n, value in enumerate(values, 1)),
     }
+    if error := to.get("MaxError"):
+        settings["Transformer"] = element("ApproxTransformer", element("MaxError", error), element("BaseTransformer", settings["Transformer"]))
     if r.alpha:
         settings["SrcAlphaBand"] = str(count)
     elif hasattr(r, "valid") and (r.masks[0] == OF_BAND or set(values) != {None}):  # GDAL would ignore the mask
         settings["SourceDataset"], settings["SrcAlphaBand"] = html.escape(with_mask_band(name, file, kind, count)), str(count + 1)
     if r.alpha or masked:
         settings["DstAlphaBand"] = str(count + masked)
-    side = 2 ** int(numpy.clip(math.log2(4096 * min(scales)), 5, 8))  # GDAL holds all pixels of the file under a block
+    longest = 2 ** int(numpy.clip(math.log2(4096 * min(scales)), 5, 10))  # GDAL holds all pixels of the file under a block
+    side = min(longest, 256)
     text = dataset(
         grid,
         element("VRTRasterBand", dataType=kind, subClass="VRTWarpedRasterBand") * (count + masked),
-        element("BlockXSize", side),
+        element("BlockXSize", longest if error else side),  # each row of a block needs three exact points
         element("BlockYSize", side),
         element("GDALWarpOptions", *(element("Option", v, name=k) for k, v in options.items()), *(element(*s) for s in settings.items())),
         subClass="VRTWarpedDataset",
@@ -510,7 +513,7 @@ def warp(r: Any, name: str, to: dict[str, Any]) -> None:
     size = warped.shape[-2:]
     plain_samples = dtype.name not in ("int8", "int64", "uint64") and dtype.kind in "iuf"
     plain_holes = not r.alpha and not hasattr(r, "valid") and len(set(map(str, values))) == 1
-    if settings["ResampleAlg"] == "NearestNeighbour" and plain_samples and plain_holes and share_datum(file, grid):
+    if settings["ResampleAlg"] == "NearestNeighbour" and plain_samples and plain_holes and not error and share_datum(file, grid):
         warped = Nearest(file, grid, r, warped, values)
     vars(r).update(vars(Raster(lambda *window: warped.read(*window).view(dtype), count, size, (side, side), dtype)))
     r.valid = Raster(lambda _, *window: warped.read([count + 1], *window), 1, size, size, dtype) if masked else None

@@ -61,6 +61,9 @@ func (o Output) appendMask(dst, row []byte) []byte {
 	at := len(dst)
 	dst = append(dst, make([]byte, o.maskBytes(1))...)
 	switch {
+	case o.Masked == "" && o.AlphaAsMask && o.Type == dtype.Uint8:
+		markVisible(dst[at:], row[:o.Width*o.Channels], o.Channels)
+		return dst
 	case o.Masked == "":
 	case o.Type == dtype.Float32:
 		markValid[float32](dst[at:], row, missing, o)
@@ -84,6 +87,21 @@ func (o Output) appendMask(dst, row []byte) []byte {
 		}
 	}
 	return dst
+}
+
+// markVisible sets the bit of each pixel whose last byte is not 0.
+func markVisible(mask, row []byte, pixelBytes int) {
+	alpha := pixelBytes - 1
+	for i := range mask {
+		var bits byte
+		for bit := byte(0x80); bit != 0 && alpha < len(row); bit >>= 1 {
+			if row[alpha] != 0 {
+				bits |= bit
+			}
+			alpha += pixelBytes
+		}
+		mask[i] = bits
+	}
 }
 
 func markValid[T comparable](mask, row, missing []byte, o Output) {

@@ -107,6 +107,7 @@ func TestPrintJob(t *testing.T) {
 			case f.Name == "patches": // needs a folder
 			case f.Name == "block-z": // needs a Zarr
 			case f.Name == "warp-error": // needs --reader
+			case f.Name == "reslice" && slices.Contains(args, "--grid"): // they exclude each other
 			case f.Name == "fps": // needs a video or an animation
 			case f.Name == "pyramid":
 				if slices.Contains(args, "TIFF") {

@@ -138,7 +138,7 @@ func niftiPlane(o Output) (pyramid.Container, error) {
 
 // Encode implements pyramid.Container.
 func (p niftiPieces) Encode(dst []byte, sizes []uint32, c pyramid.Chunk, rows [][]byte) ([]byte, error) {
-	rows = p.out.zeroed(rows...)
+	rows = zeroed(p.out, rows...)
 	if p.out.Format != GzippedNIfTI {
 		return p.Plane.Encode(dst, sizes, c, rows)
 	}
@@ -175,7 +175,7 @@ func niftiStack(o Output, planes *cascade.Planes) error {
 }
 
 // zeroed applies ZeroesMissing or Fill to copies of some rows.
-func (o Output) zeroed(rows ...[]byte) (all [][]byte) {
+func zeroed(o Output, rows ...[]byte) (all [][]byte) {
 	nodata, marks := o.Nodata.In(o.Type)
 	fill, given := o.Fill.In(o.Type)
 	switch {

@@ -55,5 +55,5 @@ func (o Output) Reorder(ctx context.Context, collect func(io.WriterAt) error, wr
 	if err := write(o.packed(header)); err != nil {
 		return err
 	}
-	return a.Reorder(body, func(b []byte) error { return write(o.packed(o.zeroed(b)[0])) })
+	return a.Reorder(body, func(b []byte) error { return write(o.packed(zeroed(o, b)[0])) })
 }

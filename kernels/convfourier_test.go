@@ -17,29 +17,33 @@ func TestFourierLaws(t *testing.T) {
 	for _, c := range []struct {
 		name, options string
 		Pixel
+		bands  int
 		least  int // of the entries
 		rare   []float64
 		within float64
 	}{
-		{"exact bytes", ",normalize=true", Pixel{}, 0, nil, 0},
-		{"exact halves", ",scale=0.0078125,delta=-3", Pixel{Type: dtype.Int16}, -4, nil, 0},
-		{"words", ",normalize=true,method=fast", Pixel{Type: dtype.Uint16}, 0, nil, 1},
-		{"floats", ",scale=0.001,method=fast", Pixel{Type: dtype.Float32}, -4, []float64{math.NaN(), math.Inf(1), math.Inf(-1)}, 1e-3},
-		{"averaged holes", ",normalize=true,method=fast", Pixel{Type: dtype.Float32, Nodata: "-9"}, 0, []float64{-9}, 1e-2},
-		{"growing holes", ",scale=0.01,method=fast", Pixel{Type: dtype.Int16, Nodata: "-9999"}, -4, []float64{-9999}, 1},
-		{"alpha", ",normalize=true,method=fast", Pixel{Alpha: true}, 0, nil, 1},
+		{"exact bytes", ",normalize=true", Pixel{}, 2, 0, nil, 0},
+		{"exact halves", ",scale=0.0078125,delta=-3", Pixel{Type: dtype.Int16}, 2, -4, nil, 0},
+		{"RGB", ",scale=0.00101,delta=99,method=fast", Pixel{}, 3, -4, nil, 1},
+		{"four bands", ",scale=0.00101,method=fast", Pixel{}, 4, -4, nil, 1},
+		{"five bands", ",scale=0.00101,method=fast", Pixel{}, 5, -4, nil, 1},
+		{"words", ",normalize=true,method=fast", Pixel{Type: dtype.Uint16}, 2, 0, nil, 1},
+		{"floats", ",scale=0.001,method=fast", Pixel{Type: dtype.Float32}, 2, -4, []float64{math.NaN(), math.Inf(1), math.Inf(-1)}, 1e-3},
+		{"averaged holes", ",normalize=true,method=fast", Pixel{Type: dtype.Float32, Nodata: "-9"}, 2, 0, []float64{-9}, 1e-2},
+		{"growing holes", ",scale=0.01,method=fast", Pixel{Type: dtype.Int16, Nodata: "-9999"}, 2, -4, []float64{-9999}, 1},
+		{"alpha", ",normalize=true,method=fast", Pixel{Alpha: true}, 2, 0, nil, 1},
 	} {
 		kernel := mat.NewDense(41, 43, nil)
 		kernel.Apply(func(_, _ int, _ float64) float64 { return float64(c.least + r.IntN(9)) }, kernel)
-		in := Shape{500, 80, 2 * c.Type.Bytes()}
+		in := Shape{500, 80, c.bands * c.Type.Bytes()}
 		rows := makeRows(in)
 		for _, row := range rows {
-			for i := range 2 * in.Width {
+			for i := range c.bands * in.Width {
 				c.Type.Set(row, i, float64(r.IntN(256)))
 			}
 		}
 		for _, v := range slices.Repeat(c.rare, 4) {
-			c.Type.Set(rows[r.IntN(in.Height)], r.IntN(2*in.Width), v)
+			c.Type.Set(rows[r.IntN(in.Height)], r.IntN(c.bands*in.Width), v)
 		}
 		stages, err := MustParse("conv:kernel="+formatKernel(kernel)+c.options).StagesOf(in, c.Pixel)
 		if err != nil {
@@ -55,7 +59,7 @@ func TestFourierLaws(t *testing.T) {
 
 		whole := compute(s, s.whole())
 		for y, row := range compute(s.direct(), s.whole()) {
-			for i := range 2 * in.Width {
+			for i := range c.bands * in.Width {
 				got, want := c.Type.At(whole[y], i), c.Type.At(row, i)
 				if math.Abs(got-want) > c.within || math.IsNaN(got) != math.IsNaN(want) {
 					t.Fatalf("%s: sample %d of row %d is %v, but %v with direct sums", c.name, i, y, got, want)

@@ -139,3 +139,64 @@ func fourier() {
 	})
 	end()
 }
+
+// eachFourPixels generates a routine that moves one band of two parts of four rows. It takes four
+// pixels n times, and then skips sweeps-1 such groups. place gives the shuffle for a number of bands.
+func eachFourPixels(name, more string, place func(bands, i int) int, body func(points pointer, lane func(int) Mem, shuffle VecVirtual) func()) {
+	avx2.routine(name, "(points *float32, rows *byte, at, apart, bands, sweeps, n int"+more+")", "is the middle of "+name+".")
+	points, all, at := param("points", 0), arg("rows"), [2]GPVirtual{arg("at"), arg("apart")}
+	ADDQ(at[0], at[1])
+	var rows [4]GPVirtual
+	for i := range rows {
+		rows[i] = valueOf(Mem{Base: all, Disp: 24 * i})
+	}
+	step, sweeps := arg("bands"), arg("sweeps")
+	SHLQ(Imm(2), step)
+	shuffles := table(name+"Places", places(4*32, func(i int) int { return place(i/32+1, i%16) }))
+	group := body(points, func(i int) Mem { return indexed(rows[i/2], at[i%2]) }, avx2.load(element(address(shuffles), step, 8).Offset(-32)))
+	IMULQ(sweeps, step)
+	SHLQ(Imm(8), sweeps)
+	repeat("group", arg("n"), func() {
+		group()
+		ADDQ(step, at[0])
+		ADDQ(step, at[1])
+		ADDQ(sweeps, points.GPVirtual)
+	})
+	end()
+}
+
+// byteLines generates the moves between samples of 8 bits and points in single precision.
+func byteLines() {
+	const w, none = avx2, 128
+	eachFourPixels("loadBytes", "", func(bands, i int) int { return i/4*bands + min(i%4, 1)*none },
+		func(points pointer, lane func(int) Mem, pick VecVirtual) func() {
+			return func() {
+				v := [4]VecVirtual(w.vecs(4))
+				for i := range v {
+					loadHalves(lane(i), lane(i+4), v[i])
+					VPSHUFB(pick, v[i], v[i])
+				}
+				for x, samples := range transposedHalves(v) {
+					VMOVUPS(w.unary(VCVTDQ2PS, samples), points.at(x*pointBytes))
+				}
+			}
+		})
+	eachFourPixels("storeBytes", ", gain, delta float32", func(bands, i int) int { return i/bands*4 + min(i%bands+i/bands/4, 1)*none },
+		func(points pointer, lane func(int) Mem, spread VecVirtual) func() {
+			gain, delta, black, white := w.float("gain"), w.float("delta"), w.zero(), w.number(255)
+			return func() {
+				var v [4]VecVirtual
+				for x := range v {
+					v[x] = w.unary(VCVTPS2DQ, infix(infix(w.load(points.at(x*pointBytes)), VMULPS, gain), VADDPS, delta))
+					v[x] = infix(infix(v[x], VPMAXSD, black), VPMINSD, white)
+				}
+				for i, samples := range transposedHalves(v) {
+					pixels := w.vec()
+					loadHalves(lane(i), lane(i+4), pixels)
+					VPBLENDVB(spread, pixels, infix(samples, VPSHUFB, spread), pixels)
+					VMOVDQU(pixels.AsX(), lane(i))
+					VEXTRACTI128(Imm(1), pixels, lane(i+4))
+				}
+			}
+		})
+}

@@ -41,6 +41,7 @@ var families = map[string]map[string]func(){
 		"binomial": binomial,
 		"box":      box,
 		"conv":     conv,
+		"lines":    byteLines,
 		"gauss":    gauss,
 		"sums":     sums,
 		"taps":     taps,

@@ -39,15 +39,7 @@ func transposingOf(size int) {
 			loadHalves(indexed(upper, at), indexed(lower, at), v[i])
 			VPSHUFB(widen, v[i], v[i])
 		}
-		for range 2 {
-			next := [4]VecVirtual{w.vec(), w.vec(), w.vec(), w.vec()}
-			for i := range 2 {
-				VPUNPCKLDQ(v[i+2], v[i], next[2*i])
-				VPUNPCKHDQ(v[i+2], v[i], next[2*i+1])
-			}
-			v = next
-		}
-		for i, column := range v {
+		for i, column := range transposedHalves(v) {
 			VPSHUFB(narrow, column, column)
 			VPERMD(column, join, column)
 			storeWords(column, Mem{Base: to[i]}, size)
@@ -56,6 +48,18 @@ func transposingOf(size int) {
 		advance(8*sliceBytes, rows)
 	})
 	end()
+}
+
+func transposedHalves(v [4]VecVirtual) [4]VecVirtual {
+	for range 2 {
+		next := [4]VecVirtual(avx2.vecs(4))
+		for i := range 2 {
+			VPUNPCKLDQ(v[i+2], v[i], next[2*i])
+			VPUNPCKHDQ(v[i+2], v[i], next[2*i+1])
+		}
+		v = next
+	}
+	return v
 }
 
 // storeWords stores the first n words of 64 bits in a vector, which it may change.

@@ -161,6 +161,12 @@ func gaussColumnsAVX512(mid *int16, stride int, pairs *byte, steps *byte, count 
 func gaussColumnsAVX2(mid *int16, stride int, pairs *byte, steps *byte, count int, blocks int, pairStride int, twos int) {
 	panic("not amd64")
 }
+func loadBytesAVX2(points *float32, rows *byte, at int, apart int, bands int, sweeps int, n int) {
+	panic("not amd64")
+}
+func storeBytesAVX2(points *float32, rows *byte, at int, apart int, bands int, sweeps int, n int, gain float32, delta float32) {
+	panic("not amd64")
+}
 func sums32AVX2(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int) {
 	panic("not amd64")
 }

@@ -70,7 +70,7 @@ func NewFourier(s Sums, in vec.Shape, tolerance float64) (f *Fourier, cost int) 
 			next.precision, next.error = dtype.Float64, 0x1p-53*roundings
 			if s.Type == dtype.Uint8 && 0x1p-24*roundings*vec.White*math.Abs(s.Gain) < tolerance {
 				next.precision, next.error = dtype.Float32, 0x1p-24*roundings
-				next.Numbers, next.Exact = dtype.Float32, false
+				next.Exact = false
 			}
 			next.CellWidth = next.parts() * next.partWidth
 			if f == nil || next.cost(in) < cost {
@@ -97,7 +97,7 @@ func (f *Fourier) parts() int { return 16 / f.precision.Bytes() }
 // cost is in the unit of costOne. Large blocks leave the cache, and the kernel is one more block.
 func (f *Fourier) cost(in vec.Shape) int {
 	blocks := ((in.Width-1)/f.CellWidth+1)*((in.Height-1)/f.CellHeight+1) + 1
-	ofPoint := 600*f.parts() + 200*f.Passes() + 300*max(0, f.Passes()-14)
+	ofPoint := 1200 + 200*f.Passes() + 300*max(0, f.Passes()-15) + 100_000/f.Width
 	return int(float64(blocks) * float64(f.Width*f.Height*ofPoint) / float64(in.Width*in.Height))
 }
 

@@ -16,7 +16,7 @@ type cells[T dtype.Number] struct {
 	in              vec.Shape
 	left, bands     int
 	block           *fft.Block
-	widen, finish   *Summation
+	finish          *Summation
 	samples, narrow []byte   // a line in the types Type and Numbers
 	rows            [][]byte // of the result
 	top, next       int      // the first of them, and the first that was not delivered
@@ -31,8 +31,6 @@ func newCells[T dtype.Number](f *Fourier, in vec.Shape, left int) vec.Applier {
 	a := &cells[T]{Fourier: f, in: in, left: left, bands: in.Channels / vec.SizeOf[T](), block: fft.NewBlock(f.Size, f.precision), top: -1}
 	a.finish = finalSums(f.Numbers, f.Numbers, f.Type, f.Gain, f.Delta, 0)
 	a.finish.Add(0, 0, 1)
-	a.widen = PartialSums(f.Type, f.precision)
-	a.widen.Add(0, 0, 1)
 	a.samples, a.narrow = vec.Aligned(f.Width*vec.SizeOf[fft.Point]()), vec.Aligned(f.Width*vec.SizeOf[fft.Point]())
 	a.columns = make([][]int, f.parts())
 	a.rows = rowbuf.New(min(f.CellHeight, in.Height)+fft.Lanes, in.RowBytes())
@@ -69,6 +67,10 @@ func (a *cells[T]) computeCell() {
 	}
 
 	for a.band = range a.bands {
+		if a.precision == dtype.Float32 {
+			a.block.Correlate(a.entries(), a.height(), a.loadBytes, a.storeBytes)
+			continue
+		}
 		largest, finite := a.Type.White()+1, true
 		load := a.load
 		if a.Type.IsFloat() {
@@ -79,9 +81,7 @@ func (a *cells[T]) computeCell() {
 			}
 		}
 		a.block.Correlate(a.entries(), a.height(), load, func(y int, line []fft.Point) {
-			if a.precision == dtype.Float64 {
-				fft.Round(line[:a.partWidth], a.Unit(largest))
-			}
+			fft.Round(line[:a.partWidth], a.Unit(largest))
 			a.store(y, line[:a.partWidth])
 		})
 		if !finite {
@@ -107,59 +107,37 @@ func keepFinite(numbers []float64, largest float64, finite bool) (float64, bool)
 	return largest, finite
 }
 
-func (a *cells[T]) load(y int, line []fft.Point) {
-	row := func(y int) []T {
-		if y >= len(a.src) {
-			return a.zeros[a.band:]
+// sources returns the input of a line, from the current band on.
+func (a *cells[T]) sources(y int) (rows [fft.Lanes][]T) {
+	for i := range rows {
+		if rows[i] = a.zeros; y+i < len(a.src) {
+			rows[i] = dtype.View[T](a.src[y+i])[a.band:]
 		}
-		return dtype.View[T](a.src[y])[a.band:len(a.zeros)]
 	}
-	parts := len(a.columns)
-	samples := dtype.View[T](a.samples)[:a.Width*parts*fft.Lanes]
-	clear(samples[len(a.columns[parts-1])*parts*fft.Lanes:])
-	for part, columns := range a.columns {
-		interleave(samples[a.laneOf(part):], parts/2, columns, row(y), row(y+1), row(y+2), row(y+3))
-	}
-	a.widen.Run(bytesOf(line), nil, [][]byte{a.samples}, 0, len(samples), Upcoming{})
+	return rows
 }
 
-// laneOf returns the index of a part's first number in a point.
-func (a *cells[T]) laneOf(part int) int { return part%2*len(a.columns)*fft.Lanes/2 + part/2 }
+// targets is sources for the result.
+func (a *cells[T]) targets(y int) (rows [fft.Lanes][]T) {
+	for i := range rows {
+		rows[i] = dtype.View[T](a.rows[y+i])[a.band:]
+	}
+	return rows
+}
+
+func (a *cells[T]) load(y int, line []fft.Point) {
+	rows := a.sources(y)
+	clear(line[len(a.columns[1]):])
+	for part, columns := range a.columns {
+		for x, i := range columns {
+			p := &line[x][part]
+			p[0], p[1], p[2], p[3] = float64(rows[0][i]), float64(rows[1][i]), float64(rows[2][i]), float64(rows[3][i])
+		}
+	}
+}
 
 func bytesOf(line []fft.Point) []byte {
 	return unsafe.Slice(vec.FirstByte(line), len(line)*vec.SizeOf[fft.Point]())
-}
-
-// interleave copies some samples of four rows into the lanes of points, which lie 1 or 2 samples apart.
-func interleave[T dtype.Number](points []T, apart int, columns []int, r0, r1, r2, r3 []T) {
-	r1, r2, r3 = r1[:len(r0)], r2[:len(r0)], r3[:len(r0)]
-	if apart == 1 {
-		for x, i := range columns {
-			p := points[8*x : 8*x+4 : 8*x+4]
-			p[0], p[1], p[2], p[3] = r0[i], r1[i], r2[i], r3[i]
-		}
-		return
-	}
-	for x, i := range columns {
-		p := points[16*x : 16*x+7 : 16*x+7]
-		p[0], p[2], p[4], p[6] = r0[i], r1[i], r2[i], r3[i]
-	}
-}
-
-// separate undoes interleave.
-func separate[T dtype.Number](points []T, apart int, columns []int, r0, r1, r2, r3 []T) {
-	r1, r2, r3 = r1[:len(r0)], r2[:len(r0)], r3[:len(r0)]
-	if apart == 1 {
-		for x, i := range columns {
-			p := points[8*x : 8*x+4 : 8*x+4]
-			r0[i], r1[i], r2[i], r3[i] = p[0], p[1], p[2], p[3]
-		}
-		return
-	}
-	for x, i := range columns {
-		p := points[16*x : 16*x+7 : 16*x+7]
-		r0[i], r1[i], r2[i], r3[i] = p[0], p[2], p[4], p[6]
-	}
 }
 
 // results returns the first point of a part whose result lies in the image, and where a row has the
@@ -174,18 +152,20 @@ func (a *cells[T]) results(part int) (first int, columns []int) {
 }
 
 func (a *cells[T]) store(y int, line []fft.Point) {
-	sums, parts := bytesOf(line), len(a.columns)
-	n := len(line) * parts * fft.Lanes
+	sums, n := bytesOf(line), len(fft.Numbers(line))
 	if a.Numbers != a.precision {
 		dtype.Convert(a.narrow[:4*n], a.Numbers, sums, a.precision, 1, 0)
 		sums = a.narrow
 	}
 	a.finish.Run(a.samples, nil, [][]byte{sums}, 0, n, Upcoming{})
 
-	row := func(y int) []T { return dtype.View[T](a.rows[y])[a.band:] }
-	for part := range parts {
+	samples, rows := dtype.View[[2][fft.Lanes]T](a.samples), a.targets(y)
+	for part := range 2 {
 		first, columns := a.results(part)
-		separate(dtype.View[T](a.samples)[first*parts*fft.Lanes+a.laneOf(part):], parts/2, columns, row(y), row(y+1), row(y+2), row(y+3))
+		for x, i := range columns {
+			p := &samples[first+x][part]
+			rows[0][i], rows[1][i], rows[2][i], rows[3][i] = p[0], p[1], p[2], p[3]
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/bilinear"
 	"halorun/kernels/internal/nodata"
 	"halorun/kernels/internal/vec"
 )
@@ -60,7 +61,7 @@ func (w *warp) Place() Placement {
 	return shifted(0.5, 0.5).after(w.inverse).after(shifted(-0.5, -0.5))
 }
 
-// samples implements sampler. There are no vector instructions for the mean of four pixels.
+// samples implements sampler. A vector holds only one pixel.
 func (w *warp) samples() int { return 16 }
 
 // origin is where a pixel comes from: the pixel (x, y) of the input, and the distances to its right
@@ -70,7 +71,7 @@ type origin struct{ x, y, right, down int }
 func (w *warp) origin(x, y int) origin { return w.start(y).plus(w.step(x)) }
 
 // position is a point of the input with 10 bits after the point.
-type position struct{ x, y int }
+type position bilinear.Position
 
 // start returns where a row of the result begins in the input, plus half of a 32nd.
 func (w *warp) start(y int) position {
@@ -83,8 +84,8 @@ func (w *warp) step(x int) position {
 	return position{fixedPoint(w.inverse[0] * float64(x)), fixedPoint(w.inverse[3] * float64(x))}
 }
 
-func (w *warp) steps(columns Rows) []position {
-	steps := make([]position, columns.Len())
+func (w *warp) steps(columns Rows) []bilinear.Position {
+	steps := make([]bilinear.Position, columns.Len())
 	for i := range steps {
 		steps[i] = w.step(columns.Lo + i)
 	}
@@ -92,7 +93,7 @@ func (w *warp) steps(columns Rows) []position {
 }
 
 func (p position) plus(step position) origin {
-	x, y := (p.x+step.x)>>5, (p.y+step.y)>>5
+	x, y := (p[0]+step[0])>>5, (p[1]+step[1])>>5
 	return origin{x >> 5, y >> 5, x & 31, y & 31}
 }
 
@@ -177,35 +178,56 @@ func fillPicked(w *warp, dst, src [][]byte, b Block) {
 // fillWarped computes a block of the result. Samples of more than 8 bits are added up in float32.
 func fillWarped[T sample](w *warp, dst, src [][]byte, b Block) {
 	n, width, weighed := w.in.Channels/vec.SizeOf[T](), b.In.Columns.Len(), newWeighedMean[T](w.kind)
-	around, outside := make([]T, 4*n), typed[T](w.pixel) // around has two pixels above two
+	around := make([]T, 4*n) // two pixels above two
 	rows, steps := make([][]T, len(src)), w.steps(b.Out.Columns)
 	for y, row := range src {
 		rows[y] = typed[T](row)
 	}
-	for i, row := range dst {
-		start, row := w.start(b.Out.Rows.Lo+i), typed[T](row)
-		for x, step := range steps {
-			o, to := start.plus(step), row[x*n:][:n]
+	isOutside := func(o origin) bool { return o.x < -1 || o.y < -1 || o.x >= width || o.y >= len(rows) }
+	size, vectors := w.in.Channels, vec.HasAVX2()
+	for i, line := range dst {
+		start, row := w.start(b.Out.Rows.Lo+i), typed[T](line)
+		start[0] -= b.In.Columns.Lo << 10
+		start[1] -= b.In.Rows.Lo << 10
+
+		// Origins move in one direction, so only the ends of a row can lie outside.
+		lo, hi := 0, len(steps)
+		for lo < hi && isOutside(start.plus(steps[lo])) {
+			lo++
+		}
+		for lo < hi && isOutside(start.plus(steps[hi-1])) {
+			hi--
+		}
+		fillPixels(line[:lo*size], w.pixel)
+		fillPixels(line[hi*size:], w.pixel)
+
+		computed := 0 // the columns before it have their plain means
+		for x := lo; x < hi; x++ {
+			if vectors && x >= computed {
+				computed = x + bilinear.Run(dtype.Of[T](), n, line[x*size:], src, start, steps[x:hi], &warpWeights)
+				if weighed == nil {
+					x = computed
+				}
+			}
+			o, to := start.plus(steps[x]), row[x*n:][:n]
 			var upper, lower []T
-			switch x, y := o.x-b.In.Columns.Lo, o.y-b.In.Rows.Lo; {
-			case x >= 0 && y >= 0 && x+1 < width && y+1 < len(rows):
-				upper, lower = rows[y][x*n:][:2*n], rows[y+1][x*n:][:2*n]
-			case x < -1 || y < -1 || x >= width || y >= len(rows):
-				copy(to, outside)
-				continue
-			default:
+			if o.x >= 0 && o.y >= 0 && o.x+1 < width && o.y+1 < len(rows) {
+				upper, lower = rows[o.y][o.x*n:][:2*n], rows[o.y+1][o.x*n:][:2*n]
+			} else {
 				for j := range 4 {
-					copy(around[j*n:], typed[T](w.neighbour(src, &b.In, o.x+j%2, o.y+j/2)))
+					copy(around[j*n:], typed[T](w.neighbour(src, &b.In, b.In.Columns.Lo+o.x+j%2, b.In.Rows.Lo+o.y+j/2)))
 				}
 				upper, lower = around[:2*n], around[2*n:]
 			}
-			if vec.SizeOf[T]() == 1 {
+			switch {
+			case x < computed:
+			case vec.SizeOf[T]() == 1:
 				for c := range to {
 					above := int(upper[c])*(32-o.right) + int(upper[n+c])*o.right
 					below := int(lower[c])*(32-o.right) + int(lower[n+c])*o.right
 					to[c] = T((above*(32-o.down) + below*o.down + 512) >> 10)
 				}
-			} else {
+			default:
 				k := &warpWeights[o.down&31][o.right&31]
 				for c := range to {
 					sum := float32(float32(upper[c])*k[0]) + float32(float32(upper[n+c])*k[1]) + float32(float32(lower[c])*k[2]) + float32(float32(lower[n+c])*k[3])

@@ -33,6 +33,9 @@ var families = map[string]map[string]func(){
 		"bilateral": bilateral,
 		"similar":   similar,
 	},
+	"kernels/internal/bilinear": {
+		"bilinear": bilinear,
+	},
 	"kernels/internal/canny": {
 		"canny": canny,
 	},

@@ -176,7 +176,7 @@ func (r *Runner) each(stage int, do func(*thread, Rows) error) error {
 		if n > th.pipeline.block {
 			n -= n % th.pipeline.block // a short block costs a large filter nearly as much as a whole one
 		}
-		g.Go(func() error {
+		work := func() error {
 			defer perpixel.StoreFence()
 			for y := th.rows.Lo; y < th.rows.Hi; y += n {
 				if err := do(th, Rows{y, min(y+n, th.rows.Hi)}); err != nil {
@@ -184,7 +184,11 @@ func (r *Runner) each(stage int, do func(*thread, Rows) error) error {
 				}
 			}
 			return nil
-		})
+		}
+		if len(r.threads[stage]) == 1 { // waking another thread takes as long as a small image
+			return work()
+		}
+		g.Go(work)
 	}
 	return g.Wait()
 }

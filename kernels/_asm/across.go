@@ -44,56 +44,72 @@ func across() {
 // rowPass is the state of a routine that computes a row in blocks.
 type rowPass struct {
 	width
-	table, rounds, step Register
-	from                []GPVirtual // where each half of a block reads; one with AVX-512
-	samples             Register    // mask of the bytes of a vector that hold a sample
-	index               VecVirtual
+	src, table, rounds, step Register
+	from                     []GPVirtual  // where each half of a block reads in src; one with AVX-512
+	samples                  Register     // mask of the bytes of a vector that hold a sample
+	indexes                  []VecVirtual // one for each place that a half reads
 }
 
 // rowPass emits a routine for count blocks. samples has a bit for each of four neighbouring bytes
 // that hold a sample. body computes a block and writes it to dst.
 func (w width) rowPass(base, what string, samples uint64, body func(p *rowPass, dst Mem)) {
+	w.pickingPass(base, what, samples, 1, body)
+	if w == avx2 && base != "acrossMeans" && base != "acrossCopies" {
+		w.pickingPass(base+"Far", what, samples, 2, body)
+	}
+}
+
+// pickingPass emits a routine in which each half of a block reads at a number of places.
+func (w width) pickingPass(base, what string, samples uint64, places int, body func(p *rowPass, dst Mem)) {
 	w.routine(base, "(dst, src, blocks, table *byte, count, rounds, step, next int)",
 		"computes "+what+", for blocks of a row.", "Each of the rounds reads samples that are step bytes further on.",
 		"The row that comes next starts next bytes after src.")
 	dst, src, blocks, count, next := arg("dst"), arg("src"), arg("blocks"), arg("count"), arg("next")
-	p := &rowPass{width: w, table: arg("table"), rounds: arg("rounds"), step: arg("step"), from: []GPVirtual{GP64()}}
+	p := &rowPass{width: w, src: src, table: arg("table"), rounds: arg("rounds"), step: arg("step"), from: []GPVirtual{GP64()}}
 	if w == avx2 {
-		p.from = append(p.from, GP64())
+		for len(p.from) < 2*places {
+			p.from = append(p.from, GP64())
+		}
 	} else {
 		bits := GP64()
 		p.samples = K()
 		MOVQ(U64(samples*0x1111111111111111), bits)
 		KMOVQ(bits, p.samples)
 	}
+	ADDQ(src, next)
 	each("block", count, func() {
 		for i, from := range p.from {
-			MOVLQSX(Mem{Base: blocks, Disp: rowBlockSource + 4*i}, from)
-			ADDQ(src, from)
+			MOVL(Mem{Base: blocks, Disp: rowBlockSource + 4*i}, from.As32())
 		}
 		PREFETCHT0(indexed(p.from[0], next))
 		to := GP64()
-		MOVLQSX(Mem{Base: blocks, Disp: rowBlockResult}, to)
-		p.index = p.load(p.next())
-		advance(int(w), p.table)
+		MOVL(Mem{Base: blocks, Disp: rowBlockResult}, to.As32())
+		for i := range places {
+			p.indexes = append(p.indexes, p.load(Mem{Base: p.table, Disp: i * int(w)}))
+		}
+		advance(places*int(w), p.table)
 		body(p, indexed(dst, to))
 		advance(rowBlockSize, blocks)
 	})
 	end()
 }
 
-// next returns the next vector of the table. The caller advances the table.
-func (p *rowPass) next() Mem { return Mem{Base: p.table} }
+func (p *rowPass) at(place int) Mem { return indexed(p.src, p.from[place]) }
 
 // pick returns the samples of a round, each in the place that the index gives it.
 func (p *rowPass) pick() VecVirtual {
 	v := p.vec()
 	if p.width == avx512 {
-		VPERMB_Z(Mem{Base: p.from[0]}, p.index, p.samples, v)
+		VPERMB_Z(p.at(0), p.indexes[0], p.samples, v)
 		return v
 	}
-	loadHalves(Mem{Base: p.from[0]}, Mem{Base: p.from[1]}, v)
-	VPSHUFB(p.index, v, v)
+	loadHalves(p.at(0), p.at(1), v)
+	VPSHUFB(p.indexes[0], v, v)
+	if len(p.indexes) > 1 {
+		far := p.vec()
+		loadHalves(p.at(2), p.at(3), far)
+		VPOR(p.result(VPSHUFB, far, p.indexes[1]), v, v)
+	}
 	return v
 }
 
@@ -132,6 +148,11 @@ const (
 
 func (w width) acrossSums(base, what string, write func(sum VecVirtual, dst Mem)) {
 	w.rowPass(base, what, pairBytes, func(p *rowPass, dst Mem) {
+		if base == "acrossLinear" { // it has one round
+			write(w.result(VPMADDWD, p.pick(), Mem{Base: p.table}), dst)
+			advance(int(w), p.table)
+			return
+		}
 		sum := w.zero()
 		p.each(1, func(weights []Mem) { w.addProducts(weights[0], p.pick(), sum) })
 		write(sum, dst)
@@ -195,9 +216,9 @@ func (w width) half() Mem { return w.constant("half", dwords(1<<(meanBits-1))...
 func (w width) acrossCopies() {
 	w.rowPass("acrossCopies", "copies of samples", allBytes, func(p *rowPass, dst Mem) {
 		if w == avx512 {
-			first := w.load(Mem{Base: p.from[0]})
-			VPERMI2B(Mem{Base: p.from[0], Disp: int(w)}, first, p.index)
-			w.move(p.index, dst)
+			first := w.load(p.at(0))
+			VPERMI2B(p.at(0).Offset(int(w)), first, p.indexes[0])
+			w.move(p.indexes[0], dst)
 			return
 		}
 		w.move(p.pick(), dst)

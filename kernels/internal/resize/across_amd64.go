@@ -11,12 +11,26 @@ package resize
 //go:noescape
 func acrossLinearAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
 
+// acrossLinearFarAVX2 computes (Σ weight·sample) >> 4 as int16, for blocks of a row.
+// Each of the rounds reads samples that are step bytes further on.
+// The row that comes next starts next bytes after src.
+//
+//go:noescape
+func acrossLinearFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+
 // acrossWholeAVX2 computes Σ weight·sample as int32, for blocks of a row.
 // Each of the rounds reads samples that are step bytes further on.
 // The row that comes next starts next bytes after src.
 //
 //go:noescape
 func acrossWholeAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+
+// acrossWholeFarAVX2 computes Σ weight·sample as int32, for blocks of a row.
+// Each of the rounds reads samples that are step bytes further on.
+// The row that comes next starts next bytes after src.
+//
+//go:noescape
+func acrossWholeFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
 
 // acrossExactAVX2 computes Σ weight·sample, which has at most 24 bits, as float32, for blocks of a row.
 // Each of the rounds reads samples that are step bytes further on.
@@ -25,12 +39,26 @@ func acrossWholeAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int,
 //go:noescape
 func acrossExactAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
 
+// acrossExactFarAVX2 computes Σ weight·sample, which has at most 24 bits, as float32, for blocks of a row.
+// Each of the rounds reads samples that are step bytes further on.
+// The row that comes next starts next bytes after src.
+//
+//go:noescape
+func acrossExactFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+
 // acrossFloatsAVX2 computes Σ weight·sample in float32, from the first to the last, for blocks of a row.
 // Each of the rounds reads samples that are step bytes further on.
 // The row that comes next starts next bytes after src.
 //
 //go:noescape
 func acrossFloatsAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+
+// acrossFloatsFarAVX2 computes Σ weight·sample in float32, from the first to the last, for blocks of a row.
+// Each of the rounds reads samples that are step bytes further on.
+// The row that comes next starts next bytes after src.
+//
+//go:noescape
+func acrossFloatsFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
 
 // acrossMeansAVX2 computes rounded means with weights of 22 bits after the point, for blocks of a row.
 // Each of the rounds reads samples that are step bytes further on.

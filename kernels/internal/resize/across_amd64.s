@@ -14,37 +14,73 @@ TEXT ·acrossLinearAVX2(SB), NOSPLIT, $0-64
 	MOVQ  next+56(FP), SI
 	MOVQ  table+24(FP), DI
 	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R9
+	MOVQ  step+48(FP), R8
+	ADDQ  CX, SI
 	TESTQ BX, BX
 	JZ    blockDone
 
 block:
-	MOVLQSX    (DX), R10
-	ADDQ       CX, R10
-	MOVLQSX    4(DX), R11
-	ADDQ       CX, R11
-	PREFETCHT0 (R10)(SI*1)
-	MOVLQSX    16(DX), R12
-	VMOVDQU    (DI), Y0
-	ADDQ       $0x00000020, DI
-	VPXOR      Y1, Y1, Y1
-	MOVQ       R8, R13
-
-round:
-	VMOVDQU      (R10), X2
-	VINSERTI128  $0x01, (R11), Y2, Y2
-	VPSHUFB      Y0, Y2, Y2
-	VPMADDWD     (DI), Y2, Y3
-	VPADDD       Y3, Y1, Y1
+	MOVL         (DX), R8
+	MOVL         4(DX), R9
+	PREFETCHT0   (R8)(SI*1)
+	MOVL         16(DX), R10
+	VMOVDQU      (DI), Y0
 	ADDQ         $0x00000020, DI
-	ADDQ         R9, R10
-	ADDQ         R9, R11
-	DECQ         R13
-	JNZ          round
-	VPSRAD       $0x04, Y1, Y1
-	VEXTRACTI128 $0x01, Y1, X0
-	VPACKSSDW    X0, X1, X0
-	VMOVDQU      X0, (AX)(R12*1)
+	VMOVDQU      (CX)(R8*1), X1
+	VINSERTI128  $0x01, (CX)(R9*1), Y1, Y1
+	VPSHUFB      Y0, Y1, Y1
+	VPMADDWD     (DI), Y1, Y0
+	VPSRAD       $0x04, Y0, Y0
+	VEXTRACTI128 $0x01, Y0, X1
+	VPACKSSDW    X1, X0, X1
+	VMOVDQU      X1, (AX)(R10*1)
+	ADDQ         $0x00000020, DI
+	ADDQ         $0x00000020, DX
+	DECQ         BX
+	JNZ          block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func acrossLinearFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·acrossLinearFarAVX2(SB), NOSPLIT, $0-64
+	MOVQ  dst+0(FP), AX
+	MOVQ  src+8(FP), CX
+	MOVQ  blocks+16(FP), DX
+	MOVQ  count+32(FP), BX
+	MOVQ  next+56(FP), SI
+	MOVQ  table+24(FP), DI
+	MOVQ  rounds+40(FP), R8
+	MOVQ  step+48(FP), R8
+	ADDQ  CX, SI
+	TESTQ BX, BX
+	JZ    blockDone
+
+block:
+	MOVL         (DX), R8
+	MOVL         4(DX), R9
+	MOVL         8(DX), R10
+	MOVL         12(DX), R11
+	PREFETCHT0   (R8)(SI*1)
+	MOVL         16(DX), R12
+	VMOVDQU      (DI), Y0
+	VMOVDQU      32(DI), Y1
+	ADDQ         $0x00000040, DI
+	VMOVDQU      (CX)(R8*1), X2
+	VINSERTI128  $0x01, (CX)(R9*1), Y2, Y2
+	VPSHUFB      Y0, Y2, Y2
+	VMOVDQU      (CX)(R10*1), X3
+	VINSERTI128  $0x01, (CX)(R11*1), Y3, Y3
+	VPSHUFB      Y1, Y3, Y0
+	VPOR         Y0, Y2, Y2
+	VPMADDWD     (DI), Y2, Y0
+	VPSRAD       $0x04, Y0, Y0
+	VEXTRACTI128 $0x01, Y0, X1
+	VPACKSSDW    X1, X0, X1
+	VMOVDQU      X1, (AX)(R12*1)
+	ADDQ         $0x00000020, DI
 	ADDQ         $0x00000020, DX
 	DECQ         BX
 	JNZ          block
@@ -64,24 +100,23 @@ TEXT ·acrossWholeAVX2(SB), NOSPLIT, $0-64
 	MOVQ  table+24(FP), DI
 	MOVQ  rounds+40(FP), R8
 	MOVQ  step+48(FP), R9
+	ADDQ  CX, SI
 	TESTQ BX, BX
 	JZ    blockDone
 
 block:
-	MOVLQSX    (DX), R10
-	ADDQ       CX, R10
-	MOVLQSX    4(DX), R11
-	ADDQ       CX, R11
+	MOVL       (DX), R10
+	MOVL       4(DX), R11
 	PREFETCHT0 (R10)(SI*1)
-	MOVLQSX    16(DX), R12
+	MOVL       16(DX), R12
 	VMOVDQU    (DI), Y0
 	ADDQ       $0x00000020, DI
 	VPXOR      Y1, Y1, Y1
 	MOVQ       R8, R13
 
 round:
-	VMOVDQU     (R10), X2
-	VINSERTI128 $0x01, (R11), Y2, Y2
+	VMOVDQU     (CX)(R10*1), X2
+	VINSERTI128 $0x01, (CX)(R11*1), Y2, Y2
 	VPSHUFB     Y0, Y2, Y2
 	VPMADDWD    (DI), Y2, Y3
 	VPADDD      Y3, Y1, Y1
@@ -91,6 +126,60 @@ round:
 	DECQ        R13
 	JNZ         round
 	VMOVDQU     Y1, (AX)(R12*1)
+	ADDQ        $0x00000020, DX
+	DECQ        BX
+	JNZ         block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func acrossWholeFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·acrossWholeFarAVX2(SB), NOSPLIT, $0-64
+	MOVQ  dst+0(FP), AX
+	MOVQ  src+8(FP), CX
+	MOVQ  blocks+16(FP), DX
+	MOVQ  count+32(FP), BX
+	MOVQ  next+56(FP), SI
+	MOVQ  table+24(FP), DI
+	MOVQ  rounds+40(FP), R8
+	MOVQ  step+48(FP), R9
+	ADDQ  CX, SI
+	TESTQ BX, BX
+	JZ    blockDone
+
+block:
+	MOVL       (DX), R10
+	MOVL       4(DX), R11
+	MOVL       8(DX), R12
+	MOVL       12(DX), R13
+	PREFETCHT0 (R10)(SI*1)
+	MOVL       16(DX), R14
+	VMOVDQU    (DI), Y0
+	VMOVDQU    32(DI), Y1
+	ADDQ       $0x00000040, DI
+	VPXOR      Y2, Y2, Y2
+	MOVQ       R8, R15
+
+round:
+	VMOVDQU     (CX)(R10*1), X3
+	VINSERTI128 $0x01, (CX)(R11*1), Y3, Y3
+	VPSHUFB     Y0, Y3, Y3
+	VMOVDQU     (CX)(R12*1), X4
+	VINSERTI128 $0x01, (CX)(R13*1), Y4, Y4
+	VPSHUFB     Y1, Y4, Y5
+	VPOR        Y5, Y3, Y3
+	VPMADDWD    (DI), Y3, Y5
+	VPADDD      Y5, Y2, Y2
+	ADDQ        $0x00000020, DI
+	ADDQ        R9, R10
+	ADDQ        R9, R11
+	ADDQ        R9, R12
+	ADDQ        R9, R13
+	DECQ        R15
+	JNZ         round
+	VMOVDQU     Y2, (AX)(R14*1)
 	ADDQ        $0x00000020, DX
 	DECQ        BX
 	JNZ         block
@@ -110,24 +199,23 @@ TEXT ·acrossExactAVX2(SB), NOSPLIT, $0-64
 	MOVQ  table+24(FP), DI
 	MOVQ  rounds+40(FP), R8
 	MOVQ  step+48(FP), R9
+	ADDQ  CX, SI
 	TESTQ BX, BX
 	JZ    blockDone
 
 block:
-	MOVLQSX    (DX), R10
-	ADDQ       CX, R10
-	MOVLQSX    4(DX), R11
-	ADDQ       CX, R11
+	MOVL       (DX), R10
+	MOVL       4(DX), R11
 	PREFETCHT0 (R10)(SI*1)
-	MOVLQSX    16(DX), R12
+	MOVL       16(DX), R12
 	VMOVDQU    (DI), Y0
 	ADDQ       $0x00000020, DI
 	VPXOR      Y1, Y1, Y1
 	MOVQ       R8, R13
 
 round:
-	VMOVDQU     (R10), X2
-	VINSERTI128 $0x01, (R11), Y2, Y2
+	VMOVDQU     (CX)(R10*1), X2
+	VINSERTI128 $0x01, (CX)(R11*1), Y2, Y2
 	VPSHUFB     Y0, Y2, Y2
 	VPMADDWD    (DI), Y2, Y3
 	VPADDD      Y3, Y1, Y1
@@ -138,6 +226,61 @@ round:
 	JNZ         round
 	VCVTDQ2PS   Y1, Y1
 	VMOVDQU     Y1, (AX)(R12*1)
+	ADDQ        $0x00000020, DX
+	DECQ        BX
+	JNZ         block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func acrossExactFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·acrossExactFarAVX2(SB), NOSPLIT, $0-64
+	MOVQ  dst+0(FP), AX
+	MOVQ  src+8(FP), CX
+	MOVQ  blocks+16(FP), DX
+	MOVQ  count+32(FP), BX
+	MOVQ  next+56(FP), SI
+	MOVQ  table+24(FP), DI
+	MOVQ  rounds+40(FP), R8
+	MOVQ  step+48(FP), R9
+	ADDQ  CX, SI
+	TESTQ BX, BX
+	JZ    blockDone
+
+block:
+	MOVL       (DX), R10
+	MOVL       4(DX), R11
+	MOVL       8(DX), R12
+	MOVL       12(DX), R13
+	PREFETCHT0 (R10)(SI*1)
+	MOVL       16(DX), R14
+	VMOVDQU    (DI), Y0
+	VMOVDQU    32(DI), Y1
+	ADDQ       $0x00000040, DI
+	VPXOR      Y2, Y2, Y2
+	MOVQ       R8, R15
+
+round:
+	VMOVDQU     (CX)(R10*1), X3
+	VINSERTI128 $0x01, (CX)(R11*1), Y3, Y3
+	VPSHUFB     Y0, Y3, Y3
+	VMOVDQU     (CX)(R12*1), X4
+	VINSERTI128 $0x01, (CX)(R13*1), Y4, Y4
+	VPSHUFB     Y1, Y4, Y5
+	VPOR        Y5, Y3, Y3
+	VPMADDWD    (DI), Y3, Y5
+	VPADDD      Y5, Y2, Y2
+	ADDQ        $0x00000020, DI
+	ADDQ        R9, R10
+	ADDQ        R9, R11
+	ADDQ        R9, R12
+	ADDQ        R9, R13
+	DECQ        R15
+	JNZ         round
+	VCVTDQ2PS   Y2, Y2
+	VMOVDQU     Y2, (AX)(R14*1)
 	ADDQ        $0x00000020, DX
 	DECQ        BX
 	JNZ         block
@@ -157,24 +300,23 @@ TEXT ·acrossFloatsAVX2(SB), NOSPLIT, $0-64
 	MOVQ  table+24(FP), DI
 	MOVQ  rounds+40(FP), R8
 	MOVQ  step+48(FP), R9
+	ADDQ  CX, SI
 	TESTQ BX, BX
 	JZ    blockDone
 
 block:
-	MOVLQSX    (DX), R10
-	ADDQ       CX, R10
-	MOVLQSX    4(DX), R11
-	ADDQ       CX, R11
+	MOVL       (DX), R10
+	MOVL       4(DX), R11
 	PREFETCHT0 (R10)(SI*1)
-	MOVLQSX    16(DX), R12
+	MOVL       16(DX), R12
 	VMOVDQU    (DI), Y0
 	ADDQ       $0x00000020, DI
 	VPXOR      Y1, Y1, Y1
 	MOVQ       R8, R13
 
 round:
-	VMOVDQU     (R10), X2
-	VINSERTI128 $0x01, (R11), Y2, Y2
+	VMOVDQU     (CX)(R10*1), X2
+	VINSERTI128 $0x01, (CX)(R11*1), Y2, Y2
 	VPSHUFB     Y0, Y2, Y2
 	VCVTDQ2PS   Y2, Y2
 	VMULPS      (DI), Y2, Y2
@@ -185,6 +327,61 @@ round:
 	DECQ        R13
 	JNZ         round
 	VMOVDQU     Y1, (AX)(R12*1)
+	ADDQ        $0x00000020, DX
+	DECQ        BX
+	JNZ         block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func acrossFloatsFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·acrossFloatsFarAVX2(SB), NOSPLIT, $0-64
+	MOVQ  dst+0(FP), AX
+	MOVQ  src+8(FP), CX
+	MOVQ  blocks+16(FP), DX
+	MOVQ  count+32(FP), BX
+	MOVQ  next+56(FP), SI
+	MOVQ  table+24(FP), DI
+	MOVQ  rounds+40(FP), R8
+	MOVQ  step+48(FP), R9
+	ADDQ  CX, SI
+	TESTQ BX, BX
+	JZ    blockDone
+
+block:
+	MOVL       (DX), R10
+	MOVL       4(DX), R11
+	MOVL       8(DX), R12
+	MOVL       12(DX), R13
+	PREFETCHT0 (R10)(SI*1)
+	MOVL       16(DX), R14
+	VMOVDQU    (DI), Y0
+	VMOVDQU    32(DI), Y1
+	ADDQ       $0x00000040, DI
+	VPXOR      Y2, Y2, Y2
+	MOVQ       R8, R15
+
+round:
+	VMOVDQU     (CX)(R10*1), X3
+	VINSERTI128 $0x01, (CX)(R11*1), Y3, Y3
+	VPSHUFB     Y0, Y3, Y3
+	VMOVDQU     (CX)(R12*1), X4
+	VINSERTI128 $0x01, (CX)(R13*1), Y4, Y4
+	VPSHUFB     Y1, Y4, Y5
+	VPOR        Y5, Y3, Y3
+	VCVTDQ2PS   Y3, Y3
+	VMULPS      (DI), Y3, Y3
+	VADDPS      Y3, Y2, Y2
+	ADDQ        $0x00000020, DI
+	ADDQ        R9, R10
+	ADDQ        R9, R11
+	ADDQ        R9, R12
+	ADDQ        R9, R13
+	DECQ        R15
+	JNZ         round
+	VMOVDQU     Y2, (AX)(R14*1)
 	ADDQ        $0x00000020, DX
 	DECQ        BX
 	JNZ         block
@@ -204,16 +401,15 @@ TEXT ·acrossMeansAVX2(SB), NOSPLIT, $0-64
 	MOVQ  table+24(FP), DI
 	MOVQ  rounds+40(FP), R8
 	MOVQ  step+48(FP), R9
+	ADDQ  CX, SI
 	TESTQ BX, BX
 	JZ    blockDone
 
 block:
-	MOVLQSX    (DX), R10
-	ADDQ       CX, R10
-	MOVLQSX    4(DX), R11
-	ADDQ       CX, R11
+	MOVL       (DX), R10
+	MOVL       4(DX), R11
 	PREFETCHT0 (R10)(SI*1)
-	MOVLQSX    16(DX), R12
+	MOVL       16(DX), R12
 	VMOVDQU    (DI), Y0
 	ADDQ       $0x00000020, DI
 	VPXOR      Y1, Y1, Y1
@@ -221,8 +417,8 @@ block:
 	MOVQ       R8, R13
 
 round:
-	VMOVDQU      (R10), X3
-	VINSERTI128  $0x01, (R11), Y3, Y3
+	VMOVDQU      (CX)(R10*1), X3
+	VINSERTI128  $0x01, (CX)(R11*1), Y3, Y3
 	VPSHUFB      Y0, Y3, Y3
 	VPMADDWD     (DI), Y3, Y4
 	VPADDD       Y4, Y1, Y1
@@ -294,20 +490,19 @@ TEXT ·acrossCopiesAVX2(SB), NOSPLIT, $0-64
 	MOVQ  table+24(FP), DI
 	MOVQ  rounds+40(FP), R8
 	MOVQ  step+48(FP), R8
+	ADDQ  CX, SI
 	TESTQ BX, BX
 	JZ    blockDone
 
 block:
-	MOVLQSX     (DX), R8
-	ADDQ        CX, R8
-	MOVLQSX     4(DX), R9
-	ADDQ        CX, R9
+	MOVL        (DX), R8
+	MOVL        4(DX), R9
 	PREFETCHT0  (R8)(SI*1)
-	MOVLQSX     16(DX), R10
+	MOVL        16(DX), R10
 	VMOVDQU     (DI), Y0
 	ADDQ        $0x00000020, DI
-	VMOVDQU     (R8), X1
-	VINSERTI128 $0x01, (R9), Y1, Y1
+	VMOVDQU     (CX)(R8*1), X1
+	VINSERTI128 $0x01, (CX)(R9*1), Y1, Y1
 	VPSHUFB     Y0, Y1, Y1
 	VMOVDQU     Y1, (AX)(R10*1)
 	ADDQ        $0x00000020, DX
@@ -328,34 +523,27 @@ TEXT ·acrossLinearAVX512(SB), NOSPLIT, $0-64
 	MOVQ  next+56(FP), SI
 	MOVQ  table+24(FP), DI
 	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R9
-	MOVQ  $0x5555555555555555, R10
-	KMOVQ R10, K1
+	MOVQ  step+48(FP), R8
+	MOVQ  $0x5555555555555555, R8
+	KMOVQ R8, K1
+	ADDQ  CX, SI
 	TESTQ BX, BX
 	JZ    blockDone
 
 block:
-	MOVLQSX    (DX), R10
-	ADDQ       CX, R10
-	PREFETCHT0 (R10)(SI*1)
-	MOVLQSX    16(DX), R11
+	MOVL       (DX), R8
+	PREFETCHT0 (R8)(SI*1)
+	MOVL       16(DX), R9
 	VMOVDQU64  (DI), Z0
 	ADDQ       $0x00000040, DI
-	VPXORQ     Z1, Z1, Z1
-	MOVQ       R8, R12
-
-round:
-	VPERMB.Z (R10), Z0, K1, Z2
-	VPDPWSSD (DI), Z2, Z1
-	ADDQ     $0x00000040, DI
-	ADDQ     R9, R10
-	DECQ     R12
-	JNZ      round
-	VPSRAD   $0x04, Z1, Z1
-	VPMOVDW  Z1, (AX)(R11*1)
-	ADDQ     $0x00000020, DX
-	DECQ     BX
-	JNZ      block
+	VPERMB.Z   (CX)(R8*1), Z0, K1, Z0
+	VPMADDWD   (DI), Z0, Z0
+	VPSRAD     $0x04, Z0, Z0
+	VPMOVDW    Z0, (AX)(R9*1)
+	ADDQ       $0x00000040, DI
+	ADDQ       $0x00000020, DX
+	DECQ       BX
+	JNZ        block
 
 blockDone:
 	VZEROUPPER
@@ -374,21 +562,21 @@ TEXT ·acrossWholeAVX512(SB), NOSPLIT, $0-64
 	MOVQ  step+48(FP), R9
 	MOVQ  $0x5555555555555555, R10
 	KMOVQ R10, K1
+	ADDQ  CX, SI
 	TESTQ BX, BX
 	JZ    blockDone
 
 block:
-	MOVLQSX    (DX), R10
-	ADDQ       CX, R10
+	MOVL       (DX), R10
 	PREFETCHT0 (R10)(SI*1)
-	MOVLQSX    16(DX), R11
+	MOVL       16(DX), R11
 	VMOVDQU64  (DI), Z0
 	ADDQ       $0x00000040, DI
 	VPXORQ     Z1, Z1, Z1
 	MOVQ       R8, R12
 
 round:
-	VPERMB.Z  (R10), Z0, K1, Z2
+	VPERMB.Z  (CX)(R10*1), Z0, K1, Z2
 	VPDPWSSD  (DI), Z2, Z1
 	ADDQ      $0x00000040, DI
 	ADDQ      R9, R10
@@ -416,21 +604,21 @@ TEXT ·acrossExactAVX512(SB), NOSPLIT, $0-64
 	MOVQ  step+48(FP), R9
 	MOVQ  $0x5555555555555555, R10
 	KMOVQ R10, K1
+	ADDQ  CX, SI
 	TESTQ BX, BX
 	JZ    blockDone
 
 block:
-	MOVLQSX    (DX), R10
-	ADDQ       CX, R10
+	MOVL       (DX), R10
 	PREFETCHT0 (R10)(SI*1)
-	MOVLQSX    16(DX), R11
+	MOVL       16(DX), R11
 	VMOVDQU64  (DI), Z0
 	ADDQ       $0x00000040, DI
 	VPXORQ     Z1, Z1, Z1
 	MOVQ       R8, R12
 
 round:
-	VPERMB.Z  (R10), Z0, K1, Z2
+	VPERMB.Z  (CX)(R10*1), Z0, K1, Z2
 	VPDPWSSD  (DI), Z2, Z1
 	ADDQ      $0x00000040, DI
 	ADDQ      R9, R10
@@ -459,21 +647,21 @@ TEXT ·acrossFloatsAVX512(SB), NOSPLIT, $0-64
 	MOVQ  step+48(FP), R9
 	MOVQ  $0x1111111111111111, R10
 	KMOVQ R10, K1
+	ADDQ  CX, SI
 	TESTQ BX, BX
 	JZ    blockDone
 
 block:
-	MOVLQSX    (DX), R10
-	ADDQ       CX, R10
+	MOVL       (DX), R10
 	PREFETCHT0 (R10)(SI*1)
-	MOVLQSX    16(DX), R11
+	MOVL       16(DX), R11
 	VMOVDQU64  (DI), Z0
 	ADDQ       $0x00000040, DI
 	VPXORQ     Z1, Z1, Z1
 	MOVQ       R8, R12
 
 round:
-	VPERMB.Z  (R10), Z0, K1, Z2
+	VPERMB.Z  (CX)(R10*1), Z0, K1, Z2
 	VCVTDQ2PS Z2, Z2
 	VMULPS    (DI), Z2, Z2
 	VADDPS    Z2, Z1, Z1
@@ -503,14 +691,14 @@ TEXT ·acrossMeansAVX512(SB), NOSPLIT, $0-64
 	MOVQ  step+48(FP), R9
 	MOVQ  $0x5555555555555555, R10
 	KMOVQ R10, K1
+	ADDQ  CX, SI
 	TESTQ BX, BX
 	JZ    blockDone
 
 block:
-	MOVLQSX    (DX), R10
-	ADDQ       CX, R10
+	MOVL       (DX), R10
 	PREFETCHT0 (R10)(SI*1)
-	MOVLQSX    16(DX), R11
+	MOVL       16(DX), R11
 	VMOVDQU64  (DI), Z0
 	ADDQ       $0x00000040, DI
 	VPXORQ     Z1, Z1, Z1
@@ -518,7 +706,7 @@ block:
 	MOVQ       R8, R12
 
 round:
-	VPERMB.Z  (R10), Z0, K1, Z3
+	VPERMB.Z  (CX)(R10*1), Z0, K1, Z3
 	VPDPWSSD  (DI), Z3, Z1
 	VPDPWSSD  64(DI), Z3, Z2
 	ADDQ      $0x00000080, DI
@@ -619,18 +807,18 @@ TEXT ·acrossCopiesAVX512(SB), NOSPLIT, $0-64
 	MOVQ  step+48(FP), R8
 	MOVQ  $0xffffffffffffffff, R8
 	KMOVQ R8, K1
+	ADDQ  CX, SI
 	TESTQ BX, BX
 	JZ    blockDone
 
 block:
-	MOVLQSX    (DX), R8
-	ADDQ       CX, R8
+	MOVL       (DX), R8
 	PREFETCHT0 (R8)(SI*1)
-	MOVLQSX    16(DX), R9
+	MOVL       16(DX), R9
 	VMOVDQU64  (DI), Z0
 	ADDQ       $0x00000040, DI
-	VMOVDQU64  (R8), Z1
-	VPERMI2B   64(R8), Z1, Z0
+	VMOVDQU64  (CX)(R8*1), Z1
+	VPERMI2B   64(CX)(R8*1), Z1, Z0
 	VMOVDQU64  Z0, (AX)(R9*1)
 	ADDQ       $0x00000020, DX
 	DECQ       BX

@@ -8,13 +8,25 @@ package resize
 func acrossLinearAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
 	panic("not amd64")
 }
+func acrossLinearFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+	panic("not amd64")
+}
 func acrossWholeAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+	panic("not amd64")
+}
+func acrossWholeFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
 	panic("not amd64")
 }
 func acrossExactAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
 	panic("not amd64")
 }
+func acrossExactFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+	panic("not amd64")
+}
 func acrossFloatsAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+	panic("not amd64")
+}
+func acrossFloatsFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
 	panic("not amd64")
 }
 func acrossMeansAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {

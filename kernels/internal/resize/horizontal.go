@@ -11,9 +11,9 @@ import (
 // Horizontal resizes rows. Its result is of type float32, int32 or int16, or has 8 bits.
 type Horizontal struct {
 	*Axis
-	Bands  int              // samples in a pixel
-	Bytes  [2]int           // in a sample of the input and of the result
-	Used   func(y int) bool // reports whether the Vertical needs row y; nil: always
+	Bands  int    // samples in a pixel
+	Bytes  [2]int // in a sample of the input and of the result
+	Used   []bool // whether the Vertical needs each row; nil: always
 	row    func(dst, src []byte)
 	table  func() *rowTable // if there is a table, it computes rows instead of row
 	floats func() *floatRow // if set, it computes rows of 16 bits or float32
@@ -65,7 +65,7 @@ func (a *HorizontalApplier) Apply(dst, src [][]byte, out vec.Span) {
 		return
 	}
 	for i, row := range dst {
-		if a.Used == nil || a.Used(out.Lo+i) {
+		if a.Used == nil || a.Used[out.Lo+i] {
 			a.row(row, src[i])
 		}
 	}

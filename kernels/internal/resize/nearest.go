@@ -56,8 +56,8 @@ func (n *Picker) Apply(dst, src [][]byte, out vec.Span) {
 			n.table.compute(dst[i:i+1], src[from:], 0, nil, nil)
 			continue
 		}
-		touch(src[from])
-		copyPixels(row, src[from], n.offsets, n.size, 0)
+		next := n.rows[min(out.Lo+i+1, out.Hi-1)] - n.rows[out.Lo]
+		copyPixels(row, src[from], n.offsets, n.size, vec.Distance(src[from], src[next]))
 	}
 }
 

@@ -95,8 +95,9 @@ func rowTableIsPortable(t *testing.T, by simd.Path) {
 	for range 600 {
 		in, bands := 1+rng.IntN(200), 1+rng.IntN(4)
 		out := 1 + rng.IntN(max(1, in*2))
-		if rng.IntN(4) == 0 {
-			out = 1 + in/(1+rng.IntN(12))
+		if rng.IntN(2) == 0 {
+			in, bands = 3*in, []int{1, 1, 1, 2, 3, 4, 5, 13}[rng.IntN(8)]
+			out = 1 + in/(1+rng.IntN(30))
 		}
 		cubic, lanczos, linear := CubicAxis(ScalingOf(in, out)), SincAxis(ScalingOf(in, out), FixedSinc), LinearAxis(ScalingOf(in, out), true)
 		cells := CellAxis(ScalingOf(in, max(1, min(in, out))))

@@ -13,8 +13,9 @@ import (
 // that it needs, and then vectors of weights. Blocks end with the row, so the last one may overlap
 // the one before.
 //
-// A vector can pick samples only from a few bytes. If the samples of a block lie further apart, the
-// row is condensed first: what each round needs is copied side by side.
+// A vector can pick samples only from a few bytes. If the samples of a block lie further apart, it picks
+// twice. If that is not enough, the row is condensed first: what each round needs is copied side
+// by side.
 type rowTable struct {
 	rowCode
 	blocks []rowBlock
@@ -34,8 +35,8 @@ type rowTable struct {
 
 // rowBlock has the positions, in bytes, of a block. The assembly depends on its layout.
 type rowBlock struct {
-	// source says where vectors of AVX2 read their halves, and those of AVX-512 all; for dots, where
-	// each of four pixels starts.
+	// source says where vectors of AVX2 read their halves for each pick, and those of AVX-512 all;
+	// for dots, where each of four pixels starts.
 	source [4]int32
 	result int32
 	_      [3]int32
@@ -43,8 +44,9 @@ type rowBlock struct {
 
 // rowCode is a routine that computes blocks of a row.
 type rowCode struct {
-	run  func(dst, src, blocks, table *byte, count, rounds, step, next int)
-	kind rowKind
+	// far, which may be nil, is the routine of AVX2 that picks twice.
+	run, far func(dst, src, blocks, table *byte, count, rounds, step, next int)
+	kind     rowKind
 	// vector is the size of its vectors, reach the size of the part from which a vector picks.
 	vector, reach int
 }
@@ -80,14 +82,14 @@ func splitWeights(a, b int32) [2]uint32 {
 // as float32), for float32, for means and for copies.
 var rowCodes = map[simd.Path]struct{ linear, whole, exact, floats, means, copies rowCode }{
 	simd.AVX2: {
-		rowCode{acrossLinearAVX2, linearKind, 32, 16}, rowCode{acrossWholeAVX2, sumKind, 32, 16},
-		rowCode{acrossExactAVX2, sumKind, 32, 16}, rowCode{acrossFloatsAVX2, floatKind, 32, 16},
-		rowCode{acrossMeansAVX2, meanKind, 32, 16}, rowCode{acrossCopiesAVX2, copyKind, 32, 16},
+		rowCode{acrossLinearAVX2, acrossLinearFarAVX2, linearKind, 32, 16}, rowCode{acrossWholeAVX2, acrossWholeFarAVX2, sumKind, 32, 16},
+		rowCode{acrossExactAVX2, acrossExactFarAVX2, sumKind, 32, 16}, rowCode{acrossFloatsAVX2, acrossFloatsFarAVX2, floatKind, 32, 16},
+		rowCode{acrossMeansAVX2, nil, meanKind, 32, 16}, rowCode{acrossCopiesAVX2, nil, copyKind, 32, 16},
 	},
 	simd.AVX512: {
-		rowCode{acrossLinearAVX512, linearKind, 64, 64}, rowCode{acrossWholeAVX512, sumKind, 64, 64},
-		rowCode{acrossExactAVX512, sumKind, 64, 64}, rowCode{acrossFloatsAVX512, floatKind, 64, 64},
-		rowCode{acrossMeansAVX512, meanKind, 64, 64}, rowCode{acrossCopiesAVX512, copyKind, 64, 128},
+		rowCode{acrossLinearAVX512, acrossLinearFarAVX2, linearKind, 64, 64}, rowCode{acrossWholeAVX512, acrossWholeFarAVX2, sumKind, 64, 64},
+		rowCode{acrossExactAVX512, acrossExactFarAVX2, sumKind, 64, 64}, rowCode{acrossFloatsAVX512, acrossFloatsFarAVX2, floatKind, 64, 64},
+		rowCode{acrossMeansAVX512, nil, meanKind, 64, 64}, rowCode{acrossCopiesAVX512, nil, copyKind, 64, 128},
 	},
 }
 
@@ -103,8 +105,14 @@ func newRowTable(code rowCode, w windows, in, bands int) *rowTable {
 	}
 	w = w.widened(rounds*code.kind.taps, in)
 	t := &rowTable{rowCode: code, rounds: rounds, step: code.kind.taps * bands}
-	if t.fill(w, func(i int) int { return int(w.first[i]) * bands }, in*bands, bands) {
+	at := func(i int) int { return int(w.first[i]) * bands }
+	if t.fill(w, at, in*bands, bands, 1) {
 		return t
+	}
+	far := *t
+	far.rowCode = rowCode{run: code.far, kind: code.kind, vector: 32, reach: 16}
+	if far.run != nil && far.fill(w, at, in*bands, bands, 2) {
+		return &far
 	}
 	if code.kind.lane == 1 {
 		return nil // copies alone would not be faster
@@ -112,7 +120,7 @@ func newRowTable(code rowCode, w windows, in, bands int) *rowTable {
 	t.unit = t.step
 	t.step = len(w.first) * t.unit
 	t.condensed = rounds*t.step + code.reach
-	if !t.fill(w, func(i int) int { return i * t.unit }, t.condensed, bands) {
+	if !t.fill(w, func(i int) int { return i * t.unit }, t.condensed, bands, 1) {
 		return nil
 	}
 	t.copies = make([][]int32, rounds)
@@ -140,7 +148,7 @@ func (w windows) widened(taps, in int) windows {
 
 // fill computes the table. It returns false if the samples of a block are too far apart. at returns
 // the position of the first sample for pixel i in a row of length bytes.
-func (t *rowTable) fill(w windows, at func(i int) int, length, bands int) bool {
+func (t *rowTable) fill(w windows, at func(i int) int, length, bands, picks int) bool {
 	kind := t.kind
 	group, results := t.vector/kind.lane, len(w.first)*bands
 	last := length - (t.rounds-1)*t.step - t.reach
@@ -148,7 +156,7 @@ func (t *rowTable) fill(w windows, at func(i int) int, length, bands int) bool {
 		return false
 	}
 	t.group = group
-	t.size = t.vector * (1 + t.rounds*kind.parts)
+	t.size = t.vector * (picks + t.rounds*kind.parts)
 	t.blocks = make([]rowBlock, (results+group-1)/group)
 	t.table = vec.Aligned(len(t.blocks) * t.size)
 	parts := max(t.vector/t.reach, 1)
@@ -156,31 +164,36 @@ func (t *rowTable) fill(w windows, at func(i int) int, length, bands int) bool {
 		from := min(b*group, results-group)
 		t.blocks[b].result = int32(from * kind.bytes)
 		table := t.table[b*t.size:][:t.size]
+		for i := range picks * t.vector {
+			table[i] = 0x80 // with AVX2, a byte of 0
+		}
 		for p := range parts {
-			source := length
+			source, second := length, 0 // a second pick ends with the last sample
 			for n := from + p*group/parts; n < from+(p+1)*group/parts; n++ {
 				source = min(source, at(n/bands)+n%bands)
+				second = max(second, at(n/bands)+n%bands+(kind.taps-1)*bands+1-t.reach)
 			}
 			source = min(source, last)
 			t.blocks[b].source[p] = int32(source)
+			t.blocks[b].source[2+p] = int32(second)
 			for n := p * group / parts; n < (p+1)*group/parts; n++ {
 				pixel, band := (from+n)/bands, (from+n)%bands
-				index := table[n*kind.lane:][:kind.lane]
-				for i := range index {
-					index[i] = 0x80 // with AVX2, a byte of 0
-				}
+				index := table[n*kind.lane:]
 				for tap := range kind.taps {
-					place := at(pixel) + band + tap*bands - source
-					if place >= t.reach {
+					switch place := at(pixel) + band + tap*bands; {
+					case place < source+t.reach:
+						index[2*tap] = byte(place - source)
+					case picks == 2 && place >= second:
+						index[t.vector+2*tap] = byte(place - second)
+					default:
 						return false
 					}
-					index[2*tap] = byte(place)
 				}
 				for r := range t.rounds * min(kind.parts, 1) {
 					of := w.weights[pixel*w.taps+r*kind.taps:][:kind.taps]
 					lanes := kind.weigh(of[0], of[kind.taps-1])
 					for i, lane := range lanes[:kind.parts] {
-						dtype.View[uint32](table[t.vector*(1+r*kind.parts+i):])[n] = lane
+						dtype.View[uint32](table[t.vector*(picks+r*kind.parts+i):])[n] = lane
 					}
 				}
 			}
@@ -192,9 +205,9 @@ func (t *rowTable) fill(w windows, at func(i int) int, length, bands int) bool {
 // stripBytes is the part of a table that should stay in the first-level cache.
 const stripBytes = 16 << 10
 
-// compute computes the rows from row y on. used reports whether a row is needed; nil: all are.
+// compute computes the rows from row y on. used says whether a row is needed; nil: all are.
 // condensed is scratch memory.
-func (t *rowTable) compute(dst, src [][]byte, y int, used func(y int) bool, condensed []byte) {
+func (t *rowTable) compute(dst, src [][]byte, y int, used []bool, condensed []byte) {
 	strip := max(1, stripBytes/t.size)
 	if t.copies != nil {
 		strip = max(strip, 64) // so that each round copies many pixels
@@ -242,10 +255,10 @@ func (t *rowTable) pixelsOf(b, count int) (lo, hi int) {
 // bitsOf returns a weight of float32 as it is.
 func bitsOf(w float32) int32 { return int32(math.Float32bits(w)) }
 
-// UsedFrom returns the first index from i on for which used(y+index) is true, or n if there is none
-// below n. A nil function accepts all rows.
-func UsedFrom(i, n, y int, used func(y int) bool) int {
-	for used != nil && i < n && !used(y+i) {
+// UsedFrom returns the first index from i on for which used[y+index] is true, or n if there is none
+// below n. A nil slice accepts all rows.
+func UsedFrom(i, n, y int, used []bool) int {
+	for used != nil && i < n && !used[y+i] {
 		i++
 	}
 	return i

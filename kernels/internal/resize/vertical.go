@@ -45,8 +45,8 @@ func (d *VerticalApplier) Apply(dst, src [][]byte, out vec.Span) {
 	}
 }
 
-// Needs returns a function that reports whether the pass reads row y, or nil if it reads all.
-func (d *Vertical) Needs() func(y int) bool {
+// Needs returns whether the pass reads each row, or nil if it reads all.
+func (d *Vertical) Needs() []bool {
 	needed := make([]bool, d.In)
 	for i := range d.Out {
 		first, weights := d.Of(i)
@@ -57,7 +57,7 @@ func (d *Vertical) Needs() func(y int) bool {
 	if !slices.Contains(needed, false) {
 		return nil
 	}
-	return func(y int) bool { return needed[y] }
+	return needed
 }
 
 // downCode has the routines of an instruction set. vector is the size of its vectors.

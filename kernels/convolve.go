@@ -23,6 +23,7 @@ type Convolution struct {
 	finish convolve.Finish
 	column []int // column and row are the factors of a kernel of rank 1, else nil
 	row    []int
+	wide   *kernelFilter // computes sums beyond 16 bits, for which Direct has no vector code; or nil
 }
 
 // NewConvolution returns the filter for the kernel. The kernel must have odd sides and integer
@@ -51,6 +52,10 @@ func NewConvolution(kernel mat.Matrix, shift uint, abs bool) (*Convolution, erro
 	} else {
 		k.column, k.row = convolve.Factor(kernel)
 	}
+	if shift == 0 && sum*255 > math.MaxUint16 {
+		k.wide = &kernelFilter{convolve.NewFilter(dtype.Uint8, mat.DenseCopyOf(kernel), 0)}
+		k.wide.Abs = abs
+	}
 	return k, nil
 }
 
@@ -70,6 +75,9 @@ func (k *Convolution) beside() int {
 // Bind chooses the fastest form of two passes if the kernel's factors allow it, else the direct
 // form.
 func (k *Convolution) Bind(in Shape) Applier {
+	if k.wide != nil {
+		return k.wide.Bind(in)
+	}
 	if !k.isBlur() {
 		return fastPath{convolve.NewDirect(k.kernel, k.finish, vec.Shape(in))}
 	}
@@ -108,6 +116,9 @@ func (k *Convolution) forBands() *kernelFilter {
 
 // scratchBytes implements scratcher.
 func (k *Convolution) scratchBytes(in Shape) int64 {
+	if k.wide != nil {
+		return k.wide.scratchBytes(in)
+	}
 	if k.isBlur() && !vec.IsGreyOrRGB(in.Channels) {
 		return k.forBands().scratchBytes(in)
 	}

@@ -1,6 +1,9 @@
 package kernels
 
-import "halorun/kernels/dtype"
+import (
+	"halorun/kernels/dtype"
+	"halorun/kernels/orient"
+)
 
 var _ = register(Definition{
 	Name: "border", Order: 63, Label: "Add border", Group: groupSize, Aliases: []string{"pad"}, Border: BorderNone, keeps: keepsUnits,
@@ -117,21 +120,35 @@ func (f *frame) Apply(dst, src [][]byte, out Rows) {
 	}
 }
 
-// extend copies a row of the image and adds the pixels on both sides.
+// extend copies a row of the image and adds one colour or the edge's pixels on both sides.
 func (f *frame) extend(dst, src []byte) {
 	size := f.in.Channels
 	from, to := f.left*size, (f.left+f.in.Width)*size
 	copy(dst[from:], src)
-	if f.at == nil {
-		fillPixels(dst[:from], f.pixel)
-		fillPixels(dst[to:], f.pixel)
-		return
+	left, right := f.pixel, f.pixel
+	if f.at != nil {
+		left, right = src[:size], dst[to-size:to]
 	}
-	for x := range f.left {
-		copyPixel(dst[x*size:], src[f.at(x-f.left, f.in.Width)*size:], size)
-	}
-	for x := f.left + f.in.Width; x < f.out.Width; x++ {
-		copyPixel(dst[x*size:], src[f.at(x-f.left, f.in.Width)*size:], size)
+	fillPixels(dst[:from], left)
+	fillPixels(dst[to:], right)
+}
+
+// repeat fills dst with copies of a row of the image. Each runs forwards or backwards to an edge.
+func (f *frame) repeat(dst, src []byte) {
+	size, width := f.in.Channels, f.in.Width
+	for x := 0; x < f.out.Width; {
+		from, n := f.at(x-f.left, width), 1
+		switch f.at(x-f.left+1, width) {
+		case from + 1:
+			n = min(width-from, f.out.Width-x)
+			copy(dst[x*size:][:n*size], src[from*size:])
+		case from - 1:
+			n = min(from+1, f.out.Width-x)
+			orient.Mirror(dst[x*size:][:n*size], src[(from+1-n)*size:], size)
+		default:
+			copyPixel(dst[x*size:], src[from*size:], size)
+		}
+		x += n
 	}
 }
 
@@ -176,7 +193,7 @@ func newReordered(f *frame) *reordered {
 			}
 			return all
 		},
-		fill: func(dst, src [][]byte, _ Block) { f.extend(dst[0], src[0]) },
+		fill: func(dst, src [][]byte, _ Block) { f.repeat(dst[0], src[0]) },
 	}}
 }
 

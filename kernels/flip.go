@@ -36,8 +36,7 @@ func (m flipped) Place() Placement        { return Placement{-1, 0, float64(m.in
 // Apply implements Applier.
 func (m flipped) Apply(dst, src [][]byte, _ Rows) {
 	for i, row := range dst {
-		copy(row, src[i])
-		orient.Reverse(row, m.in.Channels)
+		orient.Mirror(row, src[i], m.in.Channels)
 	}
 }
 

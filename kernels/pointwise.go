@@ -11,6 +11,7 @@ import (
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/perpixel"
 	"halorun/kernels/internal/vec"
+	"halorun/kernels/orient"
 )
 
 // pointwise is an op that computes each pixel only from the same pixel of its input.
@@ -118,8 +119,9 @@ func grayToColour(t dtype.Type) pointwise {
 }
 
 func triple[T uint8 | uint16 | uint32](to, from []byte) {
-	dst := typed[T](to)
-	for i, v := range typed[T](from) {
+	done := orient.Triple(to, from, vec.SizeOf[T]())
+	dst := typed[T](to[3*done:])
+	for i, v := range typed[T](from[done:]) {
 		d := dst[3*i : 3*i+3 : 3*i+3]
 		d[0], d[1], d[2] = v, v, v
 	}

@@ -271,9 +271,10 @@ func (t *turn) copy(dst, src [][]byte, _ Block) {
 		if t.flips {
 			from = src[len(src)-1-i]
 		}
-		copy(row, from)
 		if t.mirrors {
-			orient.Reverse(row, t.in.Channels)
+			orient.Mirror(row, from, t.in.Channels)
+		} else {
+			copy(row, from)
 		}
 	}
 }

@@ -88,6 +88,7 @@ var families = map[string]map[string]func(){
 		"convert": converting,
 	},
 	"kernels/orient": {
+		"shuffle":   shuffling,
 		"transpose": transposing,
 	},
 	"kernels/formula": {

@@ -16,6 +16,23 @@ func transposing() {
 	}
 }
 
+// shuffling generates the routine that reorders the bytes of blocks.
+func shuffling() {
+	avx2.routine("shuffle", "(dst, src *byte, dstStep, srcStep, blocks int, order *[16]byte)",
+		"sets dst[i] = src[order[i]] for 16 bytes, and advances both by their steps, for each block.")
+	dst, src, dstStep, srcStep := arg("dst"), arg("src"), arg("dstStep"), arg("srcStep")
+	order, v := XMM(), XMM()
+	VMOVDQU(Mem{Base: arg("order")}, order)
+	repeat("block", arg("blocks"), func() {
+		VMOVDQU(Mem{Base: src}, v)
+		VPSHUFB(order, v, v)
+		VMOVDQU(v, Mem{Base: dst})
+		ADDQ(dstStep, dst)
+		ADDQ(srcStep, src)
+	})
+	end()
+}
+
 func transposingOf(size int) {
 	const w, sliceBytes = avx2, 24
 	name := fmt.Sprint("transpose", size)

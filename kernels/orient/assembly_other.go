@@ -5,6 +5,9 @@
 package orient
 
 // These are never called here.
+func shuffleAVX2(dst *byte, src *byte, dstStep int, srcStep int, blocks int, order *[16]byte) {
+	panic("not amd64")
+}
 func transpose1AVX2(dst **byte, rows *byte, at int, blocks int) { panic("not amd64") }
 func transpose2AVX2(dst **byte, rows *byte, at int, blocks int) { panic("not amd64") }
 func transpose3AVX2(dst **byte, rows *byte, at int, blocks int) { panic("not amd64") }

@@ -3,7 +3,6 @@
 package orient
 
 import (
-	"encoding/binary"
 	"slices"
 	"unsafe"
 
@@ -16,14 +15,23 @@ var path, _ = simd.Chosen()
 
 // Reverse reverses the pixels of a row.
 func Reverse(row []byte, size int) {
+	if len(row) <= size {
+		return
+	}
 	switch size {
 	case 1:
 		slices.Reverse(row)
+	case 2:
+		slices.Reverse(pixelsOf[[2]byte](row))
 	case 3:
 		for i, j := 0, len(row)-3; i < j; i, j = i+3, j-3 {
 			a, b := row[i:i+3], row[j:j+3]
 			a[0], a[1], a[2], b[0], b[1], b[2] = b[0], b[1], b[2], a[0], a[1], a[2]
 		}
+	case 4:
+		slices.Reverse(pixelsOf[[4]byte](row))
+	case 8:
+		slices.Reverse(pixelsOf[[8]byte](row))
 	default:
 		for i, j := 0, len(row)-size; i < j; i, j = i+size, j-size {
 			for c := range size {
@@ -31,6 +39,12 @@ func Reverse(row []byte, size int) {
 			}
 		}
 	}
+}
+
+// pixelsOf returns a row as pixels, which must be arrays of bytes.
+func pixelsOf[Pixel any](row []byte) []Pixel {
+	first := (*Pixel)(unsafe.Pointer(unsafe.SliceData(row)))
+	return unsafe.Slice(first, len(row)/int(unsafe.Sizeof(*first)))
 }
 
 // The assembly moves blocks of pixels, and reads loadBytes of each row for a block.
@@ -91,22 +105,32 @@ func Transpose(dst, src [][]byte, size int, mirrors, flips bool) {
 func copyColumn(dst []byte, rows [][]byte, at, size int) {
 	switch size {
 	case 1:
-		dst = dst[:len(rows)]
-		for i, row := range rows {
-			dst[i] = row[at]
-		}
+		copyColumnOf(pixelsOf[[1]byte](dst), rows, at)
+	case 2:
+		copyColumnOf(pixelsOf[[2]byte](dst), rows, at)
 	case 3:
-		for i, row := range rows {
-			to, from := dst[3*i:3*i+3], row[at:at+3]
-			to[0], to[1], to[2] = from[0], from[1], from[2]
-		}
+		copyColumnOf(pixelsOf[[3]byte](dst), rows, at)
 	case 4:
-		for i, row := range rows {
-			binary.LittleEndian.PutUint32(dst[4*i:], binary.LittleEndian.Uint32(row[at:]))
-		}
+		copyColumnOf(pixelsOf[[4]byte](dst), rows, at)
+	case 6:
+		copyColumnOf(pixelsOf[[6]byte](dst), rows, at)
+	case 8:
+		copyColumnOf(pixelsOf[[8]byte](dst), rows, at)
+	case 12:
+		copyColumnOf(pixelsOf[[12]byte](dst), rows, at)
+	case 16:
+		copyColumnOf(pixelsOf[[16]byte](dst), rows, at)
 	default:
 		for i, row := range rows {
 			copy(dst[i*size:(i+1)*size], row[at:])
 		}
+	}
+}
+
+// copyColumnOf checks only the first byte of each pixel, since Transpose has checked the rows.
+func copyColumnOf[Pixel any](dst []Pixel, rows [][]byte, at int) {
+	dst = dst[:len(rows)]
+	for i, row := range rows {
+		dst[i] = *(*Pixel)(unsafe.Pointer(&row[at]))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"halorun/kernels/simd"
+	"halorun/kernels/simd/simdtest"
 )
 
 func TestEveryPixelReachesItsPlace(t *testing.T) {
@@ -15,7 +16,7 @@ func TestEveryPixelReachesItsPlace(t *testing.T) {
 	random := rand.New(noise)
 	for _, path = range simd.Available() {
 		for i := range 400 {
-			size, width, height := 1+i%5, 1+random.IntN(40), 1+random.IntN(300)
+			size, width, height := 1+i%17, 1+random.IntN(40), 1+random.IntN(300)
 			mirrors, flips := i&1 > 0, i&2 > 0
 			all := make([]byte, width*height*size)
 			_, _ = noise.Read(all)
@@ -33,6 +34,37 @@ func TestEveryPixelReachesItsPlace(t *testing.T) {
 					if !bytes.Equal(row[y*size:][:size], src[y][x*size:][:size]) {
 						t.Fatalf("%v, %d × %d × %d, mirrors %t, flips %t: pixel %d, %d", path, width, height, size, mirrors, flips, x, y)
 					}
+				}
+			}
+		}
+	}
+}
+
+func TestShufflesEqualPlainLoops(t *testing.T) {
+	defer func(before simd.Path) { path = before }(path)
+	random := rand.New(rand.NewChaCha8([32]byte{}))
+	for _, path = range simd.Available() {
+		for size := 1; size <= 17; size++ {
+			for i := range 70 {
+				n, fenceBefore := (1+i/2)*size, i%2 == 0
+				src := simdtest.Fill(random, simdtest.Fenced(t, n, fenceBefore))
+				var mirrored, tripled []byte
+				for pixel := range slices.Chunk(src, size) {
+					mirrored = slices.Concat(pixel, mirrored)
+					tripled = slices.Concat(tripled, pixel, pixel, pixel)
+				}
+
+				dst := simdtest.Fenced(t, n, fenceBefore)
+				Mirror(dst, src, size)
+				if !bytes.Equal(dst, mirrored) {
+					t.Fatalf("%v: Mirror of %d bytes, size %d", path, n, size)
+				}
+				if size > 4 {
+					continue
+				}
+				dst = simdtest.Fenced(t, 3*n, fenceBefore)
+				if done := Triple(dst, src, size); !bytes.HasPrefix(tripled, dst[:3*done]) {
+					t.Fatalf("%v: Triple of %d bytes, size %d", path, n, size)
 				}
 			}
 		}

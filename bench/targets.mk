@@ -10,7 +10,7 @@ ifdef BESIDE
 		$(GO) test -vet=off -v -timeout 0 -run '^$$' -bench '^BenchmarkBeside$$' -benchtime 1x ./cmd/tests/cluster
 	$(BIN) bench diff --fail-over 1.05 $(OTHER)/old.json $(OTHER)/new.json
 else
-	$(GO) test -vet=off -c -o bin/ -tags=$(TAGS),services ./cmd/tests/cluster ./cmd/tests/engines ./ranks/find
+	$(GO) test -vet=off -c -o bin/ -tags=$(TAGS),services ./bench ./cmd/tests/cluster ./cmd/tests/engines ./ranks/find
 	.ci/tools benchmarks bench/scripts/benchmarks $(BENCHMARKS) $(SECTIONS)
 endif
 

@@ -33,6 +33,11 @@ func forEachBand(in Shape, p Pixel, def *Definition, ops []Op) (Op, error) {
 	if err := grey.addAll(def, respect{nodata: def.ownNodata}, ops...); err != nil {
 		return nil, err
 	}
+	if steps := grey[0].Steps; len(steps) == 1 && p.Nodata == "" {
+		if op, ok := steps[0].Op.(pointwise); ok && op.channels == 0 {
+			return op, nil // it computes each sample by itself
+		}
+	}
 	if grey[0].Global() != nil {
 		return eachBandGlobal{&eachBand{grey[0], bands, true}}, nil
 	}

@@ -201,6 +201,20 @@ func (j Job) ownMemory(p *recipe.Image, size int) int64 {
 	return n
 }
 
+// LeanIfTight returns p if it fits into Memory. Otherwise it sets Lean, and describes the image again.
+func (j *Job) LeanIfTight(p *recipe.Image, size int) *recipe.Image {
+	if j.Memory == 0 || j.MinMemory(p, size) <= j.Memory {
+		return p
+	}
+	j.Lean = true
+	lean, err := j.DescribeAgain(p, j.Results)
+	if err != nil {
+		return p // which FitMemory refuses
+	}
+	lean.Input.Notices = p.Input.Notices
+	return compute.InSections(lean, p.Output.Section)
+}
+
 // FitMemory sets Decoder and ChunkRows, and returns an error if Memory or 'ulimit -v' is too small for a world of the
 // given size.
 func (j *Job) FitMemory(p *recipe.Image, size int) error {

@@ -34,3 +34,24 @@ func TestMemoryForLabels(t *testing.T) {
 		}
 	}
 }
+
+// An exact conv fits into the memory that its direct sums need.
+func TestTransformYieldsToMemory(t *testing.T) {
+	var rows []string
+	for y := range 41 {
+		rows = append(rows, strings.Repeat("1 ", y)+"3"+strings.Repeat(" 2", 40-y))
+	}
+	j := Job{Recipe: recipe.Recipe{Ops: []string{"conv:kernel=" + strings.Join(rows, ";")}, Format: "pgm"}, Resources: machine.Resources{Threads: 32, Memory: 1}}
+	describe := func() *recipe.Image {
+		p, err := j.Describe(raster.Info{Image: metadata.Image{Width: 8000, Height: 8000, Channels: 1}, Depth: 8, Format: "tiff"}, raster.Reading{Direct: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p
+	}
+	j.Memory = j.MinMemory(describe(), 1)
+	p := j.LeanIfTight(describe(), 1)
+	if err := j.FitMemory(p, 1); err != nil || !j.Lean || j.MinMemory(describe(), 1) != j.Memory {
+		t.Errorf("lean is %t: %v", j.Lean, err)
+	}
+}

@@ -188,7 +188,7 @@ func (d *draft) build(more ...kernels.Call) (err error) {
 		return err
 	}
 	for i, s := range stages {
-		if p.Limited && 8*s.Memory() > d.Memory {
+		if d.Lean || (p.Limited && 8*s.Memory() > d.Memory) {
 			stages[i] = s.Lean()
 		}
 	}

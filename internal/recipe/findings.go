@@ -29,6 +29,8 @@ type Findings struct {
 
 	// Results has what user code has returned in the trial calls of compute.TryAll.
 	Results []Kind `json:"results,omitempty"`
+	// Lean says that the memory suffices only for the stages of kernels.Stage.Lean.
+	Lean bool `json:"lean,omitempty"`
 	// Parent is nil unless OUTPUT lies among the labels of an OME-Zarr.
 	Parent *zarr.Parent `json:"parent,omitempty"`
 	// PatchName is the name within OUTPUT after which patches are named, unless Request.Output is.

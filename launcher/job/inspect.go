@@ -164,6 +164,7 @@ func (s *inspector) readHeader(ctx context.Context, img *image, in storage.File)
 		return s.NeedsPlanes
 	}
 
+	img.Image = img.job.LeanIfTight(img.Image, img.ranks)
 	if img.limited {
 		img.job.Memory = s.memoryWithinAddressSpace(img, img.ranks)
 	}

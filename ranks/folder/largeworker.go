@@ -39,7 +39,8 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 	if j.Memory == 0 { // the limit for the garbage collector
 		l.Job.Memory = max(j.ImageMemory+ranks.ProgramBytes, l.Job.MinMemory(w.image, size))
 	}
-	if err := l.Job.FitMemory(w.image, size); err != nil {
+	p := l.Job.LeanIfTight(w.image, size)
+	if err := l.Job.FitMemory(p, size); err != nil {
 		return nil, notice.NoMemory.Wrap(err)
 	}
 	return l, nil

@@ -82,11 +82,11 @@ func (m morphological) Bind(in Shape) Applier {
 		return m.asUpper().bindNodata(in, false)
 	}
 	routines := rank.ExtremeOf(m.pixel.Type, m.greatest)
-	if !m.Filled() {
-		return fastPath{rank.NewRuns(m.Window, routines, vec.Shape(in))}
-	}
-	if m.FitsRings(m.pixel.Type, vec.Shape(in)) {
+	if m.Filled() && m.FitsRings(m.pixel.Type, vec.Shape(in)) {
 		return fastPath{rank.NewRectangles(m.Rectangle, routines, vec.Shape(in))}
+	}
+	if !m.Filled() || m.Height <= rank.FewRows {
+		return fastPath{rank.NewRuns(m.Window, routines, vec.Shape(in))}
 	}
 	return fastPath{rank.NewExtremes(m.Rectangle, routines, vec.Shape(in))}
 }

@@ -12,7 +12,7 @@
 // for a Rectangle r. −0 is less than 0. Without nodata, a NaN in the window gives NaN.
 //
 //	Rectangles        minimum or maximum of small windows; needs AVX2
-//	Extremes          minimum or maximum of any rectangle
+//	Extremes          minimum or maximum of tall rectangles
 //	Runs              minimum or maximum of the pixels of a Window, such as an ellipse
 //	MedianNetwork     median up to 7 × 7; needs AVX2 or NEON
 //	MedianHistograms  median of any size, for 8 bits

@@ -156,7 +156,7 @@ type Extremes struct {
 const (
 	ExtremeBlock = 32   // rows at a time
 	ExtremeStrip = 3072 // bytes of a row at a time, unless pixels are large
-	FewRows      = 7    // for windows with up to this many rows, each row is read separately
+	FewRows      = 7    // for windows with up to this many rows, Runs is faster
 )
 
 // NewExtremes returns the filter for any window and any instruction set.
@@ -164,11 +164,7 @@ func NewExtremes(r Rectangle, routines *ExtremeRoutines, in vec.Shape) *Extremes
 	pixels := min(r.Width/2, in.Width-1)
 	e := &Extremes{Rectangle: r, routines: routines, in: in, reach: r.Side(in), passes: windowPasses(1, 2*pixels+1, in.Channels)}
 	padded := min(r.Strip(in, ExtremeStrip), in.RowBytes()) + 2*e.reach
-	lines := ExtremeBlock
-	if r.Height <= FewRows {
-		lines = 1
-	}
-	for range lines {
+	for range ExtremeBlock {
 		e.lines = append(e.lines, vec.Aligned(padded))
 	}
 	e.prefixes = [2][]byte{vec.Aligned(padded), vec.Aligned(padded)}
@@ -196,14 +192,10 @@ func windowPasses(covered, size, channels int) (passes [][]int) {
 	return passes
 }
 
-// Apply implements vec.Applier. Blocks with little work are small, because memory is fastest if reads
-// and writes alternate frequently.
+// Apply implements vec.Applier.
 func (e *Extremes) Apply(dst, src [][]byte, _ vec.Span) {
 	n := e.in.RowBytes()
-	block, strip := ExtremeBlock, e.Strip(e.in, ExtremeStrip)
-	if e.Height <= FewRows {
-		block, strip = 2, e.Strip(e.in, 768)
-	}
+	block, strip := min(ExtremeBlock, e.Height), e.Strip(e.in, ExtremeStrip)
 	for y := 0; y < len(dst); y += block {
 		count := min(block, len(dst)-y)
 		for lo := 0; lo < n; lo += strip {
@@ -217,31 +209,10 @@ func (e *Extremes) apply(dst, src [][]byte, lo, hi int) {
 	first := max(0, lo-e.reach)
 	n := min(e.in.RowBytes(), hi+e.reach) - first
 	start := e.reach - (lo - first) // index of the first sample in a line
-	if e.Height <= FewRows {
-		for y, out := range dst {
-			line := e.lines[0]
-			e.extreme(line[start:start+n], src[y:y+e.Height], first)
-			e.along(out[lo:hi], line, start, n)
-		}
-		return
+	e.down(src, first, start, n)
+	for i, out := range dst {
+		e.along(out[lo:hi], e.lines[i], start, n)
 	}
-	block := min(ExtremeBlock, e.Height)
-	for y := 0; y < len(dst); y += block {
-		count := min(block, len(dst)-y)
-		e.down(src[y:y+count+e.Height-1], first, start, n)
-		for i, out := range dst[y : y+count] {
-			e.along(out[lo:hi], e.lines[i], start, n)
-		}
-	}
-}
-
-// extreme computes the extremes over the rows, starting at sample first.
-func (e *Extremes) extreme(dst []byte, rows [][]byte, first int) {
-	pointers := e.rows[:len(rows)]
-	for i, row := range rows {
-		pointers[i] = vec.At(row, first, len(dst))
-	}
-	e.routines.OfRows(unsafe.SliceData(dst), pointers, len(dst))
 }
 
 // down computes the lines of extremes along columns, for all windows that fit into src. All these
@@ -250,7 +221,12 @@ func (e *Extremes) extreme(dst []byte, rows [][]byte, first int) {
 func (e *Extremes) down(src [][]byte, first, start, n int) {
 	count := len(src) - e.Height + 1
 	line := func(i int) []byte { return e.lines[i][start : start+n] }
-	e.extreme(line(count-1), src[count-1:e.Height], first)
+	shared := e.rows[:0]
+	for _, row := range src[count-1 : e.Height] {
+		shared = append(shared, vec.At(row, first, n))
+	}
+	e.routines.OfRows(unsafe.SliceData(line(count-1)), shared, n)
+
 	two := e.rows[:2]
 	for i := count - 2; i >= 0; i-- {
 		two[0], two[1] = vec.At(src[i], first, n), unsafe.SliceData(line(i+1))

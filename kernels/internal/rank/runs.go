@@ -38,9 +38,9 @@ func (w Window) Filled() bool { return w.Reach(w.Height/2) == w.Width/2 }
 
 // Runs computes the minimum or maximum in windows of any shape, ignoring samples outside the image.
 //
-// Each row of a window is a run of pixels. As in Horner's rule, one line takes in the rows with the
-// longest runs, is widened by their lead over the next runs, takes in the rows of those, and so on.
-// So the cost grows with the window's height, not with its area.
+// Each row of a window is a run of pixels. As in Horner's rule, it combines the rows with the
+// longest runs in one line. It widens that line by the difference to the next shorter runs, adds
+// their rows, and so on. So the cost grows with the window's height, not with its area.
 type Runs struct {
 	routines *ExtremeRoutines
 	in       vec.Shape
@@ -60,6 +60,9 @@ type runGroup struct {
 // NewRuns returns the filter for any window and any instruction set.
 func NewRuns(w Window, routines *ExtremeRoutines, in vec.Shape) *Runs {
 	r := &Runs{routines: routines, in: in, strip: w.Strip(in, ExtremeStrip)}
+	if w.Height == 1 { // no row has to stay in the cache
+		r.strip *= 8
+	}
 	r.pointers = make([]*byte, w.Height+FewRows)
 	padded := min(r.strip, in.RowBytes()) + 2*w.Side(in)
 	r.lines = [2][]byte{vec.Aligned(padded), vec.Aligned(padded)}
@@ -85,13 +88,13 @@ func (r *Runs) Apply(dst, src [][]byte, _ vec.Span) {
 	for lo := 0; lo < r.in.RowBytes(); lo += r.strip {
 		hi := min(lo+r.strip, r.in.RowBytes())
 		for y, row := range dst {
-			copy(row[lo:hi], r.line(src[y:], lo, hi))
+			r.row(row, src[y:], lo, hi)
 		}
 	}
 }
 
-// line computes the bytes lo to hi of the row whose windows begin with src[0].
-func (r *Runs) line(src [][]byte, lo, hi int) []byte {
+// row computes the bytes lo to hi of the row whose windows begin with src[0].
+func (r *Runs) row(dst []byte, src [][]byte, lo, hi int) {
 	line, spare := r.lines[0], r.lines[1]
 	for i, g := range r.groups {
 		// The line has the bytes from lo−side to hi+side, of which n from start on lie in the image.
@@ -113,9 +116,12 @@ func (r *Runs) line(src [][]byte, lo, hi int) []byte {
 
 		for _, pass := range g.passes {
 			whole -= pass[len(pass)-1]
+			if i == len(r.groups)-1 && whole == hi-lo {
+				spare = dst[lo:hi]
+			}
 			r.routines.ofShifted(&spare[0], &line[0], pass, r.pointers, whole)
 			line, spare = spare, line
 		}
 	}
-	return line
+	copy(dst[lo:hi], line) // free if the last pass wrote there
 }

@@ -151,7 +151,7 @@ func (f *floatRow) fillNear() bool {
 	return true
 }
 
-// compute computes the rows from row y on. used reports whether a row is needed; nil: all are.
+// compute computes the rows from row y on. used says whether a row is needed; nil: all are.
 func (f *floatRow) compute(dst, src [][]byte, y int, used []bool) {
 	first, result := UsedFrom(0, len(dst), y, used), 4*f.bands
 	if f.run != nil && f.count > 0 && first < len(dst) {

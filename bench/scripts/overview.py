@@ -6,14 +6,22 @@ from tables import ratio
 
 # The rows of the first table: a heading of the page, a peer, and the tables that compare with it.
 AREAS = [("Simulated hosts", "dask", ["dask"]),
-         ("Photographs", "libvips", ["photos", "folders"]),
+         ("Large kernels", "OpenCV", ["large-kernels"]),
+         ("Photographs", "libvips", ["photos", "folders", "products"]),
          ("Whole jobs", "libvips", ["jobs", "deep-jobs"]),
          ("Whole jobs", "OpenCV", ["jobs"]),
          ("Pyramids", "libvips", ["pyramids"]),
          ("Pyramids", "GDAL", ["pyramids"]),
+         ("Patches", "OpenSlide", ["patches"]),
          ("Maps", "GDAL", ["inputs", "grids"]),
          ("Volumes", "dask", ["stacks", "volumes"]),
-         ("Functions and models", "dask", ["functions"])]
+         ("Functions and models", "dask", ["functions"]),
+         ("Inference", "DataLoader", ["inference"]),
+         ("CT", "SimpleITK", ["scans"]),
+         ("Video", "a loop with av", ["video"]),
+         ("Starting a job", "MPICH", ["ssh"]),
+         ("Collectives", "Open MPI", ["comm"])]
+TIE = 0.1  # the largest distance of a ratio from 1
 
 # For each peer: the label of a job, the name of its table, and how its row begins.
 JOBS = {
@@ -38,17 +46,41 @@ def table_of(page: str, name: str) -> str:
 
 def time_ratios(table: str, peer: str) -> list[float]:
     """Returns the first ratio of each row that has a time of the peer."""
-    rows = [row for row in table.splitlines() if peer in row and re.search(r"\d m?s\b", row)]
-    return [float(re.findall(r"\| \**(\d+\.\d\d)\** \|", row)[0]) for row in rows]
+    parts = [part.strip().splitlines() for part in table.split("\n\n")]
+    rows = [row for part in parts for row in part if peer in part[0] + row and re.search(r"\d [mµ]?s\b", row)]
+    found = [re.search(r"[ (]\**(\d+\.\d\d)\**\)? \|", row) for row in rows if not row.startswith("| CPU time")]
+    return [float(match[1]) for match in found if match]
+
+
+def link(heading: str) -> str:
+    return f"[{heading}](#{re.sub('[^a-z0-9-]', '', heading.lower().replace(' ', '-'))})"
+
+
+def is_tie(value: float) -> bool:
+    return round(abs(value - 1), 2) <= TIE
 
 
 def results(page: str) -> str:
-    lines = ["| section | beside | time ratio, geometric mean | jobs won |", "| --- | --- | --- | --- |"]
+    lines = ["| section | beside | time ratio, geometric mean | won | tied | lost |", "| --- " * 6 + "|"]
     for heading, peer, tables in AREAS:
         if found := [max(value, 0.01) for name in tables for value in time_ratios(table_of(page, name), peer)]:
-            link, won = f"[{heading}](#{heading.lower().replace(' ', '-')})", sum(value < 1 for value in found)
-            lines.append(f"| {link} | {peer} | {ratio(geometric_mean(found), 1)} | {won} of {len(found)} |")
-    return "\n".join(lines)
+            won, tied = sum(value < 1 and not is_tie(value) for value in found), sum(map(is_tie, found))
+            lines.append(f"| {link(heading)} | {peer} | {ratio(geometric_mean(found), 1)} | {won} | {tied} | {len(found) - won - tied} |")
+    return "\n".join([*lines, "", *losses(page)])
+
+
+def losses(page: str) -> list[str]:
+    """Returns a table of all sections with bold figures that are not ties."""
+    lines = ["| losses in time, memory or size, also to a floor | rows | the worst | its factor |", "| --- " * 4 + "|"]
+    for heading, text in re.findall(r"^##+ (.*)\n((?:(?!##).*\n)*)", page, re.MULTILINE):
+        lost, job = [], ""
+        for label, row in re.findall(r"^\| (.*?) \|(.*)", text, re.MULTILINE):
+            job = job if label[:1] in "…" else label
+            if bold := [max(float(v), 0.01) for v in re.findall(r"\*\*(\d+\.\d+)\*\*", row) if not is_tie(float(v))]:
+                lost.append((max(*bold, 1 / min(bold)), job if job == label else f"{job} {label}".strip()))
+        if lost:
+            lines.append(f"| {link(heading)} | {len(lost)} | {max(lost)[1]} | {max(lost)[0]:.1f} |")
+    return lines
 
 
 def times(page: str, table: str, start: str) -> list[tuple[str, str]]:

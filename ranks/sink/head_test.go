@@ -24,7 +24,7 @@ import (
 	"halorun/ranks/sink/upload"
 )
 
-var terapixel = flag.Bool("terapixel", false, "also simulate the job of docs/design.md")
+var terapixel = flag.Bool("terapixel", false, "also simulate a terapixel on 1,000 ranks")
 
 // scale is the size of a simulated job, which writes a grey COG.
 type scale struct{ ranks, threads, width, height, section int }

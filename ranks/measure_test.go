@@ -62,10 +62,10 @@ func TestSameZones(t *testing.T) {
 	testImage(t, pgm, 70, 90, 1, 4)
 	must(t, os.WriteFile(png, run(t, ranks.Job{Input: ranks.File{Name: pgm, Path: pgm}, Recipe: recipe.Recipe{Format: "png"}}, setup{size: 1}), 0o666))
 	inputs := []string{pgm, png, inBlocks(t, pgm, "-t -w 16 -l 16")}
-	for i := range 2 * len(inputs) {
+	for i := range 3 * len(inputs) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			t.Parallel()
-			rng, in := rand.New(rand.NewPCG(testsample.Seed(t), uint64(i))), inputs[i/2]
+			rng, in := rand.New(rand.NewPCG(testsample.Seed(t), uint64(i))), inputs[i/3]
 			text := []byte(`{"type":"Point","coordinates":[66,3]}`)
 			for id := range 6 {
 				x, y := rng.IntN(40), rng.IntN(80)
@@ -75,7 +75,8 @@ func TestSameZones(t *testing.T) {
 			must(t, os.WriteFile(zones, text, 0o666))
 
 			job := measuringUnder(t, ranks.File{Name: in, Path: in}, zones)
-			job.Read.EachFeature, job.Add = i%2 == 0, objects.Median|objects.Histogram|objects.IDs
+			job.Read.EachFeature, job.Read.ByArea = i%3 == 0, i%3 == 1
+			job.Add = objects.Median | objects.Histogram | objects.IDs
 			job.Outlines = rng.IntN(2) == 0
 			mustHaveSameTable(t, rng, job)
 		})

@@ -26,7 +26,8 @@ func measureCommand() *cli.Command {
 			"with IMAGE by its place on the map or by its size. If both have planes along z, an object spans all planes of its volume; '--page all' measures " +
 			"each plane by itself. For many images, LABELS is one file, a folder with the same names, or a pattern such as 'masks/{stem}.tif'.\n\n" +
 			"LABELS may also be GeoJSON with polygons. Its features count from 1, and their properties become columns. " +
-			"Only the chunks under them are read. Add '--overlap each' for features that overlap, and for points.\n\n" +
+			"Only the chunks under them are read. Add '--overlap each' for features that overlap, and for points. " +
+			"Add '--weights area' for polygons that cover only few pixels.\n\n" +
 			"Hosts, job files, progress and 'halorun resume' work as with 'halorun run'.",
 		Flags:  cmdline.Declare(flagsWith(option.Measure)),
 		Action: runJob,
@@ -49,6 +50,9 @@ func checkMeasureArgs(args []string, printed bool) error {
 
 // parseLabels makes LABELS the job's partner, after parseFolder. A folder has the labels of each image under its name.
 func (o *runOptions) parseLabels(c *cli.Context) error {
+	if o.Read.ByArea && c.String("overlap") == "last" {
+		return usage("--weights area measures each feature by itself; leave out --overlap last")
+	}
 	if err := o.addPartner("LABELS ", labelsPartner, o.labels); err != nil {
 		return err
 	}

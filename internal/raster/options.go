@@ -88,6 +88,8 @@ type PartnerOptions struct {
 	// EachFeature says that each feature is measured over all its pixels, also where later ones
 	// overlap it.
 	EachFeature bool `json:"each_feature,omitempty"`
+	// ByArea implies EachFeature, and weighs each pixel by the part that a feature covers.
+	ByArea bool `json:"by_area,omitempty"`
 
 	// Measures says that the job measures objects in INPUT, and that the only partner has their labels.
 	Measures bool `json:"-"`

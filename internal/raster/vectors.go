@@ -126,8 +126,8 @@ func (p *partner) openVectors(o Options, input func() (source.Planes, error)) er
 		return errors.New("polygons have no grid; name an image")
 	}
 	if o.Measures { // the copy is kept, since the projected polygons are kept under it
-		v.Set, _ = v.kept.get(p.Name+" measured", [2]any{v.Set, o.EachFeature}, func() (*polygons.Set, error) {
-			return v.ForMeasuring(o.EachFeature), nil
+		v.Set, _ = v.kept.get(p.Name+" measured", [3]any{v.Set, o.EachFeature, o.ByArea}, func() (*polygons.Set, error) {
+			return v.ForMeasuring(o.EachFeature, o.ByArea), nil
 		})
 	}
 	p.vectors, p.levels[0] = v, withSeries(onePlane{})

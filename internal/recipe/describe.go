@@ -142,6 +142,8 @@ func (d *draft) last() kernels.Stage { return d.p.Stages[len(d.p.Stages)-1] }
 func (d *draft) chooseStages() (err error) {
 	p := d.p
 	switch {
+	case d.Read.ByArea && p.Input.Zones == nil:
+		err = option.Errorf("weights", "=area needs polygons, but LABELS is an image; leave it out")
 	case d.Measures() && !d.Stats:
 		p.Stages, err = measureStages(d.in, p.Canvas.Pixel, p.Input.With, d.Add)
 	case d.chain == nil: // one stage copies the rows

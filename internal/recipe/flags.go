@@ -288,10 +288,15 @@ func readingFlags() []Setting {
 			Usage: "add the columns in `LIST` to the table of measure: median, of each band; shape, for axes, eccentricity and orientation; " +
 				"histogram, with count_V for each value V of one band; id, of each feature; can be repeated",
 		}, func(r *Recipe) *objects.Extras { return &r.Add }, parseAdd, addText),
-		field(option.Flag{
+		either(option.Flag{
 			Name: "overlap", Topic: option.Reading, Is: option.Measure | option.OnlyMeasure,
 			Usage:   "`each`: measure every feature over all its pixels, and a point at its pixel; last: shared pixels belong to the last feature",
 			Default: "last", Words: []string{"each", "last"},
-		}, func(r *Recipe) *bool { return &r.Read.EachFeature }, parseOverlap, func(bool) string { return "each" }),
+		}, func(r *Recipe) *bool { return &r.Read.EachFeature }),
+		either(option.Flag{
+			Name: "weights", Topic: option.Reading, Is: option.Measure | option.OnlyMeasure,
+			Usage:   "`area`: weigh each pixel by the part that a polygon covers, which implies --overlap each; none: a pixel counts if a polygon holds its centre",
+			Default: "none", Words: []string{"area", "none"},
+		}, func(r *Recipe) *bool { return &r.Read.ByArea }),
 	}
 }

@@ -43,12 +43,16 @@ func addText(all objects.Extras) string {
 	return strings.Join(names, ",")
 }
 
-// parseOverlap reports whether each feature keeps all its pixels.
-func parseOverlap(s string) (bool, error) {
-	if s != "last" && s != "each" {
-		return false, option.Errorf("overlap", " %.20q: use last or each", s)
-	}
-	return s == "each", nil
+// either returns the Setting of a flag with two Words. The first sets the field, and the second is
+// the default.
+func either(flag option.Flag, at func(*Recipe) *bool) Setting {
+	on := flag.Words[0]
+	return field(flag, at, func(s string) (bool, error) {
+		if !slices.Contains(flag.Words, s) {
+			return false, option.Errorf(flag.Name, " %.20q: use %s or %s", s, flag.Default, on)
+		}
+		return s == on, nil
+	}, func(bool) string { return on })
 }
 
 // measureStages returns the stages of a job that Measures.

@@ -56,15 +56,19 @@ func (t *Table) addClasses() {
 		y, _ := strconv.ParseFloat(b, 64)
 		return cmp.Or(cmp.Compare(x, y), cmp.Compare(a, b)) // large integers may be the same float
 	}
+	t.counts = Int64
+	if slices.Contains(t.Columns, Column{Name: "area", Type: Float64}) { // pixels have weights
+		t.counts = Float64
+	}
 	for _, value := range slices.SortedFunc(maps.Keys(t.classes), ascending) {
 		t.classes[value] = len(t.Columns)
-		t.Columns = append(t.Columns, Column{Name: classPrefix + value, Type: Int64, Group: classGroup})
+		t.Columns = append(t.Columns, Column{Name: classPrefix + value, Type: t.counts, Group: classGroup})
 	}
 }
 
 // spreadClasses moves the counts of the row's histogram to their columns.
 func (r *row) spreadClasses() {
-	none := Cell{[]byte("0"), Int64}
+	none := Cell{[]byte("0"), r.counts}
 	for i := len(r.cells) - len(r.classes); i < len(r.cells); i++ {
 		r.cells[i] = none
 	}

@@ -28,6 +28,7 @@ type Table struct {
 
 	named   map[string]int // the Columns and then the hidden ones, by their names in lines
 	classes map[string]int // the last Columns, by their values in histograms
+	counts  Type           // of the classes
 	systems []string       // each Frame.CRS of rows, or that of the first frame if there are no rows
 }
 
@@ -100,6 +101,7 @@ func (t *Table) Each(ctx context.Context, do func([]Cell) error) error {
 type row struct {
 	named   map[string]int
 	classes map[string]int
+	counts  Type   // of the classes
 	all     []Cell // cells, then those of hidden columns, and last the outline
 	cells   []Cell
 	outline *Cell // its Type is "" if the section has none
@@ -108,7 +110,7 @@ type row struct {
 
 func (t *Table) newRow() *row {
 	all := make([]Cell, len(t.named)+1)
-	return &row{named: t.named, classes: t.classes, all: all, cells: all[:len(t.Columns)], outline: &all[len(t.named)]}
+	return &row{named: t.named, classes: t.classes, counts: t.counts, all: all, cells: all[:len(t.Columns)], outline: &all[len(t.named)]}
 }
 
 // cell returns the cell of the column with a name in lines. It is empty if there is no such column.

@@ -37,6 +37,7 @@ func (s *Set) Census(ctx context.Context, united bool, drawings ...*Drawing) (no
 		facts[s.points[i].label] = hasPolygon
 	}
 
+	var forSmall notice.Text
 	for _, d := range drawings {
 		inside += d.inside
 		taken := make([][stripRows]uint64, d.bounds.Dx()/64+1)
@@ -54,41 +55,52 @@ func (s *Set) Census(ctx context.Context, united bool, drawings ...*Drawing) (no
 				note(facts, spans, taken)
 			}
 		}
+		for _, strip := range d.strips { // these lack the features beside the image, which no weights help
+			if slices.ContainsFunc(strip, func(p path) bool { return facts[p.label] == hasPolygon }) {
+				forSmall = "{} weighs each pixel by its covered part"
+			}
+		}
 	}
 	if inside == 0 {
 		return nil, ErrNoOverlap
 	}
-	return s.notices(facts[1 : s.features+1]), nil
+	return s.notices(facts[1:s.features+1], forSmall), nil
 }
 
 // notices counts the features with the same facts, and returns a notice for each count.
-func (s *Set) notices(facts []byte) (notices notice.List) {
+// forSmall is the remedy for features without a pixel.
+func (s *Set) notices(facts []byte, forSmall notice.Text) (notices notice.List) {
 	var count [8]int
 	for _, f := range facts {
 		count[f]++
 	}
-	tell := func(n int, what string, remedy notice.Text) {
+	tell := func(n int, what, option string, remedy notice.Text) {
 		told := notice.Of(what, readable.Count(n, "feature"))
 		if s.measured && remedy != "" {
-			told = told.Use("overlap=each", remedy)
+			told = told.Use(option, remedy)
 		}
 		if n > 0 {
 			notices.Add(told)
 		}
 	}
 
+	const each = "overlap=each"
 	const ignored = "%s ignored: points, lines and empty geometries hold no pixel"
 	hidden := count[hasPolygon|losesPixels]
-	tell(hidden+count[hasPolygon|losesPixels|keepsPixels], "later features overlap %s, and get the shared pixels", "{} measures each over all its pixels")
-	tell(hidden, "the overlaps leave no pixel for %s", "{} gives each its row")
-	tell(count[hasPolygon], "no pixel of the image has its centre in %s", "")
+	tell(hidden+count[hasPolygon|losesPixels|keepsPixels], "later features overlap %s, and get the shared pixels", each, "{} measures each over all its pixels")
+	tell(hidden, "the overlaps leave no pixel for %s", each, "{} gives each its row")
+	if s.weighted {
+		tell(count[hasPolygon], "no part of the image lies in %s", "", "")
+	} else {
+		tell(count[hasPolygon], "no pixel of the image has its centre in %s", "weights=area", forSmall)
+	}
 	switch {
 	case s.eachFeature:
-		tell(count[0], "%s ignored: lines and empty geometries hold no pixel", "")
+		tell(count[0], "%s ignored: lines and empty geometries hold no pixel", "", "")
 	case len(s.points) > 0:
-		tell(count[0], ignored, "{} measures points")
+		tell(count[0], ignored, each, "{} measures points")
 	default:
-		tell(count[0], ignored, "")
+		tell(count[0], ignored, "", "")
 	}
 	return notices
 }

@@ -7,6 +7,7 @@ import (
 	"image"
 	"iter"
 	"math"
+	"math/bits"
 	"slices"
 
 	"halorun/internal/codec/metadata"
@@ -29,6 +30,8 @@ type Drawing struct {
 	covers []cover  // by strip
 	paths  int
 	inside int // corners within the bounds
+
+	weightBits int // as in source.Zones
 }
 
 // path has consecutive edges of a ring.
@@ -47,6 +50,7 @@ type extent struct {
 type Span struct {
 	Y, Lo, Hi int
 	label     uint32
+	weight    uint64 // as in source.Span
 }
 
 // Draw puts the polygons of the wanted planes on a grid. If that is a map, they must have its CRS.
@@ -61,6 +65,9 @@ func (s *Set) Draw(on view.Grid, wanted func(Plane) bool) (*Drawing, error) {
 		shifts = append(shifts, 360/unit, -360/unit)
 	}
 	d := &Drawing{set: s, bounds: image.Rect(0, 0, on.Width, on.Height), strips: make([][]path, on.Height/stripRows+1)}
+	if s.weighted { // finer weights would show the rounding of floats
+		d.weightBits = min(40, 62-bits.Len(uint(on.Width*on.Height)))
+	}
 	if on.Image.HasSlideBounds() {
 		d.Corrections = []string{metadata.SlideBounds}
 	}
@@ -105,20 +112,31 @@ func (d *Drawing) add(p polygon, toPixels metadata.Placement, shift float64) {
 	}
 	own := &extent{p.label, low[0], high[0]}
 	for _, ring := range p.rings {
-		corners, area := slices.Concat(ring, ring[:1]), 0.
+		corners := slices.Concat(ring, ring[:1])
 		for i, c := range corners {
-			before := ring[max(0, i-1)]
-			area += float64((c[0] - before[0]) * (c[1] - ring[0][1] + before[1] - ring[0][1]))
 			corners[i][0], corners[i][1] = toPixels.At(c[0]+shift, c[1])
+			if d.set.weighted {
+				corners[i][1] = snapped(corners[i][1])
+			}
 			if touches(corners[i], corners[i]) {
 				d.inside++
 			}
 		}
-		if area < 0 { // GDAL turns all rings clockwise, which decides about level edges
+		if !d.set.weighted && !isClockwise(ring) { // GDAL turns all rings clockwise, which decides about level edges
 			slices.Reverse(corners)
 		}
 		d.index(path{corners, own})
 	}
+}
+
+// isClockwise takes y as pointing up.
+func isClockwise(ring []Point) bool {
+	area := 0.
+	for i, before := range ring {
+		c := ring[(i+1)%len(ring)]
+		area += float64((c[0] - before[0]) * (c[1] - ring[0][1] + before[1] - ring[0][1]))
+	}
+	return area >= 0
 }
 
 // index adds each edge of a ring to the strips that it crosses.
@@ -142,13 +160,13 @@ func (d *Drawing) index(ring path) {
 // within rounds down to a number from lo to hi.
 func within(v float64, lo, hi int) int { return min(max(int(math.Floor(v)), lo), hi) }
 
-// Spans yields the spans that polygons cover in an area, strip by strip, and in the order of the
-// features. The caller must not keep them.
+// Spans yields the spans that polygons cover in an area, strip by strip, and each row in the order of
+// the features. The caller must not keep them.
 func (d *Drawing) Spans(area image.Rectangle) iter.Seq[[]Span] {
 	return func(yield func([]Span) bool) {
 		var s scan
 		for n := area.Min.Y / stripRows; n*stripRows < area.Max.Y; n++ {
-			if !yield(s.strip(d.strips[n], n, area)) {
+			if !yield(s.strip(d, n, area)) {
 				return
 			}
 		}
@@ -158,14 +176,23 @@ func (d *Drawing) Spans(area image.Rectangle) iter.Seq[[]Span] {
 // scan finds the spans in a part of a strip.
 type scan struct {
 	image.Rectangle
-	crossings [stripRows][]int // of the present polygon, for each row
+	crossings [stripRows][]int  // of the present polygon, for each row
+	steps     [stripRows][]step // with weights, of all features
 	spans     []Span
 }
 
 // strip returns the spans that the paths of strip n cover in an area. They are valid until the next
 // call.
-func (s *scan) strip(paths []path, n int, area image.Rectangle) []Span {
+func (s *scan) strip(d *Drawing, n int, area image.Rectangle) []Span {
 	s.Rectangle, s.spans = area.Intersect(image.Rect(0, n*stripRows, area.Max.X, (n+1)*stripRows)), s.spans[:0]
+	paths := d.strips[n]
+	if d.set.weighted {
+		for _, p := range paths {
+			s.cut(p)
+		}
+		s.weigh(math.Ldexp(1, d.weightBits))
+		return s.spans
+	}
 	for i, p := range paths {
 		if p.right < float64(area.Min.X) || p.left > float64(area.Max.X) {
 			continue
@@ -197,7 +224,7 @@ func (s *scan) cross(p path) {
 			centre, row := float64(y)+0.5, &s.crossings[y-s.Min.Y]
 			if centre >= b[1] {
 				if centre == a[1] { // a level edge holds its centres if it runs to the left
-					s.add(Span{y, s.column(b[0]), s.column(a[0]), p.label})
+					s.add(Span{y, s.column(b[0]), s.column(a[0]), p.label, 0})
 				}
 				break
 			}
@@ -213,7 +240,7 @@ func (s *scan) fill(label uint32) {
 			slices.Sort(row)
 		}
 		for i := 1; i < len(row); i += 2 {
-			s.add(Span{s.Min.Y + y, min(row[i-1], row[i]), max(row[i-1], row[i]), label})
+			s.add(Span{s.Min.Y + y, min(row[i-1], row[i]), max(row[i-1], row[i]), label, 0})
 		}
 		s.crossings[y] = row[:0]
 	}

@@ -34,7 +34,7 @@ type Set struct {
 	points   []point   // in the order of the file
 	bytes    int64     // of polygons and points
 
-	measured, eachFeature bool // see ForMeasuring
+	measured, eachFeature, weighted bool // see ForMeasuring
 }
 
 // Plane is where QuPath has drawn a polygon, from 0.

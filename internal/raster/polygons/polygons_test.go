@@ -100,7 +100,7 @@ func TestLaws(t *testing.T) {
 // Each feature has the pixels that it has alone, once, and within the columns that are read.
 func TestEachFeatureAsAlone(t *testing.T) {
 	s := must(parse(stars(rand.New(rand.NewPCG(testsample.Seed(t), 0)))))
-	zones, got := drawn(s.ForMeasuring(true), plain).zones(), map[uint32][]byte{}
+	zones, got := drawn(s.ForMeasuring(true, false), plain).zones(), map[uint32][]byte{}
 	for label := range s.features {
 		got[uint32(label+1)] = make([]byte, 4*plain.Width*plain.Height)
 	}

@@ -19,11 +19,19 @@ type point struct {
 }
 
 // ForMeasuring returns a copy whose drawings have source.Zones. With each, a feature has all its
-// pixels, also those of later features, and a point has the pixel in which it lies.
-func (s *Set) ForMeasuring(each bool) *Set {
+// pixels, also those of later features, and a point has the pixel in which it lies. weighted
+// implies each, and gives a feature the covered part of every pixel that it touches.
+func (s *Set) ForMeasuring(each, weighted bool) *Set {
 	own := *s
-	own.measured, own.eachFeature = true, each
-	if !each {
+	own.measured, own.eachFeature, own.weighted = true, each || weighted, weighted
+	if weighted {
+		own.polygons = slices.Clone(s.polygons)
+		own.bytes += s.bytes / 2 // the original stays, too
+		for i, p := range s.polygons {
+			own.polygons[i].rings = oriented(p.rings)
+		}
+	}
+	if !own.eachFeature {
 		return &own
 	}
 	for _, p := range s.points {
@@ -56,13 +64,18 @@ func (s *Set) movePoints(move func([]Corner) ([]Corner, error)) error {
 	return err
 }
 
+const rounding = 1e-7 // of a pixel; toPixels may move a point off a border by so much
+
 // addPoint adds the pixel of a point as a square. A point on a border belongs to the later pixel.
 func (d *Drawing) addPoint(p point, toPixels metadata.Placement, shift float64) {
-	const rounding = 1e-7 // of a pixel; toPixels may move a point off a border by so much
 	x, y := toPixels.At(p.at[0]+shift, p.at[1])
 	x, y = math.Floor(x+rounding), math.Floor(y+rounding)
 	if x >= 0 && y >= 0 && x < float64(d.bounds.Dx()) && y < float64(d.bounds.Dy()) {
-		d.index(path{[]Point{{x, y}, {x, y + 1}, {x + 1, y + 1}, {x + 1, y}}, &extent{p.label, x, x + 1}})
+		square := path{[]Point{{x, y}, {x, y + 1}, {x + 1, y + 1}, {x + 1, y}}, &extent{p.label, x, x + 1}}
+		d.index(square)
+		if d.set.weighted { // a polygon of the same feature may turn the other way, and cancel one
+			d.index(square)
+		}
 	}
 }
 
@@ -71,7 +84,7 @@ func (d *Drawing) zones() *source.Zones {
 	if !d.set.measured {
 		return nil
 	}
-	z := &source.Zones{Columns: d.columns}
+	z := &source.Zones{Columns: d.columns, WeightBits: d.weightBits}
 	if d.set.eachFeature {
 		z.NewRows = d.newRows
 	}
@@ -89,7 +102,7 @@ func (d *Drawing) findCover(n int) {
 	c := &d.covers[n]
 	c.rows = kernels.Rows{Lo: math.MaxInt}
 	var runs []kernels.Rows
-	for _, span := range new(scan).strip(d.strips[n], n, d.bounds) {
+	for _, span := range new(scan).strip(d, n, d.bounds) {
 		c.rows = kernels.Rows{Lo: min(c.rows.Lo, span.Y), Hi: max(c.rows.Hi, span.Y+1)}
 
 		// Most spans touch the one before, which leaves few runs to sort.
@@ -119,18 +132,18 @@ func (d *Drawing) columns(rows kernels.Rows) (all []kernels.Rows) {
 }
 
 // newRows implements source.Zones.NewRows.
-func (d *Drawing) newRows() func(y int) []kernels.Span {
+func (d *Drawing) newRows() func(y int) []source.Span {
 	var s scan
-	var rows [stripRows][]kernels.Span
+	var rows [stripRows][]source.Span
 	held := -1
-	return func(y int) []kernels.Span {
+	return func(y int) []source.Span {
 		if n := y / stripRows; n != held {
 			for i := range rows {
 				rows[i] = rows[i][:0]
 			}
-			for _, span := range s.strip(d.strips[n], n, d.bounds) {
+			for _, span := range s.strip(d, n, d.bounds) {
 				row := &rows[span.Y%stripRows]
-				*row = append(*row, kernels.Span{Lo: uint32(span.Lo), Hi: uint32(span.Hi), Label: span.label})
+				*row = append(*row, source.Span{Lo: uint32(span.Lo), Hi: uint32(span.Hi), Label: span.label, Weight: span.weight})
 			}
 			held = n
 		}
@@ -142,13 +155,13 @@ func (d *Drawing) newRows() func(y int) []kernels.Span {
 
 // joinSpans sorts spans by feature and column, and joins those of a feature whose parts touch or
 // overlap.
-func joinSpans(spans []kernels.Span) []kernels.Span {
-	slices.SortFunc(spans, func(a, b kernels.Span) int {
+func joinSpans(spans []source.Span) []source.Span {
+	slices.SortFunc(spans, func(a, b source.Span) int {
 		return cmp.Compare(uint64(a.Label)<<32|uint64(a.Lo), uint64(b.Label)<<32|uint64(b.Lo))
 	})
 	all := spans[:0]
 	for _, s := range spans {
-		if last := len(all) - 1; last >= 0 && all[last].Label == s.Label && s.Lo <= all[last].Hi {
+		if last := len(all) - 1; last >= 0 && all[last].Label == s.Label && all[last].Weight == s.Weight && s.Lo <= all[last].Hi {
 			all[last].Hi = max(all[last].Hi, s.Hi)
 		} else {
 			all = append(all, s)

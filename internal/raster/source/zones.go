@@ -15,7 +15,24 @@ type Zones struct {
 	// NewRows is nil if the partner's samples number the features. Otherwise features may share
 	// pixels. Each goroutine then gets its own function, which returns the spans of a row by
 	// feature and column. They are valid until its next call.
-	NewRows func() func(y int) []kernels.Span `json:"-"`
+	NewRows func() func(y int) []Span `json:"-"`
+	// WeightBits is 0 unless spans have weights. A whole pixel then weighs 2^WeightBits, and the
+	// whole image less than 2^62.
+	WeightBits int `json:",omitempty"`
+}
+
+// Span gives a feature the columns from Lo to Hi-1 of a row.
+type Span struct {
+	Lo, Hi, Label uint32
+	Weight        uint64 // the covered part of each pixel; 0 without Zones.WeightBits
+}
+
+// Precision returns WeightBits. z may be nil.
+func (z *Zones) Precision() int {
+	if z == nil {
+		return 0
+	}
+	return z.WeightBits
 }
 
 // Needed returns which pixels must be read. z may be nil.

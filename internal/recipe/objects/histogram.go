@@ -72,14 +72,14 @@ func (h *histogram) addFrom(n *numbers) {
 }
 
 // appendCell appends the cell of the column table.Histogram.
-func (h *histogram) appendCell(b []byte, t dtype.Type) []byte {
+func (h *histogram) appendCell(b []byte, t dtype.Type, whole float64) []byte {
 	for _, c := range h.classes {
 		if t.IsFloat() {
 			b = table.AppendFloat(b, floatOf(c.key), 64)
 		} else {
 			b = appendKey(b, c.key, t)
 		}
-		b = append(table.AppendInt(append(b, ':'), int64(c.count)), ' ')
+		b = append(table.AppendFloat(append(b, ':'), float64(c.count)/whole, 64), ' ')
 	}
 	return b
 }

@@ -160,11 +160,16 @@ func (l *Layout) Columns() (all []table.Column) {
 	if l.Labels.Type == dtype.Uint64 {
 		label = table.Uint64
 	}
+	count := table.Int64
+	if l.Zones.Precision() > 0 {
+		count = table.Float64
+	}
 	if l.Type.Bytes() <= 2 { // the sums of wider integers may exceed 64 bits
-		sum = table.Int64
+		sum = count
 	}
 	add(shapeGroup, label, "label")
-	add(shapeGroup, table.Int64, "area", "x", "y", "width", "height")
+	add(shapeGroup, count, "area")
+	add(shapeGroup, table.Int64, "x", "y", "width", "height")
 	add(shapeGroup, table.Float64, "centroid_x", "centroid_y")
 	for _, b := range bands {
 		add(bandsGroup, table.Float64, "mean_"+b)
@@ -174,7 +179,7 @@ func (l *Layout) Columns() (all []table.Column) {
 		add(worldGroup, table.Float64, l.world.columns[:]...)
 	}
 	for i := 0; l.Sums && i < len(bands); i++ {
-		add(sumsGroup, table.Int64, l.countName(bands[i]))
+		add(sumsGroup, count, l.countName(bands[i]))
 		add(sumsGroup, sum, "sum_"+bands[i])
 		add(sumsGroup, table.Float64, "std_"+bands[i])
 	}

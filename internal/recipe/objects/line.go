@@ -15,20 +15,21 @@ func (l *Layout) appendLine(b []byte, o *object, c *calculator) []byte {
 			"; if 0 is a zone, add 1 to all labels with 'calc:expr=b1+1'")
 	}
 	b = appendKey(b, o.key, l.Labels.Type)
-	for _, v := range [...]uint64{o.area, uint64(o.left), uint64(o.top), uint64(o.right - o.left), uint64(o.bottom - o.top)} {
+	area, whole := float64(o.area), l.whole()
+	b = appendNumber(b, area/whole)
+	for _, v := range [...]uint32{o.left, o.top, o.right - o.left, o.bottom - o.top} {
 		b = table.AppendInt(append(b, ','), int64(v))
 	}
-	area := float64(o.area)
 	x, y := o.x.float()/area, o.y.float()/area
 	b = appendNumber(appendNumber(b, x), y)
 	for i := range o.bands {
-		b = o.appendMean(b, i, l.Type)
+		b = o.appendMean(b, i, l.Type, whole > 1)
 	}
 	if w := l.world; w != nil {
-		b = appendNumber(appendNumber(appendNumber(b, dot(w.x, x, y)), dot(w.y, x, y)), area*w.area)
+		b = appendNumber(appendNumber(appendNumber(b, dot(w.x, x, y)), dot(w.y, x, y)), area/whole*w.area)
 	}
 	for i := 0; l.Sums && i < len(o.bands); i++ {
-		b = o.appendSums(b, i, l.Type, c)
+		b = o.appendSums(b, i, l, c)
 	}
 	if o.edges != nil {
 		b = o.edges.AppendCell(append(b, ','))
@@ -44,7 +45,7 @@ func (l *Layout) appendLine(b []byte, o *object, c *calculator) []byte {
 		b = l.appendShapes(b, o.covariances(c))
 	}
 	if o.histogram != nil {
-		b = o.histogram.appendCell(append(b, ','), l.Type)
+		b = o.histogram.appendCell(append(b, ','), l.Type, whole)
 	}
 	return append(b, '\n')
 }
@@ -63,13 +64,17 @@ func (l *Layout) appendAlongZ(b []byte, o *object) []byte {
 }
 
 // appendMean appends the mean, the minimum and the maximum of a band. They are empty if all samples are missing.
-func (o *object) appendMean(dst []byte, i int, t dtype.Type) []byte {
+func (o *object) appendMean(dst []byte, i int, t dtype.Type, weighted bool) []byte {
 	b := &o.bands[i]
 	switch {
 	case b.count == 0:
 		return append(dst, ",,,"...)
 	case !t.IsFloat():
-		dst = appendNumber(dst, b.sum.float()/float64(b.count))
+		mean := b.sum.float() / float64(b.count)
+		if weighted && b.least == b.most { // the sum has more digits than a float
+			mean = math.Round(mean)
+		}
+		dst = appendNumber(dst, mean)
 		return appendKey(append(appendKey(append(dst, ','), b.least, t), ','), b.most, t)
 	}
 	var mean float64
@@ -85,19 +90,20 @@ func (o *object) appendMean(dst []byte, i int, t dtype.Type) []byte {
 }
 
 // appendSums appends the count, the sum and the standard deviation of a band, as NumPy has them.
-func (o *object) appendSums(dst []byte, i int, t dtype.Type, c *calculator) []byte {
+func (o *object) appendSums(dst []byte, i int, l *Layout, c *calculator) []byte {
+	t, precision := l.Type, l.Zones.Precision()
 	b, more := &o.bands[i], new(overflow)
 	if o.more != nil {
 		more = &o.more[i]
 	}
-	dst = table.AppendInt(append(dst, ','), int64(b.count))
+	dst = appendNumber(dst, float64(b.count)/l.whole())
 	switch least, most := floatOf(b.least), floatOf(b.most); {
 	case b.count == 0:
 		return append(dst, ",0,"...)
 	case t.IsFloat() && (math.IsInf(least, 0) || math.IsInf(most, 0)):
 		return append(appendNumber(dst, least+most), ',')
-	case t.IsFloat():
-		dst = appendNumber(dst, c.rounded(&c.sum, c.total(&c.sum, b.sum, more.sum)))
+	case t.IsFloat() || precision > 0:
+		dst = appendNumber(dst, c.rounded(&c.sum, c.total(&c.sum, b.sum, more.sum)-precision))
 	case b.sum == wideOf(int64(b.sum.lo)):
 		dst = table.AppendInt(append(dst, ','), int64(b.sum.lo))
 	default:

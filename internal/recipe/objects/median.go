@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"encoding/binary"
 	"math"
 	"math/bits"
 	"slices"
@@ -52,15 +53,21 @@ func (s *search) narrow(count uint64) {
 // tally counts pixels in the buckets of each band.
 func tally[T sample](l *Layout, searches []search, pixels []byte, missing float64) {
 	samples, sign, isFloat := dtype.View[T](pixels), signOf(l.Type), l.Type.IsFloat()
+	size := l.Type.Bytes()
+	step := l.keptBytes() / size
 	for c, s := range searches {
-		for i := c; len(s.buckets) > 0 && i < len(samples); i += len(searches) {
+		for i := c; len(s.buckets) > 0 && i < len(samples); i += step {
 			v := samples[i]
 			key := uint64(v) ^ sign
 			if isFloat {
 				key = keyOf(float64(v)) // that of NaN is in no bucket
 			}
 			if key-s.least <= s.most-s.least && float64(v) != missing {
-				s.buckets[(key-s.least)>>s.shift].note(1, key, key)
+				weight := uint64(1)
+				if step > len(searches) {
+					weight = binary.LittleEndian.Uint64(pixels[(i-c+len(searches))*size:])
+				}
+				s.buckets[(key-s.least)>>s.shift].note(weight, key, key)
 			}
 		}
 	}

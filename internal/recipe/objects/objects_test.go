@@ -317,7 +317,7 @@ func TestSumsAreExact(t *testing.T) {
 		o.reset(0)
 		pixels, _ := binary.Append(nil, binary.LittleEndian, samples)
 		l.adder()(o, pixels)
-		if got := string(o.appendSums(o.appendMean(nil, 0, l.Type), 0, l.Type, new(calculator))); got != want {
+		if got := string(o.appendSums(o.appendMean(nil, 0, l.Type, false), 0, &l, new(calculator))); got != want {
 			t.Errorf("%v: %s", samples, got)
 		}
 	}

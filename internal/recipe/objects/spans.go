@@ -31,14 +31,10 @@ func (e *NumberError) Error() string {
 // spansOf appends the spans of row y to l.spans, for labels that the job has computed.
 func (l *Thread) spansOf(labels kernels.Labelled, y int) (err error) {
 	l.given, err = labels.Spans(y, l.given[:0])
-	l.addSpans(l.given)
-	return err
-}
-
-func (l *Thread) addSpans(all []kernels.Span) {
-	for _, s := range all {
+	for _, s := range l.given {
 		l.spans = append(l.spans, span{s.Lo, s.Hi, uint64(s.Label) ^ signBit})
 	}
+	return err
 }
 
 // spansIn appends the spans of a row to l.spans, for labels from a second input (Layout.Labels).

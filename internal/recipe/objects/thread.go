@@ -37,8 +37,9 @@ type Thread struct {
 	spans, above []span
 	of, ofAbove  []*object
 
-	needed   kernels.Sparse             // the columns in which the labels are defined; nil for all
-	features func(y int) []kernels.Span // unless nil, it replaces the labels
+	needed     kernels.Sparse            // the columns in which the labels are defined; nil for all
+	features   func(y int) []source.Span // unless nil, it replaces the labels
+	unweighted *object                   // the sums of the present span; nil without weights
 
 	classPlaces [256]int // where histograms have lately had the values with these lowest bits
 
@@ -59,6 +60,10 @@ func (p *Pages) NewThread() *Thread {
 		l.picked = rowbuf.New(1, l.atOnce*size)[0]
 	}
 	l.missing = layout.missing()
+	if layout.Zones.Precision() > 0 {
+		l.unweighted = layout.newObject()
+		l.unweighted.groups = make([]group, layout.groups())
+	}
 	return l.Within(layout.Zones)
 }
 
@@ -81,11 +86,15 @@ func (l *Thread) Row(labels kernels.Labelled, number int, pixels []byte) (err er
 		z, y = l.layout.Slabs.At(number)
 	}
 	l.spans, l.above, l.of, l.ofAbove = l.above[:0], l.spans, l.ofAbove[:0], l.of
+	var features []source.Span
 	switch {
 	case labels != nil:
 		err = l.spansOf(labels, number)
 	case l.features != nil:
-		l.addSpans(l.features(y))
+		features = l.features(y)
+		for _, s := range features {
+			l.spans = append(l.spans, span{s.Lo, s.Hi, uint64(s.Label) ^ signBit})
+		}
 	default:
 		err = l.spansIn(pixels, y)
 	}
@@ -96,7 +105,7 @@ func (l *Thread) Row(labels kernels.Labelled, number int, pixels []byte) (err er
 		return err
 	}
 	step, a := len(pixels)/l.layout.Width, 0
-	for _, s := range l.spans {
+	for i, s := range l.spans {
 		for a < len(l.above) && l.precedes(l.above[a], s) {
 			a++
 		}
@@ -107,6 +116,13 @@ func (l *Thread) Row(labels kernels.Labelled, number int, pixels []byte) (err er
 			o = l.begin(s.key)
 		}
 		l.of, o.partial, o.reaches = append(l.of, o), o.partial || skips, l.next
+		if o.edges != nil {
+			l.bytes += o.edges.Add(y, s.lo, s.hi)
+		}
+		if l.unweighted != nil {
+			o = l.unweighted
+			o.reset(s.key)
+		}
 		n := uint64(s.hi - s.lo)
 		o.add(s.lo, uint32(y), s.hi, uint32(y+1), n, wide{0, n*uint64(s.lo) + n*(n-1)/2}, wide{0, n * uint64(y)})
 		if inVolume {
@@ -115,11 +131,11 @@ func (l *Thread) Row(labels kernels.Labelled, number int, pixels []byte) (err er
 		if o.moments != nil {
 			o.addMoments(uint64(s.lo), uint64(s.hi), uint64(y), uint64(z))
 		}
-		if o.edges != nil {
-			l.bytes += o.edges.Add(y, s.lo, s.hi)
-		}
 		if l.picked != nil {
 			l.addOpaque(o, pixels[int(s.lo)*step:int(s.hi)*step], step)
+		}
+		if l.unweighted != nil {
+			l.addWeighted(l.of[i], o, features[i].Weight)
 		}
 	}
 	if l.bytes < threadBytes {
@@ -233,7 +249,7 @@ func (l *Thread) flush() error {
 	held, to := l.held[:0], runWriter{put: l.pages.appender(&l.runs)}
 	var data []byte
 	for _, o := range l.held {
-		for pixels := range slices.Chunk(o.pixels, max(1, len(l.picked))) {
+		for pixels := range slices.Chunk(o.pixels, max(1, l.atOnce*l.layout.keptBytes())) {
 			if err := to.add(record{o.key, true, pixels}); err != nil {
 				return err
 			}

@@ -69,7 +69,7 @@ func (b *batch) add(l *Layout, r record) (err error) {
 		return nil
 	}
 	if b.file == nil {
-		size := l.Bands * l.Type.Bytes()
+		size := l.keptBytes()
 		b.buffer = make([]byte, (pieceBytes/size+1)*size)
 		if b.file, err = scratch.New(l.Scratch); err != nil {
 			return err

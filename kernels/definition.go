@@ -149,7 +149,7 @@ type value struct {
 	text     string
 	image    *image.NRGBA // replaces the image in text; it must not be modified
 	omitted  bool         // the parameter has its default
-	percent  bool         // number is a level, in percent of the type's white
+	percent  bool         // number is in percent of the type's white, or of a side
 	pixel    Pixel        // see pixelKey
 	holes    Holes        // see holesKey
 	partners Partners     // see partnersKey
@@ -192,6 +192,7 @@ type Param struct {
 	forBytes  func(text string) string
 	level     level      // if set, Default, Min and Max are those for 8 bits
 	unit      string     // may follow a number, such as px
+	ofSide    bool       // it may be a percentage of the image's width or height
 	optional  bool       // the normalised form leaves it out if it has its default
 	surprises bool       // its default gets a notice if it is omitted; see Chain.Meant
 	file      *paramFile // allows @FILE instead of the text of a KindText; may be nil

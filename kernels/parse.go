@@ -404,7 +404,7 @@ func (p Param) parse(s string, files bool) (value, error) {
 		return value{text: text}, nil
 	}
 	number, percent := strings.TrimSuffix(s, p.unit), false
-	if p.level != noLevel {
+	if p.level != noLevel || (p.ofSide && number == s) {
 		number, percent = strings.CutSuffix(s, "%")
 	}
 	v, err := parseNumber(number)
@@ -415,7 +415,9 @@ func (p Param) parse(s string, files bool) (value, error) {
 		return fail("not a number")
 	case p.level != noLevel && !(math.Abs(v) <= math.MaxFloat32):
 		return fail("too large for any samples")
-	case p.level != noLevel: // the limits depend on the image
+	case p.ofSide && percent && math.Abs(v) > 100:
+		return fail("must be from -100%% to 100%%")
+	case p.level != noLevel || percent: // the limits depend on the image
 		return value{number: v, percent: percent}, nil
 	case v < p.Min || v > p.Max: // also true for numbers outside float64's range, which ParseFloat makes infinite
 		return fail("must be from %s to %s", readableNumber(p.Min), readableNumber(p.Max))
@@ -478,6 +480,8 @@ func (p Param) Describe() string {
 		return p.Doc
 	case p.level != noLevel:
 		return fmt.Sprintf("%s to %s for 8 bits, or a percentage: %s", readableNumber(p.Min), readableNumber(p.Max), p.Doc)
+	case p.ofSide:
+		return "pixels or a percentage: " + p.Doc
 	case p.Odd:
 		return fmt.Sprintf("odd, %s to %s: %s", readableNumber(p.Min), readableNumber(p.Max), p.Doc)
 	default:
@@ -512,8 +516,9 @@ func (p Param) MarshalJSON() ([]byte, error) {
 	}
 	return json.Marshal(struct {
 		plain
-		Level bool `json:"level,omitempty"` // in units of the samples, or a percentage
-	}{plain(p), p.level != noLevel})
+		Level  bool `json:"level,omitempty"`   // in units of the samples, or a percentage
+		OfSide bool `json:"of_side,omitempty"` // in pixels, or a percentage
+	}{plain(p), p.level != noLevel, p.ofSide})
 }
 
 // MarshalText implements encoding.TextMarshaler.

@@ -50,8 +50,14 @@ type planeCrop struct {
 
 // selected returns the planes of the result. Negative numbers count from the end.
 func (c planeCrop) selected(planes int) Rows {
-	r, _ := selected("", "", "", c.z, c.planes, planes) // OutPlanes reports the errors, in terms of planes
-	return r
+	from := c.z
+	if from < 0 {
+		from += planes
+	}
+	if c.planes <= 0 {
+		return Rows{from, planes + c.planes}
+	}
+	return Rows{from, from + c.planes}
 }
 
 // OutPlanes implements Volumetric.

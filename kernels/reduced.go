@@ -92,17 +92,15 @@ func reduceSides(names ...string) func(Args, reduction) bool {
 
 // reduceCrop keeps the part within the copy, where all sides are rounded.
 func reduceCrop(a Args, r reduction) bool {
-	part := func(at, size string, side, small int) {
-		whole, err := selected(at, size, "", r.args.Int(at), r.args.Int(size), side)
-		if err != nil {
-			return // Stages has found it before
-		}
+	part := func(at, size string, whole Rows, side, small int) {
 		from := min(int(math.Round(float64(whole.Lo)*float64(small)/float64(side))), small-1)
 		length := int(math.Round(float64(whole.Len()) * float64(small) / float64(side)))
 		a[at], a[size] = value{number: float64(from)}, value{number: float64(min(max(1, length), small-from))}
 	}
-	part("x", "width", r.full.Width, r.small.Width)
-	part("y", "height", r.full.Height, r.small.Height)
+	area, _ := r.args.cropArea(r.full) // Stages has checked it
+	part("x", "width", area.Columns, r.full.Width, r.small.Width)
+	part("y", "height", area.Rows, r.full.Height, r.small.Height)
+	a["ratio"], a["gravity"] = value{}, value{text: "auto"}
 	return true
 }
 

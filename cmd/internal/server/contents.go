@@ -27,14 +27,15 @@ type contents struct {
 	RGB    bool        `json:"rgb"`
 	Alpha  bool        `json:"alpha"`
 
-	Format      string `json:"format"`
-	Kind        string `json:"kind"`
-	Levels      int    `json:"levels"`
-	Compression string `json:"compression"`
-	Quality     int    `json:"quality,omitempty"`     // of a TIFF with JPEG
-	Subsampling string `json:"subsampling,omitempty"` // 444 if its colours are finer than the usual 4:2:0
-	Map         bool   `json:"georeferenced"`
-	ToScale     bool   `json:"has_pixel_size"`
+	Format       string `json:"format"`
+	Kind         string `json:"kind"`
+	Levels       int    `json:"levels"`
+	Compression  string `json:"compression"`
+	Quality      int    `json:"quality,omitempty"`     // of a TIFF with JPEG
+	Subsampling  string `json:"subsampling,omitempty"` // 444 if its colours are finer than the usual 4:2:0
+	Map          bool   `json:"georeferenced"`
+	HasPixelSize bool   `json:"has_pixel_size"`
+	ToScale      bool   `json:"to_scale"` // the pixel size is a length, and not for printing
 }
 
 // contents answers with the series, planes and bands of an upload, and with how they are stored.
@@ -71,9 +72,10 @@ func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return o.refusal(err, path, name)
 	}
+	d.Image.ToScale()
 	c := contents{
 		Format: d.Format, Kind: d.Kind, Levels: len(d.Levels), Compression: d.Compression,
-		Map: d.Image.IsMap(), ToScale: d.Image.PixelSize() != nil,
+		Map: d.Image.IsMap(), HasPixelSize: d.Image.PixelSize() != nil, ToScale: d.Image.Metres > 0,
 	}
 	if d.Format == "tiff" {
 		c.setJPEG(tiff.JPEGFineness(f, d.Bytes))

@@ -151,7 +151,7 @@ func (b *browser) dragCrop(x, y, toX, toY float64) {
 	}
 }
 
-// The rectangle counts in pixels of the image after the earlier steps, and stays inside it.
+// The rectangle counts in percent of the image after the earlier steps, and stays inside it.
 func TestPageCrops(t *testing.T) {
 	t.Parallel()
 	b := browse(t, harness.Serve(t, t.TempDir(), "-n", "1").URL, 390, 844)
@@ -161,20 +161,22 @@ func TestPageCrops(t *testing.T) {
 	b.press("Change size") // to 800 × 800
 	b.press("Crop")
 	b.dragCrop(0.75, 0.5, 0.25, 0.25)
-	b.awaitCommand("crop:x=200,y=200,width=400,height=200")
+	b.awaitCommand("crop:x=25%,y=25%,width=50%,height=25%")
 	b.dragCrop(0.5, 0.375, 1, 0.5)
-	b.awaitCommand("crop:x=400,y=300,width=400,height=200")
+	b.awaitCommand("crop:x=50%,y=37.5%,width=50%,height=25%")
 	b.dragCrop(0.5, 0.375, 0.125, 0.125)
-	b.awaitCommand("crop:x=100,y=100,width=700,height=400")
+	b.awaitCommand("crop:x=12.5%,y=12.5%,width=87.5%,height=50%")
 	b.accessible("crop")
 
 	// Fixed proportions hold for a corner, also at the edge of the image.
 	b.choose("proportions", "16:9")
-	b.awaitCommand("crop:y=175,width=800,height=450")
+	b.awaitCommand("crop:ratio=16:9")
 	b.dragCrop(0, 175.0/800, 0.5, 0.75)
-	b.awaitCommand("crop:x=400,y=400,width=400,height=225")
+	b.awaitCommand("crop:x=50%,y=50%,width=50%,height=28.1%,ratio=16:9")
 	b.dragCrop(0.25, 0.25, 0, 1)
-	b.awaitCommand("crop:y=200,width=200,height=113")
+	b.awaitCommand("crop:x=0%,y=25%,width=25%,height=14.1%,ratio=16:9")
+	b.await(`document.querySelector("#expected").textContent.startsWith("200 × 113")`)
+	b.await(`!/Box|Pixel size/.test(document.querySelector("#steps").textContent)`) // the file has only dpi
 	b.press("Done")
 	b.await(`!document.querySelector(".rectangle")`)
 

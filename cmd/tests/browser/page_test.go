@@ -27,7 +27,7 @@ const imageInput = "#welcome-choices input[type=file]"
 const previewed = `document.querySelector(".state")?.textContent.startsWith("Exactly") && !document.querySelector(".pane[aria-busy=true]")`
 
 // field is the value of a field of the second step.
-const field = `Number(document.querySelectorAll("#steps li:nth-child(2) input[type=number]")[%d].value)`
+const field = `parseInt(document.querySelectorAll("#steps li:nth-child(2) input.level")[%d].value)`
 
 const finished = `document.querySelector(".job .items .done") && document.querySelector(".job progress")?.hidden`
 
@@ -78,8 +78,8 @@ func TestPage(t *testing.T) {
 	b.await(previewed)
 	b.press("crop to what you see")
 	b.await(previewed)
-	if x, width := evaluate[int](b, field, 0), evaluate[int](b, field, 2); x < 10 || width < 100 || width > 600 {
-		t.Errorf("the part of the picture begins at column %d and is %d wide", x, width)
+	if x, width := evaluate[int](b, field, 0), evaluate[int](b, field, 2); x < 2 || width < 15 || width > 94 {
+		t.Errorf("the part of the picture begins at %d %% and is %d %% wide", x, width)
 	}
 	b.press("Remove: Crop")
 	b.press("Save these steps")

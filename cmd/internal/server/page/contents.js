@@ -7,7 +7,7 @@ import { withDefaults } from "./defaults.js";
  * @typedef {{name: string, size: number}} Axis
  * @typedef {{series: string[], axes: Axis[], planes: number, depth: number, bands: string[], rgb: boolean, alpha: boolean, format: string,
  *   kind: string, levels: number, compression: string, quality?: number, subsampling?: string,
- *   georeferenced: boolean, has_pixel_size: boolean}} Contents
+ *   georeferenced: boolean, to_scale: boolean}} Contents
  * @typedef {{id: string, name: string, extension: string, error?: string, reading: Record<string, string>,
  *   read: (reading: Record<string, string>) => void, contents?: Contents, learning?: {query: string, done: Promise<void>},
  *   refusesJPEG?: boolean}} Upload

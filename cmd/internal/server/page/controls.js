@@ -8,7 +8,7 @@ export function control(step, p, changed) {
   const value = argument(step, p);
   const id = newId("control");
   if (p.file === "a PNG or JPEG") return element("div", { class: "control", title: p.doc }, ...file(p, id, step.files?.[p.name], changed));
-  const make = p.level ? level : { int: number, float: number, bool: checkbox, choice }[p.kind] ?? text;
+  const make = p.level ? level : p.of_side ? length : { int: number, float: number, bool: checkbox, choice }[p.kind] ?? text;
   return element("div", { class: `control ${p.kind}`, title: p.doc }, ...make(p, id, value, changed));
 }
 
@@ -52,16 +52,43 @@ function level(p, id, value, changed) {
       changed(field.value);
     },
   });
-  const field = element("input", {
-    type: "text", class: "level", inputmode: "decimal", pattern: "-?[0-9]*\\.?[0-9]+%?", value, "aria-label": `${p.label}, exactly`,
-    oninput: () => {
-      if (!field.validity.valid || field.value === "") return;
-      slider.value = position(field.value);
-      changed(field.value);
-    },
+  const field = percentField(p, value, (text) => {
+    slider.value = position(text);
+    changed(text);
   });
   return [label(p, id), slider, field];
 }
+
+// length returns a field for pixels or a percentage, and a slider with the field's unit.
+function length(p, id, value, changed) {
+  let unit = "%";
+  const slider = element("input", {
+    id, type: "range",
+    oninput: () => {
+      field.value = slider.value + unit;
+      changed(field.value);
+    },
+  });
+  const follow = (text) => {
+    unit = Number(text) ? "" : "%";
+    slider.max = unit ? 100 : p.usual.max;
+    slider.value = parseFloat(text);
+  };
+  const field = percentField(p, value, (text) => {
+    follow(text);
+    changed(text);
+  });
+  follow(value);
+  return [label(p, id), slider, field];
+}
+
+// percentField returns a field for a number that may end in %.
+const percentField = (p, value, changed) => element("input", {
+  type: "text", class: "level", inputmode: "decimal", pattern: "-?[0-9]*\\.?[0-9]+%?", value, "aria-label": `${p.label}, exactly`,
+  oninput: ({ target }) => {
+    if (target.validity.valid && target.value !== "") changed(target.value);
+  },
+});
 
 const checkbox = (p, id, value, changed) => [
   element("input", { id, type: "checkbox", checked: value === "true", onchange: (e) => changed(String(e.target.checked)) }),

@@ -1,9 +1,12 @@
 // The controls of a crop besides its fields: a rectangle to drag in place of the preview, and a button for the part
 // that the preview shows.
+import { request } from "./api.js";
 import { byId, element } from "./dom.js";
+import { attempt } from "./notices.js";
 import { operation, textOf } from "./operations.js";
+import { current } from "./pictures.js";
 import { inputOrder, shownPart } from "./preview.js";
-import { Rectangle } from "./rectangle.js";
+import { Rectangle, setPart } from "./rectangle.js";
 import { steps, update } from "./steps.js";
 import { fit, stage } from "./viewer.js";
 
@@ -11,6 +14,8 @@ const proportions = ["free", "1:1", "4:5", "3:4", "2:3", "9:16", "5:4", "4:3", "
 
 const rectangles = new WeakMap(); // by step
 const cover = element("div", { class: "cropping" }); // lies over the preview
+const choice = element("select", { name: "proportions", onchange: () => rectangles.get(edited).fix(choice.value) },
+  ...proportions.map((text) => element("option", {}, text)));
 let edited; // the step whose rectangle the cover has
 let editedAmong; // the number of steps; after a change the user wants to see the result
 
@@ -24,16 +29,13 @@ export function cropControls(step, before) {
   const link = (text, onclick) => element("button", { type: "button", class: "link", onclick }, text);
   const moved = before.some((s) => operation(s.name).group === operation(step.name).group);
   return element("p", { class: "hint" }, link("Drag a rectangle", () => { edit(step); update(); }),
-    !moved && element("span", {}, ", or zoom the preview and ", link("crop to what you see", () => crop(step))));
+    !moved && element("span", {}, ", or zoom the preview and ", link("crop to what you see", () => attempt(() => crop(step)))));
 }
 
 function edit(step) {
-  const rectangle = rectangles.get(step);
-  const choice = element("select", { name: "proportions", onchange: () => rectangle.fix(choice.value) },
-    ...proportions.map((text) => element("option", { selected: text === rectangle.proportions }, text)));
   const done = element("button", { type: "button", class: "main", onclick: () => { cover.remove(); stage.focus(); } }, "Done");
   cover.replaceChildren(element("div", { class: "tools" }, element("label", {}, "Proportions", choice), done),
-    element("div", { class: "room" }, rectangle.element));
+    element("div", { class: "room" }, rectangles.get(step).element));
   byId("viewer").append(cover);
   edited = step;
   editedAmong = steps.length;
@@ -46,13 +48,16 @@ function edit(step) {
 export function suitCrops({ id }) {
   if (steps.length !== editedAmong || !steps.includes(edited)) cover.remove();
   if (!cover.isConnected) return;
+  choice.value = edited.args.ratio || "free";
   const earlier = steps.slice(0, steps.indexOf(edited)).map((s) => ["op", textOf(s)]);
   rectangles.get(edited).show(`v1/uploads/${id}/preview?${new URLSearchParams([...earlier, ...inputOrder()])}&show=usual&fit=1600x1600`);
 }
 
-function crop(step) {
+async function crop(step) {
   const [left, top, width, height] = shownPart().map(Math.round);
-  Object.assign(step.args, { bbox: "", x: String(left), y: String(top), width: String(Math.max(1, width)), height: String(Math.max(1, height)) });
+  const whole = await request("GET", `v1/uploads/${current.id}/preview?${new URLSearchParams(inputOrder())}&show=usual&fit=64x64`);
+  delete step.args.ratio;
+  setPart(step, [[left, left + width], [top, top + height]], whole.headers.get("Halorun-Size").split("x").map(Number));
   cover.remove();
   update();
   fit();

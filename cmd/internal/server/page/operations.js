@@ -54,16 +54,19 @@ export function argument(step, p) {
   return step.args[p.name] ?? (rule?.Beside ? rule.Value : String(p.default));
 }
 
-// A step takes its size in only one of these ways.
-const sizes = [["x", "y", "width", "height"], ["bbox"], ["fit"], ["fill"], ["canvas"]];
+// A step takes its size in only one way, and so its place.
+const sizes = [["x", "y", "width", "height", "ratio"], ["bbox"], ["fit"], ["fill"], ["canvas"]];
+const places = [["x", "y"], ["gravity"], ["bbox"]];
 
 /**
- * setArgument sets an argument of a step. One way to give a size replaces the others.
+ * setArgument sets an argument of a step. One way to give a size or a place replaces the others.
  * @type {(step: {args: Record<string, string>}, name: string, value: string) => void}
  */
 export function setArgument({ args }, name, value) {
-  const own = sizes.find((way) => way.includes(name));
-  if (own) for (const key of sizes.filter((way) => way !== own).flat()) delete args[key];
+  for (const ways of [sizes, places]) {
+    const own = ways.find((way) => way.includes(name));
+    if (own) for (const key of ways.filter((way) => way !== own).flat()) delete args[key];
+  }
   args[name] = value;
 }
 

@@ -11,9 +11,23 @@ const leastDrag = 3; // pixels of the page; less is a click
 /** @type {(value: number, least: number, most: number) => number} */
 const clamp = (value, least, most) => Math.max(least, Math.min(value, most));
 
+/**
+ * setPart gives a crop its part in percent, so that it suits images of any size. There are enough digits for exact pixels.
+ * @param {import("./operations.js").Step} step
+ * @param {number[][]} spans the start and the end along x and y
+ * @param {number[]} size of the image
+ */
+export function setPart(step, spans, size) {
+  for (const [axis, span] of spans.entries()) {
+    const steps = 10 ** Math.max(0, String(size[axis]).length - 2); // in one percent
+    const [start, end] = span.map((at) => Math.round(100 * steps * clamp(at / size[axis], 0, 1)));
+    setArgument(step, parameters[axis][0], `${start / steps}%`);
+    setArgument(step, parameters[axis][1], `${Math.max(1, end - start) / steps}%`);
+  }
+}
+
 export class Rectangle {
   size = [1, 1]; // of the image
-  proportions = "free"; // or WIDTH:HEIGHT
 
   /**
    * @param {import("./operations.js").Step} step
@@ -41,18 +55,38 @@ export class Rectangle {
     this.draw();
   }
 
-  // spans returns the start and the end of the step's part along x and y. Negative numbers count from the far edge.
+  // shape has the two numbers of the step's ratio, if it has a valid one.
+  get shape() {
+    const shape = (this.step.args.ratio ?? "").split(/[:/]/).map(Number);
+    return shape.length === 2 && shape.every((n) => n > 0) ? shape : undefined;
+  }
+
+  // spans returns the start and the end of the step's part along x and y, by the rules of cropArea in kernels/crop.go.
   spans() {
-    return this.size.map((side, axis) => {
-      const [at, length] = parameters[axis].map((name) => Number(this.step.args[name] ?? 0));
-      const start = clamp(at < 0 ? side + at : at, 0, side - 1);
-      return [start, clamp(length > 0 ? start + length : side + length, start + 1, side)];
+    const { size, shape, step: { args } } = this;
+    const box = size.map((side, axis) => {
+      const [at, length] = parameters[axis].map((name) => parseFloat(args[name] ?? "0") * (args[name]?.endsWith("%") ? side / 100 : 1));
+      const from = at < 0 ? side + at : at;
+      const start = clamp(Math.round(from), 0, side - 1);
+      return [start, clamp(Math.round(length > 0 ? from + length : side + length), start + 1, side)];
+    });
+    const sides = box.map(([start, end]) => end - start);
+    const { gravity = "auto", x = "0", y = "0" } = args;
+    const gravitates = gravity !== "auto" || (shape && x === "0" && y === "0");
+
+    return sides.map((side, axis) => {
+      const length = shape ? clamp(Math.round(sides[1 - axis] * shape[axis] / shape[1 - axis]), 1, side) : side;
+      const [from, to] = gravitates ? [0, size[axis]] : box[axis];
+      const edge = edges[axis].findIndex((name) => gravity.includes(name));
+      const start = from + Math.floor((to - from - length) * (edge < 0 ? 0.5 : edge));
+      return [start, start + length];
     });
   }
 
   /** @param {number[][]} [dragged] replaces the spans of the step */
   draw(dragged) {
     const [[left, right], [top, bottom]] = (dragged ?? this.spans()).map((span, axis) => span.map((at) => 100 * at / this.size[axis]));
+    this.frame.classList.toggle("fixed", Boolean(this.shape));
     for (const part of [this.frame, this.shade]) {
       part.hidden = !dragged && Boolean(this.step.args.bbox);
       part.style.inset = `${top}% ${100 - right}% ${100 - bottom}% ${left}%`;
@@ -60,15 +94,18 @@ export class Rectangle {
   }
 
   /**
-   * fix sets the proportions, and makes the rectangle the largest one in the middle that has them.
+   * fix sets the proportions, and makes the rectangle the largest one that has them. "free" leaves it where it is.
    * @param {string} proportions
    */
   fix(proportions) {
-    this.proportions = proportions;
-    this.frame.classList.toggle("fixed", proportions !== "free");
-    if (proportions === "free") return;
-    const largest = this.inProportion(this.size.map((side) => [0, side]));
-    this.keep(largest.map((span, axis) => span.map((at) => at + Math.floor((this.size[axis] - span[1]) / 2))));
+    const { step } = this;
+    if (proportions !== "free") {
+      for (const name of parameters.flat()) delete step.args[name];
+    } else if (this.pane.area) {
+      setPart(step, this.spans(), this.size);
+    }
+    setArgument(step, "ratio", proportions === "free" ? "" : proportions);
+    this.changed();
   }
 
   /**
@@ -76,8 +113,8 @@ export class Rectangle {
    * @param {number[][]} ends along x and y; the first ones stay
    */
   inProportion(ends) {
-    if (this.proportions === "free") return ends;
-    const shape = this.proportions.split(":").map(Number);
+    const { shape } = this;
+    if (!shape) return ends;
     const wanted = ends.map(([from, to], axis) => Math.abs(to - from) / shape[axis]);
     const room = ends.map(([from, to], axis) => (to < from ? from : this.size[axis] - from) / shape[axis]);
     const scale = Math.min(Math.max(...wanted), ...room);
@@ -86,25 +123,22 @@ export class Rectangle {
 
   /** @param {number[][]} spans become those of the step */
   keep(spans) {
-    for (const [axis, [start, end]] of spans.entries()) {
-      setArgument(this.step, parameters[axis][0], String(start));
-      setArgument(this.step, parameters[axis][1], String(end - start));
-    }
+    setPart(this.step, spans, this.size);
     this.changed();
   }
 
   /**
-   * drag moves a handle or the rectangle. Beside the rectangle, or if that has no size yet, it draws a new one.
+   * drag moves a handle or the rectangle. Beside the rectangle, or if that is the whole image, it draws a new one.
    * @param {PointerEvent} down
    */
   drag(down) {
     if (down.button !== 0 || !down.isPrimary || !this.pane.area) return;
-    const { element: area, size, step } = this;
+    const { element: area, size } = this;
     const target = /** @type {HTMLElement} */ (down.target);
     const box = area.getBoundingClientRect();
     const pixelAt = (/** @type {PointerEvent} */ e) =>
       [(e.clientX - box.left) / box.width, (e.clientY - box.top) / box.height].map((share, axis) => Math.round(share * size[axis]));
-    const moves = target === this.frame && Boolean(Number(step.args.width) || Number(step.args.height));
+    const moves = target === this.frame && this.spans().some(([start, end], axis) => end - start < size[axis]);
     const from = pixelAt(down);
     /** @type {number[][] | undefined} */
     let dragged;

@@ -4,7 +4,7 @@ import { element } from "./dom.js";
 
 /**
  * @typedef {import("./contents.js").Upload} Upload
- * @typedef {{name: string, label: string, default: unknown, choices?: string[], usual?: {min: number, max: number}}} Parameter
+ * @typedef {{name: string, label: string, doc: string, default: unknown, choices?: string[], usual?: {min: number, max: number}}} Parameter
  */
 
 let facts = { depth: 1, map: false, toScale: false, bands: /** @type {string[][]} */ ([]) };
@@ -18,7 +18,7 @@ export function suitTo(image) {
   const before = JSON.stringify(facts);
   const bands = image.reading.bands ? chosenBands(image) : bandsOf(image);
   facts = {
-    depth: depthOf(image), map: image.contents.georeferenced, toScale: image.contents.has_pixel_size,
+    depth: depthOf(image), map: image.contents.georeferenced, toScale: image.contents.to_scale,
     bands: bands.map(({ label, word }, i) => [label, word || `b${i + 1}`]),
   };
   return JSON.stringify(facts) !== before;
@@ -34,9 +34,9 @@ export function suitTo(image) {
 export function suited(p, value) {
   const flat = facts.depth < 2;
   const alongZ = /^(z|.*-z|planes|voxel|over)$/.test(p.name);
-  const useless = p.name === "polygons" || alongZ && flat || p.name === "bbox" && !facts.map && !facts.toScale || p.name === "pixel" && !facts.toScale;
+  const useless = p.name === "polygons" || alongZ && flat || p.name === "bbox" && !facts.map && !facts.toScale || /^(pixel|voxel)$/.test(p.name) && !facts.toScale;
   if (useless) return value === undefined || value === String(p.default) ? undefined : p;
-  if (p.name === "bbox" && !facts.map) return { ...p, label: "Box with a unit" };
+  if (p.name === "bbox" && !facts.map) return { ...p, label: "Box with a unit", doc: "left, top, right and bottom, such as 10 10 60 60 um" };
   if (p.name === "connectivity" && flat) return { ...p, choices: p.choices.filter((c) => ["4", "8", value].includes(c)) };
   if (p.name === "gravity") return { ...p, choices: p.choices.filter((c) => !/north|south|west|east|center/.test(c)) }; // synonyms
   if (p.name === "z") return { ...p, usual: { min: 0, max: facts.depth - 1 } };

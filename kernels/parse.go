@@ -403,9 +403,19 @@ func (p Param) parse(s string, files bool) (value, error) {
 		}
 		return value{text: text}, nil
 	}
-	number, percent := strings.TrimSuffix(s, p.unit), false
-	if p.level != noLevel || (p.ofSide && number == s) {
-		number, percent = strings.CutSuffix(s, "%")
+	v, err := p.parseNumeric(s)
+	if err != nil {
+		return fail("%v", err)
+	}
+	return v, nil
+}
+
+// parseNumeric is parse for KindInt and KindFloat.
+func (p Param) parseNumeric(s string) (value, error) {
+	fail := func(format string, args ...any) (value, error) { return value{}, fmt.Errorf(format, args...) }
+	number, percent := strings.CutSuffix(s, "%")
+	if !percent || (p.level == noLevel && !p.ofSide) {
+		number, percent = strings.TrimSuffix(s, p.unit), false
 	}
 	v, err := parseNumber(number)
 	switch metres, _ := parsePixel(s); {

@@ -7,9 +7,21 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/cmd/halorun/cmdline"
 	"halorun/cmd/internal/convert"
 	"halorun/internal/table"
 )
+
+// convertDefaults has the defaults for the help that convert.Flags does not explain.
+var convertDefaults = map[string]string{
+	"quality":     "auto, which is 85 for a JPEG from another format",
+	"subsampling": "as INPUT from JPEG to JPEG, unless --quality is a number; else 420, but 444 in a Deep Zoom from quality 90",
+	"depth":       "auto, which keeps all that OUTPUT can hold",
+	"compression": "auto; PNG: fast; OME-Zarr of 8 bits: zstd:3, in 0.4 zlib:6; Deep Zoom: jpeg; WebP: lossy",
+	"nodata":      "file",
+	"page":        "all of a stack, if OUTPUT can hold them; the first of an animation",
+	"qupath":      "auto",
+}
 
 func convertCommand() *cli.Command {
 	c := runCommand()
@@ -20,8 +32,14 @@ func convertCommand() *cli.Command {
 		"Both may be URLs: az://CONTAINER/PATH or s3://BUCKET/KEY, and INPUT also http:// or https://.\n\n" +
 		"INPUT may also be a folder, a quoted pattern such as 'photos/*.jpg', @FILE for a list of names, or @- for a list on stdin. " +
 		"OUTPUT is then a folder. Each image appears there when it is complete; OUTPUT/failed.tsv lists the images that failed.\n\n" +
-		"Nothing is lost or spoiled unless you ask for it, or a notice says so. The defaults below are those of 'halorun run'. " +
-		"convert adds --keep-all, --channels measurements, and auto for --depth, --background, --compression, --quality and --qupath."
+		"Nothing is lost or spoiled unless you ask for it, or a notice says so. " +
+		"To the defaults of 'halorun run', convert adds --keep-all, --channels measurements, and auto for --depth, --background, --compression, --quality and --qupath."
+
+	flags := runFlags()
+	for i, f := range flags {
+		flags[i].Default = cmp.Or(convertDefaults[f.Name], convert.Flags[f.Name], f.Default)
+	}
+	c.Flags = cmdline.Declare(flags)
 	return c
 }
 

@@ -41,6 +41,12 @@ func adviceForOp(ops []string, i int) string {
 		return adviceFor(words[0], words[1])
 	}
 
+	_, value, _ := strings.Cut(ops[i], ":")
+	value, _, _ = strings.Cut(value, ",")
+	if advice := spelling.Ours("size", d.Name, cmp.Or(value, words[1])); advice != "" {
+		return advice
+	}
+
 	if d.Name == "resize" || d.Name == "thumbnail" {
 		if m := sizeAndFit().FindStringSubmatch(strings.Join(ops[i:], " ")); m != nil {
 			size, fit := m[1], m[2]
@@ -96,7 +102,7 @@ func unknownFlag(command *cli.Command, path, typed, value string) error {
 // searchHint returns a clause that leads to the search if that finds an unknown name, and otherwise "".
 func searchHint(name string) string {
 	name = strings.ToLower(name)
-	if strings.Trim(name, "abcdefghijklmnopqrstuvwxyz") != "" || len(wordsOf(name)) != 1 || search(newApp("run"), name) == "" {
+	if strings.Trim(name, "abcdefghijklmnopqrstuvwxyz") != "" || len(wordsOf(name)) != 1 || search(newApp("convert"), name) == "" {
 		return ""
 	}
 	return fmt.Sprintf("'halorun help %s' may have what you need; ", name)

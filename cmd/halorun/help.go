@@ -93,6 +93,9 @@ func explainFlag(app *cli.App, name string) string {
 	var s cmdline.Screen
 	for _, f := range flags {
 		s.Wrapped("", "flag of "+strings.Join(commands[f.Usage+f.Default], ", ")+":")
+		if commands[f.Usage+f.Default][0] == "run" { // convert has another default
+			f.Default = "in halorun run, " + f.Default
+		}
 		s.Flag(f)
 	}
 	if flags != nil {

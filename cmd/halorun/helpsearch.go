@@ -49,9 +49,9 @@ func search(app *cli.App, query string) string {
 			s.Linef("  %s", exampleOf(d))
 		})
 	}
-	for _, f := range cmdline.Flags(app.Command("run")) {
+	for _, f := range cmdline.Flags(app.Command("convert")) {
 		offer(f.Name+" "+f.Usage, func(s *cmdline.Screen) {
-			s.Linef("Flag of halorun convert and run:")
+			s.Linef("Flag of halorun convert:")
 			s.Flag(f)
 		})
 	}

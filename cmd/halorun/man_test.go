@@ -47,7 +47,7 @@ func TestReference(t *testing.T) {
 			t.Errorf("the pages have %s/%s.txt %d times", s.Kind, s.Name, n)
 		}
 	}
-	for _, f := range cmdline.Flags(r.man.App.Command("convert")) {
+	for _, f := range cmdline.Flags(r.man.App.Command("run")) {
 		if !strings.Contains(all, flagLine(f)) {
 			t.Errorf("--%s is missing; add its topic to flagPages", f.Name)
 		}
@@ -138,7 +138,7 @@ func (r *reference) takeRules(subject string) string {
 func (r *reference) addFlags() {
 	index := ""
 	for _, page := range flagPages {
-		for _, s := range r.man.Guide.Sections(r.man.App.Command("convert")) {
+		for _, s := range r.man.Guide.Sections(r.man.App.Command("run")) {
 			if slices.Contains(page.topics, option.Topic(s.Heading)) {
 				r.flags[page.file] = append(r.flags[page.file], s.Flags...)
 			}
@@ -183,8 +183,7 @@ func (r *reference) addCommands() {
 				details = append(details, "### "+flagName(f), rules)
 			}
 		}
-		description := strings.Replace(c.Description, "The defaults below", "The listed defaults", 1)
-		r.add(file, "## "+path, asSentence(c.Usage), synopsis, escapeMarkdown(description), strings.Join(list, "\n"), shared)
+		r.add(file, "## "+path, asSentence(c.Usage), synopsis, escapeMarkdown(c.Description), strings.Join(list, "\n"), shared)
 		r.add(file, r.takeRules("command/"+strings.ReplaceAll(path, " ", "-")))
 		r.add(file, details...)
 	}
@@ -201,7 +200,7 @@ func (r *reference) divideFlags(c *cli.Command) (sentence string, own []cmdline.
 			i := slices.IndexFunc(own, func(o cmdline.Flag) bool { return o.Name == f.Name })
 			if i < 0 {
 				lacking, lacksAny = append(lacking, flagName(f)), true
-			} else if flagLine(own[i]) == flagLine(f) {
+			} else if c.Name == "convert" || flagLine(own[i]) == flagLine(f) {
 				shared = append(shared, fmt.Sprintf("[%s](%s)", flagName(f), page.file))
 				own = slices.Delete(own, i, i+1)
 			}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/cmd/internal/convert"
 	"halorun/cmd/tests/harness"
 	"halorun/internal/spelling"
 	"halorun/internal/testutil/testfacts"
@@ -71,6 +72,7 @@ func TestAdviceForOtherPrograms(t *testing.T) {
 		"-crop 64x64": "--patches 64", "crop 64x64": "--patches 64", "crop:64x48": "crop:64x48+0+0", "divide 255": "calc:",
 		"resize 30x20 fit=cover": "fill=30x20", "resize:30x20,fit=contain": "canvas=30x20", "resize:30x20,fit=outside": "fill=30x20",
 		"tile:64": "--patches 64", "composite:logo.png": "at=bottom-right", "--type float32": "cast:type=float32",
+		"pad:40x30": "canvas=40x30", "pad:40x30,value=red": "canvas=40x30", "--delay 20": "--fps 100/20", "resize:4:3": "ratio=4:3",
 		"border:4,color=red": "value?", "trim:fuzz=3": "tolerance?",
 	} {
 		line := strings.Fields("halorun convert a b " + typed)
@@ -96,10 +98,19 @@ func TestAdviceForOtherPrograms(t *testing.T) {
 
 	for query, fact := range map[string]string{
 		"--density": "--dpi", "skip existing": "--update", "80x60>": "thumbnail:80x60", "workers": "--np", "sharpness": "laplacian",
+		"pad to square": "canvas=", "aspect ratio": "crop:ratio", "gif speed": "--fps", "bc": "negative=clip",
 		"text": "ImageMagick", "contact sheet": "montage", "shards": "tar", "limit on bytes": "jpegoptim", "avif": "avifenc", "write avif": "avifenc",
 	} {
 		if got, err := answer("help " + query); err != nil || !strings.Contains(got, fact) {
 			t.Errorf("help %s: %v, want %s in\n%s", query, err, fact, got)
+		}
+	}
+}
+
+func TestHelpOfConvertHasItsDefaults(t *testing.T) {
+	for _, f := range cmdline.Flags(convertCommand()) {
+		if want := convert.Flags[f.Name]; f.Kind != cmdline.Switch && !strings.HasPrefix(f.Default, want) {
+			t.Errorf("--%s has the default %q, want %s", f.Name, f.Default, want)
 		}
 	}
 }

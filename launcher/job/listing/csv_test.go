@@ -33,12 +33,19 @@ func TestCSVLists(t *testing.T) {
 		"path\na.png\nb, c.png\n":                                             both,
 		"sep=;\npath;n\na.png;1\nb, c.png;2":                                  both,
 		"a.png\nb, c.png\n":                                                   both,
+		"a,b.png\nc,d.png\ne.png":                                             {"a,b.png", "c,d.png", "e.png"},
 		"image\na.png":                                                        {"image", "a.png"},
 		"a.png\npath,label":                                                   {"a.png", "path,label"},
 		"path,label":                                                          nil,
 	} {
 		if got, err := read(list); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%q: %q, %v; want %q", list, got, err, want)
+		}
+	}
+
+	for _, list := range []string{"id,photo\n1,a.png\n", "Nr.;Bild\r\n1;image", "image.png,cat\nimage,dog", "id\tlink\n1\thttp://127.0.0.1/a"} {
+		if got, err := read(list); err == nil || !strings.Contains(err.Error(), "title path") {
+			t.Errorf("%q has no known title, and gives %q, %v", list, got, err)
 		}
 	}
 

@@ -2,6 +2,7 @@ package kernels
 
 import (
 	"encoding/binary"
+	"math"
 	"math/bits"
 	"slices"
 
@@ -147,23 +148,30 @@ func (a *Adapted) forClasses(call Call) Call {
 
 // classesIn weighs a row as evidence for a classWatch. Two flat areas with a gap between their values support it, unless they
 // are black and white, as on a scanned page. A row in which most samples differ from their neighbour refutes it.
+// So does one with gentle slopes through many shades, as in a radiograph with a blank surround.
 func classesIn[T sample](c *watch, row []byte, _ int) (e Evidence) {
 	const flat, shortest = 4, 32 // samples of a flat area, and of a row that may refute
 	samples := typed[T](row)
 	marker, hasNodata := dtype.GapOf[T](c.pixel.Nodata)
 	changes, flatBefore, size := 0, false, vec.SizeOf[T]()
+	gentle, shades := 0, uint64(0) // short runs near the value before them, and a bit for each of their values
 	for start := 0; start < len(samples); {
 		x := start + 1 + commonBytes(row[start*size:], row[(start+1)*size:])/size
 		isFlat := x-start >= flat && !(hasNodata && marker.Is(samples[start]))
-		if isFlat && flatBefore {
-			step := float64(max(samples[start], samples[start-1])) - float64(min(samples[start], samples[start-1]))
-			if step > 1 && step != c.pixel.Type.White() {
-				e = supported
-			}
+		v := float64(samples[start])
+		switch step := math.Abs(v - float64(samples[max(0, start-1)])); {
+		case isFlat && flatBefore && step > 1 && step != c.pixel.Type.White():
+			e = supported
+		case !isFlat && step <= 2+math.Abs(v)/16:
+			gentle++
+			shades |= 1 << (uint(math.Abs(v)) % 61) // a prime, since stretched samples are multiples
 		}
 		changes, start, flatBefore = changes+1, x, isFlat
 	}
-	if len(samples) >= shortest && 2*changes > len(samples) {
+
+	const manyShades = 24
+	isShaded := 3*gentle > changes && bits.OnesCount64(shades) > manyShades
+	if isShaded || (len(samples) >= shortest && 2*changes > len(samples)) {
 		return refuted
 	}
 	return e

@@ -153,6 +153,7 @@ func TestMixedClassesGetANotice(t *testing.T) {
 	} {
 		wantNotice(t, ops, findingsOf(t, ops, classes).Notices(), want)
 		wantNotice(t, ops+" of a photograph", findingsOf(t, ops, photo).Notices(), "")
+		wantNotice(t, ops+" of a radiograph", findingsOf(t, ops, classes+"abcdefghijklmnopqrstuvwxyz{|").Notices(), "")
 	}
 }
 

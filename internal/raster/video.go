@@ -147,7 +147,7 @@ func (o Output) video() (v worker.Video, notices notice.List) {
 			notices.AddDropped("the sound dropped: it does not fit the frames at %.5g a second", o.Rate)
 		}
 	} else if !plays {
-		notices.Addf("the video has %d frames a second, since INPUT states no times from 1 ms to 1 min apart", rate)
+		notices.Add(notice.Of("the video has %d frames a second, since INPUT has no usable frame rate", rate).Use("fps=10", "{} sets another"))
 		v.SetRate(count, rate)
 	}
 

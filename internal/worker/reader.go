@@ -217,6 +217,7 @@ type Display struct {
 	Window  *metadata.Window // the first one; may be nil
 	Lacking bool             // some planes have no window
 	Varies  bool             // the planes differ in their windows
+	Exact   bool             // float32 holds all values that the rescales can give
 	Padding []string         // the sample that is padding, or the ends of their range
 }
 
@@ -310,7 +311,7 @@ func (r *Reader) Open(ctx context.Context, file string) (*Array, error) {
 		a.Files = "" // the times of copies say nothing
 	}
 	if r.Chosen != "" {
-		a.Chosen.Addf("read as %s, with option reader=%s", r.Chosen, r.Name)
+		a.Chosen.Add(notice.Detail.Of("read as %s, with option reader=%s", r.Chosen, r.Name))
 	}
 	return a, err
 }

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,8 +17,9 @@ import (
 
 // session is the files and commands of a section of a page.
 type session struct {
-	section string
-	steps   []step
+	section  string
+	steps    []step
+	firstJob []step // together, these may print one notice
 }
 
 // step is a file to write or a command to run.
@@ -136,9 +138,13 @@ func TestPages(t *testing.T) {
 		if page == "serve" || page == "cloud" {
 			continue // TestServePage needs no cluster, and TestPagesOnAzure has its own
 		}
-		s := whole(sessions(t, path))
+		sections := sessions(t, path)
+		s := whole(sections)
 		if s.steps == nil {
 			continue
+		}
+		if filepath.Base(filepath.Dir(path)) == "jobs" {
+			s.firstJob = sections[slices.IndexFunc(sections, func(s session) bool { return s.steps != nil })].steps
 		}
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
@@ -180,6 +186,7 @@ func follow(t *testing.T, l *harness.Lab, s session, files string) {
 		t.Fatal(err)
 	}
 	other := strings.NewReplacer("node1", "h1", "node2", "h2", "node3", "h3", "azureuser", "root", "python3 -c", "/usr/bin/python3 -c")
+	var notices []string
 	for _, step := range s.steps {
 		if step.file != "" {
 			path := filepath.Join(dir, step.file)
@@ -198,6 +205,12 @@ func follow(t *testing.T, l *harness.Lab, s session, files string) {
 		if err != nil || !prints(string(out), want) {
 			t.Fatalf("line %d: %s: %v; it printed\n%s", step.line, step.command, err, out)
 		}
+		if s.firstJob != nil && step.line <= s.firstJob[len(s.firstJob)-1].line {
+			notices = append(notices, regexp.MustCompile(`(?m)^halorun: .*`).FindAllString(string(out), -1)...)
+		}
+	}
+	if len(notices) > 1 {
+		t.Errorf("the first job prints more than one notice: %q", notices)
 	}
 }
 

@@ -63,8 +63,10 @@ func (c *collector) take(marker byte, body []byte) {
 		if !c.meta.AddText(metadata.Text{Keyword: metadata.Comment, Text: metadata.AnyText(bytes.TrimRight(body, "\x00"))}) {
 			c.meta.Rest.Saw("further comments")
 		}
+	case marker == markerAPP0+3 && len(body) > 65000: // DJI and InfiRay fill such segments, without a signature
+		c.meta.Rest.Saw("the camera's raw or thermal data")
 	case !slices.ContainsFunc(bookkeeping, func(signature string) bool { return is(marker, signature) }):
-		c.meta.Rest.Saw("JPEG segment APP%d", marker-markerAPP0)
+		c.meta.Rest.SawUnread(string(body[:min(len(body), 16)]), "JPEG segment APP%d", marker-markerAPP0)
 	}
 }
 

@@ -168,7 +168,11 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 		}
 		m.Resolution = nil
 	}
-	switch rest := can.takeRest(&m); {
+	rest, private := can.takeRest(&m)
+	if private != nil {
+		notices.Add(notice.Detail.Listing(private, " dropped: private data of a camera or a program"))
+	}
+	switch {
 	case len(rest) > 0:
 		notices.Add(notice.Dropped.Listing(append(lost, rest...), " dropped: Halorun cannot carry such metadata into this %s", format))
 	case len(lost) > 0:

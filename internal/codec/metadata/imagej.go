@@ -10,8 +10,8 @@ import (
 	"halorun/internal/notice"
 )
 
-// ImageJTags names the part of a file that has what the description of ImageJ lacks. Only a stack of ImageJ keeps it.
-const ImageJTags = "ImageJ's labels, overlays and display settings"
+// ImageJTags begins the names of the parts that the description of ImageJ lacks. Only a stack of ImageJ keeps them.
+const ImageJTags = "ImageJ's "
 
 // isImageJ reports whether ImageJ or a program like it wrote a description.
 func isImageJ(description []byte) bool { return bytes.HasPrefix(description, []byte("ImageJ=")) }

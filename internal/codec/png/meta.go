@@ -97,7 +97,7 @@ func (m *collector) collect(c chunk) error {
 	default:
 		if !slices.Contains(m.others, c.kind) && len(m.others) == len(m.meta.Rest) { // or the Rest is full
 			m.others = append(m.others, c.kind)
-			m.meta.Rest.Saw("PNG chunk %q", c.kind)
+			m.meta.Rest.SawUnread(c.kind, "PNG chunk %q", c.kind)
 		}
 	}
 	return nil

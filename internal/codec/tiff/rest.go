@@ -2,6 +2,7 @@ package tiff
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"math"
@@ -25,7 +26,13 @@ var vendorTags = []struct {
 	{33471, 33471, "Olympus's tags"}, {33560, 33560, "Olympus's tags"}, {34361, 34362, "Olympus's tags"},
 	{33628, 33631, "MetaMorph's tags"}, {tagLSM, tagLSM, "the tags of LSM"}, {37706, 37706, "the tags of TVIPS"},
 	{tagPhotoshopLayers, tagPhotoshopLayers, "Photoshop's layers"}, {50706, 50834, "the tags of DNG"},
-	{tagImageJCounts, tagImageJ, metadata.ImageJTags}, {65420, 65480, "the tags of NDPI"},
+	{tagImageJCounts, tagImageJ, metadata.ImageJTags + "metadata"}, {65420, 65480, "the tags of NDPI"},
+}
+
+// imageJContents names the types of items in ImageJ's tags.
+var imageJContents = map[string]string{
+	"labl": "slice labels", "info": "image info", "rang": "display ranges", "luts": "lookup tables",
+	"roi ": "selection (ROI)", "over": "overlays", "plot": "plot",
 }
 
 // mostRestBytes limits the tags of a page that are kept without being known.
@@ -43,6 +50,14 @@ func (d *directory) listRest(m *metadata.Metadata) {
 	if d.again != nil {
 		if text, _ := d.bytes(*d.again, mostRestBytes); !onlyShape().Match(text) {
 			m.Rest.Saw("a second description")
+		}
+	}
+	for _, kind := range d.imageJKinds() {
+		read = append(read, tagImageJCounts, tagImageJ)
+		if name := imageJContents[kind]; name != "" {
+			m.Rest.Saw("%s", metadata.ImageJTags+name)
+		} else {
+			m.Rest.SawUnread("", metadata.ImageJTags+"settings")
 		}
 	}
 
@@ -66,6 +81,19 @@ tags:
 		}
 		m.Rest = append(m.Rest, part)
 	}
+}
+
+// imageJKinds returns the types that imageJGroups yields, but reads only their header.
+func (d *directory) imageJKinds() (kinds []string) {
+	at, size, err := d.place(d.entries[tagImageJ])
+	header := make([]byte, min(uint64(size), d.peek(tagImageJCounts, 0), 1<<10))
+	if err != nil || d.readAt(header, at) != nil {
+		return nil
+	}
+	for i := 4; i+8 <= len(header); i += 8 {
+		kinds = append(kinds, string(binary.BigEndian.AppendUint32(nil, d.order.Uint32(header[i:]))))
+	}
+	return kinds
 }
 
 // isPlain reports whether a tag has numbers or text, and does not depend on how samples are stored.

@@ -159,7 +159,7 @@ func (m *Image) chunks(end int64) (still frame, all []frame, cut bool, err error
 				err = m.bitstream(&still, c)
 			}
 		default:
-			m.Meta.Rest.Saw("WebP chunk %q", c.kind)
+			m.Meta.Rest.SawUnread(c.kind, "WebP chunk %q", c.kind)
 		}
 		if err != nil {
 			return still, all, false, err

@@ -56,6 +56,7 @@ func (l *Array) describe(h *source.Header, level, plane int) (err error) {
 	h.Samples.Type, _ = npy.TypeName(l.Descr)
 	if d := l.Display; d != nil {
 		h.Samples.StoredBits, h.Samples.Window, h.Windowed = d.Bits, d.Window, l.window != nil
+		h.FitsFloat, h.Continuous = d.Exact, d.Window != nil || d.Bits > 8
 	}
 	var lost notice.List
 	h.Meta, lost = l.metadata(h.Stored, plane)

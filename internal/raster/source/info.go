@@ -62,6 +62,8 @@ type Info struct {
 	Files string `json:",omitempty"`
 
 	Recoloured bool `json:",omitempty"` // options of reading give other samples than the file has
+	FitsFloat  bool `json:",omitempty"` // float32 holds all samples exactly, whatever their type
+	Continuous bool `json:",omitempty"` // the file is a scan or a radiograph, so flat areas are not classes
 	LikeLabels bool `json:",omitempty"` // the samples of the stack look like labels; only resize:voxel asks
 }
 

@@ -222,6 +222,7 @@ def display_of(slices: list[Slice], inverts: bool, dtype: str) -> Plan:
         "window": next((one.window for one in slices if one.window), None),
         "lacking": any(one.window is None for one in slices),
         "varies": any(one.window != slices[0].window for one in slices),
+        "exact": all(abs(one.rescale[0] * limit + one.rescale[1]) <= 2**24 for one in slices for limit in one.limits),
         "padding": [str(end) for end in numpy.unique(ends)],
     }
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 from collections.abc import Callable
 from typing import Any
@@ -15,6 +16,7 @@ from halorun_dicom_window import TABLE, item_of, through_table, through_window
 
 KEPT_FILES = 16
 WINDOWED_ROWS = 128  # at a time, since each step makes a copy in float64
+FEW_SAMPLES = 1 << 20
 AHEAD = 8  # slices
 MOST_AHEAD = 4 << 20  # bytes of a file
 
@@ -33,6 +35,18 @@ class Volume:
         self.announced = 0  # the plane at which prefetching continues
         if len(plan["files"]) == 1:
             self.file(0).share_index()
+            self.check_padding()
+
+    def check_padding(self) -> None:
+        """Forgets padding that no sample has, if that is cheap to find out."""
+        display = self.plan["attributes"].get("halorun_display", {})
+        ends = [float(end) for end in display.get("padding", ())]
+        if not ends or not self.file(0).plain_type or math.prod(self.shape) > FEW_SAMPLES:
+            return
+        with contextlib.suppress(DicomError):  # damage counts only where pixels are read
+            samples = self[(slice(None),) * 5]
+            if not ((samples >= ends[0]) & (samples <= ends[-1])).any():
+                self.halorun_display = {**display, "padding": []}
 
     def file(self, number: int) -> File:
         if number not in self.opened:

@@ -445,7 +445,7 @@ def check_window() -> None:
     save("frames", 0 * noise(2, 1, 1), PerFrameFunctionalGroupsSequence=frames)
     assert opened(["frames"]).halorun_windowed((slice(None),) * 5, "", False).ravel().tolist() == [0.5, 0.25]
 
-    save("chest.dcm", noise(4, 4), PhotometricInterpretation="MONOCHROME1", PixelPaddingValue=5)
+    save("chest.dcm", 0 * noise(4, 4) + 5, PhotometricInterpretation="MONOCHROME1", PixelPaddingValue=5)
     said = halorun("chest.dcm", "chest.png")
     assert "--scale window" in said and "--nodata 4090" in said, said
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"halorun/internal/notice"
+	"halorun/internal/readable"
 	"halorun/kernels/dtype"
 	"halorun/kernels/formula"
 	"halorun/kernels/projection"
@@ -166,7 +167,7 @@ func (a *Adapted) forFormula(call Call) (Call, error) {
 	}
 	f, err := formula.Resolve(call.Args.Text("expr"), names, a.Result.With.inputs()...)
 	if err == nil {
-		err = a.notePositions(call.formula())
+		err = a.notePositions(call)
 	}
 	if err != nil {
 		return call, fmt.Errorf("%s: %w", Short(call.String()), err)
@@ -208,20 +209,26 @@ func ScaleIgnored(input string) string {
 }
 
 // notePositions tells the user if a position of a formula is also the name of another band, as B8 is in a scene of Sentinel-2.
-func (a *Adapted) notePositions(f *formula.Formula) error {
-	names := a.Result.Names
-	for _, n := range slices.Backward(f.Bands()) {
+func (a *Adapted) notePositions(call Call) error {
+	names, last := a.Result.Names, 0
+	byNames := call.formula().Rewritten(func(n int) string {
 		i := slices.IndexFunc(names, func(name string) bool {
 			return strings.EqualFold(name, fmt.Sprint("b", n)) || strings.EqualFold(name, fmt.Sprintf("b%02d", n))
 		})
-		switch {
-		case i < 0 || i == n-1:
-		case n > len(names):
-			return fmt.Errorf("no such band: b%d is a position, and the last is b%d; write each name like band(%q), also those up to b%[2]d", n, len(names), names[i])
-		default:
-			a.notice("calc: b%d is a position, which has the band %.60q; write band(%q) for the band of that name", n, names[n-1], names[i])
-			return nil
+		if i < 0 {
+			return fmt.Sprint("b", n)
 		}
+		if i != n-1 {
+			last = max(last, n)
+		}
+		return fmt.Sprintf("band(%q)", names[i])
+	})
+	byNames = readable.Quote(call.with("expr", value{text: byNames}).String())
+	if last > len(names) {
+		return fmt.Errorf("no such band: b%d is a position, and the last is b%d; for the bands of these names, write %s", last, len(names), byNames)
+	}
+	if last > 0 {
+		a.notice("calc: b%d is a position, which has the band %.60q; for the bands of these names, write %s", last, names[last-1], byNames)
 	}
 	return nil
 }

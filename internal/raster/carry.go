@@ -2,6 +2,7 @@ package raster
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"halorun/internal/codec/metadata"
@@ -40,6 +41,15 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 	var outdated notice.List
 	in.Image = in.Stated()
 	in.Meta, outdated = in.UpToDate()
+	if v := in.Meta.Varying; len(v) > 0 && (in.Projected > 1 || o.Stacked && o.writes().Meta.Axes) {
+		in.Meta, o.Corrections = in.Meta.WithoutItems(v), append(o.Corrections, "items of single planes")
+		if v[metadata.NameItem] != "" && len(in.FileBands) == 1 {
+			in.FileBands = slices.Clone(in.FileBands)
+			in.FileBands[0].Name = ""
+		}
+		outdated.AddDropped("metadata items %.300q dropped: true only of single planes", notice.Enumerate(slices.Sorted(maps.Keys(v))))
+	}
+	in.Meta.Varying = nil
 	m, ofNodata := o.carryNodata(in, changed)
 	m, ofPlace := o.carryPlace(in, m, p)
 	ofBands := o.carryWhite(in, changed)

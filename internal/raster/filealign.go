@@ -84,7 +84,11 @@ func (l *fileList) align(all []fileFacts, names []string, grid view.Grid, o Opti
 			g.MarksOutside = false
 		}
 		l.Grid, l.Alike, l.Layer = g, false, nil
-		l.Notices.Add(g.notice(count, gridName, &all[0], o))
+		n := g.notice(count, gridName, &all[0], o)
+		if finer := l.finestFile(); finer != "" && o.Grid == "" {
+			n = n.Use("grid="+readable.Shell(finer), "{} keeps the finer pixels of that file")
+		}
+		l.Notices.Add(n)
 	}
 	if count == 0 && o.Grid == GridUnion && len(all) > 1 && grid.Image.Transform() == nil {
 		l.Notices.Addf("option grid changes nothing: the files state no origins, or all the same one")
@@ -94,6 +98,20 @@ func (l *fileList) align(all []fileFacts, names []string, grid view.Grid, o Opti
 	}
 	l.Notices.Add(notices...)
 	return nil
+}
+
+// finestFile names the first file with the smallest pixels, or returns "" if the grid's are about as small.
+func (l *fileList) finestFile() (name string) {
+	most := 1.0
+	for i, fit := range l.Grid.Files {
+		if fit == nil {
+			continue
+		}
+		if pixels := fit.Placing.Relative()[0]; pixels > 1.05*most {
+			name, most = fullName(l.Names[i]), pixels
+		}
+	}
+	return name
 }
 
 // setAreas sets Overlap and Areas. Areas stays nil if no file leaves a part of the grid uncovered,

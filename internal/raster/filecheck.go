@@ -41,6 +41,7 @@ type fileFacts struct {
 	corrections []string
 	names       []string           // of its stored bands, or of the channels that are its pages; may be nil
 	scales      []metadata.Meaning // of the same bands
+	items       metadata.Items
 	match       fileMatch
 
 	own     view.Grid // its grid
@@ -207,6 +208,10 @@ func (f *fileFacts) read(in storage.File, l *fileList, asked Options) (err error
 	f.turned, f.geo = max(1, own.Orientation), metadata.Image{Z: own.Z, T: own.T, Place: own.Place, Map: own.Map, Meta: metadata.Metadata{Geo: own.Meta.Geo}}
 	if f.scales == nil || f.match.Warp != nil {
 		f.describeBands(own)
+	}
+	f.items = own.Meta.Items()
+	if len(f.names) == 1 && own.IsMap() && !strings.Contains(l.Along(), "c") {
+		f.items[metadata.NameItem] = f.names[0]
 	}
 	r, err := o.complete(stored, nil)
 	if err != nil {

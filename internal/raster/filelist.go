@@ -48,6 +48,8 @@ type fileList struct {
 	Matched map[int]fileMatch `json:",omitempty"`
 	Scaled  bool              `json:",omitempty"` // some file has a scale or an offset, so Options.Unscale converts all
 	Differ  differences       `json:",omitzero"`
+	// Varying has the items that differ along z or t.
+	Varying metadata.Items `json:",omitempty"`
 	// ByReader says that Options.Reader opens the files, and follows their references itself.
 	ByReader bool `json:",omitempty"`
 }

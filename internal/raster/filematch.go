@@ -16,14 +16,22 @@ import (
 func (l *fileList) match(all []fileFacts, names []string, o Options) {
 	first := &all[0]
 	if strings.Contains(o.Along, "c") && first.stored.Bands == 1 {
-		l.Bands = new(view.ChannelFiles)
+		l.Bands = &view.ChannelFiles{Differing: metadata.Items{}}
+		for _, f := range all {
+			l.Bands.Differing.AddDiffering(f.items, first.items)
+		}
 	}
+	l.Varying = metadata.Items{}
 	for i := range all {
 		f, n := &all[i], l.model(i)
 		l.Names[i], l.Inner = f.root, cmp.Or(l.Inner, f.inner)
 		l.Scaled = l.Scaled || f.isScaled()
+		l.Varying.AddDiffering(f.items, all[n].items)
 		if b := l.Bands; b != nil {
-			b.Items = append(b.Items, f.geo.Meta.BandItems())
+			b.Items = append(b.Items, f.geo.Meta.BandItems(names[i], b.Differing))
+			if len(f.items)+len(f.names) > 0 {
+				f.corrections = append(f.corrections, "items of files as bands")
+			}
 			if n == i {
 				b.Nodata = append(b.Nodata, f.nodata())
 			}

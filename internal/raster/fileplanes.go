@@ -147,6 +147,7 @@ func (p *filePlanes) inFile(n int, request Request, open func(source.Planes, Req
 	}
 	h := s.Describe()
 	h.File.Listed, h.Corrections = p.names[n], withCorrections(h.Corrections, p.list.Corrections)
+	h.Meta.Varying = p.list.Varying
 	h.Banded = false // the other files have no such pages
 	if losesPalette {
 		h.Notices.Add(view.PalettesDiffer)

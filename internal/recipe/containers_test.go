@@ -284,7 +284,7 @@ func TestPositionsThatAreNames(t *testing.T) {
 	if _, notices := converted(t, path, "tiff", "calc:expr=B2"); !strings.Contains(notices, `band("B02")`) {
 		t.Errorf("notices: %s", notices)
 	}
-	if _, _, err := keepingAll(t, path, "tiff", "calc:expr=B8-B2"); err == nil || !strings.Contains(err.Error(), `band("B8")`) {
+	if _, _, err := keepingAll(t, path, "tiff", "calc:expr=B8-B2"); err == nil || !strings.Contains(err.Error(), `band("B8")-band("B02")`) {
 		t.Errorf("error: %v", err)
 	}
 }

@@ -380,6 +380,7 @@ func (p *Image) OutputFrom(in *raster.Reader) raster.Output {
 		defer r.Close()
 		own, info := *p.Stack.Plane(plane), r.Info()
 		info.Width, info.Height = info.FullSize()
+		info.Meta.Varying = p.Input.Meta.Varying
 		own.carry(info)
 		return own.Output.Meta, nil
 	}

@@ -82,10 +82,15 @@ func (f *Formula) HasEveryBand() bool { return f.every }
 
 // Renumbered returns the text of the formula for an image that has only its Bands.
 func (f *Formula) Renumbered() string {
+	return f.Rewritten(func(n int) string { return fmt.Sprint("b", slices.Index(f.bands, n-1)+1) })
+}
+
+// Rewritten returns the text of the formula with other words for the positions of bands.
+func (f *Formula) Rewritten(band func(position int) string) string {
 	var b strings.Builder
 	for _, token := range tokensOf(f.text) {
 		if n, ok := position(token); ok {
-			token = fmt.Sprint("b", slices.Index(f.bands, n-1)+1)
+			token = band(n)
 		}
 		b.WriteString(token)
 	}

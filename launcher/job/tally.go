@@ -170,7 +170,9 @@ func (t *tally) forward(r *folder.Record) {
 		t.blocks, t.seams = t.blocks.Plus(r.Blocks), t.seams.Plus(r.Seams)
 	}
 	if r.State == folder.Done || !t.Many.Update { // an earlier update has shown the others
-		t.notices.add(r)
+		shown := *r
+		shown.Notices = t.Groups.ForAll(r.Notices)
+		t.notices.add(&shown)
 	}
 	t.imagesLog.write(r, output, t.Wording)
 }

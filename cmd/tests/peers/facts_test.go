@@ -12,10 +12,15 @@ import (
 // Each fact that GDAL or tifffile writes into a file is in OUTPUT when they read that, or a notice names it.
 func TestFacts(t *testing.T) { checkFacts(t) }
 
-func checkFacts(t *testing.T, args ...string) {
+// The same holds for what differs between the files of a stack, and for samples beside alpha or a palette.
+func TestFactsOfParts(t *testing.T) { checkScript(t, "testdata/factsparts.py") }
+
+func checkFacts(t *testing.T, args ...string) { checkScript(t, "testdata/facts.py", args...) }
+
+func checkScript(t *testing.T, name string, args ...string) {
 	testsample.Need(t, "python:osgeo", "python:tifffile")
 	t.Parallel()
-	script, err := filepath.Abs("testdata/facts.py")
+	script, err := filepath.Abs(name)
 	if err != nil {
 		t.Fatal(err)
 	}

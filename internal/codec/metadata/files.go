@@ -47,13 +47,24 @@ func (m Metadata) withPlace(tags []Tag) Metadata {
 	return m
 }
 
-// BandItems returns GDAL's items for the scale, the offset and the unit of the first band, with ? as its number.
-func (m Metadata) BandItems() string {
+// BandItems returns GDAL's items for a file that becomes a band, with ? as its number. Of the items
+// about the whole file, it has those in which the files differ. A description becomes a free
+// item, unless it is a part of the file's name, which names the band.
+func (m Metadata) BandItems(file string, differing Items) string {
 	var all strings.Builder
 	for _, item := range m.allGDALItems() {
 		n := parseTree(item)
 		if n != nil && n.count("sample", -1) == 0 && slices.Contains([]string{"scale", "offset", "unittype"}, n.attr("role")) {
 			all.WriteString(bandItem(n.attr("role"), html.UnescapeString(n.content())))
+		} else if n != nil && n.attr("role") == "description" && !strings.Contains(file, n.content()) {
+			fmt.Fprintf(&all, `<Item name="FILE_DESCRIPTION" sample="?">%s</Item>`, n.content())
+		}
+	}
+	for _, n := range m.freeItems() {
+		if n.attr("sample") != "" {
+			all.Write(edited(n.source, n.set("sample", "?")))
+		} else if differing[n.attr("name")] != "" {
+			all.WriteString(strings.Replace(string(n.source), "<Item", `<Item sample="?"`, 1))
 		}
 	}
 	return all.String()
@@ -65,10 +76,19 @@ func bandItem(role, value string) string {
 
 // WithBands returns the metadata of an image that has one file per band. m is the metadata of the
 // first file. names and items have the name and the BandItems of each band.
-func (m Metadata) WithBands(names, items []string, isMap bool) Metadata {
+func (m Metadata) WithBands(names, items []string, differing Items, isMap bool) Metadata {
+	m = m.WithoutItems(differing)
+	if differing[dateItem] != "" {
+		m.Rest.Saw("the dates")
+	}
+	text := ""
+	for _, n := range m.freeItems() {
+		if n.attr("sample") == "" {
+			text += string(n.source)
+		}
+	}
 	m = m.withGDALItems(nil)
 	m.Derivation = Stored(len(names))
-	text := ""
 	for i, name := range names {
 		own := items[i]
 		if isMap {

@@ -37,6 +37,9 @@ func geoNames(tags []Tag) (names []string) {
 		names = append(names, "unit")
 	}
 	if slices.ContainsFunc(tags, isGeoTIFF) {
+		if (Metadata{Geo: tags}).freeItems() != nil {
+			names = append(names, gdalNames[tagGDALMetadata])
+		}
 		if (Metadata{Geo: tags}).geoTag(tagGDALNoData).Data != nil {
 			names = append(names, gdalNames[tagGDALNoData])
 		}

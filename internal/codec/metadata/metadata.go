@@ -31,6 +31,8 @@ type Metadata struct {
 	// These are not stored in files.
 	Dialect    Dialect    `json:"dialect,omitempty"` // of the description; Image.Read sets it
 	Derivation Derivation `json:"picture,omitzero"`
+	// Varying has the items that do not hold for all planes of the stack together.
+	Varying Items `json:"varying,omitempty"`
 
 	// Ignored names what the file states and Halorun does not use. Codecs fill it. It is neither in Sum nor in any file.
 	Ignored notice.List `json:"-"`

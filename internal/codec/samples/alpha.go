@@ -213,6 +213,12 @@ func (p *plan) mix(wide bool) {
 	if wide { // colours keep their bytes wherever alpha becomes 255
 		m.clear = map[bool]float64{false: 255 << 8, true: 255*257 - 128}[p.rounds()]
 	}
+	for i := range max(c.bands, 3) { // grey may become RGB
+		m.multiplied = append(m.multiplied, m.associated && p.Picked[i%len(p.Picked)] <= p.l.Bands-p.l.Extra)
+	}
+	if m.associated && slices.Contains(m.multiplied, false) {
+		p.Corrections = append(p.Corrections, "channels beside associated alpha")
+	}
 	p.alpha = p.alphaChain(c.kind)
 	if p.Alpha {
 		if m.associated {
@@ -244,6 +250,7 @@ type mixer struct {
 	kind          dtype.Type
 	bands         int
 	associated    bool
+	multiplied    []bool  // by alpha, for each band
 	opaque, clear float64 // alpha below clear counts as not opaque
 	back          []float64
 }
@@ -273,6 +280,7 @@ func (m *mixer) divide(dst, src []byte, w *work) {
 	for x, a := range load(w.opacities[:], w.alpha, m.kind) {
 		for i := x * m.bands; a < m.clear && i < (x+1)*m.bands; i++ {
 			switch {
+			case !m.multiplied[i-x*m.bands]:
 			case a <= 0:
 				values[i] = 0
 			case integers:
@@ -293,11 +301,12 @@ func (m *mixer) flatten(dst, src []byte, w *work) {
 			continue
 		}
 		a = max(a, 0)
-		pixel, weight := values[x*m.bands:][:m.bands], a
-		if m.associated {
-			weight = m.opaque
-		}
+		pixel := values[x*m.bands:][:m.bands]
 		for i, back := range m.back {
+			weight := a
+			if m.multiplied[i] {
+				weight = m.opaque
+			}
 			if weight == 0 {
 				pixel[i] = 0 // NaN may lie under transparent pixels
 			}

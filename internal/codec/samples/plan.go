@@ -257,17 +257,21 @@ func (p *plan) dropped() (notices notice.List) {
 	hasAlpha, others := l.HasAlpha() && !p.opacity.marks, l.Bands-len(p.Picked)-min(l.Alpha, 1)
 	switch {
 	case p.Chosen:
+		return nil
 	case hasAlpha && p.opacity.loss == multiplied:
 		notices.Add(notice.AlphaDropped.Of("alpha dropped: the colours were multiplied by it, so transparent parts became black"))
 	case hasAlpha && (p.opacity.loss == ignored || p.expands && l.Palette == nil):
 		notices.Add(metadata.NoAlpha())
+	}
+	switch {
 	case others > 0 && l.Colours == 4:
 		notices.Addf("spot colours dropped: only cyan, magenta, yellow and black were converted")
-	case others > 0 && l.Palette == nil:
-		notices.Add(notice.Of("band %d dropped: the file does not call it alpha", l.Bands).Use(fmt.Sprint("bands=", l.Bands), "{} reads it"))
-		if p.o.Policy.Holds.AnyBands && p.o.Depth == "" && p.o.Scale == nil {
-			notices[0] = notices[0].Keeps("depth=keep", "all bands")
+	case others > 0:
+		n := notice.Of("band %d dropped: the file does not call it alpha", l.Bands).Use(fmt.Sprint("bands=", l.Bands), "{} reads it")
+		if p.o.Policy.Holds.AnyBands && p.o.Depth == "" && p.o.Scale == nil && !l.Unknown {
+			n = n.Keeps("depth=keep", "all bands")
 		}
+		notices.Add(n)
 	}
 	return notices
 }

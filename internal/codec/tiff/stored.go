@@ -24,6 +24,7 @@ func (d *directory) samples(l layout) (s samples.Layout, err error) {
 	colours := l.colours()
 	s.BeginsWithRGB = l.photometric == colourRGB && l.samples > 3
 	s.Alpha, s.Associated = l.alphaBand(colours)
+	s.Extra = min(len(l.extra), l.samples-colours)
 	if s.NoColours, s.Unknown = l.unknownColours(), true; s.NoColours != nil {
 		return s, nil
 	}

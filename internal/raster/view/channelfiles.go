@@ -3,6 +3,7 @@ package view
 import (
 	"slices"
 
+	"halorun/internal/codec/metadata"
 	"halorun/kernels/dtype"
 )
 
@@ -11,6 +12,8 @@ type ChannelFiles struct {
 	Items  []string       // metadata.BandItems of each file
 	Nodata []dtype.Nodata // of each channel, or OnlyMask
 	Floats bool           // some file has OnlyMask, and float32 holds all samples
+	// Differing has the items that are not the same in all files.
+	Differing metadata.Items `json:",omitempty"`
 	// NoScales says that the files of a channel differ in their scales or units, so that all lose
 	// them.
 	NoScales bool `json:",omitempty"`

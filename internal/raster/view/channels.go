@@ -187,7 +187,7 @@ func (b *ChannelBands) describe(h *source.Header, plane int, whole source.Reques
 		for _, channel := range b.stacks[plane] {
 			items = append(items, b.list.Items[channel*len(b.list.Items)/b.source.Arranged().Count])
 		}
-		h.Meta = h.Meta.WithBands(stored.Names, items, h.IsMap())
+		h.Meta = h.Meta.WithBands(stored.Names, items, b.list.Differing, h.IsMap())
 		h.NoScales, h.NoUnits = b.list.NoScales, b.list.NoScales
 		h.ReadBands(len(stored.Names))
 		return nil

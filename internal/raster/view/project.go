@@ -148,6 +148,10 @@ func (p *projected) Open(plane int, o source.Request) (source.Source, error) {
 	n.Fact = "option project changes nothing: " + n.Fact
 	h := s.Describe()
 	h.Notices = append(h.Notices, n)
+	if p.method == methods.Sum && losesOffset(h) { // as in the job's longer stacks
+		h.Unscale(true)
+		h.Corrections = append(h.Corrections, unitOfSums)
+	}
 	markProjected(h, 1)
 	return s, nil
 }

@@ -2,6 +2,7 @@ package view
 
 import (
 	"image"
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -46,6 +47,12 @@ func newProjection(from source.Planes, stacks [][]int, method string, o source.R
 	p.group = &group{View: source.ViewOf(first), planes: from, stacks: stacks, check: p.checkPage}
 	h := p.Header
 	p.out = h.Info
+	if !o.Bare && len(h.Meta.Items()) > 0 {
+		if last, err := from.Open(slices.Max(stacks[0]), pages); err == nil { // reading reports the error
+			h.Meta.CompareWith(last.Describe().Meta)
+			last.Close()
+		}
+	}
 	if widens {
 		err = p.widen(h, len(stacks[0]), o)
 	} else if o.Scale != nil && (method == methods.Mean || methods.Gathers(method)) { // it would cut off samples before they are averaged
@@ -136,12 +143,32 @@ func (p *projection) widen(h *source.Header, n int, o source.Request) (err error
 	}
 	told := *h.Step
 	told.Converted, told.Gain, told.Offset = true, 0, 0
+	if p.method != methods.Count && !losesOffset(h) && h.Meta.HasMeasures() {
+		told.Gain, told.Offset = h.Step.Gain*p.step.Gain, h.Step.Gain*p.step.Offset
+		h.Corrections = append(h.Corrections, unitOfSums)
+		ranges := h.Meta.Items()
+		maps.DeleteFunc(ranges, func(name, _ string) bool { return !metadata.RangeItem().MatchString(name) })
+		maps.Copy(ranges, h.Meta.Varying)
+		h.Meta.Varying = ranges
+	}
 	h.Step, h.Type, h.Nodata, h.Notices = &told, p.step.Type, p.step.Nodata, append(h.Notices, p.step.Notices...)
 	h.Palette, h.Intensities = nil, false
 	if h.HasLabels() {
 		h.Kind, h.Classes = metadata.Colours, false
 	}
 	return nil
+}
+
+const unitOfSums = "unit of sums" // a correction
+
+// losesOffset reports whether a band has an offset, and then adds a notice. In a sum, it would
+// count once for each valid sample.
+func losesOffset(h *source.Header) bool {
+	has := slices.ContainsFunc(h.FileBands, func(b metadata.Meaning) bool { return b.Offset != 0 })
+	if has {
+		h.Notices.Addf("the projection uses the stored numbers, without their scale and offset; option unscale applies them first")
+	}
+	return has
 }
 
 // choosePieces chooses the size of pieces, and completes the chunks.

@@ -12,6 +12,8 @@ import (
 
 	"halorun/internal/notice"
 	"halorun/internal/raster"
+	"halorun/internal/readable"
+	"halorun/internal/storage"
 	"halorun/internal/worker"
 )
 
@@ -193,6 +195,36 @@ func (g *Grouping) arrange(group *Group) error {
 		group.Files.Names = append(group.Files.Names, g.base+m.name)
 	}
 	return nil
+}
+
+// ForAll returns the notices of a group with advice that suits all groups: option grid gets a
+// pattern instead of one file.
+func (g *Grouping) ForAll(notices notice.List) notice.List {
+	notices = slices.Clone(notices)
+	for i, n := range notices {
+		if file, ok := strings.CutPrefix(n.Remedy.Option, "grid="); ok && g != nil {
+			base, _ := storage.Abs(cmp.Or(g.base, ".")) // the listing has done the same
+			name, below := strings.CutPrefix(strings.Trim(file, "'"), strings.TrimSuffix(base, "/")+"/")
+			if texts := g.parts.match(name); below && texts != nil {
+				notices[i].Remedy.Option = "grid=" + readable.Shell(g.patternOf(texts))
+			}
+		}
+	}
+	return notices
+}
+
+// patternOf returns the pattern that finds the like of a file in each group. Beside channels, it
+// leaves the dates open, in which groups may differ.
+func (g *Grouping) patternOf(texts []string) string {
+	pattern := g.base
+	for i, p := range g.parts {
+		if i >= len(texts) || slices.Contains(g.Names, p.field) || p.field == "t" && g.has("c") {
+			pattern += p.text
+		} else {
+			pattern += texts[i]
+		}
+	}
+	return pattern
 }
 
 // planeText names a plane for messages.

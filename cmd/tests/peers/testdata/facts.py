@@ -37,6 +37,7 @@ WORDS = {
     "scale": GDAL + "|scale|calibration",
     "unit": GDAL + "|unit|calibration",
     "names": GDAL + "|names",
+    "items": GDAL + "|item|aux.xml",
     "palette": "palette",
     "labels": "labels",
     "classes": "categor|aux.xml|flag_meanings",
@@ -52,7 +53,7 @@ WORDS = {
 OF_MAPS = "place crs nodata mask scale unit names labels "
 OF_MICROSCOPES = "colours pixel origin z t "
 FORMATS = {
-    "tiff": ("tif", OF_MAPS + "points palette pixel z t"),
+    "tiff": ("tif", OF_MAPS + "items points palette pixel z t"),
     "cog": ("tif", OF_MAPS + "points palette pixel"),
     "ome-tiff": ("ome.tif", OF_MAPS + OF_MICROSCOPES + "points"),
     "ome-zarr-0.4": ("zarr", OF_MAPS + OF_MICROSCOPES),
@@ -65,7 +66,8 @@ GRID = [400000, 10, 0, 5000000, 0, -10]
 DEGREES = [10, 0.001, 0, 0.016, 0, -0.001]
 MAP = {"place": GRID, "crs": "EPSG:32633"}
 MAPS: dict[str, Facts] = {
-    "heights": MAP | {"nodata": 7, "scale": [[0.5, -3]], "unit": ["ft"], "names": ["height"]},
+    "heights": MAP | {"nodata": 7, "scale": [[0.5, -3]], "unit": ["ft"], "names": ["height"],
+                      "items": ["up", "665"]},
     "bands": MAP | {"scale": [[2, 1], [3, 0]], "unit": ["K", "°C"], "names": ["a&b", "grün"]},
     "compound": {"place": GRID, "crs": "EPSG:26910+6360"},
     "feet": {"place": [400000, 10, 0, 200000, 0, 10], "crs": "EPSG:2263"},
@@ -111,6 +113,9 @@ def dataset(facts: Facts) -> Any:
         band.SetScale(facts["scale"][i][0])
         band.SetOffset(facts["scale"][i][1])
         band.SetUnitType(facts["unit"][i])
+    if "items" in facts:
+        made.SetMetadataItem("ORBIT", facts["items"][0])
+        first.SetMetadataItem("WAVELENGTH", facts["items"][1])
     if "nodata" in facts:
         first.SetNoDataValue(facts["nodata"])
     if "mask" in facts:
@@ -141,12 +146,16 @@ def written_by_gdal() -> Iterator[Source]:
             yield Source(f"{name}.jp2", {k: facts[k] for k in facts.keys() & kept(f"{name}.jp2", facts)})
         if name in ("heights", "compound", "feet", "mars"):
             gdal.Translate(f"{name}.zarr", f"{name}.tif", format="Zarr")
-            yield Source(f"{name}.zarr", {k: facts[k] for k in facts if k not in ("names", "unit")})
+            yield Source(f"{name}.zarr", {k: facts[k] for k in facts if k not in ("names", "unit", "items")})
         if name in ("bands", "compound", "cover", "legend"):
             yield Source(f"{name}.tif", facts, flags="--keep-all --reader gdal --python /usr/bin/python3")
     yield Source("heights.tif", MAPS["heights"], flags="")
     gdal.Translate("beside.tif", "heights.tif", options="-co PROFILE=BASELINE")
-    yield Source("beside.tif", MAPS["heights"], OF_MAPS)
+    yield Source("beside.tif", MAPS["heights"], OF_MAPS + "items")
+    for day in "12":
+        gdal.Translate(f"day{day}.tif", "heights.tif")
+    for pattern, flags in [("day{c}.tif", "--bands 2"), ("day{t}.tif", "--project mean")]:
+        yield Source(pattern, {k: v for k, v in MAPS["heights"].items() if k != "names"}, flags="--keep-all " + flags)
 
 
 def kept(path: str, facts: Facts) -> set[str]:
@@ -191,6 +200,7 @@ def read_by_gdal(path: str) -> Facts:
         "nodata": first.GetNoDataValue(), "mask": (first.GetMaskBand().ReadAsArray() == 0).sum(),
         "scale": [[b.GetScale() or 1, b.GetOffset() or 0] for b in bands],
         "unit": [b.GetUnitType() for b in bands], "names": [b.GetDescription() for b in bands],
+        "items": [d.GetMetadataItem("ORBIT"), first.GetMetadataItem("WAVELENGTH")],
         "palette": table and table.GetColorEntry(0)[:3], "classes": first.GetCategoryNames(),
         "labels": "thematic" in (first.GetMetadataItem("LAYER_TYPE"), d.GetMetadataItem("LAYER_TYPE")),
     }

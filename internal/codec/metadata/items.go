@@ -1,0 +1,89 @@
+package metadata
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+
+	"halorun/internal/lazy"
+)
+
+// Items has the values of an image's free items by their names. A free item is one of GDAL that no
+// typed field holds, such as an orbit or a wavelength.
+type Items map[string]string
+
+// Names in Items for the day in a TIFF's tag or in EXIF, and for the name of a map's only band.
+const (
+	dateItem = "DateTime"
+	NameItem = "DESCRIPTION"
+)
+
+const tagDateTime = 306
+
+var (
+	notFree = lazy.Regexp(`^[^>]*( role=|name="(STATISTICS_|LAYER_TYPE|NODATA_VALUES|OVR_RESAMPLING_ALG|AREA_OR_POINT|COORDINATE_UNITS)|domain="(HALORUN|IMAGE_STRUCTURE)")`)
+	// RangeItem matches the names of items that a sum outdates, although it keeps the unit.
+	RangeItem = lazy.Regexp(`(?i)((valid|actual)_(range|min|max)|_FillValue|missing_value|nbits)$`)
+)
+
+func (m Metadata) freeItems() (free []*node) {
+	for _, item := range slices.DeleteFunc(m.allGDALItems(), notFree().Match) {
+		if n := parseTree(item); n != nil {
+			free = append(free, n)
+		}
+	}
+	return free
+}
+
+// Items returns the free items, with the day. The values of several bands are joined.
+func (m Metadata) Items() Items {
+	all := Items{}
+	for _, n := range m.freeItems() {
+		all[n.attr("name")] += n.content() + "\n"
+	}
+	if e, err := openEXIF(m.EXIF); err == nil {
+		if day, _, ok := bytes.Cut(e.value(tagDateTime), []byte(" ")); ok {
+			all[dateItem] = string(day)
+		}
+	}
+	return all
+}
+
+// AddDiffering adds the items in which a and b differ, also those that only one has.
+func (all Items) AddDiffering(a, b Items) {
+	for _, own := range []Items{a, b} {
+		for name := range own {
+			if a[name] != b[name] {
+				all[name] = name
+			}
+		}
+	}
+}
+
+// CompareWith sets Varying from the last plane of a stack, unless it is known. An item that only
+// the first plane has is about all.
+func (m *Metadata) CompareWith(last Metadata) {
+	if m.Varying == nil {
+		other := last.Items()
+		m.Varying = m.Items()
+		maps.DeleteFunc(m.Varying, func(name, value string) bool { return other[name] == "" || other[name] == value })
+	}
+}
+
+// WithoutItems returns the metadata without the items of some names.
+func (m Metadata) WithoutItems(gone Items) Metadata {
+	if e, err := openEXIF(bytes.Clone(m.EXIF)); err == nil && gone[dateItem] != "" {
+		const unknown, tagOriginal, tagDigitised = "    :  :     :  :  ", 36867, 36868
+		copy(e.value(tagExifIFD, tagOriginal), unknown)
+		copy(e.value(tagExifIFD, tagDigitised), unknown)
+		entries := e.entries()
+		delete(entries, tagDateTime)
+		if m.EXIF = nil; len(entries) > 0 {
+			m.EXIF = e.withFirst(entries)
+		}
+	}
+	return m.withGDALItems(slices.DeleteFunc(m.allGDALItems(), func(item []byte) bool {
+		n := parseTree(item)
+		return n != nil && gone[n.attr("name")] != ""
+	}))
+}

@@ -22,7 +22,7 @@ type Canvas struct {
 	Measurements bool     // the bands are not colours, even if there are three
 	Labels       bool     // the samples number objects
 	LikeLabels   bool     // they look as if they did
-	Lossy        bool     // the samples were stored as a JPEG, so they are not classes
+	Lossy        bool     // the samples were stored as a JPEG or a medical scan, so they are not classes
 	Names        []string // of the bands, for calc; may be nil
 	KeepsAll     bool     // any NaN that calc makes is missing, and labels keep their type in medians and morphology
 	Holes        Holes    // for python and exec

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
@@ -85,7 +86,7 @@ func (o *Output) carryRest(in Info, m metadata.Metadata, colours int) (_ metadat
 	can := o.writes().Meta
 	can.Inks = can.Tags && o.leading() == metadata.Cyan
 	if o.Stacked && can.Tags && m.IsImageJ() && !can.Channels && !o.Pyramid { // the frame of the stack takes them
-		m.Rest = slices.DeleteFunc(slices.Clone(m.Rest), func(p metadata.Part) bool { return p.Name == metadata.ImageJTags })
+		m.Rest = slices.DeleteFunc(slices.Clone(m.Rest), func(p metadata.Part) bool { return strings.HasPrefix(p.Name, metadata.ImageJTags) })
 	}
 	if can.Axes || can.Channels {
 		m.SawImageJ(in.Meta)

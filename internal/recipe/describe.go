@@ -230,7 +230,9 @@ func (d *draft) fitToFormat() error {
 	}
 
 	result := d.last().OutPixel
-	if t, ok := kernels.Floated(p.Stages); ok && (!p.Input.Type.Computes() || result.Type == dtype.Float32) {
+	t, floated := kernels.Floated(p.Stages)
+	isExact := p.Input.FitsFloat && t == p.Input.Type
+	if floated && !isExact && (!p.Input.Type.Computes() || result.Type == dtype.Float32) {
 		notices.Add(notice.Of("%v samples became float32, which has about 7 digits", t).
 			Advise("only operations such as crop, flip and resize:filter=nearest keep them"))
 	}

@@ -172,7 +172,7 @@ func (r *Reader) title() string {
 	return r.Name
 }
 
-// Array describes what load returns for a file. Its fields are the attributes of docs/data/readers.md.
+// Array describes what load returns for a file. Its fields are the attributes in 'halorun help reader'.
 type Array struct {
 	Descr  string
 	Axes   string

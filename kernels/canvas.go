@@ -17,6 +17,7 @@ type Canvas struct {
 	KeepsGrey  bool        // added colours become grey on a grey image
 	In, Out    icc.Space   // of the image, and as the result's file will declare it
 	Background *colour.RGB // replaces alpha after the last operation; may be nil
+	Behind     *colour.RGB // what the user wants behind transparent parts, for a notice; may be nil
 
 	Pixel        Pixel
 	Measurements bool     // the bands are not colours, even if there are three
@@ -108,6 +109,7 @@ func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
 		if a.Result.Labels {
 			call = a.forLabels(call)
 		}
+		a.noteBlackFill(call)
 		a.noteGround(call, canvas.World)
 		a.Wrapped = a.Wrapped || call.Args[wrapKey].wrap != nil
 		if text := call.Args.Text(wrapKey); text != "" {

@@ -90,6 +90,9 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	if (o.Read.Along != "" && (o.Groups == nil || o.Groups.Names == nil)) || (many && o.readerJoins()) {
 		o.Stacked = &job.Many{File: !many}
 		if pages && !o.namesStack() && !c.Bool("print-job") {
+			if !isFileOrMissing(o.Output) {
+				return usage("OUTPUT %s is a folder, but --stack writes one file; remove that folder, or name another TIFF, GIF or WebP", o.Output)
+			}
 			return usage("--page %s with --stack needs one TIFF, OME-Zarr, .npy, GIF or WebP as OUTPUT, not %s", c.String("page"), o.Output)
 		}
 		return cmp.Or(o.parseList(c, o.Stacked), o.parseOne(c, all, given))

@@ -11,6 +11,7 @@ import (
 	"halorun/internal/codec/tiff"
 	"halorun/internal/raster/source"
 	"halorun/internal/storage"
+	"halorun/internal/worker"
 )
 
 // beginBytes is how many bytes of a file tell its format.
@@ -36,7 +37,7 @@ func recognise(in storage.File, o Options) (file, error) {
 	if info.Name == ListName {
 		return file{listFormat(), src, in}, nil
 	}
-	if o.Reader != nil {
+	if o.ReaderFor(info.Name) != nil {
 		return file{readerFormat(), src, in}, nil
 	}
 	if o.Geometry != nil {
@@ -65,6 +66,14 @@ func recognise(in storage.File, o Options) (file, error) {
 		v.Stream()
 	}
 	return file{f, src, in}, nil
+}
+
+// ReaderFor returns the reader that opens a file, or nil. With a NIfTI as INPUT, the reader dicom only serves the partners.
+func (o Options) ReaderFor(name string) *worker.Reader {
+	if o.Reader != nil && o.Reader.Name == "dicom" && ByExtension(name).Scan {
+		return nil
+	}
+	return o.Reader
 }
 
 func recognisable(f *Format) bool { return f.Reads.recognise != nil }

@@ -22,6 +22,7 @@ func (r Recipe) canvas(in raster.Info, chain kernels.Chain) kernels.Canvas {
 	c.Lossy, c.LikeLabels = in.Fineness != nil || in.Continuous, in.LikeLabels
 	c.AlphaHides = in.Mask == metadata.MaskIsAlpha || r.Read.Nodata == raster.NodataAlpha
 	c.With, c.World = in.With, in.World(chain.Units())
+	c.Behind = r.Read.Background
 	if in.Narrowed {
 		c.Names = in.AllNames
 	}

@@ -2,6 +2,7 @@ package recipe
 
 import (
 	"slices"
+	"strings"
 
 	"halorun/internal/codec/icc"
 	"halorun/internal/notice"
@@ -67,4 +68,23 @@ func (q Request) strippedProfileNotices(p *Image) notice.List {
 func isSRGB(s icc.Space) bool {
 	conversion, err := s.ToSRGB()
 	return conversion == nil && err == nil
+}
+
+// MakesMask reports whether the operations leave only a few exact values, as far as their names and a formula tell.
+func (r Recipe) MakesMask() (mask bool) {
+	for _, call := range r.Chain() {
+		switch call.Def.Name {
+		case "threshold", "otsu":
+			mask = strings.HasPrefix(call.Args.Text("type"), "binary")
+		case "edges", "components":
+			mask = true
+		case "calc":
+			formula := call.Args.Text("expr")
+			mask = strings.ContainsAny(formula, "<>") || strings.Contains(formula, "==")
+		case "invert", "median", "erode", "dilate", "open", "close", "gradient", "tophat", "blackhat", "gray", "rgb", "cast", "trim":
+		default:
+			mask = mask && kernels.Chain{call}.Picks()
+		}
+	}
+	return mask
 }

@@ -223,7 +223,11 @@ func (s *inspector) withPageRemedy(err error, format string) error {
 	case whole && out.HoldsPages() && !out.Writes.Stacks:
 		err = notice.Errorf("%w, as an animation; option project=max combines them%s", pages, channels)
 	case whole && !out.Writes.AnyBands && !s.OnlyTable() && !s.Stats:
-		err = notice.Errorf("%w and a folder as OUTPUT; option project=max combines them%s", pages, channels)
+		holder := "folder"
+		if s.Read.Along != "" || s.Input == "-" {
+			holder = "TIFF"
+		}
+		err = notice.Errorf("%w and a %s as OUTPUT; option project=max combines them%s", pages, holder, channels)
 	case channels != "":
 		err = fmt.Errorf("%w%s", pages, channels)
 	default:

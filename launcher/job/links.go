@@ -24,7 +24,7 @@ func (s *inspector) describeFiles(ctx context.Context, from storage.Store, root 
 	if s.Stacked != nil {
 		image = root
 	}
-	set, err := describeFilesWith(ctx, s.Read.Reader, from, image, root)
+	set, err := describeFilesWith(ctx, s.Read.ReaderFor(image), from, image, root)
 	if err != nil {
 		return nil, s.inputError(err)
 	}

@@ -69,6 +69,7 @@ func newListPass(ctx context.Context, in *inputList, c *conversion, earlier *fol
 	in.catalog.Pairing = c.pairing
 	if in.Many.Pages {
 		l.lister.Pages = func(e *folder.Entry) ([]int, error) { return l.chosenPages(ctx, e) }
+		l.lister.MayJoinPages = !in.OnlyTable() && !c.pairing.Uses("page")
 		l.lister.PagesNeedPartners = in.Read.ResliceFile() != nil
 		in.catalog.Pages = l.pagesAhead
 	} else if !c.features {

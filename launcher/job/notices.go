@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strconv"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
+	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/launcher"
 	"halorun/launcher/observe/messages"
@@ -46,6 +48,9 @@ func (o noticeLog) ofInput(l notice.List) {
 
 // log logs a notice about one or several images.
 func (o noticeLog) log(subject string, n notice.Notice) {
+	if n.Remedy == metadata.AllFrames {
+		n.Remedy.Words = o.framesRemedy(n)
+	}
 	line := messages.OneLine(subject + ": " + o.Words(n.Words()))
 	if n.Keeping.Option != "" {
 		line += o.AlsoKeeps
@@ -56,6 +61,29 @@ func (o noticeLog) log(subject string, n notice.Notice) {
 	} else {
 		o.Log.Info(line)
 	}
+}
+
+// framesRemedy fits metadata.AllFrames to OUTPUT.
+func (o noticeLog) framesRemedy(n notice.Notice) notice.Text {
+	name := o.Output
+	if o.Many != nil {
+		name = o.Many.Name
+	}
+	format, _ := o.FormatFor(o.Format, name) // "" if each animation keeps its own
+	holdsAll := format == "" || raster.Named(format).HoldsPages()
+
+	switch {
+	case n.Kind != notice.Frames || o.Read.Along != "": // partners and the files of a stack always give one frame
+		return ""
+	case o.OnlyTable() || o.Cuts():
+	case o.Many == nil && !holdsAll:
+		return "to keep all of them, write a GIF or WebP with {}"
+	case !holdsAll:
+		return notice.Textf("{} option output-name='{stem}-{page}.%s' writes a file for each frame", raster.Named(format).Extension())
+	case name == "":
+		return "{} option output-name='{stem}.{ext}' keeps each animation as one file"
+	}
+	return n.Remedy.Words
 }
 
 // notices collects the notices about images. Those of one form are shown once, with the number of images.

@@ -137,14 +137,14 @@ func (s *Spec) checkReader(self *client.Rank) error {
 	return beforeJoining(func() error { return read.Reader.Check(self.Context(), s.ownInput(self.Context())) })
 }
 
-// ownInput returns the path of INPUT if that is one file, and this host has it. Otherwise it returns "".
+// ownInput returns the path of INPUT if that is one file for the reader, and this host has it. Otherwise it returns "".
 func (s *Spec) ownInput(ctx context.Context) string {
 	f, err := local.Open(ctx, s.Job.Input.Path)
 	if err != nil {
 		return ""
 	}
 	defer f.Close()
-	if s.Job.Input.Links != nil || s.Job.InputID.Check(f) != nil {
+	if s.Job.Input.Links != nil || s.Job.Read.ReaderFor(s.Job.Input.Path) == nil || s.Job.InputID.Check(f) != nil {
 		return ""
 	}
 	return s.Job.Input.Path

@@ -237,6 +237,10 @@ func (m *Member) plan(w *work, p *recipe.Image) (err error) {
 	memory := compute.MemoryOfAll(p.InOrder()) // that a thread needs, without the decoder
 	w.image, w.need = p, memory+w.reader.Memory()
 	p.Input.Notices.Add(p.Output.NameNotices(w.Out)...)
+	if cmp.Or(w.Recipe, &m.job.Recipe).Format == "" && p.Output.HasQuality() && w.request.MakesMask() {
+		p.Input.Notices.Add(notice.Of("the result looks like a mask, and lossy compression adds other values to it").
+			Use("output-name='{stem}.png'", "{} keeps it exact"))
+	}
 	if w.Joins {
 		p.Input.Notices.Addf("its output has the planes of all files of this OME-TIFF, so the other files get no outputs")
 	}

@@ -128,6 +128,9 @@ func (j *Job) recipe(e *Entry) recipe.Recipe {
 	if e.With != nil {
 		r.Read.With = e.With.Options()
 	}
+	if e.Whole && r.Read.LastPage == 0 {
+		r.Read.Planes = raster.AllPlanes
+	}
 	r.Read.Reader = j.Read.Reader.With(e.Images)
 	r.Format, _ = r.FormatFor(r.Format, e.Out) // describe reports an error
 	return r
@@ -182,6 +185,8 @@ type Entry struct {
 	Unpaired error          `json:"-"`
 	// Joins says that the input is one file of an OME-TIFF in several, and stands for all of them.
 	Joins bool `json:"joins,omitempty"`
+	// Whole says that the output gets all chosen pages of the input.
+	Whole bool `json:"whole,omitempty"`
 
 	Replace bool `json:"replace,omitempty"` // the output may replace a folder that is not empty
 

@@ -86,6 +86,9 @@ func (e *NoFrameError) Error() string {
 	return fmt.Sprintf("page %d does not exist; the file has %d", e.Frame, e.Frames)
 }
 
+// AllFrames is the remedy if only the first frame was read, and OUTPUT is one file that can hold all.
+var AllFrames = notice.Remedy{Option: "page=all", Words: "{} keeps all of them"}
+
 // FrameNotices returns the notices about an animation. chosen is the number of the frame to read, or
 // 0 if the user chose none; cut says that the file ends within a frame.
 func FrameNotices(chosen, frames int, cut bool) (notices notice.List) {
@@ -94,7 +97,7 @@ func FrameNotices(chosen, frames int, cut bool) (notices notice.List) {
 	}
 	if chosen == 0 && frames > 1 {
 		notices.Add(notice.Frames.Of("animation of %d frames: only the first was read", frames).
-			Use("page=all", "{} keeps all of them"))
+			Use(AllFrames.Option, AllFrames.Words))
 	}
 	return notices
 }

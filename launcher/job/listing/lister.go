@@ -32,6 +32,8 @@ type Lister struct {
 	Pages func(*folder.Entry) ([]int, error)
 	// PagesNeedPartners says that Pages needs Entry.With.
 	PagesNeedPartners bool
+	// MayJoinPages allows one output for all pages of an input, if the Pattern gives them one name.
+	MayJoinPages bool
 	// Describe returns the entry of an input, without its output. The default knows only local files.
 	Describe func(path string) (folder.Entry, error)
 	// SeriesNames returns the name of the series of each page, for {description}.
@@ -221,7 +223,8 @@ func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages []int,
 			return bad(Clash{Why: notice.TextOf(err), Kind: notice.BlameOf(err).Kind, Isolated: true})
 		}
 	}
-	if pages == nil {
+	first.Whole = len(pages) > 1 && l.MayJoinPages && l.pattern.joinsPages(name)
+	if pages == nil || first.Whole {
 		pages = []int{0}
 	}
 	return first, pages, nil

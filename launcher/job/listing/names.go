@@ -143,6 +143,14 @@ func parseFields(text string, more []string) (*Pattern, error) {
 // IsOrderFree reports whether names of outputs follow from those of inputs, and not from their order.
 func (p *Pattern) IsOrderFree() bool { return p.named && !p.counts }
 
+// joinsPages reports whether all pages of an input get one name, whose format can hold them.
+func (p *Pattern) joinsPages(in string) bool {
+	first, _ := p.Name(in, 1, 1) // the Lister reports errors
+	second, _ := p.Name(in, 2, 2)
+	format, _ := p.Tiling.FormatFor(p.format, first)
+	return first == second && !p.describes && !p.Loose && raster.Named(format).HoldsPages()
+}
+
 // Name returns the output's name relative to the output folder. in is the input's name relative to
 // the input folder, n its position in the list. Both names use slashes.
 func (p *Pattern) Name(in string, n, page int) (string, error) {

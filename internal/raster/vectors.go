@@ -48,8 +48,12 @@ func (w With) Recognise(in storage.File) (string, error) {
 		return GeoJSON, nil
 	}
 	format, err := Recognise(in, Options{})
-	if errors.As(err, new(*FormatError)) && namesVectors().MatchString(w.File) {
+	switch foreign, ok := errors.AsType[*FormatError](err); {
+	case ok && namesVectors().MatchString(w.File):
 		err = notice.Errorf("polygons must be GeoJSON; option reader=gdal reads other formats")
+	case ok && foreign.Reader() != "":
+		err = notice.Because(err, "unsupported format (%s); option reader=%s opens it, but also applies to INPUT; "+
+			"if that fails, first run: halorun convert %q partner.ome.tif", foreign.Kind, foreign.Reader(), w.File)
 	}
 	return format, err
 }

@@ -42,15 +42,20 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 	var outdated notice.List
 	in.Image = in.Stated()
 	in.Meta, outdated = in.UpToDate()
-	if v := in.Meta.Varying; len(v) > 0 && (in.Projected > 1 || o.Stacked && o.writes().Meta.Axes) {
-		in.Meta, o.Corrections = in.Meta.WithoutItems(v), append(o.Corrections, "items of single planes")
+	can := o.writes().Meta
+	if v := in.Meta.Varying; len(v) > 0 && (in.Projected > 1 || (o.Stacked && can.Axes)) {
+		in.Meta = in.Meta.WithoutItems(v)
+		if can.EXIF > 0 || (can.Axes && v.HasFree()) { // other results never had these items
+			o.Corrections = append(o.Corrections, "items of single planes")
+		}
 		if v[metadata.NameItem] != "" && len(in.FileBands) == 1 {
 			in.FileBands = slices.Clone(in.FileBands)
 			in.FileBands[0].Name = ""
 		}
-		outdated.AddDropped("metadata items %.300q dropped: true only of single planes", notice.Enumerate(slices.Sorted(maps.Keys(v))))
+		outdated.AddDropped("metadata items %.300q dropped: they hold only for single planes", notice.Enumerate(slices.Sorted(maps.Keys(v))))
 	}
 	in.Meta.Varying = nil
+
 	m, ofNodata := o.carryNodata(in, changed)
 	m, ofPlace := o.carryPlace(in, m, p)
 	ofBands := o.carryWhite(in, changed)

@@ -29,7 +29,7 @@ func (l *fileList) match(all []fileFacts, names []string, o Options) {
 		l.Varying.AddDiffering(f.items, all[n].items)
 		if b := l.Bands; b != nil {
 			b.Items = append(b.Items, f.geo.Meta.BandItems(names[i], b.Differing))
-			if len(f.items)+len(f.names) > 0 {
+			if f.items.HasFree() || len(b.Differing) > 0 || strings.Contains(b.Items[i], metadata.FileNameItem) {
 				f.corrections = append(f.corrections, "items of files as bands")
 			}
 			if n == i {

@@ -57,7 +57,7 @@ func (m Metadata) BandItems(file string, differing Items) string {
 		if n != nil && n.count("sample", -1) == 0 && slices.Contains([]string{"scale", "offset", "unittype"}, n.attr("role")) {
 			all.WriteString(bandItem(n.attr("role"), html.UnescapeString(n.content())))
 		} else if n != nil && n.attr("role") == "description" && !strings.Contains(file, n.content()) {
-			fmt.Fprintf(&all, `<Item name="FILE_DESCRIPTION" sample="?">%s</Item>`, n.content())
+			fmt.Fprintf(&all, `<Item name="%s" sample="?">%s</Item>`, FileNameItem, n.content())
 		}
 	}
 	for _, n := range m.freeItems() {

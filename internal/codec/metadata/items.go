@@ -8,7 +8,7 @@ import (
 	"halorun/internal/lazy"
 )
 
-// Items has the values of an image's free items by their names. A free item is one of GDAL that no
+// Items has the values of an image's free items by their names. A free item is a GDAL item that no
 // typed field holds, such as an orbit or a wavelength.
 type Items map[string]string
 
@@ -17,6 +17,9 @@ const (
 	dateItem = "DateTime"
 	NameItem = "DESCRIPTION"
 )
+
+// FileNameItem holds a band's description if the name of its file replaces that.
+const FileNameItem = "FILE_DESCRIPTION"
 
 const tagDateTime = 306
 
@@ -49,6 +52,9 @@ func (m Metadata) Items() Items {
 	return all
 }
 
+// HasFree reports whether there is any item other than the day.
+func (all Items) HasFree() bool { return len(all) > 1 || (len(all) == 1 && all[dateItem] == "") }
+
 // AddDiffering adds the items in which a and b differ, also those that only one has.
 func (all Items) AddDiffering(a, b Items) {
 	for _, own := range []Items{a, b} {
@@ -61,7 +67,7 @@ func (all Items) AddDiffering(a, b Items) {
 }
 
 // CompareWith sets Varying from the last plane of a stack, unless it is known. An item that only
-// the first plane has is about all.
+// the first plane has holds for all planes.
 func (m *Metadata) CompareWith(last Metadata) {
 	if m.Varying == nil {
 		other := last.Items()

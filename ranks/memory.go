@@ -209,7 +209,7 @@ func (j *Job) LeanIfTight(p *recipe.Image, size int) *recipe.Image {
 	j.Lean = true
 	lean, err := j.DescribeAgain(p, j.Results)
 	if err != nil {
-		return p // which FitMemory refuses
+		return p // FitMemory will refuse it
 	}
 	lean.Input.Notices = p.Input.Notices
 	return compute.InSections(lean, p.Output.Section)

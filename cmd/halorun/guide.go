@@ -97,7 +97,7 @@ func intros() map[string]cmdline.Intro {
 				"halorun measure images/ masks/ cells.parquet", "a folder"),
 			Usual: append(rows("--bands LIST", "measure only these bands or channels", "--add median,shape", "also medians, axes, eccentricity and orientation",
 				"--overlap each", "for polygons that overlap, and for points",
-				"--weights area", "for polygons that cover only few pixels"), ranks...),
+				"--weights area", "for polygons that cover only a few pixels"), ranks...),
 		},
 		"resume": {
 			Examples: rows(

@@ -27,7 +27,7 @@ func measureCommand() *cli.Command {
 			"each plane by itself. For many images, LABELS is one file, a folder with the same names, or a pattern such as 'masks/{stem}.tif'.\n\n" +
 			"LABELS may also be GeoJSON with polygons. Its features count from 1, and their properties become columns. " +
 			"Only the chunks under them are read. Add '--overlap each' for features that overlap, and for points. " +
-			"Add '--weights area' for polygons that cover only few pixels.\n\n" +
+			"Add '--weights area' for polygons that cover only a few pixels.\n\n" +
 			"Hosts, job files, progress and 'halorun resume' work as with 'halorun run'.",
 		Flags:  cmdline.Declare(flagsWith(option.Measure)),
 		Action: runJob,

@@ -91,7 +91,7 @@ func (o *Output) carryToNIfTI(in Info, m metadata.Metadata, p metadata.Placement
 	return m, notices
 }
 
-// niftiNotices reports what viewers will show otherwise than the user may expect.
+// niftiNotices reports where viewers may not show what the user expects.
 func (o Output) niftiNotices() (notices notice.List) {
 	if !o.isNIfTI() || (o.Stacked && o.Stack == nil) {
 		return nil

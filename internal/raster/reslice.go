@@ -110,7 +110,7 @@ func (f file) chooseVoxels(v *view.Resliced, own metadata.Image, o Options) erro
 			return option.Errorf("reslice", ": %s does not state the size of its voxels; name a volume that does", grid.Name)
 		}
 		if (own.Place.World == 0) != (grid.Image.Place.World == 0) {
-			v.Notices.Addf("of this file and %s, only one states its orientation, so they may not lie on each other", grid.Name)
+			v.Notices.Addf("of this file and %s, only one states its orientation, so they may be misaligned", grid.Name)
 		}
 		grid.Image.Place.Dimensions = own.Place.Dimensions
 		v.VoxelGrid = view.VoxelGridOf(grid.Image, own)

@@ -49,7 +49,7 @@ type Layout struct {
 
 	Alpha      int      // the band, from 1; 0: none
 	Associated bool     // colours were multiplied by alpha
-	Extra      int      // so many last bands are no colours, so Associated does not apply to them
+	Extra      int      // the number of bands after the colours; Associated does not apply to them
 	Key        []uint16 // the one colour that is transparent; may be nil
 	Masked     bool     // Step.Row can get a mask
 	Nodata     dtype.Nodata

@@ -55,7 +55,7 @@ func (s *Set) Census(ctx context.Context, united bool, drawings ...*Drawing) (no
 				note(facts, spans, taken)
 			}
 		}
-		for _, strip := range d.strips { // these lack the features beside the image, which no weights help
+		for _, strip := range d.strips { // weights help only the features that touch the image
 			if slices.ContainsFunc(strip, func(p path) bool { return facts[p.label] == hasPolygon }) {
 				forSmall = "{} weighs each pixel by its covered part"
 			}

@@ -28,7 +28,7 @@ func (l *Array) displayNotices(s *samples.Step, o source.Request) (notices notic
 
 	reduces := s.Converted && s.Type == dtype.Uint8
 	isPicture := holds.Types != nil && !holds.AnyBands
-	isRadiograph := holds.Palette && !l.Affine.Valid() // also a TIFF of it is for looking at
+	isRadiograph := holds.Palette && !l.Affine.Valid() // even as a TIFF, it is meant for viewing
 	switch {
 	case l.window != nil && d.Lacking:
 		notices.Add(notice.Of("a plane has no window, so the range of its %d bits became black to white", d.Bits).

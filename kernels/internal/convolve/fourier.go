@@ -18,7 +18,7 @@ type Sums struct {
 	Kernel      *mat.Dense
 	Gain, Delta float64
 	Numbers     dtype.Type // in which gain and delta are applied
-	Exact       bool       // the direct sums are
+	Exact       bool       // the direct sums have no rounding error
 	Cost        int        // of the direct sums, in the unit of costOne
 }
 

@@ -19,8 +19,8 @@ func (s Size) Bytes() int { return (s.Width + Lanes) * s.Height / Lanes * vec.Si
 // Passes returns the binary logarithm of the number of points.
 func (s Size) Passes() int { return bits.TrailingZeros(uint(s.Width * s.Height)) }
 
-// Error returns an upper limit for the error of each sum, in roundings, if no sample and not the
-// kernel's Frobenius norm exceed 1. It is theorem 5.1 of Percival, Rapid multiplication modulo the
+// Error returns an upper limit for the error of each sum, in roundings, if neither a sample nor the
+// kernel's Frobenius norm exceeds 1. It is theorem 5.1 of Percival, Rapid multiplication modulo the
 // sum and difference of highly composite numbers (2003).
 func (s Size) Error() float64 { return float64(14*s.Passes()) * math.Sqrt(float64(2*s.Width*s.Height)) }
 

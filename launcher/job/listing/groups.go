@@ -213,12 +213,12 @@ func (g *Grouping) ForAll(notices notice.List) notice.List {
 	return notices
 }
 
-// patternOf returns the pattern that finds the like of a file in each group. Beside channels, it
-// leaves the dates open, in which groups may differ.
+// patternOf returns the pattern that finds the corresponding file in each group. With channels, it
+// keeps {t}, since the dates of groups may differ.
 func (g *Grouping) patternOf(texts []string) string {
 	pattern := g.base
 	for i, p := range g.parts {
-		if i >= len(texts) || slices.Contains(g.Names, p.field) || p.field == "t" && g.has("c") {
+		if i >= len(texts) || slices.Contains(g.Names, p.field) || (p.field == "t" && g.has("c")) {
 			pattern += p.text
 		} else {
 			pattern += texts[i]

@@ -54,7 +54,7 @@ export function argument(step, p) {
   return step.args[p.name] ?? (rule?.Beside ? rule.Value : String(p.default));
 }
 
-// A step takes its size in only one way, and so its place.
+// A step takes its size in only one of these ways. The same holds for its place.
 const sizes = [["x", "y", "width", "height", "ratio"], ["bbox"], ["fit"], ["fill"], ["canvas"]];
 const places = [["x", "y"], ["gravity"], ["bbox"]];
 

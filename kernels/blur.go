@@ -15,6 +15,7 @@ var _ = register(Definition{
 	Name: "blur", Order: 4, Label: "Blur", Group: groupFilters, Aliases: []string{"bl"}, Border: BorderReflect101, keeps: keepsUnits,
 	Summary: "Gaussian blur",
 	Doc:     "Gaussian blur, size × size (GaussianBlur)",
+	advised: "blur:size=0,sigma=2",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 31, Max: maxGaussian, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the kernel; 0 derives it from sigma"},
 		{Name: "sigma", Label: "Strength", Kind: KindFloat, Max: 1e4, Usual: Range{0, 30}, Step: 0.5, Length: true, Doc: "standard deviation in pixels; 0 derives it from the size"},

@@ -29,8 +29,10 @@ type Definition struct {
 	Short string `json:"-"`
 	// withoutFile is another example if Example names a file.
 	withoutFile string
-	Border      Border `json:"border"` // as text
-	Global      bool   `json:"global"` // the result at a pixel may depend on the whole image
+	// advised replaces the defaults in Usage, if they suit only halorun run.
+	advised string
+	Border  Border `json:"border"` // as text
+	Global  bool   `json:"global"` // the result at a pixel may depend on the whole image
 	// Content means that the size of the result depends on the image's content, so that Build needs
 	// another operation instead; see package ranks.
 	Content bool `json:"-"`
@@ -129,8 +131,8 @@ func (d Definition) Call() string { return cmp.Or(d.withoutFile, d.Example, d.Na
 
 // Usage returns an example of a call that shows its parameters, as text.
 func (d Definition) Usage() string {
-	if d.Example != "" {
-		return d.Example
+	if example := cmp.Or(d.Example, d.advised); example != "" {
+		return example
 	}
 	text, separator := d.Name, ":"
 	for _, p := range d.Params {

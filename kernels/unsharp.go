@@ -12,6 +12,7 @@ var _ = register(Definition{
 	Name: "unsharp", Order: 24, Label: "Sharpen", Group: groupSmooth, Border: BorderReflect101, keeps: keepsBands,
 	Summary: "sharpen a photograph with an unsharp mask",
 	Doc:     "unsharp mask: v + amount·(v − blurred) for every sample v (GaussianBlur, addWeighted)",
+	advised: "unsharp:size=0,sigma=1,amount=0.7",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 5, Max: maxGaussian, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width and height of the blur's kernel; 0 derives it from sigma"},
 		{Name: "sigma", Label: "Radius", Kind: KindFloat, Max: 1e4, Usual: Range{0, 20}, Step: 0.5, Length: true, Doc: "standard deviation of the blur in pixels; 0 derives it from the size"},

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -145,16 +144,11 @@ func convertDefault(op string, p kernels.Param) (value, remark string) {
 	return p.DefaultText(), ""
 }
 
-// convertExamples replace the examples that would spell out defaults of run.
-var convertExamples = map[string]string{
-	"blur": "blur:sigma=2", "unsharp": "unsharp:sigma=1,amount=0.7", "brightness-contrast": "brightness-contrast:alpha=1.2,beta=-10",
-}
-
 // exampleOf returns a command that applies an operation.
 func exampleOf(d kernels.Definition) string {
 	files := "a.png b.png"
 	if d.KeepsDepth { // PNG cannot hold every type
 		files = "a.tif b.tif"
 	}
-	return "halorun convert " + files + " " + readable.Shell(cmp.Or(convertExamples[d.Name], d.Usage()))
+	return "halorun convert " + files + " " + readable.Shell(d.Usage())
 }

@@ -206,7 +206,7 @@ def check_choice():
 
     pixels = noise(5, 4)
     save("IM1", pixels)
-    assert "--reader dicom" in convert(sys.executable, "IM1", "one.npy").stderr
+    assert "--reader dicom" in convert(sys.executable, "--verbose", "IM1", "one.npy").stderr
     same("one.npy", pixels)
 
     bare = pathlib.Path("bare").resolve()

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strconv"
+	"strings"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
@@ -50,6 +52,8 @@ func (o noticeLog) ofInput(l notice.List) {
 func (o noticeLog) log(subject string, n notice.Notice) {
 	if n.Remedy == metadata.AllFrames {
 		n.Remedy.Words = o.framesRemedy(n)
+	} else if n.Remedy == folder.ExactMasks && o.Many != nil {
+		n.Remedy.Option = "output-name=" + patternAs(o.Many.Name, "png", o.Many.Pages)
 	}
 	line := messages.OneLine(subject + ": " + o.Words(n.Words()))
 	if n.Keeping.Option != "" {
@@ -79,11 +83,20 @@ func (o noticeLog) framesRemedy(n notice.Notice) notice.Text {
 	case o.Many == nil && !holdsAll:
 		return "to keep all of them, write a GIF or WebP with {}"
 	case !holdsAll:
-		return notice.Textf("{} option output-name='{stem}-{page}.%s' writes a file for each frame", raster.Named(format).Extension())
+		return notice.Textf("{} option output-name=%s writes a file for each frame", patternAs(name, raster.Named(format).Extension(), true))
 	case name == "":
 		return "{} option output-name='{stem}.{ext}' keeps each animation as one file"
 	}
 	return n.Remedy.Words
+}
+
+// patternAs returns the user's output name with another extension, in quotes.
+func patternAs(pattern, extension string, eachPage bool) string {
+	stem := cmp.Or(strings.TrimSuffix(pattern, path.Ext(pattern)), "{stem}")
+	if eachPage && !strings.Contains(stem, "{page") {
+		stem += "-{page}"
+	}
+	return "'" + stem + "." + extension + "'"
 }
 
 // notices collects the notices about images. Those of one form are shown once, with the number of images.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 	"syscall"
@@ -89,6 +90,9 @@ func failed(e *Entry, err error) *Record {
 	r := &Record{N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, Tag: e.Tag, With: e.partnersSum(), State: Failed, Kind: KindOf(notice.BlameOf(err).Kind), Reason: reason(err).Without(e.In + ": ")}
 	if pages, ok := errors.AsType[*raster.PagesError](err); ok {
 		r.Paged, r.Reason = true, notice.Textf("%s; start a new job with option page=all", pages.Count())
+	}
+	if e.N == 1 && path.Ext(e.In) == "" && !storage.IsAddress(e.In) && errors.Is(err, fs.ErrNotExist) {
+		r.Reason += "; if this is the title of a list's column, change it to path"
 	}
 	if errors.As(err, new(*sink.Error)) || isTransient(err) || slices.ContainsFunc(curable, func(e error) bool { return errors.Is(err, e) }) {
 		r.Kind = IOError

@@ -60,7 +60,12 @@ FORMATS = {
     "ome-zarr": ("zarr", OF_MAPS + OF_MICROSCOPES),
     "png": ("png", "mask palette labels"),
     "npy": ("npy", ""),
+    "jpeg": ("jpg", ""),
+    "webp": ("webp", ""),
+    "gif": ("gif", ""),
+    "bmp": ("bmp", ""),
 }
+FOR_DISPLAY = ("png", "jpeg", "webp", "gif", "bmp")
 
 GRID = [400000, 10, 0, 5000000, 0, -10]
 DEGREES = [10, 0.001, 0, 0.016, 0, -0.001]
@@ -147,6 +152,10 @@ def written_by_gdal() -> Iterator[Source]:
         if name in ("heights", "compound", "feet", "mars"):
             gdal.Translate(f"{name}.zarr", f"{name}.tif", format="Zarr")
             yield Source(f"{name}.zarr", {k: facts[k] for k in facts if k not in ("names", "unit", "items")})
+        if name in ("heights", "legend", "scan"):
+            for path in (f"{name}.png", f"{name}.jpg"):  # most facts are in the .aux.xml
+                gdal.Translate(path, f"{name}.tif")
+                yield Source(path, {k: facts[k] for k in kept(path, facts)}, OF_MAPS + "items points")
         if name in ("bands", "compound", "cover", "legend"):
             yield Source(f"{name}.tif", facts, flags="--keep-all --reader gdal --python /usr/bin/python3")
     yield Source("heights.tif", MAPS["heights"], flags="")
@@ -213,23 +222,27 @@ def measure(number: Any, unit: str | None) -> float:
     return float(number or 0) * factors.get(unit or "", 0)
 
 
+def read_ome(xml: str) -> Facts:
+    pixels = ElementTree.fromstring(xml).find(".//{*}Pixels")
+    channels = pixels.findall("{*}Channel")
+
+    def get(element: Any, name: str, unit: str = "µm") -> float:
+        return measure(element.get(name), element.get(name + "Unit", unit))
+
+    return {
+        "pixel": [get(pixels, "PhysicalSize" + a) for a in "XY"],
+        "z": get(pixels, "PhysicalSizeZ"), "t": get(pixels, "TimeIncrement", "s"),
+        "origin": [get(p, "Position" + a, "") for p in pixels.findall("{*}Plane")[:1] for a in "XY"],
+        "names": [c.get("Name") for c in channels],
+        "colours": [f"{int(c.get('Color', -1)) >> 8 & 0xFFFFFF:06X}" for c in channels],
+    }
+
+
 def read_by_tifffile(path: str) -> Iterator[Facts]:
     with tifffile.TiffFile(path) as f:
         tags = f.pages[0].tags
         if f.is_ome:
-            pixels = ElementTree.fromstring(f.ome_metadata).find(".//{*}Pixels")
-            channels = pixels.findall("{*}Channel")
-
-            def get(element: Any, name: str, unit: str = "µm") -> float:
-                return measure(element.get(name), element.get(name + "Unit", unit))
-
-            yield {
-                "pixel": [get(pixels, "PhysicalSize" + a) for a in "XY"],
-                "z": get(pixels, "PhysicalSizeZ"), "t": get(pixels, "TimeIncrement", "s"),
-                "origin": [get(p, "Position" + a, "") for p in pixels.findall("{*}Plane")[:1] for a in "XY"],
-                "names": [c.get("Name") for c in channels],
-                "colours": [f"{int(c.get('Color', -1)) >> 8 & 0xFFFFFF:06X}" for c in channels],
-            }
+            yield read_ome(f.ome_metadata)
         if m := f.imagej_metadata:
             sides = [tags[a + "Resolution"].value for a in "XY"]
             pixel = [measure(d / n, m.get("unit")) for n, d in sides]
@@ -267,6 +280,8 @@ def readings(path: str) -> Iterator[Facts]:
         yield read_by_gdal(path)
     if path.endswith(".tif"):
         yield from read_by_tifffile(path)
+    elif Path(path).is_file() and (in_exif := re.search(b"<OME .*</OME>", Path(path).read_bytes())):
+        yield read_ome(in_exif[0].decode())
 
 
 def same(fact: str, want: Any, got: Any) -> bool:
@@ -286,34 +301,57 @@ def jobs() -> Iterator[tuple[Source, str]]:
     """Yields the inputs with the formats of their results."""
     with_xarray = len(sys.argv) > 2
     for source in [*written_by_gdal(), *written_by_tifffile()]:
-        to_all = source.path.endswith(".tif") and "reader" not in source.flags  # others test reading
-        for name in FORMATS if to_all else ["tiff"]:
+        for name in ["tiff"] if "reader" in source.flags else FORMATS:  # a reader takes 1 s to start
             if ("zarr" in name) == with_xarray:
                 yield source, name
     for fields in by_xarray() if with_xarray else []:
-        for name in ("ome-tiff", "ome-zarr"):
+        for name in FORMATS:
             yield Source(*fields), name
 
 
+def convert(sources: list[Source], name: str, output: str) -> Iterator[tuple[Source, str, str]]:
+    """Runs one job for sources with the same flags. Yields each with its result and its notices."""
+    ending = FORMATS[name][0]
+    files = [sources[0].path, f"{output}.{ending}"]
+    if len(sources) > 1:
+        Path("list").write_text("\n".join(source.path for source in sources))
+        files = ["--pictures-log", f"{output}.log", "--output-name", "{n}." + ending, "@list", output]
+    command = [sys.argv[1], "run", "-n", "1", "--format", name, *sources[0].flags.split(), *files]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    if done.returncode:
+        sys.exit(f"{command}: {done.stderr}")
+
+    if len(sources) == 1:
+        yield sources[0], files[1], done.stderr
+        return
+    rows = {row["input"]: row for row in map(json.loads, Path(f"{output}.log").read_text().splitlines())}
+    for source in sources:
+        row = rows[str(Path(source.path).absolute())]
+        yield source, f"{output}/{row['output']}", "\n".join(row.get("notices") or [])
+
+
 def main() -> None:
-    results = {}
-    for i, (source, name) in enumerate(jobs()):
-        if source.facts.keys() & {"z", "t"} and name in ("cog", "png"):  # they hold no stacks
+    batches: dict[tuple[str, str], list[Source]] = {}
+    for source, name in jobs():
+        is_stack = source.facts.keys() & {"z", "t"} or source.path.startswith("variable")
+        if is_stack and name in ("cog", *FOR_DISPLAY):  # they hold no stacks
             continue
-        if len(source.facts.get("names", [])) == 2 and name == "png":
+        if len(source.facts.get("names", [])) == 2 and name in FOR_DISPLAY:
             continue
-        path = f"{i}.{FORMATS[name][0]}"
-        command = [sys.argv[1], "run", "-n", "1", "--format", name, *source.flags.split(), source.path, path]
-        done = subprocess.run(command, capture_output=True, text=True, check=False)
-        if done.returncode:
-            sys.exit(f"{command}: {done.stderr}")
-        results[path] = source, name, done.stderr.replace(source.path, "INPUT")
+        batches.setdefault((name, source.flags), []).append(source)
+    results = {
+        path: (source, name, notices.replace(source.path, "INPUT"))
+        for i, ((name, _), sources) in enumerate(batches.items())
+        for source, path, notices in convert(sources, name, str(i))
+    }
     zarrs = [path for path in results if Path(path, "zarr.json").exists() or Path(path, "0/.zattrs").exists()]
     of_xarray = by_xarray(*zarrs) if zarrs else {}
     faults = []
     for path, (source, name, notices) in results.items():
         found, row = [*readings(path), of_xarray.get(path, {})], f"{source.path} {source.flags} to {name}"
         for fact, want in source.facts.items():
+            if fact == "palette" and name in ("jpeg", "webp", "gif"):  # lossy formats get its colours
+                continue
             cell = "named" if re.search(WORDS[fact], notices) else "lost silently"
             if any(same(fact, want, one.get(fact)) for one in found):
                 cell = "kept"

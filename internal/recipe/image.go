@@ -73,7 +73,9 @@ func (p *Image) carry(info raster.Info) (notices notice.List) {
 	}
 	info.Meta.Derivation = info.Meta.Derivation.Computed(p.effect, p.Output.Channels).Named(p.names)
 	info.Meta.Derivation.Copied = p.picks
-	info.Projected = max(info.Projected, p.Canvas.Planes)
+	if p.Canvas.Planes > 1 {
+		info.Projected = p.Canvas.Planes
+	}
 	if p.findsObjects { // nothing that describes the values of the input holds for labels or their colours
 		info.Meta = info.Meta.InSRGB().WithoutNoData()
 		info.SRGB = false

@@ -27,7 +27,7 @@ const imageInput = "#welcome-choices input[type=file]"
 const previewed = `document.querySelector(".state")?.textContent.startsWith("Exactly") && !document.querySelector(".pane[aria-busy=true]")`
 
 // field is the value of a field of the second step.
-const field = `parseInt(document.querySelectorAll("#steps li:nth-child(2) input.level")[%d].value)`
+const field = `parseInt(document.querySelectorAll("#steps li:nth-child(2) :is(input.level, input[type=number])")[%d].value)`
 
 const finished = `document.querySelector(".job .items .done") && document.querySelector(".job progress")?.hidden`
 

@@ -52,7 +52,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 			in.FileBands = slices.Clone(in.FileBands)
 			in.FileBands[0].Name = ""
 		}
-		outdated.AddDropped("metadata items %.300q dropped: they hold only for single planes", notice.Enumerate(slices.Sorted(maps.Keys(v))))
+		outdated.AddDropped("metadata items %.300q dropped: they hold only for single planes", strings.Join(slices.Sorted(maps.Keys(v)), ", "))
 	}
 	in.Meta.Varying = nil
 

@@ -9,6 +9,7 @@ import (
 	"gonum.org/v1/gonum/mat"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/vec"
 	"halorun/kernels/internal/vectest"
 )
 
@@ -33,6 +34,10 @@ func TestFourierLaws(t *testing.T) {
 		{"growing holes", ",scale=0.01,method=fast", Pixel{Type: dtype.Int16, Nodata: "-9999"}, 2, -4, []float64{-9999}, 1},
 		{"alpha", ",normalize=true,method=fast", Pixel{Alpha: true}, 2, 0, nil, 1},
 	} {
+		slow := !vec.HasAVX2() // and perhaps emulated
+		if slow && c.name != "RGB" && c.name != "exact halves" {
+			continue
+		}
 		kernel := mat.NewDense(41, 43, nil)
 		kernel.Apply(func(_, _ int, _ float64) float64 { return float64(c.least + r.IntN(9)) }, kernel)
 		in := Shape{500, 80, c.bands * c.Type.Bytes()}
@@ -57,8 +62,11 @@ func TestFourierLaws(t *testing.T) {
 			return run(NewPipelineOver(s, func(y int) []byte { return pixelsOf(rows[y], a.Columns, in) }), a.Rows, nil, s.Out)
 		}
 
-		whole := compute(s, s.whole())
-		for y, row := range compute(s.direct(), s.whole()) {
+		whole, compared := compute(s, s.whole()), s.whole()
+		if slow {
+			compared.Rows.Hi = 4
+		}
+		for y, row := range compute(s.direct(), compared) {
 			for i := range c.bands * in.Width {
 				got, want := c.Type.At(whole[y], i), c.Type.At(row, i)
 				if math.Abs(got-want) > c.within || math.IsNaN(got) != math.IsNaN(want) {

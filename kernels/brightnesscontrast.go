@@ -15,7 +15,7 @@ var _ = register(Definition{
 	Border: BorderNone, keeps: keepsBands,
 	Summary: "multiply the samples and add an offset",
 	Doc:     "|alpha·v + beta|, rounded half to even and saturated (convertScaleAbs)",
-	advised: "brightness-contrast:alpha=1.2,beta=10",
+	advised: "brightness-contrast:beta=-10,negative=clip",
 	Params: []Param{
 		{Name: "alpha", Label: "Contrast", Kind: KindFloat, Default: 1.5, Min: -1e6, Max: 1e6, Usual: Range{0, 3}, Step: 0.05, surprises: true, Doc: "factor (contrast)"},
 		{Name: "beta", Label: "Brightness", Kind: KindFloat, level: spanLevel, Default: 40, Min: -1e6, Max: 1e6, Usual: Range{-100, 100}, Step: 1, Doc: "offset after multiplication (brightness)"},

@@ -14,6 +14,7 @@ var _ = register(Definition{
 	Name: "conv", Order: 20, Label: "Custom kernel", Group: groupSmooth, Border: BorderReflect101, keeps: keepsBands,
 	Summary: "convolve with any kernel",
 	Doc:     "convolution with any kernel (filter2D; ±1 of OpenCV unless all entries are integers)",
+	advised: "conv:kernel=emboss,scale=1,normalize=false,delta=0",
 	Params: []Param{
 		{Name: "kernel", Label: "Kernel", Kind: KindText, Text: "emboss", Normalise: normaliseKernel,
 			file: &paramFile{kind: "a CSV file", most: maxKernelFile, instead: "the rows, such as 1 2 1;2 4 2;1 2 1,", text: normaliseKernelFile},

@@ -29,7 +29,7 @@ type Definition struct {
 	Short string `json:"-"`
 	// withoutFile is another example if Example names a file.
 	withoutFile string
-	// advised replaces the defaults in Usage, if they suit only halorun run.
+	// advised replaces the defaults in Usage, if they are too long or suit only halorun run.
 	advised string
 	Border  Border `json:"border"` // as text
 	Global  bool   `json:"global"` // the result at a pixel may depend on the whole image

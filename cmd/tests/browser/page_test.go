@@ -2,6 +2,7 @@ package browser
 
 import (
 	"bytes"
+	"fmt"
 	"image"
 	"image/color"
 	"image/png"
@@ -77,6 +78,7 @@ func TestPage(t *testing.T) {
 	b.press("Zoom in")
 	b.await(previewed)
 	b.press("crop to what you see")
+	b.await(fmt.Sprintf(field, 2) + " > 0")
 	b.await(previewed)
 	if x, width := evaluate[int](b, field, 0), evaluate[int](b, field, 2); x < 2 || width < 15 || width > 94 {
 		t.Errorf("the part of the picture begins at %d %% and is %d %% wide", x, width)

@@ -28,10 +28,7 @@ func (l *fileList) match(all []fileFacts, names []string, o Options) {
 		l.Scaled = l.Scaled || f.isScaled()
 		l.Varying.AddDiffering(f.items, all[n].items)
 		if b := l.Bands; b != nil {
-			b.Items = append(b.Items, f.geo.Meta.BandItems(names[i], b.Differing))
-			if f.items.HasFree() || len(b.Differing) > 0 || strings.Contains(b.Items[i], metadata.FileNameItem) {
-				f.corrections = append(f.corrections, "items of files as bands")
-			}
+			f.addItems(b, names[i])
 			if n == i {
 				b.Nodata = append(b.Nodata, f.nodata())
 			}
@@ -189,5 +186,14 @@ func (l *fileList) compareScales(all []fileFacts, names []string, o Options) {
 				Use("unscale", "{} applies them"))
 			return
 		}
+	}
+}
+
+// addItems gives the file's items to the band that it becomes.
+func (f *fileFacts) addItems(b *view.ChannelFiles, name string) {
+	items := f.geo.Meta.BandItems(name, b.Differing)
+	b.Items = append(b.Items, items)
+	if f.items.HasFree() || len(b.Differing) > 0 || strings.Contains(items, metadata.FileNameItem) {
+		f.corrections = append(f.corrections, "items of files as bands")
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"
+	"halorun/internal/version"
 	"halorun/launcher/jobs"
 )
 
@@ -148,6 +149,21 @@ func TestLock(t *testing.T) {
 }
 
 // Prune removes and names old jobs. It never removes running jobs or other folders.
+func TestJobsOfOtherReleasesDoNotExpire(t *testing.T) {
+	for build, stays := range map[string]bool{"0.2.0+38375b4": true, version.Release + "+1234567": false} {
+		root := t.TempDir()
+		j := save(t, root, 0, time.Now())
+		j.Version = build
+		if err := j.Save(root); err != nil {
+			t.Fatal(err)
+		}
+		jobs.Place{Root: root}.Prune(t.Context(), "", time.Now().Add(2*jobs.MaxAge), func(string) {})
+		if _, err := jobs.Load(root, j.ID); (err == nil) != stays {
+			t.Errorf("a job of %s: %v", build, err)
+		}
+	}
+}
+
 func TestPrune(t *testing.T) {
 	root := t.TempDir()
 	now := time.Now()

@@ -8,9 +8,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"halorun/internal/readable"
+	"halorun/internal/version"
 )
 
 const (
@@ -25,11 +27,14 @@ const (
 	worthParts = 100
 )
 
-// Prune removes the jobs that have not changed for MaxAge, and on a disk that is nearly full also the oldest
+// Prune removes this release's jobs that have not changed for MaxAge, and on a disk that is nearly full also the oldest
 // other ones. It never removes the job keep. Before it removes a job, it calls tell with a line that names it.
 // It returns a line for each job that stays because of its upload.
 func (p Place) Prune(ctx context.Context, keep string, now time.Time, tell func(line string)) (kept []string) {
 	remove := func(id, why string) bool {
+		if why == tooOld && p.isOfOtherRelease(ctx, id) { // it must still resume after an upgrade
+			return false
+		}
 		err := p.keeper().remove(ctx, id, func(j *Job) { tell(fmt.Sprintf("removing %s from %s: %s", j.title(id), p.Root, why)) })
 		if errors.Is(err, ErrUploadStays) {
 			kept = append(kept, fmt.Sprintf("old job %s %v", id, err))
@@ -38,6 +43,11 @@ func (p Place) Prune(ctx context.Context, keep string, now time.Time, tell func(
 	}
 	p.keeper().prune(ctx, keep, now, remove)
 	return kept
+}
+
+func (p Place) isOfOtherRelease(ctx context.Context, id string) bool {
+	j, err := p.Load(ctx, id)
+	return err == nil && j.Version != "" && !strings.HasPrefix(j.Version+"+", version.Release+"+")
 }
 
 var tooOld = fmt.Sprintf("unchanged for more than %d days", MaxAge/(24*time.Hour))
@@ -63,10 +73,10 @@ func pruneFolders(root, keep string, now time.Time, free, size int64, remove fun
 		var why string
 		switch age := now.Sub(f.touched); {
 		case f.id == keep:
-		case age > MaxAge:
-			why = tooOld
 		case age > fresh && free < reserve && f.bytes >= reserve/worthParts:
 			why = fmt.Sprintf("the disk is nearly full (%s free)", readable.Bytes(float64(free)))
+		case age > MaxAge:
+			why = tooOld
 		}
 		if why != "" && remove(f.id, why) {
 			free += f.bytes

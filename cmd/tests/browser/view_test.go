@@ -152,7 +152,6 @@ func TestViewLayers(t *testing.T) {
 	b.await(`document.querySelector(".scale-bar").textContent === "20 µm" && !document.querySelector("[aria-busy=true]")`)
 	b.await(`[...document.querySelectorAll(".ranges > input")].every(e => e.value)`) // the histograms have arrived
 	b.middle(1, "0,0,0,0")
-	b.save("viewer")
 	b.accessible("view")
 
 	b.enter("Z, from 1 to 2", kb.ArrowRight)

@@ -212,9 +212,7 @@ func ScaleIgnored(input string) string {
 func (a *Adapted) notePositions(call Call) error {
 	names, last := a.Result.Names, 0
 	byNames := call.formula().Rewritten(func(n int) string {
-		i := slices.IndexFunc(names, func(name string) bool {
-			return strings.EqualFold(name, fmt.Sprint("b", n)) || strings.EqualFold(name, fmt.Sprintf("b%02d", n))
-		})
+		i := slices.IndexFunc(names, func(name string) bool { return formula.NumberIn(name) == n })
 		if i < 0 {
 			return fmt.Sprint("b", n)
 		}

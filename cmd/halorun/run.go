@@ -258,6 +258,13 @@ func (o *runOptions) checkOutput(ctx context.Context) error {
 			return err
 		}
 	}
+	isGuarded := len(o.Ops) == 0 && o.Output != "-" && o.namesImage()
+	if o.FolderFormat() != "" {
+		isGuarded = !o.Checkpoint.Resume
+	}
+	if isGuarded && !o.Overwrite && !o.dryRun && o.Many == nil {
+		o.ToRepeat = " (add --overwrite, too)"
+	}
 	check := o.checkPaths
 	if o.Many != nil {
 		o.Parent = nil // OUTPUT is no image

@@ -119,6 +119,11 @@ func (n Notice) Keeps(option, what string) Notice {
 	return n
 }
 
+// AdvisesOption reports whether the words of a remedy name an option.
+func (n Notice) AdvisesOption() bool {
+	return n.Keeping.Option != "" || (n.Remedy.Option != "" && n.Remedy.Words != "")
+}
+
 func (n Notice) String() string { return n.Words().String() }
 
 // Words returns the fact and the remedies.

@@ -165,7 +165,7 @@ func randomImage(t *testing.T, rng *rand.Rand, kind metadata.Kind) (path string,
 		if o.Alpha = pick(3); o.Alpha {
 			o.Channels++
 		} else if o.Channels == 3 && pick(2) { // GDAL's names do not make them measurements
-			g.Bands = []metadata.GDALBand{{Description: "B4", Scale: 1}, {Description: "B8", Scale: 1}, {Description: "B11", Scale: 1}}
+			g.Bands = []metadata.GDALBand{{Description: "B4", Scale: 1}, {Description: "SR_B8", Scale: 1}, {Description: "B11", Scale: 1}}
 		}
 	case metadata.Measurements:
 		o.Channels, o.NotRGB = 2+rng.IntN(4), true
@@ -284,7 +284,7 @@ func TestPositionsThatAreNames(t *testing.T) {
 	if _, notices := converted(t, path, "tiff", "calc:expr=B2"); !strings.Contains(notices, `band("B02")`) {
 		t.Errorf("notices: %s", notices)
 	}
-	if _, _, err := keepingAll(t, path, "tiff", "calc:expr=B8-B2"); err == nil || !strings.Contains(err.Error(), `band("B8")-band("B02")`) {
+	if _, _, err := keepingAll(t, path, "tiff", "calc:expr=B8-B2"); err == nil || !strings.Contains(err.Error(), `band("SR_B8")-band("B02")`) {
 		t.Errorf("error: %v", err)
 	}
 }

@@ -39,6 +39,16 @@ func position(token string) (n int, ok bool) {
 	return n, true
 }
 
+var numbered = lazy.Regexp(`(?i)^(\d{1,2})$|(?:^|[ _.-])b(?:and)?[ _]?(\d+)(?:$|[ _.-])`)
+
+// NumberIn returns the number by which users know a band with a name such as B08, SR_B8 or 8. It is 0 if there is none.
+func NumberIn(name string) (n int) {
+	if m := numbered().FindStringSubmatch(name); m != nil {
+		n, _ = strconv.Atoi(m[1] + m[2]) // the greatest int if it is too long
+	}
+	return n
+}
+
 // beginsName reports whether a token begins as names do.
 func beginsName(token string) bool {
 	return strings.IndexFunc(token, func(r rune) bool { return unicode.IsLetter(r) || r == '_' }) == 0

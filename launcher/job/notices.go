@@ -60,6 +60,9 @@ func (o noticeLog) log(subject string, n notice.Notice) {
 		line += o.AlsoKeeps
 	}
 	o.report.Notices = append(o.report.Notices, line)
+	if n.AdvisesOption() {
+		line += o.ToRepeat
+	}
 	if n.Kind.IsVerbose() {
 		o.Log.Debug(line)
 	} else {

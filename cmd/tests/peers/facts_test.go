@@ -9,7 +9,7 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// Each fact that GDAL or tifffile writes into a file is in OUTPUT when they read that, or a notice names it.
+// Each fact that GDAL, tifffile or nibabel writes into a file is in OUTPUT when they read that, or a notice names it.
 func TestFacts(t *testing.T) { checkFacts(t) }
 
 // The same holds for what differs between the files of a stack, and for samples beside alpha or a palette.
@@ -18,7 +18,7 @@ func TestFactsOfParts(t *testing.T) { checkScript(t, "testdata/factsparts.py") }
 func checkFacts(t *testing.T, args ...string) { checkScript(t, "testdata/facts.py", args...) }
 
 func checkScript(t *testing.T, name string, args ...string) {
-	testsample.Need(t, "python:osgeo", "python:tifffile")
+	testsample.Need(t, "python:osgeo", "python:tifffile", "python:nibabel", "python:av")
 	t.Parallel()
 	script, err := filepath.Abs(name)
 	if err != nil {

@@ -26,7 +26,8 @@ func isGeoTIFF(t Tag) bool { return gdalNames[t.Number] == "" }
 
 // geoNames returns what a notice calls the tags.
 func geoNames(tags []Tag) (names []string) {
-	items := Metadata{Geo: tags}.geoTag(tagGDALMetadata).Data
+	m := Metadata{Geo: tags}
+	items := m.geoTag(tagGDALMetadata).Data
 	if bytes.Contains(items, []byte(`role="description"`)) {
 		names = append(names, "band names")
 	}
@@ -36,17 +37,17 @@ func geoNames(tags []Tag) (names []string) {
 	if bytes.Contains(items, []byte(`role="unittype"`)) {
 		names = append(names, "unit")
 	}
-	if slices.ContainsFunc(tags, isGeoTIFF) {
-		if (Metadata{Geo: tags}).freeItems() != nil {
-			names = append(names, gdalNames[tagGDALMetadata])
-		}
-		if (Metadata{Geo: tags}).geoTag(tagGDALNoData).Data != nil {
-			names = append(names, gdalNames[tagGDALNoData])
-		}
-		return append(names, "the CRS and georeferencing in GeoTIFF tags")
+	if free := m.nameOfItems(); free != "" {
+		names = append(names, free)
 	}
-	for _, t := range tags {
-		names = append(names, gdalNames[t.Number])
+	if m.geoTag(tagGDALNoData).Data != nil {
+		names = append(names, gdalNames[tagGDALNoData])
+	}
+	if slices.ContainsFunc(m.Geo, isGeoTIFF) {
+		names = append(names, "the CRS and georeferencing in GeoTIFF tags")
+	}
+	if names == nil {
+		names = append(names, gdalNames[tagGDALMetadata])
 	}
 	return names
 }

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -36,6 +37,15 @@ func (m Metadata) freeItems() (free []*node) {
 		}
 	}
 	return free
+}
+
+// nameOfItems returns what a notice calls the free items, or "" if there are none.
+func (m Metadata) nameOfItems() string {
+	free := m.freeItems()
+	if free == nil {
+		return ""
+	}
+	return fmt.Sprintf("metadata items (such as %.40q)", free[0].attr("name"))
 }
 
 // Items returns the free items, with the day. The values of several bands are joined.

@@ -57,7 +57,7 @@ func (m Metadata) BeyondGDAL(bands int) string {
 	named, _ := GDAL{SRS: srs}.Tags()
 	add("unit of heights", srs != "" && Metadata{Geo: named}.ground().Height != m.ground().Height)
 	add("rotated geotransform", g.Transform != nil && (g.Transform[2] != 0 || g.Transform[4] != 0))
-	add("metadata items", m.freeItems() != nil)
+	add(m.nameOfItems(), m.freeItems() != nil)
 	add("control points", place.ControlPoints > 0)
 	add("RPC coefficients", place.RPC)
 	add("scales and offsets that differ between bands", slices.ContainsFunc(g.Bands, func(b GDALBand) bool {

@@ -146,6 +146,9 @@ func (h *Header) addColourNotices(s *samples.Step, o Request, byDefault bool) {
 		h.Notices.Add(notice.Of("the classes of the map's palette became colours").
 			Keeps("depth=keep", "them where pixels are only moved or picked"))
 	}
+	if expands && len(h.Meta.Geo) > 0 && o.Policy.KeepsAll && o.Policy.Holds.Lossy {
+		h.Meta.Rest.Saw("the class numbers of the palette")
+	}
 }
 
 // bandNotices returns what may surprise about the order and the choice of the delivered bands.
@@ -155,6 +158,9 @@ func (h *Header) bandNotices(s *samples.Step, o Request) (notices notice.List) {
 	if o.Policy.KeepsAll && omitsAlpha && o.Alpha == "" && o.Background == nil && o.Nodata != samples.Transparent {
 		notices.Add(notice.Hint.Of("option bands leaves out alpha, so transparent parts count as valid").
 			Use("keep-alpha", "{} keeps it"))
+	}
+	if s.Alpha && !s.Chosen && alpha > 0 && alpha < s.Bands && s.Bands == h.Stored.Bands {
+		notices.Addf("alpha moved from band %d to the end, so the bands after it have lower numbers", alpha)
 	}
 	if s.Chosen || h.Colours() != 3 || h.Kind > metadata.Channels {
 		return notices

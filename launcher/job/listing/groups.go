@@ -218,7 +218,8 @@ func (g *Grouping) ForAll(notices notice.List) notice.List {
 func (g *Grouping) patternOf(texts []string) string {
 	pattern := g.base
 	for i, p := range g.parts {
-		if i >= len(texts) || slices.Contains(g.Names, p.field) || (p.field == "t" && g.has("c")) {
+		isDate := g.has("c") && (p.field == "t" || p.isWildcard())
+		if i >= len(texts) || slices.Contains(g.Names, p.field) || isDate {
 			pattern += p.text
 		} else {
 			pattern += texts[i]

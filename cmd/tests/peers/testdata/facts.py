@@ -1,6 +1,6 @@
 """Checks that each fact of a file reaches OUTPUT, or that a notice names it.
 
-facts.py PROGRAM has GDAL and tifffile write the inputs and read the results.
+facts.py PROGRAM has GDAL, tifffile and nibabel write the inputs and read the results.
 facts.py PROGRAM PYTHON uses xarray of that interpreter for Zarr.
 Both work in the current folder, and print the matrix.
 """
@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from xml.etree import ElementTree
 
+import nibabel
 import numpy as np
 import tifffile
 from osgeo import gdal, gdal_array, osr
@@ -46,7 +47,9 @@ WORDS = {
     "pixel": "axes|pixel size|resolution",
     "origin": "axes|position|origin",
     "z": "axes|along",
-    "t": "axes|along",
+    "t": "axes|along|frame rate",
+    "affine": "affine",
+    "note": "descrip",
 }
 
 # The ending of each format, and the facts for which a notice is not enough.
@@ -64,8 +67,14 @@ FORMATS = {
     "webp": ("webp", ""),
     "gif": ("gif", ""),
     "bmp": ("bmp", ""),
+    "nii": ("nii", "affine labels pixel z t"),
+    "pnm": ("pnm", ""),
+    "pam": ("pam", ""),
+    "dzi": ("dzi", ""),
+    "mp4": ("mp4", ""),
 }
-FOR_DISPLAY = ("png", "jpeg", "webp", "gif", "bmp")
+FOR_DISPLAY = ("png", "jpeg", "webp", "gif", "bmp", "pnm", "pam", "dzi", "mp4")
+AFTER_READER = ("tiff", "ome-zarr", "nii")  # a reader takes 1 s to start
 
 GRID = [400000, 10, 0, 5000000, 0, -10]
 DEGREES = [10, 0.001, 0, 0.016, 0, -0.001]
@@ -157,7 +166,7 @@ def written_by_gdal() -> Iterator[Source]:
                 gdal.Translate(path, f"{name}.tif")
                 yield Source(path, {k: facts[k] for k in kept(path, facts)}, OF_MAPS + "items points")
         if name in ("bands", "compound", "cover", "legend"):
-            yield Source(f"{name}.tif", facts, flags="--keep-all --reader gdal --python /usr/bin/python3")
+            yield Source(f"{name}.tif", facts, flags="--keep-all --reader gdal")
     yield Source("heights.tif", MAPS["heights"], flags="")
     gdal.Translate("beside.tif", "heights.tif", options="-co PROFILE=BASELINE")
     yield Source("beside.tif", MAPS["heights"], OF_MAPS + "items")
@@ -197,10 +206,34 @@ def written_by_tifffile() -> Iterator[Source]:
         yield Source(f"{name}.tif", facts | {"scale": [[0.5, -3]] * 2, "unit": ["K"] * 2})
 
 
-def read_by_gdal(path: str) -> Facts:
+def written_by_nibabel() -> Iterator[Source]:
+    affine = [[-0.5, 0, 0, 30], [0, 0.25, 0, 40], [0, 0, 2, 50], [0, 0, 0, 1]]
+    plane = {"affine": affine, "pixel": [500, 250], "scale": [[0.5, -3]], "note": "T1"}
+    for name, shape, facts in [("slice", (), plane), ("volumes", (2, 3), plane | {"z": 2000, "t": 1})]:
+        image = nibabel.Nifti1Image(ramp(*shape).T, np.array(affine))
+        image.header.set_xyzt_units("mm", "sec")
+        image.header.set_slope_inter(0.5, -3)
+        image.header["descrip"] = facts["note"]
+        nibabel.save(image, f"{name}.nii")
+        yield Source(f"{name}.nii", facts)
+
+
+def read_by_nibabel(path: str) -> Facts:
+    image = nibabel.load(path)
+    length, time = image.header.get_xyzt_units()
+    steps = [round(measure(step, length), 3) for step in image.header["pixdim"][1:4]]
+    return {
+        "affine": image.affine, "pixel": steps[:2], "z": steps[2], "t": measure(image.header["pixdim"][4], time),
+        "origin": [round(measure(place, length), 3) for place in image.affine[:2, 3]],
+        "scale": [[image.dataobj.slope, image.dataobj.inter]] * image.header["dim"][5],
+        "note": image.header["descrip"].item().decode(), "labels": image.header.get_intent()[0] == "label",
+    }
+
+
+def read_by_gdal(path: str, channels: int = 1) -> Facts:
     d = gdal.Open(path)
     bands = [d.GetRasterBand(i + 1) for i in range(d.RasterCount)]
-    if len(bands) == 1 and d.GetSubDatasets():  # the second channel is a page
+    if len(bands) < channels and d.GetSubDatasets():  # the second channel is a page
         page = gdal.Open(d.GetSubDatasets()[1][0])
         bands.append(page.GetRasterBand(1))
     first, table = bands[0], bands[0].GetColorTable()
@@ -217,7 +250,7 @@ def read_by_gdal(path: str) -> Facts:
 
 def measure(number: Any, unit: str | None) -> float:
     """Returns micrometres or seconds."""
-    factors = {"nm": 1e-3, "nanometer": 1e-3, "min": 60, "minute": 60}
+    factors = {"nm": 1e-3, "nanometer": 1e-3, "mm": 1e3, "millimeter": 1e3, "min": 60, "minute": 60}
     factors |= dict.fromkeys(["µm", "\\u00B5m", "micron", "micrometer", "s", "sec", "second"], 1)
     return float(number or 0) * factors.get(unit or "", 0)
 
@@ -276,8 +309,10 @@ def read_ome_zarr(path: str) -> Facts:
 def readings(path: str) -> Iterator[Facts]:
     if path.endswith(".zarr"):
         yield read_ome_zarr(path)
-    elif not path.endswith(".npy"):
-        yield read_by_gdal(path)
+    elif path.endswith(".nii"):
+        yield read_by_nibabel(path)
+    elif not path.endswith((".npy", ".pam", ".dzi", ".mp4")):  # a notice must name each fact
+        yield from (read_by_gdal(path, channels) for channels in (1, 2))
     if path.endswith(".tif"):
         yield from read_by_tifffile(path)
     elif Path(path).is_file() and (in_exif := re.search(b"<OME .*</OME>", Path(path).read_bytes())):
@@ -300,8 +335,8 @@ def by_xarray(*args: str) -> Any:
 def jobs() -> Iterator[tuple[Source, str]]:
     """Yields the inputs with the formats of their results."""
     with_xarray = len(sys.argv) > 2
-    for source in [*written_by_gdal(), *written_by_tifffile()]:
-        for name in ["tiff"] if "reader" in source.flags else FORMATS:  # a reader takes 1 s to start
+    for source in [*written_by_gdal(), *written_by_tifffile(), *written_by_nibabel()]:
+        for name in AFTER_READER if "reader" in source.flags else FORMATS:
             if ("zarr" in name) == with_xarray:
                 yield source, name
     for fields in by_xarray() if with_xarray else []:
@@ -316,7 +351,8 @@ def convert(sources: list[Source], name: str, output: str) -> Iterator[tuple[Sou
     if len(sources) > 1:
         Path("list").write_text("\n".join(source.path for source in sources))
         files = ["--pictures-log", f"{output}.log", "--output-name", "{n}." + ending, "@list", output]
-    command = [sys.argv[1], "run", "-n", "1", "--format", name, *sources[0].flags.split(), *files]
+    command = [sys.argv[1], "run", "-n", "1", "--python", sys.executable, "--format", name]
+    command += [*sources[0].flags.split(), *files]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode:
         sys.exit(f"{command}: {done.stderr}")
@@ -350,8 +386,6 @@ def main() -> None:
     for path, (source, name, notices) in results.items():
         found, row = [*readings(path), of_xarray.get(path, {})], f"{source.path} {source.flags} to {name}"
         for fact, want in source.facts.items():
-            if fact == "palette" and name in ("jpeg", "webp", "gif"):  # lossy formats get its colours
-                continue
             cell = "named" if re.search(WORDS[fact], notices) else "lost silently"
             if any(same(fact, want, one.get(fact)) for one in found):
                 cell = "kept"

@@ -66,6 +66,7 @@ def advised_grid_suits_each_group() -> None:
     convert(f"--grid {grid} --output-name {{tile}}.tif {{tile}}_{{t}}_B{{c}}.tif fine/")
     for left in (100, 900):
         assert gdal.Open(f"fine/{left}.tif").GetGeoTransform()[:2] == (left, 10)
+    assert "--grid '{tile}_*1_B2.tif'" in convert("{tile}_*1_B{c}.tif first/")
 
 
 def further_band_is_kept_or_named() -> None:
@@ -80,6 +81,7 @@ def further_band_is_kept_or_named() -> None:
                 f.pages[0].tags[262].overwrite(photometric)
             said = convert(f"{name} {name}.npy")
             assert 100 in np.load(f"{name}.npy") or "--bands 2" in said or "spot" in said, (name, said)
+            assert ("alpha moved" in said) == (extras[0] > 0 and colours < 4), (name, said)
 
 
 items_are_true_or_named()

@@ -216,7 +216,9 @@ func (a *Adapted) notePositions(call Call) error {
 		if i < 0 {
 			return fmt.Sprint("b", n)
 		}
-		if i != n-1 {
+		if n <= len(names) && formula.NumberIn(names[n-1]) == n {
+			i = n - 1
+		} else {
 			last = max(last, n)
 		}
 		return fmt.Sprintf("band(%q)", names[i])

@@ -40,6 +40,17 @@ func (o *runOptions) unlessFinished(err error) error {
 	return nil
 }
 
+// repeatNeedsOverwrite reports whether the same command will be refused once it has written OUTPUT.
+func (o *runOptions) repeatNeedsOverwrite() bool {
+	if o.Overwrite || o.dryRun || o.Many != nil {
+		return false
+	}
+	if o.FolderFormat() != "" {
+		return !o.Checkpoint.Resume
+	}
+	return len(o.Ops) == 0 && o.Output != "-" && o.namesImage()
+}
+
 // guardOutput protects against an unquoted pattern. If a folder has two JPEGs, the shell turns
 // 'halorun run *.jpg blur' into a command that overwrites the second one.
 //

@@ -258,11 +258,7 @@ func (o *runOptions) checkOutput(ctx context.Context) error {
 			return err
 		}
 	}
-	isGuarded := len(o.Ops) == 0 && o.Output != "-" && o.namesImage()
-	if o.FolderFormat() != "" {
-		isGuarded = !o.Checkpoint.Resume
-	}
-	if isGuarded && !o.Overwrite && !o.dryRun && o.Many == nil {
+	if o.repeatNeedsOverwrite() {
 		o.ToRepeat = " (add --overwrite, too)"
 	}
 	check := o.checkPaths

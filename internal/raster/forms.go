@@ -46,7 +46,7 @@ func formKeyOf(r source.Source, o FormOptions) formKey {
 	if o.Voxels && size != nil {
 		key.pixel = *size
 	}
-	if in.AllNames != nil && !o.AnyNames {
+	if in.AllNames != nil && !o.AnyNames && !in.NamesMayVary {
 		key.names = fmt.Sprintf("%q", in.AllNames)
 	}
 	if in.With != nil {

@@ -35,8 +35,10 @@ func looksLikeNumber(text string) bool {
 	return text != "b" && strings.Trim(strings.TrimPrefix(text, "b"), "0123456789+-. ") == ""
 }
 
-// looksLikePosition reports whether users may write a position, such as B8, when they mean the band of this name.
-func looksLikePosition(name string) bool { return formula.NumberIn(name) > 0 }
+// looksLikePosition reports whether a formula would take the name of a band for a position, as it does B8.
+func looksLikePosition(name string) bool {
+	return len(name) > 1 && looksLikeNumber(strings.ToLower(name))
+}
 
 // SetBands parses numbers and names of bands, separated by commas. Any name may be written as band("NAME").
 func (o *Request) SetBands(s string) error {

@@ -34,11 +34,13 @@ type Info struct {
 
 	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
 
-	Banded    bool     `json:",omitempty"` // the bands are stored as pages; see samples.Policy
-	Unscaled  bool     `json:",omitempty"` // Request.Unscale has applied scales or offsets
-	Narrowed  bool     `json:",omitempty"` // only the bands of Request.Needs are delivered
-	AllNames  []string `json:",omitempty"` // of the bands before they are Narrowed, if a formula needs them
-	Projected int      `json:",omitempty"` // how many stored pages Request.Project reduces to this image
+	Banded   bool     `json:",omitempty"` // the bands are stored as pages; see samples.Policy
+	Unscaled bool     `json:",omitempty"` // Request.Unscale has applied scales or offsets
+	Narrowed bool     `json:",omitempty"` // only the bands of Request.Needs are delivered
+	AllNames []string `json:",omitempty"` // of the bands before they are Narrowed, if a formula needs them
+	// NamesMayVary says that AllNames only serve a notice, so planes of one Form may differ in them.
+	NamesMayVary bool `json:"-"`
+	Projected    int  `json:",omitempty"` // how many stored pages Request.Project reduces to this image
 	// Measured is the range for a Scale that is Auto. Whoever opens the image again should use it.
 	Measured *Scale     `json:",omitempty"`
 	Chunks   zarr.Found `json:",omitempty"` // of a Zarr; for Request.Chunks

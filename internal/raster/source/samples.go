@@ -12,6 +12,7 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
+	"halorun/kernels/formula"
 )
 
 // Open decides which samples are delivered for the stored ones, and returns their source.
@@ -124,8 +125,11 @@ func bilevel(l samples.Layout, s *samples.Step) [2]byte {
 
 // neededBands returns the positions of o.Needs, or nil. It sets AllNames if the request depends on them.
 func (h *Header) neededBands(picked []int, o Request) []int {
+	isNumbered := func(name string) bool { return formula.NumberIn(name) > 0 }
 	if o.NeedsNames || o.Needs != nil && slices.ContainsFunc(h.namesOf(picked), looksLikePosition) {
 		h.AllNames = h.namesOf(picked)
+	} else if o.Needs != nil && slices.ContainsFunc(h.namesOf(picked), isNumbered) {
+		h.AllNames, h.NamesMayVary = h.namesOf(picked), true
 	}
 	return o.Needs.Among(h.AllNames)
 }

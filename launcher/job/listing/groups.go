@@ -214,18 +214,28 @@ func (g *Grouping) ForAll(notices notice.List) notice.List {
 }
 
 // patternOf returns the pattern that finds the corresponding file in each group. With channels, it
-// keeps {t}, since the dates of groups may differ.
+// keeps {t} and wildcards, since the dates of groups may differ.
 func (g *Grouping) patternOf(texts []string) string {
 	pattern := g.base
 	for i, p := range g.parts {
-		isDate := g.has("c") && (p.field == "t" || p.isWildcard())
-		if i >= len(texts) || slices.Contains(g.Names, p.field) || isDate {
+		mayDiffer := g.has("c") && (p.field == "t" || p.isWildcard())
+		if i >= len(texts) || slices.Contains(g.Names, p.field) || mayDiffer {
 			pattern += p.text
 		} else {
 			pattern += texts[i]
 		}
 	}
 	return pattern
+}
+
+// paths returns the absolute paths of the files.
+func (group *Group) paths() map[string]bool {
+	all := make(map[string]bool)
+	for _, name := range group.Files.Names {
+		path, _ := storage.Abs(name) // the listing has done the same
+		all[path] = true
+	}
+	return all
 }
 
 // planeText names a plane for messages.

@@ -99,6 +99,16 @@ func (p *Pairing) AddGroup(g *Group) {
 // stacked returns partner i of a group, given the partners of each of its files. The partner lies
 // along the axes along which its name changes. If there are none, it is one file.
 func stacked(g *Group, each [][]Partner, i int, whole raster.With) Partner {
+	// The grid *_B04_*.tif is the group's own B04_10m, although no B04_60m exists for its B01_60m.
+	if whole.Name == raster.GridName {
+		members := g.paths()
+		isMember := func(of []Partner) bool { return members[of[i].File] }
+		isOther := func(of []Partner) bool { return !isMember(of) }
+		if n := slices.IndexFunc(each, isMember); n >= 0 && slices.ContainsFunc(each, isOther) {
+			return each[n][i]
+		}
+	}
+
 	own := Partner{With: whole}
 	repeated := make([]bool, len(each))
 	for _, a := range g.Files.Axes {

@@ -28,17 +28,16 @@ Facts = dict[str, Any]
 
 # Every notice about a fact has one of these words.
 GEO = "georeferencing|GeoTIFF|aux.xml"
-GDAL = "GDAL's metadata"
 WORDS = {
     "place": GEO + "|geotransform|bbox|coordinates",
     "crs": GEO + "|CRS",
     "points": GEO + "|control points",
-    "nodata": GDAL + "|nodata|missing",
+    "nodata": "nodata|missing",
     "mask": "mask|alpha|NODATA_VALUES",
-    "scale": GDAL + "|scale|calibration",
-    "unit": GDAL + "|unit|calibration",
-    "names": GDAL + "|names",
-    "items": GDAL + "|item|aux.xml",
+    "scale": "scale|calibration",
+    "unit": "unit|calibration",
+    "names": "names",
+    "items": "item|aux.xml",
     "palette": "palette",
     "labels": "labels",
     "classes": "categor|aux.xml|flag_meanings",

@@ -60,13 +60,13 @@ def sums_have_one_unit() -> None:
 def advised_grid_suits_each_group() -> None:
     for left in (100, 900):
         for day in (left + 1, left + 2):
-            scene(f"{left}_{day}_B1.tif", 1, pixel=60, left=left)
-            scene(f"{left}_{day}_B2.tif", 1, left=left)
-    grid = convert("{tile}_{t}_B{c}.tif coarse/").split("--grid ")[1].split()[0]
-    convert(f"--grid {grid} --output-name {{tile}}.tif {{tile}}_{{t}}_B{{c}}.tif fine/")
-    for left in (100, 900):
-        assert gdal.Open(f"fine/{left}.tif").GetGeoTransform()[:2] == (left, 10)
-    assert "--grid '{tile}_*1_B2.tif'" in convert("{tile}_*1_B{c}.tif first/")
+            scene(f"{left}_{day}_B1_60m.tif", 1, pixel=60, left=left)
+            scene(f"{left}_{day}_B2_10m.tif", 1, left=left)
+    for i, pattern in enumerate(["{tile}_{t}_B{c}_*.tif", "{tile}_*1_B{c}_*.tif"]):
+        grid = convert(f"{pattern} coarse{i}/").split("--grid ")[1].split()[0]
+        convert(f"--grid {grid} --output-name {{tile}}.tif {pattern} fine{i}/")
+        for left in (100, 900):
+            assert gdal.Open(f"fine{i}/{left}.tif").GetGeoTransform()[:2] == (left, 10)
 
 
 def further_band_is_kept_or_named() -> None:

@@ -87,9 +87,9 @@ var samples = []sample{
 	{6, "patches", "convert --tile-rows 4 --patches 32 --format png kept/deep.tif OUT/", midway},
 	{6, "zones.csv", "measure --overlap each --add id in/dates/1.npy in/fields.geojson OUT", ""},
 	{6, "clip.mkv", "convert --quality 100 --scale 0,65535 in/volume.zarr OUT rgb", ""},
-	{6, "video.mkv", "convert --quality 100 kept/clip.mkv OUT invert", midway},
+	{6, "video.mkv", "convert --quality 100 kept/clip.mkv OUT invert", atTheEnd}, // its only segment has no earlier checkpoint
 
-	{7, "coronal.nii.gz", "convert --pixel-size 1,1,2mm --reslice LIP,1.5mm in/volume.zarr OUT flip:z", midway},
+	{7, "coronal.nii.gz", "convert --pixel-size 1,1,2mm --reslice LIP,1.5mm in/volume.zarr OUT flip:z", early},
 	{7, "round.png", "convert in/a.ppm OUT crop:ratio=16:9 tophat:size=9,shape=ellipse", ""},
 	{7, "weighted.csv", "measure --weights area in/dates/1.npy in/fields.geojson OUT", ""},
 }

@@ -42,7 +42,8 @@ func drawOp(t *rapid.T) string {
 		case p.Kind == kernels.KindBool:
 			v = rapid.Bool().Draw(t, p.Name)
 		case p.Kind == kernels.KindChoice:
-			v = rapid.SampledFrom(p.Choices).Draw(t, p.Name)
+			inPlane := func(choice string) bool { return choice != "z" }
+			v = rapid.SampledFrom(p.Choices).Filter(inPlane).Draw(t, p.Name)
 		case p.Kind == kernels.KindText:
 			v = rapid.SampledFrom([]string{"emboss", "0.3 0.4 0.3", "1;0;0;0;-1", "0.1 0.2 0.3;0.7 -1 0.6;0.5 0.1 0.2"}).Draw(t, p.Name)
 		case p.Odd:

@@ -165,7 +165,7 @@ func randomImage(t *testing.T, rng *rand.Rand, kind metadata.Kind) (path string,
 		if o.Alpha = pick(3); o.Alpha {
 			o.Channels++
 		} else if o.Channels == 3 && pick(2) { // GDAL's names do not make them measurements
-			g.Bands = []metadata.GDALBand{{Description: "B4", Scale: 1}, {Description: "SR_B8", Scale: 1}, {Description: "B11", Scale: 1}}
+			g.Bands = []metadata.GDALBand{{Description: "B4", Scale: 1}, {Description: "B8", Scale: 1}, {Description: "B11", Scale: 1}}
 		}
 	case metadata.Measurements:
 		o.Channels, o.NotRGB = 2+rng.IntN(4), true
@@ -279,7 +279,7 @@ func TestMaskedSamplesDoNotCount(t *testing.T) {
 
 func TestPositionsThatAreNames(t *testing.T) {
 	o := raster.Output{Image: metadata.Image{Width: 1, Height: 1, Channels: 4}, Format: "tiff"}
-	o.Meta.Geo, _ = metadata.GDAL{Bands: []metadata.GDALBand{{Description: "B02", Scale: 1}, {Description: "B8", Scale: 1}}}.Tags()
+	o.Meta.Geo, _ = metadata.GDAL{Bands: []metadata.GDALBand{{Description: "B02", Scale: 1}, {Description: "SR_B8", Scale: 1}}}.Tags()
 	path := write(t, o, func(put func(int, [][]byte) error) error { return put(0, [][]byte{{1, 2, 3, 4}}) })
 	if _, notices := converted(t, path, "tiff", "calc:expr=B2"); !strings.Contains(notices, `band("B02")`) {
 		t.Errorf("notices: %s", notices)

@@ -28,7 +28,7 @@ func BenchmarkForecast(b *testing.B) {
 	m := newScaleModel(b, 16, 32768)
 	independent := func(n int) float64 { // the seconds of a share on each of n hosts
 		some := scaleModel{Lab: m.Lab, hosts: m.hosts[:n]}
-		return bench.Median([]float64{some.work("control"), some.work("control"), some.work("control")})
+		return some.work("control")
 	}
 	measure := func(n int, flags string) *scaling.Study {
 		cmd := m.Throttled("h1", m.Exe, strings.Fields("bench scaling --json --quiet --repeat 3 --launch-timeout 1m --out /tmp/scaling --host "+
@@ -48,13 +48,14 @@ func BenchmarkForecast(b *testing.B) {
 	if few.Model == nil {
 		b.Fatal(few.Warnings)
 	}
-	one, share := few.Points[0], independent(1)
+	one := few.Points[0]
 	fmt.Println("\n| hosts | time (least, most) | speed-up | control | ceiling | work | forecast | its error |\n| --- | --- | --- | --- | --- | --- | --- | --- |")
 	for _, p := range append(few.Points, measure(16, "--ranks 8,16").Points...) {
 		speedup, most := one.Wall.Median/p.Wall.Median, one.CPU/p.MostCPU
 		control := 1.0
 		if p.Ranks > 1 {
-			control = float64(p.Ranks) * share / independent(p.Ranks)
+			inTurn := func() float64 { return independent(1) / independent(p.Ranks) } // the machine's speed drifts
+			control = float64(p.Ranks) * bench.Median([]float64{inTurn(), inTurn(), inTurn()})
 		}
 		for _, f := range few.Model.Points {
 			if f.Ranks == p.Ranks {

@@ -9,7 +9,7 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// Each fact that GDAL, tifffile or nibabel writes into a file is in OUTPUT when they read that, or a notice names it.
+// Each fact that GDAL, tifffile, nibabel or PyAV writes into a file is in OUTPUT when they read that, or a notice names it.
 func TestFacts(t *testing.T) { checkFacts(t) }
 
 // The same holds for what differs between the files of a stack, and for samples beside alpha or a palette.

@@ -1,6 +1,6 @@
 """Checks that each fact of a file reaches OUTPUT, or that a notice names it.
 
-facts.py PROGRAM has GDAL, tifffile and nibabel write the inputs and read the results.
+facts.py PROGRAM has GDAL, tifffile, nibabel and PyAV write the inputs and read the results.
 facts.py PROGRAM PYTHON uses xarray of that interpreter for Zarr.
 Both work in the current folder, and print the matrix.
 """
@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from xml.etree import ElementTree
 
+import av
 import nibabel
 import numpy as np
 import tifffile
@@ -49,6 +50,7 @@ WORDS = {
     "t": "axes|along|frame rate",
     "affine": "affine",
     "note": "descrip",
+    "title": "title|tags",
 }
 
 # The ending of each format, and the facts for which a notice is not enough.
@@ -73,7 +75,6 @@ FORMATS = {
     "mp4": ("mp4", ""),
 }
 FOR_DISPLAY = ("png", "jpeg", "webp", "gif", "bmp", "pnm", "pam", "dzi", "mp4")
-AFTER_READER = ("tiff", "ome-zarr", "nii")  # a reader takes 1 s to start
 
 GRID = [400000, 10, 0, 5000000, 0, -10]
 DEGREES = [10, 0.001, 0, 0.016, 0, -0.001]
@@ -217,6 +218,15 @@ def written_by_nibabel() -> Iterator[Source]:
         yield Source(f"{name}.nii", facts)
 
 
+def written_by_av() -> Source:
+    with av.open("film.mkv", "w") as film:
+        film.metadata["title"] = "Film"
+        stream = film.add_stream("ffv1", rate=4, width=32, height=32, pix_fmt="gray")
+        for frame in [*(av.VideoFrame.from_ndarray(plane, "gray") for plane in ramp(3)), None]:
+            film.mux(stream.encode(frame))
+    return Source("film.mkv", {"t": 0.25, "title": "Film"}, flags="--keep-all --reader video")
+
+
 def read_by_nibabel(path: str) -> Facts:
     image = nibabel.load(path)
     length, time = image.header.get_xyzt_units()
@@ -261,9 +271,10 @@ def read_ome(xml: str) -> Facts:
     def get(element: Any, name: str, unit: str = "µm") -> float:
         return measure(element.get(name), element.get(name + "Unit", unit))
 
+    times = [get(plane, "DeltaT", "s") for plane in pixels.findall("{*}Plane")]
     return {
         "pixel": [get(pixels, "PhysicalSize" + a) for a in "XY"],
-        "z": get(pixels, "PhysicalSizeZ"), "t": get(pixels, "TimeIncrement", "s"),
+        "z": get(pixels, "PhysicalSizeZ"), "t": get(pixels, "TimeIncrement", "s") or max(times[:2], default=0),
         "origin": [get(p, "Position" + a, "") for p in pixels.findall("{*}Plane")[:1] for a in "XY"],
         "names": [c.get("Name") for c in channels],
         "colours": [f"{int(c.get('Color', -1)) >> 8 & 0xFFFFFF:06X}" for c in channels],
@@ -334,8 +345,8 @@ def by_xarray(*args: str) -> Any:
 def jobs() -> Iterator[tuple[Source, str]]:
     """Yields the inputs with the formats of their results."""
     with_xarray = len(sys.argv) > 2
-    for source in [*written_by_gdal(), *written_by_tifffile(), *written_by_nibabel()]:
-        for name in AFTER_READER if "reader" in source.flags else FORMATS:
+    for source in [*written_by_gdal(), *written_by_tifffile(), *written_by_nibabel(), written_by_av()]:
+        for name in FORMATS:
             if ("zarr" in name) == with_xarray:
                 yield source, name
     for fields in by_xarray() if with_xarray else []:

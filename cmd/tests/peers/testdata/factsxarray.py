@@ -67,6 +67,7 @@ def read(path: str) -> dict[str, Any]:
         "place": place, "crs": get("crs"), "nodata": get("nodata"), "unit": each(get("units")),
         "scale": list(zip(each(scales), each(offsets))),
         "mask": int((array.isel(c=-1) == 0).sum()) if bands > 1 else 0,
+        "t": float(array.t[1]) if "t" in array.coords and array.t.attrs.get("units") == "s" else None,
     }
 
 

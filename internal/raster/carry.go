@@ -2,7 +2,6 @@ package raster
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -51,8 +50,11 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 		if v[metadata.NameItem] != "" && len(in.FileBands) == 1 {
 			in.FileBands = slices.Clone(in.FileBands)
 			in.FileBands[0].Name = ""
+			if in.Meta.IsOME() {
+				in.Meta.Derivation.Channels = in.FileChannels(in.Meta.Derivation.StoredBands)
+			}
 		}
-		outdated.AddDropped("metadata items %.300q dropped: they hold only for single planes", strings.Join(slices.Sorted(maps.Keys(v)), ", "))
+		outdated.AddDropped("metadata items %.300q dropped: they hold only for single planes", v.Names())
 	}
 	in.Meta.Varying = nil
 

@@ -177,7 +177,7 @@ func (s *Stack) noteLast(first *source.Header) error {
 		return fmt.Errorf("page %d: %w", s.Page(s.Count-1), err)
 	}
 	defer last.Close()
-	first.Meta.CompareWith(last.Describe().Meta)
+	first.CompareWith(last.Describe().Image)
 	s.Forms[0].Info.Meta.Varying = first.Meta.Varying
 	first.Notices = slices.Concat(first.Notices, last.Describe().Notices)
 	return nil

@@ -225,7 +225,7 @@ func (p *partner) checkIndexes(own, input *source.Header) error {
 
 // notices returns all that may surprise about the partner of a plane of INPUT.
 func (p *partner) notices(own, input *source.Header) notice.List {
-	all := slices.Clip(own.Notices)
+	all := slices.Concat(own.Notices, p.itemNotices(own, input))
 	_, given := dtype.Nodata(p.job.Nodata).Value()
 	if given && p.Nodata == "" && own.Tag == metadata.Untagged && !p.job.Measures && p.vectors == nil {
 		all.Add(notice.Of("option nodata applies only to INPUT, so its samples of %s count as valid", p.job.Nodata).
@@ -255,6 +255,17 @@ func (p *partner) notices(own, input *source.Header) notice.List {
 			all.Addf("bands are paired by their numbers, but %.40q is its band %d and band %d of INPUT", name, k+1, i+1)
 			break
 		}
+	}
+	return all
+}
+
+// itemNotices names the items, such as a date, in which two maps of a formula differ.
+func (p *partner) itemNotices(own, input *source.Header) (all notice.List) {
+	if !input.IsMap() || p.flags || p.job.Strip || !slices.Contains(p.job.Joined, p.Name) {
+		return nil
+	}
+	if items := own.Meta.Items().ContradictedBy(input.Meta.Items()); len(items) > 0 {
+		all.AddDropped("metadata items %.300q dropped: the result has only the metadata of INPUT, in which they differ", items.Names())
 	}
 	return all
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"halorun/internal/lazy"
 )
@@ -78,13 +79,26 @@ func (all Items) AddDiffering(a, b Items) {
 
 // CompareWith sets Varying from the last plane of a stack, unless it is known. An item that only
 // the first plane has holds for all planes.
-func (m *Metadata) CompareWith(last Metadata) {
-	if m.Varying == nil {
-		other := last.Items()
-		m.Varying = m.Items()
-		maps.DeleteFunc(m.Varying, func(name, value string) bool { return other[name] == "" || other[name] == value })
+func (m *Image) CompareWith(last Image) {
+	if m.Meta.Varying != nil {
+		return
 	}
+	own, other := m.Meta.Items(), last.Meta.Items()
+	if m.IsMap() && len(m.FileBands) == 1 && m.At.C == last.At.C {
+		own[NameItem], other[NameItem] = m.FileBand(0).Name, last.FileBand(0).Name
+	}
+	m.Meta.Varying = own.ContradictedBy(other)
 }
+
+// ContradictedBy returns the items that other has, too, but with other values.
+func (all Items) ContradictedBy(other Items) Items {
+	all = maps.Clone(all)
+	maps.DeleteFunc(all, func(name, value string) bool { return value == "" || other[name] == "" || other[name] == value })
+	return all
+}
+
+// Names lists the names for a notice.
+func (all Items) Names() string { return strings.Join(slices.Sorted(maps.Keys(all)), ", ") }
 
 // WithoutItems returns the metadata without the items of some names.
 func (m Metadata) WithoutItems(gone Items) Metadata {

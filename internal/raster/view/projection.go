@@ -47,9 +47,10 @@ func newProjection(from source.Planes, stacks [][]int, method string, o source.R
 	p.group = &group{View: source.ViewOf(first), planes: from, stacks: stacks, check: p.checkPage}
 	h := p.Header
 	p.out = h.Info
-	if !o.Bare && len(h.Meta.Items()) > 0 {
+	nameMayVary := h.IsMap() && h.FileBand(0).Name != "" && h.File.Listed == "" // a list has compared its files
+	if !o.Bare && (len(h.Meta.Items()) > 0 || nameMayVary) {
 		if last, err := from.Open(slices.Max(stacks[0]), pages); err == nil { // reading reports the error
-			h.Meta.CompareWith(last.Describe().Meta)
+			h.CompareWith(last.Describe().Image)
 			last.Close()
 		}
 	}

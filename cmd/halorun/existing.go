@@ -42,13 +42,16 @@ func (o *runOptions) unlessFinished(err error) error {
 
 // repeatNeedsOverwrite reports whether the same command will be refused once it has written OUTPUT.
 func (o *runOptions) repeatNeedsOverwrite() bool {
-	if o.Overwrite || o.dryRun || o.Many != nil {
+	if o.Overwrite || o.dryRun {
 		return false
+	}
+	if o.Many != nil {
+		return o.FolderFormat() != "" && !o.Many.Update
 	}
 	if o.FolderFormat() != "" {
 		return !o.Checkpoint.Resume
 	}
-	return len(o.Ops) == 0 && o.Output != "-" && o.namesImage()
+	return len(o.Ops) == 0 && o.Output != "-" && isFileOrMissing(o.Output)
 }
 
 // guardOutput protects against an unquoted pattern. If a folder has two JPEGs, the shell turns

@@ -32,6 +32,7 @@ const (
 	Detail    // nothing was lost, ignored, guessed or chosen
 	Stretched // samples of few bits became 0 to 255
 	Outside   // the value of pixels outside a file
+	Operation // what may surprise about an operation; the fact ends with any remedy
 )
 
 // IsVerbose reports whether only verbose logs and reports show notices of this kind.
@@ -119,9 +120,9 @@ func (n Notice) Keeps(option, what string) Notice {
 	return n
 }
 
-// AdvisesOption reports whether the words of a remedy name an option.
-func (n Notice) AdvisesOption() bool {
-	return n.Keeping.Option != "" || (n.Remedy.Option != "" && n.Remedy.Words != "")
+// InvitesRepeat reports whether the user may want to run the job again, with another option or parameter.
+func (n Notice) InvitesRepeat() bool {
+	return n.Kind == Operation || n.Keeping.Option != "" || (n.Remedy.Option != "" && n.Remedy.Words != "")
 }
 
 func (n Notice) String() string { return n.Words().String() }

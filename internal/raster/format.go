@@ -21,7 +21,7 @@ type Format struct {
 	Name        string   // in reports and records, as in Info.Format and Output.Format
 	Title       string   // for people
 	Extensions  []string // that choose it for an output, the usual one first
-	Others      []string // extensions that only inputs have
+	Others      []string // extensions that Halorun does not choose for outputs
 	MediaType   string   // "" unless browsers know it
 	Data        bool     // such files are often not images, so folders leave them out
 	Scan        bool     // the files have a place in three dimensions; folders have them only on request

@@ -16,7 +16,7 @@ var _ = register(Format{
 	Name: "jpeg", Title: "JPEG", Extensions: []string{"jpg", "jpeg"}, Others: []string{"jpe", "jfif"}, MediaType: "image/jpeg", order: 20,
 	Reads: Decoding{
 		Code:   Code{Codec: "halorun/jpeg", Doc: "baseline, progressive and arithmetic-coded; grey, YCbCr, RGB, CMYK"},
-		Opaque: true, Becomes: "jpeg", recognise: beginsWith("\xff\xd8"), parse: parseJPEG, describe: describeJPEG, explains: true,
+		Opaque: true, recognise: beginsWith("\xff\xd8"), parse: parseJPEG, describe: describeJPEG, explains: true,
 	},
 	Writes: Encoding{
 		Code:    Code{Codec: "halorun/jpeg", Doc: "baseline; 4:2:0, 4:4:4 with --subsampling, as INPUT with --quality keep, or grey"},

@@ -83,7 +83,7 @@ func ofOutputs(text func(*Format) string) (all []string) {
 // FormatOf returns the output format for the last extension of a file name, in upper or lower case.
 func FormatOf(name string) (string, error) {
 	switch f, ext := ByExtension(name), extension(name); {
-	case f.Fits(ext):
+	case f.Fits(ext), f.Name == "jpeg": // .jfif and .jpe promise nothing else, unlike .svs or .pbm
 		return f.Name, nil
 	case ext == "":
 		return "", notice.Errorf("%s: the name has no extension to choose the format by; add one of .%s, or use option format", name, strings.Join(OutputExtensions(), ", ."))

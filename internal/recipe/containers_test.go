@@ -284,6 +284,9 @@ func TestPositionsThatAreNames(t *testing.T) {
 	if _, notices := converted(t, path, "tiff", "calc:expr=B2"); !strings.Contains(notices, `band("B02")`) {
 		t.Errorf("notices: %s", notices)
 	}
+	if _, notices := converted(t, path, "tiff", "calc:expr=b2-b1"); !strings.Contains(notices, `terms such as band("B02")`) {
+		t.Errorf("notices: %s", notices)
+	}
 	if _, _, err := keepingAll(t, path, "tiff", "calc:expr=B8-B2"); err == nil || !strings.Contains(err.Error(), `band("SR_B8")-band("B02")`) {
 		t.Errorf("error: %v", err)
 	}

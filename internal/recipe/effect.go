@@ -66,7 +66,9 @@ func kindOfResult(result kernels.Canvas) metadata.Kind {
 
 // noteMeaning adds the notices and corrections for what the samples mean. chain is as the user has given it.
 func (p *Image) noteMeaning(chain kernels.Chain, adapted kernels.Adapted) {
-	p.Input.Notices.Add(notice.Plain(adapted.Notices...)...)
+	for _, fact := range adapted.Notices {
+		p.Input.Notices.Add(notice.Notice{Kind: notice.Operation, Fact: notice.Text(fact)})
+	}
 	if adapted.Result.Labels && p.Output.Filter == pyramid.Average {
 		p.Input.Notices.Add(notice.Hint.Of("option pyramid-filter=average would invent labels, so the levels pick them").
 			Advise("use nearest or mode"))

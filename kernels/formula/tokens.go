@@ -39,7 +39,7 @@ func position(token string) (n int, ok bool) {
 	return n, true
 }
 
-var numbered = lazy.Regexp(`(?i)^(\d{1,2})$|(?:^|[ _.-])b(?:and)?[ _]?(\d+)(?:$|[ _.-])`)
+var numbered = lazy.Regexp(`(?i)^(\d{1,2})$|(?:\b|_)b(?:and)?[ _]?(\d+)(?:\b|_)`)
 
 // NumberIn returns the number by which users know a band with a name such as B08, SR_B8 or 8. It is 0 if there is none.
 func NumberIn(name string) (n int) {

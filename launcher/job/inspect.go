@@ -190,6 +190,9 @@ func (s *inspector) pinFiles(ctx context.Context, img *image) (err error) {
 // logInput logs the notices about the image.
 func (s *inspector) logInput(img *image) {
 	img.Input.Notices.Add(img.Output.NameNotices(storage.Public(s.Output))...)
+	if s.Format == "" && s.OutputKind().IsLoose() && img.Output.HasQuality() && s.MakesMask() {
+		img.Input.Notices.Add(recipe.LossyMask)
+	}
 	s.notices.ofInput(img.Input.Notices)
 	if s.Input != "-" && s.Read.Along == "" {
 		s.notices.ofInput(notice.Plain(sidecars{store: s.Store, read: s.Read}.notices(s.Input)...))

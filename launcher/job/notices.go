@@ -12,6 +12,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/kernels"
 	"halorun/launcher"
 	"halorun/launcher/observe/messages"
@@ -52,7 +53,7 @@ func (o noticeLog) ofInput(l notice.List) {
 func (o noticeLog) log(subject string, n notice.Notice) {
 	if n.Remedy == metadata.AllFrames {
 		n.Remedy.Words = o.framesRemedy(n)
-	} else if n.Remedy == folder.ExactMasks && o.Many != nil {
+	} else if n.Remedy == recipe.LossyMask.Remedy && o.Many != nil {
 		n.Remedy.Option = "output-name=" + patternAs(o.Many.Name, "png", o.Many.Pages)
 	}
 	line := messages.OneLine(subject + ": " + o.Words(n.Words()))
@@ -60,7 +61,7 @@ func (o noticeLog) log(subject string, n notice.Notice) {
 		line += o.AlsoKeeps
 	}
 	o.report.Notices = append(o.report.Notices, line)
-	if n.AdvisesOption() {
+	if n.InvitesRepeat() {
 		line += o.ToRepeat
 	}
 	if n.Kind.IsVerbose() {

@@ -118,7 +118,7 @@ type Request struct {
 	Wording notice.Wording
 	// AlsoKeeps ends the notices that advise option keep-all.
 	AlsoKeeps string
-	// ToRepeat ends the logged notices that advise an option, if the same command would not replace OUTPUT.
+	// ToRepeat ends the logged notices that invite another run, if the same command would not replace OUTPUT.
 	ToRepeat string
 
 	diverted string // OUTPUT before Divert, whose images are not inputs

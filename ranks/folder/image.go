@@ -238,8 +238,7 @@ func (m *Member) plan(w *work, p *recipe.Image) (err error) {
 	w.image, w.need = p, memory+w.reader.Memory()
 	p.Input.Notices.Add(p.Output.NameNotices(w.Out)...)
 	if cmp.Or(w.Recipe, &m.job.Recipe).Format == "" && p.Output.HasQuality() && w.request.MakesMask() {
-		p.Input.Notices.Add(notice.Of("the result looks like a mask, and lossy compression adds other values to it").
-			Use(ExactMasks.Option, ExactMasks.Words))
+		p.Input.Notices.Add(recipe.LossyMask)
 	}
 	if w.Joins {
 		p.Input.Notices.Addf("its output has the planes of all files of this OME-TIFF, so the other files get no outputs")
@@ -398,6 +397,3 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	m.meter.compute.Add(int64(time.Since(began) - reading - writing))
 	return err
 }
-
-// ExactMasks is the remedy for masks in a lossy format. The launcher fits it to the job's output names.
-var ExactMasks = notice.Remedy{Option: "output-name='{stem}.png'", Words: "{} keeps it exact"}

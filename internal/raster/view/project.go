@@ -136,7 +136,7 @@ func (p *projected) Open(plane int, o source.Request) (source.Source, error) {
 	}
 	n := notice.Hint.Of("there is only one plane along %s", p.axis)
 	if p.axis == "z" {
-		n = n.Use("project=t:"+p.method, "{} reduces time")
+		n = n.Use("project=t:"+p.method, notice.Textf("{} reduces time, as does the operation project:t:%s", p.method))
 	}
 	if p.method == methods.Std {
 		return nil, option.Errorf("project", " %s: %s", o.Project, n)

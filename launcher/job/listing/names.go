@@ -278,7 +278,7 @@ func (p *Pattern) ext(in string) string {
 		in = strings.NewReplacer("ome.", "", "zarr", "tif", "nii.gz", "tif", "nii", "tif").Replace(in)
 	}
 	format := cmp.Or(p.format, p.Tiling.DefaultFormat(in))
-	if own, _ := raster.FormatOf("x." + in); own == format || raster.Named(format).Fits(in) {
+	if own, _ := raster.FormatOf("x." + in); (own == format && own != "jpeg") || raster.Named(format).Fits(in) { // .jfif becomes .jpg
 		return in
 	}
 	return raster.Named(format).Extension()

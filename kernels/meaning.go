@@ -211,22 +211,23 @@ func ScaleIgnored(input string) string {
 // notePositions tells the user if a position of a formula is also the name of another band, as B8 is in a scene of Sentinel-2.
 func (a *Adapted) notePositions(call Call) error {
 	names, last := a.Result.Names, 0
-	example, isMixed := "", false // among B2 to B7, the advice band("B2")-b1 would take one band twice
+	example := ""         // the name that looks like the position last
+	hasUnmatched := false // as b1 is among B2 to B7, where band("B2")-b1 would take one band twice
 	byNames := call.formula().Rewritten(func(n int) string {
 		i := slices.IndexFunc(names, func(name string) bool { return formula.NumberIn(name) == n })
 		if i < 0 {
-			isMixed = isMixed || (n <= len(names) && formula.NumberIn(names[n-1]) > 0)
+			hasUnmatched = hasUnmatched || (n <= len(names) && formula.NumberIn(names[n-1]) > 0)
 			return fmt.Sprint("b", n)
 		}
 		if n <= len(names) && formula.NumberIn(names[n-1]) == n {
 			i = n - 1
-		} else {
-			last, example = max(last, n), names[i]
+		} else if n > last {
+			last, example = n, names[i]
 		}
 		return fmt.Sprintf("band(%q)", names[i])
 	})
 	byNames = readable.Quote(call.with("expr", value{text: byNames}).String())
-	if isMixed {
+	if hasUnmatched {
 		byNames = fmt.Sprintf("terms such as band(%q)", example)
 	}
 	if last > len(names) {

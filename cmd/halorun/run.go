@@ -259,7 +259,7 @@ func (o *runOptions) checkOutput(ctx context.Context) error {
 		}
 	}
 	if o.repeatNeedsOverwrite() {
-		o.ToRepeat = " (add --overwrite, too)"
+		o.ToRepeat = " (to run again, add --overwrite)"
 	}
 	check := o.checkPaths
 	if o.Many != nil {

@@ -265,7 +265,7 @@ func (p *partner) itemNotices(own, input *source.Header) (all notice.List) {
 		return nil
 	}
 	if items := own.Meta.Items().ContradictedBy(input.Meta.Items()); len(items) > 0 {
-		all.AddDropped("metadata items %.300q dropped: the result has only the metadata of INPUT, in which they differ", items.Names())
+		all.AddDropped("its metadata items %.300q differ from those of INPUT; the result has only the metadata of INPUT", items.Names())
 	}
 	return all
 }

@@ -92,7 +92,7 @@ func (p *Image) carry(info raster.Info) (notices notice.List) {
 	}
 	notices = slices.Concat(p.Output.Carry(info, p.place, !p.moves), measuring, p.stretchNotices(info))
 	if slices.ContainsFunc(p.calculated, func(n int) bool { return n <= len(info.Bands) && info.Bands[n-1].IsScaled() }) {
-		notices.Add(notice.Plain(kernels.ScaleIgnored("INPUT"))...)
+		notices.Add(notice.Notice{Kind: notice.Operation, Fact: notice.Text(kernels.ScaleIgnored("INPUT"))})
 	}
 	if p.compares {
 		notices.Add(thresholdNotices(info)...)

@@ -49,7 +49,7 @@ func (m Metadata) nameOfItems() string {
 	return fmt.Sprintf("metadata items (such as %.40q)", free[0].attr("name"))
 }
 
-// Items returns the free items, with the day. The values of several bands are joined.
+// Items returns the free items, with the day. Each band's value is a line.
 func (m Metadata) Items() Items {
 	all := Items{}
 	for _, n := range m.freeItems() {
@@ -85,7 +85,9 @@ func (m *Image) CompareWith(last Image) {
 	}
 	own, other := m.Meta.Items(), last.Meta.Items()
 	if m.IsMap() && len(m.FileBands) == 1 && m.At.C == last.At.C {
-		own[NameItem], other[NameItem] = m.FileBand(0).Name, last.FileBand(0).Name
+		if a, b := m.FileBand(0).Name, last.FileBand(0).Name; a != "" && b != "" {
+			own[NameItem], other[NameItem] = a+"\n", b+"\n"
+		}
 	}
 	m.Meta.Varying = own.ContradictedBy(other)
 }
@@ -93,7 +95,10 @@ func (m *Image) CompareWith(last Image) {
 // ContradictedBy returns the items that other has, too, but with other values.
 func (all Items) ContradictedBy(other Items) Items {
 	all = maps.Clone(all)
-	maps.DeleteFunc(all, func(name, value string) bool { return value == "" || other[name] == "" || other[name] == value })
+	maps.DeleteFunc(all, func(name, value string) bool {
+		// Texts commute if one is empty, or if both repeat the same values for any number of bands.
+		return value+other[name] == other[name]+value
+	})
 	return all
 }
 

@@ -1,14 +1,13 @@
 package comm
 
 import (
-	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 
+	"halorun/internal/netstack"
 	"halorun/internal/notice"
 )
 
@@ -48,40 +47,10 @@ func (r PortRange) String() string {
 	return fmt.Sprintf("%d-%d", r.First, r.Last)
 }
 
-// ownAddress is an address of this host and its interface.
-type ownAddress struct {
-	netip.Addr
-	iface string
-}
-
-// ownAddresses returns the addresses of all active interfaces of this host.
-func ownAddresses() ([]ownAddress, error) {
-	interfaces, err := net.Interfaces()
-	if err != nil {
-		return nil, err
-	}
-	var own []ownAddress
-	for _, i := range interfaces {
-		if i.Flags&net.FlagUp == 0 {
-			continue
-		}
-		addrs, err := i.Addrs()
-		if err != nil {
-			return nil, err
-		}
-		for _, a := range addrs {
-			if p, err := netip.ParsePrefix(a.String()); err == nil {
-				own = append(own, ownAddress{p.Addr().Unmap(), i.Name})
-			}
-		}
-	}
-	return own, nil
-}
-
 // candidates returns the addresses at which other hosts may reach this host, with preferred
 // addresses first. If iface is set, it returns only the addresses that match this interface,
 // address or network.
-func candidates(own []ownAddress, iface string, preferred []string) ([]netip.Addr, error) {
+func candidates(own []netstack.Address, iface string, preferred []string) ([]netip.Addr, error) {
 	network, networkErr := netip.ParsePrefix(iface)
 	var found []netip.Addr
 	for _, a := range own {
@@ -94,7 +63,7 @@ func candidates(own []ownAddress, iface string, preferred []string) ([]netip.Add
 			if !network.Contains(a.Addr) {
 				continue
 			}
-		case a.iface != iface && a.String() != iface:
+		case a.Interface != iface && a.String() != iface:
 			continue
 		}
 		if a.Zone() == "" && !(a.Is6() && a.IsLinkLocalUnicast()) {
@@ -104,7 +73,7 @@ func candidates(own []ownAddress, iface string, preferred []string) ([]netip.Add
 	if len(found) == 0 {
 		var there []string
 		for _, a := range own {
-			there = append(there, a.iface+" "+a.String())
+			there = append(there, a.Interface+" "+a.String())
 		}
 		if iface == "" {
 			return nil, fmt.Errorf("other hosts cannot reach any address of this host: %s", strings.Join(there, ", "))
@@ -124,13 +93,13 @@ func rank(preferred []string, a netip.Addr) int {
 
 // routable returns the addresses in mine from which the kernel would connect to any of the peers.
 // If there is no route to any peer, it returns all addresses.
-func routable(mine []netip.Addr, own []ownAddress, peers []netip.Addr) []netip.Addr {
+func routable(stack netstack.Stack, mine []netip.Addr, own []netstack.Address, peers []netip.Addr) []netip.Addr {
 	used := make(map[netip.Addr]bool)
 	for _, p := range peers {
-		if slices.ContainsFunc(own, func(a ownAddress) bool { return a.Addr == p }) {
+		if slices.ContainsFunc(own, func(a netstack.Address) bool { return a.Addr == p }) {
 			continue // such as the address of docker0, which is the same on every host
 		}
-		if from, err := sourceFor(netip.AddrPortFrom(p, 9).String()); err == nil {
+		if from, err := stack.Source(netip.AddrPortFrom(p, 9).String()); err == nil {
 			used[from] = true
 		}
 	}
@@ -139,21 +108,6 @@ func routable(mine []netip.Addr, own []ownAddress, peers []netip.Addr) []netip.A
 		return mine
 	}
 	return ways
-}
-
-// sourceFor returns the local address from which the kernel would connect to addr. It sends
-// nothing.
-func sourceFor(addr string) (netip.Addr, error) {
-	c, err := net.Dial("udp", addr)
-	if err != nil {
-		return netip.Addr{}, err
-	}
-	defer c.Close()
-	from, ok := c.LocalAddr().(*net.UDPAddr)
-	if !ok {
-		return netip.Addr{}, errors.New("no address")
-	}
-	return from.AddrPort().Addr().Unmap(), nil
 }
 
 func joinAddrs(addrs []netip.Addr) string {

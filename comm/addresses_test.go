@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"halorun/internal/netstack"
 	"halorun/internal/testutil/testfacts"
 )
 
@@ -28,10 +29,10 @@ func TestParsePortRange(t *testing.T) {
 }
 
 func TestCandidates(t *testing.T) {
-	var own []ownAddress
+	var own []netstack.Address
 	for _, a := range []string{"lo 127.0.0.1", "lo ::1", "eth0 10.0.0.4", "eth0 fe80::1", "eth0 2001:db8::4", "docker0 172.17.0.1", "ib0 192.168.7.4"} {
 		iface, addr, _ := strings.Cut(a, " ")
-		own = append(own, ownAddress{netip.MustParseAddr(addr), iface})
+		own = append(own, netstack.Address{Addr: netip.MustParseAddr(addr), Interface: iface})
 	}
 	for _, c := range []struct {
 		iface     string
@@ -67,11 +68,11 @@ func TestCandidates(t *testing.T) {
 func TestRoutable(t *testing.T) {
 	lo, other := netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("192.0.2.77")
 	mine := []netip.Addr{other, lo}
-	own := []ownAddress{{other, "x0"}, {netip.MustParseAddr("172.17.0.1"), "docker0"}}
-	if got := routable(mine, own, []netip.Addr{netip.MustParseAddr("127.0.0.9")}); !slices.Equal(got, []netip.Addr{lo}) {
+	own := []netstack.Address{{Addr: other}, {Addr: netip.MustParseAddr("172.17.0.1")}}
+	if got := routable(netstack.Kernel{}, mine, own, []netip.Addr{netip.MustParseAddr("127.0.0.9")}); !slices.Equal(got, []netip.Addr{lo}) {
 		t.Errorf("routes to 127.0.0.9 from %v", got)
 	}
-	if got := routable(mine, own, []netip.Addr{netip.MustParseAddr("172.17.0.1")}); !slices.Equal(got, mine) {
+	if got := routable(netstack.Kernel{}, mine, own, []netip.Addr{netip.MustParseAddr("172.17.0.1")}); !slices.Equal(got, mine) {
 		t.Errorf("routes to this host's own address from %v", got)
 	}
 }
@@ -101,7 +102,7 @@ func TestConnectErrors(t *testing.T) {
 	for cause, flag := range map[error]string{
 		syscall.ECONNREFUSED: "", syscall.ETIMEDOUT: "option port-range", syscall.EHOSTUNREACH: "option iface", errors.New("odd"): "odd",
 	} {
-		err := &connectError{to: "127.0.0.1:9", err: cause}
+		err := &connectError{to: "127.0.0.1:9", err: &sourcedError{cause, netip.MustParseAddr("127.0.0.1")}}
 		if !testfacts.States(err, "127.0.0.1:9", flag) || strings.Count(err.Error(), "127.0.0.1") != 2 || !errors.Is(err, cause) {
 			t.Errorf("%v: %v", cause, err)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"strings"
 	"syscall"
 
@@ -90,8 +91,8 @@ func (e *connectError) Error() string { return e.Words().String() }
 
 func (e *connectError) Words() notice.Text {
 	from := "this host"
-	if a, err := sourceFor(e.to); err == nil {
-		from = a.String()
+	if s, ok := errors.AsType[*sourcedError](e.err); ok {
+		from = s.from.String()
 	}
 	var what, why notice.Text
 	var timeout net.Error
@@ -110,3 +111,11 @@ func (e *connectError) Words() notice.Text {
 }
 
 func (e *connectError) Unwrap() error { return e.err }
+
+// sourcedError adds this host's address to the error of a dial.
+type sourcedError struct {
+	error
+	from netip.Addr
+}
+
+func (e *sourcedError) Unwrap() error { return e.error }

@@ -1,6 +1,7 @@
 package comm
 
 import (
+	"net"
 	"os"
 	"runtime"
 	"syscall"
@@ -26,7 +27,9 @@ func setPoll(conn Link, limit time.Duration) {
 	case *tlsLink:
 		setPoll(l.Link, limit)
 	case *tcpLink:
-		l.poller.limit = limit
+		if _, isSocket := l.Conn.(*net.TCPConn); isSocket {
+			l.poller.limit = limit
+		}
 	}
 }
 
@@ -38,13 +41,13 @@ func (l *tcpLink) Read(b []byte) (int, error) {
 	default:
 		return l.pollAndRead(b)
 	}
-	return l.TCPConn.Read(b)
+	return l.Conn.Read(b)
 }
 
 // pollAndRead leaves the end of the stream and deadlines to the ordinary read.
 func (l *tcpLink) pollAndRead(b []byte) (n int, _ error) {
 	var failure error
-	if raw, err := l.SyscallConn(); err == nil {
+	if raw, err := l.Conn.(*net.TCPConn).SyscallConn(); err == nil {
 		_ = raw.Read(func(fd uintptr) bool {
 			n, failure = l.poller.read(int(fd), b)
 			return true
@@ -56,7 +59,7 @@ func (l *tcpLink) pollAndRead(b []byte) (n int, _ error) {
 	if failure != nil && failure != syscall.EINTR { // a socket reports an error only once
 		return 0, os.NewSyscallError("read", failure)
 	}
-	return l.TCPConn.Read(b)
+	return l.Conn.Read(b)
 }
 
 func (p *poller) read(fd int, b []byte) (int, error) {

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"halorun/internal/netstack"
 	"halorun/internal/notice"
-	"halorun/internal/platform"
 	"halorun/internal/sleep"
 )
 
@@ -32,7 +32,11 @@ type TCP struct {
 	// UserTimeout is the time after which a link counts as lost if the peer's kernel does not
 	// acknowledge sent bytes (RFC 5482). Zero means 30 s.
 	UserTimeout time.Duration
+	// Stack replaces the kernel's sockets in Halorun's own simulation. Other programs leave it nil.
+	Stack netstack.Stack
 }
+
+func (t TCP) stack() netstack.Stack { return cmp.Or[netstack.Stack](t.Stack, netstack.Kernel{}) }
 
 // Name returns "tcp".
 func (TCP) Name() string { return "tcp" }
@@ -44,7 +48,7 @@ func (t TCP) Listen(ctx context.Context) (Listener, error) {
 
 // Candidates returns the addresses at which other hosts may reach this host.
 func (t TCP) Candidates() ([]netip.Addr, error) {
-	own, err := ownAddresses()
+	own, err := t.stack().Addresses()
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +58,7 @@ func (t TCP) Candidates() ([]netip.Addr, error) {
 // ListenFor listens on the addresses of this host that have a route to the given addresses of other
 // hosts.
 func (t TCP) ListenFor(ctx context.Context, peers []netip.Addr) (Listener, error) {
-	own, err := ownAddresses()
+	own, err := t.stack().Addresses()
 	if err != nil {
 		return nil, err
 	}
@@ -62,16 +66,13 @@ func (t TCP) ListenFor(ctx context.Context, peers []netip.Addr) (Listener, error
 	if err != nil {
 		return nil, err
 	}
-	return t.listen(ctx, routable(mine, own, peers))
+	return t.listen(ctx, routable(t.stack(), mine, own, peers))
 }
 
 func (t TCP) listen(ctx context.Context, addrs []netip.Addr) (Listener, error) {
-	// Keepalive is not needed: TCP_USER_TIMEOUT and the launcher's heartbeats detect dead peers.
-	lc := net.ListenConfig{KeepAlive: -1, Control: unpaced}
-	lc.SetMultipathTCP(false) // no rank dials with it, and its sockets take longer to open
 	l := &tcpListener{t: t, accepted: make(chan accepted), closed: make(chan struct{})}
 	for _, a := range addrs {
-		ln, err := t.listenOn(ctx, lc, a)
+		ln, err := t.listenOn(ctx, a)
 		if err != nil {
 			l.Close()
 			return nil, err
@@ -84,23 +85,15 @@ func (t TCP) listen(ctx context.Context, addrs []netip.Addr) (Listener, error) {
 	return l, nil
 }
 
-// unpaced lets sockets on loopback, which has no congestion, send at once.
-func unpaced(_, address string, c syscall.RawConn) error {
-	if a, err := netip.ParseAddrPort(address); err != nil || !a.Addr().IsLoopback() {
-		return nil
-	}
-	return c.Control(func(fd uintptr) { platform.SendUnpaced(int(fd)) })
-}
-
 var errNoPort = errors.New("no free port")
 
 // listenOn listens on the first free port of the range.
-func (t TCP) listenOn(ctx context.Context, lc net.ListenConfig, a netip.Addr) (*net.TCPListener, error) {
+func (t TCP) listenOn(ctx context.Context, a netip.Addr) (net.Listener, error) {
 	for port := t.Ports.First; ; port++ {
-		ln, err := lc.Listen(ctx, "tcp", netip.AddrPortFrom(a, uint16(port)).String())
+		ln, err := t.stack().Listen(ctx, netip.AddrPortFrom(a, uint16(port)).String())
 		switch {
 		case err == nil:
-			return ln.(*net.TCPListener), nil
+			return ln, nil
 		case !errors.Is(err, syscall.EADDRINUSE):
 			return nil, err
 		case port >= t.Ports.Last:
@@ -120,12 +113,22 @@ const refusedTime = time.Second
 
 // Dial connects to addr.
 func (t TCP) Dial(ctx context.Context, addr string) (Link, error) {
-	d := net.Dialer{KeepAlive: -1, Control: unpaced}
+	c, err := t.connect(ctx, addr)
+	if err == nil {
+		return t.link(c)
+	}
+	if from, noRoute := t.stack().Source(addr); noRoute == nil {
+		err = &sourcedError{err, from}
+	}
+	return nil, err
+}
+
+func (t TCP) connect(ctx context.Context, addr string) (net.Conn, error) {
 	began := time.Now()
 	for pause := redialFirst; ; pause = min(2*pause, redialMost) {
-		c, err := d.DialContext(ctx, "tcp", addr)
+		c, err := t.stack().Dial(ctx, addr)
 		if err == nil {
-			return t.link(c.(*net.TCPConn))
+			return c, nil
 		}
 		// The socket has the deadline of ctx too, and may notice it first.
 		if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -143,14 +146,14 @@ func (t TCP) Dial(ctx context.Context, addr string) (Link, error) {
 // tcpListener listens on several addresses.
 type tcpListener struct {
 	t         TCP
-	listeners []*net.TCPListener
+	listeners []net.Listener
 	accepted  chan accepted
 	closing   sync.Once
 	closed    chan struct{}
 }
 
 type accepted struct {
-	conn *net.TCPConn
+	conn net.Conn
 	err  error
 }
 
@@ -162,9 +165,9 @@ func (l *tcpListener) Addr() string {
 	return strings.Join(addrs, ",")
 }
 
-func (l *tcpListener) accept(ln *net.TCPListener) {
+func (l *tcpListener) accept(ln net.Listener) {
 	for {
-		c, err := ln.AcceptTCP()
+		c, err := ln.Accept()
 		select {
 		case l.accepted <- accepted{c, err}:
 		case <-l.closed:
@@ -202,9 +205,9 @@ func (l *tcpListener) Close() error {
 }
 
 // link configures a connected socket. Go has already set TCP_NODELAY.
-func (t TCP) link(c *net.TCPConn) (Link, error) {
+func (t TCP) link(c net.Conn) (Link, error) {
 	timeout := cmp.Or(t.UserTimeout, 30*time.Second)
-	l := &tcpLink{TCPConn: c, timeout: timeout}
+	l := &tcpLink{Conn: c.(netstack.Conn), stack: t.stack(), timeout: timeout}
 	if err := l.setTimeout(timeout); err != nil {
 		c.Close()
 		return nil, err
@@ -213,7 +216,8 @@ func (t TCP) link(c *net.TCPConn) (Link, error) {
 }
 
 type tcpLink struct {
-	*net.TCPConn
+	netstack.Conn
+	stack   netstack.Stack
 	timeout time.Duration
 	poller  poller
 
@@ -242,13 +246,7 @@ func (l *tcpLink) Suspend(on bool) error {
 
 // setTimeout sets TCP_USER_TIMEOUT. 0 means the kernel's default.
 func (l *tcpLink) setTimeout(timeout time.Duration) error {
-	raw, err := l.SyscallConn()
-	if err == nil {
-		err = errors.Join(raw.Control(func(fd uintptr) {
-			err = platform.SetTCPTimeout(int(fd), timeout)
-		}), err)
-	}
-	return err
+	return l.stack.SetUserTimeout(l.Conn, timeout)
 }
 
 var longAgo = time.Unix(1, 0)
@@ -256,7 +254,7 @@ var longAgo = time.Unix(1, 0)
 func (l *tcpLink) WriteFrame(ctx context.Context, parts net.Buffers) error {
 	stop := context.AfterFunc(ctx, func() { l.SetWriteDeadline(longAgo) })
 	defer stop()
-	_, err := parts.WriteTo(l.TCPConn)
+	_, err := parts.WriteTo(l.Conn)
 	if err != nil && ctx.Err() != nil {
 		return ctx.Err()
 	}

@@ -43,7 +43,7 @@ func TestSuspendedLinkOutlastsItsTimeout(t *testing.T) {
 			if err := l.(*tcpLink).Suspend(false); err != nil {
 				t.Error(err)
 			}
-			raw, _ := l.(*tcpLink).SyscallConn()
+			raw, _ := l.(*tcpLink).Conn.(*net.TCPConn).SyscallConn()
 			// A timer of the link restores the timeout.
 			for ms, deadline := 0, time.Now().Add(time.Minute); ms != 300; time.Sleep(10 * time.Millisecond) { // polling, because the timer reports nothing
 				_ = raw.Control(func(fd uintptr) { ms, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT) })

@@ -52,7 +52,7 @@ type event struct {
 func (a *agentProcess) begin(l *launch) *agentProcess {
 	c := l.config
 	a.Stderr.Forward(func(line string) { l.notice(context.Background(), "the agent on host %s: %s", a.host.Name, line) })
-	a.in, a.out = control.NewInbox(a.Conn), control.NewOutbox(a.Conn)
+	a.in, a.out = control.NewInbox(a.Conn, c.System.Runnable), control.NewOutbox(a.Conn)
 	a.done, a.holder = make(chan struct{}), transport.NewHolder(a.host.Name, a.Agent)
 	go a.in.Run()
 	go a.out.Run()

@@ -39,7 +39,7 @@ func newLaunch(ctx context.Context, c *Config) *launch {
 		connecting: make(chan struct{}, c.Fanout), events: make(chan event, 4*len(c.Hosts)+64),
 	}
 	l.setup = transport.Setup{
-		Args: c.AgentArgs, Version: c.Version, RemotePath: c.RemotePath, Timeout: c.LaunchTimeout, Spawner: process.NewSpawner(),
+		Args: c.AgentArgs, Version: c.Version, RemotePath: c.RemotePath, Timeout: c.LaunchTimeout, Spawner: c.System.NewSpawner(),
 		Ports: c.Ports, Interface: c.Interface, Notice: func(text string) { l.notice(ctx, "%s", text) },
 	}.Sending(c.Executable)
 	if c.Send != nil {
@@ -144,7 +144,8 @@ var errLacksFiles = errors.New("the sent files have not arrived yet")
 // local starts the agent of this machine.
 func (l *launch) local(ctx context.Context, h hostfiles.Host) (*agentProcess, error) {
 	c, a := l.config, &agentProcess{host: h, local: true}
-	p, err := agent.Here(l.setup.Spawner, c.Executable, c.Version, agent.Files{Inherited: c.Files, Remove: c.Remove, Keep: c.Keep})
+	files := agent.Files{Inherited: c.Files, Remove: c.Remove, Keep: c.Keep}
+	p, err := agent.Here(c.System, l.setup.Spawner, c.Executable, c.Version, files)
 	if err == nil {
 		a.Agent, err = l.setup.Greet(ctx, p, min(c.LaunchTimeout, max(localTime, c.Heartbeat)))
 	}

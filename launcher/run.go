@@ -25,6 +25,8 @@ type Config struct {
 	RankArgs   []string // arguments with which Executable calls client.Attach
 	Version    string   // of this program; agents must have the same
 
+	System process.System // nil is process.Kernel
+
 	// Hosts are the hosts that ranks may run on. Placement gives each rank's host, as an index into
 	// Hosts. Without Hosts, Size ranks run on this machine.
 	Hosts     []hostfiles.Host
@@ -145,6 +147,7 @@ func (c *Config) setDefaults() {
 	if c.Fleet == nil {
 		c.Fleet = NewFleet()
 	}
+	c.System = cmp.Or[process.System](c.System, process.Kernel{})
 	c.Executable = cmp.Or(c.Executable, platform.Self)
 }
 

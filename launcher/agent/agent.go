@@ -52,12 +52,11 @@ func Run(ctx context.Context, version string) error {
 	// Writing to a closed stderr must not end the agent while its ranks run.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 
-	a := newAgent(conn, process.NewSpawner(), platform.Self)
-	defer a.spawner.Close()
-	a.watchLauncher(control.FirstWord)
+	save := make(chan os.Signal, 1)
+	signal.Notify(save, syscall.SIGUSR1)
 	go tidyCache(platform.Executable())
 	go sent.Prune()
-	if err = a.serve(version); err == nil {
+	if err = Serve(process.Kernel{}, conn, version, save); err == nil {
 		err = ctx.Err()
 	}
 	if err != nil {
@@ -66,10 +65,19 @@ func Run(ctx context.Context, version string) error {
 	return nil
 }
 
+// Serve is Run without the signals and files of a process. A value in save asks for checkpoints.
+func Serve(system process.System, conn *control.Conn, version string, save chan os.Signal) error {
+	a := newAgent(conn, system, system.NewSpawner(), platform.Self)
+	defer a.spawner.Close()
+	a.save = save
+	a.watchLauncher(control.FirstWord)
+	return a.serve(version)
+}
+
 // watchLauncher makes sure that the ranks end if this process dies, or if a launcher in another process
 // is silent. first is how long its first message may take.
 func (a *agent) watchLauncher(first time.Duration) {
-	a.parentDeath, a.save = syscall.SIGKILL, make(chan os.Signal, 1)
+	a.parentDeath = syscall.SIGKILL
 	a.patience.Store(int64(first))
 	go a.in.Watch(&a.patience, a.ended, func() {
 		a.silence.Store(a.patience.Load())
@@ -78,10 +86,10 @@ func (a *agent) watchLauncher(first time.Duration) {
 }
 
 // newAgent returns an agent whose ranks run executable.
-func newAgent(conn *control.Conn, k *process.Spawner, executable string) *agent {
+func newAgent(conn *control.Conn, system process.System, k process.Spawner, executable string) *agent {
 	a := &agent{
-		launcher: conn, in: control.NewInbox(conn), spawner: k, executable: executable, children: make(map[uint32]*child),
-		ended: make(chan struct{}), stopSharing: func() {},
+		launcher: conn, in: control.NewInbox(conn, system.Runnable), system: system, spawner: k, executable: executable,
+		children: make(map[uint32]*child), ended: make(chan struct{}), stopSharing: func() {},
 	}
 	a.relays.agent = a
 	return a
@@ -91,7 +99,7 @@ func newAgent(conn *control.Conn, k *process.Spawner, executable string) *agent 
 // both cases all ranks have ended.
 func (a *agent) serve(version string) error {
 	go a.in.Run()
-	a.send(&control.Hello{Machine: thisMachine(version)})
+	a.send(&control.Hello{Machine: a.thisMachine(version)})
 	defer a.dropStock()
 	err := a.handleMessages()
 	if err != nil {
@@ -102,8 +110,8 @@ func (a *agent) serve(version string) error {
 }
 
 // thisMachine describes this host.
-func thisMachine(version string) control.Machine {
-	m := control.Machine{ID: platform.NetworkID(), System: runtime.GOOS, Arch: runtime.GOARCH, Version: version}
+func (a *agent) thisMachine(version string) control.Machine {
+	m := control.Machine{ID: a.system.NetworkID(), System: runtime.GOOS, Arch: runtime.GOARCH, Version: version}
 	m.Name, _ = os.Hostname()
 	return m
 }
@@ -145,7 +153,8 @@ type agent struct {
 	silence  atomic.Int64 // how long it had been silent when this agent gave it up, in ns; or 0
 	limit    atomic.Int64 // how long a rank may be silent, in ns
 	ponged   time.Time
-	spawner  *process.Spawner
+	system   process.System
+	spawner  process.Spawner
 	begun    atomic.Bool    // the launcher has announced an epoch
 	save     chan os.Signal // gets SIGUSR1; nil in the launcher, which handles that itself
 	refused  notice.Text    // why the launcher does not let this host join
@@ -171,10 +180,6 @@ func (a *agent) handleMessages() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	stopping := false
-	if a.save != nil {
-		signal.Notify(a.save, syscall.SIGUSR1)
-		defer signal.Stop(a.save)
-	}
 	for {
 		var m control.Message
 		var ok bool
@@ -313,7 +318,7 @@ func (a *agent) enterEpoch(s *control.Start) (runs map[uint32]bool) {
 	}
 	for member, c := range a.children {
 		if !runs[member] && !s.Planned {
-			process.SignalGroup(c.cmd.Process.Pid, syscall.SIGKILL)
+			c.SignalGroup(syscall.SIGKILL)
 		}
 	}
 	return runs
@@ -348,7 +353,7 @@ func (a *agent) kill(member uint32) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if c := a.children[member]; c != nil {
-		process.SignalGroup(c.cmd.Process.Pid, syscall.SIGKILL)
+		c.SignalGroup(syscall.SIGKILL)
 	}
 }
 
@@ -357,7 +362,7 @@ func (a *agent) killRanks() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, c := range a.children {
-		process.SignalGroup(c.cmd.Process.Pid, syscall.SIGKILL)
+		c.SignalGroup(syscall.SIGKILL)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"slices"
 	"sync"
@@ -20,43 +19,40 @@ import (
 
 // child is a rank process, as its agent knows it.
 type child struct {
-	member          uint32
-	cmd             platform.Child
-	conn            *control.Conn
-	in              *control.Inbox
-	out             *control.Outbox // writes to conn
-	process.Streams                 // control, stdout and stderr
-	reading         sync.WaitGroup  // the goroutines that read the streams
-	ended           chan struct{}   // closed when the process has ended
-	hung            atomic.Int64    // how long it was silent when it was killed for that, in ns
-	told            sync.Once       // makes sure that its end is reported once
-	ooms            int             // platform.OOMKills when the process started
-	outOfAddresses  bool            // Go's runtime has said so; the reader of stderr sets it
+	member         uint32
+	conn           *control.Conn
+	in             *control.Inbox
+	out            *control.Outbox // writes to conn
+	*process.Local                 // its streams are control, stdout and stderr
+	reading        sync.WaitGroup  // the goroutines that read the streams
+	ended          chan struct{}   // closed when the process has ended
+	hung           atomic.Int64    // how long it was silent when it was killed for that, in ns
+	told           sync.Once       // makes sure that its end is reported once
+	ooms           int             // platform.OOMKills when the process started
+	outOfAddresses bool            // Go's runtime has said so; the reader of stderr sets it
 }
 
 // startRank starts a rank process, and goroutines that serve it until it ends.
 func (a *agent) startRank(s *control.Start, r control.Assigned, cpus []int) error {
-	c := &child{member: r.Member, ended: make(chan struct{}), ooms: platform.OOMKills(), cmd: process.Command(a.executable, append([]string{"halorun"}, s.Args...), a.parentDeath)}
-	c.cmd.Env = slices.Concat(c.cmd.Env, s.Env, a.stock.env())
+	c := &child{member: r.Member, ended: make(chan struct{}), ooms: platform.OOMKills()}
+	cmd := process.Command(a.executable, append([]string{"halorun"}, s.Args...), a.parentDeath)
+	cmd.ExtraFiles = a.files.Inherited
+	cmd.Env = slices.Concat(cmd.Env, s.Env, a.stock.env())
 	// A head that is not a rank needs files relative to the launcher's working folder.
 	if s.Dir != "" && r.Rank < s.Size {
-		c.cmd.Dir = s.Dir
+		cmd.Dir = s.Dir
 		// Check the folder first: exec reports a missing folder as a missing program.
 		if _, err := os.Stat(s.Dir); err != nil {
 			return fmt.Errorf("working folder: %w", err)
 		}
 	}
 	var err error
-	c.Streams, err = a.spawner.Spawn(c.cmd, cpus, func(theirs [3]*os.File) {
-		c.cmd.Stdout, c.cmd.Stderr = theirs[1], theirs[2]
-		c.cmd.ExtraFiles = append([]*os.File{theirs[0]}, a.files.Inherited...)
-	})
-	if err != nil {
+	if c.Local, err = a.spawner.StartRank(cmd, cpus); err != nil {
 		return err
 	}
 	c.conn = control.NewConn(c.Streams[0], c.Streams[0])
-	c.in, c.out = control.NewInbox(c.conn), control.NewOutbox(c.conn)
-	a.send(&control.Started{Member: c.member, PID: c.cmd.Process.Pid, CPUs: cpus})
+	c.in, c.out = control.NewInbox(c.conn, a.system.Runnable), control.NewOutbox(c.conn)
+	a.send(&control.Started{Member: c.member, PID: c.PID(), CPUs: cpus})
 	c.out.Post(a.welcome(s, r))
 	a.mu.Lock()
 	a.children[c.member] = c
@@ -72,7 +68,7 @@ func (a *agent) startRank(s *control.Start, r control.Assigned, cpus []int) erro
 }
 
 // forward sends the launcher each line that a rank prints.
-func (a *agent) forward(c *child, from *net.UnixConn, stream string) {
+func (a *agent) forward(c *child, from io.Reader, stream string) {
 	lines := &process.LineWriter{Emit: func(line []byte) {
 		if stream == "stderr" && (c.outOfAddresses || isOutOfAddresses(line)) {
 			c.outOfAddresses = true
@@ -115,7 +111,7 @@ func (a *agent) watch(c *child) {
 		defer a.mu.Unlock()
 		if a.children[c.member] == c {
 			c.hung.Store(a.limit.Load())
-			process.SignalGroup(c.cmd.Process.Pid, syscall.SIGKILL)
+			c.SignalGroup(syscall.SIGKILL)
 			a.running.Go(func() { a.reportKilled(c) })
 		}
 	})
@@ -173,19 +169,14 @@ func (a *agent) rejectRank(c *child, err error) {
 
 // awaitChild waits until a rank has ended and reports that, after all its other messages.
 func (a *agent) awaitChild(c *child) {
-	pid := c.cmd.Process.Pid
-	platform.AwaitExit(pid)
+	e := c.Wait()
 	close(c.ended)
 	a.mu.Lock()
-	process.SignalGroup(pid, syscall.SIGKILL) // the processes that the rank started
 	delete(a.children, c.member)
 	a.mu.Unlock()
 	c.out.Close()
-	c.CloseRead()
 	c.reading.Wait()
 	c.Streams.Close()
-	_ = c.cmd.Wait() // ExitOf returns what the error says
-	e := process.ExitOf(c.cmd)
 	a.reportExit(c, &control.Exited{
 		Member: c.member, Status: e.Status, Signal: platform.Signal(e.Signal), MaxRSSBytes: e.MaxRSSBytes, Hung: c.hung.Load(),
 		Memory: c.outOfAddresses && e.Status != 0 || e.Signal == syscall.SIGKILL && c.hung.Load() == 0 && a.ranOutOfMemory(c),

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"io"
-	"net"
 	"os"
 	"strings"
 	"syscall"
@@ -19,9 +18,9 @@ const launcherDied = syscall.SIGCONT
 // Local is the agent on the launcher's machine. It runs in the launcher's process, and uses
 // the same protocol as the agents of other hosts.
 type Local struct {
-	*net.UnixConn // the launcher's end
-	stop          func()
-	ended         chan struct{} // closed when all ranks have ended
+	process.Stream // the launcher's end
+	stop           func()
+	ended          chan struct{} // closed when all ranks have ended
 }
 
 // Files are the files of a job on the launcher's machine. Ranks inherit the open ones. If the
@@ -33,20 +32,14 @@ type Files struct {
 }
 
 // Here starts the agent on the launcher's machine. Its ranks run executable.
-func Here(k *process.Spawner, executable, version string, files Files) (*Local, error) {
-	ours, file, err := process.SocketPair()
+func Here(system process.System, k process.Spawner, executable, version string, files Files) (*Local, error) {
+	ours, theirs, err := system.SocketPair()
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
-	theirs, err := net.FileConn(file)
-	if err != nil {
-		ours.Close()
-		return nil, err
-	}
-	a := newAgent(control.NewConn(theirs, theirs), k, executable)
+	a := newAgent(control.NewConn(theirs, theirs), system, k, executable)
 	a.parentDeath, a.files = launcherDied, files
-	h := &Local{UnixConn: ours, stop: a.launcher.Close, ended: make(chan struct{})}
+	h := &Local{Stream: ours, stop: a.launcher.Close, ended: make(chan struct{})}
 	go func() {
 		defer close(h.ended)
 		defer a.launcher.Close()
@@ -55,8 +48,8 @@ func Here(k *process.Spawner, executable, version string, files Files) (*Local, 
 	return h, nil
 }
 
-func (h *Local) Stdin() io.WriteCloser { return process.HalfClosing{UnixConn: h.UnixConn} }
-func (h *Local) Stdout() io.ReadCloser { return h.UnixConn }
+func (h *Local) Stdin() io.WriteCloser { return process.HalfClosing{Stream: h.Stream} }
+func (h *Local) Stdout() io.ReadCloser { return h.Stream }
 func (h *Local) Stderr() io.ReadCloser { return io.NopCloser(strings.NewReader("")) }
 func (h *Local) Kill()                 { h.stop() }
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"halorun/launcher/control"
-	"halorun/launcher/process"
 )
 
 // readyTime is how long a rank may take to prepare for being stopped.
@@ -42,7 +41,7 @@ func (a *agent) suspend() {
 		a.mu.Lock()
 		if a.pausing == p {
 			for _, c := range a.children {
-				process.SignalGroup(c.cmd.Process.Pid, syscall.SIGSTOP)
+				c.SignalGroup(syscall.SIGSTOP)
 			}
 		}
 		a.mu.Unlock()
@@ -70,7 +69,7 @@ func (a *agent) resume() {
 	defer a.mu.Unlock()
 	a.pausing = nil
 	for _, c := range a.children {
-		process.SignalGroup(c.cmd.Process.Pid, syscall.SIGCONT)
+		c.SignalGroup(syscall.SIGCONT)
 		c.out.Post(&control.Resume{})
 	}
 }

@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"io"
-	"os/exec"
 	"sync"
 
 	"halorun/internal/backlog"
@@ -60,13 +59,9 @@ func (r *relays) handle(m control.Message) {
 func (r *relays) open(m *control.Open) {
 	ended := &control.Ended{ID: m.ID}
 	m.Args[0] = cmp.Or(m.Args[0], r.agent.executable)
-	path, err := exec.LookPath(m.Args[0])
-	p := &relayProcess{input: backlog.New[[]byte]()}
-	if err == nil {
-		cmd := process.Detached(path, m.Args)
-		cmd.Env = append(cmd.Env, r.agent.stock.env()...) // for the check of a spare
-		p.Local, err = process.Start(r.agent.spawner, cmd)
-	}
+	cmd := process.Detached(m.Args)
+	cmd.Env = append(cmd.Env, r.agent.stock.env()...) // for the check of a spare
+	started, err := r.agent.spawner.Start(cmd)
 	if err != nil {
 		ended.Error = err.Error()
 		r.agent.send(ended)
@@ -75,6 +70,7 @@ func (r *relays) open(m *control.Open) {
 	if r.running == nil {
 		r.running = make(map[uint32]*relayProcess)
 	}
+	p := &relayProcess{started, backlog.New[[]byte]()}
 	r.running[m.ID] = p
 	var reading sync.WaitGroup
 	forward := func(stream string, from io.Reader) {

@@ -46,7 +46,10 @@ func (n Network) PortRange() (comm.PortRange, error) {
 // Config returns the configuration of this rank's world in an epoch.
 func (n Network) Config(self *Rank, e *Membership) (comm.Config, error) {
 	ports, err := n.PortRange()
-	transport := comm.TCP{Ports: ports, Interface: n.Interface, Preferred: machine.LoginAddresses(), UserTimeout: n.Heartbeat}
+	transport := comm.TCP{
+		Ports: ports, Interface: n.Interface, Preferred: machine.LoginAddresses(),
+		UserTimeout: n.Heartbeat, Stack: self.system,
+	}
 	return comm.Config{
 		Rank: e.Rank, Size: e.Size, Member: self.Member, Epoch: e.Epoch, Host: e.Host, Hosts: e.Hosts,
 		Key: e.Key, Bootstrap: e, Transport: transport, CallTimeout: callTime, NoEncrypt: n.NoEncrypt,

@@ -5,6 +5,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/signal"
@@ -43,6 +44,7 @@ type Rank struct {
 	Save        chan struct{} // gets a value when the rank must write its checkpoints to the disk
 	Tunnels     *tunnel.Ends
 
+	system  process.System
 	link    *control.Link
 	conn    *control.Conn
 	ctx     context.Context
@@ -82,7 +84,7 @@ func AttachWith(ctx context.Context, exit func()) (*Rank, error) {
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", err)
 	}
-	r, err := attach(ctx, socket, exit)
+	r, err := AttachTo(ctx, process.Kernel{}, socket, exit)
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", err)
 	}
@@ -90,8 +92,9 @@ func AttachWith(ctx context.Context, exit func()) (*Rank, error) {
 	return r, nil
 }
 
-// attach calls abandoned when the launcher or the agent has died.
-func attach(ctx context.Context, socket net.Conn, abandoned func()) (*Rank, error) {
+// AttachTo connects a rank to the agent at the other end of a socket. It calls abandoned when the
+// launcher or the agent has died.
+func AttachTo(ctx context.Context, system process.System, socket io.ReadWriteCloser, abandoned func()) (*Rank, error) {
 	conn := control.NewConn(socket, socket)
 	welcomed, stop := context.WithTimeoutCause(ctx, welcomeTime, &control.NoAnswer{Limit: welcomeTime})
 	defer stop()
@@ -117,7 +120,7 @@ func attach(ctx context.Context, socket net.Conn, abandoned func()) (*Rank, erro
 	}
 	r := &Rank{
 		Membership: first, Job: w.Job, Files: w.Files, Member: w.Member, Local: w.Local, Threads: w.Threads, Spec: w.Spec, Save: make(chan struct{}, 1),
-		link: control.NewLink(w.Member, conn.Send), conn: conn, ctx: ctx, current: first, remove: w.Remove, keep: w.Keep,
+		system: system, link: control.NewLink(w.Member, conn.Send), conn: conn, ctx: ctx, current: first, remove: w.Remove, keep: w.Keep,
 		first: role{next: make(chan *Pipe, 1)}, second: role{next: make(chan *Pipe, 1)}, Tunnels: tunnel.NewEnds(w.Member, conn.Send),
 	}
 	context.AfterFunc(ctx, func() { r.link.Close(context.Cause(ctx)) })
@@ -154,7 +157,7 @@ func (r *Rank) Link() *control.Link { return r.link }
 // listen handles the agent's messages until the agent closes the stream or is silent for too long.
 // It never blocks on anything else.
 func (r *Rank) listen(cancel context.CancelCauseFunc) {
-	in := control.NewInbox(r.conn)
+	in := control.NewInbox(r.conn, r.system.Runnable)
 	go in.Run()
 	for m := range in.Messages {
 		switch m := m.(type) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"halorun/launcher/control"
+	"halorun/launcher/process"
 )
 
 // agentOf returns the agent's end of a rank's control stream, after the rank's first message.
@@ -32,7 +33,7 @@ func attached(t *testing.T, temporary ...string) (*Rank, *control.Conn) {
 	ours, theirs := net.Pipe()
 	ranks := make(chan *Rank)
 	go func() {
-		r, err := attach(t.Context(), theirs, func() {})
+		r, err := AttachTo(t.Context(), process.Kernel{}, theirs, func() {})
 		if err != nil {
 			t.Error(err)
 		}
@@ -80,7 +81,7 @@ func TestAttachFails(t *testing.T) {
 				ours, theirs := net.Pipe()
 				errs := make(chan error)
 				go func() {
-					_, err := attach(t.Context(), theirs, func() {})
+					_, err := AttachTo(t.Context(), process.Kernel{}, theirs, func() {})
 					errs <- err
 				}()
 				conn := agentOf(t, ours)
@@ -102,7 +103,7 @@ func TestAttachIsCancelled(t *testing.T) {
 	why := errors.New("enough")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(why)
-	if _, err := attach(ctx, theirs, func() {}); err != why {
+	if _, err := AttachTo(ctx, process.Kernel{}, theirs, func() {}); err != why {
 		t.Errorf("%v; want the context's cause", err)
 	}
 }

@@ -22,8 +22,7 @@ func TestWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		here, there := io.Pipe()
 		defer there.Close()
-		in := NewInbox(NewConn(here, &nowhere{}))
-		in.overload = func() int { return 1 }
+		in := NewInbox(NewConn(here, &nowhere{}), func() int { return 1 })
 		out := NewConn(io.NopCloser(strings.NewReader("")), there)
 		var limit atomic.Int64
 		limit.Store(int64(time.Second))

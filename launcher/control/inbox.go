@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"sync/atomic"
 	"time"
-
-	"halorun/internal/platform"
 )
 
 // Inbox receives messages in its own goroutine and measures how long the other end has been silent.
@@ -14,17 +12,19 @@ type Inbox struct {
 	Messages chan Message // closed when the stream ends
 	Broken   error        // why the stream ended; valid once messages is closed
 
+	ended    chan struct{} // closed with Messages
 	waiting  atomic.Bool   // for the other end, not for a full channel
 	heard    atomic.Uint64 // number of messages
-	overload func() int    // overloadNow, except in tests
+	runnable func() int    // threads that can run now, for each processor
 }
 
-func NewInbox(conn *Conn) *Inbox {
-	return &Inbox{conn: conn, Messages: make(chan Message, 64), overload: overloadNow}
+func NewInbox(conn *Conn, runnable func() int) *Inbox {
+	return &Inbox{conn: conn, Messages: make(chan Message, 64), runnable: runnable, ended: make(chan struct{})}
 }
 
 // Run receives until the stream ends.
 func (b *Inbox) Run() {
+	defer close(b.ended)
 	defer close(b.Messages)
 	for {
 		b.waiting.Store(true)
@@ -41,7 +41,7 @@ func (b *Inbox) Run() {
 
 // Watch calls expire and returns when nothing has arrived for the time in limit (in ns; 0 means
 // never). Time in which this process did not run or did not read does not count. It also returns
-// when done is closed.
+// when done is closed, or the stream has ended.
 func (b *Inbox) Watch(limit *atomic.Int64, done <-chan struct{}, expire func()) {
 	silent, heard, last := time.Duration(0), b.heard.Load(), time.Now()
 	tick := time.NewTimer(0)
@@ -54,6 +54,8 @@ func (b *Inbox) Watch(limit *atomic.Int64, done <-chan struct{}, expire func()) 
 		select {
 		case <-done:
 			return
+		case <-b.ended:
+			return
 		case <-tick.C:
 		}
 		now := time.Now()
@@ -64,7 +66,7 @@ func (b *Inbox) Watch(limit *atomic.Int64, done <-chan struct{}, expire func()) 
 			continue
 		}
 		if silent > latest*2/5 { // a heartbeat is overdue
-			elapsed /= time.Duration(b.overload())
+			elapsed /= time.Duration(overload(b.runnable()))
 		}
 		silent += elapsed
 		if silent > time.Duration(limit.Load()) {
@@ -72,12 +74,6 @@ func (b *Inbox) Watch(limit *atomic.Int64, done <-chan struct{}, expire func()) 
 			return
 		}
 	}
-}
-
-// overloadNow returns the factor by which timeouts grow under the present load.
-func overloadNow() int {
-	_, runnable := platform.Load()
-	return overload(runnable)
 }
 
 // watchPause returns how often to look for silence, so that idle ranks rarely wake up.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"halorun/comm"
+	"halorun/internal/netstack"
 )
 
 const (
@@ -51,8 +52,10 @@ type meeting struct {
 	spared   int                // calls of SparePort that are not released
 }
 
-// ToRank returns the launcher's end of a link.
-func ToRank(c Control) *Link { return toRank(c, comm.TCP{UserTimeout: silentTime}) }
+// ToRank returns the launcher's end of a link. stack may be nil.
+func ToRank(c Control, stack netstack.Stack) *Link {
+	return toRank(c, comm.TCP{UserTimeout: silentTime, Stack: stack})
+}
 
 func toRank(c Control, t comm.Routed) *Link {
 	l := newLink(c)

@@ -55,8 +55,8 @@ type Link struct {
 	sent  uint64        // bytes of data frames; guarded by turn
 	roomy chan struct{} // signals that confirmed has grown
 
-	writing     sync.Mutex
-	unconfirmed []frame // data that was written to a connection
+	writing     chan struct{} // holds a token while a frame is written; guards unconfirmed
+	unconfirmed []frame       // data that was written to a connection
 
 	arrived chan struct{} // signals that inbox has grown
 	lent    frame         // what Recv has returned last
@@ -77,7 +77,7 @@ type connection struct {
 
 func newLink(c Control) *Link {
 	l := &Link{
-		control: c, inbox: make(map[uint64]frame),
+		control: c, inbox: make(map[uint64]frame), writing: make(chan struct{}, 1),
 		turn: make(chan struct{}, 1), roomy: make(chan struct{}, 1), arrived: make(chan struct{}, 1),
 	}
 	l.ctx, l.end = context.WithCancelCause(context.Background())
@@ -123,8 +123,8 @@ func (l *Link) confirmedBytes() uint64 {
 
 // write sends data or a confirmation on the connection, or else on the control stream.
 func (l *Link) write(f frame) {
-	l.writing.Lock()
-	defer l.writing.Unlock()
+	l.writing <- struct{}{}
+	defer func() { <-l.writing }()
 	l.mu.Lock()
 	c, confirmed := l.conn, l.confirmed
 	l.mu.Unlock()
@@ -219,8 +219,8 @@ func (l *Link) use(ctx context.Context, link comm.Link) {
 		}
 	}
 	end()
-	l.writing.Lock()
-	defer l.writing.Unlock()
+	l.writing <- struct{}{}
+	defer func() { <-l.writing }()
 	l.mu.Lock()
 	told := l.told
 	l.conn = nil

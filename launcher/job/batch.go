@@ -215,7 +215,7 @@ func (b *batch) launchConfig() launcher.Config {
 		default: // so many are enough to set the host aside
 		}
 	}
-	c.Serve = func(member uint32, link *control.Link) { b.dispatcher.Serve(member, direct.ToRank(link)) }
+	c.Serve = func(member uint32, link *control.Link) { b.dispatcher.Serve(member, direct.ToRank(link, c.System)) }
 	return c
 }
 

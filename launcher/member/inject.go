@@ -64,9 +64,6 @@ func newInjector(todo []Injection) *injector {
 
 // probe returns the functions that the rank calls at its steps.
 func (i *injector) probe() meter.Probe {
-	if len(i.todo) == 0 {
-		return meter.Probe{}
-	}
 	p := meter.Probe{At: i.at, Fault: i.fault, Corrupt: i.corrupt}
 	if slices.ContainsFunc(i.todo, func(in Injection) bool { return in.Tile > 0 }) {
 		p.Gain = math.MaxInt64 // a rank would never reach the tile if others took over its rows

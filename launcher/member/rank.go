@@ -26,6 +26,7 @@ import (
 	"halorun/launcher/jobs"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint"
+	"halorun/ranks/meter"
 	"halorun/ranks/sink"
 )
 
@@ -50,6 +51,11 @@ func rankMain(ctx context.Context, began time.Time) error {
 	if spec.Folder == nil || !spec.Folder.Serves { // idle ranks of a server must not wake up
 		go reportStalls(self)
 	}
+	return spec.Work(ctx, self, began, meter.Probe{})
+}
+
+// Work does the work of a rank that has attached. The probe applies unless the job injects failures.
+func (spec Spec) Work(ctx context.Context, self *client.Rank, began time.Time, probe meter.Probe) error {
 	spec.connectStores(self)
 	workers := spec.openWorkers(self)
 	defer workers.Close()
@@ -70,7 +76,10 @@ func rankMain(ctx context.Context, began time.Time) error {
 		pruneOldJobs(ctx, checkpoints.Dir, self.Host)
 	}
 	inject := newInjector(spec.Inject)
-	work := newRankWork(began, spec, inject.probe())
+	if len(spec.Inject) > 0 {
+		probe = inject.probe()
+	}
+	work := newRankWork(began, spec, probe)
 	defer work.Close()
 	inject.sendProgress = func() { sendProgress(self, work) }
 	if f := spec.Folder; f == nil || !f.Serves { // 'halorun serve' needs no reports, which would wake idle ranks

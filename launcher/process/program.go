@@ -2,8 +2,6 @@ package process
 
 import (
 	"io"
-	"net"
-	"os"
 	"syscall"
 	"time"
 
@@ -24,62 +22,38 @@ type Program interface {
 
 // Local is a program on this machine.
 type Local struct {
-	cmd     platform.Child
-	Streams           // stdin, stdout and stderr
-	ended   chan Exit // holds how it ended
+	Child
+	Streams
 }
 
-// Start starts cmd. If cmd has a Stderr, the program's Stderr is empty.
-func Start(k *Spawner, cmd platform.Child) (*Local, error) {
-	p := &Local{cmd: cmd, ended: make(chan Exit, 1)}
-	var err error
-	p.Streams, err = k.Spawn(cmd, nil, func(theirs [3]*os.File) {
-		cmd.Stdin, cmd.Stdout = theirs[0], theirs[1]
-		if cmd.Stderr == nil {
-			cmd.Stderr = theirs[2]
+// Streams are our ends of a process's three streams.
+type Streams [3]Stream
+
+func (s *Streams) Close() {
+	for _, c := range s {
+		if c != nil {
+			c.Close()
 		}
-	})
-	if err != nil {
-		return nil, err
 	}
-	go func() {
-		platform.AwaitExit(cmd.Process.Pid)
-		SignalGroup(cmd.Process.Pid, syscall.SIGKILL) // the processes that it started
-		_ = cmd.Wait()                                // ExitOf returns what the error says
-		p.CloseRead()
-		p.ended <- ExitOf(cmd)
-	}()
-	return p, nil
 }
 
 func (p *Local) Stdin() io.WriteCloser { return HalfClosing{p.Streams[0]} }
 func (p *Local) Stdout() io.ReadCloser { return p.Streams[1] }
 func (p *Local) Stderr() io.ReadCloser { return p.Streams[2] }
-
-// Kill may be called after the process has ended: os.Process never signals a reused ID.
-func (p *Local) Kill() { _ = p.cmd.Process.Kill() }
-
-func (p *Local) Wait() Exit {
-	e := <-p.ended
-	p.ended <- e
-	return e
-}
+func (p *Local) Kill()                 { p.Signal(syscall.SIGKILL) }
 
 // HalfClosing is a stdin. After Close, the program can still read what was written before.
-type HalfClosing struct{ *net.UnixConn }
+type HalfClosing struct{ Stream }
 
 func (h HalfClosing) Close() error { return h.CloseWrite() }
 
 // Detached prepares ssh or srun in a session of its own. BatchMode does not hold for jump hosts, and without a
 // terminal ssh fails instead of asking. Linux also shares busy processors by session, so ranks cannot starve it.
-func Detached(path string, args []string) platform.Child {
-	cmd := Command(path, args, syscall.SIGTERM)
+func Detached(args []string) platform.Child {
+	cmd := Command(args[0], args, syscall.SIGTERM)
 	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Setsid = false, true
 	return cmd
 }
 
-// Signal may be called after the process has ended, like Kill.
-func (p *Local) Signal(s syscall.Signal) { _ = p.cmd.Process.Signal(s) }
-
 // Queued returns how long the program has waited for a processor, or 0 if the kernel does not count.
-func (p *Local) Queued() time.Duration { return platform.Process(p.cmd.Process.Pid).Queued() }
+func (p *Local) Queued() time.Duration { return platform.Process(p.PID()).Queued() }

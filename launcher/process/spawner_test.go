@@ -11,7 +11,7 @@ import (
 
 // TestCloseWhileStarting closes a Spawner while others use it: each process either runs or gets ErrClosed.
 func TestCloseWhileStarting(t *testing.T) {
-	k := NewSpawner()
+	k := Kernel{}.NewSpawner().(*spawner)
 	var starting sync.WaitGroup
 	for range 8 {
 		starting.Go(func() {

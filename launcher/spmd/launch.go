@@ -23,6 +23,7 @@ import (
 	"halorun/launcher/observe/progress"
 	"halorun/launcher/roster"
 	"halorun/launcher/signals"
+	"halorun/launcher/spmd/program"
 )
 
 var (
@@ -32,10 +33,8 @@ var (
 	sshFlag      = flag.String("ssh", "ssh", "connect with `PROGRAM`, which must accept ssh's arguments")
 )
 
-const (
-	maxRestarts = 3                // of one rank, without a newly saved step between them
-	startTime   = 10 * time.Minute // for what a rank does before Main
-)
+// startTime is for what a rank does before Main.
+const startTime = 10 * time.Minute
 
 // launch starts the ranks, and returns when they have ended.
 func launch() error {
@@ -43,14 +42,12 @@ func launch() error {
 	c := launcher.Config{
 		AgentArgs: []string{agentArgument}, RankArgs: os.Args[1:], Env: []string{rankVariable + "=1"},
 		Version: version.Build(), Threads: 1, Spec: []byte(dir), StartTimeout: startTime,
-		FixedSize: true, MaxRestarts: maxRestarts, RestartsInRow: true, OutageWait: launcher.OutageWait,
 		Events: printEvent, Notices: func(text notice.Text) { say(text.In(asFlag)) },
 	}
 	if err := applyFlags(&c); err != nil {
 		return usageError{err}
 	}
-	saved := &steps{ranks: c.Size}
-	c.Serve, c.Measure = saved.serve, saved.measure
+	program.Configure(&c)
 	debug.SetGCPercent(20) // dropped steps would otherwise double the memory
 
 	signals.IgnoreClosedPipes()

@@ -11,7 +11,7 @@
 //
 //	launcher (launch.go) ──ssh──► agent ──fork──► rank (rank.go), which calls the function
 //	    ▲                                          │
-//	    └──────────── Save and Restore (save.go) ──┘
+//	    └──── Save and Restore (package program) ──┘
 //
 // Importing the package adds -n, -host, -hostfile and -ssh to the flags of package flag.
 package spmd
@@ -32,6 +32,7 @@ import (
 	"halorun/launcher/control"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/roster"
+	"halorun/launcher/spmd/program"
 )
 
 const (
@@ -62,6 +63,18 @@ func Main(run func(ctx context.Context, world *comm.World) error) {
 	os.Unsetenv(rankVariable) // the rank may start other such programs
 	exit(runRank(run))
 }
+
+// Save stores this rank's data at a step, and returns when the launcher has a copy. It does not
+// wait for other ranks. All ranks must save the same steps, in ascending order. The launcher keeps
+// in its memory the newest step that all have saved, and the later ones of ranks that are ahead.
+//
+// ctx must be derived from the context that Main has given to the function.
+func Save(ctx context.Context, step int, data []byte) error { return program.Save(ctx, step, data) }
+
+// Restore returns the newest step that all ranks have saved, and this rank's data at that step. If
+// there is none, it returns 0 and nil. Before their first Save in a call of the function, all ranks
+// get the same step.
+func Restore(ctx context.Context) (step int, data []byte, err error) { return program.Restore(ctx) }
 
 func exit(err error) {
 	if err == nil {

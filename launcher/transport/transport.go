@@ -12,7 +12,6 @@ package transport
 
 import (
 	"context"
-	"os/exec"
 	"time"
 
 	"halorun/hostfiles"
@@ -35,7 +34,7 @@ type Setup struct {
 	RemotePath       string        // where users have installed the program on the hosts; "" sends it
 	Timeout          time.Duration // how long a host may be silent before its agent answers
 	Ports, Interface string        // where agents may listen
-	Spawner          *process.Spawner
+	Spawner          process.Spawner
 	Notice           func(text string)
 
 	binaries *binaries
@@ -50,15 +49,11 @@ func (s Setup) Sending(executable string) *Setup {
 
 // Start starts ssh or srun on this machine. env is nil for secret.Environ.
 func (s *Setup) Start(args, env []string) (*process.Local, error) {
-	path, err := exec.LookPath(args[0])
-	if err != nil {
-		return nil, err
-	}
-	cmd := process.Detached(path, args)
+	cmd := process.Detached(args)
 	if env != nil {
 		cmd.Env = env
 	}
-	return process.Start(s.Spawner, cmd)
+	return s.Spawner.Start(cmd)
 }
 
 // Agent is an agent that has answered.

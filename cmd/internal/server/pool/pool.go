@@ -149,7 +149,7 @@ func (p *Pool) run(d *folder.Dispatcher, job *folder.Job) error {
 		return err
 	}
 	c.Threads, c.Remove, c.Excused = p.Threads, []string{job.Temp}, d.Excused
-	c.Serve = func(member uint32, link *control.Link) { d.Serve(member, direct.ToRank(link)) }
+	c.Serve = func(member uint32, link *control.Link) { d.Serve(member, direct.ToRank(link, c.System)) }
 	c.Lines = func(rank int, host, _, line string) { p.Log.Warn(line, "rank", rank, "host", host) }
 	c.Events = func(e roster.Event) {
 		if e.Planned() {

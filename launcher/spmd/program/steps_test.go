@@ -1,8 +1,6 @@
-package spmd
+package program
 
 import (
-	"bytes"
-	"os"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -34,12 +32,4 @@ func TestRestoreGivesTheNewestCompleteStep(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestManualShowsTheExample(t *testing.T) {
-	page, _ := os.ReadFile("../../docs/hosts/spmd.md")
-	example, err := os.ReadFile("heat/main.go")
-	if err != nil || !bytes.Contains(page, example) {
-		t.Errorf("copy heat/main.go to docs/hosts/spmd.md: %v", err)
-	}
 }

@@ -1,4 +1,4 @@
-package spmd
+package program
 
 import (
 	"bytes"
@@ -13,11 +13,7 @@ import (
 	"halorun/launcher/control"
 )
 
-// Save stores this rank's data at a step, and returns when the launcher has a copy. It does not
-// wait for other ranks. All ranks must save the same steps, in ascending order. The launcher keeps
-// in its memory the newest step that all have saved, and the later ones of ranks that are ahead.
-//
-// ctx must be derived from the context that Main has given to the function.
+// Save implements spmd.Save.
 func Save(ctx context.Context, step int, data []byte) error {
 	if step < 0 {
 		return fmt.Errorf("spmd.Save: step %d is negative; count from 0", step)
@@ -29,9 +25,7 @@ func Save(ctx context.Context, step int, data []byte) error {
 	return err
 }
 
-// Restore returns the newest step that all ranks have saved, and this rank's data at that step. If
-// there is none, it returns 0 and nil. Before their first Save in a call of the function, all ranks
-// get the same step.
+// Restore implements spmd.Restore.
 func Restore(ctx context.Context) (step int, data []byte, err error) {
 	answer, err := ask(ctx, noStep, nil)
 	if err != nil || answer.Step == noStep {

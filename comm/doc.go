@@ -36,6 +36,9 @@
 // and joins a new World with the next epoch. World.Lose ends all calls at once if the caller learns
 // of a loss before the links do. Frames and handshakes from other epochs are rejected.
 //
+// Over TCP, each end of a link notices by itself that the link has failed, also while it is idle.
+// World.OnBroken reports that without a call.
+//
 // # Terms
 //
 // An epoch is one generation of a job's ranks, with its own World. A member is one process, whose

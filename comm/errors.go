@@ -64,6 +64,38 @@ func (e *RankError) Error() string {
 
 func (e *RankError) Unwrap() error { return e.Err }
 
+// Ranks returns Rank, and any further peers with which Join has failed.
+func (e *RankError) Ranks() []int {
+	ranks := []int{e.Rank}
+	if also, ok := e.Err.(*alsoMissing); ok {
+		ranks = append(ranks, also.ranks...)
+	}
+	return ranks
+}
+
+type alsoMissing struct {
+	error
+	ranks []int
+}
+
+func (e *alsoMissing) Unwrap() error { return e.error }
+
+// firstWithOthers returns the first *RankError of a list by rank, with the ranks of the others.
+func firstWithOthers(byRank []error) error {
+	var failed []int
+	for rank, err := range byRank {
+		if err != nil {
+			failed = append(failed, rank)
+		}
+	}
+	if failed == nil {
+		return nil
+	}
+	first := byRank[failed[0]].(*RankError)
+	first.Err = &alsoMissing{first.Err, failed[1:]}
+	return first
+}
+
 func writeRank(b *strings.Builder, rank int, host string) {
 	fmt.Fprintf(b, "rank %d", rank)
 	if host != "" {

@@ -1,6 +1,7 @@
 package comm
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -97,7 +98,6 @@ func (w *World) connect(ctx context.Context) ([]Link, error) {
 	ctx, late := context.WithCancelCause(ctx)
 	defer late(nil)
 	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(1 + dialsAtOnce)
 	r := &reception{world: w, conns: make([]Link, w.cfg.Size), close: closeListener}
 	for peer := rank + 1; peer < w.cfg.Size; peer++ {
 		if w.meets(peer) {
@@ -107,22 +107,30 @@ func (w *World) connect(ctx context.Context) ([]Link, error) {
 	// Peers may dial before this rank has left the fence.
 	g.Go(func() error { return r.run(gctx, ln) })
 	dialed := make([]Link, rank)
+	var undialed error
 	if err := b.Fence(gctx); err != nil {
 		g.Go(func() error { return fmt.Errorf("wait for the other ranks' addresses: %w", err) })
 	} else {
 		defer time.AfterFunc(w.cfg.JoinTimeout, func() { late(context.DeadlineExceeded) }).Stop()
+		failures := make([]error, rank)
+		var dials errgroup.Group
+		dials.SetLimit(dialsAtOnce)
 		for peer := range dialed {
 			if !w.meets(peer) {
 				continue
 			}
-			g.Go(func() error {
+			dials.Go(func() error {
 				c, _, err := w.dial(gctx, peer)
-				dialed[peer] = c
-				return w.wrap(JoinWith, peer, 0, err)
+				dialed[peer], failures[peer] = c, w.wrap(JoinWith, peer, 0, err)
+				return nil
 			})
 		}
+		_ = dials.Wait() // all of them, so that one epoch finds all hosts that are apart
+		if undialed = firstWithOthers(failures); undialed != nil {
+			late(undialed)
+		}
 	}
-	err = g.Wait()
+	err = cmp.Or(undialed, g.Wait())
 	conns := append(dialed, r.conns[rank:]...)
 	if err != nil {
 		for _, c := range conns {
@@ -214,8 +222,8 @@ func (w *World) dialAt(ctx context.Context, peer int, addrs []string) (Link, str
 		if err == nil {
 			return c, addr, nil
 		}
-		var unreachable *connectError
-		if attempt == dialAttempts || errors.As(err, &unreachable) || !sleep.For(ctx, pause) {
+		unreachable := errors.As(err, new(*connectError)) || errors.Is(err, syscall.ETIMEDOUT)
+		if attempt == dialAttempts || unreachable || !sleep.For(ctx, pause) {
 			return nil, "", err
 		}
 		pause *= 2
@@ -482,7 +490,7 @@ func (r *reception) result(ctx context.Context, err error) error {
 	}
 	err = fmt.Errorf("%s did not connect: %w", strings.Join(names, ", "), err)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return r.world.wrap(JoinWith, missing[0], 0, err)
+		return r.world.wrap(JoinWith, missing[0], 0, &alsoMissing{err, missing[1:]})
 	}
 	return err
 }

@@ -65,6 +65,7 @@ type link struct {
 
 // announced is a Send that waits until the receiver asks for its message.
 type announced struct {
+	tag   Tag
 	clear chan error // receives nil when the receiver has a buffer for size bytes
 	size  uint64
 }
@@ -209,9 +210,9 @@ func (l *link) write(ctx context.Context, h header, payload [][]byte) (started b
 	headers = l.appendHeader(headers, h)
 	// WriteFrame may modify the slice that it is given, so parts keeps the array.
 	l.parts = append(append(l.parts[:0], headers), payload...)
+	l.sent.Add(int64(len(headers)) + int64(h.length))
 	err = l.conn.WriteFrame(ctx, l.parts)
 	clear(l.parts)
-	l.sent.Add(int64(len(headers)) + int64(h.length))
 	switch {
 	case err == nil:
 		return true, nil

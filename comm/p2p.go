@@ -177,7 +177,7 @@ func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool, poste
 		return err
 	}
 	l.lastID++
-	s, rts := &announced{clear: make(chan error, 1)}, header{kind: kindRTS, tag: tag, id: l.lastID, size: size}
+	s, rts := &announced{tag: tag, clear: make(chan error, 1)}, header{kind: kindRTS, tag: tag, id: l.lastID, size: size}
 	if !ask { // leads leave half of the window to short messages
 		rts.length = uint32(max(0, min(l.world.cfg.EagerLimit, l.credit-l.world.cfg.Window/2-headerSize)))
 	}

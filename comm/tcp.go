@@ -30,7 +30,7 @@ type TCP struct {
 	// offered first.
 	Preferred []string
 	// UserTimeout is the time after which a link counts as lost if the peer's kernel does not
-	// acknowledge sent bytes (RFC 5482). Zero means 30 s.
+	// acknowledge sent bytes (RFC 5482), or the keepalive probes of an idle link. Zero means 30 s.
 	UserTimeout time.Duration
 	// Stack replaces the kernel's sockets in Halorun's own simulation. Other programs leave it nil.
 	Stack netstack.Stack
@@ -244,9 +244,25 @@ func (l *tcpLink) Suspend(on bool) error {
 	return nil
 }
 
-// setTimeout sets TCP_USER_TIMEOUT. 0 means the kernel's default.
+const (
+	// longestIdle is far below the time after which firewalls forget a connection.
+	longestIdle = 15 * time.Second
+	mostProbes  = 127 // that Linux allows
+)
+
+// setTimeout makes the link fail if the peer's kernel is silent for so long. 0 means about half an
+// hour.
+//
+// The user timeout alone counts only while bytes are under way. Keepalive extends it to an end that
+// only receives, and replaces it on systems without one.
 func (l *tcpLink) setTimeout(timeout time.Duration) error {
-	return l.stack.SetUserTimeout(l.Conn, timeout)
+	every, probes := longestIdle, mostProbes
+	if timeout > 0 {
+		every = min(max((timeout/6).Truncate(time.Second), time.Second), longestIdle)
+		probes = min(max(int(timeout/every), 2), mostProbes)
+	}
+	keepAlive := net.KeepAliveConfig{Enable: true, Idle: every, Interval: every, Count: probes}
+	return errors.Join(l.SetKeepAliveConfig(keepAlive), l.stack.SetUserTimeout(l.Conn, timeout))
 }
 
 var longAgo = time.Unix(1, 0)

@@ -261,20 +261,6 @@ func (w *World) Lose(rank int, why error) {
 	w.fail(w.wrap("lost", rank, 0, why))
 }
 
-// Broken returns a *RankError if the link to a peer is broken, and otherwise nil. Links that either rank
-// has closed properly, or that this rank has given up, do not count.
-func (w *World) Broken() error {
-	for l := range w.eachLink {
-		l.mu.Lock()
-		err, closed := l.err, l.bye || l.err == ErrGoodbye || l.err == ErrClosed
-		l.mu.Unlock()
-		if err != nil && !closed && !errors.Is(err, ErrGivenUp) {
-			return w.wrap("lost", l.peer, 0, err)
-		}
-	}
-	return nil
-}
-
 // fail breaks all links. Those without a connection come first, or they would blame the hub.
 func (w *World) fail(err error) {
 	for l := range w.eachLink {

@@ -16,6 +16,7 @@
 //	roster      who is a member and what happens next; job.go feeds it, actions.go obeys it
 //	agent       starts and watches the ranks of a host
 //	client      the side of a rank process
+//	process     the operating system: processes, their streams, and sockets
 //	control     the messages between them
 //	tunnel      connects ranks with the head through these messages, where TCP cannot
 //

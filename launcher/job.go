@@ -46,12 +46,17 @@ type reached struct {
 	err   error
 }
 
+// The time between two surveys grows from firstSurvey to lastSurvey, so that a job with a short time
+// limit knows for what it waits, and a long one sends few messages.
+const firstSurvey, lastSurvey = time.Second, 5 * time.Second
+
 // follow tells the roster what happens until the ranks have finished, have ended or have failed. end is the result of the
 // latest step.
 func (j *job) follow(end *roster.End) error {
 	ctx := j.working
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+	began, survey := time.Now(), time.After(firstSurvey)
 
 	for inputs := []roster.Input(nil); end == nil; end = j.step(ctx, inputs...) {
 		timer.Stop()
@@ -70,6 +75,9 @@ func (j *job) follow(end *roster.End) error {
 			}
 			return context.Cause(ctx)
 		case <-timer.C:
+		case <-survey:
+			inputs[0] = roster.Survey{}
+			survey = time.After(min(firstSurvey+time.Since(began)/10, lastSurvey))
 		case stopped := <-j.config.Suspend:
 			j.pause, inputs[0] = cmp.Or(j.pause, &pausing{stopped: stopped}), roster.Hold(true)
 		case <-j.config.Save:

@@ -59,6 +59,7 @@ type threadWork struct {
 // run computes the tasks of the thread's runs, and passes every tile to take.
 func (w *threadWork) run(ctx context.Context, part compute.Part) error {
 	defer w.end()
+	defer w.meter.Switch(meter.Start, meter.Compute)()
 	t := w.newThread(w.reader)
 	t.Caller, t.Watcher = w.caller(), &w.tally.watcher
 	t.TileRows, t.AskedRows = w.plan.Stages[w.stage].TileRows, w.job.TileRows
@@ -119,6 +120,7 @@ func (w *threadWork) finish(tile compute.Tile, rows [][]byte) (next [][]byte, er
 		starved += storage.Waited(s.file.Object)
 	}
 	w.probe.Step("compute", w.stage)
+	defer w.meter.Switch(meter.Compute, meter.Gather)()
 	if next, err = w.take(w.thread, tile.Rows, rows); err != nil {
 		return nil, err
 	}

@@ -31,7 +31,7 @@ type Epoch struct {
 	Joined  func() error          // works in this epoch,
 	Drained func()                // leaves and has no work any more,
 	CutOff  func(error)           // works without a store or a mount,
-	Stuck   func(*comm.RankError) // cannot continue without another one,
+	Stuck   func(*comm.RankError) // has lost its link to another one,
 	Quit    func(error)           // must be replaced by a new process.
 }
 
@@ -91,6 +91,7 @@ func (t *EpochRunner) Enter(e Epoch, job Job, work func(context.Context, *comm.W
 	t.ctx, t.stop = context.WithCancel(e.Context)
 	t.world, t.gate, t.ended = world, NewGate(), make(chan struct{})
 	context.AfterFunc(t.ctx, func() { e.Lose(world) })
+	world.OnBroken(e.Stuck)
 	job.Head, job.Ranks, job.Leaving, job.Shrink, job.Drained, job.Gate = e.Head, e.Ranks, e.Leaving, e.Shrink, e.Drained, t.gate
 	job.CutOff = e.CutOff
 	job.Crowded = e.Crowded

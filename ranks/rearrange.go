@@ -47,7 +47,7 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 	readers := make([]*threadReader, r.plan.Threads)
 	for thread := range readers {
 		if s.turned != nil {
-			readers[thread] = &threadReader{supply: s, received: s.turned()}
+			readers[thread] = &threadReader{supply: s, meter: r.meter, received: s.turned()}
 			continue
 		}
 		runsOf := func(rank int) []kernels.Rows {
@@ -81,7 +81,7 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 			return mover.Fetch(ctx, fetched-1, dst)
 		}
 		read, mine := st.Rearranged(r.tally.watcher.WatchAreas(st, area)), runsOf(r.world.Rank())
-		readers[thread] = &threadReader{supply: s, received: bufferedReader(ctx, g, mine, st.In.RowBytes(), true, func(i int, rows [][]byte) error {
+		readers[thread] = &threadReader{supply: s, meter: r.meter, received: bufferedReader(ctx, g, mine, st.In.RowBytes(), true, func(i int, rows [][]byte) error {
 			return read(mine[i].Lo, rows)
 		})}
 	}

@@ -155,3 +155,10 @@ func (r *Rank) Report() *Report {
 		},
 	}
 }
+
+// Activity returns a number that changes whenever the rank advances, and meter.Meter.Doing. Bytes
+// would not do, since a rank that waits still reports its pace.
+func (r *Rank) Activity() (steps int64, doing string) {
+	spent := r.meter.Spent(meter.Read, meter.Scatter, meter.Halo, meter.Compute, meter.Gather, meter.Write)
+	return int64(spent) + r.tally.tiles.Load() + r.meter.Restored.Load() + r.rowsAhead(), r.meter.Doing()
+}

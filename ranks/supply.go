@@ -62,7 +62,7 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.
 	case st.Rearrange != nil:
 		return r.openRearranged(ctx, g, st, readsOf(part, stage, planned), s)
 	case s.owned == nil:
-		return slices.Repeat([]*threadReader{{supply: s}}, r.plan.Threads)
+		return slices.Repeat([]*threadReader{{supply: s, meter: r.meter}}, r.plan.Threads)
 	case s.reads == nil:
 		s.reads = readsOf(part, stage, planned)
 	}
@@ -89,7 +89,7 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.
 		mover := r.world.NewMover(r.world.Tag(), flow, lend)
 		mover.Done, mover.Ask = lent.Put, s.onDemand != nil
 		g.Go(func() error { return mover.Serve(ctx) })
-		readers[thread] = &threadReader{supply: s, own: own[self], received: bufferedReader(ctx, g, local, rowBytes, !mover.Ask || !s.onDemand[self], func(i int, rows [][]byte) error {
+		readers[thread] = &threadReader{supply: s, meter: r.meter, own: own[self], received: bufferedReader(ctx, g, local, rowBytes, !mover.Ask || !s.onDemand[self], func(i int, rows [][]byte) error {
 			return mover.Fetch(ctx, i, rows)
 		})}
 		if s.read != nil {
@@ -103,6 +103,7 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.
 // itself. received reads all other rows, which arrive in messages.
 type threadReader struct {
 	supply
+	meter           *meter.Meter
 	own             rowset.Set
 	local, received kernels.Reader
 	waited          atomic.Int64 // nanoseconds spent waiting for rows
@@ -117,12 +118,13 @@ func (l *threadReader) rows(y int, dst [][]byte) error {
 				n = part[0].Len()
 			}
 		}
-		var err error
+		read, activity := l.received, meter.Halo
 		if local {
-			err = l.local(y, dst[:n])
-		} else {
-			err = l.received(y, dst[:n])
+			read, activity = l.local, l.kind
 		}
+		back := l.meter.Switch(meter.Compute, activity)
+		err := read(y, dst[:n])
+		back()
 		if err != nil {
 			return err
 		}

@@ -216,7 +216,7 @@ func (a *agent) handleMessages() error {
 				go a.watchNotices(ctx, m.NoticeURL)
 			}
 			a.start(m)
-		case *control.Table, *control.Gone, *control.Release, *control.Save:
+		case *control.Table, *control.Gone, *control.Release, *control.Save, *control.Survey:
 			a.toRanks(m)
 		case *control.Retire:
 			a.kill(m.Member)

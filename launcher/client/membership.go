@@ -8,6 +8,7 @@ import (
 	"maps"
 	"sync"
 
+	"halorun/comm"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/launcher/control"
@@ -181,11 +182,16 @@ func (m *Membership) Get(_ context.Context, key string) ([]byte, error) {
 // Joined tells the launcher that this rank is connected to its peers in the epoch.
 func (m *Membership) Joined() error { return m.conn.Send(&control.Joined{Epoch: m.Epoch}) }
 
-// Stuck tells the launcher that this rank cannot continue without another rank. closed says that
-// the other rank has closed their connection. status is the job's exit status if the launcher finds
-// no remedy.
-func (m *Membership) Stuck(rank int, closed bool, status int, message notice.Text) error {
-	return m.conn.Send(&control.Stuck{Epoch: m.Epoch, Rank: rank, Closed: closed, Status: status, Message: message})
+// Stuck tells the launcher that a link has failed, unless the epoch is over. status is the job's exit
+// status if the launcher finds no remedy.
+func (m *Membership) Stuck(lost *comm.RankError, status int) {
+	if m.latest.Err() != nil {
+		return
+	}
+	s := control.Stuck{Epoch: m.Epoch, Closed: errors.Is(lost, comm.ErrLost), Status: status, Message: notice.TextOf(lost)}
+	for _, s.Rank = range lost.Ranks() {
+		_ = m.conn.Send(&s) // an error means that the agent is gone
+	}
 }
 
 // Done tells the launcher that this rank has finished its work in the epoch. Only the launcher's

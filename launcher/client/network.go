@@ -10,6 +10,7 @@ import (
 	"halorun/comm"
 	"halorun/internal/machine"
 	"halorun/internal/platform"
+	"halorun/launcher/control"
 	"halorun/launcher/tunnel"
 )
 
@@ -17,7 +18,8 @@ const (
 	// JoinTime is how long ranks may take to connect to each other; each rank adds 50 ms.
 	JoinTime = 30 * time.Second
 	// connectTime is how long one connection may take. It allows for a lost packet.
-	connectTime = 3 * time.Second
+	connectTime   = 3 * time.Second
+	handshakeTime = 5 * time.Second
 	// callTime limits how long a rank waits for another one. It is long because a rank without rows
 	// in a stage waits for all ranks that have some. The loss of a rank is noticed at once, through
 	// its connections and by the launcher.
@@ -48,15 +50,16 @@ func (n Network) Config(self *Rank, e *Membership) (comm.Config, error) {
 	ports, err := n.PortRange()
 	transport := comm.TCP{
 		Ports: ports, Interface: n.Interface, Preferred: machine.LoginAddresses(),
-		UserTimeout: n.Heartbeat, Stack: self.system,
+		UserTimeout: control.LinkTimeout(n.Heartbeat), Stack: self.system,
 	}
 	return comm.Config{
 		Rank: e.Rank, Size: e.Size, Member: self.Member, Epoch: e.Epoch, Host: e.Host, Hosts: e.Hosts,
 		Key: e.Key, Bootstrap: e, Transport: transport, CallTimeout: callTime, NoEncrypt: n.NoEncrypt,
 		Sparse: e.Size > meshSize, Hub: e.Head,
 		// A host that is frozen for less than a heartbeat timeout is not lost.
-		ConnectTimeout: max(connectTime, 2*n.Heartbeat),
-		JoinTimeout:    max(JoinTime, 3*n.Heartbeat) + time.Duration(e.Size)*50*time.Millisecond,
+		ConnectTimeout:   max(connectTime, 2*n.Heartbeat),
+		HandshakeTimeout: max(handshakeTime, 2*n.Heartbeat),
+		JoinTimeout:      max(JoinTime, 3*n.Heartbeat) + time.Duration(e.Size)*50*time.Millisecond,
 	}, err
 }
 
@@ -109,7 +112,7 @@ func (n Network) JoinRanks(self *Rank, e *Membership) (*comm.World, error) {
 	if err != nil {
 		return nil, err
 	}
-	self.OnPause(world.Suspend)
+	self.Use(world)
 	if err := cmp.Or(e.Put(ctx, joinedKey, []byte{1}), e.Fence(ctx), e.Joined()); err != nil {
 		world.Abandon()
 		return nil, err

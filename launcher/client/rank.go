@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/comm"
 	"halorun/internal/platform"
 	"halorun/internal/storage/local"
 	"halorun/launcher/control"
@@ -52,6 +53,8 @@ type Rank struct {
 	watched sync.Once
 	expiry  atomic.Int64 // how long the agent may be silent, in ns
 
+	world         atomic.Pointer[comm.World]
+	surveys       surveys
 	questions     questions
 	first, second role // in retries: as the rank whose call failed, and as the one that repeats it
 
@@ -60,7 +63,6 @@ type Rank struct {
 
 	mu      sync.Mutex
 	current *Membership
-	pause   func(on bool) // called by Suspend and Resume
 }
 
 // Attach connects a rank process to the agent that started it, over descriptor 3.
@@ -163,6 +165,8 @@ func (r *Rank) listen(cancel context.CancelCauseFunc) {
 		switch m := m.(type) {
 		case *control.Ping:
 			r.pong(in, m)
+		case *control.Survey:
+			go r.answerSurvey()
 		case *control.Welcome:
 			r.enterEpoch(m)
 		case *control.Gone:
@@ -206,6 +210,7 @@ func (r *Rank) listen(cancel context.CancelCauseFunc) {
 		RemoveTemporary(r.remove, r.keep)
 	}
 	cancel(ErrAbandoned)
+	r.Tunnels.Close()
 }
 
 // pong answers a ping. From then on the agent must send pings within the ping's timeout.
@@ -264,20 +269,12 @@ func (r *Rank) Stalled(file string, lasted time.Duration) error {
 // CutOff tells the launcher that this rank goes on without a store that its host cannot reach.
 func (r *Rank) CutOff(why string) error { return r.conn.Send(&control.CutOff{Why: why}) }
 
-// OnPause sets a function that is called with true before this process is stopped, and with false
-// after it continues. The function must return quickly.
-func (r *Rank) OnPause(pause func(on bool)) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.pause = pause
-}
+// Use names the rank's latest world, which learns of suspensions, and whose calls surveys report.
+func (r *Rank) Use(world *comm.World) { r.world.Store(world) }
 
 func (r *Rank) suspend(on bool) {
-	r.mu.Lock()
-	pause := r.pause
-	r.mu.Unlock()
-	if pause != nil {
-		pause(on)
+	if world := r.world.Load(); world != nil {
+		world.Suspend(on)
 	}
 }
 

@@ -7,6 +7,10 @@ import "time"
 // starts, unless its machine is overloaded.
 func FenceTimeout(limit time.Duration) time.Duration { return limit * 3 / 5 }
 
+// LinkTimeout returns after how long a silence a link between ranks fails. The kernel asks a silent
+// peer only now and then, and an outage of less than limit must not break the link.
+func LinkTimeout(limit time.Duration) time.Duration { return limit * 3 / 2 }
+
 // overload returns the factor by which timeouts grow if so many threads can run on each processor.
 // With hundreds of threads that wait, a heartbeat can take seconds.
 func overload(runnable int) int {

@@ -112,7 +112,7 @@ type Gone struct {
 	Why   string `json:"why"`
 }
 
-// Stuck says that a member cannot continue without another rank.
+// Stuck says that the link between a member and another rank has failed.
 type Stuck struct {
 	Member  uint32      `json:"member"`
 	Epoch   uint32      `json:"epoch"`
@@ -364,6 +364,8 @@ func MemberOf(m Message) *uint32 {
 		return &m.Member
 	case *Piece:
 		return &m.Member
+	case *Activity:
+		return &m.Member
 	case *Retried:
 		return &m.Member
 	}
@@ -420,6 +422,8 @@ var made = [...]func() Message{
 	46: func() Message { return new(Stalled) },
 	47: func() Message { return new(Unpack) },
 	48: func() Message { return new(Tunnel) },
+	49: func() Message { return new(Survey) },
+	50: func() Message { return new(Activity) },
 }
 
 func (*Hello) kind() byte        { return 1 }
@@ -470,6 +474,8 @@ func (*Stock) kind() byte        { return 45 }
 func (*Stalled) kind() byte      { return 46 }
 func (*Unpack) kind() byte       { return 47 }
 func (*Tunnel) kind() byte       { return 48 }
+func (*Survey) kind() byte       { return 49 }
+func (*Activity) kind() byte     { return 50 }
 
 // appendBody appends the message's body to b.
 func (d *Data) appendBody(b []byte) []byte {

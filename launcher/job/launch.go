@@ -83,6 +83,7 @@ func (r *run) release(ctx context.Context, failure error) (*launcher.Result, err
 		r.owner.abandonStores()
 	}
 	r.report.launched(result)
+	r.standstill = result.Standstill
 	return result, err
 }
 

@@ -2,11 +2,9 @@ package member
 
 import (
 	"context"
-	"errors"
 	"sync"
 
 	"halorun/comm"
-	"halorun/internal/notice"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
 	"halorun/ranks"
@@ -30,7 +28,7 @@ func (work *rankWork) epoch(self *client.Rank, m *client.Membership, quit func(e
 			if err != nil {
 				return nil, joinError{err}
 			}
-			self.OnPause(world.Suspend)
+			self.Use(world)
 			return world, nil
 		},
 		Stuck: func(lost *comm.RankError) {
@@ -38,7 +36,7 @@ func (work *rankWork) epoch(self *client.Rank, m *client.Membership, quit func(e
 			if lost.Op == comm.JoinWith && work.manyImages == nil { // a job with many images has started long ago
 				status = control.StatusStart
 			}
-			_ = m.Stuck(lost.Rank, errors.Is(lost, comm.ErrLost), status, notice.TextOf(lost)) // an error means that the agent is gone
+			m.Stuck(lost, status)
 		},
 	}
 }

@@ -81,6 +81,7 @@ func (spec Spec) Work(ctx context.Context, self *client.Rank, began time.Time, p
 	}
 	work := newRankWork(began, spec, probe)
 	defer work.Close()
+	self.Describe(work.activity)
 	inject.sendProgress = func() { sendProgress(self, work) }
 	if f := spec.Folder; f == nil || !f.Serves { // 'halorun serve' needs no reports, which would wake idle ranks
 		go progressLoop(self, work)

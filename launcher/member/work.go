@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"halorun/internal/machine"
+	"halorun/internal/secret"
 	"halorun/internal/worker"
+	"halorun/launcher/control"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/meter"
@@ -62,6 +64,21 @@ func (work *rankWork) result() any {
 		*ranks.Result
 		Pacing
 	}{r, Pacing{worker.Paces()}}
+}
+
+// activity answers the launcher's surveys.
+func (work *rankWork) activity() (a control.Activity) {
+	if work.manyImages != nil {
+		a.Steps, a.Doing = work.manyImages.Activity()
+	} else {
+		a.Steps, a.Doing = work.oneImage.Activity()
+	}
+	a.Doing = secret.Hide(a.Doing)
+	for _, p := range worker.Paces() {
+		a.Steps += int64(p.Done)
+		a.InCode = a.InCode || len(p.Running) > 0
+	}
+	return a
 }
 
 // Pacing is the part of a rank's result about the calls of user code and readers.

@@ -7,6 +7,7 @@
 // that does its work now. The members at one time form an epoch.
 //
 //	loss        Gone ─► a new member for each vacant seat (replace.go, hosts.go) ─► next epoch
+//	link fails  Gone ─► next epoch with the same members ─► it still fails: loss of a host (stuck.go)
 //	arrival     Reach ─► planned epoch with new seats ─► all have joined: the host works
 //	recall      a lost host ─► Reach, at growing intervals (recall.go) ─► arrival
 //	outage      no host is left ─► wait for a recall (outage.go) ─► else the head takes over

@@ -55,6 +55,14 @@ func (e *epoch) pass(m *member, s stage) bool {
 	return true
 }
 
+// member returns the member with a rank number, or nil.
+func (e *epoch) member(number int) *member {
+	if number < 0 || number >= len(e.members) {
+		return nil
+	}
+	return e.members[number]
+}
+
 func (e *epoch) allHave(s stage) bool { return e.count[s] == len(e.members) }
 
 // fence notes that a member waits at the fence. For the last one, it returns the values of all.
@@ -81,6 +89,7 @@ func (r *Roster) begin() {
 	staying, leaving, head := r.seats.inOrder()
 	*e = epoch{number: before.number + 1, members: slices.Concat(staying, leaving, head), put: make(map[string][]byte), shrink: before.shrink}
 	r.awaitStart()
+	r.standstill.since = r.now
 	if before.starved {
 		e.shrink++
 	}

@@ -117,6 +117,11 @@ func (e *RankDied) Words() notice.Text {
 	return notice.Textf("%s %s", process(e.Rank, e.Host), e.How)
 }
 
+// IsOfHost reports whether the connection to a whole host has ended or fallen silent.
+func (e *RankDied) IsOfHost() bool {
+	return e.Rank == AgentRank && (e.Cause == Silent || e.Cause == Unconnected)
+}
+
 // tooOften says that a rank was lost after it had used up its restarts.
 type tooOften struct {
 	err      error

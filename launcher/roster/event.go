@@ -12,14 +12,15 @@ import (
 type Kind string
 
 const (
-	RankReplaced  Kind = "replaced"  // a new process does the work of a lost rank
-	RankDropped   Kind = "dropped"   // the remaining ranks do the work of a lost rank
-	Retried       Kind = "retried"   // work that has failed on a rank has succeeded on another one
-	SetAside      Kind = "aside"     // a host or a rank leaves, because that has happened repeatedly
-	Detoured      Kind = "detoured"  // a host works without a store that it cannot reach
-	Stalled       Kind = "stalled"   // the job waits for the disk or mount of a host
-	AgentLost     Kind = "lost"      // a host without ranks is lost
-	HostUnreached Kind = "unreached" // a host that was to take over ranks; another attempt follows
+	RankReplaced  Kind = "replaced"     // a new process does the work of a lost rank
+	RankDropped   Kind = "dropped"      // the remaining ranks do the work of a lost rank
+	Retried       Kind = "retried"      // work that has failed on a rank has succeeded on another one
+	SetAside      Kind = "aside"        // a host or a rank leaves, because that has happened repeatedly
+	Detoured      Kind = "detoured"     // a host works without a store that it cannot reach
+	Stalled       Kind = "stalled"      // the job waits for a disk, a mount, a rank or a link
+	Reconnecting  Kind = "reconnecting" // a link has failed, and the same ranks connect again
+	AgentLost     Kind = "lost"         // a host without ranks is lost
+	HostUnreached Kind = "unreached"    // a host that was to take over ranks; another attempt follows
 	HostArriving  Kind = "arriving"
 	HostJoined    Kind = "joined"
 	HostRefused   Kind = "refused" // a host that was arriving has failed

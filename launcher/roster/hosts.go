@@ -19,12 +19,12 @@ type host struct {
 	offered bool // its agent has connected to this machine, and cannot be reached again
 	reserve bool // it is the head, and users have given it no slots
 
-	running  bool // it has an agent
-	reaching bool // it is to get one, for lost ranks
-	barred   bool // it gets no lost ranks
-	joined   bool // it has arrived while the job ran
-	detours  bool // its ranks work without a store that they cannot reach
-	wasLost  bool
+	running  bool      // it has an agent
+	reaching bool      // it is to get one, for lost ranks
+	barred   bool      // it gets no lost ranks
+	joined   bool      // it has arrived while the job ran
+	detours  bool      // its ranks work without a store that they cannot reach
+	lostAt   time.Time // when its agent was last lost, or zero
 	left     bool
 
 	heard         uint64 // messages from its agents
@@ -39,6 +39,7 @@ type host struct {
 	departure *departure
 	recall    recall
 	stall     stall
+	trouble   trouble
 	drained   []int // the ranks that have ended there on purpose
 }
 
@@ -122,7 +123,7 @@ func (hs *hosts) place(before *host, load map[*host]int) (best *host, crowded bo
 	if !before.isUnfit() {
 		return before, false
 	}
-	const free, freeSpare, full, reserve, unfit = 0, 1, 2, 3, 4
+	const free, freeSpare, full, doubtful, reserve, unfit = 0, 1, 2, 3, 4, 5
 	slots := func(h *host) int { return max(1, h.Slots) }
 	tier := func(h *host) int {
 		switch {
@@ -130,6 +131,8 @@ func (hs *hosts) place(before *host, load map[*host]int) (best *host, crowded bo
 			return unfit
 		case h.reserve:
 			return reserve
+		case h.trouble.givenUp: // it may still be apart from the others
+			return doubtful
 		case load[h]+h.withheld() >= slots(h):
 			return full
 		case h.spare:

@@ -13,10 +13,11 @@ func (d Disconnected) apply(r *Roster) {
 	err := &RankDied{Rank: AgentRank, Host: h.label, Cause: d.Cause, How: d.How}
 	r.hosts.disconnect(h)
 	r.do(Dismiss{Host: h.id, Lost: true})
-	h.wasLost = true
+	again := r.isRecent(h.lostAt) && r.recalls(h) // a login may work although large packets vanish
+	h.lostAt = r.now
 	if h != r.hosts.head {
 		unreliable := d.Cause == Silent || d.Cause == Nonsense || h.reaches > r.config.MaxRestarts || r.flaps(h)
-		h.barred = h.barred || unreliable || h.offered || h.departure != nil
+		h.barred = h.barred || unreliable || again || h.offered || h.departure != nil
 	}
 	if r.isDecided() {
 		for _, m := range r.epoch.members {
@@ -53,6 +54,8 @@ func (r *Roster) lose(m *member, err error) {
 	}
 	this := loss{Who: m.Who, at: r.now, err: err}
 	this.done = r.weighLoss(m, err)
+	neverStarted := !m.attached && !m.host.running
+	neverJoined := s.lost != nil && causeOf(err) == Isolated
 	switch {
 	case m.first > r.epoch.number:
 		s.member = nil // its process has not been started
@@ -71,7 +74,7 @@ func (r *Roster) lose(m *member, err error) {
 		}
 	case most == 0:
 		r.failed(m, err, false)
-	case !m.attached && s.Restarts > 0 && !m.host.running && m.host.barred:
+	case s.Restarts > 0 && m.host.barred && (neverStarted || neverJoined):
 		r.vacate(s, err) // one outage takes many hosts, which are noticed one by one
 		s.settle(r.now)
 		s.lost = &this
@@ -95,17 +98,21 @@ func (r *Roster) weighLoss(m *member, err error) float64 {
 	if !r.config.RestartsInRow || r.config.Measure == nil {
 		return 0
 	}
-	var results [][]byte
-	for _, other := range r.epoch.members {
-		results = append(results, other.result)
-	}
-	done, worked := r.config.Measure(m.result, results)
+	done, worked := r.config.Measure(m.result, r.epoch.results())
 	settled := worked || m.attached && r.now.Sub(m.attachedAt) >= settleTime
 	if settled && !slices.ContainsFunc(m.seat.losses, func(l loss) bool { return l.done >= done }) {
 		m.seat.losses = nil
 	}
 	r.checkCrashLoop(m, err, worked)
 	return done
+}
+
+// results returns the latest results of all members.
+func (e *epoch) results() (all [][]byte) {
+	for _, m := range e.members {
+		all = append(all, m.result)
+	}
+	return all
 }
 
 // restarts returns how many losses of a seat count against MaxRestarts.
@@ -128,7 +135,7 @@ func (r *Roster) drop(s *seat, err error) {
 // vacate removes the member, which is lost because of err, from its seat.
 func (r *Roster) vacate(s *seat, err error) {
 	m := s.member
-	if causeOf(err) == CutOff {
+	if cause := causeOf(err); cause == CutOff || cause == Isolated {
 		err = control.ErrStopped // its work is not to blame
 	}
 	r.do(Vacated{m.Who, err})

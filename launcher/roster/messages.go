@@ -76,11 +76,14 @@ func (r *Roster) hear(m *member, message control.Message) {
 				s.settle(r.now)
 			}
 			r.noteRanks()
+			r.linksWork()
 		}
 	case *control.Stuck:
 		if current(message.Epoch) {
 			e.complain(m, message, r.now)
 		}
+	case *control.Activity:
+		r.answered(m, message)
 	case *control.CutOff:
 		r.detoured(m, message.Why)
 	case *control.Stalled:

@@ -20,6 +20,9 @@ func (r *Roster) awaitsHosts() bool {
 		return false
 	}
 	if !o.began {
+		if r.isRecent(r.lastOutage.at) && r.mark().done <= r.lastOutage.done { // the hosts answer, but cannot work
+			return false
+		}
 		// A host that returns at the last moment needs one more attempt.
 		*o = outage{began: true, until: r.now.Add(wait + 2*firstRecall)}
 		for _, h := range r.hosts.missed {

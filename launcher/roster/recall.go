@@ -34,10 +34,15 @@ func (r *Roster) noteRanks() {
 	}
 }
 
+// recalls reports whether the roster would try to bring a host back.
+func (r *Roster) recalls(h *host) bool {
+	return h != r.hosts.head && !h.offered && !r.config.Shrink && r.config.Recalls != nil && r.config.Recalls(h.Host)
+}
+
 // beginRecall notes that a host is lost. The attempts begin only if its ranks go elsewhere.
 func (r *Roster) beginRecall(h *host) {
-	c, recalls := &h.recall, r.config.Recalls
-	if c.wait > 0 || h == r.hosts.head || h.offered || r.config.Shrink || recalls == nil || !recalls(h.Host) {
+	c := &h.recall
+	if c.wait > 0 || !r.recalls(h) {
 		return
 	}
 	if c.first = min(c.first*flapFactor, lastRecall); !r.flaps(h) {
@@ -79,13 +84,13 @@ func (r *Roster) recalled(h *host) {
 		r.dismiss(h, "")
 		return
 	}
-	h.recall.back = r.now
 	r.takeBack(h, &arrival{ranks: h.recall.ranks, fresh: true})
 	r.arrivalReached(h, nil)
 }
 
 // takeBack lets a lost host that has an agent join like an added one.
 func (r *Roster) takeBack(h *host, a *arrival) {
+	h.recall.back = r.now
 	a.ranks = min(a.ranks, max(1, h.Slots)) // it may have taken over ranks during an outage, or have fewer slots by now
 	if r.inOutage() {                       // the vacant seats come first
 		h.barred, a.fresh = false, false

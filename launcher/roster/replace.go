@@ -44,6 +44,9 @@ func (r *Roster) replaceRanks() {
 			r.reportLoss(s, RankReplaced, action)
 		}
 	}
+	if r.epoch.outage.began {
+		r.lastOutage = r.mark()
+	}
 	r.begin()
 }
 

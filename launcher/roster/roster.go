@@ -25,6 +25,7 @@ type Config struct {
 	KeepSlots    bool          // continue without lost ranks that find no free slot
 	FixedSize    bool          // replace lost ranks however crowded the hosts are, and add none when a lost host returns
 	StartTimeout time.Duration // how long to wait while no rank starts or attaches
+	Heartbeat    time.Duration // how long a host may be silent
 	// OutageWait is how long a job that has lost all hosts waits for one, before a head without
 	// slots takes over.
 	OutageWait time.Duration
@@ -58,6 +59,10 @@ type Roster struct {
 	seats   seats
 	epoch   epoch
 	retries retries
+
+	standstill standstill
+	apartSince time.Time // when a link failed, if the ranks have not been connected since
+	lastOutage mark      // its end
 
 	suspects int // hosts that were set aside for what may be a fault of the work; see maySuspect
 
@@ -138,7 +143,7 @@ func (Begin) apply(r *Roster) {
 	r.begin()
 }
 
-func (h Hold) apply(r *Roster) { r.held = bool(h) }
+func (h Hold) apply(r *Roster) { r.held, r.standstill.since = bool(h), r.now }
 
 func (Stop) apply(r *Roster) {
 	r.stopping = true
@@ -218,6 +223,23 @@ func (r *Roster) passed(deadline *time.Time) bool {
 	*deadline = time.Time{}
 	return true
 }
+
+// mark is a moment of the job.
+type mark struct {
+	at   time.Time
+	done float64 // in the unit of Config.Measure
+}
+
+func (r *Roster) mark() mark {
+	if r.config.Measure == nil { // a server advances with the time
+		return mark{r.now, float64(r.now.Unix())}
+	}
+	done, _ := r.config.Measure(nil, r.epoch.results())
+	return mark{r.now, done}
+}
+
+// isRecent reports whether a fault at some time may have had the same cause as one now.
+func (r *Roster) isRecent(t time.Time) bool { return r.now.Sub(t) < 12*r.config.Heartbeat }
 
 // isDecided reports whether losses and failures no longer change how the job ends.
 func (r *Roster) isDecided() bool { return r.stopping || r.released || r.failure != nil }

@@ -85,7 +85,8 @@ type member struct {
 	numbers []int  // its rank number in each epoch, starting with first
 	result  []byte // the latest that it reported
 
-	health health
+	answers answers
+	health  health
 	// failures has a bit for each of 8 successive blocks or images of the member. A bit is set if
 	// that work failed here and then succeeded elsewhere. Bit 0 is the latest such failure.
 	failures uint8
@@ -183,11 +184,12 @@ type Summary struct {
 	Epochs, Restarts int
 	Ranks            []RankResult // by rank
 	Head             *RankResult  // the source and sink, if it is not a rank
+	Standstill       string       // for what the job was waiting, if it did not advance
 }
 
 // Summary may be called after Stop.
 func (r *Roster) Summary() Summary {
-	sum := Summary{Epochs: max(int(r.epoch.number), 1)}
+	sum := Summary{Epochs: max(int(r.epoch.number), 1), Standstill: r.standstill.line}
 	for _, s := range r.seats.all {
 		s.settle(r.now)
 		if s.Result == nil && s.member != nil {

@@ -95,7 +95,7 @@ func (h *host) state(ranks int) HostState {
 		return ""
 	case h.running:
 		return StateIdle
-	case h.barred || h.wasLost:
+	case h.barred || !h.lostAt.IsZero():
 		return StateLost
 	}
 	return ""

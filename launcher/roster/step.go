@@ -46,6 +46,8 @@ type (
 		Failure        string // one line about the first attempt
 		Successes      int    // of Member, between its previous failure and this one
 	}
+	// Survey asks the members whether they advance, and judges their previous answers.
+	Survey struct{}
 	// Hold says whether planned epochs must wait, because the job is being suspended.
 	Hold bool
 	// Stop says that the job ends. Later messages only complete the results.

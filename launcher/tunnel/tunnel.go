@@ -64,6 +64,16 @@ func (e *Ends) Deliver(m *control.Tunnel) {
 	l.changed.Broadcast()
 }
 
+// Close ends the tunnels, because the control stream has ended.
+func (e *Ends) Close() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, l := range e.links {
+		l.closed = true
+		l.changed.Broadcast()
+	}
+}
+
 // add registers a new link. The caller must hold e.mu.
 func (e *Ends) add(end control.TunnelEnd) *link {
 	e.links[end] = &link{ends: e, end: end, changed: sync.NewCond(&e.mu)}

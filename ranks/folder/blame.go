@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -17,6 +18,7 @@ import (
 
 // lossHistory is the evidence against an unfinished image.
 type lossHistory struct {
+	outages        int      // lost hosts that were not held against it
 	deaths         int      // number of times that a rank was lost while it had the image
 	lost           []uint32 // the members lost
 	last           *service // the last of them
@@ -36,6 +38,19 @@ type blame struct {
 // maxInRow is how many images in a row may end their ranks. After that, something else must be to
 // blame.
 const maxInRow = 16
+
+// mostOutages is how many lost hosts an image may meet before it is suspected of freezing them.
+const mostOutages = 4
+
+// excuses reports whether the loss of a member is more likely a fault of the network than of the image.
+func (s *lossHistory) excuses(how error) bool {
+	var loss interface{ IsOfHost() bool }
+	if !errors.As(how, &loss) || !loss.IsOfHost() {
+		return false
+	}
+	s.outages++
+	return s.outages <= mostOutages
+}
 
 // suspect adds the loss of a member to the evidence against an image that it had. d.mu must be held.
 func (d *Dispatcher) suspect(t *ticket, s *service, how error) {

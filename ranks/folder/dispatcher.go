@@ -268,7 +268,7 @@ func (d *Dispatcher) lose(s *service, err error) {
 	}
 	for _, t := range s.tickets() {
 		d.release(t)
-		if died && t.within == nil {
+		if died && t.within == nil && !t.excuses(err) {
 			d.suspect(t, s, err)
 		}
 		d.requeue(t)

@@ -381,6 +381,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	err = written(to.Begin)
 	if err == nil {
 		err = m.computeWhole(ctx, w, func(y int, rows [][]byte) error {
+			m.meter.tiles.Add(1)
 			m.at("compute")
 			return written(func() error { return to.WriteRows(y, rows) })
 		})

@@ -154,7 +154,7 @@ func (run *largeRun) handleVerdict(s *service, v *verdict) {
 
 // lose handles the end of a member.
 func (run *largeRun) lose(s *service, died bool, how error) {
-	if run.waits[s] && died {
+	if run.waits[s] && died && !run.excuses(how) {
 		run.hostsWithLoss[s.place.Host] = true
 		run.dispatcher.suspect(run.ticket, s, how)
 	}

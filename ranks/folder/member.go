@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -300,11 +302,29 @@ func (m *Member) Result() *Result {
 	return r
 }
 
+// Activity is like that of ranks.Rank.
+func (m *Member) Activity() (steps int64, doing string) {
+	m.meter.mu.Lock()
+	large := m.meter.share
+	m.meter.mu.Unlock()
+	if large != nil {
+		steps, doing = large.Activity()
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if doing == "" && len(m.working) > 0 {
+		oldest := slices.Min(slices.Collect(maps.Keys(m.working)))
+		doing = "working on " + m.working[oldest].In
+	}
+	return steps + m.meter.images.Load() + m.meter.received.Load() + m.meter.tiles.Load(), doing
+}
+
 // counters has the times, in ns, and the counts for a member's report. It is safe for concurrent
 // use.
 type counters struct {
 	started, wait, read, compute, gather, write atomic.Int64
-	images, decoded                             atomic.Int64
+	images, tiles, decoded                      atomic.Int64
 	once                                        sync.Once
 
 	sent, received atomic.Int64 // bytes over the link

@@ -32,6 +32,7 @@ type Meter struct {
 	Work Work
 
 	spent [activities]atomic.Int64
+	open  [activities]atomic.Int32 // threads that are in an activity now
 
 	mu         sync.Mutex
 	restoredOf map[int]int64
@@ -44,7 +45,37 @@ func (m *Meter) Add(a Activity, d time.Duration) { m.spent[a].Add(int64(d)) }
 // Time measures an activity until stop is called.
 func (m *Meter) Time(a Activity) (stop func()) {
 	began := time.Now()
-	return func() { m.Add(a, time.Since(began)) }
+	m.open[a].Add(1)
+	return func() {
+		m.open[a].Add(-1)
+		m.Add(a, time.Since(began))
+	}
+}
+
+// Switch tells Doing that a thread changes its activity until it calls back. It counts no time.
+func (m *Meter) Switch(from, to Activity) (back func()) {
+	m.move(from, to)
+	return func() { m.move(to, from) }
+}
+
+func (m *Meter) move(from, to Activity) {
+	m.open[from].Add(-1)
+	m.open[to].Add(1)
+}
+
+// Doing names what the rank does now without other ranks, or returns "".
+func (m *Meter) Doing() string {
+	switch {
+	case m.open[Checkpoint].Load() > 0:
+		return "reading or writing a checkpoint"
+	case m.open[Write].Load() > 0:
+		return "writing OUTPUT"
+	case m.open[Read].Load() > 0:
+		return "reading INPUT"
+	case m.open[Compute].Load() > 0:
+		return "computing"
+	}
+	return ""
 }
 
 // Spent returns the time so far for the activities.

@@ -164,7 +164,7 @@ func TestClusterRecovery(t *testing.T) {
 				l.Drop("h1", "h3")
 				l.Drop("h3", "h1")
 			},
-			events: []string{"2 h3 replaced isolated"}, // h3 may return through a tunnel
+			events: []string{" reconnecting isolated"}, // through a tunnel
 			after: func(l *harness.Lab) {
 				l.Undrop("h1")
 				l.Undrop("h3")
@@ -176,7 +176,7 @@ func TestClusterRecovery(t *testing.T) {
 				l.Drop("h2", "h3")
 				l.Drop("h3", "h2")
 			},
-			events: []string{" replaced isolated"},
+			events: []string{" reconnecting isolated", " replaced isolated"},
 			after: func(l *harness.Lab) {
 				l.Undrop("h2")
 				l.Undrop("h3")

@@ -50,6 +50,7 @@ func Run(self *client.Rank, run func(context.Context, *comm.World) error) {
 // work calls the function, and reports how it has ended.
 func (r *rank) work(epoch *client.Membership, world *comm.World) {
 	context.AfterFunc(epoch.Context(), func() { epoch.Lose(world) })
+	world.OnBroken(func(lost *comm.RankError) { epoch.Stuck(lost, control.StatusFailed) })
 	ctx := context.WithValue(epoch.Context(), saverKey{}, &saver{&r.launcher, epoch})
 	err := r.call(ctx, world)
 
@@ -77,7 +78,7 @@ func report(epoch *client.Membership, err, broken error, status int) {
 	switch {
 	case epoch.Context().Err() != nil:
 	case isLost:
-		_ = epoch.Stuck(lost.Rank, errors.Is(lost, comm.ErrLost), status, notice.TextOf(lost))
+		epoch.Stuck(lost, status)
 	case err == nil:
 		_ = epoch.Done(nil)
 	default:

@@ -107,6 +107,7 @@ func (p *Pool) keep(run func() error, failed chan<- error) {
 		if run = p.next(); run == nil || p.ctx.Err() != nil {
 			return
 		}
+		p.Launch.SkipUnreachable = true // a dead host must not keep the others from working
 		p.Log.Error(fmt.Sprintf("all ranks have ended; starting them again in %v", pause), "error", err)
 		if !sleep.For(p.ctx, pause) {
 			return

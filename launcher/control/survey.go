@@ -1,0 +1,18 @@
+package control
+
+import "halorun/comm"
+
+// Survey asks all ranks for their Activity.
+type Survey struct{}
+
+// Activity says whether a member advances, and for what it waits.
+type Activity struct {
+	Member uint32 `json:"member"`
+	Steps  int64  `json:"steps"`             // changes whenever its work advances
+	Doing  string `json:"doing,omitempty"`   // without other ranks, such as "reading INPUT"
+	InCode bool   `json:"in_code,omitempty"` // a call of python, exec or a reader runs
+
+	// Peers are its links in Epoch. A member that has advanced since the last Survey leaves them out.
+	Epoch uint32      `json:"epoch,omitempty"`
+	Peers []comm.Peer `json:"peers,omitempty"`
+}

@@ -1,0 +1,173 @@
+package roster
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"halorun/comm"
+	"halorun/launcher/control"
+)
+
+// standstillTime is how long a job may stand still before it says for what it waits.
+const standstillTime = time.Minute
+
+// standstill is what surveys have found out.
+type standstill struct {
+	since time.Time // when a member last advanced; zero before the first survey
+	asked time.Time // of the latest survey
+	line  string    // for what the job has waited then, or ""
+
+	// The latest standstill that had an event: its beginning, its length, and the end of its chain.
+	toldSince time.Time
+	toldFor   time.Duration
+	toldEnd   chainEnd
+}
+
+// answers are a member's two latest answers to surveys.
+type answers struct {
+	latest, before control.Activity
+	at             time.Time
+}
+
+// chainEnd is the member at the end of a chain of waits.
+type chainEnd struct {
+	*member
+	state  string  // a sentence without its subject
+	waiter *member // may be nil
+}
+
+func (Survey) apply(r *Roster) {
+	s := &r.standstill
+	if s.since.IsZero() || r.epoch.broken || r.isDecided() { // recoveries have their own messages
+		s.since = r.now
+	}
+	s.line = ""
+	if s.since.Before(s.asked) {
+		r.explainStandstill()
+	}
+	s.asked = r.now
+	r.toAgents(&control.Survey{})
+}
+
+func (r *Roster) answered(m *member, a *control.Activity) {
+	if a.Steps != m.answers.latest.Steps {
+		r.standstill.since, r.standstill.line = r.standstill.asked, ""
+	}
+	if a.Epoch != r.epoch.number {
+		a.Peers = nil
+	}
+	m.answers = answers{latest: *a, before: m.answers.latest, at: r.now}
+}
+
+func (r *Roster) explainStandstill() {
+	s, end := &r.standstill, r.endOfWaits()
+	if end.member == nil {
+		return
+	}
+	lasted := r.now.Sub(s.since)
+	chain := process(end.Rank, end.Label)
+	if w := end.waiter; w != nil {
+		chain = fmt.Sprintf("%s waits in %s for %s, which", process(w.Rank, w.Label), w.callFor(end.member), chain)
+	}
+	s.line = fmt.Sprintf("nothing has advanced for %.0f s: %s %s", lasted.Seconds(), chain, end.state)
+
+	switch {
+	case s.toldSince.Equal(s.since):
+		s.toldFor = lasted
+	case end == s.toldEnd && lasted < 2*s.toldFor: // a job whose steps take minutes would repeat itself
+	case lasted >= standstillTime:
+		s.toldSince, s.toldFor, s.toldEnd = s.since, lasted, end
+		r.do(Event{Time: r.now, Kind: Stalled, Member: end.Member, Rank: end.Rank, Host: end.Label, What: s.line, Action: "the job waits"})
+	}
+}
+
+// endOfWaits returns no member if the job is idle, or waits for user code, which has its own message.
+//
+// Most ranks have a receive pending all the time, such as for the head's next plan. So calls alone
+// do not show where the chain ends. The likeliest causes come first.
+func (r *Roster) endOfWaits() chainEnd {
+	// The head comes first, since other ranks may read and write through it.
+	members := filter(append([]*member{r.seats.head.member}, r.epoch.members...), (*member).isAlive)
+	waiters := make(map[*member]*member)
+	for _, m := range members {
+		for _, peer := range r.awaitedBy(m) {
+			waiters[peer] = m
+		}
+	}
+
+	for _, m := range members {
+		if m.answers.at.Before(r.standstill.asked) {
+			return chainEnd{m, "does not answer the launcher", waiters[m]}
+		}
+	}
+	for _, m := range members {
+		for _, peer := range r.awaitedBy(m) {
+			if isHeldUp(peer, m) || isHeldUp(m, peer) {
+				return chainEnd{peer, "is cut off from it: their link delivers nothing", m}
+			}
+		}
+	}
+	if slices.ContainsFunc(members, func(m *member) bool { return m.answers.latest.InCode }) {
+		return chainEnd{}
+	}
+	for _, m := range members {
+		if doing := m.answers.latest.Doing; doing != "" {
+			return chainEnd{m, "is " + doing, waiters[m]}
+		}
+	}
+	for _, m := range members {
+		if !m.has[joined] && !m.has[fenced] {
+			return chainEnd{m, "is still starting, or connecting to its peers", nil}
+		}
+		if waiters[m] != nil && r.awaitedBy(m) == nil {
+			return chainEnd{m, "waits for no other rank", waiters[m]}
+		}
+	}
+	return r.findCycle(members, waiters)
+}
+
+// findCycle follows the waits until a member repeats. Each awaited member must wait itself.
+func (r *Roster) findCycle(members []*member, waiters map[*member]*member) chainEnd {
+	first := slices.IndexFunc(members, func(m *member) bool { return waiters[m] != nil })
+	if first < 0 {
+		return chainEnd{}
+	}
+	next := func(m *member) *member { return r.awaitedBy(m)[0] }
+	m := members[first]
+	for seen := make(map[*member]bool); !seen[m]; m = next(m) {
+		seen[m] = true
+	}
+	end, third := next(m), next(next(m))
+	return chainEnd{end, fmt.Sprintf("waits in %s for %s", end.callFor(third), process(third.Rank, third.Label)), m}
+}
+
+// awaitedBy returns the living members for which a call of m waits.
+func (r *Roster) awaitedBy(m *member) (peers []*member) {
+	for _, p := range m.answers.latest.Peers {
+		if peer := r.epoch.member(p.Rank); p.Call != "" && peer != nil && peer.isAlive() {
+			peers = append(peers, peer)
+		}
+	}
+	return peers
+}
+
+func (m *member) callFor(peer *member) string {
+	link, _ := linkTo(peer, m.answers.latest)
+	return link.Call
+}
+
+// isHeldUp reports whether bytes were under way between two surveys, and none of them has arrived.
+func isHeldUp(from, to *member) bool {
+	out, _ := linkTo(to, from.answers.before)
+	before, known := linkTo(from, to.answers.before)
+	now, _ := linkTo(from, to.answers.latest)
+	return known && now.Received == before.Received && now.Received < out.Sent
+}
+
+func linkTo(peer *member, a control.Activity) (_ comm.Peer, known bool) {
+	if i := slices.IndexFunc(a.Peers, func(p comm.Peer) bool { return p.Rank == peer.number() }); i >= 0 {
+		return a.Peers[i], true
+	}
+	return comm.Peer{}, false
+}

@@ -1,0 +1,193 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"halorun/hostfiles"
+	"halorun/internal/sleep"
+	"halorun/launcher"
+	"halorun/launcher/roster"
+)
+
+// cluster is the state of one run of a schedule.
+type cluster struct {
+	schedule
+	dir   string // has all files of the run
+	want  reference
+	hosts []*host
+	fleet *launcher.Fleet
+	began time.Time
+	job   context.Context // ends with the job
+
+	mu      sync.Mutex
+	changed sync.Cond // a fault or a process has ended, or a process continues
+	random  *rand.Rand
+	open    []*socket
+	active  []*fault
+	moments map[string]bool
+
+	timeline     []string
+	events       []roster.Event
+	happened     []*fault
+	early        bool // a fault came before the first tile
+	tiles        int
+	lastFault    time.Time // when one last began or healed
+	lastChange   time.Time // that, or the latest tile
+	longestPause time.Duration
+}
+
+type host struct {
+	number    int
+	name      string
+	down      bool
+	procs     []*proc
+	listeners map[netip.AddrPort]*listener
+	ports     uint16 // used so far
+}
+
+func newCluster(job context.Context, s schedule, dir string, want reference) *cluster {
+	c := &cluster{
+		schedule: s, dir: dir, want: want, job: job, fleet: launcher.NewFleet(), began: time.Now(), lastChange: time.Now(),
+		random: rand.New(rand.NewPCG(s.Seed, 1)), moments: make(map[string]bool),
+	}
+	c.changed.L = &c.mu
+	for n := range s.Hosts + 1 {
+		c.hosts = append(c.hosts, &host{number: n, name: fmt.Sprint("h", n), listeners: make(map[netip.AddrPort]*listener)})
+	}
+	c.hosts[head].name = "localhost"
+	return c
+}
+
+// entry returns a host's line of the hostfile. With a port, the launcher does not look up the name.
+func (c *cluster) entry(n int) hostfiles.Host {
+	h := hostfiles.Host{Name: c.hosts[n].name, Slots: c.Slots, Origin: "hostfile"}
+	if n != head {
+		h.Port = 22
+	}
+	return h
+}
+
+// note adds a line to the timeline.
+func (c *cluster) note(format string, args ...any) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.timeline = append(c.timeline, fmt.Sprintf("%9.4f  ", time.Since(c.began).Seconds())+fmt.Sprintf(format, args...))
+}
+
+func (c *cluster) event(e roster.Event) {
+	c.note("%s: %v", e.Kind, e)
+	c.mu.Lock()
+	c.events = append(c.events, e)
+	moment := fmt.Sprint("event ", len(c.events))
+	c.mu.Unlock()
+	c.reach(moment)
+}
+
+// reach starts the faults that wait for a moment of the job, if it is reached for the first time.
+func (c *cluster) reach(moment string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, f := range c.Faults {
+		if f.After == moment && !c.moments[moment] {
+			go c.cause(&f)
+		}
+	}
+	c.moments[moment] = true
+}
+
+// compute lets the time of a tile pass.
+func (p *proc) compute() {
+	p.mu.Lock()
+	p.tiles++
+	moment := map[int]string{1: "first tile", p.want.tiles / 2: "half", p.want.tiles: "last tile"}[p.tiles]
+	p.endPause()
+	p.mu.Unlock()
+	if moment != "" {
+		p.note("%s", moment)
+		p.reach(moment)
+	}
+
+	sleep.For(p.ctx, p.Pace)
+	isSlow := func(f *fault) bool { return f.Kind == slow && f.Hosts[0] == p.host.number }
+	p.await(func() bool { return !p.stopped && !slices.ContainsFunc(p.active, isSlow) })
+}
+
+// endPause ends a time in which no tile has begun, and no fault has begun or healed. The caller holds c.mu.
+func (c *cluster) endPause() {
+	if c.job.Err() == nil && !slices.ContainsFunc(c.active, func(f *fault) bool { return f.Kind == slow }) {
+		c.longestPause = max(c.longestPause, time.Since(c.lastChange)-c.Pace)
+	}
+	c.lastChange = time.Now()
+}
+
+// cause begins a fault at its time, and heals it.
+func (c *cluster) cause(f *fault) {
+	if !sleep.For(c.job, f.At) {
+		return
+	}
+	c.note("FAULT %+v", *f)
+	c.mu.Lock()
+	c.endPause()
+	c.active, c.happened = append(c.active, f), append(c.happened, f)
+	c.lastFault, c.early = time.Now(), c.early || c.tiles == 0
+	heal := c.apply(f)
+	c.mu.Unlock()
+	if heal == nil {
+		heal = func() {}
+	} else if f.For == 0 {
+		return
+	} else {
+		time.Sleep(f.For)
+		c.note("HEALED %s %v", f.Kind, f.Hosts)
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.endPause()
+	c.active, c.lastFault = slices.DeleteFunc(c.active, func(o *fault) bool { return o == f }), time.Now()
+	heal()
+	c.changed.Broadcast()
+}
+
+// apply does what a fault does at its beginning. It returns nil for a fault that takes no time.
+func (c *cluster) apply(f *fault) (heal func()) {
+	h := c.hosts[f.Hosts[0]]
+	victim := slices.IndexFunc(h.procs, func(p *proc) bool { return p.role == f.Role })
+	switch {
+	case f.Kind == kill && victim >= 0:
+		h.procs[victim].signal(syscall.SIGKILL)
+	case f.Kind == stop && victim >= 0:
+		p := h.procs[victim]
+		p.signal(syscall.SIGSTOP)
+		return func() { p.signal(syscall.SIGCONT) }
+	case f.Kind == oneEnd:
+		for _, s := range c.open {
+			if f.lies(s.owner.host.number, s.peer.owner.host.number) && (f.SSH || !s.control) {
+				s.fail(syscall.ETIMEDOUT)
+			}
+		}
+	case f.Kind == powerOff && !h.down:
+		h.down = true
+		for _, p := range h.procs {
+			for _, s := range p.sockets {
+				s.fail(syscall.ENETDOWN)
+			}
+			p.signal(syscall.SIGKILL)
+		}
+		return func() { h.down = false }
+	case f.Kind == join && c.Kind != "spmd":
+		go func() { c.note("added %s: %v", h.name, c.fleet.Add(c.job, c.entry(h.number))) }()
+	case f.Kind == leave && c.Kind != "spmd":
+		go func() { c.note("removed %s: %v", h.name, c.fleet.Remove(c.job, c.entry(h.number))) }()
+	case f.Peers != nil || f.Kind == slow:
+		return func() {}
+	}
+	return nil
+}

@@ -1,0 +1,237 @@
+package simulation
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/cmd/internal/server"
+	"halorun/cmd/internal/server/pool"
+	"halorun/comm"
+	"halorun/internal/notice"
+	"halorun/internal/sleep"
+	"halorun/internal/version"
+	"halorun/launcher"
+	"halorun/launcher/client"
+	"halorun/launcher/job"
+	"halorun/launcher/member"
+	"halorun/launcher/roster"
+	"halorun/launcher/spmd"
+	"halorun/launcher/spmd/program"
+	"halorun/ranks/meter"
+)
+
+// kind has the code of the launcher and of the ranks. The results go to the folder out.
+type kind struct {
+	launch func(p *proc, out string) error
+	rank   func(*proc, *client.Rank) error
+}
+
+var kinds = map[string]kind{
+	"halo":     {convert("large.pgm", "a.pgm", "blur:size=9"), imageRank},
+	"stream":   {convert("large.pgm", "a.jpg", "blur:size=5"), imageRank},
+	"decision": {convert("large.pgm", "a.png", "blur:size=3", "otsu", "dilate"), imageRank},
+	"rotation": {convert("large.pgm", "a.tif", "blur:size=3", "rotate:180"), imageRank},
+	"pyramid":  {convert("large.pgm", "a.ome.tif", "blur:size=3"), imageRank},
+	"folder":   {convert("", "", "blur:size=5"), imageRank},
+	"server":   {serve, imageRank},
+	"spmd":     {launchProgram, programRank},
+}
+
+// root has the folder "in" with the inputs, and a folder for each run.
+var root string
+
+const smallImages = 10
+
+func input(name string) string { return filepath.Join(root, "in", name) }
+
+func writeInputs() error {
+	random := rand.NewChaCha8([32]byte{})
+	write := func(name string, width, height int) error {
+		samples := make([]byte, width*height)
+		random.Read(samples)
+		return os.WriteFile(input(name), fmt.Appendf(nil, "P5 %d %d 255\n%s", width, height, samples), 0o666)
+	}
+	err := errors.Join(os.Mkdir(input(""), 0o777), write("large.pgm", 192, 128))
+	for i := range smallImages {
+		err = errors.Join(err, write(fmt.Sprint(i, ".pgm"), 200, 8))
+	}
+	return err
+}
+
+// config returns what the flags of a command would give.
+func (p *proc) config() (launcher.Config, client.Network) {
+	c := launcher.Config{
+		System: p, Fleet: p.fleet, Name: p.host.name, Heartbeat: p.Heartbeat, Fanout: p.Fanout, Shrink: p.Shrink,
+		Executable: "simulated-halorun", RemotePath: "simulated-halorun", SSH: []string{"simulated-ssh"},
+		MaxRestarts: 3, RestartsInRow: true,
+	}
+	for n := range p.Hosts {
+		switch {
+		case n == head && p.IdleHead:
+			continue
+		case n == p.Hosts-1 && p.Spare:
+			c.Spares = []int{len(c.Hosts)}
+		default:
+			for range p.Slots {
+				c.Placement = append(c.Placement, len(c.Hosts))
+			}
+		}
+		c.Hosts = append(c.Hosts, p.entry(n))
+	}
+
+	n := client.Network{Heartbeat: p.Heartbeat, NoEncrypt: !p.Encrypt}
+	if p.FewPorts {
+		n.Ports = "20000-20100"
+	}
+	return c, n
+}
+
+// logger passes messages on.
+type logger struct {
+	slog.Handler
+	take func(text string)
+}
+
+func (logger) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelInfo }
+
+func (l logger) Handle(_ context.Context, r slog.Record) error {
+	for a := range r.Attrs {
+		r.Message += " " + a.String()
+	}
+	l.take(r.Message)
+	return nil
+}
+
+// convert returns a job on one image, or without a name on the folder of all.
+func convert(from, to string, ops ...string) func(*proc, string) error {
+	return func(p *proc, out string) error {
+		r := job.Request{
+			Input: input(from), Output: filepath.Join(out, to), TileRows: 8, Split: 10_000,
+			Checkpoint: job.Checkpoint{Mode: p.Checkpoint, Root: filepath.Join(p.dir, "jobs"), Shared: true},
+			Events:     p.event, Log: slog.New(logger{take: func(text string) { p.note("%s", text) }}),
+			Lines: func(rank int, host, _, line, _ string) error {
+				p.note("rank %d on %s prints: %s", rank, host, line)
+				return nil
+			},
+		}
+		r.Ops = ops
+		r.Launch, r.Network = p.config()
+		if from == "" {
+			r.Many = new(job.Many)
+		}
+		_, err := job.Run(p.job, r)
+		return err
+	}
+}
+
+func imageRank(p *proc, self *client.Rank) error {
+	// On a host with its own disk, the job's paths lead elsewhere.
+	text := self.Spec
+	if !p.SharedDisk && p.host.number != head {
+		text = bytes.ReplaceAll(text, []byte(root), []byte(filepath.Join(p.dir, p.host.name)))
+	}
+	var spec member.Spec
+	if err := json.Unmarshal(text, &spec); err != nil {
+		return err
+	}
+	return spec.Work(p.ctx, self, time.Now(), meter.Probe{At: func(step string, _ int) {
+		if step == "compute" {
+			p.compute()
+		}
+	}})
+}
+
+// serve gives the ranks of a server some images, as its queue would.
+func serve(p *proc, out string) error {
+	c := pool.Config{Dir: out, Temp: filepath.Join(out, ".temp")}
+	c.Log = slog.New(logger{take: func(text string) { p.event(roster.Event{Kind: "log", What: text}) }})
+	c.Launch, c.Network = p.config()
+	c.Launch.RestartWindow = time.Hour
+	ranks, err := pool.Start(p.job, c)
+	if err != nil {
+		return err
+	}
+	defer ranks.Close(p.job)
+
+	var clients errgroup.Group
+	clients.SetLimit(4)
+	for i := range smallImages {
+		name := fmt.Sprint(i, ".pgm")
+		image := server.Image{Name: name, Input: input(name), Output: filepath.Join(out, name), Time: time.Hour}
+		image.Ops, image.Format, image.Read.MaxPixels = []string{"blur:size=5"}, "pgm", job.DefaultMaxPixels
+		clients.Go(func() (err error) {
+			for range 3 {
+				if _, err = ranks.Do(p.job, image); !errors.Is(err, server.ErrLater) || !sleep.For(p.job, time.Second) {
+					break
+				}
+			}
+			return err
+		})
+	}
+	err = clients.Wait()
+	p.awaitHosts()
+	return err
+}
+
+func launchProgram(p *proc, _ string) error {
+	c, _ := p.config()
+	c.Size, c.Version, c.Events = len(c.Placement), version.Build(), p.event
+	c.Notices = func(text notice.Text) { p.note("%s", text) }
+	program.Configure(&c)
+	_, err := launcher.Run(p.job, c)
+	return err
+}
+
+// programRank passes numbers around a ring, and adds them up. The sum is the same for any ranks.
+func programRank(p *proc, self *client.Rank) error {
+	const steps = 6
+	program.Run(self, func(ctx context.Context, w *comm.World) error {
+		step, saved, err := spmd.Restore(ctx)
+		if err != nil {
+			return err
+		}
+		numbers := make([]uint32, 1024)
+		copy(comm.Bytes(numbers), saved)
+
+		for ; step < steps; step++ {
+			if step%w.Size() == w.Rank() {
+				p.compute()
+			}
+			for i := w.Rank(); i < len(numbers); i += w.Size() {
+				numbers[i] += uint32(i << step)
+			}
+			if err := rotate(ctx, w, comm.Bytes(numbers), 1+step); err != nil {
+				return err
+			}
+			if err := spmd.Save(ctx, step+1, comm.Bytes(numbers)); err != nil {
+				return err
+			}
+		}
+
+		if err := comm.Reduce(ctx, w, 0, numbers, comm.Sum); err != nil || w.Rank() > 0 {
+			return err
+		}
+		return os.WriteFile(filepath.Join(p.dir, "out", "sum"), comm.Bytes(numbers), 0o666)
+	})
+	return nil
+}
+
+// rotate moves the bytes of each rank some ranks further.
+func rotate(ctx context.Context, w *comm.World, b []byte, by int) error {
+	if by %= w.Size(); by == 0 {
+		return nil
+	}
+	to, from := (w.Rank()+by)%w.Size(), (w.Rank()+w.Size()-by)%w.Size()
+	_, err := w.Sendrecv(ctx, to, 1, [][]byte{bytes.Clone(b)}, from, 1, [][]byte{b})
+	return err
+}

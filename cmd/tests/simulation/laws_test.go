@@ -1,0 +1,138 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"halorun/internal/sleep"
+	"halorun/launcher"
+	"halorun/launcher/job"
+	"halorun/launcher/roster"
+)
+
+// hangTime is when a job is given up that has not ended after its last fault.
+const hangTime = 20 * time.Minute
+
+var errHangs = errors.New("the job hangs")
+
+// bound is the time after the last fault within which docs/hosts/failures.md promises that work resumes.
+func (c *cluster) bound() time.Duration {
+	beat := max(c.Heartbeat, launcher.DefaultHeartbeat)
+	bound, lost := 12*beat, make(map[string]bool)
+	for _, e := range c.events {
+		switch {
+		case e.Kind == roster.HostUnreached && e.Host == c.hosts[head].name, strings.Contains(e.What, "all ranks have ended"):
+			bound = 12*beat + launcher.OutageWait
+		case e.Kind == roster.HostUnreached, e.Cause == roster.Isolated && e.Kind != roster.Reconnecting:
+			lost[e.Host] = true
+		}
+	}
+	return bound + 3*beat*time.Duration(len(lost))
+}
+
+// hangs reports whether the job has missed the bound by far.
+func (c *cluster) hangs() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if slices.ContainsFunc(c.active, func(f *fault) bool { return f.For > 0 }) {
+		return false
+	}
+	return time.Since(c.lastChange) > 2*c.bound()+c.Pace || time.Since(c.began) > hangTime+time.Duration(c.want.tiles)*c.Pace
+}
+
+// checkEnd returns the law that a job has broken which has just ended with err, or nil.
+func (c *cluster) checkEnd(err error, files map[string]uint32) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.endPause()
+	switch {
+	case errors.Is(err, errHangs):
+		return errHangs
+	case c.longestPause > c.bound():
+		return fmt.Errorf("work paused for %v; the bound is %v", c.longestPause, c.bound())
+	case err != nil:
+		return c.checkFailure(err)
+	case !maps.Equal(files, c.want.files):
+		return fmt.Errorf("the files are %v; one rank writes %v", files, c.want.files)
+	case c.hasLostRanks() && c.harmful() == 0:
+		return errors.New("ranks were given up without need")
+	case c.owesHosts() && time.Since(c.lastFault) >= returnTime:
+		return fmt.Errorf("hosts have not returned: %+v", c.fleet.Hosts())
+	}
+	return nil
+}
+
+var hostName = regexp.MustCompile(`host (h\d+|localhost)`)
+
+// checkFailure allows a job to fail at its start, or after several losses.
+func (c *cluster) checkFailure(err error) error {
+	line := job.Message(err).String()
+	switch status := job.Status(err); {
+	case !hostName.MatchString(line) || strings.Contains(err.Error(), "\n"):
+		return fmt.Errorf("the error is not one line that names a host: %w", err)
+	case status == job.StatusStart && !c.hasLostRanks() && c.harmful() > 0:
+	case strings.Contains(line, "max-restarts") && c.harmful() > 2:
+	default:
+		return fmt.Errorf("the job has failed without need, with status %d: %w", status, err)
+	}
+	return nil
+}
+
+// harmful counts the faults that may cost a rank.
+func (c *cluster) harmful() (n int) {
+	for _, f := range c.happened {
+		brief := f.Kind == oneEnd || (f.For > 0 && f.For <= 2*c.Heartbeat)
+		switch {
+		case f.Kind == slow, f.Kind == delay, f.Kind == join, f.Kind == leave:
+		case f.Peers != nil && !f.SSH && brief && len(c.happened) == 1 && !c.early:
+		default:
+			n++
+		}
+	}
+	return n
+}
+
+func (c *cluster) hasLostRanks() bool {
+	return slices.ContainsFunc(c.events, func(e roster.Event) bool { return e.Kind == roster.RankReplaced || e.Kind == roster.RankDropped })
+}
+
+// returnTime is longer than the longest pause between two attempts to reach a lost host.
+const returnTime = 6 * time.Minute
+
+// owesHosts reports whether a host of the hostfile is lost, although all faults have healed.
+func (c *cluster) owesHosts() bool {
+	return len(c.active) == 0 && !c.Shrink && slices.ContainsFunc(c.fleet.Hosts(), func(h roster.HostStatus) bool {
+		spare := c.Spare && h.Name == c.hosts[c.Hosts-1].name
+		return h.State == roster.StateLost && h.Name != c.hosts[c.Hosts].name && !spare
+	})
+}
+
+// awaitHosts keeps an idle server running until its hosts have had the time to return.
+func (c *cluster) awaitHosts() {
+	for waits := true; waits && sleep.For(c.job, time.Second); {
+		c.mu.Lock()
+		healing := slices.ContainsFunc(c.active, func(f *fault) bool { return f.For > 0 })
+		waits = healing || (c.owesHosts() && time.Since(c.lastFault) < returnTime)
+		c.endPause()
+		c.mu.Unlock()
+	}
+}
+
+// checkProcesses returns an error if a process runs besides the launcher.
+func (c *cluster) checkProcesses() (err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, h := range c.hosts {
+		for _, p := range h.procs {
+			if p.role != "launcher" && !p.stopped {
+				err = fmt.Errorf("%s is left running on host %s", p.role, h.name)
+			}
+		}
+	}
+	return err
+}

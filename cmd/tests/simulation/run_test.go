@@ -1,0 +1,205 @@
+// Package simulation runs the real launcher, agents and ranks in one process, on a simulated network
+// and the clock of testing/synctest.
+//
+//	seed ──► schedule ──► cluster: causes the faults ──► laws
+//	                         │
+//	         jobs ──► process.System: processes, network, sockets
+//
+// Files are real. Go's scheduler and Halorun's own random numbers differ from run to run, so a
+// schedule may fail only now and then. CONTRIBUTING.md has the commands.
+package simulation
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"hash/crc32"
+	"log"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"halorun/internal/testutil/testsample"
+	"halorun/launcher"
+	"halorun/launcher/control"
+)
+
+var (
+	seeds    = flag.Uint64("seeds", 500, "run so many schedules, from the seed in "+testsample.Variable+" on")
+	timeline = flag.Bool("timeline", false, "also log the timelines of runs that pass")
+	stacks   = flag.Bool("stacks", false, "log all goroutines if a job hangs, or leaves any running")
+)
+
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "halorun-simulation-")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+
+	// In memory, fsync costs nothing. Jobs get a link, since ranks inherit an INPUT in /dev.
+	root = dir
+	if memory, err := os.MkdirTemp("/dev/shm", "halorun-simulation-"); err == nil {
+		defer os.RemoveAll(memory)
+		if link := filepath.Join(dir, "memory"); os.Symlink(memory, link) == nil {
+			root = link
+		}
+	}
+	if err := writeInputs(); err != nil {
+		log.Fatal(err)
+	}
+
+	// With these variables, ranks do not tune the runtime, which they all share here.
+	os.Setenv("GOMAXPROCS", fmt.Sprint(runtime.GOMAXPROCS(0)))
+	os.Setenv("GOGC", "800")
+	debug.SetGCPercent(800)
+	m.Run()
+}
+
+func TestEveryJobEnds(t *testing.T) {
+	first := testsample.Seed(t)
+	for seed := first; seed < first+*seeds; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulate(t, draw(seed)) })
+	}
+}
+
+// TestKeptSchedules repeats the schedules that have once failed.
+func TestKeptSchedules(t *testing.T) {
+	names, _ := filepath.Glob("testdata/*.json") // the pattern is valid
+	for _, name := range names {
+		t.Run(strings.TrimSuffix(filepath.Base(name), ".json"), func(t *testing.T) {
+			text, err := os.ReadFile(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var s schedule
+			if err := json.Unmarshal(text, &s); err != nil {
+				t.Fatal(err)
+			}
+			for range 3 {
+				simulate(t, s)
+			}
+		})
+	}
+}
+
+// reference is the result of one rank without faults.
+type reference struct {
+	files map[string]uint32 // checksums
+	tiles int
+}
+
+var references = make(map[string]reference) // by kind
+
+// simulate runs a schedule, and checks the laws.
+func simulate(t *testing.T, s schedule) *cluster {
+	t.Helper()
+	if references[s.Kind].files == nil {
+		alone := schedule{Kind: s.Kind, Hosts: 1, Slots: 1, Heartbeat: launcher.DefaultHeartbeat}
+		c, files, _ := run(t, alone, reference{})
+		if len(files) == 0 {
+			t.Fatalf("one rank has no result:\n%s", strings.Join(c.timeline, "\n"))
+		}
+		references[s.Kind] = reference{files, c.tiles}
+	}
+
+	c, _, broken := run(t, s, references[s.Kind])
+	if broken != nil {
+		t.Errorf("seed %d, %s: %v", s.Seed, s.Kind, broken)
+	}
+	if broken != nil || *timeline {
+		text, _ := json.Marshal(s)
+		t.Logf("the schedule, for a file in testdata:\n%s\n%s", text, strings.Join(c.timeline, "\n"))
+	}
+	return c
+}
+
+// run runs a schedule in a bubble. It returns the job's files, and the law that is broken, if any.
+func run(t *testing.T, s schedule, want reference) (c *cluster, files map[string]uint32, broken error) {
+	dir, err := os.MkdirTemp(root, "run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	t.Setenv("XDG_STATE_HOME", dir)
+	out := filepath.Join(dir, "out")
+	if err := os.Mkdir(out, 0o777); err != nil {
+		t.Fatal(err)
+	}
+
+	defer time.AfterFunc(frozenTime, func() {
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("seed %d: the clock stands still; a goroutine spins, or waits for a sync.Mutex whose holder waits", s.Seed))
+	}).Stop()
+	defer func() {
+		if deadlock := recover(); deadlock != nil {
+			broken = cmp.Or(broken, fmt.Errorf("goroutines are left (-stacks shows them): %v", deadlock))
+			logStacks(t)
+		}
+	}()
+
+	synctest.Test(t, func(t *testing.T) {
+		ctx, end := context.WithCancelCause(t.Context())
+		c = newCluster(ctx, s, dir, want)
+		network, unplug := context.WithCancel(t.Context())
+		go c.runTimers(network)
+
+		ended := make(chan error, 1)
+		main := c.newProc(c.hosts[head], "launcher", nil)
+		c.reach("begin")
+		go func() { ended <- kinds[s.Kind].launch(main, out) }()
+		err := c.awaitJob(t, ended)
+		c.note("END: %v", err)
+		files = checksums(out)
+		broken = c.checkEnd(err, files)
+		end(err)
+
+		// Agents that are cut off end themselves, also behind a relay.
+		time.Sleep(2*max(s.Heartbeat, launcher.DefaultLaunchTimeout) + control.FirstWord)
+		broken = cmp.Or(broken, c.checkProcesses())
+		unplug()
+		time.Sleep(hangTime) // for the last timers
+	})
+	return c, files, broken
+}
+
+// frozenTime is real time.
+const frozenTime = 5 * time.Minute
+
+// awaitJob returns the job's error, or errHangs.
+func (c *cluster) awaitJob(t *testing.T, ended <-chan error) error {
+	for !c.hangs() {
+		select {
+		case err := <-ended:
+			return err
+		case <-time.After(10 * time.Second):
+		}
+	}
+	logStacks(t)
+	return errHangs
+}
+
+func logStacks(t *testing.T) {
+	if *stacks {
+		b := make([]byte, 16<<20)
+		t.Logf("%s", b[:runtime.Stack(b, true)])
+	}
+}
+
+// checksums describes all that is in a folder, temporary files included.
+func checksums(dir string) map[string]uint32 {
+	sums := make(map[string]uint32)
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		content, _ := os.ReadFile(filepath.Join(dir, e.Name()))
+		sums[e.Name()] = crc32.ChecksumIEEE(content)
+	}
+	return sums
+}

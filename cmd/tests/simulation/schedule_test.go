@@ -1,0 +1,158 @@
+package simulation
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"halorun/launcher"
+	"halorun/ranks/checkpoint"
+)
+
+// head is the number of the launcher's host.
+const head = 0
+
+// schedule is a job, its cluster and its faults. Files in testdata have it as JSON, with times in ns.
+type schedule struct {
+	Seed uint64        // also chooses the delays of packets
+	Kind string        // a key of kinds
+	Pace time.Duration // that a tile or a step takes
+
+	Hosts      int // with the head; one more host may join
+	Slots      int
+	Heartbeat  time.Duration
+	Checkpoint string `json:",omitempty"`
+	Fanout     int    `json:",omitempty"`
+	IdleHead   bool   `json:",omitempty"` // the head is not in the hostfile
+	Spare      bool   `json:",omitempty"` // the last host is one
+	Shrink     bool   `json:",omitempty"`
+	Encrypt    bool   `json:",omitempty"`
+	SharedDisk bool   `json:",omitempty"`
+	FewPorts   bool   `json:",omitempty"` // so each epoch uses the ports of the one before
+
+	Latency     time.Duration
+	Buffer      int           // of a socket, in bytes
+	Tunnels     bool          `json:",omitempty"` // only ssh passes between the head and the others
+	ForgetAfter time.Duration `json:",omitempty"` // a firewall drops connections that were idle so long
+
+	Faults []fault
+}
+
+// Kinds of faults. Those of the first group concern the packets from Hosts to Peers.
+const (
+	cut    = "cut"
+	mtu    = "mtu"
+	loss   = "loss"
+	reset  = "reset"
+	delay  = "delay"
+	oneEnd = "one end" // the sockets fail on Hosts, and Peers are not told
+
+	kill     = "kill"
+	stop     = "stop"
+	powerOff = "power off"
+	slow     = "slow" // ranks finish no tile, as with a slow disk or a long call
+	join     = "join"
+	leave    = "leave"
+)
+
+type fault struct {
+	Kind  string
+	After string        // the moment from which At counts; see cluster.reach
+	At    time.Duration `json:",omitempty"`
+	For   time.Duration `json:",omitempty"` // 0 never heals
+
+	Hosts  []int
+	Peers  []int  `json:",omitempty"`
+	OneWay bool   `json:",omitempty"`
+	SSH    bool   `json:",omitempty"` // it concerns ssh, too
+	Role   string `json:",omitempty"` // of the process to kill or stop
+}
+
+// lies reports whether the fault lies on the way from one host to another.
+func (f *fault) lies(from, to int) bool {
+	on := func(a, b int) bool { return slices.Contains(f.Hosts, a) && slices.Contains(f.Peers, b) }
+	return on(from, to) || (!f.OneWay && on(to, from))
+}
+
+func oneOf[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }
+
+// between draws all orders of magnitude equally often.
+func between(r *rand.Rand, least, most time.Duration) time.Duration {
+	return time.Duration(float64(least) * math.Pow(float64(most)/float64(least), r.Float64())).Round(10 * time.Microsecond)
+}
+
+// draw returns the schedule of a seed. Settings that cost much CPU time are rare.
+func draw(seed uint64) schedule {
+	r := rand.New(rand.NewPCG(seed, 0))
+	oneIn := func(n int) bool { return r.IntN(n) == 0 }
+	s := schedule{
+		Seed:       seed,
+		Kind:       oneOf(r, "halo", "stream", "decision", "rotation", "pyramid", "folder", "folder", "server", "spmd", "spmd"),
+		Pace:       between(r, 20*time.Millisecond, 2*time.Second),
+		Hosts:      oneOf(r, 2, 3, 3, 4, 4, 5, 2+r.IntN(11)),
+		Slots:      oneOf(r, 1, 1, 1, 1, 1, 2),
+		Heartbeat:  oneOf(r, 2*time.Second, launcher.DefaultHeartbeat, launcher.DefaultHeartbeat, 15*time.Second),
+		Checkpoint: oneOf(r, checkpoint.Off, checkpoint.Auto, checkpoint.All),
+		Fanout:     oneOf(r, 0, 0, 0, 0, 0, 2),
+		IdleHead:   oneIn(3),
+		Shrink:     oneIn(8),
+		SharedDisk: oneIn(3),
+		FewPorts:   oneIn(3),
+		Latency:    between(r, 100*time.Microsecond, 40*time.Millisecond),
+		Buffer:     oneOf(r, 2<<10, 1<<20),
+		Tunnels:    oneIn(5),
+	}
+	s.Encrypt = oneIn(s.Hosts * s.Hosts * s.Slots)
+	s.Spare = s.Hosts > 2 && oneIn(5)
+	s.ForgetAfter = oneOf(r, 0, 20*time.Second)
+	if s.Kind == "spmd" { // it has no flags for these
+		s.Heartbeat, s.Spare, s.Shrink = launcher.DefaultHeartbeat, false, false
+	}
+
+	for range oneOf(r, 1, 1, 2, 2, 3, 4, 6) {
+		s.Faults = append(s.Faults, s.drawFault(r))
+	}
+	return s
+}
+
+func (s *schedule) drawFault(r *rand.Rand) fault {
+	f := fault{
+		Kind:  oneOf(r, cut, cut, cut, cut, mtu, loss, reset, delay, oneEnd, kill, kill, stop, powerOff, slow, join, leave),
+		After: oneOf(r, "begin", "attached", "first tile", "first tile", "first tile", "half", "half", "last tile"),
+		At:    between(r, 100*time.Microsecond, 3*s.Pace),
+		For:   between(r, s.Heartbeat/10, 8*s.Heartbeat),
+	}
+	if len(s.Faults) > 0 && r.IntN(2) == 0 {
+		f.After = oneOf(r, "event 1", "event 1", "event 2", "event 3")
+	}
+
+	order := r.Perm(s.Hosts)
+	f.Hosts = order[:1]
+	switch f.Kind {
+	case slow:
+	case join:
+		f.Hosts = []int{s.Hosts}
+	case powerOff, leave:
+		f.Hosts, f.For = []int{1 + r.IntN(s.Hosts-1)}, oneOf(r, f.For, 0)
+	case kill, stop:
+		f.Role = oneOf(r, "rank", "rank", "agent")
+		if f.Role == "agent" && f.Hosts[0] == head {
+			f.Role = "ssh"
+		}
+	default: // a pair, one host and all others, or two halves
+		side := oneOf(r, 1, 1, 1, s.Hosts/2)
+		f.Hosts, f.Peers = order[:side], append(order[side:], s.Hosts)
+		if side == 1 && r.IntN(3) > 0 {
+			f.Peers = order[1:2]
+		}
+		if r.IntN(2) == 0 {
+			f.Hosts, f.Peers = f.Peers, f.Hosts
+		}
+		f.OneWay, f.SSH = f.Kind == oneEnd || r.IntN(3) == 0, r.IntN(3) == 0
+		if f.Kind != loss && f.Kind != delay { // these would be new faults without end
+			f.For = oneOf(r, f.For, f.For, 0)
+		}
+	}
+	return f
+}

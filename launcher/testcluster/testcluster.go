@@ -418,13 +418,20 @@ func (c *Cluster) PowerOn(name string) {
 
 // Drop makes a host ignore packets from another host, except for ssh, until Undrop.
 func (c *Cluster) Drop(at, from string) {
+	c.Filter(at, NotSSH+" ip saddr "+c.Address(from)+" drop")
+}
+
+// NotSSH limits a rule of Filter to the connections between ranks.
+const NotSSH = "tcp dport != 22 tcp sport != 22"
+
+// Filter adds a rule of nftables for the packets that a host receives from others, until Undrop.
+func (c *Cluster) Filter(at, rule string) {
 	cmd := inNet(c.host(at).holder, "nft", "-f", "-")
-	cmd.Stdin = strings.NewReader("table inet drops {\n chain in { type filter hook input priority 0;\n" +
-		" tcp dport 22 accept\n tcp sport 22 accept\n ip saddr " + c.Address(from) + " drop\n }\n}\n")
+	cmd.Stdin = strings.NewReader("table inet drops {\n chain in { type filter hook input priority 0;\n iif != lo " + rule + "\n }\n}\n")
 	c.must(run(cmd))
 }
 
-// Undrop reverses Drop.
+// Undrop reverses Drop and Filter.
 func (c *Cluster) Undrop(at string) {
 	c.must(run(inNet(c.host(at).holder, "nft", "delete", "table", "inet", "drops")))
 }

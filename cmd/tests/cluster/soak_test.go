@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"halorun/internal/testutil/testsample"
 	"halorun/internal/testutil/teststack"
 	"halorun/launcher/control"
+	"halorun/launcher/testcluster"
 )
 
 // soak is a cluster with random faults.
@@ -311,9 +313,11 @@ func (s *soak) disturbed(args []string, faults time.Duration) (e harness.Ended, 
 // fault causes or repairs a fault, and reports whether it killed the launcher.
 func (s *soak) fault() (launcher bool) {
 	host := []string{"h2", "h3", "h4", "h5"}[s.rng.IntN(4)]
-	kind, pick := s.rng.IntN(26), s.rng.Uint64()
+	kind, pick := s.rng.IntN(32), s.rng.Uint64()
 	what := ""
 	switch {
+	case kind == 16 || kind > 25:
+		what = s.toggleNetwork(host)
 	case s.mount != nil && s.mount.state.Load() == works && kind < 9: // it stays so until the job has ended
 		s.mount.state.Store([]int32{fails, hangs}[pick%2])
 		what = []string{"failing mount", "hanging mount"}[pick%2]
@@ -343,13 +347,6 @@ func (s *soak) fault() (launcher bool) {
 		what = s.signal("h1", "ssh", syscall.SIGKILL)
 	case kind < 16 && !s.off[host]:
 		what = s.toggleCable(host)
-	case kind < 17 && !s.dropped[host] && !s.off[host]:
-		other := []string{"h2", "h3", "h4", "h5"}[pick%4]
-		if other == host {
-			return false
-		}
-		s.Drop(host, other)
-		s.dropped[host], what = true, "drop"
 	case kind < 18 && !s.off[host]:
 		s.Cut(host)
 		s.PowerOff(host)
@@ -378,6 +375,44 @@ func (s *soak) toggleCable(host string) string {
 	}
 	s.Heal(host)
 	return "heal"
+}
+
+// toggleNetwork makes the network misbehave for a living host, or mends it. It returns a name for that.
+func (s *soak) toggleNetwork(host string) string {
+	if s.dropped[host] {
+		s.mendNetwork()
+		return "network mended"
+	}
+	others := slices.DeleteFunc([]string{"h2", "h3", "h4", "h5"}, func(h string) bool { return h == host })
+	s.rng.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	from := func(h string) string { return " ip saddr " + s.Address(h) + " drop" }
+	farHalf := fmt.Sprintf("ip saddr { %s, %s } drop", s.Address(host), s.Address(others[0]))
+
+	// Each fault has rules for the packets that hosts receive.
+	faults := map[string]map[string]string{
+		"pair apart":      {host: from(others[0]), others[0]: from(host)},
+		"one way":         {host: from(others[0])},
+		"none to head":    {"h1": testcluster.NotSSH + from(host)},
+		"none from head":  {host: testcluster.NotSSH + from("h1")},
+		"halves":          {"h1": farHalf, others[1]: farHalf, others[2]: farHalf},
+		"only ssh":        {host: testcluster.NotSSH + " drop"},
+		"small MTU":       {host: "meta length > 1200 drop"},
+		"loss of packets": {host: "numgen random mod 100 < 25 drop"},
+		"resets":          {host: testcluster.NotSSH + " reject with tcp reset"},
+	}
+	what := s.pick(slices.Sorted(maps.Keys(faults))...)
+	for at, rule := range faults[what] {
+		s.Filter(at, rule)
+		s.dropped[at] = true
+	}
+	return what
+}
+
+func (s *soak) mendNetwork() {
+	for host := range s.dropped {
+		s.Undrop(host)
+	}
+	clear(s.dropped)
 }
 
 // toggleSight hides the chunks of the shared stacks from a host, or shows them again. It returns a name for that.
@@ -412,6 +447,7 @@ func (s *soak) signal(host, kind string, sig syscall.Signal) string {
 // calm repairs all faults.
 func (s *soak) calm() {
 	s.outage.Store(false)
+	s.mendNetwork()
 	for _, h := range []string{"h1", "h2", "h3", "h4", "h5"} {
 		if s.off[h] {
 			s.PowerOn(h)
@@ -423,10 +459,7 @@ func (s *soak) calm() {
 		if s.cut[h] {
 			s.Heal(h)
 		}
-		if s.dropped[h] {
-			s.Undrop(h)
-		}
-		s.cut[h], s.off[h], s.dropped[h] = false, false, false
+		s.cut[h], s.off[h] = false, false
 	}
 	for _, pids := range s.Processes("h1", "h2", "h3", "h4", "h5") {
 		for _, pid := range pids {

@@ -121,12 +121,18 @@ func (w *World) connect(ctx context.Context) ([]Link, error) {
 			}
 			dials.Go(func() error {
 				c, _, err := w.dial(gctx, peer)
+				if errors.Is(err, context.Canceled) && context.Cause(ctx) == context.DeadlineExceeded {
+					err = fmt.Errorf("no handshake within %v: %w", w.cfg.JoinTimeout, context.DeadlineExceeded)
+				}
 				dialed[peer], failures[peer] = c, w.wrap(JoinWith, peer, 0, err)
 				return nil
 			})
 		}
-		_ = dials.Wait() // all of them, so that one epoch finds all hosts that are apart
-		if undialed = firstWithOthers(failures); undialed != nil {
+		_ = dials.Wait()                           // all of them, so that one epoch finds all hosts that are apart
+		if gctx.Err() == nil || ctx.Err() != nil { // otherwise the listener has failed
+			undialed = firstWithOthers(failures)
+		}
+		if undialed != nil {
 			late(undialed)
 		}
 	}

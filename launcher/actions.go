@@ -19,6 +19,9 @@ func (j *job) step(ctx context.Context, inputs ...roster.Input) *roster.End {
 	if slices.ContainsFunc(actions, changesHosts) {
 		j.config.Fleet.update(j.roster.Hosts()...) // before events and answers tell of it
 	}
+	if j.config.Waiting != nil {
+		j.config.Waiting(j.roster.Standstill())
+	}
 	return j.do(ctx, actions)
 }
 

@@ -88,6 +88,8 @@ type Config struct {
 	Events  func(roster.Event)
 	Notices func(notice.Text)
 
+	// Waiting often gets roster.Roster.Standstill. It must not block.
+	Waiting func(line string)
 	// Progress gets the result that a rank would have if it ended now. It is called like Lines.
 	Progress func(rank int, member uint32, host string, result []byte)
 	// Measure gets the latest results of a lost member and of all members. It returns how much of the job is

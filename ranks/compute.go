@@ -59,7 +59,7 @@ type threadWork struct {
 // run computes the tasks of the thread's runs, and passes every tile to take.
 func (w *threadWork) run(ctx context.Context, part compute.Part) error {
 	defer w.end()
-	defer w.meter.Switch(meter.Start, meter.Compute)()
+	defer w.meter.Enter(meter.Compute)()
 	t := w.newThread(w.reader)
 	t.Caller, t.Watcher = w.caller(), &w.tally.watcher
 	t.TileRows, t.AskedRows = w.plan.Stages[w.stage].TileRows, w.job.TileRows

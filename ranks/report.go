@@ -160,5 +160,5 @@ func (r *Rank) Report() *Report {
 // would not do, since a rank that waits still reports its pace.
 func (r *Rank) Activity() (steps int64, doing string) {
 	spent := r.meter.Spent(meter.Read, meter.Scatter, meter.Halo, meter.Compute, meter.Gather, meter.Write)
-	return int64(spent) + r.tally.tiles.Load() + r.meter.Restored.Load() + r.rowsAhead(), r.meter.Doing()
+	return int64(spent) + r.meter.Switches.Load() + r.meter.Restored.Load() + r.rowsAhead(), r.meter.Doing()
 }

@@ -111,6 +111,20 @@ func TestTimeout(t *testing.T) {
 	checkNothingLeft(t, f.dir, f.processes())
 }
 
+func TestTimeoutNamesTheRankThatStandsStill(t *testing.T) {
+	t.Parallel()
+	f := newFaultyJob(t, "ppm")
+	for limit := 4 * time.Second; ; limit *= 2 { // a slow machine may still be starting
+		_, r := f.run("-n", "2", "--timeout", limit.String(), "--checkpoint", "off", "--heartbeat-timeout", "1h", "--inject", "stop:rank=1,at=compute")
+		if strings.Contains(r.Error, "rank 1 on host") {
+			return
+		}
+		if limit > time.Minute {
+			t.Fatalf("the error is %q", r.Error)
+		}
+	}
+}
+
 // Ranks on the launcher's machine wait without limit while the launcher is stopped by a debugger or
 // scheduler.
 func TestStoppedLauncher(t *testing.T) {

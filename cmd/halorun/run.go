@@ -522,7 +522,7 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 		report, err = o.runGuarded(ctx, watcher, report)
 	}
 	if cause := context.Cause(ctx); cause != nil && err != nil {
-		err = cause
+		err = report.WithStandstill(cause)
 	} else if err != nil && o.granted {
 		err = explainGrant(err)
 	}

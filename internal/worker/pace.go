@@ -3,6 +3,7 @@ package worker
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -33,6 +34,7 @@ var paces struct {
 	sync.Mutex
 	done    []Pace
 	running []*timing
+	trials  atomic.Int32  // trial calls that run
 	awake   time.Duration // a clock that stands still while this process is suspended
 	ticker  *time.Timer   // nil unless the clock runs
 }
@@ -95,3 +97,6 @@ func Paces() []Pace {
 	}
 	return all
 }
+
+// InTrial reports whether a trial call of this process runs.
+func InTrial() bool { return paces.trials.Load() > 0 }

@@ -246,7 +246,9 @@ func (s *slot) attempt(ctx context.Context, a *answer) error {
 	}
 	var err error
 	if a.trial {
+		paces.trials.Add(1)
 		err = call()
+		paces.trials.Add(-1)
 	} else {
 		err = p.timed(Kind{Code: nameOf(a.code)}, a.whereInJob, call)
 	}

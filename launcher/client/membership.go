@@ -65,19 +65,19 @@ func newMembership(ctx context.Context, conn *control.Conn, w *control.Welcome, 
 
 // Gone is the cause with which a membership's context ends when a rank is lost.
 type Gone struct {
-	Rank int // -1 if unknown
+	Rank int // -1 if unknown, or if only a link has failed
 	Why  string
 }
 
 func (e *Gone) Error() string {
 	if e.Rank < 0 {
-		return "a rank is lost: " + e.Why
+		return e.Why
 	}
 	return fmt.Sprintf("rank %d is lost: it %s", e.Rank, e.Why)
 }
 
-// Context ends when a rank of this or a later epoch is lost. Its cause is then a *Gone, or the cause
-// of the Rank's context.
+// Context ends when a rank of this or a later epoch is lost, or a link fails. Its cause is then a
+// *Gone, or the cause of the Rank's context.
 func (m *Membership) Context() context.Context { return m.ctx }
 
 // Latest ends with Context, or when a planned epoch follows. No fence of m completes after that.
@@ -89,7 +89,7 @@ func (m *Membership) setNext(next *Membership) {
 	m.next = next
 	m.mu.Unlock()
 	if !next.Planned {
-		m.cancel(&Gone{Rank: -1, Why: "another epoch has begun"})
+		m.cancel(&Gone{Rank: -1, Why: "a rank is lost: another epoch has begun"})
 	}
 	m.outdate()
 	close(m.nextSet)

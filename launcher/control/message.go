@@ -105,7 +105,7 @@ type Welcome struct {
 	Keep    string   `json:"keep"`              // if this file exists, they stay: the job can be resumed
 }
 
-// Gone tells ranks that one of them is lost. The epoch ends.
+// Gone tells ranks that one of them is lost, or with Rank -1 that a link has failed. The epoch ends.
 type Gone struct {
 	Epoch uint32 `json:"epoch"`
 	Rank  int    `json:"rank"`

@@ -44,7 +44,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, c launcher.Config) (
 		r.Board.Line(rank, host, stream, line)
 		l.lines.line(rank, host, stream, line)
 	}
-	c.Events = r.event
+	c.Events, c.Waiting = r.event, r.Board.Waiting
 	c.Notices = func(text notice.Text) { r.Log.Info(r.Words(text)) }
 	if c.Fleet != nil {
 		r.Board.FollowHosts(c.Fleet.Hosts)
@@ -83,7 +83,7 @@ func (r *run) release(ctx context.Context, failure error) (*launcher.Result, err
 		r.owner.abandonStores()
 	}
 	r.report.launched(result)
-	r.standstill = result.Standstill
+	r.report.standstill = result.Standstill
 	return result, err
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 	"halorun/launcher"
+	"halorun/launcher/control"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/roster"
@@ -72,6 +74,15 @@ type Report struct {
 	figures   figures
 
 	environments *environments
+	standstill   string // for what the ranks were waiting at their end
+}
+
+// WithStandstill adds to the error of a job that has timed out for what it was waiting.
+func (r *Report) WithStandstill(err error) error {
+	if Status(err) != control.StatusTimeout || r.standstill == "" {
+		return err
+	}
+	return fmt.Errorf("%w; %s", err, r.standstill)
 }
 
 type ImageReport struct {

@@ -5,11 +5,9 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
-	"fmt"
 	"log/slog"
 
 	"halorun/internal/table"
-	"halorun/launcher/control"
 	"halorun/launcher/member"
 	"halorun/launcher/sent"
 	"halorun/ranks"
@@ -100,11 +98,10 @@ type run struct {
 	// called before launcher.Compute, which answers Suspend itself.
 	stopSuspendHandler func()
 
-	owner      *ownership
-	committer  *committer
-	ranks      *launched     // from their start until they are released
-	standstill string        // for what they were waiting at their end
-	pruned     chan struct{} // closed when old jobs are removed; nil if this job removes none
+	owner     *ownership
+	committer *committer
+	ranks     *launched     // from their start until they are released
+	pruned    chan struct{} // closed when old jobs are removed; nil if this job removes none
 }
 
 // newRun returns the run for a Request that has its defaults. stop ends the job; it is nil for a plan.
@@ -138,9 +135,7 @@ func (r *run) conclude(ctx context.Context, usage func() ranks.Usage, err error)
 	if err != nil {
 		err = cmp.Or(context.Cause(ctx), err)
 	}
-	if Status(err) == control.StatusTimeout && r.standstill != "" {
-		err = fmt.Errorf("%w; %s", err, r.standstill)
-	}
+	err = r.report.WithStandstill(err)
 
 	r.report.addLoads(usage())
 	if err == nil || isA[*ImagesFailed](err) {

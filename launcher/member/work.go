@@ -74,6 +74,7 @@ func (work *rankWork) activity() (a control.Activity) {
 		a.Steps, a.Doing = work.oneImage.Activity()
 	}
 	a.Doing = secret.Hide(a.Doing)
+	a.InCode = worker.InTrial()
 	for _, p := range worker.Paces() {
 		a.Steps += int64(p.Done)
 		a.InCode = a.InCode || len(p.Running) > 0

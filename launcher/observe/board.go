@@ -97,6 +97,7 @@ type Status struct {
 	Fleet      []Host        `json:"fleet"`
 	Events     int           `json:"events"`
 	Last       *roster.Event `json:"last_event"`
+	Waiting    string        `json:"waiting,omitempty"` // for what, if nothing has advanced for a minute
 	End        *End          `json:"end,omitempty"`
 	// Pixels counts the pixels of a batch when it is called. It is nil for one image.
 	Pixels func() (done, waiting float64) `json:"-"`
@@ -205,6 +206,13 @@ func (b *Board) Event(e roster.Event) {
 	b.status.Last = &e
 	b.changed = b.changed || e.Planned()
 	b.publish(Item{Time: e.Time, Kind: Happens, Event: &e})
+}
+
+// Waiting sets Status.Waiting.
+func (b *Board) Waiting(line string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.status.Waiting = line
 }
 
 // Log records a message to the user.

@@ -179,7 +179,7 @@ func (p *child) reap(streams Streams) {
 	p.reaped = true
 	p.mu.Unlock()
 
-	_ = p.cmd.Wait() // Wait returns what the error says
+	_ = p.cmd.Wait() // ProcessState has the result
 	for _, s := range streams {
 		platform.EndReading(s.(*net.UnixConn))
 	}

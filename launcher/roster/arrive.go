@@ -162,6 +162,7 @@ func (r *Roster) endArrival(h *host, err error) {
 func (r *Roster) refuse(h *host, err error) {
 	for _, s := range h.arrival.seats {
 		r.drop(s, err)
+		r.rest = rest{owed: true}
 	}
 	if h.arrival.fresh {
 		r.dismiss(h, err.Error())

@@ -142,12 +142,14 @@ func (r *Roster) vacate(s *seat, err error) {
 	s.member, s.Result, s.Lost = nil, nil, append(s.Lost, Lost{m.Member, m.first, m.numbers, m.result})
 }
 
-// breakEpoch ends the epoch because m is lost. It tells the ranks once: after that they wait for
-// the next epoch.
-func (r *Roster) breakEpoch(m *member, err error) {
+// breakEpoch ends the epoch because m is lost.
+func (r *Roster) breakEpoch(m *member, err error) { r.endEpoch(m.number(), howOf(err)) }
+
+// endEpoch tells the ranks once that the epoch is over. After that they wait for the next one.
+func (r *Roster) endEpoch(lost int, why string) {
 	if !r.epoch.broken {
 		r.epoch.broken = true
-		r.toAgents(&control.Gone{Epoch: r.epoch.number, Rank: m.number(), Why: howOf(err)})
+		r.toAgents(&control.Gone{Epoch: r.epoch.number, Rank: lost, Why: why})
 	}
 }
 

@@ -19,6 +19,24 @@ type recall struct {
 	back  time.Time     // when the host last returned
 }
 
+// rest follows an epoch that has ended because a host could not join or stay. The job must advance
+// before it tries a lost host again, or hosts that stay apart could take turns and stop all work.
+type rest struct {
+	owed bool
+	from mark // when the remaining ranks were connected; zero until then
+}
+
+// checkRest ends the rest if the job has advanced.
+func (r *Roster) checkRest() {
+	from := r.rest.from
+	if !from.at.IsZero() && r.now.Sub(from.at) >= r.config.Heartbeat && r.mark().done != from.done {
+		r.rest = rest{}
+	}
+}
+
+// postpones reports whether a lost host must wait for the end of the rest.
+func (r *Roster) postpones(h *host) bool { return r.rest.owed && h.recall.ranks > 0 && !r.inOutage() }
+
 // flaps reports whether a host that is lost now has only just returned.
 func (r *Roster) flaps(h *host) bool {
 	return !h.recall.back.IsZero() && r.now.Sub(h.recall.back) < steadyTime
@@ -68,7 +86,7 @@ func (r *Roster) recallHosts() {
 			c.at = r.now.Add(firstRecall)
 		case c.at.IsZero():
 			c.at, c.wait = r.now.Add(c.wait), min(2*c.wait, lastRecall)
-		case !r.passed(&c.at):
+		case r.postpones(h), !r.passed(&c.at):
 		case h.running: // its ranks could not reach those of other hosts
 			r.takeBack(h, &arrival{ranks: c.ranks})
 		default:

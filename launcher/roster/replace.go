@@ -21,6 +21,9 @@ func (r *Roster) replaceRanks() {
 			r.vacate(s, errExited)
 		}
 	}
+	for _, h := range r.hosts.running {
+		h.trouble.givenUp = h.trouble.givenUp && r.isRecent(h.trouble.latest.at)
+	}
 	// Ranks that return to their hosts come first, so that no other rank takes their slots.
 	for _, moves := range []bool{false, true} {
 		for _, s := range r.seats.all {

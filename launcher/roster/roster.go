@@ -50,6 +50,8 @@ const (
 	causeTime = 300 * time.Millisecond
 	// exitTime is how long ranks may take to exit after all have finished.
 	exitTime = 2 * time.Second
+	// recentBeats is for how many heartbeat timeouts a fault counts as recent.
+	recentBeats = 12
 )
 
 // Roster is the state of a job. It is not safe for concurrent use.
@@ -62,7 +64,8 @@ type Roster struct {
 
 	standstill standstill
 	apartSince time.Time // when a link failed, if the ranks have not been connected since
-	lastOutage mark      // its end
+	rest       rest
+	lastOutage mark // its end
 
 	suspects int // hosts that were set aside for what may be a fault of the work; see maySuspect
 
@@ -116,7 +119,9 @@ func (r *Roster) Deadline() (first time.Time) {
 	e := &r.epoch
 	all := []time.Time{e.attachBy, e.endBy, e.verdictAt, e.linkBy, e.outage.until, r.hosts.gatherBy, r.retries.proofBy}
 	for _, h := range r.hosts.missed {
-		all = append(all, h.recall.at)
+		if !r.postpones(h) {
+			all = append(all, h.recall.at)
+		}
 	}
 	for _, t := range all {
 		if first.IsZero() || !t.IsZero() && t.Before(first) {
@@ -129,7 +134,7 @@ func (r *Roster) Deadline() (first time.Time) {
 // Committed says when the action Commit has ended. Ranks cannot exit before, and writing a large table takes long.
 func (r *Roster) Committed(now time.Time) { r.epoch.endBy = now.Add(exitTime) }
 
-// Recovering reports whether a member is lost and the next epoch has not begun.
+// Recovering reports whether a member or a link is lost, and the next epoch has not begun.
 func (r *Roster) Recovering() bool { return r.epoch.broken }
 
 // Connected reports whether all members have joined the epoch.
@@ -239,7 +244,7 @@ func (r *Roster) mark() mark {
 }
 
 // isRecent reports whether a fault at some time may have had the same cause as one now.
-func (r *Roster) isRecent(t time.Time) bool { return r.now.Sub(t) < 12*r.config.Heartbeat }
+func (r *Roster) isRecent(t time.Time) bool { return r.now.Sub(t) < recentBeats*r.config.Heartbeat }
 
 // isDecided reports whether losses and failures no longer change how the job ends.
 func (r *Roster) isDecided() bool { return r.stopping || r.released || r.failure != nil }

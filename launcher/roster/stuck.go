@@ -2,7 +2,8 @@ package roster
 
 import (
 	"cmp"
-	"errors"
+	"iter"
+	"slices"
 	"time"
 
 	"halorun/internal/notice"
@@ -38,9 +39,9 @@ func (cs complaints) relevant() complaints {
 	return cs
 }
 
-// isConfirmed reports whether both hosts have proved since the complaint that they are alive.
-func (c complaint) isConfirmed() bool {
-	return c.by.host.heard >= c.heard[0]+2 && c.about.host.heard >= c.heard[1]+2
+// isUnconfirmed reports whether one of the two hosts has yet to prove that it is still alive.
+func (c complaint) isUnconfirmed() bool {
+	return c.by.host.heard < c.heard[0]+2 || c.about.host.heard < c.heard[1]+2
 }
 
 // resolveStuck decides about the complaints.
@@ -49,40 +50,42 @@ func (r *Roster) resolveStuck() {
 	if e.broken || r.isDecided() {
 		return
 	}
-	first := e.complaints.relevant()[0]
-	by, about, text := first.by, first.about, first.message.Message
+	cs := e.complaints.relevant()
+	first, pairs := cs[0], filter(cs, func(c complaint) bool { return c.about != nil })
+	ofArrivals := complaints(filter(pairs, func(c complaint) bool { return c.by.seat.arriving || c.about.seat.arriving }))
 	// If the ranks have never been connected, users must correct the network first.
 	neverConnected := e.number == firstEpoch && first.message.Status == control.StatusStart
 	switch {
-	case by.seat.arriving:
-		r.refuse(by.host, text.Err())
-	case about != nil && about.seat.arriving:
-		r.refuse(about.host, text.Err())
-	case about != nil && !first.isConfirmed():
+	case len(ofArrivals) > 0:
+		for out, why := range ofArrivals.toGiveUp(r.hosts.head) {
+			r.refuse(out.host, why.Err())
+		}
+	case slices.ContainsFunc(pairs, complaint.isUnconfirmed):
 		e.verdictAt = r.now.Add(causeTime / 3)
-	case r.config.MaxRestarts == 0 || about == nil || neverConnected:
-		r.failed(by, &RankFailed{Rank: by.Rank, Host: by.Label, Status: first.message.Status, Message: text}, false)
+	case r.config.MaxRestarts == 0 || first.about == nil || neverConnected:
+		by, s := first.by, first.message
+		r.failed(by, &RankFailed{Rank: by.Rank, Host: by.Label, Status: s.Status, Message: s.Message}, false)
 	default:
-		r.mendLinks(filter(e.complaints.relevant(), func(c complaint) bool { return c.about != nil }))
+		r.mendLinks(pairs)
 	}
 }
 
 // apartBeats is for how many heartbeat timeouts two hosts may be apart.
 const apartBeats = 3
 
-// trouble has the failures of a host's links. They count until the job has advanced, and none is
-// recent: a link that loses only large packets connects well, and then fails again.
+// trouble has the failures of a host's links. They are forgotten only when the job has advanced and
+// no failure is recent, since a link that loses large packets connects well, and then fails again.
 type trouble struct {
 	since   map[*host]time.Time // when the link to another host first failed
 	latest  mark
-	givenUp bool // since the ranks were last connected
+	givenUp bool // recently
 }
 
 // linksWork notes that all ranks are connected.
 func (r *Roster) linksWork() {
 	r.apartSince = time.Time{}
-	for _, h := range r.hosts.running {
-		h.trouble.givenUp = false
+	if r.rest.owed && r.rest.from.at.IsZero() {
+		r.rest.from = r.mark()
 	}
 }
 
@@ -105,21 +108,19 @@ func (r *Roster) mendLinks(cs complaints) {
 	}
 
 	if len(lasting) == 0 && isNews {
-		by, text := cs[0].by, cs[0].message.Message
+		by, text := cs[0].by, withoutAdvice(cs[0].message.Message)
 		r.do(Event{
 			Time: r.now, Kind: Reconnecting, Cause: Isolated, Member: by.Member, Rank: by.Rank, Host: by.Label,
-			What: text.String(), Words: text, Action: "the ranks connect again, and keep their work",
+			What: text.String(), Words: text, Action: "the ranks connect again",
 		})
 	}
-	for len(lasting) > 0 {
-		out, why := lasting.leastConnected(r.hosts.head)
+	for out, why := range lasting.toGiveUp(r.hosts.head) {
 		r.isolate(out, why)
-		lasting = filter(lasting, func(c complaint) bool { return c.by.host != out.host && c.about.host != out.host })
 	}
-	r.breakEpoch(cs[0].about, errors.New("has a link that has failed"))
+	r.endEpoch(AgentRank, "a link has failed: "+cs[0].message.Message.String())
 }
 
-// noteTrouble notes that the link from h to another host has failed, and returns for how long it does.
+// noteTrouble notes that the link from h to another host has failed, and returns how long it has been failing.
 func (r *Roster) noteTrouble(h, other *host, now mark) time.Duration {
 	t := &h.trouble
 	if t.since == nil || (!r.isRecent(t.latest.at) && now.done > t.latest.done) {
@@ -129,18 +130,45 @@ func (r *Roster) noteTrouble(h, other *host, now mark) time.Duration {
 	return r.now.Sub(t.since[other])
 }
 
-// leastConnected returns a member on the host that has trouble with the most other hosts, and a
-// complaint that concerns it. It prefers other hosts to the head, and then the highest rank number.
-func (cs complaints) leastConnected(head *host) (worst *member, why notice.Text) {
-	weight := func(m *member) int {
-		if m.host == head {
-			return 0
+// toGiveUp yields members of different hosts, each with a complaint, until every complaint concerns
+// one of these hosts.
+func (cs complaints) toGiveUp(head *host) iter.Seq2[*member, notice.Text] {
+	return func(yield func(*member, notice.Text) bool) {
+		for len(cs) > 0 {
+			out, why := cs.leastConnected(head)
+			if !yield(out, why) {
+				return
+			}
+			cs = filter(cs, func(c complaint) bool { return c.by.host != out.host && c.about.host != out.host })
 		}
-		return len(m.host.trouble.since)
 	}
+}
+
+// leastConnected returns a member on the host that is apart from the most other hosts, now and else
+// earlier. Ties go to the newest rank. But arriving members come first, and the head comes last.
+func (cs complaints) leastConnected(head *host) (worst *member, why notice.Text) {
+	apart, seen := make(map[*host]int), make(map[[2]*host]bool)
+	for _, c := range cs {
+		for _, pair := range [][2]*host{{c.by.host, c.about.host}, {c.about.host, c.by.host}} {
+			if !seen[pair] {
+				seen[pair] = true
+				apart[pair[0]]++
+			}
+		}
+	}
+	weights := func(m *member) []int {
+		dispensable := 1
+		if m.seat.arriving {
+			dispensable = 2
+		} else if m.host == head {
+			dispensable = 0
+		}
+		return []int{dispensable, apart[m.host], len(m.host.trouble.since), m.Rank}
+	}
+
 	for _, c := range cs {
 		for _, m := range []*member{c.by, c.about} {
-			if worst == nil || cmp.Or(weight(m)-weight(worst), m.number()-worst.number()) > 0 {
+			if worst == nil || slices.Compare(weights(m), weights(worst)) > 0 {
 				worst, why = m, c.message.Message
 			}
 		}
@@ -151,13 +179,23 @@ func (cs complaints) leastConnected(head *host) (worst *member, why notice.Text)
 // isolate gives up a member's host, or only the member if both ends of its link are on the head.
 func (r *Roster) isolate(out *member, why notice.Text) {
 	h := out.host
-	err := &RankDied{Rank: out.Rank, Host: out.Label, Cause: Isolated, How: "was given up: it cannot exchange data with other ranks (" + why + ")"}
-	h.barred = h != r.hosts.head
-	h.trouble.givenUp = h.barred
+	err := &RankDied{Rank: out.Rank, Host: out.Label, Cause: Isolated}
+	err.How = "was given up: it cannot exchange data with other ranks (" + withoutAdvice(why) + ")"
+	if h != r.hosts.head {
+		h.barred, h.trouble.givenUp = true, true
+		err.Rank = AgentRank
+	}
 	r.beginRecall(h)
+	r.rest = rest{owed: true}
 	for _, m := range r.epoch.members {
 		if m == out || (m.host == h && h.barred) {
 			r.lose(m, err)
 		}
 	}
+}
+
+// withoutAdvice leaves out the advice on firewalls, which does not fit a job that was connected.
+func withoutAdvice(complaint notice.Text) notice.Text {
+	fact, _ := complaint.Cut("; ")
+	return fact
 }

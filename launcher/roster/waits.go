@@ -3,6 +3,7 @@ package roster
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"halorun/comm"
@@ -38,6 +39,7 @@ type chainEnd struct {
 }
 
 func (Survey) apply(r *Roster) {
+	r.checkRest()
 	s := &r.standstill
 	if s.since.IsZero() || r.epoch.broken || r.isDecided() { // recoveries have their own messages
 		s.since = r.now
@@ -48,6 +50,14 @@ func (Survey) apply(r *Roster) {
 	}
 	s.asked = r.now
 	r.toAgents(&control.Survey{})
+}
+
+// Standstill says for what the job waits, if nothing has advanced for standstillTime.
+func (r *Roster) Standstill() string {
+	if r.now.Sub(r.standstill.since) < standstillTime {
+		return ""
+	}
+	return r.standstill.line
 }
 
 func (r *Roster) answered(m *member, a *control.Activity) {
@@ -63,6 +73,7 @@ func (r *Roster) answered(m *member, a *control.Activity) {
 func (r *Roster) explainStandstill() {
 	s, end := &r.standstill, r.endOfWaits()
 	if end.member == nil {
+		s.since = s.asked
 		return
 	}
 	lasted := r.now.Sub(s.since)
@@ -76,6 +87,7 @@ func (r *Roster) explainStandstill() {
 	case s.toldSince.Equal(s.since):
 		s.toldFor = lasted
 	case end == s.toldEnd && lasted < 2*s.toldFor: // a job whose steps take minutes would repeat itself
+	case r.hangs(end.host) && end.host.stall.told: // an event has named its disk
 	case lasted >= standstillTime:
 		s.toldSince, s.toldFor, s.toldEnd = s.since, lasted, end
 		r.do(Event{Time: r.now, Kind: Stalled, Member: end.Member, Rank: end.Rank, Host: end.Label, What: s.line, Action: "the job waits"})
@@ -104,7 +116,7 @@ func (r *Roster) endOfWaits() chainEnd {
 	for _, m := range members {
 		for _, peer := range r.awaitedBy(m) {
 			if isHeldUp(peer, m) || isHeldUp(m, peer) {
-				return chainEnd{peer, "is cut off from it: their link delivers nothing", m}
+				return chainEnd{peer, "cannot exchange data with " + RankLabel(m.Rank), m}
 			}
 		}
 	}
@@ -138,8 +150,17 @@ func (r *Roster) findCycle(members []*member, waiters map[*member]*member) chain
 	for seen := make(map[*member]bool); !seen[m]; m = next(m) {
 		seen[m] = true
 	}
+
+	// Ranks mostly wait in a collective call only because another one has not reached it.
+	for o := next(m); o != m; o = next(o) {
+		if strings.Contains(next(o).callFor(next(next(o))), "(tag ") {
+			m = o
+			break
+		}
+	}
 	end, third := next(m), next(next(m))
-	return chainEnd{end, fmt.Sprintf("waits in %s for %s", end.callFor(third), process(third.Rank, third.Label)), m}
+	state := fmt.Sprintf("waits in %s for %s, in a cycle of waits", end.callFor(third), process(third.Rank, third.Label))
+	return chainEnd{end, state, m}
 }
 
 // awaitedBy returns the living members for which a call of m waits.

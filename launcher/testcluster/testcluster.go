@@ -421,8 +421,9 @@ func (c *Cluster) Drop(at, from string) {
 	c.Filter(at, NotSSH+" ip saddr "+c.Address(from)+" drop")
 }
 
-// NotSSH limits a rule of Filter to the connections between ranks.
-const NotSSH = "tcp dport != 22 tcp sport != 22"
+// NotSSH limits a rule of Filter to the connections between ranks. With != instead of >, nft 1.0.6
+// would merge the two comparisons into one that ssh meets, too.
+const NotSSH = "tcp dport > 22 tcp sport > 22"
 
 // Filter adds a rule of nftables for the packets that a host receives from others, until Undrop.
 func (c *Cluster) Filter(at, rule string) {

@@ -28,6 +28,7 @@ const (
 type Meter struct {
 	Rows     atomic.Int64 // finished rows of OUTPUT that the rank knows of
 	Restored atomic.Int64 // tiles; see CountRestored
+	Switches atomic.Int64 // of threads between activities
 
 	Work Work
 
@@ -45,11 +46,17 @@ func (m *Meter) Add(a Activity, d time.Duration) { m.spent[a].Add(int64(d)) }
 // Time measures an activity until stop is called.
 func (m *Meter) Time(a Activity) (stop func()) {
 	began := time.Now()
-	m.open[a].Add(1)
+	leave := m.Enter(a)
 	return func() {
-		m.open[a].Add(-1)
+		leave()
 		m.Add(a, time.Since(began))
 	}
+}
+
+// Enter tells Doing of a thread in an activity, until it calls leave. It counts no time.
+func (m *Meter) Enter(a Activity) (leave func()) {
+	m.open[a].Add(1)
+	return func() { m.open[a].Add(-1) }
 }
 
 // Switch tells Doing that a thread changes its activity until it calls back. It counts no time.
@@ -61,6 +68,7 @@ func (m *Meter) Switch(from, to Activity) (back func()) {
 func (m *Meter) move(from, to Activity) {
 	m.open[from].Add(-1)
 	m.open[to].Add(1)
+	m.Switches.Add(1)
 }
 
 // Doing names what the rank does now without other ranks, or returns "".

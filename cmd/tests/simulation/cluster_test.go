@@ -33,6 +33,7 @@ type cluster struct {
 	active  []*fault
 	moments map[string]bool
 
+	failure      error // of the job
 	timeline     []string
 	events       []roster.Event
 	happened     []*fault

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/testutil/testfacts"
 	"halorun/launcher"
 	"halorun/launcher/roster"
 	"halorun/ranks/checkpoint"
@@ -68,7 +69,7 @@ func TestJobSaysForWhatItWaits(t *testing.T) {
 		{"folder", fault{Kind: slow, Hosts: []int{2}}, []string{"rank 2 on host h2"}},
 		{"spmd", fault{Kind: slow, Hosts: []int{2}}, []string{"recv", "tag 1", "rank 2 on host h2"}},
 		{"decision", fault{Kind: stop, Hosts: []int{2}, Role: "rank"}, []string{"rank 2 on host h2", "answer"}},
-		{"decision", fault{Kind: cut, Hosts: []int{1}, Peers: []int{2}}, []string{"host h1", "host h2", "link"}},
+		{"decision", fault{Kind: cut, Hosts: []int{1}, Peers: []int{2}}, []string{"host h1", "host h2", "exchange"}},
 	} {
 		test.fault.For = long
 		s := plain(test.kind, test.fault)
@@ -86,5 +87,13 @@ func TestJobSaysForWhatItWaits(t *testing.T) {
 				t.Errorf("%v: %q lacks %q", test, c.events[0].What, fact)
 			}
 		}
+	}
+}
+
+func TestTimeoutSaysForWhatTheJobWaited(t *testing.T) {
+	s := plain("decision", fault{Kind: slow, Hosts: []int{2}, For: time.Minute})
+	s.Timeout = 20 * time.Second
+	if c := simulate(t, s); !testfacts.States(c.failure, "--timeout", "recv", "rank 2 on host h2") {
+		t.Error(c.failure)
 	}
 }

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,6 +26,7 @@ import (
 	"halorun/launcher/job"
 	"halorun/launcher/member"
 	"halorun/launcher/roster"
+	"halorun/launcher/signals"
 	"halorun/launcher/spmd"
 	"halorun/launcher/spmd/program"
 	"halorun/ranks/meter"
@@ -129,7 +131,9 @@ func convert(from, to string, ops ...string) func(*proc, string) error {
 		if from == "" {
 			r.Many = new(job.Many)
 		}
-		_, err := job.Run(p.job, r)
+		ctx, cancel := context.WithTimeoutCause(p.job, cmp.Or(p.Timeout, 24*time.Hour), signals.TimedOut{After: p.Timeout})
+		defer cancel()
+		_, err := job.Run(ctx, r)
 		return err
 	}
 }
@@ -163,7 +167,7 @@ func serve(p *proc, out string) error {
 	}
 	defer ranks.Close(p.job)
 
-	var clients errgroup.Group
+	clients, ctx := errgroup.WithContext(p.job)
 	clients.SetLimit(4)
 	for i := range smallImages {
 		name := fmt.Sprint(i, ".pgm")
@@ -171,15 +175,16 @@ func serve(p *proc, out string) error {
 		image.Ops, image.Format, image.Read.MaxPixels = []string{"blur:size=5"}, "pgm", job.DefaultMaxPixels
 		clients.Go(func() (err error) {
 			for range 3 {
-				if _, err = ranks.Do(p.job, image); !errors.Is(err, server.ErrLater) || !sleep.For(p.job, time.Second) {
+				if _, err = ranks.Do(ctx, image); !errors.Is(err, server.ErrLater) || !sleep.For(ctx, time.Second) {
 					break
 				}
 			}
 			return err
 		})
 	}
-	err = clients.Wait()
-	p.awaitHosts()
+	if err = clients.Wait(); err == nil {
+		p.awaitHosts()
+	}
 	return err
 }
 

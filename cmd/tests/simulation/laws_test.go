@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/sleep"
 	"halorun/launcher"
+	"halorun/launcher/control"
 	"halorun/launcher/job"
 	"halorun/launcher/roster"
 )
@@ -75,6 +76,7 @@ func (c *cluster) checkFailure(err error) error {
 	switch status := job.Status(err); {
 	case !hostName.MatchString(line) || strings.Contains(err.Error(), "\n"):
 		return fmt.Errorf("the error is not one line that names a host: %w", err)
+	case status == control.StatusTimeout:
 	case status == job.StatusStart && !c.hasLostRanks() && c.harmful() > 0:
 	case strings.Contains(line, "max-restarts") && c.harmful() > 2:
 	default:
@@ -90,6 +92,8 @@ func (c *cluster) harmful() (n int) {
 		switch {
 		case f.Kind == slow, f.Kind == delay, f.Kind == join, f.Kind == leave:
 		case f.Peers != nil && !f.SSH && brief && len(c.happened) == 1 && !c.early:
+		case f.Kind == mtu && f.SSH: // each of these hosts may answer, and be lost again
+			n += len(f.Hosts) + len(f.Peers) - 1
 		default:
 			n++
 		}

@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/netstack"
 	"halorun/internal/sleep"
+	"halorun/launcher"
 )
 
 // fate is what the network does with a packet.
@@ -51,7 +52,7 @@ func (c *cluster) delay(from, to *host) time.Duration {
 	most := c.Latency
 	for _, f := range c.active {
 		if f.Kind == delay && f.lies(from.number, to.number) {
-			most = c.Heartbeat / 5
+			most = min(c.Heartbeat, launcher.DefaultLaunchTimeout) / 10
 		}
 	}
 	return most * time.Duration(1+c.random.IntN(4)) / 4

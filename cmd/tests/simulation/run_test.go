@@ -157,7 +157,7 @@ func run(t *testing.T, s schedule, want reference) (c *cluster, files map[string
 		go func() { ended <- kinds[s.Kind].launch(main, out) }()
 		err := c.awaitJob(t, ended)
 		c.note("END: %v", err)
-		files = checksums(out)
+		files, c.failure = checksums(out), err
 		broken = c.checkEnd(err, files)
 		end(err)
 

@@ -22,14 +22,15 @@ type schedule struct {
 	Hosts      int // with the head; one more host may join
 	Slots      int
 	Heartbeat  time.Duration
-	Checkpoint string `json:",omitempty"`
-	Fanout     int    `json:",omitempty"`
-	IdleHead   bool   `json:",omitempty"` // the head is not in the hostfile
-	Spare      bool   `json:",omitempty"` // the last host is one
-	Shrink     bool   `json:",omitempty"`
-	Encrypt    bool   `json:",omitempty"`
-	SharedDisk bool   `json:",omitempty"`
-	FewPorts   bool   `json:",omitempty"` // so each epoch uses the ports of the one before
+	Timeout    time.Duration `json:",omitempty"`
+	Checkpoint string        `json:",omitempty"`
+	Fanout     int           `json:",omitempty"`
+	IdleHead   bool          `json:",omitempty"` // the head is not in the hostfile
+	Spare      bool          `json:",omitempty"` // the last host is one
+	Shrink     bool          `json:",omitempty"`
+	Encrypt    bool          `json:",omitempty"`
+	SharedDisk bool          `json:",omitempty"`
+	FewPorts   bool          `json:",omitempty"` // so each epoch uses the ports of the one before
 
 	Latency     time.Duration
 	Buffer      int           // of a socket, in bytes

@@ -61,7 +61,9 @@ func (s *Snapshot) list(columns int) []string {
 		if changes := st.Changes(); changes != "" {
 			notes = append(notes, wrap(j.ID+": "+changes, columns)...)
 		}
-		if j.Last != nil {
+		if j.Waiting != "" {
+			notes = append(notes, wrap(j.ID+": "+j.Waiting, columns)...)
+		} else if j.Last != nil {
 			notes = append(notes, wrap(j.ID+": "+eventText(j.Last), columns)...)
 		}
 		t.rows = append(t.rows, []string{j.ID, j.State, done, clock(st.Elapsed), left, fmt.Sprint(j.Size), filepath.Base(j.Input)})
@@ -98,7 +100,9 @@ func (j *Job) lines(columns, rows int) []string {
 		epoch = max(epoch, r.Epoch)
 	}
 	event := fmt.Sprintf("epoch %d, %s", epoch, readable.Count(j.Events, "event"))
-	if j.Last != nil {
+	if j.Waiting != "" {
+		event += "; " + j.Waiting
+	} else if j.Last != nil {
 		event += "; last: " + eventText(j.Last)
 	}
 	lines = append(append(lines, wrap(event, columns)...), "")

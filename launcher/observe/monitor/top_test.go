@@ -269,3 +269,12 @@ func TestForgotten(t *testing.T) {
 type listed struct{ jobs []*observe.Status }
 
 func (l *listed) Look(context.Context, string) ([]*observe.Status, error) { return l.jobs, nil }
+
+func TestShowsForWhatAJobWaits(t *testing.T) {
+	for _, s := range []*Snapshot{snapshot(2), snapshot(2, 3)} {
+		s.Jobs[0].Waiting = "rank 1 is working on \x1b[2Ja.png"
+		if text := strings.Join(s.Lines(200, 20), "\n"); !strings.Contains(text, "a.png") || strings.Contains(text, "\x1b") {
+			t.Errorf("%q", text)
+		}
+	}
+}

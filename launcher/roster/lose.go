@@ -13,7 +13,8 @@ func (d Disconnected) apply(r *Roster) {
 	err := &RankDied{Rank: AgentRank, Host: h.label, Cause: d.Cause, How: d.How}
 	r.hosts.disconnect(h)
 	r.do(Dismiss{Host: h.id, Lost: true})
-	again := r.isRecent(h.lostAt) && r.recalls(h) // a login may work although large packets vanish
+	// Logins may work although large packets vanish. Such a host must not use up all restarts.
+	again := (r.isRecent(h.lostAt) || h.unstarted > 0) && r.recalls(h)
 	h.lostAt = r.now
 	if h != r.hosts.head {
 		unreliable := d.Cause == Silent || d.Cause == Nonsense || h.reaches > r.config.MaxRestarts || r.flaps(h)

@@ -91,9 +91,9 @@ func draw(seed uint64) schedule {
 		Seed:       seed,
 		Kind:       oneOf(r, "halo", "stream", "decision", "rotation", "pyramid", "folder", "folder", "server", "spmd", "spmd"),
 		Pace:       between(r, 20*time.Millisecond, 2*time.Second),
-		Hosts:      oneOf(r, 2, 3, 3, 4, 4, 5, 2+r.IntN(11)),
+		Hosts:      oneOf(r, 2, 2, 3, 3, 3, 4, 4, 5, 2+r.IntN(11)),
 		Slots:      oneOf(r, 1, 1, 1, 1, 1, 2),
-		Heartbeat:  oneOf(r, 2*time.Second, launcher.DefaultHeartbeat, launcher.DefaultHeartbeat, 15*time.Second),
+		Heartbeat:  oneOf[time.Duration](r, 2, 2, 2, 5, 5, 5, 15) * time.Second,
 		Checkpoint: oneOf(r, checkpoint.Off, checkpoint.Auto, checkpoint.All),
 		Fanout:     oneOf(r, 0, 0, 0, 0, 0, 2),
 		IdleHead:   oneIn(3),
@@ -104,7 +104,7 @@ func draw(seed uint64) schedule {
 		Buffer:     oneOf(r, 2<<10, 1<<20),
 		Tunnels:    oneIn(5),
 	}
-	s.Encrypt = oneIn(s.Hosts * s.Hosts * s.Slots)
+	s.Encrypt = oneIn(2 * s.Hosts * s.Hosts * s.Slots)
 	s.Spare = s.Hosts > 2 && oneIn(5)
 	s.ForgetAfter = oneOf(r, 0, 20*time.Second)
 	if s.Kind == "spmd" { // it has no flags for these

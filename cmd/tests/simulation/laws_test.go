@@ -74,6 +74,7 @@ var hostName = regexp.MustCompile(`host (h\d+|localhost)`)
 func (c *cluster) checkFailure(err error) error {
 	line := job.Message(err).String()
 	switch status := job.Status(err); {
+	case errors.As(err, new(*job.ImagesFailed)) && c.struckRanks() >= 2: // an image may have met both
 	case !hostName.MatchString(line) || strings.Contains(err.Error(), "\n"):
 		return fmt.Errorf("the error is not one line that names a host: %w", err)
 	case status == control.StatusTimeout:
@@ -92,9 +93,19 @@ func (c *cluster) harmful() (n int) {
 		switch {
 		case f.Kind == slow, f.Kind == delay, f.Kind == join, f.Kind == leave:
 		case f.Peers != nil && !f.SSH && brief && len(c.happened) == 1 && !c.early:
-		case f.Kind == mtu && f.SSH: // each of these hosts may answer, and be lost again
+		case f.Kind == mtu: // each of these hosts may connect, and be lost again
 			n += len(f.Hosts) + len(f.Peers) - 1
 		default:
+			n++
+		}
+	}
+	return n
+}
+
+// struckRanks counts the faults that look as if an image had ended its rank.
+func (c *cluster) struckRanks() (n int) {
+	for _, f := range c.happened {
+		if f.Role == "rank" {
 			n++
 		}
 	}

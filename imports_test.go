@@ -128,7 +128,7 @@ func mayImport(room, other string) bool {
 // portable lists the names of the packages unix and syscall that any package may use, besides errors
 // and signals. They mean the same on Linux and macOS.
 var portable = strings.Fields(`
-	AT_FDCWD AT_SYMLINK_FOLLOW Access ByteSliceToString Close CloseOnExec CmsgSpace Dup2 Errno Exit
+	AT_FDCWD AT_SYMLINK_FOLLOW Access ByteSliceToString Close CloseOnExec CmsgSpace Conn Dup2 Errno Exit
 	F_DUPFD_CLOEXEC F_GETFL FcntlInt Flock Fstat Getpagesize Getpgid Getpgrp Getpid
 	Getrlimit Getrusage Getsockname GetsockoptInt Getwd ICANON IoctlGetInt IoctlGetWinsize Kill
 	LOCK_EX LOCK_NB LOCK_SH LOCK_UN Linkat Lstat MAP_ANON MAP_ANONYMOUS MAP_NORESERVE MAP_PRIVATE

@@ -87,8 +87,8 @@ func (r *Roster) advanceDepartures() (changed bool) {
 	return changed
 }
 
-// completeDepartures ends the drained members, and the agents of departing hosts that have no others.
-func (r *Roster) completeDepartures() {
+// retireDrained ends the members that have handed over their work.
+func (r *Roster) retireDrained() {
 	for _, m := range r.seats.retiring {
 		r.do(Vacated{m.Who, control.ErrStopped})
 		if m.host.running && m.host.departure == nil {
@@ -96,6 +96,11 @@ func (r *Roster) completeDepartures() {
 		}
 	}
 	r.seats.retiring = nil
+}
+
+// completeDepartures ends the drained members, and the agents of departing hosts that have no others.
+func (r *Roster) completeDepartures() {
+	r.retireDrained()
 	for _, h := range r.hosts.departing {
 		if r.seats.load()[h] == 0 {
 			h.left = true

@@ -50,6 +50,7 @@ func (r *Roster) replaceRanks() {
 	if r.epoch.outage.began {
 		r.lastOutage = r.mark()
 	}
+	r.retireDrained() // their agents kill them now, so nobody may wait for their messages
 	r.begin()
 }
 

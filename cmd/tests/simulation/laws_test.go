@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"halorun/cmd/internal/server"
 	"halorun/internal/sleep"
 	"halorun/launcher"
 	"halorun/launcher/control"
@@ -73,8 +74,9 @@ var hostName = regexp.MustCompile(`host (h\d+|localhost)`)
 // checkFailure allows a job to fail at its start, or after several losses.
 func (c *cluster) checkFailure(err error) error {
 	line := job.Message(err).String()
+	ofImage := errors.As(err, new(*job.ImagesFailed)) || errors.As(err, new(*server.ImageError))
 	switch status := job.Status(err); {
-	case errors.As(err, new(*job.ImagesFailed)) && c.struckRanks() >= 2: // an image may have met both
+	case ofImage && c.struckRanks() >= 2: // an image may have met both
 	case !hostName.MatchString(line) || strings.Contains(err.Error(), "\n"):
 		return fmt.Errorf("the error is not one line that names a host: %w", err)
 	case status == control.StatusTimeout:

@@ -145,7 +145,7 @@ func (c *cluster) cause(f *fault) {
 	} else if f.For == 0 {
 		return
 	} else {
-		time.Sleep(f.For)
+		time.Sleep(f.For) // on synctest's clock
 		c.note("HEALED %s %v", f.Kind, f.Hosts)
 	}
 

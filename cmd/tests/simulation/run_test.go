@@ -162,10 +162,10 @@ func run(t *testing.T, s schedule, want reference) (c *cluster, files map[string
 		end(err)
 
 		// Agents that are cut off end themselves, also behind a relay.
-		time.Sleep(2*max(s.Heartbeat, launcher.DefaultLaunchTimeout) + control.FirstWord)
+		time.Sleep(2*max(s.Heartbeat, launcher.DefaultLaunchTimeout) + control.FirstWord) // on synctest's clock
 		broken = cmp.Or(broken, c.checkProcesses())
 		unplug()
-		time.Sleep(hangTime) // for the last timers
+		time.Sleep(hangTime) // on synctest's clock, so that the last timers fire
 	})
 	return c, files, broken
 }

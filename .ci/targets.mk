@@ -124,13 +124,13 @@ explore: build ## spend some MINUTES on fuzzing, new seeds and the race detector
 # Processes on other hosts and programs of other builds cannot write their counts, so their tests are left out.
 COVER    := bin/cover
 COUNTING := -cover -coverpkg=halorun/...
-PACKAGES ?= $(filter-out $(addprefix halorun/cmd/tests/,arm64 cluster engines packages posix),$(ALL))
-cover: tools ## report the coverage by group of packages, of all tests or those in PACKAGES
+COVERED  ?= $(filter-out $(addprefix halorun/cmd/tests/,arm64 cluster engines packages posix),$(ALL))
+cover: tools ## report the coverage by group of packages, of all tests or those in COVERED
 	rm -rf $(COVER) && mkdir -p $(COVER) && touch $(COVER)/python.txt
 	$(MAKE) build BIN=$(COVER)/halorun BUILD_FLAGS='$(COUNTING)'
 	-HALORUN_TEST_PROGRAM='$(abspath $(COVER))/halorun' PYTHONPATH='$(abspath .ci/cover)' $(SEEDS) RAPID_CHECKS=30 \
 		.ci/tools services $(GO) run ./internal/testutil/testrun '' $(CHECK_FLAGS) $(COUNTING) -tags=$(TAGS),services \
-		-exec 'env "GOCOVERDIR=$(abspath $(COVER))"' $(PACKAGES) -args -test.gocoverdir='$(abspath $(COVER))'
+		-exec 'env "GOCOVERDIR=$(abspath $(COVER))"' $(COVERED) -args -test.gocoverdir='$(abspath $(COVER))'
 	$(GO) tool covdata textfmt -i $(COVER) -o $(COVER)/go.txt
 	@find $(COVER) -name 'cov*.*' -delete
 	@python3 -S -B .ci/cover/report.py $(COVER)

@@ -18,11 +18,13 @@ import (
 // folder here that contains it.
 var rooms = []string{
 	"cmd", "cmd/internal/server", "cmd/internal/convert", "bench",
-	"launcher/job", "launcher/job/listing", "launcher/member", "launcher/spmd", "launcher/signals", "launcher/observe", "launcher",
+	"job", "job/listing", "job/member", "job/history", "job/monitor",
+	"launcher/spmd", "launcher/signals", "launcher/observe", "launcher",
 	"ranks/find", "ranks/folder", "ranks", "ranks/sink", "ranks/checkpoint", "ranks/group", "ranks/meter", "ranks/plan",
 	"internal/recipe/compute", "internal/recipe", "internal/raster", "internal/raster/mosaic", "internal/raster/python", "internal/raster/polygons", "internal/raster/view",
 	"internal/raster/source", "internal/raster/chunkrows", "internal/raster/resample", "internal/worker", "internal/storage",
-	"kernels", "kernels/internal", "internal/codec", "kernels/dtype", "kernels/simd",
+	"kernels", "kernels/internal", "internal/codec", "internal/samples", "internal/codec/icc", "internal/metadata",
+	"kernels/dtype", "kernels/simd",
 	"comm", "hostfiles",
 }
 
@@ -30,7 +32,12 @@ var rooms = []string{
 const helpers = "internal"
 
 // pixels lists the rooms that know samples or formats.
-var pixels = []string{"ranks", "internal/recipe", "internal/raster", "internal/worker", "internal/codec", "kernels"}
+var pixels = []string{
+	"ranks", "internal/recipe", "internal/raster", "internal/worker", "internal/codec", "internal/samples", "internal/metadata", "kernels",
+}
+
+// codecs lists the rooms that turn bytes into samples and descriptions.
+var codecs = []string{"internal/codec", "internal/samples", "internal/codec/icc", "internal/metadata"}
 
 // sources lists the rooms below the formats.
 var sources = rooms[slices.Index(rooms, "internal/raster")+1 : slices.Index(rooms, "internal/worker")]
@@ -43,20 +50,18 @@ var rules = []struct {
 	except []string
 }{
 	{"only commands measure", []string{"cmd/internal/server"}, []string{"bench"}, nil},
-	{"a job serves no HTTP", []string{"launcher/job", "launcher/job/listing"}, []string{"net/http"}, nil},
-	{"processes know no pixels", []string{"launcher/spmd", "launcher/signals", "launcher/observe", "launcher"}, pixels,
-		[]string{"ranks/checkpoint/mirror"}},
+	{"a job serves no HTTP", []string{"job", "job/listing"}, []string{"net/http"}, nil},
+	{"history and metrics know no pixels", []string{"job/history", "job/monitor"}, pixels, nil},
 	{"only commands have credentials", rooms[3:], []string{"internal/storage/cloud"}, nil},
 	{"plans are pure", []string{"ranks/plan"}, []string{"comm", "context", "golang.org/x/sync", "internal/storage", "io", "net", "os", "sync"}, nil},
 	{"a picture is described without ranks", []string{"internal/recipe/compute", "internal/recipe", "internal/raster", "internal/worker"},
 		[]string{"comm", "hostfiles"}, nil},
 	{"sources know no ranks", sources, []string{"comm", "hostfiles"}, nil},
-	{"views know no formats", []string{"internal/raster/view"}, []string{"internal/codec"},
-		[]string{"internal/codec/icc", "internal/codec/metadata", "internal/codec/samples"}},
+	{"views know no formats", []string{"internal/raster/view"}, []string{"internal/codec"}, []string{"internal/codec/icc"}},
 	{"stores know neither pixels nor ranks", []string{"internal/storage"}, append(pixels, "comm", "hostfiles"), nil},
-	{"operations and codecs know no network", []string{"kernels", "kernels/internal", "internal/codec"},
+	{"operations and codecs know no network", append(codecs, "kernels", "kernels/internal"),
 		[]string{"comm", "hostfiles", "net"}, []string{"net/url"}},
-	{"overlay is the only use of codecs in operations", []string{"kernels", "kernels/internal"}, []string{"internal/codec"},
+	{"overlay is the only use of codecs in operations", []string{"kernels", "kernels/internal"}, codecs,
 		[]string{"internal/codec/alpha", "internal/codec/icc", "internal/codec/jpeg", "internal/codec/png"}},
 	{"messages know no hostfiles", []string{"comm"}, []string{"hostfiles"}, nil},
 }
@@ -113,6 +118,19 @@ func TestRooms(t *testing.T) {
 					t.Errorf("%s imports %s: %s", path, other, r.rule)
 				}
 			}
+		}
+	}
+}
+
+// TestProcessesKnowNoPixels checks all packages of launcher, and all that they import in turn.
+func TestProcessesKnowNoPixels(t *testing.T) {
+	linked := linked(t, "./launcher/...")
+	if !slices.Contains(linked, "halorun/launcher/spmd") {
+		t.Fatalf("go list found %q", linked)
+	}
+	for _, path := range linked {
+		if inside(strings.TrimPrefix(path, "halorun/"), append(pixels, "job")...) {
+			t.Errorf("launcher depends on %s: processes know no pixels", path)
 		}
 	}
 }
@@ -191,10 +209,10 @@ var inRanks = []string{
 	"golang.org/x/text/transform", "golang.org/x/text/unicode/norm",
 }
 
-// linked returns the packages of a program that are not in the standard library.
-func linked(t *testing.T, program string) []string {
+// linked returns the packages of a pattern and all that they depend on, without the standard library.
+func linked(t *testing.T, pattern string) []string {
 	t.Helper()
-	out, err := exec.Command("go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", program).Output()
+	out, err := exec.Command("go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", pattern).Output()
 	if err != nil {
 		t.Fatal(err)
 	}

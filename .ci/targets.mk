@@ -32,13 +32,13 @@ lint: tools ## run gofmt, vet, staticcheck, and the linters of scripts
 # The race detector makes tests several times slower. It runs only for packages whose goroutines
 # share memory, and for a sample of whole jobs. 'make explore' uses it everywhere.
 # The packages in BOTH also run without it, with their slow tests and their servers.
-BOTH   := $(addprefix halorun/,ranks ranks/folder launcher/job cmd/internal/server internal/storage/remote internal/worker)
+BOTH   := $(addprefix halorun/,ranks ranks/folder job cmd/internal/server internal/storage/remote internal/worker)
 RACING := $(BOTH) halorun/internal/raster/chunkrows \
 	$(addprefix halorun/,comm launcher launcher/agent launcher/client launcher/control launcher/testcluster \
-	launcher/jobs launcher/member launcher/tasks launcher/observe launcher/observe/messages launcher/observe/monitor \
-	launcher/observe/progress launcher/job/listing internal/storage/head ranks/checkpoint/journal ranks/checkpoint/ledger)
+	launcher/jobs job/member launcher/tasks launcher/observe launcher/observe/messages job/monitor \
+	launcher/observe/progress job/listing internal/storage/head ranks/checkpoint/journal ranks/checkpoint/ledger)
 ALL     = $(shell $(GO) list ./...)
-PIXELS  = $(filter halorun/kernels% halorun/internal/codec/% halorun/internal/raster%,$(ALL))
+PIXELS  = $(filter halorun/kernels% halorun/internal/codec/% halorun/internal/metadata% halorun/internal/samples halorun/internal/raster%,$(ALL))
 OTHERS  = $(filter-out halorun/cmd/halorun halorun/cmd/tests/% $(RACING) $(PIXELS),$(ALL))
 
 # Each of these folders runs enough tests at once to fill the machine.
@@ -80,7 +80,7 @@ test-nlp:
 # and on arm64. Without AVX-512, the tests with the best instruction set already use AVX2.
 VECTORS := $(addprefix ./kernels/,. dtype features formula orient) \
 	$(addprefix ./kernels/internal/,bilateral canny convolve fft opacity perpixel rank relief resize) \
-	$(addprefix ./internal/codec/,blosc hevc inflate jpeg jpeg2000/ebcot jpeg2000/wavelet png pyramid samples zstdblock)
+	$(addprefix ./internal/codec/,blosc hevc inflate jpeg jpeg2000/ebcot jpeg2000/wavelet png pyramid zstdblock) ./internal/samples
 SAMPLES := $(addprefix sample-,neon nehalem purego go $(if $(shell grep -ls avx512_vbmi2 /proc/cpuinfo),avx2))
 # With -short, rapid draws a fifth of the checks, rounded down: fewer than 5 would be none.
 SHORT ?= -short

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"

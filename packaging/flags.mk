@@ -9,7 +9,7 @@ export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) -buildvcs=false -trimpa
 GOFLAGS += -gcflags=all=-dwarf=false
 # Inlining takes time too. It is off in code that touches no pixels: command lines, databases,
 # logins, plots, and what is never called.
-NOT_INLINED := halorun/cmd/halorun halorun/launcher/job halorun/launcher/observe halorun/bench/scaling \
+NOT_INLINED := halorun/cmd/halorun halorun/job halorun/launcher/observe halorun/bench/scaling \
 	modernc.org go.mongodb.org github.com/jackc github.com/Azure github.com/AzureAD golang.org/x/net go.yaml.in \
 	gonum.org/v1/plot codeberg.org golang.org/x/image/draw google.golang.org/protobuf github.com/andybalholm/brotli \
 	github.com/twpayne/go-geom github.com/tetratelabs/wazero/internal/engine/interpreter

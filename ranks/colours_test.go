@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/colour"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"

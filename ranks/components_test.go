@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/testutil/testsample"

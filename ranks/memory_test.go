@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/machine"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/recipe"

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/machine"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/recipe"

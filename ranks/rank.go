@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"halorun/comm"
-	"halorun/internal/codec/metadata"
 	"halorun/internal/machine"
+	"halorun/internal/metadata"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
 	"halorun/internal/rowset"

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/recipe/compute"
 	"halorun/internal/rowset"
 	"halorun/internal/worker/grid"

@@ -10,8 +10,8 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/readable"
+	"halorun/job"
 	"halorun/launcher"
-	"halorun/launcher/job"
 	"halorun/launcher/roster"
 )
 

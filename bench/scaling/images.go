@@ -13,8 +13,8 @@ import (
 	"halorun/internal/files"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/job"
 	"halorun/launcher"
-	"halorun/launcher/job"
 )
 
 // mostSide limits the sides of images, so that products of sizes do not overflow.

@@ -3,7 +3,7 @@ package scaling
 import (
 	"slices"
 
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 func imageOf(p job.ImageReport) Image {

@@ -12,7 +12,7 @@ import (
 	"halorun/bench"
 	"halorun/bench/prices"
 	"halorun/internal/readable"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // Plan configures a measurement.

@@ -14,8 +14,8 @@ import (
 	"halorun/hostfiles"
 	"halorun/internal/recipe"
 	"halorun/internal/testutil/testfacts"
+	"halorun/job"
 	"halorun/launcher"
-	"halorun/launcher/job"
 	"halorun/launcher/roster"
 	"halorun/ranks"
 )

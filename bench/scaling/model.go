@@ -10,7 +10,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/readable"
 	"halorun/internal/recipe"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // Model is a forecast for more ranks than were measured. The time of a job with p ranks is

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"halorun/bench"
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/ranks"
 )
 

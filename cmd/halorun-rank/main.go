@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"halorun/launcher/member"
+	"halorun/job/member"
 )
 
 func main() {

@@ -13,8 +13,8 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/storage/web"
-	"halorun/launcher/job"
-	"halorun/launcher/job/listing"
+	"halorun/job"
+	"halorun/job/listing"
 	"halorun/ranks/sink"
 )
 

@@ -17,7 +17,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage/cloud"
 	"halorun/internal/storage/local"
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/find/index"
 )

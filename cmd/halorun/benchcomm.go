@@ -23,9 +23,9 @@ import (
 	"halorun/internal/option"
 	"halorun/internal/readable"
 	"halorun/internal/traffic"
+	"halorun/job"
+	"halorun/job/member"
 	"halorun/launcher"
-	"halorun/launcher/job"
-	"halorun/launcher/member"
 	"halorun/launcher/observe/progress"
 	"halorun/launcher/signals"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/hostfiles"
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/jobs"
 	"halorun/ranks/checkpoint"
 )

@@ -10,9 +10,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/job/history"
 	"halorun/kernels"
 	"halorun/launcher/jobs"
-	"halorun/launcher/observe/history"
 )
 
 func completionCommand() *cli.Command {

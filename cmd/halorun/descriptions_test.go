@@ -9,7 +9,7 @@ import (
 
 	"halorun/cmd/tests/harness"
 	"halorun/internal/codec/tiff"
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/jobs"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"

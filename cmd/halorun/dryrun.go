@@ -10,9 +10,9 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/internal/recipe"
+	"halorun/job"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
-	"halorun/launcher/job"
 	"halorun/ranks"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"halorun/cmd/tests/harness"
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/jobs"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"

@@ -15,8 +15,8 @@ import (
 
 	"halorun/internal/notice"
 	"halorun/internal/readable"
-	"halorun/launcher/job"
-	"halorun/launcher/observe/history"
+	"halorun/job"
+	"halorun/job/history"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/checkpoint"
 )

@@ -7,8 +7,8 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/notice"
+	"halorun/job"
 	"halorun/launcher/control"
-	"halorun/launcher/job"
 	"halorun/launcher/observe/messages"
 )
 

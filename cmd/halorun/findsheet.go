@@ -6,7 +6,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
-	"halorun/launcher/job/listing"
+	"halorun/job/listing"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/find/labels"

@@ -8,8 +8,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/internal/orders"
+	"halorun/job"
 	"halorun/launcher"
-	"halorun/launcher/job"
 	"halorun/launcher/observe/progress"
 )
 

@@ -16,8 +16,8 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
-	"halorun/launcher/job"
-	"halorun/launcher/job/listing"
+	"halorun/job"
+	"halorun/job/listing"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"halorun/internal/readable"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // folderDryRun is what --dry-run prints for many images. Scripts rely on its JSON fields.

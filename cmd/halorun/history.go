@@ -6,7 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/internal/secret"
-	"halorun/launcher/observe/history"
+	"halorun/job/history"
 )
 
 // historyOptions holds the values of --log-db and --no-history.

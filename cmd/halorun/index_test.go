@@ -16,7 +16,7 @@ import (
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testsample"
 	"halorun/internal/testutil/testscene"
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/jobs"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"

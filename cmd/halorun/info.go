@@ -15,14 +15,14 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/internal/storage"
 	"halorun/internal/storage/cloud"
 	"halorun/internal/table"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 func infoCommand() *cli.Command {

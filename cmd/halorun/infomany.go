@@ -15,14 +15,14 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/semaphore"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/internal/storage"
 	"halorun/internal/storage/cloud"
 	"halorun/internal/table"
-	"halorun/launcher/job"
-	"halorun/launcher/job/listing"
+	"halorun/job"
+	"halorun/job/listing"
 	"halorun/ranks/folder"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/launcher/member"
+	"halorun/job/member"
 )
 
 // parseInjections parses the values of --inject: WHAT:key=value,key=value.

@@ -19,7 +19,7 @@ import (
 	"halorun/cmd/tests/harness"
 	"halorun/internal/option"
 	"halorun/internal/testutil/testsample"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // The committed schema matches the flags.

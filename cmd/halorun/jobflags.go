@@ -8,9 +8,9 @@ import (
 	"halorun/internal/option"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/cloud"
+	"halorun/job"
+	"halorun/job/listing"
 	"halorun/launcher/engine"
-	"halorun/launcher/job"
-	"halorun/launcher/job/listing"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/folder"
 )

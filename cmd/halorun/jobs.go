@@ -18,9 +18,9 @@ import (
 	"halorun/cmd/internal/orders"
 	"halorun/internal/option"
 	"halorun/internal/readable"
+	"halorun/job/history"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe"
-	"halorun/launcher/observe/history"
 )
 
 // defaultRoot is the default folder of resumable jobs, as help texts show it.

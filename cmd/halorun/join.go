@@ -20,9 +20,9 @@ import (
 	"halorun/internal/platform"
 	"halorun/internal/readable"
 	"halorun/internal/version"
+	"halorun/job/member"
 	"halorun/launcher/agent"
 	"halorun/launcher/join"
-	"halorun/launcher/member"
 	"halorun/launcher/roster"
 	"halorun/launcher/signals"
 )

@@ -13,8 +13,8 @@ import (
 
 	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
+	"halorun/job/member"
 	"halorun/launcher/jobs"
-	"halorun/launcher/member"
 )
 
 // halfDone kills the launcher of a job in the middle, and returns the job's ID.

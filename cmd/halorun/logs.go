@@ -14,8 +14,8 @@ import (
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/option"
 	"halorun/internal/sleep"
+	"halorun/job/history"
 	"halorun/launcher/observe"
-	"halorun/launcher/observe/history"
 	"halorun/launcher/roster"
 )
 

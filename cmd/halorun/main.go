@@ -33,10 +33,10 @@ import (
 	"halorun/internal/raster/codec"
 	"halorun/internal/version"
 	"halorun/internal/worker"
+	"halorun/job"
+	"halorun/job/history"
+	"halorun/job/member"
 	"halorun/launcher/grow"
-	"halorun/launcher/job"
-	"halorun/launcher/member"
-	"halorun/launcher/observe/history"
 )
 
 // workingCommands start threads, and so must first check that they may.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"halorun/internal/notice"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // asFlag is the notice.Wording of the command line.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"halorun/launcher/observe/monitor"
+	"halorun/job/monitor"
 	"halorun/ranks/sink"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/version"
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/progress"
 )

@@ -18,9 +18,9 @@ import (
 	"halorun/internal/secret"
 	"halorun/internal/storage"
 	"halorun/internal/storage/cloud"
+	"halorun/job"
 	"halorun/kernels"
 	"halorun/kernels/formula"
-	"halorun/launcher/job"
 )
 
 // mostPartners is far more than a formula needs. Each partner keeps a file open in each rank.

@@ -9,7 +9,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/testutil/testfacts"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 func TestWrongPartnerFlags(t *testing.T) {

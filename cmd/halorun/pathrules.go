@@ -14,8 +14,8 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
-	"halorun/launcher/job"
-	"halorun/launcher/job/listing"
+	"halorun/job"
+	"halorun/job/listing"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/sink"
 )

@@ -17,8 +17,8 @@ import (
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/cloud"
 	"halorun/internal/worker"
+	"halorun/job"
 	"halorun/kernels"
-	"halorun/launcher/job"
 )
 
 // pythonOf returns the interpreter that runs code.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/observe/progress"

@@ -15,9 +15,9 @@ import (
 	"halorun/internal/option"
 	"halorun/internal/pythonenv"
 	"halorun/internal/storage"
+	"halorun/job"
 	"halorun/kernels"
 	"halorun/launcher/engine"
-	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/internal/storage"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // rules are the checks of an argument that depend on where its file lies: pathRules for this

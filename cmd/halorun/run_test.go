@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // The last message tells new images from those of an earlier run.

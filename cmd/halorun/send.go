@@ -9,7 +9,7 @@ import (
 	"halorun/internal/pythonenv"
 	"halorun/internal/secret"
 	"halorun/internal/storage"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // parseSend parses --send and --python-env, after the flags of checkpoints. The paths of --send are

@@ -2,7 +2,7 @@ package main
 
 import (
 	"halorun/internal/recipe"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // settingsOf returns the settings (job.Request.Settings) of a job that was started with the given

@@ -10,10 +10,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/internal/readable"
-	"halorun/launcher/job"
+	"halorun/job"
+	"halorun/job/history"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe"
-	"halorun/launcher/observe/history"
 	"halorun/launcher/roster"
 )
 

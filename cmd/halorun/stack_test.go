@@ -13,7 +13,7 @@ import (
 	"halorun/internal/codec/tiff"
 	"halorun/internal/storage/local"
 	"halorun/internal/storage/storagetest"
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/jobs"
 )
 

@@ -22,8 +22,8 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage/cloud"
 	"halorun/internal/storage/local"
+	"halorun/job"
 	"halorun/kernels/stats"
-	"halorun/launcher/job"
 	"halorun/launcher/signals"
 	"halorun/ranks/folder"
 )

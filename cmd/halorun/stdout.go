@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/ranks/sink"
 )
 

@@ -11,7 +11,7 @@ import (
 	"halorun/internal/secret"
 	"halorun/internal/storage"
 	"halorun/internal/storage/cloud"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // storesOf returns the stores of a command that has loginFlag.

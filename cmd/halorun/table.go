@@ -15,7 +15,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/table"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // checkTable returns an error if --table is wrong.

@@ -19,8 +19,8 @@ import (
 	"halorun/hostfiles"
 	"halorun/internal/option"
 	"halorun/internal/secret"
+	"halorun/job/monitor"
 	"halorun/launcher"
-	"halorun/launcher/observe/monitor"
 	"halorun/launcher/transport/ssh"
 )
 

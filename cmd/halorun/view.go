@@ -19,8 +19,8 @@ import (
 	"halorun/internal/raster/source"
 	"halorun/internal/recipe"
 	"halorun/internal/scratch"
-	"halorun/launcher/job"
-	"halorun/launcher/observe/monitor"
+	"halorun/job"
+	"halorun/job/monitor"
 	"halorun/launcher/signals"
 	"halorun/ranks/folder"
 )

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"halorun/internal/version"
-	"halorun/launcher/job"
+	"halorun/job"
+	"halorun/job/history"
 	"halorun/launcher/observe"
-	"halorun/launcher/observe/history"
 	"halorun/launcher/observe/messages"
 )
 

@@ -12,7 +12,7 @@ import (
 	"halorun/cmd/tests/harness"
 )
 
-// TestPinnedWebP adds to launcher/job's TestPinnedOutputs the format that needs halorun-codec.
+// TestPinnedWebP adds to job's TestPinnedOutputs the format that needs halorun-codec.
 func TestPinnedWebP(t *testing.T) {
 	t.Parallel()
 	program := harness.Built(t)

@@ -1,10 +1,10 @@
 package raster
 
 import (
-	"halorun/internal/codec/samples"
 	"halorun/internal/colour"
 	"halorun/internal/notice"
 	"halorun/internal/option"
+	"halorun/internal/samples"
 )
 
 // The values of Options.Alpha.

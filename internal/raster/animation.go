@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/codec"
 	"halorun/kernels/dtype"

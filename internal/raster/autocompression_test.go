@@ -3,7 +3,7 @@ package raster
 import (
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/kernels/dtype"
 )
 

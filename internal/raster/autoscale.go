@@ -8,11 +8,11 @@ import (
 	"math"
 	"slices"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/chunkrows"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 	"halorun/kernels/stats"
 )

@@ -5,7 +5,7 @@ import (
 
 	"io"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )

@@ -5,11 +5,11 @@ import (
 	"reflect"
 	"testing"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
+	"halorun/internal/samples"
 	"halorun/internal/testutil/testfacts"
 	"halorun/kernels"
 )

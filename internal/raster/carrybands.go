@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )

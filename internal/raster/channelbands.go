@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
 	"halorun/internal/storage"

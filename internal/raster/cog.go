@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/metadata"
 	"halorun/kernels/dtype"
 )
 

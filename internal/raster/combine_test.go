@@ -8,9 +8,9 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/rowbuf"
+	"halorun/internal/samples"
 	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
 )

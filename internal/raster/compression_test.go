@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/scratch/scratchtest"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testfacts"

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/view"
 	"halorun/kernels"

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"math"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 	"halorun/internal/worker"

@@ -16,12 +16,12 @@ import (
 
 	"halorun/internal/codec/deepzoom"
 	"halorun/internal/codec/jpeg"
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
 	"halorun/internal/rowbuf"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 )
 

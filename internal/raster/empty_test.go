@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testsample"

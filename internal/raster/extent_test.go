@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/storage/local"
 
 	"pgregory.net/rapid"

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"sync"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"sync"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 )
 

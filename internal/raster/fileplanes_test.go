@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/raster/view"
+	"halorun/internal/samples"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 )

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/lazy"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )

@@ -4,14 +4,14 @@ import (
 	"io"
 	"slices"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/vrt"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/raster/codec"
 	"halorun/internal/raster/source"
 	"halorun/internal/readable"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

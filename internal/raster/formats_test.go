@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"
 )

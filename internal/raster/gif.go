@@ -5,9 +5,9 @@ import (
 	"math"
 
 	"halorun/internal/codec/gif"
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 )
 
 var _ = register(Format{

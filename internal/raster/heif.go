@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"halorun/internal/codec/heif"
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/codec"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/scratch"
 )
 

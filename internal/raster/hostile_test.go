@@ -14,9 +14,9 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/platform"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"

@@ -10,7 +10,7 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"

@@ -5,10 +5,10 @@ import (
 	"math"
 
 	"halorun/internal/codec/jpeg"
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 )
 

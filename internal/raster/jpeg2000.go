@@ -9,10 +9,10 @@ import (
 	"slices"
 
 	"halorun/internal/codec/jpeg2000"
-	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )

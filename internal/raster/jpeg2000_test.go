@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"halorun/internal/codec/jpeg"
-	"halorun/internal/codec/samples"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/sizing"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"

@@ -12,9 +12,9 @@ import (
 
 	"halorun/internal/codec/jpeg2000"
 	"halorun/internal/codec/jpeg2000/gml"
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/vrt"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/storage"

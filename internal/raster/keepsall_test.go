@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/metadata"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"halorun/internal/codec/deepzoom"
-	"halorun/internal/codec/samples"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/source/sourcetest"
+	"halorun/internal/samples"
 	"halorun/internal/scratch"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testsample"

@@ -6,7 +6,7 @@ import (
 	"image"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"

@@ -9,13 +9,13 @@ import (
 	"io"
 	"slices"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/nifti"
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

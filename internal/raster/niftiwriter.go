@@ -8,10 +8,10 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/nifti"
 	"halorun/internal/codec/npy"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/cascade"
 	"halorun/kernels/dtype"

@@ -7,9 +7,9 @@ import (
 	"io"
 
 	"halorun/internal/codec/npy"
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"halorun/internal/codec/icc"
-	"halorun/internal/codec/metadata"
 	"halorun/internal/machine"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/raster/codec"

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/storage/local"
 )
 

@@ -6,9 +6,9 @@ import (
 	"math"
 
 	"halorun/internal/codec/jpeg"
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/scratch"
 	"halorun/kernels/dtype"

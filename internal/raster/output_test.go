@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/files"
+	"halorun/internal/metadata"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testfacts"
 )

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/rowbuf"
+	"halorun/internal/samples"
 	"halorun/internal/scratch"
 )
 

@@ -3,10 +3,10 @@ package raster
 import (
 	"io"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/png"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 )
 
 var _ = register(Format{

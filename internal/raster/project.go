@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"

@@ -3,9 +3,9 @@ package raster
 import (
 	"io"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/testutil/testfacts"
 )

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"strings"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/lru"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
 	"halorun/internal/readable"

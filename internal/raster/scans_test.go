@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/nifti"
+	"halorun/internal/metadata"
 	"halorun/internal/storage/local"
 )
 

@@ -3,7 +3,7 @@ package raster
 import (
 	"sync"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 )
 

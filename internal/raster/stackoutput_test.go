@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/npy"
+	"halorun/internal/metadata"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/kernels/dtype"

@@ -3,7 +3,7 @@ package raster
 import (
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/kernels"

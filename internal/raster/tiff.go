@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 )
 

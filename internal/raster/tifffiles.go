@@ -8,8 +8,8 @@ import (
 	"path"
 	"path/filepath"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"

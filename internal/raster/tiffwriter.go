@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strconv"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/cascade"
 	"halorun/kernels/dtype"

@@ -13,11 +13,11 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
 )

@@ -3,8 +3,8 @@ package raster
 import (
 	"io"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 )
 
 // This file adds a format, and nothing else knows about it: "TOY", the width, the height and the channels

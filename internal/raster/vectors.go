@@ -11,8 +11,8 @@ import (
 	"strings"
 	"sync"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/lazy"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/polygons"
 	"halorun/internal/raster/python"

@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/npy"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/scratch"

@@ -15,11 +15,11 @@ import (
 	"sync"
 	"testing"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/mosaic"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"

@@ -10,9 +10,9 @@ import (
 	"reflect"
 	"testing"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/raster"
 	"halorun/internal/rowbuf"
+	"halorun/internal/samples"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"

@@ -5,11 +5,11 @@ import (
 	"io"
 	"strconv"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/webp"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/codec"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/scratch"
 )
 

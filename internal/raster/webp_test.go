@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testfacts"
 )

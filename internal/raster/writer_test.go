@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
-	"halorun/internal/codec/metadata"
 	ourpng "halorun/internal/codec/png"
+	"halorun/internal/metadata"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testfacts"
 	"halorun/kernels/dtype"

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"io"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/storage"

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/kernels/dtype"
 )

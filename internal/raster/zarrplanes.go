@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )

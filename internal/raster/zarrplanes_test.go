@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/source/sourcetest"
+	"halorun/internal/samples"
 )
 
 // sourceOf returns the stored planes of a file.

@@ -11,13 +11,13 @@ import (
 	"strings"
 	"sync"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/lazy"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )

@@ -21,9 +21,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )

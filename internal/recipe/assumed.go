@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/kernels/dtype"

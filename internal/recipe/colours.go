@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/colour"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"

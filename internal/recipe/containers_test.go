@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"

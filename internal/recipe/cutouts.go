@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"math"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/colour"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
+	"halorun/internal/samples"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )

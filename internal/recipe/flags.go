@@ -7,14 +7,14 @@ import (
 	"strings"
 	"sync"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/colour"
+	"halorun/internal/metadata"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
 	"halorun/internal/recipe/objects"
+	"halorun/internal/samples"
 	"halorun/kernels/projection"
 )
 

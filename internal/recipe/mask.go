@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/kernels"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/kernels/dtype"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/storage"

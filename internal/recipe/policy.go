@@ -3,11 +3,11 @@ package recipe
 import (
 	"slices"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/codec/samples"
 	"halorun/internal/colour"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/samples"
 	"halorun/kernels"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/raster"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/kernels"
 )
 

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/recipe/objects"
+	"halorun/internal/samples"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )

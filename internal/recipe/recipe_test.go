@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/option"
 	"halorun/internal/recipe"
+	"halorun/internal/samples"
 )
 
 // spellings are a setting's name, a text, and the spelling that stored keys contain.

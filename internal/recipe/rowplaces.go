@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/recipe/objects"
 	"halorun/internal/table"
 )

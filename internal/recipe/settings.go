@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/raster/view"
+	"halorun/internal/samples"
 	"halorun/kernels"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"

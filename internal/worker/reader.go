@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"

@@ -127,7 +127,7 @@ var families = map[string]map[string]func(){
 	"internal/codec/pyramid": {
 		"average": pyramidAverage,
 	},
-	"internal/codec/samples": {
+	"internal/samples": {
 		"interleave": interleaving,
 	},
 	"internal/codec/png": {

@@ -13,7 +13,7 @@ import (
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/lease"
 	"halorun/internal/storage/local"
-	"halorun/ranks/checkpoint/mirror"
+	"halorun/internal/storage/mirror"
 )
 
 // Place is where jobs are kept: a local folder, or one in a store.

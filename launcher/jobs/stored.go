@@ -14,7 +14,7 @@ import (
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/lease"
-	"halorun/ranks/checkpoint/mirror"
+	"halorun/internal/storage/mirror"
 )
 
 // inLeases keeps jobs in a store. The description of a job is the content of the lease of ROOT/JOB.

@@ -7,8 +7,8 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/rowbuf"
+	"halorun/internal/storage/mirror"
 	"halorun/ranks/checkpoint/ledger"
-	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/group"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"halorun/internal/rowset"
+	"halorun/internal/storage/mirror"
 	"halorun/kernels"
 	"halorun/ranks/checkpoint/ledger"
-	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/storage/mirror"
 	"halorun/ranks/checkpoint/ledger"
-	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
 )

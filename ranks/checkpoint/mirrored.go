@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"halorun/internal/storage/mirror"
 	"halorun/ranks/checkpoint/ledger"
-	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/group"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/mirror"
 	"halorun/ranks/checkpoint/ledger"
-	"halorun/ranks/checkpoint/mirror"
 )
 
 // Options describe what a job records in the ledger, so that it need not be computed again.

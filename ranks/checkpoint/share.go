@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/ranks/checkpoint/mirror"
+	"halorun/internal/storage/mirror"
 	"halorun/ranks/group"
 )
 

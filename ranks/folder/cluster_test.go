@@ -19,7 +19,7 @@ import (
 	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
-	"halorun/launcher/job/listing"
+	"halorun/job/listing"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/journal"

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"halorun/internal/testutil/testsample"
-	"halorun/launcher/job/listing"
+	"halorun/job/listing"
 	"halorun/ranks/folder"
 )
 

@@ -82,7 +82,7 @@
 // # Addresses
 //
 // An origin (origin.go) and a destination (destination.go) have what differs between paths and addresses.
-// Package launcher/job/listing lists a prefix or describes the addresses of a list, while ranks already
+// Package job/listing lists a prefix or describes the addresses of a list, while ranks already
 // work. An Entry then has the ETag of its object. Every member fetches and puts objects itself, with several
 // requests under way for each thread (transit.go). One listing of the output folder shows which recorded outputs
 // are still there (outputs.go). Package web retries requests, so threads do not. Errors that would fail every

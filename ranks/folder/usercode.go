@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"

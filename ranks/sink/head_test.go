@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/raster/chunkrows"
@@ -16,10 +16,10 @@ import (
 	"halorun/internal/recipe/compute"
 	"halorun/internal/rowset"
 	"halorun/internal/storage"
+	"halorun/internal/storage/mirror"
 	"halorun/internal/testutil/testsample"
 	"halorun/kernels"
 	"halorun/ranks/checkpoint"
-	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/plan"
 	"halorun/ranks/sink/upload"
 )

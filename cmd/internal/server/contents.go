@@ -10,9 +10,9 @@ import (
 	"github.com/tus/tusd/v2/pkg/filestore"
 
 	"halorun/internal/codec/jpeg"
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
 )

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 )
 
 // planesOf returns a .npy of bytes with the given shape.

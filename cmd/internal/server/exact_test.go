@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testsample"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // TestNoticesOfOperations checks that a default gets its notice unless the client spells it out, and that

@@ -17,10 +17,10 @@ import (
 
 	"halorun/cmd/internal/server/display"
 	"halorun/cmd/internal/server/preview"
-	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster"
+	"halorun/internal/samples"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"halorun/cmd/internal/server/store"
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/recipe"
 )

@@ -15,7 +15,7 @@ import (
 
 	"halorun/cmd/internal/server/display"
 	"halorun/cmd/internal/server/tiles"
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/source"

@@ -19,8 +19,8 @@ import (
 	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
 	"halorun/internal/testutil/teststack"
+	"halorun/job"
 	"halorun/launcher/control"
-	"halorun/launcher/job"
 )
 
 // runningJob is a job on the head h1.

@@ -1,6 +1,6 @@
 package cluster
 
-import "halorun/launcher/member"
+import "halorun/job/member"
 
 // check is what 'halorun hosts check --json' prints.
 type check struct {

@@ -56,7 +56,7 @@ func TestHeadInflatesOnce(t *testing.T) {
 func TestStatsOnHosts(t *testing.T) {
 	t.Parallel()
 	l := harness.NewInstalledLab(t, 3)
-	if err := os.CopyFS(l.Path("h1", "/tmp/in"), os.DirFS(harness.Root+"/launcher/job/testdata/matrix")); err != nil {
+	if err := os.CopyFS(l.Path("h1", "/tmp/in"), os.DirFS(harness.Root+"/job/testdata/matrix")); err != nil {
 		t.Fatal(err)
 	}
 	photo := l.Read("h1", "/tmp/in/rgb.jpg")

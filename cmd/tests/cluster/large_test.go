@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"halorun/cmd/tests/harness"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // A large file that only the head has crosses the network once.

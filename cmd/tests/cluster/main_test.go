@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"halorun/cmd/tests/harness"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 const exitUsage = job.StatusOptions

@@ -15,7 +15,7 @@ import (
 
 	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/roster"
 )
 

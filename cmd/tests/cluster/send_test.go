@@ -9,7 +9,7 @@ import (
 
 	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // Hosts that lack the files, or have stale ones, compute with the sent content. The head sends one copy.

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"halorun/cmd/tests/harness"
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/roster"
 	"halorun/launcher/testcluster"
 )

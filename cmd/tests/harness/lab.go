@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/testcluster"
 	"halorun/ranks/checkpoint/ledger"
 )

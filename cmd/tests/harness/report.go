@@ -3,7 +3,7 @@ package harness
 import (
 	"slices"
 
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/roster"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/roster"
 )
 

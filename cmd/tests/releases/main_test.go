@@ -24,7 +24,7 @@ import (
 
 	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 func TestMain(m *testing.M) { harness.Run(m) }

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"halorun/cmd/tests/harness"
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/jobs"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"

@@ -11,9 +11,9 @@ import (
 
 	"halorun/cmd/internal/server"
 	"halorun/internal/sleep"
+	"halorun/job"
 	"halorun/launcher"
 	"halorun/launcher/control"
-	"halorun/launcher/job"
 	"halorun/launcher/roster"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"halorun/cmd/tests/harness"
 	"halorun/internal/storage/cloud/cloudtest"
-	"halorun/launcher/job"
+	"halorun/job"
 	"halorun/launcher/jobs"
 )
 

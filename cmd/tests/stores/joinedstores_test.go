@@ -19,7 +19,7 @@ import (
 	"halorun/internal/storage/storagetest"
 	"halorun/internal/storage/web/webtest"
 	"halorun/internal/testutil/testsample"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // storeLab is an indexLab whose commands reach a store through a proxy, and have a scratch folder of their own.

@@ -15,7 +15,7 @@ import (
 	"halorun/cmd/tests/harness"
 	"halorun/internal/storage/cloud/cloudtest"
 	"halorun/internal/storage/web/webtest"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // TestServiceUpdate converts a prefix through a proxy with faults, and then only what has changed.

@@ -20,7 +20,7 @@ import (
 	"halorun/cmd/tests/harness"
 	"halorun/internal/storage/cloud/cloudtest"
 	"halorun/internal/storage/web/webtest"
-	"halorun/launcher/job"
+	"halorun/job"
 )
 
 // evidence is all that jobs have shown to others, by where it was found.

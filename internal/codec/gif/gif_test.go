@@ -12,7 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // written returns an image as a GIF.

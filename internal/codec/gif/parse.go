@@ -8,9 +8,9 @@ import (
 	"io"
 	"slices"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
+	"halorun/internal/samples"
 )
 
 // Image is a frame of a parsed GIF, as an animation shows it.

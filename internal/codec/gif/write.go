@@ -9,7 +9,7 @@ import (
 	"io"
 	"math"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/scratch"
 )
 

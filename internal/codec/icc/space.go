@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // Space is what a file says about the meaning of its samples. The zero Space is sRGB.

@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // encoded returns an image as a file. It encodes the segments from the last to the first.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"halorun/internal/codec/icc"
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 )
 

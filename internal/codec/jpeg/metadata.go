@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // Identifiers at the beginning of application segments.

@@ -5,7 +5,7 @@ import (
 	"io"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/rowbuf"
 )
 

@@ -24,8 +24,8 @@ import (
 	"sync/atomic"
 
 	"halorun/internal/codec/jpeg"
-	"halorun/internal/codec/metadata"
 	"halorun/internal/lru"
+	"halorun/internal/metadata"
 )
 
 // Space is the colour space of the pixels that Read gives.

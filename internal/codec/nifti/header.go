@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strconv"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/kernels/dtype"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/kernels/dtype"
 )
 

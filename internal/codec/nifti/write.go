@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // Bytes returns the beginning of a little-endian file, up to its samples. It has version 2 only if the sizes need

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

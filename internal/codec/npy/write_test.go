@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 	"halorun/kernels/dtype"
 )
 

@@ -9,8 +9,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/colour"
+	"halorun/internal/samples"
 	"halorun/internal/testutil/testsample"
 )
 

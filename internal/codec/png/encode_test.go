@@ -16,7 +16,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"
 	"halorun/kernels/simd/simdtest"

@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/flate"
 
 	"halorun/internal/codec/inflate"
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 	"halorun/internal/scratch/scratchtest"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"

@@ -12,7 +12,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 )
 
 // kind is a combination of colour type, depth and interlacing.

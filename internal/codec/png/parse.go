@@ -8,9 +8,9 @@ import (
 	"math"
 	"math/bits"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
+	"halorun/internal/samples"
 )
 
 // Colour types.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // rawProfile begins the keywords under which ImageMagick, GIMP and ExifTool store metadata. The text

@@ -3,7 +3,7 @@ package png
 import (
 	"encoding/binary"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 )
 
 // describe sets Stored from the header.

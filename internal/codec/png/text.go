@@ -7,7 +7,7 @@ import (
 
 	"github.com/klauspost/compress/zlib"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // maxText is the most bytes of a text that are read.

@@ -3,7 +3,7 @@ package png
 import (
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/testutil/testsample"
 )
 

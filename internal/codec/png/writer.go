@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/zlib"
 
 	"halorun/internal/codec/inflate"
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // Writer writes a file from its segments, which arrive in order.

@@ -3,7 +3,7 @@ package pyramid
 import (
 	"math"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

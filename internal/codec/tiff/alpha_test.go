@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/colour"
+	"halorun/internal/samples"
 )
 
 // channelsWith returns the bands of an image with that many colours, after alpha was kept or flattened.

@@ -3,7 +3,7 @@ package tiff
 import (
 	"io"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/rowbuf"
 )
 

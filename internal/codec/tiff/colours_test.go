@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 )
 
 // units stores rows of YCbCr pixels in units of across×down samples of luma.

@@ -3,7 +3,7 @@ package tiff
 import (
 	"sync"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // common is what all pages of a file take from its start. Each part is read once, when it is needed.

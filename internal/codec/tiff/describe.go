@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 )
 

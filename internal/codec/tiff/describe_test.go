@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 func TestLevelsLieWhereGDALSays(t *testing.T) {

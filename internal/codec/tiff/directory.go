@@ -7,7 +7,7 @@ import (
 	"io"
 	"math"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // file is a TIFF or BigTIFF.

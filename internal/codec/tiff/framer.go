@@ -7,8 +7,8 @@ import (
 	"reflect"
 	"slices"
 
-	"halorun/internal/codec/metadata"
 	grid "halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 )
 

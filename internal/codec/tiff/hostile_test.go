@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"
 )

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

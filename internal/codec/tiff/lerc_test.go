@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 )
 
 // TestReadsLERC compares what GDAL has compressed as LERC with what GDAL decompresses.

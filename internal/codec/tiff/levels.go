@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 )
 
 // masksAmong returns the masks among the directories that follow a page or lie below it.

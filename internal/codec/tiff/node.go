@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // node is a directory with its subdirectories.

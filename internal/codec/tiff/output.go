@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )

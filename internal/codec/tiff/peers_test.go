@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/jpeg"
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"
 )

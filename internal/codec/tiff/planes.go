@@ -4,7 +4,7 @@ import (
 	"io"
 	"strings"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // Series returns the images of so many pages at the start, as ImageJ, OME-XML or tifffile describe them.

@@ -11,7 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 )
 
 // parse parses a file in memory. Without further options, it becomes grey or RGB of 8 bits.

@@ -8,8 +8,8 @@ import (
 	"math"
 	"slices"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/lazy"
+	"halorun/internal/metadata"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/lazy"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 )
 

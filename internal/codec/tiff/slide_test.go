@@ -12,7 +12,7 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // part is a directory of a test file: RGB, in tiles of 16 pixels or in one strip.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // Index says where the pages of a file are.

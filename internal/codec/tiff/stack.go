@@ -3,7 +3,7 @@ package tiff
 import (
 	"bytes"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 )
 

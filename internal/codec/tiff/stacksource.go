@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // stackSource is what a Framer takes from the source TIFF: its description and ImageJ's tags.

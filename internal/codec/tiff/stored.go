@@ -6,9 +6,9 @@ import (
 	"image/color"
 	"slices"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

@@ -3,8 +3,8 @@ package tiff
 import (
 	"math"
 
-	"halorun/internal/codec/metadata"
 	grid "halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 )
 
 // Strips is the PageWriter of an image in strips. A chunk is a segment, or many strips if these are plain rows.

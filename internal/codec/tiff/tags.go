@@ -1,6 +1,6 @@
 package tiff
 
-import "halorun/internal/codec/metadata"
+import "halorun/internal/metadata"
 
 // Tags that are read or written, of TIFF 6.0 and later standards.
 const (

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"halorun/internal/codec/metadata"
 	grid "halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 )
 
 // Header implements pyramid.File. Every flavour has the order of a COG: all directories, their tables, and the

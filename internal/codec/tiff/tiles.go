@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"halorun/internal/codec/jpeg"
-	"halorun/internal/codec/metadata"
 	grid "halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/rowbuf"

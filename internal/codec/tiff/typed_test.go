@@ -10,8 +10,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
+	"halorun/internal/samples"
 )
 
 // Samples of every type keep their bits in every kind of storage.

@@ -1,9 +1,9 @@
 package tiff
 
 import (
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
+	"halorun/internal/samples"
 )
 
 // unreadNotices tells of masks, and of images below a page that are not its levels.

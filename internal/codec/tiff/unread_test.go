@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"testing"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 	"halorun/internal/testutil/testfacts"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 )
 
 // maxUnstored is the largest decoded size of a block that may be left out. Without a limit, a few

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 )
 
 func TestOnlyMarkedBlocksMayBeMissing(t *testing.T) {

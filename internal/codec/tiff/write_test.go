@@ -12,7 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/testutil/testsample"
 )
 

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"halorun/internal/codec/metadata"
 	grid "halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 	"halorun/internal/testutil/testfacts"
 	"halorun/kernels/dtype"
 )

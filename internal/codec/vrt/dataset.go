@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )

@@ -9,7 +9,7 @@ import (
 	"math"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // What a header says that the file has.

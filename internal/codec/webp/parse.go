@@ -7,8 +7,8 @@ import (
 	"io"
 	"strings"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/files"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/option"
+	"halorun/internal/samples"
 )
 
 // Axis is an axis along which pages lie.

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )

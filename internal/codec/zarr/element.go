@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

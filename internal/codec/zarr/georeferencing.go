@@ -14,8 +14,8 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/lazy"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

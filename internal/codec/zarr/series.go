@@ -12,7 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // The attributes of groups that have several images.

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 )
 
 // Output describes an image or stack to be written.

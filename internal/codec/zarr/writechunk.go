@@ -10,9 +10,9 @@ import (
 
 	"halorun/internal/codec/blosc"
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zstdblock"
 	"halorun/internal/rowbuf"
+	"halorun/internal/samples"
 )
 
 // bloscLevel is the level of zstd for the chunks that Blosc does not shuffle.

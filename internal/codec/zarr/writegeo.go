@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 )
 
 // levelKeys are the attributes that levelAttributes may give.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 )
 
 const layoutKey = "bioformats2raw.layout"

@@ -9,8 +9,8 @@ import (
 	"math"
 	"strconv"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 	"halorun/kernels/dtype"
 )
 

@@ -3,8 +3,8 @@ package zarr
 import (
 	"cmp"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 )
 
 // volumeLevels returns the sizes and depths of a volume's levels. They end when no side is longer than a chunk. Along z,

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 )
 
 func TestLevelsHalveZUnlessVoxelsAreLong(t *testing.T) {

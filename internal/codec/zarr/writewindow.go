@@ -10,7 +10,7 @@ import (
 	"math"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/portable"
 	"halorun/kernels/dtype"
 )

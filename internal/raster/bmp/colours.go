@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"io"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 )
 

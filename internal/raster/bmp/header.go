@@ -7,9 +7,9 @@ import (
 	"io"
 	"math/bits"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 )
 
 // Compressions of a BMP.

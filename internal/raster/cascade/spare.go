@@ -2,8 +2,8 @@ package cascade
 
 import (
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/codec/samples"
 	"halorun/internal/rowset"
+	"halorun/internal/samples"
 	"halorun/kernels"
 )
 

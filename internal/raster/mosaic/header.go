@@ -5,12 +5,12 @@ import (
 	"image/color"
 	"slices"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/vrt"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/vrt"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strconv"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/vrt"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

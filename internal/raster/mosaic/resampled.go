@@ -6,10 +6,10 @@ import (
 	"math"
 	"slices"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/vrt"
 	"halorun/internal/raster/resample"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/portable"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

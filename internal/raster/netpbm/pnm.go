@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 )
 
 // IsSpace reports whether a byte separates the words of a header.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/view"
 )
 

@@ -10,10 +10,10 @@ import (
 	"math/bits"
 	"slices"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

@@ -10,7 +10,7 @@ import (
 	"math"
 	"strconv"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 const (

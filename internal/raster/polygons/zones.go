@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/kernels"
 )

@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 
 	"halorun/internal/codec/npy"
-	"halorun/internal/codec/samples"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
 	"halorun/internal/rowbuf"
+	"halorun/internal/samples"
 	"halorun/internal/worker"
 )
 

@@ -8,12 +8,12 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/npy"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/readable"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

@@ -1,9 +1,9 @@
 package python
 
 import (
-	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/worker"
 	"halorun/kernels/dtype"
 )

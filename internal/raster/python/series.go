@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/lru"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/worker"

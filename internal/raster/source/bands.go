@@ -6,9 +6,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/option"
+	"halorun/internal/samples"
 	"halorun/kernels/formula"
 )
 

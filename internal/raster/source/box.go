@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/rowbuf"
+	"halorun/internal/samples"
 )
 
 // Box is an area of some planes, with the memory for its pixels.

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"regexp"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"

@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"halorun/internal/codec/icc"
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

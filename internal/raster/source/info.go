@@ -6,8 +6,8 @@ import (
 
 	"halorun/internal/codec/icc"
 	"halorun/internal/codec/jpeg"
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/table"
 	"halorun/kernels"

@@ -3,7 +3,7 @@ package source
 import (
 	"sort"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/chunkrows"
 )
 

@@ -5,7 +5,7 @@ import (
 	"image"
 	"strings"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 )
 

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/colour"
+	"halorun/internal/samples"
 	"halorun/kernels/formula"
 	"halorun/kernels/projection"
 )

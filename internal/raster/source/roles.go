@@ -1,8 +1,8 @@
 package source
 
 import (
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

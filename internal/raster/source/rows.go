@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"image"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 	"halorun/internal/storage"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 	"halorun/kernels/formula"
 )

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"iter"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/chunkrows"
 	"halorun/kernels"
 )

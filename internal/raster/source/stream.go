@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/samples"
 	"halorun/internal/scratch"
 )
 

@@ -3,7 +3,7 @@ package source
 import (
 	"strings"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/kernels"
 )

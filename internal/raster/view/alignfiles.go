@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"

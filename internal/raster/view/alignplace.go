@@ -8,7 +8,7 @@ import (
 	"math"
 	"strings"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/readable"

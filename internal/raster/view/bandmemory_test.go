@@ -4,10 +4,10 @@ import (
 	"image"
 	"testing"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

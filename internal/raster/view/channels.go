@@ -6,11 +6,11 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/rowbuf"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )

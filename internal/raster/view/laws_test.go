@@ -6,11 +6,11 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/source/sourcetest"
+	"halorun/internal/samples"
 	"halorun/internal/scratch"
 	"halorun/kernels"
 	"halorun/kernels/dtype"

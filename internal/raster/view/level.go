@@ -1,7 +1,7 @@
 package view
 
 import (
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )

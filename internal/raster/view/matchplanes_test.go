@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 )
 

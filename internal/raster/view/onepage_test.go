@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 func TestOnePageDoesNotCopyItsStack(t *testing.T) {

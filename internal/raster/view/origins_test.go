@@ -6,9 +6,9 @@ import (
 	"image"
 	"testing"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 )
 
 // Labels lie on an image by their origin only as far as the files state it.

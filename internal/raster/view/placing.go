@@ -5,7 +5,7 @@ import (
 	"image"
 	"math"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // Placing says how an image lies on a grid.

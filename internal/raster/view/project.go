@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	methods "halorun/kernels/projection"
 )
 

@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/scratch"
 	"halorun/kernels/dtype"
 	methods "halorun/kernels/projection"

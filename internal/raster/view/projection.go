@@ -7,12 +7,12 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
 	"halorun/internal/rowbuf"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 	methods "halorun/kernels/projection"
 )

@@ -5,11 +5,11 @@ import (
 	"math"
 	"slices"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 

@@ -3,7 +3,7 @@ package view
 import (
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 )
 

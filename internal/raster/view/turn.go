@@ -4,7 +4,7 @@ import (
 	"math"
 	"strings"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 )
 

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/samples"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
 )

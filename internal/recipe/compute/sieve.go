@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/kernels"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/table"

@@ -20,7 +20,7 @@ import (
 	"strings"
 	"unicode"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/scratch"
 	"halorun/internal/table"

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/scratch"
 	"halorun/internal/table"
 	"halorun/internal/testutil/testsample"

@@ -30,7 +30,7 @@ func (t trial) String() string {
 }
 
 // served matches the packages that parse what clients send to 'halorun serve'.
-var served = regexp.MustCompile(`^\./(internal/codec|internal/raster|cmd/halorun-codec|cmd/internal/server)`)
+var served = regexp.MustCompile(`^\./(internal/(codec|metadata|samples|raster)|cmd/halorun-codec|cmd/internal/server)`)
 
 // weight is the trial's part of the time for fuzzing. Decoders of whole images get most.
 func (t trial) weight() int {

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
 )

@@ -24,11 +24,11 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/notice"
 	"halorun/internal/sleep"
+	"halorun/job/member"
 	"halorun/launcher"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
 	"halorun/launcher/direct"
-	"halorun/launcher/member"
 	"halorun/launcher/roster"
 	"halorun/ranks/folder"
 )

@@ -8,8 +8,8 @@ import (
 
 	"halorun/cmd/internal/server/display"
 	"halorun/internal/codec/jpeg"
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/png"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"halorun/cmd/internal/server/display"
 	"halorun/internal/codec/jpeg"
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/kernels"
 )

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 )
 

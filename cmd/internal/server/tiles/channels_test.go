@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
 	"halorun/kernels/dtype"

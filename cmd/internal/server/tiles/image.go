@@ -12,12 +12,12 @@ import (
 	"sync"
 
 	"halorun/cmd/internal/server/display"
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/lru"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster"
+	"halorun/internal/samples"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 )

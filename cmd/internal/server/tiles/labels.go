@@ -11,7 +11,7 @@ import (
 
 	"halorun/cmd/internal/server/display"
 	"halorun/cmd/internal/server/preview"
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	rasterview "halorun/internal/raster/view"

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"halorun/cmd/internal/server/display"
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
 	"halorun/kernels/dtype"

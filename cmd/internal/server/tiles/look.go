@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"halorun/cmd/internal/server/display"
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 )

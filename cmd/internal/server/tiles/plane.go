@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 )

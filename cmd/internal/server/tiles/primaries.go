@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"halorun/cmd/internal/server/display"
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 	"halorun/kernels/dtype"
 )
 

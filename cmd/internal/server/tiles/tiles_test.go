@@ -14,8 +14,8 @@ import (
 	"sync"
 	"testing"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/raster/source"
 	"halorun/internal/scratch"

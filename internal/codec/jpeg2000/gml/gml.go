@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/metadata"
 )
 
 // grid is a RectifiedGrid. Its origin is the centre of the first pixel.

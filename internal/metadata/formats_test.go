@@ -1,0 +1,14 @@
+package metadata_test
+
+import (
+	"halorun/internal/metadata"
+	"halorun/internal/notice"
+	"halorun/internal/raster"
+)
+
+func init() {
+	metadata.Carried = func(format string, channels int, m metadata.Metadata) (metadata.Metadata, notice.List) {
+		f := raster.Named(format)
+		return f.Writes.Meta.Carried(f.Title, channels, m)
+	}
+}

@@ -1,0 +1,273 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"slices"
+	"sync/atomic"
+
+	"halorun/internal/notice"
+	"halorun/internal/platform"
+	"halorun/internal/raster"
+	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
+	"halorun/internal/worker"
+	"halorun/job/member"
+	"halorun/kernels"
+	"halorun/launcher"
+	"halorun/launcher/observe"
+	"halorun/ranks"
+)
+
+// imageJob is a job on one image.
+type imageJob struct {
+	*run
+	img         *image
+	awaitsTrial bool
+	tried       atomic.Pointer[recipe.Image] // after the trial calls, if the image needed any
+
+	// begin sets these.
+	record *jobRecord // nil if the job cannot be resumed
+	out    *output
+	table  *imageTable
+	drafts []string   // their paths
+	planes *imagesLog // of a stack
+
+	// ballast is for a folder in a store, each file of which this process signs and lists. Its heap is so
+	// small that half of its time would go to collecting garbage.
+	ballast []byte
+	result  *launcher.Result // once the ranks have ended
+}
+
+// newImageJob inspects INPUT, and prepares the job for it.
+func (r *run) newImageJob(ctx context.Context) (*imageJob, error) {
+	before := ranks.OwnUsage()
+	defer func() {
+		u := ranks.OwnUsage().Since(before)
+		r.report.opening = u.AgeSeconds - u.CPUSeconds - u.StalledSeconds
+	}()
+
+	s := &inspector{r.Request, r.notices}
+	img, err := s.inspect(ctx)
+	if err != nil {
+		img.close()
+		return nil, err
+	}
+	if err := r.loadCode(ctx, img.job.Chain()); err != nil {
+		img.close()
+		return nil, &OptionError{Err: err}
+	}
+	if r.code != nil {
+		img.job.Caller = compute.Caller{Name: s.inputName(), Page: r.Read.Page}
+	}
+
+	report := r.report
+	report.describe(img.Image)
+	report.With, report.Mask = partnerReports(img.job.Read.With), maskReport(img.job.Read.With, img.Blocks())
+	report.BytesBefore = img.job.Input.StoredBytes(img.job.InputID.Size)
+	if img.Stack != nil {
+		report.Ops = s.shownOps(img.Image)
+	}
+	ofEncoder, err := img.Output.CheckEncoder(ctx, img.source(ctx))
+	if err != nil {
+		img.close()
+		return nil, cmp.Or(context.Cause(ctx), err)
+	}
+	img.Input.Notices.Add(ofEncoder...)
+	s.logInput(img)
+
+	j := &imageJob{run: r, img: img, awaitsTrial: img.Untried}
+	j.chooseRanks()
+	return j, nil
+}
+
+// chooseRanks decides whether this process computes the image itself, and otherwise lays it out for the ranks.
+func (j *imageJob) chooseRanks() {
+	img := j.img
+	small := img.Work()+img.codingWork() < smallWork && j.Store.FitsPrivate(j.Output, img.Output.Most())
+	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
+	needsRanks := img.limited || j.code != nil || j.FolderFormat() != ""
+
+	if img.inProcess = j.InProcess && small && !needsRanks; img.inProcess {
+		img.ranks, img.job.Threads = 1, platform.CPUs()
+		j.report.Size = 1
+		j.Board.Resize(1)
+		return
+	}
+	worker.StopReaders() // the ranks have their own
+	img.job.Caches.Polygons = nil
+	img.setSectionWidth(compute.WidthFor(img.Image, img.ranks*j.Threads))
+}
+
+// begin implements prepared.
+func (j *imageJob) begin(ctx context.Context) (context.Context, error) {
+	img := j.img
+	if img.inProcess { // such a small job needs no checkpoints
+		j.startPruning(ctx)
+	} else if record, err := j.openRecord(ctx, img); err == nil {
+		j.record = record
+	} else {
+		if err == errFinished && img.Stack != nil {
+			j.report.Images = &ImagesReport{Resumed: img.Stack.Result.Count}
+		}
+		return ctx, err
+	}
+	img.job.Checkpoint = j.record.checkpoint(NewID())
+
+	in := img.Input
+	allRows := int(img.Pixels() / int64(in.Width))
+	j.Board.Describe(j.report.Job, observe.Image{Width: in.Width, Height: allRows, Channels: in.Channels}, kernels.Record(j.report.Ops))
+	return ctx, j.openDrafts(ctx)
+}
+
+// openDrafts creates the drafts of OUTPUT and of the table, or continues those of an earlier attempt.
+func (j *imageJob) openDrafts(ctx context.Context) (err error) {
+	img := j.img
+	j.out, j.table = new(output), new(imageTable)
+	if img.Stack != nil {
+		if j.planes, err = createImagesLog(ctx, j.ImagesLog); err != nil {
+			return err
+		}
+	}
+	if err := j.record.adoptPages(ctx, img); err != nil {
+		return err
+	}
+
+	if !j.OnlyTable() {
+		out, err := j.openOutput(ctx)
+		if err != nil {
+			return err
+		}
+		j.out = out
+	}
+	if err := j.openTable(ctx); err != nil {
+		return err
+	}
+
+	j.drafts = append(j.out.temporary(), j.table.temporary()...)
+	if j.OnlyTable() {
+		j.out = &j.table.output
+	}
+	img.job.Output, img.job.Table = j.out.File, j.table.headFile
+	j.record.begin(j.drafts)
+	j.owner.awaitStores(ctx, false)
+	return nil
+}
+
+// compute implements prepared.
+func (j *imageJob) compute(ctx context.Context) (err error) {
+	if j.FolderFormat() != "" && j.Store.IsRemote(j.Output) {
+		j.ballast = make([]byte, 24<<20)
+	}
+	if j.img.inProcess {
+		j.result, err = j.runInProcess(ctx, j.img)
+		return err
+	}
+	return j.launch(ctx, member.Spec{Job: j.img.job}, j.launchConfig())
+}
+
+// launchConfig returns the options for the launcher that only a job on one image needs.
+func (j *imageJob) launchConfig() launcher.Config {
+	c, img := j.Launch, j.img
+	if img.Work() < smallWork && j.Threads == 1 && j.code == nil {
+		// For little work, more threads would take longer to start than they save.
+		c.Env = append([]string{"GOMAXPROCS=1"}, c.Env...)
+	}
+	if compute.HasSmallPlanes(img.Image) && os.Getenv("GOGC") == "" {
+		// Ranks collect garbage early if OUTPUT has chunks. With so small a heap they would do little else.
+		c.Env = append([]string{"GOGC=200"}, c.Env...)
+	}
+
+	c.Files = img.files.files
+	c.Remove, c.Keep = slices.Concat(j.drafts, c.Remove), j.record.file()
+	c.HeadLost = j.out.pump.restart
+	c.Saving = j.saveHandler(j.record, func() {})
+	c.Measure = measureRows
+	c.Progress = func(rank int, member uint32, host string, result []byte) {
+		j.followTrial(result)
+		j.Board.Progress(rank, member, host, result)
+		j.record.progress(member, host, result)
+	}
+	return c
+}
+
+// commit implements prepared.
+func (j *imageJob) commit(ctx context.Context) error {
+	j.Board.Commit()
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if err := j.img.checkInput(ctx, j.Store); err != nil {
+		return cmp.Or(context.Cause(ctx), j.inputError(err))
+	}
+
+	// The table comes first: while OUTPUT is a draft, the job can be resumed.
+	if err := j.out.pump.flush(ctx); err != nil {
+		return err
+	}
+	if err := j.commitTable(ctx); err != nil {
+		return err
+	}
+
+	finished := j.out.Path
+	if j.KeepTimes || j.OutputKind().IsLoose() {
+		finished = "" // the draft lacks the date or the names
+	}
+	j.receipt.beforeCommit(ctx, finished)
+	j.committer.killAt("rename")
+	j.record.freeze() // ranks will now remove the ledger
+	if err := j.owner.confirm(ctx); err != nil {
+		return err
+	}
+	if err := j.out.commit(ctx, j.Fsync); err != nil {
+		return err
+	}
+	j.committer.killAt("renamed")
+
+	j.notices.ofInput(j.keepTime(j.Output, j.img.modTime()))
+	j.receipt.afterCommit(ctx)
+	return j.listLabels(ctx)
+}
+
+// end implements prepared.
+func (j *imageJob) end(ctx context.Context, err error) error {
+	defer j.img.close()
+	if j.out == nil { // the job has no drafts yet
+		return err
+	}
+
+	if j.ranks != nil {
+		j.result, err = j.release(ctx, err)
+	}
+	if tried := j.tried.Load(); tried != nil {
+		j.report.describeOutput(tried.Output)
+	}
+	if err = j.out.failure(err); err == nil {
+		j.logFindings()
+	}
+	if j.img.Stack != nil && (j.planes != nil || j.ImagesLog == "") {
+		err = cmp.Or(err, j.reportPlanes(j.img.Stack, j.planes, err))
+		j.planes.close()
+	}
+
+	j.table.abort()
+	j.report.Resumable = j.record.end(err)
+	if !j.report.Resumable && !j.record.mustKeepDrafts() {
+		j.out.abort()
+	}
+	return err
+}
+
+// logFindings logs what the ranks have found while they computed the image.
+func (j *imageJob) logFindings() {
+	j.report.Seams = seamsIn(j.result)
+	j.notices.ofInput(raster.DamageNotices(damageIn(j.result), j.img.job.Read.With))
+	j.notices.ofInput(notice.Plain(append(findingsIn(j.result).Notices(), j.report.stackNotices()...)...))
+	if notice := staleSidecars(j.Output); notice != "" {
+		j.Log.Warn(notice)
+	}
+
+	out := j.img.Output
+	j.Log.Debug("done", "output", j.Output, "width", out.Width, "height", out.Height, "ranks", len(j.result.Ranks))
+}

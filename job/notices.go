@@ -1,0 +1,187 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"halorun/internal/metadata"
+	"halorun/internal/notice"
+	"halorun/internal/raster"
+	"halorun/internal/recipe"
+	"halorun/kernels"
+	"halorun/launcher"
+	"halorun/launcher/observe/messages"
+	"halorun/ranks/folder"
+)
+
+// findingsIn returns the findings of all processes that have computed an image.
+func findingsIn(l *launcher.Result) (all kernels.Findings) {
+	for _, p := range processesOf(l) {
+		all = all.With(p.Findings)
+	}
+	return all
+}
+
+// seamsIn returns the counts of all processes that have joined the labels of an image.
+func seamsIn(l *launcher.Result) *kernels.SeamCounts {
+	var all kernels.Seams
+	for _, p := range processesOf(l) {
+		all = all.With(p.Seams)
+	}
+	return all.Total()
+}
+
+// noticeLog shows notices to the user, and keeps them for the report.
+type noticeLog struct {
+	*Request
+	report *Report
+}
+
+// ofInput logs notices about the one image of a job.
+func (o noticeLog) ofInput(l notice.List) {
+	for _, n := range l.Merged() {
+		o.log(o.Input, n)
+	}
+}
+
+// log logs a notice about one or several images.
+func (o noticeLog) log(subject string, n notice.Notice) {
+	if n.Remedy == metadata.AllFrames {
+		n.Remedy.Words = o.framesRemedy(n)
+	} else if n.Remedy == recipe.LossyMask.Remedy && o.Many != nil {
+		n.Remedy.Option = "output-name=" + patternAs(o.Many.Name, "png", o.Many.Pages)
+	}
+	line := messages.OneLine(subject + ": " + o.Words(n.Words()))
+	if n.Keeping.Option != "" {
+		line += o.AlsoKeeps
+	}
+	o.report.Notices = append(o.report.Notices, line)
+	if n.InvitesRepeat() {
+		line += o.ToRepeat
+	}
+	if n.Kind.IsVerbose() {
+		o.Log.Debug(line)
+	} else {
+		o.Log.Info(line)
+	}
+}
+
+// framesRemedy fits metadata.AllFrames to OUTPUT.
+func (o noticeLog) framesRemedy(n notice.Notice) notice.Text {
+	name := o.Output
+	if o.Many != nil {
+		name = o.Many.Name
+	}
+	format, _ := o.FormatFor(o.Format, name) // "" if each animation keeps its own
+	holdsAll := format == "" || raster.Named(format).HoldsPages()
+
+	switch {
+	case n.Kind != notice.Frames || o.Read.Along != "": // partners and the files of a stack always give one frame
+		return ""
+	case o.OnlyTable() || o.Cuts():
+	case o.Many == nil && !holdsAll:
+		return "to keep all of them, write a GIF or WebP with {}"
+	case !holdsAll:
+		return notice.Textf("{} option output-name=%s writes a file for each frame", patternAs(name, raster.Named(format).Extension(), true))
+	case name == "":
+		return "{} option output-name='{stem}.{ext}' keeps each animation as one file"
+	}
+	return n.Remedy.Words
+}
+
+// patternAs returns the user's output name with another extension, in quotes.
+func patternAs(pattern, extension string, eachPage bool) string {
+	stem := cmp.Or(strings.TrimSuffix(pattern, path.Ext(pattern)), "{stem}")
+	if eachPage && !strings.Contains(stem, "{page") {
+		stem += "-{page}"
+	}
+	return "'" + stem + "." + extension + "'"
+}
+
+// notices collects the notices about images. Those of one form are shown once, with the number of images.
+type notices struct {
+	known map[string]*noticeCount
+	more  int // notices that did not fit into known
+	done  int // images
+}
+
+type noticeCount struct {
+	notice.Notice                // of first
+	first         string         // the first image, by name
+	last          *folder.Record // the latest that was counted
+	count         int
+	varies        bool // the facts differ
+}
+
+// maxNotices limits how many different forms are shown.
+const maxNotices = 50
+
+// add adds the notices of an image.
+func (n *notices) add(r *folder.Record) {
+	if r.State == folder.Done {
+		n.done++
+	}
+	for _, own := range r.Notices {
+		form := fmt.Sprint(own.Kind, cmp.Or(own.Form, string(own.Fact)))
+		one := n.known[form]
+		if one != nil && one.last == r { // it must not hide another loss of the same image
+			form, one = string(own.Fact), n.known[string(own.Fact)]
+		}
+		switch {
+		case one == nil && len(n.known) == maxNotices:
+			n.more++
+		case one == nil:
+			n.known[form] = &noticeCount{Notice: own, first: r.In, last: r, count: 1}
+		case one.last != r:
+			one.add(own, r)
+		}
+	}
+}
+
+// add counts the notice of a further image.
+func (c *noticeCount) add(own notice.Notice, r *folder.Record) {
+	c.last, c.varies = r, c.varies || own.Fact != c.Fact
+	c.count++
+	if r.In < c.first { // images may end in any order
+		c.first = r.In
+		c.Notice, own = own, c.Notice
+	}
+	if c.varies && c.Items != "" && own.Items != "" {
+		c.Notice = c.Joined(own)
+	}
+}
+
+// log logs the notices, the most frequent first.
+func (n *notices) log(o noticeLog) {
+	byCount := func(a, b *noticeCount) int { return cmp.Or(b.count-a.count, cmp.Compare(a.Fact, b.Fact)) }
+	for _, one := range slices.SortedFunc(maps.Values(n.known), byCount) {
+		if one.count < n.done && one.Kind == notice.Idle {
+			continue // the option has served the other images
+		}
+		subject := one.first
+		if one.count > 1 {
+			subject = fmt.Sprintf("%s images, such as %s", thousands(one.count), one.first)
+		}
+		if one.varies {
+			one.Fact += " (this varies; option pictures-log lists each image)"
+		}
+		o.log(subject, one.Notice)
+	}
+	if n.more > 0 {
+		o.Log.Info(thousands(n.more) + o.Words(" more notices about images; option pictures-log writes all of them to a file"))
+	}
+}
+
+// thousands formats n with commas.
+func thousands(n int) string {
+	s := strconv.Itoa(n)
+	for i := len(s) - 3; i > 0; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}

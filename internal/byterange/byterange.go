@@ -18,6 +18,9 @@ func (r Range) Len() int64 { return r.To - r.From }
 // Has reports whether the byte at an offset is in r.
 func (r Range) Has(at int64) bool { return r.From <= at && at < r.To }
 
+// In returns the part of b.
+func (r Range) In(b []byte) []byte { return b[r.From:r.To] }
+
 // Set is a set of bytes: ranges in ascending order that do not overlap.
 type Set []Range
 

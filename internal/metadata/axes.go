@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/metadata/xmltext"
 	"halorun/internal/notice"
 )
 
@@ -99,9 +100,9 @@ func (m Metadata) WithAxes(format string, read Image, p Placement) (_ Metadata, 
 	a.X.Step, a.Y.Step = k.snappedIfChosen(a.X.Step), k.snappedIfChosen(a.Y.Step)
 	a.Channels, m.Derivation.Channels = k.channelsOfBands(a.Channels), nil
 	if text := m.description(); hasScale(text) {
-		root := parseTree(text)
+		root := xmltext.Parse(text)
 		m.EXIF = nil
-		if isSlide(text) || root != nil && root.saysMoreThanAxes() {
+		if isSlide(text) || root != nil && saysMoreThanAxes(root) {
 			notices.AddDropped("description dropped: %s holds only its axes, pixel size, position and channels", format)
 		}
 	}
@@ -167,27 +168,27 @@ func (s *PixelSize) axes() (x, y Axis) {
 // fill adds what OME-XML says, apart from the size of a pixel and the numbers of planes. Only axes with a unit get a position.
 func (m omeImage) fill(a *Axes) {
 	p := m.pixels
-	a.Z = cmp.Or(stepped(p.attr("PhysicalSizeZ"), cmp.Or(p.attr("PhysicalSizeZUnit"), "µm")), a.Z)
-	a.T = cmp.Or(stepped(p.attr("TimeIncrement"), cmp.Or(p.attr("TimeIncrementUnit"), "s")), a.T)
-	for _, plane := range p.childrenNamed("Plane") {
-		if plane.count("TheZ", 0)+plane.count("TheC", 0)+plane.count("TheT", 0) > 0 {
+	a.Z = cmp.Or(stepped(p.Attr("PhysicalSizeZ"), cmp.Or(p.Attr("PhysicalSizeZUnit"), "µm")), a.Z)
+	a.T = cmp.Or(stepped(p.Attr("TimeIncrement"), cmp.Or(p.Attr("TimeIncrementUnit"), "s")), a.T)
+	for _, plane := range p.ChildrenNamed("Plane") {
+		if plane.Count("TheZ", 0)+plane.Count("TheC", 0)+plane.Count("TheT", 0) > 0 {
 			continue
 		}
 		for name, axis := range map[string]*Axis{"PositionX": &a.X, "PositionY": &a.Y, "PositionZ": &a.Z, "DeltaT": &a.T} {
 			if axis.Unit != "" {
-				axis.setOrigin(parseFinite(plane.attr(name)), unitName(plane.attr(name+"Unit")))
+				axis.setOrigin(parseFinite(plane.Attr(name)), unitName(plane.Attr(name+"Unit")))
 			}
 		}
 		break
 	}
-	channels := p.childrenNamed("Channel")
+	channels := p.ChildrenNamed("Channel")
 	for _, n := range channels {
-		c := Channel{Name: html.UnescapeString(n.attr("Name"))}
+		c := Channel{Name: html.UnescapeString(n.Attr("Name"))}
 		if m.bands > 1 && len(channels) != m.sizes[1]*m.bands { // it stands for red, green and blue together
 			a.Channels = append(a.Channels, make([]Channel, min(m.bands, 4))...)
 			continue
 		}
-		if rgba, err := strconv.ParseInt(n.attr("Color"), 10, 64); err == nil {
+		if rgba, err := strconv.ParseInt(n.Attr("Color"), 10, 64); err == nil {
 			c.Colour = fmt.Sprintf("%06X", uint32(rgba)>>8)
 		}
 		a.Channels = append(a.Channels, c)

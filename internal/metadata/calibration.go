@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"halorun/internal/lazy"
+	"halorun/internal/metadata/xmltext"
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
@@ -87,7 +88,7 @@ func (m Metadata) calibrated(c Calibration, t dtype.Type) (_ Metadata, notices n
 		text, m.Resolution = c.imageJ(readImageJ(text)), &Resolution{1 / c.X, 1 / c.Y, NoUnit}
 	case isSlide(text):
 		text = Slide{Microns: c.slide().Microns, Properties: AperioSlide(text).Properties}.Description()
-	case isOME(text) && omeImages(parseTree(text), 1) != nil:
+	case isOME(text) && omeImages(xmltext.Parse(text), 1) != nil:
 		text = c.ome(text)
 	default:
 		m.rewriteEXIF(func(text []byte) []byte { return k.describeOther(text, losses) })
@@ -116,15 +117,15 @@ func (c Calibration) imageJ(d imageJ) []byte {
 // ome returns the XML with the physical sizes of c. The positions of planes would contradict a new step.
 func (c Calibration) ome(text []byte) []byte {
 	steps := Axes{X: Axis{Step: c.X, Unit: c.Unit}, Y: Axis{Step: c.Y, Unit: c.Unit}, Z: Axis{Step: c.Z, Unit: c.Unit}}.stepAttributes()
-	var edits []edit
-	for _, image := range omeImages(parseTree(text), 1) {
-		var positions []edit
-		for _, plane := range image.pixels.childrenNamed("Plane") {
+	var edits []xmltext.Edit
+	for _, image := range omeImages(xmltext.Parse(text), 1) {
+		var positions []xmltext.Edit
+		for _, plane := range image.pixels.ChildrenNamed("Plane") {
 			if c.Z > 0 {
-				positions = append(positions, plane.unset("PositionZ", "PositionZUnit")...)
+				positions = append(positions, plane.Unset("PositionZ", "PositionZUnit")...)
 			}
 		}
-		edits = append(edits, edit{image.pixels.outer, parseTree(image.pixels.editedText(positions)).withAttributes(steps...)})
+		edits = append(edits, xmltext.Edit{Range: image.pixels.Outer, Text: xmltext.Parse(image.pixels.EditedText(positions)).WithAttributes(steps...)})
 	}
-	return edited(text, edits)
+	return xmltext.Edited(text, edits)
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"halorun/internal/lazy"
+	"halorun/internal/metadata/exif"
+	"halorun/internal/metadata/xmp"
 	"halorun/internal/notice"
 )
 
@@ -74,7 +76,7 @@ func (m Metadata) Limited() (Metadata, notice.List) {
 func checkGeo(tags []Tag) error {
 	total, before := 0, -1
 	for _, t := range tags {
-		size := TypeSize(t.Type)
+		size := exif.TypeSize(t.Type)
 		if size == 0 || t.Count > MaxGeo || t.Count*size != uint64(len(t.Data)) {
 			return fmt.Errorf("tag %d has %d bytes for %d values of type %d", t.Number, len(t.Data), t.Count, t.Type)
 		}
@@ -133,7 +135,7 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 	} else {
 		part(&m.EXIF, "description", can.EXIF)
 	}
-	if short := shortenedXMP(m.XMP, can.XMP); short != nil {
+	if short := xmp.Shortened(m.XMP, can.XMP); short != nil {
 		notices.AddDropped("XMP shortened, keeping any copyright: it has %d bytes, and %s can hold only %d", len(m.XMP), format, can.XMP)
 		m.XMP = short
 	}
@@ -183,7 +185,7 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 
 // tiffTags names the tags of a TIFF that are carried as EXIF. Those without a name are not worth a notice.
 var tiffTags = map[uint16]string{
-	269: "document name", tagDescription: "description", 271: "camera", 272: "camera", 305: "", 306: "date", 315: "artist", 316: "", 33432: "copyright",
+	269: "document name", exif.TagDescription: "description", 271: "camera", 272: "camera", 305: "", 306: "date", 315: "artist", 316: "", 33432: "copyright",
 }
 
 // onlyShape matches the descriptions in which tifffile says nothing but the shape of the array.
@@ -195,21 +197,21 @@ func (m Metadata) exifNames() (names []string) {
 	if len(m.EXIF) == 0 {
 		return nil
 	}
-	var fields []field
-	if e, err := openEXIF(m.EXIF); err == nil {
-		fields, _, _ = e.directory(e.first())
+	var fields []exif.Field
+	if e, err := exif.Open(m.EXIF); err == nil {
+		fields, _, _ = e.Directory(e.First())
 	}
 	if len(fields) == 0 {
 		return []string{"EXIF"}
 	}
 	for _, f := range fields {
-		name, known := tiffTags[f.tag]
+		name, known := tiffTags[f.Tag]
 		switch {
 		case !known:
 			return []string{"EXIF"}
-		case f.tag == tagDescription && m.IsPlane():
+		case f.Tag == exif.TagDescription && m.IsPlane():
 			names = append(names, "description of the axes")
-		case f.tag == tagDescription && onlyShape().Match(m.description()):
+		case f.Tag == exif.TagDescription && onlyShape().Match(m.description()):
 		case name != "":
 			names = append(names, name)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/metadata/xmp"
 	"halorun/internal/notice"
 )
 
@@ -34,7 +35,7 @@ func (m Metadata) Changed() (changed Metadata, notices notice.List) {
 // standalone returns the metadata of an image without the others of its file: a gain map or a film.
 func (m Metadata) standalone() Metadata {
 	if len(m.XMP) > 0 {
-		m.XMP = without(m.XMP, matchProperties(m.XMP, companions))
+		m.XMP = xmp.WithoutCompanions(m.XMP)
 	}
 	return m
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/metadata/exif"
+	"halorun/internal/metadata/xmp"
 	"halorun/internal/testutil/testfacts"
 )
 
@@ -51,7 +53,7 @@ func TestStandaloneXMP(t *testing.T) {
 			t.Errorf("%s: %t in %s", text, !want, got)
 		}
 	}
-	if plain := `<a b="c"/>`; string(without([]byte(plain), matchProperties([]byte(plain), companions))) != plain {
+	if plain := `<a b="c"/>`; string(xmp.WithoutCompanions([]byte(plain))) != plain {
 		t.Error("ordinary XMP has changed")
 	}
 }
@@ -59,7 +61,7 @@ func TestStandaloneXMP(t *testing.T) {
 func TestResolutionInEXIF(t *testing.T) {
 	le := binary.LittleEndian
 	b := le.AppendUint32([]byte("II*\x00"), 8)
-	b = directoryOf(le, b, 0, entry{tagXResolution, 5, 1, 62}, entry{tagYResolution, 5, 1, 62}, entry{tagResolutionUnit, 3, 1, 2})
+	b = directoryOf(le, b, 0, entry{exif.TagXResolution, 5, 1, 62}, entry{exif.TagYResolution, 5, 1, 62}, entry{exif.TagResolutionUnit, 3, 1, 2})
 	b = append(b, make([]byte, 62-len(b))...)
 	b = le.AppendUint32(le.AppendUint32(b, 300), 1)
 	if r := ResolutionIn(b); r == nil || *r != (Resolution{300, 300, Inch}) {

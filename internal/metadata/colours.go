@@ -1,6 +1,11 @@
 package metadata
 
-import "bytes"
+import (
+	"bytes"
+
+	"halorun/internal/metadata/exif"
+	"halorun/internal/metadata/xmp"
+)
 
 // ColourChunk returns the data of a chunk in m.Colours, or nil.
 func (m Metadata) ColourChunk(kind string) []byte {
@@ -21,25 +26,25 @@ const (
 
 // IsAdobeRGB reports whether the EXIF names Adobe RGB, for which cameras embed no profile.
 func (m Metadata) IsAdobeRGB() bool {
-	e, err := openEXIF(m.EXIF)
+	e, err := exif.Open(m.EXIF)
 	if err != nil {
 		return false
 	}
-	space := e.value(tagExifIFD, tagColourSpace)
-	return len(space) == 2 && e.order.Uint16(space) != spaceSRGB &&
-		bytes.HasPrefix(e.value(tagExifIFD, tagInteropIFD, tagInteropIndex), []byte(indexAdobeRGB))
+	space := e.Value(exif.TagExifIFD, exif.TagColourSpace)
+	return len(space) == 2 && e.Order.Uint16(space) != spaceSRGB &&
+		bytes.HasPrefix(e.Value(exif.TagExifIFD, exif.TagInteropIFD, exif.TagInteropIndex), []byte(indexAdobeRGB))
 }
 
 // InSRGB returns the metadata of an image whose colours were converted to sRGB.
 func (m Metadata) InSRGB() Metadata {
 	m.ICC, m.Colours = nil, []Chunk{{Kind: "sRGB", Data: []byte{0}}}
-	if e, err := openEXIF(bytes.Clone(m.EXIF)); err == nil {
-		if space := e.value(tagExifIFD, tagColourSpace); len(space) == 2 {
-			e.order.PutUint16(space, spaceSRGB)
+	if e, err := exif.Open(bytes.Clone(m.EXIF)); err == nil {
+		if space := e.Value(exif.TagExifIFD, exif.TagColourSpace); len(space) == 2 {
+			e.Order.PutUint16(space, spaceSRGB)
 		}
-		copy(e.value(tagExifIFD, tagInteropIFD, tagInteropIndex), indexSRGB)
-		m.EXIF = e.b
+		copy(e.Value(exif.TagExifIFD, exif.TagInteropIFD, exif.TagInteropIndex), indexSRGB)
+		m.EXIF = e.Bytes
 	}
-	m.XMP = without(m.XMP, matchProperties(m.XMP, colourSpaces))
+	m.XMP = xmp.WithoutColourSpace(m.XMP)
 	return m
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"halorun/internal/metadata/xmltext"
 )
 
 // Contents is what the description in the first directory of a TIFF says about all its planes. It is parsed once, and
@@ -24,7 +26,7 @@ type Contents struct {
 func ReadContents(description []byte, directories int, bands func(directory int) int) *Contents {
 	c := &Contents{text: description, stored: directories, bands: bands, isOME: isOME(description)}
 	if c.isOME {
-		c.ome = indexOME(parseTree(description), directories, bands)
+		c.ome = indexOME(xmltext.Parse(description), directories, bands)
 	}
 	if isImageJ(description) {
 		// The channels of a composite may be the samples of its pages, as in ImageJ's 48-bit RGB.
@@ -51,13 +53,13 @@ func (c *Contents) Plane(directory, bands int) []byte {
 }
 
 // lastStack keeps the parsed XML of a stack for jobs that write each page to a file of its own.
-var lastStack atomic.Pointer[node]
+var lastStack atomic.Pointer[xmltext.Node]
 
 // omePlane returns the description of one directory, taken from the OME-XML in text.
 func omePlane(text []byte, directory, bands int) []byte {
 	root := lastStack.Load()
-	if root == nil || !bytes.Equal(root.source, text) {
-		root = parseTree(bytes.Clone(text))
+	if root == nil || !bytes.Equal(root.Source, text) {
+		root = xmltext.Parse(bytes.Clone(text))
 		if directory > 0 {
 			lastStack.Store(root)
 		}
@@ -71,7 +73,7 @@ func omePlane(text []byte, directory, bands int) []byte {
 
 // omeIndex finds the plane in each directory of a file.
 type omeIndex struct {
-	root   *node
+	root   *xmltext.Node
 	images []omeImage
 	claims []omeClaim // by directory
 	beyond []bool     // by image: planes are listed after the last directory
@@ -99,20 +101,20 @@ const maxRepeats = 1 << 24
 
 // indexOME assigns the planes of OME-XML to directories. It returns nil if the XML is damaged (root
 // is nil) or exceeds maxRepeats.
-func indexOME(root *node, directories int, bands func(directory int) int) *omeIndex {
+func indexOME(root *xmltext.Node, directories int, bands func(directory int) int) *omeIndex {
 	if root == nil {
 		return nil
 	}
 	x := &omeIndex{root: root, images: omeImages(root, 1), claims: make([]omeClaim, directories)}
 	x.beyond = make([]bool, len(x.images))
 	x.around = sync.OnceValue(x.surroundings)
-	own, repeats := root.attr("UUID"), 0
+	own, repeats := root.Attr("UUID"), 0
 	for i := range x.images {
 		m := &x.images[i]
 		x.within = append(x.within, sync.OnceValue(func() *omeParts { return x.parts(*m) }))
 		blocks := m.tiffDataElements(own)
 		if len(blocks) > 0 && m.sizes[1] > 1 {
-			*m = m.withBands(bands(blocks[0].count("IFD", 0)))
+			*m = m.withBands(bands(blocks[0].Count("IFD", 0)))
 		}
 		for _, b := range blocks {
 			run := m.run(b)

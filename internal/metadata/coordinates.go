@@ -275,12 +275,12 @@ func AxisOfPlanes(own []Axis) (a Axis, uneven bool) {
 func (m omeImage) frameTimes(t Axis) *Coordinates {
 	c := &Coordinates{Values: make([]float64, t.Size), Unit: cmp.Or(t.Unit, "s")}
 	found, regular := 0, t.Step > 0
-	for _, plane := range m.pixels.childrenNamed("Plane") {
-		i, at := plane.count("TheT", 0), Axis{Unit: c.Unit}
-		if i != found || i >= t.Size || plane.attr("DeltaT") == "" {
+	for _, plane := range m.pixels.ChildrenNamed("Plane") {
+		i, at := plane.Count("TheT", 0), Axis{Unit: c.Unit}
+		if i != found || i >= t.Size || plane.Attr("DeltaT") == "" {
 			continue
 		}
-		at.setOrigin(parseFinite(plane.attr("DeltaT")), cmp.Or(unitName(plane.attr("DeltaTUnit")), "s"))
+		at.setOrigin(parseFinite(plane.Attr("DeltaT")), cmp.Or(unitName(plane.Attr("DeltaTUnit")), "s"))
 		c.Values[i], found = at.Origin, found+1
 		regular = regular && math.Abs(at.Origin-t.Origin-float64(t.Step*float64(i))) < t.Step/1000
 	}

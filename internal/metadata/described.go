@@ -2,12 +2,13 @@ package metadata
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/xml"
 	"html"
 	"slices"
 	"strings"
 
+	"halorun/internal/metadata/exif"
+	"halorun/internal/metadata/xmltext"
 	"halorun/internal/notice"
 )
 
@@ -97,7 +98,7 @@ func (k Derivation) describe(old []byte, losses *lossReport) (text []byte) {
 // match k.
 func (k Derivation) withoutFalseCopies(xmp []byte, losses *lossReport) []byte {
 	inside := false
-	return without(xmp, func(name xml.Name, value []byte) bool {
+	return xmltext.Without(xmp, func(name xml.Name, value []byte) bool {
 		if value == nil && name.Space != "rdf" {
 			inside = name.Local == "description" || name.Local == "ImageDescription"
 		}
@@ -139,31 +140,6 @@ func (m *Metadata) rewriteEXIF(change func([]byte) []byte) {
 	}
 }
 
-// setDescription sets the description, or removes it if the text is nil.
-func (m *Metadata) setDescription(text []byte) {
-	e, err := openEXIF(bytes.Clone(m.EXIF))
-	if err != nil {
-		e = exif{[]byte(emptyEXIF), binary.LittleEndian}
-	}
-	if f, _ := e.description(); f.at == 0 {
-		const typeASCII = 2
-		entries := e.entries()
-		entries[tagDescription] = e.encode([]uint16{tagDescription, typeASCII}, []uint32{1, 0})
-		e.b = e.withFirst(entries)
-	}
-
-	f, _ := e.description()
-	fields, _, _ := e.directory(e.first())
-	table := e.table(e.first(), fields)
-	e.setText(f, text)
-	if text == nil {
-		copy(e.b[f.at:], e.b[f.at+fieldBytes:table.to])
-		clear(e.b[table.to-fieldBytes : table.to])
-		e.order.PutUint16(e.b[table.from:], uint16(len(fields)-1))
-	}
-	m.EXIF = e.b
-}
-
 // rewriteTexts applies change to each text that may be a copy of a description, such as a comment.
 // If change returns nothing, the text is removed.
 func (m *Metadata) rewriteTexts(change func([]byte) []byte) {
@@ -183,3 +159,6 @@ func (t Text) isDescription() bool {
 	keyword := strings.ToLower(t.Keyword)
 	return t.Text != "" && (strings.HasSuffix(keyword, "comment") || strings.HasSuffix(keyword, "description") || hasScale([]byte(t.Text)))
 }
+
+// setDescription sets the description, or removes it if the text is nil.
+func (m *Metadata) setDescription(text []byte) { m.EXIF = exif.WithDescription(m.EXIF, text) }

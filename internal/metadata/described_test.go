@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"halorun/internal/metadata/xmltext"
 )
 
 const omeStack = `<OME UUID="u"><Image Name="other"><Pixels SizeZ="1"><TiffData IFD="0"/></Pixels></Image><Image>` +
@@ -114,7 +116,7 @@ func FuzzDescribed(f *testing.F) {
 		m := Metadata{EXIF: described(text, ""), XMP: []byte(text), Geo: []Tag{{Number: tagGDALMetadata, Data: []byte(text)}}, Derivation: k}
 		m.Texts = []Text{{Comment, string(k.OfPlane([]byte(text), int(directory)))}}
 		got, _, _ := m.Described(Image{Meta: m}, holdsAll)
-		if after := got.description(); isOME(after) && parseTree(after) == nil {
+		if after := got.description(); isOME(after) && xmltext.Parse(after) == nil {
 			t.Errorf("%q became %q", text, after)
 		}
 	})

@@ -23,6 +23,5 @@
 //   - A [Placement] maps points of the result to points of the input. Functions named place… or
 //     placed… adapt metadata to a Placement.
 //
-// XML is edited as text, so that untouched parts keep their bytes: parseTree finds the elements,
-// the methods of node return edits, and the function edited applies them.
+// The packages exif, xmp and xmltext edit foreign text, so that untouched parts keep their bytes.
 package metadata

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/metadata/exif"
 	"halorun/internal/testutil/testsample"
 )
 
@@ -43,12 +44,12 @@ const (
 // bytes of after.
 func sampleEXIF(order binary.AppendByteOrder, mark string, orientation uint32, after string) []byte {
 	b := order.AppendUint32([]byte(mark), 8)
-	b = directoryOf(order, b, secondAt, entry{271, 2, 4, 'H' | 'a'<<8}, entry{tagOrientation, 3, 1, orientation}, entry{tagExifIFD, 4, 1, 62})
+	b = directoryOf(order, b, secondAt, entry{271, 2, 4, 'H' | 'a'<<8}, entry{exif.TagOrientation, 3, 1, orientation}, entry{exif.TagExifIFD, 4, 1, 62})
 	b = append(b, make([]byte, 62-len(b))...)
 	b = directoryOf(order, b, 0, entry{0x9000, 7, 4, 0x30323330}, entry{0x927c, 7, makerBytes, makerAt})
 	b = append(b, make([]byte, makerAt-len(b))...)
 	b = append(b, bytes.Repeat([]byte("M"), makerBytes)...)
-	b = directoryOf(order, b, 0, entry{259, 3, 1, 6}, entry{tagOrientation, 3, 1, orientation}, entry{tagThumbnail, 4, 1, thumbnailAt}, entry{tagThumbnailBytes, 4, 1, 50})
+	b = directoryOf(order, b, 0, entry{259, 3, 1, 6}, entry{exif.TagOrientation, 3, 1, orientation}, entry{exif.TagThumbnail, 4, 1, thumbnailAt}, entry{exif.TagThumbnailBytes, 4, 1, 50})
 	b = append(b, make([]byte, thumbnailAt-len(b))...)
 	return append(append(b, bytes.Repeat([]byte("T"), 50)...), after...)
 }
@@ -84,7 +85,7 @@ func TestSanitise(t *testing.T) {
 		for _, after := range []string{"", "after the thumbnail"} {
 			in := sampleEXIF(order, mark, 6, after)
 			before := bytes.Clone(in)
-			out, err := Sanitise(in)
+			out, err := exif.Sanitise(in)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -111,7 +112,7 @@ func TestSanitise(t *testing.T) {
 			if orientation(out) != 1 {
 				t.Errorf("%q: orientation %d", mark, orientation(out))
 			}
-			if again, err := Sanitise(out); err != nil || !bytes.Equal(again, out) {
+			if again, err := exif.Sanitise(out); err != nil || !bytes.Equal(again, out) {
 				t.Errorf("%q: a second call changes the data again, %v", mark, err)
 			}
 		}
@@ -125,7 +126,7 @@ func TestThumbnailOverOtherData(t *testing.T) {
 	thumbnail := secondAt + 2 + 2*12
 	order.PutUint32(b[thumbnail+8:], 0)
 	order.PutUint32(b[thumbnail+12+8:], 1<<31)
-	out, err := Sanitise(b)
+	out, err := exif.Sanitise(b)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,13 +141,13 @@ func TestThumbnailOverOtherData(t *testing.T) {
 func TestSanitiseRefuses(t *testing.T) {
 	for _, b := range []string{"", "II", "II*\x00", "II*\x00\x08\x00\x00", "II*\x00\x08\x00\x00\x00", "II*\x00\x00\x00\x00\x00\x00\x00\x00", "II*\x00\xff\xff\xff\xff\x00\x00", "II*\x00\x08\x00\x00\x00\x01\x00",
 		"JFIF is something else", "MM*\x00\x00\x00\x00\x08\x00\x00"} {
-		if out, err := Sanitise([]byte(b)); err == nil || out != nil {
+		if out, err := exif.Sanitise([]byte(b)); err == nil || out != nil {
 			t.Errorf("%q passes as %q", b, out)
 		}
 	}
 	// Data that ends with the directory is common, and so is JPEG's identifier in front.
 	for _, b := range []string{"II*\x00\x08\x00\x00\x00\x00\x00", "Exif\x00\x00MM\x00*\x00\x00\x00\x08\x00\x00\x00\x00\x00\x00"} {
-		if _, err := Sanitise([]byte(b)); err != nil {
+		if _, err := exif.Sanitise([]byte(b)); err != nil {
 			t.Errorf("%q: %v", b, err)
 		}
 	}
@@ -155,16 +156,16 @@ func TestSanitiseRefuses(t *testing.T) {
 // Loops between directories and very long directories do not take much time.
 func TestSanitiseHostile(t *testing.T) {
 	le := binary.LittleEndian
-	loop := directoryOf(le, le.AppendUint32([]byte("II*\x00"), 8), 8, entry{tagExifIFD, 4, 1, 8}, entry{tagSubIFDs, 4, 1 << 31, 8})
+	loop := directoryOf(le, le.AppendUint32([]byte("II*\x00"), 8), 8, entry{exif.TagExifIFD, 4, 1, 8}, entry{exif.TagSubIFDs, 4, 1 << 31, 8})
 	huge := le.AppendUint32([]byte("II*\x00"), 8)
 	var entries []entry
 	for i := range uint32(1<<16 - 1) {
-		entries = append(entries, entry{[]uint16{tagStripOffsets, tagStripByteCounts, tagExifIFD, tagGPSIFD}[i%4], 4, 1 << 30, i * 13})
+		entries = append(entries, entry{[]uint16{exif.TagStripOffsets, exif.TagStripByteCounts, exif.TagExifIFD, exif.TagGPSIFD}[i%4], 4, 1 << 30, i * 13})
 	}
 	huge = directoryOf(le, huge, 8, entries...)
 	for name, b := range map[string][]byte{"loop": loop, "huge": huge} {
 		start := testsample.ProcessorTime(t)
-		if out, err := Sanitise(b); err != nil || len(out) > len(b) {
+		if out, err := exif.Sanitise(b); err != nil || len(out) > len(b) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if took := testsample.ProcessorTime(t) - start; took > 5*time.Second {
@@ -180,7 +181,7 @@ func FuzzEXIF(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, in []byte) {
 		before := bytes.Clone(in)
-		out, err := Sanitise(in)
+		out, err := exif.Sanitise(in)
 		if !bytes.Equal(in, before) {
 			t.Fatal("what was given has changed")
 		}
@@ -193,11 +194,11 @@ func FuzzEXIF(f *testing.F) {
 		if len(out) > len(in) || orientation(out) != 1 {
 			t.Errorf("%d bytes of %d, orientation %d", len(out), len(in), orientation(out))
 		}
-		if _, err := Sanitise(out); err != nil {
+		if _, err := exif.Sanitise(out); err != nil {
 			t.Errorf("the result is refused: %v", err)
 		}
 	})
 }
 
 // orientation returns the orientation of an image that has only EXIF data.
-func orientation(exif []byte) int { return Metadata{EXIF: exif}.Orientation() }
+func orientation(data []byte) int { return Metadata{EXIF: data}.Orientation() }

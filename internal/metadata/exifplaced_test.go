@@ -3,15 +3,17 @@ package metadata
 import (
 	"bytes"
 	"testing"
+
+	"halorun/internal/metadata/exif"
 )
 
 func TestResizedEXIF(t *testing.T) {
 	for mark, order := range orders {
 		image := func(width, length, kind, x, y uint32) []byte {
 			b := order.AppendUint32([]byte(mark), 8)
-			b = directoryOf(order, b, 0, entry{tagImageWidth, uint16(kind), 1, width}, entry{tagImageLength, 4, 1, length},
-				entry{tagXResolution, 5, 1, x}, entry{tagYResolution, 5, 1, y}, entry{tagExifIFD, 4, 1, 74})
-			return directoryOf(order, b, 0, entry{tagPixelXDimension, uint16(kind), 1, width}, entry{tagPixelYDimension, 4, 1, length})
+			b = directoryOf(order, b, 0, entry{exif.TagImageWidth, uint16(kind), 1, width}, entry{exif.TagImageLength, 4, 1, length},
+				entry{exif.TagXResolution, 5, 1, x}, entry{exif.TagYResolution, 5, 1, y}, entry{exif.TagExifIFD, 4, 1, 74})
+			return directoryOf(order, b, 0, entry{exif.TagPixelXDimension, uint16(kind), 1, width}, entry{exif.TagPixelYDimension, 4, 1, length})
 		}
 		in := Metadata{EXIF: image(70, 50, 3, 20, 28)}
 		for _, test := range []struct {

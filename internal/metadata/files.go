@@ -8,6 +8,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"halorun/internal/metadata/xmltext"
 )
 
 // This file serves images that are made of several files. Place means georeferencing here.
@@ -53,18 +55,18 @@ func (m Metadata) withPlace(tags []Tag) Metadata {
 func (m Metadata) BandItems(file string, differing Items) string {
 	var all strings.Builder
 	for _, item := range m.allGDALItems() {
-		n := parseTree(item)
-		if n != nil && n.count("sample", -1) == 0 && slices.Contains([]string{"scale", "offset", "unittype"}, n.attr("role")) {
-			all.WriteString(bandItem(n.attr("role"), html.UnescapeString(n.content())))
-		} else if n != nil && n.attr("role") == "description" && !strings.Contains(file, n.content()) {
-			fmt.Fprintf(&all, `<Item name="%s" sample="?">%s</Item>`, FileNameItem, n.content())
+		n := xmltext.Parse(item)
+		if n != nil && n.Count("sample", -1) == 0 && slices.Contains([]string{"scale", "offset", "unittype"}, n.Attr("role")) {
+			all.WriteString(bandItem(n.Attr("role"), html.UnescapeString(n.Content())))
+		} else if n != nil && n.Attr("role") == "description" && !strings.Contains(file, n.Content()) {
+			fmt.Fprintf(&all, `<Item name="%s" sample="?">%s</Item>`, FileNameItem, n.Content())
 		}
 	}
 	for _, n := range m.freeItems() {
-		if n.attr("sample") != "" {
-			all.Write(edited(n.source, n.set("sample", "?")))
-		} else if differing[n.attr("name")] != "" {
-			all.WriteString(strings.Replace(string(n.source), "<Item", `<Item sample="?"`, 1))
+		if n.Attr("sample") != "" {
+			all.Write(xmltext.Edited(n.Source, n.Set("sample", "?")))
+		} else if differing[n.Attr("name")] != "" {
+			all.WriteString(strings.Replace(string(n.Source), "<Item", `<Item sample="?"`, 1))
 		}
 	}
 	return all.String()
@@ -83,8 +85,8 @@ func (m Metadata) WithBands(names, items []string, differing Items, isMap bool) 
 	}
 	text := ""
 	for _, n := range m.freeItems() {
-		if n.attr("sample") == "" {
-			text += string(n.source)
+		if n.Attr("sample") == "" {
+			text += string(n.Source)
 		}
 	}
 	m = m.withGDALItems(nil)

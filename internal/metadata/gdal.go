@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"halorun/internal/lazy"
+	"halorun/internal/metadata/xmltext"
 )
 
 // gdalItems matches the items of GDAL's XML, each with the space after it. An item without an end takes
@@ -25,9 +26,9 @@ var (
 func (k Derivation) gdal(text []byte, losses *lossReport) []byte {
 	factors := make(map[[2]string]float64) // by band and role
 	for _, item := range gdalItems().FindAll(text, -1) {
-		if n := parseTree(item); n != nil {
-			if v, err := strconv.ParseFloat(n.content(), 64); err == nil {
-				factors[[2]string{n.attr("sample"), n.attr("role")}] = v
+		if n := xmltext.Parse(item); n != nil {
+			if v, err := strconv.ParseFloat(n.Content(), 64); err == nil {
+				factors[[2]string{n.Attr("sample"), n.Attr("role")}] = v
 			}
 		}
 	}
@@ -35,7 +36,7 @@ func (k Derivation) gdal(text []byte, losses *lossReport) []byte {
 		if (k.Resampled || k.Revalued) && bytes.Contains(item, []byte(`name="STATISTICS_`)) {
 			return nil
 		}
-		n := parseTree(item)
+		n := xmltext.Parse(item)
 		if n == nil {
 			return item
 		}
@@ -49,18 +50,18 @@ func (k Derivation) gdal(text []byte, losses *lossReport) []byte {
 func namesInfrared(text string) bool { return strings.HasSuffix(text, "IR") }
 
 // gdalItem returns the items that replace one.
-func (k Derivation) gdalItem(n *node, factors map[[2]string]float64, losses *lossReport) (items []byte) {
-	name, role, sample := n.attr("name"), n.attr("role"), n.attr("sample")
+func (k Derivation) gdalItem(n *xmltext.Node, factors map[[2]string]float64, losses *lossReport) (items []byte) {
+	name, role, sample := n.Attr("name"), n.Attr("role"), n.Attr("sample")
 	valueProperty := gdalOfValues().MatchString(name) || strings.HasPrefix(name, "STATISTICS_")
 	switch {
-	case role == "colorinterp" && !k.inOrder() && !namesInfrared(n.content()):
+	case role == "colorinterp" && !k.inOrder() && !namesInfrared(n.Content()):
 		return nil
 	case sample != "":
-	case valueProperty && !k.sameUnits(), gdalOfBands().MatchString(name) && !k.sameBands(), n.attr("domain") == "TILING_SCHEME" && k.Moved:
+	case valueProperty && !k.sameUnits(), gdalOfBands().MatchString(name) && !k.sameBands(), n.Attr("domain") == "TILING_SCHEME" && k.Moved:
 		losses.lose("GDAL's item " + strconv.Quote(name))
 		return nil
 	default:
-		return n.source
+		return n.Source
 	}
 	scale, hasScale := factors[[2]string{sample, "scale"}]
 	offset, hasOffset := factors[[2]string{sample, "offset"}]
@@ -72,18 +73,18 @@ func (k Derivation) gdalItem(n *node, factors map[[2]string]float64, losses *los
 		if b.From == mixed || strconv.Itoa(b.From) != sample {
 			continue
 		}
-		edits := n.set("sample", i)
+		edits := n.Set("sample", i)
 		switch {
 		case !valueProperty || b.sameUnit():
 		case b.Gain == 0 || !hasScale || !hasOffset || !slices.Contains([]string{"scale", "offset", "unittype"}, role):
 			losses.lose("GDAL's scale, offset and unit of samples")
 			continue
 		case role == "scale":
-			edits = append(edits, edit{n.inner, decimal(scale * b.Gain)})
+			edits = append(edits, xmltext.Edit{Range: n.Inner, Text: decimal(scale * b.Gain)})
 		case role == "offset":
-			edits = append(edits, edit{n.inner, decimal(float64(scale*b.Offset) + offset)})
+			edits = append(edits, xmltext.Edit{Range: n.Inner, Text: decimal(float64(scale*b.Offset) + offset)})
 		}
-		items = append(items, edited(n.source, edits)...)
+		items = append(items, xmltext.Edited(n.Source, edits)...)
 	}
 	return items
 }
@@ -139,11 +140,11 @@ func (m Metadata) WithoutScales() Metadata {
 		m.setDescription([]byte(strings.Join(readImageJ(text).uncalibrated(), "")))
 	}
 	return m.withGDALItems(slices.DeleteFunc(m.allGDALItems(), func(item []byte) bool {
-		n := parseTree(item)
+		n := xmltext.Parse(item)
 		if n == nil {
 			return false
 		}
-		name, role := n.attr("name"), n.attr("role")
+		name, role := n.Attr("name"), n.Attr("role")
 		valueProperty := gdalOfValues().MatchString(name) || strings.HasPrefix(name, "STATISTICS_")
 		return role == "scale" || role == "offset" || valueProperty && !gdalOfUnits().MatchString(name)
 	}))
@@ -152,8 +153,8 @@ func (m Metadata) WithoutScales() Metadata {
 // withoutUnits returns the metadata without GDAL's units of samples.
 func (m Metadata) withoutUnits() Metadata {
 	return m.withGDALItems(slices.DeleteFunc(m.allGDALItems(), func(item []byte) bool {
-		n := parseTree(item)
-		return n != nil && gdalOfUnits().MatchString(n.attr("name"))
+		n := xmltext.Parse(item)
+		return n != nil && gdalOfUnits().MatchString(n.Attr("name"))
 	}))
 }
 

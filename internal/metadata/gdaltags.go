@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"halorun/internal/lazy"
+	"halorun/internal/metadata/exif"
 	"halorun/internal/notice"
 )
 
@@ -85,7 +86,7 @@ func keyTags(keys map[uint16]uint16, citation string) []Tag {
 	if keys[keyVerticalCRS] != 0 {
 		directory[2] = 1 // GDAL ignores the heights of GeoTIFF 1.0
 	}
-	tags := []Tag{{Number: tagGeoKeys, Type: typeShort}}
+	tags := []Tag{{Number: tagGeoKeys, Type: exif.TypeShort}}
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		if key != keyProjectedCitation {
 			directory = append(directory, key, 0, 1, keys[key])

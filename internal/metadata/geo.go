@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"halorun/internal/metadata/exif"
 	"halorun/internal/notice"
 )
 
@@ -195,14 +196,14 @@ func (g *georeference) placeRPC(p Placement) bool {
 // doubles returns the values of a tag, or none if it has another type.
 func doubles(t Tag) []float64 {
 	values := []float64{}
-	for b := t.Data; t.Type == typeDouble && len(b) >= 8; b = b[8:] {
+	for b := t.Data; t.Type == exif.TypeDouble && len(b) >= 8; b = b[8:] {
 		values = append(values, math.Float64frombits(binary.LittleEndian.Uint64(b)))
 	}
 	return values
 }
 
 func doublesTag(number uint16, values []float64) Tag {
-	t := Tag{Number: number, Type: typeDouble, Count: uint64(len(values))}
+	t := Tag{Number: number, Type: exif.TypeDouble, Count: uint64(len(values))}
 	for _, v := range values {
 		t.Data = binary.LittleEndian.AppendUint64(t.Data, math.Float64bits(v+0)) // −0 becomes 0
 	}

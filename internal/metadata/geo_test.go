@@ -9,12 +9,13 @@ import (
 
 	"pgregory.net/rapid"
 
+	"halorun/internal/metadata/exif"
 	"halorun/internal/testutil/testfacts"
 )
 
 // geoKeys returns a directory of keys with the raster type.
 func geoKeys(rasterType uint16) Tag {
-	t := Tag{Number: tagGeoKeys, Type: typeShort, Count: 12}
+	t := Tag{Number: tagGeoKeys, Type: exif.TypeShort, Count: 12}
 	for _, v := range []uint16{1, 1, 0, 2, 1024, 0, 1, 1, 1025, 0, 1, rasterType} {
 		t.Data = binary.LittleEndian.AppendUint16(t.Data, v)
 	}
@@ -152,7 +153,7 @@ func TestPlacedGeo(t *testing.T) {
 func FuzzGeo(f *testing.F) {
 	f.Add(doublesTag(0, []float64{10, 20, 0}).Data, doublesTag(0, []float64{0, 0, 0, 1, 2, 0}).Data, geoKeys(2).Data, 0.5, -1.0)
 	f.Fuzz(func(t *testing.T, scale, tie, keys []byte, a, b float64) {
-		tags := []Tag{{tagPixelScale, typeDouble, uint64(len(scale) / 8), scale}, {tagTiepoints, typeDouble, uint64(len(tie) / 8), tie}, {tagGeoKeys, typeShort, uint64(len(keys) / 2), keys}}
+		tags := []Tag{{tagPixelScale, exif.TypeDouble, uint64(len(scale) / 8), scale}, {tagTiepoints, exif.TypeDouble, uint64(len(tie) / 8), tie}, {tagGeoKeys, exif.TypeShort, uint64(len(keys) / 2), keys}}
 		if checkGeo(tags) != nil {
 			return
 		}
@@ -161,7 +162,7 @@ func FuzzGeo(f *testing.F) {
 			t.Errorf("the result is invalid: %v", err)
 		}
 		for _, t2 := range got {
-			if t2.Type == typeDouble && !finite(doubles(t2)...) {
+			if t2.Type == exif.TypeDouble && !finite(doubles(t2)...) {
 				t.Errorf("tag %d is not finite", t2.Number)
 			}
 		}

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"halorun/internal/lazy"
+	"halorun/internal/metadata/exif"
+	"halorun/internal/metadata/xmltext"
 )
 
 // Items has the values of an image's free items by their names. A free item is a GDAL item that no
@@ -31,9 +33,9 @@ var (
 	RangeItem = lazy.Regexp(`(?i)((valid|actual)_(range|min|max)|_FillValue|missing_value|nbits)$`)
 )
 
-func (m Metadata) freeItems() (free []*node) {
+func (m Metadata) freeItems() (free []*xmltext.Node) {
 	for _, item := range slices.DeleteFunc(m.allGDALItems(), notFree().Match) {
-		if n := parseTree(item); n != nil {
+		if n := xmltext.Parse(item); n != nil {
 			free = append(free, n)
 		}
 	}
@@ -46,17 +48,17 @@ func (m Metadata) nameOfItems() string {
 	if free == nil {
 		return ""
 	}
-	return fmt.Sprintf("metadata items (such as %.40q)", free[0].attr("name"))
+	return fmt.Sprintf("metadata items (such as %.40q)", free[0].Attr("name"))
 }
 
 // Items returns the free items, with the day. Each band's value is a line.
 func (m Metadata) Items() Items {
 	all := Items{}
 	for _, n := range m.freeItems() {
-		all[n.attr("name")] += n.content() + "\n"
+		all[n.Attr("name")] += n.Content() + "\n"
 	}
-	if e, err := openEXIF(m.EXIF); err == nil {
-		if day, _, ok := bytes.Cut(e.value(tagDateTime), []byte(" ")); ok {
+	if e, err := exif.Open(m.EXIF); err == nil {
+		if day, _, ok := bytes.Cut(e.Value(tagDateTime), []byte(" ")); ok {
 			all[dateItem] = string(day)
 		}
 	}
@@ -107,18 +109,18 @@ func (all Items) Names() string { return strings.Join(slices.Sorted(maps.Keys(al
 
 // WithoutItems returns the metadata without the items of some names.
 func (m Metadata) WithoutItems(gone Items) Metadata {
-	if e, err := openEXIF(bytes.Clone(m.EXIF)); err == nil && gone[dateItem] != "" {
+	if e, err := exif.Open(bytes.Clone(m.EXIF)); err == nil && gone[dateItem] != "" {
 		const unknown, tagOriginal, tagDigitised = "    :  :     :  :  ", 36867, 36868
-		copy(e.value(tagExifIFD, tagOriginal), unknown)
-		copy(e.value(tagExifIFD, tagDigitised), unknown)
-		entries := e.entries()
+		copy(e.Value(exif.TagExifIFD, tagOriginal), unknown)
+		copy(e.Value(exif.TagExifIFD, tagDigitised), unknown)
+		entries := e.Entries()
 		delete(entries, tagDateTime)
 		if m.EXIF = nil; len(entries) > 0 {
-			m.EXIF = e.withFirst(entries)
+			m.EXIF = e.WithFirst(entries)
 		}
 	}
 	return m.withGDALItems(slices.DeleteFunc(m.allGDALItems(), func(item []byte) bool {
-		n := parseTree(item)
-		return n != nil && gone[n.attr("name")] != ""
+		n := xmltext.Parse(item)
+		return n != nil && gone[n.Attr("name")] != ""
 	}))
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+
+	"halorun/internal/metadata/xmltext"
 )
 
 // GDAL marks a band of classes with this item. It also shows the texts of a PNG as items.
@@ -13,8 +15,8 @@ func isLabelMark(item []byte) bool {
 	if !bytes.Contains(item, []byte(layerType)) {
 		return false
 	}
-	n := parseTree(item)
-	return n != nil && n.attr("name") == layerType && strings.EqualFold(strings.TrimSpace(n.content()), thematic)
+	n := xmltext.Parse(item)
+	return n != nil && n.Attr("name") == layerType && strings.EqualFold(strings.TrimSpace(n.Content()), thematic)
 }
 
 var labelText = Text{layerType, thematic}

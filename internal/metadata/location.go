@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/metadata/exif"
+	"halorun/internal/metadata/xmltext"
 	"halorun/internal/notice"
 )
 
@@ -48,7 +50,7 @@ func (f *placeFilter) drops(text []byte) bool {
 
 // text filters a comment or description, which may be XML.
 func (f *placeFilter) text(text []byte) []byte {
-	if bytes.HasPrefix(skipSpace(text), []byte("<")) && wellFormed(text) {
+	if bytes.HasPrefix(xmltext.SkipSpace(text), []byte("<")) && xmltext.WellFormed(text) {
 		return f.markup(text, "XML")
 	}
 	if f.drops(text) {
@@ -77,11 +79,11 @@ var references = strings.NewReplacer("&#xA;", "\n", "&#xa;", "\n", "&#10;", "\n"
 // markup filters XML. Names count in any namespace, because makers of drones and of photo managers
 // have their own.
 func (f *placeFilter) markup(text []byte, what string) []byte {
-	if !wellFormed(text) {
+	if !xmltext.WellFormed(text) {
 		f.lose("damaged " + what)
 		return nil
 	}
-	return without(text, func(n xml.Name, value []byte) bool {
+	return xmltext.Without(text, func(n xml.Name, value []byte) bool {
 		if n.Space == "xmlns" || n.Local == "xmlns" {
 			return false
 		}
@@ -96,7 +98,7 @@ func (f *placeFilter) geo(tags []Tag) (kept []Tag) {
 			f.lose("GeoTIFF tags")
 			continue
 		}
-		if t.Data = f.text(t.Data); len(t.Data) > 0 && TypeSize(t.Type) == 1 {
+		if t.Data = f.text(t.Data); len(t.Data) > 0 && exif.TypeSize(t.Type) == 1 {
 			t.Count = uint64(len(t.Data))
 			kept = append(kept, t)
 		}

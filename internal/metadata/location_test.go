@@ -8,12 +8,14 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"halorun/internal/metadata/exif"
 )
 
 func TestWithoutPlace(t *testing.T) {
 	le := binary.LittleEndian
 	b := le.AppendUint32([]byte("II*\x00"), 8)
-	b = directoryOf(le, b, 0, entry{271, 2, 4, 'H' | 'a'<<8}, entry{tagGPSIFD, 4, 1, 50}, entry{34855, 3, 1, 9})
+	b = directoryOf(le, b, 0, entry{271, 2, 4, 'H' | 'a'<<8}, entry{exif.TagGPSIFD, 4, 1, 50}, entry{34855, 3, 1, 9})
 	b = append(b, make([]byte, 50-len(b))...)
 	b = directoryOf(le, b, 0, entry{2, 5, 3, 68})
 	b = append(b, bytes.Repeat([]byte("G"), 24)...)
@@ -25,12 +27,12 @@ func TestWithoutPlace(t *testing.T) {
 		Texts: []Text{{"exif:GPSInfo", "1"}, {"Comment", "c"}},
 	}
 	got, _ := m.withoutPlace()
-	e, err := openEXIF(got.EXIF)
+	e, err := exif.Open(got.EXIF)
 	if err != nil {
 		t.Fatal(err)
 	}
-	fields, next, ok := e.directory(e.first())
-	if !ok || len(fields) != 2 || fields[0].tag != 271 || fields[1].tag != 34855 || e.number(fields[1], 0) != 9 || next == 0 || e.order.Uint32(e.b[next:]) != 0 {
+	fields, next, ok := e.Directory(e.First())
+	if !ok || len(fields) != 2 || fields[0].Tag != 271 || fields[1].Tag != 34855 || e.Number(fields[1], 0) != 9 || next == 0 || e.Order.Uint32(e.Bytes[next:]) != 0 {
 		t.Errorf("%+v, %d", fields, next)
 	}
 	if bytes.Contains(got.EXIF, []byte("GG")) {
@@ -63,7 +65,7 @@ func TestWithoutUnusualPlaces(t *testing.T) {
 func exifHolding(mark, value string, tags ...uint16) []byte {
 	b := orders[mark].AppendUint32([]byte(mark), 8)
 	for i, tag := range tags {
-		e := entry{tag, typeLong, 1, uint32(len(b) + 18)}
+		e := entry{tag, exif.TypeLong, 1, uint32(len(b) + 18)}
 		if i == len(tags)-1 {
 			e.kind, e.count = typeUndefined, uint32(len(value))
 		}
@@ -84,7 +86,7 @@ func holdersOfXML(text string) []Metadata {
 		{Geo: []Tag{{tagGDALMetadata, 2, uint64(len(text)), []byte(text)}}},
 	}
 	for mark := range orders {
-		for _, tags := range [][]uint16{{tagXMP}, {tagDescription}, {tagExifIFD, tagXMP}, {tagExifIFD, tagInteropIFD, tagXMP}} {
+		for _, tags := range [][]uint16{{tagXMP}, {exif.TagDescription}, {exif.TagExifIFD, tagXMP}, {exif.TagExifIFD, exif.TagInteropIFD, tagXMP}} {
 			all = append(all, Metadata{EXIF: exifHolding(mark, text, tags...)})
 		}
 	}
@@ -96,10 +98,10 @@ func holdersOfText(text string) []Metadata {
 	caption, wide := dataset(120, text), strings.Join(strings.Split(text, ""), "\x00")
 	all := append(holdersOfXML("<a><b>"+text+"</b></a>"), Metadata{IPTC: []byte(caption)}, Metadata{Texts: []Text{{"Title", text}}})
 	for tag, value := range map[uint16]string{
-		tagDescription: text, tagUserComment: "ASCII\x00\x00\x00" + text, tagXPTitle: wide,
+		exif.TagDescription: text, tagUserComment: "ASCII\x00\x00\x00" + text, tagXPTitle: wide,
 		tagIPTC: caption, tagPhotoshop: string(PhotoshopIPTC([]byte(caption))),
 	} {
-		all = append(all, Metadata{EXIF: exifHolding("MM\x00*", value, tagExifIFD, tag)})
+		all = append(all, Metadata{EXIF: exifHolding("MM\x00*", value, exif.TagExifIFD, tag)})
 	}
 	return all
 }
@@ -154,9 +156,9 @@ func TestWhatCannotBeSearchedIsDropped(t *testing.T) {
 		{IPTC: []byte(dataset(202, secret))},
 		{Texts: []Text{{"Raw profile type APP5", secret}}},
 		{Texts: []Text{{Comment, "\x01" + secret}}},
-		{Geo: []Tag{{tagTiepoints, typeDouble, 1, []byte(secret + "  ")}}},
+		{Geo: []Tag{{tagTiepoints, exif.TypeDouble, 1, []byte(secret + "  ")}}},
 	}
-	for _, tags := range [][]uint16{{tagExifIFD, tagMakerNote}, {50740}, {tagPhotoshop}, {tagSubIFDs, tagGPSIFD, 2}, {tagThumbnail}} {
+	for _, tags := range [][]uint16{{exif.TagExifIFD, tagMakerNote}, {50740}, {tagPhotoshop}, {exif.TagSubIFDs, exif.TagGPSIFD, 2}, {exif.TagThumbnail}} {
 		all = append(all, Metadata{EXIF: exifHolding("II*\x00", secret, tags...)})
 	}
 	for _, m := range all {
@@ -165,7 +167,7 @@ func TestWhatCannotBeSearchedIsDropped(t *testing.T) {
 		}
 	}
 	wantAfterFilter(t, secret, false, append(all,
-		Metadata{EXIF: exifHolding("II*\x00", secret, tagExifIFD, tagGPSIFD, 2)},
+		Metadata{EXIF: exifHolding("II*\x00", secret, exif.TagExifIFD, exif.TagGPSIFD, 2)},
 		Metadata{EXIF: append(exifHolding("II*\x00", "a camera", 271), secret...)})...)
 }
 
@@ -173,13 +175,13 @@ func FuzzWithoutPlace(f *testing.F) {
 	for _, m := range holdersOfText("lat=1.5") {
 		f.Add(m.EXIF, m.XMP, m.IPTC)
 	}
-	f.Fuzz(func(t *testing.T, exif, xmp, iptc []byte) {
-		m := Metadata{EXIF: bytes.Clone(exif), XMP: bytes.Clone(xmp), IPTC: bytes.Clone(iptc)}
+	f.Fuzz(func(t *testing.T, data, packet, iptc []byte) {
+		m := Metadata{EXIF: bytes.Clone(data), XMP: bytes.Clone(packet), IPTC: bytes.Clone(iptc)}
 		got, _ := m.withoutPlace()
-		if _, err := Sanitise(got.EXIF); got.EXIF != nil && err != nil {
+		if _, err := exif.Sanitise(got.EXIF); got.EXIF != nil && err != nil {
 			t.Error(err)
 		}
-		if !reflect.DeepEqual(m, Metadata{EXIF: exif, XMP: xmp, IPTC: iptc}) {
+		if !reflect.DeepEqual(m, Metadata{EXIF: data, XMP: packet, IPTC: iptc}) {
 			t.Error("withoutPlace has changed its argument")
 		}
 	})

@@ -3,6 +3,9 @@ package metadata
 import (
 	"bytes"
 	"slices"
+
+	"halorun/internal/metadata/exif"
+	"halorun/internal/metadata/xmltext"
 )
 
 // Tags that hold other containers, or text in UTF-16.
@@ -41,56 +44,55 @@ var (
 	// exposures.
 	binaryTags = tagRanges{{33422, 33422}, {41730, 41730}, {42082, 42082}}
 	// unmissedTags need no notice: GPS, settings for printers, and padding.
-	unmissedTags = tagRanges{{tagGPSIFD, tagGPSIFD}, {50341, 50341}, {59932, 59933}}
+	unmissedTags = tagRanges{{exif.TagGPSIFD, exif.TagGPSIFD}, {50341, 50341}, {59932, 59933}}
 )
 
 // exif writes new EXIF data from the values that may stay. Editors leave old values between the
 // directories, so removing entries is not enough.
 func (f *placeFilter) exif(data []byte) []byte {
-	e, err := openEXIF(data)
+	e, err := exif.Open(data)
 	if err != nil {
 		return nil
 	}
-	head := slices.Clone(e.b[:8])
-	e.order.PutUint32(head[4:], 8)
-	return f.appendDirectory(head, e, e.first(), tagExifIFD, tagInteropIFD)
+	head := slices.Clone(e.Bytes[:8])
+	e.Order.PutUint32(head[4:], 8)
+	return f.appendDirectory(head, e, e.First(), exif.TagExifIFD, exif.TagInteropIFD)
 }
 
 // appendDirectory appends the filtered directory at an offset of e. below has the tag that leads to
 // each deeper level.
-func (f *placeFilter) appendDirectory(out []byte, e exif, at uint64, below ...uint16) []byte {
-	fields, _, _ := e.directory(at)
-	var kept []field
+func (f *placeFilter) appendDirectory(out []byte, e exif.Data, at uint64, below ...uint16) []byte {
+	fields, _, _ := e.Directory(at)
+	var kept []exif.Field
 	values := make(map[uint16][]byte)
-	room := 2 * len(e.b) // values may overlap
+	room := 2 * len(e.Bytes) // values may overlap
 	for _, x := range fields {
-		place, _ := e.place(x)
-		value := place.in(e.b)
-		if values[x.tag] != nil || uint64(len(value)) != x.count*TypeSize(x.kind) || len(value) > room || len(value) == 0 {
+		value := e.Values(x)
+		if values[x.Tag] != nil || uint64(len(value)) != x.Count*exif.TypeSize(x.Kind) || len(value) > room || len(value) == 0 {
 			continue
 		}
 		room -= len(value)
-		if len(below) > 0 && x.tag == below[0] {
-			x.kind, value = typeLong, make([]byte, 4)
-		} else if x.kind, value = f.exifValue(x, value); len(value) == 0 {
+		if len(below) > 0 && x.Tag == below[0] {
+			x.Kind, value = exif.TypeLong, make([]byte, 4)
+		} else if x.Kind, value = f.exifValue(x, value); len(value) == 0 {
 			continue
 		}
-		kept, values[x.tag] = append(kept, x), value
+		kept, values[x.Tag] = append(kept, x), value
 	}
 	table := len(out)
-	out = append(out, make([]byte, 2+len(kept)*fieldBytes+4)...)
-	e.order.PutUint16(out[table:], uint16(len(kept)))
+	out = append(out, make([]byte, 2+len(kept)*exif.FieldBytes+4)...)
+	e.Order.PutUint16(out[table:], uint16(len(kept)))
 	for i, x := range kept {
-		entry, value := out[table+2+i*fieldBytes:], values[x.tag]
-		e.order.PutUint16(entry, x.tag)
-		e.order.PutUint16(entry[2:], x.kind)
-		e.order.PutUint32(entry[4:], uint32(uint64(len(value))/TypeSize(x.kind)))
+		entry, value := out[table+2+i*exif.FieldBytes:], values[x.Tag]
+		e.Order.PutUint16(entry, x.Tag)
+		e.Order.PutUint16(entry[2:], x.Kind)
+		e.Order.PutUint32(entry[4:], uint32(uint64(len(value))/exif.TypeSize(x.Kind)))
 		switch {
-		case len(below) > 0 && x.tag == below[0]:
-			e.order.PutUint32(entry[8:], uint32(len(out)))
-			out = f.appendDirectory(out, e, e.number(x, 0), below[1:]...)
+		case len(below) > 0 && x.Tag == below[0]:
+			e.Order.PutUint32(entry[8:], uint32(len(out)))
+			out = f.appendDirectory(out, e, e.Number(x, 0), below[1:]...)
 		case len(value) > 4:
-			e.order.PutUint32(entry[8:], uint32(len(out)))
+			e.Order.PutUint32(entry[8:], uint32(len(out)))
 			out = append(append(out, value...), make([]byte, len(value)%2)...)
 		default:
 			copy(entry[8:], value)
@@ -100,38 +102,38 @@ func (f *placeFilter) appendDirectory(out []byte, e exif, at uint64, below ...ui
 }
 
 // exifValue returns the type and the value that a field keeps. An empty value drops the field.
-func (f *placeFilter) exifValue(x field, value []byte) (kind uint16, kept []byte) {
+func (f *placeFilter) exifValue(x exif.Field, value []byte) (kind uint16, kept []byte) {
 	switch {
-	case x.tag == tagXMP && TypeSize(x.kind) == 1:
+	case x.Tag == tagXMP && exif.TypeSize(x.Kind) == 1:
 		kept = f.markup(value, "XMP")
-	case x.tag == tagIPTC:
+	case x.Tag == tagIPTC:
 		return typeUndefined, f.iptc(InFileOrder(Tag{Data: value}))
-	case x.tag == tagPhotoshop:
+	case x.Tag == tagPhotoshop:
 		f.lose("embedded data")
 		if iptc := f.iptc(IPTCIn(value)); iptc != nil {
 			return typeUndefined, PhotoshopIPTC(iptc)
 		}
-	case x.tag == tagICC && iccSpace(value) != "", x.tag <= tagInteropIndex+1 && len(value) <= 4:
+	case x.Tag == tagICC && iccSpace(value) != "", x.Tag <= exif.TagInteropIndex+1 && len(value) <= 4:
 		kept = value
-	case x.tag == tagMakerNote:
+	case x.Tag == tagMakerNote:
 		f.lose("maker notes")
-	case unmissedTags.has(x.tag):
-	case !harmlessTags.has(x.tag):
+	case unmissedTags.has(x.Tag):
+	case !harmlessTags.has(x.Tag):
 		f.lose("unknown EXIF tags")
-	case TypeSize(x.kind) > 1 || binaryTags.has(x.tag):
+	case exif.TypeSize(x.Kind) > 1 || binaryTags.has(x.Tag):
 		kept = value
-	case x.tag >= tagXPTitle && x.tag <= tagXPSubject, x.tag == tagUserComment && bytes.HasPrefix(value, []byte("UNICODE\x00")):
+	case x.Tag >= tagXPTitle && x.Tag <= tagXPSubject, x.Tag == tagUserComment && bytes.HasPrefix(value, []byte("UNICODE\x00")):
 		// Programs disagree on the byte order. Without their high bytes, digits read the same in both.
 		text := bytes.Clone(bytes.TrimPrefix(value, []byte("UNICODE")))
-		if !f.drops(slices.DeleteFunc(text, func(c byte) bool { return c < ' ' && !isSpace(c) })) {
+		if !f.drops(slices.DeleteFunc(text, func(c byte) bool { return c < ' ' && !xmltext.IsSpace(c) })) {
 			kept = value
 		}
-	case x.tag == tagUserComment:
+	case x.Tag == tagUserComment:
 		if !f.drops(bytes.TrimPrefix(value, []byte("ASCII"))) {
 			kept = value
 		}
 	default:
 		kept = f.text(value)
 	}
-	return x.kind, kept
+	return x.Kind, kept
 }

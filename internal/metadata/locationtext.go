@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"halorun/internal/lazy"
+	"halorun/internal/metadata/xmltext"
 )
 
 // anyOf returns an expression that is compiled at its first use.
@@ -52,7 +53,7 @@ var encodings = anyOf(`[A-Za-z0-9+/]{60}\s*[A-Za-z0-9+/]{12,}`, `(\b(0x)?[0-9a-f
 // isEncoded reports whether a text holds data that are not for people to read, such as a thumbnail.
 func isEncoded(text []byte) bool {
 	const escape = 0x1b // switches character sets
-	isControl := func(r rune) bool { return r > 0 && r < ' ' && r != escape && !isSpace(byte(r)) }
+	isControl := func(r rune) bool { return r > 0 && r < ' ' && r != escape && !xmltext.IsSpace(byte(r)) }
 	return len(text) > 4 && bytes.ContainsFunc(text, isControl) ||
 		bytes.ContainsAny(text, "0123456789") && encodings().Match(text)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"halorun/internal/metadata/exif"
 	"halorun/internal/notice"
 )
 
@@ -37,8 +38,8 @@ func WithGDALBands(tags []Tag, bands []GDALBand) []Tag {
 func AreGeo(tags []Tag) bool {
 	const text = 2
 	types := map[uint16]uint16{
-		tagPixelScale: typeDouble, tagTiepoints: typeDouble, tagTransformation: typeDouble, tagRPC: typeDouble,
-		tagGeoKeys: typeShort, tagGeoDoubles: typeDouble, tagGeoTexts: text, tagGDALMetadata: text,
+		tagPixelScale: exif.TypeDouble, tagTiepoints: exif.TypeDouble, tagTransformation: exif.TypeDouble, tagRPC: exif.TypeDouble,
+		tagGeoKeys: exif.TypeShort, tagGeoDoubles: exif.TypeDouble, tagGeoTexts: text, tagGDALMetadata: text,
 	}
 	return checkGeo(tags) == nil && !slices.ContainsFunc(tags, func(t Tag) bool { return types[t.Number] != t.Type })
 }

@@ -6,14 +6,16 @@ import (
 	"html"
 	"strconv"
 	"strings"
+
+	"halorun/internal/metadata/exif"
 )
 
 // IsOME reports whether the description is OME-XML.
 func (m Metadata) IsOME() bool { return isOME(m.description()) }
 
 func (m Metadata) description() (text []byte) {
-	if e, err := openEXIF(m.EXIF); err == nil {
-		_, text = e.description()
+	if e, err := exif.Open(m.EXIF); err == nil {
+		_, text = e.Description()
 	}
 	return text
 }
@@ -137,7 +139,7 @@ func (m Metadata) geoTag(number uint16) Tag {
 func geoKey(keys Tag, number uint16) uint16 {
 	// Keys have four numbers: the key, the tag of its value or 0, a count, and the value. The
 	// header has four numbers, too.
-	for b := keys.Data; keys.Type == typeShort && len(b) >= 16; b = b[8:] {
+	for b := keys.Data; keys.Type == exif.TypeShort && len(b) >= 16; b = b[8:] {
 		key := b[8:]
 		if le := binary.LittleEndian; le.Uint16(key) == number && le.Uint16(key[2:]) == 0 {
 			return le.Uint16(key[6:])

@@ -6,13 +6,15 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/byterange"
 	"halorun/internal/lazy"
+	"halorun/internal/metadata/xmltext"
 )
 
 // isOME reports whether a description is OME-XML.
 func isOME(description []byte) bool {
-	for e := range elements(description) {
-		return e.name.Local == "OME"
+	for e := range xmltext.Elements(description) {
+		return e.Name.Local == "OME"
 	}
 	return false
 }
@@ -22,38 +24,38 @@ func isOME(description []byte) bool {
 // are not rectangles.
 func (k Derivation) placedOME(description []byte, p Placement, width, height int) (placed []byte, ok bool) {
 	ok = true
-	var edits []edit
-	for e := range elements(description) {
-		if e.name.Local != "Pixels" {
+	var edits []xmltext.Edit
+	for e := range xmltext.Elements(description) {
+		if e.Name.Local != "Pixels" {
 			continue
 		}
 		wider, higher, rectangles := p.stretch(pixelOf(e, description).aspect(), skew)
-		for _, a := range e.attributes {
-			name, isPhysical := strings.CutPrefix(a.name.Local, "PhysicalSize")
+		for _, a := range e.Attributes {
+			name, isPhysical := strings.CutPrefix(a.Name.Local, "PhysicalSize")
 			switch {
-			case a.name.Local == "SizeX":
-				edits = append(edits, edit{a.text, strconv.Itoa(width)})
-			case a.name.Local == "SizeY":
-				edits = append(edits, edit{a.text, strconv.Itoa(height)})
+			case a.Name.Local == "SizeX":
+				edits = append(edits, xmltext.Edit{Range: a.Text, Text: strconv.Itoa(width)})
+			case a.Name.Local == "SizeY":
+				edits = append(edits, xmltext.Edit{Range: a.Text, Text: strconv.Itoa(height)})
 			case !isPhysical || name == "" || name[0] != 'X' && name[0] != 'Y': // along another axis
 			case !rectangles:
 				ok = false
-				edits = append(edits, edit{a.whole(), ""})
+				edits = append(edits, xmltext.Edit{Range: a.Whole(), Text: ""})
 			default:
 				isX := name[0] == 'X'
 				if p.transposes() {
 					isX = !isX
-					axis := a.named.to - uint64(len(name))
-					edits = append(edits, edit{extent{axis, axis + 1}, map[bool]string{true: "X", false: "Y"}[isX]})
+					axis := a.Named.To - int64(len(name))
+					edits = append(edits, xmltext.Edit{Range: byterange.Range{From: axis, To: axis + 1}, Text: map[bool]string{true: "X", false: "Y"}[isX]})
 				}
-				if size := parsePositive(a.text.in(description)); len(name) == 1 && size > 0 {
+				if size := parsePositive(a.Text.In(description)); len(name) == 1 && size > 0 {
 					size *= map[bool]float64{true: wider, false: higher}[isX]
-					edits = append(edits, edit{a.text, decimal(k.snappedIfChosen(size))})
+					edits = append(edits, xmltext.Edit{Range: a.Text, Text: decimal(k.snappedIfChosen(size))})
 				}
 			}
 		}
 	}
-	return edited(description, edits), ok
+	return xmltext.Edited(description, edits), ok
 }
 
 // pixel is the physical size of a pixel. Unknown sizes are 0.
@@ -63,10 +65,10 @@ type pixel struct {
 }
 
 // pixelOf reads the attributes of an element Pixels.
-func pixelOf(e element, description []byte) pixel {
+func pixelOf(e xmltext.Element, description []byte) pixel {
 	s := pixel{unitX: "µm", unitY: "µm"} // the schema's default
-	for _, a := range e.attributes {
-		switch text := a.text.in(description); a.name.Local {
+	for _, a := range e.Attributes {
+		switch text := a.Text.In(description); a.Name.Local {
 		case "PhysicalSizeX":
 			s.x = parsePositive(text)
 		case "PhysicalSizeY":
@@ -82,8 +84,8 @@ func pixelOf(e element, description []byte) pixel {
 
 // firstPixel returns the pixel of the first element Pixels.
 func firstPixel(description []byte) pixel {
-	for e := range elements(description) {
-		if e.name.Local == "Pixels" {
+	for e := range xmltext.Elements(description) {
+		if e.Name.Local == "Pixels" {
 			return pixelOf(e, description)
 		}
 	}
@@ -131,10 +133,10 @@ var omeOfAxes = lazy.Regexp(`^(OME|Image|Pixels|Channel|LightPath|TiffData|UUID|
 	`IFD|PlaneCount|NumPlanes|schemaLocation|(Size|First|The)[XYZCT]|(PhysicalSize.|Position.|TimeIncrement|DeltaT)(Unit)?)$`)
 
 // saysMoreThanAxes reports whether an element of OME-XML has anything that Image.Read does not take.
-func (n *node) saysMoreThanAxes() bool {
-	isOther := func(a attribute) bool {
-		return a.name.Space != "xmlns" && a.name.Local != "xmlns" && !omeOfAxes().MatchString(a.name.Local)
+func saysMoreThanAxes(n *xmltext.Node) bool {
+	isOther := func(a xmltext.Attribute) bool {
+		return a.Name.Space != "xmlns" && a.Name.Local != "xmlns" && !omeOfAxes().MatchString(a.Name.Local)
 	}
-	return !omeOfAxes().MatchString(n.name.Local) || slices.ContainsFunc(n.attributes, isOther) ||
-		slices.ContainsFunc(n.children, (*node).saysMoreThanAxes)
+	return !omeOfAxes().MatchString(n.Name.Local) || slices.ContainsFunc(n.Attributes, isOther) ||
+		slices.ContainsFunc(n.Children, saysMoreThanAxes)
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"halorun/internal/metadata/xmltext"
 )
 
 // An OME-TIFF may spread its planes over several files, its members. Each element TiffData of the
@@ -25,14 +27,14 @@ func (c *Contents) CheckOneFile() error {
 	if _, ok := c.MetadataFile(); ok {
 		return errors.New("this OME-TIFF is one of several files, and its axes are in another")
 	}
-	own, images := c.ome.root.attr("UUID"), c.ome.images
+	own, images := c.ome.root.Attr("UUID"), c.ome.images
 	// A file of a plate also lists the images of the others.
 	if here := slices.DeleteFunc(slices.Clone(images), func(m omeImage) bool { return len(m.tiffDataElements(own)) == 0 }); len(here) > 0 {
 		images = here
 	}
 	for _, m := range images {
 		ids, names := make(map[string]bool), make(map[string]bool)
-		for _, b := range m.pixels.childrenNamed("TiffData") {
+		for _, b := range m.pixels.ChildrenNamed("TiffData") {
 			file := fileOf(b)
 			ids[cmp.Or(file.UUID, own)] = true
 			if file.Name != "" {
@@ -50,9 +52,9 @@ func (c *Contents) CheckOneFile() error {
 type OMEFile struct{ Name, UUID string }
 
 // fileOf returns the file of an element TiffData. It is zero for the file that holds the XML.
-func fileOf(block *node) OMEFile {
-	for _, n := range block.childrenNamed("UUID") {
-		return OMEFile{html.UnescapeString(n.attr("FileName")), n.content()}
+func fileOf(block *xmltext.Node) OMEFile {
+	for _, n := range block.ChildrenNamed("UUID") {
+		return OMEFile{html.UnescapeString(n.Attr("FileName")), n.Content()}
 	}
 	return OMEFile{}
 }
@@ -60,11 +62,11 @@ func fileOf(block *node) OMEFile {
 // UUIDOf returns the UUID that OME-XML gives to its own file, or "". It needs only the start of the text.
 func UUIDOf(text []byte) string {
 	head := text[:min(len(text), 4<<10)]
-	for e := range elements(head) {
-		if e.name.Local != "OME" {
+	for e := range xmltext.Elements(head) {
+		if e.Name.Local != "OME" {
 			break
 		}
-		return (&node{source: head, attributes: e.attributes}).attr("UUID")
+		return (&xmltext.Node{Source: head, Attributes: e.Attributes}).Attr("UUID")
 	}
 	return ""
 }
@@ -81,8 +83,8 @@ func MayNameFiles(description []byte) bool {
 // MetadataFile returns the file that has the OME-XML, if this one has only an element BinaryOnly.
 func (c *Contents) MetadataFile() (_ OMEFile, ok bool) {
 	if c.ome != nil {
-		for _, n := range c.ome.root.childrenNamed("BinaryOnly") {
-			return OMEFile{html.UnescapeString(n.attr("MetadataFile")), n.attr("UUID")}, true
+		for _, n := range c.ome.root.ChildrenNamed("BinaryOnly") {
+			return OMEFile{html.UnescapeString(n.Attr("MetadataFile")), n.Attr("UUID")}, true
 		}
 	}
 	return OMEFile{}, false
@@ -97,22 +99,22 @@ func (c *Contents) Files() []OMEFile {
 
 // files returns the distinct files that hold planes, and for each element TiffData the index of its
 // file in that list.
-func (c *Contents) files() (files []OMEFile, of map[*node]int) {
+func (c *Contents) files() (files []OMEFile, of map[*xmltext.Node]int) {
 	if c.ome == nil {
 		return nil, nil
 	}
-	var blocks []*node
+	var blocks []*xmltext.Node
 	names := make(map[string]string) // by UUID, since only one element needs to give the name
 	for _, m := range c.ome.images {
-		for _, b := range m.pixels.childrenNamed("TiffData") {
+		for _, b := range m.pixels.ChildrenNamed("TiffData") {
 			blocks = append(blocks, b)
 			if file := fileOf(b); file.UUID != "" && file.Name != "" {
 				names[file.UUID] = file.Name
 			}
 		}
 	}
-	own, numbers := c.ome.root.attr("UUID"), make(map[OMEFile]int)
-	of = make(map[*node]int, len(blocks))
+	own, numbers := c.ome.root.Attr("UUID"), make(map[OMEFile]int)
+	of = make(map[*xmltext.Node]int, len(blocks))
 	for _, b := range blocks {
 		file := fileOf(b)
 		if file.Name == "" {
@@ -154,12 +156,12 @@ func (c *Contents) Join(members OMEMembers, all bool) (j Joined, err error) {
 	}
 	files, fileOf := c.files()
 	for i, m := range c.ome.images {
-		blocks := m.pixels.childrenNamed("TiffData")
+		blocks := m.pixels.ChildrenNamed("TiffData")
 		if len(blocks) == 0 || !all && len(j.File) > 0 && m.accompanies() {
 			continue
 		}
 		if m.sizes[1] > 1 {
-			m = m.withBands(members.Bands(fileOf[blocks[0]], blocks[0].count("IFD", 0)))
+			m = m.withBands(members.Bands(fileOf[blocks[0]], blocks[0].Count("IFD", 0)))
 		}
 		type plane struct {
 			file, directory int
@@ -252,7 +254,7 @@ func (m omeImage) channels() []Channel {
 // accompanies reports whether the image is an extra of a slide, not the scan itself: it has one
 // depth, one time, and a name such as "label image" or "slide.vsi - overview".
 func (m omeImage) accompanies() bool {
-	words := strings.FieldsFunc(strings.ToLower(m.image.attr("Name")), func(r rune) bool { return !unicode.IsLetter(r) })
+	words := strings.FieldsFunc(strings.ToLower(m.image.Attr("Name")), func(r rune) bool { return !unicode.IsLetter(r) })
 	if n := len(words); n > 1 && words[n-1] == "image" {
 		words = words[:n-1]
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/metadata/xmltext"
 	"halorun/kernels/dtype"
 )
 
@@ -20,7 +21,7 @@ type ListedImage struct {
 // ListImages returns OME-XML without samples, as the layout of bioformats2raw has it. It returns nil if the schema
 // lacks the type of an image.
 func ListImages(images []ListedImage) []byte {
-	element := func(name string) *node { return &node{name: xml.Name{Local: name}} }
+	element := func(name string) *xmltext.Node { return &xmltext.Node{Name: xml.Name{Local: name}} }
 	var b strings.Builder
 	b.WriteString(omeBegin)
 	for i, m := range images {
@@ -28,13 +29,13 @@ func ListImages(images []ListedImage) []byte {
 			return nil
 		}
 		a := m.Axes
-		b.WriteString(element("Image").startTag("ID", fmt.Sprint("Image:", i), "Name", escapeXML(m.Name)))
-		b.WriteString(element("Pixels").startTag(slices.Concat([]any{
+		b.WriteString(element("Image").StartTag("ID", fmt.Sprint("Image:", i), "Name", escapeXML(m.Name)))
+		b.WriteString(element("Pixels").StartTag(slices.Concat([]any{
 			"ID", fmt.Sprint("Pixels:", i), "DimensionOrder", "XYZCT", "Type", omeType(m.Type), "SizeX", m.Width, "SizeY", m.Height,
 			"SizeZ", max(1, a.Z.Size), "SizeC", len(a.Channels), "SizeT", max(1, a.T.Size), "BigEndian", false,
 		}, a.stepAttributes())...))
 		for c, channel := range a.Channels {
-			b.WriteString(element("Channel").withAttributes("ID", fmt.Sprintf("Channel:%d:%d", i, c), "Name", escapeXML(channel.Name),
+			b.WriteString(element("Channel").WithAttributes("ID", fmt.Sprintf("Channel:%d:%d", i, c), "Name", escapeXML(channel.Name),
 				"Color", omeColour(channel.Colour), "SamplesPerPixel", 1))
 		}
 		b.WriteString("<MetadataOnly/></Pixels></Image>")

@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+
+	"halorun/internal/byterange"
+	"halorun/internal/metadata/xmltext"
 )
 
 // The description of one plane is the OME-XML of its file less all that is about other planes. What may have to go is
@@ -17,25 +20,25 @@ type omeSurroundings struct {
 
 // omeParts has the elements of an image.
 type omeParts struct {
-	channels, blocks    []*node
-	planes              map[[3]int][]*node
+	channels, blocks    []*xmltext.Node
+	planes              map[[3]int][]*xmltext.Node
 	all                 cuts // these three kinds
-	regions, references []edit
+	regions, references []xmltext.Edit
 }
 
 func (x *omeIndex) surroundings() *omeSurroundings {
 	annotations, gone := omeAnnotations(x.root, omeModulo, omePyramid)
-	images := x.root.childrenNamed("Image", "Plate", "Screen", "Project", "Dataset", "Folder")
-	return &omeSurroundings{x.cutsOf(images), x.cutsOf(x.root.childrenNamed("ROI")), x.cutsOf(annotations), gone}
+	images := x.root.ChildrenNamed("Image", "Plate", "Screen", "Project", "Dataset", "Folder")
+	return &omeSurroundings{x.cutsOf(images), x.cutsOf(x.root.ChildrenNamed("ROI")), x.cutsOf(annotations), gone}
 }
 
 func (x *omeIndex) parts(m omeImage) *omeParts {
 	p := &omeParts{
-		channels: m.pixels.childrenNamed("Channel"), blocks: m.pixels.childrenNamed("TiffData"), planes: make(map[[3]int][]*node),
-		all: x.cutsOf(m.pixels.childrenNamed("Channel", "TiffData", "Plane")), regions: remove(m.image.childrenNamed("ROIRef")), references: m.withoutReferences(x.around().gone),
+		channels: m.pixels.ChildrenNamed("Channel"), blocks: m.pixels.ChildrenNamed("TiffData"), planes: make(map[[3]int][]*xmltext.Node),
+		all: x.cutsOf(m.pixels.ChildrenNamed("Channel", "TiffData", "Plane")), regions: xmltext.Remove(m.image.ChildrenNamed("ROIRef")), references: m.withoutReferences(x.around().gone),
 	}
-	for _, n := range m.pixels.childrenNamed("Plane") {
-		at := [3]int{n.count("TheZ", 0), n.count("TheC", 0), n.count("TheT", 0)}
+	for _, n := range m.pixels.ChildrenNamed("Plane") {
+		at := [3]int{n.Count("TheZ", 0), n.Count("TheC", 0), n.Count("TheT", 0)}
 		p.planes[at] = append(p.planes[at], n)
 	}
 	return p
@@ -63,19 +66,19 @@ func (x *omeIndex) standalone(claim omeClaim, bands int, moved bool) []byte {
 	if stack || several {
 		edits = slices.Concat(edits, around.regions.except(), p.regions)
 	}
-	if len(p.blocks) > 0 && (stack || several || moved || len(p.blocks[0].children) > 0) {
-		edits = slices.Concat(edits, x.root.unset("UUID"), p.blocks[0].replace(`IFD="0" PlaneCount="1"`))
+	if len(p.blocks) > 0 && (stack || several || moved || len(p.blocks[0].Children) > 0) {
+		edits = slices.Concat(edits, x.root.Unset("UUID"), p.blocks[0].Replace(`IFD="0" PlaneCount="1"`))
 		if !stack {
-			edits = append(edits, remove(p.blocks[1:])...)
+			edits = append(edits, xmltext.Remove(p.blocks[1:])...)
 		}
 	}
-	return edited(x.root.source, edits)
+	return xmltext.Edited(x.root.Source, edits)
 }
 
 // only returns edits that reduce the element Pixels to the claimed plane. They keep the plane's
 // elements Channel and Plane, and the first element TiffData.
-func (p *omeParts) only(m omeImage, claim omeClaim) []edit {
-	edits := slices.Concat(m.pixels.set("SizeZ", 1), m.pixels.set("SizeC", m.bands), m.pixels.set("SizeT", 1))
+func (p *omeParts) only(m omeImage, claim omeClaim) []xmltext.Edit {
+	edits := slices.Concat(m.pixels.Set("SizeZ", 1), m.pixels.Set("SizeC", m.bands), m.pixels.Set("SizeT", 1))
 	kept := slices.Clone(p.blocks[:min(1, len(p.blocks))])
 	switch c := claim.plane[1]; {
 	case len(p.channels) == 0:
@@ -88,48 +91,48 @@ func (p *omeParts) only(m omeImage, claim omeClaim) []edit {
 	}
 	if !claim.several {
 		for _, n := range p.planes[claim.plane] {
-			kept, edits = append(kept, n), slices.Concat(edits, n.set("TheZ", 0), n.set("TheC", 0), n.set("TheT", 0))
+			kept, edits = append(kept, n), slices.Concat(edits, n.Set("TheZ", 0), n.Set("TheC", 0), n.Set("TheT", 0))
 		}
 	}
 	return append(edits, p.all.except(kept...)...)
 }
 
 // cuts are the parts of XML that hold some elements, in their order.
-type cuts []extent
+type cuts []byterange.Range
 
 // cutsOf returns the byte ranges of the nodes, with adjacent ranges merged. If there are many
 // nodes, it also merges across white space (unless x.keepsSpace is set), so that few edits remove
 // them all.
-func (x *omeIndex) cutsOf(nodes []*node) (all cuts) {
+func (x *omeIndex) cutsOf(nodes []*xmltext.Node) (all cuts) {
 	const many = 256
 	loose := len(nodes) > many && !x.keepsSpace
 	for _, n := range nodes {
 		if last := len(all) - 1; last >= 0 {
-			gap := extent{all[last].to, n.outer.from}.in(n.source)
+			gap := byterange.Range{From: all[last].To, To: n.Outer.From}.In(n.Source)
 			if len(gap) == 0 || loose && len(bytes.TrimSpace(gap)) == 0 {
-				all[last].to = n.outer.to
+				all[last].To = n.Outer.To
 				continue
 			}
 		}
-		all = append(all, n.outer)
+		all = append(all, n.Outer)
 	}
 	return all
 }
 
 // except returns edits that delete all ranges, apart from the kept elements within them.
-func (all cuts) except(kept ...*node) (edits []edit) {
-	slices.SortFunc(kept, func(a, b *node) int { return cmp.Compare(a.outer.from, b.outer.from) })
-	cut := func(from, to uint64) {
+func (all cuts) except(kept ...*xmltext.Node) (edits []xmltext.Edit) {
+	slices.SortFunc(kept, func(a, b *xmltext.Node) int { return cmp.Compare(a.Outer.From, b.Outer.From) })
+	cut := func(from, to int64) {
 		if from < to {
-			edits = append(edits, edit{extent{from, to}, ""})
+			edits = append(edits, xmltext.Edit{Range: byterange.Range{From: from, To: to}, Text: ""})
 		}
 	}
 	for _, c := range all {
-		for ; len(kept) > 0 && kept[0].outer.from < c.to; kept = kept[1:] {
-			cut(c.from, kept[0].outer.from)
-			c.from = kept[0].outer.to
+		for ; len(kept) > 0 && kept[0].Outer.From < c.To; kept = kept[1:] {
+			cut(c.From, kept[0].Outer.From)
+			c.From = kept[0].Outer.To
 		}
-		cut(c.from, c.to)
+		cut(c.From, c.To)
 	}
 	return edits
 }

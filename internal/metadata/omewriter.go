@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"halorun/internal/lazy"
+	"halorun/internal/metadata/xmltext"
 	"halorun/kernels/dtype"
 )
 
@@ -39,8 +40,8 @@ const (
 // OMEXML returns the description of an OME-TIFF with one image. If m's description is OME-XML with
 // one image, that XML is adapted to f. Otherwise new XML is built.
 func (m Metadata) OMEXML(f OMEForm) []byte {
-	axes, images := m.Written(f.Bands).Axes(), omeImages(parseTree(m.tiffDescription()), 1)
-	if len(images) != 1 || !isOME(images[0].root.source) {
+	axes, images := m.Written(f.Bands).Axes(), omeImages(xmltext.Parse(m.tiffDescription()), 1)
+	if len(images) != 1 || !isOME(images[0].root.Source) {
 		return f.xmlWithPixels(m.newOMEImage(axes), m.channelsByBand(f, axes))
 	}
 	return f.xmlWithPixels(images[0], m.channelsByBand(f, axes))
@@ -51,32 +52,32 @@ func (m Metadata) OMEXML(f OMEForm) []byte {
 // in the XML.
 func (f OMEForm) xmlWithPixels(image omeImage, defaults map[int]Channel) []byte {
 	root, pixels := image.root, image.pixels
-	prefix, planes := pixels.prefix(), 1
+	prefix, planes := pixels.Prefix(), 1
 	if f.BandPages {
 		planes = f.Bands
 	}
 	var b strings.Builder
-	b.WriteString(pixels.startTag("ID", cmp.Or(pixels.attr("ID"), "Pixels:0"), "DimensionOrder", cmp.Or(pixels.attr("DimensionOrder"), "XYCZT"), "Type", omeType(f.Type),
+	b.WriteString(pixels.StartTag("ID", cmp.Or(pixels.Attr("ID"), "Pixels:0"), "DimensionOrder", cmp.Or(pixels.Attr("DimensionOrder"), "XYCZT"), "Type", omeType(f.Type),
 		"SizeX", f.Width, "SizeY", f.Height, "SizeZ", 1, "SizeC", f.Bands, "SizeT", 1, "Interleaved", f.Bands > planes, "BigEndian", false))
-	channels := pixels.childrenNamed("Channel")
+	channels := pixels.ChildrenNamed("Channel")
 	for i := range planes {
-		c := pixels.newChild("Channel")
+		c := pixels.NewChild("Channel")
 		if len(channels) == planes {
 			c = channels[i]
 		}
-		b.WriteString(c.withAttributes("ID", fmt.Sprint("Channel:0:", i), "Name", cmp.Or(c.attr("Name"), escapeXML(defaults[i].Name)),
-			"Color", cmp.Or(c.attr("Color"), omeColour(defaults[i].Colour)), "SamplesPerPixel", f.Bands/planes))
+		b.WriteString(c.WithAttributes("ID", fmt.Sprint("Channel:0:", i), "Name", cmp.Or(c.Attr("Name"), escapeXML(defaults[i].Name)),
+			"Color", cmp.Or(c.Attr("Color"), omeColour(defaults[i].Colour)), "SamplesPerPixel", f.Bands/planes))
 	}
 	for i := range planes {
 		b.WriteString(tiffDataXML(prefix, i, [3]int{0, i, 0}, 1))
 	}
-	for _, plane := range pixels.childrenNamed("Plane") {
-		if plane.count("TheC", 0) < planes {
-			b.Write(plane.editedText(nil))
+	for _, plane := range pixels.ChildrenNamed("Plane") {
+		if plane.Count("TheC", 0) < planes {
+			b.Write(plane.EditedText(nil))
 		}
 	}
-	b.WriteString(pixels.endTag())
-	return edited(root.source, append(root.unset("UUID"), edit{pixels.outer, b.String()}))
+	b.WriteString(pixels.EndTag())
+	return xmltext.Edited(root.Source, append(root.Unset("UUID"), xmltext.Edit{Range: pixels.Outer, Text: b.String()}))
 }
 
 // tiffDataXML returns a <TiffData> for planes in consecutive directories. first is the z, channel
@@ -97,12 +98,12 @@ func (m Metadata) tiffDescription() []byte {
 // newOMEImage builds OME-XML from the axes and from a description that cannot be reused as OME-XML.
 // Its <Pixels> lacks the sizes, type and channels, which xmlWithPixels adds.
 func (m Metadata) newOMEImage(a Axes) omeImage {
-	text, pixels, plane := m.tiffDescription(), node{name: xml.Name{Local: "Pixels"}}, node{name: xml.Name{Local: "Plane"}}
+	text, pixels, plane := m.tiffDescription(), xmltext.Node{Name: xml.Name{Local: "Pixels"}}, xmltext.Node{Name: xml.Name{Local: "Plane"}}
 	var instrument, imageChildren, pixelsChildren string
 	position := slices.Concat(quantityAttributes("PositionX", a.X.Origin, a.X.Unit), quantityAttributes("PositionY", a.Y.Origin, a.Y.Unit),
 		quantityAttributes("PositionZ", a.Z.Origin, a.Z.Unit), quantityAttributes("DeltaT", a.T.Origin, a.T.Unit))
 	if len(position) > 0 && m.Georeferencing() == nil { // a map has its position in GeoTIFF tags
-		pixelsChildren = plane.withAttributes(append([]any{"TheZ", 0, "TheC", 0, "TheT", 0}, position...)...)
+		pixelsChildren = plane.WithAttributes(append([]any{"TheZ", 0, "TheC", 0, "TheT", 0}, position...)...)
 	}
 	switch {
 	case isImageJ(text) && readImageJ(text).value("cf") != "":
@@ -121,8 +122,8 @@ func (m Metadata) newOMEImage(a Axes) omeImage {
 	if len(text) > 0 {
 		imageChildren = "<Description>" + escapeXML(string(text)) + "</Description>" + imageChildren
 	}
-	document := omeBegin + instrument + `<Image ID="Image:0">` + imageChildren + pixels.startTag(a.stepAttributes()...) + pixelsChildren + "</Pixels></Image>" + omeEnd
-	return omeImages(parseTree([]byte(document)), 1)[0]
+	document := omeBegin + instrument + `<Image ID="Image:0">` + imageChildren + pixels.StartTag(a.stepAttributes()...) + pixelsChildren + "</Pixels></Image>" + omeEnd
+	return omeImages(xmltext.Parse([]byte(document)), 1)[0]
 }
 
 // OMEResolution returns the TIFF resolution to write beside OMEXML. It is computed from the pixel

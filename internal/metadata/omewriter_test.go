@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"halorun/internal/metadata/xmltext"
 	"halorun/kernels/dtype"
 )
 
@@ -27,7 +28,7 @@ func FuzzOMEXML(f *testing.F) {
 		}
 		stack, _ := s.Description()
 		for pages, xml := range map[int][]byte{1: page, 2: stack} {
-			images := omeImages(parseTree(xml), 1)
+			images := omeImages(xmltext.Parse(xml), 1)
 			for directory := range pages * planes {
 				listed := 0
 				for _, m := range images {

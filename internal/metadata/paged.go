@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"halorun/internal/lazy"
+	"halorun/internal/metadata/xmltext"
 )
 
 // A TIFF may store each channel of an image as a page. Its description then has the bands of all these pages.
@@ -90,44 +91,44 @@ func joinedOME(pages []Image, file []byte) []byte {
 	var all []omeImage
 	var channels, planes strings.Builder
 	for c, page := range pages {
-		images := omeImages(parseTree(page.Meta.description()), 1)
+		images := omeImages(xmltext.Parse(page.Meta.description()), 1)
 		if len(images) != 1 {
 			return nil
 		}
 		all = append(all, images[0])
 		p := images[0].pixels
-		own := append(p.childrenNamed("Channel"), p.newChild("Channel"))[0]
+		own := append(p.ChildrenNamed("Channel"), p.NewChild("Channel"))[0]
 		if images[0].bands > 1 { // each of its bands becomes a channel
-			own = p.newChild("Channel")
+			own = p.NewChild("Channel")
 		}
 		for band := range images[0].bands {
-			channels.WriteString(own.withAttributes("ID", fmt.Sprint("Channel:0:", c*images[0].bands+band), "SamplesPerPixel", 1))
+			channels.WriteString(own.WithAttributes("ID", fmt.Sprint("Channel:0:", c*images[0].bands+band), "SamplesPerPixel", 1))
 		}
-		for _, n := range p.childrenNamed("Plane") {
-			planes.WriteString(n.withAttributes("TheC", c*images[0].bands))
+		for _, n := range p.ChildrenNamed("Plane") {
+			planes.WriteString(n.WithAttributes("TheC", c*images[0].bands))
 		}
 	}
 	p, around := all[0].pixels, all[0]
-	if images := omeImages(parseTree(file), 1); len(images) == 1 {
+	if images := omeImages(xmltext.Parse(file), 1); len(images) == 1 {
 		around = images[0]
 	}
-	text := p.startTag("SizeC", len(pages)*all[0].bands, "Interleaved", true) + channels.String() + tiffDataXML(p.prefix(), 0, [3]int{}, 1) + planes.String() + p.endTag()
-	return edited(around.root.source, append(around.root.unset("UUID"), edit{around.pixels.outer, text}))
+	text := p.StartTag("SizeC", len(pages)*all[0].bands, "Interleaved", true) + channels.String() + tiffDataXML(p.Prefix(), 0, [3]int{}, 1) + planes.String() + p.EndTag()
+	return xmltext.Edited(around.root.Source, append(around.root.Unset("UUID"), xmltext.Edit{Range: around.pixels.Outer, Text: text}))
 }
 
 // pagedOME returns OME-XML from joinedOME with the elements Channel and Plane of the bands of k.
 func (k Derivation) pagedOME(text []byte) []byte {
-	m := omeImages(parseTree(text), 1)[0]
-	channels, planes := m.pixels.childrenNamed("Channel"), m.pixels.childrenNamed("Plane")
+	m := omeImages(xmltext.Parse(text), 1)[0]
+	channels, planes := m.pixels.ChildrenNamed("Channel"), m.pixels.ChildrenNamed("Plane")
 	switch {
 	case len(channels) < 2:
 		return text
 	case len(k.Bands) > 1 && !k.bandPages:
-		return edited(text, append(m.unnamedChannel(len(k.Bands)), remove(planes[min(1, len(planes)):])...))
+		return xmltext.Edited(text, append(m.unnamedChannel(len(k.Bands)), xmltext.Remove(planes[min(1, len(planes)):])...))
 	}
 	var keptChannels, keptPlanes strings.Builder
 	for i, b := range k.Bands {
-		own := m.pixels.newChild("Channel")
+		own := m.pixels.NewChild("Channel")
 		if b.From != mixed && b.From < len(channels) {
 			own = channels[b.From]
 		}
@@ -135,18 +136,18 @@ func (k Derivation) pagedOME(text []byte) []byte {
 		if b.Name != "" {
 			attributes = append(attributes, "Name", escapeXML(b.Name))
 		}
-		keptChannels.WriteString(own.withAttributes(attributes...))
+		keptChannels.WriteString(own.WithAttributes(attributes...))
 		for _, n := range planes {
-			if n.count("TheC", 0) == b.From || b.From == mixed && i+n.count("TheC", 0) == 0 {
-				keptPlanes.WriteString(n.withAttributes("TheC", i))
+			if n.Count("TheC", 0) == b.From || b.From == mixed && i+n.Count("TheC", 0) == 0 {
+				keptPlanes.WriteString(n.WithAttributes("TheC", i))
 			}
 		}
 	}
-	edits := append(remove(channels[1:]), edit{channels[0].outer, keptChannels.String()})
+	edits := append(xmltext.Remove(channels[1:]), xmltext.Edit{Range: channels[0].Outer, Text: keptChannels.String()})
 	if len(planes) > 0 {
-		edits = append(append(edits, remove(planes[1:])...), edit{planes[0].outer, keptPlanes.String()})
+		edits = append(append(edits, xmltext.Remove(planes[1:])...), xmltext.Edit{Range: planes[0].Outer, Text: keptPlanes.String()})
 	}
-	return edited(text, edits)
+	return xmltext.Edited(text, edits)
 }
 
 // channelAxes matches the axes in tifffile's description if they have channels, and no samples of colours.

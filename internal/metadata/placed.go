@@ -3,6 +3,8 @@ package metadata
 import (
 	"bytes"
 
+	"halorun/internal/metadata/exif"
+	"halorun/internal/metadata/xmp"
 	"halorun/internal/notice"
 )
 
@@ -12,14 +14,14 @@ import (
 func (m Metadata) upright(orientation int) (Metadata, notice.List) {
 	var notices notice.List
 	if len(m.EXIF) > 0 {
-		exif, err := Sanitise(m.EXIF)
+		exif, err := exif.Sanitise(m.EXIF)
 		if err != nil {
 			notices.AddDropped("EXIF dropped: it is damaged: %v", err)
 		}
 		m.EXIF = exif
 	}
 	if len(m.XMP) > 0 {
-		m.XMP = UprightXMP(m.XMP)
+		m.XMP = xmp.Upright(m.XMP)
 	}
 	if orientation > 1 {
 		m.turnDescriptions(orientation)
@@ -58,12 +60,12 @@ func (m Metadata) placeText(p Placement, width, height int) (Metadata, notice.Li
 // sized returns the metadata with another size of the image in EXIF and XMP. If transposed, their
 // resolutions along x and y are exchanged.
 func (m Metadata) sized(width, height int, transposed bool) Metadata {
-	if e, err := openEXIF(bytes.Clone(m.EXIF)); err == nil {
-		e.resize(width, height, transposed)
-		m.EXIF = e.b
+	if e, err := exif.Open(bytes.Clone(m.EXIF)); err == nil {
+		e.Resize(width, height, transposed)
+		m.EXIF = e.Bytes
 	}
 	if len(m.XMP) > 0 {
-		m.XMP = placedXMP(m.XMP, width, height, transposed)
+		m.XMP = xmp.Placed(m.XMP, width, height, transposed)
 	}
 	return m
 }

@@ -3,6 +3,8 @@ package metadata
 import (
 	"bytes"
 	"slices"
+
+	"halorun/internal/metadata/exif"
 )
 
 // Tags in the GPS directory. Cameras without a signal write the directory without these, or with zeros.
@@ -13,16 +15,16 @@ var namedPosition = anyOf(`(?i:(latitude|longt?itude|coordinates)\w*\W{0,40}([NS
 // HasPosition reports whether the metadata say by coordinates where the image was taken or lies.
 // It does not search maker notes or embedded files.
 func (m Metadata) HasPosition() bool {
-	if e, err := openEXIF(m.EXIF); err == nil {
+	if e, err := exif.Open(m.EXIF); err == nil {
 		for _, tag := range positionTags {
-			for fraction := range slices.Chunk(e.value(tagGPSIFD, tag), 8) {
-				if len(fraction) == 8 && e.order.Uint32(fraction) != 0 {
+			for fraction := range slices.Chunk(e.Value(exif.TagGPSIFD, tag), 8) {
+				if len(fraction) == 8 && e.Order.Uint32(fraction) != 0 {
 					return true
 				}
 			}
 		}
 		const description = 270
-		if textHasPosition(e.value(tagXMP)) || textHasPosition(e.value(description)) || textHasPosition(e.value(tagExifIFD, tagUserComment)) {
+		if textHasPosition(e.Value(tagXMP)) || textHasPosition(e.Value(description)) || textHasPosition(e.Value(exif.TagExifIFD, tagUserComment)) {
 			return true
 		}
 	}

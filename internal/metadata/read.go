@@ -6,6 +6,8 @@ import (
 	"html"
 	"slices"
 	"strings"
+
+	"halorun/internal/metadata/xmltext"
 )
 
 // Dialect says who has written a description.
@@ -100,12 +102,12 @@ func (m *Image) setFileBands(channels []Channel) {
 	const mostBands = 1 << 16
 	described := false
 	for _, item := range m.Meta.allGDALItems() {
-		n := parseTree(item)
-		if n == nil || n.count("sample", mostBands) >= mostBands {
+		n := xmltext.Parse(item)
+		if n == nil || n.Count("sample", mostBands) >= mostBands {
 			continue
 		}
-		text := html.UnescapeString(html.UnescapeString(n.content())) // GDAL escapes twice
-		switch i, role := n.count("sample", 0), n.attr("role"); role {
+		text := html.UnescapeString(html.UnescapeString(n.Content())) // GDAL escapes twice
+		switch i, role := n.Count("sample", 0), n.Attr("role"); role {
 		case "description":
 			band(i).Name, described = text, true
 		case "colorinterp":
@@ -154,7 +156,7 @@ func (m Metadata) planeAxes(bands int) (a Axes) {
 	case isOME(text):
 		a.X.Unit, a.Y.Unit = cmp.Or(a.X.Unit, "µm"), cmp.Or(a.Y.Unit, "µm")
 		a.Z.Unit, a.T.Unit = "µm", "s"
-		if images := omeImages(parseTree(text), bands); len(images) > 0 {
+		if images := omeImages(xmltext.Parse(text), bands); len(images) > 0 {
 			images[0].fill(&a)
 		}
 	case isImageJ(text):

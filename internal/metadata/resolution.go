@@ -1,13 +1,12 @@
 package metadata
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
-	"maps"
 	"math"
-	"slices"
 
+	"halorun/internal/metadata/exif"
+	"halorun/internal/metadata/xmltext"
+	"halorun/internal/metadata/xmp"
 	"halorun/internal/notice"
 )
 
@@ -192,26 +191,22 @@ func rational(v float64, limit uint64) (n, d uint64) {
 
 // ResolutionIn returns the resolution in EXIF data, or nil. Digital cameras write 72 dpi, which says
 // nothing, but also does no harm.
-func ResolutionIn(exif []byte) *Resolution {
-	e, err := openEXIF(exif)
+func ResolutionIn(data []byte) *Resolution {
+	e, err := exif.Open(data)
 	if err != nil {
 		return nil
 	}
-	fields, _, _ := e.directory(e.first())
+	fields, _, _ := e.Directory(e.First())
 	var x, y [2]uint32
 	unit := uint16(2) // inches, if the tag is missing
 	for _, f := range fields {
-		place, ok := e.place(f)
-		if !ok {
-			continue
-		}
-		switch b := place.in(e.b); {
-		case f.tag == tagXResolution && len(b) >= 8:
-			x = [2]uint32{e.order.Uint32(b), e.order.Uint32(b[4:])}
-		case f.tag == tagYResolution && len(b) >= 8:
-			y = [2]uint32{e.order.Uint32(b), e.order.Uint32(b[4:])}
-		case f.tag == tagResolutionUnit:
-			unit = uint16(e.number(f, 0))
+		switch b := e.Values(f); {
+		case f.Tag == exif.TagXResolution && len(b) >= 8:
+			x = [2]uint32{e.Order.Uint32(b), e.Order.Uint32(b[4:])}
+		case f.Tag == exif.TagYResolution && len(b) >= 8:
+			y = [2]uint32{e.Order.Uint32(b), e.Order.Uint32(b[4:])}
+		case f.Tag == exif.TagResolutionUnit && len(b) > 0:
+			unit = uint16(e.Number(f, 0))
 		}
 	}
 	return FromRationals(x, y, unit)
@@ -228,50 +223,19 @@ func (r Resolution) into(data []byte) []byte {
 		return data
 	}
 	if len(data) == 0 {
-		data = []byte(emptyEXIF)
+		data = []byte(exif.Empty)
 	}
-	e, err := openEXIF(data)
+	e, err := exif.Open(data)
 	if err != nil {
 		return data
 	}
-	entries := e.entries()
-	entries[tagXResolution], entries[tagYResolution], entries[tagResolutionUnit] = nil, nil, nil
-	after := uint32(len(e.b) + len(e.b)%2 + 2 + len(entries)*fieldBytes + 4)
-	entries[tagXResolution] = e.encode([]uint16{tagXResolution, typeRational}, []uint32{1, after})
-	entries[tagYResolution] = e.encode([]uint16{tagYResolution, typeRational}, []uint32{1, after + 8})
-	entries[tagResolutionUnit] = e.encode([]uint16{tagResolutionUnit, typeShort}, uint32(1), []uint16{unit, 0})
-	return append(e.withFirst(entries), e.encode(x, y)...)
-}
-
-// emptyEXIF is a header without a directory.
-const emptyEXIF = "II*\x00\x00\x00\x00\x00"
-
-// entries returns the fields of the first directory by their tags.
-func (e exif) entries() map[uint16][]byte {
-	entries := make(map[uint16][]byte)
-	fields, _, _ := e.directory(e.first())
-	for _, f := range fields {
-		entries[f.tag] = e.b[f.at:][:fieldBytes]
-	}
-	return entries
-}
-
-func (e exif) encode(values ...any) (b []byte) {
-	for _, v := range values {
-		b, _ = binary.Append(b, e.order, v) // all have fixed sizes
-	}
-	return b
-}
-
-// withFirst returns the data with a new first directory at their end. entries has its fields by their tags.
-func (e exif) withFirst(entries map[uint16][]byte) []byte {
-	b := append(bytes.Clone(e.b), make([]byte, len(e.b)%2)...)
-	e.order.PutUint32(b[4:], uint32(len(b)))
-	b = append(b, e.encode(uint16(len(entries)))...)
-	for _, tag := range slices.Sorted(maps.Keys(entries)) {
-		b = append(b, entries[tag]...)
-	}
-	return append(b, 0, 0, 0, 0) // no more directories
+	entries := e.Entries()
+	entries[exif.TagXResolution], entries[exif.TagYResolution], entries[exif.TagResolutionUnit] = nil, nil, nil
+	after := uint32(len(e.Bytes) + len(e.Bytes)%2 + 2 + len(entries)*exif.FieldBytes + 4)
+	entries[exif.TagXResolution] = e.Encode([]uint16{exif.TagXResolution, exif.TypeRational}, []uint32{1, after})
+	entries[exif.TagYResolution] = e.Encode([]uint16{exif.TagYResolution, exif.TypeRational}, []uint32{1, after + 8})
+	entries[exif.TagResolutionUnit] = e.Encode([]uint16{exif.TagResolutionUnit, exif.TypeShort}, uint32(1), []uint16{unit, 0})
+	return append(e.WithFirst(entries), e.Encode(x, y)...)
 }
 
 // fitsJFIF reports whether a JFIF segment holds the resolution about as exactly as a PNG holds 72 dpi.
@@ -311,15 +275,15 @@ func (m Metadata) ForPrint(r Resolution) (_ Metadata, notices notice.List) {
 	if ResolutionIn(m.EXIF) != nil {
 		m.EXIF = r.into(m.EXIF)
 	}
-	var edits []edit
+	var edits []xmltext.Edit
 	x, y, _, _ := r.Rationals()
 	values := map[string]string{"XResolution": fmt.Sprint(x[0], "/", x[1]), "YResolution": fmt.Sprint(y[0], "/", y[1]), "ResolutionUnit": "2"}
-	stated := properties(m.XMP, tiffNamespace)
+	stated := xmp.Properties(m.XMP, xmp.TIFFNamespace)
 	for name, value := range values {
 		for _, at := range stated[name] {
-			edits = append(edits, edit{at, value})
+			edits = append(edits, xmltext.Edit{Range: at, Text: value})
 		}
 	}
-	m.XMP = edited(m.XMP, edits)
+	m.XMP = xmltext.Edited(m.XMP, edits)
 	return m, notices
 }

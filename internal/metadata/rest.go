@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"halorun/internal/metadata/exif"
 )
 
 // Losses are found by subtraction. A reader lists in Metadata.Rest all that it meets and no other field holds, also what it
@@ -73,11 +75,11 @@ func (can Capacity) takeRest(m *Metadata) (lost, private []string) {
 		}
 	}
 	m.Rest = taken
-	if e, err := openEXIF(m.EXIF); err == nil && can.Tags { // a TIFF takes EXIF's subdirectories, but only some tags of its first directory
-		fields, _, _ := e.directory(e.first())
+	if e, err := exif.Open(m.EXIF); err == nil && can.Tags { // a TIFF takes EXIF's subdirectories, but only some tags of its first directory
+		fields, _, _ := e.Directory(e.First())
 		for _, f := range fields {
-			if _, describes := tiffTags[f.tag]; !describes && !IsBookkeeping(f.tag) {
-				lost = append(lost, fmt.Sprint("EXIF tag ", f.tag))
+			if _, describes := tiffTags[f.Tag]; !describes && !IsBookkeeping(f.Tag) {
+				lost = append(lost, fmt.Sprint("EXIF tag ", f.Tag))
 			}
 		}
 	}

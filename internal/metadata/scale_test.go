@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/metadata/exif"
 	"halorun/internal/testutil/testfacts"
 )
 
@@ -14,17 +15,17 @@ import (
 func described(description, after string) []byte {
 	order := binary.LittleEndian
 	b := order.AppendUint32([]byte("II*\x00"), 8)
-	b = directoryOf(order, b, 0, entry{tagDescription, 2, uint32(len(description) + 1), 38}, entry{305, 2, uint32(len(after)), uint32(38 + len(description) + 1)})
+	b = directoryOf(order, b, 0, entry{exif.TagDescription, 2, uint32(len(description) + 1), 38}, entry{305, 2, uint32(len(after)), uint32(38 + len(description) + 1)})
 	return append(append(b, description+"\x00"...), after...)
 }
 
 func descriptionIn(t *testing.T, data []byte) string {
 	t.Helper()
-	e, err := openEXIF(data)
+	e, err := exif.Open(data)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, text := e.description()
+	_, text := e.Description()
 	return string(text)
 }
 

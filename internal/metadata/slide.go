@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"halorun/internal/metadata/xmltext"
 )
 
 // Slide is what a scanner's description says about a microscope slide. The description itself is
@@ -47,7 +49,7 @@ func PhilipsSlide(description []byte) Slide {
 		wholeSlide bool
 	)
 	in := func(names ...string) bool { return slices.Equal(path[max(0, len(path)-len(names)):], names) }
-	for at, t := range tokens(description) {
+	for at, t := range xmltext.Tokens(description) {
 		switch t := t.(type) {
 		case xml.StartElement:
 			path = append(path, "")
@@ -61,13 +63,13 @@ func PhilipsSlide(description []byte) Slide {
 			case in("PIM_DP_IMAGE_TYPE"):
 				wholeSlide = string(bytes.TrimSpace(t)) == "WSI"
 			case in("PixelDataRepresentation", "DICOM_PIXEL_SPACING"):
-				size := pixelSpacing(at.in(description))
+				size := pixelSpacing(at.In(description))
 				if s.Downsamples == nil {
 					full = size
 				}
 				s.Downsamples = append(s.Downsamples, math.Round(size[0]/full[0]))
 			case in("DICOM_PIXEL_SPACING"):
-				s.Microns = pixelSpacing(at.in(description))
+				s.Microns = pixelSpacing(at.In(description))
 			}
 		case xml.EndElement:
 			path = path[:max(0, len(path)-1)]
@@ -96,10 +98,10 @@ func pixelSpacing(text []byte) (microns [2]float64) {
 
 // QPTIFFSlide reads the XML of a page of a QPTIFF.
 func QPTIFFSlide(description []byte) (s Slide) {
-	for e := range elements(description) {
-		if e.depth == 1 && slices.Contains([]string{"SlideID", "Name", "Biomarker", "ExposureTime"}, e.name.Local) {
-			value, _, _ := bytes.Cut(description[e.end:], []byte("<"))
-			s.Properties = append(s.Properties, e.name.Local+" = "+string(bytes.TrimSpace(value)))
+	for e := range xmltext.Elements(description) {
+		if e.Depth == 1 && slices.Contains([]string{"SlideID", "Name", "Biomarker", "ExposureTime"}, e.Name.Local) {
+			value, _, _ := bytes.Cut(description[e.End:], []byte("<"))
+			s.Properties = append(s.Properties, e.Name.Local+" = "+string(bytes.TrimSpace(value)))
 		}
 	}
 	return s

@@ -3,6 +3,8 @@ package metadata
 import (
 	"cmp"
 	"math"
+
+	"halorun/internal/metadata/xmltext"
 )
 
 // This file serves scans: images whose Affine says where the voxels lie in three dimensions.
@@ -132,7 +134,7 @@ func (m Image) VolumeSize() [3]int { return [3]int{m.Width, m.Height, max(1, m.Z
 
 // Resliced drops the text that describes the stored planes.
 func (m *Metadata) Resliced() {
-	if text := m.description(); isSlide(text) || m.Dialect == OME && parseTree(text) != nil && parseTree(text).saysMoreThanAxes() {
+	if text := m.description(); isSlide(text) || m.Dialect == OME && xmltext.Parse(text) != nil && saysMoreThanAxes(xmltext.Parse(text)) {
 		m.Rest.Saw("the description")
 	} else if m.Dialect < OME && m.EXIF != nil {
 		m.Rest.Saw("EXIF")

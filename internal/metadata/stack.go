@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/metadata/xmltext"
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
@@ -26,7 +27,7 @@ type Stack struct {
 	Series []Series
 
 	pages []StackPage
-	notes []*node // the elements Description in the pages' OME-XML
+	notes []*xmltext.Node // the elements Description in the pages' OME-XML
 }
 
 // Changes says what a job does to the pages of a stack.
@@ -50,7 +51,7 @@ type StackPage struct {
 	KeepsText   bool // its directory has its own description, beside that of the stack
 
 	description []byte
-	pixels      *node // the element of its OME-XML
+	pixels      *xmltext.Node // the element of its OME-XML
 }
 
 // PageForm is what all pages along the axes of a stack must have in common.
@@ -65,10 +66,10 @@ func (s *Stack) Add(p StackPage, description []byte) {
 	if last := len(s.pages) - 1; last >= 0 && bytes.Equal(p.description, s.pages[last].description) {
 		p.description, p.pixels = s.pages[last].description, s.pages[last].pixels
 	} else if isOME(description) {
-		if images := omeImages(parseTree(description), 1); len(images) == 1 {
+		if images := omeImages(xmltext.Parse(description), 1); len(images) == 1 {
 			p.pixels = images[0].pixels
 			if !p.KeepsText {
-				s.notes = append(s.notes, images[0].image.childrenNamed("Description")...)
+				s.notes = append(s.notes, images[0].image.ChildrenNamed("Description")...)
 			}
 		}
 	}
@@ -120,7 +121,7 @@ func (s *Stack) Description() (text []byte, notices notice.List) {
 		text = s.tifffileDescription()
 	}
 
-	isLost := func(note *node) bool { return !bytes.Contains(text, note.editedText(nil)) }
+	isLost := func(note *xmltext.Node) bool { return !bytes.Contains(text, note.EditedText(nil)) }
 	if text == nil {
 		losses.lose("the stack's axes and description")
 	} else if !DescribesAxes(s.Source) && slices.ContainsFunc(s.notes, isLost) {

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"halorun/internal/byterange"
+	"halorun/internal/metadata/xmltext"
 )
 
 // This file makes the OME-XML of an output stack by editing the XML of its source. Each image gets
@@ -22,13 +25,13 @@ type omeSeries struct {
 // ome returns the source's OME-XML with new elements Pixels, or nil if no image is left, and the number of
 // pages that it lists.
 func (s *Stack) ome(losses *lossReport) (_ []byte, listed int) {
-	root := parseTree(s.Source)
+	root := xmltext.Parse(s.Source)
 	if root == nil {
 		return nil, 0
 	}
 	found := s.series(root)
-	edits, kept, whole := root.unset("UUID"), 0, true
-	for i, image := range root.childrenNamed("Image") {
+	edits, kept, whole := root.Unset("UUID"), 0, true
+	for i, image := range root.ChildrenNamed("Image") {
 		m, text := found[image], ""
 		if m != nil {
 			complete := m.renumber()
@@ -41,20 +44,20 @@ func (s *Stack) ome(losses *lossReport) (_ []byte, listed int) {
 			whole = whole && complete
 		}
 		if text == "" {
-			edits, whole = append(edits, edit{image.outer, ""}), false
+			edits, whole = append(edits, xmltext.Edit{Range: image.Outer, Text: ""}), false
 			continue
 		}
 		kept, listed = kept+1, listed+len(m.pages)
-		edits = append(edits, edit{m.pixels.outer, text})
+		edits = append(edits, xmltext.Edit{Range: m.pixels.Outer, Text: text})
 	}
 	if kept == 0 {
 		losses.lost = nil // the caller says that all is lost
 		return nil, 0
 	}
-	all := omeImage{root: root, image: new(node), pixels: new(node)} // as one, so that the root is searched once
+	all := omeImage{root: root, image: new(xmltext.Node), pixels: new(xmltext.Node)} // as one, so that the root is searched once
 	for _, m := range found {
-		all.image.children = append(all.image.children, m.image.children...)
-		all.pixels.children = append(all.pixels.children, m.pixels.children...)
+		all.image.Children = append(all.image.Children, m.image.Children...)
+		all.pixels.Children = append(all.pixels.Children, m.pixels.Children...)
 	}
 	if regions := all.withoutRegions(); (s.Moved || !whole) && len(regions) > 0 {
 		losses.lose("OME's regions")
@@ -64,19 +67,19 @@ func (s *Stack) ome(losses *lossReport) (_ []byte, listed int) {
 	if !whole {
 		edits = append(edits, all.withoutAnnotations(omeModulo)...)
 	}
-	if kept < len(root.childrenNamed("Image")) {
-		edits = append(edits, remove(root.childrenNamed("Plate", "Screen", "Project", "Dataset", "Folder"))...)
+	if kept < len(root.ChildrenNamed("Image")) {
+		edits = append(edits, xmltext.Remove(root.ChildrenNamed("Plate", "Screen", "Project", "Dataset", "Folder"))...)
 	}
-	return edited(s.Source, outermost(edits)), listed
+	return xmltext.Edited(s.Source, outermost(edits)), listed
 }
 
 // series assigns the pages to the elements Image. Pages whose plane is not certain belong to none.
-func (s *Stack) series(root *node) map[*node]*omeSeries {
+func (s *Stack) series(root *xmltext.Node) map[*xmltext.Node]*omeSeries {
 	directories, bands := 0, make(map[int]int)
 	for _, p := range s.pages {
 		directories, bands[p.Stored] = max(directories, p.Stored+1), p.StoredBands
 	}
-	found := make(map[*node]*omeSeries)
+	found := make(map[*xmltext.Node]*omeSeries)
 	x := indexOME(root, directories, func(directory int) int { return cmp.Or(bands[directory], s.pages[0].StoredBands) })
 	for i := 0; x != nil && i < len(s.pages); i++ {
 		c := x.claims[s.pages[i].Stored]
@@ -120,43 +123,43 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 		return ""
 	}
 	p := first.pixels
-	edits := slices.Concat(p.set("SizeZ", m.sizes[0]), p.set("SizeC", m.sizes[1]*first.Form.Bands), p.set("SizeT", m.sizes[2]))
+	edits := slices.Concat(p.Set("SizeZ", m.sizes[0]), p.Set("SizeC", m.sizes[1]*first.Form.Bands), p.Set("SizeT", m.sizes[2]))
 	if projected || s.AlongZ {
-		edits = append(edits, p.unset("PhysicalSizeZ", "PhysicalSizeZUnit")...)
+		edits = append(edits, p.Unset("PhysicalSizeZ", "PhysicalSizeZUnit")...)
 	}
 	if s.AlongT {
-		edits = append(edits, p.unset("TimeIncrement", "TimeIncrementUnit")...)
+		edits = append(edits, p.Unset("TimeIncrement", "TimeIncrementUnit")...)
 	}
 	var b strings.Builder
-	tag := &node{source: p.source, outer: extent{p.outer.from, p.inner.from}}
-	start, order := append(bytes.TrimRight(tag.editedText(edits), "/>"), '>'), cmp.Or(m.pixels.attr("DimensionOrder"), omeAxes)
+	tag := &xmltext.Node{Source: p.Source, Outer: byterange.Range{From: p.Outer.From, To: p.Inner.From}}
+	start, order := append(bytes.TrimRight(tag.EditedText(edits), "/>"), '>'), cmp.Or(m.pixels.Attr("DimensionOrder"), omeAxes)
 	if s.OME {
 		order = cmp.Or(m.known.Order, order) // so that readers give the axes of the source
 		if !s.Banded || len(order) != len("XY"+omeAxes) {
 			order = m.order()
 		}
-		n := parseTree(append(start, "</Pixels>"...))
-		start = []byte(n.startTag(append([]any{"ID", fmt.Sprint("Pixels:", i), "DimensionOrder", order}, m.missingStepAttributes(n, projected)...)...))
+		n := xmltext.Parse(append(start, "</Pixels>"...))
+		start = []byte(n.StartTag(append([]any{"ID", fmt.Sprint("Pixels:", i), "DimensionOrder", order}, m.missingStepAttributes(n, projected)...)...))
 	}
 	b.Write(start)
-	channels, firsts := 0, make([]*node, m.sizes[1])
+	channels, firsts := 0, make([]*xmltext.Node, m.sizes[1])
 	for j, at := range m.planes {
 		firsts[at[1]] = cmp.Or(firsts[at[1]], m.pages[j].pixels)
 	}
 	for c, pixels := range firsts {
-		for _, n := range pixels.childrenNamed("Channel") {
+		for _, n := range pixels.ChildrenNamed("Channel") {
 			id := fmt.Sprintf("Channel:%d:%d", i, channels)
 			if s.OME && first.Form.Bands == 1 {
-				b.WriteString(n.withAttributes(append([]any{"ID", id}, m.missingChannelAttributes(c, n)...)...))
+				b.WriteString(n.WithAttributes(append([]any{"ID", id}, m.missingChannelAttributes(c, n)...)...))
 			} else {
-				b.Write(n.editedText(n.set("ID", id)))
+				b.Write(n.EditedText(n.Set("ID", id)))
 			}
 			channels++
 		}
 	}
-	m.writeTiffData(&b, p.prefix(), order)
+	m.writeTiffData(&b, p.Prefix(), order)
 	for j, page := range m.pages {
-		at, own := m.planes[j], page.pixels.childrenNamed("Plane")
+		at, own := m.planes[j], page.pixels.ChildrenNamed("Plane")
 		// Uneven times are known only if each plane states its own, also if that is 0.
 		t := m.known.T.ofPlane(at[2])
 		c := t.Coordinates
@@ -166,34 +169,34 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 		timed := c != nil && omeTimeUnits().MatchString(c.Unit)
 		if (len(own) == 0 || (projected && s.AlongT)) && timed {
 			fmt.Fprintf(&b, `<%sPlane TheZ="%d" TheC="%d" TheT="%d" DeltaT="%s" DeltaTUnit="%s"/>`,
-				p.prefix(), at[0], at[1], at[2], decimal(c.Values[0]), c.Unit)
+				p.Prefix(), at[0], at[1], at[2], decimal(c.Values[0]), c.Unit)
 		}
 		for _, n := range own {
 			at := at
-			if s.AlongT && timed && n.attr("DeltaT") == "" {
-				n = parseTree([]byte(n.withAttributes("DeltaT", decimal(c.Values[0]), "DeltaTUnit", c.Unit)))
+			if s.AlongT && timed && n.Attr("DeltaT") == "" {
+				n = xmltext.Parse([]byte(n.WithAttributes("DeltaT", decimal(c.Values[0]), "DeltaTUnit", c.Unit)))
 			}
 			if !projected {
 				if page.BandPages {
-					at[1] = at[1]*page.Form.Bands + n.count("TheC", 0)
+					at[1] = at[1]*page.Form.Bands + n.Count("TheC", 0)
 				}
-				edits := slices.Concat(n.set("TheZ", at[0]), n.set("TheC", at[1]), n.set("TheT", at[2]))
+				edits := slices.Concat(n.Set("TheZ", at[0]), n.Set("TheC", at[1]), n.Set("TheT", at[2]))
 				if s.AlongZ {
 					edits = append(edits, m.known.Z.positionZEdits(n, at[0])...)
 				}
-				b.Write(n.editedText(edits))
+				b.Write(n.EditedText(edits))
 			}
 		}
 	}
-	return b.String() + p.endTag()
+	return b.String() + p.EndTag()
 }
 
 // positionZEdits returns the edits that give an element Plane the position of plane z, or none if that is unknown.
-func (a Axis) positionZEdits(plane *node, z int) []edit {
-	if a.Step == 0 || quantityAttributes("PositionZ", 1, a.Unit) == nil || plane.attr("PositionZUnit") == "" {
-		return plane.unset("PositionZ", "PositionZUnit")
+func (a Axis) positionZEdits(plane *xmltext.Node, z int) []xmltext.Edit {
+	if a.Step == 0 || quantityAttributes("PositionZ", 1, a.Unit) == nil || plane.Attr("PositionZUnit") == "" {
+		return plane.Unset("PositionZ", "PositionZUnit")
 	}
-	return slices.Concat(plane.set("PositionZ", decimal(a.Origin+float64(a.Step*float64(z)))), plane.set("PositionZUnit", a.Unit))
+	return slices.Concat(plane.Set("PositionZ", decimal(a.Origin+float64(a.Step*float64(z)))), plane.Set("PositionZUnit", a.Unit))
 }
 
 // planeIndex returns the number of a page's plane, if the planes have the given DimensionOrder.
@@ -223,19 +226,11 @@ func (m *omeSeries) writeTiffData(b *strings.Builder, prefix, order string) {
 	}
 }
 
-// editedText returns the text of the element after edits within it.
-func (n *node) editedText(edits []edit) []byte {
-	for i := range edits {
-		edits[i].from, edits[i].to = edits[i].from-n.outer.from, edits[i].to-n.outer.from
-	}
-	return edited(n.outer.in(n.source), edits)
-}
-
 // outermost leaves out the edits that lie within others.
-func outermost(edits []edit) (outer []edit) {
-	slices.SortFunc(edits, func(a, b edit) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(b.to, a.to)) })
+func outermost(edits []xmltext.Edit) (outer []xmltext.Edit) {
+	slices.SortFunc(edits, func(a, b xmltext.Edit) int { return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(b.To, a.To)) })
 	for _, e := range edits {
-		if len(outer) == 0 || e.from >= outer[len(outer)-1].to {
+		if len(outer) == 0 || e.From >= outer[len(outer)-1].To {
 			outer = append(outer, e)
 		}
 	}

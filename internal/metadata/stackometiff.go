@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/byterange"
+	"halorun/internal/metadata/xmltext"
 	"halorun/kernels/dtype"
 )
 
@@ -36,17 +38,17 @@ func (s *Stack) omeTIFF(losses *lossReport) []byte {
 		return first.tifffileDescription()
 	}
 	if len(all) == 1 {
-		return edited(first.root.source, []edit{{first.pixels.outer, first.newPixels(0, s)}})
+		return xmltext.Edited(first.root.Source, []xmltext.Edit{{Range: first.pixels.Outer, Text: first.newPixels(0, s)}})
 	}
 	var b strings.Builder
 	for i, m := range all {
 		// The rest of the XML is that of the first page, which may lack the annotations and regions of the others.
-		edits := append(remove(m.image.childrenNamed("AnnotationRef", "ROIRef")), edit{m.pixels.outer, m.newPixels(i, s)})
-		start := m.image.startTag("ID", fmt.Sprint("Image:", i), "Name", cmp.Or(m.image.attr("Name"), escapeXML(s.Series[i].Name)))
-		b.Write(m.image.editedText(append(edits, edit{extent{m.image.outer.from, m.image.inner.from}, start})))
+		edits := append(xmltext.Remove(m.image.ChildrenNamed("AnnotationRef", "ROIRef")), xmltext.Edit{Range: m.pixels.Outer, Text: m.newPixels(i, s)})
+		start := m.image.StartTag("ID", fmt.Sprint("Image:", i), "Name", cmp.Or(m.image.Attr("Name"), escapeXML(s.Series[i].Name)))
+		b.Write(m.image.EditedText(append(edits, xmltext.Edit{Range: byterange.Range{From: m.image.Outer.From, To: m.image.Inner.From}, Text: start})))
 	}
-	groups := remove(first.root.childrenNamed("Plate", "Screen", "Project", "Dataset", "Folder"))
-	return edited(first.root.source, append(groups, edit{first.image.outer, b.String()}))
+	groups := xmltext.Remove(first.root.ChildrenNamed("Plate", "Screen", "Project", "Dataset", "Folder"))
+	return xmltext.Edited(first.root.Source, append(groups, xmltext.Edit{Range: first.image.Outer, Text: b.String()}))
 }
 
 // pagesBySeries groups the pages by s.Series. If s.Series does not list all pages, known is false,
@@ -64,7 +66,7 @@ func (s *Stack) pagesBySeries() (all []*omeSeries, known bool) {
 		}
 	}
 	for _, one := range series {
-		m := &omeSeries{omeImage: omeImages(parseTree(s.pages[one.Plane(0)].description), 1)[0], known: one.Planes}
+		m := &omeSeries{omeImage: omeImages(xmltext.Parse(s.pages[one.Plane(0)].description), 1)[0], known: one.Planes}
 		for i, at := range one.Places {
 			m.pages, m.planes = append(m.pages, s.pages[one.Plane(i)]), append(m.planes, [3]int{at.Z, at.C, at.T})
 		}
@@ -130,11 +132,11 @@ func (m *omeSeries) order() string {
 
 // missingStepAttributes returns attributes for node.startTag: the steps along z and time from m.known, where the
 // element Pixels lacks them. A projection gets no step along z.
-func (m *omeSeries) missingStepAttributes(pixels *node, projected bool) (pairs []any) {
-	if pixels.attr("PhysicalSizeZ") == "" && !projected {
+func (m *omeSeries) missingStepAttributes(pixels *xmltext.Node, projected bool) (pairs []any) {
+	if pixels.Attr("PhysicalSizeZ") == "" && !projected {
 		pairs = quantityAttributes("PhysicalSizeZ", m.known.Z.Step, m.known.Z.Unit)
 	}
-	if pixels.attr("TimeIncrement") == "" {
+	if pixels.Attr("TimeIncrement") == "" {
 		pairs = append(pairs, quantityAttributes("TimeIncrement", m.known.T.Step, m.known.T.Unit)...)
 	}
 	return pairs
@@ -142,11 +144,11 @@ func (m *omeSeries) missingStepAttributes(pixels *node, projected bool) (pairs [
 
 // missingChannelAttributes returns attributes for node.startTag: the name and colour of channel c from m.known, where
 // its element n lacks them.
-func (m *omeSeries) missingChannelAttributes(c int, n *node) (pairs []any) {
-	if c < len(m.known.Names) && n.attr("Name") == "" {
+func (m *omeSeries) missingChannelAttributes(c int, n *xmltext.Node) (pairs []any) {
+	if c < len(m.known.Names) && n.Attr("Name") == "" {
 		pairs = []any{"Name", escapeXML(m.known.Names[c])}
 	}
-	if c < len(m.known.Colours) && n.attr("Color") == "" {
+	if c < len(m.known.Colours) && n.Attr("Color") == "" {
 		pairs = append(pairs, "Color", omeColour(m.known.Colours[c]))
 	}
 	return pairs

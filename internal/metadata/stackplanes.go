@@ -132,7 +132,7 @@ func (x *omeIndex) series(planes int, find func(plane int) (image int, at Place)
 		var a Axes
 		m := x.images[i]
 		m.fill(&a)
-		s.Name, s.Z, s.T = html.UnescapeString(m.image.attr("Name")), a.Z, a.T
+		s.Name, s.Z, s.T = html.UnescapeString(m.image.Attr("Name")), a.Z, a.T
 		s.Z.Size, s.T.Size = m.sizes[0], m.sizes[2]
 		if s.Planes, err = s.renumbered(); err != nil {
 			return nil, nil, err

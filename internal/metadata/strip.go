@@ -3,6 +3,8 @@ package metadata
 import (
 	"encoding/binary"
 	"slices"
+
+	"halorun/internal/metadata/exif"
 )
 
 // Strip says what a result must not state. Operations and user code see the typed fields all the same.
@@ -88,7 +90,7 @@ func (m Image) geoWithoutText(meta Metadata) []Tag {
 		}
 	}
 	tags := WithGDALBands(meta.Geo, bands)
-	i := slices.IndexFunc(tags, func(t Tag) bool { return t.Number == tagGeoKeys && t.Type == typeShort && t.Count >= 4 })
+	i := slices.IndexFunc(tags, func(t Tag) bool { return t.Number == tagGeoKeys && t.Type == exif.TypeShort && t.Count >= 4 })
 	if i < 0 || meta.citedWKT() != "" {
 		return tags
 	}

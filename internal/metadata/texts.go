@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"halorun/internal/metadata/exif"
 	"halorun/internal/notice"
 )
 
@@ -87,8 +88,8 @@ func (m Metadata) asDescription() (texts []Text, notices notice.List) {
 		comments = append(comments, t.Text)
 	}
 	all := strings.Join(comments, "\n")
-	if e, err := openEXIF(m.EXIF); err == nil {
-		if f, text := e.description(); f.at > 0 && string(text) != all {
+	if e, err := exif.Open(m.EXIF); err == nil {
+		if f, text := e.Description(); f.At > 0 && string(text) != all {
 			return nil, notice.List{notice.Dropped.Of("comment dropped: TIFF holds only one description, and the EXIF has one")}
 		}
 	}

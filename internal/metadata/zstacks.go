@@ -8,6 +8,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"halorun/internal/metadata/xmltext"
 )
 
 // ZStacks sorts directories into those that differ only along the z axis, in the order of their first ones. The result
@@ -94,7 +96,7 @@ func alongZ(n, depth, step int) [][]int {
 	return stacks
 }
 
-func (d imageJ) count(name string) int { return max(1, countOr(d.value(name), 1)) }
+func (d imageJ) count(name string) int { return max(1, xmltext.CountOr(d.value(name), 1)) }
 
 func (d imageJ) planes() int {
 	return max(d.count("images"), shape{Shape: []int{d.count("channels"), d.count("slices"), d.count("frames")}}.planes())
@@ -117,7 +119,7 @@ func (x *omeIndex) zStacks() (stacks [][]int, err error) {
 	switch {
 	case x == nil:
 		return nil, errDamagedOME
-	case len(x.root.childrenNamed("BinaryOnly")) > 0:
+	case len(x.root.ChildrenNamed("BinaryOnly")) > 0:
 		return nil, errAxesAway
 	case !slices.ContainsFunc(x.images, func(m omeImage) bool { return m.sizes != [3]int{1, 1, 1} }):
 		return nil, nil

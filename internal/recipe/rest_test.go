@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/metadata"
+	"halorun/internal/metadata/exif"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
@@ -46,7 +47,7 @@ func withUnknown(t *testing.T, format string, numbers []int, kind uint16) (path 
 		data, word := secret(n), string([]byte{'p', 'r', 'V', 'a' + byte(n)})
 		switch format {
 		case "tiff":
-			tag := metadata.Tag{Number: uint16(40000 + 1000*n), Type: kind, Count: uint64(len(data)) / metadata.TypeSize(kind), Data: data}
+			tag := metadata.Tag{Number: uint16(40000 + 1000*n), Type: kind, Count: uint64(len(data)) / exif.TypeSize(kind), Data: data}
 			m.Rest, names = append(m.Rest, metadata.Part{Tag: &tag}), append(names, fmt.Sprint("tag ", tag.Number))
 		case "png":
 			chunk := slices.Concat([]byte(word), data)

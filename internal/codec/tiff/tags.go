@@ -1,6 +1,6 @@
 package tiff
 
-import "halorun/internal/metadata"
+import "halorun/internal/metadata/exif"
 
 // Tags that are read or written, of TIFF 6.0 and later standards.
 const (
@@ -85,7 +85,7 @@ const (
 )
 
 // sizeOfType returns the size of a value in bytes, or 0 if the type does not exist.
-func sizeOfType(kind uint16) int { return int(metadata.TypeSize(kind)) }
+func sizeOfType(kind uint16) int { return int(exif.TypeSize(kind)) }
 
 // partOfType returns the size of the numbers that make up a value: a rational consists of two.
 func partOfType(kind uint16) int {

@@ -1,4 +1,4 @@
-package metadata
+package exif
 
 import (
 	"bytes"
@@ -10,52 +10,52 @@ import (
 // 0, or are cut off if they were the last. An error means that the data is damaged and must not be
 // carried over.
 func Sanitise(data []byte) ([]byte, error) {
-	e, err := openEXIF(bytes.Clone(data))
+	e, err := Open(bytes.Clone(data))
 	if err != nil {
 		return nil, err
 	}
-	first := e.first()
-	fields, next, ok := e.directory(first)
+	first := e.First()
+	fields, next, ok := e.Directory(first)
 	if !ok {
 		return nil, errors.New("its directory lies outside the data")
 	}
 	for _, f := range fields {
-		if f.tag == tagOrientation {
-			e.order.PutUint16(e.b[f.at+2:], typeShort)
-			e.order.PutUint32(e.b[f.at+4:], 1)
-			e.order.PutUint16(e.b[f.at+8:], 1)
-			e.order.PutUint16(e.b[f.at+10:], 0)
+		if f.Tag == TagOrientation {
+			e.Order.PutUint16(e.Bytes[f.At+2:], TypeShort)
+			e.Order.PutUint32(e.Bytes[f.At+4:], 1)
+			e.Order.PutUint16(e.Bytes[f.At+8:], 1)
+			e.Order.PutUint16(e.Bytes[f.At+10:], 0)
 		}
 	}
 	if next == 0 {
-		return e.b, nil
+		return e.Bytes, nil
 	}
-	second := uint64(e.order.Uint32(e.b[next:]))
-	e.order.PutUint32(e.b[next:], 0)
+	second := uint64(e.Order.Uint32(e.Bytes[next:]))
+	e.Order.PutUint32(e.Bytes[next:], 0)
 	return e.without(e.thumbnail(second), e.used(first)), nil
 }
 
 // thumbnail returns the extents of the thumbnail that the directory at an offset describes: the
 // directory and the pixels.
-func (e exif) thumbnail(at uint64) []extent {
-	fields, _, ok := e.directory(at)
+func (e Data) thumbnail(at uint64) []extent {
+	fields, _, ok := e.Directory(at)
 	if !ok {
 		return nil
 	}
 	gone := []extent{e.table(at, fields)}
-	values := make(map[uint16]field)
+	values := make(map[uint16]Field)
 	for _, f := range fields {
-		values[f.tag] = f
+		values[f.Tag] = f
 	}
-	for _, pair := range [][2]uint16{{tagThumbnail, tagThumbnailBytes}, {tagStripOffsets, tagStripByteCounts}} {
+	for _, pair := range [][2]uint16{{TagThumbnail, TagThumbnailBytes}, {TagStripOffsets, TagStripByteCounts}} {
 		offsets, counts := values[pair[0]], values[pair[1]]
-		for i := range min(offsets.count, counts.count, 1<<10) {
-			from := e.number(offsets, i)
-			gone = append(gone, extent{from, from + e.number(counts, i)})
+		for i := range min(offsets.Count, counts.Count, 1<<10) {
+			from := e.Number(offsets, i)
+			gone = append(gone, extent{from, from + e.Number(counts, i)})
 		}
 	}
 	for i := range gone {
-		gone[i] = gone[i].within(uint64(len(e.b)))
+		gone[i] = gone[i].within(uint64(len(e.Bytes)))
 	}
 	return gone
 }
@@ -64,21 +64,21 @@ func (e exif) thumbnail(at uint64) []extent {
 const maxDirectories = 16
 
 // used returns all extents that are reachable from the directory at an offset.
-func (e exif) used(at uint64) []extent {
+func (e Data) used(at uint64) []extent {
 	used := []extent{{0, 8}}
 	seen := make(map[uint64]bool)
 	for queue := []uint64{at}; len(queue) > 0 && len(seen) < maxDirectories; queue = queue[1:] {
-		fields, _, ok := e.directory(queue[0])
+		fields, _, ok := e.Directory(queue[0])
 		if !ok || seen[queue[0]] {
 			continue
 		}
 		seen[queue[0]] = true
 		used = append(used, e.extents(queue[0], fields)...)
 		for _, f := range fields {
-			switch f.tag {
-			case tagExifIFD, tagGPSIFD, tagInteropIFD, tagSubIFDs:
-				for i := range min(f.count, maxDirectories) {
-					queue = append(queue, e.number(f, i))
+			switch f.Tag {
+			case TagExifIFD, TagGPSIFD, TagInteropIFD, TagSubIFDs:
+				for i := range min(f.Count, maxDirectories) {
+					queue = append(queue, e.Number(f, i))
 				}
 			}
 		}
@@ -88,15 +88,15 @@ func (e exif) used(at uint64) []extent {
 
 // without clears the extents in gone, except for parts in used. It cuts them off at the end of the
 // data.
-func (e exif) without(gone, used []extent) []byte {
+func (e Data) without(gone, used []extent) []byte {
 	keep := union(used)
 	for _, g := range union(gone) {
 		for _, x := range keep.Outside(g) {
-			clear(e.b[x.From:x.To])
-			if x.To == int64(len(e.b)) {
-				e.b = e.b[:x.From]
+			clear(e.Bytes[x.From:x.To])
+			if x.To == int64(len(e.Bytes)) {
+				e.Bytes = e.Bytes[:x.From]
 			}
 		}
 	}
-	return e.b
+	return e.Bytes
 }

@@ -1,4 +1,4 @@
-package metadata
+package xmp
 
 import (
 	"strings"
@@ -19,7 +19,7 @@ func TestUprightXMP(t *testing.T) {
 		`<tiff:Orientation/>6`:                                                     `<tiff:Orientation/>6`, `<tiff:OrientationX>6</a>`: `<tiff:OrientationX>6</a>`,
 		`<a tiff:Orientation`: `<a tiff:Orientation`, `<a tiff:Orientation=`: `<a tiff:Orientation=`, `<a tiff:Orientation="`: `<a tiff:Orientation="`, "": "",
 	} {
-		if got := string(UprightXMP([]byte(in))); got != want {
+		if got := string(Upright([]byte(in))); got != want {
 			t.Errorf("%s\nbecomes %s\nand not %s", in, got, want)
 		}
 	}
@@ -28,7 +28,7 @@ func TestUprightXMP(t *testing.T) {
 func FuzzXMP(f *testing.F) {
 	f.Add([]byte(`<rdf:Description xmlns:t="http://ns.adobe.com/tiff/1.0/" t:Orientation="6"><tiff:Orientation>6</tiff:Orientation>`))
 	f.Fuzz(func(t *testing.T, in []byte) {
-		out := UprightXMP(in)
+		out := Upright(in)
 		if len(out) != len(in) {
 			t.Fatalf("%d bytes become %d", len(in), len(out))
 		}

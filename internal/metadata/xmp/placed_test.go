@@ -1,4 +1,4 @@
-package metadata
+package xmp
 
 import (
 	"bytes"
@@ -20,11 +20,11 @@ func TestPlacedXMP(t *testing.T) {
 		return text
 	}
 	sized := change(packet, `t:ImageWidth="70"`, `t:ImageWidth="1200"`, `<t:ImageLength>50`, `<t:ImageLength>7`, `<exif:PixelXDimension>70`, `<exif:PixelXDimension>1200`)
-	if got := string(placedXMP([]byte(packet), 1200, 7, false)); got != sized {
+	if got := string(Placed([]byte(packet), 1200, 7, false)); got != sized {
 		t.Errorf("%s\nis not %s", got, sized)
 	}
 	turned := change(sized, `'300/1'`, `'72/1'`, `<t:YResolution>72/1`, `<t:YResolution>300/1`)
-	if got := string(placedXMP([]byte(packet), 1200, 7, true)); got != turned {
+	if got := string(Placed([]byte(packet), 1200, 7, true)); got != turned {
 		t.Errorf("%s\nis not %s", got, turned)
 	}
 }
@@ -33,14 +33,14 @@ func FuzzPlacedXMP(f *testing.F) {
 	f.Add([]byte(packet))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		before := bytes.Clone(in)
-		once := placedXMP(in, 70, 50, false)
+		once := Placed(in, 70, 50, false)
 		if !bytes.Equal(in, before) {
 			t.Error("the argument changed")
 		}
-		if again := placedXMP(once, 70, 50, false); !bytes.Equal(again, once) {
+		if again := Placed(once, 70, 50, false); !bytes.Equal(again, once) {
 			t.Errorf("%q\nchanges again to %q", once, again)
 		}
-		if back := placedXMP(placedXMP(once, 70, 50, true), 70, 50, true); !bytes.Equal(back, once) {
+		if back := Placed(Placed(once, 70, 50, true), 70, 50, true); !bytes.Equal(back, once) {
 			t.Errorf("two exchanges of %q\ngive %q", once, back)
 		}
 	})

@@ -271,7 +271,7 @@ func (f *folderJob) createFolder() error {
 	if format.Title != "" && !strings.HasSuffix(f.Output, "/") {
 		if _, err := os.Stat(f.into); err != nil {
 			notice := fmt.Sprintf("OUTPUT %s will be a folder with a result for each image, not one %s; if that is meant, end its name with /", f.Output, format.Title)
-			if format.Writes.Stacks && !f.Many.File {
+			if format.Writes.Stacks() && !f.Many.File {
 				notice += f.Words("; for one image with these planes, remove that folder and add option stack=z, t or c")
 			} else if (format.HoldsPages() || WritesVideo(f.Request, f.Output)) && !f.Many.File {
 				notice += f.Words("; for an animation, remove that folder and add option stack=t option page=all")

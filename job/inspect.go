@@ -219,11 +219,11 @@ func (s *inspector) withPageRemedy(err error, format string) error {
 	switch {
 	case s.OutputKind().PageRemedy != "":
 		err = notice.Errorf("%s; %s%s", pages.Count(), s.OutputKind().PageRemedy, channels)
-	case (raster.Output{Format: format}).InChunks() && !out.Writes.Stacks:
+	case (raster.Output{Format: format}).InChunks() && !out.Writes.Stacks():
 		err = notice.Errorf("%s, but %s holds one%s; choose a page with option page=N, or write OME-Zarr or OME-TIFF", pages.Count(), out.Title, channels)
 	case out.Writes.Pages && pages.Format != "":
 		err = notice.Errorf("%s; keep all planes and channels with option keep-all, or choose one with option page=N", pages.Count())
-	case whole && out.HoldsPages() && !out.Writes.Stacks:
+	case whole && out.HoldsPages() && !out.Writes.Stacks():
 		err = notice.Errorf("%w, as an animation; option project=max combines them%s", pages, channels)
 	case whole && !out.Writes.AnyBands && !s.OnlyTable() && !s.Stats:
 		holder := "folder"

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
@@ -27,7 +28,7 @@ func (o *Request) labelsPlace() (image, group, name string) {
 }
 
 // FindParent returns the OME-Zarr among whose labels OUTPUT lies, or nil, and the Format that follows from that.
-func (o *Request) FindParent(ctx context.Context) (parent *zarr.Parent, format string) {
+func (o *Request) FindParent(ctx context.Context) (parent *metadata.Parent, format string) {
 	image, _, name := o.labelsPlace()
 	named, _ := o.FormatFor(o.Format, name)
 	if image == "" || (named != "" && !strings.HasPrefix(named, "ome-zarr")) {
@@ -74,7 +75,7 @@ func (r *run) listLabels(ctx context.Context) error {
 	}
 	ctx = context.WithoutCancel(ctx) // the work is done
 	image, group, name := r.labelsPlace()
-	list, others := r.Parent.LabelsFiles()
+	list, others := zarr.LabelsFiles(r.Parent)
 	own, err := readSmall(ctx, r.Store, group+name+"/"+list)
 	if err == nil && !zarr.MarksLabels(own) {
 		r.Log.Warn(fmt.Sprintf("OUTPUT %s is not listed among the labels of its image, because labels are integers; end the chain with cast", r.Output))
@@ -89,13 +90,13 @@ func (r *run) listLabels(ctx context.Context) error {
 		})
 	}
 	if err == nil {
-		err = r.Store.Amend(ctx, group+list, r.Fsync, func(old []byte) ([]byte, error) { return r.Parent.Listed(old, name) })
+		err = r.Store.Amend(ctx, group+list, r.Fsync, func(old []byte) ([]byte, error) { return zarr.Listed(r.Parent, old, name) })
 	}
 	if err != nil {
 		return &sink.Error{Name: r.Output, Err: fmt.Errorf("it is complete, but cannot be listed in %s: %w", group+list, err)}
 	}
 	for _, folder := range []string{image + "/", group} {
-		if text, _ := readSmall(ctx, r.Store, folder+r.Parent.ConsolidatedFile()); zarr.IsConsolidated(text) {
+		if text, _ := readSmall(ctx, r.Store, folder+zarr.ConsolidatedFile(r.Parent)); zarr.IsConsolidated(text) {
 			r.Log.Warn(fmt.Sprintf("the consolidated metadata of %s does not describe the new labels, so some programs miss them; "+
 				"renew it with zarr.consolidate_metadata in Python", folder))
 			break

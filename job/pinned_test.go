@@ -38,7 +38,7 @@ func allPinned() (all []pinned) {
 		"cog":      {"block=32", "block=32 compression=jpeg"},
 	}
 	for _, f := range raster.Formats() {
-		if f.Writes.Doc == "" || f.Name == "webp" || f.Writes.Video { // other programs encode these; cmd/halorun pins WebP
+		if f.Writes.Doc == "" || f.Name == "webp" || f.Writes.Video != nil { // other programs encode these; cmd/halorun pins WebP
 			continue
 		}
 		settings := variants[f.Name]
@@ -49,7 +49,7 @@ func allPinned() (all []pinned) {
 		}
 		for _, s := range settings {
 			all = append(all, pinned{format: f.Name, settings: s})
-			if f.Writes.Stacks {
+			if f.Writes.Stacks() {
 				all = append(all, pinned{format: f.Name, settings: s, stack: true})
 			}
 		}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"halorun/hostfiles"
-	"halorun/internal/codec/zarr"
 	"halorun/internal/machine"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
@@ -68,10 +68,10 @@ type Request struct {
 	// Without a Format, the name of OUTPUT decides. With raster.NoImage, OUTPUT is the table.
 	// Each File of Read.With is a pattern, which the name of each image fills in.
 	recipe.Recipe
-	Parent    *zarr.Parent // the result of FindParent
-	Fsync     bool         // wait until OUTPUT is on the disk
-	KeepTimes bool         // outputs, which must be on a disk, get the modification times of their inputs
-	Overwrite bool         // replace outputs that are folders
+	Parent    *metadata.Parent // the result of FindParent
+	Fsync     bool             // wait until OUTPUT is on the disk
+	KeepTimes bool             // outputs, which must be on a disk, get the modification times of their inputs
+	Overwrite bool             // replace outputs that are folders
 	// Backup, if set, keeps the local file that a single OUTPUT replaces under another name, and gets that name.
 	Backup func(name string)
 	Guard  *Guard // of the files in a local folder OUTPUT; may be nil

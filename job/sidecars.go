@@ -41,7 +41,7 @@ func (s sidecars) notices(path string) (notices []string) {
 	look("mask", "gdalwarp -dstalpha makes alpha of a mask", path, ".msk")
 	dropsFacts := s.read.Stripped() == metadata.StripAll
 	computesWithFacts := s.read.Unscale || s.read.Nodata == raster.NodataFile || s.read.Nodata == raster.NodataAlpha
-	if raster.ByExtension(path).Reads.Sidecar == "" && (!dropsFacts || computesWithFacts) {
+	if raster.ByExtension(path).Reads.Refers.Sidecar == "" && (!dropsFacts || computesWithFacts) {
 		look("GDAL's metadata", "option reader=gdal reads any CRS, nodata or scale in it", path, ".aux.xml")
 	}
 	if dropsFacts {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"halorun/cmd/halorun/cmdline"
@@ -24,7 +23,7 @@ func formatRow(f *raster.Format) cmdline.Row {
 	writes := w.Doc + when(w.Alpha, "; also with alpha") + when(len(w.Compressions) > 0, "; --compression "+w.CompressionSyntax()) +
 		when(w.MaxSide > 0, fmt.Sprintf("; at most %d pixels a side", w.MaxSide))
 	return cmdline.Row{
-		What:    "." + strings.Join(slices.Concat(f.Extensions, f.Others), ", ."),
+		What:    "." + strings.Join(f.AllExtensions(), ", ."),
 		Meaning: f.Title + when(f.Reads.Doc != "", ". Read: "+f.Reads.Doc) + when(w.Doc != "", ". Written: "+writes),
 	}
 }

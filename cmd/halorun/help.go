@@ -107,7 +107,7 @@ func explainFlag(app *cli.App, name string) string {
 func explainFormat(_ *cli.App, name string) string {
 	var s cmdline.Screen
 	for _, f := range raster.Formats() {
-		names := slices.Concat(f.Extensions, f.Others, []string{f.Name, spelling.Plain(f.Title)})
+		names := slices.Concat(f.AllExtensions(), []string{f.Name, spelling.Plain(f.Title)})
 		if len(f.Extensions) > 0 {
 			names = append(names, f.Keyword())
 		}

@@ -48,3 +48,24 @@ func (m Metadata) WithLabelMark(can Capacity) (_ Metadata, ok bool) {
 	}
 	return m, can.Axes
 }
+
+// LegendKeyword names the Text that holds the legend: OME's colours and properties of
+// labels, as JSON.
+const LegendKeyword = "colours and properties of labels"
+
+// CutLegend returns the text for LegendKeyword or "", and the other texts. An OME-Zarr has no others.
+func CutLegend(texts []Text) (legend string, others []Text) {
+	if len(texts) > 0 && texts[0].Keyword == LegendKeyword {
+		return texts[0].Text, nil
+	}
+	return "", texts
+}
+
+// Parent describes the OME-Zarr among whose labels an image is written. Viewers want both to have the same axes
+// and number of levels.
+type Parent struct {
+	Zarr2      bool
+	Axes       string // of tczyx
+	Levels     int
+	X, Y, Z, T Axis // each with its size
+}

@@ -1,8 +1,11 @@
 package raster
 
-import "halorun/internal/raster/source"
+import (
+	"halorun/internal/metadata"
+	"halorun/internal/raster/source"
+)
 
-// The callers of this package need these names of package source.
+// The callers of this package need these names of the packages source and metadata.
 type (
 	Info        = source.Info
 	Request     = source.Request
@@ -14,4 +17,6 @@ type (
 	Damage      = source.Damage
 	InputError  = source.InputError
 	Zones       = source.Zones
+	Level       = metadata.Level
+	PagesError  = metadata.PagesError
 )

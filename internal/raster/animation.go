@@ -34,7 +34,7 @@ type player struct {
 
 // animation returns all frames of a file that may have several.
 func (f file) animation(o Options) (source.Planes, error) {
-	a, err := f.Reads.frames(f.src, o)
+	a, err := f.Reads.Pages.Frames(f.src, o)
 	if err != nil {
 		return nil, err
 	}
@@ -86,17 +86,19 @@ func (a *animation) leave(p player) {
 }
 
 // Plays reports whether the format is written as a video or an animation.
-func (f *Format) Plays() bool { return f.Writes.Video || f.Writes.animate != nil }
+func (f *Format) Plays() bool { return f.Writes.Video != nil || f.Writes.animate != nil }
 
 // animates reports whether the planes of the stack become the frames of one file.
 func (o Output) animates() bool {
 	return o.Stack != nil && o.Stack.Count > 1 && o.writes().animate != nil
 }
 
+// LongestDelay is the longest that a frame is shown, in milliseconds, unless INPUT says so. A GIF holds no more.
+const LongestDelay = 655_350
+
 // played returns how the planes are shown as frames, and the notices about that.
 func (o Output) played() (a metadata.Animation, notices notice.List) {
-	const usualDelay = 100       // milliseconds
-	const longestDelay = 655_350 // the most that a GIF holds
+	const usualDelay = 100 // milliseconds
 	s, timed := o.Stack, false
 	if len(s.Series) == 1 {
 		a, timed = s.Series[0].Played(s.Count)
@@ -107,13 +109,31 @@ func (o Output) played() (a metadata.Animation, notices notice.List) {
 			a.Delays[i] = int(math.Round(float64(i+1)*1000/o.Rate) - math.Round(float64(i)*1000/o.Rate))
 		}
 	}
-	switch {
-	case !timed || (slices.Max(a.Delays) > longestDelay && s.Series[0].Animation.Delays == nil):
+	if !timed || (slices.Max(a.Delays) > LongestDelay && s.Series[0].Animation.Delays == nil) {
 		a = metadata.Animation{Delays: slices.Repeat([]int{usualDelay}, s.Count)}
 		notices.Addf("the planes have no times that an animation can hold, so each is shown for %d ms", usualDelay)
-	case o.Format == "gif" && slices.ContainsFunc(a.Delays, func(delay int) bool { return delay%10 != 0 || delay > longestDelay }):
-		notices.Add(notice.Of("delays were rounded: a GIF holds hundredths of a second, and browsers slow down delays below 20 ms").
-			Advise("WebP holds milliseconds"))
 	}
 	return a, notices
+}
+
+// rowStream delivers the rows of an image in memory.
+type rowStream struct {
+	row     func(dst []byte, y int)
+	y       int
+	release func() // may be nil
+}
+
+func (s *rowStream) ReadRows(dst [][]byte) error {
+	for _, d := range dst {
+		s.row(d, s.y)
+		s.y++
+	}
+	return nil
+}
+
+func (s *rowStream) Close() error {
+	if s.release != nil {
+		s.release()
+	}
+	return nil
 }

@@ -3,7 +3,6 @@ package raster
 import (
 	"encoding/binary"
 	"fmt"
-	"io"
 	"math"
 )
 
@@ -62,13 +61,3 @@ func (e bmpEncoder) header() []byte {
 	}
 	return b
 }
-
-// plainJoiner writes a header, and then segments as they are.
-type plainJoiner struct {
-	to     io.Writer
-	header []byte
-}
-
-func (j plainJoiner) Begin() error                { return j.WriteSegment(j.header) }
-func (j plainJoiner) WriteSegment(b []byte) error { _, err := j.to.Write(b); return err }
-func (j plainJoiner) Finish() error               { return nil }

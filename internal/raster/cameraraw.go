@@ -1,12 +1,10 @@
 package raster
 
 import (
+	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-
-	"halorun/internal/codec/tiff"
 )
 
 // cameraRaw lists the extensions of cameras' raw files. Many are TIFFs whose pages are only previews.
@@ -31,12 +29,16 @@ func (e *CameraRawError) Error() string {
 	return fmt.Sprintf("a camera's raw file%s is not supported; convert it to a TIFF or JPEG first, with darktable-cli, RawTherapee or 'dcraw -T'", kind)
 }
 
-// checkCameraRaw returns a *CameraRawError for a camera's raw file. begin has its first bytes.
-func checkCameraRaw(begin []byte, src *io.SectionReader, name string, o Options) error {
-	kind := ""
-	if IsCameraRawName(name) {
-		kind = strings.ToUpper(extension(name))
+// CameraRawKind returns the CameraRawError.Kind that the extension of a name stands for, or "".
+func CameraRawKind(name string) string {
+	if !IsCameraRawName(name) {
+		return ""
 	}
+	return strings.ToUpper(extension(name))
+}
+
+// checkCameraRaw returns a *CameraRawError if the first bytes of a file have the mark of a camera's raw file.
+func checkCameraRaw(name string, begin []byte) error {
 	at := func(offset int, text string) bool { return len(begin) > offset && hasPrefix(begin[offset:], text) }
 	for _, m := range []struct {
 		offset      int
@@ -48,14 +50,8 @@ func checkCameraRaw(begin []byte, src *io.SectionReader, name string, o Options)
 		{8, "CR\x02\x00", "CR2"}, {8, "IIIICwaR", "IIQ"}, {8, "MMMMRaw", "IIQ"},
 	} {
 		if at(m.offset, m.magic) {
-			if kind == "" {
-				kind = m.kind
-			}
-			return &CameraRawError{kind}
+			return &CameraRawError{cmp.Or(CameraRawKind(name), m.kind)}
 		}
-	}
-	if isTIFF(begin) && (kind != "" && o.Bands == nil || tiff.IsCameraRaw(src, src.Size(), o.Bands != nil)) {
-		return &CameraRawError{kind}
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/codec/zarr"
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
@@ -31,9 +30,6 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 	}
 	if in.HasLabels() && o.Filter == "" && o.tiled() {
 		o.Filter = pyramid.Nearest
-	}
-	if o.tiled() && o.isTIFF() && o.tileSide() != cmp.Or(o.Block, DefaultBlock) {
-		o.Corrections = append(o.Corrections, "default block")
 	}
 	o.NotRGB = o.staysNotRGB(in, changed)
 	o.followChannels(in)
@@ -71,9 +67,10 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 		colours = 3
 	}
 	var lost notice.List
-	_, m.Texts = zarr.CutLegend(m.Texts)
+	_, m.Texts = metadata.CutLegend(m.Texts)
 	o.Meta, lost = o.carryRest(in, m, colours)
-	return slices.Concat(outdated, ofNodata, ofPlace, ofBands, ofDescriptions, ofDPI, ofPalette, lost, o.finishZarr(), o.carryLegend(in, changed), o.markLabels(in))
+	lost = slices.Concat(lost, o.rules().Finish(o), o.carryLegend(in, changed), o.markLabels(in))
+	return slices.Concat(outdated, ofNodata, ofPlace, ofBands, ofDescriptions, ofDPI, ofPalette, lost)
 }
 
 // carryFineness sets Fineness. Its tables turn with the image.
@@ -162,12 +159,10 @@ func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) 
 	if o.writes().Meta.Axes {
 		m, lost = m.WithAxes(Named(o.Format).Title, in.Image, p)
 	}
-	if o.isNIfTI() {
-		m, lost = o.carryToNIfTI(in, m, p)
-		if in.Place.InSpace() { // an affine follows any move
-			notices = nil
-		}
-	} else if in.Place.World != 0 {
+	m, ofHeader := o.rules().Place(o, in, m, p)
+	if scan := Named(o.Format).Scan; scan && in.Place.InSpace() { // an affine follows any move
+		notices = nil
+	} else if !scan && in.Place.World != 0 {
 		m.Rest.Saw("the affine (orientation and position)")
 	}
 	switch can := o.writes().Meta; {
@@ -181,7 +176,7 @@ func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) 
 	case in.Meta.ImpliedUnit() != "":
 		o.Corrections = append(o.Corrections, impliedUnit)
 	}
-	return m, append(notices, lost...)
+	return m, slices.Concat(notices, lost, ofHeader)
 }
 
 // carryDescriptions returns m with descriptions that are true of the result.
@@ -189,7 +184,7 @@ func (o *Output) carryDescriptions(in Info, m metadata.Metadata) (metadata.Metad
 	if o.alphaAsMask() {
 		m.Derivation = m.Derivation.Picked(o.Colours(), nil)
 	}
-	m.Derivation.NotRGB = o.NotRGB && !o.lossyTiles()
+	m.Derivation.NotRGB = o.NotRGB && !o.compression().OnlyTiles
 	m, corrected, notices := m.Described(in.Image, o.capacity(m))
 	if corrected {
 		o.Corrections = append(o.Corrections, "descriptions")
@@ -221,7 +216,7 @@ func (o *Output) carryPalette(in Info, changed bool) (notices notice.List) {
 		bands--
 	}
 	o.Palette = nil
-	keepsTable := o.Type == in.Type && bands == 1 && (o.isTIFF() || !changed && o.writes().Palette)
+	keepsTable := o.Type == in.Type && bands == 1 && (o.writes().Meta.Tags || !changed && o.writes().Palette)
 	switch {
 	case in.Intensities && !keepsTable:
 		return notice.List{notice.Dropped.Of("colour table dropped: the samples are the intensities").
@@ -252,7 +247,7 @@ func (o *Output) followChannels(in Info) {
 		}
 	}
 	areColours := o.Colours() == 1 || o.Colours() == 3 && !o.NotRGB
-	o.BandPages = o.From != nil && !areColours && !in.IsMap() && HoldsType("ome-tiff", o.Type)
+	o.BandPages = o.From != nil && !areColours && !in.IsMap() && HoldsType(o.writes().OME, o.Type)
 }
 
 // capacity says which parts of m the file gets.
@@ -274,9 +269,26 @@ func (o *Output) markLabels(in Info) (notices notice.List) {
 	switch {
 	case marked && o.Meta.MarksLabels():
 		o.Corrections = append(o.Corrections, "mark of labels")
-	case o.isNIfTI(): // its header has the mark
+	case Named(o.Format).Scan: // its header has the mark
 	case !marked && (o.KeepsAll || in.Classes): // the caller sets Classes if INPUT has the mark
 		return notice.List{notice.Dropped.Of("the mark of labels dropped: %s cannot hold it, so later jobs may average them", Named(o.Format).Title)}
+	}
+	return nil
+}
+
+// marksLabels reports whether the samples are labels in a format with Meta.Axes, where they must be integers.
+func (o Output) marksLabels() bool {
+	return (o.Kind == metadata.Labels || o.Parent != nil) && !o.Type.IsFloat()
+}
+
+// carryLegend carries the colours and properties of labels that have kept their numbers, or returns a notice.
+func (o *Output) carryLegend(in Info, changed bool) notice.List {
+	switch legend, _ := metadata.CutLegend(in.Meta.Texts); {
+	case legend == "":
+	case o.writes().Meta.Axes && o.marksLabels() && (!changed || in.Meta.Derivation.Copied && !in.Recoloured):
+		o.Meta.Texts, o.Corrections = in.Meta.Texts, append(o.Corrections, metadata.LegendKeyword)
+	default:
+		return notice.List{notice.Dropped.Of("%s dropped: they stay only in an OME-Zarr of the same labels", metadata.LegendKeyword)}
 	}
 	return nil
 }

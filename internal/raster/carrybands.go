@@ -42,20 +42,20 @@ func (o *Output) carryRoles(m metadata.Metadata) metadata.Metadata {
 // show the result darker than the input.
 func (o *Output) carryWhite(in Info, changed bool) (notices notice.List) {
 	o.White = 0
-	// The white of Netpbm is also a limit, which only such a file guarantees. A TIFF's tag may be outdated.
-	netpbm := Named("pnm").Writes.Codec
-	isNetpbm := o.Codec() == netpbm && in.Codec == netpbm && !o.Type.IsFloat() && in.Projected == 0
+	// Only an input whose white is a limit guarantees that no sample is greater.
+	had, has := Named(in.Format).Writes.White, o.writes().White
+	isLimit := had == WhiteAsLimit && has == WhiteAsLimit && in.Projected == 0
 	switch {
 	case in.White == 0, o.Type != in.Type:
 		return nil
 	case o.Type == dtype.Uint8 && !o.KeepsAll: // as in OpenCV
 		return nil
-	case o.KeepsAll && !changed && (isNetpbm || o.isTIFF()):
+	case o.KeepsAll && !changed && (isLimit || has == WhiteAsHint):
 		o.White, o.Corrections = in.White, append(o.Corrections, "white of few bits")
 	}
-	// Few viewers heed the tag of a TIFF, but then they did not heed that of the input.
-	byTag := in.Format == "tiff" && in.Depth == 8*in.Type.Bytes()
-	if o.White == 0 || !isNetpbm && !byTag {
+	// Few viewers heed a hint, but then they did not heed that of the input.
+	hinted := had == WhiteAsHint && in.Depth == 8*in.Type.Bytes()
+	if o.White == 0 || !isLimit && !hinted {
 		text := "white is %.0f, but viewers will take %.0f for it, so the result looks dark"
 		if changed {
 			text = "white is %.0f, but operations and viewers take %.0f for it"

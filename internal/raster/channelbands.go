@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/tiff"
 	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
@@ -52,19 +51,18 @@ func (f file) mayHaveChannelBands(o Options) bool {
 	if o.Policy.LeastBands == 0 || strings.Contains(o.Along, "c") || o.Known != nil && !o.Known.Banded {
 		return false
 	}
-	return f.isList() || f.Reads.mayHaveChannels != nil && (strings.Contains(o.Axes, "c") || f.Reads.mayHaveChannels(f.src))
+	return f.isList() || f.Reads.Pages.MayBeChannels != nil && (strings.Contains(o.Axes, "c") || f.Reads.Pages.MayBeChannels(f.src))
 }
 
-// staysPages reports whether a job can read the one page of a TIFF that it asks for, but would fail
+// staysPages reports whether a job can read the one page that it asks for, but would fail
 // on its bands.
 func staysPages(from source.Planes, bands *view.ChannelBands, o Options) bool {
-	stored, isTIFF := from.(*tiffSource)
-	if !isTIFF || o.Planes != "" || o.Rearranges() {
+	if o.Planes != "" || o.Rearranges() {
 		return false
 	}
-	hasIncompleteTime := stored.Stop.Dropped > 0
+	stated := source.StatedBy(from)
 	choosesInPage := !o.Policy.KeepsAll && len(o.Bands) > 0 && o.Page == 0
-	return hasIncompleteTime || choosesInPage && bands.Count > 1 && len(stored.Pages.At) == 1
+	return stated.Incomplete || (choosesInPage && bands.Count > 1 && stated.OnePage)
 }
 
 // needsBands reports whether a page has too few bands for the job, and the pages of its channels
@@ -78,8 +76,10 @@ func needsBands(from source.Planes, bands *view.ChannelBands, o Options) bool {
 
 // channelBands returns the view whose bands are pages of the file.
 func (f file) channelBands(from source.Planes) *view.ChannelBands {
-	return view.ChannelsAsBands(from, nil, func() []byte {
-		description, _ := tiff.OMEXML(f.src) // a TIFF has no error
+	return view.ChannelsAsBands(from, nil, func() (description []byte) {
+		if read := f.Reads.Pages.OMEXML; read != nil {
+			description, _ = read(f.src) // parsing the pages reports errors
+		}
 		return description
 	})
 }

@@ -17,8 +17,8 @@ var _ = register(Format{
 	Writes: Encoding{
 		Code:     Code{Codec: "halorun/tiff", Doc: "tiles and OME-XML; levels in SubIFDs with --pyramid; all types but integers of 64 bits; any number of bands; stacks"},
 		Types:    slices.DeleteFunc(slices.Clone(allTypes), func(t dtype.Type) bool { return t == dtype.Uint64 || t == dtype.Int64 }),
-		AnyBands: true, Palette: true, Alpha: true, Usual: "none", Compressions: omeCompressions, Meta: omeCapacity(), Stacks: true,
-		Levels:    LevelsOnRequest,
+		AnyBands: true, Palette: true, Alpha: true, Usual: "none", Compressions: omeCompressions, Meta: omeCapacity(),
+		Levels: LevelsOnRequest, White: WhiteAsHint, Rules: tiffRules{},
 		container: func(o Output) (pyramid.Container, error) { return o.tiles(tiff.OME) },
 		stack:     tiffStack,
 	},
@@ -35,7 +35,7 @@ var _ = register(Format{
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/tiff", Doc: "Cloud Optimized GeoTIFF: tiles and overviews in GDAL's order; all types, any number of bands, or a palette"},
 		Types: allTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "deflate", Compressions: tiffCompressions, Meta: tiffCapacity,
-		Levels: AlwaysLevels, Masks: MasksBesideJPEG,
+		Levels: AlwaysLevels, Masks: MasksBesideJPEG, White: WhiteAsHint, Rules: tiffRules{},
 		container: func(o Output) (_ pyramid.Container, err error) {
 			o.Pyramid = true
 			if o.Compression == "" {

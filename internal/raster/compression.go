@@ -16,6 +16,8 @@ type Compression struct {
 	Least, Most, Usual int  // levels; zeros if there are none
 	Unnamed            bool // users give only the level
 	Predicts           bool // it has predictors
+	OnlyTiles          bool // an image that gets it is tiled
+	MaxWidth           int  // of an image that is not tiled; 0: no limit
 }
 
 // String returns the syntax of the value.
@@ -44,7 +46,7 @@ func (o *Output) SetCompression(s string) (err error) {
 	if o.Compression, o.Level, err = ParseCompression(o.Format, rest); err != nil || !given {
 		return err
 	}
-	if !slices.ContainsFunc(o.writes().Compressions, func(c Compression) bool { return c.Name == o.Compression && c.Predicts }) {
+	if !o.compression().Predicts {
 		return option.Errorf("compression", " %q: only lzw, deflate and zstd in a TIFF have a predictor", s)
 	}
 	if o.Predictor = slices.Index([]string{"1", "2", "3"}, predictor) + 1; o.Predictor == 0 {
@@ -96,11 +98,20 @@ func (f *Format) withArticle() string {
 	return "a " + f.Title
 }
 
+// compression returns what the format declares about Output.Compression. It is zero if the format lacks it.
+func (o Output) compression() Compression {
+	for _, c := range o.writes().Compressions {
+		if c.Name == o.Compression {
+			return c
+		}
+	}
+	return Compression{}
+}
+
 // compressionFits reports whether the format has the compression and its level.
 func (o Output) compressionFits() bool {
-	return o.Compression == "" && o.Level == 0 || slices.ContainsFunc(o.writes().Compressions, func(c Compression) bool {
-		return c.Name == o.Compression && c.Least <= o.Level && o.Level <= c.Most
-	})
+	c := o.compression()
+	return c.Name == o.Compression && c.Least <= o.Level && o.Level <= c.Most
 }
 
 // Compressions describes the values of option compression and their defaults, and lists those to complete.

@@ -1,7 +1,6 @@
 package raster
 
 import (
-	"halorun/internal/codec/jpeg"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )
@@ -17,7 +16,7 @@ func DamageNotices(d Damage, with []With) notice.List {
 	}
 	n := notice.Of("damaged file: data is missing or wrong, so parts of the image are grey, blurred, repeated or displaced").
 		Use("strict", "{} refuses such files")
-	if d.Extent() == jpeg.Untidy {
+	if d.IsHarmless() {
 		n = notice.Of("damaged file: its end marker is missing, or it has bytes that belong to nothing; the image is complete")
 	}
 	number, partners := d.Partner(), PartnerOptions{With: with}.Partners()

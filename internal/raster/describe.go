@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"math"
 
-	"halorun/internal/codec/tiff"
-	"halorun/internal/codec/zarr"
 	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/storage"
@@ -24,7 +22,7 @@ type Description struct {
 	Level
 	source.Samples
 	Pages       int         `json:"pages"`
-	Axes        []zarr.Axis `json:"axes,omitempty"` // along which the pages lie, the slowest first
+	Axes        []Dimension `json:"axes,omitempty"` // along which the pages lie, the slowest first
 	Levels      []Level     `json:"levels"`         // from level 0 on
 	Orientation int         `json:"orientation"`    // as in EXIF
 	// Image has what the samples mean and where they lie. Its Bands are all stored ones, also alpha and the channels that are
@@ -33,13 +31,16 @@ type Description struct {
 	// LabelFolders reads the paths of the labels inside an OME-Zarr. It is nil for other formats.
 	LabelFolders func() []string `json:"-"`
 
-	named  string // Options.Axes
+	named  string `json:"-"` // Options.Axes
 	reader *worker.Reader
 	read   bool // Image has its typed fields
 }
 
-// Level describes an image or a reduced copy of it. Without strips or tiles, the size of a chunk is 0.
-type Level = tiff.Level
+// Dimension is an axis along which pages lie.
+type Dimension struct {
+	Name string `json:"name"` // "" if the file has none
+	Size int    `json:"size"`
+}
 
 func unsigned(bits int) string { return fmt.Sprint("uint", bits) }
 
@@ -116,8 +117,8 @@ func (d *Description) parse(f file) error {
 	d.Samples = cmp.Or(h.Samples, source.Samples{Type: unsigned(h.Depth), Bands: h.Stored.Bands, Palette: h.Stored.Palette != nil})
 	d.setHeader(h)
 	d.Alpha = h.Alpha && (h.Stored.Alpha > 0 || !h.Stored.Masked)
-	if f.Reads.pages != nil {
-		d.Pages, err = f.Reads.pages(f.src, 0)
+	if f.Reads.Pages.Count != nil {
+		d.Pages, err = f.Reads.Pages.Count(f.src, 0)
 	}
 	return err
 }

@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 
 	"halorun/internal/codec/deepzoom"
-	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/metadata"
 	"halorun/internal/raster/chunkrows"
@@ -27,7 +26,8 @@ import (
 
 var deepZoomDecoding = Decoding{
 	Code:      Code{Codec: "halorun/deepzoom", Doc: "JPEG or PNG tiles with any overlap; levels (--input-level)"},
-	recognise: isDeepZoom, parse: parseDeepZoom, describe: describeDeepZoom, scope: deepZoomScope, explains: true,
+	recognise: isDeepZoom, parse: parseDeepZoom, describe: describeDeepZoom, explains: true,
+	Refers: Linking{Scope: deepZoomScope},
 }
 
 func isDeepZoom(begin []byte) bool {
@@ -248,7 +248,7 @@ func (z *deepZoom) readTile(b pyramid.Chunk, t *tileBuffers, to source.Box) erro
 		}
 		z.step.Row(rows[i], stored, left, nil)
 	}
-	if s.Tally().Damage.Extent() > jpeg.Untidy {
+	if !s.Tally().Damage.IsHarmless() {
 		return errors.New("damaged jpeg: data is missing or wrong")
 	}
 	return nil

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 
-	"halorun/internal/codec/zarr"
 	"halorun/internal/metadata"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
@@ -73,7 +72,7 @@ type fileMatch struct {
 
 // listFormat is not registered, since no user can name a file of it.
 func listFormat() *Format {
-	return &Format{Name: "list", Title: "stack", Reads: Decoding{stack: listPlanes, scope: listScope}}
+	return &Format{Name: "list", Title: "stack", Reads: Decoding{Pages: Paging{Stack: listPlanes}, Refers: Linking{Scope: listScope}}}
 }
 
 func (f file) isList() bool { return f.Name == "list" }
@@ -119,12 +118,18 @@ func readList(src *io.SectionReader) (*fileList, error) {
 	return l, json.NewDecoder(flate.NewReader(io.NewSectionReader(src, 0, src.Size()))).Decode(l)
 }
 
-// isZarrRoot reports whether a name is that of the root file of a Zarr.
-func isZarrRoot(name string) bool { return slices.Contains(zarr.RootFiles, path.Base(name)) }
+// ByRoot returns the format whose folders have a root file of such a name, or the zero Format.
+func ByRoot(name string) *Format {
+	base := path.Base(name)
+	return find(func(f *Format) bool { return slices.Contains(f.Reads.Refers.Roots, base) })
+}
+
+func isRoot(name string) bool { return ByRoot(name).Name != "" }
 
 // refersToFiles reports whether the name of a listed file allows references to other files.
 func refersToFiles(name string) bool {
-	return isZarrRoot(name) || ByExtension(name).Reads.nested != nil
+	f := ByExtension(name)
+	return isRoot(name) || (f.Reads.Refers.Listed != nil && !f.Folder)
 }
 
 // recogniseListed finds the format of a file in a list. Only the file's name can allow it to refer
@@ -135,25 +140,26 @@ func recogniseListed(in storage.File, name string, o Options) (file, error) {
 	}
 	alone := storage.File{Context: in.Context, Object: storage.Lend(in.Object)}
 	f, err := recognise(alone, o)
-	if err == nil && f.Reads.Sidecar != "" && f.Format == ByExtension(name) {
+	if err == nil && f.Reads.Refers.Sidecar != "" && f.Format == ByExtension(name) {
 		return recognise(in, o)
 	}
 	return f, err
 }
 
-// listScope has the files, and those of the Zarrs and VRTs among them.
+// listScope has the files, and those to which they refer.
 func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 	l, err := readList(src)
 	if err != nil {
 		return nil, err
 	}
-	scope, listed := &Scope{Names: slices.Clone(l.Names), Confined: map[string]bool{}}, map[string]nestedVRT{}
+	scope := &Scope{Names: slices.Clone(l.Names), Confined: map[string]bool{}}
+	add := make(map[*Format]func(*io.SectionReader, string) error)
 	for _, name := range l.Names {
-		ending := ByExtension(name).Reads.Sidecar
+		ending := ByExtension(name).Reads.Refers.Sidecar
 		if ending != "" {
 			scope.Names = append(scope.Names, name+ending)
 		}
-		if (l.ByReader && !isZarrRoot(name)) || !refersToFiles(name) {
+		if (l.ByReader && !isRoot(name)) || !refersToFiles(name) {
 			continue
 		}
 		in, err := o.file.Link(name)
@@ -161,10 +167,11 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 			return nil, source.InFile(name, err)
 		}
 		f, err := recognise(in, Options{})
-		if err == nil && f.Reads.nested != nil {
-			_, err = f.Reads.nested(scope, o, f.src, name, 1, listed)
-		} else if err == nil && isZarrRoot(name) {
-			err = scope.addZarr(f.src, strings.TrimSuffix(name, path.Base(name)))
+		if err == nil && f.Reads.Refers.Listed != nil {
+			if add[f.Format] == nil {
+				add[f.Format] = f.Reads.Refers.Listed(scope, o)
+			}
+			err = add[f.Format](f.src, name)
 		}
 		in.Close()
 		if err != nil {
@@ -176,7 +183,7 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 
 // fullName returns the name by which users know the image with a root file.
 func fullName(root string) string {
-	if isZarrRoot(root) {
+	if isRoot(root) {
 		return strings.TrimSuffix(root, "/"+path.Base(root))
 	}
 	return root

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"halorun/internal/codec/zarr"
 	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
@@ -26,7 +25,7 @@ type filePlanes struct {
 	each    int // planes of a file
 }
 
-// listPlanes implements Decoding.stack.
+// listPlanes implements Paging.Stack.
 func listPlanes(f file, o Options) (source.Planes, error) {
 	l, err := readList(f.src)
 	if err != nil {
@@ -122,7 +121,7 @@ func (p *filePlanes) OpenLayer(planes []int, o Request) (source.Source, error) {
 func (p *filePlanes) inFile(n int, request Request, open func(source.Planes, Request) (source.Source, error)) (source.Source, error) {
 	o := p.options
 	o.Request = request
-	o.SkipsRows, o.Chunks = false, zarr.Unsearched
+	o.SkipsRows, o.Chunks = false, 0 // each file is searched for its own chunks
 	o.ByPlane, o.Policy.AlwaysUnscales = o.ByPlane || p.Layer == nil, p.list.Scaled
 	match := p.list.Matched[n]
 	o.Series = cmp.Or(match.Series, o.Series)

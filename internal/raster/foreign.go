@@ -2,12 +2,10 @@ package raster
 
 import (
 	"fmt"
-	"io"
 	"path"
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/tiff"
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
@@ -97,8 +95,11 @@ func (e *FormatError) Words() notice.Text {
 	return notice.Textf("unsupported format (%s); supported: %s, and raw images with option geometry", e.what, Titles("and", recognisable))
 }
 
-// unsupported returns the error for a file that begins so.
-func unsupported(name string, begin []byte) *FormatError {
+// Unsupported returns the *FormatError for a file that begins so.
+func Unsupported(name string, begin []byte) error {
+	if err := foreignByName(name, begin); err != nil {
+		return err
+	}
 	// Latin-1 has a character for each byte, and * and ? stand for characters.
 	text := strings.ReplaceAll(metadata.Latin1(begin), "/", "_") // which * does not stand for
 	for _, f := range foreign {
@@ -132,11 +133,5 @@ func foreignByName(name string, begin []byte) error {
 	return nil
 }
 
-// disguisedDICOM reports whether a DICOM file only begins like a TIFF. Some files are valid as both.
-func disguisedDICOM(begin []byte, src *io.SectionReader) bool {
-	if !isTIFF(begin) || !hasPrefix(begin[min(dicomAt, len(begin)):], dicomMark) {
-		return false
-	}
-	_, err := tiff.Describe(src, src.Size())
-	return err != nil
-}
+// IsDICOM reports whether a file that begins so has the mark of DICOM.
+func IsDICOM(begin []byte) bool { return hasPrefix(begin[min(dicomAt, len(begin)):], dicomMark) }

@@ -50,7 +50,7 @@ func TestNamesLeadToGDAL(t *testing.T) {
 	missing := func(name string) error { return &InputError{Name: name, Err: os.ErrNotExist} }
 	for err, want := range map[error]bool{
 		missing(`NETCDF:"a.nc":t2m`): true, missing("/vsizip/a.zip/b.tif"): true, missing("a:b.tif"): false,
-		unsupported("a.BSQ", []byte{1, 2}): true, unsupported("a.png", []byte{1, 2}): false,
+		Unsupported("a.BSQ", []byte{1, 2}): true, Unsupported("a.png", []byte{1, 2}): false,
 	} {
 		if testfacts.States(err, "reader=gdal") != want {
 			t.Errorf("%v: want advice: %v", err, want)

@@ -3,9 +3,11 @@ package raster
 import (
 	"io"
 	"math"
+	"slices"
 
 	"halorun/internal/codec/gif"
 	"halorun/internal/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/samples"
 )
@@ -14,11 +16,12 @@ var _ = register(Format{
 	Name: "gif", Title: "GIF", Extensions: []string{"gif"}, MediaType: "image/gif", order: 70,
 	Reads: Decoding{
 		Code:      Code{Codec: "halorun/gif", Doc: "the first frame, or those of --page; interlaced, with transparency"},
-		recognise: beginsWith("GIF87a", "GIF89a"), parse: parseGIF, walks: true, pages: gifFrames, frames: gifAnimation,
+		recognise: beginsWith("GIF87a", "GIF89a"), parse: parseGIF, walks: true,
+		Pages: Paging{Count: gifFrames, Frames: gifAnimation},
 	},
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/gif", Doc: "up to 256 colours exactly; otherwise the 256 that represent the whole image or frame best; an animation with --page all"},
-		Alpha: true, OneBitAlpha: true, MaxSide: math.MaxUint16, encoder: newWholeEncoder,
+		Alpha: true, OneBitAlpha: true, MaxSide: math.MaxUint16, Rules: gifRules{}, encoder: newWholeEncoder,
 		joiner: func(o Output, _ Encoder, to destination) joiner {
 			return gif.NewWriter(o.gif(), to, o.Scratch)
 		},
@@ -27,6 +30,20 @@ var _ = register(Format{
 		},
 	},
 })
+
+type gifRules struct{ UsualRules }
+
+func (gifRules) Notices(o Output) notice.List {
+	if !o.animates() {
+		return nil
+	}
+	a, _ := o.played()
+	if !slices.ContainsFunc(a.Delays, func(delay int) bool { return delay%10 != 0 || delay > LongestDelay }) {
+		return nil
+	}
+	return notice.List{notice.Of("delays were rounded: a GIF holds hundredths of a second, and browsers slow down delays below 20 ms").
+		Advise("WebP holds milliseconds")}
+}
 
 func (o Output) gif() gif.Output {
 	return gif.Output{Width: o.Width, Height: o.Height, Channels: o.Channels}
@@ -74,25 +91,3 @@ func gifHeader(m *gif.Image) *source.Header {
 // gifExpansion is the largest number of pixels that one byte can hold: a code of 12 bits stands for at
 // most 4096. Much of an animation may be empty, too.
 const gifExpansion = 4096 * 8 / 12 * 4
-
-// rowStream delivers the rows of an image in memory.
-type rowStream struct {
-	row     func(dst []byte, y int)
-	y       int
-	release func() // may be nil
-}
-
-func (s *rowStream) ReadRows(dst [][]byte) error {
-	for _, d := range dst {
-		s.row(d, s.y)
-		s.y++
-	}
-	return nil
-}
-
-func (s *rowStream) Close() error {
-	if s.release != nil {
-		s.release()
-	}
-	return nil
-}

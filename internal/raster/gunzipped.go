@@ -8,15 +8,14 @@ import (
 	"sync"
 	"time"
 
-	"halorun/internal/codec/inflate"
 	"halorun/internal/lru"
 	"halorun/internal/raster/source"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 )
 
-// gunzipped has the contents of the gzip files that a Reader has read from, in one scratch file. So each is inflated
-// once, in whatever order and however often its planes are read. It is safe for concurrent use.
+// gunzipped has the contents of the files of a Reader that are compressed as a whole, in one scratch file. So each is
+// unpacked once, in whatever order and however often its planes are read. It is safe for concurrent use.
 type gunzipped struct {
 	contents lru.Cache[storage.Info, *io.SectionReader]
 	volumes  sync.Map // of Options.decoded, whose bricks share the scratch file
@@ -67,47 +66,33 @@ func (g *gunzipped) reserve(size int64, create scratch.Maker) (_ *scratch.File, 
 	return g.file, g.size - size, err
 }
 
-// Inflated returns the content of a gzipped NIfTI, for Options.Inflated on another host.
+// Inflated returns the content of a file that is compressed as a whole, for Options.Inflated on another host.
 func (r *Reader) Inflated() (*io.SectionReader, error) {
-	v, err := readVolume(r.file.src)
-	if err != nil {
-		return nil, err
+	if r.file.Reads.unpack == nil {
+		return nil, errors.ErrUnsupported
 	}
-	return r.options.gunzipped.content(r.file.source(), v.PlaneAt(v.Count), r.options.Scratch)
+	return r.file.Reads.unpack(r.file, *r.options)
 }
 
-// mostRatio is the compression beyond which a host fetches and inflates a whole file, such as a
-// mask, sooner than it fetches its part of the content.
-const mostRatio = 16
-
-// gunzip returns the first size bytes in a file: from the host that has it, or else from a scratch
-// file.
-func (o Options) gunzip(g *gunzipped, f source.File, size int64) (io.ReaderAt, error) {
-	if o.Inflated != nil && size/mostRatio < f.Size && o.Inflated() != nil {
-		return o.Inflated(), nil
-	}
-	return g.content(f, size, o.Scratch)
-}
-
-// content returns the first size bytes in a file. The first call inflates them all, since only the end has the checksum.
-func (g *gunzipped) content(f source.File, size int64, create scratch.Maker) (*io.SectionReader, error) {
+// Unpacked returns the content of a file, of which unpack writes size bytes. A Reader calls unpack only once.
+func (o Options) Unpacked(f source.File, size int64, unpack func(io.Writer) error) (*io.SectionReader, error) {
 	info, err := f.Stat()
 	if err != nil {
 		return nil, err
 	}
+	g := o.gunzipped
+	if g == nil {
+		return nil, errors.New("internal error: the file was opened only for its header")
+	}
 	return g.contents.Get(context.Background(), info, 0, func() (*io.SectionReader, int64, error) {
-		file, at, err := g.reserve(size, create)
+		file, at, err := g.reserve(size, o.Scratch)
 		if err != nil {
 			return nil, 0, err
 		}
 		var v storage.Prefetch
 		v.Add(f.Object, 0, f.Size)
 		v.Stream()
-		err = inflate.Gunzip(io.NewOffsetWriter(file, at), io.NewSectionReader(f, 0, f.Size), size)
-		if !errors.As(err, new(*scratch.Error)) {
-			err = source.Damaged("NIfTI", err)
-		}
-		return io.NewSectionReader(file, at, size), 0, err
+		return io.NewSectionReader(file, at, size), 0, unpack(io.NewOffsetWriter(file, at))
 	})
 }
 

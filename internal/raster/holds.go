@@ -43,7 +43,7 @@ func (e *Encoding) HoldsPalette(t dtype.Type, bands int) bool {
 // holders lists some formats that hold the image.
 func (o Output) holders() string {
 	return Titles("or", func(f *Format) bool {
-		return f.Writes.Holds(o.Type, o.Channels, o.Alpha) && f.Writes.Channels == 0 && !f.Headerless() && !f.Scan && !f.Writes.Video
+		return f.Writes.Holds(o.Type, o.Channels, o.Alpha) && f.Writes.Channels == 0 && !f.Headerless() && !f.Scan && f.Writes.Video == nil
 	})
 }
 
@@ -78,19 +78,19 @@ func (o Output) Notices() notice.List {
 	if o.Format == NoImage {
 		return nil
 	}
-	return slices.Concat(o.stackNotices(), o.nodataNotices(), o.alphaNotices(), o.niftiNotices())
+	return slices.Concat(o.stackNotices(), o.nodataNotices(), o.alphaNotices(), o.rules().Notices(o))
 }
 
 func (o Output) marksMissing() bool { return o.writes().Meta.Geo > 0 || o.writes().Meta.Axes }
 
 // alphaNotices tells the user if later jobs will take alpha or a mask for something else.
 func (o Output) alphaNotices() (notices notice.List) {
-	switch {
+	switch f := Named(o.Format); {
 	case !o.KeepsAll || !o.Alpha:
-	case o.Format == "npy", o.isNIfTI() && !o.isRGB():
-		notices.Addf("alpha or the mask became the last band: %s cannot mark it", Named(o.Format).Title)
+	case f.Array(), f.Scan && !o.isRGB():
+		notices.Addf("alpha or the mask became the last band: %s cannot mark it", f.Title)
 	case o.Mask == metadata.MaskIsAlpha && !o.alphaAsMask() && !o.writes().Meta.Axes:
-		notices.Add(notice.Of("the mask became alpha: %s cannot hold a mask", Named(o.Format).Title).
+		notices.Add(notice.Of("the mask became alpha: %s cannot hold a mask", f.Title).
 			Use("nodata=file", "{} marks such pixels with a value"))
 	}
 	return notices
@@ -99,7 +99,7 @@ func (o Output) alphaNotices() (notices notice.List) {
 // nodataNotices tells the user if the format cannot mark missing samples. NaN needs no mark.
 func (o Output) nodataNotices() notice.List {
 	if o.Nodata == "" || o.Nodata == "nan" || o.marksMissing() || o.ZeroesMissing {
-		return o.tileNotices()
+		return nil
 	}
 	return notice.List{notice.Of("missing samples have the value %s: %s cannot mark them, as TIFF does", o.Nodata, Named(o.Format).Title)}
 }
@@ -107,4 +107,16 @@ func (o Output) nodataNotices() notice.List {
 // HoldsType reports whether a format can hold samples of a type.
 func HoldsType(format string, t dtype.Type) bool {
 	return slices.Contains(Named(format).Writes.types(), t)
+}
+
+// alphaAsMask reports whether the file gets a mask instead of alpha. GDAL does so for a COG with JPEG, too.
+func (o Output) alphaAsMask() bool {
+	masks := o.writes().Masks
+	return o.Alpha && !o.BandPages && (masks == MasksBesideJPEG && o.UsesJPEG() || masks != NoMasks && o.Mask == metadata.MaskIsAlpha)
+}
+
+// isRGB reports whether the pixels are colours of 8 bits. A Scan has no other pixels of several bands.
+func (o Output) isRGB() bool {
+	onePage := o.Stack == nil || o.Stack.Series == nil || o.Stack.Series[0].Channels() == 1
+	return o.Type == dtype.Uint8 && o.Colours() == 3 && !o.NotRGB && onePage
 }

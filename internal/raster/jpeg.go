@@ -3,6 +3,7 @@ package raster
 import (
 	"io"
 	"math"
+	"strings"
 
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/metadata"
@@ -13,7 +14,8 @@ import (
 )
 
 var _ = register(Format{
-	Name: "jpeg", Title: "JPEG", Extensions: []string{"jpg", "jpeg"}, Others: []string{"jpe", "jfif"}, MediaType: "image/jpeg", order: 20,
+	Name: "jpeg", Title: "JPEG", Extensions: []string{"jpg", "jpeg"}, Synonyms: []string{"jpe", "jfif"},
+	MediaType: "image/jpeg", order: 20,
 	Reads: Decoding{
 		Code:   Code{Codec: "halorun/jpeg", Doc: "baseline, progressive and arithmetic-coded; grey, YCbCr, RGB, CMYK"},
 		Opaque: true, recognise: beginsWith("\xff\xd8"), parse: parseJPEG, describe: describeJPEG, explains: true,
@@ -75,6 +77,9 @@ func parseJPEG(src *io.SectionReader, o Options) (*source.Header, error) {
 		if mayBeVideo && m.Followed() {
 			h.Notices.Add(notice.Dropped.Of("other frames dropped: only the first JPEG of a Motion JPEG was read").Use("reader=video", "{} reads all"))
 		}
+		if strings.HasSuffix(strings.ToLower(h.File.Name()), ".mrxs") {
+			h.Notices.Add(notice.Of("this is only the preview of a MIRAX slide").Use("reader=openslide", "{} opens the slide"))
+		}
 		if isLocal && (m.Random() || o.SkipsRows && m.Sequential()) {
 			d = &source.Decoder{Header: h, Cost: source.Chunks{WholeRows: true, Memory: d.Cost.Memory, Share: m.Share}}
 			d.Decode = func(b source.Box) error { return m.ReadRows(b.Min.Y, b.Rows()) }
@@ -99,4 +104,24 @@ func jpegEncoder(o Output) Encoder {
 	options := jpeg.Options{Width: o.Width, Height: o.Height, Channels: o.Channels, Meta: o.Meta}
 	options.Quality, options.Fineness = o.JPEG()
 	return checked(jpeg.NewEncoder(options))
+}
+
+// JPEG returns the quality for an encoder of JPEG, and the fineness that replaces it, which may be nil.
+func (o Output) JPEG() (quality int, fineness *metadata.Fineness) {
+	quality = o.Quality
+	if quality == KeepQuality {
+		quality, fineness = UsualQuality(o.Format), o.Fineness
+	}
+	if o.Subsampling == "" {
+		return quality, fineness
+	}
+	chosen := jpeg.FinenessOf(quality)
+	if fineness != nil {
+		chosen = *fineness
+	}
+	chosen.Sampling = metadata.Sampling420
+	if o.Subsampling == Subsampling444 {
+		chosen.Sampling = metadata.Sampling444
+	}
+	return quality, &chosen
 }

@@ -24,8 +24,9 @@ var _ = register(Format{
 	Reads: Decoding{
 		Code: Code{Codec: "halorun/jpeg2000", Doc: "Part 1, as JP2 or a raw codestream; 1 to 16 bits, also signed; grey, RGB, YCbCr, CMYK, " +
 			"palette, alpha, any bands; GeoJP2, GMLJP2 and GDAL's .aux.xml; levels (--input-level)"},
-		Bands: true, Scale: true, Becomes: "tiff", Sidecar: auxiliaryEnding,
-		recognise: isJPEG2000, parse: parseJPEG2000, describe: describeJPEG2000, scope: auxiliaryScope, seldomLinks: true, explains: true,
+		Bands: true, Scale: true, Becomes: "tiff",
+		recognise: isJPEG2000, parse: parseJPEG2000, describe: describeJPEG2000, explains: true,
+		Refers: Linking{Scope: auxiliaryScope, Sidecar: auxiliaryEnding, Seldom: true},
 	},
 })
 

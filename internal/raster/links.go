@@ -22,18 +22,31 @@ type Scope struct {
 }
 
 // Links reports whether the format's images refer to other files.
-func (f *Format) Links() bool { return f.Reads.scope != nil && !f.Reads.seldomLinks }
+func (f *Format) Links() bool { return f.Reads.Refers.Scope != nil && !f.Reads.Refers.Seldom }
 
 // MayLink reports whether the extension of the format allows an image to open other files.
-func (f *Format) MayLink() bool { return f.Links() || f.Reads.Sidecar != "" }
+func (f *Format) MayLink() bool { return f.Links() || f.Reads.Refers.Sidecar != "" }
 
 // ScopeOf returns the scope of the image in a storage.Linker, or nil if it has no references.
 func ScopeOf(in storage.File) (*Scope, error) {
 	f, err := recognise(in, Options{})
-	if err != nil || f.Reads.scope == nil {
+	if err != nil || f.Reads.Refers.Scope == nil {
 		return nil, nil // Open reports the error
 	}
-	return f.Reads.scope(f.src, Options{Resources: Resources{file: source.File{File: in}}})
+	return f.Reads.Refers.Scope(f.src, Options{Resources: Resources{file: source.File{File: in}}})
+}
+
+// JoinsFiles reports whether the options read further images of a folder together with this one, as
+// those of an OME-TIFF in several files. in must be a storage.Linker.
+func JoinsFiles(in storage.File, o Options) bool {
+	f, err := recognise(in, o)
+	if err != nil || f.Reads.Refers.Joins == nil {
+		return false
+	}
+	if from, _ := f.withChannels(o); from != nil {
+		o.Whole = true
+	}
+	return f.Reads.Refers.Joins(f, o)
 }
 
 // linksOf returns options with which the source of a recognised file can open others.

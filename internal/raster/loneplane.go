@@ -15,7 +15,7 @@ import (
 // chunks gets plain rows as its pieces, and Reorder encodes them. So it does for the frames of an animation.
 
 // isLone reports whether the image is a plane of a stack, in a format of one plane.
-func (o Output) isLone() bool { return o.Stacked && !o.writes().Stacks }
+func (o Output) isLone() bool { return o.Stacked && !o.writes().Stacks() }
 
 // lone returns the only plane of a stack as an ordinary image.
 func (s *OutputStack) lone() (o Output, err error) {

@@ -9,35 +9,41 @@ import (
 
 	"halorun/internal/notice"
 	"halorun/internal/readable"
+	"halorun/internal/storage"
 )
 
 // ByExtension returns the format that the name of an input suggests, or the zero Format.
-func ByExtension(name string) *Format {
-	ext := extension(name)
+func ByExtension(name string) *Format { return withExtension(extension(name)) }
+
+func withExtension(ext string) *Format {
 	return find(func(f *Format) bool {
-		return (slices.Contains(f.Extensions, ext) && !f.Writes.Video) || slices.Contains(f.Others, ext)
+		isUsual := slices.Contains(f.Extensions, ext) && f.Writes.Video == nil
+		return isUsual || slices.Contains(f.Synonyms, ext) || slices.Contains(f.Others, ext)
 	})
 }
 
-// extension returns the last extension of a name in lower case, without its dot. A slash may follow the name
-// of a Zarr, because shells add one to folders. nii.gz counts as one extension.
+// extension returns the last extension of a name in lower case, without its dot. A slash may follow the name of an
+// image that is a folder, because shells add one. A format may have an extension of two parts that ends in .gz.
 func extension(name string) string {
 	last := func(name string) string { return strings.ToLower(strings.TrimPrefix(filepath.Ext(name), ".")) }
-	if ext := last(strings.TrimRight(name, "/")); ext == "zarr" {
-		return ext
+	ext := last(strings.TrimRight(name, "/"))
+	if strings.HasSuffix(name, "/") && withExtension(ext).shape() != storage.RootInside {
+		return ""
 	}
-	if strings.HasSuffix(strings.ToLower(name), "."+GzippedNIfTI) {
-		return GzippedNIfTI
+	if ext == "gz" {
+		if both := last(name[:len(name)-len(".gz")]) + ".gz"; withExtension(both).Name != "" {
+			return both
+		}
 	}
-	return last(name)
+	return ext
 }
 
 // SplitName splits the name of a file before its extension. ".ome" belongs to the extension of a Zarr, and to
 // that of a TIFF if the result is written in chunks. Older outputs keep it in their names.
 func SplitName(name string, inChunks bool) (stem, ext string) {
 	ext = filepath.Ext(name)
-	if extension(name) == GzippedNIfTI {
-		ext = name[len(name)-len("."+GzippedNIfTI):]
+	if both := extension(name); strings.Contains(both, ".") {
+		ext = name[len(name)-len("."+both):]
 	}
 	stem = strings.TrimSuffix(name, ext)
 	if f := ByExtension(name); strings.EqualFold(filepath.Ext(stem), ".ome") && (f.Folder || inChunks && f.Writes.container != nil) {
@@ -72,7 +78,7 @@ func OutputExtensions() []string { return ofOutputs((*Format).Extension) }
 func OutputKeywords() []string { return ofOutputs((*Format).Keyword) }
 
 func ofOutputs(text func(*Format) string) (all []string) {
-	for _, f := range formats {
+	for _, f := range Formats() {
 		if len(f.Extensions) > 0 && !slices.Contains(all, text(f)) {
 			all = append(all, text(f))
 		}
@@ -83,11 +89,11 @@ func ofOutputs(text func(*Format) string) (all []string) {
 // FormatOf returns the output format for the last extension of a file name, in upper or lower case.
 func FormatOf(name string) (string, error) {
 	switch f, ext := ByExtension(name), extension(name); {
-	case f.Fits(ext), f.Name == "jpeg": // .jfif and .jpe promise nothing else, unlike .svs or .pbm
+	case f.Fits(ext), slices.Contains(f.Synonyms, ext):
 		return f.Name, nil
 	case ext == "":
 		return "", notice.Errorf("%s: the name has no extension to choose the format by; add one of .%s, or use option format", name, strings.Join(OutputExtensions(), ", ."))
-	case Named(ext).Writes.Video:
+	case Named(ext).Writes.Video != nil:
 		return "", notice.Errorf("%s: to write a video, add option format=%s", name, ext)
 	case len(Named(ext).Extensions) > 0:
 		return "", notice.Errorf("%s: .%s is not an extension; end the name with .%s and add option format=%[2]s", name, ext, Named(ext).Extension())
@@ -102,38 +108,29 @@ func FormatOf(name string) (string, error) {
 
 // FormatFor returns the format of an output with the given name. chosen is option format, or "".
 func (t Tiling) FormatFor(chosen, name string) (format string, err error) {
-	if format = chosen; format == "" && Named(extension(name)).Writes.Video {
+	if format = chosen; format == "" && Named(extension(name)).Writes.Video != nil {
 		format = extension(name)
 	} else if format == "" {
 		format, err = FormatOf(name)
 	}
-	if _, ext := SplitName(name, true); format == "tiff" && t.Asked() && Named("ome-tiff").Fits(strings.TrimPrefix(ext, ".")) {
-		return "ome-tiff", nil
+	ome := Named(Named(format).Writes.OME)
+	if _, ext := SplitName(name, true); t.Asked() && ome.Fits(strings.TrimPrefix(ext, ".")) {
+		return ome.Name, nil
 	}
 	return format, err
 }
 
-// netpbmFormats lists formats whose readers go by the content, whichever of these extensions a file has.
-var netpbmFormats = []string{"pnm", "pgm", "ppm", "pam"}
-
 // NameNotices tells the user if the name of the output promises another kind of file.
 func (o Output) NameNotices(name string) notice.List {
 	base, own := filepath.Base(name), Named(o.Format)
-	stem := strings.TrimSuffix(base, filepath.Ext(base))
-	switch named, kind := ByExtension(base), strings.ToLower(filepath.Ext(stem)); {
-	case named.Name == "", slices.Contains(netpbmFormats, named.Name) && slices.Contains(netpbmFormats, own.Name):
+	switch named := ByExtension(base); {
+	case named.Name == "", named.Family != "" && named.Family == own.Family:
+		return nil
 	case named != ByExtension("x."+own.Extension()) && !own.Fits(extension(base)):
 		return notice.List{notice.Of("%s is written as %s, although its name says %s", base, own.Title, named.Title).
 			Use("format", notice.Textf("end the name with .%s, or change {}", own.Extension()))}
-	case named.Name != "tiff":
-	case kind == ".ome" && o.Format != "ome-tiff" && !o.Meta.IsOME() && o.Stack == nil: // the Frame of a stack knows
-		return notice.List{notice.Of("the result has no OME-XML, although its name ends in .ome%s", filepath.Ext(base)).
-			Use("format=ome-tiff", "{} writes it")}
-	case kind == ".cog" && o.Format != "cog":
-		return notice.List{notice.Of("the result is not a COG, although its name ends in .cog%s", filepath.Ext(base)).
-			Use("format=cog", "{} writes one")}
 	}
-	return nil
+	return o.rules().NameNotices(o, base)
 }
 
 // DefaultFormat returns the output format for an input if the user chose none. in is the input's format

@@ -2,20 +2,20 @@ package raster
 
 import (
 	"bytes"
-	"cmp"
 	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 
+	"halorun/internal/codec/inflate"
 	"halorun/internal/codec/nifti"
-	"halorun/internal/codec/zarr"
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
 	"halorun/internal/samples"
+	"halorun/internal/scratch"
 	"halorun/kernels/dtype"
 )
 
@@ -36,20 +36,23 @@ func niftiFormat(name, title string, order int, recognise func([]byte) bool) For
 		Reads: Decoding{
 			Code:  Code{Codec: "halorun/nifti", Doc: "versions 1 and 2, in either byte order; up to 5 dimensions; integers, floating point, RGB and RGBA"},
 			Bands: true, Scale: true, explains: true,
-			recognise: recognise, parse: parseNIfTI, describe: describeNIfTI, stack: niftiPlanes,
-			pages: func(src *io.SectionReader, _ int) (int, error) {
-				v, err := readVolume(src)
-				return v.Count, err
-			},
-			mayHaveChannels: func(src *io.SectionReader) bool {
-				v, err := readVolume(src)
-				return err == nil && v.Components > 1
+			recognise: recognise, parse: parseNIfTI, describe: describeNIfTI, unpack: unpackNIfTI,
+			Pages: Paging{
+				Stack: niftiPlanes,
+				Count: func(src *io.SectionReader, _ int) (int, error) {
+					v, err := readVolume(src)
+					return v.Count, err
+				},
+				MayBeChannels: func(src *io.SectionReader) bool {
+					v, err := readVolume(src)
+					return err == nil && v.Components > 1
+				},
 			},
 		},
 		Writes: Encoding{
 			Code:  Code{Codec: "halorun/nifti", Doc: "all types, any number of bands; stacks; version 2 if an axis has more than 32767 voxels"},
-			Types: allTypes, AnyBands: true, Alpha: true, Stacks: true,
-			plane: niftiPlane, stack: niftiStack,
+			Types: allTypes, AnyBands: true, Alpha: true,
+			Rules: niftiRules{}, plane: niftiPlane, stack: niftiStack, Reorder: niftiReorder,
 		},
 	}
 }
@@ -102,7 +105,7 @@ func (v *niftiVolume) placeOf(plane int) metadata.Place {
 	return metadata.Place{Z: plane % v.Z.Size, T: plane / v.Z.Size % v.T.Size, C: plane / v.Z.Size / v.T.Size}
 }
 
-// niftiPlanes implements Decoding.stack.
+// niftiPlanes implements Paging.Stack.
 func niftiPlanes(f file, o Options) (source.Planes, error) {
 	if o.Axes != "" {
 		return nil, option.Errorf("axes", " does not work with NIfTI, which names its axes")
@@ -168,13 +171,12 @@ func (v *niftiVolume) header(plane int) *source.Header {
 	if !v.gzipped {
 		return h
 	}
-	all := cmp.Or(v.options.gunzipped, new(gunzipped))
 	h.Deliver = func(*samples.Step) (source.Source, error) {
 		if most := v.options.MaxPixels; most > 0 && int64(v.Count*v.Width*v.Height) > most {
 			return nil, option.Errorf("max-pixels", "=%d: the %d planes have more, and are inflated together", most, v.Count)
 		}
 		return h.Decoder(source.Chunks{WholeRows: true}, func(b source.Box) error {
-			content, err := v.options.gunzip(all, h.File, v.PlaneAt(v.Count))
+			content, err := v.content(h.File)
 			if err != nil {
 				return err
 			}
@@ -182,6 +184,40 @@ func (v *niftiVolume) header(plane int) *source.Header {
 		}), nil
 	}
 	return h
+}
+
+// mostRatio is the compression beyond which a host fetches and inflates a whole file, such as a
+// mask, sooner than it fetches its part of the content.
+const mostRatio = 16
+
+// content returns all planes of a gzipped file: from the host that has it, or else from a scratch file.
+func (v *niftiVolume) content(f source.File) (io.ReaderAt, error) {
+	if fetch := v.options.Inflated; fetch != nil && v.PlaneAt(v.Count)/mostRatio < f.Size && fetch() != nil {
+		return fetch(), nil
+	}
+	return v.gunzip(f)
+}
+
+// gunzip inflates all planes together, since only the end of the file has the checksum.
+func (v *niftiVolume) gunzip(f source.File) (*io.SectionReader, error) {
+	size := v.PlaneAt(v.Count)
+	return v.options.Unpacked(f, size, func(to io.Writer) error {
+		err := inflate.Gunzip(to, io.NewSectionReader(f, 0, f.Size), size)
+		if errors.As(err, new(*scratch.Error)) {
+			return err
+		}
+		return source.Damaged("NIfTI", err)
+	})
+}
+
+// unpackNIfTI implements Decoding.Unpack.
+func unpackNIfTI(f file, o Options) (*io.SectionReader, error) {
+	v, err := readVolume(f.src)
+	if err != nil {
+		return nil, err
+	}
+	v.options = o
+	return v.gunzip(f.source())
 }
 
 // readRows passes stored rows, from a byte on, through a step.
@@ -208,7 +244,7 @@ func describeNIfTI(src *io.SectionReader, d *Description) error {
 	d.Kind, d.Pages = fmt.Sprint("version ", v.Version), v.Count
 	d.Level = Level{Width: v.Width, Height: v.Height, Compression: map[bool]string{true: "gzip", false: "none"}[v.gzipped]}
 	d.Samples = source.Samples{Type: v.Type.String(), Bands: v.Bands, Alpha: v.Bands == 4}
-	d.Axes = slices.DeleteFunc([]zarr.Axis{{Name: "c", Size: v.Components}, {Name: "t", Size: v.T.Size}, {Name: "z", Size: v.Z.Size}},
-		func(a zarr.Axis) bool { return a.Size == 1 })
+	d.Axes = slices.DeleteFunc([]Dimension{{Name: "c", Size: v.Components}, {Name: "t", Size: v.T.Size}, {Name: "z", Size: v.Z.Size}},
+		func(a Dimension) bool { return a.Size == 1 })
 	return nil
 }

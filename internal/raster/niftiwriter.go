@@ -3,6 +3,7 @@ package raster
 import (
 	"bytes"
 	"cmp"
+	"io"
 	"slices"
 	"sync"
 
@@ -14,19 +15,10 @@ import (
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/cascade"
-	"halorun/kernels/dtype"
 )
 
 // A NIfTI is written like a .npy with another header. In a .nii.gz, the header and each piece are a gzip member, so
 // that any rank can compress them. Pieces that must be reordered are compressed after that.
-
-func (o Output) isNIfTI() bool { return Named(o.Format).Scan }
-
-// isRGB reports whether NIfTI has a type for whole pixels. Other bands lie along its fifth dimension.
-func (o Output) isRGB() bool {
-	onePage := o.Stack == nil || o.Stack.Series == nil || o.Stack.Series[0].Channels() == 1
-	return o.Type == dtype.Uint8 && o.Colours() == 3 && !o.NotRGB && onePage
-}
 
 // niftiHeader describes the file.
 func (o Output) niftiHeader() *nifti.Header {
@@ -60,8 +52,10 @@ func (o Output) commonScale() (scale, offset float64) {
 	return cmp.Or(o.Bands[0].Scale, 1), o.Bands[0].Offset
 }
 
-// carryToNIfTI returns m without what the header states, and with the names of what it cannot.
-func (o *Output) carryToNIfTI(in Info, m metadata.Metadata, p metadata.Placement) (metadata.Metadata, notice.List) {
+type niftiRules struct{ UsualRules }
+
+// Place returns m without what the header states, and with the names of what it cannot.
+func (niftiRules) Place(o *Output, in Info, m metadata.Metadata, p metadata.Placement) (metadata.Metadata, notice.List) {
 	m, notices := m.WithAxes("NIfTI", in.Image, p)
 	a := in.Axes()
 	o.Z, o.T = a.Z, a.T
@@ -91,9 +85,9 @@ func (o *Output) carryToNIfTI(in Info, m metadata.Metadata, p metadata.Placement
 	return m, notices
 }
 
-// niftiNotices reports where viewers may not show what the user expects.
-func (o Output) niftiNotices() (notices notice.List) {
-	if !o.isNIfTI() || (o.Stacked && o.Stack == nil) {
+// Notices reports where viewers may not show what the user expects.
+func (niftiRules) Notices(o Output) (notices notice.List) {
+	if o.Stacked && o.Stack == nil {
 		return nil
 	}
 	h := o.niftiHeader()
@@ -172,6 +166,20 @@ func niftiStack(o Output, planes *cascade.Planes) error {
 		planes.Forms[i].Container = plane
 	}
 	return nil
+}
+
+// niftiReorder implements Encoding.Reorder.
+func niftiReorder(o Output) Reordering {
+	a := o.array()
+	if a.InOrder() {
+		return nil
+	}
+	return func(pieces *io.SectionReader, write func([]byte) error) error {
+		if err := write(o.packed(o.niftiHeader().Bytes())); err != nil {
+			return err
+		}
+		return a.Reorder(bodyOf(a, pieces), func(b []byte) error { return write(o.packed(zeroed(o, b)[0])) })
+	}
 }
 
 // zeroed applies ZeroesMissing or Fill to copies of some rows.

@@ -10,7 +10,7 @@ import (
 const NoImage = "table"
 
 var noImage = Format{Name: NoImage, Title: "a table", Writes: Encoding{
-	Code: Code{Codec: "halorun/table"}, Types: allTypes, AnyBands: true, Alpha: true, Stacks: true,
+	Code: Code{Codec: "halorun/table"}, Types: allTypes, AnyBands: true, Alpha: true,
 	container: func(o Output) (pyramid.Container, error) { return emptyFile{o.Width, o.Height}, nil },
 	stack: func(_ Output, planes *cascade.Planes) error {
 		planes.File = emptyFile{}

@@ -18,11 +18,13 @@ var _ = register(Format{
 	Reads: Decoding{
 		Code: Code{Codec: "halorun/npy", Doc: "versions 1 to 3; shape (H, W) or (H, W, bands), also after dimensions of 1, or any other with --axes; " +
 			"bool, all integers and floating point, in either byte order"},
-		Bands: true, Scale: true, recognise: beginsWith(npyMagic), parse: parseNPY, describe: describeNPY, stack: npyPlanes,
+		Bands: true, Scale: true, recognise: beginsWith(npyMagic), parse: parseNPY, describe: describeNPY,
+		Pages: Paging{Stack: npyPlanes},
 	},
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/npy", Doc: "all types, any number of bands; stacks; byte for byte as numpy.save writes it"},
-		Types: allTypes, AnyBands: true, Alpha: true, Stacks: true, header: beginNPY, plane: npyPlane, stack: npyStack,
+		Types: allTypes, AnyBands: true, Alpha: true,
+		header: beginNPY, plane: npyPlane, stack: npyStack, Reorder: npyReorder,
 	},
 })
 
@@ -36,7 +38,7 @@ func parseNPY(src *io.SectionReader, o Options) (*source.Header, error) {
 	return a.header(src, o, a.Body)
 }
 
-// npyPlanes implements Decoding.stack.
+// npyPlanes implements Paging.Stack.
 func npyPlanes(f file, o Options) (source.Planes, error) {
 	if o.Axes == "" {
 		return onePlane{f, o}, nil

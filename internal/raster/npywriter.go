@@ -2,8 +2,8 @@ package raster
 
 import (
 	"fmt"
+	"io"
 	"math"
-	"strings"
 
 	"halorun/internal/codec/npy"
 	"halorun/internal/codec/pyramid"
@@ -11,26 +11,11 @@ import (
 	"halorun/internal/raster/cascade"
 )
 
-// ResultAxes returns the value for Output.Axes: Axes, without the one that a projection removes.
-func (o Options) ResultAxes() string {
-	axis, _, named := strings.Cut(o.Project, ":")
-	switch {
-	case o.Project == "":
-		return o.Axes
-	case named:
-	case strings.Contains(o.Along+o.Axes, "z"):
-		axis = "z"
-	default:
-		axis = "t"
-	}
-	return strings.Replace(o.Axes, axis, "", 1)
-}
-
 func (o Output) npyPlane() npy.Plane {
-	if o.isNIfTI() {
+	if Named(o.Format).Scan {
 		o.Axes = map[bool]string{true: "tzyxc", false: "ctzyx"}[o.isRGB()]
 	}
-	return npy.Plane{Size: pyramid.Size{Width: o.Width, Height: o.Height}, Bands: o.Channels, Type: o.Type, Axes: o.Axes}
+	return npy.Plane{Rows: o.PlainRows(), Axes: o.Axes}
 }
 
 // array describes a .npy with all its planes.
@@ -76,4 +61,23 @@ func npyStack(o Output, planes *cascade.Planes) error {
 	}
 	planes.File = o.array()
 	return nil
+}
+
+// npyReorder implements Encoding.Reorder.
+func npyReorder(o Output) Reordering {
+	if !o.hasAxes() || o.array().InOrder() {
+		return nil
+	}
+	return func(pieces *io.SectionReader, write func([]byte) error) error {
+		a := o.array()
+		if err := write(a.Header()); err != nil {
+			return err
+		}
+		return a.Reorder(bodyOf(a, pieces), write)
+	}
+}
+
+// bodyOf returns the collected pieces of an array without their header.
+func bodyOf(a *npy.Array, pieces *io.SectionReader) *io.SectionReader {
+	return io.NewSectionReader(pieces, int64(len(a.Header())), math.MaxInt64)
 }

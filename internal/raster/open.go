@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"halorun/internal/codec/icc"
@@ -235,10 +234,6 @@ func (o Options) noticesOfFile(stored source.Source) (notices notice.List) {
 	if o.Axes == "" && isFollowed(stored) {
 		notices.Add(notice.Dropped.Of("other images dropped: only the first of several images or frames was read").
 			Advise("split the file first"))
-	}
-	if h.Format == "jpeg" && strings.HasSuffix(strings.ToLower(h.File.Name()), ".mrxs") {
-		notices.Add(notice.Of("this is only the preview of a MIRAX slide").
-			Use("reader=openslide", "{} opens the slide"))
 	}
 	if h.Orientation > 1 && !Named(h.Format).Data { // the order of an array is not worth a notice
 		notices.Add(notice.Turned.Of("orientation %d applied", h.Orientation))

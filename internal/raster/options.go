@@ -384,7 +384,7 @@ func (o Options) check(f *Format) error {
 		return option.Errorf("bands", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Bands }))
 	case o.GreyOrRGB && o.Scale != nil && !f.Reads.Scale:
 		return option.Errorf("scale", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Scale }))
-	case o.Page > 1 && f.Reads.pages == nil && (f.Reads.stack == nil || o.Axes == "" && f.Name != ByReader):
+	case o.Page > 1 && f.Reads.Pages.Count == nil && (f.Reads.Pages.Stack == nil || o.Axes == "" && f.Name != ByReader):
 		return option.Errorf("page", " %d: only one page of %s files can be read", o.Page, f.Title)
 	}
 	return nil

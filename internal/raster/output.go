@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"math"
 
-	"halorun/internal/codec/jpeg"
-	"halorun/internal/codec/tiff"
-	"halorun/internal/codec/zarr"
 	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
+	"halorun/internal/samples"
 	"halorun/internal/scratch"
 	"halorun/kernels/dtype"
 )
@@ -22,7 +20,7 @@ type Output struct {
 	Format      string              // the name of a Format
 	Quality     int                 // 1 to 100, or KeepQuality
 	Subsampling string              `json:",omitempty"` // of JPEG: Subsampling444, Subsampling420, or "" for the default
-	Fineness    *jpeg.Fineness      // for KeepQuality; Carry sets it
+	Fineness    *metadata.Fineness  // for KeepQuality; Carry sets it
 	Compression string              // the name of a Compression; "" for the default
 	Level       int                 // of the compression, if it has levels
 	Predictor   int                 `json:",omitempty"` // of the compression, as in TIFF; 0 for the default
@@ -38,7 +36,7 @@ type Output struct {
 	// Axes is the order of the dimensions of an array, such as zyx.
 	Axes string `json:",omitempty"`
 	// Parent is nil unless the image is written among the labels of an OME-Zarr.
-	Parent *zarr.Parent `json:",omitempty"`
+	Parent *metadata.Parent `json:",omitempty"`
 
 	// From has the stored band, from 0, of each band of a TIFF's plane that is Banded; -1 if it has
 	// none. BandPages says that each band gets a page. Carry sets both.
@@ -93,7 +91,7 @@ func (o Output) checkPlane() error {
 	case !o.compressionFits():
 		return fmt.Errorf("unsupported compression for %s: %q, level %d", o.Format, o.Compression, o.Level)
 	case o.Compression == Group4 && !o.mayBeBilevel():
-		return tiff.ErrNotBilevel
+		return samples.ErrNotBilevel
 	case w.Channels == 1 && o.Channels != 1:
 		return fmt.Errorf(".%s files hold only grey images; add gray to the chain or write another format", o.Format)
 	case o.InChunks():
@@ -104,14 +102,6 @@ func (o Output) checkPlane() error {
 		return fmt.Errorf("an image of %d×%d pixels is too large for a file", o.Width, o.Height)
 	}
 	return nil
-}
-
-// checked returns an encoder for an image that Check has accepted.
-func checked[E Encoder](e E, err error) Encoder {
-	if err != nil {
-		panic(err)
-	}
-	return e
 }
 
 // Codec returns the name of the code that writes the format.

@@ -9,14 +9,14 @@ import (
 )
 
 var _ = register(Format{
-	Name: "pam", Title: "PAM", Extensions: []string{"pam"}, order: 83,
+	Name: "pam", Title: "PAM", Extensions: []string{"pam"}, Family: "netpbm", order: 83,
 	Reads: Decoding{
 		Code:  Code{Codec: "halorun/pnm", Doc: "P7: GRAYSCALE, RGB and BLACKANDWHITE, also with alpha, and any other bands; 8 and 16 bits"},
 		Bands: true, Scale: true, recognise: beginsWith("P7\n"), parse: parsePAM,
 	},
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/pnm", Doc: "GRAYSCALE or RGB; 8 or 16 bits"},
-		Types: unsignedTypes, Alpha: true, bigEndian: true, header: beginPAM,
+		Types: unsignedTypes, Alpha: true, White: WhiteAsLimit, bigEndian: true, header: beginPAM,
 	},
 })
 

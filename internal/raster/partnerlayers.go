@@ -153,7 +153,7 @@ func (p *partner) uncachedLayers(planes []int, of *Arrangement, on view.Grid, gr
 	defer r.Close()
 	own := source.ReadingOf(r).Chunks
 	piece := int64(max(grid.Width, own.Width)) * int64(max(grid.Height, own.Height)) * int64(len(planes)*r.Describe().PixelBytes())
-	if r.Describe().Regridded || pieces*piece <= p.options.zarrCache() {
+	if r.Describe().Regridded || pieces*piece <= p.options.LayerCache() {
 		return nil
 	}
 	last := -1
@@ -169,3 +169,9 @@ func (p *partner) uncachedLayers(planes []int, of *Arrangement, on view.Grid, gr
 	}
 	return groups
 }
+
+// mostLayerCache is the most memory for chunks that have several pages.
+const mostLayerCache = 256 << 20
+
+// LayerCache returns the memory for chunks that have several pages.
+func (o Options) LayerCache() int64 { return min(o.Budget().Memory/4, mostLayerCache) }

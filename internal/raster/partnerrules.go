@@ -49,18 +49,10 @@ func (p *partner) possibleAxes(f file, input func() (source.Planes, error)) (all
 func (f file) namedPlaces(o Options) metadata.Places {
 	o.Axes, o.Known = "", nil
 	stored, err := f.stored(o)
-	if err != nil || !stored.Arranged().HasAxes() {
+	if err != nil || !stored.Arranged().HasAxes() || !source.StatedBy(stored).NamesAxes {
 		return nil
 	}
-	switch s := stored.(type) {
-	case *tiffSource:
-		return placesOf(s)
-	case *arraySource:
-		if m, err := s.images[0](); err == nil && m.NamesAxes {
-			return placesOf(s)
-		}
-	}
-	return nil
+	return placesOf(stored)
 }
 
 func placesOf(p source.Planes) metadata.Places {
@@ -128,18 +120,13 @@ func (p *partner) matchPlanes(f file, input source.Arrangement, own *source.Arra
 	return err
 }
 
-// hasOrigin reports whether the file is a Zarr whose first series states an origin, even one of 0.
+// hasOrigin reports whether the file is a folder whose first series states an origin, even one of 0.
 func (f file) hasOrigin(o Options) bool {
 	if !f.Folder {
 		return false
 	}
-	stored, _ := f.stored(o)
-	s, ok := stored.(*arraySource)
-	if !ok || s == nil {
-		return false
-	}
-	m, err := s.images[0]()
-	return err == nil && m.HasOrigin
+	stored, err := f.stored(o)
+	return err == nil && source.StatedBy(stored).HasOrigin
 }
 
 // withRule adds to the grid of a plane of INPUT the rule by which the partner is aligned with it.

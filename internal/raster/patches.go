@@ -38,7 +38,7 @@ func (p Patches) String() string { return fmt.Sprint(p.Side, ",", p.Stride) }
 
 // CheckFor returns an error if there are patches, and they cannot have a format.
 func (p Patches) CheckFor(format string) error {
-	if f := Named(format); p.Side > 0 && (f.Folder || f.Scan || f.Writes.Video || format == "ome-tiff") {
+	if f := Named(format); p.Side > 0 && (f.Folder || f.Scan || f.Writes.Video != nil || f.Writes.Meta.Channels) {
 		return option.Errorf("patches", " cannot be written as %s; use option format with png, jpg, tif, webp or npy", f.Title)
 	}
 	return nil

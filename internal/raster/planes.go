@@ -82,11 +82,9 @@ func (f file) planes(o Options) (source.Planes, error) {
 	if err != nil || o.Planes != "" || from.Arranged().Count == 1 {
 		return from, err
 	}
-	several := &PagesError{Pages: count}
+	several := &PagesError{Pages: count, Format: f.Title}
 	if f.Name == ByReader {
 		several.Format = "file"
-	} else if f.Name != "tiff" {
-		several.Format = f.Title
 	}
 	switch {
 	case o.LastPage > 0:
@@ -133,12 +131,12 @@ func (f file) series(o Options) (source.Planes, error) {
 // stored returns the planes of a file without any view.
 func (f file) stored(o Options) (source.Planes, error) {
 	switch {
-	case f.Reads.stack != nil:
+	case f.Reads.Pages.Stack != nil:
 		o.Page, o.LastPage = 0, 0
-		return f.Reads.stack(f, o)
+		return f.Reads.Pages.Stack(f, o)
 	case o.Axes != "":
 		return nil, option.Errorf("axes", " works only with a .npy, a Zarr or a TIFF as INPUT, not with %s", f.Title)
-	case f.Reads.frames != nil && (o.Planes == AllPlanes || o.AsksForFrames() || strings.HasPrefix(o.Project, "t:")):
+	case f.Reads.Pages.Frames != nil && (o.Planes == AllPlanes || o.AsksForFrames() || strings.HasPrefix(o.Project, "t:")):
 		return f.animation(o)
 	}
 	return onePlane{f, o}, nil

@@ -10,10 +10,10 @@ import (
 )
 
 var (
-	_ = register(Format{Name: "ppm", Title: "PPM", Extensions: []string{"ppm"}, order: 80, Writes: pnmEncoding(3, "P6")})
-	_ = register(Format{Name: "pgm", Title: "PGM", Extensions: []string{"pgm"}, order: 81, Writes: pnmEncoding(1, "P5")})
+	_ = register(Format{Name: "ppm", Title: "PPM", Extensions: []string{"ppm"}, Family: "netpbm", order: 80, Writes: pnmEncoding(3, "P6")})
+	_ = register(Format{Name: "pgm", Title: "PGM", Extensions: []string{"pgm"}, Family: "netpbm", order: 81, Writes: pnmEncoding(1, "P5")})
 	_ = register(Format{
-		Name: "pnm", Title: "PNM", Extensions: []string{"pnm"}, Others: []string{"pbm"}, order: 82,
+		Name: "pnm", Title: "PNM", Extensions: []string{"pnm"}, Others: []string{"pbm"}, Family: "netpbm", order: 82,
 		Reads: Decoding{
 			Code:  Code{Codec: "halorun/pnm", Doc: "PBM, PGM and PPM (P1 to P6); 8 and 16 bits"},
 			Bands: true, Scale: true, parse: parsePNM,
@@ -28,6 +28,7 @@ var (
 func pnmEncoding(channels int, doc string) Encoding {
 	return Encoding{
 		Code: Code{Codec: "halorun/pnm", Doc: doc + "; 8 or 16 bits"}, Channels: channels, Types: unsignedTypes, bigEndian: true,
+		White: WhiteAsLimit,
 		header: func(o Output) ([]byte, bool) {
 			kind := map[int]byte{1: '5', 3: '6'}[cmp.Or(channels, o.Channels)]
 			return fmt.Appendf(nil, "P%c\n%d %d\n%.0f\n", kind, o.Width, o.Height, o.maxval()), true

@@ -32,7 +32,7 @@ func (o Options) UsualAxis(all ...metadata.Series) string {
 // projected returns the view of Options.Project.
 func (f file) projected(from source.Planes, o Options) (source.Planes, error) {
 	all := from.Arranged()
-	if all.Count == 1 && f.Reads.pages == nil && f.Name != ByReader && o.Axes == "" && o.Along == "" {
+	if all.Count == 1 && f.Reads.Pages.Count == nil && f.Name != ByReader && o.Axes == "" && o.Along == "" {
 		return nil, option.Errorf("project", " works only with the pages of a TIFF or Zarr, not with %s; "+
 			"option axes names the planes of an array; option stack joins files", f.Title)
 	}
@@ -49,4 +49,19 @@ func (f file) projected(from source.Planes, o Options) (source.Planes, error) {
 func (o Options) reducesTime(a *Arrangement) bool {
 	axis, _ := view.SplitProject(o.Project)
 	return o.Project != "" && !a.Projected && cmp.Or(axis, o.UsualAxis(a.Series...)) == "t"
+}
+
+// ResultAxes returns the value for Output.Axes: Axes, without the one that a projection removes.
+func (o Options) ResultAxes() string {
+	axis, _, named := strings.Cut(o.Project, ":")
+	switch {
+	case o.Project == "":
+		return o.Axes
+	case named:
+	case strings.Contains(o.Along+o.Axes, "z"):
+		axis = "z"
+	default:
+		axis = "t"
+	}
+	return strings.Replace(o.Axes, axis, "", 1)
 }

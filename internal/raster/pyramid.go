@@ -2,6 +2,8 @@ package raster
 
 import (
 	"cmp"
+	"fmt"
+	"math"
 	"strconv"
 
 	"halorun/internal/codec/pyramid"
@@ -12,13 +14,16 @@ import (
 
 // InChunks reports whether the image is written by a Container.
 func (o Output) InChunks() bool {
-	return o.OutputKind().pieces != nil || o.tiled() || o.isNIfTI() || (o.Stacked || o.Stack != nil) && o.writes().Stacks || o.Reorders()
+	w := o.writes()
+	onlyPlanes := w.plane != nil && w.header == nil && w.encoder == nil
+	inStack := (o.Stacked || o.Stack != nil) && w.Stacks()
+	return o.OutputKind().pieces != nil || o.tiled() || onlyPlanes || inStack || o.Reorders()
 }
 
 // tiled reports whether the image alone would be written InChunks, too.
 func (o Output) tiled() bool {
 	w := o.writes()
-	return w.container != nil && (w.encoder == nil || o.Tiling.Asked() || o.lossyTiles())
+	return w.container != nil && (w.encoder == nil || o.Tiling.Asked() || o.compression().OnlyTiles)
 }
 
 func (o Output) container() (pyramid.Container, error) {
@@ -28,11 +33,18 @@ func (o Output) container() (pyramid.Container, error) {
 	if o.tiled() {
 		return o.writes().container(o)
 	}
+	if o.isLone() && o.Width > math.MaxInt32/o.PixelBytes() {
+		return nil, fmt.Errorf("the rows of %d pixels are too long for a plane of a stack; the limit is 2 GiB", o.Width)
+	}
 	if o.isLone() {
-		o.Axes = ""
-		return npyPlane(o)
+		return o.PlainRows(), nil
 	}
 	return o.writes().plane(o)
+}
+
+// PlainRows returns the container whose pieces are the rows of a plane as they are.
+func (o Output) PlainRows() pyramid.Rows {
+	return pyramid.Rows{Size: pyramid.Size{Width: o.Width, Height: o.Height}, Bands: o.Channels, Type: o.Type}
 }
 
 // Chunks describes an image that is written InChunks. Check must have accepted it.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"strconv"
 
-	"halorun/internal/codec/jpeg"
 	"halorun/internal/option"
 )
 
@@ -75,23 +74,3 @@ func (o Output) UsesJPEG() bool { return cmp.Or(o.Compression, o.writes().Usual,
 
 // HasQuality reports whether Quality has an effect. In a format that has a quality, the default compression uses it.
 func (o Output) HasQuality() bool { return o.UsesJPEG() || o.writes().Quality && o.Compression == "" }
-
-// JPEG returns the quality for an encoder of JPEG, and the fineness that replaces it, which may be nil.
-func (o Output) JPEG() (quality int, fineness *jpeg.Fineness) {
-	quality = o.Quality
-	if quality == KeepQuality {
-		quality, fineness = UsualQuality(o.Format), o.Fineness
-	}
-	if o.Subsampling == "" {
-		return quality, fineness
-	}
-	chosen := jpeg.FinenessOf(quality)
-	if fineness != nil {
-		chosen = *fineness
-	}
-	chosen.Sampling = jpeg.Sampling420
-	if o.Subsampling == Subsampling444 {
-		chosen.Sampling = jpeg.Sampling444
-	}
-	return quality, &chosen
-}

@@ -2,13 +2,10 @@ package raster
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"io"
-	"path"
 	"slices"
 
-	"halorun/internal/codec/tiff"
 	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 	"halorun/internal/worker"
@@ -41,21 +38,26 @@ func recognise(in storage.File, o Options) (file, error) {
 		return file{readerFormat(), src, in}, nil
 	}
 	if o.Geometry != nil {
-		return file{Named("raw"), src, in}, nil
+		return file{find(func(f *Format) bool { return f.Headerless() && f.Reads.parse != nil }), src, in}, nil
 	}
 	begin := make([]byte, min(beginBytes, info.Size))
 	if _, err := src.ReadAt(begin, 0); err != nil {
 		return file{}, source.TruncatedError(err)
 	}
-	if err := checkCameraRaw(begin, src, info.Name, o); err != nil {
+	if err := checkCameraRaw(info.Name, begin); err != nil {
 		return file{}, err
 	}
 	f := find(func(f *Format) bool { return recognisable(f) && f.Reads.recognise(begin) })
 	if f.Name == "" {
-		f = find(func(f *Format) bool { return slices.Contains(f.Reads.names, path.Base(info.Name)) })
+		f = ByRoot(info.Name)
 	}
-	if f.Name == "" || disguisedDICOM(begin, src) {
-		return file{}, cmp.Or(foreignByName(info.Name, begin), error(unsupported(info.Name, begin)))
+	if f.Name == "" {
+		return file{}, Unsupported(info.Name, begin)
+	}
+	if f.Reads.refuse != nil {
+		if err := f.Reads.refuse(file{f, src, in}, begin, o); err != nil {
+			return file{}, err
+		}
 	}
 	if _, follows := in.Object.(storage.Linker); f.Links() && !follows {
 		return file{}, &FormatError{Kind: f.Title, Links: true}
@@ -90,7 +92,7 @@ func (f file) source() source.File {
 func isFollowed(s source.Source) bool {
 	h, rows := s.Describe(), s.Chunks().InFile
 	f := Named(h.Format)
-	if rows == nil || f.Reads.pages != nil || !recognisable(f) {
+	if rows == nil || f.Reads.Pages.Count != nil || !recognisable(f) {
 		return false
 	}
 	next := make([]byte, 16)
@@ -126,15 +128,12 @@ func Recognise(in storage.File, o Options) (string, error) {
 // Walks reports whether reading the header of a file takes a pass over all its bytes.
 func Walks(in storage.File, o Options) bool { return Named(FormatIn(in, o)).Reads.walks }
 
-// PagesError says that a file has several pages, but no page was chosen.
-type PagesError = tiff.PagesError
-
 // Pages returns the number of pages or frames that Options.Page can choose from, with Options.Level.
 func Pages(in storage.File, level int) (int, error) {
 	f, err := recognise(in, Options{Request: Request{Bands: []int{1}}}) // with bands, some raw files are read as TIFFs
-	if err != nil || f.Reads.pages == nil {
+	if err != nil || f.Reads.Pages.Count == nil {
 		return 1, source.UnlessFailed(in, nil) // Open reports other errors
 	}
-	pages, err := f.Reads.pages(f.src, level)
+	pages, err := f.Reads.Pages.Count(f.src, level)
 	return pages, source.UnlessFailed(in, err)
 }

@@ -3,9 +3,7 @@ package raster
 import (
 	"context"
 	"io"
-	"math"
 
-	"halorun/internal/codec/tiff"
 	"halorun/internal/scratch"
 )
 
@@ -16,11 +14,13 @@ func (o Output) Reorders() bool {
 	if o.isLone() || o.OutputKind().Join != nil {
 		return !o.tiled()
 	}
-	if o.hasAxes() || o.isNIfTI() {
-		return !o.array().InOrder()
-	}
-	return o.isHyperstack() && !o.tiled() && o.tiff().Compression == tiff.None
+	reorder := o.writes().Reorder
+	return reorder != nil && !o.tiled() && reorder(o) != nil
 }
+
+// Reordering passes a file to write, from its first byte to its last. It gets the frame and the
+// pieces in the order of pyramid.Framer.
+type Reordering func(pieces *io.SectionReader, write func([]byte) error) error
 
 // Reorder lets collect write the frame and the pieces to a scratch file, and then passes the file to write, from its
 // first byte to its last.
@@ -39,21 +39,9 @@ func (o Output) Reorder(ctx context.Context, collect func(io.WriterAt) error, wr
 	if o.isLone() {
 		return encodeLone(ctx, o, file, write)
 	}
-	if o.isTIFF() {
-		size, err := file.Descriptor().Seek(0, io.SeekEnd)
-		if err != nil {
-			return err
-		}
-		return o.Chunks().Container.(*tiff.Strips).Reorder(io.NewSectionReader(file, 0, size), o.Stack.Count, write)
-	}
-	a := o.array()
-	header := a.Header()
-	body := io.NewSectionReader(file, int64(len(header)), math.MaxInt64)
-	if o.isNIfTI() {
-		header = o.niftiHeader().Bytes()
-	}
-	if err := write(o.packed(header)); err != nil {
+	size, err := file.Descriptor().Seek(0, io.SeekEnd)
+	if err != nil {
 		return err
 	}
-	return a.Reorder(body, func(b []byte) error { return write(o.packed(zeroed(o, b)[0])) })
+	return o.writes().Reorder(o)(io.NewSectionReader(file, 0, size), write)
 }

@@ -3,8 +3,10 @@ package raster
 import "halorun/internal/storage"
 
 // ShapeOf returns what the extension of a name says about where the root file of its image lies.
-func ShapeOf(name string) storage.Shape {
-	switch f := ByExtension(name); {
+func ShapeOf(name string) storage.Shape { return ByExtension(name).shape() }
+
+func (f *Format) shape() storage.Shape {
+	switch {
 	case f.Name == "":
 		return storage.AnyShape
 	case f.Folder && f.kind.folder.Files == "":
@@ -14,4 +16,11 @@ func ShapeOf(name string) storage.Shape {
 }
 
 // Layouts returns FolderOf of all formats that have many files.
-func Layouts() []*storage.Folder { return []*storage.Folder{FolderOf("ome-zarr"), FolderOf("dzi")} }
+func Layouts() (all []*storage.Folder) {
+	for _, f := range Formats() {
+		if f.Folder && f.Reads.parse != nil { // one for all versions of a format
+			all = append(all, FolderOf(f.Name))
+		}
+	}
+	return all
+}

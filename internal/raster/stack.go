@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"halorun/internal/raster/source"
+	"halorun/internal/storage"
 )
 
 // Values of Options.Planes.
@@ -173,3 +174,6 @@ func (s *Stack) Source() *io.SectionReader {
 	}
 	return s.file.src
 }
+
+// Root returns the file that was opened.
+func (s *Stack) Root() storage.File { return s.file.in }

@@ -194,10 +194,10 @@ func (o Output) stackNotices() notice.List {
 		return notices
 	}
 	if o.IsVideo() && (s != nil || !o.Stacked) {
-		_, notices := o.video()
+		_, notices := o.writes().Video.Describe(o)
 		return notices
 	}
-	if s == nil || o.isLone() || s.Pages != nil && o.isTIFF() && !(o.writes().Meta.Channels && s.stripsText()) {
+	if s == nil || o.isLone() || s.Pages != nil && o.writes().Meta.Tags && !(o.writes().Meta.Channels && s.stripsText()) {
 		return nil // from TIFF to TIFF, the description has more than axes
 	}
 	if s.Series == nil {
@@ -211,4 +211,9 @@ func (o Output) stackNotices() notice.List {
 		return notice.List{notice.Of("the file names no axes, so its %d pages lie along z", first.Z.Size)}
 	}
 	return nil
+}
+
+// lacking adds a remedy to an error about missing planes.
+func lacking(err error) error {
+	return notice.Errorf("%w; choose one plane with option page=N, or write each to a folder with option page=all on the command line", err)
 }

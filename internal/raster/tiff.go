@@ -9,7 +9,6 @@ import (
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/tiff"
-	"halorun/internal/codec/zarr"
 	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/samples"
@@ -23,21 +22,26 @@ var _ = register(Format{
 			"grey, RGB, RGBA, palette, CMYK, YCbCr, CIE Lab, up to 1,024 bands; masks; strips, tiles, planes; " +
 			"uncompressed, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG (also old-style), JPEG 2000, " +
 			"SGI LogL and LogLuv (not of 24 bits), fax (RLE, Group 3 and 4); pages (--page) and levels (--input-level)"},
-		Bands: true, Scale: true, recognise: isTIFF, parse: parseTIFF, describe: describeTIFF, stack: tiffPlanes, explains: true,
-		scope: tiffScope, seldomLinks: true, mayHaveChannels: tiff.MayHaveChannels,
-		pages: func(src *io.SectionReader, _ int) (int, error) { return tiff.Pages(src, src.Size()) },
+		Bands: true, Scale: true, explains: true,
+		recognise: isTIFF, refuse: refuseTIFF, parse: parseTIFF, describe: describeTIFF,
+		Pages: Paging{
+			Count: func(src *io.SectionReader, _ int) (int, error) { return tiff.Pages(src, src.Size()) },
+			Stack: tiffPlanes, MayBeChannels: tiff.MayHaveChannels, OMEXML: tiff.OMEXML,
+		},
+		Refers: Linking{Scope: tiffScope, Joins: tiffJoins, Seldom: true},
 	},
 	Writes: Encoding{
 		Code:    Code{Codec: "halorun/tiff", Revision: 1, Doc: "all types, any number of bands, or a palette; stacks; tiles with --block, overviews with --pyramid; BigTIFF from 4 GiB on"},
 		Purpose: "for other programs", Types: allTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "none",
-		Compressions: tiffCompressions, Meta: tiffCapacity, Levels: LevelsOnRequest, Masks: KeepsMasks, Stacks: true, Pages: true,
+		Compressions: tiffCompressions, Meta: tiffCapacity, Levels: LevelsOnRequest, Masks: KeepsMasks, White: WhiteAsHint,
+		Pages: true, OME: "ome-tiff", Rules: tiffRules{},
 		check:   func(o Output) error { return o.tiff().Check() },
 		Parts:   true,
 		encoder: func(o Output) Encoder { return checked(tiff.NewEncoder(o.tiff())) },
 		header:  tiffHeader, joiner: tiffJoiner,
 		container: func(o Output) (pyramid.Container, error) { return o.tiles(tiff.Plain) },
 		plane:     func(o Output) (pyramid.Container, error) { return tiff.NewStrips(o.tiff()) },
-		stack:     tiffStack,
+		stack:     tiffStack, Reorder: tiffReorder,
 	},
 })
 
@@ -108,6 +112,21 @@ func tiffImageHeader(m *tiff.Image, o Options, member *tiffMember) *source.Heade
 // isTIFF reports whether a file begins like a TIFF or BigTIFF.
 var isTIFF = beginsWith("II*\x00", "MM\x00*", "II+\x00", "MM\x00+")
 
+// refuseTIFF returns an error for a camera's raw file, and for DICOM that is not also a valid TIFF.
+func refuseTIFF(f file, begin []byte, o Options) error {
+	name := f.source().Name()
+	kind := CameraRawKind(name)
+	if (kind != "" && o.Bands == nil) || tiff.IsCameraRaw(f.src, f.src.Size(), o.Bands != nil) {
+		return &CameraRawError{Kind: kind}
+	}
+	if IsDICOM(begin) {
+		if _, err := tiff.Describe(f.src, f.src.Size()); err != nil {
+			return Unsupported(name, begin)
+		}
+	}
+	return nil
+}
+
 func describeTIFF(src *io.SectionReader, d *Description) error {
 	t, err := tiff.Describe(src, src.Size())
 	if err != nil {
@@ -141,7 +160,7 @@ func (d *Description) setPlanes(f file) {
 	sizes := map[rune]int{'z': first.Z.Size, 'c': first.Channels(), 't': first.T.Size}
 	for _, axis := range slices.Backward([]rune(strings.ToLower(first.DimensionOrder()))) {
 		if sizes[axis] > 1 && !(first.Guessed && axis == 'z') {
-			d.Axes = append(d.Axes, zarr.Axis{Name: string(axis), Size: sizes[axis]})
+			d.Axes = append(d.Axes, Dimension{Name: string(axis), Size: sizes[axis]})
 		}
 	}
 	if first.Channels() == 1 {

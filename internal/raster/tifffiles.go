@@ -158,14 +158,10 @@ func tiffScope(src *io.SectionReader, o Options) (*Scope, error) {
 	return &Scope{Names: names}, nil
 }
 
-// JoinsFiles reports whether the options read other files of an OME-TIFF, too. in must be a storage.Linker.
-func JoinsFiles(in storage.File, o Options) bool {
-	f, err := recognise(in, o)
-	if err != nil || f.Name != "tiff" || tiff.ForeignDescription(f.src) == nil {
+// tiffJoins implements Linking.Joins.
+func tiffJoins(f file, o Options) bool {
+	if tiff.ForeignDescription(f.src) == nil {
 		return false
-	}
-	if from, _ := f.withChannels(o); from != nil {
-		o.Whole = true
 	}
 	pages, err := tiff.List(f.src)
 	return err == nil && (&tiffSource{file: f, pages: pages}).joins(o)

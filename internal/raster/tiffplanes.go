@@ -44,7 +44,7 @@ type tiffIndex struct {
 	Kept metadata.Numbers `json:",omitempty"`
 }
 
-// tiffPlanes returns the stored planes of a TIFF. It implements Decoding.stack.
+// tiffPlanes returns the stored planes of a TIFF. It implements Paging.Stack.
 func tiffPlanes(f file, o Options) (source.Planes, error) {
 	s := &tiffSource{file: f}
 	if o.Known != nil && o.Known.Index != nil {
@@ -80,6 +80,11 @@ func tiffPlanes(f file, o Options) (source.Planes, error) {
 }
 
 func (s *tiffSource) Arranged() *Arrangement { return &s.Arrangement }
+
+// Stated is for source.StatedBy.
+func (s *tiffSource) Stated() source.Stated {
+	return source.Stated{NamesAxes: true, Incomplete: s.Stop.Dropped > 0, OnePage: len(s.Pages.At) == 1}
+}
 
 // encode returns the tiffIndex as compressed JSON, which restore reads in another process.
 func (s *tiffSource) encode() []byte {
@@ -249,9 +254,4 @@ func (s *tiffSource) open(plane int, request Request) (source.Source, error) {
 		return nil, err
 	}
 	return o.file.Open(tiffImageHeader(m, o, nil), o.Request)
-}
-
-// lacking adds a remedy to an error about missing planes.
-func lacking(err error) error {
-	return notice.Errorf("%w; choose one plane with option page=N, or write each to a folder with option page=all on the command line", err)
 }

@@ -2,6 +2,7 @@ package raster
 
 import (
 	"errors"
+	"io"
 	"math"
 	"slices"
 	"strconv"
@@ -9,18 +10,17 @@ import (
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/metadata"
-	"halorun/internal/notice"
 	"halorun/internal/raster/cascade"
 	"halorun/kernels/dtype"
 )
 
 // tiffCompressions has one more than omeCompressions, since Bio-Formats reads no Group 4.
-var tiffCompressions = append(omeCompressions, Compression{Name: Group4})
+var tiffCompressions = append(omeCompressions, Compression{Name: Group4, MaxWidth: tiff.MaxGroup4Width})
 
 var omeCompressions = []Compression{
 	{Name: "none"}, {Name: "lzw", Predicts: true}, {Name: "packbits"},
 	{Name: "deflate", Least: 1, Most: 9, Usual: 6, Predicts: true}, {Name: "zstd", Least: 1, Most: 22, Usual: 3, Predicts: true},
-	{Name: "jpeg"},
+	{Name: "jpeg", OnlyTiles: true},
 }
 
 var tiffCapacity = metadata.Capacity{
@@ -33,7 +33,7 @@ func (o Output) tiff() tiff.Output {
 	masked := o.Mask == metadata.MaskIsNodata
 	if o.writes().Masks == NoMasks || o.BandPages { // OME knows no masks, so the value marks missing samples
 		masked = false
-	} else if o.lossyTiles() && o.Nodata != "" && !masked { // JPEG changes the value at its borders
+	} else if o.UsesJPEG() && o.Nodata != "" && !masked { // JPEG changes the value at its borders
 		masked, o.Tag = true, metadata.Tagged
 	}
 	t := tiff.Output{
@@ -78,17 +78,6 @@ func tiffJoiner(o Output, e Encoder, to destination) joiner {
 	return anyOrder(o, to, func(f placer) joiner { return e.(*tiff.Encoder).NewWriter(f) })
 }
 
-func (o Output) isTIFF() bool { return Named(o.Format).MediaType == "image/tiff" }
-
-// lossyTiles reports whether the image is a TIFF with JPEG, which is written only in tiles.
-func (o Output) lossyTiles() bool { return o.Compression == string(tiff.JPEG) && o.isTIFF() }
-
-// alphaAsMask reports whether a TIFF gets a mask instead of alpha. GDAL does so for a COG with JPEG, too.
-func (o Output) alphaAsMask() bool {
-	masks := o.writes().Masks
-	return o.Alpha && !o.BandPages && (masks == MasksBesideJPEG && o.UsesJPEG() || masks != NoMasks && o.Mask == metadata.MaskIsAlpha)
-}
-
 // tiles returns the container of a TIFF InChunks.
 func (o Output) tiles(f tiff.Flavour) (pyramid.Container, error) {
 	if o.BandPages && o.Pyramid {
@@ -122,6 +111,16 @@ func (o Output) isHyperstack() bool {
 	return o.BandPages && !o.Pyramid && hasUniformPages && o.Meta.IsImageJ()
 }
 
+// tiffReorder implements Encoding.Reorder. ImageJ needs the planes of a hyperstack without gaps.
+func tiffReorder(o Output) Reordering {
+	if !o.isHyperstack() || o.tiff().Compression != tiff.None {
+		return nil
+	}
+	return func(pieces *io.SectionReader, write func([]byte) error) error {
+		return o.Chunks().Container.(*tiff.Strips).Reorder(pieces, o.Stack.Count, write)
+	}
+}
+
 // tiffStack implements Encoding.stack.
 func tiffStack(o Output, planes *cascade.Planes) error {
 	s := o.Stack
@@ -153,16 +152,4 @@ func tiffStack(o Output, planes *cascade.Planes) error {
 	}
 	planes.File = f
 	return nil
-}
-
-// tileNotices says what JPEG in a TIFF does to transparent and missing pixels.
-func (o Output) tileNotices() (notices notice.List) {
-	switch {
-	case o.alphaAsMask() && o.Mask != metadata.MaskIsAlpha:
-		notices.Addf("alpha became a mask, in which a pixel is either transparent or opaque: JPEG cannot hold alpha")
-	case o.lossyTiles() && o.Nodata != "" && o.writes().Masks == NoMasks:
-		notices.Add(notice.Of("JPEG changes missing samples near valid ones, and OME-TIFF has no mask").
-			Use("compression=deflate", "{} keeps them"))
-	}
-	return notices
 }

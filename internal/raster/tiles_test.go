@@ -89,7 +89,7 @@ func readLevels(t *testing.T, path string, o Output, pages ...[]byte) tiledCase 
 				t.Fatalf("%s, page %d, level %d: %d bytes, not %d", path, page+1, level, len(got), len(want)/apart)
 			}
 			for i := range len(got) / o.Type.Bytes() {
-				if a, b := o.Type.At(got, i), o.Type.At(want, i*apart+page%apart); a != b && !(o.lossyTiles() && math.Abs(a-b) <= 5) {
+				if a, b := o.Type.At(got, i), o.Type.At(want, i*apart+page%apart); a != b && !(o.compression().OnlyTiles && math.Abs(a-b) <= 5) {
 					t.Fatalf("%s, page %d, level %d: sample %d is %v, not %v", path, page+1, level, i, a, b)
 				}
 			}

@@ -6,7 +6,6 @@ import (
 	"path"
 	"strings"
 
-	"halorun/internal/codec/zarr"
 	"halorun/internal/raster/python"
 	"halorun/internal/raster/source"
 )
@@ -19,7 +18,7 @@ func readerFormat() *Format {
 	return &Format{Name: ByReader, Title: "Python reader", Reads: Decoding{
 		Code: Code{Codec: "halorun/reader"}, Bands: true, Scale: true, Becomes: "tiff", explains: true,
 		describe: describeLoaded,
-		stack:    func(f file, o Options) (source.Planes, error) { return load(f, o) },
+		Pages:    Paging{Stack: func(f file, o Options) (source.Planes, error) { return load(f, o) }},
 	}}
 }
 
@@ -64,7 +63,7 @@ func describeLoaded(src *io.SectionReader, d *Description) error {
 	}
 	for _, letter := range []byte("tz") {
 		if n := l.Size(0, letter); n > 1 {
-			d.Axes = append(d.Axes, zarr.Axis{Name: string(letter), Size: n})
+			d.Axes = append(d.Axes, Dimension{Name: string(letter), Size: n})
 		}
 	}
 	d.Samples = h.Samples

@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/internal/codec/npy"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
@@ -26,24 +25,13 @@ import (
 var _, _ = register(videoFormat("mp4", "MP4", 900)), register(videoFormat("mkv", "Matroska", 901))
 
 func videoFormat(name, title string, order int) Format {
-	kind := OutputKind{pieces: func(o Output) (pyramid.Container, error) { return frameRows(o), nil }, Join: joinVideo}
+	kind := OutputKind{pieces: func(o Output) (pyramid.Container, error) { return o.PlainRows(), nil }, Join: joinVideo}
 	return Format{Name: name, Title: title, Extensions: []string{name}, order: order, kind: kind, Writes: Encoding{
 		Code:  Code{Codec: "ffmpeg", Doc: "H.264 video with the times and the sound of INPUT, through PyAV or ffmpeg"},
-		Types: unsignedTypes, Quality: true, MaxSide: 16384, Stacks: true, Video: true, usualQuality: photoWebP,
-		stack: videoStack,
+		Types: unsignedTypes, Quality: true, MaxSide: 16384, usualQuality: photoWebP,
+		Video: h264{}, stack: videoStack,
 	}}
 }
-
-// frames is the container of a video's pieces. It puts nothing around them.
-type frames struct{ npy.Plane }
-
-func frameRows(o Output) frames {
-	o.Axes = ""
-	return frames{o.npyPlane()}
-}
-
-func (frames) Header([][]uint32) ([]byte, error)                 { return nil, nil }
-func (frames) Frame(func(int) [][]uint32) (pyramid.Frame, error) { return pyramid.Frame{}, nil }
 
 // videoStack implements Encoding.stack.
 func videoStack(o Output, planes *cascade.Planes) error {
@@ -51,7 +39,7 @@ func videoStack(o Output, planes *cascade.Planes) error {
 	if len(s.Series) > 1 {
 		return notice.Errorf("a video holds one series; choose it with option series=N")
 	}
-	if slices.ContainsFunc(s.Forms, func(f Output) bool { return frameRows(f) != frameRows(o) }) {
+	if slices.ContainsFunc(s.Forms, func(f Output) bool { return f.PlainRows() != o.PlainRows() }) {
 		return notice.Errorf("the frames of a video must have the same size, bands and type; choose some with option page=N-M")
 	}
 	for plane, at := range s.Places() {
@@ -60,57 +48,14 @@ func videoStack(o Output, planes *cascade.Planes) error {
 				"reduce z with option project=max, and choose channels with option bands")
 		}
 	}
-	planes.File, planes.Segments = frameRows(o), o.Segments()
+	planes.File, planes.Segments = o.PlainRows(), o.Segments()
 	return nil
 }
 
-// IsVideo reports whether the format is that of a video.
-func (o Output) IsVideo() bool { return o.writes().Video }
+// h264 implements raster.Video with PyAV or ffmpeg.
+type h264 struct{}
 
-// Segments returns cascade.Planes.Segments. They depend only on the number of frames, and checkpoints rely on them.
-func (o Output) Segments() (bounds []int) {
-	const usualFrames, usualRanks = 250, 8 // x264 has a key frame after so many anyway
-	if !o.IsVideo() {
-		return nil
-	}
-	frames := 1
-	if o.Stack != nil {
-		frames = o.Stack.Count
-	}
-	count := (frames + usualFrames - 1) / usualFrames
-	if count > usualRanks { // so that 2, 4 and 8 ranks get equal shares
-		count -= count % usualRanks
-	}
-	for i := range count + 1 {
-		bounds = append(bounds, i*frames/count)
-	}
-	return bounds
-}
-
-// InTurns reports whether the planes of a stack are not computed one after the other.
-func (o Output) InTurns() bool { return o.Stack != nil && o.Stack.Turns }
-
-// carryVideo sets OnInput and HasSound, and returns m without what the encoder takes from a video.
-func (o *Output) carryVideo(in Info, m metadata.Metadata, p metadata.Placement) metadata.Metadata {
-	if !o.IsVideo() {
-		return m
-	}
-	o.OnInput = p
-	if in.T.Video() == nil {
-		return m
-	}
-
-	m.EXIF = nil // it has only the times
-	if o.Stacked {
-		isSound := func(p metadata.Part) bool { return p.Name == "the sound" }
-		o.HasSound = slices.ContainsFunc(m.Rest, isSound)
-		m.Rest = slices.DeleteFunc(slices.Clone(m.Rest), isSound)
-	}
-	return m
-}
-
-// video describes the result to its encoder. The notices say what it does not keep.
-func (o Output) video() (v worker.Video, notices notice.List) {
+func (h264) Describe(o Output) (v worker.Video, notices notice.List) {
 	const rate = 25                     // frames a second
 	const shortest, longest = 0.001, 60 // seconds between the frames of a stack
 	v = worker.Video{Format: o.Format, Width: o.Width, Height: o.Height, Grey: o.Channels == 1, Deep: o.Type == dtype.Uint16}
@@ -161,12 +106,7 @@ func (o Output) video() (v worker.Video, notices notice.List) {
 	return v, notices
 }
 
-// CheckEncoder returns an error if the result is a video that this host cannot encode. The notices say what
-// becomes of the other streams of INPUT.
-func (o Output) CheckEncoder(ctx context.Context, input storage.File) (notice.List, error) {
-	if !o.IsVideo() {
-		return nil, nil
-	}
+func (h264) Check(ctx context.Context, o Output, input storage.File) (notice.List, error) {
 	notices, err := o.join(ctx, input, nil, nil)
 	return notice.Quoted(notices...), err
 }
@@ -177,7 +117,7 @@ func (o Output) join(ctx context.Context, input storage.File, segments io.Reader
 	if err != nil {
 		return nil, err
 	}
-	v, _ := o.video()
+	v, _ := h264{}.Describe(o)
 	var source *io.SectionReader
 	if v.Source != "" && !storage.IsWeb(v.Source) {
 		if info, _ := input.Stat(); info.Name == v.Source && !info.IsOnDisk() { // it has been read before
@@ -191,7 +131,7 @@ func (o Output) join(ctx context.Context, input storage.File, segments io.Reader
 func joinVideo(ctx context.Context, o Output, file *scratch.File, collect func(io.WriterAt) error, write func([]byte) error) error {
 	var input storage.File
 	if o.Stack != nil && o.Stack.Input != nil {
-		input = o.Stack.Input.file.in
+		input = o.Stack.Input.Root()
 	}
 	segments, to := io.Pipe()
 	var joiner errgroup.Group

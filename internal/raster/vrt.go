@@ -8,7 +8,6 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/raster/mosaic"
 	"halorun/internal/raster/source"
-	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
 
@@ -16,7 +15,8 @@ var _ = register(Format{
 	Name: "vrt", Title: "VRT", Others: []string{"vrt"}, order: 38,
 	Reads: Decoding{
 		Code:  Code{Codec: "halorun/vrt", Doc: "GDAL's mosaics and stacks of bands, as gdalbuildvrt writes them, with nearest, bilinear, cubic or average resampling"},
-		Bands: true, Scale: true, Becomes: "tiff", recognise: vrt.Is, parse: parseVRT, scope: vrtScope, nested: (*Scope).addVRT, explains: true,
+		Bands: true, Scale: true, Becomes: "tiff", recognise: vrt.Is, parse: parseVRT, explains: true,
+		Refers: Linking{Scope: vrtScope, Listed: listedVRTs},
 	},
 })
 
@@ -32,36 +32,9 @@ func parseVRT(src *io.SectionReader, o Options) (*source.Header, error) {
 }
 
 // vrtMembers implements mosaic.Formats.
-type vrtMembers struct{}
+type vrtMembers struct{ Members }
 
 func (vrtMembers) HasChunks(name string) bool { return ByExtension(name).Name == "tiff" }
-
-func (vrtMembers) Parse(in storage.File, request Request, parent *mosaic.Parent) (*source.Header, func(), error) {
-	o := Options{Request: request, Page: 1, Resources: Resources{parent: parent}}
-	o.gunzipped = gunzippedFor(in, o)
-	f, err := recognise(in, o)
-	if err != nil {
-		return nil, o.gunzipped.Close, err
-	}
-	o.file = f.source()
-	h, err := f.Reads.parse(f.src, o)
-	if err == nil {
-		h.File, h.Format = o.file, f.Name
-	}
-	return h, o.gunzipped.Close, err
-}
-
-func (vrtMembers) Open(h *source.Header, request Request) (source.Source, error) {
-	if !Named(h.Format).Data { // GDAL ignores orientations, but not the order of an array
-		h.Orientation = 1
-	}
-	o := Options{Request: request, MetaOptions: MetaOptions{Strip: true}}
-	s, err := o.complete(h.File.Open(h, request))
-	if err != nil {
-		return nil, err
-	}
-	return source.Checked(s, ""), nil
-}
 
 // surprisesOf returns notices about the layers whose samples can differ from GDAL's, or from what users expect.
 // It opens no source.

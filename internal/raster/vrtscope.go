@@ -33,6 +33,15 @@ func vrtScope(src *io.SectionReader, o Options) (*Scope, error) {
 	return scope, err
 }
 
+// listedVRTs implements Linking.Listed.
+func listedVRTs(s *Scope, o Options) func(*io.SectionReader, string) error {
+	listed := make(map[string]nestedVRT)
+	return func(src *io.SectionReader, name string) error {
+		_, err := s.addVRT(o, src, name, 1, listed)
+		return err
+	}
+}
+
 // addVRT adds the files of a VRT that the outermost one knows by the given name. listed has those that are done,
 // by their cleaned names.
 func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int, listed map[string]nestedVRT) (*vrt.Tree, error) {
@@ -74,7 +83,7 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 		}
 		if len(s.Names) > mostNames {
 			return nil, fmt.Errorf("the VRT refers to more than %d files", mostNames)
-		} else if ByExtension(l.File.Name).Reads.nested != nil && whole[l.File] == "" {
+		} else if ByExtension(l.File.Name).Name == "vrt" && whole[l.File] == "" {
 			inner, whole[l.File] = append(inner, l.File), linked
 		}
 	}
@@ -101,9 +110,9 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 		} else if err != nil {
 			continue // reading reports it, if the job needs the source
 		}
-		if known, unknown := recognise(f, Options{}); unknown == nil && known.Reads.nested != nil {
+		if known, unknown := recognise(f, Options{}); unknown == nil && known.Name == "vrt" {
 			var own *vrt.Tree
-			own, err = known.Reads.nested(s, o, known.src, plainName(file, linked), depth+1, listed)
+			own, err = s.addVRT(o, known.src, plainName(file, linked), depth+1, listed)
 			tree.Inner[file] = cmp.Or(done.Tree, own)
 		}
 		f.Close()

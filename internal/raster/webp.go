@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"strconv"
+	"strings"
 
 	"halorun/internal/codec/webp"
 	"halorun/internal/metadata"
@@ -19,7 +20,8 @@ var _ = register(Format{
 		Code: Code{Codec: "halorun/webp", Doc: "lossy (below 16 MiB a partition; dwebp converts larger ones) and lossless, with alpha; " +
 			"of an animation the first frame, or those of --page"},
 		recognise: func(b []byte) bool { return len(b) > 8 && hasPrefix(b, "RIFF") && hasPrefix(b[8:], "WEBPVP8") },
-		parse:     parseWebP, pages: webpFrames, frames: webpAnimation,
+		parse:     parseWebP,
+		Pages:     Paging{Count: webpFrames, Frames: webpAnimation},
 	},
 	Writes: Encoding{
 		Code:    Code{Codec: program, Doc: "lossy or lossless; an animation with --page all"},
@@ -30,12 +32,21 @@ var _ = register(Format{
 			photograph, _ := codec.EncodingMemory(int64(o.Width)*int64(o.Height), o.Compression == codec.Lossless || o.Alpha)
 			return codec.ProgramBytes + photograph
 		},
-		encoder: newWholeEncoder, animate: animateWebP,
+		Rules: webpRules{}, encoder: newWholeEncoder, animate: animateWebP,
 		joiner: func(o Output, _ Encoder, to destination) joiner {
 			return &webpWriter{Segments: scratch.Segments{Make: o.Scratch}, Output: o, to: to}
 		},
 	},
 })
+
+type webpRules struct{ UsualRules }
+
+// Compress keeps a lossless WebP lossless.
+func (webpRules) Compress(o *Output, in Info, _ metadata.Kind) {
+	if strings.EqualFold(in.Compression, "vp8l") && o.Format == in.Format {
+		o.Compression = codec.Lossless
+	}
+}
 
 func parseWebP(src *io.SectionReader, o Options) (*source.Header, error) {
 	m, err := webp.Parse(src, src.Size(), o.Page, o.NeedsAlpha())

@@ -33,7 +33,7 @@ func zarrEncoding(doc, usual string, compressions ...Compression) Encoding {
 	return Encoding{
 		Code:  Code{Codec: "halorun/zarr", Doc: doc + "; all types, any number of bands; stacks"},
 		Types: allTypes, AnyBands: true, Alpha: true, Compressions: append(compressions, Compression{Name: "blosc"}, Compression{Name: "none"}), Usual: usual,
-		Meta: metadata.Capacity{Axes: true}, Levels: AlwaysLevels, Stacks: true, stack: zarrStack,
+		Meta: metadata.Capacity{Axes: true}, Levels: AlwaysLevels, Rules: zarrRules{}, stack: zarrStack,
 		container: func(o Output) (pyramid.Container, error) {
 			return zarr.NewWriter(o.zarr()), nil
 		},
@@ -61,13 +61,8 @@ func (o Output) zarr() zarr.Output {
 	return z
 }
 
-// marksLabels reports whether an OME-Zarr says that its samples are labels, which must be integers there.
-func (o Output) marksLabels() bool {
-	return (o.Kind == metadata.Labels || o.Parent != nil) && !o.Type.IsFloat()
-}
-
 // FormatAmong returns the format of the labels of an image.
-func FormatAmong(p *zarr.Parent) string {
+func FormatAmong(p *metadata.Parent) string {
 	if p.Zarr2 {
 		return "ome-zarr-0.4"
 	}
@@ -76,7 +71,7 @@ func FormatAmong(p *zarr.Parent) string {
 
 // ParentIn describes the OME-Zarr into which labels will be written. root must be a storage.Linker.
 // The result is nil unless the Zarr is one image of OME-Zarr.
-func ParentIn(root storage.File) (*zarr.Parent, error) {
+func ParentIn(root storage.File) (*metadata.Parent, error) {
 	info, err := root.Stat()
 	if err != nil {
 		return nil, err
@@ -84,11 +79,15 @@ func ParentIn(root storage.File) (*zarr.Parent, error) {
 	return zarrStore(io.NewSectionReader(root, 0, info.Size), Options{}).Parent()
 }
 
-// finishZarr completes Carry for an OME-Zarr.
-func (o *Output) finishZarr() (notices notice.List) {
-	if !o.writes().Meta.Axes {
-		return nil
+type zarrRules struct{ UsualRules }
+
+func (zarrRules) Compress(o *Output, _ Info, _ metadata.Kind) {
+	if o.Type.Bytes() > 1 {
+		o.Compression = "blosc"
 	}
+}
+
+func (zarrRules) Finish(o *Output) (notices notice.List) {
 	if o.marksLabels() {
 		o.Kind, o.Filter = metadata.Labels, cmp.Or(o.Filter, pyramid.Nearest)
 		o.Corrections = append(o.Corrections, "mark of labels in Zarr")
@@ -113,18 +112,6 @@ func (o *Output) finishZarr() (notices notice.List) {
 		notices.Add(notice.Of("Halorun reads the %s from this Zarr, but GDAL does not", what).Advise("for GDAL, write a TIFF"))
 	}
 	return notices
-}
-
-// carryLegend gives an OME-Zarr the colours and properties of labels that have kept their numbers, or returns a notice.
-func (o *Output) carryLegend(in Info, changed bool) notice.List {
-	switch legend, _ := zarr.CutLegend(in.Meta.Texts); {
-	case legend == "":
-	case o.writes().Meta.Axes && o.marksLabels() && (!changed || in.Meta.Derivation.Copied && !in.Recoloured):
-		o.Meta.Texts, o.Corrections = in.Meta.Texts, append(o.Corrections, zarr.LegendKeyword)
-	default:
-		return notice.List{notice.Dropped.Of("%s dropped: they stay only in an OME-Zarr of the same labels", zarr.LegendKeyword)}
-	}
-	return nil
 }
 
 // zarrStack implements Encoding.stack.

@@ -143,7 +143,7 @@ func TestZarrKeepsMapsAndMasks(t *testing.T) {
 
 func TestLabelsFollowTheirImage(t *testing.T) {
 	t.Parallel()
-	parent := &zarr.Parent{Axes: "czyx", Levels: 3, X: metadata.Axis{Size: 16, Step: 0.5, Unit: "µm"}, Y: metadata.Axis{Size: 8, Step: 0.5, Unit: "µm"}}
+	parent := &metadata.Parent{Axes: "czyx", Levels: 3, X: metadata.Axis{Size: 16, Step: 0.5, Unit: "µm"}, Y: metadata.Axis{Size: 8, Step: 0.5, Unit: "µm"}}
 	samples := bytes.Repeat([]byte{10, 90}, 16)
 	s := convertedToZarr(t, Output{Format: "ome-zarr", Parent: parent}, Info{Image: metadata.Image{Width: 8, Height: 4, Channels: 1}}, samples)
 	in, got, err := s.read("z", Options{Request: Request{Copy: source.Copy{Level: 2}}})

@@ -41,7 +41,7 @@ type arraySeries struct {
 	NoAxes  string `json:",omitempty"`
 }
 
-// zarrPlanes implements Decoding.stack.
+// zarrPlanes implements Paging.Stack.
 func zarrPlanes(f file, o Options) (source.Planes, error) {
 	s, store := &arraySource{file: f}, zarrStore(f.src, o)
 	var err error
@@ -187,6 +187,15 @@ func (s *arraySource) setLayers() {
 	}
 }
 
+// Stated is for source.StatedBy.
+func (s *arraySource) Stated() source.Stated {
+	m, err := s.images[0]()
+	if err != nil {
+		return source.Stated{}
+	}
+	return source.Stated{NamesAxes: m.NamesAxes, HasOrigin: m.HasOrigin}
+}
+
 // seriesOf returns the number of the series that has a plane.
 func (s *arraySource) seriesOf(plane int) int { return sort.SearchInts(s.starts, plane+1) - 1 }
 
@@ -197,7 +206,7 @@ func (s *arraySource) Open(plane int, o Request) (source.Source, error) {
 		return nil, err
 	}
 	own := Options{Request: o, Resources: Resources{file: s.source()}}
-	cache := own.zarrCache()
+	cache := own.LayerCache()
 	if s.index.Series[i].Depths != nil && s.whole && !o.ByPlane { // other pages are read through layers
 		cache = 0
 	}

@@ -25,7 +25,7 @@ func sourceOf(t testing.TB, s *linkedFiles, name string, o Options) source.Plane
 	if err != nil {
 		t.Fatal(err)
 	}
-	from, err := f.Reads.stack(f, o)
+	from, err := f.Reads.Pages.Stack(f, o)
 	if err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}

@@ -25,15 +25,17 @@ import (
 var zarrDecoding = Decoding{
 	Code: Code{Codec: "halorun/zarr", Doc: "versions 0.1 to 0.5, and plain arrays of Zarr 2 and 3; bool, all integers and floating point; shards; " +
 		"uncompressed, Blosc, gzip, LZ4, zlib, zstd; planes as pages (--page) and levels (--input-level)"},
-	Bands: true, Scale: true, explains: true, recognise: isZarr, names: zarr.RootFiles, parse: parseZarr, describe: describeZarr, scope: zarrScope,
-	stack: zarrPlanes,
-	pages: func(src *io.SectionReader, level int) (int, error) {
-		m, err := zarrStore(src, Options{}).First()
-		if err != nil {
-			return 0, err
-		}
-		return m.At(level).Pages(), nil
-	},
+	Bands: true, Scale: true, explains: true, recognise: isZarr, parse: parseZarr, describe: describeZarr,
+	Pages:  Paging{Count: zarrPages, Stack: zarrPlanes},
+	Refers: Linking{Scope: zarrScope, Listed: listedZarrs, Roots: zarr.RootFiles},
+}
+
+func zarrPages(src *io.SectionReader, level int) (int, error) {
+	m, err := zarrStore(src, Options{}).First()
+	if err != nil {
+		return 0, err
+	}
+	return m.At(level).Pages(), nil
 }
 
 var zarrKey = lazy.Regexp(`"(zarr_format|node_type|multiscales|bioformats2raw\.layout|chunk_grid|fill_value)"\s*:`)
@@ -98,9 +100,6 @@ func prefetchZarr(p *zarr.Plane, o Options, area image.Rectangle, v *storage.Pre
 	}
 }
 
-// zarrCacheBytes is the most memory for chunks that have several pages.
-const zarrCacheBytes = 256 << 20
-
 // zarrImage is an image whose metadata has been read, with what all its pages have in common.
 type zarrImage struct {
 	*zarr.Image
@@ -139,7 +138,7 @@ func parseZarr(src *io.SectionReader, o Options) (*source.Header, error) {
 	case o.Page > pages:
 		return nil, option.Errorf("page", " %d: the %s has the pages 1 to %d", o.Page, m.title(), pages)
 	}
-	return m.header(max(1, o.Page)-1, o.zarrCache(), o)
+	return m.header(max(1, o.Page)-1, o.LayerCache(), o)
 }
 
 // header describes a page, from 0. cache is the memory for chunks that have other pages, too.
@@ -203,9 +202,6 @@ func (m *zarrImage) header(page int, cache int64, o Options) (*source.Header, er
 	}
 	return h, nil
 }
-
-// zarrCache returns the memory for chunks that have several pages.
-func (o Options) zarrCache() int64 { return min(o.Budget().Memory/4, zarrCacheBytes) }
 
 // decoder returns the source of a plane or layer that has its step.
 func (m *zarrImage) decoder(h *source.Header, p *zarr.Plane, o Options) *source.Decoder {
@@ -288,6 +284,10 @@ func (d *Description) setArray(m *zarr.Image) {
 	d.Pages, d.Image.Meta = m.Pages(), m.Metadata(0, 0)
 	d.Image.Kind = m.BandKind()
 	d.LabelFolders = m.LabelFolders
-	d.Axes = slices.DeleteFunc(slices.Clone(m.Axes), func(a zarr.Axis) bool { return a.Size == 1 })
+	for _, a := range m.Axes {
+		if a.Size != 1 {
+			d.Axes = append(d.Axes, Dimension{Name: a.Name, Size: a.Size})
+		}
+	}
 	d.Samples = source.Samples{Type: m.Name, Bands: m.Bands, Alpha: m.Alpha, Planar: m.Bands > 1 && !m.Plane(0, 0).Interleaved}
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"path"
 	"strings"
 
 	"halorun/internal/codec/zarr"
@@ -15,6 +16,13 @@ import (
 func zarrScope(src *io.SectionReader, _ Options) (*Scope, error) {
 	scope := new(Scope)
 	return scope, scope.addZarr(src, "")
+}
+
+// listedZarrs implements Linking.Listed.
+func listedZarrs(s *Scope, _ Options) func(*io.SectionReader, string) error {
+	return func(root *io.SectionReader, name string) error {
+		return s.addZarr(root, strings.TrimSuffix(name, path.Base(name)))
+	}
 }
 
 // addZarr adds the Zarr with a root file. Its folder is "" or ends with a slash.

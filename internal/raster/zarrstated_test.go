@@ -333,8 +333,8 @@ func TestColoursAndPropertiesOfLabels(t *testing.T) {
 		o := Output{Image: metadata.Image{Width: 3, Height: 2, Channels: 1}, Format: c.format}
 		in.Meta.Derivation.Copied = c.copied
 		notices := o.Carry(in, metadata.Identity, c.changed)
-		if slices.Contains(o.Meta.Texts, in.Meta.Texts[0]) != c.kept || slices.Contains(o.Corrections, zarr.LegendKeyword) != c.kept ||
-			namesFact(notices, zarr.LegendKeyword) == c.kept {
+		if slices.Contains(o.Meta.Texts, in.Meta.Texts[0]) != c.kept || slices.Contains(o.Corrections, metadata.LegendKeyword) != c.kept ||
+			namesFact(notices, metadata.LegendKeyword) == c.kept {
 			t.Errorf("%+v: %q, %q", c, o.Meta.Texts, notices)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"
@@ -32,7 +33,7 @@ type Findings struct {
 	// Lean says that the memory suffices only for the stages of kernels.Stage.Lean.
 	Lean bool `json:"lean,omitempty"`
 	// Parent is nil unless OUTPUT lies among the labels of an OME-Zarr.
-	Parent *zarr.Parent `json:"parent,omitempty"`
+	Parent *metadata.Parent `json:"parent,omitempty"`
 	// PatchName is the name within OUTPUT after which patches are named, unless Request.Output is.
 	PatchName string `json:"patch_name,omitempty"`
 	// PageFiles is nil unless the job continues a stack of version 1327e39.

@@ -39,7 +39,7 @@ func (r Recipe) Reading() raster.Options {
 func (r Recipe) askForPlanes(o *raster.Options, chain kernels.Chain) {
 	out := raster.Named(r.Format)
 	o.Planes, o.Whole = r.planes(chain)
-	if o.Whole && o.Scale == nil && o.Policy.Depth == samples.EightBits && !out.Writes.Stacks { // a stack would keep its depth
+	if o.Whole && o.Scale == nil && o.Policy.Depth == samples.EightBits && !out.Writes.Stacks() { // a stack would keep its depth
 		o.Depth = cmp.Or(o.Depth, raster.Depth8)
 	}
 
@@ -94,7 +94,7 @@ func (r Recipe) levelsSuffice() bool {
 func (r Recipe) holdsPlanes() bool {
 	f := raster.Named(r.Format)
 	asked := r.Read.Planes == raster.AllPlanes || r.Read.LastPage > r.Read.Page || (r.Read.Page == 0 && r.Read.AsksForFrames())
-	return !r.Cuts() && (f.Writes.Stacks || (f.HoldsPages() && asked))
+	return !r.Cuts() && (f.Writes.Stacks() || (f.HoldsPages() && asked))
 }
 
 // planes returns which planes the job reads as a stack, or "" for a single plane. whole reports

@@ -11,7 +11,6 @@ import (
 
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/tiff"
-	"halorun/internal/codec/zarr"
 	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
@@ -19,13 +18,13 @@ import (
 
 // contents is what a client can choose from in an upload, if it reads with keep-all.
 type contents struct {
-	Series []string    `json:"series"` // their names; empty unless there are several
-	Axes   []zarr.Axis `json:"axes"`   // along which parameter page counts, the slowest first
-	Planes int         `json:"planes"` // in a result without parameter page
-	Depth  int         `json:"depth"`  // planes along z
-	Bands  []string    `json:"bands"`  // their names, without alpha
-	RGB    bool        `json:"rgb"`
-	Alpha  bool        `json:"alpha"`
+	Series []string           `json:"series"` // their names; empty unless there are several
+	Axes   []raster.Dimension `json:"axes"`   // along which parameter page counts, the slowest first
+	Planes int                `json:"planes"` // in a result without parameter page
+	Depth  int                `json:"depth"`  // planes along z
+	Bands  []string           `json:"bands"`  // their names, without alpha
+	RGB    bool               `json:"rgb"`
+	Alpha  bool               `json:"alpha"`
 
 	Format       string `json:"format"`
 	Kind         string `json:"kind"`
@@ -101,19 +100,19 @@ func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
 }
 
 // setJPEG sets Quality and Subsampling from the JPEG blocks of a TIFF. f is nil for other blocks.
-func (c *contents) setJPEG(f *jpeg.Fineness) {
+func (c *contents) setJPEG(f *metadata.Fineness) {
 	if f == nil {
 		return
 	}
-	c.Quality = f.Quality()
-	if f.Sampling != jpeg.Sampling420 {
+	c.Quality = jpeg.QualityOf(f)
+	if f.Sampling != metadata.Sampling420 {
 		c.Subsampling = raster.Subsampling444
 	}
 }
 
 // setPlanes lists the series, and describes the planes of one of them, which counts from 0.
 func (c *contents) setPlanes(d *raster.Description, all *raster.Arrangement, series int) {
-	c.Series, c.Axes, c.Planes, c.Depth = []string{}, []zarr.Axis{}, all.Count, 1
+	c.Series, c.Axes, c.Planes, c.Depth = []string{}, []raster.Dimension{}, all.Count, 1
 	if len(all.Series) > 1 {
 		for _, s := range all.Series {
 			c.Series = append(c.Series, cmp.Or(s.Name, s.Path))
@@ -130,15 +129,15 @@ func (c *contents) setPlanes(d *raster.Description, all *raster.Arrangement, ser
 		c.Axes, pages = c.Axes[:0], d.Pages
 	}
 	if len(c.Axes) == 0 && pages > 1 {
-		c.Axes = append(c.Axes, zarr.Axis{Name: "page", Size: pages})
+		c.Axes = append(c.Axes, raster.Dimension{Name: "page", Size: pages})
 	}
 }
 
 // axesOf returns the axes of more than one plane, the slowest first. It is empty if the file does not name them,
 // or stores the planes in another order.
-func axesOf(p metadata.Planes) []zarr.Axis {
+func axesOf(p metadata.Planes) []raster.Dimension {
 	sizes := map[rune]int{'z': p.Z.Size, 'c': p.Channels(), 't': p.T.Size}
-	axes, stride := []zarr.Axis{}, 1
+	axes, stride := []raster.Dimension{}, 1
 	for _, name := range strings.ToLower(p.DimensionOrder()) {
 		size := sizes[name]
 		if size < 2 {
@@ -149,7 +148,7 @@ func axesOf(p metadata.Planes) []zarr.Axis {
 				return axes[:0]
 			}
 		}
-		axes, stride = slices.Insert(axes, 0, zarr.Axis{Name: string(name), Size: size}), stride*size
+		axes, stride = slices.Insert(axes, 0, raster.Dimension{Name: string(name), Size: size}), stride*size
 	}
 	return axes
 }

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/codec/zarr"
 	"halorun/internal/metadata"
+	"halorun/internal/raster"
 )
 
 // planesOf returns a .npy of bytes with the given shape.
@@ -57,7 +57,7 @@ func TestContents(t *testing.T) {
 func TestAxesFollowPages(t *testing.T) {
 	p := metadata.Planes{Z: metadata.Axis{Size: 2}, T: metadata.Axis{Size: 2}}
 	p.Places = metadata.Places{{}, {T: 1}, {Z: 1}, {Z: 1, T: 1}}
-	if got := axesOf(p); !slices.Equal(got, []zarr.Axis{{Name: "z", Size: 2}, {Name: "t", Size: 2}}) {
+	if got := axesOf(p); !slices.Equal(got, []raster.Dimension{{Name: "z", Size: 2}, {Name: "t", Size: 2}}) {
 		t.Errorf("axes %v", got)
 	}
 	slices.Reverse(p.Places[2:])

@@ -43,7 +43,7 @@ func TestOpenAPIListsAllFormats(t *testing.T) {
 	}
 	var want []any
 	for _, f := range raster.Formats() {
-		if f.Writes.Video {
+		if f.Writes.Video != nil {
 			continue
 		}
 		for _, extension := range f.Extensions {

@@ -74,7 +74,7 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 	o.FullLevel = o.Settings()["input-level"] == "0" // other orders keep their checksums
 	if f := raster.Named(o.Format); f.Folder {
 		return o, problemf(http.StatusBadRequest, "parameter format: %s consists of many files, and a result of the server is one file; use format=ome-tiff or format=cog, or 'halorun run'", f.Title)
-	} else if f.Writes.Video {
+	} else if f.Writes.Video != nil {
 		return o, problemf(http.StatusBadRequest, "parameter format: the server writes no video; use 'halorun convert'")
 	}
 	if v.Has("keep-alpha") && o.Read.Alpha == "" {

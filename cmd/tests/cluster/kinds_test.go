@@ -93,7 +93,7 @@ func (j *kindJob) format() *raster.Format { return raster.Named(cmp.Or(j.out.For
 
 // flattens reports whether the planes of the input must become one.
 func (j *kindJob) flattens() bool {
-	return j.in.Flatten != "" && (!j.format().Writes.Stacks || j.out.Ops != "")
+	return j.in.Flatten != "" && (!j.format().Writes.Stacks() || j.out.Ops != "")
 }
 
 // line returns the job's command line. Its blur makes ranks depend on each other's rows.

@@ -9,6 +9,7 @@ import (
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/png"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/metadata"
 )
 
 // Output describes an image of 8 bits to be written.
@@ -20,7 +21,7 @@ type Output struct {
 	PNG      bool
 	Level    int // of PNG's compression
 	Quality  int // of JPEG, like Fineness
-	Fineness *jpeg.Fineness
+	Fineness *metadata.Fineness
 }
 
 // A Writer uses these names for NAME.dzi and NAME_files.
@@ -109,7 +110,7 @@ func (w *Writer) encoder(size pyramid.Size) (e tileEncoder, err error) {
 func (w *Writer) jpegEncoder(size pyramid.Size) (tileEncoder, error) {
 	o := jpeg.Options{Width: size.Width, Height: size.Height, Channels: w.Channels, Quality: w.Quality, Fineness: w.Fineness}
 	if w.Quality >= 90 { // as libvips does
-		o.Sampling = jpeg.Sampling444
+		o.Sampling = metadata.Sampling444
 	}
 	e, err := jpeg.NewEncoder(o)
 	if err != nil {

@@ -54,7 +54,7 @@ func TestEncodesAsCjpeg(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
 		p := scene(r, sizes.Draw(r, "width"), sizes.Draw(r, "height"), rapid.SampledFrom([]int{1, 3, 3, 3}).Draw(r, "channels"))
-		o := Options{Quality: rapid.IntRange(1, 100).Draw(r, "quality"), Sampling: rapid.SampledFrom([]Sampling{Sampling420, Sampling420, Sampling422, Sampling444}).Draw(r, "sampling")}
+		o := Options{Quality: rapid.IntRange(1, 100).Draw(r, "quality"), Sampling: rapid.SampledFrom([]metadata.Sampling{metadata.Sampling420, metadata.Sampling420, metadata.Sampling422, metadata.Sampling444}).Draw(r, "sampling")}
 		file := encoded(t, p, o)
 		want := run(t, p.pnm(), "cjpeg", "-baseline", "-quality", strconv.Itoa(o.Quality), "-restart", "1",
 			"-sample", []string{"2x2", "2x1", "1x1"}[o.Sampling])

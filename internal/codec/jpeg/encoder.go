@@ -8,25 +8,14 @@ import (
 	"halorun/internal/metadata"
 )
 
-// Sampling is the resolution of the colours.
-type Sampling int
-
-// The colours have half of the rows and columns of luma (the default), half of its columns, or all
-// of them.
-const (
-	Sampling420 Sampling = iota
-	Sampling422
-	Sampling444
-)
-
 // Options describe the image to be written.
 type Options struct {
 	Width, Height int // at most 65535
 	Channels      int // 1 for grey, or 3 for RGB
 	Quality       int // 1 to 100, as in libjpeg
-	Sampling      Sampling
-	Fineness      *Fineness         // replaces Quality and Sampling, unless nil
-	Meta          metadata.Metadata // written as far as JPEG supports it
+	Sampling      metadata.Sampling
+	Fineness      *metadata.Fineness // replaces Quality and Sampling, unless nil
+	Meta          metadata.Metadata  // written as far as JPEG supports it
 }
 
 // Encoder encodes rows as baseline JPEG. It is safe for concurrent use.
@@ -77,7 +66,7 @@ func NewEncoder(o Options) (*Encoder, error) {
 		return nil, fmt.Errorf("unsupported JPEG with %d channels; supported: 1 and 3", o.Channels)
 	case o.Quality < 1 || o.Quality > 100:
 		return nil, fmt.Errorf("JPEG quality %d: use 1 to 100", o.Quality)
-	case o.Sampling < Sampling420 || o.Sampling > Sampling444:
+	case o.Sampling < metadata.Sampling420 || o.Sampling > metadata.Sampling444:
 		return nil, fmt.Errorf("unknown JPEG sampling %d", o.Sampling)
 	}
 	e := &Encoder{h: 2, v: 2}
@@ -89,9 +78,9 @@ func NewEncoder(o Options) (*Encoder, error) {
 		}
 	}
 	e.o = o
-	if o.Channels == 1 || o.Sampling == Sampling444 {
+	if o.Channels == 1 || o.Sampling == metadata.Sampling444 {
 		e.h, e.v = 1, 1
-	} else if o.Sampling == Sampling422 {
+	} else if o.Sampling == metadata.Sampling422 {
 		e.v = 1
 	}
 	e.mcusX = ceil(o.Width, 8*e.h)

@@ -1,23 +1,17 @@
 package jpeg
 
-// Fineness is what determines how much of an image a JPEG keeps: its quantisation tables, row by row,
-// and the resolution of its colours.
-type Fineness struct {
-	Luma     [64]uint8 `json:"luma"`
-	Chroma   [64]uint8 `json:"chroma"`
-	Sampling Sampling  `json:"sampling"`
-}
+import "halorun/internal/metadata"
 
 // Fineness returns the Fineness of a file for a copy that loses as little as possible. Baseline files
 // have no steps above 255, and an Encoder knows only three resolutions of colours; the next finer values
 // replace others. It is nil if the header lacks tables.
-func (m *Image) Fineness() *Fineness {
+func (m *Image) Fineness() *metadata.Fineness {
 	comps := m.frame.comps
 	luma := comps[0]
 	if !m.tables.hasQuant[luma.table] {
 		return nil
 	}
-	f := &Fineness{Luma: narrow(&m.tables.quant[luma.table])}
+	f := &metadata.Fineness{Luma: narrow(&m.tables.quant[luma.table])}
 	if len(comps) == 1 {
 		_, chroma := quantOf(qualityOf(&f.Luma))
 		f.Chroma = narrow(&chroma)
@@ -30,32 +24,20 @@ func (m *Image) Fineness() *Fineness {
 	f.Chroma = narrow(&m.tables.quant[chroma.table])
 	switch {
 	case luma.h < 2*chroma.h:
-		f.Sampling = Sampling444
+		f.Sampling = metadata.Sampling444
 	case luma.v < 2*chroma.v:
-		f.Sampling = Sampling422
+		f.Sampling = metadata.Sampling422
 	}
 	return f
 }
 
-// Transposed returns the Fineness for an image whose rows were columns.
-func (f Fineness) Transposed() Fineness {
-	turned := f
-	for i := range f.Luma {
-		turned.Luma[i], turned.Chroma[i] = f.Luma[i%8*8+i/8], f.Chroma[i%8*8+i/8]
-	}
-	if f.Sampling == Sampling422 { // an Encoder cannot halve only the rows
-		turned.Sampling = Sampling444
-	}
-	return turned
-}
-
-// Quality returns the quality from 1 to 100 that comes closest.
-func (f *Fineness) Quality() int { return qualityOf(&f.Luma) }
+// QualityOf returns the quality from 1 to 100 that comes closest to a Fineness.
+func QualityOf(f *metadata.Fineness) int { return qualityOf(&f.Luma) }
 
 // FinenessOf returns the Fineness of a quality from 1 to 100, with Sampling420.
-func FinenessOf(quality int) Fineness {
+func FinenessOf(quality int) metadata.Fineness {
 	luma, chroma := quantOf(quality)
-	return Fineness{Luma: narrow(&luma), Chroma: narrow(&chroma)}
+	return metadata.Fineness{Luma: narrow(&luma), Chroma: narrow(&chroma)}
 }
 
 // narrow limits the steps of a table to 1 to 255.

@@ -6,25 +6,19 @@ import (
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/metadata"
-	"halorun/kernels/dtype"
 )
 
 // Plane is the pyramid.Container of a plane of an Array. A chunk is some whole rows.
 type Plane struct {
-	pyramid.Size
-	Bands int
-	Type  dtype.Type
+	pyramid.Rows
 	// Axes is the order of the dimensions, from t, c, z, y and x. Bands lie along c. Dimensions that it lacks are left
 	// out if their length is 1. Otherwise t and z come first, and c last.
 	Axes string
 }
 
-// chunkBytes is about the size of a chunk.
-const chunkBytes = 1 << 20
-
 func (p Plane) rowBytes() int { return p.Width * p.Bands * p.Type.Bytes() }
 
-func (p Plane) chunkRows() int { return min(max(1, chunkBytes/p.rowBytes()), p.Height) }
+func (p Plane) chunkRows() int { return p.Layout().Chunk.Height }
 
 // separatesBands reports whether a chunk has band after band, as the file then needs them.
 func (p Plane) separatesBands() bool {
@@ -32,21 +26,15 @@ func (p Plane) separatesBands() bool {
 	return p.Bands > 1 && c >= 0 && c < strings.IndexByte(p.Axes, 'x')
 }
 
-// Layout implements pyramid.Container.
-func (p Plane) Layout() pyramid.Layout {
-	return pyramid.Layout{Levels: []pyramid.Size{p.Size}, Chunk: pyramid.Size{Width: p.Width, Height: p.chunkRows()}, Pieces: 1}
-}
-
 // Encode implements pyramid.Container.
-func (p Plane) Encode(dst []byte, sizes []uint32, _ pyramid.Chunk, rows [][]byte) ([]byte, error) {
+func (p Plane) Encode(dst []byte, sizes []uint32, c pyramid.Chunk, rows [][]byte) ([]byte, error) {
+	if !p.separatesBands() {
+		return p.Rows.Encode(dst, sizes, c, rows)
+	}
 	n, size := len(rows)*p.rowBytes(), p.Type.Bytes()
 	sizes[0], dst = uint32(n), slices.Grow(dst, n)[:len(dst)+n]
 	chunk := dst[len(dst)-n:]
 	for y, row := range rows {
-		if !p.separatesBands() {
-			copy(chunk[y*len(row):], row)
-			continue
-		}
 		for band := range p.Bands {
 			copySamples(chunk[(band*len(rows)+y)*p.Width*size:], 1, row[band*size:], p.Bands, p.Width, size)
 		}

@@ -17,7 +17,7 @@ func TestReorder(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	for i := range 400 {
-		p := Plane{Size: pyramid.Size{Width: 1 + random.IntN(4), Height: 1 + random.IntN(4)}, Bands: 1 + random.IntN(3)}
+		p := Plane{Rows: pyramid.Rows{Size: pyramid.Size{Width: 1 + random.IntN(4), Height: 1 + random.IntN(4)}, Bands: 1 + random.IntN(3)}}
 		p.Type = []dtype.Type{dtype.Uint8, dtype.Uint16, dtype.Float32, dtype.Float64}[i%4]
 		times, depths, channels, most := 1+random.IntN(2), 1+random.IntN(3), 1+random.IntN(2), 1+random.IntN(300)
 		if i%100 == 3 { // several chunks, and long rows

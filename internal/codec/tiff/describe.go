@@ -16,29 +16,16 @@ type Description struct {
 	// Kind is "Aperio", "Hamamatsu NDPI", "Philips", "QPTIFF", "COG", "GeoTIFF", "OME", "pyramid"
 	// or "".
 	Kind        string
-	Level              // level 0
+	metadata.Level              // level 0
 	Sample      string // such as "uint8", "uint12", "float32" or "complex64"
 	Bands       int    // including alpha
 	Alpha       bool
 	Palette     bool
 	Planar      bool
 	Pages       int
-	Levels      []Level
+	Levels      []metadata.Level
 	Orientation int // as in EXIF; sizes are those before turning
 	Meta        metadata.Metadata
-}
-
-// Level describes an image or a reduced copy of it.
-type Level struct {
-	Width       int    `json:"width"`
-	Height      int    `json:"height"`
-	Tiled       bool   `json:"tiled"`
-	BlockWidth  int    `json:"block_width"`
-	BlockHeight int    `json:"block_height"`
-	Compression string `json:"compression"`
-	// Depth and BlockDepth count planes along z. Only the levels of a Zarr with that axis have them.
-	Depth      int `json:"depth,omitempty"`
-	BlockDepth int `json:"block_depth,omitempty"`
 }
 
 // Describe reads only directories and metadata. It also describes images that Parse refuses.
@@ -48,7 +35,7 @@ func Describe(src io.ReaderAt, size int64) (*Description, error) {
 		return nil, damaged(err)
 	}
 	p, err := f.pyramid(0)
-	if errors.As(err, new(*PagesError)) {
+	if errors.As(err, new(*metadata.PagesError)) {
 		p, err = f.pyramid(1)
 	}
 	if err != nil {
@@ -68,7 +55,7 @@ func Describe(src io.ReaderAt, size int64) (*Description, error) {
 	for _, l := range p.levels {
 		width, height := l.blockSize(l.stored[0], l.stored[1])
 		c := l.peek(tagCompression, compressNone)
-		d.Levels = append(d.Levels, Level{
+		d.Levels = append(d.Levels, metadata.Level{
 			Width: l.shown[0], Height: l.shown[1], Tiled: l.tiled(), BlockWidth: width, BlockHeight: height, Compression: cmp.Or(schemes[c].name, fmt.Sprint(c)),
 		})
 	}

@@ -3,15 +3,11 @@ package tiff
 import (
 	"slices"
 
-	"halorun/internal/option"
+	"halorun/internal/samples"
 )
 
 // MaxGroup4Width is the most pixels in a row that is written with Group 4. Parse would take a wider blank page for damaged.
 const MaxGroup4Width = faxExpansion
-
-// ErrNotBilevel refuses an image that Group 4 would spoil.
-var ErrNotBilevel = option.Errorf("compression", " group4 holds only black and white of one band, without alpha or nodata; "+
-	"end the chain with threshold or otsu, or use deflate")
 
 // faxWriter encodes rows as ITU-T T.6 (Group 4).
 type faxWriter struct {
@@ -23,7 +19,7 @@ type faxWriter struct {
 // appendGroup4 appends a strip or tile.
 func (o Output) appendGroup4(dst []byte, rows [][]byte) ([]byte, error) {
 	if o.Palette != nil && o.Bilevel[1] != 1 {
-		return dst, ErrNotBilevel
+		return dst, samples.ErrNotBilevel
 	}
 	w := faxWriter{faxTables: faxCodes(), out: dst}
 	end := []int{o.Width, o.Width, o.Width}
@@ -36,7 +32,7 @@ func (o Output) appendGroup4(dst []byte, rows [][]byte) ([]byte, error) {
 			}
 			changes, current = append(changes, x), v
 			if v != o.Bilevel[len(changes)%2] {
-				return dst, ErrNotBilevel
+				return dst, samples.ErrNotBilevel
 			}
 		}
 		changes = append(changes, end...)

@@ -8,6 +8,7 @@ import (
 	"iter"
 
 	"halorun/internal/codec/jpeg"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 )
 
@@ -46,7 +47,7 @@ func (u *unpacker) jpegImage(src io.ReaderAt, size int64, width, height int) (*j
 }
 
 // JPEGFineness returns the fineness of the first strip or tile of a file. It is nil unless that is a readable JPEG.
-func JPEGFineness(src io.ReaderAt, size int64) *jpeg.Fineness {
+func JPEGFineness(src io.ReaderAt, size int64) *metadata.Fineness {
 	m, err := Parse(src, size, Options{})
 	if err != nil || !isJPEG(m.unpack.compression) {
 		return nil

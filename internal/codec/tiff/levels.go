@@ -43,7 +43,7 @@ const (
 // which slideImage or hasOnePlane finds.
 func (f *file) pyramid(number int) (*pyramid, error) {
 	at, pageErr := f.page(number)
-	several, _ := errors.AsType[*PagesError](pageErr)
+	several, _ := errors.AsType[*metadata.PagesError](pageErr)
 	if missing, ok := errors.AsType[*missingPageError](pageErr); ok {
 		if n := f.slicesAsPages(); number <= n {
 			p, err := f.pyramid(1)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 )
 
@@ -18,7 +19,7 @@ func (s *Source) MainPages() (pages int, notices notice.List, err error) {
 		return s.Pages(), nil, s.CheckWhole()
 	}
 	if s.file.common.scanner() == "" {
-		notices.Add(slideNotice(&PagesError{Pages: s.Pages()}))
+		notices.Add(slideNotice(&metadata.PagesError{Pages: s.Pages()}))
 	}
 	return pages, notices, s.contents().CheckOneFile()
 }
@@ -41,7 +42,7 @@ func (s *Source) CheckWhole() error {
 	return nil
 }
 
-func slideNotice(e *PagesError) notice.Notice {
+func slideNotice(e *metadata.PagesError) notice.Notice {
 	return notice.Of("%s; the smaller ones were taken for parts of a slide", e.Count()).Use("page=N", "{} reads them")
 }
 

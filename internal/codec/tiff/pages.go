@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"halorun/internal/files"
-	"halorun/internal/notice"
+	"halorun/internal/metadata"
 )
 
 // maxDirectories is the most directories that are visited.
@@ -136,9 +136,9 @@ func (f *file) page(number int) (at uint64, err error) {
 	case pages == 0 && number <= 1:
 		return first, nil // all directories claim to be reduced versions
 	case number == 0 && pages >= enough:
-		return 0, &PagesError{Pages: 0}
+		return 0, &metadata.PagesError{Pages: 0}
 	case number == 0 && pages > 1:
-		return 0, &PagesError{Pages: pages}
+		return 0, &metadata.PagesError{Pages: pages}
 	case number > pages:
 		return 0, &missingPageError{number, pages}
 	}
@@ -150,30 +150,6 @@ type missingPageError struct{ page, pages int }
 
 func (e *missingPageError) Error() string {
 	return fmt.Sprintf("page %d does not exist; the file has %d", e.page, e.pages)
-}
-
-// PagesError says that a file has several pages, but no page was chosen.
-type PagesError struct {
-	Pages  int    // 0 for 1000 or more
-	Format string // "" for TIFF
-}
-
-func (e *PagesError) Error() string { return e.Words().String() }
-
-func (e *PagesError) Words() notice.Text {
-	var among notice.Text
-	if e.Pages > 0 {
-		among = notice.Textf(" from 1 to %d", e.Pages)
-	}
-	return notice.Textf("%s; choose one%s with option page=N, or all with option page=all", e.Count(), among)
-}
-
-// Count says how many pages there are.
-func (e *PagesError) Count() string {
-	if e.Pages == 0 {
-		return "the TIFF has 1000 pages or more"
-	}
-	return fmt.Sprintf("the %s has %d pages", cmp.Or(e.Format, "TIFF"), e.Pages)
 }
 
 // Pages returns the number of pages of a file. Directories for reduced versions (NewSubfileType 1)

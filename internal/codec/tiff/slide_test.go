@@ -122,7 +122,7 @@ func slideCases() map[string]slideCase {
 func TestEachLevelHasItsPixelsAndItsScale(t *testing.T) {
 	for name, c := range slideCases() {
 		b := linkedParts(c.parts...)
-		if _, err := parse(b, Options{Page: c.page, Level: atLevel(len(c.levels))}); err == nil || errors.As(err, new(*PagesError)) != (c.levels == nil) {
+		if _, err := parse(b, Options{Page: c.page, Level: atLevel(len(c.levels))}); err == nil || errors.As(err, new(*metadata.PagesError)) != (c.levels == nil) {
 			t.Errorf("%s, after the last level: %v", name, err)
 		}
 		for n, index := range c.levels {
@@ -156,8 +156,8 @@ func TestEachLevelHasItsPixelsAndItsScale(t *testing.T) {
 func TestDescribeWorksWhereParseRefuses(t *testing.T) {
 	kind := []field{set(tagCompression, 33003), set(tagBits, 32), set(tagSampleFormat, sampleFloat), set(tagStripOffsets, 1<<30)}
 	b := linkedParts(inTiles(80, 48, kind...), inTiles(80, 48))
-	level := Level{Width: 80, Height: 48, Tiled: true, BlockWidth: 16, BlockHeight: 16, Compression: nameJPEG2000}
-	want := &Description{Level: level, Sample: "float32", Bands: 3, Pages: 2, Levels: []Level{level}, Orientation: 1}
+	level := metadata.Level{Width: 80, Height: 48, Tiled: true, BlockWidth: 16, BlockHeight: 16, Compression: nameJPEG2000}
+	want := &Description{Level: level, Sample: "float32", Bands: 3, Pages: 2, Levels: []metadata.Level{level}, Orientation: 1}
 	want.Meta.Derivation = metadata.Stored(3)
 	if got, err := Describe(bytes.NewReader(b), int64(len(b))); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)

@@ -30,7 +30,7 @@ type Tiled struct {
 	Side     int  // of a tile
 	Pyramid  bool // with levels, until one tile suffices
 	Quality  int  // of JPEG
-	Fineness *jpeg.Fineness
+	Fineness *metadata.Fineness
 }
 
 // Tiles encodes a tiled image, either as a whole TIFF (pyramid.File) or as a page of a stack

@@ -20,10 +20,6 @@ const LabelsFolder = "labels"
 
 const labelKey = "image-label"
 
-// LegendKeyword names the metadata.Text that holds the legend: OME's colours and properties of
-// labels, as JSON.
-const LegendKeyword = "colours and properties of labels"
-
 // legendKey is the attribute with the checksum of a legend that a Writer has copied. A legend
 // without that checksum was added or changed by the user.
 const legendKey = "copied_label_properties"
@@ -42,25 +38,8 @@ func legendOf(ome object) string {
 	return string(text)
 }
 
-// CutLegend returns the text for LegendKeyword or "", and the other texts. An OME-Zarr has no others.
-func CutLegend(texts []metadata.Text) (legend string, others []metadata.Text) {
-	if len(texts) > 0 && texts[0].Keyword == LegendKeyword {
-		return texts[0].Text, nil
-	}
-	return "", texts
-}
-
-// Parent describes the image in whose LabelsFolder an image is written. Viewers want both to have the same axes
-// and number of levels.
-type Parent struct {
-	Zarr2      bool
-	Axes       string // of tczyx
-	Levels     int
-	X, Y, Z, T metadata.Axis // each with its size
-}
-
 // Parent returns nil unless the Zarr is one image of OME-Zarr.
-func (s Store) Parent() (*Parent, error) {
+func (s Store) Parent() (*metadata.Parent, error) {
 	n, err := openRoot(s.Root, s.Open)
 	if err != nil || n.isArray() || !n.isImage() {
 		return nil, err
@@ -72,11 +51,14 @@ func (s Store) Parent() (*Parent, error) {
 	first := m.Levels[0]
 	a := m.axes(0, 0)
 	a.X.Size, a.Y.Size = first.Width, first.Height
-	return &Parent{n.Format == 2, m.letters(len(first.files.shape)), m.listedLevels, a.X, a.Y, a.Z, a.T}, nil
+	return &metadata.Parent{
+		Zarr2: n.Format == 2, Axes: m.letters(len(first.files.shape)), Levels: m.listedLevels,
+		X: a.X, Y: a.Y, Z: a.Z, T: a.T,
+	}, nil
 }
 
-// levels returns as many levels as the parent has.
-func (p *Parent) levels(full pyramid.Size) []pyramid.Size {
+// levelsAmong returns as many levels as the parent has.
+func levelsAmong(p *metadata.Parent, full pyramid.Size) []pyramid.Size {
 	all := pyramid.Down.Levels(full, 1)
 	return all[:min(len(all), max(1, p.Levels))]
 }
@@ -131,7 +113,7 @@ func MarksLabels(text []byte) bool {
 }
 
 // LabelsFiles returns the name of the file in LabelsFolder that has the list, and any other file of that group.
-func (p *Parent) LabelsFiles() (list string, others []pyramid.Entry) {
+func LabelsFiles(p *metadata.Parent) (list string, others []pyramid.Entry) {
 	if p.Zarr2 {
 		return ".zattrs", []pyramid.Entry{jsonFile(".zgroup", jsonObject{"zarr_format": 2})}
 	}
@@ -140,7 +122,7 @@ func (p *Parent) LabelsFiles() (list string, others []pyramid.Entry) {
 
 // Listed adds a name to the file that lists the labels, and returns the new content, or nil if the
 // name is listed already. old is the present content, or nil for a missing file.
-func (p *Parent) Listed(old []byte, name string) ([]byte, error) {
+func Listed(p *metadata.Parent, old []byte, name string) ([]byte, error) {
 	keys := []string{LabelsFolder}
 	if !p.Zarr2 {
 		keys = []string{"attributes", "ome", LabelsFolder}
@@ -188,7 +170,7 @@ func withJSONValue(text []byte, keys []string, change func(old json.RawMessage) 
 }
 
 // ConsolidatedFile returns the name of the file in which a group may have copies of the metadata below it.
-func (p *Parent) ConsolidatedFile() string {
+func ConsolidatedFile(p *metadata.Parent) string {
 	if p.Zarr2 {
 		return ".zmetadata"
 	}

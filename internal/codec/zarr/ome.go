@@ -91,7 +91,7 @@ func (m *Image) readOME(n *node, open Opener) error {
 	m.Title, _ = s.Name.(string)
 	m.Labels, m.legend = ome[labelKey] != nil, legendOf(ome)
 	if len(m.legend) > metadata.MaxText { // every process gets a copy
-		m.Notices.Add(metadata.TooLarge(LegendKeyword, int64(len(m.legend)), metadata.MaxText))
+		m.Notices.Add(metadata.TooLarge(metadata.LegendKeyword, int64(len(m.legend)), metadata.MaxText))
 		m.legend = ""
 	}
 	levels := s.Datasets[:min(len(s.Datasets), maxLevels)]
@@ -292,7 +292,7 @@ func (m *Image) Metadata(level, page int) metadata.Metadata {
 	all := metadata.Metadata{Axes: &a, Derivation: metadata.Stored(len(a.Channels)), Rest: m.rest}
 	all.Geo, all.Ignored = m.geo, slices.Clip(m.ignored)
 	if m.legend != "" {
-		all.Texts = []metadata.Text{{Keyword: LegendKeyword, Text: m.legend}}
+		all.Texts = []metadata.Text{{Keyword: metadata.LegendKeyword, Text: m.legend}}
 	}
 	return all.WithNoData(m.Nodata)
 }

@@ -19,17 +19,17 @@ type Output struct {
 	pyramid.Samples // of one plane
 	// Axes makes it a stack if Z or T has a size, or if there are more channels than a plane has.
 	Axes        metadata.Axes
-	Geo         []metadata.Tag // georeferencing, and the units and scales of bands; may be nil
-	Mask        bool           // alpha stands for a mask
-	RGB         bool           // the first three of more bands are red, green and blue
-	Labels      bool           // the samples number objects
-	Legend      string         // of the labels, as for LegendKeyword; may be ""
-	Parent      *Parent        // nil unless these labels lie in an image
-	Zarr2       bool           // OME-Zarr 0.4, which has no shards
-	Block       int            // the side of a chunk; 0 for the default
-	BlockZ      int            // the planes of a chunk, if Z has several; 0 for chunks and levels of single planes
-	Z           metadata.Axis  // of the stack that the image is a plane of
-	Compression string         // none, blosc, zstd, gzip, or zlib if Zarr2
+	Geo         []metadata.Tag   // georeferencing, and the units and scales of bands; may be nil
+	Mask        bool             // alpha stands for a mask
+	RGB         bool             // the first three of more bands are red, green and blue
+	Labels      bool             // the samples number objects
+	Legend      string           // of the labels, as for LegendKeyword; may be ""
+	Parent      *metadata.Parent // nil unless these labels lie in an image
+	Zarr2       bool             // OME-Zarr 0.4, which has no shards
+	Block       int              // the side of a chunk; 0 for the default
+	BlockZ      int              // the planes of a chunk, if Z has several; 0 for chunks and levels of single planes
+	Z           metadata.Axis    // of the stack that the image is a plane of
+	Compression string           // none, blosc, zstd, gzip, or zlib if Zarr2
 	Level       int
 	Fast        bool // zstd searches less; see zstdblock.Encoder.Fast
 }
@@ -37,7 +37,7 @@ type Output struct {
 // Describe sets Axes, Geo and Legend.
 func (o *Output) Describe(m metadata.Metadata) {
 	o.Axes, o.Geo = *cmp.Or(m.Axes, new(metadata.Axes)), m.Geo
-	o.Legend, _ = CutLegend(m.Texts)
+	o.Legend, _ = metadata.CutLegend(m.Texts)
 }
 
 // shardBytes is the least size of the shards of all channels together, before compression. Larger ones would
@@ -67,7 +67,7 @@ func NewWriter(o Output) *Writer {
 	w := &Writer{Output: o, fill: make([]byte, o.Type.Bytes())}
 	w.layout = pyramid.Layout{Levels: pyramid.Down.Levels(o.Size, o.Block), Chunk: pyramid.Size{Width: o.Block, Height: o.Block}, Pieces: o.Channels}
 	if o.Parent != nil {
-		w.layout.Levels = o.Parent.levels(o.Size)
+		w.layout.Levels = levelsAmong(o.Parent, o.Size)
 	}
 	if o.BlockZ > 0 && o.Z.Size > 1 {
 		w.layout.Thick = thick

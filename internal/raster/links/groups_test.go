@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/zarr"
+	"halorun/internal/metadata"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/local"
 )
@@ -66,10 +67,10 @@ func TestAddingLabelsChangesNoImage(t *testing.T) {
 		must(t, err)
 		var all sync.WaitGroup
 		var errs [jobs]error
-		parent, list := &zarr.Parent{Zarr2: true}, image+"/labels/.zattrs"
+		parent, list := &metadata.Parent{Zarr2: true}, image+"/labels/.zattrs"
 		for i := range jobs {
 			all.Go(func() {
-				errs[i] = store.Amend(t.Context(), list, true, func(old []byte) ([]byte, error) { return parent.Listed(old, fmt.Sprint(i)) })
+				errs[i] = store.Amend(t.Context(), list, true, func(old []byte) ([]byte, error) { return zarr.Listed(parent, old, fmt.Sprint(i)) })
 			})
 		}
 		all.Wait()

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"halorun/internal/codec/icc"
-	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
@@ -30,7 +29,7 @@ type Info struct {
 	Codec      string             // names the code that reads the file
 	Notices    notice.List        // for the user: what was changed or dropped
 	Space      icc.Space          `json:",omitzero"`  // of the samples as they are delivered, even if Meta is stripped
-	Fineness   *jpeg.Fineness     `json:",omitempty"` // of a JPEG
+	Fineness   *metadata.Fineness `json:",omitempty"` // of a JPEG
 
 	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
 

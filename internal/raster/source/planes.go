@@ -189,3 +189,19 @@ func (a *Arrangement) CountText() string {
 	s := a.Series[0]
 	return fmt.Sprintf("%d planes (t, c, z: %d, %d, %d)", a.Count, max(1, s.T.Size), max(1, s.Channels()), max(1, s.Z.Size))
 }
+
+// Stated is what a file says about its planes, beyond their Arrangement.
+type Stated struct {
+	NamesAxes  bool // the file itself names the axes
+	HasOrigin  bool // the first series states an origin, even one of 0
+	Incomplete bool // the last time lacks some planes, and was left out
+	OnePage    bool // the file describes only the first plane, and the others follow it
+}
+
+// StatedBy returns what the method Stated of some stored planes does, if they have one.
+func StatedBy(p Planes) Stated {
+	if stating, ok := p.(interface{ Stated() Stated }); ok {
+		return stating.Stated()
+	}
+	return Stated{}
+}

@@ -25,7 +25,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"path"
-	"slices"
 	"time"
 
 	"halorun/cmd/internal/convert"
@@ -75,9 +74,9 @@ func Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 func formats() any {
 	var all []map[string]any
 	for _, f := range raster.Formats() {
-		if !f.Headerless() && !f.Folder && !f.Links() && !f.Writes.Video { // an upload and a result are one file each
+		if !f.Headerless() && !f.Folder && !f.Links() && f.Writes.Video == nil { // an upload and a result are one file each
 			all = append(all, map[string]any{
-				"title": f.Title, "extensions": slices.Concat(f.Extensions, f.Others),
+				"title": f.Title, "extensions": f.AllExtensions(),
 				"purpose": f.Writes.Purpose, "alpha": f.Writes.Alpha, "quality": f.Writes.Quality,
 			})
 		}

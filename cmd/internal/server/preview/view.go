@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/cmd/internal/server/display"
-	"halorun/internal/codec/jpeg"
 	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/kernels"
@@ -40,9 +39,9 @@ type Part struct {
 	Expected       int64          // bytes of the whole result
 	Stretch        *display.Range // of the first channel; nil unless the result's samples were converted for the screen
 
-	meta     metadata.Metadata // of the result
-	quality  int               // of the result, if File must be a JPEG that shows it
-	fineness *jpeg.Fineness    // replaces quality, unless it is nil
+	meta     metadata.Metadata  // of the result
+	quality  int                // of the result, if File must be a JPEG that shows it
+	fineness *metadata.Fineness // replaces quality, unless it is nil
 }
 
 // ChainError says why a chain has no such result.

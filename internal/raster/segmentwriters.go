@@ -1,6 +1,30 @@
 package raster
 
-import "halorun/internal/rowbuf"
+import (
+	"io"
+
+	"halorun/internal/rowbuf"
+)
+
+// checked returns an encoder for an image that Check has accepted.
+func checked[E Encoder](e E, err error) Encoder {
+	if err != nil {
+		panic(err)
+	}
+	return e
+}
+
+// plainJoiner writes a header, and then segments as they are.
+type plainJoiner struct {
+	to     io.Writer
+	header []byte
+}
+
+func (j plainJoiner) Begin() error { return j.WriteSegment(j.header) }
+
+func (j plainJoiner) WriteSegment(b []byte) error { _, err := j.to.Write(b); return err }
+
+func (j plainJoiner) Finish() error { return nil }
 
 // wholeEncoder passes rows on as they are, for formats that need the whole image before they can be
 // written.

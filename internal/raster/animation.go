@@ -10,14 +10,14 @@ import (
 	"halorun/internal/raster/source"
 )
 
-// animation has the frames of a GIF or WebP as planes along t. Each frame is drawn over the one before it, so a reader
+// Animation has the frames of a GIF or WebP as planes along t. Each frame is drawn over the one before it, so a reader
 // continues with the canvas that an earlier one has left.
-type animation struct {
+type Animation struct {
 	source.Arrangement
-	file   file
-	timing metadata.Animation
-	header func() *source.Header // returns a new one, which suits all frames
-	codec  interface {
+	file   File
+	Timing metadata.Animation
+	Header func() *source.Header // returns a new one, which suits all frames
+	Codec  interface {
 		Memory() int64
 		Player() func(frame int) (func(dst []byte, y int), error)
 	}
@@ -33,33 +33,33 @@ type player struct {
 }
 
 // animation returns all frames of a file that may have several.
-func (f file) animation(o Options) (source.Planes, error) {
-	a, err := f.Reads.Pages.Frames(f.src, o)
+func (f File) animation(o Options) (source.Planes, error) {
+	a, err := f.Reads.Pages.Frames(f.Content, o)
 	if err != nil {
 		return nil, err
 	}
-	if len(a.timing.Delays) == 1 {
-		return onePlane{f, o}, nil
+	if len(a.Timing.Delays) == 1 {
+		return OnePlane{f, o}, nil
 	}
 	a.file = f
-	a.Arrangement = Arrangement{Count: len(a.timing.Delays), Alike: true, Series: []metadata.Series{{Planes: a.timing.Planes()}}}
+	a.Arrangement = Arrangement{Count: len(a.Timing.Delays), Alike: true, Series: []metadata.Series{{Planes: a.Timing.Planes()}}}
 	return a, o.check(f.Format)
 }
 
 // Open implements source.Planes.
-func (a *animation) Open(frame int, o Request) (source.Source, error) {
-	h := a.header()
+func (a *Animation) Open(frame int, o Request) (source.Source, error) {
+	h := a.Header()
 	h.Notices = slices.Clone(h.Notices)
-	h.SetStream(a.codec.Memory(), func(source.Budget) (source.Stream, error) {
+	h.SetStream(a.Codec.Memory(), func(source.Budget) (source.Stream, error) {
 		p := a.take(frame)
 		row, err := p.draw(frame)
-		return &rowStream{row: row, release: func() { a.leave(player{frame, p.draw}) }}, err
+		return &RowStream{Row: row, release: func() { a.leave(player{frame, p.draw}) }}, err
 	})
-	return a.file.source().Open(h, o)
+	return a.file.Source().Open(h, o)
 }
 
 // take returns the player that has the least to draw for a frame. There are never more players than readers.
-func (a *animation) take(frame int) player {
+func (a *Animation) take(frame int) player {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	best := 0
@@ -75,10 +75,10 @@ func (a *animation) take(frame int) player {
 			return p
 		}
 	}
-	return player{draw: a.codec.Player()}
+	return player{draw: a.Codec.Player()}
 }
 
-func (a *animation) leave(p player) {
+func (a *Animation) leave(p player) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.idle = append(a.idle, p)
@@ -86,18 +86,18 @@ func (a *animation) leave(p player) {
 }
 
 // Plays reports whether the format is written as a video or an animation.
-func (f *Format) Plays() bool { return f.Writes.Video != nil || f.Writes.animate != nil }
+func (f *Format) Plays() bool { return f.Writes.Video != nil || f.Writes.Animate != nil }
 
-// animates reports whether the planes of the stack become the frames of one file.
-func (o Output) animates() bool {
-	return o.Stack != nil && o.Stack.Count > 1 && o.writes().animate != nil
+// Animates reports whether the planes of the stack become the frames of one file.
+func (o Output) Animates() bool {
+	return o.Stack != nil && o.Stack.Count > 1 && o.Writes().Animate != nil
 }
 
 // LongestDelay is the longest that a frame is shown, in milliseconds, unless INPUT says so. A GIF holds no more.
 const LongestDelay = 655_350
 
-// played returns how the planes are shown as frames, and the notices about that.
-func (o Output) played() (a metadata.Animation, notices notice.List) {
+// Played returns how the planes are shown as frames, and the notices about that.
+func (o Output) Played() (a metadata.Animation, notices notice.List) {
 	const usualDelay = 100 // milliseconds
 	s, timed := o.Stack, false
 	if len(s.Series) == 1 {
@@ -116,22 +116,22 @@ func (o Output) played() (a metadata.Animation, notices notice.List) {
 	return a, notices
 }
 
-// rowStream delivers the rows of an image in memory.
-type rowStream struct {
-	row     func(dst []byte, y int)
+// RowStream delivers the rows of an image in memory.
+type RowStream struct {
+	Row     func(dst []byte, y int)
 	y       int
 	release func() // may be nil
 }
 
-func (s *rowStream) ReadRows(dst [][]byte) error {
+func (s *RowStream) ReadRows(dst [][]byte) error {
 	for _, d := range dst {
-		s.row(d, s.y)
+		s.Row(d, s.y)
 		s.y++
 	}
 	return nil
 }
 
-func (s *rowStream) Close() error {
+func (s *RowStream) Close() error {
 	if s.release != nil {
 		s.release()
 	}

@@ -19,7 +19,7 @@ func (o *Output) ChooseCompression(in Info, result metadata.Kind) { o.rules().Co
 func (o Output) SuitsGroup4() bool {
 	o.Compression = Group4
 	fitsStrip := o.Width <= o.compression().MaxWidth
-	return o.compressionFits() && o.mayBeBilevel() && o.Filter != pyramid.Average && (o.tiled() || fitsStrip)
+	return o.compressionFits() && o.mayBeBilevel() && o.Filter != pyramid.Average && (o.Tiled() || fitsStrip)
 }
 
 func (o Output) mayBeBilevel() bool {
@@ -29,7 +29,7 @@ func (o Output) mayBeBilevel() bool {
 // SetGroup4 chooses Group4 for the given Bilevel, by default black and white.
 func (o *Output) SetGroup4(bilevel [2]byte) {
 	o.Compression, o.Bilevel = Group4, cmp.Or(bilevel, [2]byte{0, 255})
-	if o.tiled() { // averages would be grey
+	if o.Tiled() { // averages would be grey
 		o.Filter = cmp.Or(o.Filter, pyramid.Nearest)
 	}
 }

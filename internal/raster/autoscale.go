@@ -143,8 +143,8 @@ func (s *Stack) eachNumber(n *Numbering, wanted []chunkrows.Span, do func(row []
 	read, rows := cache.Reader(wanted), [][]byte{make([]byte, in.Width*in.PixelBytes())}
 	for _, run := range wanted {
 		for y := run.Lo; y < run.Hi; y++ {
-			if err := cmp.Or(s.file.in.Context.Err(), read(y, rows)); err != nil {
-				return cmp.Or(context.Cause(s.file.in.Context), err)
+			if err := cmp.Or(s.file.In.Context.Err(), read(y, rows)); err != nil {
+				return cmp.Or(context.Cause(s.file.In.Context), err)
 			}
 			do(rows[0])
 		}

@@ -9,22 +9,22 @@ import (
 	"halorun/internal/raster/source"
 )
 
-var _ = register(Format{
-	Name: "bmp", Title: "BMP", Extensions: []string{"bmp"}, MediaType: "image/bmp", order: 60,
+var _ = Register(Format{
+	Name: "bmp", Title: "BMP", Extensions: []string{"bmp"}, MediaType: "image/bmp", Order: 60,
 	Reads: Decoding{
 		Code: Code{Codec: "halorun/bmp", Doc: "1 to 32 bits, palettes, run lengths"},
-		recognise: func(b []byte) bool {
-			return hasPrefix(b, "BM") && len(b) > 15 && b[14] >= 12 && b[14] <= 124 && b[15] == 0
+		Recognise: func(b []byte) bool {
+			return hasPrefixF(b, "BM") && len(b) > 15 && b[14] >= 12 && b[14] <= 124 && b[15] == 0
 		},
-		parse: parseBMP,
+		Parse: parseBMP,
 	},
 	Writes: Encoding{
 		Code:    Code{Codec: "halorun/bmp", Doc: "grey or RGB; at most 4 GiB"},
 		Meta:    metadata.Capacity{Resolution: metadata.OwnResolution},
-		check:   checkBMP,
+		Check:   checkBMP,
 		Parts:   true,
-		encoder: func(o Output) Encoder { return bmpEncoder{o} },
-		joiner:  func(o Output, _ Encoder, to destination) joiner { return plainJoiner{to, bmpEncoder{o}.header()} },
+		Encoder: func(o Output) Encoder { return bmpEncoder{o} },
+		Joiner:  func(o Output, _ Encoder, to Destination) Joiner { return plainJoiner{to, bmpEncoder{o}.header()} },
 	},
 })
 

@@ -28,7 +28,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 	if in.Mask == metadata.MaskIsNodata && o.Nodata != "" || in.Mask == metadata.MaskIsAlpha && o.Alpha {
 		o.Mask = in.Mask
 	}
-	if in.HasLabels() && o.Filter == "" && o.tiled() {
+	if in.HasLabels() && o.Filter == "" && o.Tiled() {
 		o.Filter = pyramid.Nearest
 	}
 	o.NotRGB = o.staysNotRGB(in, changed)
@@ -37,7 +37,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 	var outdated notice.List
 	in.Image = in.Stated()
 	in.Meta, outdated = in.UpToDate()
-	can := o.writes().Meta
+	can := o.Writes().Meta
 	if v := in.Meta.Varying; len(v) > 0 && (in.Projected > 1 || (o.Stacked && can.Axes)) {
 		in.Meta = in.Meta.WithoutItems(v)
 		if can.EXIF > 0 || (can.Axes && v.HasFree()) { // other results never had these items
@@ -87,8 +87,8 @@ func (o *Output) carryFineness(in Info, p metadata.Placement) {
 
 // carryRest returns what the format takes of m, and notices about all that is left.
 func (o *Output) carryRest(in Info, m metadata.Metadata, colours int) (_ metadata.Metadata, lost notice.List) {
-	can := o.writes().Meta
-	can.Inks = can.Tags && o.leading() == metadata.Cyan
+	can := o.Writes().Meta
+	can.Inks = can.Tags && o.LeadingRole() == metadata.Cyan
 	if o.Stacked && can.Tags && m.IsImageJ() && !can.Channels && !o.Pyramid { // the frame of the stack takes them
 		m.Rest = slices.DeleteFunc(slices.Clone(m.Rest), func(p metadata.Part) bool { return strings.HasPrefix(p.Name, metadata.ImageJTags) })
 	}
@@ -102,7 +102,7 @@ func (o *Output) carryRest(in Info, m metadata.Metadata, colours int) (_ metadat
 	if m.Rest != nil {
 		o.Corrections = append(o.Corrections, "private tags")
 	}
-	if in.Levels > 1 && o.writes().Levels == LevelsOnRequest && !o.Pyramid && o.Width*o.Height >= in.Width*in.Height {
+	if in.Levels > 1 && o.Writes().Levels == LevelsOnRequest && !o.Pyramid && o.Width*o.Height >= in.Width*in.Height {
 		lost.Add(notice.Dropped.Of("the levels of the pyramid dropped").Use("pyramid", "{} writes new ones"))
 	}
 	return m, lost
@@ -118,7 +118,7 @@ func (o Output) staysNotRGB(in Info, changed bool) bool {
 	if o.KeepsAll || in.Banded {
 		return o.Colours() >= 3 && (in.Kind == metadata.Measurements || in.NotRGB && (unmixed || o.Colours() > 3))
 	}
-	return in.NotRGB && (o.Colours() > 3 || unmixed && o.Channels == in.Channels) && o.tiled()
+	return in.NotRGB && (o.Colours() > 3 || unmixed && o.Channels == in.Channels) && o.Tiled()
 }
 
 // carryNodata returns the metadata of the input, with its value for missing samples only if that still holds.
@@ -132,7 +132,7 @@ func (o *Output) carryNodata(in Info, changed bool) (m metadata.Metadata, notice
 		return m, nil
 	}
 	m.Derivation.Copied = m.Derivation.Copied && !in.Recoloured
-	if (m.KeepsNoData() || !changed) && o.writes().Meta.Geo > 0 {
+	if (m.KeepsNoData() || !changed) && o.Writes().Meta.Geo > 0 {
 		o.Corrections = append(o.Corrections, "nodata")
 	}
 	m, notices = m.Changed()
@@ -156,7 +156,7 @@ func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) 
 	o.FileBands = in.FileBands
 	o.SetBands(m.Derivation)
 	var lost notice.List
-	if o.writes().Meta.Axes {
+	if o.Writes().Meta.Axes {
 		m, lost = m.WithAxes(Named(o.Format).Title, in.Image, p)
 	}
 	m, ofHeader := o.rules().Place(o, in, m, p)
@@ -165,7 +165,7 @@ func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) 
 	} else if !scan && in.Place.World != 0 {
 		m.Rest.Saw("the affine (orientation and position)")
 	}
-	switch can := o.writes().Meta; {
+	switch can := o.Writes().Meta; {
 	case in.Ground.Height > 0 && in.Meta.CitesHeightCode():
 		o.Corrections = append(o.Corrections, impliedUnit)
 	case !can.Axes && !can.Channels:
@@ -181,7 +181,7 @@ func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) 
 
 // carryDescriptions returns m with descriptions that are true of the result.
 func (o *Output) carryDescriptions(in Info, m metadata.Metadata) (metadata.Metadata, notice.List) {
-	if o.alphaAsMask() {
+	if o.AlphaAsMask() {
 		m.Derivation = m.Derivation.Picked(o.Colours(), nil)
 	}
 	m.Derivation.NotRGB = o.NotRGB && !o.compression().OnlyTiles
@@ -189,7 +189,7 @@ func (o *Output) carryDescriptions(in Info, m metadata.Metadata) (metadata.Metad
 	if corrected {
 		o.Corrections = append(o.Corrections, "descriptions")
 	}
-	if (o.BandPages || o.writes().Meta.Channels) && o.Channels > 1 && m.HasMeasures() {
+	if (o.BandPages || o.Writes().Meta.Channels) && o.Channels > 1 && m.HasMeasures() {
 		o.Corrections = append(o.Corrections, "scale in each channel's page")
 	}
 	if in.Format == o.Format && Named(o.Format).Array() { // its only description is made from option axes
@@ -200,7 +200,7 @@ func (o *Output) carryDescriptions(in Info, m metadata.Metadata) (metadata.Metad
 
 // carryDPI returns m with the resolution of DPI.
 func (o Output) carryDPI(m metadata.Metadata) (metadata.Metadata, notice.List) {
-	switch can := o.writes().Meta; {
+	switch can := o.Writes().Meta; {
 	case o.DPI.X == 0:
 		return m, nil
 	case can.Resolution == 0 || can.Axes || can.Channels:
@@ -212,20 +212,20 @@ func (o Output) carryDPI(m metadata.Metadata) (metadata.Metadata, notice.List) {
 // carryPalette sets Palette, or returns a notice.
 func (o *Output) carryPalette(in Info, changed bool) (notices notice.List) {
 	bands := o.Channels
-	if o.alphaAsMask() {
+	if o.AlphaAsMask() {
 		bands--
 	}
 	o.Palette = nil
-	keepsTable := o.Type == in.Type && bands == 1 && (o.writes().Meta.Tags || !changed && o.writes().Palette)
+	keepsTable := o.Type == in.Type && bands == 1 && (o.Writes().Meta.Tags || !changed && o.Writes().Palette)
 	switch {
 	case in.Intensities && !keepsTable:
 		return notice.List{notice.Dropped.Of("colour table dropped: the samples are the intensities").
 			Advise("only a TIFF of one band and the same type keeps the table")}
-	case in.Palette == nil || o.writes().HoldsPalette(o.Type, bands):
+	case in.Palette == nil || o.Writes().HoldsPalette(o.Type, bands):
 		o.Palette = in.Palette
 		return nil
 	}
-	if o.tiled() { // the average of two indexes would be a third one
+	if o.Tiled() { // the average of two indexes would be a third one
 		o.Filter = cmp.Or(o.Filter, pyramid.Nearest)
 	}
 	what := "it"
@@ -241,18 +241,18 @@ func (o *Output) carryPalette(in Info, changed bool) (notices notice.List) {
 // otherwise.
 func (o *Output) followChannels(in Info) {
 	o.From = nil
-	if in.Banded && o.Stacked && o.writes().Pages {
+	if in.Banded && o.Stacked && o.Writes().Pages {
 		for _, b := range in.Meta.Derivation.Bands {
 			o.From = append(o.From, b.From)
 		}
 	}
 	areColours := o.Colours() == 1 || o.Colours() == 3 && !o.NotRGB
-	o.BandPages = o.From != nil && !areColours && !in.IsMap() && HoldsType(o.writes().OME, o.Type)
+	o.BandPages = o.From != nil && !areColours && !in.IsMap() && HoldsType(o.Writes().OME, o.Type)
 }
 
 // capacity says which parts of m the file gets.
 func (o Output) capacity(m metadata.Metadata) metadata.Capacity {
-	can := o.writes().Meta
+	can := o.Writes().Meta
 	inPlane := o.Stacked && !o.isLone() && o.Channels == 1 && m.IsPlane() // the description of the stack has the name
 	can.Channels = can.Channels || o.BandPages || inPlane && o.From != nil
 	can.Descriptions = o.KeepsAll && can.Geo > 0 && !can.Channels && !inPlane
@@ -265,7 +265,7 @@ func (o *Output) markLabels(in Info) (notices notice.List) {
 		return nil
 	}
 	var marked bool
-	o.Meta, marked = o.Meta.WithLabelMark(o.writes().Meta)
+	o.Meta, marked = o.Meta.WithLabelMark(o.Writes().Meta)
 	switch {
 	case marked && o.Meta.MarksLabels():
 		o.Corrections = append(o.Corrections, "mark of labels")
@@ -276,8 +276,8 @@ func (o *Output) markLabels(in Info) (notices notice.List) {
 	return nil
 }
 
-// marksLabels reports whether the samples are labels in a format with Meta.Axes, where they must be integers.
-func (o Output) marksLabels() bool {
+// MarksLabels reports whether the samples are labels in a format with Meta.Axes, where they must be integers.
+func (o Output) MarksLabels() bool {
 	return (o.Kind == metadata.Labels || o.Parent != nil) && !o.Type.IsFloat()
 }
 
@@ -285,7 +285,7 @@ func (o Output) marksLabels() bool {
 func (o *Output) carryLegend(in Info, changed bool) notice.List {
 	switch legend, _ := metadata.CutLegend(in.Meta.Texts); {
 	case legend == "":
-	case o.writes().Meta.Axes && o.marksLabels() && (!changed || in.Meta.Derivation.Copied && !in.Recoloured):
+	case o.Writes().Meta.Axes && o.MarksLabels() && (!changed || in.Meta.Derivation.Copied && !in.Recoloured):
 		o.Meta.Texts, o.Corrections = in.Meta.Texts, append(o.Corrections, metadata.LegendKeyword)
 	default:
 		return notice.List{notice.Dropped.Of("%s dropped: they stay only in an OME-Zarr of the same labels", metadata.LegendKeyword)}

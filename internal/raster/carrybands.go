@@ -9,8 +9,8 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// leading returns metadata.Red if the result has RGB and further bands, metadata.Cyan if it begins with CMYK, and otherwise "".
-func (o Output) leading() metadata.Role {
+// LeadingRole returns metadata.Red if the result has RGB and further bands, metadata.Cyan if it begins with CMYK, and otherwise "".
+func (o Output) LeadingRole() metadata.Role {
 	for _, roles := range [][]metadata.Role{
 		{metadata.Red, metadata.Green, metadata.Blue}, {metadata.Cyan, metadata.Magenta, metadata.Yellow, metadata.Black},
 	} {
@@ -24,8 +24,8 @@ func (o Output) leading() metadata.Role {
 
 // carryRoles adds the roles of the leading bands to the Rest of m, unless the format marks them.
 func (o *Output) carryRoles(m metadata.Metadata) metadata.Metadata {
-	can := o.writes().Meta
-	switch first := o.leading(); {
+	can := o.Writes().Meta
+	switch first := o.LeadingRole(); {
 	case first == "", can.Axes && first == metadata.Red:
 	case !can.Tags || can.Channels || o.BandPages:
 		m.Rest.Saw("the mark of %s", map[metadata.Role]string{metadata.Red: "RGB", metadata.Cyan: "CMYK"}[first])
@@ -43,7 +43,7 @@ func (o *Output) carryRoles(m metadata.Metadata) metadata.Metadata {
 func (o *Output) carryWhite(in Info, changed bool) (notices notice.List) {
 	o.White = 0
 	// Only an input whose white is a limit guarantees that no sample is greater.
-	had, has := Named(in.Format).Writes.White, o.writes().White
+	had, has := Named(in.Format).Writes.White, o.Writes().White
 	isLimit := had == WhiteAsLimit && has == WhiteAsLimit && in.Projected == 0
 	switch {
 	case in.White == 0, o.Type != in.Type:

@@ -21,7 +21,7 @@ const AllChannels = math.MaxInt
 
 // withChannels returns the series that the options choose, with their channels as bands. It returns nil if there are
 // no such channels, or if the options leave them as they are stored.
-func (f file) withChannels(o Options) (source.Planes, error) {
+func (f File) withChannels(o Options) (source.Planes, error) {
 	if !f.mayHaveChannelBands(o) {
 		return nil, nil
 	}
@@ -39,7 +39,7 @@ func (f file) withChannels(o Options) (source.Planes, error) {
 		return nil, nil
 	}
 
-	bands := f.channelBands(from)
+	bands := f.ChannelBands(from)
 	if staysPages(from, bands, o) || o.Known == nil && !needsBands(from, bands, all) {
 		return nil, nil
 	}
@@ -47,11 +47,11 @@ func (f file) withChannels(o Options) (source.Planes, error) {
 }
 
 // mayHaveChannelBands is false if the options or the file's header rule it out.
-func (f file) mayHaveChannelBands(o Options) bool {
+func (f File) mayHaveChannelBands(o Options) bool {
 	if o.Policy.LeastBands == 0 || strings.Contains(o.Along, "c") || o.Known != nil && !o.Known.Banded {
 		return false
 	}
-	return f.isList() || f.Reads.Pages.MayBeChannels != nil && (strings.Contains(o.Axes, "c") || f.Reads.Pages.MayBeChannels(f.src))
+	return f.isList() || f.Reads.Pages.MayBeChannels != nil && (strings.Contains(o.Axes, "c") || f.Reads.Pages.MayBeChannels(f.Content))
 }
 
 // staysPages reports whether a job can read the one page that it asks for, but would fail
@@ -74,11 +74,11 @@ func needsBands(from source.Planes, bands *view.ChannelBands, o Options) bool {
 	return bands.Alike || !bands.Differs(o.Request)
 }
 
-// channelBands returns the view whose bands are pages of the file.
-func (f file) channelBands(from source.Planes) *view.ChannelBands {
+// ChannelBands returns the view whose bands are pages of the file.
+func (f File) ChannelBands(from source.Planes) *view.ChannelBands {
 	return view.ChannelsAsBands(from, nil, func() (description []byte) {
 		if read := f.Reads.Pages.OMEXML; read != nil {
-			description, _ = read(f.src) // parsing the pages reports errors
+			description, _ = read(f.Content) // parsing the pages reports errors
 		}
 		return description
 	})
@@ -89,7 +89,7 @@ func HasChannelBands(in storage.File, o Options) bool {
 	if o.Policy.LeastBands == 0 {
 		return false
 	}
-	f, err := recognise(in, o)
+	f, err := Identify(in, o)
 	if err != nil {
 		return false
 	}

@@ -100,7 +100,7 @@ func (f *Format) withArticle() string {
 
 // compression returns what the format declares about Output.Compression. It is zero if the format lacks it.
 func (o Output) compression() Compression {
-	for _, c := range o.writes().Compressions {
+	for _, c := range o.Writes().Compressions {
 		if c.Name == o.Compression {
 			return c
 		}

@@ -95,7 +95,7 @@ func TestHeadersTakeFewReads(t *testing.T) {
 		"png":  append(pngOf(4, 4, 8, 0, nil)[:33], bytes.Repeat([]byte("\x00\x00\x00\x00teXtabcd"), 10000)...),
 	} {
 		c := &countingAt{Reader: bytes.NewReader(b)}
-		if _, err := Named(name).Reads.parse(io.NewSectionReader(c, 0, int64(len(b))), roomy); err == nil {
+		if _, err := Named(name).Reads.Parse(io.NewSectionReader(c, 0, int64(len(b))), roomy); err == nil {
 			t.Errorf("%s: a header without an end was accepted", name)
 		}
 		if c.calls > len(b)/1000 {

@@ -13,22 +13,22 @@ type Decoding struct {
 	Opaque       bool   // images never have alpha
 	Becomes      string // the default format of results if it cannot be written; "": PNG
 
-	// recognise gets the first 512 bytes, or fewer. Without it, the files need Options.Geometry.
-	recognise func(begin []byte) bool
-	// refuse returns an error for a file of another kind that begins like this format.
-	refuse func(f file, begin []byte, o Options) error
-	// parse reads the header of the page that Options.Page chooses.
-	parse func(*io.SectionReader, Options) (*source.Header, error)
-	// describe is for files that Parse refuses or does not describe fully.
-	describe func(*io.SectionReader, *Description) error
-	// unpack returns the content of a file that is compressed as a whole; see Options.Unpacked.
-	unpack func(file, Options) (*io.SectionReader, error)
+	// Recognise gets the first 512 bytes, or fewer. Without it, the files need Options.Geometry.
+	Recognise func(begin []byte) bool
+	// Refuse returns an error for a file of another kind that begins like this format.
+	Refuse func(f File, begin []byte, o Options) error
+	// Parse reads the header of the page that Options.Page chooses.
+	Parse func(*io.SectionReader, Options) (*source.Header, error)
+	// Describe is for files that Parse refuses or does not describe fully.
+	Describe func(*io.SectionReader, *Description) error
+	// Unpack returns the content of a file that is compressed as a whole; see Options.Unpacked.
+	Unpack func(File, Options) (*io.SectionReader, error)
 
 	Pages  Paging
 	Refers Linking
 
-	walks    bool // Parse visits all parts of the file
-	explains bool // the decoder's errors already say that the file is damaged
+	Walks    bool // Parse visits all parts of the file
+	Explains bool // the decoder's errors already say that the file is damaged
 }
 
 // Paging says how a format reads files of several planes. It needs Count, and either Stack or Frames.
@@ -36,9 +36,9 @@ type Paging struct {
 	// Count returns the number of pages at a level. It is nil if only Options.Axes can give a file several.
 	Count func(_ *io.SectionReader, level int) (int, error)
 	// Stack returns the stored planes. They may have a method for source.StatedBy.
-	Stack func(file, Options) (source.Planes, error)
+	Stack func(File, Options) (source.Planes, error)
 	// Frames returns all frames of an animation, whose planes are otherwise read one at a time.
-	Frames func(*io.SectionReader, Options) (*animation, error)
+	Frames func(*io.SectionReader, Options) (*Animation, error)
 	// MayBeChannels is false if the pages of a file are certainly not channels. nil: pages never are.
 	MayBeChannels func(*io.SectionReader) bool
 	// OMEXML returns the text that describes all pages. It may be nil.
@@ -53,7 +53,7 @@ type Linking struct {
 	// references of an image count in a list, too.
 	Listed func(*Scope, Options) func(src *io.SectionReader, name string) error
 	// Joins reports whether the options read other files of the image, which users also see as images. It may be nil.
-	Joins func(file, Options) bool
+	Joins func(File, Options) bool
 
 	Roots   []string // names of the file that stands for a folder, whatever it begins with
 	Sidecar string   // the ending of the one file beside an image that is read with it, if it exists

@@ -31,9 +31,9 @@ type Description struct {
 	// LabelFolders reads the paths of the labels inside an OME-Zarr. It is nil for other formats.
 	LabelFolders func() []string `json:"-"`
 
-	named  string `json:"-"` // Options.Axes
-	reader *worker.Reader
-	read   bool // Image has its typed fields
+	GivenAxes string `json:"-"` // Options.Axes
+	reader    *worker.Reader
+	read      bool // Image has its typed fields
 }
 
 // Dimension is an axis along which pages lie.
@@ -42,7 +42,7 @@ type Dimension struct {
 	Size int    `json:"size"`
 }
 
-func unsigned(bits int) string { return fmt.Sprint("uint", bits) }
+func Unsigned(bits int) string { return fmt.Sprint("uint", bits) }
 
 // Describe reads only headers. It also describes samples that Open refuses. Errors are of type *InputError.
 func Describe(in storage.File, name string) (*Description, error) {
@@ -51,19 +51,19 @@ func Describe(in storage.File, name string) (*Description, error) {
 
 // DescribeWith describes a file, and takes Options.Axes and Options.Reader into account.
 func DescribeWith(in storage.File, name string, o Options) (*Description, error) {
-	d := &Description{Pages: 1, named: o.Axes, reader: o.Reader}
-	f, err := recognise(in, Options{Reader: o.Reader})
+	d := &Description{Pages: 1, GivenAxes: o.Axes, reader: o.Reader}
+	f, err := Identify(in, Options{Reader: o.Reader})
 	switch {
 	case err != nil:
-	case f.Reads.describe != nil:
-		err = f.Reads.describe(f.src, d)
+	case f.Reads.Describe != nil:
+		err = f.Reads.Describe(f.Content, d)
 	default:
 		err = d.parse(f)
 	}
 	if err = source.UnlessFailed(in, err); err != nil {
 		return nil, &InputError{Name: name, Err: err}
 	}
-	d.Format, d.Bytes, d.Orientation = f.Name, f.src.Size(), max(1, d.Orientation)
+	d.Format, d.Bytes, d.Orientation = f.Name, f.Content.Size(), max(1, d.Orientation)
 	if d.Levels == nil {
 		d.Levels = []Level{d.Level}
 	}
@@ -92,19 +92,19 @@ func (d *Description) completeImage() {
 	}
 }
 
-// setHeader takes what a header states beside its size and layout.
-func (d *Description) setHeader(h *source.Header) {
+// SetHeader takes what a header states beside its size and layout.
+func (d *Description) SetHeader(h *source.Header) {
 	d.Orientation, d.Image, d.read = h.Orientation, h.Image, h.Step != nil
 	d.Image.Channels, d.Image.Alpha, d.Image.OwnNodata = 0, false, h.Stored.Nodatas
 }
 
 // parse describes an image by the header that Open uses.
-func (d *Description) parse(f file) error {
+func (d *Description) parse(f File) error {
 	o := Options{Request: Request{Alpha: AlphaKeep, MaxPixels: math.MaxInt64}}
-	s, err := f.open(o)
+	s, err := f.Open(o)
 	o.Bands = []int{1}
 	if err != nil && f.Reads.Bands {
-		if one, refused := f.open(o); refused == nil {
+		if one, refused := f.Open(o); refused == nil {
 			s, err = one, nil
 		}
 	}
@@ -114,11 +114,11 @@ func (d *Description) parse(f file) error {
 	defer s.Close()
 	h := s.Describe()
 	d.Level = Level{Width: h.Width, Height: h.Height, Compression: cmp.Or(h.Compression, "none")}
-	d.Samples = cmp.Or(h.Samples, source.Samples{Type: unsigned(h.Depth), Bands: h.Stored.Bands, Palette: h.Stored.Palette != nil})
-	d.setHeader(h)
+	d.Samples = cmp.Or(h.Samples, source.Samples{Type: Unsigned(h.Depth), Bands: h.Stored.Bands, Palette: h.Stored.Palette != nil})
+	d.SetHeader(h)
 	d.Alpha = h.Alpha && (h.Stored.Alpha > 0 || !h.Stored.Masked)
 	if f.Reads.Pages.Count != nil {
-		d.Pages, err = f.Reads.Pages.Count(f.src, 0)
+		d.Pages, err = f.Reads.Pages.Count(f.Content, 0)
 	}
 	return err
 }

@@ -7,15 +7,15 @@ import (
 	"halorun/internal/storage"
 )
 
-var _ = register(Format{
-	Name: "dzi", Title: "Deep Zoom", Extensions: []string{"dzi"}, order: 37,
-	kind:  OutputKind{folder: &storage.Folder{Roots: []string{deepzoom.Description}, Files: deepzoom.TileFolder, Owns: ownsInDeepZoom}},
+var _ = Register(Format{
+	Name: "dzi", Title: "Deep Zoom", Extensions: []string{"dzi"}, Order: 37,
+	Kind:  OutputKind{Folder: &storage.Folder{Roots: []string{deepzoom.Description}, Files: deepzoom.TileFolder, Owns: ownsInDeepZoom}},
 	Reads: deepZoomDecoding,
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/deepzoom", Doc: "a pyramid in NAME_files, grey or RGB; JPEG tiles of quality 75, or PNG tiles"},
 		Alpha: true, Quality: true, Compressions: []Compression{{Name: "jpeg"}, {Name: "png", Least: 1, Most: 9, Usual: 1}}, Usual: "jpeg",
-		Levels: AlwaysLevels, usualQuality: 75, // as in libvips
-		container: deepZoomContainer,
+		Levels: AlwaysLevels, UsualQuality: 75, // as in libvips
+		Container: deepZoomContainer,
 	},
 })
 
@@ -24,7 +24,7 @@ func deepZoomContainer(o Output) (pyramid.Container, error) {
 		Size: pyramid.Size{Width: o.Width, Height: o.Height}, Channels: o.Channels, Alpha: o.Alpha, Block: o.Block,
 		PNG: !o.UsesJPEG(), Level: o.Level,
 	}
-	d.Quality, d.Fineness = o.JPEG()
+	d.Quality, d.Fineness = JPEGQuality(o)
 	if o.Alpha && !d.PNG {
 		return nil, notice.Errorf("JPEG tiles cannot hold alpha; use option compression=png")
 	}

@@ -26,13 +26,13 @@ import (
 
 var deepZoomDecoding = Decoding{
 	Code:      Code{Codec: "halorun/deepzoom", Doc: "JPEG or PNG tiles with any overlap; levels (--input-level)"},
-	recognise: isDeepZoom, parse: parseDeepZoom, describe: describeDeepZoom, explains: true,
+	Recognise: isDeepZoom, Parse: parseDeepZoom, Describe: describeDeepZoom, Explains: true,
 	Refers: Linking{Scope: deepZoomScope},
 }
 
 func isDeepZoom(begin []byte) bool {
 	text := bytes.TrimLeft(begin, "\ufeff \t\r\n")
-	return hasPrefix(text, "<") && (bytes.Contains(text, []byte("schemas.microsoft.com/deepzoom")) ||
+	return hasPrefixF(text, "<") && (bytes.Contains(text, []byte("schemas.microsoft.com/deepzoom")) ||
 		bytes.Contains(text, []byte("<Image")) && bytes.Contains(text, []byte("TileSize")))
 }
 
@@ -52,7 +52,7 @@ func openDeepZoom(src *io.SectionReader) (*deepZoom, error) {
 	if err != nil {
 		return nil, err
 	}
-	z := &deepZoom{Image: m, file: linksOf(src).file}
+	z := &deepZoom{Image: m, file: LinksOf(src).File}
 	z.folder, err = tileFolder(z.file)
 	return z, err
 }
@@ -65,7 +65,7 @@ func tileFolder(dzi source.File) (string, error) {
 }
 
 func deepZoomScope(_ *io.SectionReader, o Options) (*Scope, error) {
-	folder, err := tileFolder(o.file)
+	folder, err := tileFolder(o.File)
 	return &Scope{Folders: []string{folder}, Takes: func(name string, _ bool) bool { return !strings.HasPrefix(name, ".") }}, err
 }
 
@@ -177,14 +177,14 @@ func (z *deepZoom) openTile(b pyramid.Chunk, t *tileBuffers) (source.Source, err
 	if n, err := in.ReadAt(t.file, 0); n < len(t.file) {
 		return nil, err
 	}
-	f := file{Format: Named("jpeg"), src: io.NewSectionReader(bytes.NewReader(t.file), 0, info.Size)}
-	if !f.Reads.recognise(t.file) {
+	f := File{Format: Named("jpeg"), Content: io.NewSectionReader(bytes.NewReader(t.file), 0, info.Size)}
+	if !f.Reads.Recognise(t.file) {
 		f.Format = Named("png")
 	}
-	if !f.Reads.recognise(t.file) {
+	if !f.Reads.Recognise(t.file) {
 		return nil, errors.New("the tile is neither a JPEG nor a PNG")
 	}
-	s, err := f.open(Options{Request: Request{MaxPixels: math.MaxInt64, Alpha: AlphaKeep, Depth: DepthKeep}})
+	s, err := f.Open(Options{Request: Request{MaxPixels: math.MaxInt64, Alpha: AlphaKeep, Depth: DepthKeep}})
 	if err != nil {
 		return nil, err
 	}

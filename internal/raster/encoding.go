@@ -27,7 +27,7 @@ type Encoding struct {
 	Alpha        bool
 	OneBitAlpha  bool // a pixel is either transparent or opaque
 	Quality      bool // Output.Quality has an effect
-	usualQuality int  // 0: DefaultQuality
+	UsualQuality int  // 0: DefaultQuality
 	Channels     int  // that every file has; 0: those of the image
 	MaxSide      int  // 0: no limit
 	Compressions []Compression
@@ -43,39 +43,39 @@ type Encoding struct {
 	OME string
 
 	Rules  Rules              // nil: UsualRules
-	check  func(Output) error // for further limits of an image that is not InChunks; may be nil
-	beside func(Output) int64 // see Output.Beside; may be nil
+	Check  func(Output) error // for further limits of an image that is not InChunks; may be nil
+	Beside func(Output) int64 // see Output.Beside; may be nil
 
-	// header is used if it says ok. Otherwise the file consists of segments.
-	header    func(Output) (b []byte, ok bool)
-	bigEndian bool // of the rows after it
+	// Header is used if it says ok. Otherwise the file consists of segments.
+	Header    func(Output) (b []byte, ok bool)
+	BigEndian bool // of the rows after it
 
-	encoder func(Output) Encoder
-	joiner  func(o Output, e Encoder, to destination) joiner
+	Encoder func(Output) Encoder
+	Joiner  func(o Output, e Encoder, to Destination) Joiner
 	// Parts means that segments lie in the file as they are, one after the other, so that any process can
 	// write them. Only their last Note bytes do not: these are for the Joiner.
 	Parts bool
 	Note  int
 
-	// container is for a tiled image. Its error says why the format cannot hold the image.
-	container func(Output) (pyramid.Container, error)
-	// plane is like Container, for a plane that is not tiled. It serves stacks, and all images of a format that has
+	// Container is for a tiled image. Its error says why the format cannot hold the image.
+	Container func(Output) (pyramid.Container, error)
+	// Plane is like Container, for a plane that is not tiled. It serves stacks, and all images of a format that has
 	// no other way.
-	plane func(Output) (pyramid.Container, error)
-	// stack sets File or Folder, for an Output with a Stack. Its error says why the format cannot hold the stack.
-	stack func(Output, *cascade.Planes) error
+	Plane func(Output) (pyramid.Container, error)
+	// Stack sets File or Folder, for an Output with a Stack. Its error says why the format cannot hold the stack.
+	Stack func(Output, *cascade.Planes) error
 	// Reorder returns nil if the pieces of an image that is not tiled follow each other in the file. It may be nil.
 	Reorder func(Output) Reordering
 
-	// animate is nil unless the planes of a stack can become frames, on request. It gets the rows of all of them.
-	animate func(o Output, a metadata.Animation, rows io.ReaderAt, to io.Writer) error
+	// Animate is nil unless the planes of a stack can become frames, on request. It gets the rows of all of them.
+	Animate func(o Output, a metadata.Animation, rows io.ReaderAt, to io.Writer) error
 	// Video is nil unless the planes become the frames of a video. Only Tiling.FormatFor goes by the extension, so
 	// that folders with such names, and such files in folders, stay what they were.
 	Video Video
 }
 
 // Stacks reports whether a file or folder holds all planes of a stack.
-func (e *Encoding) Stacks() bool { return e.stack != nil }
+func (e *Encoding) Stacks() bool { return e.Stack != nil }
 
 // Rules are the steps that a format adds to the general ones, while an Output is completed. A format
 // embeds UsualRules, and replaces some of its methods.
@@ -105,7 +105,7 @@ func (UsualRules) Finish(*Output) notice.List             { return nil }
 func (UsualRules) Notices(Output) notice.List             { return nil }
 func (UsualRules) NameNotices(Output, string) notice.List { return nil }
 
-func (o Output) rules() Rules { return cmp.Or[Rules](o.writes().Rules, UsualRules{}) }
+func (o Output) rules() Rules { return cmp.Or[Rules](o.Writes().Rules, UsualRules{}) }
 
 // Levels says when a file has reduced copies of its image.
 type Levels int

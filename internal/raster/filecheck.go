@@ -97,7 +97,7 @@ func (l *fileList) check(ctx context.Context, open Opener, o Options) (_ []byte,
 	grid := first.own
 	grid.Rule = view.ByOrigin
 	if o.GridFile() != nil {
-		if grid, err = o.gridOfFile(file{Format: listFormat(), in: storage.File{Context: ctx}}); err != nil {
+		if grid, err = o.gridOfFile(File{Format: listFormat(), In: storage.File{Context: ctx}}); err != nil {
 			return nil, err
 		}
 	}
@@ -196,7 +196,7 @@ func (f *fileFacts) read(in storage.File, l *fileList, asked Options) (err error
 
 	var stored source.Source
 	if !o.Rearranges() {
-		stored, err = known.open(o)
+		stored, err = known.Open(o)
 	}
 	if o.Rearranges() || errors.As(err, new(*PagesError)) {
 		stored, err = f.readStack(known, l, o)
@@ -228,7 +228,7 @@ func (f *fileFacts) read(in storage.File, l *fileList, asked Options) (err error
 }
 
 // readStack returns the first plane of a file that may have several.
-func (f *fileFacts) readStack(known file, l *fileList, o Options) (source.Source, error) {
+func (f *fileFacts) readStack(known File, l *fileList, o Options) (source.Source, error) {
 	from, err := l.planesOf(known, o)
 	if err != nil {
 		return nil, err
@@ -247,7 +247,7 @@ func (f *fileFacts) readStack(known file, l *fileList, o Options) (source.Source
 		}
 	}
 	if f.isPaged() {
-		bands, err := known.channelBands(from).Open(0, Request{MaxPixels: o.MaxPixels, Bands: []int{1}, Bare: true, Unscale: true})
+		bands, err := known.ChannelBands(from).Open(0, Request{MaxPixels: o.MaxPixels, Bands: []int{1}, Bare: true, Unscale: true})
 		if err == nil { // otherwise the pages are no channels of one image
 			f.describeBands(bands.Describe())
 			bands.Close()

@@ -75,16 +75,16 @@ func listFormat() *Format {
 	return &Format{Name: "list", Title: "stack", Reads: Decoding{Pages: Paging{Stack: listPlanes}, Refers: Linking{Scope: listScope}}}
 }
 
-func (f file) isList() bool { return f.Name == "list" }
+func (f File) isList() bool { return f.Name == "list" }
 
 // checked returns the file with a list that is checked, if it has one.
-func (f file) checked(o Options) (file, error) {
+func (f File) checked(o Options) (File, error) {
 	if !f.isList() && o.Along != "" {
 		return f, option.Errorf("stack", " needs a folder, a pattern or a list of files as INPUT")
 	} else if !f.isList() {
 		return f, nil
 	}
-	l, err := readList(f.src)
+	l, err := readList(f.Content)
 	if err != nil || l.Unchecked == nil {
 		return f, err
 	}
@@ -92,8 +92,8 @@ func (f file) checked(o Options) (file, error) {
 	asked := *l.Unchecked
 	asked.With, asked.OpenPartner, asked.Reader = o.With, o.OpenPartner, o.Reader
 	l.Unchecked = nil
-	list, err := l.check(f.in.Context, func(_ context.Context, name string) (storage.File, error) { return f.source().Link(name) }, asked)
-	f.src = io.NewSectionReader(bytes.NewReader(list), 0, int64(len(list)))
+	list, err := l.check(f.In.Context, func(_ context.Context, name string) (storage.File, error) { return f.Source().Link(name) }, asked)
+	f.Content = io.NewSectionReader(bytes.NewReader(list), 0, int64(len(list)))
 	return f, err
 }
 
@@ -134,14 +134,14 @@ func refersToFiles(name string) bool {
 
 // recogniseListed finds the format of a file in a list. Only the file's name can allow it to refer
 // to other files.
-func recogniseListed(in storage.File, name string, o Options) (file, error) {
+func recogniseListed(in storage.File, name string, o Options) (File, error) {
 	if refersToFiles(name) {
-		return recognise(in, o)
+		return Identify(in, o)
 	}
 	alone := storage.File{Context: in.Context, Object: storage.Lend(in.Object)}
-	f, err := recognise(alone, o)
+	f, err := Identify(alone, o)
 	if err == nil && f.Reads.Refers.Sidecar != "" && f.Format == ByExtension(name) {
-		return recognise(in, o)
+		return Identify(in, o)
 	}
 	return f, err
 }
@@ -162,16 +162,16 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 		if (l.ByReader && !isRoot(name)) || !refersToFiles(name) {
 			continue
 		}
-		in, err := o.file.Link(name)
+		in, err := o.File.Link(name)
 		if err != nil {
 			return nil, source.InFile(name, err)
 		}
-		f, err := recognise(in, Options{})
+		f, err := Identify(in, Options{})
 		if err == nil && f.Reads.Refers.Listed != nil {
 			if add[f.Format] == nil {
 				add[f.Format] = f.Reads.Refers.Listed(scope, o)
 			}
-			err = add[f.Format](f.src, name)
+			err = add[f.Format](f.Content, name)
 		}
 		in.Close()
 		if err != nil {

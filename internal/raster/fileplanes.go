@@ -26,8 +26,8 @@ type filePlanes struct {
 }
 
 // listPlanes implements Paging.Stack.
-func listPlanes(f file, o Options) (source.Planes, error) {
-	l, err := readList(f.src)
+func listPlanes(f File, o Options) (source.Planes, error) {
+	l, err := readList(f.Content)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func listPlanes(f file, o Options) (source.Planes, error) {
 	}
 	own := o
 	own.Along, own.Known = "", nil
-	own.Whole, own.file = false, f.source()
+	own.Whole, own.File = false, f.Source()
 	files := &filePlanes{list: l, options: own, names: l.shortNames(), each: len(inner.Places)}
 	all := inner
 	all.Places = make(metadata.Places, 0, len(l.Names)*files.each)
@@ -137,7 +137,7 @@ func (p *filePlanes) inFile(n int, request Request, open func(source.Planes, Req
 	if err != nil {
 		return nil, source.InFile(p.names[n], err)
 	}
-	blame := func(err error) error { return source.InFile(p.names[n], source.UnlessFailed(f.in, err)) }
+	blame := func(err error) error { return source.InFile(p.names[n], source.UnlessFailed(f.In, err)) }
 	giveBack := func() { p.options.pool.giveBack(n) }
 	s, err := open(f.planes, o.Request)
 	if err = blame(err); err != nil {
@@ -164,28 +164,28 @@ func (p *filePlanes) inFile(n int, request Request, open func(source.Planes, Req
 }
 
 func (p *filePlanes) open(f *listedFile, n int, o Options) error {
-	in, err := o.file.Link(p.list.Names[n])
+	in, err := o.File.Link(p.list.Names[n])
 	if err != nil {
 		return err
 	}
 	f.closer = in
-	if f.file, err = recogniseListed(in, p.list.Names[n], o); err != nil || p.list.Inner == nil && o.Reader == nil {
-		f.planes = onePlane{f.file, o}
+	if f.File, err = recogniseListed(in, p.list.Names[n], o); err != nil || p.list.Inner == nil && o.Reader == nil {
+		f.planes = OnePlane{f.File, o}
 		return source.UnlessFailed(in, err)
 	}
-	if f.planes, err = p.list.planesOf(f.file, o); err == nil && f.planes.Arranged().Count != p.each {
+	if f.planes, err = p.list.planesOf(f.File, o); err == nil && f.planes.Arranged().Count != p.each {
 		err = storage.ErrChanged
 	}
 	return source.UnlessFailed(in, err)
 }
 
 // planesOf returns the planes that a file adds to a list.
-func (l *fileList) planesOf(f file, o Options) (source.Planes, error) {
+func (l *fileList) planesOf(f File, o Options) (source.Planes, error) {
 	o.Planes, o.Project = AllPlanes, ""
 	o.Memory = math.MaxInt64 // see AsksLeast: all processes must find the same layers
 	from, err := f.series(o)
 	if err == nil && l.Differ.Channels && slices.Max(view.ChannelsOf(from)) > 0 {
-		return f.channelBands(from), nil
+		return f.ChannelBands(from), nil
 	}
 	return from, err
 }
@@ -202,7 +202,7 @@ func newFilePool() *filePool { return &filePool{open: make(map[int]*listedFile)}
 
 // listedFile is an open file of a list.
 type listedFile struct {
-	file
+	File
 	planes source.Planes
 	closer io.Closer // nil unless it was opened
 
@@ -239,7 +239,7 @@ func (p *filePool) giveBack(n int) {
 	f.users--
 	switch {
 	case f.users > 0:
-	case f.err != nil || storage.Failure(f.in.Object) != nil: // the next user tries again
+	case f.err != nil || storage.Failure(f.In.Object) != nil: // the next user tries again
 		p.drop(n)
 	case len(p.idle) < mostIdle:
 		p.idle = append(p.idle, n)

@@ -26,8 +26,8 @@ type Format struct {
 	Reads       Decoding
 	Writes      Encoding
 
-	order int // in lists, and in which formats are tried
-	kind  OutputKind
+	Order int // in lists, and in which formats are tried
+	Kind  OutputKind
 }
 
 // Code describes what reads or writes a format.
@@ -40,22 +40,22 @@ type Code struct {
 }
 
 // NeedsProgram reports whether the code is in halorun-codec.
-func (c Code) NeedsProgram() bool { return c.Codec == program }
+func (c Code) NeedsProgram() bool { return c.Codec == ProgramCodec }
 
-const program = codec.Name + "/" + codec.Version
+const ProgramCodec = codec.Name + "/" + codec.Version
 
 // formats is sorted, and does not change after the packages are initialised.
 var formats []*Format
 
-// register adds a format. Only the declaration of a package's variable may call it.
-func register(f Format) *Format {
+// Register adds a format. Only the declaration of a package's variable may call it.
+func Register(f Format) *Format {
 	if p := f.Reads.Pages; p.Count != nil && p.Stack == nil && p.Frames == nil { // jobs would get only one page
 		panic("raster: the format " + f.Name + " counts pages, but has neither Pages.Stack nor Pages.Frames")
 	}
-	if f.kind.folder != nil {
-		f.Folder, f.kind.Name = true, f.Name
+	if f.Kind.Folder != nil {
+		f.Folder, f.Kind.Name = true, f.Name
 	}
-	i, _ := slices.BinarySearchFunc(formats, f.order, func(g *Format, order int) int { return g.order - order })
+	i, _ := slices.BinarySearchFunc(formats, f.Order, func(g *Format, order int) int { return g.Order - order })
 	formats = slices.Insert(formats, i, &f)
 	return &f
 }
@@ -93,13 +93,13 @@ func Named(name string) *Format {
 func (f *Format) AllExtensions() []string { return slices.Concat(f.Extensions, f.Synonyms, f.Others) }
 
 // Headerless reports whether the files have only samples, and so need Options.Geometry.
-func (f *Format) Headerless() bool { return f.Data && f.Reads.recognise == nil }
+func (f *Format) Headerless() bool { return f.Data && f.Reads.Recognise == nil }
 
 // Array reports whether a file is a bare array: it has a shape, but does not say what its axes and bands mean.
 func (f *Format) Array() bool { return f.Data && f.Writes.Stacks() }
 
 // HoldsPages reports whether one file can hold all pages of INPUT, as a stack or as an animation.
-func (f *Format) HoldsPages() bool { return f.Writes.Stacks() || f.Writes.animate != nil }
+func (f *Format) HoldsPages() bool { return f.Writes.Stacks() || f.Writes.Animate != nil }
 
 // Capacity returns what a result in this format can hold. It is unknown for the format "".
 func (f *Format) Capacity() samples.Capacity {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/npy"
 	"halorun/internal/metadata"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"
@@ -28,7 +29,7 @@ func pamOf(width, height, depth, maxval int, tuple string, data []byte) []byte {
 
 // npyOf returns an .npy file of version 1.
 func npyOf(dict string, data []byte) []byte {
-	b := append([]byte(npyMagic), 1, 0)
+	b := append([]byte(npy.Magic), 1, 0)
 	b = binary.LittleEndian.AppendUint16(b, uint16(len(dict)))
 	return append(append(b, dict...), data...)
 }
@@ -103,7 +104,7 @@ func TestNewFormats(t *testing.T) {
 		"pfm, bottom first": {append([]byte("Pf 1 2 -2\n"), le([]float32{0, 2})...), Options{}, 1, 1, "\xff\x00", []string{"2 depth=keep"}},
 		"pfm, big, scaled":  {append([]byte("PF\n1 1\n1\n"), 0, 0, 0, 0, 0x3f, 0x80, 0, 0, 0x40, 0, 0, 0), scale(0, 2), 1, 3, "\x00\x80\xff", nil},
 		"npy, old Python":   {npyOf(`{"shape": (1L,3L),"fortran_order":False , "descr":"|u1"}`, []byte("abc")), Options{}, 3, 1, "abc", nil},
-		"npy version 3":     {[]byte(npyMagic + "\x03\x00\x37\x00\x00\x00{'descr':'|u1','fortran_order':False,'shape':(1,3),}  \nabc"), Options{}, 3, 1, "abc", nil},
+		"npy version 3":     {[]byte(npy.Magic + "\x03\x00\x37\x00\x00\x00{'descr':'|u1','fortran_order':False,'shape':(1,3),}  \nabc"), Options{}, 3, 1, "abc", nil},
 		"raw":               {[]byte("abcdef"), Options{Geometry: &Geometry{2, 1, 3, 0}}, 2, 3, "abcdef", nil},
 		"raw, more":         {[]byte("xyabcdefz"), Options{Geometry: &Geometry{3, 2, 1, 2}}, 3, 1, "abcdef", []string{"1 3×2×1 option geometry"}},
 		"raw, bands":        {[]byte("_abcdefgh"), raw, 2, 3, "dbahfe", nil},
@@ -166,10 +167,10 @@ func TestBadFormats(t *testing.T) {
 		"png, scale":       {fixtureBytes(t, "palette8.png"), Options{Request: Request{Scale: &Scale{Min: 0, Max: 1}}}, "option scale palette"},
 		"gif, scale":       {[]byte("GIF89a......"), Options{Request: Request{Scale: &Scale{Min: 0, Max: 1}}}, "option scale GIF PNG TIFF"},
 		"png, page":        {fixtureBytes(t, "rgb8.png"), Options{Page: 2}, "option page 2"},
-		"npy only":         {[]byte(npyMagic), Options{}, ""},
-		"npy, version":     {[]byte(npyMagic + "\x04\x00\x00\x00"), Options{}, "4 1 3"},
-		"npy, header":      {[]byte(npyMagic + "\x02\x00\xff\xff\xff\xff"), Options{}, "4294967295"},
-		"npy, short":       {[]byte(npyMagic + "\x01\x00\xff\x00{"), Options{}, ""},
+		"npy only":         {[]byte(npy.Magic), Options{}, ""},
+		"npy, version":     {[]byte(npy.Magic + "\x04\x00\x00\x00"), Options{}, "4 1 3"},
+		"npy, header":      {[]byte(npy.Magic + "\x02\x00\xff\xff\xff\xff"), Options{}, "4294967295"},
+		"npy, short":       {[]byte(npy.Magic + "\x01\x00\xff\x00{"), Options{}, ""},
 		"npy, no dict":     {npyOf("[]", nil), Options{}, ""},
 		"npy, key":         {npyOf("{'descr': '|u1', 'shape': (1, 1), 'x': 1}", nil), Options{}, `"x"`},
 		"npy, two keys":    {npyOf("{'descr': '|u1', 'shape': (1, 1)}", nil), Options{}, ""},
@@ -213,11 +214,11 @@ func TestBadFormats(t *testing.T) {
 func TestNPYHeader(t *testing.T) {
 	pad := func(s string, n int) string { return s + strings.Repeat(" ", n-len(s)-1) + "\n" }
 	for want, o := range map[string]Output{
-		npyMagic + "\x01\x00\x76\x00" + pad("{'descr': '|u1', 'fortran_order': False, 'shape': (7, 5), }", 118): {
+		npy.Magic + "\x01\x00\x76\x00" + pad("{'descr': '|u1', 'fortran_order': False, 'shape': (7, 5), }", 118): {
 			Image:  metadata.Image{Width: 5, Height: 7, Channels: 1},
 			Format: "npy",
 		},
-		npyMagic + "\x01\x00\x76\x00" + pad("{'descr': '|u1', 'fortran_order': False, 'shape': (70, 51, 3), }", 118): {
+		npy.Magic + "\x01\x00\x76\x00" + pad("{'descr': '|u1', 'fortran_order': False, 'shape': (70, 51, 3), }", 118): {
 			Image:  metadata.Image{Width: 51, Height: 70, Channels: 3},
 			Format: "npy",
 		},

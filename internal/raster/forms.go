@@ -72,7 +72,7 @@ func (s *Stack) survey(first source.Source) error {
 	keys, tops := []formKey{formKeyOf(first, s.options.FormOptions)}, s.firstOfVolumes()
 	forms, known := make(metadata.Numbers, a.Count), map[formKey]int{keys[0]: 0}
 	look := func(plane int) error {
-		if err := s.file.source().Cancelled(); err != nil {
+		if err := s.file.Source().Cancelled(); err != nil {
 			return err
 		}
 		r, err := s.open(plane, "", !s.options.Units.Any() && !s.options.Voxels)

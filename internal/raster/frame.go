@@ -18,13 +18,13 @@ type skipper interface {
 // Frame returns the Frame of a format with Encoding.Parts. sizes and notes are those of all segments. A size does not
 // include the note.
 func (o Output) Frame(ctx context.Context, sizes []int, notes []byte) (*Frame, error) {
-	f, n := new(framer), o.writes().Note
+	f, n := new(framer), o.Writes().Note
 	w := NewWriter(ctx, f, o, false).(*SegmentWriter)
 	if err := w.Begin(); err != nil {
 		return nil, err
 	}
 	for i, size := range sizes {
-		if s, ok := w.joiner.(skipper); ok {
+		if s, ok := w.Joiner.(skipper); ok {
 			if err := s.Skip(size, notes[i*n:][:n]); err != nil {
 				return nil, err
 			}
@@ -32,7 +32,7 @@ func (o Output) Frame(ctx context.Context, sizes []int, notes []byte) (*Frame, e
 		w.to.At += int64(size)
 	}
 	f.end = w.to.At
-	return &f.Frame, w.joiner.Finish()
+	return &f.Frame, w.Joiner.Finish()
 }
 
 // framer collects a Frame. Joiners only write.

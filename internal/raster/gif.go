@@ -12,21 +12,21 @@ import (
 	"halorun/internal/samples"
 )
 
-var _ = register(Format{
-	Name: "gif", Title: "GIF", Extensions: []string{"gif"}, MediaType: "image/gif", order: 70,
+var _ = Register(Format{
+	Name: "gif", Title: "GIF", Extensions: []string{"gif"}, MediaType: "image/gif", Order: 70,
 	Reads: Decoding{
 		Code:      Code{Codec: "halorun/gif", Doc: "the first frame, or those of --page; interlaced, with transparency"},
-		recognise: beginsWith("GIF87a", "GIF89a"), parse: parseGIF, walks: true,
+		Recognise: beginsWith("GIF87a", "GIF89a"), Parse: parseGIF, Walks: true,
 		Pages: Paging{Count: gifFrames, Frames: gifAnimation},
 	},
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/gif", Doc: "up to 256 colours exactly; otherwise the 256 that represent the whole image or frame best; an animation with --page all"},
-		Alpha: true, OneBitAlpha: true, MaxSide: math.MaxUint16, Rules: gifRules{}, encoder: newWholeEncoder,
-		joiner: func(o Output, _ Encoder, to destination) joiner {
-			return gif.NewWriter(o.gif(), to, o.Scratch)
+		Alpha: true, OneBitAlpha: true, MaxSide: math.MaxUint16, Rules: gifRules{}, Encoder: newWholeEncoder,
+		Joiner: func(o Output, _ Encoder, to Destination) Joiner {
+			return gif.NewWriter(gifOutput(o), to, o.Scratch)
 		},
-		animate: func(o Output, a metadata.Animation, rows io.ReaderAt, to io.Writer) error {
-			return o.gif().Write(to, rows, a)
+		Animate: func(o Output, a metadata.Animation, rows io.ReaderAt, to io.Writer) error {
+			return gifOutput(o).Write(to, rows, a)
 		},
 	},
 })
@@ -34,10 +34,10 @@ var _ = register(Format{
 type gifRules struct{ UsualRules }
 
 func (gifRules) Notices(o Output) notice.List {
-	if !o.animates() {
+	if !o.Animates() {
 		return nil
 	}
-	a, _ := o.played()
+	a, _ := o.Played()
 	if !slices.ContainsFunc(a.Delays, func(delay int) bool { return delay%10 != 0 || delay > LongestDelay }) {
 		return nil
 	}
@@ -45,16 +45,16 @@ func (gifRules) Notices(o Output) notice.List {
 		Advise("WebP holds milliseconds")}
 }
 
-func (o Output) gif() gif.Output {
+func gifOutput(o Output) gif.Output {
 	return gif.Output{Width: o.Width, Height: o.Height, Channels: o.Channels}
 }
 
-func gifAnimation(src *io.SectionReader, o Options) (*animation, error) {
+func gifAnimation(src *io.SectionReader, o Options) (*Animation, error) {
 	m, err := gif.Parse(src, src.Size(), metadata.EveryFrame, o.NeedsAlpha())
 	if err != nil {
 		return nil, source.Damaged("gif", err)
 	}
-	return &animation{timing: m.Animation, codec: m, header: func() *source.Header { return gifHeader(m) }}, nil
+	return &Animation{Timing: m.Animation, Codec: m, Header: func() *source.Header { return gifHeader(m) }}, nil
 }
 
 func gifFrames(src *io.SectionReader, _ int) (int, error) {
@@ -80,10 +80,10 @@ func gifHeader(m *gif.Image) *source.Header {
 	if indexed, ok := m.Indexed(); ok {
 		h.Stored, rows = indexed, m.Indexes
 	}
-	h.Compression, h.Samples = "LZW", source.Samples{Type: unsigned(8), Bands: 1, Palette: true}
+	h.Compression, h.Samples = "LZW", source.Samples{Type: Unsigned(8), Bands: 1, Palette: true}
 	h.SetStream(m.Memory(), func(source.Budget) (source.Stream, error) {
 		row, err := rows()
-		return &rowStream{row: row}, err
+		return &RowStream{Row: row}, err
 	})
 	return h
 }

@@ -93,7 +93,7 @@ func (o Options) CheckGrid() error {
 func (o PartnerOptions) GridFile() *With { return o.withNamed(GridName) }
 
 // gridOfFile reads the grid of GridFile or ResliceFile. f is INPUT.
-func (o Options) gridOfFile(f file) (grid view.Grid, err error) {
+func (o Options) gridOfFile(f File) (grid view.Grid, err error) {
 	p := newPartner(*cmp.Or(o.GridFile(), o.ResliceFile()), o)
 	defer partners{p}.Close()
 	p.job.Axes = ""

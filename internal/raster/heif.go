@@ -15,19 +15,19 @@ import (
 )
 
 var (
-	_ = register(heifFormat("heic", 1, 50, "heif", "hif"))
-	_ = register(heifFormat("avif", 0, 51))
+	_ = Register(heifFormat("heic", 1, 50, "heif", "hif"))
+	_ = Register(heifFormat("avif", 0, 51))
 )
 
 func heifFormat(name string, revision, order int, others ...string) Format {
 	return Format{
-		Name: name, Title: strings.ToUpper(name), Others: append([]string{name}, others...), MediaType: "image/" + name, order: order,
+		Name: name, Title: strings.ToUpper(name), Others: append([]string{name}, others...), MediaType: "image/" + name, Order: order,
 		Reads: Decoding{
-			Code: Code{Codec: program, Revision: revision, Doc: "8 to 12 bits, with alpha; " +
+			Code: Code{Codec: ProgramCodec, Revision: revision, Doc: "8 to 12 bits, with alpha; " +
 				"turned and cropped as the file says, whatever its EXIF says; of a video or burst only the main image"},
 			Becomes:   "jpeg", // phones write photographs in these formats
-			recognise: func(begin []byte) bool { return heif.Format(begin) == name },
-			parse:     func(src *io.SectionReader, o Options) (*source.Header, error) { return parseHEIF(name, src, o) },
+			Recognise: func(begin []byte) bool { return heif.Format(begin) == name },
+			Parse:     func(src *io.SectionReader, o Options) (*source.Header, error) { return parseHEIF(name, src, o) },
 		},
 	}
 }

@@ -11,15 +11,15 @@ import (
 
 // Values of Encoding.Types.
 var (
-	unsignedTypes = []dtype.Type{dtype.Uint8, dtype.Uint16}
-	allTypes      = []dtype.Type{
+	UnsignedTypes = []dtype.Type{dtype.Uint8, dtype.Uint16}
+	AllTypes      = []dtype.Type{
 		dtype.Uint8, dtype.Uint16, dtype.Int16, dtype.Float32, dtype.Int8, dtype.Uint32, dtype.Int32, dtype.Uint64, dtype.Int64, dtype.Float64,
 	}
 )
 
 func (e *Encoding) types() []dtype.Type {
 	if e.Types == nil {
-		return unsignedTypes[:1]
+		return UnsignedTypes[:1]
 	}
 	return e.Types
 }
@@ -49,7 +49,7 @@ func (o Output) holders() string {
 
 // checkSamples returns an error if the format cannot hold the type or the number of bands.
 func (o Output) checkSamples() error {
-	w, title := o.writes(), Named(o.Format).Title
+	w, title := o.Writes(), Named(o.Format).Title
 	switch types := w.types(); {
 	case o.FromCode && !w.holdsBands(o.Colours()):
 		return fmt.Errorf("%s cannot hold %d bands; write %s, or let your code return 1 or 3", title, o.Colours(), o.holders())
@@ -58,7 +58,7 @@ func (o Output) checkSamples() error {
 			title, o.Type, o.holders(), types[0])
 	case !w.holdsBands(o.Colours()):
 		return notice.Errorf("%s cannot hold %d bands; write %s, or choose 1 or 3 with option bands", title, o.Colours(), o.holders())
-	case !slices.Contains(types, o.Type) && !slices.Contains(unsignedTypes, o.Type) && !types[0].IsFloat():
+	case !slices.Contains(types, o.Type) && !slices.Contains(UnsignedTypes, o.Type) && !types[0].IsFloat():
 		return notice.Errorf("%s cannot hold %s samples; write %s, or end the chain with cast:type=%s,from=MIN,to=MAX; "+
 			"if they come from INPUT, option scale=auto or option scale=MIN,MAX converts them, too, as does option scale=window for DICOM",
 			title, o.Type, o.holders(), types[0])
@@ -81,15 +81,15 @@ func (o Output) Notices() notice.List {
 	return slices.Concat(o.stackNotices(), o.nodataNotices(), o.alphaNotices(), o.rules().Notices(o))
 }
 
-func (o Output) marksMissing() bool { return o.writes().Meta.Geo > 0 || o.writes().Meta.Axes }
+func (o Output) marksMissing() bool { return o.Writes().Meta.Geo > 0 || o.Writes().Meta.Axes }
 
 // alphaNotices tells the user if later jobs will take alpha or a mask for something else.
 func (o Output) alphaNotices() (notices notice.List) {
 	switch f := Named(o.Format); {
 	case !o.KeepsAll || !o.Alpha:
-	case f.Array(), f.Scan && !o.isRGB():
+	case f.Array(), f.Scan && !o.IsRGB():
 		notices.Addf("alpha or the mask became the last band: %s cannot mark it", f.Title)
-	case o.Mask == metadata.MaskIsAlpha && !o.alphaAsMask() && !o.writes().Meta.Axes:
+	case o.Mask == metadata.MaskIsAlpha && !o.AlphaAsMask() && !o.Writes().Meta.Axes:
 		notices.Add(notice.Of("the mask became alpha: %s cannot hold a mask", f.Title).
 			Use("nodata=file", "{} marks such pixels with a value"))
 	}
@@ -109,14 +109,14 @@ func HoldsType(format string, t dtype.Type) bool {
 	return slices.Contains(Named(format).Writes.types(), t)
 }
 
-// alphaAsMask reports whether the file gets a mask instead of alpha. GDAL does so for a COG with JPEG, too.
-func (o Output) alphaAsMask() bool {
-	masks := o.writes().Masks
+// AlphaAsMask reports whether the file gets a mask instead of alpha. GDAL does so for a COG with JPEG, too.
+func (o Output) AlphaAsMask() bool {
+	masks := o.Writes().Masks
 	return o.Alpha && !o.BandPages && (masks == MasksBesideJPEG && o.UsesJPEG() || masks != NoMasks && o.Mask == metadata.MaskIsAlpha)
 }
 
-// isRGB reports whether the pixels are colours of 8 bits. A Scan has no other pixels of several bands.
-func (o Output) isRGB() bool {
+// IsRGB reports whether the pixels are colours of 8 bits. A Scan has no other pixels of several bands.
+func (o Output) IsRGB() bool {
 	onePage := o.Stack == nil || o.Stack.Series == nil || o.Stack.Series[0].Channels() == 1
 	return o.Type == dtype.Uint8 && o.Colours() == 3 && !o.NotRGB && onePage
 }

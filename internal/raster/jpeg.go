@@ -13,12 +13,12 @@ import (
 	"halorun/internal/storage"
 )
 
-var _ = register(Format{
+var _ = Register(Format{
 	Name: "jpeg", Title: "JPEG", Extensions: []string{"jpg", "jpeg"}, Synonyms: []string{"jpe", "jfif"},
-	MediaType: "image/jpeg", order: 20,
+	MediaType: "image/jpeg", Order: 20,
 	Reads: Decoding{
 		Code:   Code{Codec: "halorun/jpeg", Doc: "baseline, progressive and arithmetic-coded; grey, YCbCr, RGB, CMYK"},
-		Opaque: true, recognise: beginsWith("\xff\xd8"), parse: parseJPEG, describe: describeJPEG, explains: true,
+		Opaque: true, Recognise: beginsWith("\xff\xd8"), Parse: parseJPEG, Describe: describeJPEG, Explains: true,
 	},
 	Writes: Encoding{
 		Code:    Code{Codec: "halorun/jpeg", Doc: "baseline; 4:2:0, 4:4:4 with --subsampling, as INPUT with --quality keep, or grey"},
@@ -29,8 +29,8 @@ var _ = register(Format{
 			Resolution: metadata.InJFIF, Texts: metadata.Comments,
 		},
 		Parts:   true,
-		encoder: jpegEncoder,
-		joiner:  func(_ Output, e Encoder, to destination) joiner { return e.(*jpeg.Encoder).NewWriter(to) },
+		Encoder: jpegEncoder,
+		Joiner:  func(_ Output, e Encoder, to Destination) Joiner { return e.(*jpeg.Encoder).NewWriter(to) },
 	},
 })
 
@@ -93,7 +93,7 @@ func parseJPEG(src *io.SectionReader, o Options) (*source.Header, error) {
 func describeJPEG(src *io.SectionReader, d *Description) error {
 	frame, err := jpeg.Describe(src, src.Size())
 	d.Level = Level{Width: frame.Width, Height: frame.Height, Compression: frame.Process}
-	d.Samples = source.Samples{Type: unsigned(frame.Bits), Bands: frame.Components}
+	d.Samples = source.Samples{Type: Unsigned(frame.Bits), Bands: frame.Components}
 	if m, refused := jpeg.Parse(src, src.Size()); refused == nil {
 		d.Orientation, d.Image.Meta = m.Orientation, m.Meta
 	}
@@ -102,12 +102,12 @@ func describeJPEG(src *io.SectionReader, d *Description) error {
 
 func jpegEncoder(o Output) Encoder {
 	options := jpeg.Options{Width: o.Width, Height: o.Height, Channels: o.Channels, Meta: o.Meta}
-	options.Quality, options.Fineness = o.JPEG()
+	options.Quality, options.Fineness = JPEGQuality(o)
 	return checked(jpeg.NewEncoder(options))
 }
 
-// JPEG returns the quality for an encoder of JPEG, and the fineness that replaces it, which may be nil.
-func (o Output) JPEG() (quality int, fineness *metadata.Fineness) {
+// JPEGQuality returns the quality for an encoder of JPEG, and the fineness that replaces it, which may be nil.
+func JPEGQuality(o Output) (quality int, fineness *metadata.Fineness) {
 	quality = o.Quality
 	if quality == KeepQuality {
 		quality, fineness = UsualQuality(o.Format), o.Fineness

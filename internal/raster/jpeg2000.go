@@ -19,13 +19,13 @@ import (
 
 const bandOrder = "order of bands in JPEG 2000" // a correction
 
-var _ = register(Format{
-	Name: "jpeg2000", Title: "JPEG 2000", Others: []string{"jp2", "j2k", "j2c", "jpc", "jpf", "jpx"}, LowPriority: true, order: 25,
+var _ = Register(Format{
+	Name: "jpeg2000", Title: "JPEG 2000", Others: []string{"jp2", "j2k", "j2c", "jpc", "jpf", "jpx"}, LowPriority: true, Order: 25,
 	Reads: Decoding{
 		Code: Code{Codec: "halorun/jpeg2000", Doc: "Part 1, as JP2 or a raw codestream; 1 to 16 bits, also signed; grey, RGB, YCbCr, CMYK, " +
 			"palette, alpha, any bands; GeoJP2, GMLJP2 and GDAL's .aux.xml; levels (--input-level)"},
 		Bands: true, Scale: true, Becomes: "tiff",
-		recognise: isJPEG2000, parse: parseJPEG2000, describe: describeJPEG2000, explains: true,
+		Recognise: isJPEG2000, Parse: parseJPEG2000, Describe: describeJPEG2000, Explains: true,
 		Refers: Linking{Scope: auxiliaryScope, Sidecar: auxiliaryEnding, Seldom: true},
 	},
 })
@@ -45,7 +45,7 @@ func openJPEG2000(src *io.SectionReader, o Options) (*jpeg2000.Image, *source.He
 		return nil, nil, withReader(err)
 	}
 	h := &source.Header{Expansion: jpeg2000Expansion, Wavelets: true}
-	if o.parent != nil && !slices.IsSorted(m.Order) { // a VRT has GDAL's numbers of the bands
+	if o.Mosaic != nil && !slices.IsSorted(m.Order) { // a VRT has GDAL's numbers of the bands
 		m.KeepOrder()
 		h.Corrections = []string{bandOrder}
 	}
@@ -116,14 +116,14 @@ func parseJPEG2000(src *io.SectionReader, o Options) (*source.Header, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.parent != nil {
+	if o.Mosaic != nil {
 		h.Levels = overviewsInGDAL(h.Levels, m.TileSize())
 	}
 	level, err := chooseWaveletLevel(h, o)
 	if err != nil {
 		return nil, err
 	}
-	if level > 0 && o.parent == nil && h.Orientation <= 1 { // a VRT places levels as GDAL does
+	if level > 0 && o.Mosaic == nil && h.Orientation <= 1 { // a VRT places levels as GDAL does
 		h.Downsample, h.Corner = [2]float64{float64(int(1) << level), float64(int(1) << level)}, m.Corner(level)
 		h.Corrections = append(h.Corrections, source.WaveletPlace)
 	}
@@ -134,7 +134,7 @@ func parseJPEG2000(src *io.SectionReader, o Options) (*source.Header, error) {
 		}
 		d := h.Decoder(c, func(b source.Box) error { return withReader(m.Read(level, b.Min.X, b.Min.Y, b.Rows())) })
 		d.Damage = m.Damage
-		object := o.file.Object
+		object := o.File.Object
 		if storage.TakesPrefetch(object) {
 			perPixel := float64(src.Size()) / float64(h.Levels[0][0]) / float64(h.Levels[0][1])
 			d.Locate = func(area image.Rectangle, v *storage.Prefetch) {
@@ -188,7 +188,7 @@ func overviewsInGDAL(levels [][2]int, tile image.Point) [][2]int {
 }
 
 func describeJPEG2000(src *io.SectionReader, d *Description) error {
-	m, h, err := openJPEG2000(src, linksOf(src))
+	m, h, err := openJPEG2000(src, LinksOf(src))
 	if err != nil {
 		return err
 	}
@@ -200,10 +200,10 @@ func describeJPEG2000(src *io.SectionReader, d *Description) error {
 		}
 		d.Levels = append(d.Levels, l)
 	}
-	d.Samples = source.Samples{Type: unsigned(m.Bits), Bands: m.Channels, Alpha: m.Alpha > 0 || h.Stored.ClearPalette, Palette: h.Stored.Palette != nil}
+	d.Samples = source.Samples{Type: Unsigned(m.Bits), Bands: m.Channels, Alpha: m.Alpha > 0 || h.Stored.ClearPalette, Palette: h.Stored.Palette != nil}
 	if m.Signed {
 		d.Type = fmt.Sprint("int", m.Bits)
 	}
-	d.setHeader(h)
+	d.SetHeader(h)
 	return nil
 }

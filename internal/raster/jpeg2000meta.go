@@ -26,27 +26,27 @@ const auxiliaryEnding = ".aux.xml"
 
 const mostAuxiliaryBytes = 64 << 20
 
-func (o Options) auxiliaryName() string {
-	return storage.Unescape(o.file.Name(), path.Base(o.file.Name())) + auxiliaryEnding
+func auxiliaryName(o Options) string {
+	return storage.Unescape(o.File.Name(), path.Base(o.File.Name())) + auxiliaryEnding
 }
 
 // auxiliaryScope is nil unless the file exists, so that other images stay single files.
 func auxiliaryScope(_ *io.SectionReader, o Options) (*Scope, error) {
-	text, err := o.readAuxiliary()
+	text, err := readAuxiliary(o)
 	if text == nil {
 		return nil, err
 	}
-	return &Scope{Names: []string{o.auxiliaryName()}}, nil
+	return &Scope{Names: []string{auxiliaryName(o)}}, nil
 }
 
 // readAuxiliary returns GDAL's .aux.xml beside the image, or nil if it is missing. It is not read for the sources of a
 // VRT, which describes them itself. A signed URL may cover only the image, so a server may refuse the request.
-func (o Options) readAuxiliary() ([]byte, error) {
-	if o.parent != nil {
+func readAuxiliary(o Options) ([]byte, error) {
+	if o.Mosaic != nil {
 		return nil, nil
 	}
-	name := o.file.Name()
-	f, err := o.file.Link(o.auxiliaryName())
+	name := o.File.Name()
+	f, err := o.File.Link(auxiliaryName(o))
 	failed, _ := errors.AsType[*web.Error](err)
 	outage := failed != nil && (failed.Status == 0 || failed.Status >= 429)
 	switch {
@@ -56,7 +56,7 @@ func (o Options) readAuxiliary() ([]byte, error) {
 	case storage.IsWeb(name) && !outage, storage.IsAddress(name) && errors.Is(err, fs.ErrPermission):
 		return nil, nil
 	default:
-		return nil, source.InFile(o.auxiliaryName(), err)
+		return nil, source.InFile(auxiliaryName(o), err)
 	}
 	defer f.Close()
 	return io.ReadAll(io.NewSectionReader(f, 0, mostAuxiliaryBytes))
@@ -68,7 +68,7 @@ func readJP2Metadata(h *source.Header, m *jpeg2000.Image, o Options) error {
 	if m.PerMetreX > 0 && m.PerMetreY > 0 {
 		h.Meta.Resolution = &metadata.Resolution{X: m.PerMetreX / 100, Y: m.PerMetreY / 100, Unit: metadata.Centimetre}
 	}
-	beside, err := o.readAuxiliary()
+	beside, err := readAuxiliary(o)
 	if err != nil {
 		return err
 	}

@@ -50,8 +50,10 @@ func TestLawsOfFormats(t *testing.T) {
 	for _, f := range fixtures(t) {
 		paths[f.path()] = Options{}
 	}
-	for _, format := range []string{"gif", "pam", "npy", "nii", "nii.gz", "raw", "toy", "tiff", "png"} {
-		paths[save(t, filepath.Join(dir, "a."+format), write(t, p, format, false, atOnce(p)))] = p.options(format)
+	for _, f := range Formats() {
+		if f.Reads.Parse != nil && !f.Folder && !f.Writes.NeedsProgram() && p.output(f.Name).Check() == nil {
+			paths[save(t, filepath.Join(dir, "a."+f.Name), write(t, p, f.Name, false, atOnce(p)))] = p.options(f.Name)
+		}
 	}
 	paths[save(t, filepath.Join(dir, "a.pfm"), append([]byte("Pf 50 49 -1\n"), p.data...))] = Options{}
 	paths[save(t, filepath.Join(dir, "f.npy"), npyOf("{'descr': '|u1', 'fortran_order': True, 'shape': (131, 150, 3)}", p.data))] = Options{}

@@ -29,17 +29,17 @@ func (f *Format) MayLink() bool { return f.Links() || f.Reads.Refers.Sidecar != 
 
 // ScopeOf returns the scope of the image in a storage.Linker, or nil if it has no references.
 func ScopeOf(in storage.File) (*Scope, error) {
-	f, err := recognise(in, Options{})
+	f, err := Identify(in, Options{})
 	if err != nil || f.Reads.Refers.Scope == nil {
 		return nil, nil // Open reports the error
 	}
-	return f.Reads.Refers.Scope(f.src, Options{Resources: Resources{file: source.File{File: in}}})
+	return f.Reads.Refers.Scope(f.Content, Options{Resources: Resources{File: source.File{File: in}}})
 }
 
 // JoinsFiles reports whether the options read further images of a folder together with this one, as
 // those of an OME-TIFF in several files. in must be a storage.Linker.
 func JoinsFiles(in storage.File, o Options) bool {
-	f, err := recognise(in, o)
+	f, err := Identify(in, o)
 	if err != nil || f.Reads.Refers.Joins == nil {
 		return false
 	}
@@ -49,9 +49,9 @@ func JoinsFiles(in storage.File, o Options) bool {
 	return f.Reads.Refers.Joins(f, o)
 }
 
-// linksOf returns options with which the source of a recognised file can open others.
-func linksOf(src *io.SectionReader) Options {
+// LinksOf returns options with which the source of a recognised file can open others.
+func LinksOf(src *io.SectionReader) Options {
 	outer, _, _ := src.Outer()
 	in, _ := outer.(storage.File)
-	return Options{Resources: Resources{file: source.File{File: in}}}
+	return Options{Resources: Resources{File: source.File{File: in}}}
 }

@@ -15,20 +15,20 @@ import (
 // chunks gets plain rows as its pieces, and Reorder encodes them. So it does for the frames of an animation.
 
 // isLone reports whether the image is a plane of a stack, in a format of one plane.
-func (o Output) isLone() bool { return o.Stacked && !o.writes().Stacks() }
+func (o Output) isLone() bool { return o.Stacked && !o.Writes().Stacks() }
 
 // lone returns the only plane of a stack as an ordinary image.
 func (s *OutputStack) lone() (o Output, err error) {
 	o = s.Forms[0]
 	o.Stacked = false
-	o.Meta, err = s.meta(0)
+	o.Meta, err = s.MetaOf(0)
 	return o, err
 }
 
 // lonePlanes returns the cascade's planes for an output for which isLone is true.
 func (o Output) lonePlanes() (*cascade.Planes, error) {
 	s, planes := o.Stack, cascade.One(o.Chunks())
-	if o.animates() {
+	if o.Animates() {
 		if slices.ContainsFunc(s.Forms, func(f Output) bool { return f.Bounds() != o.Bounds() || f.Channels != o.Channels }) {
 			return nil, errors.New("the frames of an animation must have the same size and bands; write TIFF, or name a folder as OUTPUT")
 		}
@@ -46,7 +46,7 @@ type loneFile struct{ *OutputStack }
 
 func (f loneFile) Frame(sizes func(int) [][]uint32) (pyramid.Frame, error) {
 	o, err := f.lone()
-	if err != nil || !o.tiled() {
+	if err != nil || !o.Tiled() {
 		return pyramid.Frame{}, err
 	}
 	return o.Planes().File.Frame(sizes)
@@ -58,9 +58,9 @@ func encodeLone(ctx context.Context, stack Output, rows io.ReaderAt, write func(
 	if err != nil {
 		return err
 	}
-	if stack.animates() {
-		a, _ := stack.played()
-		return o.writes().animate(o, a, rows, &storage.Cursor{Context: ctx, Writer: appender{write: write}})
+	if stack.Animates() {
+		a, _ := stack.Played()
+		return o.Writes().Animate(o, a, rows, &storage.Cursor{Context: ctx, Writer: appender{write: write}})
 	}
 	w := NewWriter(ctx, appender{write: write}, o, true)
 	defer w.Abort()

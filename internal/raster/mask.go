@@ -101,7 +101,7 @@ func (m *Mask) Of(plane int) (own MaskPlane, _ notice.List, err error) {
 		return own, nil, m.blame(err)
 	}
 	r, err := m.warp.stored(cmp.Or(own.Planes...), 0)
-	if err = source.UnlessFailed(m.file.in, err); err != nil {
+	if err = source.UnlessFailed(m.file.In, err); err != nil {
 		return own, nil, m.blame(err)
 	}
 	defer r.Close()

@@ -11,18 +11,18 @@ type Members struct{}
 
 // Parse reads the header of the first page. The caller must call its second result at the end.
 func (Members) Parse(in storage.File, request Request, parent *mosaic.Parent) (*source.Header, func(), error) {
-	o := Options{Request: request, Page: 1, Resources: Resources{parent: parent}}
-	o.gunzipped = gunzippedFor(in, o)
-	f, err := recognise(in, o)
+	o := Options{Request: request, Page: 1, Resources: Resources{Mosaic: parent}}
+	o.unpacked = unpackedFor(in, o)
+	f, err := Identify(in, o)
 	if err != nil {
-		return nil, o.gunzipped.Close, err
+		return nil, o.unpacked.Close, err
 	}
-	o.file = f.source()
-	h, err := f.Reads.parse(f.src, o)
+	o.File = f.Source()
+	h, err := f.Reads.Parse(f.Content, o)
 	if err == nil {
-		h.File, h.Format = o.file, f.Name
+		h.File, h.Format = o.File, f.Name
 	}
-	return h, o.gunzipped.Close, err
+	return h, o.unpacked.Close, err
 }
 
 // Open returns the source of a header, without its metadata.

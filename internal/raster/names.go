@@ -46,7 +46,7 @@ func SplitName(name string, inChunks bool) (stem, ext string) {
 		ext = name[len(name)-len("."+both):]
 	}
 	stem = strings.TrimSuffix(name, ext)
-	if f := ByExtension(name); strings.EqualFold(filepath.Ext(stem), ".ome") && (f.Folder || inChunks && f.Writes.container != nil) {
+	if f := ByExtension(name); strings.EqualFold(filepath.Ext(stem), ".ome") && (f.Folder || inChunks && f.Writes.Container != nil) {
 		stem = stem[:len(stem)-len(".ome")]
 	}
 	return stem, name[len(stem):]
@@ -140,7 +140,7 @@ func (t Tiling) DefaultFormat(in string) string {
 	if Named(in).Folder {
 		own = in
 	}
-	if t.Asked() && Named(own).Writes.container == nil {
+	if t.Asked() && Named(own).Writes.Container == nil {
 		return "tiff"
 	}
 	return cmp.Or(own, ByExtension("x."+in).Reads.Becomes, "png") // which keeps every image without loss

@@ -23,8 +23,8 @@ import (
 const GzippedNIfTI = "nii.gz"
 
 var (
-	_ = register(niftiFormat("nii", "NIfTI", 92, nifti.Recognise))
-	_ = register(niftiFormat(GzippedNIfTI, "gzipped NIfTI", 93, func(begin []byte) bool {
+	_ = Register(niftiFormat("nii", "NIfTI", 92, nifti.Recognise))
+	_ = Register(niftiFormat(GzippedNIfTI, "gzipped NIfTI", 93, func(begin []byte) bool {
 		inner, _ := gunzipHeader(bytes.NewReader(begin)) // the first bytes suffice
 		return nifti.Recognise(inner)
 	}))
@@ -32,11 +32,11 @@ var (
 
 func niftiFormat(name, title string, order int, recognise func([]byte) bool) Format {
 	return Format{
-		Name: name, Title: title, Extensions: []string{name}, Scan: true, order: order,
+		Name: name, Title: title, Extensions: []string{name}, Scan: true, Order: order,
 		Reads: Decoding{
 			Code:  Code{Codec: "halorun/nifti", Doc: "versions 1 and 2, in either byte order; up to 5 dimensions; integers, floating point, RGB and RGBA"},
-			Bands: true, Scale: true, explains: true,
-			recognise: recognise, parse: parseNIfTI, describe: describeNIfTI, unpack: unpackNIfTI,
+			Bands: true, Scale: true, Explains: true,
+			Recognise: recognise, Parse: parseNIfTI, Describe: describeNIfTI, Unpack: unpackNIfTI,
 			Pages: Paging{
 				Stack: niftiPlanes,
 				Count: func(src *io.SectionReader, _ int) (int, error) {
@@ -51,8 +51,8 @@ func niftiFormat(name, title string, order int, recognise func([]byte) bool) For
 		},
 		Writes: Encoding{
 			Code:  Code{Codec: "halorun/nifti", Doc: "all types, any number of bands; stacks; version 2 if an axis has more than 32767 voxels"},
-			Types: allTypes, AnyBands: true, Alpha: true,
-			Rules: niftiRules{}, plane: niftiPlane, stack: niftiStack, Reorder: niftiReorder,
+			Types: AllTypes, AnyBands: true, Alpha: true,
+			Rules: niftiRules{}, Plane: niftiPlane, Stack: niftiStack, Reorder: niftiReorder,
 		},
 	}
 }
@@ -78,7 +78,7 @@ type niftiVolume struct {
 func readVolume(src *io.SectionReader) (v niftiVolume, err error) {
 	begin, err := io.ReadAll(io.NewSectionReader(src, 0, nifti.MostHeaderBytes))
 	most := src.Size()
-	if v.gzipped = hasPrefix(begin, "\x1f\x8b"); v.gzipped {
+	if v.gzipped = hasPrefixF(begin, "\x1f\x8b"); v.gzipped {
 		const deflateRatio = 1032
 		begin, err = gunzipHeader(io.NewSectionReader(src, 0, src.Size()))
 		most *= deflateRatio
@@ -106,11 +106,11 @@ func (v *niftiVolume) placeOf(plane int) metadata.Place {
 }
 
 // niftiPlanes implements Paging.Stack.
-func niftiPlanes(f file, o Options) (source.Planes, error) {
+func niftiPlanes(f File, o Options) (source.Planes, error) {
 	if o.Axes != "" {
 		return nil, option.Errorf("axes", " does not work with NIfTI, which names its axes")
 	}
-	v, err := readVolume(f.src)
+	v, err := readVolume(f.Content)
 	if err != nil {
 		return nil, err
 	}
@@ -119,13 +119,13 @@ func niftiPlanes(f file, o Options) (source.Planes, error) {
 		planes.Places = append(planes.Places, v.placeOf(plane))
 	}
 	v.Series, v.options = []metadata.Series{{Planes: planes}}, o
-	v.options.file = f.source()
+	v.options.File = f.Source()
 	return &v, nil
 }
 
 // Open implements source.Planes.
 func (v *niftiVolume) Open(plane int, o Request) (source.Source, error) {
-	return v.options.file.Open(v.header(plane), o)
+	return v.options.File.Open(v.header(plane), o)
 }
 
 func parseNIfTI(src *io.SectionReader, o Options) (*source.Header, error) {
@@ -211,18 +211,19 @@ func (v *niftiVolume) gunzip(f source.File) (*io.SectionReader, error) {
 }
 
 // unpackNIfTI implements Decoding.Unpack.
-func unpackNIfTI(f file, o Options) (*io.SectionReader, error) {
-	v, err := readVolume(f.src)
+func unpackNIfTI(f File, o Options) (*io.SectionReader, error) {
+	v, err := readVolume(f.Content)
 	if err != nil {
 		return nil, err
 	}
 	v.options = o
-	return v.gunzip(f.source())
+	return v.gunzip(f.Source())
 }
 
 // readRows passes stored rows, from a byte on, through a step.
 func (v *niftiVolume) readRows(content io.ReaderAt, at int64, step *samples.Step, dst [][]byte) error {
-	for part := range slices.Chunk(dst, max(1, storedBytes/v.RowBytes())) {
+	const pieceBytes = 256 << 10
+	for part := range slices.Chunk(dst, max(1, pieceBytes/v.RowBytes())) {
 		stored := make([]byte, len(part)*v.RowBytes())
 		if _, err := content.ReadAt(stored, at); err != nil {
 			return err
@@ -240,7 +241,7 @@ func describeNIfTI(src *io.SectionReader, d *Description) error {
 	if err != nil {
 		return err
 	}
-	d.setHeader(v.header(0))
+	d.SetHeader(v.header(0))
 	d.Kind, d.Pages = fmt.Sprint("version ", v.Version), v.Count
 	d.Level = Level{Width: v.Width, Height: v.Height, Compression: map[bool]string{true: "gzip", false: "none"}[v.gzipped]}
 	d.Samples = source.Samples{Type: v.Type.String(), Bands: v.Bands, Alpha: v.Bands == 4}

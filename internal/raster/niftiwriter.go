@@ -21,16 +21,16 @@ import (
 // that any rank can compress them. Pieces that must be reordered are compressed after that.
 
 // niftiHeader describes the file.
-func (o Output) niftiHeader() *nifti.Header {
+func niftiHeader(o Output) *nifti.Header {
 	h := &nifti.Header{Width: o.Width, Height: o.Height, Type: o.Type, Bands: 1, Components: o.Channels, Labels: o.Kind == metadata.Labels}
 	h.Place, h.Z, h.T = o.Place, o.Z, o.T
 	h.Unoriented = o.Stripped == metadata.StripAll
-	h.Scale, h.Offset = o.commonScale()
-	if o.isRGB() {
+	h.Scale, h.Offset = commonScale(o)
+	if o.IsRGB() {
 		h.Bands, h.Components = o.Channels, 1
 	}
 	if o.Stack != nil {
-		s := o.Stack.series()[0]
+		s := o.Stack.KeptSeries()[0]
 		if s.Z.Step > 0 { // a projection lies where its first plane does
 			h.Z = s.Z
 		}
@@ -44,9 +44,9 @@ func (o Output) niftiHeader() *nifti.Header {
 }
 
 // commonScale returns the scale and the offset that a NIfTI can state for all bands, or else 1 and 0.
-func (o Output) commonScale() (scale, offset float64) {
+func commonScale(o Output) (scale, offset float64) {
 	differs := func(b metadata.Meaning) bool { return b.Scale != o.Bands[0].Scale || b.Offset != o.Bands[0].Offset }
-	if len(o.Bands) == 0 || o.isRGB() || slices.ContainsFunc(o.Bands, differs) {
+	if len(o.Bands) == 0 || o.IsRGB() || slices.ContainsFunc(o.Bands, differs) {
 		return 1, 0
 	}
 	return cmp.Or(o.Bands[0].Scale, 1), o.Bands[0].Offset
@@ -66,7 +66,7 @@ func (niftiRules) Place(o *Output, in Info, m metadata.Metadata, p metadata.Plac
 			Use("strip=text", "{} keeps the affine"))
 	}
 
-	scale, offset := o.commonScale()
+	scale, offset := commonScale(*o)
 	hadScale := slices.ContainsFunc(in.Bands, metadata.Meaning.IsScaled)
 	for _, b := range in.Meta.Derivation.Bands { // a sum of planes loses the scale while it is read
 		hadScale = hadScale || (b.Gain == 0 && slices.ContainsFunc(in.FileBands, metadata.Meaning.IsScaled))
@@ -76,7 +76,7 @@ func (niftiRules) Place(o *Output, in Info, m metadata.Metadata, p metadata.Plac
 			Use("unscale", "{} applies them first"))
 	}
 	m = m.WithoutScales()
-	if slices.ContainsFunc(m.Axes.Channels, metadata.Channel.Named) && !o.isRGB() {
+	if slices.ContainsFunc(m.Axes.Channels, metadata.Channel.Named) && !o.IsRGB() {
 		m.Rest.Saw("channel names and colours")
 	}
 	if c := in.T.Coordinates; c != nil && !c.AreDates() && withEvenStep(in.T).Step == 0 {
@@ -90,7 +90,7 @@ func (niftiRules) Notices(o Output) (notices notice.List) {
 	if o.Stacked && o.Stack == nil {
 		return nil
 	}
-	h := o.niftiHeader()
+	h := niftiHeader(o)
 	if h.AssumesOrientation() {
 		notices.Addf("the result's affine is assumed, since INPUT states no orientation; left and right may be swapped")
 	}
@@ -127,7 +127,7 @@ func niftiPlane(o Output) (pyramid.Container, error) {
 	if err != nil || (o.Stack == nil && o.Reorders()) {
 		return plane, err
 	}
-	return niftiPieces{o.npyPlane(), o}, nil
+	return niftiPieces{arrayPlane(o), o}, nil
 }
 
 // Encode implements pyramid.Container.
@@ -143,7 +143,7 @@ func (p niftiPieces) Encode(dst []byte, sizes []uint32, c pyramid.Chunk, rows []
 
 // Header implements pyramid.File.
 func (p niftiPieces) Header([][]uint32) ([]byte, error) {
-	return p.out.packed(p.out.niftiHeader().Bytes()), nil
+	return packed(p.out, niftiHeader(p.out).Bytes()), nil
 }
 
 // Frame implements pyramid.Framer.
@@ -157,9 +157,9 @@ func niftiStack(o Output, planes *cascade.Planes) error {
 	if err := npyStack(o, planes); err != nil {
 		return err
 	}
-	var plane pyramid.Container = o.npyPlane()
+	var plane pyramid.Container = arrayPlane(o)
 	if !o.Reorders() {
-		file := niftiPieces{o.npyPlane(), o}
+		file := niftiPieces{arrayPlane(o), o}
 		plane, planes.File = file, file
 	}
 	for i := range planes.Forms {
@@ -170,15 +170,15 @@ func niftiStack(o Output, planes *cascade.Planes) error {
 
 // niftiReorder implements Encoding.Reorder.
 func niftiReorder(o Output) Reordering {
-	a := o.array()
+	a := outputArray(o)
 	if a.InOrder() {
 		return nil
 	}
 	return func(pieces *io.SectionReader, write func([]byte) error) error {
-		if err := write(o.packed(o.niftiHeader().Bytes())); err != nil {
+		if err := write(packed(o, niftiHeader(o).Bytes())); err != nil {
 			return err
 		}
-		return a.Reorder(bodyOf(a, pieces), func(b []byte) error { return write(o.packed(zeroed(o, b)[0])) })
+		return a.Reorder(bodyOf(a, pieces), func(b []byte) error { return write(packed(o, zeroed(o, b)[0])) })
 	}
 }
 
@@ -189,7 +189,7 @@ func zeroed(o Output, rows ...[]byte) (all [][]byte) {
 	switch {
 	case marks && o.ZeroesMissing:
 		var band metadata.Meaning
-		band.Scale, band.Offset = o.commonScale()
+		band.Scale, band.Offset = commonScale(o)
 		fill = band.Zero()
 	case !given || o.Nodata != "nan":
 		return rows
@@ -208,7 +208,7 @@ func zeroed(o Output, rows ...[]byte) (all [][]byte) {
 }
 
 // packed returns a part of the file as it is stored.
-func (o Output) packed(b []byte) []byte {
+func packed(o Output, b []byte) []byte {
 	if o.Format == GzippedNIfTI {
 		return appendGzipped(nil, b)
 	}

@@ -10,9 +10,9 @@ import (
 const NoImage = "table"
 
 var noImage = Format{Name: NoImage, Title: "a table", Writes: Encoding{
-	Code: Code{Codec: "halorun/table"}, Types: allTypes, AnyBands: true, Alpha: true,
-	container: func(o Output) (pyramid.Container, error) { return emptyFile{o.Width, o.Height}, nil },
-	stack: func(_ Output, planes *cascade.Planes) error {
+	Code: Code{Codec: "halorun/table"}, Types: AllTypes, AnyBands: true, Alpha: true,
+	Container: func(o Output) (pyramid.Container, error) { return emptyFile{o.Width, o.Height}, nil },
+	Stack: func(_ Output, planes *cascade.Planes) error {
 		planes.File = emptyFile{}
 		return nil
 	},

@@ -13,22 +13,20 @@ import (
 	"halorun/internal/storage"
 )
 
-var _ = register(Format{
-	Name: "npy", Title: ".npy", Extensions: []string{"npy"}, Data: true, order: 90,
+var _ = Register(Format{
+	Name: "npy", Title: ".npy", Extensions: []string{"npy"}, Data: true, Order: 90,
 	Reads: Decoding{
 		Code: Code{Codec: "halorun/npy", Doc: "versions 1 to 3; shape (H, W) or (H, W, bands), also after dimensions of 1, or any other with --axes; " +
 			"bool, all integers and floating point, in either byte order"},
-		Bands: true, Scale: true, recognise: beginsWith(npyMagic), parse: parseNPY, describe: describeNPY,
+		Bands: true, Scale: true, Recognise: beginsWith(npy.Magic), Parse: parseNPY, Describe: describeNPY,
 		Pages: Paging{Stack: npyPlanes},
 	},
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/npy", Doc: "all types, any number of bands; stacks; byte for byte as numpy.save writes it"},
-		Types: allTypes, AnyBands: true, Alpha: true,
-		header: beginNPY, plane: npyPlane, stack: npyStack, Reorder: npyReorder,
+		Types: AllTypes, AnyBands: true, Alpha: true,
+		Header: beginNPY, Plane: npyPlane, Stack: npyStack, Reorder: npyReorder,
 	},
 })
-
-const npyMagic = npy.Magic
 
 func parseNPY(src *io.SectionReader, o Options) (*source.Header, error) {
 	a, err := readArray(src)
@@ -39,19 +37,19 @@ func parseNPY(src *io.SectionReader, o Options) (*source.Header, error) {
 }
 
 // npyPlanes implements Paging.Stack.
-func npyPlanes(f file, o Options) (source.Planes, error) {
+func npyPlanes(f File, o Options) (source.Planes, error) {
 	if o.Axes == "" {
-		return onePlane{f, o}, nil
+		return OnePlane{f, o}, nil
 	}
-	a, err := readArray(f.src)
+	a, err := readArray(f.Content)
 	if err != nil {
 		return nil, err
 	}
-	m, err := a.image(f.src, o.Axes)
+	m, err := a.image(f.Content, o.Axes)
 	if err != nil {
 		return nil, err
 	}
-	s := &arraySource{file: f, images: []func() (*zarrImage, error){func() (*zarrImage, error) { return m, nil }}}
+	s := &arraySource{File: f, images: []func() (*zarrImage, error){func() (*zarrImage, error) { return m, nil }}}
 	return s, s.arrange(o, zarr.Store{}.Each)
 }
 
@@ -86,7 +84,7 @@ func (a *array) image(src *io.SectionReader, axes string) (*zarrImage, error) {
 func prefetchNPY(p *zarr.Plane, o Options, area image.Rectangle, v *storage.Prefetch) {
 	for _, needed := range p.Locate(area) {
 		for at, n := range needed.Ranges {
-			v.Add(o.file.Object, at, n)
+			v.Add(o.File.Object, at, n)
 		}
 	}
 }
@@ -97,11 +95,11 @@ func describeNPY(src *io.SectionReader, d *Description) error {
 		return err
 	}
 	d.Type, d.Planar, d.Compression = a.Descr, a.Fortran, "none"
-	if d.named != "" {
-		m, err := a.image(src, d.named)
+	if d.GivenAxes != "" {
+		m, err := a.image(src, d.GivenAxes)
 		if err == nil {
 			d.Width, d.Height = m.Levels[0].Width, m.Levels[0].Height
-			d.setArray(m.Image)
+			describeArray(d, m.Image)
 		}
 		return err
 	}

@@ -11,40 +11,40 @@ import (
 	"halorun/internal/raster/cascade"
 )
 
-func (o Output) npyPlane() npy.Plane {
+func arrayPlane(o Output) npy.Plane {
 	if Named(o.Format).Scan {
-		o.Axes = map[bool]string{true: "tzyxc", false: "ctzyx"}[o.isRGB()]
+		o.Axes = map[bool]string{true: "tzyxc", false: "ctzyx"}[o.IsRGB()]
 	}
 	return npy.Plane{Rows: o.PlainRows(), Axes: o.Axes}
 }
 
-// array describes a .npy with all its planes.
-func (o Output) array() *npy.Array {
+// outputArray describes a .npy with all its planes.
+func outputArray(o Output) *npy.Array {
 	if o.Stack == nil {
-		return o.npyPlane().Standalone()
+		return arrayPlane(o).Standalone()
 	}
-	return npy.NewArray(o.npyPlane(), o.Stack.Series[0].Planes)
+	return npy.NewArray(arrayPlane(o), o.Stack.Series[0].Planes)
 }
 
 // hasAxes reports whether the file is an array whose dimensions follow a stack or option axes.
-func (o Output) hasAxes() bool { return Named(o.Format).Array() && (o.Stack != nil || o.Axes != "") }
+func hasAxes(o Output) bool { return Named(o.Format).Array() && (o.Stack != nil || o.Axes != "") }
 
 // ArrayAxes returns Options.Axes for reading the file, or "" if it needs none.
-func (o Output) ArrayAxes() string {
-	if !o.hasAxes() {
+func ArrayAxes(o Output) string {
+	if !hasAxes(o) {
 		return ""
 	}
-	return o.array().Order()
+	return outputArray(o).Order()
 }
 
-func beginNPY(o Output) ([]byte, bool) { return o.array().Header(), true }
+func beginNPY(o Output) ([]byte, bool) { return outputArray(o).Header(), true }
 
 // npyPlane implements Encoding.plane.
 func npyPlane(o Output) (pyramid.Container, error) {
 	if o.Width > math.MaxInt32/o.PixelBytes() {
 		return nil, fmt.Errorf("the rows of %d pixels are too long for a .npy with further axes; the limit is 2 GiB", o.Width)
 	}
-	return o.npyPlane(), nil
+	return arrayPlane(o), nil
 }
 
 // npyStack implements Encoding.stack.
@@ -56,20 +56,20 @@ func npyStack(o Output, planes *cascade.Planes) error {
 	same := func(a, b int) bool {
 		return s.Forms[a].Channels == s.Forms[b].Channels && s.Forms[a].Type == s.Forms[b].Type
 	}
-	if err := s.checkArrays(same, fmt.Errorf("the planes of a %s must have the same size, bands and type", title)); err != nil {
+	if err := s.CheckArrays(same, fmt.Errorf("the planes of a %s must have the same size, bands and type", title)); err != nil {
 		return err
 	}
-	planes.File = o.array()
+	planes.File = outputArray(o)
 	return nil
 }
 
 // npyReorder implements Encoding.Reorder.
 func npyReorder(o Output) Reordering {
-	if !o.hasAxes() || o.array().InOrder() {
+	if !hasAxes(o) || outputArray(o).InOrder() {
 		return nil
 	}
 	return func(pieces *io.SectionReader, write func([]byte) error) error {
-		a := o.array()
+		a := outputArray(o)
 		if err := write(a.Header()); err != nil {
 			return err
 		}

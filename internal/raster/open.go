@@ -59,21 +59,21 @@ func open(f storage.File, name string, o Options) (_ *Reader, err error) {
 		}
 	}()
 
-	known, err := recognise(f, o)
+	known, err := Identify(f, o)
 	if err == nil {
 		known, err = known.checked(o)
 	}
 	if err != nil {
 		return nil, err
 	}
-	o.gunzipped = gunzippedFor(f, o)
+	o.unpacked = unpackedFor(f, o)
 	if known.isList() {
 		o.pool = newFilePool()
 	}
 	var releaseCopies func()
 	o.Reader, releaseCopies = o.Reader.Holding()
 	r := &Reader{name: name, file: known, release: sync.OnceFunc(func() {
-		o.gunzipped.Close()
+		o.unpacked.Close()
 		releaseCopies()
 	})}
 	if err := r.open(known, o); err != nil {
@@ -94,7 +94,7 @@ func open(f storage.File, name string, o Options) (_ *Reader, err error) {
 	return r, nil
 }
 
-func (r *Reader) open(f file, o Options) error {
+func (r *Reader) open(f File, o Options) error {
 	r.options = &o
 	from, err := f.planes(o)
 	if err == nil && o.Stacking == OneSeries && o.Planes == MainPlanes && f.Folder && areSeparate(from.Arranged()) {
@@ -117,8 +117,8 @@ func areSeparate(a *Arrangement) bool {
 }
 
 // openPlane opens a page without looking at the others.
-func (r *Reader) openPlane(f file, o Options) error {
-	s, err := o.complete(f.open(o))
+func (r *Reader) openPlane(f File, o Options) error {
+	s, err := o.complete(f.Open(o))
 	if err != nil {
 		return err
 	}
@@ -133,17 +133,17 @@ func (r *Reader) openPlane(f file, o Options) error {
 	return err
 }
 
-// open returns the source of the page that the options choose, as it is stored.
-func (f file) open(o Options) (source.Source, error) {
+// Open returns the source of the page that the options choose, as it is stored.
+func (f File) Open(o Options) (source.Source, error) {
 	if err := o.check(f.Format); err != nil {
 		return nil, err
 	}
-	o.file = f.source()
-	h, err := f.Reads.parse(f.src, o)
+	o.File = f.Source()
+	h, err := f.Reads.Parse(f.Content, o)
 	if err != nil {
 		return nil, err
 	}
-	return o.file.Open(h, o.Request)
+	return o.File.Open(h, o.Request)
 }
 
 // The views lie over a file in this order:
@@ -155,7 +155,7 @@ func (f file) open(o Options) (source.Source, error) {
 
 // viewsOver returns the planes through the views that arrange them. from is the result of
 // withChannels.
-func (f file) viewsOver(from source.Planes, o Options) (_ source.Planes, err error) {
+func (f File) viewsOver(from source.Planes, o Options) (_ source.Planes, err error) {
 	if o.Page > 0 && o.Planes == MainPlanes { // the user has counted the pages, which may include a label
 		o.Planes = AllPlanes
 	}

@@ -53,10 +53,10 @@ type Resources struct {
 	// fails. It is nil on that host, and for a list of files.
 	Inflated func() io.ReaderAt
 
-	file      source.File    // that is being read
+	File      source.File    // that is being read
 	pool      *filePool      // of a list
-	gunzipped *gunzipped     // belongs to the Reader
-	parent    *mosaic.Parent // of a source of a VRT
+	unpacked *unpacked     // belongs to the Reader
+	Mosaic    *mosaic.Parent // of a source of a VRT
 }
 
 // MetaOptions say what happens to the metadata of a plane.

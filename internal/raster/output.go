@@ -60,7 +60,7 @@ type Output struct {
 // PixelBytes returns the size of a pixel in the rows of WriteRows.
 func (o Output) PixelBytes() int { return o.Channels * o.Type.Bytes() }
 
-func (o Output) writes() *Encoding { return &Named(o.Format).Writes }
+func (o Output) Writes() *Encoding { return &Named(o.Format).Writes }
 
 // Check returns an error if the format cannot hold the image.
 func (o Output) Check() error {
@@ -74,7 +74,7 @@ func (o Output) Check() error {
 }
 
 func (o Output) checkPlane() error {
-	w, title := o.writes(), Named(o.Format).Title
+	w, title := o.Writes(), Named(o.Format).Title
 	switch {
 	case w.Codec == "":
 		return fmt.Errorf("unsupported output format %q", o.Format)
@@ -96,8 +96,8 @@ func (o Output) checkPlane() error {
 		return fmt.Errorf(".%s files hold only grey images; add gray to the chain or write another format", o.Format)
 	case o.InChunks():
 		return o.checkChunks()
-	case w.check != nil && w.check(o) != nil:
-		return w.check(o)
+	case w.Check != nil && w.Check(o) != nil:
+		return w.Check(o)
 	case o.layout() != nil && o.Height > (math.MaxInt64-1<<10)/(max(3, o.Channels)*o.Type.Bytes())/o.Width:
 		return fmt.Errorf("an image of %d×%d pixels is too large for a file", o.Width, o.Height)
 	}
@@ -105,14 +105,14 @@ func (o Output) checkPlane() error {
 }
 
 // Codec returns the name of the code that writes the format.
-func (o Output) Codec() string { return o.writes().Codec }
+func (o Output) Codec() string { return o.Writes().Codec }
 
 // Beside returns about how many bytes another program takes to write the image.
 func (o Output) Beside() int64 {
 	if o.Cut != nil {
 		o.Width, o.Height = o.Cut.Side, o.Cut.Side
 	}
-	if beside := o.writes().beside; beside != nil {
+	if beside := o.Writes().Beside; beside != nil {
 		return beside(o)
 	}
 	return 0
@@ -124,7 +124,7 @@ func (o Output) Encoder() Encoder {
 	if o.layout() != nil || o.InChunks() {
 		return nil
 	}
-	return o.writes().encoder(o)
+	return o.Writes().Encoder(o)
 }
 
 // Size returns the exact size of the file in bytes. known is false for compressed formats.
@@ -172,8 +172,8 @@ type layout struct {
 
 // layout returns nil for compressed formats.
 func (o Output) layout() *layout {
-	if w := o.writes(); w.header != nil && !o.InChunks() {
-		if header, ok := w.header(o); ok {
+	if w := o.Writes(); w.Header != nil && !o.InChunks() {
+		if header, ok := w.Header(o); ok {
 			return &layout{header, o.Width * cmp.Or(w.Channels, o.Channels) * o.Type.Bytes()}
 		}
 	}

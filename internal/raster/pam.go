@@ -8,15 +8,15 @@ import (
 	"halorun/internal/raster/source"
 )
 
-var _ = register(Format{
-	Name: "pam", Title: "PAM", Extensions: []string{"pam"}, Family: "netpbm", order: 83,
+var _ = Register(Format{
+	Name: "pam", Title: "PAM", Extensions: []string{"pam"}, Family: "netpbm", Order: 83,
 	Reads: Decoding{
 		Code:  Code{Codec: "halorun/pnm", Doc: "P7: GRAYSCALE, RGB and BLACKANDWHITE, also with alpha, and any other bands; 8 and 16 bits"},
-		Bands: true, Scale: true, recognise: beginsWith("P7\n"), parse: parsePAM,
+		Bands: true, Scale: true, Recognise: beginsWith("P7\n"), Parse: parsePAM,
 	},
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/pnm", Doc: "GRAYSCALE or RGB; 8 or 16 bits"},
-		Types: unsignedTypes, Alpha: true, White: WhiteAsLimit, bigEndian: true, header: beginPAM,
+		Types: UnsignedTypes, Alpha: true, White: WhiteAsLimit, BigEndian: true, Header: beginPAM,
 	},
 })
 
@@ -25,7 +25,7 @@ func beginPAM(o Output) ([]byte, bool) {
 	if o.Alpha {
 		kind += "_ALPHA"
 	}
-	header := fmt.Appendf(nil, "P7\nWIDTH %d\nHEIGHT %d\nDEPTH %d\nMAXVAL %.0f\nTUPLTYPE %s\nENDHDR\n", o.Width, o.Height, o.Channels, o.maxval(), kind)
+	header := fmt.Appendf(nil, "P7\nWIDTH %d\nHEIGHT %d\nDEPTH %d\nMAXVAL %.0f\nTUPLTYPE %s\nENDHDR\n", o.Width, o.Height, o.Channels, maxval(o), kind)
 	return header, true
 }
 

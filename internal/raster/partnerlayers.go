@@ -56,7 +56,7 @@ func (s *Stack) openLayer(planes []int) (source.Source, error) {
 		layer, g, err := s.partnerLayer(p, planes, chunks)
 		if err != nil {
 			view.CloseAll(parts)
-			return nil, p.Blame(source.UnlessFailed(p.file.in, err))
+			return nil, p.Blame(source.UnlessFailed(p.file.In, err))
 		}
 		parts = append(parts, layer)
 		if g.Any() && g.Width%grid.Width == 0 && g.Height%grid.Height == 0 && g.Left == grid.Left && g.Top == grid.Top {

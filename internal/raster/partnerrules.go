@@ -15,7 +15,7 @@ import (
 
 // possibleAxes returns the values of Options.Axes with which a partner is tried, the best one first. input returns all
 // planes of INPUT, whose file is f.
-func (p *partner) possibleAxes(f file, input func() (source.Planes, error)) (all []string) {
+func (p *partner) possibleAxes(f File, input func() (source.Planes, error)) (all []string) {
 	if given := p.job.Axes; given != "" {
 		// If both files name the same axes, the user corrects both.
 		own := p.file.namedPlaces(p.options)
@@ -46,7 +46,7 @@ func (p *partner) possibleAxes(f file, input func() (source.Planes, error)) (all
 }
 
 // namedPlaces returns where the planes of the first series lie, or nil unless the file itself names its axes.
-func (f file) namedPlaces(o Options) metadata.Places {
+func (f File) namedPlaces(o Options) metadata.Places {
 	o.Axes, o.Known = "", nil
 	stored, err := f.stored(o)
 	if err != nil || !stored.Arranged().HasAxes() || !source.StatedBy(stored).NamesAxes {
@@ -100,7 +100,7 @@ func endGrids(planes *seriesPlanes, o Options) (ends [2]view.Grid) {
 }
 
 // matchPlanes finds the planes of the partner for those of INPUT, whose file is f.
-func (p *partner) matchPlanes(f file, input source.Arrangement, own *source.Arrangement) (err error) {
+func (p *partner) matchPlanes(f File, input source.Arrangement, own *source.Arrangement) (err error) {
 	if p.job.PixelSize.Z > 0 && !p.match.InSpace { // it is not that of the partner
 		input.Series = slices.Clone(input.Series)
 		for i := range input.Series {
@@ -121,7 +121,7 @@ func (p *partner) matchPlanes(f file, input source.Arrangement, own *source.Arra
 }
 
 // hasOrigin reports whether the file is a folder whose first series states an origin, even one of 0.
-func (f file) hasOrigin(o Options) bool {
+func (f File) hasOrigin(o Options) bool {
 	if !f.Folder {
 		return false
 	}

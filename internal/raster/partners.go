@@ -25,7 +25,7 @@ type partners []*partner
 type partner struct {
 	With
 	index   int // in Options.Partners
-	file    file
+	file    File
 	options Options
 	flags   bool    // the samples are flags: picked from level 0, never filtered
 	planes  [][]int // for each plane of INPUT, as from view.Match. It is nil if plane 0 serves all.
@@ -44,7 +44,7 @@ type partner struct {
 }
 
 // openPartners opens the partners of an image, and matches their planes with its own.
-func (f file) openPartners(o Options) (all partners, err error) {
+func (f File) openPartners(o Options) (all partners, err error) {
 	input := sync.OnceValues(func() (source.Planes, error) { return f.views(o) })
 	for i, with := range o.Partners() {
 		p := newPartner(with, o)
@@ -85,7 +85,7 @@ func (o Options) forPartner() Options {
 	var own Options
 	own.Planes, own.Whole, own.ByPlane = MainPlanes, true, true
 	own.Strict, own.Unscale = o.Strict, o.Unscale
-	own.gunzipped = o.gunzipped
+	own.unpacked = o.unpacked
 	own.Depth, own.Alpha = DepthKeep, AlphaKeep
 
 	// All partners together get half of the memory.
@@ -104,29 +104,29 @@ func (o Options) forPartner() Options {
 }
 
 // open opens the file. input returns all planes of INPUT, which are read from f with the options o.
-func (p *partner) open(f file, o Options, input func() (source.Planes, error)) (err error) {
+func (p *partner) open(f File, o Options, input func() (source.Planes, error)) (err error) {
 	if o.OpenPartner != nil {
-		p.file.in, err = o.OpenPartner(f.in.Context, p.File)
+		p.file.In, err = o.OpenPartner(f.In.Context, p.File)
 	} else {
-		p.file.in, err = f.source().Link(p.File)
+		p.file.In, err = f.Source().Link(p.File)
 	}
 	if err != nil {
 		return err
 	}
-	defer func() { err = source.UnlessFailed(p.file.in, err) }()
+	defer func() { err = source.UnlessFailed(p.file.In, err) }()
 	if p.Along == "" {
 		if err := p.openVectors(o, input); err != nil || p.vectors != nil {
 			return err
 		}
 	}
-	if p.MayNeedReader && o.Reader != nil && (p.Form != "" || p.Along != "" || !isReadable(p.file.in)) {
+	if p.MayNeedReader && o.Reader != nil && (p.Form != "" || p.Along != "" || !isReadable(p.file.In)) {
 		reader := *o.Reader.With(p.Images)
 		reader.Form, p.options.Reader = p.Form, &reader
 	}
-	known, err := recognise(p.file.in, p.options)
+	known, err := Identify(p.file.In, p.options)
 	if err != nil && p.MayBeRaw {
 		p.options.Geometry = o.Geometry
-		known, err = recognise(p.file.in, p.options)
+		known, err = Identify(p.file.In, p.options)
 	}
 	if err == nil {
 		known, err = known.checked(p.options)
@@ -166,11 +166,11 @@ func (p *partner) open(f file, o Options, input func() (source.Planes, error)) (
 // isReadable reports whether a format can read the first plane of a file.
 func isReadable(in storage.File) bool {
 	o := Options{Request: Request{MaxPixels: math.MaxInt64, Limits: source.Limits{Memory: math.MaxInt64}, Depth: DepthKeep, Bands: []int{1}}, Page: 1}
-	f, err := recognise(in, o)
+	f, err := Identify(in, o)
 	if err != nil {
 		return false
 	}
-	s, err := f.open(o)
+	s, err := f.Open(o)
 	if err == nil {
 		s.Close()
 	}
@@ -290,7 +290,7 @@ func (all partners) join(own source.Source, name string, plane, count int) (sour
 				v.Close()
 			}
 		}
-		if err = source.UnlessFailed(p.file.in, err); err != nil {
+		if err = source.UnlessFailed(p.file.In, err); err != nil {
 			view.CloseAll(append(views, own))
 			return nil, p.Blame(err)
 		}
@@ -320,8 +320,8 @@ func (all partners) Close() {
 				own.options.pool.Close()
 			}
 		}
-		if p.file.in.Object != nil {
-			_ = p.file.in.Close() // nothing was written
+		if p.file.In.Object != nil {
+			_ = p.file.In.Close() // nothing was written
 		}
 	}
 }

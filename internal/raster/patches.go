@@ -45,16 +45,16 @@ func (p Patches) CheckFor(format string) error {
 }
 
 var patchKind = OutputKind{
-	Name: "patches", folder: &looseFolder,
+	Name: "patches", Folder: &LooseFolder,
 	PageRemedy: "choose one with option page=N, cut each with option page=all, or combine them with option project=max",
 	Areas:      func(o Output) iter.Seq[kernels.Area] { return o.Cut.Areas },
-	pieces: func(o Output) (pyramid.Container, error) {
+	Pieces: func(o Output) (pyramid.Container, error) {
 		return patchFolder{o.Cut, pyramid.Size{Width: o.Width, Height: o.Height}}, nil
 	},
 }
 
 // The root of loose pieces is never published. It shows that their draft is complete.
-var looseFolder = storage.Folder{Roots: []string{"complete"}, Files: storage.Loose, Owns: func(string) bool { return true }}
+var LooseFolder = storage.Folder{Roots: []string{"complete"}, Files: storage.Loose, Owns: func(string) bool { return true }}
 
 // Cut says how an Output is cut into Patches.
 type Cut struct {
@@ -119,7 +119,7 @@ func (f patchFolder) Name(b pyramid.Chunk, piece int) string {
 }
 
 func (patchFolder) Metadata(pyramid.ReadFile) ([]pyramid.Entry, error) {
-	return []pyramid.Entry{{Name: looseFolder.Roots[0]}}, nil
+	return []pyramid.Entry{{Name: LooseFolder.Roots[0]}}, nil
 }
 
 func (f patchFolder) Encode(dst []byte, sizes []uint32, b pyramid.Chunk, rows [][]byte) ([]byte, error) {

@@ -7,13 +7,13 @@ import (
 	"halorun/internal/raster/source"
 )
 
-var _ = register(Format{
-	Name: "pfm", Title: "PFM", Extensions: []string{"pfm"}, Ambiguous: true, order: 84,
+var _ = Register(Format{
+	Name: "pfm", Title: "PFM", Extensions: []string{"pfm"}, Ambiguous: true, Order: 84,
 	Reads: Decoding{
 		Code:  Code{Codec: "halorun/pnm", Doc: "PF and Pf; the factor in the header, usually 1, is white unless --scale says otherwise"},
-		Bands: true, Scale: true, parse: parsePFM,
-		recognise: func(b []byte) bool {
-			return len(b) > 2 && (hasPrefix(b, "PF") || hasPrefix(b, "Pf")) && netpbm.IsSpace(b[2])
+		Bands: true, Scale: true, Parse: parsePFM,
+		Recognise: func(b []byte) bool {
+			return len(b) > 2 && (hasPrefixF(b, "PF") || hasPrefixF(b, "Pf")) && netpbm.IsSpace(b[2])
 		},
 	},
 	Writes: pfmEncoding,

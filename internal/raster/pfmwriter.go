@@ -11,11 +11,11 @@ import (
 // file from its end.
 var pfmEncoding = Encoding{
 	Code: Code{Codec: "halorun/pnm", Doc: "grey or RGB of float32, little-endian"}, Types: []dtype.Type{dtype.Float32},
-	encoder: func(o Output) Encoder { return pfmEncoder{wholeEncoder{o}} },
-	joiner: func(o Output, _ Encoder, to destination) joiner {
+	Encoder: func(o Output) Encoder { return pfmEncoder{wholeEncoder{o}} },
+	Joiner: func(o Output, _ Encoder, to Destination) Joiner {
 		header := fmt.Appendf(nil, "P%c\n%d %d\n-1.0\n", map[int]byte{1: 'f', 3: 'F'}[o.Channels], o.Width, o.Height)
 		size := int64(len(header)) + int64(o.Height)*int64(o.Width*o.PixelBytes())
-		return anyOrder(o, to, func(f placer) joiner { return &pfmJoiner{plainJoiner{f, header}, f, size} })
+		return anyOrder(o, to, func(f placer) Joiner { return &pfmJoiner{plainJoiner{f, header}, f, size} })
 	},
 }
 

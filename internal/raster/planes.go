@@ -35,7 +35,7 @@ func Choose(in storage.File, o Options) (*Arrangement, error) {
 
 func viewsOf(in storage.File, o Options) (_ source.Planes, err error) {
 	defer func() { err = source.UnlessFailed(in, err) }()
-	f, err := recognise(in, Options{Request: Request{Bands: []int{1}}, Geometry: o.Geometry, Reader: o.Reader}) // as in Pages
+	f, err := Identify(in, Options{Request: Request{Bands: []int{1}}, Geometry: o.Geometry, Reader: o.Reader}) // as in Pages
 	if err == nil {
 		f, err = f.checked(o)
 	}
@@ -64,7 +64,7 @@ func (o Options) NamesPlanes() bool {
 
 // planes returns the planes that the options choose, or nil for a page that is read without looking
 // at the others.
-func (f file) planes(o Options) (source.Planes, error) {
+func (f File) planes(o Options) (source.Planes, error) {
 	bands, err := f.withChannels(o)
 	needsAll := bands != nil || f.isList() || o.Planes != "" || o.AsksForFrames() || o.Rearranges()
 	if err != nil || !needsAll {
@@ -107,7 +107,7 @@ func (f file) planes(o Options) (source.Planes, error) {
 }
 
 // views returns the file's planes through the views that o chooses, before pages are selected.
-func (f file) views(o Options) (source.Planes, error) {
+func (f File) views(o Options) (source.Planes, error) {
 	bands, err := f.withChannels(o)
 	if err != nil {
 		return nil, err
@@ -116,7 +116,7 @@ func (f file) views(o Options) (source.Planes, error) {
 }
 
 // series returns the stored planes of the series that the options choose.
-func (f file) series(o Options) (source.Planes, error) {
+func (f File) series(o Options) (source.Planes, error) {
 	from, err := f.stored(o)
 	if err != nil {
 		return nil, err
@@ -129,7 +129,7 @@ func (f file) series(o Options) (source.Planes, error) {
 }
 
 // stored returns the planes of a file without any view.
-func (f file) stored(o Options) (source.Planes, error) {
+func (f File) stored(o Options) (source.Planes, error) {
 	switch {
 	case f.Reads.Pages.Stack != nil:
 		o.Page, o.LastPage = 0, 0
@@ -139,22 +139,22 @@ func (f file) stored(o Options) (source.Planes, error) {
 	case f.Reads.Pages.Frames != nil && (o.Planes == AllPlanes || o.AsksForFrames() || strings.HasPrefix(o.Project, "t:")):
 		return f.animation(o)
 	}
-	return onePlane{f, o}, nil
+	return OnePlane{f, o}, nil
 }
 
-// onePlane is the source of a format without pages.
-type onePlane struct {
-	file
-	options Options
+// OnePlane is the source of a format without pages.
+type OnePlane struct {
+	File
+	Options Options
 }
 
-func (onePlane) Arranged() *Arrangement {
+func (OnePlane) Arranged() *Arrangement {
 	return &Arrangement{Count: 1, Series: []metadata.Series{{Planes: metadata.Planes{Places: make(metadata.Places, 1)}}}}
 }
 
-func (p onePlane) Open(_ int, o Request) (source.Source, error) {
-	p.options.Request = o
-	return p.open(p.options)
+func (p OnePlane) Open(_ int, o Request) (source.Source, error) {
+	p.Options.Request = o
+	return p.File.Open(p.Options)
 }
 
 // pageRange returns the view of Options.Page, LastPage and Times.

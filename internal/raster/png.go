@@ -9,22 +9,22 @@ import (
 	"halorun/internal/samples"
 )
 
-var _ = register(Format{
-	Name: "png", Title: "PNG", Extensions: []string{"png"}, MediaType: "image/png", order: 10,
+var _ = Register(Format{
+	Name: "png", Title: "PNG", Extensions: []string{"png"}, MediaType: "image/png", Order: 10,
 	Reads: Decoding{
 		Code:  Code{Codec: "halorun/png", Doc: "1 to 16 bits; grey, RGB, palette, with alpha; interlaced"},
-		Scale: true, recognise: beginsWith("\x89PNG\r\n\x1a\n"), parse: parsePNG, walks: true, explains: true,
+		Scale: true, Recognise: beginsWith("\x89PNG\r\n\x1a\n"), Parse: parsePNG, Walks: true, Explains: true,
 	},
 	Writes: Encoding{
 		Code:    Code{Codec: "halorun/png", Doc: "grey or RGB of 8 or 16 bits, or a palette"},
-		Purpose: "without loss", Types: unsignedTypes, Palette: true, Alpha: true, MaxSide: source.MaxSide,
+		Purpose: "without loss", Types: UnsignedTypes, Palette: true, Alpha: true, MaxSide: source.MaxSide,
 		Compressions: []Compression{{Name: "deflate", Most: 9, Unnamed: true}}, Usual: "fast",
 		Meta: metadata.Capacity{
 			ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, IPTC: metadata.MaxText / 4,
 			Resolution: metadata.OwnResolution, Colours: true, Texts: metadata.AllTexts,
 		},
-		Parts: true, Note: png.TrailerBytes, encoder: pngEncoder,
-		joiner: func(_ Output, e Encoder, to destination) joiner { return e.(*png.Encoder).NewWriter(to) },
+		Parts: true, Note: png.TrailerBytes, Encoder: pngEncoder,
+		Joiner: func(_ Output, e Encoder, to Destination) Joiner { return e.(*png.Encoder).NewWriter(to) },
 	},
 })
 

@@ -10,14 +10,14 @@ import (
 )
 
 var (
-	_ = register(Format{Name: "ppm", Title: "PPM", Extensions: []string{"ppm"}, Family: "netpbm", order: 80, Writes: pnmEncoding(3, "P6")})
-	_ = register(Format{Name: "pgm", Title: "PGM", Extensions: []string{"pgm"}, Family: "netpbm", order: 81, Writes: pnmEncoding(1, "P5")})
-	_ = register(Format{
-		Name: "pnm", Title: "PNM", Extensions: []string{"pnm"}, Others: []string{"pbm"}, Family: "netpbm", order: 82,
+	_ = Register(Format{Name: "ppm", Title: "PPM", Extensions: []string{"ppm"}, Family: "netpbm", Order: 80, Writes: pnmEncoding(3, "P6")})
+	_ = Register(Format{Name: "pgm", Title: "PGM", Extensions: []string{"pgm"}, Family: "netpbm", Order: 81, Writes: pnmEncoding(1, "P5")})
+	_ = Register(Format{
+		Name: "pnm", Title: "PNM", Extensions: []string{"pnm"}, Others: []string{"pbm"}, Family: "netpbm", Order: 82,
 		Reads: Decoding{
 			Code:  Code{Codec: "halorun/pnm", Doc: "PBM, PGM and PPM (P1 to P6); 8 and 16 bits"},
-			Bands: true, Scale: true, parse: parsePNM,
-			recognise: func(b []byte) bool {
+			Bands: true, Scale: true, Parse: parsePNM,
+			Recognise: func(b []byte) bool {
 				return len(b) > 2 && b[0] == 'P' && b[1] >= '1' && b[1] <= '6' && (netpbm.IsSpace(b[2]) || b[2] == '#')
 			},
 		},
@@ -27,16 +27,16 @@ var (
 
 func pnmEncoding(channels int, doc string) Encoding {
 	return Encoding{
-		Code: Code{Codec: "halorun/pnm", Doc: doc + "; 8 or 16 bits"}, Channels: channels, Types: unsignedTypes, bigEndian: true,
+		Code: Code{Codec: "halorun/pnm", Doc: doc + "; 8 or 16 bits"}, Channels: channels, Types: UnsignedTypes, BigEndian: true,
 		White: WhiteAsLimit,
-		header: func(o Output) ([]byte, bool) {
+		Header: func(o Output) ([]byte, bool) {
 			kind := map[int]byte{1: '5', 3: '6'}[cmp.Or(channels, o.Channels)]
-			return fmt.Appendf(nil, "P%c\n%d %d\n%.0f\n", kind, o.Width, o.Height, o.maxval()), true
+			return fmt.Appendf(nil, "P%c\n%d %d\n%.0f\n", kind, o.Width, o.Height, maxval(o)), true
 		},
 	}
 }
 
 // maxval returns the sample that a header of Netpbm calls white.
-func (o Output) maxval() float64 { return cmp.Or(o.White, o.Type.White()) }
+func maxval(o Output) float64 { return cmp.Or(o.White, o.Type.White()) }
 
 func parsePNM(src *io.SectionReader, _ Options) (*source.Header, error) { return netpbm.ParsePNM(src) }

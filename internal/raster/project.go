@@ -30,7 +30,7 @@ func (o Options) UsualAxis(all ...metadata.Series) string {
 }
 
 // projected returns the view of Options.Project.
-func (f file) projected(from source.Planes, o Options) (source.Planes, error) {
+func (f File) projected(from source.Planes, o Options) (source.Planes, error) {
 	all := from.Arranged()
 	if all.Count == 1 && f.Reads.Pages.Count == nil && f.Name != ByReader && o.Axes == "" && o.Along == "" {
 		return nil, option.Errorf("project", " works only with the pages of a TIFF or Zarr, not with %s; "+

@@ -14,24 +14,24 @@ import (
 
 // InChunks reports whether the image is written by a Container.
 func (o Output) InChunks() bool {
-	w := o.writes()
-	onlyPlanes := w.plane != nil && w.header == nil && w.encoder == nil
+	w := o.Writes()
+	onlyPlanes := w.Plane != nil && w.Header == nil && w.Encoder == nil
 	inStack := (o.Stacked || o.Stack != nil) && w.Stacks()
-	return o.OutputKind().pieces != nil || o.tiled() || onlyPlanes || inStack || o.Reorders()
+	return o.OutputKind().Pieces != nil || o.Tiled() || onlyPlanes || inStack || o.Reorders()
 }
 
-// tiled reports whether the image alone would be written InChunks, too.
-func (o Output) tiled() bool {
-	w := o.writes()
-	return w.container != nil && (w.encoder == nil || o.Tiling.Asked() || o.compression().OnlyTiles)
+// Tiled reports whether the image alone would be written InChunks, too.
+func (o Output) Tiled() bool {
+	w := o.Writes()
+	return w.Container != nil && (w.Encoder == nil || o.Tiling.Asked() || o.compression().OnlyTiles)
 }
 
 func (o Output) container() (pyramid.Container, error) {
-	if pieces := o.OutputKind().pieces; pieces != nil {
+	if pieces := o.OutputKind().Pieces; pieces != nil {
 		return pieces(o)
 	}
-	if o.tiled() {
-		return o.writes().container(o)
+	if o.Tiled() {
+		return o.Writes().Container(o)
 	}
 	if o.isLone() && o.Width > math.MaxInt32/o.PixelBytes() {
 		return nil, fmt.Errorf("the rows of %d pixels are too long for a plane of a stack; the limit is 2 GiB", o.Width)
@@ -39,7 +39,7 @@ func (o Output) container() (pyramid.Container, error) {
 	if o.isLone() {
 		return o.PlainRows(), nil
 	}
-	return o.writes().plane(o)
+	return o.Writes().Plane(o)
 }
 
 // PlainRows returns the container whose pieces are the rows of a plane as they are.
@@ -54,8 +54,8 @@ func (o Output) Chunks() cascade.Pyramid {
 		panic(err)
 	}
 	filter := cmp.Or(o.Filter, UsualFilter(o.Type, o.Palette != nil))
-	shape := cascade.Shape{Layout: c.Layout(), Disjoint: o.FromCode && o.BlockZ == 0, Section: o.Section, Grain: o.chunkSamples().Grain()}
-	return cascade.Pyramid{Container: c, Shape: shape, Samples: o.chunkSamples(), Filter: filter}
+	shape := cascade.Shape{Layout: c.Layout(), Disjoint: o.FromCode && o.BlockZ == 0, Section: o.Section, Grain: o.ChunkSamples().Grain()}
+	return cascade.Pyramid{Container: c, Shape: shape, Samples: o.ChunkSamples(), Filter: filter}
 }
 
 // InSections returns the Output with a Section. A stack must have one form.
@@ -69,7 +69,7 @@ func (o Output) InSections(width int) Output {
 	return o
 }
 
-func (o Output) chunkSamples() pyramid.Samples {
+func (o Output) ChunkSamples() pyramid.Samples {
 	return pyramid.Samples{Type: o.Type, Channels: o.Channels, Alpha: o.Alpha, Nodata: o.Nodata}
 }
 
@@ -80,7 +80,7 @@ func (o Output) checkChunks() error {
 	if _, err := ParseBlock(strconv.Itoa(cmp.Or(o.Block, DefaultBlock))); err != nil {
 		return err
 	}
-	if _, err := o.container(); err != nil || !o.tiled() {
+	if _, err := o.container(); err != nil || !o.Tiled() {
 		return err
 	}
 	switch p := o.Chunks(); {
@@ -97,7 +97,7 @@ func (o Output) checkChunks() error {
 
 // AveragesByDefault reports whether the image gets levels of averages, although the user has chosen no filter.
 func (o Output) AveragesByDefault() bool {
-	if !o.tiled() || o.Filter != "" {
+	if !o.Tiled() || o.Filter != "" {
 		return false
 	}
 	c, err := o.container()

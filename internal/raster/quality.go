@@ -16,21 +16,21 @@ const (
 
 	// The qualities of ChooseQuality. Above 85, JPEGs from the web would grow. WebP has the same
 	// SSIM at 80, about 0.965. bench/scripts/quality measures this.
-	photoJPEG, photoWebP = 85, 80
+	photoJPEG, PhotoQuality = 85, 80
 
 	keepQuality = "keep" // KeepQuality for users
 )
 
 // UsualQuality returns the default quality of a format.
 func UsualQuality(format string) int {
-	return cmp.Or(Named(format).Writes.usualQuality, DefaultQuality)
+	return cmp.Or(Named(format).Writes.UsualQuality, DefaultQuality)
 }
 
 // ChooseQuality sets the quality that keeps a photograph good, and about as large as it was.
 func (o *Output) ChooseQuality(in Info) {
 	switch {
 	case !o.UsesJPEG():
-		o.Quality = photoWebP
+		o.Quality = PhotoQuality
 	case in.Fineness != nil:
 		o.Quality = KeepQuality
 	default:
@@ -70,7 +70,7 @@ func ParseSubsampling(s string) (string, error) {
 }
 
 // UsesJPEG reports whether the file or its tiles are JPEGs.
-func (o Output) UsesJPEG() bool { return cmp.Or(o.Compression, o.writes().Usual, o.Format) == "jpeg" }
+func (o Output) UsesJPEG() bool { return cmp.Or(o.Compression, o.Writes().Usual, o.Format) == "jpeg" }
 
 // HasQuality reports whether Quality has an effect. In a format that has a quality, the default compression uses it.
-func (o Output) HasQuality() bool { return o.UsesJPEG() || o.writes().Quality && o.Compression == "" }
+func (o Output) HasQuality() bool { return o.UsesJPEG() || o.Writes().Quality && o.Compression == "" }

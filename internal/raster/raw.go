@@ -9,25 +9,25 @@ import (
 )
 
 var (
-	_ = register(Format{
-		Name: "raw", Title: ".raw", Extensions: []string{"raw"}, Data: true, order: 100,
+	_ = Register(Format{
+		Name: "raw", Title: ".raw", Extensions: []string{"raw"}, Data: true, Order: 100,
 		Reads: Decoding{
 			Code:  Code{Codec: "halorun/raw", Doc: "with --geometry: 8 bits; any number of bands"},
-			Bands: true, Scale: true, parse: parseRaw,
+			Bands: true, Scale: true, Parse: parseRaw,
 		},
 		Writes: rawEncoding(0, "the result's bands and type, little-endian"),
 	})
-	_ = register(Format{Name: "rgb", Title: ".rgb", Extensions: []string{"rgb"}, Data: true, order: 101, Writes: rawEncoding(3, "three channels")})
-	_ = register(Format{Name: "gray", Title: ".gray", Extensions: []string{"gray", "grey"}, Data: true, order: 102, Writes: rawEncoding(1, "one channel")})
+	_ = Register(Format{Name: "rgb", Title: ".rgb", Extensions: []string{"rgb"}, Data: true, Order: 101, Writes: rawEncoding(3, "three channels")})
+	_ = Register(Format{Name: "gray", Title: ".gray", Extensions: []string{"gray", "grey"}, Data: true, Order: 102, Writes: rawEncoding(1, "one channel")})
 )
 
 func rawEncoding(channels int, doc string) Encoding {
 	e := Encoding{
 		Code: Code{Codec: "halorun/raw", Doc: "pixels only, with " + doc}, Channels: channels,
-		header: func(Output) ([]byte, bool) { return nil, true },
+		Header: func(Output) ([]byte, bool) { return nil, true },
 	}
 	if channels == 0 {
-		e.Types, e.AnyBands, e.Alpha = allTypes, true, true
+		e.Types, e.AnyBands, e.Alpha = AllTypes, true, true
 	}
 	return e
 }

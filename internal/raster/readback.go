@@ -36,8 +36,8 @@ func (o Output) ReadBack(f storage.File, y int, dst [][]byte) error {
 
 // storedAsIs reports whether a file with a layout has the rows of WriteRows, byte for byte.
 func (o Output) storedAsIs() bool {
-	return !o.greyAsRGB() && (o.Type.Bytes() == 1 || !o.writes().bigEndian)
+	return !o.greyAsRGB() && (o.Type.Bytes() == 1 || !o.Writes().BigEndian)
 }
 
 // greyAsRGB reports whether each grey sample is written three times.
-func (o Output) greyAsRGB() bool { return o.Channels == 1 && o.writes().Channels == 3 }
+func (o Output) greyAsRGB() bool { return o.Channels == 1 && o.Writes().Channels == 3 }

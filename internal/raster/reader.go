@@ -22,9 +22,9 @@ type Reader struct {
 
 	// These may be nil.
 
-	file     file     // that was opened
+	file     File     // that was opened
 	options  *Options // with which it was opened
-	release  func()   // closes Options.gunzipped
+	release  func()   // closes Options.unpacked
 	stack    *Stack   // of which it reads the first plane, or all as one
 	jobGrid  *jobGrid
 	partners partners
@@ -155,7 +155,7 @@ func (r *Reader) Close() error {
 	if r.options == nil {
 		return nil
 	}
-	return r.file.in.Close()
+	return r.file.In.Close()
 }
 
 // discard releases a result of Open, but leaves its file open.

@@ -12,10 +12,10 @@ import (
 // from which Reorder makes the result.
 func (o Output) Reorders() bool {
 	if o.isLone() || o.OutputKind().Join != nil {
-		return !o.tiled()
+		return !o.Tiled()
 	}
-	reorder := o.writes().Reorder
-	return reorder != nil && !o.tiled() && reorder(o) != nil
+	reorder := o.Writes().Reorder
+	return reorder != nil && !o.Tiled() && reorder(o) != nil
 }
 
 // Reordering passes a file to write, from its first byte to its last. It gets the frame and the
@@ -43,5 +43,5 @@ func (o Output) Reorder(ctx context.Context, collect func(io.WriterAt) error, wr
 	if err != nil {
 		return err
 	}
-	return o.writes().Reorder(o)(io.NewSectionReader(file, 0, size), write)
+	return o.Writes().Reorder(o)(io.NewSectionReader(file, 0, size), write)
 }

@@ -67,7 +67,7 @@ func hasVoxels(m metadata.Image) bool {
 }
 
 // resliced returns the view of Options.Reslice.
-func (f file) resliced(from source.Planes, o Options) (source.Planes, error) {
+func (f File) resliced(from source.Planes, o Options) (source.Planes, error) {
 	own, err := volumeOf(from, o)
 	if err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func (f file) resliced(from source.Planes, o Options) (source.Planes, error) {
 }
 
 // chooseVoxels sets the grid of the view over a volume.
-func (f file) chooseVoxels(v *view.Resliced, own metadata.Image, o Options) error {
+func (f File) chooseVoxels(v *view.Resliced, own metadata.Image, o Options) error {
 	letters, size, _ := strings.Cut(o.Reslice, ",")
 	if !hasVoxels(own) && (size != "" || o.Reslice == GridOfFile) {
 		return option.Errorf("reslice", " needs the size of the voxels; give it as in option pixel-size=0.5,0.5,2mm")
@@ -186,12 +186,12 @@ type decodedVolume struct {
 
 // decoded returns the decodedVolume of a partner, or of INPUT for "". It is nil if no samples are read.
 func (o Options) decoded(name string) *decodedVolume {
-	if o.gunzipped == nil {
+	if o.unpacked == nil {
 		return nil
 	}
 	o.Page, o.Limits = 0, source.Limits{}
 	options, _ := json.Marshal(o) // jobs store them
-	d, _ := o.gunzipped.volumes.LoadOrStore(name+string(options), &decodedVolume{Bricks: view.Bricks{Reserve: o.gunzipped.reserve}})
+	d, _ := o.unpacked.volumes.LoadOrStore(name+string(options), &decodedVolume{Bricks: view.Bricks{Reserve: o.unpacked.reserve}})
 	return d.(*decodedVolume)
 }
 

@@ -76,7 +76,7 @@ func (p *partner) reorient(own *seriesPlanes, input func() (source.Planes, error
 
 // decoded returns the decodedVolume of this version of the partner, which may change while INPUT is open.
 func (p *partner) decoded() *decodedVolume {
-	info, _ := p.file.in.Stat() // reading it reports the error
+	info, _ := p.file.In.Stat() // reading it reports the error
 	return p.job.decoded(fmt.Sprint(p.Name, info.Version))
 }
 

@@ -20,8 +20,8 @@ type Encoder interface {
 	Encode(dst []byte, y int, rows [][]byte) ([]byte, error)
 }
 
-// joiner writes a compressed file from its segments, which arrive in order.
-type joiner interface {
+// Joiner writes a compressed file from its segments, which arrive in order.
+type Joiner interface {
 	Begin() error
 	WriteSegment(segment []byte) error
 	Finish() error
@@ -30,7 +30,7 @@ type joiner interface {
 // SegmentWriter is the Writer of a compressed file.
 type SegmentWriter struct {
 	Encoder
-	joiner
+	Joiner
 	out   Output
 	to    *storage.Cursor
 	order inOrder  // of the rows
@@ -40,9 +40,6 @@ type SegmentWriter struct {
 	err   error // returned by all later calls
 }
 
-func newSegmentWriter(o Output, e Encoder, j joiner) *SegmentWriter {
-	return &SegmentWriter{Encoder: e, joiner: j, out: o, order: inOrder{height: o.Height}}
-}
 
 // SegmentAt returns the number of rows of the segment that begins at row y.
 func (o Output) SegmentAt(e Encoder, y int) int { return min(e.SegmentRows(), o.Height-y) }
@@ -106,7 +103,7 @@ func (w *SegmentWriter) encode(y int, rows [][]byte) (err error) {
 }
 
 func (w *SegmentWriter) join(segment []byte) error {
-	w.err = w.joiner.WriteSegment(segment)
+	w.err = w.Joiner.WriteSegment(segment)
 	return w.err
 }
 
@@ -118,7 +115,7 @@ func (w *SegmentWriter) Finish() error {
 	if err := w.order.complete(); err != nil {
 		return err
 	}
-	err := w.joiner.Finish()
+	err := w.Joiner.Finish()
 	w.err = cmp.Or(err, errEnded)
 	return err
 }

@@ -14,8 +14,8 @@ type placer interface {
 
 // anyOrder returns a joiner that does not write its file from the beginning to the end. A stream receives
 // the whole file at the end.
-func anyOrder(o Output, to destination, open func(placer) joiner) joiner {
-	if to.stream {
+func anyOrder(o Output, to Destination, open func(placer) Joiner) Joiner {
+	if to.Stream {
 		return &spooled{open: open, to: to, make: o.Scratch}
 	}
 	return open(to)
@@ -23,8 +23,8 @@ func anyOrder(o Output, to destination, open func(placer) joiner) joiner {
 
 // spooled writes into a scratch file, and then copies it to a stream.
 type spooled struct {
-	joiner
-	open func(placer) joiner
+	Joiner
+	open func(placer) Joiner
 	to   io.Writer
 	make scratch.Maker
 	file *scratch.File
@@ -34,13 +34,13 @@ func (s *spooled) Begin() (err error) {
 	if s.file, err = scratch.New(s.make); err != nil {
 		return err
 	}
-	s.joiner = s.open(io.NewOffsetWriter(s.file, 0))
-	return s.joiner.Begin()
+	s.Joiner = s.open(io.NewOffsetWriter(s.file, 0))
+	return s.Joiner.Begin()
 }
 
 func (s *spooled) Finish() error {
 	defer s.file.Close()
-	if err := s.joiner.Finish(); err != nil {
+	if err := s.Joiner.Finish(); err != nil {
 		return err
 	}
 	_, err := io.Copy(s.to, s.file.Descriptor())

@@ -23,7 +23,7 @@ const (
 type Stack struct {
 	*StackInfo
 	name     string
-	file     file
+	file     File
 	planes   *seriesPlanes
 	grid     *jobGrid // nil if the planes keep their own
 	options  Options
@@ -45,7 +45,7 @@ func (r *Reader) Stack() *Stack {
 
 // openStack opens the planes that the options choose.
 // A single plane usually becomes an ordinary image, for which r.stack stays nil.
-func (r *Reader) openStack(f file, from source.Planes, o Options) (err error) {
+func (r *Reader) openStack(f File, from source.Planes, o Options) (err error) {
 	a := from.Arranged()
 	s := &Stack{StackInfo: o.Known, name: r.name, file: f, planes: withSeries(from), options: o}
 
@@ -152,7 +152,7 @@ func (s *Stack) reader(plane int, bare bool) (*Reader, error) {
 func (s *Stack) lend(plane int, bare bool) (source.Source, error) {
 	name := s.nameOf(plane)
 	r, err := s.open(plane, name, bare)
-	if err = source.UnlessFailed(s.file.in, err); err != nil {
+	if err = source.UnlessFailed(s.file.In, err); err != nil {
 		return nil, &InputError{Name: name, Err: err}
 	}
 	if form := s.Forms[s.FormOf(plane)].Info; r.Describe().Shape() != form.Shape() {
@@ -172,8 +172,8 @@ func (s *Stack) Source() *io.SectionReader {
 	if s.Pages == nil {
 		return nil
 	}
-	return s.file.src
+	return s.file.Content
 }
 
 // Root returns the file that was opened.
-func (s *Stack) Root() storage.File { return s.file.in }
+func (s *Stack) Root() storage.File { return s.file.In }

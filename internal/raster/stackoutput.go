@@ -82,7 +82,7 @@ func (o Output) stackPlanes() (*cascade.Planes, error) {
 		forms, form, volumes = o.Stack.withVolumes(forms)
 	}
 	planes := cascade.NewPlanes(forms, form, o.Stack.Count, volumes)
-	return planes, o.writes().stack(o, planes)
+	return planes, o.Writes().Stack(o, planes)
 }
 
 // withVolumes appends the pyramids of all series to those of the Forms, since they depend on the axis along z, too. It
@@ -94,8 +94,8 @@ func (s *OutputStack) withVolumes(forms []cascade.Pyramid) (_ []cascade.Pyramid,
 		unit        string
 	}
 	known, form := make(map[kind]int), make([]int, s.Count)
-	for _, series := range s.series() {
-		k := kind{s.formOf(series.Plane(0)), series.Z.Size, series.Z.Step, series.Z.Unit}
+	for _, series := range s.KeptSeries() {
+		k := kind{s.FormOf(series.Plane(0)), series.Z.Size, series.Z.Step, series.Z.Unit}
 		if known[k] == 0 {
 			o := s.Forms[k.form]
 			o.Z = series.Z
@@ -111,8 +111,8 @@ func (s *OutputStack) withVolumes(forms []cascade.Pyramid) (_ []cascade.Pyramid,
 	return forms, form, volumes
 }
 
-// formOf returns the index in Forms for a plane.
-func (s *OutputStack) formOf(plane int) int {
+// FormOf returns the index in Forms for a plane.
+func (s *OutputStack) FormOf(plane int) int {
 	if s.Form == nil {
 		return 0
 	}
@@ -130,22 +130,22 @@ func (s *OutputStack) most() int64 {
 		sizes[i] = 2*float64(o.Width)*float64(o.Height)*float64(o.PixelBytes()) + float64(o.Meta.Bytes()) + directoryBytes
 	}
 	for plane := range s.Count {
-		sum += sizes[s.formOf(plane)]
+		sum += sizes[s.FormOf(plane)]
 	}
 	return int64(min(sum, 1<<62)) + 1<<20
 }
 
-// meta calls Meta. If Meta is nil, it returns the metadata of the plane's form.
-func (s *OutputStack) meta(plane int) (metadata.Metadata, error) {
+// MetaOf calls Meta. If Meta is nil, it returns the metadata of the plane's form.
+func (s *OutputStack) MetaOf(plane int) (metadata.Metadata, error) {
 	if s.Meta == nil {
-		return s.Forms[s.formOf(plane)].Meta, nil
+		return s.Forms[s.FormOf(plane)].Meta, nil
 	}
 	return s.Meta(plane)
 }
 
-// series returns Series without what Strip drops.
-func (s *OutputStack) series() []metadata.Series {
-	if !s.stripsText() {
+// KeptSeries returns Series without what Strip drops.
+func (s *OutputStack) KeptSeries() []metadata.Series {
+	if !s.StripsText() {
 		return s.Series
 	}
 	all := slices.Clone(s.Series)
@@ -161,14 +161,14 @@ func (s *OutputStack) series() []metadata.Series {
 	return all
 }
 
-func (s *OutputStack) stripsText() bool { return s.Strip >= metadata.StripText }
+func (s *OutputStack) StripsText() bool { return s.Strip >= metadata.StripText }
 
-// checkArrays returns an error unless each series can be an array. same compares the samples of two Forms, and differ
+// CheckArrays returns an error unless each series can be an array. same compares the samples of two Forms, and differ
 // says what planes must have in common.
-func (s *OutputStack) checkArrays(same func(a, b int) bool, differ error) error {
+func (s *OutputStack) CheckArrays(same func(a, b int) bool, differ error) error {
 	const remedy notice.Text = "write OME-TIFF, or choose one with option page"
 	if s.Series == nil {
-		return lacking(errors.New(s.NoAxes))
+		return LackingPlanes(errors.New(s.NoAxes))
 	}
 	for _, series := range s.Series {
 		first := series.Plane(0)
@@ -189,15 +189,15 @@ func (s *OutputStack) checkArrays(same func(a, b int) bool, differ error) error 
 // stackNotices says what becomes of the axes of a stack.
 func (o Output) stackNotices() notice.List {
 	s := o.Stack
-	if o.animates() {
-		_, notices := o.played()
+	if o.Animates() {
+		_, notices := o.Played()
 		return notices
 	}
 	if o.IsVideo() && (s != nil || !o.Stacked) {
-		_, notices := o.writes().Video.Describe(o)
+		_, notices := o.Writes().Video.Describe(o)
 		return notices
 	}
-	if s == nil || o.isLone() || s.Pages != nil && o.writes().Meta.Tags && !(o.writes().Meta.Channels && s.stripsText()) {
+	if s == nil || o.isLone() || s.Pages != nil && o.Writes().Meta.Tags && !(o.Writes().Meta.Channels && s.StripsText()) {
 		return nil // from TIFF to TIFF, the description has more than axes
 	}
 	if s.Series == nil {
@@ -207,13 +207,13 @@ func (o Output) stackNotices() notice.List {
 		return notice.List{notice.Dropped.Of("the animation's loop and delays dropped: only GIF and WebP hold them; " +
 			"TIFF and OME-Zarr keep the times of the frames")}
 	}
-	if first := s.Series[0]; first.Guessed && first.Z.Size > 1 && !o.writes().Pages {
+	if first := s.Series[0]; first.Guessed && first.Z.Size > 1 && !o.Writes().Pages {
 		return notice.List{notice.Of("the file names no axes, so its %d pages lie along z", first.Z.Size)}
 	}
 	return nil
 }
 
-// lacking adds a remedy to an error about missing planes.
-func lacking(err error) error {
+// LackingPlanes adds a remedy to an error about missing planes.
+func LackingPlanes(err error) error {
 	return notice.Errorf("%w; choose one plane with option page=N, or write each to a folder with option page=all on the command line", err)
 }

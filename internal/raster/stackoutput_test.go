@@ -55,7 +55,7 @@ func writeStack(t testing.TB, o Output, to storage.Writer) (planes [][]byte) {
 	w, y := NewWriter(t.Context(), to, o, true), 0
 	defer w.Abort()
 	for plane := range o.Stack.Count {
-		form := o.Stack.Forms[o.Stack.formOf(plane)]
+		form := o.Stack.Forms[o.Stack.FormOf(plane)]
 		planes = append(planes, slope(form, plane))
 		if err := w.WriteRows(y, slices.Collect(slices.Chunk(planes[plane], form.Width*form.PixelBytes()))); err != nil {
 			t.Fatal(err)

@@ -76,7 +76,7 @@ func TestStoppedTimeLapses(t *testing.T) {
 			if said := fmt.Sprint(a.Notices); strings.Contains(said, "dropped") != (c.dropped != nil) || !strings.Contains(said, "3 of its 10") {
 				t.Errorf("the notices are %s", said)
 			}
-			if _, err := f.planes(Options{StackOptions: StackOptions{Planes: MainPlanes}, Request: Request{Project: "max"}}); err != nil {
+			if _, err := Choose(f.In, Options{StackOptions: StackOptions{Planes: MainPlanes}, Request: Request{Project: "max"}}); err != nil {
 				t.Errorf("projection: %v", err)
 			}
 

@@ -13,7 +13,7 @@ func TestSubsamplingKeepsTheTables(t *testing.T) {
 	for quality, want := range map[int]metadata.Fineness{80: jpeg.FinenessOf(80), KeepQuality: input} {
 		for text, sampling := range map[string]metadata.Sampling{Subsampling444: metadata.Sampling444, Subsampling420: metadata.Sampling420} {
 			want.Sampling = sampling
-			if _, got := (Output{Format: "jpeg", Quality: quality, Subsampling: text, Fineness: &input}).JPEG(); *got != want {
+			if _, got := JPEGQuality((Output{Format: "jpeg", Quality: quality, Subsampling: text, Fineness: &input})); *got != want {
 				t.Errorf("quality %d, %s: %v", quality, text, got)
 			}
 		}

@@ -15,15 +15,15 @@ import (
 	"halorun/internal/storage"
 )
 
-var _ = register(Format{
-	Name: "tiff", Title: "TIFF", Extensions: []string{"tif", "tiff"}, Others: []string{"btf", "tf8", "svs", "ndpi", "qptiff"}, MediaType: "image/tiff", order: 30,
+var _ = Register(Format{
+	Name: "tiff", Title: "TIFF", Extensions: []string{"tif", "tiff"}, Others: []string{"btf", "tf8", "svs", "ndpi", "qptiff"}, MediaType: "image/tiff", Order: 30,
 	Reads: Decoding{
 		Code: Code{Codec: "halorun/tiff", Doc: "also BigTIFF and slides; 1 to 16 bits, integers of 32 and 64, floating point of 16 to 64; " +
 			"grey, RGB, RGBA, palette, CMYK, YCbCr, CIE Lab, up to 1,024 bands; masks; strips, tiles, planes; " +
 			"uncompressed, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG (also old-style), JPEG 2000, " +
 			"SGI LogL and LogLuv (not of 24 bits), fax (RLE, Group 3 and 4); pages (--page) and levels (--input-level)"},
-		Bands: true, Scale: true, explains: true,
-		recognise: isTIFF, refuse: refuseTIFF, parse: parseTIFF, describe: describeTIFF,
+		Bands: true, Scale: true, Explains: true,
+		Recognise: isTIFF, Refuse: refuseTIFF, Parse: parseTIFF, Describe: describeTIFF,
 		Pages: Paging{
 			Count: func(src *io.SectionReader, _ int) (int, error) { return tiff.Pages(src, src.Size()) },
 			Stack: tiffPlanes, MayBeChannels: tiff.MayHaveChannels, OMEXML: tiff.OMEXML,
@@ -32,16 +32,16 @@ var _ = register(Format{
 	},
 	Writes: Encoding{
 		Code:    Code{Codec: "halorun/tiff", Revision: 1, Doc: "all types, any number of bands, or a palette; stacks; tiles with --block, overviews with --pyramid; BigTIFF from 4 GiB on"},
-		Purpose: "for other programs", Types: allTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "none",
+		Purpose: "for other programs", Types: AllTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "none",
 		Compressions: tiffCompressions, Meta: tiffCapacity, Levels: LevelsOnRequest, Masks: KeepsMasks, White: WhiteAsHint,
 		Pages: true, OME: "ome-tiff", Rules: tiffRules{},
-		check:   func(o Output) error { return o.tiff().Check() },
+		Check:   func(o Output) error { return tiffOutput(o).Check() },
 		Parts:   true,
-		encoder: func(o Output) Encoder { return checked(tiff.NewEncoder(o.tiff())) },
-		header:  tiffHeader, joiner: tiffJoiner,
-		container: func(o Output) (pyramid.Container, error) { return o.tiles(tiff.Plain) },
-		plane:     func(o Output) (pyramid.Container, error) { return tiff.NewStrips(o.tiff()) },
-		stack:     tiffStack, Reorder: tiffReorder,
+		Encoder: func(o Output) Encoder { return checked(tiff.NewEncoder(tiffOutput(o))) },
+		Header:  tiffHeader, Joiner: tiffJoiner,
+		Container: func(o Output) (pyramid.Container, error) { return tiffTiles(o, tiff.Plain) },
+		Plane:     func(o Output) (pyramid.Container, error) { return tiff.NewStrips(tiffOutput(o)) },
+		Stack:     tiffStack, Reorder: tiffReorder,
 	},
 })
 
@@ -51,15 +51,15 @@ const tiffExpansion = 8 * 65536
 
 // parseTIFF reads the directory of a page.
 func parseTIFF(src *io.SectionReader, o Options) (*source.Header, error) {
-	m, err := tiff.Parse(src, src.Size(), o.tiff(o.file.Object))
+	m, err := tiff.Parse(src, src.Size(), tiffOptions(o, o.File.Object))
 	if err != nil {
 		return nil, err
 	}
 	return tiffImageHeader(m, o, nil), nil
 }
 
-// tiff returns the options for a page in the given file.
-func (o Options) tiff(object storage.Object) tiff.Options {
+// tiffOptions returns the options for a page in the given file.
+func tiffOptions(o Options, object storage.Object) tiff.Options {
 	options := tiff.Options{Page: o.Page, Strict: o.Strict, Level: o.LevelAmong, Whole: 2 * o.Block}
 	if storage.IsRemote(object) {
 		options.Expect = func(at, n int64) { storage.Expect(object, at, n) }
@@ -69,7 +69,7 @@ func (o Options) tiff(object storage.Object) tiff.Options {
 
 // tiffImageHeader returns the header of a page. member is nil unless the planes are in several files.
 func tiffImageHeader(m *tiff.Image, o Options, member *tiffMember) *source.Header {
-	object := o.file.Object
+	object := o.File.Object
 	h := source.NewHeader(m.Width, m.Height, m.Stored)
 	h.Meta, h.Kind, h.White = m.Meta, m.Kind, m.White
 	h.Compression = m.Compression
@@ -113,14 +113,14 @@ func tiffImageHeader(m *tiff.Image, o Options, member *tiffMember) *source.Heade
 var isTIFF = beginsWith("II*\x00", "MM\x00*", "II+\x00", "MM\x00+")
 
 // refuseTIFF returns an error for a camera's raw file, and for DICOM that is not also a valid TIFF.
-func refuseTIFF(f file, begin []byte, o Options) error {
-	name := f.source().Name()
+func refuseTIFF(f File, begin []byte, o Options) error {
+	name := f.Source().Name()
 	kind := CameraRawKind(name)
-	if (kind != "" && o.Bands == nil) || tiff.IsCameraRaw(f.src, f.src.Size(), o.Bands != nil) {
+	if (kind != "" && o.Bands == nil) || tiff.IsCameraRaw(f.Content, f.Content.Size(), o.Bands != nil) {
 		return &CameraRawError{Kind: kind}
 	}
 	if IsDICOM(begin) {
-		if _, err := tiff.Describe(f.src, f.src.Size()); err != nil {
+		if _, err := tiff.Describe(f.Content, f.Content.Size()); err != nil {
 			return Unsupported(name, begin)
 		}
 	}
@@ -137,15 +137,15 @@ func describeTIFF(src *io.SectionReader, d *Description) error {
 		d.Image.Kind = metadata.Labels
 	}
 	if d.Pages > 1 || tiff.ForeignDescription(src) != nil {
-		d.setPlanes(file{Format: Named("tiff"), src: src, in: linksOf(src).file.File})
+		describePlanes(d, File{Format: Named("tiff"), Content: src, In: LinksOf(src).File.File})
 	}
 	d.Samples = source.Samples{Type: t.Sample, Bands: t.Bands, Alpha: t.Alpha, Palette: t.Palette, Planar: t.Planar}
 	return nil
 }
 
-// setPlanes describes the axes and the channels of a TIFF, as far as they can be read.
-func (d *Description) setPlanes(f file) {
-	from, err := tiffPlanes(f, Options{Request: Request{Axes: d.named}, StackOptions: StackOptions{Planes: MainPlanes}})
+// describePlanes describes the axes and the channels of a TIFF, as far as they can be read.
+func describePlanes(d *Description, f File) {
+	from, err := tiffPlanes(f, Options{Request: Request{Axes: d.GivenAxes}, StackOptions: StackOptions{Planes: MainPlanes}})
 	if err != nil || from.Arranged().Series == nil {
 		return
 	}
@@ -166,7 +166,7 @@ func (d *Description) setPlanes(f file) {
 	if first.Channels() == 1 {
 		return
 	}
-	bands := f.channelBands(from)
+	bands := f.ChannelBands(from)
 	s, err := bands.Open(bands.Series[0].Plane(0), Request{MaxPixels: math.MaxInt64, Bands: []int{1}, Bare: true})
 	if err == nil {
 		h := s.Describe()

@@ -100,7 +100,7 @@ func checkUUID(name, has, listed string) error {
 
 // linkMember opens a file of an OME-TIFF. Its error is not fs.ErrNotExist, which would be taken to be about INPUT.
 func linkMember(name string, o Options) (storage.File, int64, error) {
-	f, err := o.file.Link(name)
+	f, err := o.File.Link(name)
 	if err != nil {
 		return f, 0, memberError(name, err)
 	}
@@ -159,20 +159,20 @@ func tiffScope(src *io.SectionReader, o Options) (*Scope, error) {
 }
 
 // tiffJoins implements Linking.Joins.
-func tiffJoins(f file, o Options) bool {
-	if tiff.ForeignDescription(f.src) == nil {
+func tiffJoins(f File, o Options) bool {
+	if tiff.ForeignDescription(f.Content) == nil {
 		return false
 	}
-	pages, err := tiff.List(f.src)
+	pages, err := tiff.List(f.Content)
 	return err == nil && (&tiffSource{file: f, pages: pages}).joins(o)
 }
 
 // join arranges the planes of all files.
 func (s *tiffSource) join(o Options) error {
-	o.file = s.file.source()
+	o.File = s.file.Source()
 	set, err := readOMESet(s.pages.Contents(), s.pages.UUID(), o)
 	if err != nil {
-		return lacking(err)
+		return LackingPlanes(err)
 	}
 	s.Files = &tiffFiles{XML: set.xml, Files: make([]tiffFile, len(set.files))}
 	s.members = newTIFFMembers(s.file, s.pages, s.Files)
@@ -180,15 +180,15 @@ func (s *tiffSource) join(o Options) error {
 	defer s.members.use()()
 	missing, err := s.listFiles(set, o)
 	if err != nil {
-		return lacking(cmp.Or(missing, err))
+		return LackingPlanes(cmp.Or(missing, err))
 	}
 	planes, err := set.Join(s.members, o.Planes != MainPlanes || o.Series > 0)
 	if err != nil || missing != nil && planes.Stop.Whole == 0 {
-		return lacking(cmp.Or(missing, err))
+		return LackingPlanes(cmp.Or(missing, err))
 	}
 	for plane, file := range planes.File {
 		if _, ok := s.Files.Files[file].Pages.Page(planes.Directory[plane]); !ok {
-			return lacking(fmt.Errorf("the OME-XML lists a reduced copy in %s as a plane", cmp.Or(set.files[file].Name, "this file")))
+			return LackingPlanes(fmt.Errorf("the OME-XML lists a reduced copy in %s as a plane", cmp.Or(set.files[file].Name, "this file")))
 		}
 	}
 	a := &s.Arrangement
@@ -209,11 +209,11 @@ func (s *tiffSource) listFiles(set omeSet, o Options) (missing, err error) {
 	for i, file := range set.files {
 		for ; expected < min(i+ahead, len(set.files)); expected++ {
 			if name := set.files[expected].Name; name != "" {
-				o.file.Expect(storage.Expected{Name: name}, nil)
+				o.File.Expect(storage.Expected{Name: name}, nil)
 			}
 		}
 		if file.Name == "" {
-			s.Files.Files[i] = tiffFile{Size: s.file.src.Size(), Pages: s.Pages}
+			s.Files.Files[i] = tiffFile{Size: s.file.Content.Size(), Pages: s.Pages}
 			continue
 		}
 		f, size, err := linkMember(file.Name, o)

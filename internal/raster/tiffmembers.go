@@ -40,8 +40,8 @@ type openMember struct {
 // mostMembers is how many files stay open while they are not being read.
 const mostMembers = 16
 
-func newTIFFMembers(f file, root *tiff.Source, files *tiffFiles) *tiffMembers {
-	m := &tiffMembers{tiffFiles: files, options: Options{Resources: Resources{file: f.source()}}}
+func newTIFFMembers(f File, root *tiff.Source, files *tiffFiles) *tiffMembers {
+	m := &tiffMembers{tiffFiles: files, options: Options{Resources: Resources{File: f.Source()}}}
 	for i := range files.Files {
 		m.sources = append(m.sources, sync.OnceValues(func() (*tiff.Source, error) {
 			s, err := tiff.Indexed(io.NewSectionReader(tiffMember{m, i}, 0, files.Files[i].Size), files.Files[i].Pages)
@@ -92,7 +92,7 @@ func (m *tiffMembers) openPlane(plane int, o Options) (source.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return o.file.Open(tiffImageHeader(parsed, o, &member), o.Request)
+	return o.File.Open(tiffImageHeader(parsed, o, &member), o.Request)
 }
 
 // use keeps files open until its result is called.
@@ -140,7 +140,7 @@ type tiffMember struct {
 func (m tiffMember) hold() (_ storage.File, release func(), err error) {
 	listed := m.Files[m.number]
 	if listed.Name == "" {
-		return m.options.file.File, func() {}, nil
+		return m.options.File.File, func() {}, nil
 	}
 	f := m.take(nil)
 	if f == nil {
@@ -208,7 +208,7 @@ func (m tiffMember) parse(directory int, o Options, describe func(bands int) []b
 		return nil, m.blame(err)
 	}
 	page, _ := s.Page(directory) // join has checked it
-	options := o.tiff(f.Object)
+	options := tiffOptions(o, f.Object)
 	if options.Expect != nil {
 		options.Expect = func(at, n int64) { m.with(func(f storage.Object) { storage.Expect(f, at, n) }) }
 	}
@@ -218,7 +218,7 @@ func (m tiffMember) parse(directory int, o Options, describe func(bands int) []b
 
 // deliver completes the source of a page in this file.
 func (m tiffMember) deliver(page *tiff.Image, d *source.Decoder) source.Source {
-	if m.options.file.Prefetches("") {
+	if m.options.File.Prefetches("") {
 		d.Locate = func(area image.Rectangle, v *storage.Prefetch) {
 			if f, release, err := m.hold(); err == nil { // reading reports the error
 				v.AtEnd(release)

@@ -27,7 +27,7 @@ import (
 // tiffSource has the planes of a TIFF.
 type tiffSource struct {
 	tiffIndex
-	file    file
+	file    File
 	pages   *tiff.Source
 	members *tiffMembers // nil unless the planes are in several files
 }
@@ -45,15 +45,15 @@ type tiffIndex struct {
 }
 
 // tiffPlanes returns the stored planes of a TIFF. It implements Paging.Stack.
-func tiffPlanes(f file, o Options) (source.Planes, error) {
+func tiffPlanes(f File, o Options) (source.Planes, error) {
 	s := &tiffSource{file: f}
 	if o.Known != nil && o.Known.Index != nil {
 		return s, s.restore(o.Known.Index)
 	}
 	var err error
-	if s.pages, err = tiff.List(f.src); err != nil {
+	if s.pages, err = tiff.List(f.Content); err != nil {
 		if o.Planes == MainPlanes {
-			return onePlane{f, o}, nil // parsing reports the damage, if it matters
+			return OnePlane{f, o}, nil // parsing reports the damage, if it matters
 		}
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func tiffPlanes(f file, o Options) (source.Planes, error) {
 	case err != nil:
 		return nil, err
 	case a.Count == 1 && o.Planes == MainPlanes && o.Project == "" && o.Series == 0 && s.members == nil && s.Kept == nil:
-		return onePlane{f, o}, nil
+		return OnePlane{f, o}, nil
 	case a.Count > 1:
 		a.Index = s.encode()
 	}
@@ -100,7 +100,7 @@ func (s *tiffSource) restore(index []byte) (err error) {
 		return fmt.Errorf("read the index of the pages: %w", err)
 	}
 	s.Arrangement.Index = index
-	if s.pages, err = tiff.Indexed(s.file.src, s.Pages); err == nil && s.Files != nil {
+	if s.pages, err = tiff.Indexed(s.file.Content, s.Pages); err == nil && s.Files != nil {
 		s.members = newTIFFMembers(s.file, s.pages, s.Files)
 	}
 	return err
@@ -115,8 +115,8 @@ func projectsOwnZ(o Options) bool {
 }
 
 // follows reports whether the file's references to other files can be opened.
-func (f file) follows() bool {
-	_, ok := f.in.Object.(storage.Linker)
+func follows(f File) bool {
+	_, ok := f.In.Object.(storage.Linker)
 	return ok
 }
 
@@ -127,7 +127,7 @@ func (f file) follows() bool {
 func (s *tiffSource) joins(o Options) bool {
 	c := s.pages.Contents()
 	switch {
-	case !s.file.follows():
+	case !follows(s.file):
 		return false
 	case c.CheckOneFile() == nil: // the images of other files are read only on request
 		return o.Series > 0 && len(c.Files()) > 1
@@ -161,7 +161,7 @@ func (s *tiffSource) arrangePages(o Options) (err error) {
 		}
 	}
 	if err != nil {
-		return lacking(err)
+		return LackingPlanes(err)
 	}
 	a.Pages = make(metadata.Numbers, a.Count)
 	for plane := range a.Pages {
@@ -173,7 +173,7 @@ func (s *tiffSource) arrangePages(o Options) (err error) {
 			return option.Errorf("project", ": %v", err)
 		}
 	}
-	if needsWhole(o) && s.file.follows() && len(s.pages.Contents().Files()) > 1 {
+	if needsWhole(o) && follows(s.file) && len(s.pages.Contents().Files()) > 1 {
 		a.Notices.Add(notice.Of("the OME-XML lists further images in other files").
 			Use("series=N", "{} reads one of them, from 0"))
 	}
@@ -241,7 +241,7 @@ func (s *tiffSource) Open(plane int, request Request) (source.Source, error) {
 }
 
 func (s *tiffSource) open(plane int, request Request) (source.Source, error) {
-	o := Options{Request: request, Resources: Resources{file: s.file.source()}}
+	o := Options{Request: request, Resources: Resources{File: s.file.Source()}}
 	if s.Split > 0 {
 		plane, o.Bands, o.Needs = plane/s.Split, []int{plane%s.Split + 1}, nil
 	}
@@ -249,9 +249,9 @@ func (s *tiffSource) open(plane int, request Request) (source.Source, error) {
 	if s.members != nil {
 		return s.members.openPlane(plane, o)
 	}
-	m, err := s.pages.Parse(s.pageOf(plane), o.tiff(o.file.Object), o.Bare, nil)
+	m, err := s.pages.Parse(s.pageOf(plane), tiffOptions(o, o.File.Object), o.Bare, nil)
 	if err != nil {
 		return nil, err
 	}
-	return o.file.Open(tiffImageHeader(m, o, nil), o.Request)
+	return o.File.Open(tiffImageHeader(m, o, nil), o.Request)
 }

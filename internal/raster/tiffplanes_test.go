@@ -79,7 +79,7 @@ func (c countedObject) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (in
 }
 
 // tiffFileAt recognises a file, which may refer to others.
-func tiffFileAt(t *testing.T, path string, read *atomic.Int64) file {
+func tiffFileAt(t *testing.T, path string, read *atomic.Int64) File {
 	t.Helper()
 	in, err := local.Open(t.Context(), path)
 	if err != nil {
@@ -87,7 +87,7 @@ func tiffFileAt(t *testing.T, path string, read *atomic.Int64) file {
 	}
 	t.Cleanup(func() { in.Close() })
 	in.Object = storage.Linked(countedObject{in.Object, read}, local.Store{}, path)
-	f, err := recognise(in, Options{})
+	f, err := Identify(in, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,17 +107,16 @@ func writeFiles(t *testing.T, files map[string][]byte) string {
 // planeOfSource returns the row and the header of a plane.
 func planeOfSource(t *testing.T, s source.Planes, plane int, bare bool) ([]byte, Info) {
 	t.Helper()
-	opened, err := Options{}.complete(s.Open(plane, Request{MaxPixels: 99, Bare: bare}))
+	opened, err := s.Open(plane, Request{MaxPixels: 99, Bare: bare})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &Reader{source: opened}
-	defer r.Close()
-	row := make([]byte, r.Info().Width)
-	if err := r.ReadRows(0, [][]byte{row}); err != nil {
+	defer opened.Close()
+	row := make([]byte, opened.Describe().Width)
+	if err := opened.Read(source.BoxAt(0, 0, 1, [][]byte{row})); err != nil {
 		t.Fatal(err)
 	}
-	return row, r.Info()
+	return row, opened.Describe().Info
 }
 
 // seriesText gives the sizes along z, c and t of each series.
@@ -162,7 +161,7 @@ func TestTIFFPlanesArePages(t *testing.T) {
 			t.Fatalf("want %s:\n%s\n%s", c.want, own, other)
 		}
 		for plane := range a.Count {
-			row, page := planeOfSource(t, singlePage{onePlane{file: f}}, plane, false)
+			row, page := planeOfSource(t, singlePage{OnePlane{File: f}}, plane, false)
 			bare, _ := planeOfSource(t, indexed, plane, true)
 			if full, info := planeOfSource(t, indexed, plane, false); !bytes.Equal(bare, row) || !bytes.Equal(full, row) || !reflect.DeepEqual(info, page) {
 				t.Errorf("%s, plane %d: %v, %v and %+v; want %v and %+v", c.want, plane, bare, full, info, row, page)
@@ -172,10 +171,10 @@ func TestTIFFPlanesArePages(t *testing.T) {
 }
 
 // singlePage parses each page by itself.
-type singlePage struct{ onePlane }
+type singlePage struct{ OnePlane }
 
 func (p singlePage) Open(plane int, o Request) (source.Source, error) {
-	return p.open(Options{Request: o, Page: plane + 1})
+	return p.File.Open(Options{Request: o, Page: plane + 1})
 }
 
 func TestCostOfTIFFPlaneDoesNotGrow(t *testing.T) {
@@ -255,7 +254,7 @@ func TestOMETIFFInSeveralFiles(t *testing.T) {
 	}
 	files["outside"] = member(0, strings.Replace(images, `FileName="c1"`, `FileName="../c1"`, 1))
 	dir := writeFiles(t, files)
-	open := func(name string, o Options) (file, source.Planes, error) {
+	open := func(name string, o Options) (File, source.Planes, error) {
 		f := tiffFileAt(t, filepath.Join(dir, name), new(atomic.Int64))
 		s, err := tiffPlanes(f, o)
 		return f, s, err
@@ -283,7 +282,7 @@ func TestOMETIFFInSeveralFiles(t *testing.T) {
 		if held > mostMembers || len(members.open) > 0 {
 			t.Errorf("%d files were open, and %d still are", held, len(members.open))
 		}
-		if scope, err := ScopeOf(f.in); err != nil || !slices.Contains(scope.Names, "c3") || slices.Contains(scope.Names, "xml") != (c == 2) {
+		if scope, err := ScopeOf(f.In); err != nil || !slices.Contains(scope.Names, "c3") || slices.Contains(scope.Names, "xml") != (c == 2) {
 			t.Errorf("%+v, %v", scope, err)
 		}
 	}
@@ -291,7 +290,7 @@ func TestOMETIFFInSeveralFiles(t *testing.T) {
 	if err != nil || s.Arranged().Count != 2 {
 		t.Errorf("strips get the planes of INPUT: %v", err)
 	}
-	f.in.Object = storage.Lend(f.in.Object)
+	f.In.Object = storage.Lend(f.In.Object)
 	_, unlinked := tiffPlanes(f, Options{StackOptions: StackOptions{Planes: MainPlanes}})
 	_, _, outside := open("outside", Options{StackOptions: StackOptions{Planes: MainPlanes}})
 	_ = os.Rename(filepath.Join(dir, "c4"), filepath.Join(dir, "c3"))
@@ -308,7 +307,7 @@ func TestOMETIFFInSeveralFiles(t *testing.T) {
 func TestOrdinaryTIFFHasNoScope(t *testing.T) {
 	for _, text := range []string{"", positionsXML(1, 1), `<OME><Image><Pixels><TiffData><UUID FileName="renamed">u</UUID></TiffData></Pixels></Image></OME>`} {
 		f := tiffFileAt(t, filepath.Join(writeFiles(t, map[string][]byte{"a": pagesOf(text, numberedRows(2)...)}), "a"), new(atomic.Int64))
-		if scope, err := ScopeOf(f.in); scope != nil || err != nil || f.Links() {
+		if scope, err := ScopeOf(f.In); scope != nil || err != nil || f.Links() {
 			t.Errorf("%s: %+v, %v", text, scope, err)
 		}
 	}

@@ -28,12 +28,12 @@ func (tiffRules) Compress(o *Output, in Info, result metadata.Kind) {
 		o.Predictor = 1
 	}
 	if own == "deflate" && result != metadata.Labels { // labels are quick at the usual level, and much smaller
-		o.Level = o.deflateLevel(in.Type)
+		o.Level = deflateLevel(*o, in.Type)
 	}
 }
 
 // deflateLevel returns the level above which noisy samples hardly shrink. docs/benchmarks.md has the figures.
-func (o Output) deflateLevel(input dtype.Type) int {
+func deflateLevel(o Output, input dtype.Type) int {
 	switch {
 	case !o.Type.IsFloat():
 		return 3
@@ -44,7 +44,7 @@ func (o Output) deflateLevel(input dtype.Type) int {
 }
 
 func (tiffRules) Finish(o *Output) notice.List {
-	if o.tiled() && o.tileSide() != cmp.Or(o.Block, DefaultBlock) {
+	if o.Tiled() && tileSide(*o) != cmp.Or(o.Block, DefaultBlock) {
 		o.Corrections = append(o.Corrections, "default block")
 	}
 	return nil
@@ -53,9 +53,9 @@ func (tiffRules) Finish(o *Output) notice.List {
 // Notices says what JPEG does to transparent and missing pixels.
 func (tiffRules) Notices(o Output) (notices notice.List) {
 	switch {
-	case o.alphaAsMask() && o.Mask != metadata.MaskIsAlpha:
+	case o.AlphaAsMask() && o.Mask != metadata.MaskIsAlpha:
 		notices.Addf("alpha became a mask, in which a pixel is either transparent or opaque: JPEG cannot hold alpha")
-	case o.UsesJPEG() && o.Nodata != "" && o.writes().Masks == NoMasks:
+	case o.UsesJPEG() && o.Nodata != "" && o.Writes().Masks == NoMasks:
 		notices.Add(notice.Of("JPEG changes missing samples near valid ones, and OME-TIFF has no mask").
 			Use("compression=deflate", "{} keeps them"))
 	}

@@ -28,24 +28,24 @@ var tiffCapacity = metadata.Capacity{
 	Resolution: metadata.OwnResolution, Texts: metadata.OneDescription, Tags: true,
 }
 
-// tiff returns the image's description for package tiff.
-func (o Output) tiff() tiff.Output {
+// tiffOutput returns the image's description for package tiff.
+func tiffOutput(o Output) tiff.Output {
 	masked := o.Mask == metadata.MaskIsNodata
-	if o.writes().Masks == NoMasks || o.BandPages { // OME knows no masks, so the value marks missing samples
+	if o.Writes().Masks == NoMasks || o.BandPages { // OME knows no masks, so the value marks missing samples
 		masked = false
 	} else if o.UsesJPEG() && o.Nodata != "" && !masked { // JPEG changes the value at its borders
 		masked, o.Tag = true, metadata.Tagged
 	}
 	t := tiff.Output{
 		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB, BandPages: o.BandPages,
-		Compression: tiff.None, Predictor: o.Predictor, Bilevel: o.Bilevel, Meta: o.Meta, AlphaAsMask: o.alphaAsMask(),
-		Leading: o.leading(), White: int(o.White),
+		Compression: tiff.None, Predictor: o.Predictor, Bilevel: o.Bilevel, Meta: o.Meta, AlphaAsMask: o.AlphaAsMask(),
+		Leading: o.LeadingRole(), White: int(o.White),
 	}
 	if masked {
 		t.Masked = o.Nodata
 	}
 	if !masked || o.Tag != metadata.Untagged {
-		t.Meta = t.Meta.WithNoData(o.storedNodata())
+		t.Meta = t.Meta.WithNoData(storedNodata(o))
 	}
 	if o.Compression != "" {
 		t.Compression, t.Level = tiff.Compression(o.Compression), o.Level
@@ -55,7 +55,7 @@ func (o Output) tiff() tiff.Output {
 
 // storedNodata returns Nodata as the samples have it. The float64 for the greatest integer of 64 bits is too large by
 // 1.
-func (o Output) storedNodata() dtype.Nodata {
+func storedNodata(o Output) dtype.Nodata {
 	switch v, _ := o.Nodata.Value(); {
 	case o.Type == dtype.Int64 && v == math.MaxInt64:
 		return dtype.Nodata(strconv.FormatInt(math.MaxInt64, 10))
@@ -66,7 +66,7 @@ func (o Output) storedNodata() dtype.Nodata {
 }
 
 func tiffHeader(o Output) ([]byte, bool) {
-	t := o.tiff()
+	t := tiffOutput(o)
 	if t.Compression != tiff.None || t.HasMask() {
 		return nil, false
 	}
@@ -74,17 +74,17 @@ func tiffHeader(o Output) ([]byte, bool) {
 	return header, true
 }
 
-func tiffJoiner(o Output, e Encoder, to destination) joiner {
-	return anyOrder(o, to, func(f placer) joiner { return e.(*tiff.Encoder).NewWriter(f) })
+func tiffJoiner(o Output, e Encoder, to Destination) Joiner {
+	return anyOrder(o, to, func(f placer) Joiner { return e.(*tiff.Encoder).NewWriter(f) })
 }
 
-// tiles returns the container of a TIFF InChunks.
-func (o Output) tiles(f tiff.Flavour) (pyramid.Container, error) {
+// tiffTiles returns the container of a TIFF InChunks.
+func tiffTiles(o Output, f tiff.Flavour) (pyramid.Container, error) {
 	if o.BandPages && o.Pyramid {
 		f = tiff.OME
 	}
-	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: o.tileSide(), Pyramid: o.Pyramid}
-	t.Quality, t.Fineness = o.JPEG()
+	t := tiff.Tiled{Output: tiffOutput(o), Flavour: f, Side: tileSide(o), Pyramid: o.Pyramid}
+	t.Quality, t.Fineness = JPEGQuality(o)
 	return tiff.NewTiles(t)
 }
 
@@ -93,7 +93,7 @@ const mostDefaultTileBytes = 16 << 20
 
 // tileSide returns the side of a TIFF's tiles. They are padded, so the default shrinks to the least that holds a small
 // image in one.
-func (o Output) tileSide() int {
+func tileSide(o Output) int {
 	if o.Block > 0 {
 		return o.Block
 	}
@@ -106,14 +106,14 @@ func (o Output) tileSide() int {
 
 // isHyperstack reports whether a stack with a page for each band keeps ImageJ's description. Other
 // such stacks get OME-XML.
-func (o Output) isHyperstack() bool {
+func isHyperstack(o Output) bool {
 	hasUniformPages := o.Stack != nil && o.Stack.Pages != nil && len(o.Stack.Forms) == 1
 	return o.BandPages && !o.Pyramid && hasUniformPages && o.Meta.IsImageJ()
 }
 
 // tiffReorder implements Encoding.Reorder. ImageJ needs the planes of a hyperstack without gaps.
 func tiffReorder(o Output) Reordering {
-	if !o.isHyperstack() || o.tiff().Compression != tiff.None {
+	if !isHyperstack(o) || tiffOutput(o).Compression != tiff.None {
 		return nil
 	}
 	return func(pieces *io.SectionReader, write func([]byte) error) error {
@@ -125,12 +125,12 @@ func tiffReorder(o Output) Reordering {
 func tiffStack(o Output, planes *cascade.Planes) error {
 	s := o.Stack
 	f := tiff.Framer{
-		Name: s.Name, Count: s.Count, Stored: s.Pages, Changes: s.Changes, OME: o.Format == "ome-tiff", Series: s.series(),
+		Name: s.Name, Count: s.Count, Stored: s.Pages, Changes: s.Changes, OME: o.Format == "ome-tiff", Series: s.KeptSeries(),
 		Page: func(plane int) tiff.PageWriter { return planes.Of(plane).Container.(tiff.PageWriter) },
 		Meta: func(plane int) (_ metadata.Metadata, err error) {
-			form := s.Forms[s.formOf(plane)]
-			form.Meta, err = s.meta(plane)
-			return form.tiff().Meta, err
+			form := s.Forms[s.FormOf(plane)]
+			form.Meta, err = s.MetaOf(plane)
+			return tiffOutput(form).Meta, err
 		},
 	}
 	f.Projected, f.Banded, f.From = f.Projected || s.Arrangement.Projected, s.Arrangement.Banded, o.From
@@ -139,15 +139,15 @@ func tiffStack(o Output, planes *cascade.Planes) error {
 	}
 	// The description of a plain source has no place for a size that the user gives.
 	calibrated := s.Given.X > 0 && s.Series != nil && !o.Meta.IsImageJ()
-	if calibrated || !o.isHyperstack() && slices.ContainsFunc(s.Forms, func(form Output) bool { return form.BandPages }) {
+	if calibrated || !isHyperstack(o) && slices.ContainsFunc(s.Forms, func(form Output) bool { return form.BandPages }) {
 		f.OME, f.Translates = true, true
 	}
 	switch {
-	case f.OME && s.Series == nil && (s.Pages == nil || s.stripsText()):
-		return lacking(errors.New(s.NoAxes))
+	case f.OME && s.Series == nil && (s.Pages == nil || s.StripsText()):
+		return LackingPlanes(errors.New(s.NoAxes))
 	case s.Strip == metadata.StripAll && !f.OME:
 		f.Series = nil
-	case !s.stripsText() && s.Input != nil && s.Pages != nil:
+	case !s.StripsText() && s.Input != nil && s.Pages != nil:
 		f.Source = s.Input.Source()
 	}
 	planes.File = f

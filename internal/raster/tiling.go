@@ -70,9 +70,9 @@ func (t Tiling) CheckFor(format string) error {
 	switch {
 	case t.BlockZ > 0 && !f.Writes.Meta.Axes:
 		return option.Errorf("block-z", " does not work with %s, which has no blocks of several planes; write OME-Zarr", f.Title)
-	case t != Tiling{} && f.Writes.container == nil:
+	case t != Tiling{} && f.Writes.Container == nil:
 		return option.Errorf(name, " does not work with %s, which has no blocks or levels; write %s", f.Title,
-			Titles("or", func(f *Format) bool { return f.Writes.container != nil }))
+			Titles("or", func(f *Format) bool { return f.Writes.Container != nil }))
 	case t.Filter != "" && !t.Pyramid && f.Writes.Levels == LevelsOnRequest:
 		return option.Errorf("pyramid-filter", ": this %s has no levels; add option pyramid", f.Title)
 	}

@@ -9,12 +9,12 @@ import (
 
 // This file adds a format, and nothing else knows about it: "TOY", the width, the height and the channels
 // in a byte each, and then the rows. TestToyJob uses it.
-var _ = register(Format{
-	Name: "toy", Title: "Toy", Extensions: []string{"toy"}, order: 999,
+var _ = Register(Format{
+	Name: "toy", Title: "Toy", Extensions: []string{"toy"}, Order: 999,
 	Reads: Decoding{
 		Code:      Code{Codec: "toy", Doc: "all"},
-		recognise: beginsWith("TOY"),
-		parse: func(src *io.SectionReader, _ Options) (*source.Header, error) {
+		Recognise: beginsWith("TOY"),
+		Parse: func(src *io.SectionReader, _ Options) (*source.Header, error) {
 			var b [6]byte
 			if _, err := src.ReadAt(b[:], 0); err != nil {
 				return nil, source.Damaged("toy", err)
@@ -25,7 +25,7 @@ var _ = register(Format{
 	},
 	Writes: Encoding{
 		Code: Code{Codec: "toy", Doc: "all"}, MaxSide: 255,
-		header: func(o Output) ([]byte, bool) {
+		Header: func(o Output) ([]byte, bool) {
 			return append([]byte("TOY"), byte(o.Width), byte(o.Height), byte(o.Channels)), true
 		},
 	},

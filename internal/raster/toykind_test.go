@@ -10,12 +10,12 @@ import (
 
 // This file adds a kind of output, and nothing else knows about it: OUTPUT is a folder, which gets
 // the file NAME_0_Y.row for each row. TestToyKind uses it.
-var _ = register(Format{
-	Name: "row", Title: "Rows", Extensions: []string{"row"}, order: 998,
+var _ = Register(Format{
+	Name: "row", Title: "Rows", Extensions: []string{"row"}, Order: 998,
 	Writes: Encoding{Code: Code{Codec: "toy", Doc: "a file for each row"}},
-	kind: OutputKind{
-		pieces: func(o Output) (pyramid.Container, error) { return rowFiles{o.Width, o.Height}, nil },
-		folder: &looseFolder,
+	Kind: OutputKind{
+		Pieces: func(o Output) (pyramid.Container, error) { return rowFiles{o.Width, o.Height}, nil },
+		Folder: &LooseFolder,
 		Areas:  func(o Output) iter.Seq[kernels.Area] { return rowFiles{o.Width, o.Height}.areas },
 	},
 })
@@ -37,7 +37,7 @@ func (rowFiles) Name(c pyramid.Chunk, _ int) string {
 }
 
 func (rowFiles) Metadata(pyramid.ReadFile) ([]pyramid.Entry, error) {
-	return []pyramid.Entry{{Name: looseFolder.Roots[0]}}, nil
+	return []pyramid.Entry{{Name: LooseFolder.Roots[0]}}, nil
 }
 
 func (f rowFiles) areas(yield func(kernels.Area) bool) {

@@ -140,9 +140,9 @@ func TestTurned(outer *testing.T) {
 // leastOf returns the least memory that reading an image takes with a scratch file.
 func leastOf(t *testing.T, content []byte, o Options) int64 {
 	t.Helper()
-	f := find(func(f *Format) bool { return f.Reads.recognise != nil && f.Reads.recognise(content) })
+	f := find(func(f *Format) bool { return f.Reads.Recognise != nil && f.Reads.Recognise(content) })
 	o.MaxPixels = math.MaxInt64
-	s, err := file{Format: f, src: io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content)))}.open(o)
+	s, err := File{Format: f, Content: io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content)))}.Open(o)
 	if err != nil {
 		t.Fatal(err)
 	}

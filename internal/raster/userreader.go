@@ -16,9 +16,9 @@ const ByReader = "reader"
 // readerFormat is not registered, since no file is recognised as one of it.
 func readerFormat() *Format {
 	return &Format{Name: ByReader, Title: "Python reader", Reads: Decoding{
-		Code: Code{Codec: "halorun/reader"}, Bands: true, Scale: true, Becomes: "tiff", explains: true,
-		describe: describeLoaded,
-		Pages:    Paging{Stack: func(f file, o Options) (source.Planes, error) { return load(f, o) }},
+		Code: Code{Codec: "halorun/reader"}, Bands: true, Scale: true, Becomes: "tiff", Explains: true,
+		Describe: describeLoaded,
+		Pages:    Paging{Stack: func(f File, o Options) (source.Planes, error) { return load(f, o) }},
 	}}
 }
 
@@ -32,8 +32,8 @@ func WorldExtensions(image string) []string {
 }
 
 // load opens a file with Options.Reader.
-func load(f file, o Options) (*python.Series, error) {
-	own := f.source()
+func load(f File, o Options) (*python.Series, error) {
+	own := f.Source()
 	var index []byte
 	if o.Known != nil {
 		index = o.Known.Index
@@ -43,8 +43,8 @@ func load(f file, o Options) (*python.Series, error) {
 
 // describeLoaded implements Decoding.describe.
 func describeLoaded(src *io.SectionReader, d *Description) error {
-	o := Options{Request: Request{Axes: d.named, MaxPixels: math.MaxInt64}, Reader: d.reader}
-	all, err := load(file{readerFormat(), src, linksOf(src).file.File}, o)
+	o := Options{Request: Request{Axes: d.GivenAxes, MaxPixels: math.MaxInt64}, Reader: d.reader}
+	all, err := load(File{readerFormat(), src, LinksOf(src).File.File}, o)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func describeLoaded(src *io.SectionReader, d *Description) error {
 	}
 	d.Samples = h.Samples
 	d.Kind, d.Pages = d.reader.Name, all.Count
-	d.setHeader(h)
+	d.SetHeader(h)
 	if len(all.Series) > 1 {
 		d.Image.Series = len(all.Series)
 	}

@@ -104,7 +104,7 @@ type vectors struct {
 
 // openVectors sets p.vectors if the file has polygons.
 func (p *partner) openVectors(o Options, input func() (source.Planes, error)) error {
-	in := p.file.in
+	in := p.file.In
 	info, err := in.Stat()
 	if err != nil {
 		return err
@@ -134,7 +134,7 @@ func (p *partner) openVectors(o Options, input func() (source.Planes, error)) er
 			return v.ForMeasuring(o.EachFeature, o.ByArea), nil
 		})
 	}
-	p.vectors, p.levels[0] = v, withSeries(onePlane{})
+	p.vectors, p.levels[0] = v, withSeries(OnePlane{})
 	v.places = make([]polygons.Plane, 1)
 	if v.Last == (polygons.Plane{}) || p.Name == CutlineName {
 		return nil
@@ -203,7 +203,7 @@ func (p *partner) projected(on view.Grid) (*polygons.Set, error) {
 	case v.reader == nil:
 		return nil, notice.Errorf("%s, but %s has another CRS (%s); option reader=gdal reprojects them", v.Units(on), on.Name, polygons.Title(crs))
 	default:
-		ctx := p.file.in.Context
+		ctx := p.file.In.Context
 		window, err := v.reader.WindowOf(ctx, PartnerOptions{}.warpOnto(on, ""))
 		if err != nil {
 			return nil, err
@@ -234,7 +234,7 @@ func (p *partner) census() (notice.List, error) {
 			return nil, p.blame(err)
 		}
 	}
-	notices, err := v.Census(p.file.in.Context, p.Name == CutlineName, v.drawings...)
+	notices, err := v.Census(p.file.In.Context, p.Name == CutlineName, v.drawings...)
 	if isTile := p.job.Measures && p.job.AmongMany && v.first.Image.Transform() != nil; isTile && err == polygons.ErrNoOverlap {
 		return p.Notices(notice.Of("%v, so it gets no rows; %s", err, v.Units(v.first))), nil
 	}
@@ -293,7 +293,7 @@ func (m *Mask) ofPolygons(plane int, on view.Grid, in Info) (_ MaskPlane, notice
 // readPolygons calls do for each span of a drawing within an area. It touches no pixel.
 func (m *Mask) readPolygons(drawing int, area image.Rectangle, do func(y int, row MaskRow)) error {
 	for spans := range m.vectors.drawings[drawing].Spans(area) {
-		if err := (source.File{File: m.file.in}).Cancelled(); err != nil {
+		if err := (source.File{File: m.file.In}).Cancelled(); err != nil {
 			return err
 		}
 		slices.SortFunc(spans, func(a, b polygons.Span) int { return cmp.Or(a.Y-b.Y, a.Lo-b.Lo) })

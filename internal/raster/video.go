@@ -22,14 +22,14 @@ import (
 
 // A video is a sequence of segments. Ranks encode them separately, and the head joins them with the
 // sound. Frames that wait for the rest of their segment are kept as plain rows.
-var _, _ = register(videoFormat("mp4", "MP4", 900)), register(videoFormat("mkv", "Matroska", 901))
+var _, _ = Register(videoFormat("mp4", "MP4", 900)), Register(videoFormat("mkv", "Matroska", 901))
 
 func videoFormat(name, title string, order int) Format {
-	kind := OutputKind{pieces: func(o Output) (pyramid.Container, error) { return o.PlainRows(), nil }, Join: joinVideo}
-	return Format{Name: name, Title: title, Extensions: []string{name}, order: order, kind: kind, Writes: Encoding{
+	kind := OutputKind{Pieces: func(o Output) (pyramid.Container, error) { return o.PlainRows(), nil }, Join: joinVideo}
+	return Format{Name: name, Title: title, Extensions: []string{name}, Order: order, Kind: kind, Writes: Encoding{
 		Code:  Code{Codec: "ffmpeg", Doc: "H.264 video with the times and the sound of INPUT, through PyAV or ffmpeg"},
-		Types: unsignedTypes, Quality: true, MaxSide: 16384, usualQuality: photoWebP,
-		Video: h264{}, stack: videoStack,
+		Types: UnsignedTypes, Quality: true, MaxSide: 16384, UsualQuality: PhotoQuality,
+		Video: h264{}, Stack: videoStack,
 	}}
 }
 
@@ -61,7 +61,7 @@ func (h264) Describe(o Output) (v worker.Video, notices notice.List) {
 	v = worker.Video{Format: o.Format, Width: o.Width, Height: o.Height, Grey: o.Channels == 1, Deep: o.Type == dtype.Uint16}
 	v.Quality = o.Quality
 	if o.Quality == KeepQuality {
-		v.Quality = photoWebP
+		v.Quality = PhotoQuality
 	}
 
 	count, t := 1, metadata.Axis{}
@@ -107,12 +107,12 @@ func (h264) Describe(o Output) (v worker.Video, notices notice.List) {
 }
 
 func (h264) Check(ctx context.Context, o Output, input storage.File) (notice.List, error) {
-	notices, err := o.join(ctx, input, nil, nil)
+	notices, err := joinSegments(ctx, o, input, nil, nil)
 	return notice.Quoted(notices...), err
 }
 
-// join calls worker.Encoder.Join. input is the root file of INPUT, or zero.
-func (o Output) join(ctx context.Context, input storage.File, segments io.Reader, file *os.File) ([]string, error) {
+// joinSegments calls worker.Encoder.Join. input is the root file of INPUT, or zero.
+func joinSegments(ctx context.Context, o Output, input storage.File, segments io.Reader, file *os.File) ([]string, error) {
 	e, err := worker.FindEncoder(ctx, o.Python)
 	if err != nil {
 		return nil, err
@@ -136,7 +136,7 @@ func joinVideo(ctx context.Context, o Output, file *scratch.File, collect func(i
 	segments, to := io.Pipe()
 	var joiner errgroup.Group
 	joiner.Go(func() error {
-		_, err := o.join(ctx, input, segments, file.Descriptor())
+		_, err := joinSegments(ctx, o, input, segments, file.Descriptor())
 		segments.CloseWithError(err)
 		return err
 	})
@@ -146,8 +146,9 @@ func joinVideo(ctx context.Context, o Output, file *scratch.File, collect func(i
 		return err
 	}
 
-	buffer := make([]byte, storedBytes)
-	for at := int64(0); ; at += storedBytes {
+	const pieceBytes = 256 << 10
+	buffer := make([]byte, pieceBytes)
+	for at := int64(0); ; at += pieceBytes {
 		n, err := file.Descriptor().ReadAt(buffer, at)
 		if err == io.EOF {
 			return write(buffer[:n])
@@ -155,7 +156,7 @@ func joinVideo(ctx context.Context, o Output, file *scratch.File, collect func(i
 		if err = cmp.Or(err, write(buffer[:n])); err != nil {
 			return err
 		}
-		file.Discard(at, storedBytes)
+		file.Discard(at, pieceBytes)
 	}
 }
 

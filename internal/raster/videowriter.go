@@ -71,7 +71,7 @@ func (e *FrameEncoder) end(frames kernels.Rows) error {
 
 // Encodes returns the FrameEncoder.Begin that uses this host's encoder until ctx ends.
 func (o Output) Encodes(ctx context.Context) func(kernels.Rows) (worker.Segment, error) {
-	v, _ := o.writes().Video.Describe(o)
+	v, _ := o.Writes().Video.Describe(o)
 	return func(frames kernels.Rows) (worker.Segment, error) {
 		e, err := worker.FindEncoder(ctx, o.Python)
 		if err != nil {

@@ -11,11 +11,11 @@ import (
 	"halorun/kernels/dtype"
 )
 
-var _ = register(Format{
-	Name: "vrt", Title: "VRT", Others: []string{"vrt"}, order: 38,
+var _ = Register(Format{
+	Name: "vrt", Title: "VRT", Others: []string{"vrt"}, Order: 38,
 	Reads: Decoding{
 		Code:  Code{Codec: "halorun/vrt", Doc: "GDAL's mosaics and stacks of bands, as gdalbuildvrt writes them, with nearest, bilinear, cubic or average resampling"},
-		Bands: true, Scale: true, Becomes: "tiff", recognise: vrt.Is, parse: parseVRT, explains: true,
+		Bands: true, Scale: true, Becomes: "tiff", Recognise: vrt.Is, Parse: parseVRT, Explains: true,
 		Refers: Linking{Scope: vrtScope, Listed: listedVRTs},
 	},
 })
@@ -26,7 +26,7 @@ func parseVRT(src *io.SectionReader, o Options) (*source.Header, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := mosaic.Describe(d, vrtMembers{}, o.Request, o.parent)
+	h := mosaic.Describe(d, vrtMembers{}, o.Request, o.Mosaic)
 	h.Notices.Add(surprisesOf(d)...)
 	return h, nil
 }

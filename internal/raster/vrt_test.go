@@ -388,7 +388,7 @@ func TestVRTKeepsItsPlace(t *testing.T) {
 		}
 		o := outputOf(1, 1, 1, "tiff", DefaultQuality)
 		o.Carry(r.Info(), metadata.Identity, false)
-		file, _ := tiffHeader(o)
+		file, _ := o.Writes().Header(o)
 		os.WriteFile(filepath.Join(dir, "o.tif"), append(file, 9), 0o666)
 		if info := gdalTool(t, dir, "gdalinfo", "o.tif"); !testfacts.States(errors.New(strings.ReplaceAll(info, "\n", " ")), fact, "(5.000000000000000,50.000000000000000)", "a & b", "Value=9", "0.125") {
 			t.Error(info)

@@ -26,7 +26,7 @@ type nestedVRT struct {
 // vrtScope lists the sources, and those of the VRTs among them.
 func vrtScope(src *io.SectionReader, o Options) (*Scope, error) {
 	scope := &Scope{Confined: map[string]bool{}}
-	tree, err := scope.addVRT(o, src, "", 0, map[string]nestedVRT{})
+	tree, err := addVRT(scope, o, src, "", 0, map[string]nestedVRT{})
 	if err == nil && tree.Multiplies() {
 		err = mosaic.ErrMultiplies
 	}
@@ -37,14 +37,14 @@ func vrtScope(src *io.SectionReader, o Options) (*Scope, error) {
 func listedVRTs(s *Scope, o Options) func(*io.SectionReader, string) error {
 	listed := make(map[string]nestedVRT)
 	return func(src *io.SectionReader, name string) error {
-		_, err := s.addVRT(o, src, name, 1, listed)
+		_, err := addVRT(s, o, src, name, 1, listed)
 		return err
 	}
 }
 
 // addVRT adds the files of a VRT that the outermost one knows by the given name. listed has those that are done,
 // by their cleaned names.
-func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int, listed map[string]nestedVRT) (*vrt.Tree, error) {
+func addVRT(s *Scope, o Options, src *io.SectionReader, name string, depth int, listed map[string]nestedVRT) (*vrt.Tree, error) {
 	const mostNames = 4 << 20
 	if depth >= mosaic.MaxNesting {
 		return nil, mosaic.ErrNesting
@@ -53,13 +53,13 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 	if err != nil {
 		return nil, err
 	}
-	outermost := o.file.Name()
-	o.file.Context = storage.Following(storage.Following(o.file.Context, outermost), name)
-	confined := storage.IsWithinOrigin(o.file.Context)
+	outermost := o.File.Name()
+	o.File.Context = storage.Following(storage.Following(o.File.Context, outermost), name)
+	confined := storage.IsWithinOrigin(o.File.Context)
 	var inner []*vrt.File
 	whole := map[*vrt.File]string{}
 	for _, l := range d.Layers {
-		linked, err := mosaic.LinkName(o.file, l.File)
+		linked, err := mosaic.LinkName(o.File, l.File)
 		if err == nil {
 			s.Given = append(s.Given, linked)
 			linked, err = storage.Resolve(name, linked)
@@ -91,7 +91,7 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 	expected, tree := 0, &vrt.Tree{Dataset: d, Inner: map[*vrt.File]*vrt.Tree{}}
 	for i, file := range inner {
 		for ; expected < min(i+ahead, len(inner)); expected++ {
-			o.file.Expect(storage.Expected{Name: whole[inner[expected]]}, nil)
+			o.File.Expect(storage.Expected{Name: whole[inner[expected]]}, nil)
 		}
 		linked := whole[file]
 		done := listed[path.Clean(linked)]
@@ -104,15 +104,15 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 		if len(done.names) >= mostSpellings {
 			return nil, mosaic.ErrMultiplies
 		}
-		f, err := o.file.Link(linked)
+		f, err := o.File.Link(linked)
 		if storage.IsAddress(linked) && err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, mosaic.Blame(file, err) // all processes must find the same scope
 		} else if err != nil {
 			continue // reading reports it, if the job needs the source
 		}
-		if known, unknown := recognise(f, Options{}); unknown == nil && known.Name == "vrt" {
+		if known, unknown := Identify(f, Options{}); unknown == nil && known.Name == "vrt" {
 			var own *vrt.Tree
-			own, err = s.addVRT(o, known.src, plainName(file, linked), depth+1, listed)
+			own, err = addVRT(s, o, known.Content, plainName(file, linked), depth+1, listed)
 			tree.Inner[file] = cmp.Or(done.Tree, own)
 		}
 		f.Close()

@@ -14,26 +14,26 @@ import (
 	"halorun/internal/scratch"
 )
 
-var _ = register(Format{
-	Name: "webp", Title: "WebP", Extensions: []string{"webp"}, MediaType: "image/webp", order: 40,
+var _ = Register(Format{
+	Name: "webp", Title: "WebP", Extensions: []string{"webp"}, MediaType: "image/webp", Order: 40,
 	Reads: Decoding{
 		Code: Code{Codec: "halorun/webp", Doc: "lossy (below 16 MiB a partition; dwebp converts larger ones) and lossless, with alpha; " +
 			"of an animation the first frame, or those of --page"},
-		recognise: func(b []byte) bool { return len(b) > 8 && hasPrefix(b, "RIFF") && hasPrefix(b[8:], "WEBPVP8") },
-		parse:     parseWebP,
+		Recognise: func(b []byte) bool { return len(b) > 8 && hasPrefixF(b, "RIFF") && hasPrefixF(b[8:], "WEBPVP8") },
+		Parse:     parseWebP,
 		Pages:     Paging{Count: webpFrames, Frames: webpAnimation},
 	},
 	Writes: Encoding{
-		Code:    Code{Codec: program, Doc: "lossy or lossless; an animation with --page all"},
+		Code:    Code{Codec: ProgramCodec, Doc: "lossy or lossless; an animation with --page all"},
 		Purpose: "small, for web pages", Alpha: true, Quality: true, MaxSide: 16383,
 		Compressions: []Compression{{Name: codec.Lossless}}, Usual: "lossy",
 		Meta: metadata.Capacity{ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, Resolution: metadata.InEXIF},
-		beside: func(o Output) int64 {
+		Beside: func(o Output) int64 {
 			photograph, _ := codec.EncodingMemory(int64(o.Width)*int64(o.Height), o.Compression == codec.Lossless || o.Alpha)
 			return codec.ProgramBytes + photograph
 		},
-		Rules: webpRules{}, encoder: newWholeEncoder, animate: animateWebP,
-		joiner: func(o Output, _ Encoder, to destination) joiner {
+		Rules: webpRules{}, Encoder: newWholeEncoder, Animate: animateWebP,
+		Joiner: func(o Output, _ Encoder, to Destination) Joiner {
 			return &webpWriter{Segments: scratch.Segments{Make: o.Scratch}, Output: o, to: to}
 		},
 	},
@@ -56,12 +56,12 @@ func parseWebP(src *io.SectionReader, o Options) (*source.Header, error) {
 	return webpHeader(m), nil
 }
 
-func webpAnimation(src *io.SectionReader, o Options) (*animation, error) {
+func webpAnimation(src *io.SectionReader, o Options) (*Animation, error) {
 	m, err := webp.Parse(src, src.Size(), metadata.EveryFrame, o.NeedsAlpha())
 	if err != nil {
 		return nil, source.Damaged("webp", err)
 	}
-	return &animation{timing: m.Animation, codec: m, header: func() *source.Header { return webpHeader(m) }}, nil
+	return &Animation{Timing: m.Animation, Codec: m, Header: func() *source.Header { return webpHeader(m) }}, nil
 }
 
 func webpHeader(m *webp.Image) *source.Header {
@@ -73,7 +73,7 @@ func webpHeader(m *webp.Image) *source.Header {
 		if errors.Is(err, webp.ErrLarge) {
 			err = source.Refuse(err)
 		}
-		return &rowStream{row: row}, err
+		return &RowStream{Row: row}, err
 	})
 	return h
 }
@@ -104,13 +104,13 @@ func (w *webpWriter) Begin() error {
 // Finish implements joiner.
 func (w *webpWriter) Finish() error {
 	defer w.File.Close()
-	return w.encodeWebP(w.File, func(still *io.SectionReader) error {
+	return encodeWebP(w.Output, w.File, func(still *io.SectionReader) error {
 		return webp.Join(w.to, []*io.SectionReader{still}, metadata.Animation{}, w.Meta)
 	})
 }
 
 // encodeWebP encodes the rows of a scratch file, and passes the WebP to use.
-func (o Output) encodeWebP(rows *scratch.File, use func(*io.SectionReader) error) error {
+func encodeWebP(o Output, rows *scratch.File, use func(*io.SectionReader) error) error {
 	coded, err := scratch.New(o.Scratch)
 	if err != nil {
 		return err
@@ -154,7 +154,7 @@ func animateWebP(o Output, a metadata.Animation, rows io.ReaderAt, to io.Writer)
 	for frame := range int64(len(a.Delays)) {
 		_, err := io.Copy(io.NewOffsetWriter(file, 0), io.NewSectionReader(rows, frame*size, size))
 		if err == nil {
-			err = o.encodeWebP(file, keep)
+			err = encodeWebP(o, file, keep)
 		}
 		if err == nil {
 			_, err = to.Write(nil) // it fails if the job is cancelled

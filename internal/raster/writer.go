@@ -29,17 +29,17 @@ type Writer interface {
 	Abort()
 }
 
-// destination is where a Writer puts its bytes.
-type destination struct {
+// Destination is where a Writer puts its bytes.
+type Destination struct {
 	*storage.Cursor
-	stream bool // takes bytes only in order
+	Stream bool // takes bytes only in order
 }
 
 // NewWriter returns a writer of the image o to f, which works until ctx ends. Output.Check must have
 // accepted o. Rows may come in any order if the format allows it and f is not a stream. To a stream it
 // writes the same bytes in order.
 func NewWriter(ctx context.Context, f storage.Writer, o Output, stream bool) Writer {
-	to := destination{&storage.Cursor{Context: ctx, Writer: f}, stream}
+	to := Destination{&storage.Cursor{Context: ctx, Writer: f}, stream}
 	if o.IsVideo() {
 		return newVideoWriter(newChunkWriter(o, to.Cursor))
 	}
@@ -50,14 +50,12 @@ func NewWriter(ctx context.Context, f storage.Writer, o Output, stream bool) Wri
 		return &plainWriter{file: to, out: o, layout: l, place: rowsInFile{l.rows()}, direct: !stream, order: inOrder{height: o.Height}}
 	}
 	e := o.Encoder()
-	w := newSegmentWriter(o, e, o.writes().joiner(o, e, to))
-	w.to = to.Cursor
-	return w
+	return &SegmentWriter{Encoder: e, Joiner: o.Writes().Joiner(o, e, to), out: o, to: to.Cursor, order: inOrder{height: o.Height}}
 }
 
 // plainWriter writes uncompressed formats: a header, then the rows.
 type plainWriter struct {
-	file   destination
+	file   Destination
 	out    Output
 	layout *layout
 	place  rowsInFile

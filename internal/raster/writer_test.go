@@ -15,7 +15,6 @@ import (
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
-	ourpng "halorun/internal/codec/png"
 	"halorun/internal/metadata"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testfacts"
@@ -258,9 +257,11 @@ func TestWritersWantAllRowsInOrder(t *testing.T) {
 }
 
 func pngTo(w io.Writer, p *pixels) *SegmentWriter {
-	o := p.output("png")
-	e := pngEncoder(o).(*ourpng.Encoder)
-	return newSegmentWriter(o, e, e.NewWriter(w))
+	stream := appender{write: func(b []byte) error {
+		_, err := w.Write(b)
+		return err
+	}}
+	return NewWriter(context.Background(), stream, p.output("png"), true).(*SegmentWriter)
 }
 
 // After an error or after the end, all calls return an error and none blocks.

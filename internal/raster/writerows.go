@@ -12,7 +12,7 @@ type rowsInFile struct{ source.Rows }
 
 // write writes rows at their place, beginning with row y. If clip is not nil, only the extents that
 // it returns are written.
-func (p *rowsInFile) write(to destination, y int, src [][]byte, clip func(byterange.Range) byterange.Set) error {
+func (p *rowsInFile) write(to Destination, y int, src [][]byte, clip func(byterange.Range) byterange.Set) error {
 	put := func(rows [][]byte, at int64) error { return to.Writer.WriteAt(to.Context, at, rows...) }
 	if clip == nil {
 		return p.Adjacent(y, src, put)

@@ -99,7 +99,7 @@ func TestRefusalNamesAFormat(t *testing.T) {
 		"PAM 5 TIFF bands":           {Image: metadata.Image{Channels: 5}, Format: "pam"},
 	} {
 		o.Width, o.Height = 1, 1
-		if err := o.Check(); !testfacts.States(err, strings.Fields(facts)...) || o.writes().Holds(o.Type, o.Channels, false) {
+		if err := o.Check(); !testfacts.States(err, strings.Fields(facts)...) || o.Writes().Holds(o.Type, o.Channels, false) {
 			t.Errorf("%s: %v", facts, err)
 		}
 	}

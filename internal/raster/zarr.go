@@ -12,15 +12,15 @@ import (
 	"halorun/internal/storage"
 )
 
-var _ = register(Format{
-	Name: "ome-zarr", Title: "OME-Zarr", Extensions: []string{"ome.zarr", "zarr"}, order: 35, kind: OutputKind{folder: &zarrLayout},
+var _ = Register(Format{
+	Name: "ome-zarr", Title: "OME-Zarr", Extensions: []string{"ome.zarr", "zarr"}, Order: 35, Kind: OutputKind{Folder: &zarrLayout},
 	Reads: zarrDecoding,
 	Writes: zarrEncoding("version 0.5: a pyramid with shards", "zstd:3",
 		Compression{Name: "zstd", Least: 1, Most: 22, Usual: 3}, Compression{Name: "gzip", Least: 1, Most: 9, Usual: 6}),
 })
 
-var _ = register(Format{
-	Name: "ome-zarr-0.4", Title: "OME-Zarr 0.4", Extensions: []string{"ome.zarr", "zarr"}, order: 36, kind: OutputKind{folder: &zarrLayout},
+var _ = Register(Format{
+	Name: "ome-zarr-0.4", Title: "OME-Zarr 0.4", Extensions: []string{"ome.zarr", "zarr"}, Order: 36, Kind: OutputKind{Folder: &zarrLayout},
 	Writes: zarrEncoding("for older viewers: a pyramid with a file for each chunk", "zlib:6",
 		Compression{Name: "zlib", Least: 1, Most: 9, Usual: 6}, Compression{Name: "zstd", Least: 1, Most: 22, Usual: 3},
 		Compression{Name: "gzip", Least: 1, Most: 9, Usual: 6}),
@@ -32,29 +32,29 @@ var zarrLayout = storage.Folder{Roots: []string{"zarr.json", ".zattrs"}, Owns: o
 func zarrEncoding(doc, usual string, compressions ...Compression) Encoding {
 	return Encoding{
 		Code:  Code{Codec: "halorun/zarr", Doc: doc + "; all types, any number of bands; stacks"},
-		Types: allTypes, AnyBands: true, Alpha: true, Compressions: append(compressions, Compression{Name: "blosc"}, Compression{Name: "none"}), Usual: usual,
-		Meta: metadata.Capacity{Axes: true}, Levels: AlwaysLevels, Rules: zarrRules{}, stack: zarrStack,
-		container: func(o Output) (pyramid.Container, error) {
-			return zarr.NewWriter(o.zarr()), nil
+		Types: AllTypes, AnyBands: true, Alpha: true, Compressions: append(compressions, Compression{Name: "blosc"}, Compression{Name: "none"}), Usual: usual,
+		Meta: metadata.Capacity{Axes: true}, Levels: AlwaysLevels, Rules: zarrRules{}, Stack: zarrStack,
+		Container: func(o Output) (pyramid.Container, error) {
+			return zarr.NewWriter(zarrOutput(o)), nil
 		},
 	}
 }
 
-// zarr returns the description of an OME-Zarr for package zarr.
-func (o Output) zarr() zarr.Output {
+// zarrOutput returns the description of an OME-Zarr for package zarr.
+func zarrOutput(o Output) zarr.Output {
 	z := zarr.Output{
 		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
-		Samples: o.chunkSamples(),
+		Samples: o.ChunkSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, BlockZ: o.BlockZ, Z: o.Z, Compression: o.Compression, Level: o.Level,
-		Labels: o.marksLabels(), Mask: o.Mask == metadata.MaskIsAlpha && o.KeepsAll,
-		RGB:  o.leading() == metadata.Red,
+		Labels: o.MarksLabels(), Mask: o.Mask == metadata.MaskIsAlpha && o.KeepsAll,
+		RGB:  o.LeadingRole() == metadata.Red,
 		Fast: o.Stacked, // single images keep the bytes of their checkpoints
 	}
 	z.Describe(o.Meta)
 	if z.Labels {
 		z.Parent = o.Parent
 	}
-	usual := o.writes().Compressions[0]
+	usual := o.Writes().Compressions[0]
 	if o.Compression == "" {
 		z.Compression, z.Level = usual.Name, usual.Usual
 	}
@@ -88,7 +88,7 @@ func (zarrRules) Compress(o *Output, _ Info, _ metadata.Kind) {
 }
 
 func (zarrRules) Finish(o *Output) (notices notice.List) {
-	if o.marksLabels() {
+	if o.MarksLabels() {
 		o.Kind, o.Filter = metadata.Labels, cmp.Or(o.Filter, pyramid.Nearest)
 		o.Corrections = append(o.Corrections, "mark of labels in Zarr")
 	}
@@ -103,7 +103,7 @@ func (zarrRules) Finish(o *Output) (notices notice.List) {
 	o.Corrections = append(o.Corrections, "place and scale in Zarr")
 	if g := o.Meta.GDAL(0); g.SRS != "" || g.Transform != nil {
 		o.Corrections = append(o.Corrections, "place for xarray")
-		if o.Format == "ome-zarr" && len(zarr.NewWriter(o.zarr()).Layout().Levels) > 1 {
+		if o.Format == "ome-zarr" && len(zarr.NewWriter(zarrOutput(*o)).Layout().Levels) > 1 {
 			notices.Add(notice.Detail.Of("xarray opens this Zarr only if drop_variables names all levels but 0").
 				Use("format=ome-zarr-0.4", "with {} it opens all"))
 		}
@@ -118,13 +118,13 @@ func (zarrRules) Finish(o *Output) (notices notice.List) {
 func zarrStack(o Output, planes *cascade.Planes) (err error) {
 	s := o.Stack
 	ofForm := func(form int) *zarr.Writer { return planes.Forms[form].Container.(*zarr.Writer) }
-	if err := s.checkArrays(func(a, b int) bool { return ofForm(a).SameArray(ofForm(b)) }, zarr.ErrPagesDiffer); err != nil {
+	if err := s.CheckArrays(func(a, b int) bool { return ofForm(a).SameArray(ofForm(b)) }, zarr.ErrPagesDiffer); err != nil {
 		return err
 	}
 	planes.Folder, err = zarr.NewStackWriter(zarr.Stack{
-		Series: s.series(), Groups: s.Groups,
+		Series: s.KeptSeries(), Groups: s.Groups,
 		Writer: func(plane int) *zarr.Writer { return planes.Of(plane).Container.(*zarr.Writer) },
-		Meta:   s.meta,
+		Meta:   s.MetaOf,
 	}, s.Count)
 	return err
 }

@@ -99,7 +99,7 @@ func convertedToZarr(t *testing.T, o Output, in Info, samples []byte) *linkedFil
 	s := &linkedFiles{files: map[string][]byte{}}
 	for name, content := range filesIn(t, draftOf(t, o, slices.Collect(slices.Chunk(samples, o.Width*o.PixelBytes())))) {
 		s.files["z/"+name] = content
-		if !ownsInZarr(name) || zarr.ForeignAttribute(name, func() []byte { return content }) != "" {
+		if !FolderOf("ome-zarr").Owns(name) || zarr.ForeignAttribute(name, func() []byte { return content }) != "" {
 			t.Errorf("option overwrite would refuse %s", name)
 		}
 	}

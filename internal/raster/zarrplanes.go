@@ -16,7 +16,7 @@ import (
 
 // arraySource has the planes of a Zarr, and of a .npy with Options.Axes.
 type arraySource struct {
-	file
+	File
 	Arrangement
 	index  arrayIndex
 	images []func() (*zarrImage, error) // each reads the metadata of a series once
@@ -42,8 +42,8 @@ type arraySeries struct {
 }
 
 // zarrPlanes implements Paging.Stack.
-func zarrPlanes(f file, o Options) (source.Planes, error) {
-	s, store := &arraySource{file: f}, zarrStore(f.src, o)
+func zarrPlanes(f File, o Options) (source.Planes, error) {
+	s, store := &arraySource{File: f}, zarrStore(f.Content, o)
 	var err error
 	switch {
 	case o.Known != nil && o.Known.Index != nil:
@@ -205,7 +205,7 @@ func (s *arraySource) Open(plane int, o Request) (source.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	own := Options{Request: o, Resources: Resources{file: s.source()}}
+	own := Options{Request: o, Resources: Resources{File: s.Source()}}
 	cache := own.LayerCache()
 	if s.index.Series[i].Depths != nil && s.whole && !o.ByPlane { // other pages are read through layers
 		cache = 0
@@ -214,7 +214,7 @@ func (s *arraySource) Open(plane int, o Request) (source.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return own.file.Open(h, o)
+	return own.File.Open(h, o)
 }
 
 func (s *arraySource) OpenLayer(planes []int, o Request) (source.Source, error) {
@@ -236,5 +236,5 @@ func (s *arraySource) OpenLayer(planes []int, o Request) (source.Source, error) 
 		p = m.Layer(level, pages)
 	}
 	p.Deliver(h.Step, 0)
-	return h.File.Explained(m.decoder(h, p, Options{Resources: Resources{file: h.File}})), nil
+	return h.File.Explained(m.decoder(h, p, Options{Resources: Resources{File: h.File}})), nil
 }

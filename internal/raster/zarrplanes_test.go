@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/npy"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/source/sourcetest"
@@ -21,7 +22,7 @@ import (
 // sourceOf returns the stored planes of a file.
 func sourceOf(t testing.TB, s *linkedFiles, name string, o Options) source.Planes {
 	t.Helper()
-	f, err := recognise(s.root(name), o)
+	f, err := Identify(s.root(name), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +142,7 @@ func arrayFiles(axes string, sizes map[rune]int, fortran bool, sample func(plane
 	s := plainZarr(fmt.Sprintf(`"shape": [%s], "chunks": [%[1]s], "dtype": "<u2", "order": %q`, list, order))
 	s.files["a/0"+strings.Repeat(".0", len(axes)-1)] = body
 	head := fmt.Sprintf("{'descr': '<u2', 'fortran_order': %s, 'shape': (%s), }\n", python, list)
-	s.files["a.npy"] = slices.Concat([]byte(npyMagic+"\x01\x00"), []byte{byte(len(head)), 0}, []byte(head), body)
+	s.files["a.npy"] = slices.Concat([]byte(npy.Magic+"\x01\x00"), []byte{byte(len(head)), 0}, []byte(head), body)
 	return s
 }
 

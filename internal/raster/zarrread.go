@@ -25,7 +25,7 @@ import (
 var zarrDecoding = Decoding{
 	Code: Code{Codec: "halorun/zarr", Doc: "versions 0.1 to 0.5, and plain arrays of Zarr 2 and 3; bool, all integers and floating point; shards; " +
 		"uncompressed, Blosc, gzip, LZ4, zlib, zstd; planes as pages (--page) and levels (--input-level)"},
-	Bands: true, Scale: true, explains: true, recognise: isZarr, parse: parseZarr, describe: describeZarr,
+	Bands: true, Scale: true, Explains: true, Recognise: isZarr, Parse: parseZarr, Describe: describeZarr,
 	Pages:  Paging{Count: zarrPages, Stack: zarrPlanes},
 	Refers: Linking{Scope: zarrScope, Listed: listedZarrs, Roots: zarr.RootFiles},
 }
@@ -40,16 +40,16 @@ func zarrPages(src *io.SectionReader, level int) (int, error) {
 
 var zarrKey = lazy.Regexp(`"(zarr_format|node_type|multiscales|bioformats2raw\.layout|chunk_grid|fill_value)"\s*:`)
 
-func isZarr(begin []byte) bool { return hasPrefix(begin, "{") && zarrKey().Match(begin) }
+func isZarr(begin []byte) bool { return hasPrefixF(begin, "{") && zarrKey().Match(begin) }
 
 // zarrStore returns the Zarr that a file describes.
 func zarrStore(src *io.SectionReader, asked Options) zarr.Store {
-	o := linksOf(src)
+	o := LinksOf(src)
 	open := func(name string) (zarr.File, error) {
-		if ctx := o.file.Context; ctx != nil && ctx.Err() != nil { // a plate has thousands of files of metadata
+		if ctx := o.File.Context; ctx != nil && ctx.Err() != nil { // a plate has thousands of files of metadata
 			return zarr.File{}, context.Cause(ctx)
 		}
-		f, err := o.file.Link(name)
+		f, err := o.File.Link(name)
 		if broken, ok := errors.AsType[storage.BrokenLink](err); ok { // it is not missing, so it must not get the fill value
 			err = errors.New(broken.Error())
 		}
@@ -71,24 +71,24 @@ func zarrStore(src *io.SectionReader, asked Options) zarr.Store {
 		return file, nil
 	}
 	var remote *zarr.Remote
-	if root, err := o.file.Stat(); err == nil && o.file.Prefetches("") {
-		remote = &zarr.Remote{Version: root, Expect: func(name string) { o.file.Expect(storage.Expected{Name: name}, nil) }}
+	if root, err := o.File.Stat(); err == nil && o.File.Prefetches("") {
+		remote = &zarr.Remote{Version: root, Expect: func(name string) { o.File.Expect(storage.Expected{Name: name}, nil) }}
 	}
 	list := func(folder string) iter.Seq2[string, error] {
-		return storage.LinksIn(o.file.Context, o.file.Object, folder, describesArray)
+		return storage.LinksIn(o.File.Context, o.File.Object, folder, describesArray)
 	}
-	return zarr.Store{Root: src, Name: o.file.Name(), Open: open, List: list, Remote: remote, Axes: asked.Axes, KeepsAll: asked.Policy.KeepsAll}
+	return zarr.Store{Root: src, Name: o.File.Name(), Open: open, List: list, Remote: remote, Axes: asked.Axes, KeepsAll: asked.Policy.KeepsAll}
 }
 
 // prefetchZarr implements Decoder.Locate.
 func prefetchZarr(p *zarr.Plane, o Options, area image.Rectangle, v *storage.Prefetch) {
 	for _, needed := range p.Locate(area) {
 		if needed.Ranges == nil {
-			o.file.Expect(storage.Expected{Name: needed.Name, Most: needed.Most, Raw: needed.Raw}, v)
+			o.File.Expect(storage.Expected{Name: needed.Name, Most: needed.Most, Raw: needed.Raw}, v)
 			continue
 		}
 		v.Later(needed.Raw, func(v *storage.Prefetch) {
-			f, err := o.file.Link(needed.Name)
+			f, err := o.File.Link(needed.Name)
 			if err != nil {
 				return // reading reports it
 			}
@@ -152,7 +152,7 @@ func (m *zarrImage) header(page int, cache int64, o Options) (*source.Header, er
 		covering, thickness := m.Covering(i, page)
 		h.Slabs = append(h.Slabs, source.Slab{Page: covering + 1, Thickness: thickness})
 	}
-	found := m.Search(level, o.listZarr, o.Chunks)
+	found := m.Search(level, listZarr(o.File), o.Chunks)
 	p := m.Plane(level, page)
 	h.Info = Info{
 		Image:  metadata.Image{Width: p.Width, Height: p.Height, Meta: m.first},
@@ -206,14 +206,15 @@ func (m *zarrImage) header(page int, cache int64, o Options) (*source.Header, er
 // decoder returns the source of a plane or layer that has its step.
 func (m *zarrImage) decoder(h *source.Header, p *zarr.Plane, o Options) *source.Decoder {
 	c := source.Chunks{Packed: p.Compression != "none"}
-	c.Occupied = func() ([]image.Rectangle, bool) { return p.Stored(o.listChunks) }
+	list := func(folder string) iter.Seq2[string, error] { return listChunks(o.File, folder) }
+	c.Occupied = func() ([]image.Rectangle, bool) { return p.Stored(list) }
 	c.Work, _ = p.Memory()
 	c.Width, c.Height = p.Block()
 	var locate func(image.Rectangle, *storage.Prefetch)
 	switch {
-	case m.npy && storage.TakesPrefetch(o.file.Object):
+	case m.npy && storage.TakesPrefetch(o.File.Object):
 		locate = func(area image.Rectangle, v *storage.Prefetch) { prefetchNPY(p, o, area, v) }
-	case !m.npy && o.file.Prefetches(""):
+	case !m.npy && o.File.Prefetches(""):
 		c.Width, c.Height = p.Joined()
 		locate = func(area image.Rectangle, v *storage.Prefetch) { prefetchZarr(p, o, area, v) }
 	}
@@ -255,7 +256,7 @@ func (m *zarrImage) layout(p *zarr.Plane) samples.Layout {
 }
 
 func describeZarr(src *io.SectionReader, d *Description) error {
-	store := zarrStore(src, Options{Request: Request{Axes: d.named}})
+	store := zarrStore(src, Options{Request: Request{Axes: d.GivenAxes}})
 	contents, err := store.Contents()
 	if err != nil {
 		return err
@@ -271,7 +272,7 @@ func describeZarr(src *io.SectionReader, d *Description) error {
 		}
 		d.Levels = append(d.Levels, level)
 	}
-	d.setArray(m)
+	describeArray(d, m)
 	d.Kind = m.Kind
 	if len(contents.Folders) > 1 || contents.Groups != nil {
 		d.Kind = strings.TrimPrefix(d.Kind+", "+contents.String(), ", ")
@@ -279,8 +280,8 @@ func describeZarr(src *io.SectionReader, d *Description) error {
 	return nil
 }
 
-// setArray describes the pages and samples of an array.
-func (d *Description) setArray(m *zarr.Image) {
+// describeArray describes the pages and samples of an array.
+func describeArray(d *Description, m *zarr.Image) {
 	d.Pages, d.Image.Meta = m.Pages(), m.Metadata(0, 0)
 	d.Image.Kind = m.BandKind()
 	d.LabelFolders = m.LabelFolders

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/zarr"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )
 
@@ -15,18 +16,18 @@ import (
 // An array also has the variables of its group that say where it lies.
 func zarrScope(src *io.SectionReader, _ Options) (*Scope, error) {
 	scope := new(Scope)
-	return scope, scope.addZarr(src, "")
+	return scope, addZarr(scope, src, "")
 }
 
 // listedZarrs implements Linking.Listed.
 func listedZarrs(s *Scope, _ Options) func(*io.SectionReader, string) error {
 	return func(root *io.SectionReader, name string) error {
-		return s.addZarr(root, strings.TrimSuffix(name, path.Base(name)))
+		return addZarr(s, root, strings.TrimSuffix(name, path.Base(name)))
 	}
 }
 
 // addZarr adds the Zarr with a root file. Its folder is "" or ends with a slash.
-func (s *Scope) addZarr(root *io.SectionReader, folder string) error {
+func addZarr(s *Scope, root *io.SectionReader, folder string) error {
 	r, err := zarrStore(root, Options{}).References()
 	if s.Takes == nil {
 		s.Takes, s.ForeignFolder = BelongsToZarr, zarr.LabelsFolder
@@ -36,7 +37,7 @@ func (s *Scope) addZarr(root *io.SectionReader, folder string) error {
 	}
 	add := func(to, links []string) []string {
 		for _, link := range links {
-			if _, err := storage.Resolve(linksOf(root).file.Name(), link); err == nil {
+			if _, err := storage.Resolve(LinksOf(root).File.Name(), link); err == nil {
 				to = append(to, folder+link)
 			}
 		}
@@ -67,14 +68,16 @@ func describesArray(name string, folder bool) bool {
 }
 
 // listZarr yields the names of the chunks and metadata below a folder.
-func (o Options) listZarr(folder string) iter.Seq2[string, error] {
-	return storage.LinksIn(o.file.Context, o.file.Object, folder, BelongsToZarr)
+func listZarr(root source.File) zarr.Lister {
+	return func(folder string) iter.Seq2[string, error] {
+		return storage.LinksIn(root.Context, root.Object, folder, BelongsToZarr)
+	}
 }
 
 // listChunks yields the files below an array's folder, to find out which chunks are stored. A file
 // that is accepted but never listed is a broken link. The sequence then ends with an error, so that
 // the chunk is not taken for empty space and reading reports it.
-func (o Options) listChunks(folder string) iter.Seq2[string, error] {
+func listChunks(root source.File, folder string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		unlisted := 0
 		takes := func(name string, folder bool) bool {
@@ -84,7 +87,7 @@ func (o Options) listChunks(folder string) iter.Seq2[string, error] {
 			}
 			return taken
 		}
-		for name, err := range storage.LinksIn(o.file.Context, o.file.Object, folder, takes) {
+		for name, err := range storage.LinksIn(root.Context, root.Object, folder, takes) {
 			unlisted--
 			if !yield(name, err) || err != nil {
 				return

@@ -18,13 +18,13 @@ import (
 func TestZarrKeepsSamples(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
-	for i, typ := range slices.Concat(allTypes, allTypes) {
+	for i, typ := range slices.Concat(AllTypes, AllTypes) {
 		o := Output{
 			Image:  metadata.Image{Width: 1 + random.IntN(70), Height: 1 + random.IntN(40), Channels: 1 + random.IntN(5), Type: typ},
 			Tiling: Tiling{Block: 16}, Scratch: temporary,
 		}
-		o.Format, o.Nodata = []string{"ome-zarr", "ome-zarr-0.4"}[i/len(allTypes)], []dtype.Nodata{"", "7", ""}[i%3]
-		all := o.writes().Compressions
+		o.Format, o.Nodata = []string{"ome-zarr", "ome-zarr-0.4"}[i/len(AllTypes)], []dtype.Nodata{"", "7", ""}[i%3]
+		all := o.Writes().Compressions
 		o.Compression, o.Level = all[i%len(all)].Name, all[i%len(all)].Least
 		want, fill := newPixels(o.Width, o.Height, o.PixelBytes()), float64(7*len(o.Nodata))
 		for y, row := range want.rows(0, o.Height) {

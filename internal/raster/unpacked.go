@@ -14,9 +14,9 @@ import (
 	"halorun/internal/storage"
 )
 
-// gunzipped has the contents of the files of a Reader that are compressed as a whole, in one scratch file. So each is
+// unpacked has the contents of the files of a Reader that are compressed as a whole, in one scratch file. So each is
 // unpacked once, in whatever order and however often its planes are read. It is safe for concurrent use.
-type gunzipped struct {
+type unpacked struct {
 	contents lru.Cache[storage.Info, *io.SectionReader]
 	volumes  sync.Map // of Options.decoded, whose bricks share the scratch file
 
@@ -28,32 +28,32 @@ type gunzipped struct {
 	users int          // guarded by byPages
 }
 
-// byPages lets Readers share a gunzipped if each reads one page of the same file. Otherwise a job that
+// byPages lets Readers share a unpacked if each reads one page of the same file. Otherwise a job that
 // writes each page to a folder would inflate the whole file for each page.
 var byPages struct {
 	sync.Mutex
-	of map[storage.Info]*gunzipped
+	of map[storage.Info]*unpacked
 }
 
-// gunzippedFor returns the gunzipped for a Reader of a file. The caller must close it once.
-func gunzippedFor(f storage.File, o Options) *gunzipped {
+// unpackedFor returns the unpacked for a Reader of a file. The caller must close it once.
+func unpackedFor(f storage.File, o Options) *unpacked {
 	info, err := f.Stat()
 	if err != nil || o.Page == 0 || info.Version == (storage.Version{}) {
-		return &gunzipped{users: 1}
+		return &unpacked{users: 1}
 	}
 	byPages.Lock()
 	defer byPages.Unlock()
 	if byPages.of == nil {
-		byPages.of = make(map[storage.Info]*gunzipped)
+		byPages.of = make(map[storage.Info]*unpacked)
 	}
-	g := cmp.Or(byPages.of[info], &gunzipped{input: info})
+	g := cmp.Or(byPages.of[info], &unpacked{input: info})
 	byPages.of[info] = g
 	g.users++
 	return g
 }
 
 // reserve returns a part of the scratch file.
-func (g *gunzipped) reserve(size int64, create scratch.Maker) (_ *scratch.File, at int64, err error) {
+func (g *unpacked) reserve(size int64, create scratch.Maker) (_ *scratch.File, at int64, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if create == nil {
@@ -68,10 +68,10 @@ func (g *gunzipped) reserve(size int64, create scratch.Maker) (_ *scratch.File, 
 
 // Inflated returns the content of a file that is compressed as a whole, for Options.Inflated on another host.
 func (r *Reader) Inflated() (*io.SectionReader, error) {
-	if r.file.Reads.unpack == nil {
+	if r.file.Reads.Unpack == nil {
 		return nil, errors.ErrUnsupported
 	}
-	return r.file.Reads.unpack(r.file, *r.options)
+	return r.file.Reads.Unpack(r.file, *r.options)
 }
 
 // Unpacked returns the content of a file, of which unpack writes size bytes. A Reader calls unpack only once.
@@ -80,7 +80,7 @@ func (o Options) Unpacked(f source.File, size int64, unpack func(io.Writer) erro
 	if err != nil {
 		return nil, err
 	}
-	g := o.gunzipped
+	g := o.unpacked
 	if g == nil {
 		return nil, errors.New("internal error: the file was opened only for its header")
 	}
@@ -97,7 +97,7 @@ func (o Options) Unpacked(f source.File, size int64, unpack func(io.Writer) erro
 }
 
 // Close deletes the scratch file, unless a Reader of another page soon needs it.
-func (g *gunzipped) Close() {
+func (g *unpacked) Close() {
 	const soon = 2 * time.Second
 	g.mu.Lock()
 	used := g.file != nil
@@ -112,7 +112,7 @@ func (g *gunzipped) Close() {
 	}
 }
 
-func (g *gunzipped) release() {
+func (g *unpacked) release() {
 	byPages.Lock()
 	defer byPages.Unlock()
 	if g.users--; g.users == 0 {

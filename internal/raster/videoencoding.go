@@ -21,7 +21,7 @@ type Video interface {
 }
 
 // IsVideo reports whether the format is that of a video.
-func (o Output) IsVideo() bool { return o.writes().Video != nil }
+func (o Output) IsVideo() bool { return o.Writes().Video != nil }
 
 // Segments returns cascade.Planes.Segments. They depend only on the number of frames, and checkpoints rely on them.
 func (o Output) Segments() (bounds []int) {
@@ -70,5 +70,5 @@ func (o Output) CheckEncoder(ctx context.Context, input storage.File) (notice.Li
 	if !o.IsVideo() {
 		return nil, nil
 	}
-	return o.writes().Video.Check(ctx, o, input)
+	return o.Writes().Video.Check(ctx, o, input)
 }

@@ -46,7 +46,7 @@ QUICK := ./hostfiles ./comm ./cmd/halorun ./cmd/halorun-codec ./cmd/internal/ser
 	$(addprefix ./launcher/,. jobs observe roster sent transport) \
 	$(addprefix ./ranks/,. checkpoint/... folder plan) \
 	$(addprefix ./kernels/,. dtype formula stats) \
-	$(addprefix ./internal/,raster raster/links table files worker/grid storage storage/anywhere storage/mirror \
+	$(addprefix ./internal/,raster raster/formats raster/links raster/source table files worker/grid storage storage/anywhere storage/mirror \
 		metadata/... samples codec/...)
 
 test: build ## run the main tests, with Go alone

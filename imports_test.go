@@ -21,7 +21,8 @@ var rooms = []string{
 	"job", "job/listing", "job/member", "job/history", "job/monitor",
 	"launcher/spmd", "launcher/signals", "launcher/observe", "launcher",
 	"ranks/find", "ranks/folder", "ranks", "ranks/sink", "ranks/checkpoint", "ranks/group", "ranks/meter", "ranks/plan",
-	"internal/recipe/compute", "internal/recipe", "internal/raster", "internal/raster/mosaic", "internal/raster/python", "internal/raster/polygons", "internal/raster/view",
+	"internal/recipe/compute", "internal/recipe", "internal/raster/formats", "internal/raster",
+	"internal/raster/mosaic", "internal/raster/python", "internal/raster/polygons", "internal/raster/view",
 	"internal/raster/source", "internal/raster/chunkrows", "internal/raster/resample", "internal/worker", "internal/storage",
 	"kernels", "kernels/internal", "internal/codec", "internal/samples", "internal/codec/icc", "internal/metadata",
 	"kernels/dtype", "kernels/simd",
@@ -54,7 +55,7 @@ var rules = []struct {
 	{"history and metrics know no pixels", []string{"job/history", "job/monitor"}, pixels, nil},
 	{"only commands have credentials", rooms[3:], []string{"internal/storage/cloud"}, nil},
 	{"plans are pure", []string{"ranks/plan"}, []string{"comm", "context", "golang.org/x/sync", "internal/storage", "io", "net", "os", "sync"}, nil},
-	{"a picture is described without ranks", []string{"internal/recipe/compute", "internal/recipe", "internal/raster", "internal/worker"},
+	{"a picture is described without ranks", []string{"internal/recipe/compute", "internal/recipe", "internal/raster/formats", "internal/raster", "internal/worker"},
 		[]string{"comm", "hostfiles"}, nil},
 	{"sources know no ranks", sources, []string{"comm", "hostfiles"}, nil},
 	{"views know no formats", []string{"internal/raster/view"}, []string{"internal/codec"}, []string{"internal/codec/icc"}},
@@ -131,6 +132,21 @@ func TestProcessesKnowNoPixels(t *testing.T) {
 	for _, path := range linked {
 		if inside(strings.TrimPrefix(path, "halorun/"), append(pixels, "job")...) {
 			t.Errorf("launcher depends on %s: processes know no pixels", path)
+		}
+	}
+}
+
+// TestRasterKnowsNoFormat checks that what differs between formats is declared in package formats.
+func TestRasterKnowsNoFormat(t *testing.T) {
+	general := []string{"internal/codec/icc", "internal/codec/pyramid"} // profiles and chunks
+	for _, path := range imports(t)["internal/raster"] {
+		if inside(path, "internal/codec") && !slices.Contains(general, path) {
+			t.Errorf("internal/raster imports %s: let the format declare that ability", path)
+		}
+	}
+	for _, path := range linked(t, "./internal/raster") {
+		if inside(path, "halorun/internal/raster/formats") {
+			t.Errorf("internal/raster depends on %s", path)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"halorun/internal/raster"
+	_ "halorun/internal/raster/formats"
 	"halorun/internal/storage/local"
 )
 

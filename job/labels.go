@@ -11,6 +11,7 @@ import (
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
+	"halorun/internal/raster/formats"
 	"halorun/internal/storage"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/sink"
@@ -42,7 +43,7 @@ func (o *Request) FindParent(ctx context.Context) (parent *metadata.Parent, form
 	f, err := o.Store.OpenInput(ctx, root, raster.ShapeOf)
 	if err == nil {
 		defer f.Close()
-		parent, err = raster.ParentIn(f)
+		parent, err = formats.ParentIn(f)
 	}
 	if err != nil {
 		o.Log.Warn(messages.OneLine(o.Words(notice.Textf("OUTPUT %s is not listed among the labels of its image, which cannot be read: %v", o.Output, err))))
@@ -51,7 +52,7 @@ func (o *Request) FindParent(ctx context.Context) (parent *metadata.Parent, form
 		return nil, o.Format
 	}
 
-	own := raster.FormatAmong(parent)
+	own := formats.FormatAmong(parent)
 	if o.Format != "" && o.Format != own {
 		o.Log.Warn(o.Words(notice.Textf("OUTPUT %s is not listed among the labels of its image, which has the format %s; leave out option format", o.Output, own)))
 		return nil, o.Format

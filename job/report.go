@@ -12,6 +12,7 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
+	"halorun/internal/raster/formats"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/web"
 	"halorun/internal/version"
@@ -165,7 +166,7 @@ func (o *Request) NewReport() *Report {
 func (r *Report) describe(p *recipe.Image) {
 	in := p.Input
 	r.Ops, r.figures.serial = p.Ops, !p.Direct
-	r.figures.gzipped = in.Format == raster.GzippedNIfTI
+	r.figures.gzipped = in.Format == formats.GzippedNIfTI
 	r.Input = ImageReport{r.Input.Path, in.Width, in.Height, in.Channels, in.Depth, in.Format, in.Codec, in.Type, in.Nodata, false}
 	r.describeOutput(p.Output)
 	r.Output.Assumed = p.Untried

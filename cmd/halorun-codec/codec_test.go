@@ -15,6 +15,7 @@ import (
 	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
+	_ "halorun/internal/raster/formats"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/version"

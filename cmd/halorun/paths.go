@@ -14,6 +14,7 @@ import (
 	"halorun/internal/casefold"
 	"halorun/internal/files"
 	"halorun/internal/raster"
+	"halorun/internal/raster/formats"
 	"halorun/internal/table"
 	"halorun/kernels"
 )
@@ -105,7 +106,7 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 		}
 		target, _ := files.Target(name)
 		for _, input := range append([]raster.With{{File: o.Input}}, o.Read.With...) {
-			if isInside(name, input.File) && raster.BelongsToZarr(filepath.Base(target), false) {
+			if isInside(name, input.File) && formats.BelongsToZarr(filepath.Base(target), false) {
 				return usage("--%s %s may be a chunk or the metadata of %s; name a file beside it", flag, name, input.File)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
+	_ "halorun/internal/raster/formats"
 )
 
 func init() {

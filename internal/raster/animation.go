@@ -116,7 +116,7 @@ func (o Output) Played() (a metadata.Animation, notices notice.List) {
 	return a, notices
 }
 
-// RowStream delivers the rows of an image in memory.
+// RowStream is a source.Stream for an image in memory.
 type RowStream struct {
 	Row     func(dst []byte, y int)
 	y       int

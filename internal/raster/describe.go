@@ -42,6 +42,7 @@ type Dimension struct {
 	Size int    `json:"size"`
 }
 
+// Unsigned returns the source.Samples.Type of unsigned integers.
 func Unsigned(bits int) string { return fmt.Sprint("uint", bits) }
 
 // Describe reads only headers. It also describes samples that Open refuses. Errors are of type *InputError.
@@ -101,6 +102,9 @@ func (d *Description) SetHeader(h *source.Header) {
 // parse describes an image by the header that Open uses.
 func (d *Description) parse(f File) error {
 	o := Options{Request: Request{Alpha: AlphaKeep, MaxPixels: math.MaxInt64}}
+	if f.Reads.Pages.Stack != nil {
+		o.Page = 1
+	}
 	s, err := f.Open(o)
 	o.Bands = []int{1}
 	if err != nil && f.Reads.Bands {

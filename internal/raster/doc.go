@@ -1,9 +1,9 @@
-// Package raster has the formats of image files. It opens them as sources, and writes them row by row.
+// Package raster opens image files as sources, and writes them row by row. It knows no single format.
 //
 //	Open ──► format ──► source ──► views ──► Reader: Info, ReadRows in any order
 //	Output, NewWriter ──► Writer: Begin, WriteRows, Finish
 //
-// Each format is one Format value, which its own file registers. Files are objects of package storage. Package source
+// Each format is one Format value, which package formats registers. Files are objects of package storage. Package source
 // has the contract for reading, and package view the views. Options chooses the views, and open.go lists them in their
 // order. With Options.Planes, a Reader may also have a Stack, which reads all planes.
 //

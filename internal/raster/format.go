@@ -42,6 +42,7 @@ type Code struct {
 // NeedsProgram reports whether the code is in halorun-codec.
 func (c Code) NeedsProgram() bool { return c.Codec == ProgramCodec }
 
+// ProgramCodec is the Code.Codec of halorun-codec.
 const ProgramCodec = codec.Name + "/" + codec.Version
 
 // formats is sorted, and does not change after the packages are initialised.
@@ -49,6 +50,9 @@ var formats []*Format
 
 // Register adds a format. Only the declaration of a package's variable may call it.
 func Register(f Format) *Format {
+	if slices.ContainsFunc(formats, func(g *Format) bool { return g.Name == f.Name }) {
+		panic("raster: two formats have the name " + f.Name)
+	}
 	if p := f.Reads.Pages; p.Count != nil && p.Stack == nil && p.Frames == nil { // jobs would get only one page
 		panic("raster: the format " + f.Name + " counts pages, but has neither Pages.Stack nor Pages.Frames")
 	}

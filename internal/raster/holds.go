@@ -9,7 +9,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Values of Encoding.Types.
+// Values of Encoding.Types. They must not be modified.
 var (
 	UnsignedTypes = []dtype.Type{dtype.Uint8, dtype.Uint16}
 	AllTypes      = []dtype.Type{

@@ -53,10 +53,10 @@ type Resources struct {
 	// fails. It is nil on that host, and for a list of files.
 	Inflated func() io.ReaderAt
 
-	File      source.File    // that is being read
-	pool      *filePool      // of a list
-	unpacked *unpacked     // belongs to the Reader
-	Mosaic    *mosaic.Parent // of a source of a VRT
+	File     source.File    // that is being read
+	pool     *filePool      // of a list
+	unpacked *unpacked      // belongs to the Reader
+	Mosaic   *mosaic.Parent // nil unless the file is a source of a mosaic
 }
 
 // MetaOptions say what happens to the metadata of a plane.

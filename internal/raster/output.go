@@ -60,6 +60,7 @@ type Output struct {
 // PixelBytes returns the size of a pixel in the rows of WriteRows.
 func (o Output) PixelBytes() int { return o.Channels * o.Type.Bytes() }
 
+// Writes returns what the format declares about writing.
 func (o Output) Writes() *Encoding { return &Named(o.Format).Writes }
 
 // Check returns an error if the format cannot hold the image.

@@ -53,7 +53,8 @@ var patchKind = OutputKind{
 	},
 }
 
-// The root of loose pieces is never published. It shows that their draft is complete.
+// LooseFolder is the OutputKind.Folder of pieces that lie among other files. Its root is never
+// published, and only shows that their draft is complete.
 var LooseFolder = storage.Folder{Roots: []string{"complete"}, Files: storage.Loose, Owns: func(string) bool { return true }}
 
 // Cut says how an Output is cut into Patches.

@@ -189,6 +189,16 @@ func (o Options) PagesOf(count int) (first, last int, err error) {
 	return 0, 0, option.Errorf("page", " %s: there are only the pages 1 to %d", o.PagesText(), count)
 }
 
+// PlaneAmong returns the plane, from 0, that Page chooses among count. If there are several and none
+// is chosen, it returns a *PagesError, which calls the file by its format's title.
+func (o Options) PlaneAmong(count int, title string) (int, error) {
+	if o.Page == 0 && count > 1 {
+		return 0, &PagesError{Pages: count, Format: title}
+	}
+	first, _, err := o.PagesOf(count)
+	return first - 1, err
+}
+
 // PagesText returns the value of option page, or "" if no page is chosen.
 func (o Options) PagesText() string {
 	switch {

@@ -69,6 +69,7 @@ func (o Output) InSections(width int) Output {
 	return o
 }
 
+// ChunkSamples describes the pixels that a Container gets.
 func (o Output) ChunkSamples() pyramid.Samples {
 	return pyramid.Samples{Type: o.Type, Channels: o.Channels, Alpha: o.Alpha, Nodata: o.Nodata}
 }

@@ -14,9 +14,11 @@ const (
 	// is made from another format.
 	KeepQuality = -1
 
-	// The qualities of ChooseQuality. Above 85, JPEGs from the web would grow. WebP has the same
+	// photoJPEG is a quality of ChooseQuality. Above 85, JPEGs from the web would grow. WebP has the same
 	// SSIM at 80, about 0.965. bench/scripts/quality measures this.
-	photoJPEG, PhotoQuality = 85, 80
+	photoJPEG = 85
+	// PhotoQuality is that of the other formats.
+	PhotoQuality = 80
 
 	keepQuality = "keep" // KeepQuality for users
 )

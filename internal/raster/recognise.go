@@ -16,11 +16,11 @@ const beginBytes = 512
 // File is an image's file whose format is known.
 type File struct {
 	*Format
-	Content *io.SectionReader
+	Content *io.SectionReader // all bytes of In
 	In      storage.File
 }
 
-// Identify returns the format in which a file is read with the given options.
+// Identify returns a file with the format in which the options read it.
 func Identify(in storage.File, o Options) (File, error) {
 	info, err := in.Stat()
 	if err != nil {

@@ -40,7 +40,6 @@ type SegmentWriter struct {
 	err   error // returned by all later calls
 }
 
-
 // SegmentAt returns the number of rows of the segment that begins at row y.
 func (o Output) SegmentAt(e Encoder, y int) int { return min(e.SegmentRows(), o.Height-y) }
 

@@ -161,6 +161,7 @@ func (s *OutputStack) KeptSeries() []metadata.Series {
 	return all
 }
 
+// StripsText reports whether foreign text is dropped.
 func (s *OutputStack) StripsText() bool { return s.Strip >= metadata.StripText }
 
 // CheckArrays returns an error unless each series can be an array. same compares the samples of two Forms, and differ

@@ -8,6 +8,7 @@ import (
 	"halorun/internal/metadata"
 	"halorun/internal/option"
 	"halorun/internal/raster"
+	_ "halorun/internal/raster/formats" // flags and jobs need all formats, also while packages are initialised
 	"halorun/internal/recipe/objects"
 	"halorun/internal/samples"
 	"halorun/kernels"

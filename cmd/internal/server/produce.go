@@ -10,6 +10,7 @@ import (
 	"halorun/cmd/internal/server/store"
 	"halorun/internal/files"
 	"halorun/internal/notice"
+	"halorun/internal/raster/formats"
 )
 
 // produce makes the result of an image and describes it. The error is a problem if the image has
@@ -51,7 +52,7 @@ func (s *Server) produce(ctx context.Context, j *store.Job, image int, need *int
 	if err != nil {
 		return end, err
 	}
-	return store.End{Result: name, Bytes: st.Size(), ETag: e.etag, Axes: e.image.Output.ArrayAxes(), Remarks: remarks}, nil
+	return store.End{Result: name, Bytes: st.Size(), ETag: e.etag, Axes: formats.ArrayAxes(e.image.Output), Remarks: remarks}, nil
 }
 
 // computeResult computes an image of a job without taking the space of Limits.Free. need is the size of

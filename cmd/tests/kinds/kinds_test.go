@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
+	_ "halorun/internal/raster/formats"
 )
 
 // declared returns the first group of each match in the names and the text of some files in internal.

@@ -24,6 +24,7 @@ import (
 	"halorun/internal/codec/zarr"
 	"halorun/internal/raster"
 	"halorun/internal/raster/chunkrows"
+	_ "halorun/internal/raster/formats"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/head"

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
+	_ "halorun/internal/raster/formats"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote/remotetest"

@@ -29,6 +29,7 @@ import (
 
 	"halorun/cmd/internal/convert"
 	"halorun/internal/raster"
+	_ "halorun/internal/raster/formats"
 )
 
 //go:embed *.html *.css *.js *.svg

@@ -8,6 +8,7 @@ import (
 	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
+	"halorun/internal/raster/formats"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
 )
@@ -77,7 +78,7 @@ func (p *Part) finish(ctx context.Context, o raster.Output, shown kernels.Area, 
 	switch {
 	case !lossy(o):
 	case jpeg && !p.Exact:
-		p.quality, p.fineness = o.JPEG()
+		p.quality, p.fineness = formats.JPEGQuality(o)
 	case !jpeg && pixels(computed) > slowPixels:
 		p.Exact = false
 	default:

@@ -80,7 +80,7 @@ type End struct {
 	Result string    `json:"result,omitempty"` // name of the file in results
 	Bytes  int64     `json:"bytes,omitempty"`  // of the result
 	ETag   string    `json:"etag,omitempty"`   // identifies the bytes of the result
-	Axes   string    `json:"axes,omitempty"`   // as raster.Output.ArrayAxes gives them
+	Axes   string    `json:"axes,omitempty"`   // as formats.ArrayAxes gives them
 
 	Remarks *Remarks `json:"remarks,omitempty"` // nil without a result, or if an older version made it
 }

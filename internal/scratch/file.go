@@ -13,6 +13,7 @@ import (
 	"halorun/internal/files"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
+	"halorun/internal/spill"
 )
 
 // Maker creates an empty file for reading and writing, which is deleted when it is closed.
@@ -51,6 +52,14 @@ func New(make Maker) (*File, error) {
 		return nil, &Error{What: "cannot create it", Err: err}
 	}
 	return &File{f}, nil
+}
+
+// ForAllocator returns the spill.Allocator.Create for a Maker, which may be nil.
+func ForAllocator(make Maker) func() (spill.File, error) {
+	if make == nil {
+		return nil
+	}
+	return func() (spill.File, error) { return New(make) }
 }
 
 // ReadAt implements io.ReaderAt. Callers read only what was written before, so the end of the file

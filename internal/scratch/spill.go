@@ -12,58 +12,25 @@ import (
 type Spill struct {
 	mu      sync.Mutex
 	entries map[int]spill.Region
-	budget  int64 // bytes of memory that are left
-	// spare has the memory of dropped entries, which still counts as used. As garbage it would double the heap.
-	spare [][]byte
-	heap  Heap
+	space   spill.Allocator
 }
 
 // NewSpill returns a Spill that uses at most budget bytes of memory.
 func NewSpill(budget int64, create Maker) *Spill {
-	return &Spill{entries: make(map[int]spill.Region), budget: budget, heap: Heap{Make: create}}
+	return &Spill{entries: make(map[int]spill.Region), space: spill.Allocator{Limit: budget, Create: ForAllocator(create)}}
 }
 
 // Put keeps a copy of b.
-func (s *Spill) Put(number int, b []byte) (err error) {
+func (s *Spill) Put(number int, b []byte) error {
 	s.Drop(number)
+	e, err := s.space.Keep(b)
+	if err != nil {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := spill.InMemory(s.take(len(b)))
-	if e.Memory == nil {
-		e, err = s.heap.Region(int64(len(b)))
-	}
-	if err == nil {
-		err = e.Write(0, b)
-	}
-	if err == nil {
-		s.entries[number] = e
-	}
-	return err
-}
-
-// mostSpares keeps the search for memory short.
-const mostSpares = 256
-
-// take returns n bytes of memory, or nil if there is no room.
-func (s *Spill) take(n int) []byte {
-	if i := slices.IndexFunc(s.spare, func(b []byte) bool { return n <= cap(b) && cap(b) <= n+n/2 }); i >= 0 {
-		b := s.spare[i]
-		s.spare = slices.Delete(s.spare, i, i+1)
-		return b[:n]
-	}
-	for int64(n) > s.budget && len(s.spare) > 0 {
-		s.discardSpare()
-	}
-	if int64(n) > s.budget {
-		return nil
-	}
-	s.budget -= int64(n)
-	return make([]byte, n)
-}
-
-func (s *Spill) discardSpare() {
-	s.budget += int64(cap(s.spare[0]))
-	s.spare = slices.Delete(s.spare, 0, 1)
+	s.entries[number] = e
+	return nil
 }
 
 // Size returns the number of bytes of an entry.
@@ -81,7 +48,7 @@ func (s *Spill) Read(dst []byte, number, skip int) ([]byte, error) {
 	switch {
 	case !ok:
 		return nil, fmt.Errorf("part %d of the result was not kept", number)
-	case e.Memory != nil:
+	case e.File == nil:
 		return append(dst, e.Memory[skip:]...), nil
 	}
 	n := int(e.Size) - skip
@@ -107,20 +74,15 @@ func (s *Spill) View(buffer *[]byte, number int) (b []byte, err error) {
 func (s *Spill) Drop(number int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e, ok := s.entries[number]; ok && e.Memory == nil {
-		s.heap.Discard(e.At, e.Size) // the bytes may have moved to another file
-		s.heap.Free(e.At, e.Size)
-	} else if ok {
-		if s.spare = append(s.spare, e.Memory); len(s.spare) > mostSpares {
-			s.discardSpare()
-		}
-	}
+	e := s.entries[number]
+	e.Discard(0, e.Size) // the bytes may have moved to another file
+	s.space.Free(e)
 	delete(s.entries, number)
 }
 
 // Close removes the scratch file. s may be nil.
 func (s *Spill) Close() {
 	if s != nil {
-		s.heap.Close()
+		s.space.Close()
 	}
 }

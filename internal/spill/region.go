@@ -1,5 +1,5 @@
-// Package spill reads and writes the bytes of a spill buffer in the same way whether they are in
-// memory or in a scratch file. The owner of a buffer decides where they go.
+// Package spill keeps working data in memory up to a limit, and beyond it in a scratch file. An
+// Allocator decides where a Region lies, and both kinds are read and written in the same way.
 package spill
 
 import (
@@ -58,4 +58,11 @@ func (r Region) Write(at int64, b []byte) (err error) {
 		copy(r.Memory[at:], b)
 	}
 	return err
+}
+
+// Discard gives the disk's space of n bytes back, if the region lies in a file that can do that.
+func (r Region) Discard(at, n int64) {
+	if f, ok := r.File.(interface{ Discard(at, n int64) }); ok {
+		f.Discard(r.At+at, n)
+	}
 }

@@ -13,8 +13,8 @@ import (
 // Regions in memory and in a shared file behave like separate slices.
 func TestRegionIsASlice(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		heap := scratch.Heap{Make: scratch.InMemory}
-		defer func() { heap.Close() }()
+		a := spill.Allocator{Create: scratch.ForAllocator(scratch.InMemory)}
+		defer a.Close()
 		must := func(err error) {
 			if err != nil {
 				t.Fatal(err)
@@ -27,7 +27,7 @@ func TestRegionIsASlice(t *testing.T) {
 			r := spill.InMemory(make([]byte, len(content)))
 			if rapid.Bool().Draw(t, "spills") {
 				var err error
-				r, err = heap.Region(r.Size)
+				r, err = a.InFile(r.Size)
 				must(err)
 			}
 			must(r.Write(0, content))

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/rowbuf"
+	"halorun/internal/spill"
 	"halorun/kernels/dtype"
-	"halorun/kernels/internal/store"
 )
 
 // band is a range of adjacent local rows that one thread labels in three sweeps. Between the
@@ -18,8 +18,8 @@ import (
 // the object ends there. The last sweep replaces each record by the run's label.
 type band struct {
 	stretch
-	records store.Region // of its runs, and in the end their labels
-	summary store.Region // the encoded summary; rank 0's shorter answer later overwrites it
+	records spill.Region // of its runs, and in the end their labels
+	summary spill.Region // the encoded summary; rank 0's shorter answer later overwrites it
 	answer  int          // the length of that answer in bytes
 }
 

@@ -7,15 +7,15 @@ import (
 
 	"halorun/internal/rowbuf"
 	"halorun/internal/span"
+	"halorun/internal/spill"
 	"halorun/kernels/dtype"
-	"halorun/kernels/internal/store"
 )
 
 // MaxWidth is the width up to which the index of a record can count the runs of two rows.
 const MaxWidth = indexBits / 2
 
 // File is a scratch file. It is safe for concurrent use.
-type File = store.File
+type File = spill.File
 
 // Rows is the interval of rows [Lo, Hi).
 type Rows = span.Span
@@ -26,8 +26,8 @@ type Labels struct {
 	layout
 	height  int
 	local   []stretch
-	store   store.Store
-	marks   store.Region
+	store   spill.Allocator
+	marks   spill.Region
 	runs    []uint32 // how many each local row has
 	threads sync.Pool
 
@@ -75,7 +75,7 @@ func New(r Rule, width, height int, rows []Rows, memory int64, scratch func() (F
 	}
 	l.runs, l.starts = make([]uint32, n), make([]int64, n)
 	l.store.Limit, l.store.Create = memory, scratch
-	l.store.Rewind(store.Region{}, int64(n)*rowEntryBytes)
+	l.store.Rewind(spill.Region{}, int64(n)*rowEntryBytes)
 	l.threads.New = func() any { return new(thread) }
 	var err error
 	l.marks, err = l.store.Allocate(int64(n) * int64(l.rowBytes()))

@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"halorun/internal/rowbuf"
+	"halorun/internal/spill"
 	"halorun/kernels/dtype"
-	"halorun/kernels/internal/store"
 )
 
 // Post carries messages between the ranks of a job, in the order in which they are sent.
@@ -146,7 +146,7 @@ type layer struct {
 	Rows
 	rank, band int          // the band's owner, and its index in that rank's Labels.bands
 	nodes      int          // the number of its open objects
-	kept       store.Region // a record for each node, and the gaps
+	kept       spill.Region // a record for each node, and the gaps
 }
 
 // merge joins the summaries of all bands and answers them. It runs on rank 0, whose own bands have
@@ -217,7 +217,7 @@ func (m *merger) list(rows []uint64) error {
 // join receives the summaries from top to bottom, and applies the first sweep.
 func (m *merger) join() error {
 	l, s := m.of, &m.sweep
-	var above store.Region
+	var above spill.Region
 	for i := range m.layers {
 		y := &m.layers[i]
 		var b []byte

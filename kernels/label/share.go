@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"halorun/internal/rowbuf"
+	"halorun/internal/spill"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/store"
 )
@@ -22,7 +23,7 @@ type share struct {
 	// After summarise, the parent of an open root is openRoot plus its entry.
 	*forest
 	ends    []int          // for each section, the number of nodes up to its end
-	summary []store.Region // cut into messages for rank 0
+	summary []spill.Region // cut into messages for rank 0
 	entries int            // the number of entries
 	// answers has rank 0's number for each entry. For a section, it counts the kept objects that
 	// begin before the section. For an open object, it is the label.
@@ -40,7 +41,7 @@ func (v *Volume) cut(threads int) {
 	work := func(p *piece) int64 { return int64(p.runs + (p.Hi-p.Lo)*v.words) }
 	all, total := make(cursor, len(v.pieces)), int64(0)
 	for i := range v.pieces {
-		all[i], v.pieces[i].kept = &v.pieces[i], store.Region{}
+		all[i], v.pieces[i].kept = &v.pieces[i], spill.Region{}
 		total += work(all[i])
 	}
 	for most := min(total/int64(threads)+1, mostShareWork); len(all) > 0; {

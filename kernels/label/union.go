@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"halorun/internal/rowbuf"
+	"halorun/internal/spill"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/store"
 )
@@ -44,8 +45,8 @@ func wholeWords(bytes int) int { return (bytes + 7) &^ 7 }
 
 // summaryWriter cuts a summary into messages, and stores them.
 type summaryWriter struct {
-	to       *store.Store
-	messages []store.Region
+	to       *spill.Allocator
+	messages []spill.Region
 	buffer   []byte
 	err      error
 }
@@ -61,7 +62,7 @@ func (w *summaryWriter) add(r record, more ...[]byte) {
 
 func (w *summaryWriter) flush() {
 	if len(w.buffer) > 0 && w.err == nil {
-		var message store.Region
+		var message spill.Region
 		message, w.err = w.to.Keep(w.buffer)
 		w.messages = append(w.messages, message)
 	}

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"unsafe"
 
+	"halorun/internal/spill"
 	"halorun/kernels/dtype"
-	"halorun/kernels/internal/store"
 	"halorun/kernels/slabs"
 )
 
@@ -18,11 +18,11 @@ type Volume struct {
 	layout
 	depth, height int
 	pieces        []piece // by their numbers
-	marks         store.Region
+	marks         spill.Region
 	unwritten     [32]unwritten // by the index of the piece
 	// store has the data that is read in order. Forests have their own share of the memory, because
 	// their random accesses are slowest in a scratch file.
-	store, forests store.Store
+	store, forests spill.Allocator
 
 	// Resolve sets these:
 	shares  []share
@@ -36,7 +36,7 @@ type piece struct {
 	number int   // of its first row in the slabs.Layout
 	at     int64 // of its marks in Volume.marks, or ownMarks
 	runs   int
-	kept   store.Region // the node of each run, and in the end its label
+	kept   spill.Region // the node of each run, and in the end its label
 }
 
 const (
@@ -53,7 +53,7 @@ type unwritten struct {
 	marks []byte
 }
 
-func (u *unwritten) flush(to store.Region) error {
+func (u *unwritten) flush(to spill.Region) error {
 	if len(u.marks) == 0 {
 		return nil
 	}
@@ -85,7 +85,7 @@ func NewVolume(r Rule, width int, order slabs.Layout, rows []Rows, memory int64,
 	v.forests.Limit = max(0, memory-v.ownBytes()) / 3
 	v.store.Limit = memory - v.forests.Limit
 	v.store.Create, v.forests.Create = scratch, scratch
-	v.store.Rewind(store.Region{}, v.ownBytes())
+	v.store.Rewind(spill.Region{}, v.ownBytes())
 	var err error
 	v.marks, err = v.store.Allocate(size)
 	return v, err
@@ -150,7 +150,7 @@ func (v *Volume) Resolve(ctx context.Context, threads int, post Post) error {
 	v.cut(threads)
 	defer func() {
 		v.shares = nil
-		v.forests.Rewind(store.Region{}, 0)
+		v.forests.Rewind(spill.Region{}, 0)
 	}()
 	newJoiner := func(ctx context.Context) *joiner { return &joiner{ctx: ctx, reader: reader{of: v}} }
 	if err := inThreads(ctx, threads, v.shares, newJoiner, (*joiner).summarise); err != nil {

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/kernels/internal/store"
+	"halorun/internal/spill"
 	"halorun/kernels/label"
 )
 
@@ -18,7 +18,7 @@ import (
 // and Spans from any number of goroutines.
 type Labels struct {
 	grid    Grid
-	store   store.Store
+	store   spill.Allocator
 	strips  []strip // of the whole volume
 	local   []int   // the numbers of this rank's strips
 	readers sync.Pool
@@ -48,14 +48,14 @@ type strip struct {
 	rank   int
 	blocks []block // nil if this rank needs nothing of them
 	// rows first has the number of inner parts that begin in each row, and then that of all objects that begin before it.
-	rows   store.Region // of uint32
+	rows   spill.Region // of uint32
 	panels []panel
 }
 
 // block is empty if it was skipped. Of another rank's block it has only the rim.
 type block struct {
-	rim, core store.Region
-	seams     store.Region // its summary, and then the labels of its parts at seams
+	rim, core spill.Region
+	seams     spill.Region // its summary, and then the labels of its parts at seams
 }
 
 // Team is the ranks of a job.
@@ -91,7 +91,7 @@ func (g Grid) WorkBytes() int64 {
 // New returns empty Labels for some rows with the numbers of g.Layout, which must be sorted, and be whole rows of
 // blocks. What exceeds the memory goes to a scratch file, unless scratch is nil.
 func New(g Grid, rows []label.Rows, memory int64, scratch func() (label.File, error)) *Labels {
-	l := &Labels{grid: g, store: store.Store{Limit: memory, Create: scratch}, strips: make([]strip, g.deep()*g.down())}
+	l := &Labels{grid: g, store: spill.Allocator{Limit: memory, Create: scratch}, strips: make([]strip, g.deep()*g.down())}
 	l.readers.New = func() any { return new(reader) }
 	for _, run := range rows {
 		for number := run.Lo; number < run.Hi; {

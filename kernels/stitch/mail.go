@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"halorun/internal/spill"
 	"halorun/kernels/internal/store"
 	"halorun/kernels/label"
 )
@@ -63,11 +64,11 @@ func (m *mail) take(from, n int) (_ []byte, err error) {
 	return m.buffer, err
 }
 
-func rimOf(b *block) *store.Region   { return &b.rim }
-func seamsOf(b *block) *store.Region { return &b.seams }
+func rimOf(b *block) *spill.Region   { return &b.rim }
+func seamsOf(b *block) *spill.Region { return &b.seams }
 
 // send sends a region of each block of a strip.
-func (m *mail) send(to int, s *strip, of func(*block) *store.Region) (err error) {
+func (m *mail) send(to int, s *strip, of func(*block) *spill.Region) (err error) {
 	for i := 0; i < len(s.blocks) && err == nil; i++ {
 		err = m.putRegion(to, *of(&s.blocks[i]))
 	}
@@ -75,14 +76,14 @@ func (m *mail) send(to int, s *strip, of func(*block) *store.Region) (err error)
 }
 
 // receive is the other end of send.
-func (m *mail) receive(from int, s *strip, of func(*block) *store.Region) (err error) {
+func (m *mail) receive(from int, s *strip, of func(*block) *spill.Region) (err error) {
 	for i := 0; i < len(s.blocks) && err == nil; i++ {
 		err = m.getRegion(from, of(&s.blocks[i]))
 	}
 	return err
 }
 
-func (m *mail) putRegion(to int, r store.Region) error {
+func (m *mail) putRegion(to int, r spill.Region) error {
 	b, err := r.All(&m.buffer)
 	if err != nil {
 		return err
@@ -90,7 +91,7 @@ func (m *mail) putRegion(to int, r store.Region) error {
 	return m.put(to, b)
 }
 
-func (m *mail) getRegion(from int, r *store.Region) error {
+func (m *mail) getRegion(from int, r *spill.Region) error {
 	b, err := m.get(from)
 	if err != nil {
 		return err
@@ -98,7 +99,7 @@ func (m *mail) getRegion(from int, r *store.Region) error {
 	return m.replace(r, b)
 }
 
-func (l *Labels) replace(r *store.Region, content []byte) (err error) {
+func (l *Labels) replace(r *spill.Region, content []byte) (err error) {
 	l.store.Release(r)
 	*r, err = l.store.Keep(content)
 	return err

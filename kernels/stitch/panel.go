@@ -6,15 +6,15 @@ import (
 	"slices"
 
 	"halorun/internal/rowbuf"
-	"halorun/kernels/internal/store"
+	"halorun/internal/spill"
 	"halorun/kernels/label"
 )
 
 // panel has the labelled runs of some adjacent blocks of a strip, row by row. So a row of the image takes few reads,
 // and a wide strip need not fit into memory.
 type panel struct {
-	spans store.Region
-	ends  store.Region // of int64: 0, and the end of each row's spans
+	spans spill.Region
+	ends  spill.Region // of int64: 0, and the end of each row's spans
 }
 
 // A panel ends with the block that gives it panelSpans, counting one more for each row of a block.

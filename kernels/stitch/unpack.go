@@ -5,7 +5,7 @@ import (
 	"errors"
 	"math"
 
-	"halorun/kernels/internal/store"
+	"halorun/internal/spill"
 )
 
 var errDamaged = errors.New("the labels of a block are damaged; start the job again without its checkpoints")
@@ -97,7 +97,7 @@ func (p place) z() int { return int(p >> 32) }
 func (p place) y() int { return int(uint32(p)) }
 
 // read leaves the runs packed, since a comparison needs only a few of them.
-func (r *rim) read(g Grid, block int, from store.Region) error {
+func (r *rim) read(g Grid, block int, from spill.Region) error {
 	b, err := from.All(&r.buffer)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
+	"halorun/internal/spill"
 	"halorun/kernels"
 )
 
@@ -26,11 +27,11 @@ type Cache struct {
 	blocks    [][]byte // from which all slabs are cut
 	busy      int      // calls of unlocked that run
 	closed    bool
-	budget    int // how many more slabs may be allocated
-	heap      scratch.Heap
-	ahead     bool      // only Ahead decodes
-	urgent    int       // the row before which readers wait for Ahead
-	awaited   *chunkRow // by the latest call of Take
+	budget    int             // how many more slabs may be allocated
+	space     spill.Allocator // for the scratch file
+	ahead     bool            // only Ahead decodes
+	urgent    int             // the row before which readers wait for Ahead
+	awaited   *chunkRow       // by the latest call of Take
 	windows   []*window
 	spare     int64 // memory for windows
 	err       error
@@ -42,9 +43,9 @@ type chunkRow struct {
 	wanted       int // sum of its slabs
 	begun, ended int // numbers of pieces
 	spilled      bool
-	at           int64    // in the scratch file, where piece follows piece
-	stored       []Span   // the columns of each piece that the scratch file has
-	batches      []*batch // of the first pieces; nil for those that were begun without one
+	inFile       spill.Region // where piece follows piece
+	stored       []Span       // the columns of each piece that the scratch file has
+	batches      []*batch     // of the first pieces; nil for those that were begun without one
 }
 
 type slab struct {
@@ -61,7 +62,8 @@ type worker struct {
 // New returns a Cache that uses about the given memory, and at least src.Least. A row can be taken as
 // many times as it occurs in wanted. If create is nil, all chunk rows stay in memory.
 func New(src Source, wanted []Span, memory int64, create scratch.Maker) *Cache {
-	c := &Cache{src: src, rowBytes: src.rowBytes(), slabRows: src.slabRows(), chunkRows: src.chunkRows(wanted), heap: scratch.Heap{Make: create}}
+	c := &Cache{src: src, rowBytes: src.rowBytes(), slabRows: src.slabRows(), chunkRows: src.chunkRows(wanted)}
+	c.space.Create = scratch.ForAllocator(create)
 	c.changed.L, c.pieces = &c.mu, cut(src.Columns, src.pieceWidth(), src.Left)
 	if src.Prefetch != nil {
 		c.spare, memory = memory/memoryShare, memory-memory/memoryShare
@@ -111,7 +113,7 @@ func (c *Cache) release(b *chunkRow, s *slab) {
 		c.free, s.bytes = append(c.free, s.bytes), nil
 		c.changed.Broadcast()
 	case b.wanted == 0 && b.spilled:
-		c.heap.Free(b.at, c.src.ChunkRowBytes())
+		c.space.Free(b.inFile)
 		b.spilled = false
 	}
 }
@@ -245,7 +247,7 @@ func (c *Cache) Close(why error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.fail(why)
-	c.heap.Close()
+	c.space.Close()
 	c.closed = true
 	c.passOn()
 	for _, w := range c.windows {
@@ -291,10 +293,10 @@ func (c *Cache) fits(b *chunkRow) bool { return len(b.slabs) <= len(c.free)+c.bu
 
 // place gives a chunk row memory, or room in the scratch file.
 func (c *Cache) place(b *chunkRow) (err error) {
-	if b.spilled = !c.fits(b) && c.heap.Make != nil; b.spilled {
+	if b.spilled = !c.fits(b) && c.space.Create != nil; b.spilled {
 		c.trim()
 		b.stored = c.src.narrowed(b.Span, c.pieces)
-		b.at, err = c.heap.Alloc(c.src.ChunkRowBytes())
+		b.inFile, err = c.space.InFile(c.src.ChunkRowBytes())
 		return err
 	}
 	if n := len(b.slabs) - len(c.free); n > 0 {
@@ -329,7 +331,7 @@ func (c *Cache) trim() {
 			for k := 0; k < len(c.pieces) && lo < hi; k++ {
 				at, n := c.inRow(b.stored[k])
 				if n > 0 {
-					c.heap.Discard(b.at+int64(at)*int64(b.Hi-b.Lo)+int64(lo)*int64(n), int64(hi-lo)*int64(n))
+					b.inFile.Discard(int64(at)*int64(b.Hi-b.Lo)+int64(lo)*int64(n), int64(hi-lo)*int64(n))
 				}
 			}
 			first = end
@@ -390,7 +392,7 @@ func (c *Cache) decode(w *worker, b *chunkRow, piece Span) error {
 	if !decoded || !b.spilled {
 		return nil
 	}
-	_, err := c.heap.WriteAt(w.piece, b.at+int64(at)*int64(height))
+	err := b.inFile.Write(int64(at)*int64(height), w.piece)
 	return err
 }
 
@@ -418,7 +420,7 @@ func (c *Cache) copyRows(b *chunkRow, s *slab, y int, dst [][]byte) error {
 			*buffer = rowbuf.Resized(*buffer, len(dst)*n)
 			from = *buffer
 		}
-		if _, err := c.heap.ReadAt(from, b.at+int64(at)*int64(b.Hi-b.Lo)+int64(y)*int64(n)); err != nil {
+		if _, err := b.inFile.File.ReadAt(from, b.inFile.At+int64(at)*int64(b.Hi-b.Lo)+int64(y)*int64(n)); err != nil {
 			return err
 		}
 		for i := 0; len(dst) > 1 && i < len(dst); i++ {

@@ -5,6 +5,7 @@ import (
 	"image"
 	"math"
 	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 
 	"halorun/internal/metadata"
@@ -106,11 +107,14 @@ func TestReslicedLaws(t *testing.T) {
 
 // readResliced reads all planes in parts, and checks that no voxel is decoded twice.
 func readResliced(t *testing.T, from *noiseVolume, grid view.VoxelGrid, filter string, memory int64, parts chunkrows.Grid) (all []byte) {
-	heap := scratch.Heap{Make: scratch.In(t.TempDir())}
-	defer func() { heap.Close() }()
+	file, err := scratch.New(scratch.In(t.TempDir()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	var end atomic.Int64
 	bricks := &view.Bricks{Reserve: func(n int64, _ scratch.Maker) (*scratch.File, int64, error) {
-		at, err := heap.Alloc(n)
-		return heap.File, at, err
+		return file, end.Add(n) - n, nil
 	}}
 	v := (&view.Resliced{VoxelGrid: grid, From: from, Filter: filter, Bricks: bricks}).Arrange()
 	from.decoded = 0
@@ -128,7 +132,7 @@ func readResliced(t *testing.T, from *noiseVolume, grid view.VoxelGrid, filter s
 	if voxels := from.size[0] * from.size[1] * from.size[2]; from.decoded > voxels {
 		t.Errorf("%d of %d voxels were decoded", from.decoded, voxels)
 	}
-	if spilled := heap.File != nil; spilled != (memory > 0) {
+	if spilled := end.Load() > 0; spilled != (memory > 0) {
 		t.Errorf("with a memory of %d, the scratch file was used: %v", memory, spilled)
 	}
 	return all

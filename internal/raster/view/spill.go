@@ -2,13 +2,13 @@ package view
 
 import (
 	"image"
-	"io/fs"
 	"runtime"
 	"sync"
 
 	"halorun/internal/lru"
 	"halorun/internal/raster/source"
 	"halorun/internal/scratch"
+	"halorun/internal/spill"
 )
 
 // Spill keeps the decoded areas of planes (cells) until they are used up. Each pixel of a view that
@@ -25,10 +25,9 @@ type Spill struct {
 
 	mu      sync.Mutex
 	cells   lru.List[cellKey, *cell]
-	bytes   int64 // of cells in memory
-	painted int64 // pixels
-	heap    scratch.Heap
-	closed  bool
+	bytes   int64           // of cells in memory
+	painted int64           // pixels
+	space   spill.Allocator // for the scratch file
 }
 
 type cellKey struct {
@@ -45,17 +44,17 @@ type cell struct {
 	size    int64
 	spills  bool
 
-	ready chan struct{} // closed when the fields below are set
-	bytes []byte        // nil if it spills
-	at    int64         // in the scratch file
-	err   error
+	ready  chan struct{} // closed when the fields below are set
+	bytes  []byte        // nil if it spills
+	inFile spill.Region
+	err    error
 }
 
 // NewSpill returns the spill buffer for a view of a width.
 func NewSpill(b source.Budget, width int) *Spill {
 	// Each goroutine reads its own rows, and may pause for a row of OUTPUT's chunks.
 	patience := int64(runtime.GOMAXPROCS(0)+1) * max(512*int64(width), 4<<20)
-	return &Spill{memory: b.Memory, patience: patience, heap: scratch.Heap{Make: b.Scratch}}
+	return &Spill{memory: b.Memory, patience: patience, space: spill.Allocator{Create: scratch.ForAllocator(b.Scratch)}}
 }
 
 // take returns the pixels of an area in a cell, for that many of the cell's uses. They are valid until done is called.
@@ -80,7 +79,7 @@ func (g *Cells) take(area image.Rectangle, uses int) (_ source.Box, done func(),
 		stride, top := whole.Dx()*g.PixelBytes, area.Min.Y-whole.Min.Y
 		whole.Min.Y, whole.Max.Y = area.Min.Y, area.Max.Y
 		own = source.Borrow(area.Dy() * stride)
-		_, err = s.heap.ReadAt(own, c.at+int64(top*stride))
+		_, err = c.inFile.Read(int64(top*stride), len(own), &own)
 	}
 	if err != nil {
 		done()
@@ -99,7 +98,10 @@ func (g *Cells) decodeCell(c *cell, area image.Rectangle, memory []byte) (err er
 	if err := g.Decode(source.BoxIn(memory, area, g.PixelBytes)); err != nil || !c.spills {
 		return err
 	}
-	return g.Spill.spill(c, memory)
+	if c.inFile, err = g.Spill.space.InFile(c.size); err != nil {
+		return err
+	}
+	return c.inFile.Write(0, memory)
 }
 
 // has reports whether a cell is decoded, or being decoded.
@@ -124,11 +126,11 @@ func (s *Spill) reserve(g *Cells, whole image.Rectangle, uses int) (c *cell, fre
 	}
 	c, found := s.cells.Use(key)
 	if !found {
-		c = &cell{key: key, size: int64(whole.Dx() * whole.Dy() * g.PixelBytes), at: -1, ready: make(chan struct{})}
+		c = &cell{key: key, size: int64(whole.Dx() * whole.Dy() * g.PixelBytes), ready: make(chan struct{})}
 		if !g.AnyArea {
 			c.left = g.Uses(whole)
 		}
-		c.spills = c.left > uses && s.bytes+c.size > s.memory && s.heap.Make != nil
+		c.spills = c.left > uses && s.bytes+c.size > s.memory && s.space.Create != nil
 		if c.left > uses && (c.spills || s.bytes+c.size <= s.memory) {
 			s.cells.Add(key, c, 0)
 			c.listed = true
@@ -161,29 +163,10 @@ func (s *Spill) remove(c *cell) {
 	case !c.spills:
 		s.bytes -= c.size
 		source.Recycle(c.bytes)
-	case c.at >= 0:
-		s.heap.Free(c.at, c.size)
+	default:
+		s.space.Free(c.inFile)
 	}
-}
-
-func (s *Spill) spill(c *cell, b []byte) (err error) {
-	s.mu.Lock()
-	at, err := int64(0), fs.ErrClosed
-	if !s.closed {
-		at, err = s.heap.Alloc(c.size)
-	}
-	s.mu.Unlock()
-	if err == nil {
-		c.at = at
-		_, err = s.heap.WriteAt(b, at)
-	}
-	return err
 }
 
 // Close removes the scratch file.
-func (s *Spill) Close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.closed = true
-	s.heap.Close()
-}
+func (s *Spill) Close() { s.space.Close() }

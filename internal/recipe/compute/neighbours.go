@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"halorun/internal/recipe"
-	"halorun/internal/scratch"
 	"halorun/internal/spill"
 	"halorun/kernels"
 )
@@ -21,9 +20,7 @@ type frames struct {
 	useCounts // that are left
 	calls     map[batchWindow][]*Call
 	held      map[frame]spill.Region
-	free      []spill.Region
-	bytes     int64 // of all regions
-	heap      scratch.Heap
+	space     spill.Allocator
 }
 
 type useCounts struct {
@@ -132,25 +129,17 @@ func into(r spill.Region) Consumer {
 // alloc returns a region for the input of g.
 func (k *frames) alloc(g *kernels.Grid, limited bool) (spill.Region, error) {
 	size, budget := int64(g.In.Height*g.In.RowBytes()), int64(max(1, g.Code.Images)*g.BlockBytes())
-	if i := slices.IndexFunc(k.free, func(r spill.Region) bool { return r.Size == size }); i >= 0 {
-		r := k.free[i]
-		k.free = slices.Delete(k.free, i, i+1)
-		return r, nil
-	}
 	if !limited {
 		budget += mostHeld
 	}
-	k.bytes += size
-	if k.bytes > budget {
-		return k.heap.Region(size)
-	}
-	return spill.InMemory(make([]byte, size)), nil
+	k.space.SetLimit(budget)
+	return k.space.Allocate(size)
 }
 
 func (k *frames) release(f frame) {
 	k.uses[f]--
 	if k.uses[f] == 0 {
-		k.free = append(k.free, k.held[f])
+		k.space.Free(k.held[f])
 		delete(k.held, f)
 	}
 }

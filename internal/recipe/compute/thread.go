@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"halorun/internal/raster"
+	"halorun/internal/scratch"
 	"halorun/internal/spill"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
@@ -65,8 +66,8 @@ func (t Thread) Compute(ctx context.Context, p Part, stage int, runs []kernels.R
 	if s, ok := p.Layout.(*stack); ok && s.image.HoldsFrames() {
 		t.frames = &frames{useCounts: s.eachRead(tasks, func(int, kernels.Rows) {}), held: make(map[frame]spill.Region)}
 		t.frames.calls = make(map[batchWindow][]*Call)
-		t.frames.heap.Make = s.image.Output.Scratch
-		defer func() { t.frames.heap.Close() }()
+		t.frames.space.Create = scratch.ForAllocator(s.image.Output.Scratch)
+		defer t.frames.space.Close()
 	}
 	return t.withRows(p, tasks, func(t *Thread, tasks []Task) error {
 		for _, task := range tasks {

@@ -3,55 +3,14 @@ package remote
 import (
 	"sync"
 
-	"halorun/internal/scratch"
 	"halorun/internal/spill"
 	"halorun/internal/storage"
 )
 
+// blockBytes is the unit in which the unsent bytes of all drafts are allocated.
 const blockBytes = 256 << 10
 
-var freeBlocks = sync.Pool{New: func() any { return new([blockBytes]byte) }}
-
-// spillBuffer hands out the blocks for the unsent bytes of all drafts: from memory first, then from a scratch file.
-type spillBuffer struct {
-	most int // blocks in memory
-
-	mu               sync.Mutex
-	inMemory, onDisk int
-	heap             scratch.Heap
-}
-
-func (p *spillBuffer) alloc(folder string) (spill.Region, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.inMemory < p.most {
-		p.inMemory++
-		return spill.InMemory(freeBlocks.Get().(*[blockBytes]byte)[:]), nil
-	}
-	if p.onDisk == 0 {
-		p.heap = scratch.Heap{Make: scratch.In(folder)}
-	}
-	block, err := p.heap.Region(blockBytes)
-	if err == nil {
-		p.onDisk++
-	}
-	return block, err
-}
-
-func (p *spillBuffer) free(b spill.Region) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if b.Memory != nil {
-		p.inMemory--
-		freeBlocks.Put((*[blockBytes]byte)(b.Memory))
-		return
-	}
-	p.heap.Free(b.At, blockBytes)
-	p.onDisk--
-	if p.onDisk == 0 {
-		p.heap.Close()
-	}
-}
+var freeBlocks = sync.Pool{New: func() any { return new(make([]byte, blockBytes)) }}
 
 // buffer keeps bytes at any offsets. Only what was written may be read. Writing needs a lock.
 type buffer struct {
@@ -63,7 +22,7 @@ func (b *buffer) write(at int64, p []byte) (err error) {
 	for len(p) > 0 && err == nil {
 		k, ok := b.blocks[at/blockBytes]
 		if !ok {
-			if k, err = b.store.spillBuffer.alloc(b.store.scratch); err != nil {
+			if k, err = b.store.spillBuffer.Allocate(blockBytes); err != nil {
 				return err
 			}
 			if b.blocks == nil {
@@ -90,9 +49,9 @@ func (b *buffer) read(at int64, p []byte) error {
 
 func (b *buffer) content(from, to int64) storage.Content {
 	return func(yield func([]byte, error) bool) {
-		spare := freeBlocks.Get().(*[blockBytes]byte)
+		spare := freeBlocks.Get().(*[]byte)
 		defer freeBlocks.Put(spare)
-		memory := spare[:]
+		memory := *spare
 		for at := from; at < to; {
 			skip := at % blockBytes
 			some, err := b.blocks[at/blockBytes].Read(skip, int(min(to-at, blockBytes-skip)), &memory)
@@ -110,7 +69,8 @@ func (b *buffer) content(from, to int64) storage.Content {
 
 func (b *buffer) free() {
 	for _, k := range b.blocks {
-		b.store.spillBuffer.free(k)
+		b.store.spillBuffer.Free(k)
+		b.store.spillBuffer.Shrink()
 	}
 	b.blocks = nil
 }

@@ -24,6 +24,8 @@ import (
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/sync/singleflight"
 
+	"halorun/internal/scratch"
+	"halorun/internal/spill"
 	"halorun/internal/storage"
 	"halorun/internal/storage/web"
 )
@@ -53,7 +55,7 @@ type Store struct {
 
 	spools      spools
 	headers     headers
-	spillBuffer spillBuffer
+	spillBuffer spill.Allocator
 	cursors     cursors
 	unsent      int64               // the size of spillBuffer and of fileBytes; an output uses one
 	fileBytes   *semaphore.Weighted // of the files of folders that wait or are being sent
@@ -85,7 +87,9 @@ func New(client *web.Client, services Services) *Store {
 func (s *Store) LimitUnsent(bytes int64) {
 	if s != nil {
 		s.unsent = min(cmp.Or(bytes, storage.UnsentBytes), storage.UnsentBytes)
-		s.spillBuffer.most, s.fileBytes = int(s.unsent/blockBytes), semaphore.NewWeighted(s.unsent)
+		s.fileBytes = semaphore.NewWeighted(s.unsent)
+		create := func() (spill.File, error) { return scratch.New(scratch.In(s.scratch)) }
+		s.spillBuffer = spill.Allocator{Limit: s.unsent, Create: create, Leftovers: &freeBlocks}
 	}
 }
 

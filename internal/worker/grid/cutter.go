@@ -274,7 +274,7 @@ func innerRows(op *kernels.Grid, b worker.Block) iter.Seq[int] {
 func One(ctx context.Context, op *kernels.Grid, block int, source Source) (worker.Block, error) {
 	samples, to := make([]byte, op.BlockBytes()), make([]target, op.Across())
 	to[block%len(to)].Region = spill.InMemory(samples)
-	c, err := newCutter(op, &store{budget: 1 << 62}, source)
+	c, err := newCutter(op, &store{Allocator: spill.Allocator{Limit: 1 << 62}}, source)
 	if err == nil {
 		err = c.cut(ctx, block/op.Across(), to)
 	}

@@ -78,7 +78,8 @@ const chanceCalls = 3
 
 // New returns a Grid without results. It must be closed.
 func New(op *kernels.Grid, c Config) *Grid {
-	s := &store{most: c.Memory, unit: op.BatchBytes(), heap: scratch.Heap{Make: c.Scratch}}
+	s := &store{most: c.Memory, unit: op.BatchBytes()}
+	s.Create, s.Leftovers = scratch.ForAllocator(c.Scratch), &spare
 	s.adapt(true)
 	return &Grid{
 		op: op, life: c.Life, call: c.Call, note: c.Note, batches: newBatches(op), store: s, results: make(map[int]*result),
@@ -91,7 +92,7 @@ func (g *Grid) Close() {
 	if g != nil {
 		g.recording.Lock()
 		defer g.recording.Unlock()
-		g.store.close()
+		g.store.Close()
 		g.closed = true
 	}
 }
@@ -207,7 +208,7 @@ func (g *Grid) Rest() error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	defer g.store.shrink()
+	defer g.store.Shrink()
 	for _, batch := range slices.Sorted(maps.Keys(g.results)) {
 		if err := g.spill(batch); err != nil {
 			return err

@@ -116,9 +116,9 @@ func (r *Run) mayLoad() bool {
 	if len(r.unread) == 0 || len(r.open) == 0 {
 		return true
 	}
-	fits := r.store.fits(int64(r.unread[0].batches.Len()+1) * int64(r.store.unit))
+	fits := r.store.Fits(int64(r.unread[0].batches.Len()+1) * int64(r.store.unit))
 	switch {
-	case !fits && !r.store.spills():
+	case !fits && r.store.lacksFile.Load():
 		return false
 	case len(r.open) == 1 && (r.costly || fits):
 		return true

@@ -50,8 +50,8 @@ func computed(t *testing.T, op *kernels.Grid, rows [][]byte, c Config) [][]byte 
 	if err := g.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	if err := run.Release(len(rows)); err != nil || blocks.store.used != 0 {
-		t.Errorf("%d bytes are still in use (%v)", blocks.store.used, err)
+	if err := run.Release(len(rows)); err != nil || blocks.store.Bytes() != 0 {
+		t.Errorf("%d bytes are still in use (%v)", blocks.store.Bytes(), err)
 	}
 	return got
 }
@@ -121,8 +121,8 @@ func TestProgressWhileSpilling(t *testing.T) {
 		return scratch.InMemory()
 	}})
 	defer g.Close()
-	if err := errors.Join(g.Put(0, []byte("result")), g.Rest()); err != nil || !unlocked || g.store.used != 0 {
-		t.Fatalf("unlocked: %v; %d bytes in memory; %v", unlocked, g.store.used, err)
+	if err := errors.Join(g.Put(0, []byte("result")), g.Rest()); err != nil || !unlocked || g.store.Bytes() != 0 {
+		t.Fatalf("unlocked: %v; %d bytes in memory; %v", unlocked, g.store.Bytes(), err)
 	}
 	err := g.Give(t.Context(), 0, func(result []byte) error {
 		if string(result) != "result" {

@@ -1,16 +1,19 @@
+// Package store has a list for the working data of operations that need a whole image, such as
+// labelling. It may be larger than memory.
 package store
 
 import (
 	"halorun/internal/rowbuf"
+	"halorun/internal/spill"
 	"halorun/kernels/dtype"
 )
 
 // An Array caches so many pages of so many elements.
 const cachedPages, pageLength = 256, 1024
 
-// Array is a growing list in a Store, for one goroutine whose accesses lie near to recent ones. T has no pointers.
+// Array is a growing list in the regions of Store, for one goroutine whose accesses lie near to recent ones. T has no pointers.
 type Array[T any] struct {
-	Store *Store
+	Store *spill.Allocator
 	// Err is the first error of the scratch file. After it, At returns the zero value.
 	Err error
 
@@ -21,7 +24,7 @@ type Array[T any] struct {
 }
 
 type page[T any] struct {
-	Region
+	spill.Region
 	elements []T // nil unless it is cached
 }
 
@@ -36,7 +39,7 @@ func (a *Array[T]) Len() int { return a.length }
 // Append adds an element.
 func (a *Array[T]) Append(v T) {
 	if a.length%pageLength == 0 && a.Err == nil {
-		var r Region
+		var r spill.Region
 		r, a.Err = a.Store.Keep(rowbuf.Bytes(make([]T, pageLength)))
 		a.pages = append(a.pages, page[T]{Region: r})
 	}

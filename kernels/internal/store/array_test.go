@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"testing"
+
+	"halorun/internal/spill"
 )
 
 type scratchFile struct{ *os.File }
@@ -12,7 +14,7 @@ func (f scratchFile) Close() { f.File.Close() }
 
 func TestArrayIsASliceWithinItsLimit(t *testing.T) {
 	const limit = 100_000
-	s := &Store{Limit: limit, Create: func() (File, error) {
+	s := &spill.Allocator{Limit: limit, Create: func() (spill.File, error) {
 		f, err := os.CreateTemp(t.TempDir(), "")
 		return scratchFile{f}, err
 	}}

@@ -116,7 +116,7 @@ func TestExamplesOfHelp(t *testing.T) {
 	for _, example := range all {
 		for _, line := range regexp.MustCompile(`(?m)(?:^| )halorun [^|>\n]*`).FindAllString(example.What, -1) {
 			app, args := newApp(), strings.Fields(strings.ReplaceAll(line, "'", ""))
-			command, _ := typedCommand(app, args)
+			command := cmdline.Scan(app, args[1:]).Command
 			err := checkTyped(app, args)
 			if err != nil || command == nil && args[1] != "help" {
 				t.Errorf("%s: %v", line, err)

@@ -4,10 +4,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
-
-	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/version"
@@ -41,34 +38,14 @@ func printAsJSON(args []string, err error) error {
 // flagLookup returns a function that looks up the value of a flag, even if the command line has
 // mistakes.
 func flagLookup(args []string) func(name string) string {
-	app := newApp()
-	command := app.Command(args[1])
-	if command == nil {
-		command = new(cli.Command)
-	}
-	typed := make(map[string]string)
-	for rest := flagsFirst(app, args)[2:]; len(rest) > 0 && rest[0] != "--"; rest = rest[1:] {
-		name, value, given := strings.Cut(strings.TrimLeft(rest[0], "-"), "=")
-		switch {
-		case given:
-		case !takesValue(command, rest[0]):
-			value = "true"
-		case len(rest) > 1:
-			rest = rest[1:]
-			value = rest[0]
-		}
-		if name == "v" {
-			name = "verbose"
-		}
-		typed[name] = value
-	}
+	line := cmdline.Scan(newApp(), args[1:])
 	variable := func(name string) string { return os.Getenv(cmdline.Variable(name)) }
-	quiet, _ := strconv.ParseBool(typed["quiet"])
-	if _, loud := typed["verbose"]; typed["quiet"] == "" && !loud {
+	quiet, _ := strconv.ParseBool(line.Flag("quiet"))
+	if _, loud := line.Lookup("verbose"); line.Flag("quiet") == "" && !loud {
 		quiet, _ = strconv.ParseBool(variable("quiet"))
 	}
 	return func(name string) string {
-		value, ok := typed[name]
+		value, ok := line.Lookup(name)
 		if !ok && !(quiet && name == "progress") { // --quiet overrides HALORUN_PROGRESS
 			value = variable(name)
 		}

@@ -20,15 +20,6 @@ type Completer struct {
 	Values map[string]func(line *Line, typed string) []Candidate
 }
 
-// Line is an unfinished command line.
-type Line struct {
-	Command *cli.Command
-	flags   map[string]string
-}
-
-// Flag returns the value of a flag that was typed, or "".
-func (l *Line) Flag(name string) string { return l.flags[name] }
-
 // Directives are printed instead of candidates. They tell the shell to complete the names of files
 // or folders itself.
 const (
@@ -59,37 +50,20 @@ func (c *Completer) Complete(w io.Writer, words []string) error {
 }
 
 func (c *Completer) complete(before []string, typed string) ([]Candidate, string) {
-	command, before := c.command(before)
+	if len(before) > 0 && before[0] == "help" {
+		before = before[1:]
+	}
+	line := new(Scan(c.App, before))
+	command, ended := line.Command, line.Ended
+	before = before[len(line.Path):]
 	if command == nil || !Runs(command) {
 		return c.commands(command, before, typed), ""
 	}
-	line := &Line{Command: command, flags: make(map[string]string)}
+
 	flags := Flags(command)
-	given, positional, ended := make(map[string]bool), 0, false
-	var pending *Flag // the flag whose value comes next
-	for _, word := range before {
-		name, value, valued := strings.Cut(strings.TrimLeft(word, "-"), "=")
-		switch {
-		case pending != nil:
-			line.flags[pending.Name] = word
-			pending = nil
-		case ended || len(word) < 2 || word[0] != '-':
-			positional++
-		case word == "--":
-			ended = true
-		default:
-			if f := findFlag(flags, name); f != nil {
-				given[f.Name] = true
-				line.flags[f.Name] = value
-				if !valued && f.Kind != Switch {
-					pending = f
-				}
-			}
-		}
-	}
-	switch {
-	case pending != nil:
-		return c.value(line, *pending, "", typed)
+	switch last := len(line.Flags) - 1; {
+	case last >= 0 && line.Flags[last].LacksValue():
+		return c.value(line, line.Flags[last].Flag, "", typed)
 	case !ended && strings.HasPrefix(typed, "--") && strings.Contains(typed, "="):
 		name, value, _ := strings.Cut(typed[2:], "=")
 		if f := findFlag(flags, name); f != nil {
@@ -97,33 +71,16 @@ func (c *Completer) complete(before []string, typed string) ([]Candidate, string
 		}
 		return nil, ""
 	case !ended && strings.HasPrefix(typed, "-") && typed != "-":
-		return flagNames(flags, given, typed), ""
+		return flagNames(flags, line, typed), ""
 	}
-	candidates, directive := c.argument(line, command, positional, typed)
+	candidates, directive := c.argument(line, command, len(line.Args), typed)
 	if len(before) == 0 && len(command.Subcommands) > 0 {
 		candidates = append(c.commands(command, before, typed), candidates...)
 	}
 	if typed == "-" && !ended {
-		return append(candidates, flagNames(flags, given, typed)...), ""
+		return append(candidates, flagNames(flags, line, typed)...), ""
 	}
 	return candidates, directive
-}
-
-// command returns the command that words call, and the remaining words.
-func (c *Completer) command(words []string) (*cli.Command, []string) {
-	var command *cli.Command
-	commands := c.App.Commands
-	if len(words) > 0 && words[0] == "help" {
-		words = words[1:]
-	}
-	for len(words) > 0 {
-		i := slices.IndexFunc(commands, func(c *cli.Command) bool { return !c.Hidden && c.HasName(words[0]) })
-		if i < 0 {
-			break
-		}
-		command, commands, words = commands[i], commands[i].Subcommands, words[1:]
-	}
-	return command, words
 }
 
 // commands offers names of commands.
@@ -160,13 +117,14 @@ func findFlag(flags []Flag, name string) *Flag {
 
 // flagNames offers the flags that were not given yet. Flags that can be repeated are always
 // offered.
-func flagNames(flags []Flag, given map[string]bool, typed string) (all []Candidate) {
+func flagNames(flags []Flag, line *Line, typed string) (all []Candidate) {
 	for _, f := range append(slices.Clone(flags), Flag{Name: "help", Usage: "show help", Kind: Switch}) {
 		name := "--" + f.Name
 		if len(f.Name) == 1 {
 			name = "-" + f.Name
 		}
-		if strings.HasPrefix(name, typed) && (!given[f.Name] || f.Kind == Lines) {
+		_, given := line.Lookup(f.Name)
+		if strings.HasPrefix(name, typed) && (!given || f.Kind == Lines) {
 			all = append(all, Candidate{name, f.Usage})
 		}
 	}

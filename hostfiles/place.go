@@ -31,7 +31,7 @@ func Place(hosts []Host, n int, by MapBy, oversubscribe bool) ([]int, error) {
 		n = slots
 	}
 	if n > slots && !oversubscribe {
-		return nil, option.Errorf("np", "=%d: only %s on %s; add slots or use option oversubscribe", n, readable.Count(slots, "slot"), readable.Count(len(hosts), "host"))
+		return nil, option.Errorf("np", "=%d: only %s on %s; add slots, or use option oversubscribe", n, readable.Count(slots, "slot"), readable.Count(len(hosts), "host"))
 	}
 	ranks, err := share(hosts, n, by)
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"halorun/internal/files"
+	"halorun/internal/notice"
 	"halorun/internal/readable"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
@@ -347,15 +348,16 @@ type Changed struct {
 	Settings []Change
 }
 
-func (e *Changed) Error() string { return e.Text("") }
+func (e *Changed) Error() string { return e.Words().String() }
 
-// Text returns the error with a prefix before each setting's name.
-func (e *Changed) Text(prefix string) string {
+// Words names each setting as an option.
+func (e *Changed) Words() notice.Text {
 	var texts []string
 	for _, c := range e.Settings {
-		texts = append(texts, fmt.Sprintf("%s%s was %s, now %s", prefix, c.Name, cmp.Or(c.Was, "not given"), cmp.Or(c.Is, "not given")))
+		texts = append(texts, string(notice.Textf("option %s was %s, now %s", c.Name, cmp.Or(c.Was, "not given"), cmp.Or(c.Is, "not given"))))
 	}
-	return fmt.Sprintf("job %s was started with other settings: %s; use the original settings, or start a new job", e.Job, strings.Join(texts, ", "))
+	return notice.Textf("job %s was started with other settings: %s; use the original settings, or start a new job",
+		e.Job, notice.Text(strings.Join(texts, ", ")))
 }
 
 // ExitStatus returns StatusOptions.

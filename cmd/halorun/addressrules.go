@@ -111,7 +111,7 @@ func (addressRules) checkTable(_ *cli.Context, o *runOptions) error {
 }
 
 func unwritableTable(name string) error {
-	return usage("--table %s cannot be written; name a file, or an object such as s3://BUCKET/objects.csv", name)
+	return wrongFlag("table", " %s cannot be written; name a file, or an object such as s3://BUCKET/objects.csv", name)
 }
 
 func (addressRules) isHarmless(table, output string) bool {
@@ -121,7 +121,7 @@ func (addressRules) isHarmless(table, output string) bool {
 func (addressRules) checkpointRoot(dir string, admit func(string) (string, error)) (string, error) {
 	dir, err := admit(dir)
 	if err != nil {
-		return "", usage("--checkpoint-dir: %v", err)
+		return "", wrongFlag("checkpoint-dir", ": %v", err)
 	}
 	return strings.TrimRight(dir, "/"), nil
 }
@@ -149,5 +149,5 @@ func (urlRules) checkSingle(input string) error {
 }
 
 func (urlRules) checkpointRoot(dir string, _ func(string) (string, error)) (string, error) {
-	return "", usage("--checkpoint-dir %s: a URL cannot be written; use a folder, az://CONTAINER/PATH or s3://BUCKET/KEY", storage.Public(dir))
+	return "", wrongFlag("checkpoint-dir", " %s: a URL cannot be written; use a folder, az://CONTAINER/PATH or s3://BUCKET/KEY", storage.Public(dir))
 }

@@ -75,7 +75,7 @@ func benchKernels(c *cli.Context) error {
 	}
 	kind, ok := benchTypes[c.String("type")]
 	if !ok {
-		return usage("--type %q: use u8, u16, i16 or f32", c.String("type"))
+		return wrongFlag("type", " %q: use u8, u16, i16 or f32", c.String("type"))
 	}
 	threads, repeat := c.Int("threads"), c.Int("repeat")
 	subjects, err := subjectsOf(c.StringSlice("op"))
@@ -131,7 +131,7 @@ func benchKernels(c *cli.Context) error {
 func imageSize(size string) (width, height int, err error) {
 	var rest string
 	if n, _ := fmt.Sscanf(size+" ", "%dx%d%s", &width, &height, &rest); n != 2 || min(width, height) < 1 || width > 1<<24 || height > 1<<31/width {
-		return 0, 0, usage("--size %s: use WIDTHxHEIGHT, such as 4096x4096, with at most 2^31 pixels", size)
+		return 0, 0, wrongFlag("size", " %s: use WIDTHxHEIGHT, such as 4096x4096, with at most 2^31 pixels", size)
 	}
 	return width, height, nil
 }
@@ -143,7 +143,7 @@ func subjectsOf(ops []string) (subjects []measure.Subject, err error) {
 	for _, op := range ops {
 		chain, err := benchChain(kernels.SplitChain(op))
 		if err != nil {
-			return nil, usage("--op: %v", err)
+			return nil, wrongFlag("op", ": %v", err)
 		}
 		subjects = append(subjects, measure.Subject{Name: op, Chain: chain})
 	}

@@ -38,10 +38,10 @@ func benchDiff(c *cli.Context) error {
 	}
 	failOver, alpha := c.Float64("fail-over"), c.Float64("alpha")
 	if c.IsSet("fail-over") && !(failOver >= 1 && failOver <= math.MaxFloat64) {
-		return usage("--fail-over %v: use a ratio of at least 1, such as 1.1", failOver)
+		return wrongFlag("fail-over", " %v: use a ratio of at least 1, such as 1.1", failOver)
 	}
 	if !(alpha > 0 && alpha < 1) {
-		return usage("--alpha %v: use a probability between 0 and 1, such as 0.05", alpha)
+		return wrongFlag("alpha", " %v: use a probability between 0 and 1, such as 0.05", alpha)
 	}
 	from, err := measure.ReadFigures(c.Args().Get(0))
 	if err != nil {

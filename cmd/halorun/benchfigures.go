@@ -59,10 +59,10 @@ func benchFigures(c *cli.Context) error {
 	}
 	if c.IsSet("out") {
 		if c.String("out") == "" {
-			return usage("--out must not be empty")
+			return wrongFlag("out", " must not be empty")
 		}
 		if err := cmp.Or(checkFolder("--out", c.String("out")), checkReplaceable("--out", c.String("out"), table.FormatCSV)); err != nil {
-			return err
+			return blame("out", err)
 		}
 	}
 	f.Halorun = platform.Executable()

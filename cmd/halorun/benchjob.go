@@ -63,7 +63,7 @@ func passFlags(c, jobLine *cli.Context) error {
 		}
 		for _, value := range values {
 			if jobLine.Set(name, value) != nil && !fromVariable(c, name) {
-				return usage("--%s does not work with a job of halorun %s; leave it out", name, jobLine.Command.Name)
+				return wrongFlag(name, " does not work with a job of halorun %s; leave it out", jobLine.Command.Name)
 			}
 		}
 	}
@@ -74,13 +74,13 @@ func passFlags(c, jobLine *cli.Context) error {
 func jobToMeasure(c *cli.Context) (*jobfile.File, error) {
 	switch hasFile := c.String("job") != ""; {
 	case hasFile && c.Args().Present():
-		return nil, usage("--job names INPUT and the operations; leave out %q", c.Args().First())
+		return nil, wrongFlag("job", " names INPUT and the operations; leave out %q", c.Args().First())
 	case hasFile && c.Bool("weak"):
-		return nil, usage("--weak makes larger images, but --job runs a job as it is; name INPUT and operations instead")
+		return nil, wrongFlag("weak", " makes larger images, but option job runs a job as it is; name INPUT and operations instead")
 	case hasFile:
 		file, err := readJobFile(c)
 		if err == nil && (file.Input == "" || file.Output == "") {
-			err = usage("--job %s lacks input or output; write it with --print-job", c.String("job"))
+			err = wrongFlag("job", " %s lacks input or output; write it with --print-job", c.String("job"))
 		}
 		return file, err
 	case c.Args().First() == "":
@@ -120,7 +120,7 @@ func (o *runOptions) parseToMeasure(c *cli.Context, p *scaling.Plan) error {
 		return err
 	}
 	if p.Weak && o.Many != nil {
-		return usage("--weak stacks one image, but INPUT %s means many; name a single one", o.Input)
+		return wrongFlag("weak", " stacks one image, but INPUT %s means many; name a single one", o.Input)
 	}
 
 	if p.Synthetic == nil {

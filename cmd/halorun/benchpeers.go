@@ -93,5 +93,5 @@ func peerFormat(name string) (string, error) {
 	case err == nil && (format == "ppm" || format == "pgm" || format == "pnm"):
 		return "pnm", nil
 	}
-	return "", usage("--format %s: use png, jpg, tif or ppm", name)
+	return "", wrongFlag("format", " %s: use png, jpg, tif or ppm", name)
 }

@@ -112,12 +112,12 @@ func parseScaling(ctx context.Context, c, jobLine *cli.Context, o *runOptions) (
 		Tiled: c.Bool("tiled"), Repeat: c.Int("repeat"), Model: c.Bool("model"), Out: c.String("out"),
 	}
 	if p.Out == "" {
-		return nil, usage("--out must not be empty")
+		return nil, wrongFlag("out", " must not be empty")
 	}
 	if c.IsSet("prices") {
 		p.Model = true
 		if p.Prices, err = prices.Read(c.String("prices")); err != nil {
-			return nil, usage("--prices %q: %v", c.String("prices"), err)
+			return nil, wrongFlag("prices", " %q: %v", c.String("prices"), err)
 		}
 	}
 	if err := scalingInput(p); err != nil {
@@ -160,11 +160,11 @@ func scalingInput(p *scaling.Plan) error {
 	st, err := os.Stat(name)
 	switch {
 	case p.Tiled:
-		return usage("--tiled works only with a generated image; use synthetic:WIDTHxHEIGHT as INPUT")
+		return wrongFlag("tiled", " works only with a generated image; use synthetic:WIDTHxHEIGHT as INPUT")
 	case files.IsStream(name):
 		return usage("INPUT %s is a stream, which can be read only once; use a file or synthetic:WIDTHxHEIGHT", p.Input)
 	case err == nil && st.IsDir() && isInside(p.Out+"/file", name):
-		return usage("--out %s is inside INPUT, so its plots would become inputs; choose another folder", p.Out)
+		return wrongFlag("out", " %s is inside INPUT, so its plots would become inputs; choose another folder", p.Out)
 	}
 	return nil
 }
@@ -191,7 +191,7 @@ func placeScaling(ctx context.Context, c, jobLine *cli.Context, o hostOptions, p
 		o.np = n
 		hosts, placement, err := o.place()
 		if err != nil {
-			return usage("--ranks %s: %s", c.String("ranks"), strings.TrimPrefix(err.Error(), fmt.Sprintf("--np %d: ", n)))
+			return wrongFlag("ranks", " %s: %s", c.String("ranks"), strings.TrimPrefix(err.Error(), fmt.Sprintf("--np %d: ", n)))
 		}
 		p.Places = append(p.Places, scaling.Place{Ranks: n})
 		if len(p.Hosts) == 0 {
@@ -275,11 +275,11 @@ func rankNumbers(c *cli.Context, o hostOptions, cores, threads int) (numbers []i
 		n, err := strconv.Atoi(strings.TrimSpace(text))
 		switch {
 		case err != nil:
-			return nil, usage("--ranks %q: use numbers separated by commas, such as 1,2,4,8", c.String("ranks"))
+			return nil, wrongFlag("ranks", " %q: use numbers separated by commas, such as 1,2,4,8", c.String("ranks"))
 		case n < 1 || n > maxRanks:
-			return nil, usage("--ranks %s: the number of ranks must be from 1 to %d, not %d", c.String("ranks"), maxRanks, n)
+			return nil, wrongFlag("ranks", " %s: the number of ranks must be from 1 to %d, not %d", c.String("ranks"), maxRanks, n)
 		case slices.Contains(numbers, n):
-			return nil, usage("--ranks %s: %d is given twice", c.String("ranks"), n)
+			return nil, wrongFlag("ranks", " %s: %d is given twice", c.String("ranks"), n)
 		}
 		numbers = append(numbers, n)
 	}
@@ -294,10 +294,10 @@ func createFolder(dir string) error {
 		if st, serr := os.Stat(dir); serr == nil && st.IsDir() {
 			return nil
 		}
-		return usage("--out %s is not a folder", dir)
+		return wrongFlag("out", " %s is not a folder", dir)
 	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) {
-		return usage("--out %s: its parent folder is missing", dir)
+		return wrongFlag("out", " %s: its parent folder is missing", dir)
 	}
 	if err != nil {
 		return &sink.Error{Name: dir, Err: err}

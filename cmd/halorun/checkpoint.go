@@ -26,7 +26,7 @@ func parseCheckpoint(c *cli.Context, hosts []hostfiles.Host) (o job.Checkpoint, 
 	default:
 		seconds, err := strconv.ParseFloat(strings.TrimSuffix(mode, "s"), 64)
 		if err != nil || !(seconds > 0 && seconds < 1e6) {
-			return o, usage("--checkpoint %q: use auto, off, all or a number of seconds", mode)
+			return o, wrongFlag("checkpoint", " %q: use auto, off, all or a number of seconds", mode)
 		}
 		o.Mode, o.Every = checkpoint.Every, time.Duration(seconds*float64(time.Second))
 	}
@@ -37,7 +37,7 @@ func parseCheckpoint(c *cli.Context, hosts []hostfiles.Host) (o job.Checkpoint, 
 		o.Hosts = hostsToKeep(hosts)
 	}
 	if o.Resume && o.Mode == checkpoint.Off {
-		return o, usage("--resume needs checkpoints; omit --checkpoint off")
+		return o, wrongFlag("resume", " needs checkpoints; omit option checkpoint off")
 	}
 	if o.Root = c.String("checkpoint-dir"); o.Root != "" {
 		o.Shared = true

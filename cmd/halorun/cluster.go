@@ -64,7 +64,7 @@ func onCluster(do cli.ActionFunc) cli.ActionFunc {
 		var task tasks.Config
 		switch {
 		case err != nil:
-			k.err = usage("--cluster %s: %w", choice, err)
+			k.err = wrongFlag("cluster", " %s: %w", choice, err)
 		case k.Task == nil:
 			k.err = k.readNodes(c)
 		default:

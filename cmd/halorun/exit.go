@@ -58,10 +58,23 @@ func (e reportError) Unwrap() error { return e.error }
 
 func usage(format string, args ...any) error { return usageError{notice.Errorf(format, args...)} }
 
+// wrongFlag returns an error about a flag. Its text is the flag, directly followed by the formatted text.
+func wrongFlag(name, format string, args ...any) error {
+	return blame(name, notice.Errorf("%s%w", cmdline.Dashed(name), notice.Errorf(format, args...)))
+}
+
+// blame makes a flag the subject of an error, which may be nil.
+func blame(flag string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return usageError{notice.Usage.Errorf(flag, "%w", err)}
+}
+
 // asUsageError turns a mistake in a job's options into a usageError that names the flags.
 func asUsageError(err error) error {
 	if e, ok := errors.AsType[*job.Changed](err); ok {
-		return usageError{errors.New(e.Text("--"))}
+		return usageError{e}
 	}
 	if e, ok := errors.AsType[*job.OptionError](err); ok {
 		return usageError{e}

@@ -45,19 +45,19 @@ func findCommand() *cli.Command {
 func checkFind(c *cli.Context) error {
 	switch least := c.Float64("min-score"); {
 	case c.Bool("json") && c.Bool("html"):
-		return usage("--json and --html contradict each other; choose one")
+		return wrongFlag("json", " and --html contradict each other; choose one")
 	case c.String("page") == recipe.AllPages:
-		return usage("--page all: a QUERY is one page; use its number, counted from 1")
+		return wrongFlag("page", " all: a QUERY is one page; use its number, counted from 1")
 	case !(least >= 0 && least <= 1):
-		return usage("--min-score %v: use a number from 0 to 1", least)
+		return wrongFlag("min-score", " %v: use a number from 0 to 1", least)
 	case c.Bool("duplicates") && c.NArg() != 1:
-		return usage("--duplicates takes an index and no QUERY: halorun find --duplicates INDEX")
+		return wrongFlag("duplicates", " takes an index and no QUERY: halorun find --duplicates INDEX")
 	case !c.Bool("duplicates") && c.NArg() != 2:
 		return usage("find takes an index and one image: halorun find INDEX QUERY, or halorun find --duplicates INDEX")
 	}
 	for _, flag := range []string{"top", "min-score"} {
 		if c.Bool("duplicates") && forThisJob(c, flag) {
-			return usage("--%s works only with a QUERY; --duplicates lists all groups", flag)
+			return wrongFlag(flag, " works only with a QUERY; --duplicates lists all groups")
 		}
 	}
 	return nil

@@ -25,12 +25,12 @@ import (
 func parseAllowance(text string) (a job.Allowance, err error) {
 	if percent, ok := strings.CutSuffix(text, "%"); ok {
 		if a.Percent, err = strconv.ParseFloat(percent, 64); err != nil || !(a.Percent >= 0 && a.Percent <= 100) {
-			err = usage("--allow-failures %q: use a percentage from 0%% to 100%%", text)
+			err = wrongFlag("allow-failures", " %q: use a percentage from 0%% to 100%%", text)
 		}
 		return a, err
 	}
 	if a.Number, err = strconv.Atoi(text); err != nil || a.Number < 0 {
-		err = usage("--allow-failures %q: use a number of images, such as 3, or a percentage, such as 1%%", text)
+		err = wrongFlag("allow-failures", " %q: use a number of images, such as 3, or a percentage, such as 1%%", text)
 	}
 	return a, err
 }
@@ -91,9 +91,9 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		o.Stacked = &job.Many{File: !many}
 		if pages && !o.namesStack() && !c.Bool("print-job") {
 			if !isFileOrMissing(o.Output) {
-				return usage("OUTPUT %s is a folder, but --stack writes one file; remove that folder, or name another TIFF, GIF or WebP", o.Output)
+				return usage("OUTPUT %s is a folder, but option stack writes one file; remove that folder, or name another TIFF, GIF or WebP", o.Output)
 			}
-			return usage("--page %s with --stack needs one TIFF, OME-Zarr, .npy, GIF or WebP as OUTPUT, not %s", c.String("page"), o.Output)
+			return wrongFlag("page", " %s with option stack needs one TIFF, OME-Zarr, .npy, GIF or WebP as OUTPUT, not %s", c.String("page"), o.Output)
 		}
 		return cmp.Or(o.parseList(c, o.Stacked), o.parseOne(c, all, given))
 	}
@@ -113,7 +113,7 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		return err
 	}
 	if o.Memory > 0 && o.Memory < ranks.ProgramBytes+folder.MinMemory {
-		return usage("--memory: for a folder or list of images, a rank needs at least %d MiB", (ranks.ProgramBytes+folder.MinMemory)>>20)
+		return wrongFlag("memory", ": for a folder or list of images, a rank needs at least %d MiB", (ranks.ProgramBytes+folder.MinMemory)>>20)
 	}
 	return o.parseList(c, m)
 }
@@ -145,7 +145,7 @@ func (o *runOptions) parseList(c *cli.Context, m *job.Many) (err error) {
 		}
 	}
 	if m.Dir, err = o.Admit(c.String("list-dir")); err != nil {
-		return usage("--list-dir: %v", err)
+		return wrongFlag("list-dir", ": %v", err)
 	}
 	if !c.IsSet("list-dir") {
 		m.Dir = cmp.Or(rulesOf(m.List).listDir(m.List), m.Dir)
@@ -167,14 +167,14 @@ func (o *runOptions) parseOne(c *cli.Context, all bool, given string) error {
 	if given == "" {
 		return nil
 	}
-	o.NeedsPlanes = usage("--%s works only with a folder or list of images; INPUT %s is a single image", given, o.Input)
+	o.NeedsPlanes = wrongFlag(given, " works only with a folder or list of images; INPUT %s is a single image", o.Input)
 	for _, name := range []string{"output-name", "update", "allow-failures"} {
 		switch {
 		case !cmdline.Typed(c)(name) || fromVariable(c, name) || name == "update" && o.FolderFormat() != "":
 		case all:
-			return usage("--%s works only with a folder as OUTPUT; %s is one file with all pages", name, o.Output)
+			return wrongFlag(name, " works only with a folder as OUTPUT; %s is one file with all pages", o.Output)
 		default:
-			return usage("--%s works only with a folder or list of images; INPUT %s is a single image", name, o.Input)
+			return wrongFlag(name, " works only with a folder or list of images; INPUT %s is a single image", o.Input)
 		}
 	}
 	return nil
@@ -226,7 +226,7 @@ func (o *runOptions) checkNoStreams() error {
 	case o.Output == "-":
 		return usage("many images cannot be written to stdout; name a folder as OUTPUT")
 	case o.Input == "-":
-		return usage("--page all cannot write the pages of stdin to a folder; name a file as INPUT, or a TIFF, OME-Zarr or .npy as OUTPUT")
+		return wrongFlag("page", " all cannot write the pages of stdin to a folder; name a file as INPUT, or a TIFF, OME-Zarr or .npy as OUTPUT")
 	}
 	return nil
 }
@@ -239,7 +239,7 @@ func (o *runOptions) checkPages(out fs.FileInfo) error {
 	}
 	_, err := raster.FormatOf(o.Output)
 	if out != nil && !out.IsDir() || out == nil && err == nil && !strings.HasSuffix(o.Output, "/") {
-		return usage("--page %s writes each page to its own file, but OUTPUT %s is a file; name a folder, such as %[3]s/, or a TIFF for all pages, such as %[3]s.tif",
+		return wrongFlag("page", " %s writes each page to its own file, but OUTPUT %s is a file; name a folder, such as %[3]s/, or a TIFF for all pages, such as %[3]s.tif",
 			cmp.Or(o.Read.PagesText(), recipe.AllPages), o.Output, strings.TrimSuffix(o.Output, filepath.Ext(o.Output)))
 	}
 	return nil

@@ -24,7 +24,7 @@ func parseGrow(c *cli.Context, _ *runOptions) (fleetStarter, error) {
 	printed := c.Bool("print-job") // the job file may be incomplete and may run on another machine
 	if bounds == "" {
 		if cmdline.Typed(c)("provider") && !printed {
-			return nil, usage("--provider needs --grow MIN:MAX, such as --grow 0:20")
+			return nil, wrongFlag("provider", " needs --grow MIN:MAX, such as --grow 0:20")
 		}
 		return nil, nil
 	}
@@ -33,15 +33,15 @@ func parseGrow(c *cli.Context, _ *runOptions) (fleetStarter, error) {
 	most, err2 := strconv.Atoi(second)
 	switch {
 	case err1 != nil || err2 != nil || least > most || most > maxRanks:
-		return nil, usage("--grow %s: MIN must be at most MAX, and MAX at most %d", bounds, maxRanks)
+		return nil, wrongFlag("grow", " %s: MIN must be at most MAX, and MAX at most %d", bounds, maxRanks)
 	case printed:
 		return nil, nil
 	case provider == "":
-		return nil, usage("--grow needs --provider command:SCRIPT, which creates and deletes the machines")
+		return nil, wrongFlag("grow", " needs option provider command:SCRIPT, which creates and deletes the machines")
 	}
 	script, err := findScript(provider)
 	if err != nil {
-		return nil, usage("--provider %s: %w; name an executable file without arguments, such as command:./machines", provider, err)
+		return nil, wrongFlag("provider", " %s: %w; name an executable file without arguments, such as command:./machines", provider, err)
 	}
 	dir, _ := os.Getwd()
 	config := grow.Config{
@@ -51,7 +51,7 @@ func parseGrow(c *cli.Context, _ *runOptions) (fleetStarter, error) {
 	return func(_ context.Context, owner *fleetOwner) (func(), error) {
 		root, err := jobs.Root()
 		if err != nil {
-			return nil, usage("--grow: no folder is known for the note of requested machines; set XDG_STATE_HOME")
+			return nil, wrongFlag("grow", ": no folder is known for the note of requested machines; set XDG_STATE_HOME")
 		}
 		config.Notes = filepath.Join(filepath.Dir(root), "machines")
 		config.Fleet, config.Pixels, config.Log = owner.fleet, owner.pixels, owner.log

@@ -68,7 +68,7 @@ func targetOf(c *cli.Context) (history.Target, error) {
 	}
 	t, err := history.ParseTarget(value(c, "log-db"))
 	if err != nil {
-		err = usage("--log-db: %v", err)
+		err = wrongFlag("log-db", ": %v", err)
 	}
 	return t, err
 }

@@ -73,7 +73,7 @@ func parseHosts(c *cli.Context) (hostOptions, error) {
 	o.cluster = clusterOf(c)
 	switch file, list := c.String("hostfile"), c.String("host"); {
 	case c.IsSet("hostfile") && c.IsSet("host"):
-		return o, usage("--hostfile and --host: use only one of them")
+		return o, wrongFlag("hostfile", " and option host: use only one of them")
 	case o.cluster != nil:
 		err = o.useCluster(c)
 		return o, err
@@ -87,9 +87,11 @@ func parseHosts(c *cli.Context) (hostOptions, error) {
 		}
 		o.source = file
 		o.hosts, err = parser.Read(file)
+		err = blame("hostfile", err)
 	case c.IsSet("host"):
 		o.source = "--host"
 		o.hosts, err = parser.ParseList(list)
+		err = blame("host", err)
 	}
 	if err != nil {
 		return o, usageError{err}
@@ -108,9 +110,9 @@ func (o *hostOptions) useCluster(c *cli.Context) error {
 	case k.err != nil:
 		return k.err
 	case namesHosts(c):
-		return usage("--cluster takes its hosts from %s; omit --host and --hostfile, or use --cluster off", k.Engine)
+		return wrongFlag("cluster", " takes its hosts from %s; omit option host and option hostfile, or use --cluster off", k.Engine)
 	case k.Task != nil && o.np != 0 && o.np != k.conductor.Count:
-		return usage("--np %d: %s has started %s, and each runs one rank; omit --np", o.np, k.Engine, readable.Count(k.conductor.Count, "task"))
+		return wrongFlag("np", " %d: %s has started %s, and each runs one rank; omit --np", o.np, k.Engine, readable.Count(k.conductor.Count, "task"))
 	case k.Task != nil:
 		o.np = 0 // some may be late
 	}
@@ -119,7 +121,7 @@ func (o *hostOptions) useCluster(c *cli.Context) error {
 		return k.Task == nil && slices.ContainsFunc(spares, func(s hostfiles.Host) bool { return s.Name == h.Name })
 	})
 	if len(o.hosts) == 0 {
-		return usage("--spare names all nodes of the allocation; leave one for the ranks")
+		return wrongFlag("spare", " names all nodes of the allocation; leave one for the ranks")
 	}
 	return nil
 }
@@ -154,13 +156,13 @@ func parseConnect(c *cli.Context, l *launcher.Config, n *client.Network) error {
 		l.Via, l.Name = k.via, k.Here
 	}
 	if len(l.SSH) == 0 {
-		return usage("--ssh: name a program")
+		return wrongFlag("ssh", ": name a program")
 	}
 	if err := comm.CheckInterface(n.Interface); err != nil {
-		return usage("--iface: %w", err)
+		return wrongFlag("iface", ": %w", err)
 	}
 	if _, err := n.PortRange(); err != nil {
-		return usage("--port-range: %w", err)
+		return wrongFlag("port-range", ": %w", err)
 	}
 	return nil
 }
@@ -171,20 +173,20 @@ func environment(names []string) ([]string, error) {
 	for _, x := range names {
 		name, _, valued := strings.Cut(x, "=")
 		if name == "" || strings.ContainsRune(x, 0) {
-			return nil, usage("-x %q: use NAME or NAME=VALUE", x)
+			return nil, wrongFlag("x", " %q: use NAME or NAME=VALUE", x)
 		}
 		if !valued {
 			value, ok := os.LookupEnv(name)
 			if !ok {
-				return nil, usage("-x %s: this variable is not set here; use %s=VALUE", name, name)
+				return nil, wrongFlag("x", " %s: this variable is not set here; use %s=VALUE", name, name)
 			}
 			x = name + "=" + value
 		}
 		if !utf8.ValidString(x) {
-			return nil, usage("-x %q: the value must be valid UTF-8", name)
+			return nil, wrongFlag("x", " %q: the value must be valid UTF-8", name)
 		}
 		if path, ok := strings.CutPrefix(x, simd.Variable+"="); ok && !simd.IsPath(path) {
-			return nil, usage("-x %s: unknown instruction set; 'halorun help bench kernels' lists them", kernels.Brief(x))
+			return nil, wrongFlag("x", " %s: unknown instruction set; 'halorun help bench kernels' lists them", kernels.Brief(x))
 		}
 		secret.Pass(name)
 		env = append(env, x)

@@ -306,7 +306,7 @@ func (r *describer) parseTable(stores *cloud.Access) error {
 
 	format, _ := table.FormatOf(o.Table)
 	if format == table.FormatGeoJSON || o.Table == "-" || !locate(o.Table, nil).regular() {
-		return usage("--table %s: name a regular file for CSV or Parquet, such as images.csv", o.Table)
+		return wrongFlag("table", " %s: name a regular file for CSV or Parquet, such as images.csv", o.Table)
 	}
 	if notice := table.NameNotice(o.Table); notice != "" {
 		r.log.Warn(notice)

@@ -17,7 +17,7 @@ func parseInjections(texts []string) ([]member.Injection, error) {
 		what, rest, _ := strings.Cut(text, ":")
 		in.What = what
 		if !slices.Contains([]string{"kill", "stop", "cut", "diskfull", "eio", "corrupt", member.Slow}, what) {
-			return nil, usage("--inject %q: use kill, stop, cut, diskfull, eio, corrupt or slow", text)
+			return nil, wrongFlag("inject", " %q: use kill, stop, cut, diskfull, eio, corrupt or slow", text)
 		}
 		if member.DiskErrors[what] != 0 {
 			in.At = "checkpoint"
@@ -45,13 +45,13 @@ func parseInjections(texts []string) ([]member.Injection, error) {
 				err = fmt.Errorf("unknown key")
 			}
 			if err != nil {
-				return nil, usage("--inject %q: %q: %v", text, pair, err)
+				return nil, wrongFlag("inject", " %q: %q: %v", text, pair, err)
 			}
 		}
 		if in.What == "corrupt" {
 			in.At = "record"
 		} else if !slices.Contains(member.InjectSteps, in.At) && !strings.HasPrefix(in.At, "picture ") {
-			return nil, usage("--inject %q: use one of these values of at: %s", text, strings.Join(member.InjectSteps, ", "))
+			return nil, wrongFlag("inject", " %q: use one of these values of at: %s", text, strings.Join(member.InjectSteps, ", "))
 		}
 		all = append(all, in)
 	}

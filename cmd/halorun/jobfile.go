@@ -51,7 +51,7 @@ func readJobFile(c *cli.Context) (*jobfile.File, error) {
 	}
 	file, err := jobfile.Read(name, os.Stdin, allKeys())
 	if err != nil {
-		return nil, usageError{err}
+		return nil, blame("job", err)
 	}
 	return file, nil
 }
@@ -106,13 +106,13 @@ func (o *runOptions) takeJob(c *cli.Context, file *jobfile.File) error {
 	}
 	if c.NArg() < 3 { // after the flags, which say where a mistake is reported
 		if err := file.CheckOps(); err != nil {
-			return usageError{err}
+			return blame("job", err)
 		}
 	}
 	fd, isDescriptor := platform.DescriptorIn(o.Input)
 	readsStdin := o.Input == "-" || o.Input == "@-" || (isDescriptor && fd == "0")
 	if c.String("job") == "-" && readsStdin {
-		return usage("--job -: stdin holds the job file and cannot be INPUT %s, too; use a file for one of them", o.Input)
+		return wrongFlag("job", " -: stdin holds the job file and cannot be INPUT %s, too; use a file for one of them", o.Input)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (o *runOptions) takeJob(c *cli.Context, file *jobfile.File) error {
 // remove.
 func (o *runOptions) checkPrinted() error {
 	if o.Memory > 0 && o.Memory <= ranks.ProgramBytes {
-		return usage("--memory: a process needs more than %d MiB", ranks.ProgramBytes>>20)
+		return wrongFlag("memory", ": a process needs more than %d MiB", ranks.ProgramBytes>>20)
 	}
 	if o.Input != "" && o.Input != "-" && filepath.Clean(o.Input) == filepath.Clean(o.Output) {
 		return usage("OUTPUT %s is the same file as INPUT %s", o.Output, o.Input)
@@ -145,7 +145,7 @@ func (o *runOptions) checkPrinted() error {
 		}
 	}
 	syntax, _, _ := raster.Compressions()
-	return usage("--compression %q: use one of %s", o.Compression, syntax)
+	return wrongFlag("compression", " %q: use one of %s", o.Compression, syntax)
 }
 
 // isSingleImage reports whether INPUT is a single image on this machine and OUTPUT is named.

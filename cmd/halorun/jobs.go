@@ -141,7 +141,7 @@ func parseWanted(c *cli.Context) (w history.Wanted, err error) {
 		known := append(history.States(), history.Stopped, history.Resumable)
 		for s := range strings.SplitSeq(c.String("state"), ",") {
 			if s = strings.TrimSpace(s); !slices.Contains(known, s) {
-				return w, usage("--state %q: use %s", s, strings.Join(known, ", "))
+				return w, wrongFlag("state", " %q: use %s", s, strings.Join(known, ", "))
 			}
 			w.States = append(w.States, s)
 		}
@@ -167,7 +167,7 @@ func parseTime(flag, text string, now time.Time) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, usage("--%s %q: use a time such as 2026-11-01 or 2026-11-01T15:04, or 2h or 7d for how long ago", flag, text)
+	return time.Time{}, wrongFlag(flag, " %q: use a time such as 2026-11-01 or 2026-11-01T15:04, or 2h or 7d for how long ago", text)
 }
 
 // parseAge parses a duration, which may be in days, such as 7d.
@@ -194,7 +194,7 @@ func checkAge(d time.Duration) error {
 
 func removeJobs(ctx context.Context, place jobs.Place, ids []string) error {
 	if len(ids) == 0 {
-		return usage("--remove: name the JOBs to delete")
+		return wrongFlag("remove", ": name the JOBs to delete")
 	}
 	for _, id := range ids {
 		if _, err := place.Load(ctx, id); errors.Is(err, fs.ErrNotExist) {
@@ -284,7 +284,7 @@ func pruneJobs(c *cli.Context) error {
 	var err error
 	if c.IsSet("older-than") {
 		if l.Age, err = parseAge(c.String("older-than")); err != nil || l.Age == 0 {
-			return usage("--older-than %q: use a time above 0, such as 12h or 30d", c.String("older-than"))
+			return wrongFlag("older-than", " %q: use a time above 0, such as 12h or 30d", c.String("older-than"))
 		}
 	}
 	if c.IsSet("keep") {

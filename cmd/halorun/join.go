@@ -60,7 +60,7 @@ func offerThisMachine(c *cli.Context) error {
 	}
 	key, err := join.ReadKey(c.String("key-file"))
 	if err != nil {
-		return usage("--key-file: %v", err)
+		return wrongFlag("key-file", ": %v", err)
 	}
 	signals.IgnoreClosedPipes()
 	log := newCommandLog(c.Bool("quiet"), false)
@@ -142,13 +142,13 @@ func parseJoinListen(c *cli.Context, o *runOptions) (fleetStarter, error) {
 	address, keyFile := c.String("join-listen"), c.String("key-file")
 	switch _, ok := portOf(address); {
 	case keyFile != "" && !c.IsSet("join-listen") && !fromVariable(c, "key-file") && c.String("cluster") == "":
-		return nil, usage("--key-file works only with --join-listen ADDRESS or --cluster")
+		return nil, wrongFlag("key-file", " works only with --join-listen ADDRESS or --cluster")
 	case address == "":
 		return nil, nil
 	case !ok:
-		return nil, usage("--join-listen %q: use HOST:PORT or :PORT", address)
+		return nil, wrongFlag("join-listen", " %q: use HOST:PORT or :PORT", address)
 	case keyFile == "":
-		return nil, usage("--join-listen needs --key-file FILE, with the secret that joining hosts must have")
+		return nil, wrongFlag("join-listen", " needs option key-file FILE, with the secret that joining hosts must have")
 	}
 	o.InProcess = false
 	return func(ctx context.Context, owner *fleetOwner) (func(), error) {
@@ -159,7 +159,7 @@ func parseJoinListen(c *cli.Context, o *runOptions) (fleetStarter, error) {
 func (owner *fleetOwner) acceptHosts(ctx context.Context, address, keyFile string) (stop func(), err error) {
 	key, err := join.ReadKey(keyFile)
 	if err != nil {
-		return nil, usage("--key-file: %v", err)
+		return nil, wrongFlag("key-file", ": %v", err)
 	}
 	l, err := net.Listen("tcp", address)
 	if err != nil {

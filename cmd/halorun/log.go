@@ -58,7 +58,7 @@ const logFileTimeout = 5 * time.Second
 func openLogFile(name string) (*logFile, error) {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND|os.O_CREATE|unix.O_NONBLOCK, 0o666)
 	if errors.Is(err, unix.ENXIO) {
-		return nil, usage("--log-file %s: no program reads this pipe; start the reader first", name)
+		return nil, wrongFlag("log-file", " %s: no program reads this pipe; start the reader first", name)
 	}
 	if err != nil {
 		return nil, &sink.Error{Name: name, Err: err}

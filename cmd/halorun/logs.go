@@ -140,7 +140,7 @@ func parseFilter(c *cli.Context) (f history.Filter, err error) {
 	case "error":
 		f.Level = slog.LevelError
 	default:
-		return f, usage("--level %q: use debug, info, warn or error", level)
+		return f, wrongFlag("level", " %q: use debug, info, warn or error", level)
 	}
 	if !c.IsSet("rank") {
 		return f, nil
@@ -148,7 +148,7 @@ func parseFilter(c *cli.Context) (f history.Filter, err error) {
 	rank := roster.HeadRank
 	if text := c.String("rank"); text != "head" {
 		if rank, err = strconv.Atoi(text); err != nil || rank < 0 {
-			return f, usage("--rank %q: use the number of a rank, or head", text)
+			return f, wrongFlag("rank", " %q: use the number of a rank, or head", text)
 		}
 	}
 	f.Rank = &rank

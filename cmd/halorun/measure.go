@@ -51,7 +51,7 @@ func checkMeasureArgs(args []string, printed bool) error {
 // parseLabels makes LABELS the job's partner, after parseFolder. A folder has the labels of each image under its name.
 func (o *runOptions) parseLabels(c *cli.Context) error {
 	if o.Read.ByArea && c.String("overlap") == "last" {
-		return usage("--weights area measures each feature by itself; leave out --overlap last")
+		return wrongFlag("weights", " area measures each feature by itself; leave out option overlap last")
 	}
 	if err := o.addPartner("LABELS ", labelsPartner, o.labels); err != nil {
 		return err

@@ -30,7 +30,7 @@ const (
 func parseSize(flag, s string) (int64, error) {
 	m := regexp.MustCompile(sizePattern).FindStringSubmatch(s)
 	if m == nil {
-		return 0, usage("--%s %q: use %s", flag, s, sizeForm)
+		return 0, wrongFlag(flag, " %q: use %s", s, sizeForm)
 	}
 	n, err := strconv.ParseInt(m[1], 10, 64)
 	unit := int64(1024)
@@ -47,7 +47,7 @@ func parseSize(flag, s string) (int64, error) {
 		}
 	}
 	if err != nil {
-		return 0, usage("--%s %s is too large", flag, s)
+		return 0, wrongFlag(flag, " %s is too large", s)
 	}
 	return n, nil
 }

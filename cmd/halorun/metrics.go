@@ -34,7 +34,7 @@ func (o *runOptions) metricsFileError(err error) error {
 func (o *runOptions) parseMetrics(c *cli.Context) (err error) {
 	if text := c.String("metrics"); text != "" || c.IsSet("metrics") {
 		if o.metrics, err = monitor.Address(text); err != nil {
-			return usage("--metrics %v", err)
+			return wrongFlag("metrics", " %v", err)
 		}
 	}
 	return nil

@@ -19,7 +19,7 @@ func parseNotice(c *cli.Context, o *runOptions) (fleetStarter, error) {
 		return nil, nil
 	}
 	if _, err := spot.ParseURL(url); err != nil {
-		return nil, usage("--notice-url: %v", err)
+		return nil, wrongFlag("notice-url", ": %v", err)
 	}
 	o.Launch.NoticeURL, o.InProcess = url, false
 	o.keepAllTiles()

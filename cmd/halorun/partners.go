@@ -30,11 +30,11 @@ const mostPartners = 64
 func (o *runOptions) parsePartners(c *cli.Context) error {
 	values := c.StringSlice("with")
 	if len(values) > mostPartners {
-		return usage("--with is given %d times; the limit is %d; make the files the bands of one input with --stack c", len(values), mostPartners)
+		return wrongFlag("with", " is given %d times; the limit is %d; make the files the bands of one input with --stack c", len(values), mostPartners)
 	}
 	if c.IsSet("with-filter") && len(values) == 0 && o.Read.Along+o.Read.Grid+o.Read.Reslice == "" && !c.Bool("print-job") {
 		if !fromVariable(c, "with-filter") { // a variable is for all jobs
-			return usage("--with-filter works only with --with, --stack, --grid or --reslice")
+			return wrongFlag("with-filter", " works only with --with, --stack, --grid or --reslice")
 		}
 		o.Read.WithFilter = ""
 	}
@@ -43,14 +43,14 @@ func (o *runOptions) parsePartners(c *cli.Context) error {
 	}
 	if o.Read.WarpError > 0 && !o.Read.Reader.Warps() && !c.Bool("print-job") {
 		if !fromVariable(c, "warp-error") {
-			return usage("--warp-error needs GDAL, which does the warping; add --reader gdal")
+			return wrongFlag("warp-error", " needs GDAL, which does the warping; add --reader gdal")
 		}
 		o.Read.WarpError = 0
 	}
 	for _, value := range values {
 		name, given, _ := strings.Cut(value, "=")
 		if given == "" || strings.ContainsAny(name, ":/") {
-			return usage("--with %.200q: use NAME=FILE, such as nir=B08.tif", secret.HideName(value))
+			return wrongFlag("with", " %.200q: use NAME=FILE, such as nir=B08.tif", secret.HideName(value))
 		}
 		if err := o.checkPartnerName(name); err != nil {
 			return err
@@ -64,7 +64,7 @@ func (o *runOptions) parsePartners(c *cli.Context) error {
 	}
 	switch mask := c.String("mask"); {
 	case mask == "" && cmdline.Typed(c)("mask"):
-		return usage("--mask must not be empty")
+		return wrongFlag("mask", " must not be empty")
 	case mask == "", fromVariable(c, "mask") && !kernels.RunsCode(o.Ops) && !o.Cuts(): // a variable is for all jobs
 		return nil
 	default:
@@ -77,10 +77,10 @@ func (o *runOptions) parseWithNodata(c *cli.Context) (err error) {
 		name, text, _ := strings.Cut(value, "=")
 		i := slices.IndexFunc(o.Read.With, func(w raster.With) bool { return strings.EqualFold(w.Name, name) })
 		if i < 0 {
-			return usage("--with-nodata %.80q: use NAME=V with a name of --with, such as nir=0", value)
+			return wrongFlag("with-nodata", " %.80q: use NAME=V with a name of --with, such as nir=0", value)
 		}
 		if o.Read.With[i].Nodata, err = raster.ParseNodata(text); err != nil {
-			return usage("--with-nodata %.80q: V must be a number, nan, file, alpha or none", value)
+			return wrongFlag("with-nodata", " %.80q: V must be a number, nan, file, alpha or none", value)
 		}
 	}
 	return nil
@@ -180,7 +180,7 @@ func (o *runOptions) checkPartnerName(name string) error {
 	default:
 		return nil
 	}
-	return usage("--with: invalid name %.80q: %s; choose another name", name, why)
+	return wrongFlag("with", ": invalid name %.80q: %s; choose another name", name, why)
 }
 
 // absolutePattern makes the FILE of --with valid in any folder. Braces in the working directory are no placeholders.

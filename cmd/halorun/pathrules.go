@@ -67,7 +67,7 @@ func (pathRules) checkPages(input string) error {
 	case err != nil:
 		return &raster.InputError{Name: input, Err: err}
 	case !st.Mode().IsRegular():
-		return usage("--page all: INPUT %s is not a regular file", input)
+		return wrongFlag("page", " all: INPUT %s is not a regular file", input)
 	}
 	return nil
 }
@@ -157,7 +157,7 @@ func (pathRules) isHarmless(table, _ string) bool {
 func (pathRules) checkpointRoot(dir string, admit func(string) (string, error)) (string, error) {
 	dir, err := admit(dir)
 	if err != nil {
-		return "", usage("--checkpoint-dir: %v", err)
+		return "", wrongFlag("checkpoint-dir", ": %v", err)
 	}
 	return filepath.Abs(dir)
 }

@@ -25,7 +25,7 @@ var logPathFlags = []string{"report", "log-file", "pictures-log"}
 // checkLogPaths returns an error if the path of a report or log is wrong.
 func (o *runOptions) checkLogPaths(c *cli.Context) error {
 	if o.report == "-" && isStdout(o.Output) {
-		return usage("--report - and OUTPUT %s both write to stdout; name a file for one of them", o.Output)
+		return wrongFlag("report", " - and OUTPUT %s both write to stdout; name a file for one of them", o.Output)
 	}
 	return o.checkWritten(c, logPathFlags, []string{"log-db"})
 }
@@ -47,7 +47,7 @@ func (o *runOptions) checkMetricsPath(c *cli.Context) error {
 		return err
 	}
 	if name == "-" || !locate(name, nil).regular() {
-		return usage("--metrics-file %s is not a regular file; name a file such as nightly.prom", name)
+		return wrongFlag("metrics-file", " %s is not a regular file; name a file such as nightly.prom", name)
 	}
 	return nil
 }
@@ -93,7 +93,7 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 			continue
 		}
 		if err := cmp.Or(localFlag(c, flag), checkFolder("--"+flag, name)); err != nil {
-			return err
+			return blame(flag, err)
 		}
 		this := file{"--" + flag, locate(name, nil)}
 		if !this.regular() {
@@ -101,13 +101,13 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 		}
 		for _, other := range taken {
 			if this.same(other.location) {
-				return usage("--%s %s is the same file as %s", flag, name, other.what)
+				return wrongFlag(flag, " %s is the same file as %s", name, other.what)
 			}
 		}
 		target, _ := files.Target(name)
 		for _, input := range append([]raster.With{{File: o.Input}}, o.Read.With...) {
 			if isInside(name, input.File) && formats.BelongsToZarr(filepath.Base(target), false) {
-				return usage("--%s %s may be a chunk or the metadata of %s; name a file beside it", flag, name, input.File)
+				return wrongFlag(flag, " %s may be a chunk or the metadata of %s; name a file beside it", name, input.File)
 			}
 		}
 		format := table.FormatCSV
@@ -115,7 +115,7 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 			format, _ = table.FormatOf(name)
 		}
 		if err := checkReplaceable("--"+flag, name, format); err != nil {
-			return err
+			return blame(flag, err)
 		}
 		taken = append(taken, this)
 	}

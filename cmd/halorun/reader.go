@@ -100,13 +100,13 @@ func readerOf(c *cli.Context, store anywhere.Store, input *string) (*worker.Read
 	timeout, unparsed := time.ParseDuration(limit)
 	switch {
 	case unparsed != nil || timeout < 0:
-		return nil, usage("--reader %.200q: timeout= must be a number of seconds, or a duration such as 5m", c.String("reader"))
+		return nil, wrongFlag("reader", " %.200q: timeout= must be a number of seconds, or a duration such as 5m", c.String("reader"))
 	case err != nil:
-		return nil, usage("--reader %.200q: %v", name, err)
+		return nil, wrongFlag("reader", " %.200q: %v", name, err)
 	case c.String("geometry") != "":
-		return nil, usage("--reader does not work with --geometry; leave one out")
+		return nil, wrongFlag("reader", " does not work with option geometry; leave one out")
 	case *input == "-":
-		return nil, usage("--reader needs a file that it can open by its name, not stdin; save it to a file")
+		return nil, wrongFlag("reader", " needs a file that it can open by its name, not stdin; save it to a file")
 	}
 	r.Python, r.Calls, r.Form = pythonOf(c), c.Int("threads"), c.String("reader-form")
 	r.Timeout, r.Chosen = timeout, kind
@@ -197,7 +197,7 @@ func (o *runOptions) parseReader(c *cli.Context) (err error) {
 	case o.Read.Reader == nil:
 		return err
 	case o.InputQuery:
-		return usage("--reader does not work with a URL that has a query; download the file first")
+		return wrongFlag("reader", " does not work with a URL that has a query; download the file first")
 	case c.Bool("print-job"):
 		return nil
 	case input != o.Input && storage.IsAddress(input):

@@ -20,7 +20,7 @@ func parseRecipe(c *cli.Context, r *recipe.Recipe) error {
 			text = strings.Join(repeated, ",")
 		}
 		if err := s.Parse(r, text); err != nil {
-			return usageError{err}
+			return blame(s.Name, err)
 		}
 		if !fromVariable(c, s.Name) { // a variable is for all jobs
 			r.Mean(s.Name)

@@ -36,12 +36,12 @@ func newReporter(c *cli.Context, noLogFile bool) (s *reporter, log *slog.Logger,
 		level: logLevel(c.Bool("quiet"), c.Bool("verbose")),
 	}
 	if s.format != logText && s.format != logJSON {
-		mistake = usage("--log-format %q: use text or json", s.format)
+		mistake = wrongFlag("log-format", " %q: use text or json", s.format)
 		s.format = logText
 	}
 	mode, err := progress.ParseMode(c.String("progress"))
 	if err != nil {
-		mistake = usage("--progress %v", err)
+		mistake = wrongFlag("progress", " %v", err)
 	} else if typed := c.IsSet("progress") && originsOf(c)["progress"] == ""; typed || !c.Bool("quiet") {
 		s.mode = mode.For(os.Stderr)
 	}

@@ -207,7 +207,7 @@ func (o *runOptions) checkArgs(c *cli.Context, printed bool) error {
 	err := o.checkOps()
 	for _, value := range []string{raster.StripPlace, raster.StripText} {
 		if err != nil && c.IsSet("strip") && (o.Input == value || slices.Contains(o.Ops, value)) {
-			return usage("--strip takes its value after an equals sign: --strip=%s", value)
+			return wrongFlag("strip", " takes its value after an equals sign: --strip=%s", value)
 		}
 	}
 	return err
@@ -236,11 +236,11 @@ func (o *runOptions) checkKeepTimes() error {
 		return nil
 	}
 	if o.Store.IsRemote(o.Output) || o.OnlyTable() {
-		return usage("--keep-times cannot set the dates of objects in a store, or of tables; leave it out")
+		return wrongFlag("keep-times", " cannot set the dates of objects in a store, or of tables; leave it out")
 	}
 	for _, name := range []string{o.Input, o.Output} {
 		if files.IsStream(name) {
-			return usage("--keep-times: %s is a stream, which has no date; name a file, or leave the flag out", name)
+			return wrongFlag("keep-times", ": %s is a stream, which has no date; name a file, or leave the flag out", name)
 		}
 	}
 	return nil
@@ -278,11 +278,11 @@ func (o *runOptions) checkOutput(ctx context.Context) error {
 func (o *runOptions) checkPatches() error {
 	switch {
 	case o.namesImage() && !strings.HasSuffix(o.Output, "/"):
-		return usage("--patches writes many files, but OUTPUT %s is one; name a folder, such as patches/, and choose the format with --format", o.Output)
+		return wrongFlag("patches", " writes many files, but OUTPUT %s is one; name a folder, such as patches/, and choose the format with --format", o.Output)
 	case o.Many == nil && job.LacksName(&o.Request):
-		return usage("--patches: INPUT %s has no name for the patches; convert it to a file first", o.Input)
+		return wrongFlag("patches", ": INPUT %s has no name for the patches; convert it to a file first", o.Input)
 	case o.KeepTimes:
-		return usage("--keep-times does not work with --patches; leave it out")
+		return wrongFlag("keep-times", " does not work with option patches; leave it out")
 	}
 	return nil
 }
@@ -309,7 +309,7 @@ func (o *runOptions) checkOps() error {
 		}
 		kind := kindOfPath(op)
 		if kind != "" && o.Read.Along != "" {
-			return usage("%s is a %s, not an operation; --stack takes one INPUT: a folder, a quoted pattern such as 'B0[48].tif', or @FILE with a name on each line", op, kind)
+			return usage("%s is a %s, not an operation; option stack takes one INPUT: a folder, a quoted pattern such as 'B0[48].tif', or @FILE with a name on each line", op, kind)
 		}
 		if kind != "" {
 			return usage("%s is a %s, not an operation; if the shell has expanded a pattern such as %[3]s, quote the pattern: '%[3]s'; "+
@@ -451,7 +451,7 @@ func (o *runOptions) checkLaunch(c *cli.Context) error {
 		return err
 	}
 	if len(o.hosts) == 0 && o.np > maxRanks {
-		return usage("-n %d: the number of ranks must be from 1 to %d", o.np, maxRanks)
+		return blame("np", usage("-n %d: the number of ranks must be from 1 to %d", o.np, maxRanks))
 	}
 
 	if err := parseConnect(c, &o.Launch, &o.Network); err != nil {
@@ -483,13 +483,13 @@ func (o *runOptions) checkFailure(c *cli.Context) error {
 	}
 	spares, err := hostfiles.ParseList(c.String("spare"))
 	if err != nil {
-		return usageError{fmt.Errorf("--spare: %w", err)}
+		return wrongFlag("spare", ": %w", err)
 	}
 	for _, s := range spares {
 		s.Origin = "--spare"
 		i := slices.IndexFunc(l.Hosts, func(h hostfiles.Host) bool { return h.Name == s.Name })
 		if i >= 0 {
-			return usage("--spare %s: this host already has ranks; name another one", s.Name)
+			return wrongFlag("spare", " %s: this host already has ranks; name another one", s.Name)
 		}
 		l.Spares = append(l.Spares, len(l.Hosts))
 		l.Hosts = append(l.Hosts, s)

@@ -27,11 +27,11 @@ func (o *runOptions) parseSend(c *cli.Context) error {
 			delete(o.Checkpoint.Flags, flag)
 			delete(given, flag)
 		default:
-			return usage("--%s works only with the operations python and exec, or with --reader", flag)
+			return wrongFlag(flag, " works only with the operations python and exec, or with --reader")
 		}
 		for _, path := range given[flag] {
 			if path == "" || storage.IsAddress(path) {
-				return usage("--%s %.200q: name a file or folder of this machine", flag, secret.HideName(path))
+				return wrongFlag(flag, " %.200q: name a file or folder of this machine", secret.HideName(path))
 			}
 		}
 	}

@@ -130,7 +130,7 @@ func parseServer(c *cli.Context) (*serveOptions, error) {
 	s := &serveOptions{dir: c.String("data-dir"), standby: c.Bool("standby")}
 	var err error
 	if s.address, err = monitor.Address(c.String("listen")); err != nil {
-		return nil, usage("--listen %v", err)
+		return nil, wrongFlag("listen", " %v", err)
 	}
 	if s.dir == "" {
 		root, err := jobs.Root()
@@ -143,7 +143,7 @@ func parseServer(c *cli.Context) (*serveOptions, error) {
 		return nil, err
 	}
 	if s.config.BasePath, err = server.ParseBasePath(c.String("base-path")); err != nil {
-		return nil, usage("--base-path %q: %w", c.String("base-path"), err)
+		return nil, wrongFlag("base-path", " %q: %w", c.String("base-path"), err)
 	}
 	if err := s.parseClients(c); err != nil {
 		return nil, err
@@ -166,14 +166,14 @@ func parseServer(c *cli.Context) (*serveOptions, error) {
 func serverLog(c *cli.Context) (*slog.Logger, error) {
 	format := c.String("log-format")
 	if format != logText && format != logJSON {
-		return nil, usage("--log-format %q: use text or json", format)
+		return nil, wrongFlag("log-format", " %q: use text or json", format)
 	}
 	printed := logTo(os.Stderr, format, logLevel(c.Bool("quiet"), c.Bool("verbose")))
 	name := c.String("log-file")
 	if name == "" {
 		return slog.New(printed), nil
 	}
-	if err := checkReplaceable("--log-file", name, table.FormatCSV); err != nil {
+	if err := blame("log-file", checkReplaceable("--log-file", name, table.FormatCSV)); err != nil {
 		return nil, err
 	}
 	f, err := openLogFile(name)
@@ -190,17 +190,17 @@ func (s *serveOptions) parseClients(c *cli.Context) error {
 	if name := c.String("token-file"); name != "" {
 		b, err := os.ReadFile(name)
 		if err != nil {
-			return usage("--token-file: %w", err)
+			return wrongFlag("token-file", ": %w", err)
 		}
 		if s.config.Tokens, err = server.ParseTokens(b); err != nil {
-			return usage("--token-file %s: %w", name, err)
+			return wrongFlag("token-file", " %s: %w", name, err)
 		}
 		if c.Bool("allow-anyone") {
-			return usage("--token-file and --allow-anyone: use only one of them")
+			return wrongFlag("token-file", " and --allow-anyone: use only one of them")
 		}
 	}
 	if err := server.CheckAddress(s.address, s.config.Tokens); err != nil && !c.Bool("allow-anyone") {
-		return usage("--listen: %w (--token-file, --allow-anyone)", err)
+		return wrongFlag("listen", ": %w (--token-file, --allow-anyone)", err)
 	}
 	return nil
 }
@@ -211,10 +211,10 @@ func parseTLS(cert, key string) (*tls.Config, error) {
 		return nil, nil
 	}
 	if cert == "" || key == "" {
-		return nil, usage("--tls-cert and --tls-key: use both")
+		return nil, wrongFlag("tls-cert", " and --tls-key: use both")
 	}
 	if _, err := tls.LoadX509KeyPair(cert, key); err != nil {
-		return nil, usage("--tls-cert %s: %w", cert, err)
+		return nil, wrongFlag("tls-cert", " %s: %w", cert, err)
 	}
 	return server.TLS(cert, key), nil
 }
@@ -251,7 +251,7 @@ func (s *serveOptions) parseRanks(c *cli.Context) error {
 		return nil
 	}
 	if err == nil && s.pool.Memory < ranks.ProgramBytes+folder.MinMemory {
-		return usage("--memory: a rank needs at least %d MiB", (ranks.ProgramBytes+folder.MinMemory)>>20)
+		return wrongFlag("memory", ": a rank needs at least %d MiB", (ranks.ProgramBytes+folder.MinMemory)>>20)
 	}
 	return err
 }

@@ -42,7 +42,7 @@ func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
 	if !c.Bool("stats") {
 		for _, name := range namesWith(option.Stats) {
 			if cmdline.Typed(c)(name) && !fromVariable(c, name) {
-				return nil, nil, usage("--%s works only with --stats", name)
+				return nil, nil, wrongFlag(name, " works only with --stats")
 			}
 		}
 		return nil, func() {}, nil

@@ -63,7 +63,7 @@ func onlyLocal(argument, name string) error {
 // localFlag returns an error if the value of a flag is an address.
 func localFlag(c *cli.Context, flag string) error {
 	if storage.IsAddress(c.String(flag)) {
-		return usage("--%s must be a local file, not a URL", flag)
+		return wrongFlag(flag, " must be a local file, not a URL")
 	}
 	return nil
 }

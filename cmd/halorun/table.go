@@ -24,7 +24,7 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 		return nil
 	}
 	if err := job.ParseTable(&o.Request, &o.Table); err != nil {
-		return usageError{err}
+		return blame("table", err)
 	}
 	switch _, labels := o.chain.BeforeLabels(); {
 	case !labels && o.OutputKind().Areas == nil:
@@ -32,11 +32,11 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 	case !utf8.ValidString(o.Table):
 		return usage("file names must be valid UTF-8: rename %q", o.Table)
 	case o.Table == "-" || strings.HasSuffix(o.Table, "/") || !locate(o.Table, nil).regular():
-		return usage("--table %s is not a regular file; name a file such as objects.csv", o.Table)
+		return wrongFlag("table", " %s is not a regular file; name a file such as objects.csv", o.Table)
 	case o.Table == o.Input || o.Table == strings.TrimSuffix(o.Output, "/"):
-		return usage("--table %s is also INPUT or OUTPUT; name another file", o.Table)
+		return wrongFlag("table", " %s is also INPUT or OUTPUT; name another file", o.Table)
 	case o.Many == nil && ((isInside(o.Table, o.Output) && !o.OutputKind().IsLoose()) || isInside(o.Table, o.Input)):
-		return usage("--table %s is inside INPUT or OUTPUT; name a file beside it", o.Table)
+		return wrongFlag("table", " %s is inside INPUT or OUTPUT; name a file beside it", o.Table)
 	}
 	return cmp.Or(o.checkBesidePartners(o.Table), rulesOf(o.Table).checkTable(c, o))
 }
@@ -58,11 +58,11 @@ func (o *runOptions) parseOnlyTable(c *cli.Context) error {
 	}
 	given := func(name string) bool { return forThisJob(c, name) && !o.IsAuto(name) }
 	if o.Table != "" && given("table") {
-		return usage("--table does not work with %s, which makes OUTPUT the table; leave it out", o.onlyTable)
+		return wrongFlag("table", " does not work with %s, which makes OUTPUT the table; leave it out", o.onlyTable)
 	}
 	for _, name := range namesWith(option.ForImages) {
 		if given(name) {
-			return usage("--%s is for images, but %s makes OUTPUT a table, whose name chooses its format; leave it out", name, o.onlyTable)
+			return wrongFlag(name, " is for images, but %s makes OUTPUT a table, whose name chooses its format; leave it out", o.onlyTable)
 		}
 	}
 	o.Format, o.Table = raster.NoImage, ""

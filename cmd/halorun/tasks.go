@@ -101,13 +101,13 @@ func serviceOf(c *cli.Context, job, service string) (tasks.Rendezvous, error) {
 	case job == "":
 		return nil, usage("HOSTNAME is not JOB-INDEX, so pod 0 has no known name; do not set a hostname in the Job's template")
 	case !ok || port == 0:
-		return nil, usage("--rendezvous %q: use SERVICE, SERVICE:PORT, or a folder with a slash in its path", c.String("rendezvous"))
+		return nil, wrongFlag("rendezvous", " %q: use SERVICE, SERVICE:PORT, or a folder with a slash in its path", c.String("rendezvous"))
 	case c.String("key-file") == "":
-		return nil, usage("--rendezvous %s is a Service, and needs --key-file with a Secret that all pods have", c.String("rendezvous"))
+		return nil, wrongFlag("rendezvous", " %s is a Service, and needs --key-file with a Secret that all pods have", c.String("rendezvous"))
 	}
 	key, err := join.ReadKey(c.String("key-file"))
 	if err != nil {
-		return nil, usage("--key-file: %v", err)
+		return nil, wrongFlag("key-file", ": %v", err)
 	}
 	return tasks.Service{Address: job + "-0." + service, Key: key}, nil
 }

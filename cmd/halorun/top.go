@@ -69,14 +69,14 @@ func topError(err error) error {
 func topRemote(ctx context.Context, c *cli.Context, t *monitor.Top) error {
 	hosts, err := hostfiles.ParseList(c.String("host"))
 	if err != nil {
-		return usageError{fmt.Errorf("--host: %w", err)}
+		return wrongFlag("host", ": %w", err)
 	}
 	if len(hosts) != 1 {
-		return usage("--host %s: name one host", c.String("host"))
+		return wrongFlag("host", " %s: name one host", c.String("host"))
 	}
 	config := ssh.New(strings.Fields(c.String("ssh")), c.StringSlice("ssh-arg"), launcher.DefaultLaunchTimeout)
 	if strings.TrimSpace(c.String("ssh")) == "" {
-		return usage("--ssh: name a program")
+		return wrongFlag("ssh", ": name a program")
 	}
 	words := []string{c.String("remote-path"), "top", "--json", "--stream", "--interval=" + t.Interval.String()}
 	if t.Name != "" {

@@ -63,7 +63,7 @@ func explain(c *cli.Context, err error) error {
 	if err == nil || !isA[usageError](err) || isA[reportError](err) || isA[printedError](err) {
 		return err
 	}
-	return usageError{originsOf(c).Explain(c, err)}
+	return usageError{originsOf(c).Explain(err)}
 }
 
 // fromVariable reports whether a flag's value comes from an environment variable, which may be set

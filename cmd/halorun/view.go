@@ -78,7 +78,7 @@ func parseView(c *cli.Context) (s *serveOptions, shown tiles.Config, err error) 
 	s = &serveOptions{log: newCommandLog(c.Bool("quiet"), false)}
 	s.config.Limits, s.config.Log = server.DefaultLimits(), s.log
 	if s.address, err = monitor.Address(c.String("listen")); err != nil {
-		return nil, shown, usage("--listen %v", err)
+		return nil, shown, wrongFlag("listen", " %v", err)
 	}
 	if err := s.parseClients(c); err != nil {
 		return nil, shown, err
@@ -90,7 +90,7 @@ func parseView(c *cli.Context) (s *serveOptions, shown tiles.Config, err error) 
 	r.Read.Spare = folder.SpareMemory()
 	shown = tiles.Config{Read: r.Read, Disk: s.config.Limits.Previews, Scratch: scratch.In(c.String("scratch-dir")), Log: s.log, Wording: asFlag}
 	if shown.Memory, err = parseSize("memory", c.String("memory")); err == nil && shown.Memory < leastViewMemory {
-		err = usage("--memory: view needs at least %d MiB", leastViewMemory>>20)
+		err = wrongFlag("memory", ": view needs at least %d MiB", leastViewMemory>>20)
 	}
 	return s, shown, err
 }

@@ -18,9 +18,9 @@ func parseWatchHostfile(c *cli.Context, o *runOptions) (fleetStarter, error) {
 	case fromVariable(c, "watch-hostfile") || c.IsSet("resume-job"): // the flag was meant for other hosts
 		return nil, nil
 	case path == "":
-		return nil, usage("--watch-hostfile needs --hostfile")
+		return nil, wrongFlag("watch-hostfile", " needs --hostfile")
 	default:
-		return nil, usage("--watch-hostfile: %s cannot be read again; use a regular file", path)
+		return nil, wrongFlag("watch-hostfile", ": %s cannot be read again; use a regular file", path)
 	}
 	return func(ctx context.Context, owner *fleetOwner) (stop func(), err error) {
 		// stop does not wait, because reading from a lost file server cannot be interrupted.

@@ -96,6 +96,14 @@ func (t Text) Without(prefix string) Text {
 	return Text(strings.TrimPrefix(string(t), string(Quote(prefix))))
 }
 
+// Options returns the names of the options that the text names, in their order.
+func (t Text) Options() (names []string) {
+	for _, found := range optionIn().FindAllStringSubmatch(string(t), -1) {
+		names = append(names, found[1])
+	}
+	return names
+}
+
 // Choice is one thing that a reader can do.
 type Choice struct {
 	Options []string // the names of those that it needs
@@ -110,10 +118,7 @@ func (t Text) Offering(has func(Choice) bool) Text {
 	for remedy := range strings.SplitSeq(string(remedies), "; ") {
 		joint := "; "
 		for words := range strings.SplitSeq(remedy, ", or ") {
-			c := Choice{Command: commandIn().MatchString(words)}
-			for _, found := range optionIn().FindAllStringSubmatch(words, -1) {
-				c.Options = append(c.Options, found[1])
-			}
+			c := Choice{Options: Text(words).Options(), Command: commandIn().MatchString(words)}
 			if words != "" && has(c) {
 				t += Text(joint + words)
 				joint = ", or "

@@ -132,7 +132,7 @@ type tooOften struct {
 func (e *tooOften) Error() string { return e.Words().String() }
 
 func (e *tooOften) Words() notice.Text {
-	return notice.Textf("%v; %s had already been replaced %d times (option max-restarts)", e.err, RankLabel(e.rank), e.restarts)
+	return notice.Textf("%v; %s had already been replaced %d times; option max-restarts allows more", e.err, RankLabel(e.rank), e.restarts)
 }
 
 func (e *tooOften) Unwrap() error { return e.err }

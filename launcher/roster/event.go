@@ -48,10 +48,13 @@ type Event struct {
 func (e Event) String() string { return e.In(notice.Neutral) }
 
 // In is String in a wording.
-func (e Event) In(w notice.Wording) string {
-	text := strings.TrimSpace(cmp.Or(e.Words.In(w), e.What))
+func (e Event) In(w notice.Wording) string { return e.Text().In(w) }
+
+// Text says what has happened, and what the launcher does about it.
+func (e Event) Text() notice.Text {
+	text := notice.Text(strings.TrimSpace(string(cmp.Or(e.Words, notice.Quote(e.What)))))
 	if e.Action != "" {
-		text += "; " + e.Action
+		text += "; " + notice.Quote(e.Action)
 	}
 	return text
 }

@@ -42,7 +42,7 @@ func launch() error {
 	c := launcher.Config{
 		AgentArgs: []string{agentArgument}, RankArgs: os.Args[1:], Env: []string{rankVariable + "=1"},
 		Version: version.Build(), Threads: 1, Spec: []byte(dir), StartTimeout: startTime,
-		Events: printEvent, Notices: func(text notice.Text) { say(text.In(asFlag)) },
+		Events: printEvent, Notices: say,
 	}
 	if err := applyFlags(&c); err != nil {
 		return usageError{err}
@@ -99,7 +99,7 @@ func applyFlags(c *launcher.Config) (err error) {
 		return err
 	}
 	if parser.Notice != "" {
-		say(parser.Notice)
+		say(notice.Quote(parser.Notice))
 	}
 
 	c.Placement, err = hostfiles.Place(c.Hosts, *ranksFlag, hostfiles.BySlot, false)
@@ -134,6 +134,6 @@ func printLine(stream, line string) error {
 
 func printEvent(e roster.Event) {
 	if e.Remedied() {
-		say(e.In(asFlag))
+		say(e.Text())
 	}
 }

@@ -17,13 +17,14 @@
 package spmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
+	"slices"
 
 	"halorun/comm"
 	"halorun/internal/notice"
@@ -81,7 +82,7 @@ func exit(err error) {
 		os.Exit(0)
 	}
 	if !errors.Is(err, errUnread) {
-		say(notice.TextOf(err).In(asFlag))
+		say(notice.TextOf(err))
 	}
 	if failed, ok := errors.AsType[*roster.RankFailed](err); ok && failed.Traceback != "" {
 		fmt.Fprintln(os.Stderr, failed.Traceback)
@@ -89,29 +90,23 @@ func exit(err error) {
 	os.Exit(roster.ExitStatus(err, control.StatusFailed))
 }
 
-// missingFlag stands for a flag that only the command halorun has.
-const missingFlag = "\uffff"
-
-// These match the end of a clause, or else the whole clause, that advises such a flag.
-var (
-	missingAdvice = regexp.MustCompile(`( \(|,? or [^;]*)` + missingFlag + `[^;]*`)
-	missingClause = regexp.MustCompile(`; [^;]*` + missingFlag + `[^;]*`)
-)
+// flags has the options of the launcher that these programs have, too.
+var flags = map[string]string{"np": "-n", "host": "--host", "hostfile": "--hostfile", "ssh": "--ssh"}
 
 // asFlag is the notice.Wording of these programs.
 func asFlag(name string, hasValue bool) string {
-	typed, known := map[string]string{"np": "-n", "host": "--host", "hostfile": "--hostfile", "ssh": "--ssh"}[name]
-	switch {
-	case !known:
-		return missingFlag
-	case hasValue:
-		return typed + " "
+	if hasValue {
+		return cmp.Or(flags[name], name) + " "
 	}
-	return typed
+	return cmp.Or(flags[name], name)
 }
 
-// say prints a message in that wording.
-func say(text string) {
-	text = missingClause.ReplaceAllString(missingAdvice.ReplaceAllString(text, ""), "")
-	fmt.Fprintf(os.Stderr, "%s: %s\n", filepath.Base(os.Args[0]), messages.OneLine(text))
+// worded returns a message without the remedies that need a flag of the command halorun.
+func worded(text notice.Text) string {
+	isMissing := func(option string) bool { return flags[option] == "" }
+	return text.Offering(func(c notice.Choice) bool { return !slices.ContainsFunc(c.Options, isMissing) }).In(asFlag)
+}
+
+func say(text notice.Text) {
+	fmt.Fprintf(os.Stderr, "%s: %s\n", filepath.Base(os.Args[0]), messages.OneLine(worded(text)))
 }

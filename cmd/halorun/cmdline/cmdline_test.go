@@ -1,7 +1,6 @@
 package cmdline
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/testutil/testfacts"
 )
@@ -139,11 +139,11 @@ func TestEnvironment(t *testing.T) {
 			got = fmt.Sprint(c.Int("np"), c.Bool("quiet"), c.Bool("verbose"), " ", c.Duration("timeout"), " [", strings.Join(c.StringSlice("x"), "|"), "] ", c.String("mode"), " ", c.Float64("ratio"))
 			switch {
 			case c.Int("np") == 13:
-				err = errors.New("--np 13: unlucky")
+				err = notice.Usage.Errorf("np", "--np 13: unlucky")
 			case c.String("report") != "":
-				err = errors.New("wrong.txt: missing")
+				err = notice.Usage.Errorf("report", "wrong.txt: missing")
 			}
-			return origins.Explain(c, err)
+			return origins.Explain(err)
 		}).Run(append([]string{"prog", "run"}, test.args...))
 		if test.err != "" {
 			if !testfacts.States(err, strings.Fields(test.err)...) {
@@ -153,6 +153,26 @@ func TestEnvironment(t *testing.T) {
 		}
 		if err != nil || got != test.want {
 			t.Errorf("%s: %s, %v, want %s", name, got, err, test.want)
+		}
+	}
+}
+
+// Only the subject and the error's own words name a flag, never the names of files in it.
+func TestExplain(t *testing.T) {
+	origins := Origins{"np": "HALORUN_NP", "log-file": "job.yaml:4"}
+	for _, c := range []struct {
+		err    error
+		origin string
+	}{
+		{notice.Usage.Errorf("np", "too many"), "HALORUN_NP"},
+		{notice.Usage.Errorf("log-file", "it needs option np"), "job.yaml:4"},
+		{notice.Usage.Errorf("resume", "it does not work with option np"), "HALORUN_NP"},
+		{notice.Usage.Errorf("report", "its folder is missing"), ""},
+		{notice.Errorf("OUTPUT %s: its folder is missing", "a --np b/option np/log-file.png"), ""},
+	} {
+		want := strings.TrimPrefix(c.origin+": "+c.err.Error(), ": ")
+		if got := origins.Explain(origins.Explain(c.err)); got.Error() != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -1,10 +1,9 @@
 package cmdline
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"iter"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/readable"
 	"halorun/internal/spelling"
@@ -186,11 +186,11 @@ func (f Flag) Typed(value string) string {
 	default: // the placeholder is just one of the values
 		value = ""
 	}
-	return strings.TrimSpace(dashed(f.Name) + " " + value)
+	return strings.TrimSpace(Dashed(f.Name) + " " + value)
 }
 
-// dashed returns the name of a flag with its dashes.
-func dashed(name string) string {
+// Dashed returns the name of a flag with its dashes.
+func Dashed(name string) string {
 	if len(name) == 1 {
 		return "-" + name
 	}
@@ -227,7 +227,7 @@ func (o Origins) Set(c *cli.Context, f Flag, typed func(name string) bool, origi
 			err = f.notAllowed(v) // too large for the type
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", origin, err)
+			return originError{err, origin}
 		}
 	}
 	o[f.Name] = origin
@@ -250,32 +250,16 @@ func (e originError) Error() string { return e.origin + ": " + e.error.Error() }
 
 func (e originError) Unwrap() error { return e.error }
 
-// Explain adds the origin of a flag's value to an error about the flag. It finds the flag by its
-// name in the error, such as --np or -n, or else by the file that the flag names.
-func (o Origins) Explain(c *cli.Context, err error) error {
-	if err == nil || len(o) == 0 {
+// Explain adds the origin of a flag's value to an error about the flag. That is the error's subject,
+// or else an option that its own words name, such as the other one of two that contradict each other.
+func (o Origins) Explain(err error) error {
+	if err == nil || errors.As(err, new(originError)) {
 		return err
 	}
-	text, first, file := err.Error(), "", ""
-	at := len(text)
-	for _, f := range c.Command.Flags {
-		origin := o[f.Names()[0]]
-		if origin == "" {
-			continue
-		}
-		for _, n := range f.Names() {
-			found := regexp.MustCompile(`(^|[^-\w])` + regexp.QuoteMeta(dashed(n)) + `($|[^-\w])`).FindStringIndex(text)
-			if found != nil && found[0] < at {
-				at, first = found[0], origin
-			}
-		}
-		if d := describe(f); d.Value == "FILE" && strings.Contains(text, c.String(d.Name)) {
-			file = origin
+	for _, flag := range append([]string{notice.BlameOf(err).Subject}, notice.TextOf(err).Options()...) {
+		if o[flag] != "" {
+			return originError{err, o[flag]}
 		}
 	}
-	first = cmp.Or(first, file)
-	if first == "" || strings.HasPrefix(text, first+": ") {
-		return err
-	}
-	return originError{err, first}
+	return err
 }

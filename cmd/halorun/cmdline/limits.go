@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/notice"
 	"halorun/internal/option"
 )
 
@@ -56,9 +57,9 @@ func CheckLimits(c *cli.Context) error {
 		switch {
 		case limits == nil, limits.allow(kind, text):
 		case kind == Text:
-			return fmt.Errorf("--%s %.200q: use %s", name, text, limits.What)
+			return notice.Usage.Errorf(name, "--%s %.200q: use %s", name, text, limits.What)
 		default:
-			return fmt.Errorf("--%s %s: %s must be %s", name, text, limits.What, limits.between(kind))
+			return notice.Usage.Errorf(name, "--%s %s: %s must be %s", name, text, limits.What, limits.between(kind))
 		}
 	}
 	return nil

@@ -119,7 +119,7 @@ func (p *Page) write(w io.Writer, r pageWriter) error {
 func (f Flag) line() (typed, value, usage string) {
 	var names []string
 	for _, n := range append([]string{f.Name}, f.Aliases...) {
-		names = append(names, dashed(n))
+		names = append(names, Dashed(n))
 	}
 	usage = f.Usage
 	if f.Default != "" {
@@ -145,7 +145,7 @@ func writeFlags(r pageWriter, command string, sections []Section, described map[
 		for _, f := range section.Flags {
 			names, value, usage := f.line()
 			if other := described[names+usage]; other != "" {
-				shared[other] = append(shared[other], dashed(f.Name))
+				shared[other] = append(shared[other], Dashed(f.Name))
 				continue
 			}
 			described[names+usage] = command

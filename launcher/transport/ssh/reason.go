@@ -29,7 +29,7 @@ var complaints = []struct{ says, try string }{
 	{"Access denied", "ask the host's administrator who may log in: 'ssh {dest}' shows the same"},
 	{"account is currently not available", "give the account a login shell on the host, or choose another user in {origin}"},
 	{"Permission denied", "the host does not accept your key; run 'ssh-copy-id {dest}', or 'ssh-add' if the key has a passphrase"},
-	{noAnswer, "a slow login may need more time (option launch-timeout); try 'ssh {dest}'"},
+	{noAnswer, "a slow login may need more time; raise option launch-timeout, or try 'ssh {dest}'"},
 	{"Connection timed out", timedOut},
 	{"Operation timed out", timedOut},
 	{"Connection refused", "the host is up, but sshd does not listen on that port; start sshd, or set port= in {origin}"},

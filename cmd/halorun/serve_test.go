@@ -303,8 +303,7 @@ func TestServeStandby(t *testing.T) {
 	if err := first.Cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	said := <-first.Said
-	if err := new(exec.ExitError); !errors.As(first.Cmd.Wait(), &err) || !strings.Contains(said, "taken over") {
+	if said, err := first.Wait(); !errors.As(err, new(*exec.ExitError)) || !strings.Contains(said, "taken over") {
 		t.Errorf("the first server: %v; %s", err, said)
 	}
 	if p := submit(second, "/v1/jobs/"+id, nil).Images[0]; p.State != "done" {

@@ -3,6 +3,7 @@ package harness
 import (
 	"bufio"
 	"bytes"
+	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -16,7 +17,7 @@ import (
 // writing.
 func WriteProgram(t testing.TB, path string, program []byte) {
 	t.Helper()
-	cmd := exec.Command("sh", "-c", `rm -f "$0" && cat >"$0" && chmod 755 "$0"`, path)
+	cmd := bounded(t, "sh", "-c", `rm -f "$0" && cat >"$0" && chmod 755 "$0"`, path)
 	cmd.Stdin = bytes.NewReader(program)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -29,7 +30,7 @@ func ShareProgram(t testing.TB, from, to string) {
 	if os.Link(from, to) == nil {
 		return
 	}
-	out, err := exec.Command("install", "-m", "755", from, to).CombinedOutput() // see WriteProgram
+	out, err := bounded(t, "install", "-m", "755", from, to).CombinedOutput() // see WriteProgram
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -38,13 +39,15 @@ func ShareProgram(t testing.TB, from, to string) {
 // Followed is a running command whose messages a test reads.
 type Followed struct {
 	*exec.Cmd
-	T     *testing.T
-	lines *bufio.Scanner
-	Said  []string
+	T      *testing.T
+	stderr io.Closer
+	lines  *bufio.Scanner
+	Said   []string
 }
 
 func Follow(t *testing.T, cmd *exec.Cmd) *Followed {
 	t.Helper()
+	cmd.WaitDelay = Patience
 	stderr, err := cmd.StderrPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -52,12 +55,16 @@ func Follow(t *testing.T, cmd *exec.Cmd) *Followed {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hangs := time.AfterFunc(HangTime, func() { _, _ = cmd.Process.Kill(), stderr.Close() })
-	t.Cleanup(func() { _, _, _ = hangs.Stop(), cmd.Process.Kill(), cmd.Wait() })
-	return &Followed{Cmd: cmd, T: t, lines: bufio.NewScanner(stderr)}
+	t.Cleanup(func() {
+		killAll(cmd)
+		_ = cmd.Wait() // the test may have waited
+	})
+	return &Followed{Cmd: cmd, T: t, stderr: stderr, lines: bufio.NewScanner(stderr)}
 }
 
+// Scan adds the next line to Said, and reports whether there was one.
 func (f *Followed) Scan() bool {
+	defer watch(f.T, f.Cmd, "a line", f.stderr.Close)()
 	more := f.lines.Scan()
 	f.Said = append(f.Said, f.lines.Text())
 	return more
@@ -66,6 +73,7 @@ func (f *Followed) Scan() bool {
 // Await returns the first line that has both facts.
 func (f *Followed) Await(one, other string) string {
 	f.T.Helper()
+	defer watch(f.T, f.Cmd, "a line with "+one, f.stderr.Close)()
 	for i := 0; i < len(f.Said) || f.Scan(); i++ {
 		if strings.Contains(f.Said[i], one) && strings.Contains(f.Said[i], other) {
 			return f.Said[i]
@@ -77,6 +85,7 @@ func (f *Followed) Await(one, other string) string {
 
 func (f *Followed) MustExit(status int) {
 	f.T.Helper()
+	defer watch(f.T, f.Cmd, "the end", f.stderr.Close)()
 	for f.Scan() {
 	}
 	f.T.Log(strings.Join(f.Said, "\n"))
@@ -107,11 +116,11 @@ func Alternate(b *testing.B, rounds int, commands map[string]string, run func(co
 	b.ReportMetric(0, "ns/op")
 }
 
-// Command returns a command that runs the program. If the test fails, the program's stderr is
-// logged.
+// Command returns a command that runs the program, for at most HangTime. If the test fails, the
+// program's stderr is logged.
 func Command(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
-	c := exec.Command(Program(t), args...)
+	c := bounded(t, Program(t), args...)
 	c.Args[0] = "halorun"
 	var stderr bytes.Buffer
 	c.Stderr = &stderr

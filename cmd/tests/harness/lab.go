@@ -98,7 +98,7 @@ func (l *Lab) HalorunWith(env []string, host string, args ...string) Ended {
 	var out, errs bytes.Buffer
 	cmd := l.Command(host, "timeout", append([]string{"--foreground", "-k", "1", fmt.Sprint(HangTime.Seconds()), l.Exe}, args...)...)
 	cmd.Env = slices.Concat(cmd.Env, []string{Unhurried}, env)
-	cmd.Stdout, cmd.Stderr = &out, &errs
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &errs, Patience
 	began := time.Now()
 	err := cmd.Run()
 	if _, exited := err.(*exec.ExitError); err != nil && !exited {

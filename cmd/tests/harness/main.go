@@ -34,11 +34,13 @@ func Run(m *testing.M) int {
 	name, value, _ := strings.Cut(Unhurried, "=")
 	os.Setenv(name, value)
 
-	// The tests often wait for real processes, so more of them run than there are processors. m.Run
-	// parses the command line after this, so -parallel still works.
+	// The tests often wait for real processes, so more of them run than there are processors. The
+	// command line is parsed after this, so -parallel still works.
 	if err := flag.Set("test.parallel", strconv.Itoa(runtime.NumCPU()+2)); err != nil {
 		log.Fatal(err)
 	}
+	flag.Parse()
+	killBeforeTimeout()
 	return m.Run()
 }
 

@@ -11,10 +11,6 @@ import (
 	"time"
 )
 
-// Patience is how long tests wait for a condition, and HangTime how long for a command. Only a test that fails waits
-// so long, even on a busy machine.
-const Patience, HangTime = time.Minute, 5 * time.Minute
-
 // Eventually waits until the condition holds, and fails the test after Patience.
 func Eventually(t testing.TB, what string, holds func() bool) {
 	t.Helper()

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"context"
 	"debug/elf"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"halorun/internal/testutil/testsample"
 )
@@ -105,8 +107,10 @@ var buildRacing = sync.OnceValues(func() (string, error) {
 })
 
 func goBuild(env []string, args ...string) error {
-	cmd := exec.Command("go", append([]string{"build", "-buildvcs=false", "-ldflags=-s -w"}, args...)...)
-	cmd.Dir = Root
+	ctx, cancel := context.WithTimeout(context.Background(), time.Hour) // it may compile all packages
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-buildvcs=false", "-ldflags=-s -w"}, args...)...)
+	cmd.Dir, cmd.WaitDelay = Root, Patience
 	cmd.Env = slices.Concat(startEnvironment, env)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w: %s", cmd, err, out)

@@ -16,8 +16,10 @@ type Server struct {
 	T     testing.TB
 	Cmd   *exec.Cmd
 	URL   string
-	Said  chan string // what it printed after its first line, when it has ended
 	Token string
+
+	stderr io.Closer
+	said   chan string // what it printed beside its address, when it has ended
 }
 
 // Serve starts a server with the data folder dir and returns when it answers.
@@ -31,13 +33,15 @@ func Serve(t testing.TB, dir string, flags ...string) *Server {
 // NewServer starts a server without waiting for it.
 func NewServer(t testing.TB, dir string, flags ...string) *Server {
 	t.Helper()
-	s := &Server{T: t, Said: make(chan string, 1)}
+	s := &Server{T: t, said: make(chan string, 1)}
 	s.Cmd = exec.Command(Program(t), append([]string{"serve", "--listen", "127.0.0.1:0", "--data-dir", dir, "--min-free", "0"}, flags...)...)
 	s.Cmd.Args[0] = "halorun"
 	return s
 }
 
-// Await starts the server, and reads its address from its first line.
+var serving = regexp.MustCompile(`serving (https?://[^ ]+)`)
+
+// Await starts the server, and waits for the line with its address.
 func (s *Server) Await() {
 	s.T.Helper()
 	stderr, err := s.Cmd.StderrPipe()
@@ -47,25 +51,36 @@ func (s *Server) Await() {
 	if err != nil {
 		s.T.Fatal(err)
 	}
-	s.T.Cleanup(s.Kill)
-	lines := bufio.NewReader(stderr)
-	first, _ := lines.ReadString('\n')
-	found := regexp.MustCompile(`https?://[^ ]+`).FindString(first)
-	if found == "" {
-		rest, _ := io.ReadAll(lines)
-		s.T.Fatalf("no address in %q", first+string(rest))
+	s.stderr = stderr
+	s.T.Cleanup(func() {
+		killAll(s.Cmd)
+		_ = s.Cmd.Wait() // the test may have waited
+	})
+
+	defer watch(s.T, s.Cmd, "the address", stderr.Close)()
+	lines, before := bufio.NewReader(stderr), ""
+	for s.URL == "" {
+		line, err := lines.ReadString('\n')
+		if found := serving.FindStringSubmatch(line); found != nil {
+			s.URL = found[1]
+		} else {
+			before += line
+		}
+		if err != nil {
+			s.T.Fatalf("no address in %q", before)
+		}
 	}
-	s.URL = found
 	go func() {
 		rest, _ := io.ReadAll(lines)
-		s.Said <- string(rest)
+		s.said <- before + string(rest)
 	}()
 }
 
-// Kill ends the server at once.
-func (s *Server) Kill() {
-	_ = s.Cmd.Process.Kill()
-	_ = s.Cmd.Wait()
+// Wait waits for the end of the server, and returns what it printed beside its address.
+func (s *Server) Wait() (said string, _ error) {
+	defer watch(s.T, s.Cmd, "the end", s.stderr.Close)()
+	said = <-s.said
+	return said, s.Cmd.Wait()
 }
 
 // End ends the server with SIGTERM and returns what it printed.
@@ -74,11 +89,17 @@ func (s *Server) End() string {
 	if err := s.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		s.T.Fatal(err)
 	}
-	said := <-s.Said
-	if err := s.Cmd.Wait(); err != nil {
+	said, err := s.Wait()
+	if err != nil {
 		s.T.Errorf("after SIGTERM: %v; %s", err, said)
 	}
 	return said
+}
+
+// Kill ends the server at once, but not its children.
+func (s *Server) Kill() {
+	_ = s.Cmd.Process.Kill()
+	_ = s.Cmd.Wait()
 }
 
 // Ask sends a request and returns the status and the body of the answer. The error is that of a
@@ -93,7 +114,7 @@ func (s *Server) Ask(method, path string, body []byte) (int, []byte, error) {
 	}
 	r.Header.Set("Content-Disposition", `attachment; filename="mine.ppm"`)
 	r.Close = true
-	answer, err := http.DefaultClient.Do(r)
+	answer, err := (&http.Client{Timeout: hangTime}).Do(r)
 	if err != nil {
 		return 0, nil, err
 	}

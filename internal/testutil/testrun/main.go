@@ -1,5 +1,5 @@
 // Testrun runs 'go test' with its arguments. It prints a line for each package, the output of the tests
-// that fail, and at the end how many tests passed, failed and were skipped.
+// that fail, and at the end which tests did not end, and how many tests passed, failed and were skipped.
 //
 //	testrun TEXT [ARGUMENT...]
 //
@@ -61,10 +61,14 @@ func summarize(to io.Writer, events io.Reader) (counts map[string]int, err error
 	counts = make(map[string]int)
 	outputs := make(map[string]map[string][]byte) // by package and running test
 	hasFailedTest := make(map[string]bool)
+	running := make(map[string]bool) // by package and test, with a tab between them
 
 	for decoder := json.NewDecoder(events); ; {
 		var e event
 		if err := decoder.Decode(&e); errors.Is(err, io.EOF) {
+			for _, test := range slices.Sorted(maps.Keys(running)) {
+				fmt.Fprintf(to, "FAIL\t%s did not end\n", test)
+			}
 			return counts, nil
 		} else if err != nil {
 			return nil, err
@@ -77,11 +81,16 @@ func summarize(to io.Writer, events io.Reader) (counts map[string]int, err error
 			fmt.Fprint(to, e.Output)
 		case e.Action == "start":
 			outputs[e.Package] = make(map[string][]byte)
+		case e.Action == "run", e.Action == "cont":
+			running[e.Package+"\t"+e.Test] = true
+		case e.Action == "pause":
+			delete(running, e.Package+"\t"+e.Test)
 		case e.Action == "output" && !strings.HasPrefix(e.Output, "=== "):
 			output[e.Test] = append(output[e.Test], e.Output...)
 		case ended && e.Test != "":
 			printTest(to, e, string(output[e.Test]))
 			delete(output, e.Test)
+			delete(running, e.Package+"\t"+e.Test)
 			if !strings.Contains(e.Test, "/") {
 				counts[e.Action]++
 				hasFailedTest[e.Package] = hasFailedTest[e.Package] || e.Action == "fail"

@@ -31,6 +31,10 @@ func TestSummarize(t *testing.T) {
 			events: [][3]string{{"output", "TestA", "panic\n"}, {"output", "", "FAIL\n"}, {"fail"}},
 			counts: map[string]int{"fail": 1}, prints: "panic\nFAIL\n",
 		},
+		"a test hangs": {
+			events: [][3]string{{"run", "TestA"}, {"pause", "TestA"}, {"run", "TestB"}, {"pass", "TestB"}, {"run", "TestC"}, {"fail"}},
+			counts: map[string]int{"pass": 1, "fail": 1}, prints: "FAIL\tp\tTestC did not end\n",
+		},
 		"a package does not compile": {
 			events: [][3]string{{"build-output", "", "undefined\n"}, {"build-fail"}, {"fail"}},
 			counts: map[string]int{"fail": 1}, prints: "undefined\n",

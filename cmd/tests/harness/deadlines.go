@@ -1,0 +1,82 @@
+package harness
+
+import (
+	"flag"
+	"log"
+	"os"
+	"os/exec"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// Patience is how long tests wait for a condition, and HangTime how long for a command. Only a test that fails waits
+// so long, even on a busy machine.
+const Patience, HangTime = time.Minute, 5 * time.Minute
+
+// hangTime is HangTime, except in the tests of this package.
+var hangTime = HangTime
+
+// watch limits a wait for a command: after HangTime, it fails the test, and kills the command with
+// all its descendants. It then calls unblock, unless that is nil. The caller calls done after the wait.
+func watch(t testing.TB, c *exec.Cmd, awaited string, unblock func() error) (done func()) {
+	fired := make(chan struct{})
+	timer := time.AfterFunc(hangTime, func() {
+		defer close(fired)
+		if killAll(c) || unblock != nil {
+			t.Errorf("after %v, still waiting for %s of %.300q", hangTime, awaited, c.Args)
+		}
+		if unblock != nil {
+			_ = unblock() // the test has failed already
+		}
+	})
+	return func() {
+		if !timer.Stop() {
+			<-fired
+		}
+	}
+}
+
+// bounded returns a command that may run for HangTime, and not longer than the test.
+func bounded(t testing.TB, program string, args ...string) *exec.Cmd {
+	c := exec.Command(program, args...)
+	c.WaitDelay = Patience // an orphan may hold its output open
+	done := watch(t, c, "the end", nil)
+	t.Cleanup(func() {
+		done()
+		killAll(c)
+	})
+	return c
+}
+
+// killAll kills a command and its descendants. It reports whether the command was running.
+func killAll(c *exec.Cmd) bool {
+	if c.Process == nil || c.Process.Signal(syscall.SIGSTOP) != nil {
+		return false
+	}
+	killDescendants(c.Process.Pid)
+	return c.Process.Kill() == nil
+}
+
+func killDescendants(parent int) {
+	for _, pid := range ChildrenOf(parent) {
+		_ = syscall.Kill(pid, syscall.SIGSTOP) // so that it starts no others; it may have ended
+		killDescendants(pid)
+		_ = syscall.Kill(pid, syscall.SIGKILL)
+	}
+}
+
+// killBeforeTimeout kills all processes of the tests shortly before the limit of 'go test -timeout',
+// which would leave them running. A test that waits for one of them then fails under its own name.
+func killBeforeTimeout() {
+	limit := flag.Lookup("test.timeout").Value.(flag.Getter).Get().(time.Duration)
+	if limit == 0 {
+		return
+	}
+	time.AfterFunc(limit-min(limit/10, 10*time.Second), func() {
+		log.Printf("the limit of %v is nearly reached; killing the processes of all tests", limit)
+		for range time.Tick(100 * time.Millisecond) {
+			killDescendants(os.Getpid())
+		}
+	})
+}

@@ -38,7 +38,7 @@ func (w workspace) load(folders ...string) map[string]*types.Scope {
 }
 
 func findGoAPI(w workspace, found facts) {
-	for folder, scope := range w.load("comm", "kernels", "hostfiles", "launcher/spmd") {
+	for folder, scope := range w.load("comm", "kernels", "kernels/dtype", "hostfiles", "launcher/spmd") {
 		for _, name := range scope.Names() {
 			if !token.IsExported(name) {
 				continue

@@ -13,7 +13,7 @@ CHECK = env HALORUN_TEST_MODE=check $(SEEDS) $(TEST) '' $(CHECK_FLAGS)
 WAITING = -p $$(($$(nproc) + 1))
 
 # The checks that only compute use the time in which the others wait. Their output follows at the end.
-COMPUTING := lint test-processors check-darwin
+COMPUTING := lint check-darwin test-processors
 check: tools build ## install tools, and run all linters and tests
 	@log=$$(mktemp); nice -n 19 $(MAKE) -o build $(COMPUTING) >$$log 2>&1 & \
 		$(MAKE) -o build $(filter-out $(COMPUTING),$(CHECKS)); status=$$?; \
@@ -51,10 +51,8 @@ test-packages: tools test-nlp ## test the packages outside cmd/halorun and cmd/t
 	RAPID_CHECKS=$${RAPID_CHECKS:-30} $(CHECK) $(PIXELS)
 	.ci/tools services $(CHECK) $(WAITING) -tags=$(TAGS),services $(BOTH) $(OTHERS)
 
-# These would take minutes here. test-packages runs them, and 'make explore' adds the race detector.
-LONG := PinnedOutputs|NeighbouringFrames|EmptySpaceOfAStack|RanksUploadTheirParts|PreviewNamesColours|FindAfterUpdate
 test-race: tools build ## test the packages that share memory, under the race detector
-	RAPID_CHECKS=$${RAPID_CHECKS:-50} CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(CHECK) $(WAITING) -race -short -skip '^Test($(LONG))$$' $(RACING)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(CHECK) $(WAITING) -race -short $(RACING)
 
 test-seeds: tools build ## repeat the failures in .ci/failed-seeds
 	HALORUN_TEST_MODE=check HALORUN_TEST_PROGRAM='$(abspath $(BIN))' sh -ex .ci/failed-seeds
@@ -78,21 +76,22 @@ test-nlp:
 
 # A sample of the tests of packages with assembly runs with each other instruction set, on an old processor
 # and on arm64. Without AVX-512, the tests with the best instruction set already use AVX2.
-VECTORS := $(addprefix ./kernels/,. dtype features formula orient) \
-	$(addprefix ./kernels/internal/,bilateral canny convolve fft opacity perpixel rank relief resize) \
-	$(addprefix ./internal/codec/,blosc hevc inflate jpeg jpeg2000/ebcot jpeg2000/wavelet png pyramid zstdblock) ./internal/samples
+VECTORS  = ./kernels $(sort $(dir $(shell find . -path ./bin -prune -o -name '*.s' -print)))
 SAMPLES := $(addprefix sample-,neon nehalem purego go $(if $(shell grep -ls avx512_vbmi2 /proc/cpuinfo),avx2))
 # With -short, rapid draws a fifth of the checks, rounded down: fewer than 5 would be none.
 SHORT ?= -short
 MANY  ?= 10
 FEW   ?= 5
 SAMPLE = HALORUN_TEST_MODE=check $(SEEDS) HALORUN_TEST_SAMPLE=$(@:sample-%=%) $(GO) test $(CHECK_FLAGS) $(SHORT)
+# qemu stands in for the other processors, but not for those with AVX2 or AVX-512.
+UNTESTED = $(GO) run ./internal/testutil/untested
 .PHONY: $(SAMPLES)
 $(SAMPLES): tools
 
 test-processors: $(SAMPLES) ## test samples for other processors, and check the generated assembly
 	GO='$(GO)' .ci/check-assembly
 	HALORUN_TEST_MODE=check $(GO) -C kernels/_asm test $(CHECK_FLAGS) .
+	@$(UNTESTED)
 
 ARM64_BIN = $(dir $(BIN))arm64/halorun
 test-arm64: tools build ## run whole jobs on an emulated arm64
@@ -100,6 +99,7 @@ test-arm64: tools build ## run whole jobs on an emulated arm64
 	HALORUN_TEST_ARM64_PROGRAM='$(abspath $(ARM64_BIN))' $(CHECK) ./cmd/tests/arm64
 
 test-kernels: test-vectors $(SAMPLES) ## test operations and codecs with every instruction set
+	@$(UNTESTED)
 test-vectors: tools
 	$(CHECK) $(VECTORS)
 

@@ -5,8 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -41,9 +39,6 @@ func TestScripts(t *testing.T) { runScripts(t, "*", "/usr/bin/python3") }
 // runScripts runs the scripts whose names match a pattern. They get python as $PYTHON.
 func runScripts(t *testing.T, pattern, python string) {
 	files, _ := filepath.Glob("testdata/script/" + pattern + ".txtar") // testscript fails without files
-	if os.Getenv("HALORUN_TEST_AFTER_QUICK") != "" {
-		files = slices.DeleteFunc(files, isQuickScript)
-	}
 	images, err := filepath.Abs("../../testdata")
 	if err != nil {
 		t.Fatal(err)
@@ -64,12 +59,6 @@ func runScripts(t *testing.T, pattern, python string) {
 			"status": status0, "names": names, "clean": clean, "need": need, "slow": slow,
 		},
 	})
-}
-
-// isQuickScript reports whether 'make test' runs all of a script.
-func isQuickScript(file string) bool {
-	text, err := os.ReadFile(file)
-	return err == nil && !regexp.MustCompile(`(?m)^\s*(need|slow|\[)`).Match(text)
 }
 
 // need implements "need tool...", as testsample.Need does.

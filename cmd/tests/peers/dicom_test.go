@@ -16,14 +16,13 @@ func TestDICOM(t *testing.T) {
 	runWith(t, "/usr/bin/python3", "testdata/dicomseries.py")
 }
 
-func runWith(t *testing.T, python, script string, checks ...string) {
+func runWith(t *testing.T, python, script string) {
 	t.Parallel()
 	script, err := filepath.Abs(script)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := exec.CommandContext(t.Context(), cmp.Or(python, "python3"), script, harness.Program(t))
-	c.Args = append(c.Args, checks...)
 	c.Dir = t.TempDir()
 	if out, err := c.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -29,8 +29,7 @@ func TestServiceReaders(t *testing.T) {
 
 // TestDICOM also holds for the newest pydicom, with pylibjpeg.
 func TestServiceDICOM(t *testing.T) {
-	runWith(t, os.Getenv("HALORUN_TEST_BIOIO_PYTHON"), "testdata/dicomseries.py",
-		"study", "slide", "damage", "compressed", "scanner", "rescale", "served")
+	runWith(t, os.Getenv("HALORUN_TEST_BIOIO_PYTHON"), "testdata/dicomseries.py")
 }
 
 // Each scene of a file reaches OUTPUT through bioio.

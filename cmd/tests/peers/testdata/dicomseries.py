@@ -538,7 +538,7 @@ def check_own_reader():
 
 
 top = os.getcwd()
-for check in sys.argv[2:] or [name[6:] for name in list(globals()) if name.startswith("check_")]:
+for check in [name[6:] for name in list(globals()) if name.startswith("check_")]:
     os.mkdir(f"{top}/{check}")
     os.chdir(f"{top}/{check}")
     os.environ["XDG_STATE_HOME"] = os.path.abspath("state")  # so that the history is searched, too

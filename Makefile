@@ -5,7 +5,7 @@ GO  ?= go
 BIN ?= bin/halorun
 include packaging/flags.mk
 
-.PHONY: build test help clean
+.PHONY: build test generate help clean
 
 # The programs that hosts get, too. The arguments are the go command, its system, and the end of the
 # names. The empty line separates the commands of several calls.
@@ -46,12 +46,17 @@ QUICK := ./hostfiles ./comm ./cmd/halorun ./cmd/halorun-codec ./cmd/internal/ser
 	$(addprefix ./launcher/,. jobs observe roster sent transport) \
 	$(addprefix ./ranks/,. checkpoint/... folder plan) \
 	$(addprefix ./kernels/,. dtype formula stats) \
-	$(addprefix ./internal/,raster raster/formats raster/links raster/source table files worker/grid storage storage/anywhere storage/mirror \
-		metadata/... samples codec/...)
+	$(addprefix ./internal/,raster raster/formats raster/links raster/source recipe/compute spill table files worker/grid \
+		storage storage/anywhere storage/mirror metadata/... samples codec/...)
 
 test: build ## run the main tests, with Go alone
 	@HALORUN_TEST_MODE=quick $(SEEDS) RAPID_CHECKS=50 $(TEST) "; 'make check' runs all tests" \
 		-short -count=1 -vet=off -ldflags='-s -w' -timeout 30m $(QUICK)
+
+# These tests compare files with what the declarations give. With HALORUN_UPDATE they write them.
+generate: build ## write the reference, the schemas and the pinned checksums of outputs again
+	@HALORUN_UPDATE=1 $(TEST) "; 'git diff' shows what has changed" -count=1 -vet=off -ldflags='-s -w' \
+		-run '^Test(Reference|Schema|OpenAPIListsAllFormats|PinnedOutputs)$$' ./cmd/halorun ./cmd/internal/server ./job
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)

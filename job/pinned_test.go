@@ -128,7 +128,7 @@ func (a *album) checksum(p pinned, folder string, asStream bool, size int) (stri
 }
 
 // Each output has the recorded bytes, as a file, as a stream and in a store. After an intended change, raise the
-// format's revision, and run this test with HALORUN_UPDATE=1.
+// format's revision, and run 'make generate'.
 func TestPinnedOutputs(t *testing.T) {
 	a := newAlbum(t, remotetest.S3)
 	a.add("plane.ppm", 150)
@@ -161,7 +161,7 @@ func TestPinnedOutputs(t *testing.T) {
 	}
 	for line := range bytes.Lines(lines.Bytes()) {
 		if !bytes.Contains(recorded, line) {
-			t.Errorf("%s lacks %s", pinnedFile, line)
+			t.Errorf("%s lacks %q; for a new format or revision, run 'make generate'", pinnedFile, line)
 		}
 	}
 }

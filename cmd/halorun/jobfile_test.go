@@ -28,9 +28,14 @@ func TestSchema(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := os.ReadFile("../../docs/job.schema.json")
-	if err != nil || !bytes.Equal(got, want) {
-		t.Error("run: go run ./cmd/halorun schema > docs/job.schema.json", err)
+	const file = "../../docs/job.schema.json"
+	if os.Getenv("HALORUN_UPDATE") != "" {
+		if err := os.WriteFile(file, want, 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("%s is out of date; run 'make generate' (%v)", file, err)
 	}
 }
 

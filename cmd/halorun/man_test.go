@@ -19,7 +19,7 @@ import (
 )
 
 // The pages in docs/reference match the program, and have each file of the rulebook once.
-// HALORUN_UPDATE=1 writes them.
+// 'make generate' writes them.
 func TestReference(t *testing.T) {
 	const folder = "../../docs/reference/"
 	whole, err := answer("man --markdown")
@@ -38,7 +38,7 @@ func TestReference(t *testing.T) {
 			}
 		}
 		if got, _ := os.ReadFile(folder + name); string(got) != want {
-			t.Errorf("%s is out of date; run: HALORUN_UPDATE=1 go test ./cmd/halorun -run TestReference", name)
+			t.Errorf("%s is out of date; run 'make generate'", name)
 		}
 	}
 

@@ -14,10 +14,9 @@ const (
 	// is made from another format.
 	KeepQuality = -1
 
-	// photoJPEG is a quality of ChooseQuality. Above 85, JPEGs from the web would grow. WebP has the same
-	// SSIM at 80, about 0.965. bench/scripts/quality measures this.
+	// photoJPEG is the quality that ChooseQuality gives a JPEG. Above 85, JPEGs from the web would grow.
 	photoJPEG = 85
-	// PhotoQuality is that of the other formats.
+	// PhotoQuality is that of other formats. WebP then has the same SSIM, about 0.965; see bench/scripts/quality.
 	PhotoQuality = 80
 
 	keepQuality = "keep" // KeepQuality for users

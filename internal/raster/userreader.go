@@ -41,7 +41,7 @@ func load(f File, o Options) (*python.Series, error) {
 	return python.LoadSeries(own, fullName(own.Name()), o.Reader, o.Series, index, o.Request)
 }
 
-// describeLoaded implements Decoding.describe.
+// describeLoaded implements Decoding.Describe.
 func describeLoaded(src *io.SectionReader, d *Description) error {
 	o := Options{Request: Request{Axes: d.GivenAxes, MaxPixels: math.MaxInt64}, Reader: d.reader}
 	all, err := load(File{readerFormat(), src, LinksOf(src).File.File}, o)

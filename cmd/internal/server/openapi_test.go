@@ -1,13 +1,16 @@
 package server
 
 import (
+	"encoding/json"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
-	"halorun/internal/raster"
-
 	"github.com/getkin/kin-openapi/openapi3"
+
+	"halorun/internal/raster"
 )
 
 // TestOpenAPI checks that openapi.json is valid and describes exactly the routes of the server. All
@@ -55,7 +58,16 @@ func TestOpenAPIListsAllFormats(t *testing.T) {
 			want = append(want, f.Keyword())
 		}
 	}
+	if os.Getenv("HALORUN_UPDATE") != "" {
+		const indent = "     "
+		values, _ := json.MarshalIndent(want, indent, " ") // they are strings
+		enum := regexp.MustCompile(`(?s)(\n   "format": \{\n    "name": "format",.*?"enum": )\[.*?\]`)
+		if err := os.WriteFile("openapi.json", enum.ReplaceAll(openAPIText, append([]byte("${1}"), values...)), 0o666); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
 	if got := doc.Components.Parameters["format"].Value.Schema.Value.Enum; !slices.Equal(got, want) {
-		t.Errorf("parameter format has the values %q, want %q", got, want)
+		t.Errorf("parameter format has the values %q, want %q; run 'make generate'", got, want)
 	}
 }

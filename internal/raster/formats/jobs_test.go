@@ -66,14 +66,15 @@ func TestJobsInMemory(t *testing.T) {
 
 // A format that one file has added is read and written, as a stack and page by page.
 func TestToyFormat(t *testing.T) {
+	const begin = "DEMO\x02\x00\x01\x00\x01\x00" // two pixels in one row, with one band
 	s := new(storagetest.Memory)
-	storagetest.Put(t, s, "in", []byte("DEMO\x02\x01\x01\x03abcdef"))
+	storagetest.Put(t, s, "in", []byte(begin+"\x03\x00abcdef"))
 	for _, c := range []struct {
 		read raster.Options
 		want string
 	}{
-		{raster.Options{StackOptions: raster.StackOptions{Planes: raster.AllPlanes}}, "DEMO\x02\x01\x01\x03badcfe"},
-		{raster.Options{Page: 2}, "DEMO\x02\x01\x01\x01dc"},
+		{raster.Options{StackOptions: raster.StackOptions{Planes: raster.AllPlanes}}, begin + "\x03\x00badcfe"},
+		{raster.Options{Page: 2}, begin + "\x01\x00dc"},
 	} {
 		if got := convert(t, s, "in", "out.demo", recipe.Recipe{Read: c.read, Ops: []string{"flip:axis=x"}}); string(got) != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
@@ -87,7 +88,7 @@ func TestToyFormat(t *testing.T) {
 	if d, err := raster.Describe(f, ""); err != nil || d.Format != "demo" || d.Width != 2 || d.Pages != 3 {
 		t.Errorf("%+v, %v", d, err)
 	}
-	if (raster.Output{Image: metadata.Image{Width: 256, Height: 1, Channels: 1}, Format: "demo"}).Check() == nil {
+	if (raster.Output{Image: metadata.Image{Width: 1 << 16, Height: 1, Channels: 1}, Format: "demo"}).Check() == nil {
 		t.Error("its limit is ignored")
 	}
 	if !slices.Contains(raster.OutputExtensions(), "demo") {

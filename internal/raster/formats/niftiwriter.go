@@ -122,7 +122,7 @@ type niftiPieces struct {
 	out raster.Output
 }
 
-// niftiPlane implements Encoding.plane.
+// niftiPlane implements Encoding.Plane.
 func niftiPlane(o raster.Output) (pyramid.Container, error) {
 	plane, err := npyPlane(o)
 	if err != nil || (o.Stack == nil && o.Reorders()) {
@@ -153,7 +153,7 @@ func (p niftiPieces) Frame(func(int) [][]uint32) (frame pyramid.Frame, err error
 	return frame, err
 }
 
-// niftiStack implements Encoding.stack.
+// niftiStack implements Encoding.Stack.
 func niftiStack(o raster.Output, planes *cascade.Planes) error {
 	if err := npyStack(o, planes); err != nil {
 		return err

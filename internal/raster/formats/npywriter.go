@@ -42,7 +42,7 @@ func ArrayAxes(o raster.Output) string {
 
 func beginNPY(o raster.Output) ([]byte, bool) { return outputArray(o).Header(), true }
 
-// npyPlane implements Encoding.plane.
+// npyPlane implements Encoding.Plane.
 func npyPlane(o raster.Output) (pyramid.Container, error) {
 	if o.Width > math.MaxInt32/o.PixelBytes() {
 		return nil, fmt.Errorf("the rows of %d pixels are too long for a .npy with further axes; the limit is 2 GiB", o.Width)
@@ -50,7 +50,7 @@ func npyPlane(o raster.Output) (pyramid.Container, error) {
 	return arrayPlane(o), nil
 }
 
-// npyStack implements Encoding.stack.
+// npyStack implements Encoding.Stack.
 func npyStack(o raster.Output, planes *cascade.Planes) error {
 	s, title := o.Stack, raster.Named(o.Format).Title
 	if len(s.Series) > 1 {

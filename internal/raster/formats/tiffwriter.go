@@ -122,7 +122,7 @@ func tiffReorder(o raster.Output) raster.Reordering {
 	}
 }
 
-// tiffStack implements Encoding.stack.
+// tiffStack implements Encoding.Stack.
 func tiffStack(o raster.Output, planes *cascade.Planes) error {
 	s := o.Stack
 	f := tiff.Framer{

@@ -1,11 +1,10 @@
 package formats_test
 
-// This file adds a format that reads and writes stacks, and nothing else knows about it. A file has
-// "DEMO", then the width, the height, the bands and the planes in a byte each, and then all rows.
-
 import (
+	"encoding/binary"
 	"errors"
 	"io"
+	"math"
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/metadata"
@@ -14,6 +13,9 @@ import (
 	"halorun/internal/raster/source"
 	"halorun/internal/samples"
 )
+
+// This file adds a format that reads and writes stacks, and nothing else knows about it. A file has
+// "DEMO", then the width, the height, the bands and the planes in two bytes each, and then all rows.
 
 var _ = raster.Register(raster.Format{
 	Name: "demo", Title: "DEMO", Extensions: []string{"demo"}, Order: 999,
@@ -30,7 +32,7 @@ var _ = raster.Register(raster.Format{
 		},
 	},
 	Writes: raster.Encoding{
-		Code: raster.Code{Codec: "halorun/demo", Doc: "8 bits; stacks"}, MaxSide: 255,
+		Code: raster.Code{Codec: "halorun/demo", Doc: "8 bits; stacks"}, MaxSide: math.MaxUint16,
 		Plane: func(o raster.Output) (pyramid.Container, error) { return demoRows(o, 1), nil },
 		Stack: writeDemoPlanes,
 	},
@@ -39,14 +41,15 @@ var _ = raster.Register(raster.Format{
 // demo is the header of a file.
 type demo struct{ width, height, bands, planes int }
 
-const demoBytes = 8
+const demoBytes = 12
 
 func readDemo(src *io.SectionReader) (demo, error) {
 	var b [demoBytes]byte
 	if _, err := src.ReadAt(b[:], 0); err != nil {
 		return demo{}, source.Damaged("DEMO", err)
 	}
-	d := demo{int(b[4]), int(b[5]), int(b[6]), int(b[7])}
+	number := func(at int) int { return int(binary.LittleEndian.Uint16(b[at:])) }
+	d := demo{number(4), number(6), number(8), number(10)}
 	if min(d.width, d.height, d.bands, d.planes) == 0 {
 		return demo{}, source.Damaged("DEMO", errors.New("it has no samples"))
 	}
@@ -97,15 +100,19 @@ func (p *demoPlanes) Open(plane int, o source.Request) (source.Source, error) {
 
 // demoRows returns the pieces of a plane, after the header of a file with so many planes.
 func demoRows(o raster.Output, planes int) pyramid.Rows {
+	header := []byte("DEMO")
+	for _, number := range []int{o.Width, o.Height, o.Channels, planes} {
+		header = binary.LittleEndian.AppendUint16(header, uint16(number))
+	}
 	rows := o.PlainRows()
-	rows.Start = "DEMO" + string([]byte{byte(o.Width), byte(o.Height), byte(o.Channels), byte(planes)})
+	rows.Start = string(header)
 	return rows
 }
 
 func writeDemoPlanes(o raster.Output, planes *cascade.Planes) error {
 	for _, form := range o.Stack.Forms {
-		if form.PlainRows() != o.PlainRows() || o.Stack.Count > 255 {
-			return errors.New("a DEMO holds at most 255 planes, of one size and with the same bands; write TIFF")
+		if form.PlainRows() != o.PlainRows() || o.Stack.Count > math.MaxUint16 {
+			return errors.New("a DEMO holds at most 65535 planes, of one size and with the same bands; write TIFF")
 		}
 	}
 	planes.File = demoRows(o, o.Stack.Count)

@@ -34,7 +34,7 @@ func videoFormat(name, title string, order int) raster.Format {
 	}}
 }
 
-// videoStack implements Encoding.stack.
+// videoStack implements Encoding.Stack.
 func videoStack(o raster.Output, planes *cascade.Planes) error {
 	s := o.Stack
 	if len(s.Series) > 1 {

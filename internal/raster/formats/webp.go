@@ -134,7 +134,7 @@ func encodeWebP(o raster.Output, rows *scratch.File, use func(*io.SectionReader)
 	return use(io.NewSectionReader(coded.Descriptor(), 0, st.Size()))
 }
 
-// animateWebP implements Encoding.animate. The file begins with its size, so the encoded frames wait in a scratch file,
+// animateWebP implements Encoding.Animate. The file begins with its size, so the encoded frames wait in a scratch file,
 // after the rows of the one that is being encoded.
 func animateWebP(o raster.Output, a metadata.Animation, rows io.ReaderAt, to io.Writer) error {
 	file, err := scratch.New(o.Scratch)

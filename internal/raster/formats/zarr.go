@@ -115,7 +115,7 @@ func (zarrRules) Finish(o *raster.Output) (notices notice.List) {
 	return notices
 }
 
-// zarrStack implements Encoding.stack.
+// zarrStack implements Encoding.Stack.
 func zarrStack(o raster.Output, planes *cascade.Planes) (err error) {
 	s := o.Stack
 	ofForm := func(form int) *zarr.Writer { return planes.Forms[form].Container.(*zarr.Writer) }

@@ -80,7 +80,7 @@ func (c *cluster) checkFailure(err error) error {
 	case !hostName.MatchString(line) || strings.Contains(err.Error(), "\n"):
 		return fmt.Errorf("the error is not one line that names a host: %w", err)
 	case status == control.StatusTimeout:
-	case status == job.StatusStart && !c.hasLostRanks() && c.harmful() > 0:
+	case status == job.StatusStart && !c.hasRecovered() && c.harmful() > 0:
 	case strings.Contains(line, "max-restarts") && c.harmful() > 2:
 	default:
 		return fmt.Errorf("the job has failed without need, with status %d: %w", status, err)
@@ -116,6 +116,18 @@ func (c *cluster) struckRanks() (n int) {
 
 func (c *cluster) hasLostRanks() bool {
 	return slices.ContainsFunc(c.events, func(e roster.Event) bool { return e.Kind == roster.RankReplaced || e.Kind == roster.RankDropped })
+}
+
+// hasRecovered reports whether a loss has ended the first epoch. That of a host that was leaving may not.
+func (c *cluster) hasRecovered() bool {
+	leaving := make(map[string]bool)
+	for _, e := range c.events {
+		leaving[e.Host] = leaving[e.Host] || e.Kind == roster.HostDraining
+		if e.Kind == roster.RankReplaced || (e.Kind == roster.RankDropped && !leaving[e.Host]) {
+			return true
+		}
+	}
+	return false
 }
 
 // returnTime is longer than the longest pause between two attempts to reach a lost host.

@@ -354,7 +354,8 @@ func (e *Changed) Error() string { return e.Words().String() }
 func (e *Changed) Words() notice.Text {
 	var texts []string
 	for _, c := range e.Settings {
-		texts = append(texts, string(notice.Textf("option %s was %s, now %s", c.Name, cmp.Or(c.Was, "not given"), cmp.Or(c.Is, "not given"))))
+		was, is := cmp.Or(c.Was, "not given"), cmp.Or(c.Is, "not given")
+		texts = append(texts, string(notice.Textf("option %s was %s, now %s", c.Name, was, is)))
 	}
 	return notice.Textf("job %s was started with other settings: %s; use the original settings, or start a new job",
 		e.Job, notice.Text(strings.Join(texts, ", ")))

@@ -93,7 +93,8 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 			if !isFileOrMissing(o.Output) {
 				return usage("OUTPUT %s is a folder, but option stack writes one file; remove that folder, or name another TIFF, GIF or WebP", o.Output)
 			}
-			return wrongFlag("page", " %s with option stack needs one TIFF, OME-Zarr, .npy, GIF or WebP as OUTPUT, not %s", c.String("page"), o.Output)
+			return wrongFlag("page", " %s with option stack needs one TIFF, OME-Zarr, .npy, GIF or WebP as OUTPUT, not %s",
+				c.String("page"), o.Output)
 		}
 		return cmp.Or(o.parseList(c, o.Stacked), o.parseOne(c, all, given))
 	}
@@ -113,7 +114,8 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		return err
 	}
 	if o.Memory > 0 && o.Memory < ranks.ProgramBytes+folder.MinMemory {
-		return wrongFlag("memory", ": for a folder or list of images, a rank needs at least %d MiB", (ranks.ProgramBytes+folder.MinMemory)>>20)
+		return wrongFlag("memory", ": for a folder or list of images, a rank needs at least %d MiB",
+			(ranks.ProgramBytes+folder.MinMemory)>>20)
 	}
 	return o.parseList(c, m)
 }
@@ -226,7 +228,8 @@ func (o *runOptions) checkNoStreams() error {
 	case o.Output == "-":
 		return usage("many images cannot be written to stdout; name a folder as OUTPUT")
 	case o.Input == "-":
-		return wrongFlag("page", " all cannot write the pages of stdin to a folder; name a file as INPUT, or a TIFF, OME-Zarr or .npy as OUTPUT")
+		return wrongFlag("page", " all cannot write the pages of stdin to a folder; "+
+			"name a file as INPUT, or a TIFF, OME-Zarr or .npy as OUTPUT")
 	}
 	return nil
 }

@@ -103,7 +103,8 @@ func serviceOf(c *cli.Context, job, service string) (tasks.Rendezvous, error) {
 	case !ok || port == 0:
 		return nil, wrongFlag("rendezvous", " %q: use SERVICE, SERVICE:PORT, or a folder with a slash in its path", c.String("rendezvous"))
 	case c.String("key-file") == "":
-		return nil, wrongFlag("rendezvous", " %s is a Service, and needs --key-file with a Secret that all pods have", c.String("rendezvous"))
+		return nil, wrongFlag("rendezvous", " %s is a Service, and needs --key-file with a Secret that all pods have",
+			c.String("rendezvous"))
 	}
 	key, err := join.ReadKey(c.String("key-file"))
 	if err != nil {

@@ -125,7 +125,8 @@ func (c Calibration) ome(text []byte) []byte {
 				positions = append(positions, plane.Unset("PositionZ", "PositionZUnit")...)
 			}
 		}
-		edits = append(edits, xmltext.Edit{Range: image.pixels.Outer, Text: xmltext.Parse(image.pixels.EditedText(positions)).WithAttributes(steps...)})
+		pixels := xmltext.Parse(image.pixels.EditedText(positions))
+		edits = append(edits, xmltext.Edit{Range: image.pixels.Outer, Text: pixels.WithAttributes(steps...)})
 	}
 	return xmltext.Edited(text, edits)
 }

@@ -46,7 +46,8 @@ func (k Derivation) placedOME(description []byte, p Placement, width, height int
 				if p.transposes() {
 					isX = !isX
 					axis := a.Named.To - int64(len(name))
-					edits = append(edits, xmltext.Edit{Range: byterange.Range{From: axis, To: axis + 1}, Text: map[bool]string{true: "X", false: "Y"}[isX]})
+					letter := map[bool]string{true: "X", false: "Y"}[isX]
+					edits = append(edits, xmltext.Edit{Range: byterange.Range{From: axis, To: axis + 1}, Text: letter})
 				}
 				if size := parsePositive(a.Text.In(description)); len(name) == 1 && size > 0 {
 					size *= map[bool]float64{true: wider, false: higher}[isX]

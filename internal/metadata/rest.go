@@ -75,7 +75,8 @@ func (can Capacity) takeRest(m *Metadata) (lost, private []string) {
 		}
 	}
 	m.Rest = taken
-	if e, err := exif.Open(m.EXIF); err == nil && can.Tags { // a TIFF takes EXIF's subdirectories, but only some tags of its first directory
+	// A TIFF takes EXIF's subdirectories, but only some tags of its first directory.
+	if e, err := exif.Open(m.EXIF); err == nil && can.Tags {
 		fields, _, _ := e.Directory(e.First())
 		for _, f := range fields {
 			if _, describes := tiffTags[f.Tag]; !describes && !IsBookkeeping(f.Tag) {

@@ -43,9 +43,11 @@ func (s *Stack) omeTIFF(losses *lossReport) []byte {
 	var b strings.Builder
 	for i, m := range all {
 		// The rest of the XML is that of the first page, which may lack the annotations and regions of the others.
-		edits := append(xmltext.Remove(m.image.ChildrenNamed("AnnotationRef", "ROIRef")), xmltext.Edit{Range: m.pixels.Outer, Text: m.newPixels(i, s)})
+		edits := xmltext.Remove(m.image.ChildrenNamed("AnnotationRef", "ROIRef"))
+		edits = append(edits, xmltext.Edit{Range: m.pixels.Outer, Text: m.newPixels(i, s)})
 		start := m.image.StartTag("ID", fmt.Sprint("Image:", i), "Name", cmp.Or(m.image.Attr("Name"), escapeXML(s.Series[i].Name)))
-		b.Write(m.image.EditedText(append(edits, xmltext.Edit{Range: byterange.Range{From: m.image.Outer.From, To: m.image.Inner.From}, Text: start})))
+		startTag := byterange.Range{From: m.image.Outer.From, To: m.image.Inner.From}
+		b.Write(m.image.EditedText(append(edits, xmltext.Edit{Range: startTag, Text: start})))
 	}
 	groups := xmltext.Remove(first.root.ChildrenNamed("Plate", "Screen", "Project", "Dataset", "Folder"))
 	return xmltext.Edited(first.root.Source, append(groups, xmltext.Edit{Range: first.image.Outer, Text: b.String()}))

@@ -105,7 +105,8 @@ func attributesIn(text []byte, at int, tag xml.StartElement) []Attribute {
 		name := at + len(text[at:]) - len(SkipSpace(text[at:]))
 		from := name + bytes.IndexAny(text[name:], `"'`) + 1
 		to := from + bytes.IndexByte(text[from:], text[from-1])
-		found[i] = Attribute{a.Name, byterange.Range{From: int64(name), To: int64(name + len(FullName(a.Name)))}, byterange.Range{From: int64(from), To: int64(to)}}
+		named := byterange.Range{From: int64(name), To: int64(name + len(FullName(a.Name)))}
+		found[i] = Attribute{a.Name, named, byterange.Range{From: int64(from), To: int64(to)}}
 		at = to + 1
 	}
 	return found

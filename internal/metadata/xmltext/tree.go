@@ -30,7 +30,9 @@ func Parse(text []byte) *Node {
 			if len(open) == maxDepth {
 				return nil
 			}
-			open = append(open, &Node{Source: text, Name: t.Name, Attributes: attributesIn(text, int(at.From), t), Outer: at, Inner: byterange.Range{From: at.To}})
+			n := &Node{Source: text, Name: t.Name, Attributes: attributesIn(text, int(at.From), t), Outer: at}
+			n.Inner.From = at.To
+			open = append(open, n)
 		case xml.EndElement:
 			if len(open) == 0 {
 				return nil

@@ -30,7 +30,8 @@ func Placed(packet []byte, width, height int, transposed bool) []byte {
 	// Other text, such as a quote, could break the XML in its new place.
 	isNumber := func(at []byterange.Range) bool { return len(at) == 1 && xmpNumber().Match(at[0].In(packet)) }
 	if x, y := tiff["XResolution"], tiff["YResolution"]; transposed && isNumber(x) && isNumber(y) {
-		edits = append(edits, xmltext.Edit{Range: x[0], Text: string(y[0].In(packet))}, xmltext.Edit{Range: y[0], Text: string(x[0].In(packet))})
+		edits = append(edits, xmltext.Edit{Range: x[0], Text: string(y[0].In(packet))})
+		edits = append(edits, xmltext.Edit{Range: y[0], Text: string(x[0].In(packet))})
 	}
 	return xmltext.Edited(packet, edits)
 }

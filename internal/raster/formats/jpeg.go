@@ -22,7 +22,8 @@ var _ = raster.Register(raster.Format{
 		Opaque: true, Recognise: beginsWith("\xff\xd8"), Parse: parseJPEG, Describe: describeJPEG, Explains: true,
 	},
 	Writes: raster.Encoding{
-		Code:    raster.Code{Codec: "halorun/jpeg", Doc: "baseline; 4:2:0, 4:4:4 with --subsampling, as INPUT with --quality keep, or grey"},
+		Code: raster.Code{Codec: "halorun/jpeg", Doc: "baseline; 4:2:0, 4:4:4 with --subsampling, " +
+			"as INPUT with --quality keep, or grey"},
 		Purpose: "for photographs", Quality: true, MaxSide: math.MaxUint16,
 		// A segment has 65533 bytes, with a header. An ICC profile may use 255 segments, the others one.
 		Meta: metadata.Capacity{

@@ -244,7 +244,7 @@ func describeNIfTI(src *io.SectionReader, d *raster.Description) error {
 	d.Kind, d.Pages = fmt.Sprint("version ", v.Version), v.Count
 	d.Level = raster.Level{Width: v.Width, Height: v.Height, Compression: map[bool]string{true: "gzip", false: "none"}[v.gzipped]}
 	d.Samples = source.Samples{Type: v.Type.String(), Bands: v.Bands, Alpha: v.Bands == 4}
-	d.Axes = slices.DeleteFunc([]raster.Dimension{{Name: "c", Size: v.Components}, {Name: "t", Size: v.T.Size}, {Name: "z", Size: v.Z.Size}},
-		func(a raster.Dimension) bool { return a.Size == 1 })
+	axes := []raster.Dimension{{Name: "c", Size: v.Components}, {Name: "t", Size: v.T.Size}, {Name: "z", Size: v.Z.Size}}
+	d.Axes = slices.DeleteFunc(axes, func(a raster.Dimension) bool { return a.Size == 1 })
 	return nil
 }

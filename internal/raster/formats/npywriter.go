@@ -54,7 +54,8 @@ func npyPlane(o raster.Output) (pyramid.Container, error) {
 func npyStack(o raster.Output, planes *cascade.Planes) error {
 	s, title := o.Stack, raster.Named(o.Format).Title
 	if len(s.Series) > 1 {
-		return notice.Errorf("a %s holds one image, and the file has %d series; choose one with option series=N, or write OME-TIFF, or OME-Zarr on the command line", title, len(s.Series))
+		return notice.Errorf("a %s holds one image, and the file has %d series; choose one with option series=N, "+
+			"or write OME-TIFF, or OME-Zarr on the command line", title, len(s.Series))
 	}
 	same := func(a, b int) bool {
 		return s.Forms[a].Channels == s.Forms[b].Channels && s.Forms[a].Type == s.Forms[b].Type

@@ -12,7 +12,8 @@ import (
 var _ = raster.Register(raster.Format{
 	Name: "pam", Title: "PAM", Extensions: []string{"pam"}, Family: "netpbm", Order: 83,
 	Reads: raster.Decoding{
-		Code:  raster.Code{Codec: "halorun/pnm", Doc: "P7: GRAYSCALE, RGB and BLACKANDWHITE, also with alpha, and any other bands; 8 and 16 bits"},
+		Code: raster.Code{Codec: "halorun/pnm", Doc: "P7: GRAYSCALE, RGB and BLACKANDWHITE, also with alpha, " +
+			"and any other bands; 8 and 16 bits"},
 		Bands: true, Scale: true, Recognise: beginsWith("P7\n"), Parse: parsePAM,
 	},
 	Writes: raster.Encoding{
@@ -26,7 +27,8 @@ func beginPAM(o raster.Output) ([]byte, bool) {
 	if o.Alpha {
 		kind += "_ALPHA"
 	}
-	header := fmt.Appendf(nil, "P7\nWIDTH %d\nHEIGHT %d\nDEPTH %d\nMAXVAL %.0f\nTUPLTYPE %s\nENDHDR\n", o.Width, o.Height, o.Channels, maxval(o), kind)
+	header := fmt.Appendf(nil, "P7\nWIDTH %d\nHEIGHT %d\nDEPTH %d\nMAXVAL %.0f\nTUPLTYPE %s\nENDHDR\n",
+		o.Width, o.Height, o.Channels, maxval(o), kind)
 	return header, true
 }
 

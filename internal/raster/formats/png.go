@@ -51,6 +51,7 @@ func pngEncoder(o raster.Output) raster.Encoder {
 		o.Level = 1
 	}
 	return checked(png.NewEncoder(png.Options{
-		Width: o.Width, Height: o.Height, Channels: o.Channels, Alpha: o.Alpha, Deep: o.Type.Bytes() == 2, Palette: o.Palette, Compression: o.Level, Meta: o.Meta,
+		Width: o.Width, Height: o.Height, Channels: o.Channels, Alpha: o.Alpha, Deep: o.Type.Bytes() == 2,
+		Palette: o.Palette, Compression: o.Level, Meta: o.Meta,
 	}))
 }

@@ -11,8 +11,12 @@ import (
 )
 
 var (
-	_ = raster.Register(raster.Format{Name: "ppm", Title: "PPM", Extensions: []string{"ppm"}, Family: "netpbm", Order: 80, Writes: pnmEncoding(3, "P6")})
-	_ = raster.Register(raster.Format{Name: "pgm", Title: "PGM", Extensions: []string{"pgm"}, Family: "netpbm", Order: 81, Writes: pnmEncoding(1, "P5")})
+	_ = raster.Register(raster.Format{
+		Name: "ppm", Title: "PPM", Extensions: []string{"ppm"}, Family: "netpbm", Order: 80, Writes: pnmEncoding(3, "P6"),
+	})
+	_ = raster.Register(raster.Format{
+		Name: "pgm", Title: "PGM", Extensions: []string{"pgm"}, Family: "netpbm", Order: 81, Writes: pnmEncoding(1, "P5"),
+	})
 	_ = raster.Register(raster.Format{
 		Name: "pnm", Title: "PNM", Extensions: []string{"pnm"}, Others: []string{"pbm"}, Family: "netpbm", Order: 82,
 		Reads: raster.Decoding{
@@ -28,7 +32,8 @@ var (
 
 func pnmEncoding(channels int, doc string) raster.Encoding {
 	return raster.Encoding{
-		Code: raster.Code{Codec: "halorun/pnm", Doc: doc + "; 8 or 16 bits"}, Channels: channels, Types: raster.UnsignedTypes, BigEndian: true,
+		Code:     raster.Code{Codec: "halorun/pnm", Doc: doc + "; 8 or 16 bits"},
+		Channels: channels, Types: raster.UnsignedTypes, BigEndian: true,
 		White: raster.WhiteAsLimit,
 		Header: func(o raster.Output) ([]byte, bool) {
 			kind := map[int]byte{1: '5', 3: '6'}[cmp.Or(channels, o.Channels)]

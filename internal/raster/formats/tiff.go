@@ -32,9 +32,11 @@ var _ = raster.Register(raster.Format{
 		Refers: raster.Linking{Scope: tiffScope, Joins: tiffJoins, Seldom: true},
 	},
 	Writes: raster.Encoding{
-		Code:    raster.Code{Codec: "halorun/tiff", Revision: 1, Doc: "all types, any number of bands, or a palette; stacks; tiles with --block, overviews with --pyramid; BigTIFF from 4 GiB on"},
+		Code: raster.Code{Codec: "halorun/tiff", Revision: 1, Doc: "all types, any number of bands, or a palette; stacks; " +
+			"tiles with --block, overviews with --pyramid; BigTIFF from 4 GiB on"},
 		Purpose: "for other programs", Types: raster.AllTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "none",
-		Compressions: tiffCompressions, Meta: tiffCapacity, Levels: raster.LevelsOnRequest, Masks: raster.KeepsMasks, White: raster.WhiteAsHint,
+		Compressions: tiffCompressions, Meta: tiffCapacity,
+		Levels: raster.LevelsOnRequest, Masks: raster.KeepsMasks, White: raster.WhiteAsHint,
 		Pages: true, OME: "ome-tiff", Rules: tiffRules{},
 		Check:   func(o raster.Output) error { return tiffOutput(o).Check() },
 		Parts:   true,
@@ -146,7 +148,9 @@ func describeTIFF(src *io.SectionReader, d *raster.Description) error {
 
 // describePlanes describes the axes and the channels of a TIFF, as far as they can be read.
 func describePlanes(d *raster.Description, f raster.File) {
-	from, err := tiffPlanes(f, raster.Options{Request: raster.Request{Axes: d.GivenAxes}, StackOptions: raster.StackOptions{Planes: raster.MainPlanes}})
+	var o raster.Options
+	o.Axes, o.Planes = d.GivenAxes, raster.MainPlanes
+	from, err := tiffPlanes(f, o)
 	if err != nil || from.Arranged().Series == nil {
 		return
 	}

@@ -189,7 +189,8 @@ func (s *tiffSource) join(o raster.Options) error {
 	}
 	for plane, file := range planes.File {
 		if _, ok := s.Files.Files[file].Pages.Page(planes.Directory[plane]); !ok {
-			return raster.LackingPlanes(fmt.Errorf("the OME-XML lists a reduced copy in %s as a plane", cmp.Or(set.files[file].Name, "this file")))
+			name := cmp.Or(set.files[file].Name, "this file")
+			return raster.LackingPlanes(fmt.Errorf("the OME-XML lists a reduced copy in %s as a plane", name))
 		}
 	}
 	a := &s.Arrangement

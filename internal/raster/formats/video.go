@@ -93,7 +93,8 @@ func (h264) Describe(o raster.Output) (v worker.Video, notices notice.List) {
 			notices.AddDropped("the sound dropped: it does not fit the frames at %.5g a second", o.Rate)
 		}
 	} else if !plays {
-		notices.Add(notice.Of("the video has %d frames a second, since INPUT has no usable frame rate", rate).Use("fps=10", "{} sets another"))
+		notices.Add(notice.Of("the video has %d frames a second, since INPUT has no usable frame rate", rate).
+			Use("fps=10", "{} sets another"))
 		v.SetRate(count, rate)
 	}
 

@@ -18,8 +18,8 @@ import (
 var _ = raster.Register(raster.Format{
 	Name: "webp", Title: "WebP", Extensions: []string{"webp"}, MediaType: "image/webp", Order: 40,
 	Reads: raster.Decoding{
-		Code: raster.Code{Codec: "halorun/webp", Doc: "lossy (below 16 MiB a partition; dwebp converts larger ones) and lossless, with alpha; " +
-			"of an animation the first frame, or those of --page"},
+		Code: raster.Code{Codec: "halorun/webp", Doc: "lossy (below 16 MiB a partition; dwebp converts larger ones) and lossless, " +
+			"with alpha; of an animation the first frame, or those of --page"},
 		Recognise: func(b []byte) bool { return len(b) > 8 && hasPrefix(b, "RIFF") && hasPrefix(b[8:], "WEBPVP8") },
 		Parse:     parseWebP,
 		Pages:     raster.Paging{Count: webpFrames, Frames: webpAnimation},

@@ -21,7 +21,8 @@ var _ = raster.Register(raster.Format{
 })
 
 var _ = raster.Register(raster.Format{
-	Name: "ome-zarr-0.4", Title: "OME-Zarr 0.4", Extensions: []string{"ome.zarr", "zarr"}, Order: 36, Kind: raster.OutputKind{Folder: &zarrLayout},
+	Name: "ome-zarr-0.4", Title: "OME-Zarr 0.4", Extensions: []string{"ome.zarr", "zarr"}, Order: 36,
+	Kind: raster.OutputKind{Folder: &zarrLayout},
 	Writes: zarrEncoding("for older viewers: a pyramid with a file for each chunk", "zlib:6",
 		raster.Compression{Name: "zlib", Least: 1, Most: 9, Usual: 6}, raster.Compression{Name: "zstd", Least: 1, Most: 22, Usual: 3},
 		raster.Compression{Name: "gzip", Least: 1, Most: 9, Usual: 6}),

@@ -81,11 +81,16 @@ func (c *cluster) checkFailure(err error) error {
 		return fmt.Errorf("the error is not one line that names a host: %w", err)
 	case status == control.StatusTimeout:
 	case status == job.StatusStart && !c.hasRecovered() && c.harmful() > 0:
-	case strings.Contains(line, "max-restarts") && c.harmful() > 2:
+	case strings.Contains(line, "max-restarts") && (c.harmful() > 2 || slices.ContainsFunc(c.happened, c.defeatsStarts)):
 	default:
 		return fmt.Errorf("the job has failed without need, with status %d: %w", status, err)
 	}
 	return nil
+}
+
+// defeatsStarts reports whether a fault lets logins succeed and starts fail, for two attempts of 10 s and their losses.
+func (c *cluster) defeatsStarts(f *fault) bool {
+	return f.Kind == mtu && f.SSH && (f.For == 0 || f.For > 20*time.Second+c.Heartbeat)
 }
 
 // harmful counts the faults that may cost a rank.

@@ -4,6 +4,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -52,6 +53,7 @@ type Rank struct {
 	ponging atomic.Bool
 	watched sync.Once
 	expiry  atomic.Int64 // how long the agent may be silent, in ns
+	exit    func()       // ends the process of an abandoned rank
 
 	world         atomic.Pointer[comm.World]
 	surveys       surveys
@@ -67,7 +69,7 @@ type Rank struct {
 
 // Attach connects a rank process to the agent that started it, over descriptor 3.
 func Attach(ctx context.Context) (*Rank, error) {
-	return AttachWith(ctx, func() { os.Exit(control.StatusFailed) })
+	return AttachWith(ctx, func() { os.Exit(control.StatusAbandoned) })
 }
 
 // AttachWith is like Attach. exit must end the process when the launcher or the agent has died.
@@ -124,6 +126,7 @@ func AttachTo(ctx context.Context, system process.System, socket io.ReadWriteClo
 		Membership: first, Job: w.Job, Files: w.Files, Member: w.Member, Local: w.Local, Threads: w.Threads, Spec: w.Spec, Save: make(chan struct{}, 1),
 		system: system, link: control.NewLink(w.Member, conn.Send), conn: conn, ctx: ctx, current: first, remove: w.Remove, keep: w.Keep,
 		first: role{next: make(chan *Pipe, 1)}, second: role{next: make(chan *Pipe, 1)}, Tunnels: tunnel.NewEnds(w.Member, conn.Send),
+		exit: abandoned,
 	}
 	context.AfterFunc(ctx, func() { r.link.Close(context.Cause(ctx)) })
 	go func() {
@@ -145,11 +148,15 @@ var (
 func (r *Rank) Context() context.Context { return r.ctx }
 
 // Detach must precede the exit of the process. If the launcher dies, a failed message may end the rank's
-// work before listen has removed the temporary files. Detach then waits for that.
+// work before listen has removed the temporary files. Detach then waits for that. It does not return
+// to an abandoned rank.
 func (r *Rank) Detach() {
 	if r.conn.Broken() {
 		r.conn.Close()
 		<-r.ctx.Done()
+	}
+	if errors.Is(context.Cause(r.ctx), ErrAbandoned) {
+		r.exit()
 	}
 }
 

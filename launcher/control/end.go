@@ -21,6 +21,9 @@ const (
 	StatusSignal  = 128 // plus the number of the signal that has stopped the job
 )
 
+// StatusAbandoned is the exit status of a rank whose agent is gone or silent. No job ends with it.
+const StatusAbandoned = 121
+
 // NoAnswer says that a process did not answer in time.
 type NoAnswer struct{ Limit time.Duration }
 

@@ -58,6 +58,15 @@ func causeOf(err error) Cause {
 	return NotStarted
 }
 
+// isBlameless reports whether a rank was lost for a reason that its work cannot have caused.
+func isBlameless(err error) bool {
+	var died *RankDied
+	if !errors.As(err, &died) {
+		return false
+	}
+	return died.Cause == CutOff || died.Cause == Isolated || died.Cause == Unconnected && !died.IsOfHost()
+}
+
 // StartError says that a rank or an agent did not start, or did not answer in time.
 type StartError struct {
 	Rank int // or AgentRank, or HeadRank

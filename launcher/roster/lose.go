@@ -136,8 +136,8 @@ func (r *Roster) drop(s *seat, err error) {
 // vacate removes the member, which is lost because of err, from its seat.
 func (r *Roster) vacate(s *seat, err error) {
 	m := s.member
-	if cause := causeOf(err); cause == CutOff || cause == Isolated {
-		err = control.ErrStopped // its work is not to blame
+	if isBlameless(err) {
+		err = control.ErrStopped
 	}
 	r.do(Vacated{m.Who, err})
 	s.member, s.Result, s.Lost = nil, nil, append(s.Lost, Lost{m.Member, m.first, m.numbers, m.result})

@@ -152,6 +152,8 @@ func (r *Roster) hasExited(m *member, x *control.Exited) {
 		cause, how = Silent, fmt.Sprintf("hung and was killed: no sign of life for %v", time.Duration(x.Hung))
 	case s.Signal != 0:
 		cause = Killed
+	case s.Status == control.StatusAbandoned:
+		cause, how = Unconnected, "exited because its agent was silent"
 	}
 	switch {
 	case x.Error != "":

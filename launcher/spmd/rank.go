@@ -2,7 +2,6 @@ package spmd
 
 import (
 	"context"
-	"errors"
 	"os"
 	"syscall"
 
@@ -22,9 +21,6 @@ func runRank(run func(context.Context, *comm.World) error) error {
 	program.Run(self, run)
 
 	self.Detach()
-	if errors.Is(context.Cause(self.Context()), client.ErrAbandoned) {
-		exitWithChildren()
-	}
 	return nil
 }
 

@@ -161,8 +161,9 @@ func (p *proc) spawn(role string, main func(child *proc, streams process.Streams
 
 func (p *proc) StartRank(platform.Child, []int) (*process.Local, error) {
 	return p.spawn("rank", func(rank *proc, streams process.Streams) int {
-		self, err := client.AttachTo(rank.ctx, rank, streams[0], func() { rank.exitWith(control.StatusFailed) })
+		self, err := client.AttachTo(rank.ctx, rank, streams[0], func() { rank.exitWith(control.StatusAbandoned) })
 		if err == nil {
+			defer self.Detach()
 			rank.reach("attached")
 			err = kinds[p.Kind].rank(rank, self)
 		}

@@ -54,7 +54,7 @@ test: build ## run the main tests, with Go alone
 		-short -count=1 -vet=off -ldflags='-s -w' -timeout 30m $(QUICK)
 
 # These tests compare files with what the declarations give. With HALORUN_UPDATE they write them.
-generate: build ## write the reference, the schemas and the pinned checksums of outputs again
+generate: build ## write the reference and the schemas again, and pin the checksums of new outputs
 	@HALORUN_UPDATE=1 $(TEST) "; 'git diff' shows what has changed" -count=1 -vet=off -ldflags='-s -w' \
 		-run '^Test(Reference|Schema|OpenAPIListsAllFormats|PinnedOutputs)$$' ./cmd/halorun ./cmd/internal/server ./job
 

@@ -31,15 +31,13 @@ lint: tools ## run gofmt, vet, staticcheck, and the linters of scripts
 
 # The race detector makes tests several times slower. It runs only for packages whose goroutines
 # share memory, and for a sample of whole jobs. 'make explore' uses it everywhere.
-# The packages in BOTH also run without it, with their slow tests and their servers.
-BOTH   := $(addprefix halorun/,ranks ranks/folder job cmd/internal/server internal/storage/remote internal/worker)
-RACING := $(BOTH) halorun/internal/raster/chunkrows \
-	$(addprefix halorun/,comm launcher launcher/agent launcher/client launcher/control launcher/testcluster \
-	launcher/jobs job/member launcher/tasks launcher/observe launcher/observe/messages job/monitor \
-	launcher/observe/progress job/listing internal/storage/head ranks/checkpoint/journal ranks/checkpoint/ledger)
+RACING := $(addprefix halorun/,comm cmd/internal/server job job/listing job/member job/monitor launcher) \
+	$(addprefix halorun/launcher/,agent client control jobs observe observe/messages observe/progress tasks testcluster) \
+	$(addprefix halorun/,ranks ranks/folder ranks/checkpoint/journal ranks/checkpoint/ledger) \
+	$(addprefix halorun/internal/,raster/chunkrows spill storage/head storage/remote worker)
 ALL     = $(shell $(GO) list ./...)
 PIXELS  = $(filter halorun/kernels% halorun/internal/codec/% halorun/internal/metadata% halorun/internal/samples halorun/internal/raster%,$(ALL))
-OTHERS  = $(filter-out halorun/cmd/halorun halorun/cmd/tests/% $(RACING) $(PIXELS),$(ALL))
+OTHERS  = $(filter-out halorun/cmd/halorun halorun/cmd/tests/% $(PIXELS),$(ALL))
 
 # Each of these folders runs enough tests at once to fill the machine.
 FOLDERS ?= ./cmd/halorun $(filter-out %/arm64,$(filter halorun/cmd/tests/%,$(ALL)))
@@ -49,7 +47,7 @@ test-programs: tools build build-posix ## run the tests in cmd/halorun and cmd/t
 # Operations and codecs have hundreds of properties, so each draws fewer cases than rapid's 100.
 test-packages: tools test-nlp ## test the packages outside cmd/halorun and cmd/tests
 	RAPID_CHECKS=$${RAPID_CHECKS:-30} $(CHECK) $(PIXELS)
-	.ci/tools services $(CHECK) $(WAITING) -tags=$(TAGS),services $(BOTH) $(OTHERS)
+	.ci/tools services $(CHECK) $(WAITING) -tags=$(TAGS),services $(OTHERS)
 
 test-race: tools build ## test the packages that share memory, under the race detector
 	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(CHECK) $(WAITING) -race -short $(RACING)
@@ -83,7 +81,7 @@ SHORT ?= -short
 MANY  ?= 10
 FEW   ?= 5
 SAMPLE = HALORUN_TEST_MODE=check $(SEEDS) HALORUN_TEST_SAMPLE=$(@:sample-%=%) $(GO) test $(CHECK_FLAGS) $(SHORT)
-# qemu stands in for the other processors, but not for those with AVX2 or AVX-512.
+# AVX2 and AVX-512 are tested only on a processor that has them.
 UNTESTED = $(GO) run ./internal/testutil/untested
 .PHONY: $(SAMPLES)
 $(SAMPLES): tools

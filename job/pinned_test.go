@@ -128,7 +128,7 @@ func (a *album) checksum(p pinned, folder string, asStream bool, size int) (stri
 }
 
 // Each output has the recorded bytes, as a file, as a stream and in a store. After an intended change, raise the
-// format's revision, and run 'make generate'.
+// format's revision, delete its lines in pinnedFile, and run 'make generate'.
 func TestPinnedOutputs(t *testing.T) {
 	a := newAlbum(t, remotetest.S3)
 	a.add("plane.ppm", 150)
@@ -150,18 +150,30 @@ func TestPinnedOutputs(t *testing.T) {
 			t.Errorf("%v, as a stream: %s instead of %s; %v", p, got, want, err)
 		}
 	}
-	if os.Getenv("HALORUN_UPDATE") != "" {
-		if err := os.WriteFile(pinnedFile, lines.Bytes(), 0o666); err != nil {
-			t.Fatal(err)
-		}
-	}
 	recorded, err := os.ReadFile(pinnedFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for line := range bytes.Lines(lines.Bytes()) {
-		if !bytes.Contains(recorded, line) {
-			t.Errorf("%s lacks %q; for a new format or revision, run 'make generate'", pinnedFile, line)
+	if os.Getenv("HALORUN_UPDATE") != "" {
+		recorded = withNewPins(recorded, lines.Bytes())
+		if err := os.WriteFile(pinnedFile, recorded, 0o666); err != nil {
+			t.Fatal(err)
 		}
 	}
+	for line := range bytes.Lines(lines.Bytes()) {
+		if !bytes.Contains(recorded, line) {
+			t.Errorf("%s lacks %q; 'make generate' adds a new output, but changes no checksum", pinnedFile, line)
+		}
+	}
+}
+
+// withNewPins appends the lines of all whose outputs are not recorded, with any checksum.
+func withNewPins(recorded, all []byte) []byte {
+	for line := range bytes.Lines(all) {
+		output := line[:bytes.LastIndexByte(line, '\t')+1]
+		if !bytes.HasPrefix(recorded, output) && !bytes.Contains(recorded, append([]byte("\n"), output...)) {
+			recorded = append(recorded, line...)
+		}
+	}
+	return recorded
 }

@@ -64,7 +64,7 @@ func Follow(t *testing.T, cmd *exec.Cmd) *Followed {
 
 // Scan adds the next line to Said, and reports whether there was one.
 func (f *Followed) Scan() bool {
-	defer watch(f.T, f.Cmd, "a line", f.stderr.Close)()
+	defer watch(f.T, f.Cmd, "a line", f.stderr)()
 	more := f.lines.Scan()
 	f.Said = append(f.Said, f.lines.Text())
 	return more
@@ -73,7 +73,7 @@ func (f *Followed) Scan() bool {
 // Await returns the first line that has both facts.
 func (f *Followed) Await(one, other string) string {
 	f.T.Helper()
-	defer watch(f.T, f.Cmd, "a line with "+one, f.stderr.Close)()
+	defer watch(f.T, f.Cmd, "a line with "+one, f.stderr)()
 	for i := 0; i < len(f.Said) || f.Scan(); i++ {
 		if strings.Contains(f.Said[i], one) && strings.Contains(f.Said[i], other) {
 			return f.Said[i]
@@ -83,9 +83,15 @@ func (f *Followed) Await(one, other string) string {
 	return ""
 }
 
+// Wait is exec.Cmd.Wait with a deadline.
+func (f *Followed) Wait() error {
+	defer watch(f.T, f.Cmd, "the end", f.stderr)()
+	return f.Cmd.Wait()
+}
+
 func (f *Followed) MustExit(status int) {
 	f.T.Helper()
-	defer watch(f.T, f.Cmd, "the end", f.stderr.Close)()
+	defer watch(f.T, f.Cmd, "the end", f.stderr)()
 	for f.Scan() {
 	}
 	f.T.Log(strings.Join(f.Said, "\n"))

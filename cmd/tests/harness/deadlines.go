@@ -1,7 +1,9 @@
 package harness
 
 import (
+	"context"
 	"flag"
+	"io"
 	"log"
 	"os"
 	"os/exec"
@@ -18,17 +20,15 @@ const Patience, HangTime = time.Minute, 5 * time.Minute
 var hangTime = HangTime
 
 // watch limits a wait for a command: after HangTime, it fails the test, and kills the command with
-// all its descendants. It then calls unblock, unless that is nil. The caller calls done after the wait.
-func watch(t testing.TB, c *exec.Cmd, awaited string, unblock func() error) (done func()) {
+// all its descendants. An orphan may hold its stderr open, so that is closed, too. The caller calls done
+// after the wait.
+func watch(t testing.TB, c *exec.Cmd, awaited string, stderr io.Closer) (done func()) {
 	fired := make(chan struct{})
 	timer := time.AfterFunc(hangTime, func() {
 		defer close(fired)
-		if killAll(c) || unblock != nil {
-			t.Errorf("after %v, still waiting for %s of %.300q", hangTime, awaited, c.Args)
-		}
-		if unblock != nil {
-			_ = unblock() // the test has failed already
-		}
+		t.Errorf("after %v, still waiting for %s of %.300q", hangTime, awaited, c.Args)
+		killAll(c)
+		stderr.Close()
 	})
 	return func() {
 		if !timer.Stop() {
@@ -39,23 +39,29 @@ func watch(t testing.TB, c *exec.Cmd, awaited string, unblock func() error) (don
 
 // bounded returns a command that may run for HangTime, and not longer than the test.
 func bounded(t testing.TB, program string, args ...string) *exec.Cmd {
-	c := exec.Command(program, args...)
+	ctx, cancel := context.WithTimeout(context.Background(), hangTime)
+	c := exec.CommandContext(ctx, program, args...)
 	c.WaitDelay = Patience // an orphan may hold its output open
-	done := watch(t, c, "the end", nil)
-	t.Cleanup(func() {
-		done()
+	c.Cancel = func() error {
+		if ctx.Err() == context.DeadlineExceeded {
+			t.Errorf("after %v, still waiting for the end of %.300q", hangTime, c.Args)
+		}
 		killAll(c)
+		return nil
+	}
+	t.Cleanup(func() {
+		killAll(c)
+		cancel()
 	})
 	return c
 }
 
-// killAll kills a command and its descendants. It reports whether the command was running.
-func killAll(c *exec.Cmd) bool {
-	if c.Process == nil || c.Process.Signal(syscall.SIGSTOP) != nil {
-		return false
+// killAll kills a command and its descendants, if it is running.
+func killAll(c *exec.Cmd) {
+	if c.Process != nil && c.Process.Signal(syscall.SIGSTOP) == nil {
+		killDescendants(c.Process.Pid)
+		_ = c.Process.Kill() // it may have ended
 	}
-	killDescendants(c.Process.Pid)
-	return c.Process.Kill() == nil
 }
 
 func killDescendants(parent int) {
@@ -70,7 +76,7 @@ func killDescendants(parent int) {
 // which would leave them running. A test that waits for one of them then fails under its own name.
 func killBeforeTimeout() {
 	limit := flag.Lookup("test.timeout").Value.(flag.Getter).Get().(time.Duration)
-	if limit == 0 {
+	if limit == 0 || flag.Lookup("test.bench").Value.String()+flag.Lookup("test.fuzz").Value.String() != "" { // these have no limit
 		return
 	}
 	time.AfterFunc(limit-min(limit/10, 10*time.Second), func() {

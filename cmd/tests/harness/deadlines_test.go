@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -68,6 +69,9 @@ func TestHangs(t *testing.T) {
 					return
 				}
 				t.Log(out)
+				if pid > 0 {
+					_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+				}
 			}
 			t.Error("the test was not named")
 		})

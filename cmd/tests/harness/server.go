@@ -57,7 +57,7 @@ func (s *Server) Await() {
 		_ = s.Cmd.Wait() // the test may have waited
 	})
 
-	defer watch(s.T, s.Cmd, "the address", stderr.Close)()
+	defer watch(s.T, s.Cmd, "the address", stderr)()
 	lines, before := bufio.NewReader(stderr), ""
 	for s.URL == "" {
 		line, err := lines.ReadString('\n')
@@ -78,7 +78,7 @@ func (s *Server) Await() {
 
 // Wait waits for the end of the server, and returns what it printed beside its address.
 func (s *Server) Wait() (said string, _ error) {
-	defer watch(s.T, s.Cmd, "the end", s.stderr.Close)()
+	defer watch(s.T, s.Cmd, "the end", s.stderr)()
 	said = <-s.said
 	return said, s.Cmd.Wait()
 }

@@ -45,7 +45,7 @@ func findCommand() *cli.Command {
 func checkFind(c *cli.Context) error {
 	switch least := c.Float64("min-score"); {
 	case c.Bool("json") && c.Bool("html"):
-		return wrongFlag("json", " and --html contradict each other; choose one")
+		return contradiction(c, "json", "html")
 	case c.String("page") == recipe.AllPages:
 		return wrongFlag("page", " all: a QUERY is one page; use its number, counted from 1")
 	case !(least >= 0 && least <= 1):

@@ -22,14 +22,17 @@ func flagsFirst(app *cli.App, args []string) []string {
 }
 
 // takesFlags is false for a command that only has subcommands, and for nil.
-func takesFlags(c *cli.Command) bool { return c != nil && (len(c.Subcommands) == 0 || len(c.Flags) > 0) }
+func takesFlags(c *cli.Command) bool {
+	return c != nil && (len(c.Subcommands) == 0 || len(c.Flags) > 0)
+}
 
 // checkTyped returns an error for an unknown flag or a wrong value in the arguments of the program.
 func checkTyped(app *cli.App, args []string) error {
 	words := args[1:]
 	line := cmdline.Scan(app, words)
 	asksForHelp := slices.ContainsFunc(line.Flags, func(f cmdline.TypedFlag) bool { return f.Bare() == "help" || f.Bare() == "h" })
-	if asksForHelp || (!takesFlags(line.Command) && len(line.Args) > 0) {
+	followsArgument := len(line.Flags) > 0 && line.Flags[0].At > len(line.Path)
+	if asksForHelp || (followsArgument && !takesFlags(line.Command)) { // then the subcommand is wrong
 		return nil
 	}
 	for _, f := range line.Flags {

@@ -28,6 +28,7 @@ import (
 type hostOptions struct {
 	np            int
 	hosts         []hostfiles.Host // empty: only this machine
+	flag          string           // that names the hosts; may be ""
 	source        string           // where the list of hosts comes from
 	mapBy         hostfiles.MapBy
 	oversubscribe bool
@@ -73,7 +74,7 @@ func parseHosts(c *cli.Context) (hostOptions, error) {
 	o.cluster = clusterOf(c)
 	switch file, list := c.String("hostfile"), c.String("host"); {
 	case c.IsSet("hostfile") && c.IsSet("host"):
-		return o, wrongFlag("hostfile", " and option host: use only one of them")
+		return o, contradiction(c, "hostfile", "host")
 	case o.cluster != nil:
 		err = o.useCluster(c)
 		return o, err
@@ -85,16 +86,14 @@ func parseHosts(c *cli.Context) (hostOptions, error) {
 		if err := localFlag(c, "hostfile"); err != nil {
 			return o, err
 		}
-		o.source = file
+		o.flag, o.source = "hostfile", file
 		o.hosts, err = parser.Read(file)
-		err = blame("hostfile", err)
 	case c.IsSet("host"):
-		o.source = "--host"
+		o.flag, o.source = "host", "--host"
 		o.hosts, err = parser.ParseList(list)
-		err = blame("host", err)
 	}
 	if err != nil {
-		return o, usageError{err}
+		return o, blame(o.flag, err)
 	}
 	if slices.ContainsFunc(c.Command.Flags, func(f cli.Flag) bool { return f.Names()[0] == "cluster" }) {
 		o.unused = unusedEngine(c)
@@ -117,7 +116,8 @@ func (o *hostOptions) useCluster(c *cli.Context) error {
 		o.np = 0 // some may be late
 	}
 	spares, _ := hostfiles.ParseList(c.String("spare")) // checkFailure reports a mistake
-	o.source, o.hosts = "--cluster", slices.DeleteFunc(slices.Clone(k.hosts), func(h hostfiles.Host) bool {
+	o.flag, o.source = "cluster", "--cluster"
+	o.hosts = slices.DeleteFunc(slices.Clone(k.hosts), func(h hostfiles.Host) bool {
 		return k.Task == nil && slices.ContainsFunc(spares, func(s hostfiles.Host) bool { return s.Name == h.Name })
 	})
 	if len(o.hosts) == 0 {
@@ -141,7 +141,7 @@ func (o *hostOptions) place() ([]hostfiles.Host, []int, error) {
 		return nil, nil, usageError{err}
 	}
 	if len(placement) > maxRanks {
-		return nil, nil, usage("%s: %d slots; the limit is %d ranks", o.source, len(placement), maxRanks)
+		return nil, nil, blame(o.flag, usage("%s: %d slots; the limit is %d ranks", o.source, len(placement), maxRanks))
 	}
 	return hosts, placement, nil
 }

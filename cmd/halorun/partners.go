@@ -56,7 +56,7 @@ func (o *runOptions) parsePartners(c *cli.Context) error {
 			return err
 		}
 		if err := o.addPartner("--with "+name+"=", name, given); err != nil {
-			return err
+			return blame("with", err)
 		}
 	}
 	if err := cmp.Or(o.parseWithNodata(c), o.parseGrid(c), o.parseCutline(c)); err != nil {
@@ -68,7 +68,7 @@ func (o *runOptions) parsePartners(c *cli.Context) error {
 	case mask == "", fromVariable(c, "mask") && !kernels.RunsCode(o.Ops) && !o.Cuts(): // a variable is for all jobs
 		return nil
 	default:
-		return o.addPartner("--mask ", raster.MaskName, mask)
+		return blame("mask", o.addPartner("--mask ", raster.MaskName, mask))
 	}
 }
 
@@ -91,12 +91,12 @@ func (o *runOptions) parseGrid(c *cli.Context) error {
 		return usageError{err}
 	}
 	if o.Read.Reslice == raster.GridOfFile {
-		return o.addPartner("--reslice ", raster.ResliceName, c.String("reslice"))
+		return blame("reslice", o.addPartner("--reslice ", raster.ResliceName, c.String("reslice")))
 	}
 	if o.Read.Grid != raster.GridOfFile {
 		return nil
 	}
-	return o.addPartner("--grid ", raster.GridName, c.String("grid"))
+	return blame("grid", o.addPartner("--grid ", raster.GridName, c.String("grid")))
 }
 
 // parseCutline makes the file of crop:polygons a partner. The operation gets its absolute name, so

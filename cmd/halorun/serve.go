@@ -62,7 +62,7 @@ func serveCommand() *cli.Command {
 			}
 			if name := c.String("index"); name != "" {
 				if err := onlyLocal("--index", name); err != nil {
-					return err
+					return blame("index", err)
 				}
 				if s.config.Index, err = server.OpenIndex(name, s.log); err != nil {
 					return startError{fmt.Errorf("--index: %v", err)}
@@ -196,7 +196,7 @@ func (s *serveOptions) parseClients(c *cli.Context) error {
 			return wrongFlag("token-file", " %s: %w", name, err)
 		}
 		if c.Bool("allow-anyone") {
-			return wrongFlag("token-file", " and --allow-anyone: use only one of them")
+			return contradiction(c, "token-file", "allow-anyone")
 		}
 	}
 	if err := server.CheckAddress(s.address, s.config.Tokens); err != nil && !c.Bool("allow-anyone") {
@@ -210,8 +210,11 @@ func parseTLS(cert, key string) (*tls.Config, error) {
 	if cert == "" && key == "" {
 		return nil, nil
 	}
-	if cert == "" || key == "" {
-		return nil, wrongFlag("tls-cert", " and --tls-key: use both")
+	if key == "" {
+		return nil, wrongFlag("tls-cert", " needs --tls-key, too")
+	}
+	if cert == "" {
+		return nil, wrongFlag("tls-key", " needs --tls-cert, too")
 	}
 	if _, err := tls.LoadX509KeyPair(cert, key); err != nil {
 		return nil, wrongFlag("tls-cert", " %s: %w", cert, err)

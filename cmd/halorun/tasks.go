@@ -54,7 +54,7 @@ func (k *cluster) describeTask(c *cli.Context) (t tasks.Config, err error) {
 	}
 	switch {
 	case t.Index >= t.Count && t.Restarted:
-		return t, usage("this is pod %d of an Indexed Job; --np must be the number of all its pods", t.Index)
+		return t, usage("this is pod %d of an Indexed Job; option np must be the number of all its pods", t.Index)
 	case t.Count > maxRanks:
 		return t, usage("%d tasks; the limit is %d ranks", t.Count, maxRanks)
 	}

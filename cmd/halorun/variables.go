@@ -74,3 +74,12 @@ func fromVariable(c *cli.Context, flag string) bool {
 
 // forThisJob reports whether a flag is set, and not by a variable, which is for all jobs.
 func forThisJob(c *cli.Context, flag string) bool { return c.IsSet(flag) && !fromVariable(c, flag) }
+
+// contradiction returns the error for two flags that exclude each other. It blames one that was not typed.
+func contradiction(c *cli.Context, flag, other string) error {
+	err := usage("--%s and --%s: use only one of them", flag, other)
+	if originsOf(c)[flag] == "" {
+		flag = other
+	}
+	return blame(flag, err)
+}

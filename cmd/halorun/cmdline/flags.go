@@ -256,7 +256,11 @@ func (o Origins) Explain(err error) error {
 	if err == nil || errors.As(err, new(originError)) {
 		return err
 	}
-	for _, flag := range append([]string{notice.BlameOf(err).Subject}, notice.TextOf(err).Options()...) {
+	flags := notice.TextOf(err).Options()
+	if b := notice.BlameOf(err); b.Kind != notice.BadInput { // whose subject is a file
+		flags = slices.Insert(flags, 0, b.Subject)
+	}
+	for _, flag := range flags {
 		if o[flag] != "" {
 			return originError{err, o[flag]}
 		}

@@ -2,7 +2,6 @@ package jobfile
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/notice"
 )
 
 // Write writes f as YAML.
@@ -50,7 +50,7 @@ func (f *File) Write(w io.Writer) error {
 		}
 		for _, text := range v.Values {
 			if !utf8.ValidString(text) {
-				return fmt.Errorf("--%s %q: a job file can only hold valid UTF-8", v.Flag.Name, text)
+				return notice.Usage.Errorf(v.Flag.Name, "--%s %q: a job file can only hold valid UTF-8", v.Flag.Name, text)
 			}
 		}
 	}

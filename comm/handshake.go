@@ -163,7 +163,7 @@ func acceptHandshake(ctx context.Context, l Link, key []byte, agreed terms, me i
 // reject a peer.
 func dropped(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return notice.Errorf("%w: the peer closed the connection; its key, epoch or rank may differ, or option no-encrypt", ErrHandshake)
+		return notice.Errorf("%w: the peer closed the connection; its key, epoch or rank may differ, or only one side has option no-encrypt", ErrHandshake)
 	}
 	return err
 }

@@ -6,7 +6,7 @@ import (
 	"halorun/internal/raster/source"
 )
 
-// Decoding says how a format is read. It needs Code and Parse; all else may be zero.
+// Decoding says how a format is read. It needs Code, Recognise and Parse; all else may be zero.
 type Decoding struct {
 	Code
 	Bands, Scale bool   // these options work with Options.GreyOrRGB; without it they always do

@@ -88,7 +88,7 @@ type Rules interface {
 	Finish(o *Output) notice.List
 	// Notices adds to Output.Notices.
 	Notices(o Output) notice.List
-	// NameNotices adds to Output.NameNotices, for a file's name with an extension that suits the format.
+	// NameNotices adds to Output.NameNotices, for a name without folders whose extension suits the format.
 	NameNotices(o Output, name string) notice.List
 }
 

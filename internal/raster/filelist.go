@@ -118,13 +118,13 @@ func readList(src *io.SectionReader) (*fileList, error) {
 	return l, json.NewDecoder(flate.NewReader(io.NewSectionReader(src, 0, src.Size()))).Decode(l)
 }
 
-// ByRoot returns the format whose folders have a root file of such a name, or the zero Format.
-func ByRoot(name string) *Format {
+// byRoot returns the format whose folders have a root file of such a name, or the zero Format.
+func byRoot(name string) *Format {
 	base := path.Base(name)
 	return find(func(f *Format) bool { return slices.Contains(f.Reads.Refers.Roots, base) })
 }
 
-func isRoot(name string) bool { return ByRoot(name).Name != "" }
+func isRoot(name string) bool { return byRoot(name).Name != "" }
 
 // refersToFiles reports whether the name of a listed file allows references to other files.
 func refersToFiles(name string) bool {

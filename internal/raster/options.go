@@ -55,7 +55,7 @@ type Resources struct {
 
 	File     source.File    // that is being read
 	pool     *filePool      // of a list
-	unpacked *unpacked      // belongs to the Reader
+	unpacked *unpackCache   // belongs to the Reader
 	Mosaic   *mosaic.Parent // nil unless the file is a source of a mosaic
 }
 

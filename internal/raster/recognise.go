@@ -48,7 +48,7 @@ func Identify(in storage.File, o Options) (File, error) {
 	}
 	f := find(func(f *Format) bool { return recognisable(f) && f.Reads.Recognise(begin) })
 	if f.Name == "" {
-		f = ByRoot(info.Name)
+		f = byRoot(info.Name)
 	}
 	if f.Name == "" {
 		return File{}, Unsupported(info.Name, begin)

@@ -14,9 +14,9 @@ import (
 	"halorun/internal/storage"
 )
 
-// unpacked has the contents of the files of a Reader that are compressed as a whole, in one scratch file. So each is
+// unpackCache has the contents of the files of a Reader that are compressed as a whole, in one scratch file. So each is
 // unpacked once, in whatever order and however often its planes are read. It is safe for concurrent use.
-type unpacked struct {
+type unpackCache struct {
 	contents lru.Cache[storage.Info, *io.SectionReader]
 	volumes  sync.Map // of Options.decoded, whose bricks share the scratch file
 
@@ -28,32 +28,32 @@ type unpacked struct {
 	users int          // guarded by byPages
 }
 
-// byPages lets Readers share a unpacked if each reads one page of the same file. Otherwise a job that
+// byPages lets Readers share an unpackCache if each reads one page of the same file. Otherwise a job that
 // writes each page to a folder would inflate the whole file for each page.
 var byPages struct {
 	sync.Mutex
-	of map[storage.Info]*unpacked
+	of map[storage.Info]*unpackCache
 }
 
-// unpackedFor returns the unpacked for a Reader of a file. The caller must close it once.
-func unpackedFor(f storage.File, o Options) *unpacked {
+// unpackedFor returns the unpackCache for a Reader of a file. The caller must close it once.
+func unpackedFor(f storage.File, o Options) *unpackCache {
 	info, err := f.Stat()
 	if err != nil || o.Page == 0 || info.Version == (storage.Version{}) {
-		return &unpacked{users: 1}
+		return &unpackCache{users: 1}
 	}
 	byPages.Lock()
 	defer byPages.Unlock()
 	if byPages.of == nil {
-		byPages.of = make(map[storage.Info]*unpacked)
+		byPages.of = make(map[storage.Info]*unpackCache)
 	}
-	g := cmp.Or(byPages.of[info], &unpacked{input: info})
+	g := cmp.Or(byPages.of[info], &unpackCache{input: info})
 	byPages.of[info] = g
 	g.users++
 	return g
 }
 
 // reserve returns a part of the scratch file.
-func (g *unpacked) reserve(size int64, create scratch.Maker) (_ *scratch.File, at int64, err error) {
+func (g *unpackCache) reserve(size int64, create scratch.Maker) (_ *scratch.File, at int64, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if create == nil {
@@ -74,7 +74,7 @@ func (r *Reader) Inflated() (*io.SectionReader, error) {
 	return r.file.Reads.Unpack(r.file, *r.options)
 }
 
-// Unpacked returns the content of a file, of which unpack writes size bytes. A Reader calls unpack only once.
+// Unpacked returns the content of a file, of which unpack writes size bytes. A Reader calls unpack once for each file.
 func (o Options) Unpacked(f source.File, size int64, unpack func(io.Writer) error) (*io.SectionReader, error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -97,7 +97,7 @@ func (o Options) Unpacked(f source.File, size int64, unpack func(io.Writer) erro
 }
 
 // Close deletes the scratch file, unless a Reader of another page soon needs it.
-func (g *unpacked) Close() {
+func (g *unpackCache) Close() {
 	const soon = 2 * time.Second
 	g.mu.Lock()
 	used := g.file != nil
@@ -112,7 +112,7 @@ func (g *unpacked) Close() {
 	}
 }
 
-func (g *unpacked) release() {
+func (g *unpackCache) release() {
 	byPages.Lock()
 	defer byPages.Unlock()
 	if g.users--; g.users == 0 {

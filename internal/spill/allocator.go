@@ -31,7 +31,7 @@ type Allocator struct {
 	closed bool
 }
 
-// Allocate returns a new region.
+// Allocate returns a new region. Its content is undefined, but memory is zero unless Free or Leftovers is used.
 func (a *Allocator) Allocate(size int64) (Region, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -70,6 +70,8 @@ func (a *Allocator) buffer(n int) (b []byte) {
 	if a.Leftovers != nil {
 		if left, ok := a.Leftovers.Get().(*[]byte); ok && cap(*left) == n {
 			return (*left)[:n]
+		} else if ok {
+			a.Leftovers.Put(left)
 		}
 	}
 	return machine.Large(n)
@@ -146,7 +148,7 @@ func (a *Allocator) Free(r Region) {
 }
 
 // Release empties a region, so that its memory no longer counts. Unlike after Free, the bytes that
-// were read from it stay valid.
+// were read from it stay valid, and its place in the file stays taken.
 func (a *Allocator) Release(r *Region) {
 	a.Count(-int64(cap(r.Memory)))
 	*r = Region{}

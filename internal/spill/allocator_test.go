@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io/fs"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -117,4 +118,28 @@ func TestAllocatorReuses(t *testing.T) {
 	if open != 0 {
 		t.Error("Shrink has kept an empty file")
 	}
+}
+
+// Goroutines that share an allocator never get each other's bytes.
+func TestAllocatorIsShared(t *testing.T) {
+	a := spill.Allocator{Limit: 300, Create: scratch.ForAllocator(scratch.InMemory), Leftovers: new(sync.Pool)}
+	defer a.Close()
+	var all sync.WaitGroup
+	for value := range byte(8) {
+		all.Go(func() {
+			want := bytes.Repeat([]byte{value}, 100)
+			for range 200 {
+				r, err := a.Keep(want)
+				runtime.Gosched()
+				got, failed := r.All(new([]byte))
+				if err = errors.Join(err, failed); err != nil || !bytes.Equal(got, want) {
+					t.Errorf("goroutine %d has read %v (%v)", value, got, err)
+					return
+				}
+				a.Free(r)
+				a.Shrink()
+			}
+		})
+	}
+	all.Wait()
 }

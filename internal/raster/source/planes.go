@@ -198,7 +198,7 @@ type Stated struct {
 	OnePage    bool // the file describes only the first plane, and the others follow it
 }
 
-// StatedBy returns what the method Stated of some stored planes does, if they have one.
+// StatedBy calls the method Stated of the planes. It returns the zero value if they have no such method.
 func StatedBy(p Planes) Stated {
 	if stating, ok := p.(interface{ Stated() Stated }); ok {
 		return stating.Stated()

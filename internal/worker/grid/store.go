@@ -14,6 +14,7 @@ type store struct {
 	most      int64       // the greatest limit, from Config.Memory
 	unit      int         // the size of the largest batch; buffers have that capacity, or 1/2, 1/4, … of it
 	lacksFile atomic.Bool // the scratch file could not be made
+	adapting  sync.Mutex
 }
 
 // spare has buffers of earlier stores, since each plane of a stack has a store of its own.
@@ -25,6 +26,8 @@ const leastBytes = 2 << 20
 
 // adapt sets the limit for calls that are costly or not.
 func (s *store) adapt(costly bool) {
+	s.adapting.Lock()
+	defer s.adapting.Unlock()
 	limit := s.most
 	if costly && !s.lacksFile.Load() {
 		limit = min(s.most, 2*int64(s.unit)+leastBytes)
@@ -57,8 +60,9 @@ func (s *store) recycle(b []byte) { s.drop(spill.InMemory(b)) }
 func (s *store) drop(b spill.Region) {
 	if c := cap(b.Memory); b.File == nil && c != s.capacity(c) { // no later buffer has its size
 		s.Release(&b)
+	} else {
+		s.Free(b)
 	}
-	s.Free(b)
 }
 
 // alloc returns a region whose content is undefined.
@@ -76,7 +80,7 @@ func (s *store) allocInFile(n int64) (spill.Region, error) {
 	b, err := s.InFile(n)
 	if err != nil {
 		s.lacksFile.Store(true)
-		s.SetLimit(s.most)
+		s.adapt(false)
 	}
 	return b, err
 }

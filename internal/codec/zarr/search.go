@@ -183,7 +183,7 @@ func (a *array) firstChunk(name, separator string) []int {
 	for axis, text := range numbers {
 		i, err := strconv.Atoi(text)
 		count, chunks := a.files(axis)
-		if err != nil || i >= count {
+		if err != nil || i < 0 || i >= count {
 			return nil
 		}
 		chunk[axis] = i * chunks

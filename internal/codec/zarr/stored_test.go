@@ -45,6 +45,7 @@ func TestStoredAreasAreUnknownOnAnyDoubt(t *testing.T) {
 		"a foreign file":             func(f *folder, _ *Store) { f.files["notes.txt"] = nil },
 		"a shard beyond the array":   func(f *folder, _ *Store) { f.files["c/0/2"] = f.files["c/0/0"] },
 		"a number with a leading 0":  func(f *folder, _ *Store) { f.files["c/0/01"] = f.files["c/0/0"] },
+		"a negative number":          func(f *folder, _ *Store) { f.files["c/0/-1"] = f.files["c/0/0"] },
 	} {
 		f := shardedFolder(t)
 		s := f.store("")

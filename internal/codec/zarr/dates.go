@@ -126,6 +126,12 @@ func (c *conventionReader) timesIn(n node, count int) (*metadata.Coordinates, er
 	if slices.ContainsFunc(all.Values, isMissing) {
 		return nil, errors.New("some of them are missing")
 	}
+
+	factor := 1.0 // datetime64 may count in multiples of its unit
+	n.Type.Configuration.get("scale_factor", &factor)
+	for i := range all.Values {
+		all.Values[i] *= factor
+	}
 	return all, nil
 }
 

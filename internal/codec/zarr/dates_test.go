@@ -19,6 +19,7 @@ func TestEachPageHasItsDate(t *testing.T) {
 		"CF":               func(*folder) {},
 		"days of NumPy":    func(f *folder) { f.putDatetimes("D", 1, newYear+3, newYear+5) },
 		"seconds of NumPy": func(f *folder) { f.putDatetimes("s", 1, (newYear+3)*86400, (newYear+5)*86400) },
+		"steps of 6 hours": func(f *folder) { f.putDatetimes("h", 6, (newYear+3)*4, (newYear+5)*4) },
 		"a dimension of another name": func(f *folder) {
 			f.change("data/zarr.json", jsonObject{"dimension_names": []string{"visit", "band", "y", "x"}})
 			f.putVector("visit", jsonObject{"units": "hours since 2000-01-04"}, 0, 48)

@@ -60,6 +60,23 @@ func TestUnreadableNamesOfBandsGiveANotice(t *testing.T) {
 	}
 }
 
+func TestNamesOfBandsWithChecksums(t *testing.T) {
+	want := []string{"red", "nir"}
+	for _, compression := range []string{"", "blosc", "gzip", "lz4", "zlib", "zstd"} {
+		f := datasetFolder(t)
+		all, chunk := []any{vlenUTF8, "crc32c"}, withChecksum(variableTexts(want...))
+		if compression != "" {
+			all, chunk = append(all, compression, "crc32c"), withChecksum(compressed(compression, chunk))
+		}
+		f.change("band/zarr.json", codecs(all...))
+		f.files["band/c/0"] = chunk
+
+		if got, notices := bandNamesOf(t, f); !slices.Equal(got, want) {
+			t.Errorf("%v: got %q, with the notices %q", all, got, notices)
+		}
+	}
+}
+
 func TestNodataOfPlainArrays(t *testing.T) {
 	for _, c := range []struct {
 		kind, attributes, want string

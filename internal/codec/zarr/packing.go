@@ -171,7 +171,7 @@ func (p packing) decodedBytes(src *io.SectionReader) (int, error) {
 			n, _ = io.CopyN(io.Discard, r, maxCoordinateBytes)
 		}
 	}
-	return int(min(n, maxCoordinateBytes)), err
+	return max(0, int(min(n, maxCoordinateBytes))-crc32.Size*p.inner), err
 }
 
 // verified returns b without the checksums at its end.

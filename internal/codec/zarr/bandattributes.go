@@ -111,6 +111,10 @@ func (c *conventionReader) readStrings(n node) (texts []string, err error) {
 	}
 	files.Name = typeName
 	files.Size, files.fill = valueBytes, make([]byte, valueBytes)
+	order := binary.ByteOrder(binary.LittleEndian)
+	if files.Big {
+		order = binary.BigEndian
+	}
 	err = files.eachChunk(maxCoordinateChunks, func(_ int, values []byte) {
 		if typeName == vlenUTF8 {
 			for at := 8; at <= len(values); at += 4 { // 8 skips the count and the first length
@@ -123,7 +127,7 @@ func (c *conventionReader) readStrings(n node) (texts []string, err error) {
 		}
 		for value := range slices.Chunk(values, valueBytes) {
 			letters := make([]rune, valueBytes/4)
-			_, _ = binary.Decode(value, binary.LittleEndian, letters) // the sizes fit
+			_, _ = binary.Decode(value, order, letters) // the sizes fit
 			texts = append(texts, strings.TrimRight(string(letters), "\x00"))
 		}
 	})

@@ -77,6 +77,17 @@ func TestNamesOfBandsWithChecksums(t *testing.T) {
 	}
 }
 
+func TestNamesOfBandsMayBeBigEndian(t *testing.T) {
+	f := datasetFolder(t)
+	f.putArray("band", []int{2}, codecs(named("bytes", jsonObject{"endian": "big"})),
+		jsonObject{"data_type": named("fixed_length_utf32", jsonObject{"length_bytes": 4})})
+	f.files["band/c/0"] = []byte{0, 0, 0, 'a', 0, 0, 0, 'b'}
+
+	if got, notices := bandNamesOf(t, f); !slices.Equal(got, []string{"a", "b"}) {
+		t.Errorf("got %q, with the notices %q", got, notices)
+	}
+}
+
 func TestNodataOfPlainArrays(t *testing.T) {
 	for _, c := range []struct {
 		kind, attributes, want string

@@ -1,6 +1,7 @@
 package zarr
 
 import (
+	"bytes"
 	"slices"
 	"testing"
 
@@ -125,5 +126,17 @@ func TestWrittenNamesAndScalesOfBandsAreReadBack(t *testing.T) {
 				t.Errorf("Zarr 2 %t, folder %q: got %+v", zarr2, root, got)
 			}
 		}
+	}
+}
+
+// Other programs change only OME's attributes.
+func TestARenamedChannelRenamesItsBand(t *testing.T) {
+	o, f := onePixel(), newFolder(t)
+	o.Geo, _ = metadata.GDAL{Transform: datasetTransform, Bands: []metadata.GDALBand{{Description: "old", Scale: 1}}}.Tags()
+	writeMetadata(t, f, NewWriter(o))
+	f.files["zarr.json"] = bytes.ReplaceAll(f.files["zarr.json"], []byte(defaultChannelName(0)), []byte("new"))
+
+	if got := first(t, f.store("")).Metadata(0, 0).GDAL(1).Bands[0].Description; got != "new" {
+		t.Errorf("got the name %q", got)
 	}
 }

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"io/fs"
 	"math"
+	"path"
 	"slices"
+	"strings"
 	"testing"
 
 	"halorun/internal/metadata"
@@ -245,5 +247,38 @@ func TestCoordinatesGetTheUnitOfTheCRS(t *testing.T) {
 
 	if got := placeOf(first(t, f.store("")).Metadata(0, 0)).Transform; !slices.Equal(got, []float64{0, 2000, 0, 500, 0, -10}) {
 		t.Errorf("got %v", got)
+	}
+}
+
+// A change in a file that is not among the references would go unnoticed.
+func TestReferencesHaveAllFilesThatReadingOpensOutside(t *testing.T) {
+	for root, f := range map[string]*folder{"data": sidecarFolder(t), "full": pyramidFolder(t, "full")} {
+		f.change(root+"/zarr.json", jsonObject{"attributes": jsonObject{"spatial:dimensions": []string{"Y", "X"}}})
+		r, err := f.store(root).References()
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		first(t, f.store(root))
+		for _, name := range f.opened {
+			covers := func(reference string) bool { return strings.HasPrefix(name, path.Join(root, reference)) }
+			if !covers(".") && !slices.ContainsFunc(slices.Concat(r.Folders, r.Files, r.Groups), covers) {
+				t.Errorf("%s: %s is not among %+v", root, name, r)
+			}
+		}
+	}
+}
+
+func TestLevelsDoNotInheritTheGeotransformOfTheFullLevel(t *testing.T) {
+	f := newFolder(t)
+	f.putArray("1", []int{3, 4}, jsonObject{"attributes": jsonObject{"zarr_conventions": []any{}}})
+	f.putGroup("", jsonObject{
+		"multiscales":       raw(`{"layout": [{"asset": "0"}, {"asset": "1", "derived_from": "0"}]}`),
+		"spatial:transform": []int{10, 0, 100, 0, -10, 500}, "proj:code": "EPSG:32633",
+	})
+
+	m := first(t, f.store("1"))
+	if got := placeOf(m.Metadata(0, 0)).Transform; got != nil || len(m.Notices) == 0 {
+		t.Errorf("got %v, with the notices %q", got, m.Notices.Lines())
 	}
 }

@@ -227,3 +227,15 @@ func TestKeptChunksOfADistantZarrAreNotRequestedAgain(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 }
+
+func TestJoinedAreasAreWholeChunksOfOneShard(t *testing.T) {
+	for _, shard := range [][]int{{2, 4}, {6, 8}, {4, 2048}} {
+		f := newFolder(t)
+		f.putArray("", []int{5000, 5000}, shards(codecs("bytes", "gzip")), jsonObject{"chunk_grid": regular(shard...)})
+
+		width, height := deliver(t, first(t, f.store("")).Plane(0, 0), 0).Joined()
+		if width <= 2 || width%2 != 0 || height%2 != 0 || shard[1]%width != 0 || shard[0]%height != 0 {
+			t.Errorf("shards of shape %v with chunks of 2×2: got areas of %d×%d", shard, width, height)
+		}
+	}
+}

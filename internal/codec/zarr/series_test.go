@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"halorun/internal/testutil/testfacts"
@@ -100,6 +101,35 @@ func TestALayoutWithoutSeriesIsRefused(t *testing.T) {
 
 func TestTheNumberOfPartsIsLimited(t *testing.T) {
 	if _, err := new(node).allBelow(make([]string, maxSeries+1)); !errors.Is(err, errManySeries) {
+		t.Errorf("got %v, want %v", err, errManySeries)
+	}
+}
+
+func TestContentsNameTheirFirstImageAndCountAll(t *testing.T) {
+	for facts, s := range map[string]Store{
+		"plate A/1/0 2": plateFolder(t).store(""),
+		"well 0 2":      plateFolder(t).store("A/1"),
+		"series 0 3":    seriesFolder(t, 3).store(""),
+	} {
+		if c, err := s.Contents(); err != nil || !testfacts.StateEach([]string{c.String()}, facts) {
+			t.Errorf("got %q, %v; want the facts %s", c.Folders, err, facts)
+		}
+	}
+}
+
+func TestFirstTellsOfOtherSeries(t *testing.T) {
+	for count, want := range map[int]int{1: 0, 2: 1} {
+		if got := first(t, seriesFolder(t, count).store("")).Notices; len(got) != want {
+			t.Errorf("%d series: got the notices %q", count, got.Lines())
+		}
+	}
+}
+
+func TestTheFieldsOfAllWellsAreLimited(t *testing.T) {
+	f := plateFolder(t)
+	f.putOME("B/1", jsonObject{well: raw(`{"images": [` + strings.Repeat("{},", maxSeries-2) + `{}]}`)})
+
+	if _, err := f.store("").Contents(); !errors.Is(err, errManySeries) {
 		t.Errorf("got %v, want %v", err, errManySeries)
 	}
 }

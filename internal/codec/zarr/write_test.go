@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/metadata"
+	"halorun/internal/samples"
 	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
 )
@@ -183,5 +184,34 @@ func TestEncodeRefusesALevelThatGzipLacks(t *testing.T) {
 
 	if _, err := NewWriter(o).Encode(nil, make([]uint32, 1), pyramid.Chunk{}, [][]byte{{1, 2}}); err == nil {
 		t.Error("got no error")
+	}
+}
+
+func TestAWrittenMaskHidesPixels(t *testing.T) {
+	o, f := onePixel(), newFolder(t)
+	o.Width, o.Type, o.Channels, o.Alpha, o.Mask = 2, dtype.Uint8, 2, true, true
+	w := NewWriter(o)
+	want := []byte{5, 255, 6, 0}
+	writeSlab(t, f, w, w, pyramid.Chunk{}, want)
+	writeMetadata(t, f, w)
+
+	s := f.store("")
+	s.KeepsAll = true
+	m := first(t, s)
+	if !m.Masked || len(m.Metadata(0, 0).Axes.Channels) != 1 {
+		t.Fatal("the mask counts as a channel")
+	}
+
+	l := samples.Plain(1, 8)
+	l.Masked, l.Planar = true, true
+	step, err := samples.New(l, samples.Options{Policy: samples.Policy{Missing: samples.HeedAll, Alpha: samples.KeepAlpha}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := m.Plane(0, 0)
+	p.Deliver(step, 0)
+
+	if got, err := readBox(p, 0, 0, 2, 1); err != nil || !bytes.Equal(got[0], want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
 }

@@ -63,6 +63,9 @@ func (r *Reader) OpenMask(name string) (*Mask, error) {
 	p.options.Unscale = false
 	if err := p.open(r.file, o, func() (source.Planes, error) { return r.file.views(o) }); err != nil {
 		partners{p}.Close()
+		if failed := source.UnlessFailed(r.file.In, nil); failed != nil { // INPUT then seems to lack planes
+			return nil, &InputError{Name: r.name, Err: failed}
+		}
 		return nil, p.blame(err)
 	}
 	return &Mask{partner: p, input: r}, nil

@@ -22,6 +22,7 @@ func TestFlagsFirst(t *testing.T) {
 		"halorun unknown a --flag":                  "halorun unknown a --flag",
 		"halorun help run":                          "halorun help run",
 		"halorun run a b op --help":                 "halorun run --help",
+		"halorun run a b --help=false":              "halorun run --help=false -- a b",
 		"halorun run a b op --timeout -5s":          "halorun run --timeout=-5s -- a b op",
 		"halorun run a b op -n -1":                  "halorun run -n=-1 -- a b op",
 		"halorun run --unknown a b op":              "halorun run --unknown -- a b op",

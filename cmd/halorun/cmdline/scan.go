@@ -67,8 +67,8 @@ func scanFlag(c *cli.Command, word string) (f TypedFlag) {
 	return f
 }
 
-// Bare returns the typed name without its dashes.
-func (f TypedFlag) Bare() string { return strings.TrimLeft(f.Typed, "-") }
+// Bare returns the typed name without its one or two dashes.
+func (f TypedFlag) Bare() string { return strings.TrimPrefix(f.Typed[1:], "-") }
 
 // LacksValue reports whether the flag needs a value, and the line ends before it.
 func (f TypedFlag) LacksValue() bool { return f.Name != "" && f.Kind != Switch && !f.HasValue }
@@ -98,7 +98,7 @@ func (l *Line) FlagsFirst() []string {
 	words := slices.Clone(l.Path)
 	for _, f := range l.Flags {
 		switch {
-		case f.Typed == "--help", f.Typed == "-h":
+		case !f.HasValue && (f.Typed == "--help" || f.Typed == "-h"):
 			return append(slices.Clone(l.Path), f.Typed)
 		case f.LacksValue():
 			return append(words, f.Typed) // the parser would take another word for it

@@ -15,17 +15,17 @@ import (
 type Description struct {
 	// Kind is "Aperio", "Hamamatsu NDPI", "Philips", "QPTIFF", "COG", "GeoTIFF", "OME", "pyramid"
 	// or "".
-	Kind        string
-	metadata.Level              // level 0
-	Sample      string // such as "uint8", "uint12", "float32" or "complex64"
-	Bands       int    // including alpha
-	Alpha       bool
-	Palette     bool
-	Planar      bool
-	Pages       int
-	Levels      []metadata.Level
-	Orientation int // as in EXIF; sizes are those before turning
-	Meta        metadata.Metadata
+	Kind           string
+	metadata.Level        // level 0
+	Sample         string // such as "uint8", "uint12", "float32" or "complex64"
+	Bands          int    // including alpha
+	Alpha          bool
+	Palette        bool
+	Planar         bool
+	Pages          int
+	Levels         []metadata.Level
+	Orientation    int // as in EXIF; sizes are those before turning
+	Meta           metadata.Metadata
 }
 
 // Describe reads only directories and metadata. It also describes images that Parse refuses.

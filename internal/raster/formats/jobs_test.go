@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,7 +31,10 @@ func convert(t *testing.T, s storage.Store, in, out string, r recipe.Recipe) []b
 // runJob computes a job with three ranks, and commits its result.
 func runJob(t *testing.T, s storage.Store, in, out string, job ranks.Job) {
 	t.Helper()
-	job.Format, job.Read.MaxPixels, job.TileRows = raster.ByExtension(out).Name, 1<<20, 3
+	job.Read.MaxPixels, job.TileRows = 1<<20, 3
+	if job.Format == "" {
+		job.Format = raster.ByExtension(out).Name
+	}
 	target, err := s.Create(t.Context(), out, storage.Options{Folder: raster.FolderOf(job.OutputKind().Name)})
 	if err != nil {
 		t.Fatal(err)
@@ -61,6 +65,33 @@ func TestJobsInMemory(t *testing.T) {
 			t.Errorf("%s to %s: other bytes", in, out)
 		}
 		in = out
+	}
+}
+
+// Each format that writes and reads a stack in one file returns its planes, at once and page by page.
+func TestStacksReadBack(t *testing.T) {
+	const begin = "DEMO\x03\x00\x02\x00\x01\x00" // 3 x 2 pixels with one band
+	planes := []string{"abcdef", "ghijkl", "mnopqr"}
+	stack := begin + "\x03\x00" + strings.Join(planes, "")
+	all := raster.Options{StackOptions: raster.StackOptions{Planes: raster.AllPlanes}}
+	for _, f := range raster.Formats() {
+		if !f.Writes.Stacks() || f.Reads.Pages.Count == nil || f.Folder {
+			continue
+		}
+		t.Run(f.Name, func(t *testing.T) {
+			s, dir := local.Store{}, t.TempDir()+"/"
+			storagetest.Put(t, s, dir+"in", []byte(stack))
+			runJob(t, s, dir+"in", dir+"written", ranks.Job{Recipe: recipe.Recipe{Read: all, Format: f.Name}})
+			if got := convert(t, s, dir+"written", dir+"all.demo", recipe.Recipe{Read: all}); string(got) != stack {
+				t.Errorf("got %q, want %q", got, stack)
+			}
+			for i, plane := range planes {
+				got := convert(t, s, dir+"written", dir+plane+".demo", recipe.Recipe{Read: raster.Options{Page: i + 1}})
+				if want := begin + "\x01\x00" + plane; string(got) != want {
+					t.Errorf("page %d: got %q, want %q", i+1, got, want)
+				}
+			}
+		})
 	}
 }
 

@@ -46,7 +46,7 @@ func checkTyped(app *cli.App, args []string) error {
 	return nil
 }
 
-// explainUnknown returns the error for a word with a dash that is no flag of the command.
+// explainUnknown returns the error for a flag that the command does not have.
 func explainUnknown(line cmdline.Line, f cmdline.TypedFlag, words []string) error {
 	if _, err := os.Lstat(words[f.At]); err == nil {
 		return usage("%s begins with a dash; for a file write ./%[1]s", words[f.At])

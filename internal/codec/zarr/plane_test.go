@@ -117,7 +117,8 @@ func TestLocateNamesTheFilesThatReadingOpens(t *testing.T) {
 			t.Fatal(err)
 		}
 		opened := slices.Compact(slices.Sorted(slices.Values(e.folder.opened)))
-		if slices.Sort(located); !slices.Equal(located, opened) {
+		slices.Sort(located)
+		if !slices.Equal(located, opened) {
 			t.Fatalf("%+v: located %v, but opened %v", e.form, located, opened)
 		}
 	})

@@ -321,7 +321,8 @@ func TestEachPlaneEndsOnce(t *testing.T) {
 		}
 
 		o.run(t, thread)
-		if slices.Sort(ended); !slices.Equal(ended, []int{0, 1, 2, 3, 4, 5}) {
+		slices.Sort(ended)
+		if !slices.Equal(ended, []int{0, 1, 2, 3, 4, 5}) {
 			t.Errorf("%s: the planes %v have ended", ops, ended)
 		}
 	}

@@ -192,16 +192,22 @@ func (w *World) listen(ctx context.Context) (Listener, error) {
 	return w.listenWithin(ctx, w.cfg.ConnectTimeout)
 }
 
-// listenWithin opens a listener. A sparse world waits for a free port, which the World of another
-// epoch may use for a moment.
+// portTime is how long a world that is not sparse waits for a free port.
+const portTime = 4 * time.Second
+
+// listenWithin opens a listener. It waits for a free port, which the World of another epoch or a host's
+// agent may use for a moment.
 func (w *World) listenWithin(ctx context.Context, patience time.Duration) (ln Listener, err error) {
+	if !w.cfg.Sparse {
+		patience = min(patience, portTime)
+	}
 	for ; ; patience -= redialMost {
 		if w.others != nil {
 			ln, err = w.cfg.Transport.(Routed).ListenFor(ctx, w.others)
 		} else {
 			ln, err = w.cfg.Transport.Listen(ctx)
 		}
-		if !w.cfg.Sparse || !errors.Is(err, errNoPort) || patience <= 0 || !sleep.For(ctx, redialMost) {
+		if !errors.Is(err, errNoPort) || patience <= 0 || !sleep.For(ctx, redialMost) {
 			return ln, err
 		}
 	}

@@ -2,6 +2,7 @@ package hostfiles
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -34,6 +35,17 @@ func ParseList(list string) ([]Host, error) { return new(Parser).ParseList(list)
 // Parser reads hosts, and notes what is valid but may be a mistake.
 type Parser struct {
 	Notice string // about the first number of slots that looks like a port, or ""
+
+	unstated *collection // the hosts of lines without a number of slots
+}
+
+// LacksSlots reports whether a host that the Parser has read has one slot only because its line states no number.
+func (p *Parser) LacksSlots(h Host) bool {
+	if p.unstated == nil {
+		return false
+	}
+	_, listed := p.unstated.index[h.Name]
+	return listed && h.Slots == 1
 }
 
 // Read is like the function Read.
@@ -168,6 +180,10 @@ func (p *Parser) line(c *collection, line, origin string) error {
 	}
 	if counted && h.Port == 0 && looksLikePort(h.Slots) && p.Notice == "" {
 		p.Notice = fmt.Sprintf("%s: %s means %d slots, not port %[3]d; in a hostfile, write port=%[3]d or slots=%[3]d after the name", origin, words[0], h.Slots)
+	}
+	if !counted && !seen["slots"] {
+		p.unstated = cmp.Or(p.unstated, new(collection))
+		_ = p.unstated.add(names, h) // c finds the same mistakes
 	}
 	return c.add(names, h)
 }

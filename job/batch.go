@@ -191,7 +191,12 @@ func (b *batch) runRanks(ctx context.Context) error {
 	if !b.queue.needsRanks {
 		return nil
 	}
-	return b.launch(ctx, member.Spec{Folder: new(b.ranksJob())}, b.launchConfig())
+	c := b.launchConfig()
+	holdsBack := b.features || b.OnlyTable() // otherwise each image is published when it is done
+	if holdsBack && !testAwaitsHosts(b.Inject) {
+		c.BeginAfter = launcher.QuickStart
+	}
+	return b.launch(ctx, member.Spec{Folder: new(b.ranksJob())}, c)
 }
 
 // launchConfig makes the launcher serve its ranks from the dispatcher.

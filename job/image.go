@@ -179,6 +179,16 @@ func (j *imageJob) launchConfig() launcher.Config {
 		c.Env = append([]string{"GOGC=200"}, c.Env...)
 	}
 
+	// A stream, and the files of a folder in a store, cannot be taken back if a late host fails.
+	holdsBack := j.out.pump == nil && (j.FolderFormat() == "" || !j.Store.IsRemote(j.Output))
+	// For little work, a second epoch would take longer than it saves.
+	isBrief := img.Work()+img.codingWork() < smallWork && j.code == nil && j.Read.Reader == nil && len(j.Inject) == 0
+	// Each host has its own checkpoints, which an epoch without it would not see.
+	resumes := j.record != nil && j.record.found
+	if holdsBack && !isBrief && !resumes && !testAwaitsHosts(j.Inject) {
+		c.BeginAfter = launcher.QuickStart
+	}
+
 	c.Files = img.files.files
 	c.Remove, c.Keep = slices.Concat(j.drafts, c.Remove), j.record.file()
 	c.HeadLost = j.out.pump.restart

@@ -2,6 +2,8 @@ package job
 
 import (
 	"context"
+	"os"
+	"slices"
 
 	"halorun/internal/notice"
 	"halorun/job/member"
@@ -30,6 +32,9 @@ func (r *run) launch(ctx context.Context, spec member.Spec, c launcher.Config) (
 	}
 	c.Threads, c.Job, c.Suspend = r.Threads, r.report.Job, r.Suspend
 	c.OutageWait = launcher.OutageWait
+	if c.SkipUnreachable {
+		c.BeginAfter = launcher.QuickStart
+	}
 	c.KeepSlots = r.code != nil // user code chooses its GPU by its slot
 	if spec.Addresses {
 		c.Answer = r.owner.answer
@@ -82,9 +87,24 @@ func (r *run) release(ctx context.Context, failure error) (*launcher.Result, err
 	if err != nil {
 		r.owner.abandonStores()
 	}
+	if result.Unstarted && Status(err) == StatusStart {
+		err = unstarted{err}
+	}
 	r.report.launched(result)
 	r.report.standstill = result.Standstill
 	return result, err
+}
+
+// unstarted is the error of a host that could not start, while others may already have worked.
+type unstarted struct{ error }
+
+func (e unstarted) Unwrap() error { return e.error }
+
+// testAwaitsHosts reports whether a test needs ranks and epochs that do not depend on the speed of
+// logins. Injected faults name them.
+func testAwaitsHosts(all []member.Injection) bool {
+	return os.Getenv("HALORUN_TEST_AWAIT_HOSTS") != "" ||
+		slices.ContainsFunc(all, func(in member.Injection) bool { return in.What != member.Slow })
 }
 
 // measureRows returns how much of a job on one image is done, and whether a lost member has

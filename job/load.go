@@ -73,7 +73,7 @@ func watchUsage(ctx context.Context) (stop func() ranks.Usage) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		began := time.Now()
-		for sleep.For(ctx, 250*time.Millisecond+min(time.Since(began)/10, 2*time.Second)) {
+		for sleep.For(ctx, 250*time.Millisecond+min(time.Since(began)/3, 2*time.Second)) {
 			ranks.OwnUsage()
 		}
 	}()

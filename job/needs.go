@@ -112,6 +112,10 @@ func askPlatforms(ctx context.Context, o *Request, python string) (hosts []pytho
 	}
 	c.Placement = slices.Compact(slices.Sorted(slices.Values(c.Placement)))
 	c.Fleet, c.Spares, c.Env, c.Save = nil, nil, nil, nil
+	c.Started = nil
+	if c.SkipUnreachable { // the packages should fit most hosts, also those that must first get the program
+		c.BeginAfter = 3 * launcher.QuickStart
+	}
 	c.Job, c.Threads, c.NoticeURL = NewID(), 1, ""
 	if err := (member.Spec{AskPython: python}).Configure(&c); err != nil {
 		return nil, false, err
@@ -119,6 +123,11 @@ func askPlatforms(ctx context.Context, o *Request, python string) (hosts []pytho
 	c.RankArgs = []string{member.ProbeName}
 
 	result, err := launcher.Run(ctx, c)
+	answered := func(h launcher.HostResult) bool { return !h.Local && h.Err == nil }
+	if err == nil && c.BeginAfter > 0 && !slices.ContainsFunc(result.Hosts, answered) {
+		c.Job, c.BeginAfter = NewID(), 0 // this machine's packages may fit none of them
+		result, err = launcher.Run(ctx, c)
+	}
 	for _, rank := range result.Ranks {
 		var p pythonenv.Platform
 		if slices.ContainsFunc(result.Hosts, func(h launcher.HostResult) bool { return h.Local && h.Host.Name == rank.Host }) {

@@ -19,6 +19,7 @@ func (j *job) step(ctx context.Context, inputs ...roster.Input) *roster.End {
 	if slices.ContainsFunc(actions, changesHosts) {
 		j.config.Fleet.update(j.roster.Hosts()...) // before events and answers tell of it
 	}
+	j.noteStart(ctx)
 	if j.config.Waiting != nil {
 		j.config.Waiting(j.roster.Standstill())
 	}
@@ -93,7 +94,6 @@ func (j *job) send(a *agentProcess, m control.Message) {
 		if s.Epoch != j.epoch {
 			j.epoch, j.key = s.Epoch, make([]byte, 32)
 			rand.Read(j.key) // never fails
-			j.setup.EndSharing()
 		}
 		if stop := j.checks[a.id]; stop != nil && slices.ContainsFunc(s.Ranks, func(r control.Assigned) bool { return r.Rank < s.Size }) {
 			stop() // the ranks need its memory and its GPU
@@ -126,7 +126,7 @@ func (j *job) reach(ctx context.Context, r roster.Reach) {
 		if r.Host == j.head {
 			out.agent, out.err = j.local(ctx, r.Entry)
 		} else {
-			out.agent, out.err = j.remote(ctx, r.Entry, via, nil)
+			out.agent, out.err = j.remote(ctx, r.Entry, via)
 		}
 		j.reached <- out
 	}()

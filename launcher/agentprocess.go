@@ -30,7 +30,6 @@ type agentProcess struct {
 	relayed relayed
 	done    chan struct{} // closed when its stream has ended
 
-	holder    *transport.Holder
 	delivered transport.Delivered
 
 	patience atomic.Int64 // how long it may be silent, in ns; 0 means no limit
@@ -53,7 +52,7 @@ func (a *agentProcess) begin(l *launch) *agentProcess {
 	c := l.config
 	a.Stderr.Forward(func(line string) { l.notice(context.Background(), "the agent on host %s: %s", a.host.Name, line) })
 	a.in, a.out = control.NewInbox(a.Conn, c.System.Runnable), control.NewOutbox(a.Conn)
-	a.done, a.holder = make(chan struct{}), transport.NewHolder(a.host.Name, a.Agent)
+	a.done = make(chan struct{})
 	go a.in.Run()
 	go a.out.Run()
 	go a.listen(l.events, &l.links, l.tunnels, c.Answer)
@@ -133,7 +132,7 @@ func (a *agentProcess) listen(events chan<- event, links *links, tunnels *tunnel
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	for m := range a.in.Messages {
-		if a.holder.Take(m) {
+		if a.Holder.Take(m) {
 			continue
 		}
 		switch m := m.(type) {
@@ -159,7 +158,7 @@ func (a *agentProcess) listen(events chan<- event, links *links, tunnels *tunnel
 		}
 	}
 	a.relayed.agentLost()
-	a.holder.Close()
+	a.Holder.Close()
 	close(a.done)
 	events <- event{a, nil}
 }

@@ -12,13 +12,18 @@
 // The launcher (Run) runs in the process that the user started. The description of the job passes
 // through as opaque bytes. The parts are:
 //
-//	transport   how an agent is reached; connect.go and relay.go say which host connects to which
+//	transport   how an agent is reached; tree.go and relay.go say which host connects to which
 //	roster      who is a member and what happens next; job.go feeds it, actions.go obeys it
 //	agent       starts and watches the ranks of a host
 //	client      the side of a rank process
 //	process     the operating system: processes, their streams, and sockets
 //	control     the messages between them
 //	tunnel      connects ranks with the head through these messages, where TCP cannot
+//
+// A job may begin before all hosts are ready (start.go):
+//
+//	logins ─► program ─► sent files ─► ready ─┬─ in time ─► the first epoch
+//	                                          └─ late ─► a planned epoch ─► its verdict ─► commit
 //
 // What ends which process, so that none is left behind:
 //

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"halorun/launcher/control"
+	"halorun/launcher/jobs"
 	"halorun/launcher/roster"
 )
 
@@ -18,6 +19,7 @@ type job struct {
 	roster *roster.Roster
 	result *Result
 
+	logins   []*login              // of the start; the first is that of this machine
 	agents   map[int]*agentProcess // the present agent, by the roster's index of its host
 	relaying []*agentProcess       // dismissed, but connections to other hosts pass through them
 	reached  chan reached
@@ -28,7 +30,7 @@ type job struct {
 	afterCommit []roster.Action // wait for Ranks.Release
 	committed   bool
 
-	badSpares <-chan roster.BadSpare
+	badSpares chan roster.BadSpare
 	checks    map[int]context.CancelFunc // end the SpareCheck, by the roster's index of its host
 
 	ended  func() []string // the folders of ended jobs, whose checkpoints agents remove
@@ -39,9 +41,20 @@ type job struct {
 	ending sync.WaitGroup  // dismissed agents, and the calls of Config.Serve
 }
 
-// reached is the outcome of a roster.Reach.
+func newJob(ctx context.Context, l *launch) *job {
+	j := &job{
+		launch: l, result: new(Result), agents: make(map[int]*agentProcess), reached: make(chan reached),
+		badSpares: make(chan roster.BadSpare, len(l.config.Spares)), checks: make(map[int]context.CancelFunc),
+		ended: sync.OnceValue(func() []string { return jobs.Ended(time.Now()) }),
+	}
+	j.working, j.stopWorking = context.WithCancel(ctx)
+	return j
+}
+
+// reached is the outcome of a roster.Reach, or of a login.
 type reached struct {
 	roster.Reach
+	login *login // or nil
 	agent *agentProcess
 	err   error
 }
@@ -86,7 +99,12 @@ func (j *job) follow(end *roster.End) error {
 			j.awaitResume(ctx)
 			inputs[0] = roster.Hold(false)
 		case r := <-j.reached:
-			inputs[0] = j.adopt(r)
+			outcome, err := j.admit(ctx, r)
+			if err != nil {
+				return err
+			}
+			inputs[0] = outcome
+			j.checkSpares(ctx)
 		case inputs[0] = <-j.badSpares:
 		case inputs = <-orders:
 		case inputs[0] = <-j.config.Blame:
@@ -144,6 +162,13 @@ func (j *job) adopt(r reached) roster.Reached {
 		r.err = &roster.RankDied{Rank: roster.AgentRank, Host: a.host.Name, Cause: lost.Cause, How: lost.How}
 		j.ending.Go(func() { a.end(0) })
 	}
+	if r.login != nil {
+		if r.Host != j.head {
+			r.err = roster.OfHost(r.Entry, r.err)
+		}
+		r.login.result = new(newHostResult(r.Entry, r.agent, r.err))
+	}
+
 	// A host that still boots is tried many times. Only a new reason is kept.
 	repeated := func(h HostResult) bool { return h.Err != nil && r.err != nil && h.Err.Error() == r.err.Error() }
 	if r.Arrives && !slices.ContainsFunc(j.result.Hosts, repeated) {
@@ -198,6 +223,7 @@ func (j *job) finish(ctx context.Context) {
 	}
 	j.links.closeAll(control.ErrStopped)
 	j.awaitEnding(limit)
+	j.result.Hosts = append(j.loginResults(), j.result.Hosts...)
 	for i, h := range j.result.Hosts {
 		if at := slices.IndexFunc(all, func(a *agentProcess) bool { return a.host == h.Host }); at >= 0 {
 			j.result.Hosts[i].ClockSkew = all[at].clockSkew()

@@ -73,6 +73,13 @@ type Config struct {
 	Spares          []int         // indexes of Hosts that start without ranks but get an agent
 	Fleet           *Fleet        // adds and removes hosts while the job runs; may be nil
 
+	// BeginAfter is how long the first host that is ready waits for the others. Those then join the
+	// running job, so ranks must follow planned epochs. With 0, the job waits for all hosts. Without
+	// SkipUnreachable, a late host can still fail the job, so nothing may be published before Compute returns.
+	BeginAfter time.Duration
+	// Started gets the hosts of the start when none is late any more. It is called like Lines.
+	Started func([]HostResult)
+
 	SpareCheck *SpareCheck // may be nil
 
 	// NoticeURL is where all hosts ask for interruption notices, or "". A notice drains its host. For this
@@ -170,6 +177,8 @@ type HostResult struct {
 	Fetched   bool          // the program came from another host instead
 	Name      string        // the host's own name
 	Arch      string        // its GOARCH
+	Machine   string        // the same for all names of one machine
+	Cores     int
 	Version   string        // of the program on the host
 	ClockSkew time.Duration // the host's clock minus ours
 	Files     transport.Delivered
@@ -180,6 +189,7 @@ func newHostResult(h hostfiles.Host, a *agentProcess, err error) HostResult {
 	r := HostResult{Host: h, Err: err}
 	if a != nil {
 		r.Connected, r.Sent, r.Name, r.Arch, r.Version = a.Connected, a.Sent, a.Machine.Name, a.Machine.Arch, a.Machine.Version
+		r.Machine, r.Cores = a.Machine.ID, a.Machine.Cores
 		r.Fetched, r.Files = a.Fetched, a.delivered
 	}
 	return r
@@ -225,9 +235,8 @@ func Compute(ctx context.Context, c Config) (Ranks, error) {
 
 	c.Fleet.restore(ctx, &c)
 	j, err := newLaunch(ctx, &c).start(ctx, cmp.Or(c.Name, name))
-	j.working, j.stopWorking = context.WithCancel(ctx)
 	if err == nil {
-		j.badSpares = j.checkSpares(j.working)
+		j.checkSpares(j.working)
 		err = j.follow(j.step(j.working, roster.Begin{}))
 	}
 	return Ranks{j, ctx}, err
@@ -250,6 +259,7 @@ func (r Ranks) release(failure error) (*Result, error) {
 	defer j.setup.Spawner.Close()
 
 	if failure == nil {
+		j.noticeSilentHosts(r.ctx)
 		j.roster.Committed(time.Now())
 		failure = j.follow(j.do(j.working, j.afterCommit))
 	}

@@ -2,10 +2,7 @@ package launcher
 
 import (
 	"context"
-	"io"
 
-	"halorun/hostfiles"
-	"halorun/launcher/control"
 	"halorun/launcher/process"
 	"halorun/launcher/roster"
 )
@@ -19,61 +16,38 @@ type SpareCheck struct {
 	Judge func(ctx context.Context, host string, output []byte) error
 }
 
-// maxCheckOutput limits what is read from a SpareCheck, in bytes.
-const maxCheckOutput = 16 << 20
-
-// checkSpares starts Config.SpareCheck on the spare hosts. The channel gets those that fail.
-func (j *job) checkSpares(ctx context.Context) <-chan roster.BadSpare {
+// checkSpares starts Config.SpareCheck once on each spare host that has an agent.
+func (j *job) checkSpares(ctx context.Context) {
 	check := j.config.SpareCheck
 	if check == nil {
-		return nil
+		return
 	}
-	spares := j.roster.Spares()
-	bad := make(chan roster.BadSpare, len(spares))
-	j.checks = make(map[int]context.CancelFunc)
-	for id, h := range spares {
+	for id, h := range j.roster.Spares() {
+		a := j.agents[id]
+		if a == nil || j.checks[id] != nil {
+			continue
+		}
 		checking, stop := context.WithCancel(ctx)
 		j.checks[id] = stop
-		a := j.agents[id]
 		j.ending.Go(func() {
-			output, ok := j.runCheck(checking, h, a)
-			if !ok {
-				return // that says nothing about the work; a host that does not answer is reported elsewhere
-			}
-			if err := check.Judge(checking, h.Name, output); err != nil {
-				bad <- roster.BadSpare{Host: id, Err: err}
+			if err := check.run(checking, h.Name, a); err != nil {
+				j.badSpares <- roster.BadSpare{Host: id, Err: err}
 			}
 		})
 	}
-	return bad
 }
 
-// runCheck runs Config.SpareCheck on a host. a is nil if the host was too slow for the job's start. It then
-// gets an agent only for this.
-func (l *launch) runCheck(ctx context.Context, h hostfiles.Host, a *agentProcess) (output []byte, ok bool) {
-	if a == nil {
-		var err error
-		if a, err = l.remote(ctx, h, l.transportTo(h), nil); err != nil {
-			return nil, false
-		}
-		defer a.end(stopTime)
-		defer a.out.Post(&control.Stop{})
-	}
+// run returns the error of Judge. A check that fails says nothing about the work, and a lost host is
+// reported elsewhere.
+func (c *SpareCheck) run(ctx context.Context, host string, a *agentProcess) error {
 	const ranksProgram = "" // only the agent knows its path
-	check := l.config.SpareCheck
-	return a.run(ctx, append([]string{ranksProgram}, check.Args...), check.Input(h.Name))
-}
-
-// run runs a program on the agent's host. It returns its stdout, and whether it has succeeded.
-func (a *agentProcess) run(ctx context.Context, args []string, input []byte) (output []byte, ok bool) {
-	p, err := a.relayed.start(a.Conn, args, false)
+	p, err := a.relayed.start(a.Conn, append([]string{ranksProgram}, c.Args...), false)
 	if err != nil {
-		return nil, false
+		return nil
 	}
-	defer context.AfterFunc(ctx, p.Kill)()
-	p.Stderr().Close()
-	_, _ = p.Stdin().Write(input) // after an error, the program is lost with its agent
-	output, _ = io.ReadAll(io.LimitReader(p.Stdout(), maxCheckOutput))
-	p.Stdout().Close()
-	return output, p.Wait() == process.Exit{}
+	output, _, exit := process.Output(ctx, p, c.Input(host))
+	if exit != (process.Exit{}) {
+		return nil
+	}
+	return c.Judge(ctx, host, output)
 }

@@ -6,53 +6,193 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"halorun/hostfiles"
-	"halorun/launcher/jobs"
+	"halorun/internal/platform"
 	"halorun/launcher/roster"
 )
 
-// start starts an agent on this machine and on every host that gets a rank. It returns the job also
-// with an error.
+// QuickStart is the usual Config.BeginAfter. Most starts take less, and so need only one epoch.
+const QuickStart = time.Second
+
+// moreErrorsTime is how long the launcher continues to connect after a host has failed, so that it
+// can report other failing hosts as well.
+const moreErrorsTime = 500 * time.Millisecond
+
+// leastSpareTime is the least time that spare hosts get after all others have answered. Most logins take less.
+const leastSpareTime = 250 * time.Millisecond
+
+// These are the errors of hosts that were not ready when the job ended.
+var (
+	errLate       = errors.New("no answer yet")
+	errLacksFiles = errors.New("the program or the sent files have not arrived yet")
+)
+
+// start starts an agent on this machine, on every host that gets a rank, and on spares. It returns when
+// the first epoch can begin, and returns the job also with an error.
 func (l *launch) start(ctx context.Context, name string) (*job, error) {
-	c := l.config
 	plan := l.plan(ctx, name)
 	l.head = plan.Head
-	ids, hosts := []int{plan.Head}, []hostfiles.Host{plan.Hosts[plan.Head].Host} // where agents start
+	j := newJob(ctx, l)
+	j.logins = []*login{{id: plan.Head, host: plan.Hosts[plan.Head].Host}}
 	for id, h := range plan.Hosts {
-		if id != plan.Head && (h.Spare || slices.Contains(plan.Placement, id)) {
-			ids, hosts = append(ids, id), append(hosts, h.Host)
+		hasRanks := slices.Contains(plan.Placement, id)
+		if id != plan.Head && (h.Spare || hasRanks) {
+			j.logins = append(j.logins, &login{id: id, host: h.Host, spare: !hasRanks})
 		}
 	}
-	agents, errs := l.connect(ctx, hosts)
-	j := &job{launch: l, result: new(Result), agents: make(map[int]*agentProcess), reached: make(chan reached)}
-	j.ended = sync.OnceValue(func() []string { return jobs.Ended(time.Now()) })
-	for i, a := range agents {
-		h := &plan.Hosts[ids[i]]
-		if a == nil {
-			h.Failed = errs[i] != errLate && errs[i] != errLacksFiles
+	j.reaching = len(j.logins)
+	l.connect(j.working, j.logins, j.reached)
+	err := j.awaitHosts(ctx, plan.Placement)
+
+	for _, in := range j.logins {
+		h := &plan.Hosts[in.id]
+		if a := j.agents[in.id]; a != nil {
+			h.Machine = a.Machine.ID
 		} else {
-			a.id, j.agents[ids[i]], h.Machine = ids[i], a, a.Machine.ID
-		}
-		r := newHostResult(hosts[i], a, errs[i])
-		// The tasks of a node are one host for users.
-		r.Local = i == 0
-		if a == nil || !slices.ContainsFunc(j.result.Hosts, func(o HostResult) bool { return roster.SameHost(o.Host, r.Host) }) {
-			j.result.Hosts = append(j.result.Hosts, r)
+			h.Late, h.Failed = in.result == nil, in.result != nil
 		}
 	}
-	for _, id := range plan.Placement {
-		if c.SkipUnreachable && j.agents[id] == nil {
-			plan.Hosts[id].Skipped++
-		}
-	}
-	plan.Placement = slices.DeleteFunc(plan.Placement, func(id int) bool { return plan.Hosts[id].Skipped > 0 })
 	j.roster = roster.New(plan)
-	return j, l.checkReached(ctx, l.requiredErrors(ctx, hosts, errs))
+
+	if skipped := j.loginErrors(); err == nil && len(skipped) > 0 {
+		for _, err := range skipped {
+			l.notice(ctx, "%v", err)
+		}
+		l.notice(ctx, "continuing without %d of %d hosts", len(skipped), len(l.config.Hosts))
+	}
+	return j, err
+}
+
+// awaitHosts takes the outcomes of logins until the job can begin.
+func (j *job) awaitHosts(ctx context.Context, placement []int) error {
+	began, head := time.Now(), j.logins[0]
+	isAwaited := func(in *login) bool { return in.result == nil && !in.spare }
+	var hostsDue, sparesDue <-chan time.Time
+	otherIsReady := false
+	for due := false; j.reaching > 0 && (!due || head.result == nil); {
+		if sparesDue == nil && !slices.ContainsFunc(j.logins, isAwaited) {
+			sparesDue = time.After(max(leastSpareTime, time.Since(began)))
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-hostsDue:
+			due = j.canAffordEpoch(began)
+			hostsDue = time.After(j.config.BeginAfter)
+		case <-sparesDue:
+			due = true
+		case r := <-j.reached:
+			if _, err := j.admit(ctx, r); err != nil {
+				return err
+			}
+			if j.agents[r.Host] == nil || !slices.Contains(placement, r.Host) || j.config.BeginAfter == 0 {
+				continue
+			}
+			// This machine is ready at once, which says nothing about the others.
+			if !otherIsReady {
+				hostsDue = time.After(j.config.BeginAfter)
+			}
+			otherIsReady = otherIsReady || r.login != head
+		}
+	}
+	return nil
+}
+
+// canAffordEpoch reports whether an early epoch would gain time. Under a small quota it takes the head
+// seconds, which the logins then lack. So while they go on, BeginAfter counts in processor time.
+func (j *job) canAffordEpoch(began time.Time) bool {
+	const loginsAtWork = 200 * time.Millisecond // of processor time, after the latest one has begun
+	share := platform.CPUShare()
+	since := func(t time.Time) time.Duration { return time.Duration(float64(time.Since(t)) * share) }
+	return share >= 1 || since(began) >= j.config.BeginAfter || since(j.setup.LatestLogin()) >= loginsAtWork
+}
+
+// admit is adopt, but returns an error if the job cannot do without a host that has failed.
+func (j *job) admit(ctx context.Context, r reached) (roster.Reached, error) {
+	outcome := j.adopt(r)
+	switch in := r.login; {
+	case in == nil || outcome.Err == nil || ctx.Err() != nil:
+	case in.id == j.head: // nothing works without this machine's agent
+		return outcome, outcome.Err
+	case in.spare:
+		j.notice(ctx, "spare %v", outcome.Err)
+	case !j.config.SkipUnreachable:
+		j.awaitMoreErrors()
+		return outcome, joinHostErrors(j.loginErrors())
+	}
+	if j.committed {
+		return outcome, nil
+	}
+	return outcome, context.Cause(ctx)
+}
+
+func (j *job) awaitMoreErrors() {
+	for enough := time.After(moreErrorsTime); j.reaching > 0; {
+		select {
+		case r := <-j.reached:
+			j.adopt(r)
+		case <-enough:
+			return
+		}
+	}
+}
+
+// loginErrors returns the errors of the hosts that were to get ranks.
+func (j *job) loginErrors() (failed []error) {
+	for _, in := range j.logins {
+		if !in.spare && in.result != nil && in.result.Err != nil {
+			failed = append(failed, in.result.Err)
+		}
+	}
+	return failed
+}
+
+// noteStart calls Config.Started when no host is late any more.
+func (j *job) noteStart(ctx context.Context) {
+	complete := j.roster.Connected() && len(j.roster.Late()) == 0
+	if started := j.config.Started; started != nil && (complete || j.committed) {
+		j.config.Started = nil
+		hosts := j.loginResults()
+		j.reporter.report(ctx, func() { started(hosts) })
+	}
+}
+
+// loginResults returns a result for each host of the start. The tasks of a node are one host for users.
+func (j *job) loginResults() (all []HostResult) {
+	for _, in := range j.logins {
+		r := HostResult{Host: in.host, Err: errLate}
+		if in.result != nil {
+			r = *in.result
+		} else if in.answered.Load() {
+			r.Err = errLacksFiles
+		}
+		r.Local = in.id == j.head
+		if r.Err != nil || !slices.ContainsFunc(all, func(o HostResult) bool { return roster.SameHost(o.Host, r.Host) }) {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// noticeSilentHosts names the hosts that have not answered before the end of the job.
+func (j *job) noticeSilentHosts(ctx context.Context) {
+	var names []string
+	for _, in := range j.logins {
+		switch {
+		case in.result != nil || in.answered.Load():
+		case in.spare:
+			j.notice(ctx, "spare host %s does not answer; the job has finished without it", in.host)
+		default:
+			names = append(names, in.host.Name)
+		}
+	}
+	if len(names) > 0 {
+		j.notice(ctx, "the job has finished without %d of %d hosts; no answer yet from %s", len(names), len(j.config.Hosts), someNames(names))
+	}
 }
 
 // plan describes the job for its roster. All names of this machine become one host, the head.
@@ -74,7 +214,8 @@ func (l *launch) plan(ctx context.Context, name string) roster.Config {
 		Head: slices.Index(here, true), Threads: c.Threads, MaxRestarts: c.MaxRestarts, RestartWindow: c.RestartWindow,
 		Shrink: c.Shrink, KeepSlots: c.KeepSlots, FixedSize: c.FixedSize, StartTimeout: c.StartTimeout, Excused: c.Excused,
 		RestartsInRow: c.RestartsInRow, Measure: c.Measure, OutageWait: c.OutageWait, Heartbeat: c.Heartbeat,
-		Recalls: func(h hostfiles.Host) bool { return l.transportTo(h) == l.ssh }, // an engine decides about its own hosts
+		SkipUnreachable: c.SkipUnreachable,
+		Recalls:         func(h hostfiles.Host) bool { return l.transportTo(h) == l.ssh }, // an engine decides about its own hosts
 	}
 	ids := make([]int, len(c.Hosts))
 	for i, h := range c.Hosts {
@@ -97,57 +238,6 @@ func (l *launch) plan(ctx context.Context, name string) roster.Config {
 	return plan
 }
 
-// requiredErrors returns the errors of hosts that the job needs. Errors of spare hosts only become
-// notices.
-func (l *launch) requiredErrors(ctx context.Context, hosts []hostfiles.Host, errs []error) []error {
-	errs = slices.Clone(errs)
-	for i, err := range errs {
-		if i > 0 && err != nil && l.isSpare(hosts[i]) {
-			switch err {
-			case errGivenUp, errLacksFiles: // its check, or its first rank, brings it the rest
-			case errLate:
-				l.notice(ctx, "spare host %s does not answer; the job starts without it, and tries it again when another host is lost", hosts[i])
-			default:
-				l.notice(ctx, "spare %v", err)
-			}
-			errs[i] = nil
-		}
-	}
-	return errs
-}
-
-// isSpare reports whether a host starts without ranks.
-func (l *launch) isSpare(host hostfiles.Host) bool {
-	return !slices.ContainsFunc(l.config.Placement, func(h int) bool { return l.config.Hosts[h] == host })
-}
-
-// checkReached returns an error if the job cannot start because hosts were not reached.
-func (l *launch) checkReached(ctx context.Context, errs []error) error {
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	if errs[0] != nil {
-		return errs[0] // nothing works without this machine's agent
-	}
-	var failed []error
-	for _, err := range errs {
-		if err != nil && err != errGivenUp {
-			failed = append(failed, err)
-		}
-	}
-	switch {
-	case len(failed) == 0:
-		return nil
-	case !l.config.SkipUnreachable:
-		return joinHostErrors(failed)
-	}
-	for _, err := range failed {
-		l.notice(ctx, "%v", err)
-	}
-	l.notice(ctx, "continuing without %d of %d hosts", len(failed), len(l.config.Hosts))
-	return nil
-}
-
 // joinHostErrors puts the errors of several hosts on one line: the first in full, and the names of
 // the other hosts.
 func joinHostErrors(failed []error) error {
@@ -157,12 +247,18 @@ func joinHostErrors(failed []error) error {
 	var others []string
 	for _, err := range failed[1:] {
 		var h *roster.HostError
-		if errors.As(err, &h) && len(others) < 10 {
+		if errors.As(err, &h) {
 			others = append(others, h.Host)
 		}
 	}
-	if more := len(failed) - 1 - len(others); more > 0 {
-		others = append(others, fmt.Sprintf("%d more", more))
+	return fmt.Errorf("%w; also unreachable: %s ('halorun hosts check' shows the reason for each)", failed[0], someNames(others))
+}
+
+// someNames lists the first names, and counts the rest.
+func someNames(names []string) string {
+	const most = 10
+	if len(names) <= most {
+		return strings.Join(names, ", ")
 	}
-	return fmt.Errorf("%w; also unreachable: %s ('halorun hosts check' shows the reason for each)", failed[0], strings.Join(others, ", "))
+	return fmt.Sprintf("%s, %d more", strings.Join(names[:most], ", "), len(names)-most)
 }

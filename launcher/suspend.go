@@ -31,7 +31,7 @@ func (p *pausing) ready(a *agentProcess) {
 // once all are connected, because connecting ranks would take a pause for a failure.
 func (j *job) ranksStopped() <-chan time.Time {
 	p := j.pause
-	if p == nil || p.waiting == nil && !j.roster.Connected() {
+	if p == nil || (p.waiting == nil && (!j.roster.Connected() || j.roster.AwaitsVerdicts())) {
 		return nil
 	}
 	if p.waiting == nil {

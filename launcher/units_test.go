@@ -7,31 +7,22 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/platform"
 	"halorun/launcher/control"
 	"halorun/launcher/roster"
-	"halorun/launcher/transport"
 )
 
-// Every host has at most Fanout children, and the tree has no cycles.
+// Every host has at most Fanout children, the hosts of a level share theirs evenly, and the tree has no cycles.
 func TestTree(t *testing.T) {
 	for _, fanout := range []int{1, 2, 3, 32} {
-		l := &launch{config: &Config{Fanout: fanout}}
-		connections := make([]*connection, 100)
-		for i := range connections {
-			connections[i] = new(connection)
-		}
-		children := make(map[*connection]int)
-		for i := range connections {
-			p := l.parent(connections, i)
+		children := make(map[int]int)
+		for i := range 1100 {
+			p := parentOf(i, fanout)
 			children[p]++
-			if p != nil && slices.Index(connections, p) >= i {
-				t.Errorf("fan-out %d: the parent of %d comes after it", fanout, i)
+			if p >= i || children[p] > fanout {
+				t.Fatalf("fan-out %d: host %d is child %d of host %d", fanout, i, children[p], p)
 			}
-		}
-		for p, n := range children {
-			if n > fanout {
-				t.Errorf("fan-out %d: %d has %d children", fanout, slices.Index(connections, p), n)
+			if children[0] > children[fanout-1]+1 {
+				t.Fatalf("fan-out %d: the numbers of children are %v", fanout, children)
 			}
 		}
 	}
@@ -60,7 +51,7 @@ func TestTogether(t *testing.T) {
 }
 
 func TestEachEpochHasItsKey(t *testing.T) {
-	j, a := &job{launch: &launch{config: new(Config), setup: transport.Setup{}.Sending(platform.Self)}}, &agentProcess{local: true, out: control.NewOutbox(nil)}
+	j, a := &job{launch: &launch{config: new(Config)}}, &agentProcess{local: true, out: control.NewOutbox(nil)}
 	s := []*control.Start{{Epoch: 1}, {Epoch: 1}, {Epoch: 2}}
 	for _, s := range s {
 		j.send(a, s)

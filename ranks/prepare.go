@@ -3,12 +3,14 @@ package ranks
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
+	"halorun/kernels"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
@@ -104,6 +106,11 @@ func (r *Rank) makePlan(known plan.Job, idle []bool) plan.Plan {
 	j.Input.Fetched, j.Turn, j.Weights = r.fetches(), r.probe.Turn, r.weights
 	if j.Weights == nil && j.Spread {
 		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Threads, r.job.Input.StoredBytes(r.input.id.Size), r.job.signedFiles(r.image))
+		if chunks := j.Input.Chunks; chunks.Any() && j.Former == nil && j.Regions == nil && slices.Contains(j.Input.Readers, false) {
+			first := j.Stages[0]
+			rows := first.InRows(kernels.Rows{Hi: first.Out.Height}).Len()
+			lightenHead(j.Weights[:j.Ranks], r.job.Head, float64(rows)/float64(chunks.Height*j.Threads))
+		}
 	}
 	for member, isIdle := range idle {
 		if isIdle {

@@ -2,6 +2,7 @@ package ranks
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"halorun/internal/codec/pyramid"
@@ -37,6 +38,22 @@ func servingWeights(p *recipe.Image, readers []bool, head, threads int, inputByt
 		}
 	}
 	return weights
+}
+
+// lightenHead lowers the weight of a head that serves the other ranks, as far as that delays none of them. Their threads
+// get whole chunk rows, so the job takes as long as the shares that are rounded up. chunkRows is the number of
+// the job's chunk rows, divided by the threads of a rank.
+func lightenHead(weights []float64, head int, chunkRows float64) {
+	const leastWhole = 8 // with fewer chunk rows, runs may begin inside one
+	if head >= len(weights) {
+		return
+	}
+	others := float64(len(weights) - 1)
+	share := chunkRows / (others + weights[head])
+	roundedUp := (share - math.Floor(share)) * others
+	if share >= leastWhole && roundedUp >= 1 {
+		weights[head] = max(0, chunkRows/math.Ceil(share)-others)
+	}
 }
 
 // findIdle gives the head the members that should get no rows: crowded ranks for which their host

@@ -159,6 +159,9 @@ func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, err
 	}
 	found := newCheck(result, config.RemotePath, err)
 	found.addRemedy(spec.Network)
+	if text := o.idleCores(result.Hosts, 1); text != "" {
+		found.Remedy = append(found.Remedy, oneLine(text))
+	}
 	return found, nil
 }
 

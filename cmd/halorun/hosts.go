@@ -30,6 +30,7 @@ type hostOptions struct {
 	hosts         []hostfiles.Host // empty: only this machine
 	flag          string           // that names the hosts; may be ""
 	source        string           // where the list of hosts comes from
+	parser        hostfiles.Parser // that has read them
 	mapBy         hostfiles.MapBy
 	oversubscribe bool
 	notice        string          // for the user, or ""
@@ -69,7 +70,7 @@ func parseHosts(c *cli.Context) (hostOptions, error) {
 			return o, usageError{err}
 		}
 	}
-	var parser hostfiles.Parser
+	parser := &o.parser
 	kept := jobWithKeptHosts(c.Context)
 	o.cluster = clusterOf(c)
 	switch file, list := c.String("hostfile"), c.String("host"); {

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/kernels"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/sink"
 )
@@ -95,6 +96,9 @@ func (o *runOptions) printNotices() {
 		return
 	}
 	o.hostOptions.printNotice(o.Log)
+	if !kernels.RunsCode(o.Ops) { // such code may use all cores, or a GPU
+		o.Launch.Started = o.noticeIdleCores(o.Log, o.Threads)
+	}
 	if o.Checkpoint.Resume && o.Checkpoint.Root == "" {
 		o.Log.Warn("cannot resume: this user has no home folder, so the job runs without checkpoints; set HOME or --checkpoint-dir")
 	}

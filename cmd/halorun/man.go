@@ -55,6 +55,7 @@ func manPage(app *cli.App) *cmdline.Page {
 			{What: "~/.local/state/halorun/tasks", Meaning: "with --cluster: where task 0 leaves its address for the other tasks"},
 			{What: "~/.cache/halorun", Meaning: "on other hosts: the copy of halorun"},
 			{What: "~/.cache/halorun/sent", Meaning: "the files of --send, and the environments of --python-env"},
+			{What: "~/.cache/halorun/memo", Meaning: "the compressed program, and checksums of sent files; may be deleted at any time"},
 			{What: "~/.cache/halorun/codec", Meaning: "compiled code for HEIC, AVIF and WebP; may be deleted at any time"},
 			{What: ".NAME.halorun-*", Meaning: "next to OUTPUT: the unfinished image"},
 			{What: "OUTPUT/failed.tsv", Meaning: "with many images: those that failed, and why"},

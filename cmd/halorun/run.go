@@ -646,7 +646,9 @@ func (o *runOptions) writeReport(ctx context.Context, report *job.Report, err er
 // event prints one line about a change of hosts, or a lost rank and how it is replaced.
 func (o *runOptions) event(e roster.Event) {
 	o.reporter.event(e)
-	if e.Planned() {
+	if e.Routine {
+		o.userLog.Debug(oneLine(e.String()))
+	} else if e.Planned() {
 		o.userLog.Info(oneLine(e.String()))
 	} else if e.Remedied() {
 		o.userLog.Warn(oneLine(e.In(asFlag)))

@@ -265,6 +265,7 @@ func (s *serveOptions) run(ctx context.Context) error {
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	s.hosts.printNotice(s.log)
+	s.pool.Launch.Started = s.hosts.noticeIdleCores(s.log, s.pool.Threads)
 	var listener net.Listener
 	var err error
 	if !s.standby {

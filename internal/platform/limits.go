@@ -13,11 +13,14 @@ import (
 
 // CPUs returns how many processors this process may use at a time. Containers often limit the time of
 // processors, not their number.
-func CPUs() int { return max(1, min(runtime.NumCPU(), quota(controlGroups("/proc/self", "cpu")))) }
+func CPUs() int { return int(math.Ceil(CPUShare())) }
 
-// quota returns how many processors' time the groups may use, rounded up.
-func quota(groups []string) int {
-	least := runtime.NumCPU()
+// CPUShare is CPUs without rounding up.
+func CPUShare() float64 { return quota(controlGroups("/proc/self", "cpu")) }
+
+// quota returns how many processors' time the groups may use.
+func quota(groups []string) float64 {
+	least := float64(runtime.NumCPU())
 	for _, dir := range groups {
 		var time, period int
 		if b := read(dir + "/cpu.max"); b != "" { // version 2; "max" is no limit
@@ -26,7 +29,7 @@ func quota(groups []string) int {
 			time, period = int(number(dir+"/cpu.cfs_quota_us")), int(number(dir+"/cpu.cfs_period_us")) // −1 is no limit
 		}
 		if time > 0 && period > 0 {
-			least = min(least, (time+period-1)/period)
+			least = min(least, float64(time)/float64(period))
 		}
 	}
 	return least

@@ -3,6 +3,7 @@
 package platform
 
 import (
+	"math"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -54,8 +55,8 @@ func TestLimits(t *testing.T) {
 	write("memory/memory.stat", "inactive_file 100\ntotal_inactive_file 200\n")
 
 	for proc, cpus := range map[string]int{"new": 2, "high": 2, "both": 2, "old": 1, "none": runtime.NumCPU()} {
-		if got := quota(controlGroups(filepath.Join(dir, proc), "cpu")); got != min(cpus, runtime.NumCPU()) {
-			t.Errorf("%s: %d processors, not %d", proc, got, cpus)
+		if got := quota(controlGroups(filepath.Join(dir, proc), "cpu")); int(math.Ceil(got)) != min(cpus, runtime.NumCPU()) {
+			t.Errorf("%s: %v processors, not %d", proc, got, cpus)
 		}
 		wantLimit, wantLeft := int64(1000), int64(500)
 		if proc == "none" {

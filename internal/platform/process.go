@@ -87,6 +87,15 @@ func (p Process) CPUTime() (sum time.Duration) {
 	return sum
 }
 
+// Runs reports whether the main thread of the process, or of a descendant, uses a processor or waits for one.
+func (p Process) Runs() bool {
+	if strings.HasPrefix(p.stat(), " R") {
+		return true
+	}
+	children := strings.Fields(read(p.path(fmt.Sprintf("task/%d/children", p))))
+	return slices.ContainsFunc(children, func(id string) bool { return Process(word(id, 0)).Runs() })
+}
+
 // Queued returns how long the main thread has waited for a processor.
 func (p Process) Queued() time.Duration { return time.Duration(word(read(p.path("schedstat")), 1)) }
 

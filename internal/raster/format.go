@@ -45,8 +45,11 @@ func (c Code) NeedsProgram() bool { return c.Codec == ProgramCodec }
 // ProgramCodec is the Code.Codec of halorun-codec.
 const ProgramCodec = codec.Name + "/" + codec.Version
 
-// formats is sorted, and does not change after the packages are initialised.
-var formats []*Format
+// These do not change after the packages are initialised.
+var (
+	formats     []*Format                  // sorted
+	byExtension = make(map[string]*Format) // the first of those with each extension
+)
 
 // Register adds a format. Only the declaration of a package's variable may call it.
 func Register(f Format) *Format {
@@ -61,6 +64,16 @@ func Register(f Format) *Format {
 	}
 	i, _ := slices.BinarySearchFunc(formats, f.Order, func(g *Format, order int) int { return g.Order - order })
 	formats = slices.Insert(formats, i, &f)
+
+	extensions := slices.Concat(f.Synonyms, f.Others)
+	if f.Writes.Video == nil {
+		extensions = append(extensions, f.Extensions...)
+	}
+	for _, ext := range extensions {
+		if other := byExtension[ext]; other == nil || f.Order <= other.Order {
+			byExtension[ext] = &f
+		}
+	}
 	return &f
 }
 

@@ -16,10 +16,7 @@ import (
 func ByExtension(name string) *Format { return withExtension(extension(name)) }
 
 func withExtension(ext string) *Format {
-	return find(func(f *Format) bool {
-		isUsual := slices.Contains(f.Extensions, ext) && f.Writes.Video == nil
-		return isUsual || slices.Contains(f.Synonyms, ext) || slices.Contains(f.Others, ext)
-	})
+	return cmp.Or(byExtension[ext], &noFormat)
 }
 
 // extension returns the last extension of a name in lower case, without its dot. A slash may follow the name of an

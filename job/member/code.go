@@ -77,6 +77,9 @@ func ParseImported(question []byte) (news Imported, ok bool) {
 
 func placeOf(self *client.Rank) worker.Place {
 	place := worker.Place{Host: self.Host, Rank: self.Rank, LocalRank: self.Local}
+	if self.Rank < self.Ranks {
+		place.Rank = self.Number
+	}
 	for _, host := range self.Hosts[:self.Ranks] {
 		if host == self.Host {
 			place.LocalSize++
@@ -112,10 +115,10 @@ func sendImported(ctx context.Context, self *client.Rank, place worker.Place, e 
 // checkCodeOnJoin returns an error if this rank joins a running job, but cannot run its code. Until the rank has
 // connected to the others, its failure costs the job only this host.
 func (s *Spec) checkCodeOnJoin(self *client.Rank, pool *worker.Pool) error {
-	if pool == nil || !self.Planned {
+	if pool == nil || !(self.Planned || self.Required) {
 		return nil
 	}
-	return beforeJoining(func() error {
+	return beforeJoining(self, func() error {
 		return startTwice(self.Context(), func() error { return pool.Start(self.Context(), s.Code.Calls) })
 	})
 }
@@ -134,7 +137,7 @@ func (s *Spec) checkReader(self *client.Rank) error {
 		e.Start = -e.Start // the interpreters of functions count upwards
 		sendImported(ctx, self, place, e)
 	})
-	return beforeJoining(func() error { return read.Reader.Check(self.Context(), s.ownInput(self.Context())) })
+	return beforeJoining(self, func() error { return read.Reader.Check(self.Context(), s.ownInput(self.Context())) })
 }
 
 // ownInput returns the path of INPUT if that is one file for the reader, and this host has it. Otherwise it returns "".
@@ -151,8 +154,11 @@ func (s *Spec) ownInput(ctx context.Context) string {
 }
 
 // beforeJoining runs a check and returns its error. After half of client.JoinTime it returns nil, and the
-// check goes on in the background.
-func beforeJoining(check func() error) error {
+// check goes on in the background, unless the job needs its verdict.
+func beforeJoining(self *client.Rank, check func() error) error {
+	if self.Required {
+		return check()
+	}
 	started := make(chan error, 1)
 	go func() { started <- check() }()
 	select {

@@ -113,9 +113,7 @@ const (
 func progressLoop(self *client.Rank, work *rankWork) {
 	interval := progressInterval + time.Duration(self.Size)*progressIntervalPerRank
 	remote, began := self.Host != self.Hosts[self.Head], time.Now()
-	if work.manyImages != nil && remote {
-		// Report less often: the launcher counts finished images itself, and messages through ssh
-		// are costly for the head.
+	if remote { // messages through ssh are costly for the head
 		interval = max(interval, min(time.Duration(self.Size)*progressInterval/4, 4*progressInterval, work.spec.Network.Heartbeat/2))
 	}
 	tick := time.NewTicker(interval)

@@ -89,7 +89,7 @@ func (a *agent) watchLauncher(first time.Duration) {
 func newAgent(conn *control.Conn, system process.System, k process.Spawner, executable string) *agent {
 	a := &agent{
 		launcher: conn, in: control.NewInbox(conn, system.Runnable), system: system, spawner: k, executable: executable,
-		children: make(map[uint32]*child), ended: make(chan struct{}), stopSharing: func() {},
+		children: make(map[uint32]*child), ended: make(chan struct{}), shares: make(map[string]context.CancelFunc),
 	}
 	a.relays.agent = a
 	return a
@@ -111,7 +111,7 @@ func (a *agent) serve(version string) error {
 
 // thisMachine describes this host.
 func (a *agent) thisMachine(version string) control.Machine {
-	m := control.Machine{ID: a.system.NetworkID(), System: runtime.GOOS, Arch: runtime.GOARCH, Version: version}
+	m := control.Machine{ID: a.system.NetworkID(), System: runtime.GOOS, Arch: runtime.GOARCH, Version: version, Cores: platform.CPUs()}
 	m.Name, _ = os.Hostname()
 	return m
 }
@@ -162,8 +162,8 @@ type agent struct {
 	executable  string         // the program of the ranks
 	parentDeath syscall.Signal // that the kernel sends to ranks when this process dies
 	files       Files
-	stopSharing func() // closes the port of control.Share
-	stock       *stock // nil unless the job has files to send
+	shares      map[string]context.CancelFunc // end each control.Share, by its token
+	stock       *stock                        // nil unless the job has files to send
 
 	relays  relays
 	running sync.WaitGroup // the goroutines of all children
@@ -203,7 +203,7 @@ func (a *agent) handleMessages() error {
 		case *control.Ping:
 			a.ping(m)
 		case *control.Share:
-			a.share(m)
+			a.share(ctx, m)
 		case *control.Files:
 			a.takeFiles(m)
 		case *control.Fetch:
@@ -211,7 +211,6 @@ func (a *agent) handleMessages() error {
 		case *control.Unpack:
 			a.answerStock(func(*control.Stock) error { return a.stock.Unpack() })
 		case *control.Start:
-			a.stopSharing() // a rank may need the port
 			if !a.begun.Swap(true) && m.NoticeURL != "" {
 				go a.watchNotices(ctx, m.NoticeURL)
 			}
@@ -326,7 +325,7 @@ func (a *agent) enterEpoch(s *control.Start) (runs map[uint32]bool) {
 
 func (a *agent) welcome(s *control.Start, r control.Assigned) *control.Welcome {
 	return &control.Welcome{
-		Job: s.Job, Epoch: s.Epoch, Rank: r.Rank, Member: r.Member, Local: r.Local, Hosts: s.Hosts, Size: s.Size, Head: s.Head, Files: len(a.files.Inherited),
+		Job: s.Job, Epoch: s.Epoch, Rank: r.Rank, Member: r.Member, Seat: r.Seat, Hosts: s.Hosts, Size: s.Size, Head: s.Head, Files: len(a.files.Inherited),
 		Threads: s.Threads, Key: s.Key, Spec: s.Spec, Shrink: s.Shrink, Remove: a.files.Remove, Keep: a.files.Keep, Leaving: s.Leaving, Planned: s.Planned,
 		Crowded: s.Crowded,
 	}

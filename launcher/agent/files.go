@@ -126,7 +126,6 @@ func (c impatient) Read(b []byte) (int, error) {
 
 // dropStock removes the job's files after its ranks have ended. It does not wait long for a disk.
 func (a *agent) dropStock() {
-	a.stopSharing()
 	if a.stock == nil {
 		return
 	}

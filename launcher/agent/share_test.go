@@ -16,7 +16,7 @@ func TestProgramNeedsToken(t *testing.T) {
 		_ = sendProgram(struct {
 			io.Reader
 			io.Writer
-		}{strings.NewReader(request), &b}, "token", path)
+		}{strings.NewReader(request), &b}, "token", path, func() {})
 		return &b
 	}
 	for _, request := range []string{"", "\n", "token\n", "other cat\n", strings.Repeat("token", 1000) + " cat\n"} {

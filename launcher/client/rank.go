@@ -40,11 +40,11 @@ type Rank struct {
 	Job         string
 	Files       int // how many of launcher.Config.Files this process inherited
 	Member      uint32
-	Local       int // its number among the ranks on its machine, which never changes
-	Threads     int
-	Spec        []byte        // describes the job; the launcher only passes it on
-	Save        chan struct{} // gets a value when the rank must write its checkpoints to the disk
-	Tunnels     *tunnel.Ends
+	control.Seat
+	Threads int
+	Spec    []byte        // describes the job; the launcher only passes it on
+	Save    chan struct{} // gets a value when the rank must write its checkpoints to the disk
+	Tunnels *tunnel.Ends
 
 	system  process.System
 	link    *control.Link
@@ -123,7 +123,7 @@ func AttachTo(ctx context.Context, system process.System, socket io.ReadWriteClo
 		return nil, err
 	}
 	r := &Rank{
-		Membership: first, Job: w.Job, Files: w.Files, Member: w.Member, Local: w.Local, Threads: w.Threads, Spec: w.Spec, Save: make(chan struct{}, 1),
+		Membership: first, Job: w.Job, Files: w.Files, Member: w.Member, Seat: w.Seat, Threads: w.Threads, Spec: w.Spec, Save: make(chan struct{}, 1),
 		system: system, link: control.NewLink(w.Member, conn.Send), conn: conn, ctx: ctx, current: first, remove: w.Remove, keep: w.Keep,
 		first: role{next: make(chan *Pipe, 1)}, second: role{next: make(chan *Pipe, 1)}, Tunnels: tunnel.NewEnds(w.Member, conn.Send),
 		exit: abandoned,

@@ -27,6 +27,7 @@ type Machine struct {
 	System  string `json:"system"`  // GOOS of the agent; older ones omit it
 	Arch    string `json:"arch"`    // GOARCH of the agent
 	Version string `json:"version"` // of the agent
+	Cores   int    `json:"cores"`   // that the agent may use
 }
 
 // Ping tells an agent, or a rank, that its sender is alive, and asks for a Pong.
@@ -73,7 +74,15 @@ type Start struct {
 type Assigned struct {
 	Rank   int    `json:"rank"`
 	Member uint32 `json:"member"`
-	Local  int    `json:"local"` // its number among the ranks on its machine, which never changes
+	Seat
+}
+
+// Seat has the facts about a member that never change.
+type Seat struct {
+	Number int `json:"number"` // its rank for users
+	Local  int `json:"local"`  // its number among the ranks on its machine
+	// Required says that the member's host is late, and that the job fails unless the member can start.
+	Required bool `json:"required,omitempty"`
 }
 
 // Started says that a member's process runs.
@@ -85,11 +94,11 @@ type Started struct {
 
 // Welcome tells a rank process its place in an epoch. It is sent for every epoch.
 type Welcome struct {
-	Job     string   `json:"job"`
-	Epoch   uint32   `json:"epoch"`
-	Rank    int      `json:"rank"`
-	Member  uint32   `json:"member"`
-	Local   int      `json:"local"`   // its number among the ranks on its machine
+	Job    string `json:"job"`
+	Epoch  uint32 `json:"epoch"`
+	Rank   int    `json:"rank"`
+	Member uint32 `json:"member"`
+	Seat
 	Hosts   []string `json:"hosts"`   // of all members, by number
 	Size    int      `json:"size"`    // how many members compute: numbers 0 to Size-1
 	Head    int      `json:"head"`    // the member that reads INPUT and writes OUTPUT
@@ -282,17 +291,18 @@ type Ended struct {
 	Error  string          `json:"error"`
 }
 
-// Share tells an agent to let other hosts fetch its program over TCP, until ranks start on its host.
+// Share tells an agent to let one other host fetch its program over TCP.
 type Share struct {
-	Files     bool   `json:"files"`     // it shares the job's files instead, with one host
-	Token     string `json:"token"`     // that the other hosts must send
+	Files     bool   `json:"files"`     // it shares the job's files instead
+	Token     string `json:"token"`     // that the other host must send
 	Ports     string `json:"ports"`     // the range of ports on which it may listen
 	Interface string `json:"interface"` // the interface, address or network on which it listens
-	Time      int64  `json:"time"`      // after which the agent stops listening, in ns
+	End       bool   `json:"end"`       // it ends the sharing with this token instead, and does not answer
 }
 
 // Sharing answers Share.
 type Sharing struct {
+	Token   string `json:"token"`
 	Address string `json:"address"` // with the port; "" if the agent cannot listen
 }
 

@@ -1,7 +1,9 @@
 package process
 
 import (
+	"context"
 	"io"
+	"sync"
 	"syscall"
 	"time"
 
@@ -57,3 +59,30 @@ func Detached(args []string) platform.Child {
 
 // Queued returns how long the program has waited for a processor, or 0 if the kernel does not count.
 func (p *Local) Queued() time.Duration { return platform.Process(p.PID()).Queued() }
+
+// maxOutput limits what Output reads from each stream, in bytes.
+const maxOutput = 16 << 20
+
+// Output gives a program its input, and waits for its end. It kills the program when ctx ends.
+func Output(ctx context.Context, p Program, input []byte) (stdout, stderr []byte, _ Exit) {
+	defer context.AfterFunc(ctx, p.Kill)()
+	if local, ok := p.(*Local); ok {
+		defer local.Streams.Close()
+	}
+	read := func(stream io.ReadCloser) []byte {
+		defer stream.Close()
+		defer context.AfterFunc(ctx, func() { stream.Close() })()
+		text, _ := io.ReadAll(io.LimitReader(stream, maxOutput))
+		return text
+	}
+
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		stdout = read(p.Stdout())
+		time.AfterFunc(time.Second, func() { p.Stderr().Close() }) // a daemon may have inherited it
+	})
+	reading.Go(func() { stderr = read(p.Stderr()) })
+	_, _ = p.Stdin().Write(input) // an error means that the program has ended
+	reading.Wait()
+	return stdout, stderr, p.Wait()
+}

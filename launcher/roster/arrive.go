@@ -23,6 +23,9 @@ type arrival struct {
 	fresh  bool // the host had no agent
 	ranks  int
 	seats  []*seat // nil until an epoch begins with them
+
+	late     bool  // see late.go
+	required []int // the numbers of a required host's ranks
 }
 
 func (o Order) apply(r *Roster) {
@@ -82,7 +85,8 @@ func (r *Roster) add(h *host, o Order) error {
 func (r *Roster) arrivalReached(h *host, err error) {
 	switch {
 	case err == nil:
-		h.unreached, r.hosts.gatherBy = "", cmp.Or(r.hosts.gatherBy, r.now.Add(gatherTime))
+		h.unreached = ""
+		r.gather()
 	case err.Error() == h.unreached: // a host that still boots is tried many times
 		r.endArrival(h, err)
 	default:
@@ -93,16 +97,34 @@ func (r *Roster) arrivalReached(h *host, err error) {
 
 // seatArrivals makes seats for the connected hosts, and reports whether there are any.
 func (r *Roster) seatArrivals() (seated bool) {
-	if !r.hosts.gatherBy.IsZero() && slices.ContainsFunc(r.hosts.arriving, func(h *host) bool { return !h.running }) {
+	gathers := !r.hosts.gatherBy.IsZero() || r.epoch.allHave(finished)
+	if gathers && slices.ContainsFunc(r.hosts.arriving, func(h *host) bool { return !h.running }) {
 		return false
 	}
 	for _, h := range r.hosts.arriving {
-		for a := h.arrival; h.running && len(a.seats) < a.ranks; seated = true {
-			s := r.seats.add(h, r.config.Threads, r.epoch.number+1)
-			s.arriving, a.seats = true, append(a.seats, s)
+		if h.running && h.arrival.seats == nil {
+			r.seatArrival(h)
+			seated = true
 		}
 	}
+	if seated {
+		r.hosts.gap = min(2*r.hosts.gap, lastGap)
+	}
 	return seated
+}
+
+func (r *Roster) seatArrival(h *host) {
+	for a := h.arrival; len(a.seats) < a.ranks; {
+		var rank int
+		if a.required != nil {
+			rank = a.required[len(a.seats)]
+		} else {
+			rank = r.seats.newRank()
+		}
+		s := r.seats.add(h, rank, r.config.Threads, r.epoch.number+1)
+		s.arriving, s.member.required = true, a.required != nil
+		a.seats = append(a.seats, s)
+	}
 }
 
 // completeArrivals handles the hosts whose ranks have joined.
@@ -115,8 +137,8 @@ func (r *Roster) completeArrivals() {
 		for _, s := range r.relieve(h) {
 			action += fmt.Sprintf("; rank %d on host %s hands over its work", s.Rank, s.Host)
 		}
-		h.barred, h.joined = false, h != r.hosts.head
-		r.hostEvent(HostJoined, h, "has joined", action)
+		h.barred, h.joined = false, h != r.hosts.head && !h.isLate()
+		r.do(Event{Time: r.now, Kind: HostJoined, Rank: AgentRank, Host: h.Name, What: "host " + h.Name + " has joined", Action: action, Routine: h.isLate()})
 		r.endArrival(h, nil)
 	}
 }
@@ -160,6 +182,13 @@ func (r *Roster) endArrival(h *host, err error) {
 
 // refuse ends an arrival that has failed. The job goes on as before.
 func (r *Roster) refuse(h *host, err error) {
+	if h.isLate() {
+		r.recallSkipped(h)
+	}
+	if _, lost := err.(*RankDied); lost && h.arrival.required != nil && r.config.MaxRestarts == 0 {
+		r.failure = cmp.Or(r.failure, err)
+	}
+
 	for _, s := range h.arrival.seats {
 		r.drop(s, err)
 		r.rest = rest{owed: true}

@@ -9,6 +9,7 @@
 //	loss        Gone ─► a new member for each vacant seat (replace.go, hosts.go) ─► next epoch
 //	link fails  Gone ─► next epoch with the same members ─► it still fails: loss of a host (stuck.go)
 //	arrival     Reach ─► planned epoch with new seats ─► all have joined: the host works
+//	late host   its first login ends after the job has begun ─► arrival (late.go)
 //	recall      a lost host ─► Reach, at growing intervals (recall.go) ─► arrival
 //	outage      no host is left ─► wait for a recall (outage.go) ─► else the head takes over
 //	departure   planned epoch in which its members get no work ─► they are drained
@@ -28,7 +29,7 @@
 //
 //   - Each epoch has a rank that stays, and its head on this machine. A member that has left never returns.
 //   - A planned epoch begins only after all members have joined the one before.
-//   - Commit comes once, after all members of one epoch have finished.
+//   - Commit comes once, after all members of one epoch have finished, and all required hosts have started.
 //   - With Config.KeepSlots, only this machine gets more ranks than it has slots.
 //   - With Config.FixedSize, no loss or recall changes the number of ranks. Orders, notices, retries,
 //     spares, skipped hosts and Config.Shrink still may.

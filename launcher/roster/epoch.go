@@ -107,7 +107,8 @@ func (r *Roster) begin() {
 	assigned := make(map[*host][]control.Assigned)
 	for number, m := range e.members {
 		m.has, m.numbers, labels = [stages]bool{}, append(m.numbers, number), append(labels, m.Label)
-		assigned[m.host] = append(assigned[m.host], control.Assigned{Rank: number, Member: m.Member, Local: m.local})
+		seat := control.Seat{Number: m.Rank, Local: m.local, Required: m.required}
+		assigned[m.host] = append(assigned[m.host], control.Assigned{Rank: number, Member: m.Member, Seat: seat})
 		if m.seat.crowded {
 			crowded = append(crowded, number)
 		}

@@ -41,7 +41,8 @@ type Event struct {
 	What   string    `json:"what"`
 	Action string    `json:"action"` // what the launcher did about it
 
-	Words notice.Text `json:"-"` // of What, if that is an error
+	Routine bool        `json:"-"` // it is part of a normal start, and needs no message
+	Words   notice.Text `json:"-"` // of What, if that is an error
 }
 
 // String returns what happened and what follows, on one line.

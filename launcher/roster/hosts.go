@@ -62,8 +62,9 @@ type hosts struct {
 	//
 	// missed has the lost hosts that the roster tries to bring back (recall.go).
 	running, arriving, departing, missed []*host
-	gatherBy                             time.Time // until then, connected arrivals wait for the others
-	retried                              int       // further tries to replace departing hosts
+	gatherBy                             time.Time     // until then, connected arrivals wait for the others
+	gap                                  time.Duration // see firstGap
+	retried                              int           // further tries to replace departing hosts
 }
 
 func newHosts(c Config) (hs hosts) {
@@ -71,6 +72,7 @@ func newHosts(c Config) (hs hosts) {
 		h := hs.add(start.Host)
 		h.spare, h.barred = start.Spare, start.Failed
 	}
+	hs.gap = firstGap
 	hs.head = hs.all[c.Head]
 	hs.head.reserve = hs.head.Slots == 0
 	for _, h := range append([]*host{hs.head}, hs.all...) {

@@ -56,6 +56,8 @@ func newWorld(c Config, rng *rand.Rand) *world {
 	for i, h := range c.Hosts {
 		if h.Machine != "" {
 			w.agents[i] = new(fakeAgent)
+		} else if h.Late {
+			w.asked = append(w.asked, Reach{Host: i})
 		}
 	}
 	w.step(Begin{})
@@ -97,6 +99,7 @@ func (w *world) step(in Input) {
 			delete(w.open, a.Ticket)
 		case Commit:
 			must(!w.committed && w.allAre(2), "Commit comes once, after all have finished")
+			must(!w.AwaitsVerdicts(), "Commit waits for the required hosts")
 			w.committed = true
 		case End:
 			must(w.committed == (a.Err == nil), "a job succeeds if it has committed")
@@ -300,8 +303,12 @@ func randomConfig(rng *rand.Rand) Config {
 		default:
 			c.Placement = append(c.Placement, slices.Repeat([]int{i}, h.Slots)...)
 		}
+		if i > 1 && h.Machine != "" && !c.FixedSize && rng.IntN(3) == 0 {
+			h.Machine, h.Late = "", true
+		}
 		c.Hosts = append(c.Hosts, h)
 	}
+	c.SkipUnreachable = rng.IntN(2) == 0
 	return c
 }
 

@@ -162,11 +162,11 @@ func (r *Roster) reportLoss(s *seat, kind Kind, action string) {
 	}
 }
 
-// notStarted handles a member whose process did not start. In the first epoch that ends the job,
-// because another attempt would most likely fail as well.
+// notStarted handles a member whose process did not start. In the first epoch or on a required host
+// that ends the job, because another attempt would most likely fail as well.
 func (r *Roster) notStarted(m *member, err error) {
 	start := &StartError{Rank: m.Rank, Host: m.Label, Err: err}
-	if r.epoch.number == firstEpoch {
+	if r.epoch.number == firstEpoch || m.required {
 		r.failed(m, start, false)
 		return
 	}
@@ -183,7 +183,7 @@ func (r *Roster) failed(m *member, err error, consequence bool) {
 	switch e := &r.epoch; {
 	case r.isDecided():
 		return
-	case m.seat.arriving:
+	case m.seat.arriving && !m.required:
 		r.refuse(m.host, err)
 		return
 	case !consequence:

@@ -117,6 +117,10 @@ func (r *Roster) hasFinished(m *member, f *control.Finished) {
 	if r.restartBlindHost(m, f) || r.giveUp(m, f) {
 		return
 	}
+	if f.Status == 0 {
+		m.finishedIn = f.Epoch
+		r.refuseLateHosts()
+	}
 	if f.Epoch != r.epoch.number && (f.Status == 0 || f.Consequence) || !r.epoch.pass(m, finished) {
 		return
 	}

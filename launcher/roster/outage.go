@@ -16,7 +16,7 @@ type outage struct {
 func (r *Roster) awaitsHosts() bool {
 	o, head, wait := &r.epoch.outage, r.hosts.head, r.config.OutageWait
 	headComputes := r.seats.load()[head] > 0
-	if !head.reserve || headComputes || wait == 0 || len(r.hosts.missed) == 0 {
+	if !head.reserve || headComputes || wait == 0 || len(r.hosts.missed)+len(r.Late()) == 0 {
 		return false
 	}
 	if !o.began {

@@ -45,8 +45,8 @@ func TestHeadThatCannotTakeOver(t *testing.T) {
 }
 
 func TestSkippedHostJoins(t *testing.T) {
-	hosts := []Host{{Host: entry(0, 1), Machine: "0"}, {Host: entry(1, 4), Failed: true, Skipped: 3}}
-	w := newWorld(recalling(Config{Hosts: hosts, Placement: []int{0}}), rand.New(rand.NewPCG(1, 1)))
+	hosts := []Host{{Host: entry(0, 1), Machine: "0"}, {Host: entry(1, 4), Failed: true}}
+	w := newWorld(recalling(Config{Hosts: hosts, Placement: []int{0, 1, 1, 1}, SkipUnreachable: true}), rand.New(rand.NewPCG(1, 1)))
 	w.pass(time.Minute, true)
 	w.pass(lastRecall, false)
 	if got := w.loads(); !slices.Equal(got, []int{1, 3}) {

@@ -83,13 +83,15 @@ func (r *Roster) replace(s *seat) {
 		r.seats.fill(s, h, r.epoch.number+1)
 	} else if !h.reaching {
 		h.reaching, h.reaches = true, h.reaches+1
-		r.do(Reach{Host: h.id, Entry: h.Host})
+		if !h.recall.asked {
+			r.do(Reach{Host: h.id, Entry: h.Host})
+		}
 	}
 }
 
 func (in Reached) apply(r *Roster) {
 	h := r.hosts.all[in.Host]
-	asked := h.recall.asked
+	asked := h.recall.asked && !h.reaching
 	h.reaching, h.recall.asked = false, false
 	if in.Err == nil {
 		r.hosts.connect(h, in.Machine)
@@ -97,7 +99,7 @@ func (in Reached) apply(r *Roster) {
 	switch {
 	case h.arrival != nil:
 		r.arrivalReached(h, in.Err)
-	case asked && in.Err == nil:
+	case asked && in.Err == nil && h.barred: // a late spare is not barred
 		r.recalled(h)
 	case asked || in.Err == nil:
 	case h != r.hosts.head:

@@ -15,6 +15,8 @@ type Config struct {
 	Head      int   // this machine
 	Placement []int // the host of each rank
 
+	SkipUnreachable bool // the job goes on without hosts that do not start
+
 	Threads       int           // of each rank
 	MaxRestarts   int           // how often a rank may be replaced
 	RestartWindow time.Duration // only restarts within this time count; 0: all
@@ -42,7 +44,7 @@ type Host struct {
 	Machine string // the same for agents on one machine; "" if no agent runs
 	Spare   bool
 	Failed  bool // it was not reached
-	Skipped int  // the ranks that it would have had then
+	Late    bool // its login goes on, and Reached will follow
 }
 
 const (
@@ -69,10 +71,11 @@ type Roster struct {
 
 	suspects int // hosts that were set aside for what may be a fault of the work; see maySuspect
 
-	held     bool  // planned epochs must wait, because the job is being suspended
-	released bool  // all ranks have finished and may exit
-	stopping bool  // the job ends; later messages only complete the results
-	failure  error // the first error that no other failure caused
+	held      bool  // planned epochs must wait, because the job is being suspended
+	released  bool  // all ranks have finished and may exit
+	stopping  bool  // the job ends; later messages only complete the results
+	unstarted bool  // it has ended before the verdicts of all required hosts
+	failure   error // the first error that no other failure caused
 
 	now     time.Time // of this step
 	actions []Action  // of this step
@@ -82,20 +85,13 @@ type Roster struct {
 func New(c Config) *Roster {
 	r := &Roster{config: c, hosts: newHosts(c)}
 	for _, h := range c.Placement {
-		s := r.seats.add(r.hosts.all[h], c.Threads, firstEpoch)
-		if h == c.Head && r.seats.head == nil {
-			r.seats.head = s
-		}
+		r.seatFirst(r.hosts.all[h])
 	}
 	if r.seats.head == nil && r.hosts.head.running {
 		r.seats.addHead(r.hosts.head, firstEpoch)
 	}
-	r.noteRanks()
 	for i, h := range r.hosts.all {
-		if ranks := c.Hosts[i].Skipped; ranks > 0 && c.MaxRestarts > 0 { // it may still be booting
-			h.recall.ranks = ranks
-			r.beginRecall(h)
-		}
+		h.recall.asked = c.Hosts[i].Late && h.arrival == nil // a spare
 	}
 	return r
 }
@@ -141,7 +137,7 @@ func (r *Roster) Recovering() bool { return r.epoch.broken }
 func (r *Roster) Connected() bool { return !r.epoch.broken && r.epoch.allHave(joined) }
 
 func (Begin) apply(r *Roster) {
-	if len(r.config.Placement) == 0 {
+	if len(r.seats.ranks()) == 0 {
 		r.failure = &StartError{Rank: AgentRank, Host: r.hosts.head.label, Err: errors.New("none of the hosts for ranks can be reached")}
 		return
 	}
@@ -151,7 +147,7 @@ func (Begin) apply(r *Roster) {
 func (h Hold) apply(r *Roster) { r.held, r.standstill.since = bool(h), r.now }
 
 func (Stop) apply(r *Roster) {
-	r.stopping = true
+	r.stopping, r.unstarted = true, r.AwaitsVerdicts()
 	for _, s := range r.seats.all {
 		r.reportLoss(s, JobFailed, "the job ends") // no replacement was started
 	}
@@ -177,18 +173,22 @@ func (r *Roster) advance() {
 		r.resolveStuck()
 	}
 	r.passed(&e.outage.until)
+	if e.count[exited] > 0 && e.consequence == nil && !r.isDecided() && r.AwaitsVerdicts() {
+		r.endEpoch(AgentRank, "a rank has ended before all hosts had joined")
+	}
 	if r.failure == nil && e.broken {
 		r.replaceRanks()
 	}
 	r.recallHosts()
 	if r.failure == nil && r.inOutage() { // a host that kept its agent may have been taken back just now
+		r.enlistLate()
 		r.replaceRanks()
 	}
 	r.passed(&r.retries.proofBy)
 	if !r.isDecided() {
 		r.pairRetries()
 	}
-	if r.failure == nil && e.consequence == nil && r.Connected() && !r.held {
+	if r.failure == nil && e.consequence == nil && r.Connected() && (!r.held || r.AwaitsVerdicts()) {
 		r.change()
 	}
 	switch late := r.passed(&e.endBy); {
@@ -199,7 +199,7 @@ func (r *Roster) advance() {
 		if late || e.allHave(exited) { // ranks that still run will be killed
 			r.do(End{e.consequence})
 		}
-	case e.allHave(finished):
+	case r.isComplete():
 		r.released, e.endBy = true, r.now.Add(exitTime)
 		r.do(Commit{})
 		r.toAgents(&control.Release{})
@@ -211,7 +211,7 @@ func (r *Roster) change() {
 	r.completeArrivals()
 	r.completeDepartures()
 	// A process that has finished and exited cannot join another epoch.
-	if r.epoch.allHave(finished) || r.epoch.count[exited] > 0 {
+	if r.isComplete() || r.epoch.count[exited] > 0 {
 		return
 	}
 	r.retryTakeOver()
@@ -219,6 +219,9 @@ func (r *Roster) change() {
 		r.begin()
 	}
 }
+
+// isComplete reports whether the job may commit.
+func (r *Roster) isComplete() bool { return r.epoch.allHave(finished) && !r.AwaitsVerdicts() }
 
 // passed reports whether a deadline has passed, and then clears it.
 func (r *Roster) passed(deadline *time.Time) bool {

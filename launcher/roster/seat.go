@@ -91,6 +91,8 @@ type member struct {
 	// that work failed here and then succeeded elsewhere. Bit 0 is the latest such failure.
 	failures uint8
 
+	required         bool   // it is the first one of its seat, on a required host
+	finishedIn       uint32 // the latest epoch in which it has finished its work
 	attached         bool
 	attachedAt       time.Time
 	has              [stages]bool // in its latest epoch
@@ -113,10 +115,20 @@ type seats struct {
 	nextRank int
 }
 
-func (ss *seats) add(h *host, threads int, epoch uint32) *seat {
-	s := &seat{RankResult: RankResult{Rank: ss.nextRank, Threads: threads}}
+// newRank returns the next number for a rank.
+func (ss *seats) newRank() int {
 	ss.nextRank++
-	ss.all = append(ss.all, s)
+	return ss.nextRank - 1
+}
+
+// add keeps the seats in the order of their ranks.
+func (ss *seats) add(h *host, rank, threads int, epoch uint32) *seat {
+	s := &seat{RankResult: RankResult{Rank: rank, Threads: threads}}
+	at := slices.IndexFunc(ss.all, func(o *seat) bool { return o.Rank > rank })
+	if at < 0 {
+		at = len(ss.all)
+	}
+	ss.all = slices.Insert(ss.all, at, s)
 	ss.fill(s, h, epoch)
 	return s
 }
@@ -184,12 +196,13 @@ type Summary struct {
 	Epochs, Restarts int
 	Ranks            []RankResult // by rank
 	Head             *RankResult  // the source and sink, if it is not a rank
+	Unstarted        bool         // the job has ended before all hosts that it needs had started
 	Standstill       string       // for what the job was waiting, if it did not advance
 }
 
 // Summary may be called after Stop.
 func (r *Roster) Summary() Summary {
-	sum := Summary{Epochs: max(int(r.epoch.number), 1), Standstill: r.standstill.line}
+	sum := Summary{Epochs: max(int(r.epoch.number), 1), Standstill: r.standstill.line, Unstarted: r.unstarted}
 	for _, s := range r.seats.all {
 		s.settle(r.now)
 		if s.Result == nil && s.member != nil {

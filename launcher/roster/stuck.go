@@ -44,6 +44,14 @@ func (c complaint) isUnconfirmed() bool {
 	return c.by.host.heard < c.heard[0]+2 || c.about.host.heard < c.heard[1]+2
 }
 
+// isVerdict reports whether a rank of a required host has not been able to connect.
+func (c complaint) isVerdict() bool {
+	isNew := func(m *member) bool { return m.required && m.seat.arriving }
+	isGuest := func(m *member) bool { return !m.required && m.seat.arriving }
+	ends := []*member{c.by, c.about}
+	return c.message.Status == control.StatusStart && slices.ContainsFunc(ends, isNew) && !slices.ContainsFunc(ends, isGuest)
+}
+
 // resolveStuck decides about the complaints.
 func (r *Roster) resolveStuck() {
 	e := &r.epoch
@@ -55,8 +63,11 @@ func (r *Roster) resolveStuck() {
 	ofArrivals := complaints(filter(pairs, func(c complaint) bool { return c.by.seat.arriving || c.about.seat.arriving }))
 	// If the ranks have never been connected, users must correct the network first.
 	neverConnected := e.number == firstEpoch && first.message.Status == control.StatusStart
+	if i := slices.IndexFunc(ofArrivals, complaint.isVerdict); i >= 0 {
+		first, neverConnected = ofArrivals[i], true
+	}
 	switch {
-	case len(ofArrivals) > 0:
+	case len(ofArrivals) > 0 && !neverConnected:
 		for out, why := range ofArrivals.toGiveUp(r.hosts.head) {
 			r.refuse(out.host, why.Err())
 		}

@@ -45,7 +45,9 @@ func (Survey) apply(r *Roster) {
 		s.since = r.now
 	}
 	s.line = ""
-	if s.since.Before(s.asked) {
+	if r.epoch.allHave(finished) && r.AwaitsVerdicts() {
+		s.line = fmt.Sprintf("the work is done, but host %s is still starting", r.Late()[0])
+	} else if s.since.Before(s.asked) {
 		r.explainStandstill()
 	}
 	s.asked = r.now

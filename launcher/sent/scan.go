@@ -3,6 +3,7 @@ package sent
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/readable"
+	"halorun/launcher/memo"
 )
 
 // The limits of a Set. Its list must fit into one control message.
@@ -36,6 +38,7 @@ type scan struct {
 	ctx    context.Context
 	unsent map[identity]bool
 	seen   map[string]bool
+	infos  map[string]fs.FileInfo // of the Files, by path
 	bytes  int64
 }
 
@@ -55,6 +58,7 @@ func Scan(ctx context.Context, paths, unsent, code []string) (*Set, error) {
 		return nil, err
 	}
 	s := &scan{Set: &Set{Inode: inodeOf(named)}, ctx: ctx, unsent: make(map[identity]bool), seen: make(map[string]bool)}
+	s.infos = make(map[string]fs.FileInfo)
 	if s.Dir, err = filepath.EvalSymlinks(named); err != nil {
 		return nil, err
 	}
@@ -67,7 +71,7 @@ func Scan(ctx context.Context, paths, unsent, code []string) (*Set, error) {
 		}
 		return filepath.Join(s.Dir, path)
 	}
-	for _, path := range slices.Concat(unsent, caches()) {
+	for _, path := range slices.Concat(unsent, caches(), []string{memo.Folder()}) {
 		if info, err := os.Stat(path); err == nil {
 			s.unsent[identityOf(info)] = true
 		}
@@ -127,6 +131,7 @@ func (s *scan) add(path string, info fs.FileInfo, above []identity) error {
 		return fmt.Errorf("%s exceeds the limit of %s for all files; %s", s.name(path), readable.Bytes(maxBytes), remedy)
 	}
 	s.bytes += info.Size()
+	s.infos[path] = info
 	s.Files = append(s.Files, File{Path: path, Size: info.Size(), Executable: info.Mode()&0o111 != 0, Stamp: stampOf(info)})
 	return nil
 }
@@ -181,10 +186,22 @@ func (s *Set) failed(path string, err error) error {
 	return fmt.Errorf("%s: %w", s.name(path), cmp.Or(errors.Unwrap(err), err))
 }
 
+// sum sets the checksums. It reads only the files that have changed since a job sent their Root.
 func (s *scan) sum() error {
+	known := make(map[string]string) // checksums by stamp
+	for _, r := range s.Roots {
+		_ = json.Unmarshal(memo.Get("sums "+r.Path), &known) // a new Root has none
+	}
+
 	g, ctx := errgroup.WithContext(s.ctx)
 	g.SetLimit(runtime.GOMAXPROCS(0))
+	stamps := make(map[string]string) // by path
 	for i, f := range s.Files {
+		stamps[f.Path] = memo.Stamp(s.infos[f.Path])
+		s.Files[i].Sum = known[stamps[f.Path]]
+		if s.Files[i].Sum != "" {
+			continue
+		}
 		g.Go(func() (err error) {
 			if s.Files[i].Sum, err = sumOf(f.Path, f.Size, &meter{ctx: ctx}); err != nil {
 				return s.failed(f.Path, err)
@@ -192,5 +209,26 @@ func (s *scan) sum() error {
 			return nil
 		})
 	}
-	return g.Wait()
+	if err := g.Wait(); err != nil {
+		return err
+	}
+
+	for _, r := range s.Roots {
+		sums, read := make(map[string]string), int64(0)
+		for _, f := range s.filesOf(r.Path) {
+			sums[stamps[f.Path]] = f.Sum
+			if known[stamps[f.Path]] == "" {
+				read += f.Size
+			}
+		}
+		delete(sums, "")
+		if read >= worthKeeping {
+			text, _ := json.Marshal(sums)
+			memo.Put("sums "+r.Path, text)
+		}
+	}
+	return nil
 }
+
+// worthKeeping is how many bytes take longer to read than their checksums take to keep.
+const worthKeeping = 1 << 20

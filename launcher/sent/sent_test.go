@@ -1,7 +1,11 @@
 package sent
 
 import (
+	"bytes"
+	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -12,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/platform"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"
 )
@@ -199,5 +204,26 @@ func TestNamesMustBeText(t *testing.T) {
 	}
 	if _, err := Scan(t.Context(), []string{"odd"}, nil, nil); !testfacts.States(err, "UTF-8") {
 		t.Errorf("Scan returned %v", err)
+	}
+}
+
+func TestChecksumIsKeptUntilTheFileChanges(t *testing.T) {
+	project(t)
+	for _, fill := range []byte("abc") { // with the same inode, size and time of modification
+		weights := bytes.Repeat([]byte{fill}, worthKeeping)
+		must(t, os.WriteFile("w.pt", weights, 0o644))
+		must(t, os.Chtimes("w.pt", storedTime, storedTime))
+		want := fmt.Sprintf("%x", sha256.Sum256(weights))
+		if got := scanned(t, "w.pt").Files[0].Sum; got != want {
+			t.Fatalf("%c: the checksum is %s", fill, got)
+		}
+
+		ended, end := context.WithCancel(t.Context())
+		end() // so reading would fail
+		info, _ := os.Stat("w.pt")
+		isCoarse := platform.ChangeTime(info).Nanosecond() == 0
+		if s, err := Scan(ended, []string{"w.pt"}, nil, nil); !isCoarse && (err != nil || s.Files[0].Sum != want) {
+			t.Errorf("%c: the file is read again: %v", fill, err)
+		}
 	}
 }

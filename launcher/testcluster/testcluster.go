@@ -326,6 +326,7 @@ func (c *Cluster) Command(name, program string, args ...string) *exec.Cmd {
 		"sh", "-c", `cd && exec "$@"`, "sh", program,
 	}, args...)...)
 	cmd.Env = []string{"HOME=/root", "USER=root", "LOGNAME=root", "SHELL=/bin/bash", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
+	cmd.Env = append(cmd.Env, "HALORUN_TEST_CORES=1")
 	return cmd
 }
 

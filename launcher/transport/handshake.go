@@ -18,6 +18,7 @@ import (
 // attempt is an agent that has not answered yet.
 type attempt struct {
 	Agent
+	host     string
 	onLogin  func()    // called when the script runs on the host; nil without a script
 	loggedIn bool      // that has happened
 	greeted  bool      // the agent's first line has arrived
@@ -25,9 +26,12 @@ type attempt struct {
 }
 
 // Greet waits until an agent answers that needs no script to start.
-func (s *Setup) Greet(ctx context.Context, p process.Program, timeout time.Duration) (*Agent, error) {
-	return s.handshake(ctx, &attempt{Agent: Agent{Program: p}}, timeout)
+func (s *Setup) Greet(ctx context.Context, host string, p process.Program, timeout time.Duration) (*Agent, error) {
+	return s.handshake(ctx, &attempt{Agent: Agent{Program: p}, host: host}, timeout)
 }
+
+// waitingTime is longer than almost any login to a healthy host.
+const waitingTime = 2 * time.Second
 
 // RunScript starts an agent with a script for /bin/sh, which start must run on the host. It calls
 // onLogin when the script runs. If the program on the host fails, RunScript tries again, verifies the
@@ -42,7 +46,16 @@ func (s *Setup) RunScript(ctx context.Context, host string, start func(script st
 		if err != nil {
 			return nil, err
 		}
-		a, err := s.handshake(ctx, &attempt{Agent: Agent{Program: p}, onLogin: onLogin}, s.Timeout)
+
+		waits := time.AfterFunc(waitingTime, s.OnWaiting)
+		loggedIn := func() {
+			waits.Stop()
+			onLogin()
+			s.OnLogin()
+		}
+		a, err := s.handshake(ctx, &attempt{Agent: Agent{Program: p}, host: host, onLogin: loggedIn}, s.Timeout)
+		waits.Stop()
+
 		if err == nil && first != nil && (a.Sent > 0 || a.Fetched) {
 			s.Notice(fmt.Sprintf("host %s: the program there was damaged (%v) and has been sent again", host, first))
 		}
@@ -86,9 +99,12 @@ func (s *Setup) handshake(ctx context.Context, a *attempt, timeout time.Duration
 		// back arrives when the agent gives up.
 		_, err = ask[*control.Pong](a.Conn, &control.Ping{Timeout: int64(timeout)})
 	}
-	if a.transfer != nil {
-		err = s.endTransfer(a, err)
+
+	a.Holder = newHolder(a.host, &a.Agent)
+	if err == nil && a.onLogin != nil && s.RemotePath == "" {
+		s.sources.add(machineOf(a.Machine), a.Holder)
 	}
+	a.transfer.end(err == nil)
 	a.Connected = time.Since(began)
 	if err == nil {
 		return &a.Agent, nil
@@ -101,7 +117,7 @@ func (s *Setup) checkBuild(m control.Machine) error {
 	if m.Version == s.Version {
 		return nil
 	}
-	if sent, _ := s.binaries.forMachine(machines[cmp.Or(m.System, "linux")+"-"+m.Arch]); sent != nil && s.RemotePath == "" {
+	if sent, _ := s.binaries.forMachine(machineOf(m)); sent != nil && s.RemotePath == "" {
 		return &OtherBuild{path: sent.path, here: true, theirs: m.Version, ours: s.Version}
 	}
 	return &OtherBuild{path: s.RemotePath, theirs: m.Version, ours: s.Version}
@@ -199,6 +215,8 @@ func (s *Setup) readHello(ctx context.Context, a *attempt, timer *time.Timer) er
 		case line == "login" && a.onLogin != nil:
 			a.loggedIn = true
 			a.onLogin()
+		case line == "fetching":
+			timer.Reset(fetchTime + s.Timeout)
 		case line == "staging failed":
 			return errCache
 		case words[0] == "staging" && len(words) == 5:

@@ -20,8 +20,8 @@ func (Joined) IsHere(context.Context, hostfiles.Host) bool { return false }
 
 // Reach goes on when the job ends, so that the agent can be told. It would take a closed connection
 // for a failure.
-func (j Joined) Reach(ctx context.Context, s *Setup, _ hostfiles.Host) (*Agent, error) {
-	return s.Greet(context.WithoutCancel(ctx), connected(j), s.Timeout)
+func (j Joined) Reach(ctx context.Context, s *Setup, h hostfiles.Host) (*Agent, error) {
+	return s.Greet(context.WithoutCancel(ctx), h.Name, connected(j), s.Timeout)
 }
 
 // declineTime is how long an agent may take to read that it is not needed.

@@ -2,153 +2,133 @@ package transport
 
 import (
 	"context"
-	"net/netip"
+	"slices"
 	"sync"
-	"time"
 )
 
 const (
-	seeds       = 4 // the launcher sends the program to the first hosts that lack it
-	perSource   = 4 // how many hosts fetch from one source at a time
-	maxFailures = 3 // after these, the launcher sends the program to all hosts
+	// seeds is to how many hosts the launcher sends the program before any host waits for a source.
+	seeds = 4
+	// maxFailures is how many more fetches may fail than succeed. Then the launcher supplies all hosts.
+	maxFailures = 3
+	// maxSources is how many sources a host tries before the launcher supplies it.
+	maxSources = 2
 )
 
-// source is an agent that shares its program, or the job's files, with other hosts.
-type source struct {
-	fetching int
-	failed   bool
+// jobFiles is the content of a transfer of the job's files. That of a program is its machine.
+const jobFiles = "files"
 
-	// For the program:
-	machine string // as machineScript prints it
-	address netip.AddrPort
-	token   string
-	until   time.Time // after which a fetch may find the port closed
-
-	holder *Holder // for files; it listens only when a host is about to fetch
-}
-
-func (c *source) isOpen() bool {
-	if c.holder != nil {
-		return c.holder.alive.Err() == nil
-	}
-	return time.Now().Before(c.until)
-}
-
-// sources decides where the hosts of a job get the program from, or its files.
+// sources decides where the hosts of a job get the program from, or its files. Each host that has
+// them serves one other at a time, so that their number doubles in the time of one copy.
 type sources struct {
-	seeds, perSource int
-
 	mu       sync.Mutex
 	changed  *sync.Cond
-	list     []*source
-	running  map[string]int // transfers, by machine; each may add a source
-	asked    int            // how many transfers have begun or wait
-	failures int
+	seeds    int                  // that remain
+	free     map[string][]*Holder // by content
+	running  map[string]int       // transfers, by content; each may add a source
+	failures int                  // of fetches, less their successes
 }
 
-func newSources(seeds, perSource int) *sources {
-	s := &sources{seeds: seeds, perSource: perSource, running: make(map[string]int)}
+func newSources(seeds int) *sources {
+	s := &sources{seeds: seeds, free: make(map[string][]*Holder), running: make(map[string]int)}
 	s.changed = sync.NewCond(&s.mu)
 	return s
 }
 
-// transfer supplies one host.
-type transfer struct {
-	machine string
-	from    *source // nil for the launcher
-}
-
-// begin waits until a host can be supplied. It waits only for other transfers, which have
-// deadlines. The caller must call end.
-func (s *sources) begin(ctx context.Context, machine string, canFetch bool) (*transfer, error) {
-	defer context.AfterFunc(ctx, func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.changed.Broadcast()
-	})()
+// add adds a source. If it has needed a transfer, that must end afterwards.
+func (s *sources) add(content string, h *Holder) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.asked++
-	t := &transfer{machine: machine}
-	for fetch := canFetch && s.asked > s.seeds; fetch && s.failures < maxFailures; s.changed.Wait() {
-		if t.from = s.leastBusy(machine); t.from != nil {
-			t.from.fetching++
+	s.free[content] = append(slices.DeleteFunc(s.free[content], (*Holder).isLost), h)
+	s.changed.Broadcast()
+}
+
+// transfer supplies one host. The caller calls next for each attempt, and then end.
+type transfer struct {
+	*sources
+	content string
+	tries   int     // how many more sources it may try
+	runs    bool    // an attempt is under way
+	from    *Holder // of that attempt; nil for the launcher
+	port    *port   // of from
+}
+
+func (s *sources) newTransfer(content string, canFetch bool) *transfer {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t := &transfer{sources: s, content: content}
+	if canFetch && s.seeds <= 0 {
+		t.tries = maxSources
+	}
+	s.seeds--
+	return t
+}
+
+// next gives up the previous attempt, and returns where the host can fetch, or nil for the launcher.
+func (t *transfer) next(ctx context.Context, s *Setup) (*port, error) {
+	for {
+		t.end(false)
+		if err := t.choose(ctx); err != nil || t.from == nil {
+			return nil, err
+		}
+		t.port = t.from.listen(ctx, s, t.content)
+		if t.port != nil {
+			return t.port, nil
+		}
+	}
+}
+
+// choose begins an attempt. It waits only for other transfers, which end if they do not advance.
+func (t *transfer) choose(ctx context.Context) error {
+	defer context.AfterFunc(ctx, func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.changed.Broadcast()
+	})()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	for ; t.tries > 0 && t.failures < maxFailures; t.changed.Wait() {
+		t.free[t.content] = slices.DeleteFunc(t.free[t.content], (*Holder).isLost)
+		if free := t.free[t.content]; len(free) > 0 {
+			t.from, t.free[t.content] = free[0], free[1:]
+			t.tries--
 			break
 		}
-		if s.running[machine] == 0 {
+		if t.running[t.content] == 0 {
 			break
 		}
 		if ctx.Err() != nil {
-			return nil, context.Cause(ctx)
+			return context.Cause(ctx)
 		}
 	}
-	s.running[machine]++
-	return t, nil
+	t.runs = true
+	t.running[t.content]++
+	return nil
 }
 
-// leastBusy returns a source that can serve one more host, or nil.
-func (s *sources) leastBusy(machine string) (best *source) {
-	for _, c := range s.list {
-		free := c.machine == machine && !c.failed && c.fetching < s.perSource && c.isOpen()
-		if free && (best == nil || c.fetching < best.fetching) {
-			best = c
-		}
+// end ends the attempt, if there is one. A host's first failure is blamed on its source, which is not
+// used again. After another one, the host itself is more likely at fault.
+func (t *transfer) end(succeeded bool) {
+	if t == nil || !t.runs {
+		return
 	}
-	return best
-}
+	if t.port != nil {
+		t.port.close()
+	}
 
-// wanted reports whether a host that has received the program should become a source.
-func (s *sources) wanted() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.asked > s.seeds && s.failures < maxFailures
-}
-
-// EndSharing says that an epoch begins, at which all agents close their ports. The next hosts that lack
-// the program then get it from the launcher, and become new sources.
-func (s *Setup) EndSharing() {
-	s.sources.mu.Lock()
-	defer s.sources.mu.Unlock()
-	for _, c := range s.sources.list {
-		c.failed = true // so that fetches that are cut off do not count
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case t.from != nil && succeeded:
+		t.failures--
+		fallthrough
+	case t.from != nil && t.tries == 0:
+		t.free[t.content] = append(t.free[t.content], t.from)
+	case !succeeded: // also for the launcher, since other hosts have waited in vain
+		t.failures++
 	}
-	s.sources.list = nil
-}
-
-// add adds a source that has needed no transfer.
-func (s *sources) add(c *source) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.list = append(s.list, c)
-	s.changed.Broadcast()
-}
-
-// fallBack gives up the source of a transfer, which continues from the launcher. A source counts as
-// one failure, however many hosts were fetching from it.
-func (s *sources) fallBack(t *transfer) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !t.from.failed {
-		s.failures++
-	}
-	t.from.failed, t.from = true, nil
-	s.changed.Broadcast()
-}
-
-// end ends a transfer. added is its host as a source, or nil. failed says that the host did not start
-// its agent or could not share the program, so that other hosts may have waited in vain.
-func (s *sources) end(t *transfer, added *source, failed bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.running[t.machine]--
-	if t.from != nil {
-		t.from.fetching--
-	}
-	if added != nil {
-		s.list = append(s.list, added)
-	}
-	if failed {
-		s.failures++
-	}
-	s.changed.Broadcast()
+	t.running[t.content]--
+	t.runs, t.from, t.port = false, nil, nil
+	t.changed.Broadcast()
 }

@@ -3,74 +3,91 @@ package transport
 import (
 	"context"
 	"testing"
-	"time"
 )
 
-func TestChoiceOfSources(t *testing.T) {
-	const machine = "x86_64"
-	var s *sources
-	// begin returns nil for a host that has to wait.
-	begin := func(machine string, canFetch bool) *transfer {
-		ctx, cancel := context.WithCancel(t.Context())
-		cancel()
-		began, _ := s.begin(ctx, machine, canFetch)
-		return began
-	}
-	fromLauncher := func(began *transfer) bool { return began != nil && began.from == nil }
-	share := func(began *transfer) *source {
-		added := &source{machine: began.machine, until: time.Now().Add(time.Hour)}
-		s.end(began, added, false)
-		return added
-	}
-	seed := func() (first []*transfer) {
-		s = newSources(seeds, perSource)
-		for range seeds {
-			first = append(first, begin(machine, true))
-		}
-		return first
-	}
+const someMachine = "Linux/x86_64"
 
-	first := seed()
-	if !fromLauncher(first[seeds-1]) || s.wanted() {
-		t.Error("a few hosts pass the program on")
+// begin returns nil for a host that has to wait.
+func begin(t *transfer) *transfer {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	if t.choose(ctx) != nil {
+		return nil
 	}
-	if begin(machine, true) != nil || !s.wanted() {
+	return t
+}
+
+func (t *transfer) isFromLauncher() bool { return t != nil && t.from == nil }
+
+func (t *transfer) succeed() *Holder {
+	h := newHolder("", new(Agent))
+	t.add(t.content, h)
+	t.end(true)
+	return h
+}
+
+func TestChoiceOfSources(t *testing.T) {
+	s := newSources(2)
+	next := func() *transfer { return begin(s.newTransfer(someMachine, true)) }
+	first, second := next(), next()
+	if !first.isFromLauncher() || !second.isFromLauncher() {
+		t.Fatal("the launcher does not supply the first hosts")
+	}
+	if next() != nil {
 		t.Error("one more host does not wait for a source")
 	}
-	if !fromLauncher(begin(machine, false)) {
-		t.Error("a host that cannot fetch waits")
-	}
-	a, b := share(first[0]), share(first[1])
-	if !fromLauncher(begin("aarch64", true)) {
+
+	a, b := first.succeed(), second.succeed()
+	if !begin(s.newTransfer("Linux/aarch64", true)).isFromLauncher() {
 		t.Error("the first host of another architecture does not get the program from the launcher")
 	}
-	var fetching []*transfer
-	for i := range 2 * perSource {
-		if fetching = append(fetching, begin(machine, true)); fetching[i].from != []*source{a, b}[i%2] {
-			t.Errorf("host %d does not get the least busy source", i)
-		}
+	unable := begin(s.newTransfer(someMachine, false))
+	if !unable.isFromLauncher() {
+		t.Fatal("a host that cannot fetch does not get the program from the launcher")
 	}
-	if begin(machine, true) != nil {
-		t.Error("a host does not wait while all sources are busy")
-	}
-	for i := 0; i < len(fetching); i += 2 {
-		s.fallBack(fetching[i])
-		s.end(fetching[i], nil, false)
-	}
-	if begin(machine, true) != nil {
-		t.Error("a dead source is used again, or counts as more than one failure")
-	}
-	s.fallBack(fetching[1])
-	s.end(first[2], nil, true)
-	share(first[3])
-	if !fromLauncher(begin(machine, true)) || s.wanted() {
-		t.Error("hosts pass the program on after repeated failures")
-	}
+	unable.succeed().Close()
 
-	for _, began := range seed() {
-		share(began).until = time.Now()
+	third, fourth := next(), next()
+	if third.from != a || fourth.from != b {
+		t.Error("the hosts do not get the free sources")
 	}
-	if !fromLauncher(begin(machine, true)) {
-		t.Error("a host does not get the program from the launcher after all sources have closed")
+	if next() != nil {
+		t.Error("a host gets a source that is busy or lost")
+	}
+	third.end(false)
+	if begin(third) != nil {
+		t.Error("a source that has failed is used again")
+	}
+	fourth.succeed()
+	if begin(third).isFromLauncher() {
+		t.Error("a host does not try a second source")
+	}
+	third.end(false)
+	if !begin(third).isFromLauncher() {
+		t.Error("a host tries a third source")
+	}
+}
+
+// A few failures do not make the launcher supply everybody, and a firewall does not make hosts wait for each other.
+func TestFailuresOfSources(t *testing.T) {
+	for failEvery, want := range map[int]struct{ copies, fetches int }{5: {seeds, 75}, 1: {64, maxSources * maxFailures}} {
+		s, copies, fetches := newSources(seeds), 0, 0
+		for range 64 {
+			host := s.newTransfer(someMachine, true)
+			for !begin(host).isFromLauncher() {
+				fetches++
+				if fetches%failEvery != 0 {
+					break
+				}
+				host.end(false)
+			}
+			if host.isFromLauncher() {
+				copies++
+			}
+			host.succeed()
+		}
+		if copies != want.copies || fetches > want.fetches {
+			t.Errorf("one fetch in %d fails: %d copies and %d fetches; want %v", failEvery, copies, fetches, want)
+		}
 	}
 }

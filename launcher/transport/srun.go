@@ -62,7 +62,7 @@ func (t Srun) reach(ctx context.Context, s *Setup, h hostfiles.Host) (*Agent, er
 		srun = append(srun, fmt.Sprint("--gpus=", t.GPUs))
 	}
 	a, err := s.RunScript(ctx, h.Name, func(script string) (process.Program, error) {
-		p, err := s.Start(append(srun, "/bin/sh", "-c", script), append(env, control.StepVariable+"=1"))
+		p, err := s.Start(ctx, append(srun, "/bin/sh", "-c", script), append(env, control.StepVariable+"=1"))
 		if err != nil {
 			return nil, &NotRun{[]string{err.Error()}}
 		}

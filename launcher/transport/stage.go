@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/sha256"
 	"encoding/hex"
@@ -19,6 +20,8 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/version"
+	"halorun/launcher/control"
+	"halorun/launcher/memo"
 )
 
 // binaries are the builds of this program that can be sent to hosts.
@@ -44,6 +47,9 @@ var machines = map[string]string{
 	"linux-amd64": "Linux/x86_64", "linux-arm64": "Linux/aarch64",
 	"darwin-amd64": "Darwin/x86_64", "darwin-arm64": "Darwin/arm64",
 }
+
+// machineOf returns what machineScript prints on an agent's host.
+func machineOf(m control.Machine) string { return machines[cmp.Or(m.System, "linux")+"-"+m.Arch] }
 
 // findBinaries finds the running program and, in the same folder, builds for other targets
 // such as halorun-linux-arm64.
@@ -80,46 +86,48 @@ func buildsFor(path, target string) []string {
 func newBinary(target, path string) *binary {
 	f, err := os.Open(path)
 	b := &binary{machine: machines[target], path: path, file: f}
-	content := func() (io.Reader, error) { return io.NewSectionReader(f, 0, math.MaxInt64), err }
-	b.sum = sync.OnceValues(func() (string, error) {
-		from, err := content()
-		if err != nil {
-			return "", err
+	content := func() io.Reader { return io.NewSectionReader(f, 0, math.MaxInt64) }
+
+	// derive keeps a result for later jobs with the same file.
+	derive := func(what string, compute func() ([]byte, error)) ([]byte, error) {
+		info, statErr := f.Stat()
+		if statErr != nil {
+			return nil, cmp.Or(err, statErr)
 		}
-		h := sha256.New()
-		_, err = io.Copy(h, from)
-		return hex.EncodeToString(h.Sum(nil)), err
-	})
-	packer := func(writer func(io.Writer) (io.WriteCloser, error)) func() ([]byte, error) {
-		return sync.OnceValues(func() ([]byte, error) {
-			from, err := content()
-			if err != nil {
-				return nil, err
-			}
-			return packed(from, writer)
-		})
+		if stamp := memo.Stamp(info); stamp != "" {
+			return memo.Derive(what+" "+stamp, compute)
+		}
+		return compute()
 	}
+	b.sum = sync.OnceValues(func() (string, error) {
+		sum, err := derive("sum", func() ([]byte, error) {
+			h := sha256.New()
+			_, err := io.Copy(h, content())
+			return h.Sum(nil), err
+		})
+		return hex.EncodeToString(sum), err
+	})
+
 	b.packed = map[string]func() ([]byte, error){
-		"zstd": packer(func(w io.Writer) (io.WriteCloser, error) {
-			return zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedBetterCompression))
-		}),
-		"gzip": packer(func(w io.Writer) (io.WriteCloser, error) { return gzip.NewWriter(w), nil }),
-		"cat":  packer(func(w io.Writer) (io.WriteCloser, error) { return nopCloser{w}, nil }),
+		"cat": sync.OnceValues(func() ([]byte, error) { return io.ReadAll(content()) }),
+	}
+	for _, tool := range []string{"zstd", "gzip"} {
+		b.packed[tool] = sync.OnceValues(func() ([]byte, error) {
+			return derive(tool, func() ([]byte, error) { return pack(content(), tool) })
+		})
 	}
 	return b
 }
 
-type nopCloser struct{ io.Writer }
-
-func (nopCloser) Close() error { return nil }
-
-func packed(from io.Reader, packer func(io.Writer) (io.WriteCloser, error)) ([]byte, error) {
+// pack compresses for zstd or gzip.
+func pack(from io.Reader, tool string) ([]byte, error) {
 	var b bytes.Buffer
-	w, err := packer(&b)
-	if err == nil {
-		_, err = io.Copy(w, from)
-		err = errors.Join(err, w.Close())
+	var w io.WriteCloser = gzip.NewWriter(&b)
+	if tool == "zstd" {
+		w, _ = zstd.NewWriter(&b, zstd.WithEncoderLevel(zstd.SpeedBetterCompression)) // the option is valid
 	}
+	_, err := io.Copy(w, from)
+	err = errors.Join(err, w.Close())
 	return b.Bytes(), err
 }
 
@@ -204,7 +212,7 @@ func (b *binaries) agentScript(args []string, verify bool) (string, error) {
 		`head -c $n | unpack >"$new" || fail; ` +
 		`sum "$new" "$h" || { echo "the program arrived damaged: wrong SHA-256" >&2; fail; }; break; fi; ` +
 		// A fetched program needs a real checksum, which sum leaves in $s.
-		`{ ` + fetchScript + ` | unpack | head -c $n; } >"$new" 2>/dev/null; ` +
+		`{ ` + fetchScript + ` | unpack | head -c $n; } 5>&1 >"$new" 2>/dev/null; ` +
 		`sum "$new" "$h" && [ -n "$s" ] && break; rm -f "$new"; done; ` +
 		`chmod 755 "$new" && mv -f "$new" "$p" || fail; ` +
 		`exec "$p" ` + run, nil

@@ -49,7 +49,8 @@ type sink struct {
 	onWrite func()
 }
 
-func (s sink) Stdin() io.WriteCloser { return nopCloser{s} }
+func (s sink) Stdin() io.WriteCloser { return s }
+func (s sink) Close() error          { return nil }
 
 func (s sink) Write(b []byte) (int, error) {
 	s.onWrite()

@@ -4,9 +4,11 @@
 //	srun.go       starts a step of a Slurm job
 //	join.go       uses a connection that the host has opened
 //	handshake.go  for all of them: one attempt, its deadline, the agent's first messages
+//	turns.go      how many logins a busy head begins at a time
 //	stage.go      the script that a host's shell runs; sending the program to a host that lacks it
 //	pass.go       hosts pass the program on to each other
 //	files.go      the same for the files of a job, after the agent has answered
+//	holder.go     an agent as their receiver and source
 //	sources.go    which host gets the program or the files from where
 package transport
 
@@ -15,6 +17,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/platform"
 	"halorun/launcher/control"
 	"halorun/launcher/process"
 )
@@ -37,23 +40,39 @@ type Setup struct {
 	Spawner          process.Spawner
 	Notice           func(text string)
 
+	// A copy of the Setup for one host may replace these. OnLogin is called when the script runs
+	// there, and OnWaiting if that takes unusually long. Each attempt may call them.
+	OnLogin, OnWaiting func()
+
+	turns    *turns
 	binaries *binaries
 	sources  *sources
 }
 
 // Sending returns s with the program for hosts that lack it.
 func (s Setup) Sending(executable string) *Setup {
-	s.binaries, s.sources = findBinaries(executable), newSources(seeds, perSource)
+	s.binaries, s.sources = findBinaries(executable), newSources(seeds)
+	s.turns = newTurns(platform.CPUs() + 1)
+	s.OnLogin, s.OnWaiting = func() {}, func() {}
 	return &s
 }
 
-// Start starts ssh or srun on this machine. env is nil for secret.Environ.
-func (s *Setup) Start(args, env []string) (*process.Local, error) {
+// Start starts ssh or srun on this machine, in its turn. env is nil for secret.Environ.
+func (s *Setup) Start(ctx context.Context, args, env []string) (*process.Local, error) {
 	cmd := process.Detached(args)
 	if env != nil {
 		cmd.Env = env
 	}
-	return s.Spawner.Start(cmd)
+	if err := s.turns.await(ctx); err != nil {
+		return nil, err
+	}
+	defer s.turns.pass()
+
+	p, err := s.Spawner.Start(cmd)
+	if err == nil {
+		s.turns.add(platform.Process(p.PID()).Runs)
+	}
+	return p, err
 }
 
 // Agent is an agent that has answered.
@@ -61,6 +80,7 @@ type Agent struct {
 	Program   process.Program
 	Conn      *control.Conn
 	Stderr    *StderrTail
+	Holder    *Holder
 	Machine   control.Machine
 	Connected time.Duration // how long it took to start
 	Sent      int           // bytes of the program that the launcher sent to the host

@@ -72,7 +72,8 @@ func (s *draftStore) putNew(e *Entry, content []byte, r *Record) bool {
 	if (toDisk{}).prepare(s, e, &o) != nil || o.Draft == "" || !files.PutNew(path, o.Draft, content) {
 		return false
 	}
-	return s.job.measure(s.ctx, path, r) == nil
+	r.Bytes = int64(len(content))
+	return !s.job.Update || s.job.measure(s.ctx, path, r) == nil
 }
 
 func (toDisk) sync(j *Job) error { return platform.SyncTree(j.Output) }

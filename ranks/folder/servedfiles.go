@@ -158,22 +158,27 @@ func (o *servedFiles) commit(r *Record) {
 	s.finish(end)
 }
 
-// commitSmall is commit for an output that has come with its record.
-func (s *service) commitSmall(r *Record) {
+// commitSmall is commit for outputs that have come with their records.
+func (s *service) commitSmall(ends []*Record) {
 	if s.job.Returns {
-		s.finish(r)
+		s.finish(ends...)
 		return
 	}
-	content := r.output
-	r.output = nil
-	if t := s.ticket(r.N); t != nil && s.store.putNew(t.Entry, content, r) {
-		s.finish(r)
-		return
+	var done []*Record
+	for _, r := range ends {
+		content := r.output
+		r.output = nil
+		if t := s.ticket(r.N); t != nil && s.store.putNew(t.Entry, content, r) {
+			done = append(done, r)
+			continue
+		}
+
+		o := &servedFiles{service: s, image: r.N}
+		var to storage.Writer
+		if to, o.err = o.create(); o.err == nil {
+			o.err = to.WriteAt(s.store.ctx, 0, content)
+		}
+		o.commit(r)
 	}
-	o := &servedFiles{service: s, image: r.N}
-	var to storage.Writer
-	if to, o.err = o.create(); o.err == nil {
-		o.err = to.WriteAt(s.store.ctx, 0, content)
-	}
-	o.commit(r)
+	s.finish(done...)
 }

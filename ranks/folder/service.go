@@ -182,22 +182,22 @@ func (s *service) takeEnds(ends []*Record, sizes []int, outputs []byte) error {
 	}
 
 	s.committing.Go(func() error {
-		for _, r := range small {
-			s.commitSmall(r)
-		}
+		s.commitSmall(small)
 		return nil
 	})
 	return nil
 }
 
-// finish handles the record of an image that the member had.
-func (s *service) finish(r *Record) {
+// finish handles the records of images that the member had.
+func (s *service) finish(ends ...*Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if t := s.has[r.N]; t != nil {
-		s.release(t)
-		if !s.retryElsewhere(t, r) {
-			s.conclude(t, r)
+	for _, r := range ends {
+		if t := s.has[r.N]; t != nil {
+			s.release(t)
+			if !s.retryElsewhere(t, r) {
+				s.conclude(t, r)
+			}
 		}
 	}
 	s.deal()

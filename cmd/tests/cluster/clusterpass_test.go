@@ -21,29 +21,20 @@ func TestClusterPassesProgramOn(t *testing.T) {
 			l.Run(h, "sh", "-c", script)
 		}
 	}
-	sentBy := func(hosts ...string) (sum int) {
-		for _, h := range hosts {
-			_, counters, _ := strings.Cut(l.Run(h, "cat", "/proc/net/dev"), "eth0:")
-			n, _ := strconv.Atoi(strings.Fields(counters)[8])
-			sum += n
-		}
-		return sum
-	}
 	l.Write(l.Shared("in.ppm"), harness.Image(64, 64, 3), 0o644)
 	// copies runs a job, and returns how often the head and the other hosts sent the program. A source
 	// must give its only port back to its rank.
 	copies := func() (byHead, byOthers int) {
-		head, others := sentBy("h1"), sentBy(hosts...)
+		head, others := sentBy(l, "h1"), sentBy(l, hosts...)
 		l.Must("h1", "run", l.Shared("in.ppm"), l.Shared("out.ppm"), "invert", "--host", strings.Join(hosts, ","),
 			"--port-range", "20000", "--iface", "eth0", "--report", l.Shared("r.json"))
 		size := 0
 		for _, h := range l.Report().Hosts {
 			size = max(size, h.SentBytes)
 		}
-		return (sentBy("h1") - head) / size, (sentBy(hosts...) - others) / size
+		return (sentBy(l, "h1") - head) / size, (sentBy(l, hosts...) - others) / size
 	}
 
-	// The fifth host also gets it from the head, if it asks after the first four have their agents.
 	if head, others := copies(); head > 5 || others < 3 {
 		t.Errorf("the head sent %d copies, and other hosts %d", head, others)
 	}
@@ -82,4 +73,14 @@ func TestClusterPassesProgramOn(t *testing.T) {
 	if head, others := copies(); head != len(hosts) || others > 0 {
 		t.Errorf("with a firewall, the head sent %d copies, and other hosts %d", head, others)
 	}
+}
+
+// sentBy returns how many bytes some hosts have sent so far.
+func sentBy(l *harness.Lab, hosts ...string) (sum int) {
+	for _, h := range hosts {
+		_, counters, _ := strings.Cut(l.Run(h, "cat", "/proc/net/dev"), "eth0:")
+		n, _ := strconv.Atoi(strings.Fields(counters)[8])
+		sum += n
+	}
+	return sum
 }

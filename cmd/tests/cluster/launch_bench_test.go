@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/bench"
 	"halorun/cmd/tests/harness"
 )
 
@@ -85,4 +86,56 @@ func BenchmarkLaunch(b *testing.B) {
 			harness.Alternate(b, 5, commands, func(command string) { l.Run("h1", "sh", "-c", command) })
 		})
 	}
+}
+
+// BenchmarkManyHosts prints what the head pays for a tiny job on many hosts. It needs root.
+func BenchmarkManyHosts(b *testing.B) {
+	const some, all = 64, 250
+	l := harness.NewLab(b, 1+all)
+	l.Write(l.Shared("tiny.pgm"), harness.Image(8, 8, 1), 0o644)
+	job := func(hosts int, flags string) string {
+		return fmt.Sprintf("%s run --quiet --host 'h[2-%d]' --report %s %s %s /tmp/out.pgm invert", l.Exe, 1+hosts, l.Shared("r.json"), flags, l.Shared("tiny.pgm"))
+	}
+	cpu := func(command string) float64 {
+		cmd := l.Command("h1", "sh", "-c", command)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			b.Fatalf("%s: %v: %s", command, err, out)
+		}
+		return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+	}
+	ratio := func(ours, theirs string) float64 {
+		var ratios []float64
+		for range 5 {
+			ratios = append(ratios, cpu(ours)/cpu(theirs))
+			cpu("rm -rf /tmp/results /tmp/copy")
+		}
+		return bench.Median(ratios)
+	}
+	fmt.Println("\n| on the head | figure |\n| --- | --- |")
+
+	cpu(job(some, ""))
+	program := 0
+	for _, h := range l.Report().Hosts {
+		program = max(program, h.SentBytes)
+	}
+	fmt.Printf("| bytes sent to %d fresh hosts ÷ the compressed program | %.1f |\n", some, float64(sentBy(l, "h1"))/float64(program))
+
+	ssh := fmt.Sprintf("for i in $(seq 2 %d); do ssh h$i true </dev/null & done; wait", 1+some)
+	fmt.Printf("| CPU time for %d hosts ÷ `ssh HOST true` to all | %.2f |\n", some, ratio(job(some, ""), ssh))
+	fmt.Printf("| … if the head makes all logins | %.2f |\n", ratio(job(some, fmt.Sprint("--fanout ", some)), ssh))
+
+	cpu("mkdir /tmp/tiny")
+	for i := range 20_000 {
+		l.Write(l.Path("h1", fmt.Sprintf("/tmp/tiny/%d.pgm", i)), harness.Image(32, 32, 1), 0o644)
+	}
+	folder := l.Exe + " run --quiet --host 'h[2-5]' /tmp/tiny /tmp/results/ invert"
+	fmt.Printf("| CPU time for 20,000 files of 1 KB that only the head has ÷ `cp -r`, in memory | %.1f |\n", ratio(folder, "cp -r /tmp/tiny /tmp/copy"))
+
+	for i := some; i < all; i++ {
+		l.Install(fmt.Sprint("h", i+2))
+	}
+	seconds := cpu(job(all, ""))
+	r := l.Report()
+	fmt.Printf("| %d hosts: start and end of the job; the head's CPU time | %.1f s; %.1f s |\n", r.Size, r.WallSeconds, seconds)
+	fmt.Printf("| … memory of the launcher; of the process for INPUT and OUTPUT | %d MiB; %d MiB |\n", r.Launcher.MaxRSSBytes>>20, r.Head.MaxRSSBytes>>20)
 }

@@ -84,6 +84,9 @@ type Ended struct {
 	Took           time.Duration
 }
 
+// AwaitHosts is a variable that makes a job begin only with all hosts, so that each gets work.
+const AwaitHosts = "HALORUN_TEST_AWAIT_HOSTS"
+
 // Lenient keeps a job from giving up hosts that are only slow. Flags override it.
 var Lenient = []string{"HALORUN_LAUNCH_TIMEOUT=1m", "HALORUN_HEARTBEAT_TIMEOUT=1m"}
 
@@ -97,6 +100,9 @@ func (l *Lab) HalorunWith(env []string, host string, args ...string) Ended {
 	l.T.Helper()
 	var out, errs bytes.Buffer
 	cmd := l.Command(host, "timeout", append([]string{"--foreground", "-k", "1", fmt.Sprint(HangTime.Seconds()), l.Exe}, args...)...)
+	if _, isTest := l.T.(*testing.T); isTest {
+		cmd.Env = append(cmd.Env, AwaitHosts+"=1")
+	}
 	cmd.Env = slices.Concat(cmd.Env, []string{Unhurried}, env)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &errs, Patience
 	began := time.Now()

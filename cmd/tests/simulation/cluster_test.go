@@ -12,6 +12,7 @@ import (
 
 	"halorun/hostfiles"
 	"halorun/internal/sleep"
+	"halorun/job"
 	"halorun/launcher"
 	"halorun/launcher/roster"
 )
@@ -33,7 +34,9 @@ type cluster struct {
 	active  []*fault
 	moments map[string]bool
 
-	failure      error // of the job
+	failure      error         // of the job
+	report       *job.Report   // nil for a server and an SPMD program
+	firstRank    time.Duration // when it was started
 	timeline     []string
 	events       []roster.Event
 	happened     []*fault
@@ -56,7 +59,7 @@ type host struct {
 func newCluster(job context.Context, s schedule, dir string, want reference) *cluster {
 	c := &cluster{
 		schedule: s, dir: dir, want: want, job: job, fleet: launcher.NewFleet(), began: time.Now(), lastChange: time.Now(),
-		random: rand.New(rand.NewPCG(s.Seed, 1)), moments: make(map[string]bool),
+		random: rand.New(rand.NewPCG(s.Seed, 1)), moments: make(map[string]bool), lastFault: time.Now(),
 	}
 	c.changed.L = &c.mu
 	for n := range s.Hosts + 1 {
@@ -137,7 +140,7 @@ func (c *cluster) cause(f *fault) {
 	c.mu.Lock()
 	c.endPause()
 	c.active, c.happened = append(c.active, f), append(c.happened, f)
-	c.lastFault, c.early = time.Now(), c.early || c.tiles == 0
+	c.lastFault, c.early = time.Now(), c.early || c.tiles == 0 || c.Starts != nil
 	heal := c.apply(f)
 	c.mu.Unlock()
 	if heal == nil {

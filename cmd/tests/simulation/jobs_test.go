@@ -75,7 +75,7 @@ func (p *proc) config() (launcher.Config, client.Network) {
 	c := launcher.Config{
 		System: p, Fleet: p.fleet, Name: p.host.name, Heartbeat: p.Heartbeat, Fanout: p.Fanout, Shrink: p.Shrink,
 		Executable: "simulated-halorun", RemotePath: "simulated-halorun", SSH: []string{"simulated-ssh"},
-		MaxRestarts: 3, RestartsInRow: true,
+		MaxRestarts: 3, RestartsInRow: true, SkipUnreachable: p.Skip,
 	}
 	for n := range p.Hosts {
 		switch {
@@ -127,13 +127,15 @@ func convert(from, to string, ops ...string) func(*proc, string) error {
 			},
 		}
 		r.Ops = ops
+		r.Inject = []member.Injection{{What: member.Slow}} // so the launcher expects a long job
 		r.Launch, r.Network = p.config()
 		if from == "" {
 			r.Many = new(job.Many)
 		}
 		ctx, cancel := context.WithTimeoutCause(p.job, cmp.Or(p.Timeout, 24*time.Hour), signals.TimedOut{After: p.Timeout})
 		defer cancel()
-		_, err := job.Run(ctx, r)
+		report, err := job.Run(ctx, r)
+		p.report = report
 		return err
 	}
 }
@@ -148,6 +150,7 @@ func imageRank(p *proc, self *client.Rank) error {
 	if err := json.Unmarshal(text, &spec); err != nil {
 		return err
 	}
+	spec.Inject = nil
 	return spec.Work(p.ctx, self, time.Now(), meter.Probe{At: func(step string, _ int) {
 		if step == "compute" {
 			p.compute()

@@ -57,6 +57,8 @@ func (c *cluster) checkEnd(err error, files map[string]uint32) error {
 		return errHangs
 	case c.longestPause > c.bound():
 		return fmt.Errorf("work paused for %v; the bound is %v", c.longestPause, c.bound())
+	case c.cannotStart():
+		return c.checkFailedStart(err, files)
 	case err != nil:
 		return c.checkFailure(err)
 	case !maps.Equal(files, c.want.files):
@@ -66,7 +68,7 @@ func (c *cluster) checkEnd(err error, files map[string]uint32) error {
 	case c.owesHosts() && time.Since(c.lastFault) >= returnTime:
 		return fmt.Errorf("hosts have not returned: %+v", c.fleet.Hosts())
 	}
-	return nil
+	return c.checkStart()
 }
 
 var hostName = regexp.MustCompile(`host (h\d+|localhost)`)
@@ -80,7 +82,7 @@ func (c *cluster) checkFailure(err error) error {
 	case !hostName.MatchString(line) || strings.Contains(err.Error(), "\n"):
 		return fmt.Errorf("the error is not one line that names a host: %w", err)
 	case status == control.StatusTimeout:
-	case status == job.StatusStart && !c.hasRecovered() && c.harmful() > 0:
+	case status == job.StatusStart && (!c.hasRecovered() || c.awaitsVerdicts()) && c.harmful() > 0:
 	case strings.Contains(line, "max-restarts") && (c.harmful() > 2 || slices.ContainsFunc(c.happened, c.defeatsStarts)):
 	default:
 		return fmt.Errorf("the job has failed without need, with status %d: %w", status, err)
@@ -135,14 +137,24 @@ func (c *cluster) hasRecovered() bool {
 	return false
 }
 
+// awaitsVerdicts reports whether a host that the job needs has never joined.
+func (c *cluster) awaitsVerdicts() bool {
+	return !c.Skip && c.report != nil && slices.ContainsFunc(c.placed(), func(n int) bool {
+		name := c.hosts[n].name
+		joined := slices.ContainsFunc(c.eventsOf(roster.HostJoined), func(e roster.Event) bool { return e.Host == name })
+		return !joined && !c.moments["first epoch on "+name]
+	})
+}
+
 // returnTime is longer than the longest pause between two attempts to reach a lost host.
 const returnTime = 6 * time.Minute
 
 // owesHosts reports whether a host of the hostfile is lost, although all faults have healed.
 func (c *cluster) owesHosts() bool {
 	return len(c.active) == 0 && !c.Shrink && slices.ContainsFunc(c.fleet.Hosts(), func(h roster.HostStatus) bool {
+		number := slices.IndexFunc(c.hosts, func(o *host) bool { return o.name == h.Name })
 		spare := c.Spare && h.Name == c.hosts[c.Hosts-1].name
-		return h.State == roster.StateLost && h.Name != c.hosts[c.Hosts].name && !spare
+		return h.State == roster.StateLost && h.Name != c.hosts[c.Hosts].name && !spare && !c.Starts[number].Dead
 	})
 }
 

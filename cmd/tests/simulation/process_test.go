@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -160,11 +161,25 @@ func (p *proc) spawn(role string, main func(child *proc, streams process.Streams
 }
 
 func (p *proc) StartRank(platform.Child, []int) (*process.Local, error) {
+	start := p.Starts[p.host.number]
+	if start.Broken {
+		return nil, syscall.ENOENT
+	}
+	p.mu.Lock()
+	p.firstRank = cmp.Or(p.firstRank, time.Since(p.began))
+	p.mu.Unlock()
+
 	return p.spawn("rank", func(rank *proc, streams process.Streams) int {
+		if p.isFirst("rank", p.host) {
+			sleep.For(rank.ctx, start.Rank)
+		}
 		self, err := client.AttachTo(rank.ctx, rank, streams[0], func() { rank.exitWith(control.StatusAbandoned) })
 		if err == nil {
 			defer self.Detach()
 			rank.reach("attached")
+			if self.Epoch == 1 {
+				rank.reach("first epoch on " + p.host.name)
+			}
 			err = kinds[p.Kind].rank(rank, self)
 		}
 		if err != nil {
@@ -180,7 +195,11 @@ func (p *proc) Start(c platform.Child) (*process.Local, error) {
 	name := c.Args[slices.Index(c.Args, "--")+1]
 	to := p.hosts[slices.IndexFunc(p.hosts, func(h *host) bool { return h.name == name })]
 	return p.spawn("ssh", func(ssh *proc, streams process.Streams) int {
-		if err := ssh.knock(ssh.ctx, to, true); err != nil {
+		start := p.Starts[to.number]
+		if p.isFirst("login", to) || start.Dead {
+			sleep.For(ssh.ctx, start.Login)
+		}
+		if start.Dead || ssh.ctx.Err() != nil || ssh.knock(ssh.ctx, to, true) != nil {
 			fmt.Fprintf(streams[2], "ssh: connect to host %s port 22: Connection refused\n", name)
 			return transport.Broken
 		}

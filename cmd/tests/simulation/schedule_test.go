@@ -37,6 +37,8 @@ type schedule struct {
 	Tunnels     bool          `json:",omitempty"` // only ssh passes between the head and the others
 	ForgetAfter time.Duration `json:",omitempty"` // a firewall drops connections that were idle so long
 
+	Skip   bool          `json:",omitempty"` // --skip-unreachable
+	Starts map[int]start `json:",omitempty"` // by host
 	Faults []fault
 }
 
@@ -113,6 +115,9 @@ func draw(seed uint64) schedule {
 
 	for range oneOf(r, 1, 1, 2, 2, 3, 4, 6) {
 		s.Faults = append(s.Faults, s.drawFault(r))
+	}
+	if oneIn(3) {
+		s.drawStarts(r)
 	}
 	return s
 }

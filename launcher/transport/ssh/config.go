@@ -4,41 +4,55 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"halorun/hostfiles"
-	"halorun/internal/secret"
+	"halorun/launcher/process"
 )
 
 // settings are the settings that ssh uses for a host, by their names in lower case. They are empty
 // if ssh is not OpenSSH's.
 type settings map[string]string
 
-// settingsFor returns the settings for the host that args name.
-func (t *Transport) settingsFor(ctx context.Context, args ...string) settings {
-	return t.askSSH(ctx, slices.Concat(t.Program[1:], t.Args, args)...)
+// client is the ssh of this or another host.
+type client struct {
+	*Transport
+	start Starter
 }
 
-func (t *Transport) askSSH(ctx context.Context, args ...string) settings {
-	if filepath.Base(t.Program[0]) != "ssh" {
-		return nil
+// settingsFor returns the settings for a host, and the debug messages of ssh.
+func (c client) settingsFor(ctx context.Context, h hostfiles.Host) (_ settings, log string) {
+	return c.ask(ctx, slices.Concat(c.Program[1:], c.Args, []string{"-v"}, destinationArgs(h))...)
+}
+
+// defaults returns the settings of an ssh without any configuration.
+func (c client) defaults(ctx context.Context) settings {
+	s, _ := c.ask(ctx, "-F", "none", "--", "host")
+	return s
+}
+
+// ask runs ssh -G. Without its output there are no settings.
+func (c client) ask(ctx context.Context, args ...string) (_ settings, log string) {
+	if filepath.Base(c.Program[0]) != "ssh" {
+		return nil, ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	p, err := c.start(append([]string{c.Program[0], "-G"}, args...))
+	if err != nil {
+		return nil, ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, t.Program[0], append([]string{"-G"}, args...)...)
-	cmd.Env, cmd.WaitDelay = secret.Environ(), time.Second
-	out, _ := cmd.Output() // without output there are no settings
+	stdout, stderr, _ := process.Output(ctx, p, nil)
+
 	s := make(settings)
-	for line := range strings.Lines(string(out)) {
+	for line := range strings.Lines(string(stdout)) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		s[name] = value
 	}
-	return s
+	return s, string(stderr)
 }
 
 // address returns h with the name and port to which ssh connects.

@@ -1,10 +1,12 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -25,10 +27,26 @@ const (
 	// refusals is how often a refused connection is tried again. The pauses double.
 	refusals     = 4
 	refusalPause = 150 * time.Millisecond
+	// verdictTime is how long the outcome of a login at a jump host holds for other logins. sshd's penalty
+	// for a failure is 5 s, so penalties do not add up.
+	verdictTime = 6 * time.Second
 )
 
 // logins limits the connections to each sshd that have not logged in yet.
-type logins struct{ at sync.Map }
+type logins struct {
+	at     sync.Map
+	trials sync.Map // by settings.proxy
+}
+
+// trialOf returns the Trial of a jump host. Other logins get one of their own.
+func (l *logins) trialOf(proxy string) *Trial {
+	variesByHost := strings.Contains(strings.NewReplacer("[%h]:%p", "", "%h:%p", "", "%h %p", "").Replace(proxy), "%")
+	if !strings.HasPrefix(proxy, "ssh ") || variesByHost {
+		return new(Trial)
+	}
+	trial, _ := l.trials.LoadOrStore(proxy, &Trial{Lasts: verdictTime})
+	return trial.(*Trial)
+}
 
 // begin waits until there is room at an sshd. end may be called several times.
 func (l *logins) begin(ctx context.Context, sshd string) (end func(), err error) {
@@ -44,18 +62,26 @@ func (l *logins) begin(ctx context.Context, sshd string) (end func(), err error)
 	return end, nil
 }
 
-// unknownSSHD stands for all jump hosts that the settings do not name.
-const unknownSSHD = ""
+// proxy returns the command through which ssh connects, or "".
+func (s settings) proxy() string {
+	if jumps := s["proxyjump"]; jumps != "" {
+		return "ssh -J " + jumps
+	}
+	return s["proxycommand"]
+}
 
-// firstSSHD names the sshd that a connection to h meets first.
-func (s settings) firstSSHD(h hostfiles.Host) string {
+// unknownSSHD stands for all jump hosts that the settings do not name.
+const unknownSSHD = "?"
+
+// firstJump names the sshd that a connection meets before that of its host, or returns "".
+func (s settings) firstJump() string {
 	if jumps := s.jumps(); len(jumps) > 0 {
 		return jumps[0].Name
 	}
-	if s["proxycommand"] != "" {
+	if s.proxy() != "" {
 		return unknownSSHD
 	}
-	return destination(s.address(h))
+	return ""
 }
 
 // jumps returns the hosts of ProxyJump, in the order in which ssh passes them.
@@ -72,27 +98,49 @@ func (s settings) jumps() (hosts []hostfiles.Host) {
 	return hosts
 }
 
-// login starts an agent over ssh, as reach does, and tries again if sshd is too busy.
-func (t *Transport) login(ctx context.Context, setup *transport.Setup, h hostfiles.Host, s settings, start Starter) (*transport.Agent, error) {
-	sshd := s.firstSSHD(h)
+// login starts an agent over ssh. Only a few logins try a jump host that may refuse them.
+func (c client) login(ctx context.Context, setup *transport.Setup, h hostfiles.Host, r route) (*transport.Agent, error) {
+	trial := c.logins.trialOf(r.proxy)
+	end, err := trial.Begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+
+	a, err := c.reachWithRetries(ctx, setup, h, r, func() { trial.Decide(nil) })
+	failed, ok := errors.AsType[*Error](err)
+	if !ok {
+		return a, err
+	}
+	c.locate(ctx, failed)
+	// A refusal or a silence may come from either host, unless ssh names one.
+	isVague := failed.isRefusal() || failed.says(noAnswer, "banner exchange")
+	if failed.jump && (!isVague || failed.namedHost().Name != "") {
+		trial.Decide(err)
+	} else if !isVague {
+		trial.Decide(nil)
+	}
+	return nil, err
+}
+
+// reachWithRetries is reach, but tries again if sshd is too busy.
+func (c client) reachWithRetries(ctx context.Context, setup *transport.Setup, h hostfiles.Host, r route, onLogin func()) (*transport.Agent, error) {
+	sshd := cmp.Or(r.jump, destination(h))
 	for try := 0; ; try++ {
-		loggedIn, err := t.logins.begin(ctx, sshd)
+		leave, err := c.logins.begin(ctx, sshd)
 		if err != nil {
 			return nil, err
 		}
-		a, err := t.reach(ctx, setup, h, append(s.kexOption(t.defaults()), s.sessionOptions()...), start, loggedIn)
-		loggedIn()
-		failed, ok := errors.AsType[*Error](err)
-		if !ok {
+		a, err := c.reach(ctx, setup, h, slices.Concat(r.kex, r.session), func() {
+			leave()
+			onLogin()
+		})
+		leave()
+		if failed, ok := errors.AsType[*Error](err); !ok || !failed.isRefusal() || try == refusals {
 			return a, err
 		}
-		if try == refusals || !failed.isRefusal() {
-			t.locate(ctx, failed, s)
-			return nil, err
-		}
-		if len(s) == 0 {
-			sshd = unknownSSHD
-		}
+
+		sshd = cmp.Or(r.jump, unknownSSHD) // many names may lead to one sshd
 		pause := refusalPause << try
 		if !sleep.For(ctx, pause/2+rand.N(pause)) {
 			return nil, context.Cause(ctx)
@@ -100,19 +148,38 @@ func (t *Transport) login(ctx context.Context, setup *transport.Setup, h hostfil
 	}
 }
 
+// mostJumps ends the search in a configuration whose jump hosts form a cycle.
+const mostJumps = 8
+
 // locate sets the host and the settings of an error. If a jump host has failed, they are its own.
-func (t *Transport) locate(ctx context.Context, e *Error, s settings) {
+func (c client) locate(ctx context.Context, e *Error) {
+	e.settings, _ = c.settingsFor(ctx, e.host)
+	named := e.namedHost()
+
+	// Newer versions of ssh do not say that a proxy has closed. Then only the name shows who has failed.
 	var before []hostfiles.Host
-	for range e.closedProxies() {
-		if len(before) == 0 {
-			before = s.jumps()
+	for hops := range mostJumps {
+		isOther := named.Name != "" && !e.settings.match(named)
+		if hops >= e.closedProxies() && !isOther {
+			return
 		}
 		if len(before) == 0 {
-			break
+			before = e.settings.jumps()
+		}
+		if len(before) == 0 {
+			if isOther && e.settings.proxy() != "" {
+				e.host, e.jump, e.settings = named, true, nil
+			}
+			return
 		}
 		last := len(before) - 1
 		e.host, e.jump, before = before[last], true, before[:last]
-		s = t.settingsFor(ctx, destinationArgs(e.host)...)
+		e.settings, _ = c.settingsFor(ctx, e.host)
 	}
-	e.settings = s
+}
+
+// match reports whether the settings are those of a host that ssh has named in a message.
+func (s settings) match(named hostfiles.Host) bool {
+	sameName := strings.EqualFold(named.Name, s["hostname"]) || strings.EqualFold(named.Name, s["hostkeyalias"])
+	return sameName && cmp.Or(named.User, s["user"]) == s["user"]
 }

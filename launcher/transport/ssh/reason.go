@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,6 +75,29 @@ func (e *Error) Words() notice.Text {
 // logins are under way.
 func (e *Error) isRefusal() bool {
 	return len(e.stderr) > 0 && !slices.ContainsFunc(e.stderr, func(line string) bool { return !saysClosed(line) })
+}
+
+func (e *Error) says(anyOf ...string) bool {
+	said := strings.Join(e.stderr, "\n")
+	return slices.ContainsFunc(anyOf, func(part string) bool { return strings.Contains(said, part) })
+}
+
+// IsAboutKeys reports whether a key of the user or of the host was not accepted.
+func (e *Error) IsAboutKeys() bool {
+	return e.says("Permission denied", "Host key verification failed")
+}
+
+// hostInMessage finds the host at which a login has failed. Behind a proxy, its address is UNKNOWN.
+var hostInMessage = regexp.MustCompile(`(\S+)@(\S+): Permission denied|` +
+	`(?:key is known for|ost key for|connect to host|resolve hostname|Received disconnect from) \[?([^\s\]]*[^\s\]:])`)
+
+// namedHost returns the host that the messages name, or one without a name.
+func (e *Error) namedHost() hostfiles.Host {
+	match := hostInMessage.FindStringSubmatch(strings.Join(e.stderr, "\n"))
+	if match == nil || match[3] == "UNKNOWN" {
+		return hostfiles.Host{}
+	}
+	return hostfiles.Host{User: match[1], Name: match[2] + match[3], Origin: "ProxyCommand"}
 }
 
 // closedProxies returns how many ssh processes lost their proxy: 0 if the host itself failed, 1 if the

@@ -2,6 +2,7 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,9 +25,9 @@ type Transport struct {
 	Timeout time.Duration // for connecting
 	Old     bool          // ssh is older than 7.6, and refuses the option RemoteCommand
 
-	logins   logins
-	names    func() machineNames
-	defaults func() settings
+	logins *logins
+	names  func() machineNames
+	survey *survey // nil unless Together has made the Transport
 }
 
 // New returns a Transport. An empty program is ssh.
@@ -34,9 +35,15 @@ func New(program, args []string, timeout time.Duration) *Transport {
 	if len(program) == 0 {
 		program = []string{"ssh"}
 	}
-	t := &Transport{Program: program, Args: args, Timeout: timeout, names: sync.OnceValue(thisMachineNames)}
-	t.defaults = sync.OnceValue(func() settings { return t.askSSH(context.Background(), "-F", "none", "--", "host") })
-	return t
+	return &Transport{Program: program, Args: args, Timeout: timeout, logins: new(logins), names: sync.OnceValue(thisMachineNames)}
+}
+
+// Together returns a Transport for hosts that all log in now. It asks ssh about them as rarely as
+// possible, and so misses later changes of the configuration.
+func (t *Transport) Together() *Transport {
+	together := *t
+	together.survey = new(survey)
+	return &together
 }
 
 func (t *Transport) IsHere(ctx context.Context, h hostfiles.Host) bool {
@@ -45,13 +52,22 @@ func (t *Transport) IsHere(ctx context.Context, h hostfiles.Host) bool {
 }
 
 func (t *Transport) Reach(ctx context.Context, s *transport.Setup, h hostfiles.Host) (*transport.Agent, error) {
-	return t.login(ctx, s, h, t.settingsFor(ctx, destinationArgs(h)...), func(args []string) (process.Program, error) {
-		p, err := s.Start(args, nil)
+	return t.here(ctx, s).login(ctx, s, h, t.routeTo(ctx, s, h))
+}
+
+func (t *Transport) routeTo(ctx context.Context, s *transport.Setup, h hostfiles.Host) route {
+	return cmp.Or(t.survey, new(survey)).routeTo(ctx, t.here(ctx, s), h)
+}
+
+// here returns the ssh of this machine.
+func (t *Transport) here(ctx context.Context, s *transport.Setup) client {
+	return client{t, func(args []string) (process.Program, error) {
+		p, err := s.Start(ctx, args, nil)
 		if errors.As(err, new(*exec.Error)) {
 			err = notice.Errorf("%w; install it, or choose another program with option ssh", err)
 		}
 		return p, err
-	})
+	}}
 }
 
 // Starter runs an ssh command, on this or another host.
@@ -59,14 +75,21 @@ type Starter func(args []string) (process.Program, error)
 
 // ReachFrom starts an agent on h with the ssh of another host, which start runs.
 func (t *Transport) ReachFrom(ctx context.Context, s *transport.Setup, h hostfiles.Host, start Starter) (*transport.Agent, error) {
-	return t.login(ctx, s, h, nil, start)
+	// That ssh may have another version and configuration. A choice of key exchanges on either machine counts.
+	there := client{t, start}
+	var r route
+	if t.routeTo(ctx, s, h).kex != nil {
+		settings, _ := there.settingsFor(ctx, h)
+		r.kex = settings.kexOption(there.defaults(ctx))
+	}
+	return there.reachWithRetries(ctx, s, h, r, func() {})
 }
 
 // reach starts an agent with the given options, and calls onLogin when ssh has logged in.
-func (t *Transport) reach(ctx context.Context, s *transport.Setup, h hostfiles.Host, options []string, start Starter, onLogin func()) (*transport.Agent, error) {
-	for old := t.Old; ; old = true {
+func (c client) reach(ctx context.Context, s *transport.Setup, h hostfiles.Host, options []string, onLogin func()) (*transport.Agent, error) {
+	for old := c.Old; ; old = true {
 		a, err := s.RunScript(ctx, h.Name, func(script string) (process.Program, error) {
-			return start(t.args(h, options, old, "exec /bin/sh -c "+readable.Quote(script)))
+			return c.start(c.args(h, options, old, "exec /bin/sh -c "+readable.Quote(script)))
 		}, onLogin)
 		if e, ok := errors.AsType[*transport.NotRun](err); ok {
 			err = &Error{host: h, stderr: e.Stderr}

@@ -150,6 +150,9 @@ func (p *Pool) run(d *folder.Dispatcher, job *folder.Job) error {
 		return err
 	}
 	c.Threads, c.Remove, c.Excused = p.Threads, []string{job.Temp}, d.Excused
+	if c.SkipUnreachable {
+		c.BeginAfter = launcher.QuickStart
+	}
 	c.Serve = func(member uint32, link *control.Link) { d.Serve(member, direct.ToRank(link, c.System)) }
 	c.Lines = func(rank int, host, _, line string) { p.Log.Warn(line, "rank", rank, "host", host) }
 	c.Events = func(e roster.Event) {

@@ -16,8 +16,17 @@ if [ -z "$address" ]; then
 fi
 head=$user@$address
 
-# A new machine may still be booting.
-ssh -o StrictHostKeyChecking=accept-new -o ConnectionAttempts=30 -o LogLevel=ERROR "$head" mkdir -p bin .azure
+# A new machine may still be booting. Azure's firewall does not answer a wrong address at all.
+deadline=$(($(date +%s) + 35))
+until said=$(ssh -o StrictHostKeyChecking=accept-new -o ConnectTimeout=10 -o LogLevel=ERROR "$head" mkdir -p bin .azure 2>&1); do
+	status=$?
+	case $said in *refused* | *'timed out'*) [ "$(date +%s)" -ge $deadline ] || { sleep 1; continue; } ;; esac
+	echo "$said" >&2
+	echo "cannot log in to $head. After a timeout, MY_ADDRESS is probably not your public address; correct it with:" \
+		"az network nsg rule update -g $group --nsg-name halorun -n ssh --source-address-prefixes ADDRESS" >&2
+	echo "The machines are billed until you delete them: az group delete --name $group --yes" >&2
+	exit $status
+done
 account=$(az storage account list --resource-group "$group" --query '[0].id' --output tsv)
 if [ -n "$account" ]; then
 	# A role on a container would not let the head sign addresses for the ranks.

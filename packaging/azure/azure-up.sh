@@ -8,10 +8,51 @@ group=${1:-halorun} region=${2:-} size=${3:-Standard_D4as_v5} hosts=${4:-4}
 image=${IMAGE:-Debian:debian-12:12-gen2:latest}
 [ -f ~/.ssh/halorun-head ] || ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/halorun-head
 case ${OUTBOUND:=no} in yes | no) ;; *) echo "OUTBOUND=$OUTBOUND: use yes or no" >&2; exit 2 ;; esac
+# Azure also takes ranges, * and the names of service tags.
+byte='(25[0-5]|2[0-4][0-9]|1?[0-9]?[0-9])'
+if ! echo "$MY_ADDRESS" | grep -Eqx "($byte\.){3}$byte(/[0-9]+)?|\*|[A-Z][A-Za-z0-9.]+" ||
+	echo "$MY_ADDRESS" | grep -Eq '^(10|127|169\.254|172\.(1[6-9]|2[0-9]|3[01])|192\.168)\.'; then
+	echo "MY_ADDRESS=$MY_ADDRESS: use the public IPv4 address with which your machine reaches the internet" >&2
+	exit 2
+fi
+case $hosts in *[!0-9]* | 0*) echo "HOSTS $hosts: use a number from 1 on" >&2; exit 2 ;; esac
 # An existing group keeps its region.
 [ -n "$region" ] || region=$(az group show --name "$group" --query location --output tsv 2>/dev/null) || region=swedencentral
 
+machines() { az vm list --resource-group "$group" --query '[].name' --output tsv 2>/dev/null; }
+usage() { az vm list-usage --location "$region" --query "$1.[limit,currentValue,name.value]" --output tsv; }
+
+# Standard_D4as_v5 has 4 vCPUs, and its family is standardDASv5Family. Spot VMs have one quota for all families.
+cpus=$(echo "$size" | sed -n 's/^[A-Za-z]*_[A-Za-z]*\([0-9][0-9]*\).*/\1/p')
+case $size in *_D[0-9]*_v2 | *_DS[0-9]*_v2) cpus='' ;; esac # these are only numbered
+family=$(echo "$size" | sed 's/[0-9][0-9-]*//; s/_//g')Family
+new=$(machines | awk -v n="$hosts" '/^vm[0-9]+$/ && substr($0, 3) + 0 < n { old++ } END { print n - old }')
+if [ "${PRIORITY:-}" = Spot ]; then
+	quotas=$(usage "[?name.value=='lowPriorityCores']") || true
+else
+	quotas=$(usage "[?name.value=='cores']" && usage '[]' | grep -iF "$family") || true
+fi
+[ -n "$quotas" ] && [ -n "$cpus" ] || echo "cannot check the quota for $size in $region; going on" >&2
+short=$(echo "$quotas" | awk -v need=$((new * ${cpus:-0})) '$1 ~ /^[0-9]+$/ && $1 - $2 < need { print $3 " has only " $1 - $2 " of " $1; exit }')
+if [ -n "$short" ]; then
+	echo "$new × $size need $((new * cpus)) vCPUs, but the quota $short free in $region; nothing was created." \
+		"Choose fewer or smaller machines, or raise the quota. A free trial fits PRIORITY=Regular with Standard_D2as_v5 2" >&2
+	exit 1
+fi
+
+# After a failure or a signal, say what costs money now.
+finish() {
+	status=$?
+	[ $status != 0 ] || return 0
+	billed=$(machines | xargs)
+	echo "Azure now bills these machines: ${billed:-${created:-none}}; also the disks, addresses and gateways of the group." >&2
+	echo "Delete the group, with any stored images: az group delete --name $group --yes" >&2
+	exit $status
+}
 az group create --name "$group" --location "$region" --output none
+created=''
+trap finish EXIT
+trap 'exit 130' HUP INT TERM
 if [ -n "${STORAGE:-}" ]; then
 	az provider register --namespace Microsoft.Storage --wait # a new subscription lacks it
 	az storage account create --resource-group "$group" --name "$STORAGE" --location "$region" --sku Standard_LRS \
@@ -40,17 +81,26 @@ fi
 set -- --priority "${PRIORITY:-Regular}"
 [ "$2" != Spot ] || set -- "$@" --eviction-policy Delete --os-disk-delete-option Delete --nic-delete-option Delete
 
-i=0
-while [ "$i" -lt "$hosts" ]; do
-	address=''; [ "$i" -eq 0 ] && address=head-address
+create() {
 	az vm create --resource-group "$group" --name "vm$i" --image "$image" --size "$size" --ppg near \
 		--vnet-name net --subnet hosts --nsg '' --public-ip-address "$address" --accelerated-networking true \
 		--admin-username azureuser --ssh-key-values ~/.ssh/id_ed25519.pub ~/.ssh/halorun-head.pub \
-		--storage-sku Premium_LRS --os-disk-size-gb 128 "$@" --output none || {
+		--storage-sku Premium_LRS --os-disk-size-gb 128 "$@" --output none 2>&1
+}
+
+i=0
+while [ "$i" -lt "$hosts" ]; do
+	address=''; [ "$i" -eq 0 ] && address=head-address
+	said=$(create "$@") || {
 		status=$?
-		[ "$2" != Spot ] || echo "vm$i was not created; free trials and students' subscriptions have no Spot VMs, so try PRIORITY=Regular" >&2
+		case $said in *'already consumed'*) # some versions of az crash while they print Azure's reason
+			said=$({ echo "$said"; create "$@" --validate --debug; } | grep -m 1 -E 'Exception Details|"error": *\{' || echo "$said") ;;
+		esac
+		printf 'vm%d was not created: %s\n' "$i" "$said" >&2
+		[ "$2$i" != Spot0 ] || echo "If your subscription has no Spot VMs, as a free trial, use PRIORITY=Regular." >&2
 		exit $status
 	}
+	created=${created:+$created }vm$i
 	i=$((i + 1))
 done
 az vm show --resource-group "$group" --name vm0 --show-details --query publicIps --output tsv

@@ -34,6 +34,7 @@ var commands = map[string]command{
 	"vm create":                  {modelRequired + "size", modelOptional + "public-ip-address private-ip-address os-disk-delete-option nic-delete-option", createMachine},
 	"vm show":                    {named, "show-details", showMachine},
 	"vm list":                    {"resource-group", "show-details", listMachines},
+	"vm list-usage":              {"location", "", listUsage},
 	"vm deallocate":              {named, "no-wait", deallocateMachine},
 	"vm simulate-eviction":       {named, "", evictMachine},
 	"vmss create":                {modelRequired + "vm-sku", modelOptional + "orchestration-mode instance-count load-balancer", createSet},

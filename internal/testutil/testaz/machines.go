@@ -68,6 +68,18 @@ func (r request) readModel(size string) (model, error) {
 	return m, err
 }
 
+func listUsage(request) (any, error) {
+	var all []any
+	for _, name := range []string{"cores", "lowPriorityCores", "standardDASv5Family"} {
+		limit := "100"
+		if name == os.Getenv("TESTAZ_QUOTA") {
+			limit = "4"
+		}
+		all = append(all, map[string]any{"name": map[string]any{"value": name}, "limit": limit, "currentValue": "0"})
+	}
+	return all, nil
+}
+
 func createMachine(r request) (any, error) {
 	model, err := r.readModel(r.value("size"))
 	if err != nil {

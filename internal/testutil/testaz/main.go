@@ -5,7 +5,8 @@
 // the authorized keys of the machine with that private address, for the sshd of a test.
 //
 // The subscription is a new one. TESTAZ_TRIAL makes it one without Spot machines, and
-// TESTAZ_CAPACITY is the number of machines that a scale set can get.
+// TESTAZ_CAPACITY is the number of machines that a scale set can get. TESTAZ_QUOTA is the name of a
+// quota that has only 4 vCPUs.
 //
 // As with az, the exit status is 1 for a refused request, 2 for a wrong command line and 3 for a
 // missing resource.

@@ -130,7 +130,7 @@ func (b *batch) openRecord(ctx context.Context, j *jobs.Job, open []string, chec
 func (b *batch) start(ctx context.Context, c collector, workFolders ...string) (context.Context, error) {
 	b.Board.Describe(b.report.Job, observe.Image{}, kernels.Record(b.report.Ops))
 	if !b.OnlyTable() {
-		workFolders = append(b.placeOf(b.into).chooseTempFolder(b), workFolders...)
+		workFolders = append(b.placeOf(b.into).chooseTempFolder(ctx, b), workFolders...)
 	}
 	b.drafts = b.newDrafts(b.record, workFolders)
 	if err := b.openJournal(ctx); err != nil {
@@ -156,11 +156,11 @@ func (b *batch) start(ctx context.Context, c collector, workFolders ...string) (
 	return ctx, nil
 }
 
-func (remoteOutput) chooseTempFolder(*batch) []string { return nil }
+func (remoteOutput) chooseTempFolder(context.Context, *batch) []string { return nil }
 
-func (diskOutput) chooseTempFolder(b *batch) []string {
+func (diskOutput) chooseTempFolder(ctx context.Context, b *batch) []string {
 	of := func(id string) string { return filepath.Join(b.into, folder.TempName(id)) }
-	usual := of(b.record.draftID(b.report.Job))
+	usual := b.record.signedDraft(ctx, of(b.record.draftID(b.report.Job)))
 	local.Discard(usual)
 	requeued := b.placeOf(b.Output).requeuedTempPath("", func(id [4]byte) string { return of(hex.EncodeToString(id[:])) })
 	b.temp = cmp.Or(requeued, usual)
@@ -196,7 +196,7 @@ func (b *batch) runRanks(ctx context.Context) error {
 	if holdsBack && !testAwaitsHosts(b.Inject) {
 		c.BeginAfter = launcher.QuickStart
 	}
-	return b.launch(ctx, member.Spec{Folder: new(b.ranksJob())}, c)
+	return b.launch(ctx, member.Spec{Folder: new(b.ranksJob()), Orphans: b.record.wantedOrphans()}, c)
 }
 
 // launchConfig makes the launcher serve its ranks from the dispatcher.

@@ -6,12 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"syscall"
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
-	"halorun/internal/storage/lease"
 	"halorun/internal/storage/local"
 	"halorun/job/member"
 	"halorun/launcher/observe"
@@ -94,7 +92,7 @@ func (t *ownedTarget) Commit(ctx context.Context, durable bool) error {
 
 // Abort does not wait for a store that fails. The draft then stays in the job's description.
 func (t *ownedTarget) Abort(ctx context.Context) {
-	if t.committed || !slices.ContainsFunc(t.committer.owner.leases, func(l *lease.Lease) bool { return l.Confirm() != nil }) {
+	if t.committed || t.committer.owner.mayAbort() {
 		t.Target.Abort(ctx)
 	}
 }

@@ -54,6 +54,8 @@ func (f *folderJob) guardOutput(ctx context.Context, l *listPass, e *folder.Entr
 		if file.backup, _, err = backUp(path, old); err != nil {
 			return err
 		}
+	} else if f.record != nil && f.record.found && old.ModTime().After(f.record.job.Begun) {
+		return nil // an earlier head has written it, and only that head's history knows
 	}
 	f.strangers.mu.Lock()
 	defer f.strangers.mu.Unlock()

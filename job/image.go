@@ -164,7 +164,7 @@ func (j *imageJob) compute(ctx context.Context) (err error) {
 		j.result, err = j.runInProcess(ctx, j.img)
 		return err
 	}
-	return j.launch(ctx, member.Spec{Job: j.img.job}, j.launchConfig())
+	return j.launch(ctx, member.Spec{Job: j.img.job, Orphans: j.record.wantedOrphans()}, j.launchConfig())
 }
 
 // launchConfig returns the options for the launcher that only a job on one image needs.
@@ -184,7 +184,7 @@ func (j *imageJob) launchConfig() launcher.Config {
 	// For little work, a second epoch would take longer than it saves.
 	isBrief := img.Work()+img.codingWork() < smallWork && j.code == nil && j.Read.Reader == nil && len(j.Inject) == 0
 	// Each host has its own checkpoints, which an epoch without it would not see.
-	resumes := j.record != nil && j.record.found
+	resumes := j.record != nil && j.record.found && !j.Checkpoint.Shared
 	if holdsBack && !isBrief && !resumes && !testAwaitsHosts(j.Inject) {
 		c.BeginAfter = launcher.QuickStart
 	}

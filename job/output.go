@@ -49,6 +49,12 @@ func (j *imageJob) openOutput(ctx context.Context) (*output, error) {
 	o.Size, o.Most = j.img.draftSize()
 	o.Type = j.img.Output.MediaType()
 	o.Draft = j.requeuedDraftPath(o.Resume, strings.TrimRight(result, "/"))
+	if o.Draft == "" && j.record != nil {
+		draft, _ := j.Store.DraftName(strings.TrimRight(result, "/"), files.ID(j.ID)) // creating the output reports the error
+		if draft = j.record.signedDraft(ctx, draft); !hasDraft(draft) {
+			o.Draft = draft
+		}
+	}
 
 	if o.Private { // such a draft may ask the store only at the end
 		if err := j.Store.CheckWrite(ctx, j.Output, nil); err != nil {

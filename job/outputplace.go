@@ -21,7 +21,7 @@ type outputPlace interface {
 
 	// chooseTempFolder sets b.temp, and removes what earlier attempts have left there. It returns
 	// the folders to be removed.
-	chooseTempFolder(b *batch) []string
+	chooseTempFolder(ctx context.Context, b *batch) []string
 	// openUpdateJournal opens the journal of updates as that of b. No other job can open it meanwhile.
 	openUpdateJournal(ctx context.Context, b *batch) error
 	// fetchUpdateJournal returns a journal of updates only for reading.

@@ -2,16 +2,18 @@ package job
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
+	"syscall"
 	"time"
 
 	"halorun/internal/files"
@@ -21,6 +23,7 @@ import (
 	"halorun/internal/storage/lease"
 	"halorun/internal/storage/local"
 	"halorun/internal/storage/mirror"
+	"halorun/launcher/control"
 	"halorun/launcher/jobs"
 	"halorun/ranks/checkpoint"
 )
@@ -33,6 +36,9 @@ import (
 //     the job is over, after which no successor exists;
 //   - ranks get no signed address while a renewal is overdue, and the job ends if renewals keep failing;
 //   - a successor uses no local draft that a silent head or its ranks may still have open.
+//
+// With checkpoints on a disk, only a standby replaces a head that lives. Then jobs.Head is the lease, and the successor
+// also takes the lock and the journal away from that head.
 
 // TakenOver ends a job whose lease another process has taken.
 type TakenOver struct{ What string }
@@ -49,6 +55,12 @@ type leaseRenewalError struct {
 
 func (e *leaseRenewalError) Error() string {
 	return fmt.Sprintf("cannot check whether another process has taken over %s, so this one commits nothing more; resume it when the store works: %v", e.what, e.why)
+}
+
+// HandsOver reports whether an error concerns only the head, so that a standby should continue the job.
+func HandsOver(err error) bool {
+	signal := syscall.Signal(Status(err) - control.StatusSignal)
+	return signal == syscall.SIGTERM || signal == syscall.SIGHUP || isA[*TakenOver](err) || isA[*leaseRenewalError](err)
 }
 
 // hasLostLease reports whether a job's context has ended for the lack of a lease.
@@ -71,19 +83,24 @@ func (h ownerLogHandler) Enabled(ctx context.Context, level slog.Level) bool {
 type ownership struct {
 	store      anywhere.Store
 	stop       context.CancelCauseFunc // ends the job
-	leases     []*lease.Lease          // all are taken before ranks start
-	endWaiting context.CancelFunc      // nil before awaitStores
+	head       *jobs.Head
+	leases     []*lease.Lease     // all are taken before ranks start
+	endWaiting context.CancelFunc // nil before awaitStores
 }
 
 // takeLease takes a lease whose loss ends the job. what names it for the user.
-func (o *ownership) takeLease(ctx context.Context, address, what string, initial json.RawMessage) (*lease.Lease, error) {
-	held, err := lease.Take(ctx, o.store.Remote, address, storage.LockOptions{Initial: initial, Owns: mirror.IsChunk, Lost: func(why error) {
+func (o *ownership) takeLease(ctx context.Context, address, what string, how storage.LockOptions) (*lease.Lease, error) {
+	how.Owns, how.Lost = mirror.IsChunk, func(why error) {
 		if errors.Is(why, lease.ErrLost) {
 			o.stop(&TakenOver{what})
 		} else {
 			o.stop(&leaseRenewalError{what, why})
 		}
-	}})
+	}
+	held, err := lease.Take(ctx, o.store.Remote, address, how)
+	if how.AtOnce && errors.Is(err, jobs.ErrRuns) { // the former head's last renewal has come between
+		held, err = lease.Take(ctx, o.store.Remote, address, how)
+	}
 	if err == nil {
 		o.leases = append(o.leases, held)
 	}
@@ -104,7 +121,8 @@ func (o *ownership) owns(ctx context.Context) error {
 func (o *ownership) isReplaced() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	return errors.Is(o.owns(ctx), lease.ErrLost)
+	err := o.owns(ctx)
+	return errors.Is(err, lease.ErrLost) || err == nil && o.head.IsReplaced()
 }
 
 // answer answers a rank's question about a store.
@@ -122,33 +140,67 @@ func (o *ownership) confirm(ctx context.Context) error {
 			return err
 		}
 	}
+	if o.head.IsReplaced() {
+		return lease.ErrLost
+	}
 	return nil
+}
+
+// mayAbort is confirm, but does not wait for a store that fails.
+func (o *ownership) mayAbort() bool {
+	return !slices.ContainsFunc(o.leases, func(l *lease.Lease) bool { return l.Confirm() != nil }) && !o.head.IsReplaced()
+}
+
+// isSeized reports whether this head has taken the place of one whose processes may still run.
+func (c *Checkpoint) isSeized() bool { return c.Head != nil && c.Head.Seized }
+
+// hasLostFolder reports whether a standby has taken over a job whose record is on a disk.
+func (rec *jobRecord) hasLostFolder() bool {
+	return !rec.Store.IsRemote(rec.Checkpoint.Root) && rec.Checkpoint.Head.IsReplaced()
 }
 
 // lockRecord prevents other processes from running the job.
 func (o *ownership) lockRecord(ctx context.Context, rec *jobRecord) error {
+	if o.head.IsReplaced() {
+		return lease.ErrLost
+	}
+	// An owner that has lost the head's lease has no claim to the record.
+	succeeds := o.head != nil && rec.job.Head == o.head.Key
+	rec.job.Head = cmp.Or(o.head, new(jobs.Head)).Key
 	switch {
 	case o.store.IsRemote(rec.Checkpoint.Root):
-		return o.leaseRecord(ctx, rec)
+		return o.leaseRecord(ctx, rec, succeeds)
+	case succeeds && (rec.Checkpoint.isSeized() || o.store.IsLocked(ctx, rec.localFolder())):
+		return rec.seizeFolder()
 	case rec.Many == nil && !rec.found && rec.Checkpoint.Mode == checkpoint.Auto:
 		return nil // the job may end too soon to need a record, so its first save takes the lock
 	}
 	return rec.lock()
 }
 
+// seizeFolder takes a record on a disk from a head that may wake up.
+func (rec *jobRecord) seizeFolder() error {
+	if err := local.Seize(filepath.Join(rec.localFolder(), journalName)); err != nil {
+		return rec.storeError(err)
+	}
+	jobs.BreakLock(rec.localFolder())
+	rec.isolateDrafts()
+	return rec.lock()
+}
+
 // leaseRecord takes the lease of a job whose record is in a store.
-func (o *ownership) leaseRecord(ctx context.Context, rec *jobRecord) error {
+func (o *ownership) leaseRecord(ctx context.Context, rec *jobRecord, atOnce bool) error {
 	var initial json.RawMessage
 	if !rec.found {
 		initial, _ = json.Marshal(rec.job) // a description can be marshalled
 	}
 	id, address := rec.job.ID, rec.place().Folder(rec.job.ID)
-	held, err := o.takeLease(ctx, address, "job "+id, initial)
+	held, err := o.takeLease(ctx, address, "job "+id, storage.LockOptions{Initial: initial, AtOnce: atOnce})
 	switch {
 	case rec.found && errors.Is(err, fs.ErrNotExist):
 		return optionErrorf("", "job %s: %w", id, lease.ErrOver)
 	case errors.Is(err, jobs.ErrRuns):
-		return optionErrorf("", "job %s: %w: its head still renews the record; wait for it, or stop it", id, err)
+		return rec.errRunning()
 	case errors.Is(err, lease.ErrOver):
 		return optionErrorf("", "job %s: %w", id, err)
 	case err != nil:
@@ -162,9 +214,8 @@ func (o *ownership) leaseRecord(ctx context.Context, rec *jobRecord) error {
 	rec.holder, rec.free, rec.recorded = heldLease{rec, held}, func() {}, rec.job.Remove
 	rec.phase.Store(upToDate)
 	rec.disk.save = saveIn(held)
-	if held.Contested {
-		rec.job.Takeovers++
-		rec.discardOldHeadDrafts()
+	if held.Contested || rec.found && rec.Checkpoint.isSeized() {
+		rec.isolateDrafts()
 	}
 	return nil
 }
@@ -194,29 +245,36 @@ func (rec *jobRecord) storeError(err error) error {
 	return notice.Errorf("option checkpoint-dir: %w", err)
 }
 
-// discardOldHeadDrafts removes the local drafts of the former head, which may wake up and write to
-// them. A job on one image first copies its draft, and continues in the copy.
-func (rec *jobRecord) discardOldHeadDrafts() {
-	old := rec.oldDrafts()
-	if draft := rec.earlierDraft(); rec.Many == nil && draft != "" {
-		if own, err := rec.Store.Isolate(rec.Output, draft); err != nil {
-			rec.job.Remove = nil // its tiles are computed again
-		} else if own != draft {
-			rec.job.Remove = []string{own}
+// isolateDrafts continues in copies of the local drafts of the former head, which may wake up and write to them.
+// Without a copy, their tiles are computed again.
+func (rec *jobRecord) isolateDrafts() {
+	rec.job.Takeovers++
+	next := func(id string) string { return successorID(id, rec.job.Takeovers) }
+	all := slices.Clone(rec.job.Remove)
+	for i, draft := range all {
+		if draft == rec.pages {
+			continue
 		}
-	}
-	for _, draft := range old {
+		if rec.Many != nil || draft == rec.earlierDraft() { // a table is written again
+			if own, err := rec.Store.Isolate(draft, next); err == nil {
+				all[i] = own
+			}
+		}
 		local.Discard(draft)
 	}
+	rec.job.Remove = all
+}
+
+func successorID(id string, takeover int) string {
+	return fmt.Sprintf("%x", files.ID(id, strconv.Itoa(takeover)))
 }
 
 // draftID turns the ID of a local draft into one that no replaced head has used. rec may be nil.
 func (rec *jobRecord) draftID(id string) string {
-	if rec == nil || rec.job.Takeovers == 0 {
-		return id
+	for n := 1; rec != nil && n <= rec.job.Takeovers; n++ {
+		id = successorID(id, n)
 	}
-	own := files.ID(id, strconv.Itoa(rec.job.Takeovers))
-	return hex.EncodeToString(own[:])
+	return id
 }
 
 // finalUploadTimeout limits how long a failed job uploads this machine's latest checkpoints.

@@ -31,7 +31,7 @@ func TestFormerHead(t *testing.T) {
 	r := newRun(o.withDefaults(), func(error) {})
 	f := &folderJob{batch: r.newBatch(o.Output, &conversion{into: t.TempDir()})}
 	f.drafts = f.newDrafts(nil, nil)
-	if _, err := f.owner.takeLease(ctx, s.Address("job"), "the job", []byte("{}")); err != nil {
+	if _, err := f.owner.takeLease(ctx, s.Address("job"), "the job", storage.LockOptions{Initial: []byte("{}")}); err != nil {
 		t.Fatal(err)
 	}
 	upload, err := f.drafts.Draft(ctx, s.Address("a.tif"), [32]byte{1}, storage.Options{Most: 1 << 20})

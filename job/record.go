@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -50,6 +51,10 @@ type jobRecord struct {
 	left        bool                      // after end: the drafts must stay, resumable or not
 	pages       string                    // the work folder of a stack that version 1327e39 began, or ""
 	aborted     bool                      // end has aborted the uploads
+
+	mark          jobs.Mark
+	orphans       jobs.Orphans // go when the job has succeeded
+	warnedOrphans sync.Once
 
 	environments *environments               // nil without python and exec
 	checkInput   func(context.Context) error // fails if INPUT or a partner has changed; nil for many images
@@ -195,11 +200,19 @@ func (rec *jobRecord) lock() error {
 	select {
 	case elsewhere := <-runs:
 		if elsewhere {
-			return optionErrorf("", "job %s: %w", rec.job.ID, jobs.ErrRuns)
+			return rec.errRunning()
 		}
 	default: // the disk hangs; later steps wait for it
 	}
 	return nil
+}
+
+func (rec *jobRecord) errRunning() error {
+	running := &jobs.RunningError{Job: rec.job.ID}
+	if !rec.Checkpoint.Shared {
+		running.Host, _ = os.Hostname()
+	}
+	return &OptionError{Err: running}
 }
 
 // takeLock locks the job's folder, or says that this is impossible. Only steps may call it.
@@ -213,7 +226,7 @@ func (rec *jobRecord) takeLock() (free func(), err error) {
 
 // save writes the current description. Only steps may call it.
 func (rec *jobRecord) save() {
-	if phase := rec.phase.Load(); phase == stale || phase == abandoned {
+	if phase := rec.phase.Load(); phase == stale || phase == abandoned || rec.hasLostFolder() {
 		return
 	}
 	if rec.free == nil {
@@ -281,6 +294,8 @@ func (rec *jobRecord) checkpoint(attempt string) checkpoint.Options {
 func (rec lockedFolder) locate(c *checkpoint.Options) {
 	if rec.Checkpoint.Shared {
 		c.Dir = rec.localFolder()
+	} else {
+		c.Name += string(rec.mark)
 	}
 }
 
@@ -359,6 +374,9 @@ func (rec *jobRecord) progress(member uint32, host string, result []byte) {
 		rec.mu.Unlock()
 	}
 	rec.count(member, r.Rows, 0, r.Kept > 0 && (!rec.runsCode || r.Tiles > 0)) // code may fail on its first block
+	if r.Orphans {
+		rec.warnOrphans()
+	}
 	if r.Checkpoint != "" {
 		rec.warn(fmt.Errorf("host %s: %s", host, r.Checkpoint)) // other hosts may still write checkpoints
 	}
@@ -419,6 +437,7 @@ func (rec *jobRecord) end(err error) (resumable bool) {
 	})
 	if err == nil {
 		local.Discard(rec.pages)
+		rec.orphans.Remove()
 	}
 	phase := rec.phase.Load()
 	resumable = rec.holder.finish(err, err != nil && (phase == upToDate || phase == stale))
@@ -439,6 +458,11 @@ func (rec lockedFolder) finish(failure error, failedSaved bool) (resumable bool)
 	rec.mu.Lock()
 	drafts := rec.drafts
 	rec.mu.Unlock()
+	if rec.hasLostFolder() {
+		// The ranks of this head may have written checkpoints after the successor has removed the job.
+		jobs.SweepEnded([]string{rec.localFolder()})
+		rec.left, failedSaved = true, false
+	}
 	resumable = failedSaved && rec.canResume(failure)
 	if failedSaved && !resumable {
 		rec.aborted = true

@@ -23,6 +23,7 @@ import (
 	"halorun/kernels"
 	"halorun/launcher"
 	"halorun/launcher/client"
+	"halorun/launcher/jobs"
 	"halorun/launcher/observe"
 	"halorun/launcher/roster"
 )
@@ -126,13 +127,15 @@ type Request struct {
 
 // Checkpoint says what a job stores for a later attempt, and whether it continues an earlier job.
 type Checkpoint struct {
-	Mode   string        // one of the modes of package checkpoint; "" means off
-	Every  time.Duration // the interval for CheckpointEvery
-	Root   string        // folder of all jobs, which may be an address; see jobs.Root
-	Shared bool          // Root is the same folder on all hosts
-	Resume bool
-	ID     string // of the earlier job; "" finds it by INPUT, OUTPUT and operations
-	Full   bool   // compare all of INPUT, not only parts
+	Mode    string        // one of the modes of package checkpoint; "" means off
+	Every   time.Duration // the interval for CheckpointEvery
+	Root    string        // folder of all jobs, which may be an address; see jobs.Root
+	Shared  bool          // Root is the same folder on all hosts
+	Resume  bool
+	Standby bool       // Resume, but after waiting for another head
+	ID      string     // of the earlier job; "" finds it by INPUT, OUTPUT and operations
+	Full    bool       // compare all of INPUT, not only parts
+	Head    *jobs.Head // nil if no standby can take over
 
 	Flags map[string][]string // stored with the job for 'halorun resume'
 	Hosts []string            // the lines of the hostfile, in case it cannot be read again

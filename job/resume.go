@@ -97,7 +97,11 @@ func (r *run) initRecord(ctx context.Context, rec *jobRecord) error {
 		r.report.Job, rec.hadHosts = rec.job.ID, rec.found && len(rec.job.Hosts) > 0
 	}
 	rec.job.Flags, rec.job.Hosts, rec.job.Settings = r.Checkpoint.Flags, r.Checkpoint.Hosts, r.Settings()
-	rec.job.Query = r.InputQuery
+	rec.job.Query, rec.mark = r.InputQuery, rec.job.Mark()
+	r.Checkpoint.Head.SetJob(rec.job.ID)
+	if r.Checkpoint.Standby && rec.found {
+		r.Launch.SkipUnreachable = true // the former head may be among the hosts
+	}
 	if kernels.RunsCode(rec.job.Ops) || r.Read.Reader != nil {
 		rec.job.Dir, _ = os.Getwd() // without one, the job resumes in any directory
 		rec.environments = r.report.environments
@@ -291,6 +295,16 @@ func (rec *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
 		rec.warnf("no checkpoint found for this job; starting from the beginning")
 	}
 	return nil, nil
+}
+
+// HeadKey returns the same jobs.Candidate.Key for all commands that would resume each other's job.
+func HeadKey(ctx context.Context, o *Request) string {
+	if j, err := o.place().Load(ctx, o.Checkpoint.ID); err == nil && jobs.IsKey(j.Head) {
+		return j.Head
+	}
+	input, _ := storage.Abs(strings.TrimPrefix(o.Input, "@")) // the job reports these errors
+	output, _ := storage.Abs(o.Output)
+	return hashedName(fmt.Sprintf("%q %q %q %q", storage.Public(input), output, normalised(o.Ops), o.withDefaults().Settings()))
 }
 
 // changedCode returns the first Python file whose hash differs between two chains.

@@ -106,7 +106,7 @@ type run struct {
 
 // newRun returns the run for a Request that has its defaults. stop ends the job; it is nil for a plan.
 func newRun(o *Request, stop context.CancelCauseFunc) *run {
-	owner, report := &ownership{store: o.Store, stop: stop}, o.NewReport()
+	owner, report := &ownership{store: o.Store, stop: stop, head: o.Checkpoint.Head}, o.NewReport()
 	return &run{
 		releaseEnv: func() {},
 		Request:    o, report: report, notices: noticeLog{o, report}, owner: owner, codeWatch: newCodeWatch(o, report.environments),

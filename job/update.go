@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/platform"
 	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/internal/storage/mirror"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
@@ -40,7 +41,7 @@ func (b *batch) readUpdateJournal(ctx context.Context, j *imageJournal) error {
 }
 
 func (b *batch) errUpdateRunning() error {
-	return optionErrorf("update", "another job updates %s: %w", b.Output, jobs.ErrRuns)
+	return optionErrorf("update", "another job updates %s: %w; wait for it, or stop it with 'halorun jobs --stop JOB'", b.Output, jobs.ErrRuns)
 }
 
 func (s remoteOutput) fetchUpdateJournal(ctx context.Context, name string) (*os.File, error) {
@@ -54,7 +55,8 @@ func (s remoteOutput) fetchUpdateJournal(ctx context.Context, name string) (*os.
 }
 
 func (remoteOutput) openUpdateJournal(ctx context.Context, b *batch) error {
-	lease, err := b.owner.takeLease(ctx, b.updateJournalPath(), "the update of "+b.Output, []byte("{}"))
+	how := storage.LockOptions{Initial: []byte("{}"), AtOnce: b.Checkpoint.isSeized()}
+	lease, err := b.owner.takeLease(ctx, b.updateJournalPath(), "the update of "+b.Output, how)
 	if errors.Is(err, jobs.ErrRuns) {
 		return b.errUpdateRunning()
 	} else if err != nil {
@@ -77,6 +79,11 @@ func (diskOutput) openUpdateJournal(_ context.Context, b *batch) (err error) {
 		return &sink.Error{Name: b.Output, Err: err}
 	}
 	j, name := b.journal, b.updateJournalPath()
+	if b.Checkpoint.isSeized() {
+		if err := local.Seize(name); err != nil {
+			return &sink.Error{Name: name, Err: err}
+		}
+	}
 	if j.file, err = os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o666); err != nil {
 		return &sink.Error{Name: name, Err: err}
 	}

@@ -31,12 +31,15 @@ func parseCheckpoint(c *cli.Context, hosts []hostfiles.Host) (o job.Checkpoint, 
 		o.Mode, o.Every = checkpoint.Every, time.Duration(seconds*float64(time.Second))
 	}
 	o.Full = c.String("verify-input") == "full"
-	o.Resume, o.ID, o.Flags = c.Bool("resume"), c.String("resume-job"), flagsOf(c)
+	o.Standby = c.Bool("standby") && c.Command.Name != "serve"
+	o.Resume, o.ID, o.Flags = c.Bool("resume") || o.Standby, c.String("resume-job"), flagsOf(c)
 	maps.DeleteFunc(o.Flags, isSecret) // the flags are stored with the job
 	if c.IsSet("hostfile") {
 		o.Hosts = hostsToKeep(hosts)
 	}
-	if o.Resume && o.Mode == checkpoint.Off {
+	if o.Standby && o.Mode == checkpoint.Off {
+		return o, wrongFlag("standby", " needs checkpoints; omit option checkpoint off")
+	} else if o.Resume && o.Mode == checkpoint.Off {
 		return o, wrongFlag("resume", " needs checkpoints; omit option checkpoint off")
 	}
 	if o.Root = c.String("checkpoint-dir"); o.Root != "" {

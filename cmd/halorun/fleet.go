@@ -35,7 +35,8 @@ type fleetOwner struct {
 	fleet *launcher.Fleet
 	log   *slog.Logger
 
-	pixels func() (done, waiting float64)
+	pixels  func() (done, waiting float64)
+	failure error // of a job, when its parts are stopped
 }
 
 // parseFleet parses the flags for hosts that come and go, after the other flags about hosts.
@@ -72,11 +73,13 @@ func (owner *fleetOwner) start(ctx context.Context, starters []fleetStarter) (st
 	return stop, nil
 }
 
+func (o *runOptions) about() orders.About { return orders.About{Job: o.Board.Snapshot().Job} }
+
 // runWithFleet runs the job while its hosts may change. If it does not start, its report stays that
 // of a job that has not begun.
 func (o *runOptions) runWithFleet(ctx context.Context, report *job.Report) (*job.Report, error) {
 	owner := &fleetOwner{
-		about: func() orders.About { return orders.About{Job: o.Board.Snapshot().Job} },
+		about: o.about,
 		fleet: o.Launch.Fleet,
 		log:   o.Log,
 
@@ -87,5 +90,6 @@ func (o *runOptions) runWithFleet(ctx context.Context, report *job.Report) (*job
 	if err != nil {
 		return report, err
 	}
-	return job.Run(ctx, o.Request)
+	report, owner.failure = job.Run(ctx, o.Request)
+	return report, owner.failure
 }

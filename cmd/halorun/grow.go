@@ -13,13 +13,15 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/storage/cloud"
+	"halorun/job"
 	"halorun/launcher/grow"
 	"halorun/launcher/jobs"
 )
 
 const providerKind = "command:"
 
-func parseGrow(c *cli.Context, _ *runOptions) (fleetStarter, error) {
+func parseGrow(c *cli.Context, o *runOptions) (fleetStarter, error) {
 	bounds, provider := c.String("grow"), c.String("provider")
 	printed := c.Bool("print-job") // the job file may be incomplete and may run on another machine
 	if bounds == "" {
@@ -48,6 +50,7 @@ func parseGrow(c *cli.Context, _ *runOptions) (fleetStarter, error) {
 		Limits: grow.Limits{Min: least, Max: most, Idle: c.Duration("grow-idle")},
 		Script: grow.Script{Path: script, Dir: dir, Timeout: c.Duration("provider-timeout")},
 	}
+	o.grows = true
 	return func(_ context.Context, owner *fleetOwner) (func(), error) {
 		root, err := jobs.Root()
 		if err != nil {
@@ -55,12 +58,33 @@ func parseGrow(c *cli.Context, _ *runOptions) (fleetStarter, error) {
 		}
 		config.Notes = filepath.Join(filepath.Dir(root), "machines")
 		config.Fleet, config.Pixels, config.Log = owner.fleet, owner.pixels, owner.log
+		head := o.Checkpoint.Head
+		if head != nil {
+			config.Inherited = head.Inherited
+			config.Succession = []string{c.String("login"), head.Place.Root, head.Key, head.Run}
+		}
 		stop, err := grow.Start(config)
 		if err != nil {
 			return nil, startError{fmt.Errorf("--grow: %w", err)}
 		}
-		return stop, nil
+		return func() {
+			if head != nil && job.HandsOver(owner.failure) && head.HasStandby() {
+				head.Leave(nil) // now, so that the successor keeps the machines
+			}
+			stop()
+		}, nil
 	}, nil
+}
+
+// inheritedAfterDeath returns grow.Config.Inherited for the process that outlives a head.
+func inheritedAfterDeath(succession []string) func() (bool, error) {
+	if len(succession) != 4 {
+		return nil
+	}
+	stores := cloud.New(succession[0], os.Getenv)
+	root, _ := stores.Admit(succession[1]) // the head has done the same
+	head := jobs.Candidate{Place: job.Place(root, stores.Store), Key: succession[2], Run: succession[3]}
+	return head.Dead().Inherited
 }
 
 // findScript returns the absolute path of the script in a value of --provider.

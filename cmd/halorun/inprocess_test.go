@@ -73,8 +73,9 @@ func TestSmallImagesNeedNoRanks(t *testing.T) {
 			if err := os.WriteFile(value, []byte("localhost\n"), 0o666); err != nil {
 				t.Fatal(err)
 			}
-		case "tag-output", "resume":
+		case "tag-output", "resume", "standby":
 			value = "true"
+			os.Remove(filepath.Join(dir, "out.png")) // otherwise there is nothing to do
 		}
 		if value == "" {
 			t.Errorf("--%s: this test has no value for it", name)

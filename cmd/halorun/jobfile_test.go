@@ -100,7 +100,7 @@ func TestPrintJob(t *testing.T) {
 				continue
 			}
 			switch values := samples[f.Name]; {
-			case f.Name == "resume": // excludes --checkpoint off
+			case f.Name == "resume" || f.Name == "standby": // they exclude --checkpoint off
 			case f.Name == "key-file": // needs --join-listen
 			case f.Name == "with" || f.Name == "with-nodata": // they need operations that use a partner; see TestPartnersInJobFiles
 			case f.Name == "send" || f.Name == "python-env" || f.Name == "mask": // they need python or exec
@@ -445,11 +445,11 @@ func TestResumeWithVariables(t *testing.T) {
 	t.Setenv("HALORUN_NP", "many")
 	t.Setenv("HALORUN_JOB", "nowhere.yaml")
 	t.Setenv("HALORUN_FORMAT", "bmp")
-	entries, err := os.ReadDir(state)
+	entries, err := filepath.Glob(state + "/[^.]*")
 	if err != nil || len(entries) != 1 {
 		t.Fatal(entries, err)
 	}
-	if out, err := halorunOutput(t, "resume", entries[0].Name()); err != nil {
+	if out, err := halorunOutput(t, "resume", filepath.Base(entries[0])); err != nil {
 		t.Fatal(err, out)
 	}
 	t.Setenv("HALORUN_QUALITY", "")

@@ -280,6 +280,10 @@ func workFlags() []option.Flag {
 			Usage: "continue an earlier run of the same job; do nothing if it has finished",
 		},
 		{
+			Name: "standby", Value: false, Topic: option.Failures, Is: option.Jobs | option.Once | option.Unmeasured | option.ForRanks,
+			Usage: "wait while another head runs this job or server, and take over if it is lost",
+		},
+		{
 			Name: "verify-input", Value: "sample", Topic: option.Failures, Is: option.Jobs | option.Scaling | option.Stored,
 			Usage: "check a `sample` of INPUT for changes before resuming, or full: all of it",
 			Words: []string{"sample", "full"},

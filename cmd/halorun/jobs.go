@@ -32,7 +32,7 @@ const defaultListed = 50
 func jobsCommand() *cli.Command {
 	states := append(history.States(), history.Stopped, history.Resumable)
 	return &cli.Command{
-		Name: "jobs", Usage: "list jobs, show the details of one, or delete old ones", ArgsUsage: "[JOB...]",
+		Name: "jobs", Usage: "list jobs, show the details of one, stop or delete them", ArgsUsage: "[JOB...]",
 		Description: "Lists the jobs and running servers of this user on this machine, latest first. 'halorun resume JOB' continues a resumable job.",
 		Flags: cmdline.Declare([]option.Flag{
 			{
@@ -48,6 +48,7 @@ func jobsCommand() *cli.Command {
 			},
 			{Name: "checkpoint-dir", Usage: "only jobs that can be resumed from `DIR`", Default: defaultRoot},
 			{Name: "remove", Value: false, Usage: "delete the checkpoints of the JOBs and abort their uploads; they cannot be resumed then"},
+			{Name: "stop", Value: false, Usage: "stop the running JOBs as ^C does, and wait until they have ended"},
 			{Name: "json", Value: false, Usage: "print the list as JSON"},
 			declaration("log-db"), declaration("login"),
 		}),
@@ -84,6 +85,11 @@ func listJobs(c *cli.Context) error {
 	place, err := jobsPlace(c)
 	if err != nil && (isA[usageError](err) || !given(c, "log-db")) { // without a folder of resumable jobs, list those in --log-db
 		return err
+	}
+	if c.Bool("stop") {
+		if err := stopJobs(c.Context, c.Args().Slice()); err != nil || !c.Bool("remove") {
+			return err
+		}
 	}
 	if c.Bool("remove") {
 		return removeJobs(c.Context, place, c.Args().Slice())
@@ -197,13 +203,19 @@ func removeJobs(ctx context.Context, place jobs.Place, ids []string) error {
 		return wrongFlag("remove", ": name the JOBs to delete")
 	}
 	for _, id := range ids {
-		if _, err := place.Load(ctx, id); errors.Is(err, fs.ErrNotExist) {
+		j, err := place.Load(ctx, id)
+		if errors.Is(err, fs.ErrNotExist) {
 			return usageError{loadError(place.Root, id, err)}
 		} // other errors mean a damaged job, which can be removed, too
 		if err := place.Remove(ctx, id); errors.Is(err, jobs.ErrUploadStays) {
 			return fmt.Errorf("job %s %w", id, err)
+		} else if errors.Is(err, jobs.ErrRuns) {
+			return &jobs.RunningError{Job: id}
 		} else if err != nil {
 			return fmt.Errorf("job %s: %w", id, err)
+		}
+		if j != nil {
+			place.RemoveHead(ctx, j.Head)
 		}
 	}
 	return nil

@@ -64,6 +64,7 @@ func offerThisMachine(c *cli.Context) error {
 	}
 	signals.IgnoreClosedPipes()
 	log := newCommandLog(c.Bool("quiet"), false)
+	warnIfReadable(log, "key-file", c.String("key-file"))
 	leave, stop := signal.NotifyContext(c.Context, signals.Ending()...)
 	defer stop()
 	defer context.AfterFunc(leave, func() {
@@ -161,6 +162,7 @@ func (owner *fleetOwner) acceptHosts(ctx context.Context, address, keyFile strin
 	if err != nil {
 		return nil, wrongFlag("key-file", ": %v", err)
 	}
+	warnIfReadable(owner.log, "key-file", keyFile)
 	l, err := net.Listen("tcp", address)
 	if err != nil {
 		return nil, startError{fmt.Errorf("--join-listen: %w; choose another address", err)}

@@ -266,7 +266,7 @@ func TestShortJobsWriteNoCheckpoint(t *testing.T) {
 	if status, _ := f.run("-n", "2", "--inject", "kill:at=rename"); status != -1 {
 		t.Fatalf("status %d, %s", status, f.stderr)
 	}
-	files, err := filepath.Glob(filepath.Join(f.ledger(), "*", "*"))
+	files, err := filepath.Glob(filepath.Join(f.ledger(), "[^.]*", "*"))
 	if err != nil || len(files) > 1 || len(files) == 1 && filepath.Base(files[0]) != "lock" {
 		t.Errorf("there are %v, %v", files, err)
 	}

@@ -50,7 +50,7 @@ func main() {
 		os.Exit(status(completeMain(os.Args[2:])))
 	}
 	if len(os.Args) > 1 && os.Args[1] == grow.WatcherName {
-		os.Exit(status(grow.Watch(os.Args[2:])))
+		os.Exit(status(grow.Watch(os.Args[2:], inheritedAfterDeath)))
 	}
 	if len(os.Args) > 1 && os.Args[1] == history.CourierName {
 		os.Exit(status(history.Deliver(os.Args[2:])))

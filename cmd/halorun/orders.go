@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -115,4 +116,25 @@ func sendOrder(c *cli.Context) error {
 		return startError{err}
 	}
 	return err
+}
+
+// stopJobs does 'halorun jobs --stop'. It stops none unless all run.
+func stopJobs(ctx context.Context, ids []string) error {
+	if len(ids) == 0 || slices.Contains(ids, "") {
+		return wrongFlag("stop", ": name the JOBs to stop; 'halorun jobs' lists the IDs")
+	}
+	var all []*orders.Process
+	for _, id := range ids {
+		p, err := orders.Find(ctx, id)
+		if err != nil {
+			return usage("job %q: %w; run this on the job's head, where 'halorun jobs' lists the IDs", id, err)
+		}
+		all = append(all, p)
+	}
+	for _, p := range all {
+		if err := p.Stop(ctx); err != nil {
+			return fmt.Errorf("job %s: %w", p.ID, err)
+		}
+	}
+	return nil
 }

@@ -68,7 +68,7 @@ func resumeCommand() *cli.Command {
 					return err
 				}
 			}
-			for _, asked := range []string{"dry-run", "json"} { // these apply only to this command, not to the job
+			for _, asked := range []string{"dry-run", "json", "standby"} { // these apply only to this command, not to the job
 				if c.Bool(asked) {
 					args = slices.Insert(args, 2, "--"+asked)
 				}

@@ -82,6 +82,7 @@ type runOptions struct {
 	onlyTable string
 	hostOptions
 	fleetStarters []fleetStarter
+	grows         bool   // a provider creates machines
 	report        string // file name
 	timeout       time.Duration
 	dryRun, json  bool
@@ -519,7 +520,10 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 		err = o.printPlan(ctx)
 	} else if err == nil {
 		defer o.claimOutput(o.Log)()
-		report, err = o.runGuarded(ctx, watcher, report)
+		err = o.asHead(ctx, report, func(ctx context.Context) (_ *job.Report, err error) {
+			report, err = o.runGuarded(ctx, watcher, report)
+			return report, err
+		})
 	}
 	if cause := context.Cause(ctx); cause != nil && err != nil {
 		err = report.WithStandstill(cause)

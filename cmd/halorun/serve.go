@@ -22,6 +22,7 @@ import (
 	"halorun/cmd/internal/server/pool"
 	"halorun/cmd/internal/server/store"
 	"halorun/internal/option"
+	"halorun/internal/readable"
 	"halorun/internal/sleep"
 	"halorun/internal/table"
 	"halorun/job"
@@ -47,7 +48,7 @@ func serveCommand() *cli.Command {
 			{Name: "listen", Value: "127.0.0.1:8080", Usage: "answer requests at `ADDR`; :8080: only this machine, 0.0.0.0:8080: all networks"},
 			{Name: "data-dir", Usage: "keep accepted images and their results in `DIR`", Default: "~/.local/state/halorun/serve"},
 			{Name: "index", Usage: "let all clients search and download the images of the index `FILE`, which may be updated at any time"},
-			{Name: "standby", Value: false, Usage: "if another server uses the data folder, wait until it ends or is silent, and take over"},
+			declaration("standby"),
 		}, clientFlags(), []option.Flag{
 			{Name: "base-path", Usage: "let a proxy show the server below `PATH`, such as /images"},
 			{Name: "tls-cert", Usage: "use HTTPS with the certificate in `FILE` (PEM), which may be renewed at any time"},
@@ -157,9 +158,24 @@ func parseServer(c *cli.Context) (*serveOptions, error) {
 	if err := s.parseRanks(c); err != nil {
 		return nil, err
 	}
-	s.log, err = serverLog(c)
+	if s.log, err = serverLog(c); err != nil {
+		return nil, err
+	}
+	warnIfReadable(s.log, "token-file", c.String("token-file"))
+	warnIfReadable(s.log, "tls-key", c.String("tls-key"))
+	if len(s.config.Names) > 0 && len(s.config.Tokens) == 0 && !c.Bool("allow-anyone") {
+		s.log.Warn(oneLine("everybody who reaches " + s.config.Names[0] + " gets in as one client, and can see and delete the images of all; " +
+			"add --token-file, or --allow-anyone if that is intended"))
+	}
 	s.config.Log, s.pool.Log, s.config.Heartbeat = s.log, s.log, s.pool.Launch.Heartbeat
-	return s, err
+	return s, nil
+}
+
+// warnIfReadable warns if the mode of a file with a secret lets all users read it.
+func warnIfReadable(log *slog.Logger, flag, path string) {
+	if st, err := os.Stat(path); err == nil && st.Mode().IsRegular() && st.Mode()&0o004 != 0 {
+		log.Warn(oneLine(fmt.Sprintf("--%s: all users can read %s; protect it with: chmod o-r %[2]s", flag, readable.Shell(path))))
+	}
 }
 
 // serverLog returns the log that the flags describe.
@@ -403,7 +419,7 @@ func (s *serveOptions) reach(address string) (url, access string) {
 	access = "; everybody who reaches this address has access"
 	if len(s.config.Tokens) > 0 {
 		access = " and log in with a token"
-	} else if server.CheckAddress(s.address, nil) == nil {
+	} else if len(s.config.Names) == 0 && server.CheckAddress(s.address, nil) == nil {
 		access = "; every user of this machine has access (--token-file lets in only some)"
 	}
 	return scheme + "://" + address + s.config.BasePath, access

@@ -57,6 +57,11 @@ func (p Process) stat() string {
 
 func (p Process) Parent() Process { return Process(word(p.stat(), parentField)) }
 
+// HasEnded is also true for a process whose parent has not waited for it yet.
+func (p Process) HasEnded() bool {
+	return syscall.Kill(int(p), 0) != nil || strings.HasPrefix(strings.TrimSpace(p.stat()), "Z")
+}
+
 // Descendants is much faster than a search in Processes, but not all kernels list children.
 func (p Process) Descendants() (all []Process) {
 	for _, thread := range p.threads() {

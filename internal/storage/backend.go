@@ -57,9 +57,9 @@ type Drafter interface {
 	CheckSize(name string, most, size int64) error
 	// HasParts reports whether a draft may have whole parts, which spare a resumed job their upload.
 	HasParts(ctx context.Context, draft string) bool
-	// Isolate returns a draft of name with the content of another one, which a process that has lost its Lock cannot
-	// damage. It may be the same draft.
-	Isolate(name, draft string) (string, error)
+	// Isolate returns a draft with the content of another one, which a process that has lost its Lock cannot
+	// damage. It is the same draft, or one with the ID that next makes of the old ID.
+	Isolate(draft string, next func(id string) string) (string, error)
 	// Discard is Target.Abort by the name of a draft. layouts says which files of a folder are Halorun's.
 	Discard(ctx context.Context, draft string, layouts []*Folder) error
 	// WorkFolder returns the folder for the files from which an object is made. scratch is the
@@ -91,6 +91,8 @@ type LockOptions struct {
 	// fs.ErrNotExist.
 	Initial []byte
 	AtOnce  bool // do not wait for another process's lease to expire
+	// Patient keeps a lease, without a word, however long its renewals fail.
+	Patient bool
 	// Lost is called once, with lease.ErrLost or with the store's error that has led to lease.ErrGivenUp. It may be nil.
 	Lost func(error)
 	// Owns reports whether a name in the folder is one that its owners write. It may be nil.

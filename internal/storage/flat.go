@@ -31,7 +31,7 @@ func (Flat) DraftName(string, [4]byte) (string, error) { return "", nil }
 
 // Isolate returns the same draft. A process that has lost the job's Lock cannot damage it: that
 // process uploads the same bytes as the lock's new owner, and only the owner commits.
-func (Flat) Isolate(_, draft string) (string, error) { return draft, nil }
+func (Flat) Isolate(draft string, _ func(string) string) (string, error) { return draft, nil }
 
 // WorkFolder returns the local folder for the temporary files from which the named object is made.
 // All users of a machine may share scratchDir, so the folder's name also depends on the user ID.

@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"encoding/json"
+	"errors"
 
 	"halorun/comm"
 	"halorun/launcher/client"
@@ -61,6 +62,9 @@ func runMany(self *client.Rank, inject *injector, work *rankWork) error {
 		}
 		if epoch, err = epoch.Next(self); err != nil {
 			<-ended
+			if errors.Is(err, client.ErrReleased) {
+				work.orphans.Remove()
+			}
 			return nil // all ranks have finished, or the launcher has ended the job
 		}
 	}

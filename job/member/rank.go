@@ -70,10 +70,12 @@ func (spec Spec) Work(ctx context.Context, self *client.Rank, began time.Time, p
 		checkpoints = &spec.Folder.Checkpoint
 	}
 	*checkpoints = resolveCheckpointDir(*checkpoints)
+	var orphans jobs.Orphans
 	if checkpoints.Mode != checkpoint.Off && self.Host != self.Hosts[self.Head] && slices.Index(self.Hosts, self.Host) == self.Rank {
 		// The launcher removes old jobs only on the head's host. On each other host, the first rank
 		// does.
 		pruneOldJobs(ctx, checkpoints.Dir, self.Host)
+		orphans = spec.Orphans.Checkpoints(filepath.Base(checkpoints.Dir))
 	}
 	inject := newInjector(spec.Inject)
 	if len(spec.Inject) > 0 {
@@ -81,6 +83,7 @@ func (spec Spec) Work(ctx context.Context, self *client.Rank, began time.Time, p
 	}
 	work := newRankWork(began, spec, probe)
 	defer work.Close()
+	work.orphans = orphans
 	self.Describe(work.activity)
 	inject.sendProgress = func() { sendProgress(self, work) }
 	if f := spec.Folder; f == nil || !f.Serves { // 'halorun serve' needs no reports, which would wake idle ranks
@@ -93,6 +96,7 @@ func (spec Spec) Work(ctx context.Context, self *client.Rank, began time.Time, p
 	case errors.Is(err, client.ErrReleased) && spec.Job.Checkpoint.Mode != checkpoint.Off:
 		work.Close()
 		_ = jobs.Sweep(spec.Job.Checkpoint.Dir) // if Sweep fails, a later job prunes the folder
+		orphans.Remove()
 	case err != errReported && self.Context().Err() == nil:
 		return err
 	}

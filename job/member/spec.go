@@ -9,6 +9,7 @@ import (
 	"halorun/internal/version"
 	"halorun/launcher"
 	"halorun/launcher/client"
+	"halorun/launcher/jobs"
 	"halorun/launcher/sent"
 	"halorun/ranks"
 	"halorun/ranks/folder"
@@ -27,6 +28,8 @@ type Spec struct {
 	AskPython string `json:"ask_python,omitempty"`
 	// Addresses says that the launcher answers the questions of a remote.Store.
 	Addresses bool `json:"addresses"`
+	// Orphans makes each host look for the checkpoints of a lost head, and remove them after the job.
+	Orphans jobs.Mark `json:"orphans,omitempty"`
 	// Traffic is set instead of Job for the ranks of TrafficName.
 	Traffic *traffic.Plan `json:"traffic,omitempty"`
 }

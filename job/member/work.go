@@ -9,6 +9,7 @@ import (
 	"halorun/internal/secret"
 	"halorun/internal/worker"
 	"halorun/launcher/control"
+	"halorun/launcher/jobs"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/meter"
@@ -20,6 +21,7 @@ type rankWork struct {
 	oneImage   *ranks.Rank
 	manyImages *folder.Member
 	code       *codeUsage // nil without python and exec
+	orphans    jobs.Orphans
 }
 
 func newRankWork(began time.Time, spec Spec, probe meter.Probe) *rankWork {
@@ -50,6 +52,7 @@ func newRankWork(began time.Time, spec Spec, probe meter.Probe) *rankWork {
 func (work *rankWork) result() any {
 	if work.manyImages != nil {
 		r := work.manyImages.Result()
+		r.Orphans = len(work.orphans) > 0
 		work.code.addTo(&r.Usage)
 		r.Stores = work.spec.Folder.Store.Remote.Counts()
 		return struct {
@@ -58,6 +61,7 @@ func (work *rankWork) result() any {
 		}{r, Pacing{worker.Paces()}}
 	}
 	r := work.oneImage.Result()
+	r.Orphans = len(work.orphans) > 0
 	work.code.addTo(&r.Usage)
 	r.Stores = work.spec.Job.Checkpoint.Store.Remote.Counts()
 	return struct {

@@ -28,6 +28,9 @@ type account struct {
 	base    string // of the files' paths
 	lock    *os.File
 	watcher *watcher // nil in the watcher itself
+
+	inherited  func() (bool, error) // as in Config
+	succession []string
 }
 
 // note is on the disk from before the first request until all machines are given back.
@@ -82,8 +85,27 @@ func (a *account) acquire(ctx context.Context, log *slog.Logger) error {
 	return nil
 }
 
+var errInherited = errors.New("the machines now work for another head")
+
+// checkOwner returns an error unless the machines still belong to this head.
+func (a *account) checkOwner() error {
+	if a.inherited == nil {
+		return nil
+	}
+	inherited, err := a.inherited()
+	if err != nil {
+		return fmt.Errorf("cannot check whether a standby has taken over: %w", err)
+	} else if inherited {
+		return errInherited
+	}
+	return nil
+}
+
 // request notes a request, and then makes it. Without a note, only 0 may be requested.
 func (a *account) request(ctx context.Context, wanted int, remove []string) ([]hostfiles.Host, error) {
+	if err := a.checkOwner(); err != nil {
+		return nil, err
+	}
 	if err := a.write(note{a.script, wanted, remove, time.Now()}); err != nil && wanted > 0 {
 		return nil, fmt.Errorf("note the request for machines: %w", err)
 	}
@@ -103,7 +125,7 @@ func (a *account) write(n note) error {
 
 // release gives back all machines, and removes the note.
 func (a *account) release() error {
-	if err := requestNone(a.request); err != nil {
+	if err := requestNone(a.request); err != nil && err != errInherited {
 		return fmt.Errorf("MACHINES MAY STILL RUN AND COST MONEY: %w; run '%s 0' in %s", err, a.script.Path, a.script.Dir)
 	}
 	_ = os.Remove(a.notePath()) // a stale note costs only one more call
@@ -121,7 +143,7 @@ func requestNone(request provider) error {
 		if len(hosts) > 0 {
 			err = fmt.Errorf("the provider still has %s, such as %s", readable.Count(len(hosts), "host"), hosts[0].Name)
 		}
-		if err == nil || try == releaseTries {
+		if err == nil || err == errInherited || try == releaseTries {
 			return err
 		}
 		retry.delay()

@@ -37,6 +37,11 @@ type Config struct {
 	Fleet  Fleet
 	Pixels func() (done, waiting float64)
 	Log    *slog.Logger
+
+	// Inherited reports whether the machines now work for another head. It may be nil. Watch makes
+	// it again from Succession.
+	Inherited  func() (bool, error)
+	Succession []string
 }
 
 // Start grows and shrinks the fleet until stop is called, which gives all machines back.
@@ -45,6 +50,7 @@ func Start(c Config) (stop func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("keep a note of requested machines: %w; set XDG_STATE_HOME to a writable folder", err)
 	}
+	a.inherited, a.succession = c.Inherited, c.Succession
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -61,7 +67,7 @@ func Start(c Config) (stop func(), err error) {
 		if g.policy.boot != boot {
 			a.saveBoot(g.policy.boot)
 		}
-		if g.asked > 0 {
+		if g.asked > 0 && a.checkOwner() == nil {
 			c.Log.Info("giving back " + readable.Count(g.asked, "machine"))
 		}
 		if err := a.release(); err != nil {

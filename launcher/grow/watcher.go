@@ -28,6 +28,7 @@ type watcher struct {
 
 func startWatcher(a *account) (*watcher, error) {
 	cmd := exec.Command(platform.Self, WatcherName, a.base, a.script.Path, a.script.Dir, a.script.Timeout.String())
+	cmd.Args = append(cmd.Args, a.succession...)
 	cmd.Args[0], cmd.Stderr, cmd.ExtraFiles = os.Args[0], os.Stderr, []*os.File{a.lock}
 	cmd.Env = secret.CommandEnviron()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -56,8 +57,9 @@ func (w *watcher) dismiss() {
 }
 
 // Watch waits until the launcher has died, and gives back its machines. args follow WatcherName.
-func Watch(args []string) error {
-	if len(args) != 4 {
+// inherited returns Config.Inherited for a Config.Succession.
+func Watch(args []string, inherited func(succession []string) func() (bool, error)) error {
+	if len(args) < 4 {
 		return errors.New(WatcherName + " is for halorun's own use")
 	}
 	timeout, err := time.ParseDuration(args[3])
@@ -75,6 +77,6 @@ func Watch(args []string) error {
 	if group > 1 && !awaitGroup(group, finishTime) { // it could create machines after the final call
 		endGroup(group)
 	}
-	a := account{base: args[0], script: Script{args[1], args[2], timeout}}
+	a := account{base: args[0], script: Script{args[1], args[2], timeout}, inherited: inherited(args[4:])}
 	return a.release()
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strings"
 	"time"
 
 	"halorun/internal/platform"
+	"halorun/internal/storage/lease"
 	"halorun/internal/storage/local"
 )
 
@@ -16,6 +18,7 @@ type inFolders struct{ Place }
 func (p inFolders) load(_ context.Context, id string) (*Job, error) { return Load(p.Root, id) }
 func (p inFolders) list(context.Context) ([]*Job, error)            { return List(p.Root) }
 func (p inFolders) hostRoot() string                                { return p.Root }
+func (inFolders) medium() lease.Medium                              { return lease.Disk{} }
 func (inFolders) nextID(removed, _ string) string                   { return removed }
 
 func (p inFolders) remove(ctx context.Context, id string, announce func(*Job)) error {
@@ -48,7 +51,14 @@ func (p inFolders) removeLocked(ctx context.Context, id string, announce func(*J
 	return Sweep(p.Folder(id))
 }
 
-func (p inFolders) prune(_ context.Context, keep string, now time.Time, remove func(id, why string) bool) {
+func (p inFolders) prune(ctx context.Context, keep string, now time.Time, remove func(id, why string) bool) {
 	disk, _ := platform.DiskAt(p.Root)
 	pruneFolders(p.Root, keep, now, disk.Free, disk.Size, remove)
+
+	entries, _ := os.ReadDir(p.Root)
+	for _, e := range entries {
+		if key, ok := strings.CutPrefix(e.Name(), headPrefix); ok && isOld(lastChange(p.Folder(e.Name())).UnixNano(), now) {
+			p.RemoveHead(ctx, key)
+		}
+	}
 }

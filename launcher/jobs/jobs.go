@@ -3,6 +3,7 @@
 //
 //	ROOT/JOB/job.json    the job's description; only on the machine where it was started
 //	ROOT/JOB/*.seg       the ledger: what ranks on this host have finished
+//	ROOT/.halorun.head.* which process is the head; see Head
 //
 // If ROOT is an address, the store has the description and a copy of all ledgers; see Place.
 //
@@ -82,6 +83,8 @@ type Job struct {
 	Query bool `json:"query,omitempty"`
 	// Takeovers counts the heads that were replaced while they were only silent.
 	Takeovers int `json:"takeovers,omitempty"`
+	// Head is the key of the lease that its latest head held, or "".
+	Head string `json:"head,omitempty"`
 	// Dir is the working directory of a job with python or exec, whose code may name files in it.
 	Dir string `json:"dir,omitempty"`
 	// Sent identifies the files of option send.

@@ -38,6 +38,8 @@ type keeper interface {
 	remove(ctx context.Context, id string, announce func(*Job)) error
 	// prune calls remove, which reports its success, for the jobs that Place.Prune removes.
 	prune(ctx context.Context, keep string, now time.Time, remove func(id, why string) bool)
+	// medium keeps the leases of heads.
+	medium() lease.Medium
 	// hostRoot returns the folder in which this host has the ledgers.
 	hostRoot() string
 	// nextID returns the ID with which a removed job starts again.

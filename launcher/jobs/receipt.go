@@ -19,6 +19,8 @@ type Receipt struct {
 	// Boot is set if the files may not be on the disk yet. Result proves nothing after another boot.
 	Boot    string `json:"boot,omitempty"`
 	Objects *int64 `json:"objects,omitempty"` // rows of the table
+
+	Outcome *Outcome `json:"outcome,omitempty"` // only for a standby
 }
 
 // ReceiptPrefix begins the name of the file of a Receipt.
@@ -35,18 +37,23 @@ func OwnReceipts() Place {
 
 // Receipt returns the receipt with a name, or nil if it is missing or unreadable.
 func (p Place) Receipt(ctx context.Context, name string) *Receipt {
-	f, err := storage.Open(ctx, p.Store, p.Folder(ReceiptPrefix+name))
+	r, err := p.readReceipt(ctx, name)
 	if err != nil {
 		return nil
 	}
-	defer f.Close()
-	b := make([]byte, 1024)
-	n, _ := f.ReadAt(b, 0) // after an error, the bytes are not valid JSON
-	var r *Receipt
-	if json.Unmarshal(b[:n], &r) != nil {
-		return nil
+	return &r
+}
+
+func (p Place) readReceipt(ctx context.Context, name string) (r Receipt, err error) {
+	f, err := storage.Open(ctx, p.Store, p.Folder(ReceiptPrefix+name))
+	if err != nil {
+		return r, err
 	}
-	return r
+	defer f.Close()
+	b := make([]byte, 32<<10)
+	n, _ := f.ReadAt(b, 0) // after an error, the bytes are not valid JSON
+	err = json.Unmarshal(b[:n], &r)
+	return r, err
 }
 
 // SaveReceipt replaces the receipt with a name. It waits for the disk only if the job's files are on the disk.

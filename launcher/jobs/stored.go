@@ -44,14 +44,14 @@ func (p inLeases) load(ctx context.Context, id string) (*Job, error) {
 	return j, nil
 }
 
-// leases returns the leases of the jobs, by ID.
+// leases returns the leases of the jobs, by ID, and those of heads.
 func (p inLeases) leases(ctx context.Context) (map[string]storage.Info, error) {
 	all := make(map[string]storage.Info)
 	for info, err := range p.Store.Objects(ctx, p.Root) {
 		if err != nil {
 			return nil, err
 		}
-		if id, ok := strings.CutSuffix(strings.TrimPrefix(info.Name, p.Folder("")), lease.Suffix); ok && isID(id) {
+		if id, ok := strings.CutSuffix(strings.TrimPrefix(info.Name, p.Folder("")), lease.Suffix); ok {
 			all[id] = info
 		}
 	}
@@ -111,11 +111,15 @@ func (p inLeases) remove(ctx context.Context, id string, announce func(*Job)) er
 func (p inLeases) prune(ctx context.Context, keep string, now time.Time, remove func(id, why string) bool) {
 	all, _ := p.leases(ctx) // the next call tries again
 	for id, info := range all {
-		if id != keep && isOld(info.ModTime, now) {
+		if key, ok := strings.CutPrefix(id, headPrefix); ok && isOld(info.ModTime, now) {
+			p.RemoveHead(ctx, key)
+		} else if isID(id) && id != keep && isOld(info.ModTime, now) {
 			remove(id, tooOld)
 		}
 	}
 }
+
+func (p inLeases) medium() lease.Medium { return p.Store.Remote }
 
 func (inLeases) hostRoot() string { return HostRoot() }
 

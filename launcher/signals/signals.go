@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -46,6 +47,16 @@ func Watch(ctx context.Context, timeout time.Duration, log *slog.Logger, console
 	}
 }
 
+// ending says that this process has got a signal to stop.
+var ending atomic.Bool
+
+// Interrupt sends SIGINT to this process, unless that would be the second signal.
+func Interrupt() {
+	if !ending.Swap(true) {
+		_ = unix.Kill(os.Getpid(), unix.SIGINT)
+	}
+}
+
 // Ending returns the signals that stop a job.
 func Ending() []os.Signal {
 	// In scripts, shells make background jobs ignore SIGINT, so that ^C on the terminal does not
@@ -69,6 +80,7 @@ func (s *Watcher) watch(ctx context.Context, cancel context.CancelCauseFunc, tim
 	for {
 		select {
 		case sig := <-ends:
+			ending.Store(true)
 			signal.Stop(ends) // so that a second signal kills
 			cancel(Stopped{sig.(syscall.Signal)})
 			return

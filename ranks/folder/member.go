@@ -290,6 +290,8 @@ type Result struct {
 	// Of the present large image:
 	Kept       int64  `json:"kept,omitempty"`
 	Checkpoint string `json:"checkpoint,omitempty"`
+
+	Orphans bool `json:"orphans,omitempty"` // as in ranks.Result
 }
 
 // Result returns the results so far. It may be called at any time.

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"time"
 
+	"halorun/internal/platform"
+	"halorun/internal/sleep"
 	"halorun/launcher/sockets"
 )
 
@@ -109,6 +111,23 @@ func (p *Process) Send(ctx context.Context, o Order) error {
 			}
 		}
 	}
+}
+
+// Stop does what ^C does, and waits for the end of the process.
+func (p *Process) Stop(ctx context.Context) error {
+	about, err := p.describe(ctx, silentTime)
+	if err == nil {
+		err = p.call(ctx, "/stop", nil, new(any))
+	}
+	if err != nil && err != errGone {
+		return err
+	}
+	for about.PID > 0 && !platform.Process(about.PID).HasEnded() {
+		if !sleep.For(ctx, findTime/40) { // it is no child of this one
+			return context.Cause(ctx)
+		}
+	}
+	return nil
 }
 
 func (p *Process) describe(ctx context.Context, limit time.Duration) (about About, err error) {

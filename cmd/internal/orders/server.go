@@ -1,5 +1,5 @@
-// Package orders lets a user's commands find running jobs and servers, and change their hosts. They
-// speak HTTP over a socket in the private folder of package sockets.
+// Package orders lets a user's commands find running jobs and servers, change their hosts, and stop them.
+// They speak HTTP over a socket in the private folder of package sockets.
 package orders
 
 import (
@@ -15,6 +15,7 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/observe"
 	"halorun/launcher/roster"
+	"halorun/launcher/signals"
 	"halorun/launcher/sockets"
 )
 
@@ -50,6 +51,9 @@ func (r *Refusal) Error() string { return r.Text }
 
 // carryOut returns nil once all hosts work or have left.
 func (o Order) carryOut(ctx context.Context, fleet *launcher.Fleet) *Refusal {
+	if fleet == nil {
+		return &Refusal{WrongTime, "it is a standby, and has no hosts yet"}
+	}
 	change := fleet.Add
 	if o.Remove {
 		change = fleet.Remove
@@ -91,6 +95,10 @@ func Serve(fleet *launcher.Fleet, about func() About) (stop func(), err error) {
 			return
 		}
 		_ = json.NewEncoder(w).Encode(o.carryOut(context.WithoutCancel(r.Context()), fleet))
+	})
+	routes.HandleFunc("POST /stop", func(w http.ResponseWriter, _ *http.Request) {
+		signals.Interrupt()
+		_ = json.NewEncoder(w).Encode(nil)
 	})
 	server := &http.Server{Handler: routes, ReadHeaderTimeout: time.Minute, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)}
 	go server.Serve(l)

@@ -133,7 +133,7 @@ func TestServiceHeadWakes(t *testing.T) {
 		awaitLedger(t, s)
 		startHead(t, s, resume...).ends(job.StatusOptions)
 		_ = first.Process.Signal(syscall.SIGSTOP)
-		id := strings.TrimSuffix(filepath.Base(s.List("jobs/")[0]), ".json")
+		id := filepath.Base(filepath.Dir(slices.Max(s.List("jobs/"))))
 		a, b := startHead(t, s, "resume", id), startHead(t, s, "resume", id)
 		_, _ = a.Wait(), b.Wait()
 		if x, y := a.ProcessState.ExitCode(), b.ProcessState.ExitCode(); min(x, y) != 0 || max(x, y) != job.StatusOptions || !bytes.Equal(read(), want) {
@@ -151,6 +151,26 @@ func TestServiceHeadWakes(t *testing.T) {
 	})
 }
 
+// One standby finishes the job of a silent head, and the other learns of that.
+func TestServiceStandby(t *testing.T) {
+	t.Parallel()
+	in := harness.NoisyImage(900, 2400, 2)
+	want := harness.ResultOf(t, in, "png", "blur")
+	cloudtest.Each(t, func(t *testing.T, s *cloudtest.Store) {
+		names := []string{"--standby", s.Put("in.ppm", in), s.Address("out.png"), "blur"}
+		first := startHead(t, s, slices.Concat(stuck, names)...)
+		awaitLedger(t, s)
+		a, b := startHead(t, s, slices.Concat(stuck[:3], names)...), startHead(t, s, slices.Concat(stuck[:3], names)...)
+		harness.Eventually(t, "both wait", func() bool { return strings.Count(fmt.Sprint(s.List("jobs/")), "standby") == 2 })
+		_ = first.Process.Signal(syscall.SIGSTOP)
+		ranks := append(a.ends(0).Ranks, b.ends(0).Ranks...)
+		if len(ranks) != 2 || ranks[0].TilesRestored+ranks[1].TilesRestored == 0 || !bytes.Equal(s.Get("out.png"), want) {
+			t.Errorf("the ranks were %+v, or OUTPUT differs: %s %s", ranks, &a.said, &b.said)
+		}
+		mustBeClean(t, s)
+	})
+}
+
 // The record of an upload stays until the upload is aborted.
 func TestServiceRemoveAborts(t *testing.T) {
 	t.Parallel()
@@ -158,11 +178,11 @@ func TestServiceRemoveAborts(t *testing.T) {
 	dir := t.TempDir()
 	local := "--checkpoint-dir=" + dir
 	startHead(t, s, "run", "-n", "2", local, "--inject=kill:at=rename", s.Put("in.ppm", harness.NoisyImage(2000, 2000, 3)), s.Address("out.ppm"), "invert").ends(-1)
-	found, _ := os.ReadDir(dir)
+	found, _ := filepath.Glob(dir + "/[^.]*")
 	if len(found) != 1 {
 		t.Fatalf("the jobs are %v", found)
 	}
-	id := found[0].Name()
+	id := filepath.Base(found[0])
 	startHead(t, s, "jobs", local, "--login", "anonymous", "--remove", id).ends(job.StatusFailed)
 	if len(s.Unfinished()) != 1 {
 		t.Errorf("the uploads are %q", s.Unfinished())

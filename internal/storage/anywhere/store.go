@@ -110,8 +110,8 @@ func (s Store) HasParts(ctx context.Context, draft string) bool {
 }
 
 // Isolate implements storage.Drafter.
-func (s Store) Isolate(name, draft string) (string, error) {
-	return s.of(draft).Isolate(name, draft)
+func (s Store) Isolate(draft string, next func(string) string) (string, error) {
+	return s.of(draft).Isolate(draft, next)
 }
 
 // Discard implements storage.Drafter.

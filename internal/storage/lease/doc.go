@@ -1,4 +1,4 @@
-// Package lease is the lock of a folder in an object store.
+// Package lease is a lock that a silent holder loses. It is for a folder in an object store, or on a Disk.
 //
 //	FOLDER.json           Lease: who owns FOLDER, and the owner's description of it
 //	FOLDER/owner-HOLDER   proves that the lease was not removed meanwhile

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"strings"
 	"sync"
@@ -59,7 +60,8 @@ var (
 // Lease makes this process the only owner of a folder in a store, as a lock does for a local one. A goroutine
 // renews it until Release or End. It is safe for concurrent use.
 type Lease struct {
-	store   *remote.Store
+	store   Medium
+	client  *web.Client // of the store; nil for LockOptions.Patient
 	address string
 	owns    func(name string) bool
 
@@ -82,7 +84,7 @@ type Lease struct {
 }
 
 // Take returns the lease of the folder at an address, or storage.ErrLocked. Of several callers, at most one succeeds.
-func Take(ctx context.Context, s *remote.Store, address string, o storage.LockOptions) (*Lease, error) {
+func Take(ctx context.Context, s Medium, address string, o storage.LockOptions) (*Lease, error) {
 	st, err := Read(ctx, s, address)
 	if errors.Is(err, fs.ErrNotExist) && o.Initial != nil {
 		st, err = &State{Format: format, Released: true, Content: o.Initial}, nil
@@ -100,6 +102,9 @@ func Take(ctx context.Context, s *remote.Store, address string, o storage.LockOp
 	l := &Lease{store: s, address: address, owns: o.Owns, Contested: !st.ended(), state: *st, changed: make(chan struct{})}
 	l.state.Holder, l.state.Released, l.state.Processes, l.state.PID = hex.EncodeToString(id), false, platform.ProcessesID(), os.Getpid()
 	l.state.Host, _ = os.Hostname()
+	if !o.Patient {
+		l.client = s.(*remote.Store).Client()
+	}
 	if _, err := s.Put(ctx, l.witness(), int64(len(l.state.Holder)), storage.Bytes([]byte(l.state.Holder)), remote.Condition{}); err != nil {
 		return nil, err
 	}
@@ -136,8 +141,8 @@ func (l *Lease) acquire(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	l.written = time.Now()
-	if err = l.put(ctx, l.state, false); err == nil {
-		l.store.Client().Warn("%s ignores conditional writes, so Halorun may miss a second job that does the same work; avoid starting one", storage.Origin(l.address))
+	if err = l.put(ctx, l.state, false); err == nil && l.client != nil {
+		l.client.Warn("%s ignores conditional writes, so Halorun may miss a second job that does the same work; avoid starting one", storage.Origin(l.address))
 	}
 	return err
 }
@@ -220,7 +225,7 @@ func (l *Lease) write(strict bool, change func(*State)) error {
 		}
 		troubled = true
 	}
-	client, unanswered := l.store.Client(), isUnanswered(err)
+	client, unanswered := l.client, isUnanswered(err)
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("%s: the store does not answer", l.address+Suffix)
 	}
@@ -230,7 +235,9 @@ func (l *Lease) write(strict bool, change func(*State)) error {
 		l.failing = time.Now()
 	}
 	limit := outage * Period
-	if unanswered && client.IsHurried() { // the job has ended for another reason, and must not wait for the lease
+	if client == nil {
+		limit = math.MaxInt64
+	} else if unanswered && client.IsHurried() { // the job has ended for another reason, and must not wait for the lease
 		limit, l.onLost = -1, nil
 	} else if unanswered && client.Waits() {
 		limit = max(limit, client.Patience.Outage)
@@ -349,7 +356,7 @@ func (l *Lease) Set(content json.RawMessage) error {
 }
 
 // Folder returns the leased folder.
-func (l *Lease) Folder() (*remote.Store, string) { return l.store, l.address }
+func (l *Lease) Folder() (*remote.Store, string) { return l.store.(*remote.Store), l.address }
 
 // Journal returns the name of this holder, and State.Journal.
 func (l *Lease) Journal() (holder string, pieces []Piece) {
@@ -411,6 +418,12 @@ func (l *Lease) Check(ctx context.Context) error {
 	}
 }
 
+// IsFresh reports whether the latest renewal proves that this process holds the lease.
+func (l *Lease) IsFresh() bool {
+	age, err := l.latest()
+	return age <= fresh*Period && !isFinal(err)
+}
+
 // GivenUp reports whether the lease has ended with ErrGivenUp.
 func (l *Lease) GivenUp() bool {
 	_, err := l.latest()
@@ -434,7 +447,7 @@ func (l *Lease) End(content json.RawMessage) error {
 	l.stop()
 	for {
 		err := l.write(true, func(st *State) { st.Over, st.Content = true, content })
-		if err == nil || isFinal(err) || !l.store.Client().Waits() {
+		if err == nil || isFinal(err) || l.client == nil || !l.client.Waits() {
 			return err
 		}
 		time.Sleep(Period) // a store that refuses at once must not be flooded
@@ -446,7 +459,7 @@ func (l *Lease) Retire() error { return l.End(l.Content()) }
 
 // Sweep removes a folder whose lease is over or gone, and then the lease. Within the folder it
 // removes only witnesses, and the names that owns accepts. owns may be nil.
-func Sweep(ctx context.Context, s *remote.Store, address string, owns func(name string) bool) error {
+func Sweep(ctx context.Context, s Medium, address string, owns func(name string) bool) error {
 	// Uploads that were under way may arrive after a listing.
 	for range 3 {
 		var names []string
@@ -481,7 +494,7 @@ func isInFolder(address, object string, owns func(string) bool) bool {
 
 // purge removes the old versions that a versioned bucket keeps of a lease and its folder. It covers
 // the names that begin with address+start: start is Suffix for the lease alone, and "" for both.
-func purge(s *remote.Store, address, start string, owns func(string) bool) {
+func purge(s Medium, address, start string, owns func(string) bool) {
 	ctx, cancel := context.WithTimeout(web.Impatient(context.Background()), purgeTime)
 	defer cancel()
 	s.Purge(ctx, address+start, func(name string) bool { return name == address+Suffix || isInFolder(address, name, owns) })

@@ -12,7 +12,6 @@ import (
 	"halorun/internal/platform"
 	"halorun/internal/sleep"
 	"halorun/internal/storage"
-	"halorun/internal/storage/remote"
 )
 
 // Suffix follows the address of a folder in that of its lease.
@@ -53,7 +52,7 @@ type Piece struct {
 var ErrDamaged = errors.New("is damaged")
 
 // Read returns the state of a folder's lease, or an fs.ErrNotExist.
-func Read(ctx context.Context, s *remote.Store, address string) (*State, error) {
+func Read(ctx context.Context, s Medium, address string) (*State, error) {
 	b, info, err := s.Get(ctx, address+Suffix, maxState)
 	if err != nil {
 		return nil, err
@@ -90,7 +89,7 @@ func (st *State) ended() bool {
 // Otherwise the error is storage.ErrLocked. It counts its own reads instead of comparing clocks.
 // late is the number of renewals that only restart the wait, since the last writes of a holder may
 // arrive after it was stopped.
-func watch(ctx context.Context, s *remote.Store, address string, st *State, periods, late int) (*State, error) {
+func watch(ctx context.Context, s Medium, address string, st *State, periods, late int) (*State, error) {
 	const readsPerPeriod = 4
 	for silent := 0; !st.ended() && silent < periods*readsPerPeriod; silent++ {
 		if !sleep.For(ctx, Period/readsPerPeriod) { // stores do not announce changes

@@ -3,11 +3,13 @@ package local
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
+	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"halorun/internal/files"
 	"halorun/internal/storage"
@@ -33,29 +35,62 @@ func (Store) CheckSize(string, int64, int64) error { return nil }
 // HasParts implements storage.Drafter.
 func (Store) HasParts(context.Context, string) bool { return false }
 
-// Isolate implements storage.Drafter. It copies the draft of a file, which other processes may still have open.
-func (Store) Isolate(name, draft string) (string, error) {
-	if _, err := files.ResumePending(name, draft); err != nil {
+// Isolate implements storage.Drafter. It renames a folder, and copies a file, which other processes may still have open.
+func (Store) Isolate(draft string, next func(id string) string) (string, error) {
+	if !isDraft(draft) {
+		return "", storage.ErrNoDraft
+	}
+	at := strings.LastIndex(draft, "-") + 1
+	own := draft[:at] + next(draft[at:])
+	if err := files.Settle(draft); err != nil {
 		return "", err
 	}
-	from, st, err := files.OpenRegular(draft, os.O_RDONLY)
+	st, err := os.Lstat(draft)
+	switch {
+	case err != nil: // an earlier call may have done it
+		_, err = os.Lstat(own)
+	case st.IsDir():
+		err = os.Rename(draft, own)
+	default:
+		err = copyFile(draft, own)
+	}
+	return own, err
+}
+
+// Seize replaces a file by its copy. A process that has it open or locked keeps the old one. A missing file is no error.
+func Seize(path string) error {
+	own := path + ".new"
+	err := copyFile(path, own)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return os.Rename(own, path)
+}
+
+// copyFile gives a new file the content of a regular one.
+func copyFile(source, path string) error {
+	from, st, err := files.OpenRegular(source, os.O_RDONLY|syscall.O_NOFOLLOW)
 	if err != nil {
-		return "", err
+		return err
 	}
 	defer from.Close()
-	path, err := files.Temporary(name, files.ID(rand.Text()))
-	if err != nil {
-		return "", err
-	}
+	_ = os.Remove(path) // half a copy, if there is any
 	to, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, st.Mode().Perm())
 	if err != nil {
-		return "", err
+		return err
 	}
 	_, err = io.Copy(to, from)
-	if err = cmp.Or(err, to.Close()); err != nil {
+	if err = cmp.Or(err, to.Sync(), to.Close()); err != nil {
 		_ = os.Remove(path) // err says more
 	}
-	return path, err
+	return err
+}
+
+func isDraft(path string) bool {
+	ours, _ := filepath.Match(".*.halorun-????????", filepath.Base(path))
+	return ours
 }
 
 // Discard implements storage.Drafter. It never fails; a later call removes what stays.
@@ -71,7 +106,7 @@ func Discard(path string) {
 		return
 	}
 	path = strings.TrimSuffix(path, files.SwapSuffix)
-	if ours, _ := filepath.Match(".*.halorun-????????", filepath.Base(path)); ours {
+	if isDraft(path) {
 		files.RemoveDraft(path)
 		_ = os.Remove(path) // a file, unless it is already gone
 	}

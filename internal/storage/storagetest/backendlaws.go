@@ -100,7 +100,7 @@ func isolate(t *testing.T, s storage.Backend, dir string) {
 	ctx, name := t.Context(), dir+"/a.tif"
 	first, w := begin(t, s, name, storage.Options{Size: 4})
 	must(t, errors.Join(w.WriteAt(ctx, 2, []byte("cd")), w.Close()))
-	own, err := s.Isolate(name, first.Draft())
+	own, err := s.Isolate(first.Draft(), func(string) string { return "0123abcd" })
 	must(t, err)
 	if own != first.Draft() {
 		must(t, s.Discard(ctx, first.Draft(), nil))

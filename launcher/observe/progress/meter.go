@@ -10,6 +10,7 @@ import (
 type Standing struct {
 	Time     time.Time
 	State    string
+	Waiting  string // for what the job waits, or ""
 	Elapsed  time.Duration
 	Fraction float64       // 0 to 1; 1 only when the job is done, below 0 if unknown
 	Left     time.Duration // estimated time until the end; below 0 if unknown
@@ -92,7 +93,7 @@ type detail struct {
 func (m *Meter) Take(s *observe.Status) Standing {
 	st := Standing{
 		Time: s.Time, State: s.State, Elapsed: max(0, s.Time.Sub(s.Began)), Fraction: -1, Left: -1, Images: s.Images, Fleet: s.Fleet,
-		Megapixels: float64(s.Image.Width) * float64(s.Image.Height) / 1e6,
+		Megapixels: float64(s.Image.Width) * float64(s.Image.Height) / 1e6, Waiting: s.Waiting,
 	}
 	if s.End != nil {
 		st.Elapsed = max(0, s.End.Time.Sub(s.Began))

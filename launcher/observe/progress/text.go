@@ -1,6 +1,7 @@
 package progress
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strings"
@@ -93,7 +94,7 @@ func (st *Standing) Sentence() string {
 			text += fmt.Sprintf(", %d %% of the work done", Percent(st.Fraction))
 		}
 	case st.Fraction < 0:
-		return "starting, " + Duration(st.Elapsed) + " so far"
+		return cmp.Or(st.Waiting, "starting") + ", " + Duration(st.Elapsed) + " so far"
 	default:
 		text = fmt.Sprintf("%d %% of %s megapixels done", Percent(st.Fraction), readable.Number(st.Megapixels))
 	}

@@ -20,12 +20,16 @@ import (
 func (o *runOptions) asHead(ctx context.Context, idle *job.Report, run func(context.Context) (*job.Report, error)) error {
 	ctx, lose := context.WithCancelCause(ctx)
 	defer lose(nil)
+	before, _ := os.Stat(o.report)
 	head, outcome, err := o.elect(ctx, func() { lose(&job.TakenOver{What: "job " + o.about().ID}) })
 	if err != nil {
 		return err
 	}
 	if outcome != nil {
 		idle.Job = outcome.Job
+		if now, err := os.Stat(o.report); err == nil && now.Mode().IsRegular() && !os.SameFile(before, now) {
+			o.report = "" // the head has written its own, which says more
+		}
 		if outcome.Status != exitDone {
 			return endedElsewhere{outcome}
 		}

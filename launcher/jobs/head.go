@@ -168,11 +168,12 @@ func (p Place) RemoveHead(ctx context.Context, key string) {
 // IsKey reports whether a text from a record may be a Candidate.Key.
 func IsKey(text string) bool { return text != "" && strings.Trim(text, "0123456789abcdef") == "" }
 
-// SetJob changes the ID by which other processes name the job.
+// SetJob publishes the ID that the job has after it has looked for its record.
 func (h *Head) SetJob(id string) {
 	if h != nil && h.Job != id {
-		h.Job = id
-		_ = h.lease.Set(h.content()) // the next renewal tries again
+		named := h.Candidate // other goroutines read the original
+		named.Job = id
+		_ = h.lease.Set(named.content()) // the next renewal tries again
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -80,7 +81,7 @@ func (o *runOptions) standBy(ctx context.Context, self jobs.Candidate) (*jobs.He
 	o.Board.Waiting("waiting as a standby")
 	defer o.Board.Waiting("")
 
-	head, outcome, err := self.StandBy(ctx, o.Log)
+	head, outcome, err := self.StandBy(ctx, func(level slog.Level, text string) { o.Log.Log(ctx, level, oneLine(text)) })
 	if err != nil {
 		return nil, nil, fmt.Errorf("--checkpoint-dir: %w", err)
 	}

@@ -31,7 +31,7 @@ func TestStandbysAgree(t *testing.T) {
 
 		var leading, heads, told atomic.Int32
 		standBy := func(c Candidate, work time.Duration) {
-			head, outcome, err := c.StandBy(context.Background(), slog.New(slog.DiscardHandler))
+			head, outcome, err := c.StandBy(context.Background(), func(slog.Level, string) {})
 			if head == nil {
 				if err != nil || outcome.Status != 3 {
 					t.Errorf("round %d: %v, %v", round, outcome, err)

@@ -17,7 +17,6 @@ import (
 	"halorun/internal/storage/lease"
 	"halorun/internal/storage/local"
 	"halorun/internal/storage/web"
-	"halorun/launcher/observe/messages"
 )
 
 // Each waiting standby has an empty Receipt, into which the head writes the Outcome. So a command that
@@ -36,7 +35,7 @@ type Outcome struct {
 func (c Candidate) standbyPrefix() string { return c.Key + ".standby-" }
 
 // StandBy waits until it gets the lease, or the outcome. It logs each head that it finds, and lasting errors.
-func (c Candidate) StandBy(ctx context.Context, log *slog.Logger) (*Head, *Outcome, error) {
+func (c Candidate) StandBy(ctx context.Context, log func(slog.Level, string)) (*Head, *Outcome, error) {
 	name := c.standbyPrefix() + c.Run
 	if err := c.Place.SaveReceipt(ctx, name, Receipt{}); err != nil {
 		return nil, nil, err
@@ -58,7 +57,7 @@ func (c Candidate) StandBy(ctx context.Context, log *slog.Logger) (*Head, *Outco
 			failures = 0
 		default:
 			if failures++; failures == lastingErrors {
-				log.Warn(messages.OneLine("this standby cannot take over while the checkpoints fail; trying again: " + err.Error()))
+				log(slog.LevelWarn, "this standby cannot take over while the checkpoints fail; trying again: "+err.Error())
 			}
 		}
 	}
@@ -68,7 +67,7 @@ func (c Candidate) StandBy(ctx context.Context, log *slog.Logger) (*Head, *Outco
 type waiter struct {
 	Candidate
 	receipt string
-	log     *slog.Logger
+	log     func(slog.Level, string)
 	seen    string // the Run of the latest head
 }
 
@@ -82,7 +81,7 @@ type turn struct {
 func (w *waiter) try(ctx context.Context) (turn, error) {
 	if holder, host, err := w.holder(ctx); err == nil && holder.Run != w.seen {
 		w.seen, w.Job = holder.Run, cmp.Or(holder.Job, w.Job)
-		w.log.Info(messages.OneLine(fmt.Sprintf("standing by: the head of job %s is %s", holder.Job, host)))
+		w.log(slog.LevelInfo, fmt.Sprintf("standing by: the head of job %s is %s", holder.Job, host))
 	}
 	h, err := w.seize(ctx)
 	r, unread := w.Place.readReceipt(ctx, w.receipt)

@@ -40,7 +40,7 @@ func TestStandbysAgree(t *testing.T) {
 				return
 			}
 			rivals := leading.Add(1) - 1
-			time.Sleep(work)
+			time.Sleep(work) // on synctest's clock
 			if _, err := c.Lead(context.Background()); rivals > 0 || !errors.Is(err, ErrRuns) || head.IsReplaced() {
 				t.Errorf("round %d: %d other heads; one more gets %v", round, rivals, err)
 			}
@@ -57,7 +57,7 @@ func TestStandbysAgree(t *testing.T) {
 				all.Go(func() {
 					standBy(Candidate{Place: Place{Root: root}, Key: "ab", Run: fmt.Sprint(i), Lost: func() {}}, work)
 				})
-				time.Sleep(time.Duration(rng.IntN(3)) * 250 * time.Millisecond)
+				time.Sleep(time.Duration(rng.IntN(3)) * 250 * time.Millisecond) // on synctest's clock
 			}
 			all.Wait()
 		})

@@ -174,7 +174,7 @@ func (h *Head) Inherited() (bool, error) {
 		case err == nil && holder.Run != h.Run:
 			return holder.Grows, nil
 		case hasStandby && h.left.Load() && h.awaited < takeoverPeriods:
-			time.Sleep(lease.Period)
+			time.Sleep(lease.Period) // polling, because stores do not announce changes
 		case !hasStandby, errors.Is(err, fs.ErrNotExist):
 			return false, nil
 		default:

@@ -123,7 +123,7 @@ func (p *Process) Stop(ctx context.Context) error {
 		return err
 	}
 	for about.PID > 0 && !platform.Process(about.PID).HasEnded() {
-		if !sleep.For(ctx, findTime/40) { // it is no child of this one
+		if !sleep.For(ctx, findTime/40) { // polling, because only its parent can wait for a process
 			return context.Cause(ctx)
 		}
 	}

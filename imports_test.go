@@ -19,7 +19,7 @@ import (
 var rooms = []string{
 	"cmd", "cmd/internal/server", "cmd/internal/convert", "bench",
 	"job", "job/listing", "job/member", "job/history", "job/monitor",
-	"launcher/spmd", "launcher/signals", "launcher/observe", "launcher",
+	"launcher/spmd", "launcher/scheduler", "launcher/signals", "launcher/observe", "launcher",
 	"ranks/find", "ranks/folder", "ranks", "ranks/sink", "ranks/checkpoint", "ranks/group", "ranks/meter", "ranks/plan",
 	"internal/recipe/compute", "internal/recipe", "internal/raster/formats", "internal/raster",
 	"internal/raster/mosaic", "internal/raster/python", "internal/raster/polygons", "internal/raster/view",

@@ -3,7 +3,6 @@ package comm
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"fmt"
 
 	"halorun/internal/rowbuf"
@@ -186,28 +185,7 @@ const maxGather = 1 << 30
 
 // Allgather returns mine of every rank, indexed by rank. Lengths may differ, up to 1 GiB each.
 func (w *World) Allgather(ctx context.Context, mine []byte) ([][]byte, error) {
-	n := w.Size()
-	parts := make([][]byte, n)
-	err := w.collect(ctx, allgather, func(ctx context.Context, tag Tag) error {
-		lengths := split(make([]byte, 8*n), n, 8)
-		binary.LittleEndian.PutUint64(lengths[w.Rank()], uint64(len(mine)))
-		if err := w.exchangeParts(ctx, tag, lengths); err != nil {
-			return err
-		}
-		for i, b := range lengths {
-			size := binary.LittleEndian.Uint64(b)
-			if size > maxGather {
-				return fmt.Errorf("rank %d has %d bytes; the limit is %d", i, size, maxGather)
-			}
-			parts[i] = make([]byte, size)
-		}
-		copy(parts[w.Rank()], mine)
-		return w.exchangeParts(ctx, tag, parts)
-	})
-	if err != nil {
-		return nil, err
-	}
-	return parts, nil
+	return Allgather(ctx, w, mine)
 }
 
 // exchangeParts copies parts[i] of rank i to parts[i] on every rank. All ranks must know all

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"path"
+	"runtime"
 	"strings"
 	"syscall"
 
@@ -48,6 +50,31 @@ type RankError struct {
 	ByHost string
 
 	Err error
+
+	site string // see callSite
+}
+
+// callSite returns the line that has called this package, as " at main.go:12". It returns "" for
+// Halorun's own lines, which help no user.
+func callSite() string {
+	var callers [32]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
+
+	// The outermost call counts, since the closure of an inlined function has the name of its caller.
+	var f, inner runtime.Frame
+	for more := true; more; {
+		isCaller := strings.HasPrefix(inner.Function, "halorun/comm.")
+		inner, more = frames.Next()
+		if isCaller {
+			f = inner
+		}
+	}
+	for _, own := range []string{"halorun/", "runtime.", "sync.", "testing.", "golang.org/x/sync/"} {
+		if strings.HasPrefix(f.Function, own) {
+			return ""
+		}
+	}
+	return fmt.Sprintf(" at %s:%d", path.Base(f.File), f.Line)
 }
 
 func (e *RankError) Error() string {
@@ -58,7 +85,7 @@ func (e *RankError) Error() string {
 	if e.Op == opSend || e.Op == opRecv {
 		fmt.Fprintf(&b, " (%v)", e.Tag)
 	}
-	fmt.Fprintf(&b, ": %v", e.Err)
+	fmt.Fprintf(&b, "%s: %v", e.site, e.Err)
 	return b.String()
 }
 

@@ -76,10 +76,12 @@ func Join(ctx context.Context, cfg Config) (*World, error) {
 }
 
 func newWorld(cfg Config) *World {
-	return &World{
+	w := &World{
 		cfg: cfg, links: make([]*link, cfg.Size), dialing: make(chan struct{}, dialsAtOnce),
 		certificate: sync.OnceValues(func() (tls.Certificate, error) { return keytls.Certificate(cfg.Key) }),
 	}
+	w.links[cfg.Rank] = newLink(w, cfg.Rank)
+	return w
 }
 
 // connect returns the links to the peers that this rank meets, indexed by rank.

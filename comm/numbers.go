@@ -34,6 +34,35 @@ func Recv[T Number](ctx context.Context, w *World, from int, tag Tag, v []T) (in
 	return n / size, err
 }
 
+// Allgather is World.Allgather for numbers, which must have the same type on all ranks.
+func Allgather[T Number](ctx context.Context, w *World, mine []T) ([][]T, error) {
+	n, size := w.Size(), uint64(unsafe.Sizeof(*new(T)))
+	values := make([][]T, n)
+	err := w.collect(ctx, allgather, func(ctx context.Context, tag Tag) error {
+		lengths := make([]uint64, n)
+		lengths[w.Rank()] = uint64(len(mine)) * size
+		if err := w.exchangeParts(ctx, tag, split(Bytes(lengths), n, 8)); err != nil {
+			return err
+		}
+
+		for i, length := range lengths {
+			if length > maxGather {
+				return fmt.Errorf("rank %d has %d bytes; the limit is %d", i, length, maxGather)
+			}
+			if length%size != 0 {
+				return fmt.Errorf("rank %d has %d bytes, not a multiple of %d; use the same type on all ranks", i, length, size)
+			}
+			values[i] = make([]T, length/size)
+		}
+		copy(values[w.Rank()], mine)
+		return w.exchangeParts(ctx, tag, bytesOfParts(w, values))
+	})
+	if err != nil {
+		return nil, err
+	}
+	return values, nil
+}
+
 // Alltoall copies send[j] of rank i to recv[i] of rank j, for all i and j. These two slices must have
 // the same length. send and recv have one slice for each rank, and must not overlap.
 func Alltoall[T Number](ctx context.Context, w *World, send, recv [][]T) error {

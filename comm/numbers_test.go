@@ -88,3 +88,32 @@ func TestSendNumbers(t *testing.T) {
 		return nil
 	})
 }
+
+func TestAllgatherGivesNumbers(t *testing.T) {
+	inAllWorlds(t, func(ctx context.Context, w *comm.World) error {
+		all, err := comm.Allgather(ctx, w, fractions(w.Rank(), w.Rank()))
+		for rank, got := range all {
+			if !slices.Equal(got, fractions(rank, rank)) {
+				t.Errorf("rank %d has %v of rank %d", w.Rank(), got, rank)
+			}
+		}
+		return err
+	})
+}
+
+// A shift around a ring works for any distance, including those that lead a rank to itself.
+func TestPeriodicShift(t *testing.T) {
+	inAllWorlds(t, func(ctx context.Context, w *comm.World) error {
+		for distance := range w.Size() {
+			for _, length := range []int{0, 9, 200001} {
+				to, from := (w.Rank()+distance)%w.Size(), (w.Rank()+w.Size()-distance)%w.Size()
+				mine, got := fractions(w.Rank(), length), make([]float64, length)
+				_, err := w.Sendrecv(ctx, to, 1, [][]byte{comm.Bytes(mine)}, from, 1, [][]byte{comm.Bytes(got)})
+				if err != nil || !slices.Equal(got, fractions(from, length)) {
+					return fmt.Errorf("%d numbers from rank %d differ: %v", length, from, err)
+				}
+			}
+		}
+		return nil
+	})
+}

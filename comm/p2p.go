@@ -3,7 +3,6 @@ package comm
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"halorun/internal/rowbuf"
@@ -12,6 +11,7 @@ import (
 // Send sends the bytes of all bufs as one message. It returns when bufs may be reused. For a
 // message within Config.EagerLimit that fits into the window this is at once, otherwise when the
 // receiver has taken the message. The bytes are passed to the transport without a copy.
+// A rank may send to itself, under the same rules.
 func (w *World) Send(ctx context.Context, to int, tag Tag, bufs ...[]byte) error {
 	checkTag(tag)
 	return w.send(ctx, to, tag, bufs)
@@ -66,10 +66,11 @@ func (w *World) link(peer int) (*link, error) {
 	if peer < 0 || peer >= w.cfg.Size {
 		return nil, fmt.Errorf("invalid rank %d; there are %d ranks", peer, w.cfg.Size)
 	}
-	if peer == w.cfg.Rank {
-		return nil, errors.New("a rank cannot exchange messages with itself")
+	l := w.links[peer]
+	if peer == w.cfg.Rank && !l.connected() {
+		l.attach(newLoop())
 	}
-	return w.links[peer], nil
+	return l, nil
 }
 
 func (w *World) send(ctx context.Context, to int, tag Tag, bufs [][]byte) error {

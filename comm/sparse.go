@@ -54,7 +54,7 @@ func (w *World) serveNotes() {
 		return
 	}
 	h := &hub{world: w, watchers: make(map[int][]int), ends: make(map[int]note)}
-	for l := range w.eachLink {
+	for l := range w.otherLinks {
 		w.arranging.Go(func() { h.relay(l.peer) })
 	}
 }
@@ -122,7 +122,7 @@ func (w *World) followNotes() {
 	for {
 		n, err := w.recvNote(w.cfg.Hub)
 		if err != nil {
-			for l := range w.eachLink {
+			for l := range w.otherLinks {
 				l.failUnconnected(fmt.Errorf("%w: rank %d, which connects the others, is gone (%v)", ErrLost, w.cfg.Hub, err))
 			}
 			return

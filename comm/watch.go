@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 )
 
 // Broken returns a *RankError if the link to a peer is broken, and otherwise nil. Links that either rank
 // has closed properly, or that this rank has given up, do not count.
 func (w *World) Broken() error {
-	for l := range w.eachLink {
+	for l := range w.otherLinks {
 		if err := l.broken(); err != nil {
 			return err
 		}
@@ -20,7 +22,7 @@ func (w *World) Broken() error {
 // OnBroken calls report once for each link that is or becomes broken in the sense of Broken, whether
 // or not a call uses the link. Each call has its own goroutine.
 func (w *World) OnBroken(report func(*RankError)) {
-	for l := range w.eachLink {
+	for l := range w.otherLinks {
 		context.AfterFunc(l.alive, func() {
 			if lost, ok := l.broken().(*RankError); ok {
 				report(lost)
@@ -38,20 +40,22 @@ func (l *link) broken() error {
 	return l.world.wrap("lost", l.peer, 0, l.err)
 }
 
-// Peer describes the link to another rank.
+// Peer describes the link to a rank.
 type Peer struct {
 	Rank int
 	Stats
 	// Call names a call that waits for the peer, such as "recv (tag 7)", or is "". Of several calls
 	// it is the one with the highest tag.
 	Call string
+	// Early names the lowest tag of the peer's messages that no call has received yet, or is "".
+	Early string
 }
 
 // Peers describes the working links that are connected, or for which a call waits.
 func (w *World) Peers() (peers []Peer) {
 	for l := range w.eachLink {
 		if call := l.pendingCall(); l.alive.Err() == nil && (l.connected() || call != "") {
-			peers = append(peers, Peer{l.peer, Stats{l.sent.Load(), l.received.Load()}, call})
+			peers = append(peers, Peer{l.peer, Stats{l.sent.Load(), l.received.Load()}, call, l.earlyTag()})
 		}
 	}
 	return peers
@@ -85,4 +89,15 @@ func (l *link) pendingCall() (call string) {
 		consider("send", s.tag)
 	}
 	return call
+}
+
+func (l *link) earlyTag() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, tag := range slices.Sorted(maps.Keys(l.inbox.boxes)) {
+		if !l.inbox.boxes[tag].early.empty() {
+			return tag.String()
+		}
+	}
+	return ""
 }

@@ -120,7 +120,7 @@ func (c *Config) setDefaults() error {
 // call returns while its buffers are still in use. ErrWithdrawn ends calls and keeps the links.
 type World struct {
 	cfg   Config
-	links []*link // by rank; nil for this rank itself
+	links []*link // by rank
 
 	certificate func() (tls.Certificate, error) // of the job
 
@@ -163,7 +163,12 @@ func (w *World) Transport() string {
 	return name
 }
 
-// eachLink yields the links to all peers, connected or not.
+// otherLinks is eachLink without the link of this rank to itself.
+func (w *World) otherLinks(yield func(*link) bool) {
+	w.eachLink(func(l *link) bool { return l.peer == w.cfg.Rank || yield(l) })
+}
+
+// eachLink yields the links to all ranks, connected or not.
 func (w *World) eachLink(yield func(*link) bool) {
 	for _, l := range w.links {
 		if l != nil && !yield(l) {
@@ -176,7 +181,7 @@ func (w *World) eachLink(yield func(*link) bool) {
 // all ranks counts each connection twice.
 func (w *World) Connections() int {
 	n := 0
-	for l := range w.eachLink {
+	for l := range w.otherLinks {
 		if l.connected() {
 			n++
 		}
@@ -311,6 +316,6 @@ func (w *World) wrap(op string, peer int, tag Tag, err error) error {
 	}
 	return &RankError{
 		Rank: peer, Host: w.Host(peer), Op: op, Tag: tag,
-		By: w.cfg.Rank, ByHost: w.Host(w.cfg.Rank), Err: err,
+		By: w.cfg.Rank, ByHost: w.Host(w.cfg.Rank), Err: err, site: callSite(),
 	}
 }

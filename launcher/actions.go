@@ -101,6 +101,7 @@ func (j *job) send(a *agentProcess, m control.Message) {
 		c := j.config
 		s.Key, s.Job, s.Threads, s.Spec, s.Args = j.key, c.Job, c.Threads, c.Spec, c.RankArgs
 		s.Env, s.Dir, s.Bind, s.NoticeURL = c.Env, c.Dir, c.Bind, c.NoticeURL
+		s.Unsplit = c.Unsplit
 		if !a.local && !a.started {
 			s.Ended, a.started = j.ended(), true
 		}

@@ -94,6 +94,8 @@ type Config struct {
 	Lines   func(rank int, host, stream, line string)
 	Events  func(roster.Event)
 	Notices func(notice.Text)
+	// Unsplit gives Lines the bytes of a stream as they are written, with their newlines, instead of lines.
+	Unsplit bool
 
 	// Waiting often gets roster.Roster.Standstill. It must not block.
 	Waiting func(line string)

@@ -26,6 +26,7 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/client"
 	"halorun/launcher/engine"
+	"halorun/launcher/join"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/observe/progress"
 	"halorun/launcher/sent"
@@ -104,7 +105,7 @@ func checkHosts(c *cli.Context) error {
 	}
 	o.printNotice(newCommandLog(c.Bool("quiet"), false))
 	if len(o.hosts) == 0 && c.String("cluster") == engine.Auto { // a job would run here
-		o.hosts = []hostfiles.Host{{Name: ownName(), Slots: cores()}}
+		o.hosts = []hostfiles.Host{{Name: join.OwnName(), Slots: cores()}}
 	} else if len(o.hosts) == 0 {
 		return usage("hosts check: name the hosts with --hostfile FILE, --host LIST or --cluster auto")
 	}

@@ -3,19 +3,20 @@ package main
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"io"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
-	"halorun/hostfiles"
+	"halorun/internal/notice"
 	"halorun/internal/option"
-	"halorun/launcher"
-	"halorun/launcher/engine"
-	"halorun/launcher/tasks"
-	"halorun/launcher/transport"
+	"halorun/job/history"
+	"halorun/job/member"
+	"halorun/launcher/client"
+	"halorun/launcher/scheduler"
 )
 
 // podFlags returns the flags that pods need, for commands that do not have them anyway.
@@ -29,21 +30,11 @@ func podFlags() []option.Flag {
 	}
 }
 
-// cluster is the engine of --cluster, in the process that runs the command.
-type cluster struct {
-	*engine.Cluster
-	conductor *tasks.Conductor // nil in an allocation
-	hosts     []hostfiles.Host
-	threads   int
-	memory    int64 // for each process; 0 if the engine does not say
-	err       error // why the command cannot run
-}
-
 type clusterKey struct{}
 
 // clusterOf returns the cluster of a command, or nil.
-func clusterOf(c *cli.Context) *cluster {
-	k, _ := c.Context.Value(clusterKey{}).(*cluster)
+func clusterOf(c *cli.Context) *scheduler.Cluster {
+	k, _ := c.Context.Value(clusterKey{}).(*scheduler.Cluster)
 	return k
 }
 
@@ -55,31 +46,49 @@ func onCluster(do cli.ActionFunc) cli.ActionFunc {
 		if choice == "" || clusterOf(c) != nil || c.Bool("print-job") || originsOf(c)["cluster"] != "" && namesHosts(c) {
 			return do(c)
 		}
-		found, err := engine.Detect(choice, engine.This())
-		if found == nil && err == nil {
+		k := scheduler.Open(c.Context, clusterOptions(c))
+		if k == nil {
 			return do(c)
 		}
-		k := &cluster{Cluster: found}
+		if k.Follows() {
+			return followTask0(c, k)
+		}
 		c.Context = context.WithValue(c.Context, clusterKey{}, k)
-		var task tasks.Config
-		switch {
-		case err != nil:
-			k.err = wrongFlag("cluster", " %s: %w", choice, err)
-		case k.Task == nil:
-			k.err = k.readNodes(c)
-		default:
-			task, k.err = k.describeTask(c)
-		}
-		if k.err != nil || k.Task == nil {
+		if k.Conductor == nil {
 			return do(c)
-		} else if task.Index > 0 {
-			return followTask0(c, task)
 		}
-		k.err = k.gather(c, task)
 		code := status(printAsJSON(os.Args, explain(c, do(c))))
-		k.conductor.End(code)
+		k.Conductor.End(code)
 		return exitWith(code)
 	}
+}
+
+func clusterOptions(c *cli.Context) scheduler.Options {
+	log := newCommandLog(c.Bool("quiet"), false)
+	o := scheduler.Options{
+		Engine: c.String("cluster"), Ranks: c.Int("np"), Rendezvous: c.String("rendezvous"), KeyFile: c.String("key-file"),
+		Network:         client.Network{Interface: c.String("iface"), Ports: c.String("port-range")},
+		SkipUnreachable: c.Bool("skip-unreachable"), NamesHosts: namesHosts(c), NeedsMemory: !c.IsSet("memory"),
+		Command: history.RedactArgs(os.Args)[1:],
+		Say: func(level slog.Level, text notice.Text) {
+			log.Log(context.Background(), level, oneLine(text.In(asFlag)))
+		},
+	}
+	if c.IsSet("threads") {
+		o.Threads = c.Int("threads")
+	}
+	if c.IsSet("launch-timeout") {
+		o.LaunchTimeout = c.Duration("launch-timeout")
+	}
+	return o
+}
+
+func followTask0(c *cli.Context, k *scheduler.Cluster) error {
+	if input := c.Args().First(); input == "-" || input == "@-" || c.String("job") == "-" {
+		go io.Copy(io.Discard, os.Stdin) // srun gives it to all tasks, and waits for the slowest
+	}
+	code, err := k.Follow(c.Context, member.Program())
+	return cmp.Or(err, exitWith(code))
 }
 
 // namesHosts reports whether the command line itself names hosts. It wins over variables and job files.
@@ -87,68 +96,7 @@ func namesHosts(c *cli.Context) bool {
 	return slices.ContainsFunc([]string{"host", "hostfile"}, func(flag string) bool { return c.IsSet(flag) && originsOf(c)[flag] == "" })
 }
 
-// readNodes finds the hosts of an allocation.
-func (k *cluster) readNodes(c *cli.Context) (err error) {
-	if k.NodeFile != "" {
-		if k.hosts, err = hostfiles.Read(k.NodeFile); err != nil {
-			return usage("PBS_NODEFILE: %w", err)
-		}
-		k.AskThreads(c.Context, k.hosts)
-	} else if engine.MayHaveGPUs(os.Environ()) {
-		if err := k.AskGPUs(c.Context, max(launcher.DefaultLaunchTimeout, c.Duration("launch-timeout"))); err != nil {
-			newCommandLog(c.Bool("quiet"), false).Warn(oneLine(fmt.Sprintf(
-				"cannot ask Slurm for the GPUs of each node (%v), so ranks may not get all; request them with --gpus-per-node, or start halorun with srun", err)))
-		}
-	}
-	k.threads = threadsOf(c, k.Threads)
-	for i, h := range k.hosts {
-		k.hosts[i].Slots = k.Slots(engine.Node{Tasks: h.Slots, CPUs: h.Slots * max(1, k.Threads)}, k.threads)
-	}
-	for _, n := range k.Nodes {
-		k.hosts = append(k.hosts, hostfiles.Host{Name: n.Name, Slots: k.Slots(n, k.threads), Origin: "SLURM_JOB_NODELIST"})
-	}
-	return nil
-}
-
-// threadsOf returns --threads, or else the CPUs that the engine gives each task.
-func threadsOf(c *cli.Context, granted int) int {
-	if c.IsSet("threads") {
-		return max(1, c.Int("threads"))
-	}
-	return max(1, min(granted, maxRanks))
-}
-
-const (
-	// leastGrant is the least memory of a process under an engine. Most of it is not touched for a
-	// small image.
-	leastGrant = 64 << 20
-	// grantUsed is the part of the granted memory for ranks. The launcher, agents and srun need the rest.
-	grantUsed = 0.85
-)
-
-// memoryFor returns the memory of each process of a job, or 0 if the engine does not say.
-func (k *cluster) memoryFor(hosts []hostfiles.Host, placement []int) int64 {
-	processes := make(map[string]int64)
-	if k.Task == nil {
-		processes[k.Here] = 1 // for INPUT and OUTPUT
-	}
-	for _, h := range placement {
-		processes[hosts[h].Name]++
-	}
-	least := k.memory
-	for _, n := range k.Nodes {
-		if n.Memory > 0 && processes[n.Name] > 0 {
-			share := n.Memory / processes[n.Name]
-			least = min(cmp.Or(least, share), share)
-		}
-	}
-	if least == 0 {
-		return 0
-	}
-	return max(leastGrant, int64(grantUsed*float64(least)))
-}
-
-// explainGrant says what helps if err is about the memory from memoryFor.
+// explainGrant says what helps if err is about the memory from MemoryFor.
 func explainGrant(err error) error {
 	if need, _, ok := strings.Cut(err.Error(), "; use --memory"); ok && isA[usageError](err) {
 		return usage("%s; ask Slurm for more with --mem, or run fewer ranks or threads on a node", strings.TrimPrefix(need, "--memory: "))
@@ -156,13 +104,14 @@ func explainGrant(err error) error {
 	return err
 }
 
-// via returns the transport to a host, or nil for ssh.
-func (k *cluster) via(h hostfiles.Host) transport.Transport {
-	if k.conductor != nil {
-		return k.conductor.Via(h)
+// admitTasks lets tasks join that come late or come back.
+func admitTasks(_ *cli.Context, o *runOptions) (fleetStarter, error) {
+	if o.cluster == nil || o.cluster.Conductor == nil {
+		return nil, nil
 	}
-	if i := slices.IndexFunc(k.Nodes, func(n engine.Node) bool { return n.Name == h.Name }); i >= 0 {
-		return transport.Srun{CPUs: k.Nodes[i].CPUs, GPUs: k.GPUs[h.Name]}
-	}
-	return nil
+	return func(ctx context.Context, owner *fleetOwner) (stop func(), err error) {
+		ctx, stop = context.WithCancel(ctx)
+		go o.cluster.Conductor.Admit(ctx, owner.fleet.Offer)
+		return stop, nil
+	}, nil
 }

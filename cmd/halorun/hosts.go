@@ -2,11 +2,11 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"log/slog"
 	"os"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
 
@@ -15,13 +15,12 @@ import (
 	"halorun/hostfiles"
 	"halorun/internal/notice"
 	"halorun/internal/option"
-	"halorun/internal/readable"
-	"halorun/internal/secret"
 	"halorun/kernels"
 	"halorun/kernels/simd"
 	"halorun/launcher"
 	"halorun/launcher/client"
 	"halorun/launcher/engine"
+	"halorun/launcher/scheduler"
 )
 
 // hostOptions holds the values of --np and hostFlags.
@@ -33,10 +32,10 @@ type hostOptions struct {
 	parser        hostfiles.Parser // that has read them
 	mapBy         hostfiles.MapBy
 	oversubscribe bool
-	notice        string          // for the user, or ""
-	iface         string          // of --iface, unless a variable sets it for all jobs
-	cluster       *cluster        // of --cluster, or nil
-	unused        *engine.Cluster // an engine that --cluster could use, or nil
+	notice        string             // for the user, or ""
+	iface         string             // of --iface, unless a variable sets it for all jobs
+	cluster       *scheduler.Cluster // of --cluster, or nil
+	unused        *engine.Cluster    // an engine that --cluster could use, or nil
 }
 
 // printNotice prints the notices about the hosts.
@@ -99,26 +98,22 @@ func parseHosts(c *cli.Context) (hostOptions, error) {
 	if slices.ContainsFunc(c.Command.Flags, func(f cli.Flag) bool { return f.Names()[0] == "cluster" }) {
 		o.unused = unusedEngine(c)
 	}
-	o.notice = cmp.Or(o.notice, parser.Notice, unusedNodes(o.unused))
+	o.notice = cmp.Or(o.notice, parser.Notice, scheduler.UnusedNodes(o.unused).In(asFlag))
 	return o, nil
 }
 
 // useCluster takes the hosts of --cluster, except those of --spare.
-func (o *hostOptions) useCluster(c *cli.Context) error {
+func (o *hostOptions) useCluster(c *cli.Context) (err error) {
 	k := o.cluster
-	switch {
-	case k.err != nil:
-		return k.err
-	case namesHosts(c):
-		return wrongFlag("cluster", " takes its hosts from %s; omit option host and option hostfile, or use --cluster off", k.Engine)
-	case k.Task != nil && o.np != 0 && o.np != k.conductor.Count:
-		return wrongFlag("np", " %d: %s has started %s, and each runs one rank; omit --np", o.np, k.Engine, readable.Count(k.conductor.Count, "task"))
-	case k.Task != nil:
-		o.np = 0 // some may be late
+	o.np, err = k.Ranks(o.np)
+	if errors.Is(err, notice.Usage) {
+		return usageError{err}
+	} else if err != nil {
+		return err
 	}
 	spares, _ := hostfiles.ParseList(c.String("spare")) // checkFailure reports a mistake
 	o.flag, o.source = "cluster", "--cluster"
-	o.hosts = slices.DeleteFunc(slices.Clone(k.hosts), func(h hostfiles.Host) bool {
+	o.hosts = slices.DeleteFunc(slices.Clone(k.Hosts), func(h hostfiles.Host) bool {
 		return k.Task == nil && slices.ContainsFunc(spares, func(s hostfiles.Host) bool { return s.Name == h.Name })
 	})
 	if len(o.hosts) == 0 {
@@ -152,47 +147,24 @@ func parseConnect(c *cli.Context, l *launcher.Config, n *client.Network) error {
 	l.SSH, l.SSHArgs = strings.Fields(c.String("ssh")), c.StringSlice("ssh-arg")
 	l.Fanout, l.LaunchTimeout, l.RemotePath = c.Int("fanout"), c.Duration("launch-timeout"), c.String("remote-path")
 	n.Interface, n.NoEncrypt, n.Ports = c.String("iface"), c.Bool("no-encrypt"), c.String("port-range")
-	l.Interface, l.Ports = n.Interface, n.Ports
 	if k := clusterOf(c); k != nil {
-		l.Via, l.Name = k.via, k.Here
+		l.Via, l.Name = k.Via, k.Here
 	}
-	if len(l.SSH) == 0 {
-		return wrongFlag("ssh", ": name a program")
-	}
-	if err := comm.CheckInterface(n.Interface); err != nil {
-		return wrongFlag("iface", ": %w", err)
-	}
-	if _, err := n.PortRange(); err != nil {
-		return wrongFlag("port-range", ": %w", err)
+	if err := l.UseNetwork(*n); err != nil {
+		return usageError{err}
 	}
 	return nil
 }
 
-// environment returns the variables of -x as NAME=VALUE, and lets all children inherit them.
+// environment is launcher.Environment, which does not know the variables of kernels.
 func environment(names []string) ([]string, error) {
-	var env []string
-	for _, x := range names {
-		name, _, valued := strings.Cut(x, "=")
-		if name == "" || strings.ContainsRune(x, 0) {
-			return nil, wrongFlag("x", " %q: use NAME or NAME=VALUE", x)
-		}
-		if !valued {
-			value, ok := os.LookupEnv(name)
-			if !ok {
-				return nil, wrongFlag("x", " %s: this variable is not set here; use %s=VALUE", name, name)
-			}
-			x = name + "=" + value
-		}
-		if !utf8.ValidString(x) {
-			return nil, wrongFlag("x", " %q: the value must be valid UTF-8", name)
-		}
+	env, err := launcher.Environment(names)
+	for _, x := range env {
 		if path, ok := strings.CutPrefix(x, simd.Variable+"="); ok && !simd.IsPath(path) {
 			return nil, wrongFlag("x", " %s: unknown instruction set; 'halorun help bench kernels' lists them", kernels.Brief(x))
 		}
-		secret.Pass(name)
-		env = append(env, x)
 	}
-	return slices.Clip(env), nil
+	return env, blame("x", err)
 }
 
 // wantsRanks reports whether a flag asks for rank processes.

@@ -10,6 +10,7 @@ import (
 	"halorun/internal/storage/cloud"
 	"halorun/job"
 	"halorun/job/listing"
+	"halorun/launcher"
 	"halorun/launcher/engine"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/folder"
@@ -91,7 +92,7 @@ func placementFlags() []option.Flag {
 		{
 			Name: "cluster", Topic: option.Hosts, Is: option.Jobs | option.Stats | option.OfStart | option.Placement,
 			Usage: "run on the nodes or tasks that `SCHEDULER` provides: slurm, pbs, mpi, kubernetes; auto: whichever has started this command, if any; off: none",
-			Words: []string{engine.Auto, engine.Slurm, engine.PBS, engine.MPI, engine.Kubernetes, engine.Off},
+			Words: engine.Choices(),
 		},
 		{
 			Name: "rendezvous", Topic: option.Hosts, Is: option.Jobs | option.Stats | option.OfStart,
@@ -385,7 +386,7 @@ func rankFlags() []option.Flag {
 		{
 			Name: "heartbeat-timeout", Value: 5 * time.Second, Topic: option.Failures, Is: ofRanks | option.Stored,
 			Usage:  "give up a host or rank after `D` of silence, at least 300ms",
-			Limits: atLeast(300 * time.Millisecond),
+			Limits: atLeast(launcher.LeastHeartbeat),
 		},
 		{
 			Name: "max-restarts", Value: 3, Topic: option.Failures, Is: ofRanks | option.Stored,

@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"os/signal"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -55,7 +53,7 @@ func offerThisMachine(c *cli.Context) error {
 	if c.NArg() != 1 || c.String("key-file") == "" {
 		return usage("name one ADDRESS and the key: halorun join HOST:PORT --key-file FILE")
 	}
-	if port, ok := portOf(address); !ok || port == 0 {
+	if port, ok := join.PortOf(address); !ok || port == 0 {
 		return usage("ADDRESS %q: use HOST:PORT, with the port of --join-listen", address)
 	}
 	key, err := join.ReadKey(c.String("key-file"))
@@ -71,7 +69,7 @@ func offerThisMachine(c *cli.Context) error {
 		stop()
 		log.Info("handing over the work; a second signal ends it at once")
 	})()
-	me := join.Peer{Version: version.Build(), Name: ownName(), Slots: cmp.Or(c.Int("slots"), platform.CPUs())}
+	me := join.Peer{Version: version.Build(), Name: join.OwnName(), Slots: cmp.Or(c.Int("slots"), platform.CPUs())}
 	for again := false; ; again = true {
 		conn, err := dialHead(leave, address, key, me, c.Duration("wait"))
 		switch {
@@ -118,30 +116,9 @@ func dialHead(ctx context.Context, address string, key []byte, me join.Peer, wai
 	return conn, err
 }
 
-// ownName returns this machine's name as a host of a job.
-func ownName() string {
-	name, _ := os.Hostname()
-	return usableName(name)
-}
-
-// usableName replaces a name that users could not give in a command.
-func usableName(name string) string {
-	if hosts, err := hostfiles.ParseList(name); err != nil || len(hosts) != 1 || hosts[0].Name != name {
-		return "joined"
-	}
-	return name
-}
-
-// portOf returns the port of HOST:PORT.
-func portOf(address string) (port uint64, ok bool) {
-	_, text, _ := net.SplitHostPort(address)
-	port, err := strconv.ParseUint(text, 10, 16)
-	return port, err == nil
-}
-
 func parseJoinListen(c *cli.Context, o *runOptions) (fleetStarter, error) {
 	address, keyFile := c.String("join-listen"), c.String("key-file")
-	switch _, ok := portOf(address); {
+	switch _, ok := join.PortOf(address); {
 	case keyFile != "" && !c.IsSet("join-listen") && !fromVariable(c, "key-file") && c.String("cluster") == "":
 		return nil, wrongFlag("key-file", " works only with --join-listen ADDRESS or --cluster")
 	case address == "":
@@ -167,7 +144,7 @@ func (owner *fleetOwner) acceptHosts(ctx context.Context, address, keyFile strin
 	if err != nil {
 		return nil, startError{fmt.Errorf("--join-listen: %w; choose another address", err)}
 	}
-	if port, _ := portOf(address); port == 0 {
+	if port, _ := join.PortOf(address); port == 0 {
 		owner.log.Info("hosts can join at " + l.Addr().String())
 	}
 	server := &join.Server{
@@ -176,7 +153,7 @@ func (owner *fleetOwner) acceptHosts(ctx context.Context, address, keyFile strin
 			owner.log.Warn(oneLine(fmt.Sprintf("host %s cannot join: %v", from, why)))
 		},
 		Accepted: func(p join.Peer, conn net.Conn) {
-			_ = owner.fleet.Offer(hostfiles.Host{Name: usableName(p.Name), Slots: p.Slots, Origin: "halorun join"}, conn) // the host learns of errors
+			_ = owner.fleet.Offer(hostfiles.Host{Name: join.UsableName(p.Name), Slots: p.Slots, Origin: "halorun join"}, conn) // the host learns of errors
 		},
 	}
 	open, served := time.After(leastOpen), make(chan struct{})

@@ -3,6 +3,7 @@ package main
 import (
 	"strings"
 
+	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/notice"
 	"halorun/job"
 )
@@ -15,7 +16,7 @@ func asFlag(name string, hasValue bool) string {
 	if name == "strip" && hasValue { // a switch takes no next word
 		return "--strip="
 	}
-	return "--" + name + when(hasValue, " ")
+	return cmdline.Dashed(name) + when(hasValue, " ")
 }
 
 // message returns the line that is printed for err. The traceback of user code follows it.

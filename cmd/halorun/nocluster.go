@@ -9,7 +9,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"halorun/hostfiles"
 	"halorun/internal/files"
 	"halorun/internal/platform"
 	"halorun/launcher/engine"
@@ -25,22 +24,6 @@ func unusedEngine(c *cli.Context) *engine.Cluster {
 	// without --cluster, errors do not matter
 	found, _ := engine.Detect(engine.Auto, engine.This())
 	return found
-}
-
-// unusedNodes returns a notice if an allocation has other nodes, and otherwise "".
-func unusedNodes(k *engine.Cluster) string {
-	if k == nil {
-		return ""
-	}
-	nodes := len(k.Nodes)
-	if k.NodeFile != "" {
-		hosts, _ := hostfiles.Read(k.NodeFile)
-		nodes = len(hosts)
-	}
-	if nodes < 2 {
-		return ""
-	}
-	return fmt.Sprintf("the allocation has %d nodes, but this job runs on one machine; add --cluster auto to use them all", nodes)
 }
 
 const (

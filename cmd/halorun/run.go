@@ -428,10 +428,10 @@ func absProgram(name string) string {
 // applyGrant lets the engine decide what the flags leave open.
 func (o *runOptions) applyGrant(c *cli.Context) {
 	k := o.cluster
-	o.Threads, o.Requeued = k.threads, job.Requeued{Job: k.Job, Restarts: k.Restarts}
+	o.Threads, o.Requeued = k.RankThreads, job.Requeued{Job: k.Job, Restarts: k.Restarts}
 	o.OwnThreads = true
 	if !c.IsSet("memory") {
-		o.Memory = k.memoryFor(o.Launch.Hosts, o.Launch.Placement)
+		o.Memory = k.MemoryFor(o.Launch.Hosts, o.Launch.Placement)
 		o.granted = o.Memory > 0
 	}
 	if !c.IsSet("checkpoint") {

@@ -4,6 +4,7 @@ package option
 
 import (
 	"strconv"
+	"strings"
 
 	"halorun/internal/notice"
 )
@@ -29,4 +30,9 @@ func ParseBool(name, value string) (bool, error) {
 		err = Errorf(name, " %.20q: use true or false", value)
 	}
 	return b, err
+}
+
+// Variable returns the environment variable of an option.
+func Variable(name string) string {
+	return "HALORUN_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 }

@@ -60,15 +60,33 @@ func (a *agent) startRank(s *control.Start, r control.Assigned, cpus []int) erro
 	c.reading.Go(c.in.Run)
 	c.reading.Go(func() { a.listen(c) })
 	a.running.Go(func() { a.sendPings(c) })
-	c.reading.Go(func() { a.forward(c, c.Streams[1], "stdout") })
-	c.reading.Go(func() { a.forward(c, c.Streams[2], "stderr") })
+	forward := a.forwardLines
+	if s.Unsplit {
+		forward = a.forwardBytes
+	}
+	c.reading.Go(func() { forward(c, c.Streams[1], "stdout") })
+	c.reading.Go(func() { forward(c, c.Streams[2], "stderr") })
 	a.running.Go(c.out.Run)
 	a.running.Go(func() { a.awaitChild(c) })
 	return nil
 }
 
-// forward sends the launcher each line that a rank prints.
-func (a *agent) forward(c *child, from io.Reader, stream string) {
+// forwardBytes sends the launcher what a rank writes, at once.
+func (a *agent) forwardBytes(c *child, from io.Reader, stream string) {
+	buffer := make([]byte, 64<<10)
+	for {
+		n, err := from.Read(buffer)
+		if n > 0 {
+			a.send(&control.Line{Member: c.member, Stream: stream, Text: slices.Clone(buffer[:n])})
+		}
+		if err != nil {
+			return
+		}
+	}
+}
+
+// forwardLines sends the launcher each line that a rank prints.
+func (a *agent) forwardLines(c *child, from io.Reader, stream string) {
 	lines := &process.LineWriter{Emit: func(line []byte) {
 		if stream == "stderr" && (c.outOfAddresses || isOutOfAddresses(line)) {
 			c.outOfAddresses = true

@@ -1,8 +1,10 @@
 package client
 
 import (
+	"slices"
 	"sync"
 
+	"halorun/comm"
 	"halorun/launcher/control"
 )
 
@@ -10,6 +12,7 @@ import (
 type surveys struct {
 	mu       sync.Mutex
 	describe func() control.Activity
+	inspect  func(*comm.World) control.Rest
 	steps    int64 // of the previous answer
 }
 
@@ -19,6 +22,13 @@ func (r *Rank) Describe(describe func() control.Activity) {
 	r.surveys.mu.Lock()
 	defer r.surveys.mu.Unlock()
 	r.surveys.describe = describe
+}
+
+// Inspect sets the function that says why the rank has not advanced. With it, the launcher finds deadlocks.
+func (r *Rank) Inspect(inspect func(*comm.World) control.Rest) {
+	r.surveys.mu.Lock()
+	defer r.surveys.mu.Unlock()
+	r.surveys.inspect = inspect
 }
 
 func (r *Rank) answerSurvey() {
@@ -36,6 +46,11 @@ func (r *Rank) answerSurvey() {
 	}
 	if world != nil && a.Steps == s.steps {
 		a.Epoch, a.Peers = world.Epoch(), world.Peers()
+		if s.inspect != nil {
+			if rest := s.inspect(world); slices.Equal(a.Peers, world.Peers()) {
+				a.Rest = rest
+			}
+		}
 	}
 	s.steps = a.Steps
 	_ = r.conn.Send(&a) // a broken stream ends listen as well

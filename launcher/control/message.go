@@ -59,11 +59,12 @@ type Start struct {
 	Crowded []int      `json:"crowded,omitempty"` // the ranks that have no slot of their own
 	Threads int        `json:"threads"`
 	Key     []byte     `json:"key"`
-	Spec    []byte     `json:"spec"` // describes the job; only ranks interpret it
-	Args    []string   `json:"args"` // of a rank process, after the program's name
-	Env     []string   `json:"env"`  // NAME=VALUE; added to the agent's environment
-	Dir     string     `json:"dir"`  // working folder of the ranks; "" is that of the agent
-	Bind    bool       `json:"bind"` // bind each rank to its own cores
+	Spec    []byte     `json:"spec"`              // describes the job; only ranks interpret it
+	Args    []string   `json:"args"`              // of a rank process, after the program's name
+	Env     []string   `json:"env"`               // NAME=VALUE; added to the agent's environment
+	Dir     string     `json:"dir"`               // working folder of the ranks; "" is that of the agent
+	Bind    bool       `json:"bind"`              // bind each rank to its own cores
+	Unsplit bool       `json:"unsplit,omitempty"` // a Line has whatever bytes the rank has written
 
 	Ended []string `json:"ended,omitempty"` // folders of ended jobs, whose checkpoints can go
 

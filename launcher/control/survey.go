@@ -15,4 +15,11 @@ type Activity struct {
 	// Peers are its links in Epoch. A member that has advanced since the last Survey leaves them out.
 	Epoch uint32      `json:"epoch,omitempty"`
 	Peers []comm.Peer `json:"peers,omitempty"`
+	Rest  Rest        `json:"rest,omitzero"` // while the counts of Peers were valid
+}
+
+// Rest says why a rank of an SPMD program does nothing. It is zero for a rank that works.
+type Rest struct {
+	State string `json:"state"`           // such as "waiting in Recv at main.go:12"
+	Doubt string `json:"doubt,omitempty"` // what may wake the rank, besides a message; "" if nothing can
 }

@@ -25,6 +25,9 @@ const (
 	Off        = "off"
 )
 
+// Choices returns the values of option cluster.
+func Choices() []string { return []string{Auto, Slurm, PBS, MPI, Kubernetes, Off} }
+
 // Cluster is what an engine has granted. It has Nodes, a NodeFile or a Task.
 type Cluster struct {
 	Engine   string

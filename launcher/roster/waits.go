@@ -23,6 +23,8 @@ type standstill struct {
 	toldSince time.Time
 	toldFor   time.Duration
 	toldEnd   chainEnd
+
+	suspected []string // the possible deadlocks that had an event
 }
 
 // answers are a member's two latest answers to surveys.
@@ -67,9 +69,12 @@ func (r *Roster) answered(m *member, a *control.Activity) {
 		r.standstill.since, r.standstill.line = r.standstill.asked, ""
 	}
 	if a.Epoch != r.epoch.number {
-		a.Peers = nil
+		a.Peers, a.Rest = nil, control.Rest{}
 	}
 	m.answers = answers{latest: *a, before: m.answers.latest, at: r.now}
+	if a.Rest.State != "" {
+		r.checkDeadlock(m)
+	}
 }
 
 func (r *Roster) explainStandstill() {

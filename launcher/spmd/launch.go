@@ -3,16 +3,16 @@ package spmd
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"strings"
 	"syscall"
 	"time"
-	"unicode/utf8"
 
 	"halorun/hostfiles"
 	"halorun/internal/notice"
@@ -20,89 +20,112 @@ import (
 	"halorun/internal/version"
 	"halorun/launcher"
 	"halorun/launcher/control"
+	"halorun/launcher/engine"
+	"halorun/launcher/observe/messages"
 	"halorun/launcher/observe/progress"
 	"halorun/launcher/roster"
+	"halorun/launcher/scheduler"
 	"halorun/launcher/signals"
 	"halorun/launcher/spmd/program"
-)
-
-var (
-	ranksFlag    = flag.Int("n", 0, "start `N` processes, called ranks (default: one per core or slot)")
-	hostFlag     = flag.String("host", "", "run on the hosts in `LIST`, such as a:2,b:2 (2 slots each) or vm[01-16]")
-	hostfileFlag = flag.String("hostfile", "", "run on the hosts listed in `FILE`, in the syntax of Open MPI or MPICH")
-	sshFlag      = flag.String("ssh", "ssh", "connect with `PROGRAM`, which must accept ssh's arguments")
 )
 
 // startTime is for what a rank does before Main.
 const startTime = 10 * time.Minute
 
-// launch starts the ranks, and returns when they have ended.
-func launch() error {
-	dir, _ := os.Getwd() // without it, ranks stay in their agent's folder
-	c := launcher.Config{
-		AgentArgs: []string{agentArgument}, RankArgs: os.Args[1:], Env: []string{rankVariable + "=1"},
-		Version: version.Build(), Threads: 1, Spec: []byte(dir), StartTimeout: startTime,
-		Events: printEvent, Notices: say,
-	}
-	if err := applyFlags(&c); err != nil {
-		return usageError{err}
-	}
-	program.Configure(&c)
-	debug.SetGCPercent(20) // dropped steps would otherwise double the memory
-
-	signals.IgnoreClosedPipes()
-	ctx, watcher, stop := signals.Watch(context.Background(), 0, slog.New(slog.DiscardHandler), progress.NewConsole(os.Stderr))
-	defer stop()
-	c.Suspend = watcher.Suspend
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	c.Lines = func(_ int, _, stream, line string) {
-		if err := printLine(stream, line); err != nil {
-			fail(err)
-		}
-	}
-
-	var err error
-	watcher.RunSuspendable(ctx, func() { _, err = launcher.Run(ctx, c) })
-	return cmp.Or(err, context.Cause(ctx)) // the last lines may fail after the ranks have finished
+// process is the program in any of its roles.
+type process struct {
+	*options
+	stderr *output
 }
 
-// applyFlags sets the number of ranks, their hosts, and the ssh command.
-func applyFlags(c *launcher.Config) (err error) {
-	for _, arg := range c.RankArgs {
-		if !utf8.ValidString(arg) { // ranks would get other bytes
-			return fmt.Errorf("argument %q: use valid UTF-8", arg)
-		}
+func newProcess() *process {
+	p := &process{newOptions(), newOutput(os.Stderr, true, func(error) {})}
+	p.Say = func(_ slog.Level, text notice.Text) { p.say(text) }
+	return p
+}
+
+// launch runs the job once, also if a scheduler has started several tasks. It returns the exit status.
+func (p *process) launch() int {
+	if err := p.parse(); err != nil {
+		return p.status(notice.Usage.Wrap(err))
+	}
+	k := scheduler.Open(context.Background(), p.Options)
+	if k != nil && k.Follows() {
+		status, err := k.Follow(context.Background(), "")
+		return cmp.Or(p.status(err), status)
 	}
 
-	given := make(map[string]bool)
-	flag.Visit(func(f *flag.Flag) { given[f.Name] = true })
-	c.SSH = strings.Fields(*sshFlag)
+	c, err := p.configure(k)
+	if err == nil {
+		err = p.run(c)
+	}
+	status := p.status(err)
+	if k != nil && k.Conductor != nil {
+		k.Conductor.End(status)
+	}
+	return status
+}
 
+// configure turns the options into a job. k may be nil.
+func (p *process) configure(k *scheduler.Cluster) (c launcher.Config, err error) {
+	p.say(p.ignoredFlag())
+	dir, _ := os.Getwd() // without it, ranks stay in their agent's folder
+	c = launcher.Config{
+		AgentArgs: []string{agentArgument}, RankArgs: os.Args[1:], Version: version.Build(), Threads: 1,
+		SSH: strings.Fields(*sshFlag), Heartbeat: p.Network.Heartbeat, LaunchTimeout: p.LaunchTimeout, StartTimeout: startTime,
+	}
+	c.Spec, _ = json.Marshal(spec{[]byte(dir), p.Network}) // it has only plain fields
+
+	if err := c.UseNetwork(p.Network); err != nil {
+		return c, err
+	}
+	if c.Env, err = launcher.Environment(p.exported); err != nil {
+		return c, err
+	}
+	c.Env = append(c.Env, rankVariable+"=1")
+
+	if k != nil {
+		if p.Ranks, err = k.Ranks(p.Ranks); err != nil {
+			return c, err
+		}
+		c.Hosts, c.Via, c.Name, c.Threads = k.Hosts, k.Via, k.Here, k.RankThreads
+	} else if p.Engine == "" {
+		p.say(unusedScheduler())
+	}
+	if err := p.place(&c); err != nil {
+		return c, notice.Usage.Wrap(err)
+	}
+	return c, nil
+}
+
+// unusedScheduler returns a notice for a job that ignores the nodes or tasks of a scheduler, and otherwise "".
+func unusedScheduler() notice.Text {
+	k, _ := engine.Detect(engine.Auto, engine.This())   // without option cluster, errors do not matter
+	if k != nil && k.Task != nil && k.Task.Index == 1 { // a pod does not know how many there are
+		return notice.Textf("%s has started several tasks, and each runs a whole job; "+
+			"use option cluster=auto for one job, or option cluster=off for separate ones", k.Engine)
+	}
+	return scheduler.UnusedNodes(k)
+}
+
+// place sets the number of ranks, and their hosts.
+func (p *process) place(c *launcher.Config) (err error) {
 	var parser hostfiles.Parser
-	switch n := *ranksFlag; {
-	case given["n"] && (n < 1 || n > roster.MaxRanks):
-		return fmt.Errorf("-n %d: the number of ranks must be 1 to %d", n, roster.MaxRanks)
-	case len(c.SSH) == 0:
-		return errors.New("--ssh: name a program")
-	case given["hostfile"] && given["host"]:
-		return errors.New("--hostfile and --host: use only one of them")
-	case given["hostfile"]:
+	switch {
+	case p.isTyped("hostfile"):
 		c.Hosts, err = parser.Read(*hostfileFlag)
-	case given["host"]:
+	case p.isTyped("host"):
 		c.Hosts, err = parser.ParseList(*hostFlag)
-	default:
-		c.Size = cmp.Or(n, platform.CPUs())
+	case c.Hosts == nil:
+		c.Size = cmp.Or(p.Ranks, platform.CPUs())
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if parser.Notice != "" {
-		say(notice.Quote(parser.Notice))
-	}
+	p.say(notice.Quote(parser.Notice))
 
-	c.Placement, err = hostfiles.Place(c.Hosts, *ranksFlag, hostfiles.BySlot, false)
+	c.Placement, err = hostfiles.Place(c.Hosts, p.Ranks, hostfiles.BySlot, p.oversubscribe)
 	c.Size = len(c.Placement)
 	if c.Size > roster.MaxRanks {
 		return fmt.Errorf("the hosts have %d slots, but the limit is %d ranks; use -n", c.Size, roster.MaxRanks)
@@ -110,30 +133,63 @@ func applyFlags(c *launcher.Config) (err error) {
 	return err
 }
 
-type usageError struct{ error }
+// run starts the ranks, and returns when they have ended.
+func (p *process) run(c launcher.Config) (err error) {
+	debug.SetGCPercent(20) // the messages of saved steps would otherwise double the memory
+	signals.IgnoreClosedPipes()
+	ctx, watcher, stop := signals.Watch(context.Background(), 0, slog.New(slog.DiscardHandler), progress.NewConsole(os.Stderr))
+	defer stop()
+	c.Suspend = watcher.Suspend
 
-func (e usageError) Unwrap() error { return e.error }
+	// Only stdout can fail the job, since it may carry the program's results.
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	stdout := newOutput(os.Stdout, progress.IsTerminal(os.Stdout), func(err error) {
+		if errors.Is(err, syscall.EPIPE) {
+			err = errUnread
+		}
+		fail(err)
+	})
+	streams := map[string]*output{"stdout": stdout, "stderr": p.stderr}
+	c.Unsplit, c.Notices = true, p.say
+	c.Lines = func(rank int, _, stream, text string) { streams[stream].write(rank, text) }
+	c.Events = func(e roster.Event) {
+		if e.Remedied() {
+			p.say(e.Text())
+		}
+	}
 
-func (usageError) ExitStatus() int { return control.StatusUsage }
+	watcher.RunSuspendable(ctx, func() { err = program.Launch(ctx, c) })
+	if ctx.Err() == nil { // otherwise a write may still block
+		stdout.flush("")
+		p.stderr.flush("")
+	}
+	return cmp.Or(err, context.Cause(ctx)) // the last bytes may fail after the ranks have finished
+}
 
 // errUnread says that the reader of stdout has closed it.
 var errUnread = signals.Stopped{Signal: syscall.SIGPIPE}
 
-// printLine fails only for stdout, which may carry the program's results.
-func printLine(stream, line string) error {
-	if stream != "stdout" {
-		fmt.Fprintln(os.Stderr, line)
-		return nil
+// status prints an error, if there is one, and returns the exit status.
+func (p *process) status(err error) int {
+	if err == nil {
+		return 0
 	}
-	_, err := fmt.Println(line)
-	if errors.Is(err, syscall.EPIPE) {
-		return errUnread
+	if !errors.Is(err, errUnread) {
+		p.say(notice.TextOf(err))
 	}
-	return err
+	if failed, ok := errors.AsType[*roster.RankFailed](err); ok && failed.Traceback != "" {
+		fmt.Fprintln(os.Stderr, failed.Traceback)
+	}
+	if errors.Is(err, notice.Usage) {
+		return roster.ExitStatus(err, control.StatusUsage)
+	}
+	return roster.ExitStatus(err, control.StatusFailed)
 }
 
-func printEvent(e roster.Event) {
-	if e.Remedied() {
-		say(e.Text())
+// say prints a line, unless text is empty.
+func (p *process) say(text notice.Text) {
+	if text != "" {
+		p.stderr.flush(fmt.Sprintf("%s: %s\n", filepath.Base(os.Args[0]), messages.OneLine(p.worded(text))))
 	}
 }

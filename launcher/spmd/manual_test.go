@@ -13,3 +13,12 @@ func TestManualShowsTheExample(t *testing.T) {
 		t.Errorf("copy heat/main.go to docs/hosts/spmd.md: %v", err)
 	}
 }
+
+func TestManualShowsTestedRequests(t *testing.T) {
+	page, _ := os.ReadFile("../../docs/hosts/spmd.md")
+	source, _ := os.ReadFile("../../comm/isend_test.go")
+	_, example, found := bytes.Cut(source, []byte("the rest of this file.\n\n"))
+	if !found || !bytes.Contains(page, example) {
+		t.Error("copy the end of comm/isend_test.go to docs/hosts/spmd.md")
+	}
+}

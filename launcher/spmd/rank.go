@@ -2,23 +2,35 @@ package spmd
 
 import (
 	"context"
+	"encoding/json"
 	"os"
 	"syscall"
 
 	"halorun/comm"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
+	"halorun/launcher/spmd/inspect"
 	"halorun/launcher/spmd/program"
 )
+
+// spec is what ranks need to know of the launcher's options.
+type spec struct {
+	Dir     []byte // may not be UTF-8
+	Network client.Network
+}
 
 func runRank(run func(context.Context, *comm.World) error) error {
 	self, err := client.AttachWith(context.Background(), exitWithChildren)
 	if err != nil {
 		return err
 	}
-	_ = os.Chdir(string(self.Spec)) // as with mpirun, a host that lacks the launcher's folder uses the home folder
+	var s spec
+	if err := json.Unmarshal(self.Spec, &s); err != nil {
+		return err
+	}
+	_ = os.Chdir(string(s.Dir)) // as with mpirun, a host that lacks the launcher's folder uses the home folder
 
-	program.Run(self, run)
+	program.Run(self, program.Process{Network: s.Network, Inspect: inspect.Rank}, run)
 
 	self.Detach()
 	return nil

@@ -13,26 +13,18 @@
 //	    ▲                                          │
 //	    └──── Save and Restore (package program) ──┘
 //
-// Importing the package adds -n, -host, -hostfile and -ssh to the flags of package flag.
+// Importing the package adds -n, -host, -hostfile and -ssh to the flags of package flag. Main adds
+// -cluster, -port-range, -iface, -oversubscribe, -x and -heartbeat-timeout, where their names are free.
 package spmd
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"flag"
-	"fmt"
 	"os"
-	"path/filepath"
-	"slices"
 
 	"halorun/comm"
-	"halorun/internal/notice"
 	"halorun/internal/version"
 	"halorun/launcher/agent"
-	"halorun/launcher/control"
-	"halorun/launcher/observe/messages"
-	"halorun/launcher/roster"
 	"halorun/launcher/spmd/program"
 )
 
@@ -44,7 +36,7 @@ const (
 // An agent never reaches the program's main function, which may print to stdout or demand flags.
 func init() {
 	if len(os.Args) == 2 && os.Args[1] == agentArgument {
-		exit(agent.Run(context.Background(), version.Build()))
+		os.Exit(newProcess().status(agent.Run(context.Background(), version.Build())))
 	}
 }
 
@@ -53,21 +45,23 @@ func init() {
 //
 // If a rank or a host is lost, ctx ends and the calls of world fail. When run has returned, it is
 // called again on all ranks, with a new World of the same size. That includes ranks that had
-// finished. Any other error or panic of run ends the job with status 1.
+// finished. Any other error or panic of run ends the job with status 1, and so does a deadlock.
 func Main(run func(ctx context.Context, world *comm.World) error) {
+	p := newProcess()
 	if !flag.Parsed() {
 		flag.Parse()
 	}
 	if os.Getenv(rankVariable) == "" {
-		exit(launch())
+		os.Exit(p.launch())
 	}
 	os.Unsetenv(rankVariable) // the rank may start other such programs
-	exit(runRank(run))
+	os.Exit(p.status(runRank(run)))
 }
 
 // Save stores this rank's data at a step, and returns when the launcher has a copy. It does not
 // wait for other ranks. All ranks must save the same steps, in ascending order. The launcher keeps
-// in its memory the newest step that all have saved, and the later ones of ranks that are ahead.
+// the newest step that all have saved, and the later ones of ranks that are ahead: 128 MiB in
+// memory, and the rest in a scratch file.
 //
 // ctx must be derived from the context that Main has given to the function.
 func Save(ctx context.Context, step int, data []byte) error { return program.Save(ctx, step, data) }
@@ -76,37 +70,3 @@ func Save(ctx context.Context, step int, data []byte) error { return program.Sav
 // there is none, it returns 0 and nil. Before their first Save in a call of the function, all ranks
 // get the same step.
 func Restore(ctx context.Context) (step int, data []byte, err error) { return program.Restore(ctx) }
-
-func exit(err error) {
-	if err == nil {
-		os.Exit(0)
-	}
-	if !errors.Is(err, errUnread) {
-		say(notice.TextOf(err))
-	}
-	if failed, ok := errors.AsType[*roster.RankFailed](err); ok && failed.Traceback != "" {
-		fmt.Fprintln(os.Stderr, failed.Traceback)
-	}
-	os.Exit(roster.ExitStatus(err, control.StatusFailed))
-}
-
-// flags has the options of the launcher that these programs have, too.
-var flags = map[string]string{"np": "-n", "host": "--host", "hostfile": "--hostfile", "ssh": "--ssh"}
-
-// asFlag is the notice.Wording of these programs.
-func asFlag(name string, hasValue bool) string {
-	if hasValue {
-		return cmp.Or(flags[name], name) + " "
-	}
-	return cmp.Or(flags[name], name)
-}
-
-// worded returns a message without the remedies that need a flag of the command halorun.
-func worded(text notice.Text) string {
-	isMissing := func(option string) bool { return flags[option] == "" }
-	return text.Offering(func(c notice.Choice) bool { return !slices.ContainsFunc(c.Options, isMissing) }).In(asFlag)
-}
-
-func say(text notice.Text) {
-	fmt.Fprintf(os.Stderr, "%s: %s\n", filepath.Base(os.Args[0]), messages.OneLine(worded(text)))
-}

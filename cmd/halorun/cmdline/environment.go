@@ -3,16 +3,13 @@ package cmdline
 import (
 	"strings"
 
+	"halorun/internal/option"
+
 	"github.com/urfave/cli/v2"
 )
 
-// prefix is the prefix of all environment variables of flags.
-const prefix = "HALORUN_"
-
 // Variable returns the environment variable of a flag.
-func Variable(flag string) string {
-	return prefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
-}
+func Variable(flag string) string { return option.Variable(flag) }
 
 // Environment sets flags that were not typed to the values of their environment variables. Empty
 // variables are ignored. For a flag that can be repeated, each line of the variable is a value.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -65,7 +66,10 @@ func TestOwnProgram(t *testing.T) {
 		{"-n 2 -fault order", "save steps in ascending order", control.StatusFailed},
 		{"-n 2 -fault exit", "replaced 3 times", control.StatusRanks},
 		{"-n 1 \xff", "use valid UTF-8", control.StatusUsage},
-		{"-n 3 --host h1,h2", "on 2 hosts; add slots", control.StatusUsage},
+		{"-n 3 --host h1,h2", "on 2 hosts; add slots, or use --oversubscribe", control.StatusUsage},
+		{"--port-range 9-1", "ports from 1 to 65535", control.StatusUsage},
+		{"--cluster slurm", "or use --cluster auto", control.StatusUsage},
+		{"-n 2 print -n 3", "put flags first", 0},
 	} {
 		job := start(c.line)
 		line := job.Await("counter: ", c.says)
@@ -73,6 +77,12 @@ func TestOwnProgram(t *testing.T) {
 			t.Errorf("%s: %q advises more than the program can do", c.line, line)
 		}
 		job.MustExit(c.status)
+	}
+
+	printing := l.Command("h1", counter, strings.Fields("--host h2 -n 2 -x WORD=a -iface b --port-range 27000-27003 print")...)
+	printing.Env = append(printing.Env, "HALORUN_OVERSUBSCRIBE=true")
+	if out, err := printing.Output(); err != nil || string(out) != fmt.Sprintf("%300000s", "ab") {
+		t.Errorf("stdout has %d bytes, and ends with %q: %v", len(out), bytes.TrimLeft(out, " "), err)
 	}
 
 	job := start("--host h2,h3:2 -fault wait")
@@ -85,4 +95,49 @@ func TestOwnProgram(t *testing.T) {
 	}
 	job.MustExit(0)
 	l.MustBeClean("h1", "h2", "h3")
+}
+
+func TestOnlyDeadlocksEndAProgram(t *testing.T) {
+	t.Parallel()
+	counter := buildProgram(t, t.TempDir(), "./testdata/counter")
+	command := func(ranks, pattern string) *exec.Cmd {
+		return exec.Command(counter, "--heartbeat-timeout", "1m", "-n", ranks, pattern)
+	}
+	var jobs sync.WaitGroup
+	defer jobs.Wait()
+
+	for _, c := range []struct{ ranks, pattern, says string }{
+		{"1", "all receive", `rank 0 is waiting in Recv at patterns.go:\d+\n.*for rank 0 in recv \(tag 1\)`},
+		{"19", "all receive", `ranks 0-18 are waiting in Recv at patterns.go`},
+		{"3", "all send", `in Send at patterns.go.*rank 2 .* for rank 0 in send \(tag 1\)`},
+		{"2", "roots", `ranks 0-1 are waiting in Bcast at patterns.go`},
+		{"2", "tag", `recv \(tag 8\); no call receives the message from rank 0 \(tag 7\)`},
+		{"2", "collectives", `rank 0 is waiting in Allreduce at patterns.go.*rank 1 is waiting in Barrier at`},
+		{"2", "return", `returned too early: recv from rank 0 .*\(tag 8\) at patterns.go:\d+`},
+		{"19", "return", `rank 0 is done, since the function has returned; ranks 1-18 are waiting in Recv`},
+		{"2", "goexit", `runtime.Goexit.*patterns.go:\d+`},
+		{"2", "group receives", `for rank 1 in recv \(tag 3\)`},
+	} {
+		jobs.Go(func() {
+			job := command(c.ranks, c.pattern)
+			out, _ := job.CombinedOutput()
+			if job.ProcessState.ExitCode() != control.StatusFailed || !regexp.MustCompile("(?s)"+c.says).Match(out) {
+				t.Errorf("%s on %s ranks: %v\n%s", c.pattern, c.ranks, job.ProcessState, out)
+			}
+		})
+	}
+
+	for _, right := range []string{"slow", "goroutine", "group", "timer", "channel", "child", "pending", "deadline", "cancel", "after context"} {
+		jobs.Go(func() {
+			if out, err := command("2", right).CombinedOutput(); err != nil {
+				t.Errorf("%s: %v\n%s", right, err, out)
+			}
+		})
+	}
+
+	unsure := command("2", "idle goroutine")
+	job := harness.Follow(t, unsure)
+	job.Await("possible deadlock", "rank 0 has a goroutine at patterns.go")
+	unsure.Process.Signal(syscall.SIGTERM)
+	job.MustExit(128 + int(syscall.SIGTERM))
 }

@@ -302,6 +302,24 @@ func TestServiceSlurm(t *testing.T) {
 	} {
 		checkEngine(t, l, c)
 	}
+	t.Run("an SPMD program is one job", func(t *testing.T) {
+		if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", l.Dir, "halorun/launcher/spmd/heat").CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		const heat = "heat --cluster auto --port-range 27000-27009 -size 40 -steps 30 -out out.tif"
+		var want []byte
+		for _, line := range []string{"%s", "sbatch -N3 --wrap '%s'", "srun -n 5 %s", "salloc -N3 mpirun.openmpi -n 3 %s"} {
+			j := l.at(t).enter(sharedState + fmt.Sprintf(line, heat))
+			if status := j.wait(); status != 0 || j.linesWith("largest change") != 1 {
+				t.Fatalf("status %d, or several jobs", status)
+			}
+			got := j.Read("h1", l.Shared("out.tif"))
+			if want != nil && !bytes.Equal(got, want) {
+				t.Errorf("%s gives another picture", line)
+			}
+			want = got
+		}
+	})
 	t.Run("only task 0 writes stdout", func(t *testing.T) {
 		j := l.at(t).enter(sharedState + "srun -N3 halorun run --cluster auto --format pgm in.tif - blur edges >piped.pgm")
 		j.Must("h1", "run", "-n", "1", l.Shared("in.tif"), l.Shared("want.pgm"), "blur", "edges")

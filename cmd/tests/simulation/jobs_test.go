@@ -195,15 +195,14 @@ func launchProgram(p *proc, _ string) error {
 	c, _ := p.config()
 	c.Size, c.Version, c.Events = len(c.Placement), version.Build(), p.event
 	c.Notices = func(text notice.Text) { p.note("%s", text) }
-	program.Configure(&c)
-	_, err := launcher.Run(p.job, c)
-	return err
+	return program.Launch(p.job, c)
 }
 
 // programRank passes numbers around a ring, and adds them up. The sum is the same for any ranks.
 func programRank(p *proc, self *client.Rank) error {
 	const steps = 6
-	program.Run(self, func(ctx context.Context, w *comm.World) error {
+	process := program.Process{Network: client.Network{Heartbeat: launcher.DefaultHeartbeat}}
+	program.Run(self, process, func(ctx context.Context, w *comm.World) error {
 		step, saved, err := spmd.Restore(ctx)
 		if err != nil {
 			return err

@@ -3,7 +3,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -47,27 +46,44 @@ func heat(ctx context.Context, world *comm.World) error {
 	h := n*(rank+1)/ranks - n*rank/ranks
 	now, next := mat.NewDense(h+2, n, nil), mat.NewDense(h+2, n, nil)
 	step, saved, err := spmd.Restore(ctx)
-	copy(rows(now, 1, h+1), saved)
-	if err == nil && saved == nil {
-		err = world.Scatterv(ctx, 0, parts, rows(now, 1, h+1))
+	if err != nil {
+		return err
 	}
+	if saved != nil {
+		copy(rows(now, 1, h+1), saved)
+	} else if err := world.Scatterv(ctx, 0, parts, rows(now, 1, h+1)); err != nil {
+		return err
+	}
+
 	first, change := step, []float64{0}
-	for ; err == nil && step < *steps; step++ {
+	for ; step < *steps; step++ {
 		if step%1000 == 0 {
-			err = spmd.Save(ctx, step, rows(now, 1, h+1))
+			if err := spmd.Save(ctx, step, rows(now, 1, h+1)); err != nil {
+				return err
+			}
 		}
-		err = cmp.Or(err, swapHalo(ctx, world, now, h, rank%2 == 0), swapHalo(ctx, world, now, h, rank%2 == 1))
+		if err := swapHalo(ctx, world, now, h, rank%2 == 0); err != nil {
+			return err
+		}
+		if err := swapHalo(ctx, world, now, h, rank%2 == 1); err != nil {
+			return err
+		}
+
 		change[0] = 0
 		for y := 1; y <= h; y++ {
 			change[0] = max(change[0], diffuse(next.RawRowView(y), now.RawRowView(y-1), now.RawRowView(y), now.RawRowView(y+1)))
 		}
 		now, next = next, now
-		err = cmp.Or(err, comm.Allreduce(ctx, world, change, comm.Max))
+		if err := comm.Allreduce(ctx, world, change, comm.Max); err != nil {
+			return err
+		}
 	}
 
-	err = cmp.Or(err, world.Gatherv(ctx, 0, rows(now, 1, h+1), parts))
-	if err != nil || rank > 0 {
+	if err := world.Gatherv(ctx, 0, rows(now, 1, h+1), parts); err != nil {
 		return err
+	}
+	if rank > 0 {
+		return nil
 	}
 	fmt.Printf("steps %d to %d; the largest change is now %.3g\n", first, step, change[0])
 	return writePNG(plate)
@@ -106,7 +122,8 @@ func diffuse(next, above, row, below []float64) float64 {
 }
 
 func writePNG(plate *mat.Dense) error {
-	picture, hottest := image.NewRGBA(image.Rect(0, 0, *size, *size)), cmp.Or(mat.Max(plate), 1)
+	picture := image.NewRGBA(image.Rect(0, 0, *size, *size))
+	hottest := max(mat.Max(plate), math.SmallestNonzeroFloat64) // a cold plate is all 0
 	for i, t := range plate.RawMatrix().Data {
 		t /= hottest
 		picture.Set(i%*size, i / *size, color.RGBA{uint8(255 * math.Sqrt(t)), uint8(240 * t * t), 60, 255})

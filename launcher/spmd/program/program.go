@@ -2,16 +2,38 @@
 // Package spmd adds what belongs to a process: flags, signals, streams and the exit status.
 package program
 
-import "halorun/launcher"
+import (
+	"context"
+
+	"halorun/internal/notice"
+	"halorun/launcher"
+	"halorun/launcher/control"
+)
 
 // maxRestarts limits the restarts of one rank, without a newly saved step between them.
 const maxRestarts = 3
 
-// Configure makes the launcher serve c.Size ranks that call Run.
-func Configure(c *launcher.Config) {
-	saved := &steps{ranks: c.Size}
-	c.Serve, c.Measure = saved.serve, saved.measure
+// Launch starts c.Size ranks that call Run, and serves them until they have ended. c.Notices must
+// be safe for concurrent use.
+func Launch(ctx context.Context, c launcher.Config) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	saved := newSteps(c.Size, c.Notices)
+	defer saved.store.Close()
+
+	c.Serve = func(_ uint32, link *control.Link) {
+		if err := saved.serve(link); err != nil {
+			fail(notice.Errorf("keep the steps of spmd.Save: %w", err))
+		}
+	}
+	c.Measure = saved.measure
 	c.MaxRestarts, c.RestartsInRow = maxRestarts, true
 	c.FixedSize = true
 	c.OutageWait = launcher.OutageWait
+
+	_, err := launcher.Run(ctx, c)
+	if err == nil {
+		saved.finish()
+	}
+	return err
 }

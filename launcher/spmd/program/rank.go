@@ -8,10 +8,12 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"halorun/comm"
 	"halorun/internal/notice"
-	"halorun/launcher"
+	"halorun/internal/sleep"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
 )
@@ -21,16 +23,28 @@ type rank struct {
 	self     *client.Rank
 	run      func(context.Context, *comm.World) error
 	launcher stepLink
+	ended    atomic.Pointer[comm.World] // that of the latest call of the function that has ended
+}
+
+// Process is what Run needs to know of its process.
+type Process struct {
+	Network client.Network
+	// Inspect is inspect.Rank. It is nil if the process has several ranks, as in a simulation.
+	Inspect func(world *comm.World, hasEnded bool) control.Rest
 }
 
 // Run calls the function in each epoch of a rank, until the job ends.
-func Run(self *client.Rank, run func(context.Context, *comm.World) error) {
+func Run(self *client.Rank, p Process, run func(context.Context, *comm.World) error) {
 	r := &rank{self: self, run: run, launcher: stepLink{link: self.Link()}}
+	if p.Inspect != nil {
+		self.Inspect(func(world *comm.World) control.Rest { return p.Inspect(world, r.ended.Load() == world) })
+	}
+
 	for epoch := self.Membership; epoch != nil; {
 		if os.Getenv("GOMAXPROCS") == "" { // an extra thread would wake for each message, on the core of another rank
-			runtime.GOMAXPROCS(max(1, epoch.Cores()))
+			runtime.GOMAXPROCS(max(1, self.Threads, epoch.Cores()))
 		}
-		world, err := client.Network{Heartbeat: launcher.DefaultHeartbeat}.JoinRanks(self, epoch)
+		world, err := p.Network.JoinRanks(self, epoch)
 		switch {
 		case err != nil:
 			report(epoch, err, err, control.StatusStart)
@@ -52,7 +66,7 @@ func (r *rank) work(epoch *client.Membership, world *comm.World) {
 	context.AfterFunc(epoch.Context(), func() { epoch.Lose(world) })
 	world.OnBroken(func(lost *comm.RankError) { epoch.Stuck(lost, control.StatusFailed) })
 	ctx := context.WithValue(epoch.Context(), saverKey{}, &saver{&r.launcher, epoch})
-	err := r.call(ctx, world)
+	err := r.call(ctx, epoch, world)
 
 	// The function may have replaced the error of a lost peer, so ask the world.
 	broken := world.Broken()
@@ -62,13 +76,28 @@ func (r *rank) work(epoch *client.Membership, world *comm.World) {
 	report(epoch, err, broken, control.StatusFailed)
 }
 
-func (r *rank) call(ctx context.Context, world *comm.World) (err error) {
+func (r *rank) call(ctx context.Context, epoch *client.Membership, world *comm.World) (err error) {
+	hasReturned := false
 	defer func() {
+		r.ended.Store(world)
 		if value := recover(); value != nil {
 			err = fmt.Errorf("panic: %v\n%s", value, strings.TrimSpace(string(debug.Stack())))
+		} else if !hasReturned {
+			afterGoexit(epoch)
 		}
 	}()
-	return r.run(ctx, world)
+	err = r.run(ctx, world)
+	hasReturned = true
+	return err
+}
+
+// goexitTime lets two surveys find out where the other ranks wait.
+const goexitTime = 12 * time.Second
+
+// afterGoexit ends the job, since this rank can never finish.
+func afterGoexit(epoch *client.Membership) {
+	sleep.For(epoch.Context(), goexitTime)
+	fail(epoch, control.StatusFailed, "runtime.Goexit has ended the function; return from it instead\n"+strings.TrimSpace(string(debug.Stack())))
 }
 
 // report tells the launcher how an epoch has ended for this rank. If broken is the error of a link,
@@ -81,9 +110,15 @@ func report(epoch *client.Membership, err, broken error, status int) {
 		epoch.Stuck(lost, status)
 	case err == nil:
 		_ = epoch.Done(nil)
+	case errors.Is(err, comm.ErrGoodbye):
+		fail(epoch, status, "another rank's function has returned too early: "+err.Error())
 	default:
-		who := fmt.Sprintf("rank %d on host %s: ", epoch.Rank, epoch.Host)
-		text := fmt.Sprintf("%s%.65536s", who, strings.Replace(err.Error(), who, "", 1)) // errors of comm name the rank, too
-		_ = epoch.FailWith(control.Finished{Status: status, Message: notice.Quote(text), UserCode: true})
+		fail(epoch, status, err.Error())
 	}
+}
+
+func fail(epoch *client.Membership, status int, why string) {
+	who := fmt.Sprintf("rank %d on host %s: ", epoch.Rank, epoch.Host)
+	text := fmt.Sprintf("%s%.65536s", who, strings.Replace(why, who, "", 1)) // errors of comm name the rank, too
+	_ = epoch.FailWith(control.Finished{Status: status, Message: notice.Quote(text), UserCode: true})
 }

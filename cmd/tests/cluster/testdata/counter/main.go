@@ -18,6 +18,9 @@ var fault = flag.String("fault", "", "error, panic, exit, return, order or wait"
 func main() { spmd.Main(count) }
 
 func count(ctx context.Context, world *comm.World) error {
+	if flag.NArg() > 0 {
+		return runPattern(ctx, world, flag.Arg(0))
+	}
 	sums := make([]int, 50000) // for several pieces
 	step, saved, err := spmd.Restore(ctx)
 	copy(comm.Bytes(sums), saved)

@@ -1,0 +1,80 @@
+// Package inspect finds out whether anything but a message can wake a rank of an SPMD program. It
+// looks at the process from outside its calls, so messages pay nothing for it.
+//
+// A goroutine that waits in comm needs a message. One that waits for a lock or a WaitGroup, or to
+// send on a channel, needs another goroutine. Any other one may continue by itself, and a timer
+// may start a new one.
+package inspect
+
+import (
+	"cmp"
+	"runtime/metrics"
+	"slices"
+	"strings"
+
+	"halorun/comm"
+	"halorun/launcher/control"
+)
+
+// Rank says why the function of this process does nothing, if a call of world is pending or the
+// function has ended.
+func Rank(world *comm.World, hasEnded bool) control.Rest {
+	waits := slices.ContainsFunc(world.Peers(), func(p comm.Peer) bool { return p.Call != "" })
+	if (!waits && !hasEnded) || world.Broken() != nil {
+		return control.Rest{}
+	}
+	for range 5 {
+		before := goroutinesCreated()
+		rest := judge(goroutines())
+		if rest.State == "" || rest.Doubt != "" {
+			return rest
+		}
+		rest.Doubt = pendingTimer()
+		if goroutinesCreated() == before { // otherwise a timer may have fired between the two looks
+			return rest
+		}
+	}
+	return control.Rest{}
+}
+
+func goroutinesCreated() uint64 {
+	sample := []metrics.Sample{{Name: "/sched/goroutines-created:goroutines"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
+}
+
+func judge(all []goroutine) (rest control.Rest) {
+	var states []string
+	for _, g := range all {
+		isBusy := hasPrefix(g.state, "run", "syscall", "preempted", "GC ")
+		waits := g.calls("halorun/comm.(*link).wait", "halorun/comm.(*link).sendAnnounced")
+		switch {
+		case g.calls("halorun/comm.") && (isBusy || g.calls("halorun/comm.(*link).write", "halorun/comm.(*link).connect")):
+			return control.Rest{}
+		case !g.isUsers():
+		case g.calls("halorun/launcher/spmd/program.afterGoexit"):
+			states = append(states, "gone after runtime.Goexit"+g.site())
+		case g.calls("halorun/launcher/client.(*Membership).Next"):
+			states = append(states, "done, since the function has returned")
+		case waits:
+			states = append(states, "waiting in "+g.commCall()+g.site())
+		case hasPrefix(g.state, "sync.", "chan send", "select (no cases)", "coroutine"):
+		case g.runsFunction() && !hasPrefix(g.state, "chan receive", "select"):
+			return control.Rest{} // it computes or sleeps while its messages wait
+		default:
+			rest.Doubt = cmp.Or(rest.Doubt, "a goroutine"+g.site()+" that may still send")
+		}
+	}
+	slices.Sort(states)
+	rest.State = strings.Join(slices.Compact(states), " and ")
+	return rest
+}
+
+func hasPrefix(s string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(s, prefix) })
+}
+
+// isOwn reports whether a function is Halorun's.
+func isOwn(function string) bool {
+	return hasPrefix(function, "halorun/comm.", "halorun/launcher/", "halorun/internal/")
+}

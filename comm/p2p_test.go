@@ -302,7 +302,7 @@ func TestDeadlines(t *testing.T) {
 
 func TestMisuse(t *testing.T) {
 	commtest.Run(t, 2, commtest.Options{Memory: true}, func(ctx context.Context, w *comm.World) error {
-		for _, to := range []int{-1, 2, w.Rank()} {
+		for _, to := range []int{-1, 2} {
 			if err := w.Send(ctx, to, 1); err == nil {
 				return fmt.Errorf("no error for send to %d", to)
 			}

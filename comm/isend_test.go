@@ -29,13 +29,11 @@ func TestRequestsKeepTheirOrder(t *testing.T) {
 // request waits for a call that runs in the background, like MPI_Wait.
 type request func() error
 
-// start begins a call when the previous one with the same peer and tag has ended. previous may be nil.
+// start begins a call when the previous one with the same peer and tag has ended.
 func start(previous request, call func() error) request {
 	wait := sync.OnceValue(func() error {
-		if previous != nil {
-			if err := previous(); err != nil {
-				return err
-			}
+		if err := previous(); err != nil {
+			return err
 		}
 		return call()
 	})
@@ -46,7 +44,7 @@ func start(previous request, call func() error) request {
 // passOn sends blocks to the next rank of a ring, and receives those of the rank before it.
 func passOn(ctx context.Context, world *comm.World, out, in [][]float64) error {
 	rank, size := world.Rank(), world.Size()
-	var sent request
+	sent := func() error { return nil }
 	for _, block := range out {
 		sent = start(sent, func() error { return comm.Send(ctx, world, (rank+1)%size, 0, block) })
 	}

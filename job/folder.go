@@ -130,7 +130,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 	if err := r.loadCode(ctx, c.chain); err != nil {
 		return nil, &OptionError{Err: err}
 	}
-	if r.Read.Reader != nil { // the listing needs it, and would blame each image for a missing library
+	if r.Read.Reader.MayNameFiles() || (r.Read.Reader != nil && r.Many.Pages) { // the listing needs it, and would blame each image for a missing library
 		if err := r.Read.Reader.Check(ctx, ""); err != nil {
 			return nil, err
 		}

@@ -156,7 +156,7 @@ func parseConnect(c *cli.Context, l *launcher.Config, n *client.Network) error {
 	return nil
 }
 
-// environment is launcher.Environment, which does not know the variables of kernels.
+// environment is launcher.Environment, but also checks the instruction set.
 func environment(names []string) ([]string, error) {
 	env, err := launcher.Environment(names)
 	for _, x := range env {

@@ -29,6 +29,7 @@ func infoCommand() *cli.Command {
 	return &cli.Command{
 		Name: "info", Usage: "describe images by their headers, or measure their samples", ArgsUsage: "FILE...",
 		Description: "Prints format, size, sample type, bands, channel names, pages with their axes, levels, blocks, compression, pixel size, z step and georeferencing, " +
+			"a video's length, rate, codec and sound, " +
 			"also of samples that 'halorun run' refuses. Of several pages, the first is described. - is stdin. " +
 			"FILE may be a URL: az://, s3://, http:// or https://.\n\n" +
 			"FILE may also be a folder, a quoted pattern, or @FILE for a list, as for 'halorun convert'. Each image then gets a row, and damaged ones are marked. " +
@@ -71,6 +72,7 @@ type ImageFacts struct {
 	PixelSize      *metadata.PixelSize      `json:"pixel_size"`
 	StepZ          *axisStep                `json:"z_step,omitempty"`
 	Scan           *scanFacts               `json:"scan,omitempty"`
+	Video          *videoFacts              `json:"video,omitempty"`
 	Georeferencing *metadata.Georeferencing `json:"georeferencing"`
 	BandNodata     []string                 `json:"band_nodata,omitempty"`
 	Ignored        []string                 `json:"ignored,omitempty"`
@@ -93,6 +95,14 @@ type scanFacts struct {
 	Offset      float64         `json:"offset"`
 }
 
+// videoFacts describes the frames of a video. The last frame counts as long as the mean of the others.
+type videoFacts struct {
+	Seconds float64  `json:"seconds"`
+	Rate    float64  `json:"rate"` // frames a second; 0 for a single frame
+	Codec   string   `json:"codec"`
+	Sound   []string `json:"sound"`
+}
+
 func factsOf(m metadata.Image) *ImageFacts {
 	f := &ImageFacts{Series: m.Series, Channels: m.Names(), Labels: m.HasLabels(), PixelSize: m.PixelSize(), Georeferencing: m.Georeferencing()}
 	if m.Z.Step != 0 {
@@ -100,6 +110,14 @@ func factsOf(m metadata.Image) *ImageFacts {
 	}
 	if p, band := m.Place, m.Scales(1)[0]; p.InSpace() {
 		f.Scan = &scanFacts{p.Letters(), p.World == 0, m.Voxels(p.Unit), axisStep{m.T.Step, m.T.Unit}, band.Scale, band.Offset}
+	}
+	if v := m.T.Video(); v != nil {
+		f.Video = &videoFacts{Codec: v.Codec, Sound: append([]string{}, v.Sound...)}
+		times := m.T.Coordinates.Values
+		if steps := len(times) - 1; times[steps] > times[0] {
+			f.Video.Rate = float64(steps) / (times[steps] - times[0])
+			f.Video.Seconds = float64(len(times)) / f.Video.Rate
+		}
 	}
 	for _, n := range m.OwnNodata {
 		f.BandNodata = append(f.BandNodata, cmp.Or(string(n), raster.NodataNone))
@@ -260,6 +278,10 @@ func (d describedFile) print(w io.Writer) {
 		axes = append(axes, fmt.Sprintf("%d along %s", a.Size, cmp.Or(a.Name, "an unnamed axis")))
 	}
 	line("pages", strconv.Itoa(d.Pages), when(d.Series > 0, fmt.Sprintf("%d series", d.Series)), when(d.Series > 0 && axes != nil, "the first with ")+strings.Join(axes, " × "))
+	if v := d.Video; v != nil {
+		line("video", when(v.Rate > 0, fmt.Sprintf("%.6g s, %.5g frames a second", v.Seconds, v.Rate)), v.Codec)
+		line("sound", v.Sound...)
+	}
 	line("levels", strconv.Itoa(len(d.Levels)))
 	for i, l := range d.Levels[1:] {
 		line(fmt.Sprint("  level ", i+1), fmt.Sprintf("%d × %d", l.Width, l.Height), when(l.Depth < d.Depth, fmt.Sprint(l.Depth, " along z")), blocksOf(l), when(l.Compression != d.Compression, l.Compression))

@@ -27,7 +27,9 @@ type Video struct {
 	Keys []float64 // the seconds of the frames at which decoding can begin, in ascending order
 	// Colours has FFmpeg's names of the matrix, the primaries and the transfer. The matrix is "" for RGB and grey.
 	Colours [3]string
-	Aspect  float64 // an upright pixel's width divided by its height
+	Aspect  float64  // an upright pixel's width divided by its height
+	Codec   string   `json:",omitempty"`
+	Sound   []string `json:",omitempty"` // the codec of each track
 	// End has the seconds at which a chosen range ends, or 0 for the end of the file.
 	End float64 `json:",omitempty"`
 	// Flaws is what by_video.py tells encoder.py about joins and damage, so that the sound stays in step.
@@ -288,4 +290,13 @@ func (m omeImage) frameTimes(t Axis) *Coordinates {
 		return nil
 	}
 	return c
+}
+
+// SecondsAt returns the time of a plane, if the axis has one.
+func (a Axis) SecondsAt(plane int) (_ float64, known bool) {
+	if c := a.Coordinates; c != nil && plane < len(c.Values) {
+		return c.Values[plane] * secondsOf(c.Unit), secondsOf(c.Unit) != 0
+	}
+	step := a.Step * secondsOf(a.Unit)
+	return float64(plane) * step, step != 0
 }

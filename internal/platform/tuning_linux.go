@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -98,3 +99,17 @@ func (c Child) StartBound(cpus []int) error {
 	defer unix.SchedSetaffinity(0, &before)
 	return c.Start()
 }
+
+// BackWith makes whole pages of this process's memory those of a file from an offset on. If f is
+// nil, they become private pages again. Their content is lost.
+func BackWith(pages []byte, f *os.File, offset int64) error {
+	fd, flags := -1, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS
+	if f != nil {
+		fd, flags = int(f.Fd()), unix.MAP_SHARED
+	}
+	_, err := unix.MmapPtr(fd, offset, unsafe.Pointer(&pages[0]), uintptr(len(pages)), unix.PROT_READ|unix.PROT_WRITE, flags|unix.MAP_FIXED)
+	return err
+}
+
+// SharesMemory says that a MemoryFile is on no disk, and that children can open it by a path.
+const SharesMemory = true

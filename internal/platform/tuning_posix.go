@@ -2,7 +2,11 @@
 
 package platform
 
-import "time"
+import (
+	"errors"
+	"os"
+	"time"
+)
 
 // POSIX has none of these hints, and cannot bind a process to CPUs.
 
@@ -13,3 +17,8 @@ func SetTimerSlack(time.Duration)      {}
 func SetTimeSlice(time.Duration)       {}
 func Cores() [][]int                   { return nil }
 func (c Child) StartBound([]int) error { return c.Start() }
+
+// SharesMemory is false, since POSIX cannot give back a part of a file in memory.
+const SharesMemory = false
+
+func BackWith([]byte, *os.File, int64) error { return errors.ErrUnsupported }

@@ -32,7 +32,7 @@ func (s *Stack) findStrips(first source.Source) error {
 			strip = &source.Strip{Grid: layer.Chunks().Grid, Depth: len(planes), Work: layer.Chunks().Work}
 			layer.Close()
 		default:
-			strip.Work = first.Chunks().Work
+			strip.Work, strip.Shared = first.Chunks().Work, first.Chunks().Shared
 		}
 		if strip.Any() && strip.Top == 0 {
 			strip.Height = min(strip.Height, f.Info.Height)

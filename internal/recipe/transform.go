@@ -1,9 +1,12 @@
 package recipe
 
 import (
+	"cmp"
+	"math"
 	"slices"
 
 	"halorun/internal/metadata"
+	"halorun/internal/worker"
 	"halorun/kernels"
 )
 
@@ -46,4 +49,12 @@ func (p *Image) describeCode(chain kernels.Chain) {
 func (p *Image) ResultTransform() InputTransform {
 	last := p.Stages[len(p.Stages)-1]
 	return InputTransform{p.place, p.effect, last.OutPixel.Bands(p.Input.With.Without(last.Out)), len(p.Ops) == 0}
+}
+
+// OnInput says where the image of a transform lies on INPUT, in the pixels of the column input_x.
+func (p *Image) OnInput(s InputTransform) worker.Input {
+	level := cmp.Or(p.Input.OnFull, metadata.Identity)
+	width, height := p.header.FullSize()
+	x, y := level.At(float64(width), float64(height))
+	return worker.Input{Width: int(math.Round(x)), Height: int(math.Round(y)), Place: s.Place.On(level)}
 }

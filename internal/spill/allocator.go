@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"halorun/internal/machine"
+	"halorun/internal/shared"
 )
 
 // Allocator hands out regions: in memory up to a limit, and then in a scratch file, which it creates
@@ -16,6 +17,7 @@ type Allocator struct {
 	Create func() (File, error) // nil keeps all regions in memory
 	// Leftovers passes memory from Shrink on to other allocators. It may be nil.
 	Leftovers *sync.Pool
+	Shared    bool // the memory comes from package shared, and returns there
 
 	mu   sync.Mutex
 	used int64 // bytes of memory, without spare
@@ -31,7 +33,7 @@ type Allocator struct {
 	closed bool
 }
 
-// Allocate returns a new region. Its content is undefined, but memory is zero unless Free or Leftovers is used.
+// Allocate returns a new region. Its content is undefined, but memory is zero unless Free, Leftovers or Shared is used.
 func (a *Allocator) Allocate(size int64) (Region, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -74,6 +76,9 @@ func (a *Allocator) buffer(n int) (b []byte) {
 			a.Leftovers.Put(left)
 		}
 	}
+	if a.Shared {
+		return shared.Get(n)
+	}
 	return machine.Large(n)
 }
 
@@ -88,7 +93,9 @@ func (a *Allocator) takeSpare(i int) []byte {
 func (a *Allocator) trim(limit int64) {
 	const mostSpares = 256 // keeps the search short
 	for len(a.spare) > mostSpares || (len(a.spare) > 0 && a.used+a.spareBytes > limit) {
-		a.takeSpare(0)
+		if b := a.takeSpare(0); a.Shared {
+			shared.Put(b)
+		}
 	}
 }
 
@@ -203,7 +210,7 @@ func (a *Allocator) Shrink() {
 	if a.Leftovers != nil && len(a.spare) > 0 {
 		a.Leftovers.Put(new(slices.MaxFunc(a.spare, func(b, c []byte) int { return cap(b) - cap(c) })))
 	}
-	a.spare, a.spareBytes = nil, 0
+	a.trim(0)
 
 	if a.file != nil && a.inFile == 0 && !a.closed {
 		a.file.Close()

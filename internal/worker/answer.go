@@ -92,6 +92,7 @@ type answer struct {
 	trial   bool
 	results [][]byte
 	ignored []string // the partners that the function does not take
+	memory  exchangeMemory
 
 	returned []Result // for each block
 	differs  bool     // see Error.Differs
@@ -233,18 +234,22 @@ func (a *answer) readArray(r io.Reader, h *npy.Header, scratch *[]byte) error {
 	for _, n := range h.Shape {
 		total *= float64(n)
 	}
+	inMemory := a.memory.result(int(min(total, 1<<60)))
+	rest, rows := &io.LimitedReader{R: r, N: int64(total) - int64(len(inMemory))}, a.code.Returns == kernels.ReturnsRows
 	if problem := a.check(h, name); problem != "" {
 		if name == "" || name == "unknown" || total > 1<<40 {
-			total = -1
+			rest.N = -1
 		}
-		return &refusal{problem, int64(total)}
+		return &refusal{problem, rest.N}
 	}
-	rest, rows := &io.LimitedReader{R: r, N: int64(total)}, a.code.Returns == kernels.ReturnsRows
 	if a.trial && !rows {
 		_, err := io.CopyN(io.Discard, rest, rest.N)
 		return err
 	}
 	r = rest
+	if inMemory != nil {
+		r = bytes.NewReader(inMemory) // bytes that are in their place are not moved
+	}
 	if h.Fortran {
 		all := make([]byte, rest.N)
 		if _, err := io.ReadFull(rest, all); err != nil {
@@ -256,11 +261,14 @@ func (a *answer) readArray(r io.Reader, h *npy.Header, scratch *[]byte) error {
 	_, frames := a.withoutFrames(h.Shape)
 	for i, b := range a.blocks {
 		var samples []byte
-		if !rows && len(a.results[i]) == each { // the plain case is read straight into the result
+		switch {
+		case !rows && len(a.results[i]) == each: // the plain case is read straight into the result
 			samples = a.results[i]
-		} else {
-			*scratch = slices.Grow((*scratch)[:0], each)
-			samples = (*scratch)[:each]
+		case inMemory != nil:
+			samples = inMemory[i*each:][:each]
+		default:
+			*scratch = slices.Grow((*scratch)[:0], each)[:each]
+			samples = *scratch
 		}
 		if _, err := io.ReadFull(r, samples); err != nil {
 			return err

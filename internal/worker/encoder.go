@@ -15,6 +15,7 @@ import (
 
 	"halorun/internal/platform"
 	"halorun/internal/pythonenv"
+	"halorun/internal/shared"
 	"halorun/kernels"
 )
 
@@ -28,6 +29,7 @@ type Encoder struct {
 	Sum int
 
 	python string // "" for ffmpeg
+	shares bool   // its interpreters can open the files of this process, such as the shared memory
 	mu     sync.Mutex
 	idle   []*child // interpreters, since PyAV takes as long to import as 20 frames to encode
 }
@@ -51,6 +53,9 @@ func FindEncoder(ctx context.Context, python string) (*Encoder, error) {
 
 	path, err := findInterpreter(cmp.Or(python, "python3"))
 	e := &Encoder{python: path}
+	if err == nil {
+		err = e.greet(ctx)
+	}
 	if err == nil {
 		err = e.test(ctx)
 	}
@@ -80,6 +85,20 @@ func stopEncoders() {
 			_ = c.wait(nil) // it has done all its work
 		}
 	}
+}
+
+// greet starts the first interpreter, and sets shares.
+func (e *Encoder) greet(ctx context.Context) error {
+	c, err := instruct(ctx, nil, e.command(), videoOrder{Shared: shared.Describe()})
+	if err != nil {
+		return err
+	}
+	answer, err := c.receive()
+	if err == nil {
+		e.shares = len(answer) > 0
+		e.keep(c)
+	}
+	return err
 }
 
 // test sets Sum.
@@ -152,19 +171,58 @@ func (e *Encoder) Begin(ctx context.Context, v Video, frames kernels.Rows) (Segm
 	if e.python == "" {
 		return beginWithFFmpeg(ctx, order)
 	}
+	frame := shared.Get(v.FrameBytes())
+	if order.Frame = shared.Find(frame); order.Frame == nil || !e.shares {
+		order.Frame, frame = nil, nil
+	}
 	c, err := instruct(ctx, e.takeIdle(), e.command(), order)
-	return pyAVSegment{e, c}, err
+	return &pyAVSegment{encoder: e, child: c, frame: frame}, err
 }
 
 type pyAVSegment struct {
 	encoder *Encoder
 	child   *child
+
+	frame  []byte // in shared memory; nil if frames go through the pipe
+	filled int
 }
 
-func (s pyAVSegment) Write(rows []byte) error { return s.child.write(rows) }
+// Write announces each shared frame with a byte. An empty message says that the encoder has taken it.
+func (s *pyAVSegment) Write(rows []byte) error {
+	if s.frame == nil {
+		return s.child.write(rows)
+	}
+	for len(rows) > 0 {
+		if err := s.awaitFrame(); err != nil {
+			return err
+		}
+		n := copy(s.frame[s.filled:], rows)
+		rows, s.filled = rows[n:], s.filled+n
+		if s.filled < len(s.frame) {
+			break
+		}
+		if err := s.child.write([]byte{1}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitFrame waits until a full frame is taken.
+func (s *pyAVSegment) awaitFrame() (err error) {
+	if s.frame != nil && s.filled == len(s.frame) {
+		s.filled = 0
+		_, err = s.child.receive()
+	}
+	return err
+}
 
 // End puts the length before the bytes, so that segments can follow each other.
-func (s pyAVSegment) End() ([]byte, error) {
+func (s *pyAVSegment) End() ([]byte, error) {
+	if err := s.awaitFrame(); err != nil {
+		return nil, err
+	}
+	shared.Put(s.frame)
 	b, err := s.child.receive()
 	if err != nil {
 		return nil, err
@@ -192,15 +250,19 @@ func (e *Encoder) Join(ctx context.Context, v Video, source *io.SectionReader, s
 	}
 	var idle *child
 	cmd := e.command()
-	if file == nil {
+	share := platform.Share
+	if file == nil || e.shares {
 		idle = e.takeIdle()
-	} else { // only a new process can inherit it
-		shared, err := platform.ShareWith(cmd, file)
+	} else { // only a new process can inherit the file
+		share = func(f *os.File) (platform.Alias, error) { return platform.ShareWith(cmd, f) }
+	}
+	if file != nil {
+		target, err := share(file)
 		if err != nil {
 			return nil, err
 		}
-		defer shared.Close()
-		order.Target = shared.Path
+		defer target.Close()
+		order.Target = target.Path
 	}
 
 	c, err := instruct(ctx, idle, cmd, order)
@@ -214,7 +276,10 @@ func (e *Encoder) Join(ctx context.Context, v Video, source *io.SectionReader, s
 		if err = cmp.Or(err, json.Unmarshal(message, &q)); err != nil {
 			break
 		}
-		if q.Notices != nil {
+		if q.Notices != nil && cmd.ExtraFiles == nil {
+			e.keep(c)
+			return q.Notices, nil
+		} else if q.Notices != nil { // it would keep the file
 			return q.Notices, c.wait(nil)
 		}
 

@@ -1,7 +1,7 @@
 """Encodes the segments of videos, and joins them with the sound. encoder.go is the other side.
 
-Each order is a line of JSON (videoOrder in video.go). Raw frames follow one with Stamps, and the
-answer is their segment, as NUT. While it joins, this script asks for the bytes that it needs.
+Each order is a line of JSON (videoOrder in video.go). Raw frames follow one with Stamps, or lie in shared
+memory, and the answer is their segment, as NUT. While it joins, this script asks for the bytes that it needs.
 Each other message begins with its length.
 """
 
@@ -18,6 +18,7 @@ import io
 import itertools
 import json
 import logging
+import mmap
 import os
 from collections.abc import Iterator
 from fractions import Fraction
@@ -114,10 +115,37 @@ def add_pictures(output: Any, video: dict[str, Any]) -> tuple[Any, str]:
     return stream, MATRICES[options["colorspace"]]
 
 
-def read_frame(frame: Any) -> None:
+def can_share(file: dict[str, Any]) -> bytes:
+    with contextlib.suppress(OSError):
+        if os.stat(file["path"]).st_ino == file["inode"]:
+            return b"yes"
+    return b""
+
+
+def fill_frames(video: dict[str, Any], frame: Any) -> Iterator[None]:
+    """Yields whenever the frame has the next samples."""
+    while not video["Frame"]:
+        read_frame(frame)
+        yield
+
+    with open(video["Shared"]["path"], "rb") as file:
+        shared = memoryview(mmap.mmap(file.fileno(), video["Frame"]["bytes"], offset=video["Frame"]["offset"], access=mmap.ACCESS_READ))
+    while STDIN.read(1):
+        for n, part in enumerate(parts_of(frame)):
+            part[:] = shared[n * len(part) :][: len(part)]
+        send(b"")
+        yield
+    raise EOFError("a frame is missing")
+
+
+def parts_of(frame: Any) -> list[memoryview]:
     plane, row = frame.planes[0], frame.width * frame.format.bits_per_pixel // 8
     memory = memoryview(plane)
-    for part in [memory] if plane.line_size == row else (memory[y * plane.line_size :][:row] for y in range(frame.height)):
+    return [memory] if plane.line_size == row else [memory[y * plane.line_size :][:row] for y in range(frame.height)]
+
+
+def read_frame(frame: Any) -> None:
+    for part in parts_of(frame):
         if STDIN.readinto(part) < len(part):
             raise EOFError("a frame is incomplete")
 
@@ -134,8 +162,7 @@ def encode_segment(video: dict[str, Any]) -> bytes:
         nodes[-2].link_to(nodes[-1])
     graph.configure()
 
-    for stamp in video["Stamps"]:
-        read_frame(frame)
+    for stamp, _ in zip(video["Stamps"], fill_frames(video, frame)):
         frame.pts, frame.time_base = stamp + LEAD, TICK
         graph.push(frame)
         output.mux(stream.encode(graph.pull()))
@@ -343,6 +370,8 @@ def join(video: dict[str, Any]) -> bytes:
         writer.output.close()
     else:
         UNFINISHED.append(writer)
+    if writer.source:
+        writer.source.close()
     return json.dumps({"Notices": writer.notices}).encode()
 
 
@@ -350,6 +379,9 @@ def main() -> None:
     logging.disable()
     try:
         for video in map(json.loads, STDIN):
+            if not video["Width"]:
+                send(can_share(video["Shared"]))
+                continue
             send(encode_segment(video) if video["Stamps"] else join(video))
     except Exception as error:  # noqa: BLE001 (the user gets one line)
         print(f"PyAV: {getattr(error, 'strerror', None) or error}", file=sys.stderr, flush=True)

@@ -20,6 +20,13 @@ type Info struct {
 	OwnNodata               []dtype.Nodata                // of each band, if they differ
 	Image                   metadata.Image                // of the image that the code gets
 	WithBands               map[string][]metadata.Meaning // of each partner's bands, by its name
+	Input                   Input
+}
+
+// Input says how the image that the code gets lies on INPUT.
+type Input struct {
+	Width, Height int // of INPUT, upright and at its full size
+	Place         metadata.Placement
 }
 
 // info returns what the code learns about its blocks.
@@ -30,7 +37,15 @@ func (a *answer) info() map[string]any {
 		for _, b := range a.blocks {
 			each = append(each, a.infoOf(b))
 		}
-		listValues(info, each, "name", "page", "width", "height", "nodata", "transform", "crs", "pixel_size", "pixel_unit")
+		listValues(info, each, "name", "page", "width", "height", "nodata", "transform", "crs", "pixel_size", "pixel_unit",
+			"time", "input_width", "input_height")
+	}
+	if a.code.Batch > 0 {
+		var maps []any
+		for _, b := range a.blocks {
+			maps = append(maps, a.toInput(b))
+		}
+		info["to_input"] = maps
 	}
 	for axis, name := range Axes(a.code) {
 		places := make([]int, len(a.blocks))
@@ -73,6 +88,7 @@ func (a *answer) infoOf(b Block) map[string]any {
 		"halo": a.code.Halo, "width": b.ImageWidth, "height": b.ImageHeight,
 		"name": b.Name, "page": b.Page, "args": a.code.Args, "nodata": number(b.Nodata.Value()), "trial": a.trial,
 		"transform": nil, "crs": orNil(b.Image.CRS), "pixel_size": nil, "pixel_unit": nil,
+		"time": number(b.Image.T.SecondsAt(b.Image.At.T)), "input_width": b.Input.Width, "input_height": b.Input.Height, "to_input": a.toInput(b),
 	}
 	if a.code.AlongZ() {
 		info["halo_z"], info["depth"], info["voxel_size"] = a.code.HaloZ, b.Planes, nil
@@ -108,6 +124,12 @@ func (a *answer) infoOf(b Block) map[string]any {
 	}
 	info["partners"] = partners
 	return info
+}
+
+// toInput returns the affine matrix from a point in the array of a block to INPUT.
+func (a *answer) toInput(b Block) [2][]float64 {
+	p := metadata.Placement{1, 0, float64(b.X - a.code.Halo), 0, 1, float64(b.Y - a.code.Halo)}.On(b.Input.Place)
+	return [2][]float64{p[:3], p[3:]}
 }
 
 // describeBands adds the lists about an array with n bands to info.

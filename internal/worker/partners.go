@@ -22,6 +22,7 @@ type signature struct {
 	Names    []string `json:"names"`    // of the other parameters
 	Required []string `json:"required"` // those without a default
 	Any      bool     `json:"any"`      // it takes other names, too, as with **kwargs
+	Shares   bool     `json:"shares"`   // its interpreter has opened the shared memory
 }
 
 // parse reports whether an answer of the interpreter is a signature, and then takes it.
@@ -134,9 +135,14 @@ func (a *answer) arrays(s signature) (message [][]byte, sent []partnerArray) {
 			shape = append(shape, bands)
 		}
 		message = append(message, npy.BeginShape(t, shape))
-		for i := range a.blocks {
-			message = append(message, samplesOf(i))
+		parts := make([][]byte, len(a.blocks))
+		for i := range parts {
+			parts[i] = samplesOf(i)
 		}
+		if s.Shares {
+			parts = a.memory.offer(parts)
+		}
+		message = append(message, parts...)
 	}
 	add(first.Type, first.Bands, func(i int) []byte { return own[i] })
 	a.ignored = nil

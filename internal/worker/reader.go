@@ -319,11 +319,7 @@ func (r *Reader) Open(ctx context.Context, file string) (*Array, error) {
 const mostAnswerBytes = 1 << 30
 
 func (r *Reader) askJSON(ctx context.Context, q *question, answer any) error {
-	var text []byte
-	err := r.ask(ctx, q, func(n int) []byte {
-		text = make([]byte, min(n, mostAnswerBytes))
-		return text
-	})
+	text, err := r.ask(ctx, q, nil)
 	if err != nil {
 		return err
 	}
@@ -343,13 +339,16 @@ func (r *Reader) about(file string, part *Part) *question {
 	return q
 }
 
+// MayNameFiles reports whether an image may have other files, which only opening it shows. r may be nil.
+func (r *Reader) MayNameFiles() bool { return r != nil && r.Name != "video" }
+
 // Behind returns the other files that load names for an image with an absolute name. At an address,
 // only Images have any. r may be nil. Errors are as for Pool.Call.
 func (r *Reader) Behind(ctx context.Context, image string) ([]string, error) {
 	if r != nil && r.isRoot(image) {
 		return r.Images.Files(), nil
 	}
-	if r == nil || !filepath.IsAbs(image) {
+	if !r.MayNameFiles() || !filepath.IsAbs(image) {
 		return nil, nil
 	}
 	a, err := r.Open(ctx, image)
@@ -361,7 +360,7 @@ func (r *Reader) Behind(ctx context.Context, image string) ([]string, error) {
 
 // Read fills dst with the samples of a part, little-endian. Errors are as for Pool.Call.
 func (r *Reader) Read(ctx context.Context, file string, part Part, dst []byte) error {
-	err := r.ask(ctx, r.about(file, &part), func(int) []byte { return dst })
+	_, err := r.ask(ctx, r.about(file, &part), dst)
 	if e, ok := errors.AsType[*Error](err); ok && e.Cause == nil && !r.isRoot(file) {
 		others, _ := r.Behind(ctx, file) // the first error is the one to report
 		e.blameDisk(ctx, others)
@@ -369,11 +368,13 @@ func (r *Reader) Read(ctx context.Context, file string, part Part, dst []byte) e
 	return err
 }
 
-// ask repeats a question until an interpreter answers, or the attempts are used up. room returns the place for an answer
-// of n bytes.
-func (r *Reader) ask(ctx context.Context, q *question, room func(n int) []byte) error {
+// ask repeats a question until an interpreter answers, or the attempts are used up. The answer must fill dst,
+// unless that is nil.
+func (r *Reader) ask(ctx context.Context, q *question, dst []byte) (answer []byte, err error) {
 	q.Served, q.Copied, q.Dir = r.served, r.copied, r.Dir
 	var unread error // of a served file
+	var memory exchangeMemory
+	defer memory.release()
 	read := func(p *process) error {
 		h, err := readHeader(p.answers)
 		for ; err == nil && h.Descr == requestType && len(h.Shape) == 1; h, err = readHeader(p.answers) {
@@ -387,23 +388,28 @@ func (r *Reader) ask(ctx context.Context, q *question, room func(n int) []byte) 
 		if len(h.Shape) != 1 {
 			return &refusal{"answered with an array instead of bytes; check --python", -1}
 		}
-		dst := room(h.Shape[0])
-		if len(dst) != h.Shape[0] {
-			return &refusal{fmt.Sprintf("returned %d bytes instead of %d; did the file change?", h.Shape[0], len(dst)), -1}
+		if answer = dst; dst == nil {
+			answer = make([]byte, min(h.Shape[0], mostAnswerBytes))
 		}
-		_, err = io.ReadFull(p.answers, dst)
+		if len(answer) != h.Shape[0] {
+			return &refusal{fmt.Sprintf("returned %d bytes instead of %d; did the file change?", h.Shape[0], len(answer)), -1}
+		}
+		_, err = io.ReadFull(p.answers, answer[copy(answer, memory.result(len(answer))):])
 		return err
 	}
 	var at position
 	if q.Part != nil && q.Part.Frame > 0 {
 		at = position{q.Name, q.Part.Frame}
 	}
-	return r.use(ctx, at, func(ctx context.Context, s *slot, code kernels.UserCode) error {
+	err = r.use(ctx, at, func(ctx context.Context, s *slot, code kernels.UserCode) error {
 		for attempt := 1; ; attempt++ {
 			if err := s.ready(ctx, code); err != nil {
 				return err
 			}
-			line, _ := json.Marshal(request{Function: functionOf(code), Question: s.process.shortened(*q)})
+			if s.signatureOf(code).Shares {
+				memory.expect([][]byte{dst}, len(dst))
+			}
+			line, _ := json.Marshal(request{Function: functionOf(code), Question: s.process.shortened(*q), Memory: &memory})
 			err := s.process.timed(Kind{Code: nameOf(code), Reader: true, Opens: q.Part == nil}, q.where, func() error {
 				return s.exchange(ctx, code, [][]byte{append(line, '\n')}, r.Timeout, func(*bufio.Reader) error { return read(s.process) })
 			})
@@ -422,6 +428,7 @@ func (r *Reader) ask(ctx context.Context, q *question, room func(n int) []byte) 
 			s.pool.tellRestart(code, q.where(), c, attempt+1)
 		}
 	})
+	return answer, err
 }
 
 // shortened returns a question without the images that the process has already received.

@@ -17,6 +17,8 @@ import (
 	"halorun/internal/codec/npy"
 	"halorun/internal/platform"
 	"halorun/internal/pythonenv"
+	"halorun/internal/rowbuf"
+	"halorun/internal/shared"
 	"halorun/kernels"
 )
 
@@ -42,6 +44,7 @@ type slot struct {
 	info    *os.File      // for a program: the file that HALORUN_INFO names
 	infoAt  platform.Alias
 	scratch []byte
+	spare   int  // bytes for a result that needs a conversion, such as float64; 0 if there was none
 	hinted  bool // the user has got the hint about a program that does not answer
 	counted bool // the program has passed countAnswers
 
@@ -59,14 +62,15 @@ func functionOf(code kernels.UserCode) function { return function{code.Path, cod
 
 // request is the line of JSON that the interpreter gets before a file or a call.
 type request struct {
-	Function function       `json:"function"`
-	Load     *sources       `json:"load,omitempty"`
-	Returns  string         `json:"returns,omitempty"`
-	Axes     []string       `json:"axes,omitempty"`     // of a Corner
-	Places   []Corner       `json:"places,omitempty"`   // of the blocks, if the arrays have an axis for them
-	Info     map[string]any `json:"info,omitempty"`     // if the function takes it
-	With     []partnerArray `json:"with,omitempty"`     // that follow the blocks
-	Question *question      `json:"question,omitempty"` // for a Reader, instead of a block
+	Function function        `json:"function"`
+	Load     *sources        `json:"load,omitempty"`
+	Returns  string          `json:"returns,omitempty"`
+	Axes     []string        `json:"axes,omitempty"`     // of a Corner
+	Places   []Corner        `json:"places,omitempty"`   // of the blocks, if the arrays have an axis for them
+	Info     map[string]any  `json:"info,omitempty"`     // if the function takes it
+	With     []partnerArray  `json:"with,omitempty"`     // that follow the blocks
+	Question *question       `json:"question,omitempty"` // for a Reader, instead of a block
+	Memory   *exchangeMemory `json:"memory,omitempty"`
 }
 
 // sources are the user's file, and rows.py or arrays.py.
@@ -74,12 +78,13 @@ type sources struct {
 	Source     []byte            `json:"source"`
 	RowsScript string            `json:"rows_script"`
 	Modules    map[string]string `json:"modules,omitempty"` // that readers import, by name
+	Shared     shared.File       `json:"shared"`
 	Locations
 }
 
 // request returns the line for a call of a function with the given signature.
 func (a *answer) request(s signature, with []partnerArray) []byte {
-	r := request{Function: functionOf(a.code), Returns: a.code.Returns, Axes: Axes(a.code), With: with}
+	r := request{Function: functionOf(a.code), Returns: a.code.Returns, Axes: Axes(a.code), With: with, Memory: &a.memory}
 	if a.code.Batch > 0 {
 		for _, b := range a.blocks {
 			r.Places = append(r.Places, b.Corner())
@@ -190,7 +195,7 @@ func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
 	if !ok {
 		return errors.New("the job does not contain this file; start the job again")
 	}
-	files := &sources{Source: source, RowsScript: rowsScript, Locations: s.pool.config.Locations}
+	files := &sources{Source: source, RowsScript: rowsScript, Shared: shared.Describe(), Locations: s.pool.config.Locations}
 	if code.Returns == returnsArrays {
 		files.RowsScript, files.Modules = arraysScript, ownModules()
 	}
@@ -235,6 +240,11 @@ func (s *slot) attempt(ctx context.Context, a *answer) error {
 	}
 	p, python, began := s.process, a.code.Op == "python", time.Now()
 	takes := s.signatureOf(a.code)
+	a.memory = exchangeMemory{}
+	defer a.memory.release()
+	if takes.Shares {
+		a.memory.expect(a.results, cmp.Or(s.spare, rowbuf.Length(a.results)))
+	}
 	message, with := a.arrays(takes)
 	if python {
 		message[0] = append(a.request(takes, with), message[0]...)
@@ -251,6 +261,9 @@ func (s *slot) attempt(ctx context.Context, a *answer) error {
 		paces.trials.Add(-1)
 	} else {
 		err = p.timed(Kind{Code: nameOf(a.code)}, a.whereInJob, call)
+	}
+	if takes.Shares && s.scratch != nil {
+		s.spare, s.scratch = max(s.spare, len(s.scratch)*len(a.blocks)), nil
 	}
 	if err == nil && !python && with != nil && !s.counted {
 		err = s.countAnswers(ctx, p, 1+len(with), exitTime+2*time.Since(began))

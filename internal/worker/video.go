@@ -5,6 +5,7 @@ import (
 	"math"
 	"sort"
 
+	"halorun/internal/shared"
 	"halorun/kernels"
 )
 
@@ -70,12 +71,16 @@ func (v Video) pixels() pixelFormat {
 func (v Video) FrameBytes() int { return v.Width * v.Height * v.pixels().bytes }
 
 // videoOrder is what an encoder is told. With Stamps it encodes a segment, and otherwise it joins all.
+// Without a Video, it says whether it can open Shared.
 type videoOrder struct {
 	Video
 	First, Last, Step float64 // the times of the first and the last frame, and the mean step
 	Raw, Pixels       string  // the formats of the frames that it gets, and of those in the file
 	Scale, Matrix     string  // for the filter between them; encoder.py prefers the matrix of Source
 	CRF, Parameters   string  // of x264
+
+	Shared shared.File
+	Frame  *shared.Place // of each frame in turn; nil if they follow the order
 
 	Stamps      []int64 // of the frames, in ticks since the first one of the video
 	Target      string  // the path of the joined file; "" asks only for notices
@@ -86,7 +91,7 @@ func (v Video) order() videoOrder {
 	const tallestSD = 576 // players that ignore the stated matrix go by the height
 	last := len(v.Times) - 1
 	o := videoOrder{
-		Video: v, First: v.Times[0], Last: v.Times[last], Step: 1.0 / 25,
+		Video: v, Shared: shared.Describe(), First: v.Times[0], Last: v.Times[last], Step: 1.0 / 25,
 		Raw: v.pixels().name, Pixels: "yuv420p", Matrix: "smpte170m", CRF: fmt.Sprint(float64(510-4*v.Quality) / 10),
 		// These make the bytes the same on any processor, and the headers the same for all segments.
 		Scale:      "out_range=tv:flags=bilinear+accurate_rnd+bitexact:out_color_matrix=",

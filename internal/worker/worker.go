@@ -1,7 +1,7 @@
 // Package worker runs the code of the operations python and exec, and readers, in other processes.
 //
 // The code is the user's Python function or program. It gets blocks, which are parts of an image,
-// as .npy arrays through a pipe. A halo is the margin of neighbouring pixels around a block. A
+// as .npy arrays, through shared memory (memory.go) or a pipe. A halo is the margin of neighbouring pixels around a block. A
 // partner is a further input of the job (--with), whose samples follow each block. A trial call
 // finds the type and the bands of the result. A [Reader] is a Python file that opens images.
 //

@@ -6,6 +6,7 @@ that "with" lists. Its answer is an array or a string.
 Strings with JSON for an Environment (environment.go) may precede any answer. An array of bytes for
 each block comes before a masked array, with the bits of its mask. For rows, such arrays are the answer.
 A request with "question" is for a reader (reader.go). No array follows it, and arrays.py answers it.
+If the request's "memory" (memory.go) has a place for the samples of an array, the pipe has only its header.
 """
 
 from __future__ import annotations
@@ -30,8 +31,10 @@ import json
 import linecache
 import operator
 import os
+import resource
 import signal
 import traceback
+import weakref
 from collections.abc import Callable, Iterator, Mapping
 from inspect import Parameter
 from types import ModuleType
@@ -43,7 +46,8 @@ MAX_TRACEBACK = 12000  # characters
 MAX_REASON = 500
 MAX_VERSION = 100
 MODULES_IN_A_STRING = 500
-LEAST_SPLICE = 32 << 10  # bytes; fewer are copied more quickly
+MOST_MAPPINGS = 512
+READ_WRITE, MAP_SHARED, MAP_PRIVATE, MADV_POPULATE_READ, MADV_POPULATE_WRITE = 3, 1, 2, 22, 23  # from Linux's mman.h
 M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3  # from glibc's malloc.h
 LOADING_THRESHOLD = 200_000  # new objects between two collections of garbage
 
@@ -72,6 +76,79 @@ def header_of(descr: str, shape: tuple[int, ...]) -> bytes:
     return b"\x93NUMPY\1\0" + len(text).to_bytes(2, "little") + text
 
 
+def page_faults() -> int:
+    return resource.getrusage(resource.RUSAGE_SELF).ru_minflt
+
+
+class SharedMemory:
+    """Maps the buffers of the rank.
+
+    A block is lent as a private mapping, which shows the rank's pages until it is written. Mapping costs more than
+    copying, so a mapping serves many calls. That needs proof that a call has not written, which a count of page
+    faults gives. A block that is kept gets pages of its own. Functions that often do either get copies.
+    """
+
+    def __init__(self, path: str, inode: int) -> None:
+        import ctypes
+
+        if os.stat(path).st_ino != inode:
+            raise OSError("the rank is in another container")
+        self.descriptor = os.open(path, os.O_RDWR)
+        self.ctypes, self.libc = ctypes, ctypes.CDLL(None)
+        self.libc.mmap.restype = ctypes.c_ssize_t
+        self.mappings: dict[tuple[int, int], Any] = {}  # by offset and kind; the latest is last
+        self.lent: list[tuple[int, Any]] = []  # the offset of each block's buffer, and a weak reference to the block
+        self.faults = 0  # before the call
+        # Linux has that advice since 5.14, and some sandboxes count no faults.
+        can_lend = self.libc.madvise(None, None, MADV_POPULATE_WRITE) == 0 and page_faults() > 0
+        self.credit = 8 if can_lend else 0  # how many more calls may spoil a mapping
+        os.register_at_fork(before=self.take_back)
+
+    def bytes_at(self, place: dict[str, int], kind: int) -> Any:
+        ctypes, key, size = self.ctypes, (place["offset"], kind), place["size"]
+        mapping = self.mappings.pop(key, None)
+        if mapping is None:
+            address = self.libc.mmap(None, ctypes.c_size_t(size), READ_WRITE, kind, self.descriptor, ctypes.c_int64(key[0]))
+            if address == -1:
+                raise MemoryError("cannot map the memory of the rank")
+            mapping = (ctypes.c_ubyte * size).from_address(address)
+            weakref.finalize(mapping, self.libc.munmap, ctypes.c_void_p(address), ctypes.c_size_t(size)).atexit = False
+            self.advise(address + place["at"], place["bytes"], MADV_POPULATE_READ)
+        self.mappings[key] = mapping
+        if len(self.mappings) > MOST_MAPPINGS:
+            del self.mappings[next(iter(self.mappings))]
+        return numpy.frombuffer(mapping, "u1", place["bytes"], place["at"])
+
+    def advise(self, address: int, size: int, advice: int) -> bool:
+        before = address % resource.getpagesize()
+        return self.libc.madvise(self.ctypes.c_void_p(address - before), self.ctypes.c_size_t(size + before), advice) == 0
+
+    def get(self, place: dict[str, int], shape: tuple[int, ...], descr: str) -> Any:
+        if not self.credit:
+            return self.bytes_at(place, MAP_SHARED).view(descr).reshape(shape).copy()
+        block = self.bytes_at(place, MAP_PRIVATE)  # all views of it refer to this array
+        self.lent.append((place["offset"], weakref.ref(block)))
+        self.faults = page_faults()
+        return block.view(descr).reshape(shape)
+
+    def end_call(self) -> None:
+        self.faults -= page_faults()
+
+    def take_back(self) -> None:
+        """Makes the lent blocks independent of the rank, which will fill their buffers again."""
+        lent, self.lent = self.lent, []
+        kept = [block for block in (reference() for _, reference in lent) if block is not None]
+        for block in kept:
+            if not self.advise(block.ctypes.data, block.nbytes, MADV_POPULATE_WRITE):
+                raise MemoryError("cannot copy a block that the function keeps")
+        if lent and (kept or self.faults):
+            self.credit -= 1
+            for offset, _ in lent:
+                self.mappings.pop((offset, MAP_PRIVATE), None)
+        elif lent:
+            self.credit = min(self.credit + 1, 16)
+
+
 class Streams:
     """Takes over stdin and stdout, so that the user's code cannot disturb the arrays."""
 
@@ -79,41 +156,45 @@ class Streams:
         self.line = sys.stdin.buffer.readline()  # the first request came with the script
         self.input = os.fdopen(os.dup(0), "rb")
         self.output = os.dup(1)
-        self.splice: Callable[[int, int], int] | None = None
-        self.sent: Any = None
+        self.shared: Any = None  # a SharedMemory, if this process can use it
+        self.places: dict[str, Any] = {}  # the "memory" of the present request
         null = os.open(os.devnull, os.O_RDONLY)
         os.dup2(null, 0)
         os.close(null)
         sys.stdout.reconfigure(errors="backslashreplace")  # type: ignore[union-attr]
 
     def tune(self) -> None:
-        """Saves copies and page faults, where the C library allows it."""
+        """Saves page faults, where the C library allows it."""
         try:
             import ctypes
 
             libc = ctypes.CDLL(None)
-            vmsplice, vector = libc.vmsplice, ctypes.c_size_t * 2
-            self.splice = lambda at, size: vmsplice(self.output, vector(at, size), ctypes.c_size_t(1), 0)
             # Otherwise malloc returns the memory of arrays to the kernel after each block.
             libc.mallopt(M_MMAP_THRESHOLD, 32 << 20)
             libc.mallopt(M_TRIM_THRESHOLD, 128 << 20)
         except (ImportError, OSError, AttributeError):
             pass
 
+    def share(self, file: dict[str, Any]) -> None:
+        with contextlib.suppress(ImportError, OSError, AttributeError):
+            self.shared = self.shared or SharedMemory(**file)
+
     def read_array(self) -> Any:
         size = int.from_bytes(self.input.read(10)[8:], "little")
         if not size:
             raise EOFError
         header = parse_header(self.input.read(size))
+        if place := self.places.get("arrays", [None]).pop(0):
+            return self.shared.get(place, header["shape"], header["descr"])
         array = numpy.empty(header["shape"], header["descr"])
         if self.input.readinto(array.data.cast("B")) != array.nbytes:  # type: ignore[attr-defined]
             raise EOFError
         return array
 
-    def write(self, data: Any) -> None:
-        rest = memoryview(data)
-        while len(rest):
-            rest = rest[os.write(self.output, rest) :]
+    def write(self, *parts: Any) -> None:
+        for rest in map(memoryview, parts):
+            while len(rest):
+                rest = rest[os.write(self.output, rest) :]
 
     def write_text(self, text: str) -> None:
         data = text.encode(errors="backslashreplace")
@@ -121,33 +202,30 @@ class Streams:
 
     def ask(self, request: dict[str, Any], content: bytes) -> bytes:
         """Returns the rank's reply to a request about a file (requests.go)."""
-        self.write_answer([json.dumps(request).encode() + b"\n" + content], None)
+        self.write(*self.pack([json.dumps(request).encode() + b"\n" + content], None))
         size = int.from_bytes(self.input.read(8), "little", signed=True)
         if size < 0:
             raise OSError(-size, os.strerror(-size))
         return self.input.read(size)
 
-    def write_answer(self, extras: list[bytes], array: Any) -> None:
+    def pack(self, extras: list[bytes], array: Any) -> list[Any]:
+        """Returns the parts of an answer that go through the pipe."""
         start = b"".join([header_of("|V1", (len(extra),)) + extra for extra in extras])
         if array is None:
-            self.write(start)
-        elif array.nbytes < LEAST_SPLICE:
-            self.write(start + header_of(array.dtype.str, array.shape) + array.tobytes())
-        else:
-            self.write(start + header_of(array.dtype.str, array.shape))
-            self.write_samples(array)
+            return [start]
+        start += header_of(array.dtype.str, array.shape)
+        samples = array.reshape(-1).view("u1")
+        return [start] if self.put(samples) else [start, samples]
 
-    def write_samples(self, array: Any) -> None:
-        # The pipe refers to this memory until Halorun has read it, which is before the next request.
-        self.sent = array
-        start, done = array.ctypes.data, 0
-        while self.splice and done < array.nbytes:
-            size = self.splice(start + done, array.nbytes - done)
-            if size < 0:
-                break
-            done += size
-        if done < array.nbytes:
-            self.write(array.reshape(-1).view("u1")[done:])
+    def put(self, samples: Any) -> bool:
+        """Copies a result to the rank's memory if that has room for it."""
+        place = self.places.get("exact")
+        if not place or place["bytes"] != len(samples):
+            place = self.places.get("spare")
+        if not place or place["bytes"] < len(samples):
+            return False
+        self.shared.bytes_at(place, MAP_SHARED)[: len(samples)] = samples
+        return True
 
 
 @functools.lru_cache(maxsize=256)
@@ -213,6 +291,8 @@ class Environment:
 
     def add_file(self, path: str, source: bytes) -> None:
         self.files.add(path)
+        if path.startswith("<halorun>"):  # a built-in reader has no spare hosts to check
+            return
         missing = set(self.missing)
         names = set(required_imports(ast.parse(source))) - set(sys.modules)
         self.unfound |= {name for name in names if not importlib.util.find_spec(name)}
@@ -341,7 +421,7 @@ def load_module(path: str, digest: str, source: bytes) -> ModuleType:
     spec = importlib.util.spec_from_file_location(name, path, loader=importlib.machinery.SourceFileLoader(name, path))
     assert spec
     module = sys.modules[name] = importlib.util.module_from_spec(spec)
-    if not os.path.isfile(path) or os.path.basename(path) != f"{name}.py":
+    if folder != "<halorun>" and (not os.path.isfile(path) or os.path.basename(path) != f"{name}.py"):
         offer_to_children(name, path, source)
     if os.path.isdir(folder):
         sys.path.insert(0, folder)
@@ -540,7 +620,7 @@ def by_block(result: Any, count: int) -> Any:
 
 
 def as_answer(result: Any, request: dict[str, Any], rows_script: str) -> tuple[list[bytes], Any]:
-    """Returns the arguments of Streams.write_answer."""
+    """Returns the arguments of Streams.pack."""
     if "Tensor" in attributes_of("torch"):
         result = without_tensors(result, sys.modules["torch"])
     places = request.get("places", [])
@@ -558,7 +638,7 @@ def as_floats(value: Any) -> Any:
 
 def as_info(values: dict[str, Any]) -> Info:
     """Makes the numbers floats that JSON has written as integers or texts."""
-    for name in values.keys() & {"nodata", "transform", "pixel_size", "voxel_size", "scale", "offset"}:
+    for name in values.keys() & {"nodata", "transform", "pixel_size", "voxel_size", "scale", "offset", "time", "to_input"}:
         values[name] = as_floats(values[name])
     return Info(values)
 
@@ -636,11 +716,11 @@ def serve(streams: Streams) -> None:
     decode, identify = json.JSONDecoder().raw_decode, operator.itemgetter("path", "sum", "name")
     line, pid, rows_script = streams.line, os.getpid(), ""
     while line.endswith(b"\n"):
-        streams.sent = block = None
         answer: tuple[list[bytes], Any] | None = None
         partners: dict[str, Any] = {}
         request, _ = decode(line.decode())
         path, digest, name = identify(request["function"])
+        streams.places = request.get("memory", {})
         load, question = request.get("load"), request.get("question")
         if not load and not question:
             block = streams.read_array()
@@ -654,6 +734,7 @@ def serve(streams: Streams) -> None:
             else:
                 rows_script = load["rows_script"]
                 import_numpy()  # before the file's folder can hide it
+                streams.share(load["shared"])
                 if request.get("returns") == "rows":
                     row_encoder(rows_script)  # so that the first call is as quick as the others
                 if request.get("returns") == "arrays":
@@ -671,13 +752,21 @@ def serve(streams: Streams) -> None:
             text = explain(error, path, can_send=not question and request.get("returns") != "arrays")
         if os.getpid() != pid:  # a child of os.fork must not answer, too
             os._exit(0)
+        if streams.shared:
+            streams.shared.end_call()
         if not text:
             for news in environment.news():
                 streams.write_text(news)
-        if answer is None:
-            streams.write_text(text or "signature " + json.dumps(functions[path, digest, name].signature))
+        parts = answer and streams.pack(*answer)
+        block = answer = None
+        partners.clear()
+        if streams.shared:
+            streams.shared.take_back()
+        if parts:
+            streams.write(*parts)
         else:
-            streams.write_answer(*answer)
+            streams.write_text(text or "signature " + json.dumps({**functions[path, digest, name].signature, "shares": bool(streams.shared)}))
+        del parts
         line = streams.input.readline()
 
 
@@ -698,6 +787,8 @@ def main() -> None:
         serve(streams)
     except (EOFError, BrokenPipeError):  # the rank has ended
         pass
+    if sys.argv[0].startswith("<halorun>/"):  # a built-in reader has nothing to finish
+        os._exit(0)
 
 
 main()

@@ -15,7 +15,7 @@ type Activity struct {
 	// Peers are its links in Epoch. A member that has advanced since the last Survey leaves them out.
 	Epoch uint32      `json:"epoch,omitempty"`
 	Peers []comm.Peer `json:"peers,omitempty"`
-	Rest  Rest        `json:"rest,omitzero"` // while the counts of Peers were valid
+	Rest  Rest        `json:"rest,omitzero"` // set only if Peers did not change during the inspection
 }
 
 // Rest says why a rank of an SPMD program does nothing. It is zero for a rank that works.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"halorun/comm"
 	"halorun/internal/notice"
 	"halorun/internal/readable"
 	"halorun/launcher/control"
@@ -23,18 +24,20 @@ func (r *Roster) checkDeadlock(m *member) {
 	s, e := &r.standstill, &r.epoch
 	ranks := filter(e.members, func(m *member) bool { return m.Rank != HeadRank })
 	mayWork := func(m *member) bool {
-		return m.answers.latest.Rest.State == "" || m.answers.latest.Epoch != e.number
+		// A peer without links has closed its world. The call then gets its message, or an error.
+		awaitsClosed := slices.ContainsFunc(r.awaitedBy(m), func(peer *member) bool { return len(peer.answers.latest.Peers) == 0 })
+		return m.answers.latest.Rest.State == "" || m.answers.latest.Epoch != e.number || awaitsClosed
 	}
 	if e.broken || e.allHave(finished) || slices.ContainsFunc(ranks, mayWork) || hasBytesUnderWay(ranks) {
 		return
 	}
 
-	summary := summarize(ranks)
+	summary, calls := summarize(ranks), listCalls(ranks)
 	doubter := slices.IndexFunc(ranks, func(m *member) bool { return m.answers.latest.Rest.Doubt != "" })
 	if doubter < 0 {
 		r.failed(m, &RankFailed{
 			Rank: m.Rank, Host: m.Label, Status: control.StatusFailed, UserCode: true,
-			Message: notice.Quote("deadlock: " + summary), Traceback: listCalls(ranks),
+			Message: notice.Quote("deadlock: " + summary), Traceback: strings.Join(calls, "\n"),
 		}, false)
 		return
 	}
@@ -43,13 +46,13 @@ func (r *Roster) checkDeadlock(m *member) {
 		s.suspected = append(s.suspected, summary)
 		m = ranks[doubter]
 		r.do(Event{
-			Time: r.now, Kind: Stalled, Member: m.Member, Rank: m.Rank, Host: m.Label, What: "possible deadlock: " + summary,
+			Time: r.now, Kind: Stalled, Member: m.Member, Rank: m.Rank, Host: m.Label,
+			What:   fmt.Sprintf("possible deadlock: %s (%s)", summary, strings.Join(calls[:min(3, len(calls))], "; ")),
 			Action: fmt.Sprintf("the job goes on, since rank %d has %s", m.Rank, m.answers.latest.Rest.Doubt),
 		})
 	}
 }
 
-// hasBytesUnderWay also counts a link that only one end has closed so far.
 func hasBytesUnderWay(ranks []*member) bool {
 	type way struct{ from, to int }
 	underWay := make(map[way]int64)
@@ -89,26 +92,31 @@ func summarize(ranks []*member) string {
 }
 
 // listCalls returns a line for each rank with its pending calls, and the messages that they do not match.
-func listCalls(ranks []*member) string {
-	var lines []string
+func listCalls(ranks []*member) (lines []string) {
 	for _, m := range ranks {
 		var calls, early []string
 		for _, p := range m.answers.latest.Peers {
 			if p.Call != "" {
 				calls = append(calls, fmt.Sprintf("for rank %d in %s", p.Rank, p.Call))
 			}
-			if p.Early != "" {
+			if p.Early != "" && !m.awaitsTag(p.Early) {
 				early = append(early, fmt.Sprintf("from rank %d (%s)", p.Rank, p.Early))
 			}
 		}
 		if calls == nil {
 			continue
 		}
-		line := fmt.Sprintf("  %s waits %s", process(m.Rank, m.Label), notice.Enumerate(calls))
+		line := fmt.Sprintf("%s waits %s", process(m.Rank, m.Label), notice.Enumerate(calls))
 		if early != nil {
 			line += "; no call receives the message " + notice.Enumerate(early)
 		}
 		lines = append(lines, line)
 	}
-	return strings.Join(lines, "\n")
+	return lines
+}
+
+// awaitsTag reports whether the member is in the collective call that a tag belongs to.
+func (m *member) awaitsTag(tag string) bool {
+	isIn := func(p comm.Peer) bool { return strings.HasSuffix(p.Call, "("+tag+")") }
+	return !strings.HasPrefix(tag, "tag ") && slices.ContainsFunc(m.answers.latest.Peers, isIn)
 }

@@ -163,7 +163,7 @@ func (k *Cluster) gather(ctx context.Context, t tasks.Config) error {
 	return nil
 }
 
-// Follows reports whether this process is another task than task 0. It then calls Follow instead of running the job.
+// Follows reports whether this process is a task other than task 0. It then calls Follow instead of running the job.
 func (k *Cluster) Follows() bool { return k.follower != nil }
 
 // Follow lends task 0 an agent, whose rank runs executable, or this program for "". It returns the job's exit status.

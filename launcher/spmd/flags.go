@@ -43,7 +43,7 @@ func newOptions() *options {
 	o.all.StringVar(&o.Network.Ports, "port-range", "", "let ranks listen only on the ports `FIRST-LAST`")
 	o.all.StringVar(&o.Network.Interface, "iface", "", "let ranks listen on `INTERFACE`: a name, an address or a network")
 	o.all.BoolVar(&o.oversubscribe, "oversubscribe", false, "allow more ranks on a host than it has slots")
-	o.all.DurationVar(&o.Network.Heartbeat, "heartbeat-timeout", launcher.DefaultHeartbeat, "give up a host or rank after `D` of silence")
+	o.all.DurationVar(&o.Network.Heartbeat, "heartbeat-timeout", launcher.DefaultHeartbeat, "give up a host or rank after `D` of silence, such as 30s")
 	o.all.Func("x", "give all ranks the variable `NAME`, or NAME=VALUE; can be repeated", func(x string) error {
 		o.exported = append(o.exported, x)
 		return nil

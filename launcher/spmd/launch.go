@@ -160,10 +160,16 @@ func (p *process) run(c launcher.Config) (err error) {
 	}
 
 	watcher.RunSuspendable(ctx, func() { err = program.Launch(ctx, c) })
-	if ctx.Err() == nil { // otherwise a write may still block
+
+	// After a signal, a reader of stdout that has stalled must not keep this process alive.
+	flushing, flushed := context.WithCancel(context.Background())
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(patience, flushed) })()
+	go func() {
+		defer flushed()
 		stdout.flush("")
 		p.stderr.flush("")
-	}
+	}()
+	<-flushing.Done()
 	return cmp.Or(err, context.Cause(ctx)) // the last bytes may fail after the ranks have finished
 }
 

@@ -26,21 +26,27 @@ import (
 //	a thread has all frames of a segment ──► an encoder, while it computes ────────────────► segment
 //	it has only some ──► plain frames, as items ──► one member, at the end ──► an encoder ──► segment
 //
+// A thread whose last frames begin a segment does both, so only the rest is left for the end.
 // The frames of a slow function become items in any case, so that the ledger has them until their
 // segment is encoded. A member whose encoder differs from the head's uses that of the head (videohead.go).
 type video struct {
 	*levels
 	sums []int // by member: worker.Encoder.Sum, or 0 if it has none
+
+	encoders []raster.FrameEncoder // of the threads of the latest Write
+	abandon  func()                // ends their unfinished segments
 }
 
 func newVideo(m *member) *video {
-	s := &video{levels: newLevels(m)}
+	s := &video{levels: newLevels(m), abandon: func() {}}
 	s.to = filePlacer(m, s)
 	return s
 }
 
 // Open implements Sink.
 func (s *video) Open(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, _ error) {
+	s.abandon()
+	s.encoders = nil
 	own, err := worker.FindEncoder(ctx, s.Output.Python)
 	if err != nil && g.IsHead() {
 		return o, err
@@ -60,7 +66,7 @@ func (s *video) Write(ctx context.Context, start Threads) error {
 	return s.withEncoders(ctx, func(ctx context.Context, encoders []raster.FrameEncoder) error {
 		var threads []frameThread
 		for i, runs := range s.plan.Last().ThreadsOf(s.group.Rank(), s.plan.Threads) {
-			t := frameThread{video: s, encoder: encoders[i], keeper: s.threads[i], since: time.Now()}
+			t := frameThread{video: s, encoder: &encoders[i], keeper: s.threads[i], since: time.Now()}
 			if s.plan.Plane == plan.AllPlanes && !s.Output.InTurns() {
 				t.rows = rowset.Union(runs)
 			}
@@ -78,7 +84,7 @@ func (s *video) Write(ctx context.Context, start Threads) error {
 // frameThread takes the frames of one thread.
 type frameThread struct {
 	*video
-	encoder raster.FrameEncoder
+	encoder *raster.FrameEncoder
 	keeper  *cascade.Thread
 	rows    rowset.Set // that it gets in their order
 
@@ -108,7 +114,7 @@ func (t *frameThread) put(ctx context.Context, y int, rows [][]byte) (err error)
 	if !hasAll || (t.costly && t.Ledger.Active()) {
 		kept, err = t.keeper.Put(ctx, plane, y-c.Top(plane), rows)
 	}
-	if hasAll && err == nil {
+	if (hasAll || t.leads(own, frames)) && err == nil {
 		encoded, err = t.encoder.Put(y, rows)
 	}
 	stop()
@@ -120,8 +126,24 @@ func (t *frameThread) put(ctx context.Context, y int, rows [][]byte) (err error)
 	return err
 }
 
+// leads reports whether own, the thread's rows of a segment, are its last ones, and the segment's first frames.
+func (t *frameThread) leads(own rowset.Set, frames kernels.Rows) bool {
+	if len(own) != 1 || !t.encodes(t.group.Rank()) {
+		return false
+	}
+	return own[0].Lo == t.cascade.Top(frames.Lo) && own[0].Hi == t.rows[len(t.rows)-1].Hi && own.Len()%t.Output.Height == 0
+}
+
+// Close implements Sink.
+func (s *video) Close() {
+	s.abandon()
+	s.levels.Close()
+}
+
 // Finish implements Sink.
 func (s *video) Finish(ctx context.Context) error {
+	defer s.abandon()
+	defer context.AfterFunc(ctx, s.abandon)()
 	return s.finish(ctx, s.encodeRest, func() ([]piece, error) {
 		var own []int
 		for _, k := range s.items() {
@@ -157,8 +179,13 @@ func (s *video) encodeRest(ctx context.Context) error {
 	for round := range slices.Chunk(left, len(encoders)*s.plan.Threads) {
 		var moves []itemMove
 		var own []kernels.Rows
-		for i, plane := range round {
-			frames, to := s.cascade.SegmentAt(plane), encoders[i%len(encoders)]
+		free := slices.Repeat(encoders, s.plan.Threads)
+		for _, plane := range round {
+			frames := s.cascade.SegmentAt(plane)
+			first := s.cascade.ChunksOf(frames)[0]
+			i := max(0, slices.IndexFunc(free, func(member int) bool { return s.has(claims[member], first) }))
+			to := free[i]
+			free = slices.Delete(free, i, i+1)
 			moves = append(moves, s.movesOf(frames, claims, to)...)
 			if to == s.group.Rank() {
 				own = append(own, frames)
@@ -174,10 +201,14 @@ func (s *video) encodeRest(ctx context.Context) error {
 	return nil
 }
 
+func (s *video) has(c itemClaim, k cascade.Key) bool {
+	return c.Chunks.Has(rowset.One(s.cascade.Number(k.ChunkRow)))
+}
+
 // movesOf returns the moves that give a member some frames.
 func (s *video) movesOf(frames kernels.Rows, claims []itemClaim, to int) (moves []itemMove) {
 	for _, k := range s.cascade.ChunksOf(frames) {
-		has := func(c itemClaim) bool { return c.Chunks.Has(rowset.One(s.cascade.Number(k.ChunkRow))) }
+		has := func(c itemClaim) bool { return s.has(c, k) }
 		if from := slices.IndexFunc(claims, has); from >= 0 && !has(claims[to]) {
 			moves = append(moves, itemMove{k, from, to})
 		}
@@ -188,9 +219,15 @@ func (s *video) movesOf(frames kernels.Rows, claims []itemClaim, to int) (moves 
 func (s *video) encodeKept(ctx context.Context, segments []kernels.Rows) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, frames := range segments {
+		encoder := raster.FrameEncoder{Cascade: s.cascade, Begin: s.Output.Encodes(ctx)}
+		for _, e := range s.encoders {
+			if e.HasBegun(frames) {
+				encoder = e
+			}
+		}
 		g.Go(func() error {
 			defer s.Meter.Time(meter.Write)()
-			return (&raster.FrameEncoder{Cascade: s.cascade, Begin: s.Output.Encodes(ctx)}).EncodeKept(frames)
+			return encoder.EncodeKept(frames)
 		})
 	}
 	err := g.Wait()

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
+	"halorun/internal/shared"
 	"halorun/internal/spill"
 	"halorun/kernels"
 )
@@ -179,6 +180,9 @@ func (c *Cache) take(w *window, y int, dst [][]byte) error {
 			c.unlocked(func() error { return c.copyRows(b, s, y-b.Lo, dst[:end-y]) })
 			c.want(Span{y, end}, -1)
 			y, dst = end, dst[end-y:]
+		case c.takesWhole(b, y, dst):
+			c.decodeInto(b, dst[:b.Hi-y])
+			y, dst = b.Hi, dst[b.Hi-y:]
 		case b.batch(b.begun) != nil && !b.batch(b.begun).started:
 			c.changed.Wait()
 		case !c.ahead && b.begun < len(c.pieces) && len(c.idle) > 0:
@@ -260,7 +264,7 @@ func (c *Cache) Close(why error) {
 // passOn leaves the memory of a closed Cache to the next Cache, once no goroutine uses it.
 func (c *Cache) passOn() {
 	if c.closed && c.busy == 0 {
-		leftovers.put(c.blocks)
+		leftovers.put(slices.DeleteFunc(c.blocks, shared.Put))
 		c.blocks = nil
 	}
 }
@@ -301,7 +305,11 @@ func (c *Cache) place(b *chunkRow) (err error) {
 	}
 	if n := len(b.slabs) - len(c.free); n > 0 {
 		size := c.slabRows * c.rowBytes
-		block := leftovers.get(n * size)
+		get := leftovers.get
+		if c.src.Shared {
+			get = shared.Get
+		}
+		block := get(n * size)
 		c.blocks = append(c.blocks, block)
 		c.free = append(c.free, rowbuf.In(block, n, size)...)
 		c.budget -= n
@@ -361,6 +369,21 @@ func (c *Cache) decodePiece(b *chunkRow) {
 		c.release(b, &b.slabs[i])
 	}
 	c.changed.Broadcast()
+}
+
+// takesWhole reports whether a reader is the only one of a chunk row, and has shared memory for all of it.
+func (c *Cache) takesWhole(b *chunkRow, y int, dst [][]byte) bool {
+	isPlain := c.src.Shared && c.src.Prefetch == nil && c.src.needs == nil && !c.ahead && len(c.pieces) == 1
+	isAll := y == b.Lo && b.wanted == b.Hi-y && len(dst) >= b.wanted && len(dst[0]) == c.rowBytes
+	return isPlain && isAll && b.begun == 0 && shared.Joined(dst) != nil
+}
+
+// decodeInto decodes a chunk row without keeping it.
+func (c *Cache) decodeInto(b *chunkRow, dst [][]byte) {
+	b.begun++
+	c.unlocked(func() error { return c.src.Read(c.pieces[0].Lo, b.Lo, dst) })
+	b.ended++
+	c.want(b.Span, -1)
 }
 
 // inRow returns the first byte of a piece in a row, and the number of its bytes.

@@ -19,8 +19,9 @@ type Source struct {
 	PixelBytes int
 	// Read decodes the area whose top left pixel is at x and y, with Work bytes of memory. If there are
 	// chunks, several goroutines call it.
-	Read func(x, y int, dst [][]byte) error
-	Work int64
+	Read   func(x, y int, dst [][]byte) error
+	Work   int64
+	Shared bool // Read is faster with memory of package shared
 	// Prefetch, unless nil, adds the bytes that Read needs for an area to a prefetch with the given Gap.
 	Prefetch func(area image.Rectangle, v *storage.Prefetch)
 	Gap      int64

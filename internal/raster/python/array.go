@@ -29,7 +29,6 @@ type Array struct {
 	axes    string            // a letter for each dimension; those that are not in tczyx have the length 1
 	unused  notice.List       // about levels
 	misread notice.List       // about how the shape was read
-	buffers chan []byte       // for the cells of all planes
 	window  *worker.Windowing // may be nil
 }
 
@@ -157,7 +156,7 @@ func (l *Array) Header(planes []int, o source.Request) (*source.Header, error) {
 	h.Deliver = func(s *samples.Step) (source.Source, error) {
 		h.Notices.Add(l.displayNotices(s, o)...)
 		r := l.cells(h, level, planes, s)
-		d := h.Decoder(source.Chunks{Grid: r.Grid, Work: r.work(), Packed: true}, r.read)
+		d := h.Decoder(source.Chunks{Grid: r.Grid, Work: r.work(), Packed: true, Shared: true}, r.read)
 		d.Decoded = r.decoded.Load
 		return d, nil
 	}

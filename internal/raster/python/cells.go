@@ -12,6 +12,7 @@ import (
 	"halorun/internal/raster/source"
 	"halorun/internal/rowbuf"
 	"halorun/internal/samples"
+	"halorun/internal/shared"
 	"halorun/internal/worker"
 )
 
@@ -101,15 +102,9 @@ func (r *cellReader) read(b source.Box) error {
 		}
 	}
 	var buffer []byte
-	select {
-	case buffer = <-r.buffers:
-	default:
-	}
-	if len(buffer) < r.cellBytes() {
-		buffer = make([]byte, r.cellBytes())
-	}
+	defer func() { shared.Put(buffer) }()
 	all := image.Rect(0, 0, r.Size(r.level, 'x'), r.Size(r.level, 'y'))
-	err := b.Assemble(r.Grid, func(part source.Box) error {
+	return b.Assemble(r.Grid, func(part source.Box) error {
 		area := r.At(part.Min).Intersect(all)
 		c := &loadedCell{cellReader: r, x: [2]int{area.Min.X, area.Max.X}, y: [2]int{area.Min.Y, area.Max.Y}}
 		c.t, c.z = r.span(wanted)
@@ -121,6 +116,9 @@ func (r *cellReader) read(b source.Box) error {
 			}
 		}
 
+		if buffer == nil {
+			buffer = shared.Get(r.cellBytes())
+		}
 		if err := c.fetch(buffer); err != nil {
 			return err
 		}
@@ -129,14 +127,6 @@ func (r *cellReader) read(b source.Box) error {
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	select {
-	case r.buffers <- buffer:
-	default:
-	}
-	return nil
 }
 
 // loadedCell has the samples of some ranges of the axes.

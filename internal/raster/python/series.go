@@ -53,7 +53,6 @@ func LoadSeries(f source.File, name string, reader *worker.Reader, chosen int, i
 
 	s := *shared
 	s.Arrays, s.Series, s.Notices = slices.Clone(s.Arrays), slices.Clone(s.Series), slices.Clip(s.Notices)
-	buffers := make(chan []byte, max(1, reader.Calls))
 	for n, a := range s.Arrays {
 		if a == nil {
 			continue
@@ -63,7 +62,7 @@ func LoadSeries(f source.File, name string, reader *worker.Reader, chosen int, i
 		}
 		own := *a
 		own.file, own.name, own.ctx = f, name, ctx
-		own.reader, own.buffers = reader.OfSeries(n), buffers
+		own.reader = reader.OfSeries(n)
 		s.Arrays[n] = &own
 	}
 	return &s, nil

@@ -69,6 +69,7 @@ func Cache(s Source, wanted []chunkrows.Span, columns chunkrows.Span, memory int
 	h, c := s.Describe(), s.Chunks()
 	size := h.PixelBytes()
 	from := chunkrows.Source{Grid: ReadingOf(s).Chunks, Columns: columns, PixelBytes: size, Gap: gap(s, columns.Hi-columns.Lo)}
+	from.Shared = c.Shared
 	from.Read = func(x, y int, dst [][]byte) error { return s.Read(BoxAt(x, y, size, dst)) }
 	if from.Any() && c.Prefetches && !c.FromTop {
 		from.Prefetch = s.Prefetch

@@ -14,6 +14,7 @@ type Chunks struct {
 	Packed         bool // the chunks are compressed
 	Caches         bool // the source keeps its decoded chunks until each pixel was read once
 	Prefetches     bool // the source requests its bytes itself, as a rule in Prefetch
+	Shared         bool // another process decodes, so Read is faster with memory of package shared
 
 	// Widest is the width of the widest chunk of the files under a view, if its Grid may divide those.
 	Widest int

@@ -46,6 +46,7 @@ type Strip struct {
 	Depth          int // the most planes in a layer
 	Down           int // chunk rows of a plane
 	Work           int64
+	Shared         bool `json:",omitempty"` // as in Chunks
 }
 
 // Tall returns the chunks of the tall image.

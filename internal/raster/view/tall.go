@@ -26,7 +26,7 @@ func (s Stack) Tall(n *source.Numbering) source.Source {
 
 func (t *tall) decoder(h *source.Header) *source.Decoder {
 	h.Height = t.Rows(t.Count)
-	d := h.Decoder(source.Chunks{Grid: t.Strip.Tall(), Work: t.Work}, t.read)
+	d := h.Decoder(source.Chunks{Grid: t.Strip.Tall(), Work: t.Work, Shared: t.Strip.Shared}, t.read)
 	if t.Prefetches {
 		d.Locate = t.prefetch
 	}

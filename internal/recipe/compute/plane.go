@@ -131,6 +131,9 @@ func (l plane) BeforeCalls(_ context.Context, t Thread, stage int) grid.Source {
 		return t.window.read
 	}
 	before, _ := l.image.Stages[stage].Cut()
+	if len(before.Steps) == 0 && stage == 0 && l.image.Input.T.Video() != nil { // a pipeline would ask for a frame in parts
+		return grid.FromRows(t.Rows)
+	}
 	return grid.FromRows(readerOf(watched(l.image, t.Watcher, before, t.Rows)))
 }
 

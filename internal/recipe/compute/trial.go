@@ -183,6 +183,7 @@ func trialBlock(ctx context.Context, r recipe.Request, ops []string, rest kernel
 	})
 	block.Image = seen.Of(in.Info().Image)
 	block.StepZ = stepZ(axisZ, block.Image)
+	block.Input = p.OnInput(seen)
 	block.WithBands = in.Info().WithBands
 	if seen.First {
 		grid.AsStored(&block, in.Info().OwnNodata)

@@ -69,6 +69,7 @@ func (c Caller) NewGrid(life context.Context, part Part, stage int, w *kernels.W
 			b := &blocks[i]
 			b.Name, b.Page, b.Image, b.WithBands = c.Name, c.Page, image, p.Input.WithBands
 			b.StepZ = stepZ(p.AxisZ, image)
+			b.Input = p.OnInput(seen)
 		}
 		exchange := c.Workers.Call
 		if c.Call != nil && code.Images > 0 {

@@ -109,6 +109,9 @@ func indexIn(all kernels.Rows, at, side int) int {
 func (c *cutter) cutPlane(ctx context.Context, all, inside kernels.Rows, top int, to []target) error {
 	for y := inside.Lo; y < inside.Hi; {
 		n := min(c.rows, inside.Hi-y)
+		if c.isDirect(to[0]) {
+			n = inside.Hi - y // a frame can then be decoded into its block
+		}
 		if y < c.next {
 			n = min(n, c.next-y)
 		}
@@ -131,11 +134,15 @@ func (c *cutter) cutPlane(ctx context.Context, all, inside kernels.Rows, top int
 	return c.mirror(to, all, c.op.In.Height, top, 1)
 }
 
-// room returns memory for n rows of the image. If the first block has just the image's columns,
-// that is its own memory from row y on, and put has nothing to move.
+// isDirect reports whether the first block has just the image's columns, so that rows are read into it.
+func (c *cutter) isDirect(first target) bool {
+	return first.Memory != nil && columnsOf(c.op, 0) == kernels.Rows{Hi: c.op.In.Width}
+}
+
+// room returns memory for n rows of the image, which become the rows from y on of the blocks.
 func (c *cutter) room(first target, y, n int) [][]byte {
 	size := c.op.In.RowBytes()
-	if first.Memory != nil && columnsOf(c.op, 0) == (kernels.Rows{Hi: c.op.In.Width}) {
+	if c.isDirect(first) {
 		return rowbuf.In(first.Memory[first.offset+y*size:], n, size)
 	}
 	c.chunk = rowbuf.Resized(c.chunk, c.rows*size)

@@ -79,7 +79,7 @@ const chanceCalls = 3
 // New returns a Grid without results. It must be closed.
 func New(op *kernels.Grid, c Config) *Grid {
 	s := &store{most: c.Memory, unit: op.BatchBytes()}
-	s.Create, s.Leftovers = scratch.ForAllocator(c.Scratch), &spare
+	s.Create, s.Shared = scratch.ForAllocator(c.Scratch), true
 	s.adapt(true)
 	return &Grid{
 		op: op, life: c.Life, call: c.Call, note: c.Note, batches: newBatches(op), store: s, results: make(map[int]*result),

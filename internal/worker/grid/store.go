@@ -17,9 +17,6 @@ type store struct {
 	adapting  sync.Mutex
 }
 
-// spare has buffers of earlier stores, since each plane of a stack has a store of its own.
-var spare sync.Pool
-
 // leastBytes is the limit beyond two batches while calls are costly, which means so slow that the
 // scratch file adds little to their time.
 const leastBytes = 2 << 20

@@ -38,7 +38,8 @@ ATTACHED_PICTURE, INTRA = 0x400, 1  # as FFmpeg numbers that disposition, and th
 REPAIR = "--salvage takes the intact frames"
 FEW_STRAYS = 0.05  # of the time stamps
 WHITE, MANY_HIGHLIGHTS = 236, 0.02  # nominal white with a level of noise, and a share of a frame's pixels
-FEW_PIXELS = 20e6  # of a whole video, which is then decoded in a moment
+FEW_PIXELS = 1e6  # of a whole video, which is then decoded as quickly as it is opened
+SAMPLE_STEP = 250  # the least frames for each key frame that is searched for highlights
 # The attributes of a Video in its index. The lists are stored as differences, which compress well.
 FACTS = ("notices", "size", "alpha", "target", "dtype", "rgb", "turns", "shape", "chunks", "halorun_rest", "halorun_video", "halorun_corrections", "skips")
 LISTS = ("pts", "dts", "positions", "sizes", "keys", "order", "starts", "runs", "firsts", "ends")
@@ -110,8 +111,10 @@ class Video:
         self.halorun_corrections: list[str] = []
         self.skips = False  # whether frames before the wanted one may stay undecoded
         self.wanted = 0
+        self.is_unused = False  # the open MP4 has decoded nothing, so a seek is as good as opening it again
         self.skipped: set[int] = set()  # their packets
         self.graphs: dict[str, Any] = {}
+        self.first: Any = None  # the frame, if this process has made the index and has read no other frame
         self.restore(files.once(name, self.make_index))
 
     def make_index(self) -> bytes:
@@ -119,7 +122,8 @@ class Video:
         damaged, is_cut = self.list_packets()
         # The first frame, the first packet and the end of the packets of each run. Only a salvaged video has several.
         self.runs, self.firsts, self.ends = numpy.array([[0], [0], [len(self.sizes)]])
-        self.describe(self.salvage(damaged, is_cut) if files.salvage else self.list_frames())
+        self.first = self.salvage(damaged, is_cut) if files.salvage else self.list_frames()
+        self.describe(self.first)
         index = {name: getattr(self, name) for name in FACTS}
         index.update({name: numpy.diff(getattr(self, name), prepend=0).tolist() for name in LISTS})
         index["times"] = numpy.diff(self.times.view("i8"), prepend=0).tolist()
@@ -178,13 +182,14 @@ class Video:
                 for number, packet in enumerate(self.demux()):
                     if packet.is_corrupt:
                         marked.append(number)
-                    facts.extend(NONE if n is None else n for n in (packet.pts, packet.dts, packet.pos, packet.size, packet.is_keyframe))
+                    facts.extend([NONE if n is None else n for n in (packet.pts, packet.dts, packet.pos, packet.size, packet.is_keyframe)])
             except av.InvalidDataError as error:
                 complaints.append(reason(error))
         if not facts:
             raise VideoError("the video has no frame that can be decoded")
         self.pts, self.dts, self.positions, self.sizes, keys = numpy.frombuffer(facts, "i8").reshape(-1, 5).T
         self.keys = keys > 0
+        self.is_unused = self.kind == "mov"
         self.restarts = flaws.restarts(self)
         damaged = flaws.without_seams(self, marked)
         self.has_seams = bool(marked or self.restarts)
@@ -242,7 +247,8 @@ class Video:
             next(self.decode(self.firsts[0]))  # the first frame may have settings for all
         position, stamps = self.positions[first], [int(n) for n in (self.pts[first], self.dts[first]) if n != NONE]
         # Containers seek by different stamps, and some overshoot.
-        targets = [(stamp, False) for stamp in [*stamps, min(stamps) - int(2 / self.stream.time_base)]] if first and stamps else []
+        targets = [(stamp, False) for stamp in [*stamps, min(stamps) - int(2 / self.stream.time_base)]] if stamps and (first or self.is_unused) else []
+        self.is_unused = False
         if first and self.kind in ("mpegts", "h264", "hevc", "mjpeg"):  # their stamps may restart, or be missing
             targets.insert(0, (int(position), True))
         for target, in_bytes in targets if position != NONE else []:
@@ -324,7 +330,7 @@ class Video:
         """Returns the frames at which decoding can begin."""
         # If FFmpeg 5 begins at an open group of H.264 shortly before the end, it loses the last frames.
         margin = MOST_DELAYED_FRAMES if self.decoder.name == "h264" and self.decoder.has_b_frames else 0
-        return numpy.union1d([0], numpy.flatnonzero(self.keys[order[: max(0, len(order) - margin)]]))
+        return numpy.flatnonzero(numpy.append(True, self.keys[order[1 : max(0, len(order) - margin)]]))
 
     def order_by_stamps(self, first: int) -> Any:
         """Returns the packet of each frame, or None if only decoding can tell."""
@@ -420,6 +426,8 @@ class Video:
             "path": self.name,
             "keys": self.times[self.starts].tolist(),
             "colours": [matrix if is_yuv else "", primaries, transfer],
+            "codec": "".join(re.findall(rf"Stream #0:{self.stream.index}\b.*?: Video: (\w+)", summary)[:1]),
+            "sound": re.findall(r": Audio: (\w+)", summary),
             "aspect": float(1 / aspect if transposed else aspect),
         }
         if self.has_seams or files.salvage:  # encoder.py needs these for the sound
@@ -438,8 +446,8 @@ class Video:
             if math.prod(self.shape[:3]) < FEW_PIXELS:
                 yield from (frame for _, frame in itertools.islice(self.decode(self.firsts[0]), 4, None, 4))
                 return
-            count = min(3 + len(self.order) // 500, 32)
-            for start in numpy.unique(self.starts[numpy.linspace(0, len(self.starts) - 1, count).astype(int)])[1:]:
+            count = min(1 + (len(self.order) - 1) // SAMPLE_STEP, 3 + len(self.order) // 500, 32)
+            for start in sorted(set(self.starts[numpy.linspace(0, len(self.starts) - 1, count).astype(int)]))[1:]:
                 yield from (frame for _, frame in itertools.islice(self.decode(self.order[start]), 1))
 
     def summary(self) -> str:
@@ -539,6 +547,9 @@ class Video:
     def frame(self, wanted: int) -> Any:
         if wanted == self.number:
             return self.pixels
+        if wanted == 0 and self.first is not None and not self.first.is_corrupt and not files.salvage:
+            return self.convert(self.first)
+        self.first = None
         start = self.starts[numpy.searchsorted(self.starts, wanted, "right") - 1]
         goes_on = 0 <= self.number < wanted and start <= self.number + 1 and self.runs[self.run_of(wanted)] <= self.number
         self.wanted = wanted
@@ -570,7 +581,8 @@ def highlights(frame: Any) -> float:
     bits = frame.format.components[0].bits
     rows = numpy.frombuffer(frame.planes[0], "<u2" if bits > 8 else "u1").reshape(frame.height, -1)
     luma = rows if frame.format.is_planar else rows[:, frame.format.name.index("y") :: 2]
-    return float((luma[::3, : frame.width] > WHITE << (bits - 8)).mean())
+    above = luma[::3, : frame.width] > WHITE << (bits - 8)
+    return float(numpy.count_nonzero(above) / above.size)
 
 
 def is_cover(stream: Any) -> bool:

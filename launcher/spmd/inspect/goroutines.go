@@ -57,7 +57,7 @@ func (g goroutine) calls(prefixes ...string) bool {
 // runsFunction reports whether the goroutine is in the function that was given to spmd.Main.
 func (g goroutine) runsFunction() bool { return g.calls("halorun/launcher/spmd/program.(*rank).call") }
 
-// isUsers reports whether the goroutine may run code of the user. If it has not begun, it may.
+// isUsers reports whether the goroutine may run code of the user. One with only library frames counts, too.
 func (g goroutine) isUsers() bool {
 	if g.runsFunction() || g.calls("halorun/comm.(*Mover)") {
 		return true

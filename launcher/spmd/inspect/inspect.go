@@ -46,10 +46,12 @@ func goroutinesCreated() uint64 {
 func judge(all []goroutine) (rest control.Rest) {
 	var states []string
 	for _, g := range all {
-		isBusy := hasPrefix(g.state, "run", "syscall", "preempted", "GC ")
+		isBusy := !hasPrefix(g.state, "select", "chan ", "IO wait", "sync.WaitGroup", "sync.Cond")
 		waits := g.calls("halorun/comm.(*link).wait", "halorun/comm.(*link).sendAnnounced")
 		switch {
 		case g.calls("halorun/comm.") && (isBusy || g.calls("halorun/comm.(*link).write", "halorun/comm.(*link).connect")):
+			return control.Rest{}
+		case g.calls("halorun/launcher/spmd/program.ask"): // the launcher will answer Save and Restore
 			return control.Rest{}
 		case !g.isUsers():
 		case g.calls("halorun/launcher/spmd/program.afterGoexit"):

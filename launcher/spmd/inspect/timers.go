@@ -54,6 +54,9 @@ func pendingTimer() string {
 		return unknown
 	}
 	all := slices.Clone(probe.queue.heap)
+	for !slices.Equal(all, probe.queue.heap) { // another goroutine has had a turn
+		all = slices.Clone(probe.queue.heap)
+	}
 	if !slices.Contains(all, timerWhen{probe, probe.when}) {
 		return unknown
 	}

@@ -23,7 +23,7 @@ func Launch(ctx context.Context, c launcher.Config) error {
 
 	c.Serve = func(_ uint32, link *control.Link) {
 		if err := saved.serve(link); err != nil {
-			fail(notice.Errorf("keep the steps of spmd.Save: %w", err))
+			fail(notice.Errorf("spmd.Restore: %w", err))
 		}
 	}
 	c.Measure = saved.measure

@@ -110,6 +110,8 @@ func report(epoch *client.Membership, err, broken error, status int) {
 		epoch.Stuck(lost, status)
 	case err == nil:
 		_ = epoch.Done(nil)
+	case status == control.StatusStart: // its remedy names options
+		_ = epoch.Fail(status, notice.TextOf(err), nil, false)
 	case errors.Is(err, comm.ErrGoodbye):
 		fail(epoch, status, "another rank's function has returned too early: "+err.Error())
 	default:

@@ -48,9 +48,7 @@ type part struct {
 func newSteps(ranks int, say func(notice.Text)) *steps {
 	s := &steps{say: say, ahead: make([][]part, ranks), latest: make([]int64, ranks)}
 	s.store.Limit = stepMemory
-	if create := scratch.In(os.Getenv(option.Variable("scratch-dir"))); scratch.Works(create) {
-		s.store.Create = scratch.ForAllocator(create)
-	}
+	s.store.Create = scratch.ForAllocator(scratch.In(os.Getenv(option.Variable("scratch-dir"))))
 	return s
 }
 
@@ -70,7 +68,7 @@ func (s *steps) serve(link *control.Link) error {
 }
 
 // answer returns the data that a rank asks for. For a save, it returns only the rank's highest step.
-func (s *steps) answer(r record) (_ record, err error) {
+func (s *steps) answer(r record) (record, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r.Epoch > s.epoch {
@@ -86,9 +84,9 @@ func (s *steps) answer(r record) (_ record, err error) {
 	case r.Step < s.latest[r.Rank]:
 		r.Step = s.latest[r.Rank]
 	default:
-		err = s.keep(r)
+		s.keep(r)
 	}
-	return record{header: r.header}, err
+	return record{header: r.header}, nil
 }
 
 // read returns a copy, since the store reuses its memory.
@@ -105,14 +103,10 @@ func (p part) read() (record, error) {
 	return r, nil
 }
 
-func (s *steps) keep(r record) error {
+func (s *steps) keep(r record) {
 	p := part{header: r.header}
 	for _, piece := range r.pieces {
-		region, err := s.store.Keep(piece)
-		if err != nil {
-			return err
-		}
-		p.pieces = append(p.pieces, region)
+		p.pieces = append(p.pieces, s.hold(piece))
 	}
 	mine := s.ahead[r.Rank]
 	at, _ := find(mine, r.Step)
@@ -122,10 +116,23 @@ func (s *steps) keep(r record) error {
 	s.aheadSince = cmp.Or(s.aheadSince, time.Now())
 	if s.lacking(r.Step) == nil {
 		s.completeStep(r.Step)
-	} else if time.Since(s.aheadSince) > aheadTime || !s.store.Fits(pieceBytes) {
+	} else if !s.store.Fits(pieceBytes) {
+		s.warnIfAhead(fewSteps)
+	} else if time.Since(s.aheadSince) > aheadTime {
 		s.warnIfAhead(manySteps)
 	}
-	return nil
+}
+
+// hold stores a piece. Without a scratch file it stays in memory, which may well be enough.
+func (s *steps) hold(piece []byte) spill.Region {
+	region, err := s.store.Keep(piece)
+	if err != nil {
+		why, _ := notice.TextOf(err).Cut("; ")
+		s.say(notice.Textf("%s, so further steps of spmd.Save stay in memory; name another folder with option scratch-dir", why))
+		s.store.SetLimit(math.MaxInt64 / 2)
+		return s.hold(piece)
+	}
+	return region
 }
 
 func find(parts []part, step int64) (at int, found bool) {
@@ -173,8 +180,8 @@ func (s *steps) free(parts []part) {
 	clear(parts)
 }
 
-// In a right program, too, a rank may be ahead. So the warning needs fewSteps that are dropped, or
-// manySteps that have waited for aheadTime or fill the memory.
+// In a right program, too, a rank may be ahead. So the warning needs fewSteps that are dropped or fill
+// the memory, or manySteps that have waited for aheadTime.
 const (
 	fewSteps, manySteps = 3, 10
 	aheadTime           = 10 * time.Second

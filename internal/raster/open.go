@@ -70,19 +70,21 @@ func open(f storage.File, name string, o Options) (_ *Reader, err error) {
 	if known.isList() {
 		o.pool = newFilePool()
 	}
+	kept := o.unpacked.takeViews(known, o)
 	var releaseCopies func()
 	o.Reader, releaseCopies = o.Reader.Holding()
 	r := &Reader{name: name, file: known, release: sync.OnceFunc(func() {
+		o.unpacked.keepViews(kept)
 		o.unpacked.Close()
 		releaseCopies()
 	})}
-	if err := r.open(known, o); err != nil {
+	if err := r.open(known, kept, o); err != nil {
 		r.discard()
 		return nil, err
 	}
 	if (o.Page > 0 || o.ChoosesTimes()) && r.stack == nil {
 		r.Locate = func() (*table.Plane, error) {
-			from, err := known.views(o)
+			from, err := kept.or(known, o)
 			if err != nil || from.Arranged().Count < max(2, o.Page) { // a page of a damaged stack stays readable
 				return nil, storage.Failure(f.Object)
 			}
@@ -94,9 +96,14 @@ func open(f storage.File, name string, o Options) (_ *Reader, err error) {
 	return r, nil
 }
 
-func (r *Reader) open(f File, o Options) error {
+func (r *Reader) open(f File, kept *keptViews, o Options) (err error) {
 	r.options = &o
-	from, err := f.planes(o)
+	var from source.Planes
+	if kept != nil {
+		from, err = f.choose(kept.planes, o)
+	} else {
+		from, err = f.planes(o)
+	}
 	if err == nil && o.Stacking == OneSeries && o.Planes == MainPlanes && f.Folder && areSeparate(from.Arranged()) {
 		o.Planes = "" // an array holds only the first image
 		from, err = f.planes(o)

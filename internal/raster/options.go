@@ -95,6 +95,8 @@ type PartnerOptions struct {
 	Measures bool `json:"-"`
 	// AmongMany says that other images of the job have the same partners.
 	AmongMany bool `json:"-"`
+	// EachPage says that the job opens other pages of the file in the same way.
+	EachPage bool `json:"-"`
 	// Unmixed names the partners that have flags or classes, and so keep their stored samples. Joined names those that
 	// meet INPUT in a formula.
 	Unmixed, Joined []string `json:"-"`

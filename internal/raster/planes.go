@@ -62,17 +62,29 @@ func (o Options) NamesPlanes() bool {
 	return o.Axes != "" || o.Along != "" || o.Series > 0 || o.Grid != "" || o.Reslice != ""
 }
 
-// planes returns the planes that the options choose, or nil for a page that is read without looking
-// at the others.
-func (f File) planes(o Options) (source.Planes, error) {
+// allPlanes is views, but returns nil for a page that is read without looking at the others.
+func (f File) allPlanes(o Options) (source.Planes, error) {
 	bands, err := f.withChannels(o)
 	needsAll := bands != nil || f.isList() || o.Planes != "" || o.AsksForFrames() || o.Rearranges()
 	if err != nil || !needsAll {
 		return nil, err
 	}
-	from, err := f.viewsOver(bands, o)
+	return f.viewsOver(bands, o)
+}
+
+// planes returns those of allPlanes that the options choose.
+func (f File) planes(o Options) (source.Planes, error) {
+	from, err := f.allPlanes(o)
 	if err != nil {
 		return nil, err
+	}
+	return f.choose(from, o)
+}
+
+// choose takes a result of allPlanes.
+func (f File) choose(from source.Planes, o Options) (_ source.Planes, err error) {
+	if from == nil {
+		return nil, nil
 	}
 	count, banded := from.Arranged().Count, from.Arranged().Banded
 	from, err = pageRange(from, o)

@@ -2,7 +2,6 @@ package raster
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -189,9 +188,7 @@ func (o Options) decoded(name string) *decodedVolume {
 	if o.unpacked == nil {
 		return nil
 	}
-	o.Page, o.Limits = 0, source.Limits{}
-	options, _ := json.Marshal(o) // jobs store them
-	d, _ := o.unpacked.volumes.LoadOrStore(name+string(options), &decodedVolume{Bricks: view.Bricks{Reserve: o.unpacked.reserve}})
+	d, _ := o.unpacked.volumes.LoadOrStore(name+o.keyOfAllPages(), &decodedVolume{Bricks: view.Bricks{Reserve: o.unpacked.reserve}})
 	return d.(*decodedVolume)
 }
 

@@ -20,9 +20,10 @@ type unpackCache struct {
 	contents lru.Cache[storage.Info, *io.SectionReader]
 	volumes  sync.Map // of Options.decoded, whose bricks share the scratch file
 
-	mu   sync.Mutex
-	file *scratch.File // nil until it is needed
-	size int64
+	mu    sync.Mutex
+	file  *scratch.File // nil until it is needed
+	size  int64
+	views []*keptViews // that no Reader uses
 
 	input storage.Info // its key in byPages, or zero
 	users int          // guarded by byPages
@@ -100,7 +101,7 @@ func (o Options) Unpacked(f source.File, size int64, unpack func(io.Writer) erro
 func (g *unpackCache) Close() {
 	const soon = 2 * time.Second
 	g.mu.Lock()
-	used := g.file != nil
+	used := g.file != nil || len(g.views) > 0
 	g.mu.Unlock()
 	for range g.volumes.Range {
 		used = true
@@ -118,5 +119,8 @@ func (g *unpackCache) release() {
 	if g.users--; g.users == 0 {
 		delete(byPages.of, g.input)
 		g.file.Close()
+		for _, k := range g.views {
+			k.release()
+		}
 	}
 }

@@ -47,20 +47,12 @@ func (e *FrameEncoder) Put(y int, rows [][]byte) (ended bool, err error) {
 	return true, e.end(frames)
 }
 
-// HasBegun reports whether Put has taken only the first frames of this segment.
-func (e *FrameEncoder) HasBegun(frames kernels.Rows) bool {
-	return e.segment != nil && e.Cascade.SegmentAt(e.Cascade.PlaneAt(e.next)) == frames
-}
-
-// EncodeKept makes or completes a segment from the frames in the Cascade.
+// EncodeKept makes a segment whose frames are in the Cascade.
 func (e *FrameEncoder) EncodeKept(frames kernels.Rows) (err error) {
-	rest := frames
-	if e.HasBegun(frames) {
-		rest.Lo = e.Cascade.PlaneAt(e.next)
-	} else if e.segment, err = e.Begin(frames); err != nil {
+	if e.segment, err = e.Begin(frames); err != nil {
 		return err
 	}
-	for _, k := range e.Cascade.ChunksOf(rest) {
+	for _, k := range e.Cascade.ChunksOf(frames) {
 		if err := e.Cascade.Bytes(k.ChunkRow, e.segment.Write); err != nil {
 			return err
 		}

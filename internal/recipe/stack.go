@@ -319,18 +319,19 @@ func (s *Stack) order() {
 		return f
 	})
 	s.Order.Window = window
-	s.Order.Divisible = s.hasFrames() && (s.Forms[0].RunsCode() || s.Forms[0].isWorthWaiting())
+	s.Order.Divisible = s.hasFrames() && s.Forms[0].RunsCode()
+	s.Order.Cyclic = s.Out.Segments != nil && layers == nil && !s.Order.Divisible && s.Forms[0].outweighsDecoding()
 }
 
-// isWorthWaiting reports whether a frame takes much longer to compute than to keep until its encoder
-// is ready. Frames above 1080p would need gigabytes of scratch.
-func (p *Image) isWorthWaiting() bool {
-	const leastWork, mostBytes = 6, 8 << 20
-	bytes, work := int64(p.Output.Height*p.Output.Width*p.Output.PixelBytes()), int64(0)
+// outweighsDecoding reports whether a frame takes longer to compute than to decode. Threads that take
+// frames in turn must also decode those between them.
+func (p *Image) outweighsDecoding() bool {
+	const decoding = 8 // for each byte, in the unit of Stage.Work
+	var work int64
 	for _, stage := range p.Stages {
 		work += stage.Work()
 	}
-	return p.Output.IsVideo() && bytes <= mostBytes && work >= leastWork*bytes
+	return work >= decoding*int64(p.Input.Height*p.Input.Width*p.Input.PixelBytes())
 }
 
 // hasFrames reports whether INPUT or OUTPUT is a video.
@@ -352,7 +353,7 @@ func (s *Stack) RowsTogether() int {
 		return s.Order.Turn()
 	}
 	rows := s.Order.Len() / len(s.Order.Units(rowset.Set{{Hi: s.Order.Len()}}))
-	if s.Forms[0].RunsCode() { // most of their time is that of the code, which is not repeated
+	if s.Order.Divisible { // most of their time is that of the code, which is not repeated
 		return max(s.Order.Turn(), rows/8)
 	}
 	return rows

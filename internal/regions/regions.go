@@ -49,6 +49,8 @@ type Form struct {
 type Order struct {
 	// Divisible says that Form.Joins only saves some decoding or waiting, which is not worth idle threads.
 	Divisible bool
+	// Cyclic says that threads that would be idle may take the planes of a unit in turn.
+	Cyclic bool
 	// Window is the number of planes that stay together even then. It may be 0.
 	Window int
 

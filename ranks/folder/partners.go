@@ -35,6 +35,7 @@ func (e *Entry) checksPartners() bool {
 func (m *Member) reading(w *work) raster.Options {
 	o := m.job.Reading(w.Entry)
 	o.Polygons = &m.polygons
+	o.EachPage = w.Page > 0
 	o.AmongMany = len(w.With) > 0 && w.With[0].Shared
 	o.OpenPartner = w.With.Opener(func(ctx context.Context, p *links.Partner) (storage.File, error) {
 		if copied := w.partners[p]; copied != nil {

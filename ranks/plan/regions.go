@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 
+	"halorun/internal/regions"
 	"halorun/internal/rowset"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
@@ -18,6 +19,10 @@ func regionPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
 	threads := j.Ranks * j.Threads
 	units := j.Regions[stage].UnitsFor(need, threads)
 	p := Stage{TileRows: j.rows(stage, tilesize.Rows(s)), Runs: make([][]kernels.Rows, threads)}
+	if j.Regions[stage].Cyclic && dealInTurn(p.Runs, units, j.weightsBefore(), j.Regions[stage].Turn()) {
+		return p
+	}
+
 	before, opening := make([]float64, len(units)+1), []int{len(units)}
 	for i, u := range slices.Backward(units) {
 		if u.Opens {
@@ -44,6 +49,28 @@ func regionPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
 		}
 	}
 	return p
+}
+
+// dealInTurn gives each segment of a video several threads, which take its frames in turn. So its
+// encoder gets them in their order, as they are computed. It reports whether there are so many threads.
+func dealInTurn(runs [][]kernels.Rows, segments []regions.Unit, weightsBefore []float64, height int) bool {
+	var threads []int
+	for l := range runs {
+		if weightsBefore[l+1] > weightsBefore[l] {
+			threads = append(threads, l)
+		}
+	}
+	if len(threads) < 2*len(segments) {
+		return false
+	}
+	for i, segment := range segments {
+		team := threads[i*len(threads)/len(segments) : (i+1)*len(threads)/len(segments)]
+		for n, frame := range rowset.Cut(rowset.Set{segment.Rows}, height) {
+			l := team[n%len(team)]
+			runs[l] = append(runs[l], frame)
+		}
+	}
+	return true
 }
 
 // nearest returns i or i-1, whichever is below n and less far off.

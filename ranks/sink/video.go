@@ -24,29 +24,24 @@ import (
 // video is the sink of a video. Its pieces are segments, which the head joins.
 //
 //	a thread has all frames of a segment ──► an encoder, while it computes ────────────────► segment
-//	it has only some ──► plain frames, as items ──► one member, at the end ──► an encoder ──► segment
+//	threads take its frames in turn ──► one member's encoder (videoteam.go) ───────────────► segment
+//	one has only some ──► plain frames, as items ──► one member, at the end ──► an encoder ──► segment
 //
-// A thread whose last frames begin a segment does both, so only the rest is left for the end.
 // The frames of a slow function become items in any case, so that the ledger has them until their
 // segment is encoded. A member whose encoder differs from the head's uses that of the head (videohead.go).
 type video struct {
 	*levels
 	sums []int // by member: worker.Encoder.Sum, or 0 if it has none
-
-	encoders []raster.FrameEncoder // of the threads of the latest Write
-	abandon  func()                // ends their unfinished segments
 }
 
 func newVideo(m *member) *video {
-	s := &video{levels: newLevels(m), abandon: func() {}}
+	s := &video{levels: newLevels(m)}
 	s.to = filePlacer(m, s)
 	return s
 }
 
 // Open implements Sink.
 func (s *video) Open(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, _ error) {
-	s.abandon()
-	s.encoders = nil
 	own, err := worker.FindEncoder(ctx, s.Output.Python)
 	if err != nil && g.IsHead() {
 		return o, err
@@ -65,15 +60,19 @@ func (s *video) encodes(member int) bool { return s.sums[member] == s.cascade.En
 func (s *video) Write(ctx context.Context, start Threads) error {
 	return s.withEncoders(ctx, func(ctx context.Context, encoders []raster.FrameEncoder) error {
 		var threads []frameThread
+		inOrder := s.plan.Plane == plan.AllPlanes && !s.Output.InTurns()
 		for i, runs := range s.plan.Last().ThreadsOf(s.group.Rank(), s.plan.Threads) {
-			t := frameThread{video: s, encoder: &encoders[i], keeper: s.threads[i], since: time.Now()}
-			if s.plan.Plane == plan.AllPlanes && !s.Output.InTurns() {
+			t := frameThread{video: s, encoder: encoders[i], keeper: s.threads[i], since: time.Now()}
+			if inOrder {
 				t.rows = rowset.Union(runs)
 			}
 			threads = append(threads, t)
 		}
 
 		g, ctx := errgroup.WithContext(ctx)
+		if inOrder && !s.RunsCode {
+			s.startTeams(ctx, g, threads)
+		}
 		start(ctx, g, func(thread int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
 			return rows, threads[thread].put(ctx, tile.Lo, rows[:tile.Len()])
 		})
@@ -84,9 +83,10 @@ func (s *video) Write(ctx context.Context, start Threads) error {
 // frameThread takes the frames of one thread.
 type frameThread struct {
 	*video
-	encoder *raster.FrameEncoder
+	encoder raster.FrameEncoder
 	keeper  *cascade.Thread
-	rows    rowset.Set // that it gets in their order
+	rows    rowset.Set                // that it gets in their order
+	toTeam  func(rows [][]byte) error // nil unless it is in a team
 
 	since     time.Time     // when it has taken the latest rows
 	computing time.Duration // since the present frame began
@@ -97,6 +97,9 @@ type frameThread struct {
 const costlyFrame, costlyByte = 2 * time.Millisecond, 12 * time.Nanosecond
 
 func (t *frameThread) put(ctx context.Context, y int, rows [][]byte) (err error) {
+	if t.toTeam != nil {
+		return t.toTeam(rows)
+	}
 	c := t.cascade
 	plane := c.PlaneAt(y)
 	t.computing += time.Since(t.since)
@@ -114,7 +117,7 @@ func (t *frameThread) put(ctx context.Context, y int, rows [][]byte) (err error)
 	if !hasAll || (t.costly && t.Ledger.Active()) {
 		kept, err = t.keeper.Put(ctx, plane, y-c.Top(plane), rows)
 	}
-	if (hasAll || t.leads(own, frames)) && err == nil {
+	if hasAll && err == nil {
 		encoded, err = t.encoder.Put(y, rows)
 	}
 	stop()
@@ -126,24 +129,8 @@ func (t *frameThread) put(ctx context.Context, y int, rows [][]byte) (err error)
 	return err
 }
 
-// leads reports whether own, the thread's rows of a segment, are its last ones, and the segment's first frames.
-func (t *frameThread) leads(own rowset.Set, frames kernels.Rows) bool {
-	if len(own) != 1 || !t.encodes(t.group.Rank()) {
-		return false
-	}
-	return own[0].Lo == t.cascade.Top(frames.Lo) && own[0].Hi == t.rows[len(t.rows)-1].Hi && own.Len()%t.Output.Height == 0
-}
-
-// Close implements Sink.
-func (s *video) Close() {
-	s.abandon()
-	s.levels.Close()
-}
-
 // Finish implements Sink.
 func (s *video) Finish(ctx context.Context) error {
-	defer s.abandon()
-	defer context.AfterFunc(ctx, s.abandon)()
 	return s.finish(ctx, s.encodeRest, func() ([]piece, error) {
 		var own []int
 		for _, k := range s.items() {
@@ -179,13 +166,8 @@ func (s *video) encodeRest(ctx context.Context) error {
 	for round := range slices.Chunk(left, len(encoders)*s.plan.Threads) {
 		var moves []itemMove
 		var own []kernels.Rows
-		free := slices.Repeat(encoders, s.plan.Threads)
-		for _, plane := range round {
-			frames := s.cascade.SegmentAt(plane)
-			first := s.cascade.ChunksOf(frames)[0]
-			i := max(0, slices.IndexFunc(free, func(member int) bool { return s.has(claims[member], first) }))
-			to := free[i]
-			free = slices.Delete(free, i, i+1)
+		for i, plane := range round {
+			frames, to := s.cascade.SegmentAt(plane), encoders[i%len(encoders)]
 			moves = append(moves, s.movesOf(frames, claims, to)...)
 			if to == s.group.Rank() {
 				own = append(own, frames)
@@ -201,14 +183,10 @@ func (s *video) encodeRest(ctx context.Context) error {
 	return nil
 }
 
-func (s *video) has(c itemClaim, k cascade.Key) bool {
-	return c.Chunks.Has(rowset.One(s.cascade.Number(k.ChunkRow)))
-}
-
 // movesOf returns the moves that give a member some frames.
 func (s *video) movesOf(frames kernels.Rows, claims []itemClaim, to int) (moves []itemMove) {
 	for _, k := range s.cascade.ChunksOf(frames) {
-		has := func(c itemClaim) bool { return s.has(c, k) }
+		has := func(c itemClaim) bool { return c.Chunks.Has(rowset.One(s.cascade.Number(k.ChunkRow))) }
 		if from := slices.IndexFunc(claims, has); from >= 0 && !has(claims[to]) {
 			moves = append(moves, itemMove{k, from, to})
 		}
@@ -219,15 +197,9 @@ func (s *video) movesOf(frames kernels.Rows, claims []itemClaim, to int) (moves 
 func (s *video) encodeKept(ctx context.Context, segments []kernels.Rows) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, frames := range segments {
-		encoder := raster.FrameEncoder{Cascade: s.cascade, Begin: s.Output.Encodes(ctx)}
-		for _, e := range s.encoders {
-			if e.HasBegun(frames) {
-				encoder = e
-			}
-		}
 		g.Go(func() error {
 			defer s.Meter.Time(meter.Write)()
-			return encoder.EncodeKept(frames)
+			return (&raster.FrameEncoder{Cascade: s.cascade, Begin: s.Output.Encodes(ctx)}).EncodeKept(frames)
 		})
 	}
 	err := g.Wait()

@@ -32,14 +32,7 @@ func (s *video) withEncoders(ctx context.Context, work func(context.Context, []r
 	turns := semaphore.NewWeighted(max(1, available/2/int64(bytesPerPixel*s.Output.Width*s.Output.Height)))
 
 	g, ctx := errgroup.WithContext(ctx)
-
-	// An unfinished segment lasts until Finish, unless the work fails.
-	s.abandon()
-	lasting, abandon := context.WithCancelCause(context.WithoutCancel(ctx))
-	s.encoders, s.abandon = nil, func() { abandon(nil) }
-	spare := context.AfterFunc(ctx, func() { abandon(context.Cause(ctx)) })
-
-	encoders, begin := make([]raster.FrameEncoder, s.plan.Threads), s.Output.Encodes(lasting)
+	encoders, begin := make([]raster.FrameEncoder, s.plan.Threads), s.Output.Encodes(ctx)
 	var toHead []headSegment
 	for thread := range encoders {
 		tag := s.group.Tag()
@@ -57,9 +50,6 @@ func (s *video) withEncoders(ctx context.Context, work func(context.Context, []r
 
 	return group.WaitWith(g, func() error {
 		err := work(ctx, encoders)
-		if err == nil && spare() {
-			s.encoders = encoders
-		}
 		for i := 0; i < len(toHead) && err == nil; i++ {
 			err = toHead[i].Write(nil)
 		}

@@ -3,11 +3,11 @@ package kernels
 import (
 	"slices"
 
-	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/convolve"
 	"halorun/kernels/internal/opacity"
 	"halorun/kernels/internal/vec"
+	"halorun/kernels/orient"
 	"halorun/kernels/simd"
 )
 
@@ -143,7 +143,7 @@ func (a *alphaApplier) Apply(dst, src [][]byte, out Rows) {
 			alpha, step = src[out.Lo+i-a.first][a.in.Channels-from.Bytes():], a.in.Channels
 		}
 		if from != to {
-			rowbuf.CopyParts(a.before, from.Bytes(), alpha, step, from.Bytes(), a.in.Width)
+			orient.CopyParts(a.before, from.Bytes(), alpha, step, from.Bytes(), a.in.Width)
 			dtype.Convert(a.alpha, to, a.before, from, to.White()/from.White(), 0)
 			alpha, step = a.alpha, to.Bytes()
 		}

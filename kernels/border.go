@@ -92,7 +92,15 @@ var repeatingBorders = map[string]func(i, n int) int{
 }
 
 // modulo returns the remainder of i/n from 0 to n−1.
-func modulo(i, n int) int { return (i%n + n) % n }
+func modulo(i, n int) int {
+	if i < -n || i >= n { // a division takes as long as copying a kilobyte
+		i %= n
+	}
+	if i < 0 {
+		return i + n
+	}
+	return i
+}
 
 func (f *frame) OutShape(Shape) Shape { return f.out }
 func (f *frame) Border() Border       { return BorderNone }
@@ -181,19 +189,27 @@ type reordered struct {
 }
 
 func newReordered(f *frame) *reordered {
-	row := func(y int) Block {
-		from := f.at(y-f.top, f.in.Height)
-		return Block{Out: Area{Rows{y, y + 1}, Rows{0, f.out.Width}}, In: Area{Rows{from, from + 1}, Rows{0, f.in.Width}}}
+	// block has row y, and the following ones of out if they are those of the image.
+	block := func(y int, out Rows) Block {
+		from, n := f.at(y-f.top, f.in.Height), 1
+		if from == y-f.top {
+			n = min(out.Hi-y, f.in.Height-from, max(1, blockMemory/f.in.RowBytes()))
+		}
+		return Block{Out: Area{Rows{y, y + n}, Rows{0, f.out.Width}}, In: Area{Rows{from, from + n}, Rows{0, f.in.Width}}}
 	}
 	return &reordered{frame: f, rearrangement: rearrangement{
 		in: f.in, out: f.out,
 		blocks: func(out Rows) (all []Block) {
-			for y := out.Lo; y < out.Hi; y++ {
-				all = append(all, row(y))
+			for y := out.Lo; y < out.Hi; y = all[len(all)-1].Out.Rows.Hi {
+				all = append(all, block(y, out))
 			}
 			return all
 		},
-		fill: func(dst, src [][]byte, _ Block) { f.repeat(dst[0], src[0]) },
+		fill: func(dst, src [][]byte, _ Block) {
+			for i, row := range dst {
+				f.repeat(row, src[i])
+			}
+		},
 	}}
 }
 

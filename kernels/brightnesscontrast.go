@@ -5,9 +5,7 @@ import (
 
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
-	"halorun/kernels/internal/perpixel"
 	"halorun/kernels/internal/vec"
-	"halorun/kernels/simd"
 )
 
 var _ = register(Definition{
@@ -58,13 +56,5 @@ func brighterResults(a Args, _ operand) surprise {
 
 func brightnessContrast(t dtype.Type, alpha, beta float64) pointwise {
 	l := line{gain: float32(alpha), offset: float32(beta), absolute: true, most: vec.Infinity32}
-	op := l.on(t)
-	if t != dtype.Uint8 || vec.Path != simd.AVX2 {
-		return op
-	}
-	return op.writing(func(dst, src []byte, uncached bool) { // AVX2 has too few registers for a table
-		if !perpixel.ScaleAbs(dst, src, l.gain, l.offset, uncached) {
-			op.row(dst, src)
-		}
-	})
+	return l.on(t)
 }

@@ -22,7 +22,8 @@ type directConv interface {
 type fourier struct {
 	directConv
 	by           *convolve.Fourier
-	height, left int // of the image, and the first column of the part that Bind gets
+	height, left int     // of the image, and the first column of the part that Bind gets
+	gain         float64 // the cost of direct sums, divided by its own
 }
 
 // cheapestConv returns the direct op or its transform, and a notice if method=fast would save much time.
@@ -34,7 +35,7 @@ func cheapestConv(op Op, a Args, in Shape) (Op, surprise) {
 	_, hasNodata := a.Pixel().Nodata.In(sums.Type)
 	same := by.EqualsDirect() && !hasNodata && !a.Pixel().Alpha
 	if (fast && cost < sums.Cost) || (same && 2*cost < sums.Cost) { // the transform needs more memory
-		return fourier{direct, by, in.Height, 0}, surprise{}
+		return fourier{direct, by, in.Height, 0, float64(sums.Cost) / float64(cost)}, surprise{}
 	}
 
 	const slow = 3e11 // about half a second
@@ -103,6 +104,32 @@ func (s Stage) withoutFourier(drops func(*convolve.Fourier) bool) Stage {
 
 // direct returns a stage that reads only the samples under its kernels.
 func (s Stage) direct() Stage { return s.withoutFourier(func(*convolve.Fourier) bool { return true }) }
+
+// within returns the Lean stage if that computes some patches faster: a transform also computes the
+// cells around them.
+func (s Stage) within(patches func() []patch) Stage {
+	for _, step := range s.Steps {
+		f, ok := step.Op.(fourier)
+		if !ok {
+			continue
+		}
+		var direct, inCells int
+		for _, p := range patches() {
+			var cells []Rows
+			for _, run := range p.columns {
+				direct += p.rows.Len() * run.Grow(f.directConv.beside()).Len()
+				cells = append(cells, run.Grow(f.beside()).Clamp(step.In.Width))
+			}
+			for _, run := range Merged(cells) {
+				inCells += (p.rows.Len() + f.by.CellHeight) * run.Len()
+			}
+		}
+		if float64(inCells) > f.gain*float64(direct) {
+			return s.Lean()
+		}
+	}
+	return s
+}
 
 // Lean returns a stage with the same result that may be slower, but needs less memory.
 func (s Stage) Lean() Stage { return s.withoutFourier((*convolve.Fourier).EqualsDirect) }

@@ -6,9 +6,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/vec"
+	"halorun/kernels/orient"
 )
 
 // eachBandParam is for operations that otherwise treat all bands as one.
@@ -56,7 +56,7 @@ func (e *eachBand) OutShape(in Shape) Shape {
 	return in
 }
 
-// samples implements sampler. Taking bands apart and joining them has no vector instructions.
+// samples implements sampler. Taking bands apart and joining them has vector instructions only for four.
 func (e *eachBand) samples() int {
 	return 8 + int(e.grey.Work()/(int64(e.grey.In.Height)*int64(e.grey.In.RowBytes())))
 }
@@ -74,7 +74,7 @@ func (e *eachBand) Bind(in Shape) Applier {
 	a, size := &eachBandApplier{eachBand: e, width: in.Width}, e.grey.In.Channels
 	a.pipeline = NewPipeline(e.grey.narrow(Rows{Hi: in.Width}), func(y int, dst [][]byte) error {
 		for i, row := range dst {
-			rowbuf.CopyParts(row, size, a.src[y-a.first+i][a.band*size:], in.Channels, size, in.Width)
+			orient.CopyParts(row, size, a.src[y-a.first+i][a.band*size:], in.Channels, size, in.Width)
 		}
 		return nil
 	})
@@ -106,7 +106,7 @@ func (a *eachBandApplier) Apply(dst, src [][]byte, out Rows) {
 			if a.planar {
 				copy(row[a.band*a.width*size:], a.rows[i])
 			} else {
-				rowbuf.CopyParts(row[a.band*size:], a.bands*size, a.rows[i], size, size, a.width)
+				orient.CopyParts(row[a.band*size:], a.bands*size, a.rows[i], size, size, a.width)
 			}
 		}
 	}
@@ -218,7 +218,7 @@ func (d *eachBandDecision) Row(y int, dst []byte) error {
 	err := d.final.Row(y, *planes)
 	size, bands := d.band.Channels, d.shape.Width
 	for band := range bands {
-		rowbuf.CopyParts(dst[band*size:], bands*size, (*planes)[band*d.band.RowBytes():], size, size, d.band.Width)
+		orient.CopyParts(dst[band*size:], bands*size, (*planes)[band*d.band.RowBytes():], size, size, d.band.Width)
 	}
 	return err
 }

@@ -84,6 +84,7 @@ func (s Stage) Only(areas iter.Seq[Area]) Stage {
 }
 
 func (s Stage) leaving(e *emptiness) Stage {
+	s = s.within(func() []patch { return e.patches })
 	patches := slices.Clone(e.patches)
 	for i := range patches {
 		patches[i].columns = slices.Clone(patches[i].columns)

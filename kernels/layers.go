@@ -3,10 +3,10 @@ package kernels
 import (
 	"sync"
 
-	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/convolve"
 	"halorun/kernels/internal/vec"
+	"halorun/kernels/orient"
 	"halorun/kernels/slabs"
 )
 
@@ -220,14 +220,14 @@ func (p tailParts) sizes() (int, int) { return p.pixel - p.tail, p.tail }
 
 func (p tailParts) split(plain, rest, row []byte) {
 	size, n := p.pixel-p.tail, len(row)/p.pixel
-	rowbuf.CopyParts(plain, size, row, p.pixel, size, n)
-	rowbuf.CopyParts(rest, p.tail, row[size:], p.pixel, p.tail, n)
+	orient.CopyParts(plain, size, row, p.pixel, size, n)
+	orient.CopyParts(rest, p.tail, row[size:], p.pixel, p.tail, n)
 }
 
 func (p tailParts) join(row, plain, rest []byte, _ bool) {
 	size, n := p.pixel-p.tail, len(row)/p.pixel
-	rowbuf.CopyParts(row, p.pixel, plain, size, size, n)
-	rowbuf.CopyParts(row[size:], p.pixel, rest, p.tail, p.tail, n)
+	orient.CopyParts(row, p.pixel, plain, size, size, n)
+	orient.CopyParts(row[size:], p.pixel, rest, p.tail, p.tail, n)
 }
 
 // shapes returns the shapes of both parts of an image.

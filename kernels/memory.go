@@ -61,7 +61,15 @@ func newRunner(stages []Stage, threads int) *Runner {
 		}
 		return nil
 	}
-	areas := func(a Area, dst [][]byte) error { return r.before.(*Kept).Area(a, dst) }
+	areas := func(a Area, dst [][]byte) error {
+		if r.before != nil {
+			return r.before.(*Kept).Lend(a, dst)
+		}
+		for i := range dst {
+			dst[i] = pixelsOf(r.src[a.Rows.Lo+i], a.Columns, stages[0].In)
+		}
+		return nil
+	}
 	for i, s := range stages {
 		var stageThreads []*thread
 		height := s.Out.Height
@@ -107,6 +115,9 @@ func (r *Runner) Run(dst, src [][]byte) error {
 		}
 	}
 	for i, s := range r.stages {
+		if i == 0 && s.OnlyKeeps() && r.stages[1].Rearrange != nil { // as in a rank that maps INPUT
+			continue
+		}
 		g := s.Global()
 		if g == nil { // true only for the last stage
 			return r.each(i, func(th *thread, tile Rows) error { return th.pipeline.Run(tile, dst[tile.Lo:tile.Hi]) })

@@ -147,10 +147,13 @@ func inGray(a Args, channels int, ops ...Op) []Op {
 
 // speedUp returns an op for samples of type t that uses the routine where it can.
 func speedUp(t dtype.Type, r perpixel.Routine, factors [9]float32, op pointwise) pointwise {
-	if t == dtype.Uint8 {
-		return op
+	if t != dtype.Uint8 {
+		return op.writing(r.Rows(t, &factors, op.row))
 	}
-	return op.writing(r.Rows(t, &factors, op.row))
+	if rows := r.ByteRows(&factors, op.row); rows != nil {
+		return op.writing(rows)
+	}
+	return op
 }
 
 // byColours returns the op that computes RGB pixels of a type in float32. f gives the same values as the routine.

@@ -31,7 +31,7 @@ type Block struct{ Out, In Area }
 type AreaReader func(a Area, dst [][]byte) error
 
 // Rearranged returns a Reader for the stage's input after its Rearrange op, for which read supplies
-// the image before it.
+// the image before it. Instead of filling dst, read may replace its slices, as Kept.Lend does.
 func (s Stage) Rearranged(read AreaReader) Reader {
 	op, in, out := s.Rearrange.Op.(Rearranged), s.Rearrange.In.Channels, s.In.Channels
 	var all []byte
@@ -163,6 +163,19 @@ func (k *Kept) Area(a Area, dst [][]byte) error {
 		if err := k.file.read(a.Rows.Lo+i, from, part); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// Lend is Area, but lets the slices of dst refer to the kept rows if those are in memory.
+func (k *Kept) Lend(a Area, dst [][]byte) error {
+	if k.file != nil {
+		return k.Area(a, dst)
+	}
+	size := k.shape.RowBytes()
+	at := k.number(a.Rows.Lo)*size + a.Columns.Lo*k.shape.Channels
+	for i, part := range dst {
+		dst[i] = k.all[at+i*size:][:len(part)]
 	}
 	return nil
 }

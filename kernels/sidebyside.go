@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"halorun/internal/rowbuf"
+	"halorun/kernels/orient"
 )
 
 // sideBySide is the op that splits each pixel into parts, runs a stage on each part, and joins their results:
@@ -99,7 +100,7 @@ func (s *sideBySide) Bind(Shape) Applier {
 	for _, p := range s.parts {
 		a.pipelines = append(a.pipelines, NewPipeline(p.Stage, func(y int, dst [][]byte) error {
 			for i, row := range dst {
-				rowbuf.CopyParts(row, p.In.Channels, a.src[y-a.first+i][p.at:], s.in.Channels, p.In.Channels, s.in.Width)
+				orient.CopyParts(row, p.In.Channels, a.src[y-a.first+i][p.at:], s.in.Channels, p.In.Channels, s.in.Width)
 			}
 			return nil
 		}))
@@ -135,7 +136,7 @@ func (a *sideBySideApplier) Apply(dst, src [][]byte, out Rows) {
 			rows, at, step = src[out.Lo-a.first:], p.at, a.in.Channels
 		}
 		for i, row := range dst {
-			rowbuf.CopyParts(row[to:], a.out.Channels, rows[i][at:], step, p.Out.Channels, a.out.Width)
+			orient.CopyParts(row[to:], a.out.Channels, rows[i][at:], step, p.Out.Channels, a.out.Width)
 		}
 		to += p.Out.Channels
 	}

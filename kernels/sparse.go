@@ -24,6 +24,7 @@ type patch struct {
 func (s Stage) Skipping(skipped []bool) Stage {
 	g := *s.Grid()
 	g.Skipped = skipped
+	s = s.within(g.patches)
 	before, _ := s.Cut()
 	s = s.WithGrid(&g)
 	if g.Code.Frames == 0 { // other frames may have other masks

@@ -61,7 +61,7 @@ func (w *warp) Place() Placement {
 	return shifted(0.5, 0.5).after(w.inverse).after(shifted(-0.5, -0.5))
 }
 
-// samples implements sampler. A vector holds only one pixel.
+// samples implements sampler.
 func (w *warp) samples() int { return 16 }
 
 // origin is where a pixel comes from: the pixel (x, y) of the input, and the distances to its right
@@ -184,7 +184,11 @@ func fillWarped[T sample](w *warp, dst, src [][]byte, b Block) {
 		rows[y] = typed[T](row)
 	}
 	isOutside := func(o origin) bool { return o.x < -1 || o.y < -1 || o.x >= width || o.y >= len(rows) }
-	size, vectors := w.in.Channels, vec.HasAVX2()
+	size := w.in.Channels
+	var vectors *bilinear.Source
+	if vec.HasAVX2() {
+		vectors = bilinear.NewSource(dtype.Of[T](), n, src, steps)
+	}
 	for i, line := range dst {
 		start, row := w.start(b.Out.Rows.Lo+i), typed[T](line)
 		start[0] -= b.In.Columns.Lo << 10
@@ -203,8 +207,8 @@ func fillWarped[T sample](w *warp, dst, src [][]byte, b Block) {
 
 		computed := 0 // the columns before it have their plain means
 		for x := lo; x < hi; x++ {
-			if vectors && x >= computed {
-				computed = x + bilinear.Run(dtype.Of[T](), n, line[x*size:], src, start, steps[x:hi], &warpWeights)
+			if vectors != nil && x >= computed {
+				computed = x + vectors.Run(line[x*size:], start, x, hi, &warpWeights)
 				if weighed == nil {
 					x = computed
 				}

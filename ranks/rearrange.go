@@ -2,6 +2,7 @@ package ranks
 
 import (
 	"context"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -36,13 +37,24 @@ func (j Job) rearrangedRows(in kernels.Shape) int {
 func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels.Stage, reads [][]kernels.Rows, s supply) []*threadReader {
 	op, source := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In
 	has := func(rank int, a kernels.Area) bool { return s.owned[rank].Has(a.Rows) }
+	if s.withAreas == nil {
+		s.withAreas = func(use func() error) error { return use() }
+	}
 	var lent rowbuf.Pool
 	lend := func(_ context.Context, q comm.Rect) ([][]byte, error) {
 		defer r.meter.Time(meter.Compute)()
 		dst := lent.Get(int(q.Y1-q.Y0), int(q.X1-q.X0))
-		return dst, s.area(kernels.Area{
+		a := kernels.Area{
 			Rows: kernels.Rows{Lo: int(q.Y0), Hi: int(q.Y1)}, Columns: kernels.Rows{Lo: int(q.X0) / source.Channels, Hi: int(q.X1) / source.Channels},
-		}, dst)
+		}
+		return dst, s.withAreas(func() error {
+			rows := slices.Clone(dst)
+			err := s.area(a, rows)
+			for i := range dst {
+				copy(dst[i], rows[i])
+			}
+			return err
+		})
 	}
 	readers := make([]*threadReader, r.plan.Threads)
 	for thread := range readers {
@@ -80,10 +92,17 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 			fetched++
 			return mover.Fetch(ctx, fetched-1, dst)
 		}
-		read, mine := st.Rearranged(r.tally.watcher.WatchAreas(st, area)), runsOf(r.world.Rank())
-		readers[thread] = &threadReader{supply: s, meter: r.meter, received: bufferedReader(ctx, g, mine, st.In.RowBytes(), true, func(i int, rows [][]byte) error {
-			return read(mine[i].Lo, rows)
-		})}
+		rearranged, mine := st.Rearranged(r.tally.watcher.WatchAreas(st, area)), runsOf(r.world.Rank())
+		read := func(y int, rows [][]byte) error { return s.withAreas(func() error { return rearranged(y, rows) }) }
+		readers[thread] = &threadReader{supply: s, meter: r.meter, received: read}
+
+		// Whole rows that this rank has gain nothing by being rearranged many at a time.
+		first := op.Blocks(rowset.One(0))[0].In
+		if first.Rows.Len() != 1 || first.Columns.Len() < source.Width || s.owned[r.world.Rank()].Len() < source.Height {
+			readers[thread].received = bufferedReader(ctx, g, mine, st.In.RowBytes(), true, func(i int, rows [][]byte) error {
+				return read(mine[i].Lo, rows)
+			})
+		}
 	}
 	return readers
 }

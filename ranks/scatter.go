@@ -113,7 +113,7 @@ func (r *Rank) scatterPlane(st kernels.Stage, plan plan.Stage, reads [][]kernels
 		r.input.source.Share(r.sharedRows(st, plan))
 	}
 	if p.Areas {
-		s.area = r.readArea
+		s.area, s.withAreas = r.readArea, r.input.source.WithAreas
 	}
 	s.readForPeer = r.timedScatter(r.checkedReader(st, take))
 	return s
@@ -139,9 +139,9 @@ func (r *Rank) sharedRows(st kernels.Stage, plan plan.Stage) (rows int) {
 	return rows
 }
 
-// readArea reads an area of INPUT.
+// readArea lends an area of INPUT.
 func (r *Rank) readArea(a kernels.Area, dst [][]byte) error {
-	return r.input.source.ReadArea(a.Rows.Lo, a.Columns.Lo*r.part.Image.Stages[0].In.Channels, dst)
+	return r.input.source.LendArea(a.Rows.Lo, a.Columns.Lo*r.part.Image.Stages[0].In.Channels, dst)
 }
 
 // cache makes the threads read through a cache, which keeps each row that this member decodes until all threads

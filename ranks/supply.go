@@ -26,8 +26,9 @@ type supply struct {
 	readForPeer kernels.Reader // reads rows for other ranks
 	// turned, unless nil, returns a thread's reader for rows that are rearranged already.
 	turned func() kernels.Reader
-	// area reads part of the rows, for any rank. It is nil unless the stage rearranges its input.
-	area kernels.AreaReader
+	// area reads or lends part of the rows, for any rank. It is nil unless the stage rearranges its input.
+	area      kernels.AreaReader
+	withAreas func(use func() error) error // unless nil, lent rows may be read only in use
 	// reads has by thread the rows that it reads, in that order, and rowBytes their size. nil means the result of readsOf.
 	reads    [][]kernels.Rows
 	rowBytes int

@@ -6,8 +6,20 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 )
+
+func readArea(r *Reader, y, x int, dst [][]byte) error {
+	return r.WithAreas(func() error {
+		lent := slices.Clone(dst)
+		err := r.LendArea(y, x, lent)
+		for i := range dst {
+			copy(dst[i], lent[i])
+		}
+		return err
+	})
+}
 
 // Areas have the same samples as whole rows.
 func TestReadArea(t *testing.T) {
@@ -25,7 +37,7 @@ func TestReadArea(t *testing.T) {
 		for i := range part {
 			part[i] = make([]byte, n)
 		}
-		if err := r.ReadArea(in.Height/2, x, part); err != nil {
+		if err := readArea(r, in.Height/2, x, part); err != nil {
 			t.Fatal(f.Image, err)
 		}
 		for i, row := range part {
@@ -50,14 +62,14 @@ func TestReadAreaOfTruncatedFile(t *testing.T) {
 	}
 	r := openFile(t, path)
 	last := [][]byte{make([]byte, width)}
-	if err := r.ReadArea(height-1, 0, last); err != nil {
+	if err := readArea(r, height-1, 0, last); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Truncate(path, width); err != nil {
 		t.Fatal(err)
 	}
 	var input *InputError
-	if err := r.ReadArea(height-1, 0, last); !errors.As(err, &input) {
+	if err := readArea(r, height-1, 0, last); !errors.As(err, &input) {
 		t.Errorf("error %v", err)
 	}
 }
@@ -75,6 +87,6 @@ func TestReadAreaOutside(t *testing.T) {
 			t.Error("no panic")
 		}
 	}()
-	err := r.ReadArea(9, 0, [][]byte{make([]byte, 2)})
+	err := readArea(r, 9, 0, [][]byte{make([]byte, 2)})
 	t.Errorf("error %v", err)
 }

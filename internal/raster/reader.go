@@ -18,7 +18,7 @@ type Reader struct {
 	source source.Source // is Checked
 	planes *Arrangement  // those of the file that it reads
 	spent  atomic.Int64  // nanoseconds
-	mapped atomic.Int64  // pixels of ReadArea
+	mapped atomic.Int64  // pixels of LendArea
 
 	// These may be nil.
 

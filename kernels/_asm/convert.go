@@ -21,6 +21,74 @@ var (
 func converting() {
 	avx2.convertSamples()
 	avx512.convertSamples()
+	convertInFloats()
+}
+
+// convertInFloats has twice the lanes of convertSamples, and stores whole vectors.
+func convertInFloats() {
+	const w, ordered, greater = avx2, 7, 14
+	w.routine("convertInFloats", "(dst, src *byte, blocks, pair int, gain, offset, least, most, sure float32) int",
+		"converts blocks of 32 samples. It stops if a result is further than sure from an integer, and returns",
+		"how many blocks are left. pair is from<<4 + to.")
+	dst, src, blocks, pair := param("dst", 0), param("src", 0), arg("blocks"), arg("pair")
+	gain, offset, least, most, sure := w.float("gain"), w.float("offset"), w.float("least"), w.float("most"), w.float("sure")
+	block := func(from, to storedType) {
+		var q []VecVirtual
+		furthest := w.zero()
+		fetchAhead(src.at(0), 32*from.bytes)
+		for i := range 4 {
+			var v VecVirtual
+			if at := src.at(8 * i * from.bytes); from == storedFloat32 {
+				v = w.load(at)
+			} else {
+				v = w.unary(VCVTDQ2PS, w.unary(widenToDwords[from], at))
+			}
+			VFMADD213PS(offset, gain, v)
+			if to == storedFloat32 {
+				w.sameNaN(v)
+				w.move(v, dst.at(32*i))
+				continue
+			}
+			if from == storedFloat32 && to == storedInt16 { // otherwise NaN becomes least, which is 0
+				VANDPS(w.compared(v, ordered, v), v, v)
+			}
+			VMINPS(most, w.result(VMAXPS, v, least), v)
+			q = append(q, w.unary(VCVTPS2DQ, v))
+			VSUBPS(w.unary(VCVTDQ2PS, q[i]), v, v)
+			VMAXPS(w.result(VANDPS, v, w.constant("positive", dwords(1<<31-1)...)), furthest, furthest)
+		}
+		if to == storedFloat32 {
+			return
+		}
+		unsure := w.compared(furthest, greater, sure)
+		VTESTPS(unsure, unsure)
+		JNZ(LabelRef("done"))
+		if to == storedUint8 {
+			w.packSamples(q)
+			w.move(w.result(VPERMD, w.bytes("packedOrder", packedOrder...), q[0]), dst.at(0))
+			return
+		}
+		pack := map[storedType]func(...Op){storedUint16: VPACKUSDW, storedInt16: VPACKSSDW}[to]
+		for i := range 2 {
+			w.move(w.result(VPERMD, w.halfOrder(), w.result(pack, q[2*i], q[2*i+1])), dst.at(32*i))
+		}
+	}
+	for _, from := range computedTypes {
+		for _, to := range computedTypes {
+			label := fmt.Sprint("from", from.number, "to", to.number)
+			CMPQ(pair, U32(from.number<<4+to.number))
+			JNE(LabelRef(label + "Not"))
+			repeat(label, blocks, func() {
+				block(from, to)
+				advance(32*from.bytes, src)
+				advance(32*to.bytes, dst)
+			})
+			Label(label + "Not")
+		}
+	}
+	Label("done")
+	Store(blocks, ReturnIndex(0))
+	end()
 }
 
 func (w width) convertSamples() {

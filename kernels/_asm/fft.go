@@ -176,7 +176,7 @@ func byteLines() {
 					loadHalves(lane(i), lane(i+4), v[i])
 					VPSHUFB(pick, v[i], v[i])
 				}
-				for x, samples := range transposedHalves(v) {
+				for x, samples := range transposed(v[:], 4) {
 					VMOVUPS(w.unary(VCVTDQ2PS, samples), points.at(x*pointBytes))
 				}
 			}
@@ -190,7 +190,7 @@ func byteLines() {
 					v[x] = w.unary(VCVTPS2DQ, infix(infix(w.load(points.at(x*pointBytes)), VMULPS, gain), VADDPS, delta))
 					v[x] = infix(infix(v[x], VPMAXSD, black), VPMINSD, white)
 				}
-				for i, samples := range transposedHalves(v) {
+				for i, samples := range transposed(v[:], 4) {
 					pixels := w.vec()
 					loadHalves(lane(i), lane(i+4), pixels)
 					VPBLENDVB(spread, pixels, infix(samples, VPSHUFB, spread), pixels)

@@ -60,8 +60,17 @@ func (s rowSamples) floats(v VecVirtual) VecVirtual {
 	return v
 }
 
-// permuted returns the samples that index selects from twice as many as a vector has lanes. Both
-// halves of its lanes have the index.
+// picker returns the function that gives the samples that index selects from twice as many as a vector
+// has lanes. Both halves of its lanes have the index.
+func (s rowSamples) picker(index VecVirtual) func(Mem) VecVirtual {
+	if s.width == avx512 || s.size == 4 {
+		return func(m Mem) VecVirtual { return s.permuted(m, index) }
+	}
+	pairs := s.result(VPSRLD, index, Imm(1))
+	toUpper := s.result(VANDNPS, s.result(VPSLLD, index, Imm(4)), s.constant("sixteen", dwords(16)...))
+	return func(m Mem) VecVirtual { return s.upperHalves(s.result(VPSLLVD, s.result(VPERMD, pairs, m), toUpper)) }
+}
+
 func (s rowSamples) permuted(m Mem, index VecVirtual) VecVirtual {
 	if s.width == avx512 && s.size == 2 {
 		v := s.result(VPERMW, index, m)
@@ -147,20 +156,22 @@ func (r *blockRow) add(v VecVirtual) {
 		VADDPS(v, r.sum, used, r.sum)
 		return
 	}
-	VCMPPS(Imm(ordered), weights, weights, weights)
-	VANDPS(weights, v, v)
+	if r.size == 4 { // integers have the weight 0 instead
+		VCMPPS(Imm(ordered), weights, weights, weights)
+		VANDPS(weights, v, v)
+	}
 	VADDPS(v, r.sum, r.sum)
 }
 
 func (s rowSamples) near() {
 	s.blocks("near", "a vector of indexes before the weights picks their samples", 1, func(r *blockRow) {
-		from, index := r.start(0, r.src), s.load(Mem{Base: r.table})
+		from, pick := r.start(0, r.src), s.picker(s.load(Mem{Base: r.table}))
 		advance(int(s.width), r.table)
 		for line := 0; line < int(s.width)/2*s.size; line += 64 {
 			r.prefetch(from, line)
 		}
 		repeat("tap", r.taps, func() {
-			r.add(s.floats(s.permuted(Mem{Base: from}, index)))
+			r.add(s.floats(pick(Mem{Base: from})))
 			ADDQ(r.step, from)
 		})
 	})
@@ -254,11 +265,12 @@ func (s rowSamples) halves() {
 		"index picks the left samples. pairs says that floats of the lower row are added up first.")
 	dst, upper, lower, index, step, results := arg("dst"), arg("upper"), arg("lower"), s.load(Mem{Base: arg("index")}), arg("step"), arg("results")
 	pairs, constant := Load(Param("pairs"), GP8()), s.number(map[int]uint32{2: 2, 4: 0x3e800000}[s.size]) // half, or the factor 1/4
+	pick := s.picker(index)
 	repeat("block", arg("count"), func() {
 		var q []VecVirtual
 		for _, row := range []Register{upper, lower} {
 			PREFETCHT0(Mem{Base: row, Disp: 1024})
-			q = append(q, s.permuted(Mem{Base: row}, index), s.permuted(indexed(row, step), index))
+			q = append(q, pick(Mem{Base: row}), pick(indexed(row, step)))
 			LEAQ(element(row, results, 2), row)
 		}
 		sum := q[0]

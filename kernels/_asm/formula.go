@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+
 	. "github.com/mmcloughlin/avo/build"
 	. "github.com/mmcloughlin/avo/operand"
 	. "github.com/mmcloughlin/avo/reg"
@@ -13,6 +15,8 @@ const floatsEqual, floatsDiffer = 0, 4
 func formula() {
 	// Predicates of VCMPPS.
 	const less, atMost, unordered, atLeast, greater = 1, 2, 3, 13, 14
+	pickSamples(4)
+	pickSamples(2)
 	for _, w := range []width{avx2, avx512} {
 		w.gatherSamples()
 		w.choose()
@@ -25,11 +29,14 @@ func formula() {
 				c = w.number(constant)
 			}
 			Label("block")
-			v := w.load(Mem{Base: x})
-			body(v, w.load(Mem{Base: y}), c)
-			w.move(v, Mem{Base: dst})
-			advance(int(w), dst, x, y)
-			w.endFloats(n)
+			fetchAhead(Mem{Base: x}, 64) // it may be the image
+			for at := 0; at < 64; at += int(w) {
+				v := w.load(Mem{Base: x, Disp: at})
+				body(v, w.load(Mem{Base: y, Disp: at}), c)
+				w.move(v, Mem{Base: dst, Disp: at})
+			}
+			advance(64, dst, x, y)
+			avx512.endFloats(n)
 		}
 		arithmetic := func(name, sign string, instruction func(...Op)) {
 			operator(name, "x "+sign+" y", 0, func(x, y, _ VecVirtual) { instruction(y, x, x) })
@@ -115,6 +122,38 @@ func (w width) gatherSamples() {
 	w.where(v, floatsEqual, missing)(v, nan)
 	w.move(v, Mem{Base: dst})
 	ADDQ(step, src)
+	advance(int(w), dst)
+	w.endFloats(n)
+}
+
+// pickSamples generates what gatherSamples does, for samples of which 16 bytes hold at least count.
+// Gathering takes several times as long on most processors.
+func pickSamples(count int) {
+	const w = avx2
+	w.routine(fmt.Sprint("pick", count), "(dst *float32, src *byte, step, unused, mask, floats, missing, n int, order *[16]byte)",
+		"is gather, but reads 16 bytes of each sample. order moves four samples to the highest bits of their lanes.")
+	floats, missing, nan := arg("floats"), w.lanes(32, arg("missing")), w.number(0x7fc00000)
+	dst, src, step, n := arg("dst"), arg("src"), arg("step"), arg("n")
+	unused, mask, order := w.lanes(32, arg("unused")), w.lanes(32, arg("mask")), inBothHalves(Mem{Base: arg("order")})
+	pick := func(from Register) VecVirtual {
+		return w.result(VPSHUFB, fromHalves(Mem{Base: from}, element(from, step, 4)), order)
+	}
+	Label("block")
+	fetchAhead(Mem{Base: src}, 64)
+	v := pick(src)
+	if count == 2 {
+		third := GP64()
+		LEAQ(element(src, step, 2), third)
+		VPUNPCKLQDQ(pick(third), v, v)
+	}
+	TESTQ(floats, floats)
+	JNE(LabelRef("converted"))
+	VPSRAVD(unused, v, v)
+	VCVTDQ2PS(w.result(VANDPS, mask, v), v)
+	Label("converted")
+	w.where(v, floatsEqual, missing)(v, nan)
+	w.move(v, Mem{Base: dst})
+	LEAQ(element(src, step, 8), src)
 	advance(int(w), dst)
 	w.endFloats(n)
 }

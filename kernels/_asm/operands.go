@@ -54,6 +54,20 @@ func (w width) unary(instruction func(...Op), a Op) VecVirtual {
 	return v
 }
 
+// inBothHalves returns a new register that has 16 bytes twice.
+func inBothHalves(m Mem) VecVirtual {
+	v := avx2.vec()
+	VBROADCASTI128(m, v)
+	return v
+}
+
+// fromHalves returns a new register with 16 bytes from each place.
+func fromHalves(lower, upper Mem) VecVirtual {
+	v := inBothHalves(lower)
+	VINSERTI128(Imm(1), upper, v, v)
+	return v
+}
+
 // zeros returns n new registers of zeros.
 func (w width) zeros(n int) (vs []VecVirtual) {
 	for range n {

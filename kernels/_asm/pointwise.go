@@ -15,6 +15,7 @@ func pointwise() {
 	storeFence()
 	lookUpAVX2()
 	linearAVX2()
+	betweenAVX2()
 	lookUpAVX512()
 }
 
@@ -133,12 +134,25 @@ func lookUpAVX2() {
 	})
 }
 
+func betweenAVX2() {
+	w := avx2
+	l := w.rowRoutine("between", 1, 1, ", least, most, kept, set int", "writes v&kept | set if least ≤ v ≤ most, and otherwise 0, for n ≥ 64 bytes.")
+	least, most, kept, set := w.lanes(8, arg("least")), w.lanes(8, arg("most")), w.lanes(8, arg("kept")), w.lanes(8, arg("set"))
+	l.each(64, func(put store) {
+		for at := 0; at < 64; at += int(w) {
+			v := w.load(l.src.at(at))
+			within := w.result(VPCMPEQB, v, w.result(VPMINUB, most, w.result(VPMAXUB, least, v)))
+			put(w.result(VANDPS, within, w.result(VORPS, set, w.result(VANDPS, kept, v))), l.dst.at(at))
+		}
+	})
+}
+
 // linearAVX2 computes in float32 with a fused multiply-add, as OpenCV does.
 func linearAVX2() {
 	w := avx2
-	l := w.rowRoutine("linear", 1, 1, ", alpha, beta float32", "writes |alpha·v + beta| for n ≥ 32 bytes, rounded half to even and saturated.")
+	l := w.rowRoutine("linear", 1, 1, ", alpha, beta, mask float32", "writes alpha·v + beta, with the bits of mask, for n ≥ 32 bytes, rounded half to even and saturated.")
 	a, b := w.float("alpha"), w.float("beta")
-	positive := w.bytes("linearPositive", 0xff, 0xff, 0xff, 0x7f)
+	positive := w.float("mask")
 	order := w.load(w.constant("linearOrder", packedOrder...))
 	l.each(32, func(put store) {
 		var q [4]VecVirtual

@@ -2,16 +2,16 @@ package main
 
 import (
 	"fmt"
+	"math/bits"
 
 	. "github.com/mmcloughlin/avo/build"
 	. "github.com/mmcloughlin/avo/operand"
 	. "github.com/mmcloughlin/avo/reg"
 )
 
-// transposing generates the transposition of pixels with one to four bytes. Each pixel is widened to
-// 32 bits, and each half of four vectors is transposed as a 4 × 4 matrix.
+// transposing generates the transposition of pixels. Each half of some vectors is transposed as a matrix.
 func transposing() {
-	for size := 1; size <= 4; size++ {
+	for _, size := range []int{1, 2, 3, 4, 8} {
 		transposingOf(size)
 	}
 }
@@ -31,66 +31,106 @@ func shuffling() {
 		ADDQ(srcStep, src)
 	})
 	end()
+
+	tripling()
+	quarters("pick", 8, 32, func(i, size int) int { return i%4/size*4*size + i%size }, func(dst, src Mem, order VecVirtual) {
+		v := avx2.result(VPSHUFB, avx2.load(src), order)
+		VMOVQ(lane.result(VPUNPCKLDQ, v.AsX(), upperLane(v)), dst)
+	})
+	spreadOrder := func(i, size int) int {
+		if i%(4*size) >= size {
+			return none
+		}
+		return i/(4*size)*size + i%size
+	}
+	quarters("spread", 32, 8, spreadOrder, func(dst, src Mem, order VecVirtual) {
+		v := avx2.result(VPSHUFB, avx2.unary(VPBROADCASTQ, src), order)
+		VPBLENDVB(order, dst, v, v)
+		VMOVDQU(v, dst)
+	})
 }
 
-func transposingOf(size int) {
-	const w, sliceBytes = avx2, 24
-	name := fmt.Sprint("transpose", size)
-	w.routine(name, "(dst **byte, rows *byte, at, blocks int)",
-		"copies four columns, from byte at on, to the four rows of dst.",
-		"rows points to eight slices for each block. It reads 16 bytes of each.")
-	dst, rows, at, blocks := arg("dst"), arg("rows"), arg("at"), arg("blocks")
-	var to [4]Register
-	for i := range to {
-		to[i] = valueOf(Mem{Base: dst, Disp: 8 * i})
-	}
-	widen := w.load(table(name+"Widen", places(32, func(i int) int { return i%16/4*size + i%4 })))
-	narrow := w.load(table(name+"Narrow", places(32, func(i int) int { return (i%16/size*4 + i%16%size) % 16 })))
-	join := w.load(table(name+"Join", places(32, func(i int) int { return (i/4/size*4 + i/4%size) % 8 })))
-	each("block", blocks, func() {
-		var v [4]VecVirtual
-		for i := range v {
-			upper := valueOf(Mem{Base: rows, Disp: i * sliceBytes})
-			lower := valueOf(Mem{Base: rows, Disp: (i + 4) * sliceBytes})
-			v[i] = w.vec()
-			loadHalves(indexed(upper, at), indexed(lower, at), v[i])
-			VPSHUFB(widen, v[i], v[i])
-		}
-		for i, column := range transposedHalves(v) {
-			VPSHUFB(narrow, column, column)
-			VPERMD(column, join, column)
-			storeWords(column, Mem{Base: to[i]}, size)
-		}
-		advance(8*size, to[:]...)
-		advance(8*sliceBytes, rows)
+func tripling() {
+	avx2.routine("triple", "(dst, src *byte, blocks int, orders *[3][16]byte)", "makes 48 bytes of each 16.")
+	dst, src, orders := param("dst", 0), param("src", 0), param("orders", 0)
+	repeat("block", arg("blocks"), func() {
+		v := inBothHalves(src.at(0))
+		VMOVDQU(avx2.result(VPSHUFB, v, orders.at(0)), dst.at(0))
+		VMOVDQU(lane.result(VPSHUFB, v.AsX(), orders.at(32)), dst.at(32))
+		advance(48, dst)
+		advance(16, src)
 	})
 	end()
 }
 
-func transposedHalves(v [4]VecVirtual) [4]VecVirtual {
-	for range 2 {
-		next := [4]VecVirtual(avx2.vecs(4))
-		for i := range 2 {
-			VPUNPCKLDQ(v[i+2], v[i], next[2*i])
-			VPUNPCKHDQ(v[i+2], v[i], next[2*i+1])
+// quarters generates a routine that copies between a single band and one of four.
+func quarters(name string, dstStep, srcStep int, index func(i, size int) int, body func(dst, src Mem, order VecVirtual)) {
+	avx2.routine(name+"Quarters", "(dst, src *byte, blocks, log int)", "copies 8 bytes in each block. A sample has 1<<log bytes.")
+	dst, src, log, orders := arg("dst"), arg("src"), arg("log"), GP64()
+	LEAQ(table(name+"Orders", places(3*32, func(i int) int { return index(i%32, 1<<(i/32)) })), orders)
+	SHLQ(Imm(5), log)
+	order := avx2.load(indexed(orders, log))
+	repeat("block", arg("blocks"), func() {
+		body(Mem{Base: dst}, Mem{Base: src}, order)
+		advance(dstStep, dst)
+		advance(srcStep, src)
+	})
+	end()
+}
+
+func transposingOf(size int) {
+	const w = avx2
+	vectors := min(8, 16/size&^1)
+	w.routine(fmt.Sprint("transpose", size), "(dst **byte, rows *byte, at, blocks int)",
+		"copies the columns within 16 bytes from byte at on, or four of 3 bytes, to the rows of dst.",
+		fmt.Sprintf("rows points to %d slices for each block.", 2*vectors))
+	dst, rows, at, blocks, done := arg("dst"), arg("rows"), arg("at"), arg("blocks"), GP64()
+	XORQ(done, done)
+	to := func(column int) Mem { return indexed(valueOf(Mem{Base: dst, Disp: 8 * column}), done) }
+	from := func(row int) Mem {
+		m := indexed(valueOf(Mem{Base: rows, Disp: row * sliceSize}), at)
+		PREFETCHT1(m.Offset(64))
+		return m
+	}
+	each("block", blocks, func() {
+		v := make([]VecVirtual, vectors)
+		for i := range v {
+			v[i] = fromHalves(from(i), from(i+vectors))
+			if size == 3 {
+				VPSHUFB(w.constant("widen", places(16, func(i int) int { return i/4*3 + i%4 })...), v[i], v[i])
+			}
+		}
+		for i, column := range transposed(v, size) {
+			switch size {
+			case 1: // each half has two columns
+				VPERMQ(Imm(0xd8), column, column)
+				VMOVDQU(column.AsX(), to(2*i))
+				VEXTRACTI128(Imm(1), column, to(2*i+1))
+			case 3:
+				VPSHUFB(w.constant("narrow", places(16, func(i int) int { return (i/3*4 + i%3) % 16 })...), column, column)
+				VPERMD(column, w.bytes("join", dwords(0, 1, 2, 4, 5, 6, 0, 0)...), column)
+				row := to(i)
+				VMOVDQU(column.AsX(), row)
+				VMOVQ(upperLane(column), row.Offset(16))
+			default:
+				VMOVDQU(column, to(i))
+			}
+		}
+		advance(2*vectors*size, done)
+		ADDQ(U32(2*vectors*sliceSize), rows)
+	})
+	end()
+}
+
+// transposed interleaves the elements of all vectors, in each half. Those of 3 bytes must be widened to 4.
+func transposed(v []VecVirtual, size int) []VecVirtual {
+	unpack := [][2]func(...Op){{VPUNPCKLBW, VPUNPCKHBW}, {VPUNPCKLWD, VPUNPCKHWD}, {VPUNPCKLDQ, VPUNPCKHDQ}, {VPUNPCKLQDQ, VPUNPCKHQDQ}}
+	for n := len(v); n > 1; n /= 2 {
+		next := avx2.vecs(len(v))
+		for i := range next {
+			unpack[bits.Len(uint(size-1))][i%2](v[(i+len(v))/2], v[i/2], next[i])
 		}
 		v = next
 	}
 	return v
-}
-
-// storeWords stores the first n words of 64 bits in a vector, which it may change.
-func storeWords(v VecVirtual, to Mem, n int) {
-	switch n {
-	case 1:
-		VMOVQ(v.AsX(), to)
-	case 2:
-		VMOVDQU(v.AsX(), to)
-	case 3:
-		VMOVDQU(v.AsX(), to)
-		VEXTRACTI128(Imm(1), v, v.AsX())
-		VMOVQ(v.AsX(), to.Offset(16))
-	default:
-		VMOVDQU(v, to)
-	}
 }

@@ -14,13 +14,44 @@ var path, _ = simd.Chosen() // package kernels reports the error
 // may be the same memory if both types have the same size.
 func Convert(dst []byte, to Type, src []byte, from Type, gain, offset float64) {
 	const part = 1 << 16 // samples; assembly cannot be preempted
-	for n := len(dst) / to.Bytes(); n > 0; {
-		done := convertVectors(dst, to, src, from, min(n, part), gain, offset)
+	sure := sureInFloats(to, from, gain, offset)
+	least, most := to.Range()
+	for n, exactly := len(dst)/to.Bytes(), floatBlock; n > 0; {
+		done := 0
+		if blocks := min(n, part) / floatBlock; sure > 0 && blocks > 0 {
+			_ = src[n*from.Bytes()-1]
+			left := convertInFloatsAVX2(&dst[0], &src[0], blocks, int(from)<<4+int(to), float32(gain), float32(offset), float32(least), float32(most), sure)
+			done = (blocks - left) * floatBlock
+		} else {
+			exactly = part
+		}
+		if done == 0 {
+			done = convertVectors(dst, to, src, from, min(n, exactly), gain, offset)
+			exactly = min(2*exactly, part) // an image may have many halves
+		}
 		if done == 0 {
 			done = convertSome(dst, to, src, from, n, gain, offset)
 		}
 		dst, src, n = dst[done*to.Bytes():], src[done*from.Bytes():], n-done
 	}
+}
+
+const floatBlock = 32
+
+// sureInFloats returns how far from an integer a result in float32 may be, to be rounded like that in
+// float64. It returns 0 if float32 is of no use.
+func sureInFloats(to, from Type, gain, offset float64) float32 {
+	if path < simd.AVX2 || !to.Computes() || !from.Computes() {
+		return 0
+	}
+	if gain == 1 && offset == 0 {
+		return 1
+	}
+	if to == Uint8 && math.Abs(offset) < 1024 && math.Abs(gain) > 1e-30 && math.Abs(gain) < 1e30 {
+		// The gain, the offset and the sum are each rounded by 2⁻²⁴ of their size. This is twice their errors.
+		return float32(0.5 - (256+math.Abs(offset))/(1<<22))
+	}
+	return 0
 }
 
 // convertVectors converts the whole blocks of n samples, if there is assembly for the types. It returns

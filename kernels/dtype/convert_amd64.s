@@ -1237,3 +1237,1044 @@ DATA nanAVX512<>+61(SB)/1, $0x00
 DATA nanAVX512<>+62(SB)/1, $0xf8
 DATA nanAVX512<>+63(SB)/1, $0x7f
 GLOBL nanAVX512<>(SB), RODATA|NOPTR, $64
+
+// func convertInFloatsAVX2(dst *byte, src *byte, blocks int, pair int, gain float32, offset float32, least float32, most float32, sure float32) int
+// Requires: AVX, AVX2, FMA3, MMX+
+TEXT ·convertInFloatsAVX2(SB), NOSPLIT, $0-64
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         blocks+16(FP), DX
+	MOVQ         pair+24(FP), BX
+	VBROADCASTSS gain+32(FP), Y0
+	VBROADCASTSS offset+36(FP), Y1
+	VBROADCASTSS least+40(FP), Y2
+	VBROADCASTSS most+44(FP), Y3
+	VBROADCASTSS sure+48(FP), Y4
+	CMPQ         BX, $0x00000000
+	JNE          from0to0Not
+
+from0to0:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	VPMOVZXBD   (CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y7
+	VCVTDQ2PS   Y7, Y8
+	VSUBPS      Y8, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXBD   8(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y8
+	VCVTDQ2PS   Y8, Y9
+	VSUBPS      Y9, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXBD   16(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y9
+	VCVTDQ2PS   Y9, Y10
+	VSUBPS      Y10, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXBD   24(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y10
+	VCVTDQ2PS   Y10, Y11
+	VSUBPS      Y11, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VCMPPS      $0x0e, Y4, Y5, Y5
+	VTESTPS     Y5, Y5
+	JNZ         done
+	VPACKSSDW   Y8, Y7, Y7
+	VPACKSSDW   Y10, Y9, Y9
+	VPACKUSWB   Y9, Y7, Y7
+	VMOVDQU     packedOrderAVX2<>+0(SB), Y5
+	VPERMD      Y7, Y5, Y5
+	VMOVDQU     Y5, (AX)
+	ADDQ        $0x00000020, CX
+	ADDQ        $0x00000020, AX
+	DECQ        DX
+	JNZ         from0to0
+
+from0to0Not:
+	CMPQ BX, $0x00000001
+	JNE  from0to1Not
+
+from0to1:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	VPMOVZXBD   (CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y7
+	VCVTDQ2PS   Y7, Y8
+	VSUBPS      Y8, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXBD   8(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y8
+	VCVTDQ2PS   Y8, Y9
+	VSUBPS      Y9, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXBD   16(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y9
+	VCVTDQ2PS   Y9, Y10
+	VSUBPS      Y10, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXBD   24(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y10
+	VCVTDQ2PS   Y10, Y11
+	VSUBPS      Y11, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VCMPPS      $0x0e, Y4, Y5, Y5
+	VTESTPS     Y5, Y5
+	JNZ         done
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKUSDW   Y8, Y7, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, (AX)
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKUSDW   Y10, Y9, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, 32(AX)
+	ADDQ        $0x00000020, CX
+	ADDQ        $0x00000040, AX
+	DECQ        DX
+	JNZ         from0to1
+
+from0to1Not:
+	CMPQ BX, $0x00000002
+	JNE  from0to2Not
+
+from0to2:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	VPMOVZXBD   (CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y7
+	VCVTDQ2PS   Y7, Y8
+	VSUBPS      Y8, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXBD   8(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y8
+	VCVTDQ2PS   Y8, Y9
+	VSUBPS      Y9, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXBD   16(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y9
+	VCVTDQ2PS   Y9, Y10
+	VSUBPS      Y10, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXBD   24(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y10
+	VCVTDQ2PS   Y10, Y11
+	VSUBPS      Y11, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VCMPPS      $0x0e, Y4, Y5, Y5
+	VTESTPS     Y5, Y5
+	JNZ         done
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKSSDW   Y8, Y7, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, (AX)
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKSSDW   Y10, Y9, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, 32(AX)
+	ADDQ        $0x00000020, CX
+	ADDQ        $0x00000040, AX
+	DECQ        DX
+	JNZ         from0to2
+
+from0to2Not:
+	CMPQ BX, $0x00000003
+	JNE  from0to3Not
+
+from0to3:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	VPMOVZXBD   (CX), Y5
+	VCVTDQ2PS   Y5, Y5
+	VFMADD213PS Y1, Y0, Y5
+	VCMPPS      $0x03, Y5, Y5, Y6
+	VBLENDVPS   Y6, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU     Y5, (AX)
+	VPMOVZXBD   8(CX), Y5
+	VCVTDQ2PS   Y5, Y5
+	VFMADD213PS Y1, Y0, Y5
+	VCMPPS      $0x03, Y5, Y5, Y6
+	VBLENDVPS   Y6, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU     Y5, 32(AX)
+	VPMOVZXBD   16(CX), Y5
+	VCVTDQ2PS   Y5, Y5
+	VFMADD213PS Y1, Y0, Y5
+	VCMPPS      $0x03, Y5, Y5, Y6
+	VBLENDVPS   Y6, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU     Y5, 64(AX)
+	VPMOVZXBD   24(CX), Y5
+	VCVTDQ2PS   Y5, Y5
+	VFMADD213PS Y1, Y0, Y5
+	VCMPPS      $0x03, Y5, Y5, Y6
+	VBLENDVPS   Y6, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU     Y5, 96(AX)
+	ADDQ        $0x00000020, CX
+	ADDQ        $0x00000080, AX
+	DECQ        DX
+	JNZ         from0to3
+
+from0to3Not:
+	CMPQ BX, $0x00000010
+	JNE  from1to0Not
+
+from1to0:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	VPMOVZXWD   (CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y7
+	VCVTDQ2PS   Y7, Y8
+	VSUBPS      Y8, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXWD   16(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y8
+	VCVTDQ2PS   Y8, Y9
+	VSUBPS      Y9, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXWD   32(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y9
+	VCVTDQ2PS   Y9, Y10
+	VSUBPS      Y10, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXWD   48(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y10
+	VCVTDQ2PS   Y10, Y11
+	VSUBPS      Y11, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VCMPPS      $0x0e, Y4, Y5, Y5
+	VTESTPS     Y5, Y5
+	JNZ         done
+	VPACKSSDW   Y8, Y7, Y7
+	VPACKSSDW   Y10, Y9, Y9
+	VPACKUSWB   Y9, Y7, Y7
+	VMOVDQU     packedOrderAVX2<>+0(SB), Y5
+	VPERMD      Y7, Y5, Y5
+	VMOVDQU     Y5, (AX)
+	ADDQ        $0x00000040, CX
+	ADDQ        $0x00000020, AX
+	DECQ        DX
+	JNZ         from1to0
+
+from1to0Not:
+	CMPQ BX, $0x00000011
+	JNE  from1to1Not
+
+from1to1:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	VPMOVZXWD   (CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y7
+	VCVTDQ2PS   Y7, Y8
+	VSUBPS      Y8, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXWD   16(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y8
+	VCVTDQ2PS   Y8, Y9
+	VSUBPS      Y9, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXWD   32(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y9
+	VCVTDQ2PS   Y9, Y10
+	VSUBPS      Y10, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXWD   48(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y10
+	VCVTDQ2PS   Y10, Y11
+	VSUBPS      Y11, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VCMPPS      $0x0e, Y4, Y5, Y5
+	VTESTPS     Y5, Y5
+	JNZ         done
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKUSDW   Y8, Y7, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, (AX)
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKUSDW   Y10, Y9, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, 32(AX)
+	ADDQ        $0x00000040, CX
+	ADDQ        $0x00000040, AX
+	DECQ        DX
+	JNZ         from1to1
+
+from1to1Not:
+	CMPQ BX, $0x00000012
+	JNE  from1to2Not
+
+from1to2:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	VPMOVZXWD   (CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y7
+	VCVTDQ2PS   Y7, Y8
+	VSUBPS      Y8, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXWD   16(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y8
+	VCVTDQ2PS   Y8, Y9
+	VSUBPS      Y9, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXWD   32(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y9
+	VCVTDQ2PS   Y9, Y10
+	VSUBPS      Y10, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVZXWD   48(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y10
+	VCVTDQ2PS   Y10, Y11
+	VSUBPS      Y11, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VCMPPS      $0x0e, Y4, Y5, Y5
+	VTESTPS     Y5, Y5
+	JNZ         done
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKSSDW   Y8, Y7, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, (AX)
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKSSDW   Y10, Y9, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, 32(AX)
+	ADDQ        $0x00000040, CX
+	ADDQ        $0x00000040, AX
+	DECQ        DX
+	JNZ         from1to2
+
+from1to2Not:
+	CMPQ BX, $0x00000013
+	JNE  from1to3Not
+
+from1to3:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	VPMOVZXWD   (CX), Y5
+	VCVTDQ2PS   Y5, Y5
+	VFMADD213PS Y1, Y0, Y5
+	VCMPPS      $0x03, Y5, Y5, Y6
+	VBLENDVPS   Y6, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU     Y5, (AX)
+	VPMOVZXWD   16(CX), Y5
+	VCVTDQ2PS   Y5, Y5
+	VFMADD213PS Y1, Y0, Y5
+	VCMPPS      $0x03, Y5, Y5, Y6
+	VBLENDVPS   Y6, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU     Y5, 32(AX)
+	VPMOVZXWD   32(CX), Y5
+	VCVTDQ2PS   Y5, Y5
+	VFMADD213PS Y1, Y0, Y5
+	VCMPPS      $0x03, Y5, Y5, Y6
+	VBLENDVPS   Y6, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU     Y5, 64(AX)
+	VPMOVZXWD   48(CX), Y5
+	VCVTDQ2PS   Y5, Y5
+	VFMADD213PS Y1, Y0, Y5
+	VCMPPS      $0x03, Y5, Y5, Y6
+	VBLENDVPS   Y6, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU     Y5, 96(AX)
+	ADDQ        $0x00000040, CX
+	ADDQ        $0x00000080, AX
+	DECQ        DX
+	JNZ         from1to3
+
+from1to3Not:
+	CMPQ BX, $0x00000020
+	JNE  from2to0Not
+
+from2to0:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	VPMOVSXWD   (CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y7
+	VCVTDQ2PS   Y7, Y8
+	VSUBPS      Y8, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVSXWD   16(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y8
+	VCVTDQ2PS   Y8, Y9
+	VSUBPS      Y9, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVSXWD   32(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y9
+	VCVTDQ2PS   Y9, Y10
+	VSUBPS      Y10, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVSXWD   48(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y10
+	VCVTDQ2PS   Y10, Y11
+	VSUBPS      Y11, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VCMPPS      $0x0e, Y4, Y5, Y5
+	VTESTPS     Y5, Y5
+	JNZ         done
+	VPACKSSDW   Y8, Y7, Y7
+	VPACKSSDW   Y10, Y9, Y9
+	VPACKUSWB   Y9, Y7, Y7
+	VMOVDQU     packedOrderAVX2<>+0(SB), Y5
+	VPERMD      Y7, Y5, Y5
+	VMOVDQU     Y5, (AX)
+	ADDQ        $0x00000040, CX
+	ADDQ        $0x00000020, AX
+	DECQ        DX
+	JNZ         from2to0
+
+from2to0Not:
+	CMPQ BX, $0x00000021
+	JNE  from2to1Not
+
+from2to1:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	VPMOVSXWD   (CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y7
+	VCVTDQ2PS   Y7, Y8
+	VSUBPS      Y8, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVSXWD   16(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y8
+	VCVTDQ2PS   Y8, Y9
+	VSUBPS      Y9, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVSXWD   32(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y9
+	VCVTDQ2PS   Y9, Y10
+	VSUBPS      Y10, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVSXWD   48(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y10
+	VCVTDQ2PS   Y10, Y11
+	VSUBPS      Y11, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VCMPPS      $0x0e, Y4, Y5, Y5
+	VTESTPS     Y5, Y5
+	JNZ         done
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKUSDW   Y8, Y7, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, (AX)
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKUSDW   Y10, Y9, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, 32(AX)
+	ADDQ        $0x00000040, CX
+	ADDQ        $0x00000040, AX
+	DECQ        DX
+	JNZ         from2to1
+
+from2to1Not:
+	CMPQ BX, $0x00000022
+	JNE  from2to2Not
+
+from2to2:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	VPMOVSXWD   (CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y7
+	VCVTDQ2PS   Y7, Y8
+	VSUBPS      Y8, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVSXWD   16(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y8
+	VCVTDQ2PS   Y8, Y9
+	VSUBPS      Y9, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVSXWD   32(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y9
+	VCVTDQ2PS   Y9, Y10
+	VSUBPS      Y10, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VPMOVSXWD   48(CX), Y6
+	VCVTDQ2PS   Y6, Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y10
+	VCVTDQ2PS   Y10, Y11
+	VSUBPS      Y11, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VCMPPS      $0x0e, Y4, Y5, Y5
+	VTESTPS     Y5, Y5
+	JNZ         done
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKSSDW   Y8, Y7, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, (AX)
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKSSDW   Y10, Y9, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, 32(AX)
+	ADDQ        $0x00000040, CX
+	ADDQ        $0x00000040, AX
+	DECQ        DX
+	JNZ         from2to2
+
+from2to2Not:
+	CMPQ BX, $0x00000023
+	JNE  from2to3Not
+
+from2to3:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	VPMOVSXWD   (CX), Y5
+	VCVTDQ2PS   Y5, Y5
+	VFMADD213PS Y1, Y0, Y5
+	VCMPPS      $0x03, Y5, Y5, Y6
+	VBLENDVPS   Y6, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU     Y5, (AX)
+	VPMOVSXWD   16(CX), Y5
+	VCVTDQ2PS   Y5, Y5
+	VFMADD213PS Y1, Y0, Y5
+	VCMPPS      $0x03, Y5, Y5, Y6
+	VBLENDVPS   Y6, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU     Y5, 32(AX)
+	VPMOVSXWD   32(CX), Y5
+	VCVTDQ2PS   Y5, Y5
+	VFMADD213PS Y1, Y0, Y5
+	VCMPPS      $0x03, Y5, Y5, Y6
+	VBLENDVPS   Y6, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU     Y5, 64(AX)
+	VPMOVSXWD   48(CX), Y5
+	VCVTDQ2PS   Y5, Y5
+	VFMADD213PS Y1, Y0, Y5
+	VCMPPS      $0x03, Y5, Y5, Y6
+	VBLENDVPS   Y6, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU     Y5, 96(AX)
+	ADDQ        $0x00000040, CX
+	ADDQ        $0x00000080, AX
+	DECQ        DX
+	JNZ         from2to3
+
+from2to3Not:
+	CMPQ BX, $0x00000030
+	JNE  from3to0Not
+
+from3to0:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	PREFETCHT0  2112(CX)
+	VMOVDQU     (CX), Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y7
+	VCVTDQ2PS   Y7, Y8
+	VSUBPS      Y8, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VMOVDQU     32(CX), Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y8
+	VCVTDQ2PS   Y8, Y9
+	VSUBPS      Y9, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VMOVDQU     64(CX), Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y9
+	VCVTDQ2PS   Y9, Y10
+	VSUBPS      Y10, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VMOVDQU     96(CX), Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y10
+	VCVTDQ2PS   Y10, Y11
+	VSUBPS      Y11, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VCMPPS      $0x0e, Y4, Y5, Y5
+	VTESTPS     Y5, Y5
+	JNZ         done
+	VPACKSSDW   Y8, Y7, Y7
+	VPACKSSDW   Y10, Y9, Y9
+	VPACKUSWB   Y9, Y7, Y7
+	VMOVDQU     packedOrderAVX2<>+0(SB), Y5
+	VPERMD      Y7, Y5, Y5
+	VMOVDQU     Y5, (AX)
+	ADDQ        $0x00000080, CX
+	ADDQ        $0x00000020, AX
+	DECQ        DX
+	JNZ         from3to0
+
+from3to0Not:
+	CMPQ BX, $0x00000031
+	JNE  from3to1Not
+
+from3to1:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	PREFETCHT0  2112(CX)
+	VMOVDQU     (CX), Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y7
+	VCVTDQ2PS   Y7, Y8
+	VSUBPS      Y8, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VMOVDQU     32(CX), Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y8
+	VCVTDQ2PS   Y8, Y9
+	VSUBPS      Y9, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VMOVDQU     64(CX), Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y9
+	VCVTDQ2PS   Y9, Y10
+	VSUBPS      Y10, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VMOVDQU     96(CX), Y6
+	VFMADD213PS Y1, Y0, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y10
+	VCVTDQ2PS   Y10, Y11
+	VSUBPS      Y11, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VCMPPS      $0x0e, Y4, Y5, Y5
+	VTESTPS     Y5, Y5
+	JNZ         done
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKUSDW   Y8, Y7, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, (AX)
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKUSDW   Y10, Y9, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, 32(AX)
+	ADDQ        $0x00000080, CX
+	ADDQ        $0x00000040, AX
+	DECQ        DX
+	JNZ         from3to1
+
+from3to1Not:
+	CMPQ BX, $0x00000032
+	JNE  from3to2Not
+
+from3to2:
+	VPXOR       Y5, Y5, Y5
+	PREFETCHT0  2048(CX)
+	PREFETCHT0  2112(CX)
+	VMOVDQU     (CX), Y6
+	VFMADD213PS Y1, Y0, Y6
+	VCMPPS      $0x07, Y6, Y6, Y7
+	VANDPS      Y7, Y6, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y7
+	VCVTDQ2PS   Y7, Y8
+	VSUBPS      Y8, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VMOVDQU     32(CX), Y6
+	VFMADD213PS Y1, Y0, Y6
+	VCMPPS      $0x07, Y6, Y6, Y8
+	VANDPS      Y8, Y6, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y8
+	VCVTDQ2PS   Y8, Y9
+	VSUBPS      Y9, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VMOVDQU     64(CX), Y6
+	VFMADD213PS Y1, Y0, Y6
+	VCMPPS      $0x07, Y6, Y6, Y9
+	VANDPS      Y9, Y6, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y9
+	VCVTDQ2PS   Y9, Y10
+	VSUBPS      Y10, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VMOVDQU     96(CX), Y6
+	VFMADD213PS Y1, Y0, Y6
+	VCMPPS      $0x07, Y6, Y6, Y10
+	VANDPS      Y10, Y6, Y6
+	VMAXPS      Y2, Y6, Y6
+	VMINPS      Y3, Y6, Y6
+	VCVTPS2DQ   Y6, Y10
+	VCVTDQ2PS   Y10, Y11
+	VSUBPS      Y11, Y6, Y6
+	VANDPS      positiveAVX2<>+0(SB), Y6, Y6
+	VMAXPS      Y6, Y5, Y5
+	VCMPPS      $0x0e, Y4, Y5, Y5
+	VTESTPS     Y5, Y5
+	JNZ         done
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKSSDW   Y8, Y7, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, (AX)
+	VMOVDQU     halvesAVX2<>+0(SB), Y5
+	VPACKSSDW   Y10, Y9, Y6
+	VPERMD      Y6, Y5, Y5
+	VMOVDQU     Y5, 32(AX)
+	ADDQ        $0x00000080, CX
+	ADDQ        $0x00000040, AX
+	DECQ        DX
+	JNZ         from3to2
+
+from3to2Not:
+	CMPQ BX, $0x00000033
+	JNE  from3to3Not
+
+from3to3:
+	VPXOR       Y2, Y2, Y2
+	PREFETCHT0  2048(CX)
+	PREFETCHT0  2112(CX)
+	VMOVDQU     (CX), Y2
+	VFMADD213PS Y1, Y0, Y2
+	VCMPPS      $0x03, Y2, Y2, Y3
+	VBLENDVPS   Y3, sameNaNAVX2<>+0(SB), Y2, Y2
+	VMOVDQU     Y2, (AX)
+	VMOVDQU     32(CX), Y2
+	VFMADD213PS Y1, Y0, Y2
+	VCMPPS      $0x03, Y2, Y2, Y3
+	VBLENDVPS   Y3, sameNaNAVX2<>+0(SB), Y2, Y2
+	VMOVDQU     Y2, 32(AX)
+	VMOVDQU     64(CX), Y2
+	VFMADD213PS Y1, Y0, Y2
+	VCMPPS      $0x03, Y2, Y2, Y3
+	VBLENDVPS   Y3, sameNaNAVX2<>+0(SB), Y2, Y2
+	VMOVDQU     Y2, 64(AX)
+	VMOVDQU     96(CX), Y2
+	VFMADD213PS Y1, Y0, Y2
+	VCMPPS      $0x03, Y2, Y2, Y3
+	VBLENDVPS   Y3, sameNaNAVX2<>+0(SB), Y2, Y2
+	VMOVDQU     Y2, 96(AX)
+	ADDQ        $0x00000080, CX
+	ADDQ        $0x00000080, AX
+	DECQ        DX
+	JNZ         from3to3
+
+from3to3Not:
+done:
+	MOVQ DX, ret+56(FP)
+	VZEROUPPER
+	RET
+
+DATA positiveAVX2<>+0(SB)/1, $0xff
+DATA positiveAVX2<>+1(SB)/1, $0xff
+DATA positiveAVX2<>+2(SB)/1, $0xff
+DATA positiveAVX2<>+3(SB)/1, $0x7f
+DATA positiveAVX2<>+4(SB)/1, $0xff
+DATA positiveAVX2<>+5(SB)/1, $0xff
+DATA positiveAVX2<>+6(SB)/1, $0xff
+DATA positiveAVX2<>+7(SB)/1, $0x7f
+DATA positiveAVX2<>+8(SB)/1, $0xff
+DATA positiveAVX2<>+9(SB)/1, $0xff
+DATA positiveAVX2<>+10(SB)/1, $0xff
+DATA positiveAVX2<>+11(SB)/1, $0x7f
+DATA positiveAVX2<>+12(SB)/1, $0xff
+DATA positiveAVX2<>+13(SB)/1, $0xff
+DATA positiveAVX2<>+14(SB)/1, $0xff
+DATA positiveAVX2<>+15(SB)/1, $0x7f
+DATA positiveAVX2<>+16(SB)/1, $0xff
+DATA positiveAVX2<>+17(SB)/1, $0xff
+DATA positiveAVX2<>+18(SB)/1, $0xff
+DATA positiveAVX2<>+19(SB)/1, $0x7f
+DATA positiveAVX2<>+20(SB)/1, $0xff
+DATA positiveAVX2<>+21(SB)/1, $0xff
+DATA positiveAVX2<>+22(SB)/1, $0xff
+DATA positiveAVX2<>+23(SB)/1, $0x7f
+DATA positiveAVX2<>+24(SB)/1, $0xff
+DATA positiveAVX2<>+25(SB)/1, $0xff
+DATA positiveAVX2<>+26(SB)/1, $0xff
+DATA positiveAVX2<>+27(SB)/1, $0x7f
+DATA positiveAVX2<>+28(SB)/1, $0xff
+DATA positiveAVX2<>+29(SB)/1, $0xff
+DATA positiveAVX2<>+30(SB)/1, $0xff
+DATA positiveAVX2<>+31(SB)/1, $0x7f
+GLOBL positiveAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA packedOrderAVX2<>+0(SB)/1, $0x00
+DATA packedOrderAVX2<>+1(SB)/1, $0x00
+DATA packedOrderAVX2<>+2(SB)/1, $0x00
+DATA packedOrderAVX2<>+3(SB)/1, $0x00
+DATA packedOrderAVX2<>+4(SB)/1, $0x04
+DATA packedOrderAVX2<>+5(SB)/1, $0x00
+DATA packedOrderAVX2<>+6(SB)/1, $0x00
+DATA packedOrderAVX2<>+7(SB)/1, $0x00
+DATA packedOrderAVX2<>+8(SB)/1, $0x01
+DATA packedOrderAVX2<>+9(SB)/1, $0x00
+DATA packedOrderAVX2<>+10(SB)/1, $0x00
+DATA packedOrderAVX2<>+11(SB)/1, $0x00
+DATA packedOrderAVX2<>+12(SB)/1, $0x05
+DATA packedOrderAVX2<>+13(SB)/1, $0x00
+DATA packedOrderAVX2<>+14(SB)/1, $0x00
+DATA packedOrderAVX2<>+15(SB)/1, $0x00
+DATA packedOrderAVX2<>+16(SB)/1, $0x02
+DATA packedOrderAVX2<>+17(SB)/1, $0x00
+DATA packedOrderAVX2<>+18(SB)/1, $0x00
+DATA packedOrderAVX2<>+19(SB)/1, $0x00
+DATA packedOrderAVX2<>+20(SB)/1, $0x06
+DATA packedOrderAVX2<>+21(SB)/1, $0x00
+DATA packedOrderAVX2<>+22(SB)/1, $0x00
+DATA packedOrderAVX2<>+23(SB)/1, $0x00
+DATA packedOrderAVX2<>+24(SB)/1, $0x03
+DATA packedOrderAVX2<>+25(SB)/1, $0x00
+DATA packedOrderAVX2<>+26(SB)/1, $0x00
+DATA packedOrderAVX2<>+27(SB)/1, $0x00
+DATA packedOrderAVX2<>+28(SB)/1, $0x07
+DATA packedOrderAVX2<>+29(SB)/1, $0x00
+DATA packedOrderAVX2<>+30(SB)/1, $0x00
+DATA packedOrderAVX2<>+31(SB)/1, $0x00
+GLOBL packedOrderAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA halvesAVX2<>+0(SB)/1, $0x00
+DATA halvesAVX2<>+1(SB)/1, $0x00
+DATA halvesAVX2<>+2(SB)/1, $0x00
+DATA halvesAVX2<>+3(SB)/1, $0x00
+DATA halvesAVX2<>+4(SB)/1, $0x01
+DATA halvesAVX2<>+5(SB)/1, $0x00
+DATA halvesAVX2<>+6(SB)/1, $0x00
+DATA halvesAVX2<>+7(SB)/1, $0x00
+DATA halvesAVX2<>+8(SB)/1, $0x04
+DATA halvesAVX2<>+9(SB)/1, $0x00
+DATA halvesAVX2<>+10(SB)/1, $0x00
+DATA halvesAVX2<>+11(SB)/1, $0x00
+DATA halvesAVX2<>+12(SB)/1, $0x05
+DATA halvesAVX2<>+13(SB)/1, $0x00
+DATA halvesAVX2<>+14(SB)/1, $0x00
+DATA halvesAVX2<>+15(SB)/1, $0x00
+DATA halvesAVX2<>+16(SB)/1, $0x02
+DATA halvesAVX2<>+17(SB)/1, $0x00
+DATA halvesAVX2<>+18(SB)/1, $0x00
+DATA halvesAVX2<>+19(SB)/1, $0x00
+DATA halvesAVX2<>+20(SB)/1, $0x03
+DATA halvesAVX2<>+21(SB)/1, $0x00
+DATA halvesAVX2<>+22(SB)/1, $0x00
+DATA halvesAVX2<>+23(SB)/1, $0x00
+DATA halvesAVX2<>+24(SB)/1, $0x06
+DATA halvesAVX2<>+25(SB)/1, $0x00
+DATA halvesAVX2<>+26(SB)/1, $0x00
+DATA halvesAVX2<>+27(SB)/1, $0x00
+DATA halvesAVX2<>+28(SB)/1, $0x07
+DATA halvesAVX2<>+29(SB)/1, $0x00
+DATA halvesAVX2<>+30(SB)/1, $0x00
+DATA halvesAVX2<>+31(SB)/1, $0x00
+GLOBL halvesAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA sameNaNAVX2<>+0(SB)/1, $0x00
+DATA sameNaNAVX2<>+1(SB)/1, $0x00
+DATA sameNaNAVX2<>+2(SB)/1, $0xc0
+DATA sameNaNAVX2<>+3(SB)/1, $0x7f
+DATA sameNaNAVX2<>+4(SB)/1, $0x00
+DATA sameNaNAVX2<>+5(SB)/1, $0x00
+DATA sameNaNAVX2<>+6(SB)/1, $0xc0
+DATA sameNaNAVX2<>+7(SB)/1, $0x7f
+DATA sameNaNAVX2<>+8(SB)/1, $0x00
+DATA sameNaNAVX2<>+9(SB)/1, $0x00
+DATA sameNaNAVX2<>+10(SB)/1, $0xc0
+DATA sameNaNAVX2<>+11(SB)/1, $0x7f
+DATA sameNaNAVX2<>+12(SB)/1, $0x00
+DATA sameNaNAVX2<>+13(SB)/1, $0x00
+DATA sameNaNAVX2<>+14(SB)/1, $0xc0
+DATA sameNaNAVX2<>+15(SB)/1, $0x7f
+DATA sameNaNAVX2<>+16(SB)/1, $0x00
+DATA sameNaNAVX2<>+17(SB)/1, $0x00
+DATA sameNaNAVX2<>+18(SB)/1, $0xc0
+DATA sameNaNAVX2<>+19(SB)/1, $0x7f
+DATA sameNaNAVX2<>+20(SB)/1, $0x00
+DATA sameNaNAVX2<>+21(SB)/1, $0x00
+DATA sameNaNAVX2<>+22(SB)/1, $0xc0
+DATA sameNaNAVX2<>+23(SB)/1, $0x7f
+DATA sameNaNAVX2<>+24(SB)/1, $0x00
+DATA sameNaNAVX2<>+25(SB)/1, $0x00
+DATA sameNaNAVX2<>+26(SB)/1, $0xc0
+DATA sameNaNAVX2<>+27(SB)/1, $0x7f
+DATA sameNaNAVX2<>+28(SB)/1, $0x00
+DATA sameNaNAVX2<>+29(SB)/1, $0x00
+DATA sameNaNAVX2<>+30(SB)/1, $0xc0
+DATA sameNaNAVX2<>+31(SB)/1, $0x7f
+GLOBL sameNaNAVX2<>(SB), RODATA|NOPTR, $32

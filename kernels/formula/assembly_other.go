@@ -5,6 +5,12 @@
 package formula
 
 // These are never called here.
+func pick4AVX2(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int, order *[16]byte) {
+	panic("not amd64")
+}
+func pick2AVX2(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int, order *[16]byte) {
+	panic("not amd64")
+}
 func gatherAVX2(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int) {
 	panic("not amd64")
 }

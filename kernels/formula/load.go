@@ -4,6 +4,7 @@ import (
 	"math"
 	"unsafe"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 	"halorun/kernels/simd"
 )
@@ -17,7 +18,9 @@ var loaders = [...]func(in *input, dst []float32, src []byte, stride int){
 // load gives the rounded samples of a band, in pixels of stride bytes.
 func (in *input) load(dst []float32, pixels []byte, band, stride int) {
 	src := pixels[in.offset+band*in.Type.Bytes():]
-	if n := in.gather(dst, src, stride); n < len(dst) {
+	if stride == in.Type.Bytes() && !in.masks && in.Type.Bytes() <= 2 {
+		dtype.Convert(rowbuf.Bytes(dst), dtype.Float32, src, in.Type, 1, 0)
+	} else if n := in.gather(dst, src, stride); n < len(dst) {
 		loaders[in.Type](in, dst[n:], src[n*stride:], stride)
 	}
 }
@@ -41,10 +44,19 @@ func (in *input) gather(dst []float32, src []byte, stride int) int {
 		floats = 1
 	}
 	missing := int(math.Float32bits(float32(in.missing)))
-	n := min(len(dst), (len(src)-4+stride)/stride) / block * block // each takes 4 bytes of src
+	n := min(len(dst), (len(src)-16+stride)/stride) / block * block // each takes up to 16 bytes of src
+	size := in.Type.Bytes()
+	var order [16]byte
+	for i := range order {
+		order[i] = byte(i/4*stride + i%4 - (4 - size))
+	}
 	switch {
 	case n <= 0 || !in.Type.Computes() || path < simd.AVX2:
 		return 0
+	case 3*stride+size <= len(order):
+		pick4AVX2(&dst[0], &src[0], stride, unused, mask, floats, missing, n, &order)
+	case stride+size <= len(order):
+		pick2AVX2(&dst[0], &src[0], stride, unused, mask, floats, missing, n, &order)
 	case path >= simd.AVX512:
 		gatherAVX512(&dst[0], &src[0], stride, unused, mask, floats, missing, n)
 	default:

@@ -4,7 +4,9 @@ import (
 	"math"
 	"slices"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
+	"halorun/kernels/orient"
 )
 
 // Machine computes rows. It runs each instruction on a strip of pixels, so that all values stay in the cache. Only
@@ -17,6 +19,11 @@ type Machine struct {
 	program *Program
 	code    []instruction
 	strips  [][]float32
+
+	// If there is only one band, these strips may be the memory of the input and of the result.
+	// Otherwise they are -1.
+	input, result int
+	memory        [][]float32 // the machine's own memory of all strips
 
 	// The current pixels.
 	src    []byte
@@ -39,7 +46,8 @@ func (f *Formula) NewMachine(kind dtype.Type, samples int, nodata dtype.Nodata) 
 // NewMachine returns a Machine whose results are those of Pixel.
 func (p *Program) NewMachine() *Machine {
 	const allValues, mostPixels = 128 << 10, 1024
-	c := compiler{Machine: &Machine{Formula: p.Formula, program: p}, numbers: map[uint32]int{}, loaded: map[[2]int]int{}}
+	p = p.bySample()
+	c := compiler{Machine: &Machine{Formula: p.Formula, program: p, input: -1, result: -1}, numbers: map[uint32]int{}, loaded: map[[2]int]int{}}
 	for output, steps := range p.outputs {
 		c.expression(output, steps)
 	}
@@ -50,15 +58,46 @@ func (p *Program) NewMachine() *Machine {
 			c.strips[strip][i] = math.Float32frombits(bits)
 		}
 	}
+	c.memory = slices.Clone(c.strips)
 	return c.Machine
+}
+
+// bySample returns the program for one band if p computes each band from itself, in the same way.
+// Samples then need not be sorted into bands, and back.
+func (p *Program) bySample() *Program {
+	image := p.inputs[0].Input
+	if len(p.inputs) > 1 || image.Alpha || len(p.outputs) != image.Bands {
+		return p
+	}
+	for band, steps := range p.outputs {
+		isSame := func(first, s step) bool {
+			isOwnBand := (first.band == noBand && s.band == noBand) || (first.band == 0 && s.band == band)
+			return isOwnBand && first.function == s.function && math.Float32bits(first.number) == math.Float32bits(s.number)
+		}
+		if !slices.EqualFunc(p.outputs[0], steps, isSame) {
+			return p
+		}
+	}
+	one := *p.Formula
+	one.outputs, image.Bands = p.outputs[:1], 1
+	return one.For(image)
 }
 
 // Row computes the pixels of src into dst.
 func (m *Machine) Row(dst []float32, src []byte) {
-	channels, most := m.program.Channels(), len(m.strips[0])
-	for x, width := 0, len(dst)/channels; x < width; x += most {
+	channels, most := m.program.Channels(), len(m.memory[0])
+	for x, width := 0, len(dst)/channels; x < width; x += m.pixels {
 		m.src, m.dst, m.pixels = src[x*m.program.stride:], dst[x*channels:], min(most, width-x)
+		if m.pixels > block && m.result >= 0 {
+			m.pixels -= m.pixels % block
+		}
 		n := (m.pixels + block - 1) / block * block
+		if m.input >= 0 {
+			m.alias(m.input, dtype.View[float32](m.src))
+		}
+		if m.result >= 0 {
+			m.alias(m.result, m.dst)
+		}
 		for _, i := range m.code {
 			i.run(m.strips[i.dst][:n], m.strips[i.x], m.strips[i.y], m.strips[i.z])
 		}
@@ -69,17 +108,19 @@ func (m *Machine) Row(dst []float32, src []byte) {
 	m.src, m.dst = nil, nil
 }
 
+// alias lets a strip be the memory of the current pixels, if they are whole blocks. Copying between
+// the two then costs nothing.
+func (m *Machine) alias(strip int, pixels []float32) {
+	m.strips[strip] = m.memory[strip]
+	if m.pixels%block == 0 {
+		m.strips[strip] = pixels
+	}
+}
+
 // store writes a band of the current pixels.
 func (m *Machine) store(output int, values []float32) {
 	channels := m.program.Channels()
-	if channels == 1 {
-		copy(m.dst, values[:m.pixels])
-		return
-	}
-	to := m.dst[output:]
-	for i, v := range values[:m.pixels] {
-		to[i*channels] = v
-	}
+	orient.CopyParts(rowbuf.Bytes(m.dst[output:]), 4*channels, rowbuf.Bytes(values), 4, 4, m.pixels)
 }
 
 // storeAlpha completes the current pixels.
@@ -147,8 +188,13 @@ func (c *compiler) expression(output int, steps []step) {
 		c.stack = append(c.stack, v)
 	}
 	m, result := c.Machine, c.orNaN(0)
-	if result != c.own[0] || c.stack[0].masks == nil { // all NaNs must have the same bits
+	mayBeOtherNaN := c.stack[0].masks == nil && math.IsInf(c.program.bound(steps), 1)
+	if result != c.own[0] || mayBeOtherNaN { // all NaNs must have the same bits
 		result = c.add(orMissing.many, c.own[0], result, result)
+	}
+	if c.program.Channels() == 1 {
+		result = c.newStrip()
+		m.result, c.code[len(c.code)-1].dst = result, result
 	}
 	c.add(func(values, _, _, _ []float32) { m.store(output, values) }, result)
 }
@@ -206,7 +252,13 @@ func (c *compiler) band(input, band int) int {
 	if band == in.Bands {
 		in.missing, in.marker.Value, in.hides = math.NaN(), nan, false
 	}
-	strip := c.add(func(dst, _, _, _ []float32) { in.load(dst[:m.pixels], m.src, band, m.program.stride) }, c.newStrip())
+	strip := c.newStrip()
+	load := func(dst, _, _, _ []float32) { in.load(dst[:m.pixels], m.src, band, m.program.stride) }
+	if in.Type == dtype.Float32 && m.program.stride == 4 && math.IsNaN(in.missing) {
+		m.input = strip
+		load = func(dst, _, _, _ []float32) { copy(dst[:m.pixels], dtype.View[float32](m.src)) }
+	}
+	c.add(load, strip)
 	if in.hides {
 		c.add(functions["where"].many, strip, c.band(input, in.Bands), strip, c.number(nan))
 	}

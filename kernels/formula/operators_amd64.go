@@ -4,6 +4,16 @@
 
 package formula
 
+// pick4AVX2 is gather, but reads 16 bytes of each sample. order moves four samples to the highest bits of their lanes.
+//
+//go:noescape
+func pick4AVX2(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int, order *[16]byte)
+
+// pick2AVX2 is gather, but reads 16 bytes of each sample. order moves four samples to the highest bits of their lanes.
+//
+//go:noescape
+func pick2AVX2(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int, order *[16]byte)
+
 // gatherAVX2 converts n samples that lie step bytes apart. It reads 4 bytes of each. Unless they are floats, it
 // replaces the highest unused bits by the sign, and keeps the bits of mask. Results that equal the float with
 // the bits of missing become NaN. n is a positive multiple of 16.

@@ -4,6 +4,101 @@
 
 #include "textflag.h"
 
+// func pick4AVX2(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int, order *[16]byte)
+// Requires: AVX, AVX2, MMX+
+TEXT ·pick4AVX2(SB), NOSPLIT, $0-72
+	MOVQ           floats+40(FP), AX
+	MOVQ           missing+48(FP), CX
+	VMOVD          CX, X0
+	VPBROADCASTD   X0, Y0
+	MOVL           $0x7fc00000, CX
+	VMOVD          CX, X1
+	VPBROADCASTD   X1, Y1
+	MOVQ           dst+0(FP), CX
+	MOVQ           src+8(FP), DX
+	MOVQ           step+16(FP), BX
+	MOVQ           n+56(FP), SI
+	MOVQ           unused+24(FP), DI
+	VMOVD          DI, X2
+	VPBROADCASTD   X2, Y2
+	MOVQ           mask+32(FP), DI
+	VMOVD          DI, X3
+	VPBROADCASTD   X3, Y3
+	MOVQ           order+64(FP), DI
+	VBROADCASTI128 (DI), Y4
+
+block:
+	PREFETCHT0     2048(DX)
+	VBROADCASTI128 (DX), Y5
+	VINSERTI128    $0x01, (DX)(BX*4), Y5, Y5
+	VPSHUFB        Y4, Y5, Y5
+	TESTQ          AX, AX
+	JNE            converted
+	VPSRAVD        Y2, Y5, Y5
+	VANDPS         Y5, Y3, Y5
+	VCVTDQ2PS      Y5, Y5
+
+converted:
+	VCMPPS    $0x00, Y0, Y5, Y6
+	VBLENDVPS Y6, Y1, Y5, Y5
+	VMOVDQU   Y5, (CX)
+	LEAQ      (DX)(BX*8), DX
+	ADDQ      $0x00000020, CX
+	SUBQ      $0x08, SI
+	JGT       block
+	VZEROUPPER
+	RET
+
+// func pick2AVX2(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int, order *[16]byte)
+// Requires: AVX, AVX2, MMX+
+TEXT ·pick2AVX2(SB), NOSPLIT, $0-72
+	MOVQ           floats+40(FP), AX
+	MOVQ           missing+48(FP), CX
+	VMOVD          CX, X0
+	VPBROADCASTD   X0, Y0
+	MOVL           $0x7fc00000, CX
+	VMOVD          CX, X1
+	VPBROADCASTD   X1, Y1
+	MOVQ           dst+0(FP), CX
+	MOVQ           src+8(FP), DX
+	MOVQ           step+16(FP), BX
+	MOVQ           n+56(FP), SI
+	MOVQ           unused+24(FP), DI
+	VMOVD          DI, X2
+	VPBROADCASTD   X2, Y2
+	MOVQ           mask+32(FP), DI
+	VMOVD          DI, X3
+	VPBROADCASTD   X3, Y3
+	MOVQ           order+64(FP), DI
+	VBROADCASTI128 (DI), Y4
+
+block:
+	PREFETCHT0     2048(DX)
+	VBROADCASTI128 (DX), Y5
+	VINSERTI128    $0x01, (DX)(BX*4), Y5, Y5
+	VPSHUFB        Y4, Y5, Y5
+	LEAQ           (DX)(BX*2), DI
+	VBROADCASTI128 (DI), Y6
+	VINSERTI128    $0x01, (DI)(BX*4), Y6, Y6
+	VPSHUFB        Y4, Y6, Y6
+	VPUNPCKLQDQ    Y6, Y5, Y5
+	TESTQ          AX, AX
+	JNE            converted
+	VPSRAVD        Y2, Y5, Y5
+	VANDPS         Y5, Y3, Y5
+	VCVTDQ2PS      Y5, Y5
+
+converted:
+	VCMPPS    $0x00, Y0, Y5, Y6
+	VBLENDVPS Y6, Y1, Y5, Y5
+	VMOVDQU   Y5, (CX)
+	LEAQ      (DX)(BX*8), DX
+	ADDQ      $0x00000020, CX
+	SUBQ      $0x08, SI
+	JGT       block
+	VZEROUPPER
+	RET
+
 // func gatherAVX2(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int)
 // Requires: AVX, AVX2
 TEXT ·gatherAVX2(SB), NOSPLIT, $0-64
@@ -144,7 +239,7 @@ block:
 	RET
 
 // func addAVX2(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX
+// Requires: AVX, MMX+
 TEXT ·addAVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ x+8(FP), CX
@@ -152,20 +247,25 @@ TEXT ·addAVX2(SB), NOSPLIT, $0-32
 	MOVQ n+24(FP), BX
 
 block:
-	VMOVDQU (CX), Y0
-	VMOVDQU (DX), Y1
-	VADDPS  Y1, Y0, Y0
-	VMOVDQU Y0, (AX)
-	ADDQ    $0x00000020, AX
-	ADDQ    $0x00000020, CX
-	ADDQ    $0x00000020, DX
-	SUBQ    $0x08, BX
-	JGT     block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y0
+	VMOVDQU    (DX), Y1
+	VADDPS     Y1, Y0, Y0
+	VMOVDQU    Y0, (AX)
+	VMOVDQU    32(CX), Y0
+	VMOVDQU    32(DX), Y1
+	VADDPS     Y1, Y0, Y0
+	VMOVDQU    Y0, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func subtractAVX2(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX
+// Requires: AVX, MMX+
 TEXT ·subtractAVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ x+8(FP), CX
@@ -173,20 +273,25 @@ TEXT ·subtractAVX2(SB), NOSPLIT, $0-32
 	MOVQ n+24(FP), BX
 
 block:
-	VMOVDQU (CX), Y0
-	VMOVDQU (DX), Y1
-	VSUBPS  Y1, Y0, Y0
-	VMOVDQU Y0, (AX)
-	ADDQ    $0x00000020, AX
-	ADDQ    $0x00000020, CX
-	ADDQ    $0x00000020, DX
-	SUBQ    $0x08, BX
-	JGT     block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y0
+	VMOVDQU    (DX), Y1
+	VSUBPS     Y1, Y0, Y0
+	VMOVDQU    Y0, (AX)
+	VMOVDQU    32(CX), Y0
+	VMOVDQU    32(DX), Y1
+	VSUBPS     Y1, Y0, Y0
+	VMOVDQU    Y0, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func multiplyAVX2(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX
+// Requires: AVX, MMX+
 TEXT ·multiplyAVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ x+8(FP), CX
@@ -194,20 +299,25 @@ TEXT ·multiplyAVX2(SB), NOSPLIT, $0-32
 	MOVQ n+24(FP), BX
 
 block:
-	VMOVDQU (CX), Y0
-	VMOVDQU (DX), Y1
-	VMULPS  Y1, Y0, Y0
-	VMOVDQU Y0, (AX)
-	ADDQ    $0x00000020, AX
-	ADDQ    $0x00000020, CX
-	ADDQ    $0x00000020, DX
-	SUBQ    $0x08, BX
-	JGT     block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y0
+	VMOVDQU    (DX), Y1
+	VMULPS     Y1, Y0, Y0
+	VMOVDQU    Y0, (AX)
+	VMOVDQU    32(CX), Y0
+	VMOVDQU    32(DX), Y1
+	VMULPS     Y1, Y0, Y0
+	VMOVDQU    Y0, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func divideAVX2(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX
+// Requires: AVX, MMX+
 TEXT ·divideAVX2(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ x+8(FP), CX
@@ -215,20 +325,25 @@ TEXT ·divideAVX2(SB), NOSPLIT, $0-32
 	MOVQ n+24(FP), BX
 
 block:
-	VMOVDQU (CX), Y0
-	VMOVDQU (DX), Y1
-	VDIVPS  Y1, Y0, Y0
-	VMOVDQU Y0, (AX)
-	ADDQ    $0x00000020, AX
-	ADDQ    $0x00000020, CX
-	ADDQ    $0x00000020, DX
-	SUBQ    $0x08, BX
-	JGT     block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y0
+	VMOVDQU    (DX), Y1
+	VDIVPS     Y1, Y0, Y0
+	VMOVDQU    Y0, (AX)
+	VMOVDQU    32(CX), Y0
+	VMOVDQU    32(DX), Y1
+	VDIVPS     Y1, Y0, Y0
+	VMOVDQU    Y0, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func lessAVX2(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·lessAVX2(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -239,21 +354,27 @@ TEXT ·lessAVX2(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Y0
 
 block:
-	VMOVDQU (CX), Y1
-	VMOVDQU (DX), Y2
-	VCMPPS  $0x01, Y2, Y1, Y1
-	VANDPS  Y0, Y1, Y1
-	VMOVDQU Y1, (AX)
-	ADDQ    $0x00000020, AX
-	ADDQ    $0x00000020, CX
-	ADDQ    $0x00000020, DX
-	SUBQ    $0x08, BX
-	JGT     block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y1
+	VMOVDQU    (DX), Y2
+	VCMPPS     $0x01, Y2, Y1, Y1
+	VANDPS     Y0, Y1, Y1
+	VMOVDQU    Y1, (AX)
+	VMOVDQU    32(CX), Y1
+	VMOVDQU    32(DX), Y2
+	VCMPPS     $0x01, Y2, Y1, Y1
+	VANDPS     Y0, Y1, Y1
+	VMOVDQU    Y1, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func atMostAVX2(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·atMostAVX2(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -264,21 +385,27 @@ TEXT ·atMostAVX2(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Y0
 
 block:
-	VMOVDQU (CX), Y1
-	VMOVDQU (DX), Y2
-	VCMPPS  $0x02, Y2, Y1, Y1
-	VANDPS  Y0, Y1, Y1
-	VMOVDQU Y1, (AX)
-	ADDQ    $0x00000020, AX
-	ADDQ    $0x00000020, CX
-	ADDQ    $0x00000020, DX
-	SUBQ    $0x08, BX
-	JGT     block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y1
+	VMOVDQU    (DX), Y2
+	VCMPPS     $0x02, Y2, Y1, Y1
+	VANDPS     Y0, Y1, Y1
+	VMOVDQU    Y1, (AX)
+	VMOVDQU    32(CX), Y1
+	VMOVDQU    32(DX), Y2
+	VCMPPS     $0x02, Y2, Y1, Y1
+	VANDPS     Y0, Y1, Y1
+	VMOVDQU    Y1, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func greaterAVX2(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·greaterAVX2(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -289,21 +416,27 @@ TEXT ·greaterAVX2(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Y0
 
 block:
-	VMOVDQU (CX), Y1
-	VMOVDQU (DX), Y2
-	VCMPPS  $0x0e, Y2, Y1, Y1
-	VANDPS  Y0, Y1, Y1
-	VMOVDQU Y1, (AX)
-	ADDQ    $0x00000020, AX
-	ADDQ    $0x00000020, CX
-	ADDQ    $0x00000020, DX
-	SUBQ    $0x08, BX
-	JGT     block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y1
+	VMOVDQU    (DX), Y2
+	VCMPPS     $0x0e, Y2, Y1, Y1
+	VANDPS     Y0, Y1, Y1
+	VMOVDQU    Y1, (AX)
+	VMOVDQU    32(CX), Y1
+	VMOVDQU    32(DX), Y2
+	VCMPPS     $0x0e, Y2, Y1, Y1
+	VANDPS     Y0, Y1, Y1
+	VMOVDQU    Y1, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func atLeastAVX2(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·atLeastAVX2(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -314,21 +447,27 @@ TEXT ·atLeastAVX2(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Y0
 
 block:
-	VMOVDQU (CX), Y1
-	VMOVDQU (DX), Y2
-	VCMPPS  $0x0d, Y2, Y1, Y1
-	VANDPS  Y0, Y1, Y1
-	VMOVDQU Y1, (AX)
-	ADDQ    $0x00000020, AX
-	ADDQ    $0x00000020, CX
-	ADDQ    $0x00000020, DX
-	SUBQ    $0x08, BX
-	JGT     block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y1
+	VMOVDQU    (DX), Y2
+	VCMPPS     $0x0d, Y2, Y1, Y1
+	VANDPS     Y0, Y1, Y1
+	VMOVDQU    Y1, (AX)
+	VMOVDQU    32(CX), Y1
+	VMOVDQU    32(DX), Y2
+	VCMPPS     $0x0d, Y2, Y1, Y1
+	VANDPS     Y0, Y1, Y1
+	VMOVDQU    Y1, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func equalAVX2(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·equalAVX2(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -339,21 +478,27 @@ TEXT ·equalAVX2(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Y0
 
 block:
-	VMOVDQU (CX), Y1
-	VMOVDQU (DX), Y2
-	VCMPPS  $0x00, Y2, Y1, Y1
-	VANDPS  Y0, Y1, Y1
-	VMOVDQU Y1, (AX)
-	ADDQ    $0x00000020, AX
-	ADDQ    $0x00000020, CX
-	ADDQ    $0x00000020, DX
-	SUBQ    $0x08, BX
-	JGT     block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y1
+	VMOVDQU    (DX), Y2
+	VCMPPS     $0x00, Y2, Y1, Y1
+	VANDPS     Y0, Y1, Y1
+	VMOVDQU    Y1, (AX)
+	VMOVDQU    32(CX), Y1
+	VMOVDQU    32(DX), Y2
+	VCMPPS     $0x00, Y2, Y1, Y1
+	VANDPS     Y0, Y1, Y1
+	VMOVDQU    Y1, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func differentAVX2(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·differentAVX2(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -364,21 +509,27 @@ TEXT ·differentAVX2(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Y0
 
 block:
-	VMOVDQU (CX), Y1
-	VMOVDQU (DX), Y2
-	VCMPPS  $0x04, Y2, Y1, Y1
-	VANDPS  Y0, Y1, Y1
-	VMOVDQU Y1, (AX)
-	ADDQ    $0x00000020, AX
-	ADDQ    $0x00000020, CX
-	ADDQ    $0x00000020, DX
-	SUBQ    $0x08, BX
-	JGT     block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y1
+	VMOVDQU    (DX), Y2
+	VCMPPS     $0x04, Y2, Y1, Y1
+	VANDPS     Y0, Y1, Y1
+	VMOVDQU    Y1, (AX)
+	VMOVDQU    32(CX), Y1
+	VMOVDQU    32(DX), Y2
+	VCMPPS     $0x04, Y2, Y1, Y1
+	VANDPS     Y0, Y1, Y1
+	VMOVDQU    Y1, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func bothAVX2(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·bothAVX2(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -389,27 +540,39 @@ TEXT ·bothAVX2(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Y0
 
 block:
-	VMOVDQU   (CX), Y1
-	VMOVDQU   (DX), Y2
-	VPXOR     Y3, Y3, Y3
-	VCMPPS    $0x04, Y3, Y1, Y3
-	VBLENDVPS Y3, Y0, Y1, Y1
-	VPXOR     Y3, Y3, Y3
-	VCMPPS    $0x04, Y3, Y2, Y3
-	VBLENDVPS Y3, Y0, Y2, Y2
-	VPAND     Y2, Y1, Y1
-	VPAND     Y0, Y1, Y1
-	VMOVDQU   Y1, (AX)
-	ADDQ      $0x00000020, AX
-	ADDQ      $0x00000020, CX
-	ADDQ      $0x00000020, DX
-	SUBQ      $0x08, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y1
+	VMOVDQU    (DX), Y2
+	VPXOR      Y3, Y3, Y3
+	VCMPPS     $0x04, Y3, Y1, Y3
+	VBLENDVPS  Y3, Y0, Y1, Y1
+	VPXOR      Y3, Y3, Y3
+	VCMPPS     $0x04, Y3, Y2, Y3
+	VBLENDVPS  Y3, Y0, Y2, Y2
+	VPAND      Y2, Y1, Y1
+	VPAND      Y0, Y1, Y1
+	VMOVDQU    Y1, (AX)
+	VMOVDQU    32(CX), Y1
+	VMOVDQU    32(DX), Y2
+	VPXOR      Y3, Y3, Y3
+	VCMPPS     $0x04, Y3, Y1, Y3
+	VBLENDVPS  Y3, Y0, Y1, Y1
+	VPXOR      Y3, Y3, Y3
+	VCMPPS     $0x04, Y3, Y2, Y3
+	VBLENDVPS  Y3, Y0, Y2, Y2
+	VPAND      Y2, Y1, Y1
+	VPAND      Y0, Y1, Y1
+	VMOVDQU    Y1, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func eitherAVX2(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·eitherAVX2(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -420,27 +583,39 @@ TEXT ·eitherAVX2(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Y0
 
 block:
-	VMOVDQU   (CX), Y1
-	VMOVDQU   (DX), Y2
-	VPXOR     Y3, Y3, Y3
-	VCMPPS    $0x04, Y3, Y1, Y3
-	VBLENDVPS Y3, Y0, Y1, Y1
-	VPXOR     Y3, Y3, Y3
-	VCMPPS    $0x04, Y3, Y2, Y3
-	VBLENDVPS Y3, Y0, Y2, Y2
-	VPOR      Y2, Y1, Y1
-	VPAND     Y0, Y1, Y1
-	VMOVDQU   Y1, (AX)
-	ADDQ      $0x00000020, AX
-	ADDQ      $0x00000020, CX
-	ADDQ      $0x00000020, DX
-	SUBQ      $0x08, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y1
+	VMOVDQU    (DX), Y2
+	VPXOR      Y3, Y3, Y3
+	VCMPPS     $0x04, Y3, Y1, Y3
+	VBLENDVPS  Y3, Y0, Y1, Y1
+	VPXOR      Y3, Y3, Y3
+	VCMPPS     $0x04, Y3, Y2, Y3
+	VBLENDVPS  Y3, Y0, Y2, Y2
+	VPOR       Y2, Y1, Y1
+	VPAND      Y0, Y1, Y1
+	VMOVDQU    Y1, (AX)
+	VMOVDQU    32(CX), Y1
+	VMOVDQU    32(DX), Y2
+	VPXOR      Y3, Y3, Y3
+	VCMPPS     $0x04, Y3, Y1, Y3
+	VBLENDVPS  Y3, Y0, Y1, Y1
+	VPXOR      Y3, Y3, Y3
+	VCMPPS     $0x04, Y3, Y2, Y3
+	VBLENDVPS  Y3, Y0, Y2, Y2
+	VPOR       Y2, Y1, Y1
+	VPAND      Y0, Y1, Y1
+	VMOVDQU    Y1, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func orMissingAVX2(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·orMissingAVX2(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -451,16 +626,22 @@ TEXT ·orMissingAVX2(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Y0
 
 block:
-	VMOVDQU   (CX), Y1
-	VMOVDQU   (DX), Y2
-	VCMPPS    $0x03, Y2, Y1, Y2
-	VBLENDVPS Y2, Y0, Y1, Y1
-	VMOVDQU   Y1, (AX)
-	ADDQ      $0x00000020, AX
-	ADDQ      $0x00000020, CX
-	ADDQ      $0x00000020, DX
-	SUBQ      $0x08, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y1
+	VMOVDQU    (DX), Y2
+	VCMPPS     $0x03, Y2, Y1, Y2
+	VBLENDVPS  Y2, Y0, Y1, Y1
+	VMOVDQU    Y1, (AX)
+	VMOVDQU    32(CX), Y1
+	VMOVDQU    32(DX), Y2
+	VCMPPS     $0x03, Y2, Y1, Y2
+	VBLENDVPS  Y2, Y0, Y1, Y1
+	VMOVDQU    Y1, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
@@ -538,7 +719,7 @@ block:
 	RET
 
 // func addAVX512(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·addAVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ x+8(FP), CX
@@ -546,20 +727,21 @@ TEXT ·addAVX512(SB), NOSPLIT, $0-32
 	MOVQ n+24(FP), BX
 
 block:
-	VMOVDQU64 (CX), Z0
-	VMOVDQU64 (DX), Z1
-	VADDPS    Z1, Z0, Z0
-	VMOVDQU64 Z0, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	SUBQ      $0x10, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z0
+	VMOVDQU64  (DX), Z1
+	VADDPS     Z1, Z0, Z0
+	VMOVDQU64  Z0, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func subtractAVX512(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·subtractAVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ x+8(FP), CX
@@ -567,20 +749,21 @@ TEXT ·subtractAVX512(SB), NOSPLIT, $0-32
 	MOVQ n+24(FP), BX
 
 block:
-	VMOVDQU64 (CX), Z0
-	VMOVDQU64 (DX), Z1
-	VSUBPS    Z1, Z0, Z0
-	VMOVDQU64 Z0, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	SUBQ      $0x10, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z0
+	VMOVDQU64  (DX), Z1
+	VSUBPS     Z1, Z0, Z0
+	VMOVDQU64  Z0, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func multiplyAVX512(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·multiplyAVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ x+8(FP), CX
@@ -588,20 +771,21 @@ TEXT ·multiplyAVX512(SB), NOSPLIT, $0-32
 	MOVQ n+24(FP), BX
 
 block:
-	VMOVDQU64 (CX), Z0
-	VMOVDQU64 (DX), Z1
-	VMULPS    Z1, Z0, Z0
-	VMOVDQU64 Z0, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	SUBQ      $0x10, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z0
+	VMOVDQU64  (DX), Z1
+	VMULPS     Z1, Z0, Z0
+	VMOVDQU64  Z0, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func divideAVX512(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·divideAVX512(SB), NOSPLIT, $0-32
 	MOVQ dst+0(FP), AX
 	MOVQ x+8(FP), CX
@@ -609,20 +793,21 @@ TEXT ·divideAVX512(SB), NOSPLIT, $0-32
 	MOVQ n+24(FP), BX
 
 block:
-	VMOVDQU64 (CX), Z0
-	VMOVDQU64 (DX), Z1
-	VDIVPS    Z1, Z0, Z0
-	VMOVDQU64 Z0, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	SUBQ      $0x10, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z0
+	VMOVDQU64  (DX), Z1
+	VDIVPS     Z1, Z0, Z0
+	VMOVDQU64  Z0, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func lessAVX512(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·lessAVX512(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -633,21 +818,22 @@ TEXT ·lessAVX512(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Z0
 
 block:
-	VMOVDQU64 (CX), Z1
-	VMOVDQU64 (DX), Z2
-	VCMPPS    $0x01, Z2, Z1, K1
-	VMOVAPS.Z Z0, K1, Z1
-	VMOVDQU64 Z1, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	SUBQ      $0x10, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z1
+	VMOVDQU64  (DX), Z2
+	VCMPPS     $0x01, Z2, Z1, K1
+	VMOVAPS.Z  Z0, K1, Z1
+	VMOVDQU64  Z1, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func atMostAVX512(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·atMostAVX512(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -658,21 +844,22 @@ TEXT ·atMostAVX512(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Z0
 
 block:
-	VMOVDQU64 (CX), Z1
-	VMOVDQU64 (DX), Z2
-	VCMPPS    $0x02, Z2, Z1, K1
-	VMOVAPS.Z Z0, K1, Z1
-	VMOVDQU64 Z1, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	SUBQ      $0x10, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z1
+	VMOVDQU64  (DX), Z2
+	VCMPPS     $0x02, Z2, Z1, K1
+	VMOVAPS.Z  Z0, K1, Z1
+	VMOVDQU64  Z1, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func greaterAVX512(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·greaterAVX512(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -683,21 +870,22 @@ TEXT ·greaterAVX512(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Z0
 
 block:
-	VMOVDQU64 (CX), Z1
-	VMOVDQU64 (DX), Z2
-	VCMPPS    $0x0e, Z2, Z1, K1
-	VMOVAPS.Z Z0, K1, Z1
-	VMOVDQU64 Z1, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	SUBQ      $0x10, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z1
+	VMOVDQU64  (DX), Z2
+	VCMPPS     $0x0e, Z2, Z1, K1
+	VMOVAPS.Z  Z0, K1, Z1
+	VMOVDQU64  Z1, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func atLeastAVX512(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·atLeastAVX512(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -708,21 +896,22 @@ TEXT ·atLeastAVX512(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Z0
 
 block:
-	VMOVDQU64 (CX), Z1
-	VMOVDQU64 (DX), Z2
-	VCMPPS    $0x0d, Z2, Z1, K1
-	VMOVAPS.Z Z0, K1, Z1
-	VMOVDQU64 Z1, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	SUBQ      $0x10, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z1
+	VMOVDQU64  (DX), Z2
+	VCMPPS     $0x0d, Z2, Z1, K1
+	VMOVAPS.Z  Z0, K1, Z1
+	VMOVDQU64  Z1, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func equalAVX512(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·equalAVX512(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -733,21 +922,22 @@ TEXT ·equalAVX512(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Z0
 
 block:
-	VMOVDQU64 (CX), Z1
-	VMOVDQU64 (DX), Z2
-	VCMPPS    $0x00, Z2, Z1, K1
-	VMOVAPS.Z Z0, K1, Z1
-	VMOVDQU64 Z1, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	SUBQ      $0x10, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z1
+	VMOVDQU64  (DX), Z2
+	VCMPPS     $0x00, Z2, Z1, K1
+	VMOVAPS.Z  Z0, K1, Z1
+	VMOVDQU64  Z1, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func differentAVX512(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·differentAVX512(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -758,21 +948,22 @@ TEXT ·differentAVX512(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Z0
 
 block:
-	VMOVDQU64 (CX), Z1
-	VMOVDQU64 (DX), Z2
-	VCMPPS    $0x04, Z2, Z1, K1
-	VMOVAPS.Z Z0, K1, Z1
-	VMOVDQU64 Z1, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	SUBQ      $0x10, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z1
+	VMOVDQU64  (DX), Z2
+	VCMPPS     $0x04, Z2, Z1, K1
+	VMOVAPS.Z  Z0, K1, Z1
+	VMOVDQU64  Z1, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func bothAVX512(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·bothAVX512(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -783,27 +974,28 @@ TEXT ·bothAVX512(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Z0
 
 block:
-	VMOVDQU64 (CX), Z3
-	VMOVDQU64 (DX), Z4
-	VPXORQ    Z1, Z1, Z1
-	VCMPPS    $0x04, Z1, Z3, K1
-	VMOVAPS   Z0, K1, Z3
-	VPXORQ    Z2, Z2, Z2
-	VCMPPS    $0x04, Z2, Z4, K1
-	VMOVAPS   Z0, K1, Z4
-	VPANDQ    Z4, Z3, Z3
-	VPANDQ    Z0, Z3, Z3
-	VMOVDQU64 Z3, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	SUBQ      $0x10, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z3
+	VMOVDQU64  (DX), Z4
+	VPXORQ     Z1, Z1, Z1
+	VCMPPS     $0x04, Z1, Z3, K1
+	VMOVAPS    Z0, K1, Z3
+	VPXORQ     Z2, Z2, Z2
+	VCMPPS     $0x04, Z2, Z4, K1
+	VMOVAPS    Z0, K1, Z4
+	VPANDQ     Z4, Z3, Z3
+	VPANDQ     Z0, Z3, Z3
+	VMOVDQU64  Z3, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func eitherAVX512(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·eitherAVX512(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -814,27 +1006,28 @@ TEXT ·eitherAVX512(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Z0
 
 block:
-	VMOVDQU64 (CX), Z3
-	VMOVDQU64 (DX), Z4
-	VPXORQ    Z1, Z1, Z1
-	VCMPPS    $0x04, Z1, Z3, K1
-	VMOVAPS   Z0, K1, Z3
-	VPXORQ    Z2, Z2, Z2
-	VCMPPS    $0x04, Z2, Z4, K1
-	VMOVAPS   Z0, K1, Z4
-	VPORQ     Z4, Z3, Z3
-	VPANDQ    Z0, Z3, Z3
-	VMOVDQU64 Z3, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	SUBQ      $0x10, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z3
+	VMOVDQU64  (DX), Z4
+	VPXORQ     Z1, Z1, Z1
+	VCMPPS     $0x04, Z1, Z3, K1
+	VMOVAPS    Z0, K1, Z3
+	VPXORQ     Z2, Z2, Z2
+	VCMPPS     $0x04, Z2, Z4, K1
+	VMOVAPS    Z0, K1, Z4
+	VPORQ      Z4, Z3, Z3
+	VPANDQ     Z0, Z3, Z3
+	VMOVDQU64  Z3, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET
 
 // func orMissingAVX512(dst *float32, x *float32, y *float32, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·orMissingAVX512(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         x+8(FP), CX
@@ -845,15 +1038,16 @@ TEXT ·orMissingAVX512(SB), NOSPLIT, $0-32
 	VPBROADCASTD X0, Z0
 
 block:
-	VMOVDQU64 (CX), Z1
-	VMOVDQU64 (DX), Z2
-	VCMPPS    $0x03, Z2, Z1, K1
-	VMOVAPS   Z0, K1, Z1
-	VMOVDQU64 Z1, (AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	SUBQ      $0x10, BX
-	JGT       block
+	PREFETCHT0 2048(CX)
+	VMOVDQU64  (CX), Z1
+	VMOVDQU64  (DX), Z2
+	VCMPPS     $0x03, Z2, Z1, K1
+	VMOVAPS    Z0, K1, Z1
+	VMOVDQU64  Z1, (AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, DX
+	SUBQ       $0x10, BX
+	JGT        block
 	VZEROUPPER
 	RET

@@ -8,7 +8,11 @@ package orient
 func shuffleAVX2(dst *byte, src *byte, dstStep int, srcStep int, blocks int, order *[16]byte) {
 	panic("not amd64")
 }
-func transpose1AVX2(dst **byte, rows *byte, at int, blocks int) { panic("not amd64") }
-func transpose2AVX2(dst **byte, rows *byte, at int, blocks int) { panic("not amd64") }
-func transpose3AVX2(dst **byte, rows *byte, at int, blocks int) { panic("not amd64") }
-func transpose4AVX2(dst **byte, rows *byte, at int, blocks int) { panic("not amd64") }
+func tripleAVX2(dst *byte, src *byte, blocks int, orders *[3][16]byte) { panic("not amd64") }
+func pickQuartersAVX2(dst *byte, src *byte, blocks int, log int)       { panic("not amd64") }
+func spreadQuartersAVX2(dst *byte, src *byte, blocks int, log int)     { panic("not amd64") }
+func transpose1AVX2(dst **byte, rows *byte, at int, blocks int)        { panic("not amd64") }
+func transpose2AVX2(dst **byte, rows *byte, at int, blocks int)        { panic("not amd64") }
+func transpose3AVX2(dst **byte, rows *byte, at int, blocks int)        { panic("not amd64") }
+func transpose4AVX2(dst **byte, rows *byte, at int, blocks int)        { panic("not amd64") }
+func transpose8AVX2(dst **byte, rows *byte, at int, blocks int)        { panic("not amd64") }

@@ -47,12 +47,14 @@ func pixelsOf[Pixel any](row []byte) []Pixel {
 	return unsafe.Slice(first, len(row)/int(unsafe.Sizeof(*first)))
 }
 
-// The assembly moves blocks of pixels, and reads loadBytes of each row for a block.
-const blockColumns, blockRows, loadBytes = 4, 8, 16
+// loadBytes is how many bytes the assembly reads of each row for a block.
+const loadBytes = 16
 
 // transposeBlocks calls the assembly by name, so that its arguments stay on the stack.
-func transposeBlocks(dst *[blockColumns]*byte, src [][]byte, at, size int) {
-	switch rows, blocks := (*byte)(unsafe.Pointer(&src[0])), len(src)/blockRows; size {
+func transposeBlocks(dst *[loadBytes]*byte, src [][]byte, at, blocks, size int) {
+	switch rows := (*byte)(unsafe.Pointer(&src[0])); size {
+	case 8:
+		transpose8AVX2(&dst[0], rows, at, blocks)
 	case 1:
 		transpose1AVX2(&dst[0], rows, at, blocks)
 	case 2:
@@ -83,22 +85,37 @@ func Transpose(dst, src [][]byte, size int, mirrors, flips bool) {
 			}
 			return dst[column][x*size:][:len(rows)*size]
 		}
-		column, whole := 0, len(rows)/blockRows*blockRows
-		var starts [blockColumns]*byte
-		for ; path >= simd.AVX2 && size <= 4 && column*size+loadBytes <= len(dst)*size; column += blockColumns {
-			for i := range starts {
-				to := target(column + i)
-				starts[i] = &to[0]
-				if whole < len(rows) {
-					copyColumn(to[whole*size:], rows[whole:], (column+i)*size, size)
-				}
-			}
-			transposeBlocks(&starts, rows, column*size, size)
+		column := 0
+		if path >= simd.AVX2 && (size <= 4 || size == 8) {
+			column = transposeVectors(target, rows, len(dst), size)
 		}
 		for ; column < len(dst); column++ {
 			copyColumn(target(column), rows, column*size, size)
 		}
 	}
+}
+
+// transposeVectors returns how many columns it has done. The last blocks overlap those before them.
+func transposeVectors(target func(column int) []byte, rows [][]byte, columns, size int) int {
+	width := loadBytes / size &^ 1
+	height, last := 2*min(8, width), columns-(loadBytes+size-1)/size
+	if last < 0 || len(rows) < height {
+		return 0
+	}
+	blocks, lowest := len(rows)/height, len(rows)-height
+	var starts, ends [loadBytes]*byte
+	for next := 0; next < last+width; next += width {
+		column := min(next, last)
+		for i := range width {
+			to := target(column + i)
+			starts[i], ends[i] = &to[0], &to[lowest*size]
+		}
+		transposeBlocks(&starts, rows, column*size, blocks, size)
+		if blocks*height < len(rows) {
+			transposeBlocks(&ends, rows[lowest:], column*size, 1, size)
+		}
+	}
+	return last + width
 }
 
 // copyColumn copies the pixel at the given byte of each row.

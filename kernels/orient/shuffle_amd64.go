@@ -8,3 +8,18 @@ package orient
 //
 //go:noescape
 func shuffleAVX2(dst *byte, src *byte, dstStep int, srcStep int, blocks int, order *[16]byte)
+
+// tripleAVX2 makes 48 bytes of each 16.
+//
+//go:noescape
+func tripleAVX2(dst *byte, src *byte, blocks int, orders *[3][16]byte)
+
+// pickQuartersAVX2 copies 8 bytes in each block. A sample has 1<<log bytes.
+//
+//go:noescape
+func pickQuartersAVX2(dst *byte, src *byte, blocks int, log int)
+
+// spreadQuartersAVX2 copies 8 bytes in each block. A sample has 1<<log bytes.
+//
+//go:noescape
+func spreadQuartersAVX2(dst *byte, src *byte, blocks int, log int)

@@ -25,3 +25,267 @@ block:
 	JNZ     block
 	VZEROUPPER
 	RET
+
+// func tripleAVX2(dst *byte, src *byte, blocks int, orders *[3][16]byte)
+// Requires: AVX, AVX2
+TEXT ·tripleAVX2(SB), NOSPLIT, $0-32
+	MOVQ dst+0(FP), AX
+	MOVQ src+8(FP), CX
+	MOVQ orders+24(FP), DX
+	MOVQ blocks+16(FP), BX
+
+block:
+	VBROADCASTI128 (CX), Y0
+	VPSHUFB        (DX), Y0, Y1
+	VMOVDQU        Y1, (AX)
+	VPSHUFB        32(DX), X0, X0
+	VMOVDQU        X0, 32(AX)
+	ADDQ           $0x00000030, AX
+	ADDQ           $0x00000010, CX
+	DECQ           BX
+	JNZ            block
+	VZEROUPPER
+	RET
+
+// func pickQuartersAVX2(dst *byte, src *byte, blocks int, log int)
+// Requires: AVX, AVX2
+TEXT ·pickQuartersAVX2(SB), NOSPLIT, $0-32
+	MOVQ    dst+0(FP), AX
+	MOVQ    src+8(FP), CX
+	MOVQ    log+24(FP), DX
+	LEAQ    pickOrders<>+0(SB), BX
+	SHLQ    $0x05, DX
+	VMOVDQU (BX)(DX*1), Y0
+	MOVQ    blocks+16(FP), DX
+
+block:
+	VMOVDQU      (CX), Y1
+	VPSHUFB      Y0, Y1, Y1
+	VEXTRACTI128 $0x01, Y1, X2
+	VPUNPCKLDQ   X2, X1, X1
+	VMOVQ        X1, (AX)
+	ADDQ         $0x00000008, AX
+	ADDQ         $0x00000020, CX
+	DECQ         DX
+	JNZ          block
+	VZEROUPPER
+	RET
+
+DATA pickOrders<>+0(SB)/1, $0x00
+DATA pickOrders<>+1(SB)/1, $0x04
+DATA pickOrders<>+2(SB)/1, $0x08
+DATA pickOrders<>+3(SB)/1, $0x0c
+DATA pickOrders<>+4(SB)/1, $0x00
+DATA pickOrders<>+5(SB)/1, $0x04
+DATA pickOrders<>+6(SB)/1, $0x08
+DATA pickOrders<>+7(SB)/1, $0x0c
+DATA pickOrders<>+8(SB)/1, $0x00
+DATA pickOrders<>+9(SB)/1, $0x04
+DATA pickOrders<>+10(SB)/1, $0x08
+DATA pickOrders<>+11(SB)/1, $0x0c
+DATA pickOrders<>+12(SB)/1, $0x00
+DATA pickOrders<>+13(SB)/1, $0x04
+DATA pickOrders<>+14(SB)/1, $0x08
+DATA pickOrders<>+15(SB)/1, $0x0c
+DATA pickOrders<>+16(SB)/1, $0x00
+DATA pickOrders<>+17(SB)/1, $0x04
+DATA pickOrders<>+18(SB)/1, $0x08
+DATA pickOrders<>+19(SB)/1, $0x0c
+DATA pickOrders<>+20(SB)/1, $0x00
+DATA pickOrders<>+21(SB)/1, $0x04
+DATA pickOrders<>+22(SB)/1, $0x08
+DATA pickOrders<>+23(SB)/1, $0x0c
+DATA pickOrders<>+24(SB)/1, $0x00
+DATA pickOrders<>+25(SB)/1, $0x04
+DATA pickOrders<>+26(SB)/1, $0x08
+DATA pickOrders<>+27(SB)/1, $0x0c
+DATA pickOrders<>+28(SB)/1, $0x00
+DATA pickOrders<>+29(SB)/1, $0x04
+DATA pickOrders<>+30(SB)/1, $0x08
+DATA pickOrders<>+31(SB)/1, $0x0c
+DATA pickOrders<>+32(SB)/1, $0x00
+DATA pickOrders<>+33(SB)/1, $0x01
+DATA pickOrders<>+34(SB)/1, $0x08
+DATA pickOrders<>+35(SB)/1, $0x09
+DATA pickOrders<>+36(SB)/1, $0x00
+DATA pickOrders<>+37(SB)/1, $0x01
+DATA pickOrders<>+38(SB)/1, $0x08
+DATA pickOrders<>+39(SB)/1, $0x09
+DATA pickOrders<>+40(SB)/1, $0x00
+DATA pickOrders<>+41(SB)/1, $0x01
+DATA pickOrders<>+42(SB)/1, $0x08
+DATA pickOrders<>+43(SB)/1, $0x09
+DATA pickOrders<>+44(SB)/1, $0x00
+DATA pickOrders<>+45(SB)/1, $0x01
+DATA pickOrders<>+46(SB)/1, $0x08
+DATA pickOrders<>+47(SB)/1, $0x09
+DATA pickOrders<>+48(SB)/1, $0x00
+DATA pickOrders<>+49(SB)/1, $0x01
+DATA pickOrders<>+50(SB)/1, $0x08
+DATA pickOrders<>+51(SB)/1, $0x09
+DATA pickOrders<>+52(SB)/1, $0x00
+DATA pickOrders<>+53(SB)/1, $0x01
+DATA pickOrders<>+54(SB)/1, $0x08
+DATA pickOrders<>+55(SB)/1, $0x09
+DATA pickOrders<>+56(SB)/1, $0x00
+DATA pickOrders<>+57(SB)/1, $0x01
+DATA pickOrders<>+58(SB)/1, $0x08
+DATA pickOrders<>+59(SB)/1, $0x09
+DATA pickOrders<>+60(SB)/1, $0x00
+DATA pickOrders<>+61(SB)/1, $0x01
+DATA pickOrders<>+62(SB)/1, $0x08
+DATA pickOrders<>+63(SB)/1, $0x09
+DATA pickOrders<>+64(SB)/1, $0x00
+DATA pickOrders<>+65(SB)/1, $0x01
+DATA pickOrders<>+66(SB)/1, $0x02
+DATA pickOrders<>+67(SB)/1, $0x03
+DATA pickOrders<>+68(SB)/1, $0x00
+DATA pickOrders<>+69(SB)/1, $0x01
+DATA pickOrders<>+70(SB)/1, $0x02
+DATA pickOrders<>+71(SB)/1, $0x03
+DATA pickOrders<>+72(SB)/1, $0x00
+DATA pickOrders<>+73(SB)/1, $0x01
+DATA pickOrders<>+74(SB)/1, $0x02
+DATA pickOrders<>+75(SB)/1, $0x03
+DATA pickOrders<>+76(SB)/1, $0x00
+DATA pickOrders<>+77(SB)/1, $0x01
+DATA pickOrders<>+78(SB)/1, $0x02
+DATA pickOrders<>+79(SB)/1, $0x03
+DATA pickOrders<>+80(SB)/1, $0x00
+DATA pickOrders<>+81(SB)/1, $0x01
+DATA pickOrders<>+82(SB)/1, $0x02
+DATA pickOrders<>+83(SB)/1, $0x03
+DATA pickOrders<>+84(SB)/1, $0x00
+DATA pickOrders<>+85(SB)/1, $0x01
+DATA pickOrders<>+86(SB)/1, $0x02
+DATA pickOrders<>+87(SB)/1, $0x03
+DATA pickOrders<>+88(SB)/1, $0x00
+DATA pickOrders<>+89(SB)/1, $0x01
+DATA pickOrders<>+90(SB)/1, $0x02
+DATA pickOrders<>+91(SB)/1, $0x03
+DATA pickOrders<>+92(SB)/1, $0x00
+DATA pickOrders<>+93(SB)/1, $0x01
+DATA pickOrders<>+94(SB)/1, $0x02
+DATA pickOrders<>+95(SB)/1, $0x03
+GLOBL pickOrders<>(SB), RODATA|NOPTR, $96
+
+// func spreadQuartersAVX2(dst *byte, src *byte, blocks int, log int)
+// Requires: AVX, AVX2
+TEXT ·spreadQuartersAVX2(SB), NOSPLIT, $0-32
+	MOVQ    dst+0(FP), AX
+	MOVQ    src+8(FP), CX
+	MOVQ    log+24(FP), DX
+	LEAQ    spreadOrders<>+0(SB), BX
+	SHLQ    $0x05, DX
+	VMOVDQU (BX)(DX*1), Y0
+	MOVQ    blocks+16(FP), DX
+
+block:
+	VPBROADCASTQ (CX), Y1
+	VPSHUFB      Y0, Y1, Y1
+	VPBLENDVB    Y0, (AX), Y1, Y1
+	VMOVDQU      Y1, (AX)
+	ADDQ         $0x00000020, AX
+	ADDQ         $0x00000008, CX
+	DECQ         DX
+	JNZ          block
+	VZEROUPPER
+	RET
+
+DATA spreadOrders<>+0(SB)/1, $0x00
+DATA spreadOrders<>+1(SB)/1, $0x80
+DATA spreadOrders<>+2(SB)/1, $0x80
+DATA spreadOrders<>+3(SB)/1, $0x80
+DATA spreadOrders<>+4(SB)/1, $0x01
+DATA spreadOrders<>+5(SB)/1, $0x80
+DATA spreadOrders<>+6(SB)/1, $0x80
+DATA spreadOrders<>+7(SB)/1, $0x80
+DATA spreadOrders<>+8(SB)/1, $0x02
+DATA spreadOrders<>+9(SB)/1, $0x80
+DATA spreadOrders<>+10(SB)/1, $0x80
+DATA spreadOrders<>+11(SB)/1, $0x80
+DATA spreadOrders<>+12(SB)/1, $0x03
+DATA spreadOrders<>+13(SB)/1, $0x80
+DATA spreadOrders<>+14(SB)/1, $0x80
+DATA spreadOrders<>+15(SB)/1, $0x80
+DATA spreadOrders<>+16(SB)/1, $0x04
+DATA spreadOrders<>+17(SB)/1, $0x80
+DATA spreadOrders<>+18(SB)/1, $0x80
+DATA spreadOrders<>+19(SB)/1, $0x80
+DATA spreadOrders<>+20(SB)/1, $0x05
+DATA spreadOrders<>+21(SB)/1, $0x80
+DATA spreadOrders<>+22(SB)/1, $0x80
+DATA spreadOrders<>+23(SB)/1, $0x80
+DATA spreadOrders<>+24(SB)/1, $0x06
+DATA spreadOrders<>+25(SB)/1, $0x80
+DATA spreadOrders<>+26(SB)/1, $0x80
+DATA spreadOrders<>+27(SB)/1, $0x80
+DATA spreadOrders<>+28(SB)/1, $0x07
+DATA spreadOrders<>+29(SB)/1, $0x80
+DATA spreadOrders<>+30(SB)/1, $0x80
+DATA spreadOrders<>+31(SB)/1, $0x80
+DATA spreadOrders<>+32(SB)/1, $0x00
+DATA spreadOrders<>+33(SB)/1, $0x01
+DATA spreadOrders<>+34(SB)/1, $0x80
+DATA spreadOrders<>+35(SB)/1, $0x80
+DATA spreadOrders<>+36(SB)/1, $0x80
+DATA spreadOrders<>+37(SB)/1, $0x80
+DATA spreadOrders<>+38(SB)/1, $0x80
+DATA spreadOrders<>+39(SB)/1, $0x80
+DATA spreadOrders<>+40(SB)/1, $0x02
+DATA spreadOrders<>+41(SB)/1, $0x03
+DATA spreadOrders<>+42(SB)/1, $0x80
+DATA spreadOrders<>+43(SB)/1, $0x80
+DATA spreadOrders<>+44(SB)/1, $0x80
+DATA spreadOrders<>+45(SB)/1, $0x80
+DATA spreadOrders<>+46(SB)/1, $0x80
+DATA spreadOrders<>+47(SB)/1, $0x80
+DATA spreadOrders<>+48(SB)/1, $0x04
+DATA spreadOrders<>+49(SB)/1, $0x05
+DATA spreadOrders<>+50(SB)/1, $0x80
+DATA spreadOrders<>+51(SB)/1, $0x80
+DATA spreadOrders<>+52(SB)/1, $0x80
+DATA spreadOrders<>+53(SB)/1, $0x80
+DATA spreadOrders<>+54(SB)/1, $0x80
+DATA spreadOrders<>+55(SB)/1, $0x80
+DATA spreadOrders<>+56(SB)/1, $0x06
+DATA spreadOrders<>+57(SB)/1, $0x07
+DATA spreadOrders<>+58(SB)/1, $0x80
+DATA spreadOrders<>+59(SB)/1, $0x80
+DATA spreadOrders<>+60(SB)/1, $0x80
+DATA spreadOrders<>+61(SB)/1, $0x80
+DATA spreadOrders<>+62(SB)/1, $0x80
+DATA spreadOrders<>+63(SB)/1, $0x80
+DATA spreadOrders<>+64(SB)/1, $0x00
+DATA spreadOrders<>+65(SB)/1, $0x01
+DATA spreadOrders<>+66(SB)/1, $0x02
+DATA spreadOrders<>+67(SB)/1, $0x03
+DATA spreadOrders<>+68(SB)/1, $0x80
+DATA spreadOrders<>+69(SB)/1, $0x80
+DATA spreadOrders<>+70(SB)/1, $0x80
+DATA spreadOrders<>+71(SB)/1, $0x80
+DATA spreadOrders<>+72(SB)/1, $0x80
+DATA spreadOrders<>+73(SB)/1, $0x80
+DATA spreadOrders<>+74(SB)/1, $0x80
+DATA spreadOrders<>+75(SB)/1, $0x80
+DATA spreadOrders<>+76(SB)/1, $0x80
+DATA spreadOrders<>+77(SB)/1, $0x80
+DATA spreadOrders<>+78(SB)/1, $0x80
+DATA spreadOrders<>+79(SB)/1, $0x80
+DATA spreadOrders<>+80(SB)/1, $0x04
+DATA spreadOrders<>+81(SB)/1, $0x05
+DATA spreadOrders<>+82(SB)/1, $0x06
+DATA spreadOrders<>+83(SB)/1, $0x07
+DATA spreadOrders<>+84(SB)/1, $0x80
+DATA spreadOrders<>+85(SB)/1, $0x80
+DATA spreadOrders<>+86(SB)/1, $0x80
+DATA spreadOrders<>+87(SB)/1, $0x80
+DATA spreadOrders<>+88(SB)/1, $0x80
+DATA spreadOrders<>+89(SB)/1, $0x80
+DATA spreadOrders<>+90(SB)/1, $0x80
+DATA spreadOrders<>+91(SB)/1, $0x80
+DATA spreadOrders<>+92(SB)/1, $0x80
+DATA spreadOrders<>+93(SB)/1, $0x80
+DATA spreadOrders<>+94(SB)/1, $0x80
+DATA spreadOrders<>+95(SB)/1, $0x80
+GLOBL spreadOrders<>(SB), RODATA|NOPTR, $96

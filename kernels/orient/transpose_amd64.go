@@ -4,26 +4,32 @@
 
 package orient
 
-// transpose1AVX2 copies four columns, from byte at on, to the four rows of dst.
-// rows points to eight slices for each block. It reads 16 bytes of each.
+// transpose1AVX2 copies the columns within 16 bytes from byte at on, or four of 3 bytes, to the rows of dst.
+// rows points to 16 slices for each block.
 //
 //go:noescape
 func transpose1AVX2(dst **byte, rows *byte, at int, blocks int)
 
-// transpose2AVX2 copies four columns, from byte at on, to the four rows of dst.
-// rows points to eight slices for each block. It reads 16 bytes of each.
+// transpose2AVX2 copies the columns within 16 bytes from byte at on, or four of 3 bytes, to the rows of dst.
+// rows points to 16 slices for each block.
 //
 //go:noescape
 func transpose2AVX2(dst **byte, rows *byte, at int, blocks int)
 
-// transpose3AVX2 copies four columns, from byte at on, to the four rows of dst.
-// rows points to eight slices for each block. It reads 16 bytes of each.
+// transpose3AVX2 copies the columns within 16 bytes from byte at on, or four of 3 bytes, to the rows of dst.
+// rows points to 8 slices for each block.
 //
 //go:noescape
 func transpose3AVX2(dst **byte, rows *byte, at int, blocks int)
 
-// transpose4AVX2 copies four columns, from byte at on, to the four rows of dst.
-// rows points to eight slices for each block. It reads 16 bytes of each.
+// transpose4AVX2 copies the columns within 16 bytes from byte at on, or four of 3 bytes, to the rows of dst.
+// rows points to 8 slices for each block.
 //
 //go:noescape
 func transpose4AVX2(dst **byte, rows *byte, at int, blocks int)
+
+// transpose8AVX2 copies the columns within 16 bytes from byte at on, or four of 3 bytes, to the rows of dst.
+// rows points to 4 slices for each block.
+//
+//go:noescape
+func transpose8AVX2(dst **byte, rows *byte, at int, blocks int)

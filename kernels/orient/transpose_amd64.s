@@ -5,697 +5,530 @@
 #include "textflag.h"
 
 // func transpose1AVX2(dst **byte, rows *byte, at int, blocks int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·transpose1AVX2(SB), NOSPLIT, $0-32
-	MOVQ    dst+0(FP), AX
-	MOVQ    rows+8(FP), CX
-	MOVQ    at+16(FP), DX
-	MOVQ    blocks+24(FP), BX
-	MOVQ    (AX), SI
-	MOVQ    8(AX), DI
-	MOVQ    16(AX), R8
-	MOVQ    24(AX), AX
-	VMOVDQU transpose1Widen<>+0(SB), Y0
-	VMOVDQU transpose1Narrow<>+0(SB), Y1
-	VMOVDQU transpose1Join<>+0(SB), Y2
-	TESTQ   BX, BX
-	JZ      blockDone
+	MOVQ  dst+0(FP), AX
+	MOVQ  rows+8(FP), CX
+	MOVQ  at+16(FP), DX
+	MOVQ  blocks+24(FP), BX
+	XORQ  SI, SI
+	TESTQ BX, BX
+	JZ    blockDone
 
 block:
-	MOVQ        (CX), R9
-	MOVQ        96(CX), R10
-	VMOVDQU     (R9)(DX*1), X3
-	VINSERTI128 $0x01, (R10)(DX*1), Y3, Y3
-	VPSHUFB     Y0, Y3, Y3
-	MOVQ        24(CX), R9
-	MOVQ        120(CX), R10
-	VMOVDQU     (R9)(DX*1), X4
-	VINSERTI128 $0x01, (R10)(DX*1), Y4, Y4
-	VPSHUFB     Y0, Y4, Y4
-	MOVQ        48(CX), R9
-	MOVQ        144(CX), R10
-	VMOVDQU     (R9)(DX*1), X5
-	VINSERTI128 $0x01, (R10)(DX*1), Y5, Y5
-	VPSHUFB     Y0, Y5, Y5
-	MOVQ        72(CX), R9
-	MOVQ        168(CX), R10
-	VMOVDQU     (R9)(DX*1), X6
-	VINSERTI128 $0x01, (R10)(DX*1), Y6, Y6
-	VPSHUFB     Y0, Y6, Y6
-	VPUNPCKLDQ  Y5, Y3, Y7
-	VPUNPCKHDQ  Y5, Y3, Y8
-	VPUNPCKLDQ  Y6, Y4, Y9
-	VPUNPCKHDQ  Y6, Y4, Y10
-	VPUNPCKLDQ  Y9, Y7, Y11
-	VPUNPCKHDQ  Y9, Y7, Y7
-	VPUNPCKLDQ  Y10, Y8, Y9
-	VPUNPCKHDQ  Y10, Y8, Y8
-	VPSHUFB     Y1, Y11, Y11
-	VPERMD      Y11, Y2, Y11
-	VMOVQ       X11, (SI)
-	VPSHUFB     Y1, Y7, Y7
-	VPERMD      Y7, Y2, Y7
-	VMOVQ       X7, (DI)
-	VPSHUFB     Y1, Y9, Y9
-	VPERMD      Y9, Y2, Y9
-	VMOVQ       X9, (R8)
-	VPSHUFB     Y1, Y8, Y8
-	VPERMD      Y8, Y2, Y8
-	VMOVQ       X8, (AX)
-	ADDQ        $0x00000008, SI
-	ADDQ        $0x00000008, DI
-	ADDQ        $0x00000008, R8
-	ADDQ        $0x00000008, AX
-	ADDQ        $0x000000c0, CX
-	DECQ        BX
-	JNZ         block
+	MOVQ           (CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           192(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y0
+	VINSERTI128    $0x01, (R8)(DX*1), Y0, Y0
+	MOVQ           24(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           216(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y1
+	VINSERTI128    $0x01, (R8)(DX*1), Y1, Y1
+	MOVQ           48(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           240(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y2
+	VINSERTI128    $0x01, (R8)(DX*1), Y2, Y2
+	MOVQ           72(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           264(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y3
+	VINSERTI128    $0x01, (R8)(DX*1), Y3, Y3
+	MOVQ           96(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           288(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y4
+	VINSERTI128    $0x01, (R8)(DX*1), Y4, Y4
+	MOVQ           120(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           312(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y5
+	VINSERTI128    $0x01, (R8)(DX*1), Y5, Y5
+	MOVQ           144(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           336(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y6
+	VINSERTI128    $0x01, (R8)(DX*1), Y6, Y6
+	MOVQ           168(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           360(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y7
+	VINSERTI128    $0x01, (R8)(DX*1), Y7, Y7
+	VPUNPCKLBW     Y4, Y0, Y8
+	VPUNPCKHBW     Y4, Y0, Y0
+	VPUNPCKLBW     Y5, Y1, Y4
+	VPUNPCKHBW     Y5, Y1, Y1
+	VPUNPCKLBW     Y6, Y2, Y5
+	VPUNPCKHBW     Y6, Y2, Y2
+	VPUNPCKLBW     Y7, Y3, Y6
+	VPUNPCKHBW     Y7, Y3, Y3
+	VPUNPCKLBW     Y5, Y8, Y7
+	VPUNPCKHBW     Y5, Y8, Y5
+	VPUNPCKLBW     Y2, Y0, Y8
+	VPUNPCKHBW     Y2, Y0, Y0
+	VPUNPCKLBW     Y6, Y4, Y2
+	VPUNPCKHBW     Y6, Y4, Y4
+	VPUNPCKLBW     Y3, Y1, Y6
+	VPUNPCKHBW     Y3, Y1, Y1
+	VPUNPCKLBW     Y2, Y7, Y3
+	VPUNPCKHBW     Y2, Y7, Y2
+	VPUNPCKLBW     Y4, Y5, Y7
+	VPUNPCKHBW     Y4, Y5, Y4
+	VPUNPCKLBW     Y6, Y8, Y5
+	VPUNPCKHBW     Y6, Y8, Y6
+	VPUNPCKLBW     Y1, Y0, Y8
+	VPUNPCKHBW     Y1, Y0, Y0
+	VPERMQ         $0xd8, Y3, Y3
+	MOVQ           (AX), DI
+	VMOVDQU        X3, (DI)(SI*1)
+	MOVQ           8(AX), DI
+	VEXTRACTI128   $0x01, Y3, (DI)(SI*1)
+	VPERMQ         $0xd8, Y2, Y2
+	MOVQ           16(AX), DI
+	VMOVDQU        X2, (DI)(SI*1)
+	MOVQ           24(AX), DI
+	VEXTRACTI128   $0x01, Y2, (DI)(SI*1)
+	VPERMQ         $0xd8, Y7, Y7
+	MOVQ           32(AX), DI
+	VMOVDQU        X7, (DI)(SI*1)
+	MOVQ           40(AX), DI
+	VEXTRACTI128   $0x01, Y7, (DI)(SI*1)
+	VPERMQ         $0xd8, Y4, Y4
+	MOVQ           48(AX), DI
+	VMOVDQU        X4, (DI)(SI*1)
+	MOVQ           56(AX), DI
+	VEXTRACTI128   $0x01, Y4, (DI)(SI*1)
+	VPERMQ         $0xd8, Y5, Y5
+	MOVQ           64(AX), DI
+	VMOVDQU        X5, (DI)(SI*1)
+	MOVQ           72(AX), DI
+	VEXTRACTI128   $0x01, Y5, (DI)(SI*1)
+	VPERMQ         $0xd8, Y6, Y6
+	MOVQ           80(AX), DI
+	VMOVDQU        X6, (DI)(SI*1)
+	MOVQ           88(AX), DI
+	VEXTRACTI128   $0x01, Y6, (DI)(SI*1)
+	VPERMQ         $0xd8, Y8, Y8
+	MOVQ           96(AX), DI
+	VMOVDQU        X8, (DI)(SI*1)
+	MOVQ           104(AX), DI
+	VEXTRACTI128   $0x01, Y8, (DI)(SI*1)
+	VPERMQ         $0xd8, Y0, Y0
+	MOVQ           112(AX), DI
+	VMOVDQU        X0, (DI)(SI*1)
+	MOVQ           120(AX), DI
+	VEXTRACTI128   $0x01, Y0, (DI)(SI*1)
+	ADDQ           $0x00000010, SI
+	ADDQ           $0x00000180, CX
+	DECQ           BX
+	JNZ            block
 
 blockDone:
 	VZEROUPPER
 	RET
-
-DATA transpose1Widen<>+0(SB)/1, $0x00
-DATA transpose1Widen<>+1(SB)/1, $0x01
-DATA transpose1Widen<>+2(SB)/1, $0x02
-DATA transpose1Widen<>+3(SB)/1, $0x03
-DATA transpose1Widen<>+4(SB)/1, $0x01
-DATA transpose1Widen<>+5(SB)/1, $0x02
-DATA transpose1Widen<>+6(SB)/1, $0x03
-DATA transpose1Widen<>+7(SB)/1, $0x04
-DATA transpose1Widen<>+8(SB)/1, $0x02
-DATA transpose1Widen<>+9(SB)/1, $0x03
-DATA transpose1Widen<>+10(SB)/1, $0x04
-DATA transpose1Widen<>+11(SB)/1, $0x05
-DATA transpose1Widen<>+12(SB)/1, $0x03
-DATA transpose1Widen<>+13(SB)/1, $0x04
-DATA transpose1Widen<>+14(SB)/1, $0x05
-DATA transpose1Widen<>+15(SB)/1, $0x06
-DATA transpose1Widen<>+16(SB)/1, $0x00
-DATA transpose1Widen<>+17(SB)/1, $0x01
-DATA transpose1Widen<>+18(SB)/1, $0x02
-DATA transpose1Widen<>+19(SB)/1, $0x03
-DATA transpose1Widen<>+20(SB)/1, $0x01
-DATA transpose1Widen<>+21(SB)/1, $0x02
-DATA transpose1Widen<>+22(SB)/1, $0x03
-DATA transpose1Widen<>+23(SB)/1, $0x04
-DATA transpose1Widen<>+24(SB)/1, $0x02
-DATA transpose1Widen<>+25(SB)/1, $0x03
-DATA transpose1Widen<>+26(SB)/1, $0x04
-DATA transpose1Widen<>+27(SB)/1, $0x05
-DATA transpose1Widen<>+28(SB)/1, $0x03
-DATA transpose1Widen<>+29(SB)/1, $0x04
-DATA transpose1Widen<>+30(SB)/1, $0x05
-DATA transpose1Widen<>+31(SB)/1, $0x06
-GLOBL transpose1Widen<>(SB), RODATA|NOPTR, $32
-
-DATA transpose1Narrow<>+0(SB)/1, $0x00
-DATA transpose1Narrow<>+1(SB)/1, $0x04
-DATA transpose1Narrow<>+2(SB)/1, $0x08
-DATA transpose1Narrow<>+3(SB)/1, $0x0c
-DATA transpose1Narrow<>+4(SB)/1, $0x00
-DATA transpose1Narrow<>+5(SB)/1, $0x04
-DATA transpose1Narrow<>+6(SB)/1, $0x08
-DATA transpose1Narrow<>+7(SB)/1, $0x0c
-DATA transpose1Narrow<>+8(SB)/1, $0x00
-DATA transpose1Narrow<>+9(SB)/1, $0x04
-DATA transpose1Narrow<>+10(SB)/1, $0x08
-DATA transpose1Narrow<>+11(SB)/1, $0x0c
-DATA transpose1Narrow<>+12(SB)/1, $0x00
-DATA transpose1Narrow<>+13(SB)/1, $0x04
-DATA transpose1Narrow<>+14(SB)/1, $0x08
-DATA transpose1Narrow<>+15(SB)/1, $0x0c
-DATA transpose1Narrow<>+16(SB)/1, $0x00
-DATA transpose1Narrow<>+17(SB)/1, $0x04
-DATA transpose1Narrow<>+18(SB)/1, $0x08
-DATA transpose1Narrow<>+19(SB)/1, $0x0c
-DATA transpose1Narrow<>+20(SB)/1, $0x00
-DATA transpose1Narrow<>+21(SB)/1, $0x04
-DATA transpose1Narrow<>+22(SB)/1, $0x08
-DATA transpose1Narrow<>+23(SB)/1, $0x0c
-DATA transpose1Narrow<>+24(SB)/1, $0x00
-DATA transpose1Narrow<>+25(SB)/1, $0x04
-DATA transpose1Narrow<>+26(SB)/1, $0x08
-DATA transpose1Narrow<>+27(SB)/1, $0x0c
-DATA transpose1Narrow<>+28(SB)/1, $0x00
-DATA transpose1Narrow<>+29(SB)/1, $0x04
-DATA transpose1Narrow<>+30(SB)/1, $0x08
-DATA transpose1Narrow<>+31(SB)/1, $0x0c
-GLOBL transpose1Narrow<>(SB), RODATA|NOPTR, $32
-
-DATA transpose1Join<>+0(SB)/1, $0x00
-DATA transpose1Join<>+1(SB)/1, $0x00
-DATA transpose1Join<>+2(SB)/1, $0x00
-DATA transpose1Join<>+3(SB)/1, $0x00
-DATA transpose1Join<>+4(SB)/1, $0x04
-DATA transpose1Join<>+5(SB)/1, $0x04
-DATA transpose1Join<>+6(SB)/1, $0x04
-DATA transpose1Join<>+7(SB)/1, $0x04
-DATA transpose1Join<>+8(SB)/1, $0x00
-DATA transpose1Join<>+9(SB)/1, $0x00
-DATA transpose1Join<>+10(SB)/1, $0x00
-DATA transpose1Join<>+11(SB)/1, $0x00
-DATA transpose1Join<>+12(SB)/1, $0x04
-DATA transpose1Join<>+13(SB)/1, $0x04
-DATA transpose1Join<>+14(SB)/1, $0x04
-DATA transpose1Join<>+15(SB)/1, $0x04
-DATA transpose1Join<>+16(SB)/1, $0x00
-DATA transpose1Join<>+17(SB)/1, $0x00
-DATA transpose1Join<>+18(SB)/1, $0x00
-DATA transpose1Join<>+19(SB)/1, $0x00
-DATA transpose1Join<>+20(SB)/1, $0x04
-DATA transpose1Join<>+21(SB)/1, $0x04
-DATA transpose1Join<>+22(SB)/1, $0x04
-DATA transpose1Join<>+23(SB)/1, $0x04
-DATA transpose1Join<>+24(SB)/1, $0x00
-DATA transpose1Join<>+25(SB)/1, $0x00
-DATA transpose1Join<>+26(SB)/1, $0x00
-DATA transpose1Join<>+27(SB)/1, $0x00
-DATA transpose1Join<>+28(SB)/1, $0x04
-DATA transpose1Join<>+29(SB)/1, $0x04
-DATA transpose1Join<>+30(SB)/1, $0x04
-DATA transpose1Join<>+31(SB)/1, $0x04
-GLOBL transpose1Join<>(SB), RODATA|NOPTR, $32
 
 // func transpose2AVX2(dst **byte, rows *byte, at int, blocks int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·transpose2AVX2(SB), NOSPLIT, $0-32
-	MOVQ    dst+0(FP), AX
-	MOVQ    rows+8(FP), CX
-	MOVQ    at+16(FP), DX
-	MOVQ    blocks+24(FP), BX
-	MOVQ    (AX), SI
-	MOVQ    8(AX), DI
-	MOVQ    16(AX), R8
-	MOVQ    24(AX), AX
-	VMOVDQU transpose2Widen<>+0(SB), Y0
-	VMOVDQU transpose2Narrow<>+0(SB), Y1
-	VMOVDQU transpose2Join<>+0(SB), Y2
-	TESTQ   BX, BX
-	JZ      blockDone
+	MOVQ  dst+0(FP), AX
+	MOVQ  rows+8(FP), CX
+	MOVQ  at+16(FP), DX
+	MOVQ  blocks+24(FP), BX
+	XORQ  SI, SI
+	TESTQ BX, BX
+	JZ    blockDone
 
 block:
-	MOVQ        (CX), R9
-	MOVQ        96(CX), R10
-	VMOVDQU     (R9)(DX*1), X3
-	VINSERTI128 $0x01, (R10)(DX*1), Y3, Y3
-	VPSHUFB     Y0, Y3, Y3
-	MOVQ        24(CX), R9
-	MOVQ        120(CX), R10
-	VMOVDQU     (R9)(DX*1), X4
-	VINSERTI128 $0x01, (R10)(DX*1), Y4, Y4
-	VPSHUFB     Y0, Y4, Y4
-	MOVQ        48(CX), R9
-	MOVQ        144(CX), R10
-	VMOVDQU     (R9)(DX*1), X5
-	VINSERTI128 $0x01, (R10)(DX*1), Y5, Y5
-	VPSHUFB     Y0, Y5, Y5
-	MOVQ        72(CX), R9
-	MOVQ        168(CX), R10
-	VMOVDQU     (R9)(DX*1), X6
-	VINSERTI128 $0x01, (R10)(DX*1), Y6, Y6
-	VPSHUFB     Y0, Y6, Y6
-	VPUNPCKLDQ  Y5, Y3, Y7
-	VPUNPCKHDQ  Y5, Y3, Y8
-	VPUNPCKLDQ  Y6, Y4, Y9
-	VPUNPCKHDQ  Y6, Y4, Y10
-	VPUNPCKLDQ  Y9, Y7, Y11
-	VPUNPCKHDQ  Y9, Y7, Y7
-	VPUNPCKLDQ  Y10, Y8, Y9
-	VPUNPCKHDQ  Y10, Y8, Y8
-	VPSHUFB     Y1, Y11, Y11
-	VPERMD      Y11, Y2, Y11
-	VMOVDQU     X11, (SI)
-	VPSHUFB     Y1, Y7, Y7
-	VPERMD      Y7, Y2, Y7
-	VMOVDQU     X7, (DI)
-	VPSHUFB     Y1, Y9, Y9
-	VPERMD      Y9, Y2, Y9
-	VMOVDQU     X9, (R8)
-	VPSHUFB     Y1, Y8, Y8
-	VPERMD      Y8, Y2, Y8
-	VMOVDQU     X8, (AX)
-	ADDQ        $0x00000010, SI
-	ADDQ        $0x00000010, DI
-	ADDQ        $0x00000010, R8
-	ADDQ        $0x00000010, AX
-	ADDQ        $0x000000c0, CX
-	DECQ        BX
-	JNZ         block
+	MOVQ           (CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           192(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y0
+	VINSERTI128    $0x01, (R8)(DX*1), Y0, Y0
+	MOVQ           24(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           216(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y1
+	VINSERTI128    $0x01, (R8)(DX*1), Y1, Y1
+	MOVQ           48(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           240(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y2
+	VINSERTI128    $0x01, (R8)(DX*1), Y2, Y2
+	MOVQ           72(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           264(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y3
+	VINSERTI128    $0x01, (R8)(DX*1), Y3, Y3
+	MOVQ           96(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           288(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y4
+	VINSERTI128    $0x01, (R8)(DX*1), Y4, Y4
+	MOVQ           120(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           312(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y5
+	VINSERTI128    $0x01, (R8)(DX*1), Y5, Y5
+	MOVQ           144(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           336(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y6
+	VINSERTI128    $0x01, (R8)(DX*1), Y6, Y6
+	MOVQ           168(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           360(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y7
+	VINSERTI128    $0x01, (R8)(DX*1), Y7, Y7
+	VPUNPCKLWD     Y4, Y0, Y8
+	VPUNPCKHWD     Y4, Y0, Y0
+	VPUNPCKLWD     Y5, Y1, Y4
+	VPUNPCKHWD     Y5, Y1, Y1
+	VPUNPCKLWD     Y6, Y2, Y5
+	VPUNPCKHWD     Y6, Y2, Y2
+	VPUNPCKLWD     Y7, Y3, Y6
+	VPUNPCKHWD     Y7, Y3, Y3
+	VPUNPCKLWD     Y5, Y8, Y7
+	VPUNPCKHWD     Y5, Y8, Y5
+	VPUNPCKLWD     Y2, Y0, Y8
+	VPUNPCKHWD     Y2, Y0, Y0
+	VPUNPCKLWD     Y6, Y4, Y2
+	VPUNPCKHWD     Y6, Y4, Y4
+	VPUNPCKLWD     Y3, Y1, Y6
+	VPUNPCKHWD     Y3, Y1, Y1
+	VPUNPCKLWD     Y2, Y7, Y3
+	VPUNPCKHWD     Y2, Y7, Y2
+	VPUNPCKLWD     Y4, Y5, Y7
+	VPUNPCKHWD     Y4, Y5, Y4
+	VPUNPCKLWD     Y6, Y8, Y5
+	VPUNPCKHWD     Y6, Y8, Y6
+	VPUNPCKLWD     Y1, Y0, Y8
+	VPUNPCKHWD     Y1, Y0, Y0
+	MOVQ           (AX), DI
+	VMOVDQU        Y3, (DI)(SI*1)
+	MOVQ           8(AX), DI
+	VMOVDQU        Y2, (DI)(SI*1)
+	MOVQ           16(AX), DI
+	VMOVDQU        Y7, (DI)(SI*1)
+	MOVQ           24(AX), DI
+	VMOVDQU        Y4, (DI)(SI*1)
+	MOVQ           32(AX), DI
+	VMOVDQU        Y5, (DI)(SI*1)
+	MOVQ           40(AX), DI
+	VMOVDQU        Y6, (DI)(SI*1)
+	MOVQ           48(AX), DI
+	VMOVDQU        Y8, (DI)(SI*1)
+	MOVQ           56(AX), DI
+	VMOVDQU        Y0, (DI)(SI*1)
+	ADDQ           $0x00000020, SI
+	ADDQ           $0x00000180, CX
+	DECQ           BX
+	JNZ            block
 
 blockDone:
 	VZEROUPPER
 	RET
-
-DATA transpose2Widen<>+0(SB)/1, $0x00
-DATA transpose2Widen<>+1(SB)/1, $0x01
-DATA transpose2Widen<>+2(SB)/1, $0x02
-DATA transpose2Widen<>+3(SB)/1, $0x03
-DATA transpose2Widen<>+4(SB)/1, $0x02
-DATA transpose2Widen<>+5(SB)/1, $0x03
-DATA transpose2Widen<>+6(SB)/1, $0x04
-DATA transpose2Widen<>+7(SB)/1, $0x05
-DATA transpose2Widen<>+8(SB)/1, $0x04
-DATA transpose2Widen<>+9(SB)/1, $0x05
-DATA transpose2Widen<>+10(SB)/1, $0x06
-DATA transpose2Widen<>+11(SB)/1, $0x07
-DATA transpose2Widen<>+12(SB)/1, $0x06
-DATA transpose2Widen<>+13(SB)/1, $0x07
-DATA transpose2Widen<>+14(SB)/1, $0x08
-DATA transpose2Widen<>+15(SB)/1, $0x09
-DATA transpose2Widen<>+16(SB)/1, $0x00
-DATA transpose2Widen<>+17(SB)/1, $0x01
-DATA transpose2Widen<>+18(SB)/1, $0x02
-DATA transpose2Widen<>+19(SB)/1, $0x03
-DATA transpose2Widen<>+20(SB)/1, $0x02
-DATA transpose2Widen<>+21(SB)/1, $0x03
-DATA transpose2Widen<>+22(SB)/1, $0x04
-DATA transpose2Widen<>+23(SB)/1, $0x05
-DATA transpose2Widen<>+24(SB)/1, $0x04
-DATA transpose2Widen<>+25(SB)/1, $0x05
-DATA transpose2Widen<>+26(SB)/1, $0x06
-DATA transpose2Widen<>+27(SB)/1, $0x07
-DATA transpose2Widen<>+28(SB)/1, $0x06
-DATA transpose2Widen<>+29(SB)/1, $0x07
-DATA transpose2Widen<>+30(SB)/1, $0x08
-DATA transpose2Widen<>+31(SB)/1, $0x09
-GLOBL transpose2Widen<>(SB), RODATA|NOPTR, $32
-
-DATA transpose2Narrow<>+0(SB)/1, $0x00
-DATA transpose2Narrow<>+1(SB)/1, $0x01
-DATA transpose2Narrow<>+2(SB)/1, $0x04
-DATA transpose2Narrow<>+3(SB)/1, $0x05
-DATA transpose2Narrow<>+4(SB)/1, $0x08
-DATA transpose2Narrow<>+5(SB)/1, $0x09
-DATA transpose2Narrow<>+6(SB)/1, $0x0c
-DATA transpose2Narrow<>+7(SB)/1, $0x0d
-DATA transpose2Narrow<>+8(SB)/1, $0x00
-DATA transpose2Narrow<>+9(SB)/1, $0x01
-DATA transpose2Narrow<>+10(SB)/1, $0x04
-DATA transpose2Narrow<>+11(SB)/1, $0x05
-DATA transpose2Narrow<>+12(SB)/1, $0x08
-DATA transpose2Narrow<>+13(SB)/1, $0x09
-DATA transpose2Narrow<>+14(SB)/1, $0x0c
-DATA transpose2Narrow<>+15(SB)/1, $0x0d
-DATA transpose2Narrow<>+16(SB)/1, $0x00
-DATA transpose2Narrow<>+17(SB)/1, $0x01
-DATA transpose2Narrow<>+18(SB)/1, $0x04
-DATA transpose2Narrow<>+19(SB)/1, $0x05
-DATA transpose2Narrow<>+20(SB)/1, $0x08
-DATA transpose2Narrow<>+21(SB)/1, $0x09
-DATA transpose2Narrow<>+22(SB)/1, $0x0c
-DATA transpose2Narrow<>+23(SB)/1, $0x0d
-DATA transpose2Narrow<>+24(SB)/1, $0x00
-DATA transpose2Narrow<>+25(SB)/1, $0x01
-DATA transpose2Narrow<>+26(SB)/1, $0x04
-DATA transpose2Narrow<>+27(SB)/1, $0x05
-DATA transpose2Narrow<>+28(SB)/1, $0x08
-DATA transpose2Narrow<>+29(SB)/1, $0x09
-DATA transpose2Narrow<>+30(SB)/1, $0x0c
-DATA transpose2Narrow<>+31(SB)/1, $0x0d
-GLOBL transpose2Narrow<>(SB), RODATA|NOPTR, $32
-
-DATA transpose2Join<>+0(SB)/1, $0x00
-DATA transpose2Join<>+1(SB)/1, $0x00
-DATA transpose2Join<>+2(SB)/1, $0x00
-DATA transpose2Join<>+3(SB)/1, $0x00
-DATA transpose2Join<>+4(SB)/1, $0x01
-DATA transpose2Join<>+5(SB)/1, $0x01
-DATA transpose2Join<>+6(SB)/1, $0x01
-DATA transpose2Join<>+7(SB)/1, $0x01
-DATA transpose2Join<>+8(SB)/1, $0x04
-DATA transpose2Join<>+9(SB)/1, $0x04
-DATA transpose2Join<>+10(SB)/1, $0x04
-DATA transpose2Join<>+11(SB)/1, $0x04
-DATA transpose2Join<>+12(SB)/1, $0x05
-DATA transpose2Join<>+13(SB)/1, $0x05
-DATA transpose2Join<>+14(SB)/1, $0x05
-DATA transpose2Join<>+15(SB)/1, $0x05
-DATA transpose2Join<>+16(SB)/1, $0x00
-DATA transpose2Join<>+17(SB)/1, $0x00
-DATA transpose2Join<>+18(SB)/1, $0x00
-DATA transpose2Join<>+19(SB)/1, $0x00
-DATA transpose2Join<>+20(SB)/1, $0x01
-DATA transpose2Join<>+21(SB)/1, $0x01
-DATA transpose2Join<>+22(SB)/1, $0x01
-DATA transpose2Join<>+23(SB)/1, $0x01
-DATA transpose2Join<>+24(SB)/1, $0x04
-DATA transpose2Join<>+25(SB)/1, $0x04
-DATA transpose2Join<>+26(SB)/1, $0x04
-DATA transpose2Join<>+27(SB)/1, $0x04
-DATA transpose2Join<>+28(SB)/1, $0x05
-DATA transpose2Join<>+29(SB)/1, $0x05
-DATA transpose2Join<>+30(SB)/1, $0x05
-DATA transpose2Join<>+31(SB)/1, $0x05
-GLOBL transpose2Join<>(SB), RODATA|NOPTR, $32
 
 // func transpose3AVX2(dst **byte, rows *byte, at int, blocks int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·transpose3AVX2(SB), NOSPLIT, $0-32
-	MOVQ    dst+0(FP), AX
-	MOVQ    rows+8(FP), CX
-	MOVQ    at+16(FP), DX
-	MOVQ    blocks+24(FP), BX
-	MOVQ    (AX), SI
-	MOVQ    8(AX), DI
-	MOVQ    16(AX), R8
-	MOVQ    24(AX), AX
-	VMOVDQU transpose3Widen<>+0(SB), Y0
-	VMOVDQU transpose3Narrow<>+0(SB), Y1
-	VMOVDQU transpose3Join<>+0(SB), Y2
-	TESTQ   BX, BX
-	JZ      blockDone
+	MOVQ  dst+0(FP), AX
+	MOVQ  rows+8(FP), CX
+	MOVQ  at+16(FP), DX
+	MOVQ  blocks+24(FP), BX
+	XORQ  SI, SI
+	TESTQ BX, BX
+	JZ    blockDone
 
 block:
-	MOVQ         (CX), R9
-	MOVQ         96(CX), R10
-	VMOVDQU      (R9)(DX*1), X3
-	VINSERTI128  $0x01, (R10)(DX*1), Y3, Y3
-	VPSHUFB      Y0, Y3, Y3
-	MOVQ         24(CX), R9
-	MOVQ         120(CX), R10
-	VMOVDQU      (R9)(DX*1), X4
-	VINSERTI128  $0x01, (R10)(DX*1), Y4, Y4
-	VPSHUFB      Y0, Y4, Y4
-	MOVQ         48(CX), R9
-	MOVQ         144(CX), R10
-	VMOVDQU      (R9)(DX*1), X5
-	VINSERTI128  $0x01, (R10)(DX*1), Y5, Y5
-	VPSHUFB      Y0, Y5, Y5
-	MOVQ         72(CX), R9
-	MOVQ         168(CX), R10
-	VMOVDQU      (R9)(DX*1), X6
-	VINSERTI128  $0x01, (R10)(DX*1), Y6, Y6
-	VPSHUFB      Y0, Y6, Y6
-	VPUNPCKLDQ   Y5, Y3, Y7
-	VPUNPCKHDQ   Y5, Y3, Y8
-	VPUNPCKLDQ   Y6, Y4, Y9
-	VPUNPCKHDQ   Y6, Y4, Y10
-	VPUNPCKLDQ   Y9, Y7, Y11
-	VPUNPCKHDQ   Y9, Y7, Y7
-	VPUNPCKLDQ   Y10, Y8, Y9
-	VPUNPCKHDQ   Y10, Y8, Y8
-	VPSHUFB      Y1, Y11, Y11
-	VPERMD       Y11, Y2, Y11
-	VMOVDQU      X11, (SI)
-	VEXTRACTI128 $0x01, Y11, X11
-	VMOVQ        X11, 16(SI)
-	VPSHUFB      Y1, Y7, Y7
-	VPERMD       Y7, Y2, Y7
-	VMOVDQU      X7, (DI)
-	VEXTRACTI128 $0x01, Y7, X7
-	VMOVQ        X7, 16(DI)
-	VPSHUFB      Y1, Y9, Y9
-	VPERMD       Y9, Y2, Y9
-	VMOVDQU      X9, (R8)
-	VEXTRACTI128 $0x01, Y9, X9
-	VMOVQ        X9, 16(R8)
-	VPSHUFB      Y1, Y8, Y8
-	VPERMD       Y8, Y2, Y8
-	VMOVDQU      X8, (AX)
-	VEXTRACTI128 $0x01, Y8, X8
-	VMOVQ        X8, 16(AX)
-	ADDQ         $0x00000018, SI
-	ADDQ         $0x00000018, DI
-	ADDQ         $0x00000018, R8
-	ADDQ         $0x00000018, AX
-	ADDQ         $0x000000c0, CX
-	DECQ         BX
-	JNZ          block
+	MOVQ           (CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           96(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y0
+	VINSERTI128    $0x01, (R8)(DX*1), Y0, Y0
+	VPSHUFB        widenAVX2<>+0(SB), Y0, Y0
+	MOVQ           24(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           120(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y1
+	VINSERTI128    $0x01, (R8)(DX*1), Y1, Y1
+	VPSHUFB        widenAVX2<>+0(SB), Y1, Y1
+	MOVQ           48(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           144(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y2
+	VINSERTI128    $0x01, (R8)(DX*1), Y2, Y2
+	VPSHUFB        widenAVX2<>+0(SB), Y2, Y2
+	MOVQ           72(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           168(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y3
+	VINSERTI128    $0x01, (R8)(DX*1), Y3, Y3
+	VPSHUFB        widenAVX2<>+0(SB), Y3, Y3
+	VPUNPCKLDQ     Y2, Y0, Y4
+	VPUNPCKHDQ     Y2, Y0, Y0
+	VPUNPCKLDQ     Y3, Y1, Y2
+	VPUNPCKHDQ     Y3, Y1, Y1
+	VPUNPCKLDQ     Y2, Y4, Y3
+	VPUNPCKHDQ     Y2, Y4, Y2
+	VPUNPCKLDQ     Y1, Y0, Y4
+	VPUNPCKHDQ     Y1, Y0, Y0
+	VPSHUFB        narrowAVX2<>+0(SB), Y3, Y3
+	VMOVDQU        joinAVX2<>+0(SB), Y1
+	VPERMD         Y3, Y1, Y3
+	MOVQ           (AX), DI
+	VMOVDQU        X3, (DI)(SI*1)
+	VEXTRACTI128   $0x01, Y3, X1
+	VMOVQ          X1, 16(DI)(SI*1)
+	VPSHUFB        narrowAVX2<>+0(SB), Y2, Y2
+	VMOVDQU        joinAVX2<>+0(SB), Y1
+	VPERMD         Y2, Y1, Y2
+	MOVQ           8(AX), DI
+	VMOVDQU        X2, (DI)(SI*1)
+	VEXTRACTI128   $0x01, Y2, X1
+	VMOVQ          X1, 16(DI)(SI*1)
+	VPSHUFB        narrowAVX2<>+0(SB), Y4, Y4
+	VMOVDQU        joinAVX2<>+0(SB), Y1
+	VPERMD         Y4, Y1, Y4
+	MOVQ           16(AX), DI
+	VMOVDQU        X4, (DI)(SI*1)
+	VEXTRACTI128   $0x01, Y4, X1
+	VMOVQ          X1, 16(DI)(SI*1)
+	VPSHUFB        narrowAVX2<>+0(SB), Y0, Y0
+	VMOVDQU        joinAVX2<>+0(SB), Y1
+	VPERMD         Y0, Y1, Y0
+	MOVQ           24(AX), DI
+	VMOVDQU        X0, (DI)(SI*1)
+	VEXTRACTI128   $0x01, Y0, X0
+	VMOVQ          X0, 16(DI)(SI*1)
+	ADDQ           $0x00000018, SI
+	ADDQ           $0x000000c0, CX
+	DECQ           BX
+	JNZ            block
 
 blockDone:
 	VZEROUPPER
 	RET
 
-DATA transpose3Widen<>+0(SB)/1, $0x00
-DATA transpose3Widen<>+1(SB)/1, $0x01
-DATA transpose3Widen<>+2(SB)/1, $0x02
-DATA transpose3Widen<>+3(SB)/1, $0x03
-DATA transpose3Widen<>+4(SB)/1, $0x03
-DATA transpose3Widen<>+5(SB)/1, $0x04
-DATA transpose3Widen<>+6(SB)/1, $0x05
-DATA transpose3Widen<>+7(SB)/1, $0x06
-DATA transpose3Widen<>+8(SB)/1, $0x06
-DATA transpose3Widen<>+9(SB)/1, $0x07
-DATA transpose3Widen<>+10(SB)/1, $0x08
-DATA transpose3Widen<>+11(SB)/1, $0x09
-DATA transpose3Widen<>+12(SB)/1, $0x09
-DATA transpose3Widen<>+13(SB)/1, $0x0a
-DATA transpose3Widen<>+14(SB)/1, $0x0b
-DATA transpose3Widen<>+15(SB)/1, $0x0c
-DATA transpose3Widen<>+16(SB)/1, $0x00
-DATA transpose3Widen<>+17(SB)/1, $0x01
-DATA transpose3Widen<>+18(SB)/1, $0x02
-DATA transpose3Widen<>+19(SB)/1, $0x03
-DATA transpose3Widen<>+20(SB)/1, $0x03
-DATA transpose3Widen<>+21(SB)/1, $0x04
-DATA transpose3Widen<>+22(SB)/1, $0x05
-DATA transpose3Widen<>+23(SB)/1, $0x06
-DATA transpose3Widen<>+24(SB)/1, $0x06
-DATA transpose3Widen<>+25(SB)/1, $0x07
-DATA transpose3Widen<>+26(SB)/1, $0x08
-DATA transpose3Widen<>+27(SB)/1, $0x09
-DATA transpose3Widen<>+28(SB)/1, $0x09
-DATA transpose3Widen<>+29(SB)/1, $0x0a
-DATA transpose3Widen<>+30(SB)/1, $0x0b
-DATA transpose3Widen<>+31(SB)/1, $0x0c
-GLOBL transpose3Widen<>(SB), RODATA|NOPTR, $32
+DATA widenAVX2<>+0(SB)/1, $0x00
+DATA widenAVX2<>+1(SB)/1, $0x01
+DATA widenAVX2<>+2(SB)/1, $0x02
+DATA widenAVX2<>+3(SB)/1, $0x03
+DATA widenAVX2<>+4(SB)/1, $0x03
+DATA widenAVX2<>+5(SB)/1, $0x04
+DATA widenAVX2<>+6(SB)/1, $0x05
+DATA widenAVX2<>+7(SB)/1, $0x06
+DATA widenAVX2<>+8(SB)/1, $0x06
+DATA widenAVX2<>+9(SB)/1, $0x07
+DATA widenAVX2<>+10(SB)/1, $0x08
+DATA widenAVX2<>+11(SB)/1, $0x09
+DATA widenAVX2<>+12(SB)/1, $0x09
+DATA widenAVX2<>+13(SB)/1, $0x0a
+DATA widenAVX2<>+14(SB)/1, $0x0b
+DATA widenAVX2<>+15(SB)/1, $0x0c
+DATA widenAVX2<>+16(SB)/1, $0x00
+DATA widenAVX2<>+17(SB)/1, $0x01
+DATA widenAVX2<>+18(SB)/1, $0x02
+DATA widenAVX2<>+19(SB)/1, $0x03
+DATA widenAVX2<>+20(SB)/1, $0x03
+DATA widenAVX2<>+21(SB)/1, $0x04
+DATA widenAVX2<>+22(SB)/1, $0x05
+DATA widenAVX2<>+23(SB)/1, $0x06
+DATA widenAVX2<>+24(SB)/1, $0x06
+DATA widenAVX2<>+25(SB)/1, $0x07
+DATA widenAVX2<>+26(SB)/1, $0x08
+DATA widenAVX2<>+27(SB)/1, $0x09
+DATA widenAVX2<>+28(SB)/1, $0x09
+DATA widenAVX2<>+29(SB)/1, $0x0a
+DATA widenAVX2<>+30(SB)/1, $0x0b
+DATA widenAVX2<>+31(SB)/1, $0x0c
+GLOBL widenAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA transpose3Narrow<>+0(SB)/1, $0x00
-DATA transpose3Narrow<>+1(SB)/1, $0x01
-DATA transpose3Narrow<>+2(SB)/1, $0x02
-DATA transpose3Narrow<>+3(SB)/1, $0x04
-DATA transpose3Narrow<>+4(SB)/1, $0x05
-DATA transpose3Narrow<>+5(SB)/1, $0x06
-DATA transpose3Narrow<>+6(SB)/1, $0x08
-DATA transpose3Narrow<>+7(SB)/1, $0x09
-DATA transpose3Narrow<>+8(SB)/1, $0x0a
-DATA transpose3Narrow<>+9(SB)/1, $0x0c
-DATA transpose3Narrow<>+10(SB)/1, $0x0d
-DATA transpose3Narrow<>+11(SB)/1, $0x0e
-DATA transpose3Narrow<>+12(SB)/1, $0x00
-DATA transpose3Narrow<>+13(SB)/1, $0x01
-DATA transpose3Narrow<>+14(SB)/1, $0x02
-DATA transpose3Narrow<>+15(SB)/1, $0x04
-DATA transpose3Narrow<>+16(SB)/1, $0x00
-DATA transpose3Narrow<>+17(SB)/1, $0x01
-DATA transpose3Narrow<>+18(SB)/1, $0x02
-DATA transpose3Narrow<>+19(SB)/1, $0x04
-DATA transpose3Narrow<>+20(SB)/1, $0x05
-DATA transpose3Narrow<>+21(SB)/1, $0x06
-DATA transpose3Narrow<>+22(SB)/1, $0x08
-DATA transpose3Narrow<>+23(SB)/1, $0x09
-DATA transpose3Narrow<>+24(SB)/1, $0x0a
-DATA transpose3Narrow<>+25(SB)/1, $0x0c
-DATA transpose3Narrow<>+26(SB)/1, $0x0d
-DATA transpose3Narrow<>+27(SB)/1, $0x0e
-DATA transpose3Narrow<>+28(SB)/1, $0x00
-DATA transpose3Narrow<>+29(SB)/1, $0x01
-DATA transpose3Narrow<>+30(SB)/1, $0x02
-DATA transpose3Narrow<>+31(SB)/1, $0x04
-GLOBL transpose3Narrow<>(SB), RODATA|NOPTR, $32
+DATA narrowAVX2<>+0(SB)/1, $0x00
+DATA narrowAVX2<>+1(SB)/1, $0x01
+DATA narrowAVX2<>+2(SB)/1, $0x02
+DATA narrowAVX2<>+3(SB)/1, $0x04
+DATA narrowAVX2<>+4(SB)/1, $0x05
+DATA narrowAVX2<>+5(SB)/1, $0x06
+DATA narrowAVX2<>+6(SB)/1, $0x08
+DATA narrowAVX2<>+7(SB)/1, $0x09
+DATA narrowAVX2<>+8(SB)/1, $0x0a
+DATA narrowAVX2<>+9(SB)/1, $0x0c
+DATA narrowAVX2<>+10(SB)/1, $0x0d
+DATA narrowAVX2<>+11(SB)/1, $0x0e
+DATA narrowAVX2<>+12(SB)/1, $0x00
+DATA narrowAVX2<>+13(SB)/1, $0x01
+DATA narrowAVX2<>+14(SB)/1, $0x02
+DATA narrowAVX2<>+15(SB)/1, $0x04
+DATA narrowAVX2<>+16(SB)/1, $0x00
+DATA narrowAVX2<>+17(SB)/1, $0x01
+DATA narrowAVX2<>+18(SB)/1, $0x02
+DATA narrowAVX2<>+19(SB)/1, $0x04
+DATA narrowAVX2<>+20(SB)/1, $0x05
+DATA narrowAVX2<>+21(SB)/1, $0x06
+DATA narrowAVX2<>+22(SB)/1, $0x08
+DATA narrowAVX2<>+23(SB)/1, $0x09
+DATA narrowAVX2<>+24(SB)/1, $0x0a
+DATA narrowAVX2<>+25(SB)/1, $0x0c
+DATA narrowAVX2<>+26(SB)/1, $0x0d
+DATA narrowAVX2<>+27(SB)/1, $0x0e
+DATA narrowAVX2<>+28(SB)/1, $0x00
+DATA narrowAVX2<>+29(SB)/1, $0x01
+DATA narrowAVX2<>+30(SB)/1, $0x02
+DATA narrowAVX2<>+31(SB)/1, $0x04
+GLOBL narrowAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA transpose3Join<>+0(SB)/1, $0x00
-DATA transpose3Join<>+1(SB)/1, $0x00
-DATA transpose3Join<>+2(SB)/1, $0x00
-DATA transpose3Join<>+3(SB)/1, $0x00
-DATA transpose3Join<>+4(SB)/1, $0x01
-DATA transpose3Join<>+5(SB)/1, $0x01
-DATA transpose3Join<>+6(SB)/1, $0x01
-DATA transpose3Join<>+7(SB)/1, $0x01
-DATA transpose3Join<>+8(SB)/1, $0x02
-DATA transpose3Join<>+9(SB)/1, $0x02
-DATA transpose3Join<>+10(SB)/1, $0x02
-DATA transpose3Join<>+11(SB)/1, $0x02
-DATA transpose3Join<>+12(SB)/1, $0x04
-DATA transpose3Join<>+13(SB)/1, $0x04
-DATA transpose3Join<>+14(SB)/1, $0x04
-DATA transpose3Join<>+15(SB)/1, $0x04
-DATA transpose3Join<>+16(SB)/1, $0x05
-DATA transpose3Join<>+17(SB)/1, $0x05
-DATA transpose3Join<>+18(SB)/1, $0x05
-DATA transpose3Join<>+19(SB)/1, $0x05
-DATA transpose3Join<>+20(SB)/1, $0x06
-DATA transpose3Join<>+21(SB)/1, $0x06
-DATA transpose3Join<>+22(SB)/1, $0x06
-DATA transpose3Join<>+23(SB)/1, $0x06
-DATA transpose3Join<>+24(SB)/1, $0x00
-DATA transpose3Join<>+25(SB)/1, $0x00
-DATA transpose3Join<>+26(SB)/1, $0x00
-DATA transpose3Join<>+27(SB)/1, $0x00
-DATA transpose3Join<>+28(SB)/1, $0x01
-DATA transpose3Join<>+29(SB)/1, $0x01
-DATA transpose3Join<>+30(SB)/1, $0x01
-DATA transpose3Join<>+31(SB)/1, $0x01
-GLOBL transpose3Join<>(SB), RODATA|NOPTR, $32
+DATA joinAVX2<>+0(SB)/1, $0x00
+DATA joinAVX2<>+1(SB)/1, $0x00
+DATA joinAVX2<>+2(SB)/1, $0x00
+DATA joinAVX2<>+3(SB)/1, $0x00
+DATA joinAVX2<>+4(SB)/1, $0x01
+DATA joinAVX2<>+5(SB)/1, $0x00
+DATA joinAVX2<>+6(SB)/1, $0x00
+DATA joinAVX2<>+7(SB)/1, $0x00
+DATA joinAVX2<>+8(SB)/1, $0x02
+DATA joinAVX2<>+9(SB)/1, $0x00
+DATA joinAVX2<>+10(SB)/1, $0x00
+DATA joinAVX2<>+11(SB)/1, $0x00
+DATA joinAVX2<>+12(SB)/1, $0x04
+DATA joinAVX2<>+13(SB)/1, $0x00
+DATA joinAVX2<>+14(SB)/1, $0x00
+DATA joinAVX2<>+15(SB)/1, $0x00
+DATA joinAVX2<>+16(SB)/1, $0x05
+DATA joinAVX2<>+17(SB)/1, $0x00
+DATA joinAVX2<>+18(SB)/1, $0x00
+DATA joinAVX2<>+19(SB)/1, $0x00
+DATA joinAVX2<>+20(SB)/1, $0x06
+DATA joinAVX2<>+21(SB)/1, $0x00
+DATA joinAVX2<>+22(SB)/1, $0x00
+DATA joinAVX2<>+23(SB)/1, $0x00
+DATA joinAVX2<>+24(SB)/1, $0x00
+DATA joinAVX2<>+25(SB)/1, $0x00
+DATA joinAVX2<>+26(SB)/1, $0x00
+DATA joinAVX2<>+27(SB)/1, $0x00
+DATA joinAVX2<>+28(SB)/1, $0x00
+DATA joinAVX2<>+29(SB)/1, $0x00
+DATA joinAVX2<>+30(SB)/1, $0x00
+DATA joinAVX2<>+31(SB)/1, $0x00
+GLOBL joinAVX2<>(SB), RODATA|NOPTR, $32
 
 // func transpose4AVX2(dst **byte, rows *byte, at int, blocks int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·transpose4AVX2(SB), NOSPLIT, $0-32
-	MOVQ    dst+0(FP), AX
-	MOVQ    rows+8(FP), CX
-	MOVQ    at+16(FP), DX
-	MOVQ    blocks+24(FP), BX
-	MOVQ    (AX), SI
-	MOVQ    8(AX), DI
-	MOVQ    16(AX), R8
-	MOVQ    24(AX), AX
-	VMOVDQU transpose4Widen<>+0(SB), Y0
-	VMOVDQU transpose4Narrow<>+0(SB), Y1
-	VMOVDQU transpose4Join<>+0(SB), Y2
-	TESTQ   BX, BX
-	JZ      blockDone
+	MOVQ  dst+0(FP), AX
+	MOVQ  rows+8(FP), CX
+	MOVQ  at+16(FP), DX
+	MOVQ  blocks+24(FP), BX
+	XORQ  SI, SI
+	TESTQ BX, BX
+	JZ    blockDone
 
 block:
-	MOVQ        (CX), R9
-	MOVQ        96(CX), R10
-	VMOVDQU     (R9)(DX*1), X3
-	VINSERTI128 $0x01, (R10)(DX*1), Y3, Y3
-	VPSHUFB     Y0, Y3, Y3
-	MOVQ        24(CX), R9
-	MOVQ        120(CX), R10
-	VMOVDQU     (R9)(DX*1), X4
-	VINSERTI128 $0x01, (R10)(DX*1), Y4, Y4
-	VPSHUFB     Y0, Y4, Y4
-	MOVQ        48(CX), R9
-	MOVQ        144(CX), R10
-	VMOVDQU     (R9)(DX*1), X5
-	VINSERTI128 $0x01, (R10)(DX*1), Y5, Y5
-	VPSHUFB     Y0, Y5, Y5
-	MOVQ        72(CX), R9
-	MOVQ        168(CX), R10
-	VMOVDQU     (R9)(DX*1), X6
-	VINSERTI128 $0x01, (R10)(DX*1), Y6, Y6
-	VPSHUFB     Y0, Y6, Y6
-	VPUNPCKLDQ  Y5, Y3, Y7
-	VPUNPCKHDQ  Y5, Y3, Y8
-	VPUNPCKLDQ  Y6, Y4, Y9
-	VPUNPCKHDQ  Y6, Y4, Y10
-	VPUNPCKLDQ  Y9, Y7, Y11
-	VPUNPCKHDQ  Y9, Y7, Y7
-	VPUNPCKLDQ  Y10, Y8, Y9
-	VPUNPCKHDQ  Y10, Y8, Y8
-	VPSHUFB     Y1, Y11, Y11
-	VPERMD      Y11, Y2, Y11
-	VMOVDQU     Y11, (SI)
-	VPSHUFB     Y1, Y7, Y7
-	VPERMD      Y7, Y2, Y7
-	VMOVDQU     Y7, (DI)
-	VPSHUFB     Y1, Y9, Y9
-	VPERMD      Y9, Y2, Y9
-	VMOVDQU     Y9, (R8)
-	VPSHUFB     Y1, Y8, Y8
-	VPERMD      Y8, Y2, Y8
-	VMOVDQU     Y8, (AX)
-	ADDQ        $0x00000020, SI
-	ADDQ        $0x00000020, DI
-	ADDQ        $0x00000020, R8
-	ADDQ        $0x00000020, AX
-	ADDQ        $0x000000c0, CX
-	DECQ        BX
-	JNZ         block
+	MOVQ           (CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           96(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y0
+	VINSERTI128    $0x01, (R8)(DX*1), Y0, Y0
+	MOVQ           24(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           120(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y1
+	VINSERTI128    $0x01, (R8)(DX*1), Y1, Y1
+	MOVQ           48(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           144(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y2
+	VINSERTI128    $0x01, (R8)(DX*1), Y2, Y2
+	MOVQ           72(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           168(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y3
+	VINSERTI128    $0x01, (R8)(DX*1), Y3, Y3
+	VPUNPCKLDQ     Y2, Y0, Y4
+	VPUNPCKHDQ     Y2, Y0, Y0
+	VPUNPCKLDQ     Y3, Y1, Y2
+	VPUNPCKHDQ     Y3, Y1, Y1
+	VPUNPCKLDQ     Y2, Y4, Y3
+	VPUNPCKHDQ     Y2, Y4, Y2
+	VPUNPCKLDQ     Y1, Y0, Y4
+	VPUNPCKHDQ     Y1, Y0, Y0
+	MOVQ           (AX), DI
+	VMOVDQU        Y3, (DI)(SI*1)
+	MOVQ           8(AX), DI
+	VMOVDQU        Y2, (DI)(SI*1)
+	MOVQ           16(AX), DI
+	VMOVDQU        Y4, (DI)(SI*1)
+	MOVQ           24(AX), DI
+	VMOVDQU        Y0, (DI)(SI*1)
+	ADDQ           $0x00000020, SI
+	ADDQ           $0x000000c0, CX
+	DECQ           BX
+	JNZ            block
 
 blockDone:
 	VZEROUPPER
 	RET
 
-DATA transpose4Widen<>+0(SB)/1, $0x00
-DATA transpose4Widen<>+1(SB)/1, $0x01
-DATA transpose4Widen<>+2(SB)/1, $0x02
-DATA transpose4Widen<>+3(SB)/1, $0x03
-DATA transpose4Widen<>+4(SB)/1, $0x04
-DATA transpose4Widen<>+5(SB)/1, $0x05
-DATA transpose4Widen<>+6(SB)/1, $0x06
-DATA transpose4Widen<>+7(SB)/1, $0x07
-DATA transpose4Widen<>+8(SB)/1, $0x08
-DATA transpose4Widen<>+9(SB)/1, $0x09
-DATA transpose4Widen<>+10(SB)/1, $0x0a
-DATA transpose4Widen<>+11(SB)/1, $0x0b
-DATA transpose4Widen<>+12(SB)/1, $0x0c
-DATA transpose4Widen<>+13(SB)/1, $0x0d
-DATA transpose4Widen<>+14(SB)/1, $0x0e
-DATA transpose4Widen<>+15(SB)/1, $0x0f
-DATA transpose4Widen<>+16(SB)/1, $0x00
-DATA transpose4Widen<>+17(SB)/1, $0x01
-DATA transpose4Widen<>+18(SB)/1, $0x02
-DATA transpose4Widen<>+19(SB)/1, $0x03
-DATA transpose4Widen<>+20(SB)/1, $0x04
-DATA transpose4Widen<>+21(SB)/1, $0x05
-DATA transpose4Widen<>+22(SB)/1, $0x06
-DATA transpose4Widen<>+23(SB)/1, $0x07
-DATA transpose4Widen<>+24(SB)/1, $0x08
-DATA transpose4Widen<>+25(SB)/1, $0x09
-DATA transpose4Widen<>+26(SB)/1, $0x0a
-DATA transpose4Widen<>+27(SB)/1, $0x0b
-DATA transpose4Widen<>+28(SB)/1, $0x0c
-DATA transpose4Widen<>+29(SB)/1, $0x0d
-DATA transpose4Widen<>+30(SB)/1, $0x0e
-DATA transpose4Widen<>+31(SB)/1, $0x0f
-GLOBL transpose4Widen<>(SB), RODATA|NOPTR, $32
+// func transpose8AVX2(dst **byte, rows *byte, at int, blocks int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·transpose8AVX2(SB), NOSPLIT, $0-32
+	MOVQ  dst+0(FP), AX
+	MOVQ  rows+8(FP), CX
+	MOVQ  at+16(FP), DX
+	MOVQ  blocks+24(FP), BX
+	XORQ  SI, SI
+	TESTQ BX, BX
+	JZ    blockDone
 
-DATA transpose4Narrow<>+0(SB)/1, $0x00
-DATA transpose4Narrow<>+1(SB)/1, $0x01
-DATA transpose4Narrow<>+2(SB)/1, $0x02
-DATA transpose4Narrow<>+3(SB)/1, $0x03
-DATA transpose4Narrow<>+4(SB)/1, $0x04
-DATA transpose4Narrow<>+5(SB)/1, $0x05
-DATA transpose4Narrow<>+6(SB)/1, $0x06
-DATA transpose4Narrow<>+7(SB)/1, $0x07
-DATA transpose4Narrow<>+8(SB)/1, $0x08
-DATA transpose4Narrow<>+9(SB)/1, $0x09
-DATA transpose4Narrow<>+10(SB)/1, $0x0a
-DATA transpose4Narrow<>+11(SB)/1, $0x0b
-DATA transpose4Narrow<>+12(SB)/1, $0x0c
-DATA transpose4Narrow<>+13(SB)/1, $0x0d
-DATA transpose4Narrow<>+14(SB)/1, $0x0e
-DATA transpose4Narrow<>+15(SB)/1, $0x0f
-DATA transpose4Narrow<>+16(SB)/1, $0x00
-DATA transpose4Narrow<>+17(SB)/1, $0x01
-DATA transpose4Narrow<>+18(SB)/1, $0x02
-DATA transpose4Narrow<>+19(SB)/1, $0x03
-DATA transpose4Narrow<>+20(SB)/1, $0x04
-DATA transpose4Narrow<>+21(SB)/1, $0x05
-DATA transpose4Narrow<>+22(SB)/1, $0x06
-DATA transpose4Narrow<>+23(SB)/1, $0x07
-DATA transpose4Narrow<>+24(SB)/1, $0x08
-DATA transpose4Narrow<>+25(SB)/1, $0x09
-DATA transpose4Narrow<>+26(SB)/1, $0x0a
-DATA transpose4Narrow<>+27(SB)/1, $0x0b
-DATA transpose4Narrow<>+28(SB)/1, $0x0c
-DATA transpose4Narrow<>+29(SB)/1, $0x0d
-DATA transpose4Narrow<>+30(SB)/1, $0x0e
-DATA transpose4Narrow<>+31(SB)/1, $0x0f
-GLOBL transpose4Narrow<>(SB), RODATA|NOPTR, $32
+block:
+	MOVQ           (CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           48(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y0
+	VINSERTI128    $0x01, (R8)(DX*1), Y0, Y0
+	MOVQ           24(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           72(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y1
+	VINSERTI128    $0x01, (R8)(DX*1), Y1, Y1
+	VPUNPCKLQDQ    Y1, Y0, Y2
+	VPUNPCKHQDQ    Y1, Y0, Y0
+	MOVQ           (AX), DI
+	VMOVDQU        Y2, (DI)(SI*1)
+	MOVQ           8(AX), DI
+	VMOVDQU        Y0, (DI)(SI*1)
+	ADDQ           $0x00000020, SI
+	ADDQ           $0x00000060, CX
+	DECQ           BX
+	JNZ            block
 
-DATA transpose4Join<>+0(SB)/1, $0x00
-DATA transpose4Join<>+1(SB)/1, $0x00
-DATA transpose4Join<>+2(SB)/1, $0x00
-DATA transpose4Join<>+3(SB)/1, $0x00
-DATA transpose4Join<>+4(SB)/1, $0x01
-DATA transpose4Join<>+5(SB)/1, $0x01
-DATA transpose4Join<>+6(SB)/1, $0x01
-DATA transpose4Join<>+7(SB)/1, $0x01
-DATA transpose4Join<>+8(SB)/1, $0x02
-DATA transpose4Join<>+9(SB)/1, $0x02
-DATA transpose4Join<>+10(SB)/1, $0x02
-DATA transpose4Join<>+11(SB)/1, $0x02
-DATA transpose4Join<>+12(SB)/1, $0x03
-DATA transpose4Join<>+13(SB)/1, $0x03
-DATA transpose4Join<>+14(SB)/1, $0x03
-DATA transpose4Join<>+15(SB)/1, $0x03
-DATA transpose4Join<>+16(SB)/1, $0x04
-DATA transpose4Join<>+17(SB)/1, $0x04
-DATA transpose4Join<>+18(SB)/1, $0x04
-DATA transpose4Join<>+19(SB)/1, $0x04
-DATA transpose4Join<>+20(SB)/1, $0x05
-DATA transpose4Join<>+21(SB)/1, $0x05
-DATA transpose4Join<>+22(SB)/1, $0x05
-DATA transpose4Join<>+23(SB)/1, $0x05
-DATA transpose4Join<>+24(SB)/1, $0x06
-DATA transpose4Join<>+25(SB)/1, $0x06
-DATA transpose4Join<>+26(SB)/1, $0x06
-DATA transpose4Join<>+27(SB)/1, $0x06
-DATA transpose4Join<>+28(SB)/1, $0x07
-DATA transpose4Join<>+29(SB)/1, $0x07
-DATA transpose4Join<>+30(SB)/1, $0x07
-DATA transpose4Join<>+31(SB)/1, $0x07
-GLOBL transpose4Join<>(SB), RODATA|NOPTR, $32
+blockDone:
+	VZEROUPPER
+	RET

@@ -182,7 +182,7 @@ func RowsOf(stages []kernels.Stage) (n int) {
 // rearranges its input, and otherwise nil.
 func AreaOf(d kernels.Decision) kernels.AreaReader {
 	if kept, ok := d.(*kernels.Kept); ok {
-		return kept.Area
+		return kept.Lend
 	}
 	return nil
 }

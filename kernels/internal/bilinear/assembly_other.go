@@ -5,15 +5,27 @@
 package bilinear
 
 // These are never called here.
-func runBytesAVX2(dst *byte, src *[]byte, steps *int, weights *float32, n int, x int, y int, width int, height int, pixel int) int {
+func greyBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int {
 	panic("not amd64")
 }
-func runWordsAVX2(dst *byte, src *[]byte, steps *int, weights *float32, n int, x int, y int, width int, height int, pixel int) int {
+func bandsBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int {
 	panic("not amd64")
 }
-func runShortsAVX2(dst *byte, src *[]byte, steps *int, weights *float32, n int, x int, y int, width int, height int, pixel int) int {
+func greyWordsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int {
 	panic("not amd64")
 }
-func runFloatsAVX2(dst *byte, src *[]byte, steps *int, weights *float32, n int, x int, y int, width int, height int, pixel int) int {
+func bandsWordsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int {
+	panic("not amd64")
+}
+func greyShortsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int {
+	panic("not amd64")
+}
+func bandsShortsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int {
+	panic("not amd64")
+}
+func greyFloatsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int {
+	panic("not amd64")
+}
+func bandsFloatsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int {
 	panic("not amd64")
 }

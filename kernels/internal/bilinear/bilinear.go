@@ -8,6 +8,8 @@
 package bilinear
 
 import (
+	"slices"
+
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/vec"
 )
@@ -17,15 +19,59 @@ import (
 // Position has x and y with 10 bits after the point.
 type Position = [2]int
 
-// Run computes the first pixels of dst, and returns their number. It needs AVX2.
-// It stops near the edges of src and before the last step, and may overwrite later pixels.
-func Run(t dtype.Type, bands int, dst []byte, src [][]byte, start Position, steps []Position, weights *[32][32][4]float32) int {
-	spare := max(1, 4-bands) // pixels that a vector may reach beyond its own
-	pixel := bands * t.Bytes()
-	n, width := len(steps)-spare, len(src[0])/pixel-1-spare
-	if n <= 0 || width <= 0 {
+// Source is the input of some rows that have the same steps.
+type Source struct {
+	t                    dtype.Type
+	bands, width, height int
+	first                *byte
+	stride               int
+	xs, ys               []int32 // of the steps; their sums with a start wrap around to the right value
+}
+
+// NewSource needs AVX2. It copies the rows unless they are evenly spaced in one piece of memory.
+func NewSource(t dtype.Type, bands int, src [][]byte, steps []Position) *Source {
+	s := &Source{t: t, bands: bands, width: len(src[0]) / bands / t.Bytes(), height: len(src), first: &src[0][0]}
+	s.stride = vec.Distance(src[0], src[min(1, len(src)-1)])
+	for y, row := range src {
+		if at := vec.Distance(src[0], row); at != y*s.stride || at < 0 || at > 1<<30 {
+			s.first, s.stride = &slices.Concat(src...)[0], len(row)
+			break
+		}
+	}
+	s.xs, s.ys = make([]int32, len(steps)), make([]int32, len(steps))
+	for i, step := range steps {
+		s.xs[i], s.ys[i] = int32(step[0]), int32(step[1])
+	}
+	return s
+}
+
+// Run computes the first pixels of dst, which has those of the steps lo to hi-1, and returns their number.
+// It stops near the edges of the input and before the last pixel, and may overwrite later pixels.
+func (s *Source) Run(dst []byte, start Position, lo, hi int, weights *[32][32][4]float32) (done int) {
+	const block, load = 8, 16
+	size := s.t.Bytes()
+	pixel, n := s.bands*size, hi-lo-1
+	lastOffset := (s.height-2)*s.stride + (s.width-1)*pixel - max(0, s.bands-4)*size - load
+	if n < block || s.width < 2 || s.height < 2 || lastOffset < 0 {
 		return 0
 	}
-	run := vec.ByType(t, runBytesAVX2, runWordsAVX2, runShortsAVX2, runFloatsAVX2)
-	return n - run(&dst[0], &src[0], &steps[0][0], &weights[0][0][0], n, start[0], start[1], width, len(src)-1, pixel)
+	routine := vec.ByType(s.t, bandsBytesAVX2, bandsWordsAVX2, bandsShortsAVX2, bandsFloatsAVX2)
+	if s.bands == 1 {
+		routine = vec.ByType(s.t, greyBytesAVX2, greyWordsAVX2, greyShortsAVX2, greyFloatsAVX2)
+	}
+	run := func(first, blocks int) (left int) {
+		for band := 0; band < s.bands; band += 4 {
+			at := max(0, min(band, s.bands-4)) * size
+			left = routine(&dst[first*pixel+at], vec.Add(s.first, at), &s.xs[lo+first], &s.ys[lo+first], &weights[0][0][0], blocks,
+				int32(start[0]), int32(start[1]), int32(s.width-2), int32(s.height-2), int32(lastOffset), int32(pixel), int32(s.stride))
+		}
+		return left
+	}
+
+	_ = dst[(n+1)*pixel-1]
+	left := run(0, n/block)
+	if left == 0 && run(n-block, 1) == 0 { // it overlaps the block before
+		return n
+	}
+	return (n/block - left) * block
 }

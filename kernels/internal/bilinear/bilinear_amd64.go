@@ -4,22 +4,42 @@
 
 package bilinear
 
-// runBytesAVX2 computes n pixels, or stops at an origin outside width × height. It returns how many are left.
+// greyBytesAVX2 computes blocks, or stops at an origin beyond one of the last values. It returns how many are left.
 //
 //go:noescape
-func runBytesAVX2(dst *byte, src *[]byte, steps *int, weights *float32, n int, x int, y int, width int, height int, pixel int) int
+func greyBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
 
-// runWordsAVX2 computes n pixels, or stops at an origin outside width × height. It returns how many are left.
+// bandsBytesAVX2 computes blocks, or stops at an origin beyond one of the last values. It returns how many are left.
 //
 //go:noescape
-func runWordsAVX2(dst *byte, src *[]byte, steps *int, weights *float32, n int, x int, y int, width int, height int, pixel int) int
+func bandsBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
 
-// runShortsAVX2 computes n pixels, or stops at an origin outside width × height. It returns how many are left.
+// greyWordsAVX2 computes blocks, or stops at an origin beyond one of the last values. It returns how many are left.
 //
 //go:noescape
-func runShortsAVX2(dst *byte, src *[]byte, steps *int, weights *float32, n int, x int, y int, width int, height int, pixel int) int
+func greyWordsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
 
-// runFloatsAVX2 computes n pixels, or stops at an origin outside width × height. It returns how many are left.
+// bandsWordsAVX2 computes blocks, or stops at an origin beyond one of the last values. It returns how many are left.
 //
 //go:noescape
-func runFloatsAVX2(dst *byte, src *[]byte, steps *int, weights *float32, n int, x int, y int, width int, height int, pixel int) int
+func bandsWordsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+
+// greyShortsAVX2 computes blocks, or stops at an origin beyond one of the last values. It returns how many are left.
+//
+//go:noescape
+func greyShortsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+
+// bandsShortsAVX2 computes blocks, or stops at an origin beyond one of the last values. It returns how many are left.
+//
+//go:noescape
+func bandsShortsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+
+// greyFloatsAVX2 computes blocks, or stops at an origin beyond one of the last values. It returns how many are left.
+//
+//go:noescape
+func greyFloatsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+
+// bandsFloatsAVX2 computes blocks, or stops at an origin beyond one of the last values. It returns how many are left.
+//
+//go:noescape
+func bandsFloatsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int

@@ -4,80 +4,303 @@
 
 #include "textflag.h"
 
-// func runBytesAVX2(dst *byte, src *[]byte, steps *int, weights *float32, n int, x int, y int, width int, height int, pixel int) int
-// Requires: AVX
-TEXT ·runBytesAVX2(SB), NOSPLIT, $0-88
-	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ steps+16(FP), DX
-	MOVQ weights+24(FP), BX
-	MOVQ n+32(FP), SI
-	MOVQ pixel+72(FP), DI
+// func greyBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+// Requires: AVX, AVX2
+TEXT ·greyBytesAVX2(SB), NOSPLIT, $64-88
+	MOVQ    dst+0(FP), AX
+	MOVLQSX pixel+68(FP), CX
+	MOVQ    src+8(FP), CX
+	MOVLQSX stride+72(FP), DX
+	ADDQ    CX, DX
+	MOVQ    xs+16(FP), BX
+	MOVQ    ys+24(FP), SI
+	MOVQ    blocks+40(FP), DI
 
-pixel:
-	MOVQ   x+40(FP), R8
-	ADDQ   (DX), R8
-	MOVQ   R8, R9
-	SARQ   $0x0a, R9
-	CMPQ   R9, width+56(FP)
-	JAE    done
-	ANDQ   $0x000003e0, R8
-	MOVQ   y+48(FP), R10
-	ADDQ   8(DX), R10
-	MOVQ   R10, R11
-	SARQ   $0x0a, R11
-	CMPQ   R11, height+64(FP)
-	JAE    done
-	ANDQ   $0x000003e0, R10
-	SHRQ   $0x01, R8
-	ADDQ   BX, R8
-	SHLQ   $0x04, R10
-	IMULQ  DI, R9
-	IMUL3Q $0x00000018, R11, R11
-	ADDQ   CX, R11
-	MOVQ   (R11), R12
-	ADDQ   R9, R12
-	MOVQ   24(R11), R11
-	ADDQ   R9, R11
-	MOVQ   AX, R9
-	ADDQ   DI, AX
-
-bands:
-	VPMOVZXBD    (R12), X0
-	VCVTDQ2PS    X0, X0
-	VBROADCASTSS (R8)(R10*1), X1
-	VMULPS       X1, X0, X0
-	VPMOVZXBD    (R12)(DI*1), X1
-	VCVTDQ2PS    X1, X1
-	VBROADCASTSS 4(R8)(R10*1), X2
-	VMULPS       X2, X1, X1
-	VADDPS       X1, X0, X1
-	VPMOVZXBD    (R11), X0
-	VCVTDQ2PS    X0, X0
-	VBROADCASTSS 8(R8)(R10*1), X2
-	VMULPS       X2, X0, X0
-	VADDPS       X0, X1, X0
-	VPMOVZXBD    (R11)(DI*1), X1
-	VCVTDQ2PS    X1, X1
-	VBROADCASTSS 12(R8)(R10*1), X2
-	VMULPS       X2, X1, X1
-	VADDPS       X1, X0, X1
-	VADDPS       biasAVX2<>+0(SB), X1, X1
-	VPSRLD       $0x0a, X1, X1
-	VPSHUFB      lowestAVX2<>+0(SB), X1, X1
-	VMOVD        X1, (R9)
-	ADDQ         $0x00000004, R12
-	ADDQ         $0x00000004, R11
-	ADDQ         $0x00000004, R9
-	CMPQ         R9, AX
-	JB           bands
-	ADDQ         $0x00000010, DX
-	DECQ         SI
-	JNZ          pixel
+block:
+	VPXOR        Y0, Y0, Y0
+	VPBROADCASTD x+48(FP), Y1
+	VPADDD       (BX), Y1, Y1
+	VPSRAD       $0x0a, Y1, Y2
+	VPBROADCASTD lastX+56(FP), Y3
+	VPMINUD      Y3, Y2, Y3
+	VXORPS       Y3, Y2, Y3
+	VPOR         Y3, Y0, Y0
+	VPBROADCASTD pixel+68(FP), Y3
+	VPMULLD      Y3, Y2, Y2
+	VPSRLD       $0x05, Y1, Y1
+	VANDPS       last32ndAVX2<>+0(SB), Y1, Y1
+	VPBROADCASTD y+52(FP), Y3
+	VPADDD       (SI), Y3, Y3
+	VPSRAD       $0x0a, Y3, Y4
+	VPBROADCASTD lastY+60(FP), Y5
+	VPMINUD      Y5, Y4, Y5
+	VXORPS       Y5, Y4, Y5
+	VPOR         Y5, Y0, Y0
+	VPBROADCASTD stride+72(FP), Y5
+	VPMULLD      Y5, Y4, Y4
+	VPSRLD       $0x05, Y3, Y3
+	VANDPS       last32ndAVX2<>+0(SB), Y3, Y3
+	VPADDD       Y2, Y4, Y2
+	VPBROADCASTD lastOffset+64(FP), Y4
+	VPMINUD      Y4, Y2, Y4
+	VXORPS       Y4, Y2, Y4
+	VPOR         Y4, Y0, Y0
+	VPTEST       Y0, Y0
+	JNZ          done
+	VMOVDQU      Y2, (SP)
+	MOVL         (SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y0
+	VPBROADCASTQ (DX)(R8*1), Y4
+	MOVL         4(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y2
+	VPBLENDD     $0x0c, Y2, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y2
+	VPBLENDD     $0x0c, Y2, Y4, Y4
+	MOVL         8(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y2
+	VPBROADCASTQ (DX)(R8*1), Y5
+	MOVL         12(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x0c, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x0c, Y6, Y5, Y5
+	MOVL         16(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y4, Y4
+	MOVL         20(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y4, Y4
+	MOVL         24(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y5, Y5
+	MOVL         28(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y5, Y5
+	VCVTDQ2PS    Y1, Y1
+	VMULPS       a32ndAVX2<>+0(SB), Y1, Y1
+	VMOVDQU      oneAVX2<>+0(SB), Y6
+	VSUBPS       Y1, Y6, Y6
+	VCVTDQ2PS    Y3, Y3
+	VMULPS       a32ndAVX2<>+0(SB), Y3, Y3
+	VMOVDQU      oneAVX2<>+0(SB), Y7
+	VSUBPS       Y3, Y7, Y7
+	VSHUFPS      $0x88, Y2, Y0, Y8
+	VPSHUFB      widenBytes0by4AVX2<>+0(SB), Y8, Y8
+	VCVTDQ2PS    Y8, Y8
+	VMULPS       Y7, Y6, Y9
+	VMULPS       Y9, Y8, Y8
+	VSHUFPS      $0x88, Y2, Y0, Y0
+	VPSHUFB      widenBytes1by4AVX2<>+0(SB), Y0, Y0
+	VCVTDQ2PS    Y0, Y0
+	VMULPS       Y7, Y1, Y2
+	VMULPS       Y2, Y0, Y0
+	VADDPS       Y0, Y8, Y0
+	VSHUFPS      $0x88, Y5, Y4, Y2
+	VPSHUFB      widenBytes0by4AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS    Y2, Y2
+	VMULPS       Y3, Y6, Y6
+	VMULPS       Y6, Y2, Y2
+	VADDPS       Y2, Y0, Y2
+	VSHUFPS      $0x88, Y5, Y4, Y0
+	VPSHUFB      widenBytes1by4AVX2<>+0(SB), Y0, Y0
+	VCVTDQ2PS    Y0, Y0
+	VMULPS       Y3, Y1, Y1
+	VMULPS       Y1, Y0, Y0
+	VADDPS       Y0, Y2, Y0
+	VADDPS       biasAVX2<>+0(SB), Y0, Y0
+	VPSRLD       $0x0a, Y0, Y0
+	VPSHUFB      lowestAVX2<>+0(SB), Y0, Y0
+	VMOVD        X0, (AX)
+	VEXTRACTI128 $0x01, Y0, X0
+	VMOVD        X0, 4(AX)
+	ADDQ         $0x00000008, AX
+	ADDQ         $0x00000020, BX
+	ADDQ         $0x00000020, SI
+	DECQ         DI
+	JNZ          block
 
 done:
-	MOVQ SI, ret+80(FP)
+	MOVQ DI, ret+80(FP)
+	VZEROUPPER
 	RET
+
+DATA last32ndAVX2<>+0(SB)/1, $0x1f
+DATA last32ndAVX2<>+1(SB)/1, $0x00
+DATA last32ndAVX2<>+2(SB)/1, $0x00
+DATA last32ndAVX2<>+3(SB)/1, $0x00
+DATA last32ndAVX2<>+4(SB)/1, $0x1f
+DATA last32ndAVX2<>+5(SB)/1, $0x00
+DATA last32ndAVX2<>+6(SB)/1, $0x00
+DATA last32ndAVX2<>+7(SB)/1, $0x00
+DATA last32ndAVX2<>+8(SB)/1, $0x1f
+DATA last32ndAVX2<>+9(SB)/1, $0x00
+DATA last32ndAVX2<>+10(SB)/1, $0x00
+DATA last32ndAVX2<>+11(SB)/1, $0x00
+DATA last32ndAVX2<>+12(SB)/1, $0x1f
+DATA last32ndAVX2<>+13(SB)/1, $0x00
+DATA last32ndAVX2<>+14(SB)/1, $0x00
+DATA last32ndAVX2<>+15(SB)/1, $0x00
+DATA last32ndAVX2<>+16(SB)/1, $0x1f
+DATA last32ndAVX2<>+17(SB)/1, $0x00
+DATA last32ndAVX2<>+18(SB)/1, $0x00
+DATA last32ndAVX2<>+19(SB)/1, $0x00
+DATA last32ndAVX2<>+20(SB)/1, $0x1f
+DATA last32ndAVX2<>+21(SB)/1, $0x00
+DATA last32ndAVX2<>+22(SB)/1, $0x00
+DATA last32ndAVX2<>+23(SB)/1, $0x00
+DATA last32ndAVX2<>+24(SB)/1, $0x1f
+DATA last32ndAVX2<>+25(SB)/1, $0x00
+DATA last32ndAVX2<>+26(SB)/1, $0x00
+DATA last32ndAVX2<>+27(SB)/1, $0x00
+DATA last32ndAVX2<>+28(SB)/1, $0x1f
+DATA last32ndAVX2<>+29(SB)/1, $0x00
+DATA last32ndAVX2<>+30(SB)/1, $0x00
+DATA last32ndAVX2<>+31(SB)/1, $0x00
+GLOBL last32ndAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA a32ndAVX2<>+0(SB)/1, $0x00
+DATA a32ndAVX2<>+1(SB)/1, $0x00
+DATA a32ndAVX2<>+2(SB)/1, $0x00
+DATA a32ndAVX2<>+3(SB)/1, $0x3d
+DATA a32ndAVX2<>+4(SB)/1, $0x00
+DATA a32ndAVX2<>+5(SB)/1, $0x00
+DATA a32ndAVX2<>+6(SB)/1, $0x00
+DATA a32ndAVX2<>+7(SB)/1, $0x3d
+DATA a32ndAVX2<>+8(SB)/1, $0x00
+DATA a32ndAVX2<>+9(SB)/1, $0x00
+DATA a32ndAVX2<>+10(SB)/1, $0x00
+DATA a32ndAVX2<>+11(SB)/1, $0x3d
+DATA a32ndAVX2<>+12(SB)/1, $0x00
+DATA a32ndAVX2<>+13(SB)/1, $0x00
+DATA a32ndAVX2<>+14(SB)/1, $0x00
+DATA a32ndAVX2<>+15(SB)/1, $0x3d
+DATA a32ndAVX2<>+16(SB)/1, $0x00
+DATA a32ndAVX2<>+17(SB)/1, $0x00
+DATA a32ndAVX2<>+18(SB)/1, $0x00
+DATA a32ndAVX2<>+19(SB)/1, $0x3d
+DATA a32ndAVX2<>+20(SB)/1, $0x00
+DATA a32ndAVX2<>+21(SB)/1, $0x00
+DATA a32ndAVX2<>+22(SB)/1, $0x00
+DATA a32ndAVX2<>+23(SB)/1, $0x3d
+DATA a32ndAVX2<>+24(SB)/1, $0x00
+DATA a32ndAVX2<>+25(SB)/1, $0x00
+DATA a32ndAVX2<>+26(SB)/1, $0x00
+DATA a32ndAVX2<>+27(SB)/1, $0x3d
+DATA a32ndAVX2<>+28(SB)/1, $0x00
+DATA a32ndAVX2<>+29(SB)/1, $0x00
+DATA a32ndAVX2<>+30(SB)/1, $0x00
+DATA a32ndAVX2<>+31(SB)/1, $0x3d
+GLOBL a32ndAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA oneAVX2<>+0(SB)/1, $0x00
+DATA oneAVX2<>+1(SB)/1, $0x00
+DATA oneAVX2<>+2(SB)/1, $0x80
+DATA oneAVX2<>+3(SB)/1, $0x3f
+DATA oneAVX2<>+4(SB)/1, $0x00
+DATA oneAVX2<>+5(SB)/1, $0x00
+DATA oneAVX2<>+6(SB)/1, $0x80
+DATA oneAVX2<>+7(SB)/1, $0x3f
+DATA oneAVX2<>+8(SB)/1, $0x00
+DATA oneAVX2<>+9(SB)/1, $0x00
+DATA oneAVX2<>+10(SB)/1, $0x80
+DATA oneAVX2<>+11(SB)/1, $0x3f
+DATA oneAVX2<>+12(SB)/1, $0x00
+DATA oneAVX2<>+13(SB)/1, $0x00
+DATA oneAVX2<>+14(SB)/1, $0x80
+DATA oneAVX2<>+15(SB)/1, $0x3f
+DATA oneAVX2<>+16(SB)/1, $0x00
+DATA oneAVX2<>+17(SB)/1, $0x00
+DATA oneAVX2<>+18(SB)/1, $0x80
+DATA oneAVX2<>+19(SB)/1, $0x3f
+DATA oneAVX2<>+20(SB)/1, $0x00
+DATA oneAVX2<>+21(SB)/1, $0x00
+DATA oneAVX2<>+22(SB)/1, $0x80
+DATA oneAVX2<>+23(SB)/1, $0x3f
+DATA oneAVX2<>+24(SB)/1, $0x00
+DATA oneAVX2<>+25(SB)/1, $0x00
+DATA oneAVX2<>+26(SB)/1, $0x80
+DATA oneAVX2<>+27(SB)/1, $0x3f
+DATA oneAVX2<>+28(SB)/1, $0x00
+DATA oneAVX2<>+29(SB)/1, $0x00
+DATA oneAVX2<>+30(SB)/1, $0x80
+DATA oneAVX2<>+31(SB)/1, $0x3f
+GLOBL oneAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA widenBytes0by4AVX2<>+0(SB)/1, $0x00
+DATA widenBytes0by4AVX2<>+1(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+2(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+3(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+4(SB)/1, $0x04
+DATA widenBytes0by4AVX2<>+5(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+6(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+7(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+8(SB)/1, $0x08
+DATA widenBytes0by4AVX2<>+9(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+10(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+11(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+12(SB)/1, $0x0c
+DATA widenBytes0by4AVX2<>+13(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+14(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+15(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+16(SB)/1, $0x00
+DATA widenBytes0by4AVX2<>+17(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+18(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+19(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+20(SB)/1, $0x04
+DATA widenBytes0by4AVX2<>+21(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+22(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+23(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+24(SB)/1, $0x08
+DATA widenBytes0by4AVX2<>+25(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+26(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+27(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+28(SB)/1, $0x0c
+DATA widenBytes0by4AVX2<>+29(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+30(SB)/1, $0x80
+DATA widenBytes0by4AVX2<>+31(SB)/1, $0x80
+GLOBL widenBytes0by4AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA widenBytes1by4AVX2<>+0(SB)/1, $0x01
+DATA widenBytes1by4AVX2<>+1(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+2(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+3(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+4(SB)/1, $0x05
+DATA widenBytes1by4AVX2<>+5(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+6(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+7(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+8(SB)/1, $0x09
+DATA widenBytes1by4AVX2<>+9(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+10(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+11(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+12(SB)/1, $0x0d
+DATA widenBytes1by4AVX2<>+13(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+14(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+15(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+16(SB)/1, $0x01
+DATA widenBytes1by4AVX2<>+17(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+18(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+19(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+20(SB)/1, $0x05
+DATA widenBytes1by4AVX2<>+21(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+22(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+23(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+24(SB)/1, $0x09
+DATA widenBytes1by4AVX2<>+25(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+26(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+27(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+28(SB)/1, $0x0d
+DATA widenBytes1by4AVX2<>+29(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+30(SB)/1, $0x80
+DATA widenBytes1by4AVX2<>+31(SB)/1, $0x80
+GLOBL widenBytes1by4AVX2<>(SB), RODATA|NOPTR, $32
 
 DATA biasAVX2<>+0(SB)/1, $0x00
 DATA biasAVX2<>+1(SB)/1, $0x02
@@ -95,7 +318,23 @@ DATA biasAVX2<>+12(SB)/1, $0x00
 DATA biasAVX2<>+13(SB)/1, $0x02
 DATA biasAVX2<>+14(SB)/1, $0x00
 DATA biasAVX2<>+15(SB)/1, $0x46
-GLOBL biasAVX2<>(SB), RODATA|NOPTR, $16
+DATA biasAVX2<>+16(SB)/1, $0x00
+DATA biasAVX2<>+17(SB)/1, $0x02
+DATA biasAVX2<>+18(SB)/1, $0x00
+DATA biasAVX2<>+19(SB)/1, $0x46
+DATA biasAVX2<>+20(SB)/1, $0x00
+DATA biasAVX2<>+21(SB)/1, $0x02
+DATA biasAVX2<>+22(SB)/1, $0x00
+DATA biasAVX2<>+23(SB)/1, $0x46
+DATA biasAVX2<>+24(SB)/1, $0x00
+DATA biasAVX2<>+25(SB)/1, $0x02
+DATA biasAVX2<>+26(SB)/1, $0x00
+DATA biasAVX2<>+27(SB)/1, $0x46
+DATA biasAVX2<>+28(SB)/1, $0x00
+DATA biasAVX2<>+29(SB)/1, $0x02
+DATA biasAVX2<>+30(SB)/1, $0x00
+DATA biasAVX2<>+31(SB)/1, $0x46
+GLOBL biasAVX2<>(SB), RODATA|NOPTR, $32
 
 DATA lowestAVX2<>+0(SB)/1, $0x00
 DATA lowestAVX2<>+1(SB)/1, $0x04
@@ -113,81 +352,473 @@ DATA lowestAVX2<>+12(SB)/1, $0x00
 DATA lowestAVX2<>+13(SB)/1, $0x04
 DATA lowestAVX2<>+14(SB)/1, $0x08
 DATA lowestAVX2<>+15(SB)/1, $0x0c
-GLOBL lowestAVX2<>(SB), RODATA|NOPTR, $16
+DATA lowestAVX2<>+16(SB)/1, $0x00
+DATA lowestAVX2<>+17(SB)/1, $0x04
+DATA lowestAVX2<>+18(SB)/1, $0x08
+DATA lowestAVX2<>+19(SB)/1, $0x0c
+DATA lowestAVX2<>+20(SB)/1, $0x00
+DATA lowestAVX2<>+21(SB)/1, $0x04
+DATA lowestAVX2<>+22(SB)/1, $0x08
+DATA lowestAVX2<>+23(SB)/1, $0x0c
+DATA lowestAVX2<>+24(SB)/1, $0x00
+DATA lowestAVX2<>+25(SB)/1, $0x04
+DATA lowestAVX2<>+26(SB)/1, $0x08
+DATA lowestAVX2<>+27(SB)/1, $0x0c
+DATA lowestAVX2<>+28(SB)/1, $0x00
+DATA lowestAVX2<>+29(SB)/1, $0x04
+DATA lowestAVX2<>+30(SB)/1, $0x08
+DATA lowestAVX2<>+31(SB)/1, $0x0c
+GLOBL lowestAVX2<>(SB), RODATA|NOPTR, $32
 
-// func runWordsAVX2(dst *byte, src *[]byte, steps *int, weights *float32, n int, x int, y int, width int, height int, pixel int) int
-// Requires: AVX
-TEXT ·runWordsAVX2(SB), NOSPLIT, $0-88
-	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ steps+16(FP), DX
-	MOVQ weights+24(FP), BX
-	MOVQ n+32(FP), SI
-	MOVQ pixel+72(FP), DI
+// func bandsBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+// Requires: AVX, AVX2
+TEXT ·bandsBytesAVX2(SB), NOSPLIT, $64-88
+	MOVQ    dst+0(FP), AX
+	MOVLQSX pixel+68(FP), CX
+	MOVQ    src+8(FP), DX
+	MOVLQSX stride+72(FP), BX
+	ADDQ    DX, BX
+	MOVQ    xs+16(FP), SI
+	MOVQ    ys+24(FP), DI
+	MOVQ    blocks+40(FP), R8
 
-pixel:
-	MOVQ   x+40(FP), R8
-	ADDQ   (DX), R8
-	MOVQ   R8, R9
-	SARQ   $0x0a, R9
-	CMPQ   R9, width+56(FP)
-	JAE    done
-	ANDQ   $0x000003e0, R8
-	MOVQ   y+48(FP), R10
-	ADDQ   8(DX), R10
-	MOVQ   R10, R11
-	SARQ   $0x0a, R11
-	CMPQ   R11, height+64(FP)
-	JAE    done
-	ANDQ   $0x000003e0, R10
-	SHRQ   $0x01, R8
-	ADDQ   BX, R8
-	SHLQ   $0x04, R10
-	IMULQ  DI, R9
-	IMUL3Q $0x00000018, R11, R11
-	ADDQ   CX, R11
-	MOVQ   (R11), R12
-	ADDQ   R9, R12
-	MOVQ   24(R11), R11
-	ADDQ   R9, R11
-	MOVQ   AX, R9
-	ADDQ   DI, AX
-
-bands:
-	VPMOVZXWD    (R12), X0
-	VCVTDQ2PS    X0, X0
-	VBROADCASTSS (R8)(R10*1), X1
-	VMULPS       X1, X0, X0
-	VPMOVZXWD    (R12)(DI*1), X1
-	VCVTDQ2PS    X1, X1
-	VBROADCASTSS 4(R8)(R10*1), X2
-	VMULPS       X2, X1, X1
-	VADDPS       X1, X0, X1
-	VPMOVZXWD    (R11), X0
-	VCVTDQ2PS    X0, X0
-	VBROADCASTSS 8(R8)(R10*1), X2
-	VMULPS       X2, X0, X0
-	VADDPS       X0, X1, X0
-	VPMOVZXWD    (R11)(DI*1), X1
-	VCVTDQ2PS    X1, X1
-	VBROADCASTSS 12(R8)(R10*1), X2
-	VMULPS       X2, X1, X1
-	VADDPS       X1, X0, X1
-	VCVTPS2DQ    X1, X1
-	VPSHUFB      lowerAVX2<>+0(SB), X1, X1
-	VMOVQ        X1, (R9)
-	ADDQ         $0x00000008, R12
-	ADDQ         $0x00000008, R11
-	ADDQ         $0x00000008, R9
-	CMPQ         R9, AX
-	JB           bands
-	ADDQ         $0x00000010, DX
-	DECQ         SI
-	JNZ          pixel
+block:
+	VPXOR          Y0, Y0, Y0
+	VPBROADCASTD   x+48(FP), Y1
+	VPADDD         (SI), Y1, Y1
+	VPSRAD         $0x0a, Y1, Y2
+	VPBROADCASTD   lastX+56(FP), Y3
+	VPMINUD        Y3, Y2, Y3
+	VXORPS         Y3, Y2, Y3
+	VPOR           Y3, Y0, Y0
+	VPBROADCASTD   pixel+68(FP), Y3
+	VPMULLD        Y3, Y2, Y2
+	VPSRLD         $0x05, Y1, Y1
+	VANDPS         last32ndAVX2<>+0(SB), Y1, Y1
+	VPBROADCASTD   y+52(FP), Y3
+	VPADDD         (DI), Y3, Y3
+	VPSRAD         $0x0a, Y3, Y4
+	VPBROADCASTD   lastY+60(FP), Y5
+	VPMINUD        Y5, Y4, Y5
+	VXORPS         Y5, Y4, Y5
+	VPOR           Y5, Y0, Y0
+	VPBROADCASTD   stride+72(FP), Y5
+	VPMULLD        Y5, Y4, Y4
+	VPSRLD         $0x05, Y3, Y3
+	VANDPS         last32ndAVX2<>+0(SB), Y3, Y3
+	VPADDD         Y2, Y4, Y2
+	VPBROADCASTD   lastOffset+64(FP), Y4
+	VPMINUD        Y4, Y2, Y4
+	VXORPS         Y4, Y2, Y4
+	VPOR           Y4, Y0, Y0
+	VPTEST         Y0, Y0
+	JNZ            done
+	VMOVDQU        Y2, (SP)
+	VPSLLD         $0x09, Y3, Y0
+	VPSLLD         $0x04, Y1, Y1
+	VORPS          Y1, Y0, Y0
+	VMOVDQU        Y0, 32(SP)
+	MOVQ           weights+32(FP), R9
+	LEAQ           (DX)(CX*1), R10
+	LEAQ           (BX)(CX*1), R11
+	MOVL           32(SP), R12
+	MOVL           36(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           (SP), R12
+	MOVL           4(SP), R13
+	VBROADCASTI128 (DX)(R12*1), Y1
+	VINSERTI128    $0x01, (DX)(R13*1), Y1, Y1
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R12*1), Y2
+	VINSERTI128    $0x01, (R10)(R13*1), Y2, Y2
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R12*1), Y1
+	VINSERTI128    $0x01, (BX)(R13*1), Y1, Y1
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R12*1), Y2
+	VINSERTI128    $0x01, (R11)(R13*1), Y2, Y2
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VADDPS         biasAVX2<>+0(SB), Y2, Y2
+	VPSRLD         $0x0a, Y2, Y2
+	VPSHUFB        lowestAVX2<>+0(SB), Y2, Y2
+	VMOVD          X2, (AX)
+	VEXTRACTI128   $0x01, Y2, X0
+	VMOVD          X0, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	MOVL           40(SP), R12
+	MOVL           44(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           8(SP), R12
+	MOVL           12(SP), R13
+	VBROADCASTI128 (DX)(R12*1), Y1
+	VINSERTI128    $0x01, (DX)(R13*1), Y1, Y1
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R12*1), Y2
+	VINSERTI128    $0x01, (R10)(R13*1), Y2, Y2
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R12*1), Y1
+	VINSERTI128    $0x01, (BX)(R13*1), Y1, Y1
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R12*1), Y2
+	VINSERTI128    $0x01, (R11)(R13*1), Y2, Y2
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VADDPS         biasAVX2<>+0(SB), Y2, Y2
+	VPSRLD         $0x0a, Y2, Y2
+	VPSHUFB        lowestAVX2<>+0(SB), Y2, Y2
+	VMOVD          X2, (AX)
+	VEXTRACTI128   $0x01, Y2, X0
+	VMOVD          X0, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	MOVL           48(SP), R12
+	MOVL           52(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           16(SP), R12
+	MOVL           20(SP), R13
+	VBROADCASTI128 (DX)(R12*1), Y1
+	VINSERTI128    $0x01, (DX)(R13*1), Y1, Y1
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R12*1), Y2
+	VINSERTI128    $0x01, (R10)(R13*1), Y2, Y2
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R12*1), Y1
+	VINSERTI128    $0x01, (BX)(R13*1), Y1, Y1
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R12*1), Y2
+	VINSERTI128    $0x01, (R11)(R13*1), Y2, Y2
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VADDPS         biasAVX2<>+0(SB), Y2, Y2
+	VPSRLD         $0x0a, Y2, Y2
+	VPSHUFB        lowestAVX2<>+0(SB), Y2, Y2
+	VMOVD          X2, (AX)
+	VEXTRACTI128   $0x01, Y2, X0
+	VMOVD          X0, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	MOVL           56(SP), R12
+	MOVL           60(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           24(SP), R9
+	MOVL           28(SP), R12
+	VBROADCASTI128 (DX)(R9*1), Y1
+	VINSERTI128    $0x01, (DX)(R12*1), Y1, Y1
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R9*1), Y2
+	VINSERTI128    $0x01, (R10)(R12*1), Y2, Y2
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R9*1), Y1
+	VINSERTI128    $0x01, (BX)(R12*1), Y1, Y1
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R9*1), Y2
+	VINSERTI128    $0x01, (R11)(R12*1), Y2, Y2
+	VPSHUFB        widenBytes0by1AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VADDPS         biasAVX2<>+0(SB), Y2, Y2
+	VPSRLD         $0x0a, Y2, Y2
+	VPSHUFB        lowestAVX2<>+0(SB), Y2, Y2
+	VMOVD          X2, (AX)
+	VEXTRACTI128   $0x01, Y2, X0
+	VMOVD          X0, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	ADDQ           $0x00000020, SI
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block
 
 done:
-	MOVQ SI, ret+80(FP)
+	MOVQ R8, ret+80(FP)
+	VZEROUPPER
 	RET
+
+DATA widenBytes0by1AVX2<>+0(SB)/1, $0x00
+DATA widenBytes0by1AVX2<>+1(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+2(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+3(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+4(SB)/1, $0x01
+DATA widenBytes0by1AVX2<>+5(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+6(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+7(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+8(SB)/1, $0x02
+DATA widenBytes0by1AVX2<>+9(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+10(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+11(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+12(SB)/1, $0x03
+DATA widenBytes0by1AVX2<>+13(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+14(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+15(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+16(SB)/1, $0x00
+DATA widenBytes0by1AVX2<>+17(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+18(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+19(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+20(SB)/1, $0x01
+DATA widenBytes0by1AVX2<>+21(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+22(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+23(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+24(SB)/1, $0x02
+DATA widenBytes0by1AVX2<>+25(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+26(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+27(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+28(SB)/1, $0x03
+DATA widenBytes0by1AVX2<>+29(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+30(SB)/1, $0x80
+DATA widenBytes0by1AVX2<>+31(SB)/1, $0x80
+GLOBL widenBytes0by1AVX2<>(SB), RODATA|NOPTR, $32
+
+// func greyWordsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+// Requires: AVX, AVX2
+TEXT ·greyWordsAVX2(SB), NOSPLIT, $64-88
+	MOVQ    dst+0(FP), AX
+	MOVLQSX pixel+68(FP), CX
+	MOVQ    src+8(FP), CX
+	MOVLQSX stride+72(FP), DX
+	ADDQ    CX, DX
+	MOVQ    xs+16(FP), BX
+	MOVQ    ys+24(FP), SI
+	MOVQ    blocks+40(FP), DI
+
+block:
+	VPXOR        Y0, Y0, Y0
+	VPBROADCASTD x+48(FP), Y1
+	VPADDD       (BX), Y1, Y1
+	VPSRAD       $0x0a, Y1, Y2
+	VPBROADCASTD lastX+56(FP), Y3
+	VPMINUD      Y3, Y2, Y3
+	VXORPS       Y3, Y2, Y3
+	VPOR         Y3, Y0, Y0
+	VPBROADCASTD pixel+68(FP), Y3
+	VPMULLD      Y3, Y2, Y2
+	VPSRLD       $0x05, Y1, Y1
+	VANDPS       last32ndAVX2<>+0(SB), Y1, Y1
+	VPBROADCASTD y+52(FP), Y3
+	VPADDD       (SI), Y3, Y3
+	VPSRAD       $0x0a, Y3, Y4
+	VPBROADCASTD lastY+60(FP), Y5
+	VPMINUD      Y5, Y4, Y5
+	VXORPS       Y5, Y4, Y5
+	VPOR         Y5, Y0, Y0
+	VPBROADCASTD stride+72(FP), Y5
+	VPMULLD      Y5, Y4, Y4
+	VPSRLD       $0x05, Y3, Y3
+	VANDPS       last32ndAVX2<>+0(SB), Y3, Y3
+	VPADDD       Y2, Y4, Y2
+	VPBROADCASTD lastOffset+64(FP), Y4
+	VPMINUD      Y4, Y2, Y4
+	VXORPS       Y4, Y2, Y4
+	VPOR         Y4, Y0, Y0
+	VPTEST       Y0, Y0
+	JNZ          done
+	VMOVDQU      Y2, (SP)
+	MOVL         (SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y0
+	VPBROADCASTQ (DX)(R8*1), Y4
+	MOVL         4(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y2
+	VPBLENDD     $0x0c, Y2, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y2
+	VPBLENDD     $0x0c, Y2, Y4, Y4
+	MOVL         8(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y2
+	VPBROADCASTQ (DX)(R8*1), Y5
+	MOVL         12(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x0c, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x0c, Y6, Y5, Y5
+	MOVL         16(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y4, Y4
+	MOVL         20(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y4, Y4
+	MOVL         24(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y5, Y5
+	MOVL         28(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y5, Y5
+	VCVTDQ2PS    Y1, Y1
+	VMULPS       a32ndAVX2<>+0(SB), Y1, Y1
+	VMOVDQU      oneAVX2<>+0(SB), Y6
+	VSUBPS       Y1, Y6, Y6
+	VCVTDQ2PS    Y3, Y3
+	VMULPS       a32ndAVX2<>+0(SB), Y3, Y3
+	VMOVDQU      oneAVX2<>+0(SB), Y7
+	VSUBPS       Y3, Y7, Y7
+	VSHUFPS      $0x88, Y2, Y0, Y8
+	VPSHUFB      widenWords0by4AVX2<>+0(SB), Y8, Y8
+	VCVTDQ2PS    Y8, Y8
+	VMULPS       Y7, Y6, Y9
+	VMULPS       Y9, Y8, Y8
+	VSHUFPS      $0x88, Y2, Y0, Y0
+	VPSHUFB      widenWords2by4AVX2<>+0(SB), Y0, Y0
+	VCVTDQ2PS    Y0, Y0
+	VMULPS       Y7, Y1, Y2
+	VMULPS       Y2, Y0, Y0
+	VADDPS       Y0, Y8, Y0
+	VSHUFPS      $0x88, Y5, Y4, Y2
+	VPSHUFB      widenWords0by4AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS    Y2, Y2
+	VMULPS       Y3, Y6, Y6
+	VMULPS       Y6, Y2, Y2
+	VADDPS       Y2, Y0, Y2
+	VSHUFPS      $0x88, Y5, Y4, Y0
+	VPSHUFB      widenWords2by4AVX2<>+0(SB), Y0, Y0
+	VCVTDQ2PS    Y0, Y0
+	VMULPS       Y3, Y1, Y1
+	VMULPS       Y1, Y0, Y0
+	VADDPS       Y0, Y2, Y0
+	VCVTPS2DQ    Y0, Y0
+	VPSHUFB      lowerAVX2<>+0(SB), Y0, Y0
+	VMOVQ        X0, (AX)
+	VEXTRACTI128 $0x01, Y0, X0
+	VMOVQ        X0, 8(AX)
+	ADDQ         $0x00000010, AX
+	ADDQ         $0x00000020, BX
+	ADDQ         $0x00000020, SI
+	DECQ         DI
+	JNZ          block
+
+done:
+	MOVQ DI, ret+80(FP)
+	VZEROUPPER
+	RET
+
+DATA widenWords0by4AVX2<>+0(SB)/1, $0x00
+DATA widenWords0by4AVX2<>+1(SB)/1, $0x01
+DATA widenWords0by4AVX2<>+2(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+3(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+4(SB)/1, $0x04
+DATA widenWords0by4AVX2<>+5(SB)/1, $0x05
+DATA widenWords0by4AVX2<>+6(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+7(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+8(SB)/1, $0x08
+DATA widenWords0by4AVX2<>+9(SB)/1, $0x09
+DATA widenWords0by4AVX2<>+10(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+11(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+12(SB)/1, $0x0c
+DATA widenWords0by4AVX2<>+13(SB)/1, $0x0d
+DATA widenWords0by4AVX2<>+14(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+15(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+16(SB)/1, $0x00
+DATA widenWords0by4AVX2<>+17(SB)/1, $0x01
+DATA widenWords0by4AVX2<>+18(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+19(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+20(SB)/1, $0x04
+DATA widenWords0by4AVX2<>+21(SB)/1, $0x05
+DATA widenWords0by4AVX2<>+22(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+23(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+24(SB)/1, $0x08
+DATA widenWords0by4AVX2<>+25(SB)/1, $0x09
+DATA widenWords0by4AVX2<>+26(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+27(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+28(SB)/1, $0x0c
+DATA widenWords0by4AVX2<>+29(SB)/1, $0x0d
+DATA widenWords0by4AVX2<>+30(SB)/1, $0x80
+DATA widenWords0by4AVX2<>+31(SB)/1, $0x80
+GLOBL widenWords0by4AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA widenWords2by4AVX2<>+0(SB)/1, $0x02
+DATA widenWords2by4AVX2<>+1(SB)/1, $0x03
+DATA widenWords2by4AVX2<>+2(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+3(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+4(SB)/1, $0x06
+DATA widenWords2by4AVX2<>+5(SB)/1, $0x07
+DATA widenWords2by4AVX2<>+6(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+7(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+8(SB)/1, $0x0a
+DATA widenWords2by4AVX2<>+9(SB)/1, $0x0b
+DATA widenWords2by4AVX2<>+10(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+11(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+12(SB)/1, $0x0e
+DATA widenWords2by4AVX2<>+13(SB)/1, $0x0f
+DATA widenWords2by4AVX2<>+14(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+15(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+16(SB)/1, $0x02
+DATA widenWords2by4AVX2<>+17(SB)/1, $0x03
+DATA widenWords2by4AVX2<>+18(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+19(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+20(SB)/1, $0x06
+DATA widenWords2by4AVX2<>+21(SB)/1, $0x07
+DATA widenWords2by4AVX2<>+22(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+23(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+24(SB)/1, $0x0a
+DATA widenWords2by4AVX2<>+25(SB)/1, $0x0b
+DATA widenWords2by4AVX2<>+26(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+27(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+28(SB)/1, $0x0e
+DATA widenWords2by4AVX2<>+29(SB)/1, $0x0f
+DATA widenWords2by4AVX2<>+30(SB)/1, $0x80
+DATA widenWords2by4AVX2<>+31(SB)/1, $0x80
+GLOBL widenWords2by4AVX2<>(SB), RODATA|NOPTR, $32
 
 DATA lowerAVX2<>+0(SB)/1, $0x00
 DATA lowerAVX2<>+1(SB)/1, $0x01
@@ -205,150 +836,865 @@ DATA lowerAVX2<>+12(SB)/1, $0x08
 DATA lowerAVX2<>+13(SB)/1, $0x09
 DATA lowerAVX2<>+14(SB)/1, $0x0c
 DATA lowerAVX2<>+15(SB)/1, $0x0d
-GLOBL lowerAVX2<>(SB), RODATA|NOPTR, $16
+DATA lowerAVX2<>+16(SB)/1, $0x00
+DATA lowerAVX2<>+17(SB)/1, $0x01
+DATA lowerAVX2<>+18(SB)/1, $0x04
+DATA lowerAVX2<>+19(SB)/1, $0x05
+DATA lowerAVX2<>+20(SB)/1, $0x08
+DATA lowerAVX2<>+21(SB)/1, $0x09
+DATA lowerAVX2<>+22(SB)/1, $0x0c
+DATA lowerAVX2<>+23(SB)/1, $0x0d
+DATA lowerAVX2<>+24(SB)/1, $0x00
+DATA lowerAVX2<>+25(SB)/1, $0x01
+DATA lowerAVX2<>+26(SB)/1, $0x04
+DATA lowerAVX2<>+27(SB)/1, $0x05
+DATA lowerAVX2<>+28(SB)/1, $0x08
+DATA lowerAVX2<>+29(SB)/1, $0x09
+DATA lowerAVX2<>+30(SB)/1, $0x0c
+DATA lowerAVX2<>+31(SB)/1, $0x0d
+GLOBL lowerAVX2<>(SB), RODATA|NOPTR, $32
 
-// func runShortsAVX2(dst *byte, src *[]byte, steps *int, weights *float32, n int, x int, y int, width int, height int, pixel int) int
-// Requires: AVX
-TEXT ·runShortsAVX2(SB), NOSPLIT, $0-88
-	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ steps+16(FP), DX
-	MOVQ weights+24(FP), BX
-	MOVQ n+32(FP), SI
-	MOVQ pixel+72(FP), DI
+// func bandsWordsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+// Requires: AVX, AVX2, MMX+
+TEXT ·bandsWordsAVX2(SB), NOSPLIT, $64-88
+	MOVQ    dst+0(FP), AX
+	MOVLQSX pixel+68(FP), CX
+	MOVQ    src+8(FP), DX
+	MOVLQSX stride+72(FP), BX
+	ADDQ    DX, BX
+	MOVQ    xs+16(FP), SI
+	MOVQ    ys+24(FP), DI
+	MOVQ    blocks+40(FP), R8
 
-pixel:
-	MOVQ   x+40(FP), R8
-	ADDQ   (DX), R8
-	MOVQ   R8, R9
-	SARQ   $0x0a, R9
-	CMPQ   R9, width+56(FP)
-	JAE    done
-	ANDQ   $0x000003e0, R8
-	MOVQ   y+48(FP), R10
-	ADDQ   8(DX), R10
-	MOVQ   R10, R11
-	SARQ   $0x0a, R11
-	CMPQ   R11, height+64(FP)
-	JAE    done
-	ANDQ   $0x000003e0, R10
-	SHRQ   $0x01, R8
-	ADDQ   BX, R8
-	SHLQ   $0x04, R10
-	IMULQ  DI, R9
-	IMUL3Q $0x00000018, R11, R11
-	ADDQ   CX, R11
-	MOVQ   (R11), R12
-	ADDQ   R9, R12
-	MOVQ   24(R11), R11
-	ADDQ   R9, R11
-	MOVQ   AX, R9
-	ADDQ   DI, AX
-
-bands:
-	VPMOVSXWD    (R12), X0
-	VCVTDQ2PS    X0, X0
-	VBROADCASTSS (R8)(R10*1), X1
-	VMULPS       X1, X0, X0
-	VPMOVSXWD    (R12)(DI*1), X1
-	VCVTDQ2PS    X1, X1
-	VBROADCASTSS 4(R8)(R10*1), X2
-	VMULPS       X2, X1, X1
-	VADDPS       X1, X0, X1
-	VPMOVSXWD    (R11), X0
-	VCVTDQ2PS    X0, X0
-	VBROADCASTSS 8(R8)(R10*1), X2
-	VMULPS       X2, X0, X0
-	VADDPS       X0, X1, X0
-	VPMOVSXWD    (R11)(DI*1), X1
-	VCVTDQ2PS    X1, X1
-	VBROADCASTSS 12(R8)(R10*1), X2
-	VMULPS       X2, X1, X1
-	VADDPS       X1, X0, X1
-	VCVTPS2DQ    X1, X1
-	VPSHUFB      lowerAVX2<>+0(SB), X1, X1
-	VMOVQ        X1, (R9)
-	ADDQ         $0x00000008, R12
-	ADDQ         $0x00000008, R11
-	ADDQ         $0x00000008, R9
-	CMPQ         R9, AX
-	JB           bands
-	ADDQ         $0x00000010, DX
-	DECQ         SI
-	JNZ          pixel
+block:
+	VPXOR          Y0, Y0, Y0
+	VPBROADCASTD   x+48(FP), Y1
+	VPADDD         (SI), Y1, Y1
+	VPSRAD         $0x0a, Y1, Y2
+	VPBROADCASTD   lastX+56(FP), Y3
+	VPMINUD        Y3, Y2, Y3
+	VXORPS         Y3, Y2, Y3
+	VPOR           Y3, Y0, Y0
+	VPBROADCASTD   pixel+68(FP), Y3
+	VPMULLD        Y3, Y2, Y2
+	VPSRLD         $0x05, Y1, Y1
+	VANDPS         last32ndAVX2<>+0(SB), Y1, Y1
+	VPBROADCASTD   y+52(FP), Y3
+	VPADDD         (DI), Y3, Y3
+	VPSRAD         $0x0a, Y3, Y4
+	VPBROADCASTD   lastY+60(FP), Y5
+	VPMINUD        Y5, Y4, Y5
+	VXORPS         Y5, Y4, Y5
+	VPOR           Y5, Y0, Y0
+	VPBROADCASTD   stride+72(FP), Y5
+	VPMULLD        Y5, Y4, Y4
+	VPSRLD         $0x05, Y3, Y3
+	VANDPS         last32ndAVX2<>+0(SB), Y3, Y3
+	VPADDD         Y2, Y4, Y2
+	VPBROADCASTD   lastOffset+64(FP), Y4
+	VPMINUD        Y4, Y2, Y4
+	VXORPS         Y4, Y2, Y4
+	VPOR           Y4, Y0, Y0
+	VPTEST         Y0, Y0
+	JNZ            done
+	VMOVDQU        Y2, (SP)
+	VPSLLD         $0x09, Y3, Y0
+	VPSLLD         $0x04, Y1, Y1
+	VORPS          Y1, Y0, Y0
+	VMOVDQU        Y0, 32(SP)
+	MOVQ           weights+32(FP), R9
+	LEAQ           (DX)(CX*1), R10
+	LEAQ           (BX)(CX*1), R11
+	MOVL           32(SP), R12
+	MOVL           36(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           (SP), R12
+	MOVL           4(SP), R13
+	PREFETCHT0     256(BX)(R12*1)
+	VBROADCASTI128 (DX)(R12*1), Y1
+	VINSERTI128    $0x01, (DX)(R13*1), Y1, Y1
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R12*1), Y2
+	VINSERTI128    $0x01, (R10)(R13*1), Y2, Y2
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R12*1), Y1
+	VINSERTI128    $0x01, (BX)(R13*1), Y1, Y1
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R12*1), Y2
+	VINSERTI128    $0x01, (R11)(R13*1), Y2, Y2
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VCVTPS2DQ      Y2, Y2
+	VPSHUFB        lowerAVX2<>+0(SB), Y2, Y2
+	VMOVQ          X2, (AX)
+	VEXTRACTI128   $0x01, Y2, X0
+	VMOVQ          X0, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	MOVL           40(SP), R12
+	MOVL           44(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           8(SP), R12
+	MOVL           12(SP), R13
+	PREFETCHT0     256(BX)(R12*1)
+	VBROADCASTI128 (DX)(R12*1), Y1
+	VINSERTI128    $0x01, (DX)(R13*1), Y1, Y1
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R12*1), Y2
+	VINSERTI128    $0x01, (R10)(R13*1), Y2, Y2
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R12*1), Y1
+	VINSERTI128    $0x01, (BX)(R13*1), Y1, Y1
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R12*1), Y2
+	VINSERTI128    $0x01, (R11)(R13*1), Y2, Y2
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VCVTPS2DQ      Y2, Y2
+	VPSHUFB        lowerAVX2<>+0(SB), Y2, Y2
+	VMOVQ          X2, (AX)
+	VEXTRACTI128   $0x01, Y2, X0
+	VMOVQ          X0, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	MOVL           48(SP), R12
+	MOVL           52(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           16(SP), R12
+	MOVL           20(SP), R13
+	PREFETCHT0     256(BX)(R12*1)
+	VBROADCASTI128 (DX)(R12*1), Y1
+	VINSERTI128    $0x01, (DX)(R13*1), Y1, Y1
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R12*1), Y2
+	VINSERTI128    $0x01, (R10)(R13*1), Y2, Y2
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R12*1), Y1
+	VINSERTI128    $0x01, (BX)(R13*1), Y1, Y1
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R12*1), Y2
+	VINSERTI128    $0x01, (R11)(R13*1), Y2, Y2
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VCVTPS2DQ      Y2, Y2
+	VPSHUFB        lowerAVX2<>+0(SB), Y2, Y2
+	VMOVQ          X2, (AX)
+	VEXTRACTI128   $0x01, Y2, X0
+	VMOVQ          X0, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	MOVL           56(SP), R12
+	MOVL           60(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           24(SP), R9
+	MOVL           28(SP), R12
+	PREFETCHT0     256(BX)(R9*1)
+	VBROADCASTI128 (DX)(R9*1), Y1
+	VINSERTI128    $0x01, (DX)(R12*1), Y1, Y1
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R9*1), Y2
+	VINSERTI128    $0x01, (R10)(R12*1), Y2, Y2
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R9*1), Y1
+	VINSERTI128    $0x01, (BX)(R12*1), Y1, Y1
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R9*1), Y2
+	VINSERTI128    $0x01, (R11)(R12*1), Y2, Y2
+	VPSHUFB        widenWords0by2AVX2<>+0(SB), Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VCVTPS2DQ      Y2, Y2
+	VPSHUFB        lowerAVX2<>+0(SB), Y2, Y2
+	VMOVQ          X2, (AX)
+	VEXTRACTI128   $0x01, Y2, X0
+	VMOVQ          X0, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	ADDQ           $0x00000020, SI
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block
 
 done:
-	MOVQ SI, ret+80(FP)
+	MOVQ R8, ret+80(FP)
+	VZEROUPPER
 	RET
 
-// func runFloatsAVX2(dst *byte, src *[]byte, steps *int, weights *float32, n int, x int, y int, width int, height int, pixel int) int
-// Requires: AVX
-TEXT ·runFloatsAVX2(SB), NOSPLIT, $0-88
-	MOVQ dst+0(FP), AX
-	MOVQ src+8(FP), CX
-	MOVQ steps+16(FP), DX
-	MOVQ weights+24(FP), BX
-	MOVQ n+32(FP), SI
-	MOVQ pixel+72(FP), DI
+DATA widenWords0by2AVX2<>+0(SB)/1, $0x00
+DATA widenWords0by2AVX2<>+1(SB)/1, $0x01
+DATA widenWords0by2AVX2<>+2(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+3(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+4(SB)/1, $0x02
+DATA widenWords0by2AVX2<>+5(SB)/1, $0x03
+DATA widenWords0by2AVX2<>+6(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+7(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+8(SB)/1, $0x04
+DATA widenWords0by2AVX2<>+9(SB)/1, $0x05
+DATA widenWords0by2AVX2<>+10(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+11(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+12(SB)/1, $0x06
+DATA widenWords0by2AVX2<>+13(SB)/1, $0x07
+DATA widenWords0by2AVX2<>+14(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+15(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+16(SB)/1, $0x00
+DATA widenWords0by2AVX2<>+17(SB)/1, $0x01
+DATA widenWords0by2AVX2<>+18(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+19(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+20(SB)/1, $0x02
+DATA widenWords0by2AVX2<>+21(SB)/1, $0x03
+DATA widenWords0by2AVX2<>+22(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+23(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+24(SB)/1, $0x04
+DATA widenWords0by2AVX2<>+25(SB)/1, $0x05
+DATA widenWords0by2AVX2<>+26(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+27(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+28(SB)/1, $0x06
+DATA widenWords0by2AVX2<>+29(SB)/1, $0x07
+DATA widenWords0by2AVX2<>+30(SB)/1, $0x80
+DATA widenWords0by2AVX2<>+31(SB)/1, $0x80
+GLOBL widenWords0by2AVX2<>(SB), RODATA|NOPTR, $32
 
-pixel:
-	MOVQ   x+40(FP), R8
-	ADDQ   (DX), R8
-	MOVQ   R8, R9
-	SARQ   $0x0a, R9
-	CMPQ   R9, width+56(FP)
-	JAE    done
-	ANDQ   $0x000003e0, R8
-	MOVQ   y+48(FP), R10
-	ADDQ   8(DX), R10
-	MOVQ   R10, R11
-	SARQ   $0x0a, R11
-	CMPQ   R11, height+64(FP)
-	JAE    done
-	ANDQ   $0x000003e0, R10
-	SHRQ   $0x01, R8
-	ADDQ   BX, R8
-	SHLQ   $0x04, R10
-	IMULQ  DI, R9
-	IMUL3Q $0x00000018, R11, R11
-	ADDQ   CX, R11
-	MOVQ   (R11), R12
-	ADDQ   R9, R12
-	MOVQ   24(R11), R11
-	ADDQ   R9, R11
-	MOVQ   AX, R9
-	ADDQ   DI, AX
+// func greyShortsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+// Requires: AVX, AVX2
+TEXT ·greyShortsAVX2(SB), NOSPLIT, $64-88
+	MOVQ    dst+0(FP), AX
+	MOVLQSX pixel+68(FP), CX
+	MOVQ    src+8(FP), CX
+	MOVLQSX stride+72(FP), DX
+	ADDQ    CX, DX
+	MOVQ    xs+16(FP), BX
+	MOVQ    ys+24(FP), SI
+	MOVQ    blocks+40(FP), DI
 
-bands:
-	VMOVUPS      (R12), X0
-	VBROADCASTSS (R8)(R10*1), X1
-	VMULPS       X1, X0, X0
-	VMOVUPS      (R12)(DI*1), X1
-	VBROADCASTSS 4(R8)(R10*1), X2
-	VMULPS       X2, X1, X1
-	VADDPS       X1, X0, X1
-	VMOVUPS      (R11), X0
-	VBROADCASTSS 8(R8)(R10*1), X2
-	VMULPS       X2, X0, X0
-	VADDPS       X0, X1, X0
-	VMOVUPS      (R11)(DI*1), X1
-	VBROADCASTSS 12(R8)(R10*1), X2
-	VMULPS       X2, X1, X1
-	VADDPS       X1, X0, X1
-	VCMPPS       $0x03, X1, X1, X0
-	VBLENDVPS    X0, sameNaNAVX2<>+0(SB), X1, X1
-	VMOVUPS      X1, (R9)
-	ADDQ         $0x00000010, R12
-	ADDQ         $0x00000010, R11
-	ADDQ         $0x00000010, R9
-	CMPQ         R9, AX
-	JB           bands
-	ADDQ         $0x00000010, DX
-	DECQ         SI
-	JNZ          pixel
+block:
+	VPXOR        Y0, Y0, Y0
+	VPBROADCASTD x+48(FP), Y1
+	VPADDD       (BX), Y1, Y1
+	VPSRAD       $0x0a, Y1, Y2
+	VPBROADCASTD lastX+56(FP), Y3
+	VPMINUD      Y3, Y2, Y3
+	VXORPS       Y3, Y2, Y3
+	VPOR         Y3, Y0, Y0
+	VPBROADCASTD pixel+68(FP), Y3
+	VPMULLD      Y3, Y2, Y2
+	VPSRLD       $0x05, Y1, Y1
+	VANDPS       last32ndAVX2<>+0(SB), Y1, Y1
+	VPBROADCASTD y+52(FP), Y3
+	VPADDD       (SI), Y3, Y3
+	VPSRAD       $0x0a, Y3, Y4
+	VPBROADCASTD lastY+60(FP), Y5
+	VPMINUD      Y5, Y4, Y5
+	VXORPS       Y5, Y4, Y5
+	VPOR         Y5, Y0, Y0
+	VPBROADCASTD stride+72(FP), Y5
+	VPMULLD      Y5, Y4, Y4
+	VPSRLD       $0x05, Y3, Y3
+	VANDPS       last32ndAVX2<>+0(SB), Y3, Y3
+	VPADDD       Y2, Y4, Y2
+	VPBROADCASTD lastOffset+64(FP), Y4
+	VPMINUD      Y4, Y2, Y4
+	VXORPS       Y4, Y2, Y4
+	VPOR         Y4, Y0, Y0
+	VPTEST       Y0, Y0
+	JNZ          done
+	VMOVDQU      Y2, (SP)
+	MOVL         (SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y0
+	VPBROADCASTQ (DX)(R8*1), Y4
+	MOVL         4(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y2
+	VPBLENDD     $0x0c, Y2, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y2
+	VPBLENDD     $0x0c, Y2, Y4, Y4
+	MOVL         8(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y2
+	VPBROADCASTQ (DX)(R8*1), Y5
+	MOVL         12(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x0c, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x0c, Y6, Y5, Y5
+	MOVL         16(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y4, Y4
+	MOVL         20(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y4, Y4
+	MOVL         24(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y5, Y5
+	MOVL         28(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y5, Y5
+	VCVTDQ2PS    Y1, Y1
+	VMULPS       a32ndAVX2<>+0(SB), Y1, Y1
+	VMOVDQU      oneAVX2<>+0(SB), Y6
+	VSUBPS       Y1, Y6, Y6
+	VCVTDQ2PS    Y3, Y3
+	VMULPS       a32ndAVX2<>+0(SB), Y3, Y3
+	VMOVDQU      oneAVX2<>+0(SB), Y7
+	VSUBPS       Y3, Y7, Y7
+	VSHUFPS      $0x88, Y2, Y0, Y8
+	VPSHUFB      widenShorts0by4AVX2<>+0(SB), Y8, Y8
+	VPSRAD       $0x10, Y8, Y8
+	VCVTDQ2PS    Y8, Y8
+	VMULPS       Y7, Y6, Y9
+	VMULPS       Y9, Y8, Y8
+	VSHUFPS      $0x88, Y2, Y0, Y0
+	VPSHUFB      widenShorts2by4AVX2<>+0(SB), Y0, Y0
+	VPSRAD       $0x10, Y0, Y0
+	VCVTDQ2PS    Y0, Y0
+	VMULPS       Y7, Y1, Y2
+	VMULPS       Y2, Y0, Y0
+	VADDPS       Y0, Y8, Y0
+	VSHUFPS      $0x88, Y5, Y4, Y2
+	VPSHUFB      widenShorts0by4AVX2<>+0(SB), Y2, Y2
+	VPSRAD       $0x10, Y2, Y2
+	VCVTDQ2PS    Y2, Y2
+	VMULPS       Y3, Y6, Y6
+	VMULPS       Y6, Y2, Y2
+	VADDPS       Y2, Y0, Y2
+	VSHUFPS      $0x88, Y5, Y4, Y0
+	VPSHUFB      widenShorts2by4AVX2<>+0(SB), Y0, Y0
+	VPSRAD       $0x10, Y0, Y0
+	VCVTDQ2PS    Y0, Y0
+	VMULPS       Y3, Y1, Y1
+	VMULPS       Y1, Y0, Y0
+	VADDPS       Y0, Y2, Y0
+	VCVTPS2DQ    Y0, Y0
+	VPSHUFB      lowerAVX2<>+0(SB), Y0, Y0
+	VMOVQ        X0, (AX)
+	VEXTRACTI128 $0x01, Y0, X0
+	VMOVQ        X0, 8(AX)
+	ADDQ         $0x00000010, AX
+	ADDQ         $0x00000020, BX
+	ADDQ         $0x00000020, SI
+	DECQ         DI
+	JNZ          block
 
 done:
-	MOVQ SI, ret+80(FP)
+	MOVQ DI, ret+80(FP)
+	VZEROUPPER
+	RET
+
+DATA widenShorts0by4AVX2<>+0(SB)/1, $0x00
+DATA widenShorts0by4AVX2<>+1(SB)/1, $0x01
+DATA widenShorts0by4AVX2<>+2(SB)/1, $0x00
+DATA widenShorts0by4AVX2<>+3(SB)/1, $0x01
+DATA widenShorts0by4AVX2<>+4(SB)/1, $0x04
+DATA widenShorts0by4AVX2<>+5(SB)/1, $0x05
+DATA widenShorts0by4AVX2<>+6(SB)/1, $0x04
+DATA widenShorts0by4AVX2<>+7(SB)/1, $0x05
+DATA widenShorts0by4AVX2<>+8(SB)/1, $0x08
+DATA widenShorts0by4AVX2<>+9(SB)/1, $0x09
+DATA widenShorts0by4AVX2<>+10(SB)/1, $0x08
+DATA widenShorts0by4AVX2<>+11(SB)/1, $0x09
+DATA widenShorts0by4AVX2<>+12(SB)/1, $0x0c
+DATA widenShorts0by4AVX2<>+13(SB)/1, $0x0d
+DATA widenShorts0by4AVX2<>+14(SB)/1, $0x0c
+DATA widenShorts0by4AVX2<>+15(SB)/1, $0x0d
+DATA widenShorts0by4AVX2<>+16(SB)/1, $0x00
+DATA widenShorts0by4AVX2<>+17(SB)/1, $0x01
+DATA widenShorts0by4AVX2<>+18(SB)/1, $0x00
+DATA widenShorts0by4AVX2<>+19(SB)/1, $0x01
+DATA widenShorts0by4AVX2<>+20(SB)/1, $0x04
+DATA widenShorts0by4AVX2<>+21(SB)/1, $0x05
+DATA widenShorts0by4AVX2<>+22(SB)/1, $0x04
+DATA widenShorts0by4AVX2<>+23(SB)/1, $0x05
+DATA widenShorts0by4AVX2<>+24(SB)/1, $0x08
+DATA widenShorts0by4AVX2<>+25(SB)/1, $0x09
+DATA widenShorts0by4AVX2<>+26(SB)/1, $0x08
+DATA widenShorts0by4AVX2<>+27(SB)/1, $0x09
+DATA widenShorts0by4AVX2<>+28(SB)/1, $0x0c
+DATA widenShorts0by4AVX2<>+29(SB)/1, $0x0d
+DATA widenShorts0by4AVX2<>+30(SB)/1, $0x0c
+DATA widenShorts0by4AVX2<>+31(SB)/1, $0x0d
+GLOBL widenShorts0by4AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA widenShorts2by4AVX2<>+0(SB)/1, $0x02
+DATA widenShorts2by4AVX2<>+1(SB)/1, $0x03
+DATA widenShorts2by4AVX2<>+2(SB)/1, $0x02
+DATA widenShorts2by4AVX2<>+3(SB)/1, $0x03
+DATA widenShorts2by4AVX2<>+4(SB)/1, $0x06
+DATA widenShorts2by4AVX2<>+5(SB)/1, $0x07
+DATA widenShorts2by4AVX2<>+6(SB)/1, $0x06
+DATA widenShorts2by4AVX2<>+7(SB)/1, $0x07
+DATA widenShorts2by4AVX2<>+8(SB)/1, $0x0a
+DATA widenShorts2by4AVX2<>+9(SB)/1, $0x0b
+DATA widenShorts2by4AVX2<>+10(SB)/1, $0x0a
+DATA widenShorts2by4AVX2<>+11(SB)/1, $0x0b
+DATA widenShorts2by4AVX2<>+12(SB)/1, $0x0e
+DATA widenShorts2by4AVX2<>+13(SB)/1, $0x0f
+DATA widenShorts2by4AVX2<>+14(SB)/1, $0x0e
+DATA widenShorts2by4AVX2<>+15(SB)/1, $0x0f
+DATA widenShorts2by4AVX2<>+16(SB)/1, $0x02
+DATA widenShorts2by4AVX2<>+17(SB)/1, $0x03
+DATA widenShorts2by4AVX2<>+18(SB)/1, $0x02
+DATA widenShorts2by4AVX2<>+19(SB)/1, $0x03
+DATA widenShorts2by4AVX2<>+20(SB)/1, $0x06
+DATA widenShorts2by4AVX2<>+21(SB)/1, $0x07
+DATA widenShorts2by4AVX2<>+22(SB)/1, $0x06
+DATA widenShorts2by4AVX2<>+23(SB)/1, $0x07
+DATA widenShorts2by4AVX2<>+24(SB)/1, $0x0a
+DATA widenShorts2by4AVX2<>+25(SB)/1, $0x0b
+DATA widenShorts2by4AVX2<>+26(SB)/1, $0x0a
+DATA widenShorts2by4AVX2<>+27(SB)/1, $0x0b
+DATA widenShorts2by4AVX2<>+28(SB)/1, $0x0e
+DATA widenShorts2by4AVX2<>+29(SB)/1, $0x0f
+DATA widenShorts2by4AVX2<>+30(SB)/1, $0x0e
+DATA widenShorts2by4AVX2<>+31(SB)/1, $0x0f
+GLOBL widenShorts2by4AVX2<>(SB), RODATA|NOPTR, $32
+
+// func bandsShortsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+// Requires: AVX, AVX2, MMX+
+TEXT ·bandsShortsAVX2(SB), NOSPLIT, $64-88
+	MOVQ    dst+0(FP), AX
+	MOVLQSX pixel+68(FP), CX
+	MOVQ    src+8(FP), DX
+	MOVLQSX stride+72(FP), BX
+	ADDQ    DX, BX
+	MOVQ    xs+16(FP), SI
+	MOVQ    ys+24(FP), DI
+	MOVQ    blocks+40(FP), R8
+
+block:
+	VPXOR          Y0, Y0, Y0
+	VPBROADCASTD   x+48(FP), Y1
+	VPADDD         (SI), Y1, Y1
+	VPSRAD         $0x0a, Y1, Y2
+	VPBROADCASTD   lastX+56(FP), Y3
+	VPMINUD        Y3, Y2, Y3
+	VXORPS         Y3, Y2, Y3
+	VPOR           Y3, Y0, Y0
+	VPBROADCASTD   pixel+68(FP), Y3
+	VPMULLD        Y3, Y2, Y2
+	VPSRLD         $0x05, Y1, Y1
+	VANDPS         last32ndAVX2<>+0(SB), Y1, Y1
+	VPBROADCASTD   y+52(FP), Y3
+	VPADDD         (DI), Y3, Y3
+	VPSRAD         $0x0a, Y3, Y4
+	VPBROADCASTD   lastY+60(FP), Y5
+	VPMINUD        Y5, Y4, Y5
+	VXORPS         Y5, Y4, Y5
+	VPOR           Y5, Y0, Y0
+	VPBROADCASTD   stride+72(FP), Y5
+	VPMULLD        Y5, Y4, Y4
+	VPSRLD         $0x05, Y3, Y3
+	VANDPS         last32ndAVX2<>+0(SB), Y3, Y3
+	VPADDD         Y2, Y4, Y2
+	VPBROADCASTD   lastOffset+64(FP), Y4
+	VPMINUD        Y4, Y2, Y4
+	VXORPS         Y4, Y2, Y4
+	VPOR           Y4, Y0, Y0
+	VPTEST         Y0, Y0
+	JNZ            done
+	VMOVDQU        Y2, (SP)
+	VPSLLD         $0x09, Y3, Y0
+	VPSLLD         $0x04, Y1, Y1
+	VORPS          Y1, Y0, Y0
+	VMOVDQU        Y0, 32(SP)
+	MOVQ           weights+32(FP), R9
+	LEAQ           (DX)(CX*1), R10
+	LEAQ           (BX)(CX*1), R11
+	MOVL           32(SP), R12
+	MOVL           36(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           (SP), R12
+	MOVL           4(SP), R13
+	PREFETCHT0     256(BX)(R12*1)
+	VBROADCASTI128 (DX)(R12*1), Y1
+	VINSERTI128    $0x01, (DX)(R13*1), Y1, Y1
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y1, Y1
+	VPSRAD         $0x10, Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R12*1), Y2
+	VINSERTI128    $0x01, (R10)(R13*1), Y2, Y2
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y2, Y2
+	VPSRAD         $0x10, Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R12*1), Y1
+	VINSERTI128    $0x01, (BX)(R13*1), Y1, Y1
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y1, Y1
+	VPSRAD         $0x10, Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R12*1), Y2
+	VINSERTI128    $0x01, (R11)(R13*1), Y2, Y2
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y2, Y2
+	VPSRAD         $0x10, Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VCVTPS2DQ      Y2, Y2
+	VPSHUFB        lowerAVX2<>+0(SB), Y2, Y2
+	VMOVQ          X2, (AX)
+	VEXTRACTI128   $0x01, Y2, X0
+	VMOVQ          X0, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	MOVL           40(SP), R12
+	MOVL           44(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           8(SP), R12
+	MOVL           12(SP), R13
+	PREFETCHT0     256(BX)(R12*1)
+	VBROADCASTI128 (DX)(R12*1), Y1
+	VINSERTI128    $0x01, (DX)(R13*1), Y1, Y1
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y1, Y1
+	VPSRAD         $0x10, Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R12*1), Y2
+	VINSERTI128    $0x01, (R10)(R13*1), Y2, Y2
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y2, Y2
+	VPSRAD         $0x10, Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R12*1), Y1
+	VINSERTI128    $0x01, (BX)(R13*1), Y1, Y1
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y1, Y1
+	VPSRAD         $0x10, Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R12*1), Y2
+	VINSERTI128    $0x01, (R11)(R13*1), Y2, Y2
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y2, Y2
+	VPSRAD         $0x10, Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VCVTPS2DQ      Y2, Y2
+	VPSHUFB        lowerAVX2<>+0(SB), Y2, Y2
+	VMOVQ          X2, (AX)
+	VEXTRACTI128   $0x01, Y2, X0
+	VMOVQ          X0, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	MOVL           48(SP), R12
+	MOVL           52(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           16(SP), R12
+	MOVL           20(SP), R13
+	PREFETCHT0     256(BX)(R12*1)
+	VBROADCASTI128 (DX)(R12*1), Y1
+	VINSERTI128    $0x01, (DX)(R13*1), Y1, Y1
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y1, Y1
+	VPSRAD         $0x10, Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R12*1), Y2
+	VINSERTI128    $0x01, (R10)(R13*1), Y2, Y2
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y2, Y2
+	VPSRAD         $0x10, Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R12*1), Y1
+	VINSERTI128    $0x01, (BX)(R13*1), Y1, Y1
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y1, Y1
+	VPSRAD         $0x10, Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R12*1), Y2
+	VINSERTI128    $0x01, (R11)(R13*1), Y2, Y2
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y2, Y2
+	VPSRAD         $0x10, Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VCVTPS2DQ      Y2, Y2
+	VPSHUFB        lowerAVX2<>+0(SB), Y2, Y2
+	VMOVQ          X2, (AX)
+	VEXTRACTI128   $0x01, Y2, X0
+	VMOVQ          X0, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	MOVL           56(SP), R12
+	MOVL           60(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           24(SP), R9
+	MOVL           28(SP), R12
+	PREFETCHT0     256(BX)(R9*1)
+	VBROADCASTI128 (DX)(R9*1), Y1
+	VINSERTI128    $0x01, (DX)(R12*1), Y1, Y1
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y1, Y1
+	VPSRAD         $0x10, Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R9*1), Y2
+	VINSERTI128    $0x01, (R10)(R12*1), Y2, Y2
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y2, Y2
+	VPSRAD         $0x10, Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R9*1), Y1
+	VINSERTI128    $0x01, (BX)(R12*1), Y1, Y1
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y1, Y1
+	VPSRAD         $0x10, Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R9*1), Y2
+	VINSERTI128    $0x01, (R11)(R12*1), Y2, Y2
+	VPSHUFB        widenShorts0by2AVX2<>+0(SB), Y2, Y2
+	VPSRAD         $0x10, Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VCVTPS2DQ      Y2, Y2
+	VPSHUFB        lowerAVX2<>+0(SB), Y2, Y2
+	VMOVQ          X2, (AX)
+	VEXTRACTI128   $0x01, Y2, X0
+	VMOVQ          X0, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	ADDQ           $0x00000020, SI
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block
+
+done:
+	MOVQ R8, ret+80(FP)
+	VZEROUPPER
+	RET
+
+DATA widenShorts0by2AVX2<>+0(SB)/1, $0x00
+DATA widenShorts0by2AVX2<>+1(SB)/1, $0x01
+DATA widenShorts0by2AVX2<>+2(SB)/1, $0x00
+DATA widenShorts0by2AVX2<>+3(SB)/1, $0x01
+DATA widenShorts0by2AVX2<>+4(SB)/1, $0x02
+DATA widenShorts0by2AVX2<>+5(SB)/1, $0x03
+DATA widenShorts0by2AVX2<>+6(SB)/1, $0x02
+DATA widenShorts0by2AVX2<>+7(SB)/1, $0x03
+DATA widenShorts0by2AVX2<>+8(SB)/1, $0x04
+DATA widenShorts0by2AVX2<>+9(SB)/1, $0x05
+DATA widenShorts0by2AVX2<>+10(SB)/1, $0x04
+DATA widenShorts0by2AVX2<>+11(SB)/1, $0x05
+DATA widenShorts0by2AVX2<>+12(SB)/1, $0x06
+DATA widenShorts0by2AVX2<>+13(SB)/1, $0x07
+DATA widenShorts0by2AVX2<>+14(SB)/1, $0x06
+DATA widenShorts0by2AVX2<>+15(SB)/1, $0x07
+DATA widenShorts0by2AVX2<>+16(SB)/1, $0x00
+DATA widenShorts0by2AVX2<>+17(SB)/1, $0x01
+DATA widenShorts0by2AVX2<>+18(SB)/1, $0x00
+DATA widenShorts0by2AVX2<>+19(SB)/1, $0x01
+DATA widenShorts0by2AVX2<>+20(SB)/1, $0x02
+DATA widenShorts0by2AVX2<>+21(SB)/1, $0x03
+DATA widenShorts0by2AVX2<>+22(SB)/1, $0x02
+DATA widenShorts0by2AVX2<>+23(SB)/1, $0x03
+DATA widenShorts0by2AVX2<>+24(SB)/1, $0x04
+DATA widenShorts0by2AVX2<>+25(SB)/1, $0x05
+DATA widenShorts0by2AVX2<>+26(SB)/1, $0x04
+DATA widenShorts0by2AVX2<>+27(SB)/1, $0x05
+DATA widenShorts0by2AVX2<>+28(SB)/1, $0x06
+DATA widenShorts0by2AVX2<>+29(SB)/1, $0x07
+DATA widenShorts0by2AVX2<>+30(SB)/1, $0x06
+DATA widenShorts0by2AVX2<>+31(SB)/1, $0x07
+GLOBL widenShorts0by2AVX2<>(SB), RODATA|NOPTR, $32
+
+// func greyFloatsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+// Requires: AVX, AVX2
+TEXT ·greyFloatsAVX2(SB), NOSPLIT, $64-88
+	MOVQ    dst+0(FP), AX
+	MOVLQSX pixel+68(FP), CX
+	MOVQ    src+8(FP), CX
+	MOVLQSX stride+72(FP), DX
+	ADDQ    CX, DX
+	MOVQ    xs+16(FP), BX
+	MOVQ    ys+24(FP), SI
+	MOVQ    blocks+40(FP), DI
+
+block:
+	VPXOR        Y0, Y0, Y0
+	VPBROADCASTD x+48(FP), Y1
+	VPADDD       (BX), Y1, Y1
+	VPSRAD       $0x0a, Y1, Y2
+	VPBROADCASTD lastX+56(FP), Y3
+	VPMINUD      Y3, Y2, Y3
+	VXORPS       Y3, Y2, Y3
+	VPOR         Y3, Y0, Y0
+	VPBROADCASTD pixel+68(FP), Y3
+	VPMULLD      Y3, Y2, Y2
+	VPSRLD       $0x05, Y1, Y1
+	VANDPS       last32ndAVX2<>+0(SB), Y1, Y1
+	VPBROADCASTD y+52(FP), Y3
+	VPADDD       (SI), Y3, Y3
+	VPSRAD       $0x0a, Y3, Y4
+	VPBROADCASTD lastY+60(FP), Y5
+	VPMINUD      Y5, Y4, Y5
+	VXORPS       Y5, Y4, Y5
+	VPOR         Y5, Y0, Y0
+	VPBROADCASTD stride+72(FP), Y5
+	VPMULLD      Y5, Y4, Y4
+	VPSRLD       $0x05, Y3, Y3
+	VANDPS       last32ndAVX2<>+0(SB), Y3, Y3
+	VPADDD       Y2, Y4, Y2
+	VPBROADCASTD lastOffset+64(FP), Y4
+	VPMINUD      Y4, Y2, Y4
+	VXORPS       Y4, Y2, Y4
+	VPOR         Y4, Y0, Y0
+	VPTEST       Y0, Y0
+	JNZ          done
+	VMOVDQU      Y2, (SP)
+	MOVL         (SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y0
+	VPBROADCASTQ (DX)(R8*1), Y4
+	MOVL         4(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y2
+	VPBLENDD     $0x0c, Y2, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y2
+	VPBLENDD     $0x0c, Y2, Y4, Y4
+	MOVL         8(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y2
+	VPBROADCASTQ (DX)(R8*1), Y5
+	MOVL         12(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x0c, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x0c, Y6, Y5, Y5
+	MOVL         16(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y4, Y4
+	MOVL         20(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y4, Y4
+	MOVL         24(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y5, Y5
+	MOVL         28(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y5, Y5
+	VCVTDQ2PS    Y1, Y1
+	VMULPS       a32ndAVX2<>+0(SB), Y1, Y1
+	VMOVDQU      oneAVX2<>+0(SB), Y6
+	VSUBPS       Y1, Y6, Y6
+	VCVTDQ2PS    Y3, Y3
+	VMULPS       a32ndAVX2<>+0(SB), Y3, Y3
+	VMOVDQU      oneAVX2<>+0(SB), Y7
+	VSUBPS       Y3, Y7, Y7
+	VSHUFPS      $0x88, Y2, Y0, Y8
+	VMULPS       Y7, Y6, Y9
+	VMULPS       Y9, Y8, Y8
+	VSHUFPS      $0xdd, Y2, Y0, Y0
+	VMULPS       Y7, Y1, Y2
+	VMULPS       Y2, Y0, Y0
+	VADDPS       Y0, Y8, Y0
+	VSHUFPS      $0x88, Y5, Y4, Y2
+	VMULPS       Y3, Y6, Y6
+	VMULPS       Y6, Y2, Y2
+	VADDPS       Y2, Y0, Y2
+	VSHUFPS      $0xdd, Y5, Y4, Y0
+	VMULPS       Y3, Y1, Y1
+	VMULPS       Y1, Y0, Y0
+	VADDPS       Y0, Y2, Y0
+	VCMPPS       $0x03, Y0, Y0, Y1
+	VBLENDVPS    Y1, sameNaNAVX2<>+0(SB), Y0, Y0
+	VMOVUPS      X0, (AX)
+	VEXTRACTF128 $0x01, Y0, 16(AX)
+	ADDQ         $0x00000020, AX
+	ADDQ         $0x00000020, BX
+	ADDQ         $0x00000020, SI
+	DECQ         DI
+	JNZ          block
+
+done:
+	MOVQ DI, ret+80(FP)
+	VZEROUPPER
 	RET
 
 DATA sameNaNAVX2<>+0(SB)/1, $0x00
@@ -367,4 +1713,205 @@ DATA sameNaNAVX2<>+12(SB)/1, $0x00
 DATA sameNaNAVX2<>+13(SB)/1, $0x00
 DATA sameNaNAVX2<>+14(SB)/1, $0xc0
 DATA sameNaNAVX2<>+15(SB)/1, $0x7f
-GLOBL sameNaNAVX2<>(SB), RODATA|NOPTR, $16
+DATA sameNaNAVX2<>+16(SB)/1, $0x00
+DATA sameNaNAVX2<>+17(SB)/1, $0x00
+DATA sameNaNAVX2<>+18(SB)/1, $0xc0
+DATA sameNaNAVX2<>+19(SB)/1, $0x7f
+DATA sameNaNAVX2<>+20(SB)/1, $0x00
+DATA sameNaNAVX2<>+21(SB)/1, $0x00
+DATA sameNaNAVX2<>+22(SB)/1, $0xc0
+DATA sameNaNAVX2<>+23(SB)/1, $0x7f
+DATA sameNaNAVX2<>+24(SB)/1, $0x00
+DATA sameNaNAVX2<>+25(SB)/1, $0x00
+DATA sameNaNAVX2<>+26(SB)/1, $0xc0
+DATA sameNaNAVX2<>+27(SB)/1, $0x7f
+DATA sameNaNAVX2<>+28(SB)/1, $0x00
+DATA sameNaNAVX2<>+29(SB)/1, $0x00
+DATA sameNaNAVX2<>+30(SB)/1, $0xc0
+DATA sameNaNAVX2<>+31(SB)/1, $0x7f
+GLOBL sameNaNAVX2<>(SB), RODATA|NOPTR, $32
+
+// func bandsFloatsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+// Requires: AVX, AVX2, MMX+
+TEXT ·bandsFloatsAVX2(SB), NOSPLIT, $64-88
+	MOVQ    dst+0(FP), AX
+	MOVLQSX pixel+68(FP), CX
+	MOVQ    src+8(FP), DX
+	MOVLQSX stride+72(FP), BX
+	ADDQ    DX, BX
+	MOVQ    xs+16(FP), SI
+	MOVQ    ys+24(FP), DI
+	MOVQ    blocks+40(FP), R8
+
+block:
+	VPXOR          Y0, Y0, Y0
+	VPBROADCASTD   x+48(FP), Y1
+	VPADDD         (SI), Y1, Y1
+	VPSRAD         $0x0a, Y1, Y2
+	VPBROADCASTD   lastX+56(FP), Y3
+	VPMINUD        Y3, Y2, Y3
+	VXORPS         Y3, Y2, Y3
+	VPOR           Y3, Y0, Y0
+	VPBROADCASTD   pixel+68(FP), Y3
+	VPMULLD        Y3, Y2, Y2
+	VPSRLD         $0x05, Y1, Y1
+	VANDPS         last32ndAVX2<>+0(SB), Y1, Y1
+	VPBROADCASTD   y+52(FP), Y3
+	VPADDD         (DI), Y3, Y3
+	VPSRAD         $0x0a, Y3, Y4
+	VPBROADCASTD   lastY+60(FP), Y5
+	VPMINUD        Y5, Y4, Y5
+	VXORPS         Y5, Y4, Y5
+	VPOR           Y5, Y0, Y0
+	VPBROADCASTD   stride+72(FP), Y5
+	VPMULLD        Y5, Y4, Y4
+	VPSRLD         $0x05, Y3, Y3
+	VANDPS         last32ndAVX2<>+0(SB), Y3, Y3
+	VPADDD         Y2, Y4, Y2
+	VPBROADCASTD   lastOffset+64(FP), Y4
+	VPMINUD        Y4, Y2, Y4
+	VXORPS         Y4, Y2, Y4
+	VPOR           Y4, Y0, Y0
+	VPTEST         Y0, Y0
+	JNZ            done
+	VMOVDQU        Y2, (SP)
+	VPSLLD         $0x09, Y3, Y0
+	VPSLLD         $0x04, Y1, Y1
+	VORPS          Y1, Y0, Y0
+	VMOVDQU        Y0, 32(SP)
+	MOVQ           weights+32(FP), R9
+	LEAQ           (DX)(CX*1), R10
+	LEAQ           (BX)(CX*1), R11
+	MOVL           32(SP), R12
+	MOVL           36(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           (SP), R12
+	MOVL           4(SP), R13
+	PREFETCHT0     256(BX)(R12*1)
+	VBROADCASTI128 (DX)(R12*1), Y1
+	VINSERTI128    $0x01, (DX)(R13*1), Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R12*1), Y2
+	VINSERTI128    $0x01, (R10)(R13*1), Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R12*1), Y1
+	VINSERTI128    $0x01, (BX)(R13*1), Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R12*1), Y2
+	VINSERTI128    $0x01, (R11)(R13*1), Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VCMPPS         $0x03, Y2, Y2, Y0
+	VBLENDVPS      Y0, sameNaNAVX2<>+0(SB), Y2, Y2
+	VMOVUPS        X2, (AX)
+	VEXTRACTF128   $0x01, Y2, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	MOVL           40(SP), R12
+	MOVL           44(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           8(SP), R12
+	MOVL           12(SP), R13
+	PREFETCHT0     256(BX)(R12*1)
+	VBROADCASTI128 (DX)(R12*1), Y1
+	VINSERTI128    $0x01, (DX)(R13*1), Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R12*1), Y2
+	VINSERTI128    $0x01, (R10)(R13*1), Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R12*1), Y1
+	VINSERTI128    $0x01, (BX)(R13*1), Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R12*1), Y2
+	VINSERTI128    $0x01, (R11)(R13*1), Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VCMPPS         $0x03, Y2, Y2, Y0
+	VBLENDVPS      Y0, sameNaNAVX2<>+0(SB), Y2, Y2
+	VMOVUPS        X2, (AX)
+	VEXTRACTF128   $0x01, Y2, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	MOVL           48(SP), R12
+	MOVL           52(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           16(SP), R12
+	MOVL           20(SP), R13
+	PREFETCHT0     256(BX)(R12*1)
+	VBROADCASTI128 (DX)(R12*1), Y1
+	VINSERTI128    $0x01, (DX)(R13*1), Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R12*1), Y2
+	VINSERTI128    $0x01, (R10)(R13*1), Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R12*1), Y1
+	VINSERTI128    $0x01, (BX)(R13*1), Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R12*1), Y2
+	VINSERTI128    $0x01, (R11)(R13*1), Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VCMPPS         $0x03, Y2, Y2, Y0
+	VBLENDVPS      Y0, sameNaNAVX2<>+0(SB), Y2, Y2
+	VMOVUPS        X2, (AX)
+	VEXTRACTF128   $0x01, Y2, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	MOVL           56(SP), R12
+	MOVL           60(SP), R13
+	VBROADCASTI128 (R9)(R12*1), Y0
+	VINSERTI128    $0x01, (R9)(R13*1), Y0, Y0
+	MOVL           24(SP), R9
+	MOVL           28(SP), R12
+	PREFETCHT0     256(BX)(R9*1)
+	VBROADCASTI128 (DX)(R9*1), Y1
+	VINSERTI128    $0x01, (DX)(R12*1), Y1, Y1
+	VPSHUFD        $0x00, Y0, Y2
+	VMULPS         Y2, Y1, Y1
+	VBROADCASTI128 (R10)(R9*1), Y2
+	VINSERTI128    $0x01, (R10)(R12*1), Y2, Y2
+	VPSHUFD        $0x55, Y0, Y3
+	VMULPS         Y3, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VBROADCASTI128 (BX)(R9*1), Y1
+	VINSERTI128    $0x01, (BX)(R12*1), Y1, Y1
+	VPSHUFD        $0xaa, Y0, Y3
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y2, Y1
+	VBROADCASTI128 (R11)(R9*1), Y2
+	VINSERTI128    $0x01, (R11)(R12*1), Y2, Y2
+	VPSHUFD        $0xff, Y0, Y0
+	VMULPS         Y0, Y2, Y2
+	VADDPS         Y2, Y1, Y2
+	VCMPPS         $0x03, Y2, Y2, Y0
+	VBLENDVPS      Y0, sameNaNAVX2<>+0(SB), Y2, Y2
+	VMOVUPS        X2, (AX)
+	VEXTRACTF128   $0x01, Y2, (AX)(CX*1)
+	LEAQ           (AX)(CX*2), AX
+	ADDQ           $0x00000020, SI
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block
+
+done:
+	MOVQ R8, ret+80(FP)
+	VZEROUPPER
+	RET

@@ -3,6 +3,7 @@ package convolve
 import (
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/vec"
+	"halorun/kernels/orient"
 )
 
 // Strips cuts rows into parts for which a filter's rows stay in the cache. A buffer holds the
@@ -48,8 +49,16 @@ func (s *Strips) inside(buffer []byte, p rowPart) []byte {
 func (s *Strips) mirror(buffer []byte, p rowPart) {
 	size, first := s.numbers.Bytes(), p.lo/s.bands
 	for _, outside := range [...]vec.Span{{Lo: first - s.reach, Hi: 0}, {Lo: s.width, Hi: p.hi/s.bands + s.reach}} {
-		for x := outside.Lo; x < outside.Hi; x++ {
-			copy(buffer[s.beside(x-first)*size:][:s.bands*size], buffer[s.beside(vec.Reflect(x, s.width)-first)*size:])
+		// The pixels outside are runs of those inside, alternately backwards and forwards.
+		for x, n := outside.Lo, 0; x < outside.Hi; x += n {
+			from, at := vec.Reflect(x, s.width), func(x int) []byte { return buffer[s.beside(x-first)*size:] }
+			if vec.Reflect(x+1, s.width) < from {
+				n = min(from+1, outside.Hi-x)
+				orient.Mirror(at(x)[:n*s.bands*size], at(from+1-n), s.bands*size)
+			} else {
+				n = min(s.width-from, outside.Hi-x)
+				copy(at(x)[:n*s.bands*size], at(from))
+			}
 		}
 	}
 }

@@ -81,19 +81,6 @@ func keepWords(dst, src []byte, mask *KeepMask) {
 	}
 }
 
-// ScaleAbs needs AVX2. It returns false if the row is too short. Otherwise it is
-//
-//	for i, v := range src {
-//		dst[i] = min(roundToEven(abs(gain*v+offset)), 255)
-//	}
-func ScaleAbs(dst, src []byte, gain, offset float32, uncached bool) bool {
-	if len(dst) < 32 {
-		return false
-	}
-	linearAVX2(&dst[0], &src[0], len(dst), uncached, gain, offset)
-	return true
-}
-
 // Fused returns a·b + c, rounded once. The product is exact in float64. An inexact sum is moved to its
 // odd neighbour, so that it cannot lie halfway between two float32.
 func Fused(a, b, c float32) float32 {

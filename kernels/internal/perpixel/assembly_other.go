@@ -78,7 +78,10 @@ func invertAVX512(dst *byte, src *byte, n int, uncached bool)                 { 
 func keepAVX512(dst *byte, src *byte, n int, uncached bool, mask *byte)       { panic("not amd64") }
 func storeFenceAVX2()                                                         { panic("not amd64") }
 func lookUpAVX2(dst *byte, src *byte, n int, uncached bool, table *[256]byte) { panic("not amd64") }
-func linearAVX2(dst *byte, src *byte, n int, uncached bool, alpha float32, beta float32) {
+func linearAVX2(dst *byte, src *byte, n int, uncached bool, alpha float32, beta float32, mask float32) {
+	panic("not amd64")
+}
+func betweenAVX2(dst *byte, src *byte, n int, uncached bool, least int, most int, kept int, set int) {
 	panic("not amd64")
 }
 func lookUpAVX512(dst *byte, src *byte, n int, uncached bool, table *[256]byte) { panic("not amd64") }

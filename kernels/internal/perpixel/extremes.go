@@ -1,6 +1,7 @@
 package perpixel
 
 import (
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/vec"
 )
@@ -18,8 +19,16 @@ func ExtremesOf(t dtype.Type, nodata float32, a, b []byte) (lowest, highest floa
 	}
 	lowest, highest = vec.Infinity32, -vec.Infinity32
 	include := func(samples []byte) {
-		for i := range len(samples) / t.Bytes() {
-			if v := float32(t.At(samples, i)); (v < lowest || v > highest) && v-v == 0 && v != nodata {
+		var floats [2 * 64 / 2]float32 // for the ends of 16 bits
+		var values []float32
+		if t.IsFloat() {
+			values = dtype.View[float32](samples)
+		} else {
+			values = floats[:len(samples)/2]
+			dtype.Convert(rowbuf.Bytes(values), dtype.Float32, samples, t, 1, 0)
+		}
+		for _, v := range values {
+			if (v < lowest || v > highest) && v-v == 0 && v != nodata {
 				lowest, highest = min(lowest, v), max(highest, v)
 			}
 		}

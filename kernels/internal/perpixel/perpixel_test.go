@@ -33,10 +33,9 @@ func TestRows(t *testing.T) {
 		mask[i] = 255
 	}
 	lookUpRow := func(dst, src []byte, uncached bool) { LookUp(dst, src, &table, uncached) }
-	negate := func(dst, src []byte, uncached bool) {
-		if !vec.HasAVX2() || !ScaleAbs(dst, src, -1, 255, uncached) {
-			InvertRow(dst, src, uncached)
-		}
+	negate := InvertRow
+	if vec.HasAVX2() && !vec.HasAVX512() {
+		negate = Line.ByteRows(&[9]float32{-1, 255, 0, 255, math.Float32frombits(1<<31 - 1)}, invertWords)
 	}
 	const most = 400 // in pixels
 	for _, c := range []struct {

@@ -35,10 +35,15 @@ func storeFenceAVX2()
 //go:noescape
 func lookUpAVX2(dst *byte, src *byte, n int, uncached bool, table *[256]byte)
 
-// linearAVX2 writes |alpha·v + beta| for n ≥ 32 bytes, rounded half to even and saturated.
+// linearAVX2 writes alpha·v + beta, with the bits of mask, for n ≥ 32 bytes, rounded half to even and saturated.
 //
 //go:noescape
-func linearAVX2(dst *byte, src *byte, n int, uncached bool, alpha float32, beta float32)
+func linearAVX2(dst *byte, src *byte, n int, uncached bool, alpha float32, beta float32, mask float32)
+
+// betweenAVX2 writes v&kept | set if least ≤ v ≤ most, and otherwise 0, for n ≥ 64 bytes.
+//
+//go:noescape
+func betweenAVX2(dst *byte, src *byte, n int, uncached bool, least int, most int, kept int, set int)
 
 // lookUpAVX512 replaces n ≥ 64 bytes by their entries in the table.
 //

@@ -1166,15 +1166,15 @@ DATA topAVX2<>+30(SB)/1, $0x80
 DATA topAVX2<>+31(SB)/1, $0x80
 GLOBL topAVX2<>(SB), RODATA|NOPTR, $32
 
-// func linearAVX2(dst *byte, src *byte, n int, uncached bool, alpha float32, beta float32)
+// func linearAVX2(dst *byte, src *byte, n int, uncached bool, alpha float32, beta float32, mask float32)
 // Requires: AVX, AVX2, FMA3, MMX+
-TEXT ·linearAVX2(SB), NOSPLIT, $0-36
+TEXT ·linearAVX2(SB), NOSPLIT, $0-40
 	MOVQ         dst+0(FP), AX
 	MOVQ         src+8(FP), CX
 	MOVQ         n+16(FP), DX
 	VBROADCASTSS alpha+28(FP), Y0
 	VBROADCASTSS beta+32(FP), Y1
-	VMOVDQU      linearPositiveAVX2<>+0(SB), Y2
+	VBROADCASTSS mask+36(FP), Y2
 	VMOVDQU      linearOrderAVX2<>+0(SB), Y3
 	MOVB         uncached+24(FP), BL
 	TESTB        BL, BL
@@ -1294,40 +1294,6 @@ done:
 	VZEROUPPER
 	RET
 
-DATA linearPositiveAVX2<>+0(SB)/1, $0xff
-DATA linearPositiveAVX2<>+1(SB)/1, $0xff
-DATA linearPositiveAVX2<>+2(SB)/1, $0xff
-DATA linearPositiveAVX2<>+3(SB)/1, $0x7f
-DATA linearPositiveAVX2<>+4(SB)/1, $0xff
-DATA linearPositiveAVX2<>+5(SB)/1, $0xff
-DATA linearPositiveAVX2<>+6(SB)/1, $0xff
-DATA linearPositiveAVX2<>+7(SB)/1, $0x7f
-DATA linearPositiveAVX2<>+8(SB)/1, $0xff
-DATA linearPositiveAVX2<>+9(SB)/1, $0xff
-DATA linearPositiveAVX2<>+10(SB)/1, $0xff
-DATA linearPositiveAVX2<>+11(SB)/1, $0x7f
-DATA linearPositiveAVX2<>+12(SB)/1, $0xff
-DATA linearPositiveAVX2<>+13(SB)/1, $0xff
-DATA linearPositiveAVX2<>+14(SB)/1, $0xff
-DATA linearPositiveAVX2<>+15(SB)/1, $0x7f
-DATA linearPositiveAVX2<>+16(SB)/1, $0xff
-DATA linearPositiveAVX2<>+17(SB)/1, $0xff
-DATA linearPositiveAVX2<>+18(SB)/1, $0xff
-DATA linearPositiveAVX2<>+19(SB)/1, $0x7f
-DATA linearPositiveAVX2<>+20(SB)/1, $0xff
-DATA linearPositiveAVX2<>+21(SB)/1, $0xff
-DATA linearPositiveAVX2<>+22(SB)/1, $0xff
-DATA linearPositiveAVX2<>+23(SB)/1, $0x7f
-DATA linearPositiveAVX2<>+24(SB)/1, $0xff
-DATA linearPositiveAVX2<>+25(SB)/1, $0xff
-DATA linearPositiveAVX2<>+26(SB)/1, $0xff
-DATA linearPositiveAVX2<>+27(SB)/1, $0x7f
-DATA linearPositiveAVX2<>+28(SB)/1, $0xff
-DATA linearPositiveAVX2<>+29(SB)/1, $0xff
-DATA linearPositiveAVX2<>+30(SB)/1, $0xff
-DATA linearPositiveAVX2<>+31(SB)/1, $0x7f
-GLOBL linearPositiveAVX2<>(SB), RODATA|NOPTR, $32
-
 DATA linearOrderAVX2<>+0(SB)/1, $0x00
 DATA linearOrderAVX2<>+1(SB)/1, $0x00
 DATA linearOrderAVX2<>+2(SB)/1, $0x00
@@ -1361,6 +1327,115 @@ DATA linearOrderAVX2<>+29(SB)/1, $0x00
 DATA linearOrderAVX2<>+30(SB)/1, $0x00
 DATA linearOrderAVX2<>+31(SB)/1, $0x00
 GLOBL linearOrderAVX2<>(SB), RODATA|NOPTR, $32
+
+// func betweenAVX2(dst *byte, src *byte, n int, uncached bool, least int, most int, kept int, set int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·betweenAVX2(SB), NOSPLIT, $0-64
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         n+16(FP), DX
+	MOVQ         least+32(FP), BX
+	VMOVD        BX, X0
+	VPBROADCASTB X0, Y0
+	MOVQ         most+40(FP), BX
+	VMOVD        BX, X1
+	VPBROADCASTB X1, Y1
+	MOVQ         kept+48(FP), BX
+	VMOVD        BX, X2
+	VPBROADCASTB X2, Y2
+	MOVQ         set+56(FP), BX
+	VMOVD        BX, X3
+	VPBROADCASTB X3, Y3
+	MOVB         uncached+24(FP), BL
+	TESTB        BL, BL
+	JZ           block
+	CMPQ         DX, $0x00000080
+	JLT          block
+	IMUL3Q       $0x0000003f, AX, BX
+	ANDQ         $0x1f, BX
+	JZ           uncached
+	VMOVDQU      (CX), Y4
+	VPMAXUB      Y4, Y0, Y5
+	VPMINUB      Y5, Y1, Y5
+	VPCMPEQB     Y5, Y4, Y5
+	VANDPS       Y4, Y2, Y4
+	VORPS        Y4, Y3, Y4
+	VANDPS       Y4, Y5, Y4
+	VMOVDQU      Y4, (AX)
+	VMOVDQU      32(CX), Y4
+	VPMAXUB      Y4, Y0, Y5
+	VPMINUB      Y5, Y1, Y5
+	VPCMPEQB     Y5, Y4, Y5
+	VANDPS       Y4, Y2, Y4
+	VORPS        Y4, Y3, Y4
+	VANDPS       Y4, Y5, Y4
+	VMOVDQU      Y4, 32(AX)
+	SUBQ         BX, DX
+	ADDQ         BX, AX
+	ADDQ         BX, CX
+
+uncached:
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y4
+	VPMAXUB    Y4, Y0, Y5
+	VPMINUB    Y5, Y1, Y5
+	VPCMPEQB   Y5, Y4, Y5
+	VANDPS     Y4, Y2, Y4
+	VORPS      Y4, Y3, Y4
+	VANDPS     Y4, Y5, Y4
+	VMOVNTDQ   Y4, (AX)
+	VMOVDQU    32(CX), Y4
+	VPMAXUB    Y4, Y0, Y5
+	VPMINUB    Y5, Y1, Y5
+	VPCMPEQB   Y5, Y4, Y5
+	VANDPS     Y4, Y2, Y4
+	VORPS      Y4, Y3, Y4
+	VANDPS     Y4, Y5, Y4
+	VMOVNTDQ   Y4, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        uncached
+	JMP        rest
+
+block:
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y4
+	VPMAXUB    Y4, Y0, Y5
+	VPMINUB    Y5, Y1, Y5
+	VPCMPEQB   Y5, Y4, Y5
+	VANDPS     Y4, Y2, Y4
+	VORPS      Y4, Y3, Y4
+	VANDPS     Y4, Y5, Y4
+	VMOVDQU    Y4, (AX)
+	VMOVDQU    32(CX), Y4
+	VPMAXUB    Y4, Y0, Y5
+	VPMINUB    Y5, Y1, Y5
+	VPCMPEQB   Y5, Y4, Y5
+	VANDPS     Y4, Y2, Y4
+	VORPS      Y4, Y3, Y4
+	VANDPS     Y4, Y5, Y4
+	VMOVDQU    Y4, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000040, CX
+	SUBQ       $0x00000040, DX
+	CMPQ       DX, $0x00000040
+	JGE        block
+
+rest:
+	TESTQ  DX, DX
+	JZ     done
+	IMUL3Q $0x00000001, DX, BX
+	LEAQ   -64(AX)(BX*1), AX
+	IMUL3Q $0x00000001, DX, BX
+	LEAQ   -64(CX)(BX*1), CX
+	MOVQ   $0x00000040, DX
+	JMP    block
+
+done:
+	VZEROUPPER
+	RET
 
 // func lookUpAVX512(dst *byte, src *byte, n int, uncached bool, table *[256]byte)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+

@@ -60,7 +60,7 @@ type runGroup struct {
 // NewRuns returns the filter for any window and any instruction set.
 func NewRuns(w Window, routines *ExtremeRoutines, in vec.Shape) *Runs {
 	r := &Runs{routines: routines, in: in, strip: w.Strip(in, ExtremeStrip)}
-	if w.Height == 1 { // no row has to stay in the cache
+	if w.Height <= 3 { // few rows have to stay in the cache
 		r.strip *= 8
 	}
 	r.pointers = make([]*byte, w.Height+FewRows)
@@ -107,7 +107,10 @@ func (r *Runs) row(dst []byte, src [][]byte, lo, hi int) {
 		for _, y := range g.rows {
 			rows = append(rows, vec.At(src[y], first, n))
 		}
-		if i == 0 {
+		if i == 0 && len(g.rows) == 1 && g.passes != nil {
+			copy(line[start:start+n], src[g.rows[0]][first:])
+			repeatEnds(line[:whole], start, start+n, r.in.Channels)
+		} else if i == 0 {
 			r.routines.OfRows(&line[start], rows[1:], n)
 			repeatEnds(line[:whole], start, start+n, r.in.Channels)
 		} else {
@@ -116,12 +119,27 @@ func (r *Runs) row(dst []byte, src [][]byte, lo, hi int) {
 
 		for _, pass := range g.passes {
 			whole -= pass[len(pass)-1]
-			if i == len(r.groups)-1 && whole == hi-lo {
-				spare = dst[lo:hi]
+			if whole == hi-lo {
+				r.finish(dst[lo:hi], line, pass, src, lo, r.groups[i+1:])
+				return
 			}
 			r.routines.ofShifted(&spare[0], &line[0], pass, r.pointers, whole)
 			line, spare = spare, line
 		}
 	}
-	copy(dst[lo:hi], line) // free if the last pass wrote there
+	copy(dst[lo:hi], line)
+}
+
+// finish combines the last pass with the rows of single pixels, which rest has if there are any.
+func (r *Runs) finish(dst, line []byte, pass []int, src [][]byte, lo int, rest []runGroup) {
+	rows := r.pointers[:0]
+	for _, offset := range pass {
+		rows = append(rows, &line[offset])
+	}
+	for _, g := range rest {
+		for _, y := range g.rows {
+			rows = append(rows, vec.At(src[y], lo, len(dst)))
+		}
+	}
+	r.routines.OfRows(&dst[0], rows, len(dst))
 }

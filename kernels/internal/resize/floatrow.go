@@ -115,9 +115,11 @@ func (f *floatRow) fillWeights(step, before, after int) []uint32 {
 		f.starts[i] = int32(first * f.bands * f.size)
 		block := dtype.View[float32](f.table)[i/f.pixels*size+before*lanes+i%f.pixels*step:]
 		for j := range f.taps {
-			weight := float32(math.NaN())
+			var weight float32
 			if j < len(weights) {
 				weight = weights[j]
+			} else if f.size == 4 { // 0 would not hide an infinite sample
+				weight = float32(math.NaN())
 			}
 			for c := range f.bands {
 				block[j*lanes+c] = weight

@@ -22,23 +22,21 @@ block:
 	MOVL       (BX), R11
 	ADDQ       DX, R11
 	VMOVDQU    (SI), Y1
+	VPSRLD     $0x01, Y1, Y2
+	VPSLLD     $0x04, Y1, Y1
+	VANDNPS    sixteenAVX2<>+0(SB), Y1, Y1
 	ADDQ       $0x00000020, SI
 	PREFETCHT0 (R11)(R8*1)
 
 tap:
-	VPMOVZXWD (R11), Y2
-	VPMOVZXWD 16(R11), Y3
-	VPERMPS   Y2, Y1, Y2
-	VPERMPS   Y3, Y1, Y3
-	VPSLLD    $0x1c, Y1, Y4
-	VBLENDVPS Y4, Y3, Y2, Y2
-	VCVTDQ2PS Y2, Y2
-	VMOVDQU   (SI), Y3
+	VPERMD    (R11), Y2, Y3
+	VPSLLVD   Y1, Y3, Y3
+	VPSRLD    $0x10, Y3, Y3
+	VCVTDQ2PS Y3, Y3
+	VMOVDQU   (SI), Y4
 	ADDQ      $0x00000020, SI
-	VMULPS    Y3, Y2, Y2
-	VCMPPS    $0x07, Y3, Y3, Y3
-	VANDPS    Y3, Y2, Y2
-	VADDPS    Y2, Y0, Y0
+	VMULPS    Y4, Y3, Y3
+	VADDPS    Y3, Y0, Y0
 	ADDQ      DI, R11
 	DECQ      R10
 	JNZ       tap
@@ -49,6 +47,40 @@ tap:
 	JNZ       block
 	VZEROUPPER
 	RET
+
+DATA sixteenAVX2<>+0(SB)/1, $0x10
+DATA sixteenAVX2<>+1(SB)/1, $0x00
+DATA sixteenAVX2<>+2(SB)/1, $0x00
+DATA sixteenAVX2<>+3(SB)/1, $0x00
+DATA sixteenAVX2<>+4(SB)/1, $0x10
+DATA sixteenAVX2<>+5(SB)/1, $0x00
+DATA sixteenAVX2<>+6(SB)/1, $0x00
+DATA sixteenAVX2<>+7(SB)/1, $0x00
+DATA sixteenAVX2<>+8(SB)/1, $0x10
+DATA sixteenAVX2<>+9(SB)/1, $0x00
+DATA sixteenAVX2<>+10(SB)/1, $0x00
+DATA sixteenAVX2<>+11(SB)/1, $0x00
+DATA sixteenAVX2<>+12(SB)/1, $0x10
+DATA sixteenAVX2<>+13(SB)/1, $0x00
+DATA sixteenAVX2<>+14(SB)/1, $0x00
+DATA sixteenAVX2<>+15(SB)/1, $0x00
+DATA sixteenAVX2<>+16(SB)/1, $0x10
+DATA sixteenAVX2<>+17(SB)/1, $0x00
+DATA sixteenAVX2<>+18(SB)/1, $0x00
+DATA sixteenAVX2<>+19(SB)/1, $0x00
+DATA sixteenAVX2<>+20(SB)/1, $0x10
+DATA sixteenAVX2<>+21(SB)/1, $0x00
+DATA sixteenAVX2<>+22(SB)/1, $0x00
+DATA sixteenAVX2<>+23(SB)/1, $0x00
+DATA sixteenAVX2<>+24(SB)/1, $0x10
+DATA sixteenAVX2<>+25(SB)/1, $0x00
+DATA sixteenAVX2<>+26(SB)/1, $0x00
+DATA sixteenAVX2<>+27(SB)/1, $0x00
+DATA sixteenAVX2<>+28(SB)/1, $0x10
+DATA sixteenAVX2<>+29(SB)/1, $0x00
+DATA sixteenAVX2<>+30(SB)/1, $0x00
+DATA sixteenAVX2<>+31(SB)/1, $0x00
+GLOBL sixteenAVX2<>(SB), RODATA|NOPTR, $32
 
 // func farGreyWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
 // Requires: AVX, AVX2, MMX+
@@ -113,15 +145,11 @@ taps:
 	VMOVDQU     (SI), Y8
 	ADDQ        $0x00000020, SI
 	VMULPS      Y8, Y7, Y7
-	VCMPPS      $0x07, Y8, Y8, Y8
-	VANDPS      Y8, Y7, Y7
 	VADDPS      Y7, Y0, Y0
 	VUNPCKHPD   Y6, Y5, Y5
 	VMOVDQU     (SI), Y6
 	ADDQ        $0x00000020, SI
 	VMULPS      Y6, Y5, Y5
-	VCMPPS      $0x07, Y6, Y6, Y6
-	VANDPS      Y6, Y5, Y5
 	VADDPS      Y5, Y0, Y0
 	VUNPCKHPS   Y2, Y1, Y5
 	VUNPCKHPS   Y4, Y3, Y6
@@ -129,15 +157,11 @@ taps:
 	VMOVDQU     (SI), Y8
 	ADDQ        $0x00000020, SI
 	VMULPS      Y8, Y7, Y7
-	VCMPPS      $0x07, Y8, Y8, Y8
-	VANDPS      Y8, Y7, Y7
 	VADDPS      Y7, Y0, Y0
 	VUNPCKHPD   Y6, Y5, Y5
 	VMOVDQU     (SI), Y6
 	ADDQ        $0x00000020, SI
 	VMULPS      Y6, Y5, Y5
-	VCMPPS      $0x07, Y6, Y6, Y6
-	VANDPS      Y6, Y5, Y5
 	VADDPS      Y5, Y0, Y0
 	ADDQ        $0x00000008, R10
 	DECQ        R9
@@ -181,8 +205,6 @@ tap:
 	VMOVDQU     (SI), Y2
 	ADDQ        $0x00000020, SI
 	VMULPS      Y2, Y1, Y1
-	VCMPPS      $0x07, Y2, Y2, Y2
-	VANDPS      Y2, Y1, Y1
 	VADDPS      Y1, Y0, Y0
 	ADDQ        DI, R11
 	ADDQ        DI, R12
@@ -213,45 +235,36 @@ TEXT ·halveWordsAVX2(SB), NOSPLIT, $0-57
 	MOVL         $0x00000002, DI
 	VMOVD        DI, X1
 	VPBROADCASTD X1, Y1
+	VPSRLD       $0x01, Y0, Y2
+	VPSLLD       $0x04, Y0, Y0
+	VANDNPS      sixteenAVX2<>+0(SB), Y0, Y0
 	MOVQ         count+32(FP), DI
 
 block:
 	PREFETCHT0   1024(CX)
-	VPMOVZXWD    (CX), Y2
-	VPMOVZXWD    16(CX), Y3
-	VPERMPS      Y2, Y0, Y2
-	VPERMPS      Y3, Y0, Y3
-	VPSLLD       $0x1c, Y0, Y4
-	VBLENDVPS    Y4, Y3, Y2, Y2
-	VPMOVZXWD    (CX)(BX*1), Y3
-	VPMOVZXWD    16(CX)(BX*1), Y4
-	VPERMPS      Y3, Y0, Y3
-	VPERMPS      Y4, Y0, Y4
-	VPSLLD       $0x1c, Y0, Y5
-	VBLENDVPS    Y5, Y4, Y3, Y3
+	VPERMD       (CX), Y2, Y3
+	VPSLLVD      Y0, Y3, Y3
+	VPSRLD       $0x10, Y3, Y3
+	VPERMD       (CX)(BX*1), Y2, Y4
+	VPSLLVD      Y0, Y4, Y4
+	VPSRLD       $0x10, Y4, Y4
 	LEAQ         (CX)(SI*2), CX
 	PREFETCHT0   1024(DX)
-	VPMOVZXWD    (DX), Y4
-	VPMOVZXWD    16(DX), Y5
-	VPERMPS      Y4, Y0, Y4
-	VPERMPS      Y5, Y0, Y5
-	VPSLLD       $0x1c, Y0, Y6
-	VBLENDVPS    Y6, Y5, Y4, Y4
-	VPMOVZXWD    (DX)(BX*1), Y5
-	VPMOVZXWD    16(DX)(BX*1), Y6
-	VPERMPS      Y5, Y0, Y5
-	VPERMPS      Y6, Y0, Y6
-	VPSLLD       $0x1c, Y0, Y7
-	VBLENDVPS    Y7, Y6, Y5, Y5
+	VPERMD       (DX), Y2, Y5
+	VPSLLVD      Y0, Y5, Y5
+	VPSRLD       $0x10, Y5, Y5
+	VPERMD       (DX)(BX*1), Y2, Y6
+	VPSLLVD      Y0, Y6, Y6
+	VPSRLD       $0x10, Y6, Y6
 	LEAQ         (DX)(SI*2), DX
-	VPADDD       Y3, Y2, Y2
-	VPADDD       Y4, Y2, Y2
-	VPADDD       Y5, Y2, Y2
-	VPADDD       Y1, Y2, Y2
-	VPSRAD       $0x02, Y2, Y2
-	VEXTRACTI128 $0x01, Y2, X3
-	VPACKUSDW    X3, X2, X3
-	VMOVDQU      X3, (AX)
+	VPADDD       Y4, Y3, Y3
+	VPADDD       Y5, Y3, Y3
+	VPADDD       Y6, Y3, Y3
+	VPADDD       Y1, Y3, Y3
+	VPSRAD       $0x02, Y3, Y3
+	VEXTRACTI128 $0x01, Y3, X4
+	VPACKUSDW    X4, X3, X4
+	VMOVDQU      X4, (AX)
 	ADDQ         SI, AX
 	DECQ         DI
 	JNZ          block
@@ -583,23 +596,21 @@ block:
 	MOVL       (BX), R11
 	ADDQ       DX, R11
 	VMOVDQU    (SI), Y1
+	VPSRLD     $0x01, Y1, Y2
+	VPSLLD     $0x04, Y1, Y1
+	VANDNPS    sixteenAVX2<>+0(SB), Y1, Y1
 	ADDQ       $0x00000020, SI
 	PREFETCHT0 (R11)(R8*1)
 
 tap:
-	VPMOVSXWD (R11), Y2
-	VPMOVSXWD 16(R11), Y3
-	VPERMPS   Y2, Y1, Y2
-	VPERMPS   Y3, Y1, Y3
-	VPSLLD    $0x1c, Y1, Y4
-	VBLENDVPS Y4, Y3, Y2, Y2
-	VCVTDQ2PS Y2, Y2
-	VMOVDQU   (SI), Y3
+	VPERMD    (R11), Y2, Y3
+	VPSLLVD   Y1, Y3, Y3
+	VPSRAD    $0x10, Y3, Y3
+	VCVTDQ2PS Y3, Y3
+	VMOVDQU   (SI), Y4
 	ADDQ      $0x00000020, SI
-	VMULPS    Y3, Y2, Y2
-	VCMPPS    $0x07, Y3, Y3, Y3
-	VANDPS    Y3, Y2, Y2
-	VADDPS    Y2, Y0, Y0
+	VMULPS    Y4, Y3, Y3
+	VADDPS    Y3, Y0, Y0
 	ADDQ      DI, R11
 	DECQ      R10
 	JNZ       tap
@@ -674,15 +685,11 @@ taps:
 	VMOVDQU     (SI), Y8
 	ADDQ        $0x00000020, SI
 	VMULPS      Y8, Y7, Y7
-	VCMPPS      $0x07, Y8, Y8, Y8
-	VANDPS      Y8, Y7, Y7
 	VADDPS      Y7, Y0, Y0
 	VUNPCKHPD   Y6, Y5, Y5
 	VMOVDQU     (SI), Y6
 	ADDQ        $0x00000020, SI
 	VMULPS      Y6, Y5, Y5
-	VCMPPS      $0x07, Y6, Y6, Y6
-	VANDPS      Y6, Y5, Y5
 	VADDPS      Y5, Y0, Y0
 	VUNPCKHPS   Y2, Y1, Y5
 	VUNPCKHPS   Y4, Y3, Y6
@@ -690,15 +697,11 @@ taps:
 	VMOVDQU     (SI), Y8
 	ADDQ        $0x00000020, SI
 	VMULPS      Y8, Y7, Y7
-	VCMPPS      $0x07, Y8, Y8, Y8
-	VANDPS      Y8, Y7, Y7
 	VADDPS      Y7, Y0, Y0
 	VUNPCKHPD   Y6, Y5, Y5
 	VMOVDQU     (SI), Y6
 	ADDQ        $0x00000020, SI
 	VMULPS      Y6, Y5, Y5
-	VCMPPS      $0x07, Y6, Y6, Y6
-	VANDPS      Y6, Y5, Y5
 	VADDPS      Y5, Y0, Y0
 	ADDQ        $0x00000008, R10
 	DECQ        R9
@@ -742,8 +745,6 @@ tap:
 	VMOVDQU     (SI), Y2
 	ADDQ        $0x00000020, SI
 	VMULPS      Y2, Y1, Y1
-	VCMPPS      $0x07, Y2, Y2, Y2
-	VANDPS      Y2, Y1, Y1
 	VADDPS      Y1, Y0, Y0
 	ADDQ        DI, R11
 	ADDQ        DI, R12
@@ -774,45 +775,36 @@ TEXT ·halveShortsAVX2(SB), NOSPLIT, $0-57
 	MOVL         $0x00000002, DI
 	VMOVD        DI, X1
 	VPBROADCASTD X1, Y1
+	VPSRLD       $0x01, Y0, Y2
+	VPSLLD       $0x04, Y0, Y0
+	VANDNPS      sixteenAVX2<>+0(SB), Y0, Y0
 	MOVQ         count+32(FP), DI
 
 block:
 	PREFETCHT0   1024(CX)
-	VPMOVSXWD    (CX), Y2
-	VPMOVSXWD    16(CX), Y3
-	VPERMPS      Y2, Y0, Y2
-	VPERMPS      Y3, Y0, Y3
-	VPSLLD       $0x1c, Y0, Y4
-	VBLENDVPS    Y4, Y3, Y2, Y2
-	VPMOVSXWD    (CX)(BX*1), Y3
-	VPMOVSXWD    16(CX)(BX*1), Y4
-	VPERMPS      Y3, Y0, Y3
-	VPERMPS      Y4, Y0, Y4
-	VPSLLD       $0x1c, Y0, Y5
-	VBLENDVPS    Y5, Y4, Y3, Y3
+	VPERMD       (CX), Y2, Y3
+	VPSLLVD      Y0, Y3, Y3
+	VPSRAD       $0x10, Y3, Y3
+	VPERMD       (CX)(BX*1), Y2, Y4
+	VPSLLVD      Y0, Y4, Y4
+	VPSRAD       $0x10, Y4, Y4
 	LEAQ         (CX)(SI*2), CX
 	PREFETCHT0   1024(DX)
-	VPMOVSXWD    (DX), Y4
-	VPMOVSXWD    16(DX), Y5
-	VPERMPS      Y4, Y0, Y4
-	VPERMPS      Y5, Y0, Y5
-	VPSLLD       $0x1c, Y0, Y6
-	VBLENDVPS    Y6, Y5, Y4, Y4
-	VPMOVSXWD    (DX)(BX*1), Y5
-	VPMOVSXWD    16(DX)(BX*1), Y6
-	VPERMPS      Y5, Y0, Y5
-	VPERMPS      Y6, Y0, Y6
-	VPSLLD       $0x1c, Y0, Y7
-	VBLENDVPS    Y7, Y6, Y5, Y5
+	VPERMD       (DX), Y2, Y5
+	VPSLLVD      Y0, Y5, Y5
+	VPSRAD       $0x10, Y5, Y5
+	VPERMD       (DX)(BX*1), Y2, Y6
+	VPSLLVD      Y0, Y6, Y6
+	VPSRAD       $0x10, Y6, Y6
 	LEAQ         (DX)(SI*2), DX
-	VPADDD       Y3, Y2, Y2
-	VPADDD       Y4, Y2, Y2
-	VPADDD       Y5, Y2, Y2
-	VPADDD       Y1, Y2, Y2
-	VPSRAD       $0x02, Y2, Y2
-	VEXTRACTI128 $0x01, Y2, X3
-	VPACKSSDW    X3, X2, X3
-	VMOVDQU      X3, (AX)
+	VPADDD       Y4, Y3, Y3
+	VPADDD       Y5, Y3, Y3
+	VPADDD       Y6, Y3, Y3
+	VPADDD       Y1, Y3, Y3
+	VPSRAD       $0x02, Y3, Y3
+	VEXTRACTI128 $0x01, Y3, X4
+	VPACKSSDW    X4, X3, X4
+	VMOVDQU      X4, (AX)
 	ADDQ         SI, AX
 	DECQ         DI
 	JNZ          block

@@ -17,6 +17,7 @@ import (
 	"halorun/job/member"
 	"halorun/kernels"
 	"halorun/launcher"
+	"halorun/launcher/observe/messages"
 	"halorun/launcher/sent"
 )
 
@@ -79,9 +80,13 @@ func resolveEnv(ctx context.Context, o *Request) (env, own *sent.Set, err error)
 	}
 	lock := cmp.Or(storedLock(ctx, o, needs.Key()), &pythonenv.Lock{Platform: pythonenv.Common(hosts)})
 	env, err = resolve(needs, *lock)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, nil, blame(err)
+	}
+	for _, line := range env.Lock.Notices {
+		o.Log.Warn(messages.OneLine(line))
+	}
+	switch {
 	case !headNeedsPython(o) && (isHost || !headComputes):
 		return env, nil, nil
 	case isHost || head.Runs(env.Lock.Platform):
@@ -90,7 +95,7 @@ func resolveEnv(ctx context.Context, o *Request) (env, own *sent.Set, err error)
 
 	needs.Python += ":python3"
 	if head, err = pythonenv.Probe(ctx, needs.Python); err == nil {
-		own, err = resolve(needs, pythonenv.Lock{Platform: head.Platform, Versions: env.Lock.Public()})
+		own, err = resolve(needs, pythonenv.Lock{Platform: head.Platform, Versions: env.Lock.Public(), Origin: env.Lock.Origin, Local: env.Lock.Local})
 		if err != nil && !headComputes { // it can read with other versions, and without the function's packages
 			reading, _ := needsOf(o, nil)
 			needs.Scripts = reading.Scripts

@@ -57,6 +57,7 @@ type Report struct {
 	Verdict
 
 	Environments []EnvironmentReport `json:"environments,omitempty"` // of the operation python
+	Packages     map[string]string   `json:"packages,omitempty"`     // the versions that uv has chosen
 	Seams        *kernels.SeamCounts `json:"seams,omitempty"`        // with returns=labels
 	Notices      []string            `json:"notices,omitempty"`      // about images, including the verbose ones
 

@@ -71,6 +71,9 @@ func (r *run) inspect(ctx context.Context) (_ prepared, err error) {
 	if r.sent, r.releaseEnv, err = r.OpenPythonEnv(ctx); err != nil {
 		return nil, err
 	}
+	if lock := r.sent.Sums().Lock; lock != nil {
+		r.report.Packages = lock.Versions
+	}
 	switch {
 	case r.Many == nil:
 		return r.newImageJob(ctx)

@@ -425,7 +425,7 @@ func rankFlags() []option.Flag {
 		},
 		{
 			Name: "python-env", Topic: option.UserCode, Is: option.Measure | option.Scaling | option.Code | option.Path,
-			Usage: "run python, exec and --reader with the packages of `FILE`: requirements.txt, or an archive of conda-pack or venv-pack; auto: those that the script names; each host gets them once",
+			Usage: "run python, exec and --reader with the packages of `FILE`: requirements.txt, pyproject.toml, a lock, or an archive of conda-pack or venv-pack; auto: those that the script names; each host gets them once",
 		},
 		{
 			Name: "send", Value: []string{}, Topic: option.UserCode, Is: option.Measure | option.Scaling | option.Code,

@@ -6,22 +6,17 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/klauspost/compress/zstd"
 
 	"halorun/internal/files"
-	"halorun/internal/secret"
 )
 
 // Lock is what uv has chosen. It has no addresses, so a record can neither leak a password nor bring code.
@@ -29,6 +24,19 @@ type Lock struct {
 	Needs string `json:"needs"` // Needs.Key
 	Platform
 	Versions map[string]string `json:"versions"` // by package
+
+	Origin
+	Local   map[string]string `json:"local,omitempty"`   // see Needs.Local
+	Notices []string          `json:"notices,omitempty"` // where the Versions are not those that the user expects
+}
+
+// Name differs between locks whose archives may differ. Its start names the archives of earlier releases.
+func (l Lock) Name() string {
+	name := fmt.Sprintf("pythonenv.Lock{Needs:%#v, Platform:%#v, Versions:%#v}", l.Needs, l.Platform, l.Versions)
+	if l.Origin != (Origin{}) {
+		name += fmt.Sprint(l.Origin, l.Local)
+	}
+	return name
 }
 
 // Public returns the Versions without labels such as +cpu, which differ between systems.
@@ -52,26 +60,14 @@ const manifestName = "/halorun-wheels.json"
 // lock already has. The same lock gives the same bytes. work is a temporary folder.
 func (n Needs) Build(ctx context.Context, lock *Lock, work, archive string) error {
 	prefix := work + "/prefix"
-	if err := n.install(ctx, *lock, work, prefix); err != nil {
+	i := installer{Needs: n, lock: lock, work: work, prefix: prefix}
+	i.head, _ = Probe(ctx, n.Python+":python3") // otherwise uv looks for one
+	if err := i.install(ctx); err != nil {
 		return err
 	}
-
-	// uv has named the folder after the head's Python.
-	lib := prefix + "/lib/python" + lock.release()
-	named, _ := fs.Glob(os.DirFS(prefix), "lib/python3*")
-	if len(named) == 1 && prefix+"/"+named[0] != lib {
-		_ = os.Rename(prefix+"/"+named[0], lib) // if this fails, so does ReadDir
-	}
-	entries, err := os.ReadDir(lib + "/site-packages")
-	if err != nil {
+	lock.Local = n.Local(lock.Versions)
+	if err := joinLibraries(prefix, "lib/python"+lock.release()); err != nil {
 		return err
-	}
-	lock.Versions = make(map[string]string)
-	for _, e := range entries {
-		if wheel, ok := strings.CutSuffix(e.Name(), ".dist-info"); ok {
-			name, version, _ := strings.Cut(wheel, "-")
-			lock.Versions[name] = version
-		}
 	}
 
 	about, _ := json.Marshal(manifest{n.Python, lock.Platform})
@@ -81,54 +77,20 @@ func (n Needs) Build(ctx context.Context, lock *Lock, work, archive string) erro
 	return pack(ctx, prefix, archive)
 }
 
-func (n Needs) install(ctx context.Context, lock Lock, work, prefix string) error {
-	args := []string{
-		"pip", "install", "--quiet", "--color=never", "--only-binary=:all:", "--prefix", prefix, "--constraint", work + "/locked.txt",
-		"--python-platform", lock.target(), "--python-version", lock.version(), "--no-python-downloads",
-	}
-	if own, err := Probe(ctx, n.Python+":python3"); err == nil {
-		args = append(args, "--python", own.Path)
-	}
-	if n.File != "" {
-		args = append(args, "-r", n.File)
-	}
-
-	// 'uv pip' ignores [tool.uv] in a script, but not in a project.
-	var names []string
-	for i, s := range n.Scripts {
-		name := fmt.Sprint("halorun-script-", i)
-		project := filepath.Join(work, name, "pyproject.toml")
-		text := fmt.Appendf(nil, "[project]\nname = %q\nversion = '0'\n%s", name, s.metadata)
-		if err := cmp.Or(s.checkPython(lock.Platform), os.Mkdir(filepath.Dir(project), 0o700), os.WriteFile(project, text, 0o600)); err != nil {
+// joinLibraries moves all packages to the folder lib, where every host looks. uv follows the head's Python:
+// that may be another release, and on RHEL it has compiled packages in lib64.
+func joinLibraries(prefix, lib string) error {
+	ofHead := regexp.MustCompile(`^lib(64)?/python3[^/]*`)
+	return fs.WalkDir(os.DirFS(prefix), ".", func(name string, e fs.DirEntry, err error) error {
+		to := ofHead.ReplaceAllString(name, lib)
+		if err != nil || e.IsDir() || to == name {
 			return err
 		}
-		args = append(args, "-r", project)
-		names = append(names, project, s.name, name, s.name)
-		if strings.Contains(s.metadata, "tool.uv") && !slices.Contains(args, "--project") {
-			args = append(args, "--project", filepath.Dir(project))
+		if err := os.MkdirAll(filepath.Dir(prefix+"/"+to), 0o700); err != nil {
+			return err
 		}
-	}
-
-	var pins []byte
-	plain := regexp.MustCompile(`^\w[\w.]*==[\w.+!]+$`)
-	for name, version := range lock.Versions {
-		pins = fmt.Appendln(pins, plain.FindString(name+"=="+version))
-	}
-	if err := os.WriteFile(work+"/locked.txt", pins, 0o600); err != nil {
-		return err
-	}
-
-	uv := exec.CommandContext(ctx, "uv", append(args, n.Packages...)...)
-	uv.WaitDelay = time.Second
-	out, err := uv.CombinedOutput()
-	if errors.Is(err, exec.ErrNotFound) {
-		return errors.New("uv is not in this machine's PATH; install it, as with 'pip install uv'")
-	} else if err != nil {
-		why := strings.NewReplacer(append(names, "error: ", "", "\n  cause:", ":")...).Replace(string(out))
-		why = secret.Hide(strings.Join(strings.Fields(why), " "))
-		return fmt.Errorf("uv cannot get wheels for %v: %.700s; check the requirements and the index", lock.Platform, cmp.Or(strings.TrimSuffix(why, "."), err.Error()))
-	}
-	return nil
+		return os.Rename(prefix+"/"+name, prefix+"/"+to)
+	})
 }
 
 // pack writes the archive. It leaves out what depends on the time or on the head.

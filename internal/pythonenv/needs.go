@@ -26,9 +26,9 @@ func IsAuto(value string) bool {
 	return err != nil
 }
 
-// NamesNeeds reports whether option python-env is auto or a file of requirements, and not an archive.
+// NamesNeeds reports whether option python-env is auto or a file that uv reads, and not an archive.
 func NamesNeeds(value string) bool {
-	if !slices.Contains([]string{".txt", ".in", ".lock"}, strings.ToLower(filepath.Ext(value))) {
+	if !slices.Contains([]string{".txt", ".in", ".lock", ".toml"}, strings.ToLower(filepath.Ext(value))) {
 		return IsAuto(value)
 	}
 	f, info, err := files.OpenRegular(value, os.O_RDONLY)
@@ -46,12 +46,12 @@ func NamesNeeds(value string) bool {
 type Needs struct {
 	Python   string   // on each host, as for Probe
 	Packages []string // as in PEP 508
-	File     string   // of requirements, or ""
+	File     string   // requirements, a project or a lock; or ""
 	Scripts  []Script
 }
 
 // Script has the inline metadata of a Python file, as TOML.
-type Script struct{ name, metadata string }
+type Script struct{ path, metadata string }
 
 // AddScript adds the metadata of the file with an absolute path, if it has any (PEP 723).
 func (n *Needs) AddScript(path string, source []byte) error {
@@ -75,24 +75,30 @@ func (n *Needs) AddScript(path string, source []byte) error {
 			return strconv.Quote(filepath.Join(filepath.Dir(path), quoted[1:len(quoted)-1]))
 		})
 	})
-	n.Scripts = append(n.Scripts, Script{filepath.Base(path), metadata})
+	n.Scripts = append(n.Scripts, Script{path, metadata})
 	return nil
 }
 
-// Key changes with the needs, but not with the code of a script.
+// Key changes with the needs, but not with the code of a script, nor with uv's locks.
 func (n Needs) Key() string {
 	h := sha256.New()
 	fmt.Fprintln(h, n.Python, n.Packages)
 	for _, s := range n.Scripts {
 		fmt.Fprintln(h, s.metadata)
 	}
+	for _, d := range n.requirements() {
+		fmt.Fprintf(h, "%q %q", d.path, d.text)
+	}
+	return fmt.Sprintf("%.12x", h.Sum(nil))
+}
 
+// requirements returns File and those that it includes. For a lock, it returns the file that was locked.
+func (n Needs) requirements() (all []document) {
 	includes := regexp.MustCompile(`(?m)^\s*(?:-[rc]|--requirement|--constraint)[ =]*(\S+)`)
-	paths := []string{n.File}
+	paths := []string{sourceOf(n.File).needs}
 	for i := 0; i < len(paths); i++ {
-		text, _ := os.ReadFile(paths[i]) // uv reports the error
-		fmt.Fprintf(h, "%q %q", paths[i], text)
-		for _, include := range includes.FindAllStringSubmatch(string(text), -1) {
+		all = append(all, document{paths[i], textOf(paths[i])})
+		for _, include := range includes.FindAllStringSubmatch(all[i].text, -1) {
 			path := include[1]
 			if !filepath.IsAbs(path) {
 				path = filepath.Join(filepath.Dir(paths[i]), path)
@@ -102,7 +108,7 @@ func (n Needs) Key() string {
 			}
 		}
 	}
-	return fmt.Sprintf("%.12x", h.Sum(nil))
+	return all
 }
 
 // checkPython applies requires-python, which 'uv pip' ignores.
@@ -123,7 +129,8 @@ func (s Script) checkPython(p Platform) error {
 			"~=": order < 0 || !slices.Equal(p.Python[:max(0, given-1)], want[:max(0, given-1)]),
 		}
 		if fails[clause[1]] {
-			return notice.Errorf("%s requires Python %s, but the hosts have %s; name another with option python", s.name, required[1], p.version())
+			return notice.Errorf("%s requires Python %s, but the hosts have %s; name another with option python",
+				filepath.Base(s.path), required[1], p.version())
 		}
 	}
 	return nil

@@ -697,10 +697,14 @@ def explain(error: BaseException, path: str, can_send: bool) -> str:
     reason = f"{type(error).__name__}: {report}".strip().split("\n")[0].rstrip(": ")[:MAX_REASON]
     if built_in and type(error).__name__ in ("BioioError", "DicomError", "VideoError"):  # their texts are for users
         return str(error)
-    if isinstance(error, ModuleNotFoundError):
+    if isinstance(error, ModuleNotFoundError) and os.path.exists(sys.prefix + "/halorun-wheels.json"):
+        reason += "; add its package to the script's `dependencies` or to the file of --python-env, or send it with --send"
+    elif isinstance(error, ModuleNotFoundError):
         send = " send it with --send," if can_send else ""
         what = what_to_install(error.name, path)
         reason += f"; install {what} for {sys.executable} on this host,{send} or name another interpreter with --python"
+        if can_send and not built_in:
+            reason += "; --python-env auto installs the script's `dependencies`"
     if not report.stack and not isinstance(error, SyntaxError):
         return reason
     text = "".join(report.format())

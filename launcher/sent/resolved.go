@@ -25,7 +25,7 @@ const (
 )
 
 // Resolve returns a Set with an archive for the lock's platform. Without Versions, it takes those of
-// the first job with these needs. It calls building before it runs uv.
+// the first job with these needs and this origin. It calls building before it runs uv.
 func Resolve(ctx context.Context, needs pythonenv.Needs, lock pythonenv.Lock, building func()) (*Set, error) {
 	work, err := newJobFolder()
 	if err != nil {
@@ -33,34 +33,49 @@ func Resolve(ctx context.Context, needs pythonenv.Needs, lock pythonenv.Lock, bu
 	}
 	defer work.remove()
 	dir := filepath.Join(work.cache, resolvedName)
-	sum := func(of any) string {
-		return filepath.Join(dir, fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendf(nil, "%#v", of))))
+	sum := func(name string) string {
+		return filepath.Join(dir, fmt.Sprintf("%.12x", sha256.Sum256([]byte(name))))
 	}
 
 	lock.Needs = needs.Key()
-	lockFile := sum([]any{lock.Needs, lock.Kind(), lock.Versions}) + ".json"
+	isFree := lock.Versions == nil
+	if isFree {
+		lock.Origin = needs.Origin()
+	}
+	asked, question := lock, fmt.Sprintf("%#v", []any{lock.Needs, lock.Kind(), lock.Versions})
+	lockFile := sum(fmt.Sprint(question, lock.Origin, lock.Local)) + ".json"
+	if _, err := os.Stat(lockFile); err != nil && lock.Locks == "" {
+		_ = os.Rename(sum(question)+".json", lockFile) // earlier releases knew no origin
+	}
 	var earlier pythonenv.Lock
 	if text, _ := os.ReadFile(lockFile); json.Unmarshal(text, &earlier) == nil && lock.Runs(earlier.Platform) {
 		lock = earlier
 	}
 
-	if _, err := os.Stat(filepath.Join(sum(lock), wheelsName)); err != nil {
+	isStale := isFree && lock.Versions != nil && needs.HasChanged(lock)
+	if _, err := os.Stat(filepath.Join(sum(lock.Name()), wheelsName)); err != nil || isStale {
+		lock.Origin = asked.Origin
 		building()
 		draft := filepath.Join(work.path, resolvedName)
 		if err := cmp.Or(os.MkdirAll(dir, 0o700), os.Mkdir(draft, 0o700)); err != nil {
 			return nil, storeError(err)
 		}
-		if err := needs.Build(ctx, &lock, work.path, filepath.Join(draft, wheelsName)); err != nil {
+		err := needs.Build(ctx, &lock, work.path, filepath.Join(draft, wheelsName))
+		if err != nil && isStale { // the changed package may need other versions
+			lock = asked
+			err = needs.Build(ctx, &lock, work.path, filepath.Join(draft, wheelsName))
+		}
+		if err != nil {
 			return nil, err
 		}
-		_ = syscall.Rename(draft, sum(lock)) // it replaces only an empty folder: another job may have been quicker
+		_ = syscall.Rename(draft, sum(lock.Name())) // it replaces only an empty folder: another job may have been quicker
 		text, _ := json.Marshal(lock)
 		if err := files.Write(lockFile, text, 0o600); err != nil {
 			return nil, storeError(err)
 		}
 	}
 
-	_ = os.Chtimes(sum(lock), time.Now(), time.Now()) // scanning reports a missing folder
+	_ = os.Chtimes(sum(lock.Name()), time.Now(), time.Now()) // scanning reports a missing folder
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil && e.IsDir() && time.Since(info.ModTime()) > keptTime {
@@ -68,7 +83,7 @@ func Resolve(ctx context.Context, needs pythonenv.Needs, lock pythonenv.Lock, bu
 		}
 	}
 
-	archive, err := ScanEnvironment(ctx, filepath.Join(sum(lock), wheelsName))
+	archive, err := ScanEnvironment(ctx, filepath.Join(sum(lock.Name()), wheelsName))
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,178 @@
+package pythonenv
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"halorun/internal/secret"
+)
+
+// installer fills a prefix by running uv. It works in steps, each of which keeps the versions before it if it can:
+// first uv's locks, then what the user requires, and last Halorun's own packages. Those would otherwise
+// take part in the choice: the newest NumPy would lead to an old Numba.
+type installer struct {
+	Needs
+	lock         *Lock
+	head         Interpreter
+	work, prefix string
+
+	steps   [][]string        // arguments of 'uv pip install'
+	project []string          // the arguments that give uv the user's [tool.uv]
+	names   []string          // pairs of a temporary name and the user's
+	unbuilt []string          // packages of which only wheels are taken
+	wanted  map[string]string // the version that each package had first
+	notices []string
+}
+
+var failedBuild = regexp.MustCompile("Failed to (?:download and )?build `([\\w.-]+)==([^`]+)`")
+
+// install sets the lock's Versions and Notices.
+func (i *installer) install(ctx context.Context) error {
+	if err := i.plan(ctx); err != nil {
+		return err
+	}
+	i.wanted = make(map[string]string)
+	var first error
+	for {
+		err := i.try(ctx)
+		if err == nil {
+			break
+		}
+		first = cmp.Or(first, err)
+		failed := failedBuild.FindStringSubmatch(err.Error())
+		if failed == nil || slices.Contains(i.unbuilt, failed[1]) {
+			return first
+		}
+		i.want(failed[1], failed[2])
+		i.unbuilt = append(i.unbuilt, failed[1])
+	}
+
+	i.lock.Versions = make(map[string]string)
+	var others []string
+	for _, p := range i.installed() {
+		i.lock.Versions[p.name] = p.version
+		if wanted := i.wanted[normal(p.name)]; wanted != p.version {
+			others = append(others, fmt.Sprintf("%s %s instead of %s", normal(p.name), p.version, wanted))
+		}
+	}
+	if len(others) > 0 {
+		why := "its other requirements exclude that"
+		if len(i.unbuilt) > 0 {
+			why = fmt.Sprintf("this machine cannot build %s for %v", strings.Join(i.unbuilt, ", "), i.lock.Platform)
+		}
+		i.notices = append(i.notices, fmt.Sprintf("the job takes %s, since %s", strings.Join(others, ", "), why))
+	}
+	if i.lock.Notices == nil {
+		i.lock.Notices = i.notices
+	}
+	return nil
+}
+
+func (i *installer) want(name, version string) {
+	i.wanted[normal(name)] = cmp.Or(i.wanted[normal(name)], version)
+}
+
+// try runs all steps in an empty prefix.
+func (i *installer) try(ctx context.Context) error {
+	if err := os.RemoveAll(i.prefix); err != nil {
+		return err
+	}
+	for _, step := range i.steps {
+		if _, err := i.pip(ctx, append(step, "--quiet")...); err != nil {
+			if failedBuild.MatchString(err.Error()) {
+				chosen, _ := i.pip(ctx, append(step, "--dry-run")...) // only the notice needs it
+				for _, p := range regexp.MustCompile(`(?m)^ \+ (\S+)==(\S+)`).FindAllStringSubmatch(chosen, -1) {
+					i.want(p[1], p[2])
+				}
+			}
+			return err
+		}
+		if err := i.checkBuilt(ctx, step); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkBuilt makes sure that what a step has built is current, and runs on the hosts.
+func (i *installer) checkBuilt(ctx context.Context, step []string) (err error) {
+	var again []string
+	for _, p := range i.installed() {
+		i.want(p.name, p.version)
+		if p.has("direct_url.json", `"dir_info"`) { // uv's cache does not notice changed modules
+			again = append(again, "--reinstall-package", p.name)
+		}
+		if p.has("WHEEL", "-linux_") && !i.lock.Runs(i.head.Platform) && !slices.Contains(i.unbuilt, p.name) {
+			err = fmt.Errorf("uv: Failed to build `%s==%s` for %v, since this machine has %v; start the job on a machine like the hosts",
+				p.name, p.version, i.lock.Platform, i.head.Platform)
+		}
+	}
+	if err == nil && again != nil {
+		_, err = i.pip(ctx, slices.Concat(step, again)...)
+	}
+	return err
+}
+
+// installedPackage has the name and the version from its folder NAME-VERSION.dist-info.
+type installedPackage struct{ name, version, folder string }
+
+func (p installedPackage) has(file, text string) bool {
+	return strings.Contains(textOf(filepath.Join(p.folder, file)), text)
+}
+
+func (i *installer) installed() (all []installedPackage) {
+	folders, _ := fs.Glob(os.DirFS(i.prefix), "lib*/python3*/site-packages/*.dist-info") // the pattern is valid
+	for _, folder := range folders {
+		name, version, _ := strings.Cut(strings.TrimSuffix(filepath.Base(folder), ".dist-info"), "-")
+		all = append(all, installedPackage{name, version, filepath.Join(i.prefix, folder)})
+	}
+	return all
+}
+
+// normal returns the name of a package as an index has it.
+func normal(name string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(strings.ToLower(name), "_", "-"), ".", "-")
+}
+
+func (i *installer) pip(ctx context.Context, step ...string) (string, error) {
+	args := []string{"pip", "install", "--prefix", i.prefix, "--python-platform", i.lock.target(), "--python-version", i.lock.version()}
+	for _, name := range i.unbuilt {
+		args = append(args, "--only-binary", name)
+	}
+	return i.uv(ctx, "", slices.Concat(args, i.project, step)...)
+}
+
+// uv runs in a folder, or for "" in the current one. Its error is one line.
+func (i *installer) uv(ctx context.Context, folder string, args ...string) (string, error) {
+	program, err := exec.LookPath("uv")
+	if err != nil { // its installers put it here, which the PATH of 'ssh HEAD COMMAND' lacks
+		program, err = exec.LookPath(os.Getenv("HOME") + "/.local/bin/uv")
+	}
+	if err != nil {
+		return "", errors.New("uv is not in this machine's PATH; install it with 'pipx install uv' or 'curl -LsSf https://astral.sh/uv/install.sh | sh'")
+	}
+	args = append(args, "--color=never", "--no-python-downloads")
+	if i.head.Path != "" {
+		args = append(args, "--python", i.head.Path)
+	}
+	uv := exec.CommandContext(ctx, program, args...)
+	uv.Dir, uv.WaitDelay = folder, time.Second
+	uv.Env = append(uv.Environ(), "UV_NO_EDITABLE=1") // hosts do not have the head's folders
+	out, err := uv.CombinedOutput()
+	if err == nil {
+		return string(out), nil
+	}
+	why := strings.NewReplacer(append(i.names, "error: ", "", "\n  cause:", ":")...).Replace(string(out))
+	why = strings.TrimSuffix(secret.Hide(strings.Join(strings.Fields(why), " ")), ".")
+	return "", fmt.Errorf("uv cannot get wheels for %v: %.700s; check the requirements and the index", i.lock.Platform, cmp.Or(why, err.Error()))
+}

@@ -18,7 +18,7 @@ import (
 // folder here that contains it.
 var rooms = []string{
 	"cmd", "cmd/internal/server", "cmd/internal/convert", "bench",
-	"job", "job/listing", "job/member", "job/history", "job/monitor",
+	"job", "job/listing", "job/originals", "job/member", "job/history", "job/monitor",
 	"launcher/spmd", "launcher/scheduler", "launcher/signals", "launcher/observe", "launcher",
 	"ranks/find", "ranks/folder", "ranks", "ranks/sink", "ranks/checkpoint", "ranks/group", "ranks/meter", "ranks/plan",
 	"internal/recipe/compute", "internal/recipe", "internal/raster/formats", "internal/raster",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"math"
 	"path/filepath"
 	"time"
 
@@ -258,6 +259,8 @@ func (b *batch) begun() (images float64) {
 func (b *batch) countImages(begun float64) {
 	counts := b.tally.counted()
 	counts.Begun = begun
+	done, left := b.dispatcher.Pixels()
+	counts.PixelsDone, counts.PixelsLeft = done, math.Round(left)
 	b.Board.CountImages(counts)
 	if b.record != nil {
 		done, ended := b.tally.ended()

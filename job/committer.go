@@ -12,6 +12,7 @@ import (
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/local"
 	"halorun/job/member"
+	"halorun/job/originals"
 	"halorun/launcher/observe"
 )
 
@@ -19,8 +20,8 @@ import (
 type committer struct {
 	store  anywhere.Store
 	owner  *ownership
-	output string            // OUTPUT
-	backup func(name string) // gets the new name of a replaced OUTPUT; nil if that is not kept
+	output string // OUTPUT
+	keeper *originals.Keeper
 	board  *observe.Board
 	log    *slog.Logger
 	inject []member.Injection // failures for tests
@@ -50,7 +51,7 @@ func (c *committer) createOutput(ctx context.Context, path string, o storage.Opt
 	if err != nil {
 		return nil, err
 	}
-	return &ownedTarget{Target: target, committer: c, path: path}, nil
+	return &ownedTarget{Target: target, committer: c, path: path, isFile: o.Folder == nil && !c.store.IsRemote(path)}, nil
 }
 
 // isDamaged reports whether a sample of a file cannot be read. A disk that loses writes may lose the list
@@ -69,6 +70,7 @@ type ownedTarget struct {
 	storage.Target
 	committer *committer
 	path      string
+	isFile    bool // on a disk
 	committed bool
 	onCommit  func() // may be nil
 }
@@ -77,12 +79,12 @@ func (t *ownedTarget) Commit(ctx context.Context, durable bool) error {
 	if err := t.committer.owner.confirm(ctx); err != nil {
 		return err
 	}
-	commit := func() error { return t.Target.Commit(ctx, durable) }
-	var err error
-	if t.path == t.committer.output {
-		err = t.committer.replaceOutput(commit)
-	} else {
-		err = commit()
+	if t.isFile {
+		t.committer.keeper.Protect(t.path)
+	}
+	err := t.Target.Commit(ctx, durable)
+	if t.isFile && err == nil {
+		t.committer.keeper.Wrote(t.path)
 	}
 	if t.committed = err == nil; t.committed && t.onCommit != nil {
 		t.onCommit()

@@ -73,6 +73,7 @@ func ComputeSmall(ctx context.Context, request Request, f storage.File) (result 
 // WriteTable replaces o.Table by the table of some lines; see package table.
 func WriteTable(ctx context.Context, o Request, lines []byte) error {
 	r := newRun(o.withDefaults(), nil)
+	defer reportBackups(r.committer.keeper, r.notices)
 	t, err := table.Scan(ctx, func(yield func(io.Reader) bool) { yield(bytes.NewReader(lines)) })
 	if err != nil {
 		return r.tableError(err)

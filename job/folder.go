@@ -26,9 +26,8 @@ type folderJob struct {
 	sidecars sidecars
 	replaces bool // outputs that are folders may be replaced
 	// oldPages returns the records of the planes that an old version computed singly, by input.
-	oldPages  func() map[string][]*folder.Record
-	former    formerPages
-	strangers strangers
+	oldPages func() map[string][]*folder.Record
+	former   formerPages
 }
 
 // begin implements prepared.
@@ -94,7 +93,6 @@ func (f *folderJob) commit(ctx context.Context) error {
 // end implements prepared.
 func (f *folderJob) end(ctx context.Context, err error) error {
 	f.close(ctx, err)
-	f.reportReplaced()
 	return err
 }
 
@@ -143,6 +141,9 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 	}
 	if r.OnlyTable() {
 		c.names = listing.TablePattern(path.Base(output))
+	}
+	if r.Many.Update && c.names.Counts() {
+		r.Log.Warn(r.Words("with option update, " + listing.NumbersMove))
 	}
 	if err := c.findEncoder(ctx); err != nil {
 		return nil, err
@@ -209,9 +210,7 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 	}
 	err := f.checkEntry(ctx, q.listPass, e)
 	if err == nil {
-		err = f.guardOutput(ctx, q.listPass, e)
-	}
-	if err == nil {
+		f.protect(q.listPass, e)
 		f.adoptPages(ctx, q.listPass, e)
 		q.add(e)
 	}
@@ -221,6 +220,16 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 		f.tally.fail(e, notice.BlameOf(err).Kind, failureReason(err))
 	}
 	return nil
+}
+
+// protect keeps the file that an image's output will replace, unless this job has written that name before.
+func (f *folderJob) protect(l *listPass, e *folder.Entry) {
+	if !l.lister.Existed(e.Out) || f.names.Keys || (&folder.Job{Recipe: f.recipe}).FolderOf(e) != nil {
+		return
+	}
+	if r := l.earlier.Of(e); r == nil || r.State != folder.Done || r.Out != e.Out {
+		f.committer.keeper.Protect(storage.Join(f.into, e.Out))
+	}
 }
 
 // wants reports whether take would queue an image, and logs a failed check. It implements selector.
@@ -248,6 +257,9 @@ func (f *folderJob) collect(r *folder.Record) (output string) {
 	if r.State != folder.Failed { // an earlier attempt may have ended before it set the date
 		r.Notices.Add(f.keepTime(storage.Join(f.into, r.Out), r.ModTime)...)
 	}
+	if r.State == folder.Done && !f.names.Keys {
+		f.committer.keeper.Wrote(storage.Join(f.into, r.Out))
+	}
 	f.table.collect(r)
 	f.checkColumns(r)
 	return r.Out
@@ -257,6 +269,7 @@ func (f *folderJob) collect(r *folder.Record) (output string) {
 var joinedByOthers = map[string]string{
 	".pdf": "PDF", ".zip": "archive", ".tar": "archive", ".tgz": "archive", ".gz": "archive", ".7z": "archive", ".cbz": "archive",
 	".mp4": "video", ".mkv": "video", ".mov": "video", ".avi": "video", ".webm": "video",
+	".csv": "table", ".tsv": "table", ".parquet": "table", ".geojson": "table",
 }
 
 // createFolder creates OUTPUT. It tells the user if a new folder has the name of one image.
@@ -271,7 +284,9 @@ func (f *folderJob) createFolder() error {
 	if format.Title != "" && !strings.HasSuffix(f.Output, "/") {
 		if _, err := os.Stat(f.into); err != nil {
 			notice := fmt.Sprintf("OUTPUT %s will be a folder with a result for each image, not one %s; if that is meant, end its name with /", f.Output, format.Title)
-			if format.Writes.Stacks() && !f.Many.File {
+			if format.Title == "table" {
+				notice += f.Words("; for a table, remove that folder, name another as OUTPUT, and add option table")
+			} else if format.Writes.Stacks() && !f.Many.File {
 				notice += f.Words("; for one image with these planes, remove that folder and add option stack=z, t or c")
 			} else if (format.HoldsPages() || WritesVideo(f.Request, f.Output)) && !f.Many.File {
 				notice += f.Words("; for an animation, remove that folder and add option stack=t option page=all")

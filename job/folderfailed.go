@@ -73,7 +73,7 @@ func (f *folderJob) linesOfOthers(ctx context.Context, list []byte) (others []by
 
 	for line := range strings.Lines(string(list)) {
 		field, reason, _ := strings.Cut(line, "\t")
-		in, page := fromTSV.Replace(field), 0
+		in, page := listing.FromTSV.Replace(field), 0
 		_, _ = fmt.Sscanf(reason, "page %d: ", &page) // most lines have none
 
 		isOtherPage := page > 0 && f.Read.Page > 0 && (page < f.Read.Page || page > max(f.Read.Page, f.Read.LastPage))
@@ -118,8 +118,6 @@ func (s nameSet) has(name string) bool {
 	_, found := slices.BinarySearch(s, xxh3.HashString(name))
 	return found
 }
-
-var fromTSV = strings.NewReplacer(`\\`, "\\", `\t`, "\t", `\n`, "\n", `\r`, "\r")
 
 // tsv escapes a text so that it is one field.
 var tsv = strings.NewReplacer("\\", `\\`, "\t", `\t`, "\n", `\n`, "\r", `\r`)

@@ -236,6 +236,9 @@ func (j *imageJob) commit(ctx context.Context) error {
 	j.committer.killAt("renamed")
 
 	j.notices.ofInput(j.keepTime(j.Output, j.img.modTime()))
+	if j.KeepTimes {
+		j.committer.keeper.Wrote(j.Output) // the mark has the date
+	}
 	j.receipt.afterCommit(ctx)
 	return j.listLabels(ctx)
 }

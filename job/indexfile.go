@@ -109,7 +109,7 @@ func (diskOutput) write(ctx context.Context, f *indexFile, _ *drafts, _ remote.C
 	if err := f.beginCommit(ctx); err != nil {
 		return err
 	}
-	if err := f.replaceOutput(pending.Commit); err != nil {
+	if err := pending.Commit(); err != nil {
 		return err
 	}
 	f.over = true

@@ -13,6 +13,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/machine"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/internal/storage"
@@ -37,7 +38,7 @@ type inputList struct {
 type onUnreadable = func(path string, err error) error
 
 func newInputList(o *Request, c *conversion) *inputList {
-	search := listing.Search{Reader: o.Read.Reader, Format: o.Format, FollowLinks: o.FollowLinks}
+	search := listing.Search{Reader: o.Read.Reader, Format: o.Format, FollowLinks: o.FollowLinks, Exclude: o.Exclude}
 	return &inputList{
 		Request: o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)),
 		catalog: &listing.Catalog{Store: o.Store, Admit: o.Admit, Only: o.Many.File, Search: search, Stacking: o.Read},
@@ -181,6 +182,8 @@ func (in *inputList) errNoImages() error {
 		err = fmt.Errorf(".npy files count as images only if a pattern names them; use %s as INPUT", pattern)
 	case len(in.omitted.Lines()) > 0:
 		err = fmt.Errorf("no images found; %s", strings.Join(in.omitted.Lines(), "; "))
+	case in.Exclude.Any():
+		err = notice.Errorf("no images found; check option exclude")
 	case in.Many.List != "":
 		err = errors.New("the list is empty")
 	case listing.IsGlob(in.searched()), in.Read.Reader != nil:

@@ -58,6 +58,7 @@ type Report struct {
 
 	Environments []EnvironmentReport `json:"environments,omitempty"` // of the operation python
 	Packages     map[string]string   `json:"packages,omitempty"`     // the versions that uv has chosen
+	Backups      []string            `json:"backups,omitempty"`      // of the originals that were replaced
 	Seams        *kernels.SeamCounts `json:"seams,omitempty"`        // with returns=labels
 	Notices      []string            `json:"notices,omitempty"`      // about images, including the verbose ones
 

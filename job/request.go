@@ -20,6 +20,7 @@ import (
 	"halorun/internal/table"
 	"halorun/job/listing"
 	"halorun/job/member"
+	"halorun/job/originals"
 	"halorun/kernels"
 	"halorun/launcher"
 	"halorun/launcher/client"
@@ -52,6 +53,7 @@ type Request struct {
 	Groups  *listing.Grouping // nil unless INPUT is a pattern with named parts
 	// FollowLinks makes the search of INPUT enter symbolic links to folders.
 	FollowLinks bool
+	Exclude     listing.Exclusions
 	// ImagesLog is a file that gets a line of JSON for each of many images, or for each plane of a stack. All ranks
 	// may share one of them that has more pixels than Split.
 	ImagesLog string
@@ -72,10 +74,8 @@ type Request struct {
 	Parent    *metadata.Parent // the result of FindParent
 	Fsync     bool             // wait until OUTPUT is on the disk
 	KeepTimes bool             // outputs, which must be on a disk, get the modification times of their inputs
-	Overwrite bool             // replace outputs that are folders
-	// Backup, if set, keeps the local file that a single OUTPUT replaces under another name, and gets that name.
-	Backup func(name string)
-	Guard  *Guard // of the files in a local folder OUTPUT; may be nil
+	Overwrite bool             // replace outputs that are folders, and make no backups
+	Results   originals.History
 	// Existing, if set, is the error of a job with Checkpoint.Resume whose OUTPUT is not its own earlier result.
 	Existing error
 

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/table"
 	"halorun/job/member"
+	"halorun/job/originals"
 	"halorun/launcher/sent"
 	"halorun/ranks"
 )
@@ -25,6 +26,7 @@ func Run(ctx context.Context, request Request) (*Report, error) {
 
 	usage := r.watch(ctx)
 	err := r.run(ctx)
+	reportBackups(r.committer.keeper, r.notices)
 	return r.report, r.conclude(ctx, usage, err)
 }
 
@@ -110,10 +112,11 @@ type run struct {
 // newRun returns the run for a Request that has its defaults. stop ends the job; it is nil for a plan.
 func newRun(o *Request, stop context.CancelCauseFunc) *run {
 	owner, report := &ownership{store: o.Store, stop: stop, head: o.Checkpoint.Head}, o.NewReport()
+	keeper := &originals.Keeper{Overwrite: o.Overwrite, History: o.Results}
 	return &run{
 		releaseEnv: func() {},
 		Request:    o, report: report, notices: noticeLog{o, report}, owner: owner, codeWatch: newCodeWatch(o, report.environments),
-		committer: &committer{store: o.Store, owner: owner, output: o.Output, backup: o.Backup, board: o.Board, log: o.Log, inject: o.Inject},
+		committer: &committer{store: o.Store, owner: owner, output: o.Output, keeper: keeper, board: o.Board, log: o.Log, inject: o.Inject},
 	}
 }
 

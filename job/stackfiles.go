@@ -18,7 +18,7 @@ import (
 // stackedInputs returns the files of an INPUT that option stack or the reader makes one image.
 func stackedInputs(o Request) *inputList {
 	o.Many = cmp.Or(o.Stacked, new(Many))
-	search := listing.Search{Reader: o.Read.Reader, Format: o.Format, FollowLinks: o.FollowLinks}
+	search := listing.Search{Reader: o.Read.Reader, Format: o.Format, FollowLinks: o.FollowLinks, Exclude: o.Exclude}
 	return &inputList{
 		Request: &o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)),
 		catalog: &listing.Catalog{Store: o.Store, Admit: o.Admit, Search: search},

@@ -12,6 +12,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/internal/storage/mirror"
+	"halorun/job/listing"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/sink"
@@ -20,7 +21,7 @@ import (
 // updatesName begins the name of the journal of all jobs with Many.Update that have the same INPUT,
 // operations and settings. It is in OUTPUT, or beside a table, so that it is found by every user, from every
 // host, and without a home folder.
-const updatesName = ".halorun-update-"
+const updatesName = listing.UpdatesName
 
 // updateJournalPath returns the journal's path.
 func (b *batch) updateJournalPath() string {

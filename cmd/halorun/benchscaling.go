@@ -56,7 +56,7 @@ func benchScalingCommand() *cli.Command {
 			{Name: "out", Value: "scaling", Usage: "write the results, and temporary images, to the folder `DIR`"},
 			{Name: "timeout", Value: time.Duration(0), Usage: "stop after `D`, such as 10m", Default: "none", Limits: atLeast(1)},
 			{Name: "json", Value: false, Usage: "print scaling.json instead of tables"},
-			{Name: "quiet", Value: false, Usage: "print only results and errors"},
+			{Name: "quiet", Aliases: "q", Value: false, Usage: "print only results and errors"},
 		}, scalingFlags()),
 		Action: benchScaling,
 	}

@@ -36,7 +36,7 @@ func findCommand() *cli.Command {
 			jsonFlag(),
 			{Name: "html", Value: false, Usage: "print a web page that contains thumbnails"},
 			{Name: "page", Usage: "read page or frame `N` of QUERY, from 1", Default: "the first"},
-			{Name: "quiet", Value: false, Usage: "print only results and errors"},
+			{Name: "quiet", Aliases: "q", Value: false, Usage: "print only results and errors"},
 		}, flagsNamed("login geometry bands scale strict max-pixels")),
 		Action: findImages,
 	}

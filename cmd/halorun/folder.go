@@ -134,9 +134,19 @@ func (o *runOptions) readerJoins() bool {
 // listDirAdvice is for a list whose images have all failed.
 const listDirAdvice = "if the paths of the list start from another folder, name that with --list-dir"
 
+func (o *runOptions) parseSearch(c *cli.Context) (err error) {
+	o.FollowLinks = c.Bool("follow-links")
+	if o.Exclude, err = listing.ParseExclusions(c.StringSlice("exclude")); err != nil {
+		return wrongFlag("exclude", " %v", err)
+	}
+	return nil
+}
+
 // parseList parses how a list names its images, and how a folder is searched.
 func (o *runOptions) parseList(c *cli.Context, m *job.Many) (err error) {
-	o.FollowLinks = c.Bool("follow-links")
+	if err := o.parseSearch(c); err != nil {
+		return err
+	}
 	if !c.Bool("null") {
 		m.End = '\n'
 	}

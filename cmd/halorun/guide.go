@@ -87,8 +87,8 @@ func intros() map[string]cmdline.Intro {
 				"--strip", "drop EXIF and other metadata; --strip=gps: only the place",
 				"--bands LIST", "use only these bands or channels: 4,3,2 or DAPI",
 				"--scale auto", "stretch INPUT to 8 bits for display, before any OP",
-				"--project max", "reduce the planes of a stack to one",
-				"--with NAME=FILE", "a second image for calc, such as nir=B08.tif"), ranks...),
+				"--update", "in a folder, convert only new and changed images",
+				"--output-name NAME", "in a folder, name the results: '{stem}_small.{ext}'"), ranks...),
 			More: "'halorun ops' lists the OPs. 'halorun help WORD' explains a name, or searches.",
 		},
 		"measure": {

@@ -40,7 +40,7 @@ func infoCommand() *cli.Command {
 			{Name: "json", Value: false, Usage: "print JSON: a list with an object for each FILE"},
 			{Name: "stats", Value: false, Usage: "also print minimum, maximum, mean, deviation and percentiles of each band"},
 			reworded("table", "write a row for each image to `FILE`: .parquet, or else CSV"),
-		}, flagsNamed(readerFlags+"login null list-dir follow-links"), flagsWith(option.Stats)),
+		}, flagsNamed(readerFlags+"login null list-dir exclude follow-links overwrite"), flagsWith(option.Stats)),
 		Action: func(c *cli.Context) error {
 			if c.Bool("stats") {
 				return onCluster(describeFiles)(c)
@@ -180,7 +180,7 @@ func describeFiles(c *cli.Context) error {
 	}
 
 	if r.lines != nil {
-		request := job.Request{Table: r.table, Store: tableStores.Store, Log: r.log}
+		request := job.Request{Table: r.table, Store: tableStores.Store, Log: r.log, Wording: asFlag, Overwrite: c.Bool("overwrite")}
 		err = asUsageError(job.WriteTable(c.Context, request, r.lines))
 	}
 	if c.Bool("json") {

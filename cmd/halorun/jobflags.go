@@ -118,7 +118,7 @@ func outputFlags() []option.Flag {
 	return []option.Flag{
 		{
 			Name: "overwrite", Value: false, Topic: option.Writing, Is: option.Stored,
-			Usage: "replace an existing OUTPUT that is a folder, such as a Zarr, or a file that may be a second input, without a backup",
+			Usage: "replace files without a backup; a plain conversion of one file needs it to replace OUTPUT, and so does a Zarr",
 		},
 		{
 			Name: "table", Topic: option.Writing, Is: option.Stored | option.Path,
@@ -195,7 +195,7 @@ func outputFlags() []option.Flag {
 			Usage: "append all messages, including verbose ones, to `FILE`",
 		},
 		{
-			Name: "quiet", Value: false, Topic: option.Messages,
+			Name: "quiet", Aliases: "q", Value: false, Topic: option.Messages,
 			Is:    ofHosts | option.Stored | option.OfStart | option.Unmeasured,
 			Usage: "print only errors",
 		},
@@ -254,6 +254,10 @@ func workFlags() []option.Flag {
 			Name: "list-dir", Topic: option.Folders, Is: option.Jobs | option.Stored | option.Path,
 			Usage:   "relative names in a list of images start from `DIR`",
 			Default: "the working folder",
+		},
+		{
+			Name: "exclude", Value: []string{}, Topic: option.Folders, Is: option.Jobs | option.Stored,
+			Usage: "leave out the files and subfolders of INPUT that match `PATTERN`, such as @eaDir or '*.png'; can be repeated",
 		},
 		{
 			Name: "follow-links", Value: false, Topic: option.Folders, Is: option.Jobs | option.Stored,

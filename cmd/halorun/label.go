@@ -25,7 +25,7 @@ func labelCommand() *cli.Command {
 			"working folder, the folder of LABELS or the indexed folder. Prints each other image, its class, and a confidence from 0 to 1.",
 		Flags: cmdline.Declare([]option.Flag{
 			jsonFlag(),
-			{Name: "quiet", Value: false, Usage: "print no warnings"},
+			{Name: "quiet", Aliases: "q", Value: false, Usage: "print no warnings"},
 			declaration("login"),
 		}),
 		Action: labelImages,

@@ -533,7 +533,7 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 
 	// Say how it has ended, first to the user and then to programs.
 	failed, someFailed := errors.AsType[*job.ImagesFailed](err)
-	if report.Images != nil && !o.index && o.reporter.mode == progress.Bar && !someFailed {
+	if report.Images != nil && !o.index && o.reporter.mode == progress.Bar && (!someFailed || failed.Failed < failed.All) {
 		o.Log.Info(doneText(report, time.Since(began), o.Output))
 	}
 	if report.Resumable && !someFailed {
@@ -571,17 +571,13 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 // runGuarded runs the job while its metrics are served, and guards what OUTPUT replaces. It returns the given report if
 // the job cannot begin.
 func (o *runOptions) runGuarded(ctx context.Context, watcher *signals.Watcher, report *job.Report) (*job.Report, error) {
-	replaced := o.guardOutput(ctx)
+	o.Results = o.knownResults(ctx)
 	stop, err := o.serve()
 	if err != nil {
 		return report, err
 	}
 	watcher.RunSuspendable(ctx, func() { report, err = o.runWithFleet(ctx, report) })
 	stop()
-
-	if replaced != "" && err == nil {
-		o.Log.Info(replaced)
-	}
 	return report, asUsageError(err)
 }
 

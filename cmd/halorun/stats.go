@@ -48,7 +48,9 @@ func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
 		return nil, func() {}, nil
 	}
 	s = new(surveyor)
-	s.FollowLinks = c.Bool("follow-links")
+	if err := s.parseSearch(c); err != nil {
+		return nil, nil, err
+	}
 	s.Stats, s.Format, s.Output, s.Wording = true, "raw", "-", asFlag
 	if s.reporter, s.Log, err = newReporter(c, true); err == nil {
 		err = s.parseJob(c)

@@ -62,7 +62,7 @@ func viewCommand() *cli.Command {
 			},
 			reworded("scratch-dir", "put overviews into `DIR`"),
 			declaration("login"),
-			{Name: "quiet", Value: false, Usage: "print only the URL and errors"},
+			{Name: "quiet", Aliases: "q", Value: false, Usage: "print only the URL and errors"},
 		}),
 		Action: viewFile,
 	}

@@ -9,7 +9,7 @@ import (
 	"halorun/launcher/observe"
 )
 
-// A file is a result only if it got its name while a successful job with this OUTPUT ran.
+// A name is that of a result from the start of a successful job with this OUTPUT.
 func TestResults(t *testing.T) {
 	dir := t.TempDir()
 	h := &History{Store: opened(t, fileIn(t, "h.db"))}
@@ -19,7 +19,7 @@ func TestResults(t *testing.T) {
 		known       bool
 	}{
 		{"result", observe.Done, -time.Hour, true}, {"failed", observe.Failed, -time.Hour, false},
-		{"newer", observe.Done, -3 * time.Hour, false}, {"older", observe.Done, time.Hour, false},
+		{"newer", observe.Done, -3 * time.Hour, true},
 	} {
 		a := attempt(c.name, c.name, 0, c.state)
 		a.Dir, a.Output, a.Begun = dir, c.name, time.Now().Add(c.begun)
@@ -31,7 +31,7 @@ func TestResults(t *testing.T) {
 		if err := h.Add(t.Context(), Update{a, nil}); err != nil {
 			t.Fatal(err)
 		}
-		if isResult, err := h.Results(t.Context(), path); isResult(path) != c.known || err != nil {
+		if since, err := h.Results(t.Context(), path); since(path).IsZero() == c.known || err != nil {
 			t.Errorf("%s: %t, %v", c.name, !c.known, err)
 		}
 	}

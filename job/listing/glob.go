@@ -43,7 +43,13 @@ func (s Search) Glob(ctx context.Context, pattern, skip string, find Find, unrea
 		base += "/" // the base may be the root folder
 	}
 	g.expand(base, parts[plain:])
+	for _, p := range g.hidden {
+		left.noteUpdates(p, strings.TrimPrefix(p, base))
+	}
 	for _, dir := range slices.Sorted(maps.Keys(g.closed)) {
+		if s.Exclude.Has(dir, strings.TrimPrefix(dir, base)) {
+			continue
+		}
 		if len(g.paths) == 0 {
 			return left, g.closed[dir]
 		}
@@ -52,6 +58,9 @@ func (s Search) Glob(ctx context.Context, pattern, skip string, find Find, unrea
 		}
 	}
 	for _, p := range slices.Sorted(slices.Values(g.paths)) {
+		if s.Exclude.Has(p, strings.TrimPrefix(p, base)) {
+			continue
+		}
 		if !isMatchedImage(p, pattern) && local.ZarrRoot(p) == "" && !left.takesFile(ctx, p) {
 			continue
 		}
@@ -79,10 +88,11 @@ func exists(path string) bool {
 
 // glob is the state of the expansion of one pattern.
 type glob struct {
-	skips func(string, fs.FileInfo) bool
-	links folderLinks
-	paths []string
-	found map[string]bool
+	skips  func(string, fs.FileInfo) bool
+	links  folderLinks
+	paths  []string
+	hidden []string // that ** has passed over
+	found  map[string]bool
 
 	closed map[string]error // folders that may not be read
 }
@@ -126,6 +136,7 @@ func (g *glob) expandDeep(dir string, rest []string) {
 	for _, e := range g.list(dir) {
 		switch {
 		case isHidden(e.Name()):
+			g.hidden = append(g.hidden, dir+e.Name())
 		case targetType(dir+e.Name(), e).IsDir() && local.ZarrRoot(dir+e.Name()) == "":
 			if st, _ := e.Info(); !g.skips(dir+e.Name(), st) && (e.IsDir() || g.links.follows(dir+e.Name())) {
 				g.expandDeep(dir+e.Name()+"/", rest)

@@ -21,12 +21,19 @@ import (
 // maxName is the largest size of a name in a list, in bytes.
 const maxName = 64 << 10
 
-// Read calls find for each path or address in a list. The byte end, a newline or 0, ends each name.
+// Read calls found for each path or address in a list. The byte end, a newline or 0, ends each name.
 // Lines may also be those of a CSV. Relative names are relative to dir. For files outside dir, the
-// name passed to find is the base name. If a line does not name a file exactly, correct returns the
+// name passed to found is the base name. If a line does not name a file exactly, correct returns the
 // name that it means, or "" if there is none.
-func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, name string) string, find Find) error {
+func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, name string) string, found Find) error {
+	find := func(path, name string) error {
+		if c.Exclude.Has(path, name) {
+			return nil
+		}
+		return found(path, name)
+	}
 	take := func(text string) error {
+		text = withoutReason(text)
 		if text == "" || end == '\n' && strings.TrimSpace(text) == "" {
 			return nil
 		}
@@ -60,10 +67,22 @@ func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, n
 	}
 
 	isImage := func(line string) bool {
-		st, err := os.Stat(local.Root(within(dir, correct(dir, line))))
+		st, err := os.Stat(local.Root(within(dir, correct(dir, withoutReason(line)))))
 		return err == nil && !st.IsDir()
 	}
 	return readLines(plaintext.NewReader(list), isImage, take)
+}
+
+// FromTSV undoes the escapes in a field of failed.tsv.
+var FromTSV = strings.NewReplacer(`\\`, "\\", `\t`, "\t", `\n`, "\n", `\r`, "\r")
+
+// withoutReason returns the image in a line of failed.tsv. Other lines stay.
+func withoutReason(line string) string {
+	name, _, ok := strings.Cut(line, "\t")
+	if ok && (filepath.IsAbs(name) || storage.IsAddress(name)) && !exists(line) {
+		return FromTSV.Replace(name)
+	}
+	return line
 }
 
 // readNames calls take for the text before each byte end.

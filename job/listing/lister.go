@@ -14,7 +14,6 @@ import (
 	"unicode/utf8"
 
 	"halorun/internal/casefold"
-	"halorun/internal/files"
 	"halorun/internal/notice"
 	"halorun/internal/pathmap"
 	"halorun/internal/raster"
@@ -53,7 +52,6 @@ type Lister struct {
 	paired  map[*links.Partner]bool  // the partners whose files are in files
 
 	spellings casefold.Spellings // of the output folder
-	outside   int                // so many of the first inputs lie outside it
 }
 
 type input struct {
@@ -312,6 +310,8 @@ func (l *Lister) out(in source) (string, *Clash) {
 	switch other := l.owner(out, in.In); {
 	case l.outputs.Get(l.Spelled(out)).owner == self:
 		return "", &Clash{Why: notice.Textf("several pages have the same output %s; add {page} to option output-name", out)}
+	case other != "" && l.pattern.counts && !l.pattern.named:
+		return "", &Clash{Why: notice.Textf("an earlier run gave its output %s to %s: "+NumbersMove, out, other)}
 	case other != "" && l.pattern.groups != nil:
 		return "", &Clash{Why: notice.Textf("its output %s is also the output of %s; choose an option output-name with {stem}, which has all names of the pattern and of a reader's series", out, other)}
 	case other != "" && !l.pattern.named:
@@ -349,21 +349,6 @@ func (l *Lister) fileAt(out string) (f string, isFolder, ok bool) {
 
 // Existed reports whether something had the name of a local output when its image was added.
 func (l *Lister) Existed(out string) bool { return l.outputs.Get(l.Spelled(out)).existed }
-
-// OutputHoldsInputs reports whether an input that is claimed or added lies in the local output folder.
-func (l *Lister) OutputHoldsInputs() bool {
-	lastDir := ""
-	for ; l.outside < l.inputs.Len(); l.outside++ {
-		path := l.inputs.Path(pathmap.ID(l.outside + 1))
-		dir := filepath.Dir(path)
-		target, _ := os.Readlink(path) // "" unless it is a link
-		if (dir != lastDir && files.IsWithin(dir, l.output)) || (target != "" && files.IsWithin(path, l.output)) {
-			return true
-		}
-		lastDir = dir
-	}
-	return false
-}
 
 // Listed returns the number of images listed.
 func (l *Lister) Listed() int { return l.n }

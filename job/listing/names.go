@@ -283,3 +283,9 @@ func (p *Pattern) ext(in string) string {
 	}
 	return raster.Named(format).Extension()
 }
+
+// Counts reports whether the names have {n}.
+func (p *Pattern) Counts() bool { return p.counts }
+
+// NumbersMove says why {n} does not suit a folder that grows.
+const NumbersMove = "{n} gives a new file the number of an old one unless it sorts last; use {stem} instead of {n} in option output-name"

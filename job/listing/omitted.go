@@ -2,6 +2,7 @@ package listing
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -26,8 +27,9 @@ func isVideoName(name string) bool {
 // Omitted counts the images of a folder that are left out because of their format, backup
 // copies, masks and overviews of other images, and files that refer to others.
 type Omitted struct {
-	HasArrays bool // there are .npy files, which Lines does not mention
-	unused    int  // files that the reader has put into no image
+	HasArrays bool  // there are .npy files, which Lines does not mention
+	updated   kinds // subfolders that are not left out, although they hold results
+	unused    int   // files that the reader has put into no image
 
 	formats, nifti, backups, sidecars kinds
 	linking                           bool // some of formats refer to other files
@@ -57,6 +59,17 @@ func (f *Omitted) add(name string) {
 	}
 }
 
+// UpdatesName begins the names of the journals of option update.
+const UpdatesName = ".halorun-update-"
+
+// noteUpdates remembers the subfolder of a file if that is such a journal.
+func (f *Omitted) noteUpdates(file, name string) {
+	folder, base := path.Split(name)
+	if folder != "" && strings.HasPrefix(base, UpdatesName) && !f.search.Exclude.Has(file, name) {
+		f.updated.add(path.Clean(folder))
+	}
+}
+
 // Lines tells users which files are left out.
 func (f *Omitted) Lines() (lines []string) {
 	if n := f.formats.files; n > 0 {
@@ -79,6 +92,11 @@ func (f *Omitted) Lines() (lines []string) {
 			why = ": --follow-links follows each link once, and none into a loop or into OUTPUT"
 		}
 		lines = append(lines, readable.Count(n, "link to a folder or Zarr", "links to folders or Zarrs")+" left out"+why)
+	}
+	if names := f.updated.names; names != nil {
+		pattern := strings.NewReplacer("*", `\*`, "?", `\?`, "[", `\[`, `\`, `\\`).Replace(names[0])
+		lines = append(lines, fmt.Sprintf("INPUT includes the results of another job with --update, in %.200s; to leave them out, add --exclude %s",
+			&f.updated, readable.Shell(pattern)))
 	}
 	if f.unused > 0 {
 		lines = append(lines, readable.Count(f.unused, "file")+" left out, in which the reader finds no image")

@@ -94,6 +94,12 @@ func (s *scan) visit(info storage.Info) error {
 	if !below || s.skip != "" && strings.HasPrefix(address, s.skip) || s.zarr != "" && strings.HasPrefix(address, s.zarr) {
 		return nil
 	}
+	if s.parts == nil && strings.Contains(name, "/"+UpdatesName) {
+		return s.then(func() error {
+			s.left.noteUpdates(address, name)
+			return nil
+		})
+	}
 	if zarr, err := s.zarrAbove(name, info.Tag == ""); err != nil || zarr != "" {
 		s.zarr = s.base + zarr + "/"
 		if err != nil || !s.wants(zarr) {
@@ -166,6 +172,9 @@ func isKnownByName(name string) bool {
 
 // wants reports whether a name matches the pattern. Without one, it must not be hidden.
 func (s *scan) wants(name string) bool {
+	if s.Exclude.Has(s.base+name, name) {
+		return false
+	}
 	names := strings.Split(name, "/")
 	if s.parts == nil {
 		return !slices.ContainsFunc(names, func(n string) bool { return isTemporary(n) && !isDots(n) })

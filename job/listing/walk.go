@@ -29,6 +29,7 @@ type Search struct {
 	Format string
 	// FollowLinks makes symbolic links to folders count as folders.
 	FollowLinks bool
+	Exclude     Exclusions
 }
 
 // Walk calls find for each image in dir and its subfolders, sorted by name. Images are regular
@@ -65,6 +66,8 @@ func (w *walker) walk(ctx context.Context, dir, below string) error {
 		path, name := dir+string(filepath.Separator)+e.Name(), below+e.Name()
 		switch target := targetType(path, e); {
 		case isTemporary(e.Name()):
+			w.left.noteUpdates(path, name)
+		case w.left.search.Exclude.Has(path, name):
 		case e.IsDir(), target.IsDir() && w.left.links.follows(path):
 			if st, missing := os.Stat(path); missing == nil && w.skips(path, st) {
 				break
@@ -95,6 +98,8 @@ func (f *Omitted) takesFile(ctx context.Context, path string) bool {
 func (f *Omitted) takes(path string, exists func(string) bool, content func() (string, error)) bool {
 	reader := f.search.Reader
 	switch {
+	case strings.HasSuffix(path, "~"):
+		return false
 	case isImageName(path), reader.GroupsFiles(): // such a reader chooses by content
 		return true
 	case isBackup(path):

@@ -70,6 +70,9 @@ type Images struct {
 	Listed  bool `json:"complete"` // All is final
 	// Begun adds up the finished parts of the images that ranks compute. It is 0 without python and exec.
 	Begun float64 `json:"-"`
+	// Of this attempt. The sizes of the files give the pixels that are left; they are 0 if that is not possible.
+	PixelsDone float64 `json:"pixels_done,omitzero"`
+	PixelsLeft float64 `json:"pixels_left,omitzero"`
 }
 
 // End describes the end of a job.

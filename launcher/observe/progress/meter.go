@@ -63,6 +63,8 @@ const (
 	carried = time.Second
 	// almost is the largest fraction before OUTPUT is in place.
 	almost = 0.999
+	// pixelsPerFile take about as long as opening and creating the files of an image.
+	pixelsPerFile = 20_000
 )
 
 // Meter computes the progress of a job from successive snapshots.
@@ -81,6 +83,7 @@ type moment struct {
 	at     time.Time
 	rows   float64 // finished rows of all stages together
 	images float64
+	pixels float64 // of those
 }
 
 // detail holds the counters of all members at one time.
@@ -101,7 +104,7 @@ func (m *Meter) Take(s *observe.Status) Standing {
 	st.Ranks = ranksOf(s)
 	now, all := moment{at: s.Time}, 0.0
 	if p := s.Images; p != nil {
-		now.images = float64(p.Done+p.Failed) + p.Begun
+		now.images, now.pixels = float64(p.Done+p.Failed)+p.Begun, p.PixelsDone
 		if p.Listed {
 			all = float64(p.All)
 			st.Fraction = 1
@@ -239,9 +242,9 @@ func (m *Meter) forget(since time.Time) {
 func (m *Meter) rate(st *Standing, now moment, all, unwritten float64) {
 	first := m.moments[0]
 	took := now.at.Sub(first.at).Seconds()
-	rows, images := now.rows-first.rows, now.images-first.images
+	rows, images, pixels := now.rows-first.rows, now.images-first.images, now.pixels-first.pixels
 	if took < spacing.Seconds()/2 && now.images > 0 {
-		took, images = st.Elapsed.Seconds(), now.images // average since the start
+		took, images, pixels = st.Elapsed.Seconds(), now.images, now.pixels // average since the start
 	}
 	if took <= 0 {
 		return
@@ -250,6 +253,9 @@ func (m *Meter) rate(st *Standing, now moment, all, unwritten float64) {
 	if st.Images != nil {
 		st.ImagesPerSecond = max(0, images/took)
 		left, speed = all-now.images-float64(st.Images.Resumed), st.ImagesPerSecond
+		if st.Images.PixelsLeft > 0 && pixels > 0 { // the largest images start first
+			left, speed = st.Images.PixelsLeft+left*pixelsPerFile, pixels/took+speed*pixelsPerFile
+		}
 	} else if all > 0 {
 		speed = max(0, rows/took)
 		st.MegapixelsPerSecond = speed / all * st.Megapixels

@@ -12,7 +12,7 @@ import numpy
 
 from ._program import Call, UsageError
 
-REPEATED = ("with", "with-nodata", "x", "send", "ssh-arg")  # all other lists have commas
+REPEATED = ("with", "with-nodata", "x", "send", "ssh-arg", "exclude")  # all other lists have commas
 KINDS = {"boolean": (bool, numpy.bool_), "integer": numbers.Integral}
 
 

@@ -1,0 +1,160 @@
+// Package originals keeps the files that a job replaces, unless Halorun has written them.
+//
+//	Protect: link the file as NAME~ → some host replaces it → Wrote: mark the result → Settle: drop needless backups
+//
+// All steps run on the head. A job that is killed between them leaves a backup too many, never one too few.
+package originals
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"halorun/internal/files"
+	"halorun/internal/platform"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
+)
+
+// Keeper serves one job. It is safe for concurrent use.
+type Keeper struct {
+	Overwrite bool // it only notes the results
+	History   History
+
+	mu        sync.Mutex
+	protected []original
+	folders   map[string]string // their real paths
+}
+
+type original struct {
+	path    string
+	version storage.Version
+	backup  string
+	failure error // why it has no backup
+	certain bool  // it cannot be a result that has lost its mark
+}
+
+// Protect makes a backup of a local file that the job is about to replace.
+func (k *Keeper) Protect(name string) {
+	old, err := os.Stat(name)
+	if k.Overwrite || err != nil || !old.Mode().IsRegular() || old.Size() == 0 || isMarked(name, old) {
+		return
+	}
+	path, err := files.Target(name)
+	if err != nil || unix.Access(path, unix.W_OK) != nil { // writing it will fail
+		return
+	}
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	since := k.History.since(path)
+	if !since.IsZero() && !isOlder(path, since) {
+		return
+	}
+	o := original{path: path, version: local.VersionOf(old), certain: !since.IsZero()}
+	o.backup, o.failure = backUp(path, old)
+	k.protected = append(k.protected, o)
+}
+
+// isOlder reports whether a file was created before a time. It is then no edited result, but was moved here.
+func isOlder(path string, t time.Time) bool {
+	const tick = 10 * time.Millisecond // file systems have a coarse clock
+	born := platform.BirthTime(path)
+	return born.Unix() > 0 && born.Before(t.Add(-tick))
+}
+
+// backUp takes the first free name of NAME~, NAME.~1~, NAME.~2~ and so on, as cp does.
+func backUp(path string, old fs.FileInfo) (string, error) {
+	for n, backup := 1, path+"~"; ; n, backup = n+1, fmt.Sprintf("%s.~%d~", path, n) {
+		err := os.Link(path, backup)
+		if err == nil {
+			return backup, nil
+		}
+		st, err := os.Lstat(backup)
+		if err != nil { // the file system may have no links
+			return backup, unix.Rename(path, backup)
+		}
+		if os.SameFile(st, old) { // of a job that was killed
+			return backup, nil
+		}
+	}
+}
+
+// Wrote notes that a local file is a result.
+func (k *Keeper) Wrote(name string) {
+	st, err := os.Lstat(name)
+	if err == nil && st.Mode()&fs.ModeSymlink != 0 {
+		name, _ = files.Target(name) // Stat then fails
+		st, err = os.Stat(name)
+	}
+	if err != nil || !st.Mode().IsRegular() {
+		return
+	}
+	_ = unix.Setxattr(name, markName, markOf(st), 0) // not all file systems can
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	folder, base := filepath.Split(name)
+	if k.folders[folder] == "" {
+		if k.folders == nil {
+			k.folders = make(map[string]string)
+		}
+		path, _ := files.Target(name) // the file is there
+		k.folders[folder], _ = filepath.Split(path)
+	}
+	k.History.add(k.folders[folder] + base)
+}
+
+const markName = "user.halorun"
+
+// markOf is short enough for the inode of ext4.
+func markOf(st fs.FileInfo) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(st.Size())), uint64(st.ModTime().UnixNano()))
+}
+
+func isMarked(name string, st fs.FileInfo) bool {
+	var mark [16]byte
+	_, err := unix.Getxattr(name, markName, mark[:])
+	return err == nil && bytes.Equal(mark[:], markOf(st))
+}
+
+// Settle ends the job. It returns the paths of the backups that stay, and an error for each file that was
+// replaced without one.
+func (k *Keeper) Settle() (backups []string, lost []*fs.PathError) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.History.save()
+	for _, o := range k.protected {
+		now, err := os.Stat(o.path)
+		switch {
+		case o.failure != nil:
+			if err == nil && local.VersionOf(now) != o.version {
+				lost = append(lost, &fs.PathError{Path: o.path, Err: o.failure})
+			}
+		case errors.Is(err, fs.ErrNotExist) && os.Rename(o.backup, o.path) == nil: // it was renamed, but not replaced
+		case local.SameContent(o.path, o.backup) && os.Remove(o.backup) == nil:
+		default:
+			backups = append(backups, o.keep())
+		}
+	}
+	k.protected = nil
+	slices.Sort(backups)
+	return backups, lost
+}
+
+// keep gives a backup its final name. Results that cannot be recognised share one, so that they do not fill the disk.
+func (o original) keep() string {
+	if newest := o.path + ".~newest~"; o.backup != o.path+"~" && !o.certain && os.Rename(o.backup, newest) == nil {
+		return newest
+	}
+	return o.backup
+}

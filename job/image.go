@@ -3,6 +3,7 @@ package job
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"slices"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
+	"halorun/internal/storage"
 	"halorun/internal/worker"
 	"halorun/job/member"
 	"halorun/kernels"
@@ -72,7 +74,7 @@ func (r *run) newImageJob(ctx context.Context) (*imageJob, error) {
 	ofEncoder, err := img.Output.CheckEncoder(ctx, img.source(ctx))
 	if err != nil {
 		img.close()
-		return nil, cmp.Or(context.Cause(ctx), err)
+		return nil, cmp.Or(context.Cause(ctx), fmt.Errorf("%s: %w", storage.Public(r.Output), err))
 	}
 	img.Input.Notices.Add(ofEncoder...)
 	s.logInput(img)

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -22,7 +21,7 @@ func TestOriginalsAreKept(t *testing.T) {
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			a := &album{T: t, random: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir(), untouched: map[string]bool{}, known: map[string]bool{}}
+			a := &shelf{T: t, random: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir(), untouched: map[string]bool{}, known: map[string]bool{}}
 			if seed%2 == 0 {
 				a.history = t.TempDir()
 			}
@@ -52,8 +51,8 @@ func TestOriginalsAreKept(t *testing.T) {
 	}
 }
 
-// album has three folders with two images each.
-type album struct {
+// shelf has three folders with two images each.
+type shelf struct {
 	*testing.T
 	random       *rand.Rand
 	dir, history string
@@ -62,31 +61,31 @@ type album struct {
 	known        map[string]bool // to the history
 }
 
-func (a *album) must(err error) {
+func (a *shelf) must(err error) {
 	if err != nil {
 		a.Fatal(err)
 	}
 }
 
-func (a *album) path(folder, file int) string {
+func (a *shelf) path(folder, file int) string {
 	return fmt.Sprintf("%s/%d/%d.pgm", a.dir, folder, file)
 }
 
-func (a *album) read(path string) string {
+func (a *shelf) read(path string) string {
 	b, err := os.ReadFile(path)
 	a.must(err)
 	return string(b)
 }
 
 // write replaces a file as jpegoptim and rsync do.
-func (a *album) write(path, content string) {
+func (a *shelf) write(path, content string) {
 	a.must(cmp.Or(os.WriteFile(path+".tmp", []byte(content), 0o600), os.Rename(path+".tmp", path)))
 	a.untouched[path] = false
 }
 
-func (a *album) edit(path string) { a.write(path, fmt.Sprintf("P5 4 4 255\n%016x", a.random.Uint64())) }
+func (a *shelf) edit(path string) { a.write(path, fmt.Sprintf("P5 4 4 255\n%016x", a.random.Uint64())) }
 
-func (a *album) backups(path string) (contents []string) {
+func (a *shelf) backups(path string) (contents []string) {
 	names, _ := filepath.Glob(path + "*~")
 	for _, name := range names {
 		contents = append(contents, a.read(name))
@@ -94,7 +93,7 @@ func (a *album) backups(path string) (contents []string) {
 	return contents
 }
 
-func (a *album) step() {
+func (a *shelf) step() {
 	folders := a.random.Perm(3)
 	from, to := a.path(folders[0], a.random.IntN(2)), a.path(folders[1], a.random.IntN(2))
 	switch a.random.IntN(6) {
@@ -113,9 +112,9 @@ func (a *album) step() {
 	}
 }
 
-func (a *album) convert(from, to string) {
+func (a *shelf) convert(from, to string) {
 	o := job.Request{Input: from, Output: to, InProcess: true, Launch: launcher.Config{Size: 1}}
-	o.Ops, o.Results = []string{"invert"}, originals.History{Folder: a.history, Begun: time.Now()}
+	o.Ops, o.Results = []string{"invert"}, originals.History{Folder: a.history}
 	targets := []string{to}
 	if filepath.Ext(to) == "" {
 		o.Many, targets = new(job.Many), []string{to + "/0.pgm", to + "/1.pgm"}

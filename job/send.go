@@ -5,6 +5,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -52,7 +53,8 @@ func scanEnv(ctx context.Context, o *Request) (env, own *sent.Set, err error) {
 		return nil, nil, &OptionError{"python-env", err}
 	}
 	env = env.WithEnvironment(archive)
-	if o.Read.Reader == nil {
+	env.NotForHead = runtime.GOOS == "darwin" && !o.AllLocal() // the hosts have Linux
+	if o.Read.Reader == nil || env.NotForHead {
 		return env, nil, nil
 	}
 	return env, env, nil

@@ -18,14 +18,11 @@ import (
 	"halorun/ranks/sink"
 )
 
-// updatesName begins the name of the journal of all jobs with Many.Update that have the same INPUT,
+// updateJournalPath returns the path of the journal of all jobs with Many.Update that have the same INPUT,
 // operations and settings. It is in OUTPUT, or beside a table, so that it is found by every user, from every
 // host, and without a home folder.
-const updatesName = listing.UpdatesName
-
-// updateJournalPath returns the journal's path.
 func (b *batch) updateJournalPath() string {
-	return storage.Join(b.resultsFolder, updatesName+hex.EncodeToString(b.id[:8]))
+	return storage.Join(b.resultsFolder, listing.UpdatesName+hex.EncodeToString(b.id[:8]))
 }
 
 // readUpdateJournal reads what earlier jobs with Many.Update have recorded, without changing

@@ -211,6 +211,9 @@ func (t *tally) emptyWords() {
 // addTwo counts two rows of the same length, of which only the extremes are needed. Memory delivers two
 // distant rows faster than one after the other.
 func (t *tally) addTwo(a, b []byte) {
+	if t.sample == dtype.Uint8 && t.highest-t.lowest == math.MaxUint8 { // as soon happens in most photographs
+		return
+	}
 	lowest, highest, ok := perpixel.ExtremesOf(t.sample, t.missing, a, b)
 	switch {
 	case !ok:

@@ -68,13 +68,13 @@ func (l *layered) transforms() bool {
 	return own != direct
 }
 
-// keepsRows implements rowKeeper.
-func (l *layered) keepsRows() int {
+// scratchBytes implements scratcher.
+func (l *layered) scratchBytes(Shape) int64 {
 	bytes := l.plain.Memory()
 	if l.Average != nil {
 		bytes += l.averages.Memory() * 3 / 2 // strips overlap
 	}
-	return int(bytes / int64(l.in.RowBytes()))
+	return bytes
 }
 
 // samples implements sampler. Work counts bytes, and a sample of the second layer has four.

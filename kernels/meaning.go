@@ -138,6 +138,25 @@ func (c Chain) Keeps(grey bool) (bands, units bool) {
 	return true, units
 }
 
+// Levels returns the first operation of an adapted chain that has a parameter in the units of the input's samples, or "".
+// Differences between samples count only if scaled, since an offset does not change them. grey is as for Keeps.
+func (c Chain) Levels(grey, scaled bool) (operation string) {
+	for _, call := range c {
+		isLevel := func(p Param) bool {
+			return p.level == sampleLevel || (p.level == spanLevel && scaled && call.Args.Float(p.Name) != 0)
+		}
+		_, keepsUnits := Chain{call}.Keeps(grey)
+		scaled = scaled || !keepsUnits
+		if slices.ContainsFunc(call.Def.Params, isLevel) || (call.filling() != nil && !call.fillsTransparently()) {
+			return call.Def.Name
+		}
+		if !keepsUnits {
+			break
+		}
+	}
+	return ""
+}
+
 // ranks reports whether the call chooses a sample around each one by their order.
 func (c Call) ranks() bool {
 	return slices.Contains([]string{"median", "erode", "dilate", "open", "close"}, c.Def.Name)

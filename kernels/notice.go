@@ -97,7 +97,7 @@ func (c Call) surprisingDefaults(yield func(name, text string) bool) {
 	}
 }
 
-// mayBeClassesKey is the key of Args for a call that mixes one band of integers, which no file has
+// mayBeClassesKey is the key of Args for a call that mixes one band, which no file has
 // marked as labels. Its text is the notice.
 const mayBeClassesKey = " may be classes"
 
@@ -110,7 +110,7 @@ func classWatch(text string, p Pixel) *watch {
 // pyramid would mix.
 func (w *Watcher) BeforeLevels(read Reader, p Pixel) Reader {
 	const text = "the image looks like classes or labels, and its smaller levels are averages; add option pyramid-filter=mode"
-	if !p.mayBeClasses() {
+	if !p.Type.Computes() {
 		return read
 	}
 	look := w.looker(classWatch(text, p), p.Type.Bytes())
@@ -123,16 +123,14 @@ func (w *Watcher) BeforeLevels(read Reader, p Pixel) Reader {
 	}
 }
 
-// mayBeClasses reports whether classes of such samples would be taken for numbers.
-func (p Pixel) mayBeClasses() bool { return p.Type.Computes() && !p.Type.IsFloat() && !p.Alpha }
-
 // forClasses returns the call with mayBeClassesKey if it needs that. After a call that has mixed them,
 // classes no longer look like classes.
 func (a *Adapted) forClasses(call Call) Call {
 	c := a.Result
 	areMixed := len(a.Chain) > 0 && a.Chain[len(a.Chain)-1].mixes()
 	isChosen := call.resamplesVoxels() && !call.Args["filter"].omitted
-	if !call.mixes() || areMixed || c.Colours != 1 || c.Labels || c.Lossy || isChosen || !c.Pixel.mayBeClasses() {
+	isChosen = isChosen || slices.ContainsFunc(a.Chain, func(c Call) bool { return c.Def.Formula && a.Result.Pixel.Type.IsFloat() })
+	if !call.mixes() || areMixed || c.Colours != 1 || c.Labels || c.Lossy || isChosen || !c.Pixel.Type.Computes() {
 		return call
 	}
 
@@ -151,15 +149,19 @@ func (a *Adapted) forClasses(call Call) Call {
 // So does one with gentle slopes through many shades, as in a radiograph with a blank surround.
 func classesIn[T sample](c *watch, row []byte, _ int) (e Evidence) {
 	const flat, shortest = 4, 32 // samples of a flat area, and of a row that may refute
-	samples := typed[T](row)
+	samples, bands := typed[T](row), 1+vec.OneIf(c.pixel.Alpha)
+	width := len(samples) / bands
 	marker, hasNodata := dtype.GapOf[T](c.pixel.Nodata)
-	changes, flatBefore, size := 0, false, vec.SizeOf[T]()
+	changes, flatBefore, size := 0, false, bands*vec.SizeOf[T]()
 	gentle, shades := 0, uint64(0) // short runs near the value before them, and a bit for each of their values
-	for start := 0; start < len(samples); {
+	for start := 0; start < width; {
 		x := start + 1 + commonBytes(row[start*size:], row[(start+1)*size:])/size
-		isFlat := x-start >= flat && !(hasNodata && marker.Is(samples[start]))
-		v := float64(samples[start])
-		switch step := math.Abs(v - float64(samples[max(0, start-1)])); {
+		v := float64(samples[start*bands])
+		isHidden := (hasNodata && marker.Is(T(v))) || (c.pixel.Alpha && samples[2*start+1] == 0)
+		isFlat := x-start >= flat && !isHidden
+		switch step := math.Abs(v - float64(samples[max(0, start-1)*bands])); {
+		case !isHidden && math.Abs(v-math.Round(v)) > 0.25: // a scale leaves labels near whole numbers
+			return refuted
 		case isFlat && flatBefore && step > 1 && step != c.pixel.Type.White():
 			e = supported
 		case !isFlat && step <= 2+math.Abs(v)/16:
@@ -171,7 +173,7 @@ func classesIn[T sample](c *watch, row []byte, _ int) (e Evidence) {
 
 	const manyShades = 24
 	isShaded := 3*gentle > changes && bits.OnesCount64(shades) > manyShades
-	if isShaded || (len(samples) >= shortest && 2*changes > len(samples)) {
+	if isShaded || (width >= shortest && 2*changes > width) {
 		return refuted
 	}
 	return e

@@ -28,6 +28,7 @@ func (a Area) Empty() bool { return a.Rows.Len() == 0 || a.Columns.Len() == 0 }
 type Block struct{ Out, In Area }
 
 // AreaReader fills dst, one slice for each row, with an area of an image.
+// That of Stage.Rearranged may instead replace the slices.
 type AreaReader func(a Area, dst [][]byte) error
 
 // Rearranged returns a Reader for the stage's input after its Rearrange op, for which read supplies

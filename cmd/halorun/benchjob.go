@@ -111,7 +111,7 @@ func (o *runOptions) parseToMeasure(c *cli.Context, p *scaling.Plan) error {
 	if p.Synthetic != nil {
 		o.Input = os.DevNull // the image is painted later
 	}
-	_ = c.Set("overwrite", "true") // the jobs write beside OUTPUT; measure needs no such flag
+	_ = c.Set("overwrite", "true") // the jobs write beside OUTPUT
 	o.parse(c, nil)
 	if o.mistake != nil {
 		return o.mistake

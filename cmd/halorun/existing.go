@@ -56,7 +56,7 @@ func (o *runOptions) knownResults(ctx context.Context) (known originals.History)
 		return known
 	}
 	if root, err := jobs.Root(); err == nil {
-		known.Folder, known.Begun = filepath.Join(filepath.Dir(root), "results"), time.Now()
+		known.Folder = filepath.Join(filepath.Dir(root), "results")
 	}
 	// Most jobs replace nothing, and then do not ask the database.
 	ask := sync.OnceValue(func() func(string) time.Time {

@@ -113,10 +113,9 @@ func factsOf(m metadata.Image) *ImageFacts {
 	}
 	if v := m.T.Video(); v != nil {
 		f.Video = &videoFacts{Codec: v.Codec, Sound: append([]string{}, v.Sound...)}
-		times := m.T.Coordinates.Values
-		if steps := len(times) - 1; times[steps] > times[0] {
-			f.Video.Rate = float64(steps) / (times[steps] - times[0])
-			f.Video.Seconds = float64(len(times)) / f.Video.Rate
+		if v.Span > 0 {
+			f.Video.Rate = float64(v.Frames-1) / v.Span
+			f.Video.Seconds = float64(v.Frames) / f.Video.Rate
 		}
 	}
 	for _, n := range m.OwnNodata {

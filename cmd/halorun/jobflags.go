@@ -117,7 +117,7 @@ func placementFlags() []option.Flag {
 func outputFlags() []option.Flag {
 	return []option.Flag{
 		{
-			Name: "overwrite", Value: false, Topic: option.Writing, Is: option.Stored,
+			Name: "overwrite", Value: false, Topic: option.Writing, Is: option.Stored | option.Measure,
 			Usage: "replace files without a backup; a plain conversion of one file needs it to replace OUTPUT, and so does a Zarr",
 		},
 		{

@@ -137,8 +137,12 @@ func (o *runOptions) addPartner(flag, name, given string) error {
 	if isOwnStream(given) {
 		return usage("%s%s: only INPUT can be stdin or another open file; name a file", flag, given)
 	}
-	form := ""
-	if o.Read.Reader != nil {
+	form, property := "", ""
+	parts := regexp.MustCompile(`(?i)^(.*?([^/]*)\.(?:geo)?json):(.+)$`).FindStringSubmatch(given)
+	// GDAL names the layer of such a file after it.
+	if parts != nil && strings.HasPrefix(flag, "--with") && !isPresent(given) && (o.Read.Reader == nil || parts[3] != parts[2]) {
+		given, property = parts[1], parts[3]
+	} else if o.Read.Reader != nil {
 		given, form = splitOwnName(given)
 	}
 	file, err := o.Admit(given)
@@ -146,7 +150,7 @@ func (o *runOptions) addPartner(flag, name, given string) error {
 		return usage("%s%v", flag, err)
 	}
 	o.InputQuery = o.InputQuery || cloud.HasSecret(given, file)
-	o.Read.With = append(o.Read.With, raster.With{Name: name, File: absolutePattern(file), Shown: file, Form: form})
+	o.Read.With = append(o.Read.With, raster.With{Name: name, File: absolutePattern(file), Shown: file, Form: form, Property: property})
 	return nil
 }
 

@@ -15,8 +15,9 @@ type Affine struct {
 
 	// The world of a scan has x to the patient's right, y to the front and z upwards. World says what it is relative to, by
 	// the codes of NIfTI: 1 is the scanner, and 0 says that the orientation is only assumed.
-	World      int `json:",omitempty"`
-	Dimensions int `json:",omitempty"` // that a NIfTI of the scan has at least
+	World      int  `json:",omitempty"`
+	Dimensions int  `json:",omitempty"` // that a NIfTI of the scan has at least
+	HasQform   bool `json:",omitempty"` // its NIfTI has a second affine, without shear
 }
 
 // The values of Affine.Source.

@@ -101,6 +101,11 @@ func (m Metadata) WithAxes(format string, read Image, p Placement) (_ Metadata, 
 	a.Channels, m.Derivation.Channels = k.channelsOfBands(a.Channels), nil
 	if text := m.description(); hasScale(text) {
 		root := xmltext.Parse(text)
+		for _, name := range m.exifNames() {
+			if !strings.HasPrefix(name, "description") {
+				m.Rest.Saw("%s", name)
+			}
+		}
 		m.EXIF = nil
 		if isSlide(text) || root != nil && saysMoreThanAxes(root) {
 			notices.AddDropped("description dropped: %s holds only its axes, pixel size, position and channels", format)

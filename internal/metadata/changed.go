@@ -35,6 +35,9 @@ func (m Metadata) Changed() (changed Metadata, notices notice.List) {
 // standalone returns the metadata of an image without the others of its file: a gain map or a film.
 func (m Metadata) standalone() Metadata {
 	if len(m.XMP) > 0 {
+		for _, name := range xmp.Companions(m.XMP) {
+			m.Rest.Saw("%s", name)
+		}
 		m.XMP = xmp.WithoutCompanions(m.XMP)
 	}
 	return m

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"bytes"
 	"encoding/binary"
 	"strings"
 	"testing"
@@ -69,5 +70,15 @@ func TestResolutionInEXIF(t *testing.T) {
 	}
 	if r := ResolutionIn(described("none", "")); r != nil {
 		t.Errorf("%+v", r)
+	}
+}
+
+func TestRegionsSurviveOnlyAResize(t *testing.T) {
+	m := Metadata{XMP: []byte(`<r xmlns:m="http://www.metadataworkinggroup.com/schemas/regions/"><m:Regions>face</m:Regions></r>`)}
+	m.Derivation.Width, m.Derivation.Height = 8, 8
+	for p, stays := range map[Placement]bool{{2, 0, 0, 0, 2, 0}: true, Identity: false, {-2, 0, 8, 0, 2, 0}: false} {
+		if got, _ := m.Placed(p, 4, 4); bytes.Contains(got.XMP, []byte("face")) != stays || (len(got.Rest) == 0) != stays {
+			t.Errorf("%v: %s, %v", p, got.XMP, got.Rest)
+		}
 	}
 }

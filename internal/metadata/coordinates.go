@@ -28,6 +28,8 @@ type Video struct {
 	// Colours has FFmpeg's names of the matrix, the primaries and the transfer. The matrix is "" for RGB and grey.
 	Colours [3]string
 	Aspect  float64  // an upright pixel's width divided by its height
+	Frames  int      `json:",omitempty"`
+	Span    float64  `json:",omitempty"` // the seconds from the first of them to the last
 	Codec   string   `json:",omitempty"`
 	Sound   []string `json:",omitempty"` // the codec of each track
 	// End has the seconds at which a chosen range ends, or 0 for the end of the file.

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"bytes"
+	"math"
 
 	"halorun/internal/metadata/exif"
 	"halorun/internal/metadata/xmp"
@@ -25,6 +26,7 @@ func (m Metadata) upright(orientation int) (Metadata, notice.List) {
 	}
 	if orientation > 1 {
 		m.turnDescriptions(orientation)
+		m.dropPositions()
 		m.outdateRest()
 	}
 	if r := m.Resolution; r != nil && orientation > 4 {
@@ -37,8 +39,22 @@ func (m Metadata) upright(orientation int) (Metadata, notice.List) {
 // as p says. The notices tell the user what was dropped because it cannot follow.
 func (m Metadata) Placed(p Placement, width, height int) (Metadata, notice.List) {
 	p = p.tidy()
+	// Regions and panoramas are stated relative to the whole image, so they survive a resize.
+	right, bottom := p.At(float64(width), float64(height))
+	if !p.scales() || math.Hypot(p[2], p[5])+math.Hypot(right-float64(m.Derivation.Width), bottom-float64(m.Derivation.Height)) >= 1 {
+		m.dropPositions()
+	}
 	m.Derivation = m.Derivation.placed(p, width, height)
 	return m.placeText(p, width, height)
+}
+
+// dropPositions moves what XMP says about places in the image to the Rest, whose loss is reported.
+func (m *Metadata) dropPositions() {
+	var names []string
+	m.XMP, names = xmp.WithoutPositions(m.XMP)
+	for _, name := range names {
+		m.Rest.Saw("%s", name)
+	}
 }
 
 // placeText is Placed for a tidy p, apart from the Derivation.

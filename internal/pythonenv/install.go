@@ -25,6 +25,7 @@ type installer struct {
 	lock         *Lock
 	head         Interpreter
 	work, prefix string
+	env          []string // for uv
 
 	steps   [][]string        // arguments of 'uv pip install'
 	project []string          // the arguments that give uv the user's [tool.uv]
@@ -88,6 +89,7 @@ func (i *installer) try(ctx context.Context) error {
 		return err
 	}
 	for _, step := range i.steps {
+		before := i.installed()
 		if _, err := i.pip(ctx, append(step, "--quiet")...); err != nil {
 			if failedBuild.MatchString(err.Error()) {
 				chosen, _ := i.pip(ctx, append(step, "--dry-run")...) // only the notice needs it
@@ -97,28 +99,53 @@ func (i *installer) try(ctx context.Context) error {
 			}
 			return err
 		}
-		if err := i.checkBuilt(ctx, step); err != nil {
+		added := slices.DeleteFunc(i.installed(), func(p installedPackage) bool { return slices.Contains(before, p) })
+		if err := cmp.Or(i.checkBuilt(added), i.refresh(ctx, step, added)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkBuilt makes sure that what a step has built is current, and runs on the hosts.
-func (i *installer) checkBuilt(ctx context.Context, step []string) (err error) {
-	var again []string
-	for _, p := range i.installed() {
+// checkBuilt notes the versions, and fails as uv does if the head has built what the hosts cannot run.
+func (i *installer) checkBuilt(added []installedPackage) (err error) {
+	for _, p := range added {
 		i.want(p.name, p.version)
-		if p.has("direct_url.json", `"dir_info"`) { // uv's cache does not notice changed modules
-			again = append(again, "--reinstall-package", p.name)
-		}
 		if p.has("WHEEL", "-linux_") && !i.lock.Runs(i.head.Platform) && !slices.Contains(i.unbuilt, p.name) {
 			err = fmt.Errorf("uv: Failed to build `%s==%s` for %v, since this machine has %v; start the job on a machine like the hosts",
 				p.name, p.version, i.lock.Platform, i.head.Platform)
 		}
 	}
-	if err == nil && again != nil {
-		_, err = i.pip(ctx, slices.Concat(step, again)...)
+	return err
+}
+
+// refresh installs the packages from the head's own files again. uv's cache misses changed modules and wheels,
+// and setuptools takes old modules from a project's folder build.
+func (i *installer) refresh(ctx context.Context, step []string, added []installedPackage) (err error) {
+	versions := make(map[string]string)
+	for _, p := range added {
+		versions[p.name] = p.version
+		if !p.has("direct_url.json", `"dir_info"`) {
+			continue
+		}
+		own, config := *i, i.work+"/setuptools.cfg"
+		own.env = []string{"DIST_EXTRA_CONFIG=" + config}
+		if err = os.WriteFile(config, fmt.Appendf(nil, "[build]\nbuild_base = %s/build-%s\n", i.work, p.name), 0o600); err == nil {
+			_, err = own.pip(ctx, append(step, "--reinstall-package", p.name)...)
+		}
+		if err != nil {
+			return err
+		}
+	}
+
+	var wheels []string
+	for file := range i.Local(versions) {
+		if name, _, _ := strings.Cut(file, "-"); strings.HasSuffix(file, ".whl") {
+			wheels = append(wheels, "--reinstall-package", name)
+		}
+	}
+	if wheels != nil {
+		_, err = i.pip(ctx, slices.Concat(step, wheels)...)
 	}
 	return err
 }
@@ -167,7 +194,7 @@ func (i *installer) uv(ctx context.Context, folder string, args ...string) (stri
 	}
 	uv := exec.CommandContext(ctx, program, args...)
 	uv.Dir, uv.WaitDelay = folder, time.Second
-	uv.Env = append(uv.Environ(), "UV_NO_EDITABLE=1") // hosts do not have the head's folders
+	uv.Env = slices.Concat(uv.Environ(), i.env, []string{"UV_NO_EDITABLE=1"}) // hosts do not have the head's folders
 	out, err := uv.CombinedOutput()
 	if err == nil {
 		return string(out), nil

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"halorun/internal/testutil/testsample"
 )
@@ -61,5 +62,14 @@ func TestVenvOfAnotherPython(t *testing.T) {
 		os.Symlink("/usr/bin/python3", dir+"/bin/python"), os.WriteFile(dir+"/pyvenv.cfg", nil, 0o600), Check(t.Context(), dir))
 	if err == nil || !strings.Contains(err.Error(), "it is for Python 3.5, but") {
 		t.Error(err)
+	}
+}
+
+func TestCompiledPackagesOfRHELJoinTheOthers(t *testing.T) {
+	dir := t.TempDir()
+	err := os.CopyFS(dir, fstest.MapFS{"lib/python3.9/site-packages/p/a.py": {}, "lib64/python3.9/site-packages/p/b.so": {}})
+	err = cmp.Or(err, joinLibraries(dir, "lib/python3.12"))
+	if joined, _ := os.ReadDir(dir + "/lib/python3.12/site-packages/p"); len(joined) != 2 || err != nil {
+		t.Error(joined, err)
 	}
 }

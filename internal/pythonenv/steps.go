@@ -114,18 +114,22 @@ func (i *installer) addLock(ctx context.Context, s source) (complete bool, err e
 	}
 	exported := fmt.Sprintf("%s/pylock.%d.toml", i.work, len(i.steps))
 	i.steps = append(i.steps, []string{"-r", exported})
-	i.names = append(i.names, exported, filepath.Base(s.lock))
+	i.names = append(i.names, exported, filepath.Base(s.lock), "`uv.lock`", filepath.Base(s.lock))
 
 	folder, name := filepath.Split(s.needs)
 	args, update := []string{"export", "--quiet", "--no-editable", "--output-file", exported}, "uv lock"
 	if name != "pyproject.toml" {
 		args, update = append(args, "--script", s.needs), "uv lock --script "+name
 	}
-	if _, err := i.uv(ctx, folder, append(args, "--locked")...); err == nil {
+	if _, err = i.uv(ctx, folder, append(args, "--locked")...); err == nil {
 		return true, nil
 	}
-	i.notices = append(i.notices, fmt.Sprintf("%s is out of date; the job keeps its versions where they still fit; update it with '%s'",
-		filepath.Base(s.lock), update))
+	state := "may be out of date, since uv cannot check it"
+	if strings.Contains(err.Error(), "needs to be updated") {
+		state = "is out of date"
+	}
+	i.notices = append(i.notices, fmt.Sprintf("%s %s; the job keeps its versions where they still fit; update it with '%s'",
+		filepath.Base(s.lock), state, update))
 	_, err = i.uv(ctx, folder, append(args, "--frozen")...)
 	return false, err
 }

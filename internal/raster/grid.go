@@ -180,6 +180,15 @@ func (s *Stack) chooseGrid() error {
 	if len(s.planes.Arranged().Series) > 1 {
 		return option.Errorf("grid", " needs one image, but INPUT has several series; choose one with option series=N")
 	}
+	if (o.WithFilter == view.FilterLinear || o.WithFilter == view.FilterArea) && o.Known == nil {
+		// Reading the samples will report an error.
+		if like, _ := looksLikeLabels(1, func(int) (source.Source, error) { return s.openOwn(0, false) }); like.holds {
+			defer func() { // a warp replaces the planes
+				s.planes.Arranged().Notices.Add(notice.Of("the image looks like classes or labels, and averaging invents new ones between them").
+					Use("with-filter=nearest", "{} picks them"))
+			}()
+		}
+	}
 	if w := o.lattice(); w != nil && s.file.isList() {
 		return nil // ListFiles has applied it
 	} else if w != nil {

@@ -179,6 +179,8 @@ type With struct {
 	// the reader's load gets, with worker.FileMark for the file.
 	MayNeedReader bool   `json:"may_need_reader,omitempty"`
 	Form          string `json:"form,omitempty"`
+	// Property is the argument of polygons.Set.Valued, or "".
+	Property string `json:"property,omitempty"`
 	// Images is set if the partner is a folder, whose files Options.Reader has grouped.
 	Images *worker.Images `json:"images,omitempty"`
 }
@@ -187,7 +189,12 @@ type With struct {
 type Opener func(ctx context.Context, file string) (storage.File, error)
 
 // OwnName returns File, or the name that a reader gets for it.
-func (w With) OwnName() string { return worker.OwnName(w.Form, w.File) }
+func (w With) OwnName() string {
+	if w.Property != "" {
+		return w.File + ":" + w.Property
+	}
+	return worker.OwnName(w.Form, w.File)
+}
 
 // Title names the partner for messages.
 func (w With) Title() string { return w.prefix() + w.Shown }

@@ -91,7 +91,16 @@ func (f File) resliced(from source.Planes, o Options) (source.Planes, error) {
 	case o.Known != nil && o.Project == "":
 		v.Known = &o.Known.Forms[0].Info
 	}
-	return v.Arrange(), o.decoded("").serve(v, o)
+	d := o.decoded("")
+	if err := d.serve(v.Arrange(), o); err != nil || d == nil || isPicture || o.Measures || o.Project != "" || o.Known != nil {
+		return v, err
+	}
+	notices, err := d.fills.Memo(struct{}{}, func() (notice.List, int64, error) {
+		notices, err := fillNotices(v, own, o)
+		return notices, 0, err
+	})
+	v.Notices.Add(notices...)
+	return v, err
 }
 
 // chooseVoxels sets the grid of the view over a volume.
@@ -180,7 +189,8 @@ func (p *partner) resliced(planes *seriesPlanes, input *view.Resliced) (*seriesP
 // decodedVolume is what all views of one file share, also those of other pages.
 type decodedVolume struct {
 	view.Bricks
-	likeLabels lru.Cache[struct{}, bool]
+	likeLabels lru.Cache[struct{}, labelGuess]
+	fills      lru.Cache[struct{}, notice.List]
 }
 
 // decoded returns the decodedVolume of a partner, or of INPUT for "". It is nil if no samples are read.
@@ -201,17 +211,18 @@ func (d *decodedVolume) serve(v *view.Resliced, o Options) error {
 	if v.Filter != "" || v.Picks() {
 		return nil
 	}
-	like, err := d.likeLabels.Memo(struct{}{}, func() (bool, int64, error) {
+	like, err := d.likeLabels.Memo(struct{}{}, func() (labelGuess, int64, error) {
 		planes := withSeries(v.From)
 		like, err := looksLikeLabels(planes.Arranged().Count, func(plane int) (source.Source, error) { return planes.open(plane, o) })
-		return like && o.Scale == nil, 0, err
+		like.holds = like.holds && o.Scale == nil
+		return like, 0, err
 	})
 	v.Filter = view.FilterLinear
-	if like {
-		v.Filter = view.FilterNearest
+	if like.holds {
+		v.Filter, v.Corrections = view.FilterNearest, like.corrections
 		v.Notices.Add(notice.Of("the samples look like labels, so they were picked").Use("with-filter=linear", "{} interpolates them"))
 	}
-	if like && v.Outside == view.OutsideNodata {
+	if like.holds && v.Outside == view.OutsideNodata {
 		v.Outside = view.OutsideZero
 	}
 	return err

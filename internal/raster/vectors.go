@@ -129,6 +129,12 @@ func (p *partner) openVectors(o Options, input func() (source.Planes, error)) er
 	if p.isGrid() {
 		return errors.New("polygons have no grid; name an image")
 	}
+	if p.Property != "" {
+		v.Set, err = v.kept.get(p.Name+" valued", [2]any{v.Set, p.Property}, func() (*polygons.Set, error) { return v.Valued(p.Property) })
+		if err != nil {
+			return err
+		}
+	}
 	if o.Measures { // the copy is kept, since the projected polygons are kept under it
 		v.Set, _ = v.kept.get(p.Name+" measured", [3]any{v.Set, o.EachFeature, o.ByArea}, func() (*polygons.Set, error) {
 			return v.ForMeasuring(o.EachFeature, o.ByArea), nil
@@ -244,6 +250,7 @@ func (p *partner) census() (notice.List, error) {
 	if err != nil {
 		return nil, p.blame(err)
 	}
+	notices.Add(v.Notices...)
 	on := v.first.Image
 	if on.Transform() != nil && (on.CRS == "" || v.CRS == polygons.UnknownCRS) {
 		notices.Addf("it or the image has no known CRS, so both are assumed to have the same")

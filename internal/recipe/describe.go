@@ -238,7 +238,11 @@ func (d *draft) fitToFormat() error {
 	}
 	expected := (d.adapted.MarksNaN && result.Type.IsFloat()) || codeNamesNodata(p.Stages) || d.Stats
 	if result.Nodata != p.Input.Nodata && result.Nodata != "" && !expected {
-		notices.Add(nodataNotice(p.Input.Nodata, result))
+		n := nodataNotice(p.Input.Nodata, result)
+		if d.Read.Reslice != "" && raster.Named(d.Format).Scan { // it marks only the outside, and is not stored
+			n.Kind = notice.Detail
+		}
+		notices.Add(n)
 	}
 	return nil
 }
@@ -305,8 +309,8 @@ func (d *draft) describeEffect() (err error) {
 	p.describeCode(adapted.Chain)
 	if d.Read.Scale == nil {
 		p.calculated = calculatedBands(adapted.Chain, p.Input)
-		p.compares = comparesInput(adapted.Chain, p.Input)
 	}
+	p.levelNotices = levelNotices(d.Read, adapted.Chain, p.Input)
 
 	// The pages of INPUT count as memory of the process.
 	if p.Reading.Areas && !p.Limited && p.Stages[0].OnlyKeeps() {

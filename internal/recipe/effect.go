@@ -2,6 +2,7 @@ package recipe
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"halorun/internal/codec/pyramid"
@@ -9,6 +10,7 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 )
 
 // effectOf returns what a chain does to the samples of an image, which may be grey.
@@ -35,20 +37,31 @@ func calculatedBands(chain kernels.Chain, in raster.Info) []int {
 	return chain[i].Calculated()
 }
 
-// comparesInput reports whether a threshold of an adapted chain gets samples in the units in which they are read.
-func comparesInput(chain kernels.Chain, in raster.Info) bool {
-	i := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "threshold" })
-	return i >= 0 && effectOf(chain[:i], in.Channels < 3) == metadata.KeepsUnits
-}
+// levelNotices says which numbers the levels of flags and of an adapted chain mean, if the input has a scale or an offset.
+func levelNotices(read raster.Options, chain kernels.Chain, in raster.Info) (notices notice.List) {
+	bands := in.Bands
+	isScaled := slices.ContainsFunc(bands, func(b metadata.Meaning) bool { return cmp.Or(b.Scale, 1) != 1 })
+	subject := notice.Text(chain.Levels(in.Channels < 3, isScaled))
+	if s := read.Scale; s != nil && s.Min != s.Max && in.Measured == nil && !in.Unscaled {
+		subject, bands = "option scale", in.FileBands
+	} else if s != nil {
+		return nil
+	}
 
-// thresholdNotices says which numbers a threshold compares, if the bands of the input have a scale.
-func thresholdNotices(in raster.Info) (notices notice.List) {
-	if i := slices.IndexFunc(in.Bands, metadata.Meaning.IsScaled); i >= 0 {
-		b := in.Bands[i]
-		notices.Add(notice.Of("threshold compares the stored numbers, not the real values (stored × %.6g %+.6g)", cmp.Or(b.Scale, 1), b.Offset).
-			Use("unscale", "{} makes it compare the real ones"))
-	} else if in.Unscaled {
-		notices.Add(notice.Detail.Of("threshold compares the real values, since option unscale has applied their scale"))
+	i := slices.IndexFunc(bands, metadata.Meaning.IsScaled)
+	if subject != "" && in.Unscaled {
+		notices.Add(notice.Detail.Of("%s takes real values, since option unscale has applied their scale", subject))
+	}
+	if i < 0 {
+		return notices
+	}
+	scale, offset := cmp.Or(bands[i].Scale, 1), bands[i].Offset
+	if subject != "" {
+		notices.Add(notice.Of("%s takes stored numbers, not real values (stored × %.6g %+.6g)", subject, scale, offset).
+			Use("unscale", "{} makes it take real ones"))
+	}
+	if v, given := dtype.Nodata(read.GivenNodata()).Value(); given && math.Abs(v*scale+offset-v) > 0 {
+		notices.Addf("option nodata is a stored number, also with option unscale; scale and offset turn it into %.7g", v*scale+offset)
 	}
 	return notices
 }

@@ -49,9 +49,10 @@ type Image struct {
 	CodeColumns  *table.Same      // that code has returned for the planes of a stack; nil for an image
 	kind         metadata.Kind    // of the result
 	calculated   []int            // the bands of the input, from 1, whose stored numbers calc gets
-	compares     bool             // a threshold gets the stored numbers, or those of option unscale
-	mapNotices   notice.List      // of the operations, if the input is a map or a volume
-	patchName    string           // see Findings.PatchName
+	levelNotices notice.List
+	maskShares   []uint16    // see Skips
+	mapNotices   notice.List // of the operations, if the input is a map or a volume
+	patchName    string      // see Findings.PatchName
 	raster.Reading
 
 	revisions   Revisions // without corrections
@@ -94,9 +95,7 @@ func (p *Image) carry(info raster.Info) (notices notice.List) {
 	if slices.ContainsFunc(p.calculated, func(n int) bool { return n <= len(info.Bands) && info.Bands[n-1].IsScaled() }) {
 		notices.Add(notice.Notice{Kind: notice.Operation, Fact: notice.Text(kernels.ScaleIgnored("INPUT"))})
 	}
-	if p.compares {
-		notices.Add(thresholdNotices(info)...)
-	}
+	notices.Add(p.levelNotices...)
 	if info.IsMap() || info.Place.InSpace() || (p.Output.Stacked && info.Z.Size > 1) {
 		notices.Add(p.mapNotices...)
 	}

@@ -23,6 +23,8 @@ type Skips struct {
 	Of   metadata.Numbers `json:"of,omitempty"` // the set of each plane; nil if there is one
 	// Volumes has such runs by volume and pass, for blocks along z with min-mask.
 	Volumes map[string][]byte `json:"volumes,omitempty"`
+	// Shares has for each patch that is written the share of it under the mask, in 10,000ths.
+	Shares []uint16 `json:"shares,omitempty"`
 	// Corrections names the fixes that apply to reading the mask. They count among the Revisions.
 	Corrections []string `json:"corrections,omitempty"`
 }
@@ -127,6 +129,7 @@ func (p *Image) Skipping(s *Skips) *Image {
 	p = new(*p)
 	p.corrections = slices.Concat(p.corrections, s.Corrections)
 	if p.Stack == nil {
+		p.maskShares = s.Shares
 		return p.skipping(s.Sets[0])
 	}
 	type variant struct {

@@ -62,6 +62,10 @@ func (p *Image) ListPieces(to io.Writer) error {
 	for _, place := range places {
 		columns = append(columns, table.Column{Name: place.Name, Type: table.Float64})
 	}
+	shares := p.maskShares
+	if shares != nil {
+		columns = append(columns, table.Column{Name: "mask_share", Type: table.Float64})
+	}
 	w := bufio.NewWriter(to) // Flush reports its errors
 	line := AppendDate(nil, p.Input.T, p.Input.At.T)
 	line = table.AppendHeader(placed.TableFrame().Append(line), append(columns, table.Column{Type: table.Outline}))
@@ -75,6 +79,9 @@ func (p *Image) ListPieces(to io.Writer) error {
 			f := place.Factors
 			position := float64(f[0]*float64(x)) + float64(f[1]*float64(y)) + f[3]
 			line = append(table.AppendFloat(line, position, 64), ',')
+		}
+		if shares != nil {
+			line, shares = append(table.AppendFloat(line, float64(shares[0])/1e4, 64), ','), shares[1:]
 		}
 
 		left, top := int32(x), int32(y)

@@ -56,7 +56,34 @@ func (p *Image) RowPlaces(header []byte) (all []RowPlace) {
 		pixel := metadata.Placement{0: s.X / level[0], 4: s.Y / level[4]}
 		add("%s_"+objects.UnitName(s.Unit), full.On(pixel), pixel, at.z.StepIn(s.Unit))
 	}
+
+	var inVoxel metadata.Vector
+	for i, axis := range "xyz" {
+		if table.IsCentred(header, axis) {
+			inVoxel[i] = 0.5
+		}
+	}
+	if m := p.toPatient(inVoxel); m != nil {
+		all = append(all, RowPlace{"patient_x", m[0]}, RowPlace{"patient_y", m[1]}, RowPlace{"patient_z", m[2]})
+	}
 	return all
+}
+
+// toPatient returns the matrix from the positions in a table to RAS in mm, or nil unless INPUT is a scan with an
+// orientation. Position 0 lies at inVoxel from the corner of the first voxel.
+func (p *Image) toPatient(inVoxel metadata.Vector) *metadata.Matrix {
+	in, at := p.Input.Stated(), p.table
+	if !in.Place.InSpace() || in.Place.World == 0 || p.Input.Projected > 1 {
+		return nil
+	}
+	x, y := at.place.At(inVoxel[0], inVoxel[1])
+	onInput := metadata.Matrix{{at.place[0], at.place[1], 0, x - 0.5}, {at.place[3], at.place[4], 0, y - 0.5}}
+	if !p.ListsPieces() && p.Stages[p.TableStages()-1].Layout.IsVolume() {
+		onInput[2] = [4]float64{2: at.scaleZ, float64(at.scaleZ*inVoxel[2]) + at.shiftZ - 0.5}
+	} else if p.Output.Stacked { // the planes share p, and so its z
+		return nil
+	}
+	return new(in.Voxels("mm").After(onInput))
 }
 
 // AppendDate appends the line for the column date, if that of a plane is known. A frame of a video has the column time.

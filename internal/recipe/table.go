@@ -73,6 +73,7 @@ func (p *Image) TableLayout() *objects.Layout {
 		l.Slabs, l.Height, l.Connected = stage.Layout, stage.Layout.Height, false
 		l.LocateZ(in.Stated(), p.table.z, p.table.scaleZ, p.table.shiftZ)
 	}
+	l.Patient = p.toPatient(metadata.Vector{0.5, 0.5, 0.5})
 	if p.table.outlines {
 		l.Frame = p.TableFrame()
 	}

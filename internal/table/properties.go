@@ -113,6 +113,20 @@ func (p *Properties) AppendRow(b []byte, row int) []byte {
 	return b
 }
 
+// Values returns the type of a property, or Null if no row has it, and its text in each row.
+func (p *Properties) Values(name string) (t Type, values []string) {
+	column, ok := p.places[propertyMark+name]
+	if !ok {
+		return Null, nil
+	}
+	var line []byte
+	for row := range p.ends {
+		line = p.AppendRow(line[:0], row)
+		values = append(values, TextOf(bytes.Split(line, []byte(","))[1+column]))
+	}
+	return p.columns[column].Type, values
+}
+
 // nameMarked removes a mark from names, and gives a prefix to those that an earlier column has. Databases ignore the
 // case of names.
 func nameMarked(columns []Column, group int, mark, prefix string) {

@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strings"
 	"sync"
 
 	"halorun/internal/platform"
@@ -29,6 +30,7 @@ type Encoder struct {
 	Sum int
 
 	python string // "" for ffmpeg
+	timing string // the option of ffmpeg that keeps the times of frames
 	shares bool   // its interpreters can open the files of this process, such as the shared memory
 	mu     sync.Mutex
 	idle   []*child // interpreters, since PyAV takes as long to import as 20 frames to encode
@@ -60,8 +62,11 @@ func FindEncoder(ctx context.Context, python string) (*Encoder, error) {
 		err = e.test(ctx)
 	}
 	if exit, ended := errors.AsType[*exec.ExitError](err); path == "" || (ended && exit.ExitCode() == lacksPyAV) {
-		e = new(Encoder)
-		err = e.test(ctx)
+		e = &Encoder{timing: "-fps_mode"}
+		if err = e.test(ctx); err != nil && strings.Contains(err.Error(), "fps_mode") { // before FFmpeg 5.1
+			e.timing = "-vsync"
+			err = e.test(ctx)
+		}
 	}
 	if errors.Is(err, exec.ErrNotFound) {
 		return nil, errors.New("writing a video needs PyAV or ffmpeg on this machine; install one, as with 'apt install ffmpeg' or 'pip install av'")
@@ -169,7 +174,7 @@ func (e *Encoder) Begin(ctx context.Context, v Video, frames kernels.Rows) (Segm
 	order := v.order()
 	order.Stamps = v.stamps(frames)
 	if e.python == "" {
-		return beginWithFFmpeg(ctx, order)
+		return beginWithFFmpeg(ctx, e.timing, order)
 	}
 	frame := shared.Get(v.FrameBytes())
 	if order.Frame = shared.Find(frame); order.Frame == nil || !e.shares {

@@ -20,6 +20,7 @@ import json
 import logging
 import mmap
 import os
+import re
 from collections.abc import Iterator
 from fractions import Fraction
 from typing import Any
@@ -317,7 +318,20 @@ class Writer:
                 track = copy(template=stream)
                 tracks[stream.index] = Track(self, stream, track)
             track.metadata.update({key: text for key, text in stream.metadata.items() if key in ("language", "title")})
+            if hasattr(av.stream.Stream, "disposition"):
+                track.disposition = stream.disposition.value
+        if not hasattr(av.stream.Stream, "disposition") and self.has_marks():
+            self.notices.append("the marks of the sound tracks dropped, so the first is the default; a newer PyAV keeps them")
         return tracks
+
+    def has_marks(self) -> bool:
+        """Reports whether a sound track has a disposition, other than the first one's being the default."""
+        assert self.source
+        av.logging.set_level(av.logging.INFO)
+        first, *others = re.findall(r": Audio: .*", self.source.dumps_format()) or [""]
+        av.logging.set_level(av.logging.ERROR)
+        marks = r"\((default|dub|original|comment|lyrics|karaoke|forced|\w+ impaired|clean effects|descriptions)\)"
+        return bool(re.search(marks, first.replace("(default)", "") + "".join(others)))
 
     def sound(self, tracks: dict[int, Track]) -> Iterator[Any]:
         """Yields the packets of all tracks, in one pass over the source."""
@@ -358,7 +372,8 @@ class Writer:
 def join(video: dict[str, Any]) -> bytes:
     writer = Writer(video, video["Target"] or io.BytesIO())
     tracks = writer.add_sound()
-    writer.output.start_encoding()
+    if video["Target"] or not UNFINISHED:  # each trial would keep an encoder
+        writer.output.start_encoding()
     if video["Target"]:
         for packet in heapq.merge(writer.frames(), writer.sound(tracks), key=lambda p: p.dts * float(p.time_base)):
             try:

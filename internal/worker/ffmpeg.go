@@ -25,10 +25,10 @@ type ffmpegSegment struct {
 	written int // bytes of frames
 }
 
-func beginWithFFmpeg(ctx context.Context, o videoOrder) (_ Segment, err error) {
+func beginWithFFmpeg(ctx context.Context, timing string, o videoOrder) (_ Segment, err error) {
 	// The offset keeps the first time stamps for decoding above 0. force-cfr gives the last frame a
 	// duration, and changes no time stamp.
-	line := fmt.Sprintf("-v error -copyts -f ivf -c:v rawvideo -i - -vsync passthrough -enc_time_base 1/%d -filter_threads 1 "+
+	line := fmt.Sprintf("-v error -copyts -f ivf -c:v rawvideo -i - "+timing+" passthrough -enc_time_base 1/%d -filter_threads 1 "+
 		"-vf scale=%s%s -pix_fmt %s -c:v libx264 -x264-params %s:fps=%.3f:force-cfr=1 -crf %s -colorspace %[3]s -color_range tv "+
 		"-output_ts_offset 200 -f mpegts -", ticks, o.Scale, o.Matrix, o.Pixels, o.Parameters, 1/o.Step, o.CRF)
 	s, cmd := &ffmpegSegment{videoOrder: o}, exec.Command("ffmpeg", strings.Fields(line)...)

@@ -77,7 +77,8 @@ def header_of(descr: str, shape: tuple[int, ...]) -> bytes:
 
 
 def page_faults() -> int:
-    return resource.getrusage(resource.RUSAGE_SELF).ru_minflt
+    usage = resource.getrusage(resource.RUSAGE_SELF)
+    return usage.ru_minflt + usage.ru_majflt
 
 
 class SharedMemory:

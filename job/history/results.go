@@ -32,7 +32,7 @@ func (h *History) Results(ctx context.Context, output string) (since func(path s
 			return time.Time{}
 		}
 		if file, _ := os.Stat(path); os.SameFile(file, place) {
-			return all[len(all)-1].Begun
+			return all[0].Begun
 		}
 		// A job that only links a backup to a file changes its inode, too.
 		written, changed := time.Unix(st.Mtim.Unix()), roundMillis(time.Unix(st.Ctim.Unix()))

@@ -23,10 +23,14 @@ type exclusion struct {
 
 // ParseExclusions ignores empty patterns.
 func ParseExclusions(patterns []string) (e Exclusions, _ error) {
+	e.dir, _ = os.Getwd() // without it, relative paths cannot be listed
 	for _, given := range patterns {
 		text, negated := strings.CutPrefix(given, "!")
 		if text == "" {
 			continue
+		}
+		if strings.HasPrefix(text, "../") {
+			text = path.Join(e.dir, text)
 		}
 		parts := strings.Split(path.Clean(text), "/")
 		for _, part := range parts {
@@ -36,7 +40,6 @@ func ParseExclusions(patterns []string) (e Exclusions, _ error) {
 		}
 		e.patterns = append(e.patterns, exclusion{slices.Insert(parts, 0, "**"), negated})
 	}
-	e.dir, _ = os.Getwd() // without it, relative paths cannot be listed
 	return e, nil
 }
 

@@ -27,7 +27,8 @@ func IsGlob(name string) bool { return strings.ContainsAny(name, `*?[`) }
 // if the pattern ends in *, what is no image, and returns them.
 func (s Search) Glob(ctx context.Context, pattern, skip string, find Find, unreadable func(path string, err error) error) (left Omitted, err error) {
 	left = Omitted{search: s, links: s.folderLinks(skip)}
-	g := &glob{skips: sameFolderAs(skip), links: left.links, found: make(map[string]bool), closed: make(map[string]error)}
+	g := &glob{skips: sameFolderAs(skip), links: left.links, exclude: s.Exclude,
+		found: make(map[string]bool), closed: make(map[string]error)}
 	parts := strings.Split(filepath.Clean(pattern), "/")
 	plain := 0 // how many parts come before the first wildcard
 	for plain < len(parts)-1 && (!IsGlob(parts[plain]) || !strings.ContainsAny(parts[plain], "*?") && exists(strings.Join(parts[:plain+1], "/"))) {
@@ -88,11 +89,12 @@ func exists(path string) bool {
 
 // glob is the state of the expansion of one pattern.
 type glob struct {
-	skips  func(string, fs.FileInfo) bool
-	links  folderLinks
-	paths  []string
-	hidden []string // that ** has passed over
-	found  map[string]bool
+	skips   func(string, fs.FileInfo) bool
+	links   folderLinks
+	exclude Exclusions
+	paths   []string
+	hidden  []string // that ** has passed over
+	found   map[string]bool
 
 	closed map[string]error // folders that may not be read
 }
@@ -137,6 +139,7 @@ func (g *glob) expandDeep(dir string, rest []string) {
 		switch {
 		case isHidden(e.Name()):
 			g.hidden = append(g.hidden, dir+e.Name())
+		case g.exclude.Has(dir+e.Name(), e.Name()):
 		case targetType(dir+e.Name(), e).IsDir() && local.ZarrRoot(dir+e.Name()) == "":
 			if st, _ := e.Info(); !g.skips(dir+e.Name(), st) && (e.IsDir() || g.links.follows(dir+e.Name())) {
 				g.expandDeep(dir+e.Name()+"/", rest)

@@ -27,7 +27,7 @@ const maxName = 64 << 10
 // name that it means, or "" if there is none.
 func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, name string) string, found Find) error {
 	find := func(path, name string) error {
-		if c.Exclude.Has(path, name) {
+		if c.Exclude.Has(path, strings.TrimPrefix(path, dir+"/")) {
 			return nil
 		}
 		return found(path, name)

@@ -94,15 +94,21 @@ func (f *Omitted) Lines() (lines []string) {
 		lines = append(lines, readable.Count(n, "link to a folder or Zarr", "links to folders or Zarrs")+" left out"+why)
 	}
 	if names := f.updated.names; names != nil {
-		pattern := strings.NewReplacer("*", `\*`, "?", `\?`, "[", `\[`, `\`, `\\`).Replace(names[0])
-		lines = append(lines, fmt.Sprintf("INPUT includes the results of another job with --update, in %.200s; to leave them out, add --exclude %s",
-			&f.updated, readable.Shell(pattern)))
+		flags, escaper := "", strings.NewReplacer("*", `\*`, "?", `\?`, "[", `\[`, `\`, `\\`)
+		for _, name := range names[:min(len(names), 8)] {
+			flags += " --exclude " + readable.Shell(escaper.Replace(name))
+		}
+		lines = append(lines, "INPUT includes the results of another job with --update; to leave them out, add"+flags)
 	}
 	if f.unused > 0 {
 		lines = append(lines, readable.Count(f.unused, "file")+" left out, in which the reader finds no image")
 	}
 	if n := f.nifti.files; n > 0 {
-		lines = append(lines, fmt.Sprintf("%s left out: %s; to take NIfTI, add --format nii.gz, or use a pattern that names the extension", readable.Count(n, "file"), &f.nifti))
+		remedy := "use a pattern that names the extension, such as 'scans/*.nii.gz'"
+		if f.search.Format != raster.NoImage {
+			remedy = "add --format nii.gz, or " + remedy
+		}
+		lines = append(lines, fmt.Sprintf("%s left out: %s; to take NIfTI, %s", readable.Count(n, "file"), &f.nifti, remedy))
 	}
 	if n := f.backups.files; n > 0 {
 		lines = append(lines, fmt.Sprintf("%s left out: %s", readable.Count(n, "backup copy", "backup copies"), &f.backups))

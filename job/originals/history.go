@@ -3,6 +3,8 @@ package originals
 import (
 	"encoding/binary"
 	"fmt"
+	"io"
+	"math/bits"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,57 +13,63 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"halorun/internal/files"
+	"halorun/internal/platform"
 )
 
 // History knows the paths of results, also after another program has rewritten them. The zero value knows none.
 //
-// Its Folder has up to 256 lists, among which a path's folder chooses. Jobs append 16 bytes for each new path: its
-// checksum, and when the job began. Errors are ignored, since they cost only a backup.
+// Its Folder has up to 256 lists, among which a result's folder chooses. Jobs append 16 bytes for each result: the
+// checksum of its path, and when the file was created. Errors are ignored, since they cost only a backup.
 type History struct {
 	Folder string
-	Begun  time.Time // this job
 	// Older is asked about other paths, for the jobs of earlier releases and of other machines. It may be nil.
 	Older func(path string) (since time.Time)
 
-	known map[byte]map[uint64]int64
-	added map[byte][]uint64
+	folders map[string]uint64         // their checksums
+	known   map[byte]map[uint64]int64 // by list
+	added   map[byte][]byte
 }
 
-const (
-	entryBytes = 16
-	listBytes  = 64 << 20 // a longer list loses its older half
-)
+const entryBytes = 16
 
-func keyOf(path string) (list byte, sum uint64) {
-	folder, _ := filepath.Split(path)
-	return byte(xxh3.HashString(folder)), xxh3.HashString(path)
+// keyOf tells a folder from an earlier one of its name, so that swapped folders know no results.
+func (h *History) keyOf(path string) (list byte, sum uint64) {
+	if h.folders == nil {
+		h.folders, h.known, h.added = make(map[string]uint64), make(map[byte]map[uint64]int64), make(map[byte][]byte)
+	}
+	folder, name := filepath.Split(path)
+	if h.folders[folder] == 0 {
+		resolved, _ := files.Target(folder + ".") // it exists
+		h.folders[folder] = xxh3.HashString(fmt.Sprint(resolved, platform.BirthTime(resolved).UnixNano()))
+	}
+	return byte(h.folders[folder]), xxh3.HashStringSeed(name, h.folders[folder])
 }
 
 func (h *History) pathOf(list byte) string { return fmt.Sprintf("%s/%02x", h.Folder, list) }
 
-func (h *History) read(list byte) []byte {
+// read returns the latest entry of each path.
+func (h *History) read(list byte) map[uint64]int64 {
+	const mostBytes = 64 << 20 // older entries are forgotten
 	b, _ := os.ReadFile(h.pathOf(list))
-	if whole := len(b) - len(b)%entryBytes; whole < len(b) || whole > listBytes {
-		b = b[max(0, whole-listBytes/2):whole]
-		_ = files.Write(h.pathOf(list), b, 0o600)
+	whole, created := len(b)-len(b)%entryBytes, make(map[uint64]int64)
+	for entry := range slices.Chunk(b[max(0, whole-mostBytes):whole], entryBytes) {
+		created[binary.BigEndian.Uint64(entry)] = int64(binary.BigEndian.Uint64(entry[8:]))
 	}
-	return b
+	return created
 }
 
-// since returns from when on a path has been that of a result, or zero.
+func appendPair(b []byte, first uint64, second int64) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, first), uint64(second))
+}
+
+// since returns when the latest result with this path was created, or zero.
 func (h *History) since(path string) time.Time {
-	list, sum := keyOf(path)
-	if h.known == nil {
-		h.known = make(map[byte]map[uint64]int64)
-	}
+	list, sum := h.keyOf(path)
 	if h.known[list] == nil && h.Folder != "" {
-		h.known[list] = make(map[uint64]int64)
-		for entry := range slices.Chunk(h.read(list), entryBytes) {
-			h.known[list][binary.BigEndian.Uint64(entry)] = int64(binary.BigEndian.Uint64(entry[8:]))
-		}
+		h.known[list] = h.read(list)
 	}
-	if begun, ok := h.known[list][sum]; ok {
-		return time.Unix(0, begun)
+	if created, ok := h.known[list][sum]; ok {
+		return time.Unix(0, created)
 	} else if h.Older != nil {
 		return h.Older(path)
 	}
@@ -70,35 +78,30 @@ func (h *History) since(path string) time.Time {
 
 func (h *History) add(path string) {
 	if h.Folder != "" {
-		if h.added == nil {
-			h.added = make(map[byte][]uint64)
-		}
-		list, sum := keyOf(path)
-		h.added[list] = append(h.added[list], sum)
+		list, sum := h.keyOf(path)
+		h.added[list] = appendPair(h.added[list], sum, platform.BirthTime(path).UnixNano())
 	}
 }
 
+// save drops a list's outdated entries whenever its size passes a power of two, or a write was cut short.
 func (h *History) save() {
-	for list, sums := range h.added {
-		slices.Sort(sums)
-		sums = slices.Compact(sums)
-		isListed := make([]bool, len(sums))
-		for entry := range slices.Chunk(h.read(list), entryBytes) {
-			if i, found := slices.BinarySearch(sums, binary.BigEndian.Uint64(entry)); found {
-				isListed[i] = true
-			}
-		}
-		var entries []byte
-		for i, sum := range sums {
-			if !isListed[i] {
-				entries = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(entries, sum), uint64(h.Begun.UnixNano()))
-			}
-		}
-
+	const leastCompacted = 64 << 10
+	for list, entries := range h.added {
 		_ = os.MkdirAll(h.Folder, 0o700)
-		if f, err := os.OpenFile(h.pathOf(list), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600); err == nil {
-			_, _ = f.Write(entries)
-			f.Close()
+		f, err := os.OpenFile(h.pathOf(list), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+		if err != nil {
+			return
+		}
+		n, _ := f.Write(entries)
+		size, _ := f.Seek(0, io.SeekCurrent)
+		f.Close()
+
+		if size%entryBytes != 0 || (size >= leastCompacted && bits.Len(uint(size)) > bits.Len(uint(size)-uint(n)) && size > int64(n)) {
+			entries = nil
+			for sum, created := range h.read(list) {
+				entries = appendPair(entries, sum, created)
+			}
+			_ = files.Write(h.pathOf(list), entries, 0o600)
 		}
 	}
 }

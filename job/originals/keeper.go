@@ -7,12 +7,10 @@ package originals
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -32,7 +30,6 @@ type Keeper struct {
 
 	mu        sync.Mutex
 	protected []original
-	folders   map[string]string // their real paths
 }
 
 type original struct {
@@ -61,30 +58,25 @@ func (k *Keeper) Protect(name string) {
 		return
 	}
 	o := original{path: path, version: local.VersionOf(old), certain: !since.IsZero()}
-	o.backup, o.failure = backUp(path, old)
+	o.backup, o.failure = backUp(path)
 	k.protected = append(k.protected, o)
 }
 
 // isOlder reports whether a file was created before a time. It is then no edited result, but was moved here.
 func isOlder(path string, t time.Time) bool {
-	const tick = 10 * time.Millisecond // file systems have a coarse clock
 	born := platform.BirthTime(path)
-	return born.Unix() > 0 && born.Before(t.Add(-tick))
+	return born.Unix() > 0 && born.Before(t)
 }
 
 // backUp takes the first free name of NAME~, NAME.~1~, NAME.~2~ and so on, as cp does.
-func backUp(path string, old fs.FileInfo) (string, error) {
+func backUp(path string) (string, error) {
 	for n, backup := 1, path+"~"; ; n, backup = n+1, fmt.Sprintf("%s.~%d~", path, n) {
 		err := os.Link(path, backup)
 		if err == nil {
 			return backup, nil
 		}
-		st, err := os.Lstat(backup)
-		if err != nil { // the file system may have no links
+		if _, err := os.Lstat(backup); err != nil { // the file system may have no links
 			return backup, unix.Rename(path, backup)
-		}
-		if os.SameFile(st, old) { // of a job that was killed
-			return backup, nil
 		}
 	}
 }
@@ -103,22 +95,14 @@ func (k *Keeper) Wrote(name string) {
 
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	folder, base := filepath.Split(name)
-	if k.folders[folder] == "" {
-		if k.folders == nil {
-			k.folders = make(map[string]string)
-		}
-		path, _ := files.Target(name) // the file is there
-		k.folders[folder], _ = filepath.Split(path)
-	}
-	k.History.add(k.folders[folder] + base)
+	k.History.add(name)
 }
 
 const markName = "user.halorun"
 
 // markOf is short enough for the inode of ext4.
 func markOf(st fs.FileInfo) []byte {
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(st.Size())), uint64(st.ModTime().UnixNano()))
+	return appendPair(nil, uint64(st.Size()), st.ModTime().UnixNano())
 }
 
 func isMarked(name string, st fs.FileInfo) bool {
@@ -153,7 +137,16 @@ func (k *Keeper) Settle() (backups []string, lost []*fs.PathError) {
 
 // keep gives a backup its final name. Results that cannot be recognised share one, so that they do not fill the disk.
 func (o original) keep() string {
-	if newest := o.path + ".~newest~"; o.backup != o.path+"~" && !o.certain && os.Rename(o.backup, newest) == nil {
+	first := o.path + "~"
+	if o.backup == first {
+		return first
+	}
+	// Another job may have taken that name, and may have been killed or have given it up.
+	_ = os.Link(o.backup, first)
+	if local.SameContent(o.backup, first) && os.Remove(o.backup) == nil {
+		return first
+	}
+	if newest := o.path + ".~newest~"; !o.certain && os.Rename(o.backup, newest) == nil {
 		return newest
 	}
 	return o.backup

@@ -49,7 +49,7 @@ func (s *Set) WithEnvironment(archive File) *Set {
 // ScanEnvironment describes an archive on the head.
 func ScanEnvironment(ctx context.Context, path string) (File, error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return File{}, fmt.Errorf("%s is a folder; make an archive of it with conda-pack or venv-pack", path)
+		return File{}, fmt.Errorf("%s is a folder; name its pyproject.toml, or make an archive of it with conda-pack or venv-pack", path)
 	}
 	s, err := Scan(ctx, []string{path}, nil, nil)
 	if err != nil {

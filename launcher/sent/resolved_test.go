@@ -94,7 +94,8 @@ func TestResolve(t *testing.T) {
 	needs.Packages = []string{"toy<2", "toy>1"}
 	_, err = Resolve(t.Context(), needs, fresh, func() {})
 	refused(err, "unsatisfiable")
+	t.Setenv("HOME", t.TempDir())
 	t.Setenv("PATH", "")
 	_, err = Resolve(t.Context(), needs, fresh, func() {})
-	refused(err, "pip install uv")
+	refused(err, "pipx install uv")
 }

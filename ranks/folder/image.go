@@ -240,6 +240,10 @@ func (m *Member) plan(w *work, p *recipe.Image) (err error) {
 	if cmp.Or(w.Recipe, &m.job.Recipe).Format == "" && p.Output.HasQuality() && w.request.MakesMask() {
 		p.Input.Notices.Add(recipe.LossyMask)
 	}
+	if p.Output.HasSound {
+		ofEncoder, _ := p.Output.CheckEncoder(w.ctx, w.file) // writing reports the error
+		p.Input.Notices.Add(ofEncoder...)
+	}
 	if w.Joins {
 		p.Input.Notices.Addf("its output has the planes of all files of this OME-TIFF, so the other files get no outputs")
 	}

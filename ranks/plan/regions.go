@@ -54,6 +54,7 @@ func regionPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
 // dealInTurn gives each segment of a video several threads, which take its frames in turn. So its
 // encoder gets them in their order, as they are computed. It reports whether there are so many threads.
 func dealInTurn(runs [][]kernels.Rows, segments []regions.Unit, weightsBefore []float64, height int) bool {
+	const largestTeam = 16 // each of its threads also decodes the frames of the others
 	var threads []int
 	for l := range runs {
 		if weightsBefore[l+1] > weightsBefore[l] {
@@ -66,7 +67,7 @@ func dealInTurn(runs [][]kernels.Rows, segments []regions.Unit, weightsBefore []
 	for i, segment := range segments {
 		team := threads[i*len(threads)/len(segments) : (i+1)*len(threads)/len(segments)]
 		for n, frame := range rowset.Cut(rowset.Set{segment.Rows}, height) {
-			l := team[n%len(team)]
+			l := team[n%min(len(team), largestTeam)]
 			runs[l] = append(runs[l], frame)
 		}
 	}

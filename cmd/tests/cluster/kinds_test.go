@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -60,6 +61,10 @@ func TestAllKinds(t *testing.T) {
 				t.Fatal("one rank has written nothing")
 			}
 
+			if i == video || (firstPlace+i)%3 == 0 || *allCases {
+				place := []string{onHead, shared}[(firstPlace+i)%2]
+				t.Run(place+",replaced", func(t *testing.T) { alone.movedTo(t, place).replaceByRename(want) })
+			}
 			for f, fault := range kindFaults {
 				for p, place := range kindPlaces {
 					if p != (firstPlace+i+f)%len(kindPlaces) && !*allCases {
@@ -197,6 +202,33 @@ func (j *kindJob) killAndResume(tile int) bool {
 	j.succeed(append([]string{"resume", jobs[0].Job}, j.flags...)...)
 	j.T.Logf("%d tiles were restored", harness.Restored(j.Report()))
 	return true
+}
+
+// replaceByRename gives the names of all inputs to other files while the ranks stand still. The job
+// may fail for its input, but each result must be that of the old files.
+func (j *kindJob) replaceByRename(want map[string]string) {
+	done := make(chan harness.Ended, 1)
+	go func() { done <- j.HalorunWith(j.env, "h1", j.line("--inject", "stop:at=compute,tile=0")...) }()
+	replace := sync.OnceFunc(func() {
+		j.Run("h1", "find", j.root+"/in", "-type", "f", "-exec", "sh", "-ec", `for f; do truncate -r "$f" "$0"; mv "$0" "$f"; done`, j.root+"/new", "{}", "+")
+	})
+	harness.Within(harness.HangTime, func() bool {
+		for _, pid := range j.Ranks(kindHosts...) {
+			if slices.Index(harness.Stat(pid), "T") == 0 {
+				replace()
+				_ = syscall.Kill(pid, syscall.SIGCONT)
+			}
+		}
+		return len(done) > 0
+	})
+
+	e := <-done
+	if e.Status == 0 {
+		j.checkResults(want)
+	} else if e.Status != 3 && (e.Status != 1 || !j.in.Many) {
+		j.T.Errorf("%+v", e)
+	}
+	j.MustBeClean(kindHosts...)
 }
 
 func (j *kindJob) checkResults(want map[string]string) {

@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"fmt"
 	"os/exec"
 	"testing"
 
@@ -14,6 +15,16 @@ func TestNIfTI(t *testing.T) {
 	t.Parallel()
 	out, err := exec.CommandContext(t.Context(), "/usr/bin/python3", "testdata/nifti.py", harness.Program(t)).CombinedOutput()
 	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
+
+// Typed numbers, labels, fills and positions keep their meaning, or a notice says that they do not.
+func TestValues(t *testing.T) {
+	testsample.Need(t, "python:nibabel")
+	t.Parallel()
+	script := exec.CommandContext(t.Context(), "/usr/bin/python3", "testdata/values.py", harness.Program(t), fmt.Sprint(testsample.Seed(t)))
+	if out, err := script.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 }

@@ -104,6 +104,7 @@ func (h *Header) readPlace(k block) {
 		default:
 			if place.World != 0 && !nearly(m, place.Matrix) {
 				h.Rest.Saw("a qform that differs from the sform")
+				place.HasQform = true
 			}
 			place.Matrix, place.World = m, code
 		}

@@ -43,14 +43,14 @@ func (h *Header) Bytes() []byte {
 	return k.b
 }
 
-// AssumesOrientation reports whether Bytes states an affine that follows from an assumed one.
+// AssumesOrientation reports whether Bytes states an orientation that the image lacks.
 func (h *Header) AssumesOrientation() bool {
 	k := block{b: make([]byte, headerBytes[0])}
 	h.writeAxes(k)
-	return h.Place.InSpace() && h.Place.World == 0 && k.get(formCodes, 1) != 0
+	return (h.Place.InSpace() || h.Z.Size > 1) && h.Place.World == 0 && k.get(formCodes, 1) != 0
 }
 
-// writeAxes writes the steps and their units, the sform, and a qform unless the voxels are sheared.
+// writeAxes writes the steps and their units, the sform, and the qform. Sheared voxels get one only if they had one, which ITK needs.
 func (h *Header) writeAxes(k block) {
 	image := metadata.Image{Place: h.Place, Z: h.Z}
 	if image.PixelSize() == nil || image.Transform() != nil || h.Place.Nominal {
@@ -82,8 +82,14 @@ func (h *Header) writeAxes(k block) {
 	code := float64(cmp.Or(h.Place.World, aligned))
 	k.set(sform, slices.Concat(m[0][:], m[1][:], m[2][:])...)
 	k.set(formCodes, 0, code)
-	if h.Place.Shear() == 1 {
+	if h.Place.Shear() == 1 || h.Place.HasQform {
 		rotation := m.Directions().Scaled(1, 1, handed)
+		if h.Place.Shear() != 1 {
+			x := rotation.Column(0)
+			z := x.Cross(rotation.Column(1))
+			y := z.Cross(x)
+			rotation = metadata.Matrix{{x[0], y[0], z[0]}, {x[1], y[1], z[1]}, {x[2], y[2], z[2]}}.Directions()
+		}
 		k.set(formCodes, code)
 		k.set(quaternion, append(quaternionOf(rotation), m[0][3], m[1][3], m[2][3])...)
 	}

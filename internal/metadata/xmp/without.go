@@ -1,10 +1,12 @@
 package xmp
 
 import (
+	"bytes"
 	"encoding/xml"
 	"slices"
 	"strings"
 
+	"halorun/internal/lazy"
 	"halorun/internal/metadata/xmltext"
 )
 
@@ -20,6 +22,44 @@ var companions = map[string][]string{
 	"http://ns.oplus.com/photos/1.0/camera/":          {"MotionPhoto", "OLivePhoto", "VideoLength"},
 	"http://ns.apple.com/pixeldatainfo/1.0/":          {""},
 	"http://ns.adobe.com/packet/note/":                {"HasExtendedXMP"},
+}
+
+// positions are properties about places in the image, by what users call them.
+var positions = []struct {
+	name       string
+	properties map[string][]string
+}{
+	{"face regions", map[string][]string{
+		"http://www.metadataworkinggroup.com/schemas/regions/": {"Regions"}, "http://ns.microsoft.com/photo/1.2/": {"RegionInfo"},
+		"http://iptc.org/std/Iptc4xmpExt/2008-02-29/": {"ImageRegion"}, "http://ns.acdsee.com/regions/": {"Regions"},
+	}},
+	{"the geometry of the panorama", map[string][]string{"http://ns.google.com/photos/1.0/panorama/": {""}}},
+}
+
+// WithoutPositions returns a packet without the properties about places in the image, and the names of those that it had.
+func WithoutPositions(packet []byte) (_ []byte, names []string) {
+	for _, p := range positions {
+		if rest := xmltext.Without(packet, matchProperties(packet, p.properties)); !bytes.Equal(rest, packet) {
+			packet, names = rest, append(names, p.name)
+		}
+	}
+	return packet, names
+}
+
+var (
+	announcesVideo   = lazy.Regexp(`:(MotionPhoto|MicroVideo)\s*(=\s*["']|>)1|:Mime\s*(=\s*["']|>)video/`)
+	announcesGainMap = lazy.Regexp(`ns\.adobe\.com/hdr-gain-map/|ns\.apple\.com/HDRGainMap/|["'>]GainMap["'<]`)
+)
+
+// Companions names the other images that a packet announces.
+func Companions(packet []byte) (names []string) {
+	if announcesVideo().Match(packet) {
+		names = append(names, "the video of the motion photo")
+	}
+	if announcesGainMap().Match(packet) {
+		names = append(names, "HDR gain map")
+	}
+	return names
 }
 
 // colourSpaces are properties that name the image's colour space.

@@ -93,10 +93,7 @@ func (niftiRules) Notices(o raster.Output) (notices notice.List) {
 	}
 	h := niftiHeader(o)
 	if h.AssumesOrientation() {
-		notices.Addf("the result's affine is assumed, since INPUT states no orientation; left and right may be swapped")
-	}
-	if fill, given := o.Fill.Value(); given && (h.Scale != 1 || h.Offset != 0) {
-		notices.Add(notice.Of("option nodata is a stored number, which scale and offset turn into %.7g", fill*h.Scale+h.Offset))
+		notices.Addf("the result's orientation is assumed, since INPUT states none; left and right may be swapped")
 	}
 	return notices
 }

@@ -11,12 +11,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/lazy"
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/internal/worker"
 	"halorun/kernels/dtype"
 )
@@ -121,13 +123,24 @@ func joinSegments(ctx context.Context, o raster.Output, input storage.File, segm
 	}
 	v, _ := h264{}.Describe(o)
 	var source *io.SectionReader
+	var info storage.Info
 	if v.Source != "" && !storage.IsWeb(v.Source) {
-		if info, _ := input.Stat(); info.Name == v.Source && !info.IsOnDisk() { // it has been read before
+		if info, _ = input.Stat(); info.Name == v.Source && !info.IsOnDisk() { // it has been read before
 			source = io.NewSectionReader(input, 0, info.Size)
 		}
 	}
-	return e.Join(ctx, v, source, segments, file)
+	notices, err := e.Join(ctx, v, source, segments, file)
+	if info.IsOnDisk() { // PyAV opens the file by its name
+		now, _ := local.Store{}.Describe(ctx, info.Name)
+		if ctx.Err() == nil && (now.Inode != info.Inode || now.ModTime != info.ModTime || storage.Failure(input.Object) != nil) {
+			return nil, &raster.InputError{Name: info.Name, Err: storage.ErrChanged}
+		}
+	}
+	return notices, err
 }
+
+// isOfDisk matches the texts of system errors, which is all that an encoder passes on.
+var isOfDisk = lazy.Regexp(`No space left|Disk quota|File too large|Input/output error|file size limit`)
 
 // joinVideo implements OutputKind.Join. FFmpeg needs a file in which it can seek.
 func joinVideo(ctx context.Context, o raster.Output, file *scratch.File, collect func(io.WriterAt) error, write func([]byte) error) error {
@@ -139,6 +152,9 @@ func joinVideo(ctx context.Context, o raster.Output, file *scratch.File, collect
 	var joiner errgroup.Group
 	joiner.Go(func() error {
 		_, err := joinSegments(ctx, o, input, segments, file.Descriptor())
+		if err != nil && isOfDisk().MatchString(err.Error()) {
+			err = file.Unwritten(err)
+		}
 		segments.CloseWithError(err)
 		return err
 	})

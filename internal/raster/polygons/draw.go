@@ -249,8 +249,12 @@ func (s *scan) fill(label uint32) {
 // Source returns the numbers of the features as one band of uint32. It is all 0 if its Zones have
 // the spans.
 func (d *Drawing) Source(o source.Request) (source.Source, error) {
-	h := source.NewHeader(d.bounds.Dx(), d.bounds.Dy(), samples.Layout{Type: dtype.Uint32, Bits: 32, Bands: 1, Colours: 1})
-	h.Kind, h.Properties = metadata.Labels, d.set.Properties
+	t, kind := dtype.Uint32, metadata.Labels
+	if d.set.floats {
+		t, kind = dtype.Float32, metadata.Colours
+	}
+	h := source.NewHeader(d.bounds.Dx(), d.bounds.Dy(), samples.Layout{Type: t, Bits: 32, Bands: 1, Colours: 1})
+	h.Kind, h.Properties = kind, d.set.Properties
 	h.Corrections, h.Zones = d.Corrections, d.zones()
 	h.Deliver = func(*samples.Step) (source.Source, error) {
 		s := h.Decoder(source.Chunks{}, d.read)
@@ -270,8 +274,9 @@ func (d *Drawing) read(b source.Box) error {
 	}
 	for spans := range d.Spans(b.Rectangle) {
 		for _, s := range spans {
+			sample := d.set.sampleOf(s.label)
 			for part := rows[s.Y-b.Min.Y][4*(s.Lo-b.Min.X) : 4*(s.Hi-b.Min.X)]; len(part) >= 4; part = part[4:] {
-				binary.LittleEndian.PutUint32(part, s.label)
+				binary.LittleEndian.PutUint32(part, sample)
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/internal/portable"
 	"halorun/internal/table"
 )
@@ -28,6 +29,7 @@ type Set struct {
 	Properties *table.Properties
 	Last       Plane // the highest z and t of any polygon
 	Reshaped   bool  // Projected has added or removed corners
+	Notices    notice.List
 
 	features int
 	polygons []polygon // in the order of the file
@@ -35,6 +37,9 @@ type Set struct {
 	bytes    int64     // of polygons and points
 
 	measured, eachFeature, weighted bool // see ForMeasuring
+
+	values []float64 // by feature; see Valued
+	floats bool
 }
 
 // Plane is where QuPath has drawn a polygon, from 0.

@@ -34,12 +34,13 @@ const (
 // its centre lies in a stored voxel, and the outermost of those reach to their edges.
 type Resliced struct {
 	VoxelGrid
-	From    source.Planes
-	Filter  string
-	Outside Outside
-	Bricks  *Bricks
-	Known   *source.Info // of another process, which spares the search for OutsideNodata; may be nil
-	Notices notice.List  // for each plane
+	From        source.Planes
+	Filter      string
+	Outside     Outside
+	Bricks      *Bricks
+	Known       *source.Info // of another process, which spares the search for OutsideNodata; may be nil
+	Notices     notice.List  // for each plane
+	Corrections []string
 
 	arrangement source.Arrangement
 	volumes     [][]int // the planes of From
@@ -92,6 +93,12 @@ func (g VoxelGrid) under(b voxelBox, margin metadata.Vector) (stored voxelBox) {
 	return stored
 }
 
+// Exceeds reports whether the grid has voxels outside a stored volume.
+func (g VoxelGrid) Exceeds(size [3]int) bool {
+	needs := g.under(voxelBox{hi: g.Size}, metadata.Vector{})
+	return needs.intersect(voxelBox{hi: size}) != needs
+}
+
 // voxelAt returns the index of the voxel at a position, or -1 before the first.
 func voxelAt(position float64) int { return int(min(max(position+1.5, 0), source.MaxSide)) - 1 }
 
@@ -120,7 +127,7 @@ func (v *Resliced) Open(plane int, o source.Request) (source.Source, error) {
 	if needs.intersect(p.all).count() == 0 {
 		h.Notices.Addf("it does not overlap the grid of option reslice")
 	}
-	if needs.intersect(p.all) != needs {
+	if v.Exceeds(p.all.hi) {
 		getsFloats := o.Policy.Use == samples.ToFloats && !h.Step.Converted && h.Type.Bytes() <= 2
 		if getsFloats && v.Outside == OutsideNodata && !o.Policy.AddsMissing { // NaN is then free
 			o.Policy.AddsMissing = true
@@ -148,6 +155,7 @@ func (v *Resliced) describe(h *source.Header, z int) {
 	h.Place, h.Z, h.Regridded = v.Place, v.Z.Placed(1, float64(z)), true
 	h.Z.Size = 0
 	h.Notices = slices.Concat(h.Notices, v.Notices)
+	h.Corrections = slices.Concat(h.Corrections, v.Corrections)
 	h.Meta.Resliced()
 }
 

@@ -3,6 +3,7 @@ package compute
 import (
 	"fmt"
 	"image"
+	"math"
 	"slices"
 
 	"halorun/internal/notice"
@@ -100,6 +101,14 @@ func (s *sifter) plane(form *recipe.Image, own raster.MaskPlane) (sifted, error)
 		s.computes = s.computes || slices.Contains(one.skipped, false)
 		s.overlaps = s.overlaps || !one.area.Empty()
 	}
+	if form.Output.Cut != nil {
+		patches := sieves[len(sieves)-1]
+		for i, share := range patches.covered {
+			if !patches.skipped[i] {
+				s.Shares = append(s.Shares, uint16(math.Round(1e4*share)))
+			}
+		}
+	}
 	key := fmt.Sprint(set)
 	if _, known := s.sets[key]; !known {
 		s.sets[key] = len(s.Sets)
@@ -133,6 +142,7 @@ func sievesOf(p *recipe.Image, on raster.MaskPlane, blocks *int) (all []*sieve, 
 	if !ok || p.AssumesSize() {
 		return nil, option.Errorf("mask", ": the places of the patches on INPUT are unknown in advance; cut them in a job of their own")
 	}
+	s.covered, s.planes = make([]float64, len(s.skipped)), len(on.Planes)
 	return append(all, s), nil
 }
 

@@ -112,7 +112,7 @@ func (l plane) newPipeline(ctx context.Context, t *Thread, s kernels.Stage, adva
 
 // watched returns a pipeline that reports to w, unless w is nil.
 func watched(p *recipe.Image, w *kernels.Watcher, s kernels.Stage, read kernels.Reader) *kernels.Pipeline {
-	if w != nil && !p.Input.Continuous && len(p.Ops) == 0 && s.In.Channels == p.Output.Type.Bytes() && p.Output.AveragesByDefault() {
+	if w != nil && !p.Input.Continuous && len(p.Ops) == 0 && s.InPixel.Bands(s.In) == 1 && p.Output.AveragesByDefault() {
 		read = w.BeforeLevels(read, s.InPixel)
 	}
 	pipeline := kernels.NewPipeline(s, read)

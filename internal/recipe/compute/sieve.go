@@ -20,7 +20,7 @@ type sieve struct {
 	margin         [2]float64      // of a block, in its pixels, that does not count
 	area           image.Rectangle // of the mask under all blocks
 	skipped        []bool
-	covered        []float64 // by block: the share of it under the mask; nil without min-mask
+	covered        []float64 // by block: the share of it under the mask; nil without min-mask or patches
 	planes         int       // of the mask, which count equally
 }
 
@@ -54,6 +54,9 @@ func (s *sieve) add(y int, part raster.MaskRow) {
 		for block := row*g.Across() + max(0, columns.Lo-earlier); block < row*g.Across()+columns.Hi; block++ {
 			if s.covered != nil {
 				s.cover(block, top, part)
+			}
+			if g.Code.MinMask > 0 {
+				s.skipped[block] = recipe.TooLittle(s.covered[block], g)
 			} else if s.skipped[block] {
 				under := s.onMask(block, s.margin[0], s.margin[1]).columns(top, top+1, 1, s.area.Max.X)
 				s.skipped[block] = under.Len() == 0 || !part.Any(under.Lo, under.Hi)
@@ -70,7 +73,6 @@ func (s *sieve) cover(block int, top float64, part raster.MaskRow) {
 	part.Runs(under.Lo, under.Hi, func(lo, hi int) {
 		s.covered[block] += (q.areaFrom(float64(lo), top) - q.areaFrom(float64(hi), top)) / whole / float64(s.planes)
 	})
-	s.skipped[block] = recipe.TooLittle(s.covered[block], s.grid)
 }
 
 // onMask returns where a block lies without margins of x and y.

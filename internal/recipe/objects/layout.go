@@ -55,6 +55,8 @@ type Layout struct {
 	Connected bool
 	// Frame, unless nil, asks for outlines, and says where they lie.
 	Frame *table.Frame
+	// Patient, unless nil, takes a centroid to the coordinates of a scan.
+	Patient *metadata.Matrix
 
 	world *world // nil if the image has no scale
 }
@@ -147,6 +149,7 @@ const (
 	sumsGroup
 	medianGroup  = 400 // after the properties and table.Added
 	momentsGroup = 401
+	patientGroup = 402
 )
 
 // Columns returns the columns.
@@ -208,6 +211,9 @@ func (l *Layout) Columns() (all []table.Column) {
 		if !l.Slabs.IsVolume() {
 			add(momentsGroup, table.Float64, "eccentricity_real", "orientation_real")
 		}
+	}
+	if l.Patient != nil {
+		add(patientGroup, table.Float64, "patient_x", "patient_y", "patient_z")
 	}
 	if l.has(Histogram) {
 		all = append(all, table.Histogram)

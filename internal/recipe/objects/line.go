@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"halorun/internal/metadata"
 	"halorun/internal/table"
 	"halorun/kernels/dtype"
 )
@@ -43,6 +44,11 @@ func (l *Layout) appendLine(b []byte, o *object, c *calculator) []byte {
 	}
 	if l.has(Shape) {
 		b = l.appendShapes(b, o.covariances(c))
+	}
+	if l.Patient != nil {
+		for _, v := range l.Patient.At(metadata.Vector{x, y, o.z.float() / area}) {
+			b = appendNumber(b, v)
+		}
 	}
 	if o.histogram != nil {
 		b = o.histogram.appendCell(append(b, ','), l.Type, whole)

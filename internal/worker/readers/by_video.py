@@ -47,6 +47,14 @@ LISTS = ("pts", "dts", "positions", "sizes", "keys", "order", "starts", "runs", 
 STATE_TIMES = {"mov", "matroska", "mpegts", "flv", "nut", "mxf", "ivf", "ogg"}
 HAVE_NO_TIMES = {"mjpeg", "mpjpeg", "h264", "hevc"}
 # Tags that say only how the file was written, or that the reader heeds.
+SIDE_DATA = {  # as the summary of a stream and the types of a frame's side data have them
+    "HDR mastering display": "mastering.display",
+    "HDR light levels": "content.light",
+    "dynamic HDR metadata": r"dynamic.hdr|\bdovi[ _]",
+    "closed captions": "closed captions|a53_cc",
+    "the spherical projection": r"spherical( mapping)?:",
+    "stereo layout": "stereo ?3d",
+}
 BOOKKEEPING = re.compile(
     r"(major_brand|minor_version|compatible_brands|encoder|software|handler_name|vendor_id|language|duration"
     r"|bps|number_of_\w+|_statistics_\w+|variant_bitrate|alpha_mode|rotate)(-\w+)?"
@@ -426,6 +434,8 @@ class Video:
             "path": self.name,
             "keys": self.times[self.starts].tolist(),
             "colours": [matrix if is_yuv else "", primaries, transfer],
+            "frames": len(self.times),
+            "span": float(self.times[-1] - self.times[0]),
             "codec": "".join(re.findall(rf"Stream #0:{self.stream.index}\b.*?: Video: (\w+)", summary)[:1]),
             "sound": re.findall(r": Audio: (\w+)", summary),
             "aspect": float(1 / aspect if transposed else aspect),
@@ -475,6 +485,10 @@ class Video:
                 yield "the cover"
         if "Chapter #" in summary:
             yield "chapters"
+        side_data = summary.partition("Stream #")[2]
+        with contextlib.suppress(ValueError):  # PyAV does not know all kinds
+            side_data += " ".join(str(data.type) for data in first.side_data)
+        yield from (name for name, pattern in SIDE_DATA.items() if re.search(pattern, side_data, re.IGNORECASE))
         if first.interlaced_frame:
             yield "the mark of interlacing"
         for key in map(str.lower, [*self.container.metadata, *self.stream.metadata]):

@@ -4,9 +4,11 @@ import (
 	"math"
 	"slices"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/convolve"
 	"halorun/kernels/internal/vec"
+	"halorun/kernels/orient"
 )
 
 // FloatFilter is the bilateral filter for any type of samples and any number of bands. It computes
@@ -48,7 +50,7 @@ func bindBilateral[T dtype.Number](b FloatFilter, in vec.Shape) vec.Applier {
 	a.planes = dtype.View[float32](vec.Aligned(4 * (bilateralRows + 2*b.Radius) * a.rowStep))
 	a.means = dtype.View[float32](vec.Aligned(4 * a.rowStep))
 	a.weights = dtype.View[float32](vec.Aligned(4 * len(a.taps) * similarBlock))
-	a.scale = float32(math.Sqrt(math.Log2E/2) / b.Colour)
+	a.scales, a.line = slices.Repeat([]float32{float32(math.Sqrt(math.Log2E/2) / b.Colour)}, a.step), make([]float32, a.rowStep)
 	for i, t := range a.taps {
 		a.taps[i].offset = int(t.Dy)*a.rowStep + int(t.Dx)
 		a.taps[i].Weight = float32(-math.Log2E / 2 * t.Squared() / (b.Space * b.Space))
@@ -61,7 +63,8 @@ type floatBilateralApplier[T dtype.Number] struct {
 	FloatFilter
 	width, pixels int
 	taps          []Tap
-	scale         float32
+	scales        []float32 // of a row in which all pixels have weight
+	line          []float32 // with the bands side by side
 	marker        dtype.Gap[T]
 	hasNodata     bool
 	// planes holds some rows. Each has a plane for each band, then one of scales and one of
@@ -89,49 +92,56 @@ func (a *floatBilateralApplier[T]) Apply(dst, src [][]byte, _ vec.Span) {
 	}
 }
 
+// negativeZero is the only offset that changes no float.
+var negativeZero = math.Copysign(0, -1)
+
 // separate writes the planes of n pixels from lo on, and of radius pixels on each side.
 func (a *floatBilateralApplier[T]) separate(planes []float32, row []T, lo, n int) {
-	bands, step, width, scale := a.Bands, a.step, a.width, a.scale
+	bands, step, width := a.Bands, a.step, a.width
 	scales, penalties := planes[bands*step:][:n+2*a.Radius], planes[(bands+1)*step:][:n+2*a.Radius]
 	nodata := float32(math.NaN())
 	if a.hasNodata {
 		nodata = float32(a.marker.Value)
 	}
-	for i := range scales {
-		x, counts := lo-a.Radius+i, true
-		if uint(x) >= uint(width) {
-			x = vec.Reflect(x, width)
-		}
-		for c, v := range row[x*bands:][:bands] {
-			planes[c*step+i] = float32(v)
-			if v-v != 0 || float32(v) == nodata {
-				counts = false
+	first := lo - a.Radius
+	inside := vec.Span{Lo: -first, Hi: width - first}.Clamp(len(scales))
+	floats := rowbuf.Bytes(a.line[:inside.Len()*bands])
+	dtype.Convert(floats, dtype.Float32, rowbuf.Bytes(row[(first+inside.Lo)*bands:]), a.Type, 1, negativeZero)
+	for c := range bands {
+		orient.CopyParts(rowbuf.Bytes(planes[c*step+inside.Lo:]), 4, floats[4*c:], 4*bands, 4, inside.Len())
+		for _, outside := range [...]vec.Span{{Hi: inside.Lo}, {Lo: inside.Hi, Hi: len(scales)}} {
+			for i := outside.Lo; i < outside.Hi; i++ {
+				planes[c*step+i] = float32(row[vec.Reflect(first+i, width)*bands+c])
 			}
 		}
-		scales[i], penalties[i] = scale, 0
-		if !counts {
-			for c := range bands + 1 {
-				planes[c*step+i] = 0
+	}
+	copy(scales, a.scales)
+	clear(penalties)
+
+	for c := 0; c < bands && a.mayLack(); c++ {
+		for i, v := range planes[c*step:][:len(scales)] {
+			if v-v != 0 || v == nodata {
+				for c := range bands + 1 {
+					planes[c*step+i] = 0
+				}
+				penalties[i] = float32(math.Inf(-1))
 			}
-			penalties[i] = float32(math.Inf(-1))
 		}
 	}
 }
+
+// mayLack reports whether a pixel may have no weight.
+func (a *floatBilateralApplier[T]) mayLack() bool { return a.hasNodata || a.Type.IsFloat() }
 
 // interleave turns the means into samples. own has those of the input.
 func (a *floatBilateralApplier[T]) interleave(out, own []T, middle int) {
 	bands, n := a.Bands, len(out)/a.Bands
 	for c := range bands {
-		means := a.means[c*a.step:][:n]
-		if a.Type.IsFloat() {
-			for x, v := range means {
-				out[x*bands+c] = T(vec.OneNaN(v))
-			}
-			continue
-		}
-		for x, v := range means { // a mean lies within the range of its samples
-			out[x*bands+c] = T(vec.RoundToInt32(v))
-		}
+		orient.CopyParts(rowbuf.Bytes(a.line[c:]), 4*bands, rowbuf.Bytes(a.means[c*a.step:]), 4, 4, n)
+	}
+	dtype.Convert(rowbuf.Bytes(out), a.Type, rowbuf.Bytes(a.line), dtype.Float32, 1, negativeZero)
+	if !a.mayLack() {
+		return
 	}
 	if a.hasNodata {
 		for i, v := range out {

@@ -4,6 +4,8 @@ import (
 	"math"
 	"unsafe"
 
+	"gonum.org/v1/gonum/floats"
+
 	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/fft"
@@ -84,9 +86,55 @@ func (a *cells[T]) computeCell() {
 			fft.Round(line[:a.partWidth], a.Unit(largest))
 			a.store(y, line[:a.partWidth])
 		})
+		if largest > 1<<24 {
+			a.sumApart()
+		}
 		if !finite {
 			a.spreadNonFinite()
 		}
+	}
+}
+
+// sumApart computes a cell again if a wide gap parts the magnitudes of its samples, as with a fill of -3.4e38.
+// Each class gets a transform with its own unit, so the larger samples add exactly 0 beyond the kernel's reach.
+func (a *cells[T]) sumApart() {
+	const gap = 18 // bits
+	exponent := func(v float64) int { return int(math.Float32bits(float32(v)) >> 23 & 255) }
+	var occurs [256]bool
+	for y := 0; y < a.Height; y += fft.Lanes {
+		a.load(y, a.block.Line(y))
+		for _, v := range fft.Numbers(a.block.Line(y)) {
+			occurs[exponent(v)] = true
+		}
+	}
+	var classes []vec.Span // of exponents
+	for e := 1; e < 255; e++ {
+		if last := len(classes) - 1; occurs[e] && (last < 0 || e-classes[last].Hi >= gap) {
+			classes = append(classes, vec.Span{Lo: e, Hi: e + 1})
+		} else if occurs[e] {
+			classes[last].Hi = e + 1
+		}
+	}
+	if len(classes) < 2 {
+		return
+	}
+
+	sums := make([]fft.Point, a.Height/fft.Lanes*a.partWidth)
+	for _, class := range classes {
+		a.block.Correlate(a.entries(), a.height(), func(y int, line []fft.Point) {
+			a.load(y, line)
+			for i, v := range fft.Numbers(line) {
+				if e := exponent(v); e < class.Lo || e >= class.Hi {
+					fft.Numbers(line)[i] = 0
+				}
+			}
+		}, func(y int, line []fft.Point) {
+			sum := sums[y/fft.Lanes*a.partWidth:][:a.partWidth]
+			fft.Round(line[:a.partWidth], a.Unit(math.Ldexp(1, class.Hi-127)))
+			floats.Add(fft.Numbers(sum), fft.Numbers(line[:a.partWidth]))
+			copy(line, sum)
+			a.store(y, line[:a.partWidth])
+		})
 	}
 }
 

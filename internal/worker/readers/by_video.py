@@ -487,7 +487,7 @@ class Video:
             yield "chapters"
         side_data = summary.partition("Stream #")[2]
         with contextlib.suppress(ValueError):  # PyAV does not know all kinds
-            side_data += " ".join(str(data.type) for data in first.side_data)
+            side_data += " ".join(str(getattr(data, "type", data)) for data in first.side_data)  # newer versions yield the types
         yield from (name for name, pattern in SIDE_DATA.items() if re.search(pattern, side_data, re.IGNORECASE))
         if first.interlaced_frame:
             yield "the mark of interlacing"

@@ -139,14 +139,13 @@ func (c Chain) Keeps(grey bool) (bands, units bool) {
 }
 
 // Levels returns the first operation of an adapted chain that has a parameter in the units of the input's samples, or "".
-// Differences between samples count only if scaled, since an offset does not change them. grey is as for Keeps.
+// Differences between samples count only if scaled, or if the result loses the offset. grey is as for Keeps.
 func (c Chain) Levels(grey, scaled bool) (operation string) {
 	for _, call := range c {
-		isLevel := func(p Param) bool {
-			return p.level == sampleLevel || (p.level == spanLevel && scaled && call.Args.Float(p.Name) != 0)
-		}
 		_, keepsUnits := Chain{call}.Keeps(grey)
-		scaled = scaled || !keepsUnits
+		isLevel := func(p Param) bool {
+			return p.level == sampleLevel || (p.level == spanLevel && (scaled || !keepsUnits) && call.Args.Float(p.Name) != 0)
+		}
 		if slices.ContainsFunc(call.Def.Params, isLevel) || (call.filling() != nil && !call.fillsTransparently()) {
 			return call.Def.Name
 		}

@@ -100,7 +100,10 @@ func (i *installer) try(ctx context.Context) error {
 			return err
 		}
 		added := slices.DeleteFunc(i.installed(), func(p installedPackage) bool { return slices.Contains(before, p) })
-		if err := cmp.Or(i.checkBuilt(added), i.refresh(ctx, step, added)); err != nil {
+		if err := i.checkBuilt(added); err != nil {
+			return err
+		}
+		if err := i.refresh(ctx, step, added); err != nil {
 			return err
 		}
 	}

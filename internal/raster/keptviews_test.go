@@ -50,7 +50,7 @@ func TestPageCostsAConstant(t *testing.T) {
 		"project":   func(o *raster.Options) { o.Project = "max" },
 		"project t": func(o *raster.Options) { o.Axes, o.Project = "ztyx", "t:mean" },
 		"reslice": func(o *raster.Options) {
-			o.Reslice, o.PixelSize = "RAS,1mm", metadata.Calibration{X: 1, Y: 1, Z: 2, Unit: "mm"}
+			o.Reslice, o.PixelSize = "RAS,1,1,1mm", metadata.Calibration{X: 1, Y: 1, Z: 2, Unit: "mm"}
 		},
 	} {
 		o := raster.Options{Request: raster.Request{MaxPixels: 1 << 30, Axes: "tzyx", Depth: raster.DepthKeep}}

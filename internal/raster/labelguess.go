@@ -50,7 +50,7 @@ type labelGuess struct {
 // looksLikeLabels examines the middle of a few planes out of count.
 func looksLikeLabels(count int, open func(plane int) (source.Source, error)) (guess labelGuess, _ error) {
 	const planes, enough = 16, 1 << 14
-	e, n := labelEvidence{values: map[float64]bool{}}, min(planes, count)
+	e, n := labelEvidence{values: map[float64]float64{}}, min(planes, count)
 	for i := range n {
 		r, err := open((2*i + 1) * count / (2 * n))
 		if err != nil {
@@ -70,9 +70,9 @@ func looksLikeLabels(count int, open func(plane int) (source.Source, error)) (gu
 
 // labelEvidence counts the runs of equal samples in rows.
 type labelEvidence struct {
-	values      map[float64]bool // up to one more than fewLabels
-	runs, rough int              // a rough run is one sample, or one step of a slope
-	disguised   bool             // the labels are not plain numbers from 0 on
+	values      map[float64]float64 // the sample of each label, for up to one more than fewLabels
+	runs, rough int                 // a rough run is one sample, or one step of a slope
+	disguised   bool                // the labels are not plain numbers from 0 on
 }
 
 // fewLabels is the number of values that count as labels in any arrangement.
@@ -106,15 +106,18 @@ func (e *labelEvidence) weigh(r source.Source) (possible bool, _ error) {
 				x++
 			}
 			value := float64(v*scale) + band.Offset
-			if label := math.Round(value); label < 0 || !(math.Abs(value-label) <= tolerance) {
+			label := math.Round(value)
+			if label < 0 || !(math.Abs(value-label) <= tolerance) {
 				e.disguised, possible = true, math.Abs(value+1) <= tolerance || isMissing(&h.Info, v)
 				continue
 			}
 			if x-start == 1 || math.Abs(v-before) == 1 {
 				e.rough++
 			}
-			if len(e.values) <= fewLabels {
-				e.values[v] = true
+			if sample, known := e.values[label]; known {
+				possible = sample == v // otherwise they are small measurements
+			} else if len(e.values) <= fewLabels {
+				e.values[label] = v
 			}
 			e.runs++
 			before = v

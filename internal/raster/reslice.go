@@ -222,7 +222,7 @@ func (d *decodedVolume) serve(v *view.Resliced, o Options) error {
 		v.Filter, v.Corrections = view.FilterNearest, like.corrections
 		v.Notices.Add(notice.Of("the samples look like labels, so they were picked").Use("with-filter=linear", "{} interpolates them"))
 	}
-	if like.holds && v.Outside == view.OutsideNodata {
+	if like.holds && like.corrections == nil && v.Outside == view.OutsideNodata { // for the others, 0 may not be the background
 		v.Outside = view.OutsideZero
 	}
 	return err

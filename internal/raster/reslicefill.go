@@ -13,10 +13,10 @@ import (
 )
 
 // fillNotices warns if the voxels around a resliced volume look like signal, or if option nodata, which users
-// give as a fill, also hides voxels inside. The corner of the middle plane counts as the background.
+// give as a fill, also hides voxels inside. The least sample at the left of the middle plane counts as the background.
 func fillNotices(v *view.Resliced, own metadata.Image, o Options) (notices notice.List, _ error) {
 	_, given := dtype.Nodata(o.GivenNodata()).Value()
-	if (!v.Exceeds(own.VolumeSize()) && !given) || o.Scale != nil || v.Corrections != nil {
+	if (!v.Exceeds(own.VolumeSize()) && !given) || o.Scale != nil {
 		return nil, nil
 	}
 	planes := v.From.Arranged().Series[0].Volumes()[0]
@@ -26,11 +26,9 @@ func fillNotices(v *view.Resliced, own metadata.Image, o Options) (notices notic
 	}
 	defer s.Close()
 	in := &s.Describe().Info
-	background, most, hides := math.NaN(), math.Inf(-1), false
+	background, most, hides := math.Inf(1), math.Inf(-1), false
 	err = middleRows(s, func(row []float64) {
-		if math.IsNaN(background) {
-			background = row[0]
-		}
+		background = min(background, row[0])
 		most = max(most, slices.Max(row))
 		hides = hides || slices.ContainsFunc(row, func(v float64) bool { return isMissing(in, v) })
 	})
@@ -39,12 +37,16 @@ func fillNotices(v *view.Resliced, own metadata.Image, o Options) (notices notic
 	if v.Outside == view.OutsideNodata && !o.Policy.Holds.Scan {
 		fill, _ = in.Type.Spare().Value()
 	}
+	gap := (most - background) / 10
+	if v.Filter == view.FilterNearest { // any other number is a label
+		gap = min(gap, 0.9)
+	}
 	getsNaN := v.Outside == view.OutsideNodata && (in.Type.IsFloat() || o.Policy.Use == samples.ToFloats)
 	if given && hides && !v.Picks() {
 		background, _ = dtype.Nodata(o.GivenNodata()).Value()
 		notices.Addf("option nodata also leaves voxels inside the volume out of the interpolation; to fill only the outside, replace it by %s",
 			fillCommand(in, background))
-	} else if in.Nodata == "" && !in.Alpha && !getsNaN && fill-background > (most-background)/10 {
+	} else if in.Nodata == "" && !in.Alpha && !getsNaN && fill-background > gap {
 		notices.Addf("the voxels outside the volume are stored as %g, which looks like signal; to fill them with the background, begin with %s",
 			fill, fillCommand(in, background))
 	}

@@ -58,7 +58,7 @@ func levelNotices(read raster.Options, chain kernels.Chain, in raster.Info) (not
 	scale, offset := cmp.Or(bands[i].Scale, 1), bands[i].Offset
 	if subject != "" {
 		notices.Add(notice.Of("%s takes stored numbers, not real values (stored × %.6g %+.6g)", subject, scale, offset).
-			Use("unscale", "{} makes it take real ones"))
+			Use("unscale", "with {} they are real, and so are its defaults"))
 	}
 	if v, given := dtype.Nodata(read.GivenNodata()).Value(); given && math.Abs(v*scale+offset-v) > 0 {
 		notices.Addf("option nodata is a stored number, also with option unscale; scale and offset turn it into %.7g", v*scale+offset)

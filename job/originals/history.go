@@ -83,7 +83,7 @@ func (h *History) add(path string) {
 	}
 }
 
-// save drops a list's outdated entries whenever its size passes a power of two, or a write was cut short.
+// save drops a list's outdated entries whenever its size passes a power of two.
 func (h *History) save() {
 	const leastCompacted = 64 << 10
 	for list, entries := range h.added {
@@ -92,11 +92,14 @@ func (h *History) save() {
 		if err != nil {
 			return
 		}
+		if size, _ := f.Seek(0, io.SeekEnd); size%entryBytes != 0 { // the disk was full
+			_ = f.Truncate(size - size%entryBytes)
+		}
 		n, _ := f.Write(entries)
 		size, _ := f.Seek(0, io.SeekCurrent)
 		f.Close()
 
-		if size%entryBytes != 0 || (size >= leastCompacted && bits.Len(uint(size)) > bits.Len(uint(size)-uint(n)) && size > int64(n)) {
+		if size >= leastCompacted && bits.Len(uint(size)) > bits.Len(uint(size)-uint(n)) && size > int64(n) {
 			entries = nil
 			for sum, created := range h.read(list) {
 				entries = appendPair(entries, sum, created)

@@ -248,6 +248,7 @@ func (s *scan) fill(label uint32) {
 
 // Source returns the numbers of the features as one band of uint32. It is all 0 if its Zones have
 // the spans.
+// After Set.Valued it has their values instead, which may be float32.
 func (d *Drawing) Source(o source.Request) (source.Source, error) {
 	t, kind := dtype.Uint32, metadata.Labels
 	if d.set.floats {

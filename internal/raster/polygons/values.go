@@ -32,6 +32,9 @@ func (s *Set) Valued(choice string) (*Set, error) {
 	}
 	numbers := make(map[string]int)
 	for i, class := range classes {
+		if isListed && (class == "" || numbers[class] > 0) {
+			return nil, fmt.Errorf("the list of classes %.80q has an empty or a repeated name; write it as in %s=Tumor,Stroma", list, name)
+		}
 		numbers[class] = i + 1
 	}
 	for i, text := range texts {
@@ -40,6 +43,9 @@ func (s *Set) Valued(choice string) (*Set, error) {
 			v, _ = strconv.ParseFloat(text, 64) // 0 for null
 		}
 		own.values[i], own.floats = v, own.floats || v < 0 || v > math.MaxUint32 || v != math.Trunc(v)
+	}
+	if own.floats && kind == table.Int64 && slices.ContainsFunc(own.values, func(v float64) bool { return float64(float32(v)) != v }) {
+		return nil, fmt.Errorf("the numbers of %.80q fit neither uint32 nor float32; draw the numbers of the features instead", name)
 	}
 	if others := slices.DeleteFunc(all, func(text string) bool { return numbers[text] > 0 }); isListed && len(others) > 0 {
 		own.Notices.Addf("classes that are not listed are drawn as 0: %.300s", strings.Join(others, ", "))

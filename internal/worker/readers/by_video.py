@@ -46,7 +46,6 @@ LISTS = ("pts", "dts", "positions", "sizes", "keys", "order", "starts", "runs", 
 # The other containers have no time stamps for frames that are stored out of order.
 STATE_TIMES = {"mov", "matroska", "mpegts", "flv", "nut", "mxf", "ivf", "ogg"}
 HAVE_NO_TIMES = {"mjpeg", "mpjpeg", "h264", "hevc"}
-# Tags that say only how the file was written, or that the reader heeds.
 SIDE_DATA = {  # as the summary of a stream and the types of a frame's side data have them
     "HDR mastering display": "mastering.display",
     "HDR light levels": "content.light",
@@ -55,6 +54,7 @@ SIDE_DATA = {  # as the summary of a stream and the types of a frame's side data
     "the spherical projection": r"spherical( mapping)?:",
     "stereo layout": "stereo ?3d",
 }
+# Tags that say only how the file was written, or that the reader heeds.
 BOOKKEEPING = re.compile(
     r"(major_brand|minor_version|compatible_brands|encoder|software|handler_name|vendor_id|language|duration"
     r"|bps|number_of_\w+|_statistics_\w+|variant_bitrate|alpha_mode|rotate)(-\w+)?"

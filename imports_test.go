@@ -25,7 +25,7 @@ var rooms = []string{
 	"internal/raster/mosaic", "internal/raster/python", "internal/raster/polygons", "internal/raster/view",
 	"internal/raster/source", "internal/raster/chunkrows", "internal/raster/resample", "internal/worker", "internal/storage",
 	"kernels", "kernels/internal", "internal/codec", "internal/samples", "internal/codec/icc", "internal/metadata",
-	"kernels/dtype", "kernels/simd",
+	"kernels/orient", "kernels/dtype", "kernels/simd",
 	"comm", "hostfiles",
 }
 
@@ -60,7 +60,7 @@ var rules = []struct {
 	{"sources know no ranks", sources, []string{"comm", "hostfiles"}, nil},
 	{"views know no formats", []string{"internal/raster/view"}, []string{"internal/codec"}, []string{"internal/codec/icc"}},
 	{"stores know neither pixels nor ranks", []string{"internal/storage"}, append(pixels, "comm", "hostfiles"), nil},
-	{"operations and codecs know no network", append(codecs, "kernels", "kernels/internal"),
+	{"operations and codecs know no network", append(codecs, "kernels", "kernels/internal", "kernels/orient"),
 		[]string{"comm", "hostfiles", "net"}, []string{"net/url"}},
 	{"overlay is the only use of codecs in operations", []string{"kernels", "kernels/internal"}, codecs,
 		[]string{"internal/codec/alpha", "internal/codec/icc", "internal/codec/jpeg", "internal/codec/png"}},
@@ -164,13 +164,13 @@ func mayImport(room, other string) bool {
 var portable = strings.Fields(`
 	AT_FDCWD AT_SYMLINK_FOLLOW Access ByteSliceToString Close CloseOnExec CmsgSpace Conn Dup2 Errno Exit
 	F_DUPFD_CLOEXEC F_GETFL FcntlInt Flock Fstat Getpagesize Getpgid Getpgrp Getpid
-	Getrlimit Getrusage Getsockname GetsockoptInt Getwd ICANON IoctlGetInt IoctlGetWinsize Kill
+	Getrlimit Getrusage Getsockname GetsockoptInt Getwd Getxattr ICANON IoctlGetInt IoctlGetWinsize Kill
 	LOCK_EX LOCK_NB LOCK_SH LOCK_UN Linkat Lstat MAP_ANON MAP_ANONYMOUS MAP_NORESERVE MAP_PRIVATE
 	MAP_SHARED MSG_NOSIGNAL Mmap Mprotect Munmap OPOST O_ACCMODE O_CLOEXEC O_CREAT O_DIRECTORY O_EXCL O_NOCTTY
 	O_NOFOLLOW O_NONBLOCK O_RDONLY O_RDWR O_WRONLY Open Openat PROT_NONE PROT_READ PROT_WRITE
 	ParseSocketControlMessage ParseUnixRights RLIMIT_AS RLIMIT_CORE RLIMIT_CPU RLIM_INFINITY
 	RUSAGE_CHILDREN RUSAGE_SELF RawConn Read Recvmsg Rename Rlimit Rusage SEEK_HOLE SHUT_RDWR
-	SOL_SOCKET SO_TYPE S_IFCHR S_IFDIR S_IFIFO S_IFMT S_IFSOCK Seek Sendmsg SetNonblock Setrlimit Setsid
+	SOL_SOCKET SO_TYPE S_IFCHR S_IFDIR S_IFIFO S_IFMT S_IFSOCK Seek Sendmsg SetNonblock Setrlimit Setsid Setxattr
 	Shutdown Signal SignalName SockaddrUnix Stat Stat_t SysProcAttr TIOCGPGRP TIOCGWINSZ Termios
 	Uname UnixRights Unlinkat Utimes Utsname VMIN VTIME W_OK WaitStatus Write X_OK`)
 

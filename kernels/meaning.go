@@ -144,6 +144,9 @@ func (c Chain) Levels(grey, scaled bool) (operation string) {
 	for _, call := range c {
 		_, keepsUnits := Chain{call}.Keeps(grey)
 		isLevel := func(p Param) bool {
+			if p.Name == thresholdMax.Name { // a level of the result
+				return false
+			}
 			return p.level == sampleLevel || (p.level == spanLevel && (scaled || !keepsUnits) && call.Args.Float(p.Name) != 0)
 		}
 		if slices.ContainsFunc(call.Def.Params, isLevel) || (call.filling() != nil && !call.fillsTransparently()) {

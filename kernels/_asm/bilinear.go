@@ -40,7 +40,7 @@ func (s warpSamples) run(name string, body func(warpBlock)) {
 	b := warpBlock{dst: arg("dst"), pixel: arg("pixel"), rows: [2]Register{arg("src"), arg("stride")}, offsets: AllocLocal(64)}
 	ADDQ(b.rows[0], b.rows[1])
 	xs, ys, blocks := arg("xs"), arg("ys"), arg("blocks")
-	all := func(name string) VecVirtual { return s.unary(VPBROADCASTD, argumentAt(name)) }
+	all := func(name string) VecVirtual { return s.unary(VBROADCASTSS, argumentAt(name)) }
 	repeat("block", blocks, func() {
 		beyond := s.zero()
 		check := func(v VecVirtual, last string) {

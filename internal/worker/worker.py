@@ -113,7 +113,7 @@ class SharedMemory:
             if address == -1:
                 raise MemoryError("cannot map the memory of the rank")
             mapping = (ctypes.c_ubyte * size).from_address(address)
-            weakref.finalize(mapping, self.libc.munmap, ctypes.c_void_p(address), ctypes.c_size_t(size)).atexit = False
+            weakref.finalize(mapping, self.libc.munmap, ctypes.c_void_p(address), ctypes.c_size_t(size)).atexit = False  # type: ignore[misc]
             self.advise(address + place["at"], place["bytes"], MADV_POPULATE_READ)
         self.mappings[key] = mapping
         if len(self.mappings) > MOST_MAPPINGS:
@@ -193,7 +193,7 @@ class Streams:
         return array
 
     def write(self, *parts: Any) -> None:
-        for rest in map(memoryview, parts):
+        for rest in (memoryview(part) for part in parts):
             while len(rest):
                 rest = rest[os.write(self.output, rest) :]
 

@@ -107,8 +107,13 @@ func BackWith(pages []byte, f *os.File, offset int64) error {
 	if f != nil {
 		fd, flags = int(f.Fd()), unix.MAP_SHARED
 	}
-	_, err := unix.MmapPtr(fd, offset, unsafe.Pointer(&pages[0]), uintptr(len(pages)), unix.PROT_READ|unix.PROT_WRITE, flags|unix.MAP_FIXED)
-	return err
+	// unix.MmapPtr makes a pointer of the result, which the race detector forbids for the heap.
+	_, _, errno := unix.Syscall6(unix.SYS_MMAP, uintptr(unsafe.Pointer(&pages[0])), uintptr(len(pages)),
+		unix.PROT_READ|unix.PROT_WRITE, uintptr(flags|unix.MAP_FIXED), uintptr(fd), uintptr(offset))
+	if errno != 0 {
+		return errno
+	}
+	return nil
 }
 
 // SharesMemory says that a MemoryFile is on no disk, and that children can open it by a path.

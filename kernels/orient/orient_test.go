@@ -73,7 +73,8 @@ func TestShufflesEqualPlainLoops(t *testing.T) {
 					dst = simdtest.Fill(random, simdtest.Fenced(t, i*step[0]+size, fenceBefore))
 					want := slices.Clone(dst)
 					rowbuf.CopyParts(want, step[0], src, step[1], size, i+1)
-					if CopyParts(dst, step[0], src, step[1], size, i+1); !bytes.Equal(dst, want) {
+					CopyParts(dst, step[0], src, step[1], size, i+1)
+					if !bytes.Equal(dst, want) {
 						t.Fatalf("%v: CopyParts of %d pixels, steps %d", path, i+1, step)
 					}
 				}

@@ -36,13 +36,15 @@ func equalWeights(n int) []float64 { return slices.Repeat([]float64{1 / float64(
 func boxFor(t dtype.Type, bands, size int) Op {
 	const (
 		small  = 7   // up to this size, adding up all samples is fastest
+		alike  = 127 // up to this size, float32 and float64 round means of 8 bits alike
 		fits32 = 181 // up to this size, sums of 16-bit samples fit into an int32
 	)
 	running, side := boxFilter{size, t}, slices.Repeat([]float64{1}, size)
 	f := separable(t, convolve.Term{Column: side, Row: side})
 	f.Gain, f.Mean = running.scale(), true
 	switch {
-	case t == dtype.Uint8 && vec.IsGreyOrRGB(bands), t.Bytes() == 2 && bands <= 4 && small <= size && size <= fits32:
+	case t == dtype.Uint8 && (vec.IsGreyOrRGB(bands) || (bands <= 4 && size <= alike)),
+		t.Bytes() == 2 && bands <= 4 && small <= size && size <= fits32:
 		return running
 	case size <= small:
 		return f
@@ -129,7 +131,9 @@ func (b largeBox) levels() int {
 }
 
 // ends returns the number of buffers for the ends of groups.
-func (b largeBox) ends() int { return min(b.size, convolve.LargeBoxRows) * vec.OneIf(b.Type.IsFloat()) }
+func (b largeBox) ends() int {
+	return min(b.size, max(convolve.LargeBoxRows, b.size/8)) * vec.OneIf(b.Type.IsFloat())
+}
 
 func (b largeBox) strips(in Shape) convolve.Strips {
 	return convolve.NewStrips(vec.Shape(in), b.Type, b.numbers(), b.size/2, convolve.StripNumbers, 4*b.size)

@@ -56,6 +56,8 @@ func newPipeline(s Stage, last puller) *Pipeline {
 			continue
 		}
 		in := &window{puller: last, stride: vec.Stride(step.In.RowBytes()), rowBytes: step.In.RowBytes()}
+		_, isPointwise := step.Op.(interface{ joinsRows() })
+		in.packs = last.lend == nil && (isPointwise || in.rowBytes <= shortRow)
 		final = &node{before: final, in: in, op: step.Op, watched: step.watch, most: s.mostRows(i), pixelBytes: step.In.Channels}
 		if s.sparse == nil {
 			final.apply = step.Op.Bind(step.In)
@@ -132,7 +134,7 @@ func blockOf(s Stage) int {
 		widest = max(widest, step.Out.RowBytes())
 		reach = max(reach, step.reads(1)/2)
 	}
-	block := min(max(1, blockBytes/widest, min(8*reach, 32)), 256)
+	block := min(max(1, blockBytes/widest, min(8*reach, 32), reach/4), 256)
 	if s.Rearrange != nil {
 		block = max(block, 64) // so that blocks of a turned image are not much longer than wide
 	}
@@ -277,7 +279,8 @@ type window struct {
 	lo       int
 	rows     [][]byte // rows lo, lo+1, …
 	free     [][]byte
-	packed   [][]byte // if rows are short: adjacent rows, of which rows is a part
+	packs    bool     // rows lie in order and without gaps, so that many are read or computed at once
+	packed   [][]byte // its memory then, of which rows is a part
 }
 
 func (w *window) row(y int) []byte { return w.rows[y-w.lo] }
@@ -303,7 +306,7 @@ func (w *window) hold(want Rows) error {
 		return nil
 	}
 	first := len(w.rows)
-	if w.packs() {
+	if w.packs {
 		w.extend(want.Len())
 		return w.fill(missing, w.rows[first:])
 	}
@@ -317,15 +320,12 @@ func (w *window) hold(want Rows) error {
 // shortRow is the size in bytes up to which handling a row costs more than copying it.
 const shortRow = 512
 
-// packs reports whether rows lie in order and without gaps, so that many are read or computed at once.
-func (w *window) packs() bool { return w.lend == nil && w.rowBytes <= shortRow }
-
 // extend makes a window that packs hold n rows. At the end of its memory, rows move to the beginning.
 func (w *window) extend(n int) {
 	if n > cap(w.rows) {
-		if 2*n > len(w.packed) {
-			slab := vec.Aligned(2 * n * w.rowBytes)
-			w.packed = make([][]byte, 2*n)
+		if room := n + 2*len(w.rows); room > len(w.packed) {
+			slab := vec.Aligned(room * w.rowBytes)
+			w.packed = make([][]byte, room)
 			for i := range w.packed {
 				w.packed[i] = slab[i*w.rowBytes:][:w.rowBytes]
 			}
@@ -338,9 +338,9 @@ func (w *window) extend(n int) {
 	w.rows = w.rows[:n]
 }
 
-// joined returns rows of one length as one slice, or nil unless they are short and adjacent in memory.
+// joined returns rows of one length as one slice, or nil unless they are adjacent in memory and fit into the cache.
 func joined(rows [][]byte) []byte {
-	if len(rows) < 2 || len(rows[0]) > shortRow || cap(rows[0]) < len(rows)*len(rows[0]) {
+	if len(rows) < 2 || len(rows)*len(rows[0]) > stepBytes || cap(rows[0]) < len(rows)*len(rows[0]) {
 		return nil
 	}
 	for i, row := range rows {
@@ -353,7 +353,7 @@ func joined(rows [][]byte) []byte {
 
 // drop drops the first n rows.
 func (w *window) drop(n int) {
-	if w.packs() {
+	if w.packs {
 		w.rows = w.rows[n:]
 		return
 	}

@@ -67,5 +67,10 @@ func pyramidPasses[T sample](in Shape, axes [2]*resize.Axis) []Op {
 	if !vec.IsFloat[T]() {
 		order.Rounding = resize.Rounding{Bias: 0.5, Scale: 1, Floor: true}
 	}
+	if vec.SizeOf[T]() == 1 { // integers are weighed two at a time
+		order.Bias, order.Scale = 8, 1./16
+		sixteenths := func(w float32) int32 { return int32(16 * w) }
+		return bothPasses(resize.WholeHorizontal[float32](axes[0], bands, sixteenths), resize.FloatVertical[T](axes[1], bands, order))
+	}
 	return bothPasses(resize.FloatHorizontal[T](axes[0], bands), resize.FloatVertical[T](axes[1], bands, order))
 }

@@ -44,15 +44,16 @@ func across() {
 // rowPass is the state of a routine that computes a row in blocks.
 type rowPass struct {
 	width
-	src, table, rounds, step Register
-	from                     []GPVirtual  // where each half of a block reads in src; one with AVX-512
-	samples                  Register     // mask of the bytes of a vector that hold a sample
-	indexes                  []VecVirtual // one for each place that a half reads
+	rows          rowGroup
+	table, blocks Register
+	from          []GPVirtual  // where each half of a block reads in src; one with AVX-512
+	samples       Register     // mask of the bytes of a vector that hold a sample
+	indexes       []VecVirtual // one for each place that a half reads
 }
 
 // rowPass emits a routine for count blocks. samples has a bit for each of four neighbouring bytes
-// that hold a sample. body computes a block and writes it to dst.
-func (w width) rowPass(base, what string, samples uint64, body func(p *rowPass, dst Mem)) {
+// that hold a sample. body computes a block of each row.
+func (w width) rowPass(base, what string, samples uint64, body func(*rowPass)) {
 	w.pickingPass(base, what, samples, 1, body)
 	if w == avx2 && base != "acrossMeans" && base != "acrossCopies" {
 		w.pickingPass(base+"Far", what, samples, 2, body)
@@ -60,73 +61,71 @@ func (w width) rowPass(base, what string, samples uint64, body func(p *rowPass, 
 }
 
 // pickingPass emits a routine in which each half of a block reads at a number of places.
-func (w width) pickingPass(base, what string, samples uint64, places int, body func(p *rowPass, dst Mem)) {
-	w.routine(base, "(dst, src, blocks, table *byte, count, rounds, step, next int)",
-		"computes "+what+", for blocks of a row.", "Each of the rounds reads samples that are step bytes further on.",
-		"The row that comes next starts next bytes after src.")
-	dst, src, blocks, count, next := arg("dst"), arg("src"), arg("blocks"), arg("count"), arg("next")
-	p := &rowPass{width: w, src: src, table: arg("table"), rounds: arg("rounds"), step: arg("step"), from: []GPVirtual{GP64()}}
-	if w == avx2 {
-		for len(p.from) < 2*places {
-			p.from = append(p.from, GP64())
+func (w width) pickingPass(base, what string, samples uint64, places int, body func(*rowPass)) {
+	w.routine(base, "(rows [2][4]*byte, blocks, table *byte, count, rounds, step int)",
+		"computes "+what+", for blocks of a rowGroup.", "Each of the rounds reads samples that are step bytes further on.")
+	eachGroup(func(rows rowGroup) {
+		p := &rowPass{width: w, rows: rows, table: arg("table"), blocks: arg("blocks"), from: make([]GPVirtual, 2*places)}
+		if w == avx512 {
+			p.samples, p.from = K(), p.from[:1]
+			KMOVQ(valueOf(U64(samples*0x1111111111111111)), p.samples)
 		}
-	} else {
-		bits := GP64()
-		p.samples = K()
-		MOVQ(U64(samples*0x1111111111111111), bits)
-		KMOVQ(bits, p.samples)
-	}
-	ADDQ(src, next)
-	each("block", count, func() {
-		for i, from := range p.from {
-			MOVL(Mem{Base: blocks, Disp: rowBlockSource + 4*i}, from.As32())
-		}
-		PREFETCHT0(indexed(p.from[0], next))
-		to := GP64()
-		MOVL(Mem{Base: blocks, Disp: rowBlockResult}, to.As32())
-		for i := range places {
-			p.indexes = append(p.indexes, p.load(Mem{Base: p.table, Disp: i * int(w)}))
-		}
-		advance(places*int(w), p.table)
-		body(p, indexed(dst, to))
-		advance(rowBlockSize, blocks)
+		repeat(rows.label("block"), arg("count"), func() {
+			for i := range p.from {
+				p.from[i] = offsetAt(p.blocks, rowBlockSource+4*i)
+			}
+			rows.fetchAhead(p.from[0])
+			p.indexes = p.next(places)
+			body(p)
+			advance(rowBlockSize, p.blocks)
+		})
 	})
-	end()
 }
 
-func (p *rowPass) at(place int) Mem { return indexed(p.src, p.from[place]) }
+// next loads n vectors of the table.
+func (p *rowPass) next(n int) (vectors []VecVirtual) {
+	for i := range n {
+		vectors = append(vectors, p.load(Mem{Base: p.table, Disp: i * int(p.width)}))
+	}
+	advance(n*int(p.width), p.table)
+	return vectors
+}
+
+func (p *rowPass) at(row, place int) Mem { return indexed(p.rows[row], p.from[place]) }
 
 // pick returns the samples of a round, each in the place that the index gives it.
-func (p *rowPass) pick() VecVirtual {
+func (p *rowPass) pick(row int) VecVirtual {
 	v := p.vec()
 	if p.width == avx512 {
-		VPERMB_Z(p.at(0), p.indexes[0], p.samples, v)
+		VPERMB_Z(p.at(row, 0), p.indexes[0], p.samples, v)
 		return v
 	}
-	loadHalves(p.at(0), p.at(1), v)
-	VPSHUFB(p.indexes[0], v, v)
+	VPSHUFB(p.indexes[0], fromHalves(p.at(row, 0), p.at(row, 1)), v)
 	if len(p.indexes) > 1 {
-		far := p.vec()
-		loadHalves(p.at(2), p.at(3), far)
-		VPOR(p.result(VPSHUFB, far, p.indexes[1]), v, v)
+		VPOR(p.result(VPSHUFB, fromHalves(p.at(row, 2), p.at(row, 3)), p.indexes[1]), v, v)
 	}
 	return v
 }
 
 // each emits the loop over rounds, each of which uses a number of vectors of the table.
-func (p *rowPass) each(vectors int, round func(weights []Mem)) {
-	left := valueOf(p.rounds)
-	repeat("round", left, func() {
-		var weights []Mem
-		for i := range vectors {
-			weights = append(weights, Mem{Base: p.table, Disp: i * int(p.width)})
+func (p *rowPass) each(vectors int, round func(row int, weights []VecVirtual)) {
+	repeat(p.rows.label("round"), arg("rounds"), func() {
+		weights := p.next(vectors)
+		for row := range p.rows {
+			round(row, weights)
 		}
-		round(weights)
-		advance(vectors*int(p.width), p.table)
 		for _, from := range p.from {
-			ADDQ(p.step, from)
+			ADDQ(argumentAt("step"), from)
 		}
 	})
+}
+
+// results calls write with the place of the block in each row of the result.
+func (p *rowPass) results(write func(row int, dst Mem)) {
+	to := offsetAt(p.blocks, rowBlockResult)
+	for row := range p.rows {
+		write(row, indexed(p.rows.dst(row), to))
+	}
 }
 
 // addProducts adds the products of two pairs of 16-bit numbers to each lane of sum.
@@ -147,51 +146,51 @@ const (
 )
 
 func (w width) acrossSums(base, what string, write func(sum VecVirtual, dst Mem)) {
-	w.rowPass(base, what, pairBytes, func(p *rowPass, dst Mem) {
+	w.rowPass(base, what, pairBytes, func(p *rowPass) {
 		if base == "acrossLinear" { // it has one round
-			write(w.result(VPMADDWD, p.pick(), Mem{Base: p.table}), dst)
-			advance(int(w), p.table)
+			weights := p.next(1)
+			p.results(func(row int, dst Mem) { write(w.result(VPMADDWD, p.pick(row), weights[0]), dst) })
 			return
 		}
-		sum := w.zero()
-		p.each(1, func(weights []Mem) { w.addProducts(weights[0], p.pick(), sum) })
-		write(sum, dst)
+		sums := w.zeros(len(p.rows))
+		p.each(1, func(row int, weights []VecVirtual) { w.addProducts(weights[0], p.pick(row), sums[row]) })
+		p.results(func(row int, dst Mem) { write(sums[row], dst) })
 	})
 }
 
 func (w width) acrossFloats() {
-	w.rowPass("acrossFloats", "Σ weight·sample in float32, from the first to the last", singleBytes, func(p *rowPass, dst Mem) {
-		sum := w.zero()
-		p.each(1, func(weights []Mem) {
-			v := p.pick()
-			VCVTDQ2PS(v, v)
-			VMULPS(weights[0], v, v)
-			VADDPS(v, sum, sum)
+	w.rowPass("acrossFloats", "Σ weight·sample in float32, from the first to the last", singleBytes, func(p *rowPass) {
+		sums := w.zeros(len(p.rows))
+		p.each(1, func(row int, weights []VecVirtual) {
+			VADDPS(w.result(VMULPS, w.unary(VCVTDQ2PS, p.pick(row)), weights[0]), sums[row], sums[row])
 		})
-		w.move(sum, dst)
+		p.results(func(row int, dst Mem) { w.move(sums[row], dst) })
 	})
 }
 
 // acrossMeans multiplies by the upper bits and by the lowest 8 bits of each weight separately,
 // because VPMADDWD takes only factors of 16 bits.
 func (w width) acrossMeans() {
-	w.rowPass("acrossMeans", "rounded means with weights of 22 bits after the point", pairBytes, func(p *rowPass, dst Mem) {
-		high, low := w.zero(), w.zero()
-		p.each(2, func(weights []Mem) {
-			v := p.pick()
-			w.addProducts(weights[0], v, high)
-			w.addProducts(weights[1], v, low)
+	w.rowPass("acrossMeans", "rounded means with weights of 22 bits after the point", pairBytes, func(p *rowPass) {
+		highs, lows := w.zeros(len(p.rows)), w.zeros(len(p.rows))
+		p.each(2, func(row int, weights []VecVirtual) {
+			v := p.pick(row)
+			w.addProducts(weights[0], v, highs[row])
+			w.addProducts(weights[1], v, lows[row])
 		})
-		w.meanOf(high, low)
-		if w == avx512 {
-			VPMAXSD(w.zero(), high, high)
-			VPMOVUSDB(high, dst)
-			return
-		}
-		half := upperLane(high)
-		VPACKSSDW(half, high.AsX(), half)
-		VPACKUSWB(half, half, half)
-		VMOVQ(half, dst)
+		p.results(func(row int, dst Mem) {
+			high := highs[row]
+			w.meanOf(high, lows[row])
+			if w == avx512 {
+				VPMAXSD(w.zero(), high, high)
+				VPMOVUSDB(high, dst)
+				return
+			}
+			half := upperLane(high)
+			VPACKSSDW(half, high.AsX(), half)
+			VPACKUSWB(half, half, half)
+			VMOVQ(half, dst)
+		})
 	})
 }
 
@@ -214,13 +213,15 @@ func (w width) half() Mem { return w.constant("half", dwords(1<<(meanBits-1))...
 
 // acrossCopies picks from two vectors with AVX-512.
 func (w width) acrossCopies() {
-	w.rowPass("acrossCopies", "copies of samples", allBytes, func(p *rowPass, dst Mem) {
-		if w == avx512 {
-			first := w.load(p.at(0))
-			VPERMI2B(p.at(0).Offset(int(w)), first, p.indexes[0])
-			w.move(p.indexes[0], dst)
-			return
-		}
-		w.move(p.pick(), dst)
+	w.rowPass("acrossCopies", "copies of samples", allBytes, func(p *rowPass) {
+		p.results(func(row int, dst Mem) {
+			if w == avx512 {
+				v := w.load(p.at(row, 0))
+				VPERMT2B(p.at(row, 0).Offset(int(w)), p.indexes[0], v)
+				w.move(v, dst)
+				return
+			}
+			w.move(p.pick(row), dst)
+		})
 	})
 }

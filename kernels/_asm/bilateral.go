@@ -68,7 +68,7 @@ func (w width) bilateralRow(channels int) {
 				VCVTDQ2PS(v, v)
 				values = append(values, v)
 			}
-			weight, space := w.vec(), w.vec()
+			weight, space := w.zero(), w.vec() // a gather waits for the old value of its result
 			if w == avx512 {
 				all := K()
 				KXNORW(all, all, all)

@@ -15,7 +15,13 @@ type warpSamples struct{ rowSamples }
 func bilinear() {
 	for _, t := range []rowSamples{{avx2, "Bytes", 1, false}, {avx2, "Words", 2, false}, {avx2, "Shorts", 2, true}, {avx2, "Floats", 4, false}} {
 		s := warpSamples{t}
-		s.run("grey", s.grey)
+		if s.size == 1 {
+			s.run("grey", s.greyBytes)
+			s.run("rgb", s.colourBytes(3))
+			s.run("rgba", s.colourBytes(4))
+		} else {
+			s.run("grey", s.grey)
+		}
 		s.run("bands", s.bands)
 	}
 }
@@ -28,11 +34,7 @@ type warpBlock struct {
 	right, down VecVirtual  // the origins' distances from those, in 32nds
 }
 
-func (b warpBlock) offset(i int) Register {
-	r := GP64()
-	MOVL(b.offsets.Offset(4*i), r.As32())
-	return r
-}
+func (b warpBlock) offset(i int) Register { return offsetAt(b.offsets.Base, b.offsets.Disp+4*i) }
 
 func (s warpSamples) run(name string, body func(warpBlock)) {
 	s.routine(name+s.name, "(dst, src *byte, xs, ys *int32, weights *float32, blocks int, x, y, lastX, lastY, lastOffset, pixel, stride int32) int",
@@ -68,9 +70,9 @@ func (s warpSamples) run(name string, body func(warpBlock)) {
 	end()
 }
 
-// grey has a lane for each pixel.
-func (s warpSamples) grey(b warpBlock) {
-	pairs := [2][]VecVirtual{s.vecs(2), s.vecs(2)} // of each row: 8 bytes of the pixels 0, 1, 4, 5, and of the others
+// pairs returns for both rows 8 bytes of the pixels 0, 1, 4, 5, and of the others.
+func (s warpSamples) pairs(b warpBlock) [2][]VecVirtual {
+	pairs := [2][]VecVirtual{s.vecs(2), s.vecs(2)}
 	for i := range 8 {
 		offset, place := b.offset(i), i%2+i/4*2
 		for y, row := range b.rows {
@@ -81,6 +83,64 @@ func (s warpSamples) grey(b warpBlock) {
 			}
 		}
 	}
+	return pairs
+}
+
+// wholeShares returns 32 − distance in each lane, and the distance so many bits higher.
+func (s warpSamples) wholeShares(distance VecVirtual, bits uint64) VecVirtual {
+	both := s.result(VPSUBD, s.result(VPSLLD, distance, Imm(bits)), distance)
+	return s.result(VPADDD, both, s.constant("all32nds", dwords(32)...))
+}
+
+// wholeMeans weighs pairs of sums from both rows, and rounds.
+func (s warpSamples) wholeMeans(sums, down VecVirtual) VecVirtual {
+	return s.result(VPSRLD, s.result(VPADDD, s.result(VPMADDWD, sums, down), s.constant("half", dwords(512)...)), Imm(10))
+}
+
+// greyBytes has a lane for each pixel, and computes in integers.
+func (s warpSamples) greyBytes(b warpBlock) {
+	across, rows := s.wholeShares(b.right, 8), s.vecs(2)
+	for y, pairs := range s.pairs(b) {
+		VSHUFPS(Imm(0x88), pairs[1], pairs[0], rows[y])
+		VPMADDUBSW(across, rows[y], rows[y])
+	}
+	sums := s.result(VORPS, rows[0], s.result(VPSLLD, rows[1], Imm(16)))
+	s.storeDwords(s.wholeMeans(sums, s.wholeShares(b.down, 16)), b.dst)
+	advance(8, b.dst)
+}
+
+// colourBytes computes in integers.
+func (s warpSamples) colourBytes(bands int) func(warpBlock) {
+	shuffled := func(v VecVirtual, name string, index func(i int) int) VecVirtual {
+		return s.result(VPSHUFB, v, s.constant(fmt.Sprint(name, bands), places(16, index)...))
+	}
+	return func(b warpBlock) {
+		pairs, across, down := s.pairs(b), s.wholeShares(b.right, 8), s.wholeShares(b.down, 16)
+		var means [4]VecVirtual
+		for half := range 2 {
+			weights := shuffled(across, fmt.Sprint("across", half), func(i int) int { return 8*half + i/8*4 + i%2 })
+			for _, row := range pairs {
+				neighbours := shuffled(row[half], "beside", func(i int) int { return i&8 + i%8/2 + i%2*bands })
+				VPMADDUBSW(weights, neighbours, row[half])
+			}
+			for i, unpack := range []func(...Op){VPUNPCKLWD, VPUNPCKHWD} {
+				pixel := 2*half + i
+				means[pixel] = s.wholeMeans(s.result(unpack, pairs[0][half], pairs[1][half]), s.result(VPSHUFD, down, Imm(uint64(0x55*pixel))))
+			}
+		}
+		s.packDwords(means)
+		if bands == 3 {
+			s.storeTwelves(shuffled(means[0], "narrow", func(i int) int { return i/3*4 + i%3 }), Mem{Base: b.dst})
+		} else {
+			s.move(means[0], Mem{Base: b.dst})
+		}
+		advance(8*bands, b.dst)
+	}
+}
+
+// grey has a lane for each pixel.
+func (s warpSamples) grey(b warpBlock) {
+	pairs := s.pairs(b)
 	shares := func(distance VecVirtual) [2]VecVirtual {
 		far := s.result(VMULPS, s.unary(VCVTDQ2PS, distance), s.constant("a32nd", floatBytes(1./32)...))
 		return [2]VecVirtual{s.result(VSUBPS, s.bytes("one", floatBytes(1)...), far), far}

@@ -15,9 +15,8 @@ func box() {
 		w.boxColumns("boxColumns", 1, VPMOVZXBD)
 		w.boxColumns("boxColumnsUint16", 2, VPMOVZXWD)
 		w.boxColumns("boxColumnsInt16", 2, VPMOVSXWD)
-		w.boxRow("boxRow", 1, 1)
-		w.boxRow("boxRow", 1, 3)
 		for channels := 1; channels <= 4; channels++ {
+			w.boxRow("boxRow", 1, channels)
 			w.boxRow("boxDeepRow", 2, channels)
 		}
 	}

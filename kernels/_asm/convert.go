@@ -45,7 +45,9 @@ func convertInFloats() {
 			}
 			VFMADD213PS(offset, gain, v)
 			if to == storedFloat32 {
-				w.sameNaN(v)
+				if from == to {
+					w.sameNaN(v)
+				}
 				w.move(v, dst.at(32*i))
 				continue
 			}

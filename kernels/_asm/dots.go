@@ -26,7 +26,7 @@ func dots() {
 func dotsOf(bands int) {
 	w := avx512
 	name := fmt.Sprint("acrossDots", bands)
-	w.routine(name, "(dst, src, blocks, table *byte, count, rounds, step, next int)",
+	w.routine(name, "(dst, src, blocks, table *byte, count, rounds, step int)",
 		"computes rounded means with weights of 22 bits after the point,",
 		fmt.Sprintf("for blocks of four pixels with %d bands. Each of the rounds reads step bytes further on.", bands))
 	dst, src, blocks, weights := arg("dst"), arg("src"), arg("blocks"), arg("table")
@@ -110,7 +110,7 @@ func dotsOf(bands int) {
 func wordDotsOf(bands int) {
 	w := avx2
 	name := fmt.Sprint("acrossDots", bands)
-	w.routine(name, "(dst, src, blocks, table *byte, count, rounds, step, next int)",
+	w.routine(name, "(dst, src, blocks, table *byte, count, rounds, step int)",
 		fmt.Sprintf("is like %sAVX512, for blocks of one pixel.", name))
 	dst, src, blocks, weights := arg("dst"), arg("src"), arg("blocks"), arg("table")
 	count, rounds, step := arg("count"), arg("rounds"), arg("step")

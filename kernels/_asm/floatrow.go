@@ -63,8 +63,16 @@ func (s rowSamples) floats(v VecVirtual) VecVirtual {
 // picker returns the function that gives the samples that index selects from twice as many as a vector
 // has lanes. Both halves of its lanes have the index.
 func (s rowSamples) picker(index VecVirtual) func(Mem) VecVirtual {
-	if s.width == avx512 || s.size == 4 {
+	if s.width == avx512 {
 		return func(m Mem) VecVirtual { return s.permuted(m, index) }
+	}
+	if s.size == 4 {
+		choice := s.result(VPSLLD, index, Imm(28))
+		return func(m Mem) VecVirtual {
+			v := s.result(VPERMPS, index, m)
+			VBLENDVPS(choice, s.result(VPERMPS, index, m.Offset(32)), v, v)
+			return v
+		}
 	}
 	pairs := s.result(VPSRLD, index, Imm(1))
 	toUpper := s.result(VANDNPS, s.result(VPSLLD, index, Imm(4)), s.constant("sixteen", dwords(16)...))
@@ -72,32 +80,23 @@ func (s rowSamples) picker(index VecVirtual) func(Mem) VecVirtual {
 }
 
 func (s rowSamples) permuted(m Mem, index VecVirtual) VecVirtual {
-	if s.width == avx512 && s.size == 2 {
-		v := s.result(VPERMW, index, m)
-		return s.upperHalves(v)
+	if s.size == 2 {
+		return s.upperHalves(s.result(VPERMW, index, m))
 	}
-	v, next := s.widened(m), m.Offset(int(s.width)/4*s.size)
-	if s.width == avx512 {
-		VPERMT2PS(next, index, v)
-		return v
-	}
-	second, choice := s.widened(next), s.vec()
-	VPERMPS(v, index, v)
-	VPERMPS(second, index, second)
-	VPSLLD(Imm(28), index, choice)
-	VBLENDVPS(choice, second, v, v)
+	v := s.load(m)
+	VPERMT2PS(m.Offset(64), index, v)
 	return v
 }
 
 // quarters returns four samples from each of the places, of which there is one for each 16 bytes of a vector.
 func (s rowSamples) quarters(place func(i int) Mem) VecVirtual {
-	v := s.vec()
-	VMOVDQU(place(0), v.AsX())
-	for i := 1; i < int(s.width/lane); i++ {
-		if s.width == avx512 {
+	var v VecVirtual
+	if s.width == avx2 {
+		v = fromHalves(place(0), place(1))
+	} else {
+		v = s.unary(VBROADCASTI32X4, place(0))
+		for i := 1; i < 4; i++ {
 			VINSERTI32X4(Imm(uint64(i)), place(i), v, v)
-		} else {
-			VINSERTI128(Imm(1), place(i), v, v)
 		}
 	}
 	if s.size == 2 {
@@ -107,101 +106,104 @@ func (s rowSamples) quarters(place func(i int) Mem) VecVirtual {
 	return s.floats(v)
 }
 
-// blockRow is the state of a routine that computes blocks of a row.
+// blockRow is the state of a routine that computes blocks of some rows.
 type blockRow struct {
 	rowSamples
-	src, starts, table, taps, step, next Register
-	sum                                  VecVirtual
+	rows                rowGroup
+	starts, table, taps Register
+	sums                []VecVirtual
 }
 
 // blocks emits a routine whose body adds up a block. A block has the given number of starts.
 func (s rowSamples) blocks(base, what string, starts int, body func(r *blockRow)) {
-	s.routine(base+s.name, "(dst, src *byte, starts *int32, table *byte, count, taps, step, results, next int)",
-		"computes count blocks of Σ weight·sample in float32: "+what+".",
-		"starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.",
-		"Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.")
-	dst, results := arg("dst"), arg("results")
-	r := &blockRow{rowSamples: s, src: arg("src"), starts: arg("starts"), table: arg("table"), step: arg("step"), next: arg("next")}
-	repeat("block", arg("count"), func() {
-		r.sum, r.taps = s.zero(), arg("taps")
-		body(r)
-		s.move(r.sum, Mem{Base: dst})
-		ADDQ(results, dst)
-		advance(4*starts, r.starts)
+	s.routine(base+s.name, "(rows [2][4]*byte, starts *int32, table *byte, count, taps, step int)",
+		"computes count blocks of Σ weight·sample in float32, for a rowGroup: "+what+".",
+		"starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.",
+		"table has a vector of weights for each tap of each block; those that are NaN are left out.")
+	eachGroup(func(rows rowGroup) {
+		r := &blockRow{rowSamples: s, rows: rows, starts: arg("starts"), table: arg("table")}
+		repeat(rows.label("block"), arg("count"), func() {
+			r.sums, r.taps = s.zeros(len(rows)), arg("taps")
+			rows.fetchAhead(r.start(0))
+			body(r)
+			to := r.start(starts)
+			for i, sum := range r.sums {
+				s.move(sum, indexed(rows.dst(i), to))
+			}
+			advance(4*(starts+1), r.starts)
+		})
 	})
-	end()
 }
 
-// start returns start i of the block, in the row at src.
-func (r *blockRow) start(i int, src Register) Register {
-	from := GP64()
-	MOVL(Mem{Base: r.starts, Disp: 4 * i}, from.As32())
-	ADDQ(src, from)
-	return from
-}
+func (r *blockRow) start(i int) Register { return offsetAt(r.starts, 4*i) }
 
-func (r *blockRow) prefetch(from Register, disp int) {
-	PREFETCHT0(indexed(from, r.next).Offset(disp))
-}
-
-// add adds samples times the next weights.
-func (r *blockRow) add(v VecVirtual) {
+// weigher returns the function that adds samples times the weights of a tap to a sum.
+func (r *blockRow) weigher(tap int) func(v, sum VecVirtual) {
 	const ordered = 7
-	weights := r.load(Mem{Base: r.table})
-	advance(int(r.width), r.table)
-	VMULPS(weights, v, v)
+	weights, used := r.load(Mem{Base: r.table, Disp: tap * int(r.width)}), Register(r.vec())
 	if r.width == avx512 {
-		used := K()
-		VCMPPS(Imm(ordered), weights, weights, used)
-		VADDPS(v, r.sum, used, r.sum)
-		return
+		used = K()
 	}
 	if r.size == 4 { // integers have the weight 0 instead
-		VCMPPS(Imm(ordered), weights, weights, weights)
-		VANDPS(weights, v, v)
+		VCMPPS(Imm(ordered), weights, weights, used)
 	}
-	VADDPS(v, r.sum, r.sum)
+	return func(v, sum VecVirtual) {
+		VMULPS(weights, v, v)
+		switch {
+		case r.size < 4:
+			VADDPS(v, sum, sum)
+		case r.width == avx512:
+			VADDPS(v, sum, used, sum)
+		default:
+			VADDPS(r.result(VANDPS, v, used), sum, sum)
+		}
+	}
+}
+
+// eachTap emits the loop over taps, which advances the offsets in from.
+func (r *blockRow) eachTap(samples func(row Register) VecVirtual, from ...Register) {
+	repeat(r.rows.label("tap"), r.taps, func() {
+		add := r.weigher(0)
+		for i, row := range r.rows {
+			add(samples(row), r.sums[i])
+		}
+		advance(int(r.width), r.table)
+		for _, offset := range from {
+			ADDQ(argumentAt("step"), offset)
+		}
+	})
 }
 
 func (s rowSamples) near() {
 	s.blocks("near", "a vector of indexes before the weights picks their samples", 1, func(r *blockRow) {
-		from, pick := r.start(0, r.src), s.picker(s.load(Mem{Base: r.table}))
+		from, pick := r.start(0), s.picker(s.load(Mem{Base: r.table}))
 		advance(int(s.width), r.table)
-		for line := 0; line < int(s.width)/2*s.size; line += 64 {
-			r.prefetch(from, line)
-		}
-		repeat("tap", r.taps, func() {
-			r.add(s.floats(pick(Mem{Base: from})))
-			ADDQ(r.step, from)
-		})
+		r.eachTap(func(row Register) VecVirtual { return s.floats(pick(indexed(row, from))) }, from)
 	})
 }
 
 // farGrey reads four taps of each result at a time, and transposes them.
 func (s rowSamples) farGrey() {
 	s.blocks("farGrey", "each result has a start, and taps are a multiple of four", int(s.width)/4, func(r *blockRow) {
-		src := valueOf(r.src)
+		done := cleared()
 		SHRQ(Imm(2), r.taps)
-		repeat("taps", r.taps, func() {
-			var q [4]VecVirtual
-			for j := range q {
-				q[j] = s.quarters(func(i int) Mem {
-					from := r.start(4*i+j, src)
-					if j%(4/s.size*2) == 0 {
-						r.prefetch(from, 0)
+		repeat(r.rows.label("taps"), r.taps, func() {
+			for y, row := range r.rows {
+				src := address(indexed(row, done))
+				var q [4]VecVirtual
+				for j := range q {
+					q[j] = s.quarters(func(i int) Mem { return indexed(src, r.start(4*i+j)) })
+				}
+				for i, unpack := range []func(...Op){VUNPCKLPS, VUNPCKHPS} {
+					a := s.result(unpack, q[0], q[1])
+					b := s.result(unpack, q[2], q[3])
+					for j, unpack := range []func(...Op){VUNPCKLPD, VUNPCKHPD} {
+						r.weigher(2*i+j)(s.result(unpack, a, b), r.sums[y])
 					}
-					return Mem{Base: from}
-				})
-			}
-			for _, unpack := range []func(...Op){VUNPCKLPS, VUNPCKHPS} {
-				a := s.result(unpack, q[0], q[1])
-				b := s.result(unpack, q[2], q[3])
-				for _, unpack := range []func(...Op){VUNPCKLPD, VUNPCKHPD} {
-					tap := s.result(unpack, a, b)
-					r.add(tap)
 				}
 			}
-			advance(4*s.size, src)
+			advance(4*s.size, done)
+			advance(4*int(s.width), r.table)
 		})
 	})
 }
@@ -211,16 +213,13 @@ func (s rowSamples) farPixels() {
 	s.blocks("farPixels", "each pixel has a start and four lanes, and a vector of indexes after the weights packs them", pixels, func(r *blockRow) {
 		var from []Register
 		for i := range pixels {
-			from = append(from, r.start(i, r.src))
-			r.prefetch(from[i], 0)
+			from = append(from, r.start(i))
 		}
-		repeat("tap", r.taps, func() {
-			r.add(s.quarters(func(i int) Mem { return Mem{Base: from[i]} }))
-			for _, p := range from {
-				ADDQ(r.step, p)
-			}
-		})
-		VPERMPS(r.sum, s.load(Mem{Base: r.table}), r.sum)
+		r.eachTap(func(row Register) VecVirtual { return s.quarters(func(i int) Mem { return indexed(row, from[i]) }) }, from...)
+		order := s.load(Mem{Base: r.table})
+		for _, sum := range r.sums {
+			VPERMPS(sum, order, sum)
+		}
 		advance(int(s.width), r.table)
 	})
 }

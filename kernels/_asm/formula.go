@@ -29,7 +29,8 @@ func formula() {
 				c = w.number(constant)
 			}
 			Label("block")
-			fetchAhead(Mem{Base: x}, 64) // it may be the image
+			fetchAhead(Mem{Base: x}, 64) // both may be images
+			fetchAhead(Mem{Base: dst}, 64)
 			for at := 0; at < 64; at += int(w) {
 				v := w.load(Mem{Base: x, Disp: at})
 				body(v, w.load(Mem{Base: y, Disp: at}), c)

@@ -64,5 +64,8 @@ func (l rowLoop) each(block int, body func(put store)) {
 	fetching(func(from, to Op) { VMOVNTDQ(from, to) })
 	nextBlock("uncached", l.n, block, l.dst, l.src)
 	JMP(LabelRef("rest"))
-	loop(l.n, block, func() { fetching(l.move) }, l.dst, l.src)
+	loop(l.n, block, func() {
+		fetchAhead(l.dst.at(0), block*l.dst.step)
+		fetching(l.move)
+	}, l.dst, l.src)
 }

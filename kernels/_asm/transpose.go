@@ -11,7 +11,7 @@ import (
 
 // transposing generates the transposition of pixels. Each half of some vectors is transposed as a matrix.
 func transposing() {
-	for _, size := range []int{1, 2, 3, 4, 8} {
+	for _, size := range []int{1, 2, 3, 4, 6, 8} {
 		transposingOf(size)
 	}
 }
@@ -80,9 +80,9 @@ func quarters(name string, dstStep, srcStep int, index func(i, size int) int, bo
 
 func transposingOf(size int) {
 	const w = avx2
-	vectors := min(8, 16/size&^1)
+	vectors, wide := min(8, 16/size&^1), size/3*4
 	w.routine(fmt.Sprint("transpose", size), "(dst **byte, rows *byte, at, blocks int)",
-		"copies the columns within 16 bytes from byte at on, or four of 3 bytes, to the rows of dst.",
+		"copies the columns within 16 bytes from byte at on, or within 12 for pixels of 3 or 6, to the rows of dst.",
 		fmt.Sprintf("rows points to %d slices for each block.", 2*vectors))
 	dst, rows, at, blocks, done := arg("dst"), arg("rows"), arg("at"), arg("blocks"), GP64()
 	XORQ(done, done)
@@ -96,8 +96,8 @@ func transposingOf(size int) {
 		v := make([]VecVirtual, vectors)
 		for i := range v {
 			v[i] = fromHalves(from(i), from(i+vectors))
-			if size == 3 {
-				VPSHUFB(w.constant("widen", places(16, func(i int) int { return i/4*3 + i%4 })...), v[i], v[i])
+			if size%3 == 0 {
+				VPSHUFB(w.constant(fmt.Sprint("widen", size), places(16, func(i int) int { return i/wide*size + i%wide })...), v[i], v[i])
 			}
 		}
 		for i, column := range transposed(v, size) {
@@ -106,12 +106,9 @@ func transposingOf(size int) {
 				VPERMQ(Imm(0xd8), column, column)
 				VMOVDQU(column.AsX(), to(2*i))
 				VEXTRACTI128(Imm(1), column, to(2*i+1))
-			case 3:
-				VPSHUFB(w.constant("narrow", places(16, func(i int) int { return (i/3*4 + i%3) % 16 })...), column, column)
-				VPERMD(column, w.bytes("join", dwords(0, 1, 2, 4, 5, 6, 0, 0)...), column)
-				row := to(i)
-				VMOVDQU(column.AsX(), row)
-				VMOVQ(upperLane(column), row.Offset(16))
+			case 3, 6:
+				VPSHUFB(w.constant(fmt.Sprint("narrow", size), places(16, func(i int) int { return (i/size*wide + i%size) % 16 })...), column, column)
+				w.storeTwelves(column, to(i))
 			default:
 				VMOVDQU(column, to(i))
 			}
@@ -122,7 +119,14 @@ func transposingOf(size int) {
 	end()
 }
 
-// transposed interleaves the elements of all vectors, in each half. Those of 3 bytes must be widened to 4.
+// storeTwelves stores the first 12 bytes of both halves.
+func (w width) storeTwelves(v VecVirtual, dst Mem) {
+	VPERMD(v, w.bytes("join", dwords(0, 1, 2, 4, 5, 6, 0, 0)...), v)
+	VMOVDQU(v.AsX(), dst)
+	VMOVQ(upperLane(v), dst.Offset(16))
+}
+
+// transposed interleaves the elements of all vectors, in each half. Those of 3 or 6 bytes must be widened by a third.
 func transposed(v []VecVirtual, size int) []VecVirtual {
 	unpack := [][2]func(...Op){{VPUNPCKLBW, VPUNPCKHBW}, {VPUNPCKLWD, VPUNPCKHWD}, {VPUNPCKLDQ, VPUNPCKHDQ}, {VPUNPCKLQDQ, VPUNPCKHQDQ}}
 	for n := len(v); n > 1; n /= 2 {

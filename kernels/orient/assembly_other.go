@@ -15,4 +15,5 @@ func transpose1AVX2(dst **byte, rows *byte, at int, blocks int)        { panic("
 func transpose2AVX2(dst **byte, rows *byte, at int, blocks int)        { panic("not amd64") }
 func transpose3AVX2(dst **byte, rows *byte, at int, blocks int)        { panic("not amd64") }
 func transpose4AVX2(dst **byte, rows *byte, at int, blocks int)        { panic("not amd64") }
+func transpose6AVX2(dst **byte, rows *byte, at int, blocks int)        { panic("not amd64") }
 func transpose8AVX2(dst **byte, rows *byte, at int, blocks int)        { panic("not amd64") }

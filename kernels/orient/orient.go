@@ -55,6 +55,8 @@ func transposeBlocks(dst *[loadBytes]*byte, src [][]byte, at, blocks, size int) 
 	switch rows := (*byte)(unsafe.Pointer(&src[0])); size {
 	case 8:
 		transpose8AVX2(&dst[0], rows, at, blocks)
+	case 6:
+		transpose6AVX2(&dst[0], rows, at, blocks)
 	case 1:
 		transpose1AVX2(&dst[0], rows, at, blocks)
 	case 2:
@@ -86,7 +88,7 @@ func Transpose(dst, src [][]byte, size int, mirrors, flips bool) {
 			return dst[column][x*size:][:len(rows)*size]
 		}
 		column := 0
-		if path >= simd.AVX2 && (size <= 4 || size == 8) {
+		if path >= simd.AVX2 && (size <= 4 || size == 6 || size == 8) {
 			column = transposeVectors(target, rows, len(dst), size)
 		}
 		for ; column < len(dst); column++ {

@@ -4,31 +4,37 @@
 
 package orient
 
-// transpose1AVX2 copies the columns within 16 bytes from byte at on, or four of 3 bytes, to the rows of dst.
+// transpose1AVX2 copies the columns within 16 bytes from byte at on, or within 12 for pixels of 3 or 6, to the rows of dst.
 // rows points to 16 slices for each block.
 //
 //go:noescape
 func transpose1AVX2(dst **byte, rows *byte, at int, blocks int)
 
-// transpose2AVX2 copies the columns within 16 bytes from byte at on, or four of 3 bytes, to the rows of dst.
+// transpose2AVX2 copies the columns within 16 bytes from byte at on, or within 12 for pixels of 3 or 6, to the rows of dst.
 // rows points to 16 slices for each block.
 //
 //go:noescape
 func transpose2AVX2(dst **byte, rows *byte, at int, blocks int)
 
-// transpose3AVX2 copies the columns within 16 bytes from byte at on, or four of 3 bytes, to the rows of dst.
+// transpose3AVX2 copies the columns within 16 bytes from byte at on, or within 12 for pixels of 3 or 6, to the rows of dst.
 // rows points to 8 slices for each block.
 //
 //go:noescape
 func transpose3AVX2(dst **byte, rows *byte, at int, blocks int)
 
-// transpose4AVX2 copies the columns within 16 bytes from byte at on, or four of 3 bytes, to the rows of dst.
+// transpose4AVX2 copies the columns within 16 bytes from byte at on, or within 12 for pixels of 3 or 6, to the rows of dst.
 // rows points to 8 slices for each block.
 //
 //go:noescape
 func transpose4AVX2(dst **byte, rows *byte, at int, blocks int)
 
-// transpose8AVX2 copies the columns within 16 bytes from byte at on, or four of 3 bytes, to the rows of dst.
+// transpose6AVX2 copies the columns within 16 bytes from byte at on, or within 12 for pixels of 3 or 6, to the rows of dst.
+// rows points to 4 slices for each block.
+//
+//go:noescape
+func transpose6AVX2(dst **byte, rows *byte, at int, blocks int)
+
+// transpose8AVX2 copies the columns within 16 bytes from byte at on, or within 12 for pixels of 3 or 6, to the rows of dst.
 // rows points to 4 slices for each block.
 //
 //go:noescape

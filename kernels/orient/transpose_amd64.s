@@ -264,28 +264,28 @@ block:
 	PREFETCHT1     64(R8)(DX*1)
 	VBROADCASTI128 (DI)(DX*1), Y0
 	VINSERTI128    $0x01, (R8)(DX*1), Y0, Y0
-	VPSHUFB        widenAVX2<>+0(SB), Y0, Y0
+	VPSHUFB        widen3AVX2<>+0(SB), Y0, Y0
 	MOVQ           24(CX), DI
 	PREFETCHT1     64(DI)(DX*1)
 	MOVQ           120(CX), R8
 	PREFETCHT1     64(R8)(DX*1)
 	VBROADCASTI128 (DI)(DX*1), Y1
 	VINSERTI128    $0x01, (R8)(DX*1), Y1, Y1
-	VPSHUFB        widenAVX2<>+0(SB), Y1, Y1
+	VPSHUFB        widen3AVX2<>+0(SB), Y1, Y1
 	MOVQ           48(CX), DI
 	PREFETCHT1     64(DI)(DX*1)
 	MOVQ           144(CX), R8
 	PREFETCHT1     64(R8)(DX*1)
 	VBROADCASTI128 (DI)(DX*1), Y2
 	VINSERTI128    $0x01, (R8)(DX*1), Y2, Y2
-	VPSHUFB        widenAVX2<>+0(SB), Y2, Y2
+	VPSHUFB        widen3AVX2<>+0(SB), Y2, Y2
 	MOVQ           72(CX), DI
 	PREFETCHT1     64(DI)(DX*1)
 	MOVQ           168(CX), R8
 	PREFETCHT1     64(R8)(DX*1)
 	VBROADCASTI128 (DI)(DX*1), Y3
 	VINSERTI128    $0x01, (R8)(DX*1), Y3, Y3
-	VPSHUFB        widenAVX2<>+0(SB), Y3, Y3
+	VPSHUFB        widen3AVX2<>+0(SB), Y3, Y3
 	VPUNPCKLDQ     Y2, Y0, Y4
 	VPUNPCKHDQ     Y2, Y0, Y0
 	VPUNPCKLDQ     Y3, Y1, Y2
@@ -294,31 +294,31 @@ block:
 	VPUNPCKHDQ     Y2, Y4, Y2
 	VPUNPCKLDQ     Y1, Y0, Y4
 	VPUNPCKHDQ     Y1, Y0, Y0
-	VPSHUFB        narrowAVX2<>+0(SB), Y3, Y3
+	VPSHUFB        narrow3AVX2<>+0(SB), Y3, Y3
+	MOVQ           (AX), DI
 	VMOVDQU        joinAVX2<>+0(SB), Y1
 	VPERMD         Y3, Y1, Y3
-	MOVQ           (AX), DI
 	VMOVDQU        X3, (DI)(SI*1)
 	VEXTRACTI128   $0x01, Y3, X1
 	VMOVQ          X1, 16(DI)(SI*1)
-	VPSHUFB        narrowAVX2<>+0(SB), Y2, Y2
+	VPSHUFB        narrow3AVX2<>+0(SB), Y2, Y2
+	MOVQ           8(AX), DI
 	VMOVDQU        joinAVX2<>+0(SB), Y1
 	VPERMD         Y2, Y1, Y2
-	MOVQ           8(AX), DI
 	VMOVDQU        X2, (DI)(SI*1)
 	VEXTRACTI128   $0x01, Y2, X1
 	VMOVQ          X1, 16(DI)(SI*1)
-	VPSHUFB        narrowAVX2<>+0(SB), Y4, Y4
+	VPSHUFB        narrow3AVX2<>+0(SB), Y4, Y4
+	MOVQ           16(AX), DI
 	VMOVDQU        joinAVX2<>+0(SB), Y1
 	VPERMD         Y4, Y1, Y4
-	MOVQ           16(AX), DI
 	VMOVDQU        X4, (DI)(SI*1)
 	VEXTRACTI128   $0x01, Y4, X1
 	VMOVQ          X1, 16(DI)(SI*1)
-	VPSHUFB        narrowAVX2<>+0(SB), Y0, Y0
+	VPSHUFB        narrow3AVX2<>+0(SB), Y0, Y0
+	MOVQ           24(AX), DI
 	VMOVDQU        joinAVX2<>+0(SB), Y1
 	VPERMD         Y0, Y1, Y0
-	MOVQ           24(AX), DI
 	VMOVDQU        X0, (DI)(SI*1)
 	VEXTRACTI128   $0x01, Y0, X0
 	VMOVQ          X0, 16(DI)(SI*1)
@@ -331,73 +331,73 @@ blockDone:
 	VZEROUPPER
 	RET
 
-DATA widenAVX2<>+0(SB)/1, $0x00
-DATA widenAVX2<>+1(SB)/1, $0x01
-DATA widenAVX2<>+2(SB)/1, $0x02
-DATA widenAVX2<>+3(SB)/1, $0x03
-DATA widenAVX2<>+4(SB)/1, $0x03
-DATA widenAVX2<>+5(SB)/1, $0x04
-DATA widenAVX2<>+6(SB)/1, $0x05
-DATA widenAVX2<>+7(SB)/1, $0x06
-DATA widenAVX2<>+8(SB)/1, $0x06
-DATA widenAVX2<>+9(SB)/1, $0x07
-DATA widenAVX2<>+10(SB)/1, $0x08
-DATA widenAVX2<>+11(SB)/1, $0x09
-DATA widenAVX2<>+12(SB)/1, $0x09
-DATA widenAVX2<>+13(SB)/1, $0x0a
-DATA widenAVX2<>+14(SB)/1, $0x0b
-DATA widenAVX2<>+15(SB)/1, $0x0c
-DATA widenAVX2<>+16(SB)/1, $0x00
-DATA widenAVX2<>+17(SB)/1, $0x01
-DATA widenAVX2<>+18(SB)/1, $0x02
-DATA widenAVX2<>+19(SB)/1, $0x03
-DATA widenAVX2<>+20(SB)/1, $0x03
-DATA widenAVX2<>+21(SB)/1, $0x04
-DATA widenAVX2<>+22(SB)/1, $0x05
-DATA widenAVX2<>+23(SB)/1, $0x06
-DATA widenAVX2<>+24(SB)/1, $0x06
-DATA widenAVX2<>+25(SB)/1, $0x07
-DATA widenAVX2<>+26(SB)/1, $0x08
-DATA widenAVX2<>+27(SB)/1, $0x09
-DATA widenAVX2<>+28(SB)/1, $0x09
-DATA widenAVX2<>+29(SB)/1, $0x0a
-DATA widenAVX2<>+30(SB)/1, $0x0b
-DATA widenAVX2<>+31(SB)/1, $0x0c
-GLOBL widenAVX2<>(SB), RODATA|NOPTR, $32
+DATA widen3AVX2<>+0(SB)/1, $0x00
+DATA widen3AVX2<>+1(SB)/1, $0x01
+DATA widen3AVX2<>+2(SB)/1, $0x02
+DATA widen3AVX2<>+3(SB)/1, $0x03
+DATA widen3AVX2<>+4(SB)/1, $0x03
+DATA widen3AVX2<>+5(SB)/1, $0x04
+DATA widen3AVX2<>+6(SB)/1, $0x05
+DATA widen3AVX2<>+7(SB)/1, $0x06
+DATA widen3AVX2<>+8(SB)/1, $0x06
+DATA widen3AVX2<>+9(SB)/1, $0x07
+DATA widen3AVX2<>+10(SB)/1, $0x08
+DATA widen3AVX2<>+11(SB)/1, $0x09
+DATA widen3AVX2<>+12(SB)/1, $0x09
+DATA widen3AVX2<>+13(SB)/1, $0x0a
+DATA widen3AVX2<>+14(SB)/1, $0x0b
+DATA widen3AVX2<>+15(SB)/1, $0x0c
+DATA widen3AVX2<>+16(SB)/1, $0x00
+DATA widen3AVX2<>+17(SB)/1, $0x01
+DATA widen3AVX2<>+18(SB)/1, $0x02
+DATA widen3AVX2<>+19(SB)/1, $0x03
+DATA widen3AVX2<>+20(SB)/1, $0x03
+DATA widen3AVX2<>+21(SB)/1, $0x04
+DATA widen3AVX2<>+22(SB)/1, $0x05
+DATA widen3AVX2<>+23(SB)/1, $0x06
+DATA widen3AVX2<>+24(SB)/1, $0x06
+DATA widen3AVX2<>+25(SB)/1, $0x07
+DATA widen3AVX2<>+26(SB)/1, $0x08
+DATA widen3AVX2<>+27(SB)/1, $0x09
+DATA widen3AVX2<>+28(SB)/1, $0x09
+DATA widen3AVX2<>+29(SB)/1, $0x0a
+DATA widen3AVX2<>+30(SB)/1, $0x0b
+DATA widen3AVX2<>+31(SB)/1, $0x0c
+GLOBL widen3AVX2<>(SB), RODATA|NOPTR, $32
 
-DATA narrowAVX2<>+0(SB)/1, $0x00
-DATA narrowAVX2<>+1(SB)/1, $0x01
-DATA narrowAVX2<>+2(SB)/1, $0x02
-DATA narrowAVX2<>+3(SB)/1, $0x04
-DATA narrowAVX2<>+4(SB)/1, $0x05
-DATA narrowAVX2<>+5(SB)/1, $0x06
-DATA narrowAVX2<>+6(SB)/1, $0x08
-DATA narrowAVX2<>+7(SB)/1, $0x09
-DATA narrowAVX2<>+8(SB)/1, $0x0a
-DATA narrowAVX2<>+9(SB)/1, $0x0c
-DATA narrowAVX2<>+10(SB)/1, $0x0d
-DATA narrowAVX2<>+11(SB)/1, $0x0e
-DATA narrowAVX2<>+12(SB)/1, $0x00
-DATA narrowAVX2<>+13(SB)/1, $0x01
-DATA narrowAVX2<>+14(SB)/1, $0x02
-DATA narrowAVX2<>+15(SB)/1, $0x04
-DATA narrowAVX2<>+16(SB)/1, $0x00
-DATA narrowAVX2<>+17(SB)/1, $0x01
-DATA narrowAVX2<>+18(SB)/1, $0x02
-DATA narrowAVX2<>+19(SB)/1, $0x04
-DATA narrowAVX2<>+20(SB)/1, $0x05
-DATA narrowAVX2<>+21(SB)/1, $0x06
-DATA narrowAVX2<>+22(SB)/1, $0x08
-DATA narrowAVX2<>+23(SB)/1, $0x09
-DATA narrowAVX2<>+24(SB)/1, $0x0a
-DATA narrowAVX2<>+25(SB)/1, $0x0c
-DATA narrowAVX2<>+26(SB)/1, $0x0d
-DATA narrowAVX2<>+27(SB)/1, $0x0e
-DATA narrowAVX2<>+28(SB)/1, $0x00
-DATA narrowAVX2<>+29(SB)/1, $0x01
-DATA narrowAVX2<>+30(SB)/1, $0x02
-DATA narrowAVX2<>+31(SB)/1, $0x04
-GLOBL narrowAVX2<>(SB), RODATA|NOPTR, $32
+DATA narrow3AVX2<>+0(SB)/1, $0x00
+DATA narrow3AVX2<>+1(SB)/1, $0x01
+DATA narrow3AVX2<>+2(SB)/1, $0x02
+DATA narrow3AVX2<>+3(SB)/1, $0x04
+DATA narrow3AVX2<>+4(SB)/1, $0x05
+DATA narrow3AVX2<>+5(SB)/1, $0x06
+DATA narrow3AVX2<>+6(SB)/1, $0x08
+DATA narrow3AVX2<>+7(SB)/1, $0x09
+DATA narrow3AVX2<>+8(SB)/1, $0x0a
+DATA narrow3AVX2<>+9(SB)/1, $0x0c
+DATA narrow3AVX2<>+10(SB)/1, $0x0d
+DATA narrow3AVX2<>+11(SB)/1, $0x0e
+DATA narrow3AVX2<>+12(SB)/1, $0x00
+DATA narrow3AVX2<>+13(SB)/1, $0x01
+DATA narrow3AVX2<>+14(SB)/1, $0x02
+DATA narrow3AVX2<>+15(SB)/1, $0x04
+DATA narrow3AVX2<>+16(SB)/1, $0x00
+DATA narrow3AVX2<>+17(SB)/1, $0x01
+DATA narrow3AVX2<>+18(SB)/1, $0x02
+DATA narrow3AVX2<>+19(SB)/1, $0x04
+DATA narrow3AVX2<>+20(SB)/1, $0x05
+DATA narrow3AVX2<>+21(SB)/1, $0x06
+DATA narrow3AVX2<>+22(SB)/1, $0x08
+DATA narrow3AVX2<>+23(SB)/1, $0x09
+DATA narrow3AVX2<>+24(SB)/1, $0x0a
+DATA narrow3AVX2<>+25(SB)/1, $0x0c
+DATA narrow3AVX2<>+26(SB)/1, $0x0d
+DATA narrow3AVX2<>+27(SB)/1, $0x0e
+DATA narrow3AVX2<>+28(SB)/1, $0x00
+DATA narrow3AVX2<>+29(SB)/1, $0x01
+DATA narrow3AVX2<>+30(SB)/1, $0x02
+DATA narrow3AVX2<>+31(SB)/1, $0x04
+GLOBL narrow3AVX2<>(SB), RODATA|NOPTR, $32
 
 DATA joinAVX2<>+0(SB)/1, $0x00
 DATA joinAVX2<>+1(SB)/1, $0x00
@@ -493,6 +493,125 @@ block:
 blockDone:
 	VZEROUPPER
 	RET
+
+// func transpose6AVX2(dst **byte, rows *byte, at int, blocks int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·transpose6AVX2(SB), NOSPLIT, $0-32
+	MOVQ  dst+0(FP), AX
+	MOVQ  rows+8(FP), CX
+	MOVQ  at+16(FP), DX
+	MOVQ  blocks+24(FP), BX
+	XORQ  SI, SI
+	TESTQ BX, BX
+	JZ    blockDone
+
+block:
+	MOVQ           (CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           48(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y0
+	VINSERTI128    $0x01, (R8)(DX*1), Y0, Y0
+	VPSHUFB        widen6AVX2<>+0(SB), Y0, Y0
+	MOVQ           24(CX), DI
+	PREFETCHT1     64(DI)(DX*1)
+	MOVQ           72(CX), R8
+	PREFETCHT1     64(R8)(DX*1)
+	VBROADCASTI128 (DI)(DX*1), Y1
+	VINSERTI128    $0x01, (R8)(DX*1), Y1, Y1
+	VPSHUFB        widen6AVX2<>+0(SB), Y1, Y1
+	VPUNPCKLQDQ    Y1, Y0, Y2
+	VPUNPCKHQDQ    Y1, Y0, Y0
+	VPSHUFB        narrow6AVX2<>+0(SB), Y2, Y2
+	MOVQ           (AX), DI
+	VMOVDQU        joinAVX2<>+0(SB), Y1
+	VPERMD         Y2, Y1, Y2
+	VMOVDQU        X2, (DI)(SI*1)
+	VEXTRACTI128   $0x01, Y2, X1
+	VMOVQ          X1, 16(DI)(SI*1)
+	VPSHUFB        narrow6AVX2<>+0(SB), Y0, Y0
+	MOVQ           8(AX), DI
+	VMOVDQU        joinAVX2<>+0(SB), Y1
+	VPERMD         Y0, Y1, Y0
+	VMOVDQU        X0, (DI)(SI*1)
+	VEXTRACTI128   $0x01, Y0, X0
+	VMOVQ          X0, 16(DI)(SI*1)
+	ADDQ           $0x00000018, SI
+	ADDQ           $0x00000060, CX
+	DECQ           BX
+	JNZ            block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+DATA widen6AVX2<>+0(SB)/1, $0x00
+DATA widen6AVX2<>+1(SB)/1, $0x01
+DATA widen6AVX2<>+2(SB)/1, $0x02
+DATA widen6AVX2<>+3(SB)/1, $0x03
+DATA widen6AVX2<>+4(SB)/1, $0x04
+DATA widen6AVX2<>+5(SB)/1, $0x05
+DATA widen6AVX2<>+6(SB)/1, $0x06
+DATA widen6AVX2<>+7(SB)/1, $0x07
+DATA widen6AVX2<>+8(SB)/1, $0x06
+DATA widen6AVX2<>+9(SB)/1, $0x07
+DATA widen6AVX2<>+10(SB)/1, $0x08
+DATA widen6AVX2<>+11(SB)/1, $0x09
+DATA widen6AVX2<>+12(SB)/1, $0x0a
+DATA widen6AVX2<>+13(SB)/1, $0x0b
+DATA widen6AVX2<>+14(SB)/1, $0x0c
+DATA widen6AVX2<>+15(SB)/1, $0x0d
+DATA widen6AVX2<>+16(SB)/1, $0x00
+DATA widen6AVX2<>+17(SB)/1, $0x01
+DATA widen6AVX2<>+18(SB)/1, $0x02
+DATA widen6AVX2<>+19(SB)/1, $0x03
+DATA widen6AVX2<>+20(SB)/1, $0x04
+DATA widen6AVX2<>+21(SB)/1, $0x05
+DATA widen6AVX2<>+22(SB)/1, $0x06
+DATA widen6AVX2<>+23(SB)/1, $0x07
+DATA widen6AVX2<>+24(SB)/1, $0x06
+DATA widen6AVX2<>+25(SB)/1, $0x07
+DATA widen6AVX2<>+26(SB)/1, $0x08
+DATA widen6AVX2<>+27(SB)/1, $0x09
+DATA widen6AVX2<>+28(SB)/1, $0x0a
+DATA widen6AVX2<>+29(SB)/1, $0x0b
+DATA widen6AVX2<>+30(SB)/1, $0x0c
+DATA widen6AVX2<>+31(SB)/1, $0x0d
+GLOBL widen6AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA narrow6AVX2<>+0(SB)/1, $0x00
+DATA narrow6AVX2<>+1(SB)/1, $0x01
+DATA narrow6AVX2<>+2(SB)/1, $0x02
+DATA narrow6AVX2<>+3(SB)/1, $0x03
+DATA narrow6AVX2<>+4(SB)/1, $0x04
+DATA narrow6AVX2<>+5(SB)/1, $0x05
+DATA narrow6AVX2<>+6(SB)/1, $0x08
+DATA narrow6AVX2<>+7(SB)/1, $0x09
+DATA narrow6AVX2<>+8(SB)/1, $0x0a
+DATA narrow6AVX2<>+9(SB)/1, $0x0b
+DATA narrow6AVX2<>+10(SB)/1, $0x0c
+DATA narrow6AVX2<>+11(SB)/1, $0x0d
+DATA narrow6AVX2<>+12(SB)/1, $0x00
+DATA narrow6AVX2<>+13(SB)/1, $0x01
+DATA narrow6AVX2<>+14(SB)/1, $0x02
+DATA narrow6AVX2<>+15(SB)/1, $0x03
+DATA narrow6AVX2<>+16(SB)/1, $0x00
+DATA narrow6AVX2<>+17(SB)/1, $0x01
+DATA narrow6AVX2<>+18(SB)/1, $0x02
+DATA narrow6AVX2<>+19(SB)/1, $0x03
+DATA narrow6AVX2<>+20(SB)/1, $0x04
+DATA narrow6AVX2<>+21(SB)/1, $0x05
+DATA narrow6AVX2<>+22(SB)/1, $0x08
+DATA narrow6AVX2<>+23(SB)/1, $0x09
+DATA narrow6AVX2<>+24(SB)/1, $0x0a
+DATA narrow6AVX2<>+25(SB)/1, $0x0b
+DATA narrow6AVX2<>+26(SB)/1, $0x0c
+DATA narrow6AVX2<>+27(SB)/1, $0x0d
+DATA narrow6AVX2<>+28(SB)/1, $0x00
+DATA narrow6AVX2<>+29(SB)/1, $0x01
+DATA narrow6AVX2<>+30(SB)/1, $0x02
+DATA narrow6AVX2<>+31(SB)/1, $0x03
+GLOBL narrow6AVX2<>(SB), RODATA|NOPTR, $32
 
 // func transpose8AVX2(dst **byte, rows *byte, at int, blocks int)
 // Requires: AVX, AVX2, MMX+

@@ -8,6 +8,12 @@ package bilinear
 func greyBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int {
 	panic("not amd64")
 }
+func rgbBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int {
+	panic("not amd64")
+}
+func rgbaBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int {
+	panic("not amd64")
+}
 func bandsBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int {
 	panic("not amd64")
 }

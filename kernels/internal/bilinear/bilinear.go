@@ -58,6 +58,10 @@ func (s *Source) Run(dst []byte, start Position, lo, hi int, weights *[32][32][4
 	routine := vec.ByType(s.t, bandsBytesAVX2, bandsWordsAVX2, bandsShortsAVX2, bandsFloatsAVX2)
 	if s.bands == 1 {
 		routine = vec.ByType(s.t, greyBytesAVX2, greyWordsAVX2, greyShortsAVX2, greyFloatsAVX2)
+	} else if pixel == 3 {
+		routine = rgbBytesAVX2
+	} else if size == 1 && s.bands == 4 {
+		routine = rgbaBytesAVX2
 	}
 	run := func(first, blocks int) (left int) {
 		for band := 0; band < s.bands; band += 4 {

@@ -9,6 +9,16 @@ package bilinear
 //go:noescape
 func greyBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
 
+// rgbBytesAVX2 computes blocks, or stops at an origin beyond one of the last values. It returns how many are left.
+//
+//go:noescape
+func rgbBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+
+// rgbaBytesAVX2 computes blocks, or stops at an origin beyond one of the last values. It returns how many are left.
+//
+//go:noescape
+func rgbaBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+
 // bandsBytesAVX2 computes blocks, or stops at an origin beyond one of the last values. It returns how many are left.
 //
 //go:noescape

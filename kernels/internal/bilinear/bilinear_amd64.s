@@ -48,79 +48,61 @@ block:
 	VPTEST       Y0, Y0
 	JNZ          done
 	VMOVDQU      Y2, (SP)
+	VPSLLD       $0x08, Y1, Y0
+	VPSUBD       Y1, Y0, Y0
+	VPADDD       all32ndsAVX2<>+0(SB), Y0, Y0
 	MOVL         (SP), R8
-	VPBROADCASTQ (CX)(R8*1), Y0
-	VPBROADCASTQ (DX)(R8*1), Y4
-	MOVL         4(SP), R8
-	VPBROADCASTQ (CX)(R8*1), Y2
-	VPBLENDD     $0x0c, Y2, Y0, Y0
+	VPBROADCASTQ (CX)(R8*1), Y1
 	VPBROADCASTQ (DX)(R8*1), Y2
-	VPBLENDD     $0x0c, Y2, Y4, Y4
+	MOVL         4(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y4
+	VPBLENDD     $0x0c, Y4, Y1, Y1
+	VPBROADCASTQ (DX)(R8*1), Y4
+	VPBLENDD     $0x0c, Y4, Y2, Y2
 	MOVL         8(SP), R8
-	VPBROADCASTQ (CX)(R8*1), Y2
-	VPBROADCASTQ (DX)(R8*1), Y5
+	VPBROADCASTQ (CX)(R8*1), Y5
+	VPBROADCASTQ (DX)(R8*1), Y4
 	MOVL         12(SP), R8
 	VPBROADCASTQ (CX)(R8*1), Y6
-	VPBLENDD     $0x0c, Y6, Y2, Y2
-	VPBROADCASTQ (DX)(R8*1), Y6
 	VPBLENDD     $0x0c, Y6, Y5, Y5
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x0c, Y6, Y4, Y4
 	MOVL         16(SP), R8
 	VPBROADCASTQ (CX)(R8*1), Y6
-	VPBLENDD     $0x30, Y6, Y0, Y0
+	VPBLENDD     $0x30, Y6, Y1, Y1
 	VPBROADCASTQ (DX)(R8*1), Y6
-	VPBLENDD     $0x30, Y6, Y4, Y4
+	VPBLENDD     $0x30, Y6, Y2, Y2
 	MOVL         20(SP), R8
 	VPBROADCASTQ (CX)(R8*1), Y6
-	VPBLENDD     $0xc0, Y6, Y0, Y0
+	VPBLENDD     $0xc0, Y6, Y1, Y1
 	VPBROADCASTQ (DX)(R8*1), Y6
-	VPBLENDD     $0xc0, Y6, Y4, Y4
+	VPBLENDD     $0xc0, Y6, Y2, Y2
 	MOVL         24(SP), R8
 	VPBROADCASTQ (CX)(R8*1), Y6
-	VPBLENDD     $0x30, Y6, Y2, Y2
-	VPBROADCASTQ (DX)(R8*1), Y6
 	VPBLENDD     $0x30, Y6, Y5, Y5
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y4, Y4
 	MOVL         28(SP), R8
 	VPBROADCASTQ (CX)(R8*1), Y6
-	VPBLENDD     $0xc0, Y6, Y2, Y2
-	VPBROADCASTQ (DX)(R8*1), Y6
 	VPBLENDD     $0xc0, Y6, Y5, Y5
-	VCVTDQ2PS    Y1, Y1
-	VMULPS       a32ndAVX2<>+0(SB), Y1, Y1
-	VMOVDQU      oneAVX2<>+0(SB), Y6
-	VSUBPS       Y1, Y6, Y6
-	VCVTDQ2PS    Y3, Y3
-	VMULPS       a32ndAVX2<>+0(SB), Y3, Y3
-	VMOVDQU      oneAVX2<>+0(SB), Y7
-	VSUBPS       Y3, Y7, Y7
-	VSHUFPS      $0x88, Y2, Y0, Y8
-	VPSHUFB      widenBytes0by4AVX2<>+0(SB), Y8, Y8
-	VCVTDQ2PS    Y8, Y8
-	VMULPS       Y7, Y6, Y9
-	VMULPS       Y9, Y8, Y8
-	VSHUFPS      $0x88, Y2, Y0, Y0
-	VPSHUFB      widenBytes1by4AVX2<>+0(SB), Y0, Y0
-	VCVTDQ2PS    Y0, Y0
-	VMULPS       Y7, Y1, Y2
-	VMULPS       Y2, Y0, Y0
-	VADDPS       Y0, Y8, Y0
-	VSHUFPS      $0x88, Y5, Y4, Y2
-	VPSHUFB      widenBytes0by4AVX2<>+0(SB), Y2, Y2
-	VCVTDQ2PS    Y2, Y2
-	VMULPS       Y3, Y6, Y6
-	VMULPS       Y6, Y2, Y2
-	VADDPS       Y2, Y0, Y2
-	VSHUFPS      $0x88, Y5, Y4, Y0
-	VPSHUFB      widenBytes1by4AVX2<>+0(SB), Y0, Y0
-	VCVTDQ2PS    Y0, Y0
-	VMULPS       Y3, Y1, Y1
-	VMULPS       Y1, Y0, Y0
-	VADDPS       Y0, Y2, Y0
-	VADDPS       biasAVX2<>+0(SB), Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y4, Y4
+	VSHUFPS      $0x88, Y5, Y1, Y1
+	VPMADDUBSW   Y0, Y1, Y1
+	VSHUFPS      $0x88, Y4, Y2, Y2
+	VPMADDUBSW   Y0, Y2, Y2
+	VPSLLD       $0x10, Y2, Y0
+	VORPS        Y0, Y1, Y0
+	VPSLLD       $0x10, Y3, Y1
+	VPSUBD       Y3, Y1, Y1
+	VPADDD       all32ndsAVX2<>+0(SB), Y1, Y1
+	VPMADDWD     Y1, Y0, Y0
+	VPADDD       halfAVX2<>+0(SB), Y0, Y0
 	VPSRLD       $0x0a, Y0, Y0
-	VPSHUFB      lowestAVX2<>+0(SB), Y0, Y0
-	VMOVD        X0, (AX)
-	VEXTRACTI128 $0x01, Y0, X0
-	VMOVD        X0, 4(AX)
+	VEXTRACTI128 $0x01, Y0, X1
+	VPACKUSDW    X1, X0, X1
+	VPACKUSWB    X1, X1, X1
+	VMOVQ        X1, (AX)
 	ADDQ         $0x00000008, AX
 	ADDQ         $0x00000020, BX
 	ADDQ         $0x00000020, SI
@@ -166,209 +148,612 @@ DATA last32ndAVX2<>+30(SB)/1, $0x00
 DATA last32ndAVX2<>+31(SB)/1, $0x00
 GLOBL last32ndAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA a32ndAVX2<>+0(SB)/1, $0x00
-DATA a32ndAVX2<>+1(SB)/1, $0x00
-DATA a32ndAVX2<>+2(SB)/1, $0x00
-DATA a32ndAVX2<>+3(SB)/1, $0x3d
-DATA a32ndAVX2<>+4(SB)/1, $0x00
-DATA a32ndAVX2<>+5(SB)/1, $0x00
-DATA a32ndAVX2<>+6(SB)/1, $0x00
-DATA a32ndAVX2<>+7(SB)/1, $0x3d
-DATA a32ndAVX2<>+8(SB)/1, $0x00
-DATA a32ndAVX2<>+9(SB)/1, $0x00
-DATA a32ndAVX2<>+10(SB)/1, $0x00
-DATA a32ndAVX2<>+11(SB)/1, $0x3d
-DATA a32ndAVX2<>+12(SB)/1, $0x00
-DATA a32ndAVX2<>+13(SB)/1, $0x00
-DATA a32ndAVX2<>+14(SB)/1, $0x00
-DATA a32ndAVX2<>+15(SB)/1, $0x3d
-DATA a32ndAVX2<>+16(SB)/1, $0x00
-DATA a32ndAVX2<>+17(SB)/1, $0x00
-DATA a32ndAVX2<>+18(SB)/1, $0x00
-DATA a32ndAVX2<>+19(SB)/1, $0x3d
-DATA a32ndAVX2<>+20(SB)/1, $0x00
-DATA a32ndAVX2<>+21(SB)/1, $0x00
-DATA a32ndAVX2<>+22(SB)/1, $0x00
-DATA a32ndAVX2<>+23(SB)/1, $0x3d
-DATA a32ndAVX2<>+24(SB)/1, $0x00
-DATA a32ndAVX2<>+25(SB)/1, $0x00
-DATA a32ndAVX2<>+26(SB)/1, $0x00
-DATA a32ndAVX2<>+27(SB)/1, $0x3d
-DATA a32ndAVX2<>+28(SB)/1, $0x00
-DATA a32ndAVX2<>+29(SB)/1, $0x00
-DATA a32ndAVX2<>+30(SB)/1, $0x00
-DATA a32ndAVX2<>+31(SB)/1, $0x3d
-GLOBL a32ndAVX2<>(SB), RODATA|NOPTR, $32
+DATA all32ndsAVX2<>+0(SB)/1, $0x20
+DATA all32ndsAVX2<>+1(SB)/1, $0x00
+DATA all32ndsAVX2<>+2(SB)/1, $0x00
+DATA all32ndsAVX2<>+3(SB)/1, $0x00
+DATA all32ndsAVX2<>+4(SB)/1, $0x20
+DATA all32ndsAVX2<>+5(SB)/1, $0x00
+DATA all32ndsAVX2<>+6(SB)/1, $0x00
+DATA all32ndsAVX2<>+7(SB)/1, $0x00
+DATA all32ndsAVX2<>+8(SB)/1, $0x20
+DATA all32ndsAVX2<>+9(SB)/1, $0x00
+DATA all32ndsAVX2<>+10(SB)/1, $0x00
+DATA all32ndsAVX2<>+11(SB)/1, $0x00
+DATA all32ndsAVX2<>+12(SB)/1, $0x20
+DATA all32ndsAVX2<>+13(SB)/1, $0x00
+DATA all32ndsAVX2<>+14(SB)/1, $0x00
+DATA all32ndsAVX2<>+15(SB)/1, $0x00
+DATA all32ndsAVX2<>+16(SB)/1, $0x20
+DATA all32ndsAVX2<>+17(SB)/1, $0x00
+DATA all32ndsAVX2<>+18(SB)/1, $0x00
+DATA all32ndsAVX2<>+19(SB)/1, $0x00
+DATA all32ndsAVX2<>+20(SB)/1, $0x20
+DATA all32ndsAVX2<>+21(SB)/1, $0x00
+DATA all32ndsAVX2<>+22(SB)/1, $0x00
+DATA all32ndsAVX2<>+23(SB)/1, $0x00
+DATA all32ndsAVX2<>+24(SB)/1, $0x20
+DATA all32ndsAVX2<>+25(SB)/1, $0x00
+DATA all32ndsAVX2<>+26(SB)/1, $0x00
+DATA all32ndsAVX2<>+27(SB)/1, $0x00
+DATA all32ndsAVX2<>+28(SB)/1, $0x20
+DATA all32ndsAVX2<>+29(SB)/1, $0x00
+DATA all32ndsAVX2<>+30(SB)/1, $0x00
+DATA all32ndsAVX2<>+31(SB)/1, $0x00
+GLOBL all32ndsAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA oneAVX2<>+0(SB)/1, $0x00
-DATA oneAVX2<>+1(SB)/1, $0x00
-DATA oneAVX2<>+2(SB)/1, $0x80
-DATA oneAVX2<>+3(SB)/1, $0x3f
-DATA oneAVX2<>+4(SB)/1, $0x00
-DATA oneAVX2<>+5(SB)/1, $0x00
-DATA oneAVX2<>+6(SB)/1, $0x80
-DATA oneAVX2<>+7(SB)/1, $0x3f
-DATA oneAVX2<>+8(SB)/1, $0x00
-DATA oneAVX2<>+9(SB)/1, $0x00
-DATA oneAVX2<>+10(SB)/1, $0x80
-DATA oneAVX2<>+11(SB)/1, $0x3f
-DATA oneAVX2<>+12(SB)/1, $0x00
-DATA oneAVX2<>+13(SB)/1, $0x00
-DATA oneAVX2<>+14(SB)/1, $0x80
-DATA oneAVX2<>+15(SB)/1, $0x3f
-DATA oneAVX2<>+16(SB)/1, $0x00
-DATA oneAVX2<>+17(SB)/1, $0x00
-DATA oneAVX2<>+18(SB)/1, $0x80
-DATA oneAVX2<>+19(SB)/1, $0x3f
-DATA oneAVX2<>+20(SB)/1, $0x00
-DATA oneAVX2<>+21(SB)/1, $0x00
-DATA oneAVX2<>+22(SB)/1, $0x80
-DATA oneAVX2<>+23(SB)/1, $0x3f
-DATA oneAVX2<>+24(SB)/1, $0x00
-DATA oneAVX2<>+25(SB)/1, $0x00
-DATA oneAVX2<>+26(SB)/1, $0x80
-DATA oneAVX2<>+27(SB)/1, $0x3f
-DATA oneAVX2<>+28(SB)/1, $0x00
-DATA oneAVX2<>+29(SB)/1, $0x00
-DATA oneAVX2<>+30(SB)/1, $0x80
-DATA oneAVX2<>+31(SB)/1, $0x3f
-GLOBL oneAVX2<>(SB), RODATA|NOPTR, $32
+DATA halfAVX2<>+0(SB)/1, $0x00
+DATA halfAVX2<>+1(SB)/1, $0x02
+DATA halfAVX2<>+2(SB)/1, $0x00
+DATA halfAVX2<>+3(SB)/1, $0x00
+DATA halfAVX2<>+4(SB)/1, $0x00
+DATA halfAVX2<>+5(SB)/1, $0x02
+DATA halfAVX2<>+6(SB)/1, $0x00
+DATA halfAVX2<>+7(SB)/1, $0x00
+DATA halfAVX2<>+8(SB)/1, $0x00
+DATA halfAVX2<>+9(SB)/1, $0x02
+DATA halfAVX2<>+10(SB)/1, $0x00
+DATA halfAVX2<>+11(SB)/1, $0x00
+DATA halfAVX2<>+12(SB)/1, $0x00
+DATA halfAVX2<>+13(SB)/1, $0x02
+DATA halfAVX2<>+14(SB)/1, $0x00
+DATA halfAVX2<>+15(SB)/1, $0x00
+DATA halfAVX2<>+16(SB)/1, $0x00
+DATA halfAVX2<>+17(SB)/1, $0x02
+DATA halfAVX2<>+18(SB)/1, $0x00
+DATA halfAVX2<>+19(SB)/1, $0x00
+DATA halfAVX2<>+20(SB)/1, $0x00
+DATA halfAVX2<>+21(SB)/1, $0x02
+DATA halfAVX2<>+22(SB)/1, $0x00
+DATA halfAVX2<>+23(SB)/1, $0x00
+DATA halfAVX2<>+24(SB)/1, $0x00
+DATA halfAVX2<>+25(SB)/1, $0x02
+DATA halfAVX2<>+26(SB)/1, $0x00
+DATA halfAVX2<>+27(SB)/1, $0x00
+DATA halfAVX2<>+28(SB)/1, $0x00
+DATA halfAVX2<>+29(SB)/1, $0x02
+DATA halfAVX2<>+30(SB)/1, $0x00
+DATA halfAVX2<>+31(SB)/1, $0x00
+GLOBL halfAVX2<>(SB), RODATA|NOPTR, $32
 
-DATA widenBytes0by4AVX2<>+0(SB)/1, $0x00
-DATA widenBytes0by4AVX2<>+1(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+2(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+3(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+4(SB)/1, $0x04
-DATA widenBytes0by4AVX2<>+5(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+6(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+7(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+8(SB)/1, $0x08
-DATA widenBytes0by4AVX2<>+9(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+10(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+11(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+12(SB)/1, $0x0c
-DATA widenBytes0by4AVX2<>+13(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+14(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+15(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+16(SB)/1, $0x00
-DATA widenBytes0by4AVX2<>+17(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+18(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+19(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+20(SB)/1, $0x04
-DATA widenBytes0by4AVX2<>+21(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+22(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+23(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+24(SB)/1, $0x08
-DATA widenBytes0by4AVX2<>+25(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+26(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+27(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+28(SB)/1, $0x0c
-DATA widenBytes0by4AVX2<>+29(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+30(SB)/1, $0x80
-DATA widenBytes0by4AVX2<>+31(SB)/1, $0x80
-GLOBL widenBytes0by4AVX2<>(SB), RODATA|NOPTR, $32
+// func rgbBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+// Requires: AVX, AVX2
+TEXT ·rgbBytesAVX2(SB), NOSPLIT, $64-88
+	MOVQ    dst+0(FP), AX
+	MOVLQSX pixel+68(FP), CX
+	MOVQ    src+8(FP), CX
+	MOVLQSX stride+72(FP), DX
+	ADDQ    CX, DX
+	MOVQ    xs+16(FP), BX
+	MOVQ    ys+24(FP), SI
+	MOVQ    blocks+40(FP), DI
 
-DATA widenBytes1by4AVX2<>+0(SB)/1, $0x01
-DATA widenBytes1by4AVX2<>+1(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+2(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+3(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+4(SB)/1, $0x05
-DATA widenBytes1by4AVX2<>+5(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+6(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+7(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+8(SB)/1, $0x09
-DATA widenBytes1by4AVX2<>+9(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+10(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+11(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+12(SB)/1, $0x0d
-DATA widenBytes1by4AVX2<>+13(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+14(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+15(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+16(SB)/1, $0x01
-DATA widenBytes1by4AVX2<>+17(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+18(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+19(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+20(SB)/1, $0x05
-DATA widenBytes1by4AVX2<>+21(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+22(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+23(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+24(SB)/1, $0x09
-DATA widenBytes1by4AVX2<>+25(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+26(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+27(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+28(SB)/1, $0x0d
-DATA widenBytes1by4AVX2<>+29(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+30(SB)/1, $0x80
-DATA widenBytes1by4AVX2<>+31(SB)/1, $0x80
-GLOBL widenBytes1by4AVX2<>(SB), RODATA|NOPTR, $32
+block:
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS x+48(FP), Y1
+	VPADDD       (BX), Y1, Y1
+	VPSRAD       $0x0a, Y1, Y2
+	VBROADCASTSS lastX+56(FP), Y3
+	VPMINUD      Y3, Y2, Y3
+	VXORPS       Y3, Y2, Y3
+	VPOR         Y3, Y0, Y0
+	VBROADCASTSS pixel+68(FP), Y3
+	VPMULLD      Y3, Y2, Y2
+	VPSRLD       $0x05, Y1, Y1
+	VANDPS       last32ndAVX2<>+0(SB), Y1, Y1
+	VBROADCASTSS y+52(FP), Y3
+	VPADDD       (SI), Y3, Y3
+	VPSRAD       $0x0a, Y3, Y4
+	VBROADCASTSS lastY+60(FP), Y5
+	VPMINUD      Y5, Y4, Y5
+	VXORPS       Y5, Y4, Y5
+	VPOR         Y5, Y0, Y0
+	VBROADCASTSS stride+72(FP), Y5
+	VPMULLD      Y5, Y4, Y4
+	VPSRLD       $0x05, Y3, Y3
+	VANDPS       last32ndAVX2<>+0(SB), Y3, Y3
+	VPADDD       Y2, Y4, Y2
+	VBROADCASTSS lastOffset+64(FP), Y4
+	VPMINUD      Y4, Y2, Y4
+	VXORPS       Y4, Y2, Y4
+	VPOR         Y4, Y0, Y0
+	VPTEST       Y0, Y0
+	JNZ          done
+	VMOVDQU      Y2, (SP)
+	MOVL         (SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y0
+	VPBROADCASTQ (DX)(R8*1), Y4
+	MOVL         4(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y2
+	VPBLENDD     $0x0c, Y2, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y2
+	VPBLENDD     $0x0c, Y2, Y4, Y4
+	MOVL         8(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y2
+	VPBROADCASTQ (DX)(R8*1), Y5
+	MOVL         12(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x0c, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x0c, Y6, Y5, Y5
+	MOVL         16(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y4, Y4
+	MOVL         20(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y4, Y4
+	MOVL         24(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y5, Y5
+	MOVL         28(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y5, Y5
+	VPSLLD       $0x08, Y1, Y6
+	VPSUBD       Y1, Y6, Y1
+	VPADDD       all32ndsAVX2<>+0(SB), Y1, Y1
+	VPSLLD       $0x10, Y3, Y6
+	VPSUBD       Y3, Y6, Y3
+	VPADDD       all32ndsAVX2<>+0(SB), Y3, Y3
+	VPSHUFB      across03AVX2<>+0(SB), Y1, Y6
+	VPSHUFB      beside3AVX2<>+0(SB), Y0, Y0
+	VPMADDUBSW   Y6, Y0, Y0
+	VPSHUFB      beside3AVX2<>+0(SB), Y4, Y4
+	VPMADDUBSW   Y6, Y4, Y4
+	VPUNPCKLWD   Y4, Y0, Y6
+	VPSHUFD      $0x00, Y3, Y7
+	VPMADDWD     Y7, Y6, Y6
+	VPADDD       halfAVX2<>+0(SB), Y6, Y6
+	VPSRLD       $0x0a, Y6, Y6
+	VPUNPCKHWD   Y4, Y0, Y0
+	VPSHUFD      $0x55, Y3, Y4
+	VPMADDWD     Y4, Y0, Y0
+	VPADDD       halfAVX2<>+0(SB), Y0, Y0
+	VPSRLD       $0x0a, Y0, Y0
+	VPSHUFB      across13AVX2<>+0(SB), Y1, Y1
+	VPSHUFB      beside3AVX2<>+0(SB), Y2, Y2
+	VPMADDUBSW   Y1, Y2, Y2
+	VPSHUFB      beside3AVX2<>+0(SB), Y5, Y4
+	VPMADDUBSW   Y1, Y4, Y5
+	VPUNPCKLWD   Y5, Y2, Y1
+	VPSHUFD      $0xaa, Y3, Y4
+	VPMADDWD     Y4, Y1, Y1
+	VPADDD       halfAVX2<>+0(SB), Y1, Y1
+	VPSRLD       $0x0a, Y1, Y1
+	VPUNPCKHWD   Y5, Y2, Y2
+	VPSHUFD      $0xff, Y3, Y3
+	VPMADDWD     Y3, Y2, Y2
+	VPADDD       halfAVX2<>+0(SB), Y2, Y2
+	VPSRLD       $0x0a, Y2, Y2
+	VPACKUSDW    Y0, Y6, Y6
+	VPACKUSDW    Y2, Y1, Y1
+	VPACKUSWB    Y1, Y6, Y6
+	VPSHUFB      narrow3AVX2<>+0(SB), Y6, Y0
+	VMOVDQU      joinAVX2<>+0(SB), Y1
+	VPERMD       Y0, Y1, Y0
+	VMOVDQU      X0, (AX)
+	VEXTRACTI128 $0x01, Y0, X0
+	VMOVQ        X0, 16(AX)
+	ADDQ         $0x00000018, AX
+	ADDQ         $0x00000020, BX
+	ADDQ         $0x00000020, SI
+	DECQ         DI
+	JNZ          block
 
-DATA biasAVX2<>+0(SB)/1, $0x00
-DATA biasAVX2<>+1(SB)/1, $0x02
-DATA biasAVX2<>+2(SB)/1, $0x00
-DATA biasAVX2<>+3(SB)/1, $0x46
-DATA biasAVX2<>+4(SB)/1, $0x00
-DATA biasAVX2<>+5(SB)/1, $0x02
-DATA biasAVX2<>+6(SB)/1, $0x00
-DATA biasAVX2<>+7(SB)/1, $0x46
-DATA biasAVX2<>+8(SB)/1, $0x00
-DATA biasAVX2<>+9(SB)/1, $0x02
-DATA biasAVX2<>+10(SB)/1, $0x00
-DATA biasAVX2<>+11(SB)/1, $0x46
-DATA biasAVX2<>+12(SB)/1, $0x00
-DATA biasAVX2<>+13(SB)/1, $0x02
-DATA biasAVX2<>+14(SB)/1, $0x00
-DATA biasAVX2<>+15(SB)/1, $0x46
-DATA biasAVX2<>+16(SB)/1, $0x00
-DATA biasAVX2<>+17(SB)/1, $0x02
-DATA biasAVX2<>+18(SB)/1, $0x00
-DATA biasAVX2<>+19(SB)/1, $0x46
-DATA biasAVX2<>+20(SB)/1, $0x00
-DATA biasAVX2<>+21(SB)/1, $0x02
-DATA biasAVX2<>+22(SB)/1, $0x00
-DATA biasAVX2<>+23(SB)/1, $0x46
-DATA biasAVX2<>+24(SB)/1, $0x00
-DATA biasAVX2<>+25(SB)/1, $0x02
-DATA biasAVX2<>+26(SB)/1, $0x00
-DATA biasAVX2<>+27(SB)/1, $0x46
-DATA biasAVX2<>+28(SB)/1, $0x00
-DATA biasAVX2<>+29(SB)/1, $0x02
-DATA biasAVX2<>+30(SB)/1, $0x00
-DATA biasAVX2<>+31(SB)/1, $0x46
-GLOBL biasAVX2<>(SB), RODATA|NOPTR, $32
+done:
+	MOVQ DI, ret+80(FP)
+	VZEROUPPER
+	RET
 
-DATA lowestAVX2<>+0(SB)/1, $0x00
-DATA lowestAVX2<>+1(SB)/1, $0x04
-DATA lowestAVX2<>+2(SB)/1, $0x08
-DATA lowestAVX2<>+3(SB)/1, $0x0c
-DATA lowestAVX2<>+4(SB)/1, $0x00
-DATA lowestAVX2<>+5(SB)/1, $0x04
-DATA lowestAVX2<>+6(SB)/1, $0x08
-DATA lowestAVX2<>+7(SB)/1, $0x0c
-DATA lowestAVX2<>+8(SB)/1, $0x00
-DATA lowestAVX2<>+9(SB)/1, $0x04
-DATA lowestAVX2<>+10(SB)/1, $0x08
-DATA lowestAVX2<>+11(SB)/1, $0x0c
-DATA lowestAVX2<>+12(SB)/1, $0x00
-DATA lowestAVX2<>+13(SB)/1, $0x04
-DATA lowestAVX2<>+14(SB)/1, $0x08
-DATA lowestAVX2<>+15(SB)/1, $0x0c
-DATA lowestAVX2<>+16(SB)/1, $0x00
-DATA lowestAVX2<>+17(SB)/1, $0x04
-DATA lowestAVX2<>+18(SB)/1, $0x08
-DATA lowestAVX2<>+19(SB)/1, $0x0c
-DATA lowestAVX2<>+20(SB)/1, $0x00
-DATA lowestAVX2<>+21(SB)/1, $0x04
-DATA lowestAVX2<>+22(SB)/1, $0x08
-DATA lowestAVX2<>+23(SB)/1, $0x0c
-DATA lowestAVX2<>+24(SB)/1, $0x00
-DATA lowestAVX2<>+25(SB)/1, $0x04
-DATA lowestAVX2<>+26(SB)/1, $0x08
-DATA lowestAVX2<>+27(SB)/1, $0x0c
-DATA lowestAVX2<>+28(SB)/1, $0x00
-DATA lowestAVX2<>+29(SB)/1, $0x04
-DATA lowestAVX2<>+30(SB)/1, $0x08
-DATA lowestAVX2<>+31(SB)/1, $0x0c
-GLOBL lowestAVX2<>(SB), RODATA|NOPTR, $32
+DATA across03AVX2<>+0(SB)/1, $0x00
+DATA across03AVX2<>+1(SB)/1, $0x01
+DATA across03AVX2<>+2(SB)/1, $0x00
+DATA across03AVX2<>+3(SB)/1, $0x01
+DATA across03AVX2<>+4(SB)/1, $0x00
+DATA across03AVX2<>+5(SB)/1, $0x01
+DATA across03AVX2<>+6(SB)/1, $0x00
+DATA across03AVX2<>+7(SB)/1, $0x01
+DATA across03AVX2<>+8(SB)/1, $0x04
+DATA across03AVX2<>+9(SB)/1, $0x05
+DATA across03AVX2<>+10(SB)/1, $0x04
+DATA across03AVX2<>+11(SB)/1, $0x05
+DATA across03AVX2<>+12(SB)/1, $0x04
+DATA across03AVX2<>+13(SB)/1, $0x05
+DATA across03AVX2<>+14(SB)/1, $0x04
+DATA across03AVX2<>+15(SB)/1, $0x05
+DATA across03AVX2<>+16(SB)/1, $0x00
+DATA across03AVX2<>+17(SB)/1, $0x01
+DATA across03AVX2<>+18(SB)/1, $0x00
+DATA across03AVX2<>+19(SB)/1, $0x01
+DATA across03AVX2<>+20(SB)/1, $0x00
+DATA across03AVX2<>+21(SB)/1, $0x01
+DATA across03AVX2<>+22(SB)/1, $0x00
+DATA across03AVX2<>+23(SB)/1, $0x01
+DATA across03AVX2<>+24(SB)/1, $0x04
+DATA across03AVX2<>+25(SB)/1, $0x05
+DATA across03AVX2<>+26(SB)/1, $0x04
+DATA across03AVX2<>+27(SB)/1, $0x05
+DATA across03AVX2<>+28(SB)/1, $0x04
+DATA across03AVX2<>+29(SB)/1, $0x05
+DATA across03AVX2<>+30(SB)/1, $0x04
+DATA across03AVX2<>+31(SB)/1, $0x05
+GLOBL across03AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA beside3AVX2<>+0(SB)/1, $0x00
+DATA beside3AVX2<>+1(SB)/1, $0x03
+DATA beside3AVX2<>+2(SB)/1, $0x01
+DATA beside3AVX2<>+3(SB)/1, $0x04
+DATA beside3AVX2<>+4(SB)/1, $0x02
+DATA beside3AVX2<>+5(SB)/1, $0x05
+DATA beside3AVX2<>+6(SB)/1, $0x03
+DATA beside3AVX2<>+7(SB)/1, $0x06
+DATA beside3AVX2<>+8(SB)/1, $0x08
+DATA beside3AVX2<>+9(SB)/1, $0x0b
+DATA beside3AVX2<>+10(SB)/1, $0x09
+DATA beside3AVX2<>+11(SB)/1, $0x0c
+DATA beside3AVX2<>+12(SB)/1, $0x0a
+DATA beside3AVX2<>+13(SB)/1, $0x0d
+DATA beside3AVX2<>+14(SB)/1, $0x0b
+DATA beside3AVX2<>+15(SB)/1, $0x0e
+DATA beside3AVX2<>+16(SB)/1, $0x00
+DATA beside3AVX2<>+17(SB)/1, $0x03
+DATA beside3AVX2<>+18(SB)/1, $0x01
+DATA beside3AVX2<>+19(SB)/1, $0x04
+DATA beside3AVX2<>+20(SB)/1, $0x02
+DATA beside3AVX2<>+21(SB)/1, $0x05
+DATA beside3AVX2<>+22(SB)/1, $0x03
+DATA beside3AVX2<>+23(SB)/1, $0x06
+DATA beside3AVX2<>+24(SB)/1, $0x08
+DATA beside3AVX2<>+25(SB)/1, $0x0b
+DATA beside3AVX2<>+26(SB)/1, $0x09
+DATA beside3AVX2<>+27(SB)/1, $0x0c
+DATA beside3AVX2<>+28(SB)/1, $0x0a
+DATA beside3AVX2<>+29(SB)/1, $0x0d
+DATA beside3AVX2<>+30(SB)/1, $0x0b
+DATA beside3AVX2<>+31(SB)/1, $0x0e
+GLOBL beside3AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA across13AVX2<>+0(SB)/1, $0x08
+DATA across13AVX2<>+1(SB)/1, $0x09
+DATA across13AVX2<>+2(SB)/1, $0x08
+DATA across13AVX2<>+3(SB)/1, $0x09
+DATA across13AVX2<>+4(SB)/1, $0x08
+DATA across13AVX2<>+5(SB)/1, $0x09
+DATA across13AVX2<>+6(SB)/1, $0x08
+DATA across13AVX2<>+7(SB)/1, $0x09
+DATA across13AVX2<>+8(SB)/1, $0x0c
+DATA across13AVX2<>+9(SB)/1, $0x0d
+DATA across13AVX2<>+10(SB)/1, $0x0c
+DATA across13AVX2<>+11(SB)/1, $0x0d
+DATA across13AVX2<>+12(SB)/1, $0x0c
+DATA across13AVX2<>+13(SB)/1, $0x0d
+DATA across13AVX2<>+14(SB)/1, $0x0c
+DATA across13AVX2<>+15(SB)/1, $0x0d
+DATA across13AVX2<>+16(SB)/1, $0x08
+DATA across13AVX2<>+17(SB)/1, $0x09
+DATA across13AVX2<>+18(SB)/1, $0x08
+DATA across13AVX2<>+19(SB)/1, $0x09
+DATA across13AVX2<>+20(SB)/1, $0x08
+DATA across13AVX2<>+21(SB)/1, $0x09
+DATA across13AVX2<>+22(SB)/1, $0x08
+DATA across13AVX2<>+23(SB)/1, $0x09
+DATA across13AVX2<>+24(SB)/1, $0x0c
+DATA across13AVX2<>+25(SB)/1, $0x0d
+DATA across13AVX2<>+26(SB)/1, $0x0c
+DATA across13AVX2<>+27(SB)/1, $0x0d
+DATA across13AVX2<>+28(SB)/1, $0x0c
+DATA across13AVX2<>+29(SB)/1, $0x0d
+DATA across13AVX2<>+30(SB)/1, $0x0c
+DATA across13AVX2<>+31(SB)/1, $0x0d
+GLOBL across13AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA narrow3AVX2<>+0(SB)/1, $0x00
+DATA narrow3AVX2<>+1(SB)/1, $0x01
+DATA narrow3AVX2<>+2(SB)/1, $0x02
+DATA narrow3AVX2<>+3(SB)/1, $0x04
+DATA narrow3AVX2<>+4(SB)/1, $0x05
+DATA narrow3AVX2<>+5(SB)/1, $0x06
+DATA narrow3AVX2<>+6(SB)/1, $0x08
+DATA narrow3AVX2<>+7(SB)/1, $0x09
+DATA narrow3AVX2<>+8(SB)/1, $0x0a
+DATA narrow3AVX2<>+9(SB)/1, $0x0c
+DATA narrow3AVX2<>+10(SB)/1, $0x0d
+DATA narrow3AVX2<>+11(SB)/1, $0x0e
+DATA narrow3AVX2<>+12(SB)/1, $0x10
+DATA narrow3AVX2<>+13(SB)/1, $0x11
+DATA narrow3AVX2<>+14(SB)/1, $0x12
+DATA narrow3AVX2<>+15(SB)/1, $0x14
+DATA narrow3AVX2<>+16(SB)/1, $0x00
+DATA narrow3AVX2<>+17(SB)/1, $0x01
+DATA narrow3AVX2<>+18(SB)/1, $0x02
+DATA narrow3AVX2<>+19(SB)/1, $0x04
+DATA narrow3AVX2<>+20(SB)/1, $0x05
+DATA narrow3AVX2<>+21(SB)/1, $0x06
+DATA narrow3AVX2<>+22(SB)/1, $0x08
+DATA narrow3AVX2<>+23(SB)/1, $0x09
+DATA narrow3AVX2<>+24(SB)/1, $0x0a
+DATA narrow3AVX2<>+25(SB)/1, $0x0c
+DATA narrow3AVX2<>+26(SB)/1, $0x0d
+DATA narrow3AVX2<>+27(SB)/1, $0x0e
+DATA narrow3AVX2<>+28(SB)/1, $0x10
+DATA narrow3AVX2<>+29(SB)/1, $0x11
+DATA narrow3AVX2<>+30(SB)/1, $0x12
+DATA narrow3AVX2<>+31(SB)/1, $0x14
+GLOBL narrow3AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA joinAVX2<>+0(SB)/1, $0x00
+DATA joinAVX2<>+1(SB)/1, $0x00
+DATA joinAVX2<>+2(SB)/1, $0x00
+DATA joinAVX2<>+3(SB)/1, $0x00
+DATA joinAVX2<>+4(SB)/1, $0x01
+DATA joinAVX2<>+5(SB)/1, $0x00
+DATA joinAVX2<>+6(SB)/1, $0x00
+DATA joinAVX2<>+7(SB)/1, $0x00
+DATA joinAVX2<>+8(SB)/1, $0x02
+DATA joinAVX2<>+9(SB)/1, $0x00
+DATA joinAVX2<>+10(SB)/1, $0x00
+DATA joinAVX2<>+11(SB)/1, $0x00
+DATA joinAVX2<>+12(SB)/1, $0x04
+DATA joinAVX2<>+13(SB)/1, $0x00
+DATA joinAVX2<>+14(SB)/1, $0x00
+DATA joinAVX2<>+15(SB)/1, $0x00
+DATA joinAVX2<>+16(SB)/1, $0x05
+DATA joinAVX2<>+17(SB)/1, $0x00
+DATA joinAVX2<>+18(SB)/1, $0x00
+DATA joinAVX2<>+19(SB)/1, $0x00
+DATA joinAVX2<>+20(SB)/1, $0x06
+DATA joinAVX2<>+21(SB)/1, $0x00
+DATA joinAVX2<>+22(SB)/1, $0x00
+DATA joinAVX2<>+23(SB)/1, $0x00
+DATA joinAVX2<>+24(SB)/1, $0x00
+DATA joinAVX2<>+25(SB)/1, $0x00
+DATA joinAVX2<>+26(SB)/1, $0x00
+DATA joinAVX2<>+27(SB)/1, $0x00
+DATA joinAVX2<>+28(SB)/1, $0x00
+DATA joinAVX2<>+29(SB)/1, $0x00
+DATA joinAVX2<>+30(SB)/1, $0x00
+DATA joinAVX2<>+31(SB)/1, $0x00
+GLOBL joinAVX2<>(SB), RODATA|NOPTR, $32
+
+// func rgbaBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
+// Requires: AVX, AVX2
+TEXT ·rgbaBytesAVX2(SB), NOSPLIT, $64-88
+	MOVQ    dst+0(FP), AX
+	MOVLQSX pixel+68(FP), CX
+	MOVQ    src+8(FP), CX
+	MOVLQSX stride+72(FP), DX
+	ADDQ    CX, DX
+	MOVQ    xs+16(FP), BX
+	MOVQ    ys+24(FP), SI
+	MOVQ    blocks+40(FP), DI
+
+block:
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS x+48(FP), Y1
+	VPADDD       (BX), Y1, Y1
+	VPSRAD       $0x0a, Y1, Y2
+	VBROADCASTSS lastX+56(FP), Y3
+	VPMINUD      Y3, Y2, Y3
+	VXORPS       Y3, Y2, Y3
+	VPOR         Y3, Y0, Y0
+	VBROADCASTSS pixel+68(FP), Y3
+	VPMULLD      Y3, Y2, Y2
+	VPSRLD       $0x05, Y1, Y1
+	VANDPS       last32ndAVX2<>+0(SB), Y1, Y1
+	VBROADCASTSS y+52(FP), Y3
+	VPADDD       (SI), Y3, Y3
+	VPSRAD       $0x0a, Y3, Y4
+	VBROADCASTSS lastY+60(FP), Y5
+	VPMINUD      Y5, Y4, Y5
+	VXORPS       Y5, Y4, Y5
+	VPOR         Y5, Y0, Y0
+	VBROADCASTSS stride+72(FP), Y5
+	VPMULLD      Y5, Y4, Y4
+	VPSRLD       $0x05, Y3, Y3
+	VANDPS       last32ndAVX2<>+0(SB), Y3, Y3
+	VPADDD       Y2, Y4, Y2
+	VBROADCASTSS lastOffset+64(FP), Y4
+	VPMINUD      Y4, Y2, Y4
+	VXORPS       Y4, Y2, Y4
+	VPOR         Y4, Y0, Y0
+	VPTEST       Y0, Y0
+	JNZ          done
+	VMOVDQU      Y2, (SP)
+	MOVL         (SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y0
+	VPBROADCASTQ (DX)(R8*1), Y4
+	MOVL         4(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y2
+	VPBLENDD     $0x0c, Y2, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y2
+	VPBLENDD     $0x0c, Y2, Y4, Y4
+	MOVL         8(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y2
+	VPBROADCASTQ (DX)(R8*1), Y5
+	MOVL         12(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x0c, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x0c, Y6, Y5, Y5
+	MOVL         16(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y4, Y4
+	MOVL         20(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y0, Y0
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y4, Y4
+	MOVL         24(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0x30, Y6, Y5, Y5
+	MOVL         28(SP), R8
+	VPBROADCASTQ (CX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y2, Y2
+	VPBROADCASTQ (DX)(R8*1), Y6
+	VPBLENDD     $0xc0, Y6, Y5, Y5
+	VPSLLD       $0x08, Y1, Y6
+	VPSUBD       Y1, Y6, Y1
+	VPADDD       all32ndsAVX2<>+0(SB), Y1, Y1
+	VPSLLD       $0x10, Y3, Y6
+	VPSUBD       Y3, Y6, Y3
+	VPADDD       all32ndsAVX2<>+0(SB), Y3, Y3
+	VPSHUFB      across04AVX2<>+0(SB), Y1, Y6
+	VPSHUFB      beside4AVX2<>+0(SB), Y0, Y0
+	VPMADDUBSW   Y6, Y0, Y0
+	VPSHUFB      beside4AVX2<>+0(SB), Y4, Y4
+	VPMADDUBSW   Y6, Y4, Y4
+	VPUNPCKLWD   Y4, Y0, Y6
+	VPSHUFD      $0x00, Y3, Y7
+	VPMADDWD     Y7, Y6, Y6
+	VPADDD       halfAVX2<>+0(SB), Y6, Y6
+	VPSRLD       $0x0a, Y6, Y6
+	VPUNPCKHWD   Y4, Y0, Y0
+	VPSHUFD      $0x55, Y3, Y4
+	VPMADDWD     Y4, Y0, Y0
+	VPADDD       halfAVX2<>+0(SB), Y0, Y0
+	VPSRLD       $0x0a, Y0, Y0
+	VPSHUFB      across14AVX2<>+0(SB), Y1, Y1
+	VPSHUFB      beside4AVX2<>+0(SB), Y2, Y2
+	VPMADDUBSW   Y1, Y2, Y2
+	VPSHUFB      beside4AVX2<>+0(SB), Y5, Y4
+	VPMADDUBSW   Y1, Y4, Y5
+	VPUNPCKLWD   Y5, Y2, Y1
+	VPSHUFD      $0xaa, Y3, Y4
+	VPMADDWD     Y4, Y1, Y1
+	VPADDD       halfAVX2<>+0(SB), Y1, Y1
+	VPSRLD       $0x0a, Y1, Y1
+	VPUNPCKHWD   Y5, Y2, Y2
+	VPSHUFD      $0xff, Y3, Y3
+	VPMADDWD     Y3, Y2, Y2
+	VPADDD       halfAVX2<>+0(SB), Y2, Y2
+	VPSRLD       $0x0a, Y2, Y2
+	VPACKUSDW    Y0, Y6, Y6
+	VPACKUSDW    Y2, Y1, Y1
+	VPACKUSWB    Y1, Y6, Y6
+	VMOVDQU      Y6, (AX)
+	ADDQ         $0x00000020, AX
+	ADDQ         $0x00000020, BX
+	ADDQ         $0x00000020, SI
+	DECQ         DI
+	JNZ          block
+
+done:
+	MOVQ DI, ret+80(FP)
+	VZEROUPPER
+	RET
+
+DATA across04AVX2<>+0(SB)/1, $0x00
+DATA across04AVX2<>+1(SB)/1, $0x01
+DATA across04AVX2<>+2(SB)/1, $0x00
+DATA across04AVX2<>+3(SB)/1, $0x01
+DATA across04AVX2<>+4(SB)/1, $0x00
+DATA across04AVX2<>+5(SB)/1, $0x01
+DATA across04AVX2<>+6(SB)/1, $0x00
+DATA across04AVX2<>+7(SB)/1, $0x01
+DATA across04AVX2<>+8(SB)/1, $0x04
+DATA across04AVX2<>+9(SB)/1, $0x05
+DATA across04AVX2<>+10(SB)/1, $0x04
+DATA across04AVX2<>+11(SB)/1, $0x05
+DATA across04AVX2<>+12(SB)/1, $0x04
+DATA across04AVX2<>+13(SB)/1, $0x05
+DATA across04AVX2<>+14(SB)/1, $0x04
+DATA across04AVX2<>+15(SB)/1, $0x05
+DATA across04AVX2<>+16(SB)/1, $0x00
+DATA across04AVX2<>+17(SB)/1, $0x01
+DATA across04AVX2<>+18(SB)/1, $0x00
+DATA across04AVX2<>+19(SB)/1, $0x01
+DATA across04AVX2<>+20(SB)/1, $0x00
+DATA across04AVX2<>+21(SB)/1, $0x01
+DATA across04AVX2<>+22(SB)/1, $0x00
+DATA across04AVX2<>+23(SB)/1, $0x01
+DATA across04AVX2<>+24(SB)/1, $0x04
+DATA across04AVX2<>+25(SB)/1, $0x05
+DATA across04AVX2<>+26(SB)/1, $0x04
+DATA across04AVX2<>+27(SB)/1, $0x05
+DATA across04AVX2<>+28(SB)/1, $0x04
+DATA across04AVX2<>+29(SB)/1, $0x05
+DATA across04AVX2<>+30(SB)/1, $0x04
+DATA across04AVX2<>+31(SB)/1, $0x05
+GLOBL across04AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA beside4AVX2<>+0(SB)/1, $0x00
+DATA beside4AVX2<>+1(SB)/1, $0x04
+DATA beside4AVX2<>+2(SB)/1, $0x01
+DATA beside4AVX2<>+3(SB)/1, $0x05
+DATA beside4AVX2<>+4(SB)/1, $0x02
+DATA beside4AVX2<>+5(SB)/1, $0x06
+DATA beside4AVX2<>+6(SB)/1, $0x03
+DATA beside4AVX2<>+7(SB)/1, $0x07
+DATA beside4AVX2<>+8(SB)/1, $0x08
+DATA beside4AVX2<>+9(SB)/1, $0x0c
+DATA beside4AVX2<>+10(SB)/1, $0x09
+DATA beside4AVX2<>+11(SB)/1, $0x0d
+DATA beside4AVX2<>+12(SB)/1, $0x0a
+DATA beside4AVX2<>+13(SB)/1, $0x0e
+DATA beside4AVX2<>+14(SB)/1, $0x0b
+DATA beside4AVX2<>+15(SB)/1, $0x0f
+DATA beside4AVX2<>+16(SB)/1, $0x00
+DATA beside4AVX2<>+17(SB)/1, $0x04
+DATA beside4AVX2<>+18(SB)/1, $0x01
+DATA beside4AVX2<>+19(SB)/1, $0x05
+DATA beside4AVX2<>+20(SB)/1, $0x02
+DATA beside4AVX2<>+21(SB)/1, $0x06
+DATA beside4AVX2<>+22(SB)/1, $0x03
+DATA beside4AVX2<>+23(SB)/1, $0x07
+DATA beside4AVX2<>+24(SB)/1, $0x08
+DATA beside4AVX2<>+25(SB)/1, $0x0c
+DATA beside4AVX2<>+26(SB)/1, $0x09
+DATA beside4AVX2<>+27(SB)/1, $0x0d
+DATA beside4AVX2<>+28(SB)/1, $0x0a
+DATA beside4AVX2<>+29(SB)/1, $0x0e
+DATA beside4AVX2<>+30(SB)/1, $0x0b
+DATA beside4AVX2<>+31(SB)/1, $0x0f
+GLOBL beside4AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA across14AVX2<>+0(SB)/1, $0x08
+DATA across14AVX2<>+1(SB)/1, $0x09
+DATA across14AVX2<>+2(SB)/1, $0x08
+DATA across14AVX2<>+3(SB)/1, $0x09
+DATA across14AVX2<>+4(SB)/1, $0x08
+DATA across14AVX2<>+5(SB)/1, $0x09
+DATA across14AVX2<>+6(SB)/1, $0x08
+DATA across14AVX2<>+7(SB)/1, $0x09
+DATA across14AVX2<>+8(SB)/1, $0x0c
+DATA across14AVX2<>+9(SB)/1, $0x0d
+DATA across14AVX2<>+10(SB)/1, $0x0c
+DATA across14AVX2<>+11(SB)/1, $0x0d
+DATA across14AVX2<>+12(SB)/1, $0x0c
+DATA across14AVX2<>+13(SB)/1, $0x0d
+DATA across14AVX2<>+14(SB)/1, $0x0c
+DATA across14AVX2<>+15(SB)/1, $0x0d
+DATA across14AVX2<>+16(SB)/1, $0x08
+DATA across14AVX2<>+17(SB)/1, $0x09
+DATA across14AVX2<>+18(SB)/1, $0x08
+DATA across14AVX2<>+19(SB)/1, $0x09
+DATA across14AVX2<>+20(SB)/1, $0x08
+DATA across14AVX2<>+21(SB)/1, $0x09
+DATA across14AVX2<>+22(SB)/1, $0x08
+DATA across14AVX2<>+23(SB)/1, $0x09
+DATA across14AVX2<>+24(SB)/1, $0x0c
+DATA across14AVX2<>+25(SB)/1, $0x0d
+DATA across14AVX2<>+26(SB)/1, $0x0c
+DATA across14AVX2<>+27(SB)/1, $0x0d
+DATA across14AVX2<>+28(SB)/1, $0x0c
+DATA across14AVX2<>+29(SB)/1, $0x0d
+DATA across14AVX2<>+30(SB)/1, $0x0c
+DATA across14AVX2<>+31(SB)/1, $0x0d
+GLOBL across14AVX2<>(SB), RODATA|NOPTR, $32
 
 // func bandsBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
 // Requires: AVX, AVX2
@@ -625,6 +1010,74 @@ DATA widenBytes0by1AVX2<>+30(SB)/1, $0x80
 DATA widenBytes0by1AVX2<>+31(SB)/1, $0x80
 GLOBL widenBytes0by1AVX2<>(SB), RODATA|NOPTR, $32
 
+DATA biasAVX2<>+0(SB)/1, $0x00
+DATA biasAVX2<>+1(SB)/1, $0x02
+DATA biasAVX2<>+2(SB)/1, $0x00
+DATA biasAVX2<>+3(SB)/1, $0x46
+DATA biasAVX2<>+4(SB)/1, $0x00
+DATA biasAVX2<>+5(SB)/1, $0x02
+DATA biasAVX2<>+6(SB)/1, $0x00
+DATA biasAVX2<>+7(SB)/1, $0x46
+DATA biasAVX2<>+8(SB)/1, $0x00
+DATA biasAVX2<>+9(SB)/1, $0x02
+DATA biasAVX2<>+10(SB)/1, $0x00
+DATA biasAVX2<>+11(SB)/1, $0x46
+DATA biasAVX2<>+12(SB)/1, $0x00
+DATA biasAVX2<>+13(SB)/1, $0x02
+DATA biasAVX2<>+14(SB)/1, $0x00
+DATA biasAVX2<>+15(SB)/1, $0x46
+DATA biasAVX2<>+16(SB)/1, $0x00
+DATA biasAVX2<>+17(SB)/1, $0x02
+DATA biasAVX2<>+18(SB)/1, $0x00
+DATA biasAVX2<>+19(SB)/1, $0x46
+DATA biasAVX2<>+20(SB)/1, $0x00
+DATA biasAVX2<>+21(SB)/1, $0x02
+DATA biasAVX2<>+22(SB)/1, $0x00
+DATA biasAVX2<>+23(SB)/1, $0x46
+DATA biasAVX2<>+24(SB)/1, $0x00
+DATA biasAVX2<>+25(SB)/1, $0x02
+DATA biasAVX2<>+26(SB)/1, $0x00
+DATA biasAVX2<>+27(SB)/1, $0x46
+DATA biasAVX2<>+28(SB)/1, $0x00
+DATA biasAVX2<>+29(SB)/1, $0x02
+DATA biasAVX2<>+30(SB)/1, $0x00
+DATA biasAVX2<>+31(SB)/1, $0x46
+GLOBL biasAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA lowestAVX2<>+0(SB)/1, $0x00
+DATA lowestAVX2<>+1(SB)/1, $0x04
+DATA lowestAVX2<>+2(SB)/1, $0x08
+DATA lowestAVX2<>+3(SB)/1, $0x0c
+DATA lowestAVX2<>+4(SB)/1, $0x00
+DATA lowestAVX2<>+5(SB)/1, $0x04
+DATA lowestAVX2<>+6(SB)/1, $0x08
+DATA lowestAVX2<>+7(SB)/1, $0x0c
+DATA lowestAVX2<>+8(SB)/1, $0x00
+DATA lowestAVX2<>+9(SB)/1, $0x04
+DATA lowestAVX2<>+10(SB)/1, $0x08
+DATA lowestAVX2<>+11(SB)/1, $0x0c
+DATA lowestAVX2<>+12(SB)/1, $0x00
+DATA lowestAVX2<>+13(SB)/1, $0x04
+DATA lowestAVX2<>+14(SB)/1, $0x08
+DATA lowestAVX2<>+15(SB)/1, $0x0c
+DATA lowestAVX2<>+16(SB)/1, $0x00
+DATA lowestAVX2<>+17(SB)/1, $0x04
+DATA lowestAVX2<>+18(SB)/1, $0x08
+DATA lowestAVX2<>+19(SB)/1, $0x0c
+DATA lowestAVX2<>+20(SB)/1, $0x00
+DATA lowestAVX2<>+21(SB)/1, $0x04
+DATA lowestAVX2<>+22(SB)/1, $0x08
+DATA lowestAVX2<>+23(SB)/1, $0x0c
+DATA lowestAVX2<>+24(SB)/1, $0x00
+DATA lowestAVX2<>+25(SB)/1, $0x04
+DATA lowestAVX2<>+26(SB)/1, $0x08
+DATA lowestAVX2<>+27(SB)/1, $0x0c
+DATA lowestAVX2<>+28(SB)/1, $0x00
+DATA lowestAVX2<>+29(SB)/1, $0x04
+DATA lowestAVX2<>+30(SB)/1, $0x08
+DATA lowestAVX2<>+31(SB)/1, $0x0c
+GLOBL lowestAVX2<>(SB), RODATA|NOPTR, $32
+
 // func greyWordsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
 // Requires: AVX, AVX2
 TEXT ·greyWordsAVX2(SB), NOSPLIT, $64-88
@@ -751,6 +1204,74 @@ done:
 	MOVQ DI, ret+80(FP)
 	VZEROUPPER
 	RET
+
+DATA a32ndAVX2<>+0(SB)/1, $0x00
+DATA a32ndAVX2<>+1(SB)/1, $0x00
+DATA a32ndAVX2<>+2(SB)/1, $0x00
+DATA a32ndAVX2<>+3(SB)/1, $0x3d
+DATA a32ndAVX2<>+4(SB)/1, $0x00
+DATA a32ndAVX2<>+5(SB)/1, $0x00
+DATA a32ndAVX2<>+6(SB)/1, $0x00
+DATA a32ndAVX2<>+7(SB)/1, $0x3d
+DATA a32ndAVX2<>+8(SB)/1, $0x00
+DATA a32ndAVX2<>+9(SB)/1, $0x00
+DATA a32ndAVX2<>+10(SB)/1, $0x00
+DATA a32ndAVX2<>+11(SB)/1, $0x3d
+DATA a32ndAVX2<>+12(SB)/1, $0x00
+DATA a32ndAVX2<>+13(SB)/1, $0x00
+DATA a32ndAVX2<>+14(SB)/1, $0x00
+DATA a32ndAVX2<>+15(SB)/1, $0x3d
+DATA a32ndAVX2<>+16(SB)/1, $0x00
+DATA a32ndAVX2<>+17(SB)/1, $0x00
+DATA a32ndAVX2<>+18(SB)/1, $0x00
+DATA a32ndAVX2<>+19(SB)/1, $0x3d
+DATA a32ndAVX2<>+20(SB)/1, $0x00
+DATA a32ndAVX2<>+21(SB)/1, $0x00
+DATA a32ndAVX2<>+22(SB)/1, $0x00
+DATA a32ndAVX2<>+23(SB)/1, $0x3d
+DATA a32ndAVX2<>+24(SB)/1, $0x00
+DATA a32ndAVX2<>+25(SB)/1, $0x00
+DATA a32ndAVX2<>+26(SB)/1, $0x00
+DATA a32ndAVX2<>+27(SB)/1, $0x3d
+DATA a32ndAVX2<>+28(SB)/1, $0x00
+DATA a32ndAVX2<>+29(SB)/1, $0x00
+DATA a32ndAVX2<>+30(SB)/1, $0x00
+DATA a32ndAVX2<>+31(SB)/1, $0x3d
+GLOBL a32ndAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA oneAVX2<>+0(SB)/1, $0x00
+DATA oneAVX2<>+1(SB)/1, $0x00
+DATA oneAVX2<>+2(SB)/1, $0x80
+DATA oneAVX2<>+3(SB)/1, $0x3f
+DATA oneAVX2<>+4(SB)/1, $0x00
+DATA oneAVX2<>+5(SB)/1, $0x00
+DATA oneAVX2<>+6(SB)/1, $0x80
+DATA oneAVX2<>+7(SB)/1, $0x3f
+DATA oneAVX2<>+8(SB)/1, $0x00
+DATA oneAVX2<>+9(SB)/1, $0x00
+DATA oneAVX2<>+10(SB)/1, $0x80
+DATA oneAVX2<>+11(SB)/1, $0x3f
+DATA oneAVX2<>+12(SB)/1, $0x00
+DATA oneAVX2<>+13(SB)/1, $0x00
+DATA oneAVX2<>+14(SB)/1, $0x80
+DATA oneAVX2<>+15(SB)/1, $0x3f
+DATA oneAVX2<>+16(SB)/1, $0x00
+DATA oneAVX2<>+17(SB)/1, $0x00
+DATA oneAVX2<>+18(SB)/1, $0x80
+DATA oneAVX2<>+19(SB)/1, $0x3f
+DATA oneAVX2<>+20(SB)/1, $0x00
+DATA oneAVX2<>+21(SB)/1, $0x00
+DATA oneAVX2<>+22(SB)/1, $0x80
+DATA oneAVX2<>+23(SB)/1, $0x3f
+DATA oneAVX2<>+24(SB)/1, $0x00
+DATA oneAVX2<>+25(SB)/1, $0x00
+DATA oneAVX2<>+26(SB)/1, $0x80
+DATA oneAVX2<>+27(SB)/1, $0x3f
+DATA oneAVX2<>+28(SB)/1, $0x00
+DATA oneAVX2<>+29(SB)/1, $0x00
+DATA oneAVX2<>+30(SB)/1, $0x80
+DATA oneAVX2<>+31(SB)/1, $0x3f
+GLOBL oneAVX2<>(SB), RODATA|NOPTR, $32
 
 DATA widenWords0by4AVX2<>+0(SB)/1, $0x00
 DATA widenWords0by4AVX2<>+1(SB)/1, $0x01

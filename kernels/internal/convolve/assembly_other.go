@@ -71,16 +71,22 @@ func boxColumnsInt16AVX2(sums *uint32, plus *byte, minus *byte, blocks int)  { p
 func boxRow1AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
-func boxRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+func boxDeepRow1AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
-func boxDeepRow1AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+func boxRow2AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
 func boxDeepRow2AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
+func boxRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+	panic("not amd64")
+}
 func boxDeepRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+	panic("not amd64")
+}
+func boxRow4AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
 func boxDeepRow4AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
@@ -92,16 +98,22 @@ func boxColumnsInt16AVX512(sums *uint32, plus *byte, minus *byte, blocks int)  {
 func boxRow1AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
-func boxRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+func boxDeepRow1AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
-func boxDeepRow1AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+func boxRow2AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
 func boxDeepRow2AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
+func boxRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+	panic("not amd64")
+}
 func boxDeepRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
+	panic("not amd64")
+}
+func boxRow4AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {
 	panic("not amd64")
 }
 func boxDeepRow4AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int) {

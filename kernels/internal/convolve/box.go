@@ -143,7 +143,10 @@ type boxCarry [16]uint32
 
 // boxRows has the assembly for AVX-512 and AVX2, by size of samples and number of channels.
 var boxRows = [2][5][2]func(dst *byte, front, back, carry *uint32, scale float32, blocks int){
-	{1: {boxRow1AVX512, boxRow1AVX2}, 3: {boxRow3AVX512, boxRow3AVX2}},
+	{
+		1: {boxRow1AVX512, boxRow1AVX2}, 2: {boxRow2AVX512, boxRow2AVX2},
+		3: {boxRow3AVX512, boxRow3AVX2}, 4: {boxRow4AVX512, boxRow4AVX2},
+	},
 	{
 		1: {boxDeepRow1AVX512, boxDeepRow1AVX2}, 2: {boxDeepRow2AVX512, boxDeepRow2AVX2},
 		3: {boxDeepRow3AVX512, boxDeepRow3AVX2}, 4: {boxDeepRow4AVX512, boxDeepRow4AVX2},

@@ -26,19 +26,19 @@ func boxColumnsInt16AVX2(sums *uint32, plus *byte, minus *byte, blocks int)
 //go:noescape
 func boxRow1AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 
-// boxRow3AVX2 computes running sums of front − back for three channels, in blocks of 8 samples.
-// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
-// the sum of its channel before the block.
-//
-//go:noescape
-func boxRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
-
 // boxDeepRow1AVX2 computes running sums of front − back for one channel, in blocks of 8 samples.
 // It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
 // the sum of its channel before the block.
 //
 //go:noescape
 func boxDeepRow1AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
+// boxRow2AVX2 computes running sums of front − back for two channels, in blocks of 8 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxRow2AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 
 // boxDeepRow2AVX2 computes running sums of front − back for two channels, in blocks of 8 samples.
 // It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
@@ -47,12 +47,26 @@ func boxDeepRow1AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scal
 //go:noescape
 func boxDeepRow2AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 
+// boxRow3AVX2 computes running sums of front − back for three channels, in blocks of 8 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
 // boxDeepRow3AVX2 computes running sums of front − back for three channels, in blocks of 8 samples.
 // It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
 // the sum of its channel before the block.
 //
 //go:noescape
 func boxDeepRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
+// boxRow4AVX2 computes running sums of front − back for four channels, in blocks of 8 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxRow4AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 
 // boxDeepRow4AVX2 computes running sums of front − back for four channels, in blocks of 8 samples.
 // It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
@@ -83,19 +97,19 @@ func boxColumnsInt16AVX512(sums *uint32, plus *byte, minus *byte, blocks int)
 //go:noescape
 func boxRow1AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 
-// boxRow3AVX512 computes running sums of front − back for three channels, in blocks of 16 samples.
-// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
-// the sum of its channel before the block.
-//
-//go:noescape
-func boxRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
-
 // boxDeepRow1AVX512 computes running sums of front − back for one channel, in blocks of 16 samples.
 // It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
 // the sum of its channel before the block.
 //
 //go:noescape
 func boxDeepRow1AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
+// boxRow2AVX512 computes running sums of front − back for two channels, in blocks of 16 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxRow2AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 
 // boxDeepRow2AVX512 computes running sums of front − back for two channels, in blocks of 16 samples.
 // It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
@@ -104,12 +118,26 @@ func boxDeepRow1AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, sc
 //go:noescape
 func boxDeepRow2AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 
+// boxRow3AVX512 computes running sums of front − back for three channels, in blocks of 16 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
 // boxDeepRow3AVX512 computes running sums of front − back for three channels, in blocks of 16 samples.
 // It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
 // the sum of its channel before the block.
 //
 //go:noescape
 func boxDeepRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+
+// boxRow4AVX512 computes running sums of front − back for four channels, in blocks of 16 samples.
+// It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds
+// the sum of its channel before the block.
+//
+//go:noescape
+func boxRow4AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 
 // boxDeepRow4AVX512 computes running sums of front − back for four channels, in blocks of 16 samples.
 // It writes them to dst, multiplied by scale and rounded half to even. Each lane of carry holds

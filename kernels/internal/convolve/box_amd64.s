@@ -286,154 +286,6 @@ DATA boxRow1Move4AVX2<>+30(SB)/1, $0x00
 DATA boxRow1Move4AVX2<>+31(SB)/1, $0x00
 GLOBL boxRow1Move4AVX2<>(SB), RODATA|NOPTR, $32
 
-// func boxRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
-// Requires: AVX, AVX2
-TEXT ·boxRow3AVX2(SB), NOSPLIT, $0-48
-	MOVQ         dst+0(FP), AX
-	MOVQ         front+8(FP), CX
-	MOVQ         back+16(FP), DX
-	MOVQ         carry+24(FP), BX
-	MOVQ         blocks+40(FP), SI
-	VBROADCASTSS scale+32(FP), Y0
-	VMOVDQU      (BX), Y1
-	VMOVDQU      boxRow3CarriesAVX2<>+0(SB), Y2
-	VPXOR        Y3, Y3, Y3
-	VMOVDQU      boxRow3Move3AVX2<>+0(SB), Y4
-	VMOVDQU      boxRow3Move6AVX2<>+0(SB), Y5
-	TESTQ        SI, SI
-	JZ           blockDone
-
-block:
-	VMOVDQU      (CX), Y6
-	VPSUBD       (DX), Y6, Y6
-	VPERMD       Y6, Y4, Y7
-	VPBLENDD     $0x07, Y3, Y7, Y7
-	VPADDD       Y7, Y6, Y6
-	VPERMD       Y6, Y5, Y7
-	VPBLENDD     $0x3f, Y3, Y7, Y7
-	VPADDD       Y7, Y6, Y6
-	VPADDD       Y1, Y6, Y6
-	VPERMD       Y6, Y2, Y1
-	VCVTDQ2PS    Y6, Y6
-	VMULPS       Y0, Y6, Y6
-	VCVTPS2DQ    Y6, Y6
-	VEXTRACTI128 $0x01, Y6, X7
-	VPACKUSDW    X7, X6, X7
-	VPACKUSWB    X7, X7, X7
-	VMOVQ        X7, (AX)
-	ADDQ         $0x00000020, CX
-	ADDQ         $0x00000020, DX
-	ADDQ         $0x00000008, AX
-	DECQ         SI
-	JNZ          block
-
-blockDone:
-	VMOVDQU Y1, (BX)
-	VZEROUPPER
-	RET
-
-DATA boxRow3CarriesAVX2<>+0(SB)/1, $0x05
-DATA boxRow3CarriesAVX2<>+1(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+2(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+3(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+4(SB)/1, $0x06
-DATA boxRow3CarriesAVX2<>+5(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+6(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+7(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+8(SB)/1, $0x07
-DATA boxRow3CarriesAVX2<>+9(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+10(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+11(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+12(SB)/1, $0x05
-DATA boxRow3CarriesAVX2<>+13(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+14(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+15(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+16(SB)/1, $0x06
-DATA boxRow3CarriesAVX2<>+17(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+18(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+19(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+20(SB)/1, $0x07
-DATA boxRow3CarriesAVX2<>+21(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+22(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+23(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+24(SB)/1, $0x05
-DATA boxRow3CarriesAVX2<>+25(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+26(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+27(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+28(SB)/1, $0x06
-DATA boxRow3CarriesAVX2<>+29(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+30(SB)/1, $0x00
-DATA boxRow3CarriesAVX2<>+31(SB)/1, $0x00
-GLOBL boxRow3CarriesAVX2<>(SB), RODATA|NOPTR, $32
-
-DATA boxRow3Move3AVX2<>+0(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+1(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+2(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+3(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+4(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+5(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+6(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+7(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+8(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+9(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+10(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+11(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+12(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+13(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+14(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+15(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+16(SB)/1, $0x01
-DATA boxRow3Move3AVX2<>+17(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+18(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+19(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+20(SB)/1, $0x02
-DATA boxRow3Move3AVX2<>+21(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+22(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+23(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+24(SB)/1, $0x03
-DATA boxRow3Move3AVX2<>+25(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+26(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+27(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+28(SB)/1, $0x04
-DATA boxRow3Move3AVX2<>+29(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+30(SB)/1, $0x00
-DATA boxRow3Move3AVX2<>+31(SB)/1, $0x00
-GLOBL boxRow3Move3AVX2<>(SB), RODATA|NOPTR, $32
-
-DATA boxRow3Move6AVX2<>+0(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+1(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+2(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+3(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+4(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+5(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+6(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+7(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+8(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+9(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+10(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+11(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+12(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+13(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+14(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+15(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+16(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+17(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+18(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+19(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+20(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+21(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+22(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+23(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+24(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+25(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+26(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+27(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+28(SB)/1, $0x01
-DATA boxRow3Move6AVX2<>+29(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+30(SB)/1, $0x00
-DATA boxRow3Move6AVX2<>+31(SB)/1, $0x00
-GLOBL boxRow3Move6AVX2<>(SB), RODATA|NOPTR, $32
-
 // func boxDeepRow1AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 // Requires: AVX, AVX2
 TEXT ·boxDeepRow1AVX2(SB), NOSPLIT, $0-48
@@ -653,6 +505,154 @@ DATA lowHalvesAVX2<>+30(SB)/1, $0x0c
 DATA lowHalvesAVX2<>+31(SB)/1, $0x0d
 GLOBL lowHalvesAVX2<>(SB), RODATA|NOPTR, $32
 
+// func boxRow2AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX2
+TEXT ·boxRow2AVX2(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Y0
+	VMOVDQU      (BX), Y1
+	VMOVDQU      boxRow2CarriesAVX2<>+0(SB), Y2
+	VPXOR        Y3, Y3, Y3
+	VMOVDQU      boxRow2Move2AVX2<>+0(SB), Y4
+	VMOVDQU      boxRow2Move4AVX2<>+0(SB), Y5
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU      (CX), Y6
+	VPSUBD       (DX), Y6, Y6
+	VPERMD       Y6, Y4, Y7
+	VPBLENDD     $0x03, Y3, Y7, Y7
+	VPADDD       Y7, Y6, Y6
+	VPERMD       Y6, Y5, Y7
+	VPBLENDD     $0x0f, Y3, Y7, Y7
+	VPADDD       Y7, Y6, Y6
+	VPADDD       Y1, Y6, Y6
+	VPERMD       Y6, Y2, Y1
+	VCVTDQ2PS    Y6, Y6
+	VMULPS       Y0, Y6, Y6
+	VCVTPS2DQ    Y6, Y6
+	VEXTRACTI128 $0x01, Y6, X7
+	VPACKUSDW    X7, X6, X7
+	VPACKUSWB    X7, X7, X7
+	VMOVQ        X7, (AX)
+	ADDQ         $0x00000020, CX
+	ADDQ         $0x00000020, DX
+	ADDQ         $0x00000008, AX
+	DECQ         SI
+	JNZ          block
+
+blockDone:
+	VMOVDQU Y1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxRow2CarriesAVX2<>+0(SB)/1, $0x06
+DATA boxRow2CarriesAVX2<>+1(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+2(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+3(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+4(SB)/1, $0x07
+DATA boxRow2CarriesAVX2<>+5(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+6(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+7(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+8(SB)/1, $0x06
+DATA boxRow2CarriesAVX2<>+9(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+10(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+11(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+12(SB)/1, $0x07
+DATA boxRow2CarriesAVX2<>+13(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+14(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+15(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+16(SB)/1, $0x06
+DATA boxRow2CarriesAVX2<>+17(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+18(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+19(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+20(SB)/1, $0x07
+DATA boxRow2CarriesAVX2<>+21(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+22(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+23(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+24(SB)/1, $0x06
+DATA boxRow2CarriesAVX2<>+25(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+26(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+27(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+28(SB)/1, $0x07
+DATA boxRow2CarriesAVX2<>+29(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+30(SB)/1, $0x00
+DATA boxRow2CarriesAVX2<>+31(SB)/1, $0x00
+GLOBL boxRow2CarriesAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA boxRow2Move2AVX2<>+0(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+1(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+2(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+3(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+4(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+5(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+6(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+7(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+8(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+9(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+10(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+11(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+12(SB)/1, $0x01
+DATA boxRow2Move2AVX2<>+13(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+14(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+15(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+16(SB)/1, $0x02
+DATA boxRow2Move2AVX2<>+17(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+18(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+19(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+20(SB)/1, $0x03
+DATA boxRow2Move2AVX2<>+21(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+22(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+23(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+24(SB)/1, $0x04
+DATA boxRow2Move2AVX2<>+25(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+26(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+27(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+28(SB)/1, $0x05
+DATA boxRow2Move2AVX2<>+29(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+30(SB)/1, $0x00
+DATA boxRow2Move2AVX2<>+31(SB)/1, $0x00
+GLOBL boxRow2Move2AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA boxRow2Move4AVX2<>+0(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+1(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+2(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+3(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+4(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+5(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+6(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+7(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+8(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+9(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+10(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+11(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+12(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+13(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+14(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+15(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+16(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+17(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+18(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+19(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+20(SB)/1, $0x01
+DATA boxRow2Move4AVX2<>+21(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+22(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+23(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+24(SB)/1, $0x02
+DATA boxRow2Move4AVX2<>+25(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+26(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+27(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+28(SB)/1, $0x03
+DATA boxRow2Move4AVX2<>+29(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+30(SB)/1, $0x00
+DATA boxRow2Move4AVX2<>+31(SB)/1, $0x00
+GLOBL boxRow2Move4AVX2<>(SB), RODATA|NOPTR, $32
+
 // func boxDeepRow2AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 // Requires: AVX, AVX2
 TEXT ·boxDeepRow2AVX2(SB), NOSPLIT, $0-48
@@ -800,6 +800,154 @@ DATA boxDeepRow2Move4AVX2<>+30(SB)/1, $0x00
 DATA boxDeepRow2Move4AVX2<>+31(SB)/1, $0x00
 GLOBL boxDeepRow2Move4AVX2<>(SB), RODATA|NOPTR, $32
 
+// func boxRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX2
+TEXT ·boxRow3AVX2(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Y0
+	VMOVDQU      (BX), Y1
+	VMOVDQU      boxRow3CarriesAVX2<>+0(SB), Y2
+	VPXOR        Y3, Y3, Y3
+	VMOVDQU      boxRow3Move3AVX2<>+0(SB), Y4
+	VMOVDQU      boxRow3Move6AVX2<>+0(SB), Y5
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU      (CX), Y6
+	VPSUBD       (DX), Y6, Y6
+	VPERMD       Y6, Y4, Y7
+	VPBLENDD     $0x07, Y3, Y7, Y7
+	VPADDD       Y7, Y6, Y6
+	VPERMD       Y6, Y5, Y7
+	VPBLENDD     $0x3f, Y3, Y7, Y7
+	VPADDD       Y7, Y6, Y6
+	VPADDD       Y1, Y6, Y6
+	VPERMD       Y6, Y2, Y1
+	VCVTDQ2PS    Y6, Y6
+	VMULPS       Y0, Y6, Y6
+	VCVTPS2DQ    Y6, Y6
+	VEXTRACTI128 $0x01, Y6, X7
+	VPACKUSDW    X7, X6, X7
+	VPACKUSWB    X7, X7, X7
+	VMOVQ        X7, (AX)
+	ADDQ         $0x00000020, CX
+	ADDQ         $0x00000020, DX
+	ADDQ         $0x00000008, AX
+	DECQ         SI
+	JNZ          block
+
+blockDone:
+	VMOVDQU Y1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxRow3CarriesAVX2<>+0(SB)/1, $0x05
+DATA boxRow3CarriesAVX2<>+1(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+2(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+3(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+4(SB)/1, $0x06
+DATA boxRow3CarriesAVX2<>+5(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+6(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+7(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+8(SB)/1, $0x07
+DATA boxRow3CarriesAVX2<>+9(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+10(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+11(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+12(SB)/1, $0x05
+DATA boxRow3CarriesAVX2<>+13(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+14(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+15(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+16(SB)/1, $0x06
+DATA boxRow3CarriesAVX2<>+17(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+18(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+19(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+20(SB)/1, $0x07
+DATA boxRow3CarriesAVX2<>+21(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+22(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+23(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+24(SB)/1, $0x05
+DATA boxRow3CarriesAVX2<>+25(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+26(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+27(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+28(SB)/1, $0x06
+DATA boxRow3CarriesAVX2<>+29(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+30(SB)/1, $0x00
+DATA boxRow3CarriesAVX2<>+31(SB)/1, $0x00
+GLOBL boxRow3CarriesAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA boxRow3Move3AVX2<>+0(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+1(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+2(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+3(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+4(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+5(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+6(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+7(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+8(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+9(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+10(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+11(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+12(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+13(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+14(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+15(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+16(SB)/1, $0x01
+DATA boxRow3Move3AVX2<>+17(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+18(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+19(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+20(SB)/1, $0x02
+DATA boxRow3Move3AVX2<>+21(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+22(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+23(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+24(SB)/1, $0x03
+DATA boxRow3Move3AVX2<>+25(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+26(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+27(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+28(SB)/1, $0x04
+DATA boxRow3Move3AVX2<>+29(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+30(SB)/1, $0x00
+DATA boxRow3Move3AVX2<>+31(SB)/1, $0x00
+GLOBL boxRow3Move3AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA boxRow3Move6AVX2<>+0(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+1(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+2(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+3(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+4(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+5(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+6(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+7(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+8(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+9(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+10(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+11(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+12(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+13(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+14(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+15(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+16(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+17(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+18(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+19(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+20(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+21(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+22(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+23(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+24(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+25(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+26(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+27(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+28(SB)/1, $0x01
+DATA boxRow3Move6AVX2<>+29(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+30(SB)/1, $0x00
+DATA boxRow3Move6AVX2<>+31(SB)/1, $0x00
+GLOBL boxRow3Move6AVX2<>(SB), RODATA|NOPTR, $32
+
 // func boxDeepRow3AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 // Requires: AVX, AVX2
 TEXT ·boxDeepRow3AVX2(SB), NOSPLIT, $0-48
@@ -946,6 +1094,116 @@ DATA boxDeepRow3Move6AVX2<>+29(SB)/1, $0x00
 DATA boxDeepRow3Move6AVX2<>+30(SB)/1, $0x00
 DATA boxDeepRow3Move6AVX2<>+31(SB)/1, $0x00
 GLOBL boxDeepRow3Move6AVX2<>(SB), RODATA|NOPTR, $32
+
+// func boxRow4AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX2
+TEXT ·boxRow4AVX2(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Y0
+	VMOVDQU      (BX), Y1
+	VMOVDQU      boxRow4CarriesAVX2<>+0(SB), Y2
+	VPXOR        Y3, Y3, Y3
+	VMOVDQU      boxRow4Move4AVX2<>+0(SB), Y4
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU      (CX), Y5
+	VPSUBD       (DX), Y5, Y5
+	VPERMD       Y5, Y4, Y6
+	VPBLENDD     $0x0f, Y3, Y6, Y6
+	VPADDD       Y6, Y5, Y5
+	VPADDD       Y1, Y5, Y5
+	VPERMD       Y5, Y2, Y1
+	VCVTDQ2PS    Y5, Y5
+	VMULPS       Y0, Y5, Y5
+	VCVTPS2DQ    Y5, Y5
+	VEXTRACTI128 $0x01, Y5, X6
+	VPACKUSDW    X6, X5, X6
+	VPACKUSWB    X6, X6, X6
+	VMOVQ        X6, (AX)
+	ADDQ         $0x00000020, CX
+	ADDQ         $0x00000020, DX
+	ADDQ         $0x00000008, AX
+	DECQ         SI
+	JNZ          block
+
+blockDone:
+	VMOVDQU Y1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxRow4CarriesAVX2<>+0(SB)/1, $0x04
+DATA boxRow4CarriesAVX2<>+1(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+2(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+3(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+4(SB)/1, $0x05
+DATA boxRow4CarriesAVX2<>+5(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+6(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+7(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+8(SB)/1, $0x06
+DATA boxRow4CarriesAVX2<>+9(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+10(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+11(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+12(SB)/1, $0x07
+DATA boxRow4CarriesAVX2<>+13(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+14(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+15(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+16(SB)/1, $0x04
+DATA boxRow4CarriesAVX2<>+17(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+18(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+19(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+20(SB)/1, $0x05
+DATA boxRow4CarriesAVX2<>+21(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+22(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+23(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+24(SB)/1, $0x06
+DATA boxRow4CarriesAVX2<>+25(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+26(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+27(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+28(SB)/1, $0x07
+DATA boxRow4CarriesAVX2<>+29(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+30(SB)/1, $0x00
+DATA boxRow4CarriesAVX2<>+31(SB)/1, $0x00
+GLOBL boxRow4CarriesAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA boxRow4Move4AVX2<>+0(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+1(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+2(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+3(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+4(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+5(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+6(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+7(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+8(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+9(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+10(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+11(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+12(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+13(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+14(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+15(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+16(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+17(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+18(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+19(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+20(SB)/1, $0x01
+DATA boxRow4Move4AVX2<>+21(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+22(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+23(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+24(SB)/1, $0x02
+DATA boxRow4Move4AVX2<>+25(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+26(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+27(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+28(SB)/1, $0x03
+DATA boxRow4Move4AVX2<>+29(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+30(SB)/1, $0x00
+DATA boxRow4Move4AVX2<>+31(SB)/1, $0x00
+GLOBL boxRow4Move4AVX2<>(SB), RODATA|NOPTR, $32
 
 // func boxDeepRow4AVX2(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 // Requires: AVX, AVX2
@@ -1261,113 +1519,6 @@ DATA boxRow1CarriesAVX512<>+62(SB)/1, $0x00
 DATA boxRow1CarriesAVX512<>+63(SB)/1, $0x00
 GLOBL boxRow1CarriesAVX512<>(SB), RODATA|NOPTR, $64
 
-// func boxRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
-// Requires: AVX, AVX512F
-TEXT ·boxRow3AVX512(SB), NOSPLIT, $0-48
-	MOVQ         dst+0(FP), AX
-	MOVQ         front+8(FP), CX
-	MOVQ         back+16(FP), DX
-	MOVQ         carry+24(FP), BX
-	MOVQ         blocks+40(FP), SI
-	VBROADCASTSS scale+32(FP), Z0
-	VMOVDQU64    (BX), Z1
-	VMOVDQU64    boxRow3CarriesAVX512<>+0(SB), Z2
-	VPXORQ       Z3, Z3, Z3
-	TESTQ        SI, SI
-	JZ           blockDone
-
-block:
-	VMOVDQU64 (CX), Z4
-	VPSUBD    (DX), Z4, Z4
-	VALIGND   $0x0d, Z3, Z4, Z5
-	VPADDD    Z5, Z4, Z4
-	VALIGND   $0x0a, Z3, Z4, Z5
-	VPADDD    Z5, Z4, Z4
-	VALIGND   $0x04, Z3, Z4, Z5
-	VPADDD    Z5, Z4, Z4
-	VPADDD    Z1, Z4, Z4
-	VPERMD    Z4, Z2, Z1
-	VCVTDQ2PS Z4, Z4
-	VMULPS    Z0, Z4, Z4
-	VCVTPS2DQ Z4, Z4
-	VPMOVDB   Z4, (AX)
-	ADDQ      $0x00000040, CX
-	ADDQ      $0x00000040, DX
-	ADDQ      $0x00000010, AX
-	DECQ      SI
-	JNZ       block
-
-blockDone:
-	VMOVDQU64 Z1, (BX)
-	VZEROUPPER
-	RET
-
-DATA boxRow3CarriesAVX512<>+0(SB)/1, $0x0d
-DATA boxRow3CarriesAVX512<>+1(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+2(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+3(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+4(SB)/1, $0x0e
-DATA boxRow3CarriesAVX512<>+5(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+6(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+7(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+8(SB)/1, $0x0f
-DATA boxRow3CarriesAVX512<>+9(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+10(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+11(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+12(SB)/1, $0x0d
-DATA boxRow3CarriesAVX512<>+13(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+14(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+15(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+16(SB)/1, $0x0e
-DATA boxRow3CarriesAVX512<>+17(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+18(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+19(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+20(SB)/1, $0x0f
-DATA boxRow3CarriesAVX512<>+21(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+22(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+23(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+24(SB)/1, $0x0d
-DATA boxRow3CarriesAVX512<>+25(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+26(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+27(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+28(SB)/1, $0x0e
-DATA boxRow3CarriesAVX512<>+29(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+30(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+31(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+32(SB)/1, $0x0f
-DATA boxRow3CarriesAVX512<>+33(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+34(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+35(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+36(SB)/1, $0x0d
-DATA boxRow3CarriesAVX512<>+37(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+38(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+39(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+40(SB)/1, $0x0e
-DATA boxRow3CarriesAVX512<>+41(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+42(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+43(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+44(SB)/1, $0x0f
-DATA boxRow3CarriesAVX512<>+45(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+46(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+47(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+48(SB)/1, $0x0d
-DATA boxRow3CarriesAVX512<>+49(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+50(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+51(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+52(SB)/1, $0x0e
-DATA boxRow3CarriesAVX512<>+53(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+54(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+55(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+56(SB)/1, $0x0f
-DATA boxRow3CarriesAVX512<>+57(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+58(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+59(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+60(SB)/1, $0x0d
-DATA boxRow3CarriesAVX512<>+61(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+62(SB)/1, $0x00
-DATA boxRow3CarriesAVX512<>+63(SB)/1, $0x00
-GLOBL boxRow3CarriesAVX512<>(SB), RODATA|NOPTR, $64
-
 // func boxDeepRow1AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 // Requires: AVX, AVX512F
 TEXT ·boxDeepRow1AVX512(SB), NOSPLIT, $0-48
@@ -1477,6 +1628,113 @@ DATA boxDeepRow1CarriesAVX512<>+62(SB)/1, $0x00
 DATA boxDeepRow1CarriesAVX512<>+63(SB)/1, $0x00
 GLOBL boxDeepRow1CarriesAVX512<>(SB), RODATA|NOPTR, $64
 
+// func boxRow2AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX512F
+TEXT ·boxRow2AVX512(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Z0
+	VMOVDQU64    (BX), Z1
+	VMOVDQU64    boxRow2CarriesAVX512<>+0(SB), Z2
+	VPXORQ       Z3, Z3, Z3
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU64 (CX), Z4
+	VPSUBD    (DX), Z4, Z4
+	VALIGND   $0x0e, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VALIGND   $0x0c, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VALIGND   $0x08, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VPADDD    Z1, Z4, Z4
+	VPERMD    Z4, Z2, Z1
+	VCVTDQ2PS Z4, Z4
+	VMULPS    Z0, Z4, Z4
+	VCVTPS2DQ Z4, Z4
+	VPMOVDB   Z4, (AX)
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000040, DX
+	ADDQ      $0x00000010, AX
+	DECQ      SI
+	JNZ       block
+
+blockDone:
+	VMOVDQU64 Z1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxRow2CarriesAVX512<>+0(SB)/1, $0x0e
+DATA boxRow2CarriesAVX512<>+1(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+2(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+3(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+4(SB)/1, $0x0f
+DATA boxRow2CarriesAVX512<>+5(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+6(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+7(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+8(SB)/1, $0x0e
+DATA boxRow2CarriesAVX512<>+9(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+10(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+11(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+12(SB)/1, $0x0f
+DATA boxRow2CarriesAVX512<>+13(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+14(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+15(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+16(SB)/1, $0x0e
+DATA boxRow2CarriesAVX512<>+17(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+18(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+19(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+20(SB)/1, $0x0f
+DATA boxRow2CarriesAVX512<>+21(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+22(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+23(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+24(SB)/1, $0x0e
+DATA boxRow2CarriesAVX512<>+25(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+26(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+27(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+28(SB)/1, $0x0f
+DATA boxRow2CarriesAVX512<>+29(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+30(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+31(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+32(SB)/1, $0x0e
+DATA boxRow2CarriesAVX512<>+33(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+34(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+35(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+36(SB)/1, $0x0f
+DATA boxRow2CarriesAVX512<>+37(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+38(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+39(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+40(SB)/1, $0x0e
+DATA boxRow2CarriesAVX512<>+41(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+42(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+43(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+44(SB)/1, $0x0f
+DATA boxRow2CarriesAVX512<>+45(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+46(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+47(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+48(SB)/1, $0x0e
+DATA boxRow2CarriesAVX512<>+49(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+50(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+51(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+52(SB)/1, $0x0f
+DATA boxRow2CarriesAVX512<>+53(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+54(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+55(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+56(SB)/1, $0x0e
+DATA boxRow2CarriesAVX512<>+57(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+58(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+59(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+60(SB)/1, $0x0f
+DATA boxRow2CarriesAVX512<>+61(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+62(SB)/1, $0x00
+DATA boxRow2CarriesAVX512<>+63(SB)/1, $0x00
+GLOBL boxRow2CarriesAVX512<>(SB), RODATA|NOPTR, $64
+
 // func boxDeepRow2AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 // Requires: AVX, AVX512F
 TEXT ·boxDeepRow2AVX512(SB), NOSPLIT, $0-48
@@ -1584,6 +1842,113 @@ DATA boxDeepRow2CarriesAVX512<>+62(SB)/1, $0x00
 DATA boxDeepRow2CarriesAVX512<>+63(SB)/1, $0x00
 GLOBL boxDeepRow2CarriesAVX512<>(SB), RODATA|NOPTR, $64
 
+// func boxRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX512F
+TEXT ·boxRow3AVX512(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Z0
+	VMOVDQU64    (BX), Z1
+	VMOVDQU64    boxRow3CarriesAVX512<>+0(SB), Z2
+	VPXORQ       Z3, Z3, Z3
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU64 (CX), Z4
+	VPSUBD    (DX), Z4, Z4
+	VALIGND   $0x0d, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VALIGND   $0x0a, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VALIGND   $0x04, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VPADDD    Z1, Z4, Z4
+	VPERMD    Z4, Z2, Z1
+	VCVTDQ2PS Z4, Z4
+	VMULPS    Z0, Z4, Z4
+	VCVTPS2DQ Z4, Z4
+	VPMOVDB   Z4, (AX)
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000040, DX
+	ADDQ      $0x00000010, AX
+	DECQ      SI
+	JNZ       block
+
+blockDone:
+	VMOVDQU64 Z1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxRow3CarriesAVX512<>+0(SB)/1, $0x0d
+DATA boxRow3CarriesAVX512<>+1(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+2(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+3(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+4(SB)/1, $0x0e
+DATA boxRow3CarriesAVX512<>+5(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+6(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+7(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+8(SB)/1, $0x0f
+DATA boxRow3CarriesAVX512<>+9(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+10(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+11(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+12(SB)/1, $0x0d
+DATA boxRow3CarriesAVX512<>+13(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+14(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+15(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+16(SB)/1, $0x0e
+DATA boxRow3CarriesAVX512<>+17(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+18(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+19(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+20(SB)/1, $0x0f
+DATA boxRow3CarriesAVX512<>+21(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+22(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+23(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+24(SB)/1, $0x0d
+DATA boxRow3CarriesAVX512<>+25(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+26(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+27(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+28(SB)/1, $0x0e
+DATA boxRow3CarriesAVX512<>+29(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+30(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+31(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+32(SB)/1, $0x0f
+DATA boxRow3CarriesAVX512<>+33(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+34(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+35(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+36(SB)/1, $0x0d
+DATA boxRow3CarriesAVX512<>+37(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+38(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+39(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+40(SB)/1, $0x0e
+DATA boxRow3CarriesAVX512<>+41(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+42(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+43(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+44(SB)/1, $0x0f
+DATA boxRow3CarriesAVX512<>+45(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+46(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+47(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+48(SB)/1, $0x0d
+DATA boxRow3CarriesAVX512<>+49(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+50(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+51(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+52(SB)/1, $0x0e
+DATA boxRow3CarriesAVX512<>+53(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+54(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+55(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+56(SB)/1, $0x0f
+DATA boxRow3CarriesAVX512<>+57(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+58(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+59(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+60(SB)/1, $0x0d
+DATA boxRow3CarriesAVX512<>+61(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+62(SB)/1, $0x00
+DATA boxRow3CarriesAVX512<>+63(SB)/1, $0x00
+GLOBL boxRow3CarriesAVX512<>(SB), RODATA|NOPTR, $64
+
 // func boxDeepRow3AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 // Requires: AVX, AVX512F
 TEXT ·boxDeepRow3AVX512(SB), NOSPLIT, $0-48
@@ -1690,6 +2055,111 @@ DATA boxDeepRow3CarriesAVX512<>+61(SB)/1, $0x00
 DATA boxDeepRow3CarriesAVX512<>+62(SB)/1, $0x00
 DATA boxDeepRow3CarriesAVX512<>+63(SB)/1, $0x00
 GLOBL boxDeepRow3CarriesAVX512<>(SB), RODATA|NOPTR, $64
+
+// func boxRow4AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
+// Requires: AVX, AVX512F
+TEXT ·boxRow4AVX512(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         front+8(FP), CX
+	MOVQ         back+16(FP), DX
+	MOVQ         carry+24(FP), BX
+	MOVQ         blocks+40(FP), SI
+	VBROADCASTSS scale+32(FP), Z0
+	VMOVDQU64    (BX), Z1
+	VMOVDQU64    boxRow4CarriesAVX512<>+0(SB), Z2
+	VPXORQ       Z3, Z3, Z3
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VMOVDQU64 (CX), Z4
+	VPSUBD    (DX), Z4, Z4
+	VALIGND   $0x0c, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VALIGND   $0x08, Z3, Z4, Z5
+	VPADDD    Z5, Z4, Z4
+	VPADDD    Z1, Z4, Z4
+	VPERMD    Z4, Z2, Z1
+	VCVTDQ2PS Z4, Z4
+	VMULPS    Z0, Z4, Z4
+	VCVTPS2DQ Z4, Z4
+	VPMOVDB   Z4, (AX)
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000040, DX
+	ADDQ      $0x00000010, AX
+	DECQ      SI
+	JNZ       block
+
+blockDone:
+	VMOVDQU64 Z1, (BX)
+	VZEROUPPER
+	RET
+
+DATA boxRow4CarriesAVX512<>+0(SB)/1, $0x0c
+DATA boxRow4CarriesAVX512<>+1(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+2(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+3(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+4(SB)/1, $0x0d
+DATA boxRow4CarriesAVX512<>+5(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+6(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+7(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+8(SB)/1, $0x0e
+DATA boxRow4CarriesAVX512<>+9(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+10(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+11(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+12(SB)/1, $0x0f
+DATA boxRow4CarriesAVX512<>+13(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+14(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+15(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+16(SB)/1, $0x0c
+DATA boxRow4CarriesAVX512<>+17(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+18(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+19(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+20(SB)/1, $0x0d
+DATA boxRow4CarriesAVX512<>+21(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+22(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+23(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+24(SB)/1, $0x0e
+DATA boxRow4CarriesAVX512<>+25(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+26(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+27(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+28(SB)/1, $0x0f
+DATA boxRow4CarriesAVX512<>+29(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+30(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+31(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+32(SB)/1, $0x0c
+DATA boxRow4CarriesAVX512<>+33(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+34(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+35(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+36(SB)/1, $0x0d
+DATA boxRow4CarriesAVX512<>+37(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+38(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+39(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+40(SB)/1, $0x0e
+DATA boxRow4CarriesAVX512<>+41(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+42(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+43(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+44(SB)/1, $0x0f
+DATA boxRow4CarriesAVX512<>+45(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+46(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+47(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+48(SB)/1, $0x0c
+DATA boxRow4CarriesAVX512<>+49(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+50(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+51(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+52(SB)/1, $0x0d
+DATA boxRow4CarriesAVX512<>+53(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+54(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+55(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+56(SB)/1, $0x0e
+DATA boxRow4CarriesAVX512<>+57(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+58(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+59(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+60(SB)/1, $0x0f
+DATA boxRow4CarriesAVX512<>+61(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+62(SB)/1, $0x00
+DATA boxRow4CarriesAVX512<>+63(SB)/1, $0x00
+GLOBL boxRow4CarriesAVX512<>(SB), RODATA|NOPTR, $64
 
 // func boxDeepRow4AVX512(dst *byte, front *uint32, back *uint32, carry *uint32, scale float32, blocks int)
 // Requires: AVX, AVX512F

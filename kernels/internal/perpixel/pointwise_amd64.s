@@ -41,6 +41,7 @@ uncached:
 	JMP        rest
 
 block:
+	PREFETCHT0 2048(AX)
 	PREFETCHT0 2048(CX)
 	VPXOR      (CX), Y0, Y1
 	VMOVDQU    Y1, (AX)
@@ -149,6 +150,8 @@ uncached:
 	JMP        rest
 
 block:
+	PREFETCHT0 2048(AX)
+	PREFETCHT0 2112(AX)
 	PREFETCHT0 2048(CX)
 	PREFETCHT0 2112(CX)
 	VPAND      (CX), Y0, Y3
@@ -210,6 +213,7 @@ uncached:
 	JMP        rest
 
 block:
+	PREFETCHT0 2048(AX)
 	PREFETCHT0 2048(CX)
 	VPXORQ     (CX), Z0, Z1
 	VMOVDQU64  Z1, (AX)
@@ -349,6 +353,9 @@ uncached:
 	JMP        rest
 
 block:
+	PREFETCHT0 2048(AX)
+	PREFETCHT0 2112(AX)
+	PREFETCHT0 2176(AX)
 	PREFETCHT0 2048(CX)
 	PREFETCHT0 2112(CX)
 	PREFETCHT0 2176(CX)
@@ -856,6 +863,8 @@ uncached:
 	JMP            rest
 
 block:
+	PREFETCHT0     2048(AX)
+	PREFETCHT0     2112(AX)
 	PREFETCHT0     2048(CX)
 	PREFETCHT0     2112(CX)
 	VPXOR          Y2, Y2, Y2
@@ -1248,6 +1257,7 @@ uncached:
 	JMP         rest
 
 block:
+	PREFETCHT0  2048(AX)
 	PREFETCHT0  2048(CX)
 	VPMOVZXBD   (CX), Y4
 	VCVTDQ2PS   Y4, Y4
@@ -1400,6 +1410,7 @@ uncached:
 	JMP        rest
 
 block:
+	PREFETCHT0 2048(AX)
 	PREFETCHT0 2048(CX)
 	VMOVDQU    (CX), Y4
 	VPMAXUB    Y4, Y0, Y5
@@ -1484,6 +1495,7 @@ uncached:
 	JMP        rest
 
 block:
+	PREFETCHT0 2048(AX)
 	PREFETCHT0 2048(CX)
 	VMOVDQU64  (CX), Z4
 	VPMOVB2M   Z4, K1

@@ -4,114 +4,98 @@
 
 package resize
 
-// acrossLinearAVX2 computes (Σ weight·sample) >> 4 as int16, for blocks of a row.
+// acrossLinearAVX2 computes (Σ weight·sample) >> 4 as int16, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossLinearAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossLinearAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossLinearFarAVX2 computes (Σ weight·sample) >> 4 as int16, for blocks of a row.
+// acrossLinearFarAVX2 computes (Σ weight·sample) >> 4 as int16, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossLinearFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossLinearFarAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossWholeAVX2 computes Σ weight·sample as int32, for blocks of a row.
+// acrossWholeAVX2 computes Σ weight·sample as int32, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossWholeAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossWholeAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossWholeFarAVX2 computes Σ weight·sample as int32, for blocks of a row.
+// acrossWholeFarAVX2 computes Σ weight·sample as int32, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossWholeFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossWholeFarAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossExactAVX2 computes Σ weight·sample, which has at most 24 bits, as float32, for blocks of a row.
+// acrossExactAVX2 computes Σ weight·sample, which has at most 24 bits, as float32, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossExactAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossExactAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossExactFarAVX2 computes Σ weight·sample, which has at most 24 bits, as float32, for blocks of a row.
+// acrossExactFarAVX2 computes Σ weight·sample, which has at most 24 bits, as float32, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossExactFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossExactFarAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossFloatsAVX2 computes Σ weight·sample in float32, from the first to the last, for blocks of a row.
+// acrossFloatsAVX2 computes Σ weight·sample in float32, from the first to the last, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossFloatsAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossFloatsAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossFloatsFarAVX2 computes Σ weight·sample in float32, from the first to the last, for blocks of a row.
+// acrossFloatsFarAVX2 computes Σ weight·sample in float32, from the first to the last, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossFloatsFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossFloatsFarAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossMeansAVX2 computes rounded means with weights of 22 bits after the point, for blocks of a row.
+// acrossMeansAVX2 computes rounded means with weights of 22 bits after the point, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossMeansAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossMeansAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossCopiesAVX2 computes copies of samples, for blocks of a row.
+// acrossCopiesAVX2 computes copies of samples, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossCopiesAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossCopiesAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossLinearAVX512 computes (Σ weight·sample) >> 4 as int16, for blocks of a row.
+// acrossLinearAVX512 computes (Σ weight·sample) >> 4 as int16, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossLinearAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossLinearAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossWholeAVX512 computes Σ weight·sample as int32, for blocks of a row.
+// acrossWholeAVX512 computes Σ weight·sample as int32, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossWholeAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossWholeAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossExactAVX512 computes Σ weight·sample, which has at most 24 bits, as float32, for blocks of a row.
+// acrossExactAVX512 computes Σ weight·sample, which has at most 24 bits, as float32, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossExactAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossExactAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossFloatsAVX512 computes Σ weight·sample in float32, from the first to the last, for blocks of a row.
+// acrossFloatsAVX512 computes Σ weight·sample in float32, from the first to the last, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossFloatsAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossFloatsAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossMeansAVX512 computes rounded means with weights of 22 bits after the point, for blocks of a row.
+// acrossMeansAVX512 computes rounded means with weights of 22 bits after the point, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossMeansAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossMeansAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 
-// acrossCopiesAVX512 computes copies of samples, for blocks of a row.
+// acrossCopiesAVX512 computes copies of samples, for blocks of a rowGroup.
 // Each of the rounds reads samples that are step bytes further on.
-// The row that comes next starts next bytes after src.
 //
 //go:noescape
-func acrossCopiesAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossCopiesAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)

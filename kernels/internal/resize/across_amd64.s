@@ -4,444 +4,1136 @@
 
 #include "textflag.h"
 
-// func acrossLinearAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// func acrossLinearAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·acrossLinearAVX2(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R8
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
+TEXT ·acrossLinearAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ table+72(FP), SI
+	MOVQ blocks+64(FP), DI
+	MOVQ count+80(FP), R8
 
-block:
-	MOVL         (DX), R8
-	MOVL         4(DX), R9
-	PREFETCHT0   (R8)(SI*1)
-	MOVL         16(DX), R10
-	VMOVDQU      (DI), Y0
-	ADDQ         $0x00000020, DI
-	VMOVDQU      (CX)(R8*1), X1
-	VINSERTI128  $0x01, (CX)(R9*1), Y1, Y1
-	VPSHUFB      Y0, Y1, Y1
-	VPMADDWD     (DI), Y1, Y0
-	VPSRAD       $0x04, Y0, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKSSDW    X1, X0, X1
-	VMOVDQU      X1, (AX)(R10*1)
-	ADDQ         $0x00000020, DI
-	ADDQ         $0x00000020, DX
-	DECQ         BX
-	JNZ          block
-
-blockDone:
+block4:
+	MOVL           (DI), R9
+	MOVL           4(DI), R10
+	PREFETCHT0     512(AX)(R9*1)
+	PREFETCHT0     512(CX)(R9*1)
+	PREFETCHT0     512(DX)(R9*1)
+	PREFETCHT0     512(BX)(R9*1)
+	VMOVDQU        (SI), Y0
+	ADDQ           $0x00000020, SI
+	VMOVDQU        (SI), Y1
+	ADDQ           $0x00000020, SI
+	MOVL           16(DI), R11
+	MOVQ           rows_0_0+0(FP), R12
+	VBROADCASTI128 (AX)(R9*1), Y2
+	VINSERTI128    $0x01, (AX)(R10*1), Y2, Y2
+	VPSHUFB        Y0, Y2, Y2
+	VPMADDWD       Y1, Y2, Y2
+	VPSRAD         $0x04, Y2, Y2
+	VEXTRACTI128   $0x01, Y2, X3
+	VPACKSSDW      X3, X2, X3
+	VMOVDQU        X3, (R12)(R11*1)
+	MOVQ           rows_0_1+8(FP), R12
+	VBROADCASTI128 (CX)(R9*1), Y2
+	VINSERTI128    $0x01, (CX)(R10*1), Y2, Y2
+	VPSHUFB        Y0, Y2, Y2
+	VPMADDWD       Y1, Y2, Y2
+	VPSRAD         $0x04, Y2, Y2
+	VEXTRACTI128   $0x01, Y2, X3
+	VPACKSSDW      X3, X2, X3
+	VMOVDQU        X3, (R12)(R11*1)
+	MOVQ           rows_0_2+16(FP), R12
+	VBROADCASTI128 (DX)(R9*1), Y2
+	VINSERTI128    $0x01, (DX)(R10*1), Y2, Y2
+	VPSHUFB        Y0, Y2, Y2
+	VPMADDWD       Y1, Y2, Y2
+	VPSRAD         $0x04, Y2, Y2
+	VEXTRACTI128   $0x01, Y2, X3
+	VPACKSSDW      X3, X2, X3
+	VMOVDQU        X3, (R12)(R11*1)
+	MOVQ           rows_0_3+24(FP), R12
+	VBROADCASTI128 (BX)(R9*1), Y2
+	VINSERTI128    $0x01, (BX)(R10*1), Y2, Y2
+	VPSHUFB        Y0, Y2, Y0
+	VPMADDWD       Y1, Y0, Y0
+	VPSRAD         $0x04, Y0, Y0
+	VEXTRACTI128   $0x01, Y0, X1
+	VPACKSSDW      X1, X0, X1
+	VMOVDQU        X1, (R12)(R11*1)
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block4
 	VZEROUPPER
 	RET
 
-// func acrossLinearFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·acrossLinearFarAVX2(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R8
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ table+72(FP), CX
+	MOVQ blocks+64(FP), DX
+	MOVQ count+80(FP), BX
 
-block:
-	MOVL         (DX), R8
-	MOVL         4(DX), R9
-	MOVL         8(DX), R10
-	MOVL         12(DX), R11
-	PREFETCHT0   (R8)(SI*1)
-	MOVL         16(DX), R12
-	VMOVDQU      (DI), Y0
-	VMOVDQU      32(DI), Y1
-	ADDQ         $0x00000040, DI
-	VMOVDQU      (CX)(R8*1), X2
-	VINSERTI128  $0x01, (CX)(R9*1), Y2, Y2
-	VPSHUFB      Y0, Y2, Y2
-	VMOVDQU      (CX)(R10*1), X3
-	VINSERTI128  $0x01, (CX)(R11*1), Y3, Y3
-	VPSHUFB      Y1, Y3, Y0
-	VPOR         Y0, Y2, Y2
-	VPMADDWD     (DI), Y2, Y0
-	VPSRAD       $0x04, Y0, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKSSDW    X1, X0, X1
-	VMOVDQU      X1, (AX)(R12*1)
-	ADDQ         $0x00000020, DI
-	ADDQ         $0x00000020, DX
-	DECQ         BX
-	JNZ          block
-
-blockDone:
+block1:
+	MOVL           (DX), SI
+	MOVL           4(DX), DI
+	PREFETCHT0     512(AX)(SI*1)
+	VMOVDQU        (CX), Y0
+	ADDQ           $0x00000020, CX
+	VMOVDQU        (CX), Y1
+	ADDQ           $0x00000020, CX
+	MOVL           16(DX), R8
+	MOVQ           rows_0_0+0(FP), R9
+	VBROADCASTI128 (AX)(SI*1), Y2
+	VINSERTI128    $0x01, (AX)(DI*1), Y2, Y2
+	VPSHUFB        Y0, Y2, Y0
+	VPMADDWD       Y1, Y0, Y0
+	VPSRAD         $0x04, Y0, Y0
+	VEXTRACTI128   $0x01, Y0, X1
+	VPACKSSDW      X1, X0, X1
+	VMOVDQU        X1, (R9)(R8*1)
+	ADDQ           $0x00000020, DX
+	DECQ           BX
+	JNZ            block1
 	VZEROUPPER
 	RET
 
-// func acrossWholeAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// func acrossLinearFarAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·acrossWholeAVX2(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R9
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
+TEXT ·acrossLinearFarAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ table+72(FP), SI
+	MOVQ blocks+64(FP), DI
+	MOVQ count+80(FP), R8
 
-block:
-	MOVL       (DX), R10
-	MOVL       4(DX), R11
-	PREFETCHT0 (R10)(SI*1)
-	MOVL       16(DX), R12
-	VMOVDQU    (DI), Y0
-	ADDQ       $0x00000020, DI
-	VPXOR      Y1, Y1, Y1
-	MOVQ       R8, R13
-
-round:
-	VMOVDQU     (CX)(R10*1), X2
-	VINSERTI128 $0x01, (CX)(R11*1), Y2, Y2
-	VPSHUFB     Y0, Y2, Y2
-	VPMADDWD    (DI), Y2, Y3
-	VPADDD      Y3, Y1, Y1
-	ADDQ        $0x00000020, DI
-	ADDQ        R9, R10
-	ADDQ        R9, R11
-	DECQ        R13
-	JNZ         round
-	VMOVDQU     Y1, (AX)(R12*1)
-	ADDQ        $0x00000020, DX
-	DECQ        BX
-	JNZ         block
-
-blockDone:
+block4:
+	MOVL           (DI), R9
+	MOVL           4(DI), R10
+	MOVL           8(DI), R11
+	MOVL           12(DI), R12
+	PREFETCHT0     512(AX)(R9*1)
+	PREFETCHT0     512(CX)(R9*1)
+	PREFETCHT0     512(DX)(R9*1)
+	PREFETCHT0     512(BX)(R9*1)
+	VMOVDQU        (SI), Y0
+	VMOVDQU        32(SI), Y1
+	ADDQ           $0x00000040, SI
+	VMOVDQU        (SI), Y2
+	ADDQ           $0x00000020, SI
+	MOVL           16(DI), R13
+	MOVQ           rows_0_0+0(FP), R14
+	VBROADCASTI128 (AX)(R9*1), Y3
+	VINSERTI128    $0x01, (AX)(R10*1), Y3, Y3
+	VPSHUFB        Y0, Y3, Y3
+	VBROADCASTI128 (AX)(R11*1), Y4
+	VINSERTI128    $0x01, (AX)(R12*1), Y4, Y4
+	VPSHUFB        Y1, Y4, Y4
+	VPOR           Y4, Y3, Y3
+	VPMADDWD       Y2, Y3, Y3
+	VPSRAD         $0x04, Y3, Y3
+	VEXTRACTI128   $0x01, Y3, X4
+	VPACKSSDW      X4, X3, X4
+	VMOVDQU        X4, (R14)(R13*1)
+	MOVQ           rows_0_1+8(FP), R14
+	VBROADCASTI128 (CX)(R9*1), Y3
+	VINSERTI128    $0x01, (CX)(R10*1), Y3, Y3
+	VPSHUFB        Y0, Y3, Y3
+	VBROADCASTI128 (CX)(R11*1), Y4
+	VINSERTI128    $0x01, (CX)(R12*1), Y4, Y4
+	VPSHUFB        Y1, Y4, Y4
+	VPOR           Y4, Y3, Y3
+	VPMADDWD       Y2, Y3, Y3
+	VPSRAD         $0x04, Y3, Y3
+	VEXTRACTI128   $0x01, Y3, X4
+	VPACKSSDW      X4, X3, X4
+	VMOVDQU        X4, (R14)(R13*1)
+	MOVQ           rows_0_2+16(FP), R14
+	VBROADCASTI128 (DX)(R9*1), Y3
+	VINSERTI128    $0x01, (DX)(R10*1), Y3, Y3
+	VPSHUFB        Y0, Y3, Y3
+	VBROADCASTI128 (DX)(R11*1), Y4
+	VINSERTI128    $0x01, (DX)(R12*1), Y4, Y4
+	VPSHUFB        Y1, Y4, Y4
+	VPOR           Y4, Y3, Y3
+	VPMADDWD       Y2, Y3, Y3
+	VPSRAD         $0x04, Y3, Y3
+	VEXTRACTI128   $0x01, Y3, X4
+	VPACKSSDW      X4, X3, X4
+	VMOVDQU        X4, (R14)(R13*1)
+	MOVQ           rows_0_3+24(FP), R14
+	VBROADCASTI128 (BX)(R9*1), Y3
+	VINSERTI128    $0x01, (BX)(R10*1), Y3, Y3
+	VPSHUFB        Y0, Y3, Y0
+	VBROADCASTI128 (BX)(R11*1), Y3
+	VINSERTI128    $0x01, (BX)(R12*1), Y3, Y3
+	VPSHUFB        Y1, Y3, Y1
+	VPOR           Y1, Y0, Y0
+	VPMADDWD       Y2, Y0, Y0
+	VPSRAD         $0x04, Y0, Y0
+	VEXTRACTI128   $0x01, Y0, X1
+	VPACKSSDW      X1, X0, X1
+	VMOVDQU        X1, (R14)(R13*1)
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block4
 	VZEROUPPER
 	RET
 
-// func acrossWholeFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·acrossWholeFarAVX2(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R9
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ table+72(FP), CX
+	MOVQ blocks+64(FP), DX
+	MOVQ count+80(FP), BX
 
-block:
-	MOVL       (DX), R10
-	MOVL       4(DX), R11
-	MOVL       8(DX), R12
-	MOVL       12(DX), R13
-	PREFETCHT0 (R10)(SI*1)
-	MOVL       16(DX), R14
-	VMOVDQU    (DI), Y0
-	VMOVDQU    32(DI), Y1
-	ADDQ       $0x00000040, DI
-	VPXOR      Y2, Y2, Y2
-	MOVQ       R8, R15
-
-round:
-	VMOVDQU     (CX)(R10*1), X3
-	VINSERTI128 $0x01, (CX)(R11*1), Y3, Y3
-	VPSHUFB     Y0, Y3, Y3
-	VMOVDQU     (CX)(R12*1), X4
-	VINSERTI128 $0x01, (CX)(R13*1), Y4, Y4
-	VPSHUFB     Y1, Y4, Y5
-	VPOR        Y5, Y3, Y3
-	VPMADDWD    (DI), Y3, Y5
-	VPADDD      Y5, Y2, Y2
-	ADDQ        $0x00000020, DI
-	ADDQ        R9, R10
-	ADDQ        R9, R11
-	ADDQ        R9, R12
-	ADDQ        R9, R13
-	DECQ        R15
-	JNZ         round
-	VMOVDQU     Y2, (AX)(R14*1)
-	ADDQ        $0x00000020, DX
-	DECQ        BX
-	JNZ         block
-
-blockDone:
+block1:
+	MOVL           (DX), SI
+	MOVL           4(DX), DI
+	MOVL           8(DX), R8
+	MOVL           12(DX), R9
+	PREFETCHT0     512(AX)(SI*1)
+	VMOVDQU        (CX), Y0
+	VMOVDQU        32(CX), Y1
+	ADDQ           $0x00000040, CX
+	VMOVDQU        (CX), Y2
+	ADDQ           $0x00000020, CX
+	MOVL           16(DX), R10
+	MOVQ           rows_0_0+0(FP), R11
+	VBROADCASTI128 (AX)(SI*1), Y3
+	VINSERTI128    $0x01, (AX)(DI*1), Y3, Y3
+	VPSHUFB        Y0, Y3, Y0
+	VBROADCASTI128 (AX)(R8*1), Y3
+	VINSERTI128    $0x01, (AX)(R9*1), Y3, Y3
+	VPSHUFB        Y1, Y3, Y1
+	VPOR           Y1, Y0, Y0
+	VPMADDWD       Y2, Y0, Y0
+	VPSRAD         $0x04, Y0, Y0
+	VEXTRACTI128   $0x01, Y0, X1
+	VPACKSSDW      X1, X0, X1
+	VMOVDQU        X1, (R11)(R10*1)
+	ADDQ           $0x00000020, DX
+	DECQ           BX
+	JNZ            block1
 	VZEROUPPER
 	RET
 
-// func acrossExactAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// func acrossWholeAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·acrossExactAVX2(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R9
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
+TEXT ·acrossWholeAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ table+72(FP), SI
+	MOVQ blocks+64(FP), DI
+	MOVQ count+80(FP), R8
 
-block:
-	MOVL       (DX), R10
-	MOVL       4(DX), R11
-	PREFETCHT0 (R10)(SI*1)
-	MOVL       16(DX), R12
-	VMOVDQU    (DI), Y0
-	ADDQ       $0x00000020, DI
-	VPXOR      Y1, Y1, Y1
-	MOVQ       R8, R13
-
-round:
-	VMOVDQU     (CX)(R10*1), X2
-	VINSERTI128 $0x01, (CX)(R11*1), Y2, Y2
-	VPSHUFB     Y0, Y2, Y2
-	VPMADDWD    (DI), Y2, Y3
-	VPADDD      Y3, Y1, Y1
-	ADDQ        $0x00000020, DI
-	ADDQ        R9, R10
-	ADDQ        R9, R11
-	DECQ        R13
-	JNZ         round
-	VCVTDQ2PS   Y1, Y1
-	VMOVDQU     Y1, (AX)(R12*1)
-	ADDQ        $0x00000020, DX
-	DECQ        BX
-	JNZ         block
-
-blockDone:
-	VZEROUPPER
-	RET
-
-// func acrossExactFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·acrossExactFarAVX2(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R9
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
-
-block:
-	MOVL       (DX), R10
-	MOVL       4(DX), R11
-	MOVL       8(DX), R12
-	MOVL       12(DX), R13
-	PREFETCHT0 (R10)(SI*1)
-	MOVL       16(DX), R14
-	VMOVDQU    (DI), Y0
-	VMOVDQU    32(DI), Y1
-	ADDQ       $0x00000040, DI
-	VPXOR      Y2, Y2, Y2
-	MOVQ       R8, R15
-
-round:
-	VMOVDQU     (CX)(R10*1), X3
-	VINSERTI128 $0x01, (CX)(R11*1), Y3, Y3
-	VPSHUFB     Y0, Y3, Y3
-	VMOVDQU     (CX)(R12*1), X4
-	VINSERTI128 $0x01, (CX)(R13*1), Y4, Y4
-	VPSHUFB     Y1, Y4, Y5
-	VPOR        Y5, Y3, Y3
-	VPMADDWD    (DI), Y3, Y5
-	VPADDD      Y5, Y2, Y2
-	ADDQ        $0x00000020, DI
-	ADDQ        R9, R10
-	ADDQ        R9, R11
-	ADDQ        R9, R12
-	ADDQ        R9, R13
-	DECQ        R15
-	JNZ         round
-	VCVTDQ2PS   Y2, Y2
-	VMOVDQU     Y2, (AX)(R14*1)
-	ADDQ        $0x00000020, DX
-	DECQ        BX
-	JNZ         block
-
-blockDone:
-	VZEROUPPER
-	RET
-
-// func acrossFloatsAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·acrossFloatsAVX2(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R9
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
-
-block:
-	MOVL       (DX), R10
-	MOVL       4(DX), R11
-	PREFETCHT0 (R10)(SI*1)
-	MOVL       16(DX), R12
-	VMOVDQU    (DI), Y0
-	ADDQ       $0x00000020, DI
-	VPXOR      Y1, Y1, Y1
-	MOVQ       R8, R13
-
-round:
-	VMOVDQU     (CX)(R10*1), X2
-	VINSERTI128 $0x01, (CX)(R11*1), Y2, Y2
-	VPSHUFB     Y0, Y2, Y2
-	VCVTDQ2PS   Y2, Y2
-	VMULPS      (DI), Y2, Y2
-	VADDPS      Y2, Y1, Y1
-	ADDQ        $0x00000020, DI
-	ADDQ        R9, R10
-	ADDQ        R9, R11
-	DECQ        R13
-	JNZ         round
-	VMOVDQU     Y1, (AX)(R12*1)
-	ADDQ        $0x00000020, DX
-	DECQ        BX
-	JNZ         block
-
-blockDone:
-	VZEROUPPER
-	RET
-
-// func acrossFloatsFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·acrossFloatsFarAVX2(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R9
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
-
-block:
-	MOVL       (DX), R10
-	MOVL       4(DX), R11
-	MOVL       8(DX), R12
-	MOVL       12(DX), R13
-	PREFETCHT0 (R10)(SI*1)
-	MOVL       16(DX), R14
-	VMOVDQU    (DI), Y0
-	VMOVDQU    32(DI), Y1
-	ADDQ       $0x00000040, DI
-	VPXOR      Y2, Y2, Y2
-	MOVQ       R8, R15
-
-round:
-	VMOVDQU     (CX)(R10*1), X3
-	VINSERTI128 $0x01, (CX)(R11*1), Y3, Y3
-	VPSHUFB     Y0, Y3, Y3
-	VMOVDQU     (CX)(R12*1), X4
-	VINSERTI128 $0x01, (CX)(R13*1), Y4, Y4
-	VPSHUFB     Y1, Y4, Y5
-	VPOR        Y5, Y3, Y3
-	VCVTDQ2PS   Y3, Y3
-	VMULPS      (DI), Y3, Y3
-	VADDPS      Y3, Y2, Y2
-	ADDQ        $0x00000020, DI
-	ADDQ        R9, R10
-	ADDQ        R9, R11
-	ADDQ        R9, R12
-	ADDQ        R9, R13
-	DECQ        R15
-	JNZ         round
-	VMOVDQU     Y2, (AX)(R14*1)
-	ADDQ        $0x00000020, DX
-	DECQ        BX
-	JNZ         block
-
-blockDone:
-	VZEROUPPER
-	RET
-
-// func acrossMeansAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·acrossMeansAVX2(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R9
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
-
-block:
-	MOVL       (DX), R10
-	MOVL       4(DX), R11
-	PREFETCHT0 (R10)(SI*1)
-	MOVL       16(DX), R12
-	VMOVDQU    (DI), Y0
-	ADDQ       $0x00000020, DI
+block4:
+	MOVL       (DI), R9
+	MOVL       4(DI), R10
+	PREFETCHT0 512(AX)(R9*1)
+	PREFETCHT0 512(CX)(R9*1)
+	PREFETCHT0 512(DX)(R9*1)
+	PREFETCHT0 512(BX)(R9*1)
+	VMOVDQU    (SI), Y0
+	ADDQ       $0x00000020, SI
 	VPXOR      Y1, Y1, Y1
 	VPXOR      Y2, Y2, Y2
-	MOVQ       R8, R13
+	VPXOR      Y3, Y3, Y3
+	VPXOR      Y4, Y4, Y4
+	MOVQ       rounds+88(FP), R11
 
-round:
-	VMOVDQU      (CX)(R10*1), X3
-	VINSERTI128  $0x01, (CX)(R11*1), Y3, Y3
-	VPSHUFB      Y0, Y3, Y3
-	VPMADDWD     (DI), Y3, Y4
-	VPADDD       Y4, Y1, Y1
-	VPMADDWD     32(DI), Y3, Y4
-	VPADDD       Y4, Y2, Y2
-	ADDQ         $0x00000040, DI
-	ADDQ         R9, R10
-	ADDQ         R9, R11
-	DECQ         R13
-	JNZ          round
-	VPSLLD       $0x08, Y1, Y1
-	VPADDD       Y2, Y1, Y1
-	VPADDD       halfAVX2<>+0(SB), Y1, Y1
-	VPSRAD       $0x16, Y1, Y1
-	VEXTRACTI128 $0x01, Y1, X0
-	VPACKSSDW    X0, X1, X0
-	VPACKUSWB    X0, X0, X0
-	VMOVQ        X0, (AX)(R12*1)
-	ADDQ         $0x00000020, DX
-	DECQ         BX
-	JNZ          block
+round4:
+	VMOVDQU        (SI), Y5
+	ADDQ           $0x00000020, SI
+	VBROADCASTI128 (AX)(R9*1), Y6
+	VINSERTI128    $0x01, (AX)(R10*1), Y6, Y6
+	VPSHUFB        Y0, Y6, Y6
+	VPMADDWD       Y5, Y6, Y6
+	VPADDD         Y6, Y1, Y1
+	VBROADCASTI128 (CX)(R9*1), Y6
+	VINSERTI128    $0x01, (CX)(R10*1), Y6, Y6
+	VPSHUFB        Y0, Y6, Y6
+	VPMADDWD       Y5, Y6, Y6
+	VPADDD         Y6, Y2, Y2
+	VBROADCASTI128 (DX)(R9*1), Y6
+	VINSERTI128    $0x01, (DX)(R10*1), Y6, Y6
+	VPSHUFB        Y0, Y6, Y6
+	VPMADDWD       Y5, Y6, Y6
+	VPADDD         Y6, Y3, Y3
+	VBROADCASTI128 (BX)(R9*1), Y6
+	VINSERTI128    $0x01, (BX)(R10*1), Y6, Y6
+	VPSHUFB        Y0, Y6, Y6
+	VPMADDWD       Y5, Y6, Y5
+	VPADDD         Y5, Y4, Y4
+	ADDQ           step+96(FP), R9
+	ADDQ           step+96(FP), R10
+	DECQ           R11
+	JNZ            round4
+	MOVL           16(DI), R9
+	MOVQ           rows_0_0+0(FP), R10
+	VMOVDQU        Y1, (R10)(R9*1)
+	MOVQ           rows_0_1+8(FP), R10
+	VMOVDQU        Y2, (R10)(R9*1)
+	MOVQ           rows_0_2+16(FP), R10
+	VMOVDQU        Y3, (R10)(R9*1)
+	MOVQ           rows_0_3+24(FP), R10
+	VMOVDQU        Y4, (R10)(R9*1)
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block4
+	VZEROUPPER
+	RET
 
-blockDone:
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ table+72(FP), CX
+	MOVQ blocks+64(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	MOVL       (DX), SI
+	MOVL       4(DX), DI
+	PREFETCHT0 512(AX)(SI*1)
+	VMOVDQU    (CX), Y0
+	ADDQ       $0x00000020, CX
+	VPXOR      Y1, Y1, Y1
+	MOVQ       rounds+88(FP), R8
+
+round1:
+	VMOVDQU        (CX), Y2
+	ADDQ           $0x00000020, CX
+	VBROADCASTI128 (AX)(SI*1), Y3
+	VINSERTI128    $0x01, (AX)(DI*1), Y3, Y3
+	VPSHUFB        Y0, Y3, Y3
+	VPMADDWD       Y2, Y3, Y2
+	VPADDD         Y2, Y1, Y1
+	ADDQ           step+96(FP), SI
+	ADDQ           step+96(FP), DI
+	DECQ           R8
+	JNZ            round1
+	MOVL           16(DX), SI
+	MOVQ           rows_0_0+0(FP), DI
+	VMOVDQU        Y1, (DI)(SI*1)
+	ADDQ           $0x00000020, DX
+	DECQ           BX
+	JNZ            block1
+	VZEROUPPER
+	RET
+
+// func acrossWholeFarAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·acrossWholeFarAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ table+72(FP), SI
+	MOVQ blocks+64(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	MOVL       (DI), R9
+	MOVL       4(DI), R10
+	MOVL       8(DI), R11
+	MOVL       12(DI), R12
+	PREFETCHT0 512(AX)(R9*1)
+	PREFETCHT0 512(CX)(R9*1)
+	PREFETCHT0 512(DX)(R9*1)
+	PREFETCHT0 512(BX)(R9*1)
+	VMOVDQU    (SI), Y0
+	VMOVDQU    32(SI), Y1
+	ADDQ       $0x00000040, SI
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	VPXOR      Y4, Y4, Y4
+	VPXOR      Y5, Y5, Y5
+	MOVQ       rounds+88(FP), R13
+
+round4:
+	VMOVDQU        (SI), Y6
+	ADDQ           $0x00000020, SI
+	VBROADCASTI128 (AX)(R9*1), Y7
+	VINSERTI128    $0x01, (AX)(R10*1), Y7, Y7
+	VPSHUFB        Y0, Y7, Y7
+	VBROADCASTI128 (AX)(R11*1), Y8
+	VINSERTI128    $0x01, (AX)(R12*1), Y8, Y8
+	VPSHUFB        Y1, Y8, Y8
+	VPOR           Y8, Y7, Y7
+	VPMADDWD       Y6, Y7, Y7
+	VPADDD         Y7, Y2, Y2
+	VBROADCASTI128 (CX)(R9*1), Y7
+	VINSERTI128    $0x01, (CX)(R10*1), Y7, Y7
+	VPSHUFB        Y0, Y7, Y7
+	VBROADCASTI128 (CX)(R11*1), Y8
+	VINSERTI128    $0x01, (CX)(R12*1), Y8, Y8
+	VPSHUFB        Y1, Y8, Y8
+	VPOR           Y8, Y7, Y7
+	VPMADDWD       Y6, Y7, Y7
+	VPADDD         Y7, Y3, Y3
+	VBROADCASTI128 (DX)(R9*1), Y7
+	VINSERTI128    $0x01, (DX)(R10*1), Y7, Y7
+	VPSHUFB        Y0, Y7, Y7
+	VBROADCASTI128 (DX)(R11*1), Y8
+	VINSERTI128    $0x01, (DX)(R12*1), Y8, Y8
+	VPSHUFB        Y1, Y8, Y8
+	VPOR           Y8, Y7, Y7
+	VPMADDWD       Y6, Y7, Y7
+	VPADDD         Y7, Y4, Y4
+	VBROADCASTI128 (BX)(R9*1), Y7
+	VINSERTI128    $0x01, (BX)(R10*1), Y7, Y7
+	VPSHUFB        Y0, Y7, Y7
+	VBROADCASTI128 (BX)(R11*1), Y8
+	VINSERTI128    $0x01, (BX)(R12*1), Y8, Y8
+	VPSHUFB        Y1, Y8, Y8
+	VPOR           Y8, Y7, Y7
+	VPMADDWD       Y6, Y7, Y6
+	VPADDD         Y6, Y5, Y5
+	ADDQ           step+96(FP), R9
+	ADDQ           step+96(FP), R10
+	ADDQ           step+96(FP), R11
+	ADDQ           step+96(FP), R12
+	DECQ           R13
+	JNZ            round4
+	MOVL           16(DI), R9
+	MOVQ           rows_0_0+0(FP), R10
+	VMOVDQU        Y2, (R10)(R9*1)
+	MOVQ           rows_0_1+8(FP), R10
+	VMOVDQU        Y3, (R10)(R9*1)
+	MOVQ           rows_0_2+16(FP), R10
+	VMOVDQU        Y4, (R10)(R9*1)
+	MOVQ           rows_0_3+24(FP), R10
+	VMOVDQU        Y5, (R10)(R9*1)
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ table+72(FP), CX
+	MOVQ blocks+64(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	MOVL       (DX), SI
+	MOVL       4(DX), DI
+	MOVL       8(DX), R8
+	MOVL       12(DX), R9
+	PREFETCHT0 512(AX)(SI*1)
+	VMOVDQU    (CX), Y0
+	VMOVDQU    32(CX), Y1
+	ADDQ       $0x00000040, CX
+	VPXOR      Y2, Y2, Y2
+	MOVQ       rounds+88(FP), R10
+
+round1:
+	VMOVDQU        (CX), Y3
+	ADDQ           $0x00000020, CX
+	VBROADCASTI128 (AX)(SI*1), Y4
+	VINSERTI128    $0x01, (AX)(DI*1), Y4, Y4
+	VPSHUFB        Y0, Y4, Y4
+	VBROADCASTI128 (AX)(R8*1), Y5
+	VINSERTI128    $0x01, (AX)(R9*1), Y5, Y5
+	VPSHUFB        Y1, Y5, Y5
+	VPOR           Y5, Y4, Y4
+	VPMADDWD       Y3, Y4, Y3
+	VPADDD         Y3, Y2, Y2
+	ADDQ           step+96(FP), SI
+	ADDQ           step+96(FP), DI
+	ADDQ           step+96(FP), R8
+	ADDQ           step+96(FP), R9
+	DECQ           R10
+	JNZ            round1
+	MOVL           16(DX), SI
+	MOVQ           rows_0_0+0(FP), DI
+	VMOVDQU        Y2, (DI)(SI*1)
+	ADDQ           $0x00000020, DX
+	DECQ           BX
+	JNZ            block1
+	VZEROUPPER
+	RET
+
+// func acrossExactAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·acrossExactAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ table+72(FP), SI
+	MOVQ blocks+64(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	MOVL       (DI), R9
+	MOVL       4(DI), R10
+	PREFETCHT0 512(AX)(R9*1)
+	PREFETCHT0 512(CX)(R9*1)
+	PREFETCHT0 512(DX)(R9*1)
+	PREFETCHT0 512(BX)(R9*1)
+	VMOVDQU    (SI), Y0
+	ADDQ       $0x00000020, SI
+	VPXOR      Y1, Y1, Y1
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	VPXOR      Y4, Y4, Y4
+	MOVQ       rounds+88(FP), R11
+
+round4:
+	VMOVDQU        (SI), Y5
+	ADDQ           $0x00000020, SI
+	VBROADCASTI128 (AX)(R9*1), Y6
+	VINSERTI128    $0x01, (AX)(R10*1), Y6, Y6
+	VPSHUFB        Y0, Y6, Y6
+	VPMADDWD       Y5, Y6, Y6
+	VPADDD         Y6, Y1, Y1
+	VBROADCASTI128 (CX)(R9*1), Y6
+	VINSERTI128    $0x01, (CX)(R10*1), Y6, Y6
+	VPSHUFB        Y0, Y6, Y6
+	VPMADDWD       Y5, Y6, Y6
+	VPADDD         Y6, Y2, Y2
+	VBROADCASTI128 (DX)(R9*1), Y6
+	VINSERTI128    $0x01, (DX)(R10*1), Y6, Y6
+	VPSHUFB        Y0, Y6, Y6
+	VPMADDWD       Y5, Y6, Y6
+	VPADDD         Y6, Y3, Y3
+	VBROADCASTI128 (BX)(R9*1), Y6
+	VINSERTI128    $0x01, (BX)(R10*1), Y6, Y6
+	VPSHUFB        Y0, Y6, Y6
+	VPMADDWD       Y5, Y6, Y5
+	VPADDD         Y5, Y4, Y4
+	ADDQ           step+96(FP), R9
+	ADDQ           step+96(FP), R10
+	DECQ           R11
+	JNZ            round4
+	MOVL           16(DI), R9
+	MOVQ           rows_0_0+0(FP), R10
+	VCVTDQ2PS      Y1, Y1
+	VMOVDQU        Y1, (R10)(R9*1)
+	MOVQ           rows_0_1+8(FP), R10
+	VCVTDQ2PS      Y2, Y2
+	VMOVDQU        Y2, (R10)(R9*1)
+	MOVQ           rows_0_2+16(FP), R10
+	VCVTDQ2PS      Y3, Y3
+	VMOVDQU        Y3, (R10)(R9*1)
+	MOVQ           rows_0_3+24(FP), R10
+	VCVTDQ2PS      Y4, Y4
+	VMOVDQU        Y4, (R10)(R9*1)
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ table+72(FP), CX
+	MOVQ blocks+64(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	MOVL       (DX), SI
+	MOVL       4(DX), DI
+	PREFETCHT0 512(AX)(SI*1)
+	VMOVDQU    (CX), Y0
+	ADDQ       $0x00000020, CX
+	VPXOR      Y1, Y1, Y1
+	MOVQ       rounds+88(FP), R8
+
+round1:
+	VMOVDQU        (CX), Y2
+	ADDQ           $0x00000020, CX
+	VBROADCASTI128 (AX)(SI*1), Y3
+	VINSERTI128    $0x01, (AX)(DI*1), Y3, Y3
+	VPSHUFB        Y0, Y3, Y3
+	VPMADDWD       Y2, Y3, Y2
+	VPADDD         Y2, Y1, Y1
+	ADDQ           step+96(FP), SI
+	ADDQ           step+96(FP), DI
+	DECQ           R8
+	JNZ            round1
+	MOVL           16(DX), SI
+	MOVQ           rows_0_0+0(FP), DI
+	VCVTDQ2PS      Y1, Y1
+	VMOVDQU        Y1, (DI)(SI*1)
+	ADDQ           $0x00000020, DX
+	DECQ           BX
+	JNZ            block1
+	VZEROUPPER
+	RET
+
+// func acrossExactFarAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·acrossExactFarAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ table+72(FP), SI
+	MOVQ blocks+64(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	MOVL       (DI), R9
+	MOVL       4(DI), R10
+	MOVL       8(DI), R11
+	MOVL       12(DI), R12
+	PREFETCHT0 512(AX)(R9*1)
+	PREFETCHT0 512(CX)(R9*1)
+	PREFETCHT0 512(DX)(R9*1)
+	PREFETCHT0 512(BX)(R9*1)
+	VMOVDQU    (SI), Y0
+	VMOVDQU    32(SI), Y1
+	ADDQ       $0x00000040, SI
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	VPXOR      Y4, Y4, Y4
+	VPXOR      Y5, Y5, Y5
+	MOVQ       rounds+88(FP), R13
+
+round4:
+	VMOVDQU        (SI), Y6
+	ADDQ           $0x00000020, SI
+	VBROADCASTI128 (AX)(R9*1), Y7
+	VINSERTI128    $0x01, (AX)(R10*1), Y7, Y7
+	VPSHUFB        Y0, Y7, Y7
+	VBROADCASTI128 (AX)(R11*1), Y8
+	VINSERTI128    $0x01, (AX)(R12*1), Y8, Y8
+	VPSHUFB        Y1, Y8, Y8
+	VPOR           Y8, Y7, Y7
+	VPMADDWD       Y6, Y7, Y7
+	VPADDD         Y7, Y2, Y2
+	VBROADCASTI128 (CX)(R9*1), Y7
+	VINSERTI128    $0x01, (CX)(R10*1), Y7, Y7
+	VPSHUFB        Y0, Y7, Y7
+	VBROADCASTI128 (CX)(R11*1), Y8
+	VINSERTI128    $0x01, (CX)(R12*1), Y8, Y8
+	VPSHUFB        Y1, Y8, Y8
+	VPOR           Y8, Y7, Y7
+	VPMADDWD       Y6, Y7, Y7
+	VPADDD         Y7, Y3, Y3
+	VBROADCASTI128 (DX)(R9*1), Y7
+	VINSERTI128    $0x01, (DX)(R10*1), Y7, Y7
+	VPSHUFB        Y0, Y7, Y7
+	VBROADCASTI128 (DX)(R11*1), Y8
+	VINSERTI128    $0x01, (DX)(R12*1), Y8, Y8
+	VPSHUFB        Y1, Y8, Y8
+	VPOR           Y8, Y7, Y7
+	VPMADDWD       Y6, Y7, Y7
+	VPADDD         Y7, Y4, Y4
+	VBROADCASTI128 (BX)(R9*1), Y7
+	VINSERTI128    $0x01, (BX)(R10*1), Y7, Y7
+	VPSHUFB        Y0, Y7, Y7
+	VBROADCASTI128 (BX)(R11*1), Y8
+	VINSERTI128    $0x01, (BX)(R12*1), Y8, Y8
+	VPSHUFB        Y1, Y8, Y8
+	VPOR           Y8, Y7, Y7
+	VPMADDWD       Y6, Y7, Y6
+	VPADDD         Y6, Y5, Y5
+	ADDQ           step+96(FP), R9
+	ADDQ           step+96(FP), R10
+	ADDQ           step+96(FP), R11
+	ADDQ           step+96(FP), R12
+	DECQ           R13
+	JNZ            round4
+	MOVL           16(DI), R9
+	MOVQ           rows_0_0+0(FP), R10
+	VCVTDQ2PS      Y2, Y2
+	VMOVDQU        Y2, (R10)(R9*1)
+	MOVQ           rows_0_1+8(FP), R10
+	VCVTDQ2PS      Y3, Y3
+	VMOVDQU        Y3, (R10)(R9*1)
+	MOVQ           rows_0_2+16(FP), R10
+	VCVTDQ2PS      Y4, Y4
+	VMOVDQU        Y4, (R10)(R9*1)
+	MOVQ           rows_0_3+24(FP), R10
+	VCVTDQ2PS      Y5, Y5
+	VMOVDQU        Y5, (R10)(R9*1)
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ table+72(FP), CX
+	MOVQ blocks+64(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	MOVL       (DX), SI
+	MOVL       4(DX), DI
+	MOVL       8(DX), R8
+	MOVL       12(DX), R9
+	PREFETCHT0 512(AX)(SI*1)
+	VMOVDQU    (CX), Y0
+	VMOVDQU    32(CX), Y1
+	ADDQ       $0x00000040, CX
+	VPXOR      Y2, Y2, Y2
+	MOVQ       rounds+88(FP), R10
+
+round1:
+	VMOVDQU        (CX), Y3
+	ADDQ           $0x00000020, CX
+	VBROADCASTI128 (AX)(SI*1), Y4
+	VINSERTI128    $0x01, (AX)(DI*1), Y4, Y4
+	VPSHUFB        Y0, Y4, Y4
+	VBROADCASTI128 (AX)(R8*1), Y5
+	VINSERTI128    $0x01, (AX)(R9*1), Y5, Y5
+	VPSHUFB        Y1, Y5, Y5
+	VPOR           Y5, Y4, Y4
+	VPMADDWD       Y3, Y4, Y3
+	VPADDD         Y3, Y2, Y2
+	ADDQ           step+96(FP), SI
+	ADDQ           step+96(FP), DI
+	ADDQ           step+96(FP), R8
+	ADDQ           step+96(FP), R9
+	DECQ           R10
+	JNZ            round1
+	MOVL           16(DX), SI
+	MOVQ           rows_0_0+0(FP), DI
+	VCVTDQ2PS      Y2, Y2
+	VMOVDQU        Y2, (DI)(SI*1)
+	ADDQ           $0x00000020, DX
+	DECQ           BX
+	JNZ            block1
+	VZEROUPPER
+	RET
+
+// func acrossFloatsAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·acrossFloatsAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ table+72(FP), SI
+	MOVQ blocks+64(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	MOVL       (DI), R9
+	MOVL       4(DI), R10
+	PREFETCHT0 512(AX)(R9*1)
+	PREFETCHT0 512(CX)(R9*1)
+	PREFETCHT0 512(DX)(R9*1)
+	PREFETCHT0 512(BX)(R9*1)
+	VMOVDQU    (SI), Y0
+	ADDQ       $0x00000020, SI
+	VPXOR      Y1, Y1, Y1
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	VPXOR      Y4, Y4, Y4
+	MOVQ       rounds+88(FP), R11
+
+round4:
+	VMOVDQU        (SI), Y5
+	ADDQ           $0x00000020, SI
+	VBROADCASTI128 (AX)(R9*1), Y6
+	VINSERTI128    $0x01, (AX)(R10*1), Y6, Y6
+	VPSHUFB        Y0, Y6, Y6
+	VCVTDQ2PS      Y6, Y6
+	VMULPS         Y5, Y6, Y6
+	VADDPS         Y6, Y1, Y1
+	VBROADCASTI128 (CX)(R9*1), Y6
+	VINSERTI128    $0x01, (CX)(R10*1), Y6, Y6
+	VPSHUFB        Y0, Y6, Y6
+	VCVTDQ2PS      Y6, Y6
+	VMULPS         Y5, Y6, Y6
+	VADDPS         Y6, Y2, Y2
+	VBROADCASTI128 (DX)(R9*1), Y6
+	VINSERTI128    $0x01, (DX)(R10*1), Y6, Y6
+	VPSHUFB        Y0, Y6, Y6
+	VCVTDQ2PS      Y6, Y6
+	VMULPS         Y5, Y6, Y6
+	VADDPS         Y6, Y3, Y3
+	VBROADCASTI128 (BX)(R9*1), Y6
+	VINSERTI128    $0x01, (BX)(R10*1), Y6, Y6
+	VPSHUFB        Y0, Y6, Y6
+	VCVTDQ2PS      Y6, Y6
+	VMULPS         Y5, Y6, Y5
+	VADDPS         Y5, Y4, Y4
+	ADDQ           step+96(FP), R9
+	ADDQ           step+96(FP), R10
+	DECQ           R11
+	JNZ            round4
+	MOVL           16(DI), R9
+	MOVQ           rows_0_0+0(FP), R10
+	VMOVDQU        Y1, (R10)(R9*1)
+	MOVQ           rows_0_1+8(FP), R10
+	VMOVDQU        Y2, (R10)(R9*1)
+	MOVQ           rows_0_2+16(FP), R10
+	VMOVDQU        Y3, (R10)(R9*1)
+	MOVQ           rows_0_3+24(FP), R10
+	VMOVDQU        Y4, (R10)(R9*1)
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ table+72(FP), CX
+	MOVQ blocks+64(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	MOVL       (DX), SI
+	MOVL       4(DX), DI
+	PREFETCHT0 512(AX)(SI*1)
+	VMOVDQU    (CX), Y0
+	ADDQ       $0x00000020, CX
+	VPXOR      Y1, Y1, Y1
+	MOVQ       rounds+88(FP), R8
+
+round1:
+	VMOVDQU        (CX), Y2
+	ADDQ           $0x00000020, CX
+	VBROADCASTI128 (AX)(SI*1), Y3
+	VINSERTI128    $0x01, (AX)(DI*1), Y3, Y3
+	VPSHUFB        Y0, Y3, Y3
+	VCVTDQ2PS      Y3, Y3
+	VMULPS         Y2, Y3, Y2
+	VADDPS         Y2, Y1, Y1
+	ADDQ           step+96(FP), SI
+	ADDQ           step+96(FP), DI
+	DECQ           R8
+	JNZ            round1
+	MOVL           16(DX), SI
+	MOVQ           rows_0_0+0(FP), DI
+	VMOVDQU        Y1, (DI)(SI*1)
+	ADDQ           $0x00000020, DX
+	DECQ           BX
+	JNZ            block1
+	VZEROUPPER
+	RET
+
+// func acrossFloatsFarAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·acrossFloatsFarAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ table+72(FP), SI
+	MOVQ blocks+64(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	MOVL       (DI), R9
+	MOVL       4(DI), R10
+	MOVL       8(DI), R11
+	MOVL       12(DI), R12
+	PREFETCHT0 512(AX)(R9*1)
+	PREFETCHT0 512(CX)(R9*1)
+	PREFETCHT0 512(DX)(R9*1)
+	PREFETCHT0 512(BX)(R9*1)
+	VMOVDQU    (SI), Y0
+	VMOVDQU    32(SI), Y1
+	ADDQ       $0x00000040, SI
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	VPXOR      Y4, Y4, Y4
+	VPXOR      Y5, Y5, Y5
+	MOVQ       rounds+88(FP), R13
+
+round4:
+	VMOVDQU        (SI), Y6
+	ADDQ           $0x00000020, SI
+	VBROADCASTI128 (AX)(R9*1), Y7
+	VINSERTI128    $0x01, (AX)(R10*1), Y7, Y7
+	VPSHUFB        Y0, Y7, Y7
+	VBROADCASTI128 (AX)(R11*1), Y8
+	VINSERTI128    $0x01, (AX)(R12*1), Y8, Y8
+	VPSHUFB        Y1, Y8, Y8
+	VPOR           Y8, Y7, Y7
+	VCVTDQ2PS      Y7, Y7
+	VMULPS         Y6, Y7, Y7
+	VADDPS         Y7, Y2, Y2
+	VBROADCASTI128 (CX)(R9*1), Y7
+	VINSERTI128    $0x01, (CX)(R10*1), Y7, Y7
+	VPSHUFB        Y0, Y7, Y7
+	VBROADCASTI128 (CX)(R11*1), Y8
+	VINSERTI128    $0x01, (CX)(R12*1), Y8, Y8
+	VPSHUFB        Y1, Y8, Y8
+	VPOR           Y8, Y7, Y7
+	VCVTDQ2PS      Y7, Y7
+	VMULPS         Y6, Y7, Y7
+	VADDPS         Y7, Y3, Y3
+	VBROADCASTI128 (DX)(R9*1), Y7
+	VINSERTI128    $0x01, (DX)(R10*1), Y7, Y7
+	VPSHUFB        Y0, Y7, Y7
+	VBROADCASTI128 (DX)(R11*1), Y8
+	VINSERTI128    $0x01, (DX)(R12*1), Y8, Y8
+	VPSHUFB        Y1, Y8, Y8
+	VPOR           Y8, Y7, Y7
+	VCVTDQ2PS      Y7, Y7
+	VMULPS         Y6, Y7, Y7
+	VADDPS         Y7, Y4, Y4
+	VBROADCASTI128 (BX)(R9*1), Y7
+	VINSERTI128    $0x01, (BX)(R10*1), Y7, Y7
+	VPSHUFB        Y0, Y7, Y7
+	VBROADCASTI128 (BX)(R11*1), Y8
+	VINSERTI128    $0x01, (BX)(R12*1), Y8, Y8
+	VPSHUFB        Y1, Y8, Y8
+	VPOR           Y8, Y7, Y7
+	VCVTDQ2PS      Y7, Y7
+	VMULPS         Y6, Y7, Y6
+	VADDPS         Y6, Y5, Y5
+	ADDQ           step+96(FP), R9
+	ADDQ           step+96(FP), R10
+	ADDQ           step+96(FP), R11
+	ADDQ           step+96(FP), R12
+	DECQ           R13
+	JNZ            round4
+	MOVL           16(DI), R9
+	MOVQ           rows_0_0+0(FP), R10
+	VMOVDQU        Y2, (R10)(R9*1)
+	MOVQ           rows_0_1+8(FP), R10
+	VMOVDQU        Y3, (R10)(R9*1)
+	MOVQ           rows_0_2+16(FP), R10
+	VMOVDQU        Y4, (R10)(R9*1)
+	MOVQ           rows_0_3+24(FP), R10
+	VMOVDQU        Y5, (R10)(R9*1)
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ table+72(FP), CX
+	MOVQ blocks+64(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	MOVL       (DX), SI
+	MOVL       4(DX), DI
+	MOVL       8(DX), R8
+	MOVL       12(DX), R9
+	PREFETCHT0 512(AX)(SI*1)
+	VMOVDQU    (CX), Y0
+	VMOVDQU    32(CX), Y1
+	ADDQ       $0x00000040, CX
+	VPXOR      Y2, Y2, Y2
+	MOVQ       rounds+88(FP), R10
+
+round1:
+	VMOVDQU        (CX), Y3
+	ADDQ           $0x00000020, CX
+	VBROADCASTI128 (AX)(SI*1), Y4
+	VINSERTI128    $0x01, (AX)(DI*1), Y4, Y4
+	VPSHUFB        Y0, Y4, Y4
+	VBROADCASTI128 (AX)(R8*1), Y5
+	VINSERTI128    $0x01, (AX)(R9*1), Y5, Y5
+	VPSHUFB        Y1, Y5, Y5
+	VPOR           Y5, Y4, Y4
+	VCVTDQ2PS      Y4, Y4
+	VMULPS         Y3, Y4, Y3
+	VADDPS         Y3, Y2, Y2
+	ADDQ           step+96(FP), SI
+	ADDQ           step+96(FP), DI
+	ADDQ           step+96(FP), R8
+	ADDQ           step+96(FP), R9
+	DECQ           R10
+	JNZ            round1
+	MOVL           16(DX), SI
+	MOVQ           rows_0_0+0(FP), DI
+	VMOVDQU        Y2, (DI)(SI*1)
+	ADDQ           $0x00000020, DX
+	DECQ           BX
+	JNZ            block1
+	VZEROUPPER
+	RET
+
+// func acrossMeansAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·acrossMeansAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ table+72(FP), SI
+	MOVQ blocks+64(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	MOVL       (DI), R9
+	MOVL       4(DI), R10
+	PREFETCHT0 512(AX)(R9*1)
+	PREFETCHT0 512(CX)(R9*1)
+	PREFETCHT0 512(DX)(R9*1)
+	PREFETCHT0 512(BX)(R9*1)
+	VMOVDQU    (SI), Y0
+	ADDQ       $0x00000020, SI
+	VPXOR      Y1, Y1, Y1
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	VPXOR      Y4, Y4, Y4
+	VPXOR      Y5, Y5, Y5
+	VPXOR      Y6, Y6, Y6
+	VPXOR      Y7, Y7, Y7
+	VPXOR      Y8, Y8, Y8
+	MOVQ       rounds+88(FP), R11
+
+round4:
+	VMOVDQU        (SI), Y9
+	VMOVDQU        32(SI), Y10
+	ADDQ           $0x00000040, SI
+	VBROADCASTI128 (AX)(R9*1), Y11
+	VINSERTI128    $0x01, (AX)(R10*1), Y11, Y11
+	VPSHUFB        Y0, Y11, Y11
+	VPMADDWD       Y9, Y11, Y12
+	VPADDD         Y12, Y1, Y1
+	VPMADDWD       Y10, Y11, Y11
+	VPADDD         Y11, Y5, Y5
+	VBROADCASTI128 (CX)(R9*1), Y11
+	VINSERTI128    $0x01, (CX)(R10*1), Y11, Y11
+	VPSHUFB        Y0, Y11, Y11
+	VPMADDWD       Y9, Y11, Y12
+	VPADDD         Y12, Y2, Y2
+	VPMADDWD       Y10, Y11, Y11
+	VPADDD         Y11, Y6, Y6
+	VBROADCASTI128 (DX)(R9*1), Y11
+	VINSERTI128    $0x01, (DX)(R10*1), Y11, Y11
+	VPSHUFB        Y0, Y11, Y11
+	VPMADDWD       Y9, Y11, Y12
+	VPADDD         Y12, Y3, Y3
+	VPMADDWD       Y10, Y11, Y11
+	VPADDD         Y11, Y7, Y7
+	VBROADCASTI128 (BX)(R9*1), Y11
+	VINSERTI128    $0x01, (BX)(R10*1), Y11, Y11
+	VPSHUFB        Y0, Y11, Y11
+	VPMADDWD       Y9, Y11, Y9
+	VPADDD         Y9, Y4, Y4
+	VPMADDWD       Y10, Y11, Y9
+	VPADDD         Y9, Y8, Y8
+	ADDQ           step+96(FP), R9
+	ADDQ           step+96(FP), R10
+	DECQ           R11
+	JNZ            round4
+	MOVL           16(DI), R9
+	MOVQ           rows_0_0+0(FP), R10
+	VPSLLD         $0x08, Y1, Y1
+	VPADDD         Y5, Y1, Y1
+	VPADDD         halfAVX2<>+0(SB), Y1, Y1
+	VPSRAD         $0x16, Y1, Y1
+	VEXTRACTI128   $0x01, Y1, X0
+	VPACKSSDW      X0, X1, X0
+	VPACKUSWB      X0, X0, X0
+	VMOVQ          X0, (R10)(R9*1)
+	MOVQ           rows_0_1+8(FP), R10
+	VPSLLD         $0x08, Y2, Y2
+	VPADDD         Y6, Y2, Y2
+	VPADDD         halfAVX2<>+0(SB), Y2, Y2
+	VPSRAD         $0x16, Y2, Y2
+	VEXTRACTI128   $0x01, Y2, X0
+	VPACKSSDW      X0, X2, X0
+	VPACKUSWB      X0, X0, X0
+	VMOVQ          X0, (R10)(R9*1)
+	MOVQ           rows_0_2+16(FP), R10
+	VPSLLD         $0x08, Y3, Y3
+	VPADDD         Y7, Y3, Y3
+	VPADDD         halfAVX2<>+0(SB), Y3, Y3
+	VPSRAD         $0x16, Y3, Y3
+	VEXTRACTI128   $0x01, Y3, X0
+	VPACKSSDW      X0, X3, X0
+	VPACKUSWB      X0, X0, X0
+	VMOVQ          X0, (R10)(R9*1)
+	MOVQ           rows_0_3+24(FP), R10
+	VPSLLD         $0x08, Y4, Y4
+	VPADDD         Y8, Y4, Y4
+	VPADDD         halfAVX2<>+0(SB), Y4, Y4
+	VPSRAD         $0x16, Y4, Y4
+	VEXTRACTI128   $0x01, Y4, X0
+	VPACKSSDW      X0, X4, X0
+	VPACKUSWB      X0, X0, X0
+	VMOVQ          X0, (R10)(R9*1)
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ table+72(FP), CX
+	MOVQ blocks+64(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	MOVL       (DX), SI
+	MOVL       4(DX), DI
+	PREFETCHT0 512(AX)(SI*1)
+	VMOVDQU    (CX), Y0
+	ADDQ       $0x00000020, CX
+	VPXOR      Y1, Y1, Y1
+	VPXOR      Y2, Y2, Y2
+	MOVQ       rounds+88(FP), R8
+
+round1:
+	VMOVDQU        (CX), Y3
+	VMOVDQU        32(CX), Y4
+	ADDQ           $0x00000040, CX
+	VBROADCASTI128 (AX)(SI*1), Y5
+	VINSERTI128    $0x01, (AX)(DI*1), Y5, Y5
+	VPSHUFB        Y0, Y5, Y5
+	VPMADDWD       Y3, Y5, Y3
+	VPADDD         Y3, Y1, Y1
+	VPMADDWD       Y4, Y5, Y3
+	VPADDD         Y3, Y2, Y2
+	ADDQ           step+96(FP), SI
+	ADDQ           step+96(FP), DI
+	DECQ           R8
+	JNZ            round1
+	MOVL           16(DX), SI
+	MOVQ           rows_0_0+0(FP), DI
+	VPSLLD         $0x08, Y1, Y1
+	VPADDD         Y2, Y1, Y1
+	VPADDD         halfAVX2<>+0(SB), Y1, Y1
+	VPSRAD         $0x16, Y1, Y1
+	VEXTRACTI128   $0x01, Y1, X0
+	VPACKSSDW      X0, X1, X0
+	VPACKUSWB      X0, X0, X0
+	VMOVQ          X0, (DI)(SI*1)
+	ADDQ           $0x00000020, DX
+	DECQ           BX
+	JNZ            block1
 	VZEROUPPER
 	RET
 
@@ -479,252 +1171,582 @@ DATA halfAVX2<>+30(SB)/1, $0x20
 DATA halfAVX2<>+31(SB)/1, $0x00
 GLOBL halfAVX2<>(SB), RODATA|NOPTR, $32
 
-// func acrossCopiesAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// func acrossCopiesAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·acrossCopiesAVX2(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R8
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
+TEXT ·acrossCopiesAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ table+72(FP), SI
+	MOVQ blocks+64(FP), DI
+	MOVQ count+80(FP), R8
 
-block:
-	MOVL        (DX), R8
-	MOVL        4(DX), R9
-	PREFETCHT0  (R8)(SI*1)
-	MOVL        16(DX), R10
-	VMOVDQU     (DI), Y0
-	ADDQ        $0x00000020, DI
-	VMOVDQU     (CX)(R8*1), X1
-	VINSERTI128 $0x01, (CX)(R9*1), Y1, Y1
-	VPSHUFB     Y0, Y1, Y1
-	VMOVDQU     Y1, (AX)(R10*1)
-	ADDQ        $0x00000020, DX
-	DECQ        BX
-	JNZ         block
-
-blockDone:
+block4:
+	MOVL           (DI), R9
+	MOVL           4(DI), R10
+	PREFETCHT0     512(AX)(R9*1)
+	PREFETCHT0     512(CX)(R9*1)
+	PREFETCHT0     512(DX)(R9*1)
+	PREFETCHT0     512(BX)(R9*1)
+	VMOVDQU        (SI), Y0
+	ADDQ           $0x00000020, SI
+	MOVL           16(DI), R11
+	MOVQ           rows_0_0+0(FP), R12
+	VBROADCASTI128 (AX)(R9*1), Y1
+	VINSERTI128    $0x01, (AX)(R10*1), Y1, Y1
+	VPSHUFB        Y0, Y1, Y1
+	VMOVDQU        Y1, (R12)(R11*1)
+	MOVQ           rows_0_1+8(FP), R12
+	VBROADCASTI128 (CX)(R9*1), Y1
+	VINSERTI128    $0x01, (CX)(R10*1), Y1, Y1
+	VPSHUFB        Y0, Y1, Y1
+	VMOVDQU        Y1, (R12)(R11*1)
+	MOVQ           rows_0_2+16(FP), R12
+	VBROADCASTI128 (DX)(R9*1), Y1
+	VINSERTI128    $0x01, (DX)(R10*1), Y1, Y1
+	VPSHUFB        Y0, Y1, Y1
+	VMOVDQU        Y1, (R12)(R11*1)
+	MOVQ           rows_0_3+24(FP), R12
+	VBROADCASTI128 (BX)(R9*1), Y1
+	VINSERTI128    $0x01, (BX)(R10*1), Y1, Y1
+	VPSHUFB        Y0, Y1, Y0
+	VMOVDQU        Y0, (R12)(R11*1)
+	ADDQ           $0x00000020, DI
+	DECQ           R8
+	JNZ            block4
 	VZEROUPPER
 	RET
 
-// func acrossLinearAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ table+72(FP), CX
+	MOVQ blocks+64(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	MOVL           (DX), SI
+	MOVL           4(DX), DI
+	PREFETCHT0     512(AX)(SI*1)
+	VMOVDQU        (CX), Y0
+	ADDQ           $0x00000020, CX
+	MOVL           16(DX), R8
+	MOVQ           rows_0_0+0(FP), R9
+	VBROADCASTI128 (AX)(SI*1), Y1
+	VINSERTI128    $0x01, (AX)(DI*1), Y1, Y1
+	VPSHUFB        Y0, Y1, Y0
+	VMOVDQU        Y0, (R9)(R8*1)
+	ADDQ           $0x00000020, DX
+	DECQ           BX
+	JNZ            block1
+	VZEROUPPER
+	RET
+
+// func acrossLinearAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·acrossLinearAVX512(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R8
+TEXT ·acrossLinearAVX512(SB), NOSPLIT, $0-104
+	MOVQ  rows_0_1+8(FP), AX
+	CMPQ  AX, $0x00
+	JEQ   one
+	MOVQ  rows_1_0+32(FP), AX
+	MOVQ  rows_1_1+40(FP), CX
+	MOVQ  rows_1_2+48(FP), DX
+	MOVQ  rows_1_3+56(FP), BX
+	MOVQ  table+72(FP), SI
+	MOVQ  blocks+64(FP), DI
 	MOVQ  $0x5555555555555555, R8
 	KMOVQ R8, K1
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
+	MOVQ  count+80(FP), R8
 
-block:
-	MOVL       (DX), R8
-	PREFETCHT0 (R8)(SI*1)
-	MOVL       16(DX), R9
-	VMOVDQU64  (DI), Z0
-	ADDQ       $0x00000040, DI
-	VPERMB.Z   (CX)(R8*1), Z0, K1, Z0
-	VPMADDWD   (DI), Z0, Z0
+block4:
+	MOVL       (DI), R9
+	PREFETCHT0 512(AX)(R9*1)
+	PREFETCHT0 512(CX)(R9*1)
+	PREFETCHT0 512(DX)(R9*1)
+	PREFETCHT0 512(BX)(R9*1)
+	VMOVDQU64  (SI), Z0
+	ADDQ       $0x00000040, SI
+	VMOVDQU64  (SI), Z1
+	ADDQ       $0x00000040, SI
+	MOVL       16(DI), R10
+	MOVQ       rows_0_0+0(FP), R11
+	VPERMB.Z   (AX)(R9*1), Z0, K1, Z2
+	VPMADDWD   Z1, Z2, Z2
+	VPSRAD     $0x04, Z2, Z2
+	VPMOVDW    Z2, (R11)(R10*1)
+	MOVQ       rows_0_1+8(FP), R11
+	VPERMB.Z   (CX)(R9*1), Z0, K1, Z2
+	VPMADDWD   Z1, Z2, Z2
+	VPSRAD     $0x04, Z2, Z2
+	VPMOVDW    Z2, (R11)(R10*1)
+	MOVQ       rows_0_2+16(FP), R11
+	VPERMB.Z   (DX)(R9*1), Z0, K1, Z2
+	VPMADDWD   Z1, Z2, Z2
+	VPSRAD     $0x04, Z2, Z2
+	VPMOVDW    Z2, (R11)(R10*1)
+	MOVQ       rows_0_3+24(FP), R11
+	VPERMB.Z   (BX)(R9*1), Z0, K1, Z0
+	VPMADDWD   Z1, Z0, Z0
 	VPSRAD     $0x04, Z0, Z0
-	VPMOVDW    Z0, (AX)(R9*1)
-	ADDQ       $0x00000040, DI
+	VPMOVDW    Z0, (R11)(R10*1)
+	ADDQ       $0x00000020, DI
+	DECQ       R8
+	JNZ        block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ  rows_1_0+32(FP), AX
+	MOVQ  table+72(FP), CX
+	MOVQ  blocks+64(FP), DX
+	MOVQ  $0x5555555555555555, BX
+	KMOVQ BX, K1
+	MOVQ  count+80(FP), BX
+
+block1:
+	MOVL       (DX), SI
+	PREFETCHT0 512(AX)(SI*1)
+	VMOVDQU64  (CX), Z0
+	ADDQ       $0x00000040, CX
+	VMOVDQU64  (CX), Z1
+	ADDQ       $0x00000040, CX
+	MOVL       16(DX), DI
+	MOVQ       rows_0_0+0(FP), R8
+	VPERMB.Z   (AX)(SI*1), Z0, K1, Z0
+	VPMADDWD   Z1, Z0, Z0
+	VPSRAD     $0x04, Z0, Z0
+	VPMOVDW    Z0, (R8)(DI*1)
 	ADDQ       $0x00000020, DX
 	DECQ       BX
-	JNZ        block
-
-blockDone:
+	JNZ        block1
 	VZEROUPPER
 	RET
 
-// func acrossWholeAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// func acrossWholeAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·acrossWholeAVX512(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R9
-	MOVQ  $0x5555555555555555, R10
-	KMOVQ R10, K1
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
+TEXT ·acrossWholeAVX512(SB), NOSPLIT, $0-104
+	MOVQ  rows_0_1+8(FP), AX
+	CMPQ  AX, $0x00
+	JEQ   one
+	MOVQ  rows_1_0+32(FP), AX
+	MOVQ  rows_1_1+40(FP), CX
+	MOVQ  rows_1_2+48(FP), DX
+	MOVQ  rows_1_3+56(FP), BX
+	MOVQ  table+72(FP), SI
+	MOVQ  blocks+64(FP), DI
+	MOVQ  $0x5555555555555555, R8
+	KMOVQ R8, K1
+	MOVQ  count+80(FP), R8
 
-block:
-	MOVL       (DX), R10
-	PREFETCHT0 (R10)(SI*1)
-	MOVL       16(DX), R11
-	VMOVDQU64  (DI), Z0
-	ADDQ       $0x00000040, DI
-	VPXORQ     Z1, Z1, Z1
-	MOVQ       R8, R12
-
-round:
-	VPERMB.Z  (CX)(R10*1), Z0, K1, Z2
-	VPDPWSSD  (DI), Z2, Z1
-	ADDQ      $0x00000040, DI
-	ADDQ      R9, R10
-	DECQ      R12
-	JNZ       round
-	VMOVDQU64 Z1, (AX)(R11*1)
-	ADDQ      $0x00000020, DX
-	DECQ      BX
-	JNZ       block
-
-blockDone:
-	VZEROUPPER
-	RET
-
-// func acrossExactAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·acrossExactAVX512(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R9
-	MOVQ  $0x5555555555555555, R10
-	KMOVQ R10, K1
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
-
-block:
-	MOVL       (DX), R10
-	PREFETCHT0 (R10)(SI*1)
-	MOVL       16(DX), R11
-	VMOVDQU64  (DI), Z0
-	ADDQ       $0x00000040, DI
-	VPXORQ     Z1, Z1, Z1
-	MOVQ       R8, R12
-
-round:
-	VPERMB.Z  (CX)(R10*1), Z0, K1, Z2
-	VPDPWSSD  (DI), Z2, Z1
-	ADDQ      $0x00000040, DI
-	ADDQ      R9, R10
-	DECQ      R12
-	JNZ       round
-	VCVTDQ2PS Z1, Z1
-	VMOVDQU64 Z1, (AX)(R11*1)
-	ADDQ      $0x00000020, DX
-	DECQ      BX
-	JNZ       block
-
-blockDone:
-	VZEROUPPER
-	RET
-
-// func acrossFloatsAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·acrossFloatsAVX512(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R9
-	MOVQ  $0x1111111111111111, R10
-	KMOVQ R10, K1
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
-
-block:
-	MOVL       (DX), R10
-	PREFETCHT0 (R10)(SI*1)
-	MOVL       16(DX), R11
-	VMOVDQU64  (DI), Z0
-	ADDQ       $0x00000040, DI
-	VPXORQ     Z1, Z1, Z1
-	MOVQ       R8, R12
-
-round:
-	VPERMB.Z  (CX)(R10*1), Z0, K1, Z2
-	VCVTDQ2PS Z2, Z2
-	VMULPS    (DI), Z2, Z2
-	VADDPS    Z2, Z1, Z1
-	ADDQ      $0x00000040, DI
-	ADDQ      R9, R10
-	DECQ      R12
-	JNZ       round
-	VMOVDQU64 Z1, (AX)(R11*1)
-	ADDQ      $0x00000020, DX
-	DECQ      BX
-	JNZ       block
-
-blockDone:
-	VZEROUPPER
-	RET
-
-// func acrossMeansAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·acrossMeansAVX512(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R9
-	MOVQ  $0x5555555555555555, R10
-	KMOVQ R10, K1
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
-
-block:
-	MOVL       (DX), R10
-	PREFETCHT0 (R10)(SI*1)
-	MOVL       16(DX), R11
-	VMOVDQU64  (DI), Z0
-	ADDQ       $0x00000040, DI
+block4:
+	MOVL       (DI), R9
+	PREFETCHT0 512(AX)(R9*1)
+	PREFETCHT0 512(CX)(R9*1)
+	PREFETCHT0 512(DX)(R9*1)
+	PREFETCHT0 512(BX)(R9*1)
+	VMOVDQU64  (SI), Z0
+	ADDQ       $0x00000040, SI
 	VPXORQ     Z1, Z1, Z1
 	VPXORQ     Z2, Z2, Z2
-	MOVQ       R8, R12
+	VPXORQ     Z3, Z3, Z3
+	VPXORQ     Z4, Z4, Z4
+	MOVQ       rounds+88(FP), R10
 
-round:
-	VPERMB.Z  (CX)(R10*1), Z0, K1, Z3
-	VPDPWSSD  (DI), Z3, Z1
-	VPDPWSSD  64(DI), Z3, Z2
-	ADDQ      $0x00000080, DI
-	ADDQ      R9, R10
-	DECQ      R12
-	JNZ       round
+round4:
+	VMOVDQU64 (SI), Z5
+	ADDQ      $0x00000040, SI
+	VPERMB.Z  (AX)(R9*1), Z0, K1, Z6
+	VPDPWSSD  Z5, Z6, Z1
+	VPERMB.Z  (CX)(R9*1), Z0, K1, Z6
+	VPDPWSSD  Z5, Z6, Z2
+	VPERMB.Z  (DX)(R9*1), Z0, K1, Z6
+	VPDPWSSD  Z5, Z6, Z3
+	VPERMB.Z  (BX)(R9*1), Z0, K1, Z6
+	VPDPWSSD  Z5, Z6, Z4
+	ADDQ      step+96(FP), R9
+	DECQ      R10
+	JNZ       round4
+	MOVL      16(DI), R9
+	MOVQ      rows_0_0+0(FP), R10
+	VMOVDQU64 Z1, (R10)(R9*1)
+	MOVQ      rows_0_1+8(FP), R10
+	VMOVDQU64 Z2, (R10)(R9*1)
+	MOVQ      rows_0_2+16(FP), R10
+	VMOVDQU64 Z3, (R10)(R9*1)
+	MOVQ      rows_0_3+24(FP), R10
+	VMOVDQU64 Z4, (R10)(R9*1)
+	ADDQ      $0x00000020, DI
+	DECQ      R8
+	JNZ       block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ  rows_1_0+32(FP), AX
+	MOVQ  table+72(FP), CX
+	MOVQ  blocks+64(FP), DX
+	MOVQ  $0x5555555555555555, BX
+	KMOVQ BX, K1
+	MOVQ  count+80(FP), BX
+
+block1:
+	MOVL       (DX), SI
+	PREFETCHT0 512(AX)(SI*1)
+	VMOVDQU64  (CX), Z0
+	ADDQ       $0x00000040, CX
+	VPXORQ     Z1, Z1, Z1
+	MOVQ       rounds+88(FP), DI
+
+round1:
+	VMOVDQU64 (CX), Z2
+	ADDQ      $0x00000040, CX
+	VPERMB.Z  (AX)(SI*1), Z0, K1, Z3
+	VPDPWSSD  Z2, Z3, Z1
+	ADDQ      step+96(FP), SI
+	DECQ      DI
+	JNZ       round1
+	MOVL      16(DX), SI
+	MOVQ      rows_0_0+0(FP), DI
+	VMOVDQU64 Z1, (DI)(SI*1)
+	ADDQ      $0x00000020, DX
+	DECQ      BX
+	JNZ       block1
+	VZEROUPPER
+	RET
+
+// func acrossExactAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·acrossExactAVX512(SB), NOSPLIT, $0-104
+	MOVQ  rows_0_1+8(FP), AX
+	CMPQ  AX, $0x00
+	JEQ   one
+	MOVQ  rows_1_0+32(FP), AX
+	MOVQ  rows_1_1+40(FP), CX
+	MOVQ  rows_1_2+48(FP), DX
+	MOVQ  rows_1_3+56(FP), BX
+	MOVQ  table+72(FP), SI
+	MOVQ  blocks+64(FP), DI
+	MOVQ  $0x5555555555555555, R8
+	KMOVQ R8, K1
+	MOVQ  count+80(FP), R8
+
+block4:
+	MOVL       (DI), R9
+	PREFETCHT0 512(AX)(R9*1)
+	PREFETCHT0 512(CX)(R9*1)
+	PREFETCHT0 512(DX)(R9*1)
+	PREFETCHT0 512(BX)(R9*1)
+	VMOVDQU64  (SI), Z0
+	ADDQ       $0x00000040, SI
+	VPXORQ     Z1, Z1, Z1
+	VPXORQ     Z2, Z2, Z2
+	VPXORQ     Z3, Z3, Z3
+	VPXORQ     Z4, Z4, Z4
+	MOVQ       rounds+88(FP), R10
+
+round4:
+	VMOVDQU64 (SI), Z5
+	ADDQ      $0x00000040, SI
+	VPERMB.Z  (AX)(R9*1), Z0, K1, Z6
+	VPDPWSSD  Z5, Z6, Z1
+	VPERMB.Z  (CX)(R9*1), Z0, K1, Z6
+	VPDPWSSD  Z5, Z6, Z2
+	VPERMB.Z  (DX)(R9*1), Z0, K1, Z6
+	VPDPWSSD  Z5, Z6, Z3
+	VPERMB.Z  (BX)(R9*1), Z0, K1, Z6
+	VPDPWSSD  Z5, Z6, Z4
+	ADDQ      step+96(FP), R9
+	DECQ      R10
+	JNZ       round4
+	MOVL      16(DI), R9
+	MOVQ      rows_0_0+0(FP), R10
+	VCVTDQ2PS Z1, Z1
+	VMOVDQU64 Z1, (R10)(R9*1)
+	MOVQ      rows_0_1+8(FP), R10
+	VCVTDQ2PS Z2, Z2
+	VMOVDQU64 Z2, (R10)(R9*1)
+	MOVQ      rows_0_2+16(FP), R10
+	VCVTDQ2PS Z3, Z3
+	VMOVDQU64 Z3, (R10)(R9*1)
+	MOVQ      rows_0_3+24(FP), R10
+	VCVTDQ2PS Z4, Z4
+	VMOVDQU64 Z4, (R10)(R9*1)
+	ADDQ      $0x00000020, DI
+	DECQ      R8
+	JNZ       block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ  rows_1_0+32(FP), AX
+	MOVQ  table+72(FP), CX
+	MOVQ  blocks+64(FP), DX
+	MOVQ  $0x5555555555555555, BX
+	KMOVQ BX, K1
+	MOVQ  count+80(FP), BX
+
+block1:
+	MOVL       (DX), SI
+	PREFETCHT0 512(AX)(SI*1)
+	VMOVDQU64  (CX), Z0
+	ADDQ       $0x00000040, CX
+	VPXORQ     Z1, Z1, Z1
+	MOVQ       rounds+88(FP), DI
+
+round1:
+	VMOVDQU64 (CX), Z2
+	ADDQ      $0x00000040, CX
+	VPERMB.Z  (AX)(SI*1), Z0, K1, Z3
+	VPDPWSSD  Z2, Z3, Z1
+	ADDQ      step+96(FP), SI
+	DECQ      DI
+	JNZ       round1
+	MOVL      16(DX), SI
+	MOVQ      rows_0_0+0(FP), DI
+	VCVTDQ2PS Z1, Z1
+	VMOVDQU64 Z1, (DI)(SI*1)
+	ADDQ      $0x00000020, DX
+	DECQ      BX
+	JNZ       block1
+	VZEROUPPER
+	RET
+
+// func acrossFloatsAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·acrossFloatsAVX512(SB), NOSPLIT, $0-104
+	MOVQ  rows_0_1+8(FP), AX
+	CMPQ  AX, $0x00
+	JEQ   one
+	MOVQ  rows_1_0+32(FP), AX
+	MOVQ  rows_1_1+40(FP), CX
+	MOVQ  rows_1_2+48(FP), DX
+	MOVQ  rows_1_3+56(FP), BX
+	MOVQ  table+72(FP), SI
+	MOVQ  blocks+64(FP), DI
+	MOVQ  $0x1111111111111111, R8
+	KMOVQ R8, K1
+	MOVQ  count+80(FP), R8
+
+block4:
+	MOVL       (DI), R9
+	PREFETCHT0 512(AX)(R9*1)
+	PREFETCHT0 512(CX)(R9*1)
+	PREFETCHT0 512(DX)(R9*1)
+	PREFETCHT0 512(BX)(R9*1)
+	VMOVDQU64  (SI), Z0
+	ADDQ       $0x00000040, SI
+	VPXORQ     Z1, Z1, Z1
+	VPXORQ     Z2, Z2, Z2
+	VPXORQ     Z3, Z3, Z3
+	VPXORQ     Z4, Z4, Z4
+	MOVQ       rounds+88(FP), R10
+
+round4:
+	VMOVDQU64 (SI), Z5
+	ADDQ      $0x00000040, SI
+	VPERMB.Z  (AX)(R9*1), Z0, K1, Z6
+	VCVTDQ2PS Z6, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z1, Z1
+	VPERMB.Z  (CX)(R9*1), Z0, K1, Z6
+	VCVTDQ2PS Z6, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z2, Z2
+	VPERMB.Z  (DX)(R9*1), Z0, K1, Z6
+	VCVTDQ2PS Z6, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z3, Z3
+	VPERMB.Z  (BX)(R9*1), Z0, K1, Z6
+	VCVTDQ2PS Z6, Z6
+	VMULPS    Z5, Z6, Z5
+	VADDPS    Z5, Z4, Z4
+	ADDQ      step+96(FP), R9
+	DECQ      R10
+	JNZ       round4
+	MOVL      16(DI), R9
+	MOVQ      rows_0_0+0(FP), R10
+	VMOVDQU64 Z1, (R10)(R9*1)
+	MOVQ      rows_0_1+8(FP), R10
+	VMOVDQU64 Z2, (R10)(R9*1)
+	MOVQ      rows_0_2+16(FP), R10
+	VMOVDQU64 Z3, (R10)(R9*1)
+	MOVQ      rows_0_3+24(FP), R10
+	VMOVDQU64 Z4, (R10)(R9*1)
+	ADDQ      $0x00000020, DI
+	DECQ      R8
+	JNZ       block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ  rows_1_0+32(FP), AX
+	MOVQ  table+72(FP), CX
+	MOVQ  blocks+64(FP), DX
+	MOVQ  $0x1111111111111111, BX
+	KMOVQ BX, K1
+	MOVQ  count+80(FP), BX
+
+block1:
+	MOVL       (DX), SI
+	PREFETCHT0 512(AX)(SI*1)
+	VMOVDQU64  (CX), Z0
+	ADDQ       $0x00000040, CX
+	VPXORQ     Z1, Z1, Z1
+	MOVQ       rounds+88(FP), DI
+
+round1:
+	VMOVDQU64 (CX), Z2
+	ADDQ      $0x00000040, CX
+	VPERMB.Z  (AX)(SI*1), Z0, K1, Z3
+	VCVTDQ2PS Z3, Z3
+	VMULPS    Z2, Z3, Z2
+	VADDPS    Z2, Z1, Z1
+	ADDQ      step+96(FP), SI
+	DECQ      DI
+	JNZ       round1
+	MOVL      16(DX), SI
+	MOVQ      rows_0_0+0(FP), DI
+	VMOVDQU64 Z1, (DI)(SI*1)
+	ADDQ      $0x00000020, DX
+	DECQ      BX
+	JNZ       block1
+	VZEROUPPER
+	RET
+
+// func acrossMeansAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·acrossMeansAVX512(SB), NOSPLIT, $0-104
+	MOVQ  rows_0_1+8(FP), AX
+	CMPQ  AX, $0x00
+	JEQ   one
+	MOVQ  rows_1_0+32(FP), AX
+	MOVQ  rows_1_1+40(FP), CX
+	MOVQ  rows_1_2+48(FP), DX
+	MOVQ  rows_1_3+56(FP), BX
+	MOVQ  table+72(FP), SI
+	MOVQ  blocks+64(FP), DI
+	MOVQ  $0x5555555555555555, R8
+	KMOVQ R8, K1
+	MOVQ  count+80(FP), R8
+
+block4:
+	MOVL       (DI), R9
+	PREFETCHT0 512(AX)(R9*1)
+	PREFETCHT0 512(CX)(R9*1)
+	PREFETCHT0 512(DX)(R9*1)
+	PREFETCHT0 512(BX)(R9*1)
+	VMOVDQU64  (SI), Z0
+	ADDQ       $0x00000040, SI
+	VPXORQ     Z1, Z1, Z1
+	VPXORQ     Z2, Z2, Z2
+	VPXORQ     Z3, Z3, Z3
+	VPXORQ     Z4, Z4, Z4
+	VPXORQ     Z5, Z5, Z5
+	VPXORQ     Z6, Z6, Z6
+	VPXORQ     Z7, Z7, Z7
+	VPXORQ     Z8, Z8, Z8
+	MOVQ       rounds+88(FP), R10
+
+round4:
+	VMOVDQU64 (SI), Z9
+	VMOVDQU64 64(SI), Z10
+	ADDQ      $0x00000080, SI
+	VPERMB.Z  (AX)(R9*1), Z0, K1, Z11
+	VPDPWSSD  Z9, Z11, Z1
+	VPDPWSSD  Z10, Z11, Z5
+	VPERMB.Z  (CX)(R9*1), Z0, K1, Z11
+	VPDPWSSD  Z9, Z11, Z2
+	VPDPWSSD  Z10, Z11, Z6
+	VPERMB.Z  (DX)(R9*1), Z0, K1, Z11
+	VPDPWSSD  Z9, Z11, Z3
+	VPDPWSSD  Z10, Z11, Z7
+	VPERMB.Z  (BX)(R9*1), Z0, K1, Z11
+	VPDPWSSD  Z9, Z11, Z4
+	VPDPWSSD  Z10, Z11, Z8
+	ADDQ      step+96(FP), R9
+	DECQ      R10
+	JNZ       round4
+	MOVL      16(DI), R9
+	MOVQ      rows_0_0+0(FP), R10
+	VPSLLD    $0x08, Z1, Z1
+	VPADDD    Z5, Z1, Z1
+	VPADDD    halfAVX512<>+0(SB), Z1, Z1
+	VPSRAD    $0x16, Z1, Z1
+	VPXORQ    Z12, Z12, Z12
+	VPMAXSD   Z12, Z1, Z1
+	VPMOVUSDB Z1, (R10)(R9*1)
+	MOVQ      rows_0_1+8(FP), R10
+	VPSLLD    $0x08, Z2, Z2
+	VPADDD    Z6, Z2, Z2
+	VPADDD    halfAVX512<>+0(SB), Z2, Z2
+	VPSRAD    $0x16, Z2, Z2
+	VPXORQ    Z13, Z13, Z13
+	VPMAXSD   Z13, Z2, Z2
+	VPMOVUSDB Z2, (R10)(R9*1)
+	MOVQ      rows_0_2+16(FP), R10
+	VPSLLD    $0x08, Z3, Z3
+	VPADDD    Z7, Z3, Z3
+	VPADDD    halfAVX512<>+0(SB), Z3, Z3
+	VPSRAD    $0x16, Z3, Z3
+	VPXORQ    Z14, Z14, Z14
+	VPMAXSD   Z14, Z3, Z3
+	VPMOVUSDB Z3, (R10)(R9*1)
+	MOVQ      rows_0_3+24(FP), R10
+	VPSLLD    $0x08, Z4, Z4
+	VPADDD    Z8, Z4, Z4
+	VPADDD    halfAVX512<>+0(SB), Z4, Z4
+	VPSRAD    $0x16, Z4, Z4
+	VPXORQ    Z15, Z15, Z15
+	VPMAXSD   Z15, Z4, Z4
+	VPMOVUSDB Z4, (R10)(R9*1)
+	ADDQ      $0x00000020, DI
+	DECQ      R8
+	JNZ       block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ  rows_1_0+32(FP), AX
+	MOVQ  table+72(FP), CX
+	MOVQ  blocks+64(FP), DX
+	MOVQ  $0x5555555555555555, BX
+	KMOVQ BX, K1
+	MOVQ  count+80(FP), BX
+
+block1:
+	MOVL       (DX), SI
+	PREFETCHT0 512(AX)(SI*1)
+	VMOVDQU64  (CX), Z0
+	ADDQ       $0x00000040, CX
+	VPXORQ     Z1, Z1, Z1
+	VPXORQ     Z2, Z2, Z2
+	MOVQ       rounds+88(FP), DI
+
+round1:
+	VMOVDQU64 (CX), Z3
+	VMOVDQU64 64(CX), Z4
+	ADDQ      $0x00000080, CX
+	VPERMB.Z  (AX)(SI*1), Z0, K1, Z5
+	VPDPWSSD  Z3, Z5, Z1
+	VPDPWSSD  Z4, Z5, Z2
+	ADDQ      step+96(FP), SI
+	DECQ      DI
+	JNZ       round1
+	MOVL      16(DX), SI
+	MOVQ      rows_0_0+0(FP), DI
 	VPSLLD    $0x08, Z1, Z1
 	VPADDD    Z2, Z1, Z1
 	VPADDD    halfAVX512<>+0(SB), Z1, Z1
 	VPSRAD    $0x16, Z1, Z1
-	VPXORQ    Z4, Z4, Z4
-	VPMAXSD   Z4, Z1, Z1
-	VPMOVUSDB Z1, (AX)(R11*1)
+	VPXORQ    Z6, Z6, Z6
+	VPMAXSD   Z6, Z1, Z1
+	VPMOVUSDB Z1, (DI)(SI*1)
 	ADDQ      $0x00000020, DX
 	DECQ      BX
-	JNZ       block
-
-blockDone:
+	JNZ       block1
 	VZEROUPPER
 	RET
 
@@ -794,36 +1816,73 @@ DATA halfAVX512<>+62(SB)/1, $0x20
 DATA halfAVX512<>+63(SB)/1, $0x00
 GLOBL halfAVX512<>(SB), RODATA|NOPTR, $64
 
-// func acrossCopiesAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// func acrossCopiesAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·acrossCopiesAVX512(SB), NOSPLIT, $0-64
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  blocks+16(FP), DX
-	MOVQ  count+32(FP), BX
-	MOVQ  next+56(FP), SI
-	MOVQ  table+24(FP), DI
-	MOVQ  rounds+40(FP), R8
-	MOVQ  step+48(FP), R8
+TEXT ·acrossCopiesAVX512(SB), NOSPLIT, $0-104
+	MOVQ  rows_0_1+8(FP), AX
+	CMPQ  AX, $0x00
+	JEQ   one
+	MOVQ  rows_1_0+32(FP), AX
+	MOVQ  rows_1_1+40(FP), CX
+	MOVQ  rows_1_2+48(FP), DX
+	MOVQ  rows_1_3+56(FP), BX
+	MOVQ  table+72(FP), SI
+	MOVQ  blocks+64(FP), DI
 	MOVQ  $0xffffffffffffffff, R8
 	KMOVQ R8, K1
-	ADDQ  CX, SI
-	TESTQ BX, BX
-	JZ    blockDone
+	MOVQ  count+80(FP), R8
 
-block:
-	MOVL       (DX), R8
-	PREFETCHT0 (R8)(SI*1)
-	MOVL       16(DX), R9
-	VMOVDQU64  (DI), Z0
-	ADDQ       $0x00000040, DI
-	VMOVDQU64  (CX)(R8*1), Z1
-	VPERMI2B   64(CX)(R8*1), Z1, Z0
-	VMOVDQU64  Z0, (AX)(R9*1)
+block4:
+	MOVL       (DI), R9
+	PREFETCHT0 512(AX)(R9*1)
+	PREFETCHT0 512(CX)(R9*1)
+	PREFETCHT0 512(DX)(R9*1)
+	PREFETCHT0 512(BX)(R9*1)
+	VMOVDQU64  (SI), Z0
+	ADDQ       $0x00000040, SI
+	MOVL       16(DI), R10
+	MOVQ       rows_0_0+0(FP), R11
+	VMOVDQU64  (AX)(R9*1), Z1
+	VPERMT2B   64(AX)(R9*1), Z0, Z1
+	VMOVDQU64  Z1, (R11)(R10*1)
+	MOVQ       rows_0_1+8(FP), R11
+	VMOVDQU64  (CX)(R9*1), Z1
+	VPERMT2B   64(CX)(R9*1), Z0, Z1
+	VMOVDQU64  Z1, (R11)(R10*1)
+	MOVQ       rows_0_2+16(FP), R11
+	VMOVDQU64  (DX)(R9*1), Z1
+	VPERMT2B   64(DX)(R9*1), Z0, Z1
+	VMOVDQU64  Z1, (R11)(R10*1)
+	MOVQ       rows_0_3+24(FP), R11
+	VMOVDQU64  (BX)(R9*1), Z1
+	VPERMT2B   64(BX)(R9*1), Z0, Z1
+	VMOVDQU64  Z1, (R11)(R10*1)
+	ADDQ       $0x00000020, DI
+	DECQ       R8
+	JNZ        block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ  rows_1_0+32(FP), AX
+	MOVQ  table+72(FP), CX
+	MOVQ  blocks+64(FP), DX
+	MOVQ  $0xffffffffffffffff, BX
+	KMOVQ BX, K1
+	MOVQ  count+80(FP), BX
+
+block1:
+	MOVL       (DX), SI
+	PREFETCHT0 512(AX)(SI*1)
+	VMOVDQU64  (CX), Z0
+	ADDQ       $0x00000040, CX
+	MOVL       16(DX), DI
+	MOVQ       rows_0_0+0(FP), R8
+	VMOVDQU64  (AX)(SI*1), Z1
+	VPERMT2B   64(AX)(SI*1), Z0, Z1
+	VMOVDQU64  Z1, (R8)(DI*1)
 	ADDQ       $0x00000020, DX
 	DECQ       BX
-	JNZ        block
-
-blockDone:
+	JNZ        block1
 	VZEROUPPER
 	RET

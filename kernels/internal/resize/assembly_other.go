@@ -5,74 +5,74 @@
 package resize
 
 // These are never called here.
-func acrossLinearAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossLinearAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossLinearFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossLinearFarAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossWholeAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossWholeAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossWholeFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossWholeFarAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossExactAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossExactAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossExactFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossExactFarAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossFloatsAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossFloatsAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossFloatsFarAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossFloatsFarAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossMeansAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossMeansAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossCopiesAVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossCopiesAVX2(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossLinearAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossLinearAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossWholeAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossWholeAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossExactAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossExactAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossFloatsAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossFloatsAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossMeansAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossMeansAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossCopiesAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossCopiesAVX512(rows [2][4]*byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
 func touchRow(row *byte, lines int) { panic("not amd64") }
 func copyWords(dst *byte, src *byte, offsets *int32, size int, fours int, next int) {
 	panic("not amd64")
 }
-func acrossDots1AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossDots1AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossDots1AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossDots1AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossDots3AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossDots3AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossDots3AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossDots3AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossDots4AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossDots4AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
-func acrossDots4AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
+func acrossDots4AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int) {
 	panic("not amd64")
 }
 func downLinearAVX2(dst *byte, upper *byte, lower *byte, a int, b int, n int) { panic("not amd64") }
@@ -87,25 +87,25 @@ func downFloatsAVX512(dst *byte, rows *byte, weights *float32, count int, n int,
 	panic("not amd64")
 }
 func downMeansAVX512(dst *byte, rows *byte, weights *int32, pairs int, n int) { panic("not amd64") }
-func nearWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func nearWordsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
-func farGreyWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farGreyWordsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
-func farPixelsWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farPixelsWordsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
 func halveWordsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool) {
 	panic("not amd64")
 }
-func nearWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func nearWordsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
-func farGreyWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farGreyWordsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
-func farPixelsWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farPixelsWordsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
 func halveWordsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool) {
@@ -114,25 +114,25 @@ func halveWordsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count i
 func manyBandsWordsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int) {
 	panic("not amd64")
 }
-func nearShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func nearShortsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
-func farGreyShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farGreyShortsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
-func farPixelsShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farPixelsShortsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
 func halveShortsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool) {
 	panic("not amd64")
 }
-func nearShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func nearShortsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
-func farGreyShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farGreyShortsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
-func farPixelsShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farPixelsShortsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
 func halveShortsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool) {
@@ -141,25 +141,25 @@ func halveShortsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count 
 func manyBandsShortsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int) {
 	panic("not amd64")
 }
-func nearFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func nearFloatsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
-func farGreyFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farGreyFloatsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
-func farPixelsFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farPixelsFloatsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
 func halveFloatsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool) {
 	panic("not amd64")
 }
-func nearFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func nearFloatsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
-func farGreyFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farGreyFloatsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
-func farPixelsFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int) {
+func farPixelsFloatsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int) {
 	panic("not amd64")
 }
 func halveFloatsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool) {

@@ -8,14 +8,23 @@ import (
 	"halorun/kernels/simd"
 )
 
+type dotRoutine func(dst, src, blocks, table *byte, count, rounds, step int)
+
+// group is a rowRoutine.
+func (run dotRoutine) group(rows rowGroup, blocks, table *byte, count, rounds, step int) {
+	for i := 0; i < groupRows && rows[0][i] != nil; i++ {
+		run(rows[0][i], rows[1][i], blocks, table, count, rounds, step)
+	}
+}
+
 // dotCodes has the routines of AVX-512 that compute means of many neighbours, for each number of
 // bands.
-var dotCodes = map[int]func(dst, src, blocks, table *byte, count, rounds, step, next int){
+var dotCodes = map[int]dotRoutine{
 	1: acrossDots1AVX512, 3: acrossDots3AVX512, 4: acrossDots4AVX512,
 }
 
 // wordDotCodes has the routines of AVX2 that compute means of many neighbours.
-var wordDotCodes = map[int]func(dst, src, blocks, table *byte, count, rounds, step, next int){
+var wordDotCodes = map[int]dotRoutine{
 	1: acrossDots1AVX2, 3: acrossDots3AVX2, 4: acrossDots4AVX2,
 }
 
@@ -56,7 +65,7 @@ func newWordDots(w windows, in, bands int) *rowTable {
 		return nil
 	}
 	w = w.widened(rounds*taps, in)
-	dots := &rowTable{rowCode: rowCode{run: wordDotCodes[bands]}, rounds: rounds, step: taps * bands, size: 4 * w.taps, group: bands}
+	dots := &rowTable{rowCode: rowCode{run: wordDotCodes[bands].group}, rounds: rounds, step: taps * bands, size: 4 * w.taps, group: bands}
 	dots.blocks, dots.table = make([]rowBlock, len(w.first)), vec.Aligned(len(w.first)*dots.size)
 	for i, first := range w.first {
 		dots.blocks[i].source[0], dots.blocks[i].result = first*int32(bands), int32(i*bands)
@@ -80,7 +89,7 @@ func newByteDots(w windows, in, bands int) *rowTable {
 		return nil
 	}
 	w = w.widened(rounds*taps, in)
-	dots := &rowTable{rowCode: rowCode{run: dotCodes[bands]}, rounds: rounds, step: taps * bands, group: dotPixels * bands}
+	dots := &rowTable{rowCode: rowCode{run: dotCodes[bands].group}, rounds: rounds, step: taps * bands, group: dotPixels * bands}
 	dots.blocks = make([]rowBlock, (len(w.first)+dotPixels-1)/dotPixels)
 	pixelSize := rounds * dotParts * dotVector
 	dots.size = dotPixels * pixelSize

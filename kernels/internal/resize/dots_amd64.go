@@ -8,31 +8,31 @@ package resize
 // for blocks of four pixels with 1 bands. Each of the rounds reads step bytes further on.
 //
 //go:noescape
-func acrossDots1AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossDots1AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int)
 
 // acrossDots1AVX2 is like acrossDots1AVX512, for blocks of one pixel.
 //
 //go:noescape
-func acrossDots1AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossDots1AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int)
 
 // acrossDots3AVX512 computes rounded means with weights of 22 bits after the point,
 // for blocks of four pixels with 3 bands. Each of the rounds reads step bytes further on.
 //
 //go:noescape
-func acrossDots3AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossDots3AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int)
 
 // acrossDots3AVX2 is like acrossDots3AVX512, for blocks of one pixel.
 //
 //go:noescape
-func acrossDots3AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossDots3AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int)
 
 // acrossDots4AVX512 computes rounded means with weights of 22 bits after the point,
 // for blocks of four pixels with 4 bands. Each of the rounds reads step bytes further on.
 //
 //go:noescape
-func acrossDots4AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossDots4AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int)
 
 // acrossDots4AVX2 is like acrossDots4AVX512, for blocks of one pixel.
 //
 //go:noescape
-func acrossDots4AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+func acrossDots4AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int)

@@ -4,9 +4,9 @@
 
 #include "textflag.h"
 
-// func acrossDots1AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// func acrossDots1AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VL
-TEXT ·acrossDots1AVX512(SB), NOSPLIT, $0-64
+TEXT ·acrossDots1AVX512(SB), NOSPLIT, $0-56
 	MOVQ      dst+0(FP), AX
 	MOVQ      src+8(FP), CX
 	MOVQ      blocks+16(FP), DX
@@ -284,9 +284,9 @@ DATA halfAVX512<>+62(SB)/1, $0x20
 DATA halfAVX512<>+63(SB)/1, $0x00
 GLOBL halfAVX512<>(SB), RODATA|NOPTR, $64
 
-// func acrossDots1AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// func acrossDots1AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int)
 // Requires: AVX, AVX2
-TEXT ·acrossDots1AVX2(SB), NOSPLIT, $0-64
+TEXT ·acrossDots1AVX2(SB), NOSPLIT, $0-56
 	MOVQ    dst+0(FP), AX
 	MOVQ    src+8(FP), CX
 	MOVQ    blocks+16(FP), DX
@@ -438,9 +438,9 @@ DATA halfAVX2<>+30(SB)/1, $0x20
 DATA halfAVX2<>+31(SB)/1, $0x00
 GLOBL halfAVX2<>(SB), RODATA|NOPTR, $32
 
-// func acrossDots3AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// func acrossDots3AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, AVX512VL
-TEXT ·acrossDots3AVX512(SB), NOSPLIT, $0-64
+TEXT ·acrossDots3AVX512(SB), NOSPLIT, $0-56
 	MOVQ      dst+0(FP), AX
 	MOVQ      src+8(FP), CX
 	MOVQ      blocks+16(FP), DX
@@ -652,9 +652,9 @@ DATA acrossDots3Results<>+14(SB)/1, $0x80
 DATA acrossDots3Results<>+15(SB)/1, $0x80
 GLOBL acrossDots3Results<>(SB), RODATA|NOPTR, $16
 
-// func acrossDots3AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// func acrossDots3AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int)
 // Requires: AVX, AVX2
-TEXT ·acrossDots3AVX2(SB), NOSPLIT, $0-64
+TEXT ·acrossDots3AVX2(SB), NOSPLIT, $0-56
 	MOVQ    dst+0(FP), AX
 	MOVQ    src+8(FP), CX
 	MOVQ    blocks+16(FP), DX
@@ -855,9 +855,9 @@ DATA acrossDots3Shifts<>+30(SB)/1, $0x00
 DATA acrossDots3Shifts<>+31(SB)/1, $0x00
 GLOBL acrossDots3Shifts<>(SB), RODATA|NOPTR, $32
 
-// func acrossDots4AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// func acrossDots4AVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int)
 // Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, AVX512VL
-TEXT ·acrossDots4AVX512(SB), NOSPLIT, $0-64
+TEXT ·acrossDots4AVX512(SB), NOSPLIT, $0-56
 	MOVQ      dst+0(FP), AX
 	MOVQ      src+8(FP), CX
 	MOVQ      blocks+16(FP), DX
@@ -1069,9 +1069,9 @@ DATA acrossDots4Results<>+14(SB)/1, $0x0b
 DATA acrossDots4Results<>+15(SB)/1, $0x0f
 GLOBL acrossDots4Results<>(SB), RODATA|NOPTR, $16
 
-// func acrossDots4AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int)
+// func acrossDots4AVX2(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int)
 // Requires: AVX, AVX2
-TEXT ·acrossDots4AVX2(SB), NOSPLIT, $0-64
+TEXT ·acrossDots4AVX2(SB), NOSPLIT, $0-56
 	MOVQ    dst+0(FP), AX
 	MOVQ    src+8(FP), CX
 	MOVQ    blocks+16(FP), DX

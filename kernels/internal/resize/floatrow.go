@@ -23,14 +23,14 @@ type floatRow struct {
 	sums        func(dst, src []byte, pixels vec.Span) // the portable code
 	inner       vec.Span
 	wanted      vec.Span // the pixels that are computed
-	// For blocks: their routine, number, and the pixels and taps of each; where they read; and their weights.
+	// For blocks: their routine, number, and the pixels and taps of each; where they read and write; and their weights.
 	run                 blockRoutine
 	count, pixels, taps int
 	starts              []int32
 	table               []byte
 }
 
-type blockRoutine func(dst, src *byte, starts *int32, table *byte, count, taps, step, results, next int)
+type blockRoutine func(rows rowGroup, starts *int32, table *byte, count, taps, step int)
 
 // floatCode has the routines for an instruction set and a type of samples.
 type floatCode struct {
@@ -88,7 +88,7 @@ func newFloatRow[T dtype.Number](by simd.Path, a *Axis, bands int) *floatRow {
 	return f
 }
 
-// within sets inner to as many blocks of the given number of pixels as the assembly can compute
+// within sets inner to what the assembly can compute in blocks of the given number of pixels,
 // without leaving the input row or the result row. reads and writes are the numbers of samples that
 // the routine accesses beyond those that it needs.
 func (f *floatRow) within(pixels, reads, writes int) {
@@ -100,20 +100,28 @@ func (f *floatRow) within(pixels, reads, writes int) {
 	for hi < f.Out && (f.First[hi]+f.taps)*f.bands+reads <= f.In*f.bands && (hi+1)*f.bands+writes <= f.Out*f.bands {
 		hi++
 	}
-	f.pixels, f.count = pixels, (hi-lo)/pixels
-	f.inner = vec.Span{Lo: lo, Hi: lo + f.count*pixels}
+	if hi-lo < pixels {
+		hi = lo
+	}
+	f.pixels, f.count = pixels, (hi-lo+pixels-1)/pixels
+	f.inner = vec.Span{Lo: lo, Hi: hi}
 }
+
+// firstOf returns the first pixel of a block. The last block may overlap the one before.
+func (f *floatRow) firstOf(block int) int { return min(f.inner.Lo+block*f.pixels, f.inner.Hi-f.pixels) }
 
 // fillWeights makes the table, with room for some vectors before and after the weights of each block, and
 // gives each pixel a start. Pixels lie step lanes apart.
 func (f *floatRow) fillWeights(step, before, after int) []uint32 {
 	lanes := f.code.lanes
 	size := (before + f.taps + after) * lanes
-	f.table, f.starts = vec.Aligned(4*f.count*size), make([]int32, f.inner.Len())
-	for i := range f.starts {
-		first, weights := f.Of(f.inner.Lo + i)
-		f.starts[i] = int32(first * f.bands * f.size)
-		block := dtype.View[float32](f.table)[i/f.pixels*size+before*lanes+i%f.pixels*step:]
+	f.table, f.starts = vec.Aligned(4*f.count*size), make([]int32, f.count*(f.pixels+1))
+	for i := range f.count * f.pixels {
+		b := i / f.pixels
+		first, weights := f.Of(f.firstOf(b) + i%f.pixels)
+		f.starts[i+b] = int32(first * f.bands * f.size)
+		f.starts[i+b+1] = int32(f.firstOf(b) * f.bands * 4) // stays after the block's last pixel
+		block := dtype.View[float32](f.table)[b*size+before*lanes+i%f.pixels*step:]
 		for j := range f.taps {
 			var weight float32
 			if j < len(weights) {
@@ -133,20 +141,21 @@ func (f *floatRow) fillWeights(step, before, after int) []uint32 {
 func (f *floatRow) fillNear() bool {
 	lanes := f.code.lanes
 	f.within(lanes/f.bands, 0, lanes%f.bands)
-	last, firsts := (f.In-f.taps+1)*f.bands-2*lanes, f.First[f.inner.Lo:f.inner.Hi]
+	last := (f.In-f.taps+1)*f.bands - 2*lanes
 	var starts []int32
-	for block := range slices.Chunk(firsts, f.pixels) {
+	for b := range f.count {
+		block := f.First[f.firstOf(b):][:f.pixels]
 		start := min(slices.Min(block)*f.bands, last)
 		if start < 0 || (slices.Max(block)+1)*f.bands-start > 2*lanes {
 			return false
 		}
-		starts = append(starts, int32(start*f.size))
+		starts = append(starts, int32(start*f.size), int32(f.firstOf(b)*f.bands*4))
 	}
 	table := f.fillWeights(f.bands, 1, 0)
-	for i, first := range firsts {
-		b := i / f.pixels
-		for c := range f.bands {
-			table[b*(1+f.taps)*lanes+i%f.pixels*f.bands+c] = uint32(first*f.bands+c-int(starts[b])/f.size) * bothHalves
+	for b := range f.count {
+		for i := range f.pixels * f.bands {
+			sample := f.First[f.firstOf(b)+i/f.bands]*f.bands + i%f.bands
+			table[b*(1+f.taps)*lanes+i] = uint32(sample-int(starts[2*b])/f.size) * bothHalves
 		}
 	}
 	f.run, f.starts = f.code.near, starts
@@ -155,28 +164,26 @@ func (f *floatRow) fillNear() bool {
 
 // compute computes the rows from row y on. used says whether a row is needed; nil: all are.
 func (f *floatRow) compute(dst, src [][]byte, y int, used []bool) {
-	first, result := UsedFrom(0, len(dst), y, used), 4*f.bands
-	if f.run != nil && f.count > 0 && first < len(dst) {
-		size, starts := len(f.table)/f.count, len(f.starts)/f.count
-		strip := max(1, stripBytes/size)
-		for b := 0; b < f.count; b += strip {
-			for i, next := first, 0; i < len(dst); i = next {
-				to, from := dst[i][:f.Out*result], src[i][:f.In*f.bands*f.size] // the assembly does not check
-				ahead := vec.Distance(from, src[first]) + int(f.starts[min(b+strip, f.count-1)*starts]-f.starts[b*starts])
-				if next = UsedFrom(i+1, len(dst), y, used); next < len(dst) {
-					ahead = vec.Distance(from, src[next])
+	result, lo := 4*f.bands, f.inner.Lo
+	size, starts := len(f.table)/max(1, f.count), len(f.starts)/max(1, f.count)
+	strip := 1 + stripBytes/max(1, size)
+	ends := [...]vec.Span{vec.Span{Hi: lo}.Intersect(f.wanted), vec.Span{Lo: f.inner.Hi, Hi: f.Out}.Intersect(f.wanted)}
+	eachGroup(dst, src, y, used, func(dst, src [groupRows][]byte, n int) {
+		for b := 0; b < f.count && f.run != nil; b += strip {
+			f.run(groupOf(dst[:n], src[:]), &f.starts[b*starts], &f.table[b*size], min(strip, f.count-b), f.taps, f.bands*f.size)
+		}
+		for i := range n {
+			to, from := dst[i][:f.Out*result], src[i][:f.In*f.bands*f.size] // the assembly does not check
+			if f.run == nil && f.count > 0 {
+				f.code.manyBands(&to[lo*result], &from[0], &f.Weights[0], &f.First[lo], &f.Ends[lo], f.count, f.bands)
+			}
+			for _, pixels := range ends {
+				if pixels.Len() > 0 {
+					f.sums(to, from, pixels)
 				}
-				f.run(&to[(f.inner.Lo+b*f.pixels)*result], &from[0], &f.starts[b*starts], &f.table[b*size], min(strip, f.count-b), f.taps, f.bands*f.size, f.pixels*result, ahead)
 			}
 		}
-	}
-	for i, lo := first, f.inner.Lo; i < len(dst); i = UsedFrom(i+1, len(dst), y, used) {
-		if f.run == nil && f.count > 0 {
-			f.code.manyBands(&dst[i][:f.Out*result][lo*result], &src[i][:f.In*f.bands*f.size][0], &f.Weights[0], &f.First[lo], &f.Ends[lo], f.count, f.bands)
-		}
-		f.sums(dst[i], src[i], vec.Span{Hi: lo}.Intersect(f.wanted))
-		f.sums(dst[i], src[i], vec.Span{Lo: f.inner.Hi, Hi: f.Out}.Intersect(f.wanted))
-	}
+	})
 }
 
 // part returns the floatRow for the blocks that have some pixels of the result.
@@ -189,7 +196,7 @@ func (f floatRow) part(out vec.Span) *floatRow {
 	lo, hi := min(inner.Lo/f.pixels, f.count), min((inner.Hi+f.pixels-1)/f.pixels, f.count)
 	size, starts := len(f.table)/f.count, len(f.starts)/f.count
 	f.table, f.starts = f.table[lo*size:hi*size], f.starts[lo*starts:hi*starts]
-	f.inner, f.count = vec.Span{Lo: lo * f.pixels, Hi: hi * f.pixels}.Shifted(f.inner.Lo), hi-lo
+	f.inner, f.count = vec.Span{Lo: lo * f.pixels, Hi: hi * f.pixels}.Clamp(f.inner.Len()).Shifted(f.inner.Lo), hi-lo
 	return &f
 }
 
@@ -211,11 +218,13 @@ func floatSums[T dtype.Number](dst []float32, src []T, a *Axis, bands int, pixel
 type halver struct {
 	floatCode
 	bands, size int
+	results     int // samples of a block
 	index       []int32
 }
 
 func newHalver(t dtype.Type, bands int) halver {
 	h := halver{floatCode: floatCodes[vec.Path][t], bands: bands, size: t.Bytes()}
+	h.results = h.lanes / bands * bands
 	for i := range h.lanes {
 		h.index = append(h.index, int32(i/bands*2*bands+i%bands)%int32(2*h.lanes)*bothHalves)
 	}
@@ -224,11 +233,15 @@ func newHalver(t dtype.Type, bands int) halver {
 
 // begin computes the beginning of a row, and returns the number of its samples.
 func (h halver) begin(dst, upper, lower []byte, pairs bool) int {
-	n, results := len(dst)/h.size, h.lanes/h.bands*h.bands
-	if results == 0 || n < h.lanes+h.bands {
+	pixel, step := h.bands*h.size, h.results*h.size
+	last := len(dst) - step - pixel // where a block may begin without reading beyond the rows
+	if h.results < h.lanes {
+		last -= pixel
+	}
+	if step == 0 || last < 0 {
 		return 0
 	}
-	count := (n-h.lanes-h.bands)/results + 1
-	h.halve(&dst[0], &upper[:2*len(dst)][0], &lower[:2*len(dst)][0], &h.index[0], count, h.bands*h.size, results*h.size, pairs)
-	return count * results
+	h.halve(&dst[0], &upper[:2*len(dst)][0], &lower[:2*len(dst)][0], &h.index[0], last/step+1, pixel, step, pairs)
+	h.halve(&dst[last], &upper[2*last], &lower[2*last], &h.index[0], 1, pixel, step, pairs)
+	return (last + step) / h.size
 }

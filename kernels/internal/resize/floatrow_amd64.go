@@ -4,26 +4,26 @@
 
 package resize
 
-// nearWordsAVX2 computes count blocks of Σ weight·sample in float32: a vector of indexes before the weights picks their samples.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// nearWordsAVX2 computes count blocks of Σ weight·sample in float32, for a rowGroup: a vector of indexes before the weights picks their samples.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func nearWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func nearWordsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
-// farGreyWordsAVX2 computes count blocks of Σ weight·sample in float32: each result has a start, and taps are a multiple of four.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// farGreyWordsAVX2 computes count blocks of Σ weight·sample in float32, for a rowGroup: each result has a start, and taps are a multiple of four.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func farGreyWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farGreyWordsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
-// farPixelsWordsAVX2 computes count blocks of Σ weight·sample in float32: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// farPixelsWordsAVX2 computes count blocks of Σ weight·sample in float32, for a rowGroup: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func farPixelsWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farPixelsWordsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
 // halveWordsAVX2 computes count blocks of means of 2 × 2 pixels of step bytes. Blocks lie results bytes apart.
 // index picks the left samples. pairs says that floats of the lower row are added up first.
@@ -31,26 +31,26 @@ func farPixelsWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count 
 //go:noescape
 func halveWordsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
 
-// nearWordsAVX512 computes count blocks of Σ weight·sample in float32: a vector of indexes before the weights picks their samples.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// nearWordsAVX512 computes count blocks of Σ weight·sample in float32, for a rowGroup: a vector of indexes before the weights picks their samples.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func nearWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func nearWordsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
-// farGreyWordsAVX512 computes count blocks of Σ weight·sample in float32: each result has a start, and taps are a multiple of four.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// farGreyWordsAVX512 computes count blocks of Σ weight·sample in float32, for a rowGroup: each result has a start, and taps are a multiple of four.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func farGreyWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farGreyWordsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
-// farPixelsWordsAVX512 computes count blocks of Σ weight·sample in float32: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// farPixelsWordsAVX512 computes count blocks of Σ weight·sample in float32, for a rowGroup: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func farPixelsWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farPixelsWordsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
 // halveWordsAVX512 computes count blocks of means of 2 × 2 pixels of step bytes. Blocks lie results bytes apart.
 // index picks the left samples. pairs says that floats of the lower row are added up first.
@@ -63,26 +63,26 @@ func halveWordsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count i
 //go:noescape
 func manyBandsWordsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int)
 
-// nearShortsAVX2 computes count blocks of Σ weight·sample in float32: a vector of indexes before the weights picks their samples.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// nearShortsAVX2 computes count blocks of Σ weight·sample in float32, for a rowGroup: a vector of indexes before the weights picks their samples.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func nearShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func nearShortsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
-// farGreyShortsAVX2 computes count blocks of Σ weight·sample in float32: each result has a start, and taps are a multiple of four.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// farGreyShortsAVX2 computes count blocks of Σ weight·sample in float32, for a rowGroup: each result has a start, and taps are a multiple of four.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func farGreyShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farGreyShortsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
-// farPixelsShortsAVX2 computes count blocks of Σ weight·sample in float32: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// farPixelsShortsAVX2 computes count blocks of Σ weight·sample in float32, for a rowGroup: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func farPixelsShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farPixelsShortsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
 // halveShortsAVX2 computes count blocks of means of 2 × 2 pixels of step bytes. Blocks lie results bytes apart.
 // index picks the left samples. pairs says that floats of the lower row are added up first.
@@ -90,26 +90,26 @@ func farPixelsShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count
 //go:noescape
 func halveShortsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
 
-// nearShortsAVX512 computes count blocks of Σ weight·sample in float32: a vector of indexes before the weights picks their samples.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// nearShortsAVX512 computes count blocks of Σ weight·sample in float32, for a rowGroup: a vector of indexes before the weights picks their samples.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func nearShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func nearShortsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
-// farGreyShortsAVX512 computes count blocks of Σ weight·sample in float32: each result has a start, and taps are a multiple of four.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// farGreyShortsAVX512 computes count blocks of Σ weight·sample in float32, for a rowGroup: each result has a start, and taps are a multiple of four.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func farGreyShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farGreyShortsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
-// farPixelsShortsAVX512 computes count blocks of Σ weight·sample in float32: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// farPixelsShortsAVX512 computes count blocks of Σ weight·sample in float32, for a rowGroup: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func farPixelsShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farPixelsShortsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
 // halveShortsAVX512 computes count blocks of means of 2 × 2 pixels of step bytes. Blocks lie results bytes apart.
 // index picks the left samples. pairs says that floats of the lower row are added up first.
@@ -122,26 +122,26 @@ func halveShortsAVX512(dst *byte, upper *byte, lower *byte, index *int32, count 
 //go:noescape
 func manyBandsShortsAVX2(dst *byte, src *byte, weights *float32, firsts *int, ends *int, count int, bands int)
 
-// nearFloatsAVX2 computes count blocks of Σ weight·sample in float32: a vector of indexes before the weights picks their samples.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// nearFloatsAVX2 computes count blocks of Σ weight·sample in float32, for a rowGroup: a vector of indexes before the weights picks their samples.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func nearFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func nearFloatsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
-// farGreyFloatsAVX2 computes count blocks of Σ weight·sample in float32: each result has a start, and taps are a multiple of four.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// farGreyFloatsAVX2 computes count blocks of Σ weight·sample in float32, for a rowGroup: each result has a start, and taps are a multiple of four.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func farGreyFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farGreyFloatsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
-// farPixelsFloatsAVX2 computes count blocks of Σ weight·sample in float32: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// farPixelsFloatsAVX2 computes count blocks of Σ weight·sample in float32, for a rowGroup: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func farPixelsFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farPixelsFloatsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
 // halveFloatsAVX2 computes count blocks of means of 2 × 2 pixels of step bytes. Blocks lie results bytes apart.
 // index picks the left samples. pairs says that floats of the lower row are added up first.
@@ -149,26 +149,26 @@ func farPixelsFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count
 //go:noescape
 func halveFloatsAVX2(dst *byte, upper *byte, lower *byte, index *int32, count int, step int, results int, pairs bool)
 
-// nearFloatsAVX512 computes count blocks of Σ weight·sample in float32: a vector of indexes before the weights picks their samples.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// nearFloatsAVX512 computes count blocks of Σ weight·sample in float32, for a rowGroup: a vector of indexes before the weights picks their samples.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func nearFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func nearFloatsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
-// farGreyFloatsAVX512 computes count blocks of Σ weight·sample in float32: each result has a start, and taps are a multiple of four.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// farGreyFloatsAVX512 computes count blocks of Σ weight·sample in float32, for a rowGroup: each result has a start, and taps are a multiple of four.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func farGreyFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farGreyFloatsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
-// farPixelsFloatsAVX512 computes count blocks of Σ weight·sample in float32: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
-// starts are places in src. table has a vector of weights for each tap of each block; those that are NaN are left out.
-// Taps lie step bytes apart, and blocks results bytes. The next row starts next bytes after src.
+// farPixelsFloatsAVX512 computes count blocks of Σ weight·sample in float32, for a rowGroup: each pixel has a start and four lanes, and a vector of indexes after the weights packs them.
+// starts has each block's places in the input, and then that of its result. Taps lie step bytes apart.
+// table has a vector of weights for each tap of each block; those that are NaN are left out.
 //
 //go:noescape
-func farPixelsFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+func farPixelsFloatsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 
 // halveFloatsAVX512 computes count blocks of means of 2 × 2 pixels of step bytes. Blocks lie results bytes apart.
 // index picks the left samples. pairs says that floats of the lower row are added up first.

@@ -4,47 +4,119 @@
 
 #include "textflag.h"
 
-// func nearWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// func nearWordsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·nearWordsAVX2(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), R8
-	MOVQ count+32(FP), R9
+TEXT ·nearWordsAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
 
-block:
+block4:
 	VPXOR      Y0, Y0, Y0
-	MOVQ       taps+40(FP), R10
-	MOVL       (BX), R11
-	ADDQ       DX, R11
-	VMOVDQU    (SI), Y1
+	VPXOR      Y1, Y1, Y1
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	MOVL       (SI), R10
+	VMOVDQU    (DI), Y4
+	VPSRLD     $0x01, Y4, Y5
+	VPSLLD     $0x04, Y4, Y4
+	VANDNPS    sixteenAVX2<>+0(SB), Y4, Y4
+	ADDQ       $0x00000020, DI
+
+tap4:
+	VMOVDQU   (DI), Y6
+	VPERMD    (AX)(R10*1), Y5, Y7
+	VPSLLVD   Y4, Y7, Y7
+	VPSRLD    $0x10, Y7, Y7
+	VCVTDQ2PS Y7, Y7
+	VMULPS    Y6, Y7, Y7
+	VADDPS    Y7, Y0, Y0
+	VPERMD    (CX)(R10*1), Y5, Y7
+	VPSLLVD   Y4, Y7, Y7
+	VPSRLD    $0x10, Y7, Y7
+	VCVTDQ2PS Y7, Y7
+	VMULPS    Y6, Y7, Y7
+	VADDPS    Y7, Y1, Y1
+	VPERMD    (DX)(R10*1), Y5, Y7
+	VPSLLVD   Y4, Y7, Y7
+	VPSRLD    $0x10, Y7, Y7
+	VCVTDQ2PS Y7, Y7
+	VMULPS    Y6, Y7, Y7
+	VADDPS    Y7, Y2, Y2
+	VPERMD    (BX)(R10*1), Y5, Y7
+	VPSLLVD   Y4, Y7, Y7
+	VPSRLD    $0x10, Y7, Y7
+	VCVTDQ2PS Y7, Y7
+	VMULPS    Y6, Y7, Y7
+	VADDPS    Y7, Y3, Y3
+	ADDQ      $0x00000020, DI
+	ADDQ      step+96(FP), R10
+	DECQ      R9
+	JNZ       tap4
+	MOVL      4(SI), R9
+	MOVQ      rows_0_0+0(FP), R10
+	VMOVDQU   Y0, (R10)(R9*1)
+	MOVQ      rows_0_1+8(FP), R10
+	VMOVDQU   Y1, (R10)(R9*1)
+	MOVQ      rows_0_2+16(FP), R10
+	VMOVDQU   Y2, (R10)(R9*1)
+	MOVQ      rows_0_3+24(FP), R10
+	VMOVDQU   Y3, (R10)(R9*1)
+	ADDQ      $0x00000008, SI
+	DECQ      R8
+	JNZ       block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	VPXOR      Y0, Y0, Y0
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	MOVL       (CX), DI
+	VMOVDQU    (DX), Y1
 	VPSRLD     $0x01, Y1, Y2
 	VPSLLD     $0x04, Y1, Y1
 	VANDNPS    sixteenAVX2<>+0(SB), Y1, Y1
-	ADDQ       $0x00000020, SI
-	PREFETCHT0 (R11)(R8*1)
+	ADDQ       $0x00000020, DX
 
-tap:
-	VPERMD    (R11), Y2, Y3
-	VPSLLVD   Y1, Y3, Y3
-	VPSRLD    $0x10, Y3, Y3
-	VCVTDQ2PS Y3, Y3
-	VMOVDQU   (SI), Y4
-	ADDQ      $0x00000020, SI
-	VMULPS    Y4, Y3, Y3
-	VADDPS    Y3, Y0, Y0
-	ADDQ      DI, R11
-	DECQ      R10
-	JNZ       tap
-	VMOVDQU   Y0, (AX)
-	ADDQ      CX, AX
-	ADDQ      $0x00000004, BX
-	DECQ      R9
-	JNZ       block
+tap1:
+	VMOVDQU   (DX), Y3
+	VPERMD    (AX)(DI*1), Y2, Y4
+	VPSLLVD   Y1, Y4, Y4
+	VPSRLD    $0x10, Y4, Y4
+	VCVTDQ2PS Y4, Y4
+	VMULPS    Y3, Y4, Y4
+	VADDPS    Y4, Y0, Y0
+	ADDQ      $0x00000020, DX
+	ADDQ      step+96(FP), DI
+	DECQ      SI
+	JNZ       tap1
+	MOVL      4(CX), SI
+	MOVQ      rows_0_0+0(FP), DI
+	VMOVDQU   Y0, (DI)(SI*1)
+	ADDQ      $0x00000008, CX
+	DECQ      BX
+	JNZ       block1
 	VZEROUPPER
 	RET
 
@@ -82,142 +154,448 @@ DATA sixteenAVX2<>+30(SB)/1, $0x00
 DATA sixteenAVX2<>+31(SB)/1, $0x00
 GLOBL sixteenAVX2<>(SB), RODATA|NOPTR, $32
 
-// func farGreyWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// func farGreyWordsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·farGreyWordsAVX2(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), DI
-	MOVQ count+32(FP), R8
+TEXT ·farGreyWordsAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
 
-block:
-	VPXOR Y0, Y0, Y0
-	MOVQ  taps+40(FP), R9
-	MOVQ  DX, R10
-	SHRQ  $0x02, R9
+block4:
+	VPXOR      Y0, Y0, Y0
+	VPXOR      Y1, Y1, Y1
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	XORQ       R10, R10
+	SHRQ       $0x02, R9
 
-taps:
-	MOVL        (BX), R11
-	ADDQ        R10, R11
-	PREFETCHT0  (R11)(DI*1)
-	VMOVDQU     (R11), X1
-	MOVL        16(BX), R11
-	ADDQ        R10, R11
-	PREFETCHT0  (R11)(DI*1)
-	VINSERTI128 $0x01, (R11), Y1, Y1
-	VPUNPCKLWD  Y1, Y1, Y1
-	VPSRLD      $0x10, Y1, Y1
-	VCVTDQ2PS   Y1, Y1
-	MOVL        4(BX), R11
-	ADDQ        R10, R11
-	VMOVDQU     (R11), X2
-	MOVL        20(BX), R11
-	ADDQ        R10, R11
-	VINSERTI128 $0x01, (R11), Y2, Y2
-	VPUNPCKLWD  Y2, Y2, Y2
-	VPSRLD      $0x10, Y2, Y2
-	VCVTDQ2PS   Y2, Y2
-	MOVL        8(BX), R11
-	ADDQ        R10, R11
-	VMOVDQU     (R11), X3
-	MOVL        24(BX), R11
-	ADDQ        R10, R11
-	VINSERTI128 $0x01, (R11), Y3, Y3
-	VPUNPCKLWD  Y3, Y3, Y3
-	VPSRLD      $0x10, Y3, Y3
-	VCVTDQ2PS   Y3, Y3
-	MOVL        12(BX), R11
-	ADDQ        R10, R11
-	VMOVDQU     (R11), X4
-	MOVL        28(BX), R11
-	ADDQ        R10, R11
-	VINSERTI128 $0x01, (R11), Y4, Y4
-	VPUNPCKLWD  Y4, Y4, Y4
-	VPSRLD      $0x10, Y4, Y4
-	VCVTDQ2PS   Y4, Y4
-	VUNPCKLPS   Y2, Y1, Y5
-	VUNPCKLPS   Y4, Y3, Y6
-	VUNPCKLPD   Y6, Y5, Y7
-	VMOVDQU     (SI), Y8
-	ADDQ        $0x00000020, SI
-	VMULPS      Y8, Y7, Y7
-	VADDPS      Y7, Y0, Y0
-	VUNPCKHPD   Y6, Y5, Y5
-	VMOVDQU     (SI), Y6
-	ADDQ        $0x00000020, SI
-	VMULPS      Y6, Y5, Y5
-	VADDPS      Y5, Y0, Y0
-	VUNPCKHPS   Y2, Y1, Y5
-	VUNPCKHPS   Y4, Y3, Y6
-	VUNPCKLPD   Y6, Y5, Y7
-	VMOVDQU     (SI), Y8
-	ADDQ        $0x00000020, SI
-	VMULPS      Y8, Y7, Y7
-	VADDPS      Y7, Y0, Y0
-	VUNPCKHPD   Y6, Y5, Y5
-	VMOVDQU     (SI), Y6
-	ADDQ        $0x00000020, SI
-	VMULPS      Y6, Y5, Y5
-	VADDPS      Y5, Y0, Y0
-	ADDQ        $0x00000008, R10
-	DECQ        R9
-	JNZ         taps
-	VMOVDQU     Y0, (AX)
-	ADDQ        CX, AX
-	ADDQ        $0x00000020, BX
-	DECQ        R8
-	JNZ         block
+taps4:
+	LEAQ           (AX)(R10*1), R11
+	MOVL           (SI), R12
+	MOVL           16(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y4
+	VINSERTI128    $0x01, (R11)(R13*1), Y4, Y4
+	VPUNPCKLWD     Y4, Y4, Y4
+	VPSRLD         $0x10, Y4, Y4
+	VCVTDQ2PS      Y4, Y4
+	MOVL           4(SI), R12
+	MOVL           20(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y5
+	VINSERTI128    $0x01, (R11)(R13*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRLD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	MOVL           8(SI), R12
+	MOVL           24(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y6
+	VINSERTI128    $0x01, (R11)(R13*1), Y6, Y6
+	VPUNPCKLWD     Y6, Y6, Y6
+	VPSRLD         $0x10, Y6, Y6
+	VCVTDQ2PS      Y6, Y6
+	MOVL           12(SI), R12
+	MOVL           28(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y7
+	VINSERTI128    $0x01, (R11)(R13*1), Y7, Y7
+	VPUNPCKLWD     Y7, Y7, Y7
+	VPSRLD         $0x10, Y7, Y7
+	VCVTDQ2PS      Y7, Y7
+	VUNPCKLPS      Y5, Y4, Y8
+	VUNPCKLPS      Y7, Y6, Y9
+	VMOVDQU        (DI), Y10
+	VUNPCKLPD      Y9, Y8, Y11
+	VMULPS         Y10, Y11, Y11
+	VADDPS         Y11, Y0, Y0
+	VMOVDQU        32(DI), Y10
+	VUNPCKHPD      Y9, Y8, Y8
+	VMULPS         Y10, Y8, Y8
+	VADDPS         Y8, Y0, Y0
+	VUNPCKHPS      Y5, Y4, Y4
+	VUNPCKHPS      Y7, Y6, Y5
+	VMOVDQU        64(DI), Y6
+	VUNPCKLPD      Y5, Y4, Y7
+	VMULPS         Y6, Y7, Y7
+	VADDPS         Y7, Y0, Y0
+	VMOVDQU        96(DI), Y6
+	VUNPCKHPD      Y5, Y4, Y4
+	VMULPS         Y6, Y4, Y4
+	VADDPS         Y4, Y0, Y0
+	LEAQ           (CX)(R10*1), R11
+	MOVL           (SI), R12
+	MOVL           16(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y4
+	VINSERTI128    $0x01, (R11)(R13*1), Y4, Y4
+	VPUNPCKLWD     Y4, Y4, Y4
+	VPSRLD         $0x10, Y4, Y4
+	VCVTDQ2PS      Y4, Y4
+	MOVL           4(SI), R12
+	MOVL           20(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y5
+	VINSERTI128    $0x01, (R11)(R13*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRLD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	MOVL           8(SI), R12
+	MOVL           24(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y6
+	VINSERTI128    $0x01, (R11)(R13*1), Y6, Y6
+	VPUNPCKLWD     Y6, Y6, Y6
+	VPSRLD         $0x10, Y6, Y6
+	VCVTDQ2PS      Y6, Y6
+	MOVL           12(SI), R12
+	MOVL           28(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y7
+	VINSERTI128    $0x01, (R11)(R13*1), Y7, Y7
+	VPUNPCKLWD     Y7, Y7, Y7
+	VPSRLD         $0x10, Y7, Y7
+	VCVTDQ2PS      Y7, Y7
+	VUNPCKLPS      Y5, Y4, Y8
+	VUNPCKLPS      Y7, Y6, Y9
+	VMOVDQU        (DI), Y10
+	VUNPCKLPD      Y9, Y8, Y11
+	VMULPS         Y10, Y11, Y11
+	VADDPS         Y11, Y1, Y1
+	VMOVDQU        32(DI), Y10
+	VUNPCKHPD      Y9, Y8, Y8
+	VMULPS         Y10, Y8, Y8
+	VADDPS         Y8, Y1, Y1
+	VUNPCKHPS      Y5, Y4, Y4
+	VUNPCKHPS      Y7, Y6, Y5
+	VMOVDQU        64(DI), Y6
+	VUNPCKLPD      Y5, Y4, Y7
+	VMULPS         Y6, Y7, Y7
+	VADDPS         Y7, Y1, Y1
+	VMOVDQU        96(DI), Y6
+	VUNPCKHPD      Y5, Y4, Y4
+	VMULPS         Y6, Y4, Y4
+	VADDPS         Y4, Y1, Y1
+	LEAQ           (DX)(R10*1), R11
+	MOVL           (SI), R12
+	MOVL           16(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y4
+	VINSERTI128    $0x01, (R11)(R13*1), Y4, Y4
+	VPUNPCKLWD     Y4, Y4, Y4
+	VPSRLD         $0x10, Y4, Y4
+	VCVTDQ2PS      Y4, Y4
+	MOVL           4(SI), R12
+	MOVL           20(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y5
+	VINSERTI128    $0x01, (R11)(R13*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRLD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	MOVL           8(SI), R12
+	MOVL           24(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y6
+	VINSERTI128    $0x01, (R11)(R13*1), Y6, Y6
+	VPUNPCKLWD     Y6, Y6, Y6
+	VPSRLD         $0x10, Y6, Y6
+	VCVTDQ2PS      Y6, Y6
+	MOVL           12(SI), R12
+	MOVL           28(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y7
+	VINSERTI128    $0x01, (R11)(R13*1), Y7, Y7
+	VPUNPCKLWD     Y7, Y7, Y7
+	VPSRLD         $0x10, Y7, Y7
+	VCVTDQ2PS      Y7, Y7
+	VUNPCKLPS      Y5, Y4, Y8
+	VUNPCKLPS      Y7, Y6, Y9
+	VMOVDQU        (DI), Y10
+	VUNPCKLPD      Y9, Y8, Y11
+	VMULPS         Y10, Y11, Y11
+	VADDPS         Y11, Y2, Y2
+	VMOVDQU        32(DI), Y10
+	VUNPCKHPD      Y9, Y8, Y8
+	VMULPS         Y10, Y8, Y8
+	VADDPS         Y8, Y2, Y2
+	VUNPCKHPS      Y5, Y4, Y4
+	VUNPCKHPS      Y7, Y6, Y5
+	VMOVDQU        64(DI), Y6
+	VUNPCKLPD      Y5, Y4, Y7
+	VMULPS         Y6, Y7, Y7
+	VADDPS         Y7, Y2, Y2
+	VMOVDQU        96(DI), Y6
+	VUNPCKHPD      Y5, Y4, Y4
+	VMULPS         Y6, Y4, Y4
+	VADDPS         Y4, Y2, Y2
+	LEAQ           (BX)(R10*1), R11
+	MOVL           (SI), R12
+	MOVL           16(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y4
+	VINSERTI128    $0x01, (R11)(R13*1), Y4, Y4
+	VPUNPCKLWD     Y4, Y4, Y4
+	VPSRLD         $0x10, Y4, Y4
+	VCVTDQ2PS      Y4, Y4
+	MOVL           4(SI), R12
+	MOVL           20(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y5
+	VINSERTI128    $0x01, (R11)(R13*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRLD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	MOVL           8(SI), R12
+	MOVL           24(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y6
+	VINSERTI128    $0x01, (R11)(R13*1), Y6, Y6
+	VPUNPCKLWD     Y6, Y6, Y6
+	VPSRLD         $0x10, Y6, Y6
+	VCVTDQ2PS      Y6, Y6
+	MOVL           12(SI), R12
+	MOVL           28(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y7
+	VINSERTI128    $0x01, (R11)(R13*1), Y7, Y7
+	VPUNPCKLWD     Y7, Y7, Y7
+	VPSRLD         $0x10, Y7, Y7
+	VCVTDQ2PS      Y7, Y7
+	VUNPCKLPS      Y5, Y4, Y8
+	VUNPCKLPS      Y7, Y6, Y9
+	VMOVDQU        (DI), Y10
+	VUNPCKLPD      Y9, Y8, Y11
+	VMULPS         Y10, Y11, Y11
+	VADDPS         Y11, Y3, Y3
+	VMOVDQU        32(DI), Y10
+	VUNPCKHPD      Y9, Y8, Y8
+	VMULPS         Y10, Y8, Y8
+	VADDPS         Y8, Y3, Y3
+	VUNPCKHPS      Y5, Y4, Y4
+	VUNPCKHPS      Y7, Y6, Y5
+	VMOVDQU        64(DI), Y6
+	VUNPCKLPD      Y5, Y4, Y7
+	VMULPS         Y6, Y7, Y7
+	VADDPS         Y7, Y3, Y3
+	VMOVDQU        96(DI), Y6
+	VUNPCKHPD      Y5, Y4, Y4
+	VMULPS         Y6, Y4, Y4
+	VADDPS         Y4, Y3, Y3
+	ADDQ           $0x00000008, R10
+	ADDQ           $0x00000080, DI
+	DECQ           R9
+	JNZ            taps4
+	MOVL           32(SI), R9
+	MOVQ           rows_0_0+0(FP), R10
+	VMOVDQU        Y0, (R10)(R9*1)
+	MOVQ           rows_0_1+8(FP), R10
+	VMOVDQU        Y1, (R10)(R9*1)
+	MOVQ           rows_0_2+16(FP), R10
+	VMOVDQU        Y2, (R10)(R9*1)
+	MOVQ           rows_0_3+24(FP), R10
+	VMOVDQU        Y3, (R10)(R9*1)
+	ADDQ           $0x00000024, SI
+	DECQ           R8
+	JNZ            block4
 	VZEROUPPER
 	RET
 
-// func farPixelsWordsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·farPixelsWordsAVX2(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), R8
-	MOVQ count+32(FP), R9
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
 
-block:
+block1:
 	VPXOR      Y0, Y0, Y0
-	MOVQ       taps+40(FP), R10
-	MOVL       (BX), R11
-	ADDQ       DX, R11
-	PREFETCHT0 (R11)(R8*1)
-	MOVL       4(BX), R12
-	ADDQ       DX, R12
-	PREFETCHT0 (R12)(R8*1)
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	XORQ       DI, DI
+	SHRQ       $0x02, SI
 
-tap:
-	VMOVDQU     (R11), X1
-	VINSERTI128 $0x01, (R12), Y1, Y1
-	VPUNPCKLWD  Y1, Y1, Y1
-	VPSRLD      $0x10, Y1, Y1
-	VCVTDQ2PS   Y1, Y1
-	VMOVDQU     (SI), Y2
-	ADDQ        $0x00000020, SI
-	VMULPS      Y2, Y1, Y1
-	VADDPS      Y1, Y0, Y0
-	ADDQ        DI, R11
-	ADDQ        DI, R12
-	DECQ        R10
-	JNZ         tap
-	VMOVDQU     (SI), Y2
-	VPERMPS     Y0, Y2, Y0
-	ADDQ        $0x00000020, SI
-	VMOVDQU     Y0, (AX)
-	ADDQ        CX, AX
-	ADDQ        $0x00000008, BX
-	DECQ        R9
-	JNZ         block
+taps1:
+	LEAQ           (AX)(DI*1), R8
+	MOVL           (CX), R9
+	MOVL           16(CX), R10
+	VBROADCASTI128 (R8)(R9*1), Y1
+	VINSERTI128    $0x01, (R8)(R10*1), Y1, Y1
+	VPUNPCKLWD     Y1, Y1, Y1
+	VPSRLD         $0x10, Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	MOVL           4(CX), R9
+	MOVL           20(CX), R10
+	VBROADCASTI128 (R8)(R9*1), Y2
+	VINSERTI128    $0x01, (R8)(R10*1), Y2, Y2
+	VPUNPCKLWD     Y2, Y2, Y2
+	VPSRLD         $0x10, Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	MOVL           8(CX), R9
+	MOVL           24(CX), R10
+	VBROADCASTI128 (R8)(R9*1), Y3
+	VINSERTI128    $0x01, (R8)(R10*1), Y3, Y3
+	VPUNPCKLWD     Y3, Y3, Y3
+	VPSRLD         $0x10, Y3, Y3
+	VCVTDQ2PS      Y3, Y3
+	MOVL           12(CX), R9
+	MOVL           28(CX), R10
+	VBROADCASTI128 (R8)(R9*1), Y4
+	VINSERTI128    $0x01, (R8)(R10*1), Y4, Y4
+	VPUNPCKLWD     Y4, Y4, Y4
+	VPSRLD         $0x10, Y4, Y4
+	VCVTDQ2PS      Y4, Y4
+	VUNPCKLPS      Y2, Y1, Y5
+	VUNPCKLPS      Y4, Y3, Y6
+	VMOVDQU        (DX), Y7
+	VUNPCKLPD      Y6, Y5, Y8
+	VMULPS         Y7, Y8, Y8
+	VADDPS         Y8, Y0, Y0
+	VMOVDQU        32(DX), Y7
+	VUNPCKHPD      Y6, Y5, Y5
+	VMULPS         Y7, Y5, Y5
+	VADDPS         Y5, Y0, Y0
+	VUNPCKHPS      Y2, Y1, Y1
+	VUNPCKHPS      Y4, Y3, Y2
+	VMOVDQU        64(DX), Y3
+	VUNPCKLPD      Y2, Y1, Y4
+	VMULPS         Y3, Y4, Y4
+	VADDPS         Y4, Y0, Y0
+	VMOVDQU        96(DX), Y3
+	VUNPCKHPD      Y2, Y1, Y1
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y0, Y0
+	ADDQ           $0x00000008, DI
+	ADDQ           $0x00000080, DX
+	DECQ           SI
+	JNZ            taps1
+	MOVL           32(CX), SI
+	MOVQ           rows_0_0+0(FP), DI
+	VMOVDQU        Y0, (DI)(SI*1)
+	ADDQ           $0x00000024, CX
+	DECQ           BX
+	JNZ            block1
+	VZEROUPPER
+	RET
+
+// func farPixelsWordsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·farPixelsWordsAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	VPXOR      Y0, Y0, Y0
+	VPXOR      Y1, Y1, Y1
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	MOVL       (SI), R10
+	MOVL       4(SI), R11
+
+tap4:
+	VMOVDQU        (DI), Y4
+	VBROADCASTI128 (AX)(R10*1), Y5
+	VINSERTI128    $0x01, (AX)(R11*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRLD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	VMULPS         Y4, Y5, Y5
+	VADDPS         Y5, Y0, Y0
+	VBROADCASTI128 (CX)(R10*1), Y5
+	VINSERTI128    $0x01, (CX)(R11*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRLD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	VMULPS         Y4, Y5, Y5
+	VADDPS         Y5, Y1, Y1
+	VBROADCASTI128 (DX)(R10*1), Y5
+	VINSERTI128    $0x01, (DX)(R11*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRLD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	VMULPS         Y4, Y5, Y5
+	VADDPS         Y5, Y2, Y2
+	VBROADCASTI128 (BX)(R10*1), Y5
+	VINSERTI128    $0x01, (BX)(R11*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRLD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	VMULPS         Y4, Y5, Y5
+	VADDPS         Y5, Y3, Y3
+	ADDQ           $0x00000020, DI
+	ADDQ           step+96(FP), R10
+	ADDQ           step+96(FP), R11
+	DECQ           R9
+	JNZ            tap4
+	VMOVDQU        (DI), Y4
+	VPERMPS        Y0, Y4, Y0
+	VPERMPS        Y1, Y4, Y1
+	VPERMPS        Y2, Y4, Y2
+	VPERMPS        Y3, Y4, Y3
+	ADDQ           $0x00000020, DI
+	MOVL           8(SI), R9
+	MOVQ           rows_0_0+0(FP), R10
+	VMOVDQU        Y0, (R10)(R9*1)
+	MOVQ           rows_0_1+8(FP), R10
+	VMOVDQU        Y1, (R10)(R9*1)
+	MOVQ           rows_0_2+16(FP), R10
+	VMOVDQU        Y2, (R10)(R9*1)
+	MOVQ           rows_0_3+24(FP), R10
+	VMOVDQU        Y3, (R10)(R9*1)
+	ADDQ           $0x0000000c, SI
+	DECQ           R8
+	JNZ            block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	VPXOR      Y0, Y0, Y0
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	MOVL       (CX), DI
+	MOVL       4(CX), R8
+
+tap1:
+	VMOVDQU        (DX), Y1
+	VBROADCASTI128 (AX)(DI*1), Y2
+	VINSERTI128    $0x01, (AX)(R8*1), Y2, Y2
+	VPUNPCKLWD     Y2, Y2, Y2
+	VPSRLD         $0x10, Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VMULPS         Y1, Y2, Y2
+	VADDPS         Y2, Y0, Y0
+	ADDQ           $0x00000020, DX
+	ADDQ           step+96(FP), DI
+	ADDQ           step+96(FP), R8
+	DECQ           SI
+	JNZ            tap1
+	VMOVDQU        (DX), Y1
+	VPERMPS        Y0, Y1, Y0
+	ADDQ           $0x00000020, DX
+	MOVL           8(CX), SI
+	MOVQ           rows_0_0+0(FP), DI
+	VMOVDQU        Y0, (DI)(SI*1)
+	ADDQ           $0x0000000c, CX
+	DECQ           BX
+	JNZ            block1
 	VZEROUPPER
 	RET
 
@@ -271,224 +649,651 @@ block:
 	VZEROUPPER
 	RET
 
-// func nearWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// func nearWordsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 // Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·nearWordsAVX512(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), R8
-	MOVQ count+32(FP), R9
+TEXT ·nearWordsAVX512(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
 
-block:
+block4:
 	VPXORQ     Z0, Z0, Z0
-	MOVQ       taps+40(FP), R10
-	MOVL       (BX), R11
-	ADDQ       DX, R11
-	VMOVDQU64  (SI), Z1
-	ADDQ       $0x00000040, SI
-	PREFETCHT0 (R11)(R8*1)
+	VPXORQ     Z1, Z1, Z1
+	VPXORQ     Z2, Z2, Z2
+	VPXORQ     Z3, Z3, Z3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	MOVL       (SI), R10
+	VMOVDQU64  (DI), Z4
+	ADDQ       $0x00000040, DI
 
-tap:
-	VPERMW    (R11), Z1, Z2
-	VPSRLD    $0x10, Z2, Z2
-	VCVTDQ2PS Z2, Z2
-	VMOVDQU64 (SI), Z3
-	ADDQ      $0x00000040, SI
-	VMULPS    Z3, Z2, Z2
-	VCMPPS    $0x07, Z3, Z3, K1
-	VADDPS    Z2, Z0, K1, Z0
-	ADDQ      DI, R11
-	DECQ      R10
-	JNZ       tap
-	VMOVDQU64 Z0, (AX)
-	ADDQ      CX, AX
-	ADDQ      $0x00000004, BX
+tap4:
+	VMOVDQU64 (DI), Z5
+	VPERMW    (AX)(R10*1), Z4, Z6
+	VPSRLD    $0x10, Z6, Z6
+	VCVTDQ2PS Z6, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z0, Z0
+	VPERMW    (CX)(R10*1), Z4, Z6
+	VPSRLD    $0x10, Z6, Z6
+	VCVTDQ2PS Z6, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z1, Z1
+	VPERMW    (DX)(R10*1), Z4, Z6
+	VPSRLD    $0x10, Z6, Z6
+	VCVTDQ2PS Z6, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z2, Z2
+	VPERMW    (BX)(R10*1), Z4, Z6
+	VPSRLD    $0x10, Z6, Z6
+	VCVTDQ2PS Z6, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z3, Z3
+	ADDQ      $0x00000040, DI
+	ADDQ      step+96(FP), R10
 	DECQ      R9
-	JNZ       block
+	JNZ       tap4
+	MOVL      4(SI), R9
+	MOVQ      rows_0_0+0(FP), R10
+	VMOVDQU64 Z0, (R10)(R9*1)
+	MOVQ      rows_0_1+8(FP), R10
+	VMOVDQU64 Z1, (R10)(R9*1)
+	MOVQ      rows_0_2+16(FP), R10
+	VMOVDQU64 Z2, (R10)(R9*1)
+	MOVQ      rows_0_3+24(FP), R10
+	VMOVDQU64 Z3, (R10)(R9*1)
+	ADDQ      $0x00000008, SI
+	DECQ      R8
+	JNZ       block4
 	VZEROUPPER
 	RET
 
-// func farGreyWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
-// Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·farGreyWordsAVX512(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), DI
-	MOVQ count+32(FP), R8
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
 
-block:
-	VPXORQ Z0, Z0, Z0
-	MOVQ   taps+40(FP), R9
-	MOVQ   DX, R10
-	SHRQ   $0x02, R9
-
-taps:
-	MOVL         (BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VMOVDQU      (R11), X1
-	MOVL         16(BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VINSERTI32X4 $0x01, (R11), Z1, Z1
-	MOVL         32(BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VINSERTI32X4 $0x02, (R11), Z1, Z1
-	MOVL         48(BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VINSERTI32X4 $0x03, (R11), Z1, Z1
-	VPUNPCKLWD   Z1, Z1, Z1
-	VPSRLD       $0x10, Z1, Z1
-	VCVTDQ2PS    Z1, Z1
-	MOVL         4(BX), R11
-	ADDQ         R10, R11
-	VMOVDQU      (R11), X2
-	MOVL         20(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x01, (R11), Z2, Z2
-	MOVL         36(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x02, (R11), Z2, Z2
-	MOVL         52(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x03, (R11), Z2, Z2
-	VPUNPCKLWD   Z2, Z2, Z2
-	VPSRLD       $0x10, Z2, Z2
-	VCVTDQ2PS    Z2, Z2
-	MOVL         8(BX), R11
-	ADDQ         R10, R11
-	VMOVDQU      (R11), X3
-	MOVL         24(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x01, (R11), Z3, Z3
-	MOVL         40(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x02, (R11), Z3, Z3
-	MOVL         56(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x03, (R11), Z3, Z3
-	VPUNPCKLWD   Z3, Z3, Z3
-	VPSRLD       $0x10, Z3, Z3
-	VCVTDQ2PS    Z3, Z3
-	MOVL         12(BX), R11
-	ADDQ         R10, R11
-	VMOVDQU      (R11), X4
-	MOVL         28(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x01, (R11), Z4, Z4
-	MOVL         44(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x02, (R11), Z4, Z4
-	MOVL         60(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x03, (R11), Z4, Z4
-	VPUNPCKLWD   Z4, Z4, Z4
-	VPSRLD       $0x10, Z4, Z4
-	VCVTDQ2PS    Z4, Z4
-	VUNPCKLPS    Z2, Z1, Z5
-	VUNPCKLPS    Z4, Z3, Z6
-	VUNPCKLPD    Z6, Z5, Z7
-	VMOVDQU64    (SI), Z8
-	ADDQ         $0x00000040, SI
-	VMULPS       Z8, Z7, Z7
-	VCMPPS       $0x07, Z8, Z8, K1
-	VADDPS       Z7, Z0, K1, Z0
-	VUNPCKHPD    Z6, Z5, Z5
-	VMOVDQU64    (SI), Z6
-	ADDQ         $0x00000040, SI
-	VMULPS       Z6, Z5, Z5
-	VCMPPS       $0x07, Z6, Z6, K1
-	VADDPS       Z5, Z0, K1, Z0
-	VUNPCKHPS    Z2, Z1, Z5
-	VUNPCKHPS    Z4, Z3, Z6
-	VUNPCKLPD    Z6, Z5, Z7
-	VMOVDQU64    (SI), Z8
-	ADDQ         $0x00000040, SI
-	VMULPS       Z8, Z7, Z7
-	VCMPPS       $0x07, Z8, Z8, K1
-	VADDPS       Z7, Z0, K1, Z0
-	VUNPCKHPD    Z6, Z5, Z5
-	VMOVDQU64    (SI), Z6
-	ADDQ         $0x00000040, SI
-	VMULPS       Z6, Z5, Z5
-	VCMPPS       $0x07, Z6, Z6, K1
-	VADDPS       Z5, Z0, K1, Z0
-	ADDQ         $0x00000008, R10
-	DECQ         R9
-	JNZ          taps
-	VMOVDQU64    Z0, (AX)
-	ADDQ         CX, AX
-	ADDQ         $0x00000040, BX
-	DECQ         R8
-	JNZ          block
-	VZEROUPPER
-	RET
-
-// func farPixelsWordsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
-// Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·farPixelsWordsAVX512(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), R8
-	MOVQ count+32(FP), R9
-
-block:
+block1:
 	VPXORQ     Z0, Z0, Z0
-	MOVQ       taps+40(FP), R10
-	MOVL       (BX), R11
-	ADDQ       DX, R11
-	PREFETCHT0 (R11)(R8*1)
-	MOVL       4(BX), R12
-	ADDQ       DX, R12
-	PREFETCHT0 (R12)(R8*1)
-	MOVL       8(BX), R13
-	ADDQ       DX, R13
-	PREFETCHT0 (R13)(R8*1)
-	MOVL       12(BX), R14
-	ADDQ       DX, R14
-	PREFETCHT0 (R14)(R8*1)
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	MOVL       (CX), DI
+	VMOVDQU64  (DX), Z1
+	ADDQ       $0x00000040, DX
 
-tap:
-	VMOVDQU      (R11), X1
-	VINSERTI32X4 $0x01, (R12), Z1, Z1
-	VINSERTI32X4 $0x02, (R13), Z1, Z1
-	VINSERTI32X4 $0x03, (R14), Z1, Z1
-	VPUNPCKLWD   Z1, Z1, Z1
-	VPSRLD       $0x10, Z1, Z1
-	VCVTDQ2PS    Z1, Z1
-	VMOVDQU64    (SI), Z2
-	ADDQ         $0x00000040, SI
-	VMULPS       Z2, Z1, Z1
-	VCMPPS       $0x07, Z2, Z2, K1
-	VADDPS       Z1, Z0, K1, Z0
-	ADDQ         DI, R11
-	ADDQ         DI, R12
-	ADDQ         DI, R13
-	ADDQ         DI, R14
-	DECQ         R10
-	JNZ          tap
-	VMOVDQU64    (SI), Z2
-	VPERMPS      Z0, Z2, Z0
-	ADDQ         $0x00000040, SI
-	VMOVDQU64    Z0, (AX)
-	ADDQ         CX, AX
-	ADDQ         $0x00000010, BX
-	DECQ         R9
-	JNZ          block
+tap1:
+	VMOVDQU64 (DX), Z2
+	VPERMW    (AX)(DI*1), Z1, Z3
+	VPSRLD    $0x10, Z3, Z3
+	VCVTDQ2PS Z3, Z3
+	VMULPS    Z2, Z3, Z3
+	VADDPS    Z3, Z0, Z0
+	ADDQ      $0x00000040, DX
+	ADDQ      step+96(FP), DI
+	DECQ      SI
+	JNZ       tap1
+	MOVL      4(CX), SI
+	MOVQ      rows_0_0+0(FP), DI
+	VMOVDQU64 Z0, (DI)(SI*1)
+	ADDQ      $0x00000008, CX
+	DECQ      BX
+	JNZ       block1
+	VZEROUPPER
+	RET
+
+// func farGreyWordsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·farGreyWordsAVX512(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	VPXORQ     Z0, Z0, Z0
+	VPXORQ     Z1, Z1, Z1
+	VPXORQ     Z2, Z2, Z2
+	VPXORQ     Z3, Z3, Z3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	XORQ       R10, R10
+	SHRQ       $0x02, R9
+
+taps4:
+	LEAQ            (AX)(R10*1), R11
+	MOVL            (SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z4
+	MOVL            16(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z4, Z4
+	MOVL            32(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z4, Z4
+	MOVL            48(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z4, Z4
+	VPUNPCKLWD      Z4, Z4, Z4
+	VPSRLD          $0x10, Z4, Z4
+	VCVTDQ2PS       Z4, Z4
+	MOVL            4(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z5
+	MOVL            20(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z5, Z5
+	MOVL            36(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z5, Z5
+	MOVL            52(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRLD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	MOVL            8(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z6
+	MOVL            24(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z6, Z6
+	MOVL            40(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z6, Z6
+	MOVL            56(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z6, Z6
+	VPUNPCKLWD      Z6, Z6, Z6
+	VPSRLD          $0x10, Z6, Z6
+	VCVTDQ2PS       Z6, Z6
+	MOVL            12(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z7
+	MOVL            28(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z7, Z7
+	MOVL            44(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z7, Z7
+	MOVL            60(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z7, Z7
+	VPUNPCKLWD      Z7, Z7, Z7
+	VPSRLD          $0x10, Z7, Z7
+	VCVTDQ2PS       Z7, Z7
+	VUNPCKLPS       Z5, Z4, Z8
+	VUNPCKLPS       Z7, Z6, Z9
+	VMOVDQU64       (DI), Z10
+	VUNPCKLPD       Z9, Z8, Z11
+	VMULPS          Z10, Z11, Z11
+	VADDPS          Z11, Z0, Z0
+	VMOVDQU64       64(DI), Z10
+	VUNPCKHPD       Z9, Z8, Z8
+	VMULPS          Z10, Z8, Z8
+	VADDPS          Z8, Z0, Z0
+	VUNPCKHPS       Z5, Z4, Z4
+	VUNPCKHPS       Z7, Z6, Z5
+	VMOVDQU64       128(DI), Z6
+	VUNPCKLPD       Z5, Z4, Z7
+	VMULPS          Z6, Z7, Z7
+	VADDPS          Z7, Z0, Z0
+	VMOVDQU64       192(DI), Z6
+	VUNPCKHPD       Z5, Z4, Z4
+	VMULPS          Z6, Z4, Z4
+	VADDPS          Z4, Z0, Z0
+	LEAQ            (CX)(R10*1), R11
+	MOVL            (SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z4
+	MOVL            16(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z4, Z4
+	MOVL            32(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z4, Z4
+	MOVL            48(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z4, Z4
+	VPUNPCKLWD      Z4, Z4, Z4
+	VPSRLD          $0x10, Z4, Z4
+	VCVTDQ2PS       Z4, Z4
+	MOVL            4(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z5
+	MOVL            20(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z5, Z5
+	MOVL            36(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z5, Z5
+	MOVL            52(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRLD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	MOVL            8(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z6
+	MOVL            24(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z6, Z6
+	MOVL            40(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z6, Z6
+	MOVL            56(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z6, Z6
+	VPUNPCKLWD      Z6, Z6, Z6
+	VPSRLD          $0x10, Z6, Z6
+	VCVTDQ2PS       Z6, Z6
+	MOVL            12(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z7
+	MOVL            28(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z7, Z7
+	MOVL            44(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z7, Z7
+	MOVL            60(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z7, Z7
+	VPUNPCKLWD      Z7, Z7, Z7
+	VPSRLD          $0x10, Z7, Z7
+	VCVTDQ2PS       Z7, Z7
+	VUNPCKLPS       Z5, Z4, Z8
+	VUNPCKLPS       Z7, Z6, Z9
+	VMOVDQU64       (DI), Z10
+	VUNPCKLPD       Z9, Z8, Z11
+	VMULPS          Z10, Z11, Z11
+	VADDPS          Z11, Z1, Z1
+	VMOVDQU64       64(DI), Z10
+	VUNPCKHPD       Z9, Z8, Z8
+	VMULPS          Z10, Z8, Z8
+	VADDPS          Z8, Z1, Z1
+	VUNPCKHPS       Z5, Z4, Z4
+	VUNPCKHPS       Z7, Z6, Z5
+	VMOVDQU64       128(DI), Z6
+	VUNPCKLPD       Z5, Z4, Z7
+	VMULPS          Z6, Z7, Z7
+	VADDPS          Z7, Z1, Z1
+	VMOVDQU64       192(DI), Z6
+	VUNPCKHPD       Z5, Z4, Z4
+	VMULPS          Z6, Z4, Z4
+	VADDPS          Z4, Z1, Z1
+	LEAQ            (DX)(R10*1), R11
+	MOVL            (SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z4
+	MOVL            16(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z4, Z4
+	MOVL            32(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z4, Z4
+	MOVL            48(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z4, Z4
+	VPUNPCKLWD      Z4, Z4, Z4
+	VPSRLD          $0x10, Z4, Z4
+	VCVTDQ2PS       Z4, Z4
+	MOVL            4(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z5
+	MOVL            20(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z5, Z5
+	MOVL            36(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z5, Z5
+	MOVL            52(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRLD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	MOVL            8(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z6
+	MOVL            24(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z6, Z6
+	MOVL            40(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z6, Z6
+	MOVL            56(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z6, Z6
+	VPUNPCKLWD      Z6, Z6, Z6
+	VPSRLD          $0x10, Z6, Z6
+	VCVTDQ2PS       Z6, Z6
+	MOVL            12(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z7
+	MOVL            28(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z7, Z7
+	MOVL            44(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z7, Z7
+	MOVL            60(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z7, Z7
+	VPUNPCKLWD      Z7, Z7, Z7
+	VPSRLD          $0x10, Z7, Z7
+	VCVTDQ2PS       Z7, Z7
+	VUNPCKLPS       Z5, Z4, Z8
+	VUNPCKLPS       Z7, Z6, Z9
+	VMOVDQU64       (DI), Z10
+	VUNPCKLPD       Z9, Z8, Z11
+	VMULPS          Z10, Z11, Z11
+	VADDPS          Z11, Z2, Z2
+	VMOVDQU64       64(DI), Z10
+	VUNPCKHPD       Z9, Z8, Z8
+	VMULPS          Z10, Z8, Z8
+	VADDPS          Z8, Z2, Z2
+	VUNPCKHPS       Z5, Z4, Z4
+	VUNPCKHPS       Z7, Z6, Z5
+	VMOVDQU64       128(DI), Z6
+	VUNPCKLPD       Z5, Z4, Z7
+	VMULPS          Z6, Z7, Z7
+	VADDPS          Z7, Z2, Z2
+	VMOVDQU64       192(DI), Z6
+	VUNPCKHPD       Z5, Z4, Z4
+	VMULPS          Z6, Z4, Z4
+	VADDPS          Z4, Z2, Z2
+	LEAQ            (BX)(R10*1), R11
+	MOVL            (SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z4
+	MOVL            16(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z4, Z4
+	MOVL            32(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z4, Z4
+	MOVL            48(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z4, Z4
+	VPUNPCKLWD      Z4, Z4, Z4
+	VPSRLD          $0x10, Z4, Z4
+	VCVTDQ2PS       Z4, Z4
+	MOVL            4(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z5
+	MOVL            20(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z5, Z5
+	MOVL            36(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z5, Z5
+	MOVL            52(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRLD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	MOVL            8(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z6
+	MOVL            24(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z6, Z6
+	MOVL            40(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z6, Z6
+	MOVL            56(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z6, Z6
+	VPUNPCKLWD      Z6, Z6, Z6
+	VPSRLD          $0x10, Z6, Z6
+	VCVTDQ2PS       Z6, Z6
+	MOVL            12(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z7
+	MOVL            28(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z7, Z7
+	MOVL            44(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z7, Z7
+	MOVL            60(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z7, Z7
+	VPUNPCKLWD      Z7, Z7, Z7
+	VPSRLD          $0x10, Z7, Z7
+	VCVTDQ2PS       Z7, Z7
+	VUNPCKLPS       Z5, Z4, Z8
+	VUNPCKLPS       Z7, Z6, Z9
+	VMOVDQU64       (DI), Z10
+	VUNPCKLPD       Z9, Z8, Z11
+	VMULPS          Z10, Z11, Z11
+	VADDPS          Z11, Z3, Z3
+	VMOVDQU64       64(DI), Z10
+	VUNPCKHPD       Z9, Z8, Z8
+	VMULPS          Z10, Z8, Z8
+	VADDPS          Z8, Z3, Z3
+	VUNPCKHPS       Z5, Z4, Z4
+	VUNPCKHPS       Z7, Z6, Z5
+	VMOVDQU64       128(DI), Z6
+	VUNPCKLPD       Z5, Z4, Z7
+	VMULPS          Z6, Z7, Z7
+	VADDPS          Z7, Z3, Z3
+	VMOVDQU64       192(DI), Z6
+	VUNPCKHPD       Z5, Z4, Z4
+	VMULPS          Z6, Z4, Z4
+	VADDPS          Z4, Z3, Z3
+	ADDQ            $0x00000008, R10
+	ADDQ            $0x00000100, DI
+	DECQ            R9
+	JNZ             taps4
+	MOVL            64(SI), R9
+	MOVQ            rows_0_0+0(FP), R10
+	VMOVDQU64       Z0, (R10)(R9*1)
+	MOVQ            rows_0_1+8(FP), R10
+	VMOVDQU64       Z1, (R10)(R9*1)
+	MOVQ            rows_0_2+16(FP), R10
+	VMOVDQU64       Z2, (R10)(R9*1)
+	MOVQ            rows_0_3+24(FP), R10
+	VMOVDQU64       Z3, (R10)(R9*1)
+	ADDQ            $0x00000044, SI
+	DECQ            R8
+	JNZ             block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	XORQ       DI, DI
+	SHRQ       $0x02, SI
+
+taps1:
+	LEAQ            (AX)(DI*1), R8
+	MOVL            (CX), R9
+	VBROADCASTI32X4 (R8)(R9*1), Z1
+	MOVL            16(CX), R9
+	VINSERTI32X4    $0x01, (R8)(R9*1), Z1, Z1
+	MOVL            32(CX), R9
+	VINSERTI32X4    $0x02, (R8)(R9*1), Z1, Z1
+	MOVL            48(CX), R9
+	VINSERTI32X4    $0x03, (R8)(R9*1), Z1, Z1
+	VPUNPCKLWD      Z1, Z1, Z1
+	VPSRLD          $0x10, Z1, Z1
+	VCVTDQ2PS       Z1, Z1
+	MOVL            4(CX), R9
+	VBROADCASTI32X4 (R8)(R9*1), Z2
+	MOVL            20(CX), R9
+	VINSERTI32X4    $0x01, (R8)(R9*1), Z2, Z2
+	MOVL            36(CX), R9
+	VINSERTI32X4    $0x02, (R8)(R9*1), Z2, Z2
+	MOVL            52(CX), R9
+	VINSERTI32X4    $0x03, (R8)(R9*1), Z2, Z2
+	VPUNPCKLWD      Z2, Z2, Z2
+	VPSRLD          $0x10, Z2, Z2
+	VCVTDQ2PS       Z2, Z2
+	MOVL            8(CX), R9
+	VBROADCASTI32X4 (R8)(R9*1), Z3
+	MOVL            24(CX), R9
+	VINSERTI32X4    $0x01, (R8)(R9*1), Z3, Z3
+	MOVL            40(CX), R9
+	VINSERTI32X4    $0x02, (R8)(R9*1), Z3, Z3
+	MOVL            56(CX), R9
+	VINSERTI32X4    $0x03, (R8)(R9*1), Z3, Z3
+	VPUNPCKLWD      Z3, Z3, Z3
+	VPSRLD          $0x10, Z3, Z3
+	VCVTDQ2PS       Z3, Z3
+	MOVL            12(CX), R9
+	VBROADCASTI32X4 (R8)(R9*1), Z4
+	MOVL            28(CX), R9
+	VINSERTI32X4    $0x01, (R8)(R9*1), Z4, Z4
+	MOVL            44(CX), R9
+	VINSERTI32X4    $0x02, (R8)(R9*1), Z4, Z4
+	MOVL            60(CX), R9
+	VINSERTI32X4    $0x03, (R8)(R9*1), Z4, Z4
+	VPUNPCKLWD      Z4, Z4, Z4
+	VPSRLD          $0x10, Z4, Z4
+	VCVTDQ2PS       Z4, Z4
+	VUNPCKLPS       Z2, Z1, Z5
+	VUNPCKLPS       Z4, Z3, Z6
+	VMOVDQU64       (DX), Z7
+	VUNPCKLPD       Z6, Z5, Z8
+	VMULPS          Z7, Z8, Z8
+	VADDPS          Z8, Z0, Z0
+	VMOVDQU64       64(DX), Z7
+	VUNPCKHPD       Z6, Z5, Z5
+	VMULPS          Z7, Z5, Z5
+	VADDPS          Z5, Z0, Z0
+	VUNPCKHPS       Z2, Z1, Z1
+	VUNPCKHPS       Z4, Z3, Z2
+	VMOVDQU64       128(DX), Z3
+	VUNPCKLPD       Z2, Z1, Z4
+	VMULPS          Z3, Z4, Z4
+	VADDPS          Z4, Z0, Z0
+	VMOVDQU64       192(DX), Z3
+	VUNPCKHPD       Z2, Z1, Z1
+	VMULPS          Z3, Z1, Z1
+	VADDPS          Z1, Z0, Z0
+	ADDQ            $0x00000008, DI
+	ADDQ            $0x00000100, DX
+	DECQ            SI
+	JNZ             taps1
+	MOVL            64(CX), SI
+	MOVQ            rows_0_0+0(FP), DI
+	VMOVDQU64       Z0, (DI)(SI*1)
+	ADDQ            $0x00000044, CX
+	DECQ            BX
+	JNZ             block1
+	VZEROUPPER
+	RET
+
+// func farPixelsWordsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·farPixelsWordsAVX512(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	VPXORQ     Z0, Z0, Z0
+	VPXORQ     Z1, Z1, Z1
+	VPXORQ     Z2, Z2, Z2
+	VPXORQ     Z3, Z3, Z3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	MOVL       (SI), R10
+	MOVL       4(SI), R11
+	MOVL       8(SI), R12
+	MOVL       12(SI), R13
+
+tap4:
+	VMOVDQU64       (DI), Z4
+	VBROADCASTI32X4 (AX)(R10*1), Z5
+	VINSERTI32X4    $0x01, (AX)(R11*1), Z5, Z5
+	VINSERTI32X4    $0x02, (AX)(R12*1), Z5, Z5
+	VINSERTI32X4    $0x03, (AX)(R13*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRLD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	VMULPS          Z4, Z5, Z5
+	VADDPS          Z5, Z0, Z0
+	VBROADCASTI32X4 (CX)(R10*1), Z5
+	VINSERTI32X4    $0x01, (CX)(R11*1), Z5, Z5
+	VINSERTI32X4    $0x02, (CX)(R12*1), Z5, Z5
+	VINSERTI32X4    $0x03, (CX)(R13*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRLD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	VMULPS          Z4, Z5, Z5
+	VADDPS          Z5, Z1, Z1
+	VBROADCASTI32X4 (DX)(R10*1), Z5
+	VINSERTI32X4    $0x01, (DX)(R11*1), Z5, Z5
+	VINSERTI32X4    $0x02, (DX)(R12*1), Z5, Z5
+	VINSERTI32X4    $0x03, (DX)(R13*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRLD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	VMULPS          Z4, Z5, Z5
+	VADDPS          Z5, Z2, Z2
+	VBROADCASTI32X4 (BX)(R10*1), Z5
+	VINSERTI32X4    $0x01, (BX)(R11*1), Z5, Z5
+	VINSERTI32X4    $0x02, (BX)(R12*1), Z5, Z5
+	VINSERTI32X4    $0x03, (BX)(R13*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRLD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	VMULPS          Z4, Z5, Z5
+	VADDPS          Z5, Z3, Z3
+	ADDQ            $0x00000040, DI
+	ADDQ            step+96(FP), R10
+	ADDQ            step+96(FP), R11
+	ADDQ            step+96(FP), R12
+	ADDQ            step+96(FP), R13
+	DECQ            R9
+	JNZ             tap4
+	VMOVDQU64       (DI), Z4
+	VPERMPS         Z0, Z4, Z0
+	VPERMPS         Z1, Z4, Z1
+	VPERMPS         Z2, Z4, Z2
+	VPERMPS         Z3, Z4, Z3
+	ADDQ            $0x00000040, DI
+	MOVL            16(SI), R9
+	MOVQ            rows_0_0+0(FP), R10
+	VMOVDQU64       Z0, (R10)(R9*1)
+	MOVQ            rows_0_1+8(FP), R10
+	VMOVDQU64       Z1, (R10)(R9*1)
+	MOVQ            rows_0_2+16(FP), R10
+	VMOVDQU64       Z2, (R10)(R9*1)
+	MOVQ            rows_0_3+24(FP), R10
+	VMOVDQU64       Z3, (R10)(R9*1)
+	ADDQ            $0x00000014, SI
+	DECQ            R8
+	JNZ             block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	MOVL       (CX), DI
+	MOVL       4(CX), R8
+	MOVL       8(CX), R9
+	MOVL       12(CX), R10
+
+tap1:
+	VMOVDQU64       (DX), Z1
+	VBROADCASTI32X4 (AX)(DI*1), Z2
+	VINSERTI32X4    $0x01, (AX)(R8*1), Z2, Z2
+	VINSERTI32X4    $0x02, (AX)(R9*1), Z2, Z2
+	VINSERTI32X4    $0x03, (AX)(R10*1), Z2, Z2
+	VPUNPCKLWD      Z2, Z2, Z2
+	VPSRLD          $0x10, Z2, Z2
+	VCVTDQ2PS       Z2, Z2
+	VMULPS          Z1, Z2, Z2
+	VADDPS          Z2, Z0, Z0
+	ADDQ            $0x00000040, DX
+	ADDQ            step+96(FP), DI
+	ADDQ            step+96(FP), R8
+	ADDQ            step+96(FP), R9
+	ADDQ            step+96(FP), R10
+	DECQ            SI
+	JNZ             tap1
+	VMOVDQU64       (DX), Z1
+	VPERMPS         Z0, Z1, Z0
+	ADDQ            $0x00000040, DX
+	MOVL            16(CX), SI
+	MOVQ            rows_0_0+0(FP), DI
+	VMOVDQU64       Z0, (DI)(SI*1)
+	ADDQ            $0x00000014, CX
+	DECQ            BX
+	JNZ             block1
 	VZEROUPPER
 	RET
 
@@ -578,186 +1383,564 @@ tap:
 	VZEROUPPER
 	RET
 
-// func nearShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// func nearShortsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·nearShortsAVX2(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), R8
-	MOVQ count+32(FP), R9
+TEXT ·nearShortsAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
 
-block:
+block4:
 	VPXOR      Y0, Y0, Y0
-	MOVQ       taps+40(FP), R10
-	MOVL       (BX), R11
-	ADDQ       DX, R11
-	VMOVDQU    (SI), Y1
+	VPXOR      Y1, Y1, Y1
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	MOVL       (SI), R10
+	VMOVDQU    (DI), Y4
+	VPSRLD     $0x01, Y4, Y5
+	VPSLLD     $0x04, Y4, Y4
+	VANDNPS    sixteenAVX2<>+0(SB), Y4, Y4
+	ADDQ       $0x00000020, DI
+
+tap4:
+	VMOVDQU   (DI), Y6
+	VPERMD    (AX)(R10*1), Y5, Y7
+	VPSLLVD   Y4, Y7, Y7
+	VPSRAD    $0x10, Y7, Y7
+	VCVTDQ2PS Y7, Y7
+	VMULPS    Y6, Y7, Y7
+	VADDPS    Y7, Y0, Y0
+	VPERMD    (CX)(R10*1), Y5, Y7
+	VPSLLVD   Y4, Y7, Y7
+	VPSRAD    $0x10, Y7, Y7
+	VCVTDQ2PS Y7, Y7
+	VMULPS    Y6, Y7, Y7
+	VADDPS    Y7, Y1, Y1
+	VPERMD    (DX)(R10*1), Y5, Y7
+	VPSLLVD   Y4, Y7, Y7
+	VPSRAD    $0x10, Y7, Y7
+	VCVTDQ2PS Y7, Y7
+	VMULPS    Y6, Y7, Y7
+	VADDPS    Y7, Y2, Y2
+	VPERMD    (BX)(R10*1), Y5, Y7
+	VPSLLVD   Y4, Y7, Y7
+	VPSRAD    $0x10, Y7, Y7
+	VCVTDQ2PS Y7, Y7
+	VMULPS    Y6, Y7, Y7
+	VADDPS    Y7, Y3, Y3
+	ADDQ      $0x00000020, DI
+	ADDQ      step+96(FP), R10
+	DECQ      R9
+	JNZ       tap4
+	MOVL      4(SI), R9
+	MOVQ      rows_0_0+0(FP), R10
+	VMOVDQU   Y0, (R10)(R9*1)
+	MOVQ      rows_0_1+8(FP), R10
+	VMOVDQU   Y1, (R10)(R9*1)
+	MOVQ      rows_0_2+16(FP), R10
+	VMOVDQU   Y2, (R10)(R9*1)
+	MOVQ      rows_0_3+24(FP), R10
+	VMOVDQU   Y3, (R10)(R9*1)
+	ADDQ      $0x00000008, SI
+	DECQ      R8
+	JNZ       block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	VPXOR      Y0, Y0, Y0
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	MOVL       (CX), DI
+	VMOVDQU    (DX), Y1
 	VPSRLD     $0x01, Y1, Y2
 	VPSLLD     $0x04, Y1, Y1
 	VANDNPS    sixteenAVX2<>+0(SB), Y1, Y1
-	ADDQ       $0x00000020, SI
-	PREFETCHT0 (R11)(R8*1)
+	ADDQ       $0x00000020, DX
 
-tap:
-	VPERMD    (R11), Y2, Y3
-	VPSLLVD   Y1, Y3, Y3
-	VPSRAD    $0x10, Y3, Y3
-	VCVTDQ2PS Y3, Y3
-	VMOVDQU   (SI), Y4
-	ADDQ      $0x00000020, SI
-	VMULPS    Y4, Y3, Y3
-	VADDPS    Y3, Y0, Y0
-	ADDQ      DI, R11
-	DECQ      R10
-	JNZ       tap
-	VMOVDQU   Y0, (AX)
-	ADDQ      CX, AX
-	ADDQ      $0x00000004, BX
-	DECQ      R9
-	JNZ       block
+tap1:
+	VMOVDQU   (DX), Y3
+	VPERMD    (AX)(DI*1), Y2, Y4
+	VPSLLVD   Y1, Y4, Y4
+	VPSRAD    $0x10, Y4, Y4
+	VCVTDQ2PS Y4, Y4
+	VMULPS    Y3, Y4, Y4
+	VADDPS    Y4, Y0, Y0
+	ADDQ      $0x00000020, DX
+	ADDQ      step+96(FP), DI
+	DECQ      SI
+	JNZ       tap1
+	MOVL      4(CX), SI
+	MOVQ      rows_0_0+0(FP), DI
+	VMOVDQU   Y0, (DI)(SI*1)
+	ADDQ      $0x00000008, CX
+	DECQ      BX
+	JNZ       block1
 	VZEROUPPER
 	RET
 
-// func farGreyShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// func farGreyShortsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·farGreyShortsAVX2(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), DI
-	MOVQ count+32(FP), R8
+TEXT ·farGreyShortsAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
 
-block:
-	VPXOR Y0, Y0, Y0
-	MOVQ  taps+40(FP), R9
-	MOVQ  DX, R10
-	SHRQ  $0x02, R9
-
-taps:
-	MOVL        (BX), R11
-	ADDQ        R10, R11
-	PREFETCHT0  (R11)(DI*1)
-	VMOVDQU     (R11), X1
-	MOVL        16(BX), R11
-	ADDQ        R10, R11
-	PREFETCHT0  (R11)(DI*1)
-	VINSERTI128 $0x01, (R11), Y1, Y1
-	VPUNPCKLWD  Y1, Y1, Y1
-	VPSRAD      $0x10, Y1, Y1
-	VCVTDQ2PS   Y1, Y1
-	MOVL        4(BX), R11
-	ADDQ        R10, R11
-	VMOVDQU     (R11), X2
-	MOVL        20(BX), R11
-	ADDQ        R10, R11
-	VINSERTI128 $0x01, (R11), Y2, Y2
-	VPUNPCKLWD  Y2, Y2, Y2
-	VPSRAD      $0x10, Y2, Y2
-	VCVTDQ2PS   Y2, Y2
-	MOVL        8(BX), R11
-	ADDQ        R10, R11
-	VMOVDQU     (R11), X3
-	MOVL        24(BX), R11
-	ADDQ        R10, R11
-	VINSERTI128 $0x01, (R11), Y3, Y3
-	VPUNPCKLWD  Y3, Y3, Y3
-	VPSRAD      $0x10, Y3, Y3
-	VCVTDQ2PS   Y3, Y3
-	MOVL        12(BX), R11
-	ADDQ        R10, R11
-	VMOVDQU     (R11), X4
-	MOVL        28(BX), R11
-	ADDQ        R10, R11
-	VINSERTI128 $0x01, (R11), Y4, Y4
-	VPUNPCKLWD  Y4, Y4, Y4
-	VPSRAD      $0x10, Y4, Y4
-	VCVTDQ2PS   Y4, Y4
-	VUNPCKLPS   Y2, Y1, Y5
-	VUNPCKLPS   Y4, Y3, Y6
-	VUNPCKLPD   Y6, Y5, Y7
-	VMOVDQU     (SI), Y8
-	ADDQ        $0x00000020, SI
-	VMULPS      Y8, Y7, Y7
-	VADDPS      Y7, Y0, Y0
-	VUNPCKHPD   Y6, Y5, Y5
-	VMOVDQU     (SI), Y6
-	ADDQ        $0x00000020, SI
-	VMULPS      Y6, Y5, Y5
-	VADDPS      Y5, Y0, Y0
-	VUNPCKHPS   Y2, Y1, Y5
-	VUNPCKHPS   Y4, Y3, Y6
-	VUNPCKLPD   Y6, Y5, Y7
-	VMOVDQU     (SI), Y8
-	ADDQ        $0x00000020, SI
-	VMULPS      Y8, Y7, Y7
-	VADDPS      Y7, Y0, Y0
-	VUNPCKHPD   Y6, Y5, Y5
-	VMOVDQU     (SI), Y6
-	ADDQ        $0x00000020, SI
-	VMULPS      Y6, Y5, Y5
-	VADDPS      Y5, Y0, Y0
-	ADDQ        $0x00000008, R10
-	DECQ        R9
-	JNZ         taps
-	VMOVDQU     Y0, (AX)
-	ADDQ        CX, AX
-	ADDQ        $0x00000020, BX
-	DECQ        R8
-	JNZ         block
-	VZEROUPPER
-	RET
-
-// func farPixelsShortsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·farPixelsShortsAVX2(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), R8
-	MOVQ count+32(FP), R9
-
-block:
+block4:
 	VPXOR      Y0, Y0, Y0
-	MOVQ       taps+40(FP), R10
-	MOVL       (BX), R11
-	ADDQ       DX, R11
-	PREFETCHT0 (R11)(R8*1)
-	MOVL       4(BX), R12
-	ADDQ       DX, R12
-	PREFETCHT0 (R12)(R8*1)
+	VPXOR      Y1, Y1, Y1
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	XORQ       R10, R10
+	SHRQ       $0x02, R9
 
-tap:
-	VMOVDQU     (R11), X1
-	VINSERTI128 $0x01, (R12), Y1, Y1
-	VPUNPCKLWD  Y1, Y1, Y1
-	VPSRAD      $0x10, Y1, Y1
-	VCVTDQ2PS   Y1, Y1
-	VMOVDQU     (SI), Y2
-	ADDQ        $0x00000020, SI
-	VMULPS      Y2, Y1, Y1
-	VADDPS      Y1, Y0, Y0
-	ADDQ        DI, R11
-	ADDQ        DI, R12
-	DECQ        R10
-	JNZ         tap
-	VMOVDQU     (SI), Y2
-	VPERMPS     Y0, Y2, Y0
-	ADDQ        $0x00000020, SI
-	VMOVDQU     Y0, (AX)
-	ADDQ        CX, AX
-	ADDQ        $0x00000008, BX
-	DECQ        R9
-	JNZ         block
+taps4:
+	LEAQ           (AX)(R10*1), R11
+	MOVL           (SI), R12
+	MOVL           16(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y4
+	VINSERTI128    $0x01, (R11)(R13*1), Y4, Y4
+	VPUNPCKLWD     Y4, Y4, Y4
+	VPSRAD         $0x10, Y4, Y4
+	VCVTDQ2PS      Y4, Y4
+	MOVL           4(SI), R12
+	MOVL           20(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y5
+	VINSERTI128    $0x01, (R11)(R13*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRAD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	MOVL           8(SI), R12
+	MOVL           24(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y6
+	VINSERTI128    $0x01, (R11)(R13*1), Y6, Y6
+	VPUNPCKLWD     Y6, Y6, Y6
+	VPSRAD         $0x10, Y6, Y6
+	VCVTDQ2PS      Y6, Y6
+	MOVL           12(SI), R12
+	MOVL           28(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y7
+	VINSERTI128    $0x01, (R11)(R13*1), Y7, Y7
+	VPUNPCKLWD     Y7, Y7, Y7
+	VPSRAD         $0x10, Y7, Y7
+	VCVTDQ2PS      Y7, Y7
+	VUNPCKLPS      Y5, Y4, Y8
+	VUNPCKLPS      Y7, Y6, Y9
+	VMOVDQU        (DI), Y10
+	VUNPCKLPD      Y9, Y8, Y11
+	VMULPS         Y10, Y11, Y11
+	VADDPS         Y11, Y0, Y0
+	VMOVDQU        32(DI), Y10
+	VUNPCKHPD      Y9, Y8, Y8
+	VMULPS         Y10, Y8, Y8
+	VADDPS         Y8, Y0, Y0
+	VUNPCKHPS      Y5, Y4, Y4
+	VUNPCKHPS      Y7, Y6, Y5
+	VMOVDQU        64(DI), Y6
+	VUNPCKLPD      Y5, Y4, Y7
+	VMULPS         Y6, Y7, Y7
+	VADDPS         Y7, Y0, Y0
+	VMOVDQU        96(DI), Y6
+	VUNPCKHPD      Y5, Y4, Y4
+	VMULPS         Y6, Y4, Y4
+	VADDPS         Y4, Y0, Y0
+	LEAQ           (CX)(R10*1), R11
+	MOVL           (SI), R12
+	MOVL           16(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y4
+	VINSERTI128    $0x01, (R11)(R13*1), Y4, Y4
+	VPUNPCKLWD     Y4, Y4, Y4
+	VPSRAD         $0x10, Y4, Y4
+	VCVTDQ2PS      Y4, Y4
+	MOVL           4(SI), R12
+	MOVL           20(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y5
+	VINSERTI128    $0x01, (R11)(R13*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRAD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	MOVL           8(SI), R12
+	MOVL           24(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y6
+	VINSERTI128    $0x01, (R11)(R13*1), Y6, Y6
+	VPUNPCKLWD     Y6, Y6, Y6
+	VPSRAD         $0x10, Y6, Y6
+	VCVTDQ2PS      Y6, Y6
+	MOVL           12(SI), R12
+	MOVL           28(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y7
+	VINSERTI128    $0x01, (R11)(R13*1), Y7, Y7
+	VPUNPCKLWD     Y7, Y7, Y7
+	VPSRAD         $0x10, Y7, Y7
+	VCVTDQ2PS      Y7, Y7
+	VUNPCKLPS      Y5, Y4, Y8
+	VUNPCKLPS      Y7, Y6, Y9
+	VMOVDQU        (DI), Y10
+	VUNPCKLPD      Y9, Y8, Y11
+	VMULPS         Y10, Y11, Y11
+	VADDPS         Y11, Y1, Y1
+	VMOVDQU        32(DI), Y10
+	VUNPCKHPD      Y9, Y8, Y8
+	VMULPS         Y10, Y8, Y8
+	VADDPS         Y8, Y1, Y1
+	VUNPCKHPS      Y5, Y4, Y4
+	VUNPCKHPS      Y7, Y6, Y5
+	VMOVDQU        64(DI), Y6
+	VUNPCKLPD      Y5, Y4, Y7
+	VMULPS         Y6, Y7, Y7
+	VADDPS         Y7, Y1, Y1
+	VMOVDQU        96(DI), Y6
+	VUNPCKHPD      Y5, Y4, Y4
+	VMULPS         Y6, Y4, Y4
+	VADDPS         Y4, Y1, Y1
+	LEAQ           (DX)(R10*1), R11
+	MOVL           (SI), R12
+	MOVL           16(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y4
+	VINSERTI128    $0x01, (R11)(R13*1), Y4, Y4
+	VPUNPCKLWD     Y4, Y4, Y4
+	VPSRAD         $0x10, Y4, Y4
+	VCVTDQ2PS      Y4, Y4
+	MOVL           4(SI), R12
+	MOVL           20(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y5
+	VINSERTI128    $0x01, (R11)(R13*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRAD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	MOVL           8(SI), R12
+	MOVL           24(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y6
+	VINSERTI128    $0x01, (R11)(R13*1), Y6, Y6
+	VPUNPCKLWD     Y6, Y6, Y6
+	VPSRAD         $0x10, Y6, Y6
+	VCVTDQ2PS      Y6, Y6
+	MOVL           12(SI), R12
+	MOVL           28(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y7
+	VINSERTI128    $0x01, (R11)(R13*1), Y7, Y7
+	VPUNPCKLWD     Y7, Y7, Y7
+	VPSRAD         $0x10, Y7, Y7
+	VCVTDQ2PS      Y7, Y7
+	VUNPCKLPS      Y5, Y4, Y8
+	VUNPCKLPS      Y7, Y6, Y9
+	VMOVDQU        (DI), Y10
+	VUNPCKLPD      Y9, Y8, Y11
+	VMULPS         Y10, Y11, Y11
+	VADDPS         Y11, Y2, Y2
+	VMOVDQU        32(DI), Y10
+	VUNPCKHPD      Y9, Y8, Y8
+	VMULPS         Y10, Y8, Y8
+	VADDPS         Y8, Y2, Y2
+	VUNPCKHPS      Y5, Y4, Y4
+	VUNPCKHPS      Y7, Y6, Y5
+	VMOVDQU        64(DI), Y6
+	VUNPCKLPD      Y5, Y4, Y7
+	VMULPS         Y6, Y7, Y7
+	VADDPS         Y7, Y2, Y2
+	VMOVDQU        96(DI), Y6
+	VUNPCKHPD      Y5, Y4, Y4
+	VMULPS         Y6, Y4, Y4
+	VADDPS         Y4, Y2, Y2
+	LEAQ           (BX)(R10*1), R11
+	MOVL           (SI), R12
+	MOVL           16(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y4
+	VINSERTI128    $0x01, (R11)(R13*1), Y4, Y4
+	VPUNPCKLWD     Y4, Y4, Y4
+	VPSRAD         $0x10, Y4, Y4
+	VCVTDQ2PS      Y4, Y4
+	MOVL           4(SI), R12
+	MOVL           20(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y5
+	VINSERTI128    $0x01, (R11)(R13*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRAD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	MOVL           8(SI), R12
+	MOVL           24(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y6
+	VINSERTI128    $0x01, (R11)(R13*1), Y6, Y6
+	VPUNPCKLWD     Y6, Y6, Y6
+	VPSRAD         $0x10, Y6, Y6
+	VCVTDQ2PS      Y6, Y6
+	MOVL           12(SI), R12
+	MOVL           28(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y7
+	VINSERTI128    $0x01, (R11)(R13*1), Y7, Y7
+	VPUNPCKLWD     Y7, Y7, Y7
+	VPSRAD         $0x10, Y7, Y7
+	VCVTDQ2PS      Y7, Y7
+	VUNPCKLPS      Y5, Y4, Y8
+	VUNPCKLPS      Y7, Y6, Y9
+	VMOVDQU        (DI), Y10
+	VUNPCKLPD      Y9, Y8, Y11
+	VMULPS         Y10, Y11, Y11
+	VADDPS         Y11, Y3, Y3
+	VMOVDQU        32(DI), Y10
+	VUNPCKHPD      Y9, Y8, Y8
+	VMULPS         Y10, Y8, Y8
+	VADDPS         Y8, Y3, Y3
+	VUNPCKHPS      Y5, Y4, Y4
+	VUNPCKHPS      Y7, Y6, Y5
+	VMOVDQU        64(DI), Y6
+	VUNPCKLPD      Y5, Y4, Y7
+	VMULPS         Y6, Y7, Y7
+	VADDPS         Y7, Y3, Y3
+	VMOVDQU        96(DI), Y6
+	VUNPCKHPD      Y5, Y4, Y4
+	VMULPS         Y6, Y4, Y4
+	VADDPS         Y4, Y3, Y3
+	ADDQ           $0x00000008, R10
+	ADDQ           $0x00000080, DI
+	DECQ           R9
+	JNZ            taps4
+	MOVL           32(SI), R9
+	MOVQ           rows_0_0+0(FP), R10
+	VMOVDQU        Y0, (R10)(R9*1)
+	MOVQ           rows_0_1+8(FP), R10
+	VMOVDQU        Y1, (R10)(R9*1)
+	MOVQ           rows_0_2+16(FP), R10
+	VMOVDQU        Y2, (R10)(R9*1)
+	MOVQ           rows_0_3+24(FP), R10
+	VMOVDQU        Y3, (R10)(R9*1)
+	ADDQ           $0x00000024, SI
+	DECQ           R8
+	JNZ            block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	VPXOR      Y0, Y0, Y0
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	XORQ       DI, DI
+	SHRQ       $0x02, SI
+
+taps1:
+	LEAQ           (AX)(DI*1), R8
+	MOVL           (CX), R9
+	MOVL           16(CX), R10
+	VBROADCASTI128 (R8)(R9*1), Y1
+	VINSERTI128    $0x01, (R8)(R10*1), Y1, Y1
+	VPUNPCKLWD     Y1, Y1, Y1
+	VPSRAD         $0x10, Y1, Y1
+	VCVTDQ2PS      Y1, Y1
+	MOVL           4(CX), R9
+	MOVL           20(CX), R10
+	VBROADCASTI128 (R8)(R9*1), Y2
+	VINSERTI128    $0x01, (R8)(R10*1), Y2, Y2
+	VPUNPCKLWD     Y2, Y2, Y2
+	VPSRAD         $0x10, Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	MOVL           8(CX), R9
+	MOVL           24(CX), R10
+	VBROADCASTI128 (R8)(R9*1), Y3
+	VINSERTI128    $0x01, (R8)(R10*1), Y3, Y3
+	VPUNPCKLWD     Y3, Y3, Y3
+	VPSRAD         $0x10, Y3, Y3
+	VCVTDQ2PS      Y3, Y3
+	MOVL           12(CX), R9
+	MOVL           28(CX), R10
+	VBROADCASTI128 (R8)(R9*1), Y4
+	VINSERTI128    $0x01, (R8)(R10*1), Y4, Y4
+	VPUNPCKLWD     Y4, Y4, Y4
+	VPSRAD         $0x10, Y4, Y4
+	VCVTDQ2PS      Y4, Y4
+	VUNPCKLPS      Y2, Y1, Y5
+	VUNPCKLPS      Y4, Y3, Y6
+	VMOVDQU        (DX), Y7
+	VUNPCKLPD      Y6, Y5, Y8
+	VMULPS         Y7, Y8, Y8
+	VADDPS         Y8, Y0, Y0
+	VMOVDQU        32(DX), Y7
+	VUNPCKHPD      Y6, Y5, Y5
+	VMULPS         Y7, Y5, Y5
+	VADDPS         Y5, Y0, Y0
+	VUNPCKHPS      Y2, Y1, Y1
+	VUNPCKHPS      Y4, Y3, Y2
+	VMOVDQU        64(DX), Y3
+	VUNPCKLPD      Y2, Y1, Y4
+	VMULPS         Y3, Y4, Y4
+	VADDPS         Y4, Y0, Y0
+	VMOVDQU        96(DX), Y3
+	VUNPCKHPD      Y2, Y1, Y1
+	VMULPS         Y3, Y1, Y1
+	VADDPS         Y1, Y0, Y0
+	ADDQ           $0x00000008, DI
+	ADDQ           $0x00000080, DX
+	DECQ           SI
+	JNZ            taps1
+	MOVL           32(CX), SI
+	MOVQ           rows_0_0+0(FP), DI
+	VMOVDQU        Y0, (DI)(SI*1)
+	ADDQ           $0x00000024, CX
+	DECQ           BX
+	JNZ            block1
+	VZEROUPPER
+	RET
+
+// func farPixelsShortsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·farPixelsShortsAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	VPXOR      Y0, Y0, Y0
+	VPXOR      Y1, Y1, Y1
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	MOVL       (SI), R10
+	MOVL       4(SI), R11
+
+tap4:
+	VMOVDQU        (DI), Y4
+	VBROADCASTI128 (AX)(R10*1), Y5
+	VINSERTI128    $0x01, (AX)(R11*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRAD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	VMULPS         Y4, Y5, Y5
+	VADDPS         Y5, Y0, Y0
+	VBROADCASTI128 (CX)(R10*1), Y5
+	VINSERTI128    $0x01, (CX)(R11*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRAD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	VMULPS         Y4, Y5, Y5
+	VADDPS         Y5, Y1, Y1
+	VBROADCASTI128 (DX)(R10*1), Y5
+	VINSERTI128    $0x01, (DX)(R11*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRAD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	VMULPS         Y4, Y5, Y5
+	VADDPS         Y5, Y2, Y2
+	VBROADCASTI128 (BX)(R10*1), Y5
+	VINSERTI128    $0x01, (BX)(R11*1), Y5, Y5
+	VPUNPCKLWD     Y5, Y5, Y5
+	VPSRAD         $0x10, Y5, Y5
+	VCVTDQ2PS      Y5, Y5
+	VMULPS         Y4, Y5, Y5
+	VADDPS         Y5, Y3, Y3
+	ADDQ           $0x00000020, DI
+	ADDQ           step+96(FP), R10
+	ADDQ           step+96(FP), R11
+	DECQ           R9
+	JNZ            tap4
+	VMOVDQU        (DI), Y4
+	VPERMPS        Y0, Y4, Y0
+	VPERMPS        Y1, Y4, Y1
+	VPERMPS        Y2, Y4, Y2
+	VPERMPS        Y3, Y4, Y3
+	ADDQ           $0x00000020, DI
+	MOVL           8(SI), R9
+	MOVQ           rows_0_0+0(FP), R10
+	VMOVDQU        Y0, (R10)(R9*1)
+	MOVQ           rows_0_1+8(FP), R10
+	VMOVDQU        Y1, (R10)(R9*1)
+	MOVQ           rows_0_2+16(FP), R10
+	VMOVDQU        Y2, (R10)(R9*1)
+	MOVQ           rows_0_3+24(FP), R10
+	VMOVDQU        Y3, (R10)(R9*1)
+	ADDQ           $0x0000000c, SI
+	DECQ           R8
+	JNZ            block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	VPXOR      Y0, Y0, Y0
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	MOVL       (CX), DI
+	MOVL       4(CX), R8
+
+tap1:
+	VMOVDQU        (DX), Y1
+	VBROADCASTI128 (AX)(DI*1), Y2
+	VINSERTI128    $0x01, (AX)(R8*1), Y2, Y2
+	VPUNPCKLWD     Y2, Y2, Y2
+	VPSRAD         $0x10, Y2, Y2
+	VCVTDQ2PS      Y2, Y2
+	VMULPS         Y1, Y2, Y2
+	VADDPS         Y2, Y0, Y0
+	ADDQ           $0x00000020, DX
+	ADDQ           step+96(FP), DI
+	ADDQ           step+96(FP), R8
+	DECQ           SI
+	JNZ            tap1
+	VMOVDQU        (DX), Y1
+	VPERMPS        Y0, Y1, Y0
+	ADDQ           $0x00000020, DX
+	MOVL           8(CX), SI
+	MOVQ           rows_0_0+0(FP), DI
+	VMOVDQU        Y0, (DI)(SI*1)
+	ADDQ           $0x0000000c, CX
+	DECQ           BX
+	JNZ            block1
 	VZEROUPPER
 	RET
 
@@ -811,224 +1994,651 @@ block:
 	VZEROUPPER
 	RET
 
-// func nearShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// func nearShortsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 // Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·nearShortsAVX512(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), R8
-	MOVQ count+32(FP), R9
+TEXT ·nearShortsAVX512(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
 
-block:
+block4:
 	VPXORQ     Z0, Z0, Z0
-	MOVQ       taps+40(FP), R10
-	MOVL       (BX), R11
-	ADDQ       DX, R11
-	VMOVDQU64  (SI), Z1
-	ADDQ       $0x00000040, SI
-	PREFETCHT0 (R11)(R8*1)
+	VPXORQ     Z1, Z1, Z1
+	VPXORQ     Z2, Z2, Z2
+	VPXORQ     Z3, Z3, Z3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	MOVL       (SI), R10
+	VMOVDQU64  (DI), Z4
+	ADDQ       $0x00000040, DI
 
-tap:
-	VPERMW    (R11), Z1, Z2
-	VPSRAD    $0x10, Z2, Z2
-	VCVTDQ2PS Z2, Z2
-	VMOVDQU64 (SI), Z3
-	ADDQ      $0x00000040, SI
-	VMULPS    Z3, Z2, Z2
-	VCMPPS    $0x07, Z3, Z3, K1
-	VADDPS    Z2, Z0, K1, Z0
-	ADDQ      DI, R11
-	DECQ      R10
-	JNZ       tap
-	VMOVDQU64 Z0, (AX)
-	ADDQ      CX, AX
-	ADDQ      $0x00000004, BX
+tap4:
+	VMOVDQU64 (DI), Z5
+	VPERMW    (AX)(R10*1), Z4, Z6
+	VPSRAD    $0x10, Z6, Z6
+	VCVTDQ2PS Z6, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z0, Z0
+	VPERMW    (CX)(R10*1), Z4, Z6
+	VPSRAD    $0x10, Z6, Z6
+	VCVTDQ2PS Z6, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z1, Z1
+	VPERMW    (DX)(R10*1), Z4, Z6
+	VPSRAD    $0x10, Z6, Z6
+	VCVTDQ2PS Z6, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z2, Z2
+	VPERMW    (BX)(R10*1), Z4, Z6
+	VPSRAD    $0x10, Z6, Z6
+	VCVTDQ2PS Z6, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z3, Z3
+	ADDQ      $0x00000040, DI
+	ADDQ      step+96(FP), R10
 	DECQ      R9
-	JNZ       block
+	JNZ       tap4
+	MOVL      4(SI), R9
+	MOVQ      rows_0_0+0(FP), R10
+	VMOVDQU64 Z0, (R10)(R9*1)
+	MOVQ      rows_0_1+8(FP), R10
+	VMOVDQU64 Z1, (R10)(R9*1)
+	MOVQ      rows_0_2+16(FP), R10
+	VMOVDQU64 Z2, (R10)(R9*1)
+	MOVQ      rows_0_3+24(FP), R10
+	VMOVDQU64 Z3, (R10)(R9*1)
+	ADDQ      $0x00000008, SI
+	DECQ      R8
+	JNZ       block4
 	VZEROUPPER
 	RET
 
-// func farGreyShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
-// Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·farGreyShortsAVX512(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), DI
-	MOVQ count+32(FP), R8
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
 
-block:
-	VPXORQ Z0, Z0, Z0
-	MOVQ   taps+40(FP), R9
-	MOVQ   DX, R10
-	SHRQ   $0x02, R9
-
-taps:
-	MOVL         (BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VMOVDQU      (R11), X1
-	MOVL         16(BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VINSERTI32X4 $0x01, (R11), Z1, Z1
-	MOVL         32(BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VINSERTI32X4 $0x02, (R11), Z1, Z1
-	MOVL         48(BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VINSERTI32X4 $0x03, (R11), Z1, Z1
-	VPUNPCKLWD   Z1, Z1, Z1
-	VPSRAD       $0x10, Z1, Z1
-	VCVTDQ2PS    Z1, Z1
-	MOVL         4(BX), R11
-	ADDQ         R10, R11
-	VMOVDQU      (R11), X2
-	MOVL         20(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x01, (R11), Z2, Z2
-	MOVL         36(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x02, (R11), Z2, Z2
-	MOVL         52(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x03, (R11), Z2, Z2
-	VPUNPCKLWD   Z2, Z2, Z2
-	VPSRAD       $0x10, Z2, Z2
-	VCVTDQ2PS    Z2, Z2
-	MOVL         8(BX), R11
-	ADDQ         R10, R11
-	VMOVDQU      (R11), X3
-	MOVL         24(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x01, (R11), Z3, Z3
-	MOVL         40(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x02, (R11), Z3, Z3
-	MOVL         56(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x03, (R11), Z3, Z3
-	VPUNPCKLWD   Z3, Z3, Z3
-	VPSRAD       $0x10, Z3, Z3
-	VCVTDQ2PS    Z3, Z3
-	MOVL         12(BX), R11
-	ADDQ         R10, R11
-	VMOVDQU      (R11), X4
-	MOVL         28(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x01, (R11), Z4, Z4
-	MOVL         44(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x02, (R11), Z4, Z4
-	MOVL         60(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x03, (R11), Z4, Z4
-	VPUNPCKLWD   Z4, Z4, Z4
-	VPSRAD       $0x10, Z4, Z4
-	VCVTDQ2PS    Z4, Z4
-	VUNPCKLPS    Z2, Z1, Z5
-	VUNPCKLPS    Z4, Z3, Z6
-	VUNPCKLPD    Z6, Z5, Z7
-	VMOVDQU64    (SI), Z8
-	ADDQ         $0x00000040, SI
-	VMULPS       Z8, Z7, Z7
-	VCMPPS       $0x07, Z8, Z8, K1
-	VADDPS       Z7, Z0, K1, Z0
-	VUNPCKHPD    Z6, Z5, Z5
-	VMOVDQU64    (SI), Z6
-	ADDQ         $0x00000040, SI
-	VMULPS       Z6, Z5, Z5
-	VCMPPS       $0x07, Z6, Z6, K1
-	VADDPS       Z5, Z0, K1, Z0
-	VUNPCKHPS    Z2, Z1, Z5
-	VUNPCKHPS    Z4, Z3, Z6
-	VUNPCKLPD    Z6, Z5, Z7
-	VMOVDQU64    (SI), Z8
-	ADDQ         $0x00000040, SI
-	VMULPS       Z8, Z7, Z7
-	VCMPPS       $0x07, Z8, Z8, K1
-	VADDPS       Z7, Z0, K1, Z0
-	VUNPCKHPD    Z6, Z5, Z5
-	VMOVDQU64    (SI), Z6
-	ADDQ         $0x00000040, SI
-	VMULPS       Z6, Z5, Z5
-	VCMPPS       $0x07, Z6, Z6, K1
-	VADDPS       Z5, Z0, K1, Z0
-	ADDQ         $0x00000008, R10
-	DECQ         R9
-	JNZ          taps
-	VMOVDQU64    Z0, (AX)
-	ADDQ         CX, AX
-	ADDQ         $0x00000040, BX
-	DECQ         R8
-	JNZ          block
-	VZEROUPPER
-	RET
-
-// func farPixelsShortsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
-// Requires: AVX, AVX512BW, AVX512F, MMX+
-TEXT ·farPixelsShortsAVX512(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), R8
-	MOVQ count+32(FP), R9
-
-block:
+block1:
 	VPXORQ     Z0, Z0, Z0
-	MOVQ       taps+40(FP), R10
-	MOVL       (BX), R11
-	ADDQ       DX, R11
-	PREFETCHT0 (R11)(R8*1)
-	MOVL       4(BX), R12
-	ADDQ       DX, R12
-	PREFETCHT0 (R12)(R8*1)
-	MOVL       8(BX), R13
-	ADDQ       DX, R13
-	PREFETCHT0 (R13)(R8*1)
-	MOVL       12(BX), R14
-	ADDQ       DX, R14
-	PREFETCHT0 (R14)(R8*1)
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	MOVL       (CX), DI
+	VMOVDQU64  (DX), Z1
+	ADDQ       $0x00000040, DX
 
-tap:
-	VMOVDQU      (R11), X1
-	VINSERTI32X4 $0x01, (R12), Z1, Z1
-	VINSERTI32X4 $0x02, (R13), Z1, Z1
-	VINSERTI32X4 $0x03, (R14), Z1, Z1
-	VPUNPCKLWD   Z1, Z1, Z1
-	VPSRAD       $0x10, Z1, Z1
-	VCVTDQ2PS    Z1, Z1
-	VMOVDQU64    (SI), Z2
-	ADDQ         $0x00000040, SI
-	VMULPS       Z2, Z1, Z1
-	VCMPPS       $0x07, Z2, Z2, K1
-	VADDPS       Z1, Z0, K1, Z0
-	ADDQ         DI, R11
-	ADDQ         DI, R12
-	ADDQ         DI, R13
-	ADDQ         DI, R14
-	DECQ         R10
-	JNZ          tap
-	VMOVDQU64    (SI), Z2
-	VPERMPS      Z0, Z2, Z0
-	ADDQ         $0x00000040, SI
-	VMOVDQU64    Z0, (AX)
-	ADDQ         CX, AX
-	ADDQ         $0x00000010, BX
-	DECQ         R9
-	JNZ          block
+tap1:
+	VMOVDQU64 (DX), Z2
+	VPERMW    (AX)(DI*1), Z1, Z3
+	VPSRAD    $0x10, Z3, Z3
+	VCVTDQ2PS Z3, Z3
+	VMULPS    Z2, Z3, Z3
+	VADDPS    Z3, Z0, Z0
+	ADDQ      $0x00000040, DX
+	ADDQ      step+96(FP), DI
+	DECQ      SI
+	JNZ       tap1
+	MOVL      4(CX), SI
+	MOVQ      rows_0_0+0(FP), DI
+	VMOVDQU64 Z0, (DI)(SI*1)
+	ADDQ      $0x00000008, CX
+	DECQ      BX
+	JNZ       block1
+	VZEROUPPER
+	RET
+
+// func farGreyShortsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·farGreyShortsAVX512(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	VPXORQ     Z0, Z0, Z0
+	VPXORQ     Z1, Z1, Z1
+	VPXORQ     Z2, Z2, Z2
+	VPXORQ     Z3, Z3, Z3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	XORQ       R10, R10
+	SHRQ       $0x02, R9
+
+taps4:
+	LEAQ            (AX)(R10*1), R11
+	MOVL            (SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z4
+	MOVL            16(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z4, Z4
+	MOVL            32(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z4, Z4
+	MOVL            48(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z4, Z4
+	VPUNPCKLWD      Z4, Z4, Z4
+	VPSRAD          $0x10, Z4, Z4
+	VCVTDQ2PS       Z4, Z4
+	MOVL            4(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z5
+	MOVL            20(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z5, Z5
+	MOVL            36(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z5, Z5
+	MOVL            52(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRAD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	MOVL            8(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z6
+	MOVL            24(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z6, Z6
+	MOVL            40(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z6, Z6
+	MOVL            56(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z6, Z6
+	VPUNPCKLWD      Z6, Z6, Z6
+	VPSRAD          $0x10, Z6, Z6
+	VCVTDQ2PS       Z6, Z6
+	MOVL            12(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z7
+	MOVL            28(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z7, Z7
+	MOVL            44(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z7, Z7
+	MOVL            60(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z7, Z7
+	VPUNPCKLWD      Z7, Z7, Z7
+	VPSRAD          $0x10, Z7, Z7
+	VCVTDQ2PS       Z7, Z7
+	VUNPCKLPS       Z5, Z4, Z8
+	VUNPCKLPS       Z7, Z6, Z9
+	VMOVDQU64       (DI), Z10
+	VUNPCKLPD       Z9, Z8, Z11
+	VMULPS          Z10, Z11, Z11
+	VADDPS          Z11, Z0, Z0
+	VMOVDQU64       64(DI), Z10
+	VUNPCKHPD       Z9, Z8, Z8
+	VMULPS          Z10, Z8, Z8
+	VADDPS          Z8, Z0, Z0
+	VUNPCKHPS       Z5, Z4, Z4
+	VUNPCKHPS       Z7, Z6, Z5
+	VMOVDQU64       128(DI), Z6
+	VUNPCKLPD       Z5, Z4, Z7
+	VMULPS          Z6, Z7, Z7
+	VADDPS          Z7, Z0, Z0
+	VMOVDQU64       192(DI), Z6
+	VUNPCKHPD       Z5, Z4, Z4
+	VMULPS          Z6, Z4, Z4
+	VADDPS          Z4, Z0, Z0
+	LEAQ            (CX)(R10*1), R11
+	MOVL            (SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z4
+	MOVL            16(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z4, Z4
+	MOVL            32(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z4, Z4
+	MOVL            48(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z4, Z4
+	VPUNPCKLWD      Z4, Z4, Z4
+	VPSRAD          $0x10, Z4, Z4
+	VCVTDQ2PS       Z4, Z4
+	MOVL            4(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z5
+	MOVL            20(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z5, Z5
+	MOVL            36(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z5, Z5
+	MOVL            52(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRAD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	MOVL            8(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z6
+	MOVL            24(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z6, Z6
+	MOVL            40(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z6, Z6
+	MOVL            56(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z6, Z6
+	VPUNPCKLWD      Z6, Z6, Z6
+	VPSRAD          $0x10, Z6, Z6
+	VCVTDQ2PS       Z6, Z6
+	MOVL            12(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z7
+	MOVL            28(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z7, Z7
+	MOVL            44(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z7, Z7
+	MOVL            60(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z7, Z7
+	VPUNPCKLWD      Z7, Z7, Z7
+	VPSRAD          $0x10, Z7, Z7
+	VCVTDQ2PS       Z7, Z7
+	VUNPCKLPS       Z5, Z4, Z8
+	VUNPCKLPS       Z7, Z6, Z9
+	VMOVDQU64       (DI), Z10
+	VUNPCKLPD       Z9, Z8, Z11
+	VMULPS          Z10, Z11, Z11
+	VADDPS          Z11, Z1, Z1
+	VMOVDQU64       64(DI), Z10
+	VUNPCKHPD       Z9, Z8, Z8
+	VMULPS          Z10, Z8, Z8
+	VADDPS          Z8, Z1, Z1
+	VUNPCKHPS       Z5, Z4, Z4
+	VUNPCKHPS       Z7, Z6, Z5
+	VMOVDQU64       128(DI), Z6
+	VUNPCKLPD       Z5, Z4, Z7
+	VMULPS          Z6, Z7, Z7
+	VADDPS          Z7, Z1, Z1
+	VMOVDQU64       192(DI), Z6
+	VUNPCKHPD       Z5, Z4, Z4
+	VMULPS          Z6, Z4, Z4
+	VADDPS          Z4, Z1, Z1
+	LEAQ            (DX)(R10*1), R11
+	MOVL            (SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z4
+	MOVL            16(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z4, Z4
+	MOVL            32(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z4, Z4
+	MOVL            48(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z4, Z4
+	VPUNPCKLWD      Z4, Z4, Z4
+	VPSRAD          $0x10, Z4, Z4
+	VCVTDQ2PS       Z4, Z4
+	MOVL            4(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z5
+	MOVL            20(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z5, Z5
+	MOVL            36(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z5, Z5
+	MOVL            52(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRAD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	MOVL            8(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z6
+	MOVL            24(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z6, Z6
+	MOVL            40(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z6, Z6
+	MOVL            56(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z6, Z6
+	VPUNPCKLWD      Z6, Z6, Z6
+	VPSRAD          $0x10, Z6, Z6
+	VCVTDQ2PS       Z6, Z6
+	MOVL            12(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z7
+	MOVL            28(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z7, Z7
+	MOVL            44(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z7, Z7
+	MOVL            60(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z7, Z7
+	VPUNPCKLWD      Z7, Z7, Z7
+	VPSRAD          $0x10, Z7, Z7
+	VCVTDQ2PS       Z7, Z7
+	VUNPCKLPS       Z5, Z4, Z8
+	VUNPCKLPS       Z7, Z6, Z9
+	VMOVDQU64       (DI), Z10
+	VUNPCKLPD       Z9, Z8, Z11
+	VMULPS          Z10, Z11, Z11
+	VADDPS          Z11, Z2, Z2
+	VMOVDQU64       64(DI), Z10
+	VUNPCKHPD       Z9, Z8, Z8
+	VMULPS          Z10, Z8, Z8
+	VADDPS          Z8, Z2, Z2
+	VUNPCKHPS       Z5, Z4, Z4
+	VUNPCKHPS       Z7, Z6, Z5
+	VMOVDQU64       128(DI), Z6
+	VUNPCKLPD       Z5, Z4, Z7
+	VMULPS          Z6, Z7, Z7
+	VADDPS          Z7, Z2, Z2
+	VMOVDQU64       192(DI), Z6
+	VUNPCKHPD       Z5, Z4, Z4
+	VMULPS          Z6, Z4, Z4
+	VADDPS          Z4, Z2, Z2
+	LEAQ            (BX)(R10*1), R11
+	MOVL            (SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z4
+	MOVL            16(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z4, Z4
+	MOVL            32(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z4, Z4
+	MOVL            48(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z4, Z4
+	VPUNPCKLWD      Z4, Z4, Z4
+	VPSRAD          $0x10, Z4, Z4
+	VCVTDQ2PS       Z4, Z4
+	MOVL            4(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z5
+	MOVL            20(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z5, Z5
+	MOVL            36(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z5, Z5
+	MOVL            52(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRAD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	MOVL            8(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z6
+	MOVL            24(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z6, Z6
+	MOVL            40(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z6, Z6
+	MOVL            56(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z6, Z6
+	VPUNPCKLWD      Z6, Z6, Z6
+	VPSRAD          $0x10, Z6, Z6
+	VCVTDQ2PS       Z6, Z6
+	MOVL            12(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z7
+	MOVL            28(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z7, Z7
+	MOVL            44(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z7, Z7
+	MOVL            60(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z7, Z7
+	VPUNPCKLWD      Z7, Z7, Z7
+	VPSRAD          $0x10, Z7, Z7
+	VCVTDQ2PS       Z7, Z7
+	VUNPCKLPS       Z5, Z4, Z8
+	VUNPCKLPS       Z7, Z6, Z9
+	VMOVDQU64       (DI), Z10
+	VUNPCKLPD       Z9, Z8, Z11
+	VMULPS          Z10, Z11, Z11
+	VADDPS          Z11, Z3, Z3
+	VMOVDQU64       64(DI), Z10
+	VUNPCKHPD       Z9, Z8, Z8
+	VMULPS          Z10, Z8, Z8
+	VADDPS          Z8, Z3, Z3
+	VUNPCKHPS       Z5, Z4, Z4
+	VUNPCKHPS       Z7, Z6, Z5
+	VMOVDQU64       128(DI), Z6
+	VUNPCKLPD       Z5, Z4, Z7
+	VMULPS          Z6, Z7, Z7
+	VADDPS          Z7, Z3, Z3
+	VMOVDQU64       192(DI), Z6
+	VUNPCKHPD       Z5, Z4, Z4
+	VMULPS          Z6, Z4, Z4
+	VADDPS          Z4, Z3, Z3
+	ADDQ            $0x00000008, R10
+	ADDQ            $0x00000100, DI
+	DECQ            R9
+	JNZ             taps4
+	MOVL            64(SI), R9
+	MOVQ            rows_0_0+0(FP), R10
+	VMOVDQU64       Z0, (R10)(R9*1)
+	MOVQ            rows_0_1+8(FP), R10
+	VMOVDQU64       Z1, (R10)(R9*1)
+	MOVQ            rows_0_2+16(FP), R10
+	VMOVDQU64       Z2, (R10)(R9*1)
+	MOVQ            rows_0_3+24(FP), R10
+	VMOVDQU64       Z3, (R10)(R9*1)
+	ADDQ            $0x00000044, SI
+	DECQ            R8
+	JNZ             block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	XORQ       DI, DI
+	SHRQ       $0x02, SI
+
+taps1:
+	LEAQ            (AX)(DI*1), R8
+	MOVL            (CX), R9
+	VBROADCASTI32X4 (R8)(R9*1), Z1
+	MOVL            16(CX), R9
+	VINSERTI32X4    $0x01, (R8)(R9*1), Z1, Z1
+	MOVL            32(CX), R9
+	VINSERTI32X4    $0x02, (R8)(R9*1), Z1, Z1
+	MOVL            48(CX), R9
+	VINSERTI32X4    $0x03, (R8)(R9*1), Z1, Z1
+	VPUNPCKLWD      Z1, Z1, Z1
+	VPSRAD          $0x10, Z1, Z1
+	VCVTDQ2PS       Z1, Z1
+	MOVL            4(CX), R9
+	VBROADCASTI32X4 (R8)(R9*1), Z2
+	MOVL            20(CX), R9
+	VINSERTI32X4    $0x01, (R8)(R9*1), Z2, Z2
+	MOVL            36(CX), R9
+	VINSERTI32X4    $0x02, (R8)(R9*1), Z2, Z2
+	MOVL            52(CX), R9
+	VINSERTI32X4    $0x03, (R8)(R9*1), Z2, Z2
+	VPUNPCKLWD      Z2, Z2, Z2
+	VPSRAD          $0x10, Z2, Z2
+	VCVTDQ2PS       Z2, Z2
+	MOVL            8(CX), R9
+	VBROADCASTI32X4 (R8)(R9*1), Z3
+	MOVL            24(CX), R9
+	VINSERTI32X4    $0x01, (R8)(R9*1), Z3, Z3
+	MOVL            40(CX), R9
+	VINSERTI32X4    $0x02, (R8)(R9*1), Z3, Z3
+	MOVL            56(CX), R9
+	VINSERTI32X4    $0x03, (R8)(R9*1), Z3, Z3
+	VPUNPCKLWD      Z3, Z3, Z3
+	VPSRAD          $0x10, Z3, Z3
+	VCVTDQ2PS       Z3, Z3
+	MOVL            12(CX), R9
+	VBROADCASTI32X4 (R8)(R9*1), Z4
+	MOVL            28(CX), R9
+	VINSERTI32X4    $0x01, (R8)(R9*1), Z4, Z4
+	MOVL            44(CX), R9
+	VINSERTI32X4    $0x02, (R8)(R9*1), Z4, Z4
+	MOVL            60(CX), R9
+	VINSERTI32X4    $0x03, (R8)(R9*1), Z4, Z4
+	VPUNPCKLWD      Z4, Z4, Z4
+	VPSRAD          $0x10, Z4, Z4
+	VCVTDQ2PS       Z4, Z4
+	VUNPCKLPS       Z2, Z1, Z5
+	VUNPCKLPS       Z4, Z3, Z6
+	VMOVDQU64       (DX), Z7
+	VUNPCKLPD       Z6, Z5, Z8
+	VMULPS          Z7, Z8, Z8
+	VADDPS          Z8, Z0, Z0
+	VMOVDQU64       64(DX), Z7
+	VUNPCKHPD       Z6, Z5, Z5
+	VMULPS          Z7, Z5, Z5
+	VADDPS          Z5, Z0, Z0
+	VUNPCKHPS       Z2, Z1, Z1
+	VUNPCKHPS       Z4, Z3, Z2
+	VMOVDQU64       128(DX), Z3
+	VUNPCKLPD       Z2, Z1, Z4
+	VMULPS          Z3, Z4, Z4
+	VADDPS          Z4, Z0, Z0
+	VMOVDQU64       192(DX), Z3
+	VUNPCKHPD       Z2, Z1, Z1
+	VMULPS          Z3, Z1, Z1
+	VADDPS          Z1, Z0, Z0
+	ADDQ            $0x00000008, DI
+	ADDQ            $0x00000100, DX
+	DECQ            SI
+	JNZ             taps1
+	MOVL            64(CX), SI
+	MOVQ            rows_0_0+0(FP), DI
+	VMOVDQU64       Z0, (DI)(SI*1)
+	ADDQ            $0x00000044, CX
+	DECQ            BX
+	JNZ             block1
+	VZEROUPPER
+	RET
+
+// func farPixelsShortsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·farPixelsShortsAVX512(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	VPXORQ     Z0, Z0, Z0
+	VPXORQ     Z1, Z1, Z1
+	VPXORQ     Z2, Z2, Z2
+	VPXORQ     Z3, Z3, Z3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	MOVL       (SI), R10
+	MOVL       4(SI), R11
+	MOVL       8(SI), R12
+	MOVL       12(SI), R13
+
+tap4:
+	VMOVDQU64       (DI), Z4
+	VBROADCASTI32X4 (AX)(R10*1), Z5
+	VINSERTI32X4    $0x01, (AX)(R11*1), Z5, Z5
+	VINSERTI32X4    $0x02, (AX)(R12*1), Z5, Z5
+	VINSERTI32X4    $0x03, (AX)(R13*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRAD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	VMULPS          Z4, Z5, Z5
+	VADDPS          Z5, Z0, Z0
+	VBROADCASTI32X4 (CX)(R10*1), Z5
+	VINSERTI32X4    $0x01, (CX)(R11*1), Z5, Z5
+	VINSERTI32X4    $0x02, (CX)(R12*1), Z5, Z5
+	VINSERTI32X4    $0x03, (CX)(R13*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRAD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	VMULPS          Z4, Z5, Z5
+	VADDPS          Z5, Z1, Z1
+	VBROADCASTI32X4 (DX)(R10*1), Z5
+	VINSERTI32X4    $0x01, (DX)(R11*1), Z5, Z5
+	VINSERTI32X4    $0x02, (DX)(R12*1), Z5, Z5
+	VINSERTI32X4    $0x03, (DX)(R13*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRAD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	VMULPS          Z4, Z5, Z5
+	VADDPS          Z5, Z2, Z2
+	VBROADCASTI32X4 (BX)(R10*1), Z5
+	VINSERTI32X4    $0x01, (BX)(R11*1), Z5, Z5
+	VINSERTI32X4    $0x02, (BX)(R12*1), Z5, Z5
+	VINSERTI32X4    $0x03, (BX)(R13*1), Z5, Z5
+	VPUNPCKLWD      Z5, Z5, Z5
+	VPSRAD          $0x10, Z5, Z5
+	VCVTDQ2PS       Z5, Z5
+	VMULPS          Z4, Z5, Z5
+	VADDPS          Z5, Z3, Z3
+	ADDQ            $0x00000040, DI
+	ADDQ            step+96(FP), R10
+	ADDQ            step+96(FP), R11
+	ADDQ            step+96(FP), R12
+	ADDQ            step+96(FP), R13
+	DECQ            R9
+	JNZ             tap4
+	VMOVDQU64       (DI), Z4
+	VPERMPS         Z0, Z4, Z0
+	VPERMPS         Z1, Z4, Z1
+	VPERMPS         Z2, Z4, Z2
+	VPERMPS         Z3, Z4, Z3
+	ADDQ            $0x00000040, DI
+	MOVL            16(SI), R9
+	MOVQ            rows_0_0+0(FP), R10
+	VMOVDQU64       Z0, (R10)(R9*1)
+	MOVQ            rows_0_1+8(FP), R10
+	VMOVDQU64       Z1, (R10)(R9*1)
+	MOVQ            rows_0_2+16(FP), R10
+	VMOVDQU64       Z2, (R10)(R9*1)
+	MOVQ            rows_0_3+24(FP), R10
+	VMOVDQU64       Z3, (R10)(R9*1)
+	ADDQ            $0x00000014, SI
+	DECQ            R8
+	JNZ             block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	MOVL       (CX), DI
+	MOVL       4(CX), R8
+	MOVL       8(CX), R9
+	MOVL       12(CX), R10
+
+tap1:
+	VMOVDQU64       (DX), Z1
+	VBROADCASTI32X4 (AX)(DI*1), Z2
+	VINSERTI32X4    $0x01, (AX)(R8*1), Z2, Z2
+	VINSERTI32X4    $0x02, (AX)(R9*1), Z2, Z2
+	VINSERTI32X4    $0x03, (AX)(R10*1), Z2, Z2
+	VPUNPCKLWD      Z2, Z2, Z2
+	VPSRAD          $0x10, Z2, Z2
+	VCVTDQ2PS       Z2, Z2
+	VMULPS          Z1, Z2, Z2
+	VADDPS          Z2, Z0, Z0
+	ADDQ            $0x00000040, DX
+	ADDQ            step+96(FP), DI
+	ADDQ            step+96(FP), R8
+	ADDQ            step+96(FP), R9
+	ADDQ            step+96(FP), R10
+	DECQ            SI
+	JNZ             tap1
+	VMOVDQU64       (DX), Z1
+	VPERMPS         Z0, Z1, Z0
+	ADDQ            $0x00000040, DX
+	MOVL            16(CX), SI
+	MOVQ            rows_0_0+0(FP), DI
+	VMOVDQU64       Z0, (DI)(SI*1)
+	ADDQ            $0x00000014, CX
+	DECQ            BX
+	JNZ             block1
 	VZEROUPPER
 	RET
 
@@ -1118,184 +2728,534 @@ tap:
 	VZEROUPPER
 	RET
 
-// func nearFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// func nearFloatsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·nearFloatsAVX2(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), R8
-	MOVQ count+32(FP), R9
+TEXT ·nearFloatsAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
 
-block:
+block4:
 	VPXOR      Y0, Y0, Y0
-	MOVQ       taps+40(FP), R10
-	MOVL       (BX), R11
-	ADDQ       DX, R11
-	VMOVDQU    (SI), Y1
-	ADDQ       $0x00000020, SI
-	PREFETCHT0 (R11)(R8*1)
+	VPXOR      Y1, Y1, Y1
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	MOVL       (SI), R10
+	VMOVDQU    (DI), Y4
+	VPSLLD     $0x1c, Y4, Y5
+	ADDQ       $0x00000020, DI
 
-tap:
-	VMOVDQU   (R11), Y2
-	VMOVDQU   32(R11), Y3
-	VPERMPS   Y2, Y1, Y2
-	VPERMPS   Y3, Y1, Y3
-	VPSLLD    $0x1c, Y1, Y4
-	VBLENDVPS Y4, Y3, Y2, Y2
-	VMOVDQU   (SI), Y3
-	ADDQ      $0x00000020, SI
-	VMULPS    Y3, Y2, Y2
-	VCMPPS    $0x07, Y3, Y3, Y3
-	VANDPS    Y3, Y2, Y2
-	VADDPS    Y2, Y0, Y0
-	ADDQ      DI, R11
-	DECQ      R10
-	JNZ       tap
-	VMOVDQU   Y0, (AX)
-	ADDQ      CX, AX
-	ADDQ      $0x00000004, BX
+tap4:
+	VMOVDQU   (DI), Y6
+	VCMPPS    $0x07, Y6, Y6, Y7
+	VPERMPS   (AX)(R10*1), Y4, Y8
+	VPERMPS   32(AX)(R10*1), Y4, Y9
+	VBLENDVPS Y5, Y9, Y8, Y8
+	VMULPS    Y6, Y8, Y8
+	VANDPS    Y7, Y8, Y8
+	VADDPS    Y8, Y0, Y0
+	VPERMPS   (CX)(R10*1), Y4, Y8
+	VPERMPS   32(CX)(R10*1), Y4, Y9
+	VBLENDVPS Y5, Y9, Y8, Y8
+	VMULPS    Y6, Y8, Y8
+	VANDPS    Y7, Y8, Y8
+	VADDPS    Y8, Y1, Y1
+	VPERMPS   (DX)(R10*1), Y4, Y8
+	VPERMPS   32(DX)(R10*1), Y4, Y9
+	VBLENDVPS Y5, Y9, Y8, Y8
+	VMULPS    Y6, Y8, Y8
+	VANDPS    Y7, Y8, Y8
+	VADDPS    Y8, Y2, Y2
+	VPERMPS   (BX)(R10*1), Y4, Y8
+	VPERMPS   32(BX)(R10*1), Y4, Y9
+	VBLENDVPS Y5, Y9, Y8, Y8
+	VMULPS    Y6, Y8, Y8
+	VANDPS    Y7, Y8, Y6
+	VADDPS    Y6, Y3, Y3
+	ADDQ      $0x00000020, DI
+	ADDQ      step+96(FP), R10
 	DECQ      R9
-	JNZ       block
+	JNZ       tap4
+	MOVL      4(SI), R9
+	MOVQ      rows_0_0+0(FP), R10
+	VMOVDQU   Y0, (R10)(R9*1)
+	MOVQ      rows_0_1+8(FP), R10
+	VMOVDQU   Y1, (R10)(R9*1)
+	MOVQ      rows_0_2+16(FP), R10
+	VMOVDQU   Y2, (R10)(R9*1)
+	MOVQ      rows_0_3+24(FP), R10
+	VMOVDQU   Y3, (R10)(R9*1)
+	ADDQ      $0x00000008, SI
+	DECQ      R8
+	JNZ       block4
 	VZEROUPPER
 	RET
 
-// func farGreyFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·farGreyFloatsAVX2(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), DI
-	MOVQ count+32(FP), R8
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
 
-block:
-	VPXOR Y0, Y0, Y0
-	MOVQ  taps+40(FP), R9
-	MOVQ  DX, R10
-	SHRQ  $0x02, R9
-
-taps:
-	MOVL        (BX), R11
-	ADDQ        R10, R11
-	PREFETCHT0  (R11)(DI*1)
-	VMOVDQU     (R11), X1
-	MOVL        16(BX), R11
-	ADDQ        R10, R11
-	PREFETCHT0  (R11)(DI*1)
-	VINSERTI128 $0x01, (R11), Y1, Y1
-	MOVL        4(BX), R11
-	ADDQ        R10, R11
-	VMOVDQU     (R11), X2
-	MOVL        20(BX), R11
-	ADDQ        R10, R11
-	VINSERTI128 $0x01, (R11), Y2, Y2
-	MOVL        8(BX), R11
-	ADDQ        R10, R11
-	PREFETCHT0  (R11)(DI*1)
-	VMOVDQU     (R11), X3
-	MOVL        24(BX), R11
-	ADDQ        R10, R11
-	PREFETCHT0  (R11)(DI*1)
-	VINSERTI128 $0x01, (R11), Y3, Y3
-	MOVL        12(BX), R11
-	ADDQ        R10, R11
-	VMOVDQU     (R11), X4
-	MOVL        28(BX), R11
-	ADDQ        R10, R11
-	VINSERTI128 $0x01, (R11), Y4, Y4
-	VUNPCKLPS   Y2, Y1, Y5
-	VUNPCKLPS   Y4, Y3, Y6
-	VUNPCKLPD   Y6, Y5, Y7
-	VMOVDQU     (SI), Y8
-	ADDQ        $0x00000020, SI
-	VMULPS      Y8, Y7, Y7
-	VCMPPS      $0x07, Y8, Y8, Y8
-	VANDPS      Y8, Y7, Y7
-	VADDPS      Y7, Y0, Y0
-	VUNPCKHPD   Y6, Y5, Y5
-	VMOVDQU     (SI), Y6
-	ADDQ        $0x00000020, SI
-	VMULPS      Y6, Y5, Y5
-	VCMPPS      $0x07, Y6, Y6, Y6
-	VANDPS      Y6, Y5, Y5
-	VADDPS      Y5, Y0, Y0
-	VUNPCKHPS   Y2, Y1, Y5
-	VUNPCKHPS   Y4, Y3, Y6
-	VUNPCKLPD   Y6, Y5, Y7
-	VMOVDQU     (SI), Y8
-	ADDQ        $0x00000020, SI
-	VMULPS      Y8, Y7, Y7
-	VCMPPS      $0x07, Y8, Y8, Y8
-	VANDPS      Y8, Y7, Y7
-	VADDPS      Y7, Y0, Y0
-	VUNPCKHPD   Y6, Y5, Y5
-	VMOVDQU     (SI), Y6
-	ADDQ        $0x00000020, SI
-	VMULPS      Y6, Y5, Y5
-	VCMPPS      $0x07, Y6, Y6, Y6
-	VANDPS      Y6, Y5, Y5
-	VADDPS      Y5, Y0, Y0
-	ADDQ        $0x00000010, R10
-	DECQ        R9
-	JNZ         taps
-	VMOVDQU     Y0, (AX)
-	ADDQ        CX, AX
-	ADDQ        $0x00000020, BX
-	DECQ        R8
-	JNZ         block
-	VZEROUPPER
-	RET
-
-// func farPixelsFloatsAVX2(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·farPixelsFloatsAVX2(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), R8
-	MOVQ count+32(FP), R9
-
-block:
+block1:
 	VPXOR      Y0, Y0, Y0
-	MOVQ       taps+40(FP), R10
-	MOVL       (BX), R11
-	ADDQ       DX, R11
-	PREFETCHT0 (R11)(R8*1)
-	MOVL       4(BX), R12
-	ADDQ       DX, R12
-	PREFETCHT0 (R12)(R8*1)
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	MOVL       (CX), DI
+	VMOVDQU    (DX), Y1
+	VPSLLD     $0x1c, Y1, Y2
+	ADDQ       $0x00000020, DX
 
-tap:
-	VMOVDQU     (R11), X1
-	VINSERTI128 $0x01, (R12), Y1, Y1
-	VMOVDQU     (SI), Y2
-	ADDQ        $0x00000020, SI
-	VMULPS      Y2, Y1, Y1
-	VCMPPS      $0x07, Y2, Y2, Y2
-	VANDPS      Y2, Y1, Y1
-	VADDPS      Y1, Y0, Y0
-	ADDQ        DI, R11
-	ADDQ        DI, R12
-	DECQ        R10
-	JNZ         tap
-	VMOVDQU     (SI), Y2
-	VPERMPS     Y0, Y2, Y0
-	ADDQ        $0x00000020, SI
-	VMOVDQU     Y0, (AX)
-	ADDQ        CX, AX
-	ADDQ        $0x00000008, BX
-	DECQ        R9
-	JNZ         block
+tap1:
+	VMOVDQU   (DX), Y3
+	VCMPPS    $0x07, Y3, Y3, Y4
+	VPERMPS   (AX)(DI*1), Y1, Y5
+	VPERMPS   32(AX)(DI*1), Y1, Y6
+	VBLENDVPS Y2, Y6, Y5, Y5
+	VMULPS    Y3, Y5, Y5
+	VANDPS    Y4, Y5, Y3
+	VADDPS    Y3, Y0, Y0
+	ADDQ      $0x00000020, DX
+	ADDQ      step+96(FP), DI
+	DECQ      SI
+	JNZ       tap1
+	MOVL      4(CX), SI
+	MOVQ      rows_0_0+0(FP), DI
+	VMOVDQU   Y0, (DI)(SI*1)
+	ADDQ      $0x00000008, CX
+	DECQ      BX
+	JNZ       block1
+	VZEROUPPER
+	RET
+
+// func farGreyFloatsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·farGreyFloatsAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	VPXOR      Y0, Y0, Y0
+	VPXOR      Y1, Y1, Y1
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	XORQ       R10, R10
+	SHRQ       $0x02, R9
+
+taps4:
+	LEAQ           (AX)(R10*1), R11
+	MOVL           (SI), R12
+	MOVL           16(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y4
+	VINSERTI128    $0x01, (R11)(R13*1), Y4, Y4
+	MOVL           4(SI), R12
+	MOVL           20(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y5
+	VINSERTI128    $0x01, (R11)(R13*1), Y5, Y5
+	MOVL           8(SI), R12
+	MOVL           24(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y6
+	VINSERTI128    $0x01, (R11)(R13*1), Y6, Y6
+	MOVL           12(SI), R12
+	MOVL           28(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y7
+	VINSERTI128    $0x01, (R11)(R13*1), Y7, Y7
+	VUNPCKLPS      Y5, Y4, Y8
+	VUNPCKLPS      Y7, Y6, Y9
+	VMOVDQU        (DI), Y10
+	VCMPPS         $0x07, Y10, Y10, Y11
+	VUNPCKLPD      Y9, Y8, Y12
+	VMULPS         Y10, Y12, Y12
+	VANDPS         Y11, Y12, Y10
+	VADDPS         Y10, Y0, Y0
+	VMOVDQU        32(DI), Y10
+	VCMPPS         $0x07, Y10, Y10, Y11
+	VUNPCKHPD      Y9, Y8, Y8
+	VMULPS         Y10, Y8, Y8
+	VANDPS         Y11, Y8, Y8
+	VADDPS         Y8, Y0, Y0
+	VUNPCKHPS      Y5, Y4, Y4
+	VUNPCKHPS      Y7, Y6, Y5
+	VMOVDQU        64(DI), Y6
+	VCMPPS         $0x07, Y6, Y6, Y7
+	VUNPCKLPD      Y5, Y4, Y8
+	VMULPS         Y6, Y8, Y8
+	VANDPS         Y7, Y8, Y6
+	VADDPS         Y6, Y0, Y0
+	VMOVDQU        96(DI), Y6
+	VCMPPS         $0x07, Y6, Y6, Y7
+	VUNPCKHPD      Y5, Y4, Y4
+	VMULPS         Y6, Y4, Y4
+	VANDPS         Y7, Y4, Y4
+	VADDPS         Y4, Y0, Y0
+	LEAQ           (CX)(R10*1), R11
+	MOVL           (SI), R12
+	MOVL           16(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y4
+	VINSERTI128    $0x01, (R11)(R13*1), Y4, Y4
+	MOVL           4(SI), R12
+	MOVL           20(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y5
+	VINSERTI128    $0x01, (R11)(R13*1), Y5, Y5
+	MOVL           8(SI), R12
+	MOVL           24(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y6
+	VINSERTI128    $0x01, (R11)(R13*1), Y6, Y6
+	MOVL           12(SI), R12
+	MOVL           28(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y7
+	VINSERTI128    $0x01, (R11)(R13*1), Y7, Y7
+	VUNPCKLPS      Y5, Y4, Y8
+	VUNPCKLPS      Y7, Y6, Y9
+	VMOVDQU        (DI), Y10
+	VCMPPS         $0x07, Y10, Y10, Y11
+	VUNPCKLPD      Y9, Y8, Y12
+	VMULPS         Y10, Y12, Y12
+	VANDPS         Y11, Y12, Y10
+	VADDPS         Y10, Y1, Y1
+	VMOVDQU        32(DI), Y10
+	VCMPPS         $0x07, Y10, Y10, Y11
+	VUNPCKHPD      Y9, Y8, Y8
+	VMULPS         Y10, Y8, Y8
+	VANDPS         Y11, Y8, Y8
+	VADDPS         Y8, Y1, Y1
+	VUNPCKHPS      Y5, Y4, Y4
+	VUNPCKHPS      Y7, Y6, Y5
+	VMOVDQU        64(DI), Y6
+	VCMPPS         $0x07, Y6, Y6, Y7
+	VUNPCKLPD      Y5, Y4, Y8
+	VMULPS         Y6, Y8, Y8
+	VANDPS         Y7, Y8, Y6
+	VADDPS         Y6, Y1, Y1
+	VMOVDQU        96(DI), Y6
+	VCMPPS         $0x07, Y6, Y6, Y7
+	VUNPCKHPD      Y5, Y4, Y4
+	VMULPS         Y6, Y4, Y4
+	VANDPS         Y7, Y4, Y4
+	VADDPS         Y4, Y1, Y1
+	LEAQ           (DX)(R10*1), R11
+	MOVL           (SI), R12
+	MOVL           16(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y4
+	VINSERTI128    $0x01, (R11)(R13*1), Y4, Y4
+	MOVL           4(SI), R12
+	MOVL           20(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y5
+	VINSERTI128    $0x01, (R11)(R13*1), Y5, Y5
+	MOVL           8(SI), R12
+	MOVL           24(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y6
+	VINSERTI128    $0x01, (R11)(R13*1), Y6, Y6
+	MOVL           12(SI), R12
+	MOVL           28(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y7
+	VINSERTI128    $0x01, (R11)(R13*1), Y7, Y7
+	VUNPCKLPS      Y5, Y4, Y8
+	VUNPCKLPS      Y7, Y6, Y9
+	VMOVDQU        (DI), Y10
+	VCMPPS         $0x07, Y10, Y10, Y11
+	VUNPCKLPD      Y9, Y8, Y12
+	VMULPS         Y10, Y12, Y12
+	VANDPS         Y11, Y12, Y10
+	VADDPS         Y10, Y2, Y2
+	VMOVDQU        32(DI), Y10
+	VCMPPS         $0x07, Y10, Y10, Y11
+	VUNPCKHPD      Y9, Y8, Y8
+	VMULPS         Y10, Y8, Y8
+	VANDPS         Y11, Y8, Y8
+	VADDPS         Y8, Y2, Y2
+	VUNPCKHPS      Y5, Y4, Y4
+	VUNPCKHPS      Y7, Y6, Y5
+	VMOVDQU        64(DI), Y6
+	VCMPPS         $0x07, Y6, Y6, Y7
+	VUNPCKLPD      Y5, Y4, Y8
+	VMULPS         Y6, Y8, Y8
+	VANDPS         Y7, Y8, Y6
+	VADDPS         Y6, Y2, Y2
+	VMOVDQU        96(DI), Y6
+	VCMPPS         $0x07, Y6, Y6, Y7
+	VUNPCKHPD      Y5, Y4, Y4
+	VMULPS         Y6, Y4, Y4
+	VANDPS         Y7, Y4, Y4
+	VADDPS         Y4, Y2, Y2
+	LEAQ           (BX)(R10*1), R11
+	MOVL           (SI), R12
+	MOVL           16(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y4
+	VINSERTI128    $0x01, (R11)(R13*1), Y4, Y4
+	MOVL           4(SI), R12
+	MOVL           20(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y5
+	VINSERTI128    $0x01, (R11)(R13*1), Y5, Y5
+	MOVL           8(SI), R12
+	MOVL           24(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y6
+	VINSERTI128    $0x01, (R11)(R13*1), Y6, Y6
+	MOVL           12(SI), R12
+	MOVL           28(SI), R13
+	VBROADCASTI128 (R11)(R12*1), Y7
+	VINSERTI128    $0x01, (R11)(R13*1), Y7, Y7
+	VUNPCKLPS      Y5, Y4, Y8
+	VUNPCKLPS      Y7, Y6, Y9
+	VMOVDQU        (DI), Y10
+	VCMPPS         $0x07, Y10, Y10, Y11
+	VUNPCKLPD      Y9, Y8, Y12
+	VMULPS         Y10, Y12, Y12
+	VANDPS         Y11, Y12, Y10
+	VADDPS         Y10, Y3, Y3
+	VMOVDQU        32(DI), Y10
+	VCMPPS         $0x07, Y10, Y10, Y11
+	VUNPCKHPD      Y9, Y8, Y8
+	VMULPS         Y10, Y8, Y8
+	VANDPS         Y11, Y8, Y8
+	VADDPS         Y8, Y3, Y3
+	VUNPCKHPS      Y5, Y4, Y4
+	VUNPCKHPS      Y7, Y6, Y5
+	VMOVDQU        64(DI), Y6
+	VCMPPS         $0x07, Y6, Y6, Y7
+	VUNPCKLPD      Y5, Y4, Y8
+	VMULPS         Y6, Y8, Y8
+	VANDPS         Y7, Y8, Y6
+	VADDPS         Y6, Y3, Y3
+	VMOVDQU        96(DI), Y6
+	VCMPPS         $0x07, Y6, Y6, Y7
+	VUNPCKHPD      Y5, Y4, Y4
+	VMULPS         Y6, Y4, Y4
+	VANDPS         Y7, Y4, Y4
+	VADDPS         Y4, Y3, Y3
+	ADDQ           $0x00000010, R10
+	ADDQ           $0x00000080, DI
+	DECQ           R9
+	JNZ            taps4
+	MOVL           32(SI), R9
+	MOVQ           rows_0_0+0(FP), R10
+	VMOVDQU        Y0, (R10)(R9*1)
+	MOVQ           rows_0_1+8(FP), R10
+	VMOVDQU        Y1, (R10)(R9*1)
+	MOVQ           rows_0_2+16(FP), R10
+	VMOVDQU        Y2, (R10)(R9*1)
+	MOVQ           rows_0_3+24(FP), R10
+	VMOVDQU        Y3, (R10)(R9*1)
+	ADDQ           $0x00000024, SI
+	DECQ           R8
+	JNZ            block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	VPXOR      Y0, Y0, Y0
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	XORQ       DI, DI
+	SHRQ       $0x02, SI
+
+taps1:
+	LEAQ           (AX)(DI*1), R8
+	MOVL           (CX), R9
+	MOVL           16(CX), R10
+	VBROADCASTI128 (R8)(R9*1), Y1
+	VINSERTI128    $0x01, (R8)(R10*1), Y1, Y1
+	MOVL           4(CX), R9
+	MOVL           20(CX), R10
+	VBROADCASTI128 (R8)(R9*1), Y2
+	VINSERTI128    $0x01, (R8)(R10*1), Y2, Y2
+	MOVL           8(CX), R9
+	MOVL           24(CX), R10
+	VBROADCASTI128 (R8)(R9*1), Y3
+	VINSERTI128    $0x01, (R8)(R10*1), Y3, Y3
+	MOVL           12(CX), R9
+	MOVL           28(CX), R10
+	VBROADCASTI128 (R8)(R9*1), Y4
+	VINSERTI128    $0x01, (R8)(R10*1), Y4, Y4
+	VUNPCKLPS      Y2, Y1, Y5
+	VUNPCKLPS      Y4, Y3, Y6
+	VMOVDQU        (DX), Y7
+	VCMPPS         $0x07, Y7, Y7, Y8
+	VUNPCKLPD      Y6, Y5, Y9
+	VMULPS         Y7, Y9, Y9
+	VANDPS         Y8, Y9, Y7
+	VADDPS         Y7, Y0, Y0
+	VMOVDQU        32(DX), Y7
+	VCMPPS         $0x07, Y7, Y7, Y8
+	VUNPCKHPD      Y6, Y5, Y5
+	VMULPS         Y7, Y5, Y5
+	VANDPS         Y8, Y5, Y5
+	VADDPS         Y5, Y0, Y0
+	VUNPCKHPS      Y2, Y1, Y1
+	VUNPCKHPS      Y4, Y3, Y2
+	VMOVDQU        64(DX), Y3
+	VCMPPS         $0x07, Y3, Y3, Y4
+	VUNPCKLPD      Y2, Y1, Y5
+	VMULPS         Y3, Y5, Y5
+	VANDPS         Y4, Y5, Y3
+	VADDPS         Y3, Y0, Y0
+	VMOVDQU        96(DX), Y3
+	VCMPPS         $0x07, Y3, Y3, Y4
+	VUNPCKHPD      Y2, Y1, Y1
+	VMULPS         Y3, Y1, Y1
+	VANDPS         Y4, Y1, Y1
+	VADDPS         Y1, Y0, Y0
+	ADDQ           $0x00000010, DI
+	ADDQ           $0x00000080, DX
+	DECQ           SI
+	JNZ            taps1
+	MOVL           32(CX), SI
+	MOVQ           rows_0_0+0(FP), DI
+	VMOVDQU        Y0, (DI)(SI*1)
+	ADDQ           $0x00000024, CX
+	DECQ           BX
+	JNZ            block1
+	VZEROUPPER
+	RET
+
+// func farPixelsFloatsAVX2(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·farPixelsFloatsAVX2(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	VPXOR      Y0, Y0, Y0
+	VPXOR      Y1, Y1, Y1
+	VPXOR      Y2, Y2, Y2
+	VPXOR      Y3, Y3, Y3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	MOVL       (SI), R10
+	MOVL       4(SI), R11
+
+tap4:
+	VMOVDQU        (DI), Y4
+	VCMPPS         $0x07, Y4, Y4, Y5
+	VBROADCASTI128 (AX)(R10*1), Y6
+	VINSERTI128    $0x01, (AX)(R11*1), Y6, Y6
+	VMULPS         Y4, Y6, Y6
+	VANDPS         Y5, Y6, Y6
+	VADDPS         Y6, Y0, Y0
+	VBROADCASTI128 (CX)(R10*1), Y6
+	VINSERTI128    $0x01, (CX)(R11*1), Y6, Y6
+	VMULPS         Y4, Y6, Y6
+	VANDPS         Y5, Y6, Y6
+	VADDPS         Y6, Y1, Y1
+	VBROADCASTI128 (DX)(R10*1), Y6
+	VINSERTI128    $0x01, (DX)(R11*1), Y6, Y6
+	VMULPS         Y4, Y6, Y6
+	VANDPS         Y5, Y6, Y6
+	VADDPS         Y6, Y2, Y2
+	VBROADCASTI128 (BX)(R10*1), Y6
+	VINSERTI128    $0x01, (BX)(R11*1), Y6, Y6
+	VMULPS         Y4, Y6, Y6
+	VANDPS         Y5, Y6, Y4
+	VADDPS         Y4, Y3, Y3
+	ADDQ           $0x00000020, DI
+	ADDQ           step+96(FP), R10
+	ADDQ           step+96(FP), R11
+	DECQ           R9
+	JNZ            tap4
+	VMOVDQU        (DI), Y4
+	VPERMPS        Y0, Y4, Y0
+	VPERMPS        Y1, Y4, Y1
+	VPERMPS        Y2, Y4, Y2
+	VPERMPS        Y3, Y4, Y3
+	ADDQ           $0x00000020, DI
+	MOVL           8(SI), R9
+	MOVQ           rows_0_0+0(FP), R10
+	VMOVDQU        Y0, (R10)(R9*1)
+	MOVQ           rows_0_1+8(FP), R10
+	VMOVDQU        Y1, (R10)(R9*1)
+	MOVQ           rows_0_2+16(FP), R10
+	VMOVDQU        Y2, (R10)(R9*1)
+	MOVQ           rows_0_3+24(FP), R10
+	VMOVDQU        Y3, (R10)(R9*1)
+	ADDQ           $0x0000000c, SI
+	DECQ           R8
+	JNZ            block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	VPXOR      Y0, Y0, Y0
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	MOVL       (CX), DI
+	MOVL       4(CX), R8
+
+tap1:
+	VMOVDQU        (DX), Y1
+	VCMPPS         $0x07, Y1, Y1, Y2
+	VBROADCASTI128 (AX)(DI*1), Y3
+	VINSERTI128    $0x01, (AX)(R8*1), Y3, Y3
+	VMULPS         Y1, Y3, Y3
+	VANDPS         Y2, Y3, Y1
+	VADDPS         Y1, Y0, Y0
+	ADDQ           $0x00000020, DX
+	ADDQ           step+96(FP), DI
+	ADDQ           step+96(FP), R8
+	DECQ           SI
+	JNZ            tap1
+	VMOVDQU        (DX), Y1
+	VPERMPS        Y0, Y1, Y0
+	ADDQ           $0x00000020, DX
+	MOVL           8(CX), SI
+	MOVQ           rows_0_0+0(FP), DI
+	VMOVDQU        Y0, (DI)(SI*1)
+	ADDQ           $0x0000000c, CX
+	DECQ           BX
+	JNZ            block1
 	VZEROUPPER
 	RET
 
@@ -1313,54 +3273,43 @@ TEXT ·halveFloatsAVX2(SB), NOSPLIT, $0-57
 	MOVL         $0x3e800000, R8
 	VMOVD        R8, X1
 	VPBROADCASTD X1, Y1
+	VPSLLD       $0x1c, Y0, Y2
 	MOVQ         count+32(FP), R8
 
 block:
 	PREFETCHT0 1024(CX)
-	VMOVDQU    (CX), Y2
-	VMOVDQU    32(CX), Y3
-	VPERMPS    Y2, Y0, Y2
-	VPERMPS    Y3, Y0, Y3
-	VPSLLD     $0x1c, Y0, Y4
-	VBLENDVPS  Y4, Y3, Y2, Y2
-	VMOVDQU    (CX)(BX*1), Y3
-	VMOVDQU    32(CX)(BX*1), Y4
-	VPERMPS    Y3, Y0, Y3
-	VPERMPS    Y4, Y0, Y4
-	VPSLLD     $0x1c, Y0, Y5
-	VBLENDVPS  Y5, Y4, Y3, Y3
+	VPERMPS    (CX), Y0, Y3
+	VPERMPS    32(CX), Y0, Y4
+	VBLENDVPS  Y2, Y4, Y3, Y3
+	VPERMPS    (CX)(BX*1), Y0, Y4
+	VPERMPS    32(CX)(BX*1), Y0, Y5
+	VBLENDVPS  Y2, Y5, Y4, Y4
 	LEAQ       (CX)(SI*2), CX
 	PREFETCHT0 1024(DX)
-	VMOVDQU    (DX), Y4
-	VMOVDQU    32(DX), Y5
-	VPERMPS    Y4, Y0, Y4
-	VPERMPS    Y5, Y0, Y5
-	VPSLLD     $0x1c, Y0, Y6
-	VBLENDVPS  Y6, Y5, Y4, Y4
-	VMOVDQU    (DX)(BX*1), Y5
-	VMOVDQU    32(DX)(BX*1), Y6
-	VPERMPS    Y5, Y0, Y5
-	VPERMPS    Y6, Y0, Y6
-	VPSLLD     $0x1c, Y0, Y7
-	VBLENDVPS  Y7, Y6, Y5, Y5
+	VPERMPS    (DX), Y0, Y5
+	VPERMPS    32(DX), Y0, Y6
+	VBLENDVPS  Y2, Y6, Y5, Y5
+	VPERMPS    (DX)(BX*1), Y0, Y6
+	VPERMPS    32(DX)(BX*1), Y0, Y7
+	VBLENDVPS  Y2, Y7, Y6, Y6
 	LEAQ       (DX)(SI*2), DX
-	VADDPS     Y3, Y2, Y2
+	VADDPS     Y4, Y3, Y3
 	TESTB      DI, DI
 	JZ         inTurn
-	VADDPS     Y5, Y4, Y5
+	VADDPS     Y6, Y5, Y6
 	JMP        last
 
 inTurn:
-	VADDPS Y4, Y2, Y2
+	VADDPS Y5, Y3, Y3
 
 last:
-	VADDPS    Y5, Y2, Y2
-	VPXOR     Y3, Y3, Y3
-	VADDPS    Y3, Y2, Y2
-	VMULPS    Y1, Y2, Y2
-	VCMPPS    $0x03, Y2, Y2, Y3
-	VBLENDVPS Y3, sameNaNAVX2<>+0(SB), Y2, Y2
-	VMOVDQU   Y2, (AX)
+	VADDPS    Y6, Y3, Y3
+	VPXOR     Y4, Y4, Y4
+	VADDPS    Y4, Y3, Y3
+	VMULPS    Y1, Y3, Y3
+	VCMPPS    $0x03, Y3, Y3, Y4
+	VBLENDVPS Y4, sameNaNAVX2<>+0(SB), Y3, Y3
+	VMOVDQU   Y3, (AX)
 	ADDQ      SI, AX
 	DECQ      R8
 	JNZ       block
@@ -1401,213 +3350,595 @@ DATA sameNaNAVX2<>+30(SB)/1, $0xc0
 DATA sameNaNAVX2<>+31(SB)/1, $0x7f
 GLOBL sameNaNAVX2<>(SB), RODATA|NOPTR, $32
 
-// func nearFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
+// func nearFloatsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
 // Requires: AVX, AVX512F, MMX+
-TEXT ·nearFloatsAVX512(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), R8
-	MOVQ count+32(FP), R9
+TEXT ·nearFloatsAVX512(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
 
-block:
+block4:
 	VPXORQ     Z0, Z0, Z0
-	MOVQ       taps+40(FP), R10
-	MOVL       (BX), R11
-	ADDQ       DX, R11
-	VMOVDQU64  (SI), Z1
-	ADDQ       $0x00000040, SI
-	PREFETCHT0 (R11)(R8*1)
-	PREFETCHT0 64(R11)(R8*1)
+	VPXORQ     Z1, Z1, Z1
+	VPXORQ     Z2, Z2, Z2
+	VPXORQ     Z3, Z3, Z3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	MOVL       (SI), R10
+	VMOVDQU64  (DI), Z4
+	ADDQ       $0x00000040, DI
 
-tap:
-	VMOVDQU64 (R11), Z2
-	VPERMT2PS 64(R11), Z1, Z2
-	VMOVDQU64 (SI), Z3
-	ADDQ      $0x00000040, SI
-	VMULPS    Z3, Z2, Z2
-	VCMPPS    $0x07, Z3, Z3, K1
-	VADDPS    Z2, Z0, K1, Z0
-	ADDQ      DI, R11
-	DECQ      R10
-	JNZ       tap
-	VMOVDQU64 Z0, (AX)
-	ADDQ      CX, AX
-	ADDQ      $0x00000004, BX
+tap4:
+	VMOVDQU64 (DI), Z5
+	VCMPPS    $0x07, Z5, Z5, K1
+	VMOVDQU64 (AX)(R10*1), Z6
+	VPERMT2PS 64(AX)(R10*1), Z4, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z0, K1, Z0
+	VMOVDQU64 (CX)(R10*1), Z6
+	VPERMT2PS 64(CX)(R10*1), Z4, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z1, K1, Z1
+	VMOVDQU64 (DX)(R10*1), Z6
+	VPERMT2PS 64(DX)(R10*1), Z4, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z2, K1, Z2
+	VMOVDQU64 (BX)(R10*1), Z6
+	VPERMT2PS 64(BX)(R10*1), Z4, Z6
+	VMULPS    Z5, Z6, Z6
+	VADDPS    Z6, Z3, K1, Z3
+	ADDQ      $0x00000040, DI
+	ADDQ      step+96(FP), R10
 	DECQ      R9
-	JNZ       block
+	JNZ       tap4
+	MOVL      4(SI), R9
+	MOVQ      rows_0_0+0(FP), R10
+	VMOVDQU64 Z0, (R10)(R9*1)
+	MOVQ      rows_0_1+8(FP), R10
+	VMOVDQU64 Z1, (R10)(R9*1)
+	MOVQ      rows_0_2+16(FP), R10
+	VMOVDQU64 Z2, (R10)(R9*1)
+	MOVQ      rows_0_3+24(FP), R10
+	VMOVDQU64 Z3, (R10)(R9*1)
+	ADDQ      $0x00000008, SI
+	DECQ      R8
+	JNZ       block4
 	VZEROUPPER
 	RET
 
-// func farGreyFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
-// Requires: AVX, AVX512F, MMX+
-TEXT ·farGreyFloatsAVX512(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), DI
-	MOVQ count+32(FP), R8
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
 
-block:
-	VPXORQ Z0, Z0, Z0
-	MOVQ   taps+40(FP), R9
-	MOVQ   DX, R10
-	SHRQ   $0x02, R9
-
-taps:
-	MOVL         (BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VMOVDQU      (R11), X1
-	MOVL         16(BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VINSERTI32X4 $0x01, (R11), Z1, Z1
-	MOVL         32(BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VINSERTI32X4 $0x02, (R11), Z1, Z1
-	MOVL         48(BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VINSERTI32X4 $0x03, (R11), Z1, Z1
-	MOVL         4(BX), R11
-	ADDQ         R10, R11
-	VMOVDQU      (R11), X2
-	MOVL         20(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x01, (R11), Z2, Z2
-	MOVL         36(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x02, (R11), Z2, Z2
-	MOVL         52(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x03, (R11), Z2, Z2
-	MOVL         8(BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VMOVDQU      (R11), X3
-	MOVL         24(BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VINSERTI32X4 $0x01, (R11), Z3, Z3
-	MOVL         40(BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VINSERTI32X4 $0x02, (R11), Z3, Z3
-	MOVL         56(BX), R11
-	ADDQ         R10, R11
-	PREFETCHT0   (R11)(DI*1)
-	VINSERTI32X4 $0x03, (R11), Z3, Z3
-	MOVL         12(BX), R11
-	ADDQ         R10, R11
-	VMOVDQU      (R11), X4
-	MOVL         28(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x01, (R11), Z4, Z4
-	MOVL         44(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x02, (R11), Z4, Z4
-	MOVL         60(BX), R11
-	ADDQ         R10, R11
-	VINSERTI32X4 $0x03, (R11), Z4, Z4
-	VUNPCKLPS    Z2, Z1, Z5
-	VUNPCKLPS    Z4, Z3, Z6
-	VUNPCKLPD    Z6, Z5, Z7
-	VMOVDQU64    (SI), Z8
-	ADDQ         $0x00000040, SI
-	VMULPS       Z8, Z7, Z7
-	VCMPPS       $0x07, Z8, Z8, K1
-	VADDPS       Z7, Z0, K1, Z0
-	VUNPCKHPD    Z6, Z5, Z5
-	VMOVDQU64    (SI), Z6
-	ADDQ         $0x00000040, SI
-	VMULPS       Z6, Z5, Z5
-	VCMPPS       $0x07, Z6, Z6, K1
-	VADDPS       Z5, Z0, K1, Z0
-	VUNPCKHPS    Z2, Z1, Z5
-	VUNPCKHPS    Z4, Z3, Z6
-	VUNPCKLPD    Z6, Z5, Z7
-	VMOVDQU64    (SI), Z8
-	ADDQ         $0x00000040, SI
-	VMULPS       Z8, Z7, Z7
-	VCMPPS       $0x07, Z8, Z8, K1
-	VADDPS       Z7, Z0, K1, Z0
-	VUNPCKHPD    Z6, Z5, Z5
-	VMOVDQU64    (SI), Z6
-	ADDQ         $0x00000040, SI
-	VMULPS       Z6, Z5, Z5
-	VCMPPS       $0x07, Z6, Z6, K1
-	VADDPS       Z5, Z0, K1, Z0
-	ADDQ         $0x00000010, R10
-	DECQ         R9
-	JNZ          taps
-	VMOVDQU64    Z0, (AX)
-	ADDQ         CX, AX
-	ADDQ         $0x00000040, BX
-	DECQ         R8
-	JNZ          block
-	VZEROUPPER
-	RET
-
-// func farPixelsFloatsAVX512(dst *byte, src *byte, starts *int32, table *byte, count int, taps int, step int, results int, next int)
-// Requires: AVX, AVX512F, MMX+
-TEXT ·farPixelsFloatsAVX512(SB), NOSPLIT, $0-72
-	MOVQ dst+0(FP), AX
-	MOVQ results+56(FP), CX
-	MOVQ src+8(FP), DX
-	MOVQ starts+16(FP), BX
-	MOVQ table+24(FP), SI
-	MOVQ step+48(FP), DI
-	MOVQ next+64(FP), R8
-	MOVQ count+32(FP), R9
-
-block:
+block1:
 	VPXORQ     Z0, Z0, Z0
-	MOVQ       taps+40(FP), R10
-	MOVL       (BX), R11
-	ADDQ       DX, R11
-	PREFETCHT0 (R11)(R8*1)
-	MOVL       4(BX), R12
-	ADDQ       DX, R12
-	PREFETCHT0 (R12)(R8*1)
-	MOVL       8(BX), R13
-	ADDQ       DX, R13
-	PREFETCHT0 (R13)(R8*1)
-	MOVL       12(BX), R14
-	ADDQ       DX, R14
-	PREFETCHT0 (R14)(R8*1)
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	MOVL       (CX), DI
+	VMOVDQU64  (DX), Z1
+	ADDQ       $0x00000040, DX
 
-tap:
-	VMOVDQU      (R11), X1
-	VINSERTI32X4 $0x01, (R12), Z1, Z1
-	VINSERTI32X4 $0x02, (R13), Z1, Z1
-	VINSERTI32X4 $0x03, (R14), Z1, Z1
-	VMOVDQU64    (SI), Z2
-	ADDQ         $0x00000040, SI
-	VMULPS       Z2, Z1, Z1
-	VCMPPS       $0x07, Z2, Z2, K1
-	VADDPS       Z1, Z0, K1, Z0
-	ADDQ         DI, R11
-	ADDQ         DI, R12
-	ADDQ         DI, R13
-	ADDQ         DI, R14
-	DECQ         R10
-	JNZ          tap
-	VMOVDQU64    (SI), Z2
-	VPERMPS      Z0, Z2, Z0
-	ADDQ         $0x00000040, SI
-	VMOVDQU64    Z0, (AX)
-	ADDQ         CX, AX
-	ADDQ         $0x00000010, BX
-	DECQ         R9
-	JNZ          block
+tap1:
+	VMOVDQU64 (DX), Z2
+	VCMPPS    $0x07, Z2, Z2, K1
+	VMOVDQU64 (AX)(DI*1), Z3
+	VPERMT2PS 64(AX)(DI*1), Z1, Z3
+	VMULPS    Z2, Z3, Z3
+	VADDPS    Z3, Z0, K1, Z0
+	ADDQ      $0x00000040, DX
+	ADDQ      step+96(FP), DI
+	DECQ      SI
+	JNZ       tap1
+	MOVL      4(CX), SI
+	MOVQ      rows_0_0+0(FP), DI
+	VMOVDQU64 Z0, (DI)(SI*1)
+	ADDQ      $0x00000008, CX
+	DECQ      BX
+	JNZ       block1
+	VZEROUPPER
+	RET
+
+// func farGreyFloatsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
+// Requires: AVX, AVX512F, MMX+
+TEXT ·farGreyFloatsAVX512(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	VPXORQ     Z0, Z0, Z0
+	VPXORQ     Z1, Z1, Z1
+	VPXORQ     Z2, Z2, Z2
+	VPXORQ     Z3, Z3, Z3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	XORQ       R10, R10
+	SHRQ       $0x02, R9
+
+taps4:
+	LEAQ            (AX)(R10*1), R11
+	MOVL            (SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z4
+	MOVL            16(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z4, Z4
+	MOVL            32(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z4, Z4
+	MOVL            48(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z4, Z4
+	MOVL            4(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z5
+	MOVL            20(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z5, Z5
+	MOVL            36(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z5, Z5
+	MOVL            52(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z5, Z5
+	MOVL            8(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z6
+	MOVL            24(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z6, Z6
+	MOVL            40(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z6, Z6
+	MOVL            56(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z6, Z6
+	MOVL            12(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z7
+	MOVL            28(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z7, Z7
+	MOVL            44(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z7, Z7
+	MOVL            60(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z7, Z7
+	VUNPCKLPS       Z5, Z4, Z8
+	VUNPCKLPS       Z7, Z6, Z9
+	VMOVDQU64       (DI), Z10
+	VCMPPS          $0x07, Z10, Z10, K1
+	VUNPCKLPD       Z9, Z8, Z11
+	VMULPS          Z10, Z11, Z11
+	VADDPS          Z11, Z0, K1, Z0
+	VMOVDQU64       64(DI), Z10
+	VCMPPS          $0x07, Z10, Z10, K1
+	VUNPCKHPD       Z9, Z8, Z8
+	VMULPS          Z10, Z8, Z8
+	VADDPS          Z8, Z0, K1, Z0
+	VUNPCKHPS       Z5, Z4, Z4
+	VUNPCKHPS       Z7, Z6, Z5
+	VMOVDQU64       128(DI), Z6
+	VCMPPS          $0x07, Z6, Z6, K1
+	VUNPCKLPD       Z5, Z4, Z7
+	VMULPS          Z6, Z7, Z7
+	VADDPS          Z7, Z0, K1, Z0
+	VMOVDQU64       192(DI), Z6
+	VCMPPS          $0x07, Z6, Z6, K1
+	VUNPCKHPD       Z5, Z4, Z4
+	VMULPS          Z6, Z4, Z4
+	VADDPS          Z4, Z0, K1, Z0
+	LEAQ            (CX)(R10*1), R11
+	MOVL            (SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z4
+	MOVL            16(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z4, Z4
+	MOVL            32(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z4, Z4
+	MOVL            48(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z4, Z4
+	MOVL            4(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z5
+	MOVL            20(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z5, Z5
+	MOVL            36(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z5, Z5
+	MOVL            52(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z5, Z5
+	MOVL            8(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z6
+	MOVL            24(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z6, Z6
+	MOVL            40(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z6, Z6
+	MOVL            56(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z6, Z6
+	MOVL            12(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z7
+	MOVL            28(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z7, Z7
+	MOVL            44(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z7, Z7
+	MOVL            60(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z7, Z7
+	VUNPCKLPS       Z5, Z4, Z8
+	VUNPCKLPS       Z7, Z6, Z9
+	VMOVDQU64       (DI), Z10
+	VCMPPS          $0x07, Z10, Z10, K1
+	VUNPCKLPD       Z9, Z8, Z11
+	VMULPS          Z10, Z11, Z11
+	VADDPS          Z11, Z1, K1, Z1
+	VMOVDQU64       64(DI), Z10
+	VCMPPS          $0x07, Z10, Z10, K1
+	VUNPCKHPD       Z9, Z8, Z8
+	VMULPS          Z10, Z8, Z8
+	VADDPS          Z8, Z1, K1, Z1
+	VUNPCKHPS       Z5, Z4, Z4
+	VUNPCKHPS       Z7, Z6, Z5
+	VMOVDQU64       128(DI), Z6
+	VCMPPS          $0x07, Z6, Z6, K1
+	VUNPCKLPD       Z5, Z4, Z7
+	VMULPS          Z6, Z7, Z7
+	VADDPS          Z7, Z1, K1, Z1
+	VMOVDQU64       192(DI), Z6
+	VCMPPS          $0x07, Z6, Z6, K1
+	VUNPCKHPD       Z5, Z4, Z4
+	VMULPS          Z6, Z4, Z4
+	VADDPS          Z4, Z1, K1, Z1
+	LEAQ            (DX)(R10*1), R11
+	MOVL            (SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z4
+	MOVL            16(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z4, Z4
+	MOVL            32(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z4, Z4
+	MOVL            48(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z4, Z4
+	MOVL            4(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z5
+	MOVL            20(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z5, Z5
+	MOVL            36(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z5, Z5
+	MOVL            52(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z5, Z5
+	MOVL            8(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z6
+	MOVL            24(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z6, Z6
+	MOVL            40(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z6, Z6
+	MOVL            56(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z6, Z6
+	MOVL            12(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z7
+	MOVL            28(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z7, Z7
+	MOVL            44(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z7, Z7
+	MOVL            60(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z7, Z7
+	VUNPCKLPS       Z5, Z4, Z8
+	VUNPCKLPS       Z7, Z6, Z9
+	VMOVDQU64       (DI), Z10
+	VCMPPS          $0x07, Z10, Z10, K1
+	VUNPCKLPD       Z9, Z8, Z11
+	VMULPS          Z10, Z11, Z11
+	VADDPS          Z11, Z2, K1, Z2
+	VMOVDQU64       64(DI), Z10
+	VCMPPS          $0x07, Z10, Z10, K1
+	VUNPCKHPD       Z9, Z8, Z8
+	VMULPS          Z10, Z8, Z8
+	VADDPS          Z8, Z2, K1, Z2
+	VUNPCKHPS       Z5, Z4, Z4
+	VUNPCKHPS       Z7, Z6, Z5
+	VMOVDQU64       128(DI), Z6
+	VCMPPS          $0x07, Z6, Z6, K1
+	VUNPCKLPD       Z5, Z4, Z7
+	VMULPS          Z6, Z7, Z7
+	VADDPS          Z7, Z2, K1, Z2
+	VMOVDQU64       192(DI), Z6
+	VCMPPS          $0x07, Z6, Z6, K1
+	VUNPCKHPD       Z5, Z4, Z4
+	VMULPS          Z6, Z4, Z4
+	VADDPS          Z4, Z2, K1, Z2
+	LEAQ            (BX)(R10*1), R11
+	MOVL            (SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z4
+	MOVL            16(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z4, Z4
+	MOVL            32(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z4, Z4
+	MOVL            48(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z4, Z4
+	MOVL            4(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z5
+	MOVL            20(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z5, Z5
+	MOVL            36(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z5, Z5
+	MOVL            52(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z5, Z5
+	MOVL            8(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z6
+	MOVL            24(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z6, Z6
+	MOVL            40(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z6, Z6
+	MOVL            56(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z6, Z6
+	MOVL            12(SI), R12
+	VBROADCASTI32X4 (R11)(R12*1), Z7
+	MOVL            28(SI), R12
+	VINSERTI32X4    $0x01, (R11)(R12*1), Z7, Z7
+	MOVL            44(SI), R12
+	VINSERTI32X4    $0x02, (R11)(R12*1), Z7, Z7
+	MOVL            60(SI), R12
+	VINSERTI32X4    $0x03, (R11)(R12*1), Z7, Z7
+	VUNPCKLPS       Z5, Z4, Z8
+	VUNPCKLPS       Z7, Z6, Z9
+	VMOVDQU64       (DI), Z10
+	VCMPPS          $0x07, Z10, Z10, K1
+	VUNPCKLPD       Z9, Z8, Z11
+	VMULPS          Z10, Z11, Z11
+	VADDPS          Z11, Z3, K1, Z3
+	VMOVDQU64       64(DI), Z10
+	VCMPPS          $0x07, Z10, Z10, K1
+	VUNPCKHPD       Z9, Z8, Z8
+	VMULPS          Z10, Z8, Z8
+	VADDPS          Z8, Z3, K1, Z3
+	VUNPCKHPS       Z5, Z4, Z4
+	VUNPCKHPS       Z7, Z6, Z5
+	VMOVDQU64       128(DI), Z6
+	VCMPPS          $0x07, Z6, Z6, K1
+	VUNPCKLPD       Z5, Z4, Z7
+	VMULPS          Z6, Z7, Z7
+	VADDPS          Z7, Z3, K1, Z3
+	VMOVDQU64       192(DI), Z6
+	VCMPPS          $0x07, Z6, Z6, K1
+	VUNPCKHPD       Z5, Z4, Z4
+	VMULPS          Z6, Z4, Z4
+	VADDPS          Z4, Z3, K1, Z3
+	ADDQ            $0x00000010, R10
+	ADDQ            $0x00000100, DI
+	DECQ            R9
+	JNZ             taps4
+	MOVL            64(SI), R9
+	MOVQ            rows_0_0+0(FP), R10
+	VMOVDQU64       Z0, (R10)(R9*1)
+	MOVQ            rows_0_1+8(FP), R10
+	VMOVDQU64       Z1, (R10)(R9*1)
+	MOVQ            rows_0_2+16(FP), R10
+	VMOVDQU64       Z2, (R10)(R9*1)
+	MOVQ            rows_0_3+24(FP), R10
+	VMOVDQU64       Z3, (R10)(R9*1)
+	ADDQ            $0x00000044, SI
+	DECQ            R8
+	JNZ             block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	XORQ       DI, DI
+	SHRQ       $0x02, SI
+
+taps1:
+	LEAQ            (AX)(DI*1), R8
+	MOVL            (CX), R9
+	VBROADCASTI32X4 (R8)(R9*1), Z1
+	MOVL            16(CX), R9
+	VINSERTI32X4    $0x01, (R8)(R9*1), Z1, Z1
+	MOVL            32(CX), R9
+	VINSERTI32X4    $0x02, (R8)(R9*1), Z1, Z1
+	MOVL            48(CX), R9
+	VINSERTI32X4    $0x03, (R8)(R9*1), Z1, Z1
+	MOVL            4(CX), R9
+	VBROADCASTI32X4 (R8)(R9*1), Z2
+	MOVL            20(CX), R9
+	VINSERTI32X4    $0x01, (R8)(R9*1), Z2, Z2
+	MOVL            36(CX), R9
+	VINSERTI32X4    $0x02, (R8)(R9*1), Z2, Z2
+	MOVL            52(CX), R9
+	VINSERTI32X4    $0x03, (R8)(R9*1), Z2, Z2
+	MOVL            8(CX), R9
+	VBROADCASTI32X4 (R8)(R9*1), Z3
+	MOVL            24(CX), R9
+	VINSERTI32X4    $0x01, (R8)(R9*1), Z3, Z3
+	MOVL            40(CX), R9
+	VINSERTI32X4    $0x02, (R8)(R9*1), Z3, Z3
+	MOVL            56(CX), R9
+	VINSERTI32X4    $0x03, (R8)(R9*1), Z3, Z3
+	MOVL            12(CX), R9
+	VBROADCASTI32X4 (R8)(R9*1), Z4
+	MOVL            28(CX), R9
+	VINSERTI32X4    $0x01, (R8)(R9*1), Z4, Z4
+	MOVL            44(CX), R9
+	VINSERTI32X4    $0x02, (R8)(R9*1), Z4, Z4
+	MOVL            60(CX), R9
+	VINSERTI32X4    $0x03, (R8)(R9*1), Z4, Z4
+	VUNPCKLPS       Z2, Z1, Z5
+	VUNPCKLPS       Z4, Z3, Z6
+	VMOVDQU64       (DX), Z7
+	VCMPPS          $0x07, Z7, Z7, K1
+	VUNPCKLPD       Z6, Z5, Z8
+	VMULPS          Z7, Z8, Z8
+	VADDPS          Z8, Z0, K1, Z0
+	VMOVDQU64       64(DX), Z7
+	VCMPPS          $0x07, Z7, Z7, K1
+	VUNPCKHPD       Z6, Z5, Z5
+	VMULPS          Z7, Z5, Z5
+	VADDPS          Z5, Z0, K1, Z0
+	VUNPCKHPS       Z2, Z1, Z1
+	VUNPCKHPS       Z4, Z3, Z2
+	VMOVDQU64       128(DX), Z3
+	VCMPPS          $0x07, Z3, Z3, K1
+	VUNPCKLPD       Z2, Z1, Z4
+	VMULPS          Z3, Z4, Z4
+	VADDPS          Z4, Z0, K1, Z0
+	VMOVDQU64       192(DX), Z3
+	VCMPPS          $0x07, Z3, Z3, K1
+	VUNPCKHPD       Z2, Z1, Z1
+	VMULPS          Z3, Z1, Z1
+	VADDPS          Z1, Z0, K1, Z0
+	ADDQ            $0x00000010, DI
+	ADDQ            $0x00000100, DX
+	DECQ            SI
+	JNZ             taps1
+	MOVL            64(CX), SI
+	MOVQ            rows_0_0+0(FP), DI
+	VMOVDQU64       Z0, (DI)(SI*1)
+	ADDQ            $0x00000044, CX
+	DECQ            BX
+	JNZ             block1
+	VZEROUPPER
+	RET
+
+// func farPixelsFloatsAVX512(rows [2][4]*byte, starts *int32, table *byte, count int, taps int, step int)
+// Requires: AVX, AVX512F, MMX+
+TEXT ·farPixelsFloatsAVX512(SB), NOSPLIT, $0-104
+	MOVQ rows_0_1+8(FP), AX
+	CMPQ AX, $0x00
+	JEQ  one
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ rows_1_1+40(FP), CX
+	MOVQ rows_1_2+48(FP), DX
+	MOVQ rows_1_3+56(FP), BX
+	MOVQ starts+64(FP), SI
+	MOVQ table+72(FP), DI
+	MOVQ count+80(FP), R8
+
+block4:
+	VPXORQ     Z0, Z0, Z0
+	VPXORQ     Z1, Z1, Z1
+	VPXORQ     Z2, Z2, Z2
+	VPXORQ     Z3, Z3, Z3
+	MOVQ       taps+88(FP), R9
+	MOVL       (SI), R10
+	PREFETCHT0 512(AX)(R10*1)
+	PREFETCHT0 512(CX)(R10*1)
+	PREFETCHT0 512(DX)(R10*1)
+	PREFETCHT0 512(BX)(R10*1)
+	MOVL       (SI), R10
+	MOVL       4(SI), R11
+	MOVL       8(SI), R12
+	MOVL       12(SI), R13
+
+tap4:
+	VMOVDQU64       (DI), Z4
+	VCMPPS          $0x07, Z4, Z4, K1
+	VBROADCASTI32X4 (AX)(R10*1), Z5
+	VINSERTI32X4    $0x01, (AX)(R11*1), Z5, Z5
+	VINSERTI32X4    $0x02, (AX)(R12*1), Z5, Z5
+	VINSERTI32X4    $0x03, (AX)(R13*1), Z5, Z5
+	VMULPS          Z4, Z5, Z5
+	VADDPS          Z5, Z0, K1, Z0
+	VBROADCASTI32X4 (CX)(R10*1), Z5
+	VINSERTI32X4    $0x01, (CX)(R11*1), Z5, Z5
+	VINSERTI32X4    $0x02, (CX)(R12*1), Z5, Z5
+	VINSERTI32X4    $0x03, (CX)(R13*1), Z5, Z5
+	VMULPS          Z4, Z5, Z5
+	VADDPS          Z5, Z1, K1, Z1
+	VBROADCASTI32X4 (DX)(R10*1), Z5
+	VINSERTI32X4    $0x01, (DX)(R11*1), Z5, Z5
+	VINSERTI32X4    $0x02, (DX)(R12*1), Z5, Z5
+	VINSERTI32X4    $0x03, (DX)(R13*1), Z5, Z5
+	VMULPS          Z4, Z5, Z5
+	VADDPS          Z5, Z2, K1, Z2
+	VBROADCASTI32X4 (BX)(R10*1), Z5
+	VINSERTI32X4    $0x01, (BX)(R11*1), Z5, Z5
+	VINSERTI32X4    $0x02, (BX)(R12*1), Z5, Z5
+	VINSERTI32X4    $0x03, (BX)(R13*1), Z5, Z5
+	VMULPS          Z4, Z5, Z5
+	VADDPS          Z5, Z3, K1, Z3
+	ADDQ            $0x00000040, DI
+	ADDQ            step+96(FP), R10
+	ADDQ            step+96(FP), R11
+	ADDQ            step+96(FP), R12
+	ADDQ            step+96(FP), R13
+	DECQ            R9
+	JNZ             tap4
+	VMOVDQU64       (DI), Z4
+	VPERMPS         Z0, Z4, Z0
+	VPERMPS         Z1, Z4, Z1
+	VPERMPS         Z2, Z4, Z2
+	VPERMPS         Z3, Z4, Z3
+	ADDQ            $0x00000040, DI
+	MOVL            16(SI), R9
+	MOVQ            rows_0_0+0(FP), R10
+	VMOVDQU64       Z0, (R10)(R9*1)
+	MOVQ            rows_0_1+8(FP), R10
+	VMOVDQU64       Z1, (R10)(R9*1)
+	MOVQ            rows_0_2+16(FP), R10
+	VMOVDQU64       Z2, (R10)(R9*1)
+	MOVQ            rows_0_3+24(FP), R10
+	VMOVDQU64       Z3, (R10)(R9*1)
+	ADDQ            $0x00000014, SI
+	DECQ            R8
+	JNZ             block4
+	VZEROUPPER
+	RET
+
+one:
+	MOVQ rows_1_0+32(FP), AX
+	MOVQ starts+64(FP), CX
+	MOVQ table+72(FP), DX
+	MOVQ count+80(FP), BX
+
+block1:
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       taps+88(FP), SI
+	MOVL       (CX), DI
+	PREFETCHT0 512(AX)(DI*1)
+	MOVL       (CX), DI
+	MOVL       4(CX), R8
+	MOVL       8(CX), R9
+	MOVL       12(CX), R10
+
+tap1:
+	VMOVDQU64       (DX), Z1
+	VCMPPS          $0x07, Z1, Z1, K1
+	VBROADCASTI32X4 (AX)(DI*1), Z2
+	VINSERTI32X4    $0x01, (AX)(R8*1), Z2, Z2
+	VINSERTI32X4    $0x02, (AX)(R9*1), Z2, Z2
+	VINSERTI32X4    $0x03, (AX)(R10*1), Z2, Z2
+	VMULPS          Z1, Z2, Z2
+	VADDPS          Z2, Z0, K1, Z0
+	ADDQ            $0x00000040, DX
+	ADDQ            step+96(FP), DI
+	ADDQ            step+96(FP), R8
+	ADDQ            step+96(FP), R9
+	ADDQ            step+96(FP), R10
+	DECQ            SI
+	JNZ             tap1
+	VMOVDQU64       (DX), Z1
+	VPERMPS         Z0, Z1, Z0
+	ADDQ            $0x00000040, DX
+	MOVL            16(CX), SI
+	MOVQ            rows_0_0+0(FP), DI
+	VMOVDQU64       Z0, (DI)(SI*1)
+	ADDQ            $0x00000014, CX
+	DECQ            BX
+	JNZ             block1
 	VZEROUPPER
 	RET
 

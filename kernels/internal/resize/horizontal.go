@@ -28,7 +28,7 @@ func (a *Horizontal) NewApplier() *HorizontalApplier {
 		applier.table = a.table()
 	}
 	if applier.table != nil {
-		applier.condensed = make([]byte, applier.table.condensed)
+		applier.condensed = make([]byte, groupRows*applier.table.condensed)
 	}
 	if a.floats != nil {
 		applier.floats = a.floats()

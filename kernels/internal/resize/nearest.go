@@ -53,6 +53,7 @@ func (n *Picker) Apply(dst, src [][]byte, out vec.Span) {
 			continue
 		}
 		if n.table != nil {
+			touch(src[from])
 			n.table.compute(dst[i:i+1], src[from:], 0, nil, nil)
 			continue
 		}

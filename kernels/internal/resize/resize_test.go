@@ -92,7 +92,7 @@ func TestRowTable(t *testing.T) {
 func rowTableIsPortable(t *testing.T, by simd.Path) {
 	rng := rand.New(rand.NewPCG(1, 9))
 	codes, condensed, direct := rowCodes[by], 0, 0
-	for range 600 {
+	for range 300 {
 		in, bands := 1+rng.IntN(200), 1+rng.IntN(4)
 		out := 1 + rng.IntN(max(1, in*2))
 		if rng.IntN(2) == 0 {
@@ -134,19 +134,28 @@ func rowTableIsPortable(t *testing.T, by simd.Path) {
 			} else {
 				condensed++
 			}
-			src := simdtest.Fill(rng, simdtest.Fenced(t, in*bands, rng.IntN(2) == 0))
 			n := len(c.w.first) * bands * c.code.kind.bytes
-			got, want := simdtest.Fenced(t, n, rng.IntN(2) == 0), simdtest.Fenced(t, n, false)
-			table.compute([][]byte{got}, [][]byte{src}, 0, nil, make([]byte, table.condensed))
-			c.row(want, src)
-			if !bytes.Equal(got, want) {
-				t.Fatalf("%s, %d to %d pixels of %d: %v, want %v", c.name, in, len(c.w.first), bands, got, want)
+			src, got, want := fencedRows(t, rng, in*bands), fencedRows(t, rng, n), vec.Aligned(n)
+			table.compute(got, src, 0, nil, make([]byte, groupRows*table.condensed))
+			for y := range got {
+				c.row(want, src[y])
+				if !bytes.Equal(got[y], want) {
+					t.Fatalf("%s, %d to %d pixels of %d, row %d: %v, want %v", c.name, in, len(c.w.first), bands, y, got[y], want)
+				}
 			}
 		}
 	}
 	if direct < 100 || condensed < 100 {
 		t.Errorf("only %d rows were computed directly and %d condensed", direct, condensed)
 	}
+}
+
+// fencedRows returns a full group of random rows, and one more.
+func fencedRows(t *testing.T, rng *rand.Rand, size int) (rows [][]byte) {
+	for range groupRows + 1 {
+		rows = append(rows, simdtest.Fill(rng, simdtest.Fenced(t, size, rng.IntN(2) == 0)))
+	}
+	return rows
 }
 
 // TestFloatRow compares the routines for rows of larger samples with the portable code. Memory next to all
@@ -159,19 +168,21 @@ func TestFloatRow(t *testing.T) {
 
 func floatRowIsPortable[T dtype.Number](t *testing.T, by simd.Path) {
 	rng := rand.New(rand.NewPCG(1, 10))
-	fenced := func(n int) []byte { return simdtest.Fill(rng, simdtest.Fenced(t, n, rng.IntN(2) == 0)) }
 	same := func(a, b float32) bool { return a == b || a != a && b != b } // a NaN spreads only as far as weights reach
 	for i := range 500 {
 		in, bands := 1+rng.IntN(300), 1+rng.IntN(4+i%2*7)
 		out := 1 + rng.IntN(2*in)/(1+i%3*2)
 		a := [...]*Axis{CubicAxis(ScalingOf(in, out)), SincAxis(ScalingOf(in, out), PlainSinc), LinearAxis(ScalingOf(in, out), true), CellAxis(ScalingOf(in, min(in, out)))}[rng.IntN(4)]
-		src, got, want := fenced(vec.SizeOf[T]()*in*bands), fenced(4*a.Out*bands), make([]float32, a.Out*bands)
-		newFloatRow[T](by, a, bands).compute([][]byte{got}, [][]byte{src}, 0, nil)
-		floatSums(want, dtype.View[T](src), a, bands, vec.Span{Hi: a.Out})
-		if !slices.EqualFunc(dtype.View[float32](got), want, same) {
-			t.Fatalf("%d to %d pixels of %d: %v, want %v", in, a.Out, bands, dtype.View[float32](got), want)
+		src, got, want := fencedRows(t, rng, vec.SizeOf[T]()*in*bands), fencedRows(t, rng, 4*a.Out*bands), make([]float32, a.Out*bands)
+		row, cut := newFloatRow[T](by, a, bands), rng.IntN(a.Out)
+		row.part(vec.Span{Hi: cut}).compute(got, src, 0, nil)
+		row.part(vec.Span{Lo: cut, Hi: a.Out}).compute(got, src, 0, nil)
+		for y := range got {
+			floatSums(want, dtype.View[T](src[y]), a, bands, vec.Span{Hi: a.Out})
+			if !slices.EqualFunc(dtype.View[float32](got[y]), want, same) {
+				t.Fatalf("%d to %d pixels of %d, row %d: %v, want %v", in, a.Out, bands, y, dtype.View[float32](got[y]), want)
+			}
 		}
-
 	}
 }
 

@@ -23,8 +23,7 @@ type rowTable struct {
 	size   int    // bytes of the table for a block
 	group  int    // samples of the result in a block
 	rounds int
-	step   int  // bytes between the samples of two rounds
-	isPart bool // the blocks are only some of a row
+	step   int // bytes between the samples of two rounds
 
 	// For a row to condense: the positions, in bytes, that each round copies for each pixel of the
 	// result, the bytes of such a copy, and the bytes of a condensed row.
@@ -42,10 +41,12 @@ type rowBlock struct {
 	_      [3]int32
 }
 
+type rowRoutine func(rows rowGroup, blocks, table *byte, count, rounds, step int)
+
 // rowCode is a routine that computes blocks of a row.
 type rowCode struct {
 	// far, which may be nil, is the routine of AVX2 that picks twice.
-	run, far func(dst, src, blocks, table *byte, count, rounds, step, next int)
+	run, far rowRoutine
 	kind     rowKind
 	// vector is the size of its vectors, reach the size of the part from which a vector picks.
 	vector, reach int
@@ -202,43 +203,37 @@ func (t *rowTable) fill(w windows, at func(i int) int, length, bands, picks int)
 	return true
 }
 
-// stripBytes is the part of a table that should stay in the first-level cache.
+// stripBytes is the part of a table for one call of assembly. It fits into the first-level cache.
 const stripBytes = 16 << 10
 
 // compute computes the rows from row y on. used says whether a row is needed; nil: all are.
-// condensed is scratch memory.
+// condensed is scratch memory for a group of rows.
 func (t *rowTable) compute(dst, src [][]byte, y int, used []bool, condensed []byte) {
 	strip := max(1, stripBytes/t.size)
 	if t.copies != nil {
 		strip = max(strip, 64) // so that each round copies many pixels
 	}
-	first := UsedFrom(0, len(dst), y, used)
-	if first < len(dst) && !t.isPart {
-		touch(src[first])
-	}
-	for b := 0; b < len(t.blocks); b += strip {
-		count := min(strip, len(t.blocks)-b)
-		lo, hi := t.pixelsOf(b, count)
-		for i := first; i < len(dst); {
-			next := UsedFrom(i+1, len(dst), y, used)
-			from, ahead := src[i], 0
-			if next < len(dst) {
-				ahead = vec.Distance(from, src[next])
-			}
+	eachGroup(dst, src, y, used, func(dst, src [groupRows][]byte, n int) {
+		rows := groupOf(dst[:n], src[:])
+		for b := 0; b < len(t.blocks); b += strip {
+			count := min(strip, len(t.blocks)-b)
+			lo, hi := t.pixelsOf(b, count)
 			for r, offsets := range t.copies {
-				copyPixels(condensed[r*t.step+lo*t.unit:(r+1)*t.step], src[i], offsets[lo:hi], t.unit, ahead)
-				from, ahead = condensed, 0
+				for i, row := range src[:n] {
+					to, ahead := condensed[i*t.condensed:], vec.Distance(row, src[min(i+1, n-1)])
+					copyPixels(to[r*t.step+lo*t.unit:(r+1)*t.step], row, offsets[lo:hi], t.unit, ahead)
+					rows[1][i] = &to[0]
+				}
 			}
-			t.run(&dst[i][0], &from[0], vec.BytesAt(&t.blocks[b]), &t.table[b*t.size], count, t.rounds, t.step, ahead)
-			i = next
+			t.run(rows, vec.BytesAt(&t.blocks[b]), &t.table[b*t.size], count, t.rounds, t.step)
 		}
-	}
+	})
 }
 
 // part returns the table for the blocks that have some samples of the result.
 func (t rowTable) part(samples vec.Span) *rowTable {
 	lo, hi := samples.Lo/t.group, (samples.Hi+t.group-1)/t.group
-	t.blocks, t.table, t.isPart = t.blocks[lo:hi], t.table[lo*t.size:], true
+	t.blocks, t.table = t.blocks[lo:hi], t.table[lo*t.size:]
 	return &t
 }
 
@@ -254,15 +249,6 @@ func (t *rowTable) pixelsOf(b, count int) (lo, hi int) {
 
 // bitsOf returns a weight of float32 as it is.
 func bitsOf(w float32) int32 { return int32(math.Float32bits(w)) }
-
-// UsedFrom returns the first index from i on for which used[y+index] is true, or n if there is none
-// below n. A nil slice accepts all rows.
-func UsedFrom(i, n, y int, used []bool) int {
-	for used != nil && i < n && !used[y+i] {
-		i++
-	}
-	return i
-}
 
 // touch prefetches a row that will be read in parts, a pattern that processors do not predict.
 func touch(row []byte) {

@@ -138,6 +138,9 @@ func blockOf(s Stage) int {
 	if s.Rearrange != nil {
 		block = max(block, 64) // so that blocks of a turned image are not much longer than wide
 	}
+	if transposes, _, _ := s.Turn(); transposes && len(s.Steps) == 0 {
+		return 256 // each block visits a page of every row of the input, and no window has to hold it
+	}
 	// If the stage shrinks its input, each row needs several more of the input.
 	s = s.direct()
 	if more := s.InRows(middle(s.Out.Height, block)).Len() - s.InRows(middle(s.Out.Height, 1)).Len(); more > block {

@@ -212,6 +212,9 @@ func fillWarped[T sample](w *warp, dst, src [][]byte, b Block) {
 				if weighed == nil {
 					x = computed
 				}
+				if x == hi {
+					break
+				}
 			}
 			o, to := start.plus(steps[x]), row[x*n:][:n]
 			var upper, lower []T

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"unsafe"
 
 	"halorun/internal/lru"
 	"halorun/internal/storage/copies"
@@ -84,7 +85,7 @@ func (r *Reader) use(ctx context.Context, at position, do func(context.Context, 
 func (r *Reader) interpreters() *interpreters {
 	readers.Lock()
 	defer readers.Unlock()
-	key := [3]string{r.Name, r.Python, string(r.Source)}
+	key := [3]string{r.Name, r.Python, unsafe.String(unsafe.SliceData(r.Source), len(r.Source))} // no copy for each frame
 	if readers.of == nil {
 		readers.of = make(map[[3]string]*interpreters)
 	}

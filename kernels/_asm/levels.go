@@ -25,6 +25,7 @@ func (w width) extremes() {
 	Label("block")
 	CMPQ(row, last)
 	JAE(LabelRef("done"))
+	fetchAhead(Mem{Base: row}, 1)
 	v := w.load(Mem{Base: row})
 	VPMINUB(v, low, low)
 	VPMAXUB(v, high, high)

@@ -32,6 +32,7 @@ func shuffling() {
 	})
 	end()
 
+	mirroring()
 	tripling()
 	quarters("pick", 8, 32, func(i, size int) int { return i%4/size*4*size + i%size }, func(dst, src Mem, order VecVirtual) {
 		v := avx2.result(VPSHUFB, avx2.load(src), order)
@@ -48,6 +49,22 @@ func shuffling() {
 		VPBLENDVB(order, dst, v, v)
 		VMOVDQU(v, dst)
 	})
+}
+
+func mirroring() {
+	avx2.routine("mirror", "(dst, src *byte, n int, order *[16]byte)", "reverses the lanes of n ≥ 64 bytes, and reorders each.")
+	dst, src, n, order := arg("dst"), arg("src"), arg("n"), inBothHalves(Mem{Base: arg("order")})
+	ADDQ(n, dst)
+	spans(n, 64, func(at Register) {
+		to := valueOf(dst)
+		SUBQ(at, to)
+		fetchAhead(indexed(src, at), 64)
+		for i := range 2 {
+			v := avx2.result(VPERMQ, indexed(src, at).Offset(32*i), Imm(0x4e))
+			VMOVDQU(avx2.result(VPSHUFB, v, order), Mem{Base: to, Disp: -32 * (i + 1)})
+		}
+	})
+	end()
 }
 
 func tripling() {

@@ -8,6 +8,7 @@ package orient
 func shuffleAVX2(dst *byte, src *byte, dstStep int, srcStep int, blocks int, order *[16]byte) {
 	panic("not amd64")
 }
+func mirrorAVX2(dst *byte, src *byte, n int, order *[16]byte)          { panic("not amd64") }
 func tripleAVX2(dst *byte, src *byte, blocks int, orders *[3][16]byte) { panic("not amd64") }
 func pickQuartersAVX2(dst *byte, src *byte, blocks int, log int)       { panic("not amd64") }
 func spreadQuartersAVX2(dst *byte, src *byte, blocks int, log int)     { panic("not amd64") }

@@ -22,6 +22,10 @@ var mirrorOrders, tripleOrders = func() (mirror [loadBytes + 1][loadBytes]byte, 
 func Mirror(dst, src []byte, size int) {
 	n, done := len(dst), 0
 	src = src[:n]
+	if path >= simd.AVX2 && 64 <= n && n <= 1<<20 && loadBytes%size == 0 {
+		mirrorAVX2(&dst[0], &src[0], n, &mirrorOrders[size])
+		return
+	}
 	if path >= simd.AVX2 && size <= loadBytes {
 		for step := loadBytes / size * size; n-done >= loadBytes; {
 			blocks := shuffleBlocks(n-done, step)

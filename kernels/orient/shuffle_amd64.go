@@ -9,6 +9,11 @@ package orient
 //go:noescape
 func shuffleAVX2(dst *byte, src *byte, dstStep int, srcStep int, blocks int, order *[16]byte)
 
+// mirrorAVX2 reverses the lanes of n ≥ 64 bytes, and reorders each.
+//
+//go:noescape
+func mirrorAVX2(dst *byte, src *byte, n int, order *[16]byte)
+
 // tripleAVX2 makes 48 bytes of each 16.
 //
 //go:noescape

@@ -26,6 +26,40 @@ block:
 	VZEROUPPER
 	RET
 
+// func mirrorAVX2(dst *byte, src *byte, n int, order *[16]byte)
+// Requires: AVX, AVX2, MMX+
+TEXT ·mirrorAVX2(SB), NOSPLIT, $0-32
+	MOVQ           dst+0(FP), AX
+	MOVQ           src+8(FP), CX
+	MOVQ           n+16(FP), DX
+	MOVQ           order+24(FP), BX
+	VBROADCASTI128 (BX), Y0
+	ADDQ           DX, AX
+	XORQ           BX, BX
+	LEAQ           -64(DX), DX
+
+span:
+	MOVQ       AX, SI
+	SUBQ       BX, SI
+	PREFETCHT0 2048(CX)(BX*1)
+	VPERMQ     $0x4e, (CX)(BX*1), Y1
+	VPSHUFB    Y0, Y1, Y1
+	VMOVDQU    Y1, -32(SI)
+	VPERMQ     $0x4e, 32(CX)(BX*1), Y1
+	VPSHUFB    Y0, Y1, Y1
+	VMOVDQU    Y1, -64(SI)
+	CMPQ       BX, DX
+	JGE        done
+	ADDQ       $0x00000040, BX
+	CMPQ       BX, DX
+	JLE        span
+	MOVQ       DX, BX
+	JMP        span
+
+done:
+	VZEROUPPER
+	RET
+
 // func tripleAVX2(dst *byte, src *byte, blocks int, orders *[3][16]byte)
 // Requires: AVX, AVX2
 TEXT ·tripleAVX2(SB), NOSPLIT, $0-32

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
@@ -31,7 +32,8 @@ import (
 // segment is encoded. A member whose encoder differs from the head's uses that of the head (videohead.go).
 type video struct {
 	*levels
-	sums []int // by member: worker.Encoder.Sum, or 0 if it has none
+	sums  []int               // by member: worker.Encoder.Sum, or 0 if it has none
+	turns *semaphore.Weighted // of the encoders that the head runs for others
 }
 
 func newVideo(m *member) *video {

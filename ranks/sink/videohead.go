@@ -29,7 +29,7 @@ import (
 func (s *video) withEncoders(ctx context.Context, work func(context.Context, []raster.FrameEncoder) error) error {
 	const bytesPerPixel = 200 // of x264's frames, and of what it looks ahead at
 	_, available := machine.Memory()
-	turns := semaphore.NewWeighted(max(1, available/2/int64(bytesPerPixel*s.Output.Width*s.Output.Height)))
+	s.turns = semaphore.NewWeighted(max(1, available/2/int64(bytesPerPixel*s.Output.Width*s.Output.Height)))
 
 	g, ctx := errgroup.WithContext(ctx)
 	encoders, begin := make([]raster.FrameEncoder, s.plan.Threads), s.Output.Encodes(ctx)
@@ -43,7 +43,7 @@ func (s *video) withEncoders(ctx context.Context, work func(context.Context, []r
 		}
 		for member := range s.sums {
 			if s.group.IsHead() && !s.encodes(member) {
-				g.Go(func() error { return s.encodeFor(ctx, member, tag, turns) })
+				g.Go(func() error { return s.encodeFor(ctx, member, tag) })
 			}
 		}
 	}
@@ -58,14 +58,14 @@ func (s *video) withEncoders(ctx context.Context, work func(context.Context, []r
 }
 
 // encodeFor encodes the segments of another member's thread.
-func (s *video) encodeFor(ctx context.Context, member int, tag comm.Tag, turns *semaphore.Weighted) error {
+func (s *video) encodeFor(ctx context.Context, member int, tag comm.Tag) error {
 	begin := s.Output.Encodes(ctx)
 	for {
 		b, err := s.group.RecvBytes(ctx, member, tag, math.MaxInt)
 		if err != nil || len(b) == 0 {
 			return err
 		}
-		if turns.Acquire(ctx, 1) != nil {
+		if s.turns.Acquire(ctx, 1) != nil {
 			return context.Cause(ctx)
 		}
 		segment, err := begin(s.cascade.SegmentAt(int(binary.LittleEndian.Uint32(b))))
@@ -77,7 +77,7 @@ func (s *video) encodeFor(ctx context.Context, member int, tag comm.Tag, turns *
 		if err == nil {
 			b, err = segment.End()
 		}
-		turns.Release(1)
+		s.turns.Release(1)
 		if err == nil {
 			err = s.group.Send(ctx, member, tag, b)
 		}

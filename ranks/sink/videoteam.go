@@ -100,6 +100,12 @@ func (s *video) sender(ctx context.Context, g *errgroup.Group, leader int, tag c
 }
 
 func (s *video) encodeTeam(ctx context.Context, t team, tags []comm.Tag) error {
+	if !s.encodes(t.threads[0] / len(tags)) {
+		if s.turns.Acquire(ctx, 1) != nil {
+			return context.Cause(ctx)
+		}
+		defer s.turns.Release(1)
+	}
 	encoder := raster.FrameEncoder{Cascade: s.cascade, Begin: s.Output.Encodes(ctx)}
 	rows := rowbuf.New(s.Output.Height, s.Output.Width*s.Output.PixelBytes())
 	for i, thread := range t.threads {

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"halorun/internal/portable"
+	"halorun/internal/rowbuf"
 	"halorun/kernels/internal/vec"
 )
 
@@ -152,14 +153,7 @@ func (a *bilateralApplier) separate(planes, row []byte, lo, n int) {
 		plane := planes[channel*a.stride:][:n+2*r]
 		first := from - lo + r
 		samples := row[from*c+channel : (to-1)*c+channel+1]
-		inner := plane[first : first+to-from]
-		if c == 1 {
-			copy(inner, samples)
-		} else {
-			for i := range inner {
-				inner[i] = samples[i*c]
-			}
-		}
+		rowbuf.CopyParts(plane[first:], 1, samples, c, 1, to-from)
 		for i := range first {
 			plane[i] = row[vec.Reflect(lo-r+i, a.in.Width)*c+channel]
 		}

@@ -46,11 +46,14 @@ func NewSource(t dtype.Type, bands int, src [][]byte, steps []Position) *Source 
 }
 
 // Run computes the first pixels of dst, which has those of the steps lo to hi-1, and returns their number.
-// It stops near the edges of the input and before the last pixel, and may overwrite later pixels.
+// It stops near the edges of the input, and may overwrite later pixels.
 func (s *Source) Run(dst []byte, start Position, lo, hi int, weights *[32][32][4]float32) (done int) {
 	const block, load = 8, 16
 	size := s.t.Bytes()
-	pixel, n := s.bands*size, hi-lo-1
+	pixel, n := s.bands*size, hi-lo
+	if s.bands == 2 || (s.bands == 3 && size > 1) { // their routine writes four bands
+		n--
+	}
 	lastOffset := (s.height-2)*s.stride + (s.width-1)*pixel - max(0, s.bands-4)*size - load
 	if n < block || s.width < 2 || s.height < 2 || lastOffset < 0 {
 		return 0
@@ -72,9 +75,9 @@ func (s *Source) Run(dst []byte, start Position, lo, hi int, weights *[32][32][4
 		return left
 	}
 
-	_ = dst[(n+1)*pixel-1]
+	_ = dst[(hi-lo)*pixel-1]
 	left := run(0, n/block)
-	if left == 0 && run(n-block, 1) == 0 { // it overlaps the block before
+	if left == 0 && n%block > 0 && run(n-block, 1) == 0 { // it overlaps the block before
 		return n
 	}
 	return (n/block - left) * block

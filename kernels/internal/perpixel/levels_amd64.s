@@ -5,7 +5,7 @@
 #include "textflag.h"
 
 // func extremesAVX2(row *byte, n int) (lowest int, highest int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·extremesAVX2(SB), NOSPLIT, $0-32
 	MOVQ    row+0(FP), AX
 	MOVQ    n+8(FP), CX
@@ -14,13 +14,14 @@ TEXT ·extremesAVX2(SB), NOSPLIT, $0-32
 	VMOVDQA Y0, Y1
 
 block:
-	CMPQ    AX, CX
-	JAE     done
-	VMOVDQU (AX), Y2
-	VPMINUB Y2, Y0, Y0
-	VPMAXUB Y2, Y1, Y1
-	ADDQ    $0x20, AX
-	JMP     block
+	CMPQ       AX, CX
+	JAE        done
+	PREFETCHT0 2048(AX)
+	VMOVDQU    (AX), Y2
+	VPMINUB    Y2, Y0, Y0
+	VPMAXUB    Y2, Y1, Y1
+	ADDQ       $0x20, AX
+	JMP        block
 
 done:
 	VEXTRACTI128 $0x01, Y0, X2
@@ -46,7 +47,7 @@ done:
 	RET
 
 // func extremesAVX512(row *byte, n int) (lowest int, highest int)
-// Requires: AVX, AVX2, AVX512BW, AVX512F
+// Requires: AVX, AVX2, AVX512BW, AVX512F, MMX+
 TEXT ·extremesAVX512(SB), NOSPLIT, $0-32
 	MOVQ      row+0(FP), AX
 	MOVQ      n+8(FP), CX
@@ -55,13 +56,14 @@ TEXT ·extremesAVX512(SB), NOSPLIT, $0-32
 	VMOVDQA64 Z0, Z1
 
 block:
-	CMPQ      AX, CX
-	JAE       done
-	VMOVDQU64 (AX), Z2
-	VPMINUB   Z2, Z0, Z0
-	VPMAXUB   Z2, Z1, Z1
-	ADDQ      $0x40, AX
-	JMP       block
+	CMPQ       AX, CX
+	JAE        done
+	PREFETCHT0 2048(AX)
+	VMOVDQU64  (AX), Z2
+	VPMINUB    Z2, Z0, Z0
+	VPMAXUB    Z2, Z1, Z1
+	ADDQ       $0x40, AX
+	JMP        block
 
 done:
 	VEXTRACTI64X4 $0x01, Z0, Y2

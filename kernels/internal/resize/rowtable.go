@@ -220,8 +220,8 @@ func (t *rowTable) compute(dst, src [][]byte, y int, used []bool, condensed []by
 			lo, hi := t.pixelsOf(b, count)
 			for r, offsets := range t.copies {
 				for i, row := range src[:n] {
-					to, ahead := condensed[i*t.condensed:], vec.Distance(row, src[min(i+1, n-1)])
-					copyPixels(to[r*t.step+lo*t.unit:(r+1)*t.step], row, offsets[lo:hi], t.unit, ahead)
+					to, ahead := condensed[i*t.condensed:][:t.condensed], vec.Distance(row, src[min(i+1, n-1)])
+					copyPixels(to[r*t.step+lo*t.unit:], row, offsets[lo:hi], t.unit, ahead) // later rounds overwrite its excess
 					rows[1][i] = &to[0]
 				}
 			}

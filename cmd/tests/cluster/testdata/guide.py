@@ -75,6 +75,17 @@ def scan(shape: tuple[int, int, int] = (16, 16, 32)) -> None:
     nibabel.save(nibabel.Nifti1Image(organs, affine), "organs.nii.gz")
 
 
+def masks() -> None:
+    """The liver has 480 voxels. The model finds 360 of them, 120 beside them, and a speck of 15."""
+    liver, tumour, model = np.zeros((3, 20, 16, 12), "u1")
+    liver[4:14, 3:11, 4:10] = 1
+    tumour[12:16, 5:8, 6:8] = 1
+    model[4:14, 5:13, 4:10] = 255
+    model[:5, :3, 0] = 255
+    for name, mask in {"liver": liver, "tumour": tumour, "model": model}.items():
+        nibabel.save(nibabel.Nifti1Image(mask, np.diag([0.7, 0.7, 2.5, 1])), f"{name}.nii.gz")
+
+
 if __name__ == "__main__":
     page = sys.argv[1]
     if page == "microscopy":
@@ -82,5 +93,6 @@ if __name__ == "__main__":
         slices()
     elif page == "radiology":
         scan()
+        masks()
     elif page == "maps":
         sentinel()

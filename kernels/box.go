@@ -130,7 +130,7 @@ func (b largeBox) levels() int {
 	return n
 }
 
-// ends returns the number of buffers for the ends of groups.
+// ends returns the number of buffers for the ends of groups: one for each row of a block.
 func (b largeBox) ends() int {
 	return min(b.size, max(convolve.LargeBoxRows, b.size/8)) * vec.OneIf(b.Type.IsFloat())
 }

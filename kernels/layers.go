@@ -74,7 +74,7 @@ func (l *layered) scratchBytes(Shape) int64 {
 	if l.Average != nil {
 		bytes += l.averages.Memory() * 3 / 2 // strips overlap
 	}
-	return bytes
+	return bytes - bytes%int64(l.in.RowBytes()) // whole rows; Stage.Memory adds stepBytes for the rest
 }
 
 // samples implements sampler. Work counts bytes, and a sample of the second layer has four.

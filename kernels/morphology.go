@@ -209,7 +209,7 @@ func (m morphologicalDifference) keptRows(in Shape) int {
 	}
 	inner := min(m.block(in)+m.Height-1, in.Height)
 	if in.RowBytes() <= shortRow {
-		inner *= 2 // see window.extend
+		inner *= 3 // see window.extend
 	}
 	return m.block(in) + inner
 }
@@ -257,6 +257,7 @@ func (m morphologicalDifference) chain(steps []bool, in Shape) *extremesChain {
 		c.result = makeRows(Shape{in.Width, m.block(in), in.Channels})
 	}
 	c.inner = window{puller: puller{height: in.Height, fill: c.first}, stride: vec.Stride(in.RowBytes()), rowBytes: in.RowBytes()}
+	c.inner.packs = in.RowBytes() <= shortRow
 	return c
 }
 

@@ -3,6 +3,7 @@ package kernels
 import (
 	"slices"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/internal/vec"
 	"halorun/kernels/simd"
 )
@@ -134,6 +135,7 @@ func blockOf(s Stage) int {
 		widest = max(widest, step.Out.RowBytes())
 		reach = max(reach, step.reads(1)/2)
 	}
+	// A large filter starts its sums again for each block, so blocks grow with its reach.
 	block := min(max(1, blockBytes/widest, min(8*reach, 32), reach/4), 256)
 	if s.Rearrange != nil {
 		block = max(block, 64) // so that blocks of a turned image are not much longer than wide
@@ -341,17 +343,14 @@ func (w *window) extend(n int) {
 	w.rows = w.rows[:n]
 }
 
-// joined returns rows of one length as one slice, or nil unless they are adjacent in memory and fit into the cache.
+// joined returns rows as one slice, or nil unless they are adjacent in memory.
 func joined(rows [][]byte) []byte {
-	if len(rows) < 2 || len(rows)*len(rows[0]) > stepBytes || cap(rows[0]) < len(rows)*len(rows[0]) {
+	const mostBytes = 1 << 20 // for a call of assembly, which cannot be preempted
+	if len(rows) < 2 || len(rows[0]) == 0 || len(rows)*len(rows[0]) > mostBytes {
 		return nil
 	}
-	for i, row := range rows {
-		if vec.Distance(rows[0], row) != i*len(row) {
-			return nil
-		}
-	}
-	return rows[0][:len(rows)*len(rows[0])]
+	all, _ := rowbuf.Contiguous(rows, len(rows[0]))
+	return all
 }
 
 // drop drops the first n rows.

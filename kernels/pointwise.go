@@ -51,10 +51,10 @@ func (p pointwise) beside() int             { return 0 }
 func (p pointwise) Border() Border          { return BorderNone }
 func (p pointwise) Bind(Shape) Applier      { return p }
 
-// Apply implements Applier.
 // joinsRows marks an op that is faster for adjacent rows.
 func (pointwise) joinsRows() {}
 
+// Apply implements Applier.
 func (p pointwise) Apply(dst, src [][]byte, _ Rows) {
 	if to, from := joined(dst), joined(src); to != nil && from != nil {
 		p.row(to, from)

@@ -85,7 +85,7 @@ func (r *Reader) use(ctx context.Context, at position, do func(context.Context, 
 func (r *Reader) interpreters() *interpreters {
 	readers.Lock()
 	defer readers.Unlock()
-	key := [3]string{r.Name, r.Python, unsafe.String(unsafe.SliceData(r.Source), len(r.Source))} // no copy for each frame
+	key := [3]string{r.Name, r.Python, unsafe.String(unsafe.SliceData(r.Source), len(r.Source))} // Source never changes
 	if readers.of == nil {
 		readers.of = make(map[[3]string]*interpreters)
 	}

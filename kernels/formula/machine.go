@@ -52,7 +52,8 @@ func (p *Program) NewMachine() *Machine {
 		c.expression(output, steps)
 	}
 	pixels := min(mostPixels, allValues/c.count/block*block+block)
-	if c.input >= 0 { // one instruction reads the image and another writes it; in short turns, their prefetches overlap
+	// One instruction reads the image and another writes it. In short turns, their prefetches overlap.
+	if c.input >= 0 {
 		pixels = min(pixels, mostPixels/2)
 	}
 	c.strips = slices.Collect(slices.Chunk(make([]float32, c.count*pixels), pixels))

@@ -20,9 +20,10 @@ var mirrorOrders, tripleOrders = func() (mirror [loadBytes + 1][loadBytes]byte, 
 
 // Mirror fills dst with the pixels of src in reverse order. The rows must not overlap.
 func Mirror(dst, src []byte, size int) {
+	const block, most = 64, 1 << 20 // bytes for mirrorAVX2, which cannot be preempted
 	n, done := len(dst), 0
 	src = src[:n]
-	if path >= simd.AVX2 && 64 <= n && n <= 1<<20 && loadBytes%size == 0 {
+	if path >= simd.AVX2 && block <= n && n <= most && loadBytes%size == 0 {
 		mirrorAVX2(&dst[0], &src[0], n, &mirrorOrders[size])
 		return
 	}

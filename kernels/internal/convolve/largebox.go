@@ -8,7 +8,7 @@ import (
 
 const (
 	BoxRadix     = 4  // sums of one level that make a sum of the next level
-	LargeBoxRows = 32 // of results at a time
+	LargeBoxRows = 32 // of results at a time, at least
 	BoxRoundings = 40 // at most, along a row
 )
 

@@ -23,7 +23,8 @@ type floatRow struct {
 	sums        func(dst, src []byte, pixels vec.Span) // the portable code
 	inner       vec.Span
 	wanted      vec.Span // the pixels that are computed
-	// For blocks: their routine, number, and the pixels and taps of each; where they read and write; and their weights.
+	// For blocks: their routine, number, and the pixels and taps of each;
+	// where they read and write; and their weights.
 	run                 blockRoutine
 	count, pixels, taps int
 	starts              []int32
@@ -116,11 +117,13 @@ func (f *floatRow) fillWeights(step, before, after int) []uint32 {
 	lanes := f.code.lanes
 	size := (before + f.taps + after) * lanes
 	f.table, f.starts = vec.Aligned(4*f.count*size), make([]int32, f.count*(f.pixels+1))
+	for b := range f.count {
+		f.starts[b*(f.pixels+1)+f.pixels] = int32(f.firstOf(b) * f.bands * 4)
+	}
 	for i := range f.count * f.pixels {
 		b := i / f.pixels
 		first, weights := f.Of(f.firstOf(b) + i%f.pixels)
 		f.starts[i+b] = int32(first * f.bands * f.size)
-		f.starts[i+b+1] = int32(f.firstOf(b) * f.bands * 4) // stays after the block's last pixel
 		block := dtype.View[float32](f.table)[b*size+before*lanes+i%f.pixels*step:]
 		for j := range f.taps {
 			var weight float32
@@ -169,11 +172,14 @@ func (f *floatRow) compute(dst, src [][]byte, y int, used []bool) {
 	strip := 1 + stripBytes/max(1, size)
 	ends := [...]vec.Span{vec.Span{Hi: lo}.Intersect(f.wanted), vec.Span{Lo: f.inner.Hi, Hi: f.Out}.Intersect(f.wanted)}
 	eachGroup(dst, src, y, used, func(dst, src [groupRows][]byte, n int) {
+		for i := range n {
+			_, _ = dst[i][f.Out*result-1], src[i][f.In*f.bands*f.size-1] // the assembly does not check
+		}
 		for b := 0; b < f.count && f.run != nil; b += strip {
 			f.run(groupOf(dst[:n], src[:]), &f.starts[b*starts], &f.table[b*size], min(strip, f.count-b), f.taps, f.bands*f.size)
 		}
 		for i := range n {
-			to, from := dst[i][:f.Out*result], src[i][:f.In*f.bands*f.size] // the assembly does not check
+			to, from := dst[i], src[i]
 			if f.run == nil && f.count > 0 {
 				f.code.manyBands(&to[lo*result], &from[0], &f.Weights[0], &f.First[lo], &f.Ends[lo], f.count, f.bands)
 			}
@@ -194,6 +200,9 @@ func (f floatRow) part(out vec.Span) *floatRow {
 	}
 	inner := out.Shifted(-f.inner.Lo).Clamp(f.inner.Len())
 	lo, hi := min(inner.Lo/f.pixels, f.count), min((inner.Hi+f.pixels-1)/f.pixels, f.count)
+	if inner.Len() == 0 { // the spare lanes of a block would overwrite another part
+		lo = hi
+	}
 	size, starts := len(f.table)/f.count, len(f.starts)/f.count
 	f.table, f.starts = f.table[lo*size:hi*size], f.starts[lo*starts:hi*starts]
 	f.inner, f.count = vec.Span{Lo: lo * f.pixels, Hi: hi * f.pixels}.Clamp(f.inner.Len()).Shifted(f.inner.Lo), hi-lo

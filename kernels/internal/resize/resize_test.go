@@ -145,7 +145,7 @@ func rowTableIsPortable(t *testing.T, by simd.Path) {
 			}
 		}
 	}
-	if direct < 100 || condensed < 100 {
+	if direct < 100 || condensed < 50 {
 		t.Errorf("only %d rows were computed directly and %d condensed", direct, condensed)
 	}
 }

@@ -203,7 +203,8 @@ func (t *rowTable) fill(w windows, at func(i int) int, length, bands, picks int)
 	return true
 }
 
-// stripBytes is the part of a table for one call of assembly. It fits into the first-level cache.
+// stripBytes is the part of a table for one call of assembly. It stays in the first-level cache
+// while a dotRoutine computes the rows of a group in turn.
 const stripBytes = 16 << 10
 
 // compute computes the rows from row y on. used says whether a row is needed; nil: all are.

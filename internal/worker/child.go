@@ -31,6 +31,10 @@ type child struct {
 	spare func() bool // undoes endWith, and reports whether that was in time
 }
 
+// EncoderKilled is called when another process or the kernel has killed an encoder. If it returns,
+// the encoder's call fails. Set it before any Encoder is used.
+var EncoderKilled = func() {}
+
 func startChild(cmd *exec.Cmd) (_ *child, err error) {
 	c := &child{cmd: cmd, ended: sync.OnceValue(cmd.Wait)}
 	cmd.Stderr, cmd.Env, cmd.WaitDelay = &c.stderr, secret.CommandEnviron(), exitTime
@@ -72,8 +76,16 @@ func (c *child) wait(broken error) error {
 	if err == nil {
 		return nil
 	}
+	if broken != nil && c.ctx.Err() == nil && c.wasKilled() {
+		EncoderKilled()
+	}
 	reason, _, _ := strings.Cut(c.stderr.String(), "\n")
 	return cmp.Or(context.Cause(c.ctx), notice.Because(err, "encode the video: %s", cmp.Or(reason, err.Error())))
+}
+
+func (c *child) wasKilled() bool {
+	state := c.cmd.ProcessState
+	return state != nil && state.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL
 }
 
 func (c *child) write(b []byte) error {

@@ -5,8 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"halorun/comm"
@@ -48,10 +51,18 @@ func rankMain(ctx context.Context, began time.Time) error {
 		return err
 	}
 	defer self.Detach()
+	worker.EncoderKilled = dieWithEncoder
 	if spec.Folder == nil || !spec.Folder.Serves { // idle ranks of a server must not wake up
 		go reportStalls(self)
 	}
 	return spec.Work(ctx, self, began, meter.Probe{})
+}
+
+// dieWithEncoder ends this rank, so that the launcher replaces it. The frames that the encoder had
+// taken are gone, and only a new epoch computes them again.
+func dieWithEncoder() {
+	fmt.Fprintln(os.Stderr, "halorun: a video's encoder was killed, so its rank ends too")
+	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL) // if that fails, the job reports the encoder
 }
 
 // Work does the work of a rank that has attached. The probe applies unless the job injects failures.

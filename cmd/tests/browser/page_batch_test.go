@@ -183,4 +183,8 @@ func TestPageCrops(t *testing.T) {
 	b.press("Put on a canvas")
 	b.awaitCommand("thumbnail:canvas=1000x1000,value=white")
 	b.await(`document.querySelector("#expected").textContent.startsWith("1000 × 1000")`)
+	b.await(`document.activeElement.matches("h3") && document.activeElement.textContent === "Put on a canvas"`)
+	b.await(`document.querySelector("#steps > li:last-child input").value === "1000x1000"`)
+	b.do(chromedp.KeyEvent(kb.Enter, chromedp.KeyModifiers(kb.ModifierCtrl)))
+	b.await(finished)
 }

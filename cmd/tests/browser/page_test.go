@@ -142,7 +142,8 @@ func TestPageWithKeyboard(t *testing.T) {
 	b.await(previewed)
 	evaluate[any](b, "void scrollTo(0, 0)")
 	b.save("phone")
-	b.tabTo("Convert 1 image")
+	b.do(chromedp.KeyEvent(kb.Tab + kb.Tab + kb.Enter)) // past the step's Remove
+	b.await(`document.activeElement.innerText === "Convert 1 image"`)
 	b.do(chromedp.KeyEvent(kb.Enter))
 	b.await(finished)
 	b.tabTo("Download camera.png")

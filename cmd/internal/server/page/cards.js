@@ -1,11 +1,9 @@
 // Cards with an example picture for each operation.
 import { element } from "./dom.js";
-import { operation, operations } from "./operations.js";
+import { canvas, operation, operations } from "./operations.js";
 
 // Most people come for these, so they and their group stand first.
 const first = ["resize", "crop", "rotate", "unsharp"];
-
-const canvas = { label: "Put on a canvas", doc: "fits the image into a box of one colour", args: { canvas: "1000x1000", value: "white" } };
 
 // cards returns all operations in their groups. The first group is open.
 export function cards(choose) {

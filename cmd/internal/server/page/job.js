@@ -167,6 +167,6 @@ export class Job {
 
 // labelsOfOrder names the operations in the parameters of a job.
 function labelsOfOrder(order) {
-  const names = new URLSearchParams(order).getAll("op").map((op) => ({ name: op.split(":")[0] }));
+  const names = new URLSearchParams(order).getAll("op").map((op) => ({ name: op.split(":")[0], args: { canvas: op.match(/canvas=(\w+)/)?.[1] } }));
   return labelsOf(known(names)) || "no steps";
 }

@@ -95,7 +95,17 @@ function picturesChanged() {
 }
 
 // The button stays the same element, because a field that loses the focus to it may change the pictures.
-const convertButton = element("button", { type: "button", class: "main", onclick: () => attempt(convert) });
+const convertButton = element("button", {
+  type: "button", class: "main", title: "Ctrl+Enter", "aria-keyshortcuts": "Control+Enter", onclick: () => attempt(convert),
+});
+
+/** @param {KeyboardEvent} event */
+function convertByKey(event) {
+  if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey) || document.querySelector("#pictures[hidden], dialog[open]")) return;
+  event.preventDefault();
+  convertButton.focus(); // a field takes its value when it loses the focus
+  convertButton.click();
+}
 
 let converting = false;
 
@@ -103,6 +113,7 @@ function showConvert() {
   const n = selected().length;
   convertButton.textContent = n === 0 ? "Convert" : `Convert ${count(n, "image")}`;
   convertButton.disabled = n === 0 || converting;
+  byId("to-convert").hidden = n === 0;
   if (!convertButton.isConnected) byId("convert").append(convertButton);
 }
 
@@ -157,6 +168,8 @@ async function start() {
   onPictures(picturesChanged);
   await loadPictures();
   addEventListener("focus", () => attempt(loadPictures));
+  addEventListener("keydown", convertByKey);
+  byId("to-convert").onclick = () => convertButton.focus();
   addEventListener("hashchange", showSection);
   showSection();
   showSteps();

@@ -34,6 +34,19 @@ export function newStep(name) {
   return { name, args };
 }
 
+export const canvas = { label: "Put on a canvas", doc: "fits the image into a box of one colour", args: { canvas: "1000x1000", value: "white" } };
+
+/**
+ * definitionOf returns the operation of a step. A thumbnail on a canvas has its own name, and its canvas first.
+ * @param {Step} step
+ */
+export function definitionOf({ name, args }) {
+  const d = operation(name);
+  if (name !== "thumbnail" || !args.canvas) return d;
+  const first = Object.keys(canvas.args).map((key) => parameter(name, key));
+  return { ...d, label: canvas.label, params: [...new Set([...first, ...d.params])] };
+}
+
 export const parameter = (name, key) => operation(name).params.find((p) => p.name === key);
 
 // samples says whether the picture in view has more than 8 bits.
@@ -90,4 +103,4 @@ export function textOf(step, contentOf, needed = neededInRequest) {
 // known returns the steps that the server still knows.
 export const known = (steps) => (steps ?? []).filter((s) => operation(s.name));
 
-export const labelsOf = (steps) => steps.map((s) => operation(s.name).label).join(", ");
+export const labelsOf = (steps) => steps.map((s) => definitionOf(s).label).join(", ");

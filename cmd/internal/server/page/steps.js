@@ -1,7 +1,7 @@
 // The list of steps: their order and their controls.
 import { control } from "./controls.js";
 import { byId, element } from "./dom.js";
-import { argument, newStep, operation, setArgument } from "./operations.js";
+import { argument, definitionOf, newStep, setArgument } from "./operations.js";
 import { suited } from "./suit.js";
 
 export const steps = [];
@@ -21,6 +21,7 @@ export function addStep(name, args) {
   steps.push(args ? { name, args: { ...args } } : newStep(name));
   show();
   changed();
+  byId("steps").lastElementChild.querySelector("h3").focus({ preventScroll: true });
   byId("steps").lastElementChild.scrollIntoView({ block: "nearest" });
 }
 
@@ -75,13 +76,13 @@ export function show() {
     return;
   }
   byId("steps").replaceChildren(...steps.map((step, i) => {
-    const d = operation(step.name);
+    const d = definitionOf(step);
     const button = (kind, text, disabled, act) =>
       element("button", { type: "button", class: `icon ${kind}`, disabled, "aria-label": `${text}: ${d.label}`, title: text, onclick: act });
     const controls = controlsOf(step, d.params.map((p) => suited(p, step.args[p.name])).filter(Boolean));
     return element("li", {},
       element("div", { class: "title" },
-        element("h3", {}, d.label),
+        element("h3", { tabindex: -1 }, d.label),
         button("up", "Move up", i === 0, () => move(i, -1)),
         button("down", "Move down", i === steps.length - 1, () => move(i, 1)),
         button("remove", "Remove", false, () => remove(i))),

@@ -54,6 +54,28 @@ func LogAxis(label string, most int, values ...float64) Axis {
 	return a
 }
 
+// CountAxis returns a logarithmic axis with a mark at each count. Where labels would touch, the
+// count that is given first gets one.
+func CountAxis(label string, counts ...float64) Axis {
+	const digit = 0.025 // of the axis
+	a := LogAxis(label, 1, counts...)
+	a.Ticks = nil
+	for _, count := range counts {
+		if slices.ContainsFunc(a.Ticks, func(t Tick) bool { return t.At == count }) {
+			continue
+		}
+		tick := Tick{count, strconv.Itoa(int(count))}
+		touches := func(t Tick) bool {
+			return t.Label != "" && math.Abs(a.place(t.At)-a.place(count)) < digit*float64(len(t.Label+tick.Label)+1)/2
+		}
+		if slices.ContainsFunc(a.Ticks, touches) {
+			tick.Label = ""
+		}
+		a.Ticks = append(a.Ticks, tick)
+	}
+	return a
+}
+
 func powerOfTwo(e float64) string {
 	if e < 0 {
 		return "1/" + strconv.FormatFloat(math.Exp2(-e), 'f', -1, 64)

@@ -8,6 +8,7 @@ import (
 	"image/png"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -111,6 +112,14 @@ func TestAxes(t *testing.T) {
 	}
 	if a := LogAxis("ranks", 11, 0.3, 6); a.Lo != 0.25 || a.Hi != 8 || a.Ticks[0].Label != "1/4" || a.Ticks[5].Label != "8" {
 		t.Errorf("%+v", a)
+	}
+}
+
+func TestEachCountHasATick(t *testing.T) {
+	got := CountAxis("ranks", 1, 3, 6, 63, 3, 64, 1024).Ticks
+	want := []Tick{{1, "1"}, {3, "3"}, {6, "6"}, {63, "63"}, {64, ""}, {1024, "1024"}}
+	if !slices.Equal(got, want) {
+		t.Errorf("%v, want %v", got, want)
 	}
 }
 

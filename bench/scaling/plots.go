@@ -15,7 +15,7 @@ type plot struct {
 	*plots.Plot
 }
 
-const mostLabels = 11 // labels on an axis of ranks
+const mostLabels = 11 // on the axis of speed-ups
 
 func (s *Study) plots() []plot {
 	names := plotNames()
@@ -123,7 +123,7 @@ func (s *Study) speedupPlot(title string, mostRanks int) *plots.Plot {
 	c := s.curve(mostRanks, func(p Point, wall float64) float64 { v, _ := s.gain(p, wall); return v },
 		func(f Forecast) float64 { return f.Speedup })
 	ranks := slices.Concat(c.ranks, c.ahead)
-	x := plots.LogAxis("number of ranks", mostLabels, ranks...)
+	x := plots.CountAxis("number of ranks", ranks...)
 	ideal := plots.Line{Style: idealStyle}
 	for _, r := range []float64{x.Lo, x.Hi} {
 		ideal.X, ideal.Y = append(ideal.X, r), append(ideal.Y, r/float64(s.Base))
@@ -143,7 +143,7 @@ func (s *Study) efficiencyPlot(mostRanks int) *plots.Plot {
 	c := s.curve(mostRanks, func(p Point, wall float64) float64 { _, v := s.gain(p, wall); return 100 * v },
 		func(f Forecast) float64 { return 100 * f.Efficiency })
 	ranks := slices.Concat(c.ranks, c.ahead)
-	x := plots.LogAxis("number of ranks", mostLabels, ranks...)
+	x := plots.CountAxis("number of ranks", ranks...)
 	ideal := plots.Line{Style: idealStyle, X: []float64{x.Lo, x.Hi}, Y: []float64{100, 100}}
 	most := 100.0
 	for _, v := range slices.Concat(c.high, c.forecast) {

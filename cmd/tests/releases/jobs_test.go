@@ -92,6 +92,9 @@ var samples = []sample{
 	{7, "coronal.nii.gz", "convert --pixel-size 1,1,2mm --reslice LIP,1.5mm in/volume.zarr OUT flip:z", early},
 	{7, "round.png", "convert in/a.ppm OUT crop:ratio=16:9 tophat:size=9,shape=ellipse", ""},
 	{7, "weighted.csv", "measure --weights area in/dates/1.npy in/fields.geojson OUT", ""},
+
+	{8, "chosen", "convert --exclude 1.npy --format tif in/dates/*.npy OUT/ pyrdown", ""},
+	{8, "flipped.ppm", "convert --tile-rows 4 in/a.ppm OUT flip:y blur:size=5", midway},
 }
 
 // revised lists the unfinished jobs that start again, because a revision has changed since their
@@ -167,6 +170,6 @@ func (w workspace) mustResume(line string) {
 	w.Helper()
 	r := w.report(line)
 	if harness.Restored(r) == 0 && (r.Images == nil || r.Images.Resumed == 0) {
-		w.Errorf("%s has used none of the checkpoints of %s; see Releases in CONTRIBUTING.md", line, w.release)
+		w.Errorf("%s has used none of the checkpoints of %s; see docs/contributing/releases.md", line, w.release)
 	}
 }

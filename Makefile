@@ -1,4 +1,4 @@
-# 'make help' lists the targets, and CONTRIBUTING.md explains them.
+# 'make help' lists the targets, and docs/contributing explains them.
 # 'build', 'test' and 'install' must work with the tools of macOS: make 3.81, and BSD's commands.
 
 GO  ?= go

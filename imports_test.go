@@ -14,7 +14,8 @@ import (
 	"testing"
 )
 
-// rooms lists the rooms of docs/design.md from top to bottom. A package belongs to the longest
+// rooms lists the rooms of docs/contributing/internals.md from top to bottom.
+// A package belongs to the longest
 // folder here that contains it.
 var rooms = []string{
 	"cmd", "cmd/internal/server", "cmd/internal/convert", "bench",

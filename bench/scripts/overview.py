@@ -1,11 +1,11 @@
-"""Sums up the tables of docs/benchmarks.md: as its first table, and as the README's plot of whole jobs."""
+"""Sums up the tables of docs/benchmarks: for docs/benchmarks.md, and as the README's plots."""
 import re
 from statistics import geometric_mean
 
 from tables import ratio
 
-# The rows of the first table: a heading of the page, a peer, and the tables that compare with it.
-AREAS = [("Simulated hosts", "dask", ["dask"]),
+# The rows of the first table: a heading in the pages, a peer, and the tables that compare with it.
+AREAS = [("Beside dask.distributed", "dask", ["dask"]),
          ("Large kernels", "OpenCV", ["large-kernels"]),
          ("Photographs", "libvips", ["photos", "folders", "products"]),
          ("Whole jobs", "libvips", ["jobs", "deep-jobs"]),
@@ -52,62 +52,85 @@ def time_ratios(table: str, peer: str) -> list[float]:
     return [float(match[1]) for match in found if match]
 
 
-def link(heading: str) -> str:
-    return f"[{heading}](#{re.sub('[^a-z0-9-]', '', heading.lower().replace(' ', '-'))})"
+def link(heading: str, pages: dict[str, str]) -> str:
+    path = {found: path for path, page in pages.items() for found in re.findall(r"## (.*)", page)}[heading]
+    return f"[{heading}]({path}#{re.sub('[^a-z0-9-]', '', heading.lower().replace(' ', '-'))})"
 
 
 def is_tie(value: float) -> bool:
     return round(abs(value - 1), 2) <= TIE
 
 
-def results(page: str) -> str:
-    lines = ["| section | beside | time ratio, geometric mean | won | tied | lost |", "| --- " * 6 + "|"]
+def results(pages: dict[str, str]) -> str:
+    page = "".join(pages.values())
+    lines = ["| kind of job | the peer | Halorun's time ÷ the peer's | jobs won | tied | lost |", "| --- " * 6 + "|"]
     for heading, peer, tables in AREAS:
         if found := [max(value, 0.01) for name in tables for value in time_ratios(table_of(page, name), peer)]:
             won, tied = sum(value < 1 and not is_tie(value) for value in found), sum(map(is_tie, found))
-            lines.append(f"| {link(heading)} | {peer} | {ratio(geometric_mean(found), 1)} | {won} | {tied} | {len(found) - won - tied} |")
-    return "\n".join([*lines, "", *losses(page)])
+            lines.append(f"| {link(heading, pages)} | {peer} | {ratio(geometric_mean(found), 1)} | {won} | {tied} | {len(found) - won - tied} |")
+    return "\n".join([*lines, "", "These sections have rows in which Halorun needs more time, memory or disk:", "", *losses(pages)])
 
 
-def losses(page: str) -> list[str]:
+def losses(pages: dict[str, str]) -> list[str]:
     """Returns a table of all sections with bold figures that are not ties."""
-    lines = ["| losses in time, memory or size, also to a floor | rows | the worst | its factor |", "| --- " * 4 + "|"]
-    for heading, text in re.findall(r"^##+ (.*)\n((?:(?!##).*\n)*)", page, re.MULTILINE):
+    lines = ["| section | rows lost | the worst row | lost by a factor of |", "| --- " * 4 + "|"]
+    for heading, text in re.findall(r"^##+ (.*)\n((?:(?!##).*\n)*)", "".join(pages.values()), re.MULTILINE):
         lost, job = [], ""
         for label, row in re.findall(r"^\| (.*?) \|(.*)", text, re.MULTILINE):
             job = job if label[:1] in "…" else label
             if bold := [max(float(v), 0.01) for v in re.findall(r"\*\*(\d+\.\d+)\*\*", row) if not is_tie(float(v))]:
                 lost.append((max(*bold, 1 / min(bold)), job if job == label else f"{job} {label}".strip()))
         if lost:
-            lines.append(f"| {link(heading)} | {len(lost)} | {max(lost)[1]} | {max(lost)[0]:.1f} |")
+            lines.append(f"| {link(heading, pages)} | {len(lost)} | {max(lost)[1]} | {max(lost)[0]:.1f} |")
     return lines
 
 
 def times(page: str, table: str, start: str) -> list[tuple[str, str]]:
-    """Returns number and unit of Halorun's time and of the peer's, or nothing if the section failed."""
+    """Returns number and unit of each time in a row, or nothing if the section failed."""
     row = re.search(rf"^\| {start}.*", table_of(page, table), re.MULTILINE)
-    return re.findall(r"([\d.]+) (m?s)\b", row[0])[:2] if row else []
+    return re.findall(r"([\d.]+) (m?s)\b", row[0]) if row else []
 
 
-def bars(label: str, pair: list[tuple[str, str]], x: int, y: int) -> list[str]:
+def bars(label: str, pair: list[tuple[str, str]], x: int, y: int, longest: float = 0) -> list[str]:
     shapes = [f'<text x="{x}" y="{y}">{label}</text>']
     seconds = [float(number) * SECONDS[unit] for number, unit in pair]
     for (number, unit), value, colour in zip(pair, seconds, (OWN, PEER)):
-        width = round(BAR * value / max(seconds))
+        width = round(BAR * value / max(longest, *seconds))
         y += 15
         shapes.append(f'<rect x="{x}" y="{y - 9}" width="{width}" height="12" fill="{colour}"/>')
         shapes.append(f'<text x="{x + width + 6}" y="{y + 1}" font-size="12">{number} {unit}</text>')
     return shapes
 
 
+def title(peer: str, x: int) -> str:
+    return (f'<text x="{x}" y="24" font-size="16" font-weight="bold" fill="#59636e">'
+            f'<tspan fill="{OWN}">Halorun</tspan> and {peer}</text>')
+
+
+def svg(shapes: list[str], lines: int) -> str:
+    size = f"0 0 {PANEL * len(JOBS)} {41 + lines * JOB}"
+    return "\n".join([f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="{size}" font-family="sans-serif" font-size="14">',
+                      '<rect width="100%" height="100%" fill="white"/>', *shapes, "</svg>\n"])
+
+
 def plot(page: str) -> str:
     """Returns an SVG with a panel for each peer."""
-    shapes = [f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {PANEL * len(JOBS)} 215" font-family="sans-serif" font-size="14">',
-              '<rect width="100%" height="100%" fill="white"/>']
+    shapes = []
     for column, (peer, jobs) in enumerate(JOBS.items()):
         x = 16 + column * PANEL
-        shapes.append(f'<text x="{x}" y="24" font-size="16" font-weight="bold" fill="#59636e">'
-                      f'<tspan fill="{OWN}">Halorun</tspan> and {peer}</text>')
+        shapes.append(title(peer, x))
         for line, (label, table, start) in enumerate(jobs):
-            shapes += bars(label, times(page, table, start), x, 52 + line * JOB)
-    return "\n".join([*shapes, "</svg>\n"])
+            shapes += bars(label, times(page, table, start)[:2], x, 52 + line * JOB)
+    return svg(shapes, 3)
+
+
+def hosts_plot(page: str) -> str:
+    """Returns an SVG with the times of two jobs on more and more hosts. The bars of a job have one scale."""
+    shapes = []
+    for x, job, name in (16, "Gaussian", "Gaussian blur"), (466, "function", "a Python function"):
+        own, dask = (times(page, "dask", f"{job}, {program}") for program in ("Halorun", "dask"))
+        longest = max((float(number) * SECONDS[unit] for number, unit in own + dask), default=0)
+        shapes.append(title(f"dask: {name}", x))
+        for line, pair in enumerate(zip(own, dask)):
+            shapes += bars(f"{2**line} hosts" if line else "1 host", list(pair), x, 52 + line * JOB, longest)
+    return svg(shapes, 4)

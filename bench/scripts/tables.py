@@ -1,4 +1,4 @@
-"""Prints figures as the Markdown tables of docs/benchmarks.md."""
+"""Prints figures as the Markdown tables of docs/benchmarks."""
 import re
 import subprocess
 

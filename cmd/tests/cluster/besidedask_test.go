@@ -12,14 +12,13 @@ import (
 	"time"
 
 	"halorun/bench"
-	"halorun/bench/plots"
 	"halorun/cmd/tests/harness"
 	"halorun/internal/testutil/testsample"
 )
 
 // BenchmarkBesideDask prints the times of two jobs on 1 to 8 hosts of 0.2 cores each, without their
 // start, for Halorun and dask.distributed. It needs root and two idle cores. PEER_DASK names an
-// environment with dask, and HALORUN_BENCH_PLOT an SVG file for the speed-up.
+// environment with dask.
 func BenchmarkBesideDask(b *testing.B) {
 	testsample.Need(b, cmp.Or(os.Getenv("PEER_DASK"), "PEER_DASK")+"/bin/python")
 	l := harness.NewInstalledLab(b, 8)
@@ -74,7 +73,7 @@ func BenchmarkBesideDask(b *testing.B) {
 		return seconds
 	})
 	if !b.Failed() {
-		showBesideDask(b, own, dask, control)
+		showBesideDask(own, dask, control)
 	}
 }
 
@@ -118,38 +117,18 @@ func onOneToEight(hosts []string, measure func(hosts []string) [2]float64) (all 
 	return all
 }
 
-func showBesideDask(b *testing.B, own, dask [4]runs, control runs) {
-	hosts := []float64{1, 2, 4, 8}
-	plot := plots.Plot{
-		Title: "Speed-up in a scale model", X: plots.LogAxis("hosts", 8, hosts...), Y: plots.LogAxis("speed-up", 8, hosts...),
-		Lines: []plots.Line{{Style: plots.Style{Name: "ideal", Colour: plots.DarkGrey, Width: 1, Dashes: []float64{1.5, 2}}, X: hosts, Y: hosts}},
-		Notes: []string{"Each host is a network namespace with 0.2 cores. Times are without the start."},
-	}
+func showBesideDask(own, dask [4]runs, control runs) {
 	fmt.Println("\n| job | 1 host | 2 hosts | 4 hosts | 8 hosts | speed-up | time ratio on 8 |\n| --- | --- | --- | --- | --- | --- | --- |")
 	for job, name := range daskJobs {
-		add := func(program string, colour plots.Colour, seconds [4]runs, ratio string) {
-			line := plots.Line{Style: plots.Style{Name: name + ", " + program, Colour: colour, Width: 1.4, Marker: plots.Disc}, X: hosts}
-			if job == 1 {
-				line.Marker, line.Dashes = plots.Square, []float64{5, 3}
-			}
-			fmt.Printf("| %s", line.Name)
+		add := func(program string, seconds [4]runs, ratio string) {
+			fmt.Printf("| %s, %s", name, program)
 			for _, s := range seconds {
-				line.Y = append(line.Y, bench.Median(seconds[0][job])/bench.Median(s[job]))
 				fmt.Print(" | ", spread(s[job]))
 			}
-			fmt.Printf(" | %.1f | %s |\n", line.Y[3], ratio)
-			plot.Lines = append(plot.Lines, line)
+			fmt.Printf(" | %.1f | %s |\n", bench.Median(seconds[0][job])/bench.Median(seconds[3][job]), ratio)
 		}
-		add("Halorun", plots.Blue, own, "")
-		add("dask", plots.Vermillion, dask, fmt.Sprintf("%.2f", bench.Median(own[3][job])/bench.Median(dask[3][job])))
+		add("Halorun", own, "")
+		add("dask", dask, fmt.Sprintf("%.2f", bench.Median(own[3][job])/bench.Median(dask[3][job])))
 		fmt.Printf("| %s, control | | | | %s | %.1f | |\n", name, spread(control[job]), bench.Median(own[0][job])/bench.Median(control[job]))
-	}
-
-	svg, err := plot.SVG()
-	if path := os.Getenv("HALORUN_BENCH_PLOT"); err == nil && path != "" {
-		err = os.WriteFile(path, svg, 0o666)
-	}
-	if err != nil {
-		b.Fatal(err)
 	}
 }

@@ -306,3 +306,15 @@ func TestServePage(t *testing.T) {
 		}
 	}
 }
+
+// TestReadme runs the transcript of the README, and takes node2 off the network during its first job.
+// Unlike in other pages, the message must have the words that are shown. A busy machine may add others.
+func TestReadme(t *testing.T) {
+	t.Parallel()
+	l := harness.NewLab(t, 3)
+	s := whole(sessions(t, "../../../README.md"))
+	job := &s.steps[0]
+	job.command += " --inject cut:rank=1,at=compute -x HALORUN_TEST_HOST=1"
+	job.want = []string{"…", "…" + job.want[0], "…"}
+	follow(t, l, s, fixtures(t))
+}

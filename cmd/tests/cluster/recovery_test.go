@@ -19,7 +19,7 @@ import (
 	"halorun/launcher/roster"
 )
 
-var sharedOutput = flag.Bool("shared-output", false, "let all hosts see OUTPUT in TestClusterRecovery, as docs/benchmarks.md does")
+var sharedOutput = flag.Bool("shared-output", false, "let all hosts see OUTPUT in TestClusterRecovery, as docs/benchmarks does")
 
 // recoveryOps form two stages, and the first ends with a global decision.
 var recoveryOps = []string{"blur:size=31", "edges:low=20,high=60", "blur:size=5"}

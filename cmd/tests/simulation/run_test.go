@@ -6,7 +6,7 @@
 //	         jobs ──► process.System: processes, network, sockets
 //
 // Files are real. Go's scheduler and Halorun's own random numbers differ from run to run, so a
-// schedule may fail only now and then. CONTRIBUTING.md has the commands.
+// schedule may fail only now and then. docs/contributing/laws.md has the commands.
 package simulation
 
 import (

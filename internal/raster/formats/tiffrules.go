@@ -33,7 +33,7 @@ func (tiffRules) Compress(o *raster.Output, in raster.Info, result metadata.Kind
 	}
 }
 
-// deflateLevel returns the level above which noisy samples hardly shrink. docs/benchmarks.md has the figures.
+// deflateLevel returns the level above which noisy samples hardly shrink. docs/benchmarks has the figures.
 func deflateLevel(o raster.Output, input dtype.Type) int {
 	switch {
 	case !o.Type.IsFloat():

@@ -78,7 +78,7 @@ func heldHere(t *testing.T, state string, flags ...string) (*exec.Cmd, *pseudoTe
 	t.Cleanup(func() { read.Close() })
 	job := harness.Command(t, append([]string{"run", "-n", "2", "--format", "pgm", in, "-", "invert"}, flags...)...)
 	job.Stdout, job.Stdin, job.Stderr = write, terminal.File, terminal.File
-	job.Env = append(os.Environ(), "TERM=xterm", "HALORUN_PROGRESS=", "XDG_STATE_HOME="+state)
+	job.Env = append(os.Environ(), "TERM=xterm", "HALORUN_PROGRESS=", "XDG_STATE_HOME="+state, "TMPDIR="+state)
 	job.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	if err := job.Start(); err != nil {
 		t.Fatal(err)
@@ -155,7 +155,7 @@ func TestTopAndMetrics(t *testing.T) {
 	top := func(args ...string) string {
 		t.Helper()
 		cmd := harness.Command(t, append([]string{"top"}, args...)...)
-		cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+state)
+		cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+state, "TMPDIR="+state) // other jobs may have sockets in both
 		out, err := cmd.Output()
 		if err != nil {
 			t.Fatalf("%v: %v", args, err)
@@ -186,7 +186,7 @@ func TestTopAndMetrics(t *testing.T) {
 	before, _ := platform.Terminal(int(other.Fd()))
 	live := harness.Command(t, "top", "--interval", "100ms")
 	live.Stdin, live.Stdout, live.Stderr = other.File, other.File, other.File
-	live.Env = append(os.Environ(), "TERM=xterm", "HALORUN_PROGRESS=", "XDG_STATE_HOME="+state)
+	live.Env = append(os.Environ(), "TERM=xterm", "HALORUN_PROGRESS=", "XDG_STATE_HOME="+state, "TMPDIR="+state)
 	live.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	if err := live.Start(); err != nil {
 		t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 // writing.
 func WriteProgram(t testing.TB, path string, program []byte) {
 	t.Helper()
-	cmd := bounded(t, "sh", "-c", `rm -f "$0" && cat >"$0" && chmod 755 "$0"`, path)
+	cmd := bounded(t, hangTime, "sh", "-c", `rm -f "$0" && cat >"$0" && chmod 755 "$0"`, path)
 	cmd.Stdin = bytes.NewReader(program)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -30,7 +30,7 @@ func ShareProgram(t testing.TB, from, to string) {
 	if os.Link(from, to) == nil {
 		return
 	}
-	out, err := bounded(t, "install", "-m", "755", from, to).CombinedOutput() // see WriteProgram
+	out, err := bounded(t, hangTime, "install", "-m", "755", from, to).CombinedOutput() // see WriteProgram
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -126,7 +126,13 @@ func Alternate(b *testing.B, rounds int, commands map[string]string, run func(co
 // program's stderr is logged.
 func Command(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
-	c := bounded(t, Program(t), args...)
+	return DelayedCommand(t, 0, args...)
+}
+
+// DelayedCommand is Command for a program that the test holds up for some time.
+func DelayedCommand(t *testing.T, delay time.Duration, args ...string) *exec.Cmd {
+	t.Helper()
+	c := bounded(t, delay+hangTime, Program(t), args...)
 	c.Args[0] = "halorun"
 	var stderr bytes.Buffer
 	c.Stderr = &stderr

@@ -37,14 +37,14 @@ func watch(t testing.TB, c *exec.Cmd, awaited string, stderr io.Closer) (done fu
 	}
 }
 
-// bounded returns a command that may run for HangTime, and not longer than the test.
-func bounded(t testing.TB, program string, args ...string) *exec.Cmd {
-	ctx, cancel := context.WithTimeout(context.Background(), hangTime)
+// bounded returns a command that may run up to a limit, and not longer than the test.
+func bounded(t testing.TB, limit time.Duration, program string, args ...string) *exec.Cmd {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	c := exec.CommandContext(ctx, program, args...)
 	c.WaitDelay = Patience // an orphan may hold its output open
 	c.Cancel = func() error {
 		if ctx.Err() == context.DeadlineExceeded {
-			t.Errorf("after %v, still waiting for the end of %.300q", hangTime, c.Args)
+			t.Errorf("after %v, still waiting for the end of %.300q", limit, c.Args)
 		}
 		killAll(c)
 		return nil

@@ -41,7 +41,7 @@ var hangs = map[string]func(*testing.T){
 		s.End()
 	},
 	"line":    func(t *testing.T) { Follow(t, exec.Command("sh", "-c", hangingScript)).Await("never", "") },
-	"command": func(t *testing.T) { _, _ = bounded(t, "sh", "-c", hangingScript).CombinedOutput() },
+	"command": func(t *testing.T) { _, _ = bounded(t, hangTime, "sh", "-c", hangingScript).CombinedOutput() },
 	"limit": func(t *testing.T) {
 		if err := exec.Command("sh", "-c", hangingScript).Run(); err != nil {
 			t.Error(err)
@@ -80,7 +80,7 @@ func TestHangs(t *testing.T) {
 
 // hang runs one of hangs with a limit. It returns the ID of its child, or 0, and what the test has printed.
 func hang(t *testing.T, name string, limit time.Duration) (pid int, out string) {
-	c, file := bounded(t, os.Args[0], "-test.run=^TestHangs$"), filepath.Join(t.TempDir(), "pid")
+	c, file := bounded(t, hangTime, os.Args[0], "-test.run=^TestHangs$"), filepath.Join(t.TempDir(), "pid")
 	if name == "limit" {
 		c.Args = append(c.Args, fmt.Sprint("-test.timeout=", 2*limit))
 	}

@@ -30,7 +30,12 @@ type storeHead struct {
 
 func startHead(t *testing.T, s *cloudtest.Store, args ...string) *storeHead {
 	t.Helper()
-	h := &storeHead{Cmd: harness.Command(t, args...), t: t}
+	return startAsHead(t, s, harness.Command(t, args...))
+}
+
+func startAsHead(t *testing.T, s *cloudtest.Store, cmd *exec.Cmd) *storeHead {
+	t.Helper()
+	h := &storeHead{Cmd: cmd, t: t}
 	h.Dir, h.Stdout, h.Stderr = t.TempDir(), &h.stdout, &h.said
 	h.Env = slices.Concat(os.Environ(), s.Env(), []string{harness.Unhurried, "XDG_STATE_HOME=" + h.Dir, "HALORUN_CHECKPOINT_DIR=" + s.Address("jobs/"), "HALORUN_REPORT=report.json"})
 	if err := h.Start(); err != nil {

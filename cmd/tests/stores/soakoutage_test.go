@@ -42,8 +42,9 @@ func TestSoakOutage(t *testing.T) {
 			}
 			return []webtest.Fault{webtest.Reset, webtest.Busy, webtest.Reset, webtest.Stall}[n%4]
 		}}
-		h := startHead(t, s.Behind(proxy), "run", "-n", "2", "--checkpoint", "all", "--tile-rows", "16", "--inject", "slow:at=compute",
+		cmd := harness.DelayedCommand(t, outage, "run", "-n", "2", "--checkpoint", "all", "--tile-rows", "16", "--inject", "slow:at=compute",
 			s.Put("in.ppm", in), s.Address("out.png"), "blur")
+		h := startAsHead(t, s.Behind(proxy), cmd)
 		h.ends(0)
 		mu.Lock()
 		defer mu.Unlock()

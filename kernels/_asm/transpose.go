@@ -103,7 +103,11 @@ func transposingOf(size int) {
 		fmt.Sprintf("rows points to %d slices for each block.", 2*vectors))
 	dst, rows, at, blocks, done := arg("dst"), arg("rows"), arg("at"), arg("blocks"), GP64()
 	XORQ(done, done)
-	to := func(column int) Mem { return indexed(valueOf(Mem{Base: dst, Disp: 8 * column}), done) }
+	to := func(column int) Mem {
+		m := indexed(valueOf(Mem{Base: dst, Disp: 8 * column}), done)
+		PREFETCHT1(m.Offset(128)) // processors do not predict so many streams
+		return m
+	}
 	from := func(row int) Mem {
 		m := indexed(valueOf(Mem{Base: rows, Disp: row * sliceSize}), at)
 		PREFETCHT1(m.Offset(64))

@@ -90,43 +90,59 @@ block:
 	VPUNPCKHBW     Y1, Y0, Y0
 	VPERMQ         $0xd8, Y3, Y3
 	MOVQ           (AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        X3, (DI)(SI*1)
 	MOVQ           8(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VEXTRACTI128   $0x01, Y3, (DI)(SI*1)
 	VPERMQ         $0xd8, Y2, Y2
 	MOVQ           16(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        X2, (DI)(SI*1)
 	MOVQ           24(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VEXTRACTI128   $0x01, Y2, (DI)(SI*1)
 	VPERMQ         $0xd8, Y7, Y7
 	MOVQ           32(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        X7, (DI)(SI*1)
 	MOVQ           40(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VEXTRACTI128   $0x01, Y7, (DI)(SI*1)
 	VPERMQ         $0xd8, Y4, Y4
 	MOVQ           48(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        X4, (DI)(SI*1)
 	MOVQ           56(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VEXTRACTI128   $0x01, Y4, (DI)(SI*1)
 	VPERMQ         $0xd8, Y5, Y5
 	MOVQ           64(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        X5, (DI)(SI*1)
 	MOVQ           72(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VEXTRACTI128   $0x01, Y5, (DI)(SI*1)
 	VPERMQ         $0xd8, Y6, Y6
 	MOVQ           80(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        X6, (DI)(SI*1)
 	MOVQ           88(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VEXTRACTI128   $0x01, Y6, (DI)(SI*1)
 	VPERMQ         $0xd8, Y8, Y8
 	MOVQ           96(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        X8, (DI)(SI*1)
 	MOVQ           104(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VEXTRACTI128   $0x01, Y8, (DI)(SI*1)
 	VPERMQ         $0xd8, Y0, Y0
 	MOVQ           112(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        X0, (DI)(SI*1)
 	MOVQ           120(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VEXTRACTI128   $0x01, Y0, (DI)(SI*1)
 	ADDQ           $0x00000010, SI
 	ADDQ           $0x00000180, CX
@@ -222,20 +238,28 @@ block:
 	VPUNPCKLWD     Y1, Y0, Y8
 	VPUNPCKHWD     Y1, Y0, Y0
 	MOVQ           (AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y3, (DI)(SI*1)
 	MOVQ           8(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y2, (DI)(SI*1)
 	MOVQ           16(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y7, (DI)(SI*1)
 	MOVQ           24(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y4, (DI)(SI*1)
 	MOVQ           32(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y5, (DI)(SI*1)
 	MOVQ           40(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y6, (DI)(SI*1)
 	MOVQ           48(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y8, (DI)(SI*1)
 	MOVQ           56(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y0, (DI)(SI*1)
 	ADDQ           $0x00000020, SI
 	ADDQ           $0x00000180, CX
@@ -296,6 +320,7 @@ block:
 	VPUNPCKHDQ     Y1, Y0, Y0
 	VPSHUFB        narrow3AVX2<>+0(SB), Y3, Y3
 	MOVQ           (AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        joinAVX2<>+0(SB), Y1
 	VPERMD         Y3, Y1, Y3
 	VMOVDQU        X3, (DI)(SI*1)
@@ -303,6 +328,7 @@ block:
 	VMOVQ          X1, 16(DI)(SI*1)
 	VPSHUFB        narrow3AVX2<>+0(SB), Y2, Y2
 	MOVQ           8(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        joinAVX2<>+0(SB), Y1
 	VPERMD         Y2, Y1, Y2
 	VMOVDQU        X2, (DI)(SI*1)
@@ -310,6 +336,7 @@ block:
 	VMOVQ          X1, 16(DI)(SI*1)
 	VPSHUFB        narrow3AVX2<>+0(SB), Y4, Y4
 	MOVQ           16(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        joinAVX2<>+0(SB), Y1
 	VPERMD         Y4, Y1, Y4
 	VMOVDQU        X4, (DI)(SI*1)
@@ -317,6 +344,7 @@ block:
 	VMOVQ          X1, 16(DI)(SI*1)
 	VPSHUFB        narrow3AVX2<>+0(SB), Y0, Y0
 	MOVQ           24(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        joinAVX2<>+0(SB), Y1
 	VPERMD         Y0, Y1, Y0
 	VMOVDQU        X0, (DI)(SI*1)
@@ -478,12 +506,16 @@ block:
 	VPUNPCKLDQ     Y1, Y0, Y4
 	VPUNPCKHDQ     Y1, Y0, Y0
 	MOVQ           (AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y3, (DI)(SI*1)
 	MOVQ           8(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y2, (DI)(SI*1)
 	MOVQ           16(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y4, (DI)(SI*1)
 	MOVQ           24(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y0, (DI)(SI*1)
 	ADDQ           $0x00000020, SI
 	ADDQ           $0x000000c0, CX
@@ -524,6 +556,7 @@ block:
 	VPUNPCKHQDQ    Y1, Y0, Y0
 	VPSHUFB        narrow6AVX2<>+0(SB), Y2, Y2
 	MOVQ           (AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        joinAVX2<>+0(SB), Y1
 	VPERMD         Y2, Y1, Y2
 	VMOVDQU        X2, (DI)(SI*1)
@@ -531,6 +564,7 @@ block:
 	VMOVQ          X1, 16(DI)(SI*1)
 	VPSHUFB        narrow6AVX2<>+0(SB), Y0, Y0
 	MOVQ           8(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        joinAVX2<>+0(SB), Y1
 	VPERMD         Y0, Y1, Y0
 	VMOVDQU        X0, (DI)(SI*1)
@@ -640,8 +674,10 @@ block:
 	VPUNPCKLQDQ    Y1, Y0, Y2
 	VPUNPCKHQDQ    Y1, Y0, Y0
 	MOVQ           (AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y2, (DI)(SI*1)
 	MOVQ           8(AX), DI
+	PREFETCHT1     128(DI)(SI*1)
 	VMOVDQU        Y0, (DI)(SI*1)
 	ADDQ           $0x00000020, SI
 	ADDQ           $0x00000060, CX

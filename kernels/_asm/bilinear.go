@@ -62,6 +62,7 @@ func (s warpSamples) run(name string, body func(warpBlock)) {
 		VPTEST(beyond, beyond)
 		JNZ(LabelRef("done"))
 		VMOVDQU(x, b.offsets)
+		PREFETCHT0(Mem{Base: b.dst, Disp: 256})
 		body(b)
 		advance(32, xs, ys)
 	})

@@ -36,6 +36,7 @@ func convertInFloats() {
 		var q []VecVirtual
 		furthest := w.zero()
 		fetchAhead(src.at(0), 32*from.bytes)
+		fetchAhead(dst.at(0), 32*to.bytes)
 		for i := range 4 {
 			var v VecVirtual
 			if at := src.at(8 * i * from.bytes); from == storedFloat32 {

@@ -59,6 +59,7 @@ func mirroring() {
 		to := valueOf(dst)
 		SUBQ(at, to)
 		fetchAhead(indexed(src, at), 64)
+		PREFETCHT0(Mem{Base: to, Disp: -512})
 		for i := range 2 {
 			v := avx2.result(VPERMQ, indexed(src, at).Offset(32*i), Imm(0x4e))
 			VMOVDQU(avx2.result(VPSHUFB, v, order), Mem{Base: to, Disp: -32 * (i + 1)})

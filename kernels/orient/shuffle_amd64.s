@@ -42,6 +42,7 @@ span:
 	MOVQ       AX, SI
 	SUBQ       BX, SI
 	PREFETCHT0 2048(CX)(BX*1)
+	PREFETCHT0 -512(SI)
 	VPERMQ     $0x4e, (CX)(BX*1), Y1
 	VPSHUFB    Y0, Y1, Y1
 	VMOVDQU    Y1, -32(SI)

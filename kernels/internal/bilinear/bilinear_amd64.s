@@ -5,7 +5,7 @@
 #include "textflag.h"
 
 // func greyBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·greyBytesAVX2(SB), NOSPLIT, $64-88
 	MOVQ    dst+0(FP), AX
 	MOVLQSX pixel+68(FP), CX
@@ -48,6 +48,7 @@ block:
 	VPTEST       Y0, Y0
 	JNZ          done
 	VMOVDQU      Y2, (SP)
+	PREFETCHT0   256(AX)
 	VPSLLD       $0x08, Y1, Y0
 	VPSUBD       Y1, Y0, Y0
 	VPADDD       all32ndsAVX2<>+0(SB), Y0, Y0
@@ -217,7 +218,7 @@ DATA halfAVX2<>+31(SB)/1, $0x00
 GLOBL halfAVX2<>(SB), RODATA|NOPTR, $32
 
 // func rgbBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·rgbBytesAVX2(SB), NOSPLIT, $64-88
 	MOVQ    dst+0(FP), AX
 	MOVLQSX pixel+68(FP), CX
@@ -260,6 +261,7 @@ block:
 	VPTEST       Y0, Y0
 	JNZ          done
 	VMOVDQU      Y2, (SP)
+	PREFETCHT0   256(AX)
 	MOVL         (SP), R8
 	VPBROADCASTQ (CX)(R8*1), Y0
 	VPBROADCASTQ (DX)(R8*1), Y4
@@ -523,7 +525,7 @@ DATA joinAVX2<>+31(SB)/1, $0x00
 GLOBL joinAVX2<>(SB), RODATA|NOPTR, $32
 
 // func rgbaBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·rgbaBytesAVX2(SB), NOSPLIT, $64-88
 	MOVQ    dst+0(FP), AX
 	MOVLQSX pixel+68(FP), CX
@@ -566,6 +568,7 @@ block:
 	VPTEST       Y0, Y0
 	JNZ          done
 	VMOVDQU      Y2, (SP)
+	PREFETCHT0   256(AX)
 	MOVL         (SP), R8
 	VPBROADCASTQ (CX)(R8*1), Y0
 	VPBROADCASTQ (DX)(R8*1), Y4
@@ -756,7 +759,7 @@ DATA across14AVX2<>+31(SB)/1, $0x0d
 GLOBL across14AVX2<>(SB), RODATA|NOPTR, $32
 
 // func bandsBytesAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·bandsBytesAVX2(SB), NOSPLIT, $64-88
 	MOVQ    dst+0(FP), AX
 	MOVLQSX pixel+68(FP), CX
@@ -799,6 +802,7 @@ block:
 	VPTEST         Y0, Y0
 	JNZ            done
 	VMOVDQU        Y2, (SP)
+	PREFETCHT0     256(AX)
 	VPSLLD         $0x09, Y3, Y0
 	VPSLLD         $0x04, Y1, Y1
 	VORPS          Y1, Y0, Y0
@@ -1079,7 +1083,7 @@ DATA lowestAVX2<>+31(SB)/1, $0x0c
 GLOBL lowestAVX2<>(SB), RODATA|NOPTR, $32
 
 // func greyWordsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·greyWordsAVX2(SB), NOSPLIT, $64-88
 	MOVQ    dst+0(FP), AX
 	MOVLQSX pixel+68(FP), CX
@@ -1122,6 +1126,7 @@ block:
 	VPTEST       Y0, Y0
 	JNZ          done
 	VMOVDQU      Y2, (SP)
+	PREFETCHT0   256(AX)
 	MOVL         (SP), R8
 	VPBROADCASTQ (CX)(R8*1), Y0
 	VPBROADCASTQ (DX)(R8*1), Y4
@@ -1419,6 +1424,7 @@ block:
 	VPTEST         Y0, Y0
 	JNZ            done
 	VMOVDQU        Y2, (SP)
+	PREFETCHT0     256(AX)
 	VPSLLD         $0x09, Y3, Y0
 	VPSLLD         $0x04, Y1, Y1
 	VORPS          Y1, Y0, Y0
@@ -1631,7 +1637,7 @@ DATA widenWords0by2AVX2<>+31(SB)/1, $0x80
 GLOBL widenWords0by2AVX2<>(SB), RODATA|NOPTR, $32
 
 // func greyShortsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·greyShortsAVX2(SB), NOSPLIT, $64-88
 	MOVQ    dst+0(FP), AX
 	MOVLQSX pixel+68(FP), CX
@@ -1674,6 +1680,7 @@ block:
 	VPTEST       Y0, Y0
 	JNZ          done
 	VMOVDQU      Y2, (SP)
+	PREFETCHT0   256(AX)
 	MOVL         (SP), R8
 	VPBROADCASTQ (CX)(R8*1), Y0
 	VPBROADCASTQ (DX)(R8*1), Y4
@@ -1873,6 +1880,7 @@ block:
 	VPTEST         Y0, Y0
 	JNZ            done
 	VMOVDQU        Y2, (SP)
+	PREFETCHT0     256(AX)
 	VPSLLD         $0x09, Y3, Y0
 	VPSLLD         $0x04, Y1, Y1
 	VORPS          Y1, Y0, Y0
@@ -2101,7 +2109,7 @@ DATA widenShorts0by2AVX2<>+31(SB)/1, $0x07
 GLOBL widenShorts0by2AVX2<>(SB), RODATA|NOPTR, $32
 
 // func greyFloatsAVX2(dst *byte, src *byte, xs *int32, ys *int32, weights *float32, blocks int, x int32, y int32, lastX int32, lastY int32, lastOffset int32, pixel int32, stride int32) int
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·greyFloatsAVX2(SB), NOSPLIT, $64-88
 	MOVQ    dst+0(FP), AX
 	MOVLQSX pixel+68(FP), CX
@@ -2144,6 +2152,7 @@ block:
 	VPTEST       Y0, Y0
 	JNZ          done
 	VMOVDQU      Y2, (SP)
+	PREFETCHT0   256(AX)
 	MOVL         (SP), R8
 	VPBROADCASTQ (CX)(R8*1), Y0
 	VPBROADCASTQ (DX)(R8*1), Y4
@@ -2296,6 +2305,7 @@ block:
 	VPTEST         Y0, Y0
 	JNZ            done
 	VMOVDQU        Y2, (SP)
+	PREFETCHT0     256(AX)
 	VPSLLD         $0x09, Y3, Y0
 	VPSLLD         $0x04, Y1, Y1
 	VORPS          Y1, Y0, Y0

@@ -92,7 +92,7 @@ func TestRowTable(t *testing.T) {
 func rowTableIsPortable(t *testing.T, by simd.Path) {
 	rng := rand.New(rand.NewPCG(1, 9))
 	codes, condensed, direct := rowCodes[by], 0, 0
-	for range 300 {
+	for range 600 {
 		in, bands := 1+rng.IntN(200), 1+rng.IntN(4)
 		out := 1 + rng.IntN(max(1, in*2))
 		if rng.IntN(2) == 0 {
@@ -145,14 +145,18 @@ func rowTableIsPortable(t *testing.T, by simd.Path) {
 			}
 		}
 	}
-	if direct < 100 || condensed < 50 {
+	if direct < 100 || condensed < 100 {
 		t.Errorf("only %d rows were computed directly and %d condensed", direct, condensed)
 	}
 }
 
-// fencedRows returns a full group of random rows, and one more.
+// fencedRows returns a full group of random rows, and one more. Only the last two are fenced,
+// since a process may have only so many mappings.
 func fencedRows(t *testing.T, rng *rand.Rand, size int) (rows [][]byte) {
-	for range groupRows + 1 {
+	for range groupRows - 1 {
+		rows = append(rows, simdtest.Fill(rng, vec.Aligned(size)))
+	}
+	for range 2 {
 		rows = append(rows, simdtest.Fill(rng, simdtest.Fenced(t, size, rng.IntN(2) == 0)))
 	}
 	return rows

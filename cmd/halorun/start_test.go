@@ -13,11 +13,17 @@ import (
 
 // lateLogin is an ssh for hosts on this machine. Hosts that begin with "late" wait until the file
 // "worked" exists. Only the head has the key. Names with a user are not looked up.
+// Host cutN is cut off while it receives the program, until N logins have failed.
 const lateLogin = `#!/bin/sh
 while [ "$1" != -- ]; do shift; done
 [ -z "$HOST" ] || { echo >>refused; echo "me@$2: Permission denied (publickey)." >&2; exit 255; }
 case $2 in late*) until [ -e worked ]; do sleep 0.1; done ;; esac
 [ "$2" != latedead ] || exit 255
+case $2 in cut*)
+	[ $# = 3 ] || exit 255
+	[ -e failed ] || { : >failed; printf '\nhalorun login\n\nhalorun staging %s/%s cat receive\n' $(uname -sm); read -r _; exit 255; }
+	[ $(wc -l <failed) -ge ${2#cut} ] || { echo "ssh: connect to host $2 port 22: No route to host" | tee -a failed >&2; exit 255; }
+esac
 HOST=$2 exec sh -c "$3"
 `
 
@@ -41,7 +47,7 @@ func startJob(t *testing.T, status int, line string, env ...string) (dir, said s
 	}
 	cmd := harness.Command(t, strings.Fields(line)...)
 	cmd.Dir, cmd.Stderr = dir, nil
-	cmd.Env = slices.Concat(cmd.Environ(), harness.Lenient, env, []string{"HOST=", "HALORUN_SSH=./login", "HALORUN_REMOTE_PATH=" + harness.Program(t)})
+	cmd.Env = slices.Concat(cmd.Environ(), harness.Lenient, []string{"HOST=", "HALORUN_SSH=./login", "HALORUN_REMOTE_PATH=" + harness.Program(t)}, env)
 	cmd.Env = append(cmd.Env, harness.AwaitHosts+"=")
 	out, _ := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() != status {
@@ -62,6 +68,18 @@ func TestLateHostDecidesAboutOutput(t *testing.T) {
 		if left := harness.Temporaries(t, dir); len(left) > 0 {
 			t.Errorf("%s: %v is left", host, left)
 		}
+	}
+}
+
+func TestOutageWhileAHostReceivesTheProgram(t *testing.T) {
+	t.Parallel()
+	const job = " --overwrite in.pgm out.pgm invert"
+	if _, said := startJob(t, 0, "run --host me@cut2:1"+job, "HALORUN_REMOTE_PATH=", "XDG_CACHE_HOME="+t.TempDir()); said != "" {
+		t.Errorf("after a short outage: %s", said)
+	}
+	dir, said := startJob(t, exitStart, "run --launch-timeout 2s --host me@cut1000:1"+job, "HALORUN_REMOTE_PATH=")
+	if out, _ := os.ReadFile(dir + "/out.pgm"); string(out) != "old" {
+		t.Errorf("after a long outage, OUTPUT has %d bytes: %s", len(out), said)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"halorun/internal/notice"
@@ -34,11 +33,12 @@ func (s *Setup) Greet(ctx context.Context, host string, p process.Program, timeo
 const waitingTime = 2 * time.Second
 
 // RunScript starts an agent with a script for /bin/sh, which start must run on the host. It calls
-// onLogin when the script runs. If the program on the host fails, RunScript tries again, verifies the
-// program's checksum, and replaces a damaged program.
+// onLogin when the script runs. If the connection then breaks, or the program on the host fails, RunScript
+// tries again, verifies the program's checksum, and replaces a damaged program.
 func (s *Setup) RunScript(ctx context.Context, host string, start func(script string) (process.Program, error), onLogin func()) (*Agent, error) {
-	for first := error(nil); ; {
-		script, err := s.script(first != nil)
+	var cached error // of a program that the host already had
+	for again := false; ; again = true {
+		script, err := s.script(again)
 		if err != nil {
 			return nil, err
 		}
@@ -53,16 +53,19 @@ func (s *Setup) RunScript(ctx context.Context, host string, start func(script st
 			onLogin()
 			s.OnLogin()
 		}
-		a, err := s.handshake(ctx, &attempt{Agent: Agent{Program: p}, host: host, onLogin: loggedIn}, s.Timeout)
+		try := &attempt{Agent: Agent{Program: p}, host: host, onLogin: loggedIn}
+		a, err := s.handshake(ctx, try, s.Timeout)
 		waits.Stop()
 
-		if err == nil && first != nil && (a.Sent > 0 || a.Fetched) {
-			s.Notice(fmt.Sprintf("host %s: the program there was damaged (%v) and has been sent again", host, first))
+		if err == nil && cached != nil && (a.Sent > 0 || a.Fetched) {
+			s.Notice(fmt.Sprintf("host %s: the program there was damaged (%v) and has been sent again", host, cached))
 		}
-		if ended, ok := errors.AsType[*AgentEnded](err); !ok || !ended.damaged() || first != nil || s.RemotePath != "" {
+		if ended, ok := errors.AsType[*AgentEnded](err); !ok || !ended.damaged() || again || s.RemotePath != "" {
 			return a, err
 		}
-		first = err
+		if try.transfer == nil {
+			cached = err
+		}
 	}
 }
 
@@ -225,16 +228,4 @@ func (s *Setup) readHello(ctx context.Context, a *attempt, timer *time.Timer) er
 			}
 		}
 	}
-}
-
-// sendFailed returns why a program could not be sent. The host's own error says more than a broken
-// pipe.
-func sendFailed(a *attempt, err error) error {
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
-		if line, awaitErr := a.Conn.Await(); awaitErr == nil && line == "staging failed" {
-			return errCache
-		}
-	}
-	return &stagingError{err}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -59,10 +60,11 @@ func (s *Setup) supply(ctx context.Context, a *attempt, machine, tool string, ca
 		a.Sent, err = one.send(a.Program.Stdin(), tool, progress)
 		progress()
 	}
-	if err != nil && !errors.Is(err, io.ErrClosedPipe) {
-		return sendFailed(a, err)
+	// If the stream has ended, the host's last line or its exit status says why.
+	if err == nil || errors.Is(err, io.ErrClosedPipe) || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) {
+		return nil
 	}
-	return nil
+	return &stagingError{err}
 }
 
 // refer tells a host to fetch the program from a source.

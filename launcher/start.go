@@ -167,7 +167,7 @@ func (j *job) loginResults() (all []HostResult) {
 		r := HostResult{Host: in.host, Err: errLate}
 		if in.result != nil {
 			r = *in.result
-		} else if in.answered.Load() != nil {
+		} else if in.answered.Load() {
 			r.Err = errLacksFiles
 		}
 		r.Local = in.id == j.head
@@ -183,7 +183,7 @@ func (j *job) noticeSilentHosts(ctx context.Context) {
 	var names []string
 	for _, in := range j.logins {
 		switch {
-		case in.result != nil || in.answered.Load() != nil:
+		case in.result != nil || in.answered.Load():
 		case in.spare:
 			j.notice(ctx, "spare host %s does not answer; the job has finished without it", in.host)
 		default:

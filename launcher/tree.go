@@ -5,10 +5,8 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"halorun/hostfiles"
-	"halorun/internal/sleep"
 	"halorun/launcher/process"
 	"halorun/launcher/roster"
 	"halorun/launcher/transport"
@@ -32,7 +30,7 @@ type login struct {
 	spare  bool
 	parent *login // nil for this machine
 
-	answered atomic.Pointer[time.Time]    // when the host first let it in
+	answered atomic.Bool                  // the host has let it in
 	agent    atomic.Pointer[agentProcess] // once it is ready
 	// settled ends when the attempt does, or only waits. The children then go on.
 	settled context.Context
@@ -40,8 +38,6 @@ type login struct {
 
 	result *HostResult // nil until the job has taken the outcome
 }
-
-func (in *login) noteAnswer() { in.answered.CompareAndSwap(nil, new(time.Now())) }
 
 // parentOf returns the host through which the i-th remote host is reached, or -1 for this machine. Hosts are
 // numbered level by level, and the hosts of a level take turns.
@@ -68,7 +64,7 @@ func (l *launch) connect(ctx context.Context, logins []*login, outcomes chan<- r
 			if i == 0 {
 				out.agent, out.err = l.local(ctx, in.host)
 			} else {
-				a, err := t.reachThroughOutage(ctx, in)
+				a, err := t.reach(ctx, in)
 				out.agent, out.err = l.prepare(ctx, in.host, a, err)
 			}
 			in.agent.Store(out.agent)
@@ -78,26 +74,13 @@ func (l *launch) connect(ctx context.Context, logins []*login, outcomes chan<- r
 	}
 }
 
-// reachThroughOutage repeats failed logins to a host that has let one in before, such as a host that is cut off
-// while it receives the program. The other hosts may already work, and its failure would end their job.
-func (t *tree) reachThroughOutage(ctx context.Context, in *login) (*transport.Agent, error) {
-	for {
-		a, err := t.reach(ctx, in)
-		answered := in.answered.Load()
-		if !errors.As(err, new(*ssh.Error)) || answered == nil || time.Since(*answered) >= t.config.LaunchTimeout {
-			return a, err
-		}
-		in.settle()
-		if !sleep.For(ctx, time.Second) {
-			return nil, err
-		}
-	}
-}
-
 // reach reaches a host through its parent if it can, and otherwise directly.
 func (t *tree) reach(ctx context.Context, in *login) (*transport.Agent, error) {
 	setup := *t.setup
-	setup.OnLogin, setup.OnWaiting = in.noteAnswer, in.settle
+	setup.OnLogin, setup.OnWaiting = func() { in.answered.Store(true) }, in.settle
+	if !in.spare && !t.config.SkipUnreachable { // its failure would end the job, in which other hosts may already work
+		setup.Patience = t.config.LaunchTimeout
+	}
 	if via := t.transportTo(in.host); via != t.ssh {
 		return t.reachDirectly(ctx, setup, in.host, via)
 	}
@@ -117,7 +100,7 @@ func (t *tree) reach(ctx context.Context, in *login) (*transport.Agent, error) {
 // relay lets another host log in, and then this machine if that fails.
 func (t *tree) relay(ctx context.Context, setup transport.Setup, in *login, from *agentProcess) (*transport.Agent, error) {
 	setup.OnLogin = func() {
-		in.noteAnswer()
+		in.answered.Store(true)
 		t.relayed.Store(true)
 		t.relaying.Decide(nil)
 	}
@@ -137,7 +120,7 @@ func (t *tree) relay(ctx context.Context, setup transport.Setup, in *login, from
 		t.relaying.Decide(failed)
 	}
 	setup.OnLogin = func() {
-		in.noteAnswer()
+		in.answered.Store(true)
 		t.relaying.Decide(failed)
 		t.told.Do(func() {
 			why, _ := failed.Words().Cut("; ")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"halorun/internal/notice"
+	"halorun/internal/sleep"
 	"halorun/launcher/control"
 	"halorun/launcher/process"
 )
@@ -36,37 +37,52 @@ const waitingTime = 2 * time.Second
 // onLogin when the script runs. If the connection then breaks, or the program on the host fails, RunScript
 // tries again, verifies the program's checksum, and replaces a damaged program.
 func (s *Setup) RunScript(ctx context.Context, host string, start func(script string) (process.Program, error), onLogin func()) (*Agent, error) {
-	var cached error // of a program that the host already had
-	for again := false; ; again = true {
-		script, err := s.script(again)
-		if err != nil {
-			return nil, err
-		}
-		p, err := start(script)
-		if err != nil {
-			return nil, err
-		}
+	first := &attempt{host: host, onLogin: onLogin}
+	a, err := s.try(ctx, first, start, false)
+	ended, ok := errors.AsType[*AgentEnded](err)
+	if !ok || !ended.damaged() || s.RemotePath != "" {
+		return a, err
+	}
 
-		waits := time.AfterFunc(waitingTime, s.OnWaiting)
-		loggedIn := func() {
-			waits.Stop()
-			onLogin()
-			s.OnLogin()
+	giveUp := time.Now().Add(s.Patience)
+	for pause := time.Second; ; pause *= 2 {
+		next := &attempt{host: host, onLogin: onLogin}
+		a, err = s.try(ctx, next, start, true)
+		if err == nil && first.transfer == nil && next.transfer != nil {
+			s.Notice(fmt.Sprintf("host %s: the program there was damaged (%v) and has been sent again", host, ended))
 		}
-		try := &attempt{Agent: Agent{Program: p}, host: host, onLogin: loggedIn}
-		a, err := s.handshake(ctx, try, s.Timeout)
-		waits.Stop()
-
-		if err == nil && cached != nil && (a.Sent > 0 || a.Fetched) {
-			s.Notice(fmt.Sprintf("host %s: the program there was damaged (%v) and has been sent again", host, cached))
-		}
-		if ended, ok := errors.AsType[*AgentEnded](err); !ok || !ended.damaged() || again || s.RemotePath != "" {
+		// Without a Program, ssh itself has not started.
+		if next.loggedIn || next.Program == nil || err == nil || !time.Now().Before(giveUp) {
 			return a, err
 		}
-		if try.transfer == nil {
-			cached = err
+		s.OnWaiting()
+		if !sleep.For(ctx, min(pause, time.Until(giveUp))) {
+			return nil, context.Cause(ctx)
 		}
 	}
+}
+
+// try runs the script once.
+func (s *Setup) try(ctx context.Context, a *attempt, start func(script string) (process.Program, error), verify bool) (*Agent, error) {
+	script, err := s.script(verify)
+	if err != nil {
+		return nil, err
+	}
+	p, err := start(script)
+	if err != nil {
+		return nil, err
+	}
+
+	waits := time.AfterFunc(waitingTime, s.OnWaiting)
+	defer waits.Stop()
+	tell := a.onLogin
+	a.Program = p
+	a.onLogin = func() {
+		waits.Stop()
+		tell()
+		s.OnLogin()
+	}
+	return s.handshake(ctx, a, s.Timeout)
 }
 
 func (s *Setup) script(verify bool) (string, error) {

@@ -43,6 +43,8 @@ type Setup struct {
 	// A copy of the Setup for one host may replace these. OnLogin is called when the script runs
 	// there, and OnWaiting if that takes unusually long. Each attempt may call them.
 	OnLogin, OnWaiting func()
+	// Patience is for how long failed logins are repeated if a connection has broken before the agent answered.
+	Patience time.Duration
 
 	turns    *turns
 	binaries *binaries

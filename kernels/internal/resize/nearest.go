@@ -52,9 +52,9 @@ func (n *Picker) Apply(dst, src [][]byte, out vec.Span) {
 			copy(row, dst[i-1])
 			continue
 		}
-		if n.table != nil {
+		if t := n.table; t != nil {
 			touch(src[from])
-			n.table.compute(dst[i:i+1], src[from:], 0, nil, nil)
+			t.run(rowGroup{{&row[0]}, {&src[from][0]}}, vec.BytesAt(&t.blocks[0]), &t.table[0], len(t.blocks), t.rounds, t.step)
 			continue
 		}
 		next := n.rows[min(out.Lo+i+1, out.Hi-1)] - n.rows[out.Lo]

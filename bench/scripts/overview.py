@@ -68,7 +68,7 @@ def results(pages: dict[str, str]) -> str:
         if found := [max(value, 0.01) for name in tables for value in time_ratios(table_of(page, name), peer)]:
             won, tied = sum(value < 1 and not is_tie(value) for value in found), sum(map(is_tie, found))
             lines.append(f"| {link(heading, pages)} | {peer} | {ratio(geometric_mean(found), 1)} | {won} | {tied} | {len(found) - won - tied} |")
-    return "\n".join([*lines, "", "These sections have rows in which Halorun needs more time, memory or disk:", "", *losses(pages)])
+    return "\n".join([*lines, "", "These sections have rows in which Halorun needs over a tenth more time, memory or disk:", "", *losses(pages)])
 
 
 def losses(pages: dict[str, str]) -> list[str]:
@@ -77,7 +77,7 @@ def losses(pages: dict[str, str]) -> list[str]:
     for heading, text in re.findall(r"^##+ (.*)\n((?:(?!##).*\n)*)", "".join(pages.values()), re.MULTILINE):
         lost, job = [], ""
         for label, row in re.findall(r"^\| (.*?) \|(.*)", text, re.MULTILINE):
-            job = job if label[:1] in "…" else label
+            job = job.removesuffix(", CPU time") if label[:1] in "…" else label
             if bold := [max(float(v), 0.01) for v in re.findall(r"\*\*(\d+\.\d+)\*\*", row) if not is_tie(float(v))]:
                 lost.append((max(*bold, 1 / min(bold)), job if job == label else f"{job} {label}".strip()))
         if lost:

@@ -134,7 +134,7 @@ func (o Options) beyondNotices(filesReach, gridName string) notice.List {
 	if o.Grid != "" {
 		return nil
 	}
-	return notice.List{n.Use("grid=union", "{} includes the rest")}
+	return notice.List{n.Use("grid=union", "{} includes the rest along x and y")}
 }
 
 // needsWarp reports whether a map has another CRS than a grid.

@@ -223,6 +223,9 @@ func (p *partner) notices(own, input *source.Header) notice.List {
 	}
 	if p.job.Measures && p.match.Beyond > 0 {
 		all.Addf("by its origin, %s outside the image along z", readable.Count(p.match.Beyond, "plane lies", "planes lie"))
+	} else if p.job.Grid == GridUnion && p.isPartner() && p.match.Beyond > 0 {
+		all.Addf("%s outside INPUT along z, and option grid extends only x and y; to use all planes, make the deeper volume INPUT",
+			readable.Count(p.match.Beyond, "plane lies", "planes lie"))
 	}
 	if dates := p.match.Dates; dates[0] != "" {
 		all.Addf("planes are paired by their numbers, so its %s meets %s of INPUT", dates[0], dates[1])

@@ -121,6 +121,7 @@ type process struct {
 	enter chan folder.Epoch
 	dead  bool
 	kill  context.CancelCauseFunc
+	ended chan struct{} // closed when it touches no file any more
 }
 
 type result struct {
@@ -242,8 +243,9 @@ func (a *attempt) stop() {
 func (a *attempt) start(seat int) {
 	ours, theirs := newLink()
 	ctx, kill := context.WithCancelCause(context.Background())
-	p := &process{id: a.nextID, link: theirs, fate: commtest.NewFate(), enter: make(chan folder.Epoch, 100), kill: kill}
+	p := &process{id: a.nextID, link: theirs, fate: commtest.NewFate(), enter: make(chan folder.Epoch, 100), kill: kill, ended: make(chan struct{})}
 	a.nextID++
+	lost := a.seats[seat]
 	a.seats[seat] = p
 	p.Member = folder.New(time.Now(), meter.Probe{At: func(step string, _ int) {
 		if a.at != nil {
@@ -265,7 +267,13 @@ func (a *attempt) start(seat int) {
 	}
 	a.serving.Go(func() { a.dispatcher.Serve(p.id, ours) })
 	a.serving.Go(func() {
+		defer close(p.ended)
 		defer p.Close()
+		// A head empties drafts, so the launcher kills a lost one before it starts the next. Goroutines cannot be
+		// killed. Those of other seats may go on, like the ranks of a host that is cut off.
+		if lost != nil && seat == a.setup.head {
+			<-lost.ended
+		}
 		err := p.Enter(ctx, p.link, <-p.enter)
 		a.serving.Go(func() {
 			for {

@@ -151,10 +151,17 @@ func TestPages(t *testing.T) {
 			if page == "microscopy" || page == "radiology" || page == "maps" {
 				s.steps = append(guideInputs(t, page), s.steps...)
 			}
+			if page == "microscopy" {
+				s.steps = append([]step{cacheFonts}, s.steps...)
+			}
 			follow(t, l.At(t), s, files)
 		})
 	}
 }
+
+// cacheFonts comes before a use of skimage.io. That imports matplotlib, which prints a line if its first search for
+// fonts takes more than 5 s.
+var cacheFonts = step{command: "python3 -c 'import matplotlib.font_manager'", want: []string{"…"}}
 
 // guideInputs returns the steps that make the inputs which only this page has.
 func guideInputs(t *testing.T, page string) []step {

@@ -208,6 +208,9 @@ func TestOnlyPlatformKnowsTheSystem(t *testing.T) {
 				}
 				if use, ok := node.(*ast.SelectorExpr); ok {
 					from, what := types.ExprString(use.X), use.Sel.Name
+					if call := from + "." + what; call == "filepath.Abs" || call == "os.Getwd" {
+						t.Errorf("%s uses %s: use platform.Abs, which reads .. after a link as the kernel does", name, call)
+					}
 					isCall := from == "unix" || from == "syscall" || (from == "os" && what == "Executable")
 					if isCall && !slices.Contains(portable, what) && !errorOrSignal.MatchString(what) {
 						t.Errorf("%s uses %s.%s: ask internal/platform, or list it as portable", name, from, what)

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"halorun/internal/platform"
 )
 
 // programs finds the installed programs, and plans their commands.
@@ -29,7 +31,7 @@ func (r *peersRun) programs(ctx context.Context) error {
 	}
 	output := func(program string) string { return "out-" + program + "." + j.extension() }
 	// never fails here, since INPUT was found; relative names of kernel files need it
-	here, _ := os.Getwd()
+	here, _ := platform.Abs(".")
 	args := []string{"halorun", "run"}
 	if !r.Decides {
 		args = append(args, "-n", strconv.Itoa(r.Ranks))

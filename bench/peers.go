@@ -161,7 +161,7 @@ func (r *peersRun) input(ctx context.Context, chain kernels.Chain) error {
 	if ok {
 		return r.make(ctx, chain, size)
 	}
-	path, err := filepath.Abs(r.Input)
+	path, err := platform.Abs(r.Input)
 	if err != nil {
 		return err
 	}

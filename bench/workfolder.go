@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"halorun/internal/files"
+	"halorun/internal/platform"
 )
 
 // workFolder creates a temporary folder in dir, or in $TMPDIR if dir is empty.
@@ -15,5 +16,5 @@ func workFolder(dir, name string) (string, error) {
 		err = files.WithoutPath(err)
 		return "", fmt.Errorf("create a folder in %s: %w; choose another place with --dir", cmp.Or(dir, os.TempDir()), err)
 	}
-	return work, nil
+	return platform.Clean(work), nil
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"halorun/internal/files"
+	"halorun/internal/platform"
 	"halorun/internal/scratch"
 	"halorun/job/member"
 	"halorun/launcher/observe/messages"
@@ -29,7 +30,7 @@ type askedJob struct {
 
 // dealOut is the whole job.
 func (a *askedJob) dealOut(ctx context.Context) error {
-	dir, err := filepath.Abs(filepath.Join(scratch.Folder(a.Scratch), folder.TempName(a.ID)))
+	dir, err := platform.Abs(filepath.Join(scratch.Folder(a.Scratch), folder.TempName(a.ID)))
 	if err = cmp.Or(err, os.Mkdir(dir, 0o700)); err != nil {
 		return &scratch.Error{Name: dir, What: "cannot create it", Err: files.WithoutPath(err)}
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"halorun/internal/notice"
+	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/job/listing"
@@ -142,7 +143,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 	if r.OnlyTable() {
 		c.names = listing.TablePattern(path.Base(output))
 	}
-	if here, _ := os.Getwd(); path.Base(r.Many.List) == failedName && r.Many.Dir == here {
+	if here, _ := platform.Abs("."); path.Base(r.Many.List) == failedName && r.Many.Dir == here {
 		r.Log.Info(r.Words("outputs get the paths of the images below this folder; for those of the first job, give its INPUT as option list-dir"))
 	}
 	if r.Many.Update && c.names.Counts() {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -141,7 +140,7 @@ func (in *inheritedFiles) input(ctx context.Context, name, root string, stdin *o
 		case st.IsDir():
 			return ranks.File{}, &raster.InputError{Name: name, Err: ErrFolder}
 		case st.Mode().IsRegular():
-			path, err := filepath.Abs(root)
+			path, err := platform.Abs(root)
 			if err != nil || !mayBeDescriptor(path) {
 				return ranks.File{Name: name, Path: path}, err
 			}

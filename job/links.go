@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"halorun/internal/casefold"
+	"halorun/internal/files"
+	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
@@ -95,11 +97,11 @@ func (d diskOutput) overwrittenInput(ctx context.Context, output string, set *li
 	if !out.IsDir() {
 		folder = strings.TrimSuffix(output, filepath.Ext(output)) + "_files"
 	}
-	folder = realPath(folder)
+	folder = files.RealPath(folder)
 	if !out.IsDir() && !raster.ByExtension(output).Folder {
 		folder = ""
 	}
-	absolute, _ := filepath.Abs(output)
+	absolute, _ := platform.Abs(output)
 	last := ""
 	for f, err := range set.Local(ctx, d.store) {
 		if err != nil {
@@ -107,21 +109,12 @@ func (d diskOutput) overwrittenInput(ctx context.Context, output string, set *li
 		}
 		dir, _ := filepath.Split(f.Name)
 		same := f.Version == file || casefold.Same(f.Name, absolute)
-		if same || (folder != "" && dir != last && casefold.IsBelow(realPath(dir)+"/", folder)) {
+		if same || (folder != "" && dir != last && casefold.IsBelow(files.RealPath(dir)+"/", folder)) {
 			return f.Name
 		}
 		last = dir
 	}
 	return ""
-}
-
-// realPath returns an absolute path without symbolic links, or "" if it leads to nothing.
-func realPath(path string) string {
-	path, err := filepath.EvalSymlinks(path)
-	if err == nil {
-		path, _ = filepath.Abs(path)
-	}
-	return path
 }
 
 // recordLinks adds the files of INPUT to the description of a new job.

@@ -7,6 +7,8 @@ import (
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
+
+	"halorun/internal/storage"
 )
 
 // resolveListedName returns the name of the existing file that a line of an input list refers to.
@@ -46,7 +48,7 @@ func findUnicodeVariant(dir, name string) (found string, ok bool) {
 		if filepath.IsAbs(name) {
 			return name
 		}
-		return filepath.Join(dir, name)
+		return storage.Join(dir, name)
 	}
 	if _, err := os.Lstat(within(name)); err == nil {
 		return name, true

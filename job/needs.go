@@ -5,11 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"halorun/internal/notice"
+	"halorun/internal/platform"
 	"halorun/internal/pythonenv"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
@@ -42,7 +42,7 @@ func needsOf(o *Request, chain kernels.Chain) (n pythonenv.Needs, err error) {
 	}
 	n.Packages = slices.Compact(slices.Sorted(slices.Values(n.Packages)))
 	if !pythonenv.IsAuto(o.PythonEnv) {
-		n.File, err = filepath.Abs(o.PythonEnv)
+		n.File, err = platform.Abs(o.PythonEnv)
 		return n, err
 	}
 

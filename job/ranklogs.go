@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"sync"
 
+	"halorun/internal/storage"
 	"halorun/launcher/roster"
 	"halorun/ranks/sink"
 )
@@ -31,7 +31,7 @@ func (o *Request) openLines() (*lineSink, error) {
 	}
 	width := len(fmt.Sprint(size - 1))
 	for rank := range size {
-		f, err := os.Create(filepath.Join(dir, fmt.Sprintf("rank-%0*d.log", width, rank)))
+		f, err := os.Create(storage.Join(dir, fmt.Sprintf("rank-%0*d.log", width, rank)))
 		if err != nil {
 			s.close()
 			return nil, &sink.Error{Name: dir, Err: err}

@@ -10,7 +10,6 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/notice"
+	"halorun/internal/platform"
 	"halorun/internal/readable"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
@@ -103,7 +103,7 @@ func (r *run) initRecord(ctx context.Context, rec *jobRecord) error {
 		r.Launch.SkipUnreachable = true // the former head may be among the hosts
 	}
 	if kernels.RunsCode(rec.job.Ops) || r.Read.Reader != nil {
-		rec.job.Dir, _ = os.Getwd() // without one, the job resumes in any directory
+		rec.job.Dir, _ = platform.Abs(".") // without one, the job resumes in any directory
 		rec.environments = r.report.environments
 		rec.environments.restore(rec.job.Environments)
 	}

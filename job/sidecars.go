@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 )
 
@@ -58,7 +59,7 @@ func (s sidecars) notices(path string) (notices []string) {
 func (remoteInputs) sidecarLookup(s sidecars, _ string) func(string) bool { return s.listed }
 
 func (diskInputs) sidecarLookup(s sidecars, path string) func(string) bool {
-	if !s.folderMayHaveAny(filepath.Dir(path)) {
+	if !s.folderMayHaveAny(storage.Dir(path)) {
 		return nil
 	}
 	return func(name string) bool {

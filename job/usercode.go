@@ -4,10 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 
 	"halorun/internal/notice"
+	"halorun/internal/platform"
 	"halorun/internal/worker"
 	"halorun/job/member"
 	"halorun/kernels"
@@ -25,7 +25,7 @@ func (r *run) loadCode(ctx context.Context, chain kernels.Chain) error {
 		return err
 	}
 
-	dir, _ := os.Getwd() // without one, the code starts where its rank does
+	dir, _ := platform.Abs(".") // without one, the code starts where its rank does
 	r.code = &member.Code{Config: worker.Config{Python: r.Python, Files: files, Dir: dir}, Calls: chain.UserCode()}
 	for _, with := range r.Read.Partners() {
 		r.code.With = append(r.code.With, with.Name)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -17,6 +16,7 @@ import (
 
 	"halorun/internal/lazy"
 	"halorun/internal/notice"
+	"halorun/internal/platform"
 	"halorun/kernels/dtype"
 )
 
@@ -157,13 +157,13 @@ func normaliseCodeFile(text string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if slices.Contains(strings.Split(name, "/"), "..") { // Abs would remove a link before it
+	if slices.Contains(strings.Split(name, "/"), "..") { // stored jobs have such a path without links
 		if name, err = filepath.EvalSymlinks(name); err != nil {
 			return "", bare(err)
 		}
 	}
 	if !filepath.IsAbs(name) {
-		dir, err := os.Getwd()
+		dir, err := platform.Abs(".")
 		if err == nil && strings.HasPrefix(name, "../") {
 			dir, err = filepath.EvalSymlinks(dir)
 		}

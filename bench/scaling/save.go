@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 
 	"halorun/internal/files"
+	"halorun/internal/storage"
 )
 
 // WriteJSON writes scaling.json.
@@ -22,8 +22,8 @@ func (s *Study) WriteJSON(to io.Writer) error {
 // it is complete.
 func (s *Study) Save(dir string) (names []string, err error) {
 	put := func(name string, b []byte) error {
-		if err := putFile(filepath.Join(dir, name), b); err != nil {
-			return fmt.Errorf("write %s: %w", filepath.Join(dir, name), err)
+		if err := putFile(storage.Join(dir, name), b); err != nil {
+			return fmt.Errorf("write %s: %w", storage.Join(dir, name), err)
 		}
 		names = append(names, name)
 		return nil
@@ -43,7 +43,7 @@ func (s *Study) Save(dir string) (names []string, err error) {
 		return nil, err
 	}
 	for _, name := range []string{"forecast.svg", "forecast.png"} {
-		_ = os.Remove(filepath.Join(dir, name)) // of an earlier study, if there is one
+		_ = os.Remove(storage.Join(dir, name)) // of an earlier study, if there is one
 	}
 	var svgs [][]byte
 	for _, f := range s.plots() {

@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"halorun/internal/platform"
+	"halorun/internal/storage"
 )
 
 // workFolder is the folder for generated images while jobs run. Its name is fixed, so that the
@@ -27,12 +30,12 @@ const workFolderName = ".halorun-scaling"
 var ErrBusy = errors.New("another 'halorun bench scaling' is using this folder; wait for it or choose another --out")
 
 func newWorkFolder(out string) (*workFolder, error) {
-	w := &workFolder{dir: filepath.Join(out, workFolderName)}
+	w := &workFolder{dir: storage.Join(out, workFolderName)}
 	if err := os.Mkdir(w.dir, 0o777); err != nil && !errors.Is(err, os.ErrExist) {
 		return nil, err
 	}
 	host, _ := os.Hostname()
-	abs, _ := filepath.Abs(w.dir)
+	abs, _ := platform.Abs(w.dir)
 	w.outputsName = fmt.Sprintf("%s-%.4x", workFolderName, sha256.Sum256([]byte(host+abs)))
 
 	var err error

@@ -12,8 +12,9 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
-	"golang.org/x/sys/unix"
 
+	"halorun/internal/files"
+	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/storage/cloud"
 	"halorun/internal/storage/local"
@@ -45,10 +46,8 @@ func openAskedIndex(c *cli.Context) (*askedIndex, error) {
 		return nil, err
 	}
 	x := &askedIndex{Index: opened, name: name, stores: stores, log: newCommandLog(c.Bool("quiet"), false)}
-	for _, get := range []func() (string, error){os.Getwd, unix.Getwd} {
-		if dir, err := get(); err == nil {
-			x.working = append(x.working, dir)
-		}
+	if dir, err := platform.Abs("."); err == nil {
+		x.working = []string{dir, cmp.Or(files.RealPath(dir), dir)}
 	}
 	return x, nil
 }

@@ -97,7 +97,7 @@ func jobToMeasure(c *cli.Context) (*jobfile.File, error) {
 	} else if c.Bool("tiled") {
 		extension = "tif"
 	}
-	return &jobfile.File{Input: input, Output: path.Join(c.String("out"), ".output."+extension), Ops: c.Args().Tail()}, nil
+	return &jobfile.File{Input: input, Output: storage.Join(c.String("out"), ".output."+extension), Ops: c.Args().Tail()}, nil
 }
 
 // parseToMeasure parses and checks the job of a measurement.
@@ -145,7 +145,7 @@ func (o *runOptions) checkResultsFolder(out string) error {
 	}
 	for _, result := range scaling.Names() {
 		for _, name := range used {
-			if name != "" && locate(path.Join(out, result), nil).same(locate(name, nil)) {
+			if name != "" && locate(storage.Join(out, result), nil).same(locate(name, nil)) {
 				return usage("%s of the job would be overwritten by the results; choose another --out", name)
 			}
 		}

@@ -18,6 +18,7 @@ import (
 	"halorun/hostfiles"
 	"halorun/internal/notice"
 	"halorun/internal/option"
+	"halorun/internal/platform"
 	"halorun/internal/readable"
 	"halorun/internal/version"
 	"halorun/internal/worker"
@@ -176,7 +177,7 @@ func codeToCheck(ctx context.Context, c *cli.Context, hosts launcher.Config) (*s
 	o := job.Request{Python: pythonOf(c), PythonEnv: c.String("python-env"), Send: c.StringSlice("send")}
 	o.BasePython, o.Launch, o.Log = basePython(c), hosts, newCommandLog(false, false)
 	code := &member.Code{Config: worker.Config{Python: o.Python}}
-	code.Dir, _ = os.Getwd() // without one, Python starts where its rank does
+	code.Dir, _ = platform.Abs(".") // without one, Python starts where its rank does
 
 	set, _, err := o.OpenPythonEnv(ctx) // a later job releases the head's own environment
 	if err == nil && len(o.Send) > 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/platform"
 	"halorun/internal/storage/cloud"
 	"halorun/job"
 	"halorun/launcher/grow"
@@ -45,7 +46,7 @@ func parseGrow(c *cli.Context, o *runOptions) (fleetStarter, error) {
 	if err != nil {
 		return nil, wrongFlag("provider", " %s: %w; name an executable file without arguments, such as command:./machines", provider, err)
 	}
-	dir, _ := os.Getwd()
+	dir, _ := platform.Abs(".")
 	config := grow.Config{
 		Limits: grow.Limits{Min: least, Max: most, Idle: c.Duration("grow-idle")},
 		Script: grow.Script{Path: script, Dir: dir, Timeout: c.Duration("provider-timeout")},
@@ -93,7 +94,7 @@ func findScript(provider string) (string, error) {
 	if err != nil {
 		return "", errors.Unwrap(err)
 	}
-	return filepath.Abs(path)
+	return platform.Abs(path)
 }
 
 // absoluteProvider returns a value of --provider that holds in any working directory.

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -123,7 +122,7 @@ func (o *runOptions) checkPrinted() error {
 	if o.Memory > 0 && o.Memory <= ranks.ProgramBytes {
 		return wrongFlag("memory", ": a process needs more than %d MiB", ranks.ProgramBytes>>20)
 	}
-	if o.Input != "" && o.Input != "-" && filepath.Clean(o.Input) == filepath.Clean(o.Output) {
+	if o.Input != "" && o.Input != "-" && platform.Clean(o.Input) == platform.Clean(o.Output) {
 		return usage("OUTPUT %s is the same file as INPUT %s", o.Output, o.Input)
 	}
 	if o.Many != nil {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -46,9 +45,9 @@ func (o *runOptions) claimOutput(log *slog.Logger) (release func()) {
 	}
 	input := ""
 	if o.Many != nil && !o.index { // tasks may put different images into one folder
-		input, _ = filepath.Abs(o.Input)
+		input, _ = platform.Abs(o.Input)
 	}
-	link, err := files.Temporary(filepath.Clean(o.Output), files.ID("claim", input))
+	link, err := files.Temporary(platform.Clean(o.Output), files.ID("claim", input))
 	if st, _ := os.Stat(o.Output); err != nil || o.Input == "@-" || st != nil && !st.IsDir() && !st.Mode().IsRegular() {
 		return release
 	}

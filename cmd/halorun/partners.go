@@ -3,8 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -187,13 +185,15 @@ func (o *runOptions) checkPartnerName(name string) error {
 	return wrongFlag("with", ": invalid name %.80q: %s; choose another name", name, why)
 }
 
-// absolutePattern makes the FILE of --with valid in any folder. Braces in the working directory are no placeholders.
+// absolutePattern makes the FILE of --with valid in any folder. Braces in the working directory,
+// or in the target of a link, are not placeholders.
 func absolutePattern(file string) string {
-	dir, err := os.Getwd()
-	if err != nil || storage.IsAbs(file) {
-		return storage.Clean(file)
+	// No name has a zero byte, so it can mark the placeholders.
+	path, err := storage.Abs(strings.NewReplacer("{{", "{", "}}", "}", "{", "\x00(", "}", "\x00)").Replace(file))
+	if err != nil {
+		return file
 	}
-	return filepath.Join(strings.NewReplacer("{", "{{", "}", "}}").Replace(dir), file)
+	return strings.NewReplacer("{", "{{", "}", "}}", "\x00(", "{", "\x00)", "}").Replace(path)
 }
 
 // absolutePartners makes the FILE in each NAME=FILE of --with valid in any working directory.

@@ -5,14 +5,15 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/platform"
 	"halorun/internal/raster"
+	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/job"
 	"halorun/job/listing"
@@ -77,7 +78,7 @@ func (pathRules) checkOutput(o *runOptions) error {
 		return nil
 	}
 	if o.FolderFormat() != "" { // the job checks what exists there
-		if _, err := os.Stat(filepath.Dir(filepath.Clean(o.Output))); errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) {
+		if _, err := os.Stat(storage.Dir(storage.Clean(o.Output))); errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) {
 			return usage("OUTPUT %s: its folder is missing", o.Output)
 		}
 		return nil
@@ -90,9 +91,9 @@ func (pathRules) checkOutput(o *runOptions) error {
 			if strings.EqualFold(filepath.Ext(o.Input), ".csv") {
 				return usage("INPUT %s is no image; for the images that it lists, write @%[1]s", o.Input)
 			}
-			file := filepath.Join(o.Output, filepath.Base(o.Input))
-			if _, err := raster.FormatOf(file); err != nil || file == filepath.Clean(o.Input) {
-				file = filepath.Join(o.Output, "image.png")
+			file := storage.Join(o.Output, filepath.Base(o.Input))
+			if _, err := raster.FormatOf(file); err != nil || file == storage.Clean(o.Input) {
+				file = storage.Join(o.Output, "image.png")
 			}
 			return usage("OUTPUT %s is a folder, but INPUT is one image; name a file, such as %s", o.Output, file)
 		}
@@ -111,7 +112,7 @@ func (pathRules) checkOutputFolder(o *runOptions) error {
 	st, err := os.Stat(o.Output)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		if _, err := os.Stat(filepath.Dir(filepath.Clean(o.Output))); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(storage.Dir(storage.Clean(o.Output))); errors.Is(err, fs.ErrNotExist) {
 			return usage("OUTPUT %s: its folder is missing%s", o.Output, when(strings.ContainsAny(o.Output, "{%*"),
 				"; OUTPUT takes no pattern: name only the folder, and use --format or --output-name '{stem}.png'"))
 		}
@@ -142,7 +143,7 @@ func (pathRules) checkIndex(name string) error { return checkFolder("INDEX", nam
 
 func (pathRules) checkTable(c *cli.Context, o *runOptions) error {
 	inOutputFolder := (o.Many != nil || o.OutputKind().IsLoose()) && isInside(o.Table, o.Output)
-	if _, err := os.Stat(path.Dir(o.Table)); err != nil && (o.Tables != nil || inOutputFolder) {
+	if _, err := os.Stat(storage.Dir(o.Table)); err != nil && (o.Tables != nil || inOutputFolder) {
 		return nil // the job creates the folder
 	}
 	_ = c.Set("table", o.Table) // with its fields filled in
@@ -159,7 +160,7 @@ func (pathRules) checkpointRoot(dir string, admit func(string) (string, error)) 
 	if err != nil {
 		return "", wrongFlag("checkpoint-dir", ": %v", err)
 	}
-	return filepath.Abs(dir)
+	return platform.Abs(dir)
 }
 
 func (pathRules) restrictRecord(*job.Checkpoint) {}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/platform"
 	"halorun/internal/pythonenv"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
@@ -112,7 +113,7 @@ func readerOf(c *cli.Context, store anywhere.Store, input *string) (*worker.Read
 	r.Timeout, r.Chosen = timeout, kind
 	r.Salvage = name == "video" && c.Bool("salvage")
 	r.Store, r.Scratch = store, c.String("scratch-dir")
-	r.Dir, _ = os.Getwd() // without one, the reader starts where its rank does
+	r.Dir, _ = platform.Abs(".") // without one, the reader starts where its rank does
 	if r.Form == "" {
 		*input, r.Form = splitOwnName(*input)
 	}

@@ -419,7 +419,7 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 // absProgram makes a program's relative path absolute. A name without a slash stays for PATH, and links stay, because
 // a virtual environment's interpreter is one.
 func absProgram(name string) string {
-	if abs, err := filepath.Abs(name); err == nil && strings.Contains(name, "/") {
+	if abs, err := platform.Abs(name); err == nil && strings.Contains(name, "/") {
 		return abs
 	}
 	return name

@@ -22,6 +22,7 @@ import (
 	"halorun/cmd/internal/server/pool"
 	"halorun/cmd/internal/server/store"
 	"halorun/internal/option"
+	"halorun/internal/platform"
 	"halorun/internal/readable"
 	"halorun/internal/sleep"
 	"halorun/internal/table"
@@ -140,7 +141,7 @@ func parseServer(c *cli.Context) (*serveOptions, error) {
 		}
 		s.dir = filepath.Join(filepath.Dir(root), "serve")
 	}
-	if s.dir, err = filepath.Abs(s.dir); err != nil {
+	if s.dir, err = platform.Abs(s.dir); err != nil {
 		return nil, err
 	}
 	if s.config.BasePath, err = server.ParseBasePath(c.String("base-path")); err != nil {

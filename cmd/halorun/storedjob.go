@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"halorun/internal/option"
+	"halorun/internal/platform"
 	"halorun/internal/readable"
 	"halorun/kernels"
 	"halorun/launcher/jobs"
@@ -51,7 +52,7 @@ func flagsFromStore(stored, given map[string][]string, known []string) (flags ma
 func prepareStoredCode(j *jobs.Job, shared bool, args []string) error {
 	first := len(args) - len(j.Ops)
 	command := readable.Shell(slices.Concat(args[:3], args[4:first], kernels.WithoutHashes(args[first:]))...) // without --resume-job
-	here, _ := os.Getwd()
+	here, _ := platform.Abs(".")
 	if _, err := os.Stat(j.Dir); err == nil && j.Dir != here {
 		command = readable.Shell("cd", "--", j.Dir) + " && " + command
 	}

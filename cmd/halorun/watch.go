@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"halorun/internal/platform"
 	"halorun/internal/version"
 	"halorun/job"
 	"halorun/job/history"
@@ -15,7 +16,7 @@ import (
 
 // thisProcess describes a job or a server that this process begins now.
 func thisProcess(id string) observe.Job {
-	dir, _ := os.Getwd()
+	dir, _ := platform.Abs(".")
 	return observe.Job{ID: id, Run: id, Command: history.RedactArgs(os.Args), Dir: dir, Version: version.Build(), Began: time.Now()}
 }
 

@@ -217,7 +217,7 @@ func Target(path string) (string, error) {
 		path = filepath.Join(dir, base)
 		to, err := os.Readlink(path)
 		if err != nil {
-			return filepath.Abs(path)
+			return platform.Abs(path)
 		}
 		path = to
 		if !filepath.IsAbs(to) {

@@ -26,7 +26,7 @@ func (a Alias) Close() error {
 // TempFile creates a file in dir that vanishes when it is closed, or when this process dies. Its
 // Name is for messages, and cannot be opened.
 func TempFile(dir string) (*os.File, error) {
-	path := filepath.Join(dir, "halorun-"+rand.Text()[:10])
+	path := filepath.Join(Clean(dir), "halorun-"+rand.Text()[:10])
 	if f, _ := Nameless(dir, 0o600); f != nil {
 		return withName(f, path)
 	}

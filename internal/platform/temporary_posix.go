@@ -32,7 +32,7 @@ func RemoveAtDeath(path string) (cancel func()) { return atDeath("rm", "-f", "--
 // file there share one offset.
 func Share(f *os.File) (Alias, error) {
 	dir, _ := filepath.Split(f.Name())
-	dir, _ = filepath.Abs(cmp.Or(dir, os.TempDir())) // children may have another working folder
+	dir, _ = Abs(cmp.Or(dir, os.TempDir())) // children may have another working folder
 	path := filepath.Join(dir, "halorun-"+rand.Text())
 	cancel := RemoveAtDeath(path)
 	named, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
@@ -60,7 +60,7 @@ func ShareWith(_ *exec.Cmd, f *os.File) (Alias, error) { return Share(f) }
 
 func ShortPath(dir string) (Alias, error) {
 	path := "/tmp/halorun-" + rand.Text() // TMPDIR may be what is too long
-	dir, err := filepath.Abs(dir)
+	dir, err := Abs(dir)
 	if err == nil {
 		err = os.Symlink(dir, path)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/notice"
+	"halorun/internal/platform"
 )
 
 // IsAuto reports whether a value of option python-env stands for the metadata of the job's scripts.
@@ -72,7 +73,7 @@ func (n *Needs) AddScript(path string, source []byte) error {
 			if quoted[1] == '/' || strings.Contains(quoted, ":") {
 				return quoted
 			}
-			return strconv.Quote(filepath.Join(filepath.Dir(path), quoted[1:len(quoted)-1]))
+			return strconv.Quote(platform.Clean(filepath.Dir(path) + "/" + quoted[1:len(quoted)-1]))
 		})
 	})
 	n.Scripts = append(n.Scripts, Script{path, metadata})
@@ -101,7 +102,7 @@ func (n Needs) requirements() (all []document) {
 		for _, include := range includes.FindAllStringSubmatch(all[i].text, -1) {
 			path := include[1]
 			if !filepath.IsAbs(path) {
-				path = filepath.Join(filepath.Dir(paths[i]), path)
+				path = platform.Clean(filepath.Dir(paths[i]) + "/" + path)
 			}
 			if !slices.Contains(paths, path) {
 				paths = append(paths, path)

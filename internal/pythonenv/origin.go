@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/platform"
 	"halorun/internal/secret"
 )
 
@@ -76,7 +77,7 @@ func settings() (all []document) {
 	paths := []string{os.Getenv("UV_CONFIG_FILE")}
 	if paths[0] == "" {
 		paths = []string{"/etc/uv/uv.toml", "/etc/xdg/uv/uv.toml", cmp.Or(os.Getenv("XDG_CONFIG_HOME"), os.Getenv("HOME")+"/.config") + "/uv/uv.toml"}
-		here, _ := os.Getwd()
+		here, _ := platform.Abs(".")
 		for _, folder := range withParents(here) {
 			paths = append(paths, folder+"/uv.toml", folder+"/pyproject.toml")
 		}
@@ -108,8 +109,8 @@ func (n Needs) Local(versions map[string]string) map[string]string {
 			if address, err := url.Parse(word); err == nil && address.Scheme == "file" {
 				word = cmp.Or(address.Path, address.Opaque)
 			}
-			here, _ := filepath.Abs(word)
-			paths[here], paths[filepath.Join(filepath.Dir(d.path), word)] = true, true
+			here, _ := platform.Abs(word)
+			paths[here], paths[platform.Clean(filepath.Dir(d.path)+"/"+word)] = true, true
 		}
 	}
 

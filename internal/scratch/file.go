@@ -27,7 +27,7 @@ func In(dir string) Maker {
 // Folder returns the folder that In uses.
 func Folder(dir string) string {
 	if dir = cmp.Or(dir, os.Getenv("TMPDIR")); dir != "" {
-		return dir
+		return platform.Clean(dir)
 	}
 	if st, err := os.Stat("/var/tmp"); err == nil && st.IsDir() {
 		return "/var/tmp" // unlike /tmp, never in memory

@@ -5,6 +5,8 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+
+	"halorun/internal/platform"
 )
 
 // An address names an object in a store: az://CONTAINER/KEY, s3://BUCKET/KEY, or a URL without its query. A key
@@ -67,12 +69,12 @@ func Public(name string) string {
 	return strings.ToLower(scheme) + "://" + rest[strings.LastIndex(host, "@")+1:]
 }
 
-// Abs is filepath.Abs, but leaves an address as it is.
+// Abs is platform.Abs, but leaves an address as it is.
 func Abs(name string) (string, error) {
 	if IsAddress(name) {
 		return name, nil
 	}
-	return filepath.Abs(name)
+	return platform.Abs(name)
 }
 
 // AbsFolder returns the absolute name of a folder. It drops the final slash of a folder in a
@@ -84,12 +86,12 @@ func AbsFolder(name string) (string, error) {
 	return Abs(name)
 }
 
-// Clean is filepath.Clean, but leaves an address as it is.
+// Clean is platform.Clean, but leaves an address as it is.
 func Clean(name string) string {
 	if IsAddress(name) {
 		return name
 	}
-	return filepath.Clean(name)
+	return platform.Clean(name)
 }
 
 // IsAbs reports whether a name does not depend on the working directory.
@@ -106,18 +108,22 @@ func Rel(folder, name string) (string, error) {
 	return strings.TrimPrefix(name, Join(folder, "")), nil
 }
 
-// Join is filepath.Join, but does not clean an address.
+// Join is filepath.Join, but cleans as Clean does.
 func Join(folder, name string) string {
 	if IsAddress(folder) {
 		return strings.TrimSuffix(folder, "/") + "/" + name
 	}
-	return filepath.Join(folder, name)
+	if folder == "" {
+		return filepath.Join(folder, name)
+	}
+	return platform.Clean(folder + "/" + name)
 }
 
-// Dir is filepath.Dir, but does not clean an address.
+// Dir is filepath.Dir, but cleans as Clean does.
 func Dir(name string) string {
 	if !IsAddress(name) {
-		return filepath.Dir(name)
+		folder, _ := filepath.Split(name)
+		return platform.Clean(folder)
 	}
 	_, key := Split(name)
 	folder, _ := path.Split(key)

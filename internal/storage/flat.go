@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"halorun/internal/platform"
 	"halorun/internal/scratch"
 )
 
@@ -36,7 +37,7 @@ func (Flat) Isolate(draft string, _ func(string) string) (string, error) { retur
 // WorkFolder returns the local folder for the temporary files from which the named object is made.
 // All users of a machine may share scratchDir, so the folder's name also depends on the user ID.
 func (Flat) WorkFolder(name, scratchDir string) (WorkFolder, error) {
-	path, err := filepath.Abs(filepath.Join(scratch.Folder(scratchDir), WorkName(fmt.Sprint(os.Getuid(), name))))
+	path, err := platform.Abs(filepath.Join(scratch.Folder(scratchDir), WorkName(fmt.Sprint(os.Getuid(), name))))
 	return WorkFolder{Path: path, Personal: true}, err
 }
 

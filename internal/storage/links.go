@@ -6,13 +6,13 @@ import (
 	"errors"
 	"io/fs"
 	"iter"
-	"os"
 	"path"
 	"strings"
 	"sync/atomic"
 
 	"halorun/internal/files"
 	"halorun/internal/notice"
+	"halorun/internal/platform"
 )
 
 // Linker is an Object that may refer to others, as a VRT does to its sources, and the metadata of a Zarr to
@@ -104,7 +104,7 @@ func Absolute(o Object, name string) (string, error) {
 	} else if path.IsAbs(name) {
 		return name, nil
 	}
-	dir, err := os.Getwd()
+	dir, err := platform.Abs(".")
 	return Beside(dir+"/", name), err
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
+	"halorun/internal/platform"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/copies"
@@ -132,7 +133,7 @@ func NewReader(name string) (*Reader, error) {
 		}
 		return &Reader{Name: name, Source: source, Job: job}, nil
 	}
-	path, err := filepath.Abs(path)
+	path, err := platform.Abs(path)
 	if err != nil {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ func stateFolder() (string, error) {
 }
 
 func fileTarget(path string) (Target, error) {
-	abs, err := filepath.Abs(path)
+	abs, err := platform.Abs(path)
 	return Target{kind: "sqlite", path: abs}, err
 }
 

@@ -2,7 +2,6 @@ package listing
 
 import (
 	"fmt"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -23,14 +22,14 @@ type exclusion struct {
 
 // ParseExclusions ignores empty patterns.
 func ParseExclusions(patterns []string) (e Exclusions, _ error) {
-	e.dir, _ = os.Getwd() // without it, relative paths cannot be listed
+	e.dir, _ = storage.Abs(".") // without it, relative paths cannot be listed
 	for _, given := range patterns {
 		text, negated := strings.CutPrefix(given, "!")
 		if text == "" {
 			continue
 		}
-		if strings.HasPrefix(text, "../") {
-			text = path.Join(e.dir, text)
+		if text = storage.Clean(text); strings.HasPrefix(text, "../") {
+			text = storage.Join(e.dir, text)
 		}
 		parts := strings.Split(path.Clean(text), "/")
 		for _, part := range parts {
@@ -52,7 +51,7 @@ func (e Exclusions) Has(file, name string) bool {
 		return false
 	}
 	if !storage.IsAddress(file) {
-		file = within(e.dir, file)
+		file = storage.Clean(within(e.dir, file))
 	}
 	names := strings.Split(path.Clean(file), "/")
 	excluded := make([]bool, len(names)+1)

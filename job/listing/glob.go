@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
 )
@@ -29,7 +30,7 @@ func (s Search) Glob(ctx context.Context, pattern, skip string, find Find, unrea
 	left = Omitted{search: s, links: s.folderLinks(skip)}
 	g := &glob{skips: sameFolderAs(skip), links: left.links, exclude: s.Exclude,
 		found: make(map[string]bool), closed: make(map[string]error)}
-	parts := strings.Split(filepath.Clean(pattern), "/")
+	parts := strings.Split(platform.Clean(pattern), "/")
 	plain := 0 // how many parts come before the first wildcard
 	for plain < len(parts)-1 && (!IsGlob(parts[plain]) || !strings.ContainsAny(parts[plain], "*?") && exists(strings.Join(parts[:plain+1], "/"))) {
 		plain++
@@ -170,7 +171,7 @@ func (g *glob) isZarr(path string, st fs.FileInfo) bool {
 // list returns the entries of a folder. The folder may be missing, if only others have the subfolder
 // that the pattern names.
 func (g *glob) list(dir string) []fs.DirEntry {
-	dir = filepath.Clean(dir)
+	dir = platform.Clean(dir)
 	all, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrPermission) && !slices.Contains(systemFolders, filepath.Base(dir)) {
 		g.closed[dir] = err

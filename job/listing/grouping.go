@@ -3,11 +3,11 @@ package listing
 import (
 	"context"
 	"io/fs"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 
+	"halorun/internal/platform"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/worker"
@@ -31,7 +31,7 @@ type Grouping struct {
 func ParseGrouping(pattern, stack string) *Grouping {
 	isPath := !storage.IsAddress(pattern)
 	if isPath {
-		pattern = filepath.Clean(pattern)
+		pattern = platform.Clean(pattern)
 	}
 	g := &Grouping{stack: stack}
 	for {

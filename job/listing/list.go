@@ -53,7 +53,7 @@ func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, n
 			}
 			path = within(dir, text)
 		}
-		name, err := filepath.Rel(dir, path)
+		name, err := filepath.Rel(dir, storage.Clean(path))
 		if err != nil || name == ".." || strings.HasPrefix(name, ".."+string(filepath.Separator)) {
 			if c.RemoteList {
 				return fmt.Errorf("%q is a local file, which a list from a store or the web may not name; name a URL, or download the list", storage.Public(text))
@@ -113,7 +113,7 @@ func within(dir, name string) string {
 	if filepath.IsAbs(name) {
 		return name
 	}
-	return filepath.Join(dir, name)
+	return storage.Join(dir, name)
 }
 
 // address returns the address that a line of a list names, and its name for Find. Both are "" for a path.

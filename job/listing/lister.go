@@ -95,7 +95,7 @@ func (l *Lister) abs(path string) (string, error) {
 		return storage.Abs(path)
 	}
 	dir, err := l.dir()
-	return filepath.Join(dir, path), err
+	return storage.Join(dir, path), err
 }
 
 // inputFiles returns the paths of what no output may replace: the input, and the sources of a VRT.
@@ -114,7 +114,8 @@ func inputFiles(e *folder.Entry) map[string]string {
 func NewLister(output string, p *Pattern) *Lister {
 	return &Lister{
 		Describe: folder.NewEntry, output: output, pattern: p, spellings: casefold.In(output),
-		dir: sync.OnceValues(os.Getwd), pages: make(map[folder.Source]string), paired: make(map[*links.Partner]bool),
+		dir:   sync.OnceValues(func() (string, error) { return storage.Abs(".") }),
+		pages: make(map[folder.Source]string), paired: make(map[*links.Partner]bool),
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"path/filepath"
 	"slices"
 	"sync"
 
@@ -82,7 +81,7 @@ func Absolute(paths []string) (all []string, _ error) {
 			if err != nil {
 				return nil, err
 			}
-			path = filepath.Join(dir, path)
+			path = storage.Join(dir, path)
 		}
 		all = append(all, storage.Clean(path))
 	}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"halorun/internal/files"
+	"halorun/internal/platform"
 )
 
 // folderLinks decides which symbolic links to folders a search follows.
@@ -23,7 +24,7 @@ func (s Search) folderLinks(output string) folderLinks {
 // follows reports whether the search enters a link, and counts it if not. Several paths may lead to
 // one link. Only the first goes on, since their number can grow exponentially.
 func (l folderLinks) follows(path string) bool {
-	path, _ = filepath.Abs(path)
+	path, _ = platform.Abs(path)
 	dir, _ := filepath.EvalSymlinks(filepath.Dir(path)) // it was just listed
 	link := filepath.Join(dir, filepath.Base(path))
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"halorun/internal/casefold"
+	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
 	"halorun/internal/worker"
@@ -204,9 +205,9 @@ func content(ctx context.Context, path string) (string, error) {
 // sameFolderAs returns a function that recognises a folder, which may be missing.
 func sameFolderAs(folder string) func(path string, st fs.FileInfo) bool {
 	own, missing := os.Stat(folder)
-	folder, _ = filepath.Abs(folder)
+	folder, _ = platform.Abs(folder)
 	return func(path string, st fs.FileInfo) bool {
-		path, _ = filepath.Abs(path)
+		path, _ = platform.Abs(path)
 		return missing == nil && (os.SameFile(st, own) || casefold.Same(path, folder))
 	}
 }

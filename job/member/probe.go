@@ -81,7 +81,7 @@ func findFacts() Facts {
 	f := Facts{Cores: platform.CPUs()}
 	all, available := machine.Memory()
 	f.MemoryBytes, f.MemoryAvailable = uint64(all), uint64(available)
-	dir, err := os.Getwd()
+	dir, err := platform.Abs(".")
 	var disk platform.Disk
 	if err == nil {
 		f.Folder = dir

@@ -135,7 +135,7 @@ func isCut(before, text string) bool {
 
 // isOpenForWriting reports whether a process that this user can inspect has the file open for writing.
 func isOpenForWriting(path string) bool {
-	path, _ = filepath.Abs(path)
+	path, _ = platform.Abs(path)
 	path, _ = filepath.EvalSymlinks(path)
 	return slices.ContainsFunc(platform.Processes(), func(p platform.Process) bool { return p.Writes(path) })
 }

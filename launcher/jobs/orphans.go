@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"halorun/internal/files"
+	"halorun/internal/platform"
 	"halorun/internal/storage/local"
 )
 
@@ -57,7 +58,7 @@ func (m Mark) Checkpoints(own string) Orphans {
 
 func orphansIn(dir string, is func(name string) bool) Orphans {
 	found := make(Orphans)
-	dir, _ = filepath.Abs(dir)
+	dir, _ = platform.Abs(dir)
 	entries, _ := os.ReadDir(dir) // what cannot be listed stays
 	for _, e := range entries {
 		if path := filepath.Join(dir, e.Name()); is(e.Name()) {

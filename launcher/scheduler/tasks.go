@@ -94,10 +94,10 @@ func (k *Cluster) rendezvous(t tasks.Config) (tasks.Rendezvous, error) {
 		where = filepath.Join(filepath.Dir(root), "tasks")
 	}
 	if group == "" { // MPICH gives its jobs no name
-		dir, _ := os.Getwd()
+		dir, _ := platform.Abs(".")
 		group = fmt.Sprintf("%s-%x", k.Engine, files.ID(dir, t.Command))
 	}
-	return tasks.Folder{Dir: where, Group: group}, nil
+	return tasks.Folder{Dir: platform.Clean(where), Group: group}, nil
 }
 
 // serviceOf returns the rendezvous of a Job's pods through a Service, given as NAME or NAME:PORT.

@@ -36,7 +36,7 @@ func caches() (all []string) {
 	if dir, err := platform.CacheFolder(); err == nil {
 		all = append(all, filepath.Join(dir, "halorun", "sent"))
 	}
-	temp, _ := filepath.Abs(os.TempDir()) // "" fails later
+	temp, _ := platform.Abs(os.TempDir()) // "" fails later
 	return append(all, filepath.Join(temp, fmt.Sprintf("halorun-sent-%d", os.Getuid())))
 }
 

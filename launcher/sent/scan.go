@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/platform"
 	"halorun/internal/readable"
 	"halorun/launcher/memo"
 )
@@ -53,7 +54,7 @@ func identityOf(info fs.FileInfo) identity {
 // folders in unsent are left out of folders, as is all that is neither a file nor a folder. code has the absolute
 // paths of the job's Python files. Scan checks the limits before it reads any content.
 func Scan(ctx context.Context, paths, unsent, code []string) (*Set, error) {
-	named, err := os.Getwd()
+	named, err := platform.Abs(".")
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +64,7 @@ func Scan(ctx context.Context, paths, unsent, code []string) (*Set, error) {
 		return nil, err
 	}
 	absolute := func(path string) string {
-		if path = filepath.Clean(path); within(named, path) {
+		if path = platform.Clean(path); within(named, path) {
 			path, _ = filepath.Rel(named, path) // both are absolute
 		}
 		if filepath.IsAbs(path) {
@@ -102,9 +103,6 @@ func (s *scan) addRoot(given, path string) error {
 	}
 	if !info.IsDir() && !info.Mode().IsRegular() {
 		return fmt.Errorf("%s is neither a file nor a folder", given)
-	}
-	if clean, err := os.Stat(path); err != nil || !os.SameFile(info, clean) {
-		return fmt.Errorf("%s has .. after a link; name the path without it", given)
 	}
 	s.Roots = append(s.Roots, Root{Path: path, Absolute: filepath.IsAbs(given)})
 	return s.add(path, info, nil)

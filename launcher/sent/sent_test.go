@@ -185,11 +185,19 @@ func TestChangesAreNoticed(t *testing.T) {
 	}
 }
 
+func TestDotsAfterALink(t *testing.T) {
+	project(t, "deep/er/a", "deep/b", "b")
+	must(t, os.Symlink("deep/er", "short"))
+	if got := content(scanned(t, "short/../b").Files[0].Path); got != "deep/b" {
+		t.Errorf("short/../b sends %s", got)
+	}
+}
+
 func TestRefusals(t *testing.T) {
-	project(t, "loop/a", "huge", "deep/er/a", "deep/b", "empty/.git/HEAD")
-	must(t, errors.Join(os.Symlink(".", "loop/again"), os.Truncate("huge", maxBytes+1), os.Symlink("deep/er", "short"), syscall.Mkfifo("fifo", 0o600)))
+	project(t, "loop/a", "huge", "empty/.git/HEAD")
+	must(t, errors.Join(os.Symlink(".", "loop/again"), os.Truncate("huge", maxBytes+1), syscall.Mkfifo("fifo", 0o600)))
 	for path, want := range map[string]string{
-		"missing": "no such file", "loop": "loop/again", "huge": "limit", "short/../b": "after a link", "fifo": "neither", "empty": "no files",
+		"missing": "no such file", "loop": "loop/again", "huge": "limit", "fifo": "neither", "empty": "no files",
 	} {
 		if _, err := Scan(t.Context(), []string{path}, nil, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", path, err, want)

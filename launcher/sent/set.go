@@ -154,8 +154,8 @@ func (s *Set) filesOf(path string) []File {
 
 // FindPython sets Python if the interpreter with this path is one of the Files.
 func (s *Set) FindPython(python string) {
-	python, _ = filepath.Abs(python) // "" is no file
-	if named, _ := os.Getwd(); within(named, python) {
+	python, _ = platform.Abs(python) // "" is no file
+	if named, _ := platform.Abs("."); within(named, python) {
 		python = filepath.Join(s.Dir, strings.TrimPrefix(python, named))
 	}
 	if found := s.filesOf(python); len(found) == 1 && found[0].Path == python {

@@ -69,7 +69,7 @@ func (p *process) launch() int {
 // configure turns the options into a job. k may be nil.
 func (p *process) configure(k *scheduler.Cluster) (c launcher.Config, err error) {
 	p.say(p.ignoredFlag())
-	dir, _ := os.Getwd() // without it, ranks stay in their agent's folder
+	dir, _ := platform.Abs(".") // without it, ranks stay in their agent's folder
 	c = launcher.Config{
 		AgentArgs: []string{agentArgument}, RankArgs: os.Args[1:], Version: version.Build(), Threads: 1,
 		SSH: strings.Fields(*sshFlag), Heartbeat: p.Network.Heartbeat, LaunchTimeout: p.LaunchTimeout, StartTimeout: startTime,

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
@@ -122,7 +123,7 @@ func (p *Partner) describeFiles(ctx context.Context, from anywhere.Store, follow
 	}
 	defer f.Close()
 	s := &Set{Root: root, Partial: true}
-	s.Dir, _ = os.Getwd() // only a name that needs it reports the error
+	s.Dir, _ = platform.Abs(".") // only a name that needs it reports the error
 	if follows(root) {
 		_, err := s.readScope(ctx, from, f.Object)
 		if err != nil && !p.MayNeedReader {

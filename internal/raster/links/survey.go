@@ -11,7 +11,6 @@ import (
 	"io/fs"
 	"iter"
 	"math"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"time"
 
 	"halorun/internal/codec/zarr"
+	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/worker"
@@ -80,7 +80,7 @@ func DescribeList(ctx context.Context, from storage.Store, list []byte, reader *
 }
 
 func (s *Set) describeFiles(ctx context.Context, from storage.Store) (*Set, error) {
-	s.Dir, _ = os.Getwd() // only a name that needs it reports the error
+	s.Dir, _ = platform.Abs(".") // only a name that needs it reports the error
 	began := time.Now()
 	scope, err := s.scopeIn(ctx, from)
 	if scope == nil {

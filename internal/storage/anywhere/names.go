@@ -58,7 +58,7 @@ func Way(path, folder string) (string, error) {
 	if parent, err := filepath.EvalSymlinks(filepath.Dir(folder)); err == nil {
 		folder = filepath.Join(parent, filepath.Base(folder))
 	}
-	return filepath.Rel(filepath.Dir(target), folder)
+	return filepath.Rel(files.RealPath(filepath.Dir(target)), folder)
 }
 
 // Follow returns the folder to which a Way leads from an object, or "" if the object's own folder is missing.
@@ -70,7 +70,7 @@ func (s Store) Follow(path, way string) string {
 	if err != nil {
 		return ""
 	}
-	return filepath.Join(filepath.Dir(target), way)
+	return storage.Join(filepath.Dir(target), way)
 }
 
 // keyPath returns the key of an address as an absolute path.

@@ -77,7 +77,7 @@ const removal = `trap '' HUP INT TERM; read line; rm -rf "$1"; find "$0" -maxdep
 // New returns a Folder in dir, which is as for scratch.In. All processes with the same job share their files.
 func New(dir, job string) (*Folder, error) {
 	host, _ := os.Hostname() // it matters only if hosts share dir
-	shared, err := filepath.Abs(filepath.Join(scratch.Folder(dir), "halorun-"+job+"-"+host))
+	shared, err := platform.Abs(filepath.Join(scratch.Folder(dir), "halorun-"+job+"-"+host))
 	if err != nil {
 		return nil, err
 	}

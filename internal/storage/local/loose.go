@@ -13,7 +13,7 @@ import (
 
 // looseFiles returns the sorted paths of the files of a storage.Loose object, or of its draft.
 func looseFiles(name string, f *storage.Folder, isDraft bool) (paths []string, err error) {
-	dir, name := filepath.Dir(name), filepath.Clean(name)
+	dir, name := storage.Dir(name), storage.Clean(name)
 	if isDraft {
 		dir = filepath.Join(name, f.Files)
 	}

@@ -41,7 +41,7 @@ func newFolderTarget(name string, f *storage.Folder) (t *folderTarget, err error
 		return t, err
 	}
 	if f.Files == storage.Loose {
-		t.swap.Front.To, err = filepath.Abs(name)
+		t.swap.Front.To, err = platform.Abs(name)
 		t.swap.Folder.To = f.Place(t.swap.Front.To)
 		return t, err
 	}

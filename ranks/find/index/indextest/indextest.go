@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
@@ -50,7 +51,7 @@ func WriteWith(t testing.TB, dir, path string, samples index.Samples) {
 			t.Fatal(err)
 		}
 	}
-	dir, err := filepath.Abs(dir)
+	dir, err := platform.Abs(dir)
 	check(err)
 	content := index.Content{Folder: dir, Samples: samples}
 	err = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {

@@ -215,10 +215,18 @@ def times_of(array: Any) -> dict[str, Any]:
     return {}
 
 
+def absolute(path: str) -> str:
+    """Is abspath, unless that would drop a symbolic link before "..", and so name another file."""
+    lexical = os.path.abspath(path)
+    if ".." in os.fsdecode(path) and os.path.realpath(lexical) != os.path.realpath(path):
+        return os.path.realpath(path)
+    return lexical
+
+
 def describe(levels: list[Any]) -> dict[str, Any]:
     array = levels[0]
     crs, rgb = attribute(array, "crs"), attribute(array, "rgb")
-    files = [os.path.abspath(file) for file in listed(attribute(array, "files"))]
+    files = [absolute(file) for file in listed(attribute(array, "files"))]
     palette = [[*map(int, colour), 255][:4] for colour in listed(attribute(array, "palette"))]
     if any(len(colour) < 4 or not 0 <= min(colour) <= max(colour) <= 255 for colour in palette):
         raise Refusal("the attribute palette must have red, green, blue and perhaps alpha for each index, from 0 to 255")

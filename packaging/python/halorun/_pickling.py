@@ -107,6 +107,12 @@ def is_own(path: str) -> bool:
     return os.path.isabs(path) and "-packages" not in path and not path.startswith((library, os.path.dirname(__file__)))
 
 
+def absolute(path: str) -> str:
+    """Is abspath, unless that would drop a symbolic link before "..", and so name another folder."""
+    lexical, real = os.path.abspath(path), os.path.realpath(path)
+    return lexical if os.path.realpath(lexical) == real else real
+
+
 def operands(code: types.CodeType, *instructions: str) -> list[str]:
     return [step.argval for step in dis.get_instructions(code) if step.opname in instructions]
 
@@ -145,7 +151,7 @@ def save(function: Any, folder: Path) -> Path:
     for file in [loader, *map(Path, sorted(seen.imported))]:
         if file.suffix == ".py" and file.is_file():
             digest.update(file.read_bytes())
-    folders = list(dict.fromkeys(filter(is_own, map(os.path.abspath, sys.path))))
+    folders = list(dict.fromkeys(filter(is_own, map(absolute, sys.path))))
     job = {"python": sys.implementation.cache_tag, "path": folders}
     digest.update(json.dumps([job, cloudpickle.__version__]).encode())
     name = re.sub(r"[^A-Za-z0-9_]", "", getattr(function, "__name__", type(function).__name__))[:40]

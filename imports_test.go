@@ -171,7 +171,7 @@ var portable = strings.Fields(`
 	O_NOFOLLOW O_NONBLOCK O_RDONLY O_RDWR O_WRONLY Open Openat PROT_NONE PROT_READ PROT_WRITE
 	ParseSocketControlMessage ParseUnixRights RLIMIT_AS RLIMIT_CORE RLIMIT_CPU RLIM_INFINITY
 	RUSAGE_CHILDREN RUSAGE_SELF RawConn Read Recvmsg Rename Rlimit Rusage SEEK_HOLE SHUT_RDWR
-	SOL_SOCKET SO_TYPE S_IFCHR S_IFDIR S_IFIFO S_IFMT S_IFSOCK Seek Sendmsg SetNonblock Setrlimit Setsid Setxattr
+	SOL_SOCKET SO_TYPE S_IFCHR S_IFDIR S_IFIFO S_IFMT S_IFREG S_IFSOCK Seek Sendmsg SetNonblock Setrlimit Setsid Setxattr
 	Shutdown Signal SignalName SockaddrUnix Stat Stat_t SysProcAttr TIOCGPGRP TIOCGWINSZ Termios
 	Uname UnixRights Unlinkat Utimes Utsname VMIN VTIME W_OK WaitStatus Write X_OK`)
 

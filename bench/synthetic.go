@@ -1,7 +1,9 @@
 package bench
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"runtime"
@@ -60,7 +62,7 @@ func (s Size) Outline(name string) error {
 	if _, err := f.WriteString(s.header()); err != nil {
 		return err
 	}
-	return f.Truncate(s.bytes())
+	return errors.Join(f.Truncate(s.bytes()), f.Close())
 }
 
 // paintBytes is the approximate size of a painted block.
@@ -98,7 +100,7 @@ func (s Size) Paint(ctx context.Context, name string) error {
 	if err := g.Wait(); err != nil && ctx.Err() == nil {
 		return err
 	}
-	return context.Cause(ctx)
+	return cmp.Or(context.Cause(ctx), f.Close())
 }
 
 // synthetic paints the image and passes it to write, in blocks of adjacent rows.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"fmt"
 	"math"
 	"path/filepath"
 	"time"
@@ -280,7 +281,7 @@ func (b *batch) summarize(ctx context.Context, err error) error {
 			b.record.warnUnsynced(err)
 		}
 	}
-	if err = cmp.Or(err, b.tally.follow(b.dispatcher)); err != nil {
+	if err = cmp.Or(err, b.tally.follow(b.dispatcher), b.tally.imagesLog.close()); err != nil {
 		err = cmp.Or(context.Cause(ctx), err)
 	}
 
@@ -328,7 +329,9 @@ func (b *batch) closeFiles() {
 	}
 	local.Discard(b.temp)
 	if b.journal != nil {
-		b.journal.close()
+		if err := b.journal.close(); err != nil {
+			b.Log.Warn(fmt.Sprintf("the list of finished images is incomplete, so a later run repeats some: %v", err))
+		}
 	}
 	if b.tally != nil {
 		b.tally.imagesLog.close()

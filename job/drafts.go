@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"sync"
 
@@ -66,9 +65,9 @@ func (d *drafts) list(added ...string) {
 
 // hasDraft reports whether a draft may exist, also in the middle of its commit.
 func hasDraft(path string) bool {
-	_, err := os.Lstat(path)
+	_, err := files.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		_, err = os.Lstat(path + files.SwapSuffix)
+		_, err = files.Lstat(path + files.SwapSuffix)
 	}
 	return !errors.Is(err, fs.ErrNotExist)
 }

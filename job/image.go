@@ -262,8 +262,7 @@ func (j *imageJob) end(ctx context.Context, err error) error {
 		j.logFindings()
 	}
 	if j.img.Stack != nil && (j.planes != nil || j.ImagesLog == "") {
-		err = cmp.Or(err, j.reportPlanes(j.img.Stack, j.planes, err))
-		j.planes.close()
+		err = cmp.Or(err, j.reportPlanes(j.img.Stack, j.planes, err), j.planes.close())
 	}
 
 	j.table.abort()

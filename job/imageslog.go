@@ -1,10 +1,13 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 
 	"halorun/internal/files"
 	"halorun/internal/notice"
@@ -69,9 +72,14 @@ func (l *imagesLog) failure() error {
 	return l.lost
 }
 
-func (l *imagesLog) close() {
-	if l != nil {
-		l.stop()
-		l.file.Close()
+// close returns the first error of the log. It may be called again.
+func (l *imagesLog) close() error {
+	if l == nil {
+		return nil
 	}
+	l.stop()
+	if err := l.file.Close(); err != nil && !errors.Is(err, fs.ErrClosed) {
+		l.lost = cmp.Or(l.lost, fmt.Errorf("write the images log: %w", err))
+	}
+	return l.lost
 }

@@ -42,7 +42,7 @@ func (f *indexFile) lock(ctx context.Context) (err error) {
 	if err := f.store.CheckWrite(ctx, f.output, nil); err != nil {
 		return cmp.Or(context.Cause(ctx), outputError(f.output, err))
 	}
-	if head := f.owner.head; head != nil && head.Seized {
+	if f.owner.leaseOutput(ctx, f.dir.Path, f.output) {
 		_ = local.Seize(filepath.Join(f.dir.Path, local.LockFile)) // OpenWork then fails
 	}
 	f.work, err = local.OpenWork(f.dir)
@@ -59,7 +59,7 @@ func (f *indexFile) lock(ctx context.Context) (err error) {
 
 // unlock removes the work folder, unless this job or an earlier one can be resumed with it.
 func (f *indexFile) unlock(resumable bool) {
-	if (f.over || f.work.Fresh && !resumable) && !f.owner.head.IsReplaced() {
+	if (f.over || f.work.Fresh && !resumable) && !f.owner.hasSuccessor() {
 		f.work.Remove()
 	} else {
 		f.work.Close()

@@ -124,9 +124,10 @@ func (j *imageJournal) shortCopy() (*os.File, error) {
 	return short, nil
 }
 
-func (j *imageJournal) close() {
+func (j *imageJournal) close() error {
 	j.mirrored.close()
-	if j.file != nil {
-		j.file.Close()
+	if j.file == nil {
+		return nil
 	}
+	return j.file.Close()
 }

@@ -18,6 +18,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/notice"
+	"halorun/internal/platform"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/lease"
@@ -37,8 +38,8 @@ import (
 //   - ranks get no signed address while a renewal is overdue, and the job ends if renewals keep failing;
 //   - a successor uses no local draft that a silent head or its ranks may still have open.
 //
-// With checkpoints on a disk, only a standby replaces a head that lives. Then jobs.Head is the lease, and the successor
-// also takes the lock and the journal away from that head.
+// With checkpoints on a disk, a standby or another machine replaces a silent head. Then jobs.Head is the lease, and the
+// successor also takes the lock and the journal away from that head.
 
 // TakenOver ends a job whose lease another process has taken.
 type TakenOver struct{ What string }
@@ -84,6 +85,7 @@ type ownership struct {
 	store      anywhere.Store
 	stop       context.CancelCauseFunc // ends the job
 	head       *jobs.Head
+	output     *jobs.Head         // the lease of leaseOutput, or nil
 	leases     []*lease.Lease     // all are taken before ranks start
 	endWaiting context.CancelFunc // nil before awaitStores
 }
@@ -107,6 +109,33 @@ func (o *ownership) takeLease(ctx context.Context, address, what string, how sto
 	return held, err
 }
 
+// leaseOutput comes before the file lock of an update or an index, which lies at or below a path. It reports whether
+// that lock may be one of a silent process, and must be seized. In a shared folder only a lease can tell,
+// since a lock may outlive its machine there.
+func (o *ownership) leaseOutput(ctx context.Context, path, what string) (seize bool) {
+	seize = o.head != nil && o.head.Seized
+	if disk, _ := platform.DiskAt(filepath.Dir(path)); !disk.Incoherent {
+		return seize
+	}
+
+	self := jobs.Candidate{Place: Place(path+".lease", o.store), Run: NewID(), Lost: func() { o.stop(&TakenOver{what}) }}
+	take := self.Lead
+	if seize {
+		take = self.Seize
+	}
+	var err error
+	o.output, err = take(ctx)
+	return err == nil && (seize || o.output.Seized) // after an error, the lock decides
+}
+
+// releaseOutput follows the end of that lock.
+func (o *ownership) releaseOutput() {
+	if o.output != nil {
+		o.output.Leave(nil)
+		_ = os.Remove(o.output.Place.Root) // a successor may be in it
+	}
+}
+
 // owns reports whether the job may go on. It sends nothing, but waits for overdue renewals.
 func (o *ownership) owns(ctx context.Context) error {
 	for _, held := range o.leases {
@@ -122,7 +151,7 @@ func (o *ownership) isReplaced() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	err := o.owns(ctx)
-	return errors.Is(err, lease.ErrLost) || err == nil && o.head.IsReplaced()
+	return errors.Is(err, lease.ErrLost) || err == nil && (o.head.IsReplaced() || o.output.IsReplaced())
 }
 
 // answer answers a rank's question about a store.
@@ -140,7 +169,7 @@ func (o *ownership) confirm(ctx context.Context) error {
 			return err
 		}
 	}
-	if o.head.IsReplaced() {
+	if o.hasSuccessor() {
 		return lease.ErrLost
 	}
 	return nil
@@ -148,13 +177,16 @@ func (o *ownership) confirm(ctx context.Context) error {
 
 // mayAbort is confirm, but does not wait for a store that fails.
 func (o *ownership) mayAbort() bool {
-	return !slices.ContainsFunc(o.leases, func(l *lease.Lease) bool { return l.Confirm() != nil }) && !o.head.IsReplaced()
+	return !slices.ContainsFunc(o.leases, func(l *lease.Lease) bool { return l.Confirm() != nil }) && !o.hasSuccessor()
 }
+
+// hasSuccessor asks the leases on disks. A job can end without its checkpoints, but waits for the disk of its OUTPUT.
+func (o *ownership) hasSuccessor() bool { return o.head.IsReplaced() || !o.output.Insist() }
 
 // isSeized reports whether this head has taken the place of one whose processes may still run.
 func (c *Checkpoint) isSeized() bool { return c.Head != nil && c.Head.Seized }
 
-// hasLostFolder reports whether a standby has taken over a job whose record is on a disk.
+// hasLostFolder reports whether another process has taken over a job whose record is on a disk.
 func (rec *jobRecord) hasLostFolder() bool {
 	return !rec.Store.IsRemote(rec.Checkpoint.Root) && rec.Checkpoint.Head.IsReplaced()
 }

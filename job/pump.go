@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/files"
 	"halorun/internal/platform"
 )
 
@@ -163,6 +164,9 @@ func (p *pump) flush(ctx context.Context) error {
 	}
 	if p.err == nil && ctx.Err() != nil {
 		return context.Cause(ctx)
+	}
+	if p.err == nil {
+		p.err = files.CheckClose(p.to)
 	}
 	return p.err
 }

@@ -53,6 +53,10 @@ func (s *lineSink) line(rank int, host, stream, line string) {
 	} else if s.TagOutput || stream != "stderr" || !s.warnings.repeats(rank, line) {
 		err = s.Lines(rank, host, stream, line, tagged)
 	}
+	s.check(err)
+}
+
+func (s *lineSink) check(err error) {
 	if err != nil && len(s.files) > 0 {
 		s.once.Do(func() { s.Log.Error(fmt.Sprintf("some output of the ranks is lost: %v", err)) })
 	}
@@ -60,6 +64,6 @@ func (s *lineSink) line(rank int, host, stream, line string) {
 
 func (s *lineSink) close() {
 	for _, f := range s.files {
-		_ = f.Close() // errors were reported when the lines were written
+		s.check(f.Close())
 	}
 }

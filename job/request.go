@@ -135,7 +135,10 @@ type Checkpoint struct {
 	Standby bool       // Resume, but after waiting for another head
 	ID      string     // of the earlier job; "" finds it by INPUT, OUTPUT and operations
 	Full    bool       // compare all of INPUT, not only parts
-	Head    *jobs.Head // nil if no standby can take over
+	Head    *jobs.Head // nil if no other machine can take over
+	// Lead, unless nil, returns the Head for a job that turns out to need a record. Other machines may
+	// find that in a shared home folder.
+	Lead func() *jobs.Head
 
 	Flags map[string][]string // stored with the job for 'halorun resume'
 	Hosts []string            // the lines of the hostfile, in case it cannot be read again

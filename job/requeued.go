@@ -1,7 +1,6 @@
 package job
 
 import (
-	"os"
 	"strconv"
 
 	"halorun/internal/files"
@@ -41,7 +40,7 @@ func (d diskOutput) requeuedTempPath(keep string, path func(id [4]byte) string) 
 		}
 	}
 	own := of(d.requeued.Restarts)
-	if _, err := os.Lstat(own); err == nil {
+	if _, err := files.Lstat(own); err == nil {
 		return "" // an earlier command of this start has left it, to be resumed
 	}
 	return own

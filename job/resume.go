@@ -90,6 +90,10 @@ func (r *run) openRecord(ctx context.Context, img *image) (*jobRecord, error) {
 // initRecord completes the record of a new job, or replaces it by that of the earlier job that this
 // one resumes. It also starts to remove old jobs.
 func (r *run) initRecord(ctx context.Context, rec *jobRecord) error {
+	if r.Checkpoint.Lead != nil {
+		r.Checkpoint.Head = r.Checkpoint.Lead()
+		r.owner.head = r.Checkpoint.Head
+	}
 	if r.Checkpoint.Resume {
 		if err := rec.resumeEarlier(ctx); err != nil {
 			return err
@@ -331,6 +335,9 @@ func normalised(ops []string) []string {
 
 // restart removes a job's stored results, so that it starts from the beginning.
 func (rec *jobRecord) restart(ctx context.Context, old *jobs.Job) error {
+	if rec.Checkpoint.isSeized() && old.Head == rec.Checkpoint.Head.Key {
+		jobs.BreakLock(rec.place().Folder(old.ID))
+	}
 	id, err := rec.place().Restart(ctx, old.ID, rec.job.ID)
 	rec.job.ID = id
 	switch {

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"log/slog"
 
+	"halorun/internal/files"
 	"halorun/internal/table"
 	"halorun/job/member"
 	"halorun/job/originals"
@@ -26,6 +27,7 @@ func Run(ctx context.Context, request Request) (*Report, error) {
 
 	usage := r.watch(ctx)
 	err := r.run(ctx)
+	r.owner.releaseOutput()
 	reportBackups(r.committer.keeper, r.notices)
 	return r.report, r.conclude(ctx, usage, err)
 }
@@ -70,6 +72,11 @@ type prepared interface {
 
 // inspect checks the Request against its input. It changes nothing on any disk.
 func (r *run) inspect(ctx context.Context) (_ prepared, err error) {
+	folders := make(files.FreshFolders)
+	for _, path := range []string{r.Input, r.Output, r.Table} {
+		folders.Refresh(path + "/.")
+	}
+
 	if r.sent, r.releaseEnv, err = r.OpenPythonEnv(ctx); err != nil {
 		return nil, err
 	}

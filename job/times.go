@@ -4,6 +4,7 @@ import (
 	"os"
 	"time"
 
+	"halorun/internal/files"
 	"halorun/internal/notice"
 )
 
@@ -13,6 +14,7 @@ func (o *Request) keepTime(output string, modTime int64) (failure notice.List) {
 	if !o.KeepTimes {
 		return nil
 	}
+	files.RefreshName(output) // another host may have committed it
 	if modTime == 0 {
 		failure.Addf("date not kept: the input has none")
 	} else if err := os.Chtimes(output, time.Time{}, time.Unix(0, modTime)); err != nil {

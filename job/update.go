@@ -72,12 +72,12 @@ func (diskOutput) fetchUpdateJournal(_ context.Context, name string) (*os.File, 
 	return os.Open(name)
 }
 
-func (diskOutput) openUpdateJournal(_ context.Context, b *batch) (err error) {
+func (diskOutput) openUpdateJournal(ctx context.Context, b *batch) (err error) {
 	if err := b.Store.MakeFolder(storage.Dir(b.updateJournalPath()), false); err != nil {
 		return &sink.Error{Name: b.Output, Err: err}
 	}
 	j, name := b.journal, b.updateJournalPath()
-	if b.Checkpoint.isSeized() {
+	if b.owner.leaseOutput(ctx, name, "the update of "+b.Output) {
 		if err := local.Seize(name); err != nil {
 			return &sink.Error{Name: name, Err: err}
 		}

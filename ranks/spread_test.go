@@ -17,8 +17,8 @@ import (
 	"halorun/ranks/meter"
 )
 
-// On several hosts, each byte of a compressed OUTPUT is written once, and each block by one member. Ranks
-// that can open it write nearly all their bytes themselves.
+// On several hosts, each byte of a compressed OUTPUT is written once. Ranks that can open it
+// write their bytes themselves.
 func TestRanksWriteTheirParts(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
@@ -26,12 +26,12 @@ func TestRanksWriteTheirParts(t *testing.T) {
 	for format, compression := range map[string]string{"tiff": "zstd", "png": "", "jpeg": "", "bmp": ""} {
 		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Format: format, Compression: compression}}
 		l := layout{setup: setup{size: 3, head: 3, threads: 2}, block: 1000, hosts: []string{"a", "b", "c", "d"}, lacks: []bool{false, true, false, false}}
-		got, writes, _ := runLayout(t, job, l)
+		got, writes := runLayout(t, job, l)
 		slices.SortFunc(writes, func(a, b write) int { return cmp.Compare(a.From, b.From) })
 		written := make([]int, 4)
 		for i, w := range writes {
 			written[w.member] += int(w.To - w.From)
-			if i > 0 && (w.From != writes[i-1].To || w.member != writes[i-1].member && w.From%l.block != 0) {
+			if i > 0 && w.From != writes[i-1].To {
 				t.Fatalf("%s: %+v follows %+v", format, w, writes[i-1])
 			}
 		}

@@ -193,5 +193,5 @@ func copies(ctx context.Context, to, from string, n int) error {
 			return err
 		}
 	}
-	return nil
+	return t.Close()
 }

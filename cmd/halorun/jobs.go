@@ -207,6 +207,9 @@ func removeJobs(ctx context.Context, place jobs.Place, ids []string) error {
 		if errors.Is(err, fs.ErrNotExist) {
 			return usageError{loadError(place.Root, id, err)}
 		} // other errors mean a damaged job, which can be removed, too
+		if j != nil {
+			place.Depose(ctx, j)
+		}
 		if err := place.Remove(ctx, id); errors.Is(err, jobs.ErrUploadStays) {
 			return fmt.Errorf("job %s %w", id, err)
 		} else if errors.Is(err, jobs.ErrRuns) {

@@ -82,6 +82,14 @@ func (f *logFile) Write(b []byte) (int, error) {
 	return n, err
 }
 
+func (f *logFile) close() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.Close(); err != nil && f.lost == nil {
+		f.warn(err)
+	}
+}
+
 // logFileTo returns a handler that writes all messages with their time to w.
 func logFileTo(w io.Writer, format string) slog.Handler {
 	if format == logJSON {

@@ -72,7 +72,7 @@ func main() {
 	codec.Stop()
 	worker.CloseReaders()
 	if err == nil {
-		err = out.err
+		err = out.finish()
 	}
 	os.Exit(status(printAsJSON(os.Args, err)))
 }

@@ -134,7 +134,7 @@ func (s *reporter) end(b *observe.Board, r *job.Report, err error) error {
 		if err != nil {
 			slog.New(logFileTo(s.file, s.format)).Error(message(err), "exit_status", job.Status(err))
 		}
-		s.file.Close() // Write has already reported errors
+		s.file.close()
 	}
 	switch {
 	case s.stream != nil:

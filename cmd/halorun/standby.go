@@ -22,13 +22,14 @@ func (o *runOptions) asHead(ctx context.Context, idle *job.Report, run func(cont
 	ctx, lose := context.WithCancelCause(ctx)
 	defer lose(nil)
 	before, _ := os.Stat(o.report)
-	head, outcome, err := o.elect(ctx, func() { lose(&job.TakenOver{What: "job " + o.about().ID}) })
+	lost := func() { lose(&job.TakenOver{What: "job " + o.about().ID}) }
+	head, outcome, err := o.elect(ctx, lost)
 	if err != nil {
 		return err
 	}
 	if outcome != nil {
 		idle.Job = outcome.Job
-		if now, err := os.Stat(o.report); err == nil && now.Mode().IsRegular() && !os.SameFile(before, now) {
+		if now, err := files.Stat(o.report); err == nil && now.Mode().IsRegular() && !os.SameFile(before, now) {
 			o.report = "" // the head has written its own, which says more
 		}
 		if outcome.Status != exitDone {
@@ -39,6 +40,12 @@ func (o *runOptions) asHead(ctx context.Context, idle *job.Report, run func(cont
 	}
 
 	o.Checkpoint.Head = head
+	o.Checkpoint.Lead = func() *jobs.Head {
+		if !o.mayHaveStandby() && !o.Store.IsRemote(o.Checkpoint.Root) && head == nil && diskOf(o.Checkpoint.Root).Incoherent {
+			head, _ = o.candidate(ctx, lost).Lead(ctx) // the job's record meets the error, too
+		}
+		return head
+	}
 	report, err := run(ctx)
 	if head != nil {
 		head.Leave(outcomeOf(report, err))
@@ -53,14 +60,11 @@ func (o *runOptions) elect(ctx context.Context, lost func()) (*jobs.Head, *jobs.
 	if isStream && c.Standby {
 		return nil, nil, wrongFlag("standby", ": INPUT and OUTPUT must be files, because another head cannot continue a stream")
 	}
-	mayHaveStandby := c.Resume || c.Shared && !o.InProcess
-	if isStream || c.Mode == checkpoint.Off || !mayHaveStandby {
+	if isStream || c.Mode == checkpoint.Off || !o.mayHaveStandby() {
 		return nil, nil, nil
 	}
 
-	self := jobs.Candidate{
-		Place: job.Place(c.Root, o.Store), Key: job.HeadKey(ctx, &o.Request), Lost: lost, Run: o.ID, Job: cmp.Or(c.ID, o.ID), Grows: o.grows,
-	}
+	self := o.candidate(ctx, lost)
 	if c.Standby {
 		return o.standBy(ctx, self)
 	}
@@ -71,8 +75,19 @@ func (o *runOptions) elect(ctx context.Context, lost func()) (*jobs.Head, *jobs.
 	return head, nil, nil // the job's record meets other errors, too
 }
 
+func (o *runOptions) mayHaveStandby() bool {
+	return o.Checkpoint.Resume || o.Checkpoint.Shared && !o.InProcess
+}
+
+func (o *runOptions) candidate(ctx context.Context, lost func()) jobs.Candidate {
+	c := &o.Checkpoint
+	return jobs.Candidate{
+		Place: job.Place(c.Root, o.Store), Key: job.HeadKey(ctx, &o.Request), Lost: lost, Run: o.ID, Job: cmp.Or(c.ID, o.ID), Grows: o.grows,
+	}
+}
+
 func (o *runOptions) standBy(ctx context.Context, self jobs.Candidate) (*jobs.Head, *jobs.Outcome, error) {
-	if root := o.Checkpoint.Root; !o.Store.IsRemote(root) && isOnOwnDisk(root) {
+	if root := o.Checkpoint.Root; !o.Store.IsRemote(root) && !diskOf(root).Remote {
 		o.Log.Warn(oneLine(fmt.Sprintf("the checkpoints in %s are on this machine's own disk; unless it shares them, "+
 			"no other machine can take over: set --checkpoint-dir to a store or a shared folder", root)))
 	}
@@ -92,13 +107,13 @@ func (o *runOptions) standBy(ctx context.Context, self jobs.Candidate) (*jobs.He
 	return head, outcome, nil
 }
 
-// isOnOwnDisk reports whether a folder is, or would be, on a disk of this machine.
-func isOnOwnDisk(dir string) bool {
+// diskOf describes the disk on which a folder is, or would be.
+func diskOf(dir string) platform.Disk {
 	disk, err := platform.DiskAt(dir)
 	if err != nil && dir != filepath.Dir(dir) {
-		return isOnOwnDisk(filepath.Dir(dir))
+		return diskOf(filepath.Dir(dir))
 	}
-	return !disk.Remote
+	return disk
 }
 
 // outcomeOf returns nil if a standby should continue the job.

@@ -15,7 +15,8 @@ import (
 // stdout writes results, such as tables, JSON and help, to os.Stdout. It keeps the first error,
 // because not all callers check for it.
 type stdout struct {
-	err error
+	err  error
+	used bool
 	// needed makes a closed stdout an error. A closed stdout cannot be told from Python's
 	// subprocess.DEVNULL, so only commands that are useless without their output set needed.
 	needed bool
@@ -35,6 +36,7 @@ func (s *stdout) Write(b []byte) (int, error) {
 	if !s.needed || !isClosed() {
 		// If the reader has closed stdout, SIGPIPE ends this program here, unless a job runs.
 		n, err = os.Stdout.Write(b)
+		s.used = true
 	}
 	if errors.Is(err, unix.EPIPE) {
 		s.err = &job.Unread{Err: err}
@@ -44,6 +46,21 @@ func (s *stdout) Write(b []byte) (int, error) {
 		s.err = &sink.Error{Name: "stdout", Err: files.WithoutPath(err)}
 	}
 	return n, s.err
+}
+
+// finish returns the first error of all that was written.
+func (s *stdout) finish() error {
+	if s.err == nil && s.used {
+		return flushStdout()
+	}
+	return s.err
+}
+
+func flushStdout() error {
+	if err := files.CheckClose(os.Stdout); err != nil {
+		return &sink.Error{Name: "stdout", Err: err}
+	}
+	return nil
 }
 
 // errClosed also names what isClosed takes for a closed stdout.

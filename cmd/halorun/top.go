@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,12 +49,12 @@ func topCommand() *cli.Command {
 			ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 			defer stop()
 			if c.String("host") != "" || c.IsSet("host") {
-				return topRemote(ctx, c, t)
+				return cmp.Or(topRemote(ctx, c, t), flushStdout())
 			}
 			local := new(monitor.Local)
 			defer local.Close()
 			t.Source = local
-			return topError(t.Run(ctx, os.Stdout))
+			return cmp.Or(topError(t.Run(ctx, os.Stdout)), flushStdout())
 		},
 	}
 }

@@ -46,18 +46,6 @@ func (s Set) Prefix() int64 {
 	return s[0].To
 }
 
-// Inside returns the parts of x that lie in s. x must not be empty.
-func (s Set) Inside(x Range) Set {
-	var in Set
-	for _, e := range s[s.first(x.From):] {
-		if e.From >= x.To {
-			break
-		}
-		in = append(in, Range{max(e.From, x.From), min(e.To, x.To)})
-	}
-	return in
-}
-
 // Outside returns the parts of x that do not lie in s. x must not be empty.
 func (s Set) Outside(x Range) Set {
 	var out Set

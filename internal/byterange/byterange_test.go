@@ -32,7 +32,6 @@ func TestSetIsAMask(t *testing.T) {
 		}
 		check("With", setOf(mask).With(x), mask|ofX)
 		check("With nothing", setOf(mask).With(Range{x.To, x.To}), mask)
-		check("Inside", setOf(mask).Inside(x), ofX&mask)
 		check("Outside", setOf(mask).Outside(x), ofX&^mask)
 		if got := setOf(mask).Prefix(); got != int64(bits.TrailingZeros64(^mask)) {
 			t.Errorf("the prefix of %v is %d", setOf(mask), got)

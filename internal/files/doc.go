@@ -4,4 +4,7 @@
 //
 // A draft is a result under its temporary name. A Swap gives a draft that is a folder its final
 // name.
+//
+// A shared folder may answer from this host's cache. Code that deletes a file, or takes work for
+// finished, asks with Stat or Refresh. docs/hosts/shared-folders.md has the rules.
 package files

@@ -29,7 +29,7 @@ func ResumeDraftFolder(name, temp string) error {
 		if err := Settle(temp); err != nil {
 			return err
 		}
-		if st, err := os.Lstat(temp); err != nil || st.IsDir() {
+		if st, err := Lstat(temp); err != nil || st.IsDir() {
 			return err
 		}
 	}

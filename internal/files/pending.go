@@ -171,7 +171,7 @@ func ResumePending(name, temp string) (*Pending, error) {
 	if err != nil {
 		return nil, err
 	}
-	st, err := os.Lstat(temp)
+	st, err := Lstat(temp)
 	switch {
 	case err != nil:
 		return nil, err
@@ -257,6 +257,9 @@ func (p *Pending) Commit() error {
 		p.nameless.Close()
 		p.nameless = nil
 	}
+	if p.Size > 0 {
+		Refresh(p.temp)
+	}
 	st, err := os.Lstat(p.temp)
 	if err != nil {
 		return err
@@ -264,6 +267,9 @@ func (p *Pending) Commit() error {
 	same := st.Mode().IsRegular() && (os.SameFile(st, p.made) || inodesChange(p.temp))
 	if !same || (p.Size > 0 && st.Size() != p.Size) {
 		return fmt.Errorf("another process has replaced or truncated the temporary file %s", p.temp)
+	}
+	if err := p.syncIfReplacing(st.Size()); err != nil {
+		return err
 	}
 	if !p.overwrite {
 		err = os.Rename(p.temp, p.target)
@@ -276,6 +282,23 @@ func (p *Pending) Commit() error {
 	}
 	p.forget()
 	return nil
+}
+
+// syncIfReplacing keeps a power cut from taking both the old and the new file. ext4 itself writes a
+// file that replaces another one, but only if the file's space is not allocated yet.
+func (p *Pending) syncIfReplacing(size int64) error {
+	if _, err := os.Lstat(p.target); err != nil {
+		return nil
+	}
+	f, err := os.OpenFile(p.temp, os.O_WRONLY, 0)
+	if err != nil {
+		return nil // it has the old file's permissions, but may have another owner
+	}
+	defer f.Close()
+	if !platform.HasUnwritten(f, size) {
+		return nil
+	}
+	return platform.SyncData(f)
 }
 
 // inodesChange reports whether a file beside path gets another inode number when it is written. On

@@ -128,7 +128,7 @@ func (s *Swap) forget() {
 // Settle undoes the unfinished Swap of a draft, if there is one.
 func Settle(draft string) error {
 	s := &Swap{Draft: draft}
-	if st, err := os.Lstat(s.in("")); err != nil || !st.IsDir() {
+	if st, err := Lstat(s.in("")); err != nil || !st.IsDir() {
 		return nil
 	}
 	for name, path := range s.paths() {
@@ -171,7 +171,7 @@ func (s *Swap) undo() error {
 
 // inodeAt returns the number of a file or folder, or "" if it does not exist.
 func inodeAt(path string) string {
-	st, err := os.Lstat(path)
+	st, err := Lstat(path)
 	if err != nil {
 		return ""
 	}
@@ -183,7 +183,7 @@ func RemoveDraft(draft string) {
 	if Settle(draft) != nil {
 		return
 	}
-	if st, err := os.Lstat(draft); err != nil || !st.IsDir() {
+	if st, err := Lstat(draft); err != nil || !st.IsDir() {
 		return
 	}
 	// Under another name, ranks that still write cannot add files to it.

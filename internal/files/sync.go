@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"errors"
 	"os"
 
@@ -28,3 +29,22 @@ func SyncFile(path string) error {
 	}
 	return errors.Join(f.Sync(), f.Close())
 }
+
+// CheckClose returns the error that closing a written file would, but leaves the file open. A network
+// file system may report a full disk only then.
+func CheckClose(f *os.File) error {
+	raw, err := f.SyscallConn()
+	if err != nil {
+		return err
+	}
+	closed := raw.Control(func(fd uintptr) {
+		var duplicate int
+		if duplicate, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 3); err == nil {
+			err = CloseDuplicate(duplicate)
+		}
+	})
+	return cmp.Or(closed, err)
+}
+
+// CloseDuplicate is the call in CheckClose that tests replace; see package filestest.
+var CloseDuplicate = unix.Close

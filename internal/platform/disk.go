@@ -14,6 +14,9 @@ type Disk struct {
 	InMemory bool
 	FUSE     bool
 	Remote   bool // it is, or may be, on another machine
+	// Incoherent means that each host has its own cache of pages, which may be stale.
+	Incoherent bool
+	NFS        bool // with the client of Linux
 	// Ordered means that data is written before a file's size, or leaves a hole if it is lost.
 	Ordered bool
 	// ID is 0 unless it identifies a host's own file system. The clients of a network file system

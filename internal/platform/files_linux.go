@@ -5,6 +5,7 @@ package platform
 import (
 	"io/fs"
 	"os"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -22,6 +23,58 @@ func IsMount(path string) bool {
 	var st unix.Statx_t
 	err := unix.Statx(unix.AT_FDCWD, path, unix.AT_SYMLINK_NOFOLLOW, 0, &st)
 	return err == nil && st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
+}
+
+func freshStat(path string, st *unix.Stat_t) error {
+	var x unix.Statx_t
+	err := uninterrupted(func() error {
+		return unix.Statx(unix.AT_FDCWD, path, unix.AT_STATX_FORCE_SYNC|unix.AT_NO_AUTOMOUNT, unix.STATX_BASIC_STATS, &x)
+	})
+	if err == unix.ENOSYS || err == unix.EPERM { // old kernels and containers have no statx
+		return statAfterOpen(path, st)
+	}
+	*st = unix.Stat_t{
+		Dev: unix.Mkdev(x.Dev_major, x.Dev_minor), Ino: x.Ino, Mode: uint32(x.Mode), Size: int64(x.Size),
+		Mtim: unix.NsecToTimespec(x.Mtime.Sec*1e9 + int64(x.Mtime.Nsec)),
+		Ctim: unix.NsecToTimespec(x.Ctime.Sec*1e9 + int64(x.Ctime.Nsec)),
+	}
+	return err
+}
+
+// OpenUncached opens a file for durable writes that bypass this host's cache. On an Incoherent disk
+// they need no alignment; see O_DIRECT in open(2).
+func OpenUncached(path string) (*os.File, error) {
+	return os.OpenFile(path, os.O_WRONLY|unix.O_DIRECT|unix.O_DSYNC, 0)
+}
+
+// HasUnwritten reports whether a file has space on its disk that no data has reached yet. Unlike
+// SEEK_HOLE, it ignores what is cached. It is false where the file system lists no extents.
+func HasUnwritten(f *os.File, size int64) bool {
+	const fiemap, unwritten = 0xc020660b, 0x800 // from linux/fiemap.h; package unix lacks them
+	type extent struct {
+		at, _, length, _, _ uint64
+		flags, _, _, _      uint32
+	}
+	var q struct {
+		at, length         uint64
+		_, found, asked, _ uint32
+		extents            [64]extent
+	}
+
+	for q.at < uint64(size) {
+		q.length, q.asked = uint64(size)-q.at, uint32(len(q.extents))
+		_, _, errno := unix.Syscall(unix.SYS_IOCTL, f.Fd(), fiemap, uintptr(unsafe.Pointer(&q)))
+		if errno != 0 || q.found == 0 {
+			break
+		}
+		for _, e := range q.extents[:q.found] {
+			if e.flags&unwritten != 0 {
+				return true
+			}
+			q.at = e.at + e.length
+		}
+	}
+	return false
 }
 
 // SyncData ensures that the content of a file survives a crash of the host.

@@ -22,6 +22,13 @@ func Discard(*os.File, int64, int64) {}
 func ReadAhead(*os.File, int64)      {}
 func DropCache(*os.File)             {}
 
+var freshStat = statAfterOpen
+
+func OpenUncached(string) (*os.File, error) { return nil, errors.ErrUnsupported }
+
+// HasUnwritten is false, since Allocate reserves nothing.
+func HasUnwritten(*os.File, int64) bool { return false }
+
 // IsMount misses a folder that is mounted on its own file system.
 func IsMount(path string) bool {
 	var own, parent unix.Stat_t

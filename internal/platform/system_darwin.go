@@ -67,5 +67,6 @@ func AwaitExit(pid int) {
 // kindOfDisk follows statfs(2).
 func kindOfDisk(st *unix.Statfs_t) (Disk, uint64) {
 	isFUSE := strings.Contains(unix.ByteSliceToString(st.Fstypename[:]), "fuse")
-	return Disk{FUSE: isFUSE, Remote: isFUSE || st.Flags&unix.MNT_LOCAL == 0}, uint64(st.Bsize)
+	isRemote := isFUSE || st.Flags&unix.MNT_LOCAL == 0
+	return Disk{FUSE: isFUSE, Remote: isRemote, Incoherent: isRemote}, uint64(st.Bsize)
 }

@@ -64,7 +64,7 @@ func AwaitExit(pid int) {
 func kindOfDisk(st *unix.Statfs_t) (Disk, uint64) {
 	const lustre, gpfs = 0x0bd00bd0, 0x47504653 // from their sources; package unix lacks them
 	kind := uint32(st.Type)
-	d := Disk{InMemory: kind == unix.TMPFS_MAGIC, FUSE: kind == unix.FUSE_SUPER_MAGIC}
+	d := Disk{InMemory: kind == unix.TMPFS_MAGIC, FUSE: kind == unix.FUSE_SUPER_MAGIC, NFS: kind == unix.NFS_SUPER_MAGIC}
 	switch kind {
 	case unix.TMPFS_MAGIC, unix.EXT4_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC:
 		d.Ordered = true
@@ -72,7 +72,9 @@ func kindOfDisk(st *unix.Statfs_t) (Disk, uint64) {
 	case unix.XFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC, unix.OVERLAYFS_SUPER_MAGIC:
 		d.Ordered = true
 	case unix.NFS_SUPER_MAGIC, unix.SMB_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC,
-		unix.FUSE_SUPER_MAGIC, unix.CEPH_SUPER_MAGIC, unix.AFS_SUPER_MAGIC, unix.V9FS_MAGIC, lustre, gpfs:
+		unix.AFS_SUPER_MAGIC, unix.AFS_FS_MAGIC, unix.V9FS_MAGIC:
+		d.Remote, d.Incoherent = true, true
+	case unix.FUSE_SUPER_MAGIC, unix.CEPH_SUPER_MAGIC, lustre, gpfs:
 		d.Remote = true
 	}
 	return d, uint64(st.Frsize)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"halorun/internal/byterange"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -47,7 +47,7 @@ func NewWriter(ctx context.Context, f storage.Writer, o Output, stream bool) Wri
 		return newChunkWriter(o, to.Cursor)
 	}
 	if l := o.layout(); l != nil {
-		return &plainWriter{file: to, out: o, layout: l, place: rowsInFile{l.rows()}, direct: !stream, order: inOrder{height: o.Height}}
+		return &plainWriter{file: to, out: o, layout: l, place: l.rows(), direct: !stream, order: inOrder{height: o.Height}}
 	}
 	e := o.Encoder()
 	return &SegmentWriter{Encoder: e, Joiner: o.Writes().Joiner(o, e, to), out: o, to: to.Cursor, order: inOrder{height: o.Height}}
@@ -58,18 +58,13 @@ type plainWriter struct {
 	file   Destination
 	out    Output
 	layout *layout
-	place  rowsInFile
+	place  source.Rows
 	direct bool
-	clip   func(byterange.Range) byterange.Set // if direct: the parts to write; nil: all
-	order  inOrder                             // if not direct
+	order  inOrder // if not direct
 }
 
-// Clipped returns a second writer to the file of w, which must be direct. The second writer calls
-// clip with the extent of the rows it is given, and writes only the parts that clip returns.
-func Clipped(w Writer, clip func(byterange.Range) byterange.Set) Writer {
-	p := *w.(*plainWriter)
-	p.clip = clip
-	return &p
+func (w *plainWriter) put(rows [][]byte, at int64) error {
+	return w.file.Writer.WriteAt(w.file.Context, at, rows...)
 }
 
 func (w *plainWriter) Begin() error {
@@ -84,7 +79,7 @@ func (w *plainWriter) WriteRows(y int, rows [][]byte) error {
 		}
 	}
 	if w.out.storedAsIs() {
-		return w.place.write(w.file, y, rows, w.clip)
+		return w.place.Adjacent(y, rows, w.put)
 	}
 	held := storedBuffers.Get().(*[]byte)
 	defer storedBuffers.Put(held)
@@ -92,7 +87,7 @@ func (w *plainWriter) WriteRows(y int, rows [][]byte) error {
 		n := min(max(1, storedBytes/w.layout.rowBytes), len(rows))
 		*held = w.out.appendStored((*held)[:0], rows[:n])
 		all := slices.Collect(slices.Chunk(*held, w.layout.rowBytes))
-		if err := w.place.write(w.file, y, all, w.clip); err != nil {
+		if err := w.place.Adjacent(y, all, w.put); err != nil {
 			return err
 		}
 		y, rows = y+n, rows[n:]

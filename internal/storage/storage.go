@@ -90,8 +90,9 @@ type Writer interface {
 	Reset(ctx context.Context) error
 	// Sync makes this writer's parts durable, and visible on other hosts.
 	Sync(ctx context.Context) error
-	// Shared reports whether writers on several hosts keep each other's parts.
-	Shared() bool
+	// Share prepares for writers on other hosts, and reports whether all will keep each other's parts. It
+	// must precede the first write. Parts may then stay in this process until Sync or Close.
+	Share() bool
 	io.Closer
 }
 

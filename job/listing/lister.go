@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"halorun/internal/casefold"
+	"halorun/internal/files"
 	"halorun/internal/notice"
 	"halorun/internal/pathmap"
 	"halorun/internal/raster"
@@ -52,6 +53,7 @@ type Lister struct {
 	paired  map[*links.Partner]bool  // the partners whose files are in files
 
 	spellings casefold.Spellings // of the output folder
+	folders   files.FreshFolders // of inputs and outputs
 }
 
 type input struct {
@@ -113,7 +115,7 @@ func inputFiles(e *folder.Entry) map[string]string {
 // NewLister returns a Lister for outputs in the given folder, which must be an absolute path or an address.
 func NewLister(output string, p *Pattern) *Lister {
 	return &Lister{
-		Describe: folder.NewEntry, output: output, pattern: p, spellings: casefold.In(output),
+		Describe: folder.NewEntry, output: output, pattern: p, spellings: casefold.In(output), folders: make(files.FreshFolders),
 		dir:   sync.OnceValues(func() (string, error) { return storage.Abs(".") }),
 		pages: make(map[folder.Source]string), paired: make(map[*links.Partner]bool),
 	}
@@ -188,6 +190,7 @@ func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages []int,
 		return first, nil, err
 	}
 	l.inputs.Put(path).added = true
+	l.folders.Refresh(path)
 	first, statErr := l.Describe(path) // a missing file is reported when it is opened
 	for _, member := range joinedFiles(&first) {
 		l.inputs.Put(member).added = true
@@ -340,6 +343,7 @@ func (l *Lister) fileAt(out string) (f string, isFolder, ok bool) {
 	if l.pattern.Keys {
 		return name, false, true
 	}
+	l.folders.Refresh(name)
 	st, err := os.Stat(l.Spelled(name))
 	if err != nil {
 		return f, false, false

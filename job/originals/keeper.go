@@ -13,6 +13,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -42,12 +43,18 @@ type original struct {
 
 // Protect makes a backup of a local file that the job is about to replace.
 func (k *Keeper) Protect(name string) {
-	old, err := os.Stat(name)
-	if k.Overwrite || err != nil || !old.Mode().IsRegular() || old.Size() == 0 || isMarked(name, old) {
+	if k.Overwrite {
 		return
 	}
-	path, err := files.Target(name)
-	if err != nil || unix.Access(path, unix.W_OK) != nil { // writing it will fail
+	if _, err := files.Lstat(name); err != nil {
+		return
+	}
+	path, _ := files.Target(name) // Stat then fails
+	old, err := files.Stat(path)
+	if err != nil || !old.Mode().IsRegular() || old.Size() == 0 || isMarked(path, old) {
+		return
+	}
+	if unix.Access(path, unix.W_OK) != nil { // writing it will fail
 		return
 	}
 
@@ -75,7 +82,7 @@ func backUp(path string) (string, error) {
 		if err == nil {
 			return backup, nil
 		}
-		if _, err := os.Lstat(backup); err != nil { // the file system may have no links
+		if _, missing := files.Lstat(backup); missing != nil && !errors.Is(err, fs.ErrExist) { // the file system may have no links
 			return backup, unix.Rename(path, backup)
 		}
 	}
@@ -83,10 +90,10 @@ func backUp(path string) (string, error) {
 
 // Wrote notes that a local file is a result.
 func (k *Keeper) Wrote(name string) {
-	st, err := os.Lstat(name)
+	st, err := files.Lstat(name)
 	if err == nil && st.Mode()&fs.ModeSymlink != 0 {
 		name, _ = files.Target(name) // Stat then fails
-		st, err = os.Stat(name)
+		st, err = files.Stat(name)
 	}
 	if err != nil || !st.Mode().IsRegular() {
 		return
@@ -118,14 +125,14 @@ func (k *Keeper) Settle() (backups []string, lost []*fs.PathError) {
 	defer k.mu.Unlock()
 	k.History.save()
 	for _, o := range k.protected {
-		now, err := os.Stat(o.path)
+		now, err := files.Stat(o.path)
 		switch {
 		case o.failure != nil:
 			if err == nil && local.VersionOf(now) != o.version {
 				lost = append(lost, &fs.PathError{Path: o.path, Err: o.failure})
 			}
 		case errors.Is(err, fs.ErrNotExist) && os.Rename(o.backup, o.path) == nil: // it was renamed, but not replaced
-		case local.SameContent(o.path, o.backup) && os.Remove(o.backup) == nil:
+		case dropDuplicate(o.backup, o.path):
 		default:
 			backups = append(backups, o.keep())
 		}
@@ -133,6 +140,18 @@ func (k *Keeper) Settle() (backups []string, lost []*fs.PathError) {
 	k.protected = nil
 	slices.Sort(backups)
 	return backups, lost
+}
+
+// dropDuplicate removes a backup if another name certainly has its content, and reports whether it has.
+func dropDuplicate(backup, other string) bool {
+	named, _ := files.Stat(other)
+	own, err := files.Stat(backup)
+	if err != nil {
+		return false
+	}
+	// A cached name outlasts even Refresh if the server's clock is too coarse to show the folder's change.
+	isStale := os.SameFile(own, named) && own.Sys().(*syscall.Stat_t).Nlink < 2
+	return !isStale && local.SameContent(backup, other) && os.Remove(backup) == nil
 }
 
 // keep gives a backup its final name. Results that cannot be recognised share one, so that they do not fill the disk.
@@ -143,7 +162,7 @@ func (o original) keep() string {
 	}
 	// Another job may have taken that name, and may have been killed or have given it up.
 	_ = os.Link(o.backup, first)
-	if local.SameContent(o.backup, first) && os.Remove(o.backup) == nil {
+	if dropDuplicate(o.backup, first) {
 		return first
 	}
 	if newest := o.path + ".~newest~"; !o.certain && os.Rename(o.backup, newest) == nil {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"os"
 	"os/signal"
@@ -19,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/comm"
+	"halorun/internal/files"
 	"halorun/internal/platform"
 	"halorun/internal/storage/local"
 	"halorun/launcher/control"
@@ -287,11 +289,11 @@ func (r *Rank) suspend(on bool) {
 
 // RemoveTemporary removes the temporary files of a job whose launcher has died. If the file keep
 // exists, the job can be resumed, and the files stay.
-func RemoveTemporary(files []string, keep string) {
-	if _, err := os.Stat(keep); keep != "" && err == nil {
+func RemoveTemporary(paths []string, keep string) {
+	if _, err := files.Stat(keep); keep != "" && !errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	for _, path := range files {
+	for _, path := range paths {
 		local.DiscardOwn(path) // another rank may have removed it first
 	}
 }

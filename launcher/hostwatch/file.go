@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -135,7 +134,6 @@ func isCut(before, text string) bool {
 
 // isOpenForWriting reports whether a process that this user can inspect has the file open for writing.
 func isOpenForWriting(path string) bool {
-	path, _ = platform.Abs(path)
-	path, _ = filepath.EvalSymlinks(path)
+	path = files.RealPath(path)
 	return slices.ContainsFunc(platform.Processes(), func(p platform.Process) bool { return p.Writes(path) })
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"halorun/internal/files"
 )
 
 // A host that is away when a job ends keeps its checkpoints. So the head notes the job, and tells the agents of later jobs.
@@ -52,7 +54,7 @@ func SweepEnded(dirs []string) {
 		if !filepath.IsAbs(dir) {
 			dir = filepath.Join(HostRoot(), dir)
 		}
-		if _, err := os.Stat(filepath.Join(dir, file)); isID(filepath.Base(dir)) && os.IsNotExist(err) {
+		if _, err := files.Stat(filepath.Join(dir, file)); isID(filepath.Base(dir)) && os.IsNotExist(err) {
 			_ = Sweep(dir)
 		}
 	}

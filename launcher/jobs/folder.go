@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"strings"
+	"syscall"
 	"time"
 
 	"halorun/internal/platform"
@@ -26,8 +27,12 @@ func (p inFolders) remove(ctx context.Context, id string, announce func(*Job)) e
 	if err != nil {
 		return err
 	}
-	defer unlock()
-	return p.removeLocked(ctx, id, announce)
+	err = p.removeLocked(ctx, id, announce)
+	unlock()
+	if errors.Is(err, syscall.ENOTEMPTY) && p.Store.IsMissing(ctx, p.Folder(id)) { // NFS had kept the open lock in it
+		return nil
+	}
+	return err
 }
 
 func (p inFolders) removeLocked(ctx context.Context, id string, announce func(*Job)) error {

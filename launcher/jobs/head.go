@@ -7,11 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"halorun/internal/platform"
 	"halorun/internal/sleep"
 	"halorun/internal/storage"
 	"halorun/internal/storage/lease"
@@ -47,8 +49,8 @@ type Candidate struct {
 // Head is a Candidate that holds the lease. A nil Head has no rivals.
 type Head struct {
 	Candidate
-	// Waited says that a standby has seen another head, and Seized that it has taken the lease from one, whose
-	// processes may still run.
+	// Waited says that a standby has seen another head, and Seized that this process has taken the lease
+	// from one whose processes may still run.
 	Waited, Seized bool
 
 	lease      *lease.Lease
@@ -93,22 +95,65 @@ func (c Candidate) holder(ctx context.Context) (holder Candidate, host string, e
 	return holder, st.Host, nil
 }
 
-// Lead takes the lease, or returns a RunningError. On a disk, a file lock protects a suspended head from it.
+// Lead takes the lease, or returns a RunningError. On a disk, a file lock protects a suspended head of this
+// machine. That of another machine proves nothing: on NFS 3 it outlives its machine, and on NFS 4 it ends
+// although the head may return. So there a silent head is replaced.
 func (c Candidate) Lead(ctx context.Context) (*Head, error) {
-	return within(ctx, headTime, func(ctx context.Context) (h *Head, err error) {
-		if c.isOnDisk() {
-			h, err = c.takeLocked(ctx)
-		} else {
-			h, err = c.take(ctx)
+	return within(ctx, headTime, func(ctx context.Context) (*Head, error) {
+		take := c.takeFree
+		if c.isHeldElsewhere(ctx) {
+			take = c.Seize
 		}
+		h, err := take(ctx)
 		if errors.Is(err, ErrRuns) {
 			holder, host, _ := c.holder(ctx)
 			err = &RunningError{cmp.Or(holder.Job, "JOB"), host}
-		} else if err == nil {
-			h.Seized = false // the lock or the lease of the job's record shows that
 		}
 		return h, err
 	})
+}
+
+// isHeldElsewhere reports whether the lease is on a disk, and its latest holder on another machine.
+func (c Candidate) isHeldElsewhere(ctx context.Context) bool {
+	if !c.isOnDisk() {
+		return false
+	}
+	st, err := lease.Read(ctx, c.medium(), c.address())
+	here, _ := os.Hostname()
+	return err == nil && st.IsOfOtherBoot() && (st.Host != here || c.Place.Store.IsLocked(ctx, c.address()))
+}
+
+// isAbandoned reports whether a job's head is one that Lead would replace, or has replaced.
+func (p Place) isAbandoned(ctx context.Context, j *Job) bool {
+	c := Candidate{Place: p, Key: j.Head}
+	if !IsKey(c.Key) {
+		return false
+	}
+	if disk, _ := platform.DiskAt(p.Root); disk.Incoherent && p.Store.IsLocked(ctx, p.Folder(j.ID)) {
+		if _, _, err := c.holder(ctx); errors.Is(err, fs.ErrNotExist) { // a live head has its lease longer than its lock
+			return true
+		}
+	}
+	return c.isHeldElsewhere(ctx) && lease.IsSilent(ctx, c.medium(), c.address())
+}
+
+// Depose takes the lease and the locks of a job from a silent head on another machine.
+func (p Place) Depose(ctx context.Context, j *Job) {
+	if p.isAbandoned(ctx, j) && (Candidate{Place: p, Key: j.Head}).sweep(ctx) == nil {
+		BreakLock(p.Folder(j.ID))
+	}
+}
+
+func (c Candidate) takeFree(ctx context.Context) (h *Head, err error) {
+	if c.isOnDisk() {
+		h, err = c.takeLocked(ctx)
+	} else {
+		h, err = c.take(ctx)
+	}
+	if err == nil {
+		h.Seized = false // the lock or the lease of the job's record shows that
+	}
+	return h, err
 }
 
 func (c Candidate) takeLocked(ctx context.Context) (*Head, error) {
@@ -198,6 +243,17 @@ func (h *Head) IsReplaced() bool {
 		h.Lost()
 	}
 	return h.left.Load()
+}
+
+// Insist reports whether this process holds the lease. Unlike IsReplaced, it waits while the disk hangs.
+func (h *Head) Insist() bool {
+	for !h.IsReplaced() {
+		if h == nil || h.lease.IsFresh() || !h.hangs.Load() {
+			return true
+		}
+		_ = h.lease.Confirm() // IsReplaced judges the answer
+	}
+	return false
 }
 
 // Leave gives up the lease. Waiting standbys get the outcome. If that is nil, one of them takes over, as it

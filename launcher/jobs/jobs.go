@@ -199,6 +199,7 @@ func Load(root, id string) (*Job, error) {
 	if id == "" || id != filepath.Base(id) || strings.HasPrefix(id, ".") {
 		return nil, fmt.Errorf("%q is %w", id, errNoID)
 	}
+	files.RefreshName(File(root, id))
 	f, st, err := files.OpenRegular(File(root, id), os.O_RDONLY)
 	if err != nil {
 		return nil, err

@@ -70,7 +70,8 @@ func orphansIn(dir string, is func(name string) bool) Orphans {
 
 // lastChange returns the latest time of a file, or of a folder and all that is in it.
 func lastChange(path string) (last time.Time) {
-	_ = filepath.Walk(path, func(_ string, info fs.FileInfo, err error) error {
+	_ = filepath.WalkDir(path, func(path string, _ fs.DirEntry, _ error) error {
+		info, err := files.Lstat(path)
 		if err == nil && info.ModTime().After(last) {
 			last = info.ModTime()
 		}

@@ -76,7 +76,7 @@ func (p Place) Running(ctx context.Context, all []*Job) map[string]bool {
 	g.SetLimit(atOnce)
 	for i, j := range all {
 		g.Go(func() error {
-			runs[i] = p.Store.IsLocked(ctx, p.Folder(j.ID))
+			runs[i] = p.Store.IsLocked(ctx, p.Folder(j.ID)) && !p.isAbandoned(ctx, j)
 			return nil
 		})
 	}

@@ -78,7 +78,8 @@ func pruneFolders(root, keep string, now time.Time, free, size int64, remove fun
 		case age > MaxAge:
 			why = tooOld
 		}
-		if why != "" && remove(f.id, why) {
+		// oldestFirst takes cached times, since every job calls it.
+		if why != "" && !lastChange(filepath.Join(root, f.id)).After(f.touched) && remove(f.id, why) {
 			free += f.bytes
 		}
 	}

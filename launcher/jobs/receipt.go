@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"halorun/internal/files"
 	"halorun/internal/storage"
 )
 
@@ -45,6 +46,7 @@ func (p Place) Receipt(ctx context.Context, name string) *Receipt {
 }
 
 func (p Place) readReceipt(ctx context.Context, name string) (r Receipt, err error) {
+	files.Refresh(p.Root)
 	f, err := storage.Open(ctx, p.Store, p.Folder(ReceiptPrefix+name))
 	if err != nil {
 		return r, err

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"halorun/internal/files"
 	"halorun/internal/sleep"
 	"halorun/internal/storage/lease"
 	"halorun/internal/storage/local"
@@ -83,7 +84,7 @@ func (w *waiter) try(ctx context.Context) (turn, error) {
 		w.seen, w.Job = holder.Run, cmp.Or(holder.Job, w.Job)
 		w.log(slog.LevelInfo, fmt.Sprintf("standing by: the head of job %s is %s", holder.Job, host))
 	}
-	h, err := w.seize(ctx)
+	h, err := w.Seize(ctx)
 	r, unread := w.Place.readReceipt(ctx, w.receipt)
 	if errors.Is(unread, fs.ErrNotExist) { // it has gone by age
 		unread = w.Place.SaveReceipt(ctx, w.receipt, Receipt{})
@@ -101,8 +102,8 @@ func (w *waiter) try(ctx context.Context) (turn, error) {
 	return turn{}, cmp.Or(err, unread)
 }
 
-// seize takes the lease if it is free or its holder is silent, and on a disk also the file lock of Lead.
-func (c Candidate) seize(ctx context.Context) (*Head, error) {
+// Seize takes the lease if it is free or its holder is silent, and on a disk also the file lock of Lead.
+func (c Candidate) Seize(ctx context.Context) (*Head, error) {
 	h, err := c.take(ctx)
 	if err == nil && c.isOnDisk() {
 		BreakLock(c.address())
@@ -114,7 +115,10 @@ func (c Candidate) seize(ctx context.Context) (*Head, error) {
 }
 
 // BreakLock makes the lock of a folder free, although a silent process has it. An error shows at the next Lock.
-func BreakLock(dir string) { _ = os.Remove(filepath.Join(dir, local.LockFile)) }
+func BreakLock(dir string) {
+	files.Refresh(dir)
+	_ = os.Remove(filepath.Join(dir, local.LockFile))
+}
 
 // standbys returns the names of the receipts of the standbys. Some may have died.
 func (c Candidate) standbys(ctx context.Context) (names []string) {

@@ -139,8 +139,12 @@ func prune(cache string, kept int64, now time.Time) {
 	entries, _ := os.ReadDir(cache)
 	var unused []fs.FileInfo
 	for _, e := range slices.Backward(entries) { // jobs come first, since their links count as use
+		path := filepath.Join(cache, e.Name())
 		info, err := e.Info()
-		switch path := filepath.Join(cache, e.Name()); {
+		if e.IsDir() { // a job on another host may have touched it
+			info, err = files.Lstat(path)
+		}
+		switch {
 		case err != nil, e.Name() == pythonName, e.Name() == resolvedName:
 		case !strings.HasPrefix(e.Name(), jobPrefix):
 			if info.Sys().(*syscall.Stat_t).Nlink == 1 {

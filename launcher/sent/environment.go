@@ -222,7 +222,7 @@ func pruneEnvironments(cache string, kept int, now time.Time) {
 		sum, _, _ := strings.Cut(info.Name(), "-")
 		named, _ := os.Readlink(filepath.Join(dir, sum))
 		complete := named == info.Name()
-		current, err := os.Stat(filepath.Join(dir, info.Name())) // a job may have taken it meanwhile
+		current, err := files.Stat(filepath.Join(dir, info.Name())) // a job may have taken it meanwhile
 		if err != nil {
 			continue
 		}

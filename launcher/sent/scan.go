@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/files"
 	"halorun/internal/platform"
 	"halorun/internal/readable"
 	"halorun/launcher/memo"
@@ -97,7 +98,7 @@ func Scan(ctx context.Context, paths, unsent, code []string) (*Set, error) {
 func byPath(a, b File) int { return cmp.Compare(a.Path, b.Path) }
 
 func (s *scan) addRoot(given, path string) error {
-	info, err := os.Stat(given)
+	info, err := files.Stat(given)
 	if err != nil {
 		return s.failed(path, err)
 	}
@@ -160,7 +161,7 @@ func (s *scan) addEntries(dir string, above []identity) error {
 }
 
 func (s *scan) addEntry(path string, above []identity) error {
-	info, err := os.Stat(path)
+	info, err := files.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist): // a broken link, such as an editor's lock
 		return nil

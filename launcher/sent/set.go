@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"halorun/internal/files"
 	"halorun/internal/platform"
 	"halorun/internal/pythonenv"
 )
@@ -71,17 +72,17 @@ func inodeOf(path string) int64 {
 
 // isInPlace reports whether this host has the very file that was summed.
 func (f File) isInPlace() bool {
-	info, err := os.Stat(f.Path)
+	info, err := files.Stat(f.Path)
 	return err == nil && stampOf(info) == f.Stamp
 }
 
 // Unchanged returns an error if the content of one of the files on this host differs. It renews the stamps of
 // files that were only touched.
-func Unchanged(files []File) error {
-	for i, f := range files {
-		info, err := os.Stat(f.Path)
+func Unchanged(all []File) error {
+	for i, f := range all {
+		info, err := files.Stat(f.Path)
 		if err == nil && (stampOf(info) == f.Stamp || f.isAt(f.Path, io.Discard)) {
-			files[i].Stamp = stampOf(info)
+			all[i].Stamp = stampOf(info)
 			continue
 		}
 		return changedError(f)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/files"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/version"
@@ -167,6 +168,9 @@ func (p *process) run(c launcher.Config) (err error) {
 	go func() {
 		defer flushed()
 		stdout.flush("")
+		if err := files.CheckClose(os.Stdout); err != nil {
+			fail(fmt.Errorf("write stdout: %w", err))
+		}
 		p.stderr.flush("")
 	}()
 	<-flushing.Done()

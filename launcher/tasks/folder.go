@@ -72,11 +72,7 @@ func (f Folder) prune() {
 
 // Find trusts only a file of this user, because task 0 can run programs through the others.
 func (f Folder) Find(context.Context) (in Invitation, err error) {
-	// NFS remembers that a name is missing until its folder is opened again.
-	_ = os.MkdirAll(f.Dir, 0o700) // opening the file reports errors
-	if dir, err := os.Open(f.Dir); err == nil {
-		dir.Close()
-	}
+	files.RefreshName(f.path())
 	file, st, err := files.OpenRegular(f.path(), os.O_RDONLY|syscall.O_NOFOLLOW)
 	if errors.Is(err, fs.ErrNotExist) {
 		return in, errors.New("it has left no address")

@@ -113,6 +113,7 @@ func (toDisk) canWrite(m *Member, k mark) bool {
 		st, err := os.Stat(m.job.Output)
 		return err == nil && k.Boot == m.boot && deviceOf(st) == k.Device && inodeOf(st) == k.Inode && unix.Access(m.job.Output, unix.W_OK|unix.X_OK) == nil
 	}
+	files.Refresh(m.job.Temp)
 	f, st, err := files.OpenRegular(filepath.Join(m.job.Temp, k.Name), os.O_RDONLY)
 	if err != nil {
 		m.cutOff.Note(err)

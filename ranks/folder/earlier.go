@@ -246,8 +246,9 @@ func (r *Record) isAt(ctx context.Context, path string, f *storage.Folder) bool 
 		size, written, err := measureFolder(ctx, path, f, false, r.Written != nil)
 		return err == nil && size == r.Bytes && bytes.Equal(written, r.Written) && (!r.unproven || allOnDisk(path, f))
 	}
-	st, err := os.Stat(path)
-	if err != nil || !st.Mode().IsRegular() || st.Size() != r.Bytes || r.unproven && !onDisk(path, r.Bytes) {
+	var st unix.Stat_t
+	err := platform.FreshStat(path, &st)
+	if err != nil || st.Mode&unix.S_IFMT != unix.S_IFREG || st.Size != r.Bytes || r.unproven && !onDisk(path, r.Bytes) {
 		return false
 	}
 	return r.Written == nil || hasSample(ctx, path, r.Written)
@@ -270,7 +271,12 @@ func onDisk(path string, size int64) bool {
 		return false
 	}
 	hole, err := unix.Seek(int(f.Fd()), 0, unix.SEEK_HOLE)
-	return err == nil && hole >= size
+	if err != nil || hole < size {
+		return false
+	}
+	// Reserved space stops being a hole as soon as a program reads it. Data that is still on its way
+	// to the disk, as in a file that was copied here, does not count as lost.
+	return !platform.HasUnwritten(f, size) || (f.Sync() == nil && !platform.HasUnwritten(f, size))
 }
 
 // allOnDisk reports whether each file of an output certainly has all its bytes.

@@ -3,7 +3,6 @@ package folder
 import (
 	"cmp"
 	"encoding/json"
-	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,6 +21,7 @@ import (
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/local"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/ranks"
@@ -206,11 +206,8 @@ type Entry struct {
 
 // NewEntry describes the image in the file at path.
 func NewEntry(path string) (Entry, error) {
-	st, err := os.Stat(path)
-	if err != nil {
-		return Entry{In: path}, err
-	}
-	return Entry{In: path, Size: st.Size(), ModTime: st.ModTime().UnixNano(), Device: deviceOf(st), Inode: inodeOf(st)}, nil
+	info, err := local.DescribeListed(path)
+	return Entry{In: path, Size: info.Size, ModTime: info.ModTime, Device: info.Device, Inode: info.Inode}, err
 }
 
 // Pin makes the entry describe a version of an object at an address.

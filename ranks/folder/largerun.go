@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"halorun/internal/files"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"
@@ -185,6 +186,7 @@ func (d *Dispatcher) forgetLarge(done bool) {
 func (run *largeRun) commit() {
 	d := run.dispatcher
 	r := *run.job.Record
+	files.Refresh(run.job.Job.Output.Path) // other hosts have written the draft
 	err := run.job.checkInput(d.store.ctx)
 	if err == nil {
 		if err = run.out.commit(&r); err != nil {

@@ -9,7 +9,7 @@ import (
 
 // Probe lets tests observe a rank and inject faults. The zero value does nothing.
 type Probe struct {
-	Unit    int64                        // replaces the unit of shared file systems; see package sink
+	Unit    int64                        // replaces the size of the writes that place pieces
 	Turn    int                          // replaces the bytes that a thread is dealt at a time
 	Gain    time.Duration                // replaces the least time that a new plan must save
 	Plan    func(plan.Plan)              // receives each plan

@@ -21,10 +21,8 @@
 // Files of a folder need no places, so by default they are written as soon as they are encoded
 // (folder.go, uploads.go).
 //
-// A member writes to a file only if it can prove that this is the head's file: by storage.Identity, and on another
-// host also by a mark that the head has written into it (draft.go). Otherwise it writes through the head's store. If
-// members on several hosts write a file, the head writes the units that have bytes of more than one member.
-// A unit is the aligned range of bytes that a network file system may cache and write at once.
+// A member writes to a file only if it can prove that this is the head's file: by its inode, its size, and a time
+// that the head has just given it (draft.go). Otherwise it writes through the head's store.
 //
 // If INPUT is a stream, ranks get chunk rows in turn, and the rounds for the chunk rows between ranks (seams.go) go on
 // while they compute.
@@ -35,6 +33,9 @@
 // # Laws
 //
 // The bytes of OUTPUT depend only on its rows and its format, never on the kind, the members or the plans.
+//
+// A host sends a shared file only the bytes that its members write (storage.Writer.Share). So the writes of a
+// lost host are harmless, however late they arrive.
 //
 // A sink outlasts epochs. After any call has failed, Open may follow in a later epoch, and reports what is left.
 //

@@ -3,6 +3,9 @@ package sink
 import (
 	"errors"
 
+	"golang.org/x/sys/unix"
+
+	"halorun/internal/files"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/ranks/meter"
@@ -23,10 +26,12 @@ func (m *member) open() (err error) {
 		return nil
 	}
 	file, err := m.File.Store.Write(m.Life, m.File.Path)
-	if err == nil {
-		m.file = file
+	if err != nil {
+		return m.File.failure(err)
 	}
-	return m.File.failure(err)
+	m.file = file
+	m.sharable = !m.File.Private && !m.File.Stream && file.Share() // other hosts may join at any time
+	return nil
 }
 
 // begin opens the draft on the head, and drops what a lost head may have written. It does nothing if the draft is open.
@@ -81,8 +86,8 @@ func (m *member) write(do func() error) error {
 
 // offer lets other members recognise the head's draft in a file system. No file has the zero offer.
 type offer struct {
-	File *storage.Identity
-	Mark storage.Mark // proves to other hosts that it is the same file
+	File   *storage.Info
+	Shared bool // other hosts may write it
 }
 
 // markedPath returns the file by which members recognise the draft.
@@ -93,31 +98,22 @@ func (m *member) markedPath() string {
 	return m.File.Path
 }
 
-// offer describes the draft on the head. It first marks the file at an offset that will be overwritten, unless that
-// is negative or all members are on one host.
-func (m *member) offer(mark int64) (o offer, err error) {
-	if mark >= 0 && m.group.Spread() {
-		if o.Mark, err = m.mark(mark); err != nil {
-			return o, m.File.failure(err)
-		}
-	}
-	f, err := storage.Open(m.Life, m.File.Store, m.markedPath())
-	if err != nil {
-		return o, m.File.failure(err)
-	}
-	defer f.Close()
-	id, err := storage.Identify(f, m.group.Key)
-	o.File = &id
-	return o, m.File.failure(err)
+// offer describes the draft on the head. For other hosts it first gives the draft a new time, which
+// no earlier copy of the disk has.
+func (m *member) offer() (offer, error) {
+	shared := m.sharable && m.group.Spread() && unix.Utimes(m.markedPath(), nil) == nil
+	info, err := m.describeDraft()
+	return offer{&info, shared}, m.File.failure(err)
 }
 
-func (m *member) mark(at int64) (storage.Mark, error) {
-	w, err := m.File.Store.Write(m.Life, m.markedPath()) // the writer of a folder would sync all files
+// describeDraft opens the draft again, so that its attributes are those of the server.
+func (m *member) describeDraft() (storage.Info, error) {
+	f, err := storage.Open(m.Life, m.File.Store, m.markedPath())
 	if err != nil {
-		return storage.Mark{}, err
+		return storage.Info{}, err
 	}
-	defer w.Close()
-	return storage.NewMark(m.Life, w, at)
+	defer f.Close()
+	return f.Stat()
 }
 
 // join opens the draft if this member can write the offered file, and reports whether it can.
@@ -125,6 +121,7 @@ func (m *member) join(o offer) bool {
 	if o.File == nil {
 		return false
 	}
+	files.Refresh(m.File.Path) // an earlier attempt may have had a draft of this name
 	if err := m.open(); err != nil {
 		m.CutOff.Note(err)
 		return false
@@ -138,20 +135,20 @@ func (m *member) join(o offer) bool {
 
 // isOffered reports whether the open draft is the offered file.
 func (m *member) isOffered(o offer) bool {
-	f, err := storage.Open(m.Life, m.File.Store, m.markedPath())
-	if err != nil {
+	if !m.group.BesideHead(m.group.Rank()) && !(o.Shared && m.sharable) {
 		return false
 	}
-	defer f.Close()
-	id, err := storage.Identify(f, m.group.Key)
-	if err != nil || !id.Same(*o.File) {
+	named, err := m.describeDraft()
+	if err != nil {
 		m.CutOff.Note(err)
 		return false
 	}
-	if written, err := m.file.Stat(m.Life); err != nil || written.Device != id.Device || written.Inode != id.Inode {
+	if written, err := m.file.Stat(m.Life); err != nil || written.Device != named.Device || written.Inode != named.Inode {
 		return false
 	}
-	// A program that mirrors folders may have copied the mark to another host. A shared file system
-	// has the same inode numbers on all hosts, a copy does not.
-	return m.group.BesideHead(m.group.Rank()) || o.Mark.IsIn(f) && id.Inode == o.File.Inode
+
+	// A program that mirrors folders may have copied the size and the time to another host. A shared
+	// file system has the same inode numbers on all hosts, a copy does not.
+	own := storage.Identity{Version: named.Version, Size: named.Size}
+	return named.Inode == o.File.Inode && own.Same(storage.Identity{Version: o.File.Version, Size: o.File.Size})
 }

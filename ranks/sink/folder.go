@@ -36,7 +36,7 @@ func (p *toFolder) open(ctx context.Context, _ bool) error {
 	var err error
 	if p.group.IsHead() && !p.finished {
 		if err = p.begin(); err == nil && p.group.Size() > 1 {
-			o, err = p.offer(0)
+			o, err = p.offer()
 		}
 	}
 	if err == nil {
@@ -170,7 +170,7 @@ func (p *toFolder) place(ctx context.Context, all []piece) (err error) {
 	var to places
 	to.Runs, _ = runsOf(all, 0)
 	if p.group.IsHead() && p.group.Size() > 1 {
-		if to.Offer, err = p.offer(0); err != nil {
+		if to.Offer, err = p.offer(); err != nil {
 			return err
 		}
 	}

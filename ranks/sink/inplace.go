@@ -20,21 +20,15 @@ import (
 )
 
 // inPlace is the sink of an uncompressed OUTPUT, whose rows can be written in any order. A member that can open it
-// writes its own rows, and sends the head only those that touch a shared unit. The other members send all their rows,
-// tile by tile, so at most three tiles per thread wait in memory.
-//
-// A unit is the range of bytes that a network file system writes at once. It is shared if it has
-// bytes of several members, and then only the head writes it.
+// writes its own rows. The other members send theirs to the head, tile by tile, so at most three tiles per thread wait
+// in memory.
 type inPlace struct {
 	*tiles
 	site site
 
 	// For the present plan:
-	markRow    int
-	sharedRows rowset.Set    // that touch a shared unit
-	own        raster.Writer // writes the bytes of this member; nil if it writes none
-	theirs     raster.Writer // on the head: writes the bytes of other writers in shared units
-	sync       func() error  // syncs this member's writes
+	writer raster.Writer // nil if this member writes nothing
+	sync   func() error  // syncs this member's writes
 }
 
 func newInPlace(m *member) *inPlace {
@@ -46,18 +40,12 @@ func newInPlace(m *member) *inPlace {
 	return s
 }
 
-// rowOffer is the offer of a draft, and the row at which its mark is.
-type rowOffer struct {
-	offer
-	MarkRow int
-}
-
 // Open implements Sink.
 func (s *inPlace) Open(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, err error) {
 	newEpoch := s.group != g
 	s.group = g
-	if s.file != nil && !g.IsHead() && s.site.buffers() {
-		if err := s.file.Sync(s.Life); err != nil {
+	if s.file != nil {
+		if err := s.site.flush(); err != nil {
 			return o, s.File.failure(err)
 		}
 	}
@@ -66,9 +54,9 @@ func (s *inPlace) Open(ctx context.Context, g *group.Group, resumed bool) (o pla
 		err = s.site.recover(ctx, o.Done, placed, newEpoch)
 		o.Done = rowset.Union(o.Done, s.written)
 	}
-	var offered rowOffer
+	var offered offer
 	if err == nil && g.IsHead() {
-		offered, err = s.writeHeader(o.Done)
+		offered, err = s.writeHeader()
 	}
 	if err != nil {
 		return o, err
@@ -76,15 +64,14 @@ func (s *inPlace) Open(ctx context.Context, g *group.Group, resumed bool) (o pla
 	if err := group.Broadcast(ctx, g, &offered); err != nil {
 		return o, fmt.Errorf("broadcast the output's description: %w", err)
 	}
-	s.markRow = offered.MarkRow
-	if o.Writers, err = group.Gather(ctx, g, g.IsHead() || s.site.join(offered.offer)); err != nil {
+	if o.Writers, err = group.Gather(ctx, g, g.IsHead() || s.site.join(offered)); err != nil {
 		return o, fmt.Errorf("collect the file access of all ranks: %w", err)
 	}
 	return o, nil
 }
 
-// writeHeader begins OUTPUT on the head, and offers it. The rows in done are finished.
-func (s *inPlace) writeHeader(done rowset.Set) (o rowOffer, err error) {
+// writeHeader begins OUTPUT on the head, and offers it.
+func (s *inPlace) writeHeader() (o offer, err error) {
 	defer s.Meter.Time(meter.Write)()
 	opened := s.file != nil
 	if err := s.open(); err != nil {
@@ -99,37 +86,17 @@ func (s *inPlace) writeHeader(done rowset.Set) (o rowOffer, err error) {
 	if err := raster.NewWriter(s.Life, s.file, s.Output, false).Begin(); err != nil {
 		return o, s.File.failure(err)
 	}
-	return s.site.offer(done)
+	return s.site.offer()
 }
 
-// Follow implements Sink. It restricts this member's writes to the bytes that the plan gives it.
+// Follow implements Sink.
 func (s *inPlace) Follow(ctx context.Context, p *plan.Plan) error {
-	shared := s.site.shared(p)
-	s.sharedRows = touched(shared, s.Output)
 	if p.Writers[s.group.Rank()] {
 		file := s.file
 		s.sync = func() error { return file.Sync(s.Life) }
-		s.own = raster.NewWriter(s.Life, file, s.Output, false)
-		switch {
-		case len(shared) == 0 && s.Probe.Wrote == nil:
-		case s.group.IsHead():
-			s.own, s.theirs = s.clipped(byterange.Set(nil).Outside), s.clipped(shared.Inside)
-		default:
-			s.own = s.clipped(shared.Outside)
-		}
+		s.writer = raster.NewWriter(s.Life, file, s.Output, false)
 	}
 	return s.tiles.Follow(ctx, p)
-}
-
-// clipped returns a writer of the bytes that clip returns.
-func (s *inPlace) clipped(clip func(byterange.Range) byterange.Set) raster.Writer {
-	return raster.Clipped(s.own, func(x byterange.Range) byterange.Set {
-		parts := clip(x)
-		for i := 0; s.Probe.Wrote != nil && i < len(parts); i++ {
-			s.Probe.Wrote(parts[i])
-		}
-		return parts
-	})
 }
 
 // Write implements Sink.
@@ -143,46 +110,25 @@ func (s *inPlace) Write(ctx context.Context, start Threads) error {
 		}
 	}
 	start(ctx, g, func(thread int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
-		handed := s.partsForHead(s.group.Rank(), tile)
 		if s.plan.Writers[s.group.Rank()] {
-			if err := s.writeOwn(tile, rows[:tile.Len()], handed); err != nil {
-				return nil, err
-			}
+			defer s.step("gather")
+			return rows, s.writeTile(tile, rows[:tile.Len()])
 		}
 		s.step("gather")
 		defer s.Meter.Time(meter.Gather)()
-		var parts [][][]byte
-		for _, part := range handed {
-			parts = append(parts, rows[part.Lo-tile.Lo:part.Hi-tile.Lo])
-		}
-		return out.send(thread, computedTile{tile, rows}, parts)
+		return out.send(thread, computedTile{tile, rows}, rows[:tile.Len()])
 	})
 	err := g.Wait()
 	s.keep(out.unsent()) // the epoch may end before the head has written them
 	return err
 }
 
-// partsForHead returns the parts of a computed tile that a rank sends to the head.
-func (s *inPlace) partsForHead(rank int, tile kernels.Rows) rowset.Set {
-	switch {
-	case !s.plan.Writers[rank]:
-		return rowset.Set{tile}
-	case rank == s.group.Head:
-		return nil
-	}
-	return s.sharedRows.Within(tile)
-}
-
 // startTransfer starts this member's end of the way of a rank's rows to the head.
 func (s *inPlace) startTransfer(ctx context.Context, g *errgroup.Group, tag comm.Tag, rank int, out *outlet) {
 	var parts []plan.ThreadTile
 	for _, t := range s.plan.Last().TilesInTurn(rank, s.plan.Threads) {
-		if t.Thread == plan.HeldThread { // no thread writes it, so the head writes all of it
+		if !s.plan.Writers[rank] || t.Thread == plan.HeldThread { // no thread writes a held tile
 			parts = append(parts, t)
-			continue
-		}
-		for _, rows := range s.partsForHead(rank, t.Tile) {
-			parts = append(parts, plan.ThreadTile{Tile: rows, Thread: t.Thread})
 		}
 	}
 	if len(parts) == 0 {
@@ -204,31 +150,18 @@ func (s *inPlace) startTransfer(ctx context.Context, g *errgroup.Group, tag comm
 	}
 }
 
-// writeOwn writes a tile on a rank that writes itself. It records the tile as written only if the head writes none of
-// its bytes. Otherwise the ledger gets its rows, if user code has computed them.
-func (s *inPlace) writeOwn(tile kernels.Rows, rows [][]byte, handed rowset.Set) error {
-	if err := s.writeRows(s.own, tile, rows); err != nil {
+// writeTile writes a tile, and records it.
+func (s *inPlace) writeTile(tile kernels.Rows, rows [][]byte) error {
+	s.step("write")
+	if s.Probe.Wrote != nil {
+		header, rowBytes := s.Output.Layout()
+		s.Probe.Wrote(byterange.Range{From: header + int64(tile.Lo)*rowBytes, To: header + int64(tile.Hi)*rowBytes})
+	}
+	if err := s.write(func() error { return s.writer.WriteRows(tile.Lo, rows) }); err != nil {
 		return err
 	}
-	for _, part := range (rowset.Set{tile}).Without(handed) {
-		s.add(&s.written, part)
-	}
-	for _, part := range handed {
-		s.add(&s.partly, part)
-	}
-	if len(handed) == 0 {
-		return s.site.record(tile, rows)
-	}
-	if s.FromCode {
-		s.Ledger.Keep(s.Stage, tile, rows, true)
-		s.Ledger.Commit(nil)
-	}
-	return nil
-}
-
-func (s *inPlace) writeRows(w raster.Writer, tile kernels.Rows, rows [][]byte) error {
-	s.step("write")
-	return s.write(func() error { return w.WriteRows(tile.Lo, rows) })
+	s.add(&s.written, tile)
+	return s.site.record(tile, rows)
 }
 
 // drain fetches the parts of a rank on the head, and writes them.
@@ -245,22 +178,11 @@ func (s *inPlace) drain(ctx context.Context, mover *comm.Mover, rank int, parts 
 		if err != nil {
 			return err
 		}
-		whole := held || !s.plan.Writers[rank]
-		w, taken := s.own, &s.written
-		if !whole {
-			w, taken = s.theirs, &s.shared
-		}
-		if err := s.writeRows(w, p.Tile, rows); err != nil {
+		if err := s.writeTile(p.Tile, rows); err != nil {
 			return err
 		}
-		s.add(taken, p.Tile)
 		if !held {
 			s.Meter.CountTaken(s.group.Epoch(), rank)
-		}
-		if whole {
-			if err := s.site.record(p.Tile, rows); err != nil {
-				return err
-			}
 		}
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 )
 
 // outlet passes computed tiles from a rank's threads to the goroutine that sends them to the head:
-// a comm.Mover, or a feed of a stream. A part is a run of a tile's rows that the head must write.
+// a comm.Mover, or a feed of a stream. A part is what the head gets of a tile: its rows, or its segments.
 // The outlet keeps each thread's latest tiles, so that the end of an epoch does not lose them.
 type outlet struct {
 	ctx context.Context
@@ -46,20 +46,14 @@ func (o *outlet) expect(parts []plan.ThreadTile) {
 	}
 }
 
-// send passes the parts of a tile to the mover. When it returns, the head has asked for the thread's
-// previous tile, and so has written the one before that. send returns the memory of that written tile,
-// or of k if there are no parts.
-func (o *outlet) send(thread int, k computedTile, parts [][][]byte) ([][]byte, error) {
-	if len(parts) == 0 {
-		return k.rows, nil
-	}
-	for _, part := range parts {
-		select {
-		case o.parts[thread] <- part:
-		case <-o.ctx.Done():
-			o.stuck[thread] = k
-			return nil, context.Cause(o.ctx)
-		}
+// send passes the part of a tile to the mover. When it returns, the head has asked for the thread's
+// previous tile, and so has written the one before that. send returns the memory of that written tile.
+func (o *outlet) send(thread int, k computedTile, part [][]byte) ([][]byte, error) {
+	select {
+	case o.parts[thread] <- part:
+	case <-o.ctx.Done():
+		o.stuck[thread] = k
+		return nil, context.Cause(o.ctx)
 	}
 	next := o.sent[thread].rows
 	if next == nil {

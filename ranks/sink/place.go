@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"math"
@@ -102,7 +103,7 @@ func (m *member) writeRun(ctx context.Context, from source, r run, write func(at
 	return nil
 }
 
-// toFile places pieces in a file. A member that can open it writes the units that have only its own bytes.
+// toFile places pieces in a file. Members that can open it write their own, unless all have less than a unit.
 type toFile struct {
 	atEnd
 	from source
@@ -110,9 +111,9 @@ type toFile struct {
 
 func (p toFile) place(ctx context.Context, all []piece) error {
 	to, err := p.placeIn(p.from, all)
-	fillsUnit := func(r run) bool { return r.Member != p.group.Head && r.Size >= max(p.unit(), storage.MarkBytes) }
+	fillsUnit := func(r run) bool { return r.Member != p.group.Head && r.Size >= p.unit() }
 	if err == nil && slices.ContainsFunc(to.Runs, fillsUnit) {
-		to.Offer, err = p.offer(to.Runs[0].At)
+		to.Offer, err = p.offer()
 	}
 	if err != nil {
 		return err
@@ -123,12 +124,8 @@ func (p toFile) place(ctx context.Context, all []piece) error {
 				return err
 			}
 		}
-		w := &unitWriter{unit: p.unit(), put: func(at int64, b []byte) error {
-			if own != nil && int64(len(b)) == p.unit() {
-				return own.WriteAt(ctx, at, b)
-			}
-			return viaHead.WriteAt(ctx, at, b)
-		}}
+		file := cmp.Or(own, viaHead)
+		w := &unitWriter{unit: p.unit(), put: func(at int64, b []byte) error { return file.WriteAt(ctx, at, b) }}
 		for _, r := range to.Runs {
 			if r.Member != p.group.Rank() {
 				continue

@@ -113,10 +113,11 @@ func Demands(c Config, spread bool) plan.Output {
 // member is the state of one rank process that all kinds of sink share.
 type member struct {
 	Config
-	encoder raster.Encoder // of OUTPUT's segments, or nil
-	file    storage.Writer // the draft; nil while it is closed
-	group   *group.Group   // of the present epoch
-	plan    plan.Plan
+	encoder  raster.Encoder // of OUTPUT's segments, or nil
+	file     storage.Writer // the draft; nil while it is closed
+	sharable bool           // file keeps the bytes of other hosts
+	group    *group.Group   // of the present epoch
+	plan     plan.Plan
 
 	// An OUTPUT that is not written in place is finished only once.
 	finished bool // this member has finished it, as the head

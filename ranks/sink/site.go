@@ -7,29 +7,26 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/internal/byterange"
 	"halorun/internal/raster"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
 	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/meter"
-	"halorun/ranks/plan"
 )
 
 // site is where rows are written in place: in a file system, or in an object store.
 type site interface {
-	// buffers reports whether this member's writes count only after a sync.
-	buffers() bool
+	// flush makes this member's writes outlast it, before it claims them.
+	flush() error
 	// recover runs on the head. It looks in the draft for rows that a lost member or an earlier
 	// attempt has written and that done lacks, and counts them as written.
 	recover(ctx context.Context, done rowset.Set, placed []checkpoint.Placed, newEpoch bool) error
 	// offer describes the draft on the head. join opens it on another member, and reports whether that can write.
-	offer(done rowset.Set) (rowOffer, error)
+	offer() (offer, error)
 	join(offer) bool
-	// shared returns the bytes that only the head writes.
-	shared(*plan.Plan) byterange.Set
 	// record notes that a tile is in the draft.
 	record(tile kernels.Rows, rows [][]byte) error
 }
@@ -37,7 +34,13 @@ type site interface {
 // fileSite is a file that members must recognise, and whose tiles the ledger lists.
 type fileSite struct{ sink *inPlace }
 
-func (f fileSite) buffers() bool { return !f.sink.group.BesideHead(f.sink.group.Rank()) }
+func (f fileSite) flush() error {
+	s := f.sink
+	if file, ok := s.file.(*local.File); ok && s.group.BesideHead(s.group.Rank()) {
+		return file.Flush() // the head's host lasts as long as the job
+	}
+	return s.file.Sync(s.Life)
+}
 
 func (f fileSite) recover(_ context.Context, done rowset.Set, placed []checkpoint.Placed, _ bool) error {
 	s := f.sink
@@ -65,31 +68,9 @@ func (f fileSite) recover(_ context.Context, done rowset.Set, placed []checkpoin
 	return g.Wait()
 }
 
-// offer puts the mark into the first rows that are still to be written and have room for it.
-func (f fileSite) offer(done rowset.Set) (o rowOffer, err error) {
-	header, rowBytes := f.sink.Output.Layout()
-	at := int64(-1)
-	for _, gap := range (rowset.Set{{Hi: f.sink.Output.Height}}).Without(done) {
-		if int64(gap.Len())*rowBytes >= storage.MarkBytes {
-			o.MarkRow, at = gap.Lo, header+int64(gap.Lo)*rowBytes
-			break
-		}
-	}
-	o.offer, err = f.sink.member.offer(at)
-	return o, err
-}
+func (f fileSite) offer() (offer, error) { return f.sink.offer() }
 
 func (f fileSite) join(o offer) bool { return f.sink.join(o) }
-
-func (f fileSite) shared(p *plan.Plan) byterange.Set {
-	s := f.sink
-	for m, writes := range p.Writers {
-		if writes && !s.group.BesideHead(m) {
-			return sharedUnits(p, s.Output, s.group.Head, s.markRow, s.unit())
-		}
-	}
-	return nil
-}
 
 func (f fileSite) record(tile kernels.Rows, rows [][]byte) error {
 	s := f.sink
@@ -101,9 +82,14 @@ func (f fileSite) record(tile kernels.Rows, rows [][]byte) error {
 // objectSite is an upload in equal parts. All members have the same draft, and its parts tell what is done.
 type objectSite struct{ sink *inPlace }
 
-func (objectSite) buffers() bool                       { return true }
-func (objectSite) offer(rowset.Set) (rowOffer, error)  { return rowOffer{}, nil }
-func (objectSite) shared(*plan.Plan) byterange.Set     { return nil }
+func (o objectSite) flush() error {
+	if o.sink.group.IsHead() {
+		return nil
+	}
+	return o.sink.file.Sync(o.sink.Life)
+}
+
+func (objectSite) offer() (offer, error)               { return offer{}, nil }
 func (objectSite) record(kernels.Rows, [][]byte) error { return nil }
 
 func (o objectSite) join(offer) bool {

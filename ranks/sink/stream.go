@@ -88,7 +88,7 @@ func (s *stream) Write(ctx context.Context, start Threads) error {
 		}
 		s.step("gather")
 		defer s.Meter.Time(meter.Gather)()
-		return out.send(thread, computedTile{tile, rows}, [][][]byte{{message}})
+		return out.send(thread, computedTile{tile, rows}, [][]byte{message})
 	})
 	err := g.Wait()
 	s.keep(out.unsent()) // the epoch may end before the head has written them

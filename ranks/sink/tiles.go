@@ -22,16 +22,12 @@ import (
 //
 // A row is done when OUTPUT has it, or when the head has received it to write it in order. A member
 // holds a computed tile that is not done: in memory, in a scratch file or in the ledger, which is
-// the checkpoint on disk. A row that touches a unit with bytes of several members has two writers.
-// Such a row is done when one member has it in partly and the head has it in shared.
+// the checkpoint on disk.
 type tiles struct {
 	*member
 
 	mu      sync.Mutex
 	written rowset.Set // rows of OUTPUT that this member has written, or has received in order
-	partly  rowset.Set // rows that this member has written, except for their bytes in shared units
-	shared  rowset.Set // on the head: rows of other members whose bytes in shared units are written
-
 	// kept has a function that returns the rows of each held tile that is not encoded.
 	kept    map[kernels.Rows]func() ([][]byte, error)
 	aside   *scratch.File  // stores the kept tiles that leaving members have handed over
@@ -60,13 +56,13 @@ func (t *tiles) restored(rows kernels.Rows, member int) {
 
 // claim tells the head before a plan which rows a member holds, and which it has written.
 type claim struct {
-	Held                    []kernels.Rows
-	Written, Partly, Shared rowset.Set
-	Complete                bool
+	Held     []kernels.Rows
+	Written  rowset.Set
+	Complete bool
 }
 
 func (t *tiles) claim() claim {
-	c := claim{Written: t.written, Partly: t.partly, Shared: t.shared, Complete: t.finished}
+	c := claim{Written: t.written, Complete: t.finished}
 	if len(t.spilled) > 0 {
 		c.Held = rowset.Cut(t.spilled, t.plan.Last().TileRows)
 	}
@@ -108,12 +104,12 @@ type summary struct {
 
 // addUp adds the claims of all members to o.
 func (t *tiles) addUp(o *plan.Output, claims []claim) summary {
-	var written, partly, shared [][]kernels.Rows
+	var written [][]kernels.Rows
 	for _, c := range claims {
-		written, partly, shared = append(written, c.Written), append(partly, c.Partly), append(shared, c.Shared)
+		written = append(written, c.Written)
 		o.Held = append(o.Held, c.Held)
 	}
-	o.Done = rowset.Union(append(written, rowset.Union(partly...).And(rowset.Union(shared...)))...)
+	o.Done = rowset.Union(written...)
 	complete := claims[t.group.Head].Complete
 	if complete {
 		o.Done = rowset.Set{{Hi: t.Output.Height}}
@@ -143,8 +139,8 @@ func (t *tiles) rowBytes() int { return t.Output.Width * t.Output.PixelBytes() }
 // they then hand their held tiles over to the members that the plan names.
 func (t *tiles) Follow(ctx context.Context, p *plan.Plan) error {
 	t.plan = *p
-	// The mark may overwrite written rows that are not in Done. The head is responsible for the rows in Done.
-	t.partly, t.shared, t.written = nil, nil, t.written.And(p.Done)
+	// The head is responsible for the rows in Done.
+	t.written = t.written.And(p.Done)
 	if t.group.IsHead() {
 		t.written = rowset.Union(p.Done)
 	}

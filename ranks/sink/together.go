@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -99,7 +100,10 @@ func (w watched) Put(_ context.Context, name string, content []byte) error {
 
 func (watched) Get(context.Context, string) ([]byte, error) { return nil, errors.ErrUnsupported }
 
-// unitWriter cuts a member's bytes at the borders of the file system's units.
+// unit returns the size of a write that suits file servers and the head.
+func (m *member) unit() int64 { return cmp.Or(m.Probe.Unit, 1<<20) }
+
+// unitWriter collects a member's pieces, which may be tiny, into aligned units.
 type unitWriter struct {
 	unit int64
 	put  func(at int64, b []byte) error

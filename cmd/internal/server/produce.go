@@ -72,6 +72,7 @@ func (s *Server) computeResult(ctx context.Context, j *store.Job, p Image, e est
 	ctx, stop := s.watchDisk(ctx, e, min(0, spare)-freed)
 	defer stop()
 	notices, err = s.compute(ctx, p)
+	files.Refresh(p.Output) // a rank on another host may have written it
 	if size := occupied(p.Output); err == nil && size > freed {
 		*need, err = size, s.checkSpace(-freed)
 	} else if isDiskFull(err) {

@@ -214,7 +214,7 @@ func (s *Server) expireUploads(before time.Time) error {
 	for _, e := range entries {
 		id, isInfo := strings.CutSuffix(e.Name(), ".info")
 		path := filepath.Join(s.Store.Uploads(), id)
-		if st, statErr := os.Stat(path); isInfo && statErr == nil && st.ModTime().Before(before) {
+		if st, statErr := files.Stat(path); isInfo && statErr == nil && st.ModTime().Before(before) {
 			err = errors.Join(err, os.Remove(path), os.Remove(path+".info"))
 			s.uploaded.remove(id)
 			s.copies.Forget(id)

@@ -28,7 +28,7 @@ func (s Store) Has(ctx context.Context, name string) bool {
 		_, err := s.Describe(ctx, name)
 		return err == nil
 	}
-	_, err := os.Lstat(name)
+	_, err := files.Lstat(name)
 	return err == nil
 }
 

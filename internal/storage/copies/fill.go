@@ -110,6 +110,9 @@ func (f *Folder) fillFile(ctx context.Context, path string, image Image, name st
 		}
 	}
 
+	if err := files.CheckClose(to); err != nil {
+		return diskError(f.shared, err)
+	}
 	_ = os.Chtimes(path, time.Time{}, time.Unix(0, info.ModTime)) // few readers look at it
 	_ = to.Chmod(complete)                                        // without the mark, the next process compares the size
 	return nil

@@ -76,8 +76,8 @@ func (w writer) call(ctx context.Context, verb byte) (reply, error) {
 	return w.store.call(ctx, request{verb: verb, name: w.draft}, io.Discard)
 }
 
-// Shared is true because one process does all the writing.
-func (w writer) Shared() bool { return true }
+// Share is true because one process does all the writing.
+func (w writer) Share() bool { return true }
 
 // Close does not wait for the server, which closes its writers when it ends.
 func (w writer) Close() error { return nil }

@@ -11,7 +11,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
+	"halorun/internal/files"
 	"halorun/internal/sleep"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
@@ -38,6 +40,7 @@ const unwritten = `{"halorun_lease": 1, "holder": "0000000000000000"}`
 
 // versions returns the versions in a folder, the latest first.
 func versions(dir string) (all []int, err error) {
+	files.RefreshName(dir)
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		if n, err := strconv.Atoi(e.Name()); err == nil && e.Type().IsRegular() {
@@ -58,6 +61,7 @@ func versionFile(dir string, n int) string { return filepath.Join(dir, strconv.I
 func (d Disk) Get(ctx context.Context, name string, limit int64) ([]byte, storage.Info, error) {
 	dir, isLease := strings.CutSuffix(name, Suffix)
 	if !isLease {
+		files.RefreshName(name)
 		b, err := os.ReadFile(name)
 		return b, storage.Info{}, err
 	}
@@ -69,7 +73,8 @@ func (d Disk) Get(ctx context.Context, name string, limit int64) ([]byte, storag
 	info.Tag = strconv.Itoa(all[0])
 	for _, n := range all {
 		b, err := os.ReadFile(versionFile(dir, n))
-		if errors.Is(err, fs.ErrNotExist) && sleep.For(ctx, Period/100) { // it has just been replaced
+		isGone := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESTALE)
+		if isGone && sleep.For(ctx, Period/100) { // it has just been replaced
 			return d.Get(ctx, name, limit)
 		} else if err != nil || parseState(b) != nil {
 			return b, info, err

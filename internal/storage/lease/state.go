@@ -85,6 +85,20 @@ func (st *State) ended() bool {
 	return st.Released || st.Over || st.Processes != "" && st.Processes == platform.ProcessesID() && st.PID > 0 && syscall.Kill(st.PID, 0) == syscall.ESRCH
 }
 
+// IsOfOtherBoot reports whether the holder ran on another machine, or before this one was booted.
+func (st *State) IsOfOtherBoot() bool {
+	return st.Processes != "" && !strings.HasPrefix(st.Processes, platform.Boot()+" ")
+}
+
+// IsSilent reports whether Take would get an existing lease. It changes nothing, and takes up to five periods.
+func IsSilent(ctx context.Context, s Medium, address string) bool {
+	st, err := Read(ctx, s, address)
+	if err == nil {
+		_, err = watch(ctx, s, address, st, silence, 0)
+	}
+	return err == nil
+}
+
 // watch returns the state when its holder has ended, or has been silent for so many periods.
 // Otherwise the error is storage.ErrLocked. It counts its own reads instead of comparing clocks.
 // late is the number of renewals that only restart the wait, since the last writes of a holder may

@@ -45,10 +45,10 @@ func (Store) Isolate(draft string, next func(id string) string) (string, error) 
 	if err := files.Settle(draft); err != nil {
 		return "", err
 	}
-	st, err := os.Lstat(draft)
+	st, err := files.Lstat(draft)
 	switch {
 	case err != nil: // an earlier call may have done it
-		_, err = os.Lstat(own)
+		_, err = files.Lstat(own)
 	case st.IsDir():
 		err = os.Rename(draft, own)
 	default:
@@ -59,6 +59,7 @@ func (Store) Isolate(draft string, next func(id string) string) (string, error) 
 
 // Seize replaces a file by its copy. A process that has it open or locked keeps the old one. A missing file is no error.
 func Seize(path string) error {
+	files.Refresh(path)
 	own := path + ".new"
 	err := copyFile(path, own)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -113,7 +114,7 @@ func Discard(path string) {
 	if ours, _ := filepath.Match(".halorun-????????", filepath.Base(path)); !ours {
 		return
 	}
-	st, err := os.Lstat(path)
+	st, err := files.Lstat(path)
 	if err != nil || !st.IsDir() {
 		return
 	}

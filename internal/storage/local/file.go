@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/byterange"
 	"halorun/internal/files"
 	"halorun/internal/platform"
 	"halorun/internal/storage"
@@ -22,6 +24,10 @@ import (
 type File struct {
 	file *os.File
 	pin  atomic.Pointer[pin]
+
+	// Share sets these where hosts cache pages.
+	pages    *pageWriter
+	uncached *os.File
 
 	once   sync.Once
 	mapped []byte
@@ -69,6 +75,9 @@ func (f *File) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error
 
 // WriteAt implements storage.Writer.
 func (f *File) WriteAt(ctx context.Context, at int64, bufs ...[]byte) error {
+	if f.pages != nil && ctx.Err() == nil {
+		return f.pages.writeAt(at, joined(bufs))
+	}
 	_, err := f.transfer(ctx, at, bufs, f.file.WriteAt, platform.WriteVectors)
 	return err
 }
@@ -142,6 +151,9 @@ func (f *File) Reset(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if f.pages != nil {
+		f.pages.drop(byterange.Range{To: math.MaxInt64})
+	}
 	return f.file.Truncate(0)
 }
 
@@ -151,18 +163,44 @@ func (f *File) Sync(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	err := f.file.Sync()
+	sync := f.file.Sync
+	if f.pages != nil {
+		sync = f.pages.flush
+	}
+	err := sync()
 	if err != nil {
 		platform.DropCache(f.file)
 	}
 	return err
 }
 
-// Shared implements storage.Writer. Behind FUSE may be an object store, which keeps only the version of
+// Share implements storage.Writer. Behind FUSE may be an object store, which keeps only the version of
 // the last host that closes the file.
-func (f *File) Shared() bool {
+func (f *File) Share() bool {
 	disk, err := platform.DiskOf(f.file)
-	return err == nil && !disk.FUSE
+	if err != nil || disk.FUSE {
+		return false
+	}
+	if !disk.Incoherent {
+		return true
+	}
+	if f.uncached, err = platform.OpenUncached(f.file.Name()); err != nil {
+		return false
+	}
+	whole := f.uncached // other clients may widen a write beyond its pages
+	if disk.NFS {
+		whole = f.file
+	}
+	f.pages = newPageWriter(whole, f.uncached, os.Getpagesize())
+	return true
+}
+
+// Flush makes the written bytes outlast this process.
+func (f *File) Flush() error {
+	if f.pages == nil {
+		return nil
+	}
+	return f.pages.flush()
 }
 
 // Close closes the file.
@@ -170,6 +208,9 @@ func (f *File) Close() error {
 	if f.mapped != nil {
 		_ = unix.Munmap(f.mapped) // fails only for other memory
 		f.mapped = nil
+	}
+	if f.pages != nil {
+		return cmp.Or(f.Flush(), f.uncached.Close(), f.file.Close())
 	}
 	return f.file.Close()
 }

@@ -12,14 +12,24 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/files"
 	"halorun/internal/platform"
 	"halorun/internal/storage"
 )
 
-// Describe implements storage.Finder.
+// Describe implements storage.Finder. Like Find, it takes no answer from this host's cache.
 func (Store) Describe(ctx context.Context, path string) (storage.Info, error) {
+	if ctx.Err() != nil {
+		return storage.Info{}, context.Cause(ctx)
+	}
+	files.RefreshName(path)
+	return DescribeListed(path)
+}
+
+// DescribeListed is Describe for a file whose folder has been listed or refreshed.
+func DescribeListed(path string) (storage.Info, error) {
 	var st unix.Stat_t
-	if err := cmp.Or(context.Cause(ctx), unix.Stat(path, &st)); err != nil {
+	if err := platform.FreshStat(path, &st); err != nil {
 		return storage.Info{}, &fs.PathError{Op: "stat", Path: path, Err: err}
 	}
 	return infoOf(path, &st), nil
@@ -107,7 +117,7 @@ func (f finder) expand(entries []entry) ([]entry, error) {
 	stats, errs := make([]unix.Stat_t, len(entries)), make([]error, len(entries))
 	storage.LookUp(len(entries), func(i int) {
 		if entries[i].file == nil {
-			errs[i] = cmp.Or(context.Cause(f.ctx), unix.Stat(entries[i].path, &stats[i]))
+			errs[i] = cmp.Or(context.Cause(f.ctx), platform.FreshStat(entries[i].path, &stats[i]))
 		}
 	})
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"testing"
 
+	"halorun/internal/files/filestest"
 	"halorun/internal/storage"
 )
 
@@ -40,5 +41,27 @@ func TestFindEqualsWalk(t *testing.T) {
 	}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("%d files, want %d in the order of a walk: %v", len(got), len(want), err)
+	}
+}
+
+func TestSurveysTakeNoCachedAnswer(t *testing.T) {
+	root := t.TempDir()
+	filestest.Elsewhere(t, root, filestest.Write(root+"/chunk", "1"))
+	if info, err := (Store{}).Describe(t.Context(), root+"/chunk"); info.Size != 1 {
+		t.Fatalf("Describe misses a new name: %v", err)
+	}
+
+	filestest.Elsewhere(t, root+"/chunk", filestest.Write(root+"/chunk", "22"))
+	if info, err := (Store{}).Describe(t.Context(), root+"/chunk"); info.Size != 2 {
+		t.Errorf("Describe finds %d bytes: %v", info.Size, err)
+	}
+
+	filestest.Elsewhere(t, root+"/chunk", filestest.Write(root+"/chunk", "333"))
+	var size int64
+	for info := range (Store{}).Objects(t.Context(), root) {
+		size += info.Size
+	}
+	if size != 3 {
+		t.Errorf("Find finds %d bytes", size)
 	}
 }

@@ -32,6 +32,12 @@ func writeFolder(ctx context.Context, draft string) (storage.Writer, error) {
 	return folderWriter{Of(mark), draft}, nil
 }
 
+// Share needs no care for pages, since each file is written whole.
+func (w folderWriter) Share() bool {
+	disk, err := platform.DiskOf(w.file)
+	return err == nil && !disk.FUSE
+}
+
 // Put does not empty the file first, so that a replaced process that still writes the same bytes
 // does no harm.
 func (w folderWriter) Put(ctx context.Context, name string, content []byte) error {

@@ -42,7 +42,7 @@ func (Store) Remove(ctx context.Context, paths ...string) error {
 		return context.Cause(ctx)
 	}
 	for _, path := range paths {
-		if st, err := os.Lstat(path); err != nil || !st.Mode().IsRegular() {
+		if st, err := files.Lstat(path); err != nil || !st.Mode().IsRegular() {
 			continue
 		}
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -54,7 +54,7 @@ func (Store) Remove(ctx context.Context, paths ...string) error {
 
 // IsMissing implements storage.Keeper.
 func (Store) IsMissing(_ context.Context, path string) bool {
-	_, err := os.Stat(path)
+	_, err := files.Stat(path)
 	return errors.Is(err, fs.ErrNotExist)
 }
 

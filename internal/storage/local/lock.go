@@ -23,6 +23,7 @@ const LockFile = "lock"
 // Lock implements storage.Locker. It creates the folder, for this user alone.
 func (Store) Lock(_ context.Context, dir string, _ storage.LockOptions) (storage.Lock, error) {
 	for {
+		files.Refresh(dir)
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return nil, err
 		}
@@ -56,6 +57,7 @@ func (lock) Retire() error { return nil }
 
 func (l lock) Release() error {
 	platform.Unlock(l.file)
+	_ = os.Remove(filepath.Dir(l.file.Name())) // if the owner has emptied it; NFS keeps an open file in its folder
 	return nil
 }
 
@@ -68,12 +70,13 @@ func inPlace(f *os.File) bool {
 	if err != nil {
 		return false
 	}
-	named, err := os.Lstat(f.Name())
+	named, err := files.Lstat(f.Name())
 	return err == nil && os.SameFile(mine, named)
 }
 
 // IsLocked implements storage.Locker.
 func (Store) IsLocked(_ context.Context, dir string) bool {
+	files.Refresh(dir)
 	f, err := os.OpenFile(filepath.Join(dir, LockFile), os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return false

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -112,12 +113,12 @@ func (t *folderTarget) check() (full bool, err error) {
 	kept := func(name, why string) (bool, error) {
 		return false, &storage.KeptError{Name: name, Why: notice.Quote(why)}
 	}
-	if st, err := os.Lstat(t.swap.Front.To); err == nil && !st.Mode().IsRegular() {
+	if st, err := files.Lstat(t.swap.Front.To); err == nil && !st.Mode().IsRegular() {
 		return kept(t.name, "exists and is not a file; choose another name")
 	} else if err == nil && unix.Access(t.swap.Front.To, unix.W_OK) != nil {
 		return false, &fs.PathError{Op: "write", Path: t.name, Err: fs.ErrPermission}
 	}
-	st, err := os.Lstat(place)
+	st, err := files.Lstat(place)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return false, nil
@@ -225,7 +226,7 @@ func (t *folderTarget) Commit(ctx context.Context, durable bool) error {
 func (t *folderTarget) move() (err error) {
 	s := t.swap
 	has := func(name string) bool { return exists(filepath.Join(s.Draft, name)) }
-	if st, err := os.Lstat(s.Draft); err != nil || !os.SameFile(st, t.made) || !slices.ContainsFunc(t.Roots, has) {
+	if st, err := files.Lstat(s.Draft); err != nil || !os.SameFile(st, t.made) || !slices.ContainsFunc(t.Roots, has) {
 		return fmt.Errorf("another process has changed the temporary folder %s", s.Draft)
 	}
 	if t.Files == storage.Loose {
@@ -245,11 +246,8 @@ func (t *folderTarget) move() (err error) {
 			}
 		}
 	}
-	if ledger := filepath.Join(s.Draft, storage.LedgerFolder); os.RemoveAll(ledger) != nil {
-		// A rank may have saved a last checkpoint meanwhile.
-		if err := os.RemoveAll(ledger); err != nil {
-			return err
-		}
+	if err := removeLedger(s.Draft); err != nil {
+		return err
 	}
 	if err := os.Remove(filepath.Join(s.Draft, storage.MarkFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -258,4 +256,16 @@ func (t *folderTarget) move() (err error) {
 		return storage.Exists(t.Place(t.name))
 	}
 	return err
+}
+
+// removeLedger tries for some seconds. A rank may save a last checkpoint meanwhile, and NFS keeps a
+// file in its folder while a program reads it.
+func removeLedger(draft string) error {
+	for pause := time.Millisecond; ; pause *= 2 {
+		err := os.RemoveAll(filepath.Join(draft, storage.LedgerFolder))
+		if err == nil || pause > 5*time.Second {
+			return err
+		}
+		time.Sleep(pause)
+	}
 }

@@ -53,8 +53,7 @@ func brokenLink(path string) error {
 	return nil
 }
 
-// Write implements storage.Store. The file is open for writing only. If it were also readable, a network
-// file system might write whole pages, and so overwrite newer bytes of other hosts.
+// Write implements storage.Store.
 func (Store) Write(ctx context.Context, draft string) (storage.Writer, error) {
 	if st, err := os.Stat(draft); err == nil && st.IsDir() {
 		return writeFolder(ctx, draft)
@@ -118,8 +117,7 @@ func reserve(path string, size int64) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	return (&File{file: f}).Reserve(size)
+	return cmp.Or(Of(f).Reserve(size), f.Close())
 }
 
 // Reserve gives a draft its final size, and reserves the space.

@@ -33,9 +33,9 @@ func Files(name string, f *storage.Folder, isDraft bool) (all []storage.Info, er
 		front, place = filepath.Join(name, f.Roots[0]), filepath.Join(name, f.Files)
 	}
 	add := func(path string) error {
-		st, err := os.Lstat(path)
+		info, err := DescribeListed(path)
 		if err == nil {
-			all = append(all, storage.Info{Name: path, Size: st.Size()})
+			all = append(all, storage.Info{Name: path, Size: info.Size})
 		}
 		return err
 	}

@@ -78,7 +78,7 @@ func (w *Work) take() error {
 	if err != nil {
 		return err
 	}
-	named, err := os.Stat(w.lock.Name())
+	named, err := files.Stat(w.lock.Name())
 	if err == nil && !os.SameFile(mine, named) {
 		return platform.ErrLocked
 	}
@@ -107,6 +107,6 @@ func (w *Work) Remove() {
 
 // isWork reports whether path is a Work folder.
 func isWork(path string) bool {
-	_, err := os.Lstat(filepath.Join(path, LockFile))
+	_, err := files.Lstat(filepath.Join(path, LockFile))
 	return err == nil
 }

@@ -45,7 +45,7 @@ func (s *Store) newFolderWriter(ctx context.Context, d draft, opened answer) *fo
 	return w
 }
 
-func (w *folderWriter) Shared() bool                    { return true }
+func (w *folderWriter) Share() bool                     { return true }
 func (w *folderWriter) Reset(ctx context.Context) error { return w.sending.check(ctx) }
 
 func (w *folderWriter) Stat(ctx context.Context) (storage.Info, error) {

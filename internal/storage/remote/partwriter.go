@@ -43,7 +43,7 @@ func (s *Store) newPartWriter(ctx context.Context, d draft, opened answer) *part
 	return w
 }
 
-func (w *partWriter) Shared() bool           { return true }
+func (w *partWriter) Share() bool            { return true }
 func (w *partWriter) Limits() storage.Limits { return w.limits }
 func (w *partWriter) Grid() int64            { return w.draft.grid }
 

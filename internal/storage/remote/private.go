@@ -94,7 +94,7 @@ func (p *private) end() {
 // privateFile is the Writer and the Object of a private draft.
 type privateFile struct{ *private }
 
-func (f privateFile) Shared() bool                   { return false }
+func (f privateFile) Share() bool                    { return false }
 func (f privateFile) Close() error                   { return nil }
 func (f privateFile) Sync(ctx context.Context) error { return context.Cause(ctx) }
 

@@ -129,7 +129,7 @@ func (m *Memory) List(ctx context.Context, folder string) iter.Seq2[storage.Entr
 }
 
 func (o *object) Draft() string                  { return o.draft }
-func (o *object) Shared() bool                   { return true }
+func (o *object) Share() bool                    { return true }
 func (o *object) Close() error                   { return nil }
 func (o *object) Sync(ctx context.Context) error { return context.Cause(ctx) }
 

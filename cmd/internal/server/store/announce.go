@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"halorun/internal/files"
 	"halorun/internal/platform"
 )
 
@@ -65,7 +66,7 @@ func (a *announcement) begin() {
 	if err == nil {
 		_, err = a.file.Write(b)
 	}
-	if err != nil {
+	if err != nil || files.CheckClose(a.file) != nil {
 		a.end()
 	}
 }

@@ -87,9 +87,9 @@ func highest(dir string, number int) error {
 // deleted in ascending order, so if this one still exists after the next one was found missing, the
 // next one had not been created yet.
 func newest(dir string, number int) error {
-	_, err := os.Lstat(filepath.Join(dir, journalName(number+1)))
+	_, err := files.Lstat(filepath.Join(dir, journalName(number+1)))
 	if errors.Is(err, fs.ErrNotExist) {
-		_, err = os.Lstat(filepath.Join(dir, journalName(number)))
+		_, err = files.Lstat(filepath.Join(dir, journalName(number)))
 		if err == nil {
 			return nil
 		}

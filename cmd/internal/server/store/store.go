@@ -123,6 +123,7 @@ func (s *Store) lockNewest() bool {
 // dropMissing deletes images whose results are missing. They were deleted while the disk had no room
 // for the record.
 func (s *Store) dropMissing() {
+	files.Refresh(filepath.Join(s.dir, results))
 	for id, j := range s.jobs {
 		for i, p := range j.Images {
 			if p.State != Done {

@@ -19,13 +19,13 @@ import (
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
-	"halorun/ranks/plan"
+	"halorun/ranks/meter"
 )
 
 // layout describes the hosts of a world's members and the files that they can open.
 type layout struct {
 	setup
-	block int64    // of the file system; 0 for the real size
+	block int64    // see meter.Probe.Unit; 0 for the real size
 	hosts []string // by member
 	lacks []bool   // by member: cannot open the files
 }
@@ -36,8 +36,8 @@ type write struct {
 	byterange.Range
 }
 
-// runLayout runs the job and returns the content of OUTPUT, all writes of its rows, and the plan.
-func runLayout(t testing.TB, job ranks.Job, l layout) (out []byte, writes []write, decided plan.Plan) {
+// runLayout runs the job and returns the content of OUTPUT, and all writes of its rows.
+func runLayout(t testing.TB, job ranks.Job, l layout) (out []byte, writes []write) {
 	t.Helper()
 	var mu sync.Mutex
 	out = runWorld(t, job, l.setup, func(m int) member {
@@ -54,19 +54,13 @@ func runLayout(t testing.TB, job ranks.Job, l layout) (out []byte, writes []writ
 			defer mu.Unlock()
 			writes = append(writes, write{m, e})
 		}
-		self.probe.Plan = func(p plan.Plan) {
-			if m == l.head {
-				decided = p
-			}
-		}
 		return self
 	})
-	return out, writes, decided
+	return out, writes
 }
 
-// checkWrites returns an error unless each byte was written once and, with several hosts, each
-// block by one member.
-func checkWrites(job ranks.Job, l layout, size int, writes []write, decided plan.Plan) error {
+// checkWrites returns an error unless each byte was written once.
+func checkWrites(job ranks.Job, size int, writes []write) error {
 	f, err := os.Open(job.Input.Path)
 	if err != nil {
 		return err
@@ -79,10 +73,6 @@ func checkWrites(job ranks.Job, l layout, size int, writes []write, decided plan
 		return err
 	}
 	header, _ := p.Output.Layout()
-	several := false
-	for m, writes := range decided.Writers {
-		several = several || writes && l.hosts[m] != l.hosts[l.head]
-	}
 	slices.SortFunc(writes, func(a, b write) int { return cmp.Compare(a.From, b.From) })
 	end := header
 	for _, w := range writes {
@@ -94,25 +84,10 @@ func checkWrites(job ranks.Job, l layout, size int, writes []write, decided plan
 	if end != int64(size) {
 		return fmt.Errorf("%d of %d bytes are written", end, size)
 	}
-	block := l.block
-	if block == 0 {
-		block = 1 << 20
-	}
-	writer := make(map[int64]int) // by block
-	for _, w := range append(writes, write{l.head, byterange.Range{To: min(header+storage.MarkBytes, int64(size))}}) {
-		for b := w.From / block; b*block < w.To; b++ {
-			if other, ok := writer[b]; ok && other != w.member && several {
-				return fmt.Errorf("members %d and %d both write to block %d", w.member, other, b)
-			}
-			writer[b] = w.member
-		}
-	}
 	return nil
 }
 
-// TestOneWriterAUnit checks the law of shared file systems: no two members write to the same
-// block.
-func TestOneWriterAUnit(t *testing.T) {
+func TestEachByteIsWrittenOnce(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
@@ -128,25 +103,23 @@ func TestOneWriterAUnit(t *testing.T) {
 				size: size, head: rapid.IntRange(0, size).Draw(rt, "head"),
 				threads: rapid.IntRange(1, 3).Draw(rt, "threads"), tileRows: rapid.SampledFrom([]int{0, 1, 2, 7}).Draw(rt, "tileRows"),
 			},
-			block: rapid.SampledFrom([]int64{1, 10, 64, 256, 1000, 4096, 0}).Draw(rt, "block"),
 		}
 		for range l.members() {
 			l.hosts = append(l.hosts, rapid.SampledFrom([]string{"a", "b", "c"}).Draw(rt, "host"))
 			l.lacks = append(l.lacks, rapid.IntRange(0, 3).Draw(rt, "lacks") == 0)
 		}
 		want := run(t, job, setup{size: 1})
-		got, writes, decided := runLayout(t, job, l)
+		got, writes := runLayout(t, job, l)
 		if !bytes.Equal(got, want) {
 			rt.Fatalf("%+v: the file differs from that of one rank", l)
 		}
-		if err := checkWrites(job, l, len(want), writes, decided); err != nil {
+		if err := checkWrites(job, len(want), writes); err != nil {
 			rt.Fatalf("%+v: %v", l, err)
 		}
 	})
 }
 
-// With blocks of the real size, most ranks' parts are smaller than a block.
-func TestOneWriterARealUnit(t *testing.T) {
+func TestRanksWriteTheirRows(t *testing.T) {
 	testsample.Slow(t)
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
@@ -159,11 +132,11 @@ func TestOneWriterARealUnit(t *testing.T) {
 			{setup: setup{size: 3, threads: 2, head: 3}, hosts: []string{"b", "b", "c", "a"}, lacks: []bool{false, true, false, false}},
 			{setup: setup{size: 3, head: 1}, hosts: []string{"a", "a", "b"}, lacks: []bool{false, false, true}},
 		} {
-			got, writes, decided := runLayout(t, job, l)
+			got, writes := runLayout(t, job, l)
 			if !bytes.Equal(got, want) {
 				t.Errorf("%s, %+v: the file differs from that of one rank", format, l)
 			}
-			if err := checkWrites(job, l, len(want), writes, decided); err != nil {
+			if err := checkWrites(job, len(want), writes); err != nil {
 				t.Errorf("%s, %+v: %v", format, l, err)
 			}
 			// Ranks that can write OUTPUT do so.
@@ -176,6 +149,58 @@ func TestOneWriterARealUnit(t *testing.T) {
 			if l.hosts[0] != l.hosts[l.head] && theirs < int64(len(want))/8 {
 				t.Errorf("%s, %+v: the ranks write %d of %d bytes", format, l, theirs, len(want))
 			}
+		}
+	}
+}
+
+// strictStore fails a test if a member writes a draft before Share, or writes bytes that OUTPUT will not have.
+type strictStore struct {
+	local.Store
+	t    *testing.T
+	want []byte
+}
+
+type strictWriter struct {
+	storage.Writer
+	of     strictStore
+	shares bool
+}
+
+func (s strictStore) Write(ctx context.Context, draft string) (storage.Writer, error) {
+	w, err := s.Store.Write(ctx, draft)
+	return &strictWriter{Writer: w, of: s}, err
+}
+
+func (w *strictWriter) Share() bool {
+	w.shares = true
+	return true
+}
+
+func (w *strictWriter) WriteAt(ctx context.Context, at int64, bufs ...[]byte) error {
+	if !w.shares {
+		w.of.t.Error("a member writes without Share")
+	}
+	if !bytes.HasPrefix(w.of.want[at:], bytes.Join(bufs, nil)) {
+		w.of.t.Errorf("the write at byte %d would damage OUTPUT if it arrived late", at)
+	}
+	return w.Writer.WriteAt(ctx, at, bufs...)
+}
+
+func TestHostsWriteOnlyFinalBytes(t *testing.T) {
+	t.Parallel()
+	in := filepath.Join(t.TempDir(), "in.ppm")
+	testImage(t, in, 301, 400, 3, 1)
+	for format, compression := range map[string]string{"ppm": "", "tiff": "zstd", "png": "", "jpeg": ""} {
+		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Format: format, Compression: compression}}
+		store := strictStore{t: t, want: run(t, job, setup{size: 1})}
+		got := runWorld(t, job, setup{size: 3}, func(m int) member {
+			return member{host: fmt.Sprint(m), probe: meter.Probe{Unit: 256}, job: func(j ranks.Job) ranks.Job {
+				j.Output.Store = store
+				return j
+			}}
+		})
+		if !bytes.Equal(got, store.want) {
+			t.Errorf("%s: the file differs from that of one rank", format)
 		}
 	}
 }

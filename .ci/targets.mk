@@ -2,7 +2,7 @@
 
 CHECKS := lint test-programs test-packages test-race test-posix test-seeds test-arm64 test-processors check-darwin
 .NOTPARALLEL:
-.PHONY: check tools $(CHECKS) build-posix test-nlp test-vectors test-kernels test-kubernetes explore soak \
+.PHONY: check tools $(CHECKS) build-posix test-nlp test-vectors test-kernels test-kubernetes test-nfs explore soak \
 	cover record-release
 
 # Results are not cached, since Go does not see the tools that tests start. 'make lint' runs 'go vet'.
@@ -141,6 +141,9 @@ record-release: tools build ## record what the commit REV promises and stores, i
 
 test-kubernetes: image ## apply the manifests with real pods, as root
 	HALORUN_TEST_IMAGE="$(ARCHIVE)" .ci/tools kubernetes $(CHECK) -tags=$(TAGS),kubernetes ./cmd/tests/kubernetes
+
+test-nfs: build ## run cases and 100 random JOBS on real NFS clients, in an emulator; SEED repeats them
+	.ci/tools nfs cmd/tests/nfs/boot $(BIN) cases drawn
 
 SECONDS ?= 600
 soak: tools build ## cause random faults on a cluster for some SECONDS, as root; SEED repeats them

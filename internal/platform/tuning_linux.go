@@ -9,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -98,22 +97,6 @@ func (c Child) StartBound(cpus []int) error {
 	}
 	defer unix.SchedSetaffinity(0, &before)
 	return c.Start()
-}
-
-// BackWith makes whole pages of this process's memory those of a file from an offset on. If f is
-// nil, they become private pages again. Their content is lost.
-func BackWith(pages []byte, f *os.File, offset int64) error {
-	fd, flags := -1, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS
-	if f != nil {
-		fd, flags = int(f.Fd()), unix.MAP_SHARED
-	}
-	// unix.MmapPtr makes a pointer of the result, which the race detector forbids for the heap.
-	_, _, errno := unix.Syscall6(unix.SYS_MMAP, uintptr(unsafe.Pointer(&pages[0])), uintptr(len(pages)),
-		unix.PROT_READ|unix.PROT_WRITE, uintptr(flags|unix.MAP_FIXED), uintptr(fd), uintptr(offset))
-	if errno != 0 {
-		return errno
-	}
-	return nil
 }
 
 // SharesMemory says that a MemoryFile is on no disk, and that children can open it by a path.

@@ -3,8 +3,6 @@
 package platform
 
 import (
-	"errors"
-	"os"
 	"time"
 )
 
@@ -20,5 +18,3 @@ func (c Child) StartBound([]int) error { return c.Start() }
 
 // SharesMemory is false, since POSIX cannot give back a part of a file in memory.
 const SharesMemory = false
-
-func BackWith([]byte, *os.File, int64) error { return errors.ErrUnsupported }

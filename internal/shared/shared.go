@@ -1,20 +1,21 @@
 // Package shared provides memory that the children of this process can map.
 //
-// A buffer is an ordinary slice on Go's heap, whose pages are those of one file in memory. So the
-// collector decides when it is freed, and counts it like any other. The file has no name, takes no
-// room in /dev/shm, and vanishes with the last process that uses it.
+// Buffers are cut from a few mappings of one file in memory. Each has one owner, from Get to Put,
+// and is then used again. So the file grows with the memory in use, not with the number of buffers.
+// It has no name, takes no room in /dev/shm, and vanishes with the last process that uses it.
 package shared
 
 import (
-	"cmp"
-	"math/bits"
 	"os"
-	"runtime"
 	"slices"
 	"sync"
 	"syscall"
+	"time"
 	"unsafe"
 
+	"golang.org/x/sys/unix"
+
+	"halorun/internal/byterange"
 	"halorun/internal/machine"
 	"halorun/internal/platform"
 )
@@ -27,7 +28,7 @@ type File struct {
 
 // Place is a part of a buffer.
 type Place struct {
-	// Offset and Size are those of the buffer in the File. No other buffer ever gets this Offset.
+	// Offset and Size are those of a mapping of the File, which lasts as long as this process.
 	Offset int64 `json:"offset"`
 	Size   int   `json:"size"`
 	At     int   `json:"at"`
@@ -37,18 +38,21 @@ type Place struct {
 // Least is the size below which a copy costs less than a mapping.
 const Least = 32 << 10
 
-// buffer does not keep its memory alive.
-type buffer struct {
-	address  uintptr
-	isShared bool
-	Place
+// idleTime is the time without a Put after which free pages return to the system. Fresh pages cost
+// more than a copy.
+const idleTime = time.Second
+
+type mapping struct {
+	offset int64
+	bytes  []byte
+	free   byterange.Set // within bytes
 }
 
 var all struct {
 	sync.Mutex
-	end     int64    // of the file
-	buffers []buffer // by address
-	unused  sync.Map // a *sync.Pool for each size
+	end      int64 // of the file
+	mappings []*mapping
+	idle     *time.Timer
 }
 
 // file is nil if memory is not shared. Under 'ulimit -v', children have no room for the mappings.
@@ -70,95 +74,91 @@ func Describe() File {
 	return File{alias.Path, info.Sys().(*syscall.Stat_t).Ino}
 }
 
-// Get returns n bytes with any content, which are shared if that is possible and worthwhile.
+// Get returns n bytes with any content, which are shared if that is possible and worthwhile. The
+// caller must Put them.
 func Get(n int) []byte {
-	if n < Least {
-		return make([]byte, n)
-	}
-	// Few sizes let images that differ a little use the same pages, which are costly to get.
-	step := max(os.Getpagesize(), 1<<(bits.Len(uint(n))-4))
-	size := (n + step - 1) / step * step
-	if first, ok := poolOf(size).Get().(*byte); ok {
-		return unsafe.Slice(first, n)
-	}
-	return allocate(size)[:n:n]
-}
-
-// Put takes back a result of Get that is no longer in use. It returns false for other memory, and
-// for less than Least. Calling it is optional.
-func Put(b []byte) bool {
-	found, ok := locate(b[:cap(b)])
-	if ok && found.At == 0 {
-		poolOf(found.Size).Put(unsafe.SliceData(b))
-	}
-	return ok
-}
-
-func poolOf(size int) *sync.Pool {
-	pool, _ := all.unused.LoadOrStore(size, new(sync.Pool))
-	return pool.(*sync.Pool)
-}
-
-func allocate(size int) []byte {
-	page := os.Getpagesize()
-	memory := make([]byte, size+page)
-	skip := int(-addressOf(memory) % uintptr(page))
-	pages := memory[skip:][:size]
-
 	all.Lock()
 	defer all.Unlock()
-	b := buffer{address: addressOf(pages), Place: Place{Offset: all.end, Size: size}}
-	// This fails without a file, and under 'ulimit -f'.
-	if file().Truncate(all.end+int64(size)) == nil && platform.BackWith(pages, file(), b.Offset) == nil {
-		b.isShared = true
-		all.end += int64(size)
-	}
-	all.buffers = slices.Insert(all.buffers, indexAfter(b.address), b)
-
-	// Unlike a cleanup, a finalizer runs before the heap uses these addresses again.
-	runtime.SetFinalizer(&memory[0], func(first *byte) {
-		all.Lock()
-		defer all.Unlock()
-		i := indexAfter(b.address)
-		all.buffers = slices.Delete(all.buffers, i-1, i)
-		if b.isShared {
-			_ = platform.BackWith(unsafe.Slice(first, skip+size)[skip:], nil, 0) // the file's pages would work, too
-			platform.Discard(file(), b.Offset, int64(size))
+	for i := 0; n >= Least && (i < len(all.mappings) || grow(inPages(n))); i++ {
+		m := all.mappings[i]
+		if k := slices.IndexFunc(m.free, func(r byterange.Range) bool { return r.Len() >= int64(n) }); k >= 0 {
+			b := m.free[k].In(m.bytes)[:n:n]
+			m.free[k].From += inPages(n) // a range that is now empty merges with the buffer in Put
+			return b
 		}
-		runtime.KeepAlive(first)
-	})
-	return pages
+	}
+	return make([]byte, n)
 }
 
-// Find returns the place of some bytes, or nil if they are not shared. The caller must keep b alive
-// while a child uses the place.
+func inPages(n int) int64 {
+	page := os.Getpagesize()
+	return int64((n + page - 1) / page * page)
+}
+
+// grow at least doubles the file, whose pages cost nothing until they are used. It fails without a
+// file, and under 'ulimit -f'.
+func grow(size int64) bool {
+	size = max(size, all.end, 32<<20)
+	if file().Truncate(all.end+size) != nil {
+		return false
+	}
+	b, err := unix.Mmap(int(file().Fd()), all.end, int(size), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	if err != nil {
+		return false
+	}
+	all.mappings = append(all.mappings, &mapping{all.end, b, byterange.Set{{To: size}}})
+	all.end += size
+	return true
+}
+
+// Put takes back a result of Get, with its whole capacity. It returns false for memory that is not shared.
+func Put(b []byte) bool {
+	all.Lock()
+	defer all.Unlock()
+	m, at := locate(b[:cap(b)])
+	if m == nil {
+		return false
+	}
+	m.free = m.free.With(byterange.Range{From: int64(at), To: int64(at) + inPages(cap(b))})
+	if all.idle == nil {
+		all.idle = time.AfterFunc(idleTime, discardFree)
+	}
+	all.idle.Reset(idleTime)
+	return true
+}
+
+func discardFree() {
+	all.Lock()
+	defer all.Unlock()
+	for _, m := range all.mappings {
+		for _, r := range m.free {
+			platform.Discard(file(), m.offset+r.From, r.Len())
+		}
+	}
+}
+
+// Find returns the place of some bytes, or nil if they are not shared.
 func Find(b []byte) *Place {
-	if found, ok := locate(b); ok && found.isShared {
-		return &found.Place
+	all.Lock()
+	defer all.Unlock()
+	if m, at := locate(b); m != nil {
+		return &Place{m.offset, len(m.bytes), at, len(b)}
 	}
 	return nil
 }
 
-func locate(b []byte) (found buffer, ok bool) {
-	all.Lock()
-	defer all.Unlock()
-	i := indexAfter(addressOf(b))
-	if i == 0 || len(b) == 0 {
-		return found, false
+func locate(b []byte) (_ *mapping, at int) {
+	for _, m := range all.mappings {
+		if at := addressOf(b) - addressOf(m.bytes); at < uintptr(len(m.bytes)) && len(b) > 0 {
+			return m, int(at)
+		}
 	}
-	found = all.buffers[i-1]
-	found.At, found.Bytes = int(addressOf(b)-found.address), len(b)
-	return found, found.At+len(b) <= found.Size
+	return nil, 0
 }
 
 func addressOf(b []byte) uintptr { return uintptr(unsafe.Pointer(unsafe.SliceData(b))) }
 
-func indexAfter(address uintptr) int {
-	i, _ := slices.BinarySearchFunc(all.buffers, address+1, func(b buffer, a uintptr) int { return cmp.Compare(b.address, a) })
-	return i
-}
-
-// Joined returns parts as one slice if they follow each other in a shared buffer, and otherwise nil.
+// Joined returns parts as one slice if they follow each other in shared memory, and otherwise nil.
 func Joined(parts [][]byte) []byte {
 	n := 0
 	for _, part := range parts {

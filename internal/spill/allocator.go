@@ -152,6 +152,9 @@ func (a *Allocator) Free(r Region) {
 		a.spare, a.spareBytes = append(a.spare, r.Memory), a.spareBytes+n
 		a.trim(a.Limit + 2*n) // callers of Buffer take a few beyond the limit, again and again
 	}
+	if a.closed {
+		a.trim(0)
+	}
 }
 
 // Release empties a region, so that its memory no longer counts. Unlike after Free, the bytes that
@@ -227,4 +230,5 @@ func (a *Allocator) Close() {
 		a.file.Close()
 	}
 	a.closed = true
+	a.trim(0)
 }

@@ -176,24 +176,39 @@ func (e *Encoder) Begin(ctx context.Context, v Video, frames kernels.Rows) (Segm
 	if e.python == "" {
 		return beginWithFFmpeg(ctx, e.timing, order)
 	}
-	frame := shared.Get(v.FrameBytes())
-	if order.Frame = shared.Find(frame); order.Frame == nil || !e.shares {
-		order.Frame, frame = nil, nil
+	s := &pyAVSegment{encoder: e, frame: shared.Get(v.FrameBytes())}
+	if order.Frame = shared.Find(s.frame); order.Frame == nil || !e.shares {
+		order.Frame = nil
+		s.release()
 	}
-	c, err := instruct(ctx, e.takeIdle(), e.command(), order)
-	return &pyAVSegment{encoder: e, child: c, frame: frame}, err
+	context.AfterFunc(ctx, s.release)
+
+	var err error
+	s.child, err = instruct(ctx, e.takeIdle(), e.command(), order)
+	return s, err
 }
 
 type pyAVSegment struct {
 	encoder *Encoder
 	child   *child
 
-	frame  []byte // in shared memory; nil if frames go through the pipe
+	mu     sync.Mutex // keeps release from taking the frame while it is written
+	frame  []byte     // in shared memory; nil if frames go through the pipe
 	filled int
+	waits  bool // for the encoder to take the frame
+}
+
+func (s *pyAVSegment) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	shared.Put(s.frame)
+	s.frame = nil
 }
 
 // Write announces each shared frame with a byte. An empty message says that the encoder has taken it.
 func (s *pyAVSegment) Write(rows []byte) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.frame == nil {
 		return s.child.write(rows)
 	}
@@ -203,7 +218,7 @@ func (s *pyAVSegment) Write(rows []byte) error {
 		}
 		n := copy(s.frame[s.filled:], rows)
 		rows, s.filled = rows[n:], s.filled+n
-		if s.filled < len(s.frame) {
+		if s.waits = s.filled == len(s.frame); !s.waits {
 			break
 		}
 		if err := s.child.write([]byte{1}); err != nil {
@@ -215,8 +230,8 @@ func (s *pyAVSegment) Write(rows []byte) error {
 
 // awaitFrame waits until a full frame is taken.
 func (s *pyAVSegment) awaitFrame() (err error) {
-	if s.frame != nil && s.filled == len(s.frame) {
-		s.filled = 0
+	if s.waits {
+		s.filled, s.waits = 0, false
 		_, err = s.child.receive()
 	}
 	return err
@@ -227,9 +242,9 @@ func (s *pyAVSegment) End() ([]byte, error) {
 	if err := s.awaitFrame(); err != nil {
 		return nil, err
 	}
-	shared.Put(s.frame)
+	s.release()
 	b, err := s.child.receive()
-	if err != nil {
+	if err = cmp.Or(err, context.Cause(s.child.ctx)); err != nil { // an abandoned segment has lost its frame
 		return nil, err
 	}
 	s.encoder.keep(s.child)

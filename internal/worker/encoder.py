@@ -130,7 +130,8 @@ def fill_frames(video: dict[str, Any], frame: Any) -> Iterator[None]:
         yield
 
     with open(video["Shared"]["path"], "rb") as file:
-        shared = memoryview(mmap.mmap(file.fileno(), video["Frame"]["bytes"], offset=video["Frame"]["offset"], access=mmap.ACCESS_READ))
+        place = video["Frame"]
+        shared = memoryview(mmap.mmap(file.fileno(), place["bytes"], offset=place["offset"] + place["at"], access=mmap.ACCESS_READ))
     while STDIN.read(1):
         for n, part in enumerate(parts_of(frame)):
             part[:] = shared[n * len(part) :][: len(part)]

@@ -7,10 +7,10 @@ import (
 
 // An interpreter that can map the rank's memory (package shared) gets and returns samples there:
 //
-//	block ── mapped copy-on-write ──► function ── result, copied once ──► its room
+//	block ── copied once ──► function ── result, copied once ──► its room
 //
-// So a function cannot change the rank's block, which a repeated call needs. The pipes carry the
-// requests, the headers of arrays, and arrays below shared.Least.
+// So a function owns its arrays, and its threads and forks may do anything with them. The pipes
+// carry the requests, the headers of arrays, and arrays below shared.Least.
 
 // exchangeMemory is the shared memory of one request and its answer.
 type exchangeMemory struct {

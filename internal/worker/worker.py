@@ -29,12 +29,11 @@ import importlib.util
 import inspect
 import json
 import linecache
+import mmap
 import operator
 import os
-import resource
 import signal
 import traceback
-import weakref
 from collections.abc import Callable, Iterator, Mapping
 from inspect import Parameter
 from types import ModuleType
@@ -46,8 +45,6 @@ MAX_TRACEBACK = 12000  # characters
 MAX_REASON = 500
 MAX_VERSION = 100
 MODULES_IN_A_STRING = 500
-MOST_MAPPINGS = 512
-READ_WRITE, MAP_SHARED, MAP_PRIVATE, MADV_POPULATE_READ, MADV_POPULATE_WRITE = 3, 1, 2, 22, 23  # from Linux's mman.h
 M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3  # from glibc's malloc.h
 LOADING_THRESHOLD = 200_000  # new objects between two collections of garbage
 
@@ -76,78 +73,20 @@ def header_of(descr: str, shape: tuple[int, ...]) -> bytes:
     return b"\x93NUMPY\1\0" + len(text).to_bytes(2, "little") + text
 
 
-def page_faults() -> int:
-    usage = resource.getrusage(resource.RUSAGE_SELF)
-    return usage.ru_minflt + usage.ru_majflt
-
-
 class SharedMemory:
-    """Maps the buffers of the rank.
-
-    A block is lent as a private mapping, which shows the rank's pages until it is written. Mapping costs more than
-    copying, so a mapping serves many calls. That needs proof that a call has not written, which a count of page
-    faults gives. A block that is kept gets pages of its own. Functions that often do either get copies.
-    """
+    """Maps the buffers of the rank. The user's code gets only copies of them."""
 
     def __init__(self, path: str, inode: int) -> None:
-        import ctypes
-
         if os.stat(path).st_ino != inode:
             raise OSError("the rank is in another container")
         self.descriptor = os.open(path, os.O_RDWR)
-        self.ctypes, self.libc = ctypes, ctypes.CDLL(None)
-        self.libc.mmap.restype = ctypes.c_ssize_t
-        self.mappings: dict[tuple[int, int], Any] = {}  # by offset and kind; the latest is last
-        self.lent: list[tuple[int, Any]] = []  # the offset of each block's buffer, and a weak reference to the block
-        self.faults = 0  # before the call
-        # Linux has that advice since 5.14, and some sandboxes count no faults.
-        can_lend = self.libc.madvise(None, None, MADV_POPULATE_WRITE) == 0 and page_faults() > 0
-        self.credit = 8 if can_lend else 0  # how many more calls may spoil a mapping
-        os.register_at_fork(before=self.take_back)
+        self.mappings: dict[int, mmap.mmap] = {}  # by offset
 
-    def bytes_at(self, place: dict[str, int], kind: int) -> Any:
-        ctypes, key, size = self.ctypes, (place["offset"], kind), place["size"]
-        mapping = self.mappings.pop(key, None)
-        if mapping is None:
-            address = self.libc.mmap(None, ctypes.c_size_t(size), READ_WRITE, kind, self.descriptor, ctypes.c_int64(key[0]))
-            if address == -1:
-                raise MemoryError("cannot map the memory of the rank")
-            mapping = (ctypes.c_ubyte * size).from_address(address)
-            weakref.finalize(mapping, self.libc.munmap, ctypes.c_void_p(address), ctypes.c_size_t(size)).atexit = False  # type: ignore[misc]
-            self.advise(address + place["at"], place["bytes"], MADV_POPULATE_READ)
-        self.mappings[key] = mapping
-        if len(self.mappings) > MOST_MAPPINGS:
-            del self.mappings[next(iter(self.mappings))]
-        return numpy.frombuffer(mapping, "u1", place["bytes"], place["at"])
-
-    def advise(self, address: int, size: int, advice: int) -> bool:
-        before = address % resource.getpagesize()
-        return self.libc.madvise(self.ctypes.c_void_p(address - before), self.ctypes.c_size_t(size + before), advice) == 0
-
-    def get(self, place: dict[str, int], shape: tuple[int, ...], descr: str) -> Any:
-        if not self.credit:
-            return self.bytes_at(place, MAP_SHARED).view(descr).reshape(shape).copy()
-        block = self.bytes_at(place, MAP_PRIVATE)  # all views of it refer to this array
-        self.lent.append((place["offset"], weakref.ref(block)))
-        self.faults = page_faults()
-        return block.view(descr).reshape(shape)
-
-    def end_call(self) -> None:
-        self.faults -= page_faults()
-
-    def take_back(self) -> None:
-        """Makes the lent blocks independent of the rank, which will fill their buffers again."""
-        lent, self.lent = self.lent, []
-        kept = [block for block in (reference() for _, reference in lent) if block is not None]
-        for block in kept:
-            if not self.advise(block.ctypes.data, block.nbytes, MADV_POPULATE_WRITE):
-                raise MemoryError("cannot copy a block that the function keeps")
-        if lent and (kept or self.faults):
-            self.credit -= 1
-            for offset, _ in lent:
-                self.mappings.pop((offset, MAP_PRIVATE), None)
-        elif lent:
-            self.credit = min(self.credit + 1, 16)
+    def bytes_at(self, place: dict[str, int]) -> Any:
+        offset = place["offset"]
+        if offset not in self.mappings:
+            self.mappings[offset] = mmap.mmap(self.descriptor, place["size"], offset=offset)
+        return numpy.frombuffer(self.mappings[offset], "u1", place["bytes"], place["at"])
 
 
 class Streams:
@@ -177,7 +116,7 @@ class Streams:
             pass
 
     def share(self, file: dict[str, Any]) -> None:
-        with contextlib.suppress(ImportError, OSError, AttributeError):
+        with contextlib.suppress(OSError):
             self.shared = self.shared or SharedMemory(**file)
 
     def read_array(self) -> Any:
@@ -186,7 +125,7 @@ class Streams:
             raise EOFError
         header = parse_header(self.input.read(size))
         if place := self.places.get("arrays", [None]).pop(0):
-            return self.shared.get(place, header["shape"], header["descr"])
+            return self.shared.bytes_at(place).view(header["descr"]).reshape(header["shape"]).copy()
         array = numpy.empty(header["shape"], header["descr"])
         if self.input.readinto(array.data.cast("B")) != array.nbytes:  # type: ignore[attr-defined]
             raise EOFError
@@ -225,7 +164,7 @@ class Streams:
             place = self.places.get("spare")
         if not place or place["bytes"] < len(samples):
             return False
-        self.shared.bytes_at(place, MAP_SHARED)[: len(samples)] = samples
+        self.shared.bytes_at(place)[: len(samples)] = samples
         return True
 
 
@@ -757,16 +696,12 @@ def serve(streams: Streams) -> None:
             text = explain(error, path, can_send=not question and request.get("returns") != "arrays")
         if os.getpid() != pid:  # a child of os.fork must not answer, too
             os._exit(0)
-        if streams.shared:
-            streams.shared.end_call()
         if not text:
             for news in environment.news():
                 streams.write_text(news)
         parts = answer and streams.pack(*answer)
         block = answer = None
         partners.clear()
-        if streams.shared:
-            streams.shared.take_back()
         if parts:
             streams.write(*parts)
         else:

@@ -87,11 +87,12 @@ func New(op *kernels.Grid, c Config) *Grid {
 	}
 }
 
-// Close removes the scratch file. g may be nil.
+// Close frees the results and the scratch file, after the last Run. A call may still be running. g may be nil.
 func (g *Grid) Close() {
 	if g != nil {
 		g.recording.Lock()
 		defer g.recording.Unlock()
+		g.Keep(nil, false)
 		g.store.Close()
 		g.closed = true
 	}

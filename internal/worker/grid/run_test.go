@@ -13,6 +13,8 @@ import (
 
 	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
+	"halorun/internal/shared"
+	"halorun/internal/spill"
 	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
 	"halorun/kernels"
@@ -132,5 +134,26 @@ func TestProgressWhileSpilling(t *testing.T) {
 	})
 	if err != nil {
 		t.Error(err)
+	}
+}
+
+// Nothing else would free shared memory.
+func TestCloseReturnsAllMemory(t *testing.T) {
+	op := kernels.NewGrid(kernels.UserCode{Bands: 1, Block: 256}, kernels.Shape{Width: 512, Height: 256, Channels: 1}, kernels.Pixel{})
+	g := New(op, Config{Memory: 1 << 20, Scratch: scratch.InMemory})
+	kept, ofLateCall := g.store.buffer(op.BatchBytes()), g.store.buffer(op.BatchBytes())
+	if shared.Find(kept) == nil {
+		t.Skip("this system shares no memory")
+	}
+	g.results[0] = &result{Region: spill.InMemory(kept), done: true}
+	g.Close()
+	g.store.recycle(ofLateCall)
+
+	for _, former := range [][]byte{kept, ofLateCall} {
+		again := shared.Get(op.BatchBytes())
+		defer shared.Put(again)
+		if &again[0] != &former[0] {
+			t.Error("a buffer is not used again")
+		}
 	}
 }

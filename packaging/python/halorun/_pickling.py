@@ -69,6 +69,11 @@ class Fingerprinter(Pickler):
             return [kind.__name__, *sorted(value, key=repr)]
         if kind is dict and "__slotnames__" in value:  # pickling an instance adds this to its class
             return {key: item for key, item in value.items() if key != "__slotnames__"}
+        if (torch := sys.modules.get("torch")) and kind.__module__ == "torch.storage" and torch.is_storage(value):
+            # The pickle of a tensor's storage has its address.
+            raw = getattr(value, "_untyped_storage", value)
+            content = torch.empty(0, dtype=torch.uint8, device="cpu").set_(raw.cpu())
+            return ["storage", str(getattr(value, "dtype", "")), str(raw.device), hashlib.sha256(content.numpy()).digest()]
         if kind is types.CodeType:
             self.sources.add(value.co_filename)
             for name in operands(value, "IMPORT_NAME"):

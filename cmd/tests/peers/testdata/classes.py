@@ -1,6 +1,8 @@
 """classes.py HALORUN: the manual's classify.py agrees with a plain loop, and results may be any tensors."""
 
+import copy
 import csv
+import importlib
 import re
 import shlex
 import shutil
@@ -49,3 +51,12 @@ for row in rows:
     assert row["label"] == timm.data.ImageNetInfo().index_to_description(scores.argmax().item()), row
     assert abs(float(row["score"]) - scores.max().item()) < 1e-4, row
     assert row["half"] == row["pair2"] == row["sparse"] == "0.5", row
+
+# A notebook's model is known by its weights, and not by their addresses, which differ in a new kernel.
+Path("cloudpickle").symlink_to("/usr/lib/python3/dist-packages/cloudpickle")
+sys.path += [str(ROOT / "packaging/python"), str(Path.cwd())]
+save = importlib.import_module("halorun._pickling").save
+first, second = (copy.deepcopy(model.bn1).bfloat16() for _ in range(2))
+assert save(first, Path.cwd()) == save(second, Path.cwd())
+second.weight.data[-1] += 1
+assert save(first, Path.cwd()) != save(second, Path.cwd())

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -65,6 +66,12 @@ func resolveEnv(ctx context.Context, o *Request) (env, own *sent.Set, err error)
 	if err != nil {
 		return nil, nil, blame(err)
 	}
+	for _, call := range o.Chain().UserCode() {
+		if project := needs.ProjectOf(call.Path); project != "" && call.Path != "" && needs.File == "" {
+			o.Log.Warn(o.Words(notice.Textf("%s has no inline metadata, and auto ignores its project; for the packages of 'uv run', use option python-env %s", filepath.Base(call.Path), project)))
+			break
+		}
+	}
 	head, headErr := pythonenv.Probe(ctx, needs.Python)
 	hosts, headComputes, err := askPlatforms(ctx, o, needs.Python)
 	if err != nil {
@@ -95,7 +102,9 @@ func resolveEnv(ctx context.Context, o *Request) (env, own *sent.Set, err error)
 
 	needs.Python += ":python3"
 	if head, err = pythonenv.Probe(ctx, needs.Python); err == nil {
-		own, err = resolve(needs, pythonenv.Lock{Platform: head.Platform, Versions: env.Lock.Public(), Origin: env.Lock.Origin, Local: env.Lock.Local})
+		same := *env.Lock
+		same.Platform, same.Versions = head.Platform, same.Public()
+		own, err = resolve(needs, same)
 		if err != nil && !headComputes { // it can read with other versions, and without the function's packages
 			reading, _ := needsOf(o, nil)
 			needs.Scripts = reading.Scripts

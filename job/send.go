@@ -39,7 +39,7 @@ func (o *Request) OpenPythonEnv(ctx context.Context) (env *sent.Set, release fun
 
 	slow := time.AfterFunc(3*time.Second, func() { o.Log.Info("unpacking the Python environment on this machine") })
 	defer slow.Stop()
-	unuse, err := sent.UseEnvironment(ctx, *own.Environment)
+	unuse, err := sent.UseEnvironment(ctx, own.Environment)
 	if err != nil {
 		return nil, release, &worker.StartError{Text: o.Words(notice.TextOf(err))}
 	}
@@ -82,7 +82,7 @@ func (o *Request) ScanSend(ctx context.Context, env *sent.Set, unsent []string, 
 		}
 	}
 	if env != nil {
-		set = set.WithEnvironment(*env.Environment)
+		set = set.WithEnvironment(env.Environment...)
 		set.Lock, set.NotForHead = env.Lock, env.NotForHead
 	}
 	return set, nil

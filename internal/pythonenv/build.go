@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -26,17 +27,35 @@ type Lock struct {
 	Versions map[string]string `json:"versions"` // by package
 
 	Origin
-	Local   map[string]string `json:"local,omitempty"`   // see Needs.Local
+	Wheels  map[string]string `json:"local,omitempty"`   // see Needs.wheels
 	Notices []string          `json:"notices,omitempty"` // where the Versions are not those that the user expects
+
+	// Apart is false in the locks of 0.4.0 and earlier. Their archives include the local packages, and lack the
+	// defaults of a project without uv.lock. Their unfinished jobs need the same bytes again.
+	Apart    bool     `json:"apart,omitempty"`
+	Local    []string `json:"local_packages,omitempty"` // their Versions are not locked
+	Required string   `json:"required,omitempty"`       // a checksum of what the Local packages require
 }
 
 // Name differs between locks whose archives may differ. Its start names the archives of earlier releases.
 func (l Lock) Name() string {
-	name := fmt.Sprintf("pythonenv.Lock{Needs:%#v, Platform:%#v, Versions:%#v}", l.Needs, l.Platform, l.Versions)
+	name := fmt.Sprintf("pythonenv.Lock{Needs:%#v, Platform:%#v, Versions:%#v}", l.Needs, l.Platform, l.locked())
 	if l.Origin != (Origin{}) {
-		name += fmt.Sprint(l.Origin, l.Local)
+		name += fmt.Sprint(l.Origin, l.Wheels)
+	}
+	if l.Local != nil {
+		name += l.Required
 	}
 	return name
+}
+
+// locked returns the Versions without the local packages.
+func (l Lock) locked() map[string]string {
+	versions := maps.Clone(l.Versions)
+	for _, name := range l.Local {
+		delete(versions, name)
+	}
+	return versions
 }
 
 // Public returns the Versions without labels such as +cpu, which differ between systems.
@@ -56,25 +75,41 @@ type manifest struct {
 
 const manifestName = "/halorun-wheels.json"
 
-// Build writes an archive for the lock's platform, and sets its Versions. It keeps those that the
-// lock already has. The same lock gives the same bytes. work is a temporary folder.
-func (n Needs) Build(ctx context.Context, lock *Lock, work, archive string) error {
-	prefix := work + "/prefix"
-	i := installer{Needs: n, lock: lock, work: work, prefix: prefix}
-	i.head, _ = Probe(ctx, n.Python+":python3") // otherwise uv looks for one
-	if err := i.install(ctx); err != nil {
+// Build writes these into its folder.
+const (
+	ArchiveName   = "/wheels.tar.zst"
+	installedName = "/installed" // a prefix with only the .dist-info folders of the archive
+)
+
+// Build writes an archive for the lock's platform into a folder, and each LocalArchive. It sets the lock's Versions,
+// and keeps those that it already has. The same lock gives the same bytes. work is a temporary folder.
+func (n Needs) Build(ctx context.Context, lock *Lock, work, folder string) error {
+	i := installer{Needs: n, lock: lock, work: work}
+	err := i.install(ctx)
+	if err != nil {
 		return err
 	}
-	lock.Local = n.Local(lock.Versions)
-	if err := joinLibraries(prefix, "lib/python"+lock.release()); err != nil {
-		return err
+	if lock.Local != nil {
+		for _, p := range i.installed() {
+			err = cmp.Or(err, os.CopyFS(folder+installedName+p.folder[len(i.prefix):], os.DirFS(p.folder)))
+		}
 	}
 
 	about, _ := json.Marshal(manifest{n.Python, lock.Platform})
-	if err := os.WriteFile(prefix+manifestName, about, 0o600); err != nil {
-		return err
+	return cmp.Or(err, os.WriteFile(i.prefix+manifestName, about, 0o600), i.pack(ctx, i.prefix, folder+ArchiveName))
+}
+
+// BuildLocal writes only each LocalArchive. uv takes the packages in the folder of an earlier Build for installed,
+// so it does not fetch them. The lock's Name changes if the local packages now need others.
+func (n Needs) BuildLocal(ctx context.Context, lock *Lock, work, folder string) error {
+	i := installer{Needs: n, lock: lock, work: work, earlier: folder + installedName}
+	offline := i
+	offline.env = []string{"UV_OFFLINE=1"}
+	if offline.install(ctx) == nil {
+		return nil
 	}
-	return pack(ctx, prefix, archive)
+	i.mayUpgrade = true
+	return i.install(ctx)
 }
 
 // joinLibraries moves all packages to the folder lib, where every host looks. uv follows the head's Python:
@@ -86,15 +121,19 @@ func joinLibraries(prefix, lib string) error {
 		if err != nil || e.IsDir() || to == name {
 			return err
 		}
-		if err := os.MkdirAll(filepath.Dir(prefix+"/"+to), 0o700); err != nil {
-			return err
-		}
-		return os.Rename(prefix+"/"+name, prefix+"/"+to)
+		return move(prefix+"/"+name, prefix+"/"+to)
 	})
 }
 
+func move(from, to string) error {
+	return cmp.Or(os.MkdirAll(filepath.Dir(to), 0o700), os.Rename(from, to))
+}
+
 // pack writes the archive. It leaves out what depends on the time or on the head.
-func pack(ctx context.Context, prefix, archive string) error {
+func (i *installer) pack(ctx context.Context, prefix, archive string) error {
+	if err := cmp.Or(joinLibraries(prefix, "lib/python"+i.lock.release()), os.MkdirAll(filepath.Dir(archive), 0o700)); err != nil {
+		return err
+	}
 	f, err := os.Create(archive)
 	if err != nil {
 		return err

@@ -26,6 +26,8 @@ type installer struct {
 	head         Interpreter
 	work, prefix string
 	env          []string // for uv
+	earlier      string   // a folder with which the prefix begins, or ""
+	mayUpgrade   bool     // the versions there stay only if they still fit
 
 	steps   [][]string        // arguments of 'uv pip install'
 	project []string          // the arguments that give uv the user's [tool.uv]
@@ -37,8 +39,10 @@ type installer struct {
 
 var failedBuild = regexp.MustCompile("Failed to (?:download and )?build `([\\w.-]+)==([^`]+)`")
 
-// install sets the lock's Versions and Notices.
+// install sets the lock's Versions and Notices, and packs the local packages.
 func (i *installer) install(ctx context.Context) error {
+	i.prefix = i.work + "/prefix"
+	i.head, _ = Probe(ctx, i.Python+":python3") // otherwise uv looks for one
 	if err := i.plan(ctx); err != nil {
 		return err
 	}
@@ -62,7 +66,7 @@ func (i *installer) install(ctx context.Context) error {
 	var others []string
 	for _, p := range i.installed() {
 		i.lock.Versions[p.name] = p.version
-		if wanted := i.wanted[normal(p.name)]; wanted != p.version {
+		if wanted := i.wanted[normal(p.name)]; wanted != "" && wanted != p.version && !isLocal(p.text(addressName)) {
 			others = append(others, fmt.Sprintf("%s %s instead of %s", normal(p.name), p.version, wanted))
 		}
 	}
@@ -76,16 +80,28 @@ func (i *installer) install(ctx context.Context) error {
 	if i.lock.Notices == nil {
 		i.lock.Notices = i.notices
 	}
-	return nil
+
+	var err error
+	if i.lock.Apart {
+		err = i.packLocal(ctx)
+	}
+	if i.earlier == "" {
+		i.lock.Wheels = i.wheels(i.lock.locked())
+	}
+	return err
 }
 
 func (i *installer) want(name, version string) {
 	i.wanted[normal(name)] = cmp.Or(i.wanted[normal(name)], version)
 }
 
-// try runs all steps in an empty prefix.
+// try runs all steps in a new prefix.
 func (i *installer) try(ctx context.Context) error {
-	if err := os.RemoveAll(i.prefix); err != nil {
+	err := cmp.Or(os.RemoveAll(i.prefix), os.RemoveAll(i.work+"/local"))
+	if _, missing := os.Stat(i.earlier); missing == nil {
+		err = cmp.Or(err, os.CopyFS(i.prefix, os.DirFS(i.earlier)))
+	}
+	if err != nil {
 		return err
 	}
 	for _, step := range i.steps {
@@ -99,12 +115,22 @@ func (i *installer) try(ctx context.Context) error {
 			}
 			return err
 		}
-		added := slices.DeleteFunc(i.installed(), func(p installedPackage) bool { return slices.Contains(before, p) })
-		if err := i.checkBuilt(added); err != nil {
-			return err
-		}
-		if err := i.refresh(ctx, step, added); err != nil {
-			return err
+
+		refreshed := make(map[string]bool)
+		for { // a package that is built again may require further ones
+			added := slices.DeleteFunc(i.installed(), func(p installedPackage) bool { return refreshed[p.name] || slices.Contains(before, p) })
+			if len(added) == 0 {
+				break
+			}
+			if err := i.checkBuilt(added); err != nil {
+				return err
+			}
+			if err := i.refresh(ctx, step, added); err != nil {
+				return err
+			}
+			for _, p := range added {
+				refreshed[p.name] = true
+			}
 		}
 	}
 	return nil
@@ -114,7 +140,7 @@ func (i *installer) try(ctx context.Context) error {
 func (i *installer) checkBuilt(added []installedPackage) (err error) {
 	for _, p := range added {
 		i.want(p.name, p.version)
-		if p.has("WHEEL", "-linux_") && !i.lock.Runs(i.head.Platform) && !slices.Contains(i.unbuilt, p.name) {
+		if strings.Contains(p.text("WHEEL"), "-linux_") && !i.lock.Runs(i.head.Platform) && !slices.Contains(i.unbuilt, p.name) {
 			err = fmt.Errorf("uv: Failed to build `%s==%s` for %v, since this machine has %v; start the job on a machine like the hosts",
 				p.name, p.version, i.lock.Platform, i.head.Platform)
 		}
@@ -127,22 +153,12 @@ func (i *installer) checkBuilt(added []installedPackage) (err error) {
 func (i *installer) refresh(ctx context.Context, step []string, added []installedPackage) (err error) {
 	versions := make(map[string]string)
 	for _, p := range added {
-		versions[p.name] = p.version
-		if !p.has("direct_url.json", `"dir_info"`) {
-			continue
-		}
-		own, config := *i, i.work+"/setuptools.cfg"
-		own.env = []string{"DIST_EXTRA_CONFIG=" + config}
-		if err = os.WriteFile(config, fmt.Appendf(nil, "[build]\nbuild_base = %s/build-%s\n", i.work, p.name), 0o600); err == nil {
-			_, err = own.pip(ctx, append(step, "--reinstall-package", p.name)...)
-		}
-		if err != nil {
-			return err
+		if !isLocal(p.text(addressName)) {
+			versions[p.name] = p.version
 		}
 	}
-
 	var wheels []string
-	for file := range i.Local(versions) {
+	for file := range i.wheels(versions) {
 		if name, _, _ := strings.Cut(file, "-"); strings.HasSuffix(file, ".whl") {
 			wheels = append(wheels, "--reinstall-package", name)
 		}
@@ -150,21 +166,39 @@ func (i *installer) refresh(ctx context.Context, step []string, added []installe
 	if wheels != nil {
 		_, err = i.pip(ctx, slices.Concat(step, wheels)...)
 	}
+
+	for _, p := range added {
+		if err != nil || versions[p.name] != "" {
+			continue
+		}
+		own, config := *i, i.work+"/setuptools.cfg"
+		own.env = append(own.env, "DIST_EXTRA_CONFIG="+config)
+		if i.lock.Apart { // debug information names uv's temporary folders, so each build would count as an edit
+			own.env = append(own.env, "LDFLAGS=-Wl,-S "+os.Getenv("LDFLAGS"))
+		}
+		if err = os.WriteFile(config, fmt.Appendf(nil, "[build]\nbuild_base = %s/build-%s\n", i.work, p.name), 0o600); err == nil {
+			_, err = own.pip(ctx, append(step, "--reinstall-package", p.name)...)
+		}
+	}
 	return err
 }
 
 // installedPackage has the name and the version from its folder NAME-VERSION.dist-info.
-type installedPackage struct{ name, version, folder string }
-
-func (p installedPackage) has(file, text string) bool {
-	return strings.Contains(textOf(filepath.Join(p.folder, file)), text)
+type installedPackage struct {
+	name, version, folder string
+	written               time.Time // shows that a later step has installed it again
 }
+
+func (p installedPackage) text(file string) string { return textOf(p.folder + "/" + file) }
 
 func (i *installer) installed() (all []installedPackage) {
 	folders, _ := fs.Glob(os.DirFS(i.prefix), "lib*/python3*/site-packages/*.dist-info") // the pattern is valid
 	for _, folder := range folders {
 		name, version, _ := strings.Cut(strings.TrimSuffix(filepath.Base(folder), ".dist-info"), "-")
-		all = append(all, installedPackage{name, version, filepath.Join(i.prefix, folder)})
+		folder = filepath.Join(i.prefix, folder)
+		if info, err := os.Stat(folder); err == nil {
+			all = append(all, installedPackage{name, version, folder, info.ModTime()})
+		}
 	}
 	return all
 }

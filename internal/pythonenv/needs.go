@@ -65,19 +65,21 @@ func (n *Needs) AddScript(path string, source []byte) error {
 		return fmt.Errorf("%s has invalid inline metadata; write one block of comments from '# /// script' to '# ///'", path)
 	}
 	metadata := regexp.MustCompile(`(?m)^# ?`).ReplaceAllString(block[1], "")
+	n.Scripts = append(n.Scripts, Script{path, withAbsolutePaths(metadata, filepath.Dir(path))})
+	return nil
+}
 
-	// Paths must be absolute, since uv reads the metadata in another folder.
+// withAbsolutePaths returns settings that uv can read in another folder than their own.
+func withAbsolutePaths(settings, folder string) string {
 	places := regexp.MustCompile(`\b(path|url|find-links)\s*=\s*(\[[^]]*|"[^"]*"|'[^']*')`)
-	metadata = places.ReplaceAllStringFunc(metadata, func(setting string) string {
+	return places.ReplaceAllStringFunc(settings, func(setting string) string {
 		return regexp.MustCompile(`"[^"]*"|'[^']*'`).ReplaceAllStringFunc(setting, func(quoted string) string {
 			if quoted[1] == '/' || strings.Contains(quoted, ":") {
 				return quoted
 			}
-			return strconv.Quote(platform.Clean(filepath.Dir(path) + "/" + quoted[1:len(quoted)-1]))
+			return strconv.Quote(platform.Clean(folder + "/" + quoted[1:len(quoted)-1]))
 		})
 	})
-	n.Scripts = append(n.Scripts, Script{path, metadata})
-	return nil
 }
 
 // Key changes with the needs, but not with the code of a script, nor with uv's locks.

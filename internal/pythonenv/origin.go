@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
-	"io/fs"
 	"maps"
 	"net/url"
 	"os"
@@ -95,9 +94,9 @@ func settings() (all []document) {
 	return all
 }
 
-// Local returns by name a checksum of the sizes and times of the head's files that may hold these versions:
-// wheels, source archives and projects. It tries each word of the requirements and settings as a path.
-func (n Needs) Local(versions map[string]string) map[string]string {
+// wheels returns by name a checksum of the size and time of the archives with these versions, in indexes that are
+// folders of the head. uv does not record a package's index, so each word of the settings is tried as a path.
+func (n Needs) wheels(versions map[string]string) map[string]string {
 	all := slices.Concat(settings(), n.locks(), n.requirements())
 	for _, s := range n.Scripts {
 		all = append(all, document{s.path, s.metadata})
@@ -130,49 +129,30 @@ type localFiles struct{ versions, sums map[string]string }
 
 var archiveName = regexp.MustCompile(`^(.+?)-(\d[^-]*)(-.*\.whl|\.tar\.gz|\.zip)$`)
 
-// add takes an archive, a folder or an index of archives, or a project.
+// add takes an archive, or a folder or an index of archives.
 func (l localFiles) add(path string) {
 	if parts := archiveName.FindStringSubmatch(filepath.Base(path)); parts != nil {
-		if l.versions[normal(parts[1])] == normal(parts[2]) {
-			l.stamp(parts[0], path)
+		if info, err := os.Stat(path); err == nil && l.versions[normal(parts[1])] == normal(parts[2]) {
+			l.sums[parts[0]] = fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, l.sums[parts[0]], info.Size(), info.ModTime().UnixNano())))
 		}
 		return
 	}
 	entries, _ := os.ReadDir(path)
-	isProject := len(entries) > 0 && textOf(path+"/pyproject.toml")+textOf(path+"/setup.py") != ""
 	for _, e := range entries {
-		name, inside := e.Name(), filepath.Join(path, e.Name())
-		isPackage := l.versions[normal(strings.TrimSuffix(name, ".py"))] != ""
-		if isProject && (isPackage || isOfProject(inside)) {
-			l.stamp(filepath.Base(path), inside)
-		} else if (isPackage && e.IsDir()) || archiveName.MatchString(name) {
-			l.add(inside)
+		if (e.IsDir() && l.versions[normal(e.Name())] != "") || archiveName.MatchString(e.Name()) {
+			l.add(filepath.Join(path, e.Name()))
 		}
 	}
 }
 
-// isOfProject tells a project's code from the data and results beside it.
-func isOfProject(path string) bool {
-	_, err := os.Stat(path + "/__init__.py")
-	return err == nil || slices.Contains([]string{"src", "pyproject.toml", "setup.py", "setup.cfg"}, filepath.Base(path))
-}
-
-func (l localFiles) stamp(name, root string) {
-	_ = filepath.WalkDir(root, func(path string, _ fs.DirEntry, _ error) error {
-		info, err := os.Stat(path)
-		if err == nil && !info.IsDir() && !strings.HasSuffix(path, ".pyc") && !strings.Contains(path, ".egg-info/") {
-			l.sums[name] = fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, l.sums[name], info.Size(), info.ModTime().UnixNano())))
-		}
-		return nil
-	})
-}
-
-// HasChanged reports whether a local file is not the one that went into a lock. One that is gone does not count.
+// HasChanged reports whether a lock must be built again, since a wheel was replaced or a project's defaults may be
+// missing. A wheel that is gone does not count.
 func (n Needs) HasChanged(l Lock) bool {
-	for name, sum := range n.Local(l.Versions) {
-		if sum != l.Local[name] {
+	for name, sum := range n.wheels(l.locked()) {
+		if sum != l.Wheels[name] {
 			return true
 		}
 	}
-	return false
+	s := sourceOf(n.File)
+	return !l.Apart && s.lock == "" && filepath.Base(s.needs) == "pyproject.toml"
 }

@@ -49,7 +49,7 @@ func projectLock(project string) string {
 func (i *installer) plan(ctx context.Context) error {
 	var pins []byte
 	plain := regexp.MustCompile(`^\w[\w.]*==[\w.+!]+$`)
-	for name, version := range i.lock.Versions {
+	for name, version := range i.lock.locked() {
 		pins = fmt.Appendln(pins, plain.FindString(name+"=="+version))
 	}
 	pinned := i.work + "/locked.txt"
@@ -62,11 +62,16 @@ func (i *installer) plan(ctx context.Context) error {
 	var required []string
 	add := func(s source, requirements string) (err error) {
 		complete := false
-		if s.lock != "" && obeys {
+		onlyInLock := s.needs == "" && i.lock.Local != nil
+		if s.lock != "" && (obeys || onlyInLock) {
 			complete, err = i.addLock(ctx, s)
 		}
-		if !complete {
+		if !complete || !obeys {
 			required = append(required, "-r", requirements)
+			if i.lock.Apart && filepath.Base(s.needs) == "pyproject.toml" {
+				defaults, failed := i.defaultsOf(s.needs)
+				required, err = append(required, defaults...), cmp.Or(err, failed)
+			}
 		}
 		if filepath.Base(requirements) == "pyproject.toml" && strings.Contains(textOf(requirements), "tool.uv") && i.project == nil {
 			i.project = []string{"--project", filepath.Dir(requirements)}
@@ -89,11 +94,17 @@ func (i *installer) plan(ctx context.Context) error {
 	}
 
 	constraint := []string{"--constraint", pinned}
+	if i.mayUpgrade {
+		constraint = nil
+	}
 	if required != nil {
 		i.steps = append(i.steps, slices.Concat(constraint, required))
 	}
 	if i.Packages != nil {
 		i.steps = append(i.steps, slices.Concat(constraint, required, i.Packages))
+	}
+	if i.lock.Apart && i.Scripts != nil && i.project == nil {
+		return i.ignoreConstraints()
 	}
 	return nil
 }

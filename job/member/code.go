@@ -99,7 +99,7 @@ func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
 	pool := s.Code.newPool(place)
 	if s.PythonEnv != nil && os.Getenv(pythonenv.PrefixVariable) == "" { // a head without slots has not unpacked it
 		pool.Starting = append(pool.Starting, sync.OnceValue(func() error {
-			_, err := sent.UseEnvironment(self.Context(), *s.PythonEnv) // a later job releases it
+			_, err := sent.UseEnvironment(self.Context(), s.PythonEnv) // a later job releases it
 			return err
 		}))
 	}

@@ -22,8 +22,8 @@ type Spec struct {
 	Network client.Network `json:"network"`
 	Inject  []Injection    `json:"inject"`
 	Code    *Code          `json:"code,omitempty"` // set if the job has python or exec
-	// PythonEnv is the archive of option python-env on the head, or nil.
-	PythonEnv *sent.File `json:"python_env,omitempty"`
+	// PythonEnv has the archives of option python-env on the head, or nil.
+	PythonEnv []sent.File `json:"python_env,omitempty"`
 	// AskPython makes a probe report only the pythonenv.Platform of this interpreter.
 	AskPython string `json:"ask_python,omitempty"`
 	// Addresses says that the launcher answers the questions of a remote.Store.

@@ -120,7 +120,7 @@ func (c *Copy) makeTree() error {
 	for _, r := range c.Roots {
 		taken[r.Path], folders = true, append(folders, filepath.Dir(r.Path))
 	}
-	if archive := c.Environment; archive != nil {
+	for _, archive := range c.Environment {
 		taken[archive.Path], folders = true, append(folders, filepath.Dir(archive.Path))
 	}
 	for _, dir := range slices.Concat(folders, c.Folders) {

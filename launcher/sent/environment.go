@@ -28,6 +28,8 @@ import (
 //	sent/python/SHA-256-123/    the environment
 //	sent/python/SHA-256         a link to it, made when it is complete
 //	sent/job-456/python         a link to it, which prevents pruning
+//
+// With local packages, a job gets a second environment. It has their files, and hard links to those of the first.
 const (
 	pythonName = "python"
 	// keptEnvironments is how many stay that no job uses.
@@ -36,12 +38,15 @@ const (
 	finishTime = 15 * time.Minute
 )
 
-// WithEnvironment returns a Set that also has the archive of a Python environment. s may be nil.
-func (s *Set) WithEnvironment(archive File) *Set {
-	with := *cmp.Or(s, &Set{Dir: filepath.Dir(archive.Path), Inode: inodeOf(filepath.Dir(archive.Path))})
-	with.Environment = &archive
-	if len(with.filesOf(archive.Path)) == 0 {
-		with.Files = slices.SortedFunc(slices.Values(append(with.Files, archive)), byPath)
+// WithEnvironment returns a Set that also has the archives of a Python environment. s may be nil.
+func (s *Set) WithEnvironment(archives ...File) *Set {
+	dir := filepath.Dir(archives[0].Path)
+	with := *cmp.Or(s, &Set{Dir: dir, Inode: inodeOf(dir)})
+	with.Environment = archives
+	for _, archive := range archives {
+		if len(with.filesOf(archive.Path)) == 0 {
+			with.Files = slices.SortedFunc(slices.Values(append(with.Files, archive)), byPath)
+		}
 	}
 	return &with
 }
@@ -58,9 +63,9 @@ func ScanEnvironment(ctx context.Context, path string) (File, error) {
 	return s.Files[0], nil
 }
 
-// UseEnvironment unpacks an archive on the head, for the interpreters that this process starts.
-func UseEnvironment(ctx context.Context, archive File) (release func(), err error) {
-	c := NewCopy(ctx, &Set{Environment: &archive})
+// UseEnvironment unpacks archives on the head, for the interpreters that this process starts.
+func UseEnvironment(ctx context.Context, archives []File) (release func(), err error) {
+	c := NewCopy(ctx, &Set{Environment: archives})
 	if err := c.Unpack(); err != nil {
 		c.Close()
 		return nil, err
@@ -75,11 +80,18 @@ func (c *Copy) Unpack() (err error) {
 			return err
 		}
 	}
-	name := filepath.Join(c.folder.cache, pythonName, c.Environment.Sum)
-	err = c.unpackOnce(name)
+	name := filepath.Join(c.folder.cache, pythonName, c.Environment[0].Sum)
+	unpack := func() error {
+		err := c.unpackOnce(name, c.Environment[:1], "")
+		if err != nil || len(c.Environment) == 1 {
+			return err
+		}
+		return c.unpackOnce(filepath.Join(filepath.Dir(name), sumOfAll((&Set{Dir: "/"}).byName(c.Environment))), c.Environment[1:], name)
+	}
+	err = unpack()
 	if files.IsFull(err) {
 		prune(c.folder.cache, 0, time.Now())
-		err = c.unpackOnce(name)
+		err = unpack()
 	}
 	if err == nil {
 		err = pythonenv.Check(c.meter.ctx, c.prefix)
@@ -89,15 +101,15 @@ func (c *Copy) Unpack() (err error) {
 		err = fmt.Errorf("cannot unpack it into %s: %w; %s", filepath.Dir(name), errno, storeRemedy)
 	}
 	if err != nil {
-		return notice.Errorf("option python-env %s: %w", filepath.Base(c.Environment.Path), cmp.Or(context.Cause(c.meter.ctx), err))
+		return notice.Errorf("option python-env %s: %w", filepath.Base(c.Environment[0].Path), cmp.Or(context.Cause(c.meter.ctx), err))
 	}
 	return nil
 }
 
 // unpackOnce unpacks the environment unless the link with the given name leads to it. Other jobs,
 // and hosts that share the cache, wait for the first one. Without locks they all unpack it, and one
-// folder gets the name.
-func (c *Copy) unpackOnce(name string) error {
+// folder gets the name. base names the environment that the archives extend, or is "".
+func (c *Copy) unpackOnce(name string, archives []File, base string) error {
 	if c.take(name) {
 		return nil
 	}
@@ -123,7 +135,7 @@ func (c *Copy) unpackOnce(name string) error {
 		return err
 	}
 	if err = c.use(prefix); err == nil {
-		err = c.unpackAt(prefix)
+		err = c.unpackAt(prefix, archives, base)
 	}
 	if err != nil {
 		c.whileBusy(func(context.Context) { _ = os.RemoveAll(prefix) }) // a later job removes the rest
@@ -151,21 +163,31 @@ func (c *Copy) use(prefix string) error {
 	return cmp.Or(os.Symlink(prefix, link), os.Chtimes(prefix, now, now))
 }
 
-func (c *Copy) unpackAt(prefix string) error {
-	archive, err := os.Open(c.root + c.Environment.Path)
+func (c *Copy) extract(f File, prefix string) error {
+	archive, err := os.Open(c.root + f.Path)
 	if err != nil {
 		return err
 	}
 	defer archive.Close()
-	if err := pythonenv.Unpack(io.NewSectionReader(metered{archive, &c.meter}, 0, c.Environment.Size), prefix); err != nil {
-		return err
+	err = pythonenv.Unpack(io.NewSectionReader(metered{archive, &c.meter}, 0, f.Size), prefix)
+	if err == nil && c.root == "" && !f.isInPlace() {
+		return changedError(f)
 	}
-	if c.root == "" && !c.Environment.isInPlace() {
-		return changedError(*c.Environment)
+	return err
+}
+
+func (c *Copy) unpackAt(prefix string, archives []File, base string) (err error) {
+	for _, f := range archives {
+		if err := c.extract(f, prefix); err != nil {
+			return err
+		}
 	}
 
 	c.whileBusy(func(ctx context.Context) {
-		if err = pythonenv.Finish(ctx, prefix); err == nil {
+		if base != "" { // pruning removes this link first, so no file can be missed without an error
+			err = pythonenv.Link(base, prefix)
+		}
+		if err = cmp.Or(err, pythonenv.Finish(ctx, prefix)); err == nil {
 			err = platform.SyncTreeSince(prefix, c.folder.lock) // a power cut must not leave the name with empty files
 		}
 	})

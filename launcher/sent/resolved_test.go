@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -63,11 +64,11 @@ func TestResolve(t *testing.T) {
 	publish(t, index, "1", "py3-none-any")
 	first := resolve(fresh)
 	publish(t, index, "2", "py3-none-any")
-	if *resolve(fresh).Environment != *first.Environment || builds != 1 {
+	if resolve(fresh).Environment[0] != first.Environment[0] || builds != 1 {
 		t.Error("the second job has made an archive")
 	}
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	if resolve(*first.Sums().Lock).Environment.Sum != first.Environment.Sum {
+	if resolve(*first.Sums().Lock).Environment[0].Sum != first.Environment[0].Sum {
 		t.Error("the lock gives other bytes")
 	}
 
@@ -98,4 +99,92 @@ func TestResolve(t *testing.T) {
 	t.Setenv("PATH", "")
 	_, err = Resolve(t.Context(), needs, fresh, func() {})
 	refused(err, "pipx install uv")
+}
+
+// A project without a lock has its modules in python/, a local dependency, and toy in its default group.
+func TestResolveAfterEdits(t *testing.T) {
+	testsample.Need(t, "uv", "/usr/bin/python3")
+	dir, index := t.TempDir(), t.TempDir()
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	t.Setenv("UV_OFFLINE", "1")
+	t.Setenv("UV_FIND_LINKS", index)
+	edit := func(name, text string) {
+		path := filepath.Join(dir, name)
+		must(t, cmp.Or(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600), os.Chtimes(path, storedTime, storedTime)))
+	}
+	const start = "[build-system]\nrequires = ['uv_build']\nbuild-backend = 'uv_build'\n[project]\nversion = '1'\n"
+	edit("pyproject.toml", start+`name = 'lab'
+dependencies = ['core']
+[dependency-groups]
+dev = ['missing']
+models = ['toy']
+[tool.uv]
+default-groups = ['models']
+sources.core = { path = 'common', editable = true }
+build-backend.module-root = 'python'`)
+	edit("python/lab/__init__.py", "import core, toy; print(core.gain, end=' '); toy.main()")
+	edit("common/pyproject.toml", start+"name = 'core'")
+	edit("common/src/core/__init__.py", "gain = 1")
+	publish(t, index, "1", "py3-none-any")
+
+	needs := pythonenv.Needs{Python: "/usr/bin/python3", File: dir + "/pyproject.toml"}
+	here, err := pythonenv.Probe(t.Context(), needs.Python)
+	must(t, err)
+	fresh := pythonenv.Lock{Platform: here.Platform}
+	run := func(lock pythonenv.Lock, want string) (s *Set, received int64) {
+		t.Helper()
+		s, err := Resolve(t.Context(), needs, lock, func() {})
+		must(t, err)
+		c, received, err := copied(t, s, s.Serve)
+		must(t, cmp.Or(err, c.Unpack()))
+		if out, err := exec.Command(c.prefix+"/bin/python", "-c", "import lab").CombinedOutput(); string(out) != want+"\n" {
+			t.Fatalf("%s: %v, want %s", out, err, want)
+		}
+		return s, received
+	}
+	first, _ := run(fresh, "1 1")
+
+	publish(t, index, "2", "py3-none-any")
+	edit("common/src/core/__init__.py", "gain = 2")
+	second, received := run(fresh, "2 1")
+	if want := second.Environment[1].Size; received != want {
+		t.Errorf("the host has received %d bytes, want the %d of core", received, want)
+	}
+	if resumed, _ := run(*first.Lock, "2 1"); resumed.Sums().Since(first.Sums()) == "" {
+		t.Error("a resumed job misses the edit")
+	}
+
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	if resumed, _ := run(*second.Lock, "2 1"); resumed.Sums().Since(second.Sums()) != "" {
+		t.Error("another head cannot resume the job")
+	}
+	edit("common/pyproject.toml", start+"name = 'core'\ndependencies = ['toy>1']")
+	run(*second.Lock, "2 2")
+
+	edit("pyproject.toml", "[project]\nname = 'lab'\nversion = '1'\nrequires-python = '<3'\ndependencies = ['toy']")
+	if _, err := Resolve(t.Context(), needs, fresh, func() {}); err == nil {
+		t.Error("requires-python is ignored")
+	}
+}
+
+// As with 'uv run', a script with metadata takes the index of the project around it, but not its constraints.
+func TestResolveInsideProject(t *testing.T) {
+	testsample.Need(t, "uv", "/usr/bin/python3")
+	dir := t.TempDir()
+	t.Chdir(dir)
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	const settings = "[project]\nname = 'lab'\nversion = '1'\n[tool.uv]\nno-index = true\nfind-links = ['.']\nconstraint-dependencies = ['toy<2']"
+	must(t, os.WriteFile("pyproject.toml", []byte(settings), 0o600))
+	publish(t, dir, "2", "py3-none-any")
+
+	needs := pythonenv.Needs{Python: "/usr/bin/python3"}
+	here, err := pythonenv.Probe(t.Context(), needs.Python)
+	must(t, cmp.Or(err, needs.AddScript(dir+"/inline.py", []byte("# /// script\n# dependencies = ['toy']\n# ///"))))
+	_, err = Resolve(t.Context(), needs, pythonenv.Lock{Platform: here.Platform}, func() {})
+	must(t, err)
+	for script, want := range map[string]string{"/inline.py": "", "/plain.py": dir + "/pyproject.toml"} {
+		if got := needs.ProjectOf(dir + script); got != want {
+			t.Errorf("the project of %s is %q, want %q", script, got, want)
+		}
+	}
 }

@@ -34,7 +34,7 @@ type Set struct {
 	Folders []string `json:"folders"` // among the Roots and in them
 	Code    []string `json:"code"`    // the job's Python files, which travel in its description
 
-	Environment *File  `json:"environment,omitempty"` // the archive of a Python environment, which is among the Files
+	Environment []File `json:"environment,omitempty"` // among the Files: the archive of a Python environment, then its local packages
 	Python      string `json:"python,omitempty"`      // the job's interpreter, if it is among the Files
 
 	Lock       *pythonenv.Lock `json:"-"` // of an Environment from Resolve

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 
 	"halorun/internal/pythonenv"
@@ -33,9 +34,13 @@ func (s *Set) Sums() (sums Sums) {
 	if len(s.Files) <= ListedFiles {
 		sums.Files = s.byName(s.Files)
 	}
-	if archive := s.Environment; archive != nil { // its name does not matter
+	for i, archive := range s.Environment { // its path does not matter
 		delete(sums.Files, s.name(archive.Path))
-		sums.Roots["of option python-env"] = archive.Sum
+		name := "of option python-env"
+		if i > 0 {
+			name = "of the local package " + filepath.Base(archive.Path)
+		}
+		sums.Roots[name] = archive.Sum
 		sums.Lock = s.Lock
 	}
 	return sums

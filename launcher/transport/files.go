@@ -88,7 +88,7 @@ func (f *Files) Unpack(ctx context.Context, h *Holder) error {
 	if f.set.Environment == nil {
 		return nil
 	}
-	h.progressed = f.progress(h, "unpacked", "the Python environment", f.set.Environment.Size)
+	h.progressed = f.progress(h, "unpacked", "the Python environment", f.set.Environment[0].Size)
 	stock, err := h.ask(ctx, new(control.Unpack))
 	if err == nil && stock.Error != "" {
 		err = stock.Error.Err()

@@ -9,6 +9,7 @@ import ctypes
 import importlib.util
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -72,9 +73,14 @@ def start(arguments: list[str], stdout: Any, stderr: Any) -> subprocess.Popen[st
     variables = dict(os.environ)
     names_code = any(word.startswith(("python:", "--reader=")) for word in arguments)
     has_interpreter = arguments[0] == "resume" or os.getenv("HALORUN_PYTHON_ENV")
+    # Hosts that lack this interpreter use one of the same version, or else python3.
+    python = "{}:python{}.{}:python3".format(sys.executable, *sys.version_info)
     if names_code or not (has_interpreter or only_path_has_readers()):  # the program may choose a reader itself
-        # Hosts that lack this interpreter use one of the same version, or else python3.
-        variables.setdefault("HALORUN_PYTHON", "{}:python{}.{}:python3".format(sys.executable, *sys.version_info))
+        variables.setdefault("HALORUN_PYTHON", python)
+    # With --python-env, the program ignores that variable. Only an archive brings its own interpreter.
+    needs = [i for i, word in enumerate(arguments) if re.fullmatch(r"--python-env=(auto|.*\.(?i:txt|in|lock|toml))", word)]
+    if needs and arguments[0] != "resume" and not any(word.startswith("--python=") for word in arguments):
+        arguments = [*arguments[: needs[0]], f"--python={python}", *arguments[needs[0] :]]
     prctl = getattr(ctypes.CDLL(None), "prctl", lambda *_: 0)  # only Linux has it
     return subprocess.Popen(
         [program(), *arguments],

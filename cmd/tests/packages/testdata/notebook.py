@@ -132,6 +132,12 @@ except halorun.Error as error:
     assert "KeyError" in str(error) and "# the line" in str(error) and error.report["state"] == "failed", error
 else:
     raise AssertionError("no error")
+
+# The refusal names the interpreter for which uv would fetch packages.
+import platform
+warnings.filterwarnings("ignore", "getting packages")
+pathlib.Path("pyproject.toml").write_text("[project]\\nrequires-python = '<3'")
+refused(lambda: halorun.convert(a, None, halorun.blocks(lambda b: b), python_env="pyproject.toml"), platform.python_version())
 """
 
 

@@ -38,9 +38,9 @@ type Place struct {
 // Least is the size below which a copy costs less than a mapping.
 const Least = 32 << 10
 
-// idleTime is the time without a Put after which free pages return to the system. Fresh pages cost
+// keepTime is the longest time before free pages return to the system. Fresh pages cost
 // more than a copy.
-const idleTime = time.Second
+const keepTime = time.Second
 
 type mapping struct {
 	offset int64
@@ -52,7 +52,7 @@ var all struct {
 	sync.Mutex
 	end      int64 // of the file
 	mappings []*mapping
-	idle     *time.Timer
+	discard  *time.Timer // nil unless it is pending
 }
 
 // file is nil if memory is not shared. Under 'ulimit -v', children have no room for the mappings.
@@ -120,16 +120,16 @@ func Put(b []byte) bool {
 		return false
 	}
 	m.free = m.free.With(byterange.Range{From: int64(at), To: int64(at) + inPages(cap(b))})
-	if all.idle == nil {
-		all.idle = time.AfterFunc(idleTime, discardFree)
+	if all.discard == nil {
+		all.discard = time.AfterFunc(keepTime, discardFree)
 	}
-	all.idle.Reset(idleTime)
 	return true
 }
 
 func discardFree() {
 	all.Lock()
 	defer all.Unlock()
+	all.discard = nil
 	for _, m := range all.mappings {
 		for _, r := range m.free {
 			platform.Discard(file(), m.offset+r.From, r.Len())

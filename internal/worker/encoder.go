@@ -181,7 +181,7 @@ func (e *Encoder) Begin(ctx context.Context, v Video, frames kernels.Rows) (Segm
 		order.Frame = nil
 		s.release()
 	}
-	context.AfterFunc(ctx, s.release)
+	s.stopWatching = context.AfterFunc(ctx, s.release)
 
 	var err error
 	s.child, err = instruct(ctx, e.takeIdle(), e.command(), order)
@@ -189,8 +189,9 @@ func (e *Encoder) Begin(ctx context.Context, v Video, frames kernels.Rows) (Segm
 }
 
 type pyAVSegment struct {
-	encoder *Encoder
-	child   *child
+	encoder      *Encoder
+	child        *child
+	stopWatching func() bool // the context
 
 	mu     sync.Mutex // keeps release from taking the frame while it is written
 	frame  []byte     // in shared memory; nil if frames go through the pipe
@@ -209,6 +210,9 @@ func (s *pyAVSegment) release() {
 func (s *pyAVSegment) Write(rows []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.child.ctx.Err() != nil {
+		return context.Cause(s.child.ctx)
+	}
 	if s.frame == nil {
 		return s.child.write(rows)
 	}
@@ -242,6 +246,7 @@ func (s *pyAVSegment) End() ([]byte, error) {
 	if err := s.awaitFrame(); err != nil {
 		return nil, err
 	}
+	s.stopWatching()
 	s.release()
 	b, err := s.child.receive()
 	if err = cmp.Or(err, context.Cause(s.child.ctx)); err != nil { // an abandoned segment has lost its frame

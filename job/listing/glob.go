@@ -44,7 +44,11 @@ func (s Search) Glob(ctx context.Context, pattern, skip string, find Find, unrea
 	if plain > 0 {
 		base += "/" // the base may be the root folder
 	}
-	g.expand(base, parts[plain:])
+	if at := strings.IndexAny(pattern, "*?["); at >= 0 && strings.Contains(pattern[at:], "/../") {
+		g.expand("", strings.Split(pattern, "/")) // the wildcard may match a link, so Clean cannot know the folder
+	} else {
+		g.expand(base, parts[plain:])
+	}
 	for _, p := range g.hidden {
 		left.noteUpdates(p, strings.TrimPrefix(p, base))
 	}
@@ -60,13 +64,17 @@ func (s Search) Glob(ctx context.Context, pattern, skip string, find Find, unrea
 		}
 	}
 	for _, p := range slices.Sorted(slices.Values(g.paths)) {
-		if s.Exclude.Has(p, strings.TrimPrefix(p, base)) {
+		name := strings.TrimPrefix(p, base)
+		if !filepath.IsLocal(name) { // ".." after a link has left the base
+			name = filepath.Base(p)
+		}
+		if s.Exclude.Has(p, name) {
 			continue
 		}
 		if !isMatchedImage(p, pattern) && local.ZarrRoot(p) == "" && !left.takesFile(ctx, p) {
 			continue
 		}
-		if err := find(p, strings.TrimPrefix(p, base)); err != nil {
+		if err := find(p, name); err != nil {
 			return left, err
 		}
 	}
@@ -158,7 +166,8 @@ func (g *glob) take(path string, rest []string) {
 		g.expand(path+"/", rest)
 		return
 	}
-	if st, err := os.Stat(path); err == nil && !g.found[path] && (st.Mode().IsRegular() || g.isZarr(path, st)) {
+	st, err := os.Stat(path)
+	if path = platform.Clean(path); err == nil && !g.found[path] && (st.Mode().IsRegular() || g.isZarr(path, st)) {
 		g.found[path] = true
 		g.paths = append(g.paths, path)
 	}

@@ -80,3 +80,16 @@ func TestEachLinkIsFollowedOnce(t *testing.T) {
 		t.Errorf("found %d images through %d links", len(names), len(links))
 	}
 }
+
+func TestParentOfAMatchedLink(t *testing.T) {
+	searchLinks(t, []string{"in/a.png", "disk/a.png", "disk/work/b.png"}, map[string]string{"in/link": "../disk/work"}, false)
+	t.Chdir("in")
+	var found []string
+	_, err := Search{}.Glob(t.Context(), "l*/../a.png", "out", func(path, name string) error {
+		found = append(found, path, name)
+		return nil
+	}, nil)
+	if err != nil || !slices.Equal(found, []string{"../disk/a.png", "a.png"}) {
+		t.Errorf("found %q; %v", found, err)
+	}
+}

@@ -168,17 +168,32 @@ func (i *installer) refresh(ctx context.Context, step []string, added []installe
 	}
 
 	for _, p := range added {
-		if err != nil || versions[p.name] != "" {
-			continue
+		if err == nil && versions[p.name] == "" {
+			err = i.rebuild(ctx, step, p)
 		}
-		own, config := *i, i.work+"/setuptools.cfg"
-		own.env = append(own.env, "DIST_EXTRA_CONFIG="+config)
-		if i.lock.Apart { // debug information names uv's temporary folders, so each build would count as an edit
-			own.env = append(own.env, "LDFLAGS=-Wl,-S "+os.Getenv("LDFLAGS"))
-		}
-		if err = os.WriteFile(config, fmt.Appendf(nil, "[build]\nbuild_base = %s/build-%s\n", i.work, p.name), 0o600); err == nil {
+	}
+	return err
+}
+
+// rebuild builds a local package that uv may have taken from its cache.
+func (i *installer) rebuild(ctx context.Context, step []string, p installedPackage) error {
+	own, config := *i, i.work+"/setuptools.cfg"
+	own.env = append(own.env, "DIST_EXTRA_CONFIG="+config)
+	if i.lock.Apart { // debug information names uv's temporary folders, so each build would count as an edit
+		own.env = append(own.env, "LDFLAGS=-Wl,-S "+os.Getenv("LDFLAGS"))
+	}
+	build := func(options string) error {
+		err := os.WriteFile(config, fmt.Appendf(nil, "[build]\nbuild_base = %s/build-%s\n%s", i.work, p.name, options), 0o600)
+		if err == nil {
 			_, err = own.pip(ctx, append(step, "--reinstall-package", p.name)...)
 		}
+		return err
+	}
+
+	// setuptools refuses to choose among folders, such as a job's OUTPUT. Then its earlier choice holds, as for 'uv run'.
+	err := build("")
+	if top := strings.TrimSpace(p.text("top_level.txt")); err != nil && top != "" && strings.Contains(err.Error(), "Multiple top-level") {
+		return build(fmt.Sprintf("[options]\npy_modules = %s\npackages = find_namespace:\n[options.packages.find]\ninclude = %[1]s, %[1]s.*\n", top))
 	}
 	return err
 }

@@ -70,11 +70,14 @@ func (i *installer) packLocal(ctx context.Context) error {
 // LocalArchive returns where Build writes a local package. The archive is alone in its folder.
 func LocalArchive(work, name string) string { return filepath.Join(work, "packed", name, name) }
 
-// moveFiles moves what uv has recorded to another prefix. It drops the address, which may differ between heads.
+// moveFiles moves what uv has recorded to another prefix. It drops the address, which may differ between heads,
+// and the README, whose edits change no result.
 func (p installedPackage) moveFiles(from, to string) error {
 	record := regexp.MustCompile(`.*\.dist-info/`+addressName+`,.*\n`).ReplaceAllString(p.text("RECORD"), "")
+	record = regexp.MustCompile(`(\.dist-info/METADATA),.*`).ReplaceAllString(record, "$1,,")
+	fields, _, _ := strings.Cut(p.text("METADATA"), "\n\n")
 	rows, err := csv.NewReader(strings.NewReader(record)).ReadAll()
-	err = cmp.Or(err, files.Write(p.folder+"/RECORD", []byte(record), 0o600))
+	err = cmp.Or(err, files.Write(p.folder+"/RECORD", []byte(record), 0o600), files.Write(p.folder+"/METADATA", []byte(fields+"\n"), 0o600))
 	for _, row := range rows {
 		name, inside := strings.CutPrefix(filepath.Join(p.folder, "..", row[0]), from+"/")
 		if _, missing := os.Lstat(from + "/" + name); inside && missing == nil { // two packages may list one file

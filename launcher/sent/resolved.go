@@ -86,7 +86,7 @@ func Resolve(ctx context.Context, needs pythonenv.Needs, lock pythonenv.Lock, bu
 		}
 	}
 	if isMixed && !isFree {
-		lock.Notices = []string{"an earlier release has started this job, so it ignores edits of local packages; start a new job to use them"}
+		lock.Notices = []string{"an earlier release has started this job, so its environment keeps the old local packages; after an edit, start a new job"}
 	}
 	return keep(ctx, lock, work.path, archive())
 }

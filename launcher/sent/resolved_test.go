@@ -114,6 +114,7 @@ func TestResolveAfterEdits(t *testing.T) {
 	}
 	const start = "[build-system]\nrequires = ['uv_build']\nbuild-backend = 'uv_build'\n[project]\nversion = '1'\n"
 	edit("pyproject.toml", start+`name = 'lab'
+readme = 'README.md'
 dependencies = ['core']
 [dependency-groups]
 dev = ['missing']
@@ -124,6 +125,7 @@ sources.core = { path = 'common', editable = true }
 build-backend.module-root = 'python'`)
 	edit("python/lab/__init__.py", "import core, toy; print(core.gain, end=' '); toy.main()")
 	edit("common/pyproject.toml", start+"name = 'core'")
+	edit("README.md", "first")
 	edit("common/src/core/__init__.py", "gain = 1")
 	publish(t, index, "1", "py3-none-any")
 
@@ -146,6 +148,7 @@ build-backend.module-root = 'python'`)
 
 	publish(t, index, "2", "py3-none-any")
 	edit("common/src/core/__init__.py", "gain = 2")
+	edit("README.md", "second")
 	second, received := run(fresh, "2 1")
 	if want := second.Environment[1].Size; received != want {
 		t.Errorf("the host has received %d bytes, want the %d of core", received, want)

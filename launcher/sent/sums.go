@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"halorun/internal/pythonenv"
 )
@@ -21,6 +22,9 @@ type Sums struct {
 
 // ListedFiles is how many files the description of a job may list. It is written every second.
 const ListedFiles = 1000
+
+// localPackage begins the names of such Roots.
+const localPackage = "the local package "
 
 // Sums returns the checksums of a Set, which may be nil.
 func (s *Set) Sums() (sums Sums) {
@@ -38,7 +42,7 @@ func (s *Set) Sums() (sums Sums) {
 		delete(sums.Files, s.name(archive.Path))
 		name := "of option python-env"
 		if i > 0 {
-			name = "of the local package " + filepath.Base(archive.Path)
+			name = localPackage + filepath.Base(archive.Path)
 		}
 		sums.Roots[name] = archive.Sum
 		sums.Lock = s.Lock
@@ -82,10 +86,11 @@ func (s Sums) Since(old Sums) string {
 	if s.Files != nil && old.Files != nil && !maps.Equal(s.Files, old.Files) {
 		return "the sent file " + difference(old.Files, s.Files)
 	}
-	if !maps.Equal(s.Roots, old.Roots) {
-		return "the sent path " + difference(old.Roots, s.Roots)
+	change := difference(old.Roots, s.Roots)
+	if change == "" || strings.HasPrefix(change, localPackage) {
+		return change
 	}
-	return ""
+	return "the sent path " + change
 }
 
 func difference(was, is map[string]string) string {

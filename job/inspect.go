@@ -9,7 +9,6 @@ import (
 
 	"halorun/internal/machine"
 	"halorun/internal/notice"
-	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
@@ -123,10 +122,7 @@ func (s *inspector) inputName() string { return path.Base(storage.Public(s.Input
 
 // findFiles opens INPUT, and describes its files if it has several.
 func (s *inspector) findFiles(ctx context.Context, img *image) (err error) {
-	// Ranks decode their own parts of a JPEG if all can open it, and if there are not many more
-	// ranks than processors.
-	n := img.ranks
-	img.job.Read.SkipsRows = s.AllLocal() && n > 1 && n <= 4*platform.CPUs() && s.Threads <= 4
+	img.job.Read.Parallel = img.ranks*s.Threads > 1 || !s.AllLocal()
 	if err := s.openInput(ctx, img); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}

@@ -54,6 +54,9 @@
 // Some chunks are decoded again. trim reads the image once more before the job starts, and a table once more for its
 // samples. After a new plan, each thread decodes the chunk row again in which it was interrupted.
 //
+// A baseline JPEG has entry points instead of chunks. Ranks first find them together (entries.go). Each then decodes its
+// own rows and halo. If the file's orientation turns it, areas between entry points count as chunks.
+//
 // # Stacks and volumes
 //
 // The head surveys the planes once, and groups them into forms that the same stages can compute. INPUT is read as one

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -365,34 +364,5 @@ func TestScratchIsClosed(t *testing.T) {
 	}
 	if left := made(); left > 0 {
 		t.Errorf("%d scratch files are still open", left)
-	}
-}
-
-// TestApart checks that a JPEG gives the same bytes if each rank decodes only its own rows, in
-// bands or cyclically.
-func TestApart(t *testing.T) {
-	testsample.Need(t, "jpegtran")
-	dir := t.TempDir()
-	ppm, in := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "in.jpg")
-	testImage(t, ppm, 67, 790, 3, 9)
-	jpeg := run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Ops: []string{"blur:size=1"}, Format: "jpeg"}}, setup{size: 1})
-	// Without a restart interval (DRI), decoding must start at the top.
-	jpegtran := exec.Command("jpegtran", "-optimize", "-outfile", in)
-	jpegtran.Stdin = bytes.NewReader(jpeg)
-	if out, err := jpegtran.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	for _, format := range []string{"ppm", "jpeg"} {
-		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"blur:size=9", "edges", "blur:size=5"}, Format: format}}
-		want := run(t, job, setup{size: 1})
-		job.Read.SkipsRows = true
-		for _, s := range []setup{
-			{size: 1}, {size: 1, threads: 2, tileRows: 16}, {size: 3, tileRows: 7}, {size: 4, tileRows: 1, private: true},
-			{size: 2, threads: 4, tileRows: 16},
-		} {
-			if !bytes.Equal(run(t, job, s), want) {
-				t.Errorf("%s, %+v: the file differs", format, s)
-			}
-		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"halorun/internal/raster"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
@@ -130,6 +131,9 @@ func (j Job) forPlanner(image *recipe.Image, part compute.Part, known plan.Job, 
 	known.Stages, known.First, known.Spread = p.Stages, p.First, spread
 	known.Input.Sequential, known.Input.Chunks = !p.Direct, p.Chunks
 	known.Ranks, known.Leaving, known.Threads = j.ranks(size)-j.Leaving, j.Leaving, j.threads()
+	if needsEntries(p, size, known.Ranks*known.Threads) && !p.Chunks.Any() { // each entry costs some rows, so turns must be long
+		known.Input.Chunks = chunkrows.Grid{Width: p.Input.Width, Height: 16}
+	}
 	known.TileRows, known.Shrink = j.TileRows, j.Shrink
 	for i, s := range p.Stages {
 		known.MostRows = append(known.MostRows, j.mostTileRows(p, s, known.Output.Segment > 0 && i == len(p.Stages)-1, size))

@@ -114,6 +114,7 @@ func (r *Rank) Close() {
 	if r.input.source != nil {
 		r.input.source.Close()
 	}
+	r.input.index.Space.Close()
 	r.end() // what is still unsent need not reach a store
 	if r.sink != nil {
 		r.sink.Close()

@@ -119,7 +119,7 @@ func (r *Rank) scatterPlane(st kernels.Stage, plan plan.Stage, reads [][]kernels
 	return s
 }
 
-// mostSharing is the number of threads beyond which they would wait for one decoder longer than each takes to skip rows.
+// mostSharing is the number of threads beyond which they would wait for one decoder longer than they take to find entry points.
 const mostSharing = 3
 
 // sharedRows returns how many rows of INPUT the threads read in one round of turns, or 0 if they should not share a decoder.

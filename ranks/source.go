@@ -8,6 +8,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
+	rastersource "halorun/internal/raster/source"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/ranks/group"
@@ -26,6 +27,7 @@ type input struct {
 
 	source  *source // nil while this rank cannot read INPUT
 	id      storage.Identity
+	index   rastersource.Index
 	fetched atomic.Int64 // nanoseconds for which threads have waited for bytes of INPUT, until the meter has them
 }
 
@@ -90,6 +92,7 @@ func (i *input) setSource(s *source) {
 		i.source.Close()
 	}
 	i.source = s
+	i.reader().Entries().Attach(&i.index)
 	i.tally.setReader(i.reader())
 }
 

@@ -45,7 +45,7 @@ func measureScale(f storage.File, name string, o Options) (*Scale, notice.List, 
 	}
 	o.Needs, o.With, o.Shrink = nil, nil, 0
 	o.Alpha, o.Background = "", nil
-	o.GreyOrRGB, o.SRGB, o.SkipsRows = false, false, false
+	o.GreyOrRGB, o.SRGB, o.Parallel = false, false, false
 
 	r, err := open(f, name, o)
 	if err != nil {

@@ -121,7 +121,7 @@ func (p *filePlanes) OpenLayer(planes []int, o Request) (source.Source, error) {
 func (p *filePlanes) inFile(n int, request Request, open func(source.Planes, Request) (source.Source, error)) (source.Source, error) {
 	o := p.options
 	o.Request = request
-	o.SkipsRows, o.Chunks = false, 0 // each file is searched for its own chunks
+	o.Parallel, o.Chunks = false, 0 // each file is searched for its own chunks
 	o.ByPlane, o.Policy.AlwaysUnscales = o.ByPlane || p.Layer == nil, p.list.Scaled
 	match := p.list.Matched[n]
 	o.Series = cmp.Or(match.Series, o.Series)

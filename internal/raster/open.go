@@ -22,7 +22,7 @@ import (
 // After success, Close closes f; after an error, the caller still has to.
 // Errors are of type *InputError. For a Scale that is Auto, Open reads the whole image.
 func Open(f storage.File, name string, o Options) (*Reader, error) {
-	o.SkipsRows = o.SkipsRows && o.Partners() == nil && o.Grid+o.Reslice == ""
+	o.Parallel = o.Parallel && o.Partners() == nil && o.Grid+o.Reslice == ""
 	if o.Grid+o.Reslice != "" { // a smaller copy would be another grid
 		o.Copy, o.Units.Leading = source.Copy{Level: max(0, o.Level)}, 0
 	}

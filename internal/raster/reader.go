@@ -97,6 +97,14 @@ func (r *Reader) EachRow(do func(row []byte)) error {
 	return source.EachRow(r.source, r.source.Describe().Bounds(), do)
 }
 
+// Entries returns nil unless Reading has a Search. r may be nil.
+func (r *Reader) Entries() *source.Entries {
+	if r == nil {
+		return nil
+	}
+	return r.source.Chunks().Entries
+}
+
 // Share announces that a few goroutines will read all rows in turns, at most so many rows apart.
 // The source may then keep as many rows. 0 withdraws the announcement.
 func (r *Reader) Share(rows int) {

@@ -28,7 +28,7 @@ func TestShrink(t *testing.T) {
 			if w, h := (full[0]+divisor-1)/divisor, (full[1]+divisor-1)/divisor; want.width != w || want.height != h {
 				t.Errorf("%s at 1/%d has %d×%d pixels, not %d×%d", name, by, want.width, want.height, w, h)
 			}
-			o.SkipsRows = true
+			o.Parallel = true
 			if got := readAll(t, openFileWith(t, fixture{Image: name}.path(), o)); !bytes.Equal(got.data, want.data) {
 				t.Errorf("%s at 1/%d differs if its rows are read apart", name, by)
 			}

@@ -17,7 +17,7 @@ func (r Recipe) Reading() raster.Options {
 	o, chain := r.Read, r.Chain()
 	o.Policy = r.policy(chain)
 	// The stages, and so the checkpoints, must suit any number of ranks.
-	o.SkipsRows = o.SkipsRows && chain.UserCode() == nil
+	o.Parallel = o.Parallel && chain.UserCode() == nil
 
 	r.askForPlanes(&o, chain)
 	r.askForPartners(&o.PartnerOptions, chain)

@@ -42,7 +42,7 @@ const (
 )
 
 // InjectSteps are the steps at which a failure can be injected.
-var InjectSteps = []string{"join", "read", "scatter", "halo", "compute", "checkpoint", "measure", "table", "gather", "write", "finish", "rename", "renamed"}
+var InjectSteps = []string{"join", "search", "read", "scatter", "halo", "compute", "checkpoint", "measure", "table", "gather", "write", "finish", "rename", "renamed"}
 
 // DiskErrors are the errors of all writes after the injection.
 var DiskErrors = map[string]syscall.Errno{"diskfull": syscall.ENOSPC, "eio": syscall.EIO}

@@ -21,6 +21,7 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 	j, out, size := m.job, w.image.Output, m.epochs.get().Size
 	q := w.request
 	q.Read = j.Reading(w.Entry)
+	q.Read.Parallel = j.Memory == 0 // FitMemory below knows only the stream
 	q.Ops = w.image.Ops
 	if w.image.Stack == nil {
 		q.Results = nil // its operations have them

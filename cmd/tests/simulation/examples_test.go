@@ -38,6 +38,18 @@ func TestOutageThatHealsCostsNoRank(t *testing.T) {
 	}
 }
 
+func TestRankIsLostInTheSearchForEntryPoints(t *testing.T) {
+	for _, shared := range []bool{false, true} {
+		for _, host := range []int{head, 2} {
+			s := plain("entries", fault{Kind: kill, Role: "rank", Hosts: []int{host}, At: 100 * time.Millisecond})
+			s.Faults[0].After, s.SharedDisk = "search", shared
+			if c := simulate(t, s); len(c.events) == 0 || c.tiles != c.want.tiles {
+				t.Errorf("host %d: %d of %d tiles; the events are %v", host, c.tiles, c.want.tiles, c.events)
+			}
+		}
+	}
+}
+
 func TestLinkIsReportedWithoutACall(t *testing.T) {
 	for _, kind := range []string{"halo", "spmd"} {
 		s := plain(kind, fault{Kind: oneEnd, Hosts: []int{1}, Peers: []int{3}, OneWay: true})

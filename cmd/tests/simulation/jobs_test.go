@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"image"
+	"image/jpeg"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -41,6 +43,7 @@ type kind struct {
 var kinds = map[string]kind{
 	"halo":     {convert("large.pgm", "a.pgm", "blur:size=9"), imageRank},
 	"stream":   {convert("large.pgm", "a.jpg", "blur:size=5"), imageRank},
+	"entries":  {convert("../photo.jpg", "a.tif", "blur:size=5"), imageRank},
 	"decision": {convert("large.pgm", "a.png", "blur:size=3", "otsu", "dilate"), imageRank},
 	"rotation": {convert("large.pgm", "a.tif", "blur:size=3", "rotate:180"), imageRank},
 	"pyramid":  {convert("large.pgm", "a.ome.tif", "blur:size=3"), imageRank},
@@ -67,7 +70,11 @@ func writeInputs() error {
 	for i := range smallImages {
 		err = errors.Join(err, write(fmt.Sprint(i, ".pgm"), 200, 8))
 	}
-	return err
+
+	// It lies beside the folder, so that only one kind of job searches for entry points.
+	photo, file := image.NewGray(image.Rect(0, 0, 512, 128)), new(bytes.Buffer)
+	random.Read(photo.Pix)
+	return errors.Join(err, jpeg.Encode(file, photo, nil), os.WriteFile(input("../photo.jpg"), file.Bytes(), 0o666))
 }
 
 // config returns what the flags of a command would give.
@@ -152,8 +159,12 @@ func imageRank(p *proc, self *client.Rank) error {
 	}
 	spec.Inject = nil
 	return spec.Work(p.ctx, self, time.Now(), meter.Probe{At: func(step string, _ int) {
-		if step == "compute" {
+		switch step {
+		case "compute":
 			p.compute()
+		case "search":
+			p.reach(step)
+			sleep.For(p.ctx, p.Pace/4)
 		}
 	}})
 }

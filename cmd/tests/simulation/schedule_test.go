@@ -118,6 +118,8 @@ func draw(seed uint64) schedule {
 	}
 	if oneIn(3) {
 		s.drawStarts(r)
+	} else if s.Kind == "halo" && oneIn(2) {
+		s.Kind, s.Faults[0].After = "entries", "search"
 	}
 	return s
 }

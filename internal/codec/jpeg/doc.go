@@ -12,9 +12,12 @@
 //
 // A sequential file takes memory only for some rows. For a progressive file, or one whose
 // components are in separate scans, the coefficients of the whole image are stored: in memory, or
-// in a scratch file, which is always read and written from top to bottom. If there are restart
-// markers between rows of blocks, several goroutines can read any rows, in a time that depends only
-// on the number of rows. Otherwise each skips the rows of the others, or they share one decoder (Image.Share).
+// in a scratch file, which is always read and written from top to bottom.
+//
+// An entry point is a bit position and the DC values at some MCU. With a table of them, any rows or
+// areas of a sequential file take only their share of the time. Several processes find that table
+// together (walk.go). Restart markers are entry points that need no decoding. Two or three goroutines
+// do better by sharing one decoder (Image.Share).
 //
 // Image.Shrink reads an image at 1/2, 1/4 or 1/8 of its size, with the same samples as djpeg -scale.
 // The inverse DCT then returns fewer samples. Where only the mean of a block is needed, decoding

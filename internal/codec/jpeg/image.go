@@ -23,14 +23,15 @@ type Image struct {
 	InkProfile []byte   // the ICC profile of a CMYK image; it does not hold for the rows
 	Inks       icc.Inks // converts CMYK if it is set before rows are read; nil: a plain formula
 
-	src    io.ReaderAt
-	size   int64
-	frame  *frame
-	tables tables // as defined before the first scan
-	first  *scan
-	colour colourSpace
-	index  index
-	listed bool // the header lists further images
+	src     io.ReaderAt
+	size    int64
+	frame   *frame
+	tables  tables // as defined before the first scan
+	first   *scan
+	colour  colourSpace
+	index   index
+	inAreas bool // see InAreas
+	listed  bool // the header lists further images
 
 	tolerance tolerance
 	idle      idle

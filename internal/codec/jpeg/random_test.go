@@ -93,7 +93,7 @@ func TestReadOn(t *testing.T) {
 			}
 			at[caller] = y + n
 		}
-		if n := len(m.idle.streams); n > maxIdleRandom || n > maxIdle && !m.Random() {
+		if n := len(m.idle.streams); n > maxIdle() {
 			r.Fatalf("%d streams are kept", n)
 		}
 		if err := m.ReadRows(m.Height-1, newImage(m.Width, 2, m.Channels).rows()); err == nil {

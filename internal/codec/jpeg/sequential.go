@@ -171,7 +171,7 @@ var closedDecoders = sync.Pool{New: func() any {
 
 func newSequential(m *Image) (*sequential, error) {
 	d := closedDecoders.Get().(*sequential)
-	*d.source = source{src: m.src, size: m.size, rawBuffer: d.rawBuffer, buf: d.buf}
+	*d.source = source{src: m.src, size: m.size, portion: sourceSize, rawBuffer: d.rawBuffer, buf: d.buf}
 	d.entropy = entropy{source: d.source, tolerance: &m.tolerance}
 	d.planes, d.mcu = newPlanes(m, d.comps), d.mcu[:0]
 	for i := range d.tables {
@@ -225,6 +225,22 @@ func (l *plane) latch(t *tables) error {
 // decode decodes the next row of MCUs, and converts the needed rows to samples. If skip is true, it
 // converts nothing.
 func (d *sequential) decode(band int, skip bool) error {
+	if err := d.decodeMCUs(band, skip); err != nil {
+		return err
+	}
+	switch err := d.checkCodes(); {
+	case err != nil:
+		return err
+	case band == d.scan.mcusY-1:
+		return d.checkEnd()
+	case d.scan.restart > 0 && d.togo == 0:
+		return d.toMarker() // the reader of the next rows may begin after the marker
+	}
+	return nil
+}
+
+// decodeMCUs is decode without the checks that follow a row.
+func (d *sequential) decodeMCUs(band int, skip bool) error {
 	for x := 0; x < d.scan.mcusX; x += chunkMCUs {
 		n := min(chunkMCUs, d.scan.mcusX-x)
 		if !skip { // skipped coefficients are never read
@@ -242,14 +258,6 @@ func (d *sequential) decode(band int, skip bool) error {
 	}
 	if !skip {
 		d.widen(band)
-	}
-	switch err := d.checkCodes(); {
-	case err != nil:
-		return err
-	case band == d.scan.mcusY-1:
-		return d.checkEnd()
-	case d.scan.restart > 0 && d.togo == 0:
-		return d.toMarker() // the reader of the next rows may begin after the marker
 	}
 	return nil
 }
@@ -293,13 +301,19 @@ func (d *sequential) checkCodes() error {
 	if d.arithmetic != nil {
 		return d.checkArithmetic()
 	}
-	for i := range d.tables {
-		if h := &d.tables[i]; h.wrong {
-			h.wrong = false
-			return d.tolerance.accept(Incomplete, errCode)
-		}
+	if d.sawInvalidCode() {
+		return d.tolerance.accept(Incomplete, errCode)
 	}
 	return nil
+}
+
+// sawInvalidCode reports whether there was one since the last call.
+func (d *sequential) sawInvalidCode() (saw bool) {
+	for i := range d.tables {
+		saw = saw || d.tables[i].wrong
+		d.tables[i].wrong = false
+	}
+	return saw
 }
 
 // checkEnd returns an error if the image does not end with a marker and must therefore be refused.

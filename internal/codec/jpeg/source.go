@@ -29,10 +29,23 @@ type source struct {
 	marker byte   // after the data; 0 at the end of the file
 	acc    uint64 // the next bits, from the top
 	n      uint   // number of valid bits; further bits are zero or already correct
+
+	portion int // bytes that are read and buffered at a time; more than sourceAhead
+
+	// buf[traced] comes from the file's offset origin. paddings has the bytes that fill has dropped since.
+	traced   int
+	origin   int64
+	paddings []padding
+}
+
+// padding is a run of bytes 0xff that the file has before buf[index].
+type padding struct {
+	index int
+	bytes int64
 }
 
 func newSource(src io.ReaderAt, size int64) *source {
-	return &source{src: src, size: size, rawBuffer: make([]byte, sourceSize), buf: make([]byte, sourceSize+2*sourceAhead)}
+	return &source{src: src, size: size, portion: sourceSize, rawBuffer: make([]byte, sourceSize), buf: make([]byte, sourceSize+2*sourceAhead)}
 }
 
 // begin continues at an offset of the file.
@@ -44,6 +57,35 @@ func (s *source) begin(at int64) {
 // restart continues after the marker.
 func (s *source) restart() {
 	s.pos, s.end, s.acc, s.n, s.ended = 0, 0, 0, 0, false
+	s.traced, s.origin, s.paddings = 0, s.where(), s.paddings[:0]
+}
+
+// position returns the number of the next bit in the file. The data must not be overrun.
+func (s *source) position() int64 {
+	bit := 8*s.pos - int(s.n)
+	s.trace(bit / 8)
+	return 8*s.origin + int64(bit%8)
+}
+
+// trace moves traced forward to an index.
+func (s *source) trace(index int) {
+	passed := s.buf[s.traced:index]
+	s.traced = index
+	s.origin += int64(len(passed) + bytes.Count(passed, []byte{0xff}))
+	for ; len(s.paddings) > 0 && s.paddings[0].index < index; s.paddings = s.paddings[1:] {
+		s.origin += s.paddings[0].bytes
+	}
+}
+
+// compact drops the bytes of buf that are used up. Those in acc stay, for position.
+func (s *source) compact() {
+	used := max(0, s.pos-8)
+	s.trace(max(used, s.traced))
+	s.end = copy(s.buf, s.buf[used:s.end])
+	s.pos, s.traced = s.pos-used, s.traced-used
+	for i := range s.paddings {
+		s.paddings[i].index -= used
+	}
 }
 
 // where returns the offset after the marker. It is valid when the data has ended.
@@ -59,9 +101,8 @@ func (s *source) ready() error {
 }
 
 func (s *source) fill() error {
-	s.end = copy(s.buf, s.buf[s.pos:s.end])
-	s.pos = 0
-	for !s.ended && s.end < sourceSize {
+	s.compact()
+	for !s.ended && s.end < s.portion {
 		if len(s.raw) == 0 {
 			if err := s.read(0); err != nil {
 				return err
@@ -101,7 +142,11 @@ func (s *source) fill() error {
 			s.buf[s.end] = 0xff
 			s.end++
 			s.raw = s.raw[2:]
-		case 0xff: // padding
+		case 0xff:
+			if n := len(s.paddings); n == 0 || s.paddings[n-1].index != s.end {
+				s.paddings = append(s.paddings, padding{index: s.end})
+			}
+			s.paddings[len(s.paddings)-1].bytes++
 			s.raw = s.raw[1:]
 		default:
 			s.raw = s.raw[2:]
@@ -114,7 +159,8 @@ func (s *source) fill() error {
 // read reads more of the file, and keeps the last bytes of raw.
 func (s *source) read(keep int) error {
 	copy(s.rawBuffer, s.raw[len(s.raw)-keep:])
-	n := min(int64(len(s.rawBuffer)-keep), s.size-s.next)
+	stuffed := s.portion + s.portion/32
+	n := min(int64(min(stuffed, len(s.rawBuffer)-keep)), s.size-s.next)
 	if n <= 0 {
 		s.raw = s.rawBuffer[:keep]
 		return nil

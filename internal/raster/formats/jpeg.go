@@ -1,6 +1,7 @@
 package formats
 
 import (
+	"cmp"
 	"io"
 	"math"
 	"strings"
@@ -40,7 +41,7 @@ var _ = raster.Register(raster.Format{
 
 // parseJPEG reads the segments up to the first scan.
 func parseJPEG(src *io.SectionReader, o raster.Options) (*source.Header, error) {
-	m, err := jpeg.Parse(src, src.Size())
+	m, err := source.ParseJPEG(src)
 	if err != nil {
 		return nil, err
 	}
@@ -73,20 +74,24 @@ func parseJPEG(src *io.SectionReader, o raster.Options) (*source.Header, error) 
 		h.Width, h.Height = m.Width, m.Height
 	}
 	h.Deliver = func(*samples.Step) (source.Source, error) {
-		d := source.StreamOf(h, m)
-		// To find its rows, each process reads all bytes before them.
 		isLocal := h.File.Object != nil && !storage.IsRemote(h.File.Object)
-		// The search for a second frame reads the first one. Photographs are spared that.
+		// The search for a second frame reads the first one. Photographs are spared that, and ranks that
+		// fetch only their part.
+		fetchesPart := o.Parallel && storage.TakesPrefetch(h.File.Object) && isLocal
 		mayBeVideo := raster.ByExtension(h.File.Name()).Name != "jpeg" || (isLocal && m.Meta.EXIF == nil)
-		if mayBeVideo && m.Followed() {
+		if mayBeVideo && !fetchesPart && m.Followed() {
 			h.Notices.Add(notice.Dropped.Of("other frames dropped: only the first JPEG of a Motion JPEG was read").Use("reader=video", "{} reads all"))
 		}
 		if strings.HasSuffix(strings.ToLower(h.File.Name()), ".mrxs") {
 			h.Notices.Add(notice.Of("this is only the preview of a MIRAX slide").Use("reader=openslide", "{} opens the slide"))
 		}
-		if isLocal && (m.Random() || o.SkipsRows && m.Sequential()) {
-			d = &source.Decoder{Header: h, Cost: source.Chunks{WholeRows: true, Memory: d.Cost.Memory, Share: m.Share}}
-			d.Decode = func(b source.Box) error { return m.ReadRows(b.Min.Y, b.Rows()) }
+
+		d := source.StreamOf(h, m)
+		if isLocal && m.Random() { // to find its rows, each process reads all bytes before them
+			d = m.Rows(h)
+		}
+		if o.Parallel {
+			d = cmp.Or(m.Decoder(h), d)
 		}
 		d.Damage = m.Damage
 		return d.Converted(), nil

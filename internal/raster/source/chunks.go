@@ -28,6 +28,8 @@ type Chunks struct {
 	InFile *Rows
 	// Occupied, unless nil, returns areas outside of which all pixels are the same, if it knows them. They may overlap.
 	Occupied func() (areas []image.Rectangle, known bool)
+	// Entries is nil unless the costs hold only after the file's entry points are found.
+	Entries *Entries
 	// Share, unless nil, says that a few goroutines will read all rows in turns, at most so many rows apart. The
 	// source may then keep as many rows. 0 means that they will not.
 	Share func(rows int)

@@ -18,9 +18,8 @@ type Request struct {
 
 	MaxPixels int64 `json:"max_pixels"`
 	Limits
-	// SkipsRows lets rows be read in any order if they can be skipped quickly. Every process then starts at the top, which
-	// costs less than receiving rows from another one. At most four goroutines may read, each from top to bottom.
-	SkipsRows bool `json:"apart,omitempty"`
+	// Parallel says that several threads will each read a part, so a file with entry points should be entered there.
+	Parallel bool `json:"apart,omitempty"`
 	// Chunks is Info.Chunks of an earlier opening, which saves the requests for finding that out.
 	Chunks zarr.Found `json:"-"`
 	// ByPlane says that planes are read one by one, even if they have layers.

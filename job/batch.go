@@ -193,6 +193,7 @@ func (b *batch) runRanks(ctx context.Context) error {
 	if !b.queue.needsRanks {
 		return nil
 	}
+	b.fitRanks(ctx)
 	c := b.launchConfig()
 	holdsBack := b.features || b.OnlyTable() // otherwise each image is published when it is done
 	if holdsBack && !testAwaitsHosts(b.Inject) {

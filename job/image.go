@@ -97,6 +97,7 @@ func (j *imageJob) chooseRanks() {
 		j.Board.Resize(1)
 		return
 	}
+	j.fitRanks()
 	worker.StopReaders() // the ranks have their own
 	img.job.Caches.Polygons = nil
 	img.setSectionWidth(compute.WidthFor(img.Image, img.ranks*j.Threads))

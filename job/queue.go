@@ -19,7 +19,8 @@ type queue struct {
 	*listPass
 	tally      *tally
 	dispatcher *folder.Dispatcher
-	queued     int // images that this attempt has to do, so far
+	queued     int             // images that this attempt has to do, so far
+	first      []*folder.Entry // of these, at most one for each rank
 	needsRanks bool
 	stop       context.CancelFunc
 	ended      chan struct{}
@@ -139,7 +140,9 @@ func (q *queue) addEntries(ctx context.Context, s selector, name string, entries
 
 // add gives the ranks an image.
 func (q *queue) add(e *folder.Entry) {
-	q.queued++
+	if q.queued++; q.queued <= len(q.Launch.Placement) {
+		q.first = append(q.first, e)
+	}
 	q.dispatcher.Add(e)
 }
 

@@ -97,7 +97,7 @@ type Request struct {
 	// OwnThreads limits python and exec to Threads. Otherwise each rank may use its share of its host's cores.
 	OwnThreads bool
 	// InProcess allows this process to do a small image itself, which takes less time than starting
-	// ranks.
+	// ranks, and to start fewer ranks for little work.
 	InProcess bool
 	// ChoseRanks says that the user has chosen the number of ranks or their hosts.
 	ChoseRanks bool

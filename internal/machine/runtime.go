@@ -44,3 +44,11 @@ func KeepThreadFree(computing int) {
 		runtime.GOMAXPROCS(computing + 1)
 	}
 }
+
+// FitShare lets Go run at most so many goroutines at a time. Otherwise each process of a large machine
+// would collect its garbage with threads for all cores. It leaves the user's GOMAXPROCS alone.
+func FitShare(threads int) {
+	if runtime.GOMAXPROCS(0) > threads && os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(threads)
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"halorun/comm"
+	"halorun/internal/machine"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
@@ -52,10 +53,21 @@ func rankMain(ctx context.Context, began time.Time) error {
 	}
 	defer self.Detach()
 	worker.EncoderKilled = dieWithEncoder
+	machine.FitShare(threadsFor(self))
 	if spec.Folder == nil || !spec.Folder.Serves { // idle ranks of a server must not wake up
 		go reportStalls(self)
 	}
 	return spec.Work(ctx, self, began, meter.Probe{})
+}
+
+// threadsFor returns a rank's share of its host's cores, and a thread for the network.
+func threadsFor(self *client.Rank) int {
+	const ofHead = 8 // for the steps in which the other ranks wait for it
+	threads := max(1, self.Threads, self.Cores()) + 1
+	if self.Rank == self.Head {
+		return max(threads, ofHead)
+	}
+	return threads
 }
 
 // dieWithEncoder ends this rank, so that the launcher replaces it. The frames that the encoder had

@@ -43,17 +43,34 @@ func (th *thread) peek(ctx context.Context, w *work) bool {
 const minPeek = 1 << 20
 
 // looksLarge checks only the number of pixels, which takes fewer requests than inspect.
-func (th *thread) looksLarge(w *work) bool {
-	o := th.reading(w)
-	if o.Scale != nil && o.Scale.Auto {
-		return false // measuring reads all of the file
-	}
-	if raster.Named(raster.FormatIn(w.file, o)).Reads.NeedsProgram() {
-		return false // that program reads all of the file
-	}
-	r, err := raster.Open(w.file, "", o)
-	if err != nil {
+func (th *thread) looksLarge(w *work) bool { return peekPixels(w.file, th.reading(w)) > th.job.Large }
+
+// HasOneRank reports whether a local header shows at little cost that ranks gain nothing by sharing an image.
+func (j *Job) HasOneRank(ctx context.Context, e *Entry) bool {
+	o := j.Reading(e)
+	if j.Encoder != 0 || o.Reader != nil || len(e.With) > 0 || e.Links != nil || storage.IsAddress(e.In) {
 		return false
+	}
+	f, err := e.Open(ctx)
+	if err != nil {
+		return true // it fails
+	}
+	defer f.Close()
+	pixels := peekPixels(f, o)
+	return pixels > 0 && pixels <= j.Large
+}
+
+// peekPixels returns the pixels of all planes, or 0 if the header alone does not tell.
+func peekPixels(f storage.File, o raster.Options) int64 {
+	if o.Scale != nil && o.Scale.Auto {
+		return 0 // measuring reads all of the file
+	}
+	if raster.Named(raster.FormatIn(f, o)).Reads.NeedsProgram() {
+		return 0 // that program reads all of the file
+	}
+	r, err := raster.Open(f, "", o)
+	if err != nil {
+		return 0
 	}
 	defer r.Close()
 	in := r.Info()
@@ -62,7 +79,7 @@ func (th *thread) looksLarge(w *work) bool {
 		form := &in.Stack.Forms[in.Stack.FormOf(plane)].Info
 		pixels += int64(form.Width) * int64(form.Height)
 	}
-	return pixels*int64(max(1, in.Projected)) > th.job.Large
+	return pixels * int64(max(1, in.Projected))
 }
 
 // pageBytes is the unit in which a peeked file is read.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"halorun/internal/readable"
+	"halorun/internal/storage"
 )
 
 // The limits of a job. Scripts rely on their names.
@@ -185,10 +186,19 @@ func slowest(hosts []HostReport, code bool) (name string, loss float64) {
 	return name, loss
 }
 
+// DecodingRemedy says what helps against LimitDecoding.
+func DecodingRemedy(input string) string {
+	command := readable.Shell("halorun", "convert", "--block", "512", storage.Public(input), "tiled.tif")
+	return "INPUT has only one decoder; convert it once to a file that all ranks can decode: " + command
+}
+
 // Remedy returns a line that says why hosts mostly waited and what helps. It is "" if they did not, and
-// for a job on one host or shorter than leastSeconds.
+// for a job shorter than leastSeconds. On one host, only a decoder that limits a long job gets a line.
 func (r *Report) Remedy() string {
+	const longSeconds = 5
 	switch {
+	case r.Limit == LimitDecoding && (r.Hosts[0].seconds() >= longSeconds || len(r.Hosts) > 1 && r.Hosts[0].seconds() >= leastSeconds):
+		return fmt.Sprintf("ranks waited %.0f%% of the time for %s: %s", 100*r.Waited, r.LimitHost, DecodingRemedy(r.Input.Path))
 	case len(r.Hosts) < 2 || r.Hosts[0].seconds() < leastSeconds:
 		return ""
 	case r.Limit == LimitStart:
@@ -205,8 +215,6 @@ func (r *Report) Remedy() string {
 		if r.LimitHost != "" {
 			why = "the processor of " + r.LimitHost + " is busy serving them; use a shared folder or a faster head"
 		}
-	case LimitDecoding:
-		why = "only " + r.LimitHost + " can decode INPUT; convert it to TIFF once, which all hosts can decode"
 	case LimitEncoding:
 		why = "only " + r.LimitHost + " can encode OUTPUT; write TIFF, PNG or JPEG, which all hosts can encode"
 		if r.figures.joined {

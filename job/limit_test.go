@@ -23,6 +23,7 @@ func TestVerdict(t *testing.T) {
 		"alone":             {figures{}, []host{working}, LimitComputing, "", false},
 		"heavy work on PNG": {figures{serial: true}, []host{working, working}, LimitComputing, "", false},
 		"light work on PNG": {figures{serial: true}, []host{{busy: 10, cpu: 10, compute: 1, share: 0.3, mb: 100}, waiting}, LimitDecoding, "h1", true},
+		"PNG on one host":   {figures{serial: true}, []host{{busy: 6.5, cpu: 6.5, compute: 1, share: 1}}, LimitDecoding, "h1", true},
 		"PNG, slow link":    {figures{serial: true}, []host{sending, waiting}, LimitNetwork, "h1", true},
 		"head takes over":   {figures{}, []host{{busy: 10, cpu: 10, compute: 5, share: 0.9, mb: 9}, waiting}, LimitNetwork, "h1", true},
 		"WebP":              {figures{whole: true}, []host{{busy: 10, cpu: 10, write: 9, share: 0.3}, waiting}, LimitEncoding, "h1", true},

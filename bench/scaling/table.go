@@ -9,6 +9,7 @@ import (
 
 	"halorun/bench"
 	"halorun/internal/readable"
+	"halorun/job"
 )
 
 const (
@@ -155,6 +156,9 @@ func (s *Study) ceilings() Table {
 			fmt.Sprint(p.Ranks), bench.SecondsText(p.CPU), bench.SecondsText(p.MostCPU), fmt.Sprintf("%.2f", p.Ceiling), percent(max(0, p.Work-1)),
 			strings.TrimSuffix(p.typical.Limit+" on "+p.typical.LimitHost, " on "),
 		})
+	}
+	if n := len(s.Points); n > 0 && s.Points[n-1].typical.Limit == job.LimitDecoding {
+		t.Notes = append(t.Notes, job.DecodingRemedy(s.Input))
 	}
 	return t
 }

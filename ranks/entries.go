@@ -15,6 +15,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/rowset"
 	"halorun/internal/scratch"
+	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
@@ -27,19 +28,21 @@ import (
 // The table affects only the speed. So it has no checkpoint, and is found again if the head loses it.
 
 // needsEntries reports whether a table of entry points pays, for so many members and threads in all.
-func needsEntries(p *recipe.Image, members, threads int) bool {
-	sharesDecoder := members == 1 && threads <= mostSharing && !p.Chunks.Any()
+func (j Job) needsEntries(p *recipe.Image, members, threads int) bool {
+	sharesDecoder := members == 1 && threads <= mostSharing && !p.Chunks.Any() && !storage.IsAddress(j.Input.Path)
 	return p.Search != "" && p.Stack == nil && threads > 1 && !sharesDecoder
 }
 
 // findEntries gives all members the table of INPUT's entry points, if the plan needs one.
 func (r *Rank) findEntries(ctx context.Context) (err error) {
 	readsInput := len(rowset.Union(r.plan.Stages[0].Runs...)) > 0 || r.plan.ForTable > 0
-	if !readsInput || !needsEntries(r.image, r.world.Size(), r.world.Staying()*r.plan.Threads) {
+	if !readsInput || !r.job.needsEntries(r.image, r.world.Size(), r.world.Staying()*r.plan.Threads) {
 		return nil
 	}
 	defer r.meter.Time(meter.Read)()
 	index := &r.input.index
+	index.Space.Create = scratch.ForAllocator(scratch.In(r.job.Scratch))
+	index.Space.SetLimit(r.budget().spillBytes())
 
 	var ranges []byterange.Range // by member
 	if r.world.IsHead() && index.Table == nil {
@@ -96,8 +99,7 @@ func (r *Rank) searchRanges() (ranges []byterange.Range) {
 // search gives the head the table.
 func (r *Rank) search(ctx context.Context, ranges []byterange.Range) error {
 	index := &r.input.index
-	index.Searching, index.Space.Create = true, scratch.ForAllocator(scratch.In(r.job.Scratch))
-	index.Space.SetLimit(r.budget().spillBytes())
+	index.Searching = true
 	defer func() { index.Searching = false }()
 
 	var own []byte

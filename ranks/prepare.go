@@ -131,7 +131,7 @@ func (j Job) forPlanner(image *recipe.Image, part compute.Part, known plan.Job, 
 	known.Stages, known.First, known.Spread = p.Stages, p.First, spread
 	known.Input.Sequential, known.Input.Chunks = !p.Direct, p.Chunks
 	known.Ranks, known.Leaving, known.Threads = j.ranks(size)-j.Leaving, j.Leaving, j.threads()
-	if needsEntries(p, size, known.Ranks*known.Threads) && !p.Chunks.Any() { // each entry costs some rows, so turns must be long
+	if j.needsEntries(p, size, known.Ranks*known.Threads) && !p.Chunks.Any() { // each entry costs some rows, so turns must be long
 		known.Input.Chunks = chunkrows.Grid{Width: p.Input.Width, Height: 16}
 	}
 	known.TileRows, known.Shrink = j.TileRows, j.Shrink

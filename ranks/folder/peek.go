@@ -48,7 +48,8 @@ func (th *thread) looksLarge(w *work) bool { return peekPixels(w.file, th.readin
 // HasOneRank reports whether a local header shows at little cost that ranks gain nothing by sharing an image.
 func (j *Job) HasOneRank(ctx context.Context, e *Entry) bool {
 	o := j.Reading(e)
-	if j.Encoder != 0 || o.Reader != nil || len(e.With) > 0 || e.Links != nil || storage.IsAddress(e.In) {
+	isPlain := o.Reader == nil && len(e.With) == 0 && e.Links == nil && !storage.IsAddress(e.In) && !raster.ByExtension(e.In).Scan
+	if !isPlain || j.Encoder != 0 || j.Memory > 0 {
 		return false
 	}
 	f, err := e.Open(ctx)

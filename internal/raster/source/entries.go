@@ -26,10 +26,12 @@ type Entries struct {
 	*jpeg.Image
 	content *io.SectionReader
 	file    storage.Object
-	block   int64 // bytes that are fetched and kept together
-	turned  bool  // columns are read, so each block serves many areas
+	turned  bool // columns are read, so each block serves many areas
 	index   *Index
 }
+
+// keptBytes is the size of the blocks that are fetched and kept together.
+const keptBytes = 16 << 10
 
 // Index is what a process knows of such a file, however often it opens it. The zero value is ready.
 type Index struct {
@@ -56,7 +58,7 @@ func (e *Entries) Rows(h *Header) *Decoder {
 // Decoder returns the decoder for Request.Parallel, or nil if the file can only be read from the top.
 func (e *Entries) Decoder(h *Header) *Decoder {
 	const leastInStore = 4 << 20 // a smaller file takes less time than the further requests
-	e.file, e.block, e.turned = h.File.Object, 16<<10, Transposes(h.Orientation)
+	e.file, e.turned = h.File.Object, Transposes(h.Orientation)
 	cell := e.AreaSize()
 	if !e.HasEntries() || (storage.IsRemote(e.file) && h.File.Size < leastInStore) || (e.turned && h.Width <= cell.X) {
 		return nil
@@ -64,7 +66,7 @@ func (e *Entries) Decoder(h *Header) *Decoder {
 
 	d := e.Rows(h)
 	if h.Orientation > 2 { // its rows are needed in another order
-		if !e.InAreas() {
+		if storage.IsRemote(e.file) || !e.InAreas() { // for its columns, each rank would download all of the file
 			return nil
 		}
 		grid := chunkrows.Grid{Width: cell.X, Height: cell.Y}
@@ -72,9 +74,6 @@ func (e *Entries) Decoder(h *Header) *Decoder {
 			grid = chunkrows.Grid{Width: 4 * cell.Y, Height: cell.X}
 		}
 		d = h.Decoder(Chunks{Grid: grid, Work: e.Memory()}, func(b Box) error { return e.ReadArea(b.Min.X, b.Min.Y, b.Rows()) })
-	}
-	if e.turned {
-		e.block = max(e.block, storage.Gap(e.file))
 	}
 	if storage.IsRemote(e.file) || (storage.TakesPrefetch(e.file) && d.Cost.Any()) {
 		d.Locate = func(area image.Rectangle, v *storage.Prefetch) {
@@ -115,9 +114,9 @@ func (e *Entries) Request(r byterange.Range) (done func()) {
 
 // addMissing adds the blocks of a range that are not kept.
 func (e *Entries) addMissing(r byterange.Range, v *storage.Prefetch) {
-	for at := r.From - r.From%e.block; at < r.To && e.index != nil; at += e.block {
+	for at := r.From - r.From%keptBytes; at < r.To && e.index != nil; at += keptBytes {
 		if _, kept := e.index.blocks.Load(at); !kept {
-			v.Add(e.file, at, e.block)
+			v.Add(e.file, at, keptBytes)
 		}
 	}
 }
@@ -125,12 +124,12 @@ func (e *Entries) addMissing(r byterange.Range, v *storage.Prefetch) {
 // ReadAt reads the file for the decoder.
 func (e *Entries) ReadAt(b []byte, at int64) (done int, err error) {
 	for e.index != nil && done < len(b) && at < e.content.Size() {
-		block, ok := e.keptBlock(at - at%e.block)
+		block, ok := e.keptBlock(at - at%keptBytes)
 		if !ok {
 			break
 		}
 		rest := b[done:]
-		part, err := block.Read(at%e.block, int(min(int64(len(rest)), block.Size-at%e.block)), &rest)
+		part, err := block.Read(at%keptBytes, int(min(int64(len(rest)), block.Size-at%keptBytes)), &rest)
 		if err != nil {
 			break // the file has these bytes, too
 		}
@@ -151,14 +150,18 @@ func (e *Entries) keptBlock(at int64) (_ spill.Region, ok bool) {
 	if !e.turned && !e.index.Searching {
 		return spill.Region{}, false
 	}
-	block, err := e.index.Space.Allocate(min(e.block, e.content.Size()-at))
+	block, err := e.index.Space.Allocate(min(keptBytes, e.content.Size()-at))
 	if err != nil {
 		return block, false
 	}
 	b := block.Draft(0, int(block.Size), new([]byte))
 	if n, _ := e.content.ReadAt(b, at); n < len(b) || block.Write(0, b) != nil {
+		e.index.Space.Free(block)
 		return block, false
 	}
-	e.index.blocks.Store(at, block)
-	return block, true
+	kept, byOtherThread := e.index.blocks.LoadOrStore(at, block)
+	if byOtherThread {
+		e.index.Space.Free(block)
+	}
+	return kept.(spill.Region), true
 }

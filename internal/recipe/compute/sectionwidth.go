@@ -36,6 +36,9 @@ func dividedPlane(p *recipe.Image) (plane *recipe.Image, count int) {
 		}
 		plane, count = s.Forms[0], s.Input.Count
 	}
+	if plane.Search != "" { // it has parts only for several threads, but checkpoints must suit any number
+		return nil, 0
+	}
 	if !plane.Output.InChunks() || plane.Output.OutputKind().IsLoose() || !plane.Streams() || !plane.Parts || p.Untried || !plane.Stages[0].HasSections() {
 		return nil, 0
 	}

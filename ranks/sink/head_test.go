@@ -43,8 +43,7 @@ func TestHeadGrowsWithTheSum(t *testing.T) {
 		s.run()
 		rows := s.head.count()
 		t.Logf("%+v: %d chunk rows, %d chunks, %d rounds of seams", size, rows, s.chunks, s.rounds)
-		t.Logf("%.1f GB in OUTPUT; %.1f GB of a file go through the head, and %.1f GB of an upload to another rank",
-			float64(s.written)/1e9, float64(s.throughHead)/1e9, float64(s.toSenders)/1e9)
+		t.Logf("%.1f GB in OUTPUT; %.1f GB of an upload go to another rank", float64(s.written)/1e9, float64(s.toSenders)/1e9)
 		units := int64(size.ranks*size.threads + rows + s.chunks/16)
 		for _, phase := range s.phases {
 			c := s.costs[phase]
@@ -74,8 +73,8 @@ type simulation struct {
 	closed  []map[cascade.ChunkRow]bool
 	orphans map[string]cascade.Key // files in a folder that all members see
 
-	chunks, rounds                  int
-	written, throughHead, toSenders int64
+	chunks, rounds     int
+	written, toSenders int64
 }
 
 func newSimulation(t *testing.T, size scale, seed uint64) *simulation {
@@ -315,7 +314,7 @@ func (s *simulation) place() {
 	s.begin("file")
 	all = s.collect(true)
 	var to places
-	for m, own := range scatter(&s.account, func() []places {
+	for _, own := range scatter(&s.account, func() []places {
 		var err error
 		to.frame, err = s.head.frame(all)
 		s.must(err)
@@ -323,11 +322,7 @@ func (s *simulation) place() {
 		return to.byMember(s.ranks)
 	}) {
 		for _, r := range own.Runs {
-			whole := max(0, (r.At+r.Size)/unitBytes-(r.At+unitBytes-1)/unitBytes) * unitBytes
 			s.written += r.Size
-			if m > 0 {
-				s.throughHead += r.Size - whole
-			}
 		}
 	}
 

@@ -286,7 +286,7 @@ func (b *browser) downloadedFile(name string) (content []byte) {
 	harness.Eventually(b.t, name+" is downloaded", func() bool {
 		var err error
 		content, err = os.ReadFile(filepath.Join(b.folder, name))
-		return err == nil
+		return err == nil && len(content) > 0 // the browser may reserve the name with an empty file
 	})
 	return content
 }

@@ -49,7 +49,7 @@ type Share struct {
 // stream (its FD is set).
 func (j Job) Outline(p *recipe.Image, hosts int) Outline {
 	n := max(1, j.Ranks)
-	known := plan.Job{Input: plan.Input{Readers: make([]bool, n)}, Output: sink.Demands(j.forSink(p), hosts > 1)}
+	known := plan.Job{Input: plan.Input{Readers: make([]bool, n)}, Output: sink.Demands(j.forSink(p), n, hosts > 1)}
 	part := compute.NewLayout(p).Next(j.state(known.Output, n))
 	o := Outline{Threads: j.threads(), Sections: sectionsOf(p), EmptyRows: known.Output.Empty, Page: part.Page}
 	known.ForTable = part.Image.TableStages()

@@ -10,6 +10,7 @@ import (
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
+	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/ranks/group"
@@ -133,6 +134,9 @@ func (j Job) forPlanner(image *recipe.Image, part compute.Part, known plan.Job, 
 	known.Ranks, known.Leaving, known.Threads = j.ranks(size)-j.Leaving, j.Leaving, j.threads()
 	if j.needsEntries(p, size, known.Ranks*known.Threads) && !p.Chunks.Any() { // each entry costs some rows, so turns must be long
 		known.Input.Chunks = chunkrows.Grid{Width: p.Input.Width, Height: 16}
+	}
+	if !p.Direct && (spread || known.Ranks > plan.FewRanks) {
+		known.Input.Turns = turnWeights(p, known.Ranks, j.Head, known.Threads)
 	}
 	known.TileRows, known.Shrink = j.TileRows, j.Shrink
 	for i, s := range p.Stages {
@@ -268,7 +272,7 @@ func (j Job) forSink(p *recipe.Image) sink.Config {
 		Output: p.Output, File: j.Output.draft(), Stage: last, Threads: j.threads(), Fsync: j.Fsync,
 		Reserve: j.Caller.Workers != nil, FromCode: p.Stages[last].Grid() != nil, SequentialInput: !p.Direct,
 	}
-	c.RunsCode = p.RunsCode()
+	c.RunsCode, c.ScratchDir = p.RunsCode(), scratch.Folder(j.Scratch)
 	c.Occupied, c.Blank = p.Stages[last].Occupies()
 	return c
 }

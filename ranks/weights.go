@@ -12,19 +12,45 @@ import (
 	"halorun/ranks/group"
 )
 
+// These are rough costs in nanoseconds.
+const (
+	workCost     = 1.0 / 32 // of a unit of Image.Work
+	decodingCost = 1        // of a byte in a chunk
+	streamCost   = 2.5      // of a byte from the only decoder
+	encodingCost = 4        // of a byte
+	sendingCost  = 1        // of a byte
+	signingCost  = 60e3     // of a file
+)
+
+// turnWeights returns the shares of the ranks in a first stage for which the head decodes and sends all rows.
+// It computes only as far as that leaves it time.
+func turnWeights(p *recipe.Image, ranks, head, threads int) []float64 {
+	in := float64(p.PixelsRead()) * float64(p.Stages[0].In.Channels)
+	work, sending := workCost*float64(p.Stages[0].Work()), sendingCost*in
+	if _, plain := p.Output.Size(); !plain && len(p.Stages) == 1 {
+		work += encodingCost * float64(p.Output.Width) * float64(p.Rows()) * float64(p.Output.PixelBytes())
+	}
+	weights := slices.Repeat([]float64{1}, ranks)
+	if head < ranks && ranks > 1 && work > sending { // otherwise the head computes a row sooner than it sends it
+		// With this weight, the head ends with the others. Serving takes at most two of its threads.
+		others := float64(ranks - 1)
+		even := (work + sending - others*(streamCost*in+sending)) / (work + streamCost*in)
+		weights[head] = max(0, even, 1-2/float64(threads))
+	}
+	return weights
+}
+
 // servingWeights returns the shares of the members. The head watches the other hosts, and passes on INPUT and
 // OUTPUT for those that cannot read INPUT. Its launcher also signs and lists the files of OUTPUT; files is the result
-// of signedFiles. The costs are rough, in nanoseconds; idle threads make up for a large error.
+// of signedFiles. Idle threads make up for a large error.
 func servingWeights(p *recipe.Image, readers []bool, head, threads int, inputBytes int64, files float64) []float64 {
 	const watching = 0.01 // of a thread, for each other member: ssh, progress and pace
-	// The costs are for a unit of Image.Work, for a byte that is decoded, encoded or sent, and for
-	// a signed file. compression is the assumed ratio of a compressed OUTPUT.
-	const worked, decoded, encoded, sent, signed, compression = 1.0 / 32, 1, 4, 1, 60e3, 8
+	const compression = 8 // the assumed ratio of a compressed OUTPUT
 	in := float64(p.PixelsRead()) * float64(p.Stages[0].In.Channels)
 	out := float64(p.Output.Width) * float64(p.Rows()) * float64(p.Output.PixelBytes())
-	work, signing := worked*float64(p.Work())+decoded*in, signed*files*out
+	work, signing := workCost*float64(p.Work())+decodingCost*in, signingCost*files*out
 	if _, plain := p.Output.Size(); !plain {
-		work, out = work+encoded*out, out/compression
+		work, out = work+encodingCost*out, out/compression
 	}
 	if p.Packed {
 		in *= float64(inputBytes) / (float64(p.Pixels()) * float64(p.Input.PixelBytes()))
@@ -34,7 +60,7 @@ func servingWeights(p *recipe.Image, readers []bool, head, threads int, inputByt
 	weights[head] = max(0.25, weights[head]-signing*float64(len(readers))/work)
 	for _, reads := range readers {
 		if !reads {
-			weights[head] = max(0.25, weights[head]-sent*(in+out)/work)
+			weights[head] = max(0.25, weights[head]-sendingCost*(in+out)/work)
 		}
 	}
 	return weights

@@ -7,6 +7,9 @@ import (
 	"halorun/kernels"
 )
 
+// FewRanks is how many ranks on its own host the head can serve beside a full share of the rows.
+const FewRanks = 4
+
 // Job is what the head knows when it plans.
 type Job struct {
 	Stages   []kernels.Stage
@@ -40,6 +43,7 @@ type Input struct {
 	Fetched    bool           // the other members can read it through the head
 	Again      bool           // any rank may read it after the first stage
 	Sequential bool           // it is decoded from top to bottom
+	Turns      []float64      // by member: how often it gets a tile of a Sequential input; nil if the head keeps up with all
 	Chunks     chunkrows.Grid // its compressed strips or tiles
 }
 
@@ -68,6 +72,9 @@ func (j Job) rows(stage, auto int) int {
 	return rows
 }
 
+// decodesAlone reports whether the head decodes all input of a stage.
+func (j Job) decodesAlone(stage int) bool { return stage == j.First && j.Input.Sequential }
+
 // inTurn reports whether the tiles of a stage are dealt to the threads in turn. Otherwise some threads would wait until
 // half of the image is decoded or written.
 func (j Job) inTurn(stage int) bool {
@@ -77,7 +84,7 @@ func (j Job) inTurn(stage int) bool {
 		return false // a single thread works from top to bottom in any case
 	case j.Stages[stage].Grid() != nil:
 		return false // package recipe keeps rows around it
-	case stage == j.First && j.Input.Sequential:
+	case j.decodesAlone(stage):
 		return true
 	case stage == last-1 && !j.Stages[last].Computes() && j.Output.Segment > 0:
 		return j.Output.Sequential // the last stage only encodes the rows of this one

@@ -58,15 +58,36 @@ func cyclicRows(s kernels.Stage) int {
 	return max(tilesize.Rows(s), 4*tilesize.Halo(s))
 }
 
-// cyclicPlan deals tiles to the threads in turn.
+// cyclicPlan deals tiles to the threads in turn. A rank with less weight than another one misses some turns.
 func cyclicPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
-	p, tiles := j.tiles(stage, cyclicRows(s), need)
-	for i, tile := range tiles {
-		l := i%j.Ranks*j.Threads + i/j.Ranks%j.Threads
-		p.Runs[l] = append(p.Runs[l], tile)
+	p, tiles := j.tiles(stage, j.turnRows(stage, s), need)
+	weights := slices.Repeat([]float64{1}, j.Ranks)
+	if j.decodesAlone(stage) {
+		copy(weights, j.Input.Turns)
+	}
+	most, dealt := slices.Max(weights), make([]int, j.Ranks)
+	for turn := 0; len(tiles) > 0; turn++ {
+		rank, round := turn%j.Ranks, turn/j.Ranks
+		if float64(dealt[rank]+1)*most <= float64(round+1)*weights[rank] {
+			l := rank*j.Threads + dealt[rank]%j.Threads
+			p.Runs[l], tiles = append(p.Runs[l], tiles[0]), tiles[1:]
+			dealt[rank]++
+		}
 	}
 	return p
 }
+
+// turnRows returns the default tile height of cyclicPlan. A head that decodes for many ranks must send each halo
+// again, so their tiles are higher.
+func (j Job) turnRows(stage int, s kernels.Stage) int {
+	if !j.decodesAlone(stage) || j.Input.Turns == nil {
+		return cyclicRows(s)
+	}
+	return max(cyclicRows(s), min(24*tilesize.Halo(s), sentBytes/s.In.RowBytes())*min(s.Out.Height, s.In.Height)/s.In.Height)
+}
+
+// sentBytes limits the input of a higher tile, so that the head has the memory to decode ahead for several ranks.
+const sentBytes = 6 << 20
 
 // turnBytes is the least input of a thread's turn in chunkwisePlan, where each turn ends with a message. It is the
 // most in haloTurn.

@@ -6,9 +6,9 @@
 //
 //	kind                OUTPUT                                     who writes                     file
 //	rows in place       uncompressed, in a file or a store         each rank, or the head for it  inplace.go
-//	a stream in order   a pipe; compressed, on one host            the head                       stream.go
-//	keyed pieces        compressed, on several hosts or in a       each rank, or the head for it  pieces.go
-//	                    store; in chunks
+//	a stream in order   a pipe; compressed, with few ranks         the head                       stream.go
+//	keyed pieces        compressed, with many ranks or hosts, or   each rank, or the head for it  pieces.go
+//	                    in a store; in chunks
 //
 // A piece is encoded bytes whose place depends on the sizes of all pieces before them. It is a
 // chunk row (levels.go), some frames of a video (video.go) or a segment,

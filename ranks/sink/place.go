@@ -103,7 +103,8 @@ func (m *member) writeRun(ctx context.Context, from source, r run, write func(at
 	return nil
 }
 
-// toFile places pieces in a file. Members that can open it write their own, unless all have less than a unit.
+// toFile places pieces in a file. Members that can open it write their own, unless that would
+// give a file server only writes of less than a unit.
 type toFile struct {
 	atEnd
 	from source
@@ -112,7 +113,7 @@ type toFile struct {
 func (p toFile) place(ctx context.Context, all []piece) error {
 	to, err := p.placeIn(p.from, all)
 	fillsUnit := func(r run) bool { return r.Member != p.group.Head && r.Size >= p.unit() }
-	if err == nil && slices.ContainsFunc(to.Runs, fillsUnit) {
+	if err == nil && (!p.group.Spread() || slices.ContainsFunc(to.Runs, fillsUnit)) {
 		to.Offer, err = p.offer()
 	}
 	if err != nil {

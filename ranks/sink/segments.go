@@ -18,7 +18,7 @@ import (
 )
 
 // segments is the sink of a compressed file whose segments can be written apart. It treats them as pieces in epochs
-// with several hosts, and in a store. In other epochs it is a stream.
+// with several hosts or many ranks, and in a store. In other epochs it is a stream.
 type segments struct {
 	*stream
 	to      placer
@@ -156,12 +156,12 @@ func (s *segments) content(key int) storage.Content {
 	return func(yield func([]byte, error) bool) {
 		b := s.buffers.Get().(*[]byte)
 		defer s.buffers.Put(b)
-		var err error
-		if *b, err = s.spill.Read((*b)[:0], key*s.encoder.SegmentRows(), 0); err != nil {
+		segment, err := s.spill.View(b, key*s.encoder.SegmentRows())
+		if err != nil {
 			yield(nil, err)
 			return
 		}
-		yield((*b)[:len(*b)-s.noteBytes()], nil)
+		yield(segment[:len(segment)-s.noteBytes()], nil)
 	}
 }
 

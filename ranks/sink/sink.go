@@ -1,10 +1,13 @@
 package sink
 
 import (
+	"cmp"
 	"context"
+	"path/filepath"
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/storage"
@@ -57,6 +60,7 @@ type Config struct {
 	Occupied kernels.Sparse
 	Blank    []byte
 
+	ScratchDir    string
 	SpillBytes    int64 // memory for what waits for its place; the rest goes to a scratch file
 	ChunkRowBytes int64 // memory in which all threads together collect their chunk rows
 
@@ -87,7 +91,7 @@ func New(c Config) Sink {
 		return newVideo(m)
 	case c.Output.InChunks():
 		return newLevels(m)
-	case m.inPieces(true):
+	case m.hasParts():
 		return newSegments(m)
 	case m.demands(false).Sequential:
 		return newStream(m)
@@ -96,10 +100,10 @@ func New(c Config) Sink {
 }
 
 // Demands returns what Open would report in a job that has not begun, except for the writers. spread means several
-// hosts. It needs only Output, File, SequentialInput, Occupied and Blank.
-func Demands(c Config, spread bool) plan.Output {
+// hosts. It needs only Output, File, ScratchDir, SequentialInput, Occupied and Blank.
+func Demands(c Config, ranks int, spread bool) plan.Output {
 	m := newMember(c)
-	o := m.demands(spread)
+	o := m.demands(m.worksApart(ranks, spread))
 	if c.Output.InChunks() && c.Occupied != nil {
 		all := m.planes()
 		todo := all.Missing(nil)
@@ -129,18 +133,36 @@ func newMember(c Config) *member { return &member{Config: c, encoder: c.Output.E
 // uploads reports whether members send their pieces to a store while they compute.
 func (m *member) uploads() bool { return storage.IsAddress(m.File.Path) && !m.File.Private }
 
-// inPieces reports whether segments wait for their places, so that no rank waits for the rows above its own.
-func (m *member) inPieces(spread bool) bool {
-	possible := m.encoder != nil && !m.File.Stream && raster.Named(m.Output.Format).Writes.Parts
-	return possible && (spread && !m.SequentialInput || m.uploads())
+// hasParts reports whether the segments of OUTPUT can be written apart.
+func (m *member) hasParts() bool {
+	return m.encoder != nil && !m.File.Stream && raster.Named(m.Output.Format).Writes.Parts
 }
 
-func (m *member) demands(spread bool) plan.Output {
+// worksApart reports whether ranks should keep their segments until these have places. Then no rank waits for
+// the rows above its own, or for a head that joins them all.
+func (m *member) worksApart(ranks int, spread bool) bool {
+	if spread {
+		return !m.SequentialInput
+	}
+	return ranks > plan.FewRanks && m.hasRoomForPieces()
+}
+
+// hasRoomForPieces reports whether this host's disks can take OUTPUT three times, however badly it compresses: in
+// the draft, the ledger and scratch files. A stream needs only the first.
+func (m *member) hasRoomForPieces() bool {
+	need := 3 * int64(m.Output.Height) * int64(m.Output.Width) * int64(m.Output.PixelBytes())
+	forScratch, _ := platform.DiskAt(m.ScratchDir)
+	forDraft, _ := platform.DiskAt(cmp.Or(m.File.Path, filepath.Dir(m.File.Name)))
+	return !forScratch.InMemory && min(forScratch.Free, forDraft.Free) > need
+}
+
+func (m *member) demands(apart bool) plan.Output {
 	switch {
 	case m.Output.InChunks():
 		return plan.Output{ChunkHeight: m.Output.Chunks().Chunk.Height}
 	case m.encoder != nil:
-		return plan.Output{Segment: m.encoder.SegmentRows(), Sequential: !m.inPieces(spread)}
+		inPieces := m.hasParts() && (apart || m.uploads())
+		return plan.Output{Segment: m.encoder.SegmentRows(), Sequential: !inPieces}
 	}
 	return plan.Output{Sequential: m.File.Stream}
 }

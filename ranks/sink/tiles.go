@@ -74,7 +74,13 @@ func (t *tiles) claim() claim {
 // only the head gets these rows. placed lists the tiles that, according to the ledger, were written
 // in place; the caller must check them against the draft.
 func (t *tiles) survey(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, placed []checkpoint.Placed, err error) {
-	t.group, o = g, t.demands(g.Spread())
+	apart := t.worksApart(g.Ranks, g.Spread())
+	if t.hasParts() && !g.Spread() { // each member sees the disks at another moment
+		if err := group.Broadcast(ctx, g, &apart); err != nil {
+			return o, nil, err
+		}
+	}
+	t.group, o = g, t.demands(apart)
 	if !resumed {
 		return o, nil, nil
 	}

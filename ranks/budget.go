@@ -1,8 +1,14 @@
 package ranks
 
 import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"path/filepath"
+
 	"halorun/comm"
 	"halorun/internal/machine"
+	"halorun/internal/platform"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
 	"halorun/internal/scratch"
@@ -40,6 +46,24 @@ func (j Job) usableMemory(w *comm.World) int64 {
 	}
 	_, available := machine.Memory()
 	return available / 2 / here
+}
+
+// room returns the least free space on the disks of scratch files, OUTPUT and the ledger, or 0 in doubt.
+func (j Job) room() int64 {
+	disk, _ := platform.DiskAt(scratch.Folder(j.Scratch))
+	if disk.InMemory || !scratch.Works(scratch.In(j.Scratch)) {
+		return 0
+	}
+	return min(disk.Free, freeFor(cmp.Or(j.Output.Path, j.Output.Name)), freeFor(j.Checkpoint.Dir))
+}
+
+// freeFor returns the free space for a path that may not exist yet.
+func freeFor(path string) int64 {
+	disk, err := platform.DiskAt(path)
+	if parent := filepath.Dir(path); errors.Is(err, fs.ErrNotExist) && parent != path {
+		return freeFor(parent)
+	}
+	return disk.Free
 }
 
 // forDecision returns the memory for a stage's decision. before is the number of bytes that the previous

@@ -10,7 +10,6 @@ import (
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
-	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/ranks/group"
@@ -272,7 +271,7 @@ func (j Job) forSink(p *recipe.Image) sink.Config {
 		Output: p.Output, File: j.Output.draft(), Stage: last, Threads: j.threads(), Fsync: j.Fsync,
 		Reserve: j.Caller.Workers != nil, FromCode: p.Stages[last].Grid() != nil, SequentialInput: !p.Direct,
 	}
-	c.RunsCode, c.ScratchDir = p.RunsCode(), scratch.Folder(j.Scratch)
+	c.RunsCode, c.Room = p.RunsCode(), j.room
 	c.Occupied, c.Blank = p.Stages[last].Occupies()
 	return c
 }

@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/platform"
 	"halorun/internal/recipe"
+	"halorun/internal/scratch"
 	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
 	"halorun/ranks/meter"
@@ -37,6 +39,34 @@ func TestRanksWriteTheirParts(t *testing.T) {
 		}
 		if !bytes.Equal(got, run(t, job, setup{size: 1})) || min(written[0], written[2]) < len(got)/5 || written[1] > 0 {
 			t.Errorf("%s: other bytes, or members wrote %v of %d", format, written, len(got))
+		}
+	}
+}
+
+// Many ranks on one host also write their own parts, unless nobody knows whether the disk has room for them.
+func TestManyRanksSpareTheHead(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	ppm, png := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "in.png")
+	testImage(t, ppm, 700, 1800, 3, 1)
+	if err := os.WriteFile(png, run(t, ranks.Job{Input: ranks.File{Path: ppm}, Recipe: recipe.Recipe{Format: "png"}}, setup{size: 1}), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	if disk, _ := platform.DiskAt(scratch.Folder("")); disk.InMemory {
+		testsample.Skip(t, "the scratch folder is in memory")
+	}
+	for _, in := range []string{ppm, png} {
+		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Ops: []string{"sharpen"}, Format: "jpeg"}}
+		want := run(t, job, setup{size: 1})
+		for folder, joins := range map[string]bool{"": false, dir + "/missing": true} {
+			job.Scratch = folder
+			s := setup{size: 6, hosts: 1, reports: make([]*ranks.Report, 6)}
+			if !bytes.Equal(run(t, job, s), want) {
+				t.Errorf("%s, scratch %q: other bytes", in, folder)
+			}
+			if head := s.reports[0]; head.BytesReceived > int64(len(want)/2) != joins || (head.Tiles == 0) != (in == png) {
+				t.Errorf("%s, scratch %q: OUTPUT has %d bytes; the head: %+v", in, folder, len(want), head)
+			}
 		}
 	}
 }

@@ -126,9 +126,8 @@ func (spec Spec) Work(ctx context.Context, self *client.Rank, began time.Time, p
 	return nil
 }
 
-// A rank reports its progress every progressInterval, plus progressIntervalPerRank for each member
-// of the job, which limits the launcher's work. For a single image, ranks on other hosts than the
-// head's report less often as the job goes on, up to maxProgressInterval.
+// The more members a job has, the less often each reports its progress, which limits the launcher's work. For
+// a single image, ranks on other hosts than the head's report less often as the job goes on, up to maxProgressInterval.
 const (
 	progressInterval        = 200 * time.Millisecond
 	progressIntervalPerRank = 10 * time.Millisecond
@@ -139,10 +138,8 @@ const (
 // is lost. It also passes on orders to save checkpoints.
 func progressLoop(self *client.Rank, work *rankWork) {
 	interval := progressInterval + time.Duration(self.Size)*progressIntervalPerRank
+	interval = max(interval, min(time.Duration(self.Size)*progressInterval/4, maxProgressInterval, work.spec.Network.Heartbeat/2))
 	remote, began := self.Host != self.Hosts[self.Head], time.Now()
-	if remote { // messages through ssh are costly for the head
-		interval = max(interval, min(time.Duration(self.Size)*progressInterval/4, 4*progressInterval, work.spec.Network.Heartbeat/2))
-	}
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {

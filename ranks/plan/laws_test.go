@@ -42,6 +42,9 @@ func TestLaws(t *testing.T) {
 	for range 2000 {
 		j := plan.Job{Ranks: 1 + rng.IntN(5), Threads: 1 + rng.IntN(3), Leaving: rng.IntN(2), TileRows: rng.IntN(40), Shrink: rng.IntN(2), Spread: rng.IntN(2) == 0}
 		j.Input.Sequential, j.Input.Chunks.Height = rng.IntN(3) == 0, 16*rng.IntN(3)
+		for range j.Ranks * rng.IntN(2) {
+			j.Input.Turns = append(j.Input.Turns, float64(rng.IntN(4))/3)
+		}
 		unit := 16
 		switch rng.IntN(3) {
 		case 0:

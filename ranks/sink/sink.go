@@ -1,13 +1,10 @@
 package sink
 
 import (
-	"cmp"
 	"context"
-	"path/filepath"
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/storage"
@@ -60,9 +57,9 @@ type Config struct {
 	Occupied kernels.Sparse
 	Blank    []byte
 
-	ScratchDir    string
-	SpillBytes    int64 // memory for what waits for its place; the rest goes to a scratch file
-	ChunkRowBytes int64 // memory in which all threads together collect their chunk rows
+	Room          func() int64 // returns the least free space on the disks that pieces need
+	SpillBytes    int64        // memory for what waits for its place; the rest goes to a scratch file
+	ChunkRowBytes int64        // memory in which all threads together collect their chunk rows
 
 	// Table is nil unless the planes of a stack have tables. The head calls it before it completes OUTPUT, and it must
 	// take the tables in the order of their planes.
@@ -100,7 +97,7 @@ func New(c Config) Sink {
 }
 
 // Demands returns what Open would report in a job that has not begun, except for the writers. spread means several
-// hosts. It needs only Output, File, ScratchDir, SequentialInput, Occupied and Blank.
+// hosts. It needs only Output, File, Room, SequentialInput, Occupied and Blank.
 func Demands(c Config, ranks int, spread bool) plan.Output {
 	m := newMember(c)
 	o := m.demands(m.worksApart(ranks, spread))
@@ -144,16 +141,9 @@ func (m *member) worksApart(ranks int, spread bool) bool {
 	if spread {
 		return !m.SequentialInput
 	}
-	return ranks > plan.FewRanks && m.hasRoomForPieces()
-}
-
-// hasRoomForPieces reports whether this host's disks can take OUTPUT three times, however badly it compresses: in
-// the draft, the ledger and scratch files. A stream needs only the first.
-func (m *member) hasRoomForPieces() bool {
+	// Pieces lie in the draft, the ledger and scratch files, and may not compress. A stream needs only the draft.
 	need := 3 * int64(m.Output.Height) * int64(m.Output.Width) * int64(m.Output.PixelBytes())
-	forScratch, _ := platform.DiskAt(m.ScratchDir)
-	forDraft, _ := platform.DiskAt(cmp.Or(m.File.Path, filepath.Dir(m.File.Name)))
-	return !forScratch.InMemory && min(forScratch.Free, forDraft.Free) > need
+	return ranks > plan.FewRanks && m.hasParts() && m.Room() > need
 }
 
 func (m *member) demands(apart bool) plan.Output {

@@ -75,7 +75,7 @@ func (t *tiles) claim() claim {
 // in place; the caller must check them against the draft.
 func (t *tiles) survey(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, placed []checkpoint.Placed, err error) {
 	apart := t.worksApart(g.Ranks, g.Spread())
-	if t.hasParts() && !g.Spread() { // each member sees the disks at another moment
+	if g.Ranks > plan.FewRanks && !g.Spread() { // each member sees the disks at another moment
 		if err := group.Broadcast(ctx, g, &apart); err != nil {
 			return o, nil, err
 		}

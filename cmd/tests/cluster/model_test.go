@@ -19,8 +19,9 @@ import (
 // slide.
 type scaleModel struct {
 	*harness.Lab
-	hosts []string
-	bound bool // each host has one CPU
+	hosts      []string
+	ext, chain string // of the job
+	bound      bool   // each host has one CPU
 }
 
 // layouts says where the files of the job lie. In the control, each host does its share as a job of
@@ -28,7 +29,7 @@ type scaleModel struct {
 var layouts = []string{"control", "shared files", "files on the head"}
 
 func newScaleModel(b *testing.B, hosts, rows int) *scaleModel {
-	m := &scaleModel{Lab: harness.NewInstalledLab(b, hosts)}
+	m := &scaleModel{Lab: harness.NewInstalledLab(b, hosts), ext: ".tif", chain: "--compression deflate blur edges"}
 	rows = scaledRows(rows)
 	for name, size := range map[string]bench.Size{
 		"slide.tif": {Width: 16384, Height: rows}, "share.tif": {Width: 16384, Height: rows / hosts}, "tiny.tif": {Width: 64, Height: 64},
@@ -83,19 +84,19 @@ func (m *scaleModel) seconds(heads []string, program, line string) float64 {
 // has nearly no pixels.
 func (m *scaleModel) job(program, layout string, tiny bool) float64 {
 	heads, where := m.hosts[:1], "--remote-path "+program+" --host "+strings.Join(m.hosts, ",")
-	in, out := "/tmp/slide.tif", "/tmp/out.tif"
+	in, out := "/tmp/slide", "/tmp/out"
 	switch layout {
 	case "one host":
 		where = "-n 1"
 	case "control":
-		heads, where, in = m.hosts, "-n 1", m.Shared("share.tif")
+		heads, where, in = m.hosts, "-n 1", m.Shared("share")
 	case "shared files":
-		in, out = m.Shared("slide.tif"), m.Shared("out.tif")
+		in, out = m.Shared("slide"), m.Shared("out")
 	}
 	if tiny {
-		in = path.Dir(in) + "/tiny.tif"
+		in = path.Dir(in) + "/tiny"
 	}
-	return m.seconds(heads, program, fmt.Sprintln("run --quiet --launch-timeout 1m --compression deflate", where, in, out, "blur edges"))
+	return m.seconds(heads, program, fmt.Sprintln("run --quiet --launch-timeout 1m", where, in+m.ext, out+m.ext, m.chain))
 }
 
 // work returns the seconds of the job without its start.
@@ -113,20 +114,40 @@ func spread(values []float64) string {
 func BenchmarkScaleModel(b *testing.B) {
 	m := newScaleModel(b, 8, 49152)
 	one := m.work("one host")
-	fmt.Println("\n| 8 hosts | time (least, most) | speed-up | of the control | in the worst round |\n| --- | --- | --- | --- | --- |")
-	for _, suffix := range []string{"", ", one CPU each"} {
-		seconds, ofControl := make(map[string][]float64), make(map[string][]float64)
-		for round := range 5 {
-			for _, layout := range layouts {
-				seconds[layout] = append(seconds[layout], m.work(layout))
-				ofControl[layout] = append(ofControl[layout], seconds["control"][round]/seconds[layout][round])
-			}
+	fmt.Println(modelHeading)
+	m.printRows("", one, 5)
+	m.bind()
+	m.printRows(", one CPU each", one, 5)
+}
+
+// BenchmarkOrdinaryFiles is BenchmarkScaleModel for 'blur' of a JPEG and a PNG as libvips writes them.
+func BenchmarkOrdinaryFiles(b *testing.B) {
+	m := newScaleModel(b, 8, 24576)
+	fmt.Println(modelHeading)
+	for _, file := range []struct{ name, ext, options string }{{"JPEG", ".jpg", "[Q=89]"}, {"PNG", ".png", "[compression=3,filter=all]"}} {
+		m.ext, m.chain = file.ext, "blur"
+		for _, name := range []string{"slide", "share", "tiny"} {
+			runHere(b, "vips", fmt.Sprintln("copy", m.Shared(name+".tif"), m.Shared(name+m.ext)+file.options))
+			m.Run("h1", "cp", m.Shared(name+m.ext), "/tmp")
 		}
+		m.printRows(", "+file.name, m.work("one host"), 3)
+	}
+}
+
+const modelHeading = "\n| 8 hosts | time (least, most) | speed-up | of the control | in the worst round |\n| --- | --- | --- | --- | --- |"
+
+// printRows measures all layouts in turn. one is the time on one host.
+func (m *scaleModel) printRows(suffix string, one float64, rounds int) {
+	seconds, ofControl := make(map[string][]float64), make(map[string][]float64)
+	for round := range rounds {
 		for _, layout := range layouts {
-			median := bench.Median(seconds[layout])
-			fmt.Printf("| %s | %s | %.2f | %.2f | %.2f |\n", layout+suffix, spread(seconds[layout]),
-				one/median, bench.Median(seconds["control"])/median, slices.Min(ofControl[layout]))
+			seconds[layout] = append(seconds[layout], m.work(layout))
+			ofControl[layout] = append(ofControl[layout], seconds["control"][round]/seconds[layout][round])
 		}
-		m.bind()
+	}
+	for _, layout := range layouts {
+		median := bench.Median(seconds[layout])
+		fmt.Printf("| %s | %s | %.2f | %.2f | %.2f |\n", layout+suffix, spread(seconds[layout]),
+			one/median, bench.Median(seconds["control"])/median, slices.Min(ofControl[layout]))
 	}
 }

@@ -49,7 +49,9 @@ func (m *Image) walkerAt(e entry, most Damage) (*walker, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.portion = Overlap
+	if !m.HasMarkers() { // with markers, reading is most of the work
+		d.portion = Overlap
+	}
 	return &walker{d, int(e.mcu), m.first.mcus(), m.HasMarkers()}, d.enter(e, 0)
 }
 

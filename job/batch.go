@@ -193,7 +193,7 @@ func (b *batch) runRanks(ctx context.Context) error {
 	if !b.queue.needsRanks {
 		return nil
 	}
-	b.fitRanks(ctx)
+	b.shrink(func(ranks int) int { return b.queue.usableRanks(ctx, b.ranksJob(), ranks) })
 	c := b.launchConfig()
 	holdsBack := b.features || b.OnlyTable() // otherwise each image is published when it is done
 	if holdsBack && !testAwaitsHosts(b.Inject) {

@@ -97,7 +97,8 @@ func (j *imageJob) chooseRanks() {
 		j.Board.Resize(1)
 		return
 	}
-	j.fitRanks()
+	j.shrink(img.usableRanks)
+	img.ranks = len(j.Launch.Placement)
 	worker.StopReaders() // the ranks have their own
 	img.job.Caches.Polygons = nil
 	img.setSectionWidth(compute.WidthFor(img.Image, img.ranks*j.Threads))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"halorun/internal/readable"
 	"halorun/internal/storage"
@@ -188,6 +189,9 @@ func slowest(hosts []HostReport, code bool) (name string, loss float64) {
 
 // DecodingRemedy says what helps against LimitDecoding.
 func DecodingRemedy(input string) string {
+	if input == "-" || strings.HasPrefix(input, "/dev/") { // a pipe cannot be read again
+		input = "INPUT"
+	}
 	command := readable.Shell("halorun", "convert", "--block", "512", storage.Public(input), "tiled.tif")
 	return "INPUT has only one decoder; convert it once to a file that all ranks can decode: " + command
 }
@@ -197,6 +201,8 @@ func DecodingRemedy(input string) string {
 func (r *Report) Remedy() string {
 	const longSeconds = 5
 	switch {
+	case len(r.Hosts) == 1 && len(r.processes) > 1 && !r.figures.headLeads: // ranks may have waited for cores
+		return ""
 	case r.Limit == LimitDecoding && (r.Hosts[0].seconds() >= longSeconds || len(r.Hosts) > 1 && r.Hosts[0].seconds() >= leastSeconds):
 		return fmt.Sprintf("ranks waited %.0f%% of the time for %s: %s", 100*r.Waited, r.LimitHost, DecodingRemedy(r.Input.Path))
 	case len(r.Hosts) < 2 || r.Hosts[0].seconds() < leastSeconds:

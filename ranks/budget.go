@@ -48,22 +48,25 @@ func (j Job) usableMemory(w *comm.World) int64 {
 	return available / 2 / here
 }
 
-// room returns the least free space on the disks of scratch files, OUTPUT and the ledger, or 0 in doubt.
+// room returns the least free space on the disks of scratch files, OUTPUT and the ledger. It is 0 if
+// pieces would fill memory, or give a file server scattered writes.
 func (j Job) room() int64 {
-	disk, _ := platform.DiskAt(scratch.Folder(j.Scratch))
-	if disk.InMemory || !scratch.Works(scratch.In(j.Scratch)) {
+	folder := scratch.Folder(j.Scratch)
+	kept, recorded := diskFor(folder), diskFor(cmp.Or(j.Checkpoint.Dir, folder))
+	draft := diskFor(cmp.Or(j.Output.Path, j.Output.Name))
+	if kept.InMemory || recorded.InMemory || draft.Remote || !scratch.Works(scratch.In(folder)) {
 		return 0
 	}
-	return min(disk.Free, freeFor(cmp.Or(j.Output.Path, j.Output.Name)), freeFor(j.Checkpoint.Dir))
+	return min(kept.Free, recorded.Free, draft.Free)
 }
 
-// freeFor returns the free space for a path that may not exist yet.
-func freeFor(path string) int64 {
+// diskFor describes the disk of a path that may not exist yet.
+func diskFor(path string) platform.Disk {
 	disk, err := platform.DiskAt(path)
 	if parent := filepath.Dir(path); errors.Is(err, fs.ErrNotExist) && parent != path {
-		return freeFor(parent)
+		return diskFor(parent)
 	}
-	return disk.Free
+	return disk
 }
 
 // forDecision returns the memory for a stage's decision. before is the number of bytes that the previous

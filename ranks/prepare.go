@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"halorun/internal/raster"
@@ -135,7 +136,8 @@ func (j Job) forPlanner(image *recipe.Image, part compute.Part, known plan.Job, 
 		known.Input.Chunks = chunkrows.Grid{Width: p.Input.Width, Height: 16}
 	}
 	if !p.Direct && (spread || known.Ranks > plan.FewRanks) {
-		known.Input.Turns = turnWeights(p, known.Ranks, j.Head, known.Threads)
+		_, ahead := j.decodingBytes()
+		known.Input.Turns, known.Input.AheadBytes = turnWeights(p, known.Ranks, j.Head, known.Threads), int(ahead)
 	}
 	known.TileRows, known.Shrink = j.TileRows, j.Shrink
 	for i, s := range p.Stages {
@@ -271,7 +273,7 @@ func (j Job) forSink(p *recipe.Image) sink.Config {
 		Output: p.Output, File: j.Output.draft(), Stage: last, Threads: j.threads(), Fsync: j.Fsync,
 		Reserve: j.Caller.Workers != nil, FromCode: p.Stages[last].Grid() != nil, SequentialInput: !p.Direct,
 	}
-	c.RunsCode, c.Room = p.RunsCode(), j.room
+	c.RunsCode, c.Room = p.RunsCode(), sync.OnceValue(j.room)
 	c.Occupied, c.Blank = p.Stages[last].Occupies()
 	return c
 }

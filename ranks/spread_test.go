@@ -13,7 +13,6 @@ import (
 
 	"halorun/internal/platform"
 	"halorun/internal/recipe"
-	"halorun/internal/scratch"
 	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
 	"halorun/ranks/meter"
@@ -52,13 +51,13 @@ func TestManyRanksSpareTheHead(t *testing.T) {
 	if err := os.WriteFile(png, run(t, ranks.Job{Input: ranks.File{Path: ppm}, Recipe: recipe.Recipe{Format: "png"}}, setup{size: 1}), 0o666); err != nil {
 		t.Fatal(err)
 	}
-	if disk, _ := platform.DiskAt(scratch.Folder("")); disk.InMemory {
-		testsample.Skip(t, "the scratch folder is in memory")
+	if disk, _ := platform.DiskAt(dir); disk.InMemory || disk.Remote {
+		testsample.Skip(t, "temporary files are not on a local disk")
 	}
 	for _, in := range []string{ppm, png} {
 		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Ops: []string{"sharpen"}, Format: "jpeg"}}
 		want := run(t, job, setup{size: 1})
-		for folder, joins := range map[string]bool{"": false, dir + "/missing": true} {
+		for folder, joins := range map[string]bool{dir: false, dir + "/missing": true} {
 			job.Scratch = folder
 			s := setup{size: 6, hosts: 1, reports: make([]*ranks.Report, 6)}
 			if !bytes.Equal(run(t, job, s), want) {

@@ -35,7 +35,8 @@ func turnWeights(p *recipe.Image, ranks, head, threads int) []float64 {
 		// With this weight, the head ends with the others. Serving takes at most two of its threads.
 		others := float64(ranks - 1)
 		even := (work + sending - others*(streamCost*in+sending)) / (work + streamCost*in)
-		weights[head] = max(0, even, 1-2/float64(threads))
+		// Whole quarters, since the seams of a pyramid wait for a rank that seldom has a turn.
+		weights[head] = math.Floor(4*max(0, even, 1-2/float64(threads))) / 4
 	}
 	return weights
 }

@@ -138,7 +138,7 @@ const (
 // is lost. It also passes on orders to save checkpoints.
 func progressLoop(self *client.Rank, work *rankWork) {
 	interval := progressInterval + time.Duration(self.Size)*progressIntervalPerRank
-	interval = max(interval, min(time.Duration(self.Size)*progressInterval/4, maxProgressInterval, work.spec.Network.Heartbeat/2))
+	interval = max(interval, min(time.Duration(self.Size)*progressInterval/4, maxProgressInterval*3/4, work.spec.Network.Heartbeat/2))
 	remote, began := self.Host != self.Hosts[self.Head], time.Now()
 	tick := time.NewTicker(interval)
 	defer tick.Stop()

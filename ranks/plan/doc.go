@@ -8,9 +8,9 @@
 //
 // # Runs
 //
-// A rank gets one run of tiles if INPUT and OUTPUT allow random access, or if ranks on several hosts write their parts.
-// If a file is a stream, tiles are dealt in turn. If INPUT has chunks and OUTPUT is a stream, chunk rows are dealt in
-// turn, and the sink keeps what arrives early.
+// A rank gets one run of tiles if INPUT and OUTPUT allow random access, or if ranks write their own parts.
+// If a file is a stream, tiles are dealt in turn, and a head that decodes for others may miss turns. If INPUT has
+// chunks and OUTPUT is a stream, chunk rows are dealt in turn, and the sink keeps what arrives early.
 //
 // If a single rank reads any rows of INPUT, OUTPUT is compressed and the chain has a halo, threads get long runs of small
 // tiles in turn. They then repeat few rows of the halo, and only encoded segments wait for their place.

@@ -43,8 +43,11 @@ type Input struct {
 	Fetched    bool           // the other members can read it through the head
 	Again      bool           // any rank may read it after the first stage
 	Sequential bool           // it is decoded from top to bottom
-	Turns      []float64      // by member: how often it gets a tile of a Sequential input; nil if the head keeps up with all
 	Chunks     chunkrows.Grid // its compressed strips or tiles
+
+	// These are set if the head may not keep up with the ranks for which it decodes.
+	Turns      []float64 // by rank: how often it gets a tile
+	AheadBytes int       // the head's memory for decoded rows
 }
 
 // Output is what a sink tells the planner. The zero value takes any tiles in any order, and has none yet.

@@ -77,17 +77,19 @@ func cyclicPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
 	return p
 }
 
-// turnRows returns the default tile height of cyclicPlan. A head that decodes for many ranks must send each halo
-// again, so their tiles are higher.
+// turnRows returns the default tile height of cyclicPlan. A head that decodes for others must send
+// each halo again, so tiles are higher, as far as a round of them fits into its memory.
 func (j Job) turnRows(stage int, s kernels.Stage) int {
-	if !j.decodesAlone(stage) || j.Input.Turns == nil {
+	const leastTurns = 8 // of a thread, so that all end together
+	keepsTurns := stage < len(j.Stages)-1 && j.Output.Sequential
+	if !j.decodesAlone(stage) || keepsTurns {
 		return cyclicRows(s)
 	}
-	return max(cyclicRows(s), min(24*tilesize.Halo(s), sentBytes/s.In.RowBytes())*min(s.Out.Height, s.In.Height)/s.In.Height)
+	threads := j.Ranks * j.Threads
+	fitting := j.Input.AheadBytes/(threads+2)/s.In.RowBytes() - tilesize.Halo(s)
+	rows := min(haloTurn(s), fitting) * min(s.Out.Height, s.In.Height) / s.In.Height
+	return max(cyclicRows(s), min(rows, s.Out.Height/(leastTurns*threads)))
 }
-
-// sentBytes limits the input of a higher tile, so that the head has the memory to decode ahead for several ranks.
-const sentBytes = 6 << 20
 
 // turnBytes is the least input of a thread's turn in chunkwisePlan, where each turn ends with a message. It is the
 // most in haloTurn.

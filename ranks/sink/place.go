@@ -113,7 +113,8 @@ type toFile struct {
 func (p toFile) place(ctx context.Context, all []piece) error {
 	to, err := p.placeIn(p.from, all)
 	fillsUnit := func(r run) bool { return r.Member != p.group.Head && r.Size >= p.unit() }
-	if err == nil && (!p.group.Spread() || slices.ContainsFunc(to.Runs, fillsUnit)) {
+	manyHere := p.group.IsHead() && !p.group.Spread() && p.worksApart(p.group.Ranks, false)
+	if err == nil && (manyHere || slices.ContainsFunc(to.Runs, fillsUnit)) {
 		to.Offer, err = p.offer()
 	}
 	if err != nil {

@@ -157,7 +157,7 @@ func ranksOf(s *observe.Status) []Rank {
 		all = append(all, r)
 	}
 	for i := range all {
-		all[i].Gone = all[i].Epoch < latest && s.Time.Sub(all[i].Heard) > spacing
+		all[i].Gone = all[i].Epoch < latest && s.Time.Sub(all[i].Heard) > silence
 	}
 	return all
 }

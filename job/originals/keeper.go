@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
@@ -31,6 +32,7 @@ type Keeper struct {
 
 	mu        sync.Mutex
 	protected []original
+	shared    sync.Map // the results of isShared
 }
 
 type original struct {
@@ -88,9 +90,23 @@ func backUp(path string) (string, error) {
 	}
 }
 
+// isShared reports whether other hosts may write a folder. Refreshing local names would slow a job on tiny files.
+func (k *Keeper) isShared(folder string) bool {
+	shared, known := k.shared.Load(folder)
+	if !known {
+		disk, err := platform.DiskAt(folder)
+		shared = err != nil || disk.Remote
+		k.shared.Store(folder, shared)
+	}
+	return shared.(bool)
+}
+
 // Wrote notes that a local file is a result.
 func (k *Keeper) Wrote(name string) {
-	st, err := files.Lstat(name)
+	if k.isShared(filepath.Dir(name)) {
+		files.Refresh(name)
+	}
+	st, err := os.Lstat(name)
 	if err == nil && st.Mode()&fs.ModeSymlink != 0 {
 		name, _ = files.Target(name) // Stat then fails
 		st, err = files.Stat(name)

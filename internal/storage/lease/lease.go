@@ -375,7 +375,7 @@ func (l *Lease) Confirm() error {
 	l.writing.Lock()
 	over := l.state.Over
 	l.writing.Unlock()
-	if over {
+	if _, err := l.latest(); over && err != ErrLost { // the write of End may have brought a removed lease back
 		return nil
 	}
 	return l.write(true, func(*State) {})

@@ -16,6 +16,7 @@ import (
 
 // An old job is removed only together with its upload, wherever it is kept. Objects of other programs stay.
 func TestUploadsGoWithTheirJob(t *testing.T) {
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	s := remotetest.New(t, remotetest.S3)
 	foreign := []string{s.Address("jobs/20260101.json"), s.Address("jobs/20260101/a.seg.0-1")}
 	for _, name := range foreign {

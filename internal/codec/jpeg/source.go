@@ -210,6 +210,34 @@ func (s *source) skip() error {
 	return nil
 }
 
+// discard is skip and exhaust, but does not copy the data.
+func (s *source) discard() error {
+	for !s.ended && s.next < s.size {
+		if s.raw = nearMarker(s.raw); len(s.raw) > 8 {
+			break
+		}
+		if err := s.read(len(s.raw)); err != nil {
+			return err
+		}
+	}
+	err := s.skip()
+	s.exhaust()
+	return err
+}
+
+// nearMarker drops eight bytes at a time, as long as a zero follows each 0xff among them.
+func nearMarker(raw []byte) []byte {
+	const ones, low, high = 0x0101010101010101, 0x7f7f7f7f7f7f7f7f, 0x8080808080808080
+	for ; len(raw) > 8; raw = raw[8:] {
+		these, next := binary.LittleEndian.Uint64(raw), binary.LittleEndian.Uint64(raw[1:])
+		isFull, isFollowed := (these&low+ones)&these, (next&low+low)|next
+		if isFull&isFollowed&high != 0 {
+			break
+		}
+	}
+	return raw
+}
+
 // overrun reports whether bits after the end of the data have been used.
 func (s *source) overrun() bool { return s.ended && 8*s.pos-int(s.n) > 8*s.end }
 

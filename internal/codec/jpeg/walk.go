@@ -58,10 +58,9 @@ func (m *Image) walkerAt(e entry, most Damage) (*walker, error) {
 // step passes an MCU, or all up to the next restart marker.
 func (w *walker) step() error {
 	if w.markers {
-		if err := w.source.skip(); err != nil {
+		if err := w.source.discard(); err != nil {
 			return err
 		}
-		w.exhaust()
 		w.mcu, w.togo = w.mcu+w.togo, 0
 	} else {
 		w.mcu++

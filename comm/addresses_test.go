@@ -108,3 +108,26 @@ func TestConnectErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckInterface(t *testing.T) {
+	for text, valid := range map[string]bool{
+		"": true, "eth0": true, "fifteen-letters": true, "2001:db8::4": true, "10.0.0.0/24": true,
+		".": false, "..": false, "sixteen--letters": false, "eth 0": false, "eth0:1": false, "10.0.0.0/33": false,
+	} {
+		if err := CheckInterface(text); (err == nil) != valid {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+func TestCandidatesNeedNoZone(t *testing.T) {
+	for addr, usable := range map[string]bool{"169.254.7.7": true, "fe80::1": false, "2001:db8::4%eth0": false} {
+		own := []netstack.Address{{Addr: netip.MustParseAddr(addr), Interface: "eth0"}}
+		if _, err := candidates(own, "eth0", nil); (err == nil) != usable {
+			t.Errorf("%s: %v", addr, err)
+		}
+	}
+	if _, err := candidates(nil, "", nil); testfacts.States(err, "option iface") {
+		t.Errorf("blames an option that is not set: %v", err)
+	}
+}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/zeebo/xxh3"
+
 	"halorun/internal/rowbuf"
 )
 
@@ -241,4 +243,50 @@ func FuzzSpan(f *testing.F) {
 			t.Errorf("%d bytes, want %d", len(got), len(want))
 		}
 	})
+}
+
+func TestEveryBitOfAHeaderIsChecked(t *testing.T) {
+	b := make([]byte, headerSize)
+	for bit := range 8 * headerSize {
+		header{kind: kindData, length: 5}.put(b)
+		b[bit/8] ^= 1 << (bit % 8)
+		if _, err := parseHeader(b); !errors.Is(err, errFrame) {
+			t.Errorf("bit %d: %v", bit, err)
+		}
+	}
+
+	header{kind: kindBye}.put(b)
+	copy(b, "HRN2")
+	binary.LittleEndian.PutUint64(b[sumOffset:], xxh3.Hash(b[:sumOffset]))
+	if _, err := parseHeader(b); !errors.Is(err, errFrame) {
+		t.Errorf("another version: %v", err)
+	}
+}
+
+func TestLimitsOfHeaders(t *testing.T) {
+	for h, valid := range map[header]bool{
+		{kind: kindData, length: maxFrame}:     true,
+		{kind: kindData, length: maxFrame + 1}: false,
+		{kind: kindRTS, size: maxMessage}:      true,
+		{kind: kindRTS, size: maxMessage + 1}:  false,
+		{kind: kindRTS, size: 2, length: 2}:    true,
+		{kind: kindRTS, size: 2, length: 3}:    false,
+		{kind: kindEager, size: 2, length: 1}:  false,
+		{kind: kindEager, size: 1, length: 2}:  false,
+		{kind: kindCTS, size: 1, length: 1}:    false,
+	} {
+		b := make([]byte, headerSize)
+		h.put(b)
+		if _, err := parseHeader(b); (err == nil) != valid {
+			t.Errorf("%+v: %v", h, err)
+		}
+	}
+}
+
+func TestSpanJoinsAdjacentRows(t *testing.T) {
+	b := []byte("abcdefg")
+	s := span{bufs: [][]byte{b[:2], nil, b[2:4], b[5:]}}
+	if got := bytes.Join(s.take(9, nil), []byte(" ")); string(got) != "abcd fg" {
+		t.Errorf("%q", got)
+	}
 }

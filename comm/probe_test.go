@@ -1,6 +1,8 @@
 package comm
 
 import (
+	"encoding/binary"
+	"errors"
 	"testing"
 )
 
@@ -29,5 +31,12 @@ func TestProbedPairs(t *testing.T) {
 		if size <= allPairs && len(met) != size*(size-1) {
 			t.Errorf("of %d: %d ways", size, len(met))
 		}
+	}
+}
+
+func TestProbeRejectsALongPiece(t *testing.T) {
+	request := binary.LittleEndian.AppendUint64(nil, probePiece+1)
+	if err := answerProbe(t.Context(), newScripted(request)); !errors.Is(err, errFrame) {
+		t.Error(err)
 	}
 }

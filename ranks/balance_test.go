@@ -24,7 +24,7 @@ func TestIdleThreadsTakeOver(t *testing.T) {
 	const again = 3 * 256 << 10 // for a plan: the cache decodes 256 KiB at once, at each border of a run
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
 	testImage(t, ppm, width, height, 1, 1)
-	tiled := ranks.File{Path: inBlocks(t, ppm, "-t -w 256 -l 32")}
+	tiled := ranks.File{Path: inBlocks(t, ppm, blocks{width: 256, height: 32})}
 	stack := stackFile(t, teststack.Zarr{Shape: [4]int{1, 8, 256, 1024}, Chunk: [4]int{1, 1, chunk, 256}})
 	chunks := recipe.Recipe{Format: "ome-tiff", Compression: "none", Tiling: raster.Tiling{Block: chunk, Pyramid: true}}
 	for name, job := range map[string]ranks.Job{

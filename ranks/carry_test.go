@@ -38,7 +38,7 @@ func carryingJob(t *testing.T, chain string) ranks.Job {
 
 // Partners that are carried through halos and decisions survive any changes and deaths of members.
 func TestSameBytesWhileCarrying(t *testing.T) {
-	testsample.Slow(t)
+	testsample.SlowIfRacing(t)
 	t.Parallel()
 	chains := []string{
 		"blur:size=9 otsu components calc:expr=b1+p[2]",

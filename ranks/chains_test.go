@@ -61,7 +61,7 @@ func drawOp(t *rapid.T) string {
 // TestAnyChain checks the law of the same bytes for all operations: the result depends only on the
 // chain and the image.
 func TestAnyChain(t *testing.T) {
-	testsample.Slow(t)
+	testsample.SlowIfRacing(t)
 	t.Parallel()
 	dir := t.TempDir()
 	rapid.Check(t, func(r *rapid.T) {
@@ -89,7 +89,7 @@ func TestAnyChain(t *testing.T) {
 
 // TestAnyChainOfAnyType is TestAnyChain for deep samples and any number of bands, also with missing data.
 func TestAnyChainOfAnyType(t *testing.T) {
-	testsample.Slow(t)
+	testsample.SlowIfRacing(t)
 	t.Parallel()
 	dir := t.TempDir()
 	rapid.Check(t, func(r *rapid.T) {

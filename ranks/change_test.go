@@ -122,7 +122,7 @@ func TestChangesCostNothing(t *testing.T) {
 	}
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	testImage(t, in, 67, 191, 3, 4)
-	inputs := []string{in, inBlocks(t, in, "-t -w 32 -l 16")}
+	inputs := []string{in, inBlocks(t, in, blocks{width: 32, height: 16})}
 	first := testsample.Seed(t)
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

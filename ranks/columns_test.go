@@ -17,9 +17,8 @@ func TestQuarterTurnsOfTiles(t *testing.T) {
 	const width, height, blockRows = 700, 75, 32
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
 	testImage(t, ppm, width, height, 3, 3)
-	for orientation, upright := range map[string]string{"1": "crop", "3": "rotate:angle=180"} {
-		in := inBlocks(t, ppm, "-t -w 16 -l 32")
-		tool(t, "tiffset", "-s", "274", orientation, in)
+	for orientation, upright := range map[int]string{1: "crop", 3: "rotate:angle=180"} {
+		in := inBlocks(t, ppm, blocks{width: 16, height: blockRows, orientation: orientation})
 		for _, ops := range [][]string{{"rotate:angle=90"}, {"rotate:angle=270", "edges"}, {"transpose", "blur:size=5", "rotate"}} {
 			job := ranks.Job{Input: ranks.File{Path: ppm}, Recipe: recipe.Recipe{Format: "ppm", Ops: append([]string{upright}, ops...)}}
 			want := run(t, job, setup{size: 1})
@@ -28,7 +27,7 @@ func TestQuarterTurnsOfTiles(t *testing.T) {
 				s.hosts, s.reports = 1, make([]*ranks.Report, s.members())
 				got := run(t, job, s)
 				if most := width * (height + (s.size-1)*blockRows); !bytes.Equal(got, want) || s.decoded() > int64(most) {
-					t.Errorf("orientation %s, %s, %+v: same bytes: %v; %d pixels decoded", orientation, ops, s, bytes.Equal(got, want), s.decoded())
+					t.Errorf("orientation %d, %s, %+v: same bytes: %v; %d pixels decoded", orientation, ops, s, bytes.Equal(got, want), s.decoded())
 				}
 			}
 		}

@@ -19,7 +19,7 @@ import (
 
 // The labels of all kinds of masks are those of SciPy and scikit-image, on any ranks.
 func TestComponentsEqualSciPy(t *testing.T) {
-	testsample.Need(t, "python:skimage", "python:tifffile")
+	testsample.Peer(t, "python:skimage", "python:tifffile")
 	testsample.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()

@@ -2,36 +2,17 @@ package ranks_test
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"halorun/internal/recipe"
 	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
 )
-
-// tool runs a program of libtiff.
-func tool(t testing.TB, args ...string) {
-	t.Helper()
-	testsample.Need(t, args[0])
-	if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %v: %s", args, err, out)
-	}
-}
-
-// inBlocks returns a compressed TIFF of a PPM. The layout is given in options of tiffcp.
-func inBlocks(t testing.TB, ppm, layout string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "in.tif")
-	tool(t, "ppm2tiff", ppm, path+".plain")
-	tool(t, slices.Concat([]string{"tiffcp", "-c", "zip"}, strings.Fields(layout), []string{path + ".plain", path})...)
-	return path
-}
 
 // The law of reading: all ranks together decode each block that the job needs once, and no other block.
 func TestEachChunkIsDecodedOnce(t *testing.T) {
@@ -43,22 +24,17 @@ func TestEachChunkIsDecodedOnce(t *testing.T) {
 	if testing.Short() {
 		cases = 1
 	}
-	for i, file := range []struct {
-		layout string
-		w, h   int  // of a block
-		turned bool // by 180 degrees, so that the blocks begin at the bottom right
-	}{
-		{"-t -w 16 -l 16", 16, 16, false}, {"-t -w 64 -l 48 -p separate", 64, 48, false}, {"-t -w 32 -l 512", 32, 512, false},
-		{"-r 1", width, 1, false}, {"-r 37", width, 37, false}, {"-t -w 32 -l 32", 32, 32, true},
+	for i, file := range []blocks{
+		{width: 16, height: 16}, {width: 64, height: 48, planar: true}, {width: 32, height: 512}, {height: 1}, {height: 37},
+		{width: 32, height: 32, orientation: 3}, // its blocks begin at the bottom right
 	} {
-		in, rng := inBlocks(t, ppm, file.layout), rand.New(rand.NewPCG(seed, uint64(i)))
+		in, rng := inBlocks(t, ppm, file), rand.New(rand.NewPCG(seed, uint64(i)))
 		var upright []string
-		if file.turned {
-			tool(t, "tiffset", "-s", "274", "3", in)
+		if file.orientation == 3 {
 			upright = []string{"rotate:angle=180"}
 		}
 		under := func(at, n, block, side int) int64 {
-			if file.turned {
+			if file.orientation == 3 {
 				at = side - at - n
 			}
 			return int64(min(side, (at+n+block-1)/block*block) - at/block*block)
@@ -71,7 +47,7 @@ func TestEachChunkIsDecodedOnce(t *testing.T) {
 				x, y := rng.IntN(width), rng.IntN(height)
 				w, h := 1+rng.IntN(width-x), 1+rng.IntN(height-y)
 				ops = append([]string{fmt.Sprintf("crop:x=%d,y=%d,width=%d,height=%d", x, y, w, h)}, ops...)
-				needed = under(x, w, file.w, width) * under(y, h, file.h, height)
+				needed = under(x, w, cmp.Or(file.width, width), width) * under(y, h, file.height, height)
 			}
 			job.Ops = slices.Concat(upright, ops)
 			want := run(t, job, setup{size: 1})
@@ -108,16 +84,15 @@ func TestTransposedTiles(t *testing.T) {
 	t.Parallel()
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
 	testImage(t, ppm, 150, 110, 3, 3)
-	tiles, strips := inBlocks(t, ppm, "-t -w 32 -l 16"), inBlocks(t, ppm, "-r 8")
-	for _, orientation := range []string{"5", "6", "7", "8"} {
-		tool(t, "tiffset", "-s", "274", orientation, tiles)
-		tool(t, "tiffset", "-s", "274", orientation, strips)
+	for orientation := 5; orientation <= 8; orientation++ {
+		tiles := inBlocks(t, ppm, blocks{width: 32, height: 16, orientation: orientation})
+		strips := inBlocks(t, ppm, blocks{height: 8, orientation: orientation})
 		for op, needed := range map[string]int64{"blur:size=5": 150 * 110, "crop:x=50,y=70,width=5,height=5": 32 * 16} {
 			job := ranks.Job{Input: ranks.File{Path: strips}, Recipe: recipe.Recipe{Format: "ppm", Ops: []string{op}}}
 			want, s := run(t, job, setup{size: 1}), setup{size: 3, hosts: 1, reports: make([]*ranks.Report, 3)}
 			job.Input.Path = tiles
 			if !bytes.Equal(run(t, job, s), want) || s.decoded() != needed {
-				t.Errorf("orientation %s, %s: other bytes, or %d pixels decoded", orientation, op, s.decoded())
+				t.Errorf("orientation %d, %s: other bytes, or %d pixels decoded", orientation, op, s.decoded())
 			}
 		}
 	}

@@ -34,7 +34,7 @@ func anySparse(t *testing.T, rng *rand.Rand) ranks.Job {
 	}
 	in := filepath.Join(t.TempDir(), "in.pgm")
 	must(t, os.WriteFile(in, append(fmt.Appendf(nil, "P5\n%d %d\n255\n", width, height), pixels...), 0o666))
-	in = inBlocks(t, in, "-t -w 32 -l 16")
+	in = inBlocks(t, in, blocks{width: 32, height: 16})
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Section: []int{0, 1, 70}[rng.IntN(3)]}
 	job.Recipe = recipe.Recipe{Format: []string{"tiff", "cog", "ome-zarr-0.4", "dzi", "pgm"}[rng.IntN(5)]}
 	job.Ops = [][]string{nil, {"blur:size=5"}, {"crop:x=9,y=3", "median", "invert"}, {"resize:width=60%"}, {"edges"}}[rng.IntN(5)]
@@ -59,7 +59,7 @@ func TestSectionsAndEmptySpaceSpareWork(t *testing.T) {
 	const width, height, ranksOfJob = 4096, 16, 4
 	in := filepath.Join(t.TempDir(), "in.pgm")
 	must(t, os.WriteFile(in, append(fmt.Appendf(nil, "P5\n%d %d\n255\n", width, height), make([]byte, width*height)...), 0o666))
-	in = inBlocks(t, in, "-t -w 16 -l 16")
+	in = inBlocks(t, in, blocks{width: 16, height: 16})
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Section: 512}
 	job.Recipe = recipe.Recipe{Ops: []string{"blur:size=3"}, Format: "tiff", Tiling: raster.Tiling{Block: 16}}
 	s := setup{size: ranksOfJob, reports: make([]*ranks.Report, ranksOfJob)}

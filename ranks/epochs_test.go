@@ -179,7 +179,7 @@ func TestDeathsDoNotMatter(t *testing.T) {
 	gray := filepath.Join(t.TempDir(), "in.pgm")
 	testImage(t, gray, 50, 81, 1, 4)
 	var mu sync.Mutex
-	tiled := inBlocks(t, in, "-t -w 32 -l 16")
+	tiled := inBlocks(t, in, blocks{width: 32, height: 16})
 	wants := make(map[string][]byte)
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -67,7 +67,7 @@ func inputs(t *testing.T, dir string) map[string]raster.Options {
 // TestFormats checks the law of the same bytes for formats that consist of a header and
 // uncompressed rows, and for inputs that differ only in their sample format.
 func TestFormats(t *testing.T) {
-	testsample.Slow(t)
+	testsample.SlowIfRacing(t)
 	t.Parallel()
 	setups := []setup{{size: 1}, {size: 3, tileRows: 7}, {size: 4, tileRows: 1, private: true, head: 4}, {size: 2, threads: 3, hosts: 1}, {size: 5, head: 2, hosts: 1}}
 	ops := []string{"edges:low=20,high=60", "blur:size=5"}

@@ -208,7 +208,7 @@ var chains = [][]string{
 // TestSameBytes checks Halorun's main law: the bytes of OUTPUT depend only on the image and the
 // chain. A sample contains every chain, and every image in every format.
 func TestSameBytes(t *testing.T) {
-	testsample.Slow(t)
+	testsample.SlowIfRacing(t)
 	t.Parallel()
 	images := []struct{ width, height, channels int }{{67, 90, 3}, {64, 5, 3}, {1, 130, 1}, {131, 1, 3}, {40, 71, 1}}
 	sizes := []int{1, 2, 3, 4, 5, 7, 8}
@@ -304,7 +304,7 @@ func TestJobOfAnotherWorld(t *testing.T) {
 // TestInputsGiveTheSameBytes reads the same pixels directly, and from a file that one rank must
 // decode.
 func TestInputsGiveTheSameBytes(t *testing.T) {
-	testsample.Slow(t)
+	testsample.SlowIfRacing(t)
 	dir := t.TempDir()
 	ppm := filepath.Join(dir, "in.ppm")
 	testImage(t, ppm, 67, 90, 3, 9)

@@ -41,7 +41,7 @@ func TestSameMeasurements(t *testing.T) {
 	ppm, png := filepath.Join(t.TempDir(), "in.ppm"), filepath.Join(t.TempDir(), "in.png")
 	testImage(t, ppm, 22, 90, 3, 4)
 	must(t, os.WriteFile(png, run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Format: "png"}}, setup{size: 1}), 0o666))
-	inputs := []string{ppm, png, inBlocks(t, ppm, "-t -w 16 -l 16")}
+	inputs := []string{ppm, png, inBlocks(t, ppm, blocks{width: 16, height: 16})}
 	first := testsample.Seed(t)
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -61,7 +61,7 @@ func TestSameZones(t *testing.T) {
 	pgm, png := filepath.Join(t.TempDir(), "in.pgm"), filepath.Join(t.TempDir(), "in.png")
 	testImage(t, pgm, 70, 90, 1, 4)
 	must(t, os.WriteFile(png, run(t, ranks.Job{Input: ranks.File{Name: pgm, Path: pgm}, Recipe: recipe.Recipe{Format: "png"}}, setup{size: 1}), 0o666))
-	inputs := []string{pgm, png, inBlocks(t, pgm, "-t -w 16 -l 16")}
+	inputs := []string{pgm, png, inBlocks(t, pgm, blocks{width: 16, height: 16})}
 	for i := range 3 * len(inputs) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			t.Parallel()

@@ -109,7 +109,7 @@ func TestOutlineOfSectionsAndEmptySpace(t *testing.T) {
 	const width, height, block, sections = 256, 256, 16, 4
 	in := filepath.Join(t.TempDir(), "in.pgm")
 	testImage(t, in, width, height, 1, 3)
-	in = inBlocks(t, in, "-t -w 16 -l 16")
+	in = inBlocks(t, in, blocks{width: 16, height: 16})
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Section: width / sections, Ranks: 3}
 	job.Recipe = recipe.Recipe{Format: "tiff", Tiling: raster.Tiling{Block: block}, Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 30}}}
 	dot := kernels.Area{Rows: kernels.Rows{Lo: 40, Hi: 41}, Columns: kernels.Rows{Lo: 100, Hi: 101}}

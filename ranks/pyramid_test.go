@@ -64,7 +64,7 @@ func TestSamePyramid(t *testing.T) {
 			job := ranks.Job{Input: ranks.File{Name: in, Path: in}}
 			kind := rng.IntN(3)
 			if kind == 1 {
-				job.Input.Path = inBlocks(t, in, "-t -w 32 -l 16")
+				job.Input.Path = inBlocks(t, in, blocks{width: 32, height: 16})
 			} else if kind == 2 { // a stream, whose bands are dealt in turn
 				job.Format = "png"
 				png := run(t, job, setup{size: 1})

@@ -56,7 +56,7 @@ func TestRemoteBytesOnce(t *testing.T) {
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
 	testImage(t, ppm, 600, 2000, 3, 3)
 	rng := rand.New(rand.NewPCG(testsample.Seed(t), 0))
-	for _, in := range []string{ppm, inBlocks(t, ppm, "-t -w 64 -l 48 -p separate"), inBlocks(t, ppm, "-c none -t -w 128 -l 128")} {
+	for _, in := range []string{ppm, inBlocks(t, ppm, blocks{width: 64, height: 48, planar: true}), inBlocks(t, ppm, blocks{width: 128, height: 128, compression: tiffPlain})} {
 		st, err := os.Stat(in)
 		if err != nil {
 			t.Fatal(err)

@@ -77,7 +77,7 @@ func TestHeadPassesOnCompressedBytes(t *testing.T) {
 	const width, height = 256, 8192
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
 	testImage(t, ppm, width, height, 3, 1)
-	in := inBlocks(t, ppm, "-c jpeg -t -w 64 -l 64")
+	in := inBlocks(t, ppm, blocks{width: 64, height: 64, compression: tiffJPEG})
 	job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Ops: []string{"sharpen"}, Format: "jpeg"}}
 	s := setup{size: 4, private: true, tileRows: 16, reports: make([]*ranks.Report, 4)}
 	got := run(t, job, s)
@@ -95,7 +95,7 @@ func TestIdleRanksTakeOver(t *testing.T) {
 	t.Parallel()
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
 	testImage(t, ppm, 48, 4800, 3, 1)
-	in := inBlocks(t, ppm, "-t -w 16 -l 32")
+	in := inBlocks(t, ppm, blocks{width: 16, height: 32})
 	for format, op := range map[string]string{"ppm": "blur:size=5", "jpeg": "edges"} {
 		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Ops: []string{op}, Format: format}}
 		s := setup{size: 3, tileRows: 16, reports: make([]*ranks.Report, 3)}
@@ -121,7 +121,7 @@ func TestOnlyRanksThatTalkConnect(t *testing.T) {
 	t.Parallel()
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
 	testImage(t, ppm, 32, 2560, 3, 1)
-	job := ranks.Job{Input: ranks.File{Path: inBlocks(t, ppm, "-r 8")}, Recipe: recipe.Recipe{Ops: []string{"blur", "edges"}, Format: "jpeg"}}
+	job := ranks.Job{Input: ranks.File{Path: inBlocks(t, ppm, blocks{height: 8})}, Recipe: recipe.Recipe{Ops: []string{"blur", "edges"}, Format: "jpeg"}}
 	s := setup{size: 40, private: true, ends: new(atomic.Int64)}
 	if !bytes.Equal(run(t, job, s), run(t, job, setup{size: 1})) || int(s.ends.Load())/2 > 4*s.size {
 		t.Errorf("other bytes, or %d ranks have %d connections", s.size, s.ends.Load()/2)
@@ -132,8 +132,7 @@ func TestRanksShareLargeStrips(t *testing.T) {
 	testsample.Slow(t) // the image has 52 MB
 	t.Parallel()
 	const width, height = 13000, 4000
-	in := filepath.Join(t.TempDir(), "in.tif")
-	tool(t, "vips", "black", in+"[compression=packbits,tile-height=1008]", fmt.Sprint(width), fmt.Sprint(height))
+	in := blocks{height: 1008}.write(t, make([]byte, width*height), width, height)
 	s := setup{size: 2, reports: make([]*ranks.Report, 2)}
 	run(t, ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Ops: []string{"invert"}, Format: "jpeg"}}, s)
 	if s.decoded() != width*height || s.reports[1].DecodedPixels < width*height/3 {

@@ -38,7 +38,7 @@ func TestSameTable(t *testing.T) {
 	if err := os.WriteFile(png, run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Format: "png"}}, setup{size: 1}), 0o666); err != nil {
 		t.Fatal(err)
 	}
-	inputs := []string{ppm, png, inBlocks(t, ppm, "-t -w 32 -l 16"), inBlocks(t, ppm, "-c lzw -r 7")}
+	inputs := []string{ppm, png, inBlocks(t, ppm, blocks{width: 32, height: 16}), inBlocks(t, ppm, blocks{height: 7})}
 	chains := [][]string{
 		{"gray", "otsu", "components:connectivity=4"},
 		{"gray", "threshold", "components:min-area=3"},

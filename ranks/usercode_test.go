@@ -126,7 +126,7 @@ func TestEachCallOnce(t *testing.T) {
 	testImage(t, in, 67, 191, 3, 4)
 	png := filepath.Join(t.TempDir(), "in.png")
 	must(t, os.WriteFile(png, run(t, codeJob(in, nil, "png"), setup{size: 1}), 0o666))
-	inputs, first := []string{in, png, inBlocks(t, in, "-t -w 32 -l 16")}, testsample.Seed(t)
+	inputs, first := []string{in, png, inBlocks(t, in, blocks{width: 32, height: 16})}, testsample.Seed(t)
 	cases := uint64(20)
 	for seed := first; seed < first+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

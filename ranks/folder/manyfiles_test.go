@@ -19,7 +19,7 @@ import (
 // Pyramids have the same files whether a thread or all ranks make them, wherever these can write, and whichever
 // die. A later attempt computes only those that have lost a file.
 func TestPyramidsSameBytes(t *testing.T) {
-	testsample.Slow(t)
+	testsample.SlowIfRacing(t)
 	t.Parallel()
 	p := &photos{dir: t.TempDir(), ops: []string{"blur:size=3"}}
 	for i, s := range [][3]int{{67, 90, 3}, {1, 40, 1}, {50, 33, 1}} {

@@ -223,7 +223,7 @@ func journalFile(t testing.TB) *os.File {
 // TestSameBytes checks the law of folders: an image's output is the same as that of a job for this
 // image alone, whichever rank computes it.
 func TestSameBytes(t *testing.T) {
-	testsample.Slow(t)
+	testsample.SlowIfRacing(t)
 	t.Parallel()
 	p := newPhotos(t, "blur:size=5", "edges:low=20,high=60")
 	var all []setup

@@ -3,7 +3,7 @@
 //
 //	testrun TEXT [ARGUMENT...]
 //
-// TEXT is appended to the summary.
+// TEXT is appended to the summary. In 'make test', a test of the core fails if it skips without a good reason.
 package main
 
 import (
@@ -28,6 +28,13 @@ func main() {
 	if len(os.Args) < 2 {
 		log.Fatal("usage: testrun TEXT [ARGUMENT OF GO TEST...]")
 	}
+	var required laws
+	if testsample.Quick() {
+		page, err := os.ReadFile(lawsPage)
+		if required = lawsIn(string(page)); required == nil {
+			log.Fatalf("%s names no laws: %v", lawsPage, err)
+		}
+	}
 	cmd := exec.Command("go", append([]string{"test", "-json"}, os.Args[2:]...)...)
 	cmd.Stderr = os.Stderr
 	if runtime.GOOS == "darwin" { // its TMPDIR is too long for sockets, and has a symbolic link
@@ -38,13 +45,13 @@ func main() {
 		log.Fatal(err)
 	}
 
-	counts, err := summarize(os.Stdout, events)
+	counts, err := summarize(os.Stdout, events, required)
 	if err != nil {
 		log.Fatal(err)
 	}
 	err = cmd.Wait()
 	fmt.Printf("%d passed, %d failed, %d skipped%s\n", counts["pass"], counts["fail"], counts["skip"], os.Args[1])
-	if err != nil {
+	if err != nil || counts["fail"] > 0 {
 		os.Exit(1)
 	}
 }
@@ -57,7 +64,7 @@ type event struct {
 
 // summarize prints what a user needs of the events. It counts the tests, without their subtests, by
 // their last action. A package that fails outside its tests counts as one failed test.
-func summarize(to io.Writer, events io.Reader) (counts map[string]int, err error) {
+func summarize(to io.Writer, events io.Reader, required laws) (counts map[string]int, err error) {
 	counts = make(map[string]int)
 	outputs := make(map[string]map[string][]byte) // by package and running test
 	hasFailedTest := make(map[string]bool)
@@ -88,6 +95,10 @@ func summarize(to io.Writer, events io.Reader) (counts map[string]int, err error
 		case e.Action == "output" && !strings.HasPrefix(e.Output, "=== "):
 			output[e.Test] = append(output[e.Test], e.Output...)
 		case ended && e.Test != "":
+			if e.Action == "skip" && required.forbidSkip(e, string(output[e.Test])) {
+				fmt.Fprintf(to, "%sFAIL\t%s\t%s must run with Go alone; see %s\n", output[e.Test], e.Package, e.Test, lawsPage)
+				counts["fail"]++
+			}
 			printTest(to, e, string(output[e.Test]))
 			delete(output, e.Test)
 			delete(running, e.Package+"\t"+e.Test)

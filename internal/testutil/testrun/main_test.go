@@ -52,7 +52,7 @@ func TestSummarize(t *testing.T) {
 		}
 
 		var printed strings.Builder
-		counts, err := summarize(&printed, &events)
+		counts, err := summarize(&printed, &events, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -61,6 +61,27 @@ func TestSummarize(t *testing.T) {
 		}
 		if printed.String() != c.prints {
 			t.Errorf("%s: printed %q, want %q", name, printed.String(), c.prints)
+		}
+	}
+}
+
+func TestLawsMustRun(t *testing.T) {
+	required := lawsIn("  go test ./ranks -run 'Deaths|TestSame'\n  go test ./x -run TestLaws\n")
+	for _, c := range []struct {
+		folder, test, why string
+		failures          int
+	}{
+		{"ranks", "TestDeaths", "needs vips", 1}, {"ranks", "TestLaws/3", testsample.SlowMark, 1},
+		{"comm", "TestOther", "needs vips", 1}, {"comm", "TestOther", testsample.SlowMark, 0},
+		{"ranks", "TestSame", testsample.PeerMark, 0}, {"kernels", "TestOther", "needs vips", 0},
+	} {
+		var events bytes.Buffer
+		for _, action := range []string{"start", "output", "skip"} {
+			line, _ := json.Marshal(event{Action: action, Package: "halorun/" + c.folder, Test: c.test, Output: c.why})
+			events.Write(line)
+		}
+		if counts, err := summarize(new(strings.Builder), &events, required); err != nil || counts["fail"] != c.failures {
+			t.Errorf("%+v: %v, %v", c, counts, err)
 		}
 	}
 }

@@ -30,6 +30,19 @@ func Need(t testing.TB, tools ...string) {
 	}
 }
 
+// PeerMark is in the output of a test that calls Peer, and SlowMark in that of one that Slow skips.
+const (
+	PeerMark = "compares with "
+	SlowMark = "too long for -short"
+)
+
+// Peer is Need for a program with whose results a test compares Halorun's. Tests of the core may need no others.
+func Peer(t testing.TB, tools ...string) {
+	t.Helper()
+	t.Log(PeerMark + strings.Join(tools, ", "))
+	Need(t, tools...)
+}
+
 func installed(tool string) bool {
 	files, _ := filepath.Glob(strings.Replace(tool, "python:", "/usr/lib/python3/dist-packages/", 1))
 	_, err := exec.LookPath(tool)
@@ -67,7 +80,14 @@ func Linux(t testing.TB) {
 // the samples for other processors.
 func Slow(t testing.TB) {
 	if testing.Short() {
-		t.Skip("too long for -short") // because a run without -short covers it
+		t.Skip(SlowMark) // because a run without -short covers it
+	}
+}
+
+// SlowIfRacing is Slow for a law, which 'make test' must run.
+func SlowIfRacing(t testing.TB) {
+	if Racing() {
+		Slow(t)
 	}
 }
 

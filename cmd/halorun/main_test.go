@@ -43,7 +43,9 @@ func runScripts(t *testing.T, pattern, python string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Dir(harness.Program(t)) + string(filepath.ListSeparator) + os.Getenv("PATH")
+	guards := t.TempDir()
+	harness.WriteProgram(t, guards+"/ssh", []byte("#!/bin/sh\necho 'a script needs an --ssh of its own' >&2; exit 255\n"))
+	path := guards + ":" + filepath.Dir(harness.Program(t)) + ":" + os.Getenv("PATH")
 	testscript.Run(t, testscript.Params{
 		Files: files,
 		Setup: func(e *testscript.Env) error {

@@ -48,7 +48,6 @@ func startJob(t *testing.T, status int, line string, env ...string) (dir, said s
 	cmd := harness.Command(t, strings.Fields(line)...)
 	cmd.Dir, cmd.Stderr = dir, nil
 	cmd.Env = slices.Concat(cmd.Environ(), harness.Lenient, []string{"HOST=", "HALORUN_SSH=./login", "HALORUN_REMOTE_PATH=" + harness.Program(t)}, env)
-	cmd.Env = append(cmd.Env, harness.AwaitHosts+"=")
 	out, _ := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() != status {
 		t.Errorf("%s: %v: %s", line, cmd.ProcessState, out)

@@ -45,6 +45,7 @@ func TestClusterScaling(t *testing.T) {
 
 	// The hosts of one run do not join the next, although its job lasts long enough for that.
 	l.Write(l.Shared("job.yaml"), []byte("input: /tmp/in.ppm\noutput: /tmp/out.ppm\nops: ['exec:command=sleep 1; cat']\n"), 0o644)
+	l.AwaitHosts = true // the ranks are counted
 	measured := l.Halorun("h1", "bench", "scaling", "--host", "h1,h2", "--repeat", "1", "--json", "--out", l.Shared("scaling"), "--job", l.Shared("job.yaml"))
 	study, err := parseStudy(measured.Stdout)
 	if err != nil || len(study.Points) != 2 {

@@ -43,6 +43,7 @@ type kindLab struct {
 
 func newKindLab(t *testing.T) *kindLab {
 	l := &kindLab{Lab: harness.NewInstalledLab(t, len(kindHosts))}
+	l.AwaitHosts = true // the work and traffic of each rank are counted
 	harness.ShareProgram(t, harness.Built(t)+"-codec", l.Exe+"-codec")
 	l.Write(l.Shared("noise.ppm"), harness.Image(kindWidth, kindHeight, 3), 0o644)
 	if err := os.CopyFS(l.Shared("data"), os.DirFS("../kinds/testdata")); err != nil {

@@ -31,6 +31,7 @@ func TestClusterReader(t *testing.T) {
 	if e.Status != control.StatusStart || !strings.Contains(line, "h2") || !strings.Contains(line, "only_here") {
 		t.Errorf("without the library: %+v", e)
 	}
+	l.AwaitHosts = true // the rank on h2 must get rows
 	e = l.Halorun("h1", run("@/tmp/r.py", "/tmp/in.bin")...)
 	if e.Status != 0 || !strings.Contains(e.Stderr, "reader @r.py names no files") {
 		t.Errorf("with a file that only the head has: %+v", e)

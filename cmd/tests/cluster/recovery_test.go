@@ -32,6 +32,7 @@ type recoveryLab struct {
 
 func newRecoveryLab(t *testing.T, hosts int) *recoveryLab {
 	l := &recoveryLab{Lab: harness.NewInstalledLab(t, hosts)}
+	l.AwaitHosts = true // ranks and their tiles are counted
 	l.Write(l.Shared("in.ppm"), harness.Image(600, 600, 3), 0o644)
 	l.Must("h1", append([]string{"run", "-n", "1", "--checkpoint", "off", l.Shared("in.ppm"), l.Shared("want.ppm")}, recoveryOps...)...)
 	l.want = l.Read("h1", l.Shared("want.ppm"))

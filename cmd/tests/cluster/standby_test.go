@@ -154,6 +154,7 @@ func TestResumeWithoutTheRecord(t *testing.T) {
 	g.PowerOff("h1")
 	g.MustBeClean("h2", "h3")
 	g.Write(g.Shared("open"), nil, 0o644)
+	g.AwaitHosts = true // each host needs a rank, which removes its old ledger
 	if e := g.HalorunWith(harness.Lenient, "h2", append(g.args, "--resume", "--host", "h2,h3")...); e.Status != 0 || strings.Count(e.Stderr, "--checkpoint-dir") != 1 {
 		t.Errorf("%+v", e)
 	}

@@ -25,6 +25,8 @@ type Lab struct {
 	*testcluster.Cluster
 	T   testing.TB
 	Exe string
+	// AwaitHosts makes jobs begin only with all hosts. It is for tests that count ranks, or their work.
+	AwaitHosts bool
 }
 
 // NewLab returns a cluster whose hosts lack the program. Each job that sends it spends a second on compressing it.
@@ -65,7 +67,7 @@ func (l *Lab) Install(host string) string {
 }
 
 // At returns the same cluster for a subtest.
-func (l *Lab) At(t *testing.T) *Lab { return &Lab{l.Cluster, t, l.Exe} }
+func (l *Lab) At(t *testing.T) *Lab { return &Lab{l.Cluster, t, l.Exe, l.AwaitHosts} }
 
 func (l *Lab) Write(path string, b []byte, perm os.FileMode) {
 	l.T.Helper()
@@ -84,9 +86,6 @@ type Ended struct {
 	Took           time.Duration
 }
 
-// AwaitHosts is a variable that makes a job begin only with all hosts, so that each gets work.
-const AwaitHosts = "HALORUN_TEST_AWAIT_HOSTS"
-
 // Lenient keeps a job from giving up hosts that are only slow. Flags override it.
 var Lenient = []string{"HALORUN_LAUNCH_TIMEOUT=1m", "HALORUN_HEARTBEAT_TIMEOUT=1m"}
 
@@ -100,8 +99,8 @@ func (l *Lab) HalorunWith(env []string, host string, args ...string) Ended {
 	l.T.Helper()
 	var out, errs bytes.Buffer
 	cmd := l.Command(host, "timeout", append([]string{"--foreground", "-k", "1", fmt.Sprint(HangTime.Seconds()), l.Exe}, args...)...)
-	if _, isTest := l.T.(*testing.T); isTest {
-		cmd.Env = append(cmd.Env, AwaitHosts+"=1")
+	if l.AwaitHosts {
+		cmd.Env = append(cmd.Env, "HALORUN_TEST_AWAIT_HOSTS=1")
 	}
 	cmd.Env = slices.Concat(cmd.Env, []string{Unhurried}, env)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &errs, Patience

@@ -34,7 +34,6 @@ func Run(m *testing.M) int {
 	name, value, _ := strings.Cut(Unhurried, "=")
 	os.Setenv(name, value)
 	os.Setenv("HALORUN_TEST_CORES", "1")
-	os.Setenv(AwaitHosts, "1")
 
 	// The tests often wait for real processes, so more of them run than there are processors. The
 	// command line is parsed after this, so -parallel still works.

@@ -14,10 +14,14 @@ WAITING = -p $$(($$(nproc) + 1))
 
 # The checks that only compute use the time in which the others wait. Their output follows at the end.
 COMPUTING := lint check-darwin test-processors
-check: tools build ## install tools, and run all linters and tests
-	@log=$$(mktemp); nice -n 19 $(MAKE) -o build $(COMPUTING) >$$log 2>&1 & \
-		$(MAKE) -o build $(filter-out $(COMPUTING),$(CHECKS)); status=$$?; \
+check: tools build ## install tools, run all linters and tests, and print the time of each part
+	@log=$$(mktemp); nice -n 19 $(MAKE) $(addprefix timed-,$(COMPUTING)) >$$log 2>&1 & \
+		$(MAKE) $(addprefix timed-,$(filter-out $(COMPUTING),$(CHECKS))); status=$$?; \
 		wait $$! || status=$$?; cat $$log; rm $$log; exit $$status
+
+timed-%:
+	@began=$$(date +%s); $(MAKE) --no-print-directory -o build -o tools $*; status=$$?; \
+		echo "$* took $$(($$(date +%s) - began)) s"; exit $$status
 
 tools: ## install the Debian packages that tests need; without root, name them
 	@.ci/tools tests

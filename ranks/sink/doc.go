@@ -38,6 +38,7 @@
 // lost host are harmless, however late they arrive.
 //
 // A sink outlasts epochs. After any call has failed, Open may follow in a later epoch, and reports what is left.
+// But if the failure may have left a gap in the draft, Open returns that error again.
 //
 // A member keeps a tile or a piece until OUTPUT has it, or until another member has taken it over.
 //

@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"errors"
 
 	"golang.org/x/sys/unix"
@@ -18,6 +19,13 @@ type File struct {
 	Path    string
 	Stream  bool // it takes bytes only in order, and only from the head
 	Private bool // only this process writes, and the draft may vanish with it
+}
+
+// spoil takes the result of a step that cannot be repeated, and returns it. The end of an epoch may
+// hide its error, so all later calls of Open fail, too.
+func (m *member) spoil(err error) error {
+	m.spoiled = cmp.Or(m.spoiled, err)
+	return err
 }
 
 // open opens the draft for writing, unless it is open.
@@ -43,7 +51,7 @@ func (m *member) begin() error {
 	if err := m.open(); err != nil || m.File.Stream {
 		return err
 	}
-	return m.File.failure(m.file.Reset(m.Life))
+	return m.spoil(m.File.failure(m.file.Reset(m.Life)))
 }
 
 // end closes the draft, and syncs it first if the job requires that.
@@ -54,7 +62,7 @@ func (m *member) end() error {
 	defer m.Meter.Time(meter.Write)()
 	file := m.file
 	m.file = nil
-	return m.File.failure(errors.Join(m.durable(file), file.Close()))
+	return m.spoil(m.File.failure(errors.Join(m.durable(file), file.Close())))
 }
 
 func (m *member) durable(file storage.Writer) error {

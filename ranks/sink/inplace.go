@@ -46,7 +46,7 @@ func (s *inPlace) Open(ctx context.Context, g *group.Group, resumed bool) (o pla
 	s.group = g
 	if s.file != nil {
 		if err := s.site.flush(); err != nil {
-			return o, s.File.failure(err)
+			return o, s.spoil(s.File.failure(err))
 		}
 	}
 	o, placed, err := s.survey(ctx, g, resumed)

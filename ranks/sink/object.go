@@ -115,12 +115,21 @@ func (p *toObject) content(run upload.Run, f *raster.Frame) storage.Content {
 	return joined(all)
 }
 
+// pause also forgets the member's pieces, which it may give away.
+func (p *toObject) pause(ctx context.Context) error {
+	err := p.uploads.pause(ctx)
+	if err == nil && len(p.added) > 0 {
+		p.early, p.added = upload.NewEarly(p.layout, nil), make(map[int]bool)
+	}
+	return err
+}
+
 func (p *toObject) settle(ctx context.Context, _ []int) error {
 	defer p.Meter.Time(meter.Write)()
 	if err := p.group.Barrier(ctx); err != nil { // early parts go on until the last member is ready
 		return err
 	}
-	return p.pause(ctx)
+	return p.uploads.pause(ctx)
 }
 
 func (p *toObject) place(ctx context.Context, all []piece) (err error) {

@@ -16,6 +16,7 @@ type order struct {
 	early  map[int]kernels.Rows // by first row
 	spill  *scratch.Spill       // has their segments
 	buffer []byte
+	err    error // of put, which all later calls return
 
 	ahead   int           // by how many rows a tile may be early
 	waiting []waitingTile // from top to bottom
@@ -49,14 +50,19 @@ func (o *order) admit() {
 }
 
 // put writes a segment and the early ones that follow it, or keeps a copy if it is early itself.
-func (o *order) put(rows kernels.Rows, segment []byte, write func(kernels.Rows, []byte) error) error {
+func (o *order) put(rows kernels.Rows, segment []byte, write func(kernels.Rows, []byte) error) (err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.err != nil {
+		return o.err
+	}
+	defer func() { o.err = err }()
+
 	if rows.Lo != o.next {
 		o.early[rows.Lo] = rows
 		return o.spill.Put(rows.Lo, segment)
 	}
-	err := write(rows, segment)
+	err = write(rows, segment)
 	for o.next = rows.Hi; err == nil && o.early[o.next].Len() > 0; o.next = rows.Hi {
 		rows = o.early[o.next]
 		if o.buffer, err = o.spill.Read(o.buffer[:0], rows.Lo, 0); err == nil {

@@ -190,5 +190,5 @@ func (p *toStream) gather(ctx context.Context, all []piece, take func(at int64, 
 func (p *toStream) append(at int64, b []byte) error {
 	sent := p.sent
 	p.sent = max(sent, at+int64(len(b)))
-	return p.watched().WriteAt(p.Life, sent, b[min(sent-at, int64(len(b))):])
+	return p.spoil(p.watched().WriteAt(p.Life, sent, b[min(sent-at, int64(len(b))):]))
 }

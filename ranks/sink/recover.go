@@ -35,7 +35,7 @@ func (s *segments) recover(ctx context.Context, o *plan.Output) error {
 	}
 	err = s.replay(records)
 	o.Done = rowset.Union(o.Done, s.written)
-	return s.File.failure(err)
+	return s.spoil(s.File.failure(err))
 }
 
 // replay gives the writer the segments of the draft, up to the first one that is missing or

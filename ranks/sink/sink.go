@@ -119,6 +119,7 @@ type member struct {
 	sharable bool           // file keeps the bytes of other hosts
 	group    *group.Group   // of the present epoch
 	plan     plan.Plan
+	spoiled  error // see spoil
 
 	// An OUTPUT that is not written in place is finished only once.
 	finished bool // this member has finished it, as the head

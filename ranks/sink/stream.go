@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"math"
 
@@ -51,7 +52,7 @@ func (s *stream) writeHeader() error {
 	}
 	defer s.Meter.Time(meter.Write)()
 	s.writer = raster.NewWriter(s.Life, s.file, s.Output, s.File.Stream)
-	return s.File.failure(s.writer.Begin())
+	return s.spoil(s.File.failure(s.writer.Begin()))
 }
 
 // Write implements Sink.
@@ -92,7 +93,7 @@ func (s *stream) Write(ctx context.Context, start Threads) error {
 	})
 	err := g.Wait()
 	s.keep(out.unsent()) // the epoch may end before the head has written them
-	return err
+	return cmp.Or(s.spoil(s.File.failure(s.order.err)), err)
 }
 
 // feed is the way of a thread's tiles to the head.

@@ -103,6 +103,9 @@ func (v *inventory) remainder(claims []itemClaim, complete bool) remainder {
 // survey sets todo and complete by the items that any member has, or finds in the ledger. It returns the planes whose
 // tables are among them.
 func (s *levels) survey(ctx context.Context, resumed bool) (tables rowset.Set, err error) {
+	if s.spoiled != nil {
+		return nil, s.spoiled
+	}
 	if !resumed {
 		s.todo = s.cascade.Missing(nil)
 		return nil, nil

@@ -74,6 +74,9 @@ func (t *tiles) claim() claim {
 // only the head gets these rows. placed lists the tiles that, according to the ledger, were written
 // in place; the caller must check them against the draft.
 func (t *tiles) survey(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, placed []checkpoint.Placed, err error) {
+	if t.spoiled != nil {
+		return o, nil, t.spoiled
+	}
 	apart := g.IsHead() && t.worksApart(g.Ranks, g.Spread())
 	if t.hasParts() {
 		if err := group.Broadcast(ctx, g, &apart); err != nil {

@@ -36,6 +36,9 @@ type video struct {
 	turns *semaphore.Weighted // of the encoders that the head runs for others
 }
 
+// Tests replace these functions, which start PyAV or ffmpeg.
+var findEncoder, hostEncoder = worker.FindEncoder, raster.Output.Encodes
+
 func newVideo(m *member) *video {
 	s := &video{levels: newLevels(m)}
 	s.to = filePlacer(m, s)
@@ -44,7 +47,7 @@ func newVideo(m *member) *video {
 
 // Open implements Sink.
 func (s *video) Open(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, _ error) {
-	own, err := worker.FindEncoder(ctx, s.Output.Python)
+	own, err := findEncoder(ctx, s.Output.Python)
 	if err != nil && g.IsHead() {
 		return o, err
 	}
@@ -201,7 +204,7 @@ func (s *video) encodeKept(ctx context.Context, segments []kernels.Rows) error {
 	for _, frames := range segments {
 		g.Go(func() error {
 			defer s.Meter.Time(meter.Write)()
-			return (&raster.FrameEncoder{Cascade: s.cascade, Begin: s.Output.Encodes(ctx)}).EncodeKept(frames)
+			return (&raster.FrameEncoder{Cascade: s.cascade, Begin: hostEncoder(s.Output, ctx)}).EncodeKept(frames)
 		})
 	}
 	err := g.Wait()

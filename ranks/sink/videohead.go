@@ -32,7 +32,7 @@ func (s *video) withEncoders(ctx context.Context, work func(context.Context, []r
 	s.turns = semaphore.NewWeighted(max(1, available/2/int64(bytesPerPixel*s.Output.Width*s.Output.Height)))
 
 	g, ctx := errgroup.WithContext(ctx)
-	encoders, begin := make([]raster.FrameEncoder, s.plan.Threads), s.Output.Encodes(ctx)
+	encoders, begin := make([]raster.FrameEncoder, s.plan.Threads), hostEncoder(s.Output, ctx)
 	var toHead []headSegment
 	for thread := range encoders {
 		tag := s.group.Tag()
@@ -59,7 +59,7 @@ func (s *video) withEncoders(ctx context.Context, work func(context.Context, []r
 
 // encodeFor encodes the segments of another member's thread.
 func (s *video) encodeFor(ctx context.Context, member int, tag comm.Tag) error {
-	begin := s.Output.Encodes(ctx)
+	begin := hostEncoder(s.Output, ctx)
 	for {
 		b, err := s.group.RecvBytes(ctx, member, tag, math.MaxInt)
 		if err != nil || len(b) == 0 {

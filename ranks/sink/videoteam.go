@@ -106,7 +106,7 @@ func (s *video) encodeTeam(ctx context.Context, t team, tags []comm.Tag) error {
 		}
 		defer s.turns.Release(1)
 	}
-	encoder := raster.FrameEncoder{Cascade: s.cascade, Begin: s.Output.Encodes(ctx)}
+	encoder := raster.FrameEncoder{Cascade: s.cascade, Begin: hostEncoder(s.Output, ctx)}
 	rows := rowbuf.New(s.Output.Height, s.Output.Width*s.Output.PixelBytes())
 	for i, thread := range t.threads {
 		if _, err := s.group.Recv(ctx, thread/len(tags), tags[thread%len(tags)], rowbuf.Join(rows)); err != nil {

@@ -41,7 +41,10 @@ func (o Order) apply(r *Roster) {
 	case len(named) > 0:
 		err = r.add(named[0], o)
 	default:
-		err = r.add(r.hosts.add(o.Host), o)
+		h := r.hosts.add(o.Host)
+		if err = r.add(h, o); err != nil {
+			r.hosts.all = r.hosts.all[:h.id] // or it would get lost ranks
+		}
 	}
 	if err != nil {
 		r.do(Answer{o.Ticket, err})
@@ -189,6 +192,9 @@ func (r *Roster) refuse(h *host, err error) {
 		r.failure = cmp.Or(r.failure, err)
 	}
 
+	if h.arrival.seats != nil {
+		h.unjoined++
+	}
 	for _, s := range h.arrival.seats {
 		r.drop(s, err)
 		r.rest = rest{owed: true}

@@ -43,7 +43,9 @@ func (b Blame) apply(r *Roster) {
 	}
 }
 
-func (r *Roster) hasSpare() bool { return slices.ContainsFunc(r.hosts.all, r.isWaiting) }
+func (r *Roster) hasSpare() bool {
+	return slices.ContainsFunc(r.hosts.all, func(h *host) bool { return r.isWaiting(h) && h.mayJoin() })
+}
 
 // hasOtherHost reports whether a rank on another machine than that of m stays or arrives.
 func (r *Roster) hasOtherHost(m *member) bool {

@@ -55,7 +55,7 @@ func (r *Roster) takeOver() {
 func (r *Roster) callSpare() *host {
 	unreached := filter(r.hosts.all, func(h *host) bool { return !h.running })
 	for _, h := range slices.Concat(r.hosts.running, unreached) {
-		if h.spare && !h.barred && r.add(h, Order{Host: h.Host}) == nil {
+		if h.spare && !h.barred && h.mayJoin() && r.add(h, Order{Host: h.Host}) == nil {
 			return h
 		}
 	}

@@ -21,6 +21,10 @@ func (r *Roster) isWaiting(h *host) bool {
 	return h.spare && !h.barred && !h.reaching && h.arrival == nil && h.departure == nil && r.seats.load()[h] == 0
 }
 
+// mayJoin reports whether a spare is worth calling. A refused spare keeps its agent, and would
+// otherwise be called without end.
+func (h *host) mayJoin() bool { return h.unjoined < 2 }
+
 func (in BadSpare) apply(r *Roster) {
 	h := r.hosts.all[in.Host]
 	if r.isDecided() || !r.isWaiting(h) {

@@ -65,13 +65,15 @@ func parseJob(t *testing.T, settings string) plan.Job {
 	t.Helper()
 	j, shape, ops := plan.Job{Ranks: 1, Threads: 1}, kernels.Shape{Channels: 3}, []string{}
 	idle, most, blind, held := 0, math.MaxInt, []int{}, [][4]int{}
+	var skipped []int
 	numbers := map[string]*int{
 		"ranks": &j.Ranks, "lanes": &j.Threads, "leaving": &j.Leaving, "idle-head": &idle, "tile-rows": &j.TileRows, "shrink": &j.Shrink,
 		"most-rows": &most, "for-table": &j.ForTable, "input-chunks": &j.Input.Chunks.Height,
-		"segment": &j.Output.Segment, "output-chunks": &j.Output.ChunkHeight,
+		"segment": &j.Output.Segment, "output-chunks": &j.Output.ChunkHeight, "first": &j.First, "ahead-bytes": &j.Input.AheadBytes,
 	}
 	switches := map[string]*bool{
 		"spread": &j.Spread, "input-stream": &j.Input.Sequential, "fetched": &j.Input.Fetched, "output-stream": &j.Output.Sequential,
+		"again": &j.Input.Again, "costly": &j.Costly,
 	}
 	for _, field := range strings.Fields(settings) {
 		name, value, _ := strings.Cut(field, "=")
@@ -88,6 +90,10 @@ func parseJob(t *testing.T, settings string) plan.Job {
 			ops = append(ops, value)
 		case name == "weights":
 			err = json.Unmarshal([]byte("["+value+"]"), &j.Weights)
+		case name == "turns":
+			err = json.Unmarshal([]byte("["+value+"]"), &j.Input.Turns)
+		case name == "skipped":
+			err = json.Unmarshal([]byte("["+value+"]"), &skipped)
 		case name == "lack-input":
 			err = json.Unmarshal([]byte("["+value+"]"), &blind)
 		case name == "done":
@@ -107,6 +113,13 @@ func parseJob(t *testing.T, settings string) plan.Job {
 	for _, m := range blind {
 		j.Input.Readers[m] = false
 	}
+	if skipped != nil {
+		g := j.Stages[0].Grid()
+		g.Skipped = make([]bool, g.BlocksIn(kernels.Rows{Hi: g.Out.Height}).Hi)
+		for _, block := range skipped {
+			g.Skipped[block] = true
+		}
+	}
 	for _, h := range held {
 		hold(&j, h[0], h[1], kernels.Rows{Lo: h[2], Hi: h[3]})
 	}
@@ -116,13 +129,7 @@ func parseJob(t *testing.T, settings string) plan.Job {
 // complete gives a job its stages, and members that can all read INPUT and hold nothing.
 func complete(t *testing.T, j *plan.Job, shape kernels.Shape, ops []string, members, mostRows int) {
 	t.Helper()
-	chain, err := kernels.Parse(ops)
-	if err == nil {
-		j.Stages, err = chain.StagesOf(shape, kernels.Pixel{})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	j.Stages = stagesOf(t, shape, ops...)
 	if last := j.Stages[len(j.Stages)-1]; last.Global() != nil {
 		j.Stages = append(j.Stages, kernels.Stage{In: last.Out, Out: last.Out})
 	}
@@ -131,6 +138,27 @@ func complete(t *testing.T, j *plan.Job, shape kernels.Shape, ops []string, memb
 	for range len(j.Stages) - 1 {
 		j.Held = append(j.Held, make([][]kernels.Rows, members))
 	}
+}
+
+// stagesOf also knows "measure" and "survey", which are not operations of a chain.
+func stagesOf(t *testing.T, shape kernels.Shape, ops ...string) []kernels.Stage {
+	t.Helper()
+	switch ops[0] {
+	case "measure":
+		return []kernels.Stage{kernels.MeasuringStage(shape, kernels.Pixel{})}
+	case "survey":
+		return kernels.SurveyStages(shape, kernels.Pixel{})
+	}
+
+	chain, err := kernels.Parse(ops)
+	if err != nil {
+		t.Fatal(err)
+	}
+	stages, err := chain.StagesOf(shape, kernels.Pixel{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return stages
 }
 
 func hold(j *plan.Job, stage, member int, rows kernels.Rows) {

@@ -19,7 +19,7 @@ func checkLaws(t *testing.T, j plan.Job, p plan.Plan) {
 		if last {
 			need = need.Without(p.Done)
 		}
-		if !p.Needs(i) {
+		if !p.Needs(i) || i < j.First {
 			need = nil
 		}
 		var all rowset.Set
@@ -33,6 +33,36 @@ func checkLaws(t *testing.T, j plan.Job, p plan.Plan) {
 		if !slices.Equal(all, need) {
 			t.Fatalf("stage %d of %+v has the rows %v, and needs %v", i, j, all, need)
 		}
+		checkHeld(t, j, p, i)
+	}
+}
+
+// checkHeld checks that members hold and give only rows that they have, and that nobody computes those again.
+func checkHeld(t *testing.T, j plan.Job, p plan.Plan, stage int) {
+	t.Helper()
+	s, claims := p.Stages[stage], j.Output.Held
+	if stage < len(j.Held) {
+		claims = j.Held[stage]
+	}
+
+	for m, claimed := range claims {
+		has, needs := rowset.Union(claimed), rowset.Union(s.HeldBy(m))
+		for _, move := range s.Moves {
+			switch m {
+			case move.To:
+				has = rowset.Union(has, []kernels.Rows{move.Rows})
+			case move.From:
+				needs = rowset.Union(needs, []kernels.Rows{move.Rows})
+			}
+		}
+		if lacks := needs.Without(has); lacks.Len() > 0 {
+			t.Fatalf("in stage %d of %+v, member %d lacks %v:%s", stage, j, m, lacks, show(p))
+		}
+	}
+
+	computed := rowset.Union(s.Runs...)
+	if !j.Stages[stage].Measures() && computed.Without(rowset.Union(claims...)).Len() < computed.Len() {
+		t.Fatalf("stage %d of %+v computes rows again:%s", stage, j, show(p))
 	}
 }
 

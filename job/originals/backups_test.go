@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"halorun/internal/files/filestest"
 )
 
 // contents has the content of each name in a folder.
@@ -157,4 +159,22 @@ func TestReplacementWithoutABackupIsReported(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestBackupIsReportedIfTheOriginalCannotReturn(t *testing.T) {
+	dir, k := folderWith(t, contents{"a": "original"}), new(Keeper)
+	k.Protect(dir + "/a")
+	must(t, os.Remove(dir+"/a"), os.Chmod(dir, 0o500))
+	defer os.Chmod(dir, 0o700)
+	backups, _ := k.Settle()
+	if _, err := os.Stat(dir + "/a~"); (err == nil) != (len(backups) == 1) {
+		t.Errorf("Settle reports %q; the backup: %v", backups, err)
+	}
+}
+
+func TestNameThatAnotherJobHasJustFreedDoesNotMoveTheOriginal(t *testing.T) {
+	dir := folderWith(t, contents{"a": "original", "a~": "original"})
+	filestest.Elsewhere(t, dir+"/a~", func() error { return os.Remove(dir + "/a~") })
+	new(Keeper).Protect(dir + "/a")
+	expectFiles(t, dir, contents{"a": "original", "a.~1~": "original"})
 }

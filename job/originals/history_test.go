@@ -2,12 +2,14 @@ package originals
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/files/filestest"
 	"halorun/internal/platform"
 )
 
@@ -119,5 +121,14 @@ func TestHistoryOutlastsTornWritesAndCompaction(t *testing.T) {
 		if b, _ := os.ReadFile(path); len(b) != c.entriesAfter*entryBytes {
 			t.Errorf("%s: the list has %d bytes", name, len(b))
 		}
+	}
+}
+
+func TestResultInANewFolderOfAnotherHostIsNoted(t *testing.T) {
+	dir, history := folderWith(t, nil), t.TempDir()
+	filestest.Elsewhere(t, dir, func() error { return errors.Join(os.Mkdir(dir+"/new", 0o700), replace(dir+"/new/a", "result")) })
+	finish(history, dir+"/new/a")
+	if !knows(history, dir+"/new/a") {
+		t.Error("the result is unknown")
 	}
 }

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"errors"
 	"io/fs"
 	"math"
 	"os"
@@ -129,4 +130,21 @@ func TestPruneReceiptsSparesOtherFiles(t *testing.T) {
 	create(t, p.Folder("notes"))
 	p.PruneReceipts(t.Context(), time.Now().Add(2*MaxAge))
 	expect(t, "stays", isThere(p.Folder("notes")), true)
+}
+
+func TestLocalDraftsStayUntilUploadsAreAborted(t *testing.T) {
+	p := Place{Root: t.TempDir()}
+	draft := p.Folder(".a.halorun-" + jobID)
+	create(t, draft)
+	expectError(t, "without credentials", p.RemoveDrafts(t.Context(), []string{draft, "s3://pictures/a"}), ErrUploadStays)
+	expect(t, "the local draft stays", isThere(draft), true)
+}
+
+func TestSweepReportsWhyAFileStays(t *testing.T) {
+	dir := t.TempDir()
+	create(t, dir+"/a.seg", dir+"/probe")
+	must(t, os.Chmod(dir, 0o500))
+	defer os.Chmod(dir, 0o700)
+	want := errors.Unwrap(os.Remove(dir + "/probe")) // nil for a privileged user
+	expectError(t, "Sweep", Sweep(dir), want)
 }

@@ -25,6 +25,7 @@ const jobID = "0123abcd"
 
 // ownHome keeps a test away from the user's jobs.
 func ownHome(t *testing.T) {
+	t.Chdir(t.TempDir())
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 }

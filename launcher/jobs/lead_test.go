@@ -1,11 +1,13 @@
 package jobs
 
 import (
+	"context"
 	"os"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"halorun/internal/files/filestest"
 	"halorun/internal/platform"
 	"halorun/internal/storage/lease"
 	"halorun/internal/testutil/testfacts"
@@ -131,4 +133,15 @@ func TestLockOnALocalDiskCountsWithoutALease(t *testing.T) {
 	defer unlock()
 	disk, _ := platform.DiskAt(p.Root)
 	expect(t, "runs", p.Running(t.Context(), []*Job{{ID: jobID, Head: "ab"}})[jobID], !disk.Incoherent)
+}
+
+func TestJobKeepsItsLockIfTheLeaseCannotBeRemoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, j := formerHead{otherBoot: true, otherHost: true, locks: true}.leave(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		filestest.Elsewhere(t, c.address()+"/lock", func() error { cancel(); return nil })
+		c.Place.Depose(ctx, j)
+		expectError(t, "Remove", c.Place.Remove(t.Context(), j.ID), ErrRuns)
+	})
 }

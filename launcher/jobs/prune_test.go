@@ -39,3 +39,18 @@ func TestOnlyAFullDiskRemovesRecentJobs(t *testing.T) {
 		}
 	}
 }
+
+func TestFullDiskSparesFreshJobsAndPassesOverRunningOnes(t *testing.T) {
+	root, now := t.TempDir(), time.Now()
+	for id, age := range map[string]time.Duration{"00000001": 3 * time.Hour, "00000002": 2 * time.Hour, "00000003": time.Minute} {
+		segment, then := filepath.Join(root, id, "a.seg"), now.Add(-age)
+		create(t, segment)
+		must(t, os.Truncate(segment, 1000), os.Chtimes(segment, then, then), os.Chtimes(filepath.Dir(segment), then, then))
+	}
+	var tried []string
+	pruneFolders(root, "", now, 0, 3000, func(id, _ string) bool {
+		tried = append(tried, id)
+		return false
+	})
+	expect(t, "tried", tried, []string{"00000001", "00000002"})
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io/fs"
 	"log/slog"
+	"os"
 	"testing"
 	"time"
 
@@ -18,13 +19,13 @@ type standby struct {
 	done   chan struct{}
 }
 
-// standBy waits for up to a minute.
+// standBy waits for up to 20 periods.
 func standBy(t *testing.T, c Candidate) *standby {
 	s := &standby{done: make(chan struct{})}
 	pass(lease.Period / 7) // so that it never reads at the moment of a renewal
 	go func() {
 		defer close(s.done)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute+1)
+		ctx, cancel := context.WithTimeout(t.Context(), 20*lease.Period+1)
 		defer cancel()
 		s.head, s.outcome, s.err = c.StandBy(ctx, func(level slog.Level, _ string) { s.levels = append(s.levels, level) })
 	}()
@@ -170,4 +171,20 @@ func TestWhoInheritsTheMachinesOfAHead(t *testing.T) {
 			expect(t, "time", time.Since(began), c.periods*lease.Period)
 		})
 	}
+}
+
+func TestHeadThatHasLeftSendsNoRequests(t *testing.T) {
+	inStore(t, "leave", func(t *testing.T, d direct) {
+		c := candidate(d.place(), "head")
+		c.Grows = true
+		h := become(t, c.Seize)
+		entries, _ := os.ReadDir(".")
+		expect(t, "local files", len(entries), 0)
+
+		h.Leave(nil)
+		before := d.server.Counts()
+		h.Leave(&Outcome{})
+		pass(time.Minute)
+		expect(t, "requests", d.server.Counts(), before)
+	})
 }

@@ -110,7 +110,9 @@ func TestItemsAreAdoptedOnRequestAndOnce(t *testing.T) {
 }
 
 func TestNamesOfItems(t *testing.T) {
-	for name, valid := range map[string]bool{"a-m0.item_1_0_1_9_0.seg": true, "a-m0.item_1_0_1_9.seg": true, "a-m0.item_1_0_1.seg": false} {
+	for name, valid := range map[string]bool{
+		"a-m0.item_1_0_1_9_0.seg": true, "a-m0.item_1_0_1_9.seg": true, "a-m0.item_1_0_1.seg": false,
+	} {
 		l := start(t, Options{Mode: All, Dir: t.TempDir()}, 0)
 		_, err := l.itemFile(name).Write(smallTable("fragment").Pages())
 		must(t, err)

@@ -132,3 +132,10 @@ func TestLoadFailsIfAMemberIsLost(t *testing.T) {
 		})
 	}
 }
+
+func TestWriterOfAFile(t *testing.T) {
+	l := start(t, Options{Mode: All, Name: "a1"}, 0)
+	for name, want := range map[string]int{"a1-m7.0001.seg": 7, "a12-m7.0001.seg": -1, "b-m7.0001.seg": -1, "-m7.0001.seg": -1} {
+		expect(t, name, l.writerOf(name), want)
+	}
+}

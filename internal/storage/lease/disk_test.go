@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"halorun/internal/files/filestest"
 	"halorun/internal/storage"
@@ -102,4 +103,22 @@ func TestInterruptedRemovalFromADiskFails(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	expectError(t, "Remove", Disk{}.Remove(ctx, dir+Suffix), context.Canceled)
+}
+
+func TestReleaseOnADiskRemovesTheWitness(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, err := Take(t.Context(), Disk{}, t.TempDir(), storage.LockOptions{Initial: []byte("1"), Patient: true})
+		must(t, err)
+		must(t, l.Release())
+		_, err = os.Stat(l.witness())
+		expectError(t, "witness", err, fs.ErrNotExist)
+	})
+}
+
+func TestUnreadableLeaseIsNotTakenForATornOne(t *testing.T) {
+	dir := t.TempDir()
+	must(t, os.WriteFile(dir+"/1", []byte(encode(State{})), 0))
+	_, denied := os.ReadFile(dir + "/1") // nil for a privileged user
+	_, err := Read(t.Context(), Disk{}, dir)
+	expectError(t, "Read", err, errors.Unwrap(denied))
 }

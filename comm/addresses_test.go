@@ -21,7 +21,7 @@ func TestParsePortRange(t *testing.T) {
 			t.Errorf("%q: %v, %v", text, got, err)
 		}
 	}
-	for _, text := range []string{"", "-", "0", "0-5", "5-4", "1-65536", "a", "1-", "-1", "+1", "1-2-3", " 1"} {
+	for _, text := range []string{"", "-", "0", "0-5", "5-4", "1-65536", "65536-65535", "a", "1-", "-1", "+1", "1-2-3", " 1"} {
 		if got, err := ParsePortRange(text); err == nil {
 			t.Errorf("%q: %v", text, got)
 		}

@@ -229,3 +229,28 @@ func TestAllgatherNoticesAnotherType(t *testing.T) {
 		}
 	})
 }
+
+func TestFailedAlltoallLeavesNoReceive(t *testing.T) {
+	onNetwork(t, 3, func(t *testing.T, n *fakeNet) {
+		w, leave := n.join(t)
+		defer leave()
+		w[2].Close()
+		began := time.Now()
+		if _, err := callCollective(t.Context(), w[0], "Alltoall", 3); !errors.Is(err, comm.ErrGoodbye) || time.Since(began) > 0 {
+			t.Errorf("%v after %v", err, time.Since(began))
+		}
+	})
+}
+
+// In a long Allreduce, only the last rank's share differs.
+func TestAllreduceSpreadsNoIncompleteShare(t *testing.T) {
+	onNetwork(t, 4, func(t *testing.T, n *fakeNet) {
+		errs := commtest.Each(4, n.options(), func(ctx context.Context, w *comm.World) error {
+			_, err := callCollective(ctx, w, "long Allreduce", []int{4, 5, 5, 5}[w.Rank()])
+			return err
+		})
+		if slices.Contains(errs, nil) {
+			t.Error(errs)
+		}
+	})
+}

@@ -158,3 +158,32 @@ func TestLateConnectionIsClosed(t *testing.T) {
 		})
 	}
 }
+
+func TestHandshakeThatEndsTooLateDoesNotCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := testWorld(t, Config{Size: 3})
+		r := &reception{world: w, conns: make([]Link, 3), missing: 2}
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		id := identity{rank: 1, size: 3}
+		isAdmitted(t.Context(), w, id, func(_ context.Context, l Link) { r.admit(ended, slowToClose{l}) })
+		if !isAdmitted(t.Context(), w, id, r.admit) {
+			t.Error("the rank cannot try again")
+		}
+	})
+}
+
+type slowToClose struct{ Link }
+
+func (slowToClose) Close() error { return nil }
+
+func TestRejectedPeerNeverReachesTLS(t *testing.T) {
+	w := testWorld(t, Config{Rank: 1, Size: 3, Hosts: []string{"a", "b", "c"}})
+	r := &reception{world: w, conns: make([]Link, 3), missing: 1}
+	joining, probing := newScripted(make([]byte, 999)), newScripted(make([]byte, 999))
+	r.admit(t.Context(), joining)
+	w.serveProbe(t.Context(), t.Context(), probing)
+	if joining.read > helloSize || probing.read > helloSize {
+		t.Errorf("Join has read %d bytes, Probe %d", joining.read, probing.read)
+	}
+}

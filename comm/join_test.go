@@ -297,6 +297,9 @@ func TestJoinConfig(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if w.Transport() != "tcp" {
+		t.Errorf("the default transport is %s", w.Transport())
+	}
 	if err := w.Close(); err != nil {
 		t.Error(err)
 	}

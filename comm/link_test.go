@@ -1,6 +1,12 @@
 package comm
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+
+	"halorun/internal/testutil/testfacts"
+)
 
 func TestSending(t *testing.T) {
 	runScripts(t, map[string]string{
@@ -364,5 +370,16 @@ func TestPeers(t *testing.T) {
 			peers? -> call [send] early []
 			hangup -> a lost
 			peers?`,
+	})
+}
+
+func TestAllgatherRejectsAHugePart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, "goroutine")
+		s.world.cfg.EagerLimit = 8
+		s.play(fmt.Sprintf("peer eager tag=%d %s", collectiveTag|Tag(allgather)<<24|1, Bytes([]uint64{1 << 60})))
+		if _, err := s.world.Allgather(t.Context(), nil); !testfacts.States(err, fmt.Sprint(maxGather)) {
+			t.Error(err)
+		}
 	})
 }

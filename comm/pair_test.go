@@ -120,3 +120,42 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 		})
 	}
 }
+
+func TestDialStopsAtTheFirstAddressThatWorks(t *testing.T) {
+	onNetwork(t, 2, func(t *testing.T, n *fakeNet) {
+		addr, _ := acceptAll(t, n)
+		l, err := testPair.Dial(t.Context(), n.hosts[1].tcp(), addr+",nowhere")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer l.Close()
+		if dials := n.hosts[1].count("dial"); dials != 1 {
+			t.Errorf("%d dials", dials)
+		}
+	})
+}
+
+// shared is a Transport whose links may wait behind other links.
+type shared struct{ comm.Transport }
+
+type sharedLink struct{ comm.Link }
+
+func (sharedLink) SharesStream() {}
+
+func (s shared) Dial(ctx context.Context, addr string) (comm.Link, error) {
+	l, err := s.Transport.Dial(ctx, addr)
+	return sharedLink{l}, err
+}
+
+func TestSharedLinkHasMoreTimeForItsHandshake(t *testing.T) {
+	onNetwork(t, 2, func(t *testing.T, n *fakeNet) {
+		ln := listenOn(t, n.hosts[0])
+		defer ln.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		_, err := testPair.Dial(ctx, shared{n.hosts[1].tcp()}, ln.Addr())
+		if dials := n.hosts[1].count("dial"); err == nil || dials != 1 {
+			t.Errorf("%v after %d dials", err, dials)
+		}
+	})
+}

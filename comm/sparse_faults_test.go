@@ -144,3 +144,23 @@ func TestHubHearsGoodbyeLast(t *testing.T) {
 		time.Sleep(time.Minute) // in fake time
 	})
 }
+
+func TestTreeCallsNeedNoFurtherLinks(t *testing.T) {
+	onNetwork(t, 8, func(t *testing.T, n *fakeNet) {
+		worlds, leave := n.join(t, sparse)
+		defer leave()
+		for _, h := range n.hosts {
+			h.fail("dial", always, syscall.EHOSTUNREACH)
+		}
+		errs := onAllRanks(worlds, func(w *comm.World) error {
+			_, err := callCollective(t.Context(), w, "long Allreduce", 1)
+			return errors.Join(err, w.Barrier(t.Context()), w.Bcast(t.Context(), 5, nil))
+		})
+		if err := errors.Join(errs...); err != nil {
+			t.Error(err)
+		}
+		if peers := worlds[0].Peers(); len(peers) != 7 {
+			t.Errorf("the hub has the peers %+v", peers)
+		}
+	})
+}

@@ -299,3 +299,12 @@ func TestBindingWithCores(t *testing.T) {
 		t.Errorf("%+v, %v", hosts, err)
 	}
 }
+
+func TestPlaceStopsWithinARound(t *testing.T) {
+	hosts := []Host{{Slots: 1}, {Slots: 1}, {Slots: 1}}
+	for by, want := range map[MapBy][]int{BySlot: {0, 0, 1, 2}, ByNode: {0, 1, 2, 0}} {
+		if got, err := Place(hosts, 4, by, true); err != nil || !slices.Equal(got, want) {
+			t.Errorf("by %s: %v, %v", by, got, err)
+		}
+	}
+}

@@ -23,7 +23,7 @@ func TestLineHasTheUsualSpelling(t *testing.T) {
 		"a max_slots=2\na":               "a slots=2 max_slots=2",
 		"a\na max_slots=2":               "a slots=2 max_slots=2",
 		"a max_slots=2\na max_slots=2":   "a slots=2 max_slots=2",
-		"[7]":                            "7 slots=1",
+		"[7-7]":                          "7 slots=1",
 	} {
 		hosts, err := Parse(strings.NewReader(text), "f")
 		if err != nil || len(hosts) != 1 || hosts[0].Line() != want {

@@ -90,7 +90,10 @@ func (f fault) in(calls ...string) fault {
 
 // failedCall fails one call of a store or an encoder. The sink must return that error, unless it has another way.
 var failedCall = fault{
-	suits:  func(e event) bool { return e.op != "send" && !strings.HasPrefix(e.op, "step") },
+	suits: func(e event) bool {
+		sameOnAll := e.op == "compute" || e.op == "probe write"
+		return e.op != "send" && !strings.HasPrefix(e.op, "step") && (!sameOnAll || e.process == 0 || !testing.Short())
+	},
 	strike: func(*process) error { return errBroken },
 	check: func(p *process, e event) {
 		j := p.job
@@ -235,4 +238,23 @@ func TestHeadWaitsForAllMembers(t *testing.T) {
 			j.finish()
 		})
 	})
+}
+
+func TestFailedHandOverLosesNothing(t *testing.T) {
+	forKinds(t, func(t *testing.T, s setup) {
+		play(t, s.onHosts("ab").with(withoutMemory), func(j *job) {
+			j.holdTiles()
+			var failed atomic.Bool
+			j.on(0, "scratch", func() error {
+				if failed.Swap(true) {
+					return nil
+				}
+				return errBroken
+			})
+			j.leaving = 1
+			j.fails(0, "Follow", errBroken)
+			j.finish()
+			j.checkComputedOnce()
+		})
+	}, "rows in a pipe", "segments apart", "pyramid", "folder")
 }

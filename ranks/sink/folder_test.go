@@ -91,3 +91,12 @@ func TestStaleFilesOfEmptyChunksAreRemoved(t *testing.T) {
 		j.fails(0, "Finish", fs.ErrExist)
 	})
 }
+
+func TestNewHeadTakesOverTheFiles(t *testing.T) {
+	play(t, kinds["folder"].onHosts("a").recording(checkpoint.Auto), func(j *job) {
+		j.advance(2)
+		j.replace(0)
+		j.finish()
+		j.checkComputedOnce()
+	})
+}

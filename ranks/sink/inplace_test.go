@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"context"
 	"os"
 	"syscall"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"halorun/internal/rowset"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
+	"halorun/internal/testutil/testfacts"
 	"halorun/ranks/checkpoint"
 )
 
@@ -144,4 +146,20 @@ func TestFailedSyncOfACheckpointFailsTheJob(t *testing.T) {
 			j.fails(0, "Finish", errBroken)
 		})
 	}
+}
+
+// readOnlyFile is a store whose draft refuses all changes.
+type readOnlyFile struct{ local.Store }
+
+func (readOnlyFile) Write(_ context.Context, name string) (storage.Writer, error) {
+	f, err := os.Open(name)
+	return local.Of(f), err
+}
+
+func TestFailedReservationFailsTheJob(t *testing.T) {
+	s := setup{out: imageIn("raw"), hosts: "a"} // it has no header, which would fail, too
+	play(t, s.with(func(c *Config) { c.File.Store, c.Reserve = readOnlyFile{}, true }), func(j *job) {
+		j.equal("the error names OUTPUT", testfacts.States(j.run(allTiles), outputName), true)
+		j.equal("computed rows", j.computed, 0)
+	})
 }

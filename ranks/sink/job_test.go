@@ -113,7 +113,10 @@ func play(t *testing.T, s setup, script func(*job)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		s.threads = cmp.Or(s.threads, 1)
-		j := &job{setup: s, t: t, dir: t.TempDir(), tileRows: 8, events: make(map[event]int)}
+		j := &job{setup: s, t: t, tileRows: 8, events: make(map[event]int)}
+		if s.to == toDisk || s.ledger != checkpoint.Off {
+			j.dir = t.TempDir()
+		}
 		useToyEncoders(t)
 		j.createDraft()
 		for _, host := range []byte(cmp.Or(s.hosts, "abc")) {

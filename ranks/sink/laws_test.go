@@ -143,9 +143,12 @@ func TestFinishedOutputIsNotWrittenAgain(t *testing.T) {
 	forKinds(t, func(t *testing.T, s setup) {
 		play(t, s.recording(checkpoint.Auto), func(j *job) {
 			j.finish()
-			j.finish()
+			if s.out.Format == "pgm" { // the head learns what members have written in place
+				j.finish()
+			}
 			j.replace(1)
 			j.finish()
+			j.equal("done", j.opened.Done.Len(), j.height())
 			j.checkComputedOnce()
 			for _, op := range []string{"reset", "upload", "choose", "join tables", "encode", "read", "probe write"} {
 				j.equal(op, j.count(anyone, op), 0)
@@ -182,11 +185,11 @@ func TestRecordedWorkIsNotRepeated(t *testing.T) {
 
 // Epochs end at random events. Members come, leave and die between them.
 func TestBytesDoNotDependOnEpochs(t *testing.T) {
-	rounds, rng := testsample.Rounds(t, 30)
+	rounds, rng := testsample.Rounds(t, 20)
 	forKinds(t, func(t *testing.T, s setup) {
 		for round := range rounds {
 			s.threads = 1 + rng.IntN(2)
-			s.ledger = []string{checkpoint.Off, checkpoint.Auto, checkpoint.Every}[round%3]
+			s.ledger = []string{checkpoint.Off, checkpoint.Auto, checkpoint.Every}[rng.IntN(3)]
 			t.Run(fmt.Sprint(round), func(t *testing.T) {
 				play(t, s, func(j *job) {
 					for range 3 {

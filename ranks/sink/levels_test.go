@@ -118,3 +118,21 @@ func TestHeadWeighsThePlanes(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyChunksLeaveOutEmptySpace(t *testing.T) {
+	s := setup{out: imageIn("pgm"), sparse: true}
+	if got := Demands(Config{Output: s.out, Occupied: s.occupied}, 1, false); got.Done != nil {
+		t.Errorf("%v is done", got.Done)
+	}
+}
+
+func TestMemberWithUnreadableItemsCannotLeave(t *testing.T) {
+	play(t, kinds["pyramid"].with(withoutMemory), func(j *job) {
+		j.advance(2)
+		j.leaving = 1
+		j.must(lostScratch.strike(j.members[2]))
+		j.fails(2, "Follow", os.ErrClosed)
+		j.replace(2)
+		j.finish()
+	})
+}

@@ -3,6 +3,7 @@ package sink
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -107,4 +108,23 @@ func TestUnitsAreAligned(t *testing.T) {
 			t.Errorf("write %d fails: got %q, success %v", failing, got, whole)
 		}
 	}
+}
+
+func TestUnreadablePiecesAreNotPlaced(t *testing.T) {
+	for _, to := range []destination{toDisk, toPipe, toBucket} {
+		for member := range 3 {
+			play(t, setup{out: imageIn("pyramid"), to: to, config: withoutMemory}, func(j *job) {
+				j.store.least = 1 << 16 // one member collects all pieces
+				j.on(0, "frame", func() error { return lostScratch.strike(j.members[member]) })
+				j.fails(member, "Finish", os.ErrClosed)
+			})
+		}
+	}
+}
+
+func TestManyRanksReportAFailedFrame(t *testing.T) {
+	play(t, kinds["segments apart"].onHosts("aaaaa"), func(j *job) {
+		j.on(0, "frame", broken)
+		j.fails(0, "Finish", errBroken)
+	})
 }

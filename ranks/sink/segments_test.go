@@ -149,3 +149,12 @@ func TestStreamsRecordTilesUnlessTheDraftIsEnough(t *testing.T) {
 		})
 	}
 }
+
+func TestFailedEncodingIsNotRecorded(t *testing.T) {
+	play(t, kinds["segments apart"].recording(checkpoint.Every), func(j *job) {
+		j.on(1, "encode", broken)
+		j.fails(1, "Write", errBroken)
+		j.replace(1)
+		j.finish()
+	})
+}

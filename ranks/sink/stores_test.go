@@ -189,13 +189,14 @@ func (w *diskWriter) Close() error {
 // memoryStore is a pipe, or a bucket with one draft.
 type memoryStore struct {
 	kind  destination
+	least int64 // bytes of a part
 	mu    sync.Mutex
 	files map[string][]byte
 	parts map[storage.Part][]byte
 }
 
 func newMemoryStore(kind destination) *memoryStore {
-	return &memoryStore{kind: kind, files: make(map[string][]byte), parts: make(map[storage.Part][]byte)}
+	return &memoryStore{kind: kind, least: partBytes, files: make(map[string][]byte), parts: make(map[storage.Part][]byte)}
 }
 
 func overwrite(file []byte, at int, b []byte) []byte {
@@ -288,7 +289,7 @@ func (w *memoryWriter) Share() bool { return w.of.does("share") == nil }
 func (w *memoryWriter) Grid() int64 { return partBytes }
 
 func (w *memoryWriter) Limits() storage.Limits {
-	return storage.Limits{Count: 1000, Least: partBytes, Most: 1 << 20, Equal: w.store.kind == toEqualParts}
+	return storage.Limits{Count: 1000, Least: w.store.least, Most: 1 << 20, Equal: w.store.kind == toEqualParts}
 }
 
 func (w *memoryWriter) Parts(context.Context) (all []storage.Part, err error) {

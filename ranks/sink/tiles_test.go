@@ -3,6 +3,7 @@ package sink
 import (
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"halorun/internal/rowset"
@@ -139,4 +140,13 @@ func TestNothingFollowsAFailedWrite(t *testing.T) {
 			t.Errorf("row %d: %v", row, err)
 		}
 	}
+}
+
+func TestTileThatCannotBePutAsideIsRefused(t *testing.T) {
+	readOnly := func(c *Config) { c.Output.Scratch = func() (*os.File, error) { return os.Open(os.DevNull) } }
+	play(t, kinds["rows in a pipe"].with(readOnly), func(j *job) {
+		j.holdTiles()
+		j.leaving = 1
+		j.fails(0, "Follow", syscall.EBADF)
+	})
 }

@@ -1,9 +1,12 @@
 package sink
 
 import (
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"halorun/ranks/checkpoint"
 )
 
 func TestPiecesAreUploadedEarlyAndOnce(t *testing.T) {
@@ -118,4 +121,30 @@ func TestLeavingMemberUploadsNothingThatItGaveAway(t *testing.T) {
 			j.equal("further uploads", j.count(1, "probe write"), 0)
 		})
 	}
+}
+
+func TestUnreadablePieceIsNotAnnounced(t *testing.T) {
+	play(t, setup{out: imageIn("pyramid"), to: toBucket, hosts: "ab", config: withoutMemory}, func(j *job) {
+		j.advance(2)
+		j.leaving = 1
+		j.on(0, "step Write", func() error { return lostScratch.strike(j.members[0]) })
+		j.fails(0, "Write", os.ErrClosed)
+		j.equal("tiles", j.count(0, "compute"), 0)
+	})
+}
+
+func TestNewHeadBeginsAPrivateUploadAgain(t *testing.T) {
+	play(t, kinds["segments in a bucket"].onHosts("a").recording(checkpoint.Auto).with(private), func(j *job) {
+		j.advance(2)
+		j.replace(0)
+		j.finish()
+	})
+}
+
+func TestHeadKeepsItsIncompleteParts(t *testing.T) {
+	play(t, kinds["rows in a bucket"], func(j *job) {
+		j.advance(1)
+		j.finish()
+		j.equal("syncs", j.count(0, "sync"), 0)
+	})
 }

@@ -2,11 +2,14 @@ package sink
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"halorun/kernels"
 	"halorun/ranks/checkpoint"
+	"halorun/ranks/plan"
 )
 
 func runsCode(c *Config) { c.RunsCode = true }
@@ -85,4 +88,44 @@ func TestSlowFramesAreKeptOnlyForALedger(t *testing.T) {
 			j.fails(0, call, errBroken)
 		})
 	}
+}
+
+func TestTeamHasAllFramesOfASegmentAndNothingElse(t *testing.T) {
+	even := []kernels.Rows{{Hi: 16}, {Lo: 32, Hi: 48}}
+	for name, c := range map[string]struct {
+		other []kernels.Rows // the runs of a second thread
+		want  int
+	}{
+		"odd frames":      {[]kernels.Rows{{Lo: 16, Hi: 32}, {Lo: 48, Hi: 64}}, 1},
+		"missing frame":   {[]kernels.Rows{{Lo: 16, Hi: 32}}, 0},
+		"half a frame":    {[]kernels.Rows{{Lo: 16, Hi: 24}, {Lo: 48, Hi: 64}}, 0},
+		"across frames":   {[]kernels.Rows{{Lo: 20, Hi: 36}, {Lo: 48, Hi: 64}}, 0},
+		"further segment": {[]kernels.Rows{{Lo: 16, Hi: 32}, {Lo: 48, Hi: 64}, {Lo: 80, Hi: 96}}, 0},
+	} {
+		s := newVideo(newMember(Config{Output: stackIn("video")}))
+		s.plan.Stages = []plan.Stage{{Runs: [][]kernels.Rows{even, c.other}}}
+		if got := s.teams(); len(got) != c.want {
+			t.Errorf("%s: %v", name, got)
+		}
+		s.Close()
+	}
+}
+
+func TestSlowFrameIsRecordedWhole(t *testing.T) {
+	play(t, setup{out: stackIn("video"), hosts: "a", ledger: checkpoint.Auto, config: runsCode}, func(j *job) {
+		j.tileTime = 3 * time.Millisecond
+		j.advance(2)
+		j.replace(0)
+		j.finish()
+		j.checkComputedOnce()
+	})
+}
+
+func TestDamagedSegmentIsNotJoined(t *testing.T) {
+	play(t, kinds["video by segments"].with(withoutMemory), func(j *job) {
+		j.on(1, "step Finish", func() error { return lostScratch.strike(j.members[1]) })
+		j.fails(1, "Finish", os.ErrClosed)
+		j.equal("the head has begun to join", j.count(0, "step write"), 0)
+		j.equal("bytes in OUTPUT", len(j.written()[""]), 0)
+	})
 }

@@ -45,7 +45,7 @@ func runScripts(t *testing.T, pattern, python string) {
 	}
 	guards := t.TempDir()
 	harness.WriteProgram(t, guards+"/ssh", []byte("#!/bin/sh\necho 'a script needs an --ssh of its own' >&2; exit 255\n"))
-	path := guards + ":" + filepath.Dir(harness.Program(t)) + ":" + os.Getenv("PATH")
+	path := filepath.Dir(harness.Program(t)) + ":" + guards + ":" + os.Getenv("PATH")
 	testscript.Run(t, testscript.Params{
 		Files: files,
 		Setup: func(e *testscript.Env) error {

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
+	"testing/synctest"
 	"time"
 
 	"halorun/hostfiles"
@@ -17,15 +19,18 @@ import (
 	"halorun/launcher/roster"
 )
 
-// cluster is the state of one run of a schedule.
+// cluster is the state of one attempt at a job.
 type cluster struct {
 	schedule
-	dir   string // has all files of the run
-	want  reference
-	hosts []*host
-	fleet *launcher.Fleet
-	began time.Time
-	job   context.Context // ends with the job
+	dir      string // has the disks of all hosts
+	want     reference
+	hosts    []*host
+	fleet    *launcher.Fleet
+	began    time.Time
+	job      context.Context // ends with the job
+	endJob   context.CancelCauseFunc
+	earlier  attempt
+	crashing chan struct{} // a lock, since only one goroutine may call synctest.Wait
 
 	mu      sync.Mutex
 	changed sync.Cond // a fault or a process has ended, or a process continues
@@ -33,6 +38,14 @@ type cluster struct {
 	open    []*socket
 	active  []*fault
 	moments map[string]bool
+
+	synced      snapshot            // of all disks
+	writers     map[string]*proc    // by the name with which their checkpoints begin
+	readable    map[uint32][]record // by epoch: for its next plan
+	latestEpoch uint32
+	ways        map[way]bool
+	broken      error  // a law, while the job ran
+	death       string // the kind of fault of which the head has died
 
 	failure      error         // of the job
 	report       *job.Report   // nil for a server and an SPMD program
@@ -50,24 +63,35 @@ type cluster struct {
 type host struct {
 	number    int
 	name      string
+	disk      string
+	crashed   snapshot // of the disk; nil unless the host must boot
 	down      bool
 	procs     []*proc
 	listeners map[netip.AddrPort]*listener
 	ports     uint16 // used so far
 }
 
-func newCluster(job context.Context, s schedule, dir string, want reference) *cluster {
+func newCluster(ctx context.Context, s schedule, dir string, want reference) *cluster {
 	c := &cluster{
-		schedule: s, dir: dir, want: want, job: job, fleet: launcher.NewFleet(), began: time.Now(), lastChange: time.Now(),
+		schedule: s, dir: dir, want: want, fleet: launcher.NewFleet(), began: time.Now(), lastChange: time.Now(),
 		random: rand.New(rand.NewPCG(s.Seed, 1)), moments: make(map[string]bool), lastFault: time.Now(),
+		crashing: make(chan struct{}, 1), synced: readAll(dir), writers: make(map[string]*proc), readable: make(map[uint32][]record),
+		ways: make(map[way]bool),
 	}
+	c.job, c.endJob = context.WithCancelCause(ctx)
 	c.changed.L = &c.mu
 	for n := range s.Hosts + 1 {
-		c.hosts = append(c.hosts, &host{number: n, name: fmt.Sprint("h", n), listeners: make(map[netip.AddrPort]*listener)})
+		name := fmt.Sprint("h", n)
+		c.hosts = append(c.hosts, &host{number: n, name: name, disk: filepath.Join(dir, name), listeners: make(map[netip.AddrPort]*listener)})
 	}
 	c.hosts[head].name = "localhost"
+	c.earlier = c.findEarlier()
 	return c
 }
+
+// out is the folder for the results, and jobsRoot that for the head's checkpoints.
+func (c *cluster) out() string      { return filepath.Join(c.hosts[head].disk, "out") }
+func (c *cluster) jobsRoot() string { return filepath.Join(c.hosts[head].disk, "halorun", "jobs") }
 
 // entry returns a host's line of the hostfile. With a port, the launcher does not look up the name.
 func (c *cluster) entry(n int) hostfiles.Host {
@@ -110,12 +134,14 @@ func (c *cluster) reach(moment string) {
 func (p *proc) compute() {
 	p.mu.Lock()
 	p.tiles++
-	moment := map[int]string{1: "first tile", p.want.tiles / 2: "half", p.want.tiles: "last tile"}[p.tiles]
+	tile, all := p.tiles, p.want.tiles
 	p.endPause()
 	p.mu.Unlock()
-	if moment != "" {
-		p.note("%s", moment)
-		p.reach(moment)
+	for moment, at := range map[string]int{"first tile": 1, "half": all / 2, "most": all * 4 / 5, "last tile": all} {
+		if tile == at {
+			p.note("%s", moment)
+			p.reach(moment)
+		}
 	}
 
 	sleep.For(p.ctx, p.Pace)
@@ -135,6 +161,14 @@ func (c *cluster) endPause() {
 func (c *cluster) cause(f *fault) {
 	if !sleep.For(c.job, f.At) {
 		return
+	}
+	if f.Kind == powerOff || f.Kind == killAll { // no file may change during a snapshot
+		c.crashing <- struct{}{}
+		synctest.Wait()
+		<-c.crashing
+		if c.job.Err() != nil {
+			return
+		}
 	}
 	c.note("FAULT %+v", *f)
 	c.mu.Lock()
@@ -160,15 +194,35 @@ func (c *cluster) cause(f *fault) {
 	c.changed.Broadcast()
 }
 
+// crash ends all processes of a host. The caller holds c.mu.
+func (c *cluster) crash(h *host, f *fault) {
+	switch {
+	case h.down:
+		return
+	case f.Kind == powerOff:
+		h.down, h.crashed = true, c.cutPower(h, f)
+	default:
+		h.crashed = readAll(h.disk)
+	}
+	for _, p := range h.procs {
+		for _, s := range p.sockets {
+			if h.down {
+				s.fail(syscall.ENETDOWN)
+			}
+		}
+		p.signal(syscall.SIGKILL)
+	}
+}
+
 // apply does what a fault does at its beginning. It returns nil for a fault that takes no time.
 func (c *cluster) apply(f *fault) (heal func()) {
 	h := c.hosts[f.Hosts[0]]
-	victim := slices.IndexFunc(h.procs, func(p *proc) bool { return p.role == f.Role })
+	victims := slices.DeleteFunc(slices.Clone(h.procs), func(p *proc) bool { return p.role != f.Role })
 	switch {
-	case f.Kind == kill && victim >= 0:
-		h.procs[victim].signal(syscall.SIGKILL)
-	case f.Kind == stop && victim >= 0:
-		p := h.procs[victim]
+	case f.Kind == kill && len(victims) > 0:
+		victims[f.Victim%len(victims)].signal(syscall.SIGKILL)
+	case f.Kind == stop && len(victims) > 0:
+		p := victims[f.Victim%len(victims)]
 		p.signal(syscall.SIGSTOP)
 		return func() { p.signal(syscall.SIGCONT) }
 	case f.Kind == oneEnd:
@@ -177,15 +231,15 @@ func (c *cluster) apply(f *fault) (heal func()) {
 				s.fail(syscall.ETIMEDOUT)
 			}
 		}
-	case f.Kind == powerOff && !h.down:
-		h.down = true
-		for _, p := range h.procs {
-			for _, s := range p.sockets {
-				s.fail(syscall.ENETDOWN)
-			}
-			p.signal(syscall.SIGKILL)
+	case f.killsHead():
+		for _, n := range f.Hosts {
+			c.crash(c.hosts[n], f)
 		}
-		return func() { h.down = false }
+		c.death = f.Kind
+		c.endJob(errHeadDied)
+	case f.Kind == powerOff && !h.down:
+		c.crash(h, f)
+		return func() { c.boot(h) }
 	case f.Kind == join && c.Kind != "spmd":
 		go func() { c.note("added %s: %v", h.name, c.fleet.Add(c.job, c.entry(h.number))) }()
 	case f.Kind == leave && c.Kind != "spmd":

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher"
 	"halorun/launcher/roster"
 	"halorun/ranks/checkpoint"
@@ -71,6 +72,7 @@ func TestHostReturnsAfterALongOutage(t *testing.T) {
 }
 
 func TestJobSaysForWhatItWaits(t *testing.T) {
+	testsample.Slow(t)
 	const long = 100 * time.Second
 	for _, test := range []struct {
 		kind  string

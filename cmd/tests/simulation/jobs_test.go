@@ -9,10 +9,12 @@ import (
 	"fmt"
 	"image"
 	"image/jpeg"
+	"image/png"
 	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -32,6 +34,7 @@ import (
 	"halorun/launcher/spmd"
 	"halorun/launcher/spmd/program"
 	"halorun/ranks/meter"
+	"halorun/ranks/sink"
 )
 
 // kind has the code of the launcher and of the ranks. The results go to the folder out.
@@ -41,19 +44,26 @@ type kind struct {
 }
 
 var kinds = map[string]kind{
-	"halo":     {convert("large.pgm", "a.pgm", "blur:size=9"), imageRank},
-	"stream":   {convert("large.pgm", "a.jpg", "blur:size=5"), imageRank},
-	"entries":  {convert("../photo.jpg", "a.tif", "blur:size=5"), imageRank},
-	"decision": {convert("large.pgm", "a.png", "blur:size=3", "otsu", "dilate"), imageRank},
-	"rotation": {convert("large.pgm", "a.tif", "blur:size=3", "rotate:180"), imageRank},
-	"pyramid":  {convert("large.pgm", "a.ome.tif", "blur:size=3"), imageRank},
-	"folder":   {convert("", "", "blur:size=5"), imageRank},
-	"server":   {serve, imageRank},
-	"spmd":     {launchProgram, programRank},
+	"halo":      {convert("large.pgm", "a.pgm", "blur:size=9"), imageRank},
+	"stream":    {convert("large.pgm", "a.jpg", "blur:size=5"), imageRank},
+	"entries":   {convert("../photo.jpg", "a.tif", "blur:size=5"), imageRank},
+	"decision":  {convert("large.pgm", "a.png", "blur:size=3", "otsu", "dilate"), imageRank},
+	"rotation":  {convert("large.pgm", "a.tif", "blur:size=3", "rotate:180"), imageRank},
+	"pyramid":   {convert("../narrow.pgm", "a.ome.tif", "blur:size=3"), imageRank},
+	"blocks":    {convert("../narrow.pgm", "a.tif", "blur:size=3"), imageRank},
+	"zarr":      {convert("../narrow.pgm", "a.ome.zarr", "blur:size=3"), imageRank},
+	"decoded":   {convert("../photo.png", "a.jpg", "blur:size=3"), imageRank},
+	"threshold": {convert("large.pgm", "a.pgm", "blur:size=3", "otsu", "dilate"), imageRank},
+	"folder":    {convert("", "", "blur:size=5"), imageRank},
+	"server":    {serve, imageRank},
+	"spmd":      {launchProgram, programRank},
 }
 
-// root has the folder "in" with the inputs, and a folder for each run.
-var root string
+// root has the folder "in" with the inputs, and a folder for each run. realRoot is root without links.
+var root, realRoot string
+
+// block is the side of the chunks of an OUTPUT.
+const block = 16
 
 const smallImages = 10
 
@@ -66,15 +76,17 @@ func writeInputs() error {
 		random.Read(samples)
 		return os.WriteFile(input(name), fmt.Appendf(nil, "P5 %d %d 255\n%s", width, height, samples), 0o666)
 	}
-	err := errors.Join(os.Mkdir(input(""), 0o777), write("large.pgm", 192, 128))
+	err := errors.Join(os.Mkdir(input(""), 0o777), write("large.pgm", 192, 128), write("../narrow.pgm", 2*block, 128))
 	for i := range smallImages {
 		err = errors.Join(err, write(fmt.Sprint(i, ".pgm"), 200, 8))
 	}
 
-	// It lies beside the folder, so that only one kind of job searches for entry points.
-	photo, file := image.NewGray(image.Rect(0, 0, 512, 128)), new(bytes.Buffer)
+	// These lie beside the folder, so that each concerns only one kind of job.
+	photo, asJPEG, asPNG := image.NewGray(image.Rect(0, 0, 512, 128)), new(bytes.Buffer), new(bytes.Buffer)
 	random.Read(photo.Pix)
-	return errors.Join(err, jpeg.Encode(file, photo, nil), os.WriteFile(input("../photo.jpg"), file.Bytes(), 0o666))
+	err = errors.Join(err, jpeg.Encode(asJPEG, photo, nil), png.Encode(asPNG, photo.SubImage(image.Rect(0, 0, 64, 128))))
+	err = errors.Join(err, os.WriteFile(input("../photo.jpg"), asJPEG.Bytes(), 0o666))
+	return errors.Join(err, os.WriteFile(input("../photo.png"), asPNG.Bytes(), 0o666))
 }
 
 // config returns what the flags of a command would give.
@@ -126,7 +138,7 @@ func convert(from, to string, ops ...string) func(*proc, string) error {
 	return func(p *proc, out string) error {
 		r := job.Request{
 			Input: input(from), Output: filepath.Join(out, to), TileRows: 8, Split: 10_000,
-			Checkpoint: job.Checkpoint{Mode: p.Checkpoint, Root: filepath.Join(p.dir, "jobs"), Shared: true},
+			Checkpoint: job.Checkpoint{Mode: p.Checkpoint, Every: 5 * p.Pace, Root: p.jobsRoot(), Shared: p.SharedDisk, Resume: p.Resume},
 			Events:     p.event, Log: slog.New(logger{take: func(text string) { p.note("%s", text) }}),
 			Lines: func(rank int, host, _, line, _ string) error {
 				p.note("rank %d on %s prints: %s", rank, host, line)
@@ -134,6 +146,10 @@ func convert(from, to string, ops ...string) func(*proc, string) error {
 			},
 		}
 		r.Ops = ops
+		r.Overwrite = true // a snapshot lacks the attribute that marks a file as a result
+		if p.Kind == "blocks" || strings.Contains(to, ".ome.") {
+			r.Block = block
+		}
 		r.Inject = []member.Injection{{What: member.Slow}} // so the launcher expects a long job
 		r.Launch, r.Network = p.config()
 		if from == "" {
@@ -149,19 +165,37 @@ func convert(from, to string, ops ...string) func(*proc, string) error {
 
 func imageRank(p *proc, self *client.Rank) error {
 	// On a host with its own disk, the job's paths lead elsewhere.
-	text := self.Spec
+	text, checkpoints := self.Spec, p.jobsRoot()
 	if !p.SharedDisk && p.host.number != head {
-		text = bytes.ReplaceAll(text, []byte(root), []byte(filepath.Join(p.dir, p.host.name)))
+		text, checkpoints = []byte(strings.NewReplacer(root, p.host.disk, realRoot, p.host.disk).Replace(string(text))), p.host.disk
 	}
 	var spec member.Spec
 	if err := json.Unmarshal(text, &spec); err != nil {
 		return err
 	}
+	options := &spec.Job.Checkpoint
+	if spec.Folder != nil {
+		options = &spec.Folder.Checkpoint
+	}
+	if options.Dir != "" && !filepath.IsAbs(options.Dir) {
+		options.Dir = filepath.Join(checkpoints, options.Dir)
+	}
+
+	p.mu.Lock()
+	p.writers[fmt.Sprintf("%s-m%d", options.Name, self.Member)] = p
+	p.mu.Unlock()
+	go p.followEpochs(self)
+	spec.Job.Sink = func(c sink.Config) sink.Sink {
+		return &auditor{Sink: sink.New(c), proc: p, output: c, options: *options}
+	}
+
 	spec.Inject = nil
-	return spec.Work(p.ctx, self, time.Now(), meter.Probe{At: func(step string, _ int) {
+	return spec.Work(p.ctx, self, time.Now(), meter.Probe{Fault: p.beforeWrite, At: func(step string, _ int) {
 		switch step {
 		case "compute":
 			p.compute()
+		case "finish":
+			p.reach(step)
 		case "search":
 			p.reach(step)
 			sleep.For(p.ctx, p.Pace/4)
@@ -239,7 +273,7 @@ func programRank(p *proc, self *client.Rank) error {
 		if err := comm.Reduce(ctx, w, 0, numbers, comm.Sum); err != nil || w.Rank() > 0 {
 			return err
 		}
-		return os.WriteFile(filepath.Join(p.dir, "out", "sum"), comm.Bytes(numbers), 0o666)
+		return os.WriteFile(filepath.Join(p.out(), "sum"), comm.Bytes(numbers), 0o666)
 	})
 	return nil
 }

@@ -1,6 +1,8 @@
 package simulation
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -48,7 +50,7 @@ func (c *cluster) hangs() bool {
 }
 
 // checkEnd returns the law that a job has broken which has just ended with err, or nil.
-func (c *cluster) checkEnd(err error, files map[string]uint32) error {
+func (c *cluster) checkEnd(err error, files results) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.endPause()
@@ -57,18 +59,20 @@ func (c *cluster) checkEnd(err error, files map[string]uint32) error {
 		return errHangs
 	case c.longestPause > c.bound():
 		return fmt.Errorf("work paused for %v; the bound is %v", c.longestPause, c.bound())
+	case c.death != "": // the next attempt shows what it has left
+		return nil
 	case c.cannotStart():
 		return c.checkFailedStart(err, files)
 	case err != nil:
 		return c.checkFailure(err)
-	case !maps.Equal(files, c.want.files):
+	case !maps.EqualFunc(files, c.want.files, bytes.Equal):
 		return fmt.Errorf("the files are %v; one rank writes %v", files, c.want.files)
 	case c.hasLostRanks() && c.harmful() == 0:
 		return errors.New("ranks were given up without need")
 	case c.owesHosts() && time.Since(c.lastFault) >= returnTime:
 		return fmt.Errorf("hosts have not returned: %+v", c.fleet.Hosts())
 	}
-	return c.checkStart()
+	return cmp.Or(c.checkResumed(), c.checkStart())
 }
 
 var hostName = regexp.MustCompile(`host (h\d+|localhost)`)

@@ -34,9 +34,11 @@ type proc struct {
 	ended  chan struct{}
 
 	// Guarded by cluster.mu:
-	sockets []*socket
-	stopped bool
-	exit    process.Exit
+	sockets   []*socket
+	stopped   bool
+	exit      process.Exit
+	epoch     uint32 // the latest one that a rank knows
+	wroteLate bool   // to a file, while the job was in a later epoch
 }
 
 // newProc adds a process to a host. The caller holds c.mu.

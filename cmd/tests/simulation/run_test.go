@@ -5,6 +5,8 @@
 //	                         │
 //	         jobs ──► process.System: processes, network, sockets
 //
+// If the head dies, another cluster resumes the job on the same disks.
+//
 // Files are real. Go's scheduler and Halorun's own random numbers differ from run to run, so a
 // schedule may fail only now and then. docs/contributing/laws.md has the commands.
 package simulation
@@ -26,13 +28,18 @@ import (
 	"testing/synctest"
 	"time"
 
+	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testsample"
 	"halorun/launcher"
 	"halorun/launcher/control"
+	"halorun/ranks/checkpoint/ledger"
 )
 
+// The sizes of a run in which some seed must reach each way of recovery.
+const fullRun, shortRun = 500, 120
+
 var (
-	seeds    = flag.Uint64("seeds", 500, "run so many schedules, from the seed in "+testsample.Variable+" on")
+	seeds    = flag.Uint64("seeds", 0, "run so many schedules, from the seed in "+testsample.Variable+" on")
 	timeline = flag.Bool("timeline", false, "also log the timelines of runs that pass")
 	stacks   = flag.Bool("stacks", false, "log all goroutines if a job hangs, or leaves any running")
 )
@@ -52,9 +59,11 @@ func TestMain(m *testing.M) {
 			root = link
 		}
 	}
-	if err := writeInputs(); err != nil {
+	realRoot, err = filepath.EvalSymlinks(root)
+	if err = cmp.Or(err, writeInputs()); err != nil {
 		log.Fatal(err)
 	}
+	local.SyncFile, ledger.SyncData = syncFile, syncFile
 
 	// With these variables, ranks do not tune the runtime, which they all share here.
 	os.Setenv("GOMAXPROCS", fmt.Sprint(runtime.GOMAXPROCS(0)))
@@ -64,14 +73,23 @@ func TestMain(m *testing.M) {
 }
 
 func TestEveryJobEnds(t *testing.T) {
-	first := testsample.Seed(t)
-	for seed := first; seed < first+*seeds; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulate(t, draw(seed)) })
+	first, count, enough := uint64(1), uint64(shortRun), uint64(shortRun)
+	if !testing.Short() || *seeds > 0 {
+		first, count, enough = testsample.Seed(t), cmp.Or(*seeds, fullRun), fullRun
+	}
+	reached := tally{of: make(map[way]uint64)}
+	for seed := first; seed < first+count; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { reached.add(simulate(t, draw(seed))) })
+	}
+	reached.print()
+	if reached.seeds >= enough {
+		reached.check(t)
 	}
 }
 
 // TestKeptSchedules repeats the schedules that have once failed.
 func TestKeptSchedules(t *testing.T) {
+	testsample.Slow(t)
 	names, _ := filepath.Glob("testdata/*.json") // the pattern is valid
 	for _, name := range names {
 		t.Run(strings.TrimSuffix(filepath.Base(name), ".json"), func(t *testing.T) {
@@ -92,13 +110,13 @@ func TestKeptSchedules(t *testing.T) {
 
 // reference is the result of one rank without faults.
 type reference struct {
-	files map[string]uint32 // checksums
+	files results
 	tiles int
 }
 
 var references = make(map[string]reference) // by kind
 
-// simulate runs a schedule, and checks the laws.
+// simulate runs a schedule, and checks the laws. It returns the last attempt.
 func simulate(t *testing.T, s schedule) *cluster {
 	t.Helper()
 	if references[s.Kind].files == nil {
@@ -121,18 +139,14 @@ func simulate(t *testing.T, s schedule) *cluster {
 	return c
 }
 
-// run runs a schedule in a bubble. It returns the job's files, and the law that is broken, if any.
-func run(t *testing.T, s schedule, want reference) (c *cluster, files map[string]uint32, broken error) {
+// run runs the attempts of a schedule. It returns the last one, the job's files, and the law that is broken, if any.
+func run(t *testing.T, s schedule, want reference) (c *cluster, files results, broken error) {
 	dir, err := os.MkdirTemp(root, "run")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer os.RemoveAll(dir)
-	t.Setenv("XDG_STATE_HOME", dir)
-	out := filepath.Join(dir, "out")
-	if err := os.Mkdir(out, 0o777); err != nil {
-		t.Fatal(err)
-	}
+	t.Setenv("XDG_STATE_HOME", filepath.Join(dir, "h0"))
 
 	defer time.AfterFunc(frozenTime, func() {
 		debug.SetTraceback("all")
@@ -146,28 +160,55 @@ func run(t *testing.T, s schedule, want reference) (c *cluster, files map[string
 	}()
 
 	synctest.Test(t, func(t *testing.T) {
-		ctx, end := context.WithCancelCause(t.Context())
-		c = newCluster(ctx, s, dir, want)
-		network, unplug := context.WithCancel(t.Context())
-		go c.runTimers(network)
-
-		ended := make(chan error, 1)
-		main := c.newProc(c.hosts[head], "launcher", nil)
-		c.reach("begin")
-		go func() { ended <- kinds[s.Kind].launch(main, out) }()
-		err := c.awaitJob(t, ended)
-		c.note("END: %v", err)
-		files, c.failure = checksums(out), err
-		broken = c.checkEnd(err, files)
-		end(err)
-
-		// Agents that are cut off end themselves, also behind a relay.
-		time.Sleep(2*max(s.Heartbeat, launcher.DefaultLaunchTimeout) + control.FirstWord) // on synctest's clock
-		broken = cmp.Or(broken, c.checkProcesses())
-		unplug()
-		time.Sleep(hangTime) // on synctest's clock, so that the last timers fire
+		for next := &s; next != nil && broken == nil; next = next.Then {
+			before := c
+			c = newCluster(t.Context(), *next, dir, want)
+			if before != nil {
+				c.timeline = append(before.timeline, "NEXT ATTEMPT")
+			}
+			files, broken = c.runAttempt(t)
+			c.noteWays(before)
+		}
 	})
 	return c, files, broken
+}
+
+// runAttempt returns when all processes have ended, and all hosts are up.
+func (c *cluster) runAttempt(t *testing.T) (files results, broken error) {
+	if err := os.MkdirAll(c.out(), 0o777); err != nil {
+		return nil, err
+	}
+	running.Store(c)
+	network, unplug := context.WithCancel(t.Context())
+	go c.runTimers(network)
+
+	ended := make(chan error, 1)
+	main := c.newProc(c.hosts[head], "launcher", nil)
+	c.reach("begin")
+	go func() { ended <- kinds[c.Kind].launch(main, c.out()) }()
+	err := c.awaitJob(t, ended)
+	c.note("END: %v", err)
+	files, c.failure = resultsIn(c.out()), err
+	broken = c.checkEnd(err, files)
+	c.endJob(err)
+
+	// Agents that are cut off end themselves, also behind a relay.
+	time.Sleep(2*max(c.Heartbeat, launcher.DefaultLaunchTimeout) + control.FirstWord) // on synctest's clock
+	broken = cmp.Or(broken, c.checkProcesses())
+	unplug()
+	time.Sleep(hangTime) // on synctest's clock, so that the last timers fire
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, f := range c.Faults {
+		if f.killsHead() && c.death == "" { // at the "end", or the job was quicker
+			c.apply(&f)
+		}
+	}
+	for _, h := range c.hosts {
+		c.boot(h)
+	}
+	return files, cmp.Or(c.broken, broken)
 }
 
 // frozenTime is real time.
@@ -193,13 +234,23 @@ func logStacks(t *testing.T) {
 	}
 }
 
-// checksums describes all that is in a folder, temporary files included.
-func checksums(dir string) map[string]uint32 {
-	sums := make(map[string]uint32)
-	entries, _ := os.ReadDir(dir)
-	for _, e := range entries {
-		content, _ := os.ReadFile(filepath.Join(dir, e.Name()))
-		sums[e.Name()] = crc32.ChecksumIEEE(content)
+// results has all that is in a folder, temporary files included, by relative path.
+type results map[string][]byte
+
+func resultsIn(dir string) results {
+	all := make(results)
+	for path, f := range readAll(dir) {
+		if name, ok := strings.CutPrefix(path, dir+"/"); ok {
+			all[name] = f.content
+		}
 	}
-	return sums
+	return all
+}
+
+func (r results) String() string {
+	sums := make(map[string]uint32)
+	for name, content := range r {
+		sums[name] = crc32.ChecksumIEEE(content)
+	}
+	return fmt.Sprint(sums)
 }

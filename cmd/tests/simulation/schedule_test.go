@@ -40,6 +40,9 @@ type schedule struct {
 	Skip   bool          `json:",omitempty"` // --skip-unreachable
 	Starts map[int]start `json:",omitempty"` // by host
 	Faults []fault
+
+	Resume bool      `json:",omitempty"` // --resume
+	Then   *schedule `json:",omitempty"` // the next attempt, on the same disks
 }
 
 // Kinds of faults. Those of the first group concern the packets from Hosts to Peers.
@@ -52,6 +55,7 @@ const (
 	oneEnd = "one end" // the sockets fail on Hosts, and Peers are not told
 
 	kill     = "kill"
+	killAll  = "kill all" // processes of the head
 	stop     = "stop"
 	powerOff = "power off"
 	slow     = "slow" // ranks finish no tile, as with a slow disk or a long call
@@ -61,7 +65,7 @@ const (
 
 type fault struct {
 	Kind  string
-	After string        // the moment from which At counts; see cluster.reach
+	After string        // the moment from which At counts; see cluster.reach. The head may also die at the "end"
 	At    time.Duration `json:",omitempty"`
 	For   time.Duration `json:",omitempty"` // 0 never heals
 
@@ -70,6 +74,17 @@ type fault struct {
 	OneWay bool   `json:",omitempty"`
 	SSH    bool   `json:",omitempty"` // it concerns ssh, too
 	Role   string `json:",omitempty"` // of the process to kill or stop
+	Victim int    `json:",omitempty"` // chooses among several such processes
+
+	Drafts, Ledgers string `json:",omitempty"` // what a power cut does to them; see damaged
+}
+
+func (f *fault) killsHead() bool {
+	return f.Kind == killAll || (f.Kind == powerOff && slices.Contains(f.Hosts, head))
+}
+
+func (f *fault) drawDamage(r *rand.Rand) {
+	f.Drafts, f.Ledgers = oneOf(r, "", lost, cutShort, torn), oneOf(r, "", lost, cutShort, torn, torn)
 }
 
 // lies reports whether the fault lies on the way from one host to another.
@@ -89,17 +104,18 @@ func between(r *rand.Rand, least, most time.Duration) time.Duration {
 func draw(seed uint64) schedule {
 	r := rand.New(rand.NewPCG(seed, 0))
 	oneIn := func(n int) bool { return r.IntN(n) == 0 }
+	inChunks := oneOf(r, "pyramid", "blocks", "zarr")
 	s := schedule{
 		Seed:       seed,
-		Kind:       oneOf(r, "halo", "stream", "decision", "rotation", "pyramid", "folder", "folder", "server", "spmd", "spmd"),
+		Kind:       oneOf(r, "halo", "stream", "decision", "threshold", "rotation", inChunks, "folder", "folder", "server", "spmd", "spmd"),
 		Pace:       between(r, 20*time.Millisecond, 2*time.Second),
 		Hosts:      oneOf(r, 2, 2, 3, 3, 3, 4, 4, 5, 2+r.IntN(11)),
 		Slots:      oneOf(r, 1, 1, 1, 1, 1, 2),
 		Heartbeat:  oneOf[time.Duration](r, 2, 2, 2, 5, 5, 5, 15) * time.Second,
-		Checkpoint: oneOf(r, checkpoint.Off, checkpoint.Auto, checkpoint.All),
+		Checkpoint: oneOf(r, checkpoint.Off, checkpoint.Auto, checkpoint.Every, checkpoint.All),
 		Fanout:     oneOf(r, 0, 0, 0, 0, 0, 2),
 		IdleHead:   oneIn(3),
-		Shrink:     oneIn(8),
+		Shrink:     oneIn(6),
 		SharedDisk: oneIn(3),
 		FewPorts:   oneIn(3),
 		Latency:    between(r, 100*time.Microsecond, 40*time.Millisecond),
@@ -109,6 +125,10 @@ func draw(seed uint64) schedule {
 	s.Encrypt = oneIn(2 * s.Hosts * s.Hosts * s.Slots)
 	s.Spare = s.Hosts > 2 && oneIn(5)
 	s.ForgetAfter = oneOf(r, 0, 20*time.Second)
+	if seed%2 == 0 {
+		s.drawRecovery(r, seed/2)
+		return s
+	}
 	if s.Kind == "spmd" { // it has no flags for these
 		s.Heartbeat, s.Spare, s.Shrink = launcher.DefaultHeartbeat, false, false
 	}
@@ -116,12 +136,37 @@ func draw(seed uint64) schedule {
 	for range oneOf(r, 1, 1, 2, 2, 3, 4, 6) {
 		s.Faults = append(s.Faults, s.drawFault(r))
 	}
+	if len(s.Faults) > 1 || oneIn(2) { // a single short outage has a stricter law
+		s.Faults[0] = s.drawLoss(r)
+	}
 	if oneIn(3) {
 		s.drawStarts(r)
 	} else if s.Kind == "halo" && oneIn(2) {
 		s.Kind, s.Faults[0].After = "entries", "search"
 	}
 	return s
+}
+
+// drawLoss returns a fault that the job must notice.
+func (s *schedule) drawLoss(r *rand.Rand) fault {
+	n := oneOf(r, s.placed()...)
+	f := fault{
+		Kind: oneOf(r, kill, kill, stop, powerOff, powerOff, cut, reset, leave), Hosts: []int{n},
+		After: oneOf(r, "first tile", "half", "half"), At: between(r, s.Pace/100, s.Pace), For: between(r, s.Heartbeat*8/5, 5*s.Heartbeat),
+	}
+	if s.Hosts == 1 || (n == head && (f.Kind == powerOff || f.Kind == leave)) || (s.Kind == "spmd" && f.Kind == leave) {
+		f.Kind = kill
+	}
+	switch f.Kind {
+	case kill, stop:
+		f.Role, f.Victim = "rank", r.IntN(s.Slots)
+	case powerOff:
+		f.For = oneOf(r, f.For, s.Heartbeat/4) // after a quick boot, a new rank reads the disk
+		f.drawDamage(r)
+	case cut, reset:
+		f.Peers, f.SSH = slices.DeleteFunc(r.Perm(s.Hosts+1), func(o int) bool { return o == n }), s.Tunnels || r.IntN(3) == 0
+	}
+	return f
 }
 
 func (s *schedule) drawFault(r *rand.Rand) fault {
@@ -143,6 +188,7 @@ func (s *schedule) drawFault(r *rand.Rand) fault {
 		f.Hosts = []int{s.Hosts}
 	case powerOff, leave:
 		f.Hosts, f.For = []int{1 + r.IntN(s.Hosts-1)}, oneOf(r, f.For, 0)
+		f.drawDamage(r)
 	case kill, stop:
 		f.Role = oneOf(r, "rank", "rank", "agent")
 		if f.Role == "agent" && f.Hosts[0] == head {

@@ -62,7 +62,7 @@ func (s *schedule) cannotStart() bool {
 }
 
 // checkFailedStart checks the end of a job that cannot start.
-func (c *cluster) checkFailedStart(err error, files map[string]uint32) error {
+func (c *cluster) checkFailedStart(err error, files results) error {
 	switch {
 	case job.Status(err) == job.StatusStart && len(files) == 0:
 		return nil
@@ -75,7 +75,7 @@ func (c *cluster) checkFailedStart(err error, files map[string]uint32) error {
 // checkStart checks a job that has succeeded without faults.
 func (c *cluster) checkStart() error {
 	r := c.report
-	if r == nil || len(c.Faults) > 0 {
+	if r == nil || len(c.Faults) > 0 || c.hadNothingToDo() {
 		return nil
 	}
 	first, last := time.Hour, time.Duration(0)

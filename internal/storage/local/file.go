@@ -163,7 +163,7 @@ func (f *File) Sync(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	sync := f.file.Sync
+	sync := func() error { return SyncFile(f.file) }
 	if f.pages != nil {
 		sync = f.pages.flush
 	}
@@ -173,6 +173,9 @@ func (f *File) Sync(ctx context.Context) error {
 	}
 	return err
 }
+
+// SyncFile is the call in File.Sync that the simulation replaces, to know what a power cut would leave.
+var SyncFile = (*os.File).Sync
 
 // Share implements storage.Writer. Behind FUSE may be an object store, which keeps only the version of
 // the last host that closes the file.

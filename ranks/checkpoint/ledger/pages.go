@@ -117,7 +117,7 @@ func SyncPageFiles(all []PageFile) error {
 	for _, f := range all {
 		file, err := os.Open(f.Path)
 		if err == nil {
-			err = errors.Join(platform.SyncData(file), file.Close())
+			err = errors.Join(SyncData(file), file.Close())
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

@@ -305,13 +305,16 @@ func (w *Writer) sync(want int64) error {
 	return nil
 }
 
+// SyncData syncs a file of the ledger. The simulation replaces it, to know what a power cut would leave.
+var SyncData = platform.SyncData
+
 // syncAll syncs the current segment, the earlier segments (which it then closes) and the folders.
 func syncAll(last *os.File, full []*os.File, folders []string) error {
 	var errs []error
 	for _, f := range full {
-		errs = append(errs, platform.SyncData(f), f.Close())
+		errs = append(errs, SyncData(f), f.Close())
 	}
-	errs = append(errs, platform.SyncData(last))
+	errs = append(errs, SyncData(last))
 	slices.Sort(folders)
 	for _, dir := range slices.Compact(folders) {
 		errs = append(errs, files.SyncFolder(dir))

@@ -81,8 +81,9 @@ func newCluster(ctx context.Context, s schedule, dir string, want reference) *cl
 	c.job, c.endJob = context.WithCancelCause(ctx)
 	c.changed.L = &c.mu
 	for n := range s.Hosts + 1 {
-		name := fmt.Sprint("h", n)
-		c.hosts = append(c.hosts, &host{number: n, name: name, disk: filepath.Join(dir, name), listeners: make(map[netip.AddrPort]*listener)})
+		h := &host{number: n, name: fmt.Sprint("h", n), listeners: make(map[netip.AddrPort]*listener)}
+		h.disk = filepath.Join(dir, h.name)
+		c.hosts = append(c.hosts, h)
 	}
 	c.hosts[head].name = "localhost"
 	c.earlier = c.findEarlier()

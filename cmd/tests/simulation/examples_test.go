@@ -40,6 +40,7 @@ func TestOutageThatHealsCostsNoRank(t *testing.T) {
 }
 
 func TestRankIsLostInTheSearchForEntryPoints(t *testing.T) {
+	testsample.Slow(t)
 	for _, shared := range []bool{false, true} {
 		for _, host := range []int{head, 2} {
 			s := plain("entries", fault{Kind: kill, Role: "rank", Hosts: []int{host}, At: 100 * time.Millisecond})
@@ -52,6 +53,7 @@ func TestRankIsLostInTheSearchForEntryPoints(t *testing.T) {
 }
 
 func TestLinkIsReportedWithoutACall(t *testing.T) {
+	testsample.Slow(t)
 	for _, kind := range []string{"halo", "spmd"} {
 		s := plain(kind, fault{Kind: oneEnd, Hosts: []int{1}, Peers: []int{3}, OneWay: true})
 		s.Pace = 30 * time.Second
@@ -63,6 +65,7 @@ func TestLinkIsReportedWithoutACall(t *testing.T) {
 }
 
 func TestHostReturnsAfterALongOutage(t *testing.T) {
+	testsample.Slow(t)
 	s := plain("decision", fault{Kind: cut, For: 40 * time.Second, Hosts: []int{1}, Peers: []int{2}})
 	s.Pace = 20 * time.Second
 	c := simulate(t, s)

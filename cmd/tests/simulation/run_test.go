@@ -39,7 +39,7 @@ import (
 const fullRun, shortRun = 500, 120
 
 var (
-	seeds    = flag.Uint64("seeds", 0, "run so many schedules, from the seed in "+testsample.Variable+" on")
+	seeds    = flag.Uint64("seeds", 0, "run so many schedules, from the seed in "+testsample.Variable+" on; 0 is the usual run")
 	timeline = flag.Bool("timeline", false, "also log the timelines of runs that pass")
 	stacks   = flag.Bool("stacks", false, "log all goroutines if a job hangs, or leaves any running")
 )

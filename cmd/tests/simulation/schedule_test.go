@@ -105,9 +105,10 @@ func draw(seed uint64) schedule {
 	r := rand.New(rand.NewPCG(seed, 0))
 	oneIn := func(n int) bool { return r.IntN(n) == 0 }
 	inChunks := oneOf(r, "pyramid", "blocks", "zarr")
+	kind := oneOf(r, "halo", "stream", "decision", "threshold", "rotation", inChunks, "folder", "folder", "server", "spmd", "spmd")
 	s := schedule{
 		Seed:       seed,
-		Kind:       oneOf(r, "halo", "stream", "decision", "threshold", "rotation", inChunks, "folder", "folder", "server", "spmd", "spmd"),
+		Kind:       kind,
 		Pace:       between(r, 20*time.Millisecond, 2*time.Second),
 		Hosts:      oneOf(r, 2, 2, 3, 3, 3, 4, 4, 5, 2+r.IntN(11)),
 		Slots:      oneOf(r, 1, 1, 1, 1, 1, 2),

@@ -188,3 +188,12 @@ func TestFinishedJobOutlastsAPowerCut(t *testing.T) {
 		}
 	}
 }
+
+func TestDamagedChunksAreComputedAgain(t *testing.T) {
+	s := blackout("blocks", "last tile")
+	s.Checkpoint, s.Pace, s.Faults[0].Ledgers = checkpoint.Auto, 450*time.Millisecond, cutShort // before the first sync
+	c := simulate(t, s)
+	if !c.ways[damagedLedger] || len(c.events) > 0 {
+		t.Errorf("the ways are %v, and the events %v", c.ways, c.events)
+	}
+}

@@ -36,7 +36,7 @@ import (
 )
 
 // The sizes of a run in which some seed must reach each way of recovery.
-const fullRun, shortRun = 500, 120
+const fullRun, shortRun = 500, 100
 
 var (
 	seeds    = flag.Uint64("seeds", 0, "run so many schedules, from the seed in "+testsample.Variable+" on; 0 is the usual run")

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/roster"
 )
 
@@ -89,7 +90,7 @@ func (n *tally) add(c *cluster) {
 }
 
 func (n *tally) print() {
-	fmt.Printf("of %d seeds,\n", n.seeds)
+	fmt.Printf("%sof %d seeds,\n", testsample.ShowMark, n.seeds)
 	for _, w := range ways {
 		fmt.Printf("%7d %s\n", n.of[w], w)
 	}

@@ -120,12 +120,15 @@ func summarize(to io.Writer, events io.Reader, required laws) (counts map[string
 	}
 }
 
-// printTest prints why a test has failed, or why this machine or user cannot run it.
+// printTest prints why a test has failed, why this machine or user cannot run it, or its own summary.
 func printTest(to io.Writer, e event, output string) {
 	if e.Action == "fail" {
 		fmt.Fprint(to, output)
 	} else if _, rest, found := strings.Cut(output, testsample.SkipMark); found {
 		why, _, _ := strings.Cut(rest, "\n")
 		fmt.Fprintf(to, "skip\t%s\t%s: %s\n", e.Package, e.Test, why)
+	} else if _, shown, found := strings.Cut(output, testsample.ShowMark); found {
+		shown, _, _ = strings.Cut(shown, "--- PASS")
+		fmt.Fprintf(to, "    \t%s\t%s", e.Package, shown)
 	}
 }

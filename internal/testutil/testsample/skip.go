@@ -58,6 +58,9 @@ func Missing(t testing.TB, tool string) {
 	t.Skipf("needs %s, which 'make check' provides", tool) // because Go alone must be enough
 }
 
+// ShowMark begins output that the summary of a run shows although the test passes.
+const ShowMark = "summary: "
+
 // SkipMark begins the message of Skip. The summary of a run lists these tests.
 const SkipMark = "cannot run here: "
 

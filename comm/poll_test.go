@@ -10,7 +10,7 @@ import (
 )
 
 func TestPollingReadsLikeAnyRead(t *testing.T) {
-	for _, limit := range []time.Duration{0, time.Nanosecond, time.Minute} {
+	for _, limit := range []time.Duration{0, time.Nanosecond, 50 * time.Millisecond} {
 		for _, end := range []error{io.EOF, syscall.ECONNRESET} {
 			ours, theirs := tcpPair(t, TCP{})
 			setPoll(ours, limit)

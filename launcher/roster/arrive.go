@@ -140,6 +140,7 @@ func (r *Roster) completeArrivals() {
 		for _, s := range r.relieve(h) {
 			action += fmt.Sprintf("; rank %d on host %s hands over its work", s.Rank, s.Host)
 		}
+		h.unjoined = 0
 		h.barred, h.joined = false, h != r.hosts.head && !h.isLate()
 		r.do(Event{Time: r.now, Kind: HostJoined, Rank: AgentRank, Host: h.Name, What: "host " + h.Name + " has joined", Action: action, Routine: h.isLate()})
 		r.endArrival(h, nil)

@@ -30,7 +30,7 @@ type host struct {
 	heard         uint64 // messages from its agents
 	reaches       int    // agents for lost ranks since a member last attached there
 	unstarted     int    // members that failed to start there in a row
-	unjoined      int    // arrivals whose ranks have failed to join
+	unjoined      int    // arrivals in a row whose ranks have failed to join
 	fatalFailures int    // images that have ended its members, and then succeeded elsewhere
 	unreached     string // why its latest arrival got no agent
 

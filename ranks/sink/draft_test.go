@@ -35,6 +35,16 @@ func TestWritersSyncOnRequestAndClose(t *testing.T) {
 	}, "rows in a file", "serial file", "segments apart", "pyramid", "folder")
 }
 
+func TestDraftIsSyncedBeforeItIsClosed(t *testing.T) {
+	play(t, kinds["serial file"].onHosts("a").with(withFsync), func(j *job) {
+		j.on(0, "close", func() error {
+			j.equal("synced before closing", j.count(0, "sync") > 0, true)
+			return nil
+		})
+		j.finish()
+	})
+}
+
 // otherView is a store on another machine, which may have other attributes for the draft.
 type otherView struct {
 	storage.Store

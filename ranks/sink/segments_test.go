@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"os"
@@ -129,6 +130,25 @@ func TestNewHeadContinuesTheDraft(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNewHeadCombinesTheLedgersOfFormerHeads(t *testing.T) {
+	play(t, kinds["segments in order"].onHosts("a").recording(checkpoint.Auto), func(j *job) {
+		j.started = 9 // the ledger of member 10 is listed before that of member 9
+		j.replace(0)
+		for range 2 {
+			j.advance(1)
+			j.replace(0)
+		}
+		newer, _ := filepath.Glob(filepath.Join(j.dir, "a", "job-m10.*"))
+		content, err := os.ReadFile(newer[0])
+		j.must(err)
+		content = bytes.Replace(content, []byte(`"Row":0,`), []byte("damaged!"), 1) // member 9 has recorded it, too
+		j.must(os.WriteFile(newer[0], content, 0o600))
+		j.advance(0)
+		j.equal("rows restored from both ledgers", j.opened.Done.Len(), 2*j.tileRows)
+		j.finish()
+	})
 }
 
 func TestStreamsRecordTilesUnlessTheDraftIsEnough(t *testing.T) {

@@ -46,7 +46,8 @@ func TestEachByteIsWrittenOnce(t *testing.T) {
 	forKinds(t, func(t *testing.T, s setup) {
 		var sum atomic.Int64
 		wrote := func(r byterange.Range) {
-			if sum.Add(r.To - r.From); r.To == r.From {
+			sum.Add(r.To - r.From)
+			if r.To == r.From {
 				t.Error("an empty write")
 			}
 		}

@@ -83,7 +83,8 @@ func (m *memory) call(ctx context.Context, call string, f func() error) error {
 		return err
 	}
 	var h hook
-	if m.locked(func() { h = m.hook }); h != nil {
+	m.locked(func() { h = m.hook })
+	if h != nil {
 		return h(ctx, call, do)
 	}
 	return do()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"halorun/internal/keytls"
@@ -25,7 +26,8 @@ func (w *World) encrypt(ctx context.Context, l Link, t transcript, dialed bool) 
 	if err != nil {
 		return nil, err
 	}
-	raw := &rawConn{Link: l, in: bufio.NewReaderSize(l, tlsBuffer)}
+	raw := &rawConn{Link: l}
+	raw.in = bufio.NewReaderSize(countingReader{l, &raw.received}, tlsBuffer)
 	config := keytls.Config(own, t)
 	link := &tlsLink{Link: l, raw: raw, plain: make([]byte, 0, tlsRecord)}
 	if dialed {
@@ -109,8 +111,9 @@ func (l *tlsLink) Suspend(on bool) error {
 // except while through is set.
 type rawConn struct {
 	Link
-	in      *bufio.Reader
-	through bool
+	in       *bufio.Reader
+	received atomic.Int64
+	through  bool
 
 	mu  sync.Mutex    // TLS may also write an alert from the reader's goroutine
 	out *bytes.Buffer // nil if empty

@@ -49,16 +49,27 @@ type Peer struct {
 	Call string
 	// Early names the lowest tag of the peer's messages that no call has received yet, or is "".
 	Early string
+	// Arrived grows with each packet. On an encrypted link, Received grows only with whole records.
+	Arrived int64
 }
 
 // Peers describes the working links that are connected, or for which a call waits.
 func (w *World) Peers() (peers []Peer) {
 	for l := range w.eachLink {
 		if call := l.pendingCall(); l.alive.Err() == nil && (l.connected() || call != "") {
-			peers = append(peers, Peer{l.peer, Stats{l.sent.Load(), l.received.Load()}, call, l.earlyTag()})
+			peers = append(peers, Peer{l.peer, Stats{l.sent.Load(), l.received.Load()}, call, l.earlyTag(), l.arrived()})
 		}
 	}
 	return peers
+}
+
+func (l *link) arrived() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if encrypted, ok := l.conn.(*tlsLink); ok {
+		return encrypted.raw.received.Load()
+	}
+	return l.received.Load()
 }
 
 func (l *link) pendingCall() (call string) {

@@ -209,7 +209,7 @@ func (b *batch) launchConfig() launcher.Config {
 	if b.temp != "" {
 		c.Remove = append([]string{b.temp}, c.Remove...)
 	}
-	c.Progress, c.Excused = b.progress, b.dispatcher.Excused
+	c.Progress, c.Excused, c.Traffic = b.progress, b.dispatcher.Excused, b.dispatcher.Traffic
 	c.Measure = func(lost []byte, _ [][]byte) (float64, bool) {
 		done, _ := b.dispatcher.Pixels()
 		return done, hasWorked(lost)

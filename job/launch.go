@@ -27,14 +27,15 @@ func (r *run) launch(ctx context.Context, spec member.Spec, c launcher.Config) (
 	if c.Send = r.sent; c.Send != nil {
 		spec.PythonEnv = c.Send.Environment
 	}
+	if c.SkipUnreachable {
+		c.BeginAfter = launcher.QuickStart
+	}
+	spec.BeginsEarly = c.BeginAfter > 0
 	if err := spec.Configure(&c); err != nil {
 		return err
 	}
 	c.Threads, c.Job, c.Suspend = r.Threads, r.report.Job, r.Suspend
 	c.OutageWait = launcher.OutageWait
-	if c.SkipUnreachable {
-		c.BeginAfter = launcher.QuickStart
-	}
 	c.KeepSlots = r.code != nil // user code chooses its GPU by its slot
 	if spec.Addresses {
 		c.Answer = r.owner.answer
@@ -87,18 +88,10 @@ func (r *run) release(ctx context.Context, failure error) (*launcher.Result, err
 	if err != nil {
 		r.owner.abandonStores()
 	}
-	if result.Unstarted && Status(err) == StatusStart {
-		err = unstarted{err}
-	}
 	r.report.launched(result)
 	r.report.standstill = result.Standstill
 	return result, err
 }
-
-// unstarted is the error of a host that could not start, while others may already have worked.
-type unstarted struct{ error }
-
-func (e unstarted) Unwrap() error { return e.error }
 
 // testAwaitsHosts reports whether a test needs ranks and epochs that do not depend on the speed of
 // logins. Injected faults name them.

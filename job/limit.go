@@ -37,6 +37,7 @@ type figures struct {
 	joined    bool         // OUTPUT is a video, of which the head may encode more than its share
 	headLeads bool         // a process on the head has used over twice the CPU time of any other
 	code      bool         // the job has python or exec, whose time depends on the content of a block
+	idleCode  float64      // see Report.IdleCodeSeconds
 }
 
 const (

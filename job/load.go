@@ -37,12 +37,19 @@ type process struct {
 	ended   time.Time // when the launcher got the result; zero for a lost member
 }
 
-// busy returns for how many seconds the threads ran or waited for a processor, as a sum. The times
-// of the steps do not show that, since all except computing include other waits. QueuedSeconds also
+// busy returns for how many seconds the threads worked, as a sum. The times of the steps do not show
+// that, since all except computing include other waits.
+func (p *process) busy() float64 { return max(p.Seconds.Compute, p.runnable()) }
+
+// runnable returns for how many seconds the threads ran or waited for a processor. QueuedSeconds also
 // counts threads of the Go runtime, so it is capped at StalledSeconds for each worker thread.
-func (p *process) busy() float64 {
-	return max(p.Seconds.Compute, p.CPUSeconds+min(p.QueuedSeconds, float64(max(1, p.threads))*p.StalledSeconds))
+func (p *process) runnable() float64 {
+	return p.CPUSeconds + min(p.QueuedSeconds, float64(max(1, p.threads))*p.StalledSeconds)
 }
+
+// IdleCodeSeconds returns the part of the threads' busy time in which user code needed no processor, as
+// when it waits for a GPU.
+func (r *Report) IdleCodeSeconds() float64 { return r.figures.idleCode }
 
 // processesOf returns all members that a job has had.
 func processesOf(l *launcher.Result) (all []process) {
@@ -116,6 +123,9 @@ func (r *Report) addLoads(own ranks.Usage) {
 			offered := p.AgeSeconds * float64(max(1, p.threads))
 			busy, present, oldest = busy+min(p.busy(), offered), present+offered, max(oldest, p.AgeSeconds)
 			h.Threads += p.threads
+			if r.figures.code {
+				r.figures.idleCode += min(p.busy(), offered) - min(p.runnable(), offered)
+			}
 		}
 		if present > 0 {
 			h.BusySeconds = oldest * (busy / present)

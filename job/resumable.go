@@ -21,9 +21,6 @@ func (rec *jobRecord) canResume(err error) bool {
 	if ofRank && failed.Spoiled || errors.Is(err, ranks.ErrTwoVersions) {
 		return false // even if INPUT is restored, since nothing says which tiles come from which content
 	}
-	if isA[unstarted](err) && !rec.found {
-		return false // a failed start leaves nothing, however long it took
-	}
 	rec.mu.Lock()
 	hasResults, drafts := rec.hasResults, rec.drafts
 	rec.mu.Unlock()

@@ -90,7 +90,7 @@ func (j *job) follow(end *roster.End) error {
 		case <-timer.C:
 		case <-survey:
 			inputs[0] = roster.Survey{}
-			survey = time.After(min(firstSurvey+time.Since(began)/10, lastSurvey))
+			survey = time.After(min(firstSurvey+time.Since(began)/20, lastSurvey))
 		case stopped := <-j.config.Suspend:
 			j.pause, inputs[0] = cmp.Or(j.pause, &pausing{stopped: stopped}), roster.Hold(true)
 		case <-j.config.Save:

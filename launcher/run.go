@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"halorun/comm"
 	"halorun/hostfiles"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
@@ -104,6 +105,8 @@ type Config struct {
 	// Measure gets the latest results of a lost member and of all members. It returns how much of the job is
 	// done, in any unit, and whether the lost member has finished any work.
 	Measure func(lost []byte, all [][]byte) (done float64, worked bool)
+	// Traffic counts the bytes that Serve has exchanged with a member.
+	Traffic func(member uint32) comm.Stats
 	// Blame gets the failures that the caller has retried on another member.
 	Blame <-chan roster.Blame
 	// Excused reports whether the loss of a member does not count against MaxRestarts, because the

@@ -6,7 +6,7 @@ import "slices"
 const usualServing = 500e6
 
 // fitHosts sets the terms of the head. If jobs ran on several hosts, their steps are full of waits, so it
-// also fits the work again, to CPU seconds.
+// also fits the work again, to CPU seconds and to the time in which user code needs no processor.
 func (m *Model) fitHosts(s *Study) {
 	base, last := &s.Points[0], &s.Points[len(s.Points)-1]
 	size := func(p *Point) float64 { return p.Input.pixels() / m.unit }
@@ -15,7 +15,7 @@ func (m *Model) fitHosts(s *Study) {
 		return
 	}
 	// Seconds of a rank for each CPU second: more than 1 under a quota, less with several threads.
-	stretch := base.typical.busy / base.typical.CPU / float64(m.threads) / m.crowd(base.Place)
+	stretch := (base.typical.busy - base.typical.idleCode) / base.typical.CPU / float64(m.threads) / m.crowd(base.Place)
 	m.Head = stretch * last.typical.serving / size(last) / elsewhere(last.Place)
 	// CPU seconds vary too much to tell the repeated work, and many ranks would multiply the error.
 	again := max(0, ratio(last.typical.decoded/size(last), base.typical.decoded/size(base))-1)
@@ -23,7 +23,8 @@ func (m *Model) fitHosts(s *Study) {
 	var divided, sum float64
 	for _, p := range s.Points {
 		w := size(&p)
-		divided += (stretch*p.CPU - m.moving(p.Place, w) - m.Repeated*float64(p.Ranks-1)) / w / float64(len(s.Points))
+		work := stretch*p.CPU + p.typical.idleCode/float64(m.threads)/m.crowd(p.Place)
+		divided += (work - m.moving(p.Place, w) - m.Repeated*float64(p.Ranks-1)) / w / float64(len(s.Points))
 	}
 	of := func(t Term) float64 { return *base.Steps.list()[slices.Index(stepNames(), t.Name)] }
 	for _, t := range m.Steps {

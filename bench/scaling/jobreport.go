@@ -62,6 +62,7 @@ func (run *Run) addCPU(r *job.Report) {
 		on[rank.Host] += rank.CPUSeconds
 	}
 	run.Limit, run.LimitHost = r.Limit, r.LimitHost
+	run.idleCode = r.IdleCodeSeconds()
 	for _, h := range r.Hosts {
 		run.busy += h.BusySeconds * float64(max(1, h.Threads))
 		if h.Local {

@@ -225,3 +225,21 @@ func TestModelOfHosts(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 }
+
+// A function that waits uses CPU seconds only to start, once on each rank.
+func TestModelOfWaitingFunction(t *testing.T) {
+	const calls, start = 8, 0.4
+	s := &Study{Threads: 1, Hosts: []Host{{Cores: 1}}}
+	var empty []Empty
+	for _, n := range []float64{1, 2, 4} {
+		place := Place{Ranks: int(n), Cores: int(n), Fullest: 1, Hosts: int(n)}
+		r := Run{Wall: 1 + calls/n, CPU: start * n, mostCPU: start, busy: calls, idleCode: calls - start*n, decoded: 1}
+		r.steps.Compute = calls / n
+		s.Points = append(s.Points, Point{Place: place, Input: Image{Width: 1, Height: 1}, Runs: []Run{r}})
+		empty = append(empty, Empty{place, Spread{Median: 1}})
+	}
+	s.settle()
+	if m := fitModel(s, empty, Network{}); m.Mean > 1e-6 {
+		t.Errorf("%+v", m.Errors)
+	}
+}

@@ -125,6 +125,7 @@ type Run struct {
 	decoded        float64 // pixels
 	mostCPU        float64
 	busy           float64 // seconds of all threads
+	idleCode       float64 // of those, in which user code needed no processor
 	serving        float64 // CPU seconds of the head beyond those for its own rows
 	disk           float64 // seconds that the head waited for its disk
 	rawBytes       float64 // that decoding INPUT on the head adds to what it sends

@@ -537,7 +537,7 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 		o.Log.Info(doneText(report, time.Since(began), o.Output))
 	}
 	if report.Resumable && !someFailed {
-		o.Log.Warn(fmt.Sprintf("continue this job with '%s'%s", o.resumption(report), conditionToResume(err)))
+		o.Log.Warn(fmt.Sprintf("continue this job with '%s'%s", o.resumption(report), conditionToResume(report, err)))
 	}
 	if o.Many != nil && o.Many.List != "" {
 		if someFailed && failed.Failed == failed.All {
@@ -582,12 +582,14 @@ func (o *runOptions) runGuarded(ctx context.Context, watcher *signals.Watcher, r
 }
 
 // conditionToResume continues the advice to resume a job that has failed with err.
-func conditionToResume(err error) string {
+func conditionToResume(r *job.Report, err error) string {
 	switch {
 	case job.Status(err) == exitInput:
 		return ", once INPUT is readable and unchanged"
 	case isA[*roster.HostError](err):
 		return "; if hosts are gone, add --skip-unreachable, or name others with --host"
+	case job.Status(err) == job.StatusStart && len(r.Hosts) > 1:
+		return " when that host can start; or go on without it: add --skip-unreachable, or name other hosts with --host"
 	case job.InUserCode(err):
 		return " if the cause is outside your code; otherwise remove it with 'halorun jobs --remove', and start a new job"
 	}

@@ -43,22 +43,30 @@ func (s *Stalls) Look() (file string, looks int) {
 	}
 
 	for _, thread := range threads {
-		call, _ := os.ReadFile(thread + "/syscall")
-		awaited := fileOfCall(thread, string(call))
-		if awaited == "" || awaitsStream(thread, awaited) {
+		awaited, call := awaitedFile(thread)
+		if awaited == "" {
 			continue
 		}
 
 		// A call that makes progress wakes up now and then.
 		status, _ := os.ReadFile(thread + "/status")
 		_, switches, _ := strings.Cut(string(status), "voluntary_ctxt_switches")
-		key := thread + string(call) + switches
+		key := thread + call + switches
 		s.looks[key] = earlier[key] + 1
 		if earlier[key] > looks {
 			file, looks = awaited, earlier[key]
 		}
 	}
 	return file, looks
+}
+
+// awaitedFile returns the file for which a thread waits, or "", and its system call.
+func awaitedFile(thread string) (file, call string) {
+	call = read(thread + "/syscall")
+	if file = fileOfCall(thread, call); file == "" || awaitsStream(thread, file) {
+		return "", call
+	}
+	return file, call
 }
 
 // awaitsStream reports whether a file is a named pipe or a device. A call of stat might hang, too.

@@ -6,3 +6,5 @@ package platform
 type Stalls struct{}
 
 func (*Stalls) Look() (file string, looks int) { return "", 0 }
+
+func awaitedFile(string) (file, call string) { return "", "" }

@@ -55,7 +55,7 @@ func (c Config) checkPartners(code []kernels.UserCode, signatures []signature) e
 	unused := slices.Clone(c.Unused)
 	for i, s := range signatures {
 		refuse := func(format string, name string) error {
-			return &PartnerError{nameOf(code[i]) + ": " + fmt.Sprintf(format, name)}
+			return &PartnerError{NameOf(code[i]) + ": " + fmt.Sprintf(format, name)}
 		}
 		for name := range strings.FieldsSeq(code[i].Without) {
 			if !slices.Contains(c.With, name) {

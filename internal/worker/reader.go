@@ -411,7 +411,7 @@ func (r *Reader) ask(ctx context.Context, q *question, dst []byte) (answer []byt
 				memory.expect([][]byte{dst}, len(dst))
 			}
 			line, _ := json.Marshal(request{Function: functionOf(code), Question: s.process.shortened(*q), Memory: &memory})
-			err := s.process.timed(Kind{Code: nameOf(code), Reader: true, Opens: q.Part == nil}, q.where, func() error {
+			err := s.process.timed(Kind{Code: NameOf(code), Reader: true, Opens: q.Part == nil}, q.where, func() error {
 				return s.exchange(ctx, code, [][]byte{append(line, '\n')}, r.Timeout, func(*bufio.Reader) error { return read(s.process) })
 			})
 			if err == nil || ctx.Err() != nil {

@@ -260,7 +260,7 @@ func (s *slot) attempt(ctx context.Context, a *answer) error {
 		err = call()
 		paces.trials.Add(-1)
 	} else {
-		err = p.timed(Kind{Code: nameOf(a.code)}, a.whereInJob, call)
+		err = p.timed(Kind{Code: NameOf(a.code)}, a.whereInJob, call)
 	}
 	if takes.Shares && s.scratch != nil {
 		s.spare, s.scratch = max(s.spare, len(s.scratch)*len(a.blocks)), nil

@@ -52,6 +52,8 @@ type Pool struct {
 	// Starting has functions to call before each process starts. If one fails, the process is not
 	// started. It may be set before the first call.
 	Starting []func() error
+	// Calling gets each call when its turn has come. loads says that its process must be started first.
+	Calling func(code kernels.UserCode, blocks []Block, trial, loads bool) (ended func())
 
 	config Config
 	place  Place
@@ -131,7 +133,7 @@ type Block struct {
 	// Samples has the block row after row. The bands of each partner follow in the same way, and then its alpha.
 	// Call does not change them.
 	Samples []byte
-	Once    bool // it has failed on another rank, so a crash is not followed by further attempts
+	Once    bool // it comes from another rank, so a crash is not followed by further attempts
 	Info
 }
 
@@ -220,6 +222,9 @@ func (p *Pool) Try(ctx context.Context, code kernels.UserCode, b Block) (Result,
 // compute repeats a call until the process answers, or the attempts are used up.
 func (p *Pool) compute(ctx context.Context, a *answer) error {
 	return p.use(ctx, a.code, func(ctx context.Context, s *slot) error {
+		if p.Calling != nil {
+			defer p.Calling(a.code, a.blocks, a.trial, s.process == nil)()
+		}
 		for failures := 0; ; {
 			err := s.attempt(ctx, a)
 			c, crashed := errors.AsType[*crash](err)
@@ -260,15 +265,15 @@ func (p *Pool) missingCommand(code kernels.UserCode, c *crash) error {
 
 // describe returns the text of an Error or a StartError.
 func (p *Pool) describe(code kernels.UserCode, where string, err error) string {
-	text := fmt.Sprintf("%s on %s%s: %v", nameOf(code), p.place.Host, where, err)
+	text := fmt.Sprintf("%s on %s%s: %v", NameOf(code), p.place.Host, where, err)
 	if c, ok := errors.AsType[*crash](err); ok && c.stderr != "" {
 		text += "\n" + c.stderr
 	}
 	return strings.ToValidUTF8(text, "\uFFFD")
 }
 
-// nameOf names code in messages.
-func nameOf(code kernels.UserCode) string {
+// NameOf names code in messages.
+func NameOf(code kernels.UserCode) string {
 	if code.Returns == returnsArrays {
 		return "reader " + code.Command
 	}

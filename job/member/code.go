@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -112,15 +113,15 @@ func sendImported(ctx context.Context, self *client.Rank, place worker.Place, e 
 	_, _ = self.Ask(ctx, append([]byte(importedMark), news...)) // an error means that the call or the job has ended
 }
 
-// checkCodeOnJoin returns an error if this rank joins a running job, but cannot run its code. Until the rank has
-// connected to the others, its failure costs the job only this host.
-func (s *Spec) checkCodeOnJoin(self *client.Rank, pool *worker.Pool) error {
-	if pool == nil || !(self.Planned || self.Required) {
+// loadBeforeJoining returns an error if this rank cannot run its code. Until it has connected to the others,
+// they can go on without its host, however long the code takes to load.
+func (s *Spec) loadBeforeJoining(self *client.Rank, code *retryingWorkers) error {
+	isSpread := slices.ContainsFunc(self.Hosts, func(host string) bool { return host != self.Host })
+	mayBeLate := s.BeginsEarly && self.Epoch == 1 && isSpread && self.Rank < self.Ranks
+	if code == nil || !(self.Planned || self.Required || mayBeLate) {
 		return nil
 	}
-	return beforeJoining(self, func() error {
-		return startTwice(self.Context(), func() error { return pool.Start(self.Context(), s.Code.Calls) })
-	})
+	return code.load(self.Context(), s.Code.Calls)
 }
 
 // checkReader returns an error if this host lacks the library of the job's reader.
@@ -164,7 +165,7 @@ func beforeJoining(self *client.Rank, check func() error) error {
 	select {
 	case err := <-started:
 		return err
-	case <-time.After(client.JoinTime / 2): // the other ranks must not give up on a host that loads a large model
+	case <-time.After(client.JoinTime / 2): // the other ranks must not wait longer for a host that loads a large library
 		return nil
 	}
 }

@@ -54,7 +54,7 @@ func rankMain(ctx context.Context, began time.Time) error {
 	defer self.Detach()
 	worker.EncoderKilled = dieWithEncoder
 	machine.FitShare(threadsFor(self))
-	if spec.Folder == nil || !spec.Folder.Serves { // idle ranks of a server must not wake up
+	if !spec.serves() { // idle ranks of a server must not wake up
 		go reportStalls(self)
 	}
 	return spec.Work(ctx, self, began, meter.Probe{})
@@ -84,10 +84,13 @@ func (spec Spec) Work(ctx context.Context, self *client.Rank, began time.Time, p
 	defer workers.Close()
 	defer codec.Stop()
 	defer worker.CloseReaders()
-	if err := cmp.Or(spec.checkCodeOnJoin(self, workers), spec.checkReader(self)); err != nil {
+	code := spec.shareRetries(self, workers)
+	if err := cmp.Or(spec.loadBeforeJoining(self, code), spec.checkReader(self)); err != nil {
 		return sendFailure(self.Membership, err, nil)
 	}
-	spec.shareRetries(self, workers)
+	if code != nil {
+		go code.serve(self.Context())
+	}
 	checkpoints := &spec.Job.Checkpoint
 	if spec.Folder != nil {
 		checkpoints = &spec.Folder.Checkpoint
@@ -107,9 +110,9 @@ func (spec Spec) Work(ctx context.Context, self *client.Rank, began time.Time, p
 	work := newRankWork(began, spec, probe)
 	defer work.Close()
 	work.orphans = orphans
-	self.Describe(work.activity)
+	self.Describe((&surveyed{self: self, work: work, code: code, at: began}).answer)
 	inject.sendProgress = func() { sendProgress(self, work) }
-	if f := spec.Folder; f == nil || !f.Serves { // 'halorun serve' needs no reports, which would wake idle ranks
+	if !spec.serves() { // 'halorun serve' needs no reports, which would wake idle ranks
 		go progressLoop(self, work)
 	}
 	if work.manyImages != nil {

@@ -4,14 +4,16 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
-	"halorun/internal/recipe/compute"
 	"halorun/internal/secret"
+	"halorun/internal/sleep"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/launcher/client"
@@ -21,7 +23,8 @@ import (
 // retryingWorkers is a rank's processes for user code. A call that fails there is sent to another rank, which the launcher
 // chooses. So the code above it sees only errors that have occurred twice, in any kind of job.
 type retryingWorkers struct {
-	compute.Workers
+	pool       *worker.Pool
+	running    runningCalls
 	self       *client.Rank
 	manyImages bool                // the job has many images
 	retryLock  *semaphore.Weighted // held during a retry
@@ -29,8 +32,9 @@ type retryingWorkers struct {
 	// and then succeeded on another rank. retryLock guards it.
 	hostSuspect bool
 
-	mu        sync.Mutex
-	successes int // since the previous failure
+	mu          sync.Mutex
+	successes   int           // since the previous failure
+	longestLoad time.Duration // of the code
 }
 
 // call is a call of user code.
@@ -42,37 +46,61 @@ type call struct {
 
 // outcome is how a call has ended on the other rank. The samples of its results follow it.
 type outcome struct {
-	Results []worker.Result
-	Failed  bool          // with or without an Error
-	Error   *worker.Error // nil if the code could not be started
-	host    string        // "" if no rank was there to try it
+	Results     []worker.Result
+	Failed      bool          // with or without an Error
+	Error       *worker.Error // nil if the code could not be started
+	Took, Usual time.Duration // this call, and the mean of its others
+	host        string        // "" if no rank was there to try it
 }
 
-// shareRetries makes other ranks retry the blocks that fail in the pool, and this rank theirs. pool may be nil.
-func (s *Spec) shareRetries(self *client.Rank, pool *worker.Pool) {
+// shareRetries makes other ranks retry the blocks that fail in the pool. It returns nil without a pool.
+func (s *Spec) shareRetries(self *client.Rank, pool *worker.Pool) *retryingWorkers {
 	if pool == nil {
-		return
+		return nil
 	}
-	r := &retryingWorkers{Workers: pool, self: self, manyImages: s.Folder != nil, retryLock: semaphore.NewWeighted(1)}
+	r := &retryingWorkers{pool: pool, self: self, manyImages: s.Folder != nil, retryLock: semaphore.NewWeighted(1)}
 	s.Job.Caller.Workers = r
 	if s.Folder != nil {
 		s.Folder.Workers = r
 	}
-	go r.serve(self.Context())
+	pool.Calling = r.running.begin
+	return r
 }
 
 // joinedLate reports whether this process has started while the job ran. If it cannot start the code, its host is to
 // blame, because others could.
 func (r *retryingWorkers) joinedLate() bool { return r.self.Epoch > 1 }
 
-func (r *retryingWorkers) Start(ctx context.Context, code []kernels.UserCode) error {
-	start := func() error { return r.Workers.Start(ctx, code) }
-	var err error
-	if r.self.Ranks > 1 {
-		err = startTwice(ctx, start)
-	} else {
-		err = start()
+// load loads the code, and tells the launcher for what this rank waits.
+func (r *retryingWorkers) load(ctx context.Context, code []kernels.UserCode) error {
+	var files []string
+	for _, c := range code {
+		if name := filepath.Base(c.Path); c.Op == "python" && !slices.Contains(files, name) {
+			files = append(files, name)
+		}
 	}
+	defer r.self.Loading(strings.Join(files, " and "))()
+	defer func(began time.Time) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.longestLoad = max(r.longestLoad, time.Since(began))
+	}(time.Now())
+
+	start := func() error { return r.pool.Start(ctx, code) }
+	if r.self.Ranks == 1 {
+		return start()
+	}
+	return startTwice(ctx, start)
+}
+
+func (r *retryingWorkers) loadTime() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.longestLoad
+}
+
+func (r *retryingWorkers) Start(ctx context.Context, code []kernels.UserCode) error {
+	err := r.load(ctx, code)
 	if r.joinedLate() && errors.As(err, new(*worker.StartError)) {
 		return nil // its blocks will fail in the same way, and be retried
 	}
@@ -94,10 +122,10 @@ func (r *retryingWorkers) Call(ctx context.Context, code kernels.UserCode, block
 // callLocally makes a call on this rank.
 func (r *retryingWorkers) callLocally(ctx context.Context, c call, results [][]byte) ([]worker.Result, error) {
 	if c.Trial {
-		found, err := r.Workers.Try(ctx, c.Code, c.Blocks[0])
+		found, err := r.pool.Try(ctx, c.Code, c.Blocks[0])
 		return []worker.Result{found}, err
 	}
-	return r.Workers.Call(ctx, c.Code, c.Blocks, results)
+	return r.pool.Call(ctx, c.Code, c.Blocks, results)
 }
 
 func (r *retryingWorkers) compute(ctx context.Context, c call, results [][]byte) ([]worker.Result, error) {
@@ -120,7 +148,7 @@ func (r *retryingWorkers) countSuccess() {
 	defer r.mu.Unlock()
 	r.successes++
 	if r.successes == 1 {
-		_ = r.self.Called(false) // an error means that the agent is gone
+		_ = r.self.Called(control.Called{}) // an error means that the agent is gone
 	}
 }
 
@@ -130,7 +158,7 @@ func (r *retryingWorkers) countFailure() int {
 	defer r.mu.Unlock()
 	successes := r.successes
 	r.successes = 0
-	_ = r.self.Called(true) // an error means that the agent is gone
+	_ = r.self.Called(control.Called{Failed: true}) // an error means that the agent is gone
 	return successes
 }
 
@@ -140,10 +168,7 @@ func (r *retryingWorkers) retry(ctx context.Context, c call, results [][]byte, f
 		return nil, context.Cause(ctx)
 	}
 	defer r.retryLock.Release(1)
-	select {
-	case <-r.self.Retriers(): // for a retry that was cancelled
-	default:
-	}
+	r.forgetRetriers()
 	successes := r.countFailure()
 	r.hostSuspect = r.hostSuspect && successes == 0
 	o := r.callOnOtherRank(ctx, c, results)
@@ -167,6 +192,14 @@ func (r *retryingWorkers) retry(ctx context.Context, c call, results [][]byte, f
 		e.Remark("it also fails on " + o.host)
 	}
 	return o.Results, failure
+}
+
+// forgetRetriers drops the pipe of a retry that was cancelled.
+func (r *retryingWorkers) forgetRetriers() {
+	select {
+	case <-r.self.Retriers():
+	default:
+	}
 }
 
 // callOnOtherRank returns the outcome of a call on the first other rank that stays alive.
@@ -259,8 +292,15 @@ func (r *retryingWorkers) answer(ctx context.Context, pipe *client.Pipe) error {
 		c.Blocks[i].Samples, c.Blocks[i].Once = samples[i*(len(samples)/n):][:len(samples)/n], true
 		results[i] = all[i*size:][:size]
 	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go r.cancelIfUnwanted(ctx, pipe, cancel)
+
 	var o outcome
+	began, usual := time.Now(), usualCall()
 	o.Results, err = r.callLocally(ctx, c, results)
+	o.Took, o.Usual = time.Since(began), usual
 	if ctx.Err() != nil {
 		return err
 	}
@@ -270,4 +310,15 @@ func (r *retryingWorkers) answer(ctx context.Context, pipe *client.Pipe) error {
 	}
 	b, _ = json.Marshal(o)
 	return pipe.Send(ctx, b, all)
+}
+
+// cancelIfUnwanted ends a call for which the other rank no longer waits. The code must then be loaded
+// again, so the call first gets as long as that takes.
+func (r *retryingWorkers) cancelIfUnwanted(ctx context.Context, pipe *client.Pipe, cancel func()) {
+	select {
+	case <-pipe.Closed():
+	case <-ctx.Done():
+	}
+	sleep.For(ctx, r.loadTime())
+	cancel()
 }

@@ -22,6 +22,8 @@ type Spec struct {
 	Network client.Network `json:"network"`
 	Inject  []Injection    `json:"inject"`
 	Code    *Code          `json:"code,omitempty"` // set if the job has python or exec
+	// BeginsEarly says that the job does not wait for all hosts.
+	BeginsEarly bool `json:"begins_early,omitempty"`
 	// PythonEnv has the archives of option python-env on the head, or nil.
 	PythonEnv []sent.File `json:"python_env,omitempty"`
 	// AskPython makes a probe report only the pythonenv.Platform of this interpreter.
@@ -32,6 +34,17 @@ type Spec struct {
 	Orphans jobs.Mark `json:"orphans,omitempty"`
 	// Traffic is set instead of Job for the ranks of TrafficName.
 	Traffic *traffic.Plan `json:"traffic,omitempty"`
+}
+
+// serves reports whether the ranks are those of a server.
+func (s *Spec) serves() bool { return s.Folder != nil && s.Folder.Serves }
+
+// store returns the job's store, after connectStores.
+func (s *Spec) store() anywhere.Store {
+	if s.Folder != nil {
+		return s.Folder.Store
+	}
+	return s.Job.Checkpoint.Store
 }
 
 // connectStores gives the job a client for remote stores, if it has files in any.

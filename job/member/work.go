@@ -6,9 +6,7 @@ import (
 	"time"
 
 	"halorun/internal/machine"
-	"halorun/internal/secret"
 	"halorun/internal/worker"
-	"halorun/launcher/control"
 	"halorun/launcher/jobs"
 	"halorun/ranks"
 	"halorun/ranks/folder"
@@ -54,7 +52,7 @@ func (work *rankWork) result() any {
 		r := work.manyImages.Result()
 		r.Orphans = len(work.orphans) > 0
 		work.code.addTo(&r.Usage)
-		r.Stores = work.spec.Folder.Store.Remote.Counts()
+		r.Stores = work.spec.store().Remote.Counts()
 		return struct {
 			*folder.Result
 			Pacing
@@ -63,27 +61,11 @@ func (work *rankWork) result() any {
 	r := work.oneImage.Result()
 	r.Orphans = len(work.orphans) > 0
 	work.code.addTo(&r.Usage)
-	r.Stores = work.spec.Job.Checkpoint.Store.Remote.Counts()
+	r.Stores = work.spec.store().Remote.Counts()
 	return struct {
 		*ranks.Result
 		Pacing
 	}{r, Pacing{worker.Paces()}}
-}
-
-// activity answers the launcher's surveys.
-func (work *rankWork) activity() (a control.Activity) {
-	if work.manyImages != nil {
-		a.Steps, a.Doing = work.manyImages.Activity()
-	} else {
-		a.Steps, a.Doing = work.oneImage.Activity()
-	}
-	a.Doing = secret.Hide(a.Doing)
-	a.InCode = worker.InTrial()
-	for _, p := range worker.Paces() {
-		a.Steps += int64(p.Done)
-		a.InCode = a.InCode || len(p.Running) > 0
-	}
-	return a
 }
 
 // Pacing is the part of a rank's result about the calls of user code and readers.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -316,7 +317,7 @@ func (a *agent) enterEpoch(s *control.Start) (runs map[uint32]bool) {
 		}
 	}
 	for member, c := range a.children {
-		if !runs[member] && !s.Planned {
+		if !runs[member] && !s.Planned && !slices.Contains(s.Parked, member) {
 			c.SignalGroup(syscall.SIGKILL)
 		}
 	}

@@ -163,7 +163,7 @@ func (a *agent) listen(c *child) {
 		case *control.Attached:
 			a.running.Go(func() { a.watch(c) })
 		case *control.Progress, *control.Drained, *control.Stuck, *control.Fence, *control.Joined, *control.Finished, *control.Data, *control.Credit, *control.Question:
-		case *control.Called, *control.Piece, *control.Retried, *control.CutOff, *control.Stalled, *control.Tunnel, *control.Activity:
+		case *control.Called, *control.Piece, *control.Retried, *control.CutOff, *control.Stalled, *control.Tunnel, *control.Activity, *control.Loading:
 		default:
 			a.rejectRank(c, fmt.Errorf("unexpected %T", m))
 			return

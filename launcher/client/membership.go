@@ -54,7 +54,7 @@ func newMembership(ctx context.Context, conn *control.Conn, w *control.Welcome, 
 		Shrink: w.Shrink, Crowded: w.Crowded,
 		conn: conn, put: make(map[string][]byte), table: make(map[string][]byte), nextSet: make(chan struct{}),
 	}
-	if w.Planned && before != nil {
+	if w.Planned && before != nil && before.ctx.Err() == nil { // otherwise this rank was parked
 		m.ctx, m.cancel = before.ctx, before.cancel
 	} else {
 		m.ctx, m.cancel = context.WithCancelCause(ctx)

@@ -50,7 +50,7 @@ func (n Network) Config(self *Rank, e *Membership) (comm.Config, error) {
 	ports, err := n.PortRange()
 	transport := comm.TCP{
 		Ports: ports, Interface: n.Interface, Preferred: machine.LoginAddresses(),
-		UserTimeout: control.LinkTimeout(n.Heartbeat), Stack: self.system,
+		UserTimeout: control.LinkTimeout(n.Heartbeat), Stack: self.System,
 	}
 	return comm.Config{
 		Rank: e.Rank, Size: e.Size, Member: self.Member, Epoch: e.Epoch, Host: e.Host, Hosts: e.Hosts,

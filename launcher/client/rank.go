@@ -47,8 +47,8 @@ type Rank struct {
 	Spec    []byte        // describes the job; the launcher only passes it on
 	Save    chan struct{} // gets a value when the rank must write its checkpoints to the disk
 	Tunnels *tunnel.Ends
+	System  process.System
 
-	system  process.System
 	link    *control.Link
 	conn    *control.Conn
 	ctx     context.Context
@@ -126,7 +126,7 @@ func AttachTo(ctx context.Context, system process.System, socket io.ReadWriteClo
 	}
 	r := &Rank{
 		Membership: first, Job: w.Job, Files: w.Files, Member: w.Member, Seat: w.Seat, Threads: w.Threads, Spec: w.Spec, Save: make(chan struct{}, 1),
-		system: system, link: control.NewLink(w.Member, conn.Send), conn: conn, ctx: ctx, current: first, remove: w.Remove, keep: w.Keep,
+		System: system, link: control.NewLink(w.Member, conn.Send), conn: conn, ctx: ctx, current: first, remove: w.Remove, keep: w.Keep,
 		first: role{next: make(chan *Pipe, 1)}, second: role{next: make(chan *Pipe, 1)}, Tunnels: tunnel.NewEnds(w.Member, conn.Send),
 		exit: abandoned,
 	}
@@ -168,14 +168,14 @@ func (r *Rank) Link() *control.Link { return r.link }
 // listen handles the agent's messages until the agent closes the stream or is silent for too long.
 // It never blocks on anything else.
 func (r *Rank) listen(cancel context.CancelCauseFunc) {
-	in := control.NewInbox(r.conn, r.system.Runnable)
+	in := control.NewInbox(r.conn, r.System.Runnable)
 	go in.Run()
 	for m := range in.Messages {
 		switch m := m.(type) {
 		case *control.Ping:
 			r.pong(in, m)
 		case *control.Survey:
-			go r.answerSurvey()
+			go r.answerSurvey(*m)
 		case *control.Welcome:
 			r.enterEpoch(m)
 		case *control.Gone:
@@ -273,6 +273,12 @@ func (r *Rank) Drained(result []byte) error {
 // Stalled tells the launcher that this rank has been waiting for a file.
 func (r *Rank) Stalled(file string, lasted time.Duration) error {
 	return r.conn.Send(&control.Stalled{File: file, Lasted: lasted})
+}
+
+// Loading tells the launcher which files of user code this rank loads, until done is called.
+func (r *Rank) Loading(files string) (done func()) {
+	_ = r.conn.Send(&control.Loading{Files: files}) // a broken stream ends listen as well
+	return func() { _ = r.conn.Send(&control.Loading{}) }
 }
 
 // CutOff tells the launcher that this rank goes on without a store that its host cannot reach.

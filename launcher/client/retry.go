@@ -62,9 +62,9 @@ func (r *Rank) deliver(piece *control.Piece) {
 	}
 }
 
-// Called tells the launcher how a call of user code has ended, as described at control.Called. After a failure, the
-// caller must call Retried.
-func (r *Rank) Called(failed bool) error { return r.conn.Send(&control.Called{Failed: failed}) }
+// Called tells the launcher how a call of user code has ended, as described at control.Called. Unless it has
+// succeeded, the caller must call Retried.
+func (r *Rank) Called(how control.Called) error { return r.conn.Send(&how) }
 
 // Retried tells the launcher how a retry has ended.
 func (r *Rank) Retried(outcome control.Retried) error { return r.conn.Send(&outcome) }
@@ -75,6 +75,9 @@ func (r *Rank) Retriers() <-chan *Pipe { return r.first.next }
 
 // Retries gives a pipe to each member whose block this rank is to retry. nil means that the retry is over.
 func (r *Rank) Retries() <-chan *Pipe { return r.second.next }
+
+// Closed is closed when the retry has ended.
+func (p *Pipe) Closed() <-chan struct{} { return p.closed }
 
 // Send sends messages, and returns when the other member has received them.
 func (p *Pipe) Send(ctx context.Context, messages ...[]byte) error {

@@ -11,14 +11,14 @@ import (
 // surveys is what a rank needs to answer control.Survey.
 type surveys struct {
 	mu       sync.Mutex
-	describe func() control.Activity
+	describe func(control.Survey) control.Activity
 	inspect  func(*comm.World) control.Rest
 	steps    int64 // of the previous answer
 }
 
 // Describe sets the function that says how far the rank is, and what it does. Without one, the
 // rank advances as long as it sends or receives.
-func (r *Rank) Describe(describe func() control.Activity) {
+func (r *Rank) Describe(describe func(control.Survey) control.Activity) {
 	r.surveys.mu.Lock()
 	defer r.surveys.mu.Unlock()
 	r.surveys.describe = describe
@@ -31,7 +31,7 @@ func (r *Rank) Inspect(inspect func(*comm.World) control.Rest) {
 	r.surveys.inspect = inspect
 }
 
-func (r *Rank) answerSurvey() {
+func (r *Rank) answerSurvey(q control.Survey) {
 	s, world := &r.surveys, r.world.Load()
 	if !s.mu.TryLock() { // the previous answer still waits
 		return
@@ -40,11 +40,11 @@ func (r *Rank) answerSurvey() {
 
 	var a control.Activity
 	if s.describe != nil {
-		a = s.describe()
+		a = s.describe(q)
 	} else if world != nil {
 		a.Steps = world.Stats().Sent + world.Stats().Received
 	}
-	if world != nil && a.Steps == s.steps {
+	if world != nil && (a.Steps == s.steps || a.Load != nil) {
 		a.Epoch, a.Peers = world.Epoch(), world.Peers()
 		if s.inspect != nil {
 			if rest := s.inspect(world); slices.Equal(a.Peers, world.Peers()) {

@@ -66,7 +66,8 @@ type Start struct {
 	Bind    bool       `json:"bind"`              // bind each rank to its own cores
 	Unsplit bool       `json:"unsplit,omitempty"` // a Line has whatever bytes the rank has written
 
-	Ended []string `json:"ended,omitempty"` // folders of ended jobs, whose checkpoints can go
+	Parked []uint32 `json:"parked,omitempty"` // members that are not in the epoch, but go on loading
+	Ended  []string `json:"ended,omitempty"`  // folders of ended jobs, whose checkpoints can go
 
 	NoticeURL string `json:"notice_url"` // where the agent asks for interruption notices, or ""
 }
@@ -379,6 +380,8 @@ func MemberOf(m Message) *uint32 {
 		return &m.Member
 	case *Retried:
 		return &m.Member
+	case *Loading:
+		return &m.Member
 	}
 	return nil
 }
@@ -435,6 +438,7 @@ var made = [...]func() Message{
 	48: func() Message { return new(Tunnel) },
 	49: func() Message { return new(Survey) },
 	50: func() Message { return new(Activity) },
+	51: func() Message { return new(Loading) },
 }
 
 func (*Hello) kind() byte        { return 1 }
@@ -487,6 +491,7 @@ func (*Unpack) kind() byte       { return 47 }
 func (*Tunnel) kind() byte       { return 48 }
 func (*Survey) kind() byte       { return 49 }
 func (*Activity) kind() byte     { return 50 }
+func (*Loading) kind() byte      { return 51 }
 
 // appendBody appends the message's body to b.
 func (d *Data) appendBody(b []byte) []byte {

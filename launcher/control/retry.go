@@ -7,12 +7,15 @@ package control
 //	               ◄── Paired ──          ── Paired ─────►
 //	Piece          ◄────────────────────────────────────► Piece          the block, then the outcome
 //	Retried        ────────────►          ── Paired{0} ──►
+//
+// Called{Running} begins the same exchange for a call that still runs, to learn how long it takes elsewhere.
 
 // Called says how a member's own call of user code has ended. A success is reported only if it is the
 // first, or follows a failure. A member has one open failure at a time.
 type Called struct {
-	Member uint32 `json:"member"`
-	Failed bool   `json:"failed"`
+	Member  uint32 `json:"member"`
+	Failed  bool   `json:"failed"`
+	Running bool   `json:"running"` // it has not ended yet
 }
 
 // Paired begins a retry, and ends the member's previous one in the same role.
@@ -35,6 +38,7 @@ type Piece struct {
 type Retried struct {
 	Member    uint32 `json:"member"`
 	Succeeded bool   `json:"succeeded"` // on the second member
+	Slow      bool   `json:"slow"`      // the copy of a running call has ended far sooner
 	Failure   string `json:"failure"`   // one line about the first attempt
 	Successes int    `json:"successes"` // of the member, between its previous failure and this one
 }

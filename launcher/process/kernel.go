@@ -23,6 +23,10 @@ type Kernel struct{ netstack.Kernel }
 
 func (Kernel) NetworkID() string { return platform.NetworkID() }
 
+func (Kernel) Demand() platform.Demand { return platform.OwnDemand() }
+
+func (Kernel) Speed(threads int) float64 { return platform.Speed(threads) }
+
 func (Kernel) Runnable() int {
 	_, runnable := platform.Load()
 	return runnable

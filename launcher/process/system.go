@@ -16,6 +16,9 @@ type System interface {
 	NetworkID() string
 	// Runnable returns how many threads can run now, for each processor.
 	Runnable() int
+	// Demand and Speed are platform.OwnDemand and platform.Speed.
+	Demand() platform.Demand
+	Speed(threads int) float64
 	// SocketPair returns the two ends of a stream.
 	SocketPair() (Stream, Stream, error)
 	NewSpawner() Spawner

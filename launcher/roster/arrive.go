@@ -23,6 +23,7 @@ type arrival struct {
 	fresh  bool // the host had no agent
 	ranks  int
 	seats  []*seat // nil until an epoch begins with them
+	parked []*seat // that wait for such an epoch; see loading.go
 
 	late     bool  // see late.go
 	required []int // the numbers of a required host's ranks
@@ -101,11 +102,11 @@ func (r *Roster) arrivalReached(h *host, err error) {
 // seatArrivals makes seats for the connected hosts, and reports whether there are any.
 func (r *Roster) seatArrivals() (seated bool) {
 	gathers := !r.hosts.gatherBy.IsZero() || r.epoch.allHave(finished)
-	if gathers && slices.ContainsFunc(r.hosts.arriving, func(h *host) bool { return !h.running }) {
+	if gathers && slices.ContainsFunc(r.hosts.arriving, (*host).isComing) {
 		return false
 	}
 	for _, h := range r.hosts.arriving {
-		if h.running && h.arrival.seats == nil {
+		if !h.isComing() && h.arrival.seats == nil {
 			r.seatArrival(h)
 			seated = true
 		}
@@ -117,7 +118,13 @@ func (r *Roster) seatArrivals() (seated bool) {
 }
 
 func (r *Roster) seatArrival(h *host) {
-	for a := h.arrival; len(a.seats) < a.ranks; {
+	a := h.arrival
+	for _, s := range a.parked {
+		s.parked, s.member.first = false, r.epoch.number+1
+	}
+	a.seats, a.parked = append(a.seats, a.parked...), nil
+
+	for len(a.seats) < a.ranks {
 		var rank int
 		if a.required != nil {
 			rank = a.required[len(a.seats)]
@@ -193,11 +200,13 @@ func (r *Roster) refuse(h *host, err error) {
 		r.failure = cmp.Or(r.failure, err)
 	}
 
-	if h.arrival.seats != nil {
+	seats := slices.Concat(h.arrival.seats, h.arrival.parked)
+	if len(seats) > 0 {
 		h.unjoined++
 	}
-	for _, s := range h.arrival.seats {
+	for _, s := range seats {
 		r.drop(s, err)
+		s.parked = false
 		r.rest = rest{owed: true}
 	}
 	if h.arrival.fresh {

@@ -2,12 +2,16 @@ package roster
 
 import (
 	"slices"
+	"time"
 
 	"halorun/launcher/control"
 )
 
 // departure is a host that leaves the job. Its agent may already be lost.
-type departure struct{ tickets []any }
+type departure struct {
+	tickets []any
+	began   time.Time
+}
 
 // remove begins the departure of hosts. Users need not repeat their user and port.
 func (r *Roster) remove(named []*host, o Order) error {
@@ -51,7 +55,7 @@ func (r *Roster) depart(h *host, why string) {
 // beginDeparture marks a host as departing, unless it is already. It reports no event.
 func (r *Roster) beginDeparture(h *host) {
 	if h.departure == nil {
-		h.departure, r.hosts.departing = new(departure), append(r.hosts.departing, h)
+		h.departure, r.hosts.departing = &departure{began: r.now}, append(r.hosts.departing, h)
 	}
 }
 

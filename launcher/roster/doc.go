@@ -16,6 +16,8 @@
 //	            ─► planned epoch without them ─► all have joined: Dismiss
 //	failure     user code fails ─► a second member computes the block (retry.go) ─► it succeeds there,
 //	            repeatedly ─► departure of the first member's host, and arrival of a spare (aside.go)
+//	slow host   the others idle ─► evidence (slow.go) ─► loss without a restart ─► recall
+//	slow load   an epoch without the host (loading.go) ─► it has loaded the code ─► arrival
 //
 // Ranks connect for a planned epoch while they still compute in the one before. A rank that has found
 // no free slot after a loss leaves like those of a departure, once another host has arrived.

@@ -51,7 +51,9 @@ func (e *epoch) pass(m *member, s stage) bool {
 		return false
 	}
 	m.has[s] = true
-	e.count[s]++
+	if !m.seat.parked {
+		e.count[s]++
+	}
 	return true
 }
 
@@ -113,10 +115,15 @@ func (r *Roster) begin() {
 			crowded = append(crowded, number)
 		}
 	}
+	parked := make(map[*host][]uint32)
+	for _, s := range filter(r.seats.all, func(s *seat) bool { return s.parked }) {
+		parked[s.host] = append(parked[s.host], s.Member)
+	}
 	for _, h := range r.hosts.running {
 		r.do(Send{h.id, &control.Start{
 			Epoch: e.number, Hosts: labels, Size: len(staying) + len(leaving), Leaving: len(leaving), Head: r.seats.head.member.number(),
 			Planned: e.number > firstEpoch && !before.broken, Shrink: e.shrink, Crowded: crowded, Ranks: assigned[h],
+			Parked: parked[h],
 		}})
 	}
 }

@@ -40,6 +40,7 @@ const (
 	Unconnected Cause = "disconnected" // the connection to its agent ended
 	Isolated    Cause = "isolated"     // it cannot exchange data with other ranks
 	CutOff      Cause = "store"        // its host cannot reach a store, although the head can
+	Slow        Cause = "slow"         // its host held up the others
 	Nonsense    Cause = "protocol"     // its agent sent an invalid message
 	NotStarted  Cause = "start"        // it did not start, or its host was not reached
 	Failed      Cause = "failed"       // it reported an error
@@ -64,7 +65,7 @@ func isBlameless(err error) bool {
 	if !errors.As(err, &died) {
 		return false
 	}
-	return died.Cause == CutOff || died.Cause == Isolated || died.Cause == Unconnected && !died.IsOfHost()
+	return died.Cause == CutOff || died.Cause == Isolated || died.Cause == Slow || (died.Cause == Unconnected && !died.IsOfHost())
 }
 
 // StartError says that a rank or an agent did not start, or did not answer in time.

@@ -15,7 +15,7 @@ const (
 	RankReplaced  Kind = "replaced"     // a new process does the work of a lost rank
 	RankDropped   Kind = "dropped"      // the remaining ranks do the work of a lost rank
 	Retried       Kind = "retried"      // work that has failed on a rank has succeeded on another one
-	SetAside      Kind = "aside"        // a host or a rank leaves, because that has happened repeatedly
+	SetAside      Kind = "aside"        // a host or a rank leaves, because that has happened repeatedly, or it is slow
 	Detoured      Kind = "detoured"     // a host works without a store that it cannot reach
 	Stalled       Kind = "stalled"      // the job waits for a disk, a mount, a rank or a link
 	Reconnecting  Kind = "reconnecting" // a link has failed, and the same ranks connect again
@@ -41,7 +41,7 @@ type Event struct {
 	What   string    `json:"what"`
 	Action string    `json:"action"` // what the launcher did about it
 
-	Routine bool        `json:"-"` // it is part of a normal start, and needs no message
+	Routine bool        `json:"-"` // it needs no message: it is part of a normal start, or follows from an event that has one
 	Words   notice.Text `json:"-"` // of What, if that is an error
 }
 

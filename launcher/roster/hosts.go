@@ -27,6 +27,8 @@ type host struct {
 	lostAt   time.Time // when its agent was last lost, or zero
 	left     bool
 
+	starvedAt time.Time // when it was last set aside for a slow disk or link
+
 	heard         uint64 // messages from its agents
 	reaches       int    // agents for lost ranks since a member last attached there
 	unstarted     int    // members that failed to start there in a row
@@ -64,6 +66,7 @@ type hosts struct {
 	// missed has the lost hosts that the roster tries to bring back (recall.go).
 	running, arriving, departing, missed []*host
 	gatherBy                             time.Time     // until then, connected arrivals wait for the others
+	parkAt                               time.Time     // see loading.go
 	gap                                  time.Duration // see firstGap
 	retried                              int           // further tries to replace departing hosts
 }

@@ -69,7 +69,7 @@ func (r *Roster) gather() {
 	var ready, coming int
 	allLate := true
 	for _, h := range hs.arriving {
-		if !h.running {
+		if h.isComing() {
 			coming += h.arrival.ranks
 		} else if h.arrival.seats == nil {
 			ready += h.arrival.ranks

@@ -12,7 +12,7 @@ func (d Disconnected) apply(r *Roster) {
 	h := r.hosts.all[d.Host]
 	err := &RankDied{Rank: AgentRank, Host: h.label, Cause: d.Cause, How: d.How}
 	r.hosts.disconnect(h)
-	r.do(Dismiss{Host: h.id, Lost: true})
+	r.do(Dismiss{Host: h.id, Lost: d.Cause != Slow}) // a slow agent may still relay other hosts
 	// Logins may work although large packets vanish. Such a host must not use up all restarts.
 	again := (r.isRecent(h.lostAt) || h.unstarted > 0) && r.recalls(h)
 	h.lostAt = r.now
@@ -73,13 +73,13 @@ func (r *Roster) lose(m *member, err error) {
 			s.lost = &this
 			r.reportLoss(s, RankDropped, "the other ranks compute what it has not handed over")
 		}
-	case most == 0:
-		r.failed(m, err, false)
-	case s.Restarts > 0 && m.host.barred && (neverStarted || neverJoined):
-		r.vacate(s, err) // one outage takes many hosts, which are noticed one by one
+	case causeOf(err) == Slow, s.Restarts > 0 && m.host.barred && (neverStarted || neverJoined):
+		r.vacate(s, err) // no restart; one outage takes many hosts, which are noticed one by one
 		s.settle(r.now)
 		s.lost = &this
 		r.breakEpoch(m, err)
+	case most == 0:
+		r.failed(m, err, false)
 	case r.restarts(s) >= most && !r.config.excuses(m.Who):
 		r.failed(m, &tooOften{err, s.Rank, r.restarts(s)}, false)
 	default:
@@ -158,7 +158,10 @@ func (r *Roster) endEpoch(lost int, why string) {
 func (r *Roster) reportLoss(s *seat, kind Kind, action string) {
 	if l := s.lost; l != nil && !l.told {
 		l.told = true
-		r.do(Event{Time: l.at, Kind: kind, Cause: causeOf(l.err), Member: l.Member, Rank: l.Rank, Host: l.Label, What: l.err.Error(), Words: notice.TextOf(l.err), Action: action})
+		r.do(Event{
+			Time: l.at, Kind: kind, Cause: causeOf(l.err), Member: l.Member, Rank: l.Rank, Host: l.Label,
+			What: l.err.Error(), Words: notice.TextOf(l.err), Action: action, Routine: causeOf(l.err) == Slow,
+		})
 	}
 }
 

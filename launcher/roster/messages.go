@@ -84,6 +84,8 @@ func (r *Roster) hear(m *member, message control.Message) {
 		}
 	case *control.Activity:
 		r.answered(m, message)
+	case *control.Loading:
+		r.loading(m, message.Files)
 	case *control.CutOff:
 		r.detoured(m, message.Why)
 	case *control.Stalled:

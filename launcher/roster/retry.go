@@ -25,6 +25,7 @@ const (
 type retry struct {
 	id            uint32
 	first, second *member // second is nil until one is chosen
+	isCopy        bool    // the call has not failed, but still runs; see slow.go
 }
 
 // retries are those that have not ended, oldest first.
@@ -37,11 +38,15 @@ type retries struct {
 
 // called handles the end of a member's own call.
 func (r *Roster) called(m *member, c *control.Called) {
+	rs := &r.retries
+	if c.Running {
+		rs.open = append(rs.open, &retry{first: m, isCopy: true})
+		return
+	}
 	if !c.Failed {
 		m.health = healthy
 		return
 	}
-	rs := &r.retries
 	if !rs.begun {
 		rs.begun, rs.proofBy = true, r.now.Add(proofTime)
 	}
@@ -63,10 +68,14 @@ func (r *Roster) pairRetries() {
 }
 
 // pair chooses a rank on another host, or else on the same one. It prefers ranks whose own calls succeed, and waits
-// until one of them is free.
+// until one of them is free. A copy needs an idle rank on another host, and waits for none.
 func (r *Roster) pair(t *retry) {
 	others := filter(r.seats.ranks(), func(s *seat) bool { return s.member != t.first && s.member.isAlive() && !s.mustLeave() })
-	if away := filter(others, func(s *seat) bool { return s.Host != t.first.Label }); len(away) > 0 {
+	if t.isCopy {
+		others = filter(others, func(s *seat) bool {
+			return s.host != t.first.host && s.member.load.isIdle() && !r.retries.isSecond(s.member)
+		})
+	} else if away := filter(others, func(s *seat) bool { return s.Host != t.first.Label }); len(away) > 0 {
 		others = away
 	} else if r.epoch.count[exited] == 0 && (len(r.hosts.arriving) > 0 || r.callSpare() != nil) {
 		// Wait for another host. None can join once a member has exited.
@@ -86,8 +95,7 @@ func (r *Roster) pair(t *retry) {
 	}
 	for _, s := range others {
 		m := s.member
-		busy := slices.ContainsFunc(r.retries.open, func(o *retry) bool { return o.second == m })
-		if trust(s, best) == 0 && m.attached && !busy {
+		if trust(s, best) == 0 && m.attached && !r.retries.isSecond(m) {
 			r.retries.lastID++
 			t.id, t.second = r.retries.lastID, m
 			r.do(Send{m.host.id, &control.Paired{Member: m.Member, Retry: t.id, Second: true}})
@@ -95,6 +103,10 @@ func (r *Roster) pair(t *retry) {
 			return
 		}
 	}
+}
+
+func (rs *retries) isSecond(m *member) bool {
+	return slices.ContainsFunc(rs.open, func(t *retry) bool { return t.second == m })
 }
 
 // passPiece forwards a part of a retry's data from one of its two members to the other.
@@ -114,8 +126,11 @@ func (r *Roster) passPiece(from *member, p *control.Piece) {
 func (r *Roster) retried(m *member, outcome *control.Retried) {
 	for _, t := range filter(r.retries.open, func(t *retry) bool { return t.first == m }) {
 		r.endRetry(t)
-		if outcome.Succeeded && t.second != nil {
+		switch {
+		case outcome.Succeeded && t.second != nil:
 			Blame{Member: m.Member, Second: t.second.Member, Failure: outcome.Failure, Successes: outcome.Successes}.apply(r)
+		case outcome.Slow && !r.isDecided() && r.seats.anyStays(m.host):
+			r.setSlowAside(m, outcome.Failure)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"halorun/comm"
 	"halorun/hostfiles"
 	"halorun/internal/notice"
 	"halorun/launcher/control"
@@ -33,6 +34,9 @@ type Config struct {
 	OutageWait time.Duration
 	// Excused reports whether the loss of a member does not count against MaxRestarts.
 	Excused func(member uint32) bool
+
+	// Traffic counts the bytes that the launcher's caller has exchanged with a member. It may be nil.
+	Traffic func(member uint32) comm.Stats
 
 	// Recalls reports whether a lost host can be reached again. It may be nil.
 	Recalls func(hostfiles.Host) bool
@@ -65,17 +69,17 @@ type Roster struct {
 	retries retries
 
 	standstill standstill
+	holdup     holdup
 	apartSince time.Time // when a link failed, if the ranks have not been connected since
 	rest       rest
 	lastOutage mark // its end
 
 	suspects int // hosts that were set aside for what may be a fault of the work; see maySuspect
 
-	held      bool  // planned epochs must wait, because the job is being suspended
-	released  bool  // all ranks have finished and may exit
-	stopping  bool  // the job ends; later messages only complete the results
-	unstarted bool  // it has ended before the verdicts of all required hosts
-	failure   error // the first error that no other failure caused
+	held     bool  // planned epochs must wait, because the job is being suspended
+	released bool  // all ranks have finished and may exit
+	stopping bool  // the job ends; later messages only complete the results
+	failure  error // the first error that no other failure caused
 
 	now     time.Time // of this step
 	actions []Action  // of this step
@@ -113,7 +117,7 @@ func (r *Roster) Step(now time.Time, inputs ...Input) []Action {
 // Deadline returns when Step must be called even if nothing happens, or the zero time.
 func (r *Roster) Deadline() (first time.Time) {
 	e := &r.epoch
-	all := []time.Time{e.attachBy, e.endBy, e.verdictAt, e.linkBy, e.outage.until, r.hosts.gatherBy, r.retries.proofBy}
+	all := []time.Time{e.attachBy, e.endBy, e.verdictAt, e.linkBy, e.outage.until, r.hosts.gatherBy, r.hosts.parkAt, r.retries.proofBy}
 	for _, h := range r.hosts.missed {
 		if !r.postpones(h) {
 			all = append(all, h.recall.at)
@@ -147,7 +151,7 @@ func (Begin) apply(r *Roster) {
 func (h Hold) apply(r *Roster) { r.held, r.standstill.since = bool(h), r.now }
 
 func (Stop) apply(r *Roster) {
-	r.stopping, r.unstarted = true, r.AwaitsVerdicts()
+	r.stopping = true
 	for _, s := range r.seats.all {
 		r.reportLoss(s, JobFailed, "the job ends") // no replacement was started
 	}
@@ -163,6 +167,9 @@ func (Stop) apply(r *Roster) {
 func (r *Roster) advance() {
 	e := &r.epoch
 	r.passed(&r.hosts.gatherBy)
+	if r.passed(&r.hosts.parkAt) && !r.isDecided() {
+		r.parkLoaders()
+	}
 	if r.passed(&e.attachBy) {
 		r.failUnattached()
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode"
 
 	"halorun/comm"
 	"halorun/hostfiles"
@@ -54,12 +56,16 @@ func TestScripts(t *testing.T) {
 // script plays the launcher and the agents. It knows the roster only by its exported methods.
 type script struct {
 	transcript
-	t       *testing.T
-	roster  *Roster
-	now     time.Time
-	pending []Input // of the next step
-	done    float64
-	excused []uint32
+	t        *testing.T
+	roster   *Roster
+	now      time.Time
+	pending  []Input // of the next step
+	done     float64
+	seconds  int       // of all calls of surveys
+	examines bool      // the latest survey does
+	asked    time.Time // of the latest survey
+	measures bool      // members answer with their Load
+	excused  []uint32
 }
 
 // runScript returns a case with the actions that have followed its commands.
@@ -101,6 +107,9 @@ func (s *script) step() {
 	for _, a := range actions {
 		if send, ok := a.(Send); ok {
 			s.require(s.agents[send.Host], "host %s has no agent for a %T", letter(send.Host), send.Message)
+			if survey, ok := send.Message.(*control.Survey); ok {
+				s.examines = survey.Examine
+			}
 		}
 		s.record(a)
 	}
@@ -148,7 +157,10 @@ func (s *script) run(command string, args []string) {
 	case "badspare":
 		s.input(BadSpare{Host: hostOf(args[0]), Err: errors.New("no module")})
 	case "survey":
+		s.asked = s.now
 		s.input(Survey{})
+	case "surveys":
+		s.surveys(args)
 	case "hold", "resume":
 		s.input(Hold(command == "hold"))
 	case "stop":
@@ -178,7 +190,7 @@ func (s *script) run(command string, args []string) {
 
 func (s *script) begin(settings []string) {
 	c := Config{MaxRestarts: 3, Heartbeat: 10 * time.Second, StartTimeout: time.Hour}
-	var with struct{ Recall, Excuses, Server bool }
+	var with struct{ Recall, Excuses, Server, Loads bool }
 	var once []string
 	for _, setting := range settings {
 		name := letter(len(c.Hosts))
@@ -213,6 +225,7 @@ func (s *script) begin(settings []string) {
 	if !with.Server {
 		c.Measure = func(lost []byte, _ [][]byte) (float64, bool) { return s.done, len(lost) > 0 }
 	}
+	s.measures = with.Loads
 	s.roster, s.names = New(c), make(map[uint32]string)
 	s.input(Begin{})
 	s.step()
@@ -238,6 +251,48 @@ func (s *script) settle() {
 	}
 }
 
+// surveys repeats a survey each second, until an epoch ends. args has their number, and then members with
+// their answers. The other members idle, and have the speed 100. In an answer, + marks the growth in each second.
+func (s *script) surveys(args []string) {
+	count, err := strconv.Atoi(args[0])
+	s.require(err == nil, "%v", err)
+	answers := make(map[string][]string)
+	var name string
+	for _, word := range args[1:] {
+		if unicode.IsLower(rune(word[0])) {
+			name = word
+		} else {
+			answers[name] = append(answers[name], word)
+		}
+	}
+
+	for i, epoch := 1, s.start.Epoch; i <= count && epoch == s.start.Epoch; i++ {
+		s.wait("1s")
+		s.seconds++
+		s.prefix, s.asked = fmt.Sprintf("after %ds: ", i), s.now
+		s.input(Survey{})
+		s.step()
+		s.prefix = ""
+		for _, m := range s.members {
+			name, settings := s.names[m.Member], []string{"Speed=100", "Bytes=1000000", fmt.Sprint("Steps=", s.seconds)}
+			for _, setting := range answers[name] {
+				if field, growth, grows := strings.Cut(setting, "+"); grows {
+					n, _ := strconv.Atoi(growth)
+					setting = fmt.Sprint(field, "=", n*s.seconds)
+				}
+				settings = append(settings, setting)
+			}
+			if !s.examines {
+				settings = slices.DeleteFunc(settings, func(setting string) bool { return strings.HasPrefix(setting, "Speed=") })
+			}
+			if !slices.Contains(settings, "Silent") && epoch == s.start.Epoch {
+				s.send(name, "Activity", settings)
+			}
+		}
+		s.step()
+	}
+}
+
 func (s *script) wait(duration string) {
 	d, err := time.ParseDuration(duration)
 	s.require(err == nil, "%v", err)
@@ -253,7 +308,8 @@ func (s *script) wait(duration string) {
 
 var agentMessages = []control.Message{
 	&control.Activity{}, &control.Attached{}, &control.Called{}, &control.CutOff{}, &control.Drained{}, &control.Exited{},
-	&control.Fence{}, &control.Finished{}, &control.Interruption{}, &control.Joined{}, &control.Line{}, &control.Piece{},
+	&control.Fence{}, &control.Finished{}, &control.Interruption{}, &control.Joined{}, &control.Line{}, &control.Loading{},
+	&control.Piece{},
 	&control.Pong{}, &control.Progress{}, &control.Retried{}, &control.Stalled{}, &control.Started{}, &control.Stuck{},
 }
 
@@ -285,7 +341,11 @@ func (s *script) send(from, kind string, settings []string) {
 		switch m := m.(type) {
 		case *control.Activity:
 			parts := strings.Split(strings.Join(settings, " "), "Peer=")
-			s.set(strings.Fields(parts[0]), m, &m.Rest)
+			load := control.Load{Asked: s.asked}
+			s.set(strings.Fields(parts[0]), m, &m.Rest, &load)
+			if s.measures {
+				m.Load = &load
+			}
 			m.Peers = make([]comm.Peer, len(parts)-1)
 			for i, peer := range parts[1:] {
 				s.set(strings.Fields("Rank="+peer), &m.Peers[i])

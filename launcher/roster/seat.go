@@ -40,6 +40,7 @@ type seat struct {
 	host   *host   // of its latest member
 
 	arriving bool // its first member has not joined the running job yet
+	parked   bool // it arrives, but is in no epoch until its member has loaded the code
 	crowded  bool // it stands in for a lost host, without a slot of its own
 	relieved bool // it was crowded, and a rank of a new host takes its place
 	aside    bool // it must leave, since work that fails on it or its host succeeds elsewhere
@@ -85,8 +86,10 @@ type member struct {
 	numbers []int  // its rank number in each epoch, starting with first
 	result  []byte // the latest that it reported
 
-	answers answers
-	health  health
+	answers      answers
+	load         load
+	loadingFiles string // of user code; "" unless it is loading them
+	health       health
 	// failures has a bit for each of 8 successive blocks or images of the member. A bit is set if
 	// that work failed here and then succeeded elsewhere. Bit 0 is the latest such failure.
 	failures uint8
@@ -102,8 +105,13 @@ type member struct {
 // isAlive reports whether the member has its seat, and has not exited.
 func (m *member) isAlive() bool { return m.seat.member == m && !m.has[exited] }
 
-// number returns the member's rank number in its latest epoch.
-func (m *member) number() int { return m.numbers[len(m.numbers)-1] }
+// number returns the member's rank number in its latest epoch, or AgentRank if it is parked.
+func (m *member) number() int {
+	if m.numbers == nil {
+		return AgentRank
+	}
+	return m.numbers[len(m.numbers)-1]
+}
 
 // seats are all seats and members that a job has had.
 type seats struct {
@@ -153,7 +161,7 @@ func (ss *seats) fill(s *seat, h *host, epoch uint32) {
 
 // ranks returns the seats whose members compute.
 func (ss *seats) ranks() []*seat {
-	return filter(ss.all, func(s *seat) bool { return s.member != nil && s.Rank != HeadRank })
+	return filter(ss.all, func(s *seat) bool { return s.member != nil && s.Rank != HeadRank && !s.parked })
 }
 
 // vacant returns how many seats wait for a member.
@@ -179,7 +187,7 @@ func (ss *seats) anyStays(besides ...*host) bool {
 func (ss *seats) inOrder() (staying, leaving, head []*member) {
 	for _, s := range ss.all {
 		switch m := s.member; {
-		case m == nil:
+		case m == nil, s.parked:
 		case s.Rank == HeadRank:
 			head = append(head, m)
 		case m.leaving:
@@ -196,13 +204,12 @@ type Summary struct {
 	Epochs, Restarts int
 	Ranks            []RankResult // by rank
 	Head             *RankResult  // the source and sink, if it is not a rank
-	Unstarted        bool         // the job has ended before all hosts that it needs had started
 	Standstill       string       // for what the job was waiting, if it did not advance
 }
 
 // Summary may be called after Stop.
 func (r *Roster) Summary() Summary {
-	sum := Summary{Epochs: max(int(r.epoch.number), 1), Standstill: r.standstill.line, Unstarted: r.unstarted}
+	sum := Summary{Epochs: max(int(r.epoch.number), 1), Standstill: r.standstill.line}
 	for _, s := range r.seats.all {
 		s.settle(r.now)
 		if s.Result == nil && s.member != nil {

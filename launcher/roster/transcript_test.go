@@ -189,7 +189,7 @@ func (t *transcript) showHosts(r *Roster) {
 }
 
 func (t *transcript) showSummary(s Summary) {
-	t.printf("epochs %d, restarts %d%s%s", s.Epochs, s.Restarts, when(s.Unstarted, ", unstarted"), when(s.Standstill != "", ", standstill"))
+	t.printf("epochs %d, restarts %d%s", s.Epochs, s.Restarts, when(s.Standstill != "", ", standstill"))
 	if s.Head != nil {
 		t.printf("separate head")
 	}

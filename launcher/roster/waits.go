@@ -48,12 +48,17 @@ func (Survey) apply(r *Roster) {
 	}
 	s.line = ""
 	if r.epoch.allHave(finished) && r.AwaitsVerdicts() {
-		s.line = fmt.Sprintf("the work is done, but host %s is still starting", r.Late()[0])
+		h, doing := filter(r.hosts.arriving, (*host).isLate)[0], "starting"
+		if files := h.arrival.loadingFiles(); files != "" {
+			doing = "loading " + files
+		}
+		s.line = fmt.Sprintf("the work is done, but host %s is still %s", h.Name, doing)
 	} else if s.since.Before(s.asked) {
 		r.explainStandstill()
 	}
+	next := r.watchSlowness(r.now.Sub(s.asked))
 	s.asked = r.now
-	r.toAgents(&control.Survey{})
+	r.toAgents(next)
 }
 
 // Standstill says for what the job waits, if nothing has advanced for standstillTime.
@@ -70,6 +75,13 @@ func (r *Roster) answered(m *member, a *control.Activity) {
 	}
 	if a.Epoch != r.epoch.number {
 		a.Peers, a.Rest = nil, control.Rest{}
+	}
+	if a.Load != nil {
+		var ours comm.Stats
+		if r.config.Traffic != nil {
+			ours = r.config.Traffic(m.Member)
+		}
+		m.load.take(a, ours, &r.epoch, r.now)
 	}
 	m.answers = answers{latest: *a, before: m.answers.latest, at: r.now}
 	if a.Rest.State != "" {
@@ -118,6 +130,9 @@ func (r *Roster) endOfWaits() chainEnd {
 	for _, m := range members {
 		if m.answers.at.Before(r.standstill.asked) {
 			return chainEnd{m, "does not answer the launcher", waiters[m]}
+		}
+		if m.loadingFiles != "" {
+			return chainEnd{m, "is loading " + m.loadingFiles, nil}
 		}
 	}
 	for _, m := range members {

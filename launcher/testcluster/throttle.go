@@ -16,11 +16,12 @@ import (
 const cpuGroups = "/sys/fs/cgroup/cpu"
 
 // Throttle gives a host a part of one core until the test ends, with priority over the machine's other
-// processes. Commands need Throttled. It skips the test if the kernel lacks the controller.
+// processes. Commands need Throttled. It may be called again. It skips the test if the kernel
+// lacks the controller.
 func (c *Cluster) Throttle(name string, cores float64) {
 	c.t.Helper()
 	dir := c.group(name)
-	if err := os.Mkdir(dir, 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		testsample.Skip(c.t, "cannot limit the processor time of hosts: ", err)
 	}
 	set := func(dir, file string, value any) {
@@ -34,7 +35,8 @@ func (c *Cluster) Throttle(name string, cores float64) {
 			for pid := range strings.FieldsSeq(string(pids)) {
 				set(cpuGroups, "cgroup.procs", pid)
 			}
-			return os.Remove(dir) == nil
+			err := os.Remove(dir)
+			return err == nil || errors.Is(err, os.ErrNotExist)
 		})
 	})
 	const period = 100_000 // microseconds, the kernel's default

@@ -234,6 +234,8 @@ func (s *Setup) readHello(ctx context.Context, a *attempt, timer *time.Timer) er
 		case line == "login" && a.onLogin != nil:
 			a.loggedIn = true
 			a.onLogin()
+		case line == "receiving":
+			timer.Reset(s.Timeout)
 		case line == "fetching":
 			timer.Reset(fetchTime + s.Timeout)
 		case line == "staging failed":

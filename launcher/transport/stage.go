@@ -153,6 +153,13 @@ func (b *binaries) forMachine(machine string) (*binary, error) {
 // same status if a signal ends the remote command.
 const loginMark = `printf "\nhalorun login\n"; `
 
+// receiveScript unpacks $n bytes of stdin into the file $new, which it removes after an error. If the host
+// has tee, it reports about every MiB, since ssh takes megabytes from the launcher long before they
+// arrive. The shell's read fails at the end of the data, which ends the loop.
+const receiveScript = `keep() { if command -v tee >/dev/null 2>&1; then tee "$new"; else cat >"$new"; fi; }; ` +
+	`{ head -c $n | unpack || rm -f "$new"; } | { keep || rm -f "$new"; } | ` +
+	`while head -c 1048576 >/dev/null; read -r rest; do printf "\nhalorun receiving\n"; done`
+
 // agentScript returns the shell script that starts an agent on a host. If the host lacks the
 // program, the script asks for it with a line that begins with "halorun staging". It then reads
 // from stdin a line with the length, the compression and the SHA-256, and after it the program.
@@ -209,7 +216,7 @@ func (b *binaries) agentScript(args []string, verify bool) (string, error) {
 		`mkdir -p "$d/$h" && new=$(mktemp "$d/$h/.new.XXXXXX") || fail; ` +
 		`trap fail HUP INT TERM PIPE; ` +
 		`if [ -z "$from" ]; then ` +
-		`head -c $n | unpack >"$new" || fail; ` +
+		receiveScript + `; [ -e "$new" ] || fail; ` +
 		`sum "$new" "$h" || { echo "the program arrived damaged: wrong SHA-256" >&2; fail; }; break; fi; ` +
 		// A fetched program needs a real checksum, which sum leaves in $s.
 		`{ ` + fetchScript + ` | unpack | head -c $n; } 5>&1 >"$new" 2>/dev/null; ` +

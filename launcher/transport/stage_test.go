@@ -106,6 +106,7 @@ type scriptHost struct {
 	*testing.T
 	home     string
 	binaries *binaries
+	reports  int // of parts that have arrived
 }
 
 func newScriptHost(t *testing.T, unpackers ...string) *scriptHost {
@@ -124,7 +125,7 @@ func newScriptHost(t *testing.T, unpackers ...string) *scriptHost {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &scriptHost{t, home, findBinaries(program)}
+	return &scriptHost{T: t, home: home, binaries: findBinaries(program)}
 }
 
 // start runs the agent's script and answers as the head does. It returns the compression in which the program was
@@ -142,6 +143,9 @@ func (h *scriptHost) start(verify bool) (sent, last, stderr string) {
 	}
 	for lines := bufio.NewScanner(stdout); lines.Scan(); {
 		last = lines.Text()
+		if last == "halorun receiving" {
+			h.reports++
+		}
 		if words := strings.Fields(last); len(words) == 5 && words[1] == "staging" {
 			sent = words[3]
 			_, _ = h.binaries.list[0].send(stdin, sent, func() {}) // a host that has failed reads no more
@@ -161,6 +165,19 @@ func TestProgramIsSentOnce(t *testing.T) {
 				t.Errorf("with %q, start %d: sent as %q, want %q; %s %s", unpackers, i, sent, want, last, stderr)
 			}
 		}
+	}
+}
+
+// The launcher sees only what ssh has taken, so the host says what has arrived.
+func TestHostReportsEachPartOfTheProgram(t *testing.T) {
+	h := newScriptHost(t)
+	tee, err := exec.LookPath("tee")
+	program := "#!/bin/sh\necho ran\nexit\n" + strings.Repeat("#\n", 5<<19)
+	if err := errors.Join(err, os.Symlink(tee, h.home+"/bin/tee"), os.WriteFile(h.home+"/program", []byte(program), 0o666)); err != nil {
+		t.Fatal(err)
+	}
+	if _, last, stderr := h.start(false); last != "ran" || h.reports < 4 {
+		t.Errorf("%d reports for 5 MiB; %s %s", h.reports, last, stderr)
 	}
 }
 

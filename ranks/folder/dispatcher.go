@@ -237,9 +237,10 @@ func without(list []*ticket, t *ticket) []*ticket {
 func (d *Dispatcher) Serve(member uint32, link Link) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &service{
-		Dispatcher: d, ctx: ctx, member: member, link: link, files: make(map[int]*servedFiles), outbox: backlog.New[order](),
+		Dispatcher: d, ctx: ctx, member: member, files: make(map[int]*servedFiles), outbox: backlog.New[order](),
 		has: make(map[int]*ticket), perThread: make(map[int]int), freed: make(map[int]time.Time),
 	}
+	s.link = metered{link, &s.traffic}
 	s.sending.Go(s.sendOrders)
 	s.committing.SetLimit(16)
 	err := s.run()

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"halorun/comm"
 	"halorun/internal/lru"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
@@ -70,7 +71,7 @@ func New(began time.Time, p meter.Probe) *Member {
 // once. Enter must be called for each epoch. threads is false for a member that only reads and writes
 // large images for other hosts.
 func (m *Member) Run(ctx context.Context, link Link, job Job, threads bool) error {
-	m.job, m.link, m.memory = &job, metered{link, &m.meter}, semaphore.NewWeighted(job.ImageMemory)
+	m.job, m.link, m.memory = &job, metered{link, &m.meter.traffic}, semaphore.NewWeighted(job.ImageMemory)
 	m.spareBytes = job.spare(m.epochs.get().Local)
 	m.cutOff.Tell = m.epochs.get().CutOff
 	m.job.findCode()
@@ -329,19 +330,39 @@ type counters struct {
 	images, tiles, decoded                      atomic.Int64
 	once                                        sync.Once
 
-	sent, received atomic.Int64 // bytes over the link
-	busy, asking   atomic.Int64 // in which threads computed, and waited for inputs; in ns
-	work           meter.Work
+	traffic
+	busy, asking atomic.Int64 // in which threads computed, and waited for inputs; in ns
+	work         meter.Work
 
 	mu    sync.Mutex
 	large ranks.Report // of large images that are over
 	share *ranks.Rank  // has this member's tiles of the large image that is not over, or nil
 }
 
+// traffic counts the bytes of a Link.
+type traffic struct{ sent, received atomic.Int64 }
+
+func (t *traffic) stats() comm.Stats {
+	return comm.Stats{Sent: t.sent.Load(), Received: t.received.Load()}
+}
+
+// Traffic counts the bytes that the member has exchanged with the Dispatcher.
+func (m *Member) Traffic() comm.Stats { return m.meter.stats() }
+
+// Traffic counts the bytes that the Dispatcher has exchanged with a member.
+func (d *Dispatcher) Traffic(member uint32) comm.Stats {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if s := d.services[member]; s != nil {
+		return s.traffic.stats()
+	}
+	return comm.Stats{}
+}
+
 // metered is a Link whose bytes are counted.
 type metered struct {
 	Link
-	*counters
+	*traffic
 }
 
 func (l metered) Send(ctx context.Context, parts ...[]byte) error {

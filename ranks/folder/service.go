@@ -18,10 +18,11 @@ import (
 // service is the Dispatcher's work for one member.
 type service struct {
 	*Dispatcher
-	ctx    context.Context // ends with the link
-	member uint32
-	link   Link
-	files  map[int]*servedFiles // of images whose outputs are being received, by number
+	ctx     context.Context // ends with the link
+	member  uint32
+	link    Link
+	traffic traffic
+	files   map[int]*servedFiles // of images whose outputs are being received, by number
 
 	// Guarded by Dispatcher.mu:
 	threads   int // how many ask for images

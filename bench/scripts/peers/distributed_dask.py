@@ -1,6 +1,7 @@
 """Usage: distributed_dask.py TASK ARGUMENT...
 
-The peer of BenchmarkBesideDask. Halorun takes the function median from this file, so the tasks import dask themselves.
+The peer of BenchmarkBesideDask and BenchmarkStragglers. Halorun takes the function median from this file, so the tasks
+import dask themselves.
 """
 import asyncio
 import os
@@ -63,8 +64,8 @@ def tasks_of(job: str, output: str) -> Any:
         result = gaussian_filter(da.from_zarr(source, chunks=2 * CHUNK), 2, mode="mirror")  # larger tasks suit dask
     return da.store(result, new_array(output, result.shape), lock=False, compute=False)
 
-async def run(head: str, *others: str) -> None:
-    """Starts a cluster on hosts with these addresses, and prints the seconds of both jobs."""
+async def run(jobs: str, head: str, *others: str) -> None:
+    """Starts a cluster on hosts with these addresses. Prints an empty line then, and the seconds of each job."""
     for address in head, *others:
         login = [] if address == head else ["ssh", "-n", address]
         await asyncio.create_subprocess_exec(*login, sys.executable, __file__, "work", head, address, stdout=subprocess.DEVNULL)
@@ -73,10 +74,11 @@ async def run(head: str, *others: str) -> None:
     async with Scheduler(port=PORT, **quiet_server(head)) as scheduler, Client(scheduler.address, asynchronous=True) as client:
         await client.wait_for_workers(1 + len(others))
         await client.compute(tasks_of("tiny", f"dask-tiny-{len(others)}.zarr"))
-        for job in "gaussian", "function":
+        print(flush=True)
+        for job in jobs.split(","):
             began = time.monotonic()
             await client.compute(tasks_of(job, f"dask-{job}-{len(others)}.zarr"))
-            print(time.monotonic() - began)
+            print(time.monotonic() - began, flush=True)
             shutil.rmtree(FOLDER / f"dask-{job}-{len(others)}.zarr")
 
 if __name__ == "__main__":

@@ -20,15 +20,7 @@ import (
 // start, for Halorun and dask.distributed. It needs root and two idle cores. PEER_DASK names an
 // environment with dask.
 func BenchmarkBesideDask(b *testing.B) {
-	testsample.Need(b, cmp.Or(os.Getenv("PEER_DASK"), "PEER_DASK")+"/bin/python")
-	l := harness.NewInstalledLab(b, 8)
-	python, script := l.Shared("env/bin/python"), l.Shared("distributed_dask.py")
-	// The hosts do not see this machine's home folder.
-	share := `cp -al "$PEER_DASK" "$0/env" || cp -aT "$PEER_DASK" "$0/env"; cp ../../../bench/scripts/peers/distributed_dask.py "$0"`
-	if out, err := exec.Command("sh", "-ec", share, l.Dir).CombinedOutput(); err != nil {
-		b.Fatalf("%v: %s", err, out)
-	}
-	l.Run("h1", python, script, "write", fmt.Sprint(scaledRows(24576)))
+	l, python, script := newDaskLab(b, 8)
 	all := strings.Fields("h1 h2 h3 h4 h5 h6 h7 h8")
 	for _, host := range all {
 		l.Throttle(host, 0.2)
@@ -43,7 +35,7 @@ func BenchmarkBesideDask(b *testing.B) {
 		return string(text), time.Since(began).Seconds()
 	}
 	convert := func(hosts []string, suffix string) (seconds [2]float64) {
-		for job, op := range []string{"blur:size=17,sigma=2", "python:function=median,block=1024,halo=1,file=@" + script} {
+		for job, op := range []string{"blur:size=17,sigma=2", daskFunction + script} {
 			of := func(input string) float64 {
 				output := l.Shared(input + hosts[0] + ".zarr")
 				defer os.RemoveAll(output)
@@ -62,7 +54,7 @@ func BenchmarkBesideDask(b *testing.B) {
 	}
 	own := onOneToEight(all, func(hosts []string) [2]float64 { return convert(hosts, "") })
 	dask := onOneToEight(all, func(hosts []string) (seconds [2]float64) {
-		args := []string{script, "run"}
+		args := []string{script, "run", "gaussian,function"}
 		for _, host := range hosts {
 			args = append(args, l.Address(host))
 		}
@@ -76,6 +68,22 @@ func BenchmarkBesideDask(b *testing.B) {
 		showBesideDask(own, dask, control)
 	}
 }
+
+// newDaskLab returns hosts with dask, its script and the inputs.
+func newDaskLab(b *testing.B, hosts int) (l *harness.Lab, python, script string) {
+	testsample.Need(b, cmp.Or(os.Getenv("PEER_DASK"), "PEER_DASK")+"/bin/python")
+	l = harness.NewInstalledLab(b, hosts)
+	python, script = l.Shared("env/bin/python"), l.Shared("distributed_dask.py")
+	// The hosts do not see this machine's home folder.
+	share := `cp -al "$PEER_DASK" "$0/env" || cp -aT "$PEER_DASK" "$0/env"; cp ../../../bench/scripts/peers/distributed_dask.py "$0"`
+	if out, err := exec.Command("sh", "-ec", share, l.Dir).CombinedOutput(); err != nil {
+		b.Fatalf("%v: %s", err, out)
+	}
+	l.Run("h1", python, script, "write", fmt.Sprint(scaledRows(24576)))
+	return l, python, script
+}
+
+const daskFunction = "python:function=median,block=1024,halo=1,file=@"
 
 var daskJobs = [2]string{"Gaussian", "function"}
 

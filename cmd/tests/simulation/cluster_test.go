@@ -47,7 +47,8 @@ type cluster struct {
 	broken      error  // a law, while the job ran
 	death       string // the kind of fault of which the head has died
 
-	failure      error         // of the job
+	failure      error // of the job
+	took         time.Duration
 	report       *job.Report   // nil for a server and an SPMD program
 	firstRank    time.Duration // when it was started
 	timeline     []string
@@ -145,14 +146,12 @@ func (p *proc) compute() {
 		}
 	}
 
-	sleep.For(p.ctx, p.Pace)
-	isSlow := func(f *fault) bool { return f.Kind == slow && f.Hosts[0] == p.host.number }
-	p.await(func() bool { return !p.stopped && !slices.ContainsFunc(p.active, isSlow) })
+	p.spendTile()
 }
 
 // endPause ends a time in which no tile has begun, and no fault has begun or healed. The caller holds c.mu.
 func (c *cluster) endPause() {
-	if c.job.Err() == nil && !slices.ContainsFunc(c.active, func(f *fault) bool { return f.Kind == slow }) {
+	if c.job.Err() == nil && !slices.ContainsFunc(c.active, func(f *fault) bool { return f.Kind == slow || f.isSlowness() }) {
 		c.longestPause = max(c.longestPause, time.Since(c.lastChange)-c.Pace)
 	}
 	c.lastChange = time.Now()
@@ -245,7 +244,7 @@ func (c *cluster) apply(f *fault) (heal func()) {
 		go func() { c.note("added %s: %v", h.name, c.fleet.Add(c.job, c.entry(h.number))) }()
 	case f.Kind == leave && c.Kind != "spmd":
 		go func() { c.note("removed %s: %v", h.name, c.fleet.Remove(c.job, c.entry(h.number))) }()
-	case f.Peers != nil || f.Kind == slow:
+	case f.Peers != nil || f.Kind == slow || f.isSlowness():
 		return func() {}
 	}
 	return nil

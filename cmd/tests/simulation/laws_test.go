@@ -104,7 +104,7 @@ func (c *cluster) harmful() (n int) {
 	for _, f := range c.happened {
 		brief := f.Kind == oneEnd || (f.For > 0 && f.For <= 2*c.Heartbeat)
 		switch {
-		case f.Kind == slow, f.Kind == delay, f.Kind == join, f.Kind == leave:
+		case f.Kind == slow, f.Factor == steady && len(c.happened) == 1, f.Kind == delay, f.Kind == join, f.Kind == leave:
 		case f.Peers != nil && !f.SSH && brief && len(c.happened) == 1 && !c.early:
 		case f.Kind == mtu: // each of these hosts may connect, and be lost again
 			n += len(f.Hosts) + len(f.Peers) - 1

@@ -38,7 +38,8 @@ type proc struct {
 	stopped   bool
 	exit      process.Exit
 	epoch     uint32 // the latest one that a rank knows
-	wroteLate bool   // to a file, while the job was in a later epoch
+	work      work
+	wroteLate bool // to a file, while the job was in a later epoch
 }
 
 // newProc adds a process to a host. The caller holds c.mu.

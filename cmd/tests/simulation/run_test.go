@@ -129,6 +129,9 @@ func simulate(t *testing.T, s schedule) *cluster {
 	}
 
 	c, _, broken := run(t, s, references[s.Kind])
+	if broken == nil {
+		broken = c.checkSlowHost(t)
+	}
 	if broken != nil {
 		t.Errorf("seed %d, %s: %v", s.Seed, s.Kind, broken)
 	}
@@ -188,7 +191,7 @@ func (c *cluster) runAttempt(t *testing.T) (files results, broken error) {
 	go func() { ended <- kinds[c.Kind].launch(main, c.out()) }()
 	err := c.awaitJob(t, ended)
 	c.note("END: %v", err)
-	files, c.failure = resultsIn(c.out()), err
+	files, c.failure, c.took = resultsIn(c.out()), err, time.Since(c.began)
 	broken = c.checkEnd(err, files)
 	c.endJob(err)
 

@@ -58,9 +58,13 @@ const (
 	killAll  = "kill all" // processes of the head
 	stop     = "stop"
 	powerOff = "power off"
-	slow     = "slow" // ranks finish no tile, as with a slow disk or a long call
+	slow     = "slow" // ranks compute, but finish no tile, as with costly work
 	join     = "join"
 	leave    = "leave"
+
+	slowProcessor = "slow processor"
+	slowDisk      = "slow disk"
+	slowLink      = "slow link"
 )
 
 type fault struct {
@@ -75,6 +79,9 @@ type fault struct {
 	SSH    bool   `json:",omitempty"` // it concerns ssh, too
 	Role   string `json:",omitempty"` // of the process to kill or stop
 	Victim int    `json:",omitempty"` // chooses among several such processes
+
+	Factor int `json:",omitempty"` // by which a slow processor or disk lengthens a tile
+	Rate   int `json:",omitempty"` // of a slow link, in bytes a second
 
 	Drafts, Ledgers string `json:",omitempty"` // what a power cut does to them; see damaged
 }
@@ -130,6 +137,10 @@ func draw(seed uint64) schedule {
 		s.drawRecovery(r, seed/2)
 		return s
 	}
+	if seed%8 == 7 {
+		s.drawSlowHost(r)
+		return s
+	}
 	if s.Kind == "spmd" { // it has no flags for these
 		s.Heartbeat, s.Spare, s.Shrink = launcher.DefaultHeartbeat, false, false
 	}
@@ -144,6 +155,11 @@ func draw(seed uint64) schedule {
 		s.drawStarts(r)
 	} else if s.Kind == "halo" && oneIn(2) {
 		s.Kind, s.Faults[0].After = "entries", "search"
+	}
+	if oneIn(6) {
+		f := s.drawSlowness(r)
+		f.For = between(r, s.Heartbeat, 20*s.Heartbeat)
+		s.Faults = append(s.Faults, f)
 	}
 	return s
 }

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"io"
+	"math"
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -89,6 +91,7 @@ func (s *socket) Read(b []byte) (int, error) {
 			if s.isFull(s.unread.Len()) {
 				defer s.peer.transmit() // the window opens
 			}
+			s.count(min(len(b), s.unread.Len()))
 			return s.unread.Read(b)
 		case s.eof:
 			return 0, io.EOF
@@ -112,9 +115,25 @@ func (s *socket) Write(b []byte) (int, error) {
 		case s.err != nil:
 			return 0, s.err
 		case !s.isFull(s.queued):
-			s.send(append([]byte{}, b...))
+			s.count(len(b))
+			if rate := s.linkRate(); rate > 0 {
+				for packet := range slices.Chunk(b, rate/packetsPerSecond) {
+					s.send(bytes.Clone(packet))
+				}
+			} else {
+				s.send(append([]byte{}, b...))
+			}
 			return len(b), nil
 		}
+	}
+}
+
+// packetsPerSecond is how many packets a slow link carries.
+const packetsPerSecond = 4
+
+func (s *socket) count(bytes int) {
+	if !s.control {
+		s.owner.work.Bytes += int64(bytes)
 	}
 }
 
@@ -170,17 +189,27 @@ func (s *socket) transmit() {
 		s.arrive()
 	default:
 		s.inFlight = true
-		time.AfterFunc(s.owner.delay(s.owner.host, s.peer.owner.host), func() { s.change(s.arrive) })
+		delay := s.owner.delay(s.owner.host, s.peer.owner.host)
+		if s.linkRate() > 0 {
+			delay = time.Second / packetsPerSecond
+		}
+		time.AfterFunc(delay, func() { s.change(s.arrive) })
 	}
 }
 
 func (s *socket) arrive() {
 	s.inFlight = false
 	to := s.peer
+	budget := cmp.Or(s.linkRate()/packetsPerSecond, math.MaxInt)
 	for _, segment := range s.unacked[s.delivered:] {
+		if budget <= 0 {
+			defer s.transmit()
+			break
+		}
 		if !s.reaches(len(segment)) || to.isFull(to.unread.Len()) {
 			break
 		}
+		budget -= len(segment)
 		to.unread.Write(segment)
 		to.eof = to.eof || segment == nil
 		to.changed.Broadcast()

@@ -64,12 +64,22 @@ func (s *schedule) cannotStart() bool {
 // checkFailedStart checks the end of a job that cannot start.
 func (c *cluster) checkFailedStart(err error, files results) error {
 	switch {
-	case job.Status(err) == job.StatusStart && len(files) == 0:
+	case job.Status(err) == job.StatusStart && (len(files) == 0 || c.keepsOnlyDrafts(files)):
 		return nil
 	case err == nil || job.Status(err) == job.StatusStart:
 		return fmt.Errorf("a host cannot start, but the job leaves %v, and ends with %v", files, err)
 	}
 	return c.checkFailure(err)
+}
+
+// keepsOnlyDrafts reports whether a job can be resumed, and has published nothing.
+func (c *cluster) keepsOnlyDrafts(files results) bool {
+	for name := range files {
+		if !draftName.MatchString("/" + name) {
+			return false
+		}
+	}
+	return c.report != nil && c.report.Resumable
 }
 
 // checkStart checks a job that has succeeded without faults.

@@ -18,6 +18,7 @@ const (
 	reconnected      way = "connected the same ranks again"
 	joinedHost       way = "gave work to a host that joined or returned"
 	drainedHost      way = "took over from a host that left"
+	slowHost         way = "set a slow host aside"
 	killedHead       way = "resumed after the head was killed"
 	headWithoutPower way = "resumed after a power cut of the head"
 	finishedJob      way = "found that the job had finished"
@@ -40,7 +41,7 @@ const (
 var ways = []way{
 	anyEvent, replacedRank, droppedRank, reconnected, joinedHost, drainedHost, killedHead, headWithoutPower, finishedJob, damagedLedger,
 	lostRanksWork, rowsInPlace, tornRows, streamedRows, tornStream, storedTiles, encodedTiles, piecesOnOneHost, chunkRows, pyramidRows,
-	recordedImages,
+	recordedImages, slowHost,
 }
 
 // reached notes a way if a condition holds. The caller holds c.mu.
@@ -61,6 +62,7 @@ func (c *cluster) noteWays(before *cluster) {
 	} {
 		c.reached(w, slices.ContainsFunc(c.events, func(e roster.Event) bool { return e.Kind == kind }))
 	}
+	c.reached(slowHost, c.setAside() != nil)
 	if before == nil {
 		return
 	}

@@ -113,6 +113,9 @@ func (s *Store) UseScratch(folder string) {
 // Client returns what sends the requests of this process.
 func (s *Store) Client() *web.Client { return s.client }
 
+// IsAwaited reports whether a request is under way. s may be nil.
+func (s *Store) IsAwaited() bool { return s != nil && s.client.IsAwaited() }
+
 // Counts returns what this process has asked of stores. s may be nil.
 func (s *Store) Counts() web.Counts {
 	if s == nil {

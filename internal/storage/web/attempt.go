@@ -117,6 +117,8 @@ func (c *Client) exchange(ctx context.Context, r *Request, u *url.URL, signed ht
 		transport = c.network()
 	}
 	c.requests.Add(1)
+	c.underWay.Add(1)
+	defer c.underWay.Add(-1)
 	response, err := transport.RoundTrip(request)
 	if err != nil {
 		sent.Close()

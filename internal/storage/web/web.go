@@ -35,6 +35,7 @@ type Client struct {
 	outage  outage
 
 	requests, retries, bytesRead, bytesWritten atomic.Int64
+	underWay                                   atomic.Int64 // attempts
 }
 
 // Patience limits the attempts of a request. Its times are added up as planned, and not read from a clock, so a
@@ -68,6 +69,9 @@ func New() *Client {
 		network: sync.OnceValue(newNetwork),
 	}
 }
+
+// IsAwaited reports whether a request is under way.
+func (c *Client) IsAwaited() bool { return c.underWay.Load() > 0 }
 
 // Warn passes a warning to Notify, once for each format.
 func (c *Client) Warn(format string, a ...any) {

@@ -1,0 +1,206 @@
+package simulation
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"halorun/internal/platform"
+	"halorun/internal/sleep"
+	"halorun/internal/testutil/testfacts"
+	"halorun/launcher/roster"
+)
+
+// tileBytes is what a rank reads and writes for a tile.
+const tileBytes = 3000
+
+// steady is a Factor with which a host must keep its share.
+const steady = 3
+
+func (f *fault) isSlowness() bool {
+	return f.Kind == slowProcessor || f.Kind == slowDisk || f.Kind == slowLink
+}
+
+// drawSlowness makes a host other than the head slow for good.
+func (s *schedule) drawSlowness(r *rand.Rand) fault {
+	f := fault{
+		Kind: oneOf(r, slowProcessor, slowDisk, slowLink), Hosts: []int{1 + r.IntN(max(1, s.Hosts-2))},
+		After: oneOf(r, "first tile", "first tile", "half", "most", "last tile"), At: between(r, s.Pace/100, s.Pace),
+	}
+	if f.Kind == slowLink {
+		f.Rate = oneOf(r, 40, 100, 400)
+	} else {
+		f.Factor = oneOf(r, steady, 10, 50, 500)
+	}
+	return f
+}
+
+// drawSlowHost gives a job with at least two workers one slow host, and no other fault.
+func (s *schedule) drawSlowHost(r *rand.Rand) {
+	if s.Kind == "spmd" || s.Kind == "server" {
+		s.Kind = oneOf(r, "decoded", "entries", "zarr", "folder")
+	}
+	s.Hosts = max(s.Hosts, 3)
+	s.Spare = s.Spare && s.Hosts > 3
+	s.Faults = []fault{s.drawSlowness(r)}
+}
+
+// slowness returns a fault of some kind that a host has now, or the zero fault. The caller holds c.mu.
+func (c *cluster) slowness(kind string, hosts ...*host) fault {
+	for _, f := range c.active {
+		if f.Kind == kind && slices.ContainsFunc(hosts, func(h *host) bool { return h.number == f.Hosts[0] }) {
+			return *f
+		}
+	}
+	return fault{}
+}
+
+// linkRate returns the bytes a second of a slow link, or 0. ssh keeps its speed, since its messages are
+// as large as a job's tiny images.
+func (s *socket) linkRate() int {
+	if s.control || s.owner.host == s.peer.owner.host {
+		return 0
+	}
+	return s.owner.slowness(slowLink, s.owner.host, s.peer.owner.host).Rate
+}
+
+// spendTile lets the time of a tile pass: on a processor, and then waiting for a slow disk.
+func (p *proc) spendTile() {
+	p.changeWork(+1, 0)
+	sleep.For(p.ctx, p.Pace)
+	p.lag(slowProcessor)
+	isCostly := func(f *fault) bool { return f.Kind == slow && f.Hosts[0] == p.host.number }
+	p.await(func() bool { return !p.stopped && !slices.ContainsFunc(p.active, isCostly) })
+
+	p.changeWork(-1, +1)
+	p.lag(slowDisk)
+	p.changeWork(0, -1)
+}
+
+// lag lets the time pass that a fault adds to a tile.
+func (p *proc) lag(kind string) {
+	for times := 1; ; times++ {
+		p.mu.Lock()
+		factor := p.slowness(kind, p.host).Factor
+		p.mu.Unlock()
+		if times >= factor || !sleep.For(p.ctx, p.Pace) {
+			return
+		}
+	}
+}
+
+// work is what the kernel knows of a process. cluster.mu guards it.
+type work struct {
+	platform.Demand
+	computing, writing int // threads
+	since              time.Time
+}
+
+func (p *proc) changeWork(computing, writing int) platform.Demand {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	w := &p.work
+	if w.computing > 0 {
+		w.Ran += time.Since(w.since)
+	}
+	if writing < 0 {
+		w.Bytes += tileBytes
+	}
+	w.computing, w.writing, w.since, w.File = w.computing+computing, w.writing+writing, time.Now(), ""
+	if w.writing > 0 {
+		w.File = "OUTPUT"
+	}
+	return w.Demand
+}
+
+func (p *proc) Demand() platform.Demand { return p.changeWork(0, 0) }
+
+func (p *proc) Speed(int) float64 {
+	sleep.For(p.ctx, 400*time.Millisecond)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return 1 / float64(max(1, p.slowness(slowProcessor, p.host).Factor))
+}
+
+// setAside returns the hosts that were set aside as slow.
+func (c *cluster) setAside() (hosts []string) {
+	for _, e := range c.eventsOf(roster.SetAside) {
+		if e.Cause == roster.Slow {
+			hosts = append(hosts, e.Host)
+		}
+	}
+	return hosts
+}
+
+// checkSlowHost checks a job whose only fault is a host that stays slow.
+func (c *cluster) checkSlowHost(t *testing.T) error {
+	if len(c.Faults) != 1 || !c.Faults[0].isSlowness() || c.Faults[0].For > 0 || c.Starts != nil {
+		return nil
+	}
+	f, aside := c.Faults[0], c.setAside()
+	isOther := func(name string) bool { return name != c.hosts[f.Hosts[0]].name }
+	switch {
+	case c.failure != nil || c.report.Restarts > 0:
+		return fmt.Errorf("a slow host has cost %d restarts, and the job ends with %v", c.report.Restarts, c.failure)
+	case slices.ContainsFunc(aside, isOther), f.Factor == steady && aside != nil:
+		return fmt.Errorf("hosts were set aside without need: %v", aside)
+	case f.Factor == steady:
+		return nil
+	}
+
+	killed := c.schedule
+	killed.Faults = []fault{{Kind: powerOff, After: f.After, At: f.At, Hosts: f.Hosts}}
+	dead, _, broken := run(t, killed, c.want)
+	if broken == nil && dead.failure == nil && c.took > dead.took*5/4+20*time.Second {
+		return fmt.Errorf("the job took %v, but only %v if the slow host is killed", c.took, dead.took)
+	}
+	return broken
+}
+
+func TestOneLineSaysWhatWasSlow(t *testing.T) {
+	for word, f := range map[string]fault{
+		"processor": {Kind: slowProcessor, Factor: 50}, "disk": {Kind: slowDisk, Factor: 50}, "link": {Kind: slowLink, Rate: 40},
+	} {
+		f.Hosts = []int{2}
+		c := simulate(t, plain("stream", f))
+		told := slices.DeleteFunc(slices.Clone(c.events), func(e roster.Event) bool { return e.Routine })
+		if len(told) != 1 || !testfacts.States(told[0].Text().Err(), "h2", word) {
+			t.Errorf("%s: the events are %v", word, told)
+		}
+	}
+}
+
+func TestHostsStayIfAllAreSlow(t *testing.T) {
+	for _, kind := range []string{slowProcessor, slowDisk} {
+		s := plain("halo", fault{})
+		s.IdleHead, s.Faults = true, nil
+		for n := 1; n < s.Hosts; n++ {
+			s.Faults = append(s.Faults, fault{Kind: kind, After: "half", Hosts: []int{n}, Factor: 10 * n})
+		}
+		if c := simulate(t, s); c.setAside() != nil {
+			t.Errorf("%s: %v were set aside", kind, c.setAside())
+		}
+	}
+}
+
+func TestSlowHostReturnsAfterItsRecovery(t *testing.T) {
+	s := plain("decision", fault{Kind: slowProcessor, Factor: 50, Hosts: []int{2}, For: 4 * time.Minute})
+	s.Pace, s.Faults[0].After = time.Minute, "first tile"
+	if c := simulate(t, s); c.setAside() == nil || len(c.eventsOf(roster.HostJoined)) == 0 {
+		t.Errorf("the events are %v", c.events)
+	}
+}
+
+func TestRemovingWaitsForNoSlowHost(t *testing.T) {
+	for _, kind := range []string{"halo", "folder"} {
+		s := plain(kind, fault{Kind: slowProcessor, Factor: 500, Hosts: []int{2}})
+		s.Pace, s.Faults[0].After = 10*time.Second, "first tile"
+		s.Faults = append(s.Faults, fault{Kind: leave, After: "first tile", At: time.Second, Hosts: []int{2}})
+		c := simulate(t, s)
+		if left := c.eventsOf(roster.HostLeft); len(left) != 1 || left[0].Time.Sub(c.lastFault) > 12*time.Second {
+			t.Errorf("%s: the events are %v", kind, c.events)
+		}
+	}
+}

@@ -79,7 +79,6 @@ func TestIndexSameBytes(t *testing.T) {
 }
 
 func TestIndexKilled(t *testing.T) {
-	testsample.Slow(t)
 	t.Parallel()
 	l := harness.NewFolder(t, 2)
 	l.Run(0, "index photos x")

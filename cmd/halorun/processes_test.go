@@ -147,7 +147,6 @@ func TestStoppedLauncher(t *testing.T) {
 // TestKilled kills one process of a job, also while the others are stopped, and checks that no
 // process is left.
 func TestKilled(t *testing.T) {
-	testsample.Slow(t)
 	t.Parallel()
 	for name, who := range map[string]int{"launcher": -1, "rank 0": 0, "rank 1": 1} {
 		for _, stopped := range []bool{false, true} {

@@ -81,11 +81,10 @@ func settings() (all []document) {
 			paths = append(paths, folder+"/uv.toml", folder+"/pyproject.toml")
 		}
 	}
-	ofUV := regexp.MustCompile(`(?m)^\[+tool\.uv.*(\n+[^[\n].*)*`)
 	for _, path := range append(paths, strings.Fields(os.Getenv("UV_CONSTRAINT")+" "+os.Getenv("UV_OVERRIDE"))...) {
 		text := textOf(path)
 		if filepath.Base(path) == "pyproject.toml" {
-			text = strings.Join(ofUV.FindAllString(text, -1), "\n")
+			text = tablesOfUV(text)
 		}
 		if text != "" {
 			all = append(all, document{path, text})

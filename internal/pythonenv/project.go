@@ -32,6 +32,11 @@ func matches(pattern, text string) bool {
 	return regexp.MustCompile(`(?m)^\s*` + pattern).MatchString(text)
 }
 
+// tablesOfUV returns the parts of a pyproject.toml that are for uv. Other tools have keys with the same names.
+func tablesOfUV(text string) string {
+	return strings.Join(regexp.MustCompile(`(?m)^\[+tool\.uv.*(\n+[^[\n].*)*`).FindAllString(text, -1), "\n")
+}
+
 // array matches a TOML array that has no other arrays.
 const array = `\[(?:"(?:\\.|[^"])*"|'[^']*'|#.*|[^]])*\]`
 
@@ -40,17 +45,19 @@ const array = `\[(?:"(?:\\.|[^"])*"|'[^']*'|#.*|[^]])*\]`
 func (i *installer) defaultsOf(project string) (args []string, err error) {
 	text := regexp.MustCompile(`(?m)(^|\s)#.*`).ReplaceAllString(textOf(project), "")
 	groups := regexp.MustCompile(`\[dependency-groups\](\s*\S+\s*=\s*` + array + `)*`).FindString(text)
-	if matches(`dev-dependencies`, text) {
+	ofUV := tablesOfUV(text)
+	if matches(`dev-dependencies`, ofUV) {
 		groups += "\ndev = []"
 	}
-	defaults := cmp.Or(regexp.MustCompile(`default-groups\s*=\s*(.all.|`+array+`)`).FindString(text), "['dev']")
+	defaults := cmp.Or(regexp.MustCompile(`default-groups\s*=\s*(.all.|`+array+`)`).FindString(ofUV), "['dev']")
 	for _, group := range regexp.MustCompile(`(?m)^\s*["']?([\w.-]+)["']?\s*=\s*\[`).FindAllStringSubmatch(groups, -1) {
 		if matches(`.*(=\s*.all|["']`+normal(group[1])+`)["']`, normal(defaults)) {
 			args = append(args, "--group", project+":"+group[1])
 		}
 	}
 
-	if matches(`(\[build-system\]|package\s*=\s*true)`, text) && !matches(`package\s*=\s*false`, text) {
+	isPackage := matches(`\[build-system\]`, text) || matches(`package\s*=\s*true`, ofUV)
+	if isPackage && !matches(`package\s*=\s*false`, ofUV) {
 		own := i.work + "/own.txt" // uv builds a folder on its command line again in each step
 		address := url.URL{Scheme: "file", Path: filepath.Dir(project)}
 		args, err = append(args, "-r", own), os.WriteFile(own, []byte(address.String()), 0o600)

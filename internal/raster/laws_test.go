@@ -45,7 +45,6 @@ func opened(t *testing.T) func(*Reader, error) *Reader {
 
 // The source of each format obeys the laws, with and without a step. HEIC and AVIF need another program.
 func TestLawsOfFormats(t *testing.T) {
-	testsample.Need(t, "python:numpy", "gdal_translate", "gdalbuildvrt")
 	p, dir, paths := draw(150, 131, 3, 1), t.TempDir(), map[string]Options{}
 	for _, f := range fixtures(t) {
 		paths[f.path()] = Options{}
@@ -57,20 +56,13 @@ func TestLawsOfFormats(t *testing.T) {
 	}
 	paths[save(t, filepath.Join(dir, "a.pfm"), append([]byte("Pf 50 49 -1\n"), p.data...))] = Options{}
 	paths[save(t, filepath.Join(dir, "f.npy"), npyOf("{'descr': '|u1', 'fortran_order': True, 'shape': (131, 150, 3)}", p.data))] = Options{}
-	gdalTool(t, dir, "gdal_translate", "-a_ullr", "0", "131", "150", "0", "-co", "BLOCKXSIZE=64", "-co", "BLOCKYSIZE=64", "a.tiff", "a.jp2")
-	gdalTool(t, dir, "gdal_translate", "-a_ullr", "90", "99", "390", "-163", "-a_nodata", "9", "-of", "COG", "-co", "BLOCKSIZE=128", "a.tiff", "b.tif")
-	gdalTool(t, dir, "gdalbuildvrt", "-resolution", "highest", "nearest.vrt", "a.jp2", "b.tif")
-	gdalTool(t, dir, "gdalbuildvrt", "-r", "cubic", "cubic.vrt", "nearest.vrt", "b.tif")
-	for name, level := range map[string]int{"a.jp2": 0, "b.tif": 1, "nearest.vrt": 0, "cubic.vrt": 0} {
-		paths[filepath.Join(dir, name)] = Options{Request: Request{Copy: source.Copy{Level: level}}}
+	if !testsample.Quick() {
+		addFilesOfTools(t, dir, paths)
 	}
 	tiled := p.output("dzi")
 	tiled.Block = 32
 	pyramid, _ := writtenFiles(t, tiled)
 	zarrs, cases := goldenZarrs(t)
-	python := &worker.Reader{Name: "@/a.py", Source: []byte("from numpy import load"), Python: "/usr/bin/python3"}
-	t.Cleanup(worker.StopReaders)
-	paths[save(t, filepath.Join(dir, "wide"), arrayOf("|u1", "(70, 8300)", draw(8300, 70, 1, 2).data))] = Options{Reader: python}
 
 	seen := map[string]bool{}
 	for _, depth := range []string{DepthKeep, DepthFloat} {
@@ -97,10 +89,25 @@ func TestLawsOfFormats(t *testing.T) {
 	checkFaults(t, pyramid, "a/"+deepzoom.Description, o)
 
 	for _, f := range append(Formats(), readerFormat()) {
-		if f.Reads.Codec != "" && !f.Reads.NeedsProgram() && !seen[f.Name] {
+		if f.Reads.Codec != "" && !f.Reads.NeedsProgram() && !seen[f.Name] && !testsample.Quick() {
 			t.Errorf("no file has the format %s", f.Name)
 		}
 	}
+}
+
+// addFilesOfTools adds the formats that only GDAL writes, and one that only Python reads. dir has a.tiff.
+func addFilesOfTools(t *testing.T, dir string, paths map[string]Options) {
+	testsample.Need(t, "python:numpy", "gdal_translate", "gdalbuildvrt")
+	gdalTool(t, dir, "gdal_translate", "-a_ullr", "0", "131", "150", "0", "-co", "BLOCKXSIZE=64", "-co", "BLOCKYSIZE=64", "a.tiff", "a.jp2")
+	gdalTool(t, dir, "gdal_translate", "-a_ullr", "90", "99", "390", "-163", "-a_nodata", "9", "-of", "COG", "-co", "BLOCKSIZE=128", "a.tiff", "b.tif")
+	gdalTool(t, dir, "gdalbuildvrt", "-resolution", "highest", "nearest.vrt", "a.jp2", "b.tif")
+	gdalTool(t, dir, "gdalbuildvrt", "-r", "cubic", "cubic.vrt", "nearest.vrt", "b.tif")
+	for name, level := range map[string]int{"a.jp2": 0, "b.tif": 1, "nearest.vrt": 0, "cubic.vrt": 0} {
+		paths[filepath.Join(dir, name)] = Options{Request: Request{Copy: source.Copy{Level: level}}}
+	}
+	python := &worker.Reader{Name: "@/a.py", Source: []byte("from numpy import load"), Python: "/usr/bin/python3"}
+	t.Cleanup(worker.StopReaders)
+	paths[save(t, filepath.Join(dir, "wide"), arrayOf("|u1", "(70, 8300)", draw(8300, 70, 1, 2).data))] = Options{Reader: python}
 }
 
 // Views over files that are read from their tops obey the laws, too.

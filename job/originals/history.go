@@ -97,7 +97,7 @@ func (h *History) save() {
 		}
 		n, _ := f.Write(entries)
 		size, _ := f.Seek(0, io.SeekCurrent)
-		f.Close()
+		_ = f.Close() // a lost entry only keeps a backup
 
 		if size >= leastCompacted && bits.Len(uint(size)) > bits.Len(uint(size)-uint(n)) && size > int64(n) {
 			entries = nil

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
@@ -103,7 +102,7 @@ func (k *Keeper) isShared(folder string) bool {
 
 // Wrote notes that a local file is a result.
 func (k *Keeper) Wrote(name string) {
-	if k.isShared(filepath.Dir(name)) {
+	if k.isShared(storage.Dir(name)) {
 		files.Refresh(name)
 	}
 	st, err := os.Lstat(name)

@@ -122,7 +122,9 @@ models = ['toy']
 [tool.uv]
 default-groups = ['models']
 sources.core = { path = 'common', editable = true }
-build-backend.module-root = 'python'`)
+build-backend.module-root = 'python'
+[tool.rye]
+package = false`)
 	edit("python/lab/__init__.py", "import core, toy; print(core.gain, end=' '); toy.main()")
 	edit("common/pyproject.toml", start+"name = 'core'")
 	edit("README.md", "first")

@@ -27,11 +27,14 @@ func lawsIn(page string) (all laws) {
 
 // forbidSkip reports whether a test had to run. Without laws, any test may skip.
 func (all laws) forbidSkip(e event, output string) bool {
-	if all == nil || !core.MatchString(e.Package) || strings.Contains(output, testsample.PeerMark) {
+	if all == nil || strings.Contains(output, testsample.PeerMark) {
 		return false
 	}
 	name, _, _ := strings.Cut(e.Test, "/")
 	isLaw := slices.ContainsFunc(all, func(law *regexp.Regexp) bool { return law.MatchString(name) })
-	isExcused := strings.Contains(output, testsample.SlowMark) || strings.Contains(output, testsample.SkipMark)
-	return isLaw || !isExcused
+	isSlow := strings.Contains(output, testsample.SlowMark)
+	if !core.MatchString(e.Package) { // these may need a tool, such as Python for the user's code
+		return isLaw && isSlow
+	}
+	return isLaw || !(isSlow || strings.Contains(output, testsample.SkipMark))
 }

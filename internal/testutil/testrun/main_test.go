@@ -74,6 +74,7 @@ func TestLawsMustRun(t *testing.T) {
 		{"ranks", "TestDeaths", "needs vips", 1}, {"ranks", "TestLaws/3", testsample.SlowMark, 1},
 		{"comm", "TestOther", "needs vips", 1}, {"comm", "TestOther", testsample.SlowMark, 0},
 		{"ranks", "TestSame", testsample.PeerMark, 0}, {"kernels", "TestOther", "needs vips", 0},
+		{"cmd/halorun", "TestSame", testsample.SlowMark, 1}, {"cmd/halorun", "TestSame", "needs vips", 0},
 	} {
 		var events bytes.Buffer
 		for _, action := range []string{"start", "output", "skip"} {

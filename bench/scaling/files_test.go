@@ -18,6 +18,7 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"halorun/bench"
+	"halorun/job"
 )
 
 func modelled(weak bool) *Study {
@@ -226,6 +227,21 @@ func TestTablesFit(t *testing.T) {
 			if n := runewidth.StringWidth(strings.TrimSuffix(line, "\n")); n > bench.Columns {
 				t.Errorf("%d columns: %s", n, line)
 			}
+		}
+	}
+}
+
+func TestTablesGiveTheRemedyForOneDecoder(t *testing.T) {
+	for limit, want := range map[string]bool{job.LimitDecoding: true, job.LimitEncoding: false} {
+		s := modelled(false)
+		s.Input, s.Points[len(s.Points)-1].typical.Limit = "my scan.png", limit
+		var table bytes.Buffer
+		if err := s.Print(&table); err != nil {
+			t.Fatal(err)
+		}
+		text := strings.Join(strings.Fields(table.String()), " ")
+		if strings.Contains(text, "halorun convert --block 512 'my scan.png' tiled.tif") != want {
+			t.Errorf("with the limit %q:\n%s", limit, &table)
 		}
 	}
 }

@@ -145,7 +145,7 @@ func (w *stuckWatch) stuck(rank int, least time.Duration) map[string]notice.Text
 			if p.Reader {
 				remedy = "add :timeout= to option reader"
 			}
-			const text = "%s on %s%s: %s has waited for %v, while others took at most %v; to try such a call again, %s"
+			const text = "%s on %s%s: the call of %s has run for %v, while other calls took at most %v; to try such a call again, %s"
 			who, longest := roster.RankLabel(rank), max(baseline.Longest, 100*time.Millisecond)
 			lines[p.Code+call.Where] = notice.Textf(text, p.Code, of.host, call.Where, who, call.Took.Round(time.Second), longest, remedy)
 		}

@@ -64,8 +64,9 @@ func TestLateHostDecidesAboutOutput(t *testing.T) {
 		if isOld := string(out) == "old"; isOld != (status != 0) {
 			t.Errorf("%s: OUTPUT has %d bytes: %s", host, len(out), said)
 		}
-		if left := harness.Temporaries(t, dir); len(left) > 0 {
-			t.Errorf("%s: %v is left", host, left)
+		// The draft stays if the early host has finished some of it.
+		if left := harness.Temporaries(t, dir); (len(left) > 0) != strings.Contains(said, "halorun resume") {
+			t.Errorf("%s: %v is left: %s", host, left, said)
 		}
 	}
 }

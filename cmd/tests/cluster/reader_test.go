@@ -11,7 +11,7 @@ import (
 )
 
 // Hosts read their own parts with a reader. One that lacks the file gets a copy. One that lacks the
-// library is named before work begins.
+// library is named.
 func TestClusterReader(t *testing.T) {
 	testsample.Need(t, "python:numpy")
 	t.Parallel()
@@ -27,8 +27,7 @@ func TestClusterReader(t *testing.T) {
 		return []string{"run", "--host", "h1,h2", "--python", "/usr/bin/python3", "--reader", reader, input, l.Shared("out.npy")}
 	}
 	e := l.Halorun("h1", run("@/tmp/needy.py", l.Shared("in.bin"))...)
-	line, _, _ := strings.Cut(e.Stderr, "\n") // a traceback follows
-	if e.Status != control.StatusStart || !strings.Contains(line, "h2") || !strings.Contains(line, "only_here") {
+	if e.Status != control.StatusStart || !strings.Contains(e.Stderr, "on h2: ModuleNotFoundError: No module named 'only_here'") {
 		t.Errorf("without the library: %+v", e)
 	}
 	l.AwaitHosts = true // the rank on h2 must get rows

@@ -78,7 +78,7 @@ func TestClusterSlowImportMakesAHostLate(t *testing.T) {
 		os.Remove(l.Path("h2", "/tmp/slow-import"))
 	}()
 	e := l.HalorunWith(harness.Lenient, "h1", args...)
-	if e.Status != control.StatusStart || !l.Report().Resumable || !strings.Contains(e.Stderr, "--skip-unreachable") {
+	if e.Status != control.StatusStart || !strings.Contains(e.Stderr, "halorun resume") || !strings.Contains(e.Stderr, "--skip-unreachable") {
 		t.Fatalf("%+v", e)
 	}
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -123,7 +124,7 @@ func (l *Lab) Must(host string, args ...string) {
 // Fails runs the program and requires the exit status and one line of stderr with all facts.
 func (l *Lab) Fails(status int, host string, args []string, facts ...string) Ended {
 	l.T.Helper()
-	e := l.Halorun(host, args...)
+	e := l.forgetEarlyWork(host, l.Halorun(host, args...))
 	if e.Status != status || strings.Count(e.Stderr, "\n") != 1 {
 		l.T.Errorf("%v: %+v; want status %d and one line", args, e, status)
 	}
@@ -131,6 +132,19 @@ func (l *Lab) Fails(status int, host string, args []string, facts ...string) End
 		if !strings.Contains(e.Stderr, fact) {
 			l.T.Errorf("%v: %q lacks %q", args, e.Stderr, fact)
 		}
+	}
+	return e
+}
+
+var earlyWork = regexp.MustCompile(`halorun: continue this job with 'halorun resume (\w+)' when that host can start.*\n`)
+
+// forgetEarlyWork removes what other hosts have finished before one failed to start, and the line about
+// it. Whether there is any depends on the machine's speed.
+func (l *Lab) forgetEarlyWork(host string, e Ended) Ended {
+	l.T.Helper()
+	if m := earlyWork.FindStringSubmatch(e.Stderr); m != nil {
+		l.Halorun(host, "jobs", "--remove", m[1])
+		e.Stderr = strings.Replace(e.Stderr, m[0], "", 1)
 	}
 	return e
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 	"golang.org/x/sync/errgroup"
@@ -84,8 +85,12 @@ func draw(t *rapid.T, v reflect.Value) {
 		v.SetBytes(rapid.SliceOfN(rapid.Byte(), 1, 100).Draw(t, "bytes"))
 	case map[string][]byte:
 		v.Set(reflect.ValueOf(rapid.MapOf(rapid.String(), rapid.SliceOfN(rapid.Byte(), 1, 9)).Draw(t, "map")))
+	case time.Time:
+		v.Set(reflect.ValueOf(time.Unix(int64(rapid.Uint32().Draw(t, "time")), 0).UTC()))
 	default:
 		switch v.Kind() {
+		case reflect.Float64:
+			v.SetFloat(rapid.Float64Range(0, 1e12).Draw(t, "float"))
 		case reflect.String:
 			v.SetString(rapid.String().Draw(t, "string"))
 		case reflect.Int, reflect.Int64:

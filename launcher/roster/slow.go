@@ -23,8 +23,9 @@ const (
 	// The first examination follows after leastPatience. It waits for a tenth of the job's time more, up to
 	// morePatience, since a host that is set aside takes its unsaved work with it.
 	leastPatience, morePatience = 3 * time.Second, time.Minute
-	// leastStarved is how long a host must have waited for its disk or link.
-	leastStarved = 5 * time.Second
+	// A host must have waited for its disk or link for more than leastStarved. One survey must not be
+	// enough, since a host that has only paused answers late, too.
+	leastStarved = longestSample
 	// longestSample limits what one survey counts for, since the job may have been suspended.
 	longestSample = 5 * time.Second
 	// slowRecall is the least time after which a slow host is tried again. If it is still slow, the job
@@ -120,7 +121,7 @@ func (u *holdup) patience(ranks []*seat, now time.Time) time.Duration {
 // too, a server is slow for all.
 func (y yardstick) starvesAlone(m *member) bool {
 	l := &m.load
-	return l.Awaits != "" && l.starved >= leastStarved && l.starved.Seconds() >= 3*y.longest.without(m.host)
+	return l.Awaits != "" && l.starved > leastStarved && l.starved.Seconds() >= 3*y.longest.without(m.host)
 }
 
 // fewHaveStarved reports whether one more host may be set aside for its waits. A server may have slowed

@@ -14,6 +14,8 @@ const (
 	idleShare = 0.25
 	// An answer that takes lateAnswer has waited behind other bytes.
 	lateAnswer = 2 * time.Second
+	// A member that computes answers within laggingAnswer, unless it hardly gets a processor.
+	laggingAnswer = time.Second
 )
 
 // load is what the surveys show of a member's work and waits.
@@ -22,6 +24,8 @@ type load struct {
 	links        map[*member]comm.Peer
 	delay        time.Duration // of that answer
 	isFresh      bool          // an answer has come since the previous survey
+	lagsSince    time.Time     // the first of the late answers in a row while it computed, or zero
+	lagged       time.Duration // from then until the latest
 
 	// At the previous survey:
 	bytesBefore int64
@@ -41,6 +45,12 @@ func (l *load) isIdle() bool {
 func (l *load) take(a *control.Activity, ours comm.Stats, e *epoch, now time.Time) {
 	l.Load, l.links = *a.Load, make(map[*member]comm.Peer)
 	l.delay, l.isFresh = now.Sub(l.Asked), true
+	if l.delay > laggingAnswer && l.Busy > 2*idleShare {
+		l.lagsSince = cmp.Or(l.lagsSince, now)
+		l.lagged = now.Sub(l.lagsSince)
+	} else {
+		l.lagsSince, l.lagged = time.Time{}, 0
+	}
 	if l.Speed > 0 {
 		l.speeds = append([]float64{l.Speed}, l.speeds[:min(1, len(l.speeds))]...)
 	}
@@ -106,14 +116,16 @@ type yardstick struct {
 	speed   figures
 	rate    figures // bytes for each second of waiting
 	longest figures // seconds
+	delay   figures // seconds
 }
 
 func newYardstick(ranks []*seat) yardstick {
-	y := yardstick{make(figures), make(figures), make(figures)}
+	y := yardstick{make(figures), make(figures), make(figures), make(figures)}
 	for _, s := range ranks {
 		l, h := &s.member.load, s.host
 		y.rate[h] = max(y.rate[h], float64(l.Bytes)/(l.waited+time.Second).Seconds())
 		y.longest[h] = max(y.longest[h], l.longest.Seconds())
+		y.delay[h] = max(y.delay[h], l.delay.Seconds())
 		if len(l.speeds) > 0 {
 			y.speed[h] = max(y.speed[h], l.speeds[0])
 		}

@@ -341,8 +341,10 @@ func (s *script) send(from, kind string, settings []string) {
 		switch m := m.(type) {
 		case *control.Activity:
 			parts := strings.Split(strings.Join(settings, " "), "Peer=")
-			load := control.Load{Asked: s.asked}
-			s.set(strings.Fields(parts[0]), m, &m.Rest, &load)
+			var load control.Load
+			var late struct{ Seconds int }
+			s.set(strings.Fields(parts[0]), m, &m.Rest, &load, &late)
+			load.Asked = s.asked.Add(-time.Duration(late.Seconds) * time.Second)
 			if s.measures {
 				m.Load = &load
 			}

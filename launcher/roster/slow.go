@@ -13,7 +13,7 @@ import (
 // A slow host is replaced like a lost one, but costs no restart. It must hold up the others, and there
 // must be evidence that its work is not merely costly:
 //
-//	half of the hosts idle ──► examination ─┬─ processor   the same loop is slow there, twice
+//	half of the hosts idle ──► examination ─┬─ processor   the same loop is slow there, twice; or even its answers are
 //	or a host leaves                        ├─ disk, link  it waits, and moves few bytes (load.go)
 //	                                        └─ user code   a copy of its call ends far sooner elsewhere (retry.go)
 
@@ -70,7 +70,14 @@ func (r *Roster) watchSlowness(sample time.Duration) *control.Survey {
 			continue
 		}
 		next.Examine = next.Examine || !r.now.Before(u.examineAt)
-		if h.label == r.hosts.head.label || m.loadingFiles != "" || m.load.speeds == nil || !r.seats.anyStays(h) {
+		if h.label == r.hosts.head.label || m.loadingFiles != "" || !r.seats.anyStays(h) {
+			continue
+		}
+		if usual.lagsAlone(m) {
+			r.setSlowAside(m, fmt.Sprintf("its processor is slow: it takes %.0f s to answer", m.load.delay.Seconds()))
+			return &control.Survey{}
+		}
+		if m.load.speeds == nil {
 			continue
 		}
 
@@ -115,6 +122,12 @@ func (u *holdup) patience(ranks []*seat, now time.Time) time.Duration {
 		}
 	}
 	return leastPatience + min(now.Sub(u.jobBegan)/10, morePatience) + 2*call
+}
+
+// lagsAlone reports whether a member has too little of its processor to answer in time. Two examinations
+// would take such a host half a minute.
+func (y yardstick) lagsAlone(m *member) bool {
+	return m.load.lagged > leastStarved && m.load.delay.Seconds() > slowFactor*y.delay.without(m.host)
 }
 
 // starvesAlone reports whether a member waits for a disk or link. If the other hosts have had such waits,

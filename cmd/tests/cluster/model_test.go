@@ -122,7 +122,7 @@ func BenchmarkScaleModel(b *testing.B) {
 
 // BenchmarkOrdinaryFiles is BenchmarkScaleModel for 'blur' of a JPEG and a PNG as libvips writes them.
 func BenchmarkOrdinaryFiles(b *testing.B) {
-	m := newScaleModel(b, 8, 24576)
+	m := newScaleModel(b, 8, 6144)
 	fmt.Println(modelHeading)
 	for _, file := range []struct{ name, ext, options string }{{"JPEG", ".jpg", "[Q=89]"}, {"PNG", ".png", "[compression=3,filter=all]"}} {
 		m.ext, m.chain = file.ext, "blur"

@@ -64,10 +64,15 @@ func TestJoinOutlastsPassingFailures(t *testing.T) {
 	}
 }
 
-// joinOnly returns each rank's error of Join, and how long Join took.
+// joinOnly returns each rank's error of Join, and how long Join took. The end of ctx reaches only
+// rank 1: other ranks would close their connections, perhaps before rank 1 has seen that end.
 func joinOnly(ctx context.Context, n *fakeNet, changes ...func(*comm.Config)) ([]error, []time.Duration) {
 	began, took := time.Now(), make([]time.Duration, len(n.hosts))
 	errs := n.each(func(c comm.Config) error {
+		ctx := ctx
+		if c.Rank != 1 {
+			ctx = context.WithoutCancel(ctx)
+		}
 		w, err := comm.Join(ctx, c)
 		took[c.Rank] = time.Since(began)
 		if err == nil {

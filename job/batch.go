@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"halorun/internal/machine"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
@@ -199,6 +200,8 @@ func (b *batch) runRanks(ctx context.Context) error {
 	if holdsBack && !testAwaitsHosts(b.Inject) {
 		c.BeginAfter = launcher.QuickStart
 	}
+	// Each collection scans the goroutines of all ranks.
+	defer machine.CollectSeldom(min(len(c.Placement), 64) << 19)()
 	return b.launch(ctx, member.Spec{Folder: new(b.ranksJob()), Orphans: b.record.wantedOrphans()}, c)
 }
 

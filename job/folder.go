@@ -261,7 +261,11 @@ func (f *folderJob) collect(r *folder.Record) (output string) {
 	if r.State != folder.Failed { // an earlier attempt may have ended before it set the date
 		r.Notices.Add(f.keepTime(storage.Join(f.into, r.Out), r.ModTime)...)
 	}
-	if r.State == folder.Done && !f.names.Keys {
+	switch {
+	case r.State != folder.Done || f.names.Keys:
+	case r.Marked != nil && !f.KeepTimes: // the mark has the date
+		f.committer.keeper.Marked(storage.Join(f.into, r.Out), *r.Marked)
+	default:
 		f.committer.keeper.Wrote(storage.Join(f.into, r.Out))
 	}
 	f.table.collect(r)

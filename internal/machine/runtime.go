@@ -52,3 +52,10 @@ func FitShare(threads int) {
 		runtime.GOMAXPROCS(threads)
 	}
 }
+
+// CollectSeldom lets about so many more bytes of garbage gather between two collections, until the
+// function is called. The bytes that it reserves are never touched.
+func CollectSeldom(bytes int) (restore func()) {
+	ballast := make([]byte, bytes)
+	return func() { runtime.KeepAlive(ballast) }
+}

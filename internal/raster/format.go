@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"cmp"
 	"slices"
 
 	"halorun/internal/raster/codec"
@@ -47,13 +48,14 @@ const ProgramCodec = codec.Name + "/" + codec.Version
 
 // These do not change after the packages are initialised.
 var (
-	formats     []*Format                  // sorted
+	formats     []*Format // sorted
+	byName      = make(map[string]*Format)
 	byExtension = make(map[string]*Format) // the first of those with each extension
 )
 
 // Register adds a format. Only the declaration of a package's variable may call it.
 func Register(f Format) *Format {
-	if slices.ContainsFunc(formats, func(g *Format) bool { return g.Name == f.Name }) {
+	if byName[f.Name] != nil {
 		panic("raster: two formats have the name " + f.Name)
 	}
 	if p := f.Reads.Pages; p.Count != nil && p.Stack == nil && p.Frames == nil { // jobs would get only one page
@@ -64,6 +66,7 @@ func Register(f Format) *Format {
 	}
 	i, _ := slices.BinarySearchFunc(formats, f.Order, func(g *Format, order int) int { return g.Order - order })
 	formats = slices.Insert(formats, i, &f)
+	byName[f.Name] = &f
 
 	extensions := slices.Concat(f.Synonyms, f.Others)
 	if f.Writes.Video == nil {
@@ -103,7 +106,7 @@ func Named(name string) *Format {
 	case ByReader:
 		return readerFormat()
 	}
-	return find(func(f *Format) bool { return f.Name == name })
+	return cmp.Or(byName[name], &noFormat)
 }
 
 // AllExtensions returns every extension that the format's files may have.

@@ -76,10 +76,10 @@ func (h *History) since(path string) time.Time {
 	return time.Time{}
 }
 
-func (h *History) add(path string) {
+func (h *History) add(path string, created int64) {
 	if h.Folder != "" {
 		list, sum := h.keyOf(path)
-		h.added[list] = appendPair(h.added[list], sum, platform.BirthTime(path).UnixNano())
+		h.added[list] = appendPair(h.added[list], sum, created)
 	}
 }
 

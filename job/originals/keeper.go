@@ -2,11 +2,11 @@
 //
 //	Protect: link the file as NAME~ → some host replaces it → Wrote: mark the result → Settle: drop needless backups
 //
-// All steps run on the head. A job that is killed between them leaves a backup too many, never one too few.
+// All steps run on the head, but the ranks of a folder mark their own results. A job that is killed
+// between the steps leaves a backup too many, never one too few.
 package originals
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -31,7 +31,6 @@ type Keeper struct {
 
 	mu        sync.Mutex
 	protected []original
-	shared    sync.Map // the results of isShared
 }
 
 type original struct {
@@ -52,7 +51,7 @@ func (k *Keeper) Protect(name string) {
 	}
 	path, _ := files.Target(name) // Stat then fails
 	old, err := files.Stat(path)
-	if err != nil || !old.Mode().IsRegular() || old.Size() == 0 || isMarked(path, old) {
+	if err != nil || !old.Mode().IsRegular() || old.Size() == 0 || files.IsMarked(path, old) {
 		return
 	}
 	if unix.Access(path, unix.W_OK) != nil { // writing it will fail
@@ -89,48 +88,21 @@ func backUp(path string) (string, error) {
 	}
 }
 
-// isShared reports whether other hosts may write a folder. Refreshing local names would slow a job on tiny files.
-func (k *Keeper) isShared(folder string) bool {
-	shared, known := k.shared.Load(folder)
-	if !known {
-		disk, err := platform.DiskAt(folder)
-		shared = err != nil || disk.Remote
-		k.shared.Store(folder, shared)
+// Wrote marks a local file as a result, and notes its name.
+func (k *Keeper) Wrote(name string) {
+	files.RefreshName(name)
+	name, _ = files.Target(name) // Mark then fails
+	files.Refresh(name)
+	if created := files.Mark(name); created != nil {
+		k.Marked(name, *created)
 	}
-	return shared.(bool)
 }
 
-// Wrote notes that a local file is a result.
-func (k *Keeper) Wrote(name string) {
-	if k.isShared(storage.Dir(name)) {
-		files.Refresh(name)
-	}
-	st, err := os.Lstat(name)
-	if err == nil && st.Mode()&fs.ModeSymlink != 0 {
-		name, _ = files.Target(name) // Stat then fails
-		st, err = files.Stat(name)
-	}
-	if err != nil || !st.Mode().IsRegular() {
-		return
-	}
-	_ = unix.Setxattr(name, markName, markOf(st), 0) // not all file systems can
-
+// Marked notes the name of a result that its writer has marked with files.Mark.
+func (k *Keeper) Marked(name string, created int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.History.add(name)
-}
-
-const markName = "user.halorun"
-
-// markOf is short enough for the inode of ext4.
-func markOf(st fs.FileInfo) []byte {
-	return appendPair(nil, uint64(st.Size()), st.ModTime().UnixNano())
-}
-
-func isMarked(name string, st fs.FileInfo) bool {
-	var mark [16]byte
-	_, err := unix.Getxattr(name, markName, mark[:])
-	return err == nil && bytes.Equal(mark[:], markOf(st))
+	k.History.add(name, created)
 }
 
 // Settle ends the job. It returns the paths of the backups that stay, and an error for each file that was

@@ -15,6 +15,7 @@ type request struct {
 // deal gives out all images that can be given out now. It must be called after every change. d.mu
 // must be held.
 func (d *Dispatcher) deal() {
+	defer d.record.flush()
 	if d.failure != nil || d.ended {
 		return
 	}
@@ -80,12 +81,13 @@ func (d *Dispatcher) dealNext() bool {
 			least = i
 		}
 	}
-	if least < 0 || d.queue.count <= d.threadsBelow(d.requests[least].has()) {
-		return false
-	}
 	threads := 0
 	for _, s := range d.services {
 		threads += s.threads
+	}
+	areFew := d.queue.count <= threads
+	if least < 0 || (areFew && d.queue.count <= d.threadsBelow(d.requests[least].has())) {
+		return false
 	}
 	d.give(least, d.queue.takeFor(d.requests[least], threads)...)
 	return true

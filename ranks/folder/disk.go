@@ -62,7 +62,11 @@ func (toDisk) commit(p *pendingOutput, r *Record) error {
 	if err := p.store.job.measure(p.store.ctx, p.Draft(), r); err != nil {
 		return err
 	}
-	return p.publish(r.Durable)
+	if err := p.publish(r.Durable); err != nil {
+		return err
+	}
+	r.Marked = files.Mark(storage.Join(p.store.job.Output, r.Out))
+	return nil
 }
 
 // putNew commits an output that replaces no file, and reports whether it has.
@@ -72,7 +76,7 @@ func (s *draftStore) putNew(e *Entry, content []byte, r *Record) bool {
 	if (toDisk{}).prepare(s, e, &o) != nil || o.Draft == "" || !files.PutNew(path, o.Draft, content) {
 		return false
 	}
-	r.Bytes = int64(len(content))
+	r.Bytes, r.Marked = int64(len(content)), files.Mark(path)
 	return !s.job.Update || s.job.measure(s.ctx, path, r) == nil
 }
 

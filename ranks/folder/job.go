@@ -273,7 +273,8 @@ type Record struct {
 	Width   int         `json:"width,omitempty"` // of the input
 	Height  int         `json:"height,omitempty"`
 	Rank    int         `json:"rank,omitempty"`
-	Large   bool        `json:"large,omitempty"` // it exceeds Job.Large or Job.ImageMemory; the journal leaves it out
+	Large   bool        `json:"large,omitempty"`  // it exceeds Job.Large or Job.ImageMemory; the journal leaves it out
+	Marked  *int64      `json:"marked,omitempty"` // the result of files.Mark for the output; the journal leaves it out
 
 	// Only images with addresses have these fields.
 	Tag       string `json:"tag,omitempty"`        // the ETag of the input

@@ -19,6 +19,7 @@ type recorder struct {
 	closed bool              // guarded by pacer.Hold
 	syncs  sync.WaitGroup
 	broken atomic.Pointer[error]
+	added  [][]byte        // for flush; guarded by Dispatcher.mu
 	fresh  []*Record       // for Dispatcher.Recorded
 	loose  unclaimedPieces // guarded by Dispatcher.mu
 }
@@ -27,7 +28,7 @@ func newRecorder(j *Job, log *journal.Log) *recorder {
 	return &recorder{job: j, log: log, pacer: checkpoint.NewPacer(j.Checkpoint.Mode, j.Checkpoint.Every), loose: make(unclaimedPieces)}
 }
 
-// add records how an image ended. It makes the recorded outputs durable if a commit is due.
+// add notes how an image ended.
 func (c *recorder) add(r *Record) {
 	if c.log == nil {
 		return
@@ -37,12 +38,22 @@ func (c *recorder) add(r *Record) {
 	own.Notices = slices.Clone(r.Notices)
 	c.fresh = append(c.fresh, &own)
 	kept := *r
-	kept.Traceback, kept.Large = "", false
+	kept.Traceback, kept.Large, kept.Marked = "", false, nil
 	b, err := json.Marshal(&kept)
 	if err == nil {
-		err = c.log.Append(b)
+		c.added = append(c.added, b)
 	}
 	c.check(err)
+}
+
+// flush appends the added records in one write. It makes their outputs durable if a commit is due.
+func (c *recorder) flush() {
+	if len(c.added) == 0 {
+		return
+	}
+	c.check(c.log.Append(c.added...))
+	c.added = c.added[:0]
+
 	switch c.job.Checkpoint.Mode {
 	case checkpoint.Off:
 	case checkpoint.All: // the outputs are on the disk already

@@ -169,23 +169,26 @@ func (s *service) handle(r *report, message []byte) error {
 
 // takeEnds commits the outputs that have come with records, and finishes their images.
 func (s *service) takeEnds(ends []*Record, sizes []int, outputs []byte) error {
-	var small []*Record
+	var committed, small []*Record
 	for i, r := range ends {
 		if i >= len(sizes) || sizes[i] < 0 || sizes[i] > len(outputs) {
 			return errors.New("invalid message: a record without its output")
 		}
 		if sizes[i] == 0 {
-			s.finish(r)
+			committed = append(committed, r)
 			continue
 		}
 		r.output, outputs = bytes.Clone(outputs[:sizes[i]]), outputs[sizes[i]:]
 		small = append(small, r)
 	}
 
-	s.committing.Go(func() error {
-		s.commitSmall(small)
-		return nil
-	})
+	s.finish(committed...)
+	if len(small) > 0 {
+		s.committing.Go(func() error {
+			s.commitSmall(small)
+			return nil
+		})
+	}
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"halorun/internal/readable"
 	"halorun/internal/storage"
+	"halorun/launcher/roster"
 )
 
 // The limits of a job. Scripts rely on their names.
@@ -211,6 +212,8 @@ func (r *Report) Remedy() string {
 	case r.Limit == LimitStart:
 		return fmt.Sprintf("logging in to the hosts took %.0f s, longer than the work; use fewer hosts, or a head with more cores", loginSeconds(r.Hosts))
 	case r.Waited <= 0.5:
+		return ""
+	case slices.ContainsFunc(r.Events, func(e roster.Event) bool { return e.Cause == roster.Slow }): // its line has the reason
 		return ""
 	}
 	head, why := r.Hosts[0], "the work has too few parts for them; use fewer hosts"

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/launcher/roster"
 	"halorun/ranks"
 )
 
@@ -50,6 +51,11 @@ func TestVerdict(t *testing.T) {
 		r := Report{Hosts: c.hosts, Verdict: c.verdict()}
 		if remedy := r.Remedy(); r.Limit != c.limit || r.LimitHost != c.on || c.advises != (remedy != "" && strings.Contains(remedy, c.on)) {
 			t.Errorf("%s: %+v, %q", name, r.Verdict, remedy)
+		}
+
+		r.Events = []roster.Event{{Kind: roster.SetAside, Cause: roster.Slow}}
+		if remedy := r.Remedy(); strings.Contains(remedy, "too few parts") {
+			t.Errorf("%s, after a slow host: %q", name, remedy)
 		}
 	}
 }

@@ -16,6 +16,8 @@ const (
 	lateAnswer = 2 * time.Second
 	// A member that computes answers within laggingAnswer, unless it hardly gets a processor.
 	laggingAnswer = time.Second
+	// longestLag limits what one answer counts for, since the host may only have paused.
+	longestLag = 3 * time.Second
 )
 
 // load is what the surveys show of a member's work and waits.
@@ -24,8 +26,9 @@ type load struct {
 	links        map[*member]comm.Peer
 	delay        time.Duration // of that answer
 	isFresh      bool          // an answer has come since the previous survey
-	lagsSince    time.Time     // the first of the late answers in a row while it computed, or zero
-	lagged       time.Duration // from then until the latest
+	answered     time.Time
+	unanswered   time.Duration // for how long surveys have gone unanswered since then
+	lagged       time.Duration // waited for late answers while it computed; it shrinks again otherwise
 
 	// At the previous survey:
 	bytesBefore int64
@@ -41,16 +44,19 @@ func (l *load) isIdle() bool {
 	return !l.Asked.IsZero() && l.Busy < idleShare && !l.Calls && l.Awaits == ""
 }
 
+// lateness returns how long the latest answer took, or how long the next one has taken.
+func (l *load) lateness() time.Duration { return max(l.delay, l.unanswered) }
+
 // take notes an answer. ours counts the bytes at the launcher's end of Load.Link.
 func (l *load) take(a *control.Activity, ours comm.Stats, e *epoch, now time.Time) {
 	l.Load, l.links = *a.Load, make(map[*member]comm.Peer)
 	l.delay, l.isFresh = now.Sub(l.Asked), true
 	if l.delay > laggingAnswer && l.Busy > 2*idleShare {
-		l.lagsSince = cmp.Or(l.lagsSince, now)
-		l.lagged = now.Sub(l.lagsSince)
+		l.lagged += min(l.delay, now.Sub(l.answered), longestLag)
 	} else {
-		l.lagsSince, l.lagged = time.Time{}, 0
+		l.lagged = max(0, l.lagged-laggingAnswer)
 	}
+	l.answered, l.unanswered = now, 0
 	if l.Speed > 0 {
 		l.speeds = append([]float64{l.Speed}, l.speeds[:min(1, len(l.speeds))]...)
 	}
@@ -94,6 +100,7 @@ func blameLinks(members []*member, head *host) {
 // countWait adds the time since the previous survey. usualRate is that of the other hosts.
 func (l *load) countWait(sample time.Duration, usualRate float64) {
 	if !l.isFresh {
+		l.unanswered += sample
 		return
 	}
 	change := -1.0
@@ -125,7 +132,7 @@ func newYardstick(ranks []*seat) yardstick {
 		l, h := &s.member.load, s.host
 		y.rate[h] = max(y.rate[h], float64(l.Bytes)/(l.waited+time.Second).Seconds())
 		y.longest[h] = max(y.longest[h], l.longest.Seconds())
-		y.delay[h] = max(y.delay[h], l.delay.Seconds())
+		y.delay[h] = max(y.delay[h], l.lateness().Seconds())
 		if len(l.speeds) > 0 {
 			y.speed[h] = max(y.speed[h], l.speeds[0])
 		}

@@ -73,8 +73,8 @@ func (r *Roster) watchSlowness(sample time.Duration) *control.Survey {
 		if h.label == r.hosts.head.label || m.loadingFiles != "" || !r.seats.anyStays(h) {
 			continue
 		}
-		if usual.lagsAlone(m) {
-			r.setSlowAside(m, fmt.Sprintf("its processor is slow: it takes %.0f s to answer", m.load.delay.Seconds()))
+		if usual.lagsAlone(m, r.config.Heartbeat) {
+			r.setSlowAside(m, fmt.Sprintf("its processor or link is slow: an answer takes over %.0f s", m.load.lateness().Seconds()))
 			return &control.Survey{}
 		}
 		if m.load.speeds == nil {
@@ -124,10 +124,12 @@ func (u *holdup) patience(ranks []*seat, now time.Time) time.Duration {
 	return leastPatience + min(now.Sub(u.jobBegan)/10, morePatience) + 2*call
 }
 
-// lagsAlone reports whether a member has too little of its processor to answer in time. Two examinations
-// would take such a host half a minute.
-func (y yardstick) lagsAlone(m *member) bool {
-	return m.load.lagged > leastStarved && m.load.delay.Seconds() > slowFactor*y.delay.without(m.host)
+// lagsAlone reports whether a member is too slow to answer in time. Two examinations would take such a
+// host half a minute. A host that was merely silent for longer than its heartbeat would be lost by now.
+func (y yardstick) lagsAlone(m *member, heartbeat time.Duration) bool {
+	l := &m.load
+	isOverdue := !l.Asked.IsZero() && l.unanswered > max(heartbeat, longestSample)+lateAnswer
+	return (isOverdue || l.lagged > leastStarved) && l.lateness().Seconds() > slowFactor*y.delay.without(m.host)
 }
 
 // starvesAlone reports whether a member waits for a disk or link. If the other hosts have had such waits,

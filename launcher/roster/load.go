@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// A member is idle if it needs less than idleShare of its threads.
-	idleShare = 0.25
+	// A member is idle if it needs less than idleShare of its threads. It may borrow a call of the slow host now and then.
+	idleShare = 0.5
 	// An answer that takes lateAnswer has waited behind other bytes.
 	lateAnswer = 2 * time.Second
 	// A member that computes answers within laggingAnswer, unless it hardly gets a processor.
@@ -51,7 +51,7 @@ func (l *load) lateness() time.Duration { return max(l.delay, l.unanswered) }
 func (l *load) take(a *control.Activity, ours comm.Stats, e *epoch, now time.Time) {
 	l.Load, l.links = *a.Load, make(map[*member]comm.Peer)
 	l.delay, l.isFresh = now.Sub(l.Asked), true
-	if l.delay > laggingAnswer && l.Busy > 2*idleShare {
+	if l.delay > laggingAnswer && l.Busy > idleShare {
 		l.lagged += min(l.delay, now.Sub(l.answered), longestLag)
 	} else {
 		l.lagged = max(0, l.lagged-laggingAnswer)

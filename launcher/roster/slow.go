@@ -36,7 +36,7 @@ const (
 // holdup is what the roster knows of hosts that idle.
 type holdup struct {
 	jobBegan  time.Time
-	idled     time.Duration // it shrinks again while the hosts work
+	idled     time.Duration // it shrinks half as fast while the hosts work
 	examineAt time.Time     // the earliest time for the next examination
 }
 
@@ -59,7 +59,7 @@ func (r *Roster) watchSlowness(sample time.Duration) *control.Survey {
 	if hostsIdle(ranks, &r.seats.head.member.load) {
 		u.idled += sample
 	} else {
-		u.idled = max(0, u.idled-sample)
+		u.idled = max(0, u.idled-sample/2)
 	}
 
 	next, isDue := &control.Survey{Asked: r.now}, u.idled >= u.patience(ranks, r.now)
@@ -109,7 +109,7 @@ func hostsIdle(ranks []*seat, head *load) bool {
 			working[s.host] = true
 		}
 	}
-	return 2*len(working) <= len(all) && head.Busy < 2*idleShare && head.Awaits == ""
+	return 2*len(working) <= len(all) && head.Busy < idleShare && head.Awaits == ""
 }
 
 // patience returns how long hosts idle before the first examination. Two usual calls of user code are

@@ -35,7 +35,8 @@ func (s *Store) Wait(job context.Context, allow func(context.Context) error, man
 // judge reports whether a failing request should wait for the store, which the launcher decides. It
 // returns storage.ErrCutOff if this host fails where the head succeeds.
 func (s *Store) judge(ctx context.Context, t web.Trouble) (bool, error) {
-	if s.isCutOff(ctx, t.Name, t.Write) {
+	// A rank may have found one of Azure's servers that lacks a role, while the head has found another.
+	if t.Lacks == "" && s.isCutOff(ctx, t.Name, t.Write) {
 		return false, cutOff(t.Name, t.Cause)
 	}
 	a, err := s.call(ctx, question{Verb: askWait, Trouble: t, Confined: storage.IsWithinOrigin(ctx)})
@@ -53,6 +54,11 @@ func cutOff(name, cause string) error {
 // waits decides in the launcher whether a failing request waits, and if so announces the outage.
 // Waiting needs a cause that may pass, and a server that has worked for the sender or the launcher.
 func (s *Store) waits(ctx context.Context, t web.Trouble) bool {
+	// Only the launcher has the token, so a rank takes a missing role for hopeless.
+	if t.Lacks != "" && s.client.Waits() && s.client.HasNewRole(t.Server, t.Lacks) {
+		s.client.Announce(t)
+		return true
+	}
 	if !s.client.Waits() || t.Hopeless || !t.Known && !s.client.Knows(t.Server) {
 		return false
 	}

@@ -44,6 +44,7 @@ type failure struct {
 	flaw          bool // the server works, but its answer is wrong
 	unsent        bool // the server has not seen the request
 	stalled       bool
+	lacks         string // as in Trouble
 }
 
 func (f *failure) Error() string { return f.cause }

@@ -17,6 +17,7 @@ type Trouble struct {
 	Declined    bool          // it reads an object, and the server has answered with an error
 	Known       bool          // the server has worked for this process
 	Hopeless    bool          // the cause does not pass by itself
+	Lacks       string        // the right for which Azure finds no role, or ""
 	Lasted      time.Duration // of pauses and stalls
 	Stalled     time.Duration // of the last attempt
 }

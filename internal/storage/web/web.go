@@ -30,6 +30,7 @@ type Client struct {
 
 	network func() *network
 	servers sync.Map // their standing, by host
+	proofs  sync.Map // by proof: the time.Time when it was first given
 	warned  sync.Map // the formats that Warn has used
 	waiter  atomic.Pointer[Waiter]
 	outage  outage
@@ -194,7 +195,10 @@ func (c *Client) do(ctx context.Context, r *Request, p Patience) (Answer, error)
 		if r.Header.Get("Range") != wanted {
 			s.effort = effort{}
 		}
-		if ctx, err = s.backOff(ctx, f, answer); err != nil {
+		ctx, err = s.backOff(ctx, f, answer)
+		if _, gaveUp := err.(*Error); gaveUp && f.lacks != "" {
+			return answer, nil // the service explains the refusal
+		} else if err != nil {
 			return answer, err
 		}
 	}
@@ -230,7 +234,16 @@ func (s *series) send(ctx context.Context, url string, header http.Header) (Answ
 
 	s.throttled = s.throttled || answer.Status == http.StatusTooManyRequests
 	s.refused = err == nil && !s.resigned && s.request.mayHaveExpired(answer)
-	return answer, err
+	if err != nil {
+		return answer, err
+	}
+
+	s.noteAccepted(s.request, answer)
+	if right := lackedRight(s.request, url, answer); right != "" {
+		cause := fmt.Sprintf("status 403 (%s), as for some minutes after a role is assigned", missingRole)
+		return answer, &failure{cause: cause, lacks: right, unsent: true, final: !s.HasNewRole(answer.server, right)}
+	}
+	return answer, nil
 }
 
 // backOff pauses after a failure. It returns the context of the next attempt, or the error that ends
@@ -306,7 +319,7 @@ func (s *series) count(f *failure, answer Answer) Trouble {
 	return Trouble{
 		Name: s.request.Name, Cause: f.cause, Server: answer.server, Write: s.request.writes(),
 		Declined: s.request.Receive != nil && answer.Status >= 400, Hopeless: f.final || f.flaw,
-		Lasted: s.spent, Stalled: stalled,
+		Lacks: f.lacks, Lasted: s.spent, Stalled: stalled,
 	}
 }
 

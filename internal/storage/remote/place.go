@@ -217,7 +217,7 @@ func (p *place) hasRoot(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// filesInStep is how many files are removed between two signs of progress. Azure needs a request for each.
+// filesInStep is how many files are removed between two signs of progress. They fit into one batch of Azure.
 const filesInStep = 250
 
 // remove removes the roots, and then the given files, as long as the claim is the owner's.

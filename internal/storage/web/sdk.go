@@ -18,7 +18,7 @@ func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
 		Method: cmp.Or(r.Method, http.MethodGet), Name: storage.Public(r.URL.String()), Header: r.Header, host: r.Host, SignsOnce: true,
 		Sign: func(ctx context.Context, _ bool) (_ string, _ http.Header, err error) {
 			// The guard may need credentials, so it must not run inside a request for them.
-			if r.Method == http.MethodDelete {
+			if r.Method == http.MethodDelete || r.URL.Query().Get("comp") == "batch" {
 				err = AllowDelete(ctx)
 			}
 			return r.URL.String(), nil, err

@@ -335,9 +335,12 @@ func TestGuardEndsRepeatedDeletes(t *testing.T) {
 		sent, lost := 0, errors.New("the claim is lost")
 		client := clientOf(func(*http.Request) (*http.Response, error) { sent++; return answer(503, "") })
 		ctx := web.GuardDeletes(t.Context(), func() error { return map[int]error{2: lost}[sent] })
-		r, _ := http.NewRequestWithContext(ctx, "DELETE", "http://store.test/a", nil)
-		if _, err := client.RoundTrip(r); err != lost || sent != 2 {
-			t.Errorf("%d attempts, %v", sent, err)
+		for method, path := range map[string]string{"DELETE": "a", "POST": "box?comp=batch"} {
+			sent = 0
+			r, _ := http.NewRequestWithContext(ctx, method, "http://store.test/"+path, nil)
+			if _, err := client.RoundTrip(r); err != lost || sent != 2 {
+				t.Errorf("%s: %d attempts, %v", method, sent, err)
+			}
 		}
 	})
 }

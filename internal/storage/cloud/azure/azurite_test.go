@@ -266,3 +266,22 @@ func TestServiceProbeChangesNothing(t *testing.T) {
 		t.Error(answer, err)
 	}
 }
+
+func TestServiceRemovesInBatches(t *testing.T) {
+	t.Parallel()
+	store, client := cloudtest.Azure(t), webtest.Client()
+	var names []string
+	for i := range 2 * parallel {
+		names = append(names, store.Put(fmt.Sprint("a b+%2F?#&é/", i), nil))
+	}
+	store.Put("other", nil)
+	names = append(names, store.Address("missing"))
+
+	must(t, connect(t, store, client).Remove(t.Context(), names...))
+	if got := store.List(""); !slices.Equal(got, []string{"other"}) {
+		t.Errorf("left: %q", got)
+	}
+	if n := client.Counts(); n.Requests-n.Retries != 2 {
+		t.Errorf("%+v, want a batch, and one request for the missing blob", n)
+	}
+}

@@ -48,6 +48,8 @@ type account struct {
 	name   string
 	client *azservice.Client
 
+	emptyBatches sync.Map // by container: a *container.BatchBuilder
+
 	mu         sync.Mutex
 	delegation delegation
 }
@@ -186,21 +188,6 @@ func flawOf(key string, emulator bool) string {
 		return "drops dots before a slash and at the end of a name"
 	}
 	return ""
-}
-
-// Remove implements remote.Service.
-func (s *service) Remove(ctx context.Context, names ...string) error {
-	return each(ctx, names, func(ctx context.Context, name string) error {
-		p, err := s.find(name)
-		if err == nil {
-			_, err = p.blob().Delete(ctx, nil)
-			err = s.failure(p, "delete", err)
-		}
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		return err
-	})
 }
 
 // each calls do for all items, several at a time, until one call fails.

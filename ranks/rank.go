@@ -84,7 +84,7 @@ func (r *Rank) enter(w *comm.World, key []byte, job Job) {
 	if r.world == nil {
 		r.cutOff.Tell = job.CutOff
 		r.ledger = checkpoint.Open(job.Checkpoint, checkpoint.Member{
-			ID: w.Member(), Threads: job.threads(), Began: r.began, Meter: r.meter, Probe: r.probe, Stopped: r.cutOff.Note,
+			ID: w.Member(), Threads: job.threads(), Began: r.began, Meter: r.meter, Probe: r.probe, Failed: r.cutOff.Note,
 		})
 	}
 	r.world = &group.Group{World: w, Key: key, Head: job.Head, Ranks: job.ranks(w.Size()), Leaving: job.Leaving}

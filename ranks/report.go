@@ -64,7 +64,7 @@ type Result struct {
 	Rows       int64  `json:"rows"`              // finished rows of OUTPUT that this rank knows of
 	Kept       int64  `json:"kept"`              // size of the ledger in bytes
 	Unkept     int64  `json:"unkept"`            // computed rows of all stages that are not in the ledger
-	Checkpoint string `json:"checkpoint"`        // why there are no more checkpoints, or ""
+	Checkpoint string `json:"checkpoint"`        // why checkpoints have failed, or ""
 	Orphans    bool   `json:"orphans,omitempty"` // the host has checkpoints of this job that no record leads to
 	// Tried has the results of the trial calls of python and exec.
 	Tried []recipe.Kind `json:"tried,omitempty"`

@@ -48,7 +48,7 @@ func (l *Ledger) TrustsDraft() bool { return l != nil && l.onlyCheap() && l.opti
 // Append records that the head has written encoded rows, whose last bytes are a note. A gap would
 // make all later records useless, so those of the first seconds follow later.
 func (l *Ledger) Append(row int, encoded []byte, noteBytes int) {
-	if l == nil || l.options.Mode != Auto || l.failed.Load() != nil {
+	if l == nil || l.options.Mode != Auto || l.stopped.Load() {
 		return
 	}
 	defer l.member.Meter.Time(meter.Checkpoint)()
@@ -67,7 +67,7 @@ func (l *Ledger) Append(row int, encoded []byte, noteBytes int) {
 // AppendFiles notes a chunk row that is in a folder, for the next SaveItems. Its files are not
 // synced: their checksum shows what a power failure has lost.
 func (l *Ledger) AppendFiles(record Appended) {
-	if l == nil || l.failed.Load() != nil {
+	if l == nil || l.stopped.Load() {
 		return
 	}
 	a := &l.appended

@@ -67,7 +67,7 @@ func TestFailedSyncEndsOnlyTheRecording(t *testing.T) {
 	keep(l, 0, 0)
 	must(t, l.writer.Load().Close())
 	l.Commit(nil)
-	expect(t, "stopped", hasStopped(l), true)
+	expect(t, "stopped", hasFailed(l), true)
 	l.Commit(func() error { return syscall.EIO })
 	must(t, l.FinalOutputErr())
 }

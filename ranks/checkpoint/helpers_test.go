@@ -111,7 +111,7 @@ func sizeOf(l *Ledger) int64 {
 	return size
 }
 
-func hasStopped(l *Ledger) bool {
+func hasFailed(l *Ledger) bool {
 	_, failure := l.Status()
 	return failure != ""
 }

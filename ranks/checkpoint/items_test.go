@@ -171,7 +171,7 @@ func TestMemberKeepsItemsThatItCannotSave(t *testing.T) {
 		l := withPyramid(t, start(t, Options{Mode: All}, 0, failWrite(k)))
 		put(t, l, want)
 		l.SaveItems(true)
-		expect(t, fmt.Sprint("stopped by write ", k), hasStopped(l), true)
+		expect(t, fmt.Sprint("stopped by write ", k), hasFailed(l), true)
 		expect(t, "items", held(t, l), want)
 		expect(t, "fragment saved after the failure", adopted(t, resume(t, l))[fragment], "")
 	}
@@ -200,7 +200,7 @@ func TestFailedSyncOfItemsEndsOnlyTheRecording(t *testing.T) {
 		l.SaveItems(false)
 		must(t, os.RemoveAll(l.options.Dir), os.WriteFile(l.options.Dir, nil, 0o600))
 		l.Save()
-		expect(t, "stopped", hasStopped(l), true)
+		expect(t, "stopped", hasFailed(l), true)
 		must(t, l.FinalOutputErr())
 	})
 }

@@ -23,7 +23,7 @@ type Member struct {
 	Began   time.Time
 	Meter   *meter.Meter
 	Probe   meter.Probe
-	Stopped func(error) // gets the error that ends the recording in a store; may be nil
+	Failed  func(error) // gets the errors of recording in a store; may be nil
 }
 
 // Ledger is a member's part of a job's ledger. A nil pointer records and restores nothing.
@@ -35,10 +35,11 @@ type Ledger struct {
 	last    int  // the last stage
 	costly  bool // the job runs user code, so even its first seconds are worth recording
 
-	open   func() (*ledger.Writer, error) // opens the ledger before the first record
-	writer atomic.Pointer[ledger.Writer]  // nil until the ledger is open
-	failed atomic.Pointer[string]         // why recording has stopped
-	lost   atomic.Pointer[error]          // why OUTPUT could not be synced
+	open    func() (*ledger.Writer, error) // opens the ledger before the first record
+	writer  atomic.Pointer[ledger.Writer]  // nil until the ledger is open
+	stopped atomic.Bool                    // nothing more is recorded
+	failure atomic.Pointer[string]         // the first error of recording or of the store
+	lost    atomic.Pointer[error]          // why OUTPUT could not be synced
 
 	spent, bytes atomic.Int64 // time (ns) and bytes of storing tiles
 	skipped      atomic.Int64 // finished rows of all stages without a record
@@ -57,7 +58,8 @@ type Ledger struct {
 
 // medium makes the files in Options.Dir outlast their process.
 type medium interface {
-	// sync makes the records durable, and syncItems the files of items. An error ends the recording.
+	// sync makes the records durable, and syncItems the files of items. An error of the disk
+	// ends the recording.
 	sync()
 	syncItems([]ledger.PageFile)
 	// list returns the files that any member can fetch, and fetch puts some of them into Options.Dir. What fails to
@@ -125,7 +127,7 @@ func (l *Ledger) HandOver(ctx context.Context, g *group.Group) error {
 	return l.medium.handOver(ctx, g)
 }
 
-// Status returns the size of this member's files, and why recording has stopped, or "". It may be called at any time.
+// Status returns the size of this member's files, and why checkpoints have failed, or "". It may be called at any time.
 func (l *Ledger) Status() (bytes int64, failure string) {
 	if l == nil {
 		return 0, ""
@@ -133,7 +135,7 @@ func (l *Ledger) Status() (bytes int64, failure string) {
 	if w := l.writer.Load(); w != nil {
 		bytes = w.Bytes() + l.items.bytes.Load()
 	}
-	if why := l.failed.Load(); why != nil {
+	if why := l.failure.Load(); why != nil {
 		failure = *why
 	}
 	return bytes, failure

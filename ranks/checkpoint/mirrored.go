@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"halorun/internal/storage/mirror"
@@ -18,7 +19,15 @@ type mirrored struct {
 	mirror *mirror.Ledger
 	life   context.Context // of the uploads
 	end    context.CancelFunc
+
+	mu      sync.Mutex
+	pause   time.Duration // after the latest failure; 0 once the store has worked again
+	retryAt time.Time
 }
+
+// After a failure, the store is left alone for a time that doubles. A host that is cut off would
+// otherwise stall each plan, and in mode All each tile.
+const firstStorePause, lastStorePause = 10 * time.Second, 5 * time.Minute
 
 // mirrorTick is how often a rank looks whether a sync is due. Otherwise a rank that has no more tiles would never
 // upload its last ones.
@@ -54,21 +63,37 @@ func (m *mirrored) tick() {
 func (m *mirrored) close() { m.end() }
 
 func (m *mirrored) sync() {
-	if m.of.failed.Load() == nil {
+	if !m.isPaused() {
 		m.check(m.mirror.Push(m.life))
 	}
 }
 
 func (m *mirrored) syncItems([]ledger.PageFile) {} // sync uploads them
 
+// check reports an error of the store. Recording goes on, and a later sync uploads what is missing.
 func (m *mirrored) check(err error) {
-	if err != nil && m.life.Err() == nil && !errors.Is(err, context.Canceled) { // the launcher may have stopped the job
-		m.of.stop(err)
+	if m.life.Err() != nil || errors.Is(err, context.Canceled) { // the launcher may have stopped the job
+		return
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err == nil {
+		m.pause = 0
+		return
+	}
+	m.pause = min(max(2*m.pause, firstStorePause), lastStorePause)
+	m.retryAt = time.Now().Add(m.pause)
+	m.of.report(err)
+}
+
+func (m *mirrored) isPaused() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.of.stopped.Load() || time.Now().Before(m.retryAt)
 }
 
 func (m *mirrored) list(ctx context.Context) mirror.Listing {
-	if m.of.failed.Load() != nil {
+	if m.isPaused() {
 		return nil
 	}
 	all, err := m.mirror.List(ctx, m.of.options.Prefix)

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"halorun/comm"
 	"halorun/internal/storage/remote/remotetest"
@@ -29,7 +29,7 @@ func upload(t *testing.T, d direct) {
 	keep(l, 0, 1)
 	put(t, l, contents{chunkRow: "chunks"})
 	l.SaveItems(false)
-	expect(t, "stopped", hasStopped(l), false)
+	expect(t, "stopped", hasFailed(l), false)
 }
 
 func TestWorkInAStoreOutlastsItsHost(t *testing.T) {
@@ -71,7 +71,7 @@ func TestLeavingRankUploadsItsTiles(t *testing.T) {
 	})
 }
 
-func TestFailingStoreIsReportedOnceAndThenLeftAlone(t *testing.T) {
+func TestFailingStoreIsReportedAndLeftAloneForAWhile(t *testing.T) {
 	for _, failing := range []string{"listing", http.MethodGet, http.MethodPut} {
 		withStore(t, func(t *testing.T, d direct) {
 			upload(t, d)
@@ -80,23 +80,49 @@ func TestFailingStoreIsReportedOnceAndThenLeftAlone(t *testing.T) {
 			if failing == "listing" {
 				o.Mirror = "s3://" + remotetest.MissingBucket + "/job"
 			}
-			for _, stopped := range []func(error){nil, func(error) { reports++ }} {
-				l := start(t, o, 0, func(m *Member) { m.Stopped = stopped })
+			for _, failed := range []func(error){nil, func(error) { reports++ }} {
+				l := start(t, o, 0, func(m *Member) { m.Failed = failed })
 				keep(l, 0, 0)
 				load(t, l)
-				expect(t, failing+" stops Load", hasStopped(l), failing != http.MethodPut)
+				expect(t, failing+" fails Load", hasFailed(l), failing != http.MethodPut)
 				l.Commit(nil)
-				expect(t, failing+" stops the recording", hasStopped(l), true)
+				expect(t, failing+" is reported", hasFailed(l), true)
 
-				before := d.server.Counts()
-				l.stop(syscall.EIO)
+				before := o.Store.Remote.Counts()
 				l.Save()
 				load(t, l)
-				expect(t, failing+": requests", d.server.Counts(), before)
+				expect(t, failing+": requests", o.Store.Remote.Counts(), before)
 			}
 			expect(t, failing+": reports", reports, 1)
 		})
 	}
+}
+
+func TestUploadsContinueAfterARefusal(t *testing.T) {
+	withStore(t, func(t *testing.T, d direct) {
+		end, refusals := time.Now().Add(time.Hour), 0
+		d.refuses = func(*http.Request) bool {
+			if time.Now().After(end) {
+				return false
+			}
+			refusals++
+			return true
+		}
+		l := start(t, d.options(Auto), 1)
+		for row := range 2 {
+			keep(l, 0, row)
+			pass(time.Until(end) / 2)
+		}
+		pass(time.Until(end) + lastStorePause + 2*uploadEvery)
+		l.Close()
+		if refusals > 20 {
+			t.Errorf("%d requests were refused in an hour", refusals)
+		}
+
+		successor := start(t, d.options(All), 0)
+		load(t, successor)
+		expect(t, "rows", restored(t, 0, successor), []int{0, 1})
+	})
 }
 
 func TestInterruptedDownloadIsRepeated(t *testing.T) {
@@ -118,7 +144,7 @@ func TestInterruptedDownloadIsRepeated(t *testing.T) {
 		expectError(t, "Adopt", err, comm.ErrLost)
 		load(t, l)
 		expect(t, "items", adopted(t, l), contents{chunkRow: "chunks"})
-		expect(t, "stopped", hasStopped(l), false)
+		expect(t, "stopped", hasFailed(l), false)
 	})
 }
 
@@ -129,6 +155,6 @@ func TestEndOfTheJobIsNotAFailureOfTheStore(t *testing.T) {
 		m.check(fmt.Errorf("upload: %w", context.Canceled))
 		l.Close()
 		m.check(io.ErrClosedPipe)
-		expect(t, "stopped", hasStopped(l), false)
+		expect(t, "stopped", hasFailed(l), false)
 	})
 }

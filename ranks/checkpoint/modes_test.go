@@ -93,10 +93,10 @@ func TestModeOffDoesNothing(t *testing.T) {
 func TestFailedWriteKeepsTheEarlierTiles(t *testing.T) {
 	for i, want := range [][]int{nil, nil, {0}, {0, 1}} { // the first write is the header
 		l := start(t, Options{Mode: All}, 0, failWrite(i+1), func(m *Member) {
-			m.Stopped = func(err error) { t.Errorf("%v is reported as the error of a store", err) }
+			m.Failed = func(err error) { t.Errorf("%v is reported as the error of a store", err) }
 		})
 		keep(l, 0, 0, 1, 2)
-		expect(t, "stopped", hasStopped(l), true)
+		expect(t, "stopped", hasFailed(l), true)
 		expect(t, "active", l.Active(), false)
 		expect(t, "rows", restored(t, 0, resume(t, l)), want)
 	}
@@ -107,6 +107,6 @@ func TestUnusableFolderEndsOnlyTheRecording(t *testing.T) {
 	must(t, os.WriteFile(l.options.Dir, nil, 0o600))
 	keep(l, 0, 0)
 	load(t, l)
-	expect(t, "stopped", hasStopped(l), true)
+	expect(t, "stopped", hasFailed(l), true)
 	expect(t, "found", l.Found(), false)
 }

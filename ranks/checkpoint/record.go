@@ -32,7 +32,7 @@ func (l *Ledger) onlyCheap() bool { return l.options.Mode == Auto && !l.urgent.L
 
 // Active reports whether anything should be recorded now.
 func (l *Ledger) Active() bool {
-	if l == nil || l.failed.Load() != nil {
+	if l == nil || l.stopped.Load() {
 		return false
 	}
 	return !l.onlyCheap() || l.costly || l.options.Eager || time.Since(l.member.Began) >= autoAfter
@@ -40,9 +40,16 @@ func (l *Ledger) Active() bool {
 
 // stop ends recording. The job continues.
 func (l *Ledger) stop(err error) {
-	text := fmt.Sprintf("checkpoint: %v", err)
-	if l.failed.CompareAndSwap(nil, &text) && l.member.Stopped != nil && l.options.Mirror != "" {
-		l.member.Stopped(err)
+	if !l.stopped.Swap(true) {
+		l.report(err)
+	}
+}
+
+// report keeps an error for Status, unless an earlier one is there.
+func (l *Ledger) report(err error) {
+	l.failure.CompareAndSwap(nil, new(fmt.Sprintf("checkpoint: %v", err)))
+	if l.member.Failed != nil && l.options.Mirror != "" {
+		l.member.Failed(err)
 	}
 }
 

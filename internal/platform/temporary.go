@@ -44,6 +44,19 @@ func TempFile(dir string) (*os.File, error) {
 	return f, nil
 }
 
+// MemoryFile creates a file in memory that reports the given name. Without an AnonymousFile, it
+// takes space in the folder for temporary files.
+func MemoryFile(name string) (*os.File, error) {
+	if f := AnonymousFile(name); f != nil {
+		return f, nil
+	}
+	f, err := TempFile(os.TempDir())
+	if err != nil {
+		return nil, err
+	}
+	return withName(f, name)
+}
+
 // withName closes f, and returns the same file with another Name.
 func withName(f *os.File, name string) (*os.File, error) {
 	defer f.Close()

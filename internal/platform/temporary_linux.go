@@ -11,13 +11,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// MemoryFile creates a file in memory that reports the given name.
-func MemoryFile(name string) (*os.File, error) {
+// AnonymousFile creates a file that is on no disk, and that children can open by a path. It returns
+// nil if a sandbox forbids that.
+func AnonymousFile(name string) *os.File {
 	fd, err := unix.MemfdCreate("halorun", unix.MFD_CLOEXEC)
 	if err != nil {
-		return nil, &fs.PathError{Op: "create", Path: "a file in memory", Err: err}
+		return nil
 	}
-	return os.NewFile(uintptr(fd), name), nil
+	return os.NewFile(uintptr(fd), name)
 }
 
 // Nameless creates a file that is in a folder, but has no name there. Only this process can use

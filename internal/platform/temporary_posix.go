@@ -15,14 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// MemoryFile takes space in the folder for temporary files.
-func MemoryFile(name string) (*os.File, error) {
-	f, err := TempFile(os.TempDir())
-	if err != nil {
-		return nil, err
-	}
-	return withName(f, name)
-}
+// AnonymousFile returns nil, since POSIX cannot give back a part of a file in memory.
+func AnonymousFile(string) *os.File { return nil }
 
 func Nameless(string, fs.FileMode) (*os.File, string) { return nil, "" }
 

@@ -98,6 +98,3 @@ func (c Child) StartBound(cpus []int) error {
 	defer unix.SchedSetaffinity(0, &before)
 	return c.Start()
 }
-
-// SharesMemory says that a MemoryFile is on no disk, and that children can open it by a path.
-const SharesMemory = true

@@ -15,6 +15,3 @@ func SetTimerSlack(time.Duration)      {}
 func SetTimeSlice(time.Duration)       {}
 func Cores() [][]int                   { return nil }
 func (c Child) StartBound([]int) error { return c.Start() }
-
-// SharesMemory is false, since POSIX cannot give back a part of a file in memory.
-const SharesMemory = false

@@ -57,11 +57,10 @@ var all struct {
 
 // file is nil if memory is not shared. Under 'ulimit -v', children have no room for the mappings.
 var file = sync.OnceValue(func() *os.File {
-	if !platform.SharesMemory || machine.HasAddressLimit() {
+	if machine.HasAddressLimit() {
 		return nil
 	}
-	f, _ := platform.MemoryFile("shared") // a sandbox may forbid it
-	return f
+	return platform.AnonymousFile("shared")
 })
 
 // Describe returns the zero value if memory is not shared.
@@ -70,7 +69,7 @@ func Describe() File {
 	if err != nil {
 		return File{}
 	}
-	alias, _ := platform.Share(file()) // with SharesMemory it cannot fail, and needs no Close
+	alias, _ := platform.Share(file()) // for an AnonymousFile it cannot fail, and needs no Close
 	return File{alias.Path, info.Sys().(*syscall.Stat_t).Ino}
 }
 

@@ -72,6 +72,11 @@ func settings() (all []document) {
 	for name := range strings.FieldsSeq(variables) {
 		all = append(all, document{text: os.Getenv("UV_" + name)})
 	}
+	for _, name := range []string{"UV_NO_DEV", "UV_NO_DEFAULT_GROUPS", "UV_NO_GROUP"} {
+		if value := os.Getenv(name); value != "" { // otherwise stored checksums stay valid
+			all = append(all, document{text: name + "=" + value})
+		}
+	}
 
 	paths := []string{os.Getenv("UV_CONFIG_FILE")}
 	if paths[0] == "" {

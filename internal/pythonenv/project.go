@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"halorun/internal/platform"
@@ -51,7 +52,7 @@ func (i *installer) defaultsOf(project string) (args []string, err error) {
 	}
 	defaults := cmp.Or(regexp.MustCompile(`default-groups\s*=\s*(.all.|`+array+`)`).FindString(ofUV), "['dev']")
 	for _, group := range regexp.MustCompile(`(?m)^\s*["']?([\w.-]+)["']?\s*=\s*\[`).FindAllStringSubmatch(groups, -1) {
-		if matches(`.*(=\s*.all|["']`+normal(group[1])+`)["']`, normal(defaults)) {
+		if matches(`.*(=\s*.all|["']`+normal(group[1])+`)["']`, normal(defaults)) && !isLeftOut(group[1]) {
 			args = append(args, "--group", project+":"+group[1])
 		}
 	}
@@ -63,6 +64,17 @@ func (i *installer) defaultsOf(project string) (args []string, err error) {
 		args, err = append(args, "-r", own), os.WriteFile(own, []byte(address.String()), 0o600)
 	}
 	return args, cmp.Or(Script{project, text}.checkPython(i.lock.Platform), err)
+}
+
+// isLeftOut reports whether uv's variables exclude a default group. 'uv pip' ignores them.
+func isLeftOut(group string) bool {
+	isOn := func(name string) bool { return matches(`(?i)(1|t|true|y|yes|on)$`, os.Getenv(name)) }
+	excluded := strings.Fields(os.Getenv("UV_NO_GROUP"))
+	if isOn("UV_NO_DEV") {
+		excluded = append(excluded, "dev")
+	}
+	isGroup := func(name string) bool { return normal(name) == normal(group) }
+	return isOn("UV_NO_DEFAULT_GROUPS") || slices.ContainsFunc(excluded, isGroup)
 }
 
 // ignoreConstraints gives uv the settings of the current project without its constraints. 'uv pip' would apply

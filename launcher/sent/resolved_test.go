@@ -193,3 +193,35 @@ func TestResolveInsideProject(t *testing.T) {
 		}
 	}
 }
+
+// As with 'uv run', variables leave out default groups, also after a job that had those.
+func TestResolveWithoutDefaultGroups(t *testing.T) {
+	testsample.Need(t, "uv", "/usr/bin/python3")
+	for _, isLocked := range []bool{false, true} {
+		dir, index := t.TempDir(), t.TempDir()
+		t.Setenv("XDG_CACHE_HOME", t.TempDir())
+		t.Setenv("UV_OFFLINE", "1")
+		t.Setenv("UV_FIND_LINKS", index)
+		publish(t, index, "1", "py3-none-any")
+		needs := pythonenv.Needs{Python: "/usr/bin/python3", File: dir + "/pyproject.toml"}
+		must(t, os.WriteFile(needs.File, []byte("[project]\nname = 'lab'\nversion = '1'\n[dependency-groups]\ndev = ['toy']"), 0o600))
+		if isLocked {
+			must(t, exec.Command("uv", "lock", "--project", dir, "--python", needs.Python).Run())
+		}
+		here, err := pythonenv.Probe(t.Context(), needs.Python)
+		must(t, err)
+
+		for _, c := range []struct{ variable, value, version string }{
+			{"UV_NO_DEV", "0", "1"}, {"UV_NO_DEV", "1", ""}, {"UV_NO_DEFAULT_GROUPS", "true", ""}, {"UV_NO_GROUP", "dev", ""},
+		} {
+			t.Run(fmt.Sprint(isLocked, c), func(t *testing.T) {
+				t.Setenv(c.variable, c.value)
+				s, err := Resolve(t.Context(), needs, pythonenv.Lock{Platform: here.Platform}, func() {})
+				must(t, err)
+				if got := s.Lock.Versions["toy"]; got != c.version {
+					t.Errorf("toy has the version %q, want %q", got, c.version)
+				}
+			})
+		}
+	}
+}

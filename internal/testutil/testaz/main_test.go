@@ -121,3 +121,14 @@ func TestSizesOfThePageExist(t *testing.T) {
 		}
 	}
 }
+
+// azure-head.sh puts the program into ~/bin, which is not in the PATH of 'ssh HEAD COMMAND'.
+func TestLongJobOfThePageFindsTheProgram(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/hosts/cloud.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := regexp.MustCompile(`'nohup \S+`).Find(page); string(got) != "'nohup bin/halorun" {
+		t.Errorf("the command begins with %q", got)
+	}
+}

@@ -42,6 +42,14 @@ var commands = map[string]command{
 	"vmss delete-instances":      {named + "instance-ids", "no-wait", deleteInstances},
 	"vmss nic list":              {"resource-group vmss-name", "", listInterfaces},
 
+	"vm list-skus":             {"location size", "", listSizes},
+	"ppg list":                 {"resource-group", "", func(r request) (any, error) { return withNames(r.Placements), nil }},
+	"network vnet list":        {"resource-group", "", listNetworks},
+	"network vnet subnet show": {named + "vnet-name", "", showSubnet},
+	"network nsg list":         {"resource-group", "", listSecurityGroups},
+	"network public-ip list":   {"resource-group", "", func(r request) (any, error) { return withNames(r.Addresses), nil }},
+	"network nat gateway list": {"resource-group", "", func(r request) (any, error) { return withNames(r.Gateways), nil }},
+
 	"network public-ip create":     {named + "sku", "", createAddress},
 	"network nic ip-config update": {named + "nic-name public-ip-address", "", attachAddress},
 	"network nat gateway create":   {named + "public-ip-addresses", "", createGateway},
@@ -55,7 +63,7 @@ var commands = map[string]command{
 var (
 	shortFlags = map[string]string{"-g": "--resource-group", "-n": "--name", "-o": "--output", "-d": "--show-details"}
 	switches   = []string{"yes", "no-wait", "show-details", "identity", "wait", "no-progress", "only-show-errors"}
-	lists      = []string{"ssh-key-values", "instance-ids", "destination-port-ranges"}
+	lists      = []string{"ssh-key-values", "instance-ids", "destination-port-ranges", "service-endpoints"}
 	choices    = map[string][]string{
 		"output":                 {"json", "tsv", "none"},
 		"access":                 {"Allow", "Deny"},
@@ -66,7 +74,7 @@ var (
 		"orchestration-mode":     {"Flexible", "Uniform"},
 		"os-disk-delete-option":  {"Delete", "Detach"},
 		"nic-delete-option":      {"Delete", "Detach"},
-		"service-endpoints":      {"Microsoft.Storage", "Microsoft.Storage.Global"},
+		"service-endpoints":      {"Microsoft.Storage", "Microsoft.Storage.Global", "Microsoft.KeyVault"},
 		"min-tls-version":        {"TLS1_2"},
 		"sku":                    {"Standard", "Standard_LRS"},
 		"role":                   {"Contributor", "Storage Blob Data Contributor"},

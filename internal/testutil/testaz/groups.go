@@ -11,7 +11,7 @@ type group struct {
 	Location              string
 	Outbound              bool // machines without a public address reach the internet
 	JustEvicted           bool // the next list still has the machine, and fails to get its details
-	Gateways              []string
+	Gateways, Endpoints   []string
 	Placements, Providers []string
 	Addresses             []string // names of public addresses
 	Accounts              map[string]account
@@ -60,6 +60,15 @@ func deleteGroup(r request) (any, error) {
 	}
 	delete(r.groups, r.value("name"))
 	return nil, nil
+}
+
+// withNames returns the answer of a command that lists resources.
+func withNames(names []string) []any {
+	all := []any{}
+	for _, name := range names {
+		all = append(all, object{"name": name})
+	}
+	return all
 }
 
 func createPlacement(r request) (any, error) {

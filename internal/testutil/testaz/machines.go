@@ -23,9 +23,10 @@ const imageGiB, maxDiskGiB = 30, 4095
 
 // model is what the machines of a scale set have in common.
 type model struct {
-	Subnet netip.Prefix
-	Keys   string
-	Spot   bool
+	Subnet  netip.Prefix
+	Keys    string
+	Spot    bool
+	DiskGiB int
 }
 
 type machine struct {
@@ -64,13 +65,24 @@ func (r request) readModel(size string) (model, error) {
 		}
 		m.Keys += key + "\n"
 	}
-	_, err := r.number("os-disk-size-gb", imageGiB, imageGiB, maxDiskGiB)
+	var err error
+	m.DiskGiB, err = r.number("os-disk-size-gb", imageGiB, imageGiB, maxDiskGiB)
 	return m, err
+}
+
+// families has the quota of some sizes.
+var families = map[string]string{"Standard_D4as_v5": "standardDASv5Family", "Standard_D16as_v6": "standardDav6Family"}
+
+func listSizes(r request) (any, error) {
+	if size := r.value("size"); families[size] != "" {
+		return []any{object{"name": size, "family": families[size]}}, nil
+	}
+	return []any{}, nil
 }
 
 func listUsage(request) (any, error) {
 	var all []any
-	for _, name := range []string{"cores", "lowPriorityCores", "standardDASv5Family"} {
+	for _, name := range []string{"cores", "lowPriorityCores", "standardDASv5Family", "standardDav6Family"} {
 		limit := "100"
 		if name == os.Getenv("TESTAZ_QUOTA") {
 			limit = "4"
@@ -92,10 +104,11 @@ func createMachine(r request) (any, error) {
 			return nil, err
 		}
 		m = &machine{model: model, Name: r.value("name"), ComputerName: r.value("name"), Address: address.String()}
-		if !r.has("public-ip-address") || r.value("public-ip-address") != "" {
-			m.publish()
-		}
 		r.Machines = append(r.Machines, m)
+	}
+	m.PublicAddress = "" // an existing network interface is replaced
+	if !r.has("public-ip-address") || r.value("public-ip-address") != "" {
+		m.publish()
 	}
 	if m.Keys != model.Keys {
 		return nil, fmt.Errorf("(PropertyChangeNotAllowed) %s has other keys", m.Name)

@@ -2,7 +2,9 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
+	"path"
 	"slices"
 )
 
@@ -19,7 +21,24 @@ func createNetwork(r request) (any, error) {
 		return nil, fmt.Errorf("subnet %v is not valid in network %v", subnet, network)
 	}
 	r.Subnets[r.value("name")+"/"+r.value("subnet-name")] = subnet
+	r.Outbound, r.Endpoints = false, nil // an existing network is replaced: https://github.com/Azure/azure-cli/issues/7912
 	return object{"newVNet": object{"name": r.value("name")}}, nil
+}
+
+func listNetworks(r request) (any, error) {
+	var names []string
+	for subnet := range r.Subnets {
+		names = append(names, path.Dir(subnet))
+	}
+	return withNames(names), nil
+}
+
+func showSubnet(r request) (any, error) {
+	var endpoints []any
+	for _, service := range r.Endpoints {
+		endpoints = append(endpoints, object{"service": service})
+	}
+	return object{"serviceEndpoints": endpoints}, nil
 }
 
 func updateSubnet(r request) (any, error) {
@@ -28,6 +47,9 @@ func updateSubnet(r request) (any, error) {
 	}
 	if r.has("nat-gateway") && !slices.Contains(r.Gateways, r.value("nat-gateway")) {
 		return nil, r.missing("nat-gateway")
+	}
+	if r.has("service-endpoints") {
+		r.Endpoints = r.flags["service-endpoints"]
 	}
 	r.Outbound = r.Outbound || r.has("nat-gateway")
 	if r.has("network-security-group") && r.Priorities[r.value("network-security-group")] == nil {
@@ -65,6 +87,10 @@ func attachAddress(r request) (any, error) {
 func createSecurityGroup(r request) (any, error) {
 	r.Priorities[r.value("name")] = map[string]int{}
 	return object{"NewNSG": object{"name": r.value("name")}}, nil
+}
+
+func listSecurityGroups(r request) (any, error) {
+	return withNames(slices.Sorted(maps.Keys(r.Priorities))), nil
 }
 
 func createRule(r request) (any, error) {

@@ -1,4 +1,4 @@
-// Package sleep provides a pause that a context can end.
+// Package sleep provides a pause that a context can end, and a mutex for long waits.
 package sleep
 
 import (

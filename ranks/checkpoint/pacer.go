@@ -1,8 +1,9 @@
 package checkpoint
 
 import (
-	"sync"
 	"time"
+
+	"halorun/internal/sleep"
 )
 
 const (
@@ -21,7 +22,7 @@ type Pacer struct {
 	least  time.Duration // in mode Auto: the shortest pause
 	factor time.Duration // and the pause for each unit of time of a sync
 
-	mu    sync.Mutex
+	mu    sleep.Mutex
 	last  time.Time
 	pause time.Duration // until the next sync
 }

@@ -29,6 +29,9 @@ import (
 // Period is the interval at which a lease is renewed. Only tests change it.
 var Period = time.Second
 
+// Silence returns how long Take watches a lease that is not renewed.
+func Silence() time.Duration { return silence * Period }
+
 const (
 	// silence is the number of periods without a renewal after which another process takes over. A wrong guess
 	// costs only work, since the former holder's next write fails.
@@ -40,6 +43,10 @@ const (
 	outage = 30
 	// patience limits a write. After a failure, the shorter limit keeps a broken store from delaying the job.
 	patience, shortPatience = 15 * time.Second, 3 * time.Second
+
+	// repeatAfter is when a write that has no answer is sent again, so that one slow request does not cost the lease.
+	// S3's performance patterns recommend this time for small requests.
+	repeatAfter = 2 * time.Second
 
 	// purgeEvery is the number of periods after which old versions of the lease are removed.
 	purgeEvery = 60
@@ -67,11 +74,12 @@ type Lease struct {
 
 	// Contested says that the former holder was only silent, so it may wake up.
 	Contested bool
+	IsNew     bool // Take has created it
 	onLost    func(error)
 	stop      context.CancelFunc // ends the renewals
 	stopped   <-chan struct{}
 
-	writing sync.Mutex
+	writing sleep.Mutex
 	state   State           // as written last; guarded by writing
 	content json.RawMessage // for the next write, or nil; guarded by writing
 	sent    time.Time       // when the latest write ended; guarded by writing
@@ -99,7 +107,10 @@ func Take(ctx context.Context, s Medium, address string, o storage.LockOptions) 
 	}
 	id := make([]byte, holderBytes)
 	rand.Read(id) // never fails
-	l := &Lease{store: s, address: address, owns: o.Owns, Contested: !st.ended(), state: *st, changed: make(chan struct{})}
+	l := &Lease{
+		store: s, address: address, owns: o.Owns, state: *st, changed: make(chan struct{}),
+		Contested: !st.Ended(), IsNew: st.tag == "",
+	}
 	l.state.Holder, l.state.Released, l.state.Processes, l.state.PID = hex.EncodeToString(id), false, platform.ProcessesID(), os.Getpid()
 	l.state.Host, _ = os.Hostname()
 	if !o.Patient {
@@ -310,7 +321,7 @@ func (l *Lease) replace(ctx context.Context, next State) error {
 		if err != nil {
 			return err
 		}
-		next.tag, err = l.store.Put(ctx, l.address+Suffix, int64(len(b)), storage.Bytes(b), remote.Condition{Absent: l.state.tag == "", Tag: l.state.tag})
+		next.tag, err = l.send(ctx, b, remote.Condition{Absent: l.state.tag == "", Tag: l.state.tag})
 		l.sent = time.Now()
 		if err == nil {
 			l.state = next
@@ -333,6 +344,31 @@ func (l *Lease) replace(ctx context.Context, next State) error {
 		}
 		l.state.tag = found.tag
 	}
+}
+
+// send returns the first answer to a write. A copy follows a slow request, which goes on, since a store that is slow
+// for all would never finish either. The condition lets only one of them succeed.
+func (l *Lease) send(ctx context.Context, b []byte, c remote.Condition) (tag string, err error) {
+	put := func() (string, error) { return l.store.Put(ctx, l.address+Suffix, int64(len(b)), storage.Bytes(b), c) }
+	if l.store == (Disk{}) || c.Absent { // a late copy might bring a removed lease back
+		return put()
+	}
+
+	type answer struct {
+		tag string
+		err error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	answers := make(chan answer, 2)
+	for _, delay := range []time.Duration{0, repeatAfter} {
+		defer time.AfterFunc(delay, func() {
+			tag, err := put()
+			answers <- answer{tag, err}
+		}).Stop()
+	}
+	a := <-answers
+	return a.tag, a.err
 }
 
 // Content returns what the holder, or else the former one, has set.

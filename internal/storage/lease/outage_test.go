@@ -2,10 +2,14 @@ package lease
 
 import (
 	"context"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"halorun/internal/sleep"
+	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/web"
 	"halorun/internal/testutil/testfacts"
@@ -141,4 +145,39 @@ func TestOutageOfOtherRequestsDoesNotConcernTheLease(t *testing.T) {
 		expect(t, "the outage lasts", client.IsHurried(), true)
 		expectError(t, "after the job", h.Confirm(), errBroken)
 	})
+}
+
+func TestSlowRenewalIsRepeatedInTime(t *testing.T) {
+	for name, c := range map[string]struct{ first, later time.Duration }{
+		"one slow request": {first: 12 * time.Second},
+		"a slow store":     {first: 3 * time.Second, later: 3 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMemory()
+			l, err := Take(t.Context(), m, folder, storage.LockOptions{Initial: []byte("{}"), Patient: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer l.Release()
+
+			var puts atomic.Int32
+			m.intercept(func(ctx context.Context, call string, do func() error) error {
+				delay := c.later
+				if strings.HasPrefix(call, "put") && puts.Add(1) == 1 {
+					delay = c.first
+				}
+				if strings.HasPrefix(call, "put") && !sleep.For(ctx, delay) {
+					return ctx.Err()
+				}
+				return do()
+			})
+			for range 3 {
+				before := m.state().Beat
+				time.Sleep(repeatAfter + 2*time.Second) // on synctest's clock; less than the silence of five seconds
+				if m.state().Beat == before {
+					t.Errorf("%s: the lease was not renewed", name)
+				}
+			}
+		})
+	}
 }

@@ -80,8 +80,8 @@ func isHolder(s string) bool {
 	return len(s) == 2*holderBytes && strings.Trim(s, "0123456789abcdef") == ""
 }
 
-// ended reports whether the holder has certainly stopped.
-func (st *State) ended() bool {
+// Ended reports whether the holder has certainly stopped.
+func (st *State) Ended() bool {
 	return st.Released || st.Over || st.Processes != "" && st.Processes == platform.ProcessesID() && st.PID > 0 && syscall.Kill(st.PID, 0) == syscall.ESRCH
 }
 
@@ -105,7 +105,7 @@ func IsSilent(ctx context.Context, s Medium, address string) bool {
 // arrive after it was stopped.
 func watch(ctx context.Context, s Medium, address string, st *State, periods, late int) (*State, error) {
 	const readsPerPeriod = 4
-	for silent := 0; !st.ended() && silent < periods*readsPerPeriod; silent++ {
+	for silent := 0; !st.Ended() && silent < periods*readsPerPeriod; silent++ {
 		if !sleep.For(ctx, Period/readsPerPeriod) { // stores do not announce changes
 			return nil, context.Cause(ctx)
 		}

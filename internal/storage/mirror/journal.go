@@ -6,8 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"sync"
 
+	"halorun/internal/sleep"
 	"halorun/internal/storage/lease"
 	"halorun/internal/storage/remote"
 )
@@ -26,7 +26,7 @@ type Journal struct {
 	name  string
 	file  *os.File
 
-	mu   sync.Mutex
+	mu   sleep.Mutex
 	sent int64
 }
 

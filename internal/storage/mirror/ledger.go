@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/files"
+	"halorun/internal/sleep"
 	"halorun/internal/storage/remote"
 )
 
@@ -24,7 +25,7 @@ type Ledger struct {
 	folder
 	dir, own string
 
-	busy sync.Mutex // held by Push and Fetch
+	busy sleep.Mutex // held by Push and Fetch
 	mu   sync.Mutex
 	sent Listing
 }

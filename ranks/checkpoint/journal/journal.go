@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/platform"
+	"halorun/internal/sleep"
 )
 
 const (
@@ -44,7 +45,7 @@ type Log struct {
 	buf []byte
 	err error
 
-	syncMu sync.Mutex
+	syncMu sleep.Mutex
 	synced int64 // bytes of the file
 	upload func()
 }

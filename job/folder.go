@@ -93,6 +93,9 @@ func (f *folderJob) commit(ctx context.Context) error {
 
 // end implements prepared.
 func (f *folderJob) end(ctx context.Context, err error) error {
+	if f.record != nil && f.dispatcher != nil {
+		err = explainLostDraft(ctx, f.Output, f.temp, err)
+	}
 	f.close(ctx, err)
 	return err
 }

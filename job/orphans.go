@@ -2,12 +2,16 @@ package job
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"halorun/internal/files"
 	"halorun/internal/notice"
+	"halorun/internal/storage"
 	"halorun/launcher/jobs"
 )
 
@@ -51,11 +55,27 @@ func (rec *jobRecord) signedDraft(ctx context.Context, draft string) string {
 }
 
 func (rec *jobRecord) warnOrphans() {
-	if rec.found || rec.Checkpoint.isSeized() { // then a head was lost before it had saved anything
+	if rec.found || rec.Checkpoint.Head.HasSeized() { // then a head was lost before it had saved anything
 		return
 	}
 	rec.warnedOrphans.Do(func() {
 		rec.Log.Warn(rec.Words(notice.Textf("an earlier run has left work that this one cannot use without its head's record; " +
 			"it is removed when the job is done; to resume on any machine, give all runs the same shared option checkpoint-dir")))
 	})
+}
+
+// explainLostDraft replaces the error of a job whose draft on a disk is gone. Another machine cannot tell the draft
+// of a suspended job from an orphan.
+func explainLostDraft(ctx context.Context, output, draft string, err error) error {
+	if Status(err) != StatusFailed && !isA[*ImagesFailed](err) {
+		return err
+	}
+	if draft == "" || storage.IsAddress(draft) || ctx.Err() != nil {
+		return err
+	}
+	if _, missing := files.Lstat(draft); !errors.Is(missing, fs.ErrNotExist) {
+		return err
+	}
+	return notice.Errorf("another process has removed the unfinished %s; the same job with option resume does that "+
+		"when it finishes on another machine; check %[1]s, or run this job again", output)
 }

@@ -9,21 +9,24 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"syscall"
 	"time"
 
 	"halorun/internal/files"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
+	"halorun/internal/sleep"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/lease"
 	"halorun/internal/storage/local"
 	"halorun/internal/storage/mirror"
+	"halorun/kernels"
+	"halorun/launcher"
 	"halorun/launcher/control"
 	"halorun/launcher/jobs"
 	"halorun/ranks/checkpoint"
@@ -56,12 +59,6 @@ type leaseRenewalError struct {
 
 func (e *leaseRenewalError) Error() string {
 	return fmt.Sprintf("cannot check whether another process has taken over %s, so this one commits nothing more; resume it when the store works: %v", e.what, e.why)
-}
-
-// HandsOver reports whether an error concerns only the head, so that a standby should continue the job.
-func HandsOver(err error) bool {
-	signal := syscall.Signal(Status(err) - control.StatusSignal)
-	return signal == syscall.SIGTERM || signal == syscall.SIGHUP || isA[*TakenOver](err) || isA[*leaseRenewalError](err)
 }
 
 // hasLostLease reports whether a job's context has ended for the lack of a lease.
@@ -100,7 +97,8 @@ func (o *ownership) takeLease(ctx context.Context, address, what string, how sto
 		}
 	}
 	held, err := lease.Take(ctx, o.store.Remote, address, how)
-	if how.AtOnce && errors.Is(err, jobs.ErrRuns) { // the former head's last renewal has come between
+	for how.AtOnce && errors.Is(err, jobs.ErrRuns) && !o.head.IsReplaced() { // the former head still renews it
+		sleep.For(ctx, rand.N(lease.Period))
 		held, err = lease.Take(ctx, o.store.Remote, address, how)
 	}
 	if err == nil {
@@ -113,7 +111,7 @@ func (o *ownership) takeLease(ctx context.Context, address, what string, how sto
 // that lock may be one of a silent process, and must be seized. In a shared folder only a lease can tell,
 // since a lock may outlive its machine there.
 func (o *ownership) leaseOutput(ctx context.Context, path, what string) (seize bool) {
-	seize = o.head != nil && o.head.Seized
+	seize = o.head.HasSeized()
 	if disk, _ := platform.DiskAt(filepath.Dir(path)); !disk.Incoherent {
 		return seize
 	}
@@ -125,13 +123,13 @@ func (o *ownership) leaseOutput(ctx context.Context, path, what string) (seize b
 	}
 	var err error
 	o.output, err = take(ctx)
-	return err == nil && (seize || o.output.Seized) // after an error, the lock decides
+	return err == nil && (seize || o.output.HasSeized()) // after an error, the lock decides
 }
 
 // releaseOutput follows the end of that lock.
 func (o *ownership) releaseOutput() {
 	if o.output != nil {
-		o.output.Leave(nil)
+		o.output.End(jobs.Ending{Over: true})
 		_ = os.Remove(o.output.Place.Root) // a successor may be in it
 	}
 }
@@ -169,6 +167,9 @@ func (o *ownership) confirm(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := o.head.AwaitStore(ctx); err != nil {
+		return err
+	}
 	if o.hasSuccessor() {
 		return lease.ErrLost
 	}
@@ -182,9 +183,6 @@ func (o *ownership) mayAbort() bool {
 
 // hasSuccessor asks the leases on disks. A job can end without its checkpoints, but waits for the disk of its OUTPUT.
 func (o *ownership) hasSuccessor() bool { return o.head.IsReplaced() || !o.output.Insist() }
-
-// isSeized reports whether this head has taken the place of one whose processes may still run.
-func (c *Checkpoint) isSeized() bool { return c.Head != nil && c.Head.Seized }
 
 // hasLostFolder reports whether another process has taken over a job whose record is on a disk.
 func (rec *jobRecord) hasLostFolder() bool {
@@ -202,8 +200,8 @@ func (o *ownership) lockRecord(ctx context.Context, rec *jobRecord) error {
 	switch {
 	case o.store.IsRemote(rec.Checkpoint.Root):
 		return o.leaseRecord(ctx, rec, succeeds)
-	case succeeds && (rec.Checkpoint.isSeized() || o.store.IsLocked(ctx, rec.localFolder())):
-		return rec.seizeFolder()
+	case succeeds && (rec.Checkpoint.Head.HasSeized() || o.store.IsLocked(ctx, rec.localFolder())):
+		return rec.seizeFolder(ctx)
 	case rec.Many == nil && !rec.found && rec.Checkpoint.Mode == checkpoint.Auto:
 		return nil // the job may end too soon to need a record, so its first save takes the lock
 	}
@@ -211,12 +209,13 @@ func (o *ownership) lockRecord(ctx context.Context, rec *jobRecord) error {
 }
 
 // seizeFolder takes a record on a disk from a head that may wake up.
-func (rec *jobRecord) seizeFolder() error {
+func (rec *jobRecord) seizeFolder(ctx context.Context) error {
 	if err := local.Seize(filepath.Join(rec.localFolder(), journalName)); err != nil {
 		return rec.storeError(err)
 	}
 	jobs.BreakLock(rec.localFolder())
 	rec.isolateDrafts()
+	rec.awaitFormerRanks(ctx)
 	return rec.lock()
 }
 
@@ -246,10 +245,27 @@ func (o *ownership) leaseRecord(ctx context.Context, rec *jobRecord, atOnce bool
 	rec.holder, rec.free, rec.recorded = heldLease{rec, held}, func() {}, rec.job.Remove
 	rec.phase.Store(upToDate)
 	rec.disk.save = saveIn(held)
-	if held.Contested || rec.found && rec.Checkpoint.isSeized() {
+	if held.Contested || rec.found && rec.Checkpoint.Head.HasSeized() {
 		rec.isolateDrafts()
+		rec.awaitFormerRanks(ctx)
 	}
 	return nil
+}
+
+// awaitFormerRanks waits until the ranks of a replaced head have given it up, since their model may fill a GPU.
+func (rec *jobRecord) awaitFormerRanks(ctx context.Context) {
+	if !kernels.RunsCode(rec.job.Ops) {
+		return
+	}
+	heartbeat := cmp.Or(rec.Launch.Heartbeat, launcher.DefaultHeartbeat)
+	wait := max(0, control.FenceTimeout(heartbeat)-lease.Silence())
+	if rec.Checkpoint.Standby { // it has waited for the whole timeout
+		wait = 0
+	}
+	if wait > 0 {
+		rec.Log.Info(fmt.Sprintf("waiting %.0f s for the ranks of the former head to end", wait.Seconds()))
+	}
+	sleep.For(ctx, wait+2*lease.Period) // a head that still runs notices its loss, and ends them
 }
 
 // saveIn returns the disk.save of a job in a store. Mere progress waits for the next renewal, since stores limit the

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"halorun/internal/recipe"
@@ -18,6 +19,8 @@ import (
 	"halorun/internal/storage/lease"
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher"
+	"halorun/launcher/control"
+	"halorun/launcher/jobs"
 	"halorun/ranks/checkpoint"
 )
 
@@ -93,5 +96,28 @@ func TestCutOffHead(t *testing.T) {
 	o.Checkpoint.Resume = true
 	if _, err := Run(context.Background(), o); err != nil || len(jobs.Names()) > 0 {
 		t.Errorf("%v, %q", err, jobs.Names())
+	}
+}
+
+func TestSuccessorLetsTheFormerRanksEnd(t *testing.T) {
+	for name, c := range map[string]struct {
+		op      string
+		standby bool
+		least   time.Duration
+		most    time.Duration
+	}{
+		"without code":   {op: "invert"},
+		"a standby":      {op: "exec:command=cat", standby: true, least: lease.Period, most: time.Second},
+		"a later resume": {op: "exec:command=cat", least: control.FenceTimeout(time.Minute) - lease.Silence(), most: time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			o := Request{Checkpoint: Checkpoint{Standby: c.standby}, Launch: launcher.Config{Heartbeat: time.Minute}}
+			rec, began := o.withDefaults().newRecord(), time.Now()
+			rec.job = &jobs.Job{Ops: []string{c.op}}
+			rec.awaitFormerRanks(t.Context())
+			if waited := time.Since(began); waited < c.least || waited > c.most {
+				t.Errorf("%s: it has waited for %v", name, waited)
+			}
+		})
 	}
 }

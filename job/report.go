@@ -3,7 +3,6 @@ package job
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -299,15 +298,9 @@ func headOf(l *launcher.Result) []roster.RankResult {
 // End sets how the job ended. An error with a method State() string has its own state; see
 // observe.States.
 func (r *Report) End(err error) {
-	r.State, r.ExitStatus, r.Error, r.Traceback = observe.Done, Status(err), "", Traceback(err)
+	r.State, r.ExitStatus, r.Error, r.Traceback = stateOf(err), Status(err), "", Traceback(err)
 	if err != nil {
-		r.State, r.Error = observe.Failed, Message(err).In(r.wording)
-	}
-	if own, ok := errors.AsType[interface {
-		error
-		State() string
-	}](err); ok {
-		r.State = own.State()
+		r.Error = Message(err).In(r.wording)
 	}
 	r.WallSeconds = time.Since(r.began).Seconds()
 	r.Launcher.MaxRSSBytes = platform.This.MaxRSS()

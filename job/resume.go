@@ -335,7 +335,7 @@ func normalised(ops []string) []string {
 
 // restart removes a job's stored results, so that it starts from the beginning.
 func (rec *jobRecord) restart(ctx context.Context, old *jobs.Job) error {
-	if rec.Checkpoint.isSeized() && old.Head == rec.Checkpoint.Head.Key {
+	if rec.Checkpoint.Head.HasSeized() && old.Head == rec.Checkpoint.Head.Key {
 		jobs.BreakLock(rec.place().Folder(old.ID))
 	}
 	id, err := rec.place().Restart(ctx, old.ID, rec.job.ID)

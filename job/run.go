@@ -51,7 +51,11 @@ func (r *run) run(ctx context.Context) (err error) {
 	if err := job.compute(ctx); err != nil {
 		return err
 	}
-	return job.commit(ctx)
+	err = job.commit(ctx)
+	if err == nil || isA[*ImagesFailed](err) {
+		r.owner.head.Tell(ctx, outcomeOf(r.report, err))
+	}
+	return err
 }
 
 // prepared is a job whose Request was checked against its input: an imageJob, a folderJob or an indexJob.

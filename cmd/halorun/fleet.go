@@ -86,7 +86,10 @@ func (o *runOptions) runWithFleet(ctx context.Context, report *job.Report) (*job
 		pixels: func() (done, waiting float64) { return progress.Pixels(o.Board) },
 	}
 	stop, err := owner.start(ctx, o.fleetStarters)
-	defer stop()
+	defer func() {
+		stop()
+		o.Launch.Fleet = launcher.NewFleet() // for another attempt
+	}()
 	if err != nil {
 		return report, err
 	}

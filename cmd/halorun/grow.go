@@ -70,7 +70,7 @@ func parseGrow(c *cli.Context, o *runOptions) (fleetStarter, error) {
 		}
 		return func() {
 			if head != nil && job.HandsOver(owner.failure) && head.HasStandby() {
-				head.Leave(nil) // now, so that the successor keeps the machines
+				head.End(jobs.Ending{Replaced: isA[*job.TakenOver](owner.failure)}) // now, so that the successor keeps the machines
 			}
 			stop()
 		}, nil

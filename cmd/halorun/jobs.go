@@ -87,7 +87,7 @@ func listJobs(c *cli.Context) error {
 		return err
 	}
 	if c.Bool("stop") {
-		if err := stopJobs(c.Context, c.Args().Slice()); err != nil || !c.Bool("remove") {
+		if err := stopJobs(c.Context, c.Args().Slice(), c.App.ErrWriter); err != nil || !c.Bool("remove") {
 			return err
 		}
 	}
@@ -134,7 +134,7 @@ func listJobs(c *cli.Context) error {
 func runningJobs(ctx context.Context) (rows []history.Row) {
 	for _, p := range orders.Running(ctx) {
 		row := history.RunningRow(p.Job, p.PID)
-		row.DataDir = p.DataDir
+		row.DataDir, row.StandbyOf = p.DataDir, p.StandbyOf
 		rows = append(rows, row)
 	}
 	return rows
@@ -230,11 +230,14 @@ func printJobs(w io.Writer, rows []history.Row) error {
 	}
 	t := readable.Table{Header: []string{"JOB", "BEGUN", "TIME", "STATE", "INPUT, OUTPUT AND OPERATIONS"}}
 	for _, r := range rows {
-		what := summary(r)
+		what, state := summary(r), r.State
+		if r.StandbyOf != nil {
+			what, state = what+"; "+r.StandbyOf.String(), "standby"
+		}
 		if r.Ledger != nil && !r.Running() {
 			what += fmt.Sprintf("; resumable, %s done", donePercent(r))
 		}
-		t.Add(r.Job, r.Begun.Local().Format("2006-01-02 15:04"), elapsed(r.Attempt), r.State, oneLine(what))
+		t.Add(r.Job, r.Begun.Local().Format("2006-01-02 15:04"), elapsed(r.Attempt), state, oneLine(what))
 	}
 	return t.Write(w)
 }

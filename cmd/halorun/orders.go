@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -119,7 +120,7 @@ func sendOrder(c *cli.Context) error {
 }
 
 // stopJobs does 'halorun jobs --stop'. It stops none unless all run.
-func stopJobs(ctx context.Context, ids []string) error {
+func stopJobs(ctx context.Context, ids []string, stderr io.Writer) error {
 	if len(ids) == 0 || slices.Contains(ids, "") {
 		return wrongFlag("stop", ": name the JOBs to stop; 'halorun jobs' lists the IDs")
 	}
@@ -134,6 +135,10 @@ func stopJobs(ctx context.Context, ids []string) error {
 	for _, p := range all {
 		if err := p.Stop(ctx); err != nil {
 			return fmt.Errorf("job %s: %w", p.ID, err)
+		}
+		if head := p.StandbyOf; head != nil {
+			const text = "halorun: stopped %s, which was only %s; the job goes on until 'halorun jobs --stop' on its head"
+			fmt.Fprintln(stderr, oneLine(fmt.Sprintf(text, p.ID, head)))
 		}
 	}
 	return nil

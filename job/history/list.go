@@ -23,6 +23,8 @@ type Row struct {
 	*Attempt
 	Ledger  *jobs.Job // nil if the job cannot be resumed
 	DataDir string    // of a server; "" for a job
+
+	StandbyOf *observe.Head // nil unless the attempt waits as a standby
 }
 
 // RunningRow returns the row of a job that this user runs on this machine.
@@ -40,9 +42,10 @@ func RunningRow(j observe.Job, pid int) Row {
 func (r Row) MarshalJSON() ([]byte, error) {
 	all := make(map[string]json.RawMessage)
 	parts := []any{r.Attempt, struct {
-		Resumable bool   `json:"resumable"`
-		DataDir   string `json:"data_dir,omitempty"`
-	}{r.Ledger != nil, r.DataDir}}
+		Resumable bool          `json:"resumable"`
+		DataDir   string        `json:"data_dir,omitempty"`
+		StandbyOf *observe.Head `json:"standby_of,omitempty"`
+	}{r.Ledger != nil, r.DataDir, r.StandbyOf}}
 	if r.Ledger != nil {
 		parts = append(parts, r.Ledger)
 	}
@@ -105,7 +108,9 @@ func List(ctx context.Context, h *History, place jobs.Place, w Wanted, running [
 		}
 	}
 	for _, r := range running {
-		if !slices.ContainsFunc(rows, func(o Row) bool { return o.Job == r.Job || o.Run == r.Run }) {
+		if i := slices.IndexFunc(rows, func(o Row) bool { return o.Job == r.Job || o.Run == r.Run }); i >= 0 {
+			rows[i].StandbyOf = r.StandbyOf
+		} else {
 			rows = append(rows, r)
 		}
 	}

@@ -2,6 +2,7 @@ package member
 
 import (
 	"encoding/json"
+	"net/http"
 
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote"
@@ -30,6 +31,8 @@ type Spec struct {
 	AskPython string `json:"ask_python,omitempty"`
 	// Addresses says that the launcher answers the questions of a remote.Store.
 	Addresses bool `json:"addresses"`
+	// Transport replaces the network for those stores in the simulation.
+	Transport http.RoundTripper `json:"-"`
 	// Orphans makes each host look for the checkpoints of a lost head, and remove them after the job.
 	Orphans jobs.Mark `json:"orphans,omitempty"`
 	// Traffic is set instead of Job for the ranks of TrafficName.
@@ -53,6 +56,7 @@ func (s *Spec) connectStores(self *client.Rank) {
 		return
 	}
 	store := anywhere.Store{Remote: remote.Connect(self.Ask, s.Job.Scratch)}
+	store.Remote.Client().Transport = s.Transport
 	if self.Host != self.Hosts[self.Head] {
 		store.Remote.Client().Host = self.Host
 	}

@@ -1,7 +1,6 @@
 package jobs
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -9,7 +8,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,15 +21,6 @@ import (
 	"halorun/internal/storage/local"
 	"halorun/internal/storage/web"
 )
-
-// The processes that run one command choose their head by the lease ROOT/.halorun.head.KEY. Unlike the job's
-// record, it has a name that all of them know, and exists from before the first login until after the last
-// machine is given back. The laws:
-//
-//   - At most one process holds it. A holder that was replaced finds that out before it commits.
-//   - While a standby waits, it is never without a live holder for more than a few periods.
-//   - A head that ends the job tells all waiting standbys before it gives the lease up.
-//   - Only its loss ends a job. A full disk does not, and a hanging one only if a standby waits.
 
 const headPrefix = ".halorun.head."
 
@@ -44,22 +36,57 @@ type Candidate struct {
 	Run   string `json:"run"` // the ID of this attempt
 	Job   string `json:"job"`
 	Grows bool   `json:"grows,omitempty"` // it uses the machines of a provider
+	// Silence is how long standbys wait for a silent head, if that exceeds lease.Silence.
+	Silence time.Duration `json:"silence,omitempty"`
+	// Starting says that none of its ranks has worked yet. Version 0.4.0 never sets it.
+	Starting bool `json:"starting,omitempty"`
 }
 
 // Head is a Candidate that holds the lease. A nil Head has no rivals.
 type Head struct {
 	Candidate
-	// Waited says that a standby has seen another head, and Seized that this process has taken the lease
-	// from one whose processes may still run.
-	Waited, Seized bool
+	lease  *lease.Lease
+	unlock func()
+	since  time.Time
+	hangs  atomic.Bool // the latest question about the lease got no answer
 
-	lease      *lease.Lease
-	unlock     func()
-	hangs      atomic.Bool // the latest question about the lease got no answer
-	hasStandby atomic.Bool // one was seen
-	left       atomic.Bool // this process has given up the lease, or has lost it
-	awaited    int         // the periods for which Inherited has waited for a successor
+	mu        sync.Mutex
+	election  election
+	published Candidate
+
+	told    sync.Map // the names of the standbys that have the outcome
+	awaited int      // the periods for which Inherited has waited for a successor
 }
+
+func (c Candidate) newHead() *Head {
+	c.Starting = true
+	return &Head{Candidate: c, published: c, election: c.newElection(), unlock: func() {}}
+}
+
+func (c Candidate) newElection() election { return election{onDisk: c.isOnDisk(), silence: c.Silence} }
+
+// step passes an event to the election, and carries out the actions that need no I/O.
+func (h *Head) step(e event) []action {
+	h.mu.Lock()
+	actions := e.apply(&h.election)
+	h.mu.Unlock()
+	if slices.Contains(actions, stopAttempt) {
+		h.Lost()
+	}
+	return actions
+}
+
+func (h *Head) current() election {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.election
+}
+
+// Succeeds reports whether this process has seen another head.
+func (h *Head) Succeeds() bool { return h != nil && h.current().origin != first }
+
+// HasSeized reports whether this process has taken the lease from a head whose processes may still run.
+func (h *Head) HasSeized() bool { return h != nil && h.current().origin == seized }
 
 // RunningError names a job that runs, and its head if that is known.
 type RunningError struct{ Job, Host string }
@@ -151,7 +178,7 @@ func (c Candidate) takeFree(ctx context.Context) (h *Head, err error) {
 		h, err = c.take(ctx)
 	}
 	if err == nil {
-		h.Seized = false // the lock or the lease of the job's record shows that
+		h.step(won{first}) // the lock or the lease of the job's record shows that
 	}
 	return h, err
 }
@@ -169,12 +196,14 @@ func (c Candidate) takeLocked(ctx context.Context) (*Head, error) {
 		}
 		return nil, err
 	}
-	h.unlock = unlock
+	h.unlock = sync.OnceFunc(unlock)
 	return h, nil
 }
 
 func (c Candidate) take(ctx context.Context) (*Head, error) {
-	o := storage.LockOptions{Initial: c.content(), Patient: true, Lost: func(error) { c.Lost() }}
+	h := c.newHead()
+	h.step(won{first})
+	o := storage.LockOptions{Initial: h.content(), Patient: true, Lost: func(error) { h.step(lost{}) }}
 	held, err := lease.Take(ctx, c.medium(), c.address(), o)
 
 	// The former head is removing the lease, or has died at that.
@@ -189,8 +218,9 @@ func (c Candidate) take(ctx context.Context) (*Head, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &Head{Candidate: c, Seized: !bytes.Equal(held.Content(), o.Initial), lease: held, unlock: func() {}}
-	if h.Seized {
+	h.lease, h.since = held, time.Now()
+	if !held.IsNew {
+		h.step(won{seized})
 		_ = held.Set(o.Initial) // the next renewal tries again
 	}
 	if c.Grows || c.isOnDisk() {
@@ -216,33 +246,59 @@ func IsKey(text string) bool { return text != "" && strings.Trim(text, "01234567
 // SetJob publishes the ID that the job has after it has looked for its record.
 func (h *Head) SetJob(id string) {
 	if h != nil && h.Job != id {
-		named := h.Candidate // other goroutines read the original
-		named.Job = id
-		_ = h.lease.Set(named.content()) // the next renewal tries again
+		_ = h.lease.Set(h.publish(func(c *Candidate) { c.Job = id })) // the next renewal tries again
 	}
+}
+
+// RanksWork notes that the job has started on this machine. It does not wait for the lease.
+func (h *Head) RanksWork() {
+	if h != nil && slices.Contains(h.step(ranksWork{}), publishWork) {
+		go h.lease.Note(h.publish(func(c *Candidate) { c.Starting = false }))
+	}
+}
+
+// publish returns the changed content of the lease. Other goroutines read Head.Candidate, which stays.
+func (h *Head) publish(change func(*Candidate)) []byte {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	change(&h.published)
+	return h.published.content()
 }
 
 // IsReplaced reports whether another process has taken over, or may have. It asks only if the latest renewal is too old.
 func (h *Head) IsReplaced() bool {
-	if h == nil || h.lease.IsFresh() {
-		return h != nil && h.left.Load()
+	if h == nil {
+		return false
 	}
-	limit := headTime
-	if h.hangs.Load() {
-		limit = hurriedTime
+	if !h.lease.IsFresh() {
+		limit := headTime
+		if h.hangs.Load() {
+			limit = hurriedTime
+		}
+		_, err := within(web.Impatient(context.Background()), limit, func(ctx context.Context) (any, error) {
+			return nil, h.checkHolder(ctx, h.lease.Confirm())
+		})
+		h.hangs.Store(errors.Is(err, context.DeadlineExceeded))
+		if err == lease.ErrLost {
+			h.step(lost{})
+		} else if err != nil {
+			h.step(doubted{})
+		}
 	}
-	holds, err := within(web.Impatient(context.Background()), limit, func(ctx context.Context) (bool, error) {
-		err := h.lease.Confirm()
-		return err == nil || err != lease.ErrLost && h.isHolder(ctx), err // a full disk can still be read
-	})
-	h.hangs.Store(errors.Is(err, context.DeadlineExceeded))
+	return !h.current().state.leads()
+}
 
-	// In a store, the lease of the job's record decides the doubtful cases.
-	if err == lease.ErrLost || !holds && h.isOnDisk() && h.hasStandby.Load() {
-		h.left.Store(true)
-		h.Lost()
+// checkHolder takes the error of a write of the lease. It returns nil if this process still holds the lease, since
+// a full disk or a busy store can still be read, and lease.ErrLost if another one does.
+func (h *Head) checkHolder(ctx context.Context, refusal error) error {
+	if refusal == nil || refusal == lease.ErrLost {
+		return refusal
 	}
-	return h.left.Load()
+	holder, _, err := h.holder(ctx)
+	if err == nil && holder.Run != h.Run {
+		return lease.ErrLost
+	}
+	return err
 }
 
 // Insist reports whether this process holds the lease. Unlike IsReplaced, it waits while the disk hangs.
@@ -256,32 +312,49 @@ func (h *Head) Insist() bool {
 	return false
 }
 
-// Leave gives up the lease. Waiting standbys get the outcome. If that is nil, one of them takes over, as it
-// does after an error.
-func (h *Head) Leave(outcome *Outcome) {
-	if h.left.Swap(true) {
-		return
+// AwaitStore waits while the store of the lease fails, if a standby may be taking over meanwhile.
+func (h *Head) AwaitStore(ctx context.Context) error {
+	if h == nil || h.isOnDisk() || h.lease.IsFresh() || !h.HasStandby() {
+		return nil
 	}
+	return h.lease.Insist(ctx)
+}
+
+// Ending is how an attempt at the job has ended.
+type Ending struct {
+	Outcome     *Outcome // for all heads; nil if another one should try
+	Over        bool     // the job has ended, and nobody needs to be told
+	Replaced    bool     // another process has taken the job's record
+	StoreFailed bool
+}
+
+// End follows an attempt. It gives up the lease, unless it reports that this process should try again.
+func (h *Head) End(end Ending) (again bool) {
+	actions := h.step(ended{end, time.Since(h.since)})
+	if len(actions) == 0 || slices.Contains(actions, attemptAgain) {
+		return len(actions) > 0
+	}
+
 	limit := headTime
 	if !h.lease.IsFresh() {
 		limit = hurriedTime
 	}
 	_, _ = within(web.Impatient(context.Background()), limit, func(ctx context.Context) (any, error) {
-		if outcome != nil {
-			h.tell(ctx, outcome)
+		if slices.Contains(actions, tellStandbys) {
+			_ = h.tell(ctx, end.Outcome) // a standby that does not get it resumes the job
 		}
-		err := h.lease.Retire()
-		h.unlock()                                    // NFS keeps open files in their folder
-		if err == lease.ErrLost || !h.isHolder(ctx) { // a full disk still lets files go
+		giveUp := h.lease.Release
+		if slices.Contains(actions, removeLease) {
+			giveUp = h.lease.Retire
+		}
+		refusal := giveUp()
+		h.unlock() // NFS keeps open files in their folder
+		if err := h.checkHolder(ctx, refusal); err != nil || !slices.Contains(actions, removeLease) {
 			return nil, err
 		}
-		return nil, h.sweep(ctx)
+		return nil, h.sweep(ctx) // a full disk still lets files go
 	})
-}
-
-func (c Candidate) isHolder(ctx context.Context) bool {
-	holder, _, _ := c.holder(ctx)
-	return holder.Run == c.Run
+	return false
 }
 
 // within returns the result of f, or gives it up after a time, since a disk may hang.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -31,7 +30,7 @@ func TestStandbysAgree(t *testing.T) {
 
 		var leading, heads, told atomic.Int32
 		standBy := func(c Candidate, work time.Duration) {
-			head, outcome, err := c.StandBy(context.Background(), func(slog.Level, string) {})
+			head, outcome, err := c.StandBy(context.Background(), Watcher{Head: func(string, string) {}})
 			if head == nil {
 				if err != nil || outcome.Status != 3 {
 					t.Errorf("round %d: %v, %v", round, outcome, err)
@@ -48,7 +47,7 @@ func TestStandbysAgree(t *testing.T) {
 			if heads.Add(1) == last {
 				outcome = &Outcome{Status: 3}
 			}
-			head.Leave(outcome)
+			leave(head, outcome)
 		}
 		synctest.Test(t, func(*testing.T) {
 			var all sync.WaitGroup

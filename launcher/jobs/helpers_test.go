@@ -66,7 +66,7 @@ func become(t *testing.T, take func(context.Context) (*Head, error)) *Head {
 	t.Helper()
 	h, err := take(t.Context())
 	must(t, err)
-	t.Cleanup(func() { h.Leave(nil) })
+	t.Cleanup(func() { leave(h, new(Outcome)) })
 	return h
 }
 
@@ -92,7 +92,18 @@ func suspended(t *testing.T, c Candidate) (*Head, *fillable) {
 	m.full.Store(true)
 	expectError(t, "Release", held.Release(), syscall.ENOSPC) // it only stops the renewals
 	m.full.Store(false)
-	return &Head{Candidate: c, lease: held, unlock: func() {}}, m
+	h := c.newHead()
+	h.lease = held
+	h.step(won{first})
+	return h, m
+}
+
+// leave ends an attempt with an outcome, or hands the job over.
+func leave(h *Head, outcome *Outcome) { h.End(Ending{Outcome: outcome}) }
+
+func (c Candidate) isHolder(ctx context.Context) bool {
+	holder, _, _ := c.holder(ctx)
+	return holder.Run == c.Run
 }
 
 func hasLease(t *testing.T, c Candidate) bool {

@@ -22,7 +22,7 @@ func TestSecondCommandLearnsWhichJobRuns(t *testing.T) {
 		expect[error](t, "error", err, &RunningError{Job: "11111111", Host: here})
 		must(t, h.lease.Confirm())
 
-		h.Leave(nil)
+		leave(h, nil)
 		become(t, candidate(p, "second").Lead)
 	})
 	err := &RunningError{Job: jobID, Host: "another-host"}
@@ -75,7 +75,7 @@ func TestLeadInAStoreLeavesSeizingToTheRecordOfTheJob(t *testing.T) {
 	inStore(t, "lead", func(t *testing.T, d direct) {
 		c := candidate(d.place(), "next")
 		d.setLease(headPrefix+c.Key, lease.State{Host: "elsewhere", Processes: "another boot"}, Candidate{Run: "old"})
-		expect(t, "seized", become(t, c.Lead).Seized, false)
+		expect(t, "seized", become(t, c.Lead).HasSeized(), false)
 	})
 }
 

@@ -23,7 +23,7 @@ func TestHeadWithAStaleLeaseFindsOutThatItWasReplaced(t *testing.T) {
 
 			next := become(t, candidate(p, "next").Seize)
 			if finished {
-				next.Leave(nil)
+				leave(next, nil)
 			}
 			expect(t, "replaced", old.IsReplaced(), true)
 			expect(t, "calls of Lost", losses, 1)
@@ -71,7 +71,7 @@ func TestHeadThatCannotRenewItsLease(t *testing.T) {
 			yields := c.yieldsOnDisk && p.Store.Remote == nil
 			expect(t, "replaced", h.IsReplaced(), yields)
 			expect(t, "insists", h.Insist(), !yields)
-			h.Leave(nil)
+			leave(h, nil)
 			expect(t, "the lease stays", hasLease(t, h.Candidate), false)
 		})
 	}
@@ -90,7 +90,7 @@ func TestHangingDiskEndsAJobOnlyIfAStandbyWaits(t *testing.T) {
 	for _, standby := range []bool{false, true} {
 		simulate(t, fmt.Sprint("standby ", standby), func(t *testing.T) {
 			h, m := suspended(t, candidate(Place{Root: t.TempDir()}, "head"))
-			h.hasStandby.Store(standby)
+			h.election.hasStandby = standby
 			m.full.Store(true)
 			pass(time.Minute)
 			for _, limit := range []time.Duration{headTime, hurriedTime} {
@@ -102,7 +102,7 @@ func TestHangingDiskEndsAJobOnlyIfAStandbyWaits(t *testing.T) {
 			if !standby {
 				hangOnce(t, h.Place, func() {})
 				began := time.Now()
-				h.Leave(nil)
+				leave(h, nil)
 				expect(t, "time to leave", time.Since(began), hurriedTime)
 			}
 		})
@@ -140,7 +140,7 @@ func TestReplacedHeadLeavesItsSuccessorAlone(t *testing.T) {
 			must(t, next.Set(candidate(p, c.successor).content()))
 
 			m.full.Store(c.full)
-			old.Leave(&Outcome{Status: 1})
+			leave(old, &Outcome{Status: 1})
 			expect(t, "receipt", p.Receipt(t.Context(), receipt), &Receipt{})
 			must(t, next.Release())
 		})

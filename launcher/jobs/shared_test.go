@@ -82,11 +82,11 @@ func TestLeaseCountsForMoreThanTheLockOfAnotherMachine(t *testing.T) {
 			if errors.Is(err, ErrRuns) != c.runs {
 				t.Errorf("%s: resuming: %v", name, err)
 			}
-			if (head != nil && head.Seized) != c.seized {
+			if (head != nil && head.HasSeized()) != c.seized {
 				t.Errorf("%s: the successor is %+v", name, head)
 			}
 			if head != nil {
-				head.Leave(nil)
+				leave(head, nil)
 			}
 
 			self, j = c.leave(t)

@@ -3,14 +3,16 @@ package jobs
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"halorun/internal/files"
@@ -35,41 +37,63 @@ type Outcome struct {
 // standbyPrefix begins the names of the receipts of standbys.
 func (c Candidate) standbyPrefix() string { return c.Key + ".standby-" }
 
-// StandBy waits until it gets the lease, or the outcome. It logs each head that it finds, and lasting errors.
-func (c Candidate) StandBy(ctx context.Context, log func(slog.Level, string)) (*Head, *Outcome, error) {
-	name := c.standbyPrefix() + c.Run
-	if err := c.Place.SaveReceipt(ctx, name, Receipt{}); err != nil {
+// Watcher hears what a waiting process finds.
+type Watcher struct {
+	Head    func(job, host string) // for each head
+	Trouble func(error)            // for lasting errors
+}
+
+// StandBy waits until it gets the lease, or the outcome.
+func (c Candidate) StandBy(ctx context.Context, watcher Watcher) (*Head, *Outcome, error) {
+	w := &waiter{Candidate: c, election: c.newElection(), receipt: c.standbyPrefix() + c.Run, Watcher: watcher}
+	if err := c.Place.SaveReceipt(ctx, w.receipt, Receipt{}); err != nil {
 		return nil, nil, err
 	}
-	defer within(context.Background(), 3*hurriedTime, func(ctx context.Context) (any, error) {
-		return nil, c.Place.Store.Remove(ctx, c.Place.Folder(ReceiptPrefix+name)) // otherwise it goes by age
-	})
+	defer within(context.Background(), 3*hurriedTime, w.removeReceipt)
 
 	const lastingErrors = 3
-	w := &waiter{Candidate: c, receipt: name, log: log}
 	for failures := 0; ; {
 		t, err := within(ctx, math.MaxInt64, w.try)
 		switch {
 		case err == nil, errors.Is(err, lease.ErrDamaged):
 			return t.head, t.outcome, err
-		case !sleep.For(ctx, lease.Period/4):
+		case !sleep.For(ctx, lookPause()):
 			return nil, nil, context.Cause(ctx)
 		case errors.Is(err, ErrRuns):
 			failures = 0
 		default:
 			if failures++; failures == lastingErrors {
-				log(slog.LevelWarn, "this standby cannot take over while the checkpoints fail; trying again: "+err.Error())
+				w.Trouble(err)
 			}
 		}
 	}
 }
 
-// waiter is a standby that waits.
+// Return follows End. It returns a new Head if this one was deposed, and no successor has made its ranks work.
+// Otherwise it returns nil. lost replaces Candidate.Lost.
+func (h *Head) Return(ctx context.Context, lost func()) *Head {
+	w := &waiter{Candidate: h.Candidate, election: h.current(), Watcher: Watcher{Head: func(string, string) {}}}
+	w.Lost = lost
+	limit := time.Duration(math.MaxInt64)
+	if h.isOnDisk() { // it may hang, which may be why this head has given up
+		limit = headTime
+	}
+	for w.election.state == deposed {
+		next, err := within(ctx, limit, w.look)
+		if !errors.Is(err, ErrRuns) || !sleep.For(ctx, lookPause()) {
+			return next
+		}
+	}
+	return nil
+}
+
+// waiter is a process that does not hold the lease.
 type waiter struct {
 	Candidate
-	receipt string
-	log     func(slog.Level, string)
-	seen    string // the Run of the latest head
+	Watcher
+	election election
+	receipt  string
+	seen     string // the Run of the latest head
 }
 
 // turn is the end of a wait. It has one of its fields.
@@ -78,28 +102,57 @@ type turn struct {
 	outcome *Outcome
 }
 
-// try watches the lease for a few periods. While another head lives, the error is ErrRuns.
-func (w *waiter) try(ctx context.Context) (turn, error) {
-	if holder, host, err := w.holder(ctx); err == nil && holder.Run != w.seen {
-		w.seen, w.Job = holder.Run, cmp.Or(holder.Job, w.Job)
-		w.log(slog.LevelInfo, fmt.Sprintf("standing by: the head of job %s is %s", holder.Job, host))
+// look looks at the lease, and takes it if the election says so. While another head lives, the error is ErrRuns.
+func (w *waiter) look(ctx context.Context) (*Head, error) {
+	var l looked
+	st, err := lease.Read(ctx, w.medium(), w.address())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
 	}
+	if err == nil && !st.Over {
+		_ = json.Unmarshal(st.Content, &l.holder) // a crash may have left none
+		l.version, l.isFree, l.isOwn = fmt.Sprint(st.Holder, st.Beat), st.Ended(), l.holder.Run == w.Run
+	}
+	if l.holder.Run != "" && l.holder.Run != w.seen && !l.isOwn {
+		w.seen, w.Job = l.holder.Run, cmp.Or(l.holder.Job, w.Job)
+		w.Watcher.Head(l.holder.Job, st.Host)
+	}
+	if !slices.Contains(l.apply(&w.election), contend) {
+		return nil, ErrRuns
+	}
+
 	h, err := w.Seize(ctx)
+	if err == nil && w.seen != "" && !h.HasSeized() {
+		h.step(won{handed})
+	}
+	return h, err
+}
+
+// try is a look of a standby, which may also find the outcome.
+func (w *waiter) try(ctx context.Context) (turn, error) {
+	h, err := w.look(ctx)
 	r, unread := w.Place.readReceipt(ctx, w.receipt)
 	if errors.Is(unread, fs.ErrNotExist) { // it has gone by age
 		unread = w.Place.SaveReceipt(ctx, w.receipt, Receipt{})
 	}
 
 	if h != nil && r.Outcome == nil && unread == nil {
-		h.Waited = w.seen != "" || h.Seized
 		return turn{head: h}, nil
 	} else if h != nil {
-		h.Leave(nil)
+		h.End(Ending{Over: r.Outcome != nil})
 	}
 	if r.Outcome != nil {
 		return turn{outcome: r.Outcome}, nil
 	}
 	return turn{}, cmp.Or(err, unread)
+}
+
+// removeReceipt also removes the versions that a bucket keeps. After an error, the receipt goes by age.
+func (w *waiter) removeReceipt(ctx context.Context) (any, error) {
+	name := w.Place.Folder(ReceiptPrefix + w.receipt)
+	err := w.Place.Store.Remove(ctx, name)
+	w.medium().Purge(ctx, name, func(found string) bool { return found == name })
+	return nil, err
 }
 
 // Seize takes the lease if it is free or its holder is silent, and on a disk also the file lock of Lead.
@@ -108,7 +161,7 @@ func (c Candidate) Seize(ctx context.Context) (*Head, error) {
 	if err == nil && c.isOnDisk() {
 		BreakLock(c.address())
 		if unlock, err := Lock(c.Place.Root, headPrefix+c.Key); err == nil {
-			h.unlock = unlock
+			h.unlock = sync.OnceFunc(unlock)
 		}
 	}
 	return h, err
@@ -121,47 +174,73 @@ func BreakLock(dir string) {
 }
 
 // standbys returns the names of the receipts of the standbys. Some may have died.
-func (c Candidate) standbys(ctx context.Context) (names []string) {
+func (c Candidate) standbys(ctx context.Context) (names []string, _ error) {
 	prefix := c.Place.Folder(ReceiptPrefix + c.standbyPrefix())
 	for info, err := range c.medium().Scan(ctx, prefix, true) {
-		if run, ok := strings.CutPrefix(info.Name, prefix); ok && err == nil {
+		if err != nil {
+			return names, err
+		}
+		if run, ok := strings.CutPrefix(info.Name, prefix); ok {
 			names = append(names, c.standbyPrefix()+run)
 		}
 	}
-	return names
+	return names, nil
 }
 
-// tell gives the outcome to all standbys. One that does not get it resumes the job.
-func (h *Head) tell(ctx context.Context, outcome *Outcome) {
-	if names := h.standbys(ctx); len(names) > 0 && h.lease.Confirm() == nil {
-		for _, name := range names {
-			_ = h.Place.SaveReceipt(ctx, name, Receipt{Outcome: outcome})
-		}
+// Tell gives the standbys the outcome of a job that has been committed, before its checkpoints are removed.
+// It waits for a store as the job does, but not for a disk that hangs.
+func (h *Head) Tell(ctx context.Context, outcome *Outcome) {
+	if h == nil {
+		return
 	}
+	limit := storeWait
+	if h.isOnDisk() {
+		limit = hurriedTime
+	}
+	_, _ = within(ctx, limit, func(ctx context.Context) (any, error) { return nil, h.tell(ctx, outcome) }) // End tries again
+}
+
+// tell gives the outcome to the standbys that do not have it yet.
+func (h *Head) tell(ctx context.Context, outcome *Outcome) error {
+	names, err := h.standbys(ctx)
+	names = slices.DeleteFunc(names, func(name string) bool {
+		_, isTold := h.told.Load(name) // it may be removing its receipt
+		return isTold
+	})
+	if len(names) > 0 && h.checkHolder(ctx, h.lease.Confirm()) != nil {
+		return lease.ErrLost
+	}
+	for _, name := range names {
+		refusal := h.Place.SaveReceipt(ctx, name, Receipt{Outcome: outcome})
+		if refusal == nil {
+			h.told.Store(name, true)
+		}
+		err = cmp.Or(err, refusal)
+	}
+	return err
 }
 
 // HasStandby reports whether a standby waits, or was seen earlier.
 func (h *Head) HasStandby() bool {
-	if !h.hasStandby.Load() {
-		_, _ = within(web.Impatient(context.Background()), headTime, func(ctx context.Context) (bool, error) {
-			return h.hasStandby.CompareAndSwap(false, len(h.standbys(ctx)) > 0), nil
-		})
+	if !h.current().hasStandby {
+		names, _ := within(web.Impatient(context.Background()), headTime, h.standbys)
+		if len(names) > 0 {
+			h.step(sawStandby{})
+		}
 	}
-	return h.hasStandby.Load()
+	return h.current().hasStandby
 }
 
 // watchStandbys looks for standbys now and then, since a head needs the answer when it is cut off.
 func (h *Head) watchStandbys() {
-	if !h.left.Load() && !h.HasStandby() {
+	if h.current().state.leads() && !h.HasStandby() {
 		time.AfterFunc(5*lease.Period, h.watchStandbys)
 	}
 }
 
 // Dead returns a head that has died, for Inherited.
 func (c Candidate) Dead() *Head {
-	h := &Head{Candidate: c}
-	h.left.Store(true)
-	return h
+	return &Head{Candidate: c, election: election{state: gone}}
 }
 
 // Inherited reports whether the machines of this head now work for another one. It fails only if there may be
@@ -177,7 +256,7 @@ func (h *Head) Inherited() (bool, error) {
 		switch {
 		case err == nil && holder.Run != h.Run:
 			return holder.Grows, nil
-		case hasStandby && h.left.Load() && h.awaited < takeoverPeriods:
+		case hasStandby && !h.current().state.leads() && h.awaited < takeoverPeriods:
 			time.Sleep(lease.Period) // polling, because stores do not announce changes
 		case !hasStandby, errors.Is(err, fs.ErrNotExist):
 			return false, nil

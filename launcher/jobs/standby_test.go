@@ -27,11 +27,14 @@ func standBy(t *testing.T, c Candidate) *standby {
 		defer close(s.done)
 		ctx, cancel := context.WithTimeout(t.Context(), 20*lease.Period+1)
 		defer cancel()
-		s.head, s.outcome, s.err = c.StandBy(ctx, func(level slog.Level, _ string) { s.levels = append(s.levels, level) })
+		s.head, s.outcome, s.err = c.StandBy(ctx, Watcher{
+			Head:    func(string, string) { s.levels = append(s.levels, slog.LevelInfo) },
+			Trouble: func(error) { s.levels = append(s.levels, slog.LevelWarn) },
+		})
 	}()
 	t.Cleanup(func() {
 		if <-s.done; s.head != nil {
-			s.head.Leave(nil)
+			leave(s.head, nil)
 		}
 	})
 	pass(lease.Period / 7)
@@ -51,7 +54,7 @@ func TestStandbyTakesOver(t *testing.T) {
 		}},
 		"a head that leaves": {waited: true, job: jobID, former: func(t *testing.T, c Candidate) {
 			h := become(t, c.Lead)
-			time.AfterFunc(10*lease.Period+1, func() { h.Leave(nil) })
+			time.AfterFunc(10*lease.Period+1, func() { leave(h, nil) })
 		}},
 	} {
 		everywhere(t, name, func(t *testing.T, p Place) {
@@ -61,8 +64,8 @@ func TestStandbyTakesOver(t *testing.T) {
 			s := standBy(t, next)
 			<-s.done
 			must(t, s.err)
-			expect(t, "waited", s.head.Waited, c.waited)
-			expect(t, "seized", s.head.Seized, c.seized)
+			expect(t, "waited", s.head.Succeeds(), c.waited)
+			expect(t, "seized", s.head.HasSeized(), c.seized)
 			expect(t, "job", s.head.Job, c.job)
 			expect(t, "the lease names it", next.isHolder(t.Context()), true)
 			expect(t, "it is its own standby", s.head.HasStandby(), false)
@@ -76,7 +79,7 @@ func TestStandbyGetsTheOutcomeAfterItsReceiptWasPruned(t *testing.T) {
 		s := standBy(t, candidate(p, "next"))
 		must(t, p.Store.Remove(t.Context(), p.Folder(ReceiptPrefix+h.standbyPrefix()+"next")))
 		pass(10 * lease.Period)
-		h.Leave(&Outcome{Status: 3})
+		leave(h, &Outcome{Status: 3})
 		<-s.done
 		expect(t, "result", s.turn, turn{outcome: &Outcome{Status: 3}})
 		expect(t, "messages", s.levels, []slog.Level{slog.LevelInfo})
@@ -101,7 +104,8 @@ func TestStandbyDoesNotRepeatAJobThatMayHaveEnded(t *testing.T) {
 			expectError(t, "StandBy", s.err, c.err)
 			expect(t, "result", s.turn, turn{outcome: c.outcome})
 			expect(t, "messages", s.levels, c.levels)
-			expect(t, "objects", d.server.Names(), nil)
+			expect(t, "the lease stays for the former head", hasLease(t, old.Candidate), c.outcome == nil)
+			expect(t, "the receipt stays", old.HasStandby(), false)
 		})
 	}
 }
@@ -181,10 +185,65 @@ func TestHeadThatHasLeftSendsNoRequests(t *testing.T) {
 		entries, _ := os.ReadDir(".")
 		expect(t, "local files", len(entries), 0)
 
-		h.Leave(nil)
+		leave(h, nil)
 		before := d.server.Counts()
-		h.Leave(&Outcome{})
+		leave(h, &Outcome{})
 		pass(time.Minute)
 		expect(t, "requests", d.server.Counts(), before)
 	})
+}
+
+func TestLongerSilenceOfEitherSideKeepsAPausedHead(t *testing.T) {
+	const long = 12 * time.Second
+	for name, c := range map[string]struct{ head, standby time.Duration }{"the head's": {head: long}, "the standby's": {standby: long}} {
+		everywhere(t, name, func(t *testing.T, p Place) {
+			old, next := candidate(p, "old"), candidate(p, "next")
+			old.Silence, next.Silence = c.head, c.standby
+			suspended(t, old)
+			began := time.Now()
+			s := standBy(t, next)
+			<-s.done
+			must(t, s.err)
+			expect(t, "seconds until the takeover", time.Since(began).Truncate(time.Second), long)
+		})
+	}
+}
+
+func TestStandbyIsToldWhileTheHeadKeepsItsLease(t *testing.T) {
+	everywhere(t, "tell", func(t *testing.T, p Place) {
+		h := become(t, candidate(p, "head").Lead)
+		s := standBy(t, candidate(p, "next"))
+		h.Tell(t.Context(), &Outcome{Job: jobID})
+		<-s.done
+		expect(t, "result", s.turn, turn{outcome: &Outcome{Job: jobID}})
+		expect(t, "replaced", h.IsReplaced(), false)
+	})
+}
+
+func TestDeposedHeadReturnsUnlessItsSuccessorWorks(t *testing.T) {
+	for name, c := range map[string]struct {
+		successor func(*Head)
+		returns   bool
+	}{
+		"it works":                {successor: (*Head).RanksWork},
+		"it has finished":         {successor: func(h *Head) { leave(h, new(Outcome)) }},
+		"it has failed":           {successor: func(h *Head) { leave(h, nil) }, returns: true},
+		"it fails after a while":  {successor: func(h *Head) { time.AfterFunc(10*lease.Period+1, func() { leave(h, nil) }) }, returns: true},
+		"it works, and then ends": {successor: func(h *Head) { h.RanksWork(); pass(2 * lease.Period); leave(h, nil) }, returns: true},
+	} {
+		everywhere(t, name, func(t *testing.T, p Place) {
+			old, _ := suspended(t, candidate(p, "old"))
+			c.successor(become(t, candidate(p, "next").Seize))
+			pass(lease.Period / 7)
+			expect(t, "replaced", old.IsReplaced(), true)
+			leave(old, nil)
+
+			again := old.Return(t.Context(), func() {})
+			expect(t, "returns", again != nil, c.returns)
+			if again != nil {
+				expect(t, "seized", again.HasSeized(), true)
+				leave(again, new(Outcome))
+			}
+		})
+	}
 }

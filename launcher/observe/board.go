@@ -27,6 +27,19 @@ type Job struct {
 	Hosts   []string  `json:"hosts"` // hosts of the ranks, in rank order, without duplicates
 }
 
+// Head is the head for which a standby waits. It is zero until the standby has seen one.
+type Head struct {
+	Job  string `json:"job"`
+	Host string `json:"host"`
+}
+
+func (h Head) String() string {
+	if h.Job == "" {
+		return "a standby that has seen no head yet"
+	}
+	return "a standby of job " + h.Job + ", whose head is " + h.Host
+}
+
 // Image is the size of INPUT according to its header; zero for a batch of images.
 type Image struct {
 	Width    int `json:"width"`
@@ -154,6 +167,7 @@ func (b *Board) Describe(id string, p Image, ops []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.status.State, b.status.ID, b.status.Image, b.status.Ops = Running, id, p, slices.Clone(ops)
+	clear(b.ranks) // of an earlier attempt
 	job := b.status.Job
 	b.publish(Item{Time: time.Now(), Kind: Known, Job: &job, Image: &p})
 }

@@ -24,6 +24,8 @@ type About struct {
 	observe.Job
 	PID     int    `json:"pid"`
 	DataDir string `json:"data_dir"` // of a server; "" for a job
+
+	StandbyOf *observe.Head `json:"standby_of,omitempty"` // nil unless it waits as a standby
 }
 
 // Order asks for hosts to be added or removed.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -14,6 +15,7 @@ import (
 
 	"halorun/hostfiles"
 	"halorun/internal/sleep"
+	"halorun/internal/storage/remote/remotetest"
 	"halorun/job"
 	"halorun/launcher"
 	"halorun/launcher/roster"
@@ -47,6 +49,14 @@ type cluster struct {
 	broken      error  // a law, while the job ran
 	death       string // the kind of fault of which the head has died
 
+	// With several heads:
+	store          *remotetest.Server
+	terms          map[*host]*term
+	leader         *term // has made the latest attempt
+	healsAt        map[*fault]time.Time
+	commits        []os.FileInfo
+	troubledCommit bool // the first head to commit has met a fault afterwards
+
 	failure      error // of the job
 	took         time.Duration
 	report       *job.Report   // nil for a server and an SPMD program
@@ -77,11 +87,11 @@ func newCluster(ctx context.Context, s schedule, dir string, want reference) *cl
 		schedule: s, dir: dir, want: want, fleet: launcher.NewFleet(), began: time.Now(), lastChange: time.Now(),
 		random: rand.New(rand.NewPCG(s.Seed, 1)), moments: make(map[string]bool), lastFault: time.Now(),
 		crashing: make(chan struct{}, 1), synced: readAll(dir), writers: make(map[string]*proc), readable: make(map[uint32][]record),
-		ways: make(map[way]bool),
+		ways: make(map[way]bool), terms: make(map[*host]*term), healsAt: make(map[*fault]time.Time),
 	}
 	c.job, c.endJob = context.WithCancelCause(ctx)
 	c.changed.L = &c.mu
-	for n := range s.Hosts + 1 {
+	for n := range s.Hosts + max(1, len(s.Heads)) {
 		h := &host{number: n, name: fmt.Sprint("h", n), listeners: make(map[netip.AddrPort]*listener)}
 		h.disk = filepath.Join(dir, h.name)
 		c.hosts = append(c.hosts, h)
@@ -138,6 +148,9 @@ func (p *proc) compute() {
 	p.tiles++
 	tile, all := p.tiles, p.want.tiles
 	p.endPause()
+	if p.leader != nil {
+		p.leader.worked = true
+	}
 	p.mu.Unlock()
 	for moment, at := range map[string]int{"first tile": 1, "half": all / 2, "most": all * 4 / 5, "last tile": all} {
 		if tile == at {
@@ -175,6 +188,7 @@ func (c *cluster) cause(f *fault) {
 	c.endPause()
 	c.active, c.happened = append(c.active, f), append(c.happened, f)
 	c.lastFault, c.early = time.Now(), c.early || c.tiles == 0 || c.Starts != nil
+	c.healsAt[f] = time.Now().Add(f.For)
 	heal := c.apply(f)
 	c.mu.Unlock()
 	if heal == nil {
@@ -244,7 +258,11 @@ func (c *cluster) apply(f *fault) (heal func()) {
 		go func() { c.note("added %s: %v", h.name, c.fleet.Add(c.job, c.entry(h.number))) }()
 	case f.Kind == leave && c.Kind != "spmd":
 		go func() { c.note("removed %s: %v", h.name, c.fleet.Remove(c.job, c.entry(h.number))) }()
-	case f.Peers != nil || f.Kind == slow || f.isSlowness():
+	case f.Kind == headKilled, f.Kind == headTerminated:
+		c.strike(f)
+	case f.Kind == headPaused:
+		return c.pause(f)
+	case f.Peers != nil, f.Kind == slow, f.isSlowness(), c.Heads != nil:
 		return func() {}
 	}
 	return nil

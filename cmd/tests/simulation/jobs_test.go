@@ -39,24 +39,25 @@ import (
 
 // kind has the code of the launcher and of the ranks. The results go to the folder out.
 type kind struct {
-	launch func(p *proc, out string) error
-	rank   func(*proc, *client.Rank) error
+	launch  func(p *proc, out string) error
+	rank    func(*proc, *client.Rank) error
+	request func(p *proc, out string) job.Request // of launch; nil for a server and an SPMD program
 }
 
 var kinds = map[string]kind{
-	"halo":      {convert("large.pgm", "a.pgm", "blur:size=9"), imageRank},
-	"stream":    {convert("large.pgm", "a.jpg", "blur:size=5"), imageRank},
-	"entries":   {convert("../photo.jpg", "a.tif", "blur:size=5"), imageRank},
-	"decision":  {convert("large.pgm", "a.png", "blur:size=3", "otsu", "dilate"), imageRank},
-	"rotation":  {convert("large.pgm", "a.tif", "blur:size=3", "rotate:180"), imageRank},
-	"pyramid":   {convert("../narrow.pgm", "a.ome.tif", "blur:size=3"), imageRank},
-	"blocks":    {convert("../narrow.pgm", "a.tif", "blur:size=3"), imageRank},
-	"zarr":      {convert("../narrow.pgm", "a.ome.zarr", "blur:size=3"), imageRank},
-	"decoded":   {convert("../photo.png", "a.jpg", "blur:size=3"), imageRank},
-	"threshold": {convert("large.pgm", "a.pgm", "blur:size=3", "otsu", "dilate"), imageRank},
-	"folder":    {convert("", "", "blur:size=5"), imageRank},
-	"server":    {serve, imageRank},
-	"spmd":      {launchProgram, programRank},
+	"halo":      convert("large.pgm", "a.pgm", "blur:size=9"),
+	"stream":    convert("large.pgm", "a.jpg", "blur:size=5"),
+	"entries":   convert("../photo.jpg", "a.tif", "blur:size=5"),
+	"decision":  convert("large.pgm", "a.png", "blur:size=3", "otsu", "dilate"),
+	"rotation":  convert("large.pgm", "a.tif", "blur:size=3", "rotate:180"),
+	"pyramid":   convert("../narrow.pgm", "a.ome.tif", "blur:size=3"),
+	"blocks":    convert("../narrow.pgm", "a.tif", "blur:size=3"),
+	"zarr":      convert("../narrow.pgm", "a.ome.zarr", "blur:size=3"),
+	"decoded":   convert("../photo.png", "a.jpg", "blur:size=3"),
+	"threshold": convert("large.pgm", "a.pgm", "blur:size=3", "otsu", "dilate"),
+	"folder":    convert("", "", "blur:size=5"),
+	"server":    {launch: serve, rank: imageRank},
+	"spmd":      {launch: launchProgram, rank: programRank},
 }
 
 // root has the folder "in" with the inputs, and a folder for each run. realRoot is root without links.
@@ -134,8 +135,8 @@ func (l logger) Handle(_ context.Context, r slog.Record) error {
 }
 
 // convert returns a job on one image, or without a name on the folder of all.
-func convert(from, to string, ops ...string) func(*proc, string) error {
-	return func(p *proc, out string) error {
+func convert(from, to string, ops ...string) kind {
+	request := func(p *proc, out string) job.Request {
 		r := job.Request{
 			Input: input(from), Output: filepath.Join(out, to), TileRows: 8, Split: 10_000,
 			Checkpoint: job.Checkpoint{Mode: p.Checkpoint, Every: 5 * p.Pace, Root: p.jobsRoot(), Shared: p.SharedDisk, Resume: p.Resume},
@@ -155,12 +156,17 @@ func convert(from, to string, ops ...string) func(*proc, string) error {
 		if from == "" {
 			r.Many = new(job.Many)
 		}
+		return r
+	}
+
+	launch := func(p *proc, out string) error {
 		ctx, cancel := context.WithTimeoutCause(p.job, cmp.Or(p.Timeout, 24*time.Hour), signals.TimedOut{After: p.Timeout})
 		defer cancel()
-		report, err := job.Run(ctx, r)
+		report, err := job.Run(ctx, request(p, out))
 		p.report = report
 		return err
 	}
+	return kind{launch, imageRank, request}
 }
 
 func imageRank(p *proc, self *client.Rank) error {
@@ -169,7 +175,10 @@ func imageRank(p *proc, self *client.Rank) error {
 	if !p.SharedDisk && p.host.number != head {
 		text, checkpoints = []byte(strings.NewReplacer(root, p.host.disk, realRoot, p.host.disk).Replace(string(text))), p.host.disk
 	}
-	var spec member.Spec
+	if p.Heads != nil && p.candidateOn(p.host) == nil {
+		checkpoints = p.host.disk
+	}
+	spec := member.Spec{Transport: p}
 	if err := json.Unmarshal(text, &spec); err != nil {
 		return err
 	}
@@ -181,12 +190,14 @@ func imageRank(p *proc, self *client.Rank) error {
 		options.Dir = filepath.Join(checkpoints, options.Dir)
 	}
 
-	p.mu.Lock()
-	p.writers[fmt.Sprintf("%s-m%d", options.Name, self.Member)] = p
-	p.mu.Unlock()
-	go p.followEpochs(self)
-	spec.Job.Sink = func(c sink.Config) sink.Sink {
-		return &auditor{Sink: sink.New(c), proc: p, output: c, options: *options}
+	if p.Heads == nil { // the auditor knows the epochs of only one head
+		p.mu.Lock()
+		p.writers[fmt.Sprintf("%s-m%d", options.Name, self.Member)] = p
+		p.mu.Unlock()
+		go p.followEpochs(self)
+		spec.Job.Sink = func(c sink.Config) sink.Sink {
+			return &auditor{Sink: sink.New(c), proc: p, output: c, options: *options}
+		}
 	}
 
 	spec.Inject = nil

@@ -202,6 +202,10 @@ func (p *proc) Start(c platform.Child) (*process.Local, error) {
 		if p.isFirst("login", to) || start.Dead {
 			sleep.For(ssh.ctx, start.Login)
 		}
+		if self := p.candidateOn(p.host); self != nil && self.Unfit {
+			fmt.Fprintln(streams[2], "Host key verification failed.")
+			return transport.Broken
+		}
 		if start.Dead || ssh.ctx.Err() != nil || ssh.knock(ssh.ctx, to, true) != nil {
 			fmt.Fprintf(streams[2], "ssh: connect to host %s port 22: Connection refused\n", name)
 			return transport.Broken

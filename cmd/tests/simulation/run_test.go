@@ -116,19 +116,23 @@ type reference struct {
 
 var references = make(map[string]reference) // by kind
 
-// simulate runs a schedule, and checks the laws. It returns the last attempt.
-func simulate(t *testing.T, s schedule) *cluster {
+func referenceFor(t *testing.T, kind string) reference {
 	t.Helper()
-	if references[s.Kind].files == nil {
-		alone := schedule{Kind: s.Kind, Hosts: 1, Slots: 1, Heartbeat: launcher.DefaultHeartbeat}
+	if references[kind].files == nil {
+		alone := schedule{Kind: kind, Hosts: 1, Slots: 1, Heartbeat: launcher.DefaultHeartbeat}
 		c, files, _ := run(t, alone, reference{})
 		if len(files) == 0 {
 			t.Fatalf("one rank has no result:\n%s", strings.Join(c.timeline, "\n"))
 		}
-		references[s.Kind] = reference{files, c.tiles}
+		references[kind] = reference{files, c.tiles}
 	}
+	return references[kind]
+}
 
-	c, _, broken := run(t, s, references[s.Kind])
+// simulate runs a schedule, and checks the laws. It returns the last attempt.
+func simulate(t *testing.T, s schedule) *cluster {
+	t.Helper()
+	c, _, broken := run(t, s, referenceFor(t, s.Kind))
 	if broken == nil {
 		broken = c.checkSlowHost(t)
 	}
@@ -144,6 +148,23 @@ func simulate(t *testing.T, s schedule) *cluster {
 
 // run runs the attempts of a schedule. It returns the last one, the job's files, and the law that is broken, if any.
 func run(t *testing.T, s schedule, want reference) (c *cluster, files results, broken error) {
+	broken = inBubble(t, s, func(t *testing.T, dir string) (broken error) {
+		for next := &s; next != nil && broken == nil; next = next.Then {
+			before := c
+			c = newCluster(t.Context(), *next, dir, want)
+			if before != nil {
+				c.timeline = append(before.timeline, "NEXT ATTEMPT")
+			}
+			files, broken = c.runAttempt(t)
+			c.noteWays(before)
+		}
+		return broken
+	})
+	return c, files, broken
+}
+
+// inBubble calls f on synctest's clock, with a folder for the disks of all hosts.
+func inBubble(t *testing.T, s schedule, f func(t *testing.T, dir string) error) (broken error) {
 	dir, err := os.MkdirTemp(root, "run")
 	if err != nil {
 		t.Fatal(err)
@@ -162,18 +183,8 @@ func run(t *testing.T, s schedule, want reference) (c *cluster, files results, b
 		}
 	}()
 
-	synctest.Test(t, func(t *testing.T) {
-		for next := &s; next != nil && broken == nil; next = next.Then {
-			before := c
-			c = newCluster(t.Context(), *next, dir, want)
-			if before != nil {
-				c.timeline = append(before.timeline, "NEXT ATTEMPT")
-			}
-			files, broken = c.runAttempt(t)
-			c.noteWays(before)
-		}
-	})
-	return c, files, broken
+	synctest.Test(t, func(t *testing.T) { broken = f(t, dir) })
+	return broken
 }
 
 // runAttempt returns when all processes have ended, and all hosts are up.

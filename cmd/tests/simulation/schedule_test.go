@@ -41,6 +41,8 @@ type schedule struct {
 	Starts map[int]start `json:",omitempty"` // by host
 	Faults []fault
 
+	Heads []candidate `json:",omitempty"` // with --standby; see heads_test.go
+
 	Resume bool      `json:",omitempty"` // --resume
 	Then   *schedule `json:",omitempty"` // the next attempt, on the same disks
 }

@@ -32,6 +32,13 @@ func (s *Store) Wait(job context.Context, allow func(context.Context) error, man
 	s.client.Wait(web.Waiter{Job: job, Judge: s.judge, Resume: s.resume, Allow: allow})
 }
 
+// StopWaiting undoes Wait, for the next attempt at a job. s may be nil.
+func (s *Store) StopWaiting() {
+	if s != nil {
+		s.client.StopWaiting()
+	}
+}
+
 // judge reports whether a failing request should wait for the store, which the launcher decides. It
 // returns storage.ErrCutOff if this host fails where the head succeeds.
 func (s *Store) judge(ctx context.Context, t web.Trouble) (bool, error) {

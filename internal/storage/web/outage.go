@@ -37,6 +37,9 @@ type Waiter struct {
 // Wait makes later requests wait for stores, for up to Patience.Outage each.
 func (c *Client) Wait(w Waiter) { c.waiter.Store(&w) }
 
+// StopWaiting undoes Wait.
+func (c *Client) StopWaiting() { c.waiter.Store(nil) }
+
 // Waits reports whether requests wait for stores now.
 func (c *Client) Waits() bool {
 	w := c.waiter.Load()

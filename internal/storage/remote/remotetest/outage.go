@@ -38,7 +38,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // reach stands for the request of a call, which fails or waits while the Server is down.
 func (v service) reach(ctx context.Context, name string, write bool) error {
-	if v.client == nil || locked(v.s, func() webtest.Fault { return v.s.faults[""] }) == webtest.None {
+	isUp := locked(v.s, func() webtest.Fault { return v.s.faults[""] }) == webtest.None
+	if v.client == nil || (isUp && !v.alwaysAsks) {
 		return nil
 	}
 	r := &web.Request{Method: http.MethodGet, Name: name, Sign: func(context.Context, bool) (string, http.Header, error) {

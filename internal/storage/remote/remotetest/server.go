@@ -21,6 +21,7 @@ import (
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
+	"halorun/internal/storage/web"
 	"halorun/internal/storage/web/webtest"
 )
 
@@ -112,9 +113,19 @@ func (s *Server) Wrap(wrap func(http.Handler) http.Handler) {
 // Launcher returns the Store of a new launcher, which repeats requests quickly. All addresses lead to s.
 func (s *Server) Launcher() *remote.Store {
 	client := webtest.Client()
-	store := remote.New(client, func(context.Context, string) (remote.Service, error) { return service{s, client}, nil })
+	store := remote.New(client, func(context.Context, string) (remote.Service, error) { return service{s: s, client: client}, nil })
 	store.Grace, store.Client().Transport = 0, s.transport
 	return store
+}
+
+// LauncherOn returns the Store of a new launcher with the usual patience. All its requests and calls pass a transport,
+// which leads to s.
+func (s *Server) LauncherOn(transport http.RoundTripper) *remote.Store {
+	client := web.New()
+	client.Transport = transport
+	return remote.New(client, func(context.Context, string) (remote.Service, error) {
+		return service{s: s, client: client, alwaysAsks: true}, nil
+	})
 }
 
 // Rank returns the Store of a new rank.

@@ -25,6 +25,8 @@ func (s *Server) Service() remote.Service { return service{s: s} }
 type service struct {
 	s      *Server
 	client *web.Client // nil if the calls work during an outage
+	// alwaysAsks sends a request for each call, also if the Server is up.
+	alwaysAsks bool
 }
 
 // do calls f with the Server locked, unless the real service would refuse the call.

@@ -1,0 +1,181 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+
+	"halorun/internal/sleep"
+	"halorun/internal/storage"
+	"halorun/internal/storage/lease"
+	"halorun/internal/storage/web"
+	"halorun/launcher/control"
+	"halorun/launcher/jobs"
+	"halorun/launcher/observe"
+	"halorun/launcher/observe/messages"
+	"halorun/launcher/roster"
+	"halorun/ranks"
+)
+
+// Election runs a job whose head other machines may replace. Package jobs has its laws.
+type Election struct {
+	Request *Request // each attempt finds its Head in it
+	// Attempt calls Run, with a new Fleet each time.
+	Attempt func(context.Context) (*Report, error)
+	// StandBy is called when the wait of a standby begins.
+	StandBy func() (sees func(job, host string), done func())
+	Grows   bool // the job uses the machines of a provider
+}
+
+// Run makes attempts at the job while this process is its head. A standby may instead get the outcome from another head.
+func (e Election) Run(ctx context.Context) (*jobs.Outcome, error) {
+	o := e.Request
+	tenure, lost, stop := e.newTenure(ctx)
+	defer stop()
+	head, outcome, err := e.elect(tenure, e.candidate(ctx, lost))
+	if outcome != nil || err != nil {
+		return outcome, err
+	}
+
+	for {
+		o.Checkpoint.Head = head
+		if head.Succeeds() {
+			o.Launch.SkipUnreachable = true // the former head may be among the hosts
+		}
+		report, err := e.Attempt(tenure)
+		if head == nil {
+			return nil, err
+		}
+
+		again := head.End(e.ending(report, err))
+		o.Store.Remote.StopWaiting()
+		if again {
+			o.Log.Warn(messages.OneLine("cannot take over yet; trying again: " + Message(err).In(o.Wording)))
+			sleep.For(tenure, lease.Period) // if tenure has ended, so does the next attempt
+		} else {
+			tenure, lost, stop = e.newTenure(ctx)
+			defer stop()
+			if head = head.Return(tenure, lost); head == nil {
+				return nil, err
+			}
+			o.Log.Info("the process that took over has not finished the job; continuing here")
+		}
+		o.ID, o.Checkpoint.Resume = NewID(), true
+	}
+}
+
+// RunAlone makes one attempt at a job that has no standbys. If the job turns out to need a record, and other machines
+// may find that, it takes the lease.
+func (e Election) RunAlone(ctx context.Context, isShared func() bool) error {
+	tenure, lost, stop := e.newTenure(ctx)
+	defer stop()
+	var head *jobs.Head
+	e.Request.Checkpoint.Lead = func() *jobs.Head {
+		if head == nil && isShared() {
+			head, _ = e.candidate(tenure, lost).Lead(tenure) // the job's record meets the error, too
+		}
+		return head
+	}
+
+	report, err := e.Attempt(tenure)
+	if head != nil {
+		head.End(e.ending(report, err))
+	}
+	return err
+}
+
+// newTenure returns a context that ends when the head's lease is lost.
+func (e Election) newTenure(ctx context.Context) (_ context.Context, lost, stop func()) {
+	ctx, end := context.WithCancelCause(ctx)
+	lost = func() { end(&TakenOver{"job " + e.Request.Board.Snapshot().ID}) }
+	return ctx, lost, func() { end(nil) }
+}
+
+// candidate returns this process as a rival of all that run the same command.
+func (e Election) candidate(ctx context.Context, lost func()) jobs.Candidate {
+	o := e.Request
+	return jobs.Candidate{
+		Place: o.place(), Key: HeadKey(ctx, o), Lost: lost, Run: o.ID, Job: cmp.Or(o.Checkpoint.ID, o.ID),
+		Grows: e.Grows, Silence: o.Launch.Heartbeat,
+	}
+}
+
+// elect returns nothing for a job that has to run without the lease.
+func (e Election) elect(ctx context.Context, self jobs.Candidate) (*jobs.Head, *jobs.Outcome, error) {
+	o := e.Request
+	if !o.Checkpoint.Standby {
+		head, err := self.Lead(ctx)
+		if isA[*jobs.RunningError](err) && o.Checkpoint.Resume {
+			return nil, nil, &OptionError{Err: err}
+		}
+		return head, nil, nil // the job's record meets other errors, too
+	}
+
+	sees, done := e.StandBy()
+	defer done()
+	head, outcome, err := self.StandBy(ctx, jobs.Watcher{Head: sees, Trouble: func(err error) {
+		o.Log.Warn(messages.OneLine("this standby cannot take over while the checkpoints fail; trying again: " + err.Error()))
+	}})
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", o.Words("option checkpoint-dir"), err)
+	}
+	if head.Succeeds() {
+		o.Log.Info("the head is gone; taking over")
+	}
+	return head, outcome, nil
+}
+
+func (e Election) ending(report *Report, err error) jobs.Ending {
+	if !HandsOver(err) {
+		return jobs.Ending{Outcome: outcomeOf(report, err)}
+	}
+	end := jobs.Ending{Replaced: isA[*TakenOver](err)}
+	// Another store that does not answer at all may be out of reach only for this machine.
+	if failed, ok := errors.AsType[*web.Error](err); ok {
+		end.StoreFailed = failed.Status != 0 || storage.Origin(failed.Name) == storage.Origin(e.Request.Checkpoint.Root)
+	}
+	return end
+}
+
+// HandsOver reports whether an error may concern only this machine, so that a standby should try.
+func HandsOver(err error) bool {
+	status := Status(err)
+	failed, ofRank := errors.AsType[*roster.RankFailed](err)
+	switch {
+	case status > control.StatusSignal:
+		signal := syscall.Signal(status - control.StatusSignal)
+		return signal == syscall.SIGTERM || signal == syscall.SIGHUP
+	case err == nil, status == control.StatusTimeout, isA[*ImagesFailed](err), errors.Is(err, ranks.ErrInputChanged):
+		return false
+	case ofRank && status != StatusStart:
+		return !failed.UserCode && !failed.Spoiled
+	}
+	return true
+}
+
+func outcomeOf(report *Report, err error) *jobs.Outcome {
+	outcome := &jobs.Outcome{Job: report.Job, Status: Status(err), State: stateOf(err)}
+	outcome.Host, _ = os.Hostname()
+	if err != nil {
+		line, _, _ := strings.Cut(err.Error(), "\n") // a traceback may follow
+		outcome.Error = fmt.Sprintf("%.2000s", line)
+	}
+	return outcome
+}
+
+// stateOf returns the state of a job that has ended with err.
+func stateOf(err error) string {
+	if own, ok := errors.AsType[interface {
+		error
+		State() string
+	}](err); ok {
+		return own.State()
+	} else if err != nil {
+		return observe.Failed
+	}
+	return observe.Done
+}

@@ -7,7 +7,6 @@ import (
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/platform"
-	rastersource "halorun/internal/raster/source"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/ranks/group"
@@ -20,7 +19,6 @@ const (
 	streamCost   = 2.5      // of a byte from the only decoder
 	encodingCost = 4        // of a byte
 	sendingCost  = 1        // of a byte
-	markersCost  = 2.5      // of a byte that the head searches for restart markers, and reads again
 	signingCost  = 60e3     // of a file
 )
 
@@ -58,17 +56,12 @@ func servingWeights(p *recipe.Image, readers []bool, head, threads int, inputByt
 	if p.Packed {
 		in *= float64(inputBytes) / (float64(p.Pixels()) * float64(p.Input.PixelBytes()))
 	}
-	serving := sendingCost * (in + out)
-	if p.Search == rastersource.ByMarkers {
-		serving += markersCost * in
-	}
-
 	weights := slices.Repeat([]float64{1}, len(readers))
 	weights[head] = max(0.5, 1-watching*float64(len(readers)-1)/float64(threads))
 	weights[head] = max(0.25, weights[head]-signing*float64(len(readers))/work)
 	for _, reads := range readers {
 		if !reads {
-			weights[head] = max(0.25, weights[head]-serving/work)
+			weights[head] = max(0.25, weights[head]-sendingCost*(in+out)/work)
 		}
 	}
 	return weights

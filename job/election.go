@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"syscall"
+	"time"
 
 	"halorun/internal/sleep"
 	"halorun/internal/storage"
@@ -51,21 +53,36 @@ func (e Election) Run(ctx context.Context) (*jobs.Outcome, error) {
 			return nil, err
 		}
 
-		again := head.End(e.ending(report, err))
+		again := head.End(Ending(o, report.Job, err))
 		o.Store.Remote.StopWaiting()
-		if again {
+		switch {
+		case again:
 			o.Log.Warn(messages.OneLine("cannot take over yet; trying again: " + Message(err).In(o.Wording)))
 			sleep.For(tenure, lease.Period) // if tenure has ended, so does the next attempt
-		} else {
+		case head.IsDeposed():
 			tenure, lost, stop = e.newTenure(ctx)
 			defer stop()
-			if head = head.Return(tenure, lost); head == nil {
+			if head = e.awaitSuccessor(tenure, head, lost); head == nil {
 				return nil, err
 			}
-			o.Log.Info("the process that took over has not finished the job; continuing here")
+		default:
+			return nil, err
 		}
 		o.ID, o.Checkpoint.Resume = NewID(), true
 	}
+}
+
+// awaitSuccessor returns the new Head of a deposed one whose successor fails, or nil.
+func (e Election) awaitSuccessor(ctx context.Context, deposed *jobs.Head, lost func()) *jobs.Head {
+	const quiet = 10 * time.Second // a working successor shows that sooner
+	log := e.Request.Log
+	defer time.AfterFunc(quiet, func() { log.Info("another process has taken over; waiting to see whether its ranks start") }).Stop()
+
+	head := deposed.Return(ctx, lost)
+	if head != nil {
+		log.Info("the process that took over has not finished the job; continuing here")
+	}
+	return head
 }
 
 // RunAlone makes one attempt at a job that has no standbys. If the job turns out to need a record, and other machines
@@ -83,7 +100,7 @@ func (e Election) RunAlone(ctx context.Context, isShared func() bool) error {
 
 	report, err := e.Attempt(tenure)
 	if head != nil {
-		head.End(e.ending(report, err))
+		head.End(Ending(e.Request, report.Job, err))
 	}
 	return err
 }
@@ -129,20 +146,21 @@ func (e Election) elect(ctx context.Context, self jobs.Candidate) (*jobs.Head, *
 	return head, outcome, nil
 }
 
-func (e Election) ending(report *Report, err error) jobs.Ending {
-	if !HandsOver(err) {
-		return jobs.Ending{Outcome: outcomeOf(report, err)}
+// Ending says what the error of an attempt means for other heads.
+func Ending(o *Request, job string, err error) jobs.Ending {
+	if !handsOver(err) {
+		return jobs.Ending{Outcome: outcomeOf(job, err)}
 	}
 	end := jobs.Ending{Replaced: isA[*TakenOver](err)}
 	// Another store that does not answer at all may be out of reach only for this machine.
 	if failed, ok := errors.AsType[*web.Error](err); ok {
-		end.StoreFailed = failed.Status != 0 || storage.Origin(failed.Name) == storage.Origin(e.Request.Checkpoint.Root)
+		end.StoreFailed = failed.Status != 0 || storage.Origin(failed.Name) == storage.Origin(o.Checkpoint.Root)
 	}
 	return end
 }
 
-// HandsOver reports whether an error may concern only this machine, so that a standby should try.
-func HandsOver(err error) bool {
+// handsOver reports whether an error may concern only this machine, so that a standby should try.
+func handsOver(err error) bool {
 	status := Status(err)
 	failed, ofRank := errors.AsType[*roster.RankFailed](err)
 	switch {
@@ -151,14 +169,12 @@ func HandsOver(err error) bool {
 		return signal == syscall.SIGTERM || signal == syscall.SIGHUP
 	case err == nil, status == control.StatusTimeout, isA[*ImagesFailed](err), errors.Is(err, ranks.ErrInputChanged):
 		return false
-	case ofRank && status != StatusStart:
-		return !failed.UserCode && !failed.Spoiled
 	}
-	return true
+	return !ofRank || !failed.Spoiled
 }
 
-func outcomeOf(report *Report, err error) *jobs.Outcome {
-	outcome := &jobs.Outcome{Job: report.Job, Status: Status(err), State: stateOf(err)}
+func outcomeOf(job string, err error) *jobs.Outcome {
+	outcome := &jobs.Outcome{Job: job, Status: Status(err), State: stateOf(err)}
 	outcome.Host, _ = os.Hostname()
 	if err != nil {
 		line, _, _ := strings.Cut(err.Error(), "\n") // a traceback may follow
@@ -178,4 +194,20 @@ func stateOf(err error) string {
 		return observe.Failed
 	}
 	return observe.Done
+}
+
+type progressFunc = func(rank int, member uint32, host string, result []byte)
+
+// notingWork tells a head when its ranks work: they have finished something, or have outlived the errors of their
+// first plan. A rank that still loads the user's code has no epoch.
+func notingWork(head *jobs.Head, progress progressFunc) progressFunc {
+	const startTime = 3 * time.Second
+	planned := sync.OnceValue(time.Now)
+	return func(rank int, member uint32, host string, result []byte) {
+		hasPlan := (&observe.Rank{Result: result}).Part().Epoch > 0
+		if hasWorked(result) || (hasPlan && time.Since(planned()) > startTime) {
+			head.RanksWork()
+		}
+		progress(rank, member, host, result)
+	}
 }

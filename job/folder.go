@@ -64,6 +64,9 @@ func (f *folderJob) compute(ctx context.Context) error {
 		_, failed := f.listFailed(ctx, err)
 		return failed
 	}
+	if len(f.tally.failures) > 0 && f.queue.needsRanks && f.record != nil { // the images may not be to blame
+		return checkDraft(ctx, f.Output, f.temp)
+	}
 	return nil
 }
 
@@ -93,9 +96,6 @@ func (f *folderJob) commit(ctx context.Context) error {
 
 // end implements prepared.
 func (f *folderJob) end(ctx context.Context, err error) error {
-	if f.record != nil && f.dispatcher != nil {
-		err = explainLostDraft(ctx, f.Output, f.temp, err)
-	}
 	f.close(ctx, err)
 	return err
 }

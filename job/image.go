@@ -262,8 +262,8 @@ func (j *imageJob) end(ctx context.Context, err error) error {
 	}
 	if err = j.out.failure(err); err == nil {
 		j.logFindings()
-	} else if target, _ := j.out.target.(*ownedTarget); j.record != nil && target != nil && !target.committed {
-		err = explainLostDraft(ctx, j.Output, j.out.Path, err)
+	} else if target, _ := j.out.target.(*ownedTarget); Status(err) == StatusFailed && j.record != nil && target != nil && !target.committed {
+		err = cmp.Or(checkDraft(ctx, j.Output, j.out.Path), err)
 	}
 	if j.img.Stack != nil && (j.planes != nil || j.ImagesLog == "") {
 		err = cmp.Or(err, j.reportPlanes(j.img.Stack, j.planes, err), j.planes.close())

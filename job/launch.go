@@ -37,11 +37,8 @@ func (r *run) launch(ctx context.Context, spec member.Spec, c launcher.Config) (
 	c.Threads, c.Job, c.Suspend = r.Threads, r.report.Job, r.Suspend
 	c.OutageWait = launcher.OutageWait
 	c.KeepSlots = r.code != nil // user code chooses its GPU by its slot
-	if progress := c.Progress; progress != nil {
-		c.Progress = func(rank int, member uint32, host string, result []byte) {
-			r.owner.head.RanksWork()
-			progress(rank, member, host, result)
-		}
+	if r.owner.head != nil && c.Progress != nil {
+		c.Progress = notingWork(r.owner.head, c.Progress)
 	}
 	if spec.Addresses {
 		c.Answer = r.owner.answer

@@ -64,18 +64,15 @@ func (rec *jobRecord) warnOrphans() {
 	})
 }
 
-// explainLostDraft replaces the error of a job whose draft on a disk is gone. Another machine cannot tell the draft
-// of a suspended job from an orphan.
-func explainLostDraft(ctx context.Context, output, draft string, err error) error {
-	if Status(err) != StatusFailed && !isA[*ImagesFailed](err) {
-		return err
-	}
+// checkDraft explains the failure of a job whose draft on a disk is gone, and otherwise returns nil. Another machine
+// cannot tell the draft of a suspended job from an orphan.
+func checkDraft(ctx context.Context, output, draft string) error {
 	if draft == "" || storage.IsAddress(draft) || ctx.Err() != nil {
-		return err
+		return nil
 	}
 	if _, missing := files.Lstat(draft); !errors.Is(missing, fs.ErrNotExist) {
-		return err
+		return nil
 	}
-	return notice.Errorf("another process has removed the unfinished %s; the same job with option resume does that "+
-		"when it finishes on another machine; check %[1]s, or run this job again", output)
+	return notice.Errorf("another process has removed the unfinished %s, as the same job with option resume does "+
+		"when it finishes on another machine; check whether %[1]s is complete", output)
 }

@@ -56,7 +56,9 @@ func (j *imageJob) openOutput(ctx context.Context) (*output, error) {
 		}
 	}
 
-	if o.Private { // such a draft may ask the store only at the end
+	// A draft may ask the store only at the end. By then, the former head of a successor has given up.
+	isUpload := o.Folder == nil && j.Store.IsRemote(j.Output)
+	if o.Private || (isUpload && j.Checkpoint.Head.Succeeds()) {
 		if err := j.Store.CheckWrite(ctx, j.Output, nil); err != nil {
 			return nil, cmp.Or(context.Cause(ctx), outputError(j.Output, err))
 		}

@@ -53,7 +53,7 @@ func (r *run) run(ctx context.Context) (err error) {
 	}
 	err = job.commit(ctx)
 	if err == nil || isA[*ImagesFailed](err) {
-		r.owner.head.Tell(ctx, outcomeOf(r.report, err))
+		r.owner.head.Tell(ctx, outcomeOf(r.report.Job, err))
 	}
 	return err
 }

@@ -69,8 +69,9 @@ func parseGrow(c *cli.Context, o *runOptions) (fleetStarter, error) {
 			return nil, startError{fmt.Errorf("--grow: %w", err)}
 		}
 		return func() {
-			if head != nil && job.HandsOver(owner.failure) && head.HasStandby() {
-				head.End(jobs.Ending{Replaced: isA[*job.TakenOver](owner.failure)}) // now, so that the successor keeps the machines
+			end := job.Ending(&o.Request, "", owner.failure)
+			if head != nil && end.Outcome == nil && !end.StoreFailed && head.HasStandby() {
+				head.End(end) // now, so that the successor keeps the machines
 			}
 			stop()
 		}, nil

@@ -128,7 +128,7 @@ func stopJobs(ctx context.Context, ids []string, stderr io.Writer) error {
 	for _, id := range ids {
 		p, err := orders.Find(ctx, id)
 		if err != nil {
-			return usage("job %q: %w; run this on the job's head, where 'halorun jobs' lists the IDs", id, err)
+			return usage("job %q: %w; run this on the job's head%s, where 'halorun jobs' lists the IDs", id, err, headOf(ctx, id))
 		}
 		all = append(all, p)
 	}
@@ -142,4 +142,14 @@ func stopJobs(ctx context.Context, ids []string, stderr io.Writer) error {
 		}
 	}
 	return nil
+}
+
+// headOf names the head of a job in brackets, if this machine has a standby for that job.
+func headOf(ctx context.Context, job string) string {
+	for _, p := range orders.Running(ctx) {
+		if p.StandbyOf != nil && p.StandbyOf.Job == job {
+			return " (" + p.StandbyOf.Host + "; this machine has only a standby)"
+		}
+	}
+	return ""
 }

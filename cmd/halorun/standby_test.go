@@ -67,7 +67,7 @@ func TestStandbyNamesItsHead(t *testing.T) {
 	onSecond := func(args ...string) string {
 		cmd := harness.Command(t, args...)
 		cmd.Env, cmd.Stderr = second.Env, nil
-		said, _ := cmd.CombinedOutput() // the text shows a failure
+		said, _ := cmd.CombinedOutput()                        // the text shows a failure
 		return strings.Join(strings.Fields(string(said)), " ") // tables wrap their lines
 	}
 	var listed string
@@ -80,6 +80,9 @@ func TestStandbyNamesItsHead(t *testing.T) {
 	cells := strings.Fields(row)
 	if cells[4] != "standby" || !strings.Contains(row, host) {
 		t.Errorf("the list is %s", listed)
+	}
+	if said := onSecond("jobs", "--stop", job); !strings.Contains(said, "standby") || !strings.Contains(said, host) {
+		t.Errorf("--stop with the job's ID says %q", said)
 	}
 	if said := onSecond("jobs", "--stop", cells[0]); !strings.Contains(said, "standby of job "+job) || !strings.Contains(said, host) {
 		t.Errorf("--stop says %q", said)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"halorun/internal/storage/lease"
+	"halorun/internal/storage/web"
 )
 
 // The processes that run one command choose their head by the lease ROOT/.halorun.head.KEY. Unlike the job's
@@ -21,7 +22,8 @@ import (
 //   - While a standby waits, the lease is never without a live holder for much longer than Candidate.Silence.
 //   - A head that ends the job tells all waiting standbys before it removes checkpoints or the lease.
 //   - A fault of one machine tells them nothing, so the job fails only when each of them has tried.
-//   - A deposed head gives up only for a successor whose ranks work.
+//   - A deposed head gives up only for a successor whose ranks work, or if nobody has taken its place: the job
+//     has then ended or was removed, or the disk of the lease hangs.
 //   - Only the loss of the lease ends a job. A full disk does not, and a hanging one only if a standby waits.
 
 // election decides what one process does. It has neither a clock nor I/O; Head and waiter carry out its actions.
@@ -79,7 +81,7 @@ func lookPause() time.Duration { return lease.Period / 2 }
 type looked struct {
 	version string // "" if there is no lease
 	isFree  bool   // its holder has certainly stopped
-	isOwn   bool   // from before this process was deposed, so no successor has it
+	isOwn   bool   // it still describes this process; a successor replaces that only with its second write
 	holder  Candidate
 }
 
@@ -91,8 +93,9 @@ func (l looked) apply(e *election) []action {
 		e.quiet += lookPause()
 	}
 
-	successorWorks := isRenewed && !l.isFree && !l.holder.Starting
-	if e.state == deposed && (l.version == "" || l.isOwn || successorWorks) {
+	successorWorks := isRenewed && !l.isFree && !l.isOwn && !l.holder.Starting
+	hasNoSuccessor := l.version == "" || (l.isOwn && l.isFree)
+	if e.state == deposed && (hasNoSuccessor || successorWorks) {
 		e.state = gone
 		return nil
 	}
@@ -148,9 +151,6 @@ func (lost) apply(e *election) []action {
 	return []action{stopAttempt}
 }
 
-// storeWait is how long a successor tries to begin while a store fails. Its predecessor would have waited as long.
-const storeWait = 15 * time.Minute
-
 // ended is the end of an attempt at the job.
 type ended struct {
 	Ending
@@ -170,8 +170,8 @@ func (end ended) apply(e *election) []action {
 		return []action{releaseLease} // in case nobody has taken it
 	case end.Outcome != nil:
 		return []action{tellStandbys, removeLease}
-	case end.StoreFailed && before == starting && e.origin != first && end.held < storeWait:
-		e.state = starting
+	case end.StoreFailed && before == starting && e.origin != first && end.held < web.LongestOutage:
+		e.state = starting // its predecessor would have waited as long
 		return []action{attemptAgain}
 	case e.origin == seized && !end.Over:
 		return []action{releaseLease}

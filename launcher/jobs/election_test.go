@@ -3,6 +3,8 @@ package jobs
 import (
 	"testing"
 	"time"
+
+	"halorun/internal/storage/web"
 )
 
 func TestElection(t *testing.T) {
@@ -36,7 +38,7 @@ func TestElection(t *testing.T) {
 		"a head leaves only once":     {election{}, []event{won{first}, failed, succeeded}, nil, gone},
 
 		"a successor outlasts a store":   {election{}, []event{won{handed}, storeFailed}, []action{attemptAgain}, starting},
-		"but not a long outage":          {election{}, []event{won{handed}, ended{storeFailed.Ending, storeWait}}, []action{removeLease}, gone},
+		"but not a long outage":          {election{}, []event{won{handed}, ended{storeFailed.Ending, web.LongestOutage}}, []action{removeLease}, gone},
 		"nor after its ranks have begun": {election{}, []event{won{handed}, ranksWork{}, storeFailed}, []action{removeLease}, gone},
 		"the first head fails quickly":   {election{}, []event{won{first}, storeFailed}, []action{removeLease}, gone},
 
@@ -53,6 +55,7 @@ func TestElection(t *testing.T) {
 		"a successor starts":        {patient, []event{won{first}, replaced, lookAt("1", true), lookAt("2", true)}, nil, deposed},
 		"a successor may have died": {patient, []event{won{first}, replaced, lookAt("1", false), lookAt("1", false)}, nil, deposed},
 		"a successor works":         {patient, []event{won{first}, replaced, lookAt("1", false), lookAt("2", false)}, nil, gone},
+		"a successor has just won":  {patient, []event{won{first}, replaced, looked{version: "1", isOwn: true}, looked{version: "2", isOwn: true}}, nil, deposed},
 		"a successor has finished":  {patient, []event{won{first}, replaced, looked{}}, nil, gone},
 		"the job was removed":       {patient, []event{won{first}, replaced, looked{version: "1", isFree: true, isOwn: true}}, nil, gone},
 	} {

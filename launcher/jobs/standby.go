@@ -69,19 +69,28 @@ func (c Candidate) StandBy(ctx context.Context, watcher Watcher) (*Head, *Outcom
 	}
 }
 
-// Return follows End. It returns a new Head if this one was deposed, and no successor has made its ranks work.
-// Otherwise it returns nil. lost replaces Candidate.Lost.
+// IsDeposed reports, after End, whether this head has lost the job to a successor that may still fail.
+func (h *Head) IsDeposed() bool { return h.current().state == deposed }
+
+// Return waits while this head IsDeposed. It returns a new Head, or nil if the job is another head's or has ended.
+// lost replaces Candidate.Lost.
 func (h *Head) Return(ctx context.Context, lost func()) *Head {
 	w := &waiter{Candidate: h.Candidate, election: h.current(), Watcher: Watcher{Head: func(string, string) {}}}
 	w.Lost = lost
-	limit := time.Duration(math.MaxInt64)
+	limit, patience := time.Duration(math.MaxInt64), web.LongestOutage
 	if h.isOnDisk() { // it may hang, which may be why this head has given up
-		limit = headTime
+		limit, patience = headTime, 0
 	}
-	for w.election.state == deposed {
+
+	for answered := time.Now(); w.election.state == deposed; {
 		next, err := within(ctx, limit, w.look)
-		if !errors.Is(err, ErrRuns) || !sleep.For(ctx, lookPause()) {
+		if errors.Is(err, ErrRuns) {
+			answered = time.Now()
+		} else if err == nil || errors.Is(err, lease.ErrDamaged) || time.Since(answered) >= patience {
 			return next
+		}
+		if !sleep.For(ctx, lookPause()) {
+			break
 		}
 	}
 	return nil
@@ -193,7 +202,7 @@ func (h *Head) Tell(ctx context.Context, outcome *Outcome) {
 	if h == nil {
 		return
 	}
-	limit := storeWait
+	limit := web.LongestOutage
 	if h.isOnDisk() {
 		limit = hurriedTime
 	}

@@ -125,7 +125,7 @@ func (u *holdup) patience(ranks []*seat, now time.Time) time.Duration {
 }
 
 // lagsAlone reports whether a member is too slow to answer in time. Two examinations would take such a
-// host half a minute. A host that was merely silent for longer than its heartbeat would be lost by now.
+// host half a minute. A silent host first gets its heartbeat timeout, without the extension for an overloaded machine.
 func (y yardstick) lagsAlone(m *member, heartbeat time.Duration) bool {
 	l := &m.load
 	isOverdue := !l.Asked.IsZero() && l.unanswered > max(heartbeat, longestSample)+lateAnswer

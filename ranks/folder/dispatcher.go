@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"halorun/internal/backlog"
+	"halorun/internal/sleep"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/sink"
 )
@@ -32,7 +33,7 @@ type Dispatcher struct {
 	mark     mark
 	beginErr error
 
-	mu         sync.Mutex
+	mu         sleep.Mutex
 	lastN      int
 	queue      queue
 	sizeTotals sizeTotals

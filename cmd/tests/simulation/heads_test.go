@@ -69,6 +69,9 @@ func drawHeads(seed uint64) schedule {
 			At:    between(r, time.Millisecond, 3*s.Pace), For: between(r, 2*time.Second, 20*time.Second),
 			Hosts: []int{s.hostOf(oneOf(r, 0, 0, r.IntN(len(s.Heads))))},
 		}
+		if f.Kind == storeRefuses && r.IntN(8) == 0 {
+			f.For = 2 * time.Minute // longer than the attempts of a request
+		}
 		f.OneWay = r.IntN(2) == 0
 		s.Faults = append(s.Faults, f)
 	}

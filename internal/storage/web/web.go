@@ -57,6 +57,9 @@ const (
 	strangerStalls   = 2
 )
 
+// LongestOutage is how long a job waits for a store.
+const LongestOutage = 15 * time.Minute
+
 // quietTime is how long the pauses and stalls of a request may last before the user hears of them.
 const quietTime = 5 * time.Second
 
@@ -65,7 +68,7 @@ func New() *Client {
 	return &Client{
 		Patience: Patience{
 			Attempts: 12, FirstPause: 50 * time.Millisecond, LastPause: 10 * time.Second,
-			RetryAfter: time.Minute, Stall: 10 * time.Second, Total: 2 * time.Minute, Outage: 15 * time.Minute,
+			RetryAfter: time.Minute, Stall: 10 * time.Second, Total: 2 * time.Minute, Outage: LongestOutage,
 		},
 		network: sync.OnceValue(newNetwork),
 	}

@@ -35,8 +35,9 @@ type load struct {
 	linksBefore map[*member]comm.Peer
 
 	waited  time.Duration // for disks and links, in all
-	starved time.Duration // in waits that moved few bytes; it shrinks again otherwise
-	longest time.Duration // the largest value of starved; it shrinks slowly
+	stuck   time.Duration // in waits that moved few bytes; it shrinks again otherwise
+	starved time.Duration // the same, but work shrinks it faster
+	longest time.Duration // the largest value of stuck; it shrinks slowly
 	speeds  []float64     // of the two latest examinations, the latest first
 }
 
@@ -73,7 +74,8 @@ func (l *load) take(a *control.Activity, ours comm.Stats, e *epoch, now time.Tim
 func (l *load) awaitLink() { l.Awaits = cmp.Or(l.Awaits, "its link") }
 
 // blameLinks finds the links that have bytes under way. Of each it blames the end that has more such
-// links, or else the later answer. A link on which nothing arrives is silent, and has its own timeout.
+// links, or else the far later answer, or else the first host. A link on which nothing arrives is silent, and
+// has its own timeout.
 func blameLinks(members []*member, head *host) {
 	var jammed [][2]*member
 	count := make(map[*host]int)
@@ -92,9 +94,17 @@ func blameLinks(members []*member, head *host) {
 	count[head] = 0
 	for _, ends := range jammed {
 		slices.MaxFunc(ends[:], func(a, b *member) int {
-			return cmp.Or(count[a.host]-count[b.host], cmp.Compare(a.load.delay, b.load.delay), a.Rank-b.Rank)
+			return cmp.Or(count[a.host]-count[b.host], compareDelays(a.load.delay, b.load.delay), b.Rank-a.Rank)
 		}).load.awaitLink()
 	}
+}
+
+// compareDelays takes similar delays for equal: the answers of a host are late, too, if its relay's are.
+func compareDelays(a, b time.Duration) int {
+	if max(a, b) < 2*min(a, b) {
+		return 0
+	}
+	return cmp.Compare(a, b)
 }
 
 // countWait adds the time since the previous survey. usualRate is that of the other hosts.
@@ -110,11 +120,13 @@ func (l *load) countWait(sample time.Duration, usualRate float64) {
 			change = 1
 		}
 	}
+	l.stuck = max(0, l.stuck+time.Duration(change*float64(sample)))
+	l.longest = max(l.longest-sample/10, l.stuck)
+
 	// Work outweighs waits, so that a host which is only a few times slower is never starved.
 	change -= slowFactor * min(l.Busy, 1)
-
 	l.starved = max(0, l.starved+time.Duration(change*float64(sample)))
-	l.longest = max(l.longest-sample/10, l.starved)
+
 	l.bytesBefore, l.linksBefore, l.isFresh = l.Bytes, l.links, false
 }
 

@@ -57,13 +57,21 @@ func (c *cluster) slowness(kind string, hosts ...*host) fault {
 	return fault{}
 }
 
-// linkRate returns the bytes a second of a slow link, or 0. ssh keeps its speed, since its messages are
-// as large as a job's tiny images.
+// linkRate returns the bytes a second of a slow link, or 0. ssh has only that link's delay, since its messages
+// are as large as a job's tiny images.
 func (s *socket) linkRate() int {
-	if s.control || s.owner.host == s.peer.owner.host {
+	if s.control {
 		return 0
 	}
-	return s.owner.slowness(slowLink, s.owner.host, s.peer.owner.host).Rate
+	return s.slowLink().Rate
+}
+
+// slowLink returns the fault on a socket's way, or the zero fault.
+func (s *socket) slowLink() fault {
+	if s.owner.host == s.peer.owner.host {
+		return fault{}
+	}
+	return s.owner.slowness(slowLink, s.owner.host, s.peer.owner.host)
 }
 
 // spendTile lets the time of a tile pass: on a processor, and then waiting for a slow disk.

@@ -190,7 +190,7 @@ func (s *socket) transmit() {
 	default:
 		s.inFlight = true
 		delay := s.owner.delay(s.owner.host, s.peer.owner.host)
-		if s.linkRate() > 0 {
+		if s.slowLink().Rate > 0 {
 			delay = time.Second / packetsPerSecond
 		}
 		time.AfterFunc(delay, func() { s.change(s.arrive) })

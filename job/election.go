@@ -151,10 +151,10 @@ func Ending(o *Request, job string, err error) jobs.Ending {
 	if !handsOver(err) {
 		return jobs.Ending{Outcome: outcomeOf(job, err)}
 	}
-	end := jobs.Ending{Replaced: isA[*TakenOver](err)}
+	end := jobs.Ending{Replaced: isA[*TakenOver](err), MayPass: errors.Is(err, lease.ErrOver)}
 	// Another store that does not answer at all may be out of reach only for this machine.
 	if failed, ok := errors.AsType[*web.Error](err); ok {
-		end.StoreFailed = failed.Status != 0 || storage.Origin(failed.Name) == storage.Origin(o.Checkpoint.Root)
+		end.MayPass = failed.Status != 0 || storage.Origin(failed.Name) == storage.Origin(o.Checkpoint.Root)
 	}
 	return end
 }

@@ -358,10 +358,14 @@ func (rec heldLease) finish(failure error, failedSaved bool) bool {
 	id, drafts, recorded := rec.job.ID, rec.drafts, rec.recorded
 	rec.mu.Unlock()
 	var err error
-	if resumable {
+	isDeposed := failure != nil && rec.Checkpoint.Head.IsReplaced()
+	switch {
+	case isDeposed: // the successor is about to take the record
+		err, resumable = rec.lease.Release(), false
+	case resumable:
 		rec.completeLedger(failure)
 		err = rec.lease.Release()
-	} else {
+	default:
 		last := &jobs.Job{ID: id, Begun: rec.job.Begun, Input: rec.job.Input, Output: rec.job.Output, Ops: rec.job.Ops}
 		if failure != nil {
 			last.Remove = drafts
@@ -374,7 +378,7 @@ func (rec heldLease) finish(failure error, failedSaved bool) bool {
 			err = place.Sweep(ctx, id)
 		}
 	}
-	rec.left = err != nil && failure != nil
+	rec.left = isDeposed || (err != nil && failure != nil)
 	switch {
 	case errors.Is(err, lease.ErrLost):
 		// No successor knows of drafts that this head has begun after the takeover.
@@ -388,7 +392,7 @@ func (rec heldLease) finish(failure error, failedSaved bool) bool {
 		return false
 	case errors.Is(err, jobs.ErrUploadStays):
 		rec.warnKept(err)
-	case err != nil && !resumable:
+	case err != nil && !resumable && !isDeposed:
 		rec.warnKept(fmt.Errorf("cannot be removed from %s: %w", place.Root, err))
 	}
 	return resumable

@@ -70,7 +70,7 @@ func parseGrow(c *cli.Context, o *runOptions) (fleetStarter, error) {
 		}
 		return func() {
 			end := job.Ending(&o.Request, "", owner.failure)
-			if head != nil && end.Outcome == nil && !end.StoreFailed && head.HasStandby() {
+			if head != nil && end.Outcome == nil && !end.MayPass && head.HasStandby() {
 				head.End(end) // now, so that the successor keeps the machines
 			}
 			stop()

@@ -170,7 +170,7 @@ func (end ended) apply(e *election) []action {
 		return []action{releaseLease} // in case nobody has taken it
 	case end.Outcome != nil:
 		return []action{tellStandbys, removeLease}
-	case end.StoreFailed && before == starting && e.origin != first && end.held < web.LongestOutage:
+	case end.MayPass && before == starting && e.origin != first && end.held < web.LongestOutage:
 		e.state = starting // its predecessor would have waited as long
 		return []action{attemptAgain}
 	case e.origin == seized && !end.Over:

@@ -11,7 +11,7 @@ func TestElection(t *testing.T) {
 	var (
 		succeeded   = ended{Ending: Ending{Outcome: new(Outcome)}}
 		failed      = ended{}
-		storeFailed = ended{Ending: Ending{StoreFailed: true}}
+		storeFailed = ended{Ending: Ending{MayPass: true}}
 		replaced    = ended{Ending: Ending{Replaced: true}}
 	)
 	lookAt := func(version string, isStarting bool) looked {

@@ -322,10 +322,10 @@ func (h *Head) AwaitStore(ctx context.Context) error {
 
 // Ending is how an attempt at the job has ended.
 type Ending struct {
-	Outcome     *Outcome // for all heads; nil if another one should try
-	Over        bool     // the job has ended, and nobody needs to be told
-	Replaced    bool     // another process has taken the job's record
-	StoreFailed bool
+	Outcome  *Outcome // for all heads; nil if another one should try
+	Over     bool     // the job has ended, and nobody needs to be told
+	Replaced bool     // another process has taken the job's record
+	MayPass  bool     // the cause is a busy store, or a race with the former head
 }
 
 // End follows an attempt. It gives up the lease, unless it reports that this process should try again.

@@ -46,7 +46,8 @@ type Watcher struct {
 // StandBy waits until it gets the lease, or the outcome.
 func (c Candidate) StandBy(ctx context.Context, watcher Watcher) (*Head, *Outcome, error) {
 	w := &waiter{Candidate: c, election: c.newElection(), receipt: c.standbyPrefix() + c.Run, Watcher: watcher}
-	if err := c.Place.SaveReceipt(ctx, w.receipt, Receipt{}); err != nil {
+	err := c.Place.SaveReceipt(ctx, w.receipt, Receipt{})
+	if busy, ok := errors.AsType[*web.Error](err); err != nil && (!ok || busy.Status == 0) { // otherwise try saves it later
 		return nil, nil, err
 	}
 	defer within(context.Background(), 3*hurriedTime, w.removeReceipt)
@@ -141,7 +142,7 @@ func (w *waiter) look(ctx context.Context) (*Head, error) {
 func (w *waiter) try(ctx context.Context) (turn, error) {
 	h, err := w.look(ctx)
 	r, unread := w.Place.readReceipt(ctx, w.receipt)
-	if errors.Is(unread, fs.ErrNotExist) { // it has gone by age
+	if errors.Is(unread, fs.ErrNotExist) { // it has gone by age, or the store was busy
 		unread = w.Place.SaveReceipt(ctx, w.receipt, Receipt{})
 	}
 

@@ -17,7 +17,14 @@ func endlessHead(t *testing.T, s standIn, flags ...string) *harness.Followed {
 	cmd := harness.Command(t, append([]string{
 		"run", "-n", "2", "--inject", "slow:at=compute", "--tile-rows", "1", "--checkpoint", "all", s.path("a.ppm"), s.path("out.ppm"), "invert",
 	}, flags...)...)
-	cmd.Stderr, cmd.Env = nil, append(cmd.Environ(), "XDG_STATE_HOME="+t.TempDir())
+
+	// The path of t.TempDir may be too long for a socket, and the usual TMPDIR has those of other tests.
+	sockets, err := os.MkdirTemp("", "head")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(sockets) })
+	cmd.Stderr, cmd.Env = nil, append(cmd.Environ(), "XDG_STATE_HOME="+t.TempDir(), "TMPDIR="+sockets)
 	return harness.Follow(t, cmd)
 }
 
@@ -67,7 +74,8 @@ func TestStandbyNamesItsHead(t *testing.T) {
 	onSecond := func(args ...string) string {
 		cmd := harness.Command(t, args...)
 		cmd.Env, cmd.Stderr = second.Env, nil
-		said, _ := cmd.CombinedOutput()                        // the text shows a failure
+		said, _ := cmd.CombinedOutput() // the text shows a failure
+
 		return strings.Join(strings.Fields(string(said)), " ") // tables wrap their lines
 	}
 	var listed string
@@ -79,7 +87,7 @@ func TestStandbyNamesItsHead(t *testing.T) {
 	_, row, _ := strings.Cut(listed, "OPERATIONS ")
 	cells := strings.Fields(row)
 	if cells[4] != "standby" || !strings.Contains(row, host) {
-		t.Errorf("the list is %s", listed)
+		t.Fatalf("the list is %s", listed)
 	}
 	if said := onSecond("jobs", "--stop", job); !strings.Contains(said, "standby") || !strings.Contains(said, host) {
 		t.Errorf("--stop with the job's ID says %q", said)

@@ -224,6 +224,10 @@ func (j *imageJob) commit(ctx context.Context) error {
 		return err
 	}
 
+	if j.record != nil { // after the receipt, no later attempt looks for them
+		j.record.orphans.Remove()
+	}
+
 	finished := j.out.Path
 	if j.KeepTimes || j.OutputKind().IsLoose() {
 		finished = "" // the draft lacks the date or the names

@@ -67,7 +67,7 @@ func (c *cluster) checkEnd(err error, files results) error {
 		return c.checkFailure(err)
 	case !maps.EqualFunc(files, c.want.files, bytes.Equal):
 		return fmt.Errorf("the files are %v; one rank writes %v", files, c.want.files)
-	case c.hasLostRanks() && c.harmful() == 0:
+	case c.hasLostRanks() && c.harmful() == 0 && !c.hasOnlyLeftDelayedHosts():
 		return errors.New("ranks were given up without need")
 	case c.owesHosts() && time.Since(c.lastFault) >= returnTime:
 		return fmt.Errorf("hosts have not returned: %+v", c.fleet.Hosts())

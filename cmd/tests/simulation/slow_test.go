@@ -57,10 +57,13 @@ func (c *cluster) slowness(kind string, hosts ...*host) fault {
 	return fault{}
 }
 
-// linkRate returns the bytes a second of a slow link, or 0. ssh has only that link's delay, since its messages
-// are as large as a job's tiny images.
+// tlsBytes is about what each end sends in the handshake of TLS.
+const tlsBytes = 1000
+
+// linkRate returns the bytes a second of a slow link, or 0. The rates are scaled to a job's tiny images.
+// The messages of ssh and the handshake of TLS have their real sizes, so they get only that link's delay.
 func (s *socket) linkRate() int {
-	if s.control {
+	if s.control || (s.owner.Encrypt && s.arrived < tlsBytes) {
 		return 0
 	}
 	return s.slowLink().Rate
@@ -140,6 +143,19 @@ func (c *cluster) setAside() (hosts []string) {
 		}
 	}
 	return hosts
+}
+
+// hasOnlyLeftDelayedHosts reports whether all lost ranks were set aside on hosts whose answers took seconds.
+// The manual counts such a link as slow.
+func (c *cluster) hasOnlyLeftDelayedHosts() bool {
+	for _, e := range slices.Concat(c.eventsOf(roster.RankReplaced), c.eventsOf(roster.RankDropped)) {
+		n := slices.IndexFunc(c.hosts, func(h *host) bool { return h.name == e.Host })
+		delays := func(f *fault) bool { return f.Kind == delay && (f.lies(n, head) || f.lies(head, n)) }
+		if e.Cause != roster.Slow || !slices.ContainsFunc(c.happened, delays) {
+			return false
+		}
+	}
+	return true
 }
 
 // checkSlowHost checks a job whose only fault is a host that stays slow.

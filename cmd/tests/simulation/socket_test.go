@@ -40,6 +40,7 @@ type socket struct {
 	unacked   [][]byte // nil is a FIN
 	queued    int      // bytes in unacked
 	delivered int      // segments of unacked that the peer has
+	arrived   int      // bytes that the peer has got in all
 	inFlight  bool
 	since     time.Time // from when the first segment has waited
 	retryAt   time.Time
@@ -210,6 +211,7 @@ func (s *socket) arrive() {
 			break
 		}
 		budget -= len(segment)
+		s.arrived += len(segment)
 		to.unread.Write(segment)
 		to.eof = to.eof || segment == nil
 		to.changed.Broadcast()

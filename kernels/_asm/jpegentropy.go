@@ -247,6 +247,28 @@ func jpegDecode() {
 	RET()
 
 	jpegUnstuff()
+	jpegUnmarked()
+}
+
+func jpegUnmarked() {
+	w := avx2
+	w.routine("unmarked", "(src *byte, n int) (read int)",
+		"passes the first of n > 32 bytes. It stops up to 32 bytes before a marker or the end.")
+	src, last, ones, zero := arg("src"), arg("n"), w.bytes("ones", 0xff), w.zero()
+	read, full, stuffing := GP64(), w.vec(), w.vec()
+	XORQ(read, read)
+	SUBQ(Imm(32), last)
+	Label("part")
+	VPCMPEQB(indexed(src, read), ones, full)
+	VPCMPEQB(indexed(src, read).Offset(1), zero, stuffing)
+	VPTEST(full, stuffing) // the carry says that a zero follows each 0xff
+	JCC(LabelRef("done"))
+	ADDQ(Imm(32), read)
+	CMPQ(read, last)
+	JLT(LabelRef("part"))
+	Label("done")
+	Store(read, Return("read"))
+	end()
 }
 
 func jpegUnstuff() {

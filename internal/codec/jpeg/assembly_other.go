@@ -16,6 +16,7 @@ func blocksAVX2(places *int, count int, mcu int, coefs *int16, only *bool, prior
 	panic("not amd64")
 }
 func unstuffAVX512(dst *byte, src *byte, n int) (written int, read int) { panic("not amd64") }
+func unmarkedAVX2(src *byte, n int) (read int)                          { panic("not amd64") }
 func listAVX2(values *int16, places *byte, coefs *int16, blocks *uint32, count int, prior *[4]int32) (n int) {
 	panic("not amd64")
 }

@@ -16,3 +16,8 @@ func blocksAVX2(places *int, count int, mcu int, coefs *int16, only *bool, prior
 //
 //go:noescape
 func unstuffAVX512(dst *byte, src *byte, n int) (written int, read int)
+
+// unmarkedAVX2 passes the first of n > 32 bytes. It stops up to 32 bytes before a marker or the end.
+//
+//go:noescape
+func unmarkedAVX2(src *byte, n int) (read int)

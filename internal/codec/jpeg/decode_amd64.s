@@ -565,3 +565,61 @@ DATA onesAVX512<>+61(SB)/1, $0xff
 DATA onesAVX512<>+62(SB)/1, $0xff
 DATA onesAVX512<>+63(SB)/1, $0xff
 GLOBL onesAVX512<>(SB), RODATA|NOPTR, $64
+
+// func unmarkedAVX2(src *byte, n int) (read int)
+// Requires: AVX, AVX2
+TEXT ·unmarkedAVX2(SB), NOSPLIT, $0-24
+	MOVQ    src+0(FP), AX
+	MOVQ    n+8(FP), CX
+	VMOVDQU onesAVX2<>+0(SB), Y0
+	VPXOR   Y1, Y1, Y1
+	XORQ    DX, DX
+	SUBQ    $0x20, CX
+
+part:
+	VPCMPEQB (AX)(DX*1), Y0, Y2
+	VPCMPEQB 1(AX)(DX*1), Y1, Y3
+	VPTEST   Y2, Y3
+	JCC      done
+	ADDQ     $0x20, DX
+	CMPQ     DX, CX
+	JLT      part
+
+done:
+	MOVQ DX, read+16(FP)
+	VZEROUPPER
+	RET
+
+DATA onesAVX2<>+0(SB)/1, $0xff
+DATA onesAVX2<>+1(SB)/1, $0xff
+DATA onesAVX2<>+2(SB)/1, $0xff
+DATA onesAVX2<>+3(SB)/1, $0xff
+DATA onesAVX2<>+4(SB)/1, $0xff
+DATA onesAVX2<>+5(SB)/1, $0xff
+DATA onesAVX2<>+6(SB)/1, $0xff
+DATA onesAVX2<>+7(SB)/1, $0xff
+DATA onesAVX2<>+8(SB)/1, $0xff
+DATA onesAVX2<>+9(SB)/1, $0xff
+DATA onesAVX2<>+10(SB)/1, $0xff
+DATA onesAVX2<>+11(SB)/1, $0xff
+DATA onesAVX2<>+12(SB)/1, $0xff
+DATA onesAVX2<>+13(SB)/1, $0xff
+DATA onesAVX2<>+14(SB)/1, $0xff
+DATA onesAVX2<>+15(SB)/1, $0xff
+DATA onesAVX2<>+16(SB)/1, $0xff
+DATA onesAVX2<>+17(SB)/1, $0xff
+DATA onesAVX2<>+18(SB)/1, $0xff
+DATA onesAVX2<>+19(SB)/1, $0xff
+DATA onesAVX2<>+20(SB)/1, $0xff
+DATA onesAVX2<>+21(SB)/1, $0xff
+DATA onesAVX2<>+22(SB)/1, $0xff
+DATA onesAVX2<>+23(SB)/1, $0xff
+DATA onesAVX2<>+24(SB)/1, $0xff
+DATA onesAVX2<>+25(SB)/1, $0xff
+DATA onesAVX2<>+26(SB)/1, $0xff
+DATA onesAVX2<>+27(SB)/1, $0xff
+DATA onesAVX2<>+28(SB)/1, $0xff
+DATA onesAVX2<>+29(SB)/1, $0xff
+DATA onesAVX2<>+30(SB)/1, $0xff
+DATA onesAVX2<>+31(SB)/1, $0xff
+GLOBL onesAVX2<>(SB), RODATA|NOPTR, $32

@@ -8,8 +8,8 @@ import (
 
 // A marker is found at any offset in a word, also between two reads, and after stuffed or padding bytes.
 func TestDiscardFindsTheMarker(t *testing.T) {
-	for _, around := range []int{20, sourceSize} {
-		for plain := around - 20; plain < around+20; plain++ {
+	for _, around := range []int{40, sourceSize} {
+		for plain := around - 40; plain < around+40; plain++ {
 			for _, end := range []string{"\xff\xd3", "\xff\x00\xff\xd3", "\xff\xff\xd3"} {
 				file := slices.Concat(bytes.Repeat([]byte{0xfe}, plain), []byte(end), make([]byte, 2*sourceSize))
 				s := newSource(bytes.NewReader(file), int64(len(file)))

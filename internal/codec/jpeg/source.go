@@ -228,6 +228,9 @@ func (s *source) discard() error {
 // nearMarker drops eight bytes at a time, as long as a zero follows each 0xff among them.
 func nearMarker(raw []byte) []byte {
 	const ones, low, high = 0x0101010101010101, 0x7f7f7f7f7f7f7f7f, 0x8080808080808080
+	if vectors && !arm && len(raw) > 32 {
+		raw = raw[unmarkedAVX2(&raw[0], len(raw)):]
+	}
 	for ; len(raw) > 8; raw = raw[8:] {
 		these, next := binary.LittleEndian.Uint64(raw), binary.LittleEndian.Uint64(raw[1:])
 		isFull, isFollowed := (these&low+ones)&these, (next&low+low)|next

@@ -78,7 +78,8 @@ func cyclicPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
 }
 
 // turnRows returns the default tile height of cyclicPlan. A head that decodes for others must send
-// each halo again, so tiles are higher, as far as a round of them fits into its memory.
+// each halo again, so tiles are higher, as far as a round of them fits into its memory. The threads begin
+// their tiles one after the other, so on average half of each tile is still there.
 func (j Job) turnRows(stage int, s kernels.Stage) int {
 	const leastTurns = 8 // of a thread, so that all end together
 	keepsTurns := stage < len(j.Stages)-1 && j.Output.Sequential
@@ -86,7 +87,7 @@ func (j Job) turnRows(stage int, s kernels.Stage) int {
 		return cyclicRows(s)
 	}
 	threads := j.Ranks * j.Threads
-	fitting := j.Input.AheadBytes/(threads+2)/s.In.RowBytes() - tilesize.Halo(s)
+	fitting := j.Input.AheadBytes/(threads/2+1)/s.In.RowBytes() - tilesize.Halo(s)
 	rows := min(haloTurn(s), fitting) * min(s.Out.Height, s.In.Height) / s.In.Height
 	return max(cyclicRows(s), min(rows, s.Out.Height/(leastTurns*threads)))
 }

@@ -20,6 +20,7 @@ import (
 type committer struct {
 	store  anywhere.Store
 	owner  *ownership
+	input  string // INPUT
 	output string // OUTPUT
 	keeper *originals.Keeper
 	board  *observe.Board
@@ -70,7 +71,8 @@ type ownedTarget struct {
 	storage.Target
 	committer *committer
 	path      string
-	isFile    bool // on a disk
+	isFile    bool             // on a disk
+	pixels    originals.Pixels // of an image
 	committed bool
 	onCommit  func() // may be nil
 }
@@ -80,11 +82,11 @@ func (t *ownedTarget) Commit(ctx context.Context, durable bool) error {
 		return err
 	}
 	if t.isFile {
-		t.committer.keeper.Protect(t.path)
+		t.committer.keeper.Protect(t.path, t.committer.input, originals.Result{})
 	}
 	err := t.Target.Commit(ctx, durable)
 	if t.isFile && err == nil {
-		t.committer.keeper.Wrote(t.path)
+		t.committer.keeper.Wrote(t.path, t.pixels)
 	}
 	if t.committed = err == nil; t.committed && t.onCommit != nil {
 		t.onCommit()

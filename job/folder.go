@@ -14,6 +14,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/job/listing"
+	"halorun/job/originals"
 	"halorun/kernels"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/folder"
@@ -229,14 +230,28 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 	return nil
 }
 
-// protect keeps the file that an image's output will replace, unless this job has written that name before.
+// protect keeps the file that an image's output will replace, unless that is a result.
 func (f *folderJob) protect(l *listPass, e *folder.Entry) {
 	if !l.lister.Existed(e.Out) || f.names.Keys || (&folder.Job{Recipe: f.recipe}).FolderOf(e) != nil {
 		return
 	}
-	if r := l.earlier.Of(e); r == nil || r.State != folder.Done || r.Out != e.Out {
-		f.committer.keeper.Protect(storage.Join(f.into, e.Out))
+	var recorded originals.Result
+	if r := l.earlier.Of(e); r != nil && r.State == folder.Done && r.Out == e.Out {
+		recorded = resultOf(r, f.KeepTimes)
 	}
+	f.committer.keeper.Protect(storage.Join(f.into, e.Out), e.In, recorded)
+}
+
+// resultOf returns what a record says about its output.
+func resultOf(r *folder.Record, keepsTimes bool) originals.Result {
+	result := originals.Result{Pixels: originals.Pixels{Width: r.OutWidth, Height: r.OutHeight}}
+	if r.Marked != nil {
+		result.Stamp = *r.Marked
+	}
+	if r.Marked == nil || keepsTimes { // an output is not older than its input
+		result.Written = max(1, r.ModTime)
+	}
+	return result
 }
 
 // wants reports whether take would queue an image, and logs a failed check. It implements selector.
@@ -267,9 +282,9 @@ func (f *folderJob) collect(r *folder.Record) (output string) {
 	switch {
 	case r.State != folder.Done || f.names.Keys:
 	case r.Marked != nil && !f.KeepTimes: // the mark has the date
-		f.committer.keeper.Marked(storage.Join(f.into, r.Out), *r.Marked)
+		f.committer.keeper.Marked(storage.Join(f.into, r.Out), resultOf(r, f.KeepTimes))
 	default:
-		f.committer.keeper.Wrote(storage.Join(f.into, r.Out))
+		f.committer.keeper.Wrote(storage.Join(f.into, r.Out), resultOf(r, f.KeepTimes).Pixels)
 	}
 	f.table.collect(r)
 	f.checkColumns(r)

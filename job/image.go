@@ -245,7 +245,7 @@ func (j *imageJob) commit(ctx context.Context) error {
 
 	j.notices.ofInput(j.keepTime(j.Output, j.img.modTime()))
 	if j.KeepTimes {
-		j.committer.keeper.Wrote(j.Output) // the mark has the date
+		j.committer.keeper.Wrote(j.Output, pixelsOf(j.img.Output)) // the mark has the date
 	}
 	j.receipt.afterCommit(ctx)
 	return j.listLabels(ctx)

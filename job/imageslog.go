@@ -29,6 +29,9 @@ type ImageLine struct {
 	Rank    int     `json:"rank"`
 	Seconds float64 `json:"seconds"`
 
+	OutputWidth  int `json:"output_width"`
+	OutputHeight int `json:"output_height"`
+
 	Notices []string `json:"notices,omitempty"`
 }
 
@@ -55,8 +58,14 @@ func (l *imagesLog) write(r *folder.Record, output string, w notice.Wording) {
 	if l == nil || l.lost != nil {
 		return
 	}
-	notices := r.Notices.In(w)
-	b, err := json.Marshal(ImageLine{r.In, r.Page, output, r.State, r.Kind, r.Reason.In(w), r.Width, r.Height, r.Bytes, r.Rank, r.Seconds, notices})
+	line := ImageLine{
+		Input: r.In, Page: r.Page, Output: output, State: r.State, Kind: r.Kind, Reason: r.Reason.In(w),
+		Width: r.Width, Height: r.Height, Bytes: r.Bytes, Rank: r.Rank, Seconds: r.Seconds, Notices: r.Notices.In(w),
+	}
+	if r.State != folder.Failed {
+		line.OutputWidth, line.OutputHeight = r.OutWidth, r.OutHeight
+	}
+	b, err := json.Marshal(line)
 	if err == nil {
 		_, err = l.file.Write(append(b, '\n'))
 	}

@@ -13,6 +13,7 @@ import (
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
+	"halorun/job/originals"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/sink"
@@ -76,7 +77,12 @@ func (j *imageJob) openOutput(ctx context.Context) (*output, error) {
 	if err != nil {
 		return nil, cmp.Or(context.Cause(ctx), outputError(j.Output, err))
 	}
+	target.pixels = pixelsOf(j.img.Output)
 	return &output{File: ranks.File{Name: j.Output, Path: target.Draft(), Store: j.Store, Private: o.Private}, target: target}, nil
+}
+
+func pixelsOf(o raster.Output) originals.Pixels {
+	return originals.Pixels{Width: o.Width, Height: o.Height}
 }
 
 // outputFolder says how OUTPUT is stored, or returns nil if it is one file. set has the files of INPUT, and may be nil.

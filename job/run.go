@@ -127,7 +127,7 @@ func newRun(o *Request, stop context.CancelCauseFunc) *run {
 	return &run{
 		releaseEnv: func() {},
 		Request:    o, report: report, notices: noticeLog{o, report}, owner: owner, codeWatch: newCodeWatch(o, report.environments),
-		committer: &committer{store: o.Store, owner: owner, output: o.Output, keeper: keeper, board: o.Board, log: o.Log, inject: o.Inject},
+		committer: &committer{store: o.Store, owner: owner, input: o.Input, output: o.Output, keeper: keeper, board: o.Board, log: o.Log, inject: o.Inject},
 	}
 }
 

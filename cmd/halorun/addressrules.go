@@ -77,7 +77,7 @@ func (addressRules) checkOutput(o *runOptions) error {
 
 func (addressRules) checkOutputFolder(o *runOptions) error {
 	if storage.Join(o.Input, "") == storage.Join(o.Output, "") {
-		return usage("OUTPUT %s is the same folder as INPUT; name another folder, which may be inside it", o.Output)
+		return errSameFolder(o.Output)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"halorun/internal/platform"
 	"halorun/internal/raster"
+	"halorun/internal/readable"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/job"
@@ -123,7 +124,7 @@ func (pathRules) checkOutputFolder(o *runOptions) error {
 		return usage("OUTPUT %s is a file; for many images, name a folder", o.Output)
 	}
 	if locate(o.Input, nil).same(locate(o.Output, nil)) {
-		return usage("OUTPUT %s is the same folder as INPUT; name another folder, which may be inside it", o.Output)
+		return errSameFolder(o.Output)
 	}
 	return nil
 }
@@ -164,3 +165,8 @@ func (pathRules) checkpointRoot(dir string, admit func(string) (string, error)) 
 }
 
 func (pathRules) restrictRecord(*job.Checkpoint) {}
+
+func errSameFolder(name string) error {
+	return usage("OUTPUT %s is the same folder as INPUT; name another folder, which may be inside it, or write beside the originals "+
+		"as in --exclude '*.webp' --output-name '{name}.webp' %s %s", name, readable.Quote(strings.TrimRight(name, "/")+"/**/*"), readable.Quote(name))
+}

@@ -13,15 +13,26 @@ import (
 
 const markName = "user.halorun"
 
-// Mark notes on a file that Halorun has written it, and returns when it was created, in ns. It
-// returns nil unless the name is that of a regular file.
-func Mark(name string) (created *int64) {
+// Stamp tells a file from others that get its name. Its times are in ns, and 0 if they are unknown.
+type Stamp struct {
+	Created int64 `json:"created,omitempty"`
+	Written int64 `json:"written"`
+	Size    int64 `json:"size"`
+}
+
+// StampOf returns the stamp of the file that st describes.
+func StampOf(name string, st fs.FileInfo) Stamp {
+	return Stamp{Created: platform.BirthTime(name).UnixNano(), Written: st.ModTime().UnixNano(), Size: st.Size()}
+}
+
+// Mark notes on a file that Halorun has written it. It returns nil unless the name is that of a regular file.
+func Mark(name string) *Stamp {
 	st, err := os.Lstat(name)
 	if err != nil || !st.Mode().IsRegular() {
 		return nil
 	}
 	_ = unix.Setxattr(name, markName, markOf(st), 0) // not all file systems can
-	return new(platform.BirthTime(name).UnixNano())
+	return new(StampOf(name, st))
 }
 
 // IsMarked reports whether a file is unchanged since Mark.

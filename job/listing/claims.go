@@ -1,6 +1,9 @@
 package listing
 
 import (
+	"cmp"
+	"errors"
+	"io/fs"
 	"path"
 	"path/filepath"
 	"slices"
@@ -38,7 +41,8 @@ func (l *Lister) Claim(path, name string) {
 	}
 	// Otherwise the output's name is still unknown, or another image may have it.
 	if l.Pages == nil && l.pattern.keepsExtension(name) {
-		l.claim(out, path)
+		o := l.outputs.Put(l.Spelled(out))
+		o.claimer = cmp.Or(o.claimer, l.inputs.Add(path))
 	}
 }
 
@@ -56,27 +60,28 @@ func (l *Lister) Settled(name, next string) bool {
 }
 
 // Keep reserves the output that an image had in an earlier run, so that images which were added
-// since then do not get it.
+// since then do not get it. Of two images with one output, the later has taken the place of the other.
 func (l *Lister) Keep(path string, page int, out string) {
-	isInside := l.pattern.Keys || filepath.IsLocal(filepath.FromSlash(out))
-	switch {
-	case !isInside || !l.claim(out, path):
-	case page == 0:
+	if !l.pattern.Keys && !filepath.IsLocal(filepath.FromSlash(out)) {
+		return
+	}
+	o := l.outputs.Put(l.Spelled(out))
+	o.claimer, o.kept = l.inputs.Add(path), true
+	if page == 0 {
 		l.inputs.Put(path).earlier = l.outputs.Add(out)
-	default:
+	} else {
 		l.pages[folder.Source{In: path, Page: page}] = out
 	}
 }
 
-// claim reserves the output out for the input at an absolute path, and reports whether it was still
-// free.
-func (l *Lister) claim(out, path string) bool {
-	o := l.outputs.Put(l.Spelled(out))
-	if o.claimer != 0 {
+// succeeds reports whether an image has taken the place of another one that has reserved its output, as
+// mug.jpg does if mug.png is gone.
+func (l *Lister) succeeds(in source, other, out string) bool {
+	if o := l.outputs.Get(l.Spelled(out)); !o.kept || o.owner != 0 || storage.Dir(in.In) != storage.Dir(other) {
 		return false
 	}
-	o.claimer = l.inputs.Add(path)
-	return true
+	_, err := l.Describe(other)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 // owner returns another input that has or claims an output, or "".

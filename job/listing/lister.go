@@ -66,6 +66,7 @@ type output struct {
 	owner   pathmap.ID
 	claimer pathmap.ID // has reserved it before it is added
 	usual   pathmap.ID // the Pattern gives it this name; not for formats of low priority
+	kept    bool       // the claimer had it in an earlier run
 	existed bool
 }
 
@@ -151,6 +152,11 @@ func (e *Clash) Error() string { return e.Words().String() }
 
 func (e *Clash) Words() notice.Text { return notice.Textf("%s: %s", e.In, e.Why) }
 
+// leaveOutResults is the remedy if an output is an input, too.
+func leaveOutResults(out string) notice.Text {
+	return notice.Textf("; name another folder, or leave out such inputs with option exclude='*%s'", filepath.Ext(out))
+}
+
 // pagesAtOnce is the most pages that get their outputs at once. It takes a fraction of a second.
 const pagesAtOnce = 1 << 14
 
@@ -210,7 +216,7 @@ func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages []int,
 	if statErr == nil {
 		for f, name := range inputFiles(&first) {
 			if mine := l.protect(f, name); mine != "" && name == path {
-				return bad(Clash{Why: notice.Textf("it is also the output %s of another image", mine)})
+				return bad(Clash{Why: notice.Textf("it is also the output %s of another image%s", mine, leaveOutResults(mine))})
 			} else if mine != "" {
 				return bad(Clash{Why: notice.Textf("its source %s is also the output %s of another image", name, mine)})
 			}
@@ -320,12 +326,12 @@ func (l *Lister) out(in source) (string, *Clash) {
 		return "", &Clash{Why: notice.Textf("its output %s is also the output of %s; choose an option output-name with {stem}, which has all names of the pattern and of a reader's series", out, other)}
 	case other != "" && !l.pattern.named:
 		return "", &Clash{Why: notice.Textf("its output %s is also the output of %s; use option output-name='{name}.{ext}'", out, other)}
-	case other != "":
+	case other != "" && !l.succeeds(in, other, out):
 		out = l.alternativeName(in, other)
 	}
 	if f, isFolder, ok := l.fileAt(out); ok {
 		if input := l.inputs.Path(l.files.Get(f).input); input != "" {
-			return "", &Clash{Why: notice.Textf("its output %s would overwrite the input %s", out, input)}
+			return "", &Clash{Why: notice.Textf("its output %s would overwrite the input %s%s", out, input, leaveOutResults(out))}
 		}
 		if format, _ := l.pattern.Tiling.FormatFor(l.pattern.format, out); isFolder && !raster.Named(format).Folder {
 			return "", &Clash{Why: notice.Textf("its output %s is a folder", out), Isolated: true}

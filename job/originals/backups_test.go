@@ -61,7 +61,7 @@ func TestEarlierBackupsAreNotOverwritten(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir, k := folderWith(t, c.before), new(Keeper)
 			must(t, replace(dir+"/a", "original"))
-			k.Protect(dir + "/a")
+			k.Protect(dir+"/a", "", Result{})
 			must(t, replace(dir+"/a", "result"))
 			expectBackups(t, k, dir+"/"+c.backup)
 			expectBackups(t, k)
@@ -75,15 +75,15 @@ func TestEarlierBackupsAreNotOverwritten(t *testing.T) {
 
 func TestBackupKeepsItsNumberIfItCannotBeRenamed(t *testing.T) {
 	dir, k := folderWith(t, contents{"a": "original", "a~": "earliest"}), new(Keeper)
-	k.Protect(dir + "/a")
+	k.Protect(dir+"/a", "", Result{})
 	must(t, replace(dir+"/a", "result"), os.Mkdir(dir+"/a.~newest~", 0o700))
 	expectBackups(t, k, dir+"/a.~1~")
 }
 
 func TestOriginalOutlastsTwoJobsAtOnce(t *testing.T) {
 	dir, failed, finished := folderWith(t, contents{"a": "original"}), new(Keeper), new(Keeper)
-	failed.Protect(dir + "/a")
-	finished.Protect(dir + "/a")
+	failed.Protect(dir+"/a", "", Result{})
+	finished.Protect(dir+"/a", "", Result{})
 	expectFiles(t, dir, contents{"a": "original", "a~": "original", "a.~1~": "original"})
 	expectBackups(t, failed)
 	must(t, replace(dir+"/a", "result"))
@@ -93,7 +93,7 @@ func TestOriginalOutlastsTwoJobsAtOnce(t *testing.T) {
 
 func TestOriginalReturnsIfNothingHasReplacedIt(t *testing.T) {
 	dir, k := folderWith(t, contents{"a": "original"}), new(Keeper)
-	k.Protect(dir + "/a")
+	k.Protect(dir+"/a", "", Result{})
 	must(t, os.Remove(dir+"/a")) // as on a file system without links
 	expectBackups(t, k)
 	expectFiles(t, dir, contents{"a": "original"})
@@ -101,7 +101,7 @@ func TestOriginalReturnsIfNothingHasReplacedIt(t *testing.T) {
 
 func TestResultStaysIfItsBackupWasRemoved(t *testing.T) {
 	dir, k := folderWith(t, contents{"a": "original"}), new(Keeper)
-	k.Protect(dir + "/a")
+	k.Protect(dir+"/a", "", Result{})
 	must(t, replace(dir+"/a", "result"), os.Remove(dir+"/a~"))
 	k.Settle()
 	expectFiles(t, dir, contents{"a": "result"})
@@ -110,7 +110,7 @@ func TestResultStaysIfItsBackupWasRemoved(t *testing.T) {
 func TestTargetOfALinkIsProtected(t *testing.T) {
 	dir, link, k := folderWith(t, contents{"a": "original"}), t.TempDir()+"/link", new(Keeper)
 	must(t, os.Symlink(dir+"/a", link))
-	k.Protect(link)
+	k.Protect(link, "", Result{})
 	must(t, replace(dir+"/a", "result"))
 	expectBackups(t, k, dir+"/a~")
 }
@@ -119,9 +119,9 @@ func TestWhatNeedsNoBackup(t *testing.T) {
 	dir := folderWith(t, contents{"empty": "", "overwritten": "original"})
 	must(t, os.MkdirAll(dir+"/folder/inner", 0o700), os.Symlink("missing", dir+"/link"))
 	for _, name := range []string{"missing", "empty", "folder", "link"} {
-		new(Keeper).Protect(dir + "/" + name)
+		new(Keeper).Protect(dir+"/"+name, "", Result{})
 	}
-	(&Keeper{Overwrite: true}).Protect(dir + "/overwritten")
+	(&Keeper{Overwrite: true}).Protect(dir+"/overwritten", "", Result{})
 	expectFiles(t, dir, contents{"empty": "", "folder": "", "link": "", "overwritten": "original"})
 }
 
@@ -132,7 +132,7 @@ func TestReadOnlyFileIsProtectedOnlyFromAUserWhoCanWriteIt(t *testing.T) {
 	if os.WriteFile(dir+"/a", []byte("original"), 0) == nil {
 		want["a~"] = "original"
 	}
-	new(Keeper).Protect(dir + "/a")
+	new(Keeper).Protect(dir+"/a", "", Result{})
 	expectFiles(t, dir, want)
 }
 
@@ -147,7 +147,7 @@ func TestReplacementWithoutABackupIsReported(t *testing.T) {
 		"removed":      {job: os.RemoveAll},
 	} {
 		dir, k := folderWith(t, contents{longest: "original", "draft": "result"}), new(Keeper)
-		k.Protect(dir + "/" + longest)
+		k.Protect(dir+"/"+longest, "", Result{})
 		must(t, c.job(dir))
 		backups, lost := k.Settle()
 		if backups != nil || len(lost) != c.lost {
@@ -163,7 +163,7 @@ func TestReplacementWithoutABackupIsReported(t *testing.T) {
 
 func TestBackupIsReportedIfTheOriginalCannotReturn(t *testing.T) {
 	dir, k := folderWith(t, contents{"a": "original"}), new(Keeper)
-	k.Protect(dir + "/a")
+	k.Protect(dir+"/a", "", Result{})
 	must(t, os.Remove(dir+"/a"), os.Chmod(dir, 0o500))
 	defer os.Chmod(dir, 0o700)
 	backups, _ := k.Settle()
@@ -175,6 +175,26 @@ func TestBackupIsReportedIfTheOriginalCannotReturn(t *testing.T) {
 func TestNameThatAnotherJobHasJustFreedDoesNotMoveTheOriginal(t *testing.T) {
 	dir := folderWith(t, contents{"a": "original", "a~": "original"})
 	filestest.Elsewhere(t, dir+"/a~", func() error { return os.Remove(dir + "/a~") })
-	new(Keeper).Protect(dir + "/a")
+	new(Keeper).Protect(dir+"/a", "", Result{})
 	expectFiles(t, dir, contents{"a": "original", "a.~1~": "original"})
+}
+
+func TestCopyOfInputNeedsNoBackupWhileInputStays(t *testing.T) {
+	for name, c := range map[string]struct {
+		input     string
+		meanwhile func(dir string) error
+		want      contents
+	}{
+		"a copy":      {"in", func(string) error { return nil }, contents{"a": "result", "in": "original"}},
+		"in place":    {"a", func(string) error { return nil }, contents{"a": "result", "a~": "original", "in": "original"}},
+		"was removed": {"in", func(dir string) error { return os.Remove(dir + "/in") }, contents{"a": "result", "a~": "original"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, k := folderWith(t, contents{"a": "original", "in": "original"}), new(Keeper)
+			k.Protect(dir+"/a", dir+"/"+c.input, Result{})
+			must(t, replace(dir+"/a", "result"), c.meanwhile(dir))
+			k.Settle()
+			expectFiles(t, dir, c.want)
+		})
+	}
 }

@@ -14,72 +14,100 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/platform"
+	"halorun/internal/storage/local"
 )
 
 // History knows the paths of results, also after another program has rewritten them. The zero value knows none.
 //
-// Its Folder has up to 256 lists, among which a result's folder chooses. Jobs append 16 bytes for each result: the
-// checksum of its path, and when the file was created. Errors are ignored, since they cost only a backup.
+// Its Folder has up to 256 lists, among which a result's folder chooses. Jobs append entries of 16 bytes: a key and
+// a number. A result has four, whose keys count from the checksum of its path: when the file was created, when it
+// was written, its bytes, and its pixels. Release 0.4.0 has only the first. Errors are ignored, since they cost
+// only a backup.
 type History struct {
 	Folder string
 	// Older is asked about other paths, for the jobs of earlier releases and of other machines. It may be nil.
 	Older func(path string) (since time.Time)
 
-	folders map[string]uint64         // their checksums
+	folders map[string]folder
 	known   map[byte]map[uint64]int64 // by list
 	added   map[byte][]byte
 }
 
 const entryBytes = 16
 
-// keyOf tells a folder from an earlier one of its name, so that swapped folders know no results.
-func (h *History) keyOf(path string) (list byte, sum uint64) {
+// folder tells a folder from an earlier one of its name, so that swapped folders know no results.
+type folder struct {
+	sum uint64 // of its path and its time of birth
+	// Without that time, the entries for pixels are masked with its inode. Some file systems change inodes,
+	// so the other entries must not depend on it.
+	mask int64
+}
+
+func (h *History) keyOf(path string) (list byte, key uint64, mask int64) {
 	if h.folders == nil {
-		h.folders, h.known, h.added = make(map[string]uint64), make(map[byte]map[uint64]int64), make(map[byte][]byte)
+		h.folders, h.known, h.added = make(map[string]folder), make(map[byte]map[uint64]int64), make(map[byte][]byte)
 	}
-	folder, name := filepath.Split(path)
-	if h.folders[folder] == 0 {
-		resolved, _ := files.Target(folder + ".") // it exists
-		h.folders[folder] = xxh3.HashString(fmt.Sprint(resolved, platform.BirthTime(resolved).UnixNano()))
+	dir, name := filepath.Split(path)
+	f, ok := h.folders[dir]
+	if !ok {
+		resolved, _ := files.Target(dir + ".") // it exists
+		born := platform.BirthTime(resolved).UnixNano()
+		f.sum = xxh3.HashString(fmt.Sprint(resolved, born))
+		if st, err := os.Stat(resolved); err == nil && born == 0 {
+			f.mask = int64(local.VersionOf(st).Inode)
+		}
+		h.folders[dir] = f
 	}
-	return byte(h.folders[folder]), xxh3.HashStringSeed(name, h.folders[folder])
+	return byte(f.sum), xxh3.HashStringSeed(name, f.sum), f.mask
 }
 
 func (h *History) pathOf(list byte) string { return fmt.Sprintf("%s/%02x", h.Folder, list) }
 
-// read returns the latest entry of each path.
+// read returns the latest number of each key.
 func (h *History) read(list byte) map[uint64]int64 {
 	const mostBytes = 64 << 20 // older entries are forgotten
 	b, _ := os.ReadFile(h.pathOf(list))
-	whole, created := len(b)-len(b)%entryBytes, make(map[uint64]int64)
+	whole, numbers := len(b)-len(b)%entryBytes, make(map[uint64]int64)
 	for entry := range slices.Chunk(b[max(0, whole-mostBytes):whole], entryBytes) {
-		created[binary.BigEndian.Uint64(entry)] = int64(binary.BigEndian.Uint64(entry[8:]))
+		numbers[binary.BigEndian.Uint64(entry)] = int64(binary.BigEndian.Uint64(entry[8:]))
 	}
-	return created
+	return numbers
 }
 
 func appendPair(b []byte, first uint64, second int64) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, first), uint64(second))
 }
 
-// since returns when the latest result with this path was created, or zero.
-func (h *History) since(path string) time.Time {
-	list, sum := h.keyOf(path)
+// find returns the latest result with this path, or zero.
+func (h *History) find(path string) (r Result) {
+	list, key, mask := h.keyOf(path)
 	if h.known[list] == nil && h.Folder != "" {
 		h.known[list] = h.read(list)
 	}
-	if created, ok := h.known[list][sum]; ok {
-		return time.Unix(0, created)
-	} else if h.Older != nil {
-		return h.Older(path)
+	numbers := h.known[list]
+	created, isKnown := numbers[key]
+	if !isKnown && h.Older != nil {
+		since := h.Older(path)
+		created, isKnown = since.UnixNano(), !since.IsZero()
 	}
-	return time.Time{}
+	if isKnown {
+		r.Stamp = files.Stamp{Created: max(1, created), Written: numbers[key+1], Size: numbers[key+2]}
+	}
+	if masked, ok := numbers[key+3]; ok {
+		pixels := masked ^ mask
+		r.Pixels = Pixels{Width: int(pixels >> 32), Height: int(uint32(pixels))}
+	}
+	return r
 }
 
-func (h *History) add(path string, created int64) {
-	if h.Folder != "" {
-		list, sum := h.keyOf(path)
-		h.added[list] = appendPair(h.added[list], sum, created)
+func (h *History) add(path string, r Result) {
+	if h.Folder == "" {
+		return
+	}
+	list, key, mask := h.keyOf(path)
+	pixels := int64(r.Pixels.Width)<<32 | int64(r.Pixels.Height)
+	for i, number := range []int64{r.Created, r.Written, r.Size, pixels ^ mask} {
+		h.added[list] = appendPair(h.added[list], key+uint64(i), number)
 	}
 }
 
@@ -101,8 +129,8 @@ func (h *History) save() {
 
 		if size >= leastCompacted && bits.Len(uint(size)) > bits.Len(uint(size)-uint(n)) && size > int64(n) {
 			entries = nil
-			for sum, created := range h.read(list) {
-				entries = appendPair(entries, sum, created)
+			for key, number := range h.read(list) {
+				entries = appendPair(entries, key, number)
 			}
 			_ = files.Write(h.pathOf(list), entries, 0o600)
 		}

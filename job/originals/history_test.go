@@ -17,12 +17,12 @@ import (
 func finish(history string, results ...string) {
 	k := &Keeper{History: History{Folder: history}}
 	for _, path := range results {
-		k.Wrote(path)
+		k.Wrote(path, pixelsOf(path))
 	}
 	k.Settle()
 }
 
-func knows(history, path string) bool { return !(&History{Folder: history}).since(path).IsZero() }
+func knows(history, path string) bool { return (&History{Folder: history}).find(path) != Result{} }
 
 func TestMarkCountsUntilTheResultChanges(t *testing.T) {
 	then := time.Unix(1e9, 0)
@@ -41,21 +41,64 @@ func TestMarkCountsUntilTheResultChanges(t *testing.T) {
 		finish(t.TempDir(), path)
 		must(t, os.WriteFile(path, []byte(c.content), 0), os.Chtimes(path, c.changed, c.changed))
 
-		new(Keeper).Protect(path)
+		new(Keeper).Protect(path, "", Result{})
 		if _, err := os.Stat(path + "~"); (err == nil) != (c.protected || !hasMarks) {
 			t.Errorf("%s: the backup: %v", name, err)
 		}
 	}
 }
 
-func TestRewrittenResultNeedsNoBackup(t *testing.T) {
-	dir, history := folderWith(t, contents{"a": "result", "b": "original"}), t.TempDir()+"/new"
-	finish(history, dir+"/a")
-	must(t, os.WriteFile(dir+"/a", []byte("optimised"), 0))
-	k := &Keeper{History: History{Folder: history}}
-	k.Protect(dir + "/a")
-	k.Protect(dir + "/b")
-	expectFiles(t, dir, contents{"a": "optimised", "b": "original", "b~": "original"})
+const (
+	result    = "P5 2 1 255\nab"
+	optimised = "P5 2 1 9\n\x01\x02"
+	other     = "P5 1 2 255\nab"
+)
+
+func TestWhatLiesUnderTheNameOfAResult(t *testing.T) {
+	written := time.Unix(2e9, 7e8+123)
+	for name, c := range map[string]struct {
+		before, now string
+		later       time.Duration
+		isOriginal  bool
+	}{
+		"optimised":                 {before: result, now: optimised, later: time.Hour},
+		"with its time":             {before: result, now: optimised},
+		"with its time, in seconds": {before: result, now: optimised, later: -7e8 - 123},
+		"with its time, as a float": {before: result, now: optimised, later: -123},
+		"an older image":            {before: result, now: optimised, later: -time.Second / 10, isOriginal: true},
+		"other pixels":              {before: result, now: other, later: time.Hour, isOriginal: true},
+		"no image":                  {before: result, now: "a letter", later: time.Hour, isOriginal: true},
+		"an edited table":           {before: "a,b", now: "a,c", later: time.Hour, isOriginal: true},
+		"a table without its mark":  {before: "a,b", now: "a,b"},
+	} {
+		path, history := folderWith(t, contents{"a": c.before})+"/a", t.TempDir()+"/new"
+		must(t, os.Chtimes(path, written, written))
+		finish(history, path)
+		must(t, replace(path, c.now), os.Chtimes(path, written, written.Add(c.later)))
+
+		for by, k := range map[string]*Keeper{"history": {History: History{Folder: history}}, "record": {}} {
+			recorded := (&History{Folder: history}).find(path)
+			k.Protect(path, "", map[string]Result{"record": recorded}[by])
+			if err := os.Remove(path + "~"); (err == nil) != c.isOriginal {
+				t.Errorf("%s, by the %s: the backup: %v", name, by, err)
+			}
+		}
+	}
+}
+
+// Release 0.4.0 has noted only when a result was created.
+func TestNextResultDecidesWhatAnEarlierReleaseLeavesOpen(t *testing.T) {
+	for now, want := range map[string]contents{optimised: {"a": result}, other: {"a": result, "a~": other}} {
+		dir, history := folderWith(t, contents{"a": now}), History{Folder: t.TempDir()}
+		list, key, _ := history.keyOf(dir + "/a")
+		must(t, os.WriteFile(history.pathOf(list), appendPair(nil, key, platform.BirthTime(dir+"/a").UnixNano()), 0o600))
+
+		k := &Keeper{History: History{Folder: history.Folder}}
+		k.Protect(dir+"/a", "", Result{})
+		must(t, replace(dir+"/a", result))
+		k.Settle()
+		expectFiles(t, dir, want)
+	}
 }
 
 func TestOlderFileInThePlaceOfAResultGetsABackupOfItsOwn(t *testing.T) {
@@ -63,7 +106,7 @@ func TestOlderFileInThePlaceOfAResultGetsABackupOfItsOwn(t *testing.T) {
 	dir := folderWith(t, want)
 	born := platform.BirthTime(dir + "/a")
 	k := &Keeper{History: History{Older: func(string) time.Time { return born.Add(time.Hour) }}}
-	k.Protect(dir + "/a")
+	k.Protect(dir+"/a", "", Result{})
 	must(t, replace(dir+"/a", "result"))
 	k.Settle()
 
@@ -90,20 +133,20 @@ func TestUnusableHistoryCostsOnlyABackup(t *testing.T) {
 	dir := folderWith(t, contents{"a": "result", "history": "a file"})
 	finish(dir+"/history", dir+"/a")
 	must(t, replace(dir+"/a", "optimised"))
-	(&Keeper{History: History{Folder: dir + "/history"}}).Protect(dir + "/a")
+	(&Keeper{History: History{Folder: dir + "/history"}}).Protect(dir+"/a", "", Result{})
 	expectFiles(t, dir, contents{"a": "optimised", "a~": "optimised", "history": "a file"})
 }
 
 func TestHistoryOutlastsTornWritesAndCompaction(t *testing.T) {
-	for name, c := range map[string]struct{ copies, tornBytes, entriesAfter int }{
-		"torn":                  {copies: 1, tornBytes: 5, entriesAfter: 2},
-		"small":                 {copies: 63, entriesAfter: 64},
-		"reaches 64 KiB":        {copies: 4095, entriesAfter: 2},
-		"between powers of two": {copies: 5000, entriesAfter: 5001},
+	for name, c := range map[string]struct{ copies, tornBytes, resultsAfter int }{
+		"torn":                  {copies: 1, tornBytes: 5, resultsAfter: 2},
+		"small":                 {copies: 63, resultsAfter: 64},
+		"reaches 64 KiB":        {copies: 1023, resultsAfter: 2},
+		"between powers of two": {copies: 5000, resultsAfter: 5001},
 	} {
 		dir, history := folderWith(t, contents{"a": "result", "b": "result"}), History{Folder: t.TempDir()}
 		finish(history.Folder, dir+"/a")
-		list, _ := history.keyOf(dir + "/a")
+		list, _, _ := history.keyOf(dir + "/a")
 		path := history.pathOf(list)
 		entry, err := os.ReadFile(path)
 		must(t, err)
@@ -114,11 +157,11 @@ func TestHistoryOutlastsTornWritesAndCompaction(t *testing.T) {
 
 		finish(history.Folder, dir+"/b")
 		for _, result := range []string{dir + "/a", dir + "/b"} {
-			if since := history.since(result); !since.Equal(platform.BirthTime(result)) {
-				t.Errorf("%s: %s is a result since %v", name, result, since)
+			if got := history.find(result); got.Size != int64(len("result")) {
+				t.Errorf("%s: %s is known as %v", name, result, got)
 			}
 		}
-		if b, _ := os.ReadFile(path); len(b) != c.entriesAfter*entryBytes {
+		if b, _ := os.ReadFile(path); len(b) != 4*c.resultsAfter*entryBytes {
 			t.Errorf("%s: the list has %d bytes", name, len(b))
 		}
 	}

@@ -14,12 +14,10 @@ import (
 	"slices"
 	"sync"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
-	"halorun/internal/platform"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 )
@@ -38,11 +36,13 @@ type original struct {
 	version storage.Version
 	backup  string
 	failure error // why it has no backup
-	certain bool  // it cannot be a result that has lost its mark
+	input   string
+	verdict verdict
 }
 
-// Protect makes a backup of a local file that the job is about to replace.
-func (k *Keeper) Protect(name string) {
+// Protect makes a backup of a local file that the job is about to replace by the result for input. recorded
+// is what the job's own record knows of that name, or zero.
+func (k *Keeper) Protect(name, input string, recorded Result) {
 	if k.Overwrite {
 		return
 	}
@@ -60,19 +60,15 @@ func (k *Keeper) Protect(name string) {
 
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	since := k.History.since(path)
-	if !since.IsZero() && !isOlder(path, since) {
-		return
+	last := k.History.find(path)
+	if last == (Result{}) || (recorded.Size > 0 && recorded.Written > last.Written) {
+		last = recorded
 	}
-	o := original{path: path, version: local.VersionOf(old), certain: !since.IsZero()}
-	o.backup, o.failure = backUp(path)
-	k.protected = append(k.protected, o)
-}
-
-// isOlder reports whether a file was created before a time. It is then no edited result, but was moved here.
-func isOlder(path string, t time.Time) bool {
-	born := platform.BirthTime(path)
-	return born.Unix() > 0 && born.Before(t)
+	o := original{path: path, version: local.VersionOf(old), input: input, verdict: last.judge(path, files.StampOf(path, old))}
+	if o.verdict != edited {
+		o.backup, o.failure = backUp(path)
+		k.protected = append(k.protected, o)
+	}
 }
 
 // backUp takes the first free name of NAME~, NAME.~1~, NAME.~2~ and so on, as cp does.
@@ -88,21 +84,21 @@ func backUp(path string) (string, error) {
 	}
 }
 
-// Wrote marks a local file as a result, and notes its name.
-func (k *Keeper) Wrote(name string) {
+// Wrote marks a local file as a result with so many pixels, and notes its name.
+func (k *Keeper) Wrote(name string, pixels Pixels) {
 	files.RefreshName(name)
 	name, _ = files.Target(name) // Mark then fails
 	files.Refresh(name)
-	if created := files.Mark(name); created != nil {
-		k.Marked(name, *created)
+	if stamp := files.Mark(name); stamp != nil {
+		k.Marked(name, Result{*stamp, pixels})
 	}
 }
 
 // Marked notes the name of a result that its writer has marked with files.Mark.
-func (k *Keeper) Marked(name string, created int64) {
+func (k *Keeper) Marked(name string, r Result) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.History.add(name, created)
+	k.History.add(name, r)
 }
 
 // Settle ends the job. It returns the paths of the backups that stay, and an error for each file that was
@@ -115,11 +111,12 @@ func (k *Keeper) Settle() (backups []string, lost []*fs.PathError) {
 		now, err := files.Stat(o.path)
 		switch {
 		case o.failure != nil:
-			if err == nil && local.VersionOf(now) != o.version {
+			if err == nil && local.VersionOf(now) != o.version && o.verdict != undecided {
 				lost = append(lost, &fs.PathError{Path: o.path, Err: o.failure})
 			}
 		case errors.Is(err, fs.ErrNotExist) && os.Rename(o.backup, o.path) == nil: // it was renamed, but not replaced
-		case dropDuplicate(o.backup, o.path):
+		case dropDuplicate(o.backup, o.path), dropDuplicate(o.backup, o.input):
+		case o.verdict == undecided && pixelsOf(o.backup) == pixelsOf(o.path) && os.Remove(o.backup) == nil:
 		default:
 			backups = append(backups, o.keep())
 		}
@@ -152,7 +149,7 @@ func (o original) keep() string {
 	if dropDuplicate(o.backup, first) {
 		return first
 	}
-	if newest := o.path + ".~newest~"; !o.certain && os.Rename(o.backup, newest) == nil {
+	if newest := o.path + ".~newest~"; o.verdict != moved && os.Rename(o.backup, newest) == nil {
 		return newest
 	}
 	return o.backup

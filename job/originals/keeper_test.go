@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"halorun/internal/files/filestest"
+	_ "halorun/internal/raster/formats"
 )
 
 func must(t *testing.T, errs ...error) {
@@ -42,7 +43,7 @@ func TestBackupStaysUnlessItIsCertainlyNeedless(t *testing.T) {
 		dir, err := filepath.EvalSymlinks(t.TempDir())
 		path, k := dir+"/a.png", new(Keeper)
 		must(t, err, replace(path, "original"))
-		k.Protect(path)
+		k.Protect(path, "", Result{})
 		must(t, c.job(path))
 		backups, lost := k.Settle()
 
@@ -59,7 +60,7 @@ func TestOriginalOfAnotherHostIsProtected(t *testing.T) {
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	must(t, err)
 	filestest.Elsewhere(t, dir, filestest.Write(dir+"/a.png", "original"))
-	new(Keeper).Protect(dir + "/a.png")
+	new(Keeper).Protect(dir+"/a.png", "", Result{})
 	if kept, err := os.ReadFile(dir + "/a.png~"); string(kept) != "original" {
 		t.Errorf("the backup has %q: %v", kept, err)
 	}

@@ -102,6 +102,9 @@ func (w *work) record(state string) *Record {
 	}
 	if w.image != nil {
 		r.Width, r.Height = w.image.Input.Width, w.image.Input.Height
+		if !w.image.OnlyTable() {
+			r.OutWidth, r.OutHeight = w.image.Output.Width, w.image.Output.Height
+		}
 		r.Large = w.spare
 		r.Notices = slices.Concat(w.image.Input.Notices, raster.DamageNotices(w.damage, w.With.Options()),
 			notice.Plain(w.watcher.Findings().Notices()...), w.notices)

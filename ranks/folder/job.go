@@ -10,6 +10,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"halorun/internal/files"
 	"halorun/internal/machine"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
@@ -273,8 +274,12 @@ type Record struct {
 	Width   int         `json:"width,omitempty"` // of the input
 	Height  int         `json:"height,omitempty"`
 	Rank    int         `json:"rank,omitempty"`
-	Large   bool        `json:"large,omitempty"`  // it exceeds Job.Large or Job.ImageMemory; the journal leaves it out
-	Marked  *int64      `json:"marked,omitempty"` // the result of files.Mark for the output; the journal leaves it out
+	Large   bool        `json:"large,omitempty"` // it exceeds Job.Large or Job.ImageMemory; the journal leaves it out
+
+	OutWidth  int `json:"output_width,omitempty"`
+	OutHeight int `json:"output_height,omitempty"`
+	// Marked is the result of files.Mark for the output. The journal has it only with Job.Update.
+	Marked *files.Stamp `json:"marked,omitempty"`
 
 	// Only images with addresses have these fields.
 	Tag       string `json:"tag,omitempty"`        // the ETag of the input

@@ -38,7 +38,10 @@ func (c *recorder) add(r *Record) {
 	own.Notices = slices.Clone(r.Notices)
 	c.fresh = append(c.fresh, &own)
 	kept := *r
-	kept.Traceback, kept.Large, kept.Marked = "", false, nil
+	kept.Traceback, kept.Large = "", false
+	if !c.job.Update {
+		kept.Marked = nil
+	}
 	b, err := json.Marshal(&kept)
 	if err == nil {
 		c.added = append(c.added, b)

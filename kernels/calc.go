@@ -218,14 +218,23 @@ type calculation struct {
 	program *formula.Program
 }
 
-// noteRounding sets Stage.floated for a calculation, which makes samples float32 by itself.
-func (l stageList) noteRounding(ops []Op) {
+// noteRounding sets Stage.floated for a calculation, which makes samples float32 by itself. It returns
+// the watches for its input, with those for such samples.
+func (l stageList) noteRounding(ops []Op, with Partners, input *watch) *watch {
 	for _, op := range ops {
-		if c, ok := op.(calculation); ok {
-			last := &l[len(l)-1]
-			last.floated = cmp.Or(last.floated, c.program.Rounds())
+		c, ok := op.(calculation)
+		if !ok {
+			continue
+		}
+		last, rounded := &l[len(l)-1], c.program.Rounds()
+		last.floated = cmp.Or(last.floated, rounded)
+		for _, of := range partsOf(l.out(), l.pixel(), with) {
+			if of.InPixel.Type == rounded {
+				input = roundingWatch(of, input)
+			}
 		}
 	}
+	return input
 }
 
 // Bind implements Op.

@@ -101,9 +101,7 @@ func (c Call) filling() []float64 {
 
 // noteBlackFill adds a notice if the call adds black pixels by default, although the user has named another background.
 func (a *Adapted) noteBlackFill(call Call) {
-	c, given := a.Result, call.Args[valueParam.Name]
-	isBlack := call.filling() != nil && (given.omitted || given.text == "") && !c.Pixel.Alpha && c.Pixel.Nodata == ""
-	if isBlack && c.Behind != nil && *c.Behind != (colour.RGB{}) {
+	if c := a.Result; call.fillsWithZero(c.Pixel) && c.Behind != nil && *c.Behind != (colour.RGB{}) {
 		a.notice("%s adds black pixels, since option background colours only transparent ones; add value=%s to %[1]s", call.Def.Name, c.Behind.String()[1:])
 	}
 }

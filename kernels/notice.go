@@ -102,25 +102,15 @@ func (c Call) surprisingDefaults(yield func(name, text string) bool) {
 const mayBeClassesKey = " may be classes"
 
 // classWatch returns the watch for a notice that holds if such a band consists of flat areas.
-func classWatch(text string, p Pixel) *watch {
-	return &watch{limits: limits{all: true, classes: true}, text: text, pixel: p}
+func classWatch(text string, p Pixel, next *watch) *watch {
+	return &watch{limits: limits{all: true}, text: text, next: next, weigh: func(row []byte, _ int) Evidence { return classesIn(p, row) }}
 }
 
 // BeforeLevels returns a Reader that reports to w whether rows of one band look like classes, which the levels of a
 // pyramid would mix.
 func (w *Watcher) BeforeLevels(read Reader, p Pixel) Reader {
 	const text = "the image looks like classes or labels, and its smaller levels are averages; add option pyramid-filter=mode"
-	if !p.Type.Computes() {
-		return read
-	}
-	look := w.looker(classWatch(text, p), p.Type.Bytes())
-	return func(y int, dst [][]byte) error {
-		err := read(y, dst)
-		if err == nil {
-			look(dst)
-		}
-		return err
-	}
+	return w.watching(read, classWatch(text, p, nil), p.Type.Bytes())
 }
 
 // forClasses returns the call with mayBeClassesKey if it needs that. After a call that has mixed them,
@@ -129,8 +119,8 @@ func (a *Adapted) forClasses(call Call) Call {
 	c := a.Result
 	areMixed := len(a.Chain) > 0 && a.Chain[len(a.Chain)-1].mixes()
 	isChosen := call.resamplesVoxels() && !call.Args["filter"].omitted
-	isChosen = isChosen || slices.ContainsFunc(a.Chain, func(c Call) bool { return c.Def.Formula && a.Result.Pixel.Type.IsFloat() })
-	if !call.mixes() || areMixed || c.Colours != 1 || c.Labels || c.Lossy || isChosen || !c.Pixel.Type.Computes() {
+	isChosen = isChosen || slices.ContainsFunc(a.Chain, func(c Call) bool { return c.Def.Formula && c.Args.Text("expr") == "b1" })
+	if !call.mixes() || areMixed || c.Colours != 1 || c.Labels || c.Lossy || isChosen {
 		return call
 	}
 
@@ -147,22 +137,22 @@ func (a *Adapted) forClasses(call Call) Call {
 // classesIn weighs a row as evidence for a classWatch. Two flat areas with a gap between their values support it, unless they
 // are black and white, as on a scanned page. A row in which most samples differ from their neighbour refutes it.
 // So does one with gentle slopes through many shades, as in a radiograph with a blank surround.
-func classesIn[T sample](c *watch, row []byte, _ int) (e Evidence) {
+func classesIn(p Pixel, row []byte) (e Evidence) {
 	const flat, shortest = 4, 32 // samples of a flat area, and of a row that may refute
-	samples, bands := typed[T](row), 1+vec.OneIf(c.pixel.Alpha)
-	width := len(samples) / bands
-	marker, hasNodata := dtype.GapOf[T](c.pixel.Nodata)
-	changes, flatBefore, size := 0, false, bands*vec.SizeOf[T]()
+	t, bands, isMissing := p.Type, 1+vec.OneIf(p.Alpha), p.missing()
+	size := bands * t.Bytes()
+	width, changes, flatBefore := len(row)/size, 0, false
 	gentle, shades := 0, uint64(0) // short runs near the value before them, and a bit for each of their values
 	for start := 0; start < width; {
 		x := start + 1 + commonBytes(row[start*size:], row[(start+1)*size:])/size
-		v := float64(samples[start*bands])
-		isHidden := (hasNodata && marker.Is(T(v))) || (c.pixel.Alpha && samples[2*start+1] == 0)
-		isFlat := x-start >= flat && !isHidden
-		switch step := math.Abs(v - float64(samples[max(0, start-1)*bands])); {
+		v, before := t.At(row, start*bands), t.At(row, max(0, start-1)*bands)
+		isHidden := isMissing(v) || (p.Alpha && t.At(row, 2*start+1) == 0)
+		isFlat, step := x-start >= flat && !isHidden, math.Abs(v-before)
+		hasGap := step > 1 || (t.IsFloat() && step == 1)
+		switch isBilevel := min(v, before) == 0 && step == t.White(); {
 		case !isHidden && math.Abs(v-math.Round(v)) > 0.25: // a scale leaves labels near whole numbers
 			return refuted
-		case isFlat && flatBefore && step > 1 && step != c.pixel.Type.White():
+		case isFlat && flatBefore && hasGap && !isBilevel:
 			e = supported
 		case !isFlat && step <= 2+math.Abs(v)/16:
 			gentle++
@@ -177,6 +167,49 @@ func classesIn[T sample](c *watch, row []byte, _ int) (e Evidence) {
 		return refuted
 	}
 	return e
+}
+
+// missing returns a function that reports whether a sample is NaN or the nodata value.
+func (p Pixel) missing() func(v float64) bool {
+	nodata, marks := p.Nodata.In(p.Type)
+	return func(v float64) bool { return v != v || (marks && v == nodata) }
+}
+
+// roundingWatch returns the watch for the samples of a part of each pixel, before they become float32.
+func roundingWatch(of part, next *watch) *watch {
+	t := of.InPixel.Type
+	rounds := map[dtype.Type]func([]byte, func(float64) bool) bool{
+		dtype.Int32: rounds[int32], dtype.Uint32: rounds[uint32], dtype.Int64: rounds[int64], dtype.Uint64: rounds[uint64],
+		dtype.Float64: rounds[float64],
+	}[t]
+	if rounds == nil {
+		return next
+	}
+
+	n := notice.Of("%v samples became float32, which has about 7 digits", t).Advise("only operations such as crop, flip and resize:filter=nearest keep them")
+	isMissing := of.InPixel.missing()
+	return &watch{text: string(n.Words()), next: next, weigh: func(row []byte, pixelBytes int) Evidence {
+		size := of.In.Channels
+		if size == pixelBytes {
+			size, pixelBytes = len(row), len(row)
+		}
+		for at := of.at; at < len(row); at += pixelBytes {
+			if rounds(row[at:at+size], isMissing) {
+				return supported
+			}
+		}
+		return 0
+	}}
+}
+
+// rounds reports whether float32 cannot hold some valid sample.
+func rounds[T int32 | uint32 | int64 | uint64 | float64](samples []byte, isMissing func(float64) bool) bool {
+	for _, v := range dtype.View[T](samples) {
+		if float64(float32(v)) != float64(v) && !isMissing(float64(v)) {
+			return true
+		}
+	}
+	return false
 }
 
 // commonBytes returns how many leading bytes of b equal those of a, which is not shorter. It compares

@@ -144,8 +144,11 @@ func (l *stageList) addCall(call Call, labels bool) error {
 		return l.addForEachBand(call.Def, a)
 	}
 	stages, steps := len(*l), len((*l)[len(*l)-1].Steps)
-	mixes := call.Args.Text(mayBeClassesKey)
-	if mixes != "" && call.AlongZ() { // no Pipeline runs the ops along z
+	input := call.fillWatch(p)
+	if text := call.Args.Text(mayBeClassesKey); text != "" {
+		input = classWatch(text, p, input)
+	}
+	if input != nil && call.AlongZ() { // no Pipeline runs the ops along z
 		l.add(identity)
 	}
 	ops, err := call.Def.Build(a, bands)
@@ -160,10 +163,10 @@ func (l *stageList) addCall(call Call, labels bool) error {
 		ops[0], n = call.Def.choose(ops[0], a, l.out())
 	}
 	l.addNotice(n)
-	l.noteRounding(ops)
+	input = l.noteRounding(ops, with, input)
 	err = l.addAll(call.Def, respect{call.Def.ownAlpha, call.Def.ownNodata}, watched(ops, n, p)...)
-	if first := l.stepAfter(stages, steps); first != nil && mixes != "" {
-		first.watch = classWatch(mixes, p)
+	if first := l.stepAfter(stages, steps); first != nil && input != nil {
+		first.watch = input
 	}
 	if err == nil && p.Alpha && call.hasOpaqueCanvas(p.Type) {
 		ground, _ := a.addedPixel(l.out()) // the margins have it already
@@ -192,7 +195,9 @@ func (l *stageList) makeComputable(call Call) error {
 	if p.Type.Computes() || call.picks() || call.Def.AnyType {
 		return nil
 	}
-	err := l.addAll(call.Def, respect{nodata: true}, computable(p))
+	op := computable(p)
+	op.watch = roundingWatch(partsOf(l.out(), p, nil)[0], nil)
+	err := l.addAll(call.Def, respect{nodata: true}, op)
 	last := &(*l)[len(*l)-1]
 	last.floated = cmp.Or(last.floated, p.Type)
 	return err

@@ -1,10 +1,10 @@
 package kernels
 
 import (
-	"cmp"
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 
 	"halorun/kernels/dtype"
@@ -22,16 +22,18 @@ type limits struct {
 	least, most float64
 	nan         bool // NaN causes it, and no number
 	all         bool // a sample between the limits refutes the notice
-	classes     bool // classesIn decides instead of least and most
 	last        bool // only the last band counts
 }
 
-// watch is a notice with limits, for samples of a pixel.
+// watch is a notice for samples of a pixel.
 type watch struct {
 	limits
 	text  string
 	pixel Pixel
 	next  *watch // may be nil
+
+	weigh func(row []byte, pixelBytes int) Evidence // unless nil, it decides instead of least and most
+	fill  *fill                                     // unless nil, it decides alone
 }
 
 // watched returns the ops of a call with its notice, if that depends on samples that can occur.
@@ -44,7 +46,7 @@ func watched(ops []Op, n surprise, p Pixel) []Op {
 		return ops
 	}
 	first := ops[0].(pointwise)
-	first.watch = &watch{*n.samples, string(n.Words()), p, first.watch}
+	first.watch = &watch{limits: *n.samples, text: string(n.Words()), pixel: p, next: first.watch}
 	return append([]Op{first}, ops[1:]...)
 }
 
@@ -85,8 +87,19 @@ func (f Findings) With(other Findings) Findings {
 }
 
 // Notices returns the notices that hold if these are the findings for the whole image.
-func (f Findings) Notices() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(f)), func(text string) bool { return f[text] != supported })
+func (f Findings) Notices() (all []string) {
+	before := ""
+	for _, text := range slices.Sorted(maps.Keys(f)) {
+		switch fact, ranked, needsRemedy := strings.Cut(text, remedyMark); {
+		case f[text] != supported:
+		case !needsRemedy:
+			all = append(all, text)
+		case before == fact+remedyMark:
+			all = append(all, fact+ranked[rankDigits:])
+		}
+		before = text
+	}
+	return all
 }
 
 // Watcher collects the findings of the pipelines for an image. It is safe for concurrent use, and its
@@ -120,9 +133,7 @@ func (w *Watcher) add(text string, e Evidence) {
 // Watch makes p report to w.
 func (w *Watcher) Watch(p *Pipeline) {
 	for n := p.final; n != nil; n = n.before {
-		if c := cmp.Or(n.watched, watchOf(n.op)); c != nil {
-			n.look = w.looker(c, n.pixelBytes)
-		}
+		n.look = w.lookers(n.pixelBytes, n.watched, watchOf(n.op))
 		if a, ok := n.apply.(*sideBySideApplier); ok {
 			w.Watch(a.pipelines[0])
 		}
@@ -133,17 +144,24 @@ func (w *Watcher) Watch(p *Pipeline) {
 func (w *Watcher) WatchAreas(s Stage, read AreaReader) AreaReader {
 	const wide = 256 // pixels; a few of them say too little about a row
 	step := s.Rearrange
-	if w == nil || step.watch == nil {
+	if w == nil {
 		return read
 	}
-	look := w.looker(step.watch, step.In.Channels)
-	return func(a Area, dst [][]byte) error {
-		err := read(a, dst)
-		if err == nil && a.Columns.Len() >= min(wide, step.In.Width/2) {
-			look(dst)
+	for c := step.watch; c != nil; c = c.next {
+		look, inner := w.looker(c, step.In.Channels), read
+		read = func(a Area, dst [][]byte) error {
+			err := inner(a, dst)
+			isTelling := a.Columns.Len() >= min(wide, step.In.Width/2)
+			if c.fill != nil {
+				isTelling = a.Columns.Lo == 0
+			}
+			if err == nil && isTelling {
+				look(dst)
+			}
+			return err
 		}
-		return err
 	}
+	return read
 }
 
 // watch calls look for the needed pixels of some rows of the window.
@@ -159,36 +177,71 @@ func (n *node) watch(rows Rows) {
 	}
 }
 
+// lookers returns the function that examines rows for some lists of watches, or nil if these are empty.
+func (w *Watcher) lookers(pixelBytes int, lists ...*watch) func(rows [][]byte) {
+	var all []func([][]byte)
+	for _, c := range lists {
+		for ; c != nil; c = c.next {
+			all = append(all, w.looker(c, pixelBytes))
+		}
+	}
+	if all == nil {
+		return nil
+	}
+	return func(rows [][]byte) {
+		for _, look := range all {
+			look(rows)
+		}
+	}
+}
+
 // looker returns the function that examines rows with pixels of the given size, until the notice is decided.
 func (w *Watcher) looker(c *watch, pixelBytes int) func(rows [][]byte) {
+	if c.fill != nil {
+		return w.fillLooker(c, pixelBytes)
+	}
 	var known Evidence
-	decisive := supported
+	decisive, weigh := supported, c.weigh
 	if c.all {
 		decisive = refuted
 	}
-	extremes := newTally(c.pixel, true)
-	examine := vec.ByType(c.pixel.Type, evidenceIn[uint8], evidenceIn[uint16], evidenceIn[int16], evidenceIn[float32])
-	if c.classes {
-		examine = vec.ByType(c.pixel.Type, classesIn[uint8], classesIn[uint16], classesIn[int16], classesIn[float32])
-	}
-	next := func([][]byte) {}
-	if c.next != nil {
-		next = w.looker(c.next, pixelBytes)
+	if weigh == nil {
+		weigh = c.byLimits()
 	}
 	return func(rows [][]byte) {
-		next(rows)
 		for _, row := range rows {
 			if known&decisive != 0 {
 				return
 			}
-			if c.nan && !hasNaN(typed[float32](row)) || !c.nan && !c.all && c.encloses(extremes, row) {
-				continue
-			}
-			if e := examine(c, row, pixelBytes); e&^known != 0 {
+			if e := weigh(row, pixelBytes); e&^known != 0 {
 				known |= e
 				w.add(c.text, e)
 			}
 		}
+	}
+}
+
+// byLimits returns the usual function for weigh. Only one goroutine may use it.
+func (c *watch) byLimits() func(row []byte, pixelBytes int) Evidence {
+	extremes := newTally(c.pixel, true)
+	examine := vec.ByType(c.pixel.Type, evidenceIn[uint8], evidenceIn[uint16], evidenceIn[int16], evidenceIn[float32])
+	return func(row []byte, pixelBytes int) Evidence {
+		if c.nan && !hasNaN(typed[float32](row)) || !c.nan && !c.all && c.encloses(extremes, row) {
+			return 0
+		}
+		return examine(c, row, pixelBytes)
+	}
+}
+
+// watching returns a Reader that shows the rows of read to a watch.
+func (w *Watcher) watching(read Reader, c *watch, pixelBytes int) Reader {
+	look := w.looker(c, pixelBytes)
+	return func(y int, dst [][]byte) error {
+		err := read(y, dst)
+		if err == nil {
+			look(dst)
+		}
+		return err
 	}
 }
 

@@ -69,7 +69,11 @@ func (w *threadWork) run(ctx context.Context, part compute.Part) error {
 	if w.image.HasTable() {
 		t.Table = w.keepTable
 	}
-	return t.Compute(ctx, part, w.stage, w.runs, w.finish)
+	put := w.finish
+	if w.stage == len(w.plan.Stages)-1 {
+		put = compute.Judged(w.image, t.Watcher, put)
+	}
+	return t.Compute(ctx, part, w.stage, w.runs, put)
 }
 
 // begin begins the tile that has row y, unless it has begun.

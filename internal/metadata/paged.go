@@ -157,3 +157,8 @@ var channelAxes = lazy.Regexp(`"axes":\s*"[A-RT-Z]*C[A-RT-Z]*"`)
 func CallsBandsChannels(description []byte) bool {
 	return bytes.HasPrefix(description, []byte("{")) && channelAxes().Match(description)
 }
+
+// LacksAxes reports whether a description is tifffile's, and has the shape of an array without the names of its axes.
+func LacksAxes(description []byte) bool {
+	return bytes.HasPrefix(description, []byte(`{"shape"`)) && !bytes.Contains(description, []byte(`"axes"`))
+}

@@ -144,6 +144,14 @@ func (m *Metadata) Resliced() {
 	m.Derivation.Moved, m.Derivation.Resampled = true, true
 }
 
+// FirstBand returns the meaning of the first band, or zero.
+func (m Image) FirstBand() (b Meaning) {
+	if len(m.Bands) > 0 {
+		b = m.Bands[0]
+	}
+	return b
+}
+
 // Zero returns the stored sample that stands for 0.
 func (b Meaning) Zero() float64 { return 0 - b.Offset/cmp.Or(b.Scale, 1) }
 

@@ -39,6 +39,9 @@ func (o Output) StillTrue(read notice.List) notice.List {
 	if o.Compression == Group4 {
 		return read.Without(notice.Stretched)
 	}
+	if o.Format == NoImage {
+		return read.Without(notice.Dropped)
+	}
 	if o.ZeroesMissing {
 		return read.Without(notice.Outside)
 	}

@@ -101,7 +101,7 @@ func (o Output) nodataNotices() notice.List {
 	if o.Nodata == "" || o.Nodata == "nan" || o.marksMissing() || o.ZeroesMissing {
 		return nil
 	}
-	return notice.List{notice.Of("missing samples have the value %s: %s cannot mark them, as TIFF does", o.Nodata, Named(o.Format).Title)}
+	return notice.List{notice.IfMissing.Of("missing samples have the value %s: %s cannot mark them, as TIFF does", o.Nodata, Named(o.Format).Title)}
 }
 
 // HoldsType reports whether a format can hold samples of a type.

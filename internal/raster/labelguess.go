@@ -88,10 +88,7 @@ func (e *labelEvidence) weigh(r source.Source) (possible bool, _ error) {
 	if h.Kind == metadata.Labels || (h.Channels > 1 && (h.Channels > 2 || !h.Alpha)) { // marked labels need no guess
 		return false, nil
 	}
-	var band metadata.Meaning
-	if len(h.Bands) > 0 {
-		band = h.Bands[0]
-	}
+	band := h.FirstBand()
 	scale, tolerance := cmp.Or(band.Scale, 1), 0.0
 	if band.IsScaled() || h.Unscaled { // nibabel stretches labels over the range of the type
 		tolerance = 0.25

@@ -42,7 +42,11 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 
 	in := &r.source.Describe().Info
 	if o.Unscale && !anyUnscaled(in) {
-		in.Notices.Add(notice.Idle.Of("option unscale has no effect: no band has a scale or an offset"))
+		kind := notice.Idle
+		if in.Type.IsFloat() || in.Place.InSpace() || in.Continuous { // such files have real values, unless they state a scale
+			kind = notice.Detail
+		}
+		in.Notices.Add(kind.Of("option unscale has no effect: no band has a scale or an offset"))
 	}
 	if o.PixelSize.Z > 0 && !hasDepth(in) {
 		in.Notices.Addf("the result has no planes along z, so the z step of option pixel-size is not used")

@@ -213,6 +213,9 @@ func (p *partner) checkIndexes(own, input *source.Header) error {
 // notices returns all that may surprise about the partner of a plane of INPUT.
 func (p *partner) notices(own, input *source.Header) notice.List {
 	all := slices.Concat(own.Notices, p.itemNotices(own, input))
+	if p.job.Measures { // a table has no metadata
+		all = all.Without(notice.Dropped)
+	}
 	_, given := dtype.Nodata(p.job.Nodata).Value()
 	if given && p.Nodata == "" && own.Tag == metadata.Untagged && !p.job.Measures && p.vectors == nil {
 		all.Add(notice.Of("option nodata applies only to INPUT, so its samples of %s count as valid", p.job.Nodata).

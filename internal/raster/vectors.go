@@ -203,6 +203,8 @@ func (p *partner) projected(on view.Grid) (*polygons.Set, error) {
 	v, crs := p.vectors, on.Image.CRS
 	switch isMap := on.Image.Transform() != nil; {
 	case v.CRS == polygons.UnknownCRS:
+	case !isMap && v.CRS != "" && on.Image.Map.ControlPoints > 0:
+		return nil, fmt.Errorf("%s, but %s has only control points; first give it a geotransform with gdalwarp", v.Units(on), on.Name)
 	case !isMap && v.CRS != "":
 		return nil, fmt.Errorf("%s, but %s has no geotransform; if they are pixels, remove the member crs", v.Units(on), on.Name)
 	case !isMap || crs == "" || metadata.SameCRS(v.System(), crs):
@@ -257,6 +259,8 @@ func (p *partner) census() (notice.List, error) {
 	}
 	if on.HasSlideBounds() {
 		notices.Addf("%s", v.Units(v.first))
+	} else if v.MayBeDegrees(v.first) {
+		notices.Addf("%s; for degrees, first give the image a geotransform with gdalwarp", v.Units(v.first))
 	}
 	if p.Name == CutlineName && v.Last != (polygons.Plane{}) {
 		notices.Addf("its polygons name their planes, but crop cuts all planes by all of them")

@@ -230,12 +230,6 @@ func (d *draft) fitToFormat() error {
 	}
 
 	result := d.last().OutPixel
-	t, floated := kernels.Floated(p.Stages)
-	isExact := p.Input.FitsFloat && t == p.Input.Type
-	if floated && !isExact && (!p.Input.Type.Computes() || result.Type == dtype.Float32) {
-		notices.Add(notice.Of("%v samples became float32, which has about 7 digits", t).
-			Advise("only operations such as crop, flip and resize:filter=nearest keep them"))
-	}
 	expected := (d.adapted.MarksNaN && result.Type.IsFloat()) || codeNamesNodata(p.Stages) || d.Stats
 	if result.Nodata != p.Input.Nodata && result.Nodata != "" && !expected {
 		n := nodataNotice(p.Input.Nodata, result)
@@ -287,6 +281,7 @@ func (d *draft) describeEffect() (err error) {
 	p.moves, p.picks = d.chain.Moves(), d.chain.Picks() || adapted.Chain.Picks()
 	p.makesAlpha = slices.ContainsFunc(d.chain, func(c kernels.Call) bool { return makesBands(c) && c.Args.Bool("alpha") })
 	p.mayAddAlpha = d.Cutouts != nil || p.makesAlpha || slices.ContainsFunc(d.chain, addsTransparent)
+	p.addsOutside = d.resamples() && d.Read.GivenNodata() == ""
 	p.place = p.placement(p.Stages)
 	if d.OutputKind().Areas != nil {
 		p.patchName = cmp.Or(d.PatchName, d.Output)
@@ -344,6 +339,9 @@ func (d *draft) addNotices() {
 	}
 	p.noteColours(d.adapted.Adaptation)
 	p.noteMeaning(d.chain, d.adapted)
+	if slices.ContainsFunc(d.chain, isCalc) && !d.Stats && d.Occupied == nil { // nobody sees the rows of empty space
+		p.holdBackNotices()
+	}
 	if d.Cuts() {
 		d.cutPatches(read)
 	}
@@ -405,7 +403,7 @@ func nodataNotice(before dtype.Nodata, result kernels.Pixel) notice.Notice {
 		text = fmt.Sprintf("the result's nodata value is %s; ", result.Nodata)
 	}
 	if other := result.Nodata.Other(result.Type); !math.IsNaN(other) {
-		return notice.Of("%svalid samples of that value become %s", text, dtype.NodataOf(other))
+		return notice.IfMissing.Of("%svalid samples of that value become %s", text, dtype.NodataOf(other))
 	}
 	return notice.Detail.Of("%sresults that are not a number count as missing, too", text)
 }

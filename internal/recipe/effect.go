@@ -24,17 +24,23 @@ func effectOf(chain kernels.Chain, grey bool) metadata.Effect {
 	return metadata.Mixes
 }
 
-// calculatedBands returns the bands of the input, from 1, whose stored numbers the first formula of
-// an adapted chain gets. It returns nil if an earlier operation changes their units.
-func calculatedBands(chain kernels.Chain, in raster.Info) []int {
+// calculatedBands returns the bands of the input, from 1, whose stored numbers the first formula or
+// user code of an adapted chain gets. It returns nil if an earlier operation changes their units.
+func calculatedBands(chain kernels.Chain, in raster.Info) (all []int) {
 	if in.Narrowed {
 		chain = chain.OnNeeded()
 	}
-	i := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Calculated() != nil || c.Def.Formula })
+	i := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Calculated() != nil || makesBands(c) })
 	if i < 0 || effectOf(chain[:i], in.Channels < 3) != metadata.KeepsUnits {
 		return nil
 	}
-	return chain[i].Calculated()
+	if !chain[i].Def.RunsCode {
+		return chain[i].Calculated()
+	}
+	for band := range in.Bands {
+		all = append(all, band+1)
+	}
+	return all
 }
 
 // levelNotices says which numbers the levels of flags and of an adapted chain mean, if the input has a scale or an offset.

@@ -35,6 +35,7 @@ type Image struct {
 	Columns      kernels.Rows       // of INPUT, that the first stage reads
 	Narrowed     bool               // they are not all columns
 	place        metadata.Placement // how the result lies on the input
+	addsOutside  bool               // option reslice may add voxels, and option nodata does not name their value
 	moves        bool               // all samples of the result are samples of the input
 	picks        bool               // the chain only copies, skips, repeats or adds pixels
 	mayAddAlpha  bool               // for polygons, alpha=true or value=transparent
@@ -50,6 +51,7 @@ type Image struct {
 	kind         metadata.Kind    // of the result
 	calculated   []int            // the bands of the input, from 1, whose stored numbers calc gets
 	levelNotices notice.List
+	ifMissing    notice.List // Judge adds them if the result has missing samples
 	maskShares   []uint16    // see Skips
 	mapNotices   notice.List // of the operations, if the input is a map or a volume
 	patchName    string      // see Findings.PatchName
@@ -67,6 +69,10 @@ func (p *Image) carry(info raster.Info) (notices notice.List) {
 	}
 	if p.HasTable() && p.table.outlines && info.HasSlideBounds() {
 		p.addCorrection(metadata.SlideBounds)
+	}
+	isOfSlices := p.HasTable() && p.Output.Stacked && !p.Stages[p.TableStages()-1].OverVolume
+	if isOfSlices && p.toPatient(metadata.Vector{}) != nil {
+		p.addCorrection("patient's coordinates of slices")
 	}
 	measuring := p.measuringNotices(info)
 	if k := &info.Meta.Derivation; p.mayAddAlpha && p.Output.Alpha && !info.Alpha { // the other bands keep their meaning

@@ -168,12 +168,16 @@ func (r Recipe) Shown() []string {
 	return chain.Strings()
 }
 
+// resamples reports whether option reslice does more than to reorder the voxels.
+func (r Recipe) resamples() bool {
+	return r.Read.Reslice == raster.GridOfFile || strings.Contains(r.Read.Reslice, ",")
+}
+
 // output returns how results are written, without their shape.
 func (r Recipe) output() (o raster.Output, err error) {
 	o.Format, o.Quality, o.Tiling = r.Format, cmp.Or(r.Quality, raster.UsualQuality(r.Format)), r.Tiling
 	o.Subsampling, o.DPI = r.Subsampling, r.DPI
-	resamples := r.Read.Reslice == raster.GridOfFile || strings.Contains(r.Read.Reslice, ",")
-	if resamples && raster.Named(r.Format).Scan {
+	if r.resamples() && raster.Named(r.Format).Scan {
 		o.Fill = dtype.Nodata(r.Read.GivenNodata())
 		o.ZeroesMissing = o.Fill == ""
 	}

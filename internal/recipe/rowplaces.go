@@ -80,8 +80,8 @@ func (p *Image) toPatient(inVoxel metadata.Vector) *metadata.Matrix {
 	onInput := metadata.Matrix{{at.place[0], at.place[1], 0, x - 0.5}, {at.place[3], at.place[4], 0, y - 0.5}}
 	if !p.ListsPieces() && p.Stages[p.TableStages()-1].Layout.IsVolume() {
 		onInput[2] = [4]float64{2: at.scaleZ, float64(at.scaleZ*inVoxel[2]) + at.shiftZ - 0.5}
-	} else if p.Output.Stacked { // the planes share p, and so its z
-		return nil
+	} else {
+		onInput[2][3] = at.aboveZ
 	}
 	return new(in.Voxels("mm").After(onInput))
 }

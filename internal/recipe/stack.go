@@ -174,6 +174,7 @@ func (q Request) describeStack(info raster.Info, _ raster.Reading) (*Image, erro
 		return nil, err
 	}
 	p.Input.Notices = p.stackNotices(slices.Concat(notices, p.Output.Notices(), volumeNotices(chain, s.Input.Series, s.axis)))
+	p.Input.Notices = slices.DeleteFunc(p.Input.Notices, func(n notice.Notice) bool { return slices.Contains(p.ifMissing, n) })
 	s.Out, s.Strips = p.Output.Planes(), s.Input.Numberings()
 	if s.Volumes == nil {
 		s.order()

@@ -25,6 +25,7 @@ type labelPlacement struct {
 	// In a volume, position z of the labels lies at scaleZ·z + shiftZ on the axis z of INPUT.
 	z              metadata.Axis
 	scaleZ, shiftZ float64
+	aboveZ         float64 // by how many planes a single plane of the labels lies above the one that describes it
 }
 
 // givesTable reports whether the decision of a stage can give a table.

@@ -74,10 +74,12 @@ func (s *Stack) labelPlacementIn(v *Volume) *labelPlacement {
 	return &at
 }
 
-// WithTableOf returns a copy of a volume's plane that has the table of that plane.
-func (s *Stack) WithTableOf(v *Volume, p *Image) *Image {
+// WithTableOf returns a copy of plane z of a volume that has the table of that plane.
+func (s *Stack) WithTableOf(v *Volume, p *Image, z int) *Image {
 	p = new(*p)
 	p.table = s.labelPlacementIn(v)
+	middle := float64(p.table.scaleZ*(float64(z)+0.5)) + p.table.shiftZ
+	p.table.aboveZ = middle - 0.5 - float64(v.nearest(middle))
 	return p
 }
 

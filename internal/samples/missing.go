@@ -110,7 +110,7 @@ func (p *plan) chooseNodata() error {
 			Keeps("nodata=file", "such samples missing"))
 	case !ok && p.o.Nodata == File && !l.Masked && !p.opacity.marks:
 		p.Notices.Add(notice.Missing.Of("no sample counts as missing: the file has neither GDAL's value for missing samples nor a mask"))
-	case ok && tagged && !sameNodata(l.Type, own, v):
+	case ok && tagged && !math.IsNaN(own) && !sameNodata(l.Type, own, v): // NaN stays missing
 		p.Notices.Add(notice.Of("the file's nodata value %s now counts as data, since option nodata names another", p.Tag).
 			Advise("'halorun help change nodata' says how to replace it"))
 	}

@@ -255,6 +255,7 @@ def describe(levels: list[Any]) -> dict[str, Any]:
         "alpha": attribute(array, "alpha") is True,
         "labels": attribute(array, "labels") is True,
         "corrections": texts(array, "halorun_corrections"),
+        "dropped": texts(array, "halorun_dropped"),
         "display": attribute(array, "halorun_display"),
         "hasvalid": attribute(array, "valid") is not None,
         "files": sum_of(files),

@@ -204,6 +204,7 @@ type Array struct {
 	Labels          bool
 	Display         *Display `json:",omitempty"`
 	Notices         []string
+	Dropped         []string    // notices of built-in readers about metadata that an image would have had
 	Chosen          notice.List `json:"-"` // names the reader, unless the user has
 	// Corrections names the revisions of reading that apply (see recipe.Revisions). Only built-in
 	// readers have any.
@@ -218,7 +219,6 @@ type Display struct {
 	Window  *metadata.Window // the first one; may be nil
 	Lacking bool             // some planes have no window
 	Varies  bool             // the planes differ in their windows
-	Exact   bool             // float32 holds all values that the rescales can give
 	Padding []string         // the sample that is padding, or the ends of their range
 }
 

@@ -28,3 +28,13 @@ func TestValues(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 }
+
+// A notice about fills, classes or missing samples appears if and only if the written file calls for it, and its remedy works.
+func TestWrittenValues(t *testing.T) {
+	testsample.Need(t, "python:nibabel", "python:tifffile")
+	t.Parallel()
+	script := exec.CommandContext(t.Context(), "/usr/bin/python3", "testdata/written.py", harness.Program(t), fmt.Sprint(testsample.Seed(t)))
+	if out, err := script.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}

@@ -71,6 +71,13 @@ var toSRGB = matrix{
 	0.0719554, -0.2289768, 1.4053860,
 }
 
+// FromXYZ gives a pixel the samples of sRGB for a colour in the space to which profiles refer. Y is 1 for white.
+func FromXYZ(rgb []byte, x, y, z float32) {
+	for i, light := range toSRGB.times([3]float64{float64(x), float64(y), float64(z)}) {
+		rgb[i] = encoded()[int(float64(min(max(light, 0), 1)*steps)+0.5)]
+	}
+}
+
 func (c *Conversion) readMatrix(p *profile) (err error) {
 	var colorants [3][3]float64
 	for i, name := range []string{"r", "g", "b"} {

@@ -1,6 +1,7 @@
 package tiff
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"strings"
@@ -82,6 +83,17 @@ func TestReadsLab(t *testing.T) {
 				t.Errorf("%d bits, %v: %v", bits, more, err)
 			}
 		}
+	}
+}
+
+// The greys are those of CIE 15 and IEC 61966-2-1. Red is sRGB's own, as LittleCMS has it.
+func TestLabBecomesSRGB(t *testing.T) {
+	colours := [][3]uint64{{255, 0, 0}, {137, 0, 0}, {0, 0, 0}, {138, 81, 70}}
+	p := &testImage{width: len(colours), height: 1, samples: 3, bits: 8, photometric: colourCIELab}
+	p.sample = func(x, _, s int) uint64 { return colours[x][s] }
+	_, got := readPath(t, writeFile(t, "lab.tif", p.file()), Options{SRGB: true})
+	if want := []byte{255, 255, 255, 128, 128, 128, 0, 0, 0, 255, 0, 0}; !bytes.Equal(got[0], want) {
+		t.Errorf("the colours are %v, want %v", got[0], want)
 	}
 }
 

@@ -24,6 +24,7 @@ type Image struct {
 	Big           bool
 	Compression   string // a name for people
 	Kind          metadata.Kind
+	Array         bool    // tifffile has written it from an array without named axes
 	White         float64 // as in metadata.Image, if a tag states it
 	Meta          metadata.Metadata
 	Notices       notice.List // for the user: what was changed or dropped
@@ -102,6 +103,7 @@ func (p *pyramid) parse(o Options) (*Image, error) {
 	if m.Stored.Bands > 1 && metadata.CallsBandsChannels(page.common.head()) {
 		m.Kind = metadata.Channels
 	}
+	m.Array = metadata.LacksAxes(page.common.head())
 	var corrections []string
 	m.Meta, corrections = meta.WithImageJ(page.common.head(), m.Stored.Bands)
 	m.Corrections = append(m.Corrections, corrections...)
@@ -202,6 +204,10 @@ func (p *pyramid) open(d level, o Options) (m *Image, err error) {
 	}
 	if m.Stored, err = d.samples(l); err != nil {
 		return nil, damaged(err)
+	}
+	if m.Stored.Model != nil && l.lab() && o.SRGB {
+		m.Stored.Model = d.labConverter(l).forSRGB().row
+		m.Corrections = append(m.Corrections, "white of Lab")
 	}
 	if m.Sparse() {
 		m.blank = m.newBlank(background)

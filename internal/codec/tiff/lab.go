@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 	"sync"
+
+	"halorun/internal/codec/icc"
 )
 
 // labConverter converts CIE L*a*b* to sRGB as libtiff does: by the formulas of CIE 15 and a display
@@ -12,7 +14,8 @@ type labConverter struct {
 	white  [3]float32 // X, Y and Z of white
 	wide   bool       // 16 bits
 	offset bool       // a and b are stored with an offset instead of a sign, as in ICC profiles
-	gamma  *[gammaSteps + 1]byte
+	// toRGB converts X, Y and Z to the samples of a pixel.
+	toRGB func(dst []byte, x, y, z float32)
 }
 
 const gammaSteps = 1500
@@ -35,8 +38,14 @@ func (d *directory) labConverter(l layout) *labConverter {
 	}
 	return &labConverter{
 		white: [3]float32{xy[0] / xy[1] * 100, 100, (1 - xy[0] - xy[1]) / xy[1] * 100},
-		wide:  l.bits == 16, offset: l.photometric == colourICCLab, gamma: gammaTable(),
+		wide:  l.bits == 16, offset: l.photometric == colourICCLab, toRGB: displayed,
 	}
+}
+
+// forSRGB makes the file's white that of sRGB, as a conversion between profiles does.
+func (c *labConverter) forSRGB() *labConverter {
+	c.white, c.toRGB = [3]float32{0.9642, 1, 0.8249}, icc.FromXYZ
+	return c
 }
 
 // values returns L from 0 to 100, and a and b from -128 to 128.
@@ -78,14 +87,19 @@ func (c *labConverter) rgb(dst, l, a, b []byte) {
 	}
 	x := axis(c.white[0], red/500+fy)
 	z := axis(c.white[2], fy-yellow/200)
-	dst[0] = c.display(float32(3.2410*x) + float32(-1.5374*y) + float32(-0.4986*z))
-	dst[1] = c.display(float32(-0.9692*x) + float32(1.8760*y) + float32(0.0416*z))
-	dst[2] = c.display(float32(0.0556*x) + float32(-0.2040*y) + float32(1.0570*z))
+	c.toRGB(dst, x, y, z)
 }
 
-// display returns the value that makes a display emit this much light.
-func (c *labConverter) display(light float32) byte {
+// displayed finds the values that make libtiff's display emit some light.
+func displayed(dst []byte, x, y, z float32) {
 	const least, most = 1, 100
-	light = min(max(light, least), most)
-	return c.gamma[min(int((light-least)/(float32(most-least)/gammaSteps)), gammaSteps)]
+	gamma := gammaTable()
+	for i, light := range [3]float32{
+		float32(3.2410*x) + float32(-1.5374*y) + float32(-0.4986*z),
+		float32(-0.9692*x) + float32(1.8760*y) + float32(0.0416*z),
+		float32(0.0556*x) + float32(-0.2040*y) + float32(1.0570*z),
+	} {
+		light = min(max(light, least), most)
+		dst[i] = gamma[min(int((light-least)/(float32(most-least)/gammaSteps)), gammaSteps)]
+	}
 }

@@ -13,6 +13,8 @@ type Options struct {
 	Level func(sizes [][2]int, orientation int) (int, error)
 	// Strict refuses damaged JPEG data, which is otherwise read as libtiff reads it.
 	Strict bool
+	// SRGB converts CIE Lab as colour management does, and not as libtiff does.
+	SRGB bool
 	// Whole raises the limit in bytes up to which a block is decoded at once, so that several readers can share
 	// the rows of blocks. A block counts twice: as stored, and as pixels.
 	Whole int64

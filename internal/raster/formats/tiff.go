@@ -10,6 +10,7 @@ import (
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/source"
 	"halorun/internal/samples"
@@ -63,11 +64,19 @@ func parseTIFF(src *io.SectionReader, o raster.Options) (*source.Header, error) 
 
 // tiffOptions returns the options for a page in the given file.
 func tiffOptions(o raster.Options, object storage.Object) tiff.Options {
-	options := tiff.Options{Page: o.Page, Strict: o.Strict, Level: o.LevelAmong, Whole: 2 * o.Block}
+	options := tiff.Options{Page: o.Page, Strict: o.Strict, SRGB: o.SRGB, Level: o.LevelAmong, Whole: 2 * o.Block}
 	if storage.IsRemote(object) {
 		options.Expect = func(at, n int64) { storage.Expect(object, at, n) }
 	}
 	return options
+}
+
+// mayMistakeAlpha reports whether a job treats alpha unlike a band, although no option says that there is alpha.
+func mayMistakeAlpha(o raster.Request) bool {
+	p := o.Policy
+	isChosen := o.Axes != "" || len(o.Bands) > 0 || o.Alpha != "" || o.Background != nil
+	onlyMoves := p.Use == samples.Picks && p.Alpha == samples.KeepAlpha && p.Meaning != samples.Classes && p.Depth != samples.StoredValue
+	return !isChosen && !onlyMoves
 }
 
 // tiffImageHeader returns the header of a page. member is nil unless the planes are in several files.
@@ -79,6 +88,9 @@ func tiffImageHeader(m *tiff.Image, o raster.Options, member *tiffMember) *sourc
 	h.Orientation, h.Corrections = m.Orientation, m.Corrections
 	if m.Kind == metadata.Channels || strings.Contains(o.Axes, "c") {
 		h.TakeAsChannels(o.Request)
+	} else if m.Array && m.Stored.Alpha > 0 && mayMistakeAlpha(o.Request) {
+		h.Notices.Add(notice.Of("channel %d counts as alpha, since tifffile stores any four channels as RGBA", m.Stored.Alpha).
+			Use("axes", "if they are not colours, name the array's axes with {}, such as cyx or yxc"))
 	}
 	if !m.Sparse() && member == nil { // the size of INPUT says nothing about another file
 		h.Expansion = tiffExpansion

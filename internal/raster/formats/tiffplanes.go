@@ -256,5 +256,9 @@ func (s *tiffSource) open(plane int, request raster.Request) (source.Source, err
 	if err != nil {
 		return nil, err
 	}
-	return o.File.Open(tiffImageHeader(m, o, nil), o.Request)
+	h := tiffImageHeader(m, o, nil)
+	if s.Split > 0 {
+		h.DenyAlpha()
+	}
+	return o.File.Open(h, o.Request)
 }

@@ -3,6 +3,7 @@ package polygons
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"halorun/internal/metadata"
@@ -18,6 +19,8 @@ func (s *Set) System() string { return cmp.Or(s.CRS, "EPSG:4326") }
 // Units says for messages how the coordinates are read on a grid.
 func (s *Set) Units(on view.Grid) string {
 	switch {
+	case s.MayBeDegrees(on):
+		return "its coordinates count as pixels, although they may be degrees, since the image has only control points or RPCs"
 	case s.CRS == UnknownCRS:
 		return "its coordinates have no CRS"
 	case s.CRS != "":
@@ -28,6 +31,17 @@ func (s *Set) Units(on view.Grid) string {
 		return "without a member crs, its coordinates are pixels"
 	}
 	return "without a member crs, its coordinates are longitude and latitude"
+}
+
+// MayBeDegrees reports whether coordinates that count as pixels may be meant as places on the ground.
+func (s *Set) MayBeDegrees(on view.Grid) bool {
+	m, hasCRS := on.Image.Map, s.CRS != "" && s.CRS != UnknownCRS
+	if hasCRS || on.Image.Transform() != nil || (m.ControlPoints == 0 && !m.RPC) {
+		return false
+	}
+	isBeyond := func(p Point) bool { return math.Abs(p[0]) > 360 || math.Abs(p[1]) > 90 }
+	hasBeyond := func(p polygon) bool { return slices.ContainsFunc(slices.Concat(p.rings...), isBeyond) }
+	return !slices.ContainsFunc(s.polygons, hasBeyond) && !slices.ContainsFunc(s.points, func(p point) bool { return isBeyond(p.at) })
 }
 
 // Title names a CRS for messages.

@@ -56,11 +56,15 @@ func (l *Array) describe(h *source.Header, level, plane int) (err error) {
 	h.Samples.Type, _ = npy.TypeName(l.Descr)
 	if d := l.Display; d != nil {
 		h.Samples.StoredBits, h.Samples.Window, h.Windowed = d.Bits, d.Window, l.window != nil
-		h.FitsFloat, h.Continuous = d.Exact, d.Window != nil || d.Bits > 8
+		h.Continuous, h.Padding = d.Window != nil || d.Bits > 8, d.Padding
 	}
 	var lost notice.List
 	h.Meta, lost = l.metadata(h.Stored, plane)
-	h.Notices = slices.Concat(l.Array.Chosen, notice.Quoted(l.Array.Notices...), l.unused, lost, l.misread)
+	var dropped notice.List
+	for _, text := range l.Dropped {
+		dropped.AddDropped("%s", text)
+	}
+	h.Notices = slices.Concat(l.Array.Chosen, dropped, notice.Quoted(l.Array.Notices...), l.unused, lost, l.misread)
 	return nil
 }
 

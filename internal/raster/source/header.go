@@ -100,13 +100,20 @@ func (h *Header) TakeAsChannels(o Request) {
 	switch l := &h.Stored; {
 	case l.Alpha == 0 || len(o.Bands) > 0:
 	case o.Policy.Channels == samples.AsMeasurements:
+		h.DenyAlpha()
+	default:
+		h.Notices.Add(notice.Of("channel %d counts as alpha, as the TIFF's tags say", l.Alpha).
+			Use("bands=1,2,…", "{} with all their numbers reads the channels as they are"))
+	}
+}
+
+// DenyAlpha makes a band like any other of what a TIFF calls alpha.
+func (h *Header) DenyAlpha() {
+	if l := &h.Stored; l.Alpha > 0 {
 		plain := samples.Plain(l.Bands, l.Bits)
 		l.Alpha, l.Associated = 0, false
 		l.Colours, l.NoColours = plain.Colours, plain.NoColours
 		h.Corrections = append(h.Corrections, "channel stored as alpha")
-	default:
-		h.Notices.Add(notice.Of("channel %d counts as alpha, as the TIFF's tags say", l.Alpha).
-			Use("bands=1,2,…", "{} with all their numbers reads the channels as they are"))
 	}
 }
 

@@ -62,9 +62,10 @@ type Info struct {
 	// Files changes with the files behind INPUT that only raster.Options.Reader knows. It may be "".
 	Files string `json:",omitempty"`
 
-	Recoloured bool `json:",omitempty"` // options of reading give other samples than the file has
-	FitsFloat  bool `json:",omitempty"` // float32 holds all samples exactly, whatever their type
-	Continuous bool `json:",omitempty"` // the file is a scan or a radiograph, so flat areas are not classes
+	Recoloured bool     `json:",omitempty"` // options of reading give other samples than the file has
+	Continuous bool     `json:",omitempty"` // the file is a scan or a radiograph, so flat areas are not classes
+	Padding    []string `json:",omitempty"` // the ends of the range of samples that a scanner puts outside its field
+
 	LikeLabels bool `json:",omitempty"` // the samples of the stack look like labels; only resize:voxel asks
 }
 

@@ -154,7 +154,6 @@ func (p *projection) widen(h *source.Header, n int, o source.Request) (err error
 	}
 	h.Step, h.Type, h.Nodata, h.Notices = &told, p.step.Type, p.step.Nodata, append(h.Notices, p.step.Notices...)
 	h.Palette, h.Intensities = nil, false
-	h.FitsFloat = h.FitsFloat && p.method != methods.Sum
 	if h.HasLabels() {
 		h.Kind, h.Classes = metadata.Colours, false
 	}

@@ -42,7 +42,7 @@ func (t Thread) All(ctx context.Context, p *recipe.Image, put func(y int, rows [
 	}
 	t.buffers = new(buffers)
 	progress := shares{to: t.Progress, all: int(p.Rows())}
-	take := func(tile Tile, rows [][]byte) ([][]byte, error) { return rows, put(tile.Lo, rows[:tile.Len()]) }
+	take := Judged(p, t.Watcher, func(tile Tile, rows [][]byte) ([][]byte, error) { return rows, put(tile.Lo, rows[:tile.Len()]) })
 	for part := range inWholeRows(p).parts {
 		if !part.IsLast() && p.RunsCode() {
 			if _, err := t.describe(part.Image, part.Source); err != nil {

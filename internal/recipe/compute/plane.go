@@ -104,17 +104,14 @@ func (l plane) Run(ctx context.Context, t *Thread, task Task, put Consumer) (err
 // newPipeline returns the pipeline of a stage, or of what follows its blocks. These call advanced after each batch.
 func (l plane) newPipeline(ctx context.Context, t *Thread, s kernels.Stage, advanced func()) *kernels.Pipeline {
 	if t.Blocks == nil {
-		return watched(l.image, t.Watcher, s, t.Rows)
+		return watched(t.Watcher, s, t.Rows)
 	}
 	_, after := s.Cut()
-	return watched(l.image, t.Watcher, after, t.Blocks.Reader(ctx, advanced))
+	return watched(t.Watcher, after, t.Blocks.Reader(ctx, advanced))
 }
 
 // watched returns a pipeline that reports to w, unless w is nil.
-func watched(p *recipe.Image, w *kernels.Watcher, s kernels.Stage, read kernels.Reader) *kernels.Pipeline {
-	if w != nil && !p.Input.Continuous && len(p.Ops) == 0 && s.InPixel.Bands(s.In) == 1 && p.Output.AveragesByDefault() {
-		read = w.BeforeLevels(read, s.InPixel)
-	}
+func watched(w *kernels.Watcher, s kernels.Stage, read kernels.Reader) *kernels.Pipeline {
 	pipeline := kernels.NewPipeline(s, read)
 	if w != nil {
 		w.Watch(pipeline)
@@ -134,7 +131,7 @@ func (l plane) BeforeCalls(_ context.Context, t Thread, stage int) grid.Source {
 	if len(before.Steps) == 0 && stage == 0 && l.image.Input.T.Video() != nil { // a pipeline would ask for a frame in parts
 		return grid.FromRows(t.Rows)
 	}
-	return grid.FromRows(readerOf(watched(l.image, t.Watcher, before, t.Rows)))
+	return grid.FromRows(readerOf(watched(t.Watcher, before, t.Rows)))
 }
 
 func (l plane) stageOps() [][]string                             { return l.image.StageOps() }

@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"halorun/internal/raster/cascade"
+	"halorun/internal/recipe"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 )
@@ -76,4 +77,24 @@ func (to target) tiles(rows kernels.Rows, tileRows int) iter.Seq2[kernels.Rows, 
 
 func shifted(rows kernels.Rows, by int) kernels.Rows {
 	return kernels.Rows{Lo: rows.Lo + by, Hi: rows.Hi + by}
+}
+
+// Judged returns a Consumer for the result of p that shows each tile to recipe.Image.Judge, and then calls put.
+// w may be nil.
+func Judged(p *recipe.Image, w *kernels.Watcher, put Consumer) Consumer {
+	if w == nil {
+		return put
+	}
+	judges := make(map[*recipe.Image]kernels.Reader)
+	return func(tile Tile, rows [][]byte) ([][]byte, error) {
+		form := p
+		if s := p.Stack; s != nil && len(s.Forms) > 1 {
+			form = s.Plane(s.Source(s.Out.PlaneAt(tile.Lo)))
+		}
+		if judges[form] == nil {
+			judges[form] = form.Judge(w)
+		}
+		_ = judges[form](tile.Lo, rows[:tile.Len()]) // it reads nothing
+		return put(tile, rows)
+	}
 }

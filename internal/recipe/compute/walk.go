@@ -33,7 +33,7 @@ func (l volumes) walk(t Thread, task Task, use func(*walk) error) error {
 		if !task.isLast() || t.Table == nil || l.stack.HasVolumeTables() {
 			return use(w)
 		}
-		form := l.stack.WithTableOf(task.volume, l.stack.Plane(task.volume.In[0]))
+		form := l.stack.WithTableOf(task.volume, l.stack.Plane(task.volume.In[0]), 0)
 		w.sampler = &Thread{Input: t.Input, Memory: (t.Memory + 1) / 2}
 		if form.TableLayout().Bands == 0 {
 			return use(w)
@@ -156,7 +156,7 @@ func copyTo(dst [][]byte, top int) func(y int, row []byte) error {
 func (w *walk) stream(l recipe.PlaneStages, input planeInput, rows kernels.Rows, use func(kernels.Reader) error) error {
 	return input(l.Reads(rows), nil, func(read kernels.Reader) error {
 		if !l.Copies() {
-			read = readerOf(watched(l.Image, w.thread.Watcher, l.Stages[0], read))
+			read = readerOf(watched(w.thread.Watcher, l.Stages[0], read))
 		}
 		return use(read)
 	})
@@ -181,7 +181,7 @@ func (w *walk) describe(t *Thread, i, z int) (p Part, err error) {
 	if image, err = image.DescribedBy(t.Input.Stack(), source); err != nil {
 		return p, err
 	}
-	p = plane{image: s.WithTableOf(v, image)}.part()
+	p = plane{image: s.WithTableOf(v, image, z)}.part()
 	p.Plane, t.samples = v.Out[z], s.inputOf(w.sampler, source)
 	return p, nil
 }

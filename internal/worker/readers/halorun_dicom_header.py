@@ -86,6 +86,9 @@ def facts_of(file: File) -> dict[str, Any]:
         facts["table"] = True
     if file.swaps_bytes() or file.swaps_palette():
         facts["swapped"] = True
+    if data.get("Modality") == "SEG":
+        measures = first_item(first_item(data, "SharedFunctionalGroupsSequence"), "PixelMeasuresSequence")
+        facts["step"] = abs(hint(measures.get("SpacingBetweenSlices") or data.get("SpacingBetweenSlices")))
     if data.get("Modality") == "PT":
         time, index = optional(data, "FrameReferenceTime"), optional(data, "ImageIndex")
         if time is not None and "GATED" not in words(optional(data, "SeriesType")):

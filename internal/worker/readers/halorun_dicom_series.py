@@ -7,13 +7,12 @@ import os
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, TypeVar
 
 import numpy
 from halorun_dicom_common import (
     COMPONENTS,
-    DROPPED,
     NOTICES,
     DicomError,
     Plan,
@@ -29,6 +28,7 @@ T = TypeVar("T")
 
 DAY = 86400  # seconds
 MOST_SHEAR = 5e-5  # half of what SimpleITK accepts
+MOST_SLICES = 1 << 16  # of a segmentation, with those that it omits
 LPS_TO_RAS = numpy.diag([-1.0, -1, 1, 1])
 
 
@@ -128,6 +128,27 @@ def arrange(slices: list[Slice], notices: list[str]) -> list[list[Slice]]:
     return places
 
 
+def with_empty_slices(places: list[list[Slice]]) -> list[list[Slice]]:
+    """Adds the slices that a segmentation omits, if all of its own lie on one grid. Their rescale makes them 0."""
+    first = places[0][0]
+    if "step" not in first.facts or len(places) < 2:
+        return places
+    normal = normal_of(first.kind["orientation"])
+    gaps = numpy.diff([place[0].position @ normal for place in places])
+    step = first.facts["step"] or (len(gaps) == 1 and first.thickness) or gaps.min()
+    counts = (gaps / step).round()
+    if counts.min() < 1 or abs(gaps / step - counts).max() > 0.1 or counts.sum() > MOST_SLICES:
+        return places
+
+    filled = places[:1]
+    for count, place in zip(counts, places[1:]):
+        before, way = filled[-1], place[0].position - filled[-1][0].position
+        for n in range(1, int(count)):
+            filled.append([replace(one, position=one.position + way * n / count, rescale=(0.0, 0.0)) for one in before])
+        filled.append(place)
+    return filled
+
+
 def rounding_of(positions: Any, normal: Any) -> float:
     """Returns by how many millimetres rounding may have moved one oblique slice against another."""
     if numpy.count_nonzero(abs(normal) > 1e-6) == 1:
@@ -222,7 +243,6 @@ def display_of(slices: list[Slice], inverts: bool, dtype: str) -> Plan:
         "window": next((one.window for one in slices if one.window), None),
         "lacking": any(one.window is None for one in slices),
         "varies": any(one.window != slices[0].window for one in slices),
-        "exact": all(abs(one.rescale[0] * limit + one.rescale[1]) <= 2**24 for one in slices for limit in one.limits),
         "padding": [str(end) for end in numpy.unique(ends)],
     }
 
@@ -237,11 +257,14 @@ def plan_of(name: str, slices: list[Slice], notices: list[str]) -> Plan:
     if not inverts:
         texts = {**NOTICES, "inverted": NOTICES["rescaled"]}
         corrections.append("MONOCHROME1 with a rescale")
-    notices = [DROPPED, *notices, *(texts[notice] for one in slices for notice in one.notices)]
+    notices = [*notices, *(texts[notice] for one in slices for notice in one.notices)]
     try:
         places = arrange(slices, notices)
     except DicomError as error:
         return {"name": name, "files": files, "error": str(error)}
+    stored, places = len(places), with_empty_slices(places)
+    if len(places) > stored:
+        corrections.append("empty slices of a segmentation")
     times = len(places[0])
     if times > 1 and (len(files) > 1 or len(places) > 1):
         notices.append(f"each position has {times} slices, which lie along t")

@@ -98,5 +98,5 @@ def open_slide(paths: list[str]) -> Any:
             file = File(path).read_header()
             by_size[int(file.data.TotalPixelMatrixColumns), int(file.data.TotalPixelMatrixRows)].append(file)
     levels: list[Any] = [Level(by_size[size]) for size in sorted(by_size, reverse=True)]
-    levels[0].levels, levels[0].notices = levels[1:], [DROPPED]
+    levels[0].levels, levels[0].halorun_dropped = levels[1:], [DROPPED]
     return levels[0]

@@ -9,7 +9,7 @@ from typing import Any
 
 import halorun_files
 import numpy
-from halorun_dicom_common import DicomError, Plan, base_name, reading
+from halorun_dicom_common import DROPPED, DicomError, Plan, base_name, reading
 from halorun_dicom_file import File, LastFrame
 from halorun_dicom_tags import BIG_ENDIAN
 from halorun_dicom_window import TABLE, item_of, through_table, through_window
@@ -22,7 +22,7 @@ MOST_AHEAD = 4 << 20  # bytes of a file
 
 
 class Volume:
-    axes, pixel_unit = "tzyxs", "mm"
+    axes, pixel_unit, halorun_dropped = "tzyxs", "mm", (DROPPED,)
 
     def __init__(self, plan: Plan) -> None:
         self.plan, self.shape, self.dtype = plan, tuple(plan["shape"]), numpy.dtype(plan["dtype"])
@@ -109,7 +109,7 @@ class Volume:
             elif window:
                 shown = through_window(values, **window)
             elif file.element == "PixelData":
-                shown = (values - low) / (high - low)
+                shown = (values - low) / (high - low or 1)
             else:
                 raise DicomError("has floating point without a window; choose the scale auto or MIN,MAX")
         return 1 - shown if is_negative else shown

@@ -523,6 +523,21 @@ def check_served() -> None:
             assert len(rank.reads) == 4 or name == "wrong", rank.reads
 
 
+def check_segmentation() -> None:
+    """Its empty slices are omitted."""
+    for depths, step in ([10, 14], 2), ([8, 10, 18, 20], None):
+        shared = dataset(
+            PlaneOrientationSequence=[dataset(ImageOrientationPatient=[1, 0, 0, 0, 1, 0])],
+            PixelMeasuresSequence=[dataset(PixelSpacing=[1, 1], SliceThickness=1, SpacingBetweenSlices=step)],
+        )
+        frames = [dataset(PlanePositionSequence=[dataset(ImagePositionPatient=[0, 0, z])]) for z in depths]
+        pixels = numpy.ones((len(depths), 3, 4, 1), "u1")
+        save("seg.dcm", pixels, Modality="SEG", SharedFunctionalGroupsSequence=[shared], PerFrameFunctionalGroupsSequence=frames)
+        assert "tags dropped" in halorun("--overwrite", "seg.dcm", "seg.npy")
+        same("seg.npy", numpy.isin(range(depths[0], depths[-1] + 1, 2), depths)[:, None, None] * numpy.ones((3, 4)))
+    assert "dropped" not in halorun("seg.dcm", "seg.dcm", "seg.csv", verb="measure")
+
+
 def check_own_reader():
     pathlib.Path("wells.py").write_text(OWN_READER)
     os.mkdir("in")

@@ -1,0 +1,82 @@
+package recipe
+
+import (
+	"bytes"
+	"math"
+	"slices"
+
+	"halorun/internal/metadata"
+	"halorun/internal/notice"
+	"halorun/internal/raster"
+	"halorun/kernels"
+)
+
+// Judge returns a Reader that reads nothing, but takes rows of the result. It tells w what users must
+// know about their samples in OUTPUT: some are missing, the missing ones look like signal, or the levels
+// average classes. Only one goroutine may use the Reader.
+func (p *Image) Judge(w *kernels.Watcher) kernels.Reader {
+	out, judge := p.Output, p.findMissing(w)
+	pixel := kernels.Pixel{Type: out.Type, Alpha: out.Alpha, Nodata: out.Nodata}
+
+	isContinuous := p.Input.Continuous && p.effect == metadata.KeepsUnits
+	if out.Colours() == 1 && !isContinuous && out.AveragesByDefault() {
+		judge = w.BeforeLevels(judge, pixel)
+	}
+
+	fill, marks := out.Nodata.In(out.Type)
+	if out.ZeroesMissing {
+		fill = out.FirstBand().Zero()
+	}
+	if p.addsOutside && marks && !math.IsNaN(fill) {
+		judge = w.BeforeFilling(judge, pixel, out.PixelBytes(), fill, func(background float64) string {
+			return string(raster.FillCommand(out.Image, background))
+		})
+	}
+	return judge
+}
+
+// holdBackNotices leaves the notices about missing samples to Judge, since a formula may fill all of them.
+func (p *Image) holdBackNotices() {
+	if p.Output.Nodata == "" || p.OnlyTable() {
+		return
+	}
+	p.Input.Notices = slices.DeleteFunc(p.Input.Notices, func(n notice.Notice) bool {
+		waits := n.Kind == notice.IfMissing || (n.Kind == notice.Outside && p.Input.Nodata == "nan")
+		if waits {
+			p.ifMissing.Add(n)
+		}
+		return waits
+	})
+}
+
+// findMissing returns the part of Judge for the notices that holdBackNotices has left to it.
+func (p *Image) findMissing(w *kernels.Watcher) kernels.Reader {
+	t, left := p.Output.Type, p.ifMissing
+	nodata, _ := p.Output.Nodata.In(t)
+	signs := [][]byte{t.Sample(nodata)}
+	if !t.IsFloat() {
+		signs = append(signs, t.Sample(p.Output.Nodata.Other(t)))
+	}
+	return func(_ int, rows [][]byte) error {
+		isThere := func(sign []byte) bool {
+			return slices.ContainsFunc(rows, func(row []byte) bool { return hasSample(row, sign) })
+		}
+		if left != nil && slices.ContainsFunc(signs, isThere) {
+			for _, n := range left {
+				w.Note(string(n.Words()))
+			}
+			left = nil
+		}
+		return nil
+	}
+}
+
+func hasSample(row, sample []byte) bool {
+	for {
+		at := bytes.Index(row, sample)
+		if at < 0 || at%len(sample) == 0 {
+			return at >= 0
+		}
+		row = row[at+len(sample)-at%len(sample):]
+	}
+}

@@ -1,10 +1,12 @@
 package kernels
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 
 	"halorun/kernels/dtype"
@@ -24,6 +26,10 @@ var _ = register(Definition{
 		{Name: "max-area", Label: "Largest area", Kind: KindInt, Max: mostArea, Usual: Range{0, 100000}, Step: 1, Doc: "objects of more pixels become background; 0 is no limit"},
 		{Name: "by", Label: "Connect", Kind: KindChoice, Text: "nonzero", Choices: []string{"nonzero", "value"}, Doc: "value connects only equal pixels, for class maps"},
 		{Name: "show", Label: "Show", Kind: KindChoice, Text: "labels", Choices: []string{"labels", "colours"}, Doc: "colours gives 8-bit RGB, with a colour for each object"},
+		{Name: "edge", Label: "At the border", Kind: KindChoice, Text: "keep", Choices: []string{"keep", "drop"}, optional: true,
+			Doc: "drop leaves out the objects that touch the border of the image or volume (clear_border)"},
+		{Name: "largest", Label: "Only the largest", Kind: KindInt, Max: label.MostLargest, Usual: Range{0, 100}, Step: 1, optional: true,
+			Doc: "keeps so many of the remaining objects; of equal ones the first wins, and 0 keeps all"},
 	},
 	Check: func(a Args) error {
 		if most := a.Float("max-area"); most > 0 && most < a.Float("min-area") {
@@ -37,6 +43,7 @@ var _ = register(Definition{
 			rule: label.Rule{
 				Diagonal: a.Text("connectivity") == "8", Voxels: voxelNeighbours(a), ByValue: a.Text("by") == "value",
 				MinArea: uint64(a.Float("min-area")), MaxArea: uint64(a.Float("max-area")),
+				DropsEdge: a.Text("edge") == "drop", Largest: a.Int("largest"),
 			},
 			samples: label.Samples{Type: p.Type, Bands: bands, Alpha: p.Alpha, Nodata: p.Nodata},
 			colours: a.Text("show") == "colours",
@@ -237,7 +244,12 @@ func (c components) flood(in []Planes) (out []Planes) {
 		voxels, out = append(voxels, c.classes(plane)...), append(out, newPlanes(1, height, width))
 	}
 	place := func(at int) (z, y, x int) { return at / width / height, at / width % height, at % width }
-	axes, count := 1, 0.0 // neighbours differ along at most so many axes
+	isOuter := func(at int) bool {
+		z, y, x := place(at)
+		return min(y, x) == 0 || y == height-1 || x == width-1 || (len(in) > 1 && (z == 0 || z == len(in)-1))
+	}
+	var kept [][]int
+	axes := 1 // neighbours differ along at most so many axes
 	if c.rule.Voxels == 26 {
 		axes = 3
 	} else if c.rule.Voxels == 18 || c.rule.Diagonal {
@@ -260,12 +272,18 @@ func (c components) flood(in []Planes) (out []Planes) {
 				}
 			}
 		}
-		if c.rule.Keeps(uint64(len(object))) {
-			count++
-			for _, at := range object {
-				z, y, x := place(at)
-				out[z][0].Set(y, x, count)
-			}
+		if c.rule.Keeps(uint64(len(object))) && !(c.rule.DropsEdge && slices.ContainsFunc(object, isOuter)) {
+			kept = append(kept, object)
+		}
+	}
+
+	slices.SortStableFunc(kept, func(a, b []int) int { return len(b) - len(a) })
+	kept = kept[:min(len(kept), cmp.Or(c.rule.Largest, len(kept)))]
+	slices.SortFunc(kept, func(a, b []int) int { return a[0] - b[0] })
+	for i, object := range kept {
+		for _, at := range object {
+			z, y, x := place(at)
+			out[z][0].Set(y, x, float64(i+1))
 		}
 	}
 	if c.colours {

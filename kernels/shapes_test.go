@@ -31,7 +31,7 @@ var drawnParams = map[string]func(t *rapid.T, s Shape) string{
 			return name + "=" + rapid.SampledFrom(values).Draw(t, name)
 		}
 		return oneOf("connectivity", "4", "8", "6", "18", "26") + "," + oneOf("by", "value", "nonzero") + "," + oneOf("show", "labels", "colours") + "," +
-			oneOf("min-area", "0", "3") + "," + oneOf("max-area", "0", "3", "20")
+			oneOf("min-area", "0", "3") + "," + oneOf("max-area", "0", "3", "20") + "," + oneOf("edge", "keep", "drop") + "," + oneOf("largest", "0", "2")
 	},
 	"crop": func(t *rapid.T, s Shape) string {
 		part := func(name string, side int) (from, length int) {

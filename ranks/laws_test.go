@@ -202,6 +202,7 @@ var chains = [][]string{
 	{"exec:command=a,block=16,halo=3,type=uint8,bands=1"},
 	{"sharpen", "exec:command=a,block=20,type=uint8,bands=1", "blur:size=3"},
 	{"otsu", "components:by=value,connectivity=4,min-area=2,show=colours"},
+	{"otsu", "components:edge=drop,largest=3,show=colours"},
 	{"calc:expr=b1;b1*b1", "equalize", "edges", "calc:expr=b1/2+b2/4", "cast"}, // decisions for each band
 }
 

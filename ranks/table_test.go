@@ -41,7 +41,7 @@ func TestSameTable(t *testing.T) {
 	inputs := []string{ppm, png, inBlocks(t, ppm, blocks{width: 32, height: 16}), inBlocks(t, ppm, blocks{height: 7})}
 	chains := [][]string{
 		{"gray", "otsu", "components:connectivity=4"},
-		{"gray", "threshold", "components:min-area=3"},
+		{"gray", "threshold", "components:min-area=3,largest=9,edge=drop"},
 		{"rotate:angle=90", "gray", "threshold", "components"},
 		{"gray", "threshold", "components", "components:by=value,show=colours", "flip:axis=y"},
 		{"gray", "threshold", "components:min-area=100000"},

@@ -39,7 +39,7 @@ func anyVolumeChain(rng *rand.Rand) []string {
 		ops = slices.Insert(ops, rng.IntN(len(ops)+1), all[rng.IntN(len(all))])
 	}
 	if rng.IntN(4) == 0 {
-		objects := []string{"connectivity=6", "connectivity=26,min-area=2", "connectivity=18,by=value"}[rng.IntN(3)]
+		objects := []string{"connectivity=6", "connectivity=26,min-area=2", "connectivity=18,by=value,edge=drop,largest=4"}[rng.IntN(3)]
 		ops = append(ops, "threshold:value=170", "components:"+objects, "cast:type=uint8")
 	}
 	if rng.IntN(4) == 0 { // the volume has at least two planes

@@ -21,11 +21,14 @@ type band struct {
 	records spill.Region // of its runs, and in the end their labels
 	summary spill.Region // the encoded summary; rank 0's shorter answer later overwrites it
 	answer  int          // the length of that answer in bytes
+
+	hugeAreas []uint64 // those of its sweep
 }
 
 // Resolve computes the labels together with all other ranks, in the given number of goroutines. It
 // starts from the marks, so it can be repeated after a failure. post is nil if this rank has all rows.
 func (l *Labels) Resolve(ctx context.Context, threads int, post Post) error {
+	l.ranking = &ranking{most: l.Largest}
 	if err := l.cut(threads); err != nil {
 		return err
 	}
@@ -35,7 +38,10 @@ func (l *Labels) Resolve(ctx context.Context, threads int, post Post) error {
 	if err := l.exchange(ctx, post); err != nil {
 		return err
 	}
-	return l.eachBand(ctx, threads, (*worker).label)
+	if err := l.eachBand(ctx, threads, (*worker).label); err != nil {
+		return err
+	}
+	return l.choose(post)
 }
 
 // cut divides the local rows into bands, so that each thread can get an equal share of the work.
@@ -79,8 +85,10 @@ type worker struct {
 	buffer []byte
 }
 
+func (l *Labels) newSweep() sweep { return sweep{layout: l.layout, ranking: l.ranking} }
+
 func (l *Labels) eachBand(ctx context.Context, threads int, do func(*worker, *band) error) error {
-	newWorker := func(ctx context.Context) *worker { return &worker{ctx: ctx, of: l, sweep: sweep{layout: l.layout}} }
+	newWorker := func(ctx context.Context) *worker { return &worker{ctx: ctx, of: l, sweep: l.newSweep()} }
 	return inThreads(ctx, threads, l.bands, newWorker, do)
 }
 
@@ -139,7 +147,7 @@ func (w *worker) join(b *band) error {
 		}
 		areas := s.begin(len(w.runs))
 		for k, run := range w.runs {
-			w.runs[k].Label, areas[k] = uint32(k), uint64(run.Hi-run.Lo)|flag
+			w.runs[k].Label, areas[k] = uint32(k), l.areaOf(run, y == 0 || y == l.height-1)|flag
 		}
 		s.connect(w.above, w.runs, marks)
 		records := s.join()
@@ -170,6 +178,7 @@ func (w *worker) summarise(b *band) error {
 		return err
 	}
 	s.gather(nil)
+	b.hugeAreas = s.hugeAreas
 
 	n := len(s.opened)
 	sum.closed, sum.areas, sum.gaps = s.closed, make([]uint64, n), make([]uint32, n+1)
@@ -218,6 +227,7 @@ func (w *worker) label(b *band) error {
 		return err
 	}
 	end, given := b.first+b.Hi-b.Lo, dtype.View[uint32](answer)
+	w.sweep.hugeAreas = b.hugeAreas
 	w.sweep.beginNumbers(int(slices.Max(w.of.runs[b.first:end])), given[0], given[1:])
 	for i := b.first; i < end && err == nil; i++ {
 		err = w.update(b, i, func(records []uint32) { w.sweep.number(records, nil) })

@@ -24,6 +24,9 @@
 // counts of the closed objects (share.go). Rank 0 joins these rows in the same way, and answers
 // with labels (union.go).
 //
+// With Rule.Largest, each rank ranks the objects that it has numbered, and rank 0 joins these short lists.
+// The labels of the chosen objects are replaced while rows are read (largest.go).
+//
 // An object is open if it may continue in another band or share. It is kept if the Rule accepts its
 // area, and dropped otherwise. It begins at its first pixel in reading order, and labels count the
 // kept objects in that order, from 1. A node is an element of a union-find structure: a part of an

@@ -18,7 +18,7 @@ type forest struct {
 }
 
 func (v *Volume) newForest() *forest {
-	f := &forest{sized: v.MinArea > 1 || v.MaxArea > 0}
+	f := &forest{sized: v.MinArea > 1 || v.MaxArea > 0 || v.DropsEdge || v.Largest > 0}
 	f.parents.Store, f.areas.Store = &v.forests, &v.forests
 	f.add(0)
 	return f
@@ -45,7 +45,7 @@ func (f *forest) area(node int) uint64 {
 
 func (f *forest) grow(node uint32, area uint64) {
 	if f.sized {
-		f.areas.Set(int(node), f.areas.At(int(node))+area)
+		f.areas.Set(int(node), joined(f.areas.At(int(node)), area))
 	}
 }
 
@@ -158,12 +158,13 @@ func (j *joiner) join(f *forest, all cursor, p *piece) (*sheet, error) {
 			}
 			v.connect(f, n, runs, theirs.row(row-other.Lo), s.marks[i*size:])
 		}
+		isOuter := top+i == 0 || top+i == v.height-1 || (v.depth > 1 && (z == 0 || z == v.depth-1))
 		for k := 0; fresh && k < len(runs); k++ {
 			run := &runs[k]
 			if run.Label == 0 {
-				run.Label = f.add(uint64(run.Hi - run.Lo))
+				run.Label = f.add(v.areaOf(*run, isOuter))
 			} else {
-				f.grow(run.Label, uint64(run.Hi-run.Lo))
+				f.grow(run.Label, v.areaOf(*run, isOuter))
 			}
 		}
 	}

@@ -20,6 +20,7 @@ import (
 func flood(r Rule, rows [][]byte) (labels [][]uint32, count uint32) {
 	height, width := len(rows), len(rows[0])
 	labels, seen := slices.Collect(slices.Chunk(make([]uint32, width*height), width)), make([]bool, width*height)
+	var objects [][]int
 	for first := range seen {
 		if seen[first] || rows[first/width][first%width] == 0 {
 			continue
@@ -36,14 +37,30 @@ func flood(r Rule, rows [][]byte) (labels [][]uint32, count uint32) {
 				}
 			}
 		}
-		if n := uint64(len(object)); n >= r.MinArea && (r.MaxArea == 0 || n <= r.MaxArea) {
-			count++
-			for _, at := range object {
-				labels[at/width][at%width] = count
-			}
+		objects = append(objects, object)
+	}
+	isOuter := func(at int) bool { return at%width == 0 || at%width == width-1 || at < width || at/width == height-1 }
+	for _, object := range keptOf(r, objects, isOuter) {
+		count++
+		for _, at := range object {
+			labels[at/width][at%width] = count
 		}
 	}
 	return labels, count
+}
+
+// keptOf applies a rule to objects, which begin with their first pixel.
+func keptOf(r Rule, objects [][]int, isOuter func(at int) bool) [][]int {
+	objects = slices.DeleteFunc(objects, func(object []int) bool {
+		n := uint64(len(object))
+		return n < r.MinArea || (r.MaxArea > 0 && n > r.MaxArea) || (r.DropsEdge && slices.ContainsFunc(object, isOuter))
+	})
+	if r.Largest > 0 {
+		slices.SortStableFunc(objects, func(a, b []int) int { return len(b) - len(a) })
+		objects = objects[:min(len(objects), r.Largest)]
+		slices.SortFunc(objects, func(a, b []int) int { return a[0] - b[0] })
+	}
+	return objects
 }
 
 func image(width, height int, pixel func(x, y int) bool) [][]byte {
@@ -193,10 +210,13 @@ func check(t *testing.T, name string, r Rule, rows [][]byte, owners []int, all [
 
 // The labels are those of a flood fill for any ranks, threads and memory, also after a Resolve that has failed.
 func TestEqualsFlood(t *testing.T) {
+	defer func(was uint64) { mostIndexedArea = was }(mostIndexedArea)
+	mostIndexedArea = 4
 	dir := t.TempDir()
 	for seed := range uint64(600) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		r := Rule{Diagonal: rng.IntN(2) == 0, ByValue: rng.IntN(2) == 0, MinArea: uint64(rng.IntN(2) * rng.IntN(9)), MaxArea: uint64(rng.IntN(2) * rng.IntN(60))}
+		r.DropsEdge, r.Largest = rng.IntN(3) == 0, rng.IntN(2)*rng.IntN(9)
 		width, height := []int{1, 2, 7, 9, 63, 64, 65, 128, 131}[rng.IntN(9)], 1+rng.IntN(40)
 		density, values := rng.Float64()*1.1, 1+rng.IntN(3)
 		rows := image(width, height, func(int, int) bool { return rng.Float64() < density })

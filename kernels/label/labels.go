@@ -35,6 +35,7 @@ type Labels struct {
 	starts []int64 // where each local row's records begin in those of its band
 	bands  []band
 	count  uint32
+	*ranking
 }
 
 // stretch is adjacent rows, with the number of the first among the local rows.
@@ -122,7 +123,7 @@ func (l *Labels) Local(y int, dst []byte) error {
 }
 
 // Count returns the number of objects of all ranks.
-func (l *Labels) Count() uint32 { return l.count }
+func (l *Labels) Count() uint32 { return l.countOf(l.count) }
 
 // Spans appends the runs of row y that have a label.
 func (l *Labels) Spans(y int, dst []Span) ([]Span, error) {
@@ -145,7 +146,7 @@ func (l *Labels) spans(w *thread, y int, dst []Span) ([]Span, error) {
 	n := len(dst)
 	dst = l.appendRuns(dst, marks, len(labels))
 	for k, run := range dst[n:] {
-		if run.Label = labels[k]; run.Label != 0 {
+		if run.Label = l.relabel(labels[k]); run.Label != 0 {
 			dst[n] = run
 			n++
 		}

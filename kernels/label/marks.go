@@ -16,11 +16,34 @@ type Rule struct {
 	ByValue          bool   // only equal pixels are connected
 	Voxels           uint8  // the neighbours of a voxel: 6, 18 or 26, instead of Diagonal; 0 for an image
 	MinArea, MaxArea uint64 // in pixels; a MaxArea of 0 is no limit
+	DropsEdge        bool   // objects that touch the border of the image are not kept
+	Largest          int    // unless 0, only so many of the kept objects stay
 }
 
-// Keeps reports whether an object of the given area gets a label.
+// Flags in an area.
+const (
+	openArea = 1 << 63 // the same as open
+	edgeArea = 1 << 62 // the object is dropped for DropsEdge
+)
+
+// Keeps reports whether an object of the given area gets a label, apart from Largest.
 func (r Rule) Keeps(area uint64) bool {
-	return area >= r.MinArea && (r.MaxArea == 0 || area <= r.MaxArea)
+	return area&edgeArea == 0 && area >= r.MinArea && (r.MaxArea == 0 || area <= r.MaxArea)
+}
+
+// joined returns the area of two parts of an object, with the flags of both.
+func joined(a, b uint64) uint64 {
+	const flags = openArea | edgeArea
+	return (a + b&^flags) | b&flags
+}
+
+// areaOf returns the area of a run. isOuter says that its whole row lies at the border of the image.
+func (l layout) areaOf(run Span, isOuter bool) uint64 {
+	area := uint64(run.Hi - run.Lo)
+	if l.DropsEdge && (isOuter || run.Lo == 0 || int(run.Hi) == l.width) {
+		area |= edgeArea
+	}
+	return area
 }
 
 // The planes of a row's marks. Each has a bit for each pixel. All but the first exist only for ByValue,

@@ -81,7 +81,7 @@ func (l layout) runsOf(dst []Span, b border) []Span {
 // exchange gets the answers to all summaries, and the count. A rank sends rank 0 the rows of its bands and
 // then their summaries. It receives the count and then the answers.
 func (l *Labels) exchange(ctx context.Context, post Post) error {
-	m := merger{worker: worker{ctx: ctx, of: l, sweep: sweep{layout: l.layout}}, post: post, ranks: 1}
+	m := merger{worker: worker{ctx: ctx, of: l, sweep: l.newSweep()}, post: post, ranks: 1}
 	var rank int
 	if post != nil {
 		rank, m.ranks = post.Place()

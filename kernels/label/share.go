@@ -210,6 +210,7 @@ func (j *joiner) label(s *share) error {
 			case j.of.Keeps(s.area(node)):
 				count++
 				label = count
+				j.of.offer(label, s.area(node))
 			}
 			s.parents.Set(node, label)
 		}

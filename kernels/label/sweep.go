@@ -24,6 +24,7 @@ type sweep struct {
 	areaAbove, area     []uint64
 	records             []uint32 // of the layer above
 	openAreas           []uint64 // by the index in the record
+	hugeAreas           []uint64 // of closed objects, in their order, where the index is too small for them
 	// For gather, of the layer below and the present one. The leading node of an object is its
 	// first node in the layer. Its fate is the record with which the object ends further down: of
 	// kind ends or dropped. The fate of another node of the object is follows with the leading
@@ -37,21 +38,23 @@ type sweep struct {
 	handed, handing []uint64
 	count           uint32   // the latest label
 	given           []uint32 // the labels of the open objects that have not begun
+	ranking         *ranking // gets the closed objects
 }
 
 // A record has a kind and an index.
 const (
 	follows   = iota << 30 // the node belongs to the earlier node of its layer at index
 	continues              // its object has the node at index in the layer below
-	ends                   // its object has no node below; the index of an open one is for openAreas
+	ends                   // its object has no node below; the index is for openAreas, or else the area
 	dropped                // its object gets no label
 
 	kindBits  = 3 << 30
 	open      = 1 << 29 // the object touches another band
 	indexBits = open - 1
-
-	openArea = 1 << 63 // the same as open, in an area
 )
+
+// mostIndexedArea is a variable for tests.
+var mostIndexedArea uint64 = indexBits
 
 // opener is an open object, and the number of closed ones that begin after it.
 type opener struct {
@@ -62,6 +65,7 @@ type opener struct {
 // reset prepares the sweep for a first layer.
 func (s *sweep) reset() {
 	s.parent, s.openAreas, s.fate, s.closed, s.opened = s.parent[:0], s.openAreas[:0], s.fate[:0], 0, s.opened[:0]
+	s.hugeAreas = nil
 }
 
 // begin begins join for a layer of n nodes, and returns their areas for the caller to fill.
@@ -116,7 +120,7 @@ func root(parent []uint32, node uint32) uint32 {
 // without nodes must follow the last one.
 func (s *sweep) join() []uint32 {
 	parent, area, records := s.parent, s.area, s.records
-	add := func(node uint32, more uint64) { area[node] = (area[node] + more&^openArea) | more&openArea }
+	add := func(node uint32, more uint64) { area[node] = joined(area[node], more) }
 	for i, leader := range s.parentAbove {
 		switch all := s.areaAbove[i]; {
 		case leader != uint32(i):
@@ -127,7 +131,10 @@ func (s *sweep) join() []uint32 {
 			records[i] = ends | open | uint32(len(s.openAreas))
 			s.openAreas = append(s.openAreas, all&^openArea)
 		case s.Keeps(all):
-			records[i] = ends
+			records[i] = ends | uint32(min(all, mostIndexedArea))
+			if all >= mostIndexedArea {
+				s.hugeAreas = append(s.hugeAreas, all)
+			}
 		default:
 			records[i] = dropped
 		}
@@ -170,7 +177,7 @@ func (s *sweep) gather(records []uint32) {
 		}
 	}
 	for _, end := range slices.Backward(below) {
-		if end == ends {
+		if end&^indexBits == ends {
 			s.closed++
 		} else if end&^indexBits == ends|open {
 			s.opened = append(s.opened, opener{end & indexBits, s.closed})
@@ -224,7 +231,17 @@ func (s *sweep) number(records, gaps []uint32) {
 		records[i] = label
 		if record&kindBits == continues {
 			handing[record&indexBits] = 1<<32 | uint64(label)
+		} else if s.Largest > 0 && record&^indexBits == ends {
+			s.rank(label, uint64(record&indexBits))
 		}
 	}
 	s.count = count
+}
+
+// rank passes on a closed object, with the area that its last record has.
+func (s *sweep) rank(label uint32, area uint64) {
+	if area == mostIndexedArea {
+		area, s.hugeAreas = s.hugeAreas[0], s.hugeAreas[1:]
+	}
+	s.ranking.offer(label, area)
 }

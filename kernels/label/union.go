@@ -272,6 +272,7 @@ func (u *union) number() (count uint64, err error) {
 				if u.answers.At(root) == 0 && v.Keeps(u.area(root)) {
 					count++
 					u.answers.Set(root, uint32(count))
+					v.offer(uint32(count), u.area(root))
 				}
 				answer = u.answers.At(root)
 			}

@@ -28,6 +28,7 @@ type Volume struct {
 	shares  []share
 	count   uint32
 	readers *sync.Pool
+	*ranking
 }
 
 // piece is adjacent rows of a plane, which are read from the store together.
@@ -147,6 +148,7 @@ func (v *Volume) Resolve(ctx context.Context, threads int, post Post) error {
 	}
 	v.readers = &sync.Pool{New: func() any { return &reader{of: v} }}
 	v.store.Rewind(v.marks, v.ownBytes())
+	v.ranking = &ranking{most: v.Largest}
 	v.cut(threads)
 	defer func() {
 		v.shares = nil
@@ -159,11 +161,14 @@ func (v *Volume) Resolve(ctx context.Context, threads int, post Post) error {
 	if err := v.exchange(newJoiner(ctx), post); err != nil {
 		return err
 	}
-	return inThreads(ctx, threads, v.shares, newJoiner, (*joiner).label)
+	if err := inThreads(ctx, threads, v.shares, newJoiner, (*joiner).label); err != nil {
+		return err
+	}
+	return v.choose(post)
 }
 
 // Count returns the number of objects of all ranks.
-func (v *Volume) Count() uint32 { return v.count }
+func (v *Volume) Count() uint32 { return v.countOf(v.count) }
 
 // withRuns passes the runs of a row to use. Those of dropped objects have the label 0.
 func (v *Volume) withRuns(number int, use func([]Span)) error {
@@ -181,7 +186,7 @@ func (v *Volume) withRuns(number int, use func([]Span)) error {
 func (v *Volume) Spans(number int, dst []Span) ([]Span, error) {
 	err := v.withRuns(number, func(runs []Span) {
 		for _, run := range runs {
-			if run.Label != 0 {
+			if run.Label = v.relabel(run.Label); run.Label != 0 {
 				dst = append(dst, run)
 			}
 		}
@@ -192,13 +197,15 @@ func (v *Volume) Spans(number int, dst []Span) ([]Span, error) {
 // Row writes the labels of a row as uint32.
 func (v *Volume) Row(number int, dst []byte) error {
 	return v.withRuns(number, func(runs []Span) {
-		fill(dtype.View[uint32](dst)[:v.width], runs, func(label uint32) uint32 { return label })
+		fill(dtype.View[uint32](dst)[:v.width], runs, v.relabel)
 	})
 }
 
 // ColourRow writes the colours of a row as RGB.
 func (v *Volume) ColourRow(number int, dst []byte) error {
-	return v.withRuns(number, func(runs []Span) { fill(dtype.View[[3]byte](dst)[:v.width], runs, colour) })
+	return v.withRuns(number, func(runs []Span) {
+		fill(dtype.View[[3]byte](dst)[:v.width], runs, func(label uint32) [3]byte { return colour(v.relabel(label)) })
+	})
 }
 
 // Bytes returns the memory that the rows occupy.

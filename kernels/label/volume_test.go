@@ -41,6 +41,7 @@ func (v voxels) row(z, y int) []byte {
 func (v voxels) flood(r Rule) (labels []uint32, count uint32) {
 	labels, left := make([]uint32, len(v.values)), slices.Clone(v.values)
 	steps := map[uint8]int{6: 1, 18: 2, 26: 3}[r.Voxels]
+	var objects [][]int
 	for first := range left {
 		if left[first] == 0 {
 			continue
@@ -60,12 +61,16 @@ func (v voxels) flood(r Rule) (labels []uint32, count uint32) {
 				}
 			}
 		}
-		n := uint64(len(object))
-		if n >= r.MinArea && (r.MaxArea == 0 || n <= r.MaxArea) {
-			count++
-			for _, at := range object {
-				labels[at] = count
-			}
+		objects = append(objects, object)
+	}
+	isOuter := func(at int) bool {
+		x, y, z := at%v.width, at/v.width%v.Height, at/v.width/v.Height
+		return min(x, y) == 0 || x == v.width-1 || y == v.Height-1 || (v.Depth > 1 && (z == 0 || z == v.Depth-1))
+	}
+	for _, object := range keptOf(r, objects, isOuter) {
+		count++
+		for _, at := range object {
+			labels[at] = count
 		}
 	}
 	return labels, count
@@ -136,6 +141,7 @@ func TestVolumeEqualsFlood(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		r := Rule{Voxels: []uint8{6, 18, 26}[rng.IntN(3)], ByValue: rng.IntN(2) == 0}
 		r.MinArea, r.MaxArea = uint64(rng.IntN(2)*rng.IntN(9)), uint64(rng.IntN(2)*rng.IntN(60))
+		r.DropsEdge, r.Largest = rng.IntN(3) == 0, rng.IntN(2)*rng.IntN(9)
 		l := slabs.Layout{Depth: 1 + rng.IntN(9), Height: 1 + rng.IntN(14)}
 		l.Thick, l.Step = 1+rng.IntN(l.Depth), 1+rng.IntN(l.Height)
 		width := []int{1, 2, 4, 7, 9, 20, 63, 64, 65, 131}[rng.IntN(10)]

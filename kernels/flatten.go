@@ -38,7 +38,8 @@ func (c Call) typeAfter(t dtype.Type) dtype.Type {
 		t = newProjecting(c.Args, Pixel{Type: t}, 1).outPixel().Type
 	case name == "edges" || name == "heatmap" || name == "colormap" || name == "hillshade":
 		t = dtype.Uint8
-	case name == "calc" || name == "slope" || !t.Computes() && !c.picks() && !c.Args.Bool(sameTypeKey):
+	case name == distanceName && givesLabel(c.Args):
+	case name == "calc" || name == "slope" || name == distanceName || !t.Computes() && !c.picks() && !c.Args.Bool(sameTypeKey):
 		t = dtype.Float32
 	}
 	return t

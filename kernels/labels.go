@@ -70,8 +70,11 @@ func (s Stage) LocalBytes() int {
 	if s.Measures() {
 		return 0
 	}
-	if c, ok := s.Global().(components); ok {
-		return c.rule.MarkBytes(s.Out.Width)
+	switch g := s.Global().(type) {
+	case components:
+		return g.rule.MarkBytes(s.Out.Width)
+	case planeDistance:
+		return g.rule.LocalBytes()
 	}
 	return s.Out.RowBytes()
 }
@@ -84,10 +87,10 @@ func (c Call) FindsObjects() bool {
 // showsLabels reports whether the result of a call that finds objects has their numbers.
 func (c Call) showsLabels() bool { return c.Args.Text("show") != "colours" }
 
-// BeforeLabels returns the operations before objects are first numbered, including code that returns labels. ok is false
-// if the chain finds no objects.
+// BeforeLabels returns the operations before objects are first numbered, including code that returns labels, or before
+// distance looks for them. ok is false if the chain does neither.
 func (c Chain) BeforeLabels() (before Chain, ok bool) {
-	i := slices.IndexFunc(c, Call.FindsObjects)
+	i := slices.IndexFunc(c, func(call Call) bool { return call.FindsObjects() || call.Def.Name == distanceName })
 	if i >= 0 && c[i].Def.RunsCode {
 		i++
 	}

@@ -50,8 +50,8 @@ func (a *Adapted) forMeasurements(call Call) Call {
 	case def.eachBand:
 		a.Unmixed = a.Unmixed || a.Result.Colours == 3
 		return call.told(eachBandKey)
-	case def.Name == "components":
-		a.notice("components: all bands were mixed into one image of objects; choose one band with option bands")
+	case def.Name == "components" || def.Name == distanceName:
+		a.notice("%s: all bands were mixed into one image of objects; choose one band with option bands", def.Name)
 	case def.colours && a.Result.Colours == 3:
 		a.notice("%s: three measurements were mixed as RGB, although they are not colours; choose one band with option bands, or combine them with calc", def.Name)
 	}
@@ -292,6 +292,10 @@ func (c Canvas) after(call Call) Canvas {
 			c.Colours, c.Pixel.Type = 1, dtype.Uint32
 		}
 		return c
+	case call.givesDistances():
+		c.Colours, c.Pixel, c.Measurements, c.Names = 1, distancePixel, false, nil
+	case def.Name == distanceName:
+		c.Labels = before.Labels || !c.Pixel.Type.IsFloat()
 	case def.RunsCode:
 		in := Shape{1, 1, c.Colours * before.Pixel.Type.Bytes()}
 		if c.Pixel.Alpha {

@@ -94,7 +94,8 @@ func (c Chain) StagesWith(in Shape, p Pixel, with Partners, passOn bool) ([]Stag
 			err = stages.addCall(call, labels)
 		}
 		if err == nil && call.AlongZ() {
-			stages[len(stages)-1].OverVolume = call.Def.Global || call.Def.RunsCode
+			last := &stages[len(stages)-1]
+			last.OverVolume = (call.Def.Global && last.Global() != nil) || call.Def.RunsCode
 			if stages.alongZ() == alongZ {
 				err = errFlattened
 			}

@@ -44,6 +44,13 @@ type Ground struct {
 // errNoWorld is for callers that know only the shape of an image.
 var errNoWorld = notice.Errorf("needs the georeferencing or the pixel size of a file; give the size in pixels, or use 'halorun run'")
 
+// lacksMetres returns the error for a length of the world. instead is a remedy that needs none.
+func (w World) lacksMetres(instead string) error {
+	return notice.Text(w.NoMetres + ", or " + instead).Err()
+}
+
+const sizeInPixels = "give width and height in pixels"
+
 // Units says what a chain gives in units of the world.
 type Units struct {
 	Box     bool    // it needs the geotransform, as crop:bbox does
@@ -68,8 +75,9 @@ func (c Chain) Units() (u Units) {
 		_, unit := cutUnit(call.Args.Text("bbox"))
 		_, onGround := call.Args[spacingParam.Name]
 		u.Box = u.Box || call.Args.Text("bbox") != "" || call.hasPolygons() || onGround
-		u.Voxel = u.Voxel || call.Args.Text("voxel") != ""
-		u.Pixel = u.Pixel || u.Voxel || pixel != "" || unit != "" || onGround
+		inLengths := perMetre[call.Args.Text("unit")] > 0
+		u.Voxel = u.Voxel || call.Args.Text("voxel") != "" || (inLengths && call.AlongZ())
+		u.Pixel = u.Pixel || u.Voxel || pixel != "" || unit != "" || onGround || inLengths
 		if i == 0 && pixel != "" && !call.picks() {
 			u.Leading, _ = parsePixel(pixel)
 		}
@@ -194,7 +202,7 @@ func resolveCrop(call Call, w World) (Call, error) {
 	case w.Map != Placement{}:
 		return call, errors.New("on a map, the box is in the units of its CRS; leave out " + unit)
 	case w.Metres == Placement{}:
-		return call, notice.Text(w.NoMetres).Err()
+		return call, w.lacksMetres(sizeInPixels)
 	default:
 		size := w.pixelSize()
 		w.Map = scaled(size[0]*perMetre[unit], size[1]*perMetre[unit])
@@ -306,7 +314,7 @@ func resolveResize(call Call, w World) (Call, error) {
 			"give it with option pixel-size=X,Y,Z, or use resize:pixel for single planes")
 	}
 	if w.Metres == (Placement{}) {
-		return call, notice.Text(w.NoMetres).Err()
+		return call, w.lacksMetres(sizeInPixels)
 	}
 
 	inPlane := w.pixelSize()

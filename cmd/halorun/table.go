@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"os"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -16,6 +17,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/table"
 	"halorun/job"
+	"halorun/kernels"
 )
 
 // checkTable returns an error if --table is wrong.
@@ -26,8 +28,8 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 	if err := job.ParseTable(&o.Request, &o.Table); err != nil {
 		return blame("table", err)
 	}
-	switch _, labels := o.chain.BeforeLabels(); {
-	case !labels && o.OutputKind().Areas == nil:
+	switch {
+	case !slices.ContainsFunc(o.chain, kernels.Call.FindsObjects) && o.OutputKind().Areas == nil:
 		return usageError{recipe.ErrNoLabels}
 	case !utf8.ValidString(o.Table):
 		return usage("file names must be valid UTF-8: rename %q", o.Table)

@@ -230,7 +230,7 @@ func (d *draft) fitToFormat() error {
 	}
 
 	result := d.last().OutPixel
-	expected := (d.adapted.MarksNaN && result.Type.IsFloat()) || codeNamesNodata(p.Stages) || d.Stats
+	expected := ((d.adapted.MarksNaN || slices.ContainsFunc(d.chain, isDistance)) && result.Type.IsFloat()) || codeNamesNodata(p.Stages) || d.Stats
 	if result.Nodata != p.Input.Nodata && result.Nodata != "" && !expected {
 		n := nodataNotice(p.Input.Nodata, result)
 		if d.Read.Reslice != "" && raster.Named(d.Format).Scan { // it marks only the outside, and is not stored
@@ -350,7 +350,7 @@ func (d *draft) addNotices() {
 // checkOutput returns an error if the format cannot hold the result.
 func (d *draft) checkOutput() error {
 	p := d.p
-	hasLabels := p.findsObjects && p.kind == metadata.Labels && p.Output.Type == dtype.Uint32
+	hasLabels := slices.ContainsFunc(d.chain, kernels.Call.FindsObjects) && p.kind == metadata.Labels && p.Output.Type == dtype.Uint32
 	if hasLabels && !raster.HoldsType(d.sampleFormat(), dtype.Uint32) {
 		colours := "components:show=colours"
 		if !p.Stages[p.TableStages()-1].Connects() {

@@ -44,7 +44,7 @@ type Image struct {
 	Transforms   []InputTransform // of each call of python and exec
 	AxisZ        metadata.Axis    // of the blocks that the code gets, if they have that axis
 	table        *labelPlacement  // nil unless the job has a table
-	findsObjects bool             // the chain has components or returns=labels
+	findsObjects bool             // the chain has components, distance or returns=labels
 	makesAlpha   bool             // the chain has alpha=true
 	Limited      bool             // the user has limited the memory
 	CodeColumns  *table.Same      // that code has returned for the planes of a stack; nil for an image

@@ -167,3 +167,5 @@ func fillsCanvas(c kernels.Call) bool {
 }
 
 func isCalc(c kernels.Call) bool { return c.Def.Formula }
+
+func isDistance(c kernels.Call) bool { return c.Def.Name == "distance" }

@@ -271,7 +271,7 @@ func volumeNotices(chain kernels.Chain, series []metadata.Series, projected stri
 			break
 		}
 		name := c.Def.Name
-		if (c.FindsObjects() || c.Def.Histogram) && !c.AlongZ() && !slices.Contains(names, name) {
+		if (c.FindsObjects() || isDistance(c) || c.Def.Histogram) && !c.AlongZ() && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

@@ -222,13 +222,20 @@ type Samples struct {
 	Nodata dtype.Nodata
 }
 
+// MayBeMissing reports whether any pixel can be transparent, or have a missing sample.
+func (s Samples) MayBeMissing() bool {
+	_, hasNodata := s.Nodata.In(s.Type)
+	return hasNodata || s.Alpha
+}
+
 // Marker computes the marks of rows. Only one goroutine may use it at a time.
 type Marker struct {
 	layout
 	size        int                   // bytes of a pixel without alpha
 	clean       func(dst, src []byte) // nil if pixels are equal exactly when their bytes are
-	here, other []byte                // cleaned rows
-	zeros       []byte                // 64 pixels
+	findMissing func(dst []uint64, src []byte)
+	here, other []byte // cleaned rows
+	zeros       []byte // 64 pixels
 	marks       []byte
 }
 
@@ -236,32 +243,34 @@ type Marker struct {
 func NewMarker(r Rule, width int, s Samples) *Marker {
 	m := &Marker{layout: r.layout(width), size: s.Bands * s.Type.Bytes()}
 	m.marks, m.zeros = make([]byte, m.rowBytes()), make([]byte, 64*m.size)
-	if _, hasNodata := s.Nodata.In(s.Type); !hasNodata && !s.Alpha && !s.Type.IsFloat() {
+	if !s.MayBeMissing() && !s.Type.IsFloat() {
 		return m
 	}
 	m.here, m.other = make([]byte, width*m.size), make([]byte, width*m.size)
 	switch size := s.Type.Bytes(); {
 	case s.Type == dtype.Float32:
-		m.clean = cleaner[float32](s)
+		m.clean, m.findMissing = cleaner[float32](s)
 	case s.Type == dtype.Float64:
-		m.clean = cleaner[float64](s)
+		m.clean, m.findMissing = cleaner[float64](s)
 	case size == 1:
-		m.clean = cleaner[uint8](s)
+		m.clean, m.findMissing = cleaner[uint8](s)
 	case size == 2:
-		m.clean = cleaner[uint16](s)
+		m.clean, m.findMissing = cleaner[uint16](s)
 	case size == 4:
-		m.clean = cleaner[uint32](s)
+		m.clean, m.findMissing = cleaner[uint32](s)
 	default:
-		m.clean = cleaner[uint64](s)
+		m.clean, m.findMissing = cleaner[uint64](s)
 	}
 	return m
 }
 
 // cleaner returns a function that removes alpha, and gives equal pixels equal bytes. Missing samples,
 // transparent pixels and -0 become 0. All NaNs are one value, or missing if any sample can be.
-func cleaner[T uint8 | uint16 | uint32 | uint64 | float32 | float64](s Samples) func(dst, src []byte) {
+// The second function is for MarkMissing.
+func cleaner[T uint8 | uint16 | uint32 | uint64 | float32 | float64](s Samples) (clean func(dst, src []byte), find func([]uint64, []byte)) {
 	var missing, nan T
-	if v, hasNodata := s.Nodata.In(s.Type); hasNodata {
+	v, hasNodata := s.Nodata.In(s.Type)
+	if hasNodata {
 		sample := make([]byte, 8)
 		s.Type.Set(sample, 0, v)
 		missing = dtype.View[T](sample)[0]
@@ -278,7 +287,22 @@ func cleaner[T uint8 | uint16 | uint32 | uint64 | float32 | float64](s Samples) 
 			dst[i] = v
 		}
 	}
-	return func(to, from []byte) {
+	step := s.Bands
+	if s.Alpha {
+		step++
+	}
+	find = func(set []uint64, row []byte) {
+		src := dtype.View[T](row)
+		for band := range step {
+			isAlpha := band == s.Bands
+			for x, i := 0, band; i < len(src) && (isAlpha || hasNodata); x, i = x+1, i+step {
+				if v := src[i]; (isAlpha && v == 0) || (!isAlpha && (v == missing || v != v)) {
+					set[x/64] |= 1 << (x % 64)
+				}
+			}
+		}
+	}
+	clean = func(to, from []byte) {
 		dst, src, n := dtype.View[T](to), dtype.View[T](from), s.Bands
 		if !s.Alpha {
 			copyClean(dst, src)
@@ -291,6 +315,14 @@ func cleaner[T uint8 | uint16 | uint32 | uint64 | float32 | float64](s Samples) 
 				copyClean(dst[:n], src)
 			}
 		}
+	}
+	return clean, find
+}
+
+// MarkMissing sets the bit of each pixel that is transparent, or has a missing sample.
+func (m *Marker) MarkMissing(set []uint64, row []byte) {
+	if m.findMissing != nil {
+		m.findMissing(set, row)
 	}
 }
 

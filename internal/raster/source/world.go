@@ -27,20 +27,19 @@ func (in Info) World(units kernels.Units) (w kernels.World) {
 			w.CRS = strings.Replace(m.Map.Code, "user-defined", "a projected CRS", 1)
 		}
 	}
-	const instead = "give width and height in pixels"
 	switch {
 	case s == nil:
-		w.NoMetres = "the image has no pixel size; give it with option pixel-size, or " + instead
+		w.NoMetres = "the image has no pixel size; give it with option pixel-size"
 	case m.Metres > 0:
 		w.Metres = kernels.Placement{s.X * m.Metres, 0, 0, 0, s.Y * m.Metres, 0}
 	case angles:
-		w.NoMetres = "the map is in degrees, so its pixels have no single size in metres; project it first, as with gdalwarp -t_srs, or " + instead
+		w.NoMetres = "the map is in degrees, so its pixels have no single size in metres; project it first, as with gdalwarp -t_srs"
 	case s.Source == metadata.ByResolution:
-		w.NoMetres = string(notice.Textf("the image has no pixel size, since a resolution of up to %d dpi is for printing; give it with option pixel-size, or %s", metadata.PrintDPI, instead))
+		w.NoMetres = string(notice.Textf("the image has no pixel size, since a resolution of up to %d dpi is for printing; give it with option pixel-size", metadata.PrintDPI))
 	case s.Source == metadata.ByGeoTIFF:
-		w.NoMetres = "the map does not name its unit, so the pixel size is unknown; assign its CRS, as with gdal_translate -a_srs, or " + instead
+		w.NoMetres = "the map does not name its unit, so the pixel size is unknown; assign its CRS, as with gdal_translate -a_srs"
 	default:
-		w.NoMetres = string(notice.Textf("the unit of the pixel size, %.30q, is not a known length; %s", s.Unit, instead))
+		w.NoMetres = string(notice.Textf("the unit of the pixel size, %.30q, is not a known length; give it with option pixel-size", s.Unit))
 	}
 	return w
 }

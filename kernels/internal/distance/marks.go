@@ -1,0 +1,112 @@
+package distance
+
+import (
+	"math/bits"
+
+	"halorun/kernels/dtype"
+	"halorun/kernels/label"
+)
+
+// marks has a bit for each target of a row, and then one for each missing pixel. Both halves fill
+// whole words.
+type marks []uint64
+
+func (m marks) targets() []uint64 { return m[:len(m)/2] }
+func (m marks) missing() []uint64 { return m[len(m)/2:] }
+
+func (r Rule) words() int { return (r.Width + 63) / 64 }
+
+// MarkBytes returns the size of the marks of a row.
+func (r Rule) MarkBytes() int { return 2 * 8 * r.words() }
+
+// LocalBytes returns how much of a row a Plane needs. It always fits into a row of the result.
+func (r Rule) LocalBytes() int {
+	switch {
+	case r.Labels:
+		return r.Width * r.PixelBytes()
+	case r.MayBeMissing():
+		return 2 * r.packedBytes()
+	}
+	return r.packedBytes()
+}
+
+// packedBytes returns the size of a half of the marks, in whole bytes.
+func (r Rule) packedBytes() int { return (r.Width + 7) / 8 }
+
+// Marker finds the targets and the missing pixels of rows. Only one goroutine may use it at a time.
+type Marker struct {
+	rule    Rule
+	objects *label.Marker
+	marks   []byte
+}
+
+// NewMarker returns a Marker.
+func NewMarker(r Rule) *Marker {
+	return &Marker{r, label.NewMarker(label.Rule{}, r.Width, r.Samples), make([]byte, r.MarkBytes())}
+}
+
+// Mark writes the marks of a row of the input.
+func (m *Marker) Mark(dst, row []byte) {
+	clear(dst)
+	own := marks(dtype.View[uint64](dst))
+	targets, missing := own.targets(), own.missing()
+	m.objects.Mark(dst, row)
+	m.objects.MarkMissing(missing, row)
+
+	for i := range targets {
+		missing[i] &^= targets[i] // another band makes it an object
+		if m.rule.Inside {
+			targets[i] ^= 1<<(m.rule.Width-64*i) - 1
+		}
+	}
+}
+
+// Local writes what Plane.Put needs of a row of the input.
+func (m *Marker) Local(dst, row []byte) {
+	if m.rule.Labels {
+		copy(dst, row)
+		return
+	}
+	m.Mark(m.marks, row)
+	half := copy(dst, m.marks[:m.rule.packedBytes()])
+	copy(dst[half:m.rule.LocalBytes()], m.marks[len(m.marks)/2:])
+}
+
+// unpack writes the marks of a result of Local. The bits beyond the width must already be 0.
+func (m *Marker) unpack(dst, local []byte) {
+	if m.rule.Labels {
+		m.Mark(dst, local)
+		return
+	}
+	half := copy(dst, local[:m.rule.packedBytes()])
+	copy(dst[len(dst)/2:], local[half:])
+}
+
+// gaps yields the runs of columns whose bits are 0.
+func gaps(set []uint64, width int) func(yield func(lo, hi int) bool) {
+	next := func(x int, flip uint64) int {
+		for ; x < width; x += 64 - x%64 {
+			if w := (set[x/64] ^ flip) >> (x % 64); w != 0 {
+				return min(x+bits.TrailingZeros64(w), width)
+			}
+		}
+		return width
+	}
+	return func(yield func(lo, hi int) bool) {
+		for lo := next(0, ^uint64(0)); lo < width; {
+			hi := next(lo, 0)
+			if !yield(lo, hi) {
+				return
+			}
+			lo = next(hi, ^uint64(0))
+		}
+	}
+}
+
+// columns yields the columns whose bits are set in word i of a row.
+func columns(i int, word uint64) func(yield func(int) bool) {
+	return func(yield func(int) bool) {
+		for ; word != 0 && yield(64*i+bits.TrailingZeros64(word)); word &= word - 1 {
+		}
+	}
+}

@@ -144,7 +144,7 @@ func (t *folderTable) claim(e *folder.Entry, name string) (tableFile, error) {
 	if other := t.owners[key]; other != "" && other != e.In {
 		err = fmt.Errorf("%s and %s would both get the table %s; put {name} or {n} into its name", other, e.In, path)
 	}
-	t.owners[key], t.paths[folder.Source{In: e.In, Page: e.Page}] = e.In, path
+	t.owners[key], t.paths[e.Source()] = e.In, path
 	return tableFileAt(path), err
 }
 
@@ -190,13 +190,14 @@ func (t *folderTable) lacksRows(r *folder.Record) bool {
 
 // section is the part of a table that belongs to one image.
 type section struct {
-	image string
-	page  int // 0 unless its pages are images
-	rows  *folder.Rows
-	path  string // of the image's own table, or ""
+	image   string
+	page    int // 0 unless its pages are images
+	polygon int
+	rows    *folder.Rows
+	path    string // of the image's own table, or ""
 }
 
-// sections returns the rows of all finished images, sorted by name and page.
+// sections returns the rows of all finished images, sorted by name, page and polygon.
 func (t *folderTable) sections() (all []section, _ error) {
 	uses := make(map[string]int)
 	for _, name := range t.names {
@@ -210,9 +211,11 @@ func (t *folderTable) sections() (all []section, _ error) {
 		if uses[name] > 1 { // a list may name files of several folders
 			name = storage.Public(r.In)
 		}
-		all = append(all, section{name, r.Page, r.Table, t.paths[folder.Source{In: r.In, Page: r.Page}]})
+		all = append(all, section{name, r.Page, r.Polygon.Number, r.Table, t.paths[r.Source()]})
 	}
-	slices.SortFunc(all, func(a, b section) int { return cmp.Or(listing.Compare(a.image, b.image), a.page-b.page) })
+	slices.SortFunc(all, func(a, b section) int {
+		return cmp.Or(listing.Compare(a.image, b.image), a.page-b.page, a.polygon-b.polygon)
+	})
 	return all, nil
 }
 

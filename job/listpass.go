@@ -30,6 +30,7 @@ type listPass struct {
 	// would give the same result.
 	confirm func(*folder.Entry)
 
+	polygons    polygonCensus
 	folders     inputFolders // of the images that claim has got
 	startsEarly bool         // ranks need not wait for the end of the list, which takes requests
 	single      bool         // the list has only one file, so no later one can be among the outputs
@@ -67,6 +68,10 @@ func newListPass(ctx context.Context, in *inputList, c *conversion, earlier *fol
 		return all, err
 	}
 	in.catalog.Pairing = c.pairing
+	if c.recipe.CutsPolygons() {
+		l.polygons.job, l.polygons.touched = &folder.Job{Recipe: c.recipe}, map[string][]bool{}
+		l.lister.Polygons = func(e *folder.Entry) ([]raster.Polygon, error) { return l.polygons.of(ctx, e) }
+	}
 	if in.Many.Pages {
 		l.lister.Pages = func(e *folder.Entry) ([]int, error) { return l.chosenPages(ctx, e) }
 		l.lister.MayJoinPages = !in.OnlyTable() && !c.pairing.Uses("page")
@@ -93,7 +98,7 @@ func (l *listPass) jobError(err error) error {
 	case isA[*listing.Clash](err):
 		return &OptionError{Err: err}
 	case err == nil && l.lister.Listed() == 0:
-		return l.errNoImages()
+		return cmp.Or(l.polygons.outside, l.errNoImages())
 	}
 	return err
 }
@@ -101,7 +106,7 @@ func (l *listPass) jobError(err error) error {
 // keepNames reserves the outputs of earlier attempts for their images.
 func (l *listPass) keepNames() {
 	for r := range l.earlier.All {
-		l.lister.Keep(r.In, r.Page, r.Out)
+		l.lister.Keep(r.Source(), r.Out)
 	}
 }
 

@@ -127,6 +127,7 @@ func (b *batch) planImages(ctx context.Context, s selector) (_ *Plan, err error)
 		return nil, err
 	}
 	l.logOmitted()
+	l.logOutside()
 	return &Plan{Ops: p.Ops, Size: p.Size, Many: p}, nil
 }
 

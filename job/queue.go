@@ -85,6 +85,7 @@ func (q *queue) fill(ctx context.Context, s selector, begin func()) error {
 	if err := q.jobError(err); err != nil {
 		return err
 	}
+	q.logOutside()
 	if q.outdated > 0 {
 		images := readable.Count(q.outdated, "finished image is converted", "finished images are converted")
 		q.Log.Warn(fmt.Sprintf("%s again: this version of Halorun gives different results (%s)", images, strings.Join(q.changed, ", ")))

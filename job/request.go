@@ -227,7 +227,7 @@ type Many struct {
 	End   byte   // the byte after each name in the list
 	Dir   string // folder for relative names in the list
 	Pages bool   // treat each page as an image
-	File  bool   // INPUT is a single file with several pages
+	File  bool   // INPUT is a single file with several pages or polygons
 	// Update leaves out the images that have not changed since an earlier job with Update.
 	Update bool
 	// Index makes OUTPUT one file, an index of the images. The job has no operations.

@@ -53,11 +53,14 @@ type collector interface {
 // failure is an image that failed.
 type failure struct{ in, reason string }
 
-// failureOf returns an image's failure. For a page, the reason includes its number.
+// failureOf returns an image's failure. For a page or a polygon, the reason includes its number.
 func failureOf(r *folder.Record, w notice.Wording) failure {
 	reason := files.WithLimitRemedy(r.Reason).In(w)
+	if r.Polygon.Number > 0 {
+		reason = fmt.Sprintf("polygon %d: %s", r.Polygon.Number, reason)
+	}
 	if r.Page > 0 {
-		return failure{r.In, fmt.Sprintf("page %d: %s", r.Page, reason)}
+		reason = fmt.Sprintf("page %d: %s", r.Page, reason)
 	}
 	return failure{r.In, reason}
 }
@@ -107,7 +110,7 @@ func (t *tally) addBytes(r *folder.Record) {
 	if !t.paged[r.In] {
 		t.before += r.Size
 	}
-	if r.Page > 0 {
+	if r.Source().IsPart() {
 		t.paged[r.In] = true
 	}
 }
@@ -138,7 +141,7 @@ func (f failure) line() string { return messages.OneLine(f.in + ": " + f.reason)
 
 // fail adds the failure of an image that no rank will get.
 func (t *tally) fail(e *folder.Entry, kind notice.Fault, reason notice.Text) {
-	r := &folder.Record{In: e.In, Page: e.Page, State: folder.Failed, Kind: folder.KindOf(kind), Reason: reason}
+	r := &folder.Record{In: e.In, Page: e.Page, Polygon: e.Polygon, State: folder.Failed, Kind: folder.KindOf(kind), Reason: reason}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.failed(r)

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/files"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
@@ -98,7 +99,8 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		}
 		return cmp.Or(o.parseList(c, o.Stacked), o.parseOne(c, all, given))
 	}
-	if !many && (!pages || o.namesStack() || !all && o.namesImage()) {
+	hasParts := o.CutsPolygons() && !files.IsStream(o.Input)
+	if !many && !hasParts && (!pages || o.namesStack() || !all && o.namesImage()) {
 		return o.parseOne(c, all, given)
 	}
 

@@ -100,6 +100,9 @@ func (o *runOptions) parseGrid(c *cli.Context) error {
 // parseCutline makes the file of crop:polygons a partner. The operation gets its absolute name, so
 // that the job resumes in any folder.
 func (o *runOptions) parseCutline(c *cli.Context) error {
+	if err := o.addPatchesCrop(); err != nil {
+		return err
+	}
 	files := o.chain.Polygons()
 	if files == nil {
 		return nil
@@ -115,6 +118,9 @@ func (o *runOptions) parseCutline(c *cli.Context) error {
 	if c.Bool("print-job") {
 		with.File = with.Shown
 	}
+	if o.CutsPolygons() {
+		o.Patches.File = with.OwnName()
+	}
 	for i := range o.chain {
 		if o.chain[i:i+1].Polygons() != nil {
 			o.Ops[i] = strings.Replace(o.Ops[i], "@"+files[0], "@"+with.OwnName(), 1)
@@ -123,11 +129,29 @@ func (o *runOptions) parseCutline(c *cli.Context) error {
 	return o.checkOps()
 }
 
+// addPatchesCrop ends the chain with a crop by the polygons of --patches. The chain of a job that
+// resumes has it already.
+func (o *runOptions) addPatchesCrop() error {
+	if !o.CutsPolygons() {
+		return nil
+	}
+	switch files := o.chain.Polygons(); {
+	case files == nil:
+		o.Ops = append(slices.Clip(o.Ops), "crop:polygons=@"+o.Patches.File)
+		return o.checkOps()
+	case files[0] != o.Patches.File || o.chain[len(o.chain)-1:].Polygons() == nil:
+		return wrongFlag("patches", " with polygons does not work with crop:polygons; crop in a job of its own")
+	}
+	return nil
+}
+
 // namesFile reports whether the value of a flag is a FILE like that of --with.
 func namesFile(flag, value string) bool {
 	grid, _ := raster.ParseGrid(value)
 	voxels, _ := raster.ParseReslice(value)
-	return flag == "mask" || (flag == "grid" && grid == raster.GridOfFile) || (flag == "reslice" && voxels == raster.GridOfFile)
+	patches, _ := raster.ParsePatches(value)
+	return flag == "mask" || (flag == "patches" && patches.File != "") ||
+		(flag == "grid" && grid == raster.GridOfFile) || (flag == "reslice" && voxels == raster.GridOfFile)
 }
 
 // addPartner takes the secrets out of an address. Messages begin with flag.

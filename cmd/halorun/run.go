@@ -249,7 +249,7 @@ func (o *runOptions) checkKeepTimes() error {
 
 // checkOutput returns an error if OUTPUT is wrong.
 func (o *runOptions) checkOutput(ctx context.Context) error {
-	if o.Cuts() {
+	if o.Cuts() || o.CutsPolygons() {
 		if err := o.checkPatches(); err != nil {
 			return err
 		}
@@ -280,6 +280,8 @@ func (o *runOptions) checkPatches() error {
 	switch {
 	case o.namesImage() && !strings.HasSuffix(o.Output, "/"):
 		return wrongFlag("patches", " writes many files, but OUTPUT %s is one; name a folder, such as patches/, and choose the format with --format", o.Output)
+	case o.CutsPolygons() && o.Many == nil:
+		return wrongFlag("patches", " with polygons needs an image in one file; convert INPUT %s to a file first", o.Input)
 	case o.Many == nil && job.LacksName(&o.Request):
 		return wrongFlag("patches", ": INPUT %s has no name for the patches; convert it to a file first", o.Input)
 	case o.KeepTimes:

@@ -29,7 +29,7 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 		return blame("table", err)
 	}
 	switch {
-	case !slices.ContainsFunc(o.chain, kernels.Call.FindsObjects) && o.OutputKind().Areas == nil:
+	case !slices.ContainsFunc(o.chain, kernels.Call.FindsObjects) && !o.Cuts() && !o.CutsPolygons():
 		return usageError{recipe.ErrNoLabels}
 	case !utf8.ValidString(o.Table):
 		return usage("file names must be valid UTF-8: rename %q", o.Table)

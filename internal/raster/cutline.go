@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+	"strconv"
 
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
@@ -39,14 +40,75 @@ func (c *Cutout) Inside(row kernels.Rows) (runs []kernels.Rows) {
 	return runs
 }
 
-// Cut draws the polygons on an image of a size, which lies on a plane of INPUT as at says.
-func (m *Mask) Cut(in Info, width, height int, at metadata.Placement) (*Cutout, notice.List, error) {
+// CutGrid is an image of a size, which lies on a plane of INPUT as At says.
+type CutGrid struct {
+	In            Info
+	Width, Height int
+	At            metadata.Placement
+}
+
+// gridOf returns the grid on which the polygons are drawn, or an error if the file has none.
+func (m *Mask) gridOf(g CutGrid) (view.Grid, error) {
 	if m.vectors == nil {
-		return nil, nil, m.blame(notice.Errorf("it is an image; name a file of polygons, or use it in calc with option with"))
+		return view.Grid{}, m.blame(notice.Errorf("it is an image; name a file of polygons, or use it in calc with option with"))
 	}
-	in.OnFull = at.On(cmp.Or(in.OnFull, metadata.Identity))
-	grid := view.Grid{Name: m.input.name, Width: width, Height: height, Image: in.Placed(at)}
-	drawn, notices, err := m.ofPolygons(0, grid, in)
+	g.In.OnFull = g.At.On(cmp.Or(g.In.OnFull, metadata.Identity))
+	grid := view.Grid{Name: m.input.name, Width: g.Width, Height: g.Height, Image: g.In.Placed(g.At)}
+	grid.OnFull = g.In.OnFull
+	return grid, nil
+}
+
+// Polygon is a feature that gets a file of its own.
+type Polygon struct {
+	Number int    `json:"number"` // from 1
+	Name   string `json:"name"`   // the value of Patches.Property, or else the number
+}
+
+// Polygons returns the features that lie in any of some grids, and the number of all. If there is
+// none, the error wraps polygons.ErrNoOverlap.
+func (m *Mask) Polygons(grids []CutGrid, property string) (inside []Polygon, features int, err error) {
+	var touches []bool
+	for _, g := range grids {
+		grid, err := m.gridOf(g)
+		if err != nil {
+			return nil, 0, err
+		}
+		if touches == nil {
+			touches = make([]bool, m.vectors.Features())
+		}
+		d, _, err := m.draw(0, grid)
+		if err == nil {
+			err = d.MarkTouching(m.file.In.Context, touches)
+		}
+		if err != nil {
+			return nil, 0, m.blame(err)
+		}
+	}
+
+	names := make([]string, len(touches))
+	if property != "" {
+		if _, names, err = m.vectors.Texts(property); err != nil {
+			return nil, 0, m.blame(err)
+		}
+	}
+	for i, name := range names {
+		if touches[i] {
+			inside = append(inside, Polygon{i + 1, cmp.Or(name, strconv.Itoa(i+1))})
+		}
+	}
+	if inside == nil {
+		_, err = m.census() // it says why
+	}
+	return inside, len(touches), err
+}
+
+// Cut draws the polygons on a grid.
+func (m *Mask) Cut(g CutGrid) (*Cutout, notice.List, error) {
+	grid, err := m.gridOf(g)
+	if err != nil {
+		return nil, nil, err
+	}
+	drawn, notices, err := m.ofPolygons(0, grid)
 	if err != nil {
 		return nil, nil, err
 	}

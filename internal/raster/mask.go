@@ -32,6 +32,9 @@ func (o PartnerOptions) Partners() (all []With) {
 // MaskFile returns the mask among With, or nil.
 func (o PartnerOptions) MaskFile() *With { return o.withNamed(MaskName) }
 
+// CutlineFile returns the file of crop:polygons among With, or nil.
+func (o PartnerOptions) CutlineFile() *With { return o.withNamed(CutlineName) }
+
 func (o PartnerOptions) withNamed(name string) *With {
 	if i := slices.IndexFunc(o.With, func(w With) bool { return w.Name == name }); i >= 0 {
 		return &o.With[i]
@@ -98,7 +101,8 @@ func (m *Mask) Of(plane int) (own MaskPlane, _ notice.List, err error) {
 	grid.Width, grid.Height = in.Info().FullSize()
 	grid, own.Planes = m.withRule(grid), m.planesOf(m.input.planes.Original(plane))
 	if m.vectors != nil {
-		return m.ofPolygons(own.Planes[0], grid, in.Info())
+		grid.OnFull = in.Info().OnFull
+		return m.ofPolygons(own.Planes[0], grid)
 	}
 	if m.warp, err = m.onto(cmp.Or(own.Planes...), grid); err != nil {
 		return own, nil, m.blame(err)

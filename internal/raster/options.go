@@ -181,6 +181,8 @@ type With struct {
 	Form          string `json:"form,omitempty"`
 	// Property is the argument of polygons.Set.Valued, or "".
 	Property string `json:"property,omitempty"`
+	// Polygon is the only feature that is drawn, from 1. With 0, all are.
+	Polygon int `json:"polygon,omitempty"`
 	// Images is set if the partner is a folder, whose files Options.Reader has grouped.
 	Images *worker.Images `json:"images,omitempty"`
 }

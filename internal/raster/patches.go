@@ -9,19 +9,36 @@ import (
 	"strings"
 
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/lazy"
 	"halorun/internal/option"
 	"halorun/internal/storage"
 	"halorun/kernels"
 )
 
-// Patches is the value of option patches: OUTPUT is a file for each whole square of the result.
+// Patches is the value of option patches: OUTPUT is a file for each whole square of the result, or
+// for each polygon of a file. The rest of this file is about squares; see ranks/folder/polygons.go.
 type Patches struct {
 	Side   int `json:"side"`
 	Stride int `json:"stride"` // from one corner to the next
+
+	File     string `json:"file,omitempty"`
+	Property string `json:"property,omitempty"` // names the polygons
 }
 
-// ParsePatches parses N or N,STRIDE.
+var (
+	namesPolygons = lazy.Regexp(`\.[A-Za-z]|/`)
+	// Only the property of GeoJSON may have a colon, since GDAL's names of layers have one.
+	namesProperty = lazy.Regexp(`(?i)^(?:(.*?\.(?:geo)?json):([^/]*)|(.*\.[^/]*):([^:/]*))$`)
+)
+
+// ParsePatches parses N, N,STRIDE, FILE or FILE:PROPERTY.
 func ParsePatches(s string) (p Patches, _ error) {
+	if parts := namesProperty().FindStringSubmatch(s); parts != nil {
+		return Patches{File: parts[1] + parts[3], Property: parts[2] + parts[4]}, nil
+	} else if namesPolygons().MatchString(s) {
+		return Patches{File: s}, nil
+	}
+
 	side, stride, hasStride := strings.Cut(s, ",")
 	p.Side, _ = strconv.Atoi(side) // the limits refuse what an error leaves
 	p.Stride = p.Side
@@ -29,12 +46,17 @@ func ParsePatches(s string) (p Patches, _ error) {
 		p.Stride, _ = strconv.Atoi(strings.TrimPrefix(stride, "stride="))
 	}
 	if min(p.Side, p.Stride) < 1 || max(p.Side, p.Stride) > 1<<24 {
-		return p, option.Errorf("patches", " %.20q: use N or N,STRIDE in pixels, such as 256 or 256,128", s)
+		return p, option.Errorf("patches", " %.20q: use N or N,STRIDE in pixels, such as 256 or 256,128, or a file of polygons", s)
 	}
 	return p, nil
 }
 
-func (p Patches) String() string { return fmt.Sprint(p.Side, ",", p.Stride) }
+func (p Patches) String() string {
+	if p.File != "" {
+		return p.File + ":" + p.Property
+	}
+	return fmt.Sprint(p.Side, ",", p.Stride)
+}
 
 // CheckFor returns an error if there are patches, and they cannot have a format.
 func (p Patches) CheckFor(format string) error {

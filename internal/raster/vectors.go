@@ -182,7 +182,7 @@ func (p *partner) draw(plane int, on view.Grid) (*polygons.Drawing, int, error) 
 		return nil, 0, err
 	}
 	at := v.places[plane]
-	d, err := set.Draw(on, func(own polygons.Plane) bool {
+	d, err := set.Only(p.Polygon).Draw(on, func(own polygons.Plane) bool {
 		return (own.Z == at.Z || v.last.Z == 0) && (own.T == at.T || v.last.T == 0)
 	})
 	if err != nil {
@@ -242,7 +242,8 @@ func (p *partner) census() (notice.List, error) {
 			return nil, p.blame(err)
 		}
 	}
-	notices, err := v.Census(p.file.In.Context, p.Name == CutlineName, v.drawings...)
+	drawn := v.Only(p.Polygon)
+	notices, err := drawn.Census(p.file.In.Context, p.Name == CutlineName, v.drawings...)
 	if isTile := p.job.Measures && p.job.AmongMany && v.first.Image.Transform() != nil; isTile && err == polygons.ErrNoOverlap {
 		return p.Notices(notice.Of("%v, so it gets no rows; %s", err, v.Units(v.first))), nil
 	}
@@ -262,7 +263,7 @@ func (p *partner) census() (notice.List, error) {
 	} else if v.MayBeDegrees(v.first) {
 		notices.Addf("%s; for degrees, first give the image a geotransform with gdalwarp", v.Units(v.first))
 	}
-	if p.Name == CutlineName && v.Last != (polygons.Plane{}) {
+	if p.Name == CutlineName && drawn.Last != (polygons.Plane{}) {
 		notices.Addf("its polygons name their planes, but crop cuts all planes by all of them")
 	} else if v.Last.Z > 0 && v.last.Z == 0 || v.Last.T > 0 && v.last.T == 0 {
 		notices.Addf("its polygons name planes along an axis that the image lacks, so they are drawn together")
@@ -287,8 +288,7 @@ func (r *Reader) CheckPolygons() (all notice.List, _ error) {
 
 // ofPolygons returns the mask that the polygons give a plane. The planes of its result are the
 // numbers of drawings.
-func (m *Mask) ofPolygons(plane int, on view.Grid, in Info) (_ MaskPlane, notices notice.List, err error) {
-	on.OnFull = in.OnFull
+func (m *Mask) ofPolygons(plane int, on view.Grid) (_ MaskPlane, notices notice.List, err error) {
 	isFirst := m.vectors.drawings == nil
 	d, n, err := m.draw(plane, on)
 	if err != nil {

@@ -40,10 +40,8 @@ func (r Recipe) NewCutouts() *Cutouts {
 
 // undrawn is the error of Describe for the grids that Cutouts lacks.
 type undrawn []struct {
-	key  string
-	in   raster.Info
-	size kernels.World
-	at   metadata.Placement
+	key string
+	raster.CutGrid
 }
 
 func (undrawn) Error() string {
@@ -62,13 +60,26 @@ func (q Request) DrawCutouts(polygons *raster.Mask, in *raster.Reader) (all noti
 			if q.Cutouts.ByGrid[grid.key] != nil {
 				continue
 			}
-			drawn, notices, err := polygons.Cut(grid.in, grid.size.Width, grid.size.Height, grid.at)
+			drawn, notices, err := polygons.Cut(grid.CutGrid)
 			if err != nil {
 				return nil, err
 			}
 			q.Cutouts.ByGrid[grid.key], all = drawn, append(all, notices...)
 		}
 		q.Cutouts.Corrections = polygons.Corrections
+	}
+	return all, nil
+}
+
+// CutGrids returns the grids on which crop:polygons cuts an input. Cutouts must have none.
+func (q Request) CutGrids(in *raster.Reader) (all []raster.CutGrid, _ error) {
+	_, err := q.Describe(in.Info(), in.Reading())
+	grids, ok := errors.AsType[undrawn](err)
+	if !ok {
+		return nil, err
+	}
+	for _, grid := range grids {
+		all = append(all, grid.CutGrid)
 	}
 	return all, nil
 }
@@ -81,8 +92,10 @@ func (d *draft) cut(on kernels.Canvas, at kernels.Placement) (extent kernels.Are
 	key := fmt.Sprint(in.World(kernels.Units{Box: true}).Map, in.CRS, size.Width, size.Height, int(math.Round(at[2])), int(math.Round(at[5])))
 	found := c.ByGrid[key]
 	if found == nil {
-		return extent, nil, marks, undrawn{{key, in, size, metadata.Placement(at)}}
+		return extent, nil, marks, undrawn{{key, raster.CutGrid{In: in, Width: size.Width, Height: size.Height, At: metadata.Placement(at)}}}
 	}
+
+	d.p.cutout = found.Extent
 
 	switch {
 	case in.HasIndexes():

@@ -285,6 +285,8 @@ func (d *draft) describeEffect() (err error) {
 	p.place = p.placement(p.Stages)
 	if d.OutputKind().Areas != nil {
 		p.patchName = cmp.Or(d.PatchName, d.Output)
+	} else if d.CutsPolygons() {
+		p.patchName, p.polygon = d.Output, d.Read.CutlineFile().Polygon
 	} else if d.Table {
 		if p.table, err = p.placeLabels(d.Outlines); err != nil {
 			return err

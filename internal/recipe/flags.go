@@ -97,8 +97,9 @@ func writingFlags() []Setting {
 		}, func(r *Recipe) *int { return &r.BlockZ }, raster.ParseBlockZ, strconv.Itoa),
 		field(option.Flag{
 			Name: "patches", Topic: option.Writing, Is: option.ForImages,
-			Usage:  "write each whole square of `N` pixels a side to the folder OUTPUT, as {stem}_{x}_{y}; N,STRIDE lets them overlap or leave gaps, as in 256,128",
-			Limits: option.Matching("N or N,STRIDE in pixels, such as 256 or 256,128", `^0*[1-9][0-9]*(,(stride=)?0*[1-9][0-9]*)?$`),
+			Usage: "write each whole square of `N` pixels a side to the folder OUTPUT, as {stem}_{x}_{y}; N,STRIDE lets them overlap or leave gaps, as in 256,128; " +
+				"a file of polygons, as in fields.geojson:name, writes each polygon as {stem}_ and the value of that property",
+			Limits: option.Matching("N or N,STRIDE in pixels, such as 256 or 256,128, or a file of polygons", `^0*[1-9][0-9]*(,(stride=)?0*[1-9][0-9]*)?$|\.[A-Za-z]|/`),
 		}, func(r *Recipe) *raster.Patches { return &r.Patches }, raster.ParsePatches, raster.Patches.String),
 		{option.Flag{
 			Name: "pyramid", Value: false, Topic: option.Writing, Is: ofWriting,

@@ -51,10 +51,12 @@ type Image struct {
 	kind         metadata.Kind    // of the result
 	calculated   []int            // the bands of the input, from 1, whose stored numbers calc gets
 	levelNotices notice.List
-	ifMissing    notice.List // Judge adds them if the result has missing samples
-	maskShares   []uint16    // see Skips
-	mapNotices   notice.List // of the operations, if the input is a map or a volume
-	patchName    string      // see Findings.PatchName
+	ifMissing    notice.List  // Judge adds them if the result has missing samples
+	maskShares   []uint16     // see Skips
+	mapNotices   notice.List  // of the operations, if the input is a map or a volume
+	patchName    string       // see Findings.PatchName
+	polygon      int          // the number of the one that is the whole result, or 0
+	cutout       kernels.Area // of crop:polygons, in the image before it
 	raster.Reading
 
 	revisions   Revisions // without corrections

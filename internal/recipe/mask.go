@@ -39,7 +39,7 @@ type Blocks struct {
 // checkMask returns an error if nothing uses the mask, or if min-mask lacks one.
 func (r Recipe) checkMask() error {
 	if r.Read.MaskFile() != nil && !kernels.RunsCode(r.Ops) && !r.Cuts() {
-		return option.Errorf("mask", " works only with option patches, python or exec, whose squares it chooses; to clear pixels, name the file with option with=m=FILE, and add 'calc:expr=where(m,b[*],0)' cast:type=uint8, or the type of INPUT")
+		return option.Errorf("mask", " works only with option patches=N, python or exec, whose squares it chooses; to clear pixels, name the file with option with=m=FILE, and add 'calc:expr=where(m,b[*],0)' cast:type=uint8, or the type of INPUT")
 	}
 	needsMask := func(code kernels.UserCode) bool { return code.MinMask > 0 }
 	if r.Read.MaskFile() == nil && kernels.RunsCode(r.Ops) && slices.ContainsFunc(r.Chain().UserCode(), needsMask) {

@@ -10,6 +10,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/table"
+	"halorun/kernels"
 )
 
 // mostPatchProfile limits the colour profile of a patch. Those of scanners have megabytes.
@@ -47,7 +48,20 @@ func (p *Image) skipPatches(runs []byte) {
 func (p *Image) Place() metadata.Placement { return p.place }
 
 // ListsPieces reports whether a table of the image lists the files of its pieces, and not objects.
-func (p *Image) ListsPieces() bool { return p.Output.OutputKind().Areas != nil }
+func (p *Image) ListsPieces() bool { return p.polygon > 0 || p.Output.OutputKind().Areas != nil }
+
+// pieces yields the file of each piece, and its place in the result.
+func (p *Image) pieces(yield func(string, kernels.Area) bool) {
+	if p.polygon > 0 {
+		yield(p.patchName, kernels.Area{Rows: kernels.Rows{Hi: p.Output.Height}, Columns: kernels.Rows{Hi: p.Output.Width}})
+		return
+	}
+	for a := range p.Output.OutputKind().Areas(p.Output) {
+		if !yield(storage.LooseFile(p.patchName, raster.PatchEntry(a.Columns.Lo, a.Rows.Lo)), a) {
+			return
+		}
+	}
+}
 
 // ListPieces writes that table. A piece lies where its top left corner does.
 func (p *Image) ListPieces(to io.Writer) error {
@@ -68,13 +82,18 @@ func (p *Image) ListPieces(to io.Writer) error {
 	}
 	w := bufio.NewWriter(to) // Flush reports its errors
 	line := AppendDate(nil, p.Input.T, p.Input.At.T)
+	var corner [2]int // of the result, before it was cut out
+	if p.polygon > 0 {
+		line = table.AppendConstant(line, table.Column{Name: "polygon", Type: table.Int64}, fmt.Append(nil, p.polygon))
+		corner = [2]int{p.cutout.Columns.Lo, p.cutout.Rows.Lo}
+	}
 	line = table.AppendHeader(placed.TableFrame().Append(line), append(columns, table.Column{Type: table.Outline}))
 	_, _ = w.Write(line)
 
-	for a := range p.Output.OutputKind().Areas(p.Output) {
+	for file, a := range p.pieces {
 		x, y := a.Columns.Lo, a.Rows.Lo
-		line = table.AppendText(line[:0], storage.LooseFile(p.patchName, raster.PatchEntry(x, y)))
-		line = fmt.Appendf(line, ",%d,%d,%d,%d,", x, y, a.Columns.Len(), a.Rows.Len())
+		line = table.AppendText(line[:0], file)
+		line = fmt.Appendf(line, ",%d,%d,%d,%d,", corner[0]+x, corner[1]+y, a.Columns.Len(), a.Rows.Len())
 		for _, place := range places {
 			f := place.Factors
 			position := float64(f[0]*float64(x)) + float64(f[1]*float64(y)) + f[3]

@@ -99,8 +99,11 @@ func (r Recipe) alphaFormat() string {
 // InChunks reports whether the result, in the chosen Format, is written in chunks.
 func (r Recipe) InChunks() bool { return raster.Output{Format: r.Format, Tiling: r.Tiling}.InChunks() }
 
-// Cuts reports whether the result is written as patches.
+// Cuts reports whether the result is written as square patches.
 func (r Recipe) Cuts() bool { return r.Patches.Side > 0 }
+
+// CutsPolygons reports whether each polygon of the chain's last crop gets a result of its own.
+func (r Recipe) CutsPolygons() bool { return r.Patches.File != "" }
 
 // OutputKind returns the kind of the result, in the chosen Format.
 func (r Recipe) OutputKind() *raster.OutputKind { return raster.KindOf(r.Format, r.Cuts()) }

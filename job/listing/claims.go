@@ -40,7 +40,7 @@ func (l *Lister) Claim(path, name string) {
 		l.outputs.Put(l.Spelled(out)).usual = l.inputs.Add(path)
 	}
 	// Otherwise the output's name is still unknown, or another image may have it.
-	if l.Pages == nil && l.pattern.keepsExtension(name) {
+	if l.Pages == nil && l.Polygons == nil && l.pattern.keepsExtension(name) {
 		o := l.outputs.Put(l.Spelled(out))
 		o.claimer = cmp.Or(o.claimer, l.inputs.Add(path))
 	}
@@ -61,16 +61,16 @@ func (l *Lister) Settled(name, next string) bool {
 
 // Keep reserves the output that an image had in an earlier run, so that images which were added
 // since then do not get it. Of two images with one output, the later has taken the place of the other.
-func (l *Lister) Keep(path string, page int, out string) {
+func (l *Lister) Keep(of folder.Source, out string) {
 	if !l.pattern.Keys && !filepath.IsLocal(filepath.FromSlash(out)) {
 		return
 	}
 	o := l.outputs.Put(l.Spelled(out))
-	o.claimer, o.kept = l.inputs.Add(path), true
-	if page == 0 {
-		l.inputs.Put(path).earlier = l.outputs.Add(out)
+	o.claimer, o.kept = l.inputs.Add(of.In), true
+	if of.IsPart() {
+		l.parts[of] = out
 	} else {
-		l.pages[folder.Source{In: path, Page: page}] = out
+		l.inputs.Put(of.In).earlier = l.outputs.Add(out)
 	}
 }
 

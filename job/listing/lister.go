@@ -34,6 +34,8 @@ type Lister struct {
 	PagesNeedPartners bool
 	// MayJoinPages allows one output for all pages of an input, if the Pattern gives them one name.
 	MayJoinPages bool
+	// Polygons returns those that lie in an image. Unless it is nil, each gets an entry instead of the image.
+	Polygons func(*folder.Entry) ([]raster.Polygon, error)
 	// Describe returns the entry of an input, without its output. The default knows only local files.
 	Describe func(path string) (folder.Entry, error)
 	// SeriesNames returns the name of the series of each page, for {description}.
@@ -45,11 +47,12 @@ type Lister struct {
 	pattern *Pattern
 	dir     func() (string, error) // the working folder
 	n       int                    // how many images have been listed
+	entered int                    // and how many entries
 
 	inputs  pathmap.Map[input]
 	outputs pathmap.Map[output]      // by their Spelled names
 	files   pathmap.Map[fileUse]     // by fileOf
-	pages   map[folder.Source]string // the outputs of pages in an earlier run
+	parts   map[folder.Source]string // the outputs of pages and polygons in an earlier run
 	paired  map[*links.Partner]bool  // the partners whose files are in files
 
 	spellings casefold.Spellings // of the output folder
@@ -118,7 +121,7 @@ func NewLister(output string, p *Pattern) *Lister {
 	return &Lister{
 		Describe: folder.NewEntry, output: output, pattern: p, spellings: casefold.In(output), folders: make(files.FreshFolders),
 		dir:   sync.OnceValues(func() (string, error) { return storage.Abs(".") }),
-		pages: make(map[folder.Source]string), paired: make(map[*links.Partner]bool),
+		parts: make(map[folder.Source]string), paired: make(map[*links.Partner]bool),
 	}
 }
 
@@ -177,7 +180,8 @@ func (l *Lister) Add(path, name string) iter.Seq2[[]*folder.Entry, error] {
 		}
 		if clash, ok := errors.AsType[*Clash](err); ok {
 			l.n++
-			first.N, clash.In = l.n, first.In
+			l.entered++
+			first.N, clash.In = l.entered, first.In
 			yield([]*folder.Entry{&first}, clash)
 		} else if err != nil {
 			yield(nil, err)
@@ -248,28 +252,38 @@ func (l *Lister) entries(first folder.Entry, name string, pages []int) ([]*folde
 		}
 	}
 
-	all := make([]*folder.Entry, len(pages))
-	for i := range all {
+	var all []*folder.Entry
+	for i, page := range pages {
 		e := first
-		e.Page = pages[i]
-		in := source{folder.Source{In: e.In, Page: e.Page}, name, l.n + 1 + i, max(1, e.Page), l.pattern}
+		e.Page = page
+		in := source{e.Source(), name, l.n + 1 + i, max(1, e.Page), l.pattern}
 		if in.page <= len(descriptions) {
 			in.pattern = l.pattern.described(safeName(descriptions[in.page-1]))
 		}
-		clash := l.pair(&e, name, l.n+1+i)
-		if clash == nil {
-			e.Out, clash = l.out(in)
+
+		clash := l.pair(&e, name, in.n)
+		switch {
+		case clash != nil:
+		case l.Polygons != nil:
+			all, clash = l.appendPolygons(all, e, in)
+		default:
+			if e.Out, clash = l.out(in); clash == nil {
+				all = append(all, &e)
+			}
 		}
 		if clash != nil {
-			for _, before := range all[:i] {
+			for _, before := range all {
 				l.outputs.Put(l.Spelled(before.Out)).owner = 0
 			}
 			return nil, clash
 		}
-		e.N = l.n + 1 + i
-		all[i] = &e
 	}
+
 	l.n += len(pages)
+	for _, e := range all {
+		l.entered++
+		e.N = l.entered
+	}
 	return all, nil
 }
 
@@ -312,12 +326,14 @@ func (l *Lister) out(in source) (string, *Clash) {
 		return "", &Clash{Why: notice.Textf("invalid output name: %v", err), Isolated: true}
 	}
 	self := l.inputs.Add(in.In)
-	if in.Page == 0 {
+	if !in.IsPart() {
 		out = cmp.Or(l.outputs.Path(l.inputs.At(self).earlier), out)
 	} else {
-		out = cmp.Or(l.pages[in.Source], out)
+		out = cmp.Or(l.parts[in.Source], out)
 	}
 	switch other := l.owner(out, in.In); {
+	case l.outputs.Get(l.Spelled(out)).owner == self && in.Polygon != "":
+		return "", &Clash{Why: notice.Textf("several polygons have the same output %s; in option patches, name a property whose values differ, or none for numbers", out)}
 	case l.outputs.Get(l.Spelled(out)).owner == self:
 		return "", &Clash{Why: notice.Textf("several pages have the same output %s; add {page} to option output-name", out)}
 	case other != "" && l.pattern.counts && !l.pattern.named:
@@ -361,5 +377,5 @@ func (l *Lister) fileAt(out string) (f string, isFolder, ok bool) {
 // Existed reports whether something had the name of a local output when its image was added.
 func (l *Lister) Existed(out string) bool { return l.outputs.Get(l.Spelled(out)).existed }
 
-// Listed returns the number of images listed.
-func (l *Lister) Listed() int { return l.n }
+// Listed returns the number of entries so far.
+func (l *Lister) Listed() int { return l.entered }

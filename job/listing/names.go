@@ -44,6 +44,7 @@ type Pattern struct {
 
 	describes   bool // there is a {description} that no Grouping fills
 	description string
+	polygon     string // follows the stem of each name
 }
 
 // part is either literal text or a field.
@@ -196,7 +197,11 @@ func (p *Pattern) fill(values fields) (string, error) {
 			b.WriteString(values.of(f))
 		}
 	}
-	return p.clean(b.String())
+	if p.polygon == "" {
+		return p.clean(b.String())
+	}
+	stem, ext := raster.SplitName(b.String(), true)
+	return p.clean(stem + "_" + p.polygon + ext)
 }
 
 // fields has the values of the fields for one image.

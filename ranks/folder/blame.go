@@ -97,7 +97,7 @@ func (s *lossHistory) lostTooManyRanks(j *Job) bool {
 // record returns the record of an image that has lost too many ranks.
 func (s *lossHistory) record(e *Entry) *Record {
 	return &Record{
-		N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, State: Failed, Kind: RankLost, Members: slices.Clone(s.lost),
+		N: e.N, In: e.In, Page: e.Page, Polygon: e.Polygon, Out: e.Out, Size: e.Size, ModTime: e.ModTime, State: Failed, Kind: RankLost, Members: slices.Clone(s.lost),
 		Reason: notice.Textf("its rank was lost %d times while processing this image; last time: %s", s.deaths, s.how),
 	}
 }

@@ -45,16 +45,31 @@ type recordPlace struct {
 	unproven bool
 }
 
-// Source identifies an image: the path of its input and the page.
+// Source identifies an image: the path of its input, the page, and the name of the polygon.
 type Source struct {
-	In   string
-	Page int
+	In      string
+	Page    int
+	Polygon string
 }
 
-func (s Source) key() string { return s.In + "#" + strconv.Itoa(s.Page) }
+// Source returns the image of an entry.
+func (e *Entry) Source() Source { return Source{e.In, e.Page, e.Polygon.Name} }
+
+// Source returns the image of a record.
+func (r *Record) Source() Source { return Source{r.In, r.Page, r.Polygon.Name} }
+
+// IsPart reports whether other images may have the same input.
+func (s Source) IsPart() bool { return s.Page > 0 || s.Polygon != "" }
+
+func (s Source) key() string {
+	if s.Polygon != "" {
+		return s.In + "#" + strconv.Itoa(s.Page) + "\x00" + s.Polygon
+	}
+	return s.In + "#" + strconv.Itoa(s.Page)
+}
 
 // Of returns the record of an image, or nil.
-func (all *Earlier) Of(e *Entry) *Record { return all.OfSource(Source{e.In, e.Page}) }
+func (all *Earlier) Of(e *Entry) *Record { return all.OfSource(e.Source()) }
 
 // OfSource is Of without an entry.
 func (all *Earlier) OfSource(s Source) *Record {
@@ -181,7 +196,7 @@ func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (*Earlier, 
 				return !place.unproven
 			})
 		case one.State == "" && one.Build != "": // from Dispatcher.Confirm
-			if image := all.places.Find(Source{one.In, one.Page}.key()); image != 0 {
+			if image := all.places.Find(one.Source().key()); image != 0 {
 				all.places.At(image).build = all.builds.Add(one.Build)
 			}
 		case !one.ends(), one.State == Failed && (attempt == nil || attempt.Version != version):
@@ -197,7 +212,7 @@ func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (*Earlier, 
 
 // add makes a record the latest of its image.
 func (all *Earlier) add(r *Record, at int64) pathmap.ID {
-	image := all.places.Add(Source{r.In, r.Page}.key())
+	image := all.places.Add(r.Source().key())
 	place := all.places.At(image)
 	if place.build != 0 {
 		delete(all.pieces, place.at)
@@ -216,7 +231,7 @@ func (r *Record) Counts(ctx context.Context, e *Entry, outputs *Outputs) bool {
 	if r == nil {
 		return false
 	}
-	sameInput := r.In == e.In && r.Page == e.Page && r.Size == e.Size && r.Tag == e.Tag
+	sameInput := r.Source() == e.Source() && r.Size == e.Size && r.Tag == e.Tag
 	if !sameInput || r.Out != e.Out || r.State == Failed && r.Kind != BadData {
 		return false
 	}

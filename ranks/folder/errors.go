@@ -87,7 +87,7 @@ func KindOf(k notice.Fault) string {
 
 // failed returns the record of a failed image.
 func failed(e *Entry, err error) *Record {
-	r := &Record{N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, Tag: e.Tag, With: e.partnersSum(), State: Failed, Kind: KindOf(notice.BlameOf(err).Kind), Reason: reason(err).Without(e.In + ": ")}
+	r := &Record{N: e.N, In: e.In, Page: e.Page, Polygon: e.Polygon, Out: e.Out, Size: e.Size, ModTime: e.ModTime, Tag: e.Tag, With: e.partnersSum(), State: Failed, Kind: KindOf(notice.BlameOf(err).Kind), Reason: reason(err).Without(e.In + ": ")}
 	if pages, ok := errors.AsType[*raster.PagesError](err); ok {
 		r.Paged, r.Reason = true, notice.Textf("%s; start a new job with option page=all", pages.Count())
 	}

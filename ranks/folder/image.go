@@ -98,7 +98,8 @@ func (e *Entry) limit(ctx context.Context, took time.Duration, do func(ctx conte
 // record returns the image's record, with the input as it was when it was opened.
 func (w *work) record(state string) *Record {
 	r := &Record{
-		N: w.N, In: w.In, Page: w.Page, Out: w.Out, Size: w.size, ModTime: w.modTime, Tag: w.Tag, PageCount: w.PageCount, Sample: w.sample, With: w.partnersSum(), State: state, Table: w.table, Seconds: time.Since(w.began).Seconds(),
+		N: w.N, In: w.In, Page: w.Page, Polygon: w.Polygon, Out: w.Out, Size: w.size, ModTime: w.modTime, Tag: w.Tag, PageCount: w.PageCount,
+		Sample: w.sample, With: w.partnersSum(), State: state, Table: w.table, Seconds: time.Since(w.began).Seconds(),
 	}
 	if w.image != nil {
 		r.Width, r.Height = w.image.Input.Width, w.image.Input.Height
@@ -214,7 +215,7 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	if w.Links != nil {
 		w.size, w.modTime = w.Size, w.ModTime
 	}
-	if w.Page > 0 && !storage.IsAddress(w.In) && (w.size != w.Size || w.modTime != w.ModTime) { // all pages must be of one version
+	if w.Source().IsPart() && !storage.IsAddress(w.In) && (w.size != w.Size || w.modTime != w.ModTime) { // all parts must be of one version
 		return w.inputError(storage.ErrChanged)
 	}
 	if w.reader, err = raster.Open(w.file, "", m.reading(w)); err != nil {
@@ -285,7 +286,7 @@ func (m *Member) isLarge(w *work) bool {
 		segments := len(bounds) - 1
 		return segments >= 3*m.epochs.get().Ranks*m.job.threads() || (w.Among > 0 && segments > w.Among)
 	}
-	return w.image.Pixels()*int64(max(1, w.image.Input.Projected)) > m.job.Large
+	return w.pixels()*int64(max(1, w.image.Input.Projected)) > m.job.Large
 }
 
 // lacksEncoder reports whether the output is a video, and this host would not encode it as the head does.

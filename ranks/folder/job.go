@@ -129,6 +129,9 @@ func (j *Job) recipe(e *Entry) recipe.Recipe {
 	if e.With != nil {
 		r.Read.With = e.With.Options()
 	}
+	if e.Polygon.Number > 0 {
+		r.Read.CutlineFile().Polygon = e.Polygon.Number
+	}
 	if e.Whole && r.Read.LastPage == 0 {
 		r.Read.Planes = raster.AllPlanes
 	}
@@ -170,6 +173,8 @@ type Entry struct {
 	Tag     string `json:"tag,omitempty"` // of an input that is one object at an address
 	// PageCount is the number of pages of an input at an address if the launcher has counted them, and otherwise 0.
 	PageCount int `json:"page_count,omitempty"`
+	// Polygon is zero unless the output is one polygon of the input.
+	Polygon raster.Polygon `json:"polygon,omitzero"`
 
 	Store   anywhere.Store `json:"-"` // this process's way to the input
 	Refused bool           `json:"-"` // a store has refused it in an earlier attempt
@@ -275,6 +280,8 @@ type Record struct {
 	Height  int         `json:"height,omitempty"`
 	Rank    int         `json:"rank,omitempty"`
 	Large   bool        `json:"large,omitempty"` // it exceeds Job.Large or Job.ImageMemory; the journal leaves it out
+
+	Polygon raster.Polygon `json:"polygon,omitzero"` // as in Entry
 
 	OutWidth  int `json:"output_width,omitempty"`
 	OutHeight int `json:"output_height,omitempty"`

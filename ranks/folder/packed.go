@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"reflect"
+
+	"halorun/internal/raster"
 )
 
 // packedEntries holds entries in their order, in about 40 bytes each. With its ticket, an entry
@@ -13,7 +15,7 @@ type packedEntries struct {
 	// bytes has the fields in which most entries differ. A text has only what follows the beginning
 	// that it shares with that of the entry before it.
 	bytes          bytes.Buffer
-	pushed, popped [3]string
+	pushed, popped [4]string
 	// runs has the other fields, once for all neighbours that share them.
 	runs []entryRun
 }
@@ -25,10 +27,10 @@ type entryRun struct {
 
 func (p *packedEntries) push(e Entry) {
 	b := p.bytes.AvailableBuffer()
-	for _, number := range []int64{int64(e.N), int64(e.Page), e.Size, e.ModTime, int64(e.Inode)} {
+	for _, number := range []int64{int64(e.N), int64(e.Page), e.Size, e.ModTime, int64(e.Inode), int64(e.Polygon.Number)} {
 		b = binary.AppendVarint(b, number)
 	}
-	for i, text := range []string{e.In, e.Out, e.Tag} {
+	for i, text := range []string{e.In, e.Out, e.Tag, e.Polygon.Name} {
 		shared := 0
 		for shared < min(len(text), len(p.pushed[i])) && text[shared] == p.pushed[i][shared] {
 			shared++
@@ -41,7 +43,7 @@ func (p *packedEntries) push(e Entry) {
 	p.bytes.Write(b)
 
 	e.N, e.Page, e.Size, e.ModTime, e.Inode = 0, 0, 0, 0, 0
-	e.In, e.Out, e.Tag = "", "", ""
+	e.In, e.Out, e.Tag, e.Polygon = "", "", "", raster.Polygon{}
 	if p.count == 0 || !reflect.DeepEqual(&e, p.runs[len(p.runs)-1].rest) {
 		p.runs = append(p.runs, entryRun{rest: &e})
 	}
@@ -63,10 +65,11 @@ func (p *packedEntries) pop() *Entry {
 		return number
 	}
 	e.N, e.Page, e.Size, e.ModTime, e.Inode = int(next()), int(next()), next(), next(), uint64(next())
+	e.Polygon.Number = int(next())
 	for i, before := range p.popped {
 		shared, more := next(), next()
 		p.popped[i] = before[:shared] + string(p.bytes.Next(int(more)))
 	}
-	e.In, e.Out, e.Tag = p.popped[0], p.popped[1], p.popped[2]
+	e.In, e.Out, e.Tag, e.Polygon.Name = p.popped[0], p.popped[1], p.popped[2], p.popped[3]
 	return &e
 }

@@ -81,11 +81,11 @@ func (q *queue) splitLongestRun(batchSize int) (longest []*ticket) {
 // openInParts opens a file of the Dispatcher, which sends only the bytes that are read.
 func (m *Member) openInParts(w *work) error {
 	from := w.toHead()
-	if w.Page > 0 {
+	if w.Source().IsPart() {
 		from.Root = w.head.OpenKnown(w.info())
 	}
 	f, err := (&links.Set{Root: w.In, Single: true}).Fetch(w.ctx, head.Inputs(noFile), *from)
-	if err == nil && w.Page > 0 {
+	if err == nil && w.Source().IsPart() {
 		f.Object = keptReads{f.Object, w.info(), &m.reads}
 	}
 	return w.opened(f, err)

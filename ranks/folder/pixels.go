@@ -15,8 +15,14 @@ func (v *sizeTotals) end(e *Entry, r *Record) {
 	}
 }
 
-// Pixels returns those of all planes of the input.
-func (r *Record) Pixels() int64 { return int64(r.Width) * int64(r.Height) * int64(max(1, r.Planes)) }
+// Pixels returns those of all planes of the input, or of a polygon's output.
+func (r *Record) Pixels() int64 {
+	width, height := r.Width, r.Height
+	if r.Polygon.Number > 0 {
+		width, height = r.OutWidth, r.OutHeight
+	}
+	return int64(width) * int64(height) * int64(max(1, r.Planes))
+}
 
 // Pixels returns how many pixels of the images of Add are done, and how many wait. Files whose
 // headers are unread count with the pixels per byte of the others.

@@ -53,7 +53,7 @@ func (d *Dispatcher) Confirm(e *Entry) {
 	if d.record.log == nil {
 		return
 	}
-	b, err := json.Marshal(Record{In: e.In, Page: e.Page, Build: Build()})
+	b, err := json.Marshal(Record{In: e.In, Page: e.Page, Polygon: e.Polygon, Build: Build()})
 	if err == nil {
 		err = d.record.log.Append(b)
 	}

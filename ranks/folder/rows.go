@@ -125,7 +125,7 @@ func (j *Job) tableFile() ranks.File {
 // computeWhole computes all of an image in this thread, and sends the rows of its table if the job
 // has one.
 func (m *Member) computeWhole(ctx context.Context, w *work, put func(y int, rows [][]byte) error) (err error) {
-	t := compute.Thread{Input: w.reader, Caller: m.job.caller(w), Watcher: &w.watcher, Progress: m.progress(ctx, w.Entry, w.image.Pixels())}
+	t := compute.Thread{Input: w.reader, Caller: m.job.caller(w), Watcher: &w.watcher, Progress: m.progress(ctx, w.Entry, w.pixels())}
 	if !m.job.Table {
 		return t.All(ctx, w.image, put, nil)
 	}

@@ -153,7 +153,7 @@ func (o *servedFiles) commit(r *Record) {
 		s.Fail(fatal)
 		return
 	}
-	end := failed(&Entry{N: r.N, In: r.In, Page: r.Page, Out: r.Out, Size: r.Size, ModTime: r.ModTime, Tag: r.Tag}, err)
+	end := failed(&Entry{N: r.N, In: r.In, Page: r.Page, Polygon: r.Polygon, Out: r.Out, Size: r.Size, ModTime: r.ModTime, Tag: r.Tag}, err)
 	end.Sample, end.Rank = r.Sample, r.Rank
 	s.finish(end)
 }

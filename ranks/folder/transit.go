@@ -38,7 +38,7 @@ func (fromStore) fetch(ctx context.Context, th *thread, w *work, d *downloads) e
 		return th.fetchOne(ctx, w)
 	}
 	budget := w.Size
-	if budget > min(maxWholeDownload, th.job.Transit/2) || w.Page > 0 && budget > maxWholePagedDownload || w.Tag == "" {
+	if budget > min(maxWholeDownload, th.job.Transit/2) || w.Source().IsPart() && budget > maxWholePagedDownload || w.Tag == "" {
 		budget = 0
 	}
 	var partners links.Partners

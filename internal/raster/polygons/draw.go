@@ -44,6 +44,7 @@ type path struct {
 type extent struct {
 	label       uint32
 	left, right float64
+	hasCorner   bool // within the bounds
 }
 
 // Span has the columns from Lo to Hi-1 of a row.
@@ -110,7 +111,7 @@ func (d *Drawing) add(p polygon, toPixels metadata.Placement, shift float64) {
 	if !touches(low, high) || max(high[0]-low[0], high[1]-low[1]) > far {
 		return
 	}
-	own := &extent{p.label, low[0], high[0]}
+	own := &extent{label: p.label, left: low[0], right: high[0]}
 	for _, ring := range p.rings {
 		corners := slices.Concat(ring, ring[:1])
 		for i, c := range corners {
@@ -120,6 +121,7 @@ func (d *Drawing) add(p polygon, toPixels metadata.Placement, shift float64) {
 			}
 			if touches(corners[i], corners[i]) {
 				d.inside++
+				own.hasCorner = true
 			}
 		}
 		if !d.set.weighted && !isClockwise(ring) { // GDAL turns all rings clockwise, which decides about level edges

@@ -14,12 +14,9 @@ import (
 // choice is NAME, or NAME=A,B to draw the text A as 1, B as 2 and all others as 0.
 func (s *Set) Valued(choice string) (*Set, error) {
 	name, list, isListed := strings.Cut(choice, "=")
-	kind, texts := s.Properties.Values(name)
-	if ofClass, names := s.Properties.Values(name + "_name"); name == "classification" && names != nil {
-		kind, texts = ofClass, names
-	}
-	if texts == nil && s.features > 0 {
-		return nil, fmt.Errorf("no feature has the property %.80q; 'ogrinfo -al -so FILE' lists the properties", name)
+	kind, texts, err := s.Texts(name)
+	if err != nil {
+		return nil, err
 	}
 
 	own, classes := *s, strings.Split(list, ",")

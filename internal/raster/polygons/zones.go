@@ -71,7 +71,7 @@ func (d *Drawing) addPoint(p point, toPixels metadata.Placement, shift float64) 
 	x, y := toPixels.At(p.at[0]+shift, p.at[1])
 	x, y = math.Floor(x+rounding), math.Floor(y+rounding)
 	if x >= 0 && y >= 0 && x < float64(d.bounds.Dx()) && y < float64(d.bounds.Dy()) {
-		square := path{[]Point{{x, y}, {x, y + 1}, {x + 1, y + 1}, {x + 1, y}}, &extent{p.label, x, x + 1}}
+		square := path{[]Point{{x, y}, {x, y + 1}, {x + 1, y + 1}, {x + 1, y}}, &extent{label: p.label, left: x, right: x + 1}}
 		d.index(square)
 		if d.set.weighted { // a polygon of the same feature may turn the other way, and cancel one
 			d.index(square)

@@ -64,6 +64,25 @@ func FindCrops(ctx context.Context, q *recipe.Request, in *raster.Reader) (*reci
 	return Describe(*q, in)
 }
 
+// FindPolygons returns the polygons of crop that lie in an input, and the number of all features.
+func FindPolygons(ctx context.Context, q recipe.Request, in *raster.Reader) (_ []raster.Polygon, features int, _ error) {
+	polygons, err := in.OpenMask(raster.CutlineName)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer polygons.Close()
+
+	q.Cutouts = q.NewCutouts()
+	if q.Crops, _, err = Trim(ctx, q, in, polygons); err != nil {
+		return nil, 0, err
+	}
+	grids, err := q.CutGrids(in)
+	if err != nil {
+		return nil, 0, err
+	}
+	return polygons.Polygons(grids, q.Patches.Property)
+}
+
 // Describe returns the Image of an open input, with the notices among the Findings.
 func Describe(q recipe.Request, in *raster.Reader) (*recipe.Image, error) {
 	info := in.Info()

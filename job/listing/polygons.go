@@ -1,0 +1,46 @@
+package listing
+
+import (
+	"strings"
+	"unicode"
+
+	"halorun/internal/notice"
+	"halorun/ranks/folder"
+)
+
+// mostPolygonName leaves room for a stem in the 255 bytes of a file's name.
+const mostPolygonName = 200
+
+// appendPolygons appends an entry for each polygon that lies in an image.
+func (l *Lister) appendPolygons(all []*folder.Entry, image folder.Entry, in source) ([]*folder.Entry, *Clash) {
+	image.Out, _ = in.pattern.Name(in.name, in.n, in.page) // for its format; out reports the error
+	polygons, err := l.Polygons(&image)
+	if err != nil {
+		return all, &Clash{Why: notice.TextOf(err), Kind: notice.BlameOf(err).Kind, Isolated: true}
+	}
+
+	pattern := *in.pattern
+	for _, polygon := range polygons {
+		if len(polygon.Name) > mostPolygonName {
+			return all, &Clash{Why: notice.Textf("the name of polygon %d has more than %d bytes; name another property in option patches", polygon.Number, mostPolygonName)}
+		}
+		e, own := image, pattern
+		e.Polygon, own.polygon = polygon, strings.Map(withinName, polygon.Name)
+		in.Source, in.pattern = e.Source(), &own
+
+		var clash *Clash
+		if e.Out, clash = l.out(in); clash != nil {
+			return all, clash
+		}
+		all = append(all, &e)
+	}
+	return all, nil
+}
+
+// withinName replaces the characters that would end the name of a file, or a line that has it.
+func withinName(c rune) rune {
+	if c == '/' || c == '\\' || unicode.IsControl(c) {
+		return '_'
+	}
+	return c
+}

@@ -1,0 +1,262 @@
+package distance
+
+import (
+	"bytes"
+	"context"
+	"math"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/internal/span"
+	"halorun/internal/spill"
+	"halorun/kernels/dtype"
+	"halorun/kernels/label"
+)
+
+// scene is a volume of one band, whose voxels have whole sides.
+type scene struct {
+	Rule
+	sides         [3]int
+	most          int // the greatest distance; -1 is no limit
+	depth, height int
+	values        []float64
+}
+
+const nodata = 7
+
+// unit makes the sides inexact as floats.
+const unit = 0.1
+
+func drawScene(rng *rand.Rand, depth int) scene {
+	s := scene{depth: depth, height: []int{1, 2, 9, 64, 65, 140}[rng.IntN(6)], most: -1}
+	s.Width = []int{1, 3, 8, 63, 64, 70}[rng.IntN(6)]
+	if depth > 1 {
+		s.height = 1 + rng.IntN(12)
+	}
+	s.Samples = label.Samples{Type: dtype.All()[rng.IntN(len(dtype.All()))], Bands: 1}
+	if rng.IntN(3) == 0 {
+		s.Nodata = dtype.NodataOf(nodata)
+	}
+	s.Labels = rng.IntN(2) == 0
+	s.Inside = !s.Labels && rng.IntN(2) == 0
+	s.sides = [][3]int{{1, 1, 1}, {1, 1, 1}, {3, 5, 4}, {2, 1, 7}}[rng.IntN(4)]
+	most := math.Inf(1)
+	if depth > 1 || rng.IntN(2) == 0 {
+		s.most = rng.IntN(30)
+		most = float64(s.most) * unit
+	}
+	s.Metric = NewMetric([3]float64{float64(s.sides[0]) * unit, float64(s.sides[1]) * unit, float64(s.sides[2]) * unit}, most, s.Labels)
+
+	density := []float64{0, 0.0005, 0.005, 0.05, 0.5, 0.99, 1}[rng.IntN(7)]
+	s.values = make([]float64, depth*s.height*s.Width)
+	for i := range s.values {
+		if rng.Float64() < density {
+			s.values[i] = s.Type.Nearest([]float64{1, 2, 100, nodata, -3, -2}[rng.IntN(6)])
+		}
+	}
+	return s
+}
+
+func (s scene) row(z, y int) []byte {
+	row := make([]byte, s.Width*s.Type.Bytes())
+	for x := range s.Width {
+		s.Type.Set(row, x, s.values[(z*s.height+y)*s.Width+x])
+	}
+	return row
+}
+
+// want returns a voxel of the result, by trying all targets.
+func (s scene) want(z, y, x int) float64 {
+	isMissing := func(v float64) bool { return s.Nodata != "" && v == nodata }
+	least, nearest := math.MaxInt, 0.0
+	for i, v := range s.values {
+		if isObject := v != 0 && !isMissing(v); isObject == s.Inside {
+			continue
+		}
+		dx, dy, dz := (i%s.Width-x)*s.sides[0], (i/s.Width%s.height-y)*s.sides[1], (i/s.Width/s.height-z)*s.sides[2]
+		if square := dx*dx + dy*dy + dz*dz; square < least || (square == least && v < nearest) {
+			least, nearest = square, v
+		}
+	}
+
+	own := s.values[(z*s.height+y)*s.Width+x]
+	has := !isMissing(own) && least < math.MaxInt && (s.most < 0 || least <= s.most*s.most)
+	switch {
+	case s.Labels && has:
+		return nearest
+	case s.Labels:
+		return own
+	case has:
+		return float64(float32(unit * math.Sqrt(float64(least))))
+	}
+	return math.NaN()
+}
+
+func (s scene) check(t *testing.T, seed uint64, z, y int, row []byte) {
+	t.Helper()
+	kind := dtype.Float32
+	if s.Labels {
+		kind = s.Type
+	}
+	for x := range s.Width {
+		got, want := kind.At(row, x), s.want(z, y, x)
+		if got != want && !(math.IsNaN(got) && math.IsNaN(want)) {
+			t.Fatalf("seed %d, %+v: plane %d, row %d, column %d has %v, want %v", seed, s.Rule, z, y, x, got, want)
+		}
+	}
+}
+
+// rank implements Neighbours with channels that hold nothing, so that a wrong order of messages hangs.
+type rank struct {
+	self   int
+	owners []int // of each row
+	wires  [][]chan []byte
+}
+
+func (r rank) Place() (int, int) { return r.self, len(r.wires) }
+
+func (r rank) Send(to int, b []byte) error {
+	r.wires[r.self][to] <- bytes.Clone(b)
+	return nil
+}
+
+func (r rank) Receive(from, _ int) ([]byte, error) { return <-r.wires[from][r.self], nil }
+
+func (r rank) SwapBorders(border func(int) ([]byte, error), absorb func(int, []byte) error) (err error) {
+	for y := 1; y < len(r.owners) && err == nil; y++ {
+		switch above, below := r.owners[y-1], r.owners[y]; {
+		case above == below:
+		case above == r.self:
+			b, _ := border(y - 1)
+			_ = r.Send(below, b)
+			err = absorb(y, <-r.wires[below][above])
+		case below == r.self:
+			err = absorb(y-1, <-r.wires[above][below])
+			b, _ := border(y)
+			_ = r.Send(above, b)
+		}
+	}
+	return err
+}
+
+func (r rank) runs() (runs []span.Span) {
+	for y, owner := range r.owners {
+		if owner == r.self && y > 0 && r.owners[y-1] == owner {
+			runs[len(runs)-1].Hi++
+		} else if owner == r.self {
+			runs = append(runs, span.Span{Lo: y, Hi: y + 1})
+		}
+	}
+	return runs
+}
+
+type scratchFile struct{ *os.File }
+
+func (f scratchFile) Close() { f.File.Close() }
+
+// Each pixel has the nearest of all targets, for any ranks, threads, memory and order of rows.
+func TestPlaneEqualsSearch(t *testing.T) {
+	dir := t.TempDir()
+	scratch := func() (spill.File, error) {
+		f, err := os.CreateTemp(dir, "")
+		return scratchFile{f}, err
+	}
+	for seed := range uint64(150) {
+		rng := rand.New(rand.NewPCG(seed, 1))
+		s, ranks, threads := drawScene(rng, 1), 1+rng.IntN(4), 1+rng.IntN(3)
+		world := rank{wires: make([][]chan []byte, ranks)}
+		for from := range ranks {
+			for range ranks {
+				world.wires[from] = append(world.wires[from], make(chan []byte))
+			}
+		}
+		for longest := 1 + rng.IntN(s.height); len(world.owners) < s.height; {
+			world.owners = append(world.owners, slices.Repeat([]int{rng.IntN(ranks)}, 1+rng.IntN(longest))...)
+		}
+		world.owners = world.owners[:s.height]
+
+		var planes []*Plane
+		for world.self = range ranks {
+			p, err := NewPlane(s.Rule, s.height, world.runs(), int64(rng.IntN(3)*rng.IntN(20000)), scratch)
+			if err != nil {
+				t.Fatal(err)
+			}
+			planes = append(planes, p)
+		}
+		row, marker := make([]byte, s.Width*s.PixelBytes()), NewMarker(s.Rule)
+		for y, owner := range world.owners {
+			marker.Local(row, s.row(0, y))
+			if err := planes[owner].Put(y, row); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		for range 1 + rng.IntN(2) { // a failure repeats it
+			var g errgroup.Group
+			for self, p := range planes {
+				g.Go(func() error { return p.Resolve(context.Background(), threads, rank{self, world.owners, world.wires}) })
+			}
+			if err := g.Wait(); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		order := rng.Perm(s.height)
+		slices.Sort(order[:rng.IntN(2)*s.height])
+		for _, y := range order {
+			if err := planes[world.owners[y]].Row(y, row); err != nil {
+				t.Fatal(err)
+			}
+			s.check(t, seed, 0, y, row)
+		}
+		for _, p := range planes {
+			p.Close()
+		}
+	}
+}
+
+// Each voxel has the nearest of all targets, although it sees only the planes and rows within reach.
+func TestVolumeEqualsSearch(t *testing.T) {
+	for seed := range uint64(100) {
+		rng := rand.New(rand.NewPCG(seed, 2))
+		s := drawScene(rng, 2+rng.IntN(5))
+		volume, marker := NewVolume(s.Rule), NewMarker(s.Rule)
+		within := func(at, axis, length int) (lo, hi int) {
+			return max(0, at-s.Reach(axis, length)), min(length, at+1+s.Reach(axis, length))
+		}
+		for i := range s.depth * s.height {
+			z, y := i/s.height, i%s.height
+			first, end := within(z, 2, s.depth)
+			top, bottom := within(y, 1, s.height)
+			window := make([]Slice, end-first)
+			for k := range window {
+				for row := top; row < bottom; row++ {
+					samples, marks := s.row(first+k, row), make([]byte, s.MarkBytes())
+					marker.Mark(marks, samples)
+					window[k] = Slice{append(window[k].Samples, samples), append(window[k].Marks, marks)}
+				}
+			}
+
+			row := make([]byte, s.Width*s.PixelBytes())
+			volume.Apply([][]byte{row}, window, z-first, y-top)
+			s.check(t, seed, z, y, row)
+		}
+	}
+}
+
+// Steps along x and y weigh the same beside any distance of planes, so their ties stay ties.
+func TestTiesSurviveOddSides(t *testing.T) {
+	for _, depth := range []float64{math.Pi, math.Sqrt2, 1 / math.E, float64(float32(2.7))} {
+		w := NewMetric([3]float64{0.7, 0.7, depth}, 100, true).Weights
+		for dz := range 20 {
+			along := w[2] * float64(dz*dz)
+			if slanted, straight := along+16*w[1]+9*w[0], along+25*w[0]; slanted != straight {
+				t.Errorf("planes %v apart, %d of them: the squares are %v and %v, want the same", depth, dz, slanted, straight)
+			}
+		}
+	}
+}

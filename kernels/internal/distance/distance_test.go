@@ -24,7 +24,15 @@ type scene struct {
 	most          int // the greatest distance; -1 is no limit
 	depth, height int
 	values        []float64
+	targets       []voxel
 }
+
+type voxel struct {
+	x, y, z int
+	value   float64
+}
+
+func (s scene) isMissing(v float64) bool { return s.Nodata != "" && v == nodata }
 
 const nodata = 7
 
@@ -33,7 +41,7 @@ const unit = 0.1
 
 func drawScene(rng *rand.Rand, depth int) scene {
 	s := scene{depth: depth, height: []int{1, 2, 9, 64, 65, 140}[rng.IntN(6)], most: -1}
-	s.Width = []int{1, 3, 8, 63, 64, 70}[rng.IntN(6)]
+	s.Width = min([]int{1, 3, 8, 63, 64, 70, 200}[rng.IntN(7)], 5000/s.height)
 	if depth > 1 {
 		s.height = 1 + rng.IntN(12)
 	}
@@ -57,6 +65,9 @@ func drawScene(rng *rand.Rand, depth int) scene {
 		if rng.Float64() < density {
 			s.values[i] = s.Type.Nearest([]float64{1, 2, 100, nodata, -3, -2}[rng.IntN(6)])
 		}
+		if v := s.values[i]; (v != 0 && !s.isMissing(v)) != s.Inside {
+			s.targets = append(s.targets, voxel{i % s.Width, i / s.Width % s.height, i / s.Width / s.height, v})
+		}
 	}
 	return s
 }
@@ -71,20 +82,16 @@ func (s scene) row(z, y int) []byte {
 
 // want returns a voxel of the result, by trying all targets.
 func (s scene) want(z, y, x int) float64 {
-	isMissing := func(v float64) bool { return s.Nodata != "" && v == nodata }
 	least, nearest := math.MaxInt, 0.0
-	for i, v := range s.values {
-		if isObject := v != 0 && !isMissing(v); isObject == s.Inside {
-			continue
-		}
-		dx, dy, dz := (i%s.Width-x)*s.sides[0], (i/s.Width%s.height-y)*s.sides[1], (i/s.Width/s.height-z)*s.sides[2]
-		if square := dx*dx + dy*dy + dz*dz; square < least || (square == least && v < nearest) {
-			least, nearest = square, v
+	for _, to := range s.targets {
+		dx, dy, dz := (to.x-x)*s.sides[0], (to.y-y)*s.sides[1], (to.z-z)*s.sides[2]
+		if square := dx*dx + dy*dy + dz*dz; square < least || (square == least && to.value < nearest) {
+			least, nearest = square, to.value
 		}
 	}
 
 	own := s.values[(z*s.height+y)*s.Width+x]
-	has := !isMissing(own) && least < math.MaxInt && (s.most < 0 || least <= s.most*s.most)
+	has := !s.isMissing(own) && least < math.MaxInt && (s.most < 0 || least <= s.most*s.most)
 	switch {
 	case s.Labels && has:
 		return nearest

@@ -43,15 +43,17 @@ func (f *finisher) finish(dst []byte, l line, own marks, samples []byte, most fl
 	}
 
 	// A target hides all that lies beyond it, so each gap between two stands alone.
-	nan := math.Float32frombits(dtype.NaNBits)
 	for lo, hi := range gaps(own.targets(), f.Width) {
-		for _, x := range [2]int{lo - 1, hi} {
-			if x >= 0 && x < f.Width {
-				l.squares[x] = 0
-				if f.Labels {
-					l.labels[x] = f.labelAt(samples, x)
-				}
+		for i := lo / 64; 64*i < hi; i++ {
+			for x := range columns(i, own.targets()[i]) {
+				f.markTarget(&l, samples, x)
 			}
+		}
+		if lo > 0 {
+			f.markTarget(&l, samples, lo-1)
+		}
+		if hi < f.Width {
+			f.markTarget(&l, samples, hi)
 		}
 		around := l.part(max(0, lo-1), min(hi+1, f.Width))
 		f.lower(around.squares, around.labels, f.Weights[0], most)
@@ -60,29 +62,40 @@ func (f *finisher) finish(dst []byte, l line, own marks, samples []byte, most fl
 			f.writeLabels(dst, l, own, lo, hi)
 			continue
 		}
-		out := dtype.View[float32](dst)[lo:hi]
-		for i, square := range l.squares[lo:hi] {
-			out[i] = nan
-			if square <= f.Limit {
-				out[i] = f.Length(square)
-			}
-		}
+		f.writeLengths(dtype.View[float32](dst)[lo:hi], l.squares[lo:hi])
 	}
 
 	for i, word := range own.missing() {
 		for x := range columns(i, word) {
 			if !f.Labels {
-				dtype.View[float32](dst)[x] = nan
+				dtype.View[float32](dst)[x] = math.Float32frombits(dtype.NaNBits)
 			}
 		}
 	}
 }
 
-// writeLabels fills the columns from lo to hi, which have zeros or missing samples.
+func (f *finisher) markTarget(l *line, samples []byte, x int) {
+	l.squares[x] = 0
+	if f.Labels {
+		l.labels[x] = f.labelAt(samples, x)
+	}
+}
+
+func (m Metric) writeLengths(dst []float32, squares []float64) {
+	for i, square := range squares {
+		if square <= m.Limit {
+			dst[i] = m.Length(square)
+		} else {
+			dst[i] = math.Float32frombits(dtype.NaNBits)
+		}
+	}
+}
+
+// writeLabels fills the background among the columns from lo to hi.
 func (f *finisher) writeLabels(dst []byte, l line, own marks, lo, hi int) {
 	size, missing := f.PixelBytes(), own.missing()
 	for x := lo; x < hi; x++ {
-		if l.squares[x] <= f.Limit && missing[x/64]>>(x%64)&1 == 0 {
+		if l.squares[x] > 0 && l.squares[x] <= f.Limit && missing[x/64]>>(x%64)&1 == 0 {
 			copy(dst[x*size:], f.sampleOf(l.labels[x]))
 		}
 	}

@@ -1,6 +1,7 @@
 package distance
 
 import (
+	"math"
 	"math/bits"
 
 	"halorun/kernels/dtype"
@@ -82,23 +83,17 @@ func (m *Marker) unpack(dst, local []byte) {
 	copy(dst[len(dst)/2:], local[half:])
 }
 
-// gaps yields the runs of columns whose bits are 0.
-func gaps(set []uint64, width int) func(yield func(lo, hi int) bool) {
-	next := func(x int, flip uint64) int {
-		for ; x < width; x += 64 - x%64 {
-			if w := (set[x/64] ^ flip) >> (x % 64); w != 0 {
-				return min(x+bits.TrailingZeros64(w), width)
-			}
-		}
-		return width
-	}
+// gaps yields the ranges of columns between the words that have only targets.
+func gaps(targets []uint64, width int) func(yield func(lo, hi int) bool) {
 	return func(yield func(lo, hi int) bool) {
-		for lo := next(0, ^uint64(0)); lo < width; {
-			hi := next(lo, 0)
-			if !yield(lo, hi) {
+		for i := 0; i < len(targets); i++ {
+			first := i
+			for i < len(targets) && targets[i] != math.MaxUint64 {
+				i++
+			}
+			if i > first && !yield(64*first, min(64*i, width)) {
 				return
 			}
-			lo = next(hi, ^uint64(0))
 		}
 	}
 }

@@ -218,7 +218,7 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 	}
 	err := f.checkEntry(ctx, q.listPass, e)
 	if err == nil {
-		f.protect(q.listPass, e)
+		f.protect(ctx, q.listPass, e)
 		f.adoptPages(ctx, q.listPass, e)
 		q.add(e)
 	}
@@ -231,13 +231,22 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 }
 
 // protect keeps the file that an image's output will replace, unless that is a result.
-func (f *folderJob) protect(l *listPass, e *folder.Entry) {
+func (f *folderJob) protect(ctx context.Context, l *listPass, e *folder.Entry) {
 	if !l.lister.Existed(e.Out) || f.names.Keys || (&folder.Job{Recipe: f.recipe}).FolderOf(e) != nil {
 		return
 	}
 	var recorded originals.Result
 	if r := l.earlier.Of(e); r != nil && r.State == folder.Done && r.Out == e.Out {
 		recorded = resultOf(r, f.KeepTimes)
+		if r.Marked == nil && r.Written != nil { // an earlier release has made it with option update
+			if r.IsAmong(ctx, l.outputs) {
+				return
+			}
+			recorded.Created = platform.BirthTime(f.updateJournalPath()).UnixNano()
+		}
+		if !f.KeepTimes && r.Marked == nil {
+			recorded.Written = max(recorded.Written, recorded.Created)
+		}
 	}
 	f.committer.keeper.Protect(storage.Join(f.into, e.Out), e.In, recorded)
 }

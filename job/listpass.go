@@ -14,6 +14,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/job/listing"
+	"halorun/launcher/observe/messages"
 	"halorun/ranks/folder"
 	"halorun/ranks/sink"
 )
@@ -60,6 +61,7 @@ func newListPass(ctx context.Context, in *inputList, c *conversion, earlier *fol
 		l.outputs = folder.NewOutputs(ctx, in.Store, c.into)
 	}
 	l.lister.Describe = func(path string) (folder.Entry, error) { return in.catalog.Entry(ctx, path) }
+	l.lister.Warn = func(line string) { in.Log.Warn(messages.OneLine(line)) }
 	l.lister.SeriesNames = func(e *folder.Entry) ([]string, error) { return e.SeriesNames(ctx, l.pageReading(e)) }
 	folders, told := map[string]bool{}, map[string]bool{}
 	l.lister.Partners = func(name string, n, page int) (links.Partners, error) {

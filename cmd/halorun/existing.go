@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"halorun/internal/files"
 	"halorun/internal/notice"
 	"halorun/job/history"
 	"halorun/job/originals"
@@ -59,17 +60,17 @@ func (o *runOptions) knownResults(ctx context.Context) (known originals.History)
 		known.Folder = filepath.Join(filepath.Dir(root), "results")
 	}
 	// Most jobs replace nothing, and then do not ask the database.
-	ask := sync.OnceValue(func() func(string) time.Time {
+	ask := sync.OnceValue(func() func(string) files.Stamp {
 		ctx, cancel := context.WithTimeout(ctx, historyTime)
 		defer cancel()
-		since := func(string) time.Time { return time.Time{} }
+		written := func(string) files.Stamp { return files.Stamp{} }
 		warn := func(text string) { o.Log.Warn(oneLine(text)) }
 		_ = history.Use(ctx, o.history.target, warn, func(h *history.History) (err error) { // no file is known then
-			since, err = h.Results(ctx, o.Output)
+			written, err = h.Results(ctx, o.Output)
 			return err
 		})
-		return since
+		return written
 	})
-	known.Older = func(path string) time.Time { return ask()(path) }
+	known.Older = func(path string) files.Stamp { return ask()(path) }
 	return known
 }

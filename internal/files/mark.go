@@ -13,7 +13,7 @@ import (
 
 const markName = "user.halorun"
 
-// Stamp tells a file from others that get its name. Its times are in ns, and 0 if they are unknown.
+// Stamp distinguishes the files that have had one name. Its times are in ns, and 0 if they are unknown.
 type Stamp struct {
 	Created int64 `json:"created,omitempty"`
 	Written int64 `json:"written"`
@@ -32,7 +32,11 @@ func Mark(name string) *Stamp {
 		return nil
 	}
 	_ = unix.Setxattr(name, markName, markOf(st), 0) // not all file systems can
-	return new(StampOf(name, st))
+	stamp := StampOf(name, st)
+	if stamp.Created == 0 { // unlike Written, it cannot have been set back
+		stamp.Created = platform.ChangeTime(st).UnixNano()
+	}
+	return &stamp
 }
 
 // IsMarked reports whether a file is unchanged since Mark.

@@ -31,7 +31,7 @@ func TestResults(t *testing.T) {
 		if err := h.Add(t.Context(), Update{a, nil}); err != nil {
 			t.Fatal(err)
 		}
-		if since, err := h.Results(t.Context(), path); since(path).IsZero() == c.known || err != nil {
+		if written, err := h.Results(t.Context(), path); (written(path).Created > 0) != c.known || err != nil {
 			t.Errorf("%s: %t, %v", c.name, !c.known, err)
 		}
 	}

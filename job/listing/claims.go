@@ -3,6 +3,7 @@ package listing
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
 	"path/filepath"
@@ -82,6 +83,27 @@ func (l *Lister) succeeds(in source, other, out string) bool {
 	}
 	_, err := l.Describe(other)
 	return errors.Is(err, fs.ErrNotExist)
+}
+
+// keptName returns the output of an image that an earlier run has given one. If the image that had
+// its usual name is gone, it takes that once its own result is removed. Until then, Warn names both.
+func (l *Lister) keptName(in source, usual, kept string) string {
+	if usual == kept || l.pattern.Keys {
+		return kept
+	}
+	other := l.owner(usual, in.In)
+	if other == "" || !l.succeeds(in, other, usual) {
+		return kept
+	}
+	_, _, isStale := l.fileAt(usual)
+	_, _, hasOwn := l.fileAt(kept)
+	if !hasOwn {
+		return usual
+	}
+	if isStale && l.Warn != nil {
+		l.Warn(fmt.Sprintf("%s is the result of %s, which is gone; to renew it from %s, remove %s", usual, filepath.Base(other), in.name, kept))
+	}
+	return kept
 }
 
 // owner returns another input that has or claims an output, or "".

@@ -40,6 +40,8 @@ type Lister struct {
 	Describe func(path string) (folder.Entry, error)
 	// SeriesNames returns the name of the series of each page, for {description}.
 	SeriesNames func(*folder.Entry) ([]string, error)
+	// Warn gets a line about an output that is no longer renewed. It may be nil.
+	Warn func(string)
 	// Partners finds and describes the partners of an image. It may be nil.
 	Partners func(name string, n, page int) (links.Partners, error)
 
@@ -155,8 +157,11 @@ func (e *Clash) Error() string { return e.Words().String() }
 
 func (e *Clash) Words() notice.Text { return notice.Textf("%s: %s", e.In, e.Why) }
 
-// leaveOutResults is the remedy if an output is an input, too.
-func leaveOutResults(out string) notice.Text {
+// leaveOutResults is the remedy if the output of an image is an input, too.
+func leaveOutResults(image, out string) notice.Text {
+	if filepath.Ext(image) == filepath.Ext(out) {
+		return "; name another folder"
+	}
 	return notice.Textf("; name another folder, or leave out such inputs with option exclude='*%s'", filepath.Ext(out))
 }
 
@@ -220,7 +225,8 @@ func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages []int,
 	if statErr == nil {
 		for f, name := range inputFiles(&first) {
 			if mine := l.protect(f, name); mine != "" && name == path {
-				return bad(Clash{Why: notice.Textf("it is also the output %s of another image%s", mine, leaveOutResults(mine))})
+				remedy := leaveOutResults(l.inputs.Path(l.outputs.Get(mine).owner), mine)
+				return bad(Clash{Why: notice.Textf("it is also the output %s of another image%s", mine, remedy)})
 			} else if mine != "" {
 				return bad(Clash{Why: notice.Textf("its source %s is also the output %s of another image", name, mine)})
 			}
@@ -326,10 +332,10 @@ func (l *Lister) out(in source) (string, *Clash) {
 		return "", &Clash{Why: notice.Textf("invalid output name: %v", err), Isolated: true}
 	}
 	self := l.inputs.Add(in.In)
-	if !in.IsPart() {
-		out = cmp.Or(l.outputs.Path(l.inputs.At(self).earlier), out)
-	} else {
+	if in.IsPart() {
 		out = cmp.Or(l.parts[in.Source], out)
+	} else if kept := l.outputs.Path(l.inputs.At(self).earlier); kept != "" {
+		out = l.keptName(in, out, kept)
 	}
 	switch other := l.owner(out, in.In); {
 	case l.outputs.Get(l.Spelled(out)).owner == self && in.Polygon != "":
@@ -347,7 +353,7 @@ func (l *Lister) out(in source) (string, *Clash) {
 	}
 	if f, isFolder, ok := l.fileAt(out); ok {
 		if input := l.inputs.Path(l.files.Get(f).input); input != "" {
-			return "", &Clash{Why: notice.Textf("its output %s would overwrite the input %s%s", out, input, leaveOutResults(out))}
+			return "", &Clash{Why: notice.Textf("its output %s would overwrite the input %s%s", out, input, leaveOutResults(in.In, out))}
 		}
 		if format, _ := l.pattern.Tiling.FormatFor(l.pattern.format, out); isFolder && !raster.Named(format).Folder {
 			return "", &Clash{Why: notice.Textf("its output %s is a folder", out), Isolated: true}

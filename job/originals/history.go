@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/zeebo/xxh3"
 
@@ -25,8 +24,8 @@ import (
 // only a backup.
 type History struct {
 	Folder string
-	// Older is asked about other paths, for the jobs of earlier releases and of other machines. It may be nil.
-	Older func(path string) (since time.Time)
+	// Older is asked about paths without all entries, for the jobs of earlier releases and of other machines. It may be nil.
+	Older func(path string) files.Stamp
 
 	folders map[string]folder
 	known   map[byte]map[uint64]int64 // by list
@@ -85,13 +84,13 @@ func (h *History) find(path string) (r Result) {
 		h.known[list] = h.read(list)
 	}
 	numbers := h.known[list]
-	created, isKnown := numbers[key]
-	if !isKnown && h.Older != nil {
-		since := h.Older(path)
-		created, isKnown = since.UnixNano(), !since.IsZero()
-	}
-	if isKnown {
+	if created, isKnown := numbers[key]; isKnown {
 		r.Stamp = files.Stamp{Created: max(1, created), Written: numbers[key+1], Size: numbers[key+2]}
+	}
+	if r.Size == 0 && h.Older != nil {
+		if older := h.Older(path); older.Size > 0 || r.Created == 0 {
+			r.Stamp = older
+		}
 	}
 	if masked, ok := numbers[key+3]; ok {
 		pixels := masked ^ mask

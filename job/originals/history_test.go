@@ -2,6 +2,7 @@ package originals
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"os"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/files"
 	"halorun/internal/files/filestest"
 	"halorun/internal/platform"
 )
@@ -68,6 +70,8 @@ func TestWhatLiesUnderTheNameOfAResult(t *testing.T) {
 		"an older image":            {before: result, now: optimised, later: -time.Second / 10, isOriginal: true},
 		"other pixels":              {before: result, now: other, later: time.Hour, isOriginal: true},
 		"no image":                  {before: result, now: "a letter", later: time.Hour, isOriginal: true},
+		"a tagged video":            {before: mp4(4), now: mp4(4) + "title", later: time.Hour},
+		"another video":             {before: mp4(4), now: mp4(6), later: time.Hour, isOriginal: true},
 		"an edited table":           {before: "a,b", now: "a,c", later: time.Hour, isOriginal: true},
 		"a table without its mark":  {before: "a,b", now: "a,b"},
 	} {
@@ -86,18 +90,62 @@ func TestWhatLiesUnderTheNameOfAResult(t *testing.T) {
 	}
 }
 
+// A result has the date of its input, and optimisers keep that or set the present.
+func TestKeptDateDoesNotExcuseLaterOnes(t *testing.T) {
+	kept := time.Unix(1e9, 0)
+	for written, isOriginal := range map[time.Time]bool{kept: false, kept.Add(time.Hour): true, time.Now().Add(time.Hour): false} {
+		path, history := folderWith(t, contents{"a": result})+"/a", t.TempDir()
+		must(t, os.Chtimes(path, kept, kept))
+		finish(history, path)
+		must(t, replace(path, optimised), os.Chtimes(path, written, written))
+
+		(&Keeper{History: History{Folder: history}}).Protect(path, "", Result{})
+		if _, err := os.Stat(path + "~"); (err == nil) != isOriginal {
+			t.Errorf("a file of %v: the backup: %v", written, err)
+		}
+	}
+}
+
+// mp4 returns the boxes that give a video its width.
+func mp4(width byte) string {
+	header := make([]byte, 84)
+	header[77], header[81] = width, 2
+	return "\x00\x00\x00\x08free\x00\x00\x00\x6cmoov\x00\x00\x00\x64trak\x00\x00\x00\x5ctkhd" + string(header)
+}
+
 // Release 0.4.0 has noted only when a result was created.
 func TestNextResultDecidesWhatAnEarlierReleaseLeavesOpen(t *testing.T) {
-	for now, want := range map[string]contents{optimised: {"a": result}, other: {"a": result, "a~": other}} {
-		dir, history := folderWith(t, contents{"a": now}), History{Folder: t.TempDir()}
-		list, key, _ := history.keyOf(dir + "/a")
-		must(t, os.WriteFile(history.pathOf(list), appendPair(nil, key, platform.BirthTime(dir+"/a").UnixNano()), 0o600))
+	then := time.Unix(1e9, 0)
+	for name, c := range map[string]struct {
+		now, next        string
+		written, ofInput time.Time // zero leaves the present
+		isOriginal       bool
+	}{
+		"optimised":               {now: optimised, next: result},
+		"with the date of INPUT":  {now: optimised, next: result, written: then, ofInput: then},
+		"another width":           {now: other, next: result, isOriginal: true},
+		"restored with its date":  {now: optimised, next: result, written: then, isOriginal: true},
+		"a table that was edited": {now: "a,b", next: "a,c", isOriginal: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, input, history := folderWith(t, contents{"a": c.now}), folderWith(t, contents{"in": "input"})+"/in", History{Folder: t.TempDir()}
+			st, err := os.Stat(dir + "/a")
+			must(t, err)
+			list, key, _ := history.keyOf(dir + "/a")
+			created := cmp.Or(platform.BirthTime(dir+"/a").UnixNano(), st.ModTime().UnixNano())
+			must(t, os.WriteFile(history.pathOf(list), appendPair(nil, key, created), 0o600))
+			must(t, os.Chtimes(dir+"/a", c.written, c.written), os.Chtimes(input, c.ofInput, c.ofInput))
 
-		k := &Keeper{History: History{Folder: history.Folder}}
-		k.Protect(dir+"/a", "", Result{})
-		must(t, replace(dir+"/a", result))
-		k.Settle()
-		expectFiles(t, dir, want)
+			k := &Keeper{History: History{Folder: history.Folder}}
+			k.Protect(dir+"/a", input, Result{})
+			must(t, replace(dir+"/a", c.next))
+			k.Settle()
+			want := contents{"a": c.next}
+			if c.isOriginal {
+				want["a~"] = c.now
+			}
+			expectFiles(t, dir, want)
+		})
 	}
 }
 
@@ -105,7 +153,7 @@ func TestOlderFileInThePlaceOfAResultGetsABackupOfItsOwn(t *testing.T) {
 	want := contents{"a": "original", "a~": "earliest", "a.~newest~": "newest"}
 	dir := folderWith(t, want)
 	born := platform.BirthTime(dir + "/a")
-	k := &Keeper{History: History{Older: func(string) time.Time { return born.Add(time.Hour) }}}
+	k := &Keeper{History: History{Older: func(string) files.Stamp { return files.Stamp{Created: born.Add(time.Hour).UnixNano()} }}}
 	k.Protect(dir+"/a", "", Result{})
 	must(t, replace(dir+"/a", "result"))
 	k.Settle()

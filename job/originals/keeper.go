@@ -59,13 +59,23 @@ func (k *Keeper) Protect(name, input string, recorded Result) {
 	}
 
 	k.mu.Lock()
-	defer k.mu.Unlock()
 	last := k.History.find(path)
+	k.mu.Unlock()
 	if last == (Result{}) || (recorded.Size > 0 && recorded.Written > last.Written) {
 		last = recorded
 	}
-	o := original{path: path, version: local.VersionOf(old), input: input, verdict: last.judge(path, files.StampOf(path, old))}
+	now := files.StampOf(path, old)
+	if last.Written == 0 && last.Created > 0 { // an earlier release has noted it
+		last.Written = last.Created
+		if hasTimeOf(input, now) {
+			last.Written = now.Written
+		}
+	}
+
+	o := original{path: path, version: local.VersionOf(old), input: input, verdict: last.judge(path, now)}
 	if o.verdict != edited {
+		k.mu.Lock()
+		defer k.mu.Unlock()
 		o.backup, o.failure = backUp(path)
 		k.protected = append(k.protected, o)
 	}
@@ -84,7 +94,7 @@ func backUp(path string) (string, error) {
 	}
 }
 
-// Wrote marks a local file as a result with so many pixels, and notes its name.
+// Wrote marks a local file as a result, and notes its name, width and height.
 func (k *Keeper) Wrote(name string, pixels Pixels) {
 	files.RefreshName(name)
 	name, _ = files.Target(name) // Mark then fails
@@ -116,7 +126,7 @@ func (k *Keeper) Settle() (backups []string, lost []*fs.PathError) {
 			}
 		case errors.Is(err, fs.ErrNotExist) && os.Rename(o.backup, o.path) == nil: // it was renamed, but not replaced
 		case dropDuplicate(o.backup, o.path), dropDuplicate(o.backup, o.input):
-		case o.verdict == undecided && pixelsOf(o.backup) == pixelsOf(o.path) && os.Remove(o.backup) == nil:
+		case o.verdict == undecided && haveOneSize(o.backup, o.path) && os.Remove(o.backup) == nil:
 		default:
 			backups = append(backups, o.keep())
 		}

@@ -2,8 +2,10 @@ package originals
 
 import (
 	"context"
+	"os"
 	"time"
 
+	"halorun/internal/codec/heif"
 	"halorun/internal/files"
 	"halorun/internal/raster"
 	"halorun/internal/raster/source"
@@ -26,7 +28,7 @@ type verdict int
 const (
 	unknown   verdict = iota // perhaps a result that nothing has noted
 	moved                    // a file that was on this disk before the result
-	undecided                // the result, if it has as many pixels as the next one
+	undecided                // the result, if it has the width and height of the next one
 	edited                   // the result, or what an optimiser has made of it
 )
 
@@ -39,6 +41,8 @@ func (r Result) judge(path string, now files.Stamp) verdict {
 		return moved
 	case isBefore(now.Written, r.Written):
 		return unknown
+	case now.Written > r.Written+int64(fatRounding) && isBefore(now.Written, r.Created): // between a kept date and the job
+		return unknown
 	case now.Written == r.Written && now.Size == r.Size:
 		return edited
 	case r.Pixels != Pixels{} && pixelsOf(path) == r.Pixels:
@@ -49,13 +53,27 @@ func (r Result) judge(path string, now files.Stamp) verdict {
 	return unknown
 }
 
+const fatRounding = 2 * time.Second
+
 // isBefore allows for programs that keep a time, but round it to seconds or to floating point.
 func isBefore(kept, exact int64) bool {
 	rounding := time.Millisecond
 	if kept%int64(time.Second) == 0 {
-		rounding = 2 * time.Second // as on FAT
+		rounding = fatRounding
 	}
 	return kept < exact-int64(rounding)
+}
+
+// hasTimeOf reports whether a file is as old as its input, as a result of option keep-times is.
+func hasTimeOf(input string, file files.Stamp) bool {
+	st, err := os.Stat(input)
+	return err == nil && !isBefore(file.Written, st.ModTime().UnixNano()) && file.Written <= st.ModTime().UnixNano()
+}
+
+// haveOneSize reports whether two files are images of the same width and height.
+func haveOneSize(a, b string) bool {
+	pixels := pixelsOf(a)
+	return pixels != Pixels{} && pixels == pixelsOf(b)
 }
 
 // pixelsOf returns the width and height of a file's image, or zero if it has none. exiftool may change
@@ -67,7 +85,9 @@ func pixelsOf(path string) (pixels Pixels) {
 	}
 	defer f.Close()
 	d, err := raster.Describe(f, path)
-	if err != nil {
+	if err != nil { // it may be a video
+		info, _ := f.Stat() // without a size, there is no track
+		pixels.Width, pixels.Height = heif.TrackSize(f, info.Size)
 		return pixels
 	}
 	if source.Transposes(d.Orientation) {

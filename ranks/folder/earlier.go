@@ -90,10 +90,16 @@ func (all *Earlier) Len() int {
 // HasPages reports whether any record is that of a page.
 func (all *Earlier) HasPages() bool { return all != nil && all.paged }
 
-// All yields the records, in the order in which their images first ended.
+// All yields the records, the latest one last.
 func (all *Earlier) All(yield func(*Record) bool) {
-	for i := range all.Len() {
-		if r := all.record(pathmap.ID(i + 1)); r != nil && !yield(r) {
+	images := make([]pathmap.ID, all.Len())
+	for i := range images {
+		images[i] = pathmap.ID(i + 1)
+	}
+	slices.SortFunc(images, func(a, b pathmap.ID) int { return cmp.Compare(all.places.At(a).at, all.places.At(b).at) })
+
+	for _, image := range images {
+		if r := all.record(image); r != nil && !yield(r) {
 			return
 		}
 	}

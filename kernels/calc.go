@@ -219,7 +219,7 @@ type calculation struct {
 }
 
 // noteRounding sets Stage.floated for a calculation, which makes samples float32 by itself. It returns
-// the watches for its input, with those for such samples.
+// the watch input, extended by one for each part of a pixel whose samples may be rounded.
 func (l stageList) noteRounding(ops []Op, with Partners, input *watch) *watch {
 	for _, op := range ops {
 		c, ok := op.(calculation)

@@ -19,11 +19,11 @@ type fill struct {
 	remedy    func(background float64) notice.Text
 }
 
-// The notice about a fill needs two Findings: its fact with remedyMark, and the same with a rank and a remedy.
-// The lowest rank belongs to the lowest background.
+// The notice about a fill needs two Findings: its fact with remedyMark, and the same with a sort key and a
+// remedy. The lowest background has the first key.
 const (
-	remedyMark = "\x00"
-	rankDigits = 16
+	remedyMark    = "\x00"
+	sortKeyDigits = 16
 )
 
 // BeforeFilling returns a Reader that reports to w whether missing samples would look like signal, if a file stores
@@ -69,7 +69,7 @@ func (w *Watcher) fillLooker(c *watch, pixelBytes int) func(rows [][]byte) {
 			}
 			if count == run && least < lowest && f.value-most > clearly*(most-least) {
 				lowest = least
-				w.add(fmt.Sprintf("%s%s%0*x; %s", c.text, remedyMark, rankDigits, ^math.Float64bits(f.value-least), f.remedy(least)), supported)
+				w.add(fmt.Sprintf("%s%s%0*x; %s", c.text, remedyMark, sortKeyDigits, ^math.Float64bits(f.value-least), f.remedy(least)), supported)
 			}
 
 			hasMissing := at > count*pixelBytes || isMissing(t.At(row[len(row)-pixelBytes:], 0))

@@ -119,6 +119,7 @@ func (a *Adapted) forClasses(call Call) Call {
 	c := a.Result
 	areMixed := len(a.Chain) > 0 && a.Chain[len(a.Chain)-1].mixes()
 	isChosen := call.resamplesVoxels() && !call.Args["filter"].omitted
+	// With calc:expr=b1, users ask for plain numbers; see forLabels.
 	isChosen = isChosen || slices.ContainsFunc(a.Chain, func(c Call) bool { return c.Def.Formula && c.Args.Text("expr") == "b1" })
 	if !call.mixes() || areMixed || c.Colours != 1 || c.Labels || c.Lossy || isChosen {
 		return call
@@ -128,7 +129,7 @@ func (a *Adapted) forClasses(call Call) Call {
 	if _, hasFilter := call.Args["filter"]; hasFilter {
 		remedy = "add filter=nearest-exact"
 	} else if call.Def.Group == groupSize {
-		remedy = "to have them picked, mark the file as labels, as with gdal_translate -mo LAYER_TYPE=thematic"
+		remedy = "to have them picked, mark the file as labels: a NIfTI by its intent, others as with gdal_translate -mo LAYER_TYPE=thematic"
 	}
 	text := call.Def.Name + ": the image looks like classes or labels, and averaging invents new ones between them; " + remedy
 	return call.with(mayBeClassesKey, value{text: text})
@@ -205,7 +206,8 @@ func roundingWatch(of part, next *watch) *watch {
 // rounds reports whether float32 cannot hold some valid sample.
 func rounds[T int32 | uint32 | int64 | uint64 | float64](samples []byte, isMissing func(float64) bool) bool {
 	for _, v := range dtype.View[T](samples) {
-		if float64(float32(v)) != float64(v) && !isMissing(float64(v)) {
+		isExact := float64(float32(v)) == float64(v) && T(float64(v)) == v // float64 may round 64 bits, too
+		if !isExact && !isMissing(float64(v)) {
 			return true
 		}
 	}

@@ -35,6 +35,7 @@ type Stage struct {
 }
 
 // Floated returns the first type of samples that the stages make float32, because operations do not compute with it.
+// Jobs do not use it: they watch whether a sample is rounded.
 func Floated(stages []Stage) (t dtype.Type, ok bool) {
 	for _, s := range stages {
 		if !s.floated.Computes() {

@@ -95,7 +95,7 @@ func (f Findings) Notices() (all []string) {
 		case !needsRemedy:
 			all = append(all, text)
 		case before == fact+remedyMark:
-			all = append(all, fact+ranked[rankDigits:])
+			all = append(all, fact+ranked[sortKeyDigits:])
 		}
 		before = text
 	}

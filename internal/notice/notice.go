@@ -33,7 +33,8 @@ const (
 	Stretched // samples of few bits became 0 to 255
 	Outside   // the value of pixels outside a file
 	Operation // what may surprise about an operation; the fact ends with any remedy
-	IfMissing // it matters only if a sample of the result has the nodata value, or has given it up
+	IfMissing // it matters only if the result has a missing sample, or a valid one was moved off the nodata value
+	Tags      // a reader does not pass on a file's tags, which no table would have
 )
 
 // IsVerbose reports whether only verbose logs and reports show notices of this kind.

@@ -40,7 +40,7 @@ func (o Output) StillTrue(read notice.List) notice.List {
 		return read.Without(notice.Stretched)
 	}
 	if o.Format == NoImage {
-		return read.Without(notice.Dropped)
+		return read.Without(notice.Tags)
 	}
 	if o.ZeroesMissing {
 		return read.Without(notice.Outside)

@@ -214,7 +214,7 @@ func (p *partner) checkIndexes(own, input *source.Header) error {
 func (p *partner) notices(own, input *source.Header) notice.List {
 	all := slices.Concat(own.Notices, p.itemNotices(own, input))
 	if p.job.Measures { // a table has no metadata
-		all = all.Without(notice.Dropped)
+		all = all.Without(notice.Tags)
 	}
 	_, given := dtype.Nodata(p.job.Nodata).Value()
 	if given && p.Nodata == "" && own.Tag == metadata.Untagged && !p.job.Measures && p.vectors == nil {

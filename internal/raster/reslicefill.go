@@ -8,6 +8,7 @@ import (
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/view"
+	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
 
@@ -39,7 +40,8 @@ func fillNotices(v *view.Resliced, own metadata.Image, o Options) (notices notic
 		gap = min(gap, 0.9)
 	}
 	isPadding := slices.Contains(in.Padding, string(dtype.NodataOf(nodata)))
-	if given && hides && !v.Picks() && !isPadding {
+	fillsItself := o.Policy.Use == samples.ToFloats // the chain begins with calc
+	if given && hides && !v.Picks() && !isPadding && !fillsItself {
 		notices.Addf("option nodata also leaves voxels inside the volume out of the interpolation, which suits only padding; "+
 			"to fill only the outside, replace it by %s", FillCommand(in.Image, nodata))
 	} else if addsZeros && in.Nodata == "" && !in.Alpha && fill-background > gap {

@@ -26,7 +26,7 @@ func (r Recipe) isForFeatures() bool {
 // FeatureNotices returns the notices about an input that matter for its features: those about lost
 // samples. Features never have metadata, and always describe the first frame, upright.
 func FeatureNotices(all notice.List) notice.List {
-	return all.Without(notice.Dropped, notice.AlphaDropped, notice.MaskDropped,
+	return all.Without(notice.Dropped, notice.Tags, notice.AlphaDropped, notice.MaskDropped,
 		notice.Colours, notice.Turned, notice.Frames, notice.Hint, notice.Idle, notice.Detail)
 }
 

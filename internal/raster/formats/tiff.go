@@ -88,8 +88,8 @@ func tiffImageHeader(m *tiff.Image, o raster.Options, member *tiffMember) *sourc
 	h.Orientation, h.Corrections = m.Orientation, m.Corrections
 	if m.Kind == metadata.Channels || strings.Contains(o.Axes, "c") {
 		h.TakeAsChannels(o.Request)
-	} else if m.Array && m.Stored.Alpha > 0 && mayMistakeAlpha(o.Request) {
-		h.Notices.Add(notice.Of("channel %d counts as alpha, since tifffile stores any four channels as RGBA", m.Stored.Alpha).
+	} else if m.Array && m.Stored.Alpha == 4 && mayMistakeAlpha(o.Request) {
+		h.Notices.Add(notice.Of("channel 4 counts as alpha, since tifffile stores any four channels as RGBA").
 			Use("axes", "if they are not colours, name the array's axes with {}, such as cyx or yxc"))
 	}
 	if !m.Sparse() && member == nil { // the size of INPUT says nothing about another file

@@ -62,7 +62,7 @@ func (l *Array) describe(h *source.Header, level, plane int) (err error) {
 	h.Meta, lost = l.metadata(h.Stored, plane)
 	var dropped notice.List
 	for _, text := range l.Dropped {
-		dropped.AddDropped("%s", text)
+		dropped.Add(notice.Tags.Of("%s", text))
 	}
 	h.Notices = slices.Concat(l.Array.Chosen, dropped, notice.Quoted(l.Array.Notices...), l.unused, lost, l.misread)
 	return nil

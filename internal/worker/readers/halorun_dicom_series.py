@@ -135,9 +135,11 @@ def with_empty_slices(places: list[list[Slice]]) -> list[list[Slice]]:
         return places
     normal = normal_of(first.kind["orientation"])
     gaps = numpy.diff([place[0].position @ normal for place in places])
-    step = first.facts["step"] or (len(gaps) == 1 and first.thickness) or gaps.min()
-    counts = (gaps / step).round()
-    if counts.min() < 1 or abs(gaps / step - counts).max() > 0.1 or counts.sum() > MOST_SLICES:
+    for step in [first.facts["step"]] if first.facts["step"] else [first.thickness or gaps.min(), gaps.min()]:
+        counts = (gaps / step).round()
+        if counts.min() >= 1 and abs(gaps / step - counts).max() <= 0.1 and counts.sum() <= MOST_SLICES:
+            break
+    else:
         return places
 
     filled = places[:1]

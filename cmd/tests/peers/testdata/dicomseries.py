@@ -525,10 +525,10 @@ def check_served() -> None:
 
 def check_segmentation() -> None:
     """Its empty slices are omitted."""
-    for depths, step in ([10, 14], 2), ([8, 10, 18, 20], None):
+    for depths, step, thickness in ([10, 14], 2, 1), ([8, 10, 18, 20], None, 3), ([8, 14, 20], None, 2):
         shared = dataset(
             PlaneOrientationSequence=[dataset(ImageOrientationPatient=[1, 0, 0, 0, 1, 0])],
-            PixelMeasuresSequence=[dataset(PixelSpacing=[1, 1], SliceThickness=1, SpacingBetweenSlices=step)],
+            PixelMeasuresSequence=[dataset(PixelSpacing=[1, 1], SliceThickness=thickness, SpacingBetweenSlices=step)],
         )
         frames = [dataset(PlanePositionSequence=[dataset(ImagePositionPatient=[0, 0, z])]) for z in depths]
         pixels = numpy.ones((len(depths), 3, 4, 1), "u1")

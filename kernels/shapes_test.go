@@ -33,6 +33,10 @@ var drawnParams = map[string]func(t *rapid.T, s Shape) string{
 		return oneOf("connectivity", "4", "8", "6", "18", "26") + "," + oneOf("by", "value", "nonzero") + "," + oneOf("show", "labels", "colours") + "," +
 			oneOf("min-area", "0", "3") + "," + oneOf("max-area", "0", "3", "20") + "," + oneOf("edge", "keep", "drop") + "," + oneOf("largest", "0", "2")
 	},
+	"distance": func(t *rapid.T, _ Shape) string {
+		kind := rapid.SampledFrom([]string{"to=object", "to=background", "gives=label"}).Draw(t, "kind")
+		return kind + rapid.SampledFrom([]string{"", ",max=0", ",max=2.5", ",max=4,over=volume"}).Draw(t, "limit")
+	},
 	"crop": func(t *rapid.T, s Shape) string {
 		part := func(name string, side int) (from, length int) {
 			from = rapid.IntRange(0, side-1).Draw(t, name)

@@ -203,6 +203,8 @@ var chains = [][]string{
 	{"sharpen", "exec:command=a,block=20,type=uint8,bands=1", "blur:size=3"},
 	{"otsu", "components:by=value,connectivity=4,min-area=2,show=colours"},
 	{"otsu", "components:edge=drop,largest=3,show=colours"},
+	{"threshold:value=215", "distance", "calc:expr=first(b1*9,0)", "cast"},
+	{"gray", "threshold:value=200,type=tozero", "distance:gives=label,max=30"},
 	{"calc:expr=b1;b1*b1", "equalize", "edges", "calc:expr=b1/2+b2/4", "cast"}, // decisions for each band
 }
 

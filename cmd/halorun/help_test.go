@@ -150,6 +150,8 @@ func TestSearchOfHelp(t *testing.T) {
 	for words, want := range map[string]string{
 		"NDVI": "calc:expr", "elevation": "hillshade", "count cells": "components", "maximum projection": "--project max", "denoise": "median",
 		"split channels": "--bands", "convert to 8 bits": "--depth 8", "keep 16bit": "halorun convert", "binarize": "threshold", "remove gps": "--strip",
+		"distance transform": "distance:", "expand labels": "gives=label", "buffer": "gives=label", "clear border": "edge=drop",
+		"largest object": "largest=", "fill holes": "edge=drop", "tissue cores": "--patches fields", "clip fields": "--patches fields",
 	} {
 		for _, command := range []string{"help", "ops"} {
 			got, err := answer(command + " " + words)

@@ -96,6 +96,9 @@ func (f kindFault) check(t *testing.T, alone *kindJob, place string, want map[st
 
 func (j *kindJob) format() *raster.Format { return raster.Named(cmp.Or(j.out.Format, j.out.Name)) }
 
+// isMany reports whether the job is one on many images.
+func (j *kindJob) isMany() bool { return j.in.Many || j.out.Parts }
+
 // flattens reports whether the planes of the input must become one.
 func (j *kindJob) flattens() bool {
 	return j.in.Flatten != "" && (!j.format().Writes.Stacks() || j.out.Ops != "")
@@ -152,7 +155,7 @@ func (j *kindJob) breakMount(spared int) bool {
 	var flags []string
 	if j.place == inS3 {
 		dir = j.Shared("job")
-		if j.in.Many {
+		if j.isMany() {
 			flags = []string{"--split-pixels", "1"} // only shared images have checkpoints on hosts
 		}
 	}
@@ -166,7 +169,7 @@ func (j *kindJob) breakMount(spared int) bool {
 	if spared == 0 {
 		m.state.Store(dead)
 	}
-	j.detoured = j.place == shared || j.in.Many
+	j.detoured = j.place == shared || j.isMany()
 
 	j.finish(flags...)
 	return m.spared.Load() < 0
@@ -175,7 +178,7 @@ func (j *kindJob) breakMount(spared int) bool {
 // killAndResume kills the launcher while a rank stands still in the middle of its work.
 func (j *kindJob) killAndResume(tile int) bool {
 	line := j.line("--checkpoint", "all", "--inject", fmt.Sprint("stop:at=checkpoint,tile=", tile))
-	if !j.in.Many {
+	if !j.isMany() {
 		tile *= 4 // this stops the ranks of jobs in which only the head has checkpoints
 	}
 	line = append(line, "--inject", fmt.Sprint("stop:at=compute,tile=", tile))
@@ -225,7 +228,7 @@ func (j *kindJob) replaceByRename(want map[string]string) {
 	e := <-done
 	if e.Status == 0 {
 		j.checkResults(want)
-	} else if e.Status != 3 && (e.Status != 1 || !j.in.Many) {
+	} else if e.Status != 3 && (e.Status != 1 || !j.isMany()) {
 		j.T.Errorf("%+v", e)
 	}
 	j.MustBeClean(kindHosts...)

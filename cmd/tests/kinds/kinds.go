@@ -34,6 +34,7 @@ type Output struct {
 	Flags   string // OUT is the folder of the results
 	Ops     string
 	Loose   bool // OUTPUT is a folder, also for one image
+	Parts   bool // each image becomes several, which are a job on many images
 	Joined  bool // the head gets the samples, and encodes them
 	Rereads bool // Ops read the input twice
 	OneTile bool // as in Input
@@ -79,7 +80,7 @@ var Inputs = []Input{
 
 const objects = "blur:size=5 otsu components"
 
-// Outputs has the formats, then the other values of raster.OutputKind, and then the tables.
+// Outputs has the formats, then the other values of raster.OutputKind, the operations on whole objects, and then the tables.
 var Outputs = []Output{
 	{Name: "png"},
 	{Name: "jpeg"},
@@ -107,6 +108,10 @@ var Outputs = []Output{
 	{Name: "mkv", Joined: true, OneTile: true},
 
 	{Name: "patches", Format: "png", Flags: "--patches 128", Loose: true},
+	{Name: "polygons", Format: "tiff", Flags: "--patches DATA/polygons.geojson:name --block 64", Loose: true, Parts: true},
+
+	{Name: "distance", Format: "tiff", Ops: "gray threshold:value=170 distance"},
+	{Name: "largest", Format: "tiff", Ops: objects + ":edge=drop,largest=5"},
 
 	{Name: ".csv", Format: "tiff", Flags: "--table OUT/t.csv", Ops: objects, Rereads: true},
 	{Name: ".parquet", Format: "tiff", Flags: "--table OUT/t.parquet", Ops: objects, Rereads: true},

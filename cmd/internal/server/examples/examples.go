@@ -29,6 +29,7 @@ var calls = map[string]string{
 	"components":   "otsu components:min-area=40,show=colours",
 	"crop":         "crop:x=120,y=20,width=240,height=200",
 	"dilate":       "dilate:size=11",
+	"distance":     "otsu distance autocontrast cast:type=uint8,to=100%",
 	"erode":        "erode:size=11",
 	"gradient":     "gradient:size=7",
 	"hillshade":    "gray blur:size=15 hillshade:spacing=3",

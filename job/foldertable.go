@@ -33,6 +33,7 @@ type folderTable struct {
 	needsOutlines bool
 	groups        *listing.Grouping
 	returned      *table.Same // nil unless the rows are those of the user's code
+	lastInput     string      // that the listing has passed
 
 	mu     sync.Mutex
 	names  map[string]string // of inputs, by path
@@ -116,6 +117,8 @@ func (f *folderJob) listInTable(ctx context.Context, e *folder.Entry, name strin
 	if t == nil {
 		return nil
 	}
+	isNew := t.lastInput != e.In // its further pages and polygons have the same files
+	t.lastInput = e.In
 	file, err := t.claim(e, name)
 	if err != nil {
 		return &OptionError{Err: err}
@@ -124,7 +127,7 @@ func (f *folderJob) listInTable(ctx context.Context, e *folder.Entry, name strin
 		return set != nil && f.placeOf(file.path).overwrittenInput(ctx, file.path, set) != ""
 	}
 	ofPartner := func(p *links.Partner) bool { return (!p.Shared || e.N == 1 || t.each != nil) && holds(p.Files) }
-	unchecked := e.Page <= 1 || t.each != nil
+	unchecked := isNew || t.each != nil
 	if file.isSameFile(e.In) || file.isSameFile(storage.Join(f.into, e.Out)) || unchecked && (holds(e.Links) || slices.ContainsFunc(e.With, ofPartner)) {
 		return optionErrorf("table", "%s would overwrite the image %s, its partner or its output; choose another name", file.path, e.In)
 	}

@@ -29,7 +29,7 @@ var _ = register(Definition{
 		{Name: "edge", Label: "At the border", Kind: KindChoice, Text: "keep", Choices: []string{"keep", "drop"}, optional: true,
 			Doc: "drop leaves out the objects that touch the border of the image or volume (clear_border)"},
 		{Name: "largest", Label: "Only the largest", Kind: KindInt, Max: label.MostLargest, Usual: Range{0, 100}, Step: 1, optional: true,
-			Doc: "keeps so many of the remaining objects; of equal ones the first wins, and 0 keeps all"},
+			Doc: "keeps the N largest of the remaining objects; of equal ones the first wins, and 0 keeps all"},
 	},
 	Check: func(a Args) error {
 		if most := a.Float("max-area"); most > 0 && most < a.Float("min-area") {

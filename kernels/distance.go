@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"halorun/internal/notice"
+	"halorun/kernels/distance"
 	"halorun/kernels/dtype"
-	"halorun/kernels/internal/distance"
 	"halorun/kernels/label"
 )
 
@@ -75,7 +75,7 @@ func normaliseUnit(text string) (string, error) {
 func normaliseMax(text string) (string, error) {
 	v, err := parseNumber(text)
 	if err != nil || !(v >= 0 && v <= 1e15) {
-		return "", errors.New("use a number from 0 on, and name its unit apart, as in max=5,unit=mm")
+		return "", errors.New("use a number of at least 0, and give the unit separately, as in max=5,unit=mm")
 	}
 	return readableNumber(v + 0), nil // −0 becomes 0
 }
@@ -100,6 +100,8 @@ func resolveDistance(call Call, w World) (Call, error) {
 		return call, w.lacksMetres(instead)
 	case isSheared(w.Map) || isSheared(w.Metres):
 		return call, errors.New("the sides of the pixels are not at right angles; resample the image first, as with gdalwarp, or " + instead)
+	case w.Sheared[0] || (w.Sheared[1] && call.AlongZ()):
+		return call, notice.Errorf("the axes of the scan are not at right angles; resample it first, as with option reslice=RAS,1mm, or " + instead)
 	case call.AlongZ() && !(w.Spacing > 0):
 		return call, notice.Errorf("INPUT has no planes along z with a known, even distance; give it with option pixel-size=X,Y,Z, or " + instead)
 	}
@@ -183,6 +185,9 @@ func (d planeDistance) scratchBytes(in Shape) int64 {
 }
 func (d planeDistance) DecisionBytes(in Shape) int64 { return d.rule.Bytes(in.Height) }
 func (d planeDistance) Bind(Shape) Applier           { return localRows{distance.NewMarker(d.rule)} }
+
+// HasEdges says that each run of rows costs as much as many rows, so that tiles should be high.
+func (planeDistance) HasEdges() {}
 
 type localRows struct{ *distance.Marker }
 

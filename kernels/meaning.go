@@ -129,6 +129,7 @@ func (c Chain) Keeps(grey bool) (bands, units bool) {
 	units = true
 	for _, call := range c {
 		switch keeps := call.Def.keeps; {
+		case givesLabel(call.Args):
 		case keeps == keepsBands, call.OnEachBand(), call.Args.stretches(), call.projects(projection.Widens):
 			units = false
 		case keeps == keepsNothing, keeps == keepsGrey && !grey:
@@ -297,15 +298,7 @@ func (c Canvas) after(call Call) Canvas {
 	case def.Name == distanceName:
 		c.Labels = before.Labels || !c.Pixel.Type.IsFloat()
 	case def.RunsCode:
-		in := Shape{1, 1, c.Colours * before.Pixel.Type.Bytes()}
-		if c.Pixel.Alpha {
-			in.Channels += before.Pixel.Type.Bytes()
-		}
-		if out, pixel, err := outOf(call, in, before.Pixel); err == nil { // StagesOf reports the error
-			c.Colours, c.Pixel = pixel.Bands(out), pixel
-		}
-		// Code that returns the type of its labels has probably edited them.
-		c.Labels = before.Labels && c.Pixel.Type == before.Pixel.Type
+		c = c.afterCode(call, before)
 	case call.projects(projection.Widens):
 		c.Pixel = newProjecting(call.Args, before.Pixel, c.Colours).outPixel()
 		c.Pixel.Alpha = false
@@ -331,6 +324,21 @@ func (c Canvas) after(call Call) Canvas {
 		c.Names, c.Measurements = names, len(names) > 1
 	}
 	c.Measurements = c.Measurements || !c.Labels && c.areMeasurements()
+	return c
+}
+
+// afterCode returns the canvas with the bands and the pixel that the user's code returns for before.
+func (c Canvas) afterCode(call Call, before Canvas) Canvas {
+	in := Shape{1, 1, c.Colours * before.Pixel.Type.Bytes()}
+	if c.Pixel.Alpha {
+		in.Channels += before.Pixel.Type.Bytes()
+	}
+	if out, pixel, err := outOf(call, in, before.Pixel); err == nil { // StagesOf reports the error
+		c.Colours, c.Pixel = pixel.Bands(out), pixel
+	}
+
+	// Code that returns the type of its labels has probably edited them.
+	c.Labels = before.Labels && c.Pixel.Type == before.Pixel.Type
 	return c
 }
 

@@ -33,8 +33,12 @@ var drawnParams = map[string]func(t *rapid.T, s Shape) string{
 		return oneOf("connectivity", "4", "8", "6", "18", "26") + "," + oneOf("by", "value", "nonzero") + "," + oneOf("show", "labels", "colours") + "," +
 			oneOf("min-area", "0", "3") + "," + oneOf("max-area", "0", "3", "20") + "," + oneOf("edge", "keep", "drop") + "," + oneOf("largest", "0", "2")
 	},
-	"distance": func(t *rapid.T, _ Shape) string {
-		kind := rapid.SampledFrom([]string{"to=object", "to=background", "gives=label"}).Draw(t, "kind")
+	"distance": func(t *rapid.T, s Shape) string {
+		kinds := []string{"to=object", "to=background"}
+		if s.Channels == 1 {
+			kinds = append(kinds, "gives=label")
+		}
+		kind := rapid.SampledFrom(kinds).Draw(t, "kind")
 		return kind + rapid.SampledFrom([]string{"", ",max=0", ",max=2.5", ",max=4,over=volume"}).Draw(t, "limit")
 	},
 	"crop": func(t *rapid.T, s Shape) string {

@@ -26,6 +26,8 @@ type World struct {
 	Ground        Ground    // the units of Map and of the samples, for terrain
 	Planes        int       // along z; only resize:voxel needs it
 	Spacing       float64   // from one plane to the next, in metres; 0 if it is unknown
+	// Sheared says that x and y of a scan are not at right angles, and that z is not at right angles to them.
+	Sheared [2]bool
 
 	onInput Placement // how the pixels lie on those of the chain's input; zero until a call moves them
 }

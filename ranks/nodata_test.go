@@ -50,7 +50,8 @@ func TestAnotherNodataIsNamed(t *testing.T) {
 	for ops, want := range map[string]string{
 		"blur":                         "",
 		"calc:expr=b1":                 "is nan instead of -9999; results that are not a number count as missing, too",
-		"calc:expr=b1 cast:type=uint8": "is 255 instead of -9999; valid samples of that value become 254",
+		"cast:type=uint8":              "is 255 instead of -9999; valid samples of that value become 254",
+		"calc:expr=b1 cast:type=uint8": "", // the formula may fill all holes, so the written rows decide
 	} {
 		in := raster.Info{Image: metadata.Image{Width: 8, Height: 8, Channels: 1, Type: dtype.Float32, Nodata: "-9999"}, Depth: 32}
 		p, err := ranks.Job{Recipe: recipe.Recipe{Ops: strings.Fields(ops), Format: "tiff"}}.Describe(in, raster.Reading{})

@@ -65,20 +65,7 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	replaces := c.Bool("update") && !fromVariable(c, "update") && o.FolderFormat() != ""
 	o.Overwrite = o.Overwrite || replaces
 
-	// some says that a flag for many images is set. given names such a flag that does not come from
-	// a variable, for the error if INPUT is a single image.
-	given, some := "", false
-	has := cmdline.Typed(c)
-	takesList := o.Read.Along != "" || strings.HasPrefix(o.Input, "@") // even if its files are one image
-	for _, name := range namesWith(option.ForMany) {
-		if has(name) && (name != "null" || !takesList) {
-			some = true
-			if !fromVariable(c, name) && !(name == "update" && replaces) {
-				given = name
-			}
-		}
-	}
-
+	given, some := o.flagForMany(c, replaces)
 	all := c.String("page") == recipe.AllPages
 	pages := all || o.Read.LastPage > 0
 	many, err := o.manyImages(c)
@@ -112,6 +99,9 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		m.Skipped = func(line string) { o.reporter.notices.Error(line) }
 	}
 	o.Many = m
+	if o.CutsPolygons() { // it has the absolute name that the chain's crop has
+		o.Checkpoint.Flags["patches"] = []string{o.Patches.String()}
+	}
 	if m.Allowed, err = parseAllowance(c.String("allow-failures")); err != nil {
 		return err
 	}
@@ -120,6 +110,22 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 			(ranks.ProgramBytes+folder.MinMemory)>>20)
 	}
 	return o.parseList(c, m)
+}
+
+// flagForMany returns a flag for many images that does not come from a variable, for the error if INPUT
+// is a single image. some says that any such flag is set. replaces says that --update suits one image.
+func (o *runOptions) flagForMany(c *cli.Context, replaces bool) (given string, some bool) {
+	has := cmdline.Typed(c)
+	takesList := o.Read.Along != "" || strings.HasPrefix(o.Input, "@") // even if its files are one image
+	for _, name := range namesWith(option.ForMany) {
+		if has(name) && (name != "null" || !takesList) {
+			some = true
+			if !fromVariable(c, name) && !(name == "update" && replaces) {
+				given = name
+			}
+		}
+	}
+	return given, some
 }
 
 // readerJoins reports whether the images that the reader finds in INPUT are the series of one result.

@@ -89,7 +89,7 @@ func howTos() []cmdline.Row {
 		"Segment and count cells, nuclei, particles or other bright objects: the table has a row for each. Objects that touch stay one; a watershed or a model in the operation python splits them",
 		"halorun convert mask.tif whole.tif components:edge=drop,largest=5",
 		"Remove the objects that touch the border or edge (clear border), or keep the largest or biggest objects",
-		"halorun convert mask.tif filled.tif --with m=mask.tif calc:expr=b1==0 components:connectivity=4,edge=drop 'calc:expr=b1>0||m>0' cast:uint8",
+		"halorun convert mask.tif filled.tif --with m=mask.tif calc:expr=b1==0 components:connectivity=4,edge=drop 'calc:expr=b1>0 or m>0' cast:uint8",
 		"Fill the holes in the objects of a binary mask",
 		"halorun convert water.tif metres.tif distance:unit=m\nhalorun convert mask.tif depth.tif distance:to=background",
 		"Compute the Euclidean distance transform (EDT, distance map, proximity) to the nearest object, or inside objects",

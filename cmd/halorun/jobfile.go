@@ -195,10 +195,7 @@ func valuesOf(c *cli.Context, flag string) []string {
 		}
 		return values
 	case string:
-		if namesFile(flag, value) {
-			value = storage.Public(value)
-		}
-		return []string{value}
+		return []string{withFile(flag, value, storage.Public)}
 	default:
 		return []string{fmt.Sprint(value)}
 	}

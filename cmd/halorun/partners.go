@@ -100,8 +100,10 @@ func (o *runOptions) parseGrid(c *cli.Context) error {
 // parseCutline makes the file of crop:polygons a partner. The operation gets its absolute name, so
 // that the job resumes in any folder.
 func (o *runOptions) parseCutline(c *cli.Context) error {
-	if err := o.addPatchesCrop(); err != nil {
-		return err
+	if o.CutsPolygons() && !c.Bool("print-job") {
+		if err := o.addPatchesCrop(); err != nil {
+			return err
+		}
 	}
 	files := o.chain.Polygons()
 	if files == nil {
@@ -118,7 +120,7 @@ func (o *runOptions) parseCutline(c *cli.Context) error {
 	if c.Bool("print-job") {
 		with.File = with.Shown
 	}
-	if o.CutsPolygons() {
+	if o.CutsPolygons() && !c.Bool("print-job") {
 		o.Patches.File = with.OwnName()
 	}
 	for i := range o.chain {
@@ -132,26 +134,28 @@ func (o *runOptions) parseCutline(c *cli.Context) error {
 // addPatchesCrop ends the chain with a crop by the polygons of --patches. The chain of a job that
 // resumes has it already.
 func (o *runOptions) addPatchesCrop() error {
-	if !o.CutsPolygons() {
-		return nil
-	}
 	switch files := o.chain.Polygons(); {
 	case files == nil:
 		o.Ops = append(slices.Clip(o.Ops), "crop:polygons=@"+o.Patches.File)
 		return o.checkOps()
 	case files[0] != o.Patches.File || o.chain[len(o.chain)-1:].Polygons() == nil:
-		return wrongFlag("patches", " with polygons does not work with crop:polygons; crop in a job of its own")
+		return wrongFlag("patches", " with polygons does not work with another crop:polygons; crop in a job of its own")
 	}
 	return nil
 }
 
-// namesFile reports whether the value of a flag is a FILE like that of --with.
-func namesFile(flag, value string) bool {
+// withFile returns the value of a flag after a change to its FILE, if it has one like that of --with.
+func withFile(flag, value string, change func(file string) string) string {
 	grid, _ := raster.ParseGrid(value)
 	voxels, _ := raster.ParseReslice(value)
-	patches, _ := raster.ParsePatches(value)
-	return flag == "mask" || (flag == "patches" && patches.File != "") ||
-		(flag == "grid" && grid == raster.GridOfFile) || (flag == "reslice" && voxels == raster.GridOfFile)
+	switch patches, _ := raster.ParsePatches(value); {
+	case flag == "patches" && patches.File != "" && change(patches.File) != patches.File:
+		patches.File = change(patches.File)
+		return patches.String()
+	case flag == "mask", flag == "grid" && grid == raster.GridOfFile, flag == "reslice" && voxels == raster.GridOfFile:
+		return change(value)
+	}
+	return value
 }
 
 // addPartner takes the secrets out of an address. Messages begin with flag.

@@ -150,8 +150,8 @@ func flagsOf(c *cli.Context) map[string][]string {
 		case "with":
 			values = absolutePartners(values)
 		}
-		if len(values) == 1 && namesFile(name, values[0]) {
-			values[0] = absolutePattern(values[0])
+		if len(values) == 1 {
+			values[0] = withFile(name, values[0], absolutePattern)
 		}
 		if name == "log-db" {
 			values[0] = absoluteDatabase(values[0])

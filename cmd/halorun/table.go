@@ -31,6 +31,8 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 	switch {
 	case !slices.ContainsFunc(o.chain, kernels.Call.FindsObjects) && !o.Cuts() && !o.CutsPolygons():
 		return usageError{recipe.ErrNoLabels}
+	case o.CutsPolygons() && strings.Contains(strings.ReplaceAll(o.Table, "{n:", "{n}"), "{n}"):
+		return wrongFlag("table", ": {n} does not work with polygons for --patches; use {stem}")
 	case !utf8.ValidString(o.Table):
 		return usage("file names must be valid UTF-8: rename %q", o.Table)
 	case o.Table == "-" || strings.HasSuffix(o.Table, "/") || !locate(o.Table, nil).regular():

@@ -64,8 +64,8 @@ type Polygon struct {
 	Name   string `json:"name"`   // the value of Patches.Property, or else the number
 }
 
-// Polygons returns the features that lie in any of some grids, and the number of all. If there is
-// none, the error wraps polygons.ErrNoOverlap.
+// Polygons returns the features that lie in any of some grids, and the number of all features.
+// If none lies there, the error wraps polygons.ErrNoOverlap.
 func (m *Mask) Polygons(grids []CutGrid, property string) (inside []Polygon, features int, err error) {
 	var touches []bool
 	for _, g := range grids {
@@ -97,7 +97,7 @@ func (m *Mask) Polygons(grids []CutGrid, property string) (inside []Polygon, fea
 		}
 	}
 	if inside == nil {
-		_, err = m.census() // it says why
+		_, err = m.census() // its error says why no polygon lies in the image
 	}
 	return inside, len(touches), err
 }

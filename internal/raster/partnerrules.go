@@ -221,6 +221,25 @@ func (p *partner) notices(own, input *source.Header) notice.List {
 		all.Add(notice.Of("option nodata applies only to INPUT, so its samples of %s count as valid", p.job.Nodata).
 			Use("with-nodata="+p.Name+"="+p.job.Nodata, "{} makes them missing"))
 	}
+	all.Add(p.planeNotices(own, input)...)
+	if p.job.Unscale && input.Unscaled != own.Unscaled && !p.flags && !p.job.Measures && p.vectors == nil {
+		all.Addf("of this file and INPUT, only one has a scale or an offset, so option unscale leaves the stored numbers of the other")
+	}
+	names, others := own.Names(), input.Names()
+	if input.Narrowed {
+		others = input.AllNames
+	}
+	for i, name := range others {
+		if k := slices.Index(names, name); len(names) > 1 && name != "" && k >= 0 && (i >= len(names) || names[i] != name) {
+			all.Addf("bands are paired by their numbers, but %.40q is its band %d and band %d of INPUT", name, k+1, i+1)
+			break
+		}
+	}
+	return all
+}
+
+// planeNotices says how the planes of the partner were paired with those of INPUT.
+func (p *partner) planeNotices(own, input *source.Header) (all notice.List) {
 	if p.job.Measures && p.planes == nil && input.Z.Size > 1 && own.Z.Origin != 0 && own.Z.Origin != input.Z.Origin {
 		all.Addf("its one plane serves all planes of the image, although it has a place along z")
 	}
@@ -235,19 +254,6 @@ func (p *partner) notices(own, input *source.Header) notice.List {
 	}
 	if p.match.Resampled && slices.Contains([]string{"linear", "area"}, p.job.WithFilter) {
 		all.Addf("option with-filter works within planes; along z, the nearest plane is taken, unless option reslice names INPUT")
-	}
-	if p.job.Unscale && input.Unscaled != own.Unscaled && !p.flags && !p.job.Measures && p.vectors == nil {
-		all.Addf("of this file and INPUT, only one has a scale or an offset, so option unscale leaves the stored numbers of the other")
-	}
-	names, others := own.Names(), input.Names()
-	if input.Narrowed {
-		others = input.AllNames
-	}
-	for i, name := range others {
-		if k := slices.Index(names, name); len(names) > 1 && name != "" && k >= 0 && (i >= len(names) || names[i] != name) {
-			all.Addf("bands are paired by their numbers, but %.40q is its band %d and band %d of INPUT", name, k+1, i+1)
-			break
-		}
 	}
 	return all
 }

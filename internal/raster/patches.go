@@ -27,14 +27,16 @@ type Patches struct {
 
 var (
 	namesPolygons = lazy.Regexp(`\.[A-Za-z]|/`)
-	// Only the property of GeoJSON may have a colon, since GDAL's names of layers have one.
-	namesProperty = lazy.Regexp(`(?i)^(?:(.*?\.(?:geo)?json):([^/]*)|(.*\.[^/]*):([^:/]*))$`)
+	namesLayer    = lazy.Regexp(`^\w+:/?[^/:][^:]*:[^:]+$`) // as GPKG:FILE:LAYER does
+	// Only the property of a plain GeoJSON may have a colon, since GDAL's names of layers have one. A
+	// query may end with a time, so a property after it begins with a letter.
+	namesProperty = lazy.Regexp(`(?i)^(?:([^?]*?\.(?:geo)?json):([^/]*)|([^?]*\.[^/?]*):([^:/?]*)|(.*\?.*):(\pL[^:/&=]*|))$`)
 )
 
 // ParsePatches parses N, N,STRIDE, FILE or FILE:PROPERTY.
 func ParsePatches(s string) (p Patches, _ error) {
-	if parts := namesProperty().FindStringSubmatch(s); parts != nil {
-		return Patches{File: parts[1] + parts[3], Property: parts[2] + parts[4]}, nil
+	if parts := namesProperty().FindStringSubmatch(s); parts != nil && !namesLayer().MatchString(s) {
+		return Patches{File: parts[1] + parts[3] + parts[5], Property: parts[2] + parts[4] + parts[6]}, nil
 	} else if namesPolygons().MatchString(s) {
 		return Patches{File: s}, nil
 	}

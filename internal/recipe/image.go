@@ -55,7 +55,7 @@ type Image struct {
 	maskShares   []uint16     // see Skips
 	mapNotices   notice.List  // of the operations, if the input is a map or a volume
 	patchName    string       // see Findings.PatchName
-	polygon      int          // the number of the one that is the whole result, or 0
+	polygon      int          // the number of the polygon that the result shows, or 0
 	cutout       kernels.Area // of crop:polygons, in the image before it
 	raster.Reading
 
@@ -85,13 +85,14 @@ func (p *Image) carry(info raster.Info) (notices notice.List) {
 	if p.Canvas.Planes > 1 {
 		info.Projected = p.Canvas.Planes
 	}
-	if p.findsObjects { // nothing that describes the values of the input holds for labels or their colours
+	hasNewValues := p.findsObjects && p.effect != metadata.KeepsUnits
+	if hasNewValues { // nothing that describes the values of the input holds for labels, their colours or distances
 		info.Meta = info.Meta.InSRGB().WithoutNoData()
 		info.SRGB = false
 		info.Meta.Colours, info.Palette, info.Intensities, info.NotRGB = nil, nil, false, false
 	}
 	// The levels of whatever is computed from labels are picked, too.
-	info.Classes, info.Kind = info.HasLabels() && !p.findsObjects, p.kind
+	info.Classes, info.Kind = info.HasLabels() && !hasNewValues, p.kind
 	// A mask has only whole pixels, and says nothing of a value.
 	if codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata {
 		info.Tag = max(info.Tag, metadata.Tagged)

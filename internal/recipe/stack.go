@@ -278,7 +278,8 @@ func volumeNotices(chain kernels.Chain, series []metadata.Series, projected stri
 	if names == nil || !slices.ContainsFunc(series, func(s metadata.Series) bool { return s.Z.Size > 1 }) {
 		return nil
 	}
-	return notice.List{notice.Of("%s: each plane along z is computed by itself, with its own levels and objects, not the volume as a whole", strings.Join(names, ", "))}
+	return notice.List{notice.Of("%s: each plane along z is computed by itself, with its own levels and objects, not the volume as a whole",
+		strings.Join(names, ", ")).Advise("for that, add over=volume, or connectivity=26 to components")}
 }
 
 // order sets Order, which numbers the rows of all planes in the order of work.

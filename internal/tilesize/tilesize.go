@@ -27,7 +27,8 @@ func RowsFor(s kernels.Stage, bytes int) int {
 	if halo := Halo(s); halo > smallHalo {
 		least = min(2*halo, enough)
 	}
-	if s.Labels() { // if tiles are dealt in turn, the first and last row of each one travel
+	// If tiles are dealt in turn, the first and last row of each one travel, or the nearest objects.
+	if _, hasEdges := s.Global().(interface{ HasEdges() }); hasEdges || s.Labels() {
 		least = enough
 	}
 	return max(least, bytes/s.Out.RowBytes())

@@ -34,7 +34,7 @@ type Lister struct {
 	PagesNeedPartners bool
 	// MayJoinPages allows one output for all pages of an input, if the Pattern gives them one name.
 	MayJoinPages bool
-	// Polygons returns those that lie in an image. Unless it is nil, each gets an entry instead of the image.
+	// Polygons returns the polygons that lie in an image. Unless it is nil, each gets an entry instead of the image.
 	Polygons func(*folder.Entry) ([]raster.Polygon, error)
 	// Describe returns the entry of an input, without its output. The default knows only local files.
 	Describe func(path string) (folder.Entry, error)
@@ -342,6 +342,8 @@ func (l *Lister) out(in source) (string, *Clash) {
 		return "", &Clash{Why: notice.Textf("several polygons have the same output %s; in option patches, name a property whose values differ, or none for numbers", out)}
 	case l.outputs.Get(l.Spelled(out)).owner == self:
 		return "", &Clash{Why: notice.Textf("several pages have the same output %s; add {page} to option output-name", out)}
+	case other != "" && in.Polygon != "" && !l.succeeds(in, other, out):
+		return "", &Clash{Why: notice.Textf("the output %s of a polygon is also one of %s; use option output-name='{name}.{ext}'", out, other)}
 	case other != "" && l.pattern.counts && !l.pattern.named:
 		return "", &Clash{Why: notice.Textf("an earlier run gave its output %s to %s: "+NumbersMove, out, other)}
 	case other != "" && l.pattern.groups != nil:

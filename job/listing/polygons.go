@@ -1,10 +1,11 @@
 package listing
 
 import (
-	"strings"
-	"unicode"
+	"errors"
 
+	"halorun/internal/lazy"
 	"halorun/internal/notice"
+	"halorun/internal/raster/polygons"
 	"halorun/ranks/folder"
 )
 
@@ -14,18 +15,18 @@ const mostPolygonName = 200
 // appendPolygons appends an entry for each polygon that lies in an image.
 func (l *Lister) appendPolygons(all []*folder.Entry, image folder.Entry, in source) ([]*folder.Entry, *Clash) {
 	image.Out, _ = in.pattern.Name(in.name, in.n, in.page) // for its format; out reports the error
-	polygons, err := l.Polygons(&image)
+	inside, err := l.Polygons(&image)
 	if err != nil {
-		return all, &Clash{Why: notice.TextOf(err), Kind: notice.BlameOf(err).Kind, Isolated: true}
+		return all, &Clash{Why: notice.TextOf(err), Kind: notice.BlameOf(err).Kind, Isolated: !errors.Is(err, polygons.ErrNoProperty)}
 	}
 
 	pattern := *in.pattern
-	for _, polygon := range polygons {
+	for _, polygon := range inside {
 		if len(polygon.Name) > mostPolygonName {
 			return all, &Clash{Why: notice.Textf("the name of polygon %d has more than %d bytes; name another property in option patches", polygon.Number, mostPolygonName)}
 		}
 		e, own := image, pattern
-		e.Polygon, own.polygon = polygon, strings.Map(withinName, polygon.Name)
+		e.Polygon, own.polygon = polygon, withinName(polygon.Name)
 		in.Source, in.pattern = e.Source(), &own
 
 		var clash *Clash
@@ -37,10 +38,7 @@ func (l *Lister) appendPolygons(all []*folder.Entry, image folder.Entry, in sour
 	return all, nil
 }
 
-// withinName replaces the characters that would end the name of a file, or a line that has it.
-func withinName(c rune) rune {
-	if c == '/' || c == '\\' || unicode.IsControl(c) {
-		return '_'
-	}
-	return c
-}
+// notInPolygonNames matches what would end the name of a file or a line, or choose another format.
+var notInPolygonNames = lazy.Regexp(`[/\\\p{Cc}]|\.((?i:ome)$)`)
+
+func withinName(value string) string { return notInPolygonNames().ReplaceAllString(value, "_$1") }

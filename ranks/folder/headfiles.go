@@ -34,7 +34,7 @@ func (fromHead) open(ctx context.Context, th *thread, w *work) (err error) {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if th.job.Read.Reader != nil || w.Page > 1 || w.Polygon.Number > 0 { // a reader reads only parts, or makes a copy on a disk
+	if th.job.Read.Reader != nil || !w.StandsForInput() { // a reader reads only parts, or makes a copy on a disk
 		return th.openInParts(w)
 	}
 	if th.peek(ctx, w) {
@@ -107,7 +107,7 @@ func (w *work) withLaterFiles() []*work {
 	all, bytes := []*work{w}, w.Size
 	for _, other := range w.later[:min(len(w.later), batchImages-1)] {
 		bytes += other.Size
-		if other.Page <= 1 && other.Polygon.Number == 0 && bytes <= batchBytes {
+		if other.StandsForInput() && bytes <= batchBytes {
 			all = append(all, other)
 		}
 	}

@@ -224,6 +224,10 @@ func (e *Entry) Pin(info storage.Info) {
 	e.Size, e.ModTime, e.Tag = info.Size, info.ModTime, info.Tag
 }
 
+// StandsForInput reports whether the entry gets the work on all of its input's files, which would take
+// too long for each further page, or for each polygon.
+func (e *Entry) StandsForInput() bool { return e.Page <= 1 && e.Polygon.Number == 0 }
+
 func (e *Entry) info() storage.Info {
 	return storage.Info{Name: e.In, Size: e.Size, Version: storage.Version{ModTime: e.ModTime, Tag: e.Tag}}
 }

@@ -77,9 +77,8 @@ func (fromHead) checkLinks(ctx context.Context, th *thread, w *work) error {
 	}
 }
 
-// checksLinks reports whether all files are listed again before the commit. For each page or polygon
-// that would take too long.
-func (e *Entry) checksLinks() bool { return e.Links != nil && e.Page <= 1 && e.Polygon.Number == 0 }
+// checksLinks reports whether all files are listed again before the commit.
+func (e *Entry) checksLinks() bool { return e.Links != nil && e.StandsForInput() }
 
 // check answers askCheck.
 func (s *service) check(r *report) {

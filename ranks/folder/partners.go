@@ -28,7 +28,7 @@ func (e *Entry) partnersSum() string {
 // checksPartners reports whether the files of the partners are listed again before the commit. One that is a single
 // file is checked when it is opened, like such an input.
 func (e *Entry) checksPartners() bool {
-	return e.Page <= 1 && slices.ContainsFunc(e.With, func(p *links.Partner) bool { return !p.Files.Single })
+	return e.StandsForInput() && slices.ContainsFunc(e.With, func(p *links.Partner) bool { return !p.Files.Single })
 }
 
 // reading returns the options with which a thread reads an image.

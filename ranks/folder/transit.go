@@ -34,7 +34,7 @@ type downloads struct {
 
 // fetch starts to fetch an image at an address, and returns when the thread wants another.
 func (fromStore) fetch(ctx context.Context, th *thread, w *work, d *downloads) error {
-	if w.Page > 0 && th.job.Read.Reader != nil { // it keeps the file open, and needs the pages in order
+	if w.Source().IsPart() && th.job.Read.Reader != nil { // it keeps the file open, and needs the pages in order
 		return th.fetchOne(ctx, w)
 	}
 	budget := w.Size

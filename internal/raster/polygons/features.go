@@ -2,12 +2,16 @@ package polygons
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sort"
 
 	"halorun/internal/table"
 )
+
+// ErrNoProperty is followed by the name of the property.
+var ErrNoProperty = errors.New("no feature has the property")
 
 // Features returns their number, with points and lines.
 func (s *Set) Features() int { return s.features }
@@ -37,7 +41,7 @@ func (s *Set) Texts(name string) (table.Type, []string, error) {
 		kind, texts = ofClass, names
 	}
 	if texts == nil && s.features > 0 {
-		return kind, nil, fmt.Errorf("no feature has the property %.80q; 'ogrinfo -al -so FILE' lists the properties", name)
+		return kind, nil, fmt.Errorf("%w %.80q; 'ogrinfo -al -so FILE' lists the properties", ErrNoProperty, name)
 	}
 	return kind, texts, nil
 }

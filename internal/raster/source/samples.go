@@ -225,7 +225,7 @@ func (h *Header) withClasses(o Request) samples.Layout {
 		h.Uninverted = l.Inverted
 		if l.Inverted && o.Policy.FindsObjects() {
 			h.Notices.Add(notice.Of("the objects are the pixels stored as 1, which this file calls black").
-				Advise("for the white ones, put threshold before components"))
+				Advise("for the white ones, put threshold first"))
 		}
 		l.Inverted, l.White = false, 255
 		return l

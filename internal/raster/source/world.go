@@ -18,6 +18,11 @@ func (in Info) World(units kernels.Units) (w kernels.World) {
 		w.Planes, w.Spacing = max(1, in.Z.Size), in.Z.StepIn("m")
 	}
 
+	if in.Place.InSpace() {
+		v := in.Stated().Voxels("mm")
+		w.Sheared = [2]bool{isSheared(v, 0, 1), isSheared(v, 0, 2) || isSheared(v, 1, 2)}
+	}
+
 	m, s := in.Image, in.PixelSize()
 	w.Width, w.Height = in.FullSize()
 	angles := m.Ground.Degrees > 0
@@ -42,4 +47,14 @@ func (in Info) World(units kernels.Units) (w kernels.World) {
 		w.NoMetres = string(notice.Textf("the unit of the pixel size, %.30q, is not a known length; give it with option pixel-size", s.Unit))
 	}
 	return w
+}
+
+// isSheared reports whether two axes of a scan are not at right angles, beyond the rounding of its header.
+func isSheared(voxels metadata.Matrix, a, b int) bool {
+	var ab, aa, bb float64
+	for _, row := range voxels {
+		ab, aa, bb = ab+float64(row[a]*row[b]), aa+float64(row[a]*row[a]), bb+float64(row[b]*row[b])
+	}
+	const mostCosine = 1e-3
+	return ab*ab > mostCosine*mostCosine*aa*bb
 }

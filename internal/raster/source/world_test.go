@@ -34,6 +34,20 @@ func TestWorldHasTheFullSizeAndMetres(t *testing.T) {
 	}
 }
 
+func TestWorldKnowsTheShearOfAScan(t *testing.T) {
+	for want, axes := range map[[2]bool]metadata.Matrix{
+		{false, false}: {{0.6, 0.8, 0}, {-0.8, 0.6, 1e-5}, {0, 0, 1}},
+		{true, false}:  {{1, 0.5, 0}, {0, 1, 0}, {0, 0, 1}},
+		{false, true}:  {{1, 0, 0}, {0, 1, 0.5}, {0, 0, 1}},
+	} {
+		var in source.Info
+		in.Place.Matrix, in.Place.World, in.Place.Unit = axes, 1, "mm"
+		if got := in.World(kernels.Units{Pixel: true}).Sheared; got != want {
+			t.Errorf("the axes %v are sheared: %v, want %v", axes, got, want)
+		}
+	}
+}
+
 func TestWorldSaysWhyPixelsHaveNoMetres(t *testing.T) {
 	inDegrees := placed("degree", metadata.ByGeoTIFF)
 	inDegrees.Ground.Degrees = 1

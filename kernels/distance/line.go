@@ -65,11 +65,12 @@ func (f *finisher) finish(dst []byte, l line, own marks, samples []byte, most fl
 		f.writeLengths(dtype.View[float32](dst)[lo:hi], l.squares[lo:hi])
 	}
 
+	if f.Labels { // their missing samples are copies
+		return
+	}
 	for i, word := range own.missing() {
 		for x := range columns(i, word) {
-			if !f.Labels {
-				dtype.View[float32](dst)[x] = math.Float32frombits(dtype.NaNBits)
-			}
+			dtype.View[float32](dst)[x] = math.Float32frombits(dtype.NaNBits)
 		}
 	}
 }

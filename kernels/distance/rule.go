@@ -31,7 +31,7 @@ type Metric struct {
 //
 // Equal lengths must have equal squares, since a tie decides between labels. So the weights are
 // whole numbers if the ratios of the sides allow that. Otherwise labels get rounded weights, whose
-// sums are exact.
+// sums are exact up to a distance of 5,000 pixels.
 func NewMetric(sides [3]float64, most float64, labels bool) Metric {
 	const mostParts, grain = 4096, 1 << 28
 	m, least := Metric{}, slices.Min(sides[:])

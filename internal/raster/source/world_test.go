@@ -41,7 +41,7 @@ func TestWorldKnowsTheShearOfAScan(t *testing.T) {
 		{false, true}:  {{1, 0, 0}, {0, 1, 0.5}, {0, 0, 1}},
 	} {
 		var in source.Info
-		in.Place.Matrix, in.Place.World, in.Place.Unit = axes, 1, "mm"
+		in.Place.Matrix, in.Place.Source, in.Place.Unit = axes, metadata.ByAffine, "mm"
 		if got := in.World(kernels.Units{Pixel: true}).Sheared; got != want {
 			t.Errorf("the axes %v are sheared: %v, want %v", axes, got, want)
 		}

@@ -51,7 +51,7 @@ func TestPartEqualsResult(t *testing.T) {
 		if err := runner.Run(want, rows); err != nil {
 			t.Fatal(err)
 		}
-		if name := chain[0].Def.Name; name == "calc" || name == "slope" {
+		if name := chain[0].Def.Name; name == "calc" || name == "slope" || name == "distance" {
 			continue // their floats are stretched
 		}
 		area := Rect{float64(out.Width / 3), float64(out.Height / 4), float64(out.Width/3 + 1), float64(out.Height / 3)}

@@ -27,7 +27,7 @@ type Convolution struct {
 }
 
 // NewConvolution returns the filter for the kernel. The kernel must have odd sides and integer
-// entries.
+// entries. The filter takes only 8-bit samples; the operation conv takes any.
 func NewConvolution(kernel mat.Matrix, shift uint, abs bool) (*Convolution, error) {
 	r, c := kernel.Dims()
 	if r%2 == 0 || c%2 == 0 {

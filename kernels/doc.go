@@ -22,7 +22,8 @@
 //	   chain                   stage                decision
 //
 // [NewPipeline] returns a [Pipeline], which computes any [Rows] of a stage. It asks a [Reader] for
-// the input rows that it needs.
+// the input rows that it needs. If a stage ends with a decision or turns the image, its Pipeline is
+// only a part of the work; a [Runner] does all of it.
 //
 // # The contract
 //

@@ -77,3 +77,22 @@ func ExampleOp() {
 	fmt.Println(dst, op.Border())
 	// Output: [[0 40 40 0]] reflect-101
 }
+
+// A Definition makes an operation of a matrix, which a chain then computes like any other.
+func ExampleNewConvolution() {
+	smooth := kernels.Definition{Name: "smooth", Build: func(kernels.Args, int) ([]kernels.Op, error) {
+		op, err := kernels.NewConvolution(mat.NewDense(1, 3, []float64{1, 2, 1}), 2, false) // divided by 2²
+		return []kernels.Op{op}, err
+	}}
+	stages, err := kernels.Chain{{Def: &smooth}}.Stages(kernels.Shape{Width: 4, Height: 1, Channels: 1})
+	if err != nil {
+		log.Fatal(err)
+	}
+	src, dst := [][]byte{{0, 100, 0, 0}}, [][]byte{make([]byte, 4)}
+	pipeline := kernels.NewPipelineOver(stages[0], func(y int) []byte { return src[y] })
+	if err := pipeline.Run(kernels.Rows{Hi: 1}, dst); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(dst)
+	// Output: [[50 50 25 0]]
+}

@@ -211,7 +211,7 @@ func TestPiecesEqualWhole(t *testing.T) {
 		}
 		reader := func(y int, dst [][]byte) error { return areas(Area{Rows{y, y + len(dst)}, Rows{0, s.Width}}, dst) }
 		stages := stagesOf(t, ops, s)
-		stage := stages[0]
+		stage := stages[0].Undecided()
 		if len(stages) > 1 && stages[1].Rearrange != nil { // stage 0 only keeps the rows
 			stage = stages[1]
 			reader = stage.Rearranged(areas)

@@ -26,7 +26,7 @@ func TestStageMemory(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s := stages[0]
+			s := stages[0].Undecided()
 			dst := makeRows(Shape{s.Out.Width, min(40, s.Out.Height), s.Out.Channels})
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)

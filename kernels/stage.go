@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
@@ -31,7 +32,10 @@ type Stage struct {
 	notices []surprise // those that do not depend on samples
 	// sparse, unless nil, returns what is needed of the input of each step up to a Grid, and of their result.
 	sparse func() []Sparse
-	empty  *emptiness // where the result is constant; nil unless Within has found that
+	// unheeded is true until a caller of StagesOf asks for the Global or for Rearranged. A Pipeline
+	// computes neither, so its rows would pass for the result.
+	unheeded *atomic.Bool
+	empty    *emptiness // where the result is constant; nil unless Within has found that
 }
 
 // Floated returns the first type of samples that the stages make float32, because operations do not compute with it.
@@ -54,11 +58,18 @@ func (s Stage) OnlyKeeps() bool { return len(s.Steps) == 1 && s.Steps[0].Op == O
 
 // Global returns the last op of the stage if it is a Global, or nil.
 func (s Stage) Global() Global {
+	s.heed()
 	if len(s.Steps) == 0 {
 		return nil
 	}
 	g, _ := s.Steps[len(s.Steps)-1].Op.(Global)
 	return g
+}
+
+func (s Stage) heed() {
+	if s.unheeded != nil && s.unheeded.Load() {
+		s.unheeded.Store(false)
+	}
 }
 
 // Step is an op with the shapes of its input and its result.
@@ -74,7 +85,16 @@ func (c Chain) Stages(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{}
 
 // StagesOf builds the chain for images of shape in. It returns at least one stage. A stage without
 // steps copies its input.
-func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) { return c.StagesWith(in, p, nil, false) }
+func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) {
+	stages, err := c.StagesWith(in, p, nil, false)
+	for i, s := range stages {
+		if s.Global() != nil || s.Rearrange != nil {
+			stages[i].unheeded = new(atomic.Bool)
+			stages[i].unheeded.Store(true)
+		}
+	}
+	return stages, err
+}
 
 // StagesWith builds the chain for rows with partners. The shape in includes their bytes. The result
 // has the partners only if passOn is set.
@@ -241,7 +261,10 @@ func (l *stageList) addAll(def *Definition, own respect, ops ...Op) (err error) 
 		hasNodata, alpha := hasNodata && !own.nodata, p.Alpha && !own.alpha
 		_, resamples := op.(*resampling)
 		n = 1
+		_, needsBytes := op.(*Convolution)
 		switch f, fits := op.(Fitted); {
+		case needsBytes && p.Type != dtype.Uint8:
+			err = fmt.Errorf("NewConvolution is for 8-bit samples, not %v; use the operation conv", p.Type)
 		case Step{Op: op}.IsVolumetric():
 			l.add(op)
 		case fits && !(resamples && (hasNodata || alpha)):

@@ -26,6 +26,9 @@ const (
 	alltoall
 )
 
+// numberBits are those of a collective tag that count the calls.
+const numberBits = 1<<24 - 1
+
 func (c collective) String() string {
 	names := [...]string{
 		barrier: "barrier", bcast: "bcast", scatter: "scatter", gather: "gather",
@@ -38,12 +41,19 @@ func (c collective) String() string {
 }
 
 // collect runs one collective call with a new tag and the default deadline.
-func (w *World) collect(ctx context.Context, c collective, call func(context.Context, Tag) error) error {
+func (w *World) collect(ctx context.Context, c collective, s signature, call func(context.Context, Tag) error) error {
+	if !w.collecting.CompareAndSwap(false, true) {
+		return fmt.Errorf("%v: %w", c, errAtOnce)
+	}
+	defer w.collecting.Store(false)
+	w.signature.Store(uint32(s))
+
 	ctx, cancel := w.withDeadline(ctx)
 	defer cancel()
 	number := w.collectives.Add(1)
-	err := call(ctx, collectiveTag|Tag(c)<<24|Tag(number&0xffffff))
+	err := call(ctx, collectiveTag|Tag(c)<<24|Tag(number&numberBits))
 	if err != nil {
+		w.collectiveFailed.Store(true)
 		return fmt.Errorf("%v: %w", c, err)
 	}
 	return nil
@@ -67,7 +77,7 @@ func (w *World) checkParts(parts [][]byte) {
 // and Manber (1988): in round k, each rank signals the rank 2^k positions after it, so that ⌈log₂
 // n⌉ rounds are enough. A sparse world uses its tree.
 func (w *World) Barrier(ctx context.Context) error {
-	return w.collect(ctx, barrier, func(ctx context.Context, tag Tag) error {
+	return w.collect(ctx, barrier, 0, func(ctx context.Context, tag Tag) error {
 		n := w.Size()
 		if w.cfg.Sparse {
 			return w.exchangeOverTree(ctx, tag, make([][]byte, n))
@@ -86,7 +96,7 @@ func (w *World) Barrier(ctx context.Context) error {
 // same on all ranks.
 func (w *World) Bcast(ctx context.Context, root int, buf []byte) error {
 	w.checkRoot(root)
-	return w.collect(ctx, bcast, func(ctx context.Context, tag Tag) error {
+	return w.collect(ctx, bcast, rootedAt(root), func(ctx context.Context, tag Tag) error {
 		return w.spread(ctx, root, tag, buf)
 	})
 }
@@ -95,7 +105,7 @@ func (w *World) Bcast(ctx context.Context, root int, buf []byte) error {
 // may be up to limit bytes. buf is ignored on the other ranks.
 func (w *World) BcastBytes(ctx context.Context, root int, buf []byte, limit int) ([]byte, error) {
 	w.checkRoot(root)
-	err := w.collect(ctx, bcast, func(ctx context.Context, tag Tag) error {
+	err := w.collect(ctx, bcast, rootedAt(root), func(ctx context.Context, tag Tag) error {
 		return w.tree(root,
 			func(from int) (err error) { buf, err = w.recvBytes(ctx, from, tag, limit); return },
 			func(to int) error { return w.send(ctx, to, tag, [][]byte{buf}) })
@@ -110,7 +120,7 @@ func (w *World) BcastBytes(ctx context.Context, root int, buf []byte, limit int)
 // ignored on the other ranks.
 func (w *World) Scatterv(ctx context.Context, root int, parts [][]byte, mine []byte) error {
 	w.checkRoot(root)
-	return w.collect(ctx, scatter, func(ctx context.Context, tag Tag) error {
+	return w.collect(ctx, scatter, rootedAt(root), func(ctx context.Context, tag Tag) error {
 		if w.Rank() != root {
 			return w.recvWhole(ctx, root, tag, [][]byte{mine})
 		}
@@ -127,7 +137,7 @@ func (w *World) Scatterv(ctx context.Context, root int, parts [][]byte, mine []b
 // parts is ignored on the other ranks.
 func (w *World) ScatterBytes(ctx context.Context, root int, parts [][]byte, limit int) (mine []byte, err error) {
 	w.checkRoot(root)
-	err = w.collect(ctx, scatter, func(ctx context.Context, tag Tag) (err error) {
+	err = w.collect(ctx, scatter, rootedAt(root), func(ctx context.Context, tag Tag) (err error) {
 		if w.Rank() != root {
 			mine, err = w.recvBytes(ctx, root, tag, limit)
 			return err
@@ -146,7 +156,7 @@ func (w *World) ScatterBytes(ctx context.Context, root int, parts [][]byte, limi
 // ignored on the other ranks.
 func (w *World) Gatherv(ctx context.Context, root int, mine []byte, parts [][]byte) error {
 	w.checkRoot(root)
-	return w.collect(ctx, gather, func(ctx context.Context, tag Tag) error {
+	return w.collect(ctx, gather, rootedAt(root), func(ctx context.Context, tag Tag) error {
 		if w.Rank() != root {
 			return w.send(ctx, root, tag, [][]byte{mine})
 		}
@@ -163,7 +173,7 @@ func (w *World) Gatherv(ctx context.Context, root int, mine []byte, parts [][]by
 func (w *World) GatherBytes(ctx context.Context, root int, mine []byte, limit int) ([][]byte, error) {
 	w.checkRoot(root)
 	var parts [][]byte
-	err := w.collect(ctx, gather, func(ctx context.Context, tag Tag) error {
+	err := w.collect(ctx, gather, rootedAt(root), func(ctx context.Context, tag Tag) error {
 		if w.Rank() != root {
 			return w.send(ctx, root, tag, [][]byte{mine})
 		}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"halorun/comm"
@@ -251,6 +252,72 @@ func TestAllreduceSpreadsNoIncompleteShare(t *testing.T) {
 		})
 		if slices.Contains(errs, nil) {
 			t.Error(errs)
+		}
+	})
+}
+
+// Some rank learns that the calls differ, from its call or from Close.
+func TestUnlikeCollectivesAreNoticed(t *testing.T) {
+	type celsius float64
+	for name, c := range map[string]struct {
+		call    func(ctx context.Context, w *comm.World, n int) error
+		isRight bool
+	}{
+		"each is the root": {call: func(ctx context.Context, w *comm.World, _ int) error { return w.Bcast(ctx, w.Rank(), []byte{1}) }},
+		"none is the root": {call: func(ctx context.Context, w *comm.World, _ int) error {
+			return w.Gatherv(ctx, (w.Rank()+1)%w.Size(), []byte{1}, nil)
+		}},
+		"a relay has another root": {call: func(ctx context.Context, w *comm.World, n int) error {
+			return w.Bcast(ctx, []int{0, 0, 0, 2}[w.Rank()], make([]byte, n))
+		}},
+		"sums of two types": {call: func(ctx context.Context, w *comm.World, n int) error {
+			if w.Rank() == 1 {
+				return comm.Allreduce(ctx, w, make([]float64, n), comm.Sum)
+			}
+			return comm.Allreduce(ctx, w, make([]int64, n), comm.Sum)
+		}},
+		"two names of one type": {isRight: true, call: func(ctx context.Context, w *comm.World, n int) error {
+			if w.Rank() == 1 {
+				return errors.Join(comm.Allreduce(ctx, w, make([]celsius, n), comm.Sum), comm.Reduce(ctx, w, 2, []int{1}, comm.Max))
+			}
+			return errors.Join(comm.Allreduce(ctx, w, make([]float64, n), comm.Sum), comm.Reduce(ctx, w, 2, []int64{1}, comm.Max))
+		}},
+		"numbers and their bytes": {isRight: true, call: func(ctx context.Context, w *comm.World, n int) (err error) {
+			if w.Rank() == 1 {
+				_, err = w.Allgather(ctx, make([]byte, 4*n))
+			} else {
+				_, err = comm.Allgather(ctx, w, make([]float32, n))
+			}
+			return err
+		}},
+	} {
+		for _, n := range []int{1, 300 << 10} {
+			onNetwork(t, 4, func(t *testing.T, net *fakeNet) {
+				worlds, leave := net.join(t)
+				defer leave()
+				began := time.Now()
+				errs := onAllRanks(worlds, func(w *comm.World) error { return c.call(t.Context(), w, n) })
+				errs = append(errs, onAllRanks(worlds, (*comm.World).Close)...)
+				if err := errors.Join(errs...); (err == nil) != c.isRight || time.Since(began) > time.Minute {
+					t.Errorf("%s, of %d: %v after %v", name, n, err, time.Since(began))
+				}
+			})
+		}
+	}
+}
+
+func TestSecondCollectiveAtOnceFails(t *testing.T) {
+	onNetwork(t, 2, func(t *testing.T, n *fakeNet) {
+		w, leave := n.join(t)
+		defer leave()
+		first := make(chan error)
+		go func() { first <- w[0].Barrier(t.Context()) }()
+		synctest.Wait()
+		if w[0].Barrier(t.Context()) == nil {
+			t.Error("the second call has no error")
+		}
+		if err := errors.Join(w[1].Barrier(t.Context()), <-first); err != nil {
+			t.Errorf("the first call: %v", err)
 		}
 	})
 }

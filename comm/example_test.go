@@ -1,8 +1,10 @@
 package comm_test
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log"
 	"sync"
@@ -35,4 +37,53 @@ func Example() {
 	}
 	ranks.Wait()
 	// Output: [6]
+}
+
+// inTwoRanks runs a function on two ranks, which are goroutines.
+func inTwoRanks(run func(ctx context.Context, world *comm.World) error) {
+	if err := errors.Join(commtest.Each(2, commtest.Options{}, run)...); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// Only the root knows the length of what it tells the others.
+func ExampleWorld_BcastBytes() {
+	inTwoRanks(func(ctx context.Context, world *comm.World) error {
+		size, err := world.BcastBytes(ctx, 0, []byte("640 480"), 100)
+		if world.Rank() == 1 {
+			fmt.Printf("%s\n", size)
+		}
+		return err
+	})
+	// Output: 640 480
+}
+
+// Rank 0 gives each rank a part, and collects the results.
+func ExampleWorld_Scatterv() {
+	inTwoRanks(func(ctx context.Context, world *comm.World) error {
+		parts, mine := [][]byte{[]byte("ab"), []byte("cd")}, make([]byte, 2)
+		if err := world.Scatterv(ctx, 0, parts, mine); err != nil {
+			return err
+		}
+		err := world.Gatherv(ctx, 0, bytes.ToUpper(mine), parts)
+		if world.Rank() == 0 {
+			fmt.Printf("%s\n", parts)
+		}
+		return err
+	})
+	// Output: [AB CD]
+}
+
+// Two neighbours swap the rows at their border, and neither waits for the other to receive.
+func ExampleWorld_Sendrecv() {
+	inTwoRanks(func(ctx context.Context, world *comm.World) error {
+		peer := 1 - world.Rank()
+		edge, halo := [][]byte{fmt.Append(nil, "row of rank ", world.Rank())}, [][]byte{make([]byte, 13)}
+		_, err := world.Sendrecv(ctx, peer, 0, edge, peer, 0, halo)
+		if world.Rank() == 0 {
+			fmt.Printf("%s\n", halo[0])
+		}
+		return err
+	})
+	// Output: row of rank 1
 }

@@ -47,7 +47,7 @@ type header struct {
 	source uint32
 	tag    Tag
 	length uint32 // of the payload that follows
-	id     uint64
+	id     uint64 // counts announced messages; its upper half is the signature of a collective call
 	size   uint64
 }
 

@@ -58,7 +58,7 @@ type link struct {
 	credit  int // bytes of the peer's window that this rank may still use
 	owed    int // bytes of this rank's window that are free again, but not yet reported to the peer
 	replies []header
-	lastID  uint64
+	lastID  uint32
 	sends   map[uint64]*announced // announced messages that the peer has not asked for yet
 	inbox   inbox
 }

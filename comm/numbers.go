@@ -38,7 +38,7 @@ func Recv[T Number](ctx context.Context, w *World, from int, tag Tag, v []T) (in
 func Allgather[T Number](ctx context.Context, w *World, mine []T) ([][]T, error) {
 	n, size := w.Size(), uint64(unsafe.Sizeof(*new(T)))
 	values := make([][]T, n)
-	err := w.collect(ctx, allgather, func(ctx context.Context, tag Tag) error {
+	err := w.collect(ctx, allgather, copiesOf[T](), func(ctx context.Context, tag Tag) error {
 		lengths := make([]uint64, n)
 		lengths[w.Rank()] = uint64(len(mine)) * size
 		if err := w.exchangeParts(ctx, tag, split(Bytes(lengths), n, 8)); err != nil {
@@ -67,7 +67,7 @@ func Allgather[T Number](ctx context.Context, w *World, mine []T) ([][]T, error)
 // the same length. send and recv have one slice for each rank, and must not overlap.
 func Alltoall[T Number](ctx context.Context, w *World, send, recv [][]T) error {
 	from, into := bytesOfParts(w, send), bytesOfParts(w, recv)
-	return w.collect(ctx, alltoall, func(ctx context.Context, tag Tag) error {
+	return w.collect(ctx, alltoall, copiesOf[T](), func(ctx context.Context, tag Tag) error {
 		self := w.Rank()
 		if err := checkLength(len(from[self]), len(into[self])); err != nil {
 			return err

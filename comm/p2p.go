@@ -170,7 +170,7 @@ func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool, poste
 		defer l.mu.Unlock()
 		return l.noSend
 	}
-	eager := header{kind: kindEager, tag: tag, length: uint32(size), size: size}
+	eager := header{kind: kindEager, tag: tag, id: l.world.idBits(tag), length: uint32(size), size: size}
 	if !ask && int64(size) <= int64(l.world.cfg.EagerLimit) && eager.cost() <= l.credit {
 		l.credit -= eager.cost()
 		l.mu.Unlock()
@@ -178,7 +178,7 @@ func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool, poste
 		return err
 	}
 	l.lastID++
-	s, rts := &announced{tag: tag, clear: make(chan error, 1)}, header{kind: kindRTS, tag: tag, id: l.lastID, size: size}
+	s, rts := &announced{tag: tag, clear: make(chan error, 1)}, header{kind: kindRTS, tag: tag, id: l.world.idBits(tag) | uint64(l.lastID), size: size}
 	if !ask { // leads leave half of the window to short messages
 		rts.length = uint32(max(0, min(l.world.cfg.EagerLimit, l.credit-l.world.cfg.Window/2-headerSize)))
 	}

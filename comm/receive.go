@@ -1,6 +1,7 @@
 package comm
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime"
@@ -182,7 +183,7 @@ func (l *link) withdraw(r *receive) {
 func (l *link) deliver(r *receive, m early) (complete bool, err error) {
 	if m.kind == kindEager {
 		r.adopt(m.payload)
-		r.complete(nil)
+		r.complete(l.world.compareSignature(m.header))
 		return true, nil
 	}
 	if err := l.ask(r, m.header); err != nil {
@@ -201,6 +202,7 @@ func (l *link) ask(r *receive, rts header) error {
 		return err
 	}
 	r.prepare(rts.size)
+	r.err = cmp.Or(l.world.compareSignature(rts), r.err)
 	r.lead = rts.leadFor(r.want)
 	l.reply(header{kind: kindCTS, tag: r.tag, id: rts.id, size: r.want})
 	l.inbox.transfers[rts.id] = r
@@ -282,7 +284,7 @@ func (l *link) endPayload(f *incoming) (served bool, err error) {
 		return l.settle(f.to, f.id), nil
 	}
 	l.inbox.landing = nil
-	f.to.complete(nil)
+	f.to.complete(l.world.compareSignature(f.header))
 	return true, nil
 }
 

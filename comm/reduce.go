@@ -34,7 +34,7 @@ const reducePiece = 256 << 10
 // for each element. The order is always the same, so that even floating-point sums are identical on
 // every rank and in every run.
 func Allreduce[T Number](ctx context.Context, w *World, v []T, op func(a, b T) T) error {
-	return w.collect(ctx, allreduce, func(ctx context.Context, tag Tag) error {
+	return w.collect(ctx, allreduce, numbersOf[T](), func(ctx context.Context, tag Tag) error {
 		n, size := w.Size(), int(unsafe.Sizeof(*new(T)))
 		reduce, piece := reduceShares[T], n*reducePiece
 		switch {
@@ -57,7 +57,7 @@ func Allreduce[T Number](ctx context.Context, w *World, v []T, op func(a, b T) T
 // Reduce is Allreduce, but only the root gets the result. On other ranks, v stays as it is.
 func Reduce[T Number](ctx context.Context, w *World, root int, v []T, op func(a, b T) T) error {
 	w.checkRoot(root)
-	return w.collect(ctx, reduce, func(ctx context.Context, tag Tag) error {
+	return w.collect(ctx, reduce, rootedAt(root)|numbersOf[T](), func(ctx context.Context, tag Tag) error {
 		// The last piece is shorter than the others, so the root notices any difference in length.
 		for piece := reducePiece / int(unsafe.Sizeof(*new(T))); len(v) >= piece; v = v[piece:] {
 			if err := reduceAt(ctx, w, root, tag, v[:piece], op); err != nil {

@@ -1,6 +1,7 @@
 package comm
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -17,7 +18,7 @@ type Tag uint32
 
 func (t Tag) String() string {
 	if t&collectiveTag != 0 {
-		return fmt.Sprintf("%v number %d", collective(t>>24&0x7f), t&0xffffff)
+		return fmt.Sprintf("%v number %d", collective(t>>24&0x7f), t&numberBits)
 	}
 	return fmt.Sprintf("tag %d", uint32(t))
 }
@@ -113,6 +114,7 @@ func (c *Config) setDefaults() error {
 
 // World connects this rank with the other ranks of one epoch. Its methods are safe for concurrent
 // use, except for collective calls: all ranks must make these one at a time and in the same order.
+// Two at once fail, and so do calls whose roots or types of numbers differ between ranks.
 //
 // Every blocking call ends with its context, or after Config.CallTimeout. If a call ends while its
 // message is being transferred, the link to that peer is closed too, because the rest of the
@@ -135,10 +137,14 @@ type World struct {
 	suspended atomic.Bool
 	pauses    atomic.Uint32 // calls of Suspend
 
-	collectives atomic.Uint32 // number of calls so far
-	receives    sync.Pool     // of *receive
-	closeOnce   sync.Once
-	closeErr    error
+	collectives      atomic.Uint32 // number of calls so far
+	collecting       atomic.Bool   // one of them has not returned
+	signature        atomic.Uint32 // of the latest
+	collectiveFailed atomic.Bool
+
+	receives  sync.Pool // of *receive
+	closeOnce sync.Once
+	closeErr  error
 }
 
 // Rank returns this rank's number, from 0 to Size-1.
@@ -238,7 +244,8 @@ func (w *World) Stats() Stats {
 // Close leaves the world. Calls that are still pending on this rank fail with ErrClosed. Sent
 // messages are not lost: Close returns after every peer has confirmed that it has read everything.
 // Further calls of peers with this rank fail with ErrGoodbye. The error names peers that did not
-// confirm within Config.HandshakeTimeout. Links that were lost earlier count as closed.
+// confirm within Config.HandshakeTimeout. Links that were lost earlier count as closed. See also
+// ErrUnlikeCalls.
 func (w *World) Close() error {
 	w.closeOnce.Do(func() {
 		errs := make([]error, len(w.links))
@@ -248,7 +255,10 @@ func (w *World) Close() error {
 			var wg sync.WaitGroup
 			for l := range w.eachLink {
 				if hub == (w.cfg.Sparse && l.peer == w.cfg.Hub) {
-					wg.Go(func() { errs[l.peer] = w.wrap("close link to", l.peer, 0, l.close(ctx)) })
+					wg.Go(func() {
+						err := w.wrap("close link to", l.peer, 0, l.close(ctx))
+						errs[l.peer] = cmp.Or(l.checkLeftovers(), err)
+					})
 				}
 			}
 			wg.Wait()

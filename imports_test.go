@@ -6,6 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"maps"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -104,7 +105,7 @@ func TestRooms(t *testing.T) {
 	all := imports(t)
 	for path, imported := range all {
 		room := roomOf(path)
-		if room == "" {
+		if room == "" && path != "halorun" {
 			t.Errorf("%s is in no room; the top level is fixed", path)
 		}
 		for _, other := range imported {
@@ -126,7 +127,14 @@ func TestRooms(t *testing.T) {
 
 // TestProcessesKnowNoPixels checks all packages of launcher, and all that they import in turn.
 func TestProcessesKnowNoPixels(t *testing.T) {
-	linked := linked(t, "./launcher/...")
+	packages := slices.DeleteFunc(slices.Sorted(maps.Keys(imports(t))), func(path string) bool {
+		return !inside(path, "launcher") || path == "launcher/spmd/filter" // an example of a user's program
+	})
+	var all []string
+	for _, path := range packages {
+		all = append(all, "./"+path)
+	}
+	linked := linked(t, all...)
 	if !slices.Contains(linked, "halorun/launcher/spmd") {
 		t.Fatalf("go list found %q", linked)
 	}
@@ -230,9 +238,9 @@ var inRanks = []string{
 }
 
 // linked returns the packages of a pattern and all that they depend on, without the standard library.
-func linked(t *testing.T, pattern string) []string {
+func linked(t *testing.T, patterns ...string) []string {
 	t.Helper()
-	out, err := exec.Command("go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", pattern).Output()
+	out, err := exec.Command("go", append([]string{"list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}"}, patterns...)...).Output()
 	if err != nil {
 		t.Fatal(err)
 	}

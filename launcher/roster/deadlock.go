@@ -45,9 +45,13 @@ func (r *Roster) checkDeadlock(m *member) {
 	if r.now.Sub(s.since) >= suspectTime && !slices.Contains(s.suspected, summary) {
 		s.suspected = append(s.suspected, summary)
 		m = ranks[doubter]
+		what := "possible deadlock: " + summary
+		if calls != nil {
+			what += " (" + strings.Join(calls[:min(3, len(calls))], "; ") + ")"
+		}
 		r.do(Event{
 			Time: r.now, Kind: Stalled, Member: m.Member, Rank: m.Rank, Host: m.Label,
-			What:   fmt.Sprintf("possible deadlock: %s (%s)", summary, strings.Join(calls[:min(3, len(calls))], "; ")),
+			What:   what,
 			Action: fmt.Sprintf("the job goes on, since rank %d has %s", m.Rank, m.answers.latest.Rest.Doubt),
 		})
 	}

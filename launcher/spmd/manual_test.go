@@ -3,14 +3,21 @@ package spmd
 import (
 	"bytes"
 	"os"
+	"regexp"
+	"slices"
 	"testing"
 )
 
-func TestManualShowsTheExample(t *testing.T) {
-	page, _ := os.ReadFile("../../docs/hosts/spmd.md")
-	example, err := os.ReadFile("heat/main.go")
-	if err != nil || !bytes.Contains(page, example) {
-		t.Errorf("copy heat/main.go to docs/hosts/spmd.md: %v", err)
+func TestFilterIsShortAndUsesOnlyThePromisedPackages(t *testing.T) {
+	example, err := os.ReadFile("filter/main.go")
+	if lines := bytes.Count(example, []byte("\n")); err != nil || lines > 150 {
+		t.Errorf("the example has %d lines: %v", lines, err)
+	}
+	promised := []string{"comm", "kernels", "kernels/dtype", "hostfiles", "launcher/spmd"}
+	for _, path := range regexp.MustCompile(`"halorun/(.*)"`).FindAllSubmatch(example, -1) {
+		if !slices.Contains(promised, string(path[1])) {
+			t.Errorf("the example imports %s", path[1])
+		}
 	}
 }
 

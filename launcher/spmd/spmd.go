@@ -1,5 +1,5 @@
 // Package spmd runs one function of a Go program on many ranks, on this machine or on hosts that
-// have only sshd. docs/hosts/spmd.md has a whole example.
+// have only sshd. The folders filter and heat have whole programs; see docs/hosts/spmd.md.
 //
 //	func main() {
 //		spmd.Main(func(ctx context.Context, world *comm.World) error { … })

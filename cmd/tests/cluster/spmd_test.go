@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -45,6 +46,37 @@ func TestHeatIsTheSameOnAnyRanks(t *testing.T) {
 	heavy := regexp.MustCompile(`.*(codec|kernels|Azure|aws|minio).*`).Find(linked)
 	if err != nil || heavy != nil {
 		t.Errorf("spmd links %q: %v", heavy, err)
+	}
+}
+
+// The example gives the pixels of 'halorun convert', also after it has lost a host.
+func TestFilterEqualsConvert(t *testing.T) {
+	t.Parallel()
+	const passes = 150
+	l := harness.NewLab(t, 3)
+	filter := buildProgram(t, l.Dir, "halorun/launcher/spmd/filter")
+	convert := func(args ...string) []byte {
+		if e := l.Halorun("h1", append([]string{"convert", "--overwrite", "--keep-alpha=false"}, args...)...); e.Status != 0 {
+			t.Fatalf("%v: %+v", args, e)
+		}
+		result, _ := os.ReadFile(args[1])
+		return result
+	}
+	in, out := l.Shared("in.png"), l.Shared("out.png")
+	l.Write(l.Shared("in.ppm"), harness.Image(200, 301, 3), 0o644)
+	convert(l.Shared("in.ppm"), in)
+	want := convert(append([]string{in, l.Shared("want.ppm")}, slices.Repeat([]string{"blur:size=5"}, passes)...)...)
+
+	for _, hosts := range []string{"h1", "h1:2,h2:2,h3:3"} {
+		job := harness.Follow(t, l.Command("h1", filter, "--host", hosts, "-passes", fmt.Sprint(passes), in, out))
+		if hosts != "h1" {
+			job.Await("7 ranks", "pass 0")
+			l.Cut("h3")
+		}
+		job.MustExit(0)
+		if got := convert(out, l.Shared("got.ppm")); len(got) == 0 || !bytes.Equal(got, want) {
+			t.Errorf("on %s, the pixels differ from those of halorun convert", hosts)
+		}
 	}
 }
 
@@ -111,6 +143,7 @@ func TestOnlyDeadlocksEndAProgram(t *testing.T) {
 		{"19", "all receive", `ranks 0-18 are waiting in Recv at patterns.go`},
 		{"3", "all send", `in Send at patterns.go.*rank 2 .* for rank 0 in send \(tag 1\)`},
 		{"2", "roots", `ranks 0-1 are waiting in Bcast at patterns.go`},
+		{"2", "own roots", `bcast number 1.*unlike roots`},
 		{"2", "tag", `recv \(tag 8\); no call receives the message from rank 0 \(tag 7\)`},
 		{"2", "collectives", `rank 0 is waiting in Allreduce at patterns.go.*rank 1 is waiting in Barrier at`},
 		{"2", "return", `returned too early: recv from rank 0 .*\(tag 8\) at patterns.go:\d+`},
@@ -135,9 +168,14 @@ func TestOnlyDeadlocksEndAProgram(t *testing.T) {
 		})
 	}
 
-	unsure := command("2", "idle goroutine")
-	job := harness.Follow(t, unsure)
-	job.Await("possible deadlock", "rank 0 has a goroutine at patterns.go")
-	unsure.Process.Signal(syscall.SIGTERM)
-	job.MustExit(128 + int(syscall.SIGTERM))
+	for pattern, says := range map[string]string{
+		"idle goroutine": "rank 0 has a goroutine at patterns.go",
+		"forgotten Done": "ranks 0-1 are waiting in sync.WaitGroup.Wait at patterns.go",
+	} {
+		unsure := command("2", pattern)
+		job := harness.Follow(t, unsure)
+		job.Await("possible deadlock", says)
+		unsure.Process.Signal(syscall.SIGTERM)
+		job.MustExit(128 + int(syscall.SIGTERM))
+	}
 }

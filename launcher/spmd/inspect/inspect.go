@@ -8,6 +8,7 @@ package inspect
 
 import (
 	"cmp"
+	"runtime"
 	"runtime/metrics"
 	"slices"
 	"strings"
@@ -16,11 +17,9 @@ import (
 	"halorun/launcher/control"
 )
 
-// Rank says why the function of this process does nothing, if a call of world is pending or the
-// function has ended.
-func Rank(world *comm.World, hasEnded bool) control.Rest {
-	waits := slices.ContainsFunc(world.Peers(), func(p comm.Peer) bool { return p.Call != "" })
-	if (!waits && !hasEnded) || world.Broken() != nil {
+// Rank says why the function of this process does nothing.
+func Rank(world *comm.World) control.Rest {
+	if world.Broken() != nil {
 		return control.Rest{}
 	}
 	for range 5 {
@@ -29,7 +28,7 @@ func Rank(world *comm.World, hasEnded bool) control.Rest {
 		if rest.State == "" || rest.Doubt != "" {
 			return rest
 		}
-		rest.Doubt = pendingTimer()
+		rest.Doubt = pendingTimer(runtime.Version())
 		if goroutinesCreated() == before { // otherwise a timer may have fired between the two looks
 			return rest
 		}
@@ -45,9 +44,18 @@ func goroutinesCreated() uint64 {
 
 func judge(all []goroutine) (rest control.Rest) {
 	var states []string
+	var elsewhere string // where the function waits outside comm
+	mayWork := false     // some goroutine of the user does not wait for another
 	for _, g := range all {
 		isBusy := !hasPrefix(g.state, "select", "chan ", "IO wait", "sync.WaitGroup", "sync.Cond")
 		waits := g.calls("halorun/comm.(*link).wait", "halorun/comm.(*link).sendAnnounced")
+		if isBlocked := hasPrefix(g.state, "sync.", "chan ", "select", "coroutine"); !isBlocked && !waits {
+			mayWork = mayWork || g.isUsers()
+		} else if g.runsFunction() {
+			reason, _, _ := strings.Cut(g.state, ",")
+			elsewhere = "waiting in " + reason + g.site()
+		}
+
 		switch {
 		case g.calls("halorun/comm.") && (isBusy || g.calls("halorun/comm.(*link).write", "halorun/comm.(*link).connect")):
 			return control.Rest{}
@@ -66,6 +74,11 @@ func judge(all []goroutine) (rest control.Rest) {
 		default:
 			rest.Doubt = cmp.Or(rest.Doubt, "a goroutine"+g.site()+" that may still send")
 		}
+	}
+
+	// What a lock or a channel waits for is unknown, so that is never a certain deadlock.
+	if states == nil && !mayWork {
+		return control.Rest{State: elsewhere, Doubt: "no call of comm, and something else may end its wait"}
 	}
 	slices.Sort(states)
 	rest.State = strings.Join(slices.Compact(states), " and ")

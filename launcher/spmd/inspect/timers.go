@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"fmt"
+	"go/version"
 	"path"
 	"reflect"
 	"runtime"
@@ -12,8 +13,8 @@ import (
 
 // A function of time.AfterFunc may send a message, and a context's deadline may end a call. Neither
 // has a goroutine until it is due, and Go has no call that lists timers. So these types mirror the
-// beginnings of those in runtime/time.go, for reading only. pendingTimer first checks them with a
-// timer of its own. If a release of Go has changed them, deadlocks only get a warning.
+// beginnings of those in runtime/time.go, for reading only. They are used only with testedGo, and
+// readTimers first checks them with a timer of its own. Otherwise deadlocks only get a warning.
 type (
 	timeTimer struct {
 		_ [2]uintptr
@@ -41,9 +42,20 @@ type (
 // horizon is the time within which a context's deadline counts. Each call of comm has a later one.
 const horizon = 12 * time.Hour
 
+// testedGo is the release of Go with which TestPendingTimer has passed.
+const testedGo = "go1.26"
+
+const unknown = "timers that cannot be inspected with this version of Go"
+
 // pendingTimer describes a timer that will run code of the user or end a context, or returns "".
-func pendingTimer() string {
-	const unknown = "timers that cannot be inspected with this version of Go"
+func pendingTimer(goVersion string) string {
+	if version.Lang(goVersion) != testedGo {
+		return unknown
+	}
+	return readTimers()
+}
+
+func readTimers() string {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // all timers move to one queue, which no other thread changes
 
 	var mark any = func() {}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -15,11 +16,19 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// This fails if a release of Go has changed the types that timers.go mirrors.
+func TestOtherReleasesOfGoAreNotRead(t *testing.T) {
+	for _, other := range []string{"go1.27.0", "go1.25.9", "devel go1.27-abcdef", ""} {
+		if got := pendingTimer(other); got != unknown {
+			t.Errorf("%s: %q", other, got)
+		}
+	}
+}
+
+// This fails with another release of Go than testedGo. Change that, and the types that timers.go mirrors, until it passes.
 func TestPendingTimer(t *testing.T) {
 	expect := func(want string) {
 		t.Helper()
-		if got := pendingTimer(); !strings.HasPrefix(got, want) || (want == "" && got != "") {
+		if got := pendingTimer(runtime.Version()); !strings.HasPrefix(got, want) || (want == "" && got != "") {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"halorun/comm"
@@ -23,21 +22,20 @@ type rank struct {
 	self     *client.Rank
 	run      func(context.Context, *comm.World) error
 	launcher stepLink
-	ended    atomic.Pointer[comm.World] // that of the latest call of the function that has ended
 }
 
 // Process is what Run needs to know of its process.
 type Process struct {
 	Network client.Network
 	// Inspect is inspect.Rank. It is nil if the process has several ranks, as in a simulation.
-	Inspect func(world *comm.World, hasEnded bool) control.Rest
+	Inspect func(*comm.World) control.Rest
 }
 
 // Run calls the function in each epoch of a rank, until the job ends.
 func Run(self *client.Rank, p Process, run func(context.Context, *comm.World) error) {
 	r := &rank{self: self, run: run, launcher: stepLink{link: self.Link()}}
 	if p.Inspect != nil {
-		self.Inspect(func(world *comm.World) control.Rest { return p.Inspect(world, r.ended.Load() == world) })
+		self.Inspect(p.Inspect)
 	}
 
 	for epoch := self.Membership; epoch != nil; {
@@ -71,7 +69,10 @@ func (r *rank) work(epoch *client.Membership, world *comm.World) {
 	// The function may have replaced the error of a lost peer, so ask the world.
 	broken := world.Broken()
 	if err == nil && (world.Rank() > 0 || !epoch.HasHub()) {
-		_ = world.Close() // a peer that still waits for this rank fails, and reports that
+		// A peer that still waits for this rank fails, and reports that.
+		if closing := world.Close(); errors.Is(closing, comm.ErrUnlikeCalls) {
+			err = closing
+		}
 	}
 	report(epoch, err, broken, control.StatusFailed)
 }
@@ -79,7 +80,6 @@ func (r *rank) work(epoch *client.Membership, world *comm.World) {
 func (r *rank) call(ctx context.Context, epoch *client.Membership, world *comm.World) (err error) {
 	hasReturned := false
 	defer func() {
-		r.ended.Store(world)
 		if value := recover(); value != nil {
 			err = fmt.Errorf("panic: %v\n%s", value, strings.TrimSpace(string(debug.Stack())))
 		} else if !hasReturned {

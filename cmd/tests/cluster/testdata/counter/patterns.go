@@ -33,6 +33,12 @@ func runPattern(ctx context.Context, w *comm.World, name string) error {
 		return w.Send(ctx, next, 1, make([]byte, 1<<20))
 	case "roots":
 		return w.Bcast(ctx, next, nil)
+	case "own roots":
+		return w.Bcast(ctx, rank, nil)
+	case "forgotten Done":
+		var never sync.WaitGroup
+		never.Add(1)
+		never.Wait()
 	}
 	if rank > 0 {
 		if err := recv(0, 8); err != nil {

@@ -279,6 +279,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	h.Set("Halorun-Size", fmt.Sprintf("%dx%d", part.Whole.Width, part.Whole.Height))
 	h.Set("Halorun-Area", formatRect(part.Area))
 	h.Set("Halorun-Source", formatRect(part.Source))
+	h.Set("Halorun-Covered", formatRect(part.Covered))
 	h.Set("Content-Type", part.Type)
 	h.Set("Content-Length", strconv.Itoa(len(part.File)))
 	h.Set("Cache-Control", "private, max-age=3600") // an upload never changes

@@ -185,6 +185,9 @@ func TestPageCrops(t *testing.T) {
 	b.await(`document.querySelector("#expected").textContent.startsWith("1000 × 1000")`)
 	b.await(`document.activeElement.matches("h3") && document.activeElement.textContent === "Put on a canvas"`)
 	b.await(`document.querySelector("#steps > li:last-child input").value === "1000x1000"`)
+	b.await(`!/Fit into|Fill/.test(document.querySelector("#steps > li:last-child").textContent)`) // they would drop the canvas
+	b.await(`(([before, after]) => Math.abs(before.width - after.width) < 1 && Math.abs(before.height / after.height - 0.565) < 0.02)(
+		["Before", "After"].map((alt) => document.querySelector("img[alt=" + alt + "]").getBoundingClientRect()))`)
 	b.do(chromedp.KeyEvent(kb.Enter, chromedp.KeyModifiers(kb.ModifierCtrl)))
 	b.await(finished)
 }

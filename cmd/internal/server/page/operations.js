@@ -37,14 +37,15 @@ export function newStep(name) {
 export const canvas = { label: "Put on a canvas", doc: "fits the image into a box of one colour", args: { canvas: "1000x1000", value: "white" } };
 
 /**
- * definitionOf returns the operation of a step. A thumbnail on a canvas has its own name, and its canvas first.
+ * definitionOf returns the operation of a step. A thumbnail on a canvas has its own name, and its canvas as its only size.
  * @param {Step} step
  */
 export function definitionOf({ name, args }) {
   const d = operation(name);
   if (name !== "thumbnail" || !args.canvas) return d;
   const first = Object.keys(canvas.args).map((key) => parameter(name, key));
-  return { ...d, label: canvas.label, params: [...new Set([...first, ...d.params])] };
+  const others = d.params.filter((p) => p.name !== "fit" && p.name !== "fill"); // these would replace the canvas
+  return { ...d, label: canvas.label, params: [...new Set([...first, ...others])] };
 }
 
 export const parameter = (name, key) => operation(name).params.find((p) => p.name === key);

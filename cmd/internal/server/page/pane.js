@@ -60,7 +60,8 @@ export class Pane {
     this.area = numbers("Halorun-Area");
     this.shown = path;
     this.loaded({
-      width, height, area: this.area, source: numbers("Halorun-Source"), exact: answer.headers.get("Halorun-Preview") === "exact",
+      width, height, area: this.area, source: numbers("Halorun-Source"), covered: numbers("Halorun-Covered"),
+      exact: answer.headers.get("Halorun-Preview") === "exact",
       deep: answer.headers.get("Halorun-Samples") !== "uint8", stretch: answer.headers.get("Halorun-Stretch")?.split(","),
       labels: answer.headers.has("Halorun-Labels"),
       outdated: (this.next ?? path) !== path, bytes: numbers("Halorun-Expected-Bytes")[0],

@@ -158,7 +158,7 @@ function describe({ width, height, bytes, notices, position, georeferenced }) {
 }
 
 // showBefore asks for the part of the input from which the image was made.
-function showBefore({ source, area }) {
+function showBefore({ source, covered: area }) {
   if (view === "after") return;
   const share = area[2] / source[2];
   const query = new URLSearchParams([["area", source.join()], ["zoom", sight.zoom * devicePixelRatio * share],

@@ -42,6 +42,10 @@ const parameter = /(?:\b(?:option|parameter) |(?<!\S)--)([a-z][a-z-]*)(?:=(\w*(?
 const elsewhere = /\b(?:halorun|vips|gdal\w+|pnmtopnm|ffmpeg)\b|(?<!\S)'[a-z]|\/v1\/|@FILE|page=all/;
 export const chooseTIFF = `choose TIFF as “${labels.format}”`;
 const holders = /write (?:a lossless )?TIFF(?: \([^)]*\))?(?:, [A-Z.][^,;]*)+/; // of which the page offers only TIFF
+const tooDeep = /^(?:parameter compression jpeg|(\S+)) cannot hold uint16 samples.*/;
+
+/** @type {(text: string, format?: string) => string} */
+const tooDeepText = (_, format) => `${format ?? "JPEG"} cannot hold uint16 samples; choose PNG or TIFF as “${labels.format}”, or 8 bits as “${labels.depth}”`;
 
 const manyPages = /parameter page=(\d+)-(\d+) needs a result that holds many pages.*/;
 
@@ -61,7 +65,8 @@ function control(text, name, value) {
 // operation, which the user sees, and advice for other clients.
 export function reason(message, ...names) {
   const name = names.find((n) => message.startsWith(`${n}: `));
-  const [fact, ...advice] = (name ? message.slice(name.length + 2) : message).replace(holders, chooseTIFF).replace(manyPages, planesText)
+  const [fact, ...advice] = (name ? message.slice(name.length + 2) : message)
+    .replace(tooDeep, tooDeepText).replace(holders, chooseTIFF).replace(manyPages, planesText)
     .replaceAll(/; [^;()]*(?=\))/g, (inBrackets) => (possible(inBrackets) ? inBrackets : "")).split("; ");
   const useful = advice.map((text) => text.split(/(?=, (?:or|and) )/).filter(possible).join("").replace(/^, \w+ /, ""));
   return [fact, ...useful].filter(Boolean).join("; ").replaceAll(parameter, control);

@@ -36,6 +36,7 @@ type Part struct {
 	Exact          bool   // Rows are the same in the whole result
 	Whole          kernels.Shape
 	Area, Source   Rect           // that Rows show, in pixels of the whole result and of the input
+	Covered        Rect           // Source on the result; it is smaller than Area on a canvas
 	Expected       int64          // bytes of the whole result
 	Stretch        *display.Range // of the first channel; nil unless the result's samples were converted for the screen
 
@@ -106,7 +107,11 @@ func (p *Image) Part(ctx context.Context, v View) (*Part, error) {
 		Screen: display.Screen{Rows: rows, Shape: kernels.Shape{Width: shown.Columns.Len(), Height: shown.Rows.Len(), Channels: c.out.Channels}, Alpha: o.Alpha},
 		Exact:  c.layer == 0 && !c.guess && !plan.guess, Whole: out, Area: rectOf(shown).scaled(c.out, out), meta: o.Meta,
 	}
-	part.Source = placed(part.Area, kernels.PlacementOf(plan.stages)).within(p.Shape())
+	place := kernels.PlacementOf(plan.stages)
+	part.Source, part.Covered = placed(part.Area, place).within(p.Shape()), part.Area
+	if back, ok := metadata.Placement(place).Inverse(); ok && (place[1] == 0 || place[0] == 0) { // a slanted box would grow
+		part.Covered = placed(part.Source, kernels.Placement(back))
+	}
 	var g errgroup.Group
 	g.Go(func() (err error) {
 		part.Expected, err = p.expect(ctx, plan, o, rows)

@@ -2,6 +2,8 @@ module halorun
 
 go 1.26.4
 
+toolchain go1.26.8
+
 require (
 	codeberg.org/go-fonts/liberation v0.5.0
 	github.com/Azure/azure-sdk-for-go/sdk/azcore v1.23.3

@@ -14,6 +14,9 @@ AREAS = [("Beside dask.distributed", "dask", ["dask"]),
          ("Pyramids", "GDAL", ["pyramids"]),
          ("Patches", "OpenSlide", ["patches"]),
          ("Maps", "GDAL", ["inputs", "grids"]),
+         ("Distances and polygons", "SciPy", ["objects"]),
+         ("Distances and polygons", "OpenCV", ["objects"]),
+         ("Distances and polygons", "GDAL", ["objects"]),
          ("Volumes", "dask", ["stacks", "volumes"]),
          ("Functions and models", "dask", ["functions"]),
          ("Inference", "DataLoader", ["inference"]),
@@ -71,17 +74,31 @@ def results(pages: dict[str, str]) -> str:
     return "\n".join([*lines, "", "These sections have rows in which Halorun needs over a tenth more time, memory or disk:", "", *losses(pages)])
 
 
+def measured(heading: str, row: str) -> str:
+    """Returns what a ratio compares, from the heading of its column, or else from its row."""
+    for words, what in ("CPU", "CPU time"), ("size|disk", "bytes on disk"), ("memory|MiB", "memory"):
+        if re.search(words, row if heading == "ratio" else heading):
+            return what
+    return "time"
+
+
 def losses(pages: dict[str, str]) -> list[str]:
     """Returns a table of all sections with bold figures that are not ties."""
-    lines = ["| section | rows lost | the worst row | lost by a factor of |", "| --- " * 4 + "|"]
+    lines = ["| section | rows lost | the worst row | lost by a factor of | in |", "| --- " * 5 + "|"]
     for heading, text in re.findall(r"^##+ (.*)\n((?:(?!##).*\n)*)", "".join(pages.values()), re.MULTILINE):
         lost, job = [], ""
-        for label, row in re.findall(r"^\| (.*?) \|(.*)", text, re.MULTILINE):
-            job = job.removesuffix(", CPU time") if label[:1] in "…" else label
-            if bold := [max(float(v), 0.01) for v in re.findall(r"\*\*(\d+\.\d+)\*\*", row) if not is_tie(float(v))]:
-                lost.append((max(*bold, 1 / min(bold)), job if job == label else f"{job} {label}".strip()))
+        for head, rows in re.findall(r"^(\|.*)\n\| ---.*\n((?:\|.*\n)*)", text, re.MULTILINE):
+            for row in rows.splitlines():
+                label, *cells = (cell.strip() for cell in row.split("|")[1:])
+                job = job.removesuffix(", CPU time") if label[:1] in "…" else label
+                bold = [(max(float(v), 0.01), column.strip()) for column, cell in zip(head.split("|")[2:], cells)
+                        for v in re.findall(r"\*\*(\d+\.\d+)\*\*", cell) if not is_tie(float(v))]
+                if bold:
+                    factor, column = max((max(value, 1 / value), column) for value, column in bold)
+                    lost.append((factor, job if job == label else f"{job} {label}".strip(), measured(column, row)))
         if lost:
-            lines.append(f"| {link(heading, pages)} | {len(lost)} | {max(lost)[1]} | {max(lost)[0]:.1f} |")
+            factor, job, what = max(lost)
+            lines.append(f"| {link(heading, pages)} | {len(lost)} | {job} | {factor:.1f} | {what} |")
     return lines
 
 

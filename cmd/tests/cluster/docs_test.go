@@ -127,6 +127,7 @@ func TestPages(t *testing.T) {
 		"python:nibabel", "python:pydicom", "python:matplotlib", "python:av")
 	t.Parallel()
 	l := harness.NewInstalledLab(t, 3)
+	harness.ShareProgram(t, harness.Built(t)+"-codec", l.Exe+"-codec")
 	files := fixtures(t)
 	upper, _ := filepath.Glob("../../../docs/*.md")
 	lower, _ := filepath.Glob("../../../docs/*/*.md")

@@ -96,7 +96,7 @@ func filter(ctx context.Context, world *comm.World, kernel mat.Matrix, shift uin
 			return err
 		}
 		if rank == 0 && pass == first {
-			fmt.Printf("%d ranks have begun at pass %d\n", ranks, first)
+			fmt.Fprintf(os.Stderr, "%d ranks have begun at pass %d\n", ranks, first)
 		}
 	}
 

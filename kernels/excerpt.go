@@ -40,7 +40,7 @@ func newExcerpt(stages []Stage, area Area, decides func(s Stage, out Area) Area)
 	e := &Excerpt{area: area}
 	for i := len(stages) - 1; i >= 0; i-- {
 		s, rows := stages[i], area.Rows
-		if s.Global() != nil && s.last() != Op(keep{}) {
+		if g, ok := s.last().(Global); ok && g != Global(keep{}) {
 			area = decides(s, area)
 		}
 		p := newPiece(s, area)

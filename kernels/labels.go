@@ -32,7 +32,7 @@ type Team interface {
 
 // Labels reports whether the stage's decision is Labelled.
 func (s Stage) Labels() bool {
-	switch g := s.Global().(type) {
+	switch g := s.last().(type) {
 	case sideBySideGlobal:
 		return g.sideBySide.parts[0].Labels()
 	case components, stitching:
@@ -57,10 +57,10 @@ func (r Room) labelScratch() func() (label.File, error) {
 
 // Connects reports whether the stage's decision is Labelled, and each of its objects is connected.
 func (s Stage) Connects() bool {
-	if g, ok := s.Global().(sideBySideGlobal); ok {
+	if g, ok := s.last().(sideBySideGlobal); ok {
 		return g.sideBySide.parts[0].Connects()
 	}
-	_, ok := s.Global().(components)
+	_, ok := s.last().(components)
 	return ok
 }
 
@@ -70,7 +70,7 @@ func (s Stage) LocalBytes() int {
 	if s.Measures() {
 		return 0
 	}
-	switch g := s.Global().(type) {
+	switch g := s.last().(type) {
 	case components:
 		return g.rule.MarkBytes(s.Out.Width)
 	case planeDistance:
@@ -119,7 +119,7 @@ func MeasuringStage(in Shape, p Pixel) Stage {
 // Measures reports whether the stage is a MeasuringStage. Its results are subtotals: the sums of some rows, which have
 // any number of bytes, and cannot be divided.
 func (s Stage) Measures() bool {
-	_, ok := s.Global().(measure)
+	_, ok := s.last().(measure)
 	return ok
 }
 

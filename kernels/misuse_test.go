@@ -66,3 +66,26 @@ func TestCallerMayDecide(t *testing.T) {
 		t.Errorf("got %v, want %v", row, want)
 	}
 }
+
+// Each duty of the caller counts by itself, and a question about the stage fulfils none.
+func TestPipelineNeedsAllDuties(t *testing.T) {
+	src, dst := [][]byte{{10, 20}, {200, 30}}, [][]byte{{0, 0}, {0, 0}}
+	run := func(s kernels.Stage) error {
+		return kernels.NewPipelineOver(s, func(y int) []byte { return src[y] }).Run(kernels.Rows{Hi: 2}, dst)
+	}
+	decide := func(s kernels.Stage) { s.Global() }
+	rearrange := func(s kernels.Stage) { s.Rearranged(nil) }
+	for _, duties := range [][]func(kernels.Stage){{decide, rearrange}, {rearrange, decide}} {
+		stages, _ := kernels.MustParse("invert", "rotate:90", "otsu").Stages(kernels.Shape{Width: 2, Height: 2, Channels: 1})
+		if err := run(stages[0]); err != nil || dst[0][0] != 245 {
+			t.Errorf("the stage before the turn gives %v: %v", dst, err)
+		}
+		for i, fulfil := range duties {
+			stages[1].Labels()
+			fulfil(stages[1])
+			if err := run(stages[1]); (err == nil) != (i == 1) {
+				t.Errorf("after %d of two duties: %v", i+1, err)
+			}
+		}
+	}
+}

@@ -1,9 +1,7 @@
 package kernels
 
 import (
-	"errors"
 	"slices"
-	"sync/atomic"
 
 	"halorun/internal/rowbuf"
 	"halorun/kernels/internal/vec"
@@ -17,7 +15,7 @@ import (
 //	read ─► window ─► op ─► window ─► op ─► dst
 //
 // It computes only the Steps of a stage. The caller completes a Global with a Decision, and reads
-// through Stage.Rearranged if the stage has a Rearrange. If the caller has asked for neither, Run fails.
+// through Stage.Rearranged if the stage has a Rearrange. Run fails until the caller has asked for these.
 //
 // Only one goroutine may use a Pipeline at a time.
 type Pipeline struct {
@@ -27,11 +25,8 @@ type Pipeline struct {
 
 	paint func(y int, rows [][]byte) // fills empty space; may be nil
 
-	unheeded *atomic.Bool // that of the stage
+	duties *duties // those of the stage
 }
-
-var errUnheeded = errors.New("the operation needs the whole image, so a Pipeline alone cannot compute it; " +
-	"use Chain.NewRunner, or Stage.Decide and Stage.Rearranged")
 
 // Reader fills dst, one slice for each row, with the rows of the stage's input that start at y.
 // They lie within the image.
@@ -77,7 +72,7 @@ func newPipeline(s Stage, last puller) *Pipeline {
 		}
 		last = puller{height: step.Out.Height, fill: final.fill}
 	}
-	return &Pipeline{last: last, final: final, block: blockOf(s), paint: s.painter(), unheeded: s.unheeded}
+	return &Pipeline{last: last, final: final, block: blockOf(s), paint: s.painter(), duties: s.duties}
 }
 
 // stepBytes is an upper limit for the scratch memory of most ops, which work on strips of columns.
@@ -207,8 +202,8 @@ func (p *Pipeline) bypassCache(s Stage) {
 
 // Run computes the rows out of the result into dst, which has one slice for each row.
 func (p *Pipeline) Run(out Rows, dst [][]byte) error {
-	if p.unheeded != nil && p.unheeded.Load() {
-		return errUnheeded
+	if err := p.duties.check(); err != nil {
+		return err
 	}
 	for y := out.Lo; y < out.Hi; y += p.block {
 		rows := Rows{y, min(y+p.block, out.Hi)}

@@ -34,7 +34,9 @@ type AreaReader func(a Area, dst [][]byte) error
 // Rearranged returns a Reader for the stage's input after its Rearrange op, for which read supplies
 // the image before it. Instead of filling dst, read may replace its slices, as Kept.Lend does.
 func (s Stage) Rearranged(read AreaReader) Reader {
-	s.heed()
+	if s.duties != nil {
+		s.duties.rearrange.Store(false)
+	}
 	op, in, out := s.Rearrange.Op.(Rearranged), s.Rearrange.In.Channels, s.In.Channels
 	var all []byte
 	var src, part [][]byte

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
@@ -32,10 +31,8 @@ type Stage struct {
 	notices []surprise // those that do not depend on samples
 	// sparse, unless nil, returns what is needed of the input of each step up to a Grid, and of their result.
 	sparse func() []Sparse
-	// unheeded is true until a caller of StagesOf asks for the Global or for Rearranged. A Pipeline
-	// computes neither, so its rows would pass for the result.
-	unheeded *atomic.Bool
-	empty    *emptiness // where the result is constant; nil unless Within has found that
+	duties *duties    // nil unless the stage is from StagesOf
+	empty  *emptiness // where the result is constant; nil unless Within has found that
 }
 
 // Floated returns the first type of samples that the stages make float32, because operations do not compute with it.
@@ -58,18 +55,11 @@ func (s Stage) OnlyKeeps() bool { return len(s.Steps) == 1 && s.Steps[0].Op == O
 
 // Global returns the last op of the stage if it is a Global, or nil.
 func (s Stage) Global() Global {
-	s.heed()
-	if len(s.Steps) == 0 {
-		return nil
+	if s.duties != nil {
+		s.duties.decide.Store(false)
 	}
-	g, _ := s.Steps[len(s.Steps)-1].Op.(Global)
+	g, _ := s.last().(Global)
 	return g
-}
-
-func (s Stage) heed() {
-	if s.unheeded != nil && s.unheeded.Load() {
-		s.unheeded.Store(false)
-	}
 }
 
 // Step is an op with the shapes of its input and its result.
@@ -88,10 +78,7 @@ func (c Chain) Stages(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{}
 func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) {
 	stages, err := c.StagesWith(in, p, nil, false)
 	for i, s := range stages {
-		if s.Global() != nil || s.Rearrange != nil {
-			stages[i].unheeded = new(atomic.Bool)
-			stages[i].unheeded.Store(true)
-		}
+		stages[i].duties = dutiesOf(s)
 	}
 	return stages, err
 }

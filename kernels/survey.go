@@ -34,7 +34,7 @@ func SurveyGroups(in Shape, p Pixel, groups int, of func(y int) (group, width in
 // Forgets reports whether the stage's decision only counts rows. Its Local does not work, so a new plan must
 // compute all rows again.
 func (s Stage) Forgets() bool {
-	g, ok := s.Global().(survey)
+	g, ok := s.last().(survey)
 	return ok && g.forgets
 }
 

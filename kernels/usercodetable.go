@@ -25,7 +25,7 @@ func checkRows(a Args) error {
 
 // ReturnsRows reports whether the stage's decision is a *BlockRows.
 func (s Stage) ReturnsRows() bool {
-	_, ok := s.Global().(blockRows)
+	_, ok := s.last().(blockRows)
 	return ok
 }
 

@@ -63,7 +63,7 @@ var ErrUnlikeCalls = errors.New("the ranks have made this call with unlike roots
 // checkLeftovers returns an error if a link has a message for a collective call that is over.
 func (l *link) checkLeftovers() error {
 	w := l.world
-	if w.collectiveFailed.Load() { // such a call leaves messages
+	if w.collecting.Load() || w.collectiveFailed.Load() { // such a call leaves messages
 		return nil
 	}
 	l.mu.Lock()

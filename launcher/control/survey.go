@@ -52,4 +52,6 @@ type Loading struct {
 type Rest struct {
 	State string `json:"state"`           // such as "waiting in Recv at main.go:12"
 	Doubt string `json:"doubt,omitempty"` // what may wake the rank, besides a message; "" if nothing can
+	// Patience is how long a right program may well rest in this way.
+	Patience time.Duration `json:"patience,omitempty"`
 }

@@ -92,7 +92,9 @@ func (r *Roster) answered(m *member, a *control.Activity) {
 func (r *Roster) explainStandstill() {
 	s, end := &r.standstill, r.endOfWaits()
 	if end.member == nil {
-		s.since = s.asked
+		if !r.allRest() {
+			s.since = s.asked
+		}
 		return
 	}
 	lasted := r.now.Sub(s.since)

@@ -168,6 +168,12 @@ func TestOnlyDeadlocksEndAProgram(t *testing.T) {
 		})
 	}
 
+	jobs.Go(func() {
+		if out, err := command("2", "select").CombinedOutput(); err != nil || bytes.Contains(out, []byte("deadlock")) {
+			t.Errorf("a sleep in select: %v\n%s", err, out)
+		}
+	})
+
 	for pattern, says := range map[string]string{
 		"idle goroutine": "rank 0 has a goroutine at patterns.go",
 		"forgotten Done": "ranks 0-1 are waiting in sync.WaitGroup.Wait at patterns.go",

@@ -12,6 +12,7 @@ import (
 	"runtime/metrics"
 	"slices"
 	"strings"
+	"time"
 
 	"halorun/comm"
 	"halorun/launcher/control"
@@ -22,9 +23,10 @@ func Rank(world *comm.World) control.Rest {
 	if world.Broken() != nil {
 		return control.Rest{}
 	}
+	hasCall := slices.ContainsFunc(world.Peers(), func(p comm.Peer) bool { return p.Call != "" })
 	for range 5 {
 		before := goroutinesCreated()
-		rest := judge(goroutines())
+		rest := judge(goroutines(), hasCall)
 		if rest.State == "" || rest.Doubt != "" {
 			return rest
 		}
@@ -42,48 +44,70 @@ func goroutinesCreated() uint64 {
 	return sample[0].Value.Uint64()
 }
 
-func judge(all []goroutine) (rest control.Rest) {
+// judge reads the stacks. hasCall says that a call of the launcher's world is pending; a program may have other worlds.
+func judge(all []goroutine, hasCall bool) (rest control.Rest) {
 	var states []string
-	var elsewhere string // where the function waits outside comm
-	mayWork := false     // some goroutine of the user does not wait for another
 	for _, g := range all {
 		isBusy := !hasPrefix(g.state, "select", "chan ", "IO wait", "sync.WaitGroup", "sync.Cond")
 		waits := g.calls("halorun/comm.(*link).wait", "halorun/comm.(*link).sendAnnounced")
-		if isBlocked := hasPrefix(g.state, "sync.", "chan ", "select", "coroutine"); !isBlocked && !waits {
-			mayWork = mayWork || g.isUsers()
-		} else if g.runsFunction() {
-			reason, _, _ := strings.Cut(g.state, ",")
-			elsewhere = "waiting in " + reason + g.site()
-		}
-
 		switch {
 		case g.calls("halorun/comm.") && (isBusy || g.calls("halorun/comm.(*link).write", "halorun/comm.(*link).connect")):
 			return control.Rest{}
 		case g.calls("halorun/launcher/spmd/program.ask"): // the launcher will answer Save and Restore
 			return control.Rest{}
 		case !g.isUsers():
+		case waits && !hasCall:
+			return control.Rest{}
 		case g.calls("halorun/launcher/spmd/program.afterGoexit"):
 			states = append(states, "gone after runtime.Goexit"+g.site())
 		case g.calls("halorun/launcher/client.(*Membership).Next"):
 			states = append(states, "done, since the function has returned")
 		case waits:
 			states = append(states, "waiting in "+g.commCall()+g.site())
-		case hasPrefix(g.state, "sync.", "chan send", "select (no cases)", "coroutine"):
-		case g.runsFunction() && !hasPrefix(g.state, "chan receive", "select"):
+		case g.needsAnother():
+		case g.runsFunction() && !g.receives():
 			return control.Rest{} // it computes or sleeps while its messages wait
 		default:
 			rest.Doubt = cmp.Or(rest.Doubt, "a goroutine"+g.site()+" that may still send")
 		}
 	}
-
-	// What a lock or a channel waits for is unknown, so that is never a certain deadlock.
-	if states == nil && !mayWork {
-		return control.Rest{State: elsewhere, Doubt: "no call of comm, and something else may end its wait"}
+	if states == nil {
+		return outsideComm(all)
 	}
 	slices.Sort(states)
 	rest.State = strings.Join(slices.Compact(states), " and ")
 	return rest
 }
+
+// longestSleep is how long a receive from a channel is taken for a sleep, as with time.After.
+const longestSleep = time.Minute
+
+// outsideComm says where the function waits, if no goroutine of the user computes or sleeps. What a lock
+// or a channel waits for is unknown, so that is never a certain deadlock.
+func outsideComm(all []goroutine) control.Rest {
+	rest := control.Rest{Doubt: "no call of comm, and something else may end its wait"}
+	for _, g := range all {
+		switch {
+		case !g.isUsers() || g.needsAnother():
+		case g.receives():
+			rest.Patience = longestSleep
+		default:
+			return control.Rest{}
+		}
+		if g.runsFunction() {
+			reason, _, _ := strings.Cut(g.state, ",")
+			rest.State = "waiting in " + reason + g.site()
+		}
+	}
+	return rest
+}
+
+// needsAnother reports whether only another goroutine can wake g.
+func (g goroutine) needsAnother() bool {
+	return hasPrefix(g.state, "sync.", "chan send", "select (no cases)", "coroutine")
+}
+
+func (g goroutine) receives() bool { return hasPrefix(g.state, "chan receive", "select") }
 
 func hasPrefix(s string, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(s, prefix) })

@@ -70,6 +70,12 @@ func runPattern(ctx context.Context, w *comm.World, name string) error {
 
 	case "slow":
 		late()
+	case "select":
+		select {
+		case <-time.After(3 * pause):
+		case <-ctx.Done():
+		}
+		release()
 	case "goroutine":
 		go late()
 	case "group":

@@ -186,7 +186,8 @@ func TestPageCrops(t *testing.T) {
 	b.await(`document.activeElement.matches("h3") && document.activeElement.textContent === "Put on a canvas"`)
 	b.await(`document.querySelector("#steps > li:last-child input").value === "1000x1000"`)
 	b.await(`!/Fit into|Fill/.test(document.querySelector("#steps > li:last-child").textContent)`) // they would drop the canvas
-	b.await(`(([before, after]) => Math.abs(before.width - after.width) < 1 && Math.abs(before.height / after.height - 0.565) < 0.02)(
+	// The crop begins at 0, 200 of the input, and at 400, 443 of the canvas.
+	b.await(`(([before, after]) => Math.hypot(before.x - after.x - 0.4 * after.width, before.y - after.y - 0.243 * after.height) < 2)(
 		["Before", "After"].map((alt) => document.querySelector("img[alt=" + alt + "]").getBoundingClientRect()))`)
 	b.do(chromedp.KeyEvent(kb.Enter, chromedp.KeyModifiers(kb.ModifierCtrl)))
 	b.await(finished)

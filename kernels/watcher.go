@@ -87,7 +87,8 @@ func (f Findings) With(other Findings) Findings {
 }
 
 // Notices returns the notices that hold if these are the findings for the whole image.
-func (f Findings) Notices() (all []string) {
+func (f Findings) Notices() []string {
+	var all []string
 	before := ""
 	for _, text := range slices.Sorted(maps.Keys(f)) {
 		switch fact, ranked, needsRemedy := strings.Cut(text, remedyMark); {

@@ -40,7 +40,7 @@ type Lister struct {
 	Describe func(path string) (folder.Entry, error)
 	// SeriesNames returns the name of the series of each page, for {description}.
 	SeriesNames func(*folder.Entry) ([]string, error)
-	// Warn gets a line about an output that is no longer renewed. It may be nil.
+	// Warn reports an earlier output that the job leaves stale. It may be nil.
 	Warn func(string)
 	// Partners finds and describes the partners of an image. It may be nil.
 	Partners func(name string, n, page int) (links.Partners, error)

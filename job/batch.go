@@ -202,7 +202,14 @@ func (b *batch) runRanks(ctx context.Context) error {
 	}
 	// Each collection scans the goroutines of all ranks.
 	defer machine.CollectSeldom(min(len(c.Placement), 64) << 19)()
-	return b.launch(ctx, member.Spec{Folder: new(b.ranksJob()), Orphans: b.record.wantedOrphans()}, c)
+	if err := b.launch(ctx, member.Spec{Folder: new(b.ranksJob()), Orphans: b.record.wantedOrphans()}, c); err != nil {
+		return err
+	}
+	select {
+	case <-b.dispatcher.Settled():
+	case <-ctx.Done(): // the commit reports it
+	}
+	return nil
 }
 
 // launchConfig makes the launcher serve its ranks from the dispatcher.

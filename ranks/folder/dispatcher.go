@@ -381,6 +381,19 @@ func (d *Dispatcher) Save() {
 	}
 }
 
+// Settled returns a channel that is closed when the records that checkpoint.All commits at once are durable.
+// No image may end after the call.
+func (d *Dispatcher) Settled() <-chan struct{} {
+	d.mu.Lock() // the last record may not be flushed yet
+	defer d.mu.Unlock()
+	settled := make(chan struct{})
+	go func() {
+		d.record.syncs.Wait()
+		close(settled)
+	}()
+	return settled
+}
+
 // Close waits for running commits and removes incomplete outputs.
 func (d *Dispatcher) Close() {
 	d.outputs.Wait()

@@ -213,7 +213,7 @@ func TestServiceJournalSurvives(t *testing.T) {
 				if flag == "--update" {
 					args = slices.Insert(args, 1, flag)
 				}
-				if p := startHead(t, s, args...).ends(0).Images; p.Resumed == 0 || p.Resumed+p.Done != images {
+				if p := startHead(t, s, args...).ends(0).Images; p.Resumed != images || p.Done != 0 {
 					t.Errorf("the second job reports %+v", p)
 				}
 				mustBeClean(t, s)

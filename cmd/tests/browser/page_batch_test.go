@@ -192,3 +192,22 @@ func TestPageCrops(t *testing.T) {
 	b.do(chromedp.KeyEvent(kb.Enter, chromedp.KeyModifiers(kb.ModifierCtrl)))
 	b.await(finished)
 }
+
+// A canvas that is typed into a thumbnail is its only size. Its margin shows no part of the input.
+func TestPageCanvas(t *testing.T) {
+	t.Parallel()
+	b := browse(t, harness.Serve(t, t.TempDir(), "-n", "1").URL, 1300, 850)
+	b.await(`document.querySelector("#welcome")?.offsetParent`)
+	b.do(chromedp.SetUploadFiles(imageInput, testImages(t, "camera.png"), chromedp.NodeReady))
+	b.await(previewed)
+	b.press("Thumbnail")
+	b.await(`/Fit into/.test(document.querySelector("#steps").innerText)`)
+	evaluate[any](b, `[...document.querySelectorAll("#steps label")].find(e => e.textContent === "Canvas").control.focus()`)
+	b.do(chromedp.KeyEvent("500x4000"))
+	b.await(`document.querySelector("#expected").textContent.startsWith("500 × 4000")`)
+	b.await(`!/Fit into|Fill/.test(document.querySelector("#steps").innerText)`)
+
+	b.press("1:1")
+	b.enter(evaluate[string](b, `document.querySelector("[aria-label^='Image; arrow']").ariaLabel`), strings.Repeat(kb.ArrowUp, 60))
+	b.await(`!document.querySelector("img[alt=Before]").src && !document.querySelector("[aria-busy=true], .error:not(:empty)")`)
+}

@@ -160,6 +160,11 @@ function describe({ width, height, bytes, notices, position, georeferenced }) {
 // showBefore asks for the part of the input from which the image was made.
 function showBefore({ source, covered: area }) {
   if (view === "after") return;
+  if (source[2] <= 0 || source[3] <= 0) { // only the margin of a canvas is in view
+    sourceShown = undefined;
+    before.clear();
+    return;
+  }
   const share = area[2] / source[2];
   const query = new URLSearchParams([["area", source.join()], ["zoom", sight.zoom * devicePixelRatio * share],
     ["show", likeInput ? shown() : "usual"], ...inputOrder()]);

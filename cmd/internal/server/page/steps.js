@@ -64,6 +64,8 @@ function controlsOf(step, params) {
       controls[i] = make(other);
       old.replaceWith(controls[i]);
     });
+    const offered = definitionOf(step).params.map((other) => other.name); // a canvas has no other size
+    params.forEach((other, i) => { controls[i].hidden = !offered.includes(other.name); });
     changed();
   });
   const controls = params.map(make);

@@ -143,7 +143,7 @@ func TestOnlyDeadlocksEndAProgram(t *testing.T) {
 		{"19", "all receive", `ranks 0-18 are waiting in Recv at patterns.go`},
 		{"3", "all send", `in Send at patterns.go.*rank 2 .* for rank 0 in send \(tag 1\)`},
 		{"2", "roots", `ranks 0-1 are waiting in Bcast at patterns.go`},
-		{"2", "own roots", `bcast number 1.*(unlike roots|said goodbye)`},
+		{"2", "own roots", `bcast number 1.*(unlike|same) roots`},
 		{"2", "tag", `recv \(tag 8\); no call receives the message from rank 0 \(tag 7\)`},
 		{"2", "collectives", `rank 0 is waiting in Allreduce at patterns.go.*rank 1 is waiting in Barrier at`},
 		{"2", "return", `returned too early: recv from rank 0 .*\(tag 8\) at patterns.go:\d+`},
@@ -168,11 +168,13 @@ func TestOnlyDeadlocksEndAProgram(t *testing.T) {
 		})
 	}
 
-	jobs.Go(func() {
-		if out, err := command("2", "select").CombinedOutput(); err != nil || bytes.Contains(out, []byte("deadlock")) {
-			t.Errorf("a sleep in select: %v\n%s", err, out)
-		}
-	})
+	for _, sleep := range []string{"select", "Done by a timer"} {
+		jobs.Go(func() {
+			if out, err := command("2", sleep).CombinedOutput(); err != nil || bytes.Contains(out, []byte("deadlock")) {
+				t.Errorf("%s: %v\n%s", sleep, err, out)
+			}
+		})
+	}
 
 	for pattern, says := range map[string]string{
 		"idle goroutine": "rank 0 has a goroutine at patterns.go",

@@ -79,7 +79,7 @@ func judge(all []goroutine, hasCall bool) (rest control.Rest) {
 	return rest
 }
 
-// longestSleep is how long a receive from a channel is taken for a sleep, as with time.After.
+// longestSleep is how long a wait is taken for a sleep, if a timer may end it.
 const longestSleep = time.Minute
 
 // outsideComm says where the function waits, if no goroutine of the user computes or sleeps. What a lock
@@ -98,6 +98,9 @@ func outsideComm(all []goroutine) control.Rest {
 			reason, _, _ := strings.Cut(g.state, ",")
 			rest.State = "waiting in " + reason + g.site()
 		}
+	}
+	if rest.State != "" && pendingTimer(runtime.Version()) != "" {
+		rest.Patience = longestSleep
 	}
 	return rest
 }

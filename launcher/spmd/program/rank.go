@@ -113,7 +113,7 @@ func report(epoch *client.Membership, err, broken error, status int) {
 	case status == control.StatusStart: // its remedy names options
 		_ = epoch.Fail(status, notice.TextOf(err), nil, false)
 	case errors.Is(err, comm.ErrGoodbye):
-		fail(epoch, status, "another rank's function has returned too early: "+err.Error())
+		fail(epoch, status, "another rank's function has returned too early: "+err.Error()+"; check that all ranks make the same calls, with the same roots")
 	default:
 		fail(epoch, status, err.Error())
 	}

@@ -35,6 +35,12 @@ func runPattern(ctx context.Context, w *comm.World, name string) error {
 		return w.Bcast(ctx, next, nil)
 	case "own roots":
 		return w.Bcast(ctx, rank, nil)
+	case "Done by a timer":
+		var late sync.WaitGroup
+		late.Add(1)
+		time.AfterFunc(3*pause, late.Done)
+		late.Wait()
+		return nil
 	case "forgotten Done":
 		var never sync.WaitGroup
 		never.Add(1)

@@ -2,6 +2,10 @@ package raster
 
 import (
 	"bytes"
+	"image"
+	"image/jpeg"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"halorun/internal/raster/source"
@@ -44,5 +48,24 @@ func TestShrinkRefuses(t *testing.T) {
 	// The limit applies to the full size.
 	if _, err := readBytes(t, b, Options{Request: Request{MaxPixels: 47*35 - 1, Copy: source.Copy{Shrink: 8}}}); !testfacts.States(err, "47×35") {
 		t.Error(err)
+	}
+}
+
+// The search for entry points would take longer than a turned thumbnail saves.
+func TestTurnedThumbnailNeedsNoEntryPoints(t *testing.T) {
+	var plain bytes.Buffer
+	if err := jpeg.Encode(&plain, image.NewGray(image.Rect(0, 0, 1200, 64)), nil); err != nil {
+		t.Fatal(err)
+	}
+	const turned = "\xff\xd8\xff\xe1\x00\x22Exif\x00\x00II*\x00\x08\x00\x00\x00\x01\x00\x12\x01\x03\x00\x01\x00\x00\x00\x06\x00\x00\x00\x00\x00\x00\x00"
+	path := filepath.Join(t.TempDir(), "turned.jpg")
+	if err := os.WriteFile(path, append([]byte(turned), plain.Bytes()[2:]...), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	for _, by := range []int{1, 2, 8} {
+		r := openFileWith(t, path, Options{Request: Request{MaxPixels: 1 << 20, Parallel: true, Copy: source.Copy{Shrink: by}}})
+		if has := r.Entries() != nil; has != (by == 1) {
+			t.Errorf("entry points at 1/%d: %v", by, has)
+		}
 	}
 }

@@ -57,7 +57,8 @@ func (e *Entries) Rows(h *Header) *Decoder {
 
 // Decoder returns the decoder for Request.Parallel, or nil if the file can only be read from the top.
 func (e *Entries) Decoder(h *Header) *Decoder {
-	const leastInStore = 4 << 20 // a smaller file takes less time than the further requests
+	const leastInStore = 4 << 20  // a smaller file takes less time than the further requests
+	const leastReduced = 16 << 20 // pixels
 	e.file, e.turned = h.File.Object, Transposes(h.Orientation)
 	cell := e.AreaSize()
 	if !e.HasEntries() || (storage.IsRemote(e.file) && h.File.Size < leastInStore) || (e.turned && h.Width <= cell.X) {
@@ -66,7 +67,10 @@ func (e *Entries) Decoder(h *Header) *Decoder {
 
 	d := e.Rows(h)
 	if h.Orientation > 2 { // its rows are needed in another order
-		if storage.IsRemote(e.file) || !e.InAreas() { // for its columns, each rank would download all of the file
+		// The search takes as long as decoding at a reduced size, and a small result is cheap to turn.
+		pixels := h.Width * h.Height
+		isPreview := pixels < h.Full[0]*h.Full[1] && pixels < leastReduced
+		if isPreview || storage.IsRemote(e.file) || !e.InAreas() { // for its columns, each rank would download all of the file
 			return nil
 		}
 		grid := chunkrows.Grid{Width: cell.X, Height: cell.Y}

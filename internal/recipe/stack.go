@@ -279,7 +279,7 @@ func volumeNotices(chain kernels.Chain, series []metadata.Series, projected stri
 		return nil
 	}
 	return notice.List{notice.Of("%s: each plane along z is computed by itself, with its own levels and objects, not the volume as a whole",
-		strings.Join(names, ", ")).Advise("for that, add over=volume, or connectivity=26 to components")}
+		strings.Join(names, ", ")).Advise("for that, give components connectivity=26, and other operations over=volume")}
 }
 
 // order sets Order, which numbers the rows of all planes in the order of work.

@@ -154,11 +154,10 @@ func (b *binaries) forMachine(machine string) (*binary, error) {
 const loginMark = `printf "\nhalorun login\n"; `
 
 // receiveScript unpacks $n bytes of stdin into the file $new, which it removes after an error. If the host
-// has tee, it reports about every MiB, since ssh takes megabytes from the launcher long before they
-// arrive. The shell's read fails at the end of the data, which ends the loop.
-const receiveScript = `keep() { if command -v tee >/dev/null 2>&1; then tee "$new"; else cat >"$new"; fi; }; ` +
-	`{ head -c $n | unpack || rm -f "$new"; } | { keep || rm -f "$new"; } | ` +
-	`while head -c 1048576 >/dev/null; read -r rest; do printf "\nhalorun receiving\n"; done`
+// has tee and wc, it reports about every MiB, since ssh takes megabytes from the launcher long before they arrive.
+const receiveScript = `report() { while [ $(head -c 1048576 | wc -c) -gt 0 ]; do printf "\nhalorun receiving\n"; done; }; ` +
+	`{ head -c $n | unpack || rm -f "$new"; } | if { command -v tee && command -v wc; } >/dev/null 2>&1; ` +
+	`then { tee "$new" || rm -f "$new"; } | report; else cat >"$new" || rm -f "$new"; fi`
 
 // agentScript returns the shell script that starts an agent on a host. If the host lacks the
 // program, the script asks for it with a line that begins with "halorun staging". It then reads

@@ -171,9 +171,14 @@ func TestProgramIsSentOnce(t *testing.T) {
 // The launcher sees only what ssh has taken, so the host says what has arrived.
 func TestHostReportsEachPartOfTheProgram(t *testing.T) {
 	h := newScriptHost(t)
-	tee, err := exec.LookPath("tee")
+	for _, tool := range []string{"tee", "wc"} {
+		path, err := exec.LookPath(tool)
+		if err := errors.Join(err, os.Symlink(path, h.home+"/bin/"+tool)); err != nil {
+			t.Fatal(err)
+		}
+	}
 	program := "#!/bin/sh\necho ran\nexit\n" + strings.Repeat("#\n", 5<<19)
-	if err := errors.Join(err, os.Symlink(tee, h.home+"/bin/tee"), os.WriteFile(h.home+"/program", []byte(program), 0o666)); err != nil {
+	if err := os.WriteFile(h.home+"/program", []byte(program), 0o666); err != nil {
 		t.Fatal(err)
 	}
 	if _, last, stderr := h.start(false); last != "ran" || h.reports < 4 {

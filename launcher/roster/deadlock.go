@@ -46,7 +46,7 @@ func (r *Roster) checkDeadlock(m *member) {
 	for _, m := range ranks {
 		patience = max(patience, m.answers.latest.Rest.Patience)
 	}
-	if r.now.Sub(s.since) >= patience && !slices.Contains(s.suspected, summary) {
+	if r.now.Sub(s.worked) >= patience && !slices.Contains(s.suspected, summary) {
 		s.suspected = append(s.suspected, summary)
 		m = ranks[doubter]
 		what := "possible deadlock: " + summary
@@ -59,12 +59,6 @@ func (r *Roster) checkDeadlock(m *member) {
 			Action: fmt.Sprintf("the job goes on, since rank %d has %s", m.Rank, m.answers.latest.Rest.Doubt),
 		})
 	}
-}
-
-// allRest reports whether the job is an SPMD program whose ranks all do nothing.
-func (r *Roster) allRest() bool {
-	works := func(m *member) bool { return m.Rank != HeadRank && m.answers.latest.Rest.State == "" }
-	return len(r.epoch.members) > 0 && !slices.ContainsFunc(r.epoch.members, works)
 }
 
 func hasBytesUnderWay(ranks []*member) bool {

@@ -91,7 +91,7 @@ func (r *Roster) begin() {
 	staying, leaving, head := r.seats.inOrder()
 	*e = epoch{number: before.number + 1, members: slices.Concat(staying, leaving, head), put: make(map[string][]byte), shrink: before.shrink}
 	r.awaitStart()
-	r.standstill.since = r.now
+	r.standstill.begin(r.now)
 	if before.starved {
 		e.shrink++
 	}

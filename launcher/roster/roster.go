@@ -148,7 +148,10 @@ func (Begin) apply(r *Roster) {
 	r.begin()
 }
 
-func (h Hold) apply(r *Roster) { r.held, r.standstill.since = bool(h), r.now }
+func (h Hold) apply(r *Roster) {
+	r.held = bool(h)
+	r.standstill.begin(r.now)
+}
 
 func (Stop) apply(r *Roster) {
 	r.stopping = true

@@ -24,8 +24,12 @@ type standstill struct {
 	toldFor   time.Duration
 	toldEnd   chainEnd
 
-	suspected []string // the possible deadlocks that had an event
+	worked    time.Time // when a rank of an SPMD program last did anything
+	suspected []string  // the possible deadlocks that had an event
 }
+
+// begin forgets how long the job has stood still.
+func (s *standstill) begin(now time.Time) { s.since, s.worked = now, now }
 
 // answers are a member's two latest answers to surveys.
 type answers struct {
@@ -44,7 +48,7 @@ func (Survey) apply(r *Roster) {
 	r.checkRest()
 	s := &r.standstill
 	if s.since.IsZero() || r.epoch.broken || r.isDecided() { // recoveries have their own messages
-		s.since = r.now
+		s.begin(r.now)
 	}
 	s.line = ""
 	if r.epoch.allHave(finished) && r.AwaitsVerdicts() {
@@ -70,11 +74,16 @@ func (r *Roster) Standstill() string {
 }
 
 func (r *Roster) answered(m *member, a *control.Activity) {
+	s := &r.standstill
 	if a.Steps != m.answers.latest.Steps {
-		r.standstill.since, r.standstill.line = r.standstill.asked, ""
+		s.begin(s.asked)
+		s.line = ""
 	}
 	if a.Epoch != r.epoch.number {
 		a.Peers, a.Rest = nil, control.Rest{}
+	}
+	if m.Rank != HeadRank && a.Rest.State == "" {
+		s.worked = r.now
 	}
 	if a.Load != nil {
 		var ours comm.Stats
@@ -92,9 +101,7 @@ func (r *Roster) answered(m *member, a *control.Activity) {
 func (r *Roster) explainStandstill() {
 	s, end := &r.standstill, r.endOfWaits()
 	if end.member == nil {
-		if !r.allRest() {
-			s.since = s.asked
-		}
+		s.since = s.asked
 		return
 	}
 	lasted := r.now.Sub(s.since)

@@ -114,7 +114,8 @@ func (c *Config) setDefaults() error {
 
 // World connects this rank with the other ranks of one epoch. Its methods are safe for concurrent
 // use, except for collective calls: all ranks must make these one at a time and in the same order.
-// Two at once fail, and so do calls whose roots or types of numbers differ between ranks.
+// Two at once fail, and so do calls whose roots or types of numbers differ between ranks. If each of
+// two ranks takes itself for the root, the error may come only from Close.
 //
 // Every blocking call ends with its context, or after Config.CallTimeout. If a call ends while its
 // message is being transferred, the link to that peer is closed too, because the rest of the

@@ -43,7 +43,7 @@ func (c Chain) NewRunnerOf(in Shape, p Pixel, threads int) (*Runner, error) {
 	if c.UserCode() != nil {
 		return nil, errOnlyInJobs
 	}
-	stages, err := c.StagesWith(in, p, nil, false)
+	stages, err := c.UncheckedStages(in, p, nil, false)
 	if err != nil {
 		return nil, err
 	}

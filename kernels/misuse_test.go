@@ -76,7 +76,8 @@ func TestPipelineNeedsAllDuties(t *testing.T) {
 	decide := func(s kernels.Stage) { s.Global() }
 	rearrange := func(s kernels.Stage) { s.Rearranged(nil) }
 	for _, duties := range [][]func(kernels.Stage){{decide, rearrange}, {rearrange, decide}} {
-		stages, _ := kernels.MustParse("invert", "rotate:90", "otsu").Stages(kernels.Shape{Width: 2, Height: 2, Channels: 1})
+		chain := kernels.MustParse("invert", "rotate:90", "otsu")
+		stages, _ := chain.StagesWith(kernels.Shape{Width: 2, Height: 2, Channels: 1}, kernels.Pixel{}, nil, false)
 		if err := run(stages[0]); err != nil || dst[0][0] != 245 {
 			t.Errorf("the stage before the turn gives %v: %v", dst, err)
 		}

@@ -31,7 +31,7 @@ type Stage struct {
 	notices []surprise // those that do not depend on samples
 	// sparse, unless nil, returns what is needed of the input of each step up to a Grid, and of their result.
 	sparse func() []Sparse
-	duties *duties    // nil unless the stage is from StagesOf
+	duties *duties    // nil unless the stage is from StagesWith
 	empty  *emptiness // where the result is constant; nil unless Within has found that
 }
 
@@ -53,7 +53,7 @@ func (s Stage) Computes() bool { return s.Rearrange != nil || len(s.Steps) > 0 }
 // areas of the input can be read where they are.
 func (s Stage) OnlyKeeps() bool { return len(s.Steps) == 1 && s.Steps[0].Op == Op(keep{}) }
 
-// Global returns the last op of the stage if it is a Global, or nil.
+// Global returns the last op of the stage if it is a Global, or nil. Pipelines then leave its decision to the caller.
 func (s Stage) Global() Global {
 	if s.duties != nil {
 		s.duties.decide.Store(false)
@@ -75,17 +75,21 @@ func (c Chain) Stages(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{}
 
 // StagesOf builds the chain for images of shape in. It returns at least one stage. A stage without
 // steps copies its input.
-func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) {
-	stages, err := c.StagesWith(in, p, nil, false)
+func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) { return c.StagesWith(in, p, nil, false) }
+
+// StagesWith builds the chain for rows with partners. The shape in includes their bytes. The result
+// has the partners only if passOn is set.
+func (c Chain) StagesWith(in Shape, p Pixel, with Partners, passOn bool) ([]Stage, error) {
+	stages, err := c.UncheckedStages(in, p, with, passOn)
 	for i, s := range stages {
 		stages[i].duties = dutiesOf(s)
 	}
 	return stages, err
 }
 
-// StagesWith builds the chain for rows with partners. The shape in includes their bytes. The result
-// has the partners only if passOn is set.
-func (c Chain) StagesWith(in Shape, p Pixel, with Partners, passOn bool) ([]Stage, error) {
+// UncheckedStages is StagesWith for a caller that decides and rearranges elsewhere, as on another rank.
+// Their Pipelines compute the Steps without checking for that.
+func (c Chain) UncheckedStages(in Shape, p Pixel, with Partners, passOn bool) ([]Stage, error) {
 	stages, last := newStageList(in, p), c.LastUser(with)
 	if passOn && len(with) > 0 {
 		last = len(c)

@@ -147,7 +147,7 @@ func (d *draft) chooseStages() (err error) {
 	case d.Measures() && !d.Stats:
 		p.Stages, err = measureStages(d.in, p.Canvas.Pixel, p.Input.With, d.Add)
 	case d.chain == nil: // one stage copies the rows
-		p.Stages, err = d.chain.StagesWith(d.in, p.Canvas.Pixel, p.Input.With, d.keepsPartners)
+		p.Stages, err = d.chain.UncheckedStages(d.in, p.Canvas.Pixel, p.Input.With, d.keepsPartners)
 	case !d.stacked && !d.keepsPartners && slices.ContainsFunc(d.chain, kernels.Call.AlongZ) && !d.projectsAlone(d.chain):
 		err = errNoZ(d.chain, "the job reads single planes; it needs all planes of a stack, in one OME-Zarr, TIFF or .npy as OUTPUT, "+
 			"and option axes=zyx for an array")
@@ -185,7 +185,7 @@ func (d *draft) build(more ...kernels.Call) (err error) {
 		chain = chain.OnCopy(d.full, kernels.Placement(p.header.Shrinkage()))
 	}
 
-	stages, err := chain.StagesWith(d.in, p.Canvas.Pixel, p.Input.With, d.keepsPartners)
+	stages, err := chain.UncheckedStages(d.in, p.Canvas.Pixel, p.Input.With, d.keepsPartners)
 	if err != nil {
 		return err
 	}

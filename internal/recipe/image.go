@@ -169,7 +169,7 @@ func (p *Image) StageOps() [][]string {
 			chain = chain.OnNeeded()
 		}
 		open = append(open, chain...)
-		of, err := open.StagesWith(shape, pixel, with, i < lastUser)
+		of, err := open.UncheckedStages(shape, pixel, with, i < lastUser)
 		if err != nil {
 			panic(err) // the whole chain was valid for this image
 		}

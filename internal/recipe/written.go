@@ -18,7 +18,7 @@ func (p *Image) Judge(w *kernels.Watcher) kernels.Reader {
 	out, judge := p.Output, p.findMissing(w)
 	pixel := kernels.Pixel{Type: out.Type, Alpha: out.Alpha, Nodata: out.Nodata}
 
-	isContinuous := (p.Input.Continuous || p.Input.Fineness != nil) && p.effect == metadata.KeepsUnits
+	isContinuous := p.Input.HasNoClasses() && p.effect == metadata.KeepsUnits
 	if out.Colours() == 1 && !isContinuous && out.AveragesByDefault() {
 		judge = w.BeforeLevels(judge, pixel)
 	}

@@ -76,6 +76,9 @@ type Coding struct {
 	Bilevel [2]byte `json:",omitzero"`
 }
 
+// HasNoClasses reports whether the kind of file rules out that samples are classes, as a JPEG does.
+func (in Info) HasNoClasses() bool { return in.Continuous || in.Fineness != nil }
+
 // IsMap reports whether the image is georeferenced, and may say so in its results.
 func (in Info) IsMap() bool { return in.Stated().IsMap() }
 

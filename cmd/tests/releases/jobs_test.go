@@ -95,6 +95,13 @@ var samples = []sample{
 
 	{8, "chosen", "convert --exclude 1.npy --format tif in/dates/*.npy OUT/ pyrdown", ""},
 	{8, "flipped.ppm", "convert --tile-rows 4 in/a.ppm OUT flip:y blur:size=5", midway},
+
+	{9, "distance.tif", "convert --tile-rows 4 in/deep.npy OUT threshold:value=40000 distance", late},
+	{9, "grown.tif", "convert kept/labels.tif OUT distance:max=9,gives=label", ""},
+	{9, "margin.ome.zarr", "convert in/volume.zarr OUT threshold:value=45000 distance:over=volume,unit=um,max=5", ""},
+	{9, "whole.tif", "convert --table OUT.csv in/deep.npy OUT threshold:value=40000 components:edge=drop,largest=5", ""},
+	{9, "parcels", "convert --nodata 0 --format tif --patches in/fields.geojson:parcel in/dates/1.npy OUT/", atTheEnd},
+	{9, "entered.ppm", "convert --tile-rows 4 kept/sketch.jpg OUT blur:size=5", midway},
 }
 
 // revised lists the unfinished jobs that start again, because a revision has changed since their

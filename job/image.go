@@ -174,8 +174,7 @@ func (j *imageJob) compute(ctx context.Context) (err error) {
 // launchConfig returns the options for the launcher that only a job on one image needs.
 func (j *imageJob) launchConfig() launcher.Config {
 	c, img := j.Launch, j.img
-	if img.Work() < smallWork && j.Threads == 1 && j.code == nil {
-		// For little work, more threads would take longer to start than they save.
+	if img.suitsOneThread() && j.Threads == 1 && j.code == nil {
 		c.Env = append([]string{"GOMAXPROCS=1"}, c.Env...)
 	}
 	if compute.HasSmallPlanes(img.Image) && os.Getenv("GOGC") == "" {

@@ -39,6 +39,15 @@ func (img *image) codingWork() (work int64) {
 	return work
 }
 
+// suitsOneThread reports whether more threads would cost a rank more than they save. A head that joins the
+// tiles of other ranks needs a second thread after a few milliseconds, or those ranks wait while it computes.
+func (img *image) suitsOneThread() bool {
+	if img.Output.Encoder() != nil || img.job.Output.FD != 0 {
+		return img.Work()+img.codingWork() < smallWork/32
+	}
+	return img.Work() < smallWork
+}
+
 // cancelTimeout is how long a cancelled job may take to end. Its threads may then still finish
 // their tiles, but nobody uses them.
 const cancelTimeout = 200 * time.Millisecond

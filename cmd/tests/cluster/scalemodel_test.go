@@ -27,7 +27,8 @@ func scaledRows(rows int) int {
 func BenchmarkForecast(b *testing.B) {
 	m := newScaleModel(b, 16, 32768)
 	independent := func(n int) float64 { // the seconds of a share on each of n hosts
-		some := scaleModel{Lab: m.Lab, hosts: m.hosts[:n]}
+		some := *m
+		some.hosts = m.hosts[:n]
 		return some.work("control")
 	}
 	measure := func(n int, flags string) *scaling.Study {

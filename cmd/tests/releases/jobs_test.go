@@ -96,7 +96,7 @@ var samples = []sample{
 	{8, "chosen", "convert --exclude 1.npy --format tif in/dates/*.npy OUT/ pyrdown", ""},
 	{8, "flipped.ppm", "convert --tile-rows 4 in/a.ppm OUT flip:y blur:size=5", midway},
 
-	{9, "distance.tif", "convert --tile-rows 4 in/deep.npy OUT threshold:value=40000 distance", late},
+	{9, "distance.tif", "convert --tile-rows 4 --block 16 in/deep.npy OUT threshold:value=40000 distance", late},
 	{9, "grown.tif", "convert kept/labels.tif OUT distance:max=9,gives=label", ""},
 	{9, "margin.ome.zarr", "convert in/volume.zarr OUT threshold:value=45000 distance:over=volume,unit=um,max=5", ""},
 	{9, "whole.tif", "convert --table OUT.csv in/deep.npy OUT threshold:value=40000 components:edge=drop,largest=5", ""},

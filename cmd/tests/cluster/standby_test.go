@@ -59,7 +59,9 @@ func newGated(t *testing.T, output string) *gated {
 	}
 	g.Must("h4", "run", "-n", "1", input, g.Shared("want/"+output), "exec:command=cat,block=64")
 	g.args = []string{
-		"run", "--checkpoint", "all", "--python", "/usr/bin/python3", input, g.Shared("out/" + output), "python:block=64,file=@" + g.Shared("gate.py"),
+		"run", "--checkpoint", "all", "--python", "/usr/bin/python3", input, g.Shared("out/" + output),
+		// A trial call would wait for a ticket, which a rank of a former head may take.
+		"python:block=64,type=uint8,bands=3,file=@" + g.Shared("gate.py"),
 	}
 	return g
 }

@@ -50,6 +50,12 @@ func TestAllKinds(t *testing.T) {
 	video := slices.IndexFunc(kinds.Inputs, func(in kinds.Input) bool { return in.Name == "video" })
 	mp4 := slices.IndexFunc(outputs, func(o int) bool { return kinds.Outputs[o%len(kinds.Outputs)].Name == "mp4" })
 	outputs[video], outputs[mp4] = outputs[mp4], outputs[video]
+	// A file for each polygon needs an input that is one file.
+	stack := slices.IndexFunc(kinds.Inputs, func(in kinds.Input) bool { return in.Name == "stack" })
+	if kinds.Outputs[outputs[stack]%len(kinds.Outputs)].Parts {
+		other := slices.IndexFunc(outputs[:video], func(o int) bool { return !kinds.Outputs[o%len(kinds.Outputs)].Parts })
+		outputs[stack], outputs[other] = outputs[other], outputs[stack]
+	}
 
 	for i, o := range outputs {
 		in, out := kinds.Inputs[i%len(kinds.Inputs)], kinds.Outputs[o%len(kinds.Outputs)]
@@ -169,7 +175,7 @@ func (j *kindJob) breakMount(spared int) bool {
 	if spared == 0 {
 		m.state.Store(dead)
 	}
-	j.detoured = j.place == shared || j.isMany()
+	j.detoured = j.place == shared || j.isMany() || j.in.Route == kinds.Copies
 
 	j.finish(flags...)
 	return m.spared.Load() < 0
@@ -251,6 +257,10 @@ func (j *kindJob) checkResults(want map[string]string) {
 func (j *kindJob) checkTraffic(outputBytes, attempts int) {
 	if j.out.Rereads {
 		attempts++
+	}
+	if j.out.Parts {
+		const polygons = 3
+		attempts *= polygons * (len(kindHosts) - 1) // each reads INPUT by itself, and may be tried on each host
 	}
 	const chatter = 300_000 // ssh, plans, reports and the source of a reader
 	limit := func(payload int) int { return attempts * (payload*13/10 + chatter) }

@@ -85,7 +85,7 @@ func referenceOfVolume(t *testing.T, ops []string, samples []byte, width, height
 func referenceOfStep(step kernels.Step, overVolume bool, in []kernels.Planes) (out []kernels.Planes) {
 	if op, ok := step.Op.(interface {
 		ReferencePlanes([]kernels.Planes) []kernels.Planes
-	}); ok {
+	}); ok && (overVolume || step.IsVolumetric()) {
 		return op.ReferencePlanes(in)
 	}
 	if !overVolume {

@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"halorun/internal/codec/jpeg"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )
@@ -14,10 +15,16 @@ func DamageNotices(d Damage, with []With) notice.List {
 		return notice.List{notice.Of("the projection is NaN wherever one plane is, since no nodata value marks NaN as missing").
 			Use("nodata=nan", "{} leaves such samples out")}
 	}
-	n := notice.Of("damaged file: data is missing or wrong, so parts of the image are grey, blurred, repeated or displaced").
-		Use("strict", "{} refuses such files")
-	if d.IsHarmless() {
+	var n notice.Notice
+	switch d.Extent() {
+	case jpeg.Untidy:
 		n = notice.Of("damaged file: its end marker is missing, or it has bytes that belong to nothing; the image is complete")
+	case jpeg.Doubtful:
+		n = notice.Of("damaged file: its data does not end where its pixels do, so parts of the image may be wrong").
+			Use("strict", "{} refuses such files")
+	default:
+		n = notice.Of("damaged file: data is missing or wrong, so parts of the image are grey, blurred, repeated or displaced").
+			Use("strict", "{} refuses such files")
 	}
 	number, partners := d.Partner(), PartnerOptions{With: with}.Partners()
 	if number > 0 && number <= len(partners) {

@@ -334,7 +334,12 @@ func (d *draft) addNotices() {
 	ofOps, ofMaps := kernels.Notices(p.Stages)
 	p.mapNotices = notice.Plain(ofMaps...)
 
-	p.Input.Notices = slices.Concat(p.Output.StillTrue(p.Input.Notices), p.carry(read), p.Output.Notices(), notice.Plain(ofOps...),
+	ofInput := slices.Concat(p.Output.StillTrue(p.Input.Notices), p.carry(read))
+	file := p.Output
+	if d.Cuts() {
+		file.Width, file.Height = d.Patches.Side, d.Patches.Side
+	}
+	p.Input.Notices = slices.Concat(ofInput, file.Notices(), notice.Plain(ofOps...),
 		d.strippedProfileNotices(p), d.unusedOptionNotices(p.Output), d.earlyConversionNotices(d.chain))
 	if !d.stacked && slices.ContainsFunc(d.chain, isProject) {
 		p.Input.Notices.Addf("project: there is only one plane")

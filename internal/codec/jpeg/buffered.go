@@ -91,13 +91,13 @@ func (b *buffered) readScans() error {
 			return err
 		}
 		if b.marker == 0 {
-			return b.cut(errNoEnd)
+			return b.cut(b.damageWithoutEnd(), errNoEnd)
 		}
 		at := b.where() - 2
 		for s = nil; s == nil; {
 			marker, next, err := b.in.marker(at)
 			if err != nil {
-				return b.cut(err)
+				return b.cut(Untidy, err)
 			}
 			if hasNoBody(marker) {
 				at = next
@@ -108,7 +108,7 @@ func (b *buffered) readScans() error {
 			}
 			body, next, err := b.in.segment(next, 1<<16)
 			if err != nil {
-				return b.cut(err)
+				return b.cut(Untidy, err)
 			}
 			at = next
 			if marker == markerSOS {
@@ -123,12 +123,12 @@ func (b *buffered) readScans() error {
 	}
 }
 
-// cut completes an image after whose latest scan the file ends, or returns err.
-func (b *buffered) cut(err error) error {
+// cut completes an image after whose latest scan the file ends, or returns err. d is the damage
+// if no scan is missing.
+func (b *buffered) cut(d Damage, err error) error {
 	if !isDamage(err) {
 		return err
 	}
-	d := Untidy
 	for i := range b.comps {
 		if slices.ContainsFunc(b.known[i][:], func(bits int8) bool { return bits != 0 }) {
 			d = Incomplete
@@ -240,12 +240,19 @@ func (b *buffered) readAfterEnd() error {
 // skipScan skips the data of a scan with its restart markers.
 func (b *buffered) skipScan() error {
 	for {
-		if err := b.skip(); err != nil || !isRestart(b.marker) {
-			b.source.pos, b.source.n = b.source.end, 0 // unread bytes would count as damage
+		if err := b.skip(); err != nil {
 			return err
+		}
+		if !isRestart(b.marker) {
+			break
 		}
 		b.source.restart()
 	}
+	b.source.pos, b.source.n = b.source.end, 0 // unread bytes would count as damage
+	if b.marker == 0 {
+		return b.tolerance.accept(Doubtful, errNoEnd)
+	}
+	return nil
 }
 
 // progress checks a scan against what is already known. Each bit of a coefficient should come once and

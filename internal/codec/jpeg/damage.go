@@ -8,9 +8,12 @@ type Damage int32
 const (
 	// Undamaged data has no faults.
 	Undamaged Damage = iota
-	// Untidy data has bytes between its parts that belong to none, or no end marker. The image is
-	// complete.
+	// Untidy data has bytes between its headers that belong to none, or lacks only its end marker.
+	// The image is complete.
 	Untidy
+	// Doubtful data does not provably end where its blocks do. An encoder may have added padding,
+	// or a part may be lost: zeros and most other bytes decode as valid blocks.
+	Doubtful
 	// Incomplete data lacks a part or has an invalid one. Its place in the image is grey, repeats
 	// other parts, or shows parts that belong elsewhere.
 	Incomplete
@@ -42,6 +45,16 @@ func (m *Image) BeStrict() error {
 		return errJunk
 	}
 	return nil
+}
+
+// damageWithoutEnd judges a scan that has all its blocks, but after which the file ends. Zeros may
+// have replaced its last bytes, and an arithmetic decoder supplies missing ones by itself.
+func (e *entropy) damageWithoutEnd() Damage {
+	endsWithZero := e.end > 0 && e.buf[e.end-1] == 0
+	if endsWithZero || e.arithmetic != nil {
+		return Doubtful
+	}
+	return Untidy
 }
 
 // errEmpty says that an MCU has no data and stays as it is.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os/exec"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -120,7 +121,7 @@ func strictly(file []byte) (*testImage, error) {
 	return rowsOf(m, s, 1000)
 }
 
-// Undamaged files have no damage. A missing end marker and bytes between markers leave the image
+// Undamaged files have no damage. A missing end marker and bytes between headers leave the image
 // complete.
 func TestDamage(t *testing.T) {
 	for _, args := range [][]string{nil, {"-restart", "1"}, {"-progressive"}, {"-progressive", "-restart", "1"}, {"-optimize", "-restart", "3B"}, {"-grayscale"}} {
@@ -134,7 +135,7 @@ func TestDamage(t *testing.T) {
 			"no end":                   {file[:len(file)-2], Untidy},
 			"half an end":              {file[:len(file)-1], Untidy},
 			"bytes between the tables": {bytes.Replace(file, []byte{0xff, markerDHT}, []byte{1, 2, 0xff, markerDHT}, 1), Untidy},
-			"bytes before the end":     {append(bytes.Clone(file[:len(file)-2]), 1, 2, 0xff, markerEOI), Untidy},
+			"bytes before the end":     {append(bytes.Clone(file[:len(file)-2]), 1, 2, 0xff, markerEOI), Doubtful},
 			"a lost end":               {file[:len(file)-40], Incomplete},
 		} {
 			m, err := shrunk(c.file, 1)
@@ -192,6 +193,36 @@ func TestCutWithinACode(t *testing.T) {
 			file := whole[:at+1]
 			if whole[at] >= 0xf0 {
 				same(t, fmt.Sprint("seed ", seed, ", byte ", at), mustDecode(t, file), djpegDamaged(t, file))
+			}
+		}
+	}
+}
+
+// An image counts as complete only if it has the samples of the intact file. An interrupted copy leaves zeros, which
+// are valid data.
+func TestCompleteIsProven(t *testing.T) {
+	t.Parallel()
+	rounds, rng := testsample.Rounds(t, 400)
+	files := variants(t)
+	for range rounds {
+		files = append(files, synthetic(rng))
+	}
+	for _, whole := range files {
+		by := []int{1, 1, 8}[rng.IntN(3)] // at 1/8, most scans of a progressive file are skipped
+		want, err := decodedAt(whole, 1, 64)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, lost := range []int{3, 4, 5 + rng.IntN(30), len(whole) / 2} {
+			kept := whole[:len(whole)-lost]
+			for _, file := range [][]byte{kept, slices.Concat(kept, make([]byte, lost))} {
+				m, err := shrunk(file, by)
+				if err != nil || m.ReadRows(0, newImage(m.Width, m.Height, m.Channels).rows()) != nil || m.Damage() > Untidy {
+					continue
+				}
+				if got, err := decodedAt(file, 1, 64); err != nil || !bytes.Equal(got.data, want.data) {
+					t.Fatalf("%d of %d bytes, then %d zeros, at 1/%d: it counts as complete; %v", len(kept), len(whole), len(file)-len(kept), by, err)
+				}
 			}
 		}
 	}

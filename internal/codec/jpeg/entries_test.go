@@ -8,6 +8,8 @@ import (
 	stdjpeg "image/jpeg"
 	"io"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"testing"
@@ -91,6 +93,22 @@ func synthetic(rng *rand.Rand) []byte {
 	}
 	flush(markerEOI)
 	return file
+}
+
+// variants returns the files of cjpeg, which has the codings that synthetic lacks.
+func variants(t testing.TB) (files [][]byte) {
+	names, _ := filepath.Glob("../../../testdata/variants/*.jpg")
+	for _, name := range names {
+		file, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, file)
+	}
+	if len(files) == 0 {
+		t.Fatal("testdata/variants has no JPEG")
+	}
+	return files
 }
 
 func spoiled(rng *rand.Rand, file []byte) []byte {
@@ -178,9 +196,15 @@ func checkParallel(t testing.TB, file []byte, rng *rand.Rand) {
 
 func TestParallelEqualsSequential(t *testing.T) {
 	t.Parallel()
-	rounds, rng := testsample.Rounds(t, 200)
+	rounds, rng := 200, rand.New(rand.NewPCG(testsample.Seed(t), 0))
+	if !testsample.Quick() { // other runs with -short are emulated, or race
+		rounds, rng = testsample.Rounds(t, rounds)
+	}
+	files := variants(t)
 	for range rounds {
-		file := synthetic(rng)
+		files = append(files, synthetic(rng))
+	}
+	for _, file := range files {
 		for range 3 {
 			checkParallel(t, file, rng)
 			if len(file) > 9 {
@@ -193,6 +217,9 @@ func TestParallelEqualsSequential(t *testing.T) {
 func FuzzParallelEqualsSequential(f *testing.F) {
 	for seed := range uint64(8) {
 		f.Add(synthetic(rand.New(rand.NewPCG(seed, 0))), seed)
+	}
+	for seed, file := range variants(f) {
+		f.Add(file, uint64(seed))
 	}
 	f.Fuzz(func(t *testing.T, file []byte, seed uint64) { checkParallel(t, file, rand.New(rand.NewPCG(seed, 0))) })
 }

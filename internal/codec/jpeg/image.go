@@ -38,6 +38,9 @@ type Image struct {
 	shared    atomic.Pointer[shared]
 }
 
+// LibjpegMaxSide is the longest side that libjpeg opens. The format allows 65,535 pixels.
+const LibjpegMaxSide = 65500
+
 // expansion is the largest number of pixels that one byte of a file can hold: one bit per block of
 // 64.
 const expansion = 8 * 64

@@ -77,7 +77,7 @@ func (e *entropy) passMarker() error {
 func (e *entropy) toMarker() error {
 	more, err := e.pass()
 	if err == nil && more {
-		err = e.tolerance.accept(Untidy, errJunk)
+		err = e.tolerance.accept(Doubtful, errJunk)
 	}
 	return err
 }
@@ -328,7 +328,7 @@ func (e *entropy) checkEnd() error {
 		e.source.restart()
 	}
 	if e.marker == 0 {
-		return e.tolerance.accept(Untidy, errNoEnd)
+		return e.tolerance.accept(e.damageWithoutEnd(), errNoEnd)
 	}
 	return nil
 }

@@ -30,6 +30,9 @@ func (m *Image) HasEntries() bool { return !m.Keeps() && (!m.frame.arithmetic ||
 // HasMarkers reports whether its entry points are restart markers, which cost little to find.
 func (m *Image) HasMarkers() bool { return m.first.restart > 0 && !m.inAreas }
 
+// IsArithmetic reports whether the data is arithmetic-coded, and not Huffman-coded.
+func (m *Image) IsArithmetic() bool { return m.frame.arithmetic }
+
 // Data returns the bytes in which entry points may lie.
 func (m *Image) Data() byterange.Range { return byterange.Range{From: m.first.data, To: m.size} }
 
@@ -49,8 +52,10 @@ func (m *Image) walkerAt(e entry, most Damage) (*walker, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !m.HasMarkers() { // with markers, reading is most of the work
-		d.portion = Overlap
+	if m.HasMarkers() {
+		d.arithmetic = nil // it reads ahead, so entry points would lie after the start of their data
+	} else {
+		d.portion = Overlap // with markers, reading is most of the work
 	}
 	return &walker{d, int(e.mcu), m.first.mcus(), m.HasMarkers()}, d.enter(e, 0)
 }

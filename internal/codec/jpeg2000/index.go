@@ -84,7 +84,7 @@ func (t *tile) readNextHeader() (jpeg.Damage, error) {
 	case rest.err != nil:
 		return jpeg.Incomplete, rest.err
 	case first == 0 || first == markerEOC || rest != b.header:
-		return jpeg.Untidy, errJunk
+		return jpeg.Doubtful, errJunk
 	}
 	return jpeg.Incomplete, errJunk
 }

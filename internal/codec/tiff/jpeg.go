@@ -124,16 +124,14 @@ var errStrict = notice.Errorf("its JPEG data is damaged; leave out option strict
 func (u *unpacker) accept(d jpeg.Damage) error {
 	switch {
 	case d == jpeg.Undamaged:
-	case d == jpeg.Untidy && u.old != nil: // old JPEG has no rule for what follows the coded data
+	case d < jpeg.Incomplete && u.old != nil: // old JPEG has no rule for what follows the coded data
 	case u.strict:
 		return errStrict
-	case d == jpeg.Untidy:
-		u.damage.CompareAndSwap(int32(jpeg.Undamaged), int32(d))
 	default:
-		u.damage.Store(int32(d))
+		u.damage.Note(d)
 	}
 	return nil
 }
 
 // Damage returns the worst damage in the strips and tiles of JPEG that have been read so far.
-func (m *Image) Damage() jpeg.Damage { return jpeg.Damage(m.unpack.damage.Load()) }
+func (m *Image) Damage() jpeg.Damage { return m.unpack.damage.Load() }

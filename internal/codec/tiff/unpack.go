@@ -8,11 +8,11 @@ import (
 	"io"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/klauspost/compress/zstd"
 
 	"halorun/internal/codec/inflate"
+	"halorun/internal/codec/jpeg"
 )
 
 // unpacker decompresses blocks.
@@ -24,8 +24,8 @@ type unpacker struct {
 	expansion int64
 	tables    []byte // for JPEG
 	old       *oldJPEG
-	strict    bool         // damaged JPEG data is refused
-	damage    atomic.Int32 // the worst jpeg.Damage so far
+	strict    bool // damaged JPEG data is refused
+	damage    jpeg.WorstDamage
 	zstd      *zstd.Decoder
 }
 

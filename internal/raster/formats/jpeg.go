@@ -25,7 +25,7 @@ var _ = raster.Register(raster.Format{
 	Writes: raster.Encoding{
 		Code: raster.Code{Codec: "halorun/jpeg", Doc: "baseline; 4:2:0, 4:4:4 with --subsampling, " +
 			"as INPUT with --quality keep, or grey"},
-		Purpose: "for photographs", Quality: true, MaxSide: math.MaxUint16,
+		Purpose: "for photographs", Quality: true, MaxSide: math.MaxUint16, Rules: jpegRules{},
 		// A segment has 65533 bytes, with a header. An ICC profile may use 255 segments, the others one.
 		Meta: metadata.Capacity{
 			ICC: 255 * (65533 - 14), EXIF: 65533 - 6, XMP: 65533 - 29, IPTC: 65533 - 26,
@@ -38,6 +38,17 @@ var _ = raster.Register(raster.Format{
 		},
 	},
 })
+
+type jpegRules struct{ raster.UsualRules }
+
+func (jpegRules) Notices(o raster.Output) notice.List {
+	if max(o.Width, o.Height) <= jpeg.LibjpegMaxSide {
+		return nil
+	}
+	n := notice.Of("most programs cannot open a JPEG of %d×%d pixels: libjpeg reads at most %d per side",
+		o.Width, o.Height, jpeg.LibjpegMaxSide)
+	return notice.List{n.Advise("write TIFF or PNG instead")}
+}
 
 // parseJPEG reads the segments up to the first scan.
 func parseJPEG(src *io.SectionReader, o raster.Options) (*source.Header, error) {
@@ -54,6 +65,9 @@ func parseJPEG(src *io.SectionReader, o raster.Options) (*source.Header, error) 
 	h.Meta, h.Notices = m.Meta, m.Notices
 	h.Orientation, h.Depth = m.Orientation, m.Depth
 	h.Fineness = m.Fineness()
+	if m.IsArithmetic() && m.HasEntries() {
+		h.Corrections = append(h.Corrections, "restart markers of arithmetic JPEG")
+	}
 	if m.CMYK() {
 		m.Inks = h.Inks(m.InkProfile, o.Request)
 	}

@@ -61,7 +61,7 @@ func TestDamageKnowsItsExtentAndFile(t *testing.T) {
 
 	// Each case is worse than all before it.
 	worst := source.Tally{Damage: source.SpreadNaN}
-	for _, extent := range []jpeg.Damage{jpeg.Untidy, jpeg.Incomplete} {
+	for _, extent := range []jpeg.Damage{jpeg.Untidy, jpeg.Doubtful, jpeg.Incomplete} {
 		for _, file := range []int{100, 2, 1, 0} {
 			d := damageOf(extent)
 			if file > 0 {

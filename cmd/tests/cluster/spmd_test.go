@@ -52,7 +52,6 @@ func TestHeatIsTheSameOnAnyRanks(t *testing.T) {
 // The example gives the pixels of 'halorun convert', also after it has lost a host.
 func TestFilterEqualsConvert(t *testing.T) {
 	t.Parallel()
-	const passes = 150
 	l := harness.NewLab(t, 3)
 	filter := buildProgram(t, l.Dir, "halorun/launcher/spmd/filter")
 	convert := func(args ...string) []byte {
@@ -65,18 +64,31 @@ func TestFilterEqualsConvert(t *testing.T) {
 	in, out := l.Shared("in.png"), l.Shared("out.png")
 	l.Write(l.Shared("in.ppm"), harness.Image(200, 301, 3), 0o644)
 	convert(l.Shared("in.ppm"), in)
-	want := convert(append([]string{in, l.Shared("want.ppm")}, slices.Repeat([]string{"blur:size=5"}, passes)...)...)
-
-	for _, hosts := range []string{"h1", "h1:2,h2:2,h3:3"} {
-		job := harness.Follow(t, l.Command("h1", filter, "--host", hosts, "-passes", fmt.Sprint(passes), in, out))
-		if hosts != "h1" {
-			job.Await("7 ranks", "pass 0")
-			l.Cut("h3")
-		}
+	start := func(hosts string, passes int) *harness.Followed {
+		return harness.Follow(t, l.Command("h1", filter, "--host", hosts, "-passes", fmt.Sprint(passes), in, out))
+	}
+	mustBeRight := func(job *harness.Followed, passes int) {
 		job.MustExit(0)
+		want := convert(append([]string{in, l.Shared("want.ppm")}, slices.Repeat([]string{"blur:size=5"}, passes)...)...)
 		if got := convert(out, l.Shared("got.ppm")); len(got) == 0 || !bytes.Equal(got, want) {
-			t.Errorf("on %s, the pixels differ from those of halorun convert", hosts)
+			t.Fatalf("%v: the pixels differ from those of halorun convert", job.Args)
 		}
+	}
+	mustBeRight(start("h1", 3), 3)
+
+	// A job may finish its passes before the cable is cut. The next one then has more.
+	for passes := 150; ; passes *= 2 {
+		job := start("h1:2,h2:2,h3:3", passes)
+		job.Await("7 ranks", "pass 0")
+		l.Cut("h3")
+		mustBeRight(job, passes)
+		if strings.Count(strings.Join(job.Said, "\n"), "have begun at pass") > 1 {
+			return
+		}
+		if passes > 2000 {
+			t.Fatal("no job has begun again after the loss")
+		}
+		l.Heal("h3")
 	}
 }
 

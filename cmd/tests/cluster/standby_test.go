@@ -29,9 +29,11 @@ type gated struct {
 
 const gatedBlocks = 36
 
-// gate returns its block when it has a ticket.
+// gate returns its block when it has a ticket. A trial call needs none, since a rank of a former head may take it.
 const gate = `import contextlib, glob, os, time
-def same(block):
+def same(block, info):
+    if info.trial:
+        return block
     os.chdir(%q)
     while not os.path.exists("open"):
         with contextlib.suppress(OSError, IndexError):
@@ -60,8 +62,7 @@ func newGated(t *testing.T, output string) *gated {
 	g.Must("h4", "run", "-n", "1", input, g.Shared("want/"+output), "exec:command=cat,block=64")
 	g.args = []string{
 		"run", "--checkpoint", "all", "--python", "/usr/bin/python3", input, g.Shared("out/" + output),
-		// A trial call would wait for a ticket, which a rank of a former head may take.
-		"python:block=64,type=uint8,bands=3,file=@" + g.Shared("gate.py"),
+		"python:block=64,file=@" + g.Shared("gate.py"),
 	}
 	return g
 }

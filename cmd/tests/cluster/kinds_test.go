@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -150,6 +151,9 @@ func (j *kindJob) undisturbed(int) bool {
 }
 
 func (j *kindJob) killRank(tile int) bool {
+	if j.out.Parts { // later, one of the few polygons could end both ranks, and so count as bad
+		tile = 0
+	}
 	j.finish("--inject", fmt.Sprint("kill:at=compute,tile=", tile))
 	return j.Report().Restarts > 0
 }
@@ -258,10 +262,6 @@ func (j *kindJob) checkTraffic(outputBytes, attempts int) {
 	if j.out.Rereads {
 		attempts++
 	}
-	if j.out.Parts {
-		const polygons = 3
-		attempts *= polygons * (len(kindHosts) - 1) // each reads INPUT by itself, and may be tried on each host
-	}
 	const chatter = 300_000 // ssh, plans, reports and the source of a reader
 	limit := func(payload int) int { return attempts * (payload*13/10 + chatter) }
 
@@ -273,6 +273,12 @@ func (j *kindJob) checkTraffic(outputBytes, attempts int) {
 		toSend = 0
 	case j.in.Route == kinds.Copies || j.flattens():
 		toSend *= len(kindHosts) - 1
+	}
+	toSend *= j.readings()
+	if j.isMany() && raster.Named(j.in.Name).Reads.NeedsProgram() { // each host decodes its own images
+		codec, err := os.Stat(j.Exe + "-codec")
+		j.check(err)
+		toSend += int(codec.Size()) * (len(kindHosts) - 1)
 	}
 	toReceive := outputBytes
 	manyFiles := j.in.Many || j.out.Loose || j.format().Folder
@@ -298,9 +304,21 @@ func (j *kindJob) checkTraffic(outputBytes, attempts int) {
 	if r.Head != nil {
 		asked = asked.Plus(r.Head.Stores)
 	}
-	if int(asked.BytesRead) > limit(j.inputBytes) || int(asked.BytesWritten) > limit(outputBytes) {
+	if int(asked.BytesRead) > limit(j.inputBytes*j.readings()) || int(asked.BytesWritten) > limit(outputBytes) {
 		j.T.Errorf("the head's use of S3 is %+v, for %d bytes of input and %d of output", asked, j.inputBytes, outputBytes)
 	}
+}
+
+// readings returns how often the job may read all of its input. Polygons read only their own parts, if the input has any.
+func (j *kindJob) readings() int {
+	const polygons = 3
+	switch {
+	case !j.out.Parts || (j.in.Route != kinds.Decoded && !j.in.Whole):
+		return 1
+	case j.detoured: // each polygon may be tried on each host
+		return polygons * (len(kindHosts) - 1)
+	}
+	return polygons
 }
 
 // headTraffic returns the bytes that the head has exchanged with other hosts so far.

@@ -23,6 +23,7 @@ type Input struct {
 	Many    bool   // it is many images
 	OneTile bool   // a fault can only come at the beginning; saying so saves a run
 	Route   Route
+	Whole   bool   // each polygon reads all of its files, as always with the route Decoded
 	Needs   string // for testsample.Need
 	Python  string // the variable that names its interpreter; "": Debian's
 }
@@ -59,19 +60,19 @@ var Inputs = []Input{
 	{Name: "pfm", Make: "write a.pfm --depth float --bands 1", Args: "--depth 8 IN/a.pfm"},
 	{Name: "npy", Make: "write a.npy", Args: "IN/a.npy"},
 	{Name: "nii", Make: "write a.nii", Args: "IN/a.nii"},
-	{Name: "nii.gz", Make: "write a.nii.gz", Args: "IN/a.nii.gz"},
+	{Name: "nii.gz", Make: "write a.nii.gz", Args: "IN/a.nii.gz", Whole: true},
 	{Name: "raw", Make: "write a.raw", Args: "--geometry 256x1024x3 IN/a.raw"},
 
 	{Name: "bioio", Make: "draw czi", Args: "--reader bioio IN/a.czi", OneTile: true, Route: Copies, Python: "HALORUN_TEST_BIOIO_PYTHON"},
-	{Name: "dicom", Make: "draw series", Args: "--reader dicom IN/", Flatten: "--project max", Needs: "python:pydicom"},
+	{Name: "dicom", Make: "draw series", Args: "--reader dicom IN/", Flatten: "--project max", Whole: true, Needs: "python:pydicom"},
 	{Name: "gdal", Make: `gdal_translate -of ENVI "$PPM" a.img`, Args: "--reader gdal IN/a.img", Route: Copies, Needs: "python:osgeo"},
 	{Name: "openslide", Make: "write a.tif --block 64 --compression deflate", Args: "--reader openslide IN/a.tif", Route: Copies, Needs: "python:openslide"},
-	{Name: "video", Make: "draw video", Args: "--reader video IN/a.mp4", Flatten: "--project t:max", Needs: "python:av"},
+	{Name: "video", Make: "draw video", Args: "--reader video IN/a.mp4", Flatten: "--project t:max", Whole: true, Needs: "python:av"},
 	{Name: "companions", Make: "write a.npy && echo a.npy >a.link", Args: "--reader @DATA/companions.py IN/a.link", Route: Copies, Needs: "python:numpy"},
 	{Name: "group_files", Make: "for b in 1 2 3; do write $b.npy --bands $b; done", Args: "--reader @DATA/groups.py IN/", Route: Copies, Needs: "python:numpy"},
 
 	{Name: "stack", Make: "for b in 1 2 3; do write $b.tif --block 64 --bands $b; done", Args: "--stack z IN/", Flatten: "--project max"},
-	{Name: "folder", Make: "for y in 0 1 2 3 4 5 6 7; do write $y.png crop:y=${y}00,width=256,height=128; done", Args: "IN/", Many: true},
+	{Name: "folder", Make: "for y in 0 1 2 3 4 5 6 7; do write $y.png crop:y=${y}00,width=256,height=128; done", Args: "IN/", Many: true, Whole: true},
 	{
 		Name: "partners", Make: "write a.tif --block 64 --bands 1 && write b.tif --block 64 --bands 2 && write c.zarr --format ome-zarr-0.4 --block 128 --bands 3",
 		Args: "--with p=IN/b.tif --with q=IN/c.zarr IN/a.tif", Op: "calc:expr=(b1+p+q)/3 cast:type=uint8",

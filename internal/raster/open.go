@@ -82,7 +82,7 @@ func open(f storage.File, name string, o Options) (_ *Reader, err error) {
 		o.unpacked.Close()
 		releaseCopies()
 	})}
-	if err := r.open(known, kept, o); err != nil {
+	if err := source.UnlessFailed(f, r.open(known, kept, o)); err != nil { // a parser may have forgiven a failed read
 		r.discard()
 		return nil, err
 	}

@@ -183,10 +183,8 @@ func (s *Stack) chooseGrid() error {
 	if (o.WithFilter == view.FilterLinear || o.WithFilter == view.FilterArea) && o.Known == nil {
 		// Reading the samples will report an error.
 		if like, _ := looksLikeLabels(1, func(int) (source.Source, error) { return s.openOwn(0, false) }); like.holds {
-			defer func() { // a warp replaces the planes
-				s.planes.Arranged().Notices.Add(notice.Of("the image looks like classes or labels, and averaging invents new ones between them").
-					Use("with-filter=nearest", "{} picks them"))
-			}()
+			s.notices.Add(notice.Of("the image looks like classes or labels, and averaging invents new ones between them").
+				Use("with-filter=nearest", "{} picks them"))
 		}
 	}
 	if w := o.lattice(); w != nil && s.file.isList() {
@@ -213,7 +211,7 @@ func (s *Stack) chooseGrid() error {
 		return err
 	}
 	if grid.Image.Z.Size > 1 && !view.VoxelGridOf(grid.Image, own.Image).KeepsZ(own.Image) {
-		s.planes.Arranged().Notices.Add(notice.Of("option grid changes only x and y, but %s has other planes along z", grid.Name).
+		s.notices.Add(notice.Of("option grid changes only x and y, but %s has other planes along z", grid.Name).
 			Use("reslice="+grid.Name, "{} in its place resamples all three axes"))
 	}
 	fit, more := p.Within(area).Fit(first.Describe().Info, nil, o.WithFilter, grid.Name)

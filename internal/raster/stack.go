@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )
@@ -27,7 +28,8 @@ type Stack struct {
 	planes   *seriesPlanes
 	grid     *jobGrid // nil if the planes keep their own
 	options  Options
-	partners partners // may be nil
+	partners partners    // may be nil
+	notices  notice.List // of chooseGrid
 
 	prefetches bool // announcing reads to the store has an effect
 
@@ -93,7 +95,7 @@ func (r *Reader) openStack(f File, from source.Planes, o Options) (err error) {
 		}
 	}
 
-	first.Notices = slices.Concat(first.Notices, a.Notices)
+	first.Notices = slices.Concat(first.Notices, a.Notices, s.notices)
 	if !single {
 		r.stack, first.Stack = s, s.StackInfo
 	}

@@ -21,6 +21,14 @@ func readArea(r *Reader, y, x int, dst [][]byte) error {
 	})
 }
 
+func TestWithAreasReturnsTheErrorOfItsCaller(t *testing.T) {
+	r, failure := openFile(t, fixture{Image: "p6.ppm"}.path()), errors.New("failure")
+
+	if err := r.WithAreas(func() error { return failure }); err != failure {
+		t.Errorf("got the error %v", err)
+	}
+}
+
 // Areas have the same samples as whole rows.
 func TestReadArea(t *testing.T) {
 	t.Parallel()

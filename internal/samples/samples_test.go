@@ -95,6 +95,39 @@ func layoutOf(t dtype.Type, bands int, change ...func(*Layout)) Layout {
 	return l
 }
 
+// rule says what a row becomes. Only the first pixel is masked. The Step has a palette if the name
+// begins with "indexes".
+type rule struct {
+	l       Layout
+	o       Options
+	in, out []float64 // out is nil for a refusal
+	kind    dtype.Type
+	nodata  dtype.Nodata
+	facts   string // of the notices or the error
+}
+
+func (c rule) check(t *testing.T, name string) {
+	t.Helper()
+	s, err := New(c.l, c.o)
+	if c.out == nil || err != nil {
+		if c.out != nil || !testfacts.States(err, strings.Fields(c.facts)...) {
+			t.Errorf("%s: %v", name, err)
+		}
+		return
+	}
+	src, want := make([]byte, len(c.in)*c.l.Type.Bytes()), make([]byte, len(c.out)*c.kind.Bytes())
+	store(src, c.l.Type, c.in)
+	store(want, c.kind, c.out)
+	got, said := make([]byte, len(c.in)/c.l.Bands*s.PixelBytes()), strings.Join(s.Notices.Lines(), "\n")
+	s.Row(got, [][]byte{src}, 0, []byte{0, 1, 255})
+	if !bytes.Equal(got, want) || s.Type != c.kind || s.Nodata != c.nodata || (s.Palette != nil) != strings.HasPrefix(name, "indexes") {
+		t.Errorf("%s: % x, not % x; %+v", name, got, want, s)
+	}
+	if (said == "") != (c.facts == "") || !testfacts.States(errors.New(strings.ReplaceAll(said, "\n", " ")), strings.Fields(c.facts)...) {
+		t.Errorf("%s: notices %q", name, said)
+	}
+}
+
 func TestRules(t *testing.T) {
 	const u8, u16, i16, f32 = dtype.Uint8, dtype.Uint16, dtype.Int16, dtype.Float32
 	type v = []float64
@@ -109,14 +142,7 @@ func TestRules(t *testing.T) {
 	lut := func(l *Layout) { palette(l); l.Intensities = true }
 	oneBit := func(l *Layout) { l.Bits = 1 }
 	const last = math.MaxFloat32
-	for name, c := range map[string]struct {
-		l       Layout
-		o       Options
-		in, out v // out is nil for a refusal
-		kind    dtype.Type
-		nodata  dtype.Nodata
-		facts   string // of the notices or the error
-	}{
+	for name, c := range map[string]rule{
 		"8 bits as before": {layoutOf(u16, 1, tag("0")), Options{}, v{0x1234}, v{0x12}, u8, "", "16 depth=keep"},
 		"keeps":            {layoutOf(u16, 1, tag("0")), Options{Policy: Policy{Depth: KeepDepth}}, v{0x1234}, v{0x1234}, u16, "", ""},
 		"scale gives 8":    {layoutOf(f32, 1, tag("0")), Options{Scale: &Scale{0, 2}, Policy: Policy{Depth: KeepDepth}}, v{1, nan}, v{128, 0}, u8, "", ""},
@@ -157,24 +183,7 @@ func TestRules(t *testing.T) {
 		"measured int8":    {layoutOf(dtype.Int8, 1, masked), Options{Nodata: File, Policy: Policy{Depth: StoredValue}}, v{7, -128}, v{nan, -128}, f32, "nan", "nan"},
 		"measured uint32":  {layoutOf(dtype.Uint32, 1, masked), Options{Nodata: File, Policy: Policy{Depth: StoredValue}}, v{7, 1<<32 - 1}, v{nan, 1<<32 - 1}, dtype.Float64, "nan", "nan"},
 	} {
-		s, err := New(c.l, c.o)
-		if c.out == nil || err != nil {
-			if c.out != nil || !testfacts.States(err, strings.Fields(c.facts)...) {
-				t.Errorf("%s: %v", name, err)
-			}
-			continue
-		}
-		src, want := make([]byte, len(c.in)*c.l.Type.Bytes()), make([]byte, len(c.out)*c.kind.Bytes())
-		store(src, c.l.Type, c.in)
-		store(want, c.kind, c.out)
-		got, said := make([]byte, len(c.in)/c.l.Bands*s.PixelBytes()), strings.Join(s.Notices.Lines(), "\n")
-		s.Row(got, [][]byte{src}, 0, []byte{0, 1, 255})
-		if !bytes.Equal(got, want) || s.Type != c.kind || s.Nodata != c.nodata || (s.Palette != nil) != strings.HasPrefix(name, "indexes") {
-			t.Errorf("%s: % x, not % x; %+v", name, got, want, s)
-		}
-		if (said == "") != (c.facts == "") || !testfacts.States(errors.New(strings.ReplaceAll(said, "\n", " ")), strings.Fields(c.facts)...) {
-			t.Errorf("%s: notices %q", name, said)
-		}
+		c.check(t, name)
 	}
 }
 
@@ -195,6 +204,11 @@ func TestHalves(t *testing.T) {
 	} {
 		if near, v := NearestHalf(want * 1.0001); float64(halves()[b]) != want || near != b || v != want {
 			t.Errorf("%#x is %v, not %v; the nearest is %#x", b, halves()[b], want, near)
+		}
+	}
+	for v, want := range map[float64]uint16{1 + 1./2048: 0x3c00, 1 + 3./2048: 0x3c02, 1 + 1.5/2048: 0x3c01, math.NaN(): 0x7e00} {
+		if got, _ := NearestHalf(v); got != want {
+			t.Errorf("the nearest to %v is %#x, not %#x", v, got, want)
 		}
 	}
 	if nan := halves()[0x7e00]; nan == nan {

@@ -37,6 +37,14 @@ func TestAutoLevelIsTheSmallestOfTwiceTheTarget(t *testing.T) {
 	}
 }
 
+func TestAutoLevelDoesNotDependOnTheOrderOfTheLevels(t *testing.T) {
+	o := source.Copy{Target: sizing.Target{Width: "100"}}
+
+	if got := o.AutoLevelAmong([][2]int{{800, 400}, {200, 100}, {400, 200}}, 1); got != 1 {
+		t.Errorf("got level %d", got)
+	}
+}
+
 func TestOnlyExistingLevelsAreRead(t *testing.T) {
 	for levels := range len(pyramid) + 1 {
 		for level := range len(pyramid) + 1 {

@@ -1,0 +1,116 @@
+package source_test
+
+import (
+	"bytes"
+	"testing"
+
+	"halorun/internal/metadata"
+	"halorun/internal/raster/source"
+	"halorun/internal/samples"
+	"halorun/kernels"
+	"halorun/kernels/dtype"
+)
+
+// tifffile stores the objects of a mask as 1, and calls 0 white.
+func TestObjectsOfAOneBitTIFFAreItsOnes(t *testing.T) {
+	for name, c := range map[string]struct {
+		policy   samples.Policy
+		manner   samples.Manner
+		inverted bool
+		want     []byte
+		notice   bool
+	}{
+		"page":            {samples.Policy{}, samples.Libtiff, true, []byte{0, 255}, false},
+		"classes":         {samples.Policy{Meaning: samples.Classes}, samples.Libtiff, true, []byte{1, 0}, true},
+		"labels":          {samples.Labels(), samples.Libtiff, true, []byte{1, 0}, false},
+		"white ones":      {samples.Policy{Meaning: samples.Classes}, samples.Libtiff, false, []byte{1, 0}, false},
+		"classes of PBM":  {samples.Policy{Meaning: samples.Classes}, samples.Netpbm, true, []byte{0, 255}, false},
+		"computed":        {samples.Policy{Meaning: samples.Objects}, samples.Libtiff, true, []byte{0, 255}, true},
+		"computed, white": {samples.Policy{Meaning: samples.Objects}, samples.Libtiff, false, []byte{255, 0}, false},
+	} {
+		l := samples.Plain(1, 1)
+		l.Manner, l.Inverted = c.manner, c.inverted
+		h := rowHeader(2, l)
+
+		got := deliver(t, h, source.Request{Policy: c.policy}, 0x80)
+
+		if !bytes.Equal(got, c.want) || (len(h.Notices) > 0) != c.notice {
+			t.Errorf("%s: got %v with the notices %q", name, got, h.Notices.Lines())
+		}
+	}
+}
+
+func TestLabelsKeepTheirDepthIfTheResultHoldsIt(t *testing.T) {
+	onlyBytes := samples.Policy{Holds: samples.Capacity{Types: []dtype.Type{dtype.Uint8}}}
+	for name, c := range map[string]struct {
+		request source.Request
+		want    dtype.Type
+	}{
+		"by default":   {source.Request{}, dtype.Uint16},
+		"with a scale": {source.Request{Scale: &source.Scale{Max: 9}}, dtype.Uint8},
+		"as colours":   {source.Request{SRGB: true}, dtype.Uint8},
+		"in a JPEG":    {source.Request{Policy: onlyBytes}, dtype.Uint8},
+		"with a depth": {source.Request{Depth: samples.Eight}, dtype.Uint8},
+	} {
+		h := rowHeader(1, samples.Plain(1, 16))
+		h.Kind = metadata.Labels
+
+		deliver(t, h, c.request, 1, 2)
+
+		if h.Type != c.want || (len(h.Corrections) > 0) != (c.want == dtype.Uint16) {
+			t.Errorf("%s: got %v with the corrections %q", name, h.Type, h.Corrections)
+		}
+	}
+}
+
+func TestOnlyOneBandOfIntegersIsMarkedAsLabels(t *testing.T) {
+	floats := samples.Layout{Type: dtype.Float32, Bits: 32, Bands: 1, Colours: 1}
+	for name, l := range map[string]samples.Layout{"labels": samples.Plain(1, 8), "RGB": samples.Plain(3, 8), "floats": floats} {
+		h := rowHeader(1, l)
+		h.Meta, _ = h.Meta.WithLabelMark(metadata.Capacity{Geo: 1 << 10})
+
+		deliver(t, h, source.Request{Policy: keeping}, 0, 0, 0, 0)
+
+		if (h.Kind == metadata.Labels) != (name == "labels") {
+			t.Errorf("%s: got the kind %v", name, h.Kind)
+		}
+	}
+}
+
+func TestThreeChannelsAreMeasurementsOnRequest(t *testing.T) {
+	for rule, want := range map[samples.ChannelRule]metadata.Kind{
+		samples.AsColours: metadata.Channels, samples.AsMeasurements: metadata.Measurements,
+	} {
+		h := rowHeader(1, samples.Plain(3, 8))
+
+		deliver(t, h, source.Request{Axes: "yxc", Policy: samples.Policy{Channels: rule}}, 1, 2, 3)
+
+		if h.Kind != want {
+			t.Errorf("rule %v: got the kind %v, want %v", rule, h.Kind, want)
+		}
+	}
+}
+
+// A plane whose file has changed is recognised by its shape.
+func TestShapeHasSizeBandsTypeAndPartners(t *testing.T) {
+	shapes := map[string]bool{}
+	for i, change := range []func(*source.Info){
+		func(*source.Info) {},
+		func(in *source.Info) { in.Width++ },
+		func(in *source.Info) { in.Height++ },
+		func(in *source.Info) { in.Channels++ },
+		func(in *source.Info) { in.Depth++ },
+		func(in *source.Info) { in.Type = dtype.Int8 },
+		func(in *source.Info) { in.With[0].Bands++ },
+		func(in *source.Info) { in.With[0].Type = dtype.Int8 },
+		func(in *source.Info) { in.With[0].Nodata = "0" },
+	} {
+		in := source.Info{With: kernels.Partners{{Name: "p"}}}
+		change(&in)
+
+		if shapes[in.Shape()] {
+			t.Errorf("change %d does not show in %q", i, in.Shape())
+		}
+		shapes[in.Shape()] = true
+	}
+}

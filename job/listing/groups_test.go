@@ -3,10 +3,14 @@ package listing
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"halorun/internal/notice"
+	"halorun/internal/testutil/testfacts"
 )
 
 func grouped(pattern, stack string, names []string) []*Group {
@@ -24,6 +28,7 @@ func TestGroups(t *testing.T) {
 		{"{z}{c:1}", "", "2b 1b 2a 1a", "{z}{c:1}=1a,2a,1b,2b"},
 		{"{i}/{i}_{r}_{z}", "", "a/a_b_c_1 a/b_c_1", "a/a_b_c_{z}=a/a_b_c_1"},
 		{"**/{w}_{c:1}*.x", "", "d/a_1k.x e/f/a_2l.x", "**/a_{c:1}*.x=d/a_1k.x,e/f/a_2l.x"},
+		{"{w}_{z}.tif", "", "a_1.tif a_2.tif a_3.tif.bak", "a_{z}.tif=a_1.tif,a_2.tif"},
 		{"{w:1}{z}", "", "ü1 ü2", "ü{z}=ü1,ü2"},
 		{"{w}_{c}_{z}", "", "a_x_1 a_x_2 a_y_1", "no file has the plane c=y, z=2"},
 		{"{w}_{z}", "", "a_1 a_01", "a_1 and a_01 are both the plane z=1"},
@@ -90,4 +95,159 @@ func FuzzGrouping(f *testing.F) {
 			t.Errorf("%s does not find %s", g.Glob(), name)
 		}
 	})
+}
+
+func TestFilesThatAPatternMatches(t *testing.T) {
+	for _, c := range []struct {
+		pattern, name string
+		want          bool
+	}{
+		{"{w}_{z}.tif", "a_1.tif", true}, {"{w}_{z}.tif", "a_1.tif.bak", false}, {"{w}_{z:1}", "a_12", false},
+		{"{w}_{z}", "x/a_1", false}, {"**/{w}", "x/y/a", true}, {"{w}-{w}", "a-b", false}, {"{w:1}{z:1}", "ü", false},
+		{"in/{w}", "a", false}, {`\*{w}`, "xa", false},
+	} {
+		if got := grouped(c.pattern, "", []string{c.name}); (len(got) == 1) != c.want {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+	for pattern, want := range map[string]string{
+		"in/{w}/**/{z:2}.tif": "in/*/**/??.tif", "{w}{z}*[ab]?": "*[ab]?", `\?{w}`: `\?*`, "s3://b/{w}/a.tif": "s3://b/*/a.tif",
+	} {
+		if got := ParseGrouping(pattern, "").Glob(); got != want {
+			t.Errorf("%s: %s; want %s", pattern, got, want)
+		}
+	}
+}
+
+// A group fails if it lacks a plane that the others have. It may be shorter, or have other dates.
+func TestGroupsAreComparedWithOthers(t *testing.T) {
+	for _, c := range []struct {
+		pattern, stack, files string
+		lacks                 string // the plane that the last group lacks, or ""
+		notices               int    // of the last group
+	}{
+		{"{w}_{z}", "", "a_1 a_2 a_3 b_2 b_3", "z=1", 0},
+		{"{w}_{z}", "", "a_2 a_3 b_1 b_2 b_3 c_1 c_2 c_3 d_2 d_3", "z=1", 0},
+		{"{w}_{z}", "", "a_2 a_3 b_2 b_3 c_1 c_2 c_3 d_2 d_3", "", 0},
+		{"{w}_{z}", "", "a_2 a_3 b_1 b_2 b_3 c_2 c_3 d_1 d_2 d_3 e_1 e_2 e_3 f_2 f_3", "z=1", 0},
+		{"{w}_{z}", "", "a_1 a_2 b_2 b_3 c_2 c_3 d_1 d_2 d_3 e_2 e_3", "", 0},
+		{"{w}_{z}", "", "a_1 a_2 a_3 b_1 b_2", "", 1},
+		{"{w}_{t}_{z}", "", "a_1_1 a_1_2 a_1_4 a_2_1 a_2_2 a_2_4", "z=3", 0},
+		{"{w}_{t}_{z}", "", "a_1_1 a_2_1 a_2_2", "t=1, z=2", 0},
+		{"{w}_{t}_{z}", "", "a_1_x a_2_y a_2_x a_1_y a_4_x a_4_y", "t=3", 0},
+		{"{w}_{t}", "", "a_1 a_2 b_1 b_2 c_1 c_3", "", 0},
+		{"{w}_{c}", "", "a_1 a_2 a_4", "", 0},
+		{"{w}_*", "z", "a_1 a_2 a_4", "", 0},
+		{"{w}_{t}", "", "a_1 a_2 a_3 b_2 b_3", "t=1", 0},
+		{"{w}_{t}", "", "a_5 a_6 a_7 b_6 b_7", "", 0},
+		{"{w}_{t}", "", "a_0 a_5 a_10 b_5 b_10", "", 0},
+		{"{w}_{t}", "", "a_x a_y b_y", "", 0},
+		{"{w}_{t}", "", "202401_1 202401_2 202402_2", "", 0},
+		{"{w}_*", "t", "a_1 a_2 a_3 b_2 b_3", "", 0},
+		{"{w}_{c}", "", "a_x a_y b_x", "c=y", 0},
+		{"{w}_{c}", "", "a_x a_y b_x b_y c_x c_k", "", 1},
+		{"{w}_{c}", "", "a_1 a_2 a_4 a_x", "", 0},
+		{"{w}_*", "c", "a_x a_y b_k b_l", "", 1},
+		{"{w}_*", "c", "a_x a_y", "", 0},
+		{"{w}_*", "z", "a_1 a_2 a_4 a_x", "", 0},
+	} {
+		all := grouped(c.pattern, c.stack, strings.Fields(c.files))
+		last := all[len(all)-1]
+		if testfacts.States(last.Err, c.lacks) != (c.lacks != "") || len(last.Files.Notices) != c.notices {
+			t.Errorf("%+v: %v, %v", c, last.Err, last.Files.Notices)
+		}
+	}
+}
+
+func TestLabelsOfAxes(t *testing.T) {
+	for _, c := range []struct{ pattern, stack, files, want string }{
+		{"{t}_{c}_{z}", "", "01_x_1 02_x_1", "[01 02][x][]"},
+		{"{c}/{c}", "", "x/x y/y", "[x y]"},
+		{"{z}_*_*", "c", "1_x_x 1_y_y", "[x/x y/y][]"},
+		{"{w}_*", "c", "a_x a_y", "[]"},
+		{"{z}_*", "t", "1_x 1_y", "[][]"},
+	} {
+		got := ""
+		for _, axis := range grouped(c.pattern, c.stack, strings.Fields(c.files))[0].Files.Axes {
+			got += fmt.Sprint(axis.Labels)
+		}
+		if got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestAdviceOnTheGridSuitsAllGroups(t *testing.T) {
+	for _, c := range []struct{ pattern, option, want string }{
+		{"/in/{w}_{z}.tif", "grid=/in/a_1.tif", "grid='/in/{w}_1.tif'"},
+		{"/in/{w}_{t}_{c}_*.tif", "grid='/in/a_1_B4_x y.tif'", "grid='/in/{w}_{t}_B4_*.tif'"},
+		{"/in/{w}_{t}_*.tif", "grid=/in/a_1_x.tif", "grid='/in/{w}_1_x.tif'"},
+		{"/in/{w}_{z}.tif", "grid=/in/a.png", "grid=/in/a.png"},
+		{"/in/{w}_{z}.tif", "grid=a_1.tif", "grid=a_1.tif"},
+		{"/in/{w}_{z}.tif", "/in/a_1.tif", "/in/a_1.tif"},
+		{"/in/*.tif", "grid=/in/a.tif", "grid=/in/a.tif"},
+	} {
+		advice := make(notice.List, 1)
+		advice[0].Remedy.Option = c.option
+		if got := ParseGrouping(c.pattern, "").ForAll(advice)[0].Remedy.Option; got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+// The images that a reader finds in one group have different outputs.
+func TestOutputsOfSeriesInAGroup(t *testing.T) {
+	g := ParseGrouping("{patient}/*.dcm", "")
+	g.groupOf.Store("a/*.dcm/x/3.dcm", "a/*.dcm")
+	p, err := ParsePattern("", "png", g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{"a/*.dcm/x/3.dcm": "a_x_3.png", "b/*.dcm": "b.png"} {
+		if got, err := p.Name(name, 1, 1); err != nil || got != want {
+			t.Errorf("%s: %q, %v; want %q", name, got, err, want)
+		}
+	}
+}
+
+// The name of a group has the extension of its files, which chooses the format of its output.
+func TestNamesOfGroups(t *testing.T) {
+	for _, c := range []struct{ pattern, file, want string }{
+		{"{w}_{z}.tif", "a_1.tif", "a_{z}.tif"}, {"{w}_{z}", "a_1.tif", "a_{z}.tif"}, {"{z}_{w}", "1_a.tif", "{z}_a.tif"},
+		{"{z}.ti?", "1.tif", "{z}.ti?"}, {"{w}_*.tif", "a_1.tif", "a_1.tif"}, {"./in//{w}_{z}.tif", "in/a_1.tif", "a_{z}.tif"},
+	} {
+		if got := grouped(c.pattern, "", []string{c.file}); len(got) != 1 || got[0].Name != c.want {
+			t.Errorf("%+v: %+v", c, got)
+		}
+	}
+}
+
+func TestNamedPartsOfAPattern(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Mkdir(dir+"/{old}", 0o777); err != nil {
+		t.Fatal(err)
+	}
+	for pattern, want := range map[string]string{
+		"/{b}/{a}_{b}_{z}*": "b a", "/{old}/{a}": "a", "/{z}": "", "/{old}/*.tif": "none", "/a.tif": "none",
+	} {
+		got := "none"
+		if g := ParseGrouping(dir+pattern, ""); g != nil {
+			got = strings.Join(g.Names, " ")
+		}
+		if got != want {
+			t.Errorf("%s: %q; want %q", pattern, got, want)
+		}
+	}
+}
+
+func TestGapsAreNoticedExceptInChannels(t *testing.T) {
+	files := []Found{{Path: "1.tif"}, {Path: "2.tif"}, {Path: "4.tif"}}
+	if got := GapNotices(Stack("z", files).Files); !testfacts.StateEach(got, "2.tif 4.tif") {
+		t.Errorf("slices: %q", got)
+	}
+	planes := grouped("{t}_{z}", "", []string{"1_1", "1_2", "1_3"})[0].Files
+	planes.Names[2] = "1_4"
+	if got := append(GapNotices(Stack("c", files).Files), GapNotices(planes)...); got != nil {
+		t.Errorf("channels, or two axes: %q", got)
+	}
 }

@@ -1,6 +1,8 @@
 package listing_test
 
 import (
+	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,7 +12,10 @@ import (
 
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote/remotetest"
+	"halorun/internal/testutil/testfacts"
 	"halorun/job/listing"
+	"halorun/ranks/checkpoint/journal"
+	"halorun/ranks/folder"
 )
 
 // A prefix and a pattern have the images that they would have on a disk, under the same names.
@@ -79,4 +84,84 @@ func FuzzKeys(f *testing.F) {
 			t.Errorf("output %q", out)
 		}
 	})
+}
+
+func TestKeysOfAPrefix(t *testing.T) {
+	server := remotetest.New(t, remotetest.S3)
+	for key := range strings.FieldsSeq("a.dzi a_files/0/0_0.png ./b.png x/../c.png done/.halorun-update-1 /z.zarr/zarr.json denied") {
+		server.Set(server.Address("in/"+key), []byte("?"))
+	}
+	refuse(server, map[string]int{"denied": 403}) // it may be an image, so it must fail as one
+	const always = "./b.png /z.zarr"
+	for _, c := range []struct {
+		input string
+		tiles bool
+		want  string
+		left  []string
+	}{
+		{"in", false, always + " denied x/../c.png", []string{"--exclude done"}},
+		{"in", true, always + " a_files/0/0_0.png denied x/../c.png", []string{"--exclude done"}},
+		{"in/**/*.png", false, "./b.png a_files/0/0_0.png x/../c.png", nil},
+	} {
+		var got names
+		catalog := &listing.Catalog{Store: anywhere.Store{Remote: server.Launcher()}}
+		left, err := catalog.Prefix(t.Context(), server.Address(c.input), "", c.tiles, got.find)
+		if err != nil || got.String() != c.want || !testfacts.StateEach(left.Lines(), c.left...) {
+			t.Errorf("%+v: %q, %q, %v", c, got, left.Lines(), err)
+		}
+	}
+}
+
+func TestIncompletePrefixFails(t *testing.T) {
+	server, stop := remotetest.New(t, remotetest.S3), errors.New("stop")
+	for key := range strings.FieldsSeq("in/a.png in/b.png deep/a.zarr/0/0") {
+		server.Set(server.Address(key), []byte(pixel))
+	}
+	refuse(server, map[string]int{"zarr.json": 403})
+	c := &listing.Catalog{Store: anywhere.Store{Remote: server.Launcher()}}
+	for _, input := range []string{"s3://missing/in", "s3://missing/in/*", server.Address("in/["), server.Address("deep")} {
+		var got names
+		if _, err := c.Prefix(t.Context(), input, "", false, got.find); err == nil {
+			t.Errorf("%s has %q", input, got)
+		}
+	}
+	calls := 0
+	if _, err := c.Prefix(t.Context(), server.Address("in"), "", false, func(string, string) error {
+		calls++
+		return stop
+	}); err != stop || calls != 1 {
+		t.Errorf("%v after %d calls", err, calls)
+	}
+}
+
+// A listing reads only the objects whose names and records do not tell whether they are images.
+func TestPrefixReadsOnlyUnknownObjects(t *testing.T) {
+	server := remotetest.New(t, remotetest.S3)
+	c := &listing.Catalog{Store: anywhere.Store{Remote: server.Launcher()}}
+	for key := range strings.FieldsSeq("known failed changed a.png a.nii a.txt a.cr2 a.png.bak") {
+		server.Set(server.Address(key), []byte(pixel))
+	}
+	old, err := c.Store.Describe(t.Context(), server.Address("known"))
+	must(t, err)
+	server.Set(server.Address("changed"), []byte("now a text"))
+	server.Set(server.Address("empty"), nil)
+
+	f, err := os.Create(t.TempDir() + "/journal")
+	must(t, err)
+	defer f.Close()
+	log, err := journal.Open(f, journal.ID{})
+	must(t, err)
+	for key, format := range map[string]string{"known": "pgm", "changed": "pgm", "failed": ""} {
+		record, err := json.Marshal(folder.Record{In: server.Address(key), Tag: old.Tag, Format: format, State: folder.Done})
+		must(t, errors.Join(err, log.Append(record)))
+	}
+	c.Earlier, err = folder.ReadEarlier(f, journal.ID{}, "", "")
+	must(t, err)
+
+	var got names
+	before := server.Counts().Gets
+	_, err = c.Prefix(t.Context(), server.Address(""), "", false, got.find)
+	if gets := server.Counts().Gets - before; err != nil || got.String() != "a.png failed known" || gets != 2 {
+		t.Errorf("%q after %d requests: %v", got, gets, err)
+	}
 }

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
 	"halorun/internal/testutil/testsample"
 	"halorun/job/listing"
 	"halorun/ranks/folder"
@@ -194,6 +196,53 @@ func TestCancelLarge(t *testing.T) {
 	}
 	if r, err := a.dispatcher.Do(t.Context(), p.entry(t, "a.ppm")); err != nil || r.State != folder.Done {
 		t.Errorf("%+v, %v", r, err)
+	}
+	a.dispatcher.End()
+	if err := <-ended; err != nil {
+		t.Fatal(err)
+	}
+}
+
+// An image fails if one of its many files, or one of its partner's, changes while it is computed.
+func TestFilesChangeBeforeTheCommit(t *testing.T) {
+	const mosaic = `<VRTDataset rasterXSize="2" rasterYSize="2"><VRTRasterBand dataType="Byte" band="1"><SimpleSource>
+		<SourceFilename relativeToVRT="1">a.pgm</SourceFilename></SimpleSource></VRTRasterBand></VRTDataset>`
+	p, out := &photos{dir: t.TempDir()}, t.TempDir()
+	image(t, p.dir+"/a.pgm", 2, 2, 1, 1)
+	image(t, p.dir+"/b.pgm", 2, 2, 1, 1)
+	if err := os.WriteFile(p.dir+"/a.vrt", []byte(mosaic), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	s := setup{size: 1, threads: 1, hosts: 1, large: folder.DefaultLarge}
+	a := (&photos{dir: t.TempDir()}).begin(t, s, out, journalFile(t), func(j *folder.Job) { j.Serves = true })
+	var changes atomic.Int64 // the next modification time, or 0
+	a.at = func(step string) {
+		if seconds := changes.Load(); step == "compute" && seconds > 0 {
+			_ = os.Chtimes(p.dir+"/a.pgm", time.Time{}, time.Unix(seconds, 0)) // otherwise the image is done
+		}
+	}
+	ended := make(chan error)
+	go func() { ended <- a.run() }()
+	for i, c := range []struct{ isPartner, changes bool }{{false, false}, {true, false}, {false, true}, {true, true}} {
+		e, err := new(listing.Catalog).Entry(t.Context(), p.dir+"/a.vrt")
+		if c.isPartner {
+			var partner *links.Partner
+			with := raster.With{Name: "m", File: e.In}
+			partner, err = links.DescribePartner(t.Context(), e.Store, with, nil, func(string) bool { return true })
+			e = p.entry(t, "b.pgm")
+			e.With = links.Partners{partner}
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if e.Out = fmt.Sprint(i, ".png"); c.changes {
+			changes.Store(int64(i))
+		}
+		r, err := a.dispatcher.Do(t.Context(), e)
+		_, missing := os.Stat(filepath.Join(out, e.Out))
+		if err != nil || (r.Kind == folder.IOError) != c.changes || (missing != nil) != c.changes {
+			t.Errorf("%+v: %+v, %v; the output: %v", c, r, err, missing)
+		}
 	}
 	a.dispatcher.End()
 	if err := <-ended; err != nil {

@@ -102,7 +102,7 @@ func (g *Grouping) Glob() string {
 			glob += p.text
 		case p.width > 0:
 			glob += strings.Repeat("?", p.width)
-		case !strings.HasSuffix(glob, "*"): // two stars would stand for folders
+		case !strings.HasSuffix(glob, "*") || strings.HasSuffix(glob, `\*`): // two stars would stand for folders
 			glob += "*"
 		}
 	}

@@ -111,7 +111,8 @@ func TestFilesThatAPatternMatches(t *testing.T) {
 		}
 	}
 	for pattern, want := range map[string]string{
-		"in/{w}/**/{z:2}.tif": "in/*/**/??.tif", "{w}{z}*[ab]?": "*[ab]?", `\?{w}`: `\?*`, "s3://b/{w}/a.tif": "s3://b/*/a.tif",
+		"in/{w}/**/{z:2}.tif": "in/*/**/??.tif", "{w}{z}*[ab]?": "*[ab]?", `\?{w}`: `\?*`, `\*{w}`: `\**`,
+		"s3://b/{w}/a.tif": "s3://b/*/a.tif",
 	} {
 		if got := ParseGrouping(pattern, "").Glob(); got != want {
 			t.Errorf("%s: %s; want %s", pattern, got, want)

@@ -8,6 +8,7 @@ import (
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
+	"halorun/internal/testutil/testfacts"
 	"halorun/launcher/jobs"
 )
 
@@ -41,5 +42,9 @@ func TestSourcesInTheWorkingDirectory(t *testing.T) {
 	k, _ := describe(t.TempDir())
 	if err := k.change(old.job); !strings.HasSuffix(err.Error(), " in "+dir) {
 		t.Error(err)
+	}
+	write("a.pgm", "P5 1 1 255 longer")
+	if err := k.change(old.job); !testfacts.States(err, "--remove") {
+		t.Errorf("files that have changed in the original directory, too: %v", err)
 	}
 }

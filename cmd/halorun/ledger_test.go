@@ -12,9 +12,12 @@ import (
 	"time"
 
 	"halorun/cmd/tests/harness"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testsample"
 	"halorun/job/member"
 	"halorun/launcher/jobs"
+	"halorun/ranks"
 )
 
 // halfDone kills the launcher of a job in the middle, and returns the job's ID.
@@ -145,17 +148,29 @@ func segments(t *testing.T, ledger string) []string {
 	return found
 }
 
-// A job is not resumed if INPUT has changed. The failed attempt loses nothing.
+// A job is not resumed if INPUT has changed. The failed attempt loses nothing. Zeros follow the
+// image, so that only --verify-input full reads all of the file.
 func TestResumeOfAnotherInput(t *testing.T) {
 	t.Parallel()
 	f := newFaultyJob(t, "ppm")
 	before, then := f.copyInput(), time.Now()
-	write := func(content []byte, at time.Time) {
-		if err := errors.Join(os.WriteFile(f.in, content, 0o666), os.Chtimes(f.in, at, at)); err != nil {
+	const size = 64<<20 + 1
+	write := func(content []byte, last string, at time.Time) (sample []byte) {
+		file, err := os.Create(f.in)
+		if err != nil {
 			t.Fatal(err)
 		}
+		_, errImage := file.Write(content)
+		_, errLast := file.WriteAt([]byte(last), size-1)
+		id, err := ranks.IdentifyInput(storage.File{Context: t.Context(), Object: local.Of(file)})
+		if err := errors.Join(err, errImage, errLast, file.Close(), os.Chtimes(f.in, at, at)); err != nil {
+			t.Fatal(err)
+		}
+		return id.Sample
 	}
-	write(before, then)
+	if !bytes.Equal(write(before, "b", then), write(before, "a", then)) {
+		t.Fatal("the sample has the last byte")
+	}
 	id := f.halfDone("--verify-input", "full")
 	resume := func(flags ...string) int {
 		status, _ := f.command(append(append([]string{"resume", "--checkpoint-dir", f.ledger(), "--heartbeat-timeout", "5s", "-n", "2"}, flags...), id)...)
@@ -164,9 +179,10 @@ func TestResumeOfAnotherInput(t *testing.T) {
 	other := bytes.Clone(before)
 	other[len(other)/2]++
 	for name, change := range map[string]func(){
-		"longer":          func() { write(append(bytes.Clone(before), 0), then) },
-		"of another time": func() { write(before, then.Add(time.Second)) },
-		"with one bit":    func() { write(other, then) },
+		"longer":           func() { write(before, "aa", then) },
+		"of another time":  func() { write(before, "a", then.Add(time.Second)) },
+		"with one bit":     func() { write(other, "a", then) },
+		"with another end": func() { write(before, "b", then) },
 	} {
 		change()
 		if status := resume("--verify-input", "full"); status != exitInput {
@@ -174,7 +190,7 @@ func TestResumeOfAnotherInput(t *testing.T) {
 		}
 		f.mustSay("in.ppm", id)
 	}
-	write(before, then)
+	write(before, "a", then)
 	if status := resume(); status != 0 {
 		t.Errorf("status %d, %s", status, f.stderr)
 	}

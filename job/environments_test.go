@@ -62,3 +62,21 @@ func TestEnvironmentsAfterResume(t *testing.T) {
 	mustWarn(t, e, onHost("h2", "3.11.2", "numpy", "1.24"))
 	mustWarn(t, e, onHost("h1", "3.11.2", "numpy", "2.1"), "1.24", "2.1")
 }
+
+// A warning names a few of the modules that both hosts have tried, and two hosts get only one.
+func TestWarningAboutManyModules(t *testing.T) {
+	e := newEnvironments()
+	e.add(onHost("h1", "3.11", "a", worker.Missing, "b", "1", "c", "1", "d", "1", "e", "1", "aside", "1"))
+	warning := e.add(onHost("h2", "3.11", "a", "2", "b", "2", "c", "2", "d", "2", "e", "2")).Err()
+	if !testfacts.States(warning, "no a", "c 2", "2 more", "report") || testfacts.States(warning, "aside") {
+		t.Error(warning)
+	}
+	mustWarn(t, e, onHost("h2", "3.11", "b", "3"))
+}
+
+func TestModuleOfOneHostIsNoDifference(t *testing.T) {
+	got := differing(map[string]string{"a": "1", "b": "1", "c": "1"}, map[string]string{"b": "1", "c": "2"})
+	if fmt.Sprint(got) != "[c]" {
+		t.Errorf("%q differ", got)
+	}
+}

@@ -2,6 +2,7 @@ package job
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -40,6 +41,12 @@ func TestVerdict(t *testing.T) {
 		"head serves":       {figures{}, []host{{busy: 10, cpu: 10, compute: 5, share: 0.1}, working, working}, LimitComputing, "", false},
 		"one picture":       {figures{}, []host{{mb: 100}, working, {}}, LimitComputing, "", true},
 		"slow logins":       {figures{}, []host{working, {busy: 9, share: 0.3, login: 30}}, LimitStart, "", true},
+		"disk of a host":    {figures{}, []host{waiting, {busy: 2, disk: 8}}, LimitDisk, "h2", true},
+		"slow head":         {figures{}, []host{{busy: 10, cpu: 2, compute: 5, share: 0.3}, waiting, waiting}, LimitSlowHost, "h1", true},
+		"video on all":      {figures{joined: true}, []host{working, working}, LimitComputing, "", false},
+		"few blocks":        {figures{code: true}, []host{{busy: 9, compute: 9, share: 0.9, mb: 100}, {}}, LimitComputing, "", true},
+		"no traffic":        {figures{}, []host{waiting, waiting}, LimitComputing, "", true},
+		"gzip, slow link":   {figures{gzipped: true}, []host{sending, waiting}, LimitNetwork, "h1", true},
 		"no hosts":          {},
 	} {
 		for i, h := range c.loads {
@@ -56,6 +63,38 @@ func TestVerdict(t *testing.T) {
 		r.Events = []roster.Event{{Kind: roster.SetAside, Cause: roster.Slow}}
 		if remedy := r.Remedy(); strings.Contains(remedy, "too few parts") {
 			t.Errorf("%s, after a slow host: %q", name, remedy)
+		}
+	}
+}
+
+func TestRemedySuitsTheJob(t *testing.T) {
+	hosts := func(n int, seconds float64) []HostReport {
+		return slices.Repeat([]HostReport{{Load: Load{BusySeconds: seconds}}}, n)
+	}
+	for name, c := range map[string]struct {
+		Report
+		fact    string
+		advised bool
+	}{
+		"a short decoder":     {Report{Hosts: hosts(1, 2), Verdict: Verdict{Limit: LimitDecoding}}, "convert", false},
+		"hosts wait for it":   {Report{Hosts: hosts(2, 2), Verdict: Verdict{Limit: LimitDecoding}}, "convert", true},
+		"they wait briefly":   {Report{Hosts: hosts(2, 0.5), Verdict: Verdict{Limit: LimitDecoding}}, "convert", false},
+		"few blocks of code":  {Report{Hosts: hosts(2, 2), figures: figures{code: true}}, "block", true},
+		"few tiles":           {Report{Hosts: hosts(2, 2)}, "block", false},
+		"few images for code": {Report{Hosts: hosts(2, 2), figures: figures{code: true}, Images: new(ImagesReport)}, "block", false},
+		"a video": {
+			Report{Hosts: hosts(2, 2), figures: figures{joined: true}, Verdict: Verdict{Limit: LimitEncoding}}, "PyAV", true,
+		},
+	} {
+		c.Waited = 0.9
+		if got := c.Remedy(); strings.Contains(got, c.fact) != c.advised {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+
+	for input, named := range map[string]bool{"a.png": true, "-": false, "/dev/stdin": false} {
+		if got := DecodingRemedy(input); strings.Contains(got, " "+input+" ") != named {
+			t.Errorf("%s: %q", input, got)
 		}
 	}
 }

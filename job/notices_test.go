@@ -5,7 +5,11 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
+	"halorun/internal/raster"
+	"halorun/internal/recipe"
+	"halorun/internal/testutil/testfacts"
 	"halorun/ranks/folder"
 )
 
@@ -34,5 +38,47 @@ func TestNoticesOfAFolderNameAllParts(t *testing.T) {
 		if len(report.Notices) != 1 || !strings.Contains(report.Notices[0], "a: APP5, layers and paths dropped") {
 			t.Error(report.Notices)
 		}
+	}
+}
+
+// The advice on frames names only an option that would keep them in this job.
+func TestAdviceOnFrames(t *testing.T) {
+	frames := notice.Notice{Kind: notice.Frames, Fact: "3 frames", Remedy: metadata.AllFrames}
+	table, stack := Request{Output: "t.csv"}, Request{Output: "a.tif"}
+	table.Format, stack.Read.Along = raster.NoImage, "z"
+	for name, c := range map[string]struct {
+		Request
+		notice.Notice
+		facts, absent string
+	}{
+		"an animation":    {Request{Output: "a.gif"}, frames, "page=all", "WebP"},
+		"a photo":         {Request{Output: "a.jpg"}, frames, "page=all GIF", "output-name"},
+		"a table":         {table, frames, "page=all", "GIF"},
+		"a stack":         {stack, frames, "", "page=all"},
+		"a partner":       {Request{Output: "a.gif"}, notice.Notice{Fact: "3 frames", Remedy: metadata.AllFrames}, "", "page=all"},
+		"many":            {Request{Many: new(Many)}, frames, "page=all '{stem}.{ext}'", "GIF"},
+		"many animations": {Request{Many: &Many{Name: "{n}.gif"}}, frames, "page=all", "output-name"},
+		"many photos":     {Request{Many: &Many{Name: "{n}.jpg"}}, frames, "page=all '{n}-{page}.jpg'", "GIF"},
+		"numbered photos": {Request{Many: &Many{Name: "{page}.jpg"}}, frames, "'{page}.jpg'", "GIF"},
+		"many masks":      {Request{Many: &Many{Name: "{n}.jpg"}}, recipe.LossyMask, "'{n}.png'", "{page}"},
+	} {
+		report := new(Report)
+		noticeLog{c.withDefaults(), report}.log("in.gif", c.Notice)
+		if !testfacts.StateEach(report.Notices, c.facts) || strings.Contains(report.Notices[0], c.absent) {
+			t.Errorf("%s: %q", name, report.Notices)
+		}
+	}
+}
+
+func TestNoticesOfManyForms(t *testing.T) {
+	n, told := notices{known: make(map[string]*noticeCount)}, new(toldLines)
+	image := &folder.Record{In: "a", State: folder.Done}
+	for i := range maxNotices + 7 {
+		image.Notices = append(image.Notices, notice.Of("loss %d", 100+i)) // no loss of an image hides another
+	}
+	n.add(image)
+	n.log(noticeLog{Request{Log: told.logger()}.withDefaults(), new(Report)})
+	if told.count("loss") != maxNotices || told.count("7 ", "pictures-log") != 1 {
+		t.Errorf("the lines are %q", &told.text)
 	}
 }

@@ -1,12 +1,19 @@
 package job
 
 import (
+	"context"
 	"errors"
+	"io/fs"
 	"slices"
+	"strings"
 	"testing"
 
 	"halorun/internal/raster"
 	"halorun/internal/rowset"
+	"halorun/internal/testutil/testfacts"
+	"halorun/launcher/roster"
+	"halorun/ranks"
+	"halorun/ranks/folder"
 )
 
 func TestFailedPlanes(t *testing.T) {
@@ -16,10 +23,36 @@ func TestFailedPlanes(t *testing.T) {
 		"a.zarr: pages 11 to 12: damaged Zarr":      {{Lo: 0, Hi: 2}},
 		"a.zarr: pages 13, 15: damaged Zarr":        {{Lo: 2, Hi: 3}, {Lo: 4, Hi: 5}},
 		"a.zarr: pages 11 and 12 differ: in a way":  nil,
+		"a.zarr: page 10: before this range":        nil,
 		"a.zarr: page 17: not a page of this range": nil,
 	} {
 		if got := failedPlanes(in, errors.New(message)); !slices.Equal(got, want) {
 			t.Errorf("%s: %v, want %v", message, got, want)
 		}
+	}
+}
+
+// The log has the planes that are done, were resumed or have failed, and no others.
+func TestPlanesOfAFailedStack(t *testing.T) {
+	s := newImageSite(t)
+	s.write("in.zarr/.zarray", `{"zarr_format":2,"shape":[4,2,2],"chunks":[1,2,2],
+		"dtype":"|u1","compressor":null,"fill_value":0,"order":"C"}`)
+	s.write("in.zarr/.zattrs", `{"_ARRAY_DIMENSIONS":["z","y","x"]}`)
+	s.Input, s.Output, s.ImagesLog, s.KeepAll = s.path("in.zarr"), s.path("out.tif"), s.path("log.jsonl"), "true"
+	report, _ := s.attempt(func(_ context.Context, j *imageJob) error {
+		j.report.processes = []process{{Result: ranks.Result{Resumed: rowset.Set{rowset.One(0)}, Finished: rowset.Set{{Lo: 0, Hi: 2}}}}}
+		return &roster.RankFailed{Status: StatusFailed, UserCode: true, Message: "page 3: python failed"}
+	})
+	if got := report.Images; got == nil || got.Resumed != 1 || got.Done != 1 || got.Failed != 1 {
+		t.Errorf("the report has %+v", got)
+	}
+	lines := strings.Split(strings.TrimSpace(s.read("log.jsonl")), "\n")
+	if !testfacts.StateEach(lines, `"resumed"`, `"done"`, `"failed" "`+folder.CodeFailed+`"`) {
+		t.Errorf("the log has %q", lines)
+	}
+
+	s.ImagesLog = s.path("none/log.jsonl")
+	if _, err := s.attempt(failHalfDone); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("without a folder for the log: %v", err)
 	}
 }

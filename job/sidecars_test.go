@@ -4,6 +4,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"halorun/internal/raster"
+	"halorun/internal/worker"
 )
 
 func TestSidecarsAreNoticedInProcessAndInFolders(t *testing.T) {
@@ -20,5 +23,24 @@ func TestSidecarsAreNoticedInProcessAndInFolders(t *testing.T) {
 				t.Errorf("%s: %q, and %q for another picture", sidecar, own, other)
 			}
 		}
+	}
+}
+
+// A file that is read, or whose facts the user drops anyway, gets no notice.
+func TestSidecarsThatDoNotMatter(t *testing.T) {
+	s := newImageSite(t)
+	s.apply(writing("a.prj", ""), writing("b.prj/file", ""), writing("c.jp2.aux.xml", ""))
+	for image, read := range map[string]raster.Options{"a.tif": {Reader: new(worker.Reader)}, "a.prj": {}, "b.tif": {}, "c.jp2": {}} {
+		if got := (sidecars{read: read}).notices(s.path(image)); got != nil {
+			t.Errorf("%s: %q", image, got)
+		}
+	}
+}
+
+func TestSidecarsOfAnEarlierOutput(t *testing.T) {
+	s := newImageSite(t)
+	s.write("out.pgm.ovr", "")
+	if s.finish(); s.told.count("WARN", "out.pgm.ovr") != 1 || s.told.count(".msk") > 0 {
+		t.Errorf("the log has %q", &s.told.text)
 	}
 }

@@ -1,12 +1,16 @@
 package job
 
 import (
+	"context"
+	"encoding/json"
 	"testing"
 	"time"
 
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/worker"
 	"halorun/job/member"
+	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 func TestStuckCalls(t *testing.T) {
@@ -39,5 +43,26 @@ func TestStuckCalls(t *testing.T) {
 		} else if c.named && !testfacts.States(lines[0].Err(), "y=640", "7", "vm3", "timeout=") {
 			t.Errorf("%s: %q", name, lines)
 		}
+	}
+}
+
+// A rank that has left has no stuck calls, and a reader has its own timeout.
+func TestStuckReaders(t *testing.T) {
+	told := new(toldLines)
+	watch := newCodeWatch(&Request{Log: told.logger()}, newEnvironments())
+	watch.watchOpening(t.Context())
+	ctx, stop := context.WithCancel(t.Context())
+	c := launcher.Config{Progress: func(int, uint32, string, []byte) {}, Events: func(roster.Event) {}}
+	end := watch.watchStuck(ctx, &c)
+
+	pace := worker.Pace{Kind: worker.Kind{Code: "gdal", Reader: true}, Done: 10, Running: []worker.Call{{Took: 2 * lastStuckTime}}}
+	news, _ := json.Marshal(member.Pacing{Paces: []worker.Pace{pace}})
+	c.Progress(0, 0, "stays", news)
+	c.Progress(1, 1, "leaves", news)
+	c.Events(roster.Event{Kind: roster.RankDropped, Rank: 1})
+	stop()
+	end()
+	if told.count() != 1 || told.count("stays", ":timeout=") != 1 {
+		t.Errorf("the warnings are %q", &told.text)
 	}
 }

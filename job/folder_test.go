@@ -316,6 +316,19 @@ func TestReceiptOfFolder(t *testing.T) {
 	expect("an image has changed, but neither its size nor its date", exists)
 }
 
+// An image that is refused while it is listed is new, too.
+func TestReceiptOmitsANewBadImage(t *testing.T) {
+	t.Parallel()
+	g := newGallery(t, "a.pgm")
+	g.Output, g.Checkpoint.Resume = g.address("out"), true
+	g.list("in/a.pgm")
+	g.expect(ImagesReport{Done: 1})
+	g.list("in/a.pgm", g.put("in/b.vrt", `<VRTDataset rasterXSize="4" rasterYSize="2"><VRTRasterBand`))
+	if report, err := g.run(); !isA[*ImagesFailed](err) {
+		t.Errorf("%v, %+v", err, report.Images)
+	}
+}
+
 // An image that has failed may succeed when the command is started again.
 func TestFailedImagesLeaveNoReceipt(t *testing.T) {
 	t.Parallel()

@@ -91,7 +91,8 @@ func (f *folderJob) checkFinished(ctx context.Context, c *receipt) error {
 	add := func(path, name string) error {
 		for entries, err := range l.lister.Add(path, name) {
 			if err != nil || ctx.Err() != nil {
-				break // the job reports it, and its receipt then has no result
+				c.partial = true // the key omits this image, so the job must run and report it
+				break
 			}
 			for _, e := range entries {
 				c.addEntry(ctx, e, name)

@@ -226,3 +226,37 @@ func TestOnlyTheImagesOwnLedgerIsRemoved(t *testing.T) {
 		}
 	}
 }
+
+// A large image fails if one host keeps losing its ranks, unless progress excuses that.
+func TestLossesDuringALargeImage(t *testing.T) {
+	for _, c := range []struct {
+		how             error
+		inRow, advances bool
+		fails           bool
+	}{
+		{errFault, false, true, true}, {errFault, true, false, true}, {errFault, true, true, false},
+		{context.Canceled, false, false, false}, {lostHost{errFault}, false, false, false},
+	} {
+		dir := t.TempDir()
+		d := preparedIn(t, dir)
+		d.job.Patience, d.job.RestartsInRow = DefaultPatience, c.inRow
+		members, left := beginLarge(t, d, write(t, dir+"/a.pgm", pixel), func() {}), int64(100)
+		for epoch := uint32(1); epoch <= DefaultPatience+1; epoch++ {
+			if c.advances {
+				left--
+			}
+			members[0].tell(t, verdict{N: 1, Epoch: epoch, Left: left})
+			d.lose(members[1], c.how)
+			members[1] = join(t, d, "ab")[1]
+			d.services[0] = members[0] // it has not been lost
+			for _, s := range members {
+				next := s.place
+				next.Epoch = epoch + 1
+				must(t, s.handle(&report{Kind: tellEpoch, Epoch: &next}, nil))
+			}
+		}
+		if all := d.Recorded(); (len(all) == 1 && all[0].Kind == RankLost) != c.fails {
+			t.Errorf("%+v: %d records", c, len(all))
+		}
+	}
+}

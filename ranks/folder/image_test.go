@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"halorun/internal/notice"
 	"halorun/internal/raster"
@@ -238,4 +239,26 @@ func TestFewImagesAreShared(t *testing.T) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
+}
+
+// A file that changes after its header was read is opened again, so no output mixes two versions.
+func TestFileChangesWhileItIsRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		th, e := newThread(t, Job{}), write(t, t.TempDir()+"/a.pgm", "P5 2 1 255\nab")
+		w := th.take(t, nil, e)[0]
+		must(t, th.open(t.Context(), w))
+		now := write(t, e.In, "P5 1  2 255\nxy")
+		_, _ = w.file.ReadAt(make([]byte, 1), 0) // a decoder may ignore the error
+		if err := w.readFailure(nil); !isTransient(err) {
+			t.Errorf("a read of the new version: %v", err)
+		}
+
+		th.computeWithRetries(w, th.Member.compute)
+		must(t, w.err)
+		if r := w.record(Done); !strings.HasSuffix(string(w.out.outputBuffer.small(t.Context())), "xy") || r.Height != 2 {
+			t.Errorf("%+v", r)
+		} else if !r.Counts(t.Context(), now, NoOutputs()) {
+			t.Error("the record is not that of the new version")
+		}
+	})
 }

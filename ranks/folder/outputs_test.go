@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"halorun/internal/platform"
+	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote/remotetest"
@@ -217,5 +218,31 @@ func TestOutputCannotBeCreated(t *testing.T) {
 		if _, err := drafts.create(&Entry{N: 1, Out: out}, ""); err == nil {
 			t.Errorf("%s was created", out)
 		}
+	}
+}
+
+// Even with Entry.Replace, an output of many files never replaces a file of its own image.
+func TestFolderWithAnInputIsNotReplaced(t *testing.T) {
+	for input, refused := range map[string]bool{"elsewhere": false, "inside": true, "a source inside": true} {
+		drafts := newDrafts(t, new(Job))
+		dir := drafts.job.Output
+		write(t, dir+"/a.zarr/zarr.json", "{}")
+		e := write(t, dir+"/a.zarr/0/c/0", pixel)
+		switch input {
+		case "elsewhere":
+			e = writeMosaic(t, dir)
+		case "a source inside":
+			write(t, dir+"/0.vrt", vrtOf("a.zarr/0/c/0")) // so that it is not the first source
+			e = write(t, dir+"/a.vrt", vrtOf("0.vrt"))
+			var err error
+			e.Links, err = links.Survey(t.Context(), e.Store, e.In)
+			must(t, err)
+		}
+		e.Out, e.Replace = "a.zarr", true
+		p, err := drafts.create(e, "")
+		if errors.As(err, new(*storage.KeptError)) != refused || (err == nil) == refused {
+			t.Errorf("%s: %v", input, err)
+		}
+		p.abort()
 	}
 }

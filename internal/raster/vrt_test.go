@@ -97,23 +97,40 @@ func readInThreads(r *Reader, threads int) ([]byte, error) {
 
 func TestVRTEqualsGDAL(t *testing.T) {
 	count := 20
-	compareWithGDAL(t, "mosaics.py", testsample.Seed(t), count, func(_ dtype.Type, got, want []byte) bool { return bytes.Equal(got, want) })
+	compareWithGDAL(t, "mosaics.py", testsample.Seed(t), count, sameSamples)
 }
 
 // The seed is fixed: in about one VRT of 200, errors of rounding make GDAL take other pixels.
 func TestResampledVRTEqualsGDAL(t *testing.T) {
-	compareWithGDAL(t, "resampled.py", 3, 40, func(kind dtype.Type, got, want []byte) bool {
-		for i := 0; len(got) == len(want) && i < len(got)/kind.Bytes(); i++ {
-			a, b, limit := kind.At(got, i), kind.At(want, i), 1.
-			if a != math.Round(a) || b != math.Round(b) { // the source may have integers
-				limit = 1e-6 * max(math.Abs(b), 1e4) // the samples have that size
-			}
-			if !(math.Abs(a-b) <= limit) && (a == a || b == b) {
-				return false
-			}
+	compareWithGDAL(t, "resampled.py", 3, 40, sameButForRounding)
+}
+
+func sameSamples(_ dtype.Type, got, want []byte) bool { return bytes.Equal(got, want) }
+
+func sameButForRounding(kind dtype.Type, got, want []byte) bool {
+	for i := 0; len(got) == len(want) && i < len(got)/kind.Bytes(); i++ {
+		a, b, limit := kind.At(got, i), kind.At(want, i), 1.
+		if a != math.Round(a) || b != math.Round(b) { // the source may have integers
+			limit = 1e-6 * max(math.Abs(b), 1e4) // the samples have that size
 		}
-		return len(got) == len(want)
-	})
+		if !(math.Abs(a-b) <= limit) && (a == a || b == b) {
+			return false
+		}
+	}
+	return len(got) == len(want)
+}
+
+// withMask returns samples with a mask as their alpha. mask may be nil.
+func withMask(kind dtype.Type, pixels, mask []byte) (joined []byte) {
+	if mask == nil {
+		return pixels
+	}
+	size := len(pixels) / len(mask)
+	for k, valid := range mask {
+		joined = append(joined, pixels[k*size:][:size]...)
+		joined = append(joined, kind.Sample(float64(min(valid, 1))*kind.White())...)
+	}
+	return joined
 }
 
 // compareWithGDAL reads the random VRTs of a script in testdata.
@@ -134,15 +151,7 @@ func compareWithGDAL(t *testing.T, script string, seed uint64, count int, agree 
 				t.Fatal(err)
 			}
 			in := r.Info()
-			if mask != nil { // which becomes alpha
-				size := len(want) / in.Width / in.Height
-				var joined []byte
-				for k, valid := range mask {
-					joined = append(append(joined, want[k*size:][:size]...), make([]byte, in.Type.Bytes())...)
-					in.Type.Set(joined[len(joined)-in.Type.Bytes():], 0, float64(min(valid, 1))*in.Type.White())
-				}
-				want = joined
-			}
+			want = withMask(in.Type, want, mask)
 			got, err := readInThreads(r, 3)
 			if err != nil || !agree(in.Type, got, want) {
 				text, _ := os.ReadFile(file("m.vrt"))

@@ -18,10 +18,10 @@ gdal.PushErrorHandler("CPLQuietErrorHandler")
 TYPES = ["uint8"] * 4 + ["uint16", "uint16", "int16", "float32", "float32", "int32", "float64"]
 
 
-def source(r: random.Random, path: Path, kind: str, bands: int, holes: str, grid: str) -> str:
+def source(r: random.Random, path: Path, kind: str, bands: int, holes: str, grid: str, shrink: int) -> str:
     """Writes a random picture, and returns its name."""
     fine, least = grid == "fine", 60 if grid == "coarse" else 1
-    width, height = r.randint(least, 300), r.randint(least, 150)
+    width, height = r.randint(least, 300) // shrink or 1, r.randint(least, 150) // shrink or 1
     noise = np.random.default_rng(r.getrandbits(32))
     alpha = holes == "alpha"
     data = noise.integers(0, 5, (bands + alpha, height, width)) * (60 if kind == "uint8" else 7001)
@@ -31,7 +31,7 @@ def source(r: random.Random, path: Path, kind: str, bands: int, holes: str, grid
     made: Any = gdal_array.OpenArray(data)
     made = gdal.GetDriverByName("MEM").CreateCopy("", made)
     size = r.choice([1, 1, 2, 0.7, 1.5]) if fine else 1
-    x, y = (round(r.uniform(0, 300), r.choice([0, 1, 5]) if fine else 0) for _ in range(2))
+    x, y = (round(r.uniform(0, 300) / shrink, r.choice([0, 1, 5]) if fine else 0) for _ in range(2))
     made.SetGeoTransform([x, size, 0, y, 0, -size])
     if alpha:
         made.GetRasterBand(bands + 1).SetColorInterpretation(gdal.GCI_AlphaBand)
@@ -61,8 +61,8 @@ def source(r: random.Random, path: Path, kind: str, bands: int, holes: str, grid
     return name
 
 
-def mosaic(r: random.Random, folder: Path) -> None:
-    """Writes a mosaic and its sources."""
+def mosaic(r: random.Random, folder: Path, shrink: int = 1) -> None:
+    """Writes a mosaic and its sources. All lengths are divided by shrink."""
     kind, bands = r.choice(TYPES), r.choice([1, 1, 3, 3, 5])
     # Only coarse grids use overviews, at steps for which all versions of GDAL choose the same ones.
     grid = r.choice(["same", "same", "fine", "fine", "fine", "coarse"])
@@ -78,7 +78,7 @@ def mosaic(r: random.Random, folder: Path) -> None:
     elif holes != "alpha" and bands > 1 and r.random() < 0.2:
         options = ["-b", "3", "-b", "1"]
     kinds = [r.choice(TYPES) if separate and holes != "nan" else kind for _ in range(r.randint(1, 6))]
-    names = [source(r, folder / str(i), k, bands, holes, grid) for i, k in enumerate(kinds)]
+    names = [source(r, folder / str(i), k, bands, holes, grid, shrink) for i, k in enumerate(kinds)]
     if holes in ("", "nodata") and "-addalpha" not in options:
         options += r.choice([[], [], ["-srcnodata", "0"], ["-vrtnodata", "7"], ["-vrtnodata", "9", "-hidenodata"]])
     if fine:
@@ -86,7 +86,7 @@ def mosaic(r: random.Random, folder: Path) -> None:
     if grid == "coarse":
         options += ["-tr", *r.choice([["2.5", "3"], ["5", "4.5"]])]
     elif not separate and r.random() < 0.4:
-        options += ["-te", *(str(round(r.uniform(*span), fine * 2)) for span in [(0, 150), (-50, 99), (160, 400), (110, 300)])]
+        options += ["-te", *(str(round(r.uniform(*span) / shrink, fine * 2)) for span in [(0, 150), (-50, 99), (160, 400), (110, 300)])]
     if len(names) > 2 and not separate and not fine and not options and holes != "mask":
         gdal.BuildVRT(str(folder / "inner.vrt"), names[:2]).FlushCache()
         names[:2] = [str(folder / "inner.vrt")]

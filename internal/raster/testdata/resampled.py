@@ -22,8 +22,8 @@ def overhangs(xml: str) -> bool:
     return False
 
 
-def resampled(r: random.Random, folder: Path) -> None:
-    """Writes a VRT and its sources."""
+def resampled(r: random.Random, folder: Path, shrink: int = 1) -> None:
+    """Writes a VRT and its sources. All lengths are divided by shrink."""
     kind, bands, how = r.choice(TYPES), r.choice([1, 1, 3]), r.choice(["bilinear", "cubic", "average"])
     holes = r.choice(["", "", "nodata", "nodata", "mask", "alpha" if kind == "uint8" else "nodata"])
     if holes == "nodata" and "float" in kind and how == "average":  # with other weights, GDAL 3.6 spreads NaN
@@ -33,7 +33,7 @@ def resampled(r: random.Random, folder: Path) -> None:
         bands, holes = 1, holes.replace("alpha", "")
     count = 1 if tool in ("translate", "averaged") else r.randint(1, 4)
     kinds = [r.choice(TYPES) if tool == "separate" and holes != "nan" else kind for _ in range(count)]
-    names = [source(r, folder / str(i), k, bands, holes, grid) for i, k in enumerate(kinds)]
+    names = [source(r, folder / str(i), k, bands, holes, grid, shrink) for i, k in enumerate(kinds)]
     for path in names if grid == "coarse" else []:
         if holes == "mask" and not Path(path + ".msk").exists():
             gdal.SetConfigOption("GDAL_TIFF_INTERNAL_MASK", "YES")
@@ -63,7 +63,7 @@ def resampled(r: random.Random, folder: Path) -> None:
             options += r.choice([[], [], [], ["-srcnodata", "0"], ["-vrtnodata", "7"]])
         options += r.choice([["-tr", across, down]] * 2 + [["-resolution", "highest"], ["-resolution", "average"]] * (grid == "fine"))
         if tool == "mosaic" and r.random() < 0.3:
-            options += ["-te", *(round(r.uniform(*span), 2) for span in [(0, 150), (-50, 99), (160, 400), (110, 300)])]
+            options += ["-te", *(round(r.uniform(*span) / shrink, 2) for span in [(0, 150), (-50, 99), (160, 400), (110, 300)])]
         gdal.BuildVRT(str(name), names, options=[str(o) for o in options]).FlushCache()
         if "<VRTRasterBand" not in name.read_text():  # no source lies within -te
             gdal.BuildVRT(str(name), names).FlushCache()

@@ -22,6 +22,7 @@ import (
 	"halorun/internal/rowset"
 	"halorun/internal/samples"
 	"halorun/internal/table"
+	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"
 	"halorun/kernels"
 )
@@ -158,6 +159,8 @@ func TestBadFiles(t *testing.T) {
 	for _, text := range bad {
 		if _, err := parse(text); err == nil || len(err.Error()) > 200 {
 			t.Errorf("%.80s: %v", text, err)
+		} else if len(text) > longestToken && !testfacts.States(err, "16 MiB") {
+			t.Errorf("%v lacks the limit", err)
 		}
 	}
 	if _, err := Parse(nil, mostFileBytes+1); err == nil {
@@ -166,6 +169,11 @@ func TestBadFiles(t *testing.T) {
 }
 
 func TestNumber(t *testing.T) {
+	for text, want := range map[string]float64{"1e5": 1e5, "25E-1": 2.5, "1.5e1": 15} {
+		if got := must(number([]byte(text))); got != want {
+			t.Errorf("%s became %v", text, got)
+		}
+	}
 	r := rand.New(rand.NewPCG(testsample.Seed(t), 0))
 	for range 10000 {
 		text := fmt.Sprintf("%.*f", r.IntN(15), r.NormFloat64()*math.Pow10(r.IntN(12)))

@@ -1,6 +1,7 @@
 package storage_test
 
 import (
+	"cmp"
 	"context"
 	"io/fs"
 	"iter"
@@ -21,6 +22,12 @@ func TestUnescapeUndoesResolve(t *testing.T) {
 				t.Errorf("%q beside %s: %q, %v", link, root, got, err)
 			}
 		}
+	}
+}
+
+func TestUnescapeKeepsWhatIsNotEscaped(t *testing.T) {
+	if got := storage.Unescape(roots[2], "100%"); got != "100%" {
+		t.Error(got)
 	}
 }
 
@@ -47,7 +54,8 @@ func (a *absent) Find(context.Context, string, func(string, bool) bool) iter.Seq
 
 func TestPrefetchesSaysWhatExpectDoes(t *testing.T) {
 	for _, root := range roots {
-		for _, link := range []string{"b.tif", storage.Beside(root, "b.tif")} {
+		address := cmp.Or(storage.Origin(root), "s3://other") + "/c.tif"
+		for _, link := range []string{"b.tif", storage.Beside(root, "b.tif"), address} {
 			var store absent
 			var remedy storage.Prefetch
 			o := storage.Linked(storage.Lend(nil), &store, root)

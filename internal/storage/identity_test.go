@@ -2,10 +2,13 @@ package storage_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -117,6 +120,97 @@ func TestIdentityByContent(t *testing.T) {
 			if !id.Same(id) {
 				t.Error("a file differs from itself")
 			}
+		}
+	}
+}
+
+func TestEachFieldOfAnIdentityCounts(t *testing.T) {
+	onDisk := storage.Identity{Size: 9, Sample: []byte{1}, Version: storage.Version{Boot: "boot", Device: 1, Inode: 2, ModTime: 3}}
+	for what, c := range map[string]struct {
+		change          func(*storage.Identity)
+		here, elsewhere bool
+	}{
+		"size":   {change: func(id *storage.Identity) { id.Size++ }},
+		"sample": {change: func(id *storage.Identity) { id.Sample = []byte{2} }},
+		"device": {change: func(id *storage.Identity) { id.Device++ }, elsewhere: true},
+		"inode":  {change: func(id *storage.Identity) { id.Inode++ }, elsewhere: true},
+		"time":   {change: func(id *storage.Identity) { id.ModTime++ }, here: true},
+	} {
+		other := onDisk
+		c.change(&other)
+		if onDisk.Same(other) != c.here || onDisk.Same(elsewhere(other)) != c.elsewhere {
+			t.Errorf("another %s: want %t on this machine, and %t on another", what, c.here, c.elsewhere)
+		}
+	}
+}
+
+// described is an object with a given description, which notes where it is read.
+type described struct {
+	storage.Object
+	info                 storage.Info
+	statError, readError error
+	places               []int64
+}
+
+func (d *described) Stat(context.Context) (storage.Info, error) { return d.info, d.statError }
+
+func (d *described) ReadAt(_ context.Context, at int64, bufs ...[]byte) (int, error) {
+	d.places = append(d.places, at)
+	return len(bufs[0]), d.readError
+}
+
+func (d *described) identify(t *testing.T, key string) (storage.Identity, error) {
+	return storage.Identify(storage.File{Context: t.Context(), Object: d}, []byte(key))
+}
+
+func TestInodesCountOnlyWithinAKnownBoot(t *testing.T) {
+	a := storage.Identity{Version: storage.Version{Inode: 1, ModTime: 1}}
+	b := storage.Identity{Version: storage.Version{Inode: 1, ModTime: 2}}
+	if a.Same(b) {
+		t.Error("files of two times are the same, perhaps on two machines")
+	}
+}
+
+func TestIdentityAtAnAddressIsItsTag(t *testing.T) {
+	var ids []storage.Identity
+	for _, version := range []storage.Version{{Tag: "a", ModTime: 1}, {Tag: "a", ModTime: 2}, {Tag: "b", ModTime: 1}} {
+		o := &described{info: storage.Info{Size: 9, Version: version}, readError: errors.New("the object was read")}
+		id, err := o.identify(t, "key")
+		must(t, err)
+		ids = append(ids, id)
+	}
+	if !ids[0].Same(ids[1]) || ids[0].Same(ids[2]) {
+		t.Errorf("%+v", ids)
+	}
+}
+
+func TestSampleOfALargeFileIsScatteredByTheKey(t *testing.T) {
+	const size = 1 << 30
+	var earlier []int64
+	for _, key := range []string{"a", "b"} {
+		o := &described{info: storage.Info{Size: size}}
+		_, err := o.identify(t, key)
+		must(t, err)
+		places := slices.Compact(slices.Sorted(slices.Values(o.places)))
+		if len(places) != 32 || places[0] != 0 || places[31] < size/2 || places[31] >= size || slices.Equal(places, earlier) {
+			t.Errorf("key %s: the sample is at %v", key, places)
+		}
+		earlier = places
+	}
+}
+
+func TestUnreadableFileHasNoIdentity(t *testing.T) {
+	for _, o := range []*described{{statError: syscall.EIO}, {info: storage.Info{Size: 9}, readError: syscall.EIO}} {
+		if _, err := o.identify(t, "key"); !errors.Is(err, syscall.EIO) {
+			t.Errorf("%+v: %v", o, err)
+		}
+	}
+}
+
+func TestEitherNumberShowsADisk(t *testing.T) {
+	for version, want := range map[storage.Version]bool{{Device: 1}: true, {Inode: 1}: true, {ModTime: 1, Tag: "a"}: false} {
+		if version.IsOnDisk() != want {
+			t.Errorf("%+v: want %t", version, want)
 		}
 	}
 }

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io/fs"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -129,6 +131,139 @@ func TestRemedy(t *testing.T) {
 			if _, err := o.ReadAt(t.Context(), at, make([]byte, 10)); !errors.Is(err, s.err) || storage.Failure(o) != err {
 				t.Errorf("at %d: %v", at, err)
 			}
+		}
+	})
+}
+
+func TestPrefetchIgnoresRangesOutsideTheObject(t *testing.T) {
+	inTime(t, make([]byte, 100), func(t *testing.T, s *slow, o storage.Object, _ func(at, n int64)) {
+		var v storage.Prefetch
+		for _, r := range [][2]int64{{-1, 10}, {100, 10}, {200, 10}, {50, 0}, {50, -5}} {
+			v.Add(o, r[0], r[1])
+			storage.Expect(o, r[0], r[1])
+		}
+		v.Start()
+		time.Sleep(time.Minute) // on the clock of synctest
+		if v.Bytes() != 0 || s.requests.Load() > 0 {
+			t.Errorf("%d bytes in %d requests", v.Bytes(), s.requests.Load())
+		}
+	})
+}
+
+func TestPrefetchIsLateUntilItsBytesHaveArrived(t *testing.T) {
+	inTime(t, make([]byte, 100), func(t *testing.T, _ *slow, o storage.Object, _ func(at, n int64)) {
+		var v storage.Prefetch
+		defer v.End()
+		found := make(chan struct{})
+		v.Later(10, func(later *storage.Prefetch) {
+			<-found
+			later.Add(o, 0, 10)
+		})
+		v.Start()
+		if !v.Late() {
+			t.Error("it is not late while the place is unknown")
+		}
+		close(found)
+		if v.Settle(); !v.Late() {
+			t.Error("it is not late during the request")
+		}
+		time.Sleep(time.Minute) // on the clock of synctest
+		if v.Late() {
+			t.Error("it is late after the request")
+		}
+	})
+}
+
+func TestKnownPiecesSaveRequestsAndStayIntact(t *testing.T) {
+	const large = 128 << 10
+	content := make([]byte, 4*large)
+	rand.NewChaCha8([32]byte{}).Read(content)
+	synctest.Test(t, func(t *testing.T) {
+		piece := func(from, to int64) storage.Piece { return storage.Piece{At: from, Bytes: content[from:to:to]} }
+		s := &slow{content: content}
+		a := storage.Remote(s, int64(len(content)), piece(100, 200), piece(50, 150), piece(0, 0), piece(0, 100), piece(large, 2*large))
+		got := make([]byte, 200)
+		if _, err := a.ReadAt(t.Context(), 0, got); err != nil || !bytes.Equal(got, content[:200]) || s.requests.Load() > 0 {
+			t.Errorf("other bytes, or %d requests: %v", s.requests.Load(), err)
+		}
+
+		// Only small pieces that are cached and have arrived without an error are passed on.
+		var v storage.Prefetch
+		v.Add(a, 1000, 10)
+		v.Start()
+		storage.Expect(a, 2*large, large)
+		time.Sleep(time.Minute) // on the clock of synctest
+		synctest.Wait()
+		s.err = storage.ErrChanged
+		storage.Expect(a, 2000, 10)
+		time.Sleep(time.Minute)
+		storage.Expect(a, 3000, 10)
+		if headers := a.Headers(); len(headers) != 2 || headers[0].At != 0 || headers[1].At != 100 {
+			t.Errorf("%d pieces are passed on", len(headers))
+		}
+
+		v.End()
+		must(t, a.Close())
+		if _, err := a.ReadAt(t.Context(), 0, got); !errors.Is(err, fs.ErrClosed) {
+			t.Errorf("after Close: %v", err)
+		}
+	})
+}
+
+func TestReadBeforeTheStartFails(t *testing.T) {
+	a := storage.ReadAhead(t.Context(), &described{readError: fs.ErrInvalid}, 100, 100)
+	if _, err := a.ReadAt(t.Context(), -1, make([]byte, 2)); !errors.Is(err, fs.ErrInvalid) || a.Failure() != nil {
+		t.Errorf("%v, and the lasting failure %v", err, a.Failure())
+	}
+}
+
+func TestPrefetchCountsTheGapsThatItFetches(t *testing.T) {
+	inTime(t, make([]byte, 1000), func(t *testing.T, _ *slow, o storage.Object, _ func(at, n int64)) {
+		for second, want := range map[int64]int64{105: 20, 110: 20, 160: 70, 161: 20, 40: 70} {
+			v := storage.Prefetch{Gap: 50}
+			v.Add(o, 100, 10)
+			if v.Add(o, second, 10); v.Bytes() != want {
+				t.Errorf("with a range at %d: %d bytes", second, v.Bytes())
+			}
+		}
+	})
+}
+
+func TestInterruptedReadLeavesTheObjectUsable(t *testing.T) {
+	inTime(t, []byte("content"), func(t *testing.T, _ *slow, o storage.Object, read func(at, n int64)) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		if n, err := o.ReadAt(ctx, 0, []byte{0}); n > 0 || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("%d bytes, %v", n, err)
+		}
+		read(0, 7)
+	})
+}
+
+// The cache has room for two of the three ranges.
+func TestCacheDropsWhatWasUsedLongestAgo(t *testing.T) {
+	const n = 10_000
+	o := new(described)
+	a := storage.ReadAhead(t.Context(), o, 100*n, 2*n)
+	for _, at := range []int64{10 * n, 20 * n, 10 * n, 30 * n, 10 * n, 20 * n, 10 * n, 30 * n} {
+		_, err := a.ReadAt(t.Context(), at, make([]byte, n))
+		must(t, err)
+	}
+	if want := []int64{10 * n, 20 * n, 30 * n, 20 * n, 30 * n}; !slices.Equal(o.places, want) {
+		t.Errorf("the requests were at %v, want %v", o.places, want)
+	}
+	if storage.IsRemote(a) {
+		t.Error("an object of the head counts as one in a store")
+	}
+}
+
+func TestExpectedBytesNeedNoFurtherRequest(t *testing.T) {
+	inTime(t, make([]byte, 1<<20), func(t *testing.T, s *slow, o storage.Object, read func(at, n int64)) {
+		storage.Expect(o, 500_000, 50_000)
+		time.Sleep(time.Minute) // on the clock of synctest
+		began := time.Now()
+		if read(510_000, 10_000); time.Since(began) > 0 || s.requests.Load() != 1 {
+			t.Errorf("%d requests, and a wait of %v", s.requests.Load(), time.Since(began))
 		}
 	})
 }

@@ -9,6 +9,13 @@ import (
 	"halorun/internal/storage/storagetest"
 )
 
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestMemory(t *testing.T) {
 	storagetest.Laws(t, new(storagetest.Memory), func(name string) string { return name })
 	storagetest.BackendLaws(t, new(storagetest.Memory), func(name string) string { return name })

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 
 	"halorun/internal/files/filestest"
@@ -63,5 +65,47 @@ func TestSurveysTakeNoCachedAnswer(t *testing.T) {
 	}
 	if size != 3 {
 		t.Errorf("Find finds %d bytes", size)
+	}
+}
+
+func TestFindFollowsLinksButNoLoops(t *testing.T) {
+	dir := tree{"a/1": "", "a/up": "->.", "b": "->a", "broken": "->nothing", "self": "->self"}.plant(t) + "/"
+	var asked, got []string
+	for info, err := range (Store{}).Find(t.Context(), dir, func(name string, _ bool) bool { asked = append(asked, name); return true }) {
+		must(t, err)
+		got = append(got, info.Name)
+	}
+	if !slices.Equal(got, []string{dir + "a/1", dir + "b/1"}) {
+		t.Errorf("found %q", got)
+	}
+	if !slices.Contains(asked, "broken") || !slices.Contains(asked, "self") {
+		t.Errorf("the caller has heard only of %q", asked)
+	}
+	for range (Store{}).Find(t.Context(), dir, func(string, bool) bool { return true }) {
+		break // the loop panics if Find goes on
+	}
+}
+
+// A file that is silently left out would count as an empty chunk.
+func TestFindEndsWithWhatItCannotSee(t *testing.T) {
+	dir := tree{"file": "", "odd/link": "->../file/x"}.plant(t)
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, c := range []struct {
+		ctx    context.Context
+		folder string
+		want   error
+	}{
+		{t.Context(), "/missing/", nil},
+		{t.Context(), "/file/", syscall.ENOTDIR},
+		{t.Context(), "/", syscall.ENOTDIR},
+		{ended, "/", context.Canceled},
+	} {
+		var last error
+		for _, last = range (Store{}).Find(c.ctx, dir+c.folder, func(string, bool) bool { return true }) {
+		}
+		if !errors.Is(last, c.want) {
+			t.Errorf("%s: %v, want %v", c.folder, last, c.want)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package local
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"os"
 	"slices"
@@ -152,5 +153,42 @@ func TestSharedFileEndsItsWaitingBytes(t *testing.T) {
 		if client.server[0] != c.want {
 			t.Errorf("%s: the server has %d", name, client.server[0])
 		}
+	}
+}
+
+// fullCache refuses all writes.
+type fullCache struct{ *nfsClient }
+
+func (fullCache) WriteAt([]byte, int64) (int, error) { return 0, syscall.ENOSPC }
+
+func TestRefusedPageFailsItsWrite(t *testing.T) {
+	page := make([]byte, testPage)
+	for what, rows := range map[string][][]byte{"whole": {page, {1}}, "joined": {page[:3], page[3:], {1}}} {
+		w, client := mount(nil)
+		w.cached = fullCache{client}
+		if err := w.writeAt(0, rows); err != syscall.ENOSPC {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+}
+
+func TestPartsAreNotSentAfterLostPages(t *testing.T) {
+	w, client := mount(make([]byte, (maxPartialPages+1)*testPage))
+	client.loss = syscall.EIO
+	var err error
+	for page := range int64(maxPartialPages + 1) {
+		err = w.writeAt(page*testPage, [][]byte{{1}})
+	}
+	if err != syscall.EIO {
+		t.Error(err)
+	}
+}
+
+func TestSharedFileTakesNoInterruptedWrite(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	pages, _ := mount(nil)
+	if err := (&File{pages: pages}).WriteAt(ctx, 0, []byte{7}); !errors.Is(err, context.Canceled) {
+		t.Error(err)
 	}
 }

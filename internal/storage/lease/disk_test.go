@@ -7,9 +7,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"halorun/internal/files/filestest"
 	"halorun/internal/storage"
@@ -121,4 +123,28 @@ func TestUnreadableLeaseIsNotTakenForATornOne(t *testing.T) {
 	_, denied := os.ReadFile(dir + "/1") // nil for a privileged user
 	_, err := Read(t.Context(), Disk{}, dir)
 	expectError(t, "Read", err, errors.Unwrap(denied))
+}
+
+func TestRemovalOfAFileFromADiskSparesTheLease(t *testing.T) {
+	dir := t.TempDir()
+	_, err := putOnDisk(t, dir, "", beat(1))
+	must(t, errors.Join(err, os.WriteFile(dir+"/a.seg", nil, 0o600), Disk{}.Remove(t.Context(), dir+"/a.seg")))
+	if left, _ := os.ReadDir(dir); len(left) != 1 || left[0].Name() == "a.seg" {
+		t.Errorf("left are %v", left)
+	}
+}
+
+// A late copy of the first write might bring a removed lease back.
+func TestSlowFirstWriteIsNotRepeated(t *testing.T) {
+	simulate(t, "slow", func(t *testing.T) {
+		m, writes := newMemory(), new(atomic.Int32)
+		m.intercept(func(_ context.Context, _ string, call func() error) error {
+			writes.Add(1)
+			time.Sleep(3 * Period) // on the clock of synctest
+			return call()
+		})
+		_, err := (&Lease{store: m, address: folder}).send(t.Context(), nil, remote.Condition{Absent: true})
+		expectError(t, "send", err, nil)
+		expect(t, "writes", writes.Load(), 1)
+	})
 }

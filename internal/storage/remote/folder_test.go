@@ -264,3 +264,14 @@ func TestLooseObjectsShareAFolder(t *testing.T) {
 	}
 	hasOnly(t, server, "x", len(others)+1)
 }
+
+func TestOnlyALoneClaimMayStayUnremoved(t *testing.T) {
+	server := remotetest.New(t, remotetest.S3)
+	server.ReadOnly = true
+	for _, names := range [][]string{{server.Address("a/0")}, {server.Address(mark), server.Address("a/0")}} {
+		failWith(t, fs.ErrPermission, server.Launcher().Remove(t.Context(), names...))
+	}
+	if server.Launcher().Remove(t.Context(), "s3://"+remotetest.MissingBucket+"/"+mark) == nil {
+		t.Error("any error is ignored for a claim")
+	}
+}

@@ -191,3 +191,77 @@ func FuzzAnswer(f *testing.F) {
 		_ = file.Commit(ctx, false)
 	})
 }
+
+// refusals returns for each answer to a message whether it is an error.
+func refusals(t *testing.T, launcher *remote.Store, message string) (refused []bool) {
+	b, err := s2.Decode(nil, launcher.Answer(t.Context(), []byte(message)))
+	var answers []struct{ Error any }
+	succeed(t, err, json.Unmarshal(b, &answers))
+	for _, a := range answers {
+		refused = append(refused, a.Error != nil)
+	}
+	return refused
+}
+
+func TestRightToAnUploadAllowsNothingElse(t *testing.T) {
+	withUpload(t, storage.Options{}, func(t *testing.T, s *scene, launcher *remote.Store, target storage.Target, _ storage.PartWriter) {
+		s.setAll(objects{"a": "old", "b": "of a user"})
+		names := strings.NewReplacer("$a", s.Address("a"), "$b", s.Address("b"), "$id", "upload+/1", "$draft", target.Draft())
+		for question, want := range map[string]bool{
+			`"Verb":"sign","Need":{"Name":"$a","Write":true,"Upload":"$id"}`:     false,
+			`"Verb":"sign","Need":{"Name":"$a","Write":true,"Probe":true}`:       false,
+			`"Verb":"probe","Need":{"Name":"$a","Write":true,"Probe":true}`:      false,
+			`"Verb":"sign","Need":{"Name":"$a","Write":true}`:                    true,
+			`"Verb":"sign","Need":{"Name":"$a","Write":true,"Upload":"other"}`:   true,
+			`"Verb":"sign","Need":{"Name":"$b","Write":true,"Upload":"$id"}`:     true,
+			`"Verb":"sign","Need":{"Name":"$b","Write":true,"Probe":true}`:       true,
+			`"Verb":"adapt","Need":{"Name":"$a","Write":true,"Upload":"$id"}`:    false,
+			`"Verb":"adapt","Need":{"Name":"$b","Write":true}`:                   true,
+			`"Verb":"check","Need":{"Name":"$b","Write":true,"Upload":"$id"}`:    true,
+			`"Verb":"remove","Need":{"Name":"$a","Probe":true},"Names":["$a"]`:   true,
+			`"Verb":"remove","Need":{"Name":"$a","Upload":"$id"},"Names":["$a"]`: true,
+			`"Verb":"report","Draft":"$draft","At":40001`:                        true,
+			`"Verb":"unknown"`: true,
+		} {
+			if got := refusals(t, launcher, "[{"+names.Replace(question)+"}]"); !slices.Equal(got, []bool{want}) {
+				t.Errorf("%s: refused: %v", question, got)
+			}
+		}
+		s.has(objects{"a": "old", "b": "of a user"})
+	})
+}
+
+func TestGarbledMessagesAreRefused(t *testing.T) {
+	launcher := remotetest.New(t, remotetest.S3).Launcher()
+	for _, message := range []string{"", "[]", `[{"Verb":1}]`, "[{}" + strings.Repeat(",{}", 256) + "]"} {
+		if got := refusals(t, launcher, message); got != nil {
+			t.Errorf("%.20s has %d answers", message, len(got))
+		}
+	}
+	for _, answer := range [][]byte{[]byte("x"), s2.Encode(nil, []byte(`[{"Yes":1}]`)), s2.Encode(nil, []byte("[{},{}]"))} {
+		rank := remote.Connect(func(context.Context, []byte) ([]byte, error) { return answer, nil }, "")
+		if rank.Remove(t.Context(), "s3://b/a") == nil {
+			t.Errorf("%q is taken for an answer", answer)
+		}
+	}
+}
+
+func TestProbeForARankStaysWithinTheOrigin(t *testing.T) {
+	inScene(t, remotetest.S3, func(t *testing.T, s *scene) {
+		redirected := 0
+		s.intercept = func(w http.ResponseWriter, r *http.Request) bool {
+			if r.URL.Host == "127.0.0.1:2" {
+				redirected++
+				return true
+			}
+			w.Header().Set("Location", "http://127.0.0.1:2/a")
+			return refuse(w, http.StatusFound, "")
+		}
+		for _, confined := range []bool{true, false} {
+			refusals(t, s.launcher(), fmt.Sprintf(`[{"Verb":"probe","Need":{"Name":"http://host.test/a"},"Confined":%t}]`, confined))
+			if (redirected == 0) != confined {
+				t.Errorf("confined %t: %d requests to another origin", confined, redirected)
+			}
+		}
+	})
+}

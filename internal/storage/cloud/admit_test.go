@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
+	"halorun/internal/testutil/testfacts"
 )
 
 func newAccess() *Access { return New("", func(string) string { return "" }) }
@@ -45,6 +46,7 @@ func TestAdmitRefuses(t *testing.T) {
 		"s3://b/" + strings.Repeat("ü", 513), "s3://b/a\nb", "s3://b/\xff", "https://h/a?x\r" + key, "https://", "https://h:99999/a?" + key,
 		"https://u:" + key + "/x@h/a", "abfs://c/a", "abfss://c@a.dfs.core.windows.net/a?sig=" + key, "wasbs://c@a/b", "gs://b/a", "s3a://b/a",
 		"/vsis3/b/a", "/vsiaz/c/a", "/vsicurl/https://h/a?" + key, "/vsicurl?url=https%3A%2F%2Fh%3Fsig%3D" + key, "file:///a", "ftp://u:" + key + "@h/a",
+		"az://" + strings.Repeat("a", 64), "s3://" + strings.Repeat("a", 256), "https://h:0/a", "az:box/a",
 		"s3:/b/a", "s3:b/a", "s3://b/a?versionId=1", "https:/h/a?" + key, " https://h/a?" + key, `"s3://b/a"`,
 	} {
 		shown, err := newAccess().Admit(name)
@@ -119,6 +121,29 @@ func TestOneNameForABlob(t *testing.T) {
 	for name, want := range map[string]string{"az://mine.blob.core.windows.net/abc/in/": "az://abc/in/", other: other} {
 		if got, err := a.Admit(name); got != want || err != nil {
 			t.Errorf("%s: %q, %v", name, got, err)
+		}
+	}
+}
+
+func TestRefusedNamesGetTheirOwnRemedy(t *testing.T) {
+	for name, fact := range map[string]string{
+		"az://abc.blob.core.chinacloudapi.cn/box/a": "AZURE_STORAGE_SERVICE_ENDPOINT",
+		"az://Box/a":    "AZURE_STORAGE_ACCOUNT",
+		"s3://a.blob.:": "AWS_ENDPOINT_URL",
+		` gs://b/a`:     "HMAC",
+	} {
+		if _, err := newAccess().Admit(name); !testfacts.States(err, fact) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestHasSecret(t *testing.T) {
+	for given, want := range map[string]bool{
+		"https://h/a?sig=1": true, "https://u:p@h/a": true, "HTTPS://H/a@b": false, "https://h/a#b": false, "S3://b/a?b": false,
+	} {
+		if admitted, err := newAccess().Admit(given); err != nil || HasSecret(given, admitted) != want {
+			t.Errorf("%s: want %t: %v", given, want, err)
 		}
 	}
 }

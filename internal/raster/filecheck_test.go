@@ -3,12 +3,14 @@ package raster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"halorun/internal/metadata"
 	"halorun/internal/storage"
+	"halorun/internal/testutil/testfacts"
 	"halorun/kernels/dtype"
 )
 
@@ -22,23 +24,23 @@ func opaquePalette(colours ...[3]byte) (p metadata.Palette) {
 // Each refused file differs from the first one in a single way, and is the last of its list.
 func TestFilesThatDifferAreNotStacked(t *testing.T) {
 	checkReadings(t, tinyFiles{
-		"a.tif":        tinyTIFF{samples: "1 2"},
-		"tall.tif":     tinyTIFF{samples: "1 2 / 3 4"},
-		"signed.tif":   tinyTIFF{samples: "1 2", kind: dtype.Int8},
-		"two.tif":      tinyTIFF{samples: "1,2 3,4"},
-		"alpha.tif":    tinyTIFF{samples: "1,2 3,4", alpha: true},
-		"palette.tif":  tinyTIFF{samples: "1 0", palette: opaquePalette([3]byte{1, 2, 3}, [3]byte{4, 5, 6})},
-		"bit.pbm":      tinyText("P4 2 1 \x80"),
-		"upright.png":  tinyText(turnedPNG(2, 1, 1)),
-		"turned.png":   tinyText(turnedPNG(2, 1, 3)),
-		"text.tif":     tinyText("text"),
-		"map.tif":      tinyTIFF{samples: "1 2", pixel: 1, crs: 32633},
-		"zone.tif":     tinyTIFF{samples: "1 2", pixel: 1, crs: 32634},
-		"z.zarr":       tinyZarr{samples: "1 2 | 3 4"},
-		"t.zarr":       tinyZarr{samples: "1 2 | 3 4", times: 2},
-		"deep.zarr":    tinyZarr{samples: "1 2 | 3 4 | 5 6"},
-		"series.zarr":  tinySeries{{samples: "1 2"}, {samples: "3 4"}},
-		"series2.zarr": tinySeries{{samples: "1 2 | 3 4"}, {samples: "5 6 | 7 8"}},
+		"a.tif":       tinyTIFF{samples: "1 2"},
+		"tall.tif":    tinyTIFF{samples: "1 2 / 3 4"},
+		"signed.tif":  tinyTIFF{samples: "1 2", kind: dtype.Int8},
+		"two.tif":     tinyTIFF{samples: "1,2 3,4"},
+		"alpha.tif":   tinyTIFF{samples: "1,2 3,4", alpha: true},
+		"palette.tif": tinyTIFF{samples: "1 0", palette: opaquePalette([3]byte{1, 2, 3}, [3]byte{4, 5, 6})},
+		"bit.pbm":     tinyText("P4 2 1 \x80"),
+		"upright.png": tinyText(turnedPNG(2, 1, 1)),
+		"turned.png":  tinyText(turnedPNG(2, 1, 3)),
+		"text.tif":    tinyText("text"),
+		"map.tif":     tinyTIFF{samples: "1 2", pixel: 1, crs: 32633},
+		"zone.tif":    tinyTIFF{samples: "1 2", pixel: 1, crs: 32634},
+		"z.zarr":      tinyZarr{samples: "1 2 | 3 4"},
+		"t.zarr":      tinyZarr{samples: "1 2 | 3 4", times: 2},
+		"deep.zarr":   tinyZarr{samples: "1 2 | 3 4 | 5 6"},
+		"series.zarr": tinySeries{{samples: "1 2"}, {samples: "3 4"}},
+		"pair.zarr":   tinySeries{{samples: "1 2 | 3 4"}, {samples: "5 6 | 7 8"}},
 	}, []readingCase{
 		{of: "stack=z a.tif a.tif tall.tif", refused: "tall.tif 2×2 a.tif 2×1"},
 		{of: "stack=z a.tif a.tif signed.tif", refused: "signed.tif int8"},
@@ -58,11 +60,12 @@ func TestFilesThatDifferAreNotStacked(t *testing.T) {
 		{of: "stack=t t.zarr t.zarr", refused: "t.zarr 2"},
 		{of: "stack=t z.zarr z.zarr deep.zarr", refused: "deep.zarr 3"},
 		{of: "stack=c z.zarr z.zarr t.zarr", refused: "t.zarr"},
-		{of: "stack=t series2.zarr series2.zarr", refused: "series2.zarr 2 series"},
+		{of: "stack=t pair.zarr pair.zarr", refused: "pair.zarr 2 series"},
+		{of: "stack=t z.zarr z.zarr pair.zarr", refused: "pair.zarr 2 series"},
 
 		{of: "stack=t z.zarr z.zarr", want: "1 2 | 3 4 | 1 2 | 3 4", faults: true},
-		{of: "stack=t series=1 series2.zarr z.zarr", refused: "z.zarr series"},
-		{of: "stack=t series=1 series2.zarr series2.zarr", want: "5 6 | 7 8 | 5 6 | 7 8"},
+		{of: "stack=t series=1 pair.zarr z.zarr", refused: "z.zarr series"},
+		{of: "stack=t series=1 pair.zarr pair.zarr", want: "5 6 | 7 8 | 5 6 | 7 8"},
 		{of: "stack=c series.zarr", want: "1,3 2,4", faults: true},
 	})
 }
@@ -75,9 +78,11 @@ func TestStackedScansMustShareTheirVoxels(t *testing.T) {
 		"above.nii":   tinyScan{samples: two, voxels: voxelsAt(0, 0, 1)},
 		"thick.nii":   tinyScan{samples: two, voxels: metadata.Matrix{{0: 1}, {1: 1}, {2: 2, 3: 0.5}}},
 		"flipped.nii": tinyScan{samples: two, voxels: metadata.Matrix{{0: -1, 3: 1}, {1: 1}, {2: 1}}},
+		"inverse.nii": tinyScan{samples: two, voxels: metadata.Matrix{{0: 1}, {1: 1}, {2: -1, 3: 1}}},
 		"oblique.nii": tinyScan{samples: two, voxels: metadata.Matrix{{0: 0.8, 1: -0.6}, {0: 0.6, 1: 0.8}, {2: 1}}},
 		"z0.nii":      tinyScan{samples: one},
 		"z2.nii":      tinyScan{samples: one, voxels: voxelsAt(0, 0, 2)},
+		"z0.nii.gz":   gzippedScan{samples: one},
 		"z5.nii":      tinyScan{samples: one, voxels: voxelsAt(0, 0, 5)},
 	}, []readingCase{
 		{of: "stack=t a.nii a.nii", want: two + " | " + two, faults: true},
@@ -85,9 +90,10 @@ func TestStackedScansMustShareTheirVoxels(t *testing.T) {
 		{of: "stack=t a.nii a.nii above.nii", refused: "above.nii a.nii"},
 		{of: "stack=t a.nii a.nii thick.nii", refused: "thick.nii a.nii"},
 		{of: "stack=t a.nii a.nii flipped.nii", refused: "flipped.nii a.nii"},
+		{of: "stack=t a.nii a.nii inverse.nii", refused: "inverse.nii a.nii"},
 		{of: "stack=t a.nii a.nii oblique.nii", refused: "oblique.nii a.nii"},
 		{of: "stack=c z0.nii z2.nii", refused: "z2.nii z0.nii"},
-		{of: "stack=c z0.nii z0.nii", want: "1,1 2,2 / 3,3 4,4", states: "names=[z0,z0]"},
+		{of: "stack=c z0.nii z0.nii.gz", want: "1,1 2,2 / 3,3 4,4", states: "names=[z0,z0]"},
 		{of: "stack=z z2.nii z0.nii", refused: "z0.nii z2.nii"},
 		{of: "stack=z z0.nii z2.nii", want: one + " | " + one, corrections: "z step of files", states: "z=[2,0]"},
 		{of: "stack=z z0.nii z2.nii z5.nii", want: one + " | " + one + " | " + one, notices: "pixel-size"},
@@ -100,6 +106,10 @@ func TestStackedFilesAreMatchedWithTheFirst(t *testing.T) {
 	const byNames, scales, items = "bands of a stack by their names", "scales of a stack", "items of files as bands"
 	measured := func(scale, offset float64, unit string) tinyFile {
 		return tinyTIFF{samples: "1 2", bands: []metadata.GDALBand{{Scale: scale, Offset: offset, Unit: unit}}}
+	}
+	ownNodata := func(first, second int) tinyFile {
+		const band = "<VRTRasterBand><NoDataValue>%d</NoDataValue></VRTRasterBand>"
+		return tinyText(fmt.Sprintf(`<VRTDataset rasterXSize="1" rasterYSize="1">`+band+band+"</VRTDataset>", first, second))
 	}
 	twoChannels := metadata.Places{{}, {C: 1}}
 	zFirst, tFirst := metadata.Places{{}, {Z: 1}, {T: 1}, {Z: 1, T: 1}}, metadata.Places{{}, {T: 1}, {Z: 1}, {Z: 1, T: 1}}
@@ -122,6 +132,8 @@ func TestStackedFilesAreMatchedWithTheFirst(t *testing.T) {
 		"no1.tif":     tinyTIFF{samples: "1 2", nodata: "1"},
 		"no2.tif":     tinyTIFF{samples: "1 2", nodata: "2"},
 		"masked.tif":  tinyTIFF{samples: "1,0 2,255", masked: true},
+		"10.vrt":      ownNodata(1, 0),
+		"01.vrt":      ownNodata(0, 1),
 		"1000.pgm":    tinyText("P5 1 1 1000 \x00\x01"),
 		"4000.pgm":    tinyText("P5 1 1 4000 \x00\x02"),
 		"65535.pgm":   tinyText("P5 1 1 65535 \x00\x03"),
@@ -159,8 +171,17 @@ func TestStackedFilesAreMatchedWithTheFirst(t *testing.T) {
 		{of: "stack=t no1.tif no1.tif", want: "_ 2 | _ 2", states: "nodata=1"},
 		{of: "stack=t no1.tif no1.tif no2.tif", want: "_ 2 | _ 2 | 1 _", notices: "255", states: "nodata=255 forms=1"},
 		{of: "stack=t nodata=2 no1.tif no2.tif", want: "1 _ | 1 _", notices: "1 nodata", states: "nodata=2"},
+		{of: "stack=t bands=1 01.vrt 10.vrt", want: "_ | _", notices: "255", states: "nodata=255 forms=1"},
 		{of: "stack=t a.tif masked.tif", want: "1 2 | _ 2", notices: "255 254; 255", states: "nodata=255"},
 		{of: "stack=c no2.tif masked.tif", want: "1,_ _,2", notices: "255"},
+
+		// A file that is a band is compared with the first file of that band.
+		{of: "stack=tc double.tif triple.tif double.tif triple.tif", want: "1,1 2,2 | 1,1 2,2", states: "scales=[2,3] names=[A,B]"},
+		{
+			of: "stack=tc double.tif triple.tif double.tif double.tif", want: "1,1 2,2 | 1,1 2,2",
+			notices: "triple.tif double.tif unscale", corrections: scales, states: "scales=[0,0]",
+		},
+		{of: "stack=tc no1.tif no1.tif no1.tif no2.tif", want: "_,_ 2,2 | _,1 2,_", notices: "255"},
 
 		{of: "stack=t 1000.pgm 1000.pgm", want: "1 | 1", states: "white=1000"},
 		{of: "stack=t 1000.pgm 4000.pgm", want: "1 | 2", notices: "white", states: "white=4000"},
@@ -207,6 +228,22 @@ func TestFileOfAListWithOtherChunksIsNoticed(t *testing.T) {
 
 	if err := r.Stack().eachRow(func([]byte) {}); !errors.Is(err, storage.ErrChanged) {
 		t.Errorf("got the error %v", err)
+	}
+}
+
+func TestFileOfAListIsOpenedAgainAfterAnError(t *testing.T) {
+	b := tinyTIFF{samples: "2"}
+	s := tinyFiles{"a.tif": tinyTIFF{samples: "1"}, "b.tif": b}.store(t)
+	names, o := parseReading(t, s, "stack=z a.tif b.tif")
+	r := opened(t)(openImage(t.Context(), s, s, names, o))
+
+	delete(s.files, "/in/b.tif")
+	if _, err := planesText(r); !testfacts.States(err, "b.tif") {
+		t.Errorf("without the file: got the error %v", err)
+	}
+	replaceTiny(t, s, "b.tif", b)
+	if got, err := planesText(r); err != nil || got != "1 | 2" {
+		t.Errorf("got %q and the error %v", got, err)
 	}
 }
 

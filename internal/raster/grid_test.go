@@ -13,6 +13,8 @@ func TestGridOfTheJob(t *testing.T) {
 	checkReadings(t, tinyFiles{
 		"a.tif":       tinyTIFF{samples: "1 2 3", pixel: 1},
 		"right.tif":   tinyTIFF{samples: "4 5 6", pixel: 1, left: 2},
+		"less.tif":    tinyTIFF{samples: "7 8", pixel: 1},
+		"wide.zarr":   tinyZarr{samples: "5 6 7 | 7 8 9", step: mm, origin: []float64{0, 0, 11}},
 		"far.tif":     tinyTIFF{samples: "7 8", pixel: 1, left: 100},
 		"inner.tif":   tinyTIFF{samples: "9", pixel: 1, left: 1},
 		"fine.tif":    tinyTIFF{samples: "1 1 2 2 3 3 / 1 1 2 2 3 3", pixel: 0.5},
@@ -66,6 +68,8 @@ func TestGridOfTheJob(t *testing.T) {
 		{of: "stack=t a.tif far.tif grid=intersection", refused: "grid intersection"},
 		{of: "stack=t a.tif right.tif grid=inner.tif", want: "2 | _", notices: "255; 2 inner.tif; right.tif", faults: true},
 		{of: "stack=t a.tif right.tif grid=missing.tif", refused: "missing.tif"},
+		{of: "stack=t a.tif less.tif", want: "1 2 3 | 7 8 _", notices: "255; 1 a.tif"},
+		{of: "stack=t a.zarr wide.zarr grid=intersection", want: "2 | 4 | 5 | 7", notices: "2 a.zarr"},
 		{of: "stack=t a.tif fine.tif", want: "1 2 3 | 1 2 3", notices: "grid=/in/fine.tif"},
 		{of: "stack=t a.tif fine.tif grid=union", want: "1 2 3 | 1 2 3", notices: "1 a.tif"},
 		{of: "stack=t a.tif a.tif grid=union", want: "1 2 3 | 1 2 3"},

@@ -59,6 +59,7 @@ func TestOutputThatCannotHoldTheImageIsRefused(t *testing.T) {
 		{"tiff", func(o *Output) { o.Width, o.Height, o.Block, o.Channels = 9000, 9000, 8192, 3 }, "block 128"},
 		{"tiff", func(o *Output) { o.Width, o.Height, o.Block = 1<<17, 1<<16, 16 }, "block 16"},
 		{"ome-zarr", func(o *Output) { o.Width, o.Height, o.Z.Size, o.Block, o.BlockZ = 600, 600, 9000, 512, 8192 }, "block-z 128"},
+		{"dzi", func(o *Output) { o.Width, o.Height, o.Block, o.Channels = 9000, 9000, 8192, 3 }, "block 192"},
 		{"png", cut(1<<14, 1<<14, 1<<14), "patches 128"},
 		{"png", cut(1, 1, 5000), "patches 16"},
 		{"ome-zarr", cut(2, 2, 4), "patches OME-Zarr"},
@@ -98,7 +99,7 @@ func TestTilingThatChangesNothingIsRefused(t *testing.T) {
 	}
 }
 
-func TestValuesOfOptionsAreRefused(t *testing.T) {
+func TestRefusalsNameALimitOrARemedy(t *testing.T) {
 	errorOf := func(_ any, err error) error { return err }
 	for _, c := range []struct {
 		err   error
@@ -110,11 +111,17 @@ func TestValuesOfOptionsAreRefused(t *testing.T) {
 		{errorOf(ParseAxes("zy")), "axes"},
 		{errorOf(ParseAxes("zx")), "axes"},
 		{errorOf(ParseScale("50%")), "resize:width=50%"},
-		{errorOf(FormatOf("a.mp4")), "format=mp4"},
+		{errorOf(FormatOf("a.mp4")), "video format=mp4"},
 		{errorOf(FormatOf("a.csv")), "returns=rows"},
 		{errorOf(FormatOf("a.parquet")), "returns=rows"},
 		{errorOf(FormatOf("a.geojson")), "returns=rows"},
 		{errorOf(FormatOf("a.avif")), "avifenc"},
+		{Unsupported("a.mrxs", nil), "reader=openslide"},
+		{Unsupported("a.svslide", []byte("SQLite")), "reader=openslide"},
+		{Unsupported("a.svslide", []byte("other")), "other"},
+		{Unsupported("a.gpkg", []byte("other")), "other"},
+		{Unsupported("a.mbtiles", []byte("SQLite")), "reader=gdal"},
+		{&CameraRawError{Kind: "NEF"}, "NEF"},
 	} {
 		if !testfacts.States(c.err, strings.Fields(c.facts)...) {
 			t.Errorf("got the error %v, want one with %q", c.err, c.facts)
@@ -249,6 +256,27 @@ func TestDelaysOfAnAnimation(t *testing.T) {
 
 		if got, _ := o.Played(); !slices.Equal(got.Delays, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got.Delays, c.want)
+		}
+	}
+}
+
+func TestJPEGOfAJPEGKeepsItsQuality(t *testing.T) {
+	o := outputWith("jpeg", nil)
+
+	if o.ChooseQuality(Info{Fineness: new(metadata.Fineness)}); o.Quality != KeepQuality {
+		t.Errorf("got the quality %d", o.Quality)
+	}
+}
+
+func TestStrippedStackKeepsOnlyTheStepThatTheUserGave(t *testing.T) {
+	for _, given := range []float64{0, 2} {
+		series := along(1, 1, 2)
+		series.Name, series.Z.Step = "patient", 2
+		s := OutputStack{Arrangement: &Arrangement{Series: []metadata.Series{series}}, Strip: metadata.StripAll}
+		s.Given.Z = given
+
+		if got := s.KeptSeries()[0]; got.Name != "" || got.Z.Step != given {
+			t.Errorf("with a step of %v: got %+v", given, got)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"halorun/internal/metadata"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/view"
 )
 
@@ -15,25 +16,32 @@ func TestPartnersMeetTheRightPixels(t *testing.T) {
 		return tinyZarr{samples: samples, step: mm, origin: []float64{z, 0, x}}
 	}
 	checkReadings(t, tinyFiles{
-		"a.tif":       tinyTIFF{samples: "1 2"},
-		"text.tif":    tinyText("text"),
-		"z.zarr":      tinyZarr{samples: "1 2 | 3 4"},
-		"t.zarr":      tinyZarr{samples: "1 2 | 3 4", times: 2},
-		"tz.zarr":     tinyZarr{samples: "1 2 | 3 4 | 5 6 | 7 8", times: 2},
-		"tz.ome.tif":  tinyTIFF{samples: "1 2 | 3 4 | 5 6 | 7 8", places: along(2, 1, 2).Places},
-		"z.npy":       tinyArray("2, 1, 2", 5, 6, 7, 8),
-		"tz.npy":      tinyArray("2, 2, 1, 2", 8, 7, 6, 5, 4, 3, 2, 1),
-		"plane.npy":   tinyArray("1, 2", 5, 6),
-		"a.zarr":      at("1 2 | 3 4", 0, 10),
-		"right.zarr":  at("5 6 | 7 8", 0, 11),
-		"above.zarr":  at("5 6 | 7 8", 1, 10),
-		"slice.zarr":  at("5 6", 1, 10),
-		"zero.zarr":   at("5 6 | 7 8", 0, 0),
-		"wide.zarr":   at("5 6 7 | 7 8 9", 0, 0),
-		"near.zarr":   at("1 2 | 3 4", 0, 1),
-		"series.zarr": tinySeries{at("1 2", 0, 10), at("3 4", 0, 20)},
-		"other.zarr":  tinySeries{at("5 6", 0, 10), at("7 8", 0, 20)},
-		"first.zarr":  at("5 6", 0, 10),
+		"a.tif":        tinyTIFF{samples: "1 2"},
+		"text.tif":     tinyText("text"),
+		"z.zarr":       tinyZarr{samples: "1 2 | 3 4"},
+		"t.zarr":       tinyZarr{samples: "1 2 | 3 4", times: 2},
+		"tz.zarr":      tinyZarr{samples: "1 2 | 3 4 | 5 6 | 7 8", times: 2},
+		"tz.ome.tif":   tinyTIFF{samples: "1 2 | 3 4 | 5 6 | 7 8", places: along(2, 1, 2).Places},
+		"z.npy":        tinyArray("2, 1, 2", 5, 6, 7, 8),
+		"tz.npy":       tinyArray("2, 2, 1, 2", 8, 7, 6, 5, 4, 3, 2, 1),
+		"plane.npy":    tinyArray("1, 2", 5, 6),
+		"a.zarr":       at("1 2 | 3 4", 0, 10),
+		"right.zarr":   at("5 6 | 7 8", 0, 11),
+		"above.zarr":   at("5 6 | 7 8", 1, 10),
+		"slice.zarr":   at("5 6", 1, 10),
+		"zero.zarr":    at("5 6 | 7 8", 0, 0),
+		"wide.zarr":    at("5 6 7 | 7 8 9", 0, 0),
+		"near.zarr":    at("1 2 | 3 4", 0, 1),
+		"series.zarr":  tinySeries{at("1 2", 0, 10), at("3 4", 0, 20)},
+		"other.zarr":   tinySeries{at("5 6", 0, 10), at("7 8", 0, 20)},
+		"volumes.zarr": tinySeries{at("1 2 | 3 4", 0, 10), at("5 6 | 7 8", 0, 20)},
+		"deep.zarr":    tinyZarr{samples: "5 6 | 7 8", deep: true},
+		"west.tif":     tinyTIFF{samples: "1 2", pixel: 1},
+		"east.tif":     tinyTIFF{samples: "3 4", pixel: 1, left: 1},
+		"wide.tif":     tinyTIFF{samples: "5 5 6 6 / 5 5 6 6"},
+		"a.raw":        tinyText("\x03\x04"),
+		"a.nii":        tinyScan{samples: "1 2", unoriented: true},
+		"first.zarr":   at("5 6", 0, 10),
 	}, []readingCase{
 		{of: "a.tif with=text.tif", refused: "p1 text.tif"},
 		{of: "a.tif one-plane with=text.tif", refused: "p1 text.tif"},
@@ -66,6 +74,19 @@ func TestPartnersMeetTheRightPixels(t *testing.T) {
 		{of: "near.zarr with=wide.zarr measures", want: "1+6 2+7 | 3+8 4+9", notices: "wide.zarr grid=union"},
 		{of: "near.zarr with=zero.zarr grid=intersection", want: "1+6 | 3+8"},
 
+		{of: "z.zarr with=deep.zarr", want: "1+5 2+6 | 3+7 4+8", states: "layers=1", faults: true},
+		{of: "deep.zarr with=z.zarr", want: "5+1 6+2 | 7+3 8+4", states: "layers=1", faults: true},
+		{of: "a.raw with=a.raw with=a.tif geometry=2x1x1", want: "3+3+1 4+4+2"},
+		{of: "a.nii with=a.tif reader=dicom", want: "1+1 2+2"},
+
+		// Each file of a partner is aligned by itself, unless the files are its bands.
+		{of: "z.zarr with-z=a.tif,wide.tif", want: "1+1 2+2 | 3+5 4+6"},
+		{of: "z.zarr with-z=a.tif,z.zarr", refused: "z.zarr"},
+		{of: "z.zarr with-c=a.tif,wide.tif", refused: "wide.tif"},
+		{of: "z.zarr project=max with-z=a.tif,a.tif", refused: "project"},
+		{of: "west.tif grid=union with-c=west.tif,east.tif", want: "1+1,_ 2+2,3 _+_,4", notices: "255; files nan"},
+
+		{of: "volumes.zarr measures with=a.zarr", want: "1+1 2+2 | 3+3 4+4 | 5+1 6+2 | 7+3 8+4"},
 		{of: "series.zarr with=other.zarr", want: "1+5 2+6 | 3+7 4+8"},
 		{of: "series.zarr series=1 with=other.zarr", want: "3+7 4+8"},
 		{of: "series.zarr series=1 with=a.tif", want: "3+1 4+2"},
@@ -148,6 +169,25 @@ func TestPartnerOfAllPlanesIsAlignedWithEachGrid(t *testing.T) {
 		otherZone.Image.CRS = "EPSG:32634"
 		if got, err := onGrid(otherZone); err == nil {
 			t.Errorf("%s in another CRS: got %q", file, got)
+		}
+	}
+}
+
+func TestChunksGrowToCoverThoseOfAPartner(t *testing.T) {
+	own, in := chunkrows.Grid{Width: 10, Height: 10}, Info{Image: metadata.Image{Width: 100, Height: 100}}
+	for _, c := range []struct {
+		partner, want chunkrows.Grid
+		most          int64
+	}{
+		{chunkrows.Grid{Width: 40, Height: 25}, chunkrows.Grid{Width: 40, Height: 10}, 1 << 20},
+		{chunkrows.Grid{Width: 125, Height: 20}, chunkrows.Grid{Width: 100, Height: 20}, 1 << 20},
+		{chunkrows.Grid{Width: 40, Height: 40}, chunkrows.Grid{Width: 40, Height: 20}, 800},
+		{chunkrows.Grid{Width: 40, Height: 40}, chunkrows.Grid{Width: 20, Height: 10}, 200},
+		{chunkrows.Grid{Width: 40, Height: 40, Left: 1}, own, 1 << 20},
+		{chunkrows.Grid{Width: 40, Height: 40, Top: 1}, own, 1 << 20},
+	} {
+		if got := covering(own, c.partner, in, c.most); got != c.want {
+			t.Errorf("%+v: got %+v", c, got)
 		}
 	}
 }

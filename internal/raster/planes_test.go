@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"halorun/internal/metadata"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
 	"halorun/internal/samples"
 	"halorun/internal/table"
@@ -20,15 +21,17 @@ import (
 func TestPlanesAreChosenOrRefused(t *testing.T) {
 	channels := metadata.Places{{}, {C: 1}, {Z: 1}, {Z: 1, C: 1}}
 	checkReadings(t, tinyFiles{
-		"a.pgm":       tinyText("P5 2 1 255 \x01\x02"),
-		"a.tif":       tinyTIFF{samples: "1 2"},
-		"z.nii":       tinyScan{samples: "1 2 | 3 4 | 5 6"},
-		"t.zarr":      tinyZarr{samples: "1 2 | 3 4 | 5 6", times: 3},
-		"tz.zarr":     tinyZarr{samples: "1 2 | 3 4 | 5 6 | 7 8", times: 2},
-		"z.npy":       tinyArray("2, 1, 2", 1, 2, 3, 4),
-		"c.ome.tif":   tinyTIFF{samples: "1 | 2", places: channels[:2]},
-		"cz.ome.tif":  tinyTIFF{samples: "1 | 2 | 3 | 4", places: channels},
-		"series.zarr": tinySeries{{samples: "1 2"}, {samples: "3 4 5"}},
+		"a.pgm":        tinyText("P5 2 1 255 \x01\x02"),
+		"a.tif":        tinyTIFF{samples: "1 2"},
+		"z.nii":        tinyScan{samples: "1 2 | 3 4 | 5 6"},
+		"t.zarr":       tinyZarr{samples: "1 2 | 3 4 | 5 6", times: 3},
+		"tz.zarr":      tinyZarr{samples: "1 2 | 3 4 | 5 6 | 7 8", times: 2},
+		"z.npy":        tinyArray("2, 1, 2", 1, 2, 3, 4),
+		"c.ome.tif":    tinyTIFF{samples: "1 | 2", places: channels[:2]},
+		"cz.ome.tif":   tinyTIFF{samples: "1 | 2 | 3 | 4", places: channels},
+		"volumes.zarr": tinySeries{{samples: "1 | 2"}, {samples: "3 | 4"}},
+		"short.gif":    tinyText("GIF89a"),
+		"series.zarr":  tinySeries{{samples: "1 2"}, {samples: "3 4 5"}},
 	}, []readingCase{
 		{of: "z.nii one-plane", refused: "3 page"},
 		{of: "z.nii one-plane page=2", want: "3 4", faults: true},
@@ -39,9 +42,12 @@ func TestPlanesAreChosenOrRefused(t *testing.T) {
 		{of: "z.npy axes=zyx one-plane page=2", want: "3 4"},
 		{of: "z.npy one-plane page=2", refused: "page 2"},
 		{of: "a.pgm one-plane page=2", refused: "page 2"},
+		{of: "short.gif all-planes", refused: "gif"},
 		{of: "a.pgm axes=yx", refused: "axes"},
 		{of: "a.pgm all-planes", want: "1 2", states: "stack=true"},
 		{of: "series.zarr", want: "1 2 | 3 4 5", states: "forms=2", faults: true},
+		{of: "series.zarr one-series", want: "1 2", notices: "series"},
+		{of: "volumes.zarr one-series", want: "1 | 2 | 3 | 4"},
 		{of: "series.zarr one-plane series=1", want: "3 4 5"},
 
 		{of: "t.zarr every=2", want: "1 2 | 5 6"},
@@ -182,6 +188,7 @@ func TestLevelIsChosenByThePixel(t *testing.T) {
 		{of: "a.zarr leading=0.002 input-level=auto", want: "1 2 / 3 4"},
 		{of: "a.zarr leading=0.004 input-level=auto", want: "9"},
 		{of: "a.zarr leading=0.001 input-level=1", want: "9"},
+		{of: "a.zarr leading=0.002 grid=union", want: "1 2 / 3 4"},
 		{of: "z.zarr leading=0.002", want: "9 | 10"},
 		{of: "unsized.zarr leading=2", want: "1 2 / 3 4"},
 		{of: "text leading=1", refused: "geometry"},
@@ -194,33 +201,39 @@ func TestEachFactOfAPlaneCountsForItsForm(t *testing.T) {
 		change(d)
 		return formKeyOf(d, FormOptions{Forms: ByCoding})
 	}
-	plain := keyOf(func(*source.Decoder) {})
+	facts := map[formKey]string{}
 	for fact, change := range map[string]func(*source.Decoder){
-		"width":       func(d *source.Decoder) { d.Header.Width++ },
-		"height":      func(d *source.Decoder) { d.Header.Height++ },
-		"full size":   func(d *source.Decoder) { d.Header.Full[1] = 4 },
-		"channels":    func(d *source.Decoder) { d.Header.Channels++ },
-		"depth":       func(d *source.Decoder) { d.Header.Depth++ },
-		"type":        func(d *source.Decoder) { d.Header.Type = dtype.Int8 },
-		"nodata":      func(d *source.Decoder) { d.Header.Nodata = "0" },
-		"alpha":       func(d *source.Decoder) { d.Header.Alpha = true },
-		"tag":         func(d *source.Decoder) { d.Header.Tag = metadata.Unheeded },
-		"intensities": func(d *source.Decoder) { d.Header.Intensities = true },
-		"not RGB":     func(d *source.Decoder) { d.Header.NotRGB = true },
-		"narrowed":    func(d *source.Decoder) { d.Header.Narrowed = true },
-		"classes":     func(d *source.Decoder) { d.Header.Classes = true },
-		"mask":        func(d *source.Decoder) { d.Header.Mask = metadata.MaskIsAlpha },
-		"kind":        func(d *source.Decoder) { d.Header.Kind = metadata.Labels },
-		"coarser":     func(d *source.Decoder) { d.Header.Coarser = metadata.Identity },
-		"compression": func(d *source.Decoder) { d.Header.Compression = "lzw" },
-		"names":       func(d *source.Decoder) { d.Header.AllNames = []string{"A"} },
-		"partners":    func(d *source.Decoder) { d.Header.With = kernels.Partners{{Name: "p"}} },
-		"palette":     func(d *source.Decoder) { d.Header.Palette = make(metadata.Palette, 1) },
-		"reading":     func(d *source.Decoder) { d.Cost.FromTop = true },
+		"nothing":        func(*source.Decoder) {},
+		"width":          func(d *source.Decoder) { d.Header.Width++ },
+		"height":         func(d *source.Decoder) { d.Header.Height++ },
+		"full size":      func(d *source.Decoder) { d.Header.Full[1] = 4 },
+		"channels":       func(d *source.Decoder) { d.Header.Channels++ },
+		"depth":          func(d *source.Decoder) { d.Header.Depth++ },
+		"type":           func(d *source.Decoder) { d.Header.Type = dtype.Int8 },
+		"nodata":         func(d *source.Decoder) { d.Header.Nodata = "0" },
+		"alpha":          func(d *source.Decoder) { d.Header.Alpha = true },
+		"tag":            func(d *source.Decoder) { d.Header.Tag = metadata.Unheeded },
+		"intensities":    func(d *source.Decoder) { d.Header.Intensities = true },
+		"not RGB":        func(d *source.Decoder) { d.Header.NotRGB = true },
+		"narrowed":       func(d *source.Decoder) { d.Header.Narrowed = true },
+		"classes":        func(d *source.Decoder) { d.Header.Classes = true },
+		"mask":           func(d *source.Decoder) { d.Header.Mask = metadata.MaskIsAlpha },
+		"kind":           func(d *source.Decoder) { d.Header.Kind = metadata.Labels },
+		"coarser":        func(d *source.Decoder) { d.Header.Coarser = metadata.Identity },
+		"compression":    func(d *source.Decoder) { d.Header.Compression = "lzw" },
+		"names":          func(d *source.Decoder) { d.Header.AllNames = []string{"A"} },
+		"partners":       func(d *source.Decoder) { d.Header.With = kernels.Partners{{Name: "p"}} },
+		"palette":        func(d *source.Decoder) { d.Header.Palette = make(metadata.Palette, 1) },
+		"other names":    func(d *source.Decoder) { d.Header.AllNames = []string{"B"} },
+		"other partners": func(d *source.Decoder) { d.Header.With = kernels.Partners{{Name: "p", Bands: 2}} },
+		"other palette":  func(d *source.Decoder) { d.Header.Palette = metadata.Palette{{R: 1}} },
+		"reading":        func(d *source.Decoder) { d.Cost.FromTop = true },
 	} {
-		if keyOf(change) == plain {
-			t.Errorf("planes that differ in %s have one form", fact)
+		key := keyOf(change)
+		if other, taken := facts[key]; taken {
+			t.Errorf("changing %s gives the same form as changing %s", fact, other)
 		}
+		facts[key] = fact
 	}
 }
 
@@ -253,6 +266,37 @@ func TestFramesOfAnAnimationInAnyOrder(t *testing.T) {
 		names, o := parseReading(t, s, words)
 		if got, err := readImage(t.Context(), s, s, names, o); err != nil || got.samples != want {
 			t.Errorf("%s: got %q and the error %v", words, got.samples, err)
+		}
+	}
+}
+
+// A form is read in one way, which must work for each of its planes.
+func TestFormOfSeveralStoragesSuitsAll(t *testing.T) {
+	tiles := Reading{Direct: true, Parts: true, Areas: true, Least: 5, Chunks: chunkrows.Grid{Width: 16, Height: 32}}
+	for _, c := range []struct{ other, want Reading }{
+		{tiles, tiles},
+		{Reading{Least: 9}, Reading{Least: 9}},
+		{
+			Reading{Direct: true, Packed: true, Chunks: chunkrows.Grid{Width: 64, Height: 8}},
+			Reading{Direct: true, Packed: true, Least: 5, Chunks: chunkrows.Grid{Width: 64, Height: 32}},
+		},
+	} {
+		form := source.Form{Reading: tiles}
+
+		if !takesStorage(&form, formKey{reading: tiles}, formKey{reading: c.other}) || form.Reading != c.want {
+			t.Errorf("with %+v: got %+v", c.other, form.Reading)
+		}
+	}
+}
+
+// A writer may have averaged them.
+func TestLevelsOfLabelsAreNotChosen(t *testing.T) {
+	full := [2]int{8, 8}
+	in := Info{Image: metadata.Image{Metres: 1, Place: metadata.AffineOf(metadata.Identity, "m", metadata.ByOME)}}
+	for kind, want := range map[metadata.Kind][2]int{metadata.Colours: {2, 2}, metadata.Labels: full} {
+		in.Kind = kind
+		if got := leastLevel(in, full, 4); got != want {
+			t.Errorf("kind %v: got %v, want %v", kind, got, want)
 		}
 	}
 }

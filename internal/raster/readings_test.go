@@ -18,6 +18,7 @@ import (
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/testutil/testfacts"
+	"halorun/internal/worker"
 	"halorun/kernels"
 )
 
@@ -137,12 +138,12 @@ func statedBy(in Info) map[string]any {
 		"names": in.Names(), "left": cmp.Or(in.Transform(), new(metadata.Placement))[2], "world": in.Place.World,
 		"placed": in.PixelSize() != nil, "z": []float64{in.Z.Step, in.Z.Origin}, "stack": in.Stack != nil, "range": in.Measured,
 	}
-	var scales, offsets []float64
+	var scales []float64
 	var units []string
 	for _, b := range in.Bands {
-		scales, offsets, units = append(scales, b.Scale), append(offsets, b.Offset), append(units, b.Unit)
+		scales, units = append(scales, b.Scale), append(units, b.Unit)
 	}
-	facts["scales"], facts["offsets"], facts["units"] = scales, offsets, units
+	facts["scales"], facts["units"] = scales, units
 	if in.Stack != nil {
 		form := in.Stack.Forms[0].Info
 		facts["forms"], facts["layers"], facts["labels"] = len(in.Stack.Forms), len(in.Stack.Layers()), form.LikeLabels
@@ -173,6 +174,19 @@ func parseReading(t *testing.T, s *linkedFiles, words string) (names []string, o
 		switch key, value, _ := strings.Cut(word, "="); key {
 		case "with":
 			add(fmt.Sprint("p", len(o.With)+1), value)
+		case "with-z", "with-c": // a partner of several files
+			with := With{Name: "p1", File: ListName, Shown: "files", Along: key[len("with-"):]}
+			var files []string
+			for name := range strings.SplitSeq(value, ",") {
+				files = append(files, root(name))
+			}
+			s.files[ListName], err = FilesAlong(with.Along, files).AsPartner(with, o)
+			o.With = append(o.With, with)
+		case "geometry":
+			o.Geometry, err = ParseGeometry(value)
+			o.With[0].MayBeRaw = true
+		case "reader":
+			o.Reader, o.With[0].MayNeedReader = &worker.Reader{Name: value}, true
 		case "with-nodata":
 			o.With[0].Nodata = value
 		case "with-filter":
@@ -228,6 +242,8 @@ func parseReading(t *testing.T, s *linkedFiles, words string) (names []string, o
 			o.Planes = ""
 		case "all-planes":
 			o.Planes = AllPlanes
+		case "one-series":
+			o.Stacking = OneSeries
 		case "old-rules":
 			o.Policy = samples.Policy{Depth: samples.KeepDepth}
 		case "least-bands":
@@ -271,7 +287,12 @@ func openImage(ctx context.Context, s *linkedFiles, store storage.Opener, names 
 	root := names[0]
 	if o.Along != "" {
 		root = ListName
-		if s.files[root], err = ListFiles(ctx, FilesAlong(o.Along, slices.Clone(names)), o.OpenPartner, o); err != nil {
+		files := FilesAlong(o.Along[:1], slices.Clone(names))
+		if len(o.Along) == 2 { // the second axis has two files
+			files.Axes[0].Size /= 2
+			files.Axes = append(files.Axes, FileAxis{Name: o.Along[1:], Axis: metadata.Axis{Size: 2}, Labels: []string{"A", "B"}})
+		}
+		if s.files[root], err = ListFiles(ctx, files, o.OpenPartner, o); err != nil {
 			return nil, err
 		}
 	}
@@ -325,25 +346,43 @@ func planesText(r *Reader) (string, error) {
 		}
 		planes = append(planes, text)
 	}
-	return strings.Join(planes, " | "), nil
+	return strings.Join(planes, " | "), checkLayerRows(r, strings.Split(strings.Join(planes, " / "), " / "))
+}
+
+// checkLayerRows returns an error unless planes that share chunks have the same rows if they are
+// read together.
+func checkLayerRows(r *Reader, want []string) error {
+	if r.Stack().Layer == nil || len(r.Stack().Forms) > 1 {
+		return nil
+	}
+	var got []string
+	if err := r.Stack().eachRow(func(row []byte) { got = append(got, rowText(r.Info(), row)) }); err != nil {
+		return err
+	}
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+		return fmt.Errorf("the layers have the rows %q", got)
+	}
+	return nil
 }
 
 func rowsText(r *Reader) (string, error) {
-	in := r.Info()
-	own := kernels.Partner{Pixel: kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, Bands: in.Colours()}
 	var rows []string
-	err := r.EachRow(func(row []byte) {
-		var pixels []string
-		for pixel := range slices.Chunk(row, in.PixelBytes()) {
-			var parts []string
-			for _, p := range append(kernels.Partners{own}, in.With...) {
-				parts, pixel = append(parts, pixelText(p, pixel)), pixel[p.Bytes():]
-			}
-			pixels = append(pixels, strings.Join(parts, "+"))
-		}
-		rows = append(rows, strings.Join(pixels, " "))
-	})
+	err := r.EachRow(func(row []byte) { rows = append(rows, rowText(r.Info(), row)) })
 	return strings.Join(rows, " / "), err
+}
+
+func rowText(in Info, row []byte) string {
+	own := kernels.Partner{Pixel: kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, Bands: in.Colours()}
+	var pixels []string
+	for pixel := range slices.Chunk(row, in.PixelBytes()) {
+		var parts []string
+		for _, p := range append(kernels.Partners{own}, in.With...) {
+			parts, pixel = append(parts, pixelText(p, pixel)), pixel[p.Bytes():]
+		}
+		pixels = append(pixels, strings.Join(parts, "+"))
+	}
+	return strings.Join(pixels, " ")
 }
 
 func pixelText(p kernels.Partner, pixel []byte) string {

@@ -90,7 +90,9 @@ func (f tinyTIFF) put(t *testing.T, files map[string][]byte, name string) {
 	if f.pixel != 0 {
 		g.Transform = []float64{f.left, f.pixel, 0, 0, 0, -f.pixel}
 	}
-	if f.crs != 0 {
+	if f.crs == 4326 {
+		g.SRS = `GEOGCS["",AUTHORITY["EPSG","4326"]]`
+	} else if f.crs != 0 {
 		g.SRS = fmt.Sprintf(`PROJCS["",AUTHORITY["EPSG","%d"]]`, f.crs)
 	}
 	m.Meta.Geo, _ = g.Tags()

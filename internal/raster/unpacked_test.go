@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
+	"halorun/internal/worker"
 )
 
 // taggedStore gives its files a version, so that the Readers of their pages may share what they
@@ -119,5 +120,32 @@ func TestUnpackingReportsAMissingScratchFile(t *testing.T) {
 
 	if _, err := readImage(t.Context(), s, s, names, o); !errors.As(err, new(*scratch.Error)) {
 		t.Errorf("got the error %v", err)
+	}
+}
+
+func TestPagesShareNothingWithTheReaderOfAnotherJob(t *testing.T) {
+	keyOf := func(job string) string {
+		return Options{Reader: &worker.Reader{Name: "@/a.py", Job: job}}.keyOfAllPages()
+	}
+	if keyOf("old") == keyOf("new") {
+		t.Error("both have the same key")
+	}
+}
+
+func TestPageOfManyIsRefusedLikeASingleOne(t *testing.T) {
+	s := tinyFiles{"a.nii": tinyScan{samples: "1 2 | 3 4"}}.store(t)
+
+	if got, err := readPage(t, s, taggedStore{s, t.TempDir()}, "a.nii page=1 reslice=missing.nii"); err == nil {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestPagesOfAZarrReadTheirChunks(t *testing.T) {
+	s := tinyFiles{"a.zarr": tinyZarr{samples: "1 2 | 3 4 | 5 6 | 7 8", times: 2}}.store(t)
+	store := taggedStore{s, t.TempDir()}
+	for _, c := range []readingCase{{of: "page=1", want: "3 4"}, {of: "page=2", want: "7 8"}} {
+		if got, err := readPage(t, s, store, "a.zarr project=max "+c.of); err != nil || got != c.want {
+			t.Errorf("%s: got %q and the error %v, want %q", c.of, got, err, c.want)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"image/gif"
 	"io"
 	"io/fs"
 	"os"
@@ -101,6 +102,16 @@ func TestEachFailedWriteIsReported(t *testing.T) {
 	}
 }
 
+func TestAnimationHasAllFrames(t *testing.T) {
+	o := outputsOfAllWriters()["animation"]
+
+	file := encodeTiny(t, o, [][]byte{slope(o, 0), slope(o, 1)})
+
+	if all, err := gif.DecodeAll(bytes.NewReader(file)); err != nil || len(all.Image) != 2 {
+		t.Errorf("got %+v and the error %v", all, err)
+	}
+}
+
 func TestFolderIsNotWrittenToAFile(t *testing.T) {
 	o := outputsOfAllWriters()["folder"]
 	if err := writeUntilError(t, o, new(appendedFile)); !errors.Is(err, errNoFolder) {
@@ -194,6 +205,20 @@ func TestRowsOfATruncatedFileAreNotReadBack(t *testing.T) {
 
 	if err := o.ReadBack(s.root("a"), 1, [][]byte{make([]byte, 4)}); err == nil {
 		t.Error("there is no error")
+	}
+}
+
+func TestGreyPixelWhoseSamplesDifferIsNotReadBack(t *testing.T) {
+	o := outputOf(2, 1, 1, "ppm", 0)
+	s := &linkedFiles{files: map[string][]byte{"a": encodeTiny(t, o, [][]byte{{1, 2}})}}
+	got := make([]byte, 2)
+	if err := o.ReadBack(s.root("a"), 0, [][]byte{got}); err != nil || !bytes.Equal(got, []byte{1, 2}) {
+		t.Errorf("got %v and the error %v", got, err)
+	}
+
+	s.files["a"][len(s.files["a"])-1]++
+	if err := o.ReadBack(s.root("a"), 0, [][]byte{got}); err == nil {
+		t.Error("a changed blue sample is not noticed")
 	}
 }
 

@@ -53,6 +53,12 @@ func TestRefusedSamples(t *testing.T) {
 	}
 }
 
+func TestMostBandsAreDelivered(t *testing.T) {
+	if s, err := New(layoutOf(u8, MaxBands), Options{}); err != nil || s.Bands != MaxBands {
+		t.Errorf("got %+v and the error %v", s, err)
+	}
+}
+
 func TestAlphaAndMasks(t *testing.T) {
 	black, grey := new(colour.RGB), &colour.RGB{100, 100, 100}
 	extra := func(l *Layout) { l.Alpha, l.Colours, l.NoColours, l.Extra = 2, 1, nil, 1 }

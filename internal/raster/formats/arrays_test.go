@@ -50,6 +50,9 @@ func TestArraysAreDescribedByTheirAxes(t *testing.T) {
 	if err != nil || d.Pages != 2 || d.Height != 3 || d.Width != 4 || d.Bands != 1 {
 		t.Errorf("%+v, %v", d, err)
 	}
+	if d, err := raster.Describe(m.root(t, "in"), "in"); err != nil || d.Type != "uint8" || d.Bands != 4 {
+		t.Errorf("without axes: %+v, %v", d, err)
+	}
 }
 
 // An array that seems to have its bands first is refused, unless the job chooses among its bands.
@@ -109,7 +112,7 @@ func TestSeriesOfZarr(t *testing.T) {
 			m.contents["z/1/0/.zarray"] = []byte("{")
 		}
 		in, got, err := m.read(t, root, o)
-		if string(got) != c.want || (err != nil) != (c.want == "") || mentions(in.Notices, "series=") != (c.notice != "") {
+		if string(got) != c.want || states(err, "series 1") != (c.want == "") || mentions(in.Notices, "series=") != (c.notice != "") {
 			t.Errorf("%+v: %q, %q, %v", c, got, in.Notices, err)
 		}
 	}
@@ -136,6 +139,15 @@ func TestSeriesOfZarr(t *testing.T) {
 	request.Level = 1
 	if _, err := indexed.Open(1, request); !states(err, "level") {
 		t.Errorf("a level that is missing: %v", err)
+	}
+}
+
+func TestEachPlaneOfAZarrHasItsPlace(t *testing.T) {
+	m := &memoryFiles{contents: contents{"0/.zarray": zarrArray(3, 1, 2), ".zattrs": []byte(`{"multiscales": [{"version": "0.4",
+		"axes": [{"name": "z", "type": "space", "unit": "micrometer"}, {"name": "y", "type": "space"}, {"name": "x", "type": "space"}],
+		"datasets": [{"path": "0", "coordinateTransformations": [{"type": "scale", "scale": [5, 1, 1]}]}]}]}`)}}
+	if in, _, err := m.read(t, ".zattrs", raster.Options{Page: 3}); err != nil || in.Z.Origin != 10 {
+		t.Errorf("page 3 lies at %+v, %v", in.Z, err)
 	}
 }
 

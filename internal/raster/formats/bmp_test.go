@@ -68,15 +68,19 @@ func TestMasksOfBMP(t *testing.T) {
 		keepsAll     bool
 		want, notice string
 	}{
-		"alpha":     {bmpOf(40, 1, 32, 6, words(0xff, 0xff00, 0xff0000, 0xff000000), "abcd"), false, "abcd", ""},
-		"no blue":   {bmpOf(40, 1, 16, 3, words(0x1f, 0x3e0, 0), "\xff\xff\x00\x00"), false, "\xf8\xf8\x00", ""},
-		"stretched": {bmpOf(40, 1, 16, 3, words(0x1f, 0x3e0, 0), "\xff\xff\x00\x00"), true, "\xff\xff\x00", ""},
-		"10 bits":   {bmpOf(40, 1, 32, 3, words(0x3ff, 0xffc00, 0x3ff00000), words(0x3ff|4<<10)), true, "\xff\x01\x00", "10 8"},
+		"alpha":        {bmpOf(40, 1, 32, 6, words(0xff, 0xff00, 0xff0000, 0xff000000), "abcd"), false, "abcd", ""},
+		"unused masks": {bmpOf(108, 1, 24, 0, words(1, 2, 4, 8), "cba\x00"), false, "abc", ""},
+		"no blue":      {bmpOf(40, 1, 16, 3, words(0x1f, 0x3e0, 0), "\xff\xff\x00\x00"), false, "\xf8\xf8\x00", ""},
+		"stretched":    {bmpOf(40, 1, 16, 3, words(0x1f, 0x3e0, 0), "\xff\xff\x00\x00"), true, "\xff\xff\x00", ""},
+		"10 bits":      {bmpOf(40, 1, 32, 3, words(0x3ff, 0xffc00, 0x3ff00000), words(0x3ff|4<<10)), true, "\xff\x01\x00", "10 8"},
 	} {
 		o := asking(raster.Request{Alpha: raster.AlphaKeep, Policy: samples.Policy{KeepsAll: c.keepsAll}})
 		in, got, err := oneFile(c.content).read(t, "in", o)
 		if string(got) != c.want || mentions(in.Notices, c.notice) != (c.notice != "") {
 			t.Errorf("%s: %q, %q, %v", name, got, in.Notices, err)
+		}
+		if slices.Contains(in.Corrections, "white of BMP") != (name == "stretched") {
+			t.Errorf("%s: the corrections are %q", name, in.Corrections)
 		}
 	}
 }
@@ -102,6 +106,7 @@ func TestColoursOfBMP(t *testing.T) {
 		"an empty one":          {content: bmpWithProfile(0, ""), o: holds, dropped: true},
 		"an incomplete one":     {content: bmpWithProfile(5, "icc."), o: holds, dropped: true},
 		"one in another file":   {content: bmpInSpace(124, "KNIL", ""), o: holds, dropped: true},
+		"sRGB":                  {content: bmpInSpace(124, "BGRs", words(1, 0, 0, 1, 2, 1, 0, 0, 1, gamma, gamma, gamma)), o: converts},
 		"none in version 4":     {content: bmpInSpace(108, "DEBM", ""), o: holds},
 		"calibration":           {content: calibrated(1, gamma), o: converts, calibrated: true, corrected: true},
 		"that is not applied":   {content: calibrated(1, gamma), o: holds},

@@ -100,6 +100,12 @@ func testMissingCodec(t *testing.T) {
 }
 
 func testCodecProcesses(t *testing.T) {
+	const largest = 1<<63 - 1
+	var cpu syscall.Rlimit
+	if must(t, syscall.Getrlimit(syscall.RLIMIT_CPU, &cpu)); cpu.Max < largest {
+		testsample.Skip(t, "under a limit of processor time, no process is kept")
+	}
+
 	pid := codecPid(t)
 	if text, err := runCodec(t, "describe"); text != fmt.Sprint(pid, " /cache/halorun/codec ") {
 		t.Errorf("want the same process, its cache and no variable; got %q, %v", text, err)

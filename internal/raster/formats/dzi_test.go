@@ -1,6 +1,7 @@
 package formats
 
 import (
+	"io/fs"
 	"slices"
 	"strings"
 	"testing"
@@ -59,6 +60,10 @@ func TestTilesOfDeepZoom(t *testing.T) {
 	}
 	if d, err := raster.Describe(m.root(t, "in"), "in"); err != nil || d.Bands != 1 || d.Compression != "png" {
 		t.Errorf("%+v, %v", d, err)
+	}
+	m.refusals = map[string]error{"in_files/2/1_0.png": &fs.PathError{Op: "open", Err: fs.ErrPermission}}
+	if _, _, err := m.read(t, "in", raster.Options{}); !states(err, "1_0.png") {
+		t.Errorf("with an unreadable tile: %v", err)
 	}
 	delete(m.contents, "in_files/2/0_0.png")
 	if _, err := raster.Describe(m.root(t, "in"), "in"); !states(err, "0_0.png") {

@@ -13,7 +13,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Whichever call of a store fails, an image gives an error or its samples, and no file stays open.
+// Whichever call of a store fails, reading gives that error or the samples, and no file stays open.
 // Unlike the files of a job, these do not remember a failure, so each format must pass it on.
 // Only a TIFF does without a description that it cannot read.
 func TestFaultsNeverChangeSamples(t *testing.T) {
@@ -45,15 +45,19 @@ func TestFaultsNeverChangeSamples(t *testing.T) {
 			root = "in/.zattrs"
 		}
 		sound := &memoryFiles{contents: c.files}
-		_, want, err := sound.read(t, root, c.o)
+		described, want, err := sound.read(t, root, c.o)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
 		for at := range sound.calls.Load() {
 			m := &memoryFiles{contents: c.files, failAt: at + 1, remembers: name == "members.tiff"}
-			if _, got, err := m.read(t, root, c.o); err == nil && !bytes.Equal(got, want) {
+			in, got, err := m.read(t, root, c.o)
+			if err == nil && (!bytes.Equal(got, want) || !bytes.Equal(in.Meta.ICC, described.Meta.ICC)) {
 				t.Errorf("%s, call %d: %q instead of %q", name, at+1, got, want)
+			}
+			if err != nil && !states(err, errBroken.Error()) {
+				t.Errorf("%s, call %d: %v", name, at+1, err)
 			}
 			if n := m.open.Load(); n != 0 {
 				t.Errorf("%s, call %d: %d files stay open", name, at+1, n)
@@ -100,6 +104,8 @@ func TestLookalikes(t *testing.T) {
 	const bmp = "BM34567890abcd"
 	for _, begin := range []string{
 		bmp + "\x0b\x00", bmp + "\x7d\x00", bmp + "\x28\x01", "PF1 1 1", "P0 1 1 1", "P8 1 1 1", "P5\x081 1 1", "P5x1 1 1",
+		"Q5 1 1 1", "PF", "P5",
+		"XM34567890abcd\x28\x00", "RIFF", "LIST\x00\x00\x00\x00WEBPVP8L", `a: {"zarr_format": 2}`,
 		"RIFF\x00\x00\x00\x00WAVEfmt ", `<Image Name="a"/>`, `<Other TileSize="2"/>`, `Image: <Image TileSize="2"/>`,
 	} {
 		format, err := raster.Recognise(oneFile([]byte(begin)).root(t, "in"), raster.Options{})

@@ -22,6 +22,7 @@ func TestHeadersOfHEIF(t *testing.T) {
 		compression, notice, corrections string
 	}{
 		{"plain.heic", keeps, "HEVC", "", ""},
+		{"plain.heic", raster.Request{Depth: raster.Depth16}, "HEVC", "", ""},
 		{"alpha.avif", keeps, "AV1", "", ""},
 		{"alpha.avif", raster.Request{}, "AV1", "alpha", ""},
 		{"multiplied.avif", keeps, "AV1", "", animated + ", premultiplied AVIF"},
@@ -43,6 +44,9 @@ func TestHeadersOfHEIF(t *testing.T) {
 			if mentions(h.Notices, fact) != (fact == c.notice) {
 				t.Errorf("case %d: the notices are %q", i, h.Notices)
 			}
+		}
+		if h.Alpha != (c.Alpha != "" && c.name != "plain.heic") {
+			t.Errorf("case %d: alpha is %v", i, h.Alpha)
 		}
 		if h.Compression != c.compression || strings.Join(h.Corrections, ", ") != c.corrections {
 			t.Errorf("case %d: %s with the corrections %q", i, h.Compression, h.Corrections)

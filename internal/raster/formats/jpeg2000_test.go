@@ -14,7 +14,9 @@ import (
 
 	"halorun/internal/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/raster/mosaic"
 	"halorun/internal/raster/source"
+	"halorun/internal/sizing"
 	"halorun/internal/storage/web"
 	"halorun/kernels/dtype"
 )
@@ -82,6 +84,8 @@ func TestColoursOfJPEG2000(t *testing.T) {
 		"RGBA":             {jp2{depths: "\x05\x06\x07\x07", space: rgb, inHeader: alphaAt(3)}, "\x20\x40\x80\x80", true},
 		"blue first":       {jp2{depths: "\x05\x06\x07", space: rgb, inHeader: blueFirst}, "\x80\x40\x20", false},
 		"CMYK":             {jp2{depths: "\x07\x07\x07\x07", space: cmyk}, "\x3f\x3f\x3f", false},
+		"signed CMYK":      {jp2{depths: "\x87\x87\x87\x87", space: cmyk}, "", false},
+		"four bands":       {jp2{depths: "\x07\x07\x07\x07"}, "", false},
 		"CMYK of 4 bits":   {jp2{depths: "\x03\x03\x03\x03", space: cmyk}, "", false},
 		"CMYK and another": {jp2{depths: "\x07\x07\x07\x07\x07", space: cmyk}, "", false},
 		"RGB and two more": {jp2{depths: "\x07\x07\x07\x07\x07", space: rgb}, "", false},
@@ -95,11 +99,11 @@ func TestColoursOfJPEG2000(t *testing.T) {
 		}
 		d, err := raster.Describe(m.root(t, "in"), "in")
 		must(t, err)
-		if len(d.Levels) != 1 || strings.HasPrefix(d.Type, "int") != (name == "signed") { // wavelets mix indexes
+		if len(d.Levels) != 1 || strings.HasPrefix(d.Type, "int") != strings.HasPrefix(name, "signed") { // wavelets mix indexes
 			t.Errorf("%s has %d levels of %s", name, len(d.Levels), d.Type)
 		}
 	}
-	if _, _, err := oneFile(jp2{space: 14}.file()).read(t, "in", raster.Options{}); !states(err, "reader=gdal") {
+	if _, _, err := oneFile(jp2{space: 14}.file()).read(t, "in", asking(raster.Request{Strict: true})); !states(err, "reader=gdal") {
 		t.Errorf("CIELab: %v", err)
 	}
 }
@@ -110,8 +114,13 @@ func TestOrderOfBandsInJPEG2000(t *testing.T) {
 		<SourceFilename relativeToVRT="1">in</SourceFilename><SourceBand>1</SourceBand></SimpleSource></VRTRasterBand></VRTDataset>`
 	m := oneFile(jp2{depths: "\x05\x06\x07", space: rgb, inHeader: blueFirst}.file())
 	m.contents["in.aux.xml"], m.contents["m.vrt"] = auxiliary("", "1", "2", "3"), []byte(picks)
+	m.refusals = map[string]error{"in.aux.xml": errBroken} // a VRT describes its sources itself
 	if _, got, err := m.read(t, "m.vrt", raster.Options{}); string(got) != "\x20" {
 		t.Errorf("band 1 is %q, %v", got, err)
+	}
+	m.refusals = nil
+	if in, _, err := m.read(t, "in", raster.Options{}); !mentions(in.Notices, "GDAL") {
+		t.Errorf("by itself, it has the notices %q, %v", in.Notices, err)
 	}
 	d, err := raster.Describe(m.root(t, "in"), "in")
 	if err != nil || !slices.Equal(d.Image.OwnNodata, []dtype.Nodata{"3", "2", "1"}) {
@@ -121,7 +130,7 @@ func TestOrderOfBandsInJPEG2000(t *testing.T) {
 
 func TestLevelsOfJPEG2000(t *testing.T) {
 	shrinks := raster.Request{Copy: source.Copy{Shrink: 2, Least: map[[2]int][2]int{{16, 16}: {4, 4}}}}
-	given, automatic := shrinks, shrinks
+	given, automatic, small := shrinks, shrinks, sizing.Target{Width: "2", Height: "2"}
 	given.Nodata, automatic.Level = "5", source.AutoLevel
 	for name, c := range map[string]struct {
 		raster.Request
@@ -129,9 +138,11 @@ func TestLevelsOfJPEG2000(t *testing.T) {
 		width  int
 	}{
 		"a thumbnail":             {shrinks, false, 4},
-		"of missing samples":      {raster.Request{Copy: source.Copy{Shrink: 2}}, true, 16},
+		"of missing samples":      {raster.Request{Copy: source.Copy{Shrink: 2, Target: small}}, true, 16},
 		"with option nodata":      {given, false, 16},
 		"for a grid":              {automatic, true, 16},
+		"without shrinking":       {raster.Request{Copy: source.Copy{Shrink: 1, Least: shrinks.Least}}, false, 16},
+		"a thumbnail of a level":  {raster.Request{Copy: source.Copy{Level: 1, Shrink: 2, Least: shrinks.Least}}, false, 8},
 		"on request":              {raster.Request{Copy: source.Copy{Level: 1}}, true, 8},
 		"a level that is missing": {raster.Request{Copy: source.Copy{Level: 3}}, false, 0},
 	} {
@@ -141,6 +152,19 @@ func TestLevelsOfJPEG2000(t *testing.T) {
 		}
 		if in, _, err := m.read(t, "in", asking(c.Request)); in.Width != c.width {
 			t.Errorf("%s: %d pixels, %v", name, in.Width, err)
+		}
+	}
+
+	// The source of a VRT has only the levels that GDAL has, and lies where GDAL places them.
+	for _, parent := range []*mosaic.Parent{nil, {}} {
+		o := asking(raster.Request{Copy: source.Copy{Level: 1}})
+		o.Mosaic = parent
+		f, err := raster.Identify(oneFile(jp2{side: 256, levels: 2}.file()).root(t, "in"), o)
+		must(t, err)
+		h, err := parseJPEG2000(f.Content, o)
+		must(t, err)
+		if own := parent == nil; (len(h.Levels) == 3) != own || (h.Corner != [2]float64{}) != own {
+			t.Errorf("in a VRT: %v; the levels are %v, and the corner is %v", !own, h.Levels, h.Corner)
 		}
 	}
 
@@ -216,16 +240,19 @@ func TestPlaceOfJPEG2000(t *testing.T) {
 		left          float64
 		notice        string
 	}{
-		"GeoJP2":              {boxes: placed, crs: first, left: 10},
-		"GMLJP2":              {boxes: gml(second, "21 0"), crs: second, left: 20},
-		"both":                {boxes: placed + gml(second, "21 0"), crs: first, left: 10},
-		"only GML has a CRS":  {boxes: unnamed + gml(second, "21 0"), crs: second, left: 20},
-		"neither has one":     {boxes: unnamed + gml("", "21 0"), left: 10},
-		"only GML has a grid": {boxes: geoJP2(first) + gml(second, "21 0"), crs: second, left: 20},
-		"an unknown CRS":      {boxes: gml("moon", "21 0"), left: 20, notice: "moon"},
-		"no grid":             {boxes: gml(second, "?"), notice: "GMLJP2"},
-		"a transform beside":  {boxes: placed, beside: "<GeoTransform>30, 1, 0, 0, 0, -1</GeoTransform>", crs: first, left: 30},
-		"a CRS beside":        {boxes: placed, beside: "<SRS>" + otherCRS + "</SRS>", crs: second, left: 10},
+		"GeoJP2":                {boxes: placed, crs: first, left: 10},
+		"GMLJP2":                {boxes: gml(second, "21 0"), crs: second, left: 20},
+		"both":                  {boxes: placed + gml(second, "21 0"), crs: first, left: 10},
+		"only GML has a CRS":    {boxes: unnamed + gml(second, "21 0"), crs: second, left: 20},
+		"GML without a CRS":     {boxes: gml("", "21 0"), left: 20},
+		"GeoJP2 without a grid": {boxes: geoJP2(first), crs: first},
+		"neither has one":       {boxes: unnamed + gml("", "21 0"), left: 10},
+		"only GML has a grid":   {boxes: geoJP2(first) + gml(second, "21 0"), crs: second, left: 20},
+		"nothing":               {},
+		"an unknown CRS":        {boxes: gml("moon", "21 0"), left: 20, notice: "moon"},
+		"no grid":               {boxes: gml(second, "?"), notice: "GMLJP2"},
+		"a transform beside":    {boxes: placed, beside: "<GeoTransform>30, 1, 0, 0, 0, -1</GeoTransform>", crs: first, left: 30},
+		"a CRS beside":          {boxes: placed, beside: "<SRS>" + otherCRS + "</SRS>", crs: second, left: 10},
 	} {
 		m := oneFile(jp2{boxes: c.boxes}.file())
 		m.contents["in.aux.xml"] = auxiliary(c.beside)
@@ -237,6 +264,9 @@ func TestPlaceOfJPEG2000(t *testing.T) {
 		}
 	}
 
+	if in, _, err := oneFile(jp2{}.file()).read(t, "in", raster.Options{}); in.Meta.Resolution != nil || in.Corrections != nil {
+		t.Errorf("a plain file has the resolution %v and the corrections %q, %v", in.Meta.Resolution, in.Corrections, err)
+	}
 	resolution := box("res ", box("resc", bigEndian([]uint16{2, 1, 3, 1}, []byte{3, 3})))
 	in, _, err := oneFile(jp2{inHeader: resolution}.file()).read(t, "in", raster.Options{})
 	if r := in.Meta.Resolution; r == nil || *r != (metadata.Resolution{X: 30, Y: 20, Unit: metadata.Centimetre}) {

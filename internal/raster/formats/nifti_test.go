@@ -74,8 +74,8 @@ func TestBandsOfNIfTI(t *testing.T) {
 	if in := read(func(h *nifti.Header) { h.Bands = 4 }, "abcdefgh"); !in.Alpha || in.Channels != 4 {
 		t.Errorf("RGBA has %d bands, and alpha is %v", in.Channels, in.Alpha)
 	}
-	if in := read(func(h *nifti.Header) { h.Labels = true }, "ab"); !in.HasLabels() {
-		t.Error("labels are not marked")
+	if in := read(func(h *nifti.Header) { h.Labels = true }, "ab"); !in.HasLabels() || in.FileChannels(1)[0].Apart {
+		t.Error("labels are not marked, or count as a component of vectors")
 	}
 	if in := read(func(h *nifti.Header) { h.Labels, h.Bands = true, 3 }, "abcdef"); in.HasLabels() {
 		t.Error("colours count as labels")
@@ -145,6 +145,20 @@ func TestScaleOfNIfTI(t *testing.T) {
 	}
 }
 
+// Samples of several bands are written band after band, unless they are colours.
+func TestOrderOfSamplesInNIfTI(t *testing.T) {
+	for _, format := range []string{"nii", GzippedNIfTI} {
+		for channels, want := range map[int]string{1: "abcdef", 2: "acebdf", 3: "abcdef"} {
+			o := outputOf(format, func(o *raster.Output) { o.Width, o.Channels = 6/channels, channels })
+			b, err := written(t, o, []byte("abcdef"))
+			must(t, err)
+			if _, got, err := oneFile(b).read(t, "in", planes(raster.AllPlanes)); string(got) != want {
+				t.Errorf("%s with %d bands: %q, %v", format, channels, got, err)
+			}
+		}
+	}
+}
+
 func TestWhatANIfTICannotState(t *testing.T) {
 	seconds := func(unit string, values ...float64) func(*raster.Info) {
 		return func(in *raster.Info) {
@@ -174,6 +188,13 @@ func TestWhatANIfTICannotState(t *testing.T) {
 		}
 	}
 
+	for _, band := range []metadata.Meaning{{Scale: 2}, {Scale: 1, Offset: 5}} {
+		o := scanOutput(band)
+		if _, notices := (niftiRules{}).Place(&o, raster.Info{Image: o.Image}, o.Meta, unmoved); len(notices) > 0 {
+			t.Errorf("it states %+v, with the notices %q", band, notices)
+		}
+	}
+
 	o := scanOutput(metadata.Meaning{})
 	in := raster.Info{Image: o.Image}
 	in.Stripped = metadata.StripAll
@@ -183,6 +204,10 @@ func TestWhatANIfTICannotState(t *testing.T) {
 }
 
 func TestDepthOfNIfTI(t *testing.T) {
+	projection := outputOf("nii", func(o *raster.Output) { o.Z.Step = 5; stacked(o) })
+	if z := niftiHeader(projection).Z; z.Step != 5 {
+		t.Errorf("a stack without a step has %+v instead of its first plane's", z)
+	}
 	for _, mirrors := range []bool{false, true} {
 		o, series := scanOutput(metadata.Meaning{}), metadata.Series{Planes: metadata.AlongZ(3)}
 		o.Z.Step, series.Z.Step = 1, 4

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/tiff"
 	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
@@ -46,6 +47,8 @@ func TestRefusedOutputs(t *testing.T) {
 		facts  string
 	}{
 		{"dzi", func(o *raster.Output) { o.Channels, o.Alpha = 2, true }, "compression=png"},
+		{"ome-tiff", func(o *raster.Output) { o.Type = dtype.Int64 }, "int64"},
+		{"ome-tiff", func(o *raster.Output) { o.Type = dtype.Uint64 }, "uint64"},
 		{"npy", otherBands, "page 2"},
 		{"nii", otherBands, "page 2"},
 		{"npy", twoSeries, "series=N"},
@@ -58,6 +61,8 @@ func TestRefusedOutputs(t *testing.T) {
 			t.Errorf("%s, want %s: %v", c.format, c.facts, err)
 		}
 	}
+
+	must(t, outputOf("dzi", func(o *raster.Output) { o.Channels, o.Alpha, o.Compression, o.Level = 2, true, "png", 1 }).Check())
 
 	// The description of a TIFF can be kept without knowing its axes.
 	must(t, outputOf("tiff", noAxes).Check())
@@ -140,6 +145,31 @@ func TestNodataOfTIFF(t *testing.T) {
 		got := tiffOutput(outputOf("tiff", func(o *raster.Output) { o.Compression, o.Nodata, o.Mask = "jpeg", "7", mask }))
 		if got.Masked != "7" || (got.Meta.Geo != nil) != tagged {
 			t.Errorf("mask %d: it masks %q, with the tags %v", mask, got.Masked, got.Meta.Geo)
+		}
+	}
+}
+
+// OME knows no masks, so the value marks missing samples.
+func TestOMETIFFHasNoMask(t *testing.T) {
+	for format, bandPages := range map[string]bool{"ome-tiff": false, "tiff": true} {
+		o := outputOf(format, func(o *raster.Output) { o.Nodata, o.Mask, o.BandPages = "7", metadata.MaskIsNodata, bandPages })
+		if got := tiffOutput(o); got.Masked != "" || got.Meta.Geo == nil {
+			t.Errorf("%s masks %q, with the tags %v", format, got.Masked, got.Meta.Geo)
+		}
+	}
+}
+
+// Option strip drops the axes of a plain TIFF, but OME-TIFF needs them.
+func TestAxesOfStrippedStacks(t *testing.T) {
+	for _, c := range []struct {
+		format string
+		metadata.Strip
+		hasAxes bool
+	}{{"tiff", metadata.StripText, true}, {"tiff", metadata.StripAll, false}, {"ome-tiff", metadata.StripAll, true}} {
+		o := outputOf(c.format, stacked)
+		o.Stack.Strip = c.Strip
+		if got := o.Planes().File.(tiff.Framer).Series; (got != nil) != c.hasAxes {
+			t.Errorf("%+v: the series are %v", c, got)
 		}
 	}
 }

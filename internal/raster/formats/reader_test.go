@@ -291,6 +291,9 @@ func (l *library) testLevels(t *testing.T) {
 			a.Levels = append(a.Levels, worker.ArrayLevel{Shape: shape})
 		}
 		h := l.header(t, a, deep)
+		if h.Downsample != [2]float64{1, 1} {
+			t.Errorf("%v: level 0 has the step %v", shapes, h.Downsample)
+		}
 		if fmt.Sprint(h.Levels) != want || mentions(h.Notices, "levels") != (len(h.Levels) < len(a.Levels)) {
 			t.Errorf("%v: the levels are %v, with %q", shapes, h.Levels, h.Notices)
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/samples"
 )
@@ -66,7 +67,11 @@ func TestFourChannelsOfTifffile(t *testing.T) {
 	}
 
 	m, o := fourBands(`{"shape": [4, 1, 1]}`), planes(raster.AllPlanes)
-	o.Axes, o.Alpha = "zyx", raster.AlphaKeep
+	o.Alpha = raster.AlphaKeep
+	if in, _, err := fourBands("").read(t, "in", o); !in.Alpha || in.Corrections != nil {
+		t.Errorf("RGBA as a stack: alpha is %v, with the corrections %q, %v", in.Alpha, in.Corrections, err)
+	}
+	o.Axes = "zyx"
 	for _, o.Bands = range [][]int{nil, {1}} {
 		if in, got, err := m.read(t, "in", o); string(got) != "abcd" || in.Channels != 1 {
 			t.Errorf("as planes with the bands %v: %q, %v", o.Bands, got, err)
@@ -119,12 +124,41 @@ func TestTIFFsThatLackPlanes(t *testing.T) {
 }
 
 func TestSeriesOfTIFFAreDescribed(t *testing.T) {
+	axes := []raster.Dimension{{Name: "z", Size: 3}, {Name: "c", Size: 2}}
 	d, err := raster.Describe(oneFile(pagesOf(positionsXML(2, 3), numberedRows(12)...)).root(t, "in"), "in")
-	if err != nil || d.Image.Series != 2 || !slices.Equal(d.Axes, []raster.Dimension{{Name: "z", Size: 3}, {Name: "c", Size: 2}}) {
+	if err != nil || d.Image.Series != 2 || d.Image.Channels != 2 || !slices.Equal(d.Axes, axes) {
 		t.Errorf("%+v, %v", d, err)
 	}
 	d, err = raster.Describe(oneFile(pagesOf("ImageJ=1\nimages=6\nslices=6\n", numberedRows(4)...)).root(t, "in"), "in")
 	if err != nil || d.Pages != 4 || d.Axes != nil {
 		t.Errorf("with planes missing: %+v, %v", d, err)
+	}
+}
+
+func TestDamagedIndexOfTIFF(t *testing.T) {
+	f, err := raster.Identify(oneFile(pagesOf("", numberedRows(2)...)).root(t, "in"), raster.Options{})
+	must(t, err)
+	o := planes(raster.AllPlanes)
+	o.Known = &raster.StackInfo{Arrangement: new(raster.Arrangement)}
+	walked, err := tiffPlanes(f, o)
+	must(t, err)
+	index := walked.Arranged().Index
+	o.Known.Index = index[:len(index)/2]
+	if _, err := tiffPlanes(f, o); err == nil {
+		t.Error("half an index is accepted")
+	}
+}
+
+func TestLabelsOfTIFFAreDescribed(t *testing.T) {
+	for _, kind := range []metadata.Kind{metadata.Labels, metadata.Measurements} {
+		o := outputOf("tiff", nil)
+		if kind == metadata.Labels {
+			o.Meta, _ = o.Meta.WithLabelMark(tiffCapacity)
+		}
+		b, err := written(t, o, []byte("ab"))
+		must(t, err)
+		if d, err := raster.Describe(oneFile(b).root(t, "in"), "in"); err != nil || d.Image.HasLabels() != (kind == metadata.Labels) {
+			t.Errorf("%v: %+v, %v", kind, d, err)
+		}
 	}
 }

@@ -55,6 +55,7 @@ func TestWhichFilesAreMembers(t *testing.T) {
 		"a member with a path":    {own: listing("b", "ub", "/b", "uc"), facts: "/b"},
 		"a member at an address":  {own: listing("b", "ub", "https://web.invalid/b?sig=SECRET", "uc"), facts: "web.invalid/b"},
 		"a member without a name": {own: listing("in", "ua", "", "ub"), facts: "ub"},
+		"a missing member":        {own: listing("in", "ua", "gone", "ub"), facts: "gone", scope: "gone"},
 		"a damaged member":        {own: both, more: contents{"b": []byte("II*\x00\xff\xff")}, facts: "b", scope: "b"},
 		"a member has the XML": {
 			own: fmt.Sprintf(refers, "b", "ub"), more: contents{"b": omeTIFF("ub", listing("in", "ua", "", "ub"), "bb")},
@@ -94,10 +95,18 @@ func TestImagesInOtherFiles(t *testing.T) {
 	if in, _, err := m.read(t, "in", whole); !mentions(in.Notices, "series=N") {
 		t.Errorf("the notices are %q, %v", in.Notices, err)
 	}
+	if in, _, err := m.read(t, "in", planes(raster.AllPlanes)); err != nil || mentions(in.Notices, "series=N") {
+		t.Errorf("for the pages of INPUT, the notices are %q, %v", in.Notices, err)
+	}
 
 	m.contents = membersOf(listing("in", "ua", "b", "ub"), "")
-	if d, err := raster.Describe(m.root(t, "in"), "in"); err != nil || d.Pages != 2 {
+	if d, err := raster.Describe(m.root(t, "in"), "in"); err != nil || d.Pages != 2 || d.Image.Series != 0 {
 		t.Errorf("a stack in two files: %+v, %v", d, err)
+	}
+	series := planes(raster.AllPlanes)
+	series.Series = 1
+	if _, got, err := m.read(t, "in", series); string(got) != "aabb" {
+		t.Errorf("a series in two files: %q, %v", got, err)
 	}
 	for _, project := range []string{"", "t:max", "max"} {
 		o := planes(raster.AllPlanes)
@@ -160,10 +169,14 @@ func TestMembersStayOpenWhileTheyAreRead(t *testing.T) {
 		t.Errorf("the end of the file is %v, and leaves %v", err, member.blame(nil))
 	}
 
-	// A decoder may take a failed read for damage that it can forgive.
 	plane, err := s.Open(1, raster.Request{MaxPixels: 2})
 	must(t, err)
 	defer plane.Close()
+	if n := m.open.Load(); n != 1 {
+		t.Errorf("%d files are open for a plane", n)
+	}
+
+	// A decoder may take a failed read for damage that it can forgive.
 	m.failAt = m.calls.Load() + 1
 	_, _ = member.ReadAt(make([]byte, 1), 0)
 	err = &raster.InputError{Name: "in", Err: plane.Read(source.BoxAt(0, 0, 1, [][]byte{make([]byte, 2)}))}

@@ -48,22 +48,23 @@ func TestTimesOfVideos(t *testing.T) {
 		times, source string
 		notices       []string
 	}{
-		"a time lapse":  {videoOutput(nil, 0, 2), nil, "[0 2]", "", nil},
-		"a slow one":    {videoOutput(nil, 0, 2, 63), nil, "[0 0.04 0.08]", "", []string{"fps"}},
-		"a fast one":    {videoOutput(nil, 0, 0.0001), nil, "[0 0.04]", "", []string{"fps"}},
-		"no axes":       {videoOutput(nil, 0, 2), func(o *raster.Output) { o.Stack.Series = nil }, "[0 0.04]", "", []string{"fps"}},
-		"no stack":      {videoOutput(nil, 5), func(o *raster.Output) { o.Stack = nil }, "[0]", "", nil},
-		"a long pause":  {videoOutput(film, 1, 99), nil, "[1 99]", "film", nil},
-		"one frame":     {videoOutput(film, 5), nil, "[0]", "", nil},
-		"with sound":    {videoOutput(film, 5), atRate(0, true), "[5]", "film", nil},
-		"its own rate":  {videoOutput(film, 1, 1.5), atRate(2, true), "[1 1.5]", "film", nil},
-		"another rate":  {videoOutput(film, 1, 1.5), atRate(4, true), "[0 0.25]", "", []string{"sound 4"}},
-		"and no sound":  {videoOutput(film, 1, 1.5), atRate(4, false), "[0 0.25]", "", nil},
-		"even delays":   {videoOutput(nil, 0, 1), delays(1000, 1000), "[0 1]", "", nil},
-		"uneven delays": {videoOutput(nil, 0, 1), delays(1000, 50), "[0 1]", "", []string{"delay"}},
-		"with a rate":   {videoOutput(nil, 0, 1), func(o *raster.Output) { delays(9, 50)(o); o.Rate = 2 }, "[0 0.5]", "", nil},
-		"16 bits":       {videoOutput(nil, 0, 1), func(o *raster.Output) { o.Type = dtype.Uint16 }, "[0 1]", "", []string{"depth=8"}},
-		"an odd side":   {videoOutput(nil, 0, 1), func(o *raster.Output) { o.Width = 3 }, "[0 1]", "", []string{"3×2"}},
+		"a time lapse":   {videoOutput(nil, 0, 2), nil, "[0 2]", "", nil},
+		"a slow one":     {videoOutput(nil, 0, 2, 63), nil, "[0 0.04 0.08]", "", []string{"fps"}},
+		"a fast one":     {videoOutput(nil, 0, 0.0001), nil, "[0 0.04]", "", []string{"fps"}},
+		"no axes":        {videoOutput(nil, 0, 2), func(o *raster.Output) { o.Stack.Series = nil }, "[0 0.04]", "", []string{"fps"}},
+		"a time is lost": {videoOutput(film, 0, 2), func(o *raster.Output) { o.Stack.Count = 3 }, "[0 0.04 0.08]", "", []string{"fps"}},
+		"no stack":       {videoOutput(nil, 5), func(o *raster.Output) { o.Stack = nil }, "[0]", "", nil},
+		"a long pause":   {videoOutput(film, 1, 99), nil, "[1 99]", "film", nil},
+		"one frame":      {videoOutput(film, 5), nil, "[0]", "", nil},
+		"with sound":     {videoOutput(film, 5), atRate(0, true), "[5]", "film", nil},
+		"its own rate":   {videoOutput(film, 1, 1.5), atRate(2, true), "[1 1.5]", "film", nil},
+		"another rate":   {videoOutput(film, 1, 1.5), atRate(4, true), "[0 0.25]", "", []string{"sound 4"}},
+		"and no sound":   {videoOutput(film, 1, 1.5), atRate(4, false), "[0 0.25]", "", nil},
+		"even delays":    {videoOutput(nil, 0, 1), delays(1000, 1000), "[0 1]", "", nil},
+		"uneven delays":  {videoOutput(nil, 0, 1), delays(1000, 50), "[0 1]", "", []string{"delay"}},
+		"with a rate":    {videoOutput(nil, 0, 1), func(o *raster.Output) { delays(9, 50)(o); o.Rate = 2 }, "[0 0.5]", "", nil},
+		"16 bits":        {videoOutput(nil, 0, 1), func(o *raster.Output) { o.Type = dtype.Uint16 }, "[0 1]", "", []string{"depth=8"}},
+		"an odd side":    {videoOutput(nil, 0, 1), func(o *raster.Output) { o.Width = 3 }, "[0 1]", "", []string{"3×2"}},
 	} {
 		if c.edit != nil {
 			c.edit(&c.Output)
@@ -153,6 +154,7 @@ func TestJoiningVideos(t *testing.T) {
 	}{
 		"untouched": {func(string) {}, nil},
 		"replaced":  {func(path string) { write(path+"2", "other"); must(t, os.Rename(path+"2", path)) }, storage.ErrChanged},
+		"rewritten": {func(path string) { must(t, os.Chtimes(path, then, then.Add(time.Hour))) }, storage.ErrChanged},
 		"longer":    {func(path string) { write(path, "longer sound") }, storage.ErrChanged},
 	} {
 		path := filepath.Join(t.TempDir(), "film")

@@ -1,6 +1,7 @@
 package formats
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -65,7 +66,7 @@ func TestScopeOfVRT(t *testing.T) {
 	}
 	m := &memoryFiles{refusals: map[string]error{"/locked.vrt": errBroken, inBucket + "locked.vrt": errBroken}, contents: contents{
 		"/inner.vrt": of("a.tif"), "/loop.vrt": of("loop.vrt"), "/broken.vrt": []byte("<VRTDataset>"),
-		"/image.vrt": []byte("P5 1 1 255\na"), "/text.vrt": []byte("text"),
+		"/image.vrt": []byte("P5 1 1 255\na"), "/text.vrt": []byte("text"), "/mosaic.tif": of("a.tif"),
 		onWeb + "inner.vrt": of("a.tif"), onWeb + "local.vrt": of("/private.tif"),
 	}}
 	for _, c := range []struct {
@@ -77,6 +78,7 @@ func TestScopeOfVRT(t *testing.T) {
 		{content: vrtOf(ofBytes, sourceOf(onWeb+"a.tif?sig=SECRET", "bilinear", 4, 0)), names: onWeb + "a.tif"},
 		{content: of("inner.vrt"), names: "inner.vrt a.tif"},
 		{content: of("image.vrt"), names: "image.vrt"},
+		{content: of("mosaic.tif"), names: "mosaic.tif"}, // only the name lets a source refer to others
 		{content: of("text.vrt"), names: "text.vrt"},
 		{content: of("locked.vrt"), names: "locked.vrt"},
 		{content: of(inBucket + "missing.vrt"), names: inBucket + "missing.vrt"},
@@ -96,6 +98,9 @@ func TestScopeOfVRT(t *testing.T) {
 		}
 		if !slices.Equal(scope.Names, strings.Fields(c.names)) {
 			t.Errorf("the names are %q, want %s", scope.Names, c.names)
+		}
+		if bytes.Contains(c.content, []byte("SECRET")) && !strings.HasSuffix(append(scope.Given, "")[0], "SECRET") {
+			t.Errorf("the store cannot learn the query from %q", scope.Given)
 		}
 		for _, name := range scope.Names {
 			if scope.Confined[name] != (name == c.confined) {

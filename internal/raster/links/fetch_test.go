@@ -165,7 +165,10 @@ func TestHostsListTheArraysOfAGroup(t *testing.T) {
 			t.Errorf("%s has %q, and then %v", folder, names, last)
 		}
 	}
-	for range (&fetcher{set: s}).Find(t.Context(), onDisk, nil) {
-		break // the sequence must not go on
+
+	calls := 0
+	(&fetcher{set: s}).Find(t.Context(), onDisk, nil)(func(storage.Info, error) bool { calls++; return false })
+	if calls != 1 {
+		t.Errorf("%d values after the caller has asked for no more", calls-1)
 	}
 }

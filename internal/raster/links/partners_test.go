@@ -13,6 +13,7 @@ import (
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/local"
 	"halorun/internal/testutil/testfacts"
+	"halorun/internal/worker"
 )
 
 const onePixel = "P5 1 1 255\na"
@@ -195,7 +196,8 @@ func TestWhatAPartnerMayBe(t *testing.T) {
 		}
 		f.Close()
 	}
-	if _, err := describePartner(t, raster.With{Name: "other", File: dir + "missing"}, true); !testfacts.States(err, "other") {
+	missing, video := raster.With{Name: "other", File: dir + "missing", MayNeedReader: true}, &worker.Reader{Name: "video"}
+	if _, err := DescribePartner(t.Context(), anywhere.Store{}, missing, video, nil); !testfacts.States(err, "other") {
 		t.Errorf("a missing file: %v", err)
 	}
 }

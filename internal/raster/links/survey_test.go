@@ -104,6 +104,19 @@ type admitting struct{ *inventory }
 
 func (admitting) Admit(string) (string, error) { return "", errBroken }
 
+// An image that only a reader can open has the files that the reader names.
+func TestUnknownFormatsWithFilesBehind(t *testing.T) {
+	t.Parallel()
+	for _, content := range []string{"unknown", "<VRTDataset>"} {
+		v := new(inventory)
+		v.put("/image", content)
+		v.put("/header", "text")
+		if s := v.survey(t, "/image", "/header"); s.Files != 2 {
+			t.Errorf("%s has %d files", content, s.Files)
+		}
+	}
+}
+
 func TestSourcesOfAMosaic(t *testing.T) {
 	t.Parallel()
 	v := new(inventory)
@@ -265,6 +278,18 @@ func TestInheritedChangesWithTheGroup(t *testing.T) {
 		if !bytes.Equal(inherited(code), inherited(code+`, "author": "x"`)) || inherited(`"author": "x"`) != nil {
 			t.Errorf("%s: another attribute counts", folder)
 		}
+	}
+}
+
+// The group of an array may change with other images, unless the survey has found it to be a part.
+func TestGroupsThatBelongToAnArrayArePinned(t *testing.T) {
+	t.Parallel()
+	v := groupInventory(inBucket)
+	v.put(inBucket+".zattrs", "{}")
+	s := v.survey(t, inBucket+"v/.zarray")
+	v.change(inBucket+".zattrs", func(e *entry) { e.Tag, e.ModTime = "2", e.ModTime+1 })
+	if err := openError(t, s, v, inBucket+".zattrs"); !errors.Is(err, ErrChanged) {
+		t.Error(err)
 	}
 }
 

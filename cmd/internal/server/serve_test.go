@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -39,15 +40,17 @@ import (
 type inProcess struct {
 	mu      sync.Mutex
 	before  func(ctx context.Context, p Image) error // may be nil
+	instead func(p Image) error                      // replaces the computation; may be nil
 	did     []Image
 	working []*Working
 	stop    sync.Once
 	stopped chan struct{} // closed by Stop
+	silent  error         // the answer to Ping
 }
 
 func (r *inProcess) Do(ctx context.Context, p Image) (notice.List, error) {
 	r.mu.Lock()
-	before := r.before
+	before, instead := r.before, r.instead
 	r.did = append(r.did, p)
 	now := &Working{Image: &p, Since: time.Now()}
 	r.working = append(r.working, now)
@@ -67,6 +70,9 @@ func (r *inProcess) Do(ctx context.Context, p Image) (notice.List, error) {
 			return nil, err
 		}
 	}
+	if instead != nil {
+		return nil, instead(p)
+	}
 	notices, err := computeDirectly(ctx, p)
 	if bad := new(raster.InputError); errors.As(err, &bad) {
 		err = &ImageError{p.Name, notice.TextOf(bad.Err)}
@@ -78,7 +84,7 @@ func (r *inProcess) Stop() {
 	r.stop.Do(func() { close(r.stopped) })
 }
 
-func (r *inProcess) Ping(context.Context) error { return nil }
+func (r *inProcess) Ping(context.Context) error { return r.silent }
 
 func (r *inProcess) Hosts() []Host {
 	return []Host{{Name: "here", State: "draining", Ranks: 1}, {Name: "next", State: "arriving"}}
@@ -142,6 +148,7 @@ type service struct {
 	t      testing.TB
 	ranks  *inProcess
 	url    string
+	client *http.Client
 	router routers.Router
 	token  string
 }
@@ -167,8 +174,45 @@ func limitsForTests() Limits {
 	return l
 }
 
+// apiRouter finds the description of a request in openapi.json.
+var apiRouter = sync.OnceValues(func() (routers.Router, error) {
+	doc, err := openapi3.NewLoader().LoadFromData(openAPIText)
+	if err != nil {
+		return nil, err
+	}
+	return gorillamux.NewRouter(doc)
+})
+
 // start starts a server with the data folder dir.
 func start(t testing.TB, dir string, change func(*Config)) *service {
+	t.Helper()
+	s := startDirect(t, dir, change)
+	h := httptest.NewServer(s.handler)
+	s.url, s.client = h.URL, http.DefaultClient
+	s.end = sync.OnceFunc(func() {
+		s.Close(context.Background())
+		h.Close()
+		s.Store.Close()
+	})
+	return s
+}
+
+// direct passes requests to a handler without a network.
+type direct struct{ http.Handler }
+
+func (d direct) RoundTrip(r *http.Request) (*http.Response, error) {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	w := httptest.NewRecorder()
+	d.ServeHTTP(w, r.Clone(ctx))
+	answer := w.Result()
+	answer.Request = r
+	return answer, nil
+}
+
+// startDirect is like start, but the server does not listen. So it can use the clock of synctest,
+// and a handler has returned when its answer arrives.
+func startDirect(t testing.TB, dir string, change func(*Config)) *service {
 	t.Helper()
 	kept, err := store.Open(dir)
 	if err != nil {
@@ -183,22 +227,18 @@ func start(t testing.TB, dir string, change func(*Config)) *service {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := httptest.NewServer(s.handler)
-	end := sync.OnceFunc(func() {
+	router, err := apiRouter()
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := &http.Client{Transport: direct{s.handler}}
+	started := &service{Server: s, t: t, ranks: r, url: "http://localhost", client: client, router: router}
+	started.end = sync.OnceFunc(func() {
 		s.Close(context.Background())
-		h.Close()
 		kept.Close()
 	})
-	t.Cleanup(end)
-	doc, err := openapi3.NewLoader().LoadFromData(openAPIText)
-	if err != nil {
-		t.Fatal(err)
-	}
-	router, err := gorillamux.NewRouter(doc)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &service{Server: s, end: end, t: t, ranks: r, url: h.URL, router: router}
+	t.Cleanup(func() { started.end() })
+	return started
 }
 
 // answered is an answer with its whole body.
@@ -229,7 +269,7 @@ func (s *service) below(base, method, path string, body []byte, headers ...strin
 			r.Host = headers[i+1]
 		}
 	}
-	answer, err := http.DefaultClient.Do(r)
+	answer, err := s.client.Do(r)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -308,6 +348,44 @@ func (s *service) waitFor(id string) (j jobView) {
 	}
 	return j
 }
+
+// post sends a job.
+func (s *service) post(query string, body []byte, headers ...string) (j jobView) {
+	s.t.Helper()
+	s.do("POST", "/v1/jobs?"+query, body, headers...).want(s.t, 202).json(s.t, &j)
+	return j
+}
+
+// finishedJob sends a job and waits for its end.
+func (s *service) finishedJob(query string, body []byte) jobView {
+	s.t.Helper()
+	return s.waitFor(s.post(query, body).ID)
+}
+
+// resultOf returns the result of /v1/convert.
+func (s *service) resultOf(query string, in []byte) []byte {
+	s.t.Helper()
+	return s.do("POST", "/v1/convert?"+query, in).want(s.t, 200).body
+}
+
+// uploadPath uploads all of a file, and returns the path of the upload.
+func (s *service) uploadPath(in []byte) string {
+	s.t.Helper()
+	return "/v1/uploads/" + s.upload("a", in, len(in))
+}
+
+// wantEmpty checks that folders in the data folder have no files.
+func (s *service) wantEmpty(folders ...string) {
+	s.t.Helper()
+	for _, folder := range folders {
+		if left, err := os.ReadDir(filepath.Join(s.Store.Dir(), folder)); err != nil || len(left) > 0 {
+			s.t.Errorf("%s has %v, %v", folder, left, err)
+		}
+	}
+}
+
+// tiny is an image of 4 × 2 pixels, and twin differs from it only in its last byte.
+var tiny, twin = []byte("P5 4 2 255 abcdefgh"), []byte("P5 4 2 255 abcdefgi")
 
 // testImage returns a small PNG that depends on the seed.
 func testImage(t testing.TB, seed int) []byte {

@@ -53,6 +53,61 @@ func TestContents(t *testing.T) {
 	s.do("GET", "/v1/uploads/"+s.upload("a", []byte("text"), 4)+"/contents", nil).want(t, 422)
 }
 
+func TestContentsOfBandsAndPages(t *testing.T) {
+	s := startDirect(t, t.TempDir(), nil)
+	frames := s.resultOf("page=all&format=gif", pagesOf(3))
+	for _, c := range []struct {
+		in          []byte
+		query, fact string
+	}{
+		{drawn(t, 2, 2, 4, metadata.Metadata{}), "", `"bands":["","",""],"rgb":true,"alpha":true`},
+		{drawn(t, 2, 2, 2, metadata.Metadata{}), "", `"bands":[""],"rgb":false,"alpha":true`},
+		{frames, "", `"axes":[{"name":"page","size":3}]`},
+		{twoSeries(), "series=0", `"series":["left","right"],"axes":[],"planes":1`},
+		{twoSeries(), "series=1", `"series":["left","right"],"axes":[{"name":"z","size":2}],"planes":2,"depth":2`},
+		{geoTIFF(), "", `"georeferenced":true`},
+	} {
+		s.do("GET", s.uploadPath(c.in)+"/contents?"+c.query, nil).want(t, 200, c.fact)
+	}
+}
+
+// twoSeries returns an OME-TIFF with a plane and a volume of two planes.
+func twoSeries() []byte {
+	const series = `<Image Name="%s"><Pixels DimensionOrder="XYZCT" Type="uint8" SizeX="2" SizeY="2" SizeZ="%d" SizeC="1" SizeT="1">` +
+		`<TiffData IFD="%d" PlaneCount="%[2]d"/></Pixels></Image>`
+	return taggedPages(3, `<?xml version="1.0"?><OME xmlns="http://www.openmicroscopy.org/Schemas/OME/2016-06">`+
+		fmt.Sprintf(series, "left", 1, 0)+fmt.Sprintf(series, "right", 2, 1)+"</OME>", 1)
+}
+
+// taggedPages returns a grey TIFF with pages of 2 × 2 pixels, a description of at least four
+// bytes, and a photometric interpretation.
+func taggedPages(pages int, description string, photometric uint32) []byte {
+	const long, text, samples = 4 << 16, 2 << 16, "abcdefghijklmnop"
+	const descriptionAt = uint32(8 + len(samples))
+	le, length := binary.LittleEndian, uint32(len(description)+1)
+	b := append(le.AppendUint32([]byte("II*\x00"), descriptionAt+length), samples+description+"\x00"...)
+	for page := range uint32(pages) {
+		b, _ = binary.Append(le.AppendUint16(b, 7), le, []uint32{ // numbers always succeed
+			256 | long, 1, 2, 257 | long, 1, 2, 258 | long, 1, 8, 262 | long, 1, photometric, 270 | text, length, descriptionAt,
+			273 | long, 1, 8 + 4*page, 279 | long, 1, 4,
+		})
+		b = le.AppendUint32(b, uint32(len(b)+4))
+	}
+	clear(b[len(b)-4:])
+	return b
+}
+
+func TestWhatPlacesAnImageOnAMap(t *testing.T) {
+	for _, g := range []metadata.Georeferencing{{CRS: "EPSG:4326"}, {Transform: make([]float64, 6)}, {ControlPoints: 3}, {RPC: true}} {
+		if !isOnMap(&g) {
+			t.Errorf("%+v is not on a map", g)
+		}
+	}
+	if isOnMap(nil) || isOnMap(&metadata.Georeferencing{NoData: "0"}) {
+		t.Error("an image without a place is on a map")
+	}
+}
+
 // A client computes page numbers from the axes, so they must be left out for planes in an irregular order.
 func TestAxesFollowPages(t *testing.T) {
 	p := metadata.Planes{Z: metadata.Axis{Size: 2}, T: metadata.Axis{Size: 2}}

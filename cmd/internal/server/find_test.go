@@ -120,6 +120,10 @@ func TestFind(t *testing.T) {
 			name, _, _ := strings.Cut(wrong, "=")
 			s.do("POST", "/v1/find?"+wrong, query).want(t, 400, name)
 		}
+		s.do("POST", "/v1/find?min-score=x", query).want(t, 400, "min-score")
+		s.do("POST", "/v1/find?min-score=-1", query).want(t, 400, "min-score")
+		s.do("POST", "/v1/find?page=all", query).want(t, 400, "page")
+		s.do("GET", "/v1/index/picture?name=1.ppm&x=%zz", nil).want(t, 400)
 		two, kind := form(t, nil, query, query)
 		s.do("POST", "/v1/find", two, "Content-Type", kind).want(t, 400)
 		s.do("POST", "/v1/find", nil).want(t, 422)
@@ -138,6 +142,15 @@ func TestFind(t *testing.T) {
 			s.do(method, route, nil).want(t, 401)
 			plain.do(method, route, nil).want(t, 404, "index")
 		}
+	})
+
+	t.Run("without ranks", func(t *testing.T) {
+		for want, instead := range map[int]func(Image) error{500: writeResult, 503: func(Image) error { return ErrLater }} {
+			s := searching(t, path, nil)
+			s.ranks.instead = instead
+			s.do("POST", "/v1/find", query).want(t, want)
+		}
+		searching(t, path, func(c *Config) { c.Limits.Requests = 0 }).do("POST", "/v1/find", query).want(t, 429)
 	})
 
 	t.Run("limits", func(t *testing.T) {
@@ -206,5 +219,23 @@ func TestFindWithBands(t *testing.T) {
 		if got := s.do("GET", found.Original, nil).want(t, 200).Header.Get("Content-Type"); got != kind {
 			t.Errorf("%s is sent as %s", kind, got)
 		}
+	}
+}
+
+// A thumbnail depends on the bands and the scale of the index, and so does its ETag.
+func TestThumbnailAfterAnIndexWithOtherSamples(t *testing.T) {
+	dir, path := t.TempDir(), filepath.Join(t.TempDir(), "index")
+	must(t, os.WriteFile(dir+"/a.ppm", []byte("P6 1 1 255 abc"), 0o600))
+	indextest.Write(t, dir, path)
+	s := searching(t, path, nil)
+	const thumbnail = "/v1/index/thumbnail?name=a.ppm"
+	tags := s.do("GET", thumbnail, nil).want(t, 200).Header.Get("ETag")
+	s.do("GET", thumbnail, nil, "If-None-Match", tags).want(t, 304)
+	if len(s.ranks.did) != 1 {
+		t.Error("the thumbnail was computed for a client that has it")
+	}
+	for _, samples := range []index.Samples{{Bands: []int{2}}, {Scale: &raster.Scale{Max: 99}}} {
+		indextest.WriteWith(t, dir, path, samples)
+		tags += ", " + s.do("GET", thumbnail, nil, "If-None-Match", tags).want(t, 200).Header.Get("ETag")
 	}
 }

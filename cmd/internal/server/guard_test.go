@@ -110,6 +110,8 @@ func TestMistakes(t *testing.T) {
 		"page=x": "page", "keep-alpha=maybe": "keep-alpha", "colour=red": "colour", "op=%zz": "escape", "format=jpg&keep-alpha=true": "keep-alpha",
 		"preview=perhaps": "preview", "compression=zip&format=tif": "zip",
 		"with=a=a.png&op=calc:expr=a": "opens no file", "with-filter=area": "with-filter",
+		"mask=a.png": "--mask", "grid=a.png": "--grid", "reslice=a.png": "--reslice", "send=a.png": "--send", "reader=gdal": "--reader",
+		"format=mp4": "halorun convert",
 	} {
 		s.do("POST", "/v1/convert?"+query, testImage(t, 1)).want(t, 400, fact)
 	}

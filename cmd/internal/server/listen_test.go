@@ -18,6 +18,9 @@ func TestCheckAddress(t *testing.T) {
 			t.Errorf("%s with tokens: %v", address, err)
 		}
 	}
+	if CheckAddress("8080", Tokens{{name: "ada"}}) == nil {
+		t.Error("a port alone is accepted with tokens")
+	}
 	if err := CheckAddress("8080", nil); !testfacts.States(err, "8080") {
 		t.Errorf("a port alone: %v", err)
 	}

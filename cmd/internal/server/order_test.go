@@ -49,6 +49,18 @@ func FuzzParseOrder(f *testing.F) {
 	})
 }
 
+func TestCleanName(t *testing.T) {
+	long := strings.Repeat("a", store.MaxName)
+	for given, want := range map[string]string{
+		"a\x7f\x1f b.png": "a__ b.png", "/": "picture", "\n": "picture", "..": "picture", long: long,
+		long + ".png": long[len(".png"):] + ".png", "a." + long: "a." + long[len("a."):],
+	} {
+		if got := cleanName(given); got != want {
+			t.Errorf("%q becomes %q, want %q", given, got, want)
+		}
+	}
+}
+
 func FuzzCleanName(f *testing.F) {
 	for _, s := range []string{"a.png", `C:\photos\a.png`, "../../etc/passwd", "..", "", "a\x00b\n", "\xff.png", strings.Repeat("ä", 300) + ".png"} {
 		f.Add(s)

@@ -83,6 +83,8 @@ func TestPreviewMistakes(t *testing.T) {
 	id := s.upload("a.png", in, len(in))
 	for query, fact := range map[string]string{
 		"op=blurr": "blur", "op=crop:x=50": "40 pixels wide", "area=1,2,3": "parameter area", "area=50,0,9,9": "outside", "zoom=0": "parameter zoom", "fit=9": "parameter fit", "colour=1": "colour", "with=a=a.png": "opens no file",
+		"area=0,0,9,9,9": "parameter area", "area=x,0,9,9": "parameter area", "area=0,0,9,0": "parameter area", "fit=9x0": "parameter fit",
+		"zoom=1e999": "parameter zoom",
 	} {
 		s.do("GET", "/v1/uploads/"+id+"/preview?"+query, nil).want(t, 400, fact)
 	}

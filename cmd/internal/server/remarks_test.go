@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -115,6 +116,24 @@ func TestRemediesForClients(t *testing.T) {
 	} {
 		if got := noticeForClient(c.notice); got != c.want {
 			t.Errorf("%+v became %q", c.notice, got)
+		}
+	}
+}
+
+func TestRemarksAreSaidOnceAndWithWhatClientsCanDo(t *testing.T) {
+	long := strings.Repeat("x", maxNotice)
+	if r := (&estimate{image: new(recipe.Image)}).remarks(notice.Plain(long+"a", long+"b")); len(r.Notices) != 1 {
+		t.Errorf("%d equal notices", len(r.Notices))
+	}
+	for _, name := range []string{"memory", "max-pixels", "scratch"} {
+		if text := asParameter(name, false); strings.Contains(text, "parameter") {
+			t.Errorf("clients cannot set %s", text)
+		}
+	}
+	for _, s := range recipe.Settings() {
+		_, err := parseOrder(url.Values{s.Name: {"?"}}, DefaultLimits())
+		if known := err == nil || err.Error() != unknownParameter(s.Name).Error(); isParameter(s.Name) && !known {
+			t.Errorf("remedies name %s, which requests cannot have", s.Name)
 		}
 	}
 }

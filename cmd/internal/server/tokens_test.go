@@ -34,11 +34,22 @@ func TestParseTokens(t *testing.T) {
 		"ada " + ada + "\nbob " + ada:       {"line 2", "earlier"},
 		"ada 0123456789äbcdef":              {"line 1", "ASCII"},
 		"a\x00d\x00a\x00 " + ada:            {"UTF-8"},
+		"ada \x01" + ada:                    {"line 1", "ASCII"},
+		"ada \x7f" + ada:                    {"line 1", "ASCII"},
+		"ada " + ada[1:]:                    {"line 1", "16"},
 		"ada \xff" + ada:                    {"UTF-8"},
 		strings.Repeat("a", 65) + " " + ada: {"line 1", "64"},
 	} {
 		if _, err := ParseTokens([]byte(text)); !testfacts.States(err, facts...) || strings.Contains(err.Error(), ada) {
 			t.Errorf("%q: %v, want %q", text, err, facts)
+		}
+	}
+}
+
+func TestNamesOfClients(t *testing.T) {
+	for _, name := range []string{"ada2", "ä.b_c@d-e", strings.Repeat("a", maxClientName)} {
+		if tokens, err := ParseTokens([]byte(name + " !" + adasToken + "~")); err != nil || tokens[0].name != name {
+			t.Errorf("%s: %v, %v", name, tokens, err)
 		}
 	}
 }

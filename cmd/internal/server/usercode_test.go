@@ -12,6 +12,7 @@ import (
 
 	"halorun/cmd/internal/server/store"
 	"halorun/internal/recipe"
+	"halorun/kernels"
 )
 
 var codeOps = []string{"exec:command=cat,type=uint8,bands=3", " Python:file=@m.py", "python:file=/m.py#" + strings.Repeat("0", 64)}
@@ -59,5 +60,12 @@ func TestStoredJobsRunNoCode(t *testing.T) {
 		} else {
 			return
 		}
+	}
+}
+
+func TestServerDecodesNoPixelsOfARequest(t *testing.T) {
+	const logo = "iVBORw0KGgoAAAANSUhEUgAAAAIAAAACCAYAAABytg0kAAAAF0lEQVQI12P4__9_AxD_Z2FgYGgAYgYAZ1gH_sHYqpoAAAAASUVORK5CYII"
+	if got := light(kernels.MustParse("trim", "invert", "overlay:picture="+logo)); len(got) != 1 {
+		t.Errorf("the server itself inspects %q", got)
 	}
 }

@@ -90,3 +90,11 @@ func FuzzInFolder(f *testing.F) {
 		}
 	})
 }
+
+func TestFoldersStayInsideAZip(t *testing.T) {
+	for folder, want := range map[string]string{`a\b`: "a/b/x", "../a/.. /./b": "a/b/x", "C:/a": "C_/a/x"} {
+		if got := inFolder(folder, "x"); got != want {
+			t.Errorf("x in %s becomes %s, want %s", folder, got, want)
+		}
+	}
+}

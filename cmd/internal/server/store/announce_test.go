@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -63,4 +64,44 @@ func TestStandbys(t *testing.T) {
 		}
 		next.Close()
 	})
+}
+
+func TestOnlyLivingStandbysAreListed(t *testing.T) {
+	s := opened(t, t.TempDir())
+	must(t, os.Mkdir(filepath.Join(s.dir, standbyPrefix+"folder"), 0o700))
+	starting := filepath.Join(s.dir, standbyPrefix+"starting") // it has not locked its file yet
+	must(t, os.WriteFile(starting, []byte("{}"), 0o600))
+	other := filepath.Join(s.dir, "notes")
+	must(t, errors.Join(os.WriteFile(other, nil, 0o600), os.Chtimes(other, time.Time{}, time.Unix(1, 0))))
+	a := announcement{dir: s.dir}
+	defer a.end()
+	want := func(when string, n int) {
+		t.Helper()
+		if all := s.Standbys(); len(all) != n {
+			t.Errorf("%s: %+v", when, all)
+		}
+	}
+	keep := func() {
+		a.touched = time.Time{}
+		a.keep()
+	}
+
+	keep()
+	want("at first", 1)
+	must(t, os.Chtimes(a.file.Name(), time.Time{}, time.Now().Add(-2*silentTime)))
+	want("when it is silent", 0)
+	must(t, os.Remove(a.file.Name()))
+	keep()
+	keep()
+	want("after its file was removed", 1)
+	must(t, a.file.Truncate(1))
+	want("with a damaged file", 0)
+	for _, path := range []string{starting, other} {
+		if _, err := os.Stat(path); err != nil {
+			t.Error(err)
+		}
+	}
+
+	nowhere := announcement{dir: other}
+	nowhere.keep() // a standby goes on without its file
 }

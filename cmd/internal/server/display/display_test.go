@@ -60,7 +60,9 @@ func TestOnlyPixelsWithoutAnySampleAreTransparent(t *testing.T) {
 }
 
 func TestParseRefuses(t *testing.T) {
-	for _, text := range []string{"1", "0:ffffff", "1:fff", "1:red", "1:hot:2", "1:hot:2:2", "1:hot:0:inf", "1:hot:nan:1", "1:hot,", "1:hot,1:jet"} {
+	for _, text := range []string{
+		"1", "0:ffffff", "1:fff", "1:ffffffx", "1:red", "1:hot:2", "1:hot:2:2", "1:hot:0:inf", "1:hot:nan:1", "1:hot,", "1:hot,1:jet",
+	} {
 		if _, err := Parse(text); err == nil {
 			t.Errorf("%q is accepted", text)
 		}

@@ -134,3 +134,48 @@ func TestFailedCopy(t *testing.T) {
 	}
 	release()
 }
+
+// A copy stays while it is used, and for Idle after its latest use.
+func TestCopyInUseDoesNotExpire(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newCopies(t, 100)
+		use := func(d time.Duration) {
+			_, release, err := c.Open(t.Context(), Key{Upload: "a"}, decodeTiny)
+			must(t, err)
+			defer release()
+			time.Sleep(d) // in the time of synctest, like the others
+			c.expect(t, "a")
+		}
+		use(time.Second)
+		use(2 * c.Idle)
+		time.Sleep(c.Idle / 2)
+		use(0)
+		time.Sleep(c.Idle * 3 / 4)
+		c.expect(t, "a")
+	})
+}
+
+// Neither the failure nor the timer of a forgotten copy removes the copy that has replaced it.
+func TestCopiesEndAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newCopies(t, 100)
+		a, b, fail := Key{Upload: "a"}, Key{Upload: "b"}, make(chan struct{})
+		go c.Open(t.Context(), a, func(context.Context, string) (Copy, error) {
+			<-fail
+			return Copy{}, errors.New("broken")
+		})
+		_, release, err := c.Open(t.Context(), b, decodeTiny)
+		must(t, err)
+		release()
+		synctest.Wait()
+		for _, key := range []Key{a, b} {
+			c.Forget(key.Upload)
+			_, release, err := c.Open(t.Context(), key, decodeTiny)
+			must(t, err)
+			defer release()
+		}
+		close(fail)
+		time.Sleep(2 * c.Idle) // in the time of synctest
+		c.expect(t, "a", "b")
+	})
+}

@@ -2,6 +2,8 @@ package tiles
 
 import (
 	"bytes"
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"image"
 	"image/color"
@@ -13,6 +15,7 @@ import (
 	"halorun/cmd/internal/server/display"
 	"halorun/internal/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/scratch"
 	"halorun/internal/storage/local"
 	"halorun/kernels/dtype"
 )
@@ -136,5 +139,86 @@ func TestManyChannels(t *testing.T) {
 		if finished && *h.Peak != 110 {
 			t.Errorf("the peak is %v", *h.Peak)
 		}
+	}
+}
+
+// array returns a .npy of bytes with the axes z, y and x.
+func array(t *testing.T, shape string, samples string) Config {
+	t.Helper()
+	f, err := scratch.InMemory()
+	must(t, err)
+	t.Cleanup(func() { f.Close() })
+	header := "{'descr': '|u1', 'fortran_order': False, 'shape': (" + shape + "), }"
+	_, err = fmt.Fprintf(f, "\x93NUMPY\x01\x00\x76\x00%-117s\n%s", header, samples)
+	must(t, err)
+	c := config(local.Of(f))
+	c.Read.Axes = "zyx"
+	return c
+}
+
+func TestEachPageHasItsOwnLabels(t *testing.T) {
+	p := opened(t, array(t, "3, 1, 1", "abc"))
+	if fmt.Sprint(p.Places) != "[[0 0 0] [1 0 0] [2 0 0]]" {
+		t.Errorf("the pages lie at %v", p.Places)
+	}
+	l, err := p.OpenLabels(t.Context(), array(t, "3, 1, 1", "\x01\x02\x03"))
+	must(t, err)
+	defer l.Close()
+	for page := 1; page <= 3; page++ {
+		if got, err := l.At(t.Context(), page, 0, 0); got != fmt.Sprint(page) {
+			t.Errorf("page %d has the label %q: %v", page, got, err)
+		}
+	}
+	if _, err := p.OpenLabels(t.Context(), array(t, "2, 1, 1", "ab")); !errors.As(err, new(*raster.InputError)) {
+		t.Errorf("labels with a page too few: %v", err)
+	}
+
+	for _, closed := range []*Image{l.Image, p} {
+		closed.Close()
+		_, errAt := l.At(t.Context(), 1, 0, 0)
+		_, errTile := l.Tile(t.Context(), 1, 0, 0, 0, false)
+		if errAt == nil || errTile == nil {
+			t.Errorf("after closing: %v and %v", errAt, errTile)
+		}
+	}
+}
+
+// onMap returns a TIFF with pixels of one metre, moved to the east and south by some metres.
+func onMap(width, height int, east, south float64) raster.Output {
+	doubles := func(number uint16, v ...float64) metadata.Tag {
+		data, _ := binary.Append(nil, binary.LittleEndian, v) // numbers always succeed
+		return metadata.Tag{Number: number, Type: 12, Count: uint64(len(v)), Data: data}
+	}
+	o := raster.Output{Image: metadata.Image{Width: width, Height: height, Channels: 1}, Format: "tiff"}
+	o.Meta.Geo = []metadata.Tag{doubles(33550, 1, 1, 0), doubles(33922, 0, 0, 0, 500000+east, 5200000-south, 0)}
+	return o
+}
+
+func TestLabelsLieAtTheirPlaceOnTheMap(t *testing.T) {
+	seven := func(_, _, _ int) float64 { return 7 }
+	p := opened(t, config(local.Of(written(t, onMap(600, 2, 0, 0), seven))))
+	l, err := overlaid(t, p, onMap(4, 1, Side+10, 1), seven)
+	must(t, err)
+	m := painted(t, l, 0, false)
+	for x := range 20 {
+		if want := x >= 10 && x < 14; (at(m, x, 1).A > 0) != want || at(m, x, 0).A > 0 {
+			t.Errorf("column %d has %v over %v", x, at(m, x, 0), at(m, x, 1))
+		}
+	}
+	if tile, err := l.Tile(t.Context(), 1, 0, 0, 0, false); err != nil || tile.PNG != nil {
+		t.Errorf("a tile beside the labels is not empty: %v", err)
+	}
+	if _, err := overlaid(t, p, onMap(4, 1, 700, 0), seven); err == nil {
+		t.Error("labels outside of the image are accepted")
+	}
+}
+
+func TestLevelsOfLabelsWithoutBordersAreNotTrusted(t *testing.T) {
+	o := raster.Output{Image: metadata.Image{Width: 600, Height: 2, Channels: 1}, Format: "tiff"}
+	o.Tiling = raster.Tiling{Block: 64, Pyramid: true}
+	l, err := overlaid(t, blank(t, o.Width, o.Height), o, func(_, _, _ int) float64 { return 7 })
+	must(t, err)
+	if l.planes[0].top().reader != nil {
+		t.Error("the stored level is used")
 	}
 }

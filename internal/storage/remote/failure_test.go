@@ -54,6 +54,9 @@ func (s *scene) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := s.step(); err != nil {
 		return nil, err
 	}
+	if sent := r.Header.Get("If-Match") + r.Header.Get("If-None-Match"); r.Method == http.MethodPut && sent != r.Header.Get("Signed") {
+		s.t.Errorf("%s has the condition %q, but %q was signed", r.URL.Path, sent, r.Header.Get("Signed"))
+	}
 	return routeTo(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := s.step(); err != nil {
 			refuse(w, http.StatusTeapot, err.Error())
@@ -129,6 +132,15 @@ type sceneService struct {
 }
 
 func (s sceneService) Limits() storage.Limits { return s.Service.Limits() }
+
+// Sign adds a header that names the signed condition.
+func (s sceneService) Sign(ctx context.Context, n remote.Need) (remote.Grant, error) {
+	g, err := s.Service.Sign(ctx, n)
+	header := http.Header{"Signed": {n.IfMatch + n.IfNoneMatch}}
+	maps.Copy(header, g.Header)
+	g.Header = header
+	return g, err
+}
 
 func (s sceneService) Parts(ctx context.Context, u remote.Upload) ([]storage.Part, error) {
 	if err := s.step(); err != nil {

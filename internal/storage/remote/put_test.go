@@ -79,6 +79,9 @@ func TestChecksumIsSentOnDemand(t *testing.T) {
 			}
 			launcher, content := s.launcher(), storage.Bytes([]byte("con"), []byte("tent"))
 			succeed(t, errorOf(launcher.Put(t.Context(), s.Address("a"), 7, content, remote.Condition{})))
+			if launcher.Save(t.Context(), s.Address("a"), []byte("other"), storage.SaveOptions{}) == nil {
+				t.Error("a refusal despite the checksum is not an error")
+			}
 			unreadable := func(yield func([]byte, error) bool) { yield(nil, fs.ErrClosed) }
 			failWith(t, fs.ErrClosed, errorOf(launcher.Put(t.Context(), s.Address("a"), 7, unreadable, remote.Condition{})))
 		})

@@ -162,10 +162,11 @@ func TestOnlyAFewIdleSpoolsStay(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if opened = append(opened, o); i > 0 {
-			o.Close()
-			o.Close()
+		if opened = append(opened, o); i == 0 { // the first spool keeps one of two users
+			o, _ = s.open(t.Context(), o.info.Name)
 		}
+		o.Close()
+		o.Close()
 	}
 	defer opened[0].Close()
 	for i, o := range opened {

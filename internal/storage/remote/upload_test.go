@@ -1,6 +1,7 @@
 package remote_test
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"net/http"
@@ -182,6 +183,9 @@ func TestPrivateDraftActsLikeAFile(t *testing.T) {
 		w := writerOf(t, launcher, target)
 		o, err := launcher.Open(ctx, target.Draft())
 		succeed(t, err, w.WriteAt(ctx, 0, []byte("former")), w.Reset(ctx), w.WriteAt(ctx, 2, []byte("c")), w.WriteAt(ctx, 9))
+		ended, cancel := context.WithCancel(ctx)
+		cancel()
+		failWith(t, context.Canceled, w.WriteAt(ended, 0, []byte("late")))
 		failWith(t, fs.ErrInvalid, w.WriteAt(ctx, -1, []byte("a")))
 		failWith(t, fs.ErrInvalid, errorOf(o.ReadAt(ctx, -1, []byte{0})))
 		succeed(t, target.Commit(ctx, false), target.Commit(ctx, false))
@@ -232,4 +236,17 @@ func TestTagsOfRanksReachTheCommit(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestUploadEndsWhereItsLastAttemptDoes(t *testing.T) {
+	for _, last := range []string{"he", "headbody"} {
+		withUpload(t, storage.Options{}, func(t *testing.T, s *scene, _ *remote.Store, target storage.Target, w storage.PartWriter) {
+			ctx := t.Context()
+			for _, content := range []string{"headbody+", last} {
+				succeed(t, w.Reset(ctx), w.WriteAt(ctx, 0, []byte(content[:1])), w.WriteAt(ctx, 1, []byte(content[1:])), w.Sync(ctx))
+			}
+			succeed(t, target.Commit(ctx, false))
+			s.has(objects{"a": last})
+		})
+	}
 }

@@ -42,13 +42,14 @@ SEEDS = HALORUN_TEST_SEED=$(or $(SEED),1) RAPID_SEED=$(or $(SEED),1)
 TEST = HALORUN_TEST_PROGRAM='$(abspath $(BIN))' $(GO) run ./internal/testutil/testrun
 
 # Compiling tests takes as long as running them, so 'make test' leaves some packages to 'make check'.
-QUICK := ./hostfiles ./comm ./cmd/halorun ./cmd/halorun-codec ./cmd/internal/server/store ./job ./job/originals \
+QUICK := ./hostfiles ./comm ./cmd/halorun ./cmd/halorun-codec \
+	$(addprefix ./cmd/internal/server/,. display preview store tiles) \
 	$(addprefix ./cmd/tests/,kinds simulation) \
+	$(addprefix ./job/,. listing originals) \
 	$(addprefix ./launcher/,. jobs observe roster sent transport) \
 	$(addprefix ./ranks/,. checkpoint/... folder plan sink) \
 	$(addprefix ./kernels/,. dtype formula stats) \
-	$(addprefix ./internal/,raster raster/formats raster/links raster/source recipe/compute spill table files worker/grid \
-		storage storage/anywhere storage/lease storage/local storage/mirror metadata/... samples codec/...)
+	$(addprefix ./internal/,raster/... recipe recipe/compute spill table files worker/grid storage/... metadata/... samples codec/...)
 
 test: build ## run the main tests, with Go alone
 	@HALORUN_TEST_MODE=quick $(SEEDS) RAPID_CHECKS=50 $(TEST) "; 'make check' runs all tests" \

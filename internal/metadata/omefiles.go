@@ -75,7 +75,10 @@ func UUIDOf(text []byte) string {
 func MayNameFiles(description []byte) bool {
 	names := bytes.Count(description, []byte("FileName"))
 	if own := UUIDOf(description); own != "" {
-		names -= bytes.Count(description, []byte(">"+own+"<"))
+		// Some programs give one UUID to all files, so only one name can stand for this file.
+		_, rest, _ := bytes.Cut(description, []byte("FileName"))
+		first, _, _ := bytes.Cut(rest, []byte(">"))
+		names -= bytes.Count(description, []byte("FileName"+string(first)+">"+own+"<"))
 	}
 	return names > 0 || bytes.Contains(description, []byte("BinaryOnly"))
 }

@@ -44,6 +44,9 @@ func TestWhichFilesAreMembers(t *testing.T) {
 	}{
 		"INPUT was renamed":       {own: listing("old", "ua", "b", "ub"), want: "aabb", scope: "b"},
 		"one UUID for two":        {own: listing("c", "ua", "in", "ua", "b", "ub"), want: "ccaabb", scope: "c in b"},
+		"one UUID for all":        {own: listing("in", "ua", "c", "ua"), want: "aacc", scope: "in c"},
+		"one renamed file":        {own: listing("old", "ua"), want: "aa"},
+		"no name for INPUT":       {own: strings.Replace(both, ` FileName="in"`, "", 1), want: "aabb", scope: "b"},
 		"no UUID in a member":     {own: both, more: contents{"b": pagesOf("", []byte("bb"))}, want: "aabb", scope: "b"},
 		"no UUID in the list":     {own: listing("in", "ua", "b", ""), want: "aabb", scope: "b"},
 		"no UUID in INPUT":        {more: contents{"in": omeTIFF("", listing("b", "", "in", "ua"), "aa")}, want: "bbaa", scope: "b in"},
@@ -73,6 +76,23 @@ func TestWhichFilesAreMembers(t *testing.T) {
 		scope, err := raster.ScopeOf(m.root(t, "in"))
 		if (scope == nil) != (c.scope == "") || scope != nil && strings.Join(scope.Names, " ") != c.scope {
 			t.Errorf("%s: the scope is %+v, %v", name, scope, err)
+		}
+	}
+}
+
+// A file that names itself for each plane is one file, whatever its name is now.
+func TestFileThatNamesOnlyItself(t *testing.T) {
+	for _, note := range []string{"", "<Description>FileName</Description>"} {
+		xml := strings.Replace(listing("old", "ua", "old", "ua"), `FirstZ="1"`, `IFD="1" FirstZ="1"`, 1)
+		file := pagesOf(`<OME UUID="ua">`+note+xml+"</OME>", []byte("aa"), []byte("bb"))
+		m := &memoryFiles{contents: contents{"old": file, "new": file}}
+		for name := range m.contents {
+			if _, got, err := m.read(t, name, planes(raster.MainPlanes)); err != nil || string(got) != "aabb" {
+				t.Errorf("%s: %q, %v", name, got, err)
+			}
+			if scope, err := raster.ScopeOf(m.root(t, name)); scope != nil || err != nil {
+				t.Errorf("%s has the scope %+v, %v", name, scope, err)
+			}
 		}
 	}
 }

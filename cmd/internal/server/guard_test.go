@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -187,28 +188,30 @@ func TestIncompleteRequest(t *testing.T) {
 
 // TestSlowClient checks that a client that stops in the middle of an image is cut off.
 func TestSlowClient(t *testing.T) {
-	s := start(t, t.TempDir(), func(c *Config) { c.Limits.Patience = 50 * time.Millisecond })
-	c, err := net.Dial("tcp", strings.TrimPrefix(s.url, "http://"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	if _, err := fmt.Fprintf(c, "POST /v1/convert HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\nhello"); err != nil {
-		t.Fatal(err)
-	}
-	answer, err := http.ReadResponse(bufio.NewReader(c), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if answer.StatusCode != http.StatusRequestTimeout {
-		t.Errorf("status %d", answer.StatusCode)
-	}
-	if _, err := io.Copy(io.Discard, c); err != nil { // the server closes the connection
-		t.Error(err)
-	}
-	s.admission.mu.Lock()
-	defer s.admission.mu.Unlock()
-	if s.admission.total != (amount{}) {
-		t.Errorf("%+v is still counted", s.admission.total)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s, l := startDirect(t, t.TempDir(), seldomBeats), newPipes()
+		go s.Serve(l)
+		c, began := l.dial(), time.Now()
+		defer c.Close()
+		if _, err := fmt.Fprintf(c, "POST /v1/convert HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\nhello"); err != nil {
+			t.Fatal(err)
+		}
+		answer, err := http.ReadResponse(bufio.NewReader(c), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if waited := time.Since(began); answer.StatusCode != http.StatusRequestTimeout || waited != s.Limits.Patience {
+			t.Errorf("status %d after %v", answer.StatusCode, waited)
+		}
+		if _, err := io.Copy(io.Discard, c); err != nil { // the server closes the connection
+			t.Error(err)
+		}
+		time.Sleep(time.Minute) // in the time of synctest, since net/http lingers after closing
+
+		s.admission.mu.Lock()
+		defer s.admission.mu.Unlock()
+		if s.admission.total != (amount{}) {
+			t.Errorf("%+v is still counted", s.admission.total)
+		}
+	})
 }

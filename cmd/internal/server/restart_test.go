@@ -10,7 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"halorun/cmd/internal/server/store"
 	"halorun/internal/testutil/testsample"
@@ -150,21 +150,19 @@ func TestClose(t *testing.T) {
 
 // TestReplacedServer checks that a server ends when a standby has taken over its data folder.
 func TestReplacedServer(t *testing.T) {
-	dir := t.TempDir()
-	s := start(t, dir, func(c *Config) { c.Heartbeat = 400 * time.Millisecond })
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	served := make(chan error, 1)
-	go func() { served <- s.Serve(l) }()
-	standby, err := store.Wait(t.Context(), dir, 50*time.Millisecond) // less than the server's pause between beats
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer standby.Close()
-	if err := <-served; !errors.Is(err, store.ErrReplaced) {
-		t.Errorf("Serve: %v", err)
-	}
-	s.do("POST", "/v1/jobs", testImage(t, 1)).want(t, 503)
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		s := startDirect(t, dir, nil)
+		served := make(chan error, 1)
+		go func() { served <- s.Serve(newPipes()) }()
+		standby, err := store.Wait(t.Context(), dir, s.Heartbeat/8) // less than the server's pause between beats
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer standby.Close()
+		if err := <-served; !errors.Is(err, store.ErrReplaced) {
+			t.Errorf("Serve: %v", err)
+		}
+		s.do("POST", "/v1/jobs", testImage(t, 1)).want(t, 503)
+	})
 }

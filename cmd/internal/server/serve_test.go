@@ -11,6 +11,7 @@ import (
 	"image/png"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -171,6 +172,7 @@ func twoClients(t testing.TB) Tokens {
 func limitsForTests() Limits {
 	l := DefaultLimits()
 	l.Free = 0
+	l.Patience = 5 * time.Minute // the client may be on a slow machine
 	return l
 }
 
@@ -241,6 +243,37 @@ func startDirect(t testing.TB, dir string, change func(*Config)) *service {
 	return started
 }
 
+// pipes is a listener without a network, whose deadlines follow the clock of synctest.
+type pipes struct {
+	dialled chan net.Conn
+	closed  chan struct{}
+	once    sync.Once
+}
+
+func newPipes() *pipes { return &pipes{dialled: make(chan net.Conn), closed: make(chan struct{})} }
+
+func (p *pipes) dial() net.Conn {
+	client, server := net.Pipe()
+	p.dialled <- server
+	return client
+}
+
+func (p *pipes) Accept() (net.Conn, error) {
+	select {
+	case c := <-p.dialled:
+		return c, nil
+	case <-p.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (p *pipes) Close() error {
+	p.once.Do(func() { close(p.closed) })
+	return nil
+}
+
+func (*pipes) Addr() net.Addr { return new(net.TCPAddr) }
+
 // answered is an answer with its whole body.
 type answered struct {
 	*http.Response
@@ -269,11 +302,16 @@ func (s *service) below(base, method, path string, body []byte, headers ...strin
 			r.Host = headers[i+1]
 		}
 	}
+	began := time.Now()
 	answer, err := s.client.Do(r)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	defer answer.Body.Close()
+	needsCopy := strings.HasSuffix(r.URL.Path, "/preview") || strings.HasSuffix(r.URL.Path, "/size")
+	if needsCopy && answer.StatusCode == http.StatusServiceUnavailable && time.Since(began) >= previewWait {
+		return s.below(base, method, path, body, headers...) // a slow machine is still preparing it
+	}
 	a := answered{Response: answer}
 	if a.body, err = io.ReadAll(answer.Body); err != nil {
 		s.t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"halorun/cmd/internal/server/tiles"
 	"halorun/internal/raster"
@@ -13,6 +14,10 @@ import (
 )
 
 func TestViewerAnswers(t *testing.T) {
+	synctest.Test(t, testViewerAnswers) // on its clock, no request stops waiting for an overview
+}
+
+func testViewerAnswers(t *testing.T) {
 	f, err := local.Open(t.Context(), "../../../testdata/camera.png")
 	if err != nil {
 		t.Fatal(err)

@@ -79,6 +79,10 @@ func questions(t *testing.T, p *Image, l *Labels) []func() (string, error) {
 
 // If a file cannot be read from some moment on, each answer is right or an error.
 func TestFailedReadsShowNothingWrong(t *testing.T) {
+	synctest.Test(t, testFailedReadsShowNothingWrong) // on its clock, no request stops waiting for an overview
+}
+
+func testFailedReadsShowNothingWrong(t *testing.T) {
 	for name, c := range map[string]struct {
 		raster.Output
 		labels bool

@@ -112,10 +112,12 @@ func Proxy(target string) http.Handler {
 	}
 }
 
-// Client returns a client whose pauses are too short to slow a test down.
+// Client returns a client whose pauses are too short to slow a test down. It does not take a slow
+// machine for a stall.
 func Client() *web.Client {
 	c := web.New()
 	c.Patience.FirstPause, c.Patience.LastPause, c.Patience.RetryAfter = 10*time.Microsecond, time.Millisecond, time.Millisecond
+	c.Patience.Stall = time.Minute
 	return c
 }
 

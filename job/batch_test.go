@@ -789,3 +789,18 @@ func TestDraftsAfterABatch(t *testing.T) {
 		}
 	}
 }
+
+// A machine that shuts down loses its cache, so the journal must prove which outputs are on the disk.
+func TestInterruptedBatchIsSynced(t *testing.T) {
+	t.Parallel()
+	g := newGallery(t, "a.pgm")
+	g.Checkpoint.Mode = checkpoint.Auto
+	f := g.inspect().(*folderJob)
+	ctx, err := f.begin(t.Context())
+	g.must(err)
+	err = f.summarize(ctx, interrupted{"shuts down"})
+	defer f.end(ctx, err)
+	if records := g.read(f.journal.file.Name()); !strings.Contains(records, `"synced":true`) {
+		t.Errorf("the journal has %q", records)
+	}
+}

@@ -8,12 +8,15 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"halorun/internal/raster"
 	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/internal/table"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"
@@ -376,6 +379,46 @@ func TestTableWithoutAScratchFolder(t *testing.T) {
 		s.Format, s.Output, s.Ops, s.Scratch, s.Read.Measures = raster.NoImage, s.path("t.csv"), nil, s.path("none"), true
 		if s.finish(); s.read("t.csv") == "" || s.told.count("WARN", "components") != warnings {
 			t.Errorf("%s: the table is %q; the log has %q", labels, s.read("t.csv"), &s.told.text)
+		}
+	}
+}
+
+// With --fsync, a table that has not reached the disk is not committed.
+func TestTableIsSyncedOnRequest(t *testing.T) {
+	defer func(usual func(*os.File) error) { local.SyncFile = usual }(local.SyncFile)
+	for _, fsync := range []bool{false, true} {
+		s := newImageSite(t)
+		withTable(s)
+		s.Fsync = fsync
+		name := filepath.Base(s.Table)
+		local.SyncFile = func(f *os.File) error {
+			if strings.Contains(filepath.Base(f.Name()), name) {
+				return syscall.EIO
+			}
+			return nil
+		}
+		_, err := s.attempt(computeHere)
+		if errors.Is(err, syscall.EIO) != fsync || (s.read(name) == "") != fsync {
+			t.Errorf("with fsync %t: %v; the table is %q", fsync, err, s.read(name))
+		}
+	}
+}
+
+// A record that cannot be ended still names its draft, so the draft stays.
+func TestDraftStaysWithItsRecord(t *testing.T) {
+	for _, refuses := range []bool{false, true} {
+		s := newImageSite(t)
+		s.Checkpoint.Root = s.address("jobs")
+		report, err := s.attempt(func(context.Context, *imageJob) error {
+			if refuses {
+				s.server.Wrap(func(http.Handler) http.Handler {
+					return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
+				})
+			}
+			return errHalfDone
+		})
+		if err == nil || report.Resumable || (len(s.drafts()) > 0) != refuses {
+			t.Errorf("the store refuses: %t; %v, resumable: %t, drafts: %q", refuses, err, report.Resumable, s.drafts())
 		}
 	}
 }

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
@@ -473,5 +475,38 @@ func TestWorkFolderOfIndex(t *testing.T) {
 		if _, err := os.Stat(f.dir.Path); (err == nil) != c.stays {
 			t.Errorf("%+v: %v", c, err)
 		}
+	}
+}
+
+// An index that has not reached the disk does not replace the old one.
+func TestIndexIsSyncedBeforeItsCommit(t *testing.T) {
+	t.Parallel()
+	g := newIndexGallery(t, "a.pgm")
+	old := g.read(g.Output)
+	r, w, err := os.Pipe()
+	g.must(err)
+	defer r.Close()
+	defer w.Close()
+	becomePipe := func(f *os.File) error { return unix.Dup2(int(w.Fd()), int(f.Fd())) } // which closes, but does not sync
+
+	_, _ = g.runWith("compute", func(job prepared, stop context.CancelCauseFunc) {
+		defer stop(errors.New("enough"))
+		err := diskOutput{}.write(t.Context(), job.(*indexJob).file, nil, remote.Condition{}, becomePipe)
+		if err == nil || g.read(g.Output) != old {
+			t.Errorf("the index was replaced: %v", err)
+		}
+	})
+}
+
+// A job is identified by the full name of its INPUT, so it cannot begin without one.
+func TestIndexFromARemovedWorkingFolder(t *testing.T) {
+	g := newIndexGallery(t, "a.pgm")
+	g.Input, g.Many.Update = "../in", false
+	old := g.read(g.Output)
+	g.must(os.Mkdir(g.path("gone"), 0o777))
+	t.Chdir(g.path("gone"))
+	g.must(os.Remove(g.path("gone")))
+	if _, err := g.run(); !errors.Is(err, fs.ErrNotExist) || g.read(g.Output) != old {
+		t.Errorf("the job has ended with %v", err)
 	}
 }

@@ -56,3 +56,18 @@ func TestPlanesOfAFailedStack(t *testing.T) {
 		t.Errorf("without a folder for the log: %v", err)
 	}
 }
+
+// A stack keeps its depth, so the operations in its report must not have the defaults for 8 bits.
+func TestReportedOpsOfAStackGiveItsResult(t *testing.T) {
+	s := newImageSite(t)
+	s.write("in.zarr/.zarray", `{"zarr_format":2,"shape":[2,1,2],"chunks":[2,1,2],
+		"dtype":"<u2","compressor":null,"fill_value":0,"order":"C"}`)
+	s.write("in.zarr/.zattrs", `{"_ARRAY_DIMENSIONS":["z","y","x"]}`)
+	s.write("in.zarr/0.0.0", "\x00\x01\x00\xf0\x10\x00\x00\x70")
+	s.Input, s.Output, s.Ops, s.Read.Planes = s.path("in.zarr"), s.path("first.tif"), []string{"threshold"}, raster.MainPlanes
+	s.Ops, s.Output = s.finish().Ops, s.path("second.tif")
+	s.finish()
+	if s.read("first.tif") != s.read("second.tif") {
+		t.Errorf("%q give another result", s.Ops)
+	}
+}

@@ -228,8 +228,13 @@ func TestCommitReturnsItsErrors(t *testing.T) {
 		tree{"out/a": "old"}.check(t, dir)
 
 		// Only a durable commit syncs the folder, which fails once that is gone.
+		file, err := Store{}.Create(ctx, dir+"/out/a", storage.Options{})
+		must(t, err)
 		folder, _ := fillDraft(t, dir+"/out/b", plainFolder(), tree{"root": ""})
-		must(t, folder.Commit(ctx, false), os.RemoveAll(dir+"/out"))
+		must(t, file.Commit(ctx, false), folder.Commit(ctx, false), os.RemoveAll(dir+"/out"))
+		if err := file.Commit(ctx, durable); (err != nil) != durable {
+			t.Errorf("a file, durable %t: %v", durable, err)
+		}
 		if err := folder.Commit(ctx, durable); (err != nil) != durable {
 			t.Errorf("durable %t: %v", durable, err)
 		}

@@ -2,10 +2,16 @@ package server
 
 import (
 	"bytes"
+	"context"
 	"fmt"
+	"image"
 	"image/color"
 	"image/jpeg"
+	"net/http/httptest"
+	"net/url"
 	"os"
+	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,7 +70,14 @@ func TestCopyHasTheSamplesOfAJob(t *testing.T) {
 			written(t, "png", metadata.Image{Channels: 2, Alpha: true, Type: dtype.Uint16}, 5000),
 			"keep-all=true&keep-alpha=false",
 		},
-		"floats": {written(t, "tiff", metadata.Image{Channels: 1, Type: dtype.Float32}, 0.07), "depth=keep"},
+		"floats": {
+			written(t, "tiff", metadata.Image{Channels: 1, Type: dtype.Float32}, 0.07),
+			"depth=keep op=calc:expr=b1*2 op=calc:expr=b1*2&scale=0,1",
+		},
+		"bytes": {
+			written(t, "tiff", metadata.Image{Channels: 3}, 20),
+			"keep-all=true keep-all=true&format=bmp op=components",
+		},
 		"nodata": {
 			s.resultOf("nodata=20&format=tif", written(t, "tiff", metadata.Image{Channels: 1}, 20)),
 			"op=calc:expr=b1*2 nodata=alpha&keep-alpha=false",
@@ -93,6 +106,17 @@ func TestCopyHasTheSamplesOfAJob(t *testing.T) {
 				t.Errorf("%s, %s: the preview with the range %q differs from the result with %q", name, query, got, wanted)
 			}
 		}
+	}
+}
+
+func TestPreviewShowsTheColoursOfAPalette(t *testing.T) {
+	s := startDirect(t, t.TempDir(), nil)
+	palette := slices.Repeat(metadata.Palette{metadata.Opaque([3]byte{200, 0, 0})}, 13)
+	upload := s.uploadPath(written(t, "tiff", metadata.Image{Channels: 1, Palette: palette}, 1))
+	m, _, err := image.Decode(bytes.NewReader(s.do("GET", upload+"/preview?op=flip&format=tif&keep-all=true", nil).want(t, 200).body))
+	must(t, err)
+	if got := color.RGBAModel.Convert(m.At(0, 0)).(color.RGBA); got.R < 190 || got.G > 10 {
+		t.Errorf("red is shown as %v", got)
 	}
 }
 
@@ -153,6 +177,73 @@ func TestThumbnailsOfBands(t *testing.T) {
 		near := func(a, b uint8) bool { return max(a, b)-min(a, b) < 5 }
 		if !near(got.R, c.want.R) || !near(got.G, c.want.G) || !near(got.B, c.want.B) {
 			t.Errorf("%s: %v, want %v", c.query, got, c.want)
+		}
+	}
+}
+
+// The order of the copy reads the samples that a job would, and keeps them. It is the same for orders
+// that read alike, so that an image is not decoded twice.
+func TestOrderOfTheCopy(t *testing.T) {
+	s := startDirect(t, t.TempDir(), nil)
+	grey := written(t, "tiff", metadata.Image{Channels: 1}, 20)
+	words := written(t, "tiff", metadata.Image{Channels: 1, Type: dtype.Uint16}, 5000)
+	stains := metadata.Metadata{Axes: &metadata.Axes{Channels: []metadata.Channel{{Name: "DAPI"}, {Name: "GFP"}}}}
+	for name, c := range map[string]struct {
+		in    []byte
+		alike string // queries that share a copy
+	}{
+		"bytes":      {grey, "format=tif format=jpg format=cog op=calc:expr=b1"},
+		"JPEG":       {s.resultOf("format=jpg", grey), "format=tif background=red format=png&keep-alpha=true"},
+		"16 bits":    {words, "format=png op=blur"},
+		"floats":     {written(t, "tiff", metadata.Image{Channels: 1, Type: dtype.Float32}, 0.07), ""},
+		"alpha":      {written(t, "png", metadata.Image{Channels: 2, Alpha: true}, 20), ""},
+		"nodata":     {s.resultOf("nodata=20&format=tif", grey), ""},
+		"palette":    {written(t, "tiff", metadata.Image{Channels: 1, Palette: make(metadata.Palette, 13)}, 1), ""},
+		"channels":   {written(t, "ome-tiff", metadata.Image{Channels: 2, Meta: stains}, 20), ""},
+		"stack":      {taggedPages(3, "stack", 1), ""},
+		"12 bits":    {[]byte("P5 1 1 4095 \x01\x00"), ""},
+		"deep alpha": {written(t, "png", metadata.Image{Channels: 4, Alpha: true, Type: dtype.Uint16}, 5000), ""},
+	} {
+		r := httptest.NewRequestWithContext(context.WithValue(t.Context(), clientKey{}, anyone), "GET", "/", nil)
+		r.SetPathValue("upload", path.Base(s.uploadPath(c.in)))
+		view := func(query string) (*viewed, error) {
+			v, err := url.ParseQuery(query)
+			must(t, err)
+			return s.viewed(r, v)
+		}
+
+		keys := make(map[[32]byte]bool)
+		for query := range strings.FieldsSeq(c.alike) {
+			u, err := view(query)
+			must(t, err)
+			copied := u.copied()
+			if keys[copied.Key(nil)] = true; len(keys) > 1 {
+				t.Errorf("%s: %s needs another copy", name, query)
+			}
+		}
+
+		for _, op := range []string{"", "op=calc:expr=b1&", "op=components&"} {
+			for options := range strings.FieldsSeq(`format=tif format=jpg format=cog keep-all=true&format=tif keep-all=true&format=jpg
+				keep-alpha=true&format=tif keep-alpha=true&format=jpg nodata=alpha&format=tif scale=0,9&format=tif project=max&format=tif
+				keep-all=true&keep-alpha=false&format=tif keep-alpha=true&background=red&format=jpg project=mean&format=tif`) {
+				u, err := view(op + options)
+				if err != nil {
+					continue // not every order suits every image
+				}
+				copied := u.copied()
+				copied.Format = "raw"
+				e, err := copied.inspect(t.Context(), u.path, u.name, nil)
+				if err != nil {
+					t.Errorf("%s, %s%s: %v", name, op, options, err)
+					continue
+				}
+				got, want := e.image.Output, u.image.Input
+				sameBands := got.Channels == want.Channels || want.Palette != nil // the copy may have its colours
+				if got.Type != want.Type || !sameBands || got.Alpha != want.Alpha || e.image.Input.Nodata != want.Nodata {
+					t.Errorf("%s, %s%s: %d bands of %v, alpha %t, nodata %q; a job has %d of %v, %t, %q", name, op, options,
+						got.Channels, got.Type, got.Alpha, e.image.Input.Nodata, want.Channels, want.Type, want.Alpha, want.Nodata)
+				}
+			}
 		}
 	}
 }

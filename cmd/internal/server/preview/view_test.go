@@ -8,9 +8,12 @@ import (
 	_ "image/jpeg"
 	_ "image/png"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
+	"halorun/cmd/internal/server/display"
+	"halorun/internal/metadata"
 	"halorun/kernels"
 )
 
@@ -199,5 +202,36 @@ func TestCancelled(t *testing.T) {
 	cancel()
 	if _, err := p.Part(ctx, View{}); err != context.Canceled {
 		t.Error(err)
+	}
+}
+
+// Alpha is not a colour, so it does not decide whether a profile fits.
+func TestFilesKeepAProfileThatFits(t *testing.T) {
+	for channels := 1; channels <= 4; channels++ {
+		shape := kernels.Shape{Width: 1, Height: 1, Channels: channels}
+		screen := display.Screen{Rows: [][]byte{make([]byte, channels)}, Shape: shape, Alpha: channels%2 == 0}
+		for space, fits := range map[string]bool{"GRAY": channels <= 2, "RGB ": channels > 2} {
+			profile := slices.Concat([]byte{3: 132, 15: 0}, []byte(space), make([]byte, 16), []byte("acsp"), make([]byte, 92))
+			file, err := PNG(screen, metadata.Metadata{ICC: profile})
+			if kept := bytes.Contains(file, []byte("iCCP")); err != nil || kept != fits {
+				t.Errorf("%d channels keep a profile for %s: %t, %v", channels, space, kept, err)
+			}
+		}
+	}
+}
+
+// Patches come from the largest layer whose work is within the budget, or from none.
+func TestPatchesStayWithinTheBudget(t *testing.T) {
+	p, _ := testImage(t, kernels.Shape{Width: 100, Height: 60, Channels: 1})
+	plan, err := p.plan(t.Context(), kernels.MustParse("invert"), kernels.Canvas{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	work := kernels.NewExcerpt(plan.stages, whole(plan.out())).Work()
+	for _, p.budget = range []int64{work, work - 1, 0} {
+		rows, err := p.sample(t.Context(), plan, true)
+		if err != nil || (len(rows) == 60) != (p.budget == work) || (p.budget == 0 && rows != nil) {
+			t.Errorf("%d rows for a budget of %d, %v", len(rows), p.budget, err)
+		}
 	}
 }

@@ -183,6 +183,18 @@ func TestLabelsKeepTheirColours(t *testing.T) {
 	}
 }
 
+// The colour of a label follows from its number alone, so no range is measured for labels.
+func TestLabelsHaveNoRange(t *testing.T) {
+	o := raster.Output{Image: metadata.Image{Width: 4, Height: 1, Channels: 1, Type: dtype.Uint16}, Format: "tiff"}
+	p := opened(t, config(local.Of(written(t, o, func(x, _, _ int) float64 { return float64(100 * x) }))))
+	for colour, measured := range map[string]bool{display.Labels: false, "ffffff": true} {
+		tile, _ := finished(t, p, Look{Show: []display.Channel{{Band: 1, Colour: colour}}}, 0, 0, 0)
+		if (tile.Ranges[0] != display.Range{}) != measured {
+			t.Errorf("%s has the range %v", colour, tile.Ranges[0])
+		}
+	}
+}
+
 // Planes whose overviews exceed Config.Disk are closed, except for the latest ones.
 func TestOverviewsStayWithinTheirDisk(t *testing.T) {
 	o := raster.Output{Image: metadata.Image{Width: 1100, Height: 1, Channels: 5 * mostShared}, Format: "npy"}

@@ -114,6 +114,8 @@ func TestFirstAnswerChoosesTheVersion(t *testing.T) {
 		"an ETag":             {siteFile, everything(tagged), "v", nil},
 		"a long ETag":         {siteFile, everything(dated + `Etag: "` + strings.Repeat("v", 257) + `"`), tagOfTime, nil},
 		"an ETag with spaces": {siteFile, everything(dated + `Etag: "v w"`), tagOfTime, nil},
+		"an empty ETag":       {siteFile, everything(dated + `Etag: ""`), tagOfTime, nil},
+		"all in a range":      {siteFile, replies{ranged: part("", "bytes 0-9/10", digits)}, tagOfContent, nil},
 		"an ETag in UTF-8":    {siteFile, everything(dated + `Etag: "ü"`), tagOfTime, nil},
 		"a time, but no size": {siteFile, replies{ranged: reply{http.StatusOK, dated, digits, -1}}, tagOfContent, nil},
 		"an ETag, no size":    {siteFile, replies{ranged: reply{http.StatusOK, tagged, digits, -1}}, "v", nil},

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
@@ -36,6 +37,7 @@ func TestWhatAnUploadRefuses(t *testing.T) {
 			"before the start":     w.WriteAt(ctx, -1, []byte("a")),
 			"after the last part":  w.WriteAt(ctx, 40_000, []byte("a")),
 			"too large a part":     w.PutPart(ctx, storage.Part{Number: 1, Size: 9}, storage.Bytes(make([]byte, 9))),
+			"too large a choice":   w.Choose(ctx, []storage.Part{{Number: 1, Size: 9}}),
 			"too large an object":  errorOf(launcher.Create(ctx, name, storage.Options{Size: 80_001})),
 			"more than was said":   launcher.CheckSize(name, 8, 9),
 			"too large a request":  errorOf(launcher.Put(ctx, name, 6e9, nil, remote.Condition{})),
@@ -67,6 +69,11 @@ func TestOnlyTheSameUploadIsResumed(t *testing.T) {
 			failWith(t, storage.ErrNoDraft, err)
 			failWith(t, storage.ErrPartsLost, err)
 		}
+		own := createDraft(t, s.launcher(), s.Address("b"), storage.Options{}).Draft()
+		failWith(t, storage.ErrNoDraft, errorOf(s.launcher().Create(ctx, s.Address("a"), storage.Options{Resume: own})))
+		renamed := strings.Replace(draft, s.Address("a"), s.Address("b"), 1)
+		failWith(t, storage.ErrNoDraft, errorOf(s.launcher().Create(ctx, s.Address("a"), storage.Options{Resume: renamed})))
+
 		resumed := createDraft(t, s.launcher(), s.Address("a"), storage.Options{Resume: draft, Private: true})
 		if resumed.Draft() != draft {
 			t.Errorf("it has become %s", resumed.Draft())
@@ -247,6 +254,52 @@ func TestUploadEndsWhereItsLastAttemptDoes(t *testing.T) {
 			}
 			succeed(t, target.Commit(ctx, false))
 			s.has(objects{"a": last})
+		})
+	}
+}
+
+// An upload that was stopped or aborted makes no object, not even an empty one.
+func TestStoppedUploadIsNotCommitted(t *testing.T) {
+	withUpload(t, storage.Options{}, func(t *testing.T, s *scene, _ *remote.Store, target storage.Target, w storage.PartWriter) {
+		ctx := t.Context()
+		succeed(t, w.Choose(ctx, nil))
+		ended, cancel := context.WithCancel(ctx)
+		cancel()
+		failWith(t, context.Canceled, target.Commit(ended, false))
+
+		target.Abort(ctx)
+		failWith(t, storage.ErrNoDraft, target.Commit(ctx, false))
+		s.has(objects{})
+	})
+}
+
+// A committed upload takes no more bytes, and the launcher does not try to abort it.
+func TestCommittedUploadHasEnded(t *testing.T) {
+	withUpload(t, storage.Options{}, func(t *testing.T, s *scene, _ *remote.Store, target storage.Target, w storage.PartWriter) {
+		ctx, part := t.Context(), storage.Part{Number: 1, Size: 8}
+		succeed(t, w.PutPart(ctx, part, storage.Bytes([]byte("headbody"))), w.Choose(ctx, []storage.Part{part}), target.Commit(ctx, false))
+		failWith(t, storage.ErrNoDraft, w.Choose(ctx, nil))
+
+		began := time.Now()
+		if target.Abort(ctx); time.Since(began) > 0 {
+			t.Error("aborting it has waited for parts")
+		}
+		s.has(objects{"a": "headbody"})
+	})
+}
+
+// A part that arrives after its upload was aborted would stay in the store.
+func TestAbortWaitsForPartsOnTheirWay(t *testing.T) {
+	for _, sends := range []bool{false, true} {
+		withUpload(t, storage.Options{}, func(t *testing.T, _ *scene, launcher *remote.Store, target storage.Target, w storage.PartWriter) {
+			if sends {
+				succeed(t, w.PutPart(t.Context(), storage.Part{Number: 1, Size: 4}, storage.Bytes([]byte("head"))))
+			}
+			began := time.Now()
+			target.Abort(t.Context())
+			if waited := time.Since(began); (waited >= launcher.Grace/2) != sends {
+				t.Errorf("a part was sent: %t; it has waited for %v", sends, waited)
+			}
 		})
 	}
 }

@@ -353,6 +353,9 @@ func TestDelegatedGrantIsSignedForOneBlob(t *testing.T) {
 	if err != nil || q.Get("sig") != base64.StdEncoding.EncodeToString(mac.Sum(nil)) {
 		t.Errorf("%s, %v", g.URL, err)
 	}
+	if names := slices.Sorted(maps.Keys(q)); strings.Join(names, " ") != "se sig ske skoid sks skt sktid skv sp spr sr st sv" {
+		t.Errorf("the grant has the parameters %q", names)
+	}
 
 	for _, key := range []string{"", secret + "!"} {
 		if g, err := sign(key); err == nil {

@@ -107,6 +107,7 @@ func TestDemandedEncryption(t *testing.T) {
 		{demand: "AES256", warnings: 1},
 		{demand: "aws:kms", warnings: 1},
 		{usual: "<SSEAlgorithm>aws:kms</SSEAlgorithm><KMSMasterKeyID>key</KMSMasterKeyID>", demand: "aws:kmskey"},
+		{usual: "<SSEAlgorithm>unheard</SSEAlgorithm>", demand: "AES256", warnings: 1},
 		{env: keyVariable + "=key", demand: "aws:kmskey"},
 		{demand: "aws:kmskey", fact: keyVariable},
 	} {
@@ -117,6 +118,8 @@ func TestDemandedEncryption(t *testing.T) {
 				fmt.Fprintf(w, "<C><Rule><ApplyServerSideEncryptionByDefault>%s</ApplyServerSideEncryptionByDefault></Rule></C>", c.usual)
 			case query.Has("uploadId"):
 				accept(w, r)
+			case asked == "unheard":
+				t.Error("an unknown encryption was asked for")
 			case asked != c.demand, r.Method == http.MethodPut && !strings.Contains(query.Get("X-Amz-SignedHeaders"), "encryption"):
 				refuse(w, http.StatusForbidden, "AccessDenied")
 			default:

@@ -109,23 +109,36 @@ func (e *example) plan(before func() error) *Planes {
 // files makes all chunks with one thread, which has so much memory, and returns their files.
 func (e *example) files(ctx context.Context, c *Cascade, memory int64) (map[string][]byte, error) {
 	defer c.Close()
-	isDone := func(k Key) bool { return e.resumed && k.Level == 0 }
-	c.Follow(c.Missing(isDone))
-	thread, height := c.NewThread(memory), e.Levels[0].Height
+	c.Follow(c.Missing(e.isDone))
+	if err := e.put(ctx, c.NewThread(memory)); err != nil {
+		return nil, err
+	}
+	return e.collect(c)
+}
+
+func (e *example) isDone(k Key) bool { return e.resumed && k.Level == 0 }
+
+// put gives all rows to a thread.
+func (e *example) put(ctx context.Context, thread *Thread) error {
+	height := e.Levels[0].Height
 	for z, plane := range e.planes {
 		for section := range e.Sections() {
 			columns := e.NeedsColumns(e.InSection(section, 0))
 			for y, row := range plane {
 				if _, err := thread.Put(ctx, z, section*height+y, [][]byte{row[columns.Lo:columns.Hi]}); err != nil {
-					return nil, err
+					return err
 				}
 			}
 		}
 	}
+	return nil
+}
 
+// collect returns the files of all chunks that were missing.
+func (e *example) collect(c *Cascade) (map[string][]byte, error) {
 	files := make(map[string][]byte)
 	for b := range c.All() {
-		if isDone(b.Chunks()) {
+		if e.isDone(b.Chunks()) {
 			continue
 		}
 		if err := c.Files(b, func(name string, content []byte) error {
@@ -216,6 +229,61 @@ func TestEachFailureOfAScratchFile(t *testing.T) {
 						break
 					}
 				}
+			}
+		}
+	}
+}
+
+// A chunk row that could not be encoded is not announced, so no checkpoint counts on it.
+func TestFailedChunkRowIsNotFresh(t *testing.T) {
+	for name, e := range examples() {
+		for failing, calls := 1, 1; calls >= failing-1; failing++ {
+			calls = 0
+			c := New(e.plan(func() error {
+				if calls++; calls == failing {
+					return errInjected
+				}
+				return nil
+			}), 1<<20, nil)
+			c.Follow(c.Missing(nil))
+			_ = e.put(t.Context(), c.NewThread(1<<20)) // TestEachFailureOfEncoding checks the error
+			for _, b := range c.Fresh() {
+				if !slices.Contains(c.Keys(), b.Chunks()) {
+					t.Errorf("%s: after the failure of call %d, %v is fresh but missing", name, failing, b)
+				}
+			}
+			c.Close()
+		}
+	}
+}
+
+// A smaller level may be the first to need the scratch file of a sheet. If only the first attempt
+// to create it fails, later rows find room, but the pyramid must not go on without the lost ones.
+func TestLateFailureOfASheet(t *testing.T) {
+	for name, e := range examples() {
+		for last, calls := 1, 1; calls >= last-1; last++ {
+			for _, memory := range []int{0, 6, 12, 18, 24, 30, 36, 42} {
+				var thread *Thread
+				failed := false
+				calls = 0
+				c := New(e.plan(func() error {
+					if calls++; calls == last {
+						thread.sheet.budget = memory // from the next chunk row on
+					}
+					return nil
+				}), 1<<20, func() (*os.File, error) {
+					if failed {
+						return scratch.InMemory()
+					}
+					failed = true
+					return nil, errInjected
+				})
+				c.Follow(c.Missing(nil))
+				thread = c.NewThread(1 << 20)
+				if err := e.put(t.Context(), thread); errors.Is(err, errInjected) != failed {
+					t.Errorf("%s with %d bytes after call %d: %v", name, memory, last, err)
+				}
+				c.Close()
 			}
 		}
 	}

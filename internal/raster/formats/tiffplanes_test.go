@@ -313,3 +313,21 @@ func TestOrdinaryTIFFHasNoScope(t *testing.T) {
 		}
 	}
 }
+
+// A header cannot claim more pixels than a file can hold, however well its strips may be compressed.
+func TestTIFFTooSmallForItsPixels(t *testing.T) {
+	const jpeg2000, width, stripAt, stripBytes = 34712, 1 << 13, 8, 8
+	for _, height := range []uint32{1 << 12, 1 << 13, 1 << 16} {
+		file := slices.Concat([]byte("II*\x00\x10\x00\x00\x00 a strip\x07\x00"),
+			pageEntry(256, 4, 1, width), pageEntry(257, 4, 1, height), pageEntry(258, 3, 1, 8), pageEntry(259, 3, 1, jpeg2000),
+			pageEntry(262, 3, 1, 1), pageEntry(273, 4, 1, stripAt), pageEntry(279, 4, 1, stripBytes), make([]byte, 4))
+		m := &memoryFiles{contents: contents{"in": file}}
+		r, err := raster.Open(m.root(t, "in"), "in", asking(raster.Request{MaxPixels: 1 << 30}))
+		if err == nil {
+			r.Close()
+		}
+		if fits := width*int(height) <= tiffExpansion*len(file); (err == nil) != fits {
+			t.Errorf("%d rows: %v", height, err)
+		}
+	}
+}

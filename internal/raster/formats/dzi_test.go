@@ -1,6 +1,7 @@
 package formats
 
 import (
+	"bytes"
 	"io/fs"
 	"slices"
 	"strings"
@@ -68,5 +69,25 @@ func TestTilesOfDeepZoom(t *testing.T) {
 	delete(m.contents, "in_files/2/0_0.png")
 	if _, err := raster.Describe(m.root(t, "in"), "in"); !states(err, "0_0.png") {
 		t.Errorf("without the first tile: %v", err)
+	}
+}
+
+// Some encoders pad a JPEG before its end marker.
+func TestPaddedTileOfDeepZoom(t *testing.T) {
+	grey := metadata.Image{Width: 2, Height: 1, Channels: 1, Type: dtype.Uint8}
+	tile, err := written(t, raster.Output{Format: "jpeg", Quality: 90, Image: grey}, []byte("aa"))
+	must(t, err)
+	padded := slices.Concat(tile[:len(tile)-2], bytes.Repeat([]byte{1}, 40), tile[len(tile)-2:])
+	m := &memoryFiles{contents: deepZoomOf(tile, padded)}
+	if _, _, err := m.read(t, "in", asking(raster.Request{Strict: true})); !states(err, "1_0.png") {
+		t.Errorf("a strict reader: %v", err)
+	}
+
+	r, err := raster.Open(m.root(t, "in"), "in", asking(raster.Request{MaxPixels: 4}))
+	must(t, err)
+	defer r.Close()
+	must(t, r.EachRow(func([]byte) {}))
+	if r.Damage() == 0 {
+		t.Error("the padding gets no notice")
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 
 	"halorun/internal/codec/deepzoom"
+	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/metadata"
 	"halorun/internal/raster"
@@ -45,7 +46,9 @@ type deepZoom struct {
 	level   int
 	first   raster.Info
 	step    *samples.Step
+	strict  bool
 	decoded atomic.Int64
+	damage  jpeg.WorstDamage
 }
 
 func openDeepZoom(src *io.SectionReader) (*deepZoom, error) {
@@ -105,12 +108,12 @@ func parseDeepZoom(src *io.SectionReader, o raster.Options) (*source.Header, err
 	h.Stored = samples.Bytes(z.first.Channels, z.first.Alpha)
 	h.Stored.Type, h.Stored.Bits, h.Stored.Manner = z.first.Type, 8*z.first.Type.Bytes(), samples.Libpng
 	h.Deliver = func(s *samples.Step) (source.Source, error) {
-		z.step = s
+		z.step, z.strict = s, o.Strict
 		side := z.Chunk.Width + 2*z.Overlap
 		c := source.Chunks{Work: tileWork(min(side, h.Width), min(side, h.Height)), Packed: true}
 		c.Width, c.Height = min(z.Chunk.Width, h.Width), min(z.Chunk.Height, h.Height)
 		d := h.Decoder(c, z.read)
-		d.Decoded = z.decoded.Load
+		d.Decoded, d.Damage = z.decoded.Load, z.damage.Load
 		if z.file.Prefetches("") {
 			d.Locate = z.prefetch
 		}
@@ -249,9 +252,11 @@ func (z *deepZoom) readTile(b pyramid.Chunk, t *tileBuffers, to source.Box) erro
 		}
 		z.step.Row(rows[i], stored, left, nil)
 	}
-	if !s.Tally().Damage.IsHarmless() {
+	damage := s.Tally().Damage.Extent()
+	if damage == jpeg.Incomplete || (z.strict && damage != jpeg.Undamaged) {
 		return errors.New("damaged jpeg: data is missing or wrong")
 	}
+	z.damage.Note(damage)
 	return nil
 }
 

@@ -71,9 +71,6 @@ func TestDamageKnowsItsExtentAndFile(t *testing.T) {
 			if d.Extent() != extent || d.Partner() != file {
 				t.Errorf("extent %d in file %d became extent %d in file %d", extent, file, d.Extent(), d.Partner())
 			}
-			if d.IsHarmless() != (extent == jpeg.Untidy) {
-				t.Errorf("extent %d in file %d: harmless is %v", extent, file, d.IsHarmless())
-			}
 
 			worst = worst.Plus(source.Tally{Damage: d}).Plus(worst)
 			if worst.Damage != d {

@@ -57,8 +57,5 @@ func (d Damage) Partner() int { return int(d.Extent())*damageSources - int(d) }
 // Extent says how bad the damage is.
 func (d Damage) Extent() jpeg.Damage { return jpeg.Damage((d + damageSources - 1) / damageSources) }
 
-// IsHarmless reports whether the image is complete all the same.
-func (d Damage) IsHarmless() bool { return d.Extent() <= jpeg.Untidy }
-
 // OfPartner returns the damage of a file as that of the partner with an index from 0.
 func (d Damage) OfPartner(index int) Damage { return max(0, d-Damage(index)-1) }

@@ -18,7 +18,7 @@ func DamageNotices(d Damage, with []With) notice.List {
 	var n notice.Notice
 	switch d.Extent() {
 	case jpeg.Untidy:
-		n = notice.Of("damaged file: its end marker is missing, or it has bytes that belong to nothing; the image is complete")
+		n = notice.Of("damaged file: its end marker is missing, or it has bytes that belong to nothing; no damage was found in its pixels")
 	case jpeg.Doubtful:
 		n = notice.Of("damaged file: its data does not end where its pixels do, so parts of the image may be wrong").
 			Use("strict", "{} refuses such files")

@@ -9,7 +9,7 @@ const (
 	// Undamaged data has no faults.
 	Undamaged Damage = iota
 	// Untidy data has bytes between its headers that belong to none, or lacks only its end marker.
-	// The image is complete.
+	// It ends exactly with its last block.
 	Untidy
 	// Doubtful data does not provably end where its blocks do. An encoder may have added padding,
 	// or a part may be lost: zeros and most other bytes decode as valid blocks.

@@ -121,8 +121,8 @@ func strictly(file []byte) (*testImage, error) {
 	return rowsOf(m, s, 1000)
 }
 
-// Undamaged files have no damage. A missing end marker and bytes between headers leave the image
-// complete.
+// Undamaged files have no damage. A missing end marker and bytes between headers leave the pixels
+// as they are.
 func TestDamage(t *testing.T) {
 	for _, args := range [][]string{nil, {"-restart", "1"}, {"-progressive"}, {"-progressive", "-restart", "1"}, {"-optimize", "-restart", "3B"}, {"-grayscale"}} {
 		file := sampleFile(t, args...)
@@ -198,8 +198,8 @@ func TestCutWithinACode(t *testing.T) {
 	}
 }
 
-// An image counts as complete only if it has the samples of the intact file. An interrupted copy leaves zeros, which
-// are valid data.
+// An image counts as complete only if it has the samples of the intact file. An interrupted copy
+// leaves zeros, which are valid data.
 func TestCompleteIsProven(t *testing.T) {
 	t.Parallel()
 	rounds, rng := testsample.Rounds(t, 400)

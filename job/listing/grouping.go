@@ -93,7 +93,7 @@ func (g *Grouping) axisOf(p part) string {
 
 // Glob returns a pattern without names that finds all files, and perhaps others.
 func (g *Grouping) Glob() string {
-	glob := g.base
+	glob, star := g.base, -1 // the length after the latest wildcard
 	for _, p := range g.parts {
 		switch {
 		case p.field == "" && len(p.text) == 1 && strings.ContainsAny(p.text, `*?[\`):
@@ -102,8 +102,9 @@ func (g *Grouping) Glob() string {
 			glob += p.text
 		case p.width > 0:
 			glob += strings.Repeat("?", p.width)
-		case !strings.HasSuffix(glob, "*") || strings.HasSuffix(glob, `\*`): // two stars would stand for folders
+		case star != len(glob): // two stars would stand for folders
 			glob += "*"
+			star = len(glob)
 		}
 	}
 	return glob

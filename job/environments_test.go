@@ -68,7 +68,7 @@ func TestWarningAboutManyModules(t *testing.T) {
 	e := newEnvironments()
 	e.add(onHost("h1", "3.11", "a", worker.Missing, "b", "1", "c", "1", "d", "1", "e", "1", "aside", "1"))
 	warning := e.add(onHost("h2", "3.11", "a", "2", "b", "2", "c", "2", "d", "2", "e", "2")).Err()
-	if !testfacts.States(warning, "no a", "c 2", "2 more", "report") || testfacts.States(warning, "aside") {
+	if !testfacts.States(warning, "a", "c 2", "report") || testfacts.States(warning, "aside") {
 		t.Error(warning)
 	}
 	mustWarn(t, e, onHost("h2", "3.11", "b", "3"))

@@ -26,12 +26,12 @@ import (
 
 const variants = "../testdata/variants"
 
-// The law of readers: a file of any encoder gives the samples that another program reads from it, from one thread,
-// from several ranks, and under any crop.
+// The law of readers: a file of any encoder gives the samples that another program reads from it,
+// from one thread, from several ranks, and under any crop.
 func TestVariantsGiveTheSameSamples(t *testing.T) {
 	t.Parallel()
 	testsample.SlowIfRacing(t)
-	checkVariants(t, variants)
+	checkVariants(t, variants, testsample.Seed(t))
 }
 
 func TestDrawnVariants(t *testing.T) {
@@ -39,11 +39,11 @@ func TestDrawnVariants(t *testing.T) {
 	testsample.Peer(t, "cjpeg", "tiffcp", "gdal_translate", "opj_compress", "vips", "mogrify")
 	testsample.Peer(t, "python:osgeo", "python:nibabel", "python:PIL")
 	testsample.Slow(t)
-	dir := t.TempDir()
-	if out, err := exec.Command(variants+"/make.py", dir, fmt.Sprint(testsample.Seed(t))).CombinedOutput(); err != nil {
+	dir, seed := t.TempDir(), testsample.Seed(t)
+	if out, err := exec.Command(variants+"/make.py", dir, fmt.Sprint(seed)).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	checkVariants(t, dir)
+	checkVariants(t, dir, seed)
 }
 
 // Package raster compares these files with OpenCV. They have the variants that no encoder offers.
@@ -68,7 +68,7 @@ func TestRareVariants(t *testing.T) {
 	}
 }
 
-// Release 0.5.0 entered these JPEGs at wrong bytes. Results of other JPEGs must not be computed again.
+// Release 0.5.0 entered these JPEGs at wrong bytes. Results of other JPEGs stay valid.
 func TestOnlyArithmeticRestartsAreCorrected(t *testing.T) {
 	t.Parallel()
 	for pattern, want := range map[string]bool{
@@ -88,12 +88,11 @@ func TestOnlyArithmeticRestartsAreCorrected(t *testing.T) {
 }
 
 // checkVariants checks the law for the files that make.py has written to a folder.
-func checkVariants(t *testing.T, dir string) {
+func checkVariants(t *testing.T, dir string, seed uint64) {
 	table, err := os.ReadFile(filepath.Join(dir, "samples.tsv"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	seed := testsample.Seed(t)
 	for i, line := range strings.Split(strings.TrimSpace(string(table)), "\n") {
 		var name, sum string
 		var size image.Point
@@ -168,7 +167,7 @@ func checkParts(t *testing.T, job ranks.Job, size image.Point, want []byte, rng 
 	}
 }
 
-// hasParts reports whether a single file has at least three parts that ranks can decode by themselves.
+// hasParts reports whether a single file has three or more parts that ranks can decode alone.
 func hasParts(t *testing.T, job ranks.Job) bool {
 	if job.Input.Links != nil {
 		return false

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,8 +14,8 @@ import (
 	"halorun/internal/testutil/testsample"
 )
 
-// The law of readers for HEIC and AVIF, which need halorun-codec. The tests of that program check the pixels of these
-// files. Package ranks has the law for all other formats.
+// The law of readers for HEIC and AVIF, which need halorun-codec. The tests of that program check
+// the pixels of these files. Package ranks has the law for all other formats.
 func TestRanksAndCropsOfHEIF(t *testing.T) {
 	testsample.Slow(t)
 	t.Parallel()
@@ -27,16 +28,25 @@ func TestRanksAndCropsOfHEIF(t *testing.T) {
 			if said, err := cmd.CombinedOutput(); err != nil {
 				t.Fatalf("%v: %v: %s", cmd.Args, err, said)
 			}
-			result, _ := os.ReadFile(filepath.Join(dir, out))
+			result, err := os.ReadFile(filepath.Join(dir, out))
+			if err != nil {
+				t.Fatal(err)
+			}
 			return result
 		}
 
-		const alone, ranks, crop = "-n 1 --threads 1", "-n 3 --tile-rows 5", "crop:21x11+9+17"
+		const alone, ranks = "-n 1 --threads 1", "-n 3 --tile-rows 5"
 		in := filepath.Join(harness.Root, "cmd/halorun-codec/testdata", name)
 		whole := convert(alone, in, "whole.pam")
 		if !bytes.Equal(convert(ranks, in, "got.pam"), whole) {
 			t.Errorf("%s: three ranks read other samples", name)
 		}
+
+		var width, height int
+		if _, err := fmt.Sscanf(string(whole), "P7\nWIDTH %d\nHEIGHT %d", &width, &height); err != nil {
+			t.Fatal(err)
+		}
+		crop := fmt.Sprintf("crop:%dx%d+%d+%d", width/2, height/3, width/3, height/2)
 		if !bytes.Equal(convert(ranks, in, "got.pam", crop), convert(alone, "whole.pam", "want.pam", crop)) {
 			t.Errorf("%s: a crop has other samples", name)
 		}

@@ -335,8 +335,8 @@ func (d *draft) addNotices() {
 	p.mapNotices = notice.Plain(ofMaps...)
 
 	ofInput := slices.Concat(p.Output.StillTrue(p.Input.Notices), p.carry(read))
-	file := p.Output
-	if d.Cuts() {
+	file := p.Output // as carry has changed it
+	if d.Cuts() {    // each patch is a file of its own
 		file.Width, file.Height = d.Patches.Side, d.Patches.Side
 	}
 	p.Input.Notices = slices.Concat(ofInput, file.Notices(), notice.Plain(ofOps...),

@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-"""make.py FOLDER [SEED]: files as other programs write them, and the samples that those programs read.
+"""make.py FOLDER [SEED]: files as other programs write them, and the samples that they read.
 
-Without SEED, it writes the small files of this folder: together they have each choice of each family. With SEED, it
-draws larger files. samples.tsv gets the name, size and SHA-256 of each file's samples, little-endian and row by row.
+Without SEED, it writes the small files of this folder: together they have each choice of each
+family. With SEED, it draws larger files. samples.tsv gets the name, size and SHA-256 of each file's
+samples, little-endian and row by row.
 
-It needs Debian's python3-gdal, python3-nibabel, python3-pil, gdal-bin, imagemagick, libjpeg-turbo-progs,
-libopenjp2-tools, libtiff-tools and libvips-tools.
+It needs Debian's python3-gdal, python3-nibabel, python3-pil, gdal-bin, imagemagick,
+libjpeg-turbo-progs, libopenjp2-tools, libtiff-tools and libvips-tools.
 """
 import hashlib
 import io
@@ -58,15 +59,17 @@ def upright(samples: np.ndarray, orientation: int) -> np.ndarray:
 
 
 # Each of these returns the samples that another program reads from a file.
+# Two of them first complete the file.
 
-def djpeg(file: Path) -> np.ndarray:
+def orient_and_read(file: Path) -> np.ndarray:
     """A name such as exif6 first gives the file that orientation."""
     samples = np.asarray(Image.open(io.BytesIO(shell(f'djpeg {file.name}', file.parent))))
-    if not (named := re.search(r'exif(\d)', file.name)):
+    if not (exif_in_name := re.search(r'exif(\d)', file.name)):
         return samples
-    exif = b'Exif\0\0II*\0' + struct.pack('<IHHHIII', 8, 1, 274, 3, 1, int(named[1]), 0)
+    orientation = int(exif_in_name[1])
+    exif = b'Exif\0\0II*\0' + struct.pack('<IHHHIII', 8, 1, 274, 3, 1, orientation, 0)
     file.write_bytes(b'\xff\xd8\xff\xe1' + struct.pack('>H', len(exif) + 2) + exif + file.read_bytes()[2:])
-    return upright(samples, int(named[1]))
+    return upright(samples, orientation)
 
 
 def by_gdal(file: Path) -> np.ndarray:
@@ -79,7 +82,7 @@ def by_libtiff(file: Path) -> np.ndarray:
     return by_gdal(file.parent / 'rgba.tif')[..., :3]
 
 
-def as_old_jpeg(file: Path) -> np.ndarray:
+def wrap_and_read(file: Path) -> np.ndarray:
     """No program writes old-style JPEG any more, so this first wraps the JPEG in a TIFF."""
     jpeg, (width, height) = file.read_bytes(), Image.open(file).size
     tags = {256: width, 257: height, 258: 8, 259: 6, 262: 6, 273: 8, 277: 3, 278: height, 279: len(jpeg), 513: 8, 514: len(jpeg)}
@@ -179,15 +182,15 @@ NUMPY = '''/usr/bin/python3 -c "import nibabel, numpy, PIL.Image; a = numpy.arra
 GDAL = 'gdal_translate -q {} a.ppm $f'
 
 FAMILIES = [
-    Family('jpg', 'cjpeg {} a.ppm > $f', djpeg, [
+    Family('jpg', 'cjpeg {} a.ppm > $f', orient_and_read, [
         {'baseline': '', 'optimised': '-optimize', 'arithmetic': '-arithmetic', 'progressive': '-progressive',
          'progressive-arithmetic': '-progressive -arithmetic', 'scans': '-scans scans', 'scans-arithmetic': '-scans scans -arithmetic'},
         RESTARTS, SAMPLINGS, {f'q{q}': f'-quality {q}' for q in (30, 60, 95)},
     ], paired=True, size=(67, 147)),
-    *(Family('jpg', 'cjpeg -quality 40 {} a.ppm > $f', djpeg, [
+    *(Family('jpg', 'cjpeg -quality 40 {} a.ppm > $f', orient_and_read, [
         {f'exif{n}': '' for n in orientations}, {'baseline': '', 'arithmetic': '-arithmetic'}, RESTARTS, {'grey': '-grayscale', 'colour': ''},
     ], paired=True, size=size) for orientations, size in (((2, 3, 4), TALL), ((5, 6, 7, 8), TALL[::-1]))),
-    Family('jpg', 'cjpeg -grayscale {} a.ppm > $f', djpeg, [
+    Family('jpg', 'cjpeg -grayscale {} a.ppm > $f', orient_and_read, [
         {'grey': '', 'grey-arithmetic': '-arithmetic', 'grey-progressive': '-progressive'}, RESTARTS,
     ]),
 
@@ -230,7 +233,7 @@ FAMILIES = [
     Family('tif', 'vips tiffsave a.ppm $f --tile --tile-width 32 --tile-height 32 --compression jp2k {}', by_vips, [
         {'jpeg2000': '--lossless'},
     ], size=(37, 67)),
-    Family('tif', 'cjpeg {} a.ppm > $f', as_old_jpeg, [{'old-jpeg': '-sample 1x1', 'old-jpeg-2x2': '-sample 2x2'}]),
+    Family('tif', 'cjpeg {} a.ppm > $f', wrap_and_read, [{'old-jpeg': '-sample 1x1', 'old-jpeg-2x2': '-sample 2x2'}]),
     Family('tif', 'convert a.ppm -define tiff:rows-per-strip=7 -colorspace gray {} $f', by_imagemagick, [
         {f'grey-{name}': command for name, command in TURNS.items()}, named('-compress {}', 'none lzw'),
     ]),

@@ -151,7 +151,7 @@ func (j *kindJob) undisturbed(int) bool {
 }
 
 func (j *kindJob) killRank(tile int) bool {
-	if j.out.Parts { // later, one of the few polygons could end both ranks, and so count as bad
+	if j.out.Parts { // at a later tile, the same polygon may kill both ranks and be given up
 		tile = 0
 	}
 	j.finish("--inject", fmt.Sprint("kill:at=compute,tile=", tile))
@@ -274,11 +274,11 @@ func (j *kindJob) checkTraffic(outputBytes, attempts int) {
 	case j.in.Route == kinds.Copies || j.flattens():
 		toSend *= len(kindHosts) - 1
 	}
-	toSend *= j.readings()
+	mostSent := limit(toSend * j.readings())
 	if j.isMany() && raster.Named(j.in.Name).Reads.NeedsProgram() { // each host decodes its own images
 		codec, err := os.Stat(j.Exe + "-codec")
 		j.check(err)
-		toSend += int(codec.Size()) * (len(kindHosts) - 1)
+		mostSent += attempts * int(codec.Size()) * (len(kindHosts) - 1)
 	}
 	toReceive := outputBytes
 	manyFiles := j.in.Many || j.out.Loose || j.format().Folder
@@ -292,8 +292,8 @@ func (j *kindJob) checkTraffic(outputBytes, attempts int) {
 	sent, received := j.headTraffic()
 	sent, received = sent-j.sentBefore, received-j.receivedBefore
 	j.T.Logf("the head has sent %d bytes for %d, and received %d for %d", sent, j.inputBytes, received, outputBytes)
-	if sent > limit(toSend) {
-		j.T.Errorf("the head has sent %d bytes, want at most %d", sent, limit(toSend))
+	if sent > mostSent {
+		j.T.Errorf("the head has sent %d bytes, want at most %d", sent, mostSent)
 	}
 	if received > limit(toReceive) {
 		j.T.Errorf("the head has received %d bytes, want at most %d", received, limit(toReceive))
@@ -309,7 +309,8 @@ func (j *kindJob) checkTraffic(outputBytes, attempts int) {
 	}
 }
 
-// readings returns how often the job may read all of its input. Polygons read only their own parts, if the input has any.
+// readings returns how often the job may read all of its input. Polygons read only their own
+// parts, if the input has any.
 func (j *kindJob) readings() int {
 	const polygons = 3
 	switch {

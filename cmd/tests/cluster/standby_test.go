@@ -29,7 +29,8 @@ type gated struct {
 
 const gatedBlocks = 36
 
-// gate returns its block when it has a ticket. A trial call needs none, since a rank of a former head may take it.
+// gate returns its block when it has a ticket. A trial call needs none, since a rank of a former
+// head may take it.
 const gate = `import contextlib, glob, os, time
 def same(block, info):
     if info.trial:

@@ -196,9 +196,10 @@ func checkParallel(t testing.TB, file []byte, rng *rand.Rand) {
 
 func TestParallelEqualsSequential(t *testing.T) {
 	t.Parallel()
-	rounds, rng := 200, rand.New(rand.NewPCG(testsample.Seed(t), 0))
-	if !testsample.Quick() { // other runs with -short are emulated, or race
-		rounds, rng = testsample.Rounds(t, rounds)
+	const allRounds = 200
+	rounds, rng := testsample.Rounds(t, allRounds)
+	if testsample.Quick() { // other runs with -short are emulated, or race
+		rounds = allRounds
 	}
 	files := variants(t)
 	for range rounds {

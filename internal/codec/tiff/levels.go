@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"halorun/internal/codec/jpeg"
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
 )
@@ -205,7 +206,7 @@ func (p *pyramid) addLevels(page *directory, others []*directory) {
 	for _, d := range others {
 		if d.reduces(p.levels[len(p.levels)-1].directory) && d.proportional(page) {
 			size := d.pixels()
-			if p.scanner == hamamatsu && max(size[0], size[1]) <= maxJPEGSide {
+			if p.scanner == hamamatsu && max(size[0], size[1]) <= jpeg.LibjpegMaxSide {
 				size = cmp.Or(d.jpegPixels(), size) // the tags of the smallest levels may be inexact
 			}
 			p.levels = append(p.levels, level{d, size, size, ratio(full, size)})

@@ -15,9 +15,6 @@ const (
 	tagFocalPlane = 65424
 )
 
-// The JPEG header of a larger NDPI does not state its size.
-const maxJPEGSide = jpeg.LibjpegMaxSide
-
 // widened returns the file with offsets of 64 bits if it is an NDPI that needs them, and otherwise
 // f. Such a file calls itself a classic TIFF.
 func (f *file) widened(header []byte) *file {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"halorun/internal/codec/jpeg"
 	"halorun/internal/lazy"
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
@@ -145,8 +146,9 @@ const convertSlide = "option reader=openslide opens it; convert it with: vips %s
 
 // supported returns an error for a level of a slide that needs another program.
 func (p *pyramid) supported(l level) error {
-	if p.scanner == hamamatsu && max(l.shown[0], l.shown[1]) > maxJPEGSide && l.jpegPixels() != l.shown {
-		return notice.Errorf("unsupported NDPI slide of %d×%d pixels, beyond JPEG's limit of %d a side; "+convertSlide, l.shown[0], l.shown[1], maxJPEGSide, "openslideload")
+	if p.scanner == hamamatsu && max(l.shown[0], l.shown[1]) > jpeg.LibjpegMaxSide && l.jpegPixels() != l.shown {
+		// The JPEG header of such a slide does not state its size.
+		return notice.Errorf("unsupported NDPI slide of %d×%d pixels, beyond JPEG's limit of %d a side; "+convertSlide, l.shown[0], l.shown[1], jpeg.LibjpegMaxSide, "openslideload")
 	}
 	return nil
 }

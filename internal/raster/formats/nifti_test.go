@@ -184,7 +184,7 @@ func TestWhatANIfTICannotState(t *testing.T) {
 		c.edit(&in)
 		m, _ := niftiRules{}.Place(&o, in, in.Meta, unmoved)
 		if step := withEvenStep(in.T).Step; step != c.step || (len(m.Rest) > 0) != c.lost {
-			t.Errorf("%s: the step is %v, and %q is lost", name, step, m.Rest)
+			t.Errorf("%s: the step is %v, and %v is lost", name, step, m.Rest)
 		}
 	}
 

@@ -1,7 +1,6 @@
 package raster
 
 import (
-	"halorun/internal/codec/jpeg"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 )
@@ -17,9 +16,9 @@ func DamageNotices(d Damage, with []With) notice.List {
 	}
 	var n notice.Notice
 	switch d.Extent() {
-	case jpeg.Untidy:
+	case source.Untidy:
 		n = notice.Of("damaged file: its end marker is missing, or it has bytes that belong to nothing; no damage was found in its pixels")
-	case jpeg.Doubtful:
+	case source.Doubtful:
 		n = notice.Of("damaged file: its data does not end where its pixels do, so parts of the image may be wrong").
 			Use("strict", "{} refuses such files")
 	default:

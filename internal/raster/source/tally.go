@@ -54,6 +54,9 @@ const SpreadNaN Damage = 1
 // Partner returns the number of the file that has the damage.
 func (d Damage) Partner() int { return int(d.Extent())*damageSources - int(d) }
 
+// These extents are less than a certain loss of pixels.
+const Untidy, Doubtful = jpeg.Untidy, jpeg.Doubtful
+
 // Extent says how bad the damage is.
 func (d Damage) Extent() jpeg.Damage { return jpeg.Damage((d + damageSources - 1) / damageSources) }
 

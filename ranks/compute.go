@@ -61,7 +61,7 @@ func (w *threadWork) run(ctx context.Context, part compute.Part) error {
 	defer w.end()
 	defer w.meter.Enter(meter.Compute)()
 	t := w.newThread(w.reader)
-	t.Caller, t.Watcher = w.caller(), &w.tally.watcher
+	t.Caller, t.Watcher, t.Life = w.caller(), &w.tally.watcher, w.life
 	t.TileRows, t.AskedRows = w.plan.Stages[w.stage].TileRows, w.job.TileRows
 	t.Blocks, t.Worked = w.blocks, w.tally.work
 	t.Begin = func(y int) error { return w.begin(ctx, y) }

@@ -141,7 +141,7 @@ func (t Thread) oneStage(ctx context.Context, p Part, i int, rows kernels.Rows, 
 // passes on the results at the same time.
 func (t Thread) callBlocks(ctx context.Context, p Part, i int, rows kernels.Rows, put Consumer, d kernels.Decision) error {
 	g, ctx := errgroup.WithContext(ctx)
-	op, blocks := p.Image.Stages[i].Grid(), t.Caller.NewGrid(ctx, p, i, t.Watcher)
+	op, blocks := p.Image.Stages[i].Grid(), t.Caller.NewGrid(cmp.Or(t.Life, ctx), p, i, t.Watcher)
 	defer blocks.Close()
 	in := p.BeforeCalls(ctx, t, i)
 	t.Blocks = blocks.Start([]kernels.Rows{p.afterCalls().target(i).computed(rows)}, nil)

@@ -20,6 +20,10 @@ type Thread struct {
 	Rows   kernels.Reader // gives the rows that Layout.Reads names
 	Blocks *grid.Run      // gives the rows of Part.AfterCalls
 
+	// Life ends the calls of user code instead of the context of the work, which would kill their process.
+	// It may be nil.
+	Life context.Context
+
 	Caller  Caller
 	Watcher *kernels.Watcher
 	Budget  kernels.Room // of each decision that the thread resolves by itself

@@ -2,6 +2,7 @@ package roster
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -16,7 +17,7 @@ type outage struct {
 func (r *Roster) awaitsHosts() bool {
 	o, head, wait := &r.epoch.outage, r.hosts.head, r.config.OutageWait
 	headComputes := r.seats.load()[head] > 0
-	if !head.reserve || headComputes || wait == 0 || len(r.hosts.missed)+len(r.Late()) == 0 {
+	if !head.reserve || headComputes || wait <= 0 || len(r.hosts.missed)+len(r.Late()) == 0 {
 		return false
 	}
 	if !o.began {
@@ -40,3 +41,30 @@ func (r *Roster) inOutage() bool { return !r.epoch.outage.until.IsZero() }
 
 // standsInForAll reports whether a member runs on a head without slots, because no host is left.
 func (r *Roster) standsInForAll(m *member) bool { return m.seat.crowded && m.host.reserve }
+
+// standIn gives the ranks of a job whose hosts have not started to the head.
+func (r *Roster) standIn() {
+	ranks := min(len(r.config.Placement), mostCrowded)
+	if r.config.KeepSlots {
+		ranks = 1
+	}
+	for range ranks {
+		r.seats.add(r.hosts.head, r.seats.newRank(), r.config.Threads, firstEpoch).crowded = true
+	}
+}
+
+// watchCutOff reports when the head has lost all other hosts for Config.OutageWait. That is before it takes over.
+func (r *Roster) watchCutOff(sample time.Duration) {
+	isLost := func(h *host) bool { return !h.lostAt.IsZero() && !h.left }
+	if len(r.hosts.running) > 1 || !slices.ContainsFunc(r.hosts.all, isLost) || r.isDecided() {
+		r.cutOffFor = 0
+		return
+	}
+	before, wait := r.cutOffFor, r.config.OutageWait
+	if r.cutOffFor += sample; before < wait && r.cutOffFor >= wait {
+		r.do(Event{
+			Time: r.now, Kind: HostUnreached, Cause: Unconnected, Rank: AgentRank, Host: r.hosts.head.label,
+			What: fmt.Sprintf("the head has reached no host for %.0f s", wait.Seconds()), Routine: true, CutOff: true,
+		})
+	}
+}

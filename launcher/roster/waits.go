@@ -60,9 +60,13 @@ func (Survey) apply(r *Roster) {
 	} else if s.since.Before(s.asked) {
 		r.explainStandstill()
 	}
-	next := r.watchSlowness(r.now.Sub(s.asked))
+	sample := min(r.now.Sub(s.asked), longestSample)
+	r.watchCutOff(sample)
+	next := r.watchSlowness(sample)
 	s.asked = r.now
-	r.toAgents(next)
+	for _, h := range r.hosts.running {
+		r.do(Send{h.id, h.surveyFor(next, r.now)})
+	}
 }
 
 // Standstill says for what the job waits, if nothing has advanced for standstillTime.

@@ -1,0 +1,158 @@
+package roster
+
+import (
+	"slices"
+	"time"
+
+	"halorun/internal/notice"
+	"halorun/launcher/control"
+)
+
+// A slow host departs like a removed one. A hand-over keeps all ranks waiting, so while the host stalls its members
+// are parked: they keep their results outside the epochs, and the others go on as if they were lost.
+//
+//	evidence ──► parked ──it is ready, and its turn has come──► hand-over ──► it has left ──► recall
+//	               ▲                                                │
+//	               └───────────────────new evidence─────────────────┘
+//
+// A plan takes each row from whichever member has it, so the first result counts.
+
+// sidelined is the departure of a slow host.
+type sidelined struct {
+	parkedAt time.Time // zero during a hand-over
+	turnAt   time.Time // the earliest time for the next hand-over, unless the host recovers
+	// usualSpeed is that of the other hosts' processors if this one is slow, and otherwise 0.
+	usualSpeed float64
+	recovered  bool
+}
+
+// isSidelined reports whether a host leaves only because it is slow.
+func (h *host) isSidelined() bool { return h.departure != nil && h.departure.slow != nil }
+
+// setSlowAside ends the epoch, and gives a member's host no more work. It costs no restart.
+func (r *Roster) setSlowAside(m *member, why string) {
+	h := m.host
+	seats := filter(r.seats.ranks(), func(s *seat) bool { return s.host == h })
+	switch {
+	case h.isSidelined():
+		return
+	case h == r.hosts.head:
+		r.setHostAside(m, Slow, ": "+why)
+		for _, s := range seats {
+			r.lose(s.member, &RankDied{Rank: s.Rank, Host: s.Host, Cause: Slow, How: "is set aside"})
+		}
+		return
+	}
+
+	r.do(Event{
+		Time: r.now, Kind: SetAside, Cause: Slow, Member: m.Member, Rank: AgentRank, Host: m.Label,
+		What: "host " + h.Name + " is set aside: " + why, Action: "the other hosts take over its work",
+	})
+	h.barred = true
+	mustGoNow := h.departure != nil || h.arrival != nil
+	if mustGoNow || !slices.ContainsFunc(seats, func(s *seat) bool { return s.member.load.Holds }) {
+		Disconnected{Host: h.id, Cause: Slow, How: "is set aside: " + notice.Quote(why)}.apply(r)
+		h.recall.postpone()
+		return
+	}
+
+	r.beginDeparture(h)
+	h.departure.slow = new(sidelined)
+	r.endEpoch(m.number(), "is set aside")
+	for _, s := range seats {
+		s.member.leaving = true
+	}
+	for _, s := range seats {
+		r.addStandIn(s)
+	}
+}
+
+// addStandIn starts a rank wherever one would replace that of a seat after its loss.
+func (r *Roster) addStandIn(s *seat) {
+	switch h, crowded := r.placeFor(s); {
+	case h == nil:
+	case h.running:
+		r.seats.add(h, r.seats.newRank(), r.config.Threads, r.epoch.number+1).crowded = crowded
+	default:
+		_ = r.add(h, Order{Host: h.Host}) // an error means that it is already arriving
+	}
+}
+
+// sideline parks the members of a host that was set aside, if they still run.
+func (r *Roster) sideline(m *member, usualSpeed float64) {
+	h := m.host
+	if !h.isSidelined() {
+		return
+	}
+
+	// Hand-overs that stall may take a fifth of the job's time.
+	stalled := r.now.Sub(h.departure.began)
+	turnAt := r.now.Add(slowFactor * stalled)
+	if stalled == 0 {
+		turnAt = r.holdup.jobBegan.Add(slowFactor * 2 * leastPatience)
+	}
+	if speeds := m.load.speeds; len(speeds) == 0 || speeds[0]*slowFactor >= usualSpeed {
+		usualSpeed = 0
+	}
+	*h.departure.slow = sidelined{parkedAt: r.now, turnAt: turnAt, usualSpeed: usualSpeed}
+
+	r.endEpoch(m.number(), "is set aside")
+	for _, s := range filter(r.seats.ranks(), func(s *seat) bool { return s.host == h }) {
+		s.parked = true
+	}
+}
+
+// isParked reports whether the members of a slow host are in no epoch.
+func (h *host) isParked() bool { return h.isSidelined() && !h.departure.slow.parkedAt.IsZero() }
+
+// surveyFor returns the survey for a host. Parked members always say whether they are ready.
+func (h *host) surveyFor(all *control.Survey, now time.Time) *control.Survey {
+	if !h.isParked() {
+		return all
+	}
+	return &control.Survey{Asked: now, Examine: h.departure.slow.usualSpeed > 0}
+}
+
+// beginHandOvers gives the parked hosts their turn, and reports whether that needs a new epoch.
+func (r *Roster) beginHandOvers() (changed bool) {
+	if slices.ContainsFunc(r.epoch.members, func(m *member) bool { return m.load.starved > 0 }) {
+		return false // another slow host would hold up the hand-over, and so its own examination
+	}
+	for _, h := range filter(r.hosts.departing, (*host).isParked) {
+		slow := h.departure.slow
+		seats := filter(r.seats.all, func(s *seat) bool { return s.host == h && s.member != nil })
+		isBusy := func(s *seat) bool {
+			l := &s.member.load
+			return !l.Asked.After(slow.parkedAt) || l.Awaits != "" || s.member.answers.latest.Doing != ""
+		}
+		isSlow := func(s *seat) bool { return s.member.load.Speed*slowFactor < slow.usualSpeed }
+		slow.recovered = slow.usualSpeed > 0 && !slices.ContainsFunc(seats, isSlow)
+		if slices.ContainsFunc(seats, isBusy) || (r.now.Before(slow.turnAt) && !slow.recovered) {
+			continue
+		}
+
+		slow.parkedAt, h.departure.began, changed = time.Time{}, r.now, true
+		for _, s := range seats {
+			s.parked = false
+		}
+	}
+	return changed
+}
+
+// hurrySidelined lets a slow host go that a user removes, or that will soon be taken away. If it is parked, it
+// cannot hand over its work in time.
+func (r *Roster) hurrySidelined(h *host) {
+	isParked := h.isParked()
+	h.departure.slow = nil
+	if isParked {
+		Disconnected{Host: h.id, Cause: Slow, How: "is set aside"}.apply(r)
+	}
+}
+
+// postpone makes a slow host wait longer than a lost one.
+func (c *recall) postpone() {
+	if c.wait > 0 {
+		c.first = max(c.first, slowRecall)
+		c.wait = max(c.wait, c.first)
+	}
+}

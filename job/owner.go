@@ -97,7 +97,7 @@ func (o *ownership) takeLease(ctx context.Context, address, what string, how sto
 			o.stop(&leaseRenewalError{what, why})
 		}
 	}
-	defer await(o.request, "waiting for a former head to give up " + what)()
+	defer await(o.request, "waiting for a former head to give up "+what)()
 	held, err := lease.Take(ctx, o.store.Remote, address, how)
 	for how.AtOnce && errors.Is(err, jobs.ErrRuns) && !o.head.IsReplaced() { // the former head still renews it
 		if !sleep.For(ctx, rand.N(lease.Period)) {

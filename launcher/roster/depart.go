@@ -49,8 +49,12 @@ func (r *Roster) remove(named []*host, o Order) error {
 func (r *Roster) depart(h *host, why string) {
 	if h.departure == nil {
 		r.hostEvent(HostDraining, h, why, "it hands over its work")
-	} else if h.isSidelined() {
-		r.hurrySidelined(h)
+	} else {
+		isParked := h.isParked()
+		h.departure.slow = nil
+		if isParked { // it cannot hand over its work in time
+			Disconnected{Host: h.id, Cause: Slow, How: "is set aside"}.apply(r)
+		}
 	}
 	r.beginDeparture(h)
 }

@@ -42,29 +42,16 @@ func (r *Roster) inOutage() bool { return !r.epoch.outage.until.IsZero() }
 // standsInForAll reports whether a member runs on a head without slots, because no host is left.
 func (r *Roster) standsInForAll(m *member) bool { return m.seat.crowded && m.host.reserve }
 
-// standIn gives the ranks of a job whose hosts have not started to the head.
-func (r *Roster) standIn() {
-	ranks := min(len(r.config.Placement), mostCrowded)
-	if r.config.KeepSlots {
-		ranks = 1
-	}
-	for range ranks {
-		r.seats.add(r.hosts.head, r.seats.newRank(), r.config.Threads, firstEpoch).crowded = true
-	}
-}
+// cutOff is the time for which the head has lost all other hosts.
+type cutOff struct{ lasted time.Duration }
 
-// watchCutOff reports when the head has lost all other hosts for Config.OutageWait. That is before it takes over.
-func (r *Roster) watchCutOff(sample time.Duration) {
+// reaches adds a sample, and reports whether the time has just reached a limit.
+func (c *cutOff) reaches(limit, sample time.Duration, hs *hosts) bool {
 	isLost := func(h *host) bool { return !h.lostAt.IsZero() && !h.left }
-	if len(r.hosts.running) > 1 || !slices.ContainsFunc(r.hosts.all, isLost) || r.isDecided() {
-		r.cutOffFor = 0
-		return
+	if len(hs.running) > 1 || !slices.ContainsFunc(hs.all, isLost) {
+		c.lasted = 0
+		return false
 	}
-	before, wait := r.cutOffFor, r.config.OutageWait
-	if r.cutOffFor += sample; before < wait && r.cutOffFor >= wait {
-		r.do(Event{
-			Time: r.now, Kind: HostUnreached, Cause: Unconnected, Rank: AgentRank, Host: r.hosts.head.label,
-			What: fmt.Sprintf("the head has reached no host for %.0f s", wait.Seconds()), Routine: true, CutOff: true,
-		})
-	}
+	c.lasted += sample
+	return c.lasted >= limit && c.lasted-sample < limit
 }

@@ -128,15 +128,21 @@ func (r *Roster) retried(m *member, outcome *control.Retried) {
 		r.endRetry(t)
 		switch {
 		case t.isCopy && outcome.Succeeded:
-			r.overtaken(m, outcome)
+			overtaken{m, outcome}.apply(r)
 		case outcome.Succeeded && t.second != nil:
 			Blame{Member: m.Member, Second: t.second.Member, Failure: outcome.Failure, Successes: outcome.Successes}.apply(r)
 		}
 	}
 }
 
-// overtaken handles a call whose copy has ended first. One such call may have stalled by chance.
-func (r *Roster) overtaken(m *member, outcome *control.Retried) {
+// overtaken is a call whose copy has ended first. One such call may have stalled by chance.
+type overtaken struct {
+	member  *member
+	outcome *control.Retried
+}
+
+func (o overtaken) apply(r *Roster) {
+	m, outcome := o.member, o.outcome
 	isRepeated := m.wasOvertaken && outcome.Successes == 0
 	m.wasOvertaken, m.health = true, failing
 	switch {

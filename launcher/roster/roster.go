@@ -73,7 +73,7 @@ type Roster struct {
 	apartSince time.Time // when a link failed, if the ranks have not been connected since
 	rest       rest
 	lastOutage mark // its end
-	cutOffFor  time.Duration
+	cutOff     cutOff
 
 	suspects int // hosts that were set aside for what may be a fault of the work; see maySuspect
 
@@ -143,7 +143,13 @@ func (r *Roster) Connected() bool { return !r.epoch.broken && r.epoch.allHave(jo
 
 func (Begin) apply(r *Roster) {
 	if len(r.seats.ranks()) == 0 && r.config.OutageWait < 0 {
-		r.standIn()
+		ranks := min(len(r.config.Placement), mostCrowded)
+		if r.config.KeepSlots {
+			ranks = 1
+		}
+		for range ranks {
+			r.seats.add(r.hosts.head, r.seats.newRank(), r.config.Threads, firstEpoch).crowded = true
+		}
 	}
 	if len(r.seats.ranks()) == 0 {
 		r.failure = &StartError{Rank: AgentRank, Host: r.hosts.head.label, Err: errors.New("none of the hosts for ranks can be reached")}
@@ -229,7 +235,8 @@ func (r *Roster) change() {
 		return
 	}
 	r.retryTakeOver()
-	if arrived, departed := r.seatArrivals(), r.advanceDepartures(); r.beginHandOvers() || arrived || departed {
+	arrived, departed := r.seatArrivals(), r.advanceDepartures()
+	if handsOver := r.hosts.beginHandOvers(&r.seats, r.now); arrived || departed || handsOver {
 		r.begin()
 	}
 }

@@ -62,42 +62,31 @@ func (r *Roster) setSlowAside(m *member, why string) {
 	for _, s := range seats {
 		s.member.leaving = true
 	}
-	for _, s := range seats {
-		r.addStandIn(s)
+	for _, s := range seats { // a rank stands in wherever one would after a loss
+		switch to, crowded := r.placeFor(s); {
+		case to == nil:
+		case to.running:
+			r.seats.add(to, r.seats.newRank(), r.config.Threads, r.epoch.number+1).crowded = crowded
+		default:
+			_ = r.add(to, Order{Host: to.Host}) // an error means that it is already arriving
+		}
 	}
 }
 
-// addStandIn starts a rank wherever one would replace that of a seat after its loss.
-func (r *Roster) addStandIn(s *seat) {
-	switch h, crowded := r.placeFor(s); {
-	case h == nil:
-	case h.running:
-		r.seats.add(h, r.seats.newRank(), r.config.Threads, r.epoch.number+1).crowded = crowded
-	default:
-		_ = r.add(h, Order{Host: h.Host}) // an error means that it is already arriving
-	}
-}
-
-// sideline parks the members of a host that was set aside, if they still run.
-func (r *Roster) sideline(m *member, usualSpeed float64) {
-	h := m.host
-	if !h.isSidelined() {
-		return
-	}
-
+// park takes the members of a sidelined host out of the next epochs. speeds are those of the slow one.
+func (h *host) park(all *seats, speeds []float64, usualSpeed float64, jobBegan, now time.Time) {
 	// Hand-overs that stall may take a fifth of the job's time.
-	stalled := r.now.Sub(h.departure.began)
-	turnAt := r.now.Add(slowFactor * stalled)
+	stalled := now.Sub(h.departure.began)
+	turnAt := now.Add(slowFactor * stalled)
 	if stalled == 0 {
-		turnAt = r.holdup.jobBegan.Add(slowFactor * 2 * leastPatience)
+		turnAt = jobBegan.Add(slowFactor * 2 * leastPatience)
 	}
-	if speeds := m.load.speeds; len(speeds) == 0 || speeds[0]*slowFactor >= usualSpeed {
+	if len(speeds) == 0 || speeds[0]*slowFactor >= usualSpeed {
 		usualSpeed = 0
 	}
-	*h.departure.slow = sidelined{parkedAt: r.now, turnAt: turnAt, usualSpeed: usualSpeed}
+	*h.departure.slow = sidelined{parkedAt: now, turnAt: turnAt, usualSpeed: usualSpeed}
 
-	r.endEpoch(m.number(), "is set aside")
-	for _, s := range filter(r.seats.ranks(), func(s *seat) bool { return s.host == h }) {
+	for _, s := range filter(all.ranks(), func(s *seat) bool { return s.host == h }) {
 		s.parked = true
 	}
 }
@@ -114,39 +103,29 @@ func (h *host) surveyFor(all *control.Survey, now time.Time) *control.Survey {
 }
 
 // beginHandOvers gives the parked hosts their turn, and reports whether that needs a new epoch.
-func (r *Roster) beginHandOvers() (changed bool) {
-	if slices.ContainsFunc(r.epoch.members, func(m *member) bool { return m.load.starved > 0 }) {
+func (hs *hosts) beginHandOvers(all *seats, now time.Time) (changed bool) {
+	if slices.ContainsFunc(all.all, func(s *seat) bool { return s.member != nil && !s.parked && s.member.load.starved > 0 }) {
 		return false // another slow host would hold up the hand-over, and so its own examination
 	}
-	for _, h := range filter(r.hosts.departing, (*host).isParked) {
+	for _, h := range filter(hs.departing, (*host).isParked) {
 		slow := h.departure.slow
-		seats := filter(r.seats.all, func(s *seat) bool { return s.host == h && s.member != nil })
+		seats := filter(all.all, func(s *seat) bool { return s.host == h && s.member != nil })
 		isBusy := func(s *seat) bool {
 			l := &s.member.load
 			return !l.Asked.After(slow.parkedAt) || l.Awaits != "" || s.member.answers.latest.Doing != ""
 		}
 		isSlow := func(s *seat) bool { return s.member.load.Speed*slowFactor < slow.usualSpeed }
 		slow.recovered = slow.usualSpeed > 0 && !slices.ContainsFunc(seats, isSlow)
-		if slices.ContainsFunc(seats, isBusy) || (r.now.Before(slow.turnAt) && !slow.recovered) {
+		if slices.ContainsFunc(seats, isBusy) || (now.Before(slow.turnAt) && !slow.recovered) {
 			continue
 		}
 
-		slow.parkedAt, h.departure.began, changed = time.Time{}, r.now, true
+		slow.parkedAt, h.departure.began, changed = time.Time{}, now, true
 		for _, s := range seats {
 			s.parked = false
 		}
 	}
 	return changed
-}
-
-// hurrySidelined lets a slow host go that a user removes, or that will soon be taken away. If it is parked, it
-// cannot hand over its work in time.
-func (r *Roster) hurrySidelined(h *host) {
-	isParked := h.isParked()
-	h.departure.slow = nil
-	if isParked {
-		Disconnected{Host: h.id, Cause: Slow, How: "is set aside"}.apply(r)
-	}
 }
 
 // postpone makes a slow host wait longer than a lost one.

@@ -62,7 +62,12 @@ func (r *Roster) watchSlowness(sample time.Duration) *control.Survey {
 	}
 
 	next := &control.Survey{Asked: r.now, UsualCall: usualCall(ranks)}
-	next.Examine = headIsLimit && anyIdles && r.examinesHead(usual)
+	if headIsLimit && anyIdles {
+		var slowHead *Event
+		if slowHead, next.Examine = u.judgeHead(r.seats.head.member, usual, r.now); slowHead != nil {
+			r.do(*slowHead)
+		}
+	}
 	isDue := u.idled >= leastPatience+min(r.now.Sub(u.jobBegan)/10, slowRecall)+2*next.UsualCall // any stage ends with a wait for a call
 	anyWorks := slices.ContainsFunc(ranks, func(s *seat) bool { return s.member.works() })
 	for _, s := range ranks {
@@ -87,7 +92,10 @@ func (r *Roster) watchSlowness(sample time.Duration) *control.Survey {
 		if why != "" {
 			forgetRates(ranks, &m.load)
 			r.setSlowAside(m, why)
-			r.sideline(m, usual.speed.without(h))
+			if h.isSidelined() { // its members still run
+				r.endEpoch(m.number(), "is set aside")
+				h.park(&r.seats, m.load.speeds, usual.speed.without(h), u.jobBegan, r.now)
+			}
 		}
 		next.Examine = next.Examine || isUnsure
 	}
@@ -159,13 +167,12 @@ func (y yardstick) lagsAlone(m *member, heartbeat time.Duration) bool {
 	return (isOverdue || l.lagged > longestSample) && l.lateness().Seconds() > slowFactor*y.delay.without(m.host)
 }
 
-// examinesHead tells the user once if the head has a rank and is slow, and reports whether that takes an examination.
-// A healthy head is often the limit, and each examination delays it. So the time between them doubles.
-func (r *Roster) examinesHead(usual yardstick) bool {
-	u, m := &r.holdup, r.seats.head.member
-	age := r.now.Sub(u.jobBegan)
+// judgeHead returns an event, once, if the head has a rank and is slow. A healthy head is often the limit, and each
+// examination delays it. So the time between them doubles.
+func (u *holdup) judgeHead(m *member, usual yardstick, now time.Time) (slow *Event, examine bool) {
+	age := now.Sub(u.jobBegan)
 	if u.headTold || m.Rank == HeadRank || age < slowFactor*leastPatience {
-		return false
+		return nil, false
 	}
 	why, isUnsure := usual.slowProcessor(m)
 	if m.load.Awaits != "" && m.load.starved > longestSample {
@@ -173,16 +180,14 @@ func (r *Roster) examinesHead(usual yardstick) bool {
 	}
 	if why != "" {
 		u.headTold = true
-		r.do(Event{
-			Time: r.now, Kind: Stalled, Cause: Slow, Member: m.Member, Rank: m.Rank, Host: m.Label,
+		return &Event{
+			Time: now, Kind: Stalled, Cause: Slow, Member: m.Member, Rank: m.Rank, Host: m.Label,
 			What:   "the job waits for the head, host " + m.Label + ": " + why,
 			Action: "to take its rank off the head, stop the job, and resume it without that host in the hostfile or in --host",
-		})
-		return false
+		}, false
 	}
-	if isUnsure || !r.now.Before(u.headAt) {
-		u.headAt = r.now.Add(age)
-		return true
+	if examine = isUnsure || !now.Before(u.headAt); examine {
+		u.headAt = now.Add(age)
 	}
-	return false
+	return nil, examine
 }

@@ -61,7 +61,12 @@ func (Survey) apply(r *Roster) {
 		r.explainStandstill()
 	}
 	sample := min(r.now.Sub(s.asked), longestSample)
-	r.watchCutOff(sample)
+	if wait := r.config.OutageWait; r.cutOff.reaches(wait, sample, &r.hosts) && !r.isDecided() { // before the head takes over
+		r.do(Event{
+			Time: r.now, Kind: HostUnreached, Cause: Unconnected, Rank: AgentRank, Host: r.hosts.head.label,
+			What: fmt.Sprintf("the head has reached no host for %.0f s", wait.Seconds()), Routine: true, CutOff: true,
+		})
+	}
 	next := r.watchSlowness(sample)
 	s.asked = r.now
 	for _, h := range r.hosts.running {

@@ -32,11 +32,12 @@ type load struct {
 	movedBefore [control.Ways]comm.Stats
 	linksBefore map[*member]comm.Peer
 
-	moved   [control.Ways][directions]float64 // bytes since then
-	rates   [control.Ways][directions]capacity
-	file    fileWait
-	starved time.Duration // in waits that moved few bytes; it shrinks again otherwise
-	speeds  []float64     // of the two latest examinations, the latest first
+	moved     [control.Ways][directions]float64 // bytes since then
+	rates     [control.Ways][directions]capacity
+	usualRate float64 // of the others, on the way that it awaits
+	file      fileWait
+	starved   time.Duration // in waits that moved few bytes; it shrinks again otherwise
+	speeds    []float64     // of the two latest examinations, the latest first
 }
 
 const (
@@ -161,8 +162,12 @@ func countWaits(members []*member, sample time.Duration, usual yardstick) {
 			direction = outbound
 		}
 		rate := together[l.AwaitsOn][direction] / sample.Seconds()
+		if !m.host.isSidelined() { // otherwise the others may have had nothing to move since forgetRates
+			l.usualRate = 0
+		}
+		l.usualRate = max(l.usualRate, usual.rate[l.AwaitsOn][direction].without(m.host))
 		change := -1.0
-		if l.Awaits != "" && !l.Calls && rate*slowFactor < usual.rate[l.AwaitsOn][direction].without(m.host) {
+		if l.Awaits != "" && !l.Calls && rate*slowFactor < l.usualRate {
 			change = 1
 		}
 

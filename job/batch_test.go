@@ -728,7 +728,8 @@ func TestTallyOfPages(t *testing.T) {
 		}
 		for text := range strings.Lines(g.read("log")) {
 			var line ImageLine
-			if g.must(json.Unmarshal([]byte(text), &line)); line.State != c.state || line.OutputWidth != 2 {
+			g.must(json.Unmarshal([]byte(text), &line))
+			if line.State != c.state || line.OutputWidth != 2 {
 				t.Errorf("%s: %+v", c.state, line)
 			}
 		}

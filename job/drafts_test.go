@@ -90,7 +90,8 @@ func TestDraftsReportErrors(t *testing.T) {
 	if err := draft(address, 2); err == nil {
 		t.Error("a store that refuses has replaced an upload")
 	}
-	if d.remove(); s.told.count("WARN", address) != 1 {
+	d.remove()
+	if s.told.count("WARN", address) != 1 {
 		t.Error("nothing says that the upload stays")
 	}
 }

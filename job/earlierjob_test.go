@@ -398,7 +398,8 @@ func TestLedgerIdentityCoversTheInputs(t *testing.T) {
 		s.must(err)
 		described, err := r.describe(t.Context(), j.img)
 		j.img.close()
-		if s.must(err); seen[string(described.Ledger)] {
+		s.must(err)
+		if seen[string(described.Ledger)] {
 			t.Errorf("change %d keeps the identity", i)
 		}
 		seen[string(described.Ledger)] = true

@@ -118,7 +118,7 @@ func TestFinishedJobNoticesEachChange(t *testing.T) {
 	}
 }
 
-// A receipt is no proof for another job, nor for an INPUT of which it knows only some files.
+// A receipt does not count for another job, or if it knows only some files of INPUT.
 func TestReceiptProvesOnlyItsOwnJob(t *testing.T) {
 	s := newImageSite(t)
 	s.Output = s.path("out.zarr")
@@ -214,7 +214,8 @@ func TestHeadDiesAroundItsCommit(t *testing.T) {
 		s.write("out.pgm", rampPGM(4))
 		_, _ = s.attempt(func(ctx context.Context, j *imageJob) error {
 			s.must(computeHere(ctx, j))
-			if j.receipt.beforeCommit(ctx, j.out.Path); renamed {
+			j.receipt.beforeCommit(ctx, j.out.Path)
+			if renamed {
 				s.must(j.out.commit(ctx, false))
 			}
 			return errHalfDone

@@ -568,7 +568,8 @@ func TestTallyOfFailures(t *testing.T) {
 
 	counts.resume(&folder.Record{In: "d", State: folder.Done, Blocks: recipe.Blocks{Skipped: 5}})
 	report := &Report{Mask: new(MaskReport)}
-	if counts.summarize(report); report.Mask.Blocks.Skipped != 5 {
+	counts.summarize(report)
+	if report.Mask.Blocks.Skipped != 5 {
 		t.Errorf("the mask: %+v", report.Mask)
 	}
 }
@@ -634,7 +635,8 @@ func TestTemporaryFilesOfEarlierStarts(t *testing.T) {
 		"operations": func(o *Request) { o.Ops = []string{"gray"} }, "settings": func(o *Request) { o.Read.Page = 2 },
 	} {
 		other := g.withDefaults()
-		if change(other); other.startID(0) == r.startID(0) {
+		change(other)
+		if other.startID(0) == r.startID(0) {
 			t.Errorf("a command with another %s would remove the files of this one", name)
 		}
 	}
@@ -678,7 +680,8 @@ func TestNoticesOfFinishedImages(t *testing.T) {
 		counts, err := newTally(t.Context(), f.Request, f)
 		g.must(err)
 		counts.forward(&folder.Record{In: g.path("a.pgm"), Out: "a.pgm", State: c.state, Notices: notice.Plain("remarkable")})
-		if counts.summarize(f.report); (g.logged("remarkable") == 1) != c.shown {
+		counts.summarize(f.report)
+		if (g.logged("remarkable") == 1) != c.shown {
 			t.Errorf("%+v: %q", c, g.messages)
 		}
 	}
@@ -690,7 +693,8 @@ func TestFailedImageMarksNoResult(t *testing.T) {
 	g := newGallery(t)
 	original := g.put("out/a.pgm", g.image(0))
 	g.inspect().(*folderJob).collect(&folder.Record{In: g.path("in/a.pgm"), Out: "a.pgm", State: folder.Failed})
-	if new(originals.Keeper).Protect(original, "", originals.Result{}); g.read("out/a.pgm~") != g.image(0) {
+	new(originals.Keeper).Protect(original, "", originals.Result{})
+	if g.read("out/a.pgm~") != g.image(0) {
 		t.Error("the next job makes no backup")
 	}
 }

@@ -148,7 +148,8 @@ func TestColumnsOfAllImagesAgree(t *testing.T) {
 		defer func() { f.cancel = cancel }()
 		f.table.returned, f.cancel = new(table.Same), func(err error) { ended = err }
 		f.checkColumns(&folder.Record{State: folder.Failed})
-		if f.checkColumns(f.table.done[0]); ended != nil {
+		f.checkColumns(f.table.done[0])
+		if ended != nil {
 			t.Errorf("the first image: %v", ended)
 		}
 		f.table.returned = new(table.Same)

@@ -377,7 +377,8 @@ func TestTableWithoutAScratchFolder(t *testing.T) {
 		s := newImageSite(t)
 		s.pair(s.write("labels.pgm", "P5 4 4 255 "+labels))
 		s.Format, s.Output, s.Ops, s.Scratch, s.Read.Measures = raster.NoImage, s.path("t.csv"), nil, s.path("none"), true
-		if s.finish(); s.read("t.csv") == "" || s.told.count("WARN", "components") != warnings {
+		s.finish()
+		if s.read("t.csv") == "" || s.told.count("WARN", "components") != warnings {
 			t.Errorf("%s: the table is %q; the log has %q", labels, s.read("t.csv"), &s.told.text)
 		}
 	}

@@ -125,7 +125,8 @@ func TestUpdateOfIndex(t *testing.T) {
 	g.must(os.Remove(g.path("in/gone.pgm")))
 	var skipped []string
 	g.Many.Allowed.Number, g.Many.Skipped = 1, func(line string) { skipped = append(skipped, line) }
-	if g.expect(ImagesReport{Done: 2, Failed: 1, Resumed: 1}); !testfacts.StateEach(skipped, "bad.pgm") {
+	g.expect(ImagesReport{Done: 2, Failed: 1, Resumed: 1})
+	if !testfacts.StateEach(skipped, "bad.pgm") {
 		t.Errorf("it has skipped %q", skipped)
 	}
 	if x, names := g.indexed(); names != "0.pgm changed.pgm new.pgm" || x.Skipped != 1 || x.Learned != find.SampleSize {
@@ -210,7 +211,8 @@ func TestIndexKeepsItsBands(t *testing.T) {
 		g.Read.Bands = bands
 		x := g.inspect().(*indexJob)
 		_, err := x.plan(t.Context())
-		if g.must(x.end(t.Context(), err)); len(x.recipe.Read.Bands) != 3 || len(x.content.Samples.Bands) != 3 {
+		g.must(x.end(t.Context(), err))
+		if len(x.recipe.Read.Bands) != 3 || len(x.content.Samples.Bands) != 3 {
 			t.Errorf("with %v, ranks read the bands %v", bands, x.recipe.Read.Bands)
 		}
 	}
@@ -251,11 +253,13 @@ func TestIndexNeedsANewModel(t *testing.T) {
 			t.Errorf("%s: it describes %d images", name, plan.Many.Images)
 		}
 		x.content.Images = make([]index.Image, c.images)
-		if x.update.merge(); (x.content.Old == nil) != c.again {
+		x.update.merge()
+		if (x.content.Old == nil) != c.again {
 			t.Errorf("%s: it keeps the model: %t", name, x.content.Old != nil)
 		}
 		x.update.outcomes[0] = unavailable
-		if x.update.merge(); x.content.Old == nil {
+		x.update.merge()
+		if x.content.Old == nil {
 			t.Errorf("%s: it drops the model, although an old image needs it", name)
 		}
 		g.must(x.end(t.Context(), nil))

@@ -54,7 +54,8 @@ func TestOpenReadsTheRestOfStdin(t *testing.T) {
 		in, err := Open(t.Context(), s.Store, "-", stdin)
 		s.must(err)
 		got, err := io.ReadAll(io.NewSectionReader(in.Image(t.Context()), 0, 100))
-		if s.must(err, in.Close()); string(got) != "image" {
+		s.must(err, in.Close())
+		if string(got) != "image" {
 			t.Errorf("after %q: %q", before, got)
 		}
 	}
@@ -99,7 +100,8 @@ func TestChecksumsReportErrors(t *testing.T) {
 	s.must(err)
 	defer j.img.close()
 	for _, name := range []string{"p.pgm", "in.pgm"} {
-		if s.apply(removing(name)); name == "in.pgm" {
+		s.apply(removing(name))
+		if name == "in.pgm" {
 			j.img.object = unreadableObject{}
 		}
 		if _, err := r.openRecord(t.Context(), j.img); Status(err) != StatusInput || !testfacts.States(err, name) {

@@ -39,7 +39,8 @@ func TestStreamSurvivesItsSink(t *testing.T) {
 		_, err := p.out.WriteString(written)
 		s.must(err)
 	}
-	if s.must(p.flush(t.Context())); s.read("out.pgm") != "abcdefg" {
+	s.must(p.flush(t.Context()))
+	if s.read("out.pgm") != "abcdefg" {
 		t.Errorf("the stream has %q", s.read("out.pgm"))
 	}
 

@@ -40,7 +40,8 @@ func TestSidecarsThatDoNotMatter(t *testing.T) {
 func TestSidecarsOfAnEarlierOutput(t *testing.T) {
 	s := newImageSite(t)
 	s.write("out.pgm.ovr", "")
-	if s.finish(); s.told.count("WARN", "out.pgm.ovr") != 1 || s.told.count(".msk") > 0 {
+	s.finish()
+	if s.told.count("WARN", "out.pgm.ovr") != 1 || s.told.count(".msk") > 0 {
 		t.Errorf("the log has %q", &s.told.text)
 	}
 }

@@ -54,7 +54,8 @@ func TestResultsOfOtherBuilds(t *testing.T) {
 	r := made
 	r.Build = "old"
 	g.record(g.updateJournal(), r)
-	if g.expect(ImagesReport{Resumed: 1}); g.records()[0].Build != folder.Build() {
+	g.expect(ImagesReport{Resumed: 1})
+	if g.records()[0].Build != folder.Build() {
 		t.Error("the next update must inspect the image again")
 	}
 
@@ -65,7 +66,8 @@ func TestResultsOfOtherBuilds(t *testing.T) {
 	r = made
 	r.Revisions = later
 	g.record(g.updateJournal(), r)
-	if g.expect(ImagesReport{Done: 1}); g.logged("1", "invert") != 1 {
+	g.expect(ImagesReport{Done: 1})
+	if g.logged("1", "invert") != 1 {
 		t.Errorf("the log: %q", g.messages)
 	}
 }
@@ -229,12 +231,14 @@ func TestPagesOfTheOldVersion(t *testing.T) {
 	g.record(j, records...)
 	img := new(image)
 	g.must(rec.adoptPages(t.Context(), img))
-	if check("a single stack", img.job.PageFiles); g.read(draft) != "" {
+	check("a single stack", img.job.PageFiles)
+	if g.read(draft) != "" {
 		t.Error("the old draft stays")
 	}
 
 	g.forge("in/a.tif", strings.Replace(g.pages(4), "\x01\x02\x03", "\x03\x02\x01", 1))
-	if g.must(rec.adoptPages(t.Context(), img)); img.job.PageFiles != nil {
+	g.must(rec.adoptPages(t.Context(), img))
+	if img.job.PageFiles != nil {
 		t.Errorf("a changed stack gets %+v", img.job.PageFiles)
 	}
 	g.must(os.Remove(rec.job.Input))
@@ -275,7 +279,8 @@ func TestOnlyOldStacksMigrate(t *testing.T) {
 	old.Links.Sum = "old"
 	rec := Request{}.withDefaults().newRecord()
 	rec.job = new(jobs.Job)
-	if rec.migrate(old); old.Links.Sum != "old" {
+	rec.migrate(old)
+	if old.Links.Sum != "old" {
 		t.Error("a change of the files of INPUT would go unnoticed")
 	}
 }

@@ -166,7 +166,8 @@ func TestGroup4SuitsOnlyWhatKeepsTwoValues(t *testing.T) {
 	}
 
 	o := outputWith("tiff", func(o *Output) { o.Pyramid = true })
-	if o.SetGroup4([2]byte{}); o.Filter != pyramid.Nearest {
+	o.SetGroup4([2]byte{})
+	if o.Filter != pyramid.Nearest {
 		t.Errorf("levels get the filter %q", o.Filter)
 	}
 }
@@ -263,7 +264,8 @@ func TestDelaysOfAnAnimation(t *testing.T) {
 func TestJPEGOfAJPEGKeepsItsQuality(t *testing.T) {
 	o := outputWith("jpeg", nil)
 
-	if o.ChooseQuality(Info{Fineness: new(metadata.Fineness)}); o.Quality != KeepQuality {
+	o.ChooseQuality(Info{Fineness: new(metadata.Fineness)})
+	if o.Quality != KeepQuality {
 		t.Errorf("got the quality %d", o.Quality)
 	}
 }

@@ -137,7 +137,8 @@ func TestLinksToAddressesAreOpenedOnce(t *testing.T) {
 			if !errors.Is(err, c.want) || (err == nil && got != "s3://b/"+strings.TrimPrefix(c.link, "./")) {
 				t.Errorf("%+v: %q, %v", c, got, err)
 			}
-			if synctest.Wait(); len(s.opened) != c.requests || s.closed > 0 {
+			synctest.Wait()
+			if len(s.opened) != c.requests || s.closed > 0 {
 				t.Errorf("%+v: %q were opened, and %d closed", c, s.opened, s.closed)
 			}
 		}
@@ -152,7 +153,8 @@ func TestLinksToAddressesAreOpenedOnce(t *testing.T) {
 			t.Errorf("after Close: %v", err)
 		}
 		must(t, held.Close())
-		if synctest.Wait(); s.closed != 3 || len(s.opened) != 4 {
+		synctest.Wait()
+		if s.closed != 3 || len(s.opened) != 4 {
 			t.Errorf("at the end, %q were opened, and %d closed", s.opened, s.closed)
 		}
 	})
@@ -279,9 +281,10 @@ func TestLoadedChunksAreCountedAndFreed(t *testing.T) {
 		}
 
 		synctest.Wait()
-		v.End() // the second chunk is on its way
-		time.Sleep(time.Minute)
-		if synctest.Wait(); s.closed != 2 {
+		v.End()                 // the second chunk is on its way
+		time.Sleep(time.Minute) // on synctest's clock
+		synctest.Wait()
+		if s.closed != 2 {
 			t.Errorf("%d of 2 chunks were closed", s.closed)
 		}
 	})

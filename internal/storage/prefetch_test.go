@@ -164,7 +164,8 @@ func TestPrefetchIsLateUntilItsBytesHaveArrived(t *testing.T) {
 			t.Error("it is not late while the place is unknown")
 		}
 		close(found)
-		if v.Settle(); !v.Late() {
+		v.Settle()
+		if !v.Late() {
 			t.Error("it is not late during the request")
 		}
 		time.Sleep(time.Minute) // on the clock of synctest
@@ -196,7 +197,7 @@ func TestKnownPiecesSaveRequestsAndStayIntact(t *testing.T) {
 		synctest.Wait()
 		s.err = storage.ErrChanged
 		storage.Expect(a, 2000, 10)
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // on synctest's clock
 		storage.Expect(a, 3000, 10)
 		if headers := a.Headers(); len(headers) != 2 || headers[0].At != 0 || headers[1].At != 100 {
 			t.Errorf("%d pieces are passed on", len(headers))
@@ -222,7 +223,8 @@ func TestPrefetchCountsTheGapsThatItFetches(t *testing.T) {
 		for second, want := range map[int64]int64{105: 20, 110: 20, 160: 70, 161: 20, 40: 70} {
 			v := storage.Prefetch{Gap: 50}
 			v.Add(o, 100, 10)
-			if v.Add(o, second, 10); v.Bytes() != want {
+			v.Add(o, second, 10)
+			if v.Bytes() != want {
 				t.Errorf("with a range at %d: %d bytes", second, v.Bytes())
 			}
 		}
@@ -262,7 +264,8 @@ func TestExpectedBytesNeedNoFurtherRequest(t *testing.T) {
 		storage.Expect(o, 500_000, 50_000)
 		time.Sleep(time.Minute) // on the clock of synctest
 		began := time.Now()
-		if read(510_000, 10_000); time.Since(began) > 0 || s.requests.Load() != 1 {
+		read(510_000, 10_000)
+		if time.Since(began) > 0 || s.requests.Load() != 1 {
 			t.Errorf("%d requests, and a wait of %v", s.requests.Load(), time.Since(began))
 		}
 	})

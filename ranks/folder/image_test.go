@@ -73,7 +73,8 @@ func TestWhichImagesHaveOneRank(t *testing.T) {
 		"object":   {func(_ *Job, e *Entry) { e.In = "s3://b/a.pgm" }, false},
 	} {
 		job, e := newThread(t, Job{Large: 2}).job, write(t, dir+"/a.pgm", "P5 2 1 255\nxy")
-		if c.change(job, e); job.HasOneRank(t.Context(), e) != c.want {
+		c.change(job, e)
+		if job.HasOneRank(t.Context(), e) != c.want {
 			t.Errorf("%s: not %t", about, c.want)
 		}
 	}

@@ -248,11 +248,13 @@ func TestPace(t *testing.T) {
 		p := Limits{Rate: 100, Patience: time.Minute}.pace(&d)
 		time.Sleep(50 * time.Second) // in the time of synctest
 		for sent, want := range map[int64]time.Duration{0: 10 * time.Second, 2000: 30 * time.Second, 1 << 30: time.Minute} {
-			if p.reading(sent); time.Until(d.read) != want {
+			p.reading(sent)
+			if time.Until(d.read) != want {
 				t.Errorf("after %d bytes, the client has %v, want %v", sent, time.Until(d.read), want)
 			}
 		}
-		if p.writing(6000); time.Until(d.write) != 2*time.Minute {
+		p.writing(6000)
+		if time.Until(d.write) != 2*time.Minute {
 			t.Errorf("the client has %v to read the answer", time.Until(d.write))
 		}
 	})

@@ -39,7 +39,7 @@ func withClock(t *testing.T, test func(t *testing.T, s *service)) {
 
 // stateAfter lets time pass, and returns the state of a job's first image.
 func (s *service) stateAfter(d time.Duration, id string) store.State {
-	time.Sleep(d)
+	time.Sleep(d) // on synctest's clock
 	synctest.Wait()
 	if j := s.Store.Job(id); j != nil {
 		return j.Images[0].State
@@ -183,7 +183,7 @@ func TestImagesDoNotCountOnTheSameSpace(t *testing.T) {
 func TestComputationEndsWhenTheDiskFills(t *testing.T) {
 	withClock(t, func(t *testing.T, s *service) {
 		s.ranks.before = func(ctx context.Context, _ Image) error {
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // on synctest's clock
 			return ctx.Err()
 		}
 		for floor, want := range map[int64]error{math.MinInt64: nil, math.MaxInt64: ErrDiskFull} {
@@ -192,7 +192,7 @@ func TestComputationEndsWhenTheDiskFills(t *testing.T) {
 				t.Errorf("with the floor %d: %v, want %v", floor, err, want)
 			}
 			stop()
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // on synctest's clock
 		}
 	})
 }
@@ -273,7 +273,7 @@ func TestSystemShowsTheLatestConversions(t *testing.T) {
 	withClock(t, func(t *testing.T, s *service) {
 		for i := range maxRecent + 1 {
 			s.converted.add("former client", string(rune('a'+i)), nil)
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // on synctest's clock
 		}
 		s.do("POST", "/v1/convert?preview=true", tiny).want(t, 200)
 		recent := s.system().Recent

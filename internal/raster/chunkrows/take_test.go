@@ -129,7 +129,8 @@ func TestClosingDuringDecoding(t *testing.T) {
 	var c *Cache
 	src := tiled(4, 4, nil)
 	src.Read = func(int, int, [][]byte) error {
-		if c.Close(os.ErrClosed); c.blocks == nil {
+		c.Close(os.ErrClosed)
+		if c.blocks == nil {
 			t.Error("the memory was passed on while it was in use")
 		}
 		return os.ErrInvalid

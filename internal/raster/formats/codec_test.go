@@ -102,7 +102,8 @@ func testMissingCodec(t *testing.T) {
 func testCodecProcesses(t *testing.T) {
 	const largest = 1<<63 - 1
 	var cpu syscall.Rlimit
-	if must(t, syscall.Getrlimit(syscall.RLIMIT_CPU, &cpu)); cpu.Max < largest {
+	must(t, syscall.Getrlimit(syscall.RLIMIT_CPU, &cpu))
+	if cpu.Max < largest {
 		testsample.Skip(t, "under a limit of processor time, no process is kept")
 	}
 
@@ -113,7 +114,8 @@ func testCodecProcesses(t *testing.T) {
 	if used := codec.RunningTime(); used != 2*codecTime || !codec.IsRunning(pid) || codec.IsRunning(os.Getpid()) {
 		t.Errorf("two tasks took %v; does the process run? %v", used, codec.IsRunning(pid))
 	}
-	if codec.Stop(); codec.IsRunning(pid) || codec.RunningTime() != 0 {
+	codec.Stop()
+	if codec.IsRunning(pid) || codec.RunningTime() != 0 {
 		t.Error("the process still counts after Stop")
 	}
 	t.Setenv("XDG_CACHE_HOME", "")

@@ -62,7 +62,8 @@ func TestAChangedCopyIsNotRead(t *testing.T) {
 		if got, err := readAll(t.Context(), root, "0.0"); string(got) != "chunk 0" || err != nil {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
-		if root.Close(); own.open.Load() != 0 {
+		root.Close()
+		if own.open.Load() != 0 {
 			t.Errorf("%s: %d files stay open", name, own.open.Load())
 		}
 	}

@@ -115,7 +115,8 @@ func TestWhichSetsShareFingerprints(t *testing.T) {
 		"with an address": mixed.survey(t, onDisk+".zarray", inBucket+"0.0"),
 		"no chunks":       plain.survey(t, behind[0], behind[1:]...),
 	} {
-		if s.ShareFingerprints(); s.Fingerprints != nil {
+		s.ShareFingerprints()
+		if s.Fingerprints != nil {
 			t.Errorf("%s: it has fingerprints", name)
 		}
 	}

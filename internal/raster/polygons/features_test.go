@@ -135,7 +135,8 @@ func TestProjectedFeatures(t *testing.T) {
 	many := `{"coordinates":[[` + strings.Repeat("[0,0],", 1<<14) + "[0,0]]]}"
 	for text, want := range map[string]int{pointAt(1, 1): 0, box(0, 0, 1, 1) + pointAt(1, 1): 1, many + box(0, 0, 1, 1): 2} {
 		calls, failing = 0, 0
-		if must(must(parse(text)).Projected(right)); calls != want {
+		must(must(parse(text)).Projected(right))
+		if calls != want {
 			t.Errorf("%.80s: %d calls, want %d", text, calls, want)
 		}
 	}

@@ -45,7 +45,8 @@ func TestLifeOfACell(t *testing.T) {
 
 	_, first, _ := g.take(image.Rect(0, 0, 1, 1), 1)
 	_, second, _ := g.take(image.Rect(0, 0, 1, 1), 1)
-	if first(); g.Spill.bytes != 1 {
+	first()
+	if g.Spill.bytes != 1 {
 		t.Error("a cell was freed while it was read")
 	}
 	second()

@@ -172,7 +172,8 @@ func TestCopyContinuesWhereAKilledProcessHasStopped(t *testing.T) {
 		t.Fatal(err)
 	}
 	image, s := imageOf(t, "a", "content")
-	if hasCopy(t, f, new(Holder), image, "content"); s.firstRead != 3 {
+	hasCopy(t, f, new(Holder), image, "content")
+	if s.firstRead != 3 {
 		t.Errorf("it read from byte %d", s.firstRead)
 	}
 	if err := files.IsPrivate(f.shared); err != nil {

@@ -109,7 +109,8 @@ func TestInvalidRequestsWriteNothing(t *testing.T) {
 func TestErrorOfADraftEndsServe(t *testing.T) {
 	for _, verb := range []byte{verbReset, verbSync} {
 		answer, err := head.NewServer(new(script), &anyDraft{err: syscall.ENOSPC}).Handle(t.Context(), message(verb, [5]int64{}, ""))
-		if must(t, err); answer(t.Context()) != syscall.ENOSPC {
+		must(t, err)
+		if answer(t.Context()) != syscall.ENOSPC {
 			t.Errorf("the error of verb %d is lost", verb)
 		}
 	}

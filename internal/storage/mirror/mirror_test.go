@@ -323,7 +323,8 @@ func TestFailedOpenKeepsTheJournal(t *testing.T) {
 			}
 			return nil
 		})
-		if accept(); err == nil {
+		accept()
+		if err == nil {
 			t.Errorf("%s: the journal is open", step)
 		}
 		hasJournal(t, s, address, "a"+strings.Repeat("b", last))
@@ -365,7 +366,8 @@ func TestPushNeedsTheLeaseAndRepeatsWhatHasFailed(t *testing.T) {
 		t.Errorf("a Push without the lease succeeds: %v", err)
 	}
 	hasJournal(t, s, address, "ab")
-	if f.Close(); !errors.Is(j.Push(ctx), os.ErrClosed) {
+	f.Close()
+	if !errors.Is(j.Push(ctx), os.ErrClosed) {
 		t.Error("a closed file counts as pushed")
 	}
 }

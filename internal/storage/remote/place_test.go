@@ -48,7 +48,8 @@ func TestWhatIsInTheWayOfAFolder(t *testing.T) {
 					t.Errorf("%s: %v", what, err)
 				}
 			}
-			if s.has(c.old); s.Counts().Puts > 0 {
+			s.has(c.old)
+			if s.Counts().Puts > 0 {
 				t.Errorf("%s: it was claimed", what)
 			}
 
@@ -300,7 +301,8 @@ func TestClaimStaysIfItsFolderCannotBeReplaced(t *testing.T) {
 func TestEmptyBucketIsAFolderAtOnce(t *testing.T) {
 	inScene(t, remotetest.Blob, func(t *testing.T, s *scene) {
 		began := time.Now()
-		if createDraft(t, s.launcher(), s.Address(""), storage.Options{Folder: pyramid()}); time.Since(began) > 0 {
+		createDraft(t, s.launcher(), s.Address(""), storage.Options{Folder: pyramid()})
+		if time.Since(began) > 0 {
 			t.Errorf("it has waited for %v", time.Since(began))
 		}
 	})

@@ -137,7 +137,8 @@ func TestEditKeepsTheEditOfAQuickerProcess(t *testing.T) {
 				}
 				return []byte(c.edits[string(old)])
 			}))
-			if s.has(c.want); s.Counts().Puts != c.puts {
+			s.has(c.want)
+			if s.Counts().Puts != c.puts {
 				t.Errorf("%s: %d writes", what, s.Counts().Puts)
 			}
 		})

@@ -35,7 +35,8 @@ func TestKeptHeadersServeOnlyTheirVersion(t *testing.T) {
 					t.Errorf("%+v: %v, %v", c, b, err)
 				}
 			}
-			if succeed(t, o.Close()); s.Counts().Gets-before != c.requests {
+			succeed(t, o.Close())
+			if s.Counts().Gets-before != c.requests {
 				t.Errorf("%+v: %d requests", c, s.Counts().Gets-before)
 			}
 		}

@@ -177,7 +177,8 @@ func TestTagOfAPartIsKnownWhileAllAnswersAgree(t *testing.T) {
 	var tags remote.Tags
 	part := storage.Part{Number: 1}
 	for _, c := range []struct{ answer, want string }{{"a", "a"}, {"a", "a"}, {"b", ""}, {"a", ""}} {
-		if tags.Add(part, c.answer); tags.Of(part) != c.want {
+		tags.Add(part, c.answer)
+		if tags.Of(part) != c.want {
 			t.Errorf("%+v: %q", c, tags.Of(part))
 		}
 	}
@@ -281,7 +282,8 @@ func TestCommittedUploadHasEnded(t *testing.T) {
 		failWith(t, storage.ErrNoDraft, w.Choose(ctx, nil))
 
 		began := time.Now()
-		if target.Abort(ctx); time.Since(began) > 0 {
+		target.Abort(ctx)
+		if time.Since(began) > 0 {
 			t.Error("aborting it has waited for parts")
 		}
 		s.has(objects{"a": "headbody"})

@@ -90,7 +90,8 @@ func TestEndedJobDoesNotContinue(t *testing.T) {
 	waitFor(ctx, c, nil)
 	c.Announce(web.Trouble{Lasted: time.Minute})
 	cancel()
-	if c.Recover(); notices != 1 || !c.IsHurried() {
+	c.Recover()
+	if notices != 1 || !c.IsHurried() {
 		t.Errorf("%d notices, hurried: %t", notices, c.IsHurried())
 	}
 }

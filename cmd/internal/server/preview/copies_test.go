@@ -148,9 +148,9 @@ func TestCopyInUseDoesNotExpire(t *testing.T) {
 		}
 		use(time.Second)
 		use(2 * c.Idle)
-		time.Sleep(c.Idle / 2)
+		time.Sleep(c.Idle / 2) // on synctest's clock
 		use(0)
-		time.Sleep(c.Idle * 3 / 4)
+		time.Sleep(c.Idle * 3 / 4) // on synctest's clock
 		c.expect(t, "a")
 	})
 }

@@ -330,7 +330,8 @@ func TestTakeoverDuringAWriteIsNoticed(t *testing.T) {
 	for step := range 4 {
 		s := opened(t, t.TempDir())
 		replace := func() { must(t, os.WriteFile(filepath.Join(s.dir, journalName(2)), nil, 0o600)) }
-		if atStep(s, step, replace); step == 0 {
+		atStep(s, step, replace)
+		if step == 0 {
 			replace()
 		}
 		if err := s.Set("ada", "k", []byte("1")); !errors.Is(err, ErrReplaced) {

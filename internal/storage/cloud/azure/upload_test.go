@@ -239,7 +239,8 @@ func TestAbortNeverDamagesACommit(t *testing.T) {
 				inner()
 				return nil
 			}
-			if outer(); !maps.Equal(b.committed, want) {
+			outer()
+			if !maps.Equal(b.committed, want) {
 				t.Errorf("%+v, request %d: the blob has %v, want %v", c, at, b.committed, want)
 			}
 		}

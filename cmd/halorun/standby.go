@@ -30,11 +30,6 @@ func (o *runOptions) asHead(ctx context.Context, idle *job.Report, run func(cont
 		return election.RunAlone(ctx, func() bool { return !o.Store.IsRemote(c.Root) && diskOf(c.Root).Incoherent })
 	}
 
-	if root := c.Root; c.Standby && !o.Store.IsRemote(root) && !diskOf(root).Remote {
-		o.Log.Warn(oneLine(fmt.Sprintf("the checkpoints in %s are on this machine's own disk; unless it shares them, "+
-			"no other machine can take over: set --checkpoint-dir to a store or a shared folder", root)))
-	}
-
 	before, _ := os.Stat(o.report)
 	outcome, err := election.Run(ctx)
 	if outcome == nil {
@@ -52,7 +47,12 @@ func (o *runOptions) asHead(ctx context.Context, idle *job.Report, run func(cont
 }
 
 // standBy implements job.Election.StandBy.
-func (o *runOptions) standBy(waiting string) (sees func(job, host string), done func()) {
+func (o *runOptions) standBy() (sees func(job, host string), done func()) {
+	if root := o.Checkpoint.Root; !o.Store.IsRemote(root) && !diskOf(root).Remote {
+		o.Log.Warn(oneLine(fmt.Sprintf("the checkpoints in %s are on this machine's own disk; unless it shares them, "+
+			"no other machine can take over: set --checkpoint-dir to a store or a shared folder", root)))
+	}
+
 	var head atomic.Pointer[observe.Head]
 	head.Store(new(observe.Head))
 	about := func() orders.About {
@@ -61,8 +61,7 @@ func (o *runOptions) standBy(waiting string) (sees func(job, host string), done 
 		return a
 	}
 	stop, _ := takeOrders(context.Background(), &fleetOwner{about: about, log: o.Log}) // it never fails
-	o.Board.ForgetAttempt()
-	o.Board.Waiting(waiting)
+	o.Board.Waiting("waiting as a standby")
 
 	sees = func(job, host string) {
 		head.Store(&observe.Head{Job: job, Host: host})

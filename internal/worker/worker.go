@@ -53,8 +53,7 @@ type Pool struct {
 	// started. It may be set before the first call.
 	Starting []func() error
 	// Calling gets each call when its turn has come. loads says that its process must be started first.
-	// abort kills that process, and makes the call return an error.
-	Calling func(code kernels.UserCode, blocks []Block, trial, loads bool, abort func(error)) (ended func())
+	Calling func(code kernels.UserCode, blocks []Block, trial, loads bool) (ended func())
 
 	config Config
 	place  Place
@@ -222,11 +221,9 @@ func (p *Pool) Try(ctx context.Context, code kernels.UserCode, b Block) (Result,
 
 // compute repeats a call until the process answers, or the attempts are used up.
 func (p *Pool) compute(ctx context.Context, a *answer) error {
-	ctx, abort := context.WithCancelCause(ctx)
-	defer abort(nil)
 	return p.use(ctx, a.code, func(ctx context.Context, s *slot) error {
 		if p.Calling != nil {
-			defer p.Calling(a.code, a.blocks, a.trial, s.process == nil, abort)()
+			defer p.Calling(a.code, a.blocks, a.trial, s.process == nil)()
 		}
 		for failures := 0; ; {
 			err := s.attempt(ctx, a)

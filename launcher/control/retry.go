@@ -37,7 +37,8 @@ type Piece struct {
 // Retried closes a member's open failure.
 type Retried struct {
 	Member    uint32 `json:"member"`
-	Succeeded bool   `json:"succeeded"` // on the second member; for a copy, before the original
+	Succeeded bool   `json:"succeeded"` // on the second member
+	Slow      bool   `json:"slow"`      // the copy of a running call has ended far sooner
 	Failure   string `json:"failure"`   // one line about the first attempt
 	Successes int    `json:"successes"` // of the member, between its previous failure and this one
 }

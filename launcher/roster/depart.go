@@ -11,7 +11,6 @@ import (
 type departure struct {
 	tickets []any
 	began   time.Time
-	slow    *sidelined // nil unless the host is to return
 }
 
 // remove begins the departure of hosts. Users need not repeat their user and port.
@@ -49,12 +48,6 @@ func (r *Roster) remove(named []*host, o Order) error {
 func (r *Roster) depart(h *host, why string) {
 	if h.departure == nil {
 		r.hostEvent(HostDraining, h, why, "it hands over its work")
-	} else {
-		isParked := h.isParked()
-		h.departure.slow = nil
-		if isParked { // it cannot hand over its work in time
-			Disconnected{Host: h.id, Cause: Slow, How: "is set aside"}.apply(r)
-		}
 	}
 	r.beginDeparture(h)
 }
@@ -113,22 +106,11 @@ func (r *Roster) retireDrained() {
 func (r *Roster) completeDepartures() {
 	r.retireDrained()
 	for _, h := range r.hosts.departing {
-		if slices.ContainsFunc(r.seats.all, func(s *seat) bool { return s.host == h && s.member != nil && s.Rank != HeadRank }) {
-			continue
-		}
-		slow := h.departure.slow
-		r.dismiss(h, "")
-		if slow == nil {
+		if r.seats.load()[h] == 0 {
 			h.left = true
+			r.dismiss(h, "")
 			r.hostEvent(HostLeft, h, "has left", "the job no longer needs it")
-		}
-		r.endDeparture(h)
-
-		if slow != nil {
-			r.beginRecall(h)
-			if !slow.recovered {
-				h.recall.postpone()
-			}
+			r.endDeparture(h)
 		}
 	}
 }

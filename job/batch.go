@@ -205,6 +205,7 @@ func (b *batch) runRanks(ctx context.Context) error {
 	if err := b.launch(ctx, member.Spec{Folder: new(b.ranksJob()), Orphans: b.record.wantedOrphans()}, c); err != nil {
 		return err
 	}
+	defer await(b.Request, "all images have ended; waiting for the disk of their journal")()
 	select {
 	case <-b.dispatcher.Settled():
 	case <-ctx.Done(): // the commit reports it

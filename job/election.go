@@ -28,10 +28,13 @@ type Election struct {
 	Request *Request // each attempt finds its Head in it
 	// Attempt calls Run, with a new Fleet each time.
 	Attempt func(context.Context) (*Report, error)
-	// StandBy is called when the wait of a standby begins.
-	StandBy func() (sees func(job, host string), done func())
+	// StandBy is called when this process begins to wait for another head. waiting says why.
+	StandBy func(waiting string) (sees func(job, host string), done func())
 	Grows   bool // the job uses the machines of a provider
 }
+
+// ErrCutOff ends the attempt of a head that has lost all hosts, so that a standby tries.
+var ErrCutOff = errors.New("the head reaches no host")
 
 // Run makes attempts at the job while this process is its head. A standby may instead get the outcome from another head.
 func (e Election) Run(ctx context.Context) (*jobs.Outcome, error) {
@@ -48,7 +51,7 @@ func (e Election) Run(ctx context.Context) (*jobs.Outcome, error) {
 		if head.Succeeds() {
 			o.Launch.SkipUnreachable = true // the former head may be among the hosts
 		}
-		report, err := e.Attempt(tenure)
+		report, err := e.attempt(tenure, head)
 		if head == nil {
 			return nil, err
 		}
@@ -56,6 +59,18 @@ func (e Election) Run(ctx context.Context) (*jobs.Outcome, error) {
 		again := head.End(Ending(o, report.Job, err))
 		o.Store.Remote.StopWaiting()
 		switch {
+		case errors.Is(err, ErrCutOff):
+			o.ID, o.Checkpoint.Standby, o.Launch.OutageWait, o.Launch.SkipUnreachable = NewID(), true, -1, true
+			tenure, lost, stop = e.newTenure(ctx)
+			defer stop()
+			self := e.candidate(ctx, lost)
+			self.Job, self.Yields = report.Job, lease.Silence()
+			if head, outcome, err = e.elect(tenure, self); outcome != nil || err != nil {
+				return outcome, err
+			}
+			o.Log.Info("no standby has finished the job; continuing here")
+			o.Checkpoint.Resume = true
+			continue
 		case again:
 			o.Log.Warn(messages.OneLine("cannot take over yet; trying again: " + Message(err).In(o.Wording)))
 			sleep.For(tenure, lease.Period) // if tenure has ended, so does the next attempt
@@ -72,15 +87,38 @@ func (e Election) Run(ctx context.Context) (*jobs.Outcome, error) {
 	}
 }
 
+// attempt ends with ErrCutOff if the head loses all hosts while a standby waits. A process does that only once.
+func (e Election) attempt(ctx context.Context, head *jobs.Head) (*Report, error) {
+	o := e.Request
+	if head == nil || o.Launch.OutageWait < 0 {
+		return e.Attempt(ctx)
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	tell := o.Events
+	defer func() { o.Events = tell }()
+	o.Events = func(event roster.Event) {
+		if tell != nil {
+			tell(event)
+		}
+		if event.CutOff && head.HasStandby() {
+			o.Log.Warn(event.What + "; it passes the job to a standby, and goes on only if none gets further")
+			stop(ErrCutOff)
+		}
+	}
+	return e.Attempt(ctx)
+}
+
 // awaitSuccessor returns the new Head of a deposed one whose successor fails, or nil.
 func (e Election) awaitSuccessor(ctx context.Context, deposed *jobs.Head, lost func()) *jobs.Head {
-	const quiet = 10 * time.Second // a working successor shows that sooner
-	log := e.Request.Log
-	defer time.AfterFunc(quiet, func() { log.Info("another process has taken over; waiting to see whether its ranks start") }).Stop()
+	const waiting = "another process has taken over; waiting to see whether its ranks start"
+	sees, done := e.StandBy(waiting)
+	defer done()
+	defer await(e.Request, waiting)()
 
-	head := deposed.Return(ctx, lost)
+	head := deposed.Return(ctx, lost, sees)
 	if head != nil {
-		log.Info("the process that took over has not finished the job; continuing here")
+		e.Request.Log.Info("the process that took over has not finished the job; continuing here")
 	}
 	return head
 }
@@ -132,7 +170,7 @@ func (e Election) elect(ctx context.Context, self jobs.Candidate) (*jobs.Head, *
 		return head, nil, nil // the job's record meets other errors, too
 	}
 
-	sees, done := e.StandBy()
+	sees, done := e.StandBy("waiting as a standby")
 	defer done()
 	head, outcome, err := self.StandBy(ctx, jobs.Watcher{Head: sees, Trouble: func(err error) {
 		o.Log.Warn(messages.OneLine("this standby cannot take over while the checkpoints fail; trying again: " + err.Error()))
@@ -140,7 +178,7 @@ func (e Election) elect(ctx context.Context, self jobs.Candidate) (*jobs.Head, *
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", o.Words("option checkpoint-dir"), err)
 	}
-	if head.Succeeds() {
+	if head.Succeeds() && self.Yields == 0 {
 		o.Log.Info("the head is gone; taking over")
 	}
 	return head, outcome, nil

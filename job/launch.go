@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"slices"
@@ -35,7 +36,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, c launcher.Config) (
 		return err
 	}
 	c.Threads, c.Job, c.Suspend = r.Threads, r.report.Job, r.Suspend
-	c.OutageWait = launcher.OutageWait
+	c.OutageWait = cmp.Or(c.OutageWait, launcher.OutageWait)
 	c.KeepSlots = r.code != nil // user code chooses its GPU by its slot
 	if r.owner.head != nil && c.Progress != nil {
 		c.Progress = notingWork(r.owner.head, c.Progress)

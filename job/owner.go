@@ -81,6 +81,7 @@ func (h ownerLogHandler) Enabled(ctx context.Context, level slog.Level) bool {
 type ownership struct {
 	store      anywhere.Store
 	stop       context.CancelCauseFunc // ends the job
+	request    *Request
 	head       *jobs.Head
 	output     *jobs.Head         // the lease of leaseOutput, or nil
 	leases     []*lease.Lease     // all are taken before ranks start
@@ -96,9 +97,12 @@ func (o *ownership) takeLease(ctx context.Context, address, what string, how sto
 			o.stop(&leaseRenewalError{what, why})
 		}
 	}
+	defer await(o.request, "waiting for a former head to give up "+what)()
 	held, err := lease.Take(ctx, o.store.Remote, address, how)
 	for how.AtOnce && errors.Is(err, jobs.ErrRuns) && !o.head.IsReplaced() { // the former head still renews it
-		sleep.For(ctx, rand.N(lease.Period))
+		if !sleep.For(ctx, rand.N(lease.Period)) {
+			return nil, context.Cause(ctx)
+		}
 		held, err = lease.Take(ctx, o.store.Remote, address, how)
 	}
 	if err == nil {

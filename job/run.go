@@ -122,7 +122,7 @@ type run struct {
 
 // newRun returns the run for a Request that has its defaults. stop ends the job; it is nil for a plan.
 func newRun(o *Request, stop context.CancelCauseFunc) *run {
-	owner, report := &ownership{store: o.Store, stop: stop, head: o.Checkpoint.Head}, o.NewReport()
+	owner, report := &ownership{store: o.Store, stop: stop, request: o, head: o.Checkpoint.Head}, o.NewReport()
 	keeper := &originals.Keeper{Overwrite: o.Overwrite, History: o.Results}
 	return &run{
 		releaseEnv: func() {},

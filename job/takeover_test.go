@@ -45,10 +45,10 @@ func TestEachLostLeaseEndsOwnership(t *testing.T) {
 
 	address := s.address("job")
 	stopped := make(chan error, 1)
-	ofRecord := &ownership{store: s.Store, stop: func(cause error) { stopped <- cause }}
+	ofRecord := &ownership{store: s.Store, request: s.withDefaults(), stop: func(cause error) { stopped <- cause }}
 	held, err := ofRecord.takeLease(ctx, address, "the job", storage.LockOptions{Initial: []byte("{}")})
 	s.must(err)
-	next, err := (&ownership{store: s.Store, stop: func(error) {}}).takeLease(ctx, address, "the job", storage.LockOptions{AtOnce: true})
+	next, err := (&ownership{store: s.Store, request: s.withDefaults(), stop: func(error) {}}).takeLease(ctx, address, "the job", storage.LockOptions{AtOnce: true})
 	s.must(err)
 	defer next.Release()
 	if err := saveIn(held)(new(jobs.Job), ""); !errors.Is(err, lease.ErrLost) {

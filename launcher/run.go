@@ -70,7 +70,7 @@ type Config struct {
 	Shrink          bool          // continue without lost ranks instead of replacing them
 	KeepSlots       bool          // continue without lost ranks that find no free slot
 	FixedSize       bool          // replace lost ranks however crowded the hosts are, and add none when a lost host returns
-	OutageWait      time.Duration // for a lost host, before a head that is not among Hosts takes over
+	OutageWait      time.Duration // see roster.Config
 	Spares          []int         // indexes of Hosts that start without ranks but get an agent
 	Fleet           *Fleet        // adds and removes hosts while the job runs; may be nil
 

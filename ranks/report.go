@@ -157,6 +157,9 @@ func (r *Rank) Report() *Report {
 	}
 }
 
+// HasWorked reports whether the rank has finished a tile or a block.
+func (r *Rank) HasWorked() bool { return r.meter.Work.Latest() != meter.Worked{} }
+
 // Activity returns a number that changes whenever the rank advances, and meter.Meter.Doing. Bytes
 // would not do, since a rank that waits still reports its pace.
 func (r *Rank) Activity() (steps int64, doing string) {

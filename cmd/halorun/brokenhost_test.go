@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"halorun/cmd/tests/harness"
+	"halorun/internal/codec/npy"
 	"halorun/internal/testutil/testsample"
+	"halorun/kernels/dtype"
 	"halorun/launcher/roster"
 )
 
@@ -62,5 +64,28 @@ func TestRestartsWithProgress(t *testing.T) {
 	f.mustBeDone(status)
 	if r.Restarts != 5 {
 		t.Errorf("%d restarts", r.Restarts)
+	}
+}
+
+// countedLoads notes each load. Its calls are long enough that a new plan meets one.
+const countedLoads = `import time
+open("loads", "a").write("x")
+def f(block):
+    time.sleep(0.1)
+    return block
+`
+
+func TestInterpretersOfAStackOutliveAPlan(t *testing.T) {
+	testsample.Need(t, "python:numpy")
+	t.Parallel()
+	planes := string(npy.BeginShape(dtype.Uint8, []int{18, 8, 8})) + strings.Repeat("x", 18*8*8)
+	e := folderWith(t, map[string]string{"in.npy": planes, "f.py": countedLoads})
+	status, _, _, stderr := e.run("convert", "-n", "3", "--axes", "zyx", "--python", "/usr/bin/python3", "--on-failure", "shrink",
+		"--inject", "kill:rank=2,at=compute,tile=2", "in.npy", "out.npy", "python:file=@f.py,function=f")
+	if status != 0 || !strings.Contains(stderr, "killed") {
+		t.Fatalf("status %d: %s", status, stderr)
+	}
+	if loads, _ := os.ReadFile(filepath.Join(e.dir, "loads")); len(loads) != 3 {
+		t.Errorf("3 ranks have loaded the code %d times", len(loads))
 	}
 }

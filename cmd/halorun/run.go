@@ -522,9 +522,12 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 		err = o.printPlan(ctx)
 	} else if err == nil {
 		defer o.claimOutput(o.Log)()
-		err = o.asHead(ctx, report, func(ctx context.Context) (_ *job.Report, err error) {
-			report, err = o.runGuarded(ctx, watcher, report)
-			return report, err
+		err = o.asHead(ctx, report, func(ctx context.Context) (*job.Report, error) {
+			attempt, err := o.runGuarded(ctx, watcher, report)
+			if !errors.Is(err, job.ErrCutOff) { // otherwise this process goes on as a standby
+				report = attempt
+			}
+			return attempt, err
 		})
 	}
 	if cause := context.Cause(ctx); cause != nil && err != nil {

@@ -30,6 +30,11 @@ func (o *runOptions) asHead(ctx context.Context, idle *job.Report, run func(cont
 		return election.RunAlone(ctx, func() bool { return !o.Store.IsRemote(c.Root) && diskOf(c.Root).Incoherent })
 	}
 
+	if root := c.Root; c.Standby && !o.Store.IsRemote(root) && !diskOf(root).Remote {
+		o.Log.Warn(oneLine(fmt.Sprintf("the checkpoints in %s are on this machine's own disk; unless it shares them, "+
+			"no other machine can take over: set --checkpoint-dir to a store or a shared folder", root)))
+	}
+
 	before, _ := os.Stat(o.report)
 	outcome, err := election.Run(ctx)
 	if outcome == nil {
@@ -47,12 +52,7 @@ func (o *runOptions) asHead(ctx context.Context, idle *job.Report, run func(cont
 }
 
 // standBy implements job.Election.StandBy.
-func (o *runOptions) standBy() (sees func(job, host string), done func()) {
-	if root := o.Checkpoint.Root; !o.Store.IsRemote(root) && !diskOf(root).Remote {
-		o.Log.Warn(oneLine(fmt.Sprintf("the checkpoints in %s are on this machine's own disk; unless it shares them, "+
-			"no other machine can take over: set --checkpoint-dir to a store or a shared folder", root)))
-	}
-
+func (o *runOptions) standBy(waiting string) (sees func(job, host string), done func()) {
 	var head atomic.Pointer[observe.Head]
 	head.Store(new(observe.Head))
 	about := func() orders.About {
@@ -61,7 +61,8 @@ func (o *runOptions) standBy() (sees func(job, host string), done func()) {
 		return a
 	}
 	stop, _ := takeOrders(context.Background(), &fleetOwner{about: about, log: o.Log}) // it never fails
-	o.Board.Waiting("waiting as a standby")
+	o.Board.ForgetAttempt()
+	o.Board.Waiting(waiting)
 
 	sees = func(job, host string) {
 		head.Store(&observe.Head{Job: job, Host: host})

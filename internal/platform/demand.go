@@ -13,16 +13,16 @@ import (
 
 // Demand is what this process and its descendants have asked of their host so far.
 type Demand struct {
-	Ran, Queued time.Duration // on a processor, and waiting for one; sums over threads
-	Bytes       int64         // read and written, in files and sockets
-	File        string        // for which a thread waits now, or ""
+	Ran, Queued   time.Duration // on a processor, and waiting for one; sums over threads
+	Read, Written int64         // bytes, in files and sockets
+	File          string        // for which a thread waits now, or ""
 }
 
 // OwnDemand leaves out what the kernel does not report.
 func OwnDemand() (d Demand) {
 	for _, p := range append(This.Descendants(), This) {
 		moved := read(p.path("io"))
-		d.Bytes += field(moved, "rchar:") + field(moved, "wchar:")
+		d.Read, d.Written = d.Read+field(moved, "rchar:"), d.Written+field(moved, "wchar:")
 		d.Ran += p.CPUTime()
 		for _, thread := range p.threads() {
 			d.Queued += time.Duration(word(read(thread+"/schedstat"), 1))

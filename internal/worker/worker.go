@@ -53,7 +53,8 @@ type Pool struct {
 	// started. It may be set before the first call.
 	Starting []func() error
 	// Calling gets each call when its turn has come. loads says that its process must be started first.
-	Calling func(code kernels.UserCode, blocks []Block, trial, loads bool) (ended func())
+	// abort kills that process, and makes the call return an error.
+	Calling func(code kernels.UserCode, blocks []Block, trial, loads bool, abort func(error)) (ended func())
 
 	config Config
 	place  Place
@@ -221,9 +222,11 @@ func (p *Pool) Try(ctx context.Context, code kernels.UserCode, b Block) (Result,
 
 // compute repeats a call until the process answers, or the attempts are used up.
 func (p *Pool) compute(ctx context.Context, a *answer) error {
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
 	return p.use(ctx, a.code, func(ctx context.Context, s *slot) error {
 		if p.Calling != nil {
-			defer p.Calling(a.code, a.blocks, a.trial, s.process == nil)()
+			defer p.Calling(a.code, a.blocks, a.trial, s.process == nil, abort)()
 		}
 		for failures := 0; ; {
 			err := s.attempt(ctx, a)

@@ -9,41 +9,51 @@ import (
 	"time"
 
 	"halorun/internal/secret"
-	"halorun/internal/sleep"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/launcher/control"
 )
 
-// A host is slow if its call takes slowCall times as long as a copy on another host, and slowCallMargin more.
-const slowCall, slowCallMargin = 4, 500 * time.Millisecond
+// overtaken ends a call whose copy has ended first.
+type overtaken struct {
+	returned []worker.Result
+	results  [][]byte
+}
 
-// compare has an idle rank make a copy of a call that runs here, and tells the launcher if this host is
-// slow. Only the copy's time is used.
-func (r *retryingWorkers) compare() {
+func (*overtaken) Error() string { return "a copy of the call has ended first" }
+
+// copyOldestCall has an idle rank make a copy of a call that has run here for more than two usual ones. The first
+// result counts.
+func (r *retryingWorkers) copyOldestCall(usual time.Duration) {
 	if !r.retryLock.TryAcquire(1) {
 		return
 	}
 	defer r.retryLock.Release(1)
 	own, ok := r.running.oldest()
-	if !ok {
+	least := 2 * usual
+	if own.loads {
+		least += 2 * r.loadTime()
+	}
+	if !ok || time.Since(own.began) < least {
 		return
 	}
 
+	results := make([][]byte, len(own.Blocks))
+	for i := range results {
+		results[i] = make([]byte, own.resultBytes())
+	}
 	r.forgetRetriers()
 	_ = r.self.Called(control.Called{Running: true}) // an error means that the agent is gone
-	o := r.callOnOtherRank(own.lasts, own.call, nil)
+	o := r.callOnOtherRank(own.lasts, own.call, results)
 
-	// The copy has an idle host to itself, but usual calls share their host with other ranks.
-	limit := slowCall*max(o.Took, o.Usual) + slowCallMargin
-	if own.loads {
-		limit += 2 * r.loadTime()
+	var verdict control.Retried
+	if !o.Failed && own.lasts.Err() == nil {
+		const text = "%s is slow there: a call has run for %.1f s, and a copy took %.1f s on host %s"
+		why := fmt.Sprintf(text, worker.NameOf(own.Code), time.Since(own.began).Seconds(), o.Took.Seconds(), o.host)
+		verdict = control.Retried{Succeeded: true, Failure: secret.Hide(why), Successes: r.takeSuccesses()}
+		own.abort(&overtaken{o.Results, results})
 	}
-	isSlow := !o.Failed && sleep.For(own.lasts, time.Until(own.began.Add(limit)))
-
-	const text = "%s is slow there: a call has run for %.1f s, and a copy took %.1f s on host %s"
-	why := fmt.Sprintf(text, worker.NameOf(own.Code), time.Since(own.began).Seconds(), o.Took.Seconds(), o.host)
-	_ = r.self.Retried(control.Retried{Slow: isSlow, Failure: secret.Hide(why)})
+	_ = r.self.Retried(verdict)
 }
 
 // usualCall returns the mean time of this process's calls of python and exec, or 0.
@@ -63,6 +73,7 @@ type runningCall struct {
 	loads bool // it has to start its process first
 	began time.Time
 	lasts context.Context // ends with the call
+	abort func(error)
 }
 
 // runningCalls is safe for concurrent use.
@@ -72,9 +83,9 @@ type runningCalls struct {
 }
 
 // begin implements worker.Pool.Calling.
-func (rs *runningCalls) begin(code kernels.UserCode, blocks []worker.Block, trial, loads bool) (end func()) {
+func (rs *runningCalls) begin(code kernels.UserCode, blocks []worker.Block, trial, loads bool, abort func(error)) (end func()) {
 	lasts, cancel := context.WithCancel(context.Background())
-	c := &runningCall{call{code, blocks, trial}, loads, time.Now(), lasts}
+	c := &runningCall{call{code, blocks, trial}, loads, time.Now(), lasts, abort}
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	rs.all = append(rs.all, c)

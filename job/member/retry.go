@@ -46,11 +46,11 @@ type call struct {
 
 // outcome is how a call has ended on the other rank. The samples of its results follow it.
 type outcome struct {
-	Results     []worker.Result
-	Failed      bool          // with or without an Error
-	Error       *worker.Error // nil if the code could not be started
-	Took, Usual time.Duration // this call, and the mean of its others
-	host        string        // "" if no rank was there to try it
+	Results []worker.Result
+	Failed  bool          // with or without an Error
+	Error   *worker.Error // nil if the code could not be started
+	Took    time.Duration
+	host    string // "" if no rank was there to try it
 }
 
 // shareRetries makes other ranks retry the blocks that fail in the pool. It returns nil without a pool.
@@ -130,6 +130,12 @@ func (r *retryingWorkers) callLocally(ctx context.Context, c call, results [][]b
 
 func (r *retryingWorkers) compute(ctx context.Context, c call, results [][]byte) ([]worker.Result, error) {
 	found, err := r.callLocally(ctx, c, results)
+	if first, ok := errors.AsType[*overtaken](err); ok {
+		for i, result := range results {
+			copy(result, first.results[i])
+		}
+		return first.returned, nil
+	}
 	failure, failed := errors.AsType[*worker.Error](err)
 	switch {
 	case err == nil:
@@ -159,6 +165,14 @@ func (r *retryingWorkers) countFailure() int {
 	successes := r.successes
 	r.successes = 0
 	_ = r.self.Called(control.Called{Failed: true}) // an error means that the agent is gone
+	return successes
+}
+
+// takeSuccesses is countFailure for a call that needs no retry.
+func (r *retryingWorkers) takeSuccesses() (successes int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	successes, r.successes = r.successes, 0
 	return successes
 }
 
@@ -298,9 +312,9 @@ func (r *retryingWorkers) answer(ctx context.Context, pipe *client.Pipe) error {
 	go r.cancelIfUnwanted(ctx, pipe, cancel)
 
 	var o outcome
-	began, usual := time.Now(), usualCall()
+	began := time.Now()
 	o.Results, err = r.callLocally(ctx, c, results)
-	o.Took, o.Usual = time.Since(began), usual
+	o.Took = time.Since(began)
 	if ctx.Err() != nil {
 		return err
 	}

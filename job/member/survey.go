@@ -1,9 +1,9 @@
 package member
 
 import (
-	"cmp"
 	"time"
 
+	"halorun/comm"
 	"halorun/internal/platform"
 	"halorun/internal/secret"
 	"halorun/internal/worker"
@@ -45,25 +45,29 @@ func (s *surveyed) load(q control.Survey) *control.Load {
 	system, threads := s.self.System, max(1, s.self.Threads)
 	now := system.Demand()
 	wanted := max(0, now.Ran-s.demand.Ran) + max(0, now.Queued-s.demand.Queued) // a thread that ends takes its times along
-	l := &control.Load{Asked: q.Asked, Bytes: now.Bytes, UsualCall: usualCall()}
+	l := &control.Load{Asked: q.Asked, UsualCall: usualCall()}
+	store := s.work.spec.store().Remote
+	l.Moved[control.ByAnyFile] = comm.Stats{Received: now.Read, Sent: now.Written}
+	l.Moved[control.ByStore] = comm.Stats{Received: store.Counts().BytesRead, Sent: store.Counts().BytesWritten}
 	l.Busy = wanted.Seconds() / max(time.Since(s.at).Seconds(), 0.001) / float64(threads)
 	l.Calls = s.code != nil && s.code.running.any()
 	if now.File != "" {
 		l.Awaits = "its disk or mount (" + now.File + ")"
-	}
-	if s.work.spec.store().Remote.IsAwaited() {
-		l.Awaits = cmp.Or(l.Awaits, "its link to the store")
+	} else if store.IsAwaited() {
+		l.Awaits, l.AwaitsOn = "its link to the store", control.ByStore
 	}
 
 	if q.Examine {
 		if l.Calls {
-			go s.code.compare()
+			go s.code.copyOldestCall(q.UsualCall)
 		}
 		l.Speed = system.Speed(threads)
 		now = system.Demand() // the probe is not work
 	}
 	if s.work.manyImages != nil {
 		l.Link = s.work.manyImages.Traffic()
+	} else {
+		l.Holds = s.work.oneImage.HasWorked()
 	}
 	s.demand, s.at = now, time.Now()
 	return l

@@ -97,6 +97,12 @@ func draw(t *rapid.T, v reflect.Value) {
 			v.SetInt(rapid.Int64().Draw(t, "int"))
 		case reflect.Uint32:
 			v.SetUint(uint64(rapid.Uint32().Draw(t, "uint")))
+		case reflect.Uint8:
+			v.SetUint(uint64(rapid.Uint8().Draw(t, "byte")))
+		case reflect.Array:
+			for i := range v.Len() {
+				draw(t, v.Index(i))
+			}
 		case reflect.Bool:
 			v.SetBool(rapid.Bool().Draw(t, "bool"))
 		case reflect.Slice:

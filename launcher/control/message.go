@@ -66,7 +66,7 @@ type Start struct {
 	Bind    bool       `json:"bind"`              // bind each rank to its own cores
 	Unsplit bool       `json:"unsplit,omitempty"` // a Line has whatever bytes the rank has written
 
-	Parked []uint32 `json:"parked,omitempty"` // members that are not in the epoch, but go on loading
+	Parked []uint32 `json:"parked,omitempty"` // members that are not in the epoch, but go on running
 	Ended  []string `json:"ended,omitempty"`  // folders of ended jobs, whose checkpoints can go
 
 	NoticeURL string `json:"notice_url"` // where the agent asks for interruption notices, or ""

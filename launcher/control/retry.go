@@ -37,8 +37,7 @@ type Piece struct {
 // Retried closes a member's open failure.
 type Retried struct {
 	Member    uint32 `json:"member"`
-	Succeeded bool   `json:"succeeded"` // on the second member
-	Slow      bool   `json:"slow"`      // the copy of a running call has ended far sooner
+	Succeeded bool   `json:"succeeded"` // on the second member; for a copy, before the original
 	Failure   string `json:"failure"`   // one line about the first attempt
 	Successes int    `json:"successes"` // of the member, between its previous failure and this one
 }

@@ -10,6 +10,8 @@ import (
 type Survey struct {
 	Asked   time.Time `json:"asked,omitzero"`    // if it is set, they add their Load
 	Examine bool      `json:"examine,omitempty"` // they measure their Speed, and offer a copy of a running call
+	// UsualCall is that of the fastest rank. A call is copied only if it has run twice as long.
+	UsualCall time.Duration `json:"usual_call,omitempty"`
 }
 
 // Activity says whether a member advances, and for what it waits.
@@ -32,15 +34,29 @@ type Activity struct {
 type Load struct {
 	Asked  time.Time `json:"asked"`            // of the Survey
 	Busy   float64   `json:"busy"`             // the share of its threads that ran or waited for a processor, since the last Load
-	Bytes  int64     `json:"bytes"`            // that it has read and written so far
 	Awaits string    `json:"awaits,omitempty"` // such as "its link to the store"
 	Speed  float64   `json:"speed,omitempty"`  // of its processor, in an examination
+
+	AwaitsOn Way              `json:"awaits_on,omitempty"`
+	Moved    [Ways]comm.Stats `json:"moved"`           // so far; the launcher adds up those of links
+	Holds    bool             `json:"holds,omitempty"` // it has finished work that it could hand over
 
 	Calls     bool          `json:"calls,omitempty"` // python or exec has a block
 	UsualCall time.Duration `json:"usual_call,omitempty"`
 
 	Link comm.Stats `json:"link,omitzero"` // of its messages with the launcher's caller
 }
+
+// Way is how bytes reach or leave a member.
+type Way uint8
+
+const (
+	ByAnyFile Way = iota // sockets included
+	ByStore
+	ToHead
+	ToPeers // the other hosts
+	Ways
+)
 
 // Loading says which files of user code a member loads, or with "" that it has finished.
 type Loading struct {

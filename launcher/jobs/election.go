@@ -37,6 +37,7 @@ type election struct {
 	silence time.Duration // after which this process replaces a head
 	version string        // of the lease, at the latest look
 	quiet   time.Duration // for which the looks have found that version
+	yields  time.Duration // for which it still leaves the lease to other standbys
 }
 
 type state int
@@ -97,6 +98,10 @@ func (l looked) apply(e *election) []action {
 	hasNoSuccessor := l.version == "" || (l.isOwn && l.isFree)
 	if e.state == deposed && (hasNoSuccessor || successorWorks) {
 		e.state = gone
+		return nil
+	}
+	if e.yields > 0 {
+		e.yields -= lookPause()
 		return nil
 	}
 	// lease.Take waits for the rest of the silence.

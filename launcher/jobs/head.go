@@ -32,6 +32,8 @@ type Candidate struct {
 	Place Place  `json:"-"`
 	Key   string `json:"-"` // stands for the command
 	Lost  func() `json:"-"` // called when another process has taken over
+	// Yields is how long it leaves the lease to other standbys, after it has passed the job on.
+	Yields time.Duration `json:"-"`
 
 	Run   string `json:"run"` // the ID of this attempt
 	Job   string `json:"job"`
@@ -59,11 +61,13 @@ type Head struct {
 }
 
 func (c Candidate) newHead() *Head {
-	c.Starting = true
+	c.Starting, c.Yields = true, 0
 	return &Head{Candidate: c, published: c, election: c.newElection(), unlock: func() {}}
 }
 
-func (c Candidate) newElection() election { return election{onDisk: c.isOnDisk(), silence: c.Silence} }
+func (c Candidate) newElection() election {
+	return election{onDisk: c.isOnDisk(), silence: c.Silence, yields: c.Yields}
+}
 
 // step passes an event to the election, and carries out the actions that need no I/O.
 func (h *Head) step(e event) []action {

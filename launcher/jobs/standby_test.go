@@ -238,7 +238,7 @@ func TestDeposedHeadReturnsUnlessItsSuccessorWorks(t *testing.T) {
 			expect(t, "replaced", old.IsReplaced(), true)
 			leave(old, nil)
 
-			again := old.Return(t.Context(), func() {})
+			again := old.Return(t.Context(), func() {}, func(string, string) {})
 			expect(t, "returns", again != nil, c.returns)
 			if again != nil {
 				expect(t, "seized", again.HasSeized(), true)

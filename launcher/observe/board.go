@@ -172,6 +172,15 @@ func (b *Board) Describe(id string, p Image, ops []string) {
 	b.publish(Item{Time: time.Now(), Kind: Known, Job: &job, Image: &p})
 }
 
+// ForgetAttempt drops the progress of an attempt that another head continues.
+func (b *Board) ForgetAttempt() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.status.State, b.status.Images, b.status.Committing, b.hosts = Starting, nil, nil, nil
+	clear(b.ranks)
+	clear(b.lost)
+}
+
 // Resize sets the number of ranks of a job that uses fewer than were planned.
 func (b *Board) Resize(ranks int) {
 	b.mu.Lock()

@@ -143,10 +143,7 @@ func (r *Roster) completeArrivals() {
 		if h.arrival.seats == nil {
 			continue
 		}
-		action := "it runs " + readable.Count(r.seats.load()[h], "rank")
-		for _, s := range r.relieve(h) {
-			action += fmt.Sprintf("; rank %d on host %s hands over its work", s.Rank, s.Host)
-		}
+		action := r.seats.relieve(h, r.hosts.head, h.arrival.ranks)
 		h.unjoined = 0
 		h.barred, h.joined = false, h != r.hosts.head && !h.isLate()
 		r.do(Event{Time: r.now, Kind: HostJoined, Rank: AgentRank, Host: h.Name, What: "host " + h.Name + " has joined", Action: action, Routine: h.isLate()})
@@ -156,15 +153,15 @@ func (r *Roster) completeArrivals() {
 
 // relieve lets each new rank of a host take the place of a crowded one, first of those on the head.
 // A head with slots of its own keeps no crowded rank, however small the new host is.
-func (r *Roster) relieve(h *host) []*seat {
+func (ss *seats) relieve(h, head *host, newRanks int) (action string) {
 	var crowded []*seat
 	surplus := 0
-	for _, s := range r.seats.ranks() {
+	for _, s := range ss.ranks() {
 		switch {
 		case s.host == h:
 			s.crowded = h.reserve
 		case !s.crowded || s.mustLeave() || h.departure != nil:
-		case s.host == r.hosts.head:
+		case s.host == head:
 			crowded = slices.Insert(crowded, 0, s)
 			if !s.host.reserve {
 				surplus++
@@ -173,11 +170,13 @@ func (r *Roster) relieve(h *host) []*seat {
 			crowded = append(crowded, s)
 		}
 	}
-	crowded = crowded[:min(len(crowded), max(surplus, h.arrival.ranks))]
-	for _, s := range crowded {
+
+	action = "it runs " + readable.Count(ss.load()[h], "rank")
+	for _, s := range crowded[:min(len(crowded), max(surplus, newRanks))] {
 		s.relieved = true
+		action += fmt.Sprintf("; rank %d on host %s hands over its work", s.Rank, s.Host)
 	}
-	return crowded
+	return action
 }
 
 func (r *Roster) endArrival(h *host, err error) {

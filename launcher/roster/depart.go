@@ -11,6 +11,7 @@ import (
 type departure struct {
 	tickets []any
 	began   time.Time
+	slow    *sidelined // nil unless the host is to return
 }
 
 // remove begins the departure of hosts. Users need not repeat their user and port.
@@ -48,6 +49,12 @@ func (r *Roster) remove(named []*host, o Order) error {
 func (r *Roster) depart(h *host, why string) {
 	if h.departure == nil {
 		r.hostEvent(HostDraining, h, why, "it hands over its work")
+	} else {
+		isParked := h.isParked()
+		h.departure.slow = nil
+		if isParked { // it cannot hand over its work in time
+			Disconnected{Host: h.id, Cause: Slow, How: "is set aside"}.apply(r)
+		}
 	}
 	r.beginDeparture(h)
 }
@@ -106,11 +113,20 @@ func (r *Roster) retireDrained() {
 func (r *Roster) completeDepartures() {
 	r.retireDrained()
 	for _, h := range r.hosts.departing {
-		if r.seats.load()[h] == 0 {
+		if slices.ContainsFunc(r.seats.all, func(s *seat) bool { return s.host == h && s.member != nil && s.Rank != HeadRank }) {
+			continue
+		}
+		slow := h.departure.slow
+		r.dismiss(h, "")
+		if slow == nil {
 			h.left = true
-			r.dismiss(h, "")
 			r.hostEvent(HostLeft, h, "has left", "the job no longer needs it")
-			r.endDeparture(h)
+		}
+		r.endDeparture(h)
+
+		if slow != nil {
+			r.beginRecall(h)
+			h.recall.postpone()
 		}
 	}
 }

@@ -11,12 +11,12 @@
 //	arrival     Reach ─► planned epoch with new seats ─► all have joined: the host works
 //	late host   its first login ends after the job has begun ─► arrival (late.go)
 //	recall      a lost host ─► Reach, at growing intervals (recall.go) ─► arrival
-//	outage      no host is left ─► wait for a recall (outage.go) ─► else the head takes over
+//	outage      no host is left ─► wait for a recall (outage.go) ─► else a standby or the head takes over
 //	departure   planned epoch in which its members get no work ─► they are drained
 //	            ─► planned epoch without them ─► all have joined: Dismiss
 //	failure     user code fails ─► a second member computes the block (retry.go) ─► it succeeds there,
 //	            repeatedly ─► departure of the first member's host, and arrival of a spare (aside.go)
-//	slow host   the others idle ─► evidence (slow.go) ─► loss without a restart ─► recall
+//	slow host   the others idle ─► evidence (slow.go) ─► departure, while the others go on (sideline.go) ─► recall
 //	slow load   an epoch without the host (loading.go) ─► it has loaded the code ─► arrival
 //
 // Ranks connect for a planned epoch while they still compute in the one before. A rank that has found

@@ -116,8 +116,11 @@ func (r *Roster) begin() {
 		}
 	}
 	parked := make(map[*host][]uint32)
-	for _, s := range filter(r.seats.all, func(s *seat) bool { return s.parked }) {
+	for _, s := range filter(r.seats.all, func(s *seat) bool { return s.parked && s.member != nil }) {
 		parked[s.host] = append(parked[s.host], s.Member)
+		if m := s.member; m.numbers != nil {
+			m.numbers = append(m.numbers, AgentRank)
+		}
 	}
 	for _, h := range r.hosts.running {
 		r.do(Send{h.id, &control.Start{

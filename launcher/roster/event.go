@@ -42,6 +42,7 @@ type Event struct {
 	Action string    `json:"action"` // what the launcher did about it
 
 	Routine bool        `json:"-"` // it needs no message: it is part of a normal start, or follows from an event that has one
+	CutOff  bool        `json:"-"` // another head may reach the hosts
 	Words   notice.Text `json:"-"` // of What, if that is an error
 }
 

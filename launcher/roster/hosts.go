@@ -27,8 +27,6 @@ type host struct {
 	lostAt   time.Time // when its agent was last lost, or zero
 	left     bool
 
-	starvedAt time.Time // when it was last set aside for a slow disk or link
-
 	heard         uint64 // messages from its agents
 	reaches       int    // agents for lost ranks since a member last attached there
 	unstarted     int    // members that failed to start there in a row

@@ -2,6 +2,7 @@ package roster
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -16,7 +17,7 @@ type outage struct {
 func (r *Roster) awaitsHosts() bool {
 	o, head, wait := &r.epoch.outage, r.hosts.head, r.config.OutageWait
 	headComputes := r.seats.load()[head] > 0
-	if !head.reserve || headComputes || wait == 0 || len(r.hosts.missed)+len(r.Late()) == 0 {
+	if !head.reserve || headComputes || wait <= 0 || len(r.hosts.missed)+len(r.Late()) == 0 {
 		return false
 	}
 	if !o.began {
@@ -40,3 +41,17 @@ func (r *Roster) inOutage() bool { return !r.epoch.outage.until.IsZero() }
 
 // standsInForAll reports whether a member runs on a head without slots, because no host is left.
 func (r *Roster) standsInForAll(m *member) bool { return m.seat.crowded && m.host.reserve }
+
+// cutOff is the time for which the head has lost all other hosts.
+type cutOff struct{ lasted time.Duration }
+
+// reaches adds a sample, and reports whether the time has just reached a limit.
+func (c *cutOff) reaches(limit, sample time.Duration, hs *hosts) bool {
+	isLost := func(h *host) bool { return !h.lostAt.IsZero() && !h.left }
+	if len(hs.running) > 1 || !slices.ContainsFunc(hs.all, isLost) {
+		c.lasted = 0
+		return false
+	}
+	c.lasted += sample
+	return c.lasted >= limit && c.lasted-sample < limit
+}

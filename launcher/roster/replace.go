@@ -59,18 +59,8 @@ const mostCrowded = 32
 
 // replace fills or drops a vacant seat, or else asks or waits for an agent.
 func (r *Roster) replace(s *seat) {
-	h, crowded := r.hosts.head, false
-	if s != r.seats.head && h.running { // the head is never barred, so there is a place
-		h, crowded = r.hosts.place(s.host, r.seats.load())
-	}
-	if crowded && r.config.KeepSlots {
-		h = r.hosts.head // unless other ranks stay
-	}
-	// A host that has joined before the loss relieves the head like one that joins after it.
-	relieved := crowded && h == r.hosts.head && slices.ContainsFunc(r.seats.all, func(o *seat) bool { return o.stays() && o.host.joined })
-	full := crowded && (r.config.KeepSlots || r.seats.load()[h] >= h.Slots+mostCrowded)
-	shrinks := r.config.Shrink || (full && !r.config.FixedSize)
-	if relieved || s != r.seats.head && shrinks && r.seats.anyStays() {
+	h, crowded := r.placeFor(s)
+	if h == nil {
 		s.dropped = true
 		r.reportLoss(s, RankDropped, "the other ranks take over the rows of "+RankLabel(s.Rank))
 		return
@@ -87,6 +77,25 @@ func (r *Roster) replace(s *seat) {
 			r.do(Reach{Host: h.id, Entry: h.Host})
 		}
 	}
+}
+
+// placeFor returns the host for the next member of a seat, or nil if the other ranks are to do its work.
+func (r *Roster) placeFor(s *seat) (h *host, crowded bool) {
+	h = r.hosts.head
+	if s != r.seats.head && h.running { // the head is never barred, so there is a place
+		h, crowded = r.hosts.place(s.host, r.seats.load())
+	}
+	if crowded && r.config.KeepSlots {
+		h = r.hosts.head // unless other ranks stay
+	}
+	// A host that has joined before the loss relieves the head like one that joins after it.
+	relieved := crowded && h == r.hosts.head && slices.ContainsFunc(r.seats.all, func(o *seat) bool { return o.stays() && o.host.joined })
+	full := crowded && (r.config.KeepSlots || r.seats.load()[h] >= h.Slots+mostCrowded)
+	shrinks := r.config.Shrink || (full && !r.config.FixedSize)
+	if relieved || s != r.seats.head && shrinks && r.seats.anyStays() {
+		return nil, false
+	}
+	return h, crowded
 }
 
 func (in Reached) apply(r *Roster) {

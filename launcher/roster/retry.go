@@ -68,12 +68,12 @@ func (r *Roster) pairRetries() {
 }
 
 // pair chooses a rank on another host, or else on the same one. It prefers ranks whose own calls succeed, and waits
-// until one of them is free. A copy needs an idle rank on another host, and waits for none.
+// until one of them is free. A copy needs a rank on another host that has no work of its own.
 func (r *Roster) pair(t *retry) {
 	others := filter(r.seats.ranks(), func(s *seat) bool { return s.member != t.first && s.member.isAlive() && !s.mustLeave() })
 	if t.isCopy {
 		others = filter(others, func(s *seat) bool {
-			return s.host != t.first.host && s.member.load.isIdle() && !r.retries.isSecond(s.member)
+			return s.host != t.first.host && (s.member.load.isIdle() || r.retries.isSecond(s.member))
 		})
 	} else if away := filter(others, func(s *seat) bool { return s.Host != t.first.Label }); len(away) > 0 {
 		others = away
@@ -127,11 +127,33 @@ func (r *Roster) retried(m *member, outcome *control.Retried) {
 	for _, t := range filter(r.retries.open, func(t *retry) bool { return t.first == m }) {
 		r.endRetry(t)
 		switch {
+		case t.isCopy && outcome.Succeeded:
+			overtaken{m, outcome}.apply(r)
 		case outcome.Succeeded && t.second != nil:
 			Blame{Member: m.Member, Second: t.second.Member, Failure: outcome.Failure, Successes: outcome.Successes}.apply(r)
-		case outcome.Slow && !r.isDecided() && r.seats.anyStays(m.host):
-			r.setSlowAside(m, outcome.Failure)
 		}
+	}
+}
+
+// overtaken is a call whose copy has ended first. One such call may have stalled by chance.
+type overtaken struct {
+	member  *member
+	outcome *control.Retried
+}
+
+func (o overtaken) apply(r *Roster) {
+	m, outcome := o.member, o.outcome
+	isRepeated := m.wasOvertaken && outcome.Successes == 0
+	m.wasOvertaken, m.health = true, failing
+	switch {
+	case r.isDecided() || m.seat.mustLeave():
+	case isRepeated && r.seats.anyStays(m.host):
+		r.setSlowAside(m, outcome.Failure)
+	default:
+		r.do(Event{
+			Time: r.now, Kind: Retried, Cause: Slow, Member: m.Member, Rank: m.Rank, Host: m.Label,
+			What: "host " + m.Label + ": " + outcome.Failure, Action: "the job uses the result of that copy",
+		})
 	}
 }
 

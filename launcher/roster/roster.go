@@ -30,7 +30,7 @@ type Config struct {
 	StartTimeout time.Duration // how long to wait while no rank starts or attaches
 	Heartbeat    time.Duration // how long a host may be silent
 	// OutageWait is how long a job that has lost all hosts waits for one, before a head without
-	// slots takes over.
+	// slots takes over. If it is negative, that wait is over, and the head also takes over at the start.
 	OutageWait time.Duration
 	// Excused reports whether the loss of a member does not count against MaxRestarts.
 	Excused func(member uint32) bool
@@ -73,6 +73,7 @@ type Roster struct {
 	apartSince time.Time // when a link failed, if the ranks have not been connected since
 	rest       rest
 	lastOutage mark // its end
+	cutOff     cutOff
 
 	suspects int // hosts that were set aside for what may be a fault of the work; see maySuspect
 
@@ -141,6 +142,15 @@ func (r *Roster) Recovering() bool { return r.epoch.broken }
 func (r *Roster) Connected() bool { return !r.epoch.broken && r.epoch.allHave(joined) }
 
 func (Begin) apply(r *Roster) {
+	if len(r.seats.ranks()) == 0 && r.config.OutageWait < 0 {
+		ranks := min(len(r.config.Placement), mostCrowded)
+		if r.config.KeepSlots {
+			ranks = 1
+		}
+		for range ranks {
+			r.seats.add(r.hosts.head, r.seats.newRank(), r.config.Threads, firstEpoch).crowded = true
+		}
+	}
 	if len(r.seats.ranks()) == 0 {
 		r.failure = &StartError{Rank: AgentRank, Host: r.hosts.head.label, Err: errors.New("none of the hosts for ranks can be reached")}
 		return
@@ -225,7 +235,8 @@ func (r *Roster) change() {
 		return
 	}
 	r.retryTakeOver()
-	if arrived, departed := r.seatArrivals(), r.advanceDepartures(); arrived || departed {
+	arrived, unparked, departed := r.seatArrivals(), r.unpark(), r.advanceDepartures()
+	if arrived || unparked || departed {
 		r.begin()
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -61,16 +62,17 @@ type script struct {
 	now      time.Time
 	pending  []Input // of the next step
 	done     float64
-	seconds  int       // of all calls of surveys
-	examines bool      // the latest survey does
-	asked    time.Time // of the latest survey
-	measures bool      // members answer with their Load
+	seconds  int              // of all calls of surveys
+	examines map[int]bool     // the latest survey of a host does
+	parked   map[int][]uint32 // by host
+	asked    time.Time        // of the latest survey
+	measures bool             // members answer with their Load
 	excused  []uint32
 }
 
 // runScript returns a case with the actions that have followed its commands.
 func runScript(t *testing.T, text string) string {
-	s := &script{t: t, now: time.Unix(1000, 0)}
+	s := &script{t: t, now: time.Unix(1000, 0), examines: make(map[int]bool), parked: make(map[int][]uint32)}
 	for line := range strings.SplitSeq(text, "\n") {
 		if strings.HasPrefix(line, " ") {
 			continue
@@ -107,8 +109,11 @@ func (s *script) step() {
 	for _, a := range actions {
 		if send, ok := a.(Send); ok {
 			s.require(s.agents[send.Host], "host %s has no agent for a %T", letter(send.Host), send.Message)
-			if survey, ok := send.Message.(*control.Survey); ok {
-				s.examines = survey.Examine
+			switch m := send.Message.(type) {
+			case *control.Survey:
+				s.examines[send.Host] = m.Examine
+			case *control.Start:
+				s.parked[send.Host] = m.Parked
 			}
 		}
 		s.record(a)
@@ -273,8 +278,12 @@ func (s *script) surveys(args []string) {
 		s.input(Survey{})
 		s.step()
 		s.prefix = ""
+		asked := slices.Concat(slices.Collect(maps.Values(s.parked))...)
 		for _, m := range s.members {
-			name, settings := s.names[m.Member], []string{"Speed=100", "Bytes=1000000", fmt.Sprint("Steps=", s.seconds)}
+			asked = append(asked, m.Member)
+		}
+		for _, id := range asked {
+			name, settings := s.names[id], []string{"Speed=100", "Bytes=1000000", "LinkBytes=1000000", fmt.Sprint("Steps=", s.seconds)}
 			for _, setting := range answers[name] {
 				if field, growth, grows := strings.Cut(setting, "+"); grows {
 					n, _ := strconv.Atoi(growth)
@@ -282,7 +291,7 @@ func (s *script) surveys(args []string) {
 				}
 				settings = append(settings, setting)
 			}
-			if !s.examines {
+			if !s.examines[hostOf(name)] {
 				settings = slices.DeleteFunc(settings, func(setting string) bool { return strings.HasPrefix(setting, "Speed=") })
 			}
 			if !slices.Contains(settings, "Silent") && epoch == s.start.Epoch {
@@ -342,9 +351,11 @@ func (s *script) send(from, kind string, settings []string) {
 		case *control.Activity:
 			parts := strings.Split(strings.Join(settings, " "), "Peer=")
 			var load control.Load
-			var late struct{ Seconds int }
-			s.set(strings.Fields(parts[0]), m, &m.Rest, &load, &late)
-			load.Asked = s.asked.Add(-time.Duration(late.Seconds) * time.Second)
+			var more struct{ Seconds, Bytes, LinkBytes int64 }
+			s.set(strings.Fields(parts[0]), m, &m.Rest, &load, &more)
+			load.Asked = s.asked.Add(-time.Duration(more.Seconds) * time.Second)
+			load.Moved[control.ByAnyFile].Received = more.Bytes
+			load.Moved[control.ToPeers].Sent, load.Link.Received = more.LinkBytes, more.LinkBytes
 			if s.measures {
 				m.Load = &load
 			}

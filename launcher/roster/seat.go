@@ -40,7 +40,7 @@ type seat struct {
 	host   *host   // of its latest member
 
 	arriving bool // its first member has not joined the running job yet
-	parked   bool // it arrives, but is in no epoch until its member has loaded the code
+	parked   bool // it is in no epoch, while its member loads the code or is slow
 	crowded  bool // it stands in for a lost host, without a slot of its own
 	relieved bool // it was crowded, and a rank of a new host takes its place
 	aside    bool // it must leave, since work that fails on it or its host succeeds elsewhere
@@ -90,6 +90,7 @@ type member struct {
 	load         load
 	loadingFiles string // of user code; "" unless it is loading them
 	health       health
+	wasOvertaken bool // a copy of one of its calls has ended first
 	// failures has a bit for each of 8 successive blocks or images of the member. A bit is set if
 	// that work failed here and then succeeded elsewhere. Bit 0 is the latest such failure.
 	failures uint8

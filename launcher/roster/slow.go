@@ -6,29 +6,27 @@ import (
 	"slices"
 	"time"
 
-	"halorun/internal/notice"
 	"halorun/launcher/control"
 )
 
-// A slow host is replaced like a lost one, but costs no restart. It must hold up the others, and there
-// must be evidence that its work is not merely costly:
+// A host is slow if the job waits for it, and there is evidence that its work is not merely costly:
 //
-//	half of the hosts idle ──► examination ─┬─ processor   the same loop is slow there, twice; or even its answers are
-//	or a host leaves                        ├─ disk, link  it waits, and moves few bytes (load.go)
-//	                                        └─ user code   a copy of its call ends far sooner elsewhere (retry.go)
+//	a host idles ────► examination ─┬─ processor   the same loop is slow there, twice; or even its answers are
+//	or a host leaves                ├─ disk, link  it waits, and moves far fewer bytes than the others have (load.go)
+//	                                └─ user code   a copy on another host overtakes its call, twice (retry.go)
+//
+// It then gets no more work, but keeps what it has finished (sideline.go).
 
 const (
-	// slowFactor is how many times slower than most others a host must be.
+	// slowFactor is how many times slower than the others a host must be.
 	slowFactor = 5
 	// The first examination follows after leastPatience. It waits for a tenth of the job's time more, up to
-	// morePatience, since a host that is set aside takes its unsaved work with it.
-	leastPatience, morePatience = 3 * time.Second, time.Minute
-	// A host must have waited for its disk or link for more than leastStarved. One survey must not be
-	// enough, since a host that has only paused answers late, too.
-	leastStarved = longestSample
-	// longestSample limits what one survey counts for, since the job may have been suspended.
+	// slowRecall, since a long job loses little by a short stall.
+	leastPatience = 3 * time.Second
+	// longestSample limits what one survey counts for, since the job may have been suspended. Waits must add up
+	// to more, since a host that has only paused answers late, too.
 	longestSample = 5 * time.Second
-	// slowRecall is the least time after which a slow host is tried again. If it is still slow, the job
+	// slowRecall is the least time after which a slow host gets work again. If it is still slow, the job
 	// loses about 12 s.
 	slowRecall = time.Minute
 )
@@ -38,90 +36,134 @@ type holdup struct {
 	jobBegan  time.Time
 	idled     time.Duration // it shrinks half as fast while the hosts work
 	examineAt time.Time     // the earliest time for the next examination
+	headAt    time.Time     // the same while the head is the limit
+	headTold  bool
 }
 
 // watchSlowness judges the answers to the previous survey, and returns the next one.
 func (r *Roster) watchSlowness(sample time.Duration) *control.Survey {
 	u, ranks := &r.holdup, r.seats.ranks()
 	u.jobBegan = cmp.Or(u.jobBegan, r.now)
-	isSpread := slices.ContainsFunc(ranks, func(s *seat) bool { return s.host != ranks[0].host })
-	if !isSpread || r.epoch.broken || r.held || r.isDecided() || r.epoch.allHave(finished) {
+	if !isSpread(ranks) || r.epoch.broken || r.held || r.isDecided() || r.epoch.allHave(finished) {
 		u.idled = 0
 		return &control.Survey{}
 	}
 
-	sample = min(sample, longestSample)
-	usual := newYardstick(ranks)
+	usual := newYardstick(&r.seats, r.hosts.head)
 	blameLinks(r.epoch.members, r.hosts.head)
-	for _, m := range r.epoch.members {
-		m.load.countWait(sample, usual.rate.without(m.host))
-	}
-	if hostsIdle(ranks, &r.seats.head.member.load) {
+	countWaits(r.epoch.members, sample, usual)
+	head := &r.seats.head.member.load
+	headIsLimit := head.Busy >= idleShare || head.Awaits != ""
+	anyIdles := onIdleHosts(ranks) != nil
+	if anyIdles && !headIsLimit {
 		u.idled += sample
 	} else {
 		u.idled = max(0, u.idled-sample/2)
 	}
 
-	next, isDue := &control.Survey{Asked: r.now}, u.idled >= u.patience(ranks, r.now)
+	next := &control.Survey{Asked: r.now, UsualCall: usualCall(ranks)}
+	if headIsLimit && anyIdles {
+		var slowHead *Event
+		if slowHead, next.Examine = u.judgeHead(r.seats.head.member, usual, r.now); slowHead != nil {
+			r.do(*slowHead)
+		}
+	}
+	isDue := u.idled >= leastPatience+min(r.now.Sub(u.jobBegan)/10, slowRecall)+2*next.UsualCall // any stage ends with a wait for a call
+	anyWorks := slices.ContainsFunc(ranks, func(s *seat) bool { return s.member.works() })
 	for _, s := range ranks {
 		m, h := s.member, s.host
-		if !isDue && (h.departure == nil || r.now.Sub(h.departure.began) < leastPatience) {
-			m.load.speeds = nil
+		if m == nil || s.parked { // another rank of its host was slow
+			continue
+		}
+		leavesSlowly := h.departure != nil && r.now.Sub(h.departure.began) >= leastPatience
+		if !isDue && !leavesSlowly {
+			if !headIsLimit {
+				m.load.speeds = nil
+			}
 			continue
 		}
 		next.Examine = next.Examine || !r.now.Before(u.examineAt)
-		if h.label == r.hosts.head.label || m.loadingFiles != "" || !r.seats.anyStays(h) {
-			continue
-		}
-		if usual.lagsAlone(m, r.config.Heartbeat) {
-			r.setSlowAside(m, fmt.Sprintf("its processor or link is slow: an answer takes over %.0f s", m.load.lateness().Seconds()))
-			return &control.Survey{}
-		}
-		if m.load.speeds == nil {
-			continue
-		}
 
-		speeds, speed := m.load.speeds, usual.speed.without(h)
-		switch best := slices.Max(speeds); {
-		case len(speeds) > 1 && best*slowFactor < speed:
-			r.setSlowAside(m, fmt.Sprintf("its processor is %.0f times slower than those of the other hosts", speed/best))
-			return &control.Survey{}
-		case speeds[0]*slowFactor < speed: // the host may only have paused
-			next.Examine = true
-		case usual.starvesAlone(m) && (h.departure != nil || r.hosts.fewHaveStarved(r.now)):
-			h.starvedAt = r.now
-			r.setSlowAside(m, fmt.Sprintf("%s is slow: it has waited for %.0f s", m.load.Awaits, m.load.starved.Seconds()))
-			return &control.Survey{}
+		// A member that does not work holds up the job only at its next collective call.
+		isAwaited := m.works() || !anyWorks || h.departure != nil
+		if !isAwaited || h.label == r.hosts.head.label || m.loadingFiles != "" || !r.seats.anyStays(h) {
+			continue
 		}
+		why, isUnsure := usual.evidence(m, r.config.Heartbeat)
+		if leavesSlowly && h.isSidelined() && !m.has[joined] && !r.epoch.linked { // no survey shows these waits
+			why = "it is too slow to connect"
+		}
+		if why != "" {
+			forgetRates(ranks, &m.load)
+			r.setSlowAside(m, why)
+			if h.isSidelined() { // its members still run
+				r.endEpoch(m.number(), "is set aside")
+				h.park(&r.seats, m.load.speeds, usual.speed.without(h), u.jobBegan, r.now)
+			}
+		}
+		next.Examine = next.Examine || isUnsure
 	}
-	if next.Examine {
-		u.examineAt = r.now.Add(2*leastPatience + u.idled/5)
+	if next.Examine && !headIsLimit {
+		u.examineAt = r.now.Add(2*leastPatience + u.idled/slowFactor)
 	}
 	return next
 }
 
-// hostsIdle reports whether half of the hosts idle, although the head does not keep them waiting.
-func hostsIdle(ranks []*seat, head *load) bool {
-	all, working := make(map[*host]bool), make(map[*host]bool)
+// forgetRates makes the ranks show again how fast the way is for which a slow member waits. A server or the head may
+// have slowed down only now. The waits then follow the work to the next host, which must stay. Waits that
+// have already begun keep their yardstick, since the others may have nothing left to move.
+func forgetRates(ranks []*seat, slow *load) {
 	for _, s := range ranks {
-		all[s.host] = true
-		if !s.member.load.isIdle() {
-			working[s.host] = true
+		if s.member != nil && slow.Awaits != "" {
+			l := &s.member.load
+			l.forgottenRate = l.usualRate
+			clear(l.rates[slow.AwaitsOn][:])
 		}
 	}
-	return 2*len(working) <= len(all) && head.Busy < idleShare && head.Awaits == ""
 }
 
-// patience returns how long hosts idle before the first examination. Two usual calls of user code are
-// part of it, since any stage ends with a wait for the last call.
-func (u *holdup) patience(ranks []*seat, now time.Time) time.Duration {
-	var call time.Duration
+// works reports whether a member is busy with the job, and not only with its neighbours on the host.
+func (m *member) works() bool {
+	l := &m.load
+	return l.Calls || l.Awaits != "" || (!l.isIdle() && m.answers.latest.Doing != "")
+}
+
+// usualCall returns how long a call of user code takes on the fastest rank, or 0.
+func usualCall(ranks []*seat) (call time.Duration) {
 	for _, s := range ranks {
 		if own := s.member.load.UsualCall; own > 0 {
 			call = min(own, cmp.Or(call, own))
 		}
 	}
-	return leastPatience + min(now.Sub(u.jobBegan)/10, morePatience) + 2*call
+	return call
+}
+
+// evidence says what is slow on a member's host, or returns "". isUnsure asks for another examination.
+func (y yardstick) evidence(m *member, heartbeat time.Duration) (why string, isUnsure bool) {
+	l := &m.load
+	switch {
+	case y.lagsAlone(m, heartbeat):
+		return fmt.Sprintf("its processor or link is slow: an answer takes over %.0f s", l.lateness().Seconds()), false
+	case l.speeds == nil:
+		return "", false
+	}
+	if why, isUnsure = y.slowProcessor(m); why != "" || isUnsure {
+		return why, isUnsure
+	}
+	mayReturnSoon := l.AwaitsOn == control.ByAnyFile && l.starved.Seconds() < slowFactor*y.grain.without(m.host)
+	if l.Awaits != "" && l.starved > longestSample && !mayReturnSoon {
+		return fmt.Sprintf("%s is slow: it has waited for %.0f s", l.Awaits, l.starved.Seconds()), false
+	}
+	return "", false
+}
+
+// slowProcessor is the evidence of the examinations. After only one, the host may merely have paused.
+func (y yardstick) slowProcessor(m *member) (why string, isUnsure bool) {
+	speeds, usual := m.load.speeds, y.speed.without(m.host)
+	if len(speeds) > 1 && slices.Max(speeds)*slowFactor < usual {
+		return fmt.Sprintf("its processor is %.0f times slower than those of the other hosts", usual/slices.Max(speeds)), false
+	}
+	return "", len(speeds) > 0 && speeds[0]*slowFactor < usual
 }
 
 // lagsAlone reports whether a member is too slow to answer in time. Two examinations would take such a
@@ -129,43 +171,30 @@ func (u *holdup) patience(ranks []*seat, now time.Time) time.Duration {
 func (y yardstick) lagsAlone(m *member, heartbeat time.Duration) bool {
 	l := &m.load
 	isOverdue := !l.Asked.IsZero() && l.unanswered > max(heartbeat, longestSample)+lateAnswer
-	return (isOverdue || l.lagged > leastStarved) && l.lateness().Seconds() > slowFactor*y.delay.without(m.host)
+	return (isOverdue || l.lagged > longestSample) && l.lateness().Seconds() > slowFactor*y.delay.without(m.host)
 }
 
-// starvesAlone reports whether a member waits for a disk or link. If the other hosts have had such waits,
-// too, a server is slow for all.
-func (y yardstick) starvesAlone(m *member) bool {
-	l := &m.load
-	return l.Awaits != "" && l.starved > leastStarved && l.starved.Seconds() >= 3*y.longest.without(m.host)
-}
-
-// fewHaveStarved reports whether one more host may be set aside for its waits. A server may have slowed
-// down for all only now. The waits then follow the work to the next host, which must stay.
-func (hs *hosts) fewHaveStarved(now time.Time) bool {
-	away := filter(hs.all, func(h *host) bool { return !h.running && now.Sub(h.starvedAt) < steadyTime })
-	return len(away) < max(1, len(hs.running)/4)
-}
-
-// setSlowAside goes on without a member's host, and does not wait for its work.
-func (r *Roster) setSlowAside(m *member, why string) {
-	h := m.host
-	r.holdup.idled, r.holdup.examineAt = 0, time.Time{}
-	if h == r.hosts.head {
-		r.setHostAside(m, Slow, ": "+why)
-		for _, s := range filter(r.seats.ranks(), func(s *seat) bool { return s.host == h }) {
-			r.lose(s.member, &RankDied{Rank: s.Rank, Host: s.Host, Cause: Slow, How: "is set aside"})
-		}
-		return
+// judgeHead returns an event, once, if the head has a rank and is slow. A healthy head is often the limit, and each
+// examination delays it. So the time between them doubles.
+func (u *holdup) judgeHead(m *member, usual yardstick, now time.Time) (slow *Event, examine bool) {
+	age := now.Sub(u.jobBegan)
+	if u.headTold || m.Rank == HeadRank || age < slowFactor*leastPatience {
+		return nil, false
 	}
-
-	r.do(Event{
-		Time: r.now, Kind: SetAside, Cause: Slow, Member: m.Member, Rank: AgentRank, Host: m.Label,
-		What: "host " + h.Name + " is set aside: " + why, Action: "the other hosts take over its work",
-	})
-	h.barred = true
-	Disconnected{Host: h.id, Cause: Slow, How: "is set aside: " + notice.Quote(why)}.apply(r)
-	if c := &h.recall; c.wait > 0 {
-		c.first = max(c.first, slowRecall)
-		c.wait = max(c.wait, c.first)
+	why, isUnsure := usual.slowProcessor(m)
+	if m.load.Awaits != "" && m.load.starved > longestSample {
+		why = m.load.Awaits + " is slow"
 	}
+	if why != "" {
+		u.headTold = true
+		return &Event{
+			Time: now, Kind: Stalled, Cause: Slow, Member: m.Member, Rank: m.Rank, Host: m.Label,
+			What:   "the job waits for the head, host " + m.Label + ": " + why,
+			Action: "to take its rank off the head, stop the job, and resume it without that host in the hostfile or in --host",
+		}, false
+	}
+	if examine = isUnsure || !now.Before(u.headAt); examine {
+		u.headAt = now.Add(age)
+	}
+	return nil, examine
 }

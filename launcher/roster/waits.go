@@ -60,9 +60,18 @@ func (Survey) apply(r *Roster) {
 	} else if s.since.Before(s.asked) {
 		r.explainStandstill()
 	}
-	next := r.watchSlowness(r.now.Sub(s.asked))
+	sample := min(r.now.Sub(s.asked), longestSample)
+	if wait := r.config.OutageWait; r.cutOff.reaches(wait, sample, &r.hosts) && !r.isDecided() { // before the head takes over
+		r.do(Event{
+			Time: r.now, Kind: HostUnreached, Cause: Unconnected, Rank: AgentRank, Host: r.hosts.head.label,
+			What: fmt.Sprintf("the head has reached no host for %.0f s", wait.Seconds()), Routine: true, CutOff: true,
+		})
+	}
+	next := r.watchSlowness(sample)
 	s.asked = r.now
-	r.toAgents(next)
+	for _, h := range r.hosts.running {
+		r.do(Send{h.id, h.surveyFor(next, r.now)})
+	}
 }
 
 // Standstill says for what the job waits, if nothing has advanced for standstillTime.

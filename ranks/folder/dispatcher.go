@@ -384,11 +384,12 @@ func (d *Dispatcher) Save() {
 // Settled returns a channel that is closed when the records that checkpoint.All commits at once are durable.
 // No image may end after the call.
 func (d *Dispatcher) Settled() <-chan struct{} {
-	d.mu.Lock() // the last record may not be flushed yet
-	defer d.mu.Unlock()
 	settled := make(chan struct{})
 	go func() {
-		d.record.syncs.Wait()
+		d.mu.Lock() // the last record may not be flushed yet
+		syncs := &d.record.syncs
+		d.mu.Unlock()
+		syncs.Wait()
 		close(settled)
 	}()
 	return settled

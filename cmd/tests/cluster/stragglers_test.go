@@ -162,6 +162,10 @@ func BenchmarkStragglers(b *testing.B) {
 		{"healthy", func() {}},
 		{"dead", func() { l.Cut("h3") }},
 		{"50 times slower", func() { l.Throttle("h3", cores/50) }},
+		{"the same, but only for 8 s", func() {
+			l.Throttle("h3", cores/50)
+			time.AfterFunc(8*time.Second, func() { l.Throttle("h3", cores) })
+		}},
 	} {
 		own, peer := halorun(state.fault, third), dask(state.fault, third)
 		third = cmp.Or(third, time.Duration(own/3*float64(time.Second)))

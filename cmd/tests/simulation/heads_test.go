@@ -123,7 +123,7 @@ func (c *cluster) runCandidate(ctx context.Context, n int) {
 	r.Checkpoint.Root, r.Checkpoint.Resume, r.Checkpoint.Standby = c.store.Address("jobs"), true, true
 	election := job.Election{
 		Request: &r,
-		StandBy: func() (func(job, host string), func()) { return func(string, string) {}, func() {} },
+		StandBy: func(string) (func(job, host string), func()) { return func(string, string) {}, func() {} },
 		Attempt: func(ctx context.Context) (*job.Report, error) {
 			c.note("%s is the head", p.host.name)
 			c.mu.Lock()
@@ -286,5 +286,17 @@ func TestStandbyLearnsOfSuccessBeforeCheckpointsAreRemoved(t *testing.T) {
 	c, _ := runHeads(t, s)
 	if standby := c.terms[c.hosts[s.hostOf(1)]]; !c.terms[c.hosts[head]].struck || standby.attempts > 0 || standby.outcome == nil {
 		t.Errorf("the standby has ended with %+v:\n%s", standby, strings.Join(c.timeline, "\n"))
+	}
+}
+
+func TestCutOffHeadPassesTheJobOn(t *testing.T) {
+	for unfit, want := range map[bool][2]int{false: {1, 1}, true: {2, 1}} {
+		s := twoHeads(cut, 0, launcher.DefaultHeartbeat)
+		s.Faults[0].Peers, s.Faults[0].SSH, s.Heads[1].Unfit = s.placed(), true, unfit
+		c, _ := runHeads(t, s)
+		first, standby := c.terms[c.hosts[head]], c.terms[c.hosts[s.hostOf(1)]]
+		if first.err != nil || [2]int{first.attempts, standby.attempts} != want {
+			t.Errorf("unfit %t: the heads have ended with %+v and %+v:\n%s", unfit, first, standby, strings.Join(c.timeline, "\n"))
+		}
 	}
 }

@@ -22,11 +22,13 @@ import (
 	"halorun/cmd/internal/server"
 	"halorun/cmd/internal/server/pool"
 	"halorun/comm"
+	"halorun/internal/codec/npy"
 	"halorun/internal/notice"
 	"halorun/internal/sleep"
 	"halorun/internal/version"
 	"halorun/job"
 	"halorun/job/member"
+	"halorun/kernels/dtype"
 	"halorun/launcher"
 	"halorun/launcher/client"
 	"halorun/launcher/roster"
@@ -55,6 +57,9 @@ var kinds = map[string]kind{
 	"zarr":      convert("../narrow.pgm", "a.ome.zarr", "blur:size=3"),
 	"decoded":   convert("../photo.png", "a.jpg", "blur:size=3"),
 	"threshold": convert("large.pgm", "a.pgm", "blur:size=3", "otsu", "dilate"),
+	"unequal":   convert("../unequal.pgm", "a.tif", "blur:size=3"),
+	"stack":     convert("../stack.npy", "a.npy", "blur:size=3", "otsu", "dilate"),
+	"volume":    convert("../stack.npy", "a.npy", "blur:size=3,size-z=3", "otsu:over=volume", "dilate"),
 	"folder":    convert("", "", "blur:size=5"),
 	"server":    {launch: serve, rank: imageRank},
 	"spmd":      {launch: launchProgram, rank: programRank},
@@ -83,6 +88,13 @@ func writeInputs() error {
 	}
 
 	// These lie beside the folder, so that each concerns only one kind of job.
+	const third = 192 * 128 / 3 // only the middle one has noise, so the parts of the result differ in size
+	unequal := make([]byte, 3*third)
+	random.Read(unequal[third : 2*third])
+	err = errors.Join(err, os.WriteFile(input("../unequal.pgm"), append([]byte("P5 192 128 255\n"), unequal...), 0o666))
+	planes := make([]byte, 3*64*192)
+	random.Read(planes)
+	err = errors.Join(err, os.WriteFile(input("../stack.npy"), append(npy.BeginShape(dtype.Uint8, []int{3, 64, 192}), planes...), 0o666))
 	photo, asJPEG, asPNG := image.NewGray(image.Rect(0, 0, 512, 128)), new(bytes.Buffer), new(bytes.Buffer)
 	random.Read(photo.Pix)
 	err = errors.Join(err, jpeg.Encode(asJPEG, photo, nil), png.Encode(asPNG, photo.SubImage(image.Rect(0, 0, 64, 128))))
@@ -148,8 +160,14 @@ func convert(from, to string, ops ...string) kind {
 		}
 		r.Ops = ops
 		r.Overwrite = true // a snapshot lacks the attribute that marks a file as a result
-		if p.Kind == "blocks" || strings.Contains(to, ".ome.") {
+		if p.Kind == "blocks" || p.Kind == "unequal" || strings.Contains(to, ".ome.") {
 			r.Block = block
+		}
+		if from == "../stack.npy" {
+			r.Read.Axes = "zyx"
+		}
+		if p.Kind == "unequal" {
+			r.Compression = "deflate"
 		}
 		r.Inject = []member.Injection{{What: member.Slow}} // so the launcher expects a long job
 		r.Launch, r.Network = p.config()

@@ -104,7 +104,9 @@ func (a *auditor) read(name string) (all []record) {
 func (a *auditor) Follow(ctx context.Context, p *plan.Plan) error {
 	if a.group.IsHead() && a.want.files != nil {
 		a.note("plan of epoch %d: OUTPUT has the rows %v; the last stage computes %v", a.group.Epoch(), p.Done, p.Last().Runs)
-		a.check(p)
+		if a.Kind != "stack" { // its plans are for single planes
+			a.check(p)
+		}
 	}
 	a.plans++
 	return a.Sink.Follow(ctx, p)

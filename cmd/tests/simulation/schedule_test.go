@@ -32,6 +32,8 @@ type schedule struct {
 	SharedDisk bool          `json:",omitempty"`
 	FewPorts   bool          `json:",omitempty"` // so each epoch uses the ports of the one before
 
+	Waits bool `json:",omitempty"` // for slow hosts, which are never set aside
+
 	Latency     time.Duration
 	Buffer      int           // of a socket, in bytes
 	Tunnels     bool          `json:",omitempty"` // only ssh passes between the head and the others

@@ -37,20 +37,41 @@ func (s *schedule) drawSlowness(r *rand.Rand) fault {
 	return f
 }
 
-// drawSlowHost gives a job with at least two workers one slow host, and no other fault.
+// drawSlowHost gives a job with at least two workers only one fault: hosts that stay slow, a host that stalls, or a
+// slow link of the head.
 func (s *schedule) drawSlowHost(r *rand.Rand) {
 	if s.Kind == "spmd" || s.Kind == "server" {
-		s.Kind = oneOf(r, "decoded", "entries", "zarr", "folder")
+		s.Kind = oneOf(r, "decoded", "entries", "zarr", "folder", "stack", "volume")
 	}
 	s.Hosts = max(s.Hosts, 3)
 	s.Spare = s.Spare && s.Hosts > 3
-	s.Faults = []fault{s.drawSlowness(r)}
+	f := s.drawSlowness(r)
+	switch r.IntN(6) {
+	case 0, 1:
+		s.Pace *= oneOf[time.Duration](r, 1, 4)
+		f.Factor, f.For = min(500, 500*f.Factor), between(r, 3*time.Second, time.Minute)
+	case 2:
+		s.Kind = oneOf(r, s.Kind, "unequal")
+		f = fault{Kind: slowLink, Hosts: []int{head}, OneWay: true, After: oneOf(r, "first tile", "half"), Rate: oneOf(r, 1000, 3000)}
+	case 3:
+		workers := slices.DeleteFunc(s.placed(), func(n int) bool { return n == head })
+		f.Rate = min(f.Rate, 40) // together, they must be slower than a healthy link
+		healthy := 1
+		if f.Kind != slowLink && !s.IdleHead { // if all links are slow, that of the head may be to blame
+			healthy = 0
+		}
+		f.Hosts = workers[:1+r.IntN(max(1, len(workers)-healthy))]
+	}
+	if s.Kind == "stack" || s.Kind == "volume" { // a new epoch waits only so long for a plane or a box of eight tiles
+		s.Pace = min(s.Pace, time.Second)
+	}
+	s.Faults = []fault{f}
 }
 
 // slowness returns a fault of some kind that a host has now, or the zero fault. The caller holds c.mu.
 func (c *cluster) slowness(kind string, hosts ...*host) fault {
 	for _, f := range c.active {
-		if f.Kind == kind && slices.ContainsFunc(hosts, func(h *host) bool { return h.number == f.Hosts[0] }) {
+		if f.Kind == kind && slices.ContainsFunc(hosts, func(h *host) bool { return slices.Contains(f.Hosts, h.number) }) {
 			return *f
 		}
 	}
@@ -66,7 +87,17 @@ func (s *socket) linkRate() int {
 	if s.control || (s.owner.Encrypt && s.arrived < tlsBytes) {
 		return 0
 	}
-	return s.slowLink().Rate
+	f := s.slowLink()
+	if !f.OneWay {
+		return f.Rate
+	}
+	senders := 0 // all hosts share the link to the head
+	for _, o := range s.owner.open {
+		if !o.control && o.queued > 0 && o.slowLink().Rate > 0 {
+			senders++
+		}
+	}
+	return max(packetsPerSecond, f.Rate/max(1, senders))
 }
 
 // slowLink returns the fault on a socket's way, or the zero fault.
@@ -74,7 +105,11 @@ func (s *socket) slowLink() fault {
 	if s.owner.host == s.peer.owner.host {
 		return fault{}
 	}
-	return s.owner.slowness(slowLink, s.owner.host, s.peer.owner.host)
+	f := s.owner.slowness(slowLink, s.owner.host, s.peer.owner.host)
+	if f.OneWay && s.peer.owner.host.number != head {
+		return fault{}
+	}
+	return f
 }
 
 // spendTile lets the time of a tile pass: on a processor, and then waiting for a slow disk.
@@ -117,7 +152,7 @@ func (p *proc) changeWork(computing, writing int) platform.Demand {
 		w.Ran += time.Since(w.since)
 	}
 	if writing < 0 {
-		w.Bytes += tileBytes
+		w.Read, w.Written = w.Read+tileBytes/2, w.Written+tileBytes/2
 	}
 	w.computing, w.writing, w.since, w.File = w.computing+computing, w.writing+writing, time.Now(), ""
 	if w.writing > 0 {
@@ -126,7 +161,13 @@ func (p *proc) changeWork(computing, writing int) platform.Demand {
 	return w.Demand
 }
 
-func (p *proc) Demand() platform.Demand { return p.changeWork(0, 0) }
+// Demand makes the head of a job that Waits seem busy, so that no host is ever examined.
+func (p *proc) Demand() platform.Demand {
+	if p.Waits {
+		return platform.Demand{Ran: time.Since(p.began)}
+	}
+	return p.changeWork(0, 0)
+}
 
 func (p *proc) Speed(int) float64 {
 	sleep.For(p.ctx, 400*time.Millisecond)
@@ -158,29 +199,62 @@ func (c *cluster) hasOnlyLeftDelayedHosts() bool {
 	return true
 }
 
-// checkSlowHost checks a job whose only fault is a host that stays slow.
+// checkSlowHost checks both laws for a job whose only fault is slowness.
 func (c *cluster) checkSlowHost(t *testing.T) error {
-	if len(c.Faults) != 1 || !c.Faults[0].isSlowness() || c.Faults[0].For > 0 || c.Starts != nil {
+	if len(c.Faults) != 1 || !c.Faults[0].isSlowness() || c.Starts != nil {
 		return nil
 	}
 	f, aside := c.Faults[0], c.setAside()
-	isOther := func(name string) bool { return name != c.hosts[f.Hosts[0]].name }
+	isHealthy := func(name string) bool {
+		return !slices.ContainsFunc(f.Hosts, func(n int) bool { return c.hosts[n].name == name })
+	}
+	mustWait := f.Factor == steady
 	switch {
 	case c.failure != nil || c.report.Restarts > 0:
 		return fmt.Errorf("a slow host has cost %d restarts, and the job ends with %v", c.report.Restarts, c.failure)
-	case slices.ContainsFunc(aside, isOther), f.Factor == steady && aside != nil:
+	case f.Hosts[0] == head: // if the others have finished before, nothing shows which end of a link is slow
+		return c.checkAgainstWaiting(t)
+	case slices.ContainsFunc(aside, isHealthy), mustWait && aside != nil:
 		return fmt.Errorf("hosts were set aside without need: %v", aside)
-	case f.Factor == steady:
+	case mustWait:
 		return nil
+	case f.For > 0:
+		return c.checkAgainstWaiting(t)
 	}
+	return c.checkAgainstDeath(t)
+}
 
-	killed := c.schedule
-	killed.Faults = []fault{{Kind: powerOff, After: f.After, At: f.At, Hosts: f.Hosts}}
+// checkAgainstDeath is the first law: slow hosts cost little more than dead ones.
+func (c *cluster) checkAgainstDeath(t *testing.T) error {
+	f, killed := c.Faults[0], c.schedule
+	killed.Faults = nil
+	for _, n := range f.Hosts {
+		killed.Faults = append(killed.Faults, fault{Kind: powerOff, After: f.After, At: f.At, Hosts: []int{n}})
+	}
 	dead, _, broken := run(t, killed, c.want)
 	if broken == nil && dead.failure == nil && c.took > dead.took*5/4+20*time.Second {
-		return fmt.Errorf("the job took %v, but only %v if the slow host is killed", c.took, dead.took)
+		return fmt.Errorf("the job took %v, but only %v if the slow hosts are killed", c.took, dead.took)
 	}
 	return broken
+}
+
+// checkAgainstWaiting is the second law: going on without a host that recovers costs little more than waiting for it.
+func (c *cluster) checkAgainstWaiting(t *testing.T) error {
+	if c.setAside() == nil {
+		return nil
+	}
+	patient := c.schedule
+	patient.Waits = true
+	waited, _, broken := run(t, patient, c.want)
+	switch {
+	case broken != nil:
+		return broken
+	case waited.setAside() != nil:
+		return fmt.Errorf("the job that was to wait has set aside %v", waited.setAside())
+	case c.took > waited.took*11/10+10*time.Second:
+		return fmt.Errorf("the job took %v for %d tiles, but only %v for %d if it waits", c.took, c.tiles, waited.took, waited.tiles)
+	}
+	return nil
 }
 
 func TestOneLineSaysWhatWasSlow(t *testing.T) {
@@ -206,6 +280,33 @@ func TestHostsStayIfAllAreSlow(t *testing.T) {
 		if c := simulate(t, s); c.setAside() != nil {
 			t.Errorf("%s: %v were set aside", kind, c.setAside())
 		}
+	}
+}
+
+func TestStalledHostKeepsItsWork(t *testing.T) {
+	for kind, pace := range map[string]time.Duration{"decision": 4 * time.Second, "stack": 4 * time.Second, "volume": time.Second} {
+		s := plain(kind, fault{Kind: slowProcessor, Factor: 500, Hosts: []int{2}, For: time.Minute})
+		s.Pace = pace
+		c := simulate(t, s)
+		if c.setAside() == nil || len(c.eventsOf(roster.RankReplaced))+len(c.eventsOf(roster.RankDropped)) > 0 {
+			t.Errorf("%s: the events are %v", kind, c.events)
+		}
+	}
+}
+
+func TestSlowLinkOfTheHeadCostsNoHost(t *testing.T) {
+	s := plain("unequal", fault{Kind: slowLink, Hosts: []int{head}, OneWay: true, Rate: 300})
+	s.IdleHead, s.Faults[0].After = true, "first tile"
+	if c := simulate(t, s); c.setAside() != nil {
+		t.Errorf("%v were set aside", c.setAside())
+	}
+}
+
+func TestTwoSlowHostsOfThree(t *testing.T) {
+	s := plain("halo", fault{Kind: slowProcessor, Factor: 500, Hosts: []int{2, 3}})
+	s.IdleHead = true
+	if c := simulate(t, s); len(c.setAside()) != 2 {
+		t.Errorf("the events are %v", c.events)
 	}
 }
 

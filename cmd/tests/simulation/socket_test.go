@@ -92,7 +92,7 @@ func (s *socket) Read(b []byte) (int, error) {
 			if s.isFull(s.unread.Len()) {
 				defer s.peer.transmit() // the window opens
 			}
-			s.count(min(len(b), s.unread.Len()))
+			s.count(&s.owner.work.Read, min(len(b), s.unread.Len()))
 			return s.unread.Read(b)
 		case s.eof:
 			return 0, io.EOF
@@ -116,7 +116,7 @@ func (s *socket) Write(b []byte) (int, error) {
 		case s.err != nil:
 			return 0, s.err
 		case !s.isFull(s.queued):
-			s.count(len(b))
+			s.count(&s.owner.work.Written, len(b))
 			if rate := s.linkRate(); rate > 0 {
 				for packet := range slices.Chunk(b, rate/packetsPerSecond) {
 					s.send(bytes.Clone(packet))
@@ -132,9 +132,9 @@ func (s *socket) Write(b []byte) (int, error) {
 // packetsPerSecond is how many packets a slow link carries.
 const packetsPerSecond = 4
 
-func (s *socket) count(bytes int) {
+func (s *socket) count(sum *int64, bytes int) {
 	if !s.control {
-		s.owner.work.Bytes += int64(bytes)
+		*sum += int64(bytes)
 	}
 }
 

@@ -19,8 +19,8 @@
 //
 // Batches and their results depend on the op alone, never on ranks, plans or memory.
 //
-// No batch is computed whose result some rank has, or is computing, or has in its ledger. Only the search
-// for a slow host repeats a call, and discards the result.
+// No batch is computed whose result some rank has, or is computing, or has in its ledger. Only a call
+// that stalls is copied to another rank, and the first result counts.
 //
 // Memory does not depend on the width of the image, apart from single rows. What exceeds the budget waits in a
 // scratch file.

@@ -25,6 +25,7 @@ type host struct {
 	joined   bool      // it has arrived while the job ran
 	detours  bool      // its ranks work without a store that they cannot reach
 	lostAt   time.Time // when its agent was last lost, or zero
+	lostBy   Cause
 	left     bool
 
 	heard         uint64 // messages from its agents

@@ -14,7 +14,7 @@ func (r *Roster) interrupted(h *host, why string) {
 	if h == r.hosts.head {
 		r.do(HeadInterrupted{why})
 	}
-	if r.isDecided() || h == r.hosts.head || h.departure != nil {
+	if r.isDecided() || h == r.hosts.head || (h.departure != nil && !h.isSidelined()) {
 		return
 	}
 	needed := r.seats.load()[h] > 0

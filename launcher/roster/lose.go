@@ -15,7 +15,7 @@ func (d Disconnected) apply(r *Roster) {
 	r.do(Dismiss{Host: h.id, Lost: d.Cause != Slow}) // a slow agent may still relay other hosts
 	// Logins may work although large packets vanish. Such a host must not use up all restarts.
 	again := (r.isRecent(h.lostAt) || h.unstarted > 0) && r.recalls(h)
-	h.lostAt = r.now
+	h.lostAt, h.lostBy = r.now, d.Cause
 	if h != r.hosts.head {
 		unreliable := d.Cause == Silent || d.Cause == Nonsense || h.reaches > r.config.MaxRestarts || r.flaps(h)
 		h.barred = h.barred || unreliable || again || h.offered || h.departure != nil

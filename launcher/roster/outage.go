@@ -47,7 +47,7 @@ type cutOff struct{ lasted time.Duration }
 
 // reaches adds a sample, and reports whether the time has just reached a limit.
 func (c *cutOff) reaches(limit, sample time.Duration, hs *hosts) bool {
-	isLost := func(h *host) bool { return !h.lostAt.IsZero() && !h.left }
+	isLost := func(h *host) bool { return !h.lostAt.IsZero() && h.lostBy != Slow && !h.left }
 	if len(hs.running) > 1 || !slices.ContainsFunc(hs.all, isLost) {
 		c.lasted = 0
 		return false

@@ -73,21 +73,41 @@ func (r *Roster) setSlowAside(m *member, why string) {
 	}
 }
 
-// park takes the members of a sidelined host out of the next epochs. speeds are those of the slow one.
-func (h *host) park(all *seats, speeds []float64, usualSpeed float64, jobBegan, now time.Time) {
-	// Hand-overs that stall may take a fifth of the job's time.
-	stalled := now.Sub(h.departure.began)
-	turnAt := now.Add(slowFactor * stalled)
-	if stalled == 0 {
-		turnAt = jobBegan.Add(slowFactor * 2 * leastPatience)
-	}
-	if len(speeds) == 0 || speeds[0]*slowFactor >= usualSpeed {
-		usualSpeed = 0
-	}
-	*h.departure.slow = sidelined{parkedAt: now, turnAt: turnAt, usualSpeed: usualSpeed}
+// slowMember is the result of an examination.
+type slowMember struct {
+	*member
+	why        string
+	usualSpeed float64 // of the other hosts' processors
+}
 
-	for _, s := range filter(all.ranks(), func(s *seat) bool { return s.host == h }) {
-		s.parked = true
+// sideline sets a slow member's host aside. If its members still run, it takes them out of the next epochs.
+func (r *Roster) sideline(m slowMember) {
+	h := m.host
+	if m.seat.member != m.member || m.seat.parked { // another rank of its host was slow
+		return
+	}
+	if !r.seats.anyStays(h) {
+		h.barred = false
+		return
+	}
+	r.setSlowAside(m.member, m.why)
+	if !h.isSidelined() {
+		return
+	}
+	r.endEpoch(m.number(), "is set aside")
+
+	// Hand-overs that stall may take a fifth of the job's time.
+	stalled := r.now.Sub(h.departure.began)
+	turnAt := r.now.Add(5 * stalled)
+	if stalled == 0 {
+		turnAt = r.holdup.jobBegan.Add(leastAge)
+	}
+	*h.departure.slow = sidelined{parkedAt: r.now, turnAt: turnAt}
+	if speeds := m.load.speeds; len(speeds) > 0 && speeds[0]*slowFactor < m.usualSpeed {
+		h.departure.slow.usualSpeed = m.usualSpeed
+	}
+	for _, s := range filter(r.seats.ranks(), func(s *seat) bool { return s.host == h }) {
+		s.parked, s.member.load.starved = true, 0
 	}
 }
 
@@ -104,30 +124,30 @@ func (h *host) surveyFor(all *control.Survey, now time.Time) *control.Survey {
 
 // unpark gives the parked hosts their turn, and reports whether that needs a new epoch.
 func (r *Roster) unpark() (changed bool) {
-	all := &r.seats
-	if slices.ContainsFunc(all.all, func(s *seat) bool { return s.member != nil && !s.parked && s.member.load.starved > 0 }) {
+	ranks := r.seats.ranks()
+	if isSpread(ranks) && slices.ContainsFunc(ranks, func(s *seat) bool { return s.member.load.starved > 0 }) {
 		return false // another slow host would hold up the hand-over, and so its own examination
 	}
 	for _, h := range filter(r.hosts.departing, (*host).isParked) {
 		slow := h.departure.slow
-		seats := filter(all.all, func(s *seat) bool { return s.host == h && s.member != nil })
+		seats := filter(r.seats.all, func(s *seat) bool { return s.host == h && s.member != nil })
 		isBusy := func(s *seat) bool {
 			l := &s.member.load
 			return !l.Asked.After(slow.parkedAt) || l.Awaits != "" || s.member.answers.latest.Doing != ""
 		}
 		isSlow := func(s *seat) bool { return s.member.load.Speed*slowFactor < slow.usualSpeed }
-		hasRecovered := slow.usualSpeed > 0 && !slices.ContainsFunc(seats, isSlow)
+		hasRecovered := slow.usualSpeed > 0 && !slices.ContainsFunc(seats, isSlow) && !r.flaps(h)
 		if slices.ContainsFunc(seats, isBusy) || (r.now.Before(slow.turnAt) && !hasRecovered) {
 			continue
 		}
 
 		changed = true
 		for _, s := range seats {
-			s.parked, s.member.leaving = false, !hasRecovered
+			s.parked, s.member.leaving, s.member.drained = false, !hasRecovered, false
 		}
 		if hasRecovered {
 			r.endDeparture(h)
-			h.barred = false
+			h.barred, h.recall.back = false, r.now
 			r.hostEvent(HostJoined, h, "has recovered", r.seats.relieve(h, r.hosts.head, len(seats)))
 		} else {
 			slow.parkedAt, h.departure.began = time.Time{}, r.now

@@ -26,6 +26,8 @@ const (
 	// longestSample limits what one survey counts for, since the job may have been suspended. Waits must add up
 	// to more, since a host that has only paused answers late, too.
 	longestSample = 5 * time.Second
+	// leastAge is that of a job in which a hand-over may stall, and an examination may delay the head.
+	leastAge = 30 * time.Second
 	// slowRecall is the least time after which a slow host gets work again. If it is still slow, the job
 	// loses about 12 s.
 	slowRecall = time.Minute
@@ -70,11 +72,9 @@ func (r *Roster) watchSlowness(sample time.Duration) *control.Survey {
 	}
 	isDue := u.idled >= leastPatience+min(r.now.Sub(u.jobBegan)/10, slowRecall)+2*next.UsualCall // any stage ends with a wait for a call
 	anyWorks := slices.ContainsFunc(ranks, func(s *seat) bool { return s.member.works() })
+	var slow []slowMember
 	for _, s := range ranks {
 		m, h := s.member, s.host
-		if m == nil || s.parked { // another rank of its host was slow
-			continue
-		}
 		leavesSlowly := h.departure != nil && r.now.Sub(h.departure.began) >= leastPatience
 		if !isDue && !leavesSlowly {
 			if !headIsLimit {
@@ -95,13 +95,13 @@ func (r *Roster) watchSlowness(sample time.Duration) *control.Survey {
 		}
 		if why != "" {
 			forgetRates(ranks, &m.load)
-			r.setSlowAside(m, why)
-			if h.isSidelined() { // its members still run
-				r.endEpoch(m.number(), "is set aside")
-				h.park(&r.seats, m.load.speeds, usual.speed.without(h), u.jobBegan, r.now)
-			}
+			slow = append(slow, slowMember{m, why, usual.speed.without(h)})
+			h.barred = true // before any rank stands in
 		}
 		next.Examine = next.Examine || isUnsure
+	}
+	for _, m := range slow {
+		r.sideline(m)
 	}
 	if next.Examine && !headIsLimit {
 		u.examineAt = r.now.Add(2*leastPatience + u.idled/slowFactor)
@@ -114,7 +114,7 @@ func (r *Roster) watchSlowness(sample time.Duration) *control.Survey {
 // have already begun keep their yardstick, since the others may have nothing left to move.
 func forgetRates(ranks []*seat, slow *load) {
 	for _, s := range ranks {
-		if s.member != nil && slow.Awaits != "" {
+		if slow.Awaits != "" {
 			l := &s.member.load
 			l.forgottenRate = l.usualRate
 			clear(l.rates[slow.AwaitsOn][:])
@@ -178,7 +178,7 @@ func (y yardstick) lagsAlone(m *member, heartbeat time.Duration) bool {
 // examination delays it. So the time between them doubles.
 func (u *holdup) judgeHead(m *member, usual yardstick, now time.Time) (slow *Event, examine bool) {
 	age := now.Sub(u.jobBegan)
-	if u.headTold || m.Rank == HeadRank || age < slowFactor*leastPatience {
+	if u.headTold || m.Rank == HeadRank || age < leastAge/2 {
 		return nil, false
 	}
 	why, isUnsure := usual.slowProcessor(m)

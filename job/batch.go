@@ -209,7 +209,6 @@ func (b *batch) runRanks(ctx context.Context) error {
 	select {
 	case <-b.dispatcher.Settled():
 	case <-ctx.Done(): // the commit reports it
-	case <-time.After(time.Minute): // a disk hangs
 	}
 	return nil
 }

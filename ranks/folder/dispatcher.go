@@ -381,16 +381,20 @@ func (d *Dispatcher) Save() {
 	}
 }
 
-// Settled returns a channel that is closed when the records that checkpoint.All commits at once are durable.
-// No image may end after the call.
+// Settled returns a channel that is closed when the journal has all records. It waits up to a minute more until those
+// that checkpoint.All commits at once are durable. No image may end after the call.
 func (d *Dispatcher) Settled() <-chan struct{} {
 	settled := make(chan struct{})
 	go func() {
 		d.mu.Lock() // the last record may not be flushed yet
-		syncs := &d.record.syncs
+		written := *d.record.written.Load()
 		d.mu.Unlock()
-		syncs.Wait()
-		close(settled)
+		<-written
+
+		settle := sync.OnceFunc(func() { close(settled) })
+		defer time.AfterFunc(time.Minute, settle).Stop() // a disk hangs
+		d.record.syncs.Wait()
+		settle()
 	}()
 	return settled
 }

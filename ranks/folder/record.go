@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/journal"
@@ -22,10 +23,18 @@ type recorder struct {
 	added  [][]byte        // for flush; guarded by Dispatcher.mu
 	fresh  []*Record       // for Dispatcher.Recorded
 	loose  unclaimedPieces // guarded by Dispatcher.mu
+
+	written  atomic.Pointer[chan struct{}] // is closed when the latest flush has ended
+	patience time.Duration                 // of flush, which halves it whenever it has passed; guarded by Dispatcher.mu
 }
 
 func newRecorder(j *Job, log *journal.Log) *recorder {
-	return &recorder{job: j, log: log, pacer: checkpoint.NewPacer(j.Checkpoint.Mode, j.Checkpoint.Every), loose: make(unclaimedPieces)}
+	pacer := checkpoint.NewPacer(j.Checkpoint.Mode, j.Checkpoint.Every)
+	c := &recorder{job: j, log: log, pacer: pacer, loose: make(unclaimedPieces), patience: time.Second}
+	nothing := make(chan struct{})
+	close(nothing)
+	c.written.Store(&nothing)
+	return c
 }
 
 // add notes how an image ended.
@@ -49,18 +58,35 @@ func (c *recorder) add(r *Record) {
 	c.check(err)
 }
 
-// flush appends the added records in one write. It makes their outputs durable if a commit is due.
+// flush appends the added records in one write. The launcher needs the caller's lock, so flush leaves a write that hangs
+// behind. Later ones queue up after it.
 func (c *recorder) flush() {
 	if len(c.added) == 0 {
 		return
 	}
-	c.check(c.log.Append(c.added...))
-	c.added = c.added[:0]
+	records, written := c.added, make(chan struct{})
+	before := *c.written.Swap(&written)
+	c.added = nil
+	c.syncs.Go(func() {
+		<-before
+		c.check(c.log.Append(records...))
+		close(written)
+		c.commit()
+	})
 
+	select {
+	case <-written:
+	case <-time.After(c.patience):
+		c.patience /= 2
+	}
+}
+
+// commit makes the outputs of the appended records durable, if that is due.
+func (c *recorder) commit() {
 	switch c.job.Checkpoint.Mode {
 	case checkpoint.Off:
 	case checkpoint.All: // the outputs are on the disk already
-		c.syncs.Go(func() { c.check(c.log.Sync()) }) // several records share one
+		c.check(c.log.Sync()) // several records share one
 	default:
 		c.pacer.Go(func() { c.check(c.syncAll()) })
 	}
@@ -94,6 +120,7 @@ func (c *recorder) failed() error {
 // syncAll writes the recorded outputs to the disk, and then the journal. Outputs written by other
 // hosts are durable only if their file system syncs files when they are closed.
 func (c *recorder) syncAll() error {
+	<-*c.written.Load()
 	upTo := c.log.Bytes()
 	if err := c.job.destination().sync(c.job); err != nil {
 		return fmt.Errorf("sync the outputs: %w", err)

@@ -28,6 +28,8 @@
 // waits for writing. So ranks that send to each other cannot block each other, and a peer that is
 // slow to receive is not mistaken for a dead one.
 //
+// Long frames between hosts are compressed while the link is slow, if they shrink (packing.go).
+//
 // # Failure
 //
 // Every call ends: with its context, after Config.CallTimeout, or as soon as its peer is lost. The

@@ -8,8 +8,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// A link carries frames: a header of fixed size, followed by payload bytes in eager, RTS and
-// data frames. Numbers are little-endian.
+// A link carries frames: a header of fixed size, followed by payload bytes in eager, RTS,
+// data and packed frames. Numbers are little-endian.
 //
 //	 0  magic   u32     16  tag     u32     32  size  u64
 //	 4  kind    u32     20  length  u32     40  sum   u64 (xxh3 of bytes 0–39)
@@ -38,6 +38,8 @@ const (
 	kindBye                       // the sender has closed its world; no more messages follow
 	kindByeAck                    // everything up to the bye frame has been read
 	kindWithdrawn                 // answers a CTS: message id will not be sent
+	kindPace                      // size nanoseconds is how long a KiB of payload has taken to arrive
+	kindPacked                    // the payload is another frame, compressed
 	kindEnd
 )
 
@@ -115,7 +117,7 @@ func parseHeader(b []byte) (header, error) {
 		return header{}, fmt.Errorf("%w: eager size %d, length %d", errFrame, h.size, h.length)
 	case h.kind == kindRTS && h.size < uint64(h.length):
 		return header{}, fmt.Errorf("%w: lead of %d bytes for size %d", errFrame, h.length, h.size)
-	case h.kind != kindEager && h.kind != kindRTS && h.kind != kindData && h.length != 0:
+	case h.kind != kindEager && h.kind != kindRTS && h.kind != kindData && h.kind != kindPacked && h.length != 0:
 		return header{}, fmt.Errorf("%w: payload of %d bytes on a control frame", errFrame, h.length)
 	}
 	return h, nil

@@ -43,6 +43,7 @@ type link struct {
 	done    sync.WaitGroup
 
 	sent, received atomic.Int64
+	packing        packing
 
 	mu      sync.Mutex
 	err     error // why the link failed; set before alive ends
@@ -207,6 +208,10 @@ func (l *link) write(ctx context.Context, h header, payload [][]byte) (started b
 	if credit := l.takeOwed(l.world.cfg.Window / 32); credit > 0 { // saves the flusher a frame of its own
 		headers = l.appendHeader(headers, header{kind: kindCredit, size: credit})
 	}
+	if packed := l.pack(h, payload); packed != nil {
+		defer l.world.packer.buffers.Put(packed)
+		h, payload = header{kind: kindPacked, length: uint32(len(*packed))}, [][]byte{*packed}
+	}
 	headers = l.appendHeader(headers, h)
 	// WriteFrame may modify the slice that it is given, so parts keeps the array.
 	l.parts = append(append(l.parts[:0], headers), payload...)
@@ -348,6 +353,8 @@ func (l *link) handle(h header) error {
 		} else if h.size > 0 {
 			l.reply(header{kind: kindWithdrawn, id: h.id})
 		}
+	case kindPace:
+		l.packing.pace.Store(h.size)
 	case kindWithdrawn:
 		return l.takeWithdrawn(h)
 	case kindCredit:

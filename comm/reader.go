@@ -162,15 +162,26 @@ func (l *link) continueFrame() (served bool, err error) {
 			err = l.beginMessage(h)
 		case h.kind == kindData:
 			err = l.beginData(h)
+		case h.kind == kindPacked:
+			payload := make([]byte, h.length)
+			l.frame = incoming{header: h, early: payload, run: payload}
 		default:
 			return h.kind == kindCTS, l.handle(h)
 		}
 		if err != nil {
 			return false, err
 		}
+		if h.length >= leastPacked {
+			l.packing.began = time.Now()
+		}
 	}
 	if err := f.readPayload(l); err != nil {
 		return false, err
+	}
+	l.timePayload(f.length)
+	if packed := f.early; f.kind == kindPacked {
+		*f = incoming{}
+		return l.unpack(packed)
 	}
 	served, err = l.endPayload(f)
 	*f = incoming{}

@@ -143,6 +143,7 @@ type World struct {
 	signature        atomic.Uint32 // of the latest
 	collectiveFailed atomic.Bool
 
+	packer    packer
 	receives  sync.Pool // of *receive
 	closeOnce sync.Once
 	closeErr  error

@@ -38,6 +38,7 @@ type figures struct {
 	joined    bool         // OUTPUT is a video, of which the head may encode more than its share
 	headLeads bool         // a process on the head has used over twice the CPU time of any other
 	code      bool         // the job has python or exec, whose time depends on the content of a block
+	seconds   float64      // of the whole job
 	idleCode  float64      // see Report.IdleCodeSeconds
 }
 
@@ -48,6 +49,7 @@ const (
 	slowLoss  = 0.05    // the part of all hosts' speed that slow ones must cost, if nobody waits for them
 	// In a shorter job, speeds and waits are mostly chance.
 	leastSeconds = 1
+	longSeconds  = 5
 	// With fewer bytes a second, the head has only coordinated.
 	leastTraffic = 50e3
 )
@@ -77,11 +79,12 @@ func (f figures) verdict() Verdict {
 	// Other hosts had ranks, and each of those hosts waited for much of its time.
 	starved := slices.ContainsFunc(f.hosts[1:], func(h HostReport) bool { return h.Threads > 0 }) &&
 		!slices.ContainsFunc(f.hosts[1:], func(h HostReport) bool { return h.part(h.BusySeconds) > 1-muchTime })
+	servesThem := starved && head.part(float64(head.BytesSent+head.BytesReceived)) > leastTraffic
 	alone := head.part(f.headAlone())
 	switch {
 	case head.DiskSeconds > max(leastSeconds, head.seconds()): // mostly before ranks began
 		return is(LimitDisk, head.Host)
-	case loginSeconds(f.hosts) > max(leastSeconds, head.seconds()):
+	case loginSeconds(f.hosts) > max(leastSeconds, head.seconds()), f.waitsForLogins():
 		return is(LimitStart, "")
 	case f.joined && (alone > mostTime || f.headLeads):
 		return is(LimitEncoding, head.Host)
@@ -99,18 +102,33 @@ func (f figures) verdict() Verdict {
 		return is(LimitEncoding, head.Host)
 	case coding && f.serial, f.gzipped && alone > muchTime:
 		return is(LimitDecoding, head.Host)
-	case slow != "":
+	case slow != "" && !servesThem:
 		return is(LimitSlowHost, slow)
 	case head.seconds() < leastSeconds:
 		return is(LimitStart, "")
-	case starved && alone > mostTime:
+	case starved && alone > mostTime, f.onlyHeadWorks():
 		return is(LimitComputing, head.Host)
 	case f.code && head.part(head.steps.Compute)/float64(max(1, head.Threads)) > mostTime:
 		return is(LimitComputing, "")
-	case starved && head.part(float64(head.BytesSent+head.BytesReceived)) > leastTraffic:
+	case servesThem:
 		return is(LimitNetwork, head.Host)
 	}
 	return is(LimitComputing, "")
+}
+
+// waitsForLogins reports whether the logins took most of the job's time, and longer than any host worked meanwhile.
+func (f figures) waitsForLogins() bool {
+	login := loginSeconds(f.hosts[1:])
+	return login > f.seconds/2 && f.seconds > 0 && !slices.ContainsFunc(f.hosts, func(h HostReport) bool { return h.BusySeconds > login })
+}
+
+// onlyHeadWorks reports whether the plan has left all rows to a head that has the files, since sending them would not pay.
+func (f figures) onlyHeadWorks() bool {
+	if len(f.hosts) < 2 {
+		return false
+	}
+	head := f.hosts[0]
+	return head.Share > 0.99 && !f.code && head.part(float64(head.BytesSent)) < leastTraffic
 }
 
 // headAlone returns for how many seconds the head worked for the other hosts, beyond its share as a
@@ -201,7 +219,6 @@ func DecodingRemedy(input string) string {
 // Remedy returns a line that says why hosts mostly waited and what helps. It is "" if they did not, and
 // for a job shorter than leastSeconds. On one host, only a decoder that limits a long job gets a line.
 func (r *Report) Remedy() string {
-	const longSeconds = 5
 	switch {
 	case len(r.Hosts) == 1 && len(r.processes) > 1 && !r.figures.headLeads: // ranks may have waited for cores
 		return ""
@@ -225,6 +242,9 @@ func (r *Report) Remedy() string {
 		if r.LimitHost != "" {
 			why = "the processor of " + r.LimitHost + " is busy serving them; use a shared folder or a faster head"
 		}
+		if r.figures.onlyHeadWorks() {
+			why = r.LimitHost + " computes these rows sooner than it sends them; put INPUT and OUTPUT in a shared folder or a store"
+		}
 	case LimitEncoding:
 		why = "only " + r.LimitHost + " can encode OUTPUT; write TIFF, PNG or JPEG, which all hosts can encode"
 		if r.figures.joined {
@@ -233,10 +253,25 @@ func (r *Report) Remedy() string {
 	case LimitDisk:
 		why = "the disk or pipe of " + r.LimitHost + " is the limit; use a faster disk or compressed files"
 	case LimitNetwork:
-		why = fmt.Sprintf("the network of %s is the limit (%s/s); use a shared folder, compressed files or a faster head",
-			r.LimitHost, readable.Bytes(head.part(float64(head.BytesSent+head.BytesReceived))))
+		why = fmt.Sprintf("the network of %s is the limit (%s/s); %s",
+			r.LimitHost, readable.Bytes(head.part(float64(head.BytesSent+head.BytesReceived))), r.networkRemedy())
 	case LimitSlowHost:
 		why = "host " + r.LimitHost + " is slow; leave it out or give it fewer slots"
 	}
 	return fmt.Sprintf("hosts waited %.0f%% of the time: %s", 100*r.Waited, why)
 }
+
+// networkRemedy says what would take bytes off the head's link.
+func (r *Report) networkRemedy() string {
+	head := r.Hosts[0]
+	switch {
+	case head.BytesReceived > 2*head.BytesSent:
+		return "write OUTPUT to a shared folder or a store, or compress it more"
+	case r.figures.serial:
+		return DecodingRemedy(r.Input.Path)
+	}
+	return "put INPUT and OUTPUT in a shared folder or a store, or give the head a faster link"
+}
+
+// IsLong reports whether a job took so long that its Remedy belongs in a log, too.
+func (r *Report) IsLong() bool { return len(r.Hosts) > 1 && r.figures.seconds >= 2*longSeconds }

@@ -138,6 +138,7 @@ func (r *Report) addLoads(own ranks.Usage) {
 		return
 	}
 	head := &r.Hosts[0]
+	r.figures.seconds = own.AgeSeconds
 	byCPU := slices.SortedFunc(slices.Values(r.processes), func(a, b process) int { return cmp.Compare(b.CPUSeconds, a.CPUSeconds) })
 	r.figures.headLeads = len(byCPU) > 1 && byCPU[0].host == head.Host && byCPU[0].CPUSeconds > 2*byCPU[1].CPUSeconds
 	head.CPUSeconds, head.DiskSeconds = max(head.CPUSeconds, own.CPUSeconds), max(head.DiskSeconds, own.DiskSeconds, r.opening)

@@ -2,7 +2,6 @@ package ranks
 
 import (
 	"context"
-	"errors"
 	"runtime"
 	"slices"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/rowset"
+	"halorun/internal/tilesize"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
@@ -24,8 +24,9 @@ import (
 // A round is the work under one plan. A pace says how many rows a thread has done and has left, and
 // in what time.
 //
-// If a thread is idle while another has much left, all ranks withdraw their messages and prepare as for a new
-// epoch. They keep their results, and the new plan shares the rest, on several hosts by their speeds.
+// If a thread is idle while another has much left, or turns wait for a slow host or link, all ranks withdraw their
+// messages and prepare as for a new epoch. They keep their results, and the new plan shares the rest, on several hosts by
+// their speeds.
 
 // paceEvery times the number of members is the interval between a rank's reports of its pace, since
 // the head receives them all. The interval grows to a fiftieth of the stage's time so far.
@@ -39,6 +40,11 @@ type round struct {
 	since time.Time     // of the last count with rows left
 	ended bool          // a thread has finished its rows
 	news  chan struct{} // gets a value when the first thread has finished, and when the last one has
+
+	// waits returns for how long the rank's threads have waited for a link, and the bytes that it has moved.
+	waits  func() (time.Duration, int64)
+	waited time.Duration // the results at the last count
+	moved  int64
 }
 
 // advance counts the time until now, and some rows that a thread has finished.
@@ -66,12 +72,27 @@ func (c *round) currentPaces() []plan.Pace {
 }
 
 func (c *round) countTime() {
-	now, since := time.Now(), c.since
-	for i, p := range c.paces {
-		if p.Left > 0 {
-			c.paces[i].Busy, c.since = p.Busy+now.Sub(since), now
+	now, since, working := time.Now(), c.since, int64(0)
+	for _, p := range c.paces {
+		working += min(1, max(0, p.Left))
+	}
+	waited, moved := c.waits()
+	for i := range c.paces {
+		if p := &c.paces[i]; p.Left > 0 {
+			p.Busy, c.since = p.Busy+now.Sub(since), now
+			p.Starved += min((waited-c.waited)/time.Duration(working), now.Sub(since))
+			p.Moved += (moved - c.moved) / working
 		}
 	}
+	c.waited, c.moved = waited, moved
+}
+
+func (r *Rank) waits() (time.Duration, int64) {
+	if !r.world.Spread() {
+		return 0, 0
+	}
+	bytes := r.world.Stats()
+	return r.meter.Starved.Total(), max(bytes.Sent, bytes.Received)
 }
 
 // computeBalanced computes a stage, with as many plans as that takes. work does this rank's part of each.
@@ -83,10 +104,14 @@ func (r *Rank) computeBalanced(ctx context.Context, stage int, rows supplier, wo
 	r.round = &round{paces: make([]plan.Pace, r.plan.Threads)}
 	for again := true; again && r.plan.Needs(stage); {
 		planned, paces := r.plan.Stages[stage], r.round.paces
+		if r.world.Spread() { // a plan changes what a link carries
+			clear(paces)
+		}
 		for thread := range paces {
 			paces[thread].Left = int64(rowset.Set(planned.Assigned(r.world.Rank()*r.plan.Threads + thread)).Len())
 		}
-		r.round = &round{paces: paces, stage: stage, since: time.Now(), news: make(chan struct{}, 2)}
+		r.round = &round{paces: paces, stage: stage, since: time.Now(), news: make(chan struct{}, 2), waits: r.waits}
+		r.round.waited, r.round.moved = r.waits()
 		var err error
 		if !planned.Balanced || r.readsColumns() {
 			again, err = false, part(ctx)
@@ -108,36 +133,43 @@ func (r *Rank) computeBalanced(ctx context.Context, stage int, rows supplier, wo
 
 // runRound runs work, and reports whether the head has ended it for a new plan.
 func (r *Rank) runRound(ctx context.Context, began time.Time, work func(context.Context) error) (again bool, err error) {
-	// Ranks that end early have taken different numbers of tags.
 	paceTag, verdictTag := r.world.Tag(), r.world.Tag()
-	lastTag := verdictTag + comm.Tag(r.world.Size()+16*r.plan.Threads+64) // more than one for each member, and a few for each thread
-	g, ctx := errgroup.WithContext(ctx)
-	working, withdraw := context.WithCancelCause(ctx)
-	defer withdraw(nil)
-	if r.world.Spread() && r.world.Size()*r.plan.Threads <= maxLongSliceThreads {
-		go lengthenTimeSlices(working, r.plan.Threads)
-	}
-	g.Go(func() (err error) {
-		if again, err = r.awaitVerdict(ctx, paceTag, verdictTag, began); again {
-			withdraw(comm.ErrWithdrawn)
-			r.world.Discard(verdictTag+1, lastTag)
+	timed := func(ctx context.Context) error {
+		if r.world.Spread() && r.world.Size()*r.plan.Threads <= maxLongSliceThreads {
+			go lengthenTimeSlices(ctx, r.plan.Threads)
 		}
-		return err
+		return work(ctx)
+	}
+	again, err = r.withdrawable(ctx, verdictTag+1, timed, func(ctx context.Context) (bool, error) {
+		return r.awaitVerdict(ctx, paceTag, verdictTag, began)
 	})
-	err = group.WaitWith(g, func() error { return unlessWithdrawn(working, work(working)) })
-	r.world.SkipTags(lastTag)
 	if r.world.Size() > 1 {
 		r.meter.Add(meter.Halo, time.Duration(r.plan.Threads)*time.Since(r.round.since))
 	}
 	return again, err
 }
 
-// unlessWithdrawn returns err unless it only says that ctx was withdrawn.
-func unlessWithdrawn(ctx context.Context, err error) error {
-	if context.Cause(ctx) == comm.ErrWithdrawn && (errors.Is(err, comm.ErrWithdrawn) || errors.Is(err, context.Canceled)) {
-		return nil
-	}
-	return err
+// withdrawable runs work, whose messages have the tags from first on. If await returns true, which it must do on all members, it
+// ends work and drops those messages.
+func (r *Rank) withdrawable(
+	ctx context.Context, first comm.Tag, work func(context.Context) error, await func(context.Context) (bool, error),
+) (ended bool, err error) {
+	// Ranks that end early have taken different numbers of tags: more than one for each member, and a few for each thread.
+	last := first + comm.Tag(r.world.Size()+16*r.job.threads()+64)
+	defer r.world.SkipTags(last)
+
+	g, ctx := errgroup.WithContext(ctx)
+	working, withdraw := context.WithCancelCause(ctx)
+	defer withdraw(nil)
+	g.Go(func() (err error) {
+		if ended, err = await(ctx); ended && err == nil {
+			withdraw(comm.ErrWithdrawn)
+			r.world.Discard(first, last)
+		}
+		return err
+	})
+	err = group.WaitWith(g, func() error { return group.UnlessWithdrawn(working, work(working)) })
+	return ended, err
 }
 
 // rankPace is a message to the head's judge.
@@ -160,10 +192,10 @@ func (r *Rank) awaitVerdict(ctx context.Context, paceTag, verdictTag comm.Tag, b
 			return context.Cause(telling)
 		}
 	}
-	g.Go(func() error { return unlessWithdrawn(telling, r.sendPaces(telling, began, paceTag, hear)) })
+	g.Go(func() error { return group.UnlessWithdrawn(telling, r.sendPaces(telling, began, paceTag, hear)) })
 	for m := 0; r.world.IsHead() && m < r.world.Size(); m++ {
 		if m != r.job.Head {
-			g.Go(func() error { return unlessWithdrawn(telling, r.receivePaces(telling, paceTag, m, hear)) })
+			g.Go(func() error { return group.UnlessWithdrawn(telling, r.receivePaces(telling, paceTag, m, hear)) })
 		}
 	}
 	g.Go(func() (err error) {
@@ -222,19 +254,35 @@ func (r *Rank) receivePaces(ctx context.Context, tag comm.Tag, from int, hear fu
 
 // judge waits until all ranks are idle, or until a new plan is worth its cost, which it then reports.
 func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, began time.Time) (again bool) {
+	p, stage := r.part.Image, r.round.stage
 	j := plan.Judge{
-		Plan: r.plan, Stage: r.round.stage, Of: r.part.Image.Stages[r.round.stage], Head: r.job.Head,
-		Spread: r.world.Spread(), Planning: r.planning, Least: r.probe.Gain, Weights: r.weights, Repeated: r.repeated,
+		Plan: r.plan, Stage: stage, Of: p.Stages[stage], Head: r.job.Head, Ranks: r.world.Staying(), Remote: r.world.Remote(),
+		Planning: r.planning, Least: r.probe.Gain, Measured: r.speeds,
 	}
-	if j.Stage == 0 {
-		j.RemoteBytes = r.part.Image.RemoteBytes
+	height := float64(j.Of.Out.Height)
+	j.Weights, j.RowBytes = r.weights, float64(j.Of.In.RowBytes())*float64(j.Of.In.Height)/height
+	if stage == 0 {
+		j.RemoteBytes, j.RowBytes = p.RemoteBytes, sentSize(r.image, r.inputBytes())/float64(r.image.Rows())
+	}
+	if planned := r.plan.Stages[stage]; planned.InTurn { // each tile has a halo
+		j.RowBytes *= 1 + float64(tilesize.Halo(j.Of))/float64(planned.TileRows)
+	}
+	if stage == p.LastStage() {
+		j.RowBytes = max(j.RowBytes, returnedSize(r.image)/float64(r.image.Rows()))
 	}
 	for {
 		select {
-		case p := <-heard:
-			if verdict := j.Hear(p.rank, p.threads, time.Since(began)); verdict != plan.GoOn {
-				r.weights, r.repeated = j.Weights, j.Repeated
-				return verdict == plan.Again
+		case pace := <-heard:
+			if stage == 0 && !p.Direct {
+				j.Decoder.Rows = float64(r.input.reader().Decoded()) / float64(p.PixelsRead()) * height
+				j.Decoder.Spent = r.input.reader().Spent()
+			}
+			switch j.Hear(pace.rank, pace.threads, time.Since(began)) {
+			case plan.Again:
+				r.speeds = j.Measured
+				return true
+			case plan.Finish:
+				return false
 			}
 		case <-ctx.Done():
 			return false

@@ -99,16 +99,15 @@ func (w *threadWork) begin(ctx context.Context, y int) error {
 	return nil
 }
 
-// recordTimes gives the meter the time since w.since, and returns for how long the thread has waited for the head.
-func (w *threadWork) recordTimes() (fetched time.Duration) {
+// recordTimes gives the meter the time since w.since.
+func (w *threadWork) recordTimes() {
 	took := time.Since(w.since)
 	waited := min(time.Duration(w.reader.waited.Swap(0)), took) // blocks are read while the thread does other things
-	fetched = min(time.Duration(w.input.fetched.Swap(0)), waited)
+	fetched := min(time.Duration(w.input.fetched.Swap(0)), waited)
 	w.meter.Add(meter.Scatter, fetched)
 	w.meter.Add(w.reader.kind, waited-fetched)
 	w.meter.Add(meter.Compute, took-waited)
 	w.since = time.Time{}
-	return fetched
 }
 
 // finish passes a computed tile to take.
@@ -119,9 +118,10 @@ func (w *threadWork) finish(tile compute.Tile, rows [][]byte) (next [][]byte, er
 	} else {
 		w.leaveGate() // take may wait for the sink, which the end of an epoch interrupts without loss
 	}
-	starved := w.recordTimes()
+	w.recordTimes()
+	var starved time.Duration
 	if s := w.input.source; s != nil {
-		starved += storage.Waited(s.file.Object)
+		starved = storage.Waited(s.file.Object)
 	}
 	w.probe.Step("compute", w.stage)
 	defer w.meter.Switch(meter.Compute, meter.Gather)()

@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -95,7 +94,7 @@ func (i *input) serveInput(ctx context.Context, c head.Conn, whole *raster.Reade
 		} else if set := cmp.Or(in.With.Carried().Holding(ctx, in.store(), name), in.Links); set != nil {
 			o, err = set.Offer(in.store()).Open(ctx, name)
 		}
-		return observed{o, func(took time.Duration, _ error) { i.meter.Add(meter.Read, took) }}, err
+		return observed{Object: o, begin: func() func() { return i.meter.Time(meter.Read) }}, err
 	}))
 }
 
@@ -142,18 +141,9 @@ func inflatedBy(ctx context.Context, from links.Head) func() io.ReaderAt {
 			return nil
 		}
 		content := &opened[0].Object
-		ahead := storage.ReadAhead(ctx, failing(content, from.Fail), content.Info.Size, int64(from.Budget))
+		ahead := storage.ReadAhead(ctx, observed{Object: content, fail: from.Fail}, content.Info.Size, int64(from.Budget))
 		return storage.File{Context: ctx, Object: ahead}
 	})
-}
-
-// failing returns an object whose failed reads call fail.
-func failing(o storage.Object, fail func(error)) storage.Object {
-	return observed{o, func(_ time.Duration, err error) {
-		if err != nil {
-			fail(err)
-		}
-	}}
 }
 
 // dialHead returns the way to the head's files. A failed read calls fail, since a decoder may take it for damage that it
@@ -161,7 +151,7 @@ func failing(o storage.Object, fail func(error)) storage.Object {
 func (i *input) dialHead(c head.Conn, fail func(error)) links.Head {
 	name := i.job.Input.Name
 	if i.timesRequests() {
-		c = timedConn{c, &i.fetched}
+		c = timedConn{c, i.awaitHead}
 	}
 	return links.Head{Store: head.Dial(c), Budget: i.job.threads() * fetchBytes, Fail: func(err error) {
 		if errors.As(err, new(*links.ReadError)) {
@@ -187,10 +177,11 @@ func (i *input) fetchInput(ctx context.Context, from links.Head, fail func(error
 		}
 		return f, err
 	}
-	requests := failing(from.Store.OpenKnown(i.info()), func(err error) { fail(fmt.Errorf("fetch %s: %w", in.Name, err)) })
+	file := i.recent.Over(from.Store.OpenKnown(i.info()), from.Budget/2)
+	requests := observed{Object: file, fail: func(err error) { fail(fmt.Errorf("fetch %s: %w", in.Name, err)) }}
 	var o storage.Object = storage.ReadAhead(ctx, requests, size, int64(from.Budget))
 	if !i.timesRequests() {
-		o = observed{o, func(took time.Duration, _ error) { i.fetched.Add(int64(took)) }}
+		o = observed{Object: o, begin: i.awaitHead}
 	}
 	return storage.File{Context: ctx, Object: o}, nil
 }
@@ -201,28 +192,42 @@ func (i *input) timesRequests() bool {
 	return i.job.Input.Links != nil || i.job.Input.With.Carried() != nil
 }
 
-// observed reports each read of an object.
+// awaitHead counts the time until end is called.
+func (i *input) awaitHead() (end func()) {
+	began, stop := time.Now(), i.meter.Starved.Start()
+	return func() {
+		stop()
+		i.fetched.Add(int64(time.Since(began)))
+	}
+}
+
+// observed reports each read of an object. Both functions may be nil.
 type observed struct {
 	storage.Object
-	report func(took time.Duration, err error)
+	begin func() (end func())
+	fail  func(error)
 }
 
 func (o observed) Unwrap() storage.Object { return o.Object }
 
 func (o observed) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
-	began := time.Now()
+	if o.begin != nil {
+		defer o.begin()()
+	}
 	n, err := o.Object.ReadAt(ctx, at, bufs...)
-	o.report(time.Since(began), err)
+	if err != nil && o.fail != nil {
+		o.fail(err)
+	}
 	return n, err
 }
 
-// timedConn adds up the time of waiting for messages.
+// timedConn reports each wait for a message.
 type timedConn struct {
 	head.Conn
-	sum *atomic.Int64
+	begin func() (end func())
 }
 
 func (t timedConn) Receive(ctx context.Context, use func([]byte)) error {
-	defer func(began time.Time) { t.sum.Add(int64(time.Since(began))) }(time.Now())
+	defer t.begin()()
 	return t.Conn.Receive(ctx, use)
 }

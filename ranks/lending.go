@@ -63,6 +63,9 @@ type loan struct {
 func (r *Rank) lend(ctx context.Context, g *errgroup.Group, stage int, run *grid.Run, calls []int) {
 	w := r.world
 	l := &lending{w, r.meter, r.probe, stage, run, w.Tag(), w.Tag(), w.Tag(), w.Tag(), make(chan int, 1), make(chan order, 2*w.Size())}
+	if r.plan.Stages[stage].KeepsCalls {
+		clear(calls)
+	}
 	if w.IsHead() {
 		l.match(ctx, g, plan.NewLenders(calls))
 	}

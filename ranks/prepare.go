@@ -11,6 +11,7 @@ import (
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
+	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/ranks/group"
@@ -55,7 +56,8 @@ func (r *Rank) begin(ctx context.Context) error {
 // same files as the head reads and writes its own rows. The files' identity proves this, not their names. again
 // says that the plan replaces one for the same part.
 func (r *Rank) prepare(ctx context.Context, again bool) error {
-	defer func(began time.Time) { r.planning = time.Since(began) }(time.Now())
+	began := time.Now()
+	defer func() { r.planning = time.Since(began) }()
 	input, err := r.prepareInput(ctx)
 	if err != nil {
 		return err
@@ -91,7 +93,17 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 		return fmt.Errorf("collect the free CPUs of all ranks: %w", err)
 	}
 	if r.world.IsHead() {
-		r.plan = r.makePlan(known, idle)
+		r.plan = r.makePlan(known, idle, 0)
+	}
+	if r.round == nil {
+		planning := time.Since(began)
+		err = r.findEntries(ctx, func(rows []kernels.Rows, link float64) {
+			r.plan = r.makePlan(known.Continuing(rows, r.job.threads(), len(r.plan.Stages)), idle, link)
+		})
+		if err != nil {
+			return err
+		}
+		began = time.Now().Add(-planning)
 	}
 	if err := group.Broadcast(ctx, r.world, &r.plan); err != nil {
 		return fmt.Errorf("broadcast the plan: %w", err)
@@ -102,17 +114,16 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 	return r.adoptPlan(ctx)
 }
 
-// makePlan decides the plan on the head. known and idle have what the members have reported.
-func (r *Rank) makePlan(known plan.Job, idle []bool) plan.Plan {
+// makePlan decides the plan on the head. known and idle have what the members have reported. link is as in estimateWeights.
+func (r *Rank) makePlan(known plan.Job, idle []bool, link float64) plan.Plan {
 	j := r.job.forPlanner(r.image, r.part, known, r.world.Spread())
-	j.Input.Fetched, j.Turn, j.Weights = r.fetches(), r.probe.Turn, r.weights
+	j.Input.Fetched, j.Turn = r.fetches(), r.probe.Turn
+	j.Weights, j.Input.Turns, j.Link = slices.Clone(r.speeds.Weights), r.speeds.Weights, r.speeds.Link
+	if j.Weights == nil && j.Input.AheadBytes > 0 {
+		j.Input.Turns = r.estimateWeights(j.Input.Readers, true, 0)
+	}
 	if j.Weights == nil && j.Spread {
-		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Threads, r.job.Input.StoredBytes(r.input.id.Size), r.job.signedFiles(r.image))
-		if chunks := j.Input.Chunks; chunks.Any() && j.Former == nil && j.Regions == nil && slices.Contains(j.Input.Readers, false) {
-			first := j.Stages[0]
-			rows := first.InRows(kernels.Rows{Hi: first.Out.Height}).Len()
-			lightenHead(j.Weights[:j.Ranks], r.job.Head, float64(rows)/float64(chunks.Height*j.Threads))
-		}
+		j.Weights = r.estimateWeights(j.Input.Readers, false, link)
 	}
 	for member, isIdle := range idle {
 		if isIdle {
@@ -122,6 +133,7 @@ func (r *Rank) makePlan(known plan.Job, idle []bool) plan.Plan {
 	if r.part.Image.HasTable() && !r.measured {
 		j.ForTable = r.part.Image.TableStages()
 	}
+	r.weights = j.Weights
 	return plan.Decide(j)
 }
 
@@ -137,7 +149,7 @@ func (j Job) forPlanner(image *recipe.Image, part compute.Part, known plan.Job, 
 	}
 	if !p.Direct && (spread || known.Ranks > plan.FewRanks) {
 		_, ahead := j.decodingBytes()
-		known.Input.Turns, known.Input.AheadBytes = turnWeights(p, known.Ranks, j.Head, known.Threads), int(ahead)
+		known.Input.AheadBytes = int(ahead)
 	}
 	known.TileRows, known.Shrink = j.TileRows, j.Shrink
 	for i, s := range p.Stages {
@@ -274,6 +286,7 @@ func (j Job) forSink(p *recipe.Image) sink.Config {
 		Reserve: j.Caller.Workers != nil, FromCode: p.Stages[last].Grid() != nil, SequentialInput: !p.Direct,
 	}
 	c.RunsCode, c.Room = p.RunsCode(), sync.OnceValue(j.room)
+	c.ScratchRoom = func() int64 { return diskFor(scratch.Folder(j.Scratch)).Free }
 	c.Occupied, c.Blank = p.Stages[last].Occupies()
 	return c
 }

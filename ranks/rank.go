@@ -60,8 +60,8 @@ type Rank struct {
 	round    *round
 	memory   int64         // Job.usableMemory at the latest plan
 	planning time.Duration // of the latest plan
-	repeated float64       // on the head: the share of a remote INPUT that was read again
-	weights  []float64     // on the head: the members' speeds, for the next plan; may be nil
+	weights  []float64     // on the head: of the latest plan; may be nil
+	speeds   plan.Measured // on the head
 }
 
 // New returns a new Rank. The process started at began.
@@ -92,7 +92,7 @@ func (r *Rank) enter(w *comm.World, key []byte, job Job) {
 	if r.world.IsHead() && r.world.Spread() { // all hosts may wait for its answers
 		machine.KeepThreadFree(job.threads())
 	}
-	r.job, r.round, r.weights = job, nil, nil
+	r.job, r.round, r.speeds.Weights, r.speeds.Link = job, nil, nil, 0
 }
 
 // Save writes this rank's checkpoints to the disk, and records all further tiles, whatever they cost. It

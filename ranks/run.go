@@ -24,9 +24,6 @@ func (r *Rank) Run(ctx context.Context, w *comm.World, key []byte, job Job) erro
 // run computes the parts of the job one after the other.
 func (r *Rank) run(ctx context.Context) error {
 	err := r.begin(ctx)
-	if err == nil {
-		err = r.findEntries(ctx)
-	}
 	for more := true; more && err == nil; {
 		if err = r.runStages(ctx); err == nil {
 			more, err = r.nextPart(ctx)

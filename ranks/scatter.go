@@ -85,7 +85,11 @@ func (r *Rank) scatterPlane(st kernels.Stage, plan plan.Stage, reads [][]kernels
 	p, in := r.part.Image, st.In
 	all := kernels.Rows{Hi: in.Height}
 	s := supply{owned: make([]rowset.Set, r.world.Size()), kind: meter.Scatter, step: "scatter", reads: reads, rowBytes: in.RowBytes()}
-	if p.Chunks.Any() {
+	if self := r.world.Rank(); p.Chunks.Any() && plan.OwnHalos {
+		own := reads[self*r.plan.Threads:][:r.plan.Threads]
+		s.reads, s.owned[self] = make([][]kernels.Rows, len(reads)), rowset.Union(own...)
+		copy(s.reads[self*r.plan.Threads:], own)
+	} else if p.Chunks.Any() {
 		s.setDecoders(r.plan.Decoders(st, plan, p.Chunks, r.job.Head))
 		s.onDemand = r.plan.Readers
 		// With one run each, a thread's last halo lies in the chunk row with which the next one begins.
@@ -104,7 +108,7 @@ func (r *Rank) scatterPlane(st kernels.Stage, plan plan.Stage, reads [][]kernels
 	if !r.plan.Readers[r.world.Rank()] {
 		return s
 	}
-	s.kind, s.step = meter.Read, "read"
+	s.kind, s.step, s.serial = meter.Read, "read", !p.Direct
 	take := func(y int, dst [][]byte) error { return r.input.source.ReadPart(p.Columns.Lo, y, dst) }
 	s.read = func(int) kernels.Reader { return r.checkedReader(st, take) }
 	if p.Chunks.Any() || !p.Direct {

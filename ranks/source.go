@@ -11,6 +11,7 @@ import (
 	rastersource "halorun/internal/raster/source"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
+	"halorun/internal/storage/head"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
 )
@@ -28,6 +29,7 @@ type input struct {
 	source  *source // nil while this rank cannot read INPUT
 	id      storage.Identity
 	index   rastersource.Index
+	recent  head.Recent
 	fetched atomic.Int64 // nanoseconds for which threads have waited for bytes of INPUT, until the meter has them
 }
 

@@ -39,6 +39,7 @@ type supply struct {
 	// sending is cheap.
 	onDemand []bool
 	begin    func(context.Context, *errgroup.Group) // called first, unless nil
+	serial   bool                                   // read waits for the only decoder
 	kind     meter.Activity                         // category of the waiting time
 	step     string                                 // name of that category for a Probe
 }
@@ -69,6 +70,10 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.
 	}
 	rowBytes := s.rowBytes
 	messageRows := min(max(1, rowMessageBytes/rowBytes), maxMessageRows)
+	firstRows := messageRows
+	if r.world.Spread() {
+		firstRows = max(1, messageRows/16)
+	}
 	var lent rowbuf.Pool
 	lend := func(_ context.Context, q comm.Rect) ([][]byte, error) {
 		dst := lent.Get(int(q.Y1-q.Y0), rowBytes)
@@ -80,7 +85,7 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.
 		flow := comm.Flow{Have: s.have}
 		var local []kernels.Rows
 		for to := range r.world.Size() {
-			for _, c := range rowset.Cut(rowset.Set(s.reads[to*r.plan.Threads+thread]).Without(own[to]), messageRows) {
+			for _, c := range cutMessages(rowset.Set(s.reads[to*r.plan.Threads+thread]).Without(own[to]), firstRows, messageRows) {
 				flow.Need = append(flow.Need, comm.Placed{Rank: to, Rect: group.Rect(c, rowBytes)})
 				if to == self {
 					local = append(local, c)
@@ -98,6 +103,20 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.
 		}
 	}
 	return readers
+}
+
+// cutMessages divides rows into messages, which grow with the rows before them. A new plan waits for those that are under way,
+// so they must be short while a link may still prove slow.
+func cutMessages(rows rowset.Set, least, most int) (all []kernels.Rows) {
+	before := 0
+	for _, run := range rows {
+		for run.Len() > 0 {
+			n := min(run.Len(), max(least, min(before/8, most)))
+			all = append(all, kernels.Rows{Lo: run.Lo, Hi: run.Lo + n})
+			run.Lo, before = run.Lo+n, before+n
+		}
+	}
+	return all
 }
 
 // threadReader supplies a thread with rows. local reads the rows in own, which this rank has
@@ -123,8 +142,12 @@ func (l *threadReader) rows(y int, dst [][]byte) error {
 		if local {
 			read, activity = l.local, l.kind
 		}
-		back := l.meter.Switch(meter.Compute, activity)
+		back, fed := l.meter.Switch(meter.Compute, activity), func() {}
+		if !local || l.serial {
+			fed = l.meter.Starved.Start()
+		}
 		err := read(y, dst[:n])
+		fed()
 		back()
 		if err != nil {
 			return err

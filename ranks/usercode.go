@@ -96,7 +96,7 @@ func (r *Rank) readingPlan(stage int) plan.Stage {
 		return p
 	}
 	op, all := r.part.Image.Stages[stage].Grid(), p.Runs
-	p = plan.Stage{TileRows: p.TileRows, Held: p.Held, Runs: make([][]kernels.Rows, len(all))}
+	p = plan.Stage{TileRows: p.TileRows, Held: p.Held, OwnHalos: p.OwnHalos, Runs: make([][]kernels.Rows, len(all))}
 	for l, runs := range all {
 		for _, run := range runs { // a sink may have joined those of several strips
 			for strip := op.StripAt(run.Lo); strip <= op.StripAt(run.Hi-1); strip++ {
@@ -158,6 +158,7 @@ func (w *threadWork) collectBlocks(ctx context.Context, rows rowset.Set) error {
 		w.meter.Worked()
 		if !held.Has(strip) {
 			w.countTile(w.stage, strip)
+			w.round.advance(w.thread, strip.Len(), 0)
 			w.probe.Step("compute", w.stage)
 		}
 	}

@@ -2,7 +2,6 @@ package ranks
 
 import (
 	"context"
-	"math"
 	"slices"
 
 	"halorun/internal/codec/pyramid"
@@ -10,77 +9,102 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/ranks/group"
+	"halorun/ranks/plan"
 )
 
 // These are rough costs in nanoseconds.
 const (
-	workCost     = 1.0 / 32 // of a unit of Image.Work
-	decodingCost = 1        // of a byte in a chunk
-	streamCost   = 2.5      // of a byte from the only decoder
-	encodingCost = 4        // of a byte
-	sendingCost  = 1        // of a byte
-	signingCost  = 60e3     // of a file
+	workCost     = 1.0 / 256 // of a unit of Image.Work
+	decodingCost = 0.6       // of a byte in a chunk
+	searchCost   = 0.45      // of a byte of pixels, in the search for entry points
+	streamCost   = 1.2       // of a byte from the only decoder
+	encodingCost = 0.8       // of a byte
+	sendingCost  = 1.2       // of a byte
+	gigabitCost  = 8         // of a byte on such a link
+	signingCost  = 12e3      // of a file
+
+	compression   = 16 // the assumed ratio of a compressed OUTPUT
+	unknownFactor = 16 // by which user code is assumed to raise the cost of computing
+	// All hosts get rows of a job whose serving takes less, even if that does not pay.
+	slightCost = 200e6
 )
 
-// turnWeights returns the shares of the ranks in a first stage for which the head decodes and sends all rows.
-// It computes only as far as that leaves it time.
-func turnWeights(p *recipe.Image, ranks, head, threads int) []float64 {
-	in := float64(p.PixelsRead()) * float64(p.Stages[0].In.Channels)
-	work, sending := workCost*float64(p.Stages[0].Work()), sendingCost*in
-	if _, plain := p.Output.Size(); !plain && len(p.Stages) == 1 {
-		work += encodingCost * float64(p.Output.Width) * float64(p.Rows()) * float64(p.Output.PixelBytes())
+// costsOf estimates what all rows of an image cost: on any member, and on the head for a member that lacks the files.
+func costsOf(p *recipe.Image, inputBytes int64) (compute, serving float64) {
+	compute = workCost * float64(p.Work())
+	if p.Direct {
+		compute += decodingCost * inputSize(p)
 	}
-	weights := slices.Repeat([]float64{1}, ranks)
-	if head < ranks && ranks > 1 && work > sending { // otherwise the head computes a row sooner than it sends it
-		// With this weight, the head ends with the others. Serving takes at most two of its threads.
-		others := float64(ranks - 1)
-		even := (work + sending - others*(streamCost*in+sending)) / (work + streamCost*in)
-		// Whole quarters, since the seams of a pyramid wait for a rank that seldom has a turn.
-		weights[head] = math.Floor(4*max(0, even, 1-2/float64(threads))) / 4
+	if isEncoded(p) {
+		compute += encodingCost * outputSize(p)
 	}
-	return weights
+	return compute, sendingCost * (sentSize(p, inputBytes) + returnedSize(p))
 }
 
-// servingWeights returns the shares of the members. The head watches the other hosts, and passes on INPUT and
-// OUTPUT for those that cannot read INPUT. Its launcher also signs and lists the files of OUTPUT; files is the result
-// of signedFiles. Idle threads make up for a large error.
-func servingWeights(p *recipe.Image, readers []bool, head, threads int, inputBytes int64, files float64) []float64 {
-	const watching = 0.01 // of a thread, for each other member: ssh, progress and pace
-	const compression = 8 // the assumed ratio of a compressed OUTPUT
-	in := float64(p.PixelsRead()) * float64(p.Stages[0].In.Channels)
-	out := float64(p.Output.Width) * float64(p.Rows()) * float64(p.Output.PixelBytes())
-	work, signing := workCost*float64(p.Work())+decodingCost*in, signingCost*files*out
-	if _, plain := p.Output.Size(); !plain {
-		work, out = work+encodingCost*out, out/compression
+func isEncoded(p *recipe.Image) bool {
+	_, plain := p.Output.Size()
+	return !plain && p.Output.Compression != "none"
+}
+
+// returnedSize returns about how many bytes of OUTPUT the head receives for all rows.
+func returnedSize(p *recipe.Image) float64 {
+	if isEncoded(p) {
+		return outputSize(p) / compression
 	}
-	if p.Packed {
-		in *= float64(inputBytes) / (float64(p.Pixels()) * float64(p.Input.PixelBytes()))
+	return outputSize(p)
+}
+
+func inputSize(p *recipe.Image) float64 {
+	return float64(p.PixelsRead()) * float64(p.Stages[0].In.Channels)
+}
+
+func outputSize(p *recipe.Image) float64 {
+	return float64(p.Output.Width) * float64(p.Rows()) * float64(p.Output.PixelBytes())
+}
+
+// sentSize returns how many bytes of INPUT the head sends for all rows.
+func sentSize(p *recipe.Image, inputBytes int64) float64 {
+	if !p.Packed {
+		return inputSize(p)
 	}
-	weights := slices.Repeat([]float64{1}, len(readers))
-	weights[head] = max(0.5, 1-watching*float64(len(readers)-1)/float64(threads))
-	weights[head] = max(0.25, weights[head]-signing*float64(len(readers))/work)
-	for _, reads := range readers {
-		if !reads {
-			weights[head] = max(0.25, weights[head]-sendingCost*(in+out)/work)
+	return inputSize(p) * float64(inputBytes) / (float64(p.Pixels()) * float64(p.Input.PixelBytes()))
+}
+
+func (r *Rank) inputBytes() int64 { return r.job.Input.StoredBytes(r.input.id.Size) }
+
+// knowsCosts reports whether costsOf has all the work. User code and injected pauses may take any time.
+func (r *Rank) knowsCosts() bool { return !r.image.RunsCode() && r.probe.At == nil }
+
+// estimateWeights returns the shares of the members before any speed is known. serial means the stage for which the head decodes
+// all rows. link is what all rows cost the head's link, or 0 if that is unknown.
+func (r *Rank) estimateWeights(readers []bool, serial bool, link float64) []float64 {
+	p, head, size := r.image, r.job.Head, len(readers)
+	compute, serving := costsOf(p, r.inputBytes())
+	if !r.knowsCosts() && link == 0 {
+		compute *= unknownFactor
+	}
+	c := plan.Costs{Compute: compute, Serving: make([]float64, size), Link: make([]float64, size), Optional: make([]bool, size)}
+	if serial {
+		c.Serial = streamCost * inputSize(p)
+	}
+	signing := signingCost * r.job.signedFiles(p) * outputSize(p) // the launcher signs and lists the files of all members
+	for m, reads := range readers {
+		c.Serving[m] = signing
+		if reads || (!p.Direct && !serial) {
+			continue
+		}
+		c.Serving[m], c.Link[m] = signing+serving, link
+		c.Optional[m] = r.knowsCosts() && serving > slightCost && head < r.world.Staying() && !r.world.BesideHead(m)
+		if c.Optional[m] && serial { // all turns wait for a slow link, and a new plan decodes again
+			c.Link[m], c.LeastGain = serving*gigabitCost/sendingCost, 2
 		}
 	}
-	return weights
-}
 
-// lightenHead lowers the weight of a head that serves the other ranks, as far as that delays none of them. Their threads
-// get whole chunk rows, so the job takes as long as the shares that are rounded up. chunkRows is the number of
-// the job's chunk rows, divided by the threads of a rank.
-func lightenHead(weights []float64, head int, chunkRows float64) {
-	const leastWhole = 8 // with fewer chunk rows, runs may begin inside one
-	if head >= len(weights) {
-		return
+	weights := c.Weights(head, r.job.threads())
+	if !serial { // idle threads make up for a large error, and the head must show its speed
+		weights[head] = max(weights[head], slices.Max(weights)/2)
 	}
-	others := float64(len(weights) - 1)
-	share := chunkRows / (others + weights[head])
-	roundedUp := (share - math.Floor(share)) * others
-	if share >= leastWhole && roundedUp >= 1 {
-		weights[head] = max(0, chunkRows/math.Ceil(share)-others)
-	}
+	return weights
 }
 
 // findIdle gives the head the members that should get no rows: crowded ranks for which their host

@@ -127,7 +127,7 @@ func (s *reporter) closeDisplay() {
 // end stops the progress display and prints err if it must be JSON. Otherwise main prints it.
 func (s *reporter) end(b *observe.Board, r *job.Report, err error) error {
 	s.closeDisplay()
-	if remedy := r.Remedy(); remedy != "" && !s.quiet && progress.IsTerminal(os.Stderr) {
+	if remedy := r.Remedy(); remedy != "" && !s.quiet && (r.IsLong() || progress.IsTerminal(os.Stderr)) {
 		s.notices.Info(oneLine(remedy))
 	}
 	if s.file != nil {

@@ -16,8 +16,7 @@ import (
 func (r Recipe) Reading() raster.Options {
 	o, chain := r.Read, r.Chain()
 	o.Policy = r.policy(chain)
-	// The stages, and so the checkpoints, must suit any number of ranks.
-	o.Parallel = o.Parallel && chain.UserCode() == nil
+	o.KeepsStages = chain.UserCode() != nil
 
 	r.askForPlanes(&o, chain)
 	r.askForPartners(&o.PartnerOptions, chain)

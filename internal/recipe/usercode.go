@@ -41,12 +41,12 @@ func (p *Image) RunsCode() bool {
 
 // bufferAroundCode adds stages that store the rows before and after user code, so that ranks can
 // compute its strips of blocks in any order. The code's input is stored if INPUT can only be read
-// from top to bottom. Its result is stored unless OUTPUT takes strips in any order.
+// from top to bottom by a single rank, since checkpoints must suit any number. Its result is stored unless OUTPUT takes strips in any order.
 func (p *Image) bufferAroundCode(stream bool) {
 	if p.RunsCode() {
 		p.inOrder = slices.Clone(p.Stages)
 	}
-	if first := p.Stages[0]; first.Grid() != nil && first.Grid().Strips() > 1 && !p.Direct {
+	if first := p.Stages[0]; first.Grid() != nil && first.Grid().Strips() > 1 && (!p.Direct || p.Entered) {
 		before, _ := first.Cut()
 		first.Steps, first.In, first.InPixel = first.Steps[len(before.Steps):], before.Out, before.OutPixel
 		p.Stages = slices.Replace(p.Stages, 0, 1, before.Keeping(), first)

@@ -50,7 +50,7 @@ func tidyCache(program string) {
 func removeHalfSent(dir string, now time.Time) {
 	left, _ := filepath.Glob(filepath.Join(dir, ".new.*"))
 	for _, path := range left {
-		if st, err := os.Stat(path); err == nil && now.Sub(st.ModTime()) > time.Hour {
+		if st, err := os.Lstat(path); err == nil && now.Sub(st.ModTime()) > time.Hour {
 			_ = os.Remove(path)
 		}
 	}

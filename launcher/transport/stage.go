@@ -159,6 +159,16 @@ const receiveScript = `report() { while [ $(head -c 1048576 | wc -c) -gt 0 ]; do
 	`{ head -c $n | unpack || rm -f "$new"; } | if { command -v tee && command -v wc; } >/dev/null 2>&1; ` +
 	`then { tee "$new" || rm -f "$new"; } | report; else cat >"$new" || rm -f "$new"; fi`
 
+// turnScript waits while another job's script on this host receives the program $p. The link $lock names its process. A
+// transfer that has not grown for 20 s is not waited for.
+const turnScript = `lock="$d/$h/.new.on-$(uname -n)"; idle=0; had=; [ $h = none ] || mkdir -p "$d/$h" 2>/dev/null; ` +
+	`until [ -x "$p" ] || ln -s $$ "$lock" 2>/dev/null; do ` +
+	`o=$(readlink "$lock" 2>/dev/null); [ -n "$o" ] || [ -x "$p" ] || break; ` +
+	`has=$(ls -lnA "$d/$h" 2>/dev/null); [ "$has" = "$had" ] || idle=0; had=$has; idle=$((idle + 1)); ` +
+	`if [ $idle -lt 100 ] && kill -0 "$o" 2>/dev/null; then printf "\nhalorun receiving\n"; sleep 0.2 2>/dev/null || sleep 1; ` +
+	`else rm -f "$lock" || break; fi; done; ` +
+	`unlock() { [ "$(readlink "$lock" 2>/dev/null)" = $$ ] && rm -f "$lock"; }; trap unlock EXIT; `
+
 // agentScript returns the shell script that starts an agent on a host. If the host lacks the
 // program, the script asks for it with a line that begins with "halorun staging". It then reads
 // from stdin a line with the length, the compression and the SHA-256, and after it the program.
@@ -202,7 +212,8 @@ func (b *binaries) agentScript(args []string, verify bool) (string, error) {
 		`sum() { s=$(sha256sum <"$1" 2>/dev/null || shasum -a 256 <"$1" 2>/dev/null); case "$s" in ""|"$2"*) [ -s "$1" ];; *) false;; esac; }; ` +
 		check +
 		`[ -x "$p" ] && exec "$p" ` + run + `; ` +
-		`umask 077; t=cat; for z in gzip zstd; do command -v $z >/dev/null 2>&1 && t=$z; done; ` +
+		`umask 077; ` + turnScript + `begin() { unlock; exec "$p" ` + run + `; }; [ -x "$p" ] && begin; ` +
+		`t=cat; for z in gzip zstd; do command -v $z >/dev/null 2>&1 && t=$z; done; ` +
 		`can=receive; ` + canFetchScript + ` && can=fetch; ` +
 		`fail() { rm -f "$new"; printf "\nhalorun staging failed\n"; exit 1; }; ` +
 		`unpack() { if [ $t = cat ]; then cat; else $t -dcq; fi; }; ` +
@@ -210,7 +221,7 @@ func (b *binaries) agentScript(args []string, verify bool) (string, error) {
 		`printf "\nhalorun staging %s %s %s\n" ` + machineScript + ` $t $can; ` +
 		`read -r n t h from k || exit 1; p="$d/$h/halorun"; ` +
 		// A host with the same home folder may have received the program meanwhile.
-		`[ -n "$from" ] && [ -x "$p" ] && exec "$p" ` + run + `; ` +
+		`[ -n "$from" ] && [ -x "$p" ] && begin; ` +
 		// mktemp replaces the capitals with random letters, so that two transfers can run at once.
 		`mkdir -p "$d/$h" && new=$(mktemp "$d/$h/.new.XXXXXX") || fail; ` +
 		`trap fail HUP INT TERM PIPE; ` +
@@ -220,8 +231,7 @@ func (b *binaries) agentScript(args []string, verify bool) (string, error) {
 		// A fetched program needs a real checksum, which sum leaves in $s.
 		`{ ` + fetchScript + ` | unpack | head -c $n; } 5>&1 >"$new" 2>/dev/null; ` +
 		`sum "$new" "$h" && [ -n "$s" ] && break; rm -f "$new"; done; ` +
-		`chmod 755 "$new" && mv -f "$new" "$p" || fail; ` +
-		`exec "$p" ` + run, nil
+		`chmod 755 "$new" && mv -f "$new" "$p" || fail; begin`, nil
 }
 
 // remoteScript returns the script that starts an agent from a program that users have installed.

@@ -46,10 +46,17 @@ func average(mean *atomic.Int64, took time.Duration) {
 
 // batchSize returns how many images like its last ones the thread computes in the time of a batch.
 func (th *thread) batchSize() int {
-	if meanTime := time.Duration(th.meanTime.Load()); meanTime > 0 && th.job.images == 0 {
-		return int(th.job.batchTime() / meanTime)
+	const roundTrips = 8 // a batch waits for two, which the work on one image may not cover
+	meanTime, computing := time.Duration(th.meanTime.Load()), time.Duration(th.computing.Load())
+	if meanTime == 0 || th.job.images > 0 {
+		return 1
 	}
-	return 1
+	size := th.job.batchTime() / meanTime
+	if computing > 0 && !th.job.Serves {
+		roundTrip := min(th.answerTimes[0], th.answerTimes[1]) // the Dispatcher may also hold an answer back
+		size = max(size, min(roundTrips*roundTrip, batchTime)/computing)
+	}
+	return int(size)
 }
 
 // takeBatch removes the next image and up to batchSize-1 more. Batches shrink with the queue, so that

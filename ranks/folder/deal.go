@@ -26,6 +26,7 @@ func (d *Dispatcher) deal() {
 	d.dealSmall()
 	d.dealLarge()
 	d.dealSmall() // a large image that has failed may wait again, for a trial of its own
+	d.recall()
 	if d.failure == nil && d.complete && d.smallImagesEnded() && len(d.large) == 0 && d.largeRun == nil {
 		d.ended = true
 		d.requests = nil
@@ -93,10 +94,10 @@ func (d *Dispatcher) dealNext() bool {
 	return true
 }
 
-// mustWait reports whether the asking thread must get no image now. Either its rank computes a
-// suspect, or the rank has several threads, works on a large image and already has a small one.
+// mustWait reports whether the asking thread must get no image now. Its rank computes a suspect, or
+// its link is too slow for the last images, or it has several threads, works on a large image and already has a small one.
 func (d *Dispatcher) mustWait(r *request) bool {
-	return r.by.isolated || d.worksOnLarge(r.by) && r.by.threads > 1 && len(r.by.has) > 0
+	return r.by.isolated || (r.by.lags && d.headComputes()) || (d.worksOnLarge(r.by) && r.by.threads > 1 && len(r.by.has) > 0)
 }
 
 // has returns how many images the thread has.
@@ -129,7 +130,7 @@ func (d *Dispatcher) give(i int, tickets ...*ticket) {
 	}
 	for _, t := range tickets {
 		d.turns++
-		t.by, t.thread, t.turn, t.given, t.part = r.by, r.thread, d.turns, now, 0
+		t.by, t.thread, t.turn, t.given, t.part, t.delivery = r.by, r.thread, d.turns, now, 0, nil
 		r.by.has[t.N] = t
 		r.by.perThread[r.thread]++
 		d.dealt++

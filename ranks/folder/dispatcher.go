@@ -33,32 +33,33 @@ type Dispatcher struct {
 	mark     mark
 	beginErr error
 
-	mu         sleep.Mutex
-	lastN      int
-	queue      queue
-	sizeTotals sizeTotals
-	suspects   []*ticket     // each waits for a rank without other images
-	retries    []*ticket     // each has failed once, and waits for another member
-	windows    []*listWindow // each has images that wait again
-	large      []*ticket     // large images that wait
-	dealt      int           // number of images that threads have
-	turns      int           // number of images that threads have got so far
-	hosts      []string      // of each rank in the latest epoch; "" if it has not been there yet
-	services   map[uint32]*service
-	requests   []*request
-	pings      map[int]*ping
-	lastPing   int
-	complete   bool  // no more images will be added
-	awaitsEnd  bool  // no image is dealt out before the list is complete
-	stopped    error // why the remaining images are not computed; nil unless Stop was called
-	loaded     bool  // all ranks have loaded the user's code
-	ended      bool  // all images are done or have failed
-	failure    error
-	failed     chan struct{} // closed when failure is set
-	largeRun   *largeRun     // the large image at work, or nil
-	blame      blame
-	outage     int            // weights of store errors in a row; FullOutage ends the job
-	outputs    sync.WaitGroup // outputs of large images that are being created or committed
+	mu           sleep.Mutex
+	lastN        int
+	queue        queue
+	sizeTotals   sizeTotals
+	suspects     []*ticket     // each waits for a rank without other images
+	retries      []*ticket     // each has failed once, and waits for another member
+	windows      []*listWindow // each has images that wait again
+	large        []*ticket     // large images that wait
+	dealt        int           // number of images that threads have
+	turns        int           // number of images that threads have got so far
+	hosts        []string      // of each rank in the latest epoch; "" if it has not been there yet
+	services     map[uint32]*service
+	requests     []*request
+	pings        map[int]*ping
+	lastPing     int
+	complete     bool  // no more images will be added
+	awaitsEnd    bool  // no image is dealt out before the list is complete
+	stopped      error // why the remaining images are not computed; nil unless Stop was called
+	loaded       bool  // all ranks have loaded the user's code
+	recallsAgain bool  // a timer will call recall
+	ended        bool  // all images are done or have failed
+	failure      error
+	failed       chan struct{} // closed when failure is set
+	largeRun     *largeRun     // the large image at work, or nil
+	blame        blame
+	outage       int            // weights of store errors in a row; FullOutage ends the job
+	outputs      sync.WaitGroup // outputs of large images that are being created or committed
 }
 
 // ticket is an image that is not finished.
@@ -76,8 +77,9 @@ type ticket struct {
 	thread      int
 	turn        int // threads take their images in ascending order
 	given       time.Time
-	part        float64 // that is done, from 0 to 1
-	pixels      int64   // 0 until a part is reported
+	delivery    *delivery // nil unless the member has opened its file here
+	part        float64   // that is done, from 0 to 1
+	pixels      int64     // 0 until a part is reported
 }
 
 // NewDispatcher returns a Dispatcher for members with the same job. It records finished images in

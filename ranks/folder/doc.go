@@ -67,7 +67,8 @@
 // remaining members, the Dispatcher's files are a store of package head on their links
 // (headfiles.go). It has only the files of a member's own images (servedfiles.go). In both cases
 // the output is written under a temporary name in Job.Temp, a folder within the output folder, and
-// then renamed (store.go, disk.go).
+// then renamed (store.go, disk.go). At the end, the head takes back images whose files travel
+// slowly (recall.go).
 //
 // # Partners
 //

@@ -81,10 +81,14 @@ func (o *servedFiles) open(ctx context.Context, name string) (storage.Object, er
 	if set := cmp.Or(t.With.Holding(ctx, t.Store, name), t.Links); set != nil {
 		return set.Offer(t.Store).Open(ctx, name)
 	}
-	if t.In == name || o.service.hasInput(name) { // a member compares all inputs of a batch in one request
-		return local.Store{}.Open(ctx, name)
+	if t.In != name && !o.service.hasInput(name) { // a member compares all inputs of a batch in one request
+		return nil, errUnassigned
 	}
-	return nil, errUnassigned
+	file, err := local.Store{}.Open(ctx, name)
+	if err == nil && t.In == name {
+		file = o.service.deliver(t, file)
+	}
+	return file, err
 }
 
 // hasInput reports whether a path is the input of one of the member's images.

@@ -33,6 +33,7 @@ type service struct {
 	freed     map[int]time.Time // when each thread has finished its last image
 	isolated  bool              // it has a suspect, and gets no other image meanwhile
 	holds     bool              // it may have tiles of a large image
+	lags      bool              // an image was recalled from it
 	drained   bool              // it has got orderLeave
 
 	asked     bool // for an image
@@ -199,7 +200,9 @@ func (s *service) finish(ends ...*Record) {
 	for _, r := range ends {
 		if t := s.has[r.N]; t != nil {
 			s.release(t)
-			if !s.retryElsewhere(t, r) {
+			if t.isRecalled() && r.State == Failed {
+				s.requeue(t)
+			} else if !s.retryElsewhere(t, r) {
 				s.conclude(t, r)
 			}
 		}

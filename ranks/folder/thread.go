@@ -23,9 +23,10 @@ type thread struct {
 	*Member
 	number           int
 	opened, computed chan *work
-	dealt            chan []*work // answers askNext
-	meanTime         atomic.Int64 // the mean time of its last images, in ns
-	computing        atomic.Int64 // that mean without the time for opening them
+	dealt            chan []*work     // answers askNext
+	meanTime         atomic.Int64     // the mean time of its last images, in ns
+	computing        atomic.Int64     // that mean without the time for opening them
+	answerTimes      [2]time.Duration // of the latest askNext; only fetch uses it
 
 	first      sync.Mutex // held for the one image that is opened ahead
 	opening    sync.Mutex // compute also opens images, when it tries them again
@@ -47,6 +48,7 @@ func (th *thread) fetch(ctx context.Context) error {
 		began := time.Now()
 		all, err := th.next(ctx)
 		since(&th.meter.wait, began)
+		th.answerTimes = [2]time.Duration{time.Since(began), th.answerTimes[0]}
 		if err != nil || len(all) == 0 {
 			return err
 		}

@@ -41,6 +41,17 @@ func (g *Group) Spread() bool {
 	return false
 }
 
+// Remote returns by member whether it is on another host than the head, or nil if none is.
+func (g *Group) Remote() (all []bool) {
+	if !g.Spread() {
+		return nil
+	}
+	for m := range g.Size() {
+		all = append(all, !g.BesideHead(m))
+	}
+	return all
+}
+
 // Tag returns an unused message tag. All members must call it in the same order.
 func (g *Group) Tag() comm.Tag {
 	g.tags++

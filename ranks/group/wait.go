@@ -27,3 +27,25 @@ func RootCause(first, work error) error {
 	}
 	return first
 }
+
+// UnlessWithdrawn returns err unless it only says that ctx was withdrawn.
+func UnlessWithdrawn(ctx context.Context, err error) error {
+	if context.Cause(ctx) == comm.ErrWithdrawn && (errors.Is(err, comm.ErrWithdrawn) || errors.Is(err, context.Canceled)) {
+		return nil
+	}
+	return err
+}
+
+// Lasting returns a context that ends with ctx, unless that is withdrawn. Its calls then still end with their world.
+func Lasting(ctx context.Context) (_ context.Context, cancel func()) {
+	lasting, end := context.WithCancelCause(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		if why := context.Cause(ctx); why != comm.ErrWithdrawn {
+			end(why)
+		}
+	})
+	return lasting, func() {
+		stop()
+		end(nil)
+	}
+}

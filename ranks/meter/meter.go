@@ -31,6 +31,8 @@ type Meter struct {
 	Switches atomic.Int64 // of threads between activities
 
 	Work Work
+	// Starved counts the waits of all threads for rows or bytes from other members, and for those to take results.
+	Starved Stopwatch
 
 	spent [activities]atomic.Int64
 	open  [activities]atomic.Int32 // threads that are in an activity now

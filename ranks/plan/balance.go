@@ -2,15 +2,23 @@ package plan
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 )
 
-// Pace is a thread's progress in a stage.
+// Pace is a thread's progress in a stage. On one host it counts all rounds, and on several only the present one.
 type Pace struct {
-	Done, Left    int64         // rows: of all rounds, and of this one
-	Busy, Starved time.Duration // in all rounds; of that, waiting for INPUT from the head or a store
+	Done, Left    int64         // rows
+	Busy, Starved time.Duration // of that, waiting for rows or bytes to arrive, or for results to leave
+	Moved         int64         // bytes on the links to other members
 }
+
+func (p Pace) since(before Pace) Pace {
+	return Pace{p.Done - before.Done, p.Left, p.Busy - before.Busy, p.Starved - before.Starved, p.Moved - before.Moved}
+}
+
+func (p Pace) isStarved() bool { return p.Starved > p.Busy/4 }
 
 // speed returns rows a second. A thread that has not finished a row yet is about to.
 func (p Pace) speed() float64 {
@@ -25,23 +33,39 @@ const (
 	planCosts = 3
 	leastGain = 250 * time.Millisecond
 	cheapness = 10
+
+	leastPeriod = 300 * time.Millisecond // in which the pace of another host means anything
 )
 
 // gain returns how much sooner a stage ends if all threads share what is left, and when it ends otherwise.
 // A thread's last few rows cannot be shared, and an interrupted thread repeats the work of as many.
 //
-// The parameter few is that number of rows.
+// The parameter few is that number of rows. Threads that starve may share a link or a store, whose bytes go to the others when one
+// has finished. So they count as one.
 func gain(paces []Pace, few int64) (sooner, end time.Duration) {
-	var left, speed, longest float64
+	var left, speed, longest, starvedLeft, starvedSpeed float64
 	for _, p := range paces {
-		if p.Busy > 0 {
-			left, speed = left+float64(p.Left+min(p.Left, few)), speed+p.speed()
-			// Before its first chunk rows are done, a thread seems much slower than it is.
+		switch {
+		case p.Busy == 0, p.isStarved() && p.Left == 0:
+			continue
+		case p.isStarved():
+			starvedLeft, starvedSpeed = starvedLeft+float64(p.Left), starvedSpeed+p.speed()
+		default: // before its first chunk rows are done, a thread seems much slower than it is
 			longest = max(longest, float64(p.Left-few)*p.Busy.Seconds()/float64(max(1, p.Done, few)))
 		}
+		left, speed = left+float64(p.Left+min(p.Left, few)), speed+p.speed()
 	}
-	seconds := func(s float64) time.Duration { return time.Duration(min(s, 1e9) * float64(time.Second)) }
+	if starvedLeft > 0 {
+		longest = max(longest, starvedLeft/starvedSpeed)
+	}
 	return seconds(longest - left/speed), seconds(longest)
+}
+
+func seconds(s float64) time.Duration {
+	if math.IsNaN(s) {
+		return 0
+	}
+	return time.Duration(min(max(s, -1e9), 1e9) * float64(time.Second))
 }
 
 // ripe reports whether a new plan need not wait for threads that have nearly finished. Interrupting them would
@@ -65,7 +89,7 @@ func byMember(paces []Pace, threads int) []Pace {
 	all := make([]Pace, len(paces)/threads)
 	for l, p := range paces {
 		m := &all[l/threads]
-		m.Done, m.Left = m.Done+p.Done, m.Left+p.Left
+		m.Done, m.Left, m.Moved = m.Done+p.Done, m.Left+p.Left, m.Moved+p.Moved
 		m.Busy, m.Starved = m.Busy+p.Busy/time.Duration(threads), m.Starved+p.Starved/time.Duration(threads)
 	}
 	return all
@@ -76,32 +100,65 @@ func HasRows(threads []Pace) bool {
 	return slices.ContainsFunc(threads, func(p Pace) bool { return p.Left > 0 })
 }
 
-// headBound reports whether the ranks wait for a store, or for a head that has no time to spare. Their speeds then only
-// tell whom it has served first, and a new plan adds to its work.
-func headBound(paces []Pace, head int) bool {
-	var all Pace
-	for _, p := range paces {
-		all.Done, all.Busy, all.Starved = all.Done+p.Done, all.Busy+p.Busy, all.Starved+p.Starved
+// weights returns the shares of the ranks in the next plan. One that had no rows keeps its part of the weights before, which
+// may be nil.
+func weights(paces []Pace, few int64, before []float64) []float64 {
+	if before == nil {
+		before = slices.Repeat([]float64{1}, len(paces))
 	}
-	// A wait counts only when its tile is done, so a rank without any may have waited all the time.
-	isFed := func(p Pace) bool { return p.Done > 0 && p.Starved < p.Busy/20 }
-	fed := slices.ContainsFunc(slices.Delete(slices.Clone(paces), head, head+1), isFed)
-	return !fed && all.Starved > all.Busy/4 && (paces[head].Busy == 0 || paces[head].speed() < 1.5*all.speed())
-}
-
-// weights returns the shares of the ranks in the next plan. Those that had no rows count as average.
-func weights(paces []Pace, few int64) []float64 {
-	all, sum, n := make([]float64, len(paces)), 0.0, 0.0
+	all, sum, sumBefore := make([]float64, len(paces)), 0.0, 0.0
 	for i, p := range paces {
 		if p.Busy > 0 {
-			if p.Left > 0 { // as in gain; it may only have waited for its first halo
+			if p.isStarved() { // a link that ends early loses less than a head that does
+				p.Busy += p.Busy / 4
+			} else if p.Left > 0 { // as in gain
 				p.Done = max(p.Done, few)
 			}
-			all[i], sum, n = p.speed(), sum+p.speed(), n+1
+			all[i], sum, sumBefore = p.speed(), sum+p.speed(), sumBefore+before[i]
 		}
 	}
 	for i := range all {
-		all[i] = cmp.Or(all[i], sum/n)
+		all[i] = cmp.Or(all[i], before[i]*sum/cmp.Or(sumBefore, 1))
 	}
 	return all
+}
+
+// fedSpeed returns how fast one that starves is between its waits, or 0.
+func fedSpeed(paces []Pace) float64 {
+	var fed Pace
+	for _, p := range paces {
+		if p.isStarved() {
+			fed.Done, fed.Busy = fed.Done+p.Done, fed.Busy+p.Busy-p.Starved
+		}
+	}
+	if fed.Done == 0 {
+		return 0
+	}
+	return fed.speed()
+}
+
+// concentrate gives the weights of the members that starve to fewer of them, if each would get only a few units of those that
+// are left. Fewer members fill the same link, with fewer halos, and end more evenly.
+func concentrate(weights []float64, members []Pace, units float64) {
+	const leastUnits, reserve = 8, 4
+	var starved []int
+	var pool, all float64
+	for m, weight := range weights {
+		all += weight
+		if members[m].isStarved() {
+			starved, pool = append(starved, m), pool+weight
+		}
+	}
+	needed := max(1, math.Floor(units*pool/all/leastUnits), math.Ceil(reserve*pool/fedSpeed(members)))
+	if !(needed < float64(len(starved))) {
+		return
+	}
+
+	slices.SortStableFunc(starved, func(a, b int) int { return cmp.Compare(weights[b], weights[a]) })
+	for i, m := range starved {
+		weights[m] = 0
+		if i < int(needed) {
+			weights[m] = pool / needed
+		}
+	}
 }

@@ -10,21 +10,12 @@ import (
 
 func TestWhenToPlanAgain(t *testing.T) {
 	idle, slow := Pace{Done: 100, Busy: 10e9}, Pace{Done: 50, Left: 50, Busy: 10e9}
-	near, starved := Pace{Done: 95, Left: 5, Busy: 10e9}, Pace{Done: 30, Left: 70, Busy: 10e9, Starved: 7e9}
-	for name, c := range map[string]struct {
-		paces []Pace // the head comes first
-		want  bool
-	}{
-		"a slow host":            {[]Pace{idle, idle, idle, slow}, true},
-		"others finish soon":     {[]Pace{idle, near, near, slow}, false},
-		"one slow link":          {[]Pace{idle, idle, starved}, true},
-		"the head's network":     {[]Pace{idle, starved, starved, starved}, true},
-		"the head's processor":   {[]Pace{{Done: 30, Busy: 10e9}, starved, starved}, false},
-		"a store serves in turn": {[]Pace{{Done: 30, Busy: 10e9}, starved, starved, {Left: 100, Busy: 10e9}}, false},
-	} {
-		if got := ripe(c.paces, 10) && !headBound(c.paces, 0); got != c.want {
-			t.Errorf("%s: %v", name, got)
-		}
+	near := Pace{Done: 95, Left: 5, Busy: 10e9}
+	if !ripe([]Pace{idle, idle, idle, slow}, 10) {
+		t.Error("idle threads wait for a slow one")
+	}
+	if ripe([]Pace{idle, near, near, slow}, 10) {
+		t.Error("threads are interrupted in their last rows")
 	}
 }
 
@@ -56,7 +47,7 @@ func TestGain(t *testing.T) {
 	if sooner, _ := gain(paces, 500); sooner > 0 {
 		t.Errorf("a last tile is shared: %v", sooner)
 	}
-	j := Job{Ranks: 4, Threads: 1, Weights: weights(paces, 0)}
+	j := Job{Ranks: 4, Threads: 1, Weights: weights(paces, 0, nil)}
 	if got := j.shares(0, 70, 70, nil); !slices.Equal(got, []int{0, 20, 30, 50, 70}) {
 		t.Error(got)
 	}
@@ -68,7 +59,7 @@ func TestJudge(t *testing.T) {
 	stage := kernels.Stage{Out: kernels.Shape{Width: 8, Height: 2000, Channels: 1}}
 	p := Decide(Job{Stages: []kernels.Stage{stage}, Ranks: 2, Threads: 1, TileRows: 10, Input: Input{Readers: []bool{true, true}}})
 	for left, want := range map[int64]Verdict{0: Finish, 20: GoOn, 500: Again} {
-		j := Judge{Plan: p, Of: stage, Spread: true}
+		j := Judge{Plan: p, Of: stage, Remote: remote(2)}
 		if got := j.Hear(0, []Pace{{Done: 1000, Busy: 10 * s}}, 10*s); got != GoOn {
 			t.Errorf("verdict %d before the second member was heard", got)
 		}
@@ -99,7 +90,7 @@ func TestJudgeOfThreads(t *testing.T) {
 
 // A rank that has waited for its first rows keeps a share in the next plan.
 func TestLateStarterKeepsShare(t *testing.T) {
-	w := weights([]Pace{{Done: 600, Left: 1800, Busy: 2e9}, {Left: 2400, Busy: 2e9}}, 384)
+	w := weights([]Pace{{Done: 600, Left: 1800, Busy: 2e9}, {Left: 2400, Busy: 2e9}}, 384, nil)
 	if w[1] < w[0]/2 {
 		t.Error(w)
 	}

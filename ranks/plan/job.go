@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"slices"
+
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/regions"
 	"halorun/internal/rowset"
@@ -26,6 +28,7 @@ type Job struct {
 	Leaving        int       // members after the ranks that hand over their rows
 	Spread         bool      // the members are on several hosts
 	Weights        []float64 // by member: the size of its share; nil if all are equal
+	Link           float64   // see Measured
 
 	TileRows int   // 0: automatic
 	Shrink   int   // number of times to halve the tile height
@@ -46,7 +49,7 @@ type Input struct {
 	Chunks     chunkrows.Grid // its compressed strips or tiles
 
 	// These are set if the head may not keep up with the ranks for which it decodes.
-	Turns      []float64 // by rank: how often it gets a tile
+	Turns      []float64 // replaces Job.Weights for the rows that it decodes
 	AheadBytes int       // the head's memory for decoded rows
 }
 
@@ -60,6 +63,15 @@ type Output struct {
 	Done    rowset.Set       // the rows that OUTPUT no longer needs
 	Empty   int              // how many rows of Done are empty space, which nobody has computed
 	Held    [][]kernels.Rows // by member: rows that it has but OUTPUT lacks, in any order
+}
+
+// Continuing returns the job for members that should keep to some rows of the first stage.
+func (j Job) Continuing(rows []kernels.Rows, threads, stages int) Job {
+	j.Former = make([][][]kernels.Rows, stages)
+	for _, run := range rows {
+		j.Former[0] = append(j.Former[0], slices.Repeat([][]kernels.Rows{{run}}, threads)...)
+	}
+	return j
 }
 
 // rows returns the tile height of a stage. auto is the default.

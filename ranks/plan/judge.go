@@ -16,29 +16,42 @@ const (
 	Again                 // a new plan is worth its cost
 )
 
-// Judge decides whether idle threads should take over rows of a stage. It serves one plan.
+// Measured is what judges have found out. It lasts from plan to plan.
+type Measured struct {
+	Weights  []float64 // of the present plan, and after the verdict Again of the next one
+	Repeated float64   // the share of a remote INPUT that new plans have read again
+	Link     float64   // the bytes a second on the head's link, if it has been the limit; otherwise 0
+}
+
+// Judge decides whether the rows of a stage should be shared out again. It serves one plan.
 type Judge struct {
-	Plan  Plan
-	Stage int
-	Of    kernels.Stage
-	Head  int
-	// Spread means that the members are on several hosts.
-	Spread bool
+	Plan        Plan
+	Stage       int
+	Of          kernels.Stage
+	Head, Ranks int
+	// Remote has the members on other hosts than the head. It is nil if there are none.
+	Remote []bool
 	// Planning is how long the last plan took to make.
 	Planning time.Duration
 	// Least, unless 0, replaces the time that a new plan must save. If it is negative, any idle thread causes one.
 	Least time.Duration
 	// RemoteBytes is the size of an INPUT whose bytes cost requests, if the stage reads it.
 	RemoteBytes int64
-
-	// The verdict Again may change these two.
-	Weights  []float64 // for the next Job
-	Repeated float64   // the share of a remote INPUT that new plans have read again
+	// RowBytes is about how many bytes of a row cross the link of a host that lacks the files, in the busier direction.
+	RowBytes float64
+	// Decoder is the work of INPUT's only decoder so far, if the stage has one. A new plan starts it again at the top.
+	Decoder struct {
+		Rows  float64
+		Spent time.Duration
+	}
+	Measured
 
 	paces    []Pace // by thread
 	heard    map[int]bool
 	idle     int
 	finished bool // a thread with rows has finished them
+
+	judged moment // when judgeTurns last looked
 }
 
 // Hear takes the paces of a member's threads, at a time since the stage began. A member reports until it has no rows left.
@@ -48,46 +61,97 @@ func (j *Judge) Hear(member int, threads []Pace, now time.Duration) Verdict {
 	}
 	j.heard[member] = true
 	for thread, runs := range j.Plan.Stages[j.Stage].ThreadsOf(member, j.Plan.Threads) {
-		j.paces[member*j.Plan.Threads+thread] = threads[thread]
-		j.finished = j.finished || len(runs) > 0 && threads[thread].Left == 0
+		p := j.corrected(member, threads[thread])
+		j.paces[member*j.Plan.Threads+thread] = p
+		j.finished = j.finished || len(runs) > 0 && p.Left == 0
 	}
 	if !HasRows(threads) {
 		j.idle++
 	}
+
+	inTurn := j.Plan.Stages[j.Stage].InTurn
 	switch {
 	case j.idle == len(j.Plan.Readers):
 		return Finish
-	case !j.finished || len(j.heard) < len(j.Plan.Readers): // so each plan makes progress
-		return GoOn
-	case j.worthIt(now):
+	case len(j.heard) < len(j.Plan.Readers):
+	case inTurn && j.judgeTurns(now), !inTurn && j.finished && j.worthIt(now): // so each plan makes progress
 		return Again
 	}
 	return GoOn
 }
 
-// worthIt reports whether a new plan would save enough time, both in seconds and as a share of the
-// stage's duration. It must also interrupt few threads that have nearly finished, and the head or a
-// store must not be the bottleneck. If so, worthIt updates Repeated and, on several hosts, Weights.
-func (j *Judge) worthIt(now time.Duration) bool {
+// few returns how many rows a thread would decode again after a new plan.
+func (j *Judge) few() int64 {
 	stage := j.Plan.Stages[j.Stage]
-	few := int64(max(stage.TileRows, stage.ChunkRows*3/2)) // a thread would decode these again
+	return int64(max(stage.TileRows, stage.ChunkRows*3/2))
+}
+
+// corrected returns what a pace says about a thread that has runs of its own.
+func (j *Judge) corrected(member int, p Pace) Pace {
+	stage := j.Plan.Stages[j.Stage]
+	switch {
+	case stage.InTurn:
+	case j.RemoteBytes > 0:
+		if p.Done == 0 { // a wait for a store counts only when its tile is done
+			p.Starved = p.Busy
+		}
+	case j.Remote == nil:
+		p.Starved = 0
+	case !j.Remote[member]: // it only waits for the halo of its last tile, which a slow link may hold up
+		if p.Left <= max(2*int64(stage.TileRows), j.few()/2) && p.Done > 0 && p.isStarved() {
+			p.Left = 0
+		}
+		p.Busy, p.Starved = max(p.Busy-p.Starved, p.Busy/10), 0
+		if p.Done > 0 && stage.ChunkRows > 0 { // it has also started, and decoded ahead
+			p.Done += j.few()
+		}
+	case p.isStarved() && p.Done < j.few():
+		p.Done = max(p.Done, min(j.few(), int64(float64(p.Moved)/j.RowBytes)))
+	}
+	return p
+}
+
+// worthIt reports whether a new plan would save enough time, both in seconds and as a share of the
+// stage's duration. It must also interrupt few threads that have nearly finished. If so, worthIt updates Measured.
+func (j *Judge) worthIt(now time.Duration) bool {
+	stage, few := j.Plan.Stages[j.Stage], j.few()
 	sooner, end := gain(j.paces, few)
 	least, share, repeated := leastGain, time.Duration(gainShare), j.Repeated+j.repeats(few)
 	switch {
 	case repeated > mostRepeated:
 		share = 2
-	case !j.Spread && stage.ChunkRows == 0 && j.Plan.Plane != AllPlanes:
+	case j.Remote == nil && stage.ChunkRows == 0 && j.Plan.Plane != AllPlanes:
 		least, share = least/cheapness, share*cheapness
 	}
+	if j.Link > 0 && j.Of.Global() != nil && !j.Of.Measures() { // the head has most rows, and copies them to a new decision
+		share = min(share, 3)
+	}
 	least = cmp.Or(j.Least, max(least, planCosts*j.Planning))
+
 	members := byMember(j.paces, j.Plan.Threads)
-	worth := now > least && sooner > max(least, (now+end)/share) && ripe(j.paces, few) && !headBound(members, j.Head)
-	if !worth && least >= 0 {
+	var left, link float64
+	for _, p := range members {
+		if j.Remote != nil && p.Left > 0 && p.Busy < leastPeriod && least >= 0 {
+			return false
+		}
+		left += float64(p.Left)
+		if p.isStarved() && p.Left > 0 {
+			link += float64(p.Moved) / p.Busy.Seconds()
+		}
+	}
+	if j.Stage > 0 && j.Link > 0 && link == 0 && sooner > 0 { // the rows that change their member must travel
+		sooner -= seconds(left * sooner.Seconds() / end.Seconds() * j.RowBytes / j.Link)
+	}
+
+	borrows := j.Of.Grid() != nil && !stage.KeepsCalls && link == 0 // that evens out all but links
+	worth := now > least && sooner > max(least, (now+end)/share) && ripe(j.paces, few) && !borrows
+	if !worth && (least >= 0 || borrows) {
 		return false
 	}
 	j.Repeated = repeated
-	if j.Spread { // on one host, speeds mostly tell what the finished rows have cost
-		j.Weights = weights(members, few)
+	if j.Remote != nil { // on one host, speeds mostly tell what the finished rows have cost
+		j.Weights, j.Link = weights(members, few, j.Weights), cmp.Or(link, j.Link)
+		concentrate(j.Weights, members, left/float64(few*int64(j.Plan.Threads)))
 	}
 	return true
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ func TestVerdicts(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		judge   Judge
+		spread  bool
 		paces   []Pace // by member, the head first; a member with the zero Pace has no runs
 		unheard int
 		want    Verdict
@@ -29,15 +31,19 @@ func TestVerdicts(t *testing.T) {
 		"planning takes long":        {judge: Judge{Planning: 3 * s}, paces: []Pace{idle, slow}, want: GoOn},
 		"any gain is asked for":      {judge: Judge{Least: -1}, paces: []Pace{idle, left(5)}, want: Again},
 		"a small gain on one host":   {paces: []Pace{idle, left(100)}, want: Again},
-		"a small gain on several":    {judge: Judge{Spread: true}, paces: []Pace{idle, left(100)}, want: GoOn},
+		"a small gain on several":    {spread: true, paces: []Pace{idle, left(100)}, want: GoOn},
 		"a small gain in a stack":    {judge: Judge{Plan: Plan{Plane: AllPlanes}}, paces: []Pace{idle, left(100)}, want: GoOn},
-		"ranks wait for the head":    {paces: []Pace{slowHead, starved}, want: GoOn},
-		"one rank gets enough":       {paces: []Pace{slowHead, starved, slowHead}, want: Again},
-		"ranks wait only a little":   {paces: []Pace{slowHead, {Done: 300, Left: 700, Busy: 10 * s, Starved: s}}, want: Again},
-		"the head only serves":       {paces: []Pace{{}, {Done: 1000, Busy: 10 * s, Starved: 5 * s}, starved}, want: GoOn},
+		"the head has time for more": {spread: true, paces: []Pace{slowHead, starved}, want: Again},
+		"the head only serves":       {spread: true, paces: []Pace{{}, {Done: 1000, Busy: 10 * s, Starved: 5 * s}, starved, starved}, want: GoOn},
+		"one link is slow":           {spread: true, paces: []Pace{{}, idle, starved}, want: Again},
+		"a host has only just begun": {spread: true, paces: []Pace{idle, {Left: 1000, Busy: s / 10}}, want: GoOn},
+		"the head waits for a halo":  {spread: true, paces: []Pace{{Done: 990, Left: 10, Busy: 10 * s, Starved: 5 * s}, starved}, want: Again},
+		"a store serves in turn": {
+			judge: Judge{RemoteBytes: 1 << 40}, paces: []Pace{{Done: 1000, Busy: 10 * s, Starved: 9 * s}, starved, {Left: 1000, Busy: 10 * s}}, want: GoOn,
+		},
 		"little is read again":       {judge: Judge{RemoteBytes: 30 << 20}, paces: []Pace{idle, slow}, want: Again, repeats: true},
 		"much is read again":         {judge: Judge{RemoteBytes: 10 << 20}, paces: []Pace{idle, slow}, want: GoOn},
-		"much was read again":        {judge: Judge{RemoteBytes: 30 << 20, Repeated: 0.05}, paces: []Pace{idle, slow}, want: GoOn},
+		"much was read again":        {judge: Judge{RemoteBytes: 30 << 20, Measured: Measured{Repeated: 0.05}}, paces: []Pace{idle, slow}, want: GoOn},
 		"much, for half of the time": {judge: Judge{RemoteBytes: 10 << 20}, paces: []Pace{idle, left(900)}, want: Again, repeats: true},
 	} {
 		stage := Stage{TileRows: 10, Runs: make([][]kernels.Rows, len(c.paces))}
@@ -48,7 +54,10 @@ func TestVerdicts(t *testing.T) {
 		}
 		j := c.judge
 		j.Plan.Readers, j.Plan.Threads, j.Plan.Stages = make([]bool, len(c.paces)), 1, []Stage{stage}
-		j.Of.Out.Height = 1000 * len(c.paces)
+		j.Of.Out.Height, j.RowBytes = 1000*len(c.paces), 1
+		if c.spread {
+			j.Remote = remote(len(c.paces))
+		}
 
 		var got Verdict
 		for m, pace := range c.paces[:len(c.paces)-c.unheard] {
@@ -63,9 +72,77 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-func TestRankWithoutRowsCountsAsAverage(t *testing.T) {
-	got := weights([]Pace{{Done: 10, Busy: time.Second}, {}, {Done: 90, Busy: time.Second}}, 20)
-	if want := []float64{10, 50, 90}; !slices.Equal(got, want) {
+// remote puts all members but the head on other hosts.
+func remote(members int) []bool {
+	return append([]bool{false}, slices.Repeat([]bool{true}, members-1)...)
+}
+
+func TestRankWithoutRowsKeepsItsPart(t *testing.T) {
+	paces := []Pace{{Done: 10, Busy: time.Second}, {}, {Done: 90, Busy: time.Second}, {}}
+	if got, want := weights(paces, 20, []float64{1, 1, 1, 0}), []float64{10, 50, 90, 0}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
+	}
+}
+
+func TestFewHostsFillASlowLink(t *testing.T) {
+	starved := Pace{Done: 10, Left: 900, Busy: 10 * time.Second, Starved: 9900 * time.Millisecond}
+	members := []Pace{{Done: 1000, Busy: 10 * time.Second}, starved, starved, starved}
+	for units, want := range map[float64][]float64{100: {100, 3, 0, 0}, 1000: {100, 1, 1, 1}} {
+		got := []float64{100, 1, 1, 1}
+		if concentrate(got, members, units); !slices.Equal(got, want) {
+			t.Errorf("%v units: %v", units, got)
+		}
+	}
+}
+
+// The members have each done 100 rows in 10 s, and have worked for some seconds of that.
+func TestJudgeOfTurns(t *testing.T) {
+	for name, c := range map[string]struct {
+		worked  [3]time.Duration
+		decoder time.Duration
+		left    int64
+		want    []float64
+	}{
+		"all work":                 {worked: [3]time.Duration{10, 9, 10}, left: 900},
+		"a host is slow":           {worked: [3]time.Duration{2, 2, 10}, left: 900, want: []float64{50, 50, 10}},
+		"the link is slow":         {worked: [3]time.Duration{1, 1, 1}, left: 900, want: []float64{100, 7, 7}},
+		"the decoder is the limit": {worked: [3]time.Duration{1, 1, 1}, decoder: 10, left: 900},
+		"too much was decoded":     {worked: [3]time.Duration{2, 2, 10}, decoder: 2, left: 300},
+	} {
+		j := Judge{Remote: remote(3), Ranks: 3, RowBytes: 1}
+		j.Plan = Plan{Readers: make([]bool, 3), Threads: 1, Stages: []Stage{{TileRows: 10, InTurn: true, Runs: make([][]kernels.Rows, 3)}}}
+		j.Of.Out.Height = 3000
+		for m := range c.worked {
+			j.Hear(m, []Pace{{Left: c.left + 100}}, 0)
+		}
+
+		j.Decoder.Rows, j.Decoder.Spent = 300, c.decoder*time.Second
+		for m, worked := range c.worked {
+			now := time.Duration(m/2) * 10 * time.Second // it judges when it has heard all
+			j.Hear(m, []Pace{{Done: 100, Left: c.left, Busy: 10 * time.Second, Starved: (10 - worked) * time.Second, Moved: 100}}, now)
+		}
+		if !slices.EqualFunc(j.Weights, c.want, func(a, b float64) bool { return math.Round(a) == b }) {
+			t.Errorf("%s: weights %v", name, j.Weights)
+		}
+	}
+}
+
+func TestWeightsOfCosts(t *testing.T) {
+	both := []bool{false, true, true}
+	for name, c := range map[string]struct {
+		costs Costs
+		want  []float64 // in hundredths
+	}{
+		"shared files":        {Costs{Compute: 1, Serving: []float64{0, 0, 0}}, []float64{98, 100, 100}},
+		"the head serves":     {Costs{Compute: 1, Serving: []float64{0, 0.1, 0.1}, Optional: both}, []float64{78, 100, 100}},
+		"serving never pays":  {Costs{Compute: 1, Serving: []float64{0, 2, 2}, Optional: both}, []float64{98, 0, 0}},
+		"the link is full":    {Costs{Compute: 1, Serving: []float64{0, 0, 0}, Link: []float64{0, 5, 5}}, []float64{98, 10, 10}},
+		"the gain is too low": {Costs{Compute: 1, Serial: 1, Serving: []float64{0, 0.5, 0.5}, Optional: both, LeastGain: 2}, []float64{49, 0, 0}},
+	} {
+		c.costs.Link, c.costs.Optional = append(c.costs.Link, 0, 0, 0), append(slices.Clone(c.costs.Optional), false, false, false)
+		got := c.costs.Weights(0, 1)
+		if !slices.EqualFunc(got, c.want, func(a, b float64) bool { return math.Round(100*a) == b }) {
+			t.Errorf("%s: %.2f", name, got)
+		}
 	}
 }

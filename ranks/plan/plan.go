@@ -70,18 +70,30 @@ func (j Job) nextStage(p Plan, i int) Stage {
 	inChunks := last && j.Output.ChunkHeight > 0
 	// A new plan copies all that a decision has, which is seldom worth it on one host.
 	pays := j.Spread || j.Costly || last || s.Measures()
-	balanced := pays && s.Grid() == nil && j.Ranks*j.Threads > 1 && j.Leaving == 0 && !j.inTurn(i) && p.Needs(i) && !j.Stages[0].Forgets()
+	inTurn := j.inTurn(i) && j.Plane != AllPlanes
+	evensItself := s.Grid() != nil || j.inTurn(i) // as far as one host goes
+	balanced := pays && (j.Spread || !evensItself) && j.Ranks*j.Threads > 1 && j.Leaving == 0 && p.Needs(i) && !j.Stages[0].Forgets()
 	onlyCopies := i > 0 && !inChunks && !s.Computes() && j.Stages[i-1].Grid() == nil
 	if onlyCopies && held == nil && p.Stages[i-1].Held == nil && len(p.Done) == 0 {
 		same := p.Stages[i-1] // rows stay on their ranks
 		same.TileRows, same.Balanced = j.rows(i, tilesize.Rows(s)), balanced
 		return same
 	}
+	// The samples of a borrowed call, and its result, must cross the link sooner than its member would compute it.
+	keepsCalls := j.Link > 0 && 2*float64(s.In.RowBytes())*slices.Max(j.rankWeights()) > j.Link
+	if j.Link > 0 && j.staysOnRanks(i) && len(rowset.Union(p.Stages[i-1].Runs...)) > 0 {
+		j.Weights = p.Stages[i-1].sizes(j.Threads)
+	}
 	stage := j.divide(i, need, j.former(p, i))
 	stage.Runs = append(stage.Runs, make([][]kernels.Rows, len(p.Readers)*j.Threads-len(stage.Runs))...)
-	stage.Held, stage.Balanced = held, balanced
+	stage.Held, stage.Balanced, stage.InTurn = held, balanced, inTurn
 	if i == 0 {
+		stage.OwnHalos = j.Link > 0 && j.Input.Fetched && !inTurn && s.Rearrange == nil
 		stage.ChunkRows = j.Input.Chunks.Height * s.Out.Height / max(1, s.InRows(kernels.Rows{Hi: s.Out.Height}).Len())
+	}
+	if g := s.Grid(); g != nil {
+		stage.ChunkRows = max(stage.ChunkRows, g.Strip(0).Len()/3) // a new plan repeats no call
+		stage.KeepsCalls = keepsCalls
 	}
 	if inChunks {
 		stage.ChunkRows = max(stage.ChunkRows, j.Output.ChunkHeight)
@@ -96,10 +108,16 @@ func (j Job) former(p Plan, i int) (runs [][]kernels.Rows) {
 	if j.Former != nil {
 		runs = j.Former[i]
 	}
-	if s := j.Stages[i]; i > j.First && s.Grid() == nil && !j.inTurn(i-1) && s.Rearrange == nil && s.In.Height == s.Out.Height {
+	if j.staysOnRanks(i) {
 		return p.Stages[i-1].byThread(j.Threads, runs)
 	}
 	return runs
+}
+
+// staysOnRanks reports whether a stage should compute each row on the rank that has it after the stage before.
+func (j Job) staysOnRanks(i int) bool {
+	s := j.Stages[i]
+	return i > j.First && (s.Grid() == nil || j.Spread) && !j.inTurn(i-1) && s.Rearrange == nil && s.In.Height == s.Out.Height
 }
 
 // divide chooses how to share the needed rows of stage i. If rows can be read and written in any order, each thread gets

@@ -21,12 +21,13 @@ func contiguousPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [
 	if s.Measures() { // most work is decoding, which is shared by whole chunk rows anyway, so borders may move further
 		all *= 4
 	}
-	borders := j.shares(0, len(tiles), all, j.chunkStarts(stage, s, tiles))
-	taken := make([]bool, len(tiles))
-	// A new plan has an empty cache, so continuing a run helps only a pyramid, whose fragments stay.
-	if stage == 0 && j.Input.Chunks.Any() && j.Output.ChunkHeight == 0 {
+	starts := j.chunkStarts(stage, s, tiles)
+	if j.sharesChunkRows(len(starts) - 1) {
+		tiles, starts = joined(tiles, starts), nil
+	} else if starts != nil && j.Output.ChunkHeight == 0 { // a new plan decodes again, but the fragments of a pyramid stay
 		former = nil
 	}
+	borders, taken := j.shares(0, len(tiles), all, starts), make([]bool, len(tiles))
 	take := func(l, from, end int) int {
 		for ; from < len(tiles) && tiles[from].Lo < end && len(p.Runs[l]) < borders[l+1]-borders[l]; from++ {
 			if !taken[from] {
@@ -49,6 +50,21 @@ func contiguousPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [
 	return p
 }
 
+// sharesChunkRows reports whether threads get only whole chunk rows, of so many. Decoded rows would take longer on a link than a
+// thread loses by that. Threads then continue their runs, since their hosts have the bytes.
+func (j Job) sharesChunkRows(chunkRows int) bool {
+	const least = 3 // for each thread
+	return j.Spread && chunkRows > 0 && (chunkRows >= least*j.Ranks*j.Threads || j.Link > 0)
+}
+
+// joined joins the tiles from each of starts to the next one, except across gaps.
+func joined(tiles []kernels.Rows, starts []int) (all []kernels.Rows) {
+	for i, end := range starts[1:] {
+		all = append(all, rowset.Union(tiles[starts[i]:end])...)
+	}
+	return all
+}
+
 // cyclicRows is the default tile height of cyclicPlan. Each tile computes and receives its halo again, so a
 // tile should be several times as high as its halo.
 func cyclicRows(s kernels.Stage) int {
@@ -58,21 +74,23 @@ func cyclicRows(s kernels.Stage) int {
 	return max(tilesize.Rows(s), 4*tilesize.Halo(s))
 }
 
-// cyclicPlan deals tiles to the threads in turn. A rank with less weight than another one misses some turns.
+// cyclicPlan deals tiles to the threads in turn.
 func cyclicPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
 	p, tiles := j.tiles(stage, j.turnRows(stage, s), need)
-	weights := slices.Repeat([]float64{1}, j.Ranks)
 	if j.decodesAlone(stage) {
-		copy(weights, j.Input.Turns)
+		j.Weights = j.Input.Turns
 	}
-	most, dealt := slices.Max(weights), make([]int, j.Ranks)
-	for turn := 0; len(tiles) > 0; turn++ {
-		rank, round := turn%j.Ranks, turn/j.Ranks
-		if float64(dealt[rank]+1)*most <= float64(round+1)*weights[rank] {
-			l := rank*j.Threads + dealt[rank]%j.Threads
-			p.Runs[l], tiles = append(p.Runs[l], tiles[0]), tiles[1:]
-			dealt[rank]++
+	if j.Link > 0 { // the request for a tile that is due would wait behind rows
+		p.Ahead = leastTurnShare * j.Ranks * j.Threads * p.TileRows
+	}
+	dealt := make([]int, j.Ranks)
+	for rank := range turns(j.rankWeights()) {
+		if len(tiles) == 0 {
+			break
 		}
+		l := rank*j.Threads + dealt[rank]%j.Threads
+		p.Runs[l], tiles = append(p.Runs[l], tiles[0]), tiles[1:]
+		dealt[rank]++
 	}
 	return p
 }
@@ -128,17 +146,32 @@ func encodedPlan(s kernels.Stage, j Job, need rowset.Set) Stage {
 // the last full round is shared equally.
 func (j Job) inTurns(p Stage, s kernels.Stage, tiles []kernels.Rows, starts []int, least int) Stage {
 	threads := j.Ranks * j.Threads
-	turns := []int{0}
+	borders := []int{0}
 	for _, i := range starts {
-		if first := turns[len(turns)-1]; i > first && s.InRows(kernels.Rows{Lo: tiles[first].Lo, Hi: tiles[i-1].Hi}).Len() >= least {
-			turns = append(turns, i)
+		if first := borders[len(borders)-1]; i > first && s.InRows(kernels.Rows{Lo: tiles[first].Lo, Hi: tiles[i-1].Hi}).Len() >= least {
+			borders = append(borders, i)
 		}
 	}
-	full := (len(turns) - 1) / threads * threads
-	turns = append(turns[:full], j.shares(turns[full], len(tiles), len(tiles), starts)...)
-	for i, end := range turns[1:] {
-		p.Runs[i%threads] = append(p.Runs[i%threads], rowset.Union(tiles[turns[i]:end])...)
-		p.Ahead = max(p.Ahead, 2*threads*(end-turns[i])*p.TileRows)
+	give := func(thread, first, end int) {
+		p.Runs[thread] = append(p.Runs[thread], rowset.Union(tiles[first:end])...)
+		p.Ahead = max(p.Ahead, 2*threads*(end-first)*p.TileRows)
+	}
+
+	var weights []float64
+	for _, weight := range j.rankWeights() {
+		weights = append(weights, slices.Repeat([]float64{weight}, j.Threads)...)
+	}
+	borders = borders[:(len(borders)-1)/threads*threads+1]
+	for thread := range turns(weights) {
+		if len(borders) == 1 {
+			break
+		}
+		give(thread, borders[0], borders[1])
+		borders = borders[1:]
+	}
+	rest := j.shares(borders[0], len(tiles), len(tiles), starts)
+	for thread := range threads {
+		give(thread, rest[thread], rest[thread+1])
 	}
 	return p
 }
@@ -207,14 +240,19 @@ func nearestWithin(starts []int, tile, limit int) int {
 	return nearest
 }
 
+// rankWeights returns the weights of the ranks. Not all are 0.
+func (j Job) rankWeights() []float64 {
+	if j.Weights == nil || slices.Max(j.Weights[:j.Ranks]) == 0 {
+		return slices.Repeat([]float64{1}, j.Ranks)
+	}
+	return j.Weights[:j.Ranks]
+}
+
 // weightsBefore returns the weight of the threads before each thread, and then that of all.
 func (j Job) weightsBefore() []float64 {
-	before := make([]float64, j.Ranks*j.Threads+1)
+	weights, before := j.rankWeights(), make([]float64, j.Ranks*j.Threads+1)
 	for l := range len(before) - 1 {
-		before[l+1] = before[l] + 1
-		if j.Weights != nil {
-			before[l+1] = before[l] + j.Weights[l/j.Threads]
-		}
+		before[l+1] = before[l] + weights[l/j.Threads]
 	}
 	return before
 }
@@ -228,6 +266,6 @@ func pyramidPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]
 	} else {
 		p = contiguousPlan(stage, s, j, need, former)
 	}
-	p.TileRows, p.InTurn = tileRows, inTurn
+	p.TileRows = tileRows
 	return p
 }

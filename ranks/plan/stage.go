@@ -26,7 +26,11 @@ type Stage struct {
 	Balanced bool `json:"balanced"`
 	// ChunkRows is about how many rows of the result come from one chunk row of INPUT, or 0.
 	ChunkRows int `json:"chunk_rows"`
-	// InTurn means that the chunk rows of an OUTPUT in chunks are dealt to the threads in turn.
+	// OwnHalos means that members decode the chunk rows of their halos themselves, since links are slow.
+	OwnHalos bool `json:"own_halos"`
+	// KeepsCalls means that no rank borrows calls of user code, for the same reason.
+	KeepsCalls bool `json:"keeps_calls"`
+	// InTurn means that tiles or chunk rows are dealt to the threads in turn.
 	InTurn bool `json:"in_turn"`
 
 	assigned [][]kernels.Rows // Runs before Widen
@@ -124,6 +128,14 @@ func (p Stage) byThread(threads int, former [][]kernels.Rows) (all [][]kernels.R
 	}
 	for m := range len(p.Runs) / threads {
 		all = append(all, slices.Repeat([][]kernels.Rows{p.RowsOf(m, threads)}, threads)...)
+	}
+	return all
+}
+
+// sizes returns how many rows each member has after this stage.
+func (p Stage) sizes(threads int) (all []float64) {
+	for m := range len(p.Runs) / threads {
+		all = append(all, float64(p.RowsOf(m, threads).Len()))
 	}
 	return all
 }

@@ -9,9 +9,9 @@ import (
 )
 
 // gridPlan is the plan of a stage with a kernels.Grid. It only says who reads and writes each strip of blocks: the cost of
-// user code is unknown, so idle ranks borrow its calls, and no later plan needs to correct this one.
+// user code is unknown, so idle ranks borrow its calls. A later plan corrects this one only if a link is the limit.
 //
-// Each rank gets successive strips, with an equal share of the blocks that are not skipped. It has one process for the
+// Each rank gets successive strips, with its share of the blocks that are not skipped. It has one process for the
 // code, so it uses one thread. No run, and so no tile, has rows of two strips.
 func gridPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]kernels.Rows) Stage {
 	g := s.Grid()
@@ -22,7 +22,10 @@ func gridPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]ker
 		}
 	}
 	p := Stage{TileRows: min(j.rows(stage, tilesize.Rows(s)), g.Result().Height), Runs: make([][]kernels.Rows, j.Ranks*j.Threads)}
-	for strip, rank := range stripOwners(costs, formerOwners(g, j, former), j.Ranks) {
+	if j.Link == 0 {
+		j.Weights = nil
+	}
+	for strip, rank := range stripOwners(costs, formerOwners(g, j, former), j.rankWeights()) {
 		if costs[strip] > 0 {
 			p.Runs[rank*j.Threads] = append(p.Runs[rank*j.Threads], need.Within(g.Strip(strip))...)
 		}
@@ -45,33 +48,38 @@ func formerOwners(g *kernels.Grid, j Job, former [][]kernels.Rows) []int {
 
 // stripOwners returns the rank of each strip that has a cost. A rank keeps its strips as far as its
 // share goes, since it has results for them. The other strips fill up the shares, in order.
-func stripOwners(costs, former []int, ranks int) []int {
-	all := 0
+func stripOwners(costs, former []int, weights []float64) []int {
+	all, weight := 0.0, 0.0
 	for _, cost := range costs {
-		all += cost
+		all += float64(cost)
+	}
+	for _, w := range weights {
+		weight += w
 	}
 
-	// Shares are in units of 1/ranks.
-	owners, room := slices.Repeat([]int{-1}, len(costs)), slices.Repeat([]int{all}, ranks)
+	// Shares are in units of 1/weight.
+	owners, room := slices.Repeat([]int{-1}, len(costs)), make([]float64, len(weights))
+	for rank, w := range weights {
+		room[rank] = all * w
+	}
 	for strip, rank := range former {
-		if rank >= 0 && room[rank] > 0 {
-			owners[strip] = rank
-			room[rank] = max(0, room[rank]-costs[strip]*ranks)
+		if size := float64(costs[strip]) * weight; rank >= 0 && (room[rank] > size/2 || weights[rank] == slices.Max(weights) && room[rank] > 0) {
+			owners[strip], room[rank] = rank, max(0, room[rank]-size)
 		}
 	}
 
-	rank := max(0, slices.IndexFunc(room, func(n int) bool { return n > 0 }))
-	filled, end := 0, room[rank]
+	rank := max(0, slices.IndexFunc(room, func(n float64) bool { return n > 0 }))
+	filled, end := 0.0, room[rank]
 	for strip, cost := range costs {
 		if cost == 0 || owners[strip] >= 0 {
 			continue
 		}
-		for filled > 0 && filled+cost/2*ranks >= end {
+		for filled > 0 && filled+float64(cost/2)*weight >= end && rank < len(room)-1 {
 			rank++
 			end += room[rank]
 		}
 		owners[strip] = rank
-		filled += cost * ranks
+		filled += float64(cost) * weight
 	}
 	return owners
 }

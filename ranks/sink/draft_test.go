@@ -100,7 +100,7 @@ func TestMemberWritesOnlyTheHeadsFile(t *testing.T) {
 		"other size":              {func(i *storage.Info) { i.Size++ }, same, false},
 		"clone of the disk":       {func(i *storage.Info) { i.ModTime = past.UnixNano() }, same, false},
 	} {
-		play(t, kinds["segments apart"].onHosts("a"), func(j *job) {
+		play(t, kinds["segments apart"].onHosts("a").with(placedAtEnd), func(j *job) {
 			j.config = func(config *Config) { config.File.Store = otherView{config.File.Store, c.named, c.written} }
 			j.join('b')
 			j.on(0, "step Finish", func() error { return os.Chtimes(j.draft, past, past) })

@@ -4,7 +4,11 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"io/fs"
 	"iter"
+	"math"
+	"path/filepath"
+	"slices"
 	"sync"
 
 	"github.com/zeebo/xxh3"
@@ -14,50 +18,52 @@ import (
 	"halorun/internal/storage/local"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/ledger"
-	"halorun/ranks/group"
 )
 
 // toFolder places pieces that are files on a disk. They need no places, so a member that can open
-// the draft writes each at once, and the draft is its checkpoint. Other pieces follow at the end.
+// the draft writes each at once, and the draft is its checkpoint. Other members send theirs to the head (early.go).
 type toFolder struct {
 	atEnd
 	from    *levels
-	epoch   uint32   // in which the members last looked for the draft
 	written sync.Map // set of the keys that this member has put into the draft, or found there
 }
 
-func (p *toFolder) open(ctx context.Context, _ bool) error {
-	if p.epoch == p.group.Epoch() { // later plans have the same members
-		return nil
+func newToFolder(m *member, from *levels) *toFolder {
+	e := newEarly(m, from)
+	e.parts = func(key int, yield func(string, []byte) error) error {
+		return from.cascade.Files(from.cascade.At(key), yield)
 	}
-	p.epoch = p.group.Epoch()
+	e.keep = func(name string, content []byte) (int, error) {
+		if !filepath.IsLocal(name) {
+			return 0, fs.ErrInvalid
+		}
+		return 0, m.watched().Put(m.Life, name, content)
+	}
+	return &toFolder{atEnd: atEnd{m}, from: from}
+}
 
-	var o offer
-	var err error
-	if p.group.IsHead() && !p.finished {
-		if err = p.begin(); err == nil && p.group.Size() > 1 {
-			o, err = p.offer()
+func (p *toFolder) open(ctx context.Context, _ bool) error {
+	if !p.finished {
+		if err := p.begin(); err != nil {
+			return err
 		}
 	}
-	if err == nil {
-		err = group.Broadcast(ctx, p.group, &o)
-	}
-	if err != nil || p.file != nil {
-		return err
-	}
-
-	joined := p.join(o)
+	joined, err := p.early.open(ctx, func() int64 { return math.MaxInt64 })
 	if joined && !p.group.BesideHead(p.group.Rank()) {
 		p.Ledger.KeepInDraft()
 	}
-	return nil
+	return err
 }
 
+func (p *toFolder) settle(context.Context, []int) error { return p.early.settle() }
+func (p *toFolder) close()                              { p.early.close() }
+
 func (p *toFolder) encoded(keys iter.Seq[int]) error {
-	if p.file == nil || (p.Ledger != nil && !p.Ledger.TrustsDraft()) {
-		return nil
+	all := slices.Collect(keys)
+	if err := p.early.add(slices.Values(all)); err != nil || p.file == nil || (p.Ledger != nil && !p.Ledger.TrustsDraft()) {
+		return err
 	}
-	for key := range keys {
+	for _, key := range all {
 		if _, written := p.written.Load(key); !written {
 			if err := p.writeEarly(key); err != nil {
 				return err
@@ -167,6 +173,10 @@ func (p *toFolder) read(name string, content []byte) error {
 }
 
 func (p *toFolder) place(ctx context.Context, all []piece) (err error) {
+	for key, arrived := range p.early.arrived {
+		all[key] = arrived.piece
+		all[key].Written = true
+	}
 	var to places
 	to.Runs, _ = runsOf(all, 0)
 	if p.group.IsHead() && p.group.Size() > 1 {

@@ -116,6 +116,7 @@ func (s *inPlace) Write(ctx context.Context, start Threads) error {
 		}
 		s.step("gather")
 		defer s.Meter.Time(meter.Gather)()
+		defer s.Meter.Starved.Start()()
 		return out.send(thread, computedTile{tile, rows}, rows[:tile.Len()])
 	})
 	err := g.Wait()

@@ -195,11 +195,16 @@ func (s *levels) Write(ctx context.Context, start Threads) error {
 		return err
 	}
 	tag, made := s.group.Tag(), make(chan struct{}, 1)
-	seams, ctx := errgroup.WithContext(ctx)
+	lasting, cancel := group.Lasting(ctx) // the rounds are collective calls
+	defer cancel()
+	seams, lasting := errgroup.WithContext(lasting)
 	if s.plan.Last().InTurn && s.group.Size() > 1 {
 		// Here every chunk row has a seam. Their fragments would add up to a quarter of the image.
-		seams.Go(func() error { return s.closeSeamsMeanwhile(ctx, tag, made) })
+		seams.Go(func() error { return s.closeSeamsMeanwhile(lasting, tag, made) })
 	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	context.AfterFunc(lasting, func() { stop(context.Cause(lasting)) })
 	threads, working := errgroup.WithContext(ctx)
 	start(working, threads, func(thread int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
 		stop := s.Meter.Time(meter.Write)
@@ -209,6 +214,7 @@ func (s *levels) Write(ctx context.Context, start Threads) error {
 		if madeOne && err == nil {
 			err = s.keepFresh()
 			s.step("gather")
+			s.early.keepUp(working)
 			select {
 			case made <- struct{}{}:
 			default:
@@ -217,7 +223,7 @@ func (s *levels) Write(ctx context.Context, start Threads) error {
 		return rows, err
 	})
 	return group.WaitWith(seams, func() error {
-		err := threads.Wait()
+		err := group.UnlessWithdrawn(ctx, threads.Wait())
 		if err == nil {
 			close(made)
 		}

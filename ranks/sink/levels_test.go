@@ -36,7 +36,7 @@ func TestSeamsAreClosedEarlyIfRowsComeInTurn(t *testing.T) {
 
 func TestEarlySeamsReportFailures(t *testing.T) {
 	for _, op := range []string{"encode", "write"} {
-		play(t, setup{out: imageIn("folder"), inTurn: true}, func(j *job) {
+		play(t, setup{out: imageIn("folder"), inTurn: true}.onHosts("aaa"), func(j *job) {
 			j.tileTime = time.Millisecond
 			j.hook = func(_ *process, e event, n int) error {
 				if e.process == 0 && e.op == op && n == 2 { // the first is for level 0

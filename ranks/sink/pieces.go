@@ -39,7 +39,7 @@ type source interface {
 type placer interface {
 	// open is called by all members before each plan.
 	open(ctx context.Context, resumed bool) error
-	// encoded announces pieces that this member has, so that a placer for a store can upload them
+	// encoded announces pieces that this member has, so that a placer can send them to a store or the head
 	// early. A key may be announced more than once.
 	encoded(keys iter.Seq[int]) error
 	// pause waits for running uploads, and starts no more until the next call of encoded.
@@ -110,7 +110,7 @@ func runsOf(all []piece, at int64) (runs []run, end int64) {
 	for _, p := range all {
 		switch n := len(runs); {
 		case p.Written:
-		case n > 0 && runs[n-1].Member == p.member:
+		case n > 0 && runs[n-1].Member == p.member && runs[n-1].To == p.Key:
 			runs[n-1].To++
 			runs[n-1].Size += p.size()
 		default:

@@ -6,8 +6,10 @@ import (
 	"iter"
 	"math"
 	"slices"
+	"sync/atomic"
 
 	"halorun/internal/raster"
+	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/ranks/group"
 )
@@ -22,7 +24,7 @@ func filePlacer(m *member, from source) placer {
 	case m.File.Stream:
 		return &toStream{atEnd: atEnd{m}, from: from}
 	}
-	return toFile{atEnd{m}, from}
+	return newToFile(m, from)
 }
 
 // folderPlacer returns the placer for pieces that are files of a folder.
@@ -31,7 +33,7 @@ func folderPlacer(m *member, from *levels) placer {
 		return &toPrefix{uploads: newUploads(m), from: from, noticed: make(map[int]bool)}
 	}
 	m.Ledger.LookInDraft(m.File.Path)
-	return &toFolder{atEnd: atEnd{m}, from: from}
+	return newToFolder(m, from)
 }
 
 // atEnd is the part of a placer that does nothing before place, except that the head begins the draft.
@@ -107,11 +109,77 @@ func (m *member) writeRun(ctx context.Context, from source, r run, write func(at
 // give a file server only writes of less than a unit.
 type toFile struct {
 	atEnd
-	from source
+	source
+	spill *scratch.Spill // on the head: the parts that have arrived early
+}
+
+func newToFile(m *member, from source) toFile {
+	p, e := toFile{atEnd{m}, from, scratch.NewSpill(m.SpillBytes/4, m.Output.Scratch)}, newEarly(m, from)
+	e.parts = func(key int, yield func(string, []byte) error) error {
+		for page, err := range from.content(key) {
+			if err == nil {
+				err = yield("page", page)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	var parts atomic.Int64
+	e.keep = func(_ string, page []byte) (int, error) {
+		number := int(parts.Add(1))
+		if p.spill.Put(number, page) != nil {
+			return 0, errNoRoom
+		}
+		return number, nil
+	}
+	return p
+}
+
+func (p toFile) open(ctx context.Context, _ bool) error {
+	if err := p.begin(); err != nil || !p.group.Spread() {
+		p.early.close()
+		return err
+	}
+	joined, err := p.early.open(ctx, func() int64 { return p.ScratchRoom() / 4 })
+	if joined { // place joins again, when the head has something to write
+		return p.end()
+	}
+	return err
+}
+
+func (p toFile) encoded(keys iter.Seq[int]) error    { return p.early.add(keys) }
+func (p toFile) settle(context.Context, []int) error { return p.early.settle() }
+
+func (p toFile) close() {
+	p.early.close()
+	p.spill.Close()
+}
+
+// content returns a piece that has arrived early, or else this member's own.
+func (p toFile) content(key int) storage.Content {
+	arrived, ok := p.early.arrived[key]
+	if !ok {
+		return p.source.content(key)
+	}
+	return func(yield func([]byte, error) bool) {
+		var buffer []byte
+		for _, number := range arrived.parts {
+			if !yield(p.spill.View(&buffer, number)) {
+				return
+			}
+		}
+	}
 }
 
 func (p toFile) place(ctx context.Context, all []piece) error {
-	to, err := p.placeIn(p.from, all)
+	for key, arrived := range p.early.arrived {
+		if !all[key].Written {
+			all[key] = arrived.piece
+		}
+	}
+	to, err := p.placeIn(p, all)
 	fillsUnit := func(r run) bool { return r.Member != p.group.Head && r.Size >= p.unit() }
 	manyHere := p.group.IsHead() && !p.group.Spread() && p.worksApart(p.group.Ranks, false)
 	if err == nil && (manyHere || slices.ContainsFunc(to.Runs, fillsUnit)) {
@@ -132,7 +200,7 @@ func (p toFile) place(ctx context.Context, all []piece) error {
 			if r.Member != p.group.Rank() {
 				continue
 			}
-			if err := p.writeRun(ctx, p.from, r, w.write); err != nil {
+			if err := p.writeRun(ctx, p, r, w.write); err != nil {
 				return err
 			}
 		}

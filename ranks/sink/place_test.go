@@ -114,7 +114,7 @@ func TestUnitsAreAligned(t *testing.T) {
 func TestUnreadablePiecesAreNotPlaced(t *testing.T) {
 	for _, to := range []destination{toDisk, toPipe, toBucket} {
 		for member := range 3 {
-			play(t, setup{out: imageIn("pyramid"), to: to, config: withoutMemory}, func(j *job) {
+			play(t, setup{out: imageIn("pyramid"), to: to, config: func(c *Config) { withoutMemory(c); placedAtEnd(c) }}, func(j *job) {
 				j.store.least = 1 << 16 // one member collects all pieces
 				j.on(0, "frame", func() error { return lostScratch.strike(j.members[member]) })
 				j.fails(member, "Finish", os.ErrClosed)

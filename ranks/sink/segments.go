@@ -83,6 +83,7 @@ func (s *segments) Write(ctx context.Context, start Threads) error {
 		if err := s.keepSegments(tile, buffers[thread]); err != nil {
 			return nil, err
 		}
+		defer s.early.keepUp(ctx)
 		return rows, s.to.encoded(s.keysIn(rowset.Set{tile}))
 	})
 	return g.Wait()

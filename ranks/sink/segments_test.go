@@ -118,7 +118,7 @@ func TestNewHeadContinuesTheDraft(t *testing.T) {
 		}, 48},
 	} {
 		t.Run(name, func(t *testing.T) {
-			play(t, kinds["segments in order"].onHosts("aa").recording(checkpoint.Auto), func(j *job) {
+			play(t, kinds["segments in order"].onHosts("aa").recording(checkpoint.Auto).with(placedAtEnd), func(j *job) {
 				j.advance(2)
 				j.replace(0, 1)
 				c.harm(j)

@@ -58,6 +58,7 @@ type Config struct {
 	Blank    []byte
 
 	Room          func() int64 // returns the least free space on the disks that pieces need
+	ScratchRoom   func() int64 // returns the free space for scratch files
 	SpillBytes    int64        // memory for what waits for its place; the rest goes to a scratch file
 	ChunkRowBytes int64        // memory in which all threads together collect their chunk rows
 
@@ -119,7 +120,8 @@ type member struct {
 	sharable bool           // file keeps the bytes of other hosts
 	group    *group.Group   // of the present epoch
 	plan     plan.Plan
-	spoiled  error // see spoil
+	spoiled  error  // see spoil
+	early    *early // of the placer, or nil
 
 	// An OUTPUT that is not written in place is finished only once.
 	finished bool // this member has finished it, as the head

@@ -89,6 +89,7 @@ func (s *stream) Write(ctx context.Context, start Threads) error {
 		}
 		s.step("gather")
 		defer s.Meter.Time(meter.Gather)()
+		defer s.Meter.Starved.Start()()
 		return out.send(thread, computedTile{tile, rows}, [][]byte{message})
 	})
 	err := g.Wait()

@@ -80,6 +80,8 @@ type host struct {
 	procs     []*proc
 	listeners map[netip.AddrPort]*listener
 	ports     uint16 // used so far
+
+	sendsAt, receivesAt time.Time // when its link is free again
 }
 
 func newCluster(ctx context.Context, s schedule, dir string, want reference) *cluster {

@@ -60,9 +60,15 @@ var kinds = map[string]kind{
 	"unequal":   convert("../unequal.pgm", "a.tif", "blur:size=3"),
 	"stack":     convert("../stack.npy", "a.npy", "blur:size=3", "otsu", "dilate"),
 	"volume":    convert("../stack.npy", "a.npy", "blur:size=3,size-z=3", "otsu:over=volume", "dilate"),
-	"folder":    convert("", "", "blur:size=5"),
-	"server":    {launch: serve, rank: imageRank},
-	"spmd":      {launch: launchProgram, rank: programRank},
+
+	"linked rows":    convert("../linked.pgm", "a.pgm", "blur:size=3"),
+	"linked entries": convert("../linked.jpg", "a.jpg", "blur:size=3"),
+	"linked turns":   convert("../linked.png", "a.jpg", "blur:size=3"),
+	"linked pieces":  convert("../linked.jpg", "a.tif", "invert"),
+
+	"folder": convert("", "", "blur:size=5"),
+	"server": {launch: serve, rank: imageRank},
+	"spmd":   {launch: launchProgram, rank: programRank},
 }
 
 // root has the folder "in" with the inputs, and a folder for each run. realRoot is root without links.
@@ -160,7 +166,7 @@ func convert(from, to string, ops ...string) kind {
 		}
 		r.Ops = ops
 		r.Overwrite = true // a snapshot lacks the attribute that marks a file as a result
-		if p.Kind == "blocks" || p.Kind == "unequal" || strings.Contains(to, ".ome.") {
+		if p.Kind == "blocks" || p.Kind == "unequal" || p.Kind == "linked pieces" || strings.Contains(to, ".ome.") {
 			r.Block = block
 		}
 		if from == "../stack.npy" {

@@ -35,6 +35,7 @@ type schedule struct {
 	Waits bool `json:",omitempty"` // for slow hosts, which are never set aside
 
 	Latency     time.Duration
+	Links       []int         `json:",omitempty"` // by host: bytes a second; nil is no limit
 	Buffer      int           // of a socket, in bytes
 	Tunnels     bool          `json:",omitempty"` // only ssh passes between the head and the others
 	ForgetAfter time.Duration `json:",omitempty"` // a firewall drops connections that were idle so long

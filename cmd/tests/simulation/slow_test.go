@@ -284,7 +284,7 @@ func TestHostsStayIfAllAreSlow(t *testing.T) {
 }
 
 func TestStalledHostKeepsItsWork(t *testing.T) {
-	for kind, pace := range map[string]time.Duration{"decision": 4 * time.Second, "stack": 4 * time.Second, "volume": time.Second} {
+	for kind, pace := range map[string]time.Duration{"threshold": 4 * time.Second, "stack": 4 * time.Second, "volume": time.Second} {
 		s := plain(kind, fault{Kind: slowProcessor, Factor: 500, Hosts: []int{2}, For: time.Minute})
 		s.Pace = pace
 		c := simulate(t, s)

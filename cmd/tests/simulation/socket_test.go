@@ -105,6 +105,7 @@ func (s *socket) Read(b []byte) (int, error) {
 func (s *socket) isFull(bytes int) bool { return !s.control && bytes >= s.owner.Buffer }
 
 func (s *socket) Write(b []byte) (int, error) {
+	s.cross(len(b))
 	s.owner.mu.Lock()
 	defer s.owner.mu.Unlock()
 	for ; ; s.changed.Wait() {

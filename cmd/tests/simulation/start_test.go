@@ -111,7 +111,7 @@ func (c *cluster) checkStart() error {
 		return fmt.Errorf("the report has the hosts %+v", r.Hosts)
 	case !c.Skip && !slices.Equal(got, want):
 		return fmt.Errorf("the ranks ran on %v, not on %v", got, want)
-	case redone > 0:
+	case redone > 0 && c.Links == nil: // a plan for other speeds interrupts chunk rows
 		return fmt.Errorf("%d finished tiles were computed again", redone)
 	case r.Epochs > 5 || (r.Epochs > 1 && (waits || (direct && last < launcher.QuickStart*6/10))):
 		return fmt.Errorf("the start took %d epochs", r.Epochs)

@@ -79,6 +79,16 @@ func (m *Image) Use(t Entries) {
 	}
 }
 
+// ShareBefore returns about which share of the image the bytes before an offset give, as far as the table shows.
+func (m *Image) ShareBefore(offset int64) float64 {
+	t, _ := m.entriesUpTo(-1)
+	next := sort.Search(len(t), func(i int) bool { return t[i].bit >= 8*offset })
+	if next == len(t) {
+		return 1
+	}
+	return float64(t[next].mcu) / float64(m.first.mcus())
+}
+
 // entriesUpTo returns the table. It first extends it beyond an MCU if that costs no decoding, and
 // to the end for ReadArea. A negative MCU extends nothing.
 func (m *Image) entriesUpTo(mcu int) (Entries, error) {

@@ -104,7 +104,8 @@ func parseJPEG(src *io.SectionReader, o raster.Options) (*source.Header, error) 
 		if isLocal && m.Random() { // to find its rows, each process reads all bytes before them
 			d = m.Rows(h)
 		}
-		if o.Parallel {
+		if o.Parallel && (!o.KeepsStages || h.Orientation <= 2) {
+			m.IsStream = d.Cost.FromTop
 			d = cmp.Or(m.Decoder(h), d)
 		}
 		d.Damage = m.Damage

@@ -23,6 +23,8 @@ type Reading struct {
 	Least  int64          // about how many bytes decoding takes with a scratch file; 0 if nothing is decoded
 	// Search says how the entry points of the file are found, or is "" if it needs none.
 	Search Search `json:",omitempty"`
+	// Entered says that only these entry points make it Direct.
+	Entered bool `json:",omitempty"`
 	// RemoteBytes is the size of a file that storage.IsRemote, and otherwise 0.
 	RemoteBytes int64 `json:",omitempty"`
 	// Widest is the width of the widest chunk of the files under a view, if the view's grid may
@@ -42,7 +44,7 @@ func ReadingOf(s Source) Reading {
 	how := Reading{Direct: !c.FromTop, Parts: c.CheapColumns(), Chunks: c.Grid, Packed: c.Packed && c.Any(), Least: c.Memory.Least}
 	how.Widest = c.Widest
 	if c.Entries != nil {
-		how.Packed, how.Search = true, c.Entries.search()
+		how.Packed, how.Search, how.Entered = true, c.Entries.search(), c.Entries.IsStream
 	}
 	if c.InFile != nil && c.InFile.Convert == nil && !h.Altered {
 		_, how.Areas = h.File.Object.(storage.Mapper)

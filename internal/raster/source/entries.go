@@ -24,6 +24,8 @@ const (
 // from another rank, it keeps those that it will need again.
 type Entries struct {
 	*jpeg.Image
+	IsStream bool // without entry points, it would be read from the top
+
 	content *io.SectionReader
 	file    storage.Object
 	turned  bool // columns are read, so each block serves many areas

@@ -74,7 +74,13 @@ func (e *Error) Words() notice.Text {
 // isRefusal reports whether an sshd closed the connection without a reason, as it does when too many
 // logins are under way.
 func (e *Error) isRefusal() bool {
-	return len(e.stderr) > 0 && !slices.ContainsFunc(e.stderr, func(line string) bool { return !saysClosed(line) })
+	saysMore := func(line string) bool { return !saysClosed(line) && !isWarning(line) }
+	return slices.ContainsFunc(e.stderr, saysClosed) && !slices.ContainsFunc(e.stderr, saysMore)
+}
+
+// isWarning reports whether ssh goes on after a line. OpenSSH 10.1 marks its warnings with two stars.
+func isWarning(line string) bool {
+	return strings.HasPrefix(line, "**") || strings.HasPrefix(strings.ToLower(line), "warning:")
 }
 
 func (e *Error) says(anyOf ...string) bool {
@@ -120,7 +126,7 @@ func (e *Error) reason() (line, try string) {
 	}
 	reason, try := "ended without a message", otherwise
 	for _, line := range e.stderr {
-		if line = tidy(line); line == "" {
+		if line = tidy(line); line == "" || strings.HasPrefix(line, "**") {
 			continue
 		}
 		if saysClosed(line) {

@@ -1,0 +1,19 @@
+package sink
+
+import (
+	"testing"
+	"time"
+)
+
+// placedAtEnd leaves the head no room for pieces that arrive early.
+func placedAtEnd(c *Config) { c.ScratchRoom = func() int64 { return 0 } }
+
+func TestPiecesReachTheHeadWhileThreadsCompute(t *testing.T) {
+	for _, kind := range []string{"segments apart", "folder"} {
+		play(t, kinds[kind], func(j *job) {
+			j.tileTime = time.Millisecond
+			j.finish()
+			j.equal(kind+": messages while threads compute", j.count(anyone, "send", "Write") > 2*len(j.members), true)
+		})
+	}
+}

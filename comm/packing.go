@@ -22,6 +22,7 @@ const (
 	// packingGain is how many times as long the saved bytes must take on the link. The sender has other links and other work.
 	packingGain = 4
 	mostSkipped = 64
+	sampleBytes = 4 << 10 // of a frame, which must shrink before the rest is tried
 )
 
 // packing is the state of one link.
@@ -72,6 +73,14 @@ func (l *link) pack(h header, payload [][]byte) *[]byte {
 
 	began, plain, packed := time.Now(), p.buffer(), p.buffer()
 	defer p.buffers.Put(plain)
+	last := payload[len(payload)-1]
+	if sample := last[:min(len(last), sampleBytes)]; len(sample) == sampleBytes {
+		if *packed = p.encoder.EncodeAll(sample, (*packed)[:0]); len(*packed) > sampleBytes*15/16 {
+			s.skip, s.skipped = min(2*s.skip+1, mostSkipped), 0
+			p.buffers.Put(packed)
+			return nil
+		}
+	}
 	*plain = append((*plain)[:0], l.appendHeader(make([]byte, 0, headerSize), h)...)
 	for _, b := range payload {
 		*plain = append(*plain, b...)

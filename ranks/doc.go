@@ -27,7 +27,7 @@
 //
 // On other hosts, the path of INPUT may lead to a different file. A member reads a file only if storage.Identity proves
 // that it is the head's. Otherwise the member fetches the chunks from the head's store (fetch.go), or the head sends it
-// rows. Idle threads take over rows (balance.go).
+// rows. The first plan follows estimated costs (weights.go), and later ones measured speeds (balance.go).
 //
 // Ranks share the calls of python and exec block by block (usercode.go). Ranks measure labelled objects, and the
 // head writes their table (table.go).
@@ -54,7 +54,7 @@
 // Some chunks are decoded again. trim reads the image once more before the job starts, and a table once more for its
 // samples. After a new plan, each thread decodes the chunk row again in which it was interrupted.
 //
-// A baseline JPEG has entry points instead of chunks. Ranks first find them together (entries.go). Each then decodes its
+// A baseline JPEG has entry points instead of chunks. Ranks first find them together (search.go). Each then decodes its
 // own rows and halo. If the file's orientation turns it, areas between entry points count as chunks.
 //
 // # Stacks and volumes

@@ -20,7 +20,8 @@ import (
 )
 
 // search divides the search for entry points. Each member goes through its parts from the front. If the link is slower than
-// the head's search, or another member has finished, the head goes through the others' from the back. So a slow link carries only the bytes for which it has time.
+// the head's search, or another member has finished, the head goes through the others' from the back. So a slow link carries
+// only the bytes for which it has time.
 type search struct {
 	Data      byterange.Range
 	PartBytes int64

@@ -59,7 +59,7 @@ const mostCrowded = 32
 
 // replace fills or drops a vacant seat, or else asks or waits for an agent.
 func (r *Roster) replace(s *seat) {
-	h, crowded := r.placeFor(s)
+	h, crowded := r.seats.placeFor(s, &r.hosts, &r.config)
 	if h == nil {
 		s.dropped = true
 		r.reportLoss(s, RankDropped, "the other ranks take over the rows of "+RankLabel(s.Rank))
@@ -80,19 +80,19 @@ func (r *Roster) replace(s *seat) {
 }
 
 // placeFor returns the host for the next member of a seat, or nil if the other ranks are to do its work.
-func (r *Roster) placeFor(s *seat) (h *host, crowded bool) {
-	h = r.hosts.head
-	if s != r.seats.head && h.running { // the head is never barred, so there is a place
-		h, crowded = r.hosts.place(s.host, r.seats.load())
+func (ss *seats) placeFor(s *seat, hosts *hosts, config *Config) (h *host, crowded bool) {
+	h = hosts.head
+	if s != ss.head && h.running { // the head is never barred, so there is a place
+		h, crowded = hosts.place(s.host, ss.load())
 	}
-	if crowded && r.config.KeepSlots {
-		h = r.hosts.head // unless other ranks stay
+	if crowded && config.KeepSlots {
+		h = hosts.head // unless other ranks stay
 	}
 	// A host that has joined before the loss relieves the head like one that joins after it.
-	relieved := crowded && h == r.hosts.head && slices.ContainsFunc(r.seats.all, func(o *seat) bool { return o.stays() && o.host.joined })
-	full := crowded && (r.config.KeepSlots || r.seats.load()[h] >= h.Slots+mostCrowded)
-	shrinks := r.config.Shrink || (full && !r.config.FixedSize)
-	if relieved || s != r.seats.head && shrinks && r.seats.anyStays() {
+	relieved := crowded && h == hosts.head && slices.ContainsFunc(ss.all, func(o *seat) bool { return o.stays() && o.host.joined })
+	full := crowded && (config.KeepSlots || ss.load()[h] >= h.Slots+mostCrowded)
+	shrinks := config.Shrink || (full && !config.FixedSize)
+	if relieved || s != ss.head && shrinks && ss.anyStays() {
 		return nil, false
 	}
 	return h, crowded

@@ -63,7 +63,7 @@ func (r *Roster) setSlowAside(m *member, why string) {
 		s.member.leaving = true
 	}
 	for _, s := range seats { // a rank stands in wherever one would after a loss
-		switch to, crowded := r.placeFor(s); {
+		switch to, crowded := r.seats.placeFor(s, &r.hosts, &r.config); {
 		case to == nil:
 		case to.running:
 			r.seats.add(to, r.seats.newRank(), r.config.Threads, r.epoch.number+1).crowded = crowded

@@ -54,8 +54,7 @@ func (r *Roster) watchSlowness(sample time.Duration) *control.Survey {
 	usual := newYardstick(&r.seats, r.hosts.head)
 	blameLinks(r.epoch.members, r.hosts.head)
 	countWaits(r.epoch.members, sample, usual)
-	head := &r.seats.head.member.load
-	headIsLimit := head.Busy >= idleShare || head.Awaits != ""
+	headIsLimit := r.seats.head.member.load.limitsAll()
 	anyIdles := onIdleHosts(ranks) != nil
 	if anyIdles && !headIsLimit {
 		u.idled += sample
@@ -108,6 +107,9 @@ func (r *Roster) watchSlowness(sample time.Duration) *control.Survey {
 	}
 	return next
 }
+
+// limitsAll reports whether a head with this load is what the others wait for.
+func (l *load) limitsAll() bool { return l.Busy >= idleShare || l.Awaits != "" }
 
 // forgetRates makes the ranks show again how fast the way is for which a slow member waits. A server or the head may
 // have slowed down only now. The waits then follow the work to the next host, which must stay. Waits that

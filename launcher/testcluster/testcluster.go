@@ -395,6 +395,14 @@ func (c *Cluster) Listening(name string) []int {
 // Cut disconnects a host's network cable. There is no FIN or RST, and the host does not notice it.
 func (c *Cluster) Cut(name string) { c.ip(c.sw, "link", "set", "p"+name[1:], "nomaster") }
 
+// LimitLink gives a host's cable a speed in each direction.
+func (c *Cluster) LimitLink(name string, mbit int) {
+	for holder, device := range map[*exec.Cmd]string{c.sw: "p" + name[1:], c.host(name).holder: "eth0"} {
+		limit := fmt.Sprintf("qdisc replace dev %s root tbf rate %dmbit burst 128kb latency 50ms", device, mbit)
+		c.must(run(inNet(holder, "tc", strings.Fields(limit)...)))
+	}
+}
+
 // Heal connects the cable again.
 func (c *Cluster) Heal(name string) {
 	c.ip(c.sw, "link", "set", "p"+name[1:], "master", "br0")

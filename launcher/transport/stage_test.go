@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -165,6 +167,28 @@ func TestProgramIsSentOnce(t *testing.T) {
 				t.Errorf("with %q, start %d: sent as %q, want %q; %s %s", unpackers, i, sent, want, last, stderr)
 			}
 		}
+	}
+}
+
+func TestJobsThatStartTogetherSendTheProgramOnce(t *testing.T) {
+	h := newScriptHost(t, "ln", "ls", "readlink", "sleep")
+	var jobs sync.WaitGroup
+	var copies atomic.Int32
+	for range 8 {
+		own := *h
+		jobs.Go(func() {
+			sent, last, stderr := own.start(false)
+			if sent != "" {
+				copies.Add(1)
+			}
+			if last != "ran" {
+				t.Error(last, stderr)
+			}
+		})
+	}
+	jobs.Wait()
+	if copies.Load() != 1 {
+		t.Errorf("%d copies", copies.Load())
 	}
 }
 

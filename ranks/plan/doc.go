@@ -1,5 +1,6 @@
 // Package plan decides who computes what. Its functions are pure: they know no files, clocks or goroutines.
 //
+//	Costs of a row ──► Weights of the members, for the first plan
 //	Job ──► Decide ──► Plan: a Stage for each stage of the chain, with the runs of rows of each thread
 //	Pace of a thread ──► Judge.Hear ──► go on, finish, or plan again
 //	an idle rank ──► Lenders.Next ──► the rank whose calls of user code it borrows
@@ -9,7 +10,7 @@
 // # Runs
 //
 // A rank gets one run of tiles if INPUT and OUTPUT allow random access, or if ranks write their own parts.
-// If a file is a stream, tiles are dealt in turn, and a head that decodes for others may miss turns. If INPUT has
+// If a file is a stream, tiles are dealt in turn, and members with less weight miss turns. If INPUT has
 // chunks and OUTPUT is a stream, chunk rows are dealt in turn, and the sink keeps what arrives early.
 //
 // If a single rank reads any rows of INPUT, OUTPUT is compressed and the chain has a halo, threads get long runs of small

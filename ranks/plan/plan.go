@@ -68,11 +68,7 @@ func (j Job) nextStage(p Plan, i int) Stage {
 	}
 	held, need := assign(j.claims(i), need, s.Measures())
 	inChunks := last && j.Output.ChunkHeight > 0
-	// A new plan copies all that a decision has, which is seldom worth it on one host.
-	pays := j.Spread || j.Costly || last || s.Measures()
-	inTurn := j.inTurn(i) && j.Plane != AllPlanes
-	evensItself := s.Grid() != nil || j.inTurn(i) // as far as one host goes
-	balanced := pays && (j.Spread || !evensItself) && j.Ranks*j.Threads > 1 && j.Leaving == 0 && p.Needs(i) && !j.Stages[0].Forgets()
+	inTurn, balanced := j.inTurn(i) && j.Plane != AllPlanes, p.Needs(i) && j.mayPlanAgain(i)
 	onlyCopies := i > 0 && !inChunks && !s.Computes() && j.Stages[i-1].Grid() == nil
 	if onlyCopies && held == nil && p.Stages[i-1].Held == nil && len(p.Done) == 0 {
 		same := p.Stages[i-1] // rows stay on their ranks
@@ -100,6 +96,14 @@ func (j Job) nextStage(p Plan, i int) Stage {
 	}
 	stage.handOver(j.Ranks, j.Leaving, s.Measures())
 	return stage
+}
+
+// mayPlanAgain reports whether a Judge watches stage i. On one host, a grid or turns even themselves out, and it is seldom
+// worth copying all that a decision has.
+func (j Job) mayPlanAgain(i int) bool {
+	s := j.Stages[i]
+	paysOnOneHost := (j.Costly || i == len(j.Stages)-1 || s.Measures()) && s.Grid() == nil && !j.inTurn(i)
+	return (j.Spread || paysOnOneHost) && j.Ranks*j.Threads > 1 && j.Leaving == 0 && !j.Stages[0].Forgets()
 }
 
 // former returns by thread the rows of stage i that it should keep if it can: those that its rank has after the stage

@@ -18,6 +18,9 @@
 //
 //	encode ──► keep ──► send sizes to the head ──► get places ──► write
 //
+// A member that lacks the draft sends its pieces to the head while it computes, so that the link carries both directions at
+// once. The head keeps them until they have places (early.go).
+//
 // Files of a folder need no places, so by default they are written as soon as they are encoded
 // (folder.go, uploads.go).
 //

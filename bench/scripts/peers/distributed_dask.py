@@ -1,7 +1,7 @@
 """Usage: distributed_dask.py TASK ARGUMENT...
 
-The peer of BenchmarkBesideDask and BenchmarkStragglers. Halorun takes the function median from this file, so the tasks
-import dask themselves.
+The peer of BenchmarkBesideDask, BenchmarkStragglers and BenchmarkLimitedLinks. Halorun takes the function median from
+this file, so the tasks import dask themselves.
 """
 import asyncio
 import os
@@ -64,6 +64,18 @@ def tasks_of(job: str, output: str) -> Any:
         result = gaussian_filter(da.from_zarr(source, chunks=2 * CHUNK), 2, mode="mirror")  # larger tasks suit dask
     return da.store(result, new_array(output, result.shape), lock=False, compute=False)
 
+def served_tasks(head: str) -> Any:
+    """Returns the job "function" on files that only the head has."""
+    import dask
+    import dask.array as da
+    dask.config.set({"optimization.annotations.fuse": False, "optimization.fuse.active": False})
+    with dask.annotate(workers=[head]):
+        blocks = da.from_zarr("/tmp/function.zarr")
+    result = blocks.map_overlap(median, depth=1, boundary="none", meta=np.empty((0, 0), "u2"))
+    target = new_array("/tmp/served.zarr", result.shape)
+    with dask.annotate(workers=[head]):
+        return da.store(result, target, lock=False, compute=False)
+
 async def run(jobs: str, head: str, *others: str) -> None:
     """Starts a cluster on hosts with these addresses. Prints an empty line then, and the seconds of each job."""
     for address in head, *others:
@@ -77,9 +89,10 @@ async def run(jobs: str, head: str, *others: str) -> None:
         print(flush=True)
         for job in jobs.split(","):
             began = time.monotonic()
-            await client.compute(tasks_of(job, f"dask-{job}-{len(others)}.zarr"))
+            output = "/tmp/served.zarr" if job == "served" else f"dask-{job}-{len(others)}.zarr"
+            await client.compute(served_tasks(head) if job == "served" else tasks_of(job, output))
             print(time.monotonic() - began, flush=True)
-            shutil.rmtree(FOLDER / f"dask-{job}-{len(others)}.zarr")
+            shutil.rmtree(FOLDER / output)
 
 if __name__ == "__main__":
     os.environ.update(OMP_NUM_THREADS="1", BLOSC_NTHREADS="1")

@@ -1,47 +1,56 @@
 package cluster
 
 import (
-	"bytes"
+	"fmt"
+	"strings"
 	"testing"
-
-	"halorun/cmd/tests/harness"
+	"time"
 )
 
-// Hosts that see the head's root file, but other or no files behind it, change no byte.
-func TestClusterLinks(t *testing.T) {
-	t.Parallel()
-	l := harness.NewInstalledLab(t, 3)
-	in := harness.Image(120, 160, 3)
-	l.Write(l.Shared("in.ppm"), in, 0o644)
-	l.Must("h1", "run", l.Shared("in.ppm"), l.Shared("want.ppm"), "blur:size=3")
-	want := l.Read("h1", l.Shared("want.ppm"))
-
-	l.Run("h1", "mkdir", l.Shared("many"))
-	zarr, vrt := l.Shared("many/a.zarr"), l.Shared("a.vrt")
-	l.Must("h1", "run", "--block", "16", "--format", "ome-zarr-0.4", l.Shared("in.ppm"), zarr)
-	// The first chunks are private: h2 lacks them, and h3 has older ones.
-	l.Run("h1", "sh", "-c", `mv "$0"/0/0 /tmp/chunks && ln -s /tmp/chunks "$0"/0/0`, zarr)
-	l.Run("h3", "cp", "-a", zarr+"/0/1", "/tmp/chunks")
-	text, sources := harness.Mosaic(in, 120, 160, "/tmp/")
-	l.Write(vrt, text, 0o644)
-	for name, b := range sources {
-		l.Write(l.Path("h1", "/tmp/"+name), b, 0o644)
-		l.Write(l.Path("h3", "/tmp/"+name), sources["0.ppm"], 0o644)
+// BenchmarkLimitedLinks prints the times of two jobs whose files only the head has, without their start.
+// dask.distributed runs the function, too. It has the needs of BenchmarkBesideDask.
+func BenchmarkLimitedLinks(b *testing.B) {
+	l, python, script := newDaskLab(b, 8)
+	all := strings.Fields("h1 h2 h3 h4 h5 h6 h7 h8")
+	l.Run("h1", "cp", "-r", l.Shared("gaussian.zarr"), l.Shared("function.zarr"), l.Shared("tiny.zarr"), "/tmp")
+	run := func(program string, args ...string) (out string, seconds float64) {
+		var stderr strings.Builder
+		cmd, began := l.Throttled("h1", program, args...), time.Now()
+		cmd.Stderr = &stderr
+		text, err := cmd.Output()
+		if err != nil {
+			b.Fatalf("%v: %s", err, &stderr)
+		}
+		return string(text), time.Since(began).Seconds()
 	}
-	l.Write(l.Shared("list"), []byte(zarr+"\n"+vrt+"\n"), 0o644)
-	for _, args := range [][]string{
-		{zarr, "/tmp/a.ppm"}, {vrt, "/tmp/a.ppm"}, {"--stack", "t", "--project", "min", "@" + l.Shared("list"), "/tmp/a.ppm"},
-		{"--format", "ppm", l.Shared("many"), "/tmp"}, {"--format", "ppm", "--split-pixels", "100", l.Shared("*.vrt"), "/tmp"},
-	} {
-		if e := l.Halorun("h1", append(append([]string{"run", "--report", l.Shared("r.json"), "--host", "h2,h3"}, args...), "blur:size=3")...); e.Status != 0 {
-			t.Fatalf("%v: %+v", args, e)
+	convert := func(hosts []string, input, op string) float64 {
+		of := func(input string) float64 {
+			defer l.Run("h1", "rm", "-r", "/tmp/out.zarr")
+			_, took := run(l.Exe, "convert", "--host", strings.Join(hosts, ","), "--launch-timeout", "1m", "--python", python,
+				"/tmp/"+input, "/tmp/out.zarr", op)
+			return took
 		}
-		if !bytes.Equal(l.Read("h1", "/tmp/a.ppm"), want) {
-			t.Errorf("%v: the bytes differ from those of one file", args)
+		start := min(of("tiny.zarr"), of("tiny.zarr"))
+		return of(input) - start
+	}
+
+	fmt.Println("\n| hosts and links | Gaussian, Halorun | function, Halorun | function, dask |\n| --- | --- | --- | --- |")
+	for _, row := range []struct {
+		name        string
+		hosts, mbit int
+	}{{"the head alone", 1, 10000}, {"8 hosts, as in a cloud", 8, 160}, {"8 hosts, as on gigabit Ethernet", 8, 25}} {
+		hosts, dask := all[:row.hosts], []string{script, "run", "served"}
+		for _, host := range hosts {
+			l.Throttle(host, 0.2)
+			l.LimitLink(host, row.mbit)
+			dask = append(dask, l.Address(host))
 		}
-		if head := l.Report().Head; head != nil && head.DecodedPixels > 0 {
-			t.Errorf("%v: the head has decoded %d pixels", args, head.DecodedPixels)
+		gaussian, function := convert(hosts, "gaussian.zarr", "blur:size=17,sigma=2"), convert(hosts, "function.zarr", daskFunction+script)
+		out, _ := run(python, dask...)
+		var peer float64
+		if _, err := fmt.Sscan(out, &peer); err != nil {
+			b.Fatal(err)
 		}
-		l.Remove("h1", "/tmp/a.ppm")
+		fmt.Printf("| %s | %.1f s | %.1f s | %.1f s |\n", row.name, gaussian, function, peer)
 	}
 }

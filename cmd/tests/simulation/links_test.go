@@ -56,7 +56,8 @@ func drawLinks(seed uint64) schedule {
 	r := rand.New(rand.NewPCG(seed, 1))
 	s := schedule{
 		Seed: seed, Kind: oneOf(r, "linked rows", "linked entries", "linked turns", "linked pieces"), Pace: 10 * time.Millisecond,
-		Hosts: 2 + r.IntN(5), Slots: 1, Heartbeat: launcher.DefaultHeartbeat, Latency: between(r, 100*time.Microsecond, 5*time.Millisecond), Buffer: 1 << 20,
+		Hosts: 2 + r.IntN(5), Slots: 1, Heartbeat: launcher.DefaultHeartbeat,
+		Latency: between(r, 100*time.Microsecond, 5*time.Millisecond), Buffer: 1 << 20,
 	}
 	computes := int(8 * linkedWidth * time.Second / s.Pace)
 	usual := computes * oneOf(r, 2, 4, 20, 400) / 4

@@ -134,6 +134,27 @@ func TestEachReadIsOneRequest(t *testing.T) {
 	must(t, err)
 }
 
+func TestRecentBytesCrossTheLinkOnce(t *testing.T) {
+	files, want := new(dated), noise(1<<20)
+	storagetest.Put(t, files, "large", want)
+	for budget, keeps := range map[int]bool{2 * len(want): true, len(want) / 8: false} {
+		var recent head.Recent
+		var requests int64
+		for range 2 {
+			client, _ := headtest.Serve(t, files)
+			file := head.Dial(client).OpenKnown(storage.Info{Name: "large", Size: int64(len(want))})
+			got := make([]byte, len(want))
+			if _, err := recent.Over(file, budget).ReadAt(t.Context(), 0, got[:5], got[5:]); err != nil || !bytes.Equal(got, want) {
+				t.Fatalf("a budget of %d: other bytes, or %v", budget, err)
+			}
+			requests = int64(client.Messages.Load())
+		}
+		if (requests == 0) != keeps {
+			t.Errorf("a budget of %d: the second connection has %d requests", budget, requests)
+		}
+	}
+}
+
 type full struct{ storage.FolderWriter }
 
 func (full) Write([]byte) (int, error)                       { return 0, syscall.ENOSPC }

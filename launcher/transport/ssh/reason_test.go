@@ -32,3 +32,20 @@ func TestSaids(t *testing.T) {
 		}
 	}
 }
+
+func TestWarningsDoNotHideARefusal(t *testing.T) {
+	const warning, closed = "** WARNING: connection is not using a post-quantum key exchange algorithm.", "Connection closed by UNKNOWN port 65535"
+	for _, c := range []struct {
+		stderr []string
+		want   bool
+	}{
+		{[]string{warning, closed}, true},
+		{[]string{"Warning: Permanently added 'h3' (ED25519) to the list of known hosts.", closed}, true},
+		{[]string{warning}, false},
+		{[]string{warning, "only members may log in", closed}, false},
+	} {
+		if got := (&Error{stderr: c.stderr}).isRefusal(); got != c.want {
+			t.Errorf("%q: %v", c.stderr, got)
+		}
+	}
+}

@@ -40,6 +40,8 @@ type packing struct {
 	skip, skipped int // frames
 }
 
+func (s *packing) backOff() { s.skip, s.skipped = min(2*s.skip+1, mostSkipped), 0 }
+
 // packer is shared by the links of a World. The zero value is ready.
 type packer struct {
 	once    sync.Once
@@ -76,7 +78,7 @@ func (l *link) pack(h header, payload [][]byte) *[]byte {
 	last := payload[len(payload)-1]
 	if sample := last[:min(len(last), sampleBytes)]; len(sample) == sampleBytes {
 		if *packed = p.encoder.EncodeAll(sample, (*packed)[:0]); len(*packed) > sampleBytes*15/16 {
-			s.skip, s.skipped = min(2*s.skip+1, mostSkipped), 0
+			s.backOff()
 			p.buffers.Put(packed)
 			return nil
 		}
@@ -91,7 +93,7 @@ func (l *link) pack(h header, payload [][]byte) *[]byte {
 	if saved > int(h.length)/16 && time.Duration(pace)*time.Duration(saved>>10) > packingGain*time.Since(began) {
 		s.skip /= 2
 	} else {
-		s.skip, s.skipped = min(2*s.skip+1, mostSkipped), 0
+		s.backOff()
 	}
 	if saved <= 0 {
 		p.buffers.Put(packed)

@@ -33,8 +33,8 @@ func (s search) count() int { return int((s.Data.Len() + s.PartBytes - 1) / s.Pa
 
 func (s search) offset(part int) int64 { return min(s.Data.From+int64(part)*s.PartBytes, s.Data.To) }
 
-// look is the interval in which the head compares its link with its own search.
-const look = 250 * time.Millisecond
+// compareEvery is the interval in which the head compares its link with its own search.
+const compareEvery = 250 * time.Millisecond
 
 // guesses collects the results of a search on the head.
 type guesses struct {
@@ -172,7 +172,7 @@ func (r *Rank) guess(ctx context.Context, s search, all *guesses, report func(co
 	if all != nil {
 		for part, ok := all.takeLast(); ok && running.Err() == nil; part, ok = all.takeLast() {
 			start(part)
-			if all.spent.Total() > look/2 { // enough to know the head's speed
+			if all.spent.Total() > compareEvery/2 { // enough to know the head's speed
 				break
 			}
 		}
@@ -210,11 +210,12 @@ func (r *Rank) linkCost(s search, all *guesses, rate float64) float64 {
 func (r *Rank) join(ctx context.Context, s search, all *guesses) (table jpeg.Entries, link float64, _ error) {
 	began, sent := time.Now(), r.world.Stats().Sent
 	compute, _ := costsOf(r.image, r.inputBytes())
-	mayGiveUp := r.job.threads() == 1 && r.job.Head < r.world.Staying() && len(s.Fetchers) == r.world.Size()-1 && r.knowsCosts()
-	for {
+	servesAll := r.job.Head < r.world.Staying() && len(s.Fetchers) == r.world.Size()-1
+	mayGiveUp := servesAll && r.job.threads() == 1 && r.knowsCosts() && !r.image.Chunks.Any()
+	for missingBefore := 1.0; ; {
 		select {
 		case <-all.complete:
-		case <-time.After(look):
+		case <-time.After(compareEvery):
 		case <-ctx.Done():
 			return nil, 0, context.Cause(ctx)
 		}
@@ -225,11 +226,14 @@ func (r *Rank) join(ctx context.Context, s search, all *guesses) (table jpeg.Ent
 			table, err := r.input.reader().Entries().Join(jpeg.ParseEntries(slices.Concat(all.of...)))
 			return table, link, r.searchError(ctx, err)
 		}
-		if link > searchCost*inputSize(r.image)/float64(r.job.threads()) {
+		searching := searchCost * inputSize(r.image)
+		if link > searching/float64(r.job.threads()) || missing == missingBefore {
 			all.askForHelp()
 		}
+		missingBefore = missing
+		const leastGain = 1.5 // the estimates are rough
 		saved := compute * compute / (compute + link)
-		if mayGiveUp && link > 0 && !r.image.Chunks.Any() && saved < 1.5*missing*searchCost*inputSize(r.image) {
+		if mayGiveUp && link > 0 && saved < leastGain*missing*searching {
 			return nil, math.Inf(1), nil
 		}
 	}

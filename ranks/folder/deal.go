@@ -78,7 +78,7 @@ func (d *Dispatcher) dealNext() bool {
 	}
 	least := -1
 	for i, r := range d.requests {
-		if !d.mustWait(r) && (least < 0 || r.has() < d.requests[least].has()) {
+		if d.takesNext(r) && (least < 0 || r.has() < d.requests[least].has()) {
 			least = i
 		}
 	}
@@ -94,10 +94,15 @@ func (d *Dispatcher) dealNext() bool {
 	return true
 }
 
-// mustWait reports whether the asking thread must get no image now. Its rank computes a suspect, or
-// its link is too slow for the last images, or it has several threads, works on a large image and already has a small one.
+// takesNext reports whether the asking thread may get an image from the queue. A link may be too slow for the last ones.
+func (d *Dispatcher) takesNext(r *request) bool {
+	return !d.mustWait(r) && !(r.by.lags && d.headComputes())
+}
+
+// mustWait reports whether the asking thread must get no image now. Either its rank computes a
+// suspect, or the rank has several threads, works on a large image and already has a small one.
 func (d *Dispatcher) mustWait(r *request) bool {
-	return r.by.isolated || (r.by.lags && d.headComputes()) || (d.worksOnLarge(r.by) && r.by.threads > 1 && len(r.by.has) > 0)
+	return r.by.isolated || (d.worksOnLarge(r.by) && r.by.threads > 1 && len(r.by.has) > 0)
 }
 
 // has returns how many images the thread has.

@@ -23,7 +23,7 @@ func (d *Dispatcher) dealToRank() bool {
 		}
 	}
 	for i, r := range d.requests {
-		if !d.mustWait(r) && r.by.mayTakeMore(speeds-r.by.speed()) && (least < 0 || len(r.by.has) < len(d.requests[least].by.has)) {
+		if d.takesNext(r) && r.by.mayTakeMore(speeds-r.by.speed()) && (least < 0 || len(r.by.has) < len(d.requests[least].by.has)) {
 			least = i
 		}
 	}

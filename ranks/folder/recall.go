@@ -12,7 +12,7 @@ import (
 )
 
 // On a slow link, the last images would still travel long after a thread on the head could have computed them. So the Dispatcher
-// breaks off their files. Their members report a failure, and the images wait again, for a member that needs no link.
+// breaks off their files. Their members report a failure, and the images wait again, for other members.
 
 // delivery is the file of an image on its way to a member.
 type delivery struct {
@@ -57,10 +57,13 @@ func (t *ticket) isRecalled() bool { return t.delivery != nil && t.delivery.reca
 
 // timeLeft estimates for how long the file of an image will still travel.
 func (t *ticket) timeLeft() time.Duration {
-	if t.delivery == nil || t.delivery.sent.Load() < 0 {
+	if t.delivery == nil {
 		return 0
 	}
-	sent := max(pieceBytes, t.delivery.sent.Load())
+	sent := t.delivery.sent.Load()
+	if sent < pieceBytes { // the file is closed, or a member only looks at its header
+		return 0
+	}
 	return time.Duration(float64(time.Since(t.delivery.began)) * float64(t.Size-sent) / float64(sent))
 }
 

@@ -7,6 +7,17 @@ import (
 	"time"
 )
 
+func TestMemberWithASlowLinkStillTakesRetries(t *testing.T) {
+	members := join(t, newDispatcher(t, Job{}, 1), "ab")
+	head, far := members[0], members[1]
+	head.account.isHead, far.lags = true, true
+	head.ask(t)
+	head.finish(&Record{N: 1, State: Failed, Kind: IOError})
+	if has := far.ask(t); !slices.Contains(has, 1) {
+		t.Errorf("the only other member has %v", has)
+	}
+}
+
 // The head has computed an image in a second. Another one has travelled for as long.
 func TestHeadTakesBackAnImageFromASlowLink(t *testing.T) {
 	const size = 100 * pieceBytes

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -56,7 +57,8 @@ type queuedPiece struct {
 
 type earlyPiece struct {
 	piece
-	parts []int // from early.keep
+	parts  []int  // from early.keep
+	sender uint32 // the member, which has another rank in another epoch
 }
 
 // earlyOffer is the head's draft, and how many bytes of each member it can keep.
@@ -79,7 +81,8 @@ func (e *early) close() {
 	e.running, e.sends, e.queue = nil, false, nil
 }
 
-// open begins the transfers of an epoch. It returns whether this member has joined the draft, unless the epoch is known.
+// open begins the transfers of an epoch, unless they have begun. It reports whether it has joined the draft, which a member
+// tries in order to know whether it must send.
 func (e *early) open(ctx context.Context, room func() int64) (joined bool, err error) {
 	g := e.group
 	if e.epoch == g.Epoch() { // later plans have the same members
@@ -103,11 +106,18 @@ func (e *early) open(ctx context.Context, room func() int64) (joined bool, err e
 		return false, err
 	}
 
+	members, err := group.Gather(ctx, g, g.Member())
+	if err != nil {
+		return false, err
+	}
+	// The pieces of a lost member are computed again, and user code may then give other bytes.
+	maps.DeleteFunc(e.arrived, func(_ int, p earlyPiece) bool { return !slices.Contains(members, p.sender) })
+
 	ctx, tag := e.over, g.Tag()
 	for other := range g.Size() {
 		if g.IsHead() && !g.BesideHead(other) {
 			e.running.Go(func() error {
-				return e.receive(bufio.NewReader(&fromMember{ctx: ctx, group: g, rank: other, tag: tag}))
+				return e.receive(members[other], bufio.NewReader(&fromMember{ctx: ctx, group: g, rank: other, tag: tag}))
 			})
 		}
 	}
@@ -221,7 +231,7 @@ func (e *early) sendPiece(to *toHead, key int) error {
 }
 
 // receive keeps the pieces of a member.
-func (e *early) receive(from *bufio.Reader) error {
+func (e *early) receive(sender uint32, from *bufio.Reader) error {
 	var p earlyPiece
 	var b []byte
 	for isWhole := true; ; {
@@ -247,7 +257,7 @@ func (e *early) receive(from *bufio.Reader) error {
 			continue
 		}
 		if json.Unmarshal(b, &p.piece) == nil && isWhole {
-			p.member = e.group.Head
+			p.sender = sender
 			e.change(func() { e.arrived[p.Key] = p })
 		}
 		p, isWhole = earlyPiece{}, true

@@ -17,3 +17,19 @@ func TestPiecesReachTheHeadWhileThreadsCompute(t *testing.T) {
 		})
 	}
 }
+
+// A head that only serves is the last member, so its rank changes with their number.
+func TestEarlyPiecesOutlastChangesOfMembers(t *testing.T) {
+	for _, kind := range []string{"segments apart", "folder"} {
+		for _, change := range []func(*job){func(j *job) { j.lose(0) }, func(j *job) { j.join('c') }} {
+			s := kinds[kind]
+			s.hosts, s.idleHead = "ccca", true
+			play(t, s, func(j *job) {
+				j.tileTime = time.Millisecond
+				j.advance(2)
+				change(j)
+				j.finish()
+			})
+		}
+	}
+}

@@ -175,7 +175,7 @@ func (p *toFolder) read(name string, content []byte) error {
 func (p *toFolder) place(ctx context.Context, all []piece) (err error) {
 	for key, arrived := range p.early.arrived {
 		all[key] = arrived.piece
-		all[key].Written = true
+		all[key].Written, all[key].member = true, p.group.Head
 	}
 	var to places
 	to.Runs, _ = runsOf(all, 0)

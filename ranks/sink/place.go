@@ -142,7 +142,7 @@ func (p toFile) open(ctx context.Context, _ bool) error {
 		p.early.close()
 		return err
 	}
-	joined, err := p.early.open(ctx, func() int64 { return p.ScratchRoom() / 4 })
+	joined, err := p.early.open(ctx, func() int64 { return p.ScratchRoom() / 16 }) // OUTPUT may need that disk
 	if joined { // place joins again, when the head has something to write
 		return p.end()
 	}
@@ -177,6 +177,7 @@ func (p toFile) place(ctx context.Context, all []piece) error {
 	for key, arrived := range p.early.arrived {
 		if !all[key].Written {
 			all[key] = arrived.piece
+			all[key].member = p.group.Head
 		}
 	}
 	to, err := p.placeIn(p, all)

@@ -56,9 +56,16 @@ func (st *Standing) amount(long bool) string {
 	return text
 }
 
-// pace returns the speed of the job.
+// pace returns the speed of the job. While only bytes travel between hosts, it returns their sum.
 func (st *Standing) pace() string {
+	var sent int64
+	for _, r := range st.Ranks {
+		sent += r.BytesSent
+	}
+	computes := !st.Writing && st.ImagesPerSecond+st.MegapixelsPerSecond > 0
 	switch {
+	case !computes && len(st.Hosts) > 1 && sent >= 1<<20 && st.State != observe.Done:
+		return readable.Bytes(float64(sent)) + " sent"
 	case st.Images != nil && st.ImagesPerSecond > 0:
 		return readable.Number(st.ImagesPerSecond) + " images/s"
 	case st.MegapixelsPerSecond > 0:
@@ -94,7 +101,7 @@ func (st *Standing) Sentence() string {
 			text += fmt.Sprintf(", %d %% of the work done", Percent(st.Fraction))
 		}
 	case st.Fraction < 0:
-		return cmp.Or(st.Waiting, "starting") + ", " + Duration(st.Elapsed) + " so far"
+		text = cmp.Or(st.Waiting, "starting") + ", " + Duration(st.Elapsed) + " so far"
 	default:
 		text = fmt.Sprintf("%d %% of %s megapixels done", Percent(st.Fraction), readable.Number(st.Megapixels))
 	}

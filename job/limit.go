@@ -270,7 +270,7 @@ func (r *Report) networkRemedy() string {
 	case r.figures.serial:
 		return DecodingRemedy(r.Input.Path)
 	}
-	return "put INPUT and OUTPUT in a shared folder or a store, or give the head a faster link"
+	return "put INPUT and OUTPUT in a shared folder or a store, or leave out hosts with slow links"
 }
 
 // IsLong reports whether a job took so long that its Remedy belongs in a log, too.

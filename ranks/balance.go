@@ -2,6 +2,7 @@ package ranks
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"slices"
 	"sync"
@@ -95,6 +96,9 @@ func (r *Rank) waits() (time.Duration, int64) {
 	return r.meter.Starved.Total(), max(bytes.Sent, bytes.Received)
 }
 
+// errFromTheTop means that a new plan has rows for the first stage again.
+var errFromTheTop = errors.New("the first stage must be computed again")
+
 // computeBalanced computes a stage, with as many plans as that takes. work does this rank's part of each.
 func (r *Rank) computeBalanced(ctx context.Context, stage int, rows supplier, work func(context.Context, int, supply) error) error {
 	part := func(ctx context.Context) error {
@@ -123,6 +127,9 @@ func (r *Rank) computeBalanced(ctx context.Context, stage int, rows supplier, wo
 				runtime.GC() // the limit has no room for the buffers of two plans
 			}
 			err = r.prepare(ctx, true)
+		}
+		if err == nil && again && stage > 0 && r.plan.Stages[0].Again {
+			return errFromTheTop
 		}
 		if err != nil {
 			return err

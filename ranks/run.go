@@ -25,7 +25,10 @@ func (r *Rank) Run(ctx context.Context, w *comm.World, key []byte, job Job) erro
 func (r *Rank) run(ctx context.Context) error {
 	err := r.begin(ctx)
 	for more := true; more && err == nil; {
-		if err = r.runStages(ctx); err == nil {
+		switch err = r.runStages(ctx); err {
+		case errFromTheTop:
+			err = nil
+		case nil:
 			more, err = r.nextPart(ctx)
 		}
 	}

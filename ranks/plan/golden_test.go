@@ -90,6 +90,8 @@ func parseJob(t *testing.T, settings string) plan.Job {
 			ops = append(ops, value)
 		case name == "weights":
 			err = json.Unmarshal([]byte("["+value+"]"), &j.Weights)
+		case name == "link":
+			j.Link, err = strconv.ParseFloat(value, 64)
 		case name == "turns":
 			err = json.Unmarshal([]byte("["+value+"]"), &j.Input.Turns)
 		case name == "skipped":
@@ -148,6 +150,8 @@ func stagesOf(t *testing.T, shape kernels.Shape, ops ...string) []kernels.Stage 
 		return []kernels.Stage{kernels.MeasuringStage(shape, kernels.Pixel{})}
 	case "survey":
 		return kernels.SurveyStages(shape, kernels.Pixel{})
+	case "keep":
+		return append([]kernels.Stage{kernels.Stage{In: shape, Out: shape}.Keeping()}, stagesOf(t, shape, ops[1:]...)...)
 	}
 
 	chain, err := kernels.Parse(ops)

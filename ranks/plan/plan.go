@@ -48,6 +48,9 @@ func Decide(j Job) Plan {
 	for i := range j.Stages {
 		p.Stages = append(p.Stages, j.nextStage(p, i))
 	}
+	if j.keepsInputForCalls() {
+		p.Stages[0].followStrips(p.Stages[1], j)
+	}
 	for m, reads := range j.Input.Readers {
 		if !reads && j.Input.Fetched && (j.Input.Again && m < j.Ranks || p.Stages[0].Computes(m, p.Threads)) {
 			p.Readers[m], p.Fetchers = true, append(p.Fetchers, m)
@@ -77,7 +80,7 @@ func (j Job) nextStage(p Plan, i int) Stage {
 	}
 	// The samples of a borrowed call, and its result, must cross the link sooner than its member would compute it.
 	keepsCalls := j.Link > 0 && 2*float64(s.In.RowBytes())*slices.Max(j.rankWeights()) > j.Link
-	if j.Link > 0 && j.staysOnRanks(i) && len(rowset.Union(p.Stages[i-1].Runs...)) > 0 {
+	if j.staysOnRanks(i) && (j.Link > 0 || j.Spread && j.Stages[i-1].Grid() != nil) && len(rowset.Union(p.Stages[i-1].Runs...)) > 0 {
 		j.Weights = p.Stages[i-1].sizes(j.Threads)
 	}
 	stage := j.divide(i, need, j.former(p, i))

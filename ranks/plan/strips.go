@@ -33,6 +33,40 @@ func gridPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]ker
 	return p
 }
 
+// keepsInputForCalls reports whether hosts decode INPUT in a stage of its own, before user code gets it.
+func (j Job) keepsInputForCalls() bool {
+	if !j.Spread || j.Leaving > 0 || j.First > 0 || j.Plane == AllPlanes || len(j.Stages) < 2 {
+		return false
+	}
+	return j.Stages[0].OnlyKeeps() && j.Stages[1].Grid() != nil && j.staysOnRanks(1) && j.Input.Fetched
+}
+
+// followStrips lets each rank decode the rows of its strips in the next stage, so that no pixels cross a link. It changes a stage
+// that has not begun. If the link is the limit, it also changes a finished one, whose rows are then decoded again.
+func (p *Stage) followStrips(next Stage, j Job) {
+	left := rowset.Union(p.Runs...)
+	p.Again = j.Link > 0 && len(left) == 0
+	if p.Held != nil && !p.Again {
+		return
+	}
+
+	var decoded rowset.Set
+	for m := range j.Ranks {
+		own := rowset.Union(next.ThreadsOf(m, j.Threads)...).Without(rowset.Union(p.HeldBy(m)))
+		tiles, threads := rowset.Cut(own, p.TileRows), p.ThreadsOf(m, j.Threads)
+		for t := range threads {
+			threads[t] = rowset.Union(tiles[t*len(tiles)/j.Threads : (t+1)*len(tiles)/j.Threads])
+		}
+		decoded = rowset.Union(decoded, own)
+	}
+	p.Runs[0] = rowset.Union(p.Runs[0], left.Without(decoded)) // for strips that are finished or skipped
+	for m := range p.Held {
+		p.Held[m] = rowset.Union(p.HeldBy(m)).Without(decoded)
+	}
+	p.Again = p.Again && len(decoded) > 0
+	p.Balanced = p.Balanced && !p.Again
+}
+
 // formerOwners returns the rank that had each strip in the previous plan, or -1.
 func formerOwners(g *kernels.Grid, j Job, former [][]kernels.Rows) []int {
 	owners := slices.Repeat([]int{-1}, g.Strips())

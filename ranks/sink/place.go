@@ -143,7 +143,7 @@ func (p toFile) open(ctx context.Context, _ bool) error {
 		return err
 	}
 	joined, err := p.early.open(ctx, func() int64 { return p.ScratchRoom() / 16 }) // OUTPUT may need that disk
-	if joined { // place joins again, when the head has something to write
+	if joined {                                                                    // place joins again, when the head has something to write
 		return p.end()
 	}
 	return err

@@ -76,7 +76,7 @@ func (j *Judge) judgeTurns(now time.Duration) bool {
 
 	decodedAgain := (float64(j.Of.Out.Height) - left) * serial
 	sooner := seconds(end - max(left*serial, left/j.limitToLink(speeds, link)) - decodedAgain)
-	if sooner <= max(leastGain, planCosts*j.Planning, (now+seconds(end))/share) {
+	if sooner <= max(j.Least, leastGain, planCosts*j.Planning, (now+seconds(end))/share) {
 		return false
 	}
 	j.Weights, j.Link = speeds, link

@@ -69,12 +69,14 @@ func drawLinks(seed uint64) schedule {
 
 // The law: with more hosts, a job takes at most 1.1 times as long as on the head alone, plus their start and 2 s.
 func TestMoreHostsCostNoTime(t *testing.T) {
-	testsample.Slow(t)
 	if err := writeLinkedInputs(); err != nil {
 		t.Fatal(err)
 	}
 	const start = time.Second / 2
 	first, count := uint64(1), uint64(12)
+	if testing.Short() {
+		count = 3
+	}
 	if *seeds > 0 {
 		first, count = testsample.Seed(t), *seeds
 	}

@@ -129,7 +129,7 @@ func starting(kind string, pace time.Duration, starts map[int]start) schedule {
 }
 
 func TestLateHostGetsWork(t *testing.T) {
-	c := simulate(t, starting("decision", 3*time.Second, map[int]start{1: {Login: 7 * time.Second}}))
+	c := simulate(t, starting("decision", 3*time.Second, map[int]start{1: {Login: 6 * time.Second}})) // in the middle of a tile
 	if c.report.Epochs != 2 || c.report.Ranks[1].Tiles == 0 {
 		t.Errorf("%d epochs, and the late rank is %+v", c.report.Epochs, c.report.Ranks[1])
 	}

@@ -41,7 +41,8 @@ func (p *Image) RunsCode() bool {
 
 // bufferAroundCode adds stages that store the rows before and after user code, so that ranks can
 // compute its strips of blocks in any order. The code's input is stored if INPUT can only be read
-// from top to bottom by a single rank, since checkpoints must suit any number. Its result is stored unless OUTPUT takes strips in any order.
+// from top to bottom by a single rank, since checkpoints must suit any number. Its result is stored unless OUTPUT
+// takes strips in any order.
 func (p *Image) bufferAroundCode(stream bool) {
 	if p.RunsCode() {
 		p.inOrder = slices.Clone(p.Stages)

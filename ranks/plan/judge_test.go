@@ -89,7 +89,8 @@ func TestFewHostsFillASlowLink(t *testing.T) {
 	members := []Pace{{Done: 1000, Busy: 10 * time.Second}, starved, starved, starved}
 	for units, want := range map[float64][]float64{100: {100, 3, 0, 0}, 1000: {100, 1, 1, 1}} {
 		got := []float64{100, 1, 1, 1}
-		if concentrate(got, members, units); !slices.Equal(got, want) {
+		concentrate(got, members, units)
+		if !slices.Equal(got, want) {
 			t.Errorf("%v units: %v", units, got)
 		}
 	}

@@ -142,8 +142,10 @@ func (p toFile) open(ctx context.Context, _ bool) error {
 		p.early.close()
 		return err
 	}
-	joined, err := p.early.open(ctx, func() int64 { return p.ScratchRoom() / 16 }) // OUTPUT may need that disk
-	if joined {                                                                    // place joins again, when the head has something to write
+	room := func() int64 { return p.ScratchRoom() / 16 } // OUTPUT may need that disk
+
+	joined, err := p.early.open(ctx, room)
+	if joined { // place joins again, when the head has something to write
 		return p.end()
 	}
 	return err

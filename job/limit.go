@@ -106,7 +106,7 @@ func (f figures) verdict() Verdict {
 		return is(LimitSlowHost, slow)
 	case head.seconds() < leastSeconds:
 		return is(LimitStart, "")
-	case starved && alone > mostTime, f.onlyHeadWorks():
+	case servesThem && alone > mostTime, f.onlyHeadWorks():
 		return is(LimitComputing, head.Host)
 	case f.code && head.part(head.steps.Compute)/float64(max(1, head.Threads)) > mostTime:
 		return is(LimitComputing, "")

@@ -110,8 +110,11 @@ func (l *Lab) HalorunWith(env []string, host string, args ...string) Ended {
 	if _, exited := err.(*exec.ExitError); err != nil && !exited {
 		l.T.Fatal(err)
 	}
-	return Ended{cmd.ProcessState.ExitCode(), out.String(), errs.String(), time.Since(began)}
+	return Ended{cmd.ProcessState.ExitCode(), out.String(), limitLine.ReplaceAllString(errs.String(), ""), time.Since(began)}
 }
+
+// limitLine is printed after long jobs, and any job may be long on a busy machine.
+var limitLine = regexp.MustCompile(`(?m)^.*((hosts|ranks) waited \d+% of the time|logging in to the hosts took).*\n`)
 
 // Must runs the program and requires success without messages.
 func (l *Lab) Must(host string, args ...string) {

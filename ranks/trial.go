@@ -60,14 +60,14 @@ func (r *Rank) prepareCode(ctx context.Context) (results []recipe.Kind, err erro
 	return results, cmp.Or(load(), err)
 }
 
-// trier returns the rank that makes the trial calls. The head's host is the busiest.
+// trier returns the rank that makes the trial calls. If the head's host has one, the block crosses no link.
 func (r *Rank) trier() int {
 	for rank := range r.world.Staying() {
-		if !r.world.BesideHead(rank) {
+		if r.world.BesideHead(rank) {
 			return rank
 		}
 	}
-	return r.job.Head % r.world.Ranks // a head that does not compute follows the ranks
+	return 0
 }
 
 // describeTried describes the image after the trial calls, and checks what the launcher could only assume.

@@ -40,20 +40,16 @@ type early struct {
 	cancel  func()
 
 	mu      sync.Mutex
-	changed chan struct{} // is closed and replaced when one of the next two changes
+	changed chan struct{} // is closed and replaced when one of the next three changes
 	sends   bool          // encoded adds to the queue
-	queue   []queuedPiece // the first one is being sent
+	queue   []int         // of keys; the first one is being sent
+	lead    int           // how many pieces may wait behind that one
 	noticed map[int]bool
 	arrived map[int]earlyPiece // on the head
 	failed  error              // of keep
 }
 
 var errNoRoom = errors.New("no room for an early piece")
-
-type queuedPiece struct {
-	key   int
-	since time.Time
-}
 
 type earlyPiece struct {
 	piece
@@ -163,7 +159,7 @@ func (e *early) add(keys iter.Seq[int]) (err error) {
 	e.change(func() {
 		for _, key := range all {
 			if e.sends && !e.noticed[key] {
-				e.noticed[key], e.queue = true, append(e.queue, queuedPiece{key, time.Now()})
+				e.noticed[key], e.queue = true, append(e.queue, key)
 			}
 		}
 		err = e.failed
@@ -171,25 +167,25 @@ func (e *early) add(keys iter.Seq[int]) (err error) {
 	return err
 }
 
-// keepUp waits while the link is behind. e may be nil.
+// keepUp waits while the link is behind. No new plan computes a queued piece again, so the job must wait for each. e may be nil.
 func (e *early) keepUp(ctx context.Context) {
-	const behind = 300 * time.Millisecond
 	if e == nil || e.running == nil {
 		return
 	}
 	defer e.Meter.Starved.Start()()
-	e.await(ctx, func() bool { return len(e.queue) == 0 || time.Since(e.queue[0].since) < behind })
+	e.await(ctx, func() bool { return len(e.queue) <= 1+e.lead })
 }
 
 // send sends the queue until settle, or until the head has no room. It also ends if the link proves so fast that the rest can wait,
 // which spares the head a copy.
 func (e *early) send(to *toHead, room int64) error {
 	const enoughToJudge, idleShare = 16 << 20, 10
-	var key int
+	const behind = 300 * time.Millisecond // in which the link must carry the queue
+	var key, pieces int
 	var more bool
 	next := func() bool {
 		if more = len(e.queue) > 0; more {
-			key = e.queue[0].key
+			key = e.queue[0]
 		}
 		return more || !e.sends
 	}
@@ -198,8 +194,9 @@ func (e *early) send(to *toHead, room int64) error {
 		if err := e.sendPiece(to, key); err != nil {
 			return err
 		}
+		pieces++
 		e.change(func() {
-			e.queue = e.queue[1:]
+			e.queue, e.lead = e.queue[1:], int(time.Duration(pieces)*behind/max(behind, to.spent))
 			if to.sent > room || (to.sent > enoughToJudge && to.spent < time.Since(began)/idleShare) {
 				e.sends, e.queue = false, nil
 			}

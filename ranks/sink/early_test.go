@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -32,4 +33,31 @@ func TestEarlyPiecesOutlastChangesOfMembers(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The job must wait for each piece that a member has encoded, so a member with a slow link encodes few in advance.
+func TestThreadsWaitForASlowLink(t *testing.T) {
+	s := kinds["segments apart"]
+	s.hosts = "ac"
+	play(t, s, func(j *job) {
+		var sent, most atomic.Int64
+		j.tileTime = time.Millisecond
+		j.hook = func(p *process, e event, n int) error {
+			switch {
+			case p.host != 'c' || e.call != "Write":
+			case e.op == "send":
+				sent.Add(1)
+				select { // synctest's clock
+				case <-time.After(20 * time.Millisecond):
+				case <-j.ctx.Done():
+				}
+			case e.op == "compute" && sent.Load() <= 1:
+				most.Store(int64(n))
+			}
+			return nil
+		}
+		j.finish()
+		j.equal("few tiles are computed while the first one is sent", most.Load() <= 3, true)
+		j.equal("the member has more tiles", j.count(1, "compute") > 3, true)
+	})
 }

@@ -232,10 +232,13 @@ type Stats struct {
 }
 
 // Stats returns the number of bytes sent and received so far.
-func (w *World) Stats() Stats {
+func (w *World) Stats() Stats { return w.StatsOf(func(int) bool { return true }) }
+
+// StatsOf is Stats for the links to some ranks.
+func (w *World) StatsOf(counts func(rank int) bool) Stats {
 	var s Stats
 	for _, l := range w.links {
-		if l != nil {
+		if l != nil && counts(l.peer) {
 			s.Sent += l.sent.Load()
 			s.Received += l.received.Load()
 		}

@@ -92,7 +92,7 @@ func (r *Rank) waits() (time.Duration, int64) {
 	if !r.world.Spread() {
 		return 0, 0
 	}
-	bytes := r.world.Stats()
+	bytes := r.world.Crossed()
 	return r.meter.Starved.Total(), max(bytes.Sent, bytes.Received)
 }
 
@@ -277,9 +277,15 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, began time.Time
 	if stage == p.LastStage() {
 		j.RowBytes = max(j.RowBytes, returnedSize(r.image)/float64(r.image.Rows()))
 	}
+	planned, before := r.plan.Stages[stage], OwnUsage()
+	own := planned.RowsOf(r.job.Head, r.plan.Threads).Len()
+	onlyByEstimate := j.Remote != nil && r.speeds.Weights == nil && r.measuredCost == 0 && own == j.Of.Out.Height
 	for {
 		select {
 		case pace := <-heard:
+			if onlyByEstimate && pace.rank == r.job.Head && r.isUnderestimated(OwnUsage().Since(before), plan.Done(pace.threads)/height) {
+				return true
+			}
 			if stage == 0 && !p.Direct {
 				j.Decoder.Rows = float64(r.input.reader().Decoded()) / float64(p.PixelsRead()) * height
 				j.Decoder.Spent = r.input.reader().Spent()

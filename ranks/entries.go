@@ -70,11 +70,12 @@ func (r *Rank) findEntries(ctx context.Context, planAgain func(rows []kernels.Ro
 		return err
 	}
 
-	if found := jpeg.ParseEntries(table)[0]; len(found) > 0 {
+	found := jpeg.ParseEntries(table)[0]
+	if r.hasEntries = len(found) > 0; r.hasEntries {
 		index.Table = found
 	}
 	r.input.reader().Entries().Attach(index)
-	compute, _ := costsOf(r.image, r.inputBytes())
+	compute, _ := r.costs()
 	linkIsLimit := link*float64(len(s.Fetchers)*r.job.threads()) > compute
 	if linkIsLimit && r.input.reader().Entries().Orientation <= 2 {
 		planAgain(r.searchedRows(s), link)

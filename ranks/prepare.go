@@ -95,7 +95,7 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 	if r.world.IsHead() {
 		r.plan = r.makePlan(known, idle, 0)
 	}
-	if r.round == nil {
+	if r.round == nil || !r.hasEntries {
 		planning := time.Since(began)
 		err = r.findEntries(ctx, func(rows []kernels.Rows, link float64) {
 			r.plan = r.makePlan(known.Continuing(rows, r.job.threads(), len(r.plan.Stages)), idle, link)

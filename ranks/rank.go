@@ -37,6 +37,9 @@ type Rank struct {
 	input  input
 	sink   sink.Sink // nil before the first plan
 
+	speeds       plan.Measured // on the head
+	measuredCost float64       // on the head: see isUnderestimated
+
 	// For the present part:
 	part      compute.Part
 	partBegan time.Time
@@ -51,17 +54,17 @@ type Rank struct {
 	computed map[int]rowset.Set // this rank's rows, by the stage's number in the ledger
 
 	// For the present epoch:
-	world    *group.Group
-	job      Job
-	plan     plan.Plan
-	plans    int                // how many this rank has had, in all epochs
-	runs     [][][]kernels.Rows // of this rank, by stage and thread, in the latest plan
-	batches  []batchPlan        // by stage
-	round    *round
-	memory   int64         // Job.usableMemory at the latest plan
-	planning time.Duration // of the latest plan
-	weights  []float64     // on the head: of the latest plan; may be nil
-	speeds   plan.Measured // on the head
+	world      *group.Group
+	job        Job
+	plan       plan.Plan
+	plans      int                // how many this rank has had, in all epochs
+	runs       [][][]kernels.Rows // of this rank, by stage and thread, in the latest plan
+	batches    []batchPlan        // by stage
+	round      *round
+	memory     int64         // Job.usableMemory at the latest plan
+	planning   time.Duration // of the latest plan
+	weights    []float64     // on the head: of the latest plan; may be nil
+	hasEntries bool          // the head has sent a table of entry points
 }
 
 // New returns a new Rank. The process started at began.
@@ -87,12 +90,14 @@ func (r *Rank) enter(w *comm.World, key []byte, job Job) {
 			ID: w.Member(), Threads: job.threads(), Began: r.began, Meter: r.meter, Probe: r.probe, Failed: r.cutOff.Note,
 		})
 	}
+	former := r.world
 	r.world = &group.Group{World: w, Key: key, Head: job.Head, Ranks: job.ranks(w.Size()), Leaving: job.Leaving}
 	r.input.world = r.world
 	if r.world.IsHead() && r.world.Spread() { // all hosts may wait for its answers
 		machine.KeepThreadFree(job.threads())
 	}
-	r.job, r.round, r.speeds.Weights, r.speeds.Link = job, nil, nil, 0
+	r.job, r.round = job, nil
+	r.carrySpeeds(former)
 }
 
 // Save writes this rank's checkpoints to the disk, and records all further tiles, whatever they cost. It

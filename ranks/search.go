@@ -205,11 +205,11 @@ func (r *Rank) linkCost(s search, all *guesses, rate float64) float64 {
 	return float64(s.Data.Len()) / rate * searchCost * inputSize(r.image) / searchSeconds
 }
 
-// join proves the guesses when all have arrived, and returns the cost of the link. A single thread on the head needs no
+// join proves the guesses when all have arrived, and returns what the rest costs the link. A single thread on the head needs no
 // table. So join returns none if the rest of the search would take longer than that link can save.
 func (r *Rank) join(ctx context.Context, s search, all *guesses) (table jpeg.Entries, link float64, _ error) {
-	began, sent := time.Now(), r.world.Stats().Sent
-	compute, _ := costsOf(r.image, r.inputBytes())
+	began, sent := time.Now(), r.world.Crossed().Sent
+	compute, _ := r.costs()
 	servesAll := r.job.Head < r.world.Staying() && len(s.Fetchers) == r.world.Size()-1
 	mayGiveUp := servesAll && r.job.threads() == 1 && r.knowsCosts() && !r.image.Chunks.Any()
 	for missingBefore := 1.0; ; {
@@ -220,11 +220,12 @@ func (r *Rank) join(ctx context.Context, s search, all *guesses) (table jpeg.Ent
 			return nil, 0, context.Cause(ctx)
 		}
 
-		link = r.linkCost(s, all, float64(r.world.Stats().Sent-sent)/time.Since(began).Seconds())
+		arrived := float64(r.world.Crossed().Sent - sent) // the members keep these bytes
+		link = r.linkCost(s, all, arrived/time.Since(began).Seconds())
 		missing := all.missingShare()
 		if missing == 0 {
 			table, err := r.input.reader().Entries().Join(jpeg.ParseEntries(slices.Concat(all.of...)))
-			return table, link, r.searchError(ctx, err)
+			return table, link * max(0, 1-arrived/float64(s.Data.Len())), r.searchError(ctx, err)
 		}
 		searching := searchCost * inputSize(r.image)
 		if link > searching/float64(r.job.threads()) || missing == missingBefore {

@@ -1,6 +1,7 @@
 package ranks
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -19,18 +20,19 @@ const (
 	searchCost   = 0.45      // of a byte of pixels, in the search for entry points
 	streamCost   = 1.2       // of a byte from the only decoder
 	encodingCost = 0.8       // of a byte
-	sendingCost  = 1.2       // of a byte
+	sendingCost  = 3         // of a byte, with encryption
 	gigabitCost  = 8         // of a byte on such a link
 	signingCost  = 12e3      // of a file
 
 	compression   = 16 // the assumed ratio of a compressed OUTPUT
 	unknownFactor = 16 // by which user code is assumed to raise the cost of computing
 	// All hosts get rows of a job whose serving takes less, even if that does not pay.
-	slightCost = 200e6
+	slightCost = 500e6
 )
 
-// costsOf estimates what all rows of an image cost: on any member, and on the head for a member that lacks the files.
-func costsOf(p *recipe.Image, inputBytes int64) (compute, serving float64) {
+// costs estimates what all rows of the image cost: on any member, and on the head for a member that lacks the files.
+func (r *Rank) costs() (compute, serving float64) {
+	p := r.image
 	compute = workCost * float64(p.Work())
 	if p.Direct {
 		compute += decodingCost * inputSize(p)
@@ -38,7 +40,7 @@ func costsOf(p *recipe.Image, inputBytes int64) (compute, serving float64) {
 	if isEncoded(p) {
 		compute += encodingCost * outputSize(p)
 	}
-	return compute, sendingCost * (sentSize(p, inputBytes) + returnedSize(p))
+	return max(compute, r.measuredCost), sendingCost * (sentSize(p, r.inputBytes()) + returnedSize(p))
 }
 
 func isEncoded(p *recipe.Image) bool {
@@ -72,14 +74,14 @@ func sentSize(p *recipe.Image, inputBytes int64) float64 {
 
 func (r *Rank) inputBytes() int64 { return r.job.Input.StoredBytes(r.input.id.Size) }
 
-// knowsCosts reports whether costsOf has all the work. User code and injected pauses may take any time.
+// knowsCosts reports whether costs has all the work. User code and injected pauses may take any time.
 func (r *Rank) knowsCosts() bool { return !r.image.RunsCode() && r.probe.At == nil }
 
 // estimateWeights returns the shares of the members before any speed is known. serial means the stage for which the head decodes
 // all rows. link is what all rows cost the head's link, or 0 if that is unknown.
 func (r *Rank) estimateWeights(readers []bool, serial bool, link float64) []float64 {
 	p, head, size := r.image, r.job.Head, len(readers)
-	compute, serving := costsOf(p, r.inputBytes())
+	compute, serving := r.costs()
 	if !r.knowsCosts() && link == 0 {
 		compute *= unknownFactor
 	}
@@ -105,6 +107,51 @@ func (r *Rank) estimateWeights(readers []bool, serial bool, link float64) []floa
 		weights[head] = max(weights[head], slices.Max(weights)/2)
 	}
 	return weights
+}
+
+// isUnderestimated reports whether the head, to which an estimate has left all rows, needs so much more time for them that other
+// hosts pay after all. It has done a share of the stage with that usage. If so, later estimates begin with its cost.
+func (r *Rank) isUnderestimated(used Usage, done float64) bool {
+	const leastSeconds, leastLeft, leastGain = 0.3, 2, 2
+	if used.AgeSeconds < leastSeconds || done == 0 || used.AgeSeconds*(1-done)/done < leastLeft {
+		return false
+	}
+	estimate, _ := r.costs()
+	serial, cost := !r.image.Direct, used.CPUSeconds*1e9/done
+	if serial {
+		cost -= streamCost * inputSize(r.image)
+	}
+	if cost < leastGain*estimate {
+		return false
+	}
+
+	r.measuredCost = cost
+	weights := r.estimateWeights(r.plan.Readers, serial, 0)
+	weights[r.job.Head] = 0
+	return slices.Max(weights) > 0
+}
+
+// carrySpeeds gives the members of a new epoch the weights of their hosts, if a link has been the limit. Otherwise the plan
+// would load that link again. A new host gets the least weight that is not 0.
+func (r *Rank) carrySpeeds(former *group.Group) {
+	weights := r.speeds.Weights
+	r.speeds.Weights = nil
+	if r.speeds.Link == 0 || weights == nil || !r.world.Spread() {
+		r.speeds.Link = 0
+		return
+	}
+
+	byHost, least := make(map[string]float64), slices.Max(weights)
+	for m, weight := range weights[:former.Staying()] {
+		byHost[former.Host(m)], least = max(byHost[former.Host(m)], weight), min(least, cmp.Or(weight, least))
+	}
+	for m := range r.world.Size() {
+		weight, known := byHost[r.world.Host(m)]
+		if !known {
+			weight = least
+		}
+		r.speeds.Weights = append(r.speeds.Weights, weight)
+	}
 }
 
 // findIdle gives the head the members that should get no rows: crowded ranks for which their host

@@ -52,6 +52,11 @@ func (g *Group) Remote() (all []bool) {
 	return all
 }
 
+// Crossed counts the bytes that this member has exchanged with other hosts.
+func (g *Group) Crossed() comm.Stats {
+	return g.StatsOf(func(member int) bool { return g.Host(member) != g.Host(g.Rank()) })
+}
+
 // Tag returns an unused message tag. All members must call it in the same order.
 func (g *Group) Tag() comm.Tag {
 	g.tags++

@@ -100,6 +100,9 @@ func HasRows(threads []Pace) bool {
 	return slices.ContainsFunc(threads, func(p Pace) bool { return p.Left > 0 })
 }
 
+// Done returns the rows that the threads have finished.
+func Done(threads []Pace) float64 { return float64(byMember(threads, len(threads))[0].Done) }
+
 // weights returns the shares of the ranks in the next plan. One that had no rows keeps its part of the weights before, which
 // may be nil.
 func weights(paces []Pace, few int64, before []float64) []float64 {

@@ -104,9 +104,20 @@ func (r *Rank) estimateWeights(readers []bool, serial bool, link float64) []floa
 
 	weights := c.Weights(head, r.job.threads())
 	if !serial { // idle threads make up for a large error, and the head must show its speed
-		weights[head] = max(weights[head], slices.Max(weights)/2)
+		weights[head] = max(weights[head], r.leastOfHead(weights))
 	}
 	return weights
+}
+
+// leastOfHead returns a weight that gives each thread of the head some rows. It is at most half of the largest one.
+func (r *Rank) leastOfHead(weights []float64) float64 {
+	const leastShare, chunkRows = 1.0 / 32, 1.5
+	var all float64
+	for _, weight := range weights {
+		all += weight
+	}
+	share := chunkRows * float64(r.image.Chunks.Height*r.job.threads()) / float64(r.image.Input.Height)
+	return min(slices.Max(weights)/2, all*max(share, leastShare))
 }
 
 // isUnderestimated reports whether the head, to which an estimate has left all rows, needs so much more time for them that other

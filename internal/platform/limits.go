@@ -50,24 +50,25 @@ func SharedMemory() (all, available int64) {
 	return min(all, limit), min(available, left)
 }
 
-// groupLimits returns the least limit of the groups, and what is left of them. The kernel takes back files in
-// memory that were not used lately, so they count as free.
+// groupLimits returns the least limit of the groups, and what is left of them. The kernel takes back cached
+// files, so they count as free. Files of a tmpfs are not on these lists.
 func groupLimits(groups []string, all int64) (limit, left int64) {
 	limit, left = all, all
 	for _, dir := range groups {
-		most, used, unused := number(dir+"/memory.max"), "/memory.current", "inactive_file "
+		most, used, prefix := number(dir+"/memory.max"), "/memory.current", ""
 		if high := number(dir + "/memory.high"); high > 0 { // above it, the kernel slows the group to a crawl
 			most = min(high, cmp.Or(most, high))
 		}
 		if most == 0 { // version 1, or no limit
-			most, used, unused = number(dir+"/memory.limit_in_bytes"), "/memory.usage_in_bytes", "total_inactive_file "
+			most, used, prefix = number(dir+"/memory.limit_in_bytes"), "/memory.usage_in_bytes", "total_"
 		}
 		if most <= 0 || most > all {
 			continue
 		}
-		stat := read(dir + "/memory.stat") // without it, nothing counts as unused
+		stat := read(dir + "/memory.stat") // without it, nothing counts as cached
+		cached := field(stat, prefix+"inactive_file ") + field(stat, prefix+"active_file ")
 		limit = min(limit, most)
-		left = min(left, max(0, most-number(dir+used)+field(stat, unused)))
+		left = min(left, max(0, most-number(dir+used)+cached))
 	}
 	return limit, left
 }

@@ -36,7 +36,7 @@ func TestLimits(t *testing.T) {
 	write("two/a/memory.current", "900\n")
 	write("two/a/b/memory.max", "1000\n")
 	write("two/a/b/memory.current", "700\n")
-	write("two/a/b/memory.stat", "anon 5\ninactive_file 200\n")
+	write("two/a/b/memory.stat", "anon 5\ninactive_file 50\nactive_file 150\n")
 
 	for name, most := range map[string]string{"high": "max", "both": "2000"} {
 		write(name+"/cgroup", "0::/a/"+name+"\n")
@@ -52,7 +52,7 @@ func TestLimits(t *testing.T) {
 	write("cpu/cpu.cfs_period_us", "100000\n")
 	write("memory/memory.limit_in_bytes", "1000\n")
 	write("memory/memory.usage_in_bytes", "700\n")
-	write("memory/memory.stat", "inactive_file 100\ntotal_inactive_file 200\n")
+	write("memory/memory.stat", "inactive_file 100\ntotal_inactive_file 50\ntotal_active_file 150\n")
 
 	for proc, cpus := range map[string]int{"new": 2, "high": 2, "both": 2, "old": 1, "none": runtime.NumCPU()} {
 		if got := quota(controlGroups(filepath.Join(dir, proc), "cpu")); int(math.Ceil(got)) != min(cpus, runtime.NumCPU()) {

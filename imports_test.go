@@ -172,7 +172,7 @@ func mayImport(room, other string) bool {
 // and signals. They mean the same on Linux and macOS.
 var portable = strings.Fields(`
 	AT_FDCWD AT_SYMLINK_FOLLOW Access ByteSliceToString Close CloseOnExec CmsgSpace Conn Dup2 Errno Exit
-	F_DUPFD_CLOEXEC F_GETFL FcntlInt Flock Fstat Getpagesize Getpgid Getpgrp Getpid
+	F_DUPFD_CLOEXEC F_GETFL FcntlInt Flock ForkLock Fstat Getpagesize Getpgid Getpgrp Getpid
 	Getrlimit Getrusage Getsockname GetsockoptInt Getwd Getxattr ICANON IoctlGetInt IoctlGetWinsize Kill
 	LOCK_EX LOCK_NB LOCK_SH LOCK_UN Linkat Lstat MAP_ANON MAP_ANONYMOUS MAP_NORESERVE MAP_PRIVATE
 	MAP_SHARED MSG_NOSIGNAL Mmap Mprotect Munmap OPOST O_ACCMODE O_CLOEXEC O_CREAT O_DIRECTORY O_EXCL O_NOCTTY

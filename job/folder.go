@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"halorun/internal/files"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
@@ -180,6 +181,9 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 
 // checkWrite returns an error if a store would refuse the outputs or the table.
 func (f *folderJob) checkWrite(ctx context.Context) error {
+	if err := f.checkMount(); err != nil {
+		return outputError(f.Output, err)
+	}
 	probe := f.failedList()
 	if err := f.Store.CheckWrite(ctx, probe, nil); err != nil {
 		return outputError(f.Output, notice.Because(err, "%s", strings.TrimPrefix(err.Error(), probe+": ")))
@@ -188,6 +192,18 @@ func (f *folderJob) checkWrite(ctx context.Context) error {
 		return nil
 	}
 	return f.tableError(f.Store.CheckWrite(ctx, f.Table, nil))
+}
+
+// checkMount returns an error if the results would go to a mount that cannot take them.
+func (f *folderJob) checkMount() error {
+	if f.Store.IsRemote(f.resultsFolder) {
+		return nil
+	}
+	mount := files.MountAt(f.resultsFolder)
+	if f.Many.Update { // its journal lies there
+		return cmp.Or(mount.CheckAmends(), mount.Check(f.FolderFormat() != ""))
+	}
+	return mount.Check(f.FolderFormat() != "")
 }
 
 func (f *folderJob) openFolderRecord(ctx context.Context) error {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path/filepath"
 
 	"halorun/internal/files"
 	"halorun/internal/notice"
@@ -46,6 +47,9 @@ type imagesLog struct {
 func createImagesLog(ctx context.Context, name string) (*imagesLog, error) {
 	if name == "" {
 		return nil, nil
+	}
+	if err := files.MountAt(filepath.Dir(name)).CheckAmends(); err != nil {
+		return nil, &sink.Error{Name: name, Err: err}
 	}
 	file, stop, err := files.Create(ctx, name)
 	if err != nil {

@@ -42,6 +42,9 @@ func (f *indexFile) lock(ctx context.Context) (err error) {
 	if err := f.store.CheckWrite(ctx, f.output, nil); err != nil {
 		return cmp.Or(context.Cause(ctx), outputError(f.output, err))
 	}
+	if err := files.MountAt(f.dir.Path).CheckAmends(); err != nil {
+		return f.place.workError(err)
+	}
 	if f.owner.leaseOutput(ctx, f.dir.Path, f.output) {
 		_ = local.Seize(filepath.Join(f.dir.Path, local.LockFile)) // OpenWork then fails
 	}

@@ -6,5 +6,6 @@
 // name.
 //
 // A shared folder may answer from this host's cache. Code that deletes a file, or takes work for
-// finished, asks with Stat or Refresh. docs/hosts/shared-folders.md has the rules.
+// finished, asks with Stat or Refresh. docs/hosts/shared-folders.md has the rules. A mounted bucket can do
+// even less; see Mount.
 package files

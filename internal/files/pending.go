@@ -30,6 +30,7 @@ type Pending struct {
 	// overwrite means that the temporary file is in another folder, because that of the target may
 	// not be written.
 	overwrite bool
+	uploads   bool // see Mount.InOrder
 
 	nameless     *os.File // the file while it has no name, else nil
 	namelessPath string
@@ -69,14 +70,18 @@ func newPending(name, temp string, nameless bool) (*Pending, error) {
 	if err != nil {
 		return nil, err
 	}
+	mount := MountAt(filepath.Dir(target))
+	if err := mount.Check(false); err != nil {
+		return nil, err
+	}
 	if temp == "" {
 		random := make([]byte, 4)
 		rand.Read(random) // cannot fail
 		temp = beside(target) + hex.EncodeToString(random)
 	}
-	p := &Pending{target: target, temp: temp}
+	p := &Pending{target: target, temp: temp, uploads: mount.InOrder}
 	perm := fs.FileMode(0o666)
-	if st != nil {
+	if st != nil || p.uploads {
 		perm = 0o600 // nobody else may open the file before it has its final permissions
 	}
 	var f *os.File
@@ -100,7 +105,7 @@ func newPending(name, temp string, nameless bool) (*Pending, error) {
 	}
 
 	p.made, err = f.Stat()
-	if err == nil && st != nil {
+	if err == nil && st != nil && !p.uploads {
 		err = keepOwner(f, st)
 	}
 	if err != nil {
@@ -158,6 +163,9 @@ func PutNew(name, temp string, content []byte) bool {
 // digits follow.
 func beside(target string) string {
 	dir, base := filepath.Split(target)
+	if MountAt(dir).InOrder {
+		dir, _ = platform.Abs(platform.ScratchFolder())
+	}
 	if len(base) > 200 { // a file name has at most 255 bytes, and some file systems require valid UTF-8
 		base = strings.ToValidUTF8(base[:200], "")
 	}
@@ -178,7 +186,7 @@ func ResumePending(name, temp string) (*Pending, error) {
 	case !st.Mode().IsRegular() || !isTemporary(temp, target):
 		return nil, fmt.Errorf("%s is not a temporary file of %s", temp, name)
 	}
-	return &Pending{target: target, temp: temp, made: st}, nil
+	return &Pending{target: target, temp: temp, made: st, uploads: MountAt(filepath.Dir(target)).InOrder}, nil
 }
 
 // Temporary returns a path for a temporary file of name that ResumePending accepts.
@@ -248,6 +256,9 @@ func (p *Pending) Commit() error {
 	if p.temp == "" {
 		return nil
 	}
+	if p.uploads {
+		return p.upload()
+	}
 	if p.nameless != nil {
 		if unix.Linkat(unix.AT_FDCWD, p.Path(), unix.AT_FDCWD, p.temp, unix.AT_SYMLINK_FOLLOW) != nil {
 			if err := p.copyNameless(); err != nil { // links are forbidden, or the file system has none
@@ -264,7 +275,7 @@ func (p *Pending) Commit() error {
 	if err != nil {
 		return err
 	}
-	same := st.Mode().IsRegular() && (os.SameFile(st, p.made) || inodesChange(p.temp))
+	same := st.Mode().IsRegular() && (os.SameFile(st, p.made) || IsBucket(p.temp) || inodesChange(p.temp))
 	if !same || (p.Size > 0 && st.Size() != p.Size) {
 		return fmt.Errorf("another process has replaced or truncated the temporary file %s", p.temp)
 	}
@@ -287,7 +298,7 @@ func (p *Pending) Commit() error {
 // syncIfReplacing keeps a power cut from taking both the old and the new file. ext4 itself writes a
 // file that replaces another one, but only if the file's space is not allocated yet.
 func (p *Pending) syncIfReplacing(size int64) error {
-	if _, err := os.Lstat(p.target); err != nil {
+	if _, err := os.Lstat(p.target); err != nil || IsBucket(p.temp) {
 		return nil
 	}
 	f, err := os.OpenFile(p.temp, os.O_WRONLY, 0)

@@ -17,6 +17,9 @@ func Reserve(f *os.File, size int64) error {
 	if err != nil {
 		return fmt.Errorf("get free disk space: %w", err)
 	}
+	if disk.Bucket { // it would upload the zeros
+		return nil
+	}
 	var st unix.Stat_t
 	if err := unix.Fstat(int(f.Fd()), &st); err != nil {
 		return fmt.Errorf("get file size: %w", err)

@@ -43,6 +43,9 @@ func rename(from, to string) error {
 	if err == nil {
 		err = unix.Rename(from, to) // unlike os.Rename, it replaces an empty folder
 	}
+	if err == unix.EMFILE { // from gcsfuse; a rename needs no descriptor
+		return errFolderStays
+	}
 	if err != nil {
 		return &fs.PathError{Op: "rename", Path: to, Err: err}
 	}

@@ -25,6 +25,17 @@ func CacheFolder() (string, error) {
 	return os.UserCacheDir()
 }
 
+// ScratchFolder returns the host's folder for large temporary files.
+func ScratchFolder() string {
+	if dir := os.Getenv("TMPDIR"); dir != "" {
+		return Clean(dir)
+	}
+	if st, err := os.Stat("/var/tmp"); err == nil && st.IsDir() {
+		return "/var/tmp" // unlike /tmp, never in memory
+	}
+	return os.TempDir()
+}
+
 // FreshStat is stat(2), but asks a file server even if this host has cached the attributes. For a
 // folder, that also drops outdated names. It sets only the device, inode, mode, size, and the
 // times of the last changes. Tests replace it; see package filestest.

@@ -101,9 +101,9 @@ func Discard(f *os.File, at, n int64) {
 	control(f, func(fd int) { _ = unix.Fallocate(fd, unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, at, n) })
 }
 
-// ReadAhead asks the kernel to read the first n bytes in the background.
-func ReadAhead(f *os.File, n int64) {
-	control(f, func(fd int) { _ = unix.Fadvise(fd, 0, n, unix.FADV_WILLNEED) })
+// ReadAhead asks the kernel to read some bytes in the background.
+func ReadAhead(f *os.File, at, n int64) {
+	control(f, func(fd int) { _ = unix.Fadvise(fd, at, n, unix.FADV_WILLNEED) })
 }
 
 // DropCache asks the kernel to read a file from the disk next time.

@@ -16,11 +16,11 @@ import (
 func ReadVectors(fd int, bufs [][]byte, at int64) (int, error)  { return unix.Pread(fd, bufs[0], at) }
 func WriteVectors(fd int, bufs [][]byte, at int64) (int, error) { return unix.Pwrite(fd, bufs[0], at) }
 
-func Exchange(a, b string) error     { return errors.ErrUnsupported }
-func Allocate(*os.File, int64) error { return errors.ErrUnsupported }
-func Discard(*os.File, int64, int64) {}
-func ReadAhead(*os.File, int64)      {}
-func DropCache(*os.File)             {}
+func Exchange(a, b string) error       { return errors.ErrUnsupported }
+func Allocate(*os.File, int64) error   { return errors.ErrUnsupported }
+func Discard(*os.File, int64, int64)   {}
+func ReadAhead(*os.File, int64, int64) {}
+func DropCache(*os.File)               {}
 
 var freshStat = statAfterOpen
 

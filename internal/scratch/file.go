@@ -1,7 +1,6 @@
 package scratch
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -26,13 +25,10 @@ func In(dir string) Maker {
 
 // Folder returns the folder that In uses.
 func Folder(dir string) string {
-	if dir = cmp.Or(dir, os.Getenv("TMPDIR")); dir != "" {
-		return platform.Clean(dir)
+	if dir == "" {
+		return platform.ScratchFolder()
 	}
-	if st, err := os.Stat("/var/tmp"); err == nil && st.IsDir() {
-		return "/var/tmp" // unlike /tmp, never in memory
-	}
-	return os.TempDir()
+	return platform.Clean(dir)
 }
 
 // InMemory is a Maker of files in memory.

@@ -7,6 +7,7 @@
 package originals
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -29,6 +30,7 @@ type Keeper struct {
 
 	mu        sync.Mutex
 	protected []original
+	replaced  map[string]bool // the protected files in buckets, and whether their writers have reported a result
 }
 
 type original struct {
@@ -78,6 +80,27 @@ func (k *Keeper) Protect(name, input string, recorded Result) {
 		defer k.mu.Unlock()
 		o.backup, o.failure = backUp(path)
 		k.protected = append(k.protected, o)
+		if files.IsBucket(path) {
+			k.expect(path)
+		}
+	}
+}
+
+func (k *Keeper) expect(path string) {
+	if k.replaced == nil {
+		k.replaced = make(map[string]bool)
+	}
+	k.replaced[path] = false
+}
+
+// report notes that a result has got a name. k.mu must be held.
+func (k *Keeper) report(name string) {
+	if k.replaced == nil {
+		return
+	}
+	path, _ := files.Target(name)
+	if _, isProtected := k.replaced[path]; isProtected {
+		k.replaced[path] = true
 	}
 }
 
@@ -99,16 +122,17 @@ func (k *Keeper) Wrote(name string, pixels Pixels) {
 	files.RefreshName(name)
 	name, _ = files.Target(name) // Mark then fails
 	files.Refresh(name)
-	if stamp := files.Mark(name); stamp != nil {
-		k.Marked(name, Result{*stamp, pixels})
-	}
+	k.Marked(name, Result{*cmp.Or(files.Mark(name), new(files.Stamp)), pixels})
 }
 
 // Marked notes the name of a result that its writer has marked with files.Mark.
 func (k *Keeper) Marked(name string, r Result) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.History.add(name, r)
+	k.report(name)
+	if r.Stamp != (files.Stamp{}) {
+		k.History.add(name, r)
+	}
 }
 
 // Settle ends the job. It returns the paths of the backups that stay, and an error for each file that was
@@ -119,11 +143,16 @@ func (k *Keeper) Settle() (backups []string, lost []*fs.PathError) {
 	k.History.save()
 	for _, o := range k.protected {
 		now, err := files.Stat(o.path)
+		replaced, inBucket := k.replaced[o.path] // whose names may be stale
 		switch {
 		case o.failure != nil:
 			if err == nil && local.VersionOf(now) != o.version && o.verdict != undecided {
 				lost = append(lost, &fs.PathError{Path: o.path, Err: o.failure})
 			}
+		case replaced:
+			backups = append(backups, o.keep())
+		case inBucket && os.Rename(o.backup, o.path) == nil:
+			_ = os.Remove(o.backup) // a rename leaves both names of a link
 		case errors.Is(err, fs.ErrNotExist) && os.Rename(o.backup, o.path) == nil: // it was renamed, but not replaced
 		case dropDuplicate(o.backup, o.path), dropDuplicate(o.backup, o.input):
 		case o.verdict == undecided && haveOneSize(o.backup, o.path) && os.Remove(o.backup) == nil:

@@ -16,7 +16,7 @@ type destination interface {
 	canWrite(m *Member, k mark) bool
 
 	// singleWriterOptions returns the options of an output that one process writes.
-	singleWriterOptions(mediaType string) storage.Options
+	singleWriterOptions(s *draftStore, mediaType string) storage.Options
 	// prepare makes room for an output, and names its draft.
 	prepare(s *draftStore, e *Entry, o *storage.Options) error
 	// put has a thread's image committed and reported. now does that at once.
@@ -59,7 +59,7 @@ func (toStore) share(j *Job) (mark, error) {
 	return mark{}, nil
 }
 
-func (toStore) singleWriterOptions(mediaType string) storage.Options {
+func (toStore) singleWriterOptions(_ *draftStore, mediaType string) storage.Options {
 	return storage.Options{Type: mediaType, Private: true}
 }
 

@@ -18,9 +18,10 @@ import (
 // toDisk is the destination with a path. Drafts lie in Job.Temp, and are renamed.
 type toDisk struct{}
 
-func (toDisk) singleWriterOptions(mediaType string) storage.Options {
-	return storage.Options{Type: mediaType}
+func (toDisk) singleWriterOptions(s *draftStore, mediaType string) storage.Options {
+	return storage.Options{Type: mediaType, Private: s.inOrder}
 }
+
 func (toDisk) failure(_ *Job, err error) error { return err }
 
 func (toDisk) put(_ context.Context, _ *thread, w *work, now func(*work) error) error { return now(w) }
@@ -29,7 +30,7 @@ func (toDisk) prepare(s *draftStore, e *Entry, o *storage.Options) error {
 	renamable, err := s.makeFolder(storage.Dir(storage.Join(s.job.Output, e.Out)))
 	if renamable && o.Folder != nil {
 		o.Draft = filepath.Join(s.job.Temp, fmt.Sprintf(".%s.halorun-%08x", s.name, e.N)) // only such folders are ever removed
-	} else if renamable {
+	} else if renamable && !s.inOrder {
 		o.Draft = filepath.Join(s.job.Temp, fmt.Sprintf("%s-%d", s.name, e.N))
 	}
 	return err
@@ -116,6 +117,9 @@ func (toDisk) canWrite(m *Member, k mark) bool {
 	if k.Name == "" {
 		st, err := os.Stat(m.job.Output)
 		return err == nil && k.Boot == m.boot && deviceOf(st) == k.Device && inodeOf(st) == k.Inode && unix.Access(m.job.Output, unix.W_OK|unix.X_OK) == nil
+	}
+	if disk, _ := platform.DiskAt(m.job.Output); k.Boot != m.boot && !(files.Mount{Disk: disk}).TakesHosts() {
+		return false
 	}
 	files.Refresh(m.job.Temp)
 	f, st, err := files.OpenRegular(filepath.Join(m.job.Temp, k.Name), os.O_RDONLY)

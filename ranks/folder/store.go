@@ -8,17 +8,19 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/files"
 	"halorun/internal/storage"
 )
 
 // draftStore holds the outputs of a process until they are complete. They are in the output folder
 // or, if the process cannot write there, in memory to be sent to the Dispatcher.
 type draftStore struct {
-	ctx    context.Context // does not end with the job, so that a computed image is not lost
-	job    *Job
-	writes bool   // this process can write the output folder
-	name   string // prefix of this process's temporary files
-	device uint64 // of Job.Temp
+	ctx     context.Context // does not end with the job, so that a computed image is not lost
+	job     *Job
+	writes  bool   // this process can write the output folder
+	name    string // prefix of this process's temporary files
+	device  uint64 // of Job.Temp
+	inOrder bool   // see files.Mount
 
 	mu sync.Mutex
 	// folders reports for each existing folder whether it is on the same file system as Job.Temp.
@@ -33,7 +35,7 @@ func (s *draftStore) begin(ctx context.Context, j *Job, name string, writes bool
 	s.ctx, s.job, s.writes, s.name = context.WithoutCancel(ctx), j, writes, name
 	s.folders, s.open = make(map[string]bool), make(map[*pendingOutput]bool)
 	if st, err := os.Stat(j.Temp); err == nil {
-		s.device = deviceOf(st)
+		s.device, s.inOrder = deviceOf(st), writes && files.MountAt(j.Temp).InOrder
 	}
 }
 
@@ -69,7 +71,7 @@ func (s *draftStore) create(e *Entry, mediaType string) (*pendingOutput, error) 
 		}
 		return &pendingOutput{file: f, outputBuffer: f, store: s}, nil
 	}
-	p, err := s.prepare(e, s.job.destination().singleWriterOptions(mediaType))
+	p, err := s.prepare(e, s.job.destination().singleWriterOptions(s, mediaType))
 	if err != nil {
 		return nil, err
 	}

@@ -10,13 +10,13 @@ import (
 // tableOnly is the destination of a job whose only result is a table. The journal has all that an image gives.
 type tableOnly struct{}
 
-func (tableOnly) share(*Job) (mark, error)                            { return mark{}, nil }
-func (tableOnly) canWrite(*Member, mark) bool                         { return true }
-func (tableOnly) singleWriterOptions(string) storage.Options          { return storage.Options{} }
-func (tableOnly) prepare(*draftStore, *Entry, *storage.Options) error { return nil }
-func (tableOnly) commit(*pendingOutput, *Record) error                { return nil }
-func (tableOnly) failure(_ *Job, err error) error                     { return err }
-func (tableOnly) sync(*Job) error                                     { return nil }
+func (tableOnly) share(*Job) (mark, error)                                { return mark{}, nil }
+func (tableOnly) canWrite(*Member, mark) bool                             { return true }
+func (tableOnly) singleWriterOptions(*draftStore, string) storage.Options { return storage.Options{} }
+func (tableOnly) prepare(*draftStore, *Entry, *storage.Options) error     { return nil }
+func (tableOnly) commit(*pendingOutput, *Record) error                    { return nil }
+func (tableOnly) failure(_ *Job, err error) error                         { return err }
+func (tableOnly) sync(*Job) error                                         { return nil }
 
 func (tableOnly) put(_ context.Context, _ *thread, w *work, now func(*work) error) error {
 	return now(w)

@@ -109,6 +109,9 @@ func (m *member) markedPath() string {
 // offer describes the draft on the head. For other hosts it first gives the draft a new time, which
 // no earlier copy of the disk has.
 func (m *member) offer() (offer, error) {
+	if file, ok := m.file.(interface{ HasOneWriter() bool }); ok && file.HasOneWriter() {
+		return offer{}, nil
+	}
 	shared := m.sharable && m.group.Spread() && unix.Utimes(m.markedPath(), nil) == nil
 	info, err := m.describeDraft()
 	return offer{&info, shared}, m.File.failure(err)

@@ -17,6 +17,7 @@ import (
 	"halorun/internal/byterange"
 	"halorun/internal/files"
 	"halorun/internal/platform"
+	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 )
 
@@ -24,6 +25,7 @@ import (
 type File struct {
 	file *os.File
 	pin  atomic.Pointer[pin]
+	read stretches
 
 	// Share sets these where hosts cache pages.
 	pages    *pageWriter
@@ -63,6 +65,9 @@ func VersionOf(st fs.FileInfo) storage.Version {
 
 // ReadAt implements storage.Object.
 func (f *File) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
+	if f.read.isScattered(at, rowbuf.Length(bufs)) {
+		requestStretch(f.file, at)
+	}
 	n, err := f.transfer(ctx, at, bufs, f.file.ReadAt, platform.ReadVectors)
 	if p := f.pin.Load(); p != nil && err != io.EOF && files.IsFault(err) {
 		p.fault.Store(new(err))
@@ -133,7 +138,7 @@ func joined(bufs [][]byte) (all [][]byte) {
 }
 
 // ReadAhead asks the kernel to read the first n bytes in the background.
-func (f *File) ReadAhead(n int64) { platform.ReadAhead(f.file, n) }
+func (f *File) ReadAhead(n int64) { platform.ReadAhead(f.file, 0, n) }
 
 // Map implements storage.Mapper.
 func (f *File) Map() ([]byte, error) {
@@ -196,6 +201,12 @@ func (f *File) Share() bool {
 	}
 	f.pages = newPageWriter(whole, f.uncached, os.Getpagesize())
 	return true
+}
+
+// HasOneWriter reports whether even the other processes of this host must not write the file.
+func (f *File) HasOneWriter() bool {
+	disk, _ := platform.DiskOf(f.file)
+	return disk.Bucket
 }
 
 // Flush makes the written bytes outlast this process.

@@ -38,6 +38,9 @@ func (w folderWriter) Share() bool {
 	return err == nil && !disk.FUSE
 }
 
+// HasOneWriter is false, since that holds for each file by itself.
+func (folderWriter) HasOneWriter() bool { return false }
+
 // Put does not empty the file first, so that a replaced process that still writes the same bytes
 // does no harm.
 func (w folderWriter) Put(ctx context.Context, name string, content []byte) error {

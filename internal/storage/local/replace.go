@@ -91,12 +91,33 @@ func createFolder(name string, o storage.Options) (storage.Target, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Folder.From = filepath.Join(s.Draft, t.Files)
+	return t, t.adopt(s.Draft)
+}
+
+// adopt makes a folder the draft.
+func (t *folderTarget) adopt(draft string) (err error) {
+	t.swap.Draft, t.swap.Folder.From = draft, filepath.Join(draft, t.Files)
 	if t.Files != "" {
-		s.Front.From = filepath.Join(s.Draft, t.Roots[0])
+		t.swap.Front.From = filepath.Join(draft, t.Roots[0])
 	}
-	t.made, err = os.Lstat(s.Draft)
-	return t, err
+	t.made, err = os.Lstat(draft)
+	return err
+}
+
+// upload replaces a draft on this machine's own disk by a copy on the mount, if that is its place; see files.Mount.
+func (t *folderTarget) upload() error {
+	own, dir := t.swap.Draft, filepath.Dir(t.swap.Folder.To)
+	if files.IsBucket(own) || !files.MountAt(dir).InOrder {
+		return nil
+	}
+	copied := filepath.Join(dir, filepath.Base(own))
+	files.RemoveDraft(copied) // of an earlier attempt
+	if err := cmp.Or(removeLedger(own), os.CopyFS(copied, os.DirFS(own))); err != nil {
+		files.RemoveDraft(copied)
+		return err
+	}
+	files.RemoveDraft(own)
+	return t.adopt(copied)
 }
 
 // check returns an error if what has the final names must never be replaced. Otherwise it reports whether the
@@ -224,9 +245,13 @@ func (t *folderTarget) Commit(ctx context.Context, durable bool) error {
 }
 
 func (t *folderTarget) move() (err error) {
+	if err := t.upload(); err != nil {
+		return err
+	}
 	s := t.swap
 	has := func(name string) bool { return exists(filepath.Join(s.Draft, name)) }
-	if st, err := files.Lstat(s.Draft); err != nil || !os.SameFile(st, t.made) || !slices.ContainsFunc(t.Roots, has) {
+	st, err := files.Lstat(s.Draft)
+	if same := err == nil && (os.SameFile(st, t.made) || files.IsBucket(s.Draft)); !same || !slices.ContainsFunc(t.Roots, has) {
 		return fmt.Errorf("another process has changed the temporary folder %s", s.Draft)
 	}
 	if t.Files == storage.Loose {

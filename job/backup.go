@@ -1,6 +1,7 @@
 package job
 
 import (
+	"slices"
 	"strings"
 
 	"halorun/internal/files"
@@ -13,7 +14,7 @@ import (
 // reportBackups tells the user which originals the job has replaced.
 func reportBackups(k *originals.Keeper, o noticeLog) {
 	backups, lost := k.Settle()
-	o.report.Backups = backups
+	o.report.Backups = slices.Concat(backups, k.Preserved())
 	here, _ := files.Target(".")
 	warn := func(format string, n int, path string, more ...any) {
 		count := readable.Count(n, "file") + " that Halorun did not write"

@@ -321,6 +321,9 @@ func (b *batch) close(ctx context.Context, err error) {
 	if !keep {
 		b.drafts.remove()
 	}
+	if err == nil && b.record != nil {
+		b.removeAttempts(ctx, b.record.job)
+	}
 }
 
 func (b *batch) closeFiles() {

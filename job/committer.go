@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"syscall"
 
+	"halorun/internal/files"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/local"
@@ -52,7 +53,8 @@ func (c *committer) createOutput(ctx context.Context, path string, o storage.Opt
 	if err != nil {
 		return nil, err
 	}
-	return &ownedTarget{Target: target, committer: c, path: path, isFile: o.Folder == nil && !c.store.IsRemote(path)}, nil
+	isFile := o.Folder == nil && !c.store.IsRemote(path) && !files.IsRedirected(path)
+	return &ownedTarget{Target: target, committer: c, path: path, isFile: isFile}, nil
 }
 
 // isDamaged reports whether a sample of a file cannot be read. A disk that loses writes may lose the list

@@ -62,6 +62,7 @@ type ImagesFailed struct {
 	List        string // the file that lists those that failed
 	Table       string // the table of objects of the others, or ""
 	Final       bool   // a resumed job would fail in the same way, whatever happens to the files
+	Missing     bool   // the first of those that failed does not exist
 }
 
 func (e *ImagesFailed) Error() string {

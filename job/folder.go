@@ -89,7 +89,8 @@ func (f *folderJob) commit(ctx context.Context) error {
 	case f.Many.Allowed.covers(failed, all):
 		f.Log.Warn(fmt.Sprintf("%d of %d images failed, which is within the allowed number; see %s%s", failed, all, list, partialTableNote(f.Table)))
 	default:
-		return &ImagesFailed{Failed: failed, All: all, List: list, Table: f.Table, Final: f.tally.final == failed}
+		missing := failed == all && f.Store.IsMissing(ctx, f.tally.failures[0].in)
+		return &ImagesFailed{Failed: failed, All: all, List: list, Table: f.Table, Final: f.tally.final == failed, Missing: missing}
 	}
 	f.committer.killAt("renamed")
 	f.saveReceipt(ctx)
@@ -234,6 +235,9 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 	}
 	err := f.checkEntry(ctx, q.listPass, e)
 	if err == nil {
+		err = f.keepFormer(q.listPass, e)
+	}
+	if err == nil {
 		f.protect(ctx, q.listPass, e)
 		f.adoptPages(ctx, q.listPass, e)
 		q.add(e)
@@ -243,6 +247,24 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 	} else if err != nil {
 		f.tally.fail(e, notice.BlameOf(err).Kind, failureReason(err))
 	}
+	return nil
+}
+
+// keepFormer makes a backup if an image replaces the result of another one that is gone.
+func (f *folderJob) keepFormer(l *listPass, e *folder.Entry) error {
+	former := l.lister.Former(e.Out)
+	if former == "" || !l.lister.Existed(e.Out) {
+		return nil
+	}
+	line := fmt.Sprintf("%s was the result of %s, which is gone, and becomes that of %s", e.Out, path.Base(former), path.Base(e.In))
+	if !f.Overwrite {
+		backup, err := f.committer.keeper.Preserve(storage.Join(f.into, e.Out))
+		if err != nil {
+			return fmt.Errorf("its output %s is the result of %s, which is gone, and can get no backup: %w", e.Out, path.Base(former), err)
+		}
+		line += "; the old one is kept as " + path.Base(backup)
+	}
+	f.Log.Warn(messages.OneLine(line))
 	return nil
 }
 

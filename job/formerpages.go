@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -14,12 +15,12 @@ import (
 	"halorun/ranks/folder"
 )
 
-// formerPages finds the outputs of pages that an input had in an earlier job, but has no longer.
+// formerPages finds the outputs of pages and polygons that an input had in an earlier job, but has no longer.
 type formerPages struct{ inputs, outputs map[string]bool }
 
 // add notes a listed image.
 func (p *formerPages) add(l *listPass, e *folder.Entry) {
-	if !l.Many.Pages || l.earlier.Len() == 0 || l.OnlyTable() {
+	if !(l.Many.Pages || l.CutsPolygons()) || l.earlier.Len() == 0 || l.OnlyTable() {
 		return
 	}
 	if p.inputs == nil {
@@ -36,6 +37,7 @@ func (f *folderJob) logFormerPages(ctx context.Context) {
 	for _, failed := range f.tally.failures {
 		delete(f.former.inputs, failed.in) // its pages may not have been counted
 	}
+	byPlace := func(a, b *folder.Record) int { return cmp.Or(a.Page-b.Page, a.Polygon.Number-b.Polygon.Number) }
 	left := make(map[string][]*folder.Record)
 	for r := range f.journal.earlier.All {
 		if r.State != folder.Done || !f.former.inputs[r.In] || f.former.outputs[r.Out] {
@@ -47,7 +49,7 @@ func (f *folderJob) logFormerPages(ctx context.Context) {
 	}
 	for _, in := range slices.Sorted(maps.Keys(left)) {
 		var names []string
-		for _, r := range slices.SortedFunc(slices.Values(left[in]), func(a, b *folder.Record) int { return a.Page - b.Page }) {
+		for _, r := range slices.SortedFunc(slices.Values(left[in]), byPlace) {
 			names = append(names, r.Out)
 		}
 		const most = 10
@@ -55,7 +57,11 @@ func (f *folderJob) logFormerPages(ctx context.Context) {
 		if len(names) > most {
 			names = slices.Replace(names, most-2, len(names)-1, "…")
 		}
-		const text = "%s: its number of pages has changed, which leaves %s in %s: %s; remove what you do not need"
-		f.Log.Warn(messages.OneLine(fmt.Sprintf(text, in, count, f.Output, strings.Join(names, ", "))))
+		change := "its number of pages has"
+		if f.CutsPolygons() {
+			change = "its polygons have"
+		}
+		const text = "%s: %s changed, which leaves %s in %s: %s; remove what you do not need"
+		f.Log.Warn(messages.OneLine(fmt.Sprintf(text, in, change, count, f.Output, strings.Join(names, ", "))))
 	}
 }

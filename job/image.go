@@ -18,6 +18,7 @@ import (
 	"halorun/job/member"
 	"halorun/kernels"
 	"halorun/launcher"
+	"halorun/launcher/jobs"
 	"halorun/launcher/observe"
 	"halorun/ranks"
 )
@@ -276,6 +277,11 @@ func (j *imageJob) end(ctx context.Context, err error) error {
 	j.report.Resumable = j.record.end(err)
 	if !j.report.Resumable && !j.record.mustKeepDrafts() {
 		j.out.abort()
+	}
+	if err == nil && j.out.target != nil {
+		input, _ := j.recordedInput() // the job has read it
+		output, _ := storage.Abs(j.Output)
+		j.removeAttempts(ctx, &jobs.Job{Input: input, Output: output, Ops: j.img.Ops})
 	}
 	return err
 }

@@ -54,6 +54,8 @@ type Report struct {
 	Stores      web.Counts      `json:"stores,omitzero"` // of the launcher and all members
 	Events      []roster.Event  `json:"events"`
 	Verdict
+	Origin
+	Date time.Time `json:"date"` // when the attempt began
 
 	Environments []EnvironmentReport `json:"environments,omitempty"` // of the operation python
 	Packages     map[string]string   `json:"packages,omitempty"`     // the versions that uv has chosen
@@ -77,6 +79,12 @@ type Report struct {
 
 	environments *environments
 	standstill   string // for what the ranks were waiting at their end
+}
+
+// Origin says how a job was started.
+type Origin struct {
+	Command []string            `json:"command,omitempty"`
+	Flags   map[string][]string `json:"flags,omitempty"` // that were set, by any source
 }
 
 // WithStandstill adds to the error of a job that has timed out for what it was waiting.
@@ -157,6 +165,7 @@ func (o *Request) NewReport() *Report {
 	}
 	r.Input.Path, r.Output.Path, r.With = o.Input, o.Output, partnerReports(o.Read.With)
 	r.Mask = maskReport(o.Read.With, recipe.Blocks{})
+	r.Origin, r.Date = o.Origin, r.began.UTC().Truncate(time.Second)
 	if o.Launch.Bind {
 		r.BindTo = "core"
 	}

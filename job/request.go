@@ -33,7 +33,8 @@ import (
 // inspecting finds out is in the prepared job. Input and Output are required.
 // Without Launch.Hosts, the job uses Launch.Size ranks on this machine, or one for each core.
 type Request struct {
-	ID string // of this attempt: eight hexadecimal digits; "" creates one
+	ID     string // of this attempt: eight hexadecimal digits; "" creates one
+	Origin Origin // for the report
 
 	// Input and Output are files; "-" means Stdin or Stdout. For many images, Input is a folder,
 	// a pattern such as 'photos/*.jpg', or @ and the name of a list.

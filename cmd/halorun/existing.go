@@ -45,7 +45,7 @@ func (o *runOptions) repeatNeedsOverwrite() bool {
 	if o.FolderFormat() != "" {
 		return !o.Checkpoint.Resume
 	}
-	return len(o.Ops) == 0 && o.Output != "-" && isFileOrMissing(o.Output)
+	return len(o.Ops) == 0 && o.Output != "-" && !files.IsRedirected(o.Output) && isFileOrMissing(o.Output)
 }
 
 // historyTime limits how long a job waits to learn whether OUTPUT is a result.

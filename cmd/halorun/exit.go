@@ -51,7 +51,7 @@ func (e usageError) Unwrap() error { return e.error }
 
 func (e usageError) ExitStatus() int { return exitUsage }
 
-// reportError is a mistake in the path of a report or log, so that neither is written.
+// reportError is a mistake in the path of the report, which is then not written.
 type reportError struct{ error }
 
 func (e reportError) Unwrap() error { return e.error }

@@ -27,23 +27,51 @@ func takesFlags(c *cli.Command) bool {
 }
 
 // checkTyped returns an error for an unknown flag or a wrong value in the arguments of the program.
-func checkTyped(app *cli.App, args []string) error {
+// If only values are wrong, and the command runs a job, it also returns the arguments without them. That job then fails with
+// the error, and writes its report.
+func checkTyped(app *cli.App, args []string) (others []string, mistake error) {
 	words := args[1:]
 	line := cmdline.Scan(app, words)
 	asksForHelp := slices.ContainsFunc(line.Flags, func(f cmdline.TypedFlag) bool { return f.Bare() == "help" || f.Bare() == "h" })
 	followsArgument := len(line.Flags) > 0 && line.Flags[0].At > len(line.Path)
 	if asksForHelp || (followsArgument && !takesFlags(line.Command)) { // then the subcommand is wrong
+		return args, nil
+	}
+	others = slices.Clone(args)
+	for _, f := range slices.Backward(line.Flags) {
+		if f.Name == "" {
+			others, mistake = nil, explainUnknown(line, f, words)
+		} else if err := checkValue(f); err != nil {
+			others, mistake = withoutFlag(others, f), err
+		}
+	}
+	if mistake != nil && (len(line.Path) == 0 || !slices.Contains(reportingCommands, line.Path[0])) {
+		return nil, mistake
+	}
+	return others, mistake
+}
+
+// withoutFlag removes a flag and its value from the arguments of the program, which may be nil.
+func withoutFlag(args []string, f cmdline.TypedFlag) []string {
+	at, end := f.At+1, f.At+2
+	if args == nil {
 		return nil
 	}
-	for _, f := range line.Flags {
-		if f.Name == "" {
-			return explainUnknown(line, f, words)
-		}
-		if err := checkValue(f); err != nil {
-			return err
-		}
+	if f.HasValue && args[at] == f.Typed {
+		end++
 	}
-	return nil
+	return slices.Delete(args, at, end)
+}
+
+// reportingCommands take their mistakes from wrongValueOf.
+var reportingCommands = []string{"convert", "run", "measure", "index"}
+
+type mistakeKey struct{}
+
+// wrongValueOf returns the first wrong value of a flag or a variable, which the command has not got.
+func wrongValueOf(c *cli.Context) error {
+	err, _ := c.Context.Value(mistakeKey{}).(error)
+	return err
 }
 
 // explainUnknown returns the error for a flag that the command does not have.

@@ -20,7 +20,7 @@ func answer(line string) (string, error) {
 	var out bytes.Buffer
 	app, args := newApp(), strings.Fields("halorun "+line)
 	app.Writer = &out
-	err := checkTyped(app, args)
+	_, err := checkTyped(app, args)
 	if err == nil {
 		err = app.Run(flagsFirst(app, args))
 	}
@@ -117,7 +117,7 @@ func TestExamplesOfHelp(t *testing.T) {
 		for _, line := range regexp.MustCompile(`(?m)(?:^| )halorun [^|>\n]*`).FindAllString(example.What, -1) {
 			app, args := newApp(), strings.Fields(strings.ReplaceAll(line, "'", ""))
 			command := cmdline.Scan(app, args[1:]).Command
-			err := checkTyped(app, args)
+			_, err := checkTyped(app, args)
 			if err != nil || command == nil && args[1] != "help" {
 				t.Errorf("%s: %v", line, err)
 			}

@@ -91,7 +91,7 @@ func (r *describer) describeMany(set *describedFile, stores *cloud.Access, read 
 		return err
 	}
 
-	if failed == len(found) && o.Stacked.List != "" {
+	if failed == len(found) && o.Stacked.List != "" && stores.IsMissing(c.Context, found[0].Path) {
 		r.log.Warn(oneLine(set.File) + ": no image of the list could be read; " + listDirAdvice)
 	}
 

@@ -150,6 +150,7 @@ func TestPrintJob(t *testing.T) {
 		for _, o := range []*runOptions{want, got} {
 			o.Log, o.answer, o.reporter = slog.Default(), nil, nil
 			o.Launch.Fleet, o.fleetStarters, o.Store.Remote, o.Admit = nil, nil, nil, nil
+			o.Origin = job.Origin{} // it has the flags as they were given
 		}
 		if !reflect.DeepEqual(got, want) {
 			t.Fatalf("%q: %+v became %+v by\n%s", args, want, got, printed)

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/files"
 	"halorun/kernels"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/sink"
@@ -57,7 +58,7 @@ type logFile struct {
 const logFileTimeout = 5 * time.Second
 
 func openLogFile(name string) (*logFile, error) {
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND|os.O_CREATE|unix.O_NONBLOCK, 0o666)
+	f, err := files.OpenOutput(name, os.O_WRONLY|os.O_APPEND|os.O_CREATE|unix.O_NONBLOCK)
 	if errors.Is(err, unix.ENXIO) {
 		return nil, wrongFlag("log-file", " %s: no program reads this pipe; start the reader first", name)
 	}

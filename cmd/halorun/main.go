@@ -65,9 +65,9 @@ func main() {
 	cli.HelpPrinter = func(w io.Writer, template string, data any) { newGuide().Print(w, template, data) }
 	app, out := newApp(os.Args[1:]...), newStdout(os.Args)
 	app.Writer = out
-	err := checkTyped(app, os.Args)
-	if err == nil {
-		err = app.RunContext(context.Background(), flagsFirst(app, os.Args))
+	args, err := checkTyped(app, os.Args)
+	if args != nil {
+		err = app.RunContext(context.WithValue(context.Background(), mistakeKey{}, err), flagsFirst(app, args))
 	}
 	codec.Stop()
 	worker.CloseReaders()

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/files"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/readable"
@@ -130,6 +131,9 @@ func (pathRules) checkOutputFolder(o *runOptions) error {
 }
 
 func (pathRules) checkExisting(_ context.Context, o *runOptions) error {
+	if files.IsRedirected(o.Output) {
+		return nil
+	}
 	if st, err := os.Stat(o.Output); err == nil && st.Mode().IsRegular() && o.Many == nil && o.FolderFormat() != "" {
 		return outputExists("OUTPUT %s exists; replace it with --overwrite or --update", o.Output)
 	} else if err == nil && st.Mode().IsRegular() {

@@ -22,12 +22,16 @@ import (
 // logPathFlags lists the flags that name a report or log.
 var logPathFlags = []string{"report", "log-file", "pictures-log"}
 
-// checkLogPaths returns an error if the path of a report or log is wrong.
+// checkLogPaths returns an error if the path of a report or log is wrong. It is a reportError unless the report can be written.
 func (o *runOptions) checkLogPaths(c *cli.Context) error {
 	if o.report == "-" && isStdout(o.Output) {
-		return wrongFlag("report", " - and OUTPUT %s both write to stdout; name a file for one of them", o.Output)
+		return reportError{wrongFlag("report", " - and OUTPUT %s both write to stdout; name a file for one of them", o.Output)}
 	}
-	return o.checkWritten(c, logPathFlags, []string{"log-db"})
+	err := o.checkWritten(c, logPathFlags, []string{"log-db"})
+	if err != nil && o.checkWritten(c, logPathFlags[:1], append([]string{"log-db"}, logPathFlags[1:]...)) != nil {
+		return reportError{err}
+	}
+	return err
 }
 
 // isStdout reports whether an OUTPUT is stdout, also by a name such as /dev/stdout.
@@ -46,7 +50,7 @@ func (o *runOptions) checkMetricsPath(c *cli.Context) error {
 	if err := o.checkWritten(c, []string{"metrics-file"}, append([]string{"log-db"}, logPathFlags...)); err != nil {
 		return err
 	}
-	if name == "-" || !locate(name, nil).regular() {
+	if name == "-" || !locate(name, nil).regular() || files.IsRedirected(name) {
 		return wrongFlag("metrics-file", " %s is not a regular file; name a file such as nightly.prom", name)
 	}
 	return nil
@@ -104,6 +108,9 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 				return wrongFlag(flag, " %s is the same file as %s", name, other.what)
 			}
 		}
+		if files.IsRedirected(name) { // it replaces nothing
+			continue
+		}
 		target, _ := files.Target(name)
 		for _, input := range append([]raster.With{{File: o.Input}}, o.Read.With...) {
 			if isInside(name, input.File) && formats.BelongsToZarr(filepath.Base(target), false) {
@@ -130,6 +137,9 @@ func checkReplaceable(what, path string, format table.Format) error {
 		return nil // it is new, or a stream
 	}
 	defer f.Close()
+	if files.IsRedirected(path) {
+		return nil
+	}
 	if isImage(path) {
 		return usage("%s %s is an image and will not be overwritten; name another file", what, path)
 	}

@@ -58,7 +58,7 @@ func runJob(c *cli.Context) error {
 		_ = readJob() // parse gets the error
 	}
 	return onCluster(func(c *cli.Context) error {
-		mistake := readJob()
+		mistake := cmp.Or(wrongValueOf(c), readJob())
 		if c.Command.Name == "convert" {
 			o.spellOutConvert(c)
 		}
@@ -106,6 +106,7 @@ func (o *runOptions) parse(c *cli.Context, mistake error) {
 		index: c.Command.Name == "index", command: c.Command.Name, labels: o.labels,
 		args: o.args, report: c.String("report"), timeout: c.Duration("timeout"), dryRun: c.Bool("dry-run"), json: c.Bool("json"), answer: c.App.Writer,
 	}
+	o.Origin = originOf(c)
 	switch o.command {
 	case "run":
 		o.AlsoKeeps = ", and so does 'halorun convert'"
@@ -129,9 +130,7 @@ func (o *runOptions) parseReports(c *cli.Context, mistake error) error {
 	var wrongPath error
 	printed := c.Bool("print-job")
 	if !printed {
-		if err := o.checkLogPaths(c); err != nil {
-			wrongPath = reportError{err}
-		}
+		wrongPath = o.checkLogPaths(c)
 		err := o.checkMetricsPath(c)
 		mistake = cmp.Or(mistake, err)
 		if err == nil && !o.dryRun {
@@ -545,7 +544,7 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 		o.Log.Warn(fmt.Sprintf("continue this job with '%s'%s", o.resumption(report), conditionToResume(report, err)))
 	}
 	if o.Many != nil && o.Many.List != "" {
-		if someFailed && failed.Failed == failed.All {
+		if someFailed && failed.Failed == failed.All && failed.Missing {
 			o.Log.Warn(listDirAdvice)
 		}
 		if slices.Contains(o.Ops, "crop") {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"slices"
@@ -36,8 +37,10 @@ func withVariables(app *cli.App) {
 				return readsVariable(name, flag) && !c.IsSet("resume-job") // a resumed job keeps its own flags
 			}
 			origins, err := cmdline.Environment(c, os.Getenv, wanted)
-			if err != nil {
+			if err != nil && !slices.Contains(reportingCommands, name) {
 				return usageError{err}
+			} else if err != nil {
+				c.Context = context.WithValue(c.Context, mistakeKey{}, cmp.Or[error](wrongValueOf(c), usageError{err}))
 			}
 			c.Context = context.WithValue(c.Context, originsKey{}, origins)
 			if !slices.Contains(jobCommands, name) { // these check the limits later, so that the job's report has the error

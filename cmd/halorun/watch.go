@@ -6,6 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/urfave/cli/v2"
+
+	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/platform"
 	"halorun/internal/version"
 	"halorun/job"
@@ -18,6 +21,21 @@ import (
 func thisProcess(id string) observe.Job {
 	dir, _ := platform.Abs(".")
 	return observe.Job{ID: id, Run: id, Command: history.RedactArgs(os.Args), Dir: dir, Version: version.Build(), Began: time.Now()}
+}
+
+// originOf returns what a report says about the command. It has no more secrets than the history.
+func originOf(c *cli.Context) job.Origin {
+	o := job.Origin{Command: history.RedactArgs(os.Args), Flags: make(map[string][]string)}
+	has := cmdline.Typed(c)
+	for _, name := range flagNames(c) {
+		if !has(name) {
+			continue
+		}
+		for _, value := range valuesOf(c, name) {
+			o.Flags[name] = append(o.Flags[name], history.RedactArgs([]string{"--" + name, value})[1])
+		}
+	}
+	return o
 }
 
 // watch creates the job's board, which records all messages, including those that are not printed.

@@ -76,7 +76,7 @@ func TestAdviceForOtherPrograms(t *testing.T) {
 		"border:4,color=red": "value?", "trim:fuzz=3": "tolerance?",
 	} {
 		line := strings.Fields("halorun convert a b " + typed)
-		err := checkTyped(newApp(), line)
+		_, err := checkTyped(newApp(), line)
 		if err == nil {
 			var o runOptions
 			o.Ops = line[4:]

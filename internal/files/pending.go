@@ -28,7 +28,7 @@ type Pending struct {
 	temp   string // "" if data is written directly
 	made   fs.FileInfo
 	// overwrite means that the temporary file is in another folder, because that of the target may
-	// not be written.
+	// not be written, or that the target IsRedirected.
 	overwrite bool
 	uploads   bool // see Mount.InOrder
 
@@ -60,6 +60,8 @@ func newPending(name, temp string, nameless bool) (*Pending, error) {
 		return &Pending{target: name}, nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return nil, err
+	case IsRedirected(name):
+		return newRedirected(name, nameless)
 	case err == nil:
 		// A rename would ignore the permissions of the file.
 		if err := unix.Access(name, unix.W_OK); err != nil {
@@ -113,6 +115,18 @@ func newPending(name, temp string, nameless bool) (*Pending, error) {
 		return nil, err
 	}
 	return p, nil
+}
+
+// newRedirected returns a Pending whose Commit adds to a stream. Its temporary file lies beside the stream's, if it can.
+func newRedirected(name string, nameless bool) (p *Pending, err error) {
+	target, _ := Target(name)
+	for _, dir := range []string{filepath.Dir(target), platform.ScratchFolder()} {
+		if p, err = newPending(filepath.Join(dir, "stream-"+rand.Text()), "", nameless); err == nil {
+			p.target, p.overwrite, p.uploads = name, true, false
+			break
+		}
+	}
+	return p, err
 }
 
 // create creates the temporary file. A watched one is removed if this process dies.
@@ -358,7 +372,7 @@ func replaceContent(to, from string) error {
 		return err
 	}
 	defer in.Close()
-	out, err := os.OpenFile(to, os.O_WRONLY|os.O_TRUNC, 0)
+	out, err := OpenOutput(to, os.O_WRONLY|os.O_TRUNC)
 	if err != nil {
 		return err
 	}

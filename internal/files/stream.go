@@ -3,8 +3,50 @@ package files
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
+	"strconv"
+
+	"golang.org/x/sys/unix"
+
+	"halorun/internal/platform"
 )
+
+// descriptorOf returns the number of this process's open file that a name such as /dev/stdout stands for, if opening
+// the name would not continue that stream. That is so for a regular file, and for a socket.
+func descriptorOf(name string) (fd int, ok bool) {
+	for range 8 { // links; a container's log may be one
+		if number, ok := platform.DescriptorIn(name); ok {
+			var st unix.Stat_t
+			fd, err := strconv.Atoi(number)
+			flags, _ := unix.FcntlInt(uintptr(fd), unix.F_GETFL, 0)
+			isWritable := err == nil && unix.Fstat(fd, &st) == nil && flags&unix.O_ACCMODE != unix.O_RDONLY
+			return fd, isWritable && (st.Mode&unix.S_IFMT == unix.S_IFREG || st.Mode&unix.S_IFMT == unix.S_IFSOCK)
+		}
+		name, _ = os.Readlink(name)
+	}
+	return 0, false
+}
+
+// IsRedirected reports whether a name stands for an open stream, although it leads to a file. What is written there follows
+// the stream's earlier bytes, and nothing replaces the file.
+func IsRedirected(name string) bool {
+	_, ok := descriptorOf(name)
+	return ok
+}
+
+// OpenOutput is os.OpenFile, but continues a stream that IsRedirected.
+func OpenOutput(name string, flag int) (*os.File, error) {
+	fd, ok := descriptorOf(name)
+	if !ok || flag&unix.O_ACCMODE == unix.O_RDONLY {
+		return os.OpenFile(name, flag, 0o666)
+	}
+	own, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 3)
+	if err != nil {
+		return nil, &fs.PathError{Op: "open", Path: name, Err: err}
+	}
+	return os.NewFile(uintptr(own), name), nil
+}
 
 // OpenStream opens a FIFO or device. Opening a FIFO waits until another process opens its other
 // end.
@@ -15,7 +57,7 @@ func OpenStream(ctx context.Context, path string, flag int) (*os.File, error) {
 	}
 	done := make(chan opened, 1)
 	go func() {
-		f, err := os.OpenFile(path, flag, 0)
+		f, err := OpenOutput(path, flag)
 		done <- opened{f, err}
 	}()
 	select {
@@ -37,7 +79,7 @@ func Create(ctx context.Context, path string) (f *os.File, stop func(), err erro
 		closes := context.AfterFunc(ctx, func() { f.Close() })
 		return f, func() { closes() }, nil
 	}
-	f, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o666)
+	f, err = OpenOutput(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC)
 	return f, func() {}, err
 }
 

@@ -3,6 +3,7 @@ package platform
 import (
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 
@@ -67,8 +68,8 @@ func Inherited() []int {
 // DescriptorIn returns the number in a path that stands for an open file, such as /dev/fd/3. Such a
 // path means another file in each process.
 func DescriptorIn(path string) (number string, ok bool) {
-	if path == "/dev/stdin" {
-		return "0", true
+	if fd := slices.Index([]string{"/dev/stdin", "/dev/stdout", "/dev/stderr"}, path); fd >= 0 {
+		return strconv.Itoa(fd), true
 	}
 	if number, ok = strings.CutPrefix(path, "/dev/fd/"); ok {
 		return number, true

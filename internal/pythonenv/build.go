@@ -35,6 +35,10 @@ type Lock struct {
 	Apart    bool     `json:"apart,omitempty"`
 	Local    []string `json:"local_packages,omitempty"` // their Versions are not locked
 	Required string   `json:"required,omitempty"`       // a checksum of what the Local packages require
+	// Partial is the notice if the project's own code could not be built, and otherwise "".
+	Partial string `json:"partial,omitempty"`
+
+	Sources []Source `json:"-"` // after a build: of the Local packages
 }
 
 // Name differs between locks whose archives may differ. Its start names the archives of earlier releases.
@@ -89,7 +93,7 @@ func (n Needs) Build(ctx context.Context, lock *Lock, work, folder string) error
 	if err != nil {
 		return err
 	}
-	if lock.Local != nil {
+	if lock.Sources != nil {
 		for _, p := range i.installed() {
 			err = cmp.Or(err, os.CopyFS(folder+installedName+p.folder[len(i.prefix):], os.DirFS(p.folder)))
 		}
@@ -99,13 +103,15 @@ func (n Needs) Build(ctx context.Context, lock *Lock, work, folder string) error
 	return cmp.Or(err, os.WriteFile(i.prefix+manifestName, about, 0o600), i.pack(ctx, i.prefix, folder+ArchiveName))
 }
 
+const offline = "UV_OFFLINE=1"
+
 // BuildLocal writes only each LocalArchive. uv takes the packages in the folder of an earlier Build for installed,
 // so it does not fetch them. The lock's Name changes if the local packages now need others.
 func (n Needs) BuildLocal(ctx context.Context, lock *Lock, work, folder string) error {
 	i := installer{Needs: n, lock: lock, work: work, earlier: folder + installedName}
-	offline := i
-	offline.env = []string{"UV_OFFLINE=1"}
-	if offline.install(ctx) == nil {
+	quick := i
+	quick.env = []string{offline}
+	if quick.install(ctx) == nil {
 		return nil
 	}
 	i.mayUpgrade = true

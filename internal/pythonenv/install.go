@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,6 +36,10 @@ type installer struct {
 	unbuilt []string          // packages of which only wheels are taken
 	wanted  map[string]string // the version that each package had first
 	notices []string
+
+	began   time.Time
+	own     string // the folder of a project without a lock, if its own code is among the steps
+	leftOut string // that folder, if it cannot be built
 }
 
 var failedBuild = regexp.MustCompile("Failed to (?:download and )?build `([\\w.-]+)==([^`]+)`")
@@ -43,7 +48,8 @@ var failedBuild = regexp.MustCompile("Failed to (?:download and )?build `([\\w.-
 func (i *installer) install(ctx context.Context) error {
 	i.prefix = i.work + "/prefix"
 	i.head, _ = Probe(ctx, i.Python+":python3") // otherwise uv looks for one
-	if err := i.plan(ctx); err != nil {
+	i.began, i.lock.Partial = time.Now(), ""
+	if err := cmp.Or(i.plan(ctx), i.keepProjectsClean()); err != nil {
 		return err
 	}
 	i.wanted = make(map[string]string)
@@ -52,6 +58,15 @@ func (i *installer) install(ctx context.Context) error {
 		err := i.try(ctx)
 		if err == nil {
 			break
+		}
+		if i.isOwnFault(err) {
+			i.leftOut, i.own, i.steps = i.own, "", nil
+			i.lock.Partial = fmt.Sprintf("the project in %s cannot be built, so the job gets only its dependencies; "+
+				"'uv build' shows why; for a folder of scripts, set package = false in [tool.uv]", i.leftOut)
+			if err := i.plan(ctx); err != nil {
+				return err
+			}
+			continue
 		}
 		first = cmp.Or(first, err)
 		failed := failedBuild.FindStringSubmatch(err.Error())
@@ -89,6 +104,30 @@ func (i *installer) install(ctx context.Context) error {
 		i.lock.Wheels = i.wheels(i.lock.locked())
 	}
 	return err
+}
+
+// isOwnFault reports whether the build backend of a project without a lock has refused the project itself.
+func (i *installer) isOwnFault(err error) bool {
+	address := url.URL{Scheme: "file", Path: i.own}
+	refused := regexp.QuoteMeta(address.String()) + "/?`.{0,40}(build backend returned an error|Expected a Python module)"
+	return i.own != "" && sourceOf(i.File).lock == "" && !slices.Contains(i.env, offline) && regexp.MustCompile(refused).MatchString(err.Error())
+}
+
+// cleanBuilds runs at the start of each build backend. It gives setuptools other folders than those in the project, which
+// may be read-only, and from whose folder build it would take old modules. A source archive needs its own egg-info.
+const cleanBuilds = `import os, tempfile
+if not os.path.exists("PKG-INFO"):
+    own = tempfile.mkdtemp(dir=os.path.dirname(__file__))
+    os.environ["DIST_EXTRA_CONFIG"] = own + "/setup.cfg"
+    with open(own + "/setup.cfg", "w") as config:
+        config.write(f"[build]\nbuild_base = {own}\n[egg_info]\negg_base = {own}\n" + os.environ.get("HALORUN_SETUP", ""))
+`
+
+// keepProjectsClean makes all builds leave their folders unchanged.
+func (i *installer) keepProjectsClean() error {
+	site := i.work + "/site"
+	i.env = append(slices.Clip(i.env), "PYTHONDONTWRITEBYTECODE=1", strings.TrimSuffix("PYTHONPATH="+site+":"+os.Getenv("PYTHONPATH"), ":"))
+	return cmp.Or(os.MkdirAll(site, 0o700), os.WriteFile(site+"/sitecustomize.py", []byte(cleanBuilds), 0o600))
 }
 
 func (i *installer) want(name, version string) {
@@ -148,8 +187,7 @@ func (i *installer) checkBuilt(added []installedPackage) (err error) {
 	return err
 }
 
-// refresh installs the packages from the head's own files again. uv's cache misses changed modules and wheels,
-// and setuptools takes old modules from a project's folder build.
+// refresh installs the packages from the head's own files again. uv's cache misses changed modules and wheels.
 func (i *installer) refresh(ctx context.Context, step []string, added []installedPackage) (err error) {
 	versions := make(map[string]string)
 	for _, p := range added {
@@ -177,16 +215,13 @@ func (i *installer) refresh(ctx context.Context, step []string, added []installe
 
 // rebuild builds a local package that uv may have taken from its cache.
 func (i *installer) rebuild(ctx context.Context, step []string, p installedPackage) error {
-	own, config := *i, i.work+"/setuptools.cfg"
-	own.env = append(own.env, "DIST_EXTRA_CONFIG="+config)
+	own := *i
 	if i.lock.Apart { // debug information names uv's temporary folders, so each build would count as an edit
 		own.env = append(own.env, "LDFLAGS=-Wl,-S "+os.Getenv("LDFLAGS"))
 	}
 	build := func(options string) error {
-		err := os.WriteFile(config, fmt.Appendf(nil, "[build]\nbuild_base = %s/build-%s\n%s", i.work, p.name, options), 0o600)
-		if err == nil {
-			_, err = own.pip(ctx, append(step, "--reinstall-package", p.name)...)
-		}
+		own.env = append(own.env, "HALORUN_SETUP="+options)
+		_, err := own.pip(ctx, append(step, "--reinstall-package", p.name)...)
 		return err
 	}
 

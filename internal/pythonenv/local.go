@@ -17,8 +17,8 @@ import (
 	"halorun/internal/files"
 )
 
-// A local package comes from a folder or a file of the head, and not from an index. Only its build backend knows
-// which files go into it. So uv builds it for each job, and it travels in an archive of its own.
+// A local package comes from a folder or a file of the head, and not from an index. uv builds it again
+// whenever its Source has changed, so it travels in an archive of its own.
 
 // uv notes in addressName where it has found a package, unless that was an index (PEP 610).
 const addressName = "direct_url.json"
@@ -45,9 +45,12 @@ func HasLocal(archive string) bool {
 	})
 }
 
-// packLocal moves each local package from the prefix into its archive. It sets the lock's Local and Required.
+// packLocal moves each local package from the prefix into its archive. It sets the lock's Local, Required and Sources.
 func (i *installer) packLocal(ctx context.Context) error {
-	i.lock.Local = nil
+	i.lock.Local, i.lock.Sources = nil, nil
+	if i.leftOut != "" { // an edit may mend its build
+		i.lock.Sources = []Source{Source{Path: i.leftOut}.withSum(ctx, i.began, nil)}
+	}
 	required := sha256.New()
 	for _, p := range i.installed() {
 		address := p.text(addressName)
@@ -57,6 +60,7 @@ func (i *installer) packLocal(ctx context.Context) error {
 		}
 		fmt.Fprint(required, regexp.MustCompile(`(?m)^Requires-Dist:.*`).FindAllString(p.text("METADATA"), -1))
 		i.lock.Local = append(i.lock.Local, p.name)
+		i.lock.Sources = append(i.lock.Sources, sourceOfPackage(ctx, p, i.began))
 
 		own := i.work + "/local/" + p.name
 		if err := cmp.Or(p.moveFiles(i.prefix, own), i.pack(ctx, own, LocalArchive(i.work, p.name))); err != nil {

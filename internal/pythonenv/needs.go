@@ -95,6 +95,17 @@ func (n Needs) Key() string {
 	return fmt.Sprintf("%.12x", h.Sum(nil))
 }
 
+// Places differs if the paths in a file of requirements may lead to other packages. They begin in the current folder.
+func (n Needs) Places() (places string) {
+	for _, d := range n.requirements() {
+		if d.text != "" && filepath.Ext(d.path) != ".toml" {
+			here, _ := platform.Abs(".")
+			places += here + os.ExpandEnv(d.text)
+		}
+	}
+	return places
+}
+
 // requirements returns File and those that it includes. For a lock, it returns the file that was locked.
 func (n Needs) requirements() (all []document) {
 	includes := regexp.MustCompile(`(?m)^\s*(?:-[rc]|--requirement|--constraint)[ =]*(\S+)`)

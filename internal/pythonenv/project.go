@@ -58,9 +58,10 @@ func (i *installer) defaultsOf(project string) (args []string, err error) {
 	}
 
 	isPackage := matches(`\[build-system\]`, text) || matches(`package\s*=\s*true`, ofUV)
-	if isPackage && !matches(`package\s*=\s*false`, ofUV) {
+	if isPackage && !matches(`package\s*=\s*false`, ofUV) && i.leftOut == "" {
+		i.own = filepath.Dir(project)
 		own := i.work + "/own.txt" // uv builds a folder on its command line again in each step
-		address := url.URL{Scheme: "file", Path: filepath.Dir(project)}
+		address := url.URL{Scheme: "file", Path: i.own}
 		args, err = append(args, "-r", own), os.WriteFile(own, []byte(address.String()), 0o600)
 	}
 	return args, cmp.Or(Script{project, text}.checkPython(i.lock.Platform), err)

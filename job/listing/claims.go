@@ -85,6 +85,26 @@ func (l *Lister) succeeds(in source, other, out string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
+// succeed returns the output of an image that succeeds another one. The other's result may be its only copy. Files on a disk
+// get a backup; all others stay.
+func (l *Lister) succeed(in source, other, out string) string {
+	_, isFolder, exists := l.fileAt(out)
+	if !exists || !(isFolder || l.pattern.Keys) {
+		l.outputs.Put(l.Spelled(out)).former = l.inputs.Add(other)
+		return out
+	}
+	own := l.alternativeName(in, other)
+	if l.Warn != nil {
+		l.Warn(fmt.Sprintf("%s is the result of %s, which is gone; it stays, and the result of %s is %s", out, path.Base(other), in.name, own))
+	}
+	return own
+}
+
+// Former returns the input that is gone, if an output replaces its result. Otherwise it returns "".
+func (l *Lister) Former(out string) string {
+	return l.inputs.Path(l.outputs.Get(l.Spelled(out)).former)
+}
+
 // keptName returns the output of an image that an earlier run has given one. If the image that had
 // its usual name is gone, it takes that once its own result is removed. Until then, Warn names both.
 func (l *Lister) keptName(in source, usual, kept string) string {

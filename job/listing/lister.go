@@ -73,6 +73,7 @@ type output struct {
 	usual   pathmap.ID // the Pattern gives it this name; not for formats of low priority
 	kept    bool       // the claimer had it in an earlier run
 	existed bool
+	former  pathmap.ID // is gone, and its result has this name
 }
 
 // fileUse says whether a file is an input, or an output that already exists.
@@ -352,6 +353,8 @@ func (l *Lister) out(in source) (string, *Clash) {
 		return "", &Clash{Why: notice.Textf("its output %s is also the output of %s; use option output-name='{name}.{ext}'", out, other)}
 	case other != "" && !l.succeeds(in, other, out):
 		out = l.alternativeName(in, other)
+	case other != "":
+		out = l.succeed(in, other, out)
 	}
 	if f, isFolder, ok := l.fileAt(out); ok {
 		if input := l.inputs.Path(l.files.Get(f).input); input != "" {

@@ -30,6 +30,7 @@ type Keeper struct {
 
 	mu        sync.Mutex
 	protected []original
+	preserved []string
 	replaced  map[string]bool // the protected files in buckets, and whether their writers have reported a result
 }
 
@@ -84,6 +85,24 @@ func (k *Keeper) Protect(name, input string, recorded Result) {
 			k.expect(path)
 		}
 	}
+}
+
+// Preserve makes a backup of any file, which no later backup replaces.
+func (k *Keeper) Preserve(name string) (backup string, err error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	path, _ := files.Target(name) // the backup then fails
+	if backup, err = backUp(path); err == nil {
+		k.preserved = append(k.preserved, backup)
+	}
+	return backup, err
+}
+
+// Preserved returns the results of Preserve.
+func (k *Keeper) Preserved() []string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.preserved
 }
 
 func (k *Keeper) expect(path string) {

@@ -1,13 +1,16 @@
 package sent
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"syscall"
 	"time"
 
@@ -20,6 +23,7 @@ import (
 //	sent/resolved/SUM.json               a lock, which stays
 //	sent/resolved/SUM/wheels.tar.zst     the archive of a lock, until it is unused for keptTime
 //	sent/resolved/SUM/NAME               the archive of a local package, likewise
+//	sent/resolved/SUM.built              a lock's local packages, and their sources
 const resolvedName = "resolved"
 
 // Resolve returns a Set with an archive for the lock's platform. Without Versions, it takes those of
@@ -54,7 +58,9 @@ func Resolve(ctx context.Context, needs pythonenv.Needs, lock pythonenv.Lock, bu
 	isMixed := !lock.Apart && pythonenv.HasLocal(archive())
 	isStale := isFree && lock.Versions != nil && (isMixed || needs.HasChanged(lock))
 	lock.Apart = asked.Apart
-	if _, err := os.Stat(archive()); err == nil && !isStale && lock.Local != nil {
+	builtFile := func() string { return sum(lock.Name()+needs.Places()) + ".built" }
+	built := readBuilt(ctx, builtFile(), lock)
+	if _, err := os.Stat(archive()); err == nil && !isStale && built == nil && (lock.Local != nil || lock.Partial != "") {
 		if err := needs.BuildLocal(ctx, &lock, work.path, sum(lock.Name())); err != nil {
 			return nil, err
 		}
@@ -79,7 +85,12 @@ func Resolve(ctx context.Context, needs pythonenv.Needs, lock pythonenv.Lock, bu
 		}
 		_ = syscall.Rename(draft, sum(lock.Name())) // it replaces only an empty folder: another job may have been quicker
 	}
-	if !reflect.DeepEqual(lock, earlier) {
+	if lock.Sources != nil {
+		if built, err = storeBuilt(ctx, builtFile(), lock, work.path); err != nil {
+			return nil, err
+		}
+	}
+	if lock.Sources = nil; !reflect.DeepEqual(lock, earlier) {
 		text, _ := json.Marshal(lock)
 		if err := files.Write(lockFile, text, 0o600); err != nil {
 			return nil, storeError(err)
@@ -88,23 +99,58 @@ func Resolve(ctx context.Context, needs pythonenv.Needs, lock pythonenv.Lock, bu
 	if isMixed && !isFree {
 		lock.Notices = []string{"an earlier release has started this job, so its environment keeps the old local packages; after an edit, start a new job"}
 	}
-	return keep(ctx, lock, work.path, archive())
+	if lock.Partial != "" {
+		lock.Notices = append(lock.Notices, lock.Partial)
+	}
+	return keep(ctx, lock, append([]string{archive()}, cmp.Or(built, new(localBuild)).Archives...))
 }
 
-// keep returns the Set of an archive and of the local packages in the folder work. It stores those by their
-// content, and removes old archives.
-func keep(ctx context.Context, lock pythonenv.Lock, work, archive string) (*Set, error) {
-	dir, paths := filepath.Dir(filepath.Dir(archive)), []string{archive}
+// localBuild is the result of building the local packages of a lock.
+type localBuild struct {
+	Sources  []pythonenv.Source
+	Archives []string
+	Versions map[string]string // of the lock
+}
+
+// readBuilt returns nil unless the build in a file is that of the lock, and building again would give the same.
+func readBuilt(ctx context.Context, file string, lock pythonenv.Lock) *localBuild {
+	b := new(localBuild)
+	text, _ := os.ReadFile(file)
+	if json.Unmarshal(text, b) != nil || !maps.Equal(b.Versions, lock.Versions) {
+		return nil
+	}
+	for _, archive := range b.Archives {
+		if _, err := os.Stat(archive); err != nil {
+			return nil
+		}
+	}
+	if slices.ContainsFunc(b.Sources, func(s pythonenv.Source) bool { return !s.IsCurrent(ctx) }) {
+		return nil
+	}
+	return b
+}
+
+// storeBuilt stores the local packages in the folder work by their content, and notes them in a file.
+func storeBuilt(ctx context.Context, file string, lock pythonenv.Lock, work string) (*localBuild, error) {
+	b := &localBuild{Sources: lock.Sources, Versions: lock.Versions}
 	for _, name := range lock.Local {
 		draft := pythonenv.LocalArchive(work, name)
-		file, err := ScanEnvironment(ctx, draft)
+		scanned, err := ScanEnvironment(ctx, draft)
 		if err != nil {
 			return nil, err
 		}
-		_ = syscall.Rename(filepath.Dir(draft), filepath.Join(dir, file.Sum)) // an earlier job may have stored it
-		paths = append(paths, filepath.Join(dir, file.Sum, name))
+		folder := filepath.Join(filepath.Dir(file), scanned.Sum)
+		_ = syscall.Rename(filepath.Dir(draft), folder) // an earlier job may have stored it
+		b.Archives = append(b.Archives, filepath.Join(folder, name))
 	}
+	text, _ := json.Marshal(b)
+	_ = files.Write(file, text, 0o600) // otherwise the next job builds again
+	return b, nil
+}
 
+// keep returns the Set of some archives, and removes old ones.
+func keep(ctx context.Context, lock pythonenv.Lock, paths []string) (*Set, error) {
+	dir := filepath.Dir(filepath.Dir(paths[0]))
 	var archives []File
 	for _, path := range paths {
 		_ = os.Chtimes(filepath.Dir(path), time.Now(), time.Now()) // scanning reports a missing folder

@@ -225,3 +225,81 @@ func TestResolveWithoutDefaultGroups(t *testing.T) {
 		}
 	}
 }
+
+// setuptoolsProject returns the needs of a project that Debian's setuptools builds, and a function that writes its files.
+func setuptoolsProject(t *testing.T) (needs pythonenv.Needs, lock pythonenv.Lock, write func(name, text string)) {
+	testsample.Need(t, "uv", "/usr/bin/python3")
+	dir := t.TempDir()
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	t.Setenv("UV_OFFLINE", "1")
+	t.Setenv("UV_NO_BUILD_ISOLATION", "1")
+	write = func(name, text string) {
+		path := filepath.Join(dir, name)
+		must(t, cmp.Or(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)))
+	}
+	write("pyproject.toml", "[build-system]\nrequires = ['setuptools']\nbuild-backend = 'setuptools.build_meta'\n[project]\nname = 'lab'\nversion = '1'\n")
+
+	needs = pythonenv.Needs{Python: "/usr/bin/python3", File: dir + "/pyproject.toml"}
+	here, err := pythonenv.Probe(t.Context(), needs.Python)
+	must(t, err)
+	return needs, pythonenv.Lock{Platform: here.Platform}, write
+}
+
+// A job without uv shows that nothing is built.
+func TestOnlyEditsBuildAgain(t *testing.T) {
+	needs, lock, write := setuptoolsProject(t)
+	write("src/lab/__init__.py", "gain = 1")
+	builds := func() bool {
+		t.Helper()
+		path := os.Getenv("PATH")
+		t.Setenv("PATH", "")
+		t.Setenv("HOME", t.TempDir())
+		_, withoutUV := Resolve(t.Context(), needs, lock, func() {})
+		t.Setenv("PATH", path)
+		_, err := Resolve(t.Context(), needs, lock, func() {})
+		must(t, err)
+		return withoutUV != nil
+	}
+	builds()
+	if left, _ := filepath.Glob(filepath.Dir(needs.File) + "/*/*"); len(left) != 1 {
+		t.Errorf("after a build, the project has %v", left)
+	}
+
+	for _, c := range []struct {
+		file string
+		want bool
+	}{
+		{"results/a.png", false}, {"report.json", false}, {"logs/step", false}, {"out.zarr/0/0", false}, {".snakemake/x.py", false},
+		{"src/lab/__init__.py", true}, {"src/lab/table.json", true}, {"src/other.py", true}, {"MANIFEST.in", true},
+	} {
+		write(c.file, "# gain = 2")
+		if got := builds(); got != c.want {
+			t.Errorf("after a change of %s, it builds: %t", c.file, got)
+		}
+	}
+
+	write("MANIFEST.in", "include ../shared.txt")
+	if builds(); !builds() {
+		t.Error("a project with paths outside its folder is not built again")
+	}
+}
+
+func TestFolderOfScriptsGetsItsDependencies(t *testing.T) {
+	needs, lock, write := setuptoolsProject(t)
+	write("photos/a.pgm", "")
+	write("results/a.pgm", "")
+	for range 2 {
+		s, err := Resolve(t.Context(), needs, lock, func() {})
+		must(t, err)
+		if len(s.Lock.Notices) != 1 || s.Lock.Local != nil {
+			t.Errorf("the lock is %+v", s.Lock)
+		}
+	}
+
+	write("src/lab/__init__.py", "")
+	s, err := Resolve(t.Context(), needs, lock, func() {})
+	must(t, err)
+	if s.Lock.Notices != nil || s.Lock.Local == nil {
+		t.Errorf("once it can be built, the lock is %+v", s.Lock)
+	}
+}

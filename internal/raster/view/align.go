@@ -42,7 +42,7 @@ const (
 // GridOf returns the grid of the pixels of a plane, which has a name for messages.
 func GridOf(h *source.Header, name string) Grid {
 	width, height := h.FullSize()
-	t := Grid{Name: name, Width: h.Width, Height: h.Height, Image: h.Placed(h.Shrinkage()), Full: [2]int{width, height}, shrunk: width > h.Width}
+	t := Grid{Name: cmp.Or(name, "the image"), Width: h.Width, Height: h.Height, Image: h.Placed(h.Shrinkage()), Full: [2]int{width, height}, shrunk: width > h.Width}
 	t.OnFull = h.Shrinkage().On(cmp.Or(h.OnFull, metadata.Identity))
 	t.Image = t.Image.AsGrid() // a long list of files keeps all its grids
 	if len(h.Levels) > 0 {

@@ -1,7 +1,6 @@
 package view
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"image"
@@ -63,7 +62,7 @@ func (t Grid) PlaceOn(grid Grid, outsideOption string) (p Placing, notices notic
 			Advise("if it shows only a part, crop the other one first"))
 	}
 	if t.Image.Place.World+grid.Image.Place.World != 0 {
-		notices.Addf("of this file and %s, only one states its orientation, so their axes are taken to be the same", cmp.Or(grid.Name, "INPUT"))
+		notices.Addf("of this file and %s, only one states its orientation, so their axes are taken to be the same", grid.Name)
 	}
 	if size := [2]int{t.Width, t.Height}; !proportional(size, [2]int{grid.Width, grid.Height}) && !proportional(size, grid.Full) {
 		resize := fmt.Sprintf("resize:width=%d,height=%d,filter=nearest-exact", grid.Width, grid.Height)
@@ -106,7 +105,7 @@ func (t Grid) placeOnMap(grid Grid, outsideOption string) (p Placing, notices no
 	switch own, other := t.crs(), grid.crs(); {
 	case own == "" && other == "":
 	case own == "":
-		notices.Addf("it has no CRS, so that of %s is assumed", cmp.Or(grid.Name, "INPUT"))
+		notices.Addf("it has no CRS, so that of %s is assumed", grid.Name)
 	case other == "":
 		notices.Addf("%s has no CRS, so both are assumed to have the same", grid.Name)
 	case own == other && t.Image.CRS+grid.Image.CRS == "":

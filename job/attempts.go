@@ -31,7 +31,8 @@ func (r *run) removeAttempts(ctx context.Context, own *jobs.Job) {
 		}
 		// Many jobs may write to one folder.
 		if i := slices.IndexFunc(old.Remove, hasDraft); i >= 0 && (isSame || r.Many == nil) {
-			r.Log.Warn(messages.OneLine(fmt.Sprintf("job %s also writes %s, and its unfinished %s stays; if that job is over, remove it with '%s'",
+			r.Log.Warn(messages.OneLine(fmt.Sprintf("job %s also writes %s, and its unfinished %s stays; "+
+				"if that job is over, remove it with '%s'",
 				old.ID, storage.Public(r.Output), old.Remove[i], rec.removeCommand(old.ID))))
 		}
 	}

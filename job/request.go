@@ -16,6 +16,7 @@ import (
 	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/table"
 	"halorun/job/listing"
@@ -269,6 +270,7 @@ func (o *Request) pattern(r recipe.Recipe) (*listing.Pattern, error) {
 	}
 	p.Tiling, p.ByReader, p.Loose = r.Tiling, r.Read.Reader != nil, r.OutputKind().IsLoose()
 	p.Tiling.Pyramid = r.Pyramid || r.Read.Reader != nil // so results are TIFFs, which hold whatever a reader gives
+	p.InZarr = (r.Cuts() || r.CutsPolygons()) && strings.Contains(storage.Public(o.Input), ".zarr/")
 	return p, nil
 }
 

@@ -112,8 +112,8 @@ func (r *run) initRecord(ctx context.Context, rec *jobRecord) error {
 		rec.environments.restore(rec.job.Environments)
 	}
 	if c := r.Checkpoint; c.Shared && !r.Store.IsRemote(c.Root) && !files.MountAt(c.Root).WritesThrough() {
-		r.Log.Warn(r.Words(notice.Textf("the checkpoints in %s may never leave this machine, since a mounted bucket uploads only closed files; "+
-			"set option checkpoint-dir to an s3:// or az:// address", c.Root)))
+		r.Log.Warn(r.Words(notice.Textf("the checkpoints in %s may never leave this machine, "+
+			"since a mounted bucket uploads only closed files; set option checkpoint-dir to an s3:// or az:// address", c.Root)))
 	}
 	r.startPruning(ctx)
 	return nil

@@ -2,6 +2,7 @@ package kernels
 
 import (
 	"fmt"
+	"slices"
 
 	"halorun/internal/codec/icc"
 	"halorun/internal/colour"
@@ -26,6 +27,8 @@ type Canvas struct {
 	Lossy        bool     // the samples were stored as a JPEG or a medical scan, so they are not classes
 	Names        []string // of the bands, for calc; may be nil
 	KeepsAll     bool     // any NaN that calc makes is missing, and labels keep their type in medians and morphology
+	NoMissing    bool     // a NaN that calc makes is missing only if its formula names missing samples
+	Mask         MaskFacts
 	Holes        Holes    // for python and exec
 	With         Partners // in the rows of the image
 	World        World    // for crop:bbox, resize:pixel and terrain
@@ -41,20 +44,24 @@ type Canvas struct {
 
 // Key is equal for equal canvases.
 func (c Canvas) Key() string {
-	return fmt.Sprintf("%v %q", []any{c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key(), c.Pixel, c.Measurements, c.Labels, c.Lossy, c.KeepsAll, c.Holes, c.With, c.World}, c.Names)
+	return fmt.Sprintf("%v %q", []any{
+		c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key(), c.Pixel, c.Measurements, c.Labels, c.Lossy,
+		c.KeepsAll, c.NoMissing, c.Mask, c.Holes, c.With, c.World,
+	}, c.Names)
 }
 
 // Adaptation says what Chain.Adapt has done.
 type Adaptation struct {
-	Coloured    string // the operation for which a grey image becomes RGB, or ""
-	Greyed      string // an operation whose colours become grey, or ""
-	Converted   bool   // an overlay has other samples than its file
-	Unconverted bool   // an overlay or the image has a profile that cannot be used
-	Unmixed     bool   // an operation that makes colours grey works on each of three bands instead
-	Picked      bool   // labels are picked where other samples are averaged
-	MarksNaN    bool   // the result of calc has missing samples, although its input has none
-	InUnits     bool   // terrain has converted units, or has followed the direction of the map despite spacing
-	Wrapped     bool   // crop has taken longitudes that differ from those of its box by 360 degrees
+	Coloured     string // the operation for which a grey image becomes RGB, or ""
+	Greyed       string // an operation whose colours become grey, or ""
+	Converted    bool   // an overlay has other samples than its file
+	Unconverted  bool   // an overlay or the image has a profile that cannot be used
+	Unmixed      bool   // an operation that makes colours grey works on each of three bands instead
+	Picked       bool   // labels are picked where other samples are averaged
+	MarksNaN     bool   // the result of calc has missing samples, although its input has none
+	MakesMissing bool   // valid samples may give a missing one
+	InUnits      bool   // terrain has converted units, or has followed the direction of the map despite spacing
+	Wrapped      bool   // crop has taken longitudes that differ from those of its box by 360 degrees
 }
 
 // Adapted is a chain for a canvas. It is for computing only: Parse may refuse its Strings.
@@ -79,7 +86,10 @@ func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
 	if _, ok := canvas.Pixel.Nodata.In(canvas.Pixel.Type); !ok {
 		a.Result.Pixel.Nodata = ""
 	}
+	// Checkpoints of calls of user code, and of volumes, depend on more of the stages than their numbers.
+	streams := !slices.ContainsFunc(c, func(call Call) bool { return call.Def.RunsCode || call.AlongZ() })
 	for _, call := range c.fittedFirst() {
+		a.MakesMissing = a.MakesMissing || call.hasPolygons() || call.givesDistances() || call.Def.RunsCode
 		if call.Def.Name == "rgb" && a.Result.Colours == 3 {
 			continue
 		}
@@ -118,7 +128,12 @@ func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
 		call = a.forClasses(call)
 		if call.Def.RunsCode {
 			call = call.with(holesKey, value{holes: canvas.Holes})
+			a.noteScaledPartners(func(int) bool { return true })
 		}
+		if call.Def.Name == distanceName && streams {
+			call = call.told(streamsKey)
+		}
+		call = call.with(maskKey, value{mask: a.Result.Mask})
 		if call.projects(projection.IsMethod) {
 			call = a.Result.forProjection(call)
 		}

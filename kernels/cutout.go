@@ -46,9 +46,14 @@ func (a *Adapted) addCutout(call Call) error {
 		return err
 	}
 
+	labels := a.Result.Labels
 	def := &Definition{Name: cutoutName, keeps: keepsUnits, ownAlpha: true, ownNodata: true}
 	def.Build = func(a Args, bands int) ([]Op, error) {
-		return []Op{cutout{inside, bands, a.Pixel(), a.Pixel().marking(marks)}}, nil
+		from := a.Pixel()
+		if marks.Nodata == "0" && labels { // their background stays 0
+			from.Nodata = cmp.Or(from.Nodata, marks.Nodata)
+		}
+		return []Op{cutout{inside, bands, from, a.Pixel().marking(marks)}}, nil
 	}
 	a.add(call.cropping(extent))
 	a.add(Call{Def: def})

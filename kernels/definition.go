@@ -155,6 +155,7 @@ type value struct {
 	pixel    Pixel        // see pixelKey
 	holes    Holes        // see holesKey
 	partners Partners     // see partnersKey
+	mask     MaskFacts    // see maskKey
 	wrap     *wrap        // see wrapKey
 }
 

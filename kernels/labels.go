@@ -75,6 +75,8 @@ func (s Stage) LocalBytes() int {
 		return g.rule.MarkBytes(s.Out.Width)
 	case planeDistance:
 		return g.rule.LocalBytes()
+	case solidDistance:
+		return g.rule.LocalBytes()
 	}
 	return s.Out.RowBytes()
 }

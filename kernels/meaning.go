@@ -202,7 +202,8 @@ func (a *Adapted) forFormula(call Call) (Call, error) {
 	p := &a.Result.Pixel
 	program := f.For(p.input("", a.Result.Colours))
 	namesMissing, heedsNaN := f.NamesNaN() || program.NamesMissing(), a.Result.KeepsAll || f.HasGuards()
-	if p.Nodata == "" && (namesMissing || heedsNaN && program.MayGiveNaN()) {
+	a.MakesMissing = a.MakesMissing || namesMissing || program.MayGiveNaN()
+	if p.Nodata == "" && (namesMissing || heedsNaN && !a.Result.NoMissing && program.MayGiveNaN()) {
 		a.MarksNaN, p.Nodata = true, dtype.Float32.Spare()
 		call = call.told(missingKey)
 	}
@@ -218,8 +219,13 @@ func (a *Adapted) noteInputs(f *formula.Formula) {
 	if ownBits && slices.ContainsFunc(a.Chain, func(c Call) bool { return c.Def.Name == "resize" && !c.picks() }) {
 		a.notice("calc: bit gets samples that resize has averaged; for flags, add filter=nearest-exact, or put resize after calc")
 	}
+	a.noteScaledPartners(func(i int) bool { return f.Numbers(i+1) != nil })
+}
+
+// noteScaledPartners adds a notice for each partner with a scale or an offset whose numbers a call uses.
+func (a *Adapted) noteScaledPartners(uses func(partner int) bool) {
 	for i, p := range a.Result.With {
-		if p.Scaled && f.Numbers(i+1) != nil {
+		if p.Scaled && uses(i) {
 			a.notice("%s", notice.Text(ScaleIgnored(p.Name)))
 		}
 	}
@@ -276,6 +282,9 @@ func (c Canvas) areMeasurements() bool {
 func (c Canvas) after(call Call) Canvas {
 	c.World = c.World.after(call, c.Colours, c.Pixel)
 	before := c
+	if _, keepsUnits := (Chain{call}).Keeps(c.Colours == 1); !keepsUnits {
+		c.Mask.Zero, c.Mask.Step = 0, 0
+	}
 	c.Pixel.Type = call.typeAfter(c.Pixel.Type)
 	if call.fillsTransparently() {
 		c.Pixel = c.Pixel.withTransparency()

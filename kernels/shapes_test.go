@@ -39,7 +39,7 @@ var drawnParams = map[string]func(t *rapid.T, s Shape) string{
 			kinds = append(kinds, "gives=label")
 		}
 		kind := rapid.SampledFrom(kinds).Draw(t, "kind")
-		return kind + rapid.SampledFrom([]string{"", ",max=0", ",max=2.5", ",max=4,over=volume"}).Draw(t, "limit")
+		return kind + rapid.SampledFrom([]string{"", ",max=0", ",max=2.5", ",max=4,over=volume", ",over=volume"}).Draw(t, "limit")
 	},
 	"crop": func(t *rapid.T, s Shape) string {
 		part := func(name string, side int) (from, length int) {

@@ -26,6 +26,8 @@ type Stage struct {
 	OverVolume bool
 	// Layout is zero unless the stage is Tall.
 	Layout slabs.Layout
+	// Joins counts the ops that ended a stage in version 0.5. Checkpoints still number the stages in that way.
+	Joins int
 
 	floated dtype.Type // the first type that was made float32 for arithmetic; else uint8
 	notices []surprise // those that do not depend on samples
@@ -105,6 +107,9 @@ func (c Chain) UncheckedStages(in Shape, p Pixel, with Partners, passOn bool) ([
 		} else {
 			err = stages.addCall(call, labels)
 		}
+		if last := &stages[len(stages)-1]; call.Args.Bool(streamsKey) && last.Global() == nil {
+			last.Joins++
+		}
 		if err == nil && call.AlongZ() {
 			last := &stages[len(stages)-1]
 			last.OverVolume = (call.Def.Global && last.Global() != nil) || call.Def.RunsCode
@@ -161,6 +166,7 @@ func (l *stageList) addCall(call Call, labels bool) error {
 	if text := call.Args.Text(mayBeClassesKey); text != "" {
 		input = classWatch(text, p, input)
 	}
+	input = call.maskWatch(p, input)
 	if input != nil && call.AlongZ() { // no Pipeline runs the ops along z
 		l.add(identity)
 	}

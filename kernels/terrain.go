@@ -134,8 +134,8 @@ func (a *Adapted) noteGround(call Call, read World) {
 	}
 	switch {
 	case given:
-	case w.CRS == "EPSG:3857":
-		a.notice("%s: Web Mercator stretches lengths away from the equator, so the terrain is too flat; "+
+	case w.isMercator():
+		a.notice("%s: Mercator stretches lengths away from the equator, so the terrain is too flat; "+
 			"give the true spacing=, or project the map", name)
 	case w.Ground.Unlike > 0:
 		a.notice("%s: all bands count in the unit and the scale of the first, although theirs differ; choose one with option bands", name)

@@ -21,6 +21,7 @@ type World struct {
 	Map           Placement // from pixels to the map's coordinates; zero if there is no geotransform
 	CRS           string    // its name, for messages; "" unless the map is projected
 	Degrees       bool      // the map's coordinates are longitude and latitude
+	Mercator      bool      // its projection stretches lengths towards the poles
 	Metres        Placement // from pixels to metres; zero if they have no such size
 	NoMetres      string    // says why, and what to do
 	Ground        Ground    // the units of Map and of the samples, for terrain
@@ -42,6 +43,8 @@ type Ground struct {
 	Unlike  int     // how many bands have another Height or Scale
 	Unknown string  // the first band's unit, unless it is a known length
 }
+
+func (w World) isMercator() bool { return w.Mercator || w.CRS == "EPSG:3857" }
 
 // errNoWorld is for callers that know only the shape of an image.
 var errNoWorld = notice.Errorf("needs the georeferencing or the pixel size of a file; give the size in pixels, or use 'halorun run'")

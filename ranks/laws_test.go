@@ -205,6 +205,7 @@ var chains = [][]string{
 	{"otsu", "components:edge=drop,largest=3,show=colours"},
 	{"threshold:value=215", "distance", "calc:expr=first(b1*9,0)", "cast"},
 	{"gray", "threshold:value=200,type=tozero", "distance:gives=label,max=30"},
+	{"gray", "threshold:value=200,type=tozero", "distance:gives=label,max=2", "otsu"},
 	{"calc:expr=b1;b1*b1", "equalize", "edges", "calc:expr=b1/2+b2/4", "cast"}, // decisions for each band
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"halorun/internal/recipe/compute"
+	"halorun/ranks/checkpoint"
 	"halorun/ranks/plan"
 )
 
@@ -17,7 +18,9 @@ import (
 const stagesOfPart = 1 << 10
 
 // ledgerStage returns the number under which the results of a stage are recorded.
-func (r *Rank) ledgerStage(stage int) int { return r.part.Plane*stagesOfPart + stage }
+func (r *Rank) ledgerStage(stage int) int {
+	return r.part.Plane*stagesOfPart + checkpoint.StageNumber(r.part.Image.Stages, stage)
+}
 
 // state returns what decides the part of a first plan, for so many ranks.
 func (j Job) state(out plan.Output, ranks int) compute.State {

@@ -14,6 +14,7 @@ import (
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/kernels"
+	"halorun/ranks/checkpoint"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
@@ -282,7 +283,7 @@ func (r *Rank) openSink() {
 func (j Job) forSink(p *recipe.Image) sink.Config {
 	last := len(p.Stages) - 1
 	c := sink.Config{
-		Output: p.Output, File: j.Output.draft(), Stage: last, Threads: j.threads(), Fsync: j.Fsync,
+		Output: p.Output, File: j.Output.draft(), Stage: checkpoint.StageNumber(p.Stages, last), Threads: j.threads(), Fsync: j.Fsync,
 		Reserve: j.Caller.Workers != nil, FromCode: p.Stages[last].Grid() != nil, SequentialInput: !p.Direct,
 	}
 	c.RunsCode, c.Room = p.RunsCode(), sync.OnceValue(j.room)

@@ -42,7 +42,7 @@ func anyVolumeChain(rng *rand.Rand) []string {
 		objects := []string{"connectivity=6", "connectivity=26,min-area=2", "connectivity=18,by=value,edge=drop,largest=4"}[rng.IntN(3)]
 		ops = append(ops, "threshold:value=170", "components:"+objects, "cast:type=uint8")
 	} else if rng.IntN(4) == 0 {
-		ops = append(ops, "threshold:value=200,type=tozero", "distance:gives=label,max=3"+[]string{",over=volume", ""}[rng.IntN(2)])
+		ops = append(ops, "threshold:value=200,type=tozero", "distance:gives=label"+[]string{",max=3,over=volume", ",max=3", ",over=volume"}[rng.IntN(3)])
 	}
 	if rng.IntN(4) == 0 { // the volume has at least two planes
 		ops = append(ops, "crop:z=1")

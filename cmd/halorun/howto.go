@@ -73,6 +73,10 @@ func howTos() []cmdline.Row {
 		"Merge three fluorescence channels or bands to an RGB composite of 8 bits, and stretch each by itself",
 		"halorun convert raw.tif even.tif --with f=flat.tif --with d=dark.tif 'calc:expr=(b[*]-d)/(f-d)'",
 		"Correct uneven illumination, shading or vignetting with a flat field and a dark frame",
+		"halorun convert page.tif white.tif --with f=flat.tif --nodata none 'calc:expr=b[*]/f*255' cast:uint8",
+		"Divide a scanned page by its flat field (flatfield), so that the paper becomes white",
+		"halorun convert film.tif positive.tif invert autocontrast:cutoff=0.5,each-band=true",
+		"Turn a scanned colour negative (color film) into a positive, and remove its orange mask",
 		"halorun convert channels/ image.ome.tif --stack c\nhalorun convert slices/ volume.ome.zarr --stack z",
 		"Merge or combine the files of a folder as the channels or bands of one image, or as a z-stack",
 		"halorun convert 'seq/z{z}_c{c}.tif' all.ome.tif",
@@ -93,6 +97,14 @@ func howTos() []cmdline.Row {
 		"Fill the holes in the objects of a binary mask",
 		"halorun convert water.tif metres.tif distance:unit=m\nhalorun convert mask.tif depth.tif distance:to=background",
 		"Compute the Euclidean distance transform (EDT, distance map, proximity) to the nearest object, or inside objects",
+		"halorun convert mask.tif inner.tif distance:to=background\n"+
+			"halorun convert mask.tif signed.tif --with inner=inner.tif distance calc:expr=b1-inner",
+		"Compute a signed distance field or map (SDF), which is negative inside the objects",
+		"halorun convert a.nii.gz to-a.nii.gz distance:over=volume,unit=mm\nhalorun measure to-a.nii.gz b.nii.gz b.csv",
+		"Compute the Hausdorff distance of two masks: max_1 is the one from b to a; swap them, and take the greater",
+		"halorun convert cover.tif sieved.tif --with own=cover.tif components:by=value,min-area=10 'calc:expr=where(b1,own,0)' "+
+			"cast:uint8 distance:gives=label",
+		"Sieve a map of classes from 1 on (gdal_sieve, despeckle): small patches and class 0 get the nearest class that stays",
 		"halorun convert nuclei.tif cells.tif distance:max=9,gives=label\n"+
 			"halorun convert organ.nii.gz margin.nii.gz distance:over=volume,max=5,unit=mm,gives=label",
 		"Expand or grow labels without overlap (expand_labels, Voronoi), such as nuclei into cells, or add a buffer or margin around a mask",

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"halorun/internal/metadata/exif"
+	"halorun/internal/metadata/xmp"
 )
 
 // Losses are found by subtraction. A reader lists in Metadata.Rest all that it meets and no other field holds, also what it
@@ -32,7 +33,7 @@ var contents = map[string]string{
 	"FLIR": "thermal data", "_JPSJPS_": "stereo layout", "sTER": "stereo layout", "GoPro": "GoPro's sensor data",
 	"Exif": "further EXIF", "http://ns.adobe": "further XMP", "Photoshop": "Photoshop's data",
 	"sCAL": "physical scale", "pCAL": "calibration of values", "oFFs": "position on the page",
-	"mDC": "HDR mastering display", "cLL": "HDR light levels", "gdAT": "HDR gain map", "dSIG": "digital signature",
+	"mDC": "HDR mastering display", "cLL": "HDR light levels", "gdAT": xmp.GainMap, "dSIG": "digital signature",
 	"npTc": "Android's nine-patch", "mkTS": "Fireworks's layers",
 }
 

@@ -24,6 +24,15 @@ func SameCRS(a, b string) bool {
 	return p.numbers["radius"] > 0 && p.method == q.method && sameDatum && maps.EqualFunc(p.numbers, q.numbers, near)
 }
 
+// IsMercator reports whether a value of Image.CRS has a normal Mercator projection: neither transverse nor oblique.
+func IsMercator(crs string) bool {
+	const codes = "2934 3000-3002 3349 3388 3395 3752 3785 3832 3857 3994 5329-5331 5641 21100 25700 53004 54004"
+	_, code := CRSAsWKT(crs)
+	method := definitionOf(crs, code).method
+	isTurned := strings.Contains(method, "transverse") || strings.Contains(method, "oblique")
+	return inRanges(code, codes) || (strings.Contains(method, "mercator") && !isTurned)
+}
+
 // definition is a CRS without the names in which WKT 1, WKT 2 and ESRI differ.
 type definition struct {
 	method  string

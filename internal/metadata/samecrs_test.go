@@ -54,3 +54,15 @@ func FuzzSameCRS(f *testing.F) {
 		}
 	})
 }
+
+func TestIsMercator(t *testing.T) {
+	projected := func(method string) string { return `PROJCS["",GEOGCS[""],PROJECTION["` + method + `"],UNIT["",1]]` }
+	for crs, want := range map[string]bool{
+		"EPSG:3857": true, "EPSG:3395": true, "EPSG:3001": true, projected("Mercator_2SP"): true, projected("Mercator_Auxiliary_Sphere"): true,
+		"": false, "EPSG:4326": false, "EPSG:32633": false, projected("Transverse_Mercator"): false, projected("Hotine_Oblique_Mercator"): false,
+	} {
+		if IsMercator(crs) != want {
+			t.Errorf("%s: want %v", crs, want)
+		}
+	}
+}

@@ -110,7 +110,8 @@ func (i *installer) install(ctx context.Context) error {
 func (i *installer) isOwnFault(err error) bool {
 	address := url.URL{Scheme: "file", Path: i.own}
 	refused := regexp.QuoteMeta(address.String()) + "/?`.{0,40}(build backend returned an error|Expected a Python module)"
-	return i.own != "" && sourceOf(i.File).lock == "" && !slices.Contains(i.env, offline) && regexp.MustCompile(refused).MatchString(err.Error())
+	isUnlocked := i.own != "" && sourceOf(i.File).lock == ""
+	return isUnlocked && !slices.Contains(i.env, offline) && regexp.MustCompile(refused).MatchString(err.Error())
 }
 
 // cleanBuilds runs at the start of each build backend. It gives setuptools other folders than those in the project, which

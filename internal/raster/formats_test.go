@@ -40,7 +40,7 @@ func arrayOf(descr, shape string, data []byte) []byte {
 
 // TestNewFormats reads small images whose samples are listed in full.
 func TestNewFormats(t *testing.T) {
-	const alpha, sixteen = "alpha black", "16 8 65535 255 option scale=0,4095"
+	const alpha, sixteen = "alpha black", "16 8 65535 255 option scale=auto"
 	scale := func(low, high float64) Options { return Options{Request: Request{Scale: &Scale{Min: low, Max: high}}} }
 	bands := func(b ...int) Options { return Options{Request: Request{Bands: b}} }
 	le := func(values ...any) []byte {

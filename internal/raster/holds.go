@@ -98,7 +98,7 @@ func (o Output) alphaNotices() (notices notice.List) {
 
 // nodataNotices tells the user if the format cannot mark missing samples. NaN needs no mark.
 func (o Output) nodataNotices() notice.List {
-	if o.Nodata == "" || o.Nodata == "nan" || o.marksMissing() || o.ZeroesMissing {
+	if o.Nodata == "" || o.Nodata == "nan" || o.marksMissing() || (o.ZeroesMissing && !o.Filled) {
 		return nil
 	}
 	return notice.List{notice.IfMissing.Of("missing samples have the value %s: %s cannot mark them, as TIFF does", o.Nodata, Named(o.Format).Title)}

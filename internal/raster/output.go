@@ -53,6 +53,7 @@ type Output struct {
 	Corrections []string      `json:"-"` // of Meta; see recipe.Revisions. Carry sets them.
 	Scratch     scratch.Maker `json:"-"` // for chunks, and compressed TIFFs written to a stream; may be nil if there is no stream
 
+	Filled        bool         `json:",omitempty"` // the rows have their fill already, and what is still missing stays so
 	ZeroesMissing bool         `json:",omitempty"` // a NIfTI gets 0 for missing samples
 	Fill          dtype.Nodata `json:",omitempty"` // or else this value, if they have become NaN
 }

@@ -29,7 +29,7 @@ func infoOf(width, height, channels, depth int, format, codec string, notices []
 }
 
 func TestInfo(t *testing.T) {
-	const alpha, sixteen = "alpha black", "16 8 65535 255 option scale=0,4095"
+	const alpha, sixteen = "alpha black", "16 8 65535 255 option scale=auto"
 	tests := map[string]struct {
 		info   Info
 		direct bool

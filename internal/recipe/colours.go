@@ -2,6 +2,7 @@ package recipe
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"halorun/internal/colour"
@@ -22,6 +23,7 @@ func (r Recipe) canvas(in raster.Info, chain kernels.Chain) kernels.Canvas {
 	c.Lossy, c.LikeLabels = in.HasNoClasses(), in.LikeLabels
 	c.AlphaHides = in.Mask == metadata.MaskIsAlpha || r.Read.Nodata == raster.NodataAlpha
 	c.With, c.World = in.With, in.World(chain.Units())
+	c.NoMissing, c.Mask = r.Read.Nodata == raster.NodataNone, maskFacts(in)
 	c.Behind = r.Read.Background
 	if in.Narrowed {
 		c.Names = in.AllNames
@@ -37,6 +39,17 @@ func (r Recipe) canvas(in raster.Info, chain kernels.Chain) kernels.Canvas {
 		c.Out.AdobeRGB = c.Out.AdobeRGB && !r.Read.Strip // EXIF names it
 	}
 	return c
+}
+
+// maskFacts says what may spoil an input as a mask.
+func maskFacts(in raster.Info) kernels.MaskFacts {
+	facts := kernels.MaskFacts{HasNodata: in.Nodata != ""}
+	if band := in.FirstBand(); band.Offset != 0 {
+		facts.Zero, facts.Step = band.Zero(), 1
+	} else if band := in.FileBand(0); in.Unscaled && band.Offset != 0 && math.Abs(band.Scale) < 0.01 {
+		facts.Step = math.Abs(band.Scale)
+	}
+	return facts
 }
 
 // flattensLast returns the types of samples for which the background replaces alpha after the

@@ -100,6 +100,9 @@ func (d *draft) cut(on kernels.Canvas, at kernels.Placement) (extent kernels.Are
 	switch {
 	case in.HasIndexes():
 		marks.Nodata = dtype.NodataOf(samples.SpareIndex(in.Palette, in.Type))
+	case on.Labels && on.Pixel.Nodata == "" && d.Read.GivenNodata() == "0":
+		marks.Nodata = "0"
+		d.cutsLabels = true
 	case on.Colours == 1 || on.Colours == 3:
 		marks.Alpha = c.GreyAlpha || c.ColourAlpha && on.Colours == 3 && !on.Measurements
 	}

@@ -116,7 +116,8 @@ type draft struct {
 	chain    kernels.Chain
 	adapted  kernels.Adapted // the chain for this input
 
-	flattened bool // the background has replaced alpha after the operations
+	cutsLabels bool // option nodata has chosen the label outside polygons
+	flattened  bool // the background has replaced alpha after the operations
 }
 
 func (q Request) newDraft(chain kernels.Chain, info raster.Info, reading raster.Reading) *draft {
@@ -235,6 +236,8 @@ func (d *draft) fitToFormat() error {
 		n := nodataNotice(p.Input.Nodata, result)
 		if d.Read.Reslice != "" && raster.Named(d.Format).Scan { // it marks only the outside, and is not stored
 			n.Kind = notice.Detail
+		} else if d.adapted.MarksNaN {
+			n = n.Use("nodata=none", "{} keeps all values valid")
 		}
 		notices.Add(n)
 	}
@@ -278,11 +281,16 @@ func (d *draft) describeEffect() (err error) {
 		p.addCorrection("ground of transparent pictures")
 	}
 
+	if d.cutsLabels {
+		p.addCorrection("labels outside polygons")
+	}
 	p.moves, p.picks = d.chain.Moves(), d.chain.Picks() || adapted.Chain.Picks()
 	p.makesAlpha = slices.ContainsFunc(d.chain, func(c kernels.Call) bool { return makesBands(c) && c.Args.Bool("alpha") })
 	p.mayAddAlpha = d.Cutouts != nil || p.makesAlpha || slices.ContainsFunc(d.chain, addsTransparent)
+	p.wholePlanes = slices.ContainsFunc(d.chain, measuresWholeVolume)
 	p.addsOutside = d.resamples() && d.Read.GivenNodata() == ""
 	p.place = p.placement(p.Stages)
+	d.chooseFilling()
 	if d.OutputKind().Areas != nil {
 		p.patchName = cmp.Or(d.PatchName, d.Output)
 	} else if d.CutsPolygons() {
@@ -343,6 +351,10 @@ func (d *draft) addNotices() {
 		d.strippedProfileNotices(p), d.unusedOptionNotices(p.Output), d.earlyConversionNotices(d.chain))
 	if !d.stacked && slices.ContainsFunc(d.chain, isProject) {
 		p.Input.Notices.Addf("project: there is only one plane")
+	}
+	if d.Table && p.findsObjects && changesLabels(d.chain) {
+		p.Input.Notices.Add(notice.Of("the table describes the objects as they were found, and later operations change them").
+			Advise("for the objects of OUTPUT, run 'halorun measure INPUT OUTPUT TABLE'"))
 	}
 	p.noteColours(d.adapted.Adaptation)
 	p.noteMeaning(d.chain, d.adapted)

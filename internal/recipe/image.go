@@ -35,6 +35,8 @@ type Image struct {
 	Columns      kernels.Rows       // of INPUT, that the first stage reads
 	Narrowed     bool               // they are not all columns
 	place        metadata.Placement // how the result lies on the input
+	fill         []byte             // the sample for missing voxels outside a resliced volume, unless the writer fills all missing ones
+	wholePlanes  bool               // a decision over the volume computes whole planes
 	addsOutside  bool               // option reslice may add voxels, and option nodata does not name their value
 	moves        bool               // all samples of the result are samples of the input
 	picks        bool               // the chain only copies, skips, repeats or adds pixels

@@ -169,3 +169,7 @@ func fillsCanvas(c kernels.Call) bool {
 func isCalc(c kernels.Call) bool { return c.Def.Formula }
 
 func isDistance(c kernels.Call) bool { return c.Def.Name == "distance" }
+
+func measuresWholeVolume(c kernels.Call) bool {
+	return isDistance(c) && c.AlongZ() && c.Args.Text("max") == ""
+}

@@ -40,6 +40,19 @@ func (p *Image) TableStages() int {
 	return n
 }
 
+// changesLabels reports whether the objects of a chain's result may differ from those that its last labelling has found.
+func changesLabels(chain kernels.Chain) bool {
+	for _, call := range slices.Backward(chain) {
+		if call.FindsObjects() {
+			break
+		}
+		if !slices.Contains([]string{"cast", "colormap", "flip", "transpose"}, call.Def.Name) {
+			return true
+		}
+	}
+	return false
+}
+
 // placeLabels returns how the labels lie on INPUT. It must be called before the first stage is
 // narrowed to the columns that it reads.
 func (p *Image) placeLabels(outlines bool) (*labelPlacement, error) {

@@ -153,7 +153,7 @@ func (s *Stack) turnRows(v *Volume) int {
 	chunk, form, step := s.Out.Of(v.Out[0]).Chunk.Height, s.Plane(v.In[0]), minTurnRows
 	for _, pass := range v.Passes {
 		step = max(step, 8*pass.haloRows()) // each turn computes its halo again
-		if !form.Direct || !pass.streams() {
+		if !form.Direct || !pass.streams() || form.wholePlanes {
 			step = max(step, form.Output.Height, pass.Layout.Height)
 		}
 	}

@@ -27,12 +27,55 @@ func (p *Image) Judge(w *kernels.Watcher) kernels.Reader {
 	if out.ZeroesMissing {
 		fill = out.FirstBand().Zero()
 	}
-	if p.addsOutside && marks && !math.IsNaN(fill) {
+	if p.addsOutside && marks && (!out.Filled || p.fill != nil) && !math.IsNaN(fill) {
 		judge = w.BeforeFilling(judge, pixel, out.PixelBytes(), fill, func(background float64) string {
 			return string(raster.FillCommand(out.Image, background))
 		})
 	}
 	return judge
+}
+
+// chooseFilling leaves the fill of a resliced NIfTI to FillOutside if samples inside the volume may be missing, too.
+func (d *draft) chooseFilling() {
+	p, out := d.p, &d.p.Output
+	fill, given := out.Fill.In(out.Type)
+	_, marks := out.Nodata.In(out.Type)
+	fills := (marks && out.ZeroesMissing) || (given && out.Nodata == "nan")
+	keepsNaN := out.ZeroesMissing && out.Type.IsFloat() && d.chain.Picks()
+	if out.Filled = fills && (d.adapted.MakesMissing || keepsNaN); !out.Filled {
+		return
+	}
+	p.addCorrection("missing voxels after reslice")
+	if out.ZeroesMissing && p.effect == metadata.KeepsUnits {
+		fill = p.Input.FirstBand().Zero()
+	}
+	if p.Input.Resliced.Planes > 0 {
+		p.fill = out.Type.Sample(fill)
+	}
+}
+
+// FillOutside fills the missing voxels outside a resliced volume, in rows of a stack from y on. It fills none if the stack
+// has only some planes of the volume, or their projection.
+func (s *Stack) FillOutside(y int, rows [][]byte) {
+	plane := s.Out.PlaneAt(y)
+	from := s.Source(plane)
+	p, series := s.Plane(from), s.Input.Series
+	if p.fill == nil || s.axis != "" || len(series) != 1 || series[0].Z.Size != p.Input.Resliced.Planes {
+		return
+	}
+	out, z := p.Output, float64(series[0].Places[from].Z)
+	nodata, _ := out.Nodata.In(out.Type)
+	for i, row := range rows {
+		for at := range len(row) / len(p.fill) {
+			if v := out.Type.At(row, at); v != nodata && v == v {
+				continue
+			}
+			x, y := p.place.At(float64(at/out.Channels)+0.5, float64(y+i-s.Out.Top(plane))+0.5)
+			if p.Input.Resliced.IsOutside(metadata.Vector{x - 0.5, y - 0.5, z}) {
+				copy(row[at*len(p.fill):], p.fill)
+			}
+		}
+	}
 }
 
 // holdBackNotices leaves the notices about missing samples to Judge, since a formula may fill all of them.

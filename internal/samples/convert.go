@@ -126,7 +126,7 @@ func (p *plan) noteReduced() {
 	if white := p.l.White; white > 0 && white < math.MaxUint16 {
 		p.noteLostBits(reduced.Use(fmt.Sprintf("scale=0,%.0f", white), "the white that the file states needs {}"))
 	} else {
-		p.noteLostBits(reduced.Use("scale=0,4095", "samples of 12 bits, as from a camera or scanner, need {}"))
+		p.noteLostBits(reduced.Use("scale=auto", "{} stretches a dark image"))
 	}
 }
 

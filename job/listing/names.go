@@ -35,6 +35,8 @@ type Pattern struct {
 	ByReader bool
 	Loose    bool // the outputs are cut into plain files, so those of OME-TIFF and Zarr are TIFFs
 
+	InZarr bool // the inputs are parts of a Zarr, such as its labels
+
 	groups *Grouping
 	parts  []part
 	dir    bool   // there is a {dir}
@@ -279,6 +281,9 @@ func (p *Pattern) split(name string) (stem, ext string) {
 
 // ext returns the output's extension for an input with the extension in.
 func (p *Pattern) ext(in string) string {
+	if p.InZarr && in == "" {
+		in = "tif"
+	}
 	if p.Loose {
 		in = strings.NewReplacer("ome.", "", "zarr", "tif", "nii.gz", "tif", "nii", "tif").Replace(in)
 	}

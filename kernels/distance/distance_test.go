@@ -3,6 +3,7 @@ package distance
 import (
 	"bytes"
 	"context"
+	"errors"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -11,10 +12,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/rowbuf"
 	"halorun/internal/span"
 	"halorun/internal/spill"
 	"halorun/kernels/dtype"
 	"halorun/kernels/label"
+	"halorun/kernels/slabs"
 )
 
 // scene is a volume of one band, whose voxels have whole sides.
@@ -53,7 +56,7 @@ func drawScene(rng *rand.Rand, depth int) scene {
 	s.Inside = !s.Labels && rng.IntN(2) == 0
 	s.sides = [][3]int{{1, 1, 1}, {1, 1, 1}, {3, 5, 4}, {2, 1, 7}}[rng.IntN(4)]
 	most := math.Inf(1)
-	if depth > 1 || rng.IntN(2) == 0 {
+	if rng.IntN(2) == 0 {
 		s.most = rng.IntN(30)
 		most = float64(s.most) * unit
 	}
@@ -165,26 +168,36 @@ type scratchFile struct{ *os.File }
 
 func (f scratchFile) Close() { f.File.Close() }
 
-// Each pixel has the nearest of all targets, for any ranks, threads, memory and order of rows.
-func TestPlaneEqualsSearch(t *testing.T) {
+func scratchFiles(t *testing.T) func() (spill.File, error) {
 	dir := t.TempDir()
-	scratch := func() (spill.File, error) {
+	return func() (spill.File, error) {
 		f, err := os.CreateTemp(dir, "")
 		return scratchFile{f}, err
 	}
+}
+
+// drawWorld shares some rows among ranks.
+func drawWorld(rng *rand.Rand, ranks, rows int) rank {
+	world := rank{wires: make([][]chan []byte, ranks)}
+	for from := range ranks {
+		for range ranks {
+			world.wires[from] = append(world.wires[from], make(chan []byte))
+		}
+	}
+	for longest := 1 + rng.IntN(rows); len(world.owners) < rows; {
+		world.owners = append(world.owners, slices.Repeat([]int{rng.IntN(ranks)}, 1+rng.IntN(longest))...)
+	}
+	world.owners = world.owners[:rows]
+	return world
+}
+
+// Each pixel has the nearest of all targets, for any ranks, threads, memory and order of rows.
+func TestPlaneEqualsSearch(t *testing.T) {
+	scratch := scratchFiles(t)
 	for seed := range uint64(150) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		s, ranks, threads := drawScene(rng, 1), 1+rng.IntN(4), 1+rng.IntN(3)
-		world := rank{wires: make([][]chan []byte, ranks)}
-		for from := range ranks {
-			for range ranks {
-				world.wires[from] = append(world.wires[from], make(chan []byte))
-			}
-		}
-		for longest := 1 + rng.IntN(s.height); len(world.owners) < s.height; {
-			world.owners = append(world.owners, slices.Repeat([]int{rng.IntN(ranks)}, 1+rng.IntN(longest))...)
-		}
-		world.owners = world.owners[:s.height]
+		world := drawWorld(rng, ranks, s.height)
 
 		var planes []*Plane
 		for world.self = range ranks {
@@ -226,30 +239,95 @@ func TestPlaneEqualsSearch(t *testing.T) {
 	}
 }
 
-// Each voxel has the nearest of all targets, although it sees only the planes and rows within reach.
+// windowOf is the Source for a scene. It fails the test for a plane outside the window, and counts the rows that are read.
+type windowOf struct {
+	scene
+	t      *testing.T
+	planes span.Span
+	reads  *int
+}
+
+func (w windowOf) Samples(z, y int) []byte {
+	if *w.reads++; z < w.planes.Lo || z >= w.planes.Hi {
+		w.t.Fatalf("plane %d is outside the window %v", z, w.planes)
+	}
+	return w.row(z, y)
+}
+
+func (w windowOf) Marks(z, y int) []byte {
+	marks := make([]byte, w.MarkBytes())
+	NewMarker(w.Rule).Mark(marks, w.Samples(z, y))
+	return marks
+}
+
+// Each voxel has the nearest of all targets, although it sees only the planes within reach, in any order.
 func TestVolumeEqualsSearch(t *testing.T) {
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 2))
-		s := drawScene(rng, 2+rng.IntN(5))
-		volume, marker := NewVolume(s.Rule), NewMarker(s.Rule)
-		within := func(at, axis, length int) (lo, hi int) {
-			return max(0, at-s.Reach(axis, length)), min(length, at+1+s.Reach(axis, length))
-		}
-		for i := range s.depth * s.height {
-			z, y := i/s.height, i%s.height
-			first, end := within(z, 2, s.depth)
-			top, bottom := within(y, 1, s.height)
-			window := make([]Slice, end-first)
-			for k := range window {
-				for row := top; row < bottom; row++ {
-					samples, marks := s.row(first+k, row), make([]byte, s.MarkBytes())
-					marker.Mark(marks, samples)
-					window[k] = Slice{append(window[k].Samples, samples), append(window[k].Marks, marks)}
-				}
+		s := drawScene(rng, 2+rng.IntN(9))
+		volume, reach, order := NewVolume(s.Rule, s.height), s.Reach(2, s.depth), rng.Perm(s.depth)
+		slices.Sort(order[:rng.IntN(2)*s.depth])
+		for _, z := range order {
+			window := windowOf{s, t, span.Span{Lo: max(0, z-reach), Hi: min(s.depth, z+1+reach)}, new(int)}
+			top := rng.IntN(s.height)
+			rows := rowbuf.New(1+rng.IntN(s.height-top), s.Width*s.PixelBytes())
+			volume.Apply(rows, window, window.planes, z, top)
+			for y, row := range rows {
+				s.check(t, seed, z, top+y, row)
 			}
+		}
+	}
+}
 
-			row := make([]byte, s.Width*s.PixelBytes())
-			volume.Apply([][]byte{row}, window, z-first, y-top)
+// The rows that are read grow with the planes, and not with their square.
+func TestVolumeIsLinear(t *testing.T) {
+	s := scene{depth: 400, height: 1, values: make([]float64, 400*8)}
+	s.Rule = Rule{Samples: label.Samples{Bands: 1}, Metric: NewMetric([3]float64{1, 1, 1}, math.Inf(1), false), Width: 8}
+	s.values[200*8] = 1
+	window, volume := windowOf{s, t, span.Span{Hi: s.depth}, new(int)}, NewVolume(s.Rule, 1)
+	for z := range s.depth {
+		volume.Apply(rowbuf.New(1, 4*s.Width), window, window.planes, z, 0)
+	}
+	if *window.reads > 5*s.depth {
+		t.Errorf("%d rows were read for %d planes", *window.reads, s.depth)
+	}
+}
+
+// Each voxel has the nearest of all targets, for any layout, ranks and memory.
+func TestSolidEqualsSearch(t *testing.T) {
+	scratch := scratchFiles(t)
+	for seed := range uint64(60) {
+		rng := rand.New(rand.NewPCG(seed, 3))
+		s, ranks := drawScene(rng, 2+rng.IntN(5)), 1+rng.IntN(4)
+		layout := slabs.Layout{Depth: s.depth, Height: s.height, Thick: s.depth, Step: 1 + rng.IntN(s.height)}
+		world, results := drawWorld(rng, ranks, layout.Len()), rowbuf.New(layout.Len(), s.Width*s.PixelBytes())
+		var g errgroup.Group
+		for self := range ranks {
+			own := rank{self, world.owners, world.wires}
+			solid, err := NewSolid(s.Rule, layout, own.runs(), int64(rng.IntN(3)*rng.IntN(20000)), scratch)
+			g.Go(func() error {
+				defer solid.Close()
+				eachRow := func(do func(number int) error) {
+					for number, owner := range own.owners {
+						if owner == self {
+							err = errors.Join(err, do(number))
+						}
+					}
+				}
+				eachRow(func(number int) error {
+					NewMarker(s.Rule).Local(results[number], s.row(layout.At(number)))
+					return solid.Put(number, results[number])
+				})
+				err = errors.Join(err, solid.Resolve(1+self, own))
+				eachRow(func(number int) error { return solid.Row(number, results[number]) })
+				return err
+			})
+		}
+		if err := g.Wait(); err != nil {
+			t.Fatal(err)
+		}
+		for number, row := range results {
+			z, y := layout.At(number)
 			s.check(t, seed, z, y, row)
 		}
 	}

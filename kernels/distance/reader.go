@@ -128,7 +128,7 @@ func (r *reader) row(y int, dst []byte) error {
 			squares[i] = weight * float64(steps*steps)
 		}
 		for x := lo; x < hi && r.Labels; x++ {
-			r.line.labels[x] = r.nearerLabel(x, y)
+			r.line.labels[x] = nearerLabel(&r.nearest, x, y)
 		}
 	}
 
@@ -138,8 +138,8 @@ func (r *reader) row(y int, dst []byte) error {
 }
 
 // nearerLabel chooses between the targets above and below a pixel.
-func (r *reader) nearerLabel(x, y int) uint64 {
-	above, below := &r.nearest[up], &r.nearest[down]
+func nearerLabel(nearest *[2]edge, x, y int) uint64 {
+	above, below := &nearest[up], &nearest[down]
 	lead := (int(below.rows[x]) - y) - (y - int(above.rows[x]))
 	if lead > 0 || (lead == 0 && above.labels[x] < below.labels[x]) {
 		return above.labels[x]

@@ -71,19 +71,9 @@ func Resolve(ctx context.Context, needs pythonenv.Needs, lock pythonenv.Lock, bu
 	if _, err := os.Stat(archive()); err != nil || isStale {
 		lock.Origin = asked.Origin
 		building()
-		draft := filepath.Join(work.path, resolvedName)
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return nil, storeError(err)
-		}
-		err := needs.Build(ctx, &lock, work.path, draft)
-		if err != nil && isFree && (isStale || lock.Local != nil) { // the changed package may need other versions
-			lock = asked
-			err = needs.Build(ctx, &lock, work.path, draft)
-		}
-		if err != nil {
+		if err := buildEnvironment(ctx, needs, &lock, asked, work.path, sum, isStale); err != nil {
 			return nil, err
 		}
-		_ = syscall.Rename(draft, sum(lock.Name())) // it replaces only an empty folder: another job may have been quicker
 	}
 	if lock.Sources != nil {
 		if built, err = storeBuilt(ctx, builtFile(), lock, work.path); err != nil {
@@ -103,6 +93,26 @@ func Resolve(ctx context.Context, needs pythonenv.Needs, lock pythonenv.Lock, bu
 		lock.Notices = append(lock.Notices, lock.Partial)
 	}
 	return keep(ctx, lock, append([]string{archive()}, cmp.Or(built, new(localBuild)).Archives...))
+}
+
+// buildEnvironment builds a lock in the folder work, and stores it where place says. If a free choice of versions is stale,
+// or has local packages, which may need other versions after a change, it falls back on the lock that was asked for.
+func buildEnvironment(ctx context.Context, needs pythonenv.Needs, lock *pythonenv.Lock, asked pythonenv.Lock, work string,
+	place func(name string) string, isStale bool,
+) error {
+	draft := filepath.Join(work, resolvedName)
+	if err := os.MkdirAll(filepath.Dir(place("")), 0o700); err != nil {
+		return storeError(err)
+	}
+	err := needs.Build(ctx, lock, work, draft)
+	if err != nil && asked.Versions == nil && (isStale || lock.Local != nil) {
+		*lock = asked
+		err = needs.Build(ctx, lock, work, draft)
+	}
+	if err == nil {
+		_ = syscall.Rename(draft, place(lock.Name())) // it replaces only an empty folder: another job may have been quicker
+	}
+	return err
 }
 
 // localBuild is the result of building the local packages of a lock.

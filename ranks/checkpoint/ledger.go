@@ -95,12 +95,20 @@ func Open(o Options, m Member) *Ledger {
 	return l
 }
 
+// StageNumber returns the number that one of the stages has in records.
+func StageNumber(stages []kernels.Stage, i int) int {
+	for _, s := range stages[:min(i+1, len(stages))] {
+		i += s.Joins
+	}
+	return i
+}
+
 // Expect gives the ledger the stages of the job, before anything is recorded or loaded.
 func (l *Ledger) Expect(stages []kernels.Stage) {
 	if l == nil {
 		return
 	}
-	l.last = len(stages) - 1
+	l.last = StageNumber(stages, len(stages)-1)
 	layout := ""
 	for _, s := range stages {
 		layout, l.costly = fmt.Sprint(layout, len(s.Steps), s.Out, s.OutPixel), l.costly || s.Grid() != nil

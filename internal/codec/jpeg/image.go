@@ -8,6 +8,7 @@ import (
 
 	"halorun/internal/codec/icc"
 	"halorun/internal/metadata"
+	"halorun/internal/metadata/xmp"
 	"halorun/internal/notice"
 )
 
@@ -180,9 +181,14 @@ func (m *Image) finish(meta collector) {
 	if bad {
 		m.Notices.AddDropped("ICC profile dropped: it is incomplete")
 	}
-	m.Notices.Add(metadata.UnreadImages(meta.images, "exiftool extracts the views and gain maps of an MPO")...)
 	m.listed = meta.images > 1
-	if meta.moreXMP {
+	hasGainMap := meta.images == 2 && (meta.gainMap || xmp.HasGainMap(meta.meta.XMP) || bytes.Contains(meta.meta.EXIF, []byte("Apple iOS")))
+	if hasGainMap {
+		meta.meta.Rest.Saw(xmp.GainMap)
+	} else {
+		m.Notices.Add(metadata.UnreadImages(meta.images, "exiftool extracts the other images of an MPO")...)
+	}
+	if meta.moreXMP && !hasGainMap { // phones keep their data for HDR there
 		m.Notices.AddDropped("extended XMP dropped: only the first XMP segment is carried")
 	}
 	meta.meta.ReadPhotoshop(meta.blocks)

@@ -25,6 +25,7 @@ type collector struct {
 	icc     [][]byte
 	iccBad  bool
 	moreXMP bool
+	gainMap bool // the segment of ISO 21496 announces one
 	jfif    bool
 	images  int    // in the file; 0 if it does not say
 	blocks  []byte // of Photoshop
@@ -33,7 +34,7 @@ type collector struct {
 
 // bookkeeping has the signatures of segments that say nothing about the image, or whose images get a notice of their own.
 var bookkeeping = []string{
-	signatureJFIF, "JFXX", "AVI1", "FPXR", "Ducky", "AROT", signatureAdobe, signatureMPF, signatureICC, "urn:iso:std:iso:ts:21496",
+	signatureJFIF, "JFXX", "AVI1", "FPXR", "Ducky", "AROT", signatureAdobe, signatureMPF, signatureICC,
 }
 
 // take reads the body of an application segment, or lists it among the rest.
@@ -51,6 +52,8 @@ func (c *collector) take(marker byte, body []byte) {
 		c.meta.XMP = bytes.Clone(body[len(signatureXMP):])
 	case is(markerAPP1, signatureMoreXMP):
 		c.moreXMP = true
+	case is(markerAPP2, "urn:iso:std:iso:ts:21496"):
+		c.gainMap = true
 	case is(markerAPP2, signatureMPF):
 		c.images = countImages(body[len(signatureMPF):])
 	case is(markerAPP2, signatureICC):

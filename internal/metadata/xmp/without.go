@@ -51,13 +51,19 @@ var (
 	announcesGainMap = lazy.Regexp(`ns\.adobe\.com/hdr-gain-map/|ns\.apple\.com/HDRGainMap/|["'>]GainMap["'<]`)
 )
 
+// GainMap is what notices call one.
+const GainMap = "the extra brightness for HDR screens (HDR gain map)"
+
+// HasGainMap reports whether a packet announces a gain map.
+func HasGainMap(packet []byte) bool { return announcesGainMap().Match(packet) }
+
 // Companions names the other images that a packet announces.
 func Companions(packet []byte) (names []string) {
 	if announcesVideo().Match(packet) {
 		names = append(names, "the video of the motion photo")
 	}
-	if announcesGainMap().Match(packet) {
-		names = append(names, "HDR gain map")
+	if HasGainMap(packet) {
+		names = append(names, GainMap)
 	}
 	return names
 }

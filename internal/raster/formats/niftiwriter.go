@@ -185,6 +185,8 @@ func zeroed(o raster.Output, rows ...[]byte) (all [][]byte) {
 	nodata, marks := o.Nodata.In(o.Type)
 	fill, given := o.Fill.In(o.Type)
 	switch {
+	case o.Filled:
+		return rows
 	case marks && o.ZeroesMissing:
 		var band metadata.Meaning
 		band.Scale, band.Offset = commonScale(o)

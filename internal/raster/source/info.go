@@ -33,6 +33,8 @@ type Info struct {
 
 	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
 
+	Resliced Reslicing `json:",omitzero"` // zero unless the grid of option reslice exceeds the stored volume
+
 	Banded   bool     `json:",omitempty"` // the bands are stored as pages; see samples.Policy
 	Unscaled bool     `json:",omitempty"` // Request.Unscale has applied scales or offsets
 	Narrowed bool     `json:",omitempty"` // only the bands of Request.Needs are delivered
@@ -109,4 +111,22 @@ func (in Info) Shape() string {
 		text += fmt.Sprintf(", %s with %d of %v (nodata %q)", p.Name, p.Bytes()/p.Type.Bytes(), p.Type, p.Nodata)
 	}
 	return text
+}
+
+// Reslicing says how a grid of voxels lies on a stored volume.
+type Reslicing struct {
+	On     metadata.Matrix // from the indexes of the grid to those of the volume
+	Planes int             // of the grid
+	Stored [3]int          // the size of the volume
+}
+
+// IsOutside reports whether a position in the grid lies outside the volume.
+func (r Reslicing) IsOutside(position metadata.Vector) bool {
+	for axis, v := range r.On.At(metadata.Vector{0, position[1], position[2]}) {
+		v += float64(r.On[axis][0] * position[0]) // ties are rounded as by the view
+		if v+1.5 < 1 || v+1.5 >= float64(r.Stored[axis]+1) {
+			return true
+		}
+	}
+	return false
 }

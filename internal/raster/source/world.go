@@ -30,6 +30,7 @@ func (in Info) World(units kernels.Units) (w kernels.World) {
 		w.Map, w.Degrees, w.Ground = kernels.Placement(*t), angles, kernels.Ground(m.Ground)
 		if !angles {
 			w.CRS = strings.Replace(m.Map.Code, "user-defined", "a projected CRS", 1)
+			w.Mercator = metadata.IsMercator(m.CRS)
 		}
 	}
 	switch {

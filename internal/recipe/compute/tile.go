@@ -1,6 +1,7 @@
 package compute
 
 import (
+	"cmp"
 	"iter"
 
 	"halorun/internal/raster/cascade"
@@ -79,12 +80,10 @@ func shifted(rows kernels.Rows, by int) kernels.Rows {
 	return kernels.Rows{Lo: rows.Lo + by, Hi: rows.Hi + by}
 }
 
-// Judged returns a Consumer for the result of p that shows each tile to recipe.Image.Judge, and then calls put.
-// w may be nil.
+// Judged returns a Consumer for the result of p that shows each tile to recipe.Image.Judge, fills what lies outside
+// a resliced volume, and then calls put. w may be nil.
 func Judged(p *recipe.Image, w *kernels.Watcher, put Consumer) Consumer {
-	if w == nil {
-		return put
-	}
+	w = cmp.Or(w, new(kernels.Watcher))
 	judges := make(map[*recipe.Image]kernels.Reader)
 	return func(tile Tile, rows [][]byte) ([][]byte, error) {
 		form := p
@@ -95,6 +94,9 @@ func Judged(p *recipe.Image, w *kernels.Watcher, put Consumer) Consumer {
 			judges[form] = form.Judge(w)
 		}
 		_ = judges[form](tile.Lo, rows[:tile.Len()]) // it reads nothing
+		if p.Stack != nil && form.Output.Filled {
+			p.Stack.FillOutside(tile.Lo, rows[:tile.Len()])
+		}
 		return put(tile, rows)
 	}
 }

@@ -56,12 +56,13 @@ func (l volumes) withRows(t *Thread, box Task, use func() error) error {
 
 // window has the latest planes of the result of PlaneStages.
 type window struct {
-	first   int
-	planes  [][][]byte
-	applier kernels.PlanesApplier
-	src     [][][]byte
-	before  [][]byte      // their input, if a step along z computes it
-	all     *scratch.File // has all planes of the box, if the step reorders them
+	first    int
+	planes   [][][]byte
+	bordered [][][]byte // the first planes, with the rows that the step needs
+	applier  kernels.PlanesApplier
+	src      [][][]byte
+	before   [][]byte      // their input, if a step along z computes it
+	all      *scratch.File // has all planes of the box, if the step reorders them
 }
 
 // run passes each plane of the box to take, which must not keep the rows.
@@ -204,16 +205,18 @@ func (w *walk) stepAlong(ctx context.Context, i, z int, rows kernels.Rows, dst [
 	if v.applier == nil {
 		v.applier = op.BindPlanes(l.Then.In, l.Planes)
 	}
-	for len(v.src) < planes.Len() {
-		v.src = append(v.src, make([][]byte, needed.Len()))
-	}
-	for k, src := range v.src[:planes.Len()] {
-		plane := v.planes[border.At(planes.Lo+k, l.Planes)-v.first]
+	for _, plane := range v.planes[len(v.bordered):] {
+		src := make([][]byte, needed.Len())
 		for j := range src {
 			src[j] = plane[border.At(needed.Lo+j, l.Then.In.Height)-w.boxes[i].Rows.Lo]
 		}
+		v.bordered = append(v.bordered, src)
 	}
-	v.applier.ApplyPlanes(dst, v.src[:planes.Len()], z, rows)
+	v.src = v.src[:0]
+	for k := planes.Lo; k < planes.Hi; k++ {
+		v.src = append(v.src, v.bordered[border.At(k, l.Planes)-v.first])
+	}
+	v.applier.ApplyPlanes(dst, v.src, z, rows)
 	return nil
 }
 
@@ -263,7 +266,7 @@ func (w *walk) hold(ctx context.Context, i int, want kernels.Rows) error {
 	for {
 		for len(v.planes) > 0 && v.first < want.Lo {
 			w.thread.buffers.planes.put(v.planes[0])
-			v.planes, v.first = v.planes[1:], v.first+1
+			v.planes, v.bordered, v.first = v.planes[1:], v.bordered[min(1, len(v.bordered)):], v.first+1
 		}
 		next := v.first + len(v.planes)
 		if next >= want.Hi {

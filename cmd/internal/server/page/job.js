@@ -1,13 +1,13 @@
 // One job: its progress, and the results of its pictures.
 import { getJSON, postJob, request } from "./api.js";
 import { joinBatch } from "./batch.js";
-import { element } from "./dom.js";
+import { element, fill } from "./dom.js";
 import { attempt } from "./notices.js";
 import { known, labelsOf } from "./operations.js";
 import { removePosition } from "./order.js";
 import { pictures as uploads } from "./pictures.js";
 import { Result } from "./result.js";
-import { count, progressText, stateOf, timeText, totalText } from "./words.js";
+import { count, progressText, sharedNotices, stateOf, timeText, totalText } from "./words.js";
 
 const atFirst = 50; // results; a button shows the others
 const pause = 2000; // milliseconds before a new connection
@@ -32,10 +32,11 @@ export class Job {
     this.moreButton = button("Show all", () => this.showAll());
     this.positions = element("span");
     this.offer = element("p", { class: "notes", hidden: true }, this.positions, button("Remove the position", () => this.removePosition()));
+    this.shared = element("ul", { class: "notes", "aria-label": "Notices about several images" });
     this.list = element("ul", { class: "items" });
     this.element = element("article", { class: "job" },
       element("h2", {}, this.part, title), element("p", { class: "hint" }, timeText(created), ", ", this.text), this.saving, this.bar,
-      element("div", { class: "choices" }, this.archive, this.cancelButton, this.deleteButton), this.offer, this.list, this.moreButton);
+      element("div", { class: "choices" }, this.archive, this.cancelButton, this.deleteButton), this.offer, this.shared, this.list, this.moreButton);
   }
 
   async load() {
@@ -82,6 +83,9 @@ export class Job {
     this.positions.textContent = placed === 0 ? ""
       : `${count(placed, "result holds", "results hold")} a position (GPS). Removing it replaces these results and ends their links.${maps} `;
     this.offer.hidden = placed === 0 || !finished;
+    const shared = sharedNotices(pictures);
+    fill(this.shared, ...[...shared].map(([text, n]) => element("li", {}, `${count(n, "image")}: ${text}`)));
+    for (const r of this.results.values()) r.hideNotices(shared);
     this.bar.max = pictures.length;
     this.bar.value = [...this.parts.values()].reduce((sum, part) => sum + part, pictures.length - by("waiting"));
     this.bar.hidden = this.cancelButton.hidden = finished;

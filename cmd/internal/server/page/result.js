@@ -34,6 +34,14 @@ export class Result {
   }
 
   /**
+   * hideNotices hides those that the job shows for several pictures.
+   * @param {Map<string, number>} shared
+   */
+  hideNotices(shared) {
+    for (const note of this.element.querySelectorAll("p.notes")) note.toggleAttribute("hidden", shared.has(note.textContent ?? ""));
+  }
+
+  /**
    * showName adds the name under which the result downloads, if that is another.
    * @param {HTMLElement} title
    */

@@ -80,6 +80,16 @@ export const stateOf = ({ state, error }) => (error === "cancelled" ? "cancelled
 
 /** @typedef {{name: string, state: string, error: string, notices?: string[], bytes?: number, original?: number}} Outcome */
 
+/**
+ * sharedNotices returns the notices that several pictures have, with the number of those.
+ * @type {(pictures: Outcome[]) => Map<string, number>}
+ */
+export function sharedNotices(pictures) {
+  const counts = new Map();
+  for (const text of pictures.flatMap((p) => noticesText(p.notices, p.name))) counts.set(text, (counts.get(text) ?? 0) + 1);
+  return new Map([...counts].filter(([, n]) => n > 1));
+}
+
 /** @type {(pictures: Outcome[]) => string} */
 export function progressText(pictures) {
   const by = (state) => pictures.filter((p) => stateOf(p) === state).length;

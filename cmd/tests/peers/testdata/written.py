@@ -72,6 +72,44 @@ def nodata_as_a_fill() -> None:
     assert not re.search("nodata|signal", halorun(f"convert --reslice RAS,2mm ct.nii a.nii {remedy}")) and not has_water("a.nii")
 
 
+def only_the_outside_is_filled() -> None:
+    ball = (CT > 0).astype("u1") * 3
+    for chain in "distance:over=volume,max=3", "distance:max=2", "calc:expr=b1/b1", "calc:expr=(b1-3)/(b1-3)":
+        save("mask.nii", ball.astype(RANDOM.choice(TYPES)))
+        fill = RANDOM.choice([0, 0, 7, 100])
+        flags = "--reslice RAS,2mm --with-filter nearest" + f" --nodata {fill}" * (fill != 0)
+        moves = some("flip:x flip:z transpose crop:30x9+2+1")
+        halorun(f"convert {flags} mask.nii a.nii {chain} {moves}")
+        halorun(f"convert {flags} mask.nii a.npy {chain} {moves}")
+        halorun(f"convert {flags} mask.nii inside.npy calc:expr=b1*0 {moves}")
+        want = numpy.where(numpy.isnan(numpy.load("inside.npy")), fill, numpy.load("a.npy"))
+        assert numpy.isnan(want).any() and (want == fill).any()
+        assert_allclose(nibabel.load("a.nii").get_fdata().T, want, err_msg=f"{flags} {chain} {moves}")
+
+
+def spoiled_masks() -> None:
+    mask = (CT > 0).astype("i2")
+    for nodata, offset in (None, 0), (0, 0), (-9999, 0), (1, 0), (None, 100), (None, -32000):
+        save("mask.nii", numpy.where(mask, 1, -9999 if nodata == -9999 else 0).astype("i2") - offset, offset)
+        flags, before = "" if nodata is None else f"--nodata {nodata}", some("flip:y median:3 cast:float32 crop:36x36+2+2")
+        operation = RANDOM.choice(["distance", "distance:over=volume", "distance:gives=label,max=2"] + ["components"] * (nodata in (None, 1)))
+
+        def works(line: str) -> bool:
+            said = halorun(f"convert mask.nii a.npy {line}")
+            plane = numpy.nan_to_num(numpy.load("a.npy")[0])
+            is_right = bool(0 < (plane > 0).mean() < 1) and ("label" not in line or (plane > 0).sum() > 12 * 12)
+            assert is_right != bool(re.search("background|no objects", said)), f"{line}: {said}"
+            return is_right
+
+        assert works(f"{flags} {before} {operation}") == (nodata is None and offset == 0)
+        if offset:
+            assert works(f"--unscale calc:expr=round(b1) {before} {operation}")
+        elif nodata == 1:
+            assert works(f"--nodata none {before} {operation}")
+        else:
+            assert works(f"{flags} {before} calc:expr=first(b[*],0) {operation}")
+
+
 def classes() -> None:
     codes = [10, 21, 35, 40, 57]
     others = "flip:y crop:150x150+1+1 median:3 erode calc:expr=where(b1==57,40,b1) cast:uint8 cast:float32 resize:90%,filter=nearest-exact"
@@ -114,6 +152,9 @@ def stored_numbers_in_a_function() -> None:
     for job in "a.nii python:file=@f.py,function=image", "a.csv python:file=@f.py,function=rows,returns=rows":
         line = f"convert --python {sys.executable} ct.nii {job}"
         assert "stored numbers" in halorun(line) and "stored numbers" not in halorun(f"{line} --unscale"), job
+    save("plain.nii", CT.astype("i2"))
+    Path("g.py").write_text("def image(block, ct): return ct\n")
+    assert "stored numbers of ct" in halorun(f"convert --python {sys.executable} --with ct=ct.nii plain.nii a.nii python:file=@g.py")
 
 
 def four_channels() -> None:
@@ -166,6 +207,8 @@ with tempfile.TemporaryDirectory() as folder:
     os.chdir(folder)
     fills()
     nodata_as_a_fill()
+    only_the_outside_is_filled()
+    spoiled_masks()
     classes()
     precision()
     missing_samples()

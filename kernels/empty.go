@@ -42,7 +42,7 @@ func (s Stage) MayLeaveEmpty() bool {
 // ignoresPlace reports whether an op only filters, moves or resamples pixels.
 func ignoresPlace(op Op) bool {
 	switch op := op.(type) {
-	case filter, *verticalPass, *horizontalPass, halved, *floatCells, *nearest, majority, crop, flipped:
+	case filter, *verticalPass, *horizontalPass, halved, *floatCells, *nearest, majority, crop, flipped, *frame:
 		return true
 	case *layered:
 		return op.plain.MayLeaveEmpty()

@@ -141,6 +141,10 @@ func (s Step) inColumns(out Rows) Rows {
 		return Rows{op.columns[out.Lo].Lo, op.columns[out.Hi-1].Hi}
 	case crop:
 		return out.shifted(op.Columns.Lo)
+	case *frame:
+		if op.at == nil {
+			return Rows{BorderReplicate.At(out.Lo-op.left, s.In.Width), BorderReplicate.At(out.Hi-1-op.left, s.In.Width) + 1}
+		}
 	case flipped:
 		return Rows{s.In.Width - out.Hi, s.In.Width - out.Lo}
 	case *layered:

@@ -152,7 +152,7 @@ func TestSearchOfHelp(t *testing.T) {
 		"split channels": "--bands", "convert to 8 bits": "--depth 8", "keep 16bit": "halorun convert", "binarize": "threshold", "remove gps": "--strip",
 		"distance transform": "distance:", "expand labels": "gives=label", "buffer": "gives=label", "clear border": "edge=drop",
 		"signed distance": "b1-inner", "hausdorff": "halorun measure", "sieve": "min-area", "flat field": "f=flat.tif", "color negative": "invert",
-		"largest object": "largest=", "fill holes": "edge=drop", "tissue cores": "--patches fields", "clip fields": "--patches fields",
+		"gdal2tiles": "--format xyz", "largest object": "largest=", "fill holes": "edge=drop", "tissue cores": "--patches fields", "clip fields": "--patches fields",
 	} {
 		for _, command := range []string{"help", "ops"} {
 			got, err := answer(command + " " + words)

@@ -72,6 +72,7 @@ var samples = map[string][]string{
 	"qupath": {"auto"}, "channels": {"measurements"}, "mask": {"tissue.png"}, "send": {"weights.pt"},
 	"exclude": {"@eaDir", "*.png", "a,b"}, "python-env": {"env.tar.gz"}, "reader": {"gdal"},
 	"block": {"256"}, "patches": {"256", "64,32"}, "block-z": {"64"}, "pixel-size": {"0.325um", "1,2,3nm"}, "subsampling": {"444"}, "dpi": {"300", "204x98"}, "pyramid-filter": {"mode"},
+	"zoom": {"3-9"}, "base-url": {"/tiles"},
 	"geometry": {"4x5x3:2"}, "stack": {"t"}, "axes": {"zyx"}, "series": {"0", "3"}, "page": {"2", "10-20"}, "input-level": {"1", "auto"}, "bands": {"2", "4,3,2"}, "scale": {"0,4095", "auto"}, "project": {"max", "t:std"}, "depth": {"keep", "16"}, "nodata": {"file", "-9999"}, "background": {"white", "#ff8000", "1;2;3"}, "max-pixels": {"123456789012"}, "memory": {"256MiB", "300000000"},
 	"every": {"5", "2s"}, "time": {"1s-1m", "1:30-"}, "fps": {"30"}, "warp-error": {"0.125"},
 	"scratch-dir": {"/tmp"}, "checkpoint": {"off", "all", "2.5"}, "checkpoint-dir": {"kept"}, "verify-input": {"full"}, "ssh": {"ssh -F 'x'"},
@@ -110,6 +111,7 @@ func TestPrintJob(t *testing.T) {
 			case f.Name == "block" || f.Name == "pyramid-filter": // they need a TIFF, with levels
 			case f.Name == "reader": // excludes --geometry and stdin
 			case f.Name == "keep-times": // excludes streams
+			case f.Name == "zoom" || f.Name == "base-url": // they need tiles for the web
 			case f.Name == "patches": // needs a folder
 			case f.Name == "block-z": // needs a Zarr
 			case f.Name == "warp-error": // needs --reader

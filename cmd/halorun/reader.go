@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/files"
 	"halorun/internal/platform"
 	"halorun/internal/pythonenv"
 	"halorun/internal/raster"
@@ -84,6 +86,34 @@ func suitedReader(c *cli.Context, store anywhere.Store, input string) (name, kin
 	return "", ""
 }
 
+// needsWarpForWeb reports whether the job writes a web map, for which GDAL must reproject its input, or one of the first
+// files of a folder or a pattern.
+func needsWarpForWeb(c *cli.Context, store anywhere.Store, input string) bool {
+	if !strings.EqualFold(c.String("format"), "xyz") || c.IsSet("resume-job") || c.Bool("print-job") || isOwnStream(input) {
+		return false
+	}
+	const most = 20
+	matches, _ := filepath.Glob(input)
+	inside, _ := filepath.Glob(filepath.Join(input, "*"))
+	names := slices.Concat([]string{input}, matches, inside)
+	return slices.ContainsFunc(names[:min(len(names), most)], func(name string) bool {
+		if files.IsStream(name) {
+			return false
+		}
+		f, err := storage.Open(c.Context, store, name)
+		if err != nil {
+			return false // the job reports it
+		}
+		defer f.Close()
+		in, err := raster.Open(f, name, raster.Options{Page: 1, Request: raster.Request{MaxPixels: math.MaxInt64}})
+		if err != nil {
+			return false
+		}
+		defer in.Close()
+		return raster.NeedsWarpForWeb(in.Info().Image)
+	})
+}
+
 // readerOf returns the Python reader for an input, or nil if it needs none.
 //
 // Libraries such as GDAL have their own names for datasets, which contain the name of a file, as in
@@ -94,7 +124,10 @@ func readerOf(c *cli.Context, store anywhere.Store, input *string) (*worker.Read
 	kind := ""
 	if c.String("reader") == "" {
 		if name, kind = suitedReader(c, store, *input); name == "" {
-			return nil, nil
+			if !needsWarpForWeb(c, store, *input) {
+				return nil, nil
+			}
+			name, kind = "gdal", "a map in another CRS than Web Mercator"
 		}
 	}
 	r, err := worker.NewReader(name)

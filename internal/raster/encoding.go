@@ -26,6 +26,7 @@ type Encoding struct {
 	Palette      bool         // an image may consist of indexes, with their colours
 	Alpha        bool
 	OneBitAlpha  bool // a pixel is either transparent or opaque
+	WebMap       bool // INPUT is put on the grid of a zoom level, and missing pixels become transparent
 	Quality      bool // Output.Quality has an effect
 	UsualQuality int  // 0: DefaultQuality
 	Channels     int  // that every file has; 0: those of the image

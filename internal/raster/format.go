@@ -112,6 +112,9 @@ func Named(name string) *Format {
 // AllExtensions returns every extension that the format's files may have.
 func (f *Format) AllExtensions() []string { return slices.Concat(f.Extensions, f.Synonyms, f.Others) }
 
+// IsBare reports whether an image is a folder without an extension, so that only option format chooses it.
+func (f *Format) IsBare() bool { return f.Folder && f.Extensions == nil }
+
 // Headerless reports whether the files have only samples, and so need Options.Geometry.
 func (f *Format) Headerless() bool { return f.Data && f.Reads.Recognise == nil }
 

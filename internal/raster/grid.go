@@ -187,9 +187,9 @@ func (s *Stack) chooseGrid() error {
 				Use("with-filter=nearest", "{} picks them"))
 		}
 	}
-	if w := o.lattice(); w != nil && s.file.isList() {
+	if w := o.lattice(); w != nil && s.file.isList() && !o.ForWeb {
 		return nil // ListFiles has applied it
-	} else if w != nil {
+	} else if w != nil && !o.ForWeb {
 		return s.warp(*w)
 	}
 
@@ -199,9 +199,12 @@ func (s *Stack) chooseGrid() error {
 	}
 	first.Close()
 	own := view.GridOf(first.Describe(), s.name)
-	grid, area, err := s.gridFor(own)
+	grid, area, err := s.gridFor(own, first.Describe().Info)
 	if err != nil {
 		return err
+	}
+	if o.ForWeb && NeedsWarpForWeb(own.Image) {
+		return s.warp(o.warpOnto(grid.Window(area), o.Nodata))
 	}
 	if o.Reader.Warps() && needsWarp(own, grid) {
 		return s.warp(o.warpOnto(grid, o.Nodata))
@@ -238,8 +241,11 @@ func (s *Stack) warp(to worker.Warp) error {
 }
 
 // gridFor returns the job's grid as an area of another one, given that of INPUT.
-func (s *Stack) gridFor(own view.Grid) (grid view.Grid, area image.Rectangle, err error) {
+func (s *Stack) gridFor(own view.Grid, in Info) (grid view.Grid, area image.Rectangle, err error) {
 	own.Rule = view.ByOrigin
+	if s.options.ForWeb {
+		return s.webGrid(own, in)
+	}
 	if s.options.GridFile() != nil {
 		grid, err = s.options.gridOfFile(s.file)
 		return grid, image.Rect(0, 0, grid.Width, grid.Height), err

@@ -86,7 +86,7 @@ func (o Output) marksMissing() bool { return o.Writes().Meta.Geo > 0 || o.Writes
 // alphaNotices tells the user if later jobs will take alpha or a mask for something else.
 func (o Output) alphaNotices() (notices notice.List) {
 	switch f := Named(o.Format); {
-	case !o.KeepsAll || !o.Alpha:
+	case !o.KeepsAll || !o.Alpha || f.Writes.WebMap:
 	case f.Array(), f.Scan && !o.IsRGB():
 		notices.Addf("alpha or the mask became the last band: %s cannot mark it", f.Title)
 	case o.Mask == metadata.MaskIsAlpha && !o.AlphaAsMask() && !o.Writes().Meta.Axes:
@@ -98,7 +98,7 @@ func (o Output) alphaNotices() (notices notice.List) {
 
 // nodataNotices tells the user if the format cannot mark missing samples. NaN needs no mark.
 func (o Output) nodataNotices() notice.List {
-	if o.Nodata == "" || o.Nodata == "nan" || o.marksMissing() || (o.ZeroesMissing && !o.Filled) {
+	if o.Nodata == "" || o.Nodata == "nan" || o.marksMissing() || o.Writes().WebMap || (o.ZeroesMissing && !o.Filled) {
 		return nil
 	}
 	return notice.List{notice.IfMissing.Of("missing samples have the value %s: %s cannot mark them, as TIFF does", o.Nodata, Named(o.Format).Title)}

@@ -51,6 +51,9 @@ func SplitName(name string, inChunks bool) (stem, ext string) {
 
 // Extension returns the usual extension of the format's files.
 func (f *Format) Extension() string {
+	if f.IsBare() {
+		return ""
+	}
 	if len(f.Extensions) == 0 {
 		return f.Name
 	}
@@ -76,7 +79,7 @@ func OutputKeywords() []string { return ofOutputs((*Format).Keyword) }
 
 func ofOutputs(text func(*Format) string) (all []string) {
 	for _, f := range Formats() {
-		if len(f.Extensions) > 0 && !slices.Contains(all, text(f)) {
+		if text(f) != "" && (len(f.Extensions) > 0 || f.IsBare()) && !slices.Contains(all, text(f)) {
 			all = append(all, text(f))
 		}
 	}

@@ -83,6 +83,9 @@ type PartnerOptions struct {
 	// Grid is GridUnion, GridIntersection, GridOfFile, or a CRS and a pixel size. "" is that of
 	// INPUT, or of its first file.
 	Grid string `json:"grid,omitempty"`
+	// ForWeb replaces that grid by the one of the last level of Zoom. AveragesForWeb allows FilterArea for a coarser level.
+	ForWeb, AveragesForWeb bool  `json:"-"`
+	Zoom                   Zooms `json:"zoom,omitzero"`
 	// Reslice is GridOfFile, or three letters with an optional size of voxels; see ParseReslice.
 	Reslice string `json:"reslice,omitempty"`
 	// EachFeature says that each feature is measured over all its pixels, also where later ones

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"halorun/internal/codec/deepzoom"
 	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/samples"
@@ -29,7 +30,11 @@ type Output struct {
 	HasSound    bool                `json:",omitempty"` // INPUT has sound, and the result is a video
 	DPI         metadata.Resolution `json:",omitzero"`  // replaces the resolution in Carry, unless it is zero
 	Tiling
-	Cut *Cut `json:"-"` // nil unless the image is written as patches
+	BaseURL string `json:",omitempty"` // the address of a folder of tiles
+	// Web says where the tiles of a web map lie. Unless Background is nil, it is the RGB behind their pixels.
+	Web        deepzoom.XYZ `json:",omitzero"`
+	Background []byte       `json:",omitempty"`
+	Cut        *Cut         `json:"-"` // nil unless the image is written as patches
 	// Stack is nil unless the image is the first plane of a stack. Stacked says that it is any plane of one.
 	Stack   *OutputStack `json:"-"`
 	Stacked bool         `json:"-"`

@@ -18,7 +18,7 @@ func (f *Format) shape() storage.Shape {
 // Layouts returns FolderOf of all formats that have many files.
 func Layouts() (all []*storage.Folder) {
 	for _, f := range Formats() {
-		if f.Folder && f.Reads.Parse != nil { // one for all versions of a format
+		if f.IsBare() || (f.Folder && f.Reads.Parse != nil) { // one for all versions of a format
 			all = append(all, FolderOf(f.Name))
 		}
 	}

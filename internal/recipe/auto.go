@@ -65,7 +65,7 @@ func (r Recipe) bilevelAfter(chain kernels.Chain, in raster.Info) [2]byte {
 
 // reducesLast reports whether a result of 16 bits becomes 8 after the operations, instead of being refused.
 func (r Recipe) reducesLast() bool {
-	return r.IsAuto("depth") && raster.Named(r.sampleFormat()).Capacity().OnlyBytes()
+	return r.IsAuto("depth") && holdsOnlyBytes(r)
 }
 
 // laysOnWhite reports whether white replaces alpha that would be dropped. Chosen bands and objects need the stored samples.

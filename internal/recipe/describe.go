@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/codec/deepzoom"
+	"halorun/internal/colour"
 	"halorun/internal/machine"
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
@@ -88,7 +90,11 @@ func (q Request) describePlane(info raster.Info, reading raster.Reading) (*Image
 	if err := d.chooseStages(); err != nil {
 		return nil, err
 	}
-	if err := d.fitToFormat(); err != nil {
+	if raster.Named(q.Format).Writes.WebMap {
+		if err := d.fitToWebMap(); err != nil {
+			return nil, err
+		}
+	} else if err := d.fitToFormat(); err != nil {
 		return nil, err
 	}
 	if err := d.describeOutput(); err != nil {
@@ -116,8 +122,9 @@ type draft struct {
 	chain    kernels.Chain
 	adapted  kernels.Adapted // the chain for this input
 
-	cutsLabels bool // option nodata has chosen the label outside polygons
-	flattened  bool // the background has replaced alpha after the operations
+	web        deepzoom.XYZ // zero unless OUTPUT is a web map
+	cutsLabels bool         // option nodata has chosen the label outside polygons
+	flattened  bool         // the background has replaced alpha after the operations
 }
 
 func (q Request) newDraft(chain kernels.Chain, info raster.Info, reading raster.Reading) *draft {
@@ -198,7 +205,7 @@ func (d *draft) build(more ...kernels.Call) (err error) {
 	if d.Cutouts != nil {
 		p.corrections = d.Cutouts.Corrections
 	}
-	if d.Cutouts != nil || !d.keepsPartners { // a later call must still see the alpha
+	if (d.Cutouts != nil || !d.keepsPartners) && !raster.Named(d.Format).Writes.WebMap { // a later call must still see the alpha
 		d.chooseBackground(stages[len(stages)-1].OutPixel)
 	}
 	p.Stages = p.Canvas.Flattened(stages)
@@ -268,6 +275,9 @@ func (d *draft) describeOutput() (err error) {
 	out.Stacked, out.Parent, out.Python = d.stacked, d.Parent, d.VideoPython
 	out.Axes = strings.Replace(d.Read.ResultAxes(), d.axis, "", 1)
 	out.KeepsAll, out.Scratch = p.Canvas.KeepsAll, scratch.In(d.Scratch)
+	if out.Web = d.web; out.Writes().WebMap && (out.UsesJPEG() || d.Read.Background != nil) {
+		out.Background = cmp.Or(d.Read.Background, &colour.White)[:]
+	}
 	if d.Cutouts != nil {
 		d.clearMissingIndex()
 	}
@@ -337,6 +347,11 @@ func (d *draft) addNotices() {
 	p, read := d.p, d.p.Input
 	if d.Cuts() {
 		read.Levels = 0 // a patch needs no notice that it lacks levels
+	}
+	if f := raster.Named(d.Format); f.Writes.WebMap { // the names of its tiles give the place
+		read.Meta.Geo, read.OnGrid, read.Levels = nil, nil, 0
+	} else if f.IsBare() && d.BaseURL == "" {
+		p.Input.Notices.Add(notice.Of("viewers need the address of the tiles").Use("base-url=URL", "{} writes it into info.json"))
 	}
 	d.chooseEncoding(p, d.adapted.Chain)
 	ofOps, ofMaps := kernels.Notices(p.Stages)

@@ -101,6 +101,15 @@ func writingFlags() []Setting {
 				"a file of polygons, as in fields.geojson:name, writes each polygon as {stem}_ and the value of that property",
 			Limits: option.Matching("N or N,STRIDE in pixels, such as 256 or 256,128, or a file of polygons", `^0*[1-9][0-9]*(,(stride=)?0*[1-9][0-9]*)?$|\.[A-Za-z]|/`),
 		}, func(r *Recipe) *raster.Patches { return &r.Patches }, raster.ParsePatches, raster.Patches.String),
+		field(option.Flag{
+			Name: "zoom", Topic: option.Writing, Is: option.Scaling | option.ForImages,
+			Usage:   "write the zoom level `Z` of a web map, or a range such as 10-18",
+			Default: "from about one tile to the map's resolution",
+		}, func(r *Recipe) *raster.Zooms { return &r.Read.Zoom }, raster.ParseZooms, raster.Zooms.String),
+		field(option.Flag{
+			Name: "base-url", Topic: option.Writing, Is: option.ForImages,
+			Usage: "`URL` under which OUTPUT will be served, for the descriptions of IIIF and of a web map", Default: "relative addresses",
+		}, func(r *Recipe) *string { return &r.BaseURL }, parseBaseURL, strings.Clone),
 		{option.Flag{
 			Name: "pyramid", Value: false, Topic: option.Writing, Is: ofWriting,
 			Usage: "write a TIFF in blocks, with levels of half the size each; OME-TIFF if its name ends in .ome.tif; for classes, add --pyramid-filter mode",

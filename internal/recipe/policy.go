@@ -26,7 +26,7 @@ import (
 func (r Recipe) policy(chain kernels.Chain) (p samples.Policy) {
 	o, keepsAll := r.Read, r.keepsAll(chain)
 	depthThatFits := samples.KeepDepth
-	if raster.Named(r.sampleFormat()).Capacity().OnlyBytes() { // OUTPUT is, for example, a JPEG or has JPEG tiles
+	if holdsOnlyBytes(r) { // OUTPUT is, for example, a JPEG or has JPEG tiles
 		depthThatFits = samples.EightBits
 	}
 
@@ -172,4 +172,9 @@ func isDistance(c kernels.Call) bool { return c.Def.Name == "distance" }
 
 func measuresWholeVolume(c kernels.Call) bool {
 	return isDistance(c) && c.AlongZ() && c.Args.Text("max") == ""
+}
+
+// holdsOnlyBytes reports whether deeper samples are reduced for OUTPUT. A web map refuses them, since they are seldom colours.
+func holdsOnlyBytes(r Recipe) bool {
+	return raster.Named(r.sampleFormat()).Capacity().OnlyBytes() && !raster.Named(r.Format).Writes.WebMap
 }

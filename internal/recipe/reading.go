@@ -16,6 +16,9 @@ import (
 func (r Recipe) Reading() raster.Options {
 	o, chain := r.Read, r.Chain()
 	o.Policy = r.policy(chain)
+	if raster.Named(r.Format).Writes.WebMap { // its tiles get the background
+		o.Grid, o.ForWeb, o.AveragesForWeb, o.Background = cmp.Or(o.Grid, raster.GridUnion), true, chain == nil, nil
+	}
 	o.KeepsStages = chain.UserCode() != nil
 
 	r.askForPlanes(&o, chain)

@@ -28,6 +28,7 @@ type Recipe struct {
 	Compression string         `json:"compression,omitempty"` // as raster.Output.SetCompression takes it
 	raster.Tiling
 	Patches raster.Patches `json:"patches,omitzero"`
+	BaseURL string         `json:"base_url,omitempty"` // the address of OUTPUT
 	// DPI is the resolution of the result for printing; zero keeps that of INPUT.
 	DPI metadata.Resolution `json:"dpi,omitzero"`
 	// KeepAll is "true" or "false" if the user has said whether to keep all that the result can hold.
@@ -65,7 +66,7 @@ func (r Recipe) Chain() kernels.Chain {
 // not suit it.
 func (r Recipe) Check() error {
 	r = r.Simplified()
-	if err := cmp.Or(r.checkPartners(), r.checkMask()); err != nil || r.Format == "" {
+	if err := cmp.Or(r.checkPartners(), r.checkMask(), checkWeb(r)); err != nil || r.Format == "" {
 		return err
 	}
 	f := raster.Named(r.Format)
@@ -73,7 +74,7 @@ func (r Recipe) Check() error {
 		return option.Errorf("pyramid", "=false: %s always has levels; leave it out, or write a TIFF with option block", f.Title)
 	}
 	_, err := r.output()
-	if err == nil && f.Folder && r.Read.CheckAlpha(r.sampleFormat()) != nil { // its tiles have another format
+	if err == nil && f.Folder && r.Read.CheckAlpha(r.alphaFormat()) != nil { // its tiles have another format
 		err = option.Errorf("keep-alpha", ": JPEG tiles cannot hold alpha; add option compression=png, or option background=white")
 	}
 	return cmp.Or(r.CheckFor(r.Format), r.Patches.CheckFor(r.Format), err, r.Read.CheckAlpha(r.alphaFormat()))
@@ -90,7 +91,7 @@ func (r Recipe) sampleFormat() string {
 // alphaFormat returns the format that decides whether the result can have transparent and missing
 // pixels. A COG with JPEG tiles can, since it has a mask for them.
 func (r Recipe) alphaFormat() string {
-	if raster.Named(r.Format).Writes.Masks == raster.MasksBesideJPEG {
+	if w := raster.Named(r.Format).Writes; w.Masks == raster.MasksBesideJPEG || w.WebMap {
 		return r.Format
 	}
 	return r.sampleFormat()
@@ -125,7 +126,7 @@ func (r Recipe) keepsAll(chain kernels.Chain) bool {
 	return r.OnlyTable() || r.Read.NamesPlanes() || r.namesBands(chain) || r.Read.Partners() != nil || r.Read.Unscale ||
 		slices.ContainsFunc(chain.UserCode(), kernels.UserCode.KeepsAll) || chain.Units().Any() ||
 		slices.ContainsFunc(chain, kernels.Call.AlongZ) || r.BlockZ > 0 || r.Read.Reader != nil || r.Read.PixelSize.X > 0 ||
-		raster.Named(r.Format).Scan
+		raster.Named(r.Format).Scan || raster.Named(r.Format).Writes.WebMap
 }
 
 // namesBands reports whether option bands or a formula has the name of a band.
@@ -179,7 +180,7 @@ func (r Recipe) resamples() bool {
 // output returns how results are written, without their shape.
 func (r Recipe) output() (o raster.Output, err error) {
 	o.Format, o.Quality, o.Tiling = r.Format, cmp.Or(r.Quality, raster.UsualQuality(r.Format)), r.Tiling
-	o.Subsampling, o.DPI = r.Subsampling, r.DPI
+	o.Subsampling, o.DPI, o.BaseURL = r.Subsampling, r.DPI, r.BaseURL
 	if r.resamples() && raster.Named(r.Format).Scan {
 		o.Fill = dtype.Nodata(r.Read.GivenNodata())
 		o.ZeroesMissing = o.Fill == ""

@@ -65,7 +65,7 @@ func parseKeepAlpha(r *Recipe, s string) error {
 }
 
 func parseFormat(s string) (string, error) {
-	if f := raster.Named(strings.ToLower(s)); len(f.Extensions) > 0 {
+	if f := raster.Named(strings.ToLower(s)); len(f.Extensions) > 0 || f.IsBare() {
 		return f.Name, nil
 	}
 	format, err := raster.Tiling{Pyramid: true}.FormatFor("", "x."+s)
@@ -188,7 +188,7 @@ func profileText(r *Recipe) string {
 func subsamplingText(r *Recipe) string {
 	format, _ := parseFormat(r.Format)
 	mayKeep := r.Quality == raster.KeepQuality || r.IsAuto("quality")
-	mayBe444 := mayKeep || r.Quality >= 90 && (format == "" || format == "dzi")
+	mayBe444 := mayKeep || r.Quality >= 90 && (format == "" || format == "dzi" || raster.Named(format).IsBare())
 	if r.Subsampling == raster.Subsampling420 && !mayBe444 {
 		return ""
 	}

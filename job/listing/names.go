@@ -199,6 +199,9 @@ func (p *Pattern) fill(values fields) (string, error) {
 			b.WriteString(values.of(f))
 		}
 	}
+	if raster.Named(p.format).IsBare() {
+		return p.clean(strings.TrimSuffix(b.String(), "."))
+	}
 	if p.polygon == "" {
 		return p.clean(b.String())
 	}

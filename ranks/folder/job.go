@@ -3,6 +3,7 @@ package folder
 import (
 	"cmp"
 	"encoding/json"
+	"net/url"
 	"strconv"
 	"strings"
 	"sync"
@@ -134,6 +135,9 @@ func (j *Job) recipe(e *Entry) recipe.Recipe {
 	}
 	if e.Whole && r.Read.LastPage == 0 {
 		r.Read.Planes = raster.AllPlanes
+	}
+	if r.BaseURL != "" {
+		r.BaseURL += (&url.URL{Path: "/" + e.Out}).EscapedPath()
 	}
 	r.Read.Reader = j.Read.Reader.With(e.Images)
 	r.Format, _ = r.FormatFor(r.Format, e.Out) // describe reports an error

@@ -46,11 +46,15 @@ func TestAllKinds(t *testing.T) {
 	random := rand.New(rand.NewPCG(testsample.Seed(t), 0))
 	firstPlace := random.IntN(len(kindPlaces))
 
-	// The video always becomes a video, since no other input has sound or several segments.
 	outputs := random.Perm(max(len(kinds.Inputs), len(kinds.Outputs)))
-	video := slices.IndexFunc(kinds.Inputs, func(in kinds.Input) bool { return in.Name == "video" })
-	mp4 := slices.IndexFunc(outputs, func(o int) bool { return kinds.Outputs[o%len(kinds.Outputs)].Name == "mp4" })
-	outputs[video], outputs[mp4] = outputs[mp4], outputs[video]
+	pair := func(input, output string) int {
+		i := slices.IndexFunc(kinds.Inputs, func(in kinds.Input) bool { return in.Name == input })
+		o := slices.IndexFunc(outputs, func(o int) bool { return kinds.Outputs[o%len(kinds.Outputs)].Name == output })
+		outputs[i], outputs[o] = outputs[o], outputs[i]
+		return i
+	}
+	video := pair("video", "mp4") // no other input has sound or several segments
+	pair("map", "xyz")
 	// A file for each polygon needs an input that is one file.
 	stack := slices.IndexFunc(kinds.Inputs, func(in kinds.Input) bool { return in.Name == "stack" })
 	if kinds.Outputs[outputs[stack]%len(kinds.Outputs)].Parts {
@@ -114,7 +118,7 @@ func (j *kindJob) flattens() bool {
 // line returns the job's command line. Its blur makes ranks depend on each other's rows.
 func (j *kindJob) line(flags ...string) []string {
 	format := j.format()
-	output := "OUT/a." + format.Extensions[0]
+	output := strings.TrimSuffix("OUT/a."+format.Extension(), ".")
 	if j.in.Many || j.out.Loose {
 		output = "OUT/all/"
 	}

@@ -77,6 +77,10 @@ var Inputs = []Input{
 		Name: "partners", Make: "write a.tif --block 64 --bands 1 && write b.tif --block 64 --bands 2 && write c.zarr --format ome-zarr-0.4 --block 128 --bands 3",
 		Args: "--with p=IN/b.tif --with q=IN/c.zarr IN/a.tif", Op: "calc:expr=(b1+p+q)/3 cast:type=uint8",
 	},
+	{
+		Name: "map", Make: `gdal_translate -a_srs EPSG:3857 -a_ullr 1000 9000 2200 4200 -co TILED=YES -co BLOCKYSIZE=64 "$PPM" a.tif`,
+		Args: "IN/a.tif", Needs: "gdal_translate",
+	},
 }
 
 const objects = "blur:size=5 otsu components"
@@ -91,6 +95,8 @@ var Outputs = []Output{
 	{Name: "ome-zarr", Flags: "--block 64"},
 	{Name: "ome-zarr-0.4", Flags: "--block 128"},
 	{Name: "dzi", Flags: "--block 128"},
+	{Name: "iiif", Flags: "--block 128 --base-url /iiif"},
+	{Name: "xyz"},
 	{Name: "webp", Joined: true, OneTile: true},
 	{Name: "bmp"},
 	{Name: "gif", Joined: true, OneTile: true},

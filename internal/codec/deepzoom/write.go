@@ -2,79 +2,87 @@ package deepzoom
 
 import (
 	"bytes"
-	"cmp"
-	"fmt"
 	"sync"
 
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/png"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/metadata"
+	"halorun/internal/rowbuf"
+	"halorun/kernels/dtype"
 )
 
 // Output describes an image of 8 bits to be written.
 type Output struct {
 	pyramid.Size
+	Scheme   Scheme
 	Channels int  // 1 or 3, and alpha
-	Alpha    bool // needs PNG
-	Block    int  // the side of a tile without its overlap; 0 for the default
-	PNG      bool
-	Level    int // of PNG's compression
-	Quality  int // of JPEG, like Fineness
-	Fineness *metadata.Fineness
+	Alpha    bool // needs PNG, except in a web map
+	// Only a web map has these. Unless Background is nil, it is the RGB behind transparent and missing pixels.
+	Nodata     dtype.Nodata
+	Background []byte
+	Block      int // the side of a tile without its overlap; 0 for the default
+	PNG        bool
+	Level      int // of PNG's compression
+	Quality    int // of JPEG, like Fineness
+	Fineness   *metadata.Fineness
 }
 
-// A Writer uses these names for NAME.dzi and NAME_files.
-const Description, TileFolder = "picture.dzi", "files"
+// Scheme says how tiles are laid out, named and described: DZI, IIIF or XYZ.
+type Scheme interface {
+	layout(Output) pyramid.Layout
+	name(*Writer, pyramid.Chunk) string
+	metadata(*Writer, pyramid.ReadFile) ([]pyramid.Entry, error)
+}
 
 // Writer is the pyramid.Folder for an Output.
 type Writer struct {
 	Output
-	image    *Image
-	encoders sync.Map // of tileEncoder, by pyramid.Size
+	layout   pyramid.Layout
+	encoders sync.Map // of tileEncoder, by tileForm
 }
 
 // NewWriter returns the Writer for o.
-func NewWriter(o Output) *Writer {
-	format := "jpeg"
-	if o.PNG {
-		format = "png"
-	}
-	return &Writer{Output: o, image: newImage(o.Size, cmp.Or(o.Block, 254), 1, format)}
-}
+func NewWriter(o Output) *Writer { return &Writer{Output: o, layout: o.Scheme.layout(o)} }
 
 // Layout implements pyramid.Container.
-func (w *Writer) Layout() pyramid.Layout { return w.image.Layout }
+func (w *Writer) Layout() pyramid.Layout { return w.layout }
 
 // Name implements pyramid.Folder.
-func (w *Writer) Name(b pyramid.Chunk, _ int) string { return TileFolder + "/" + w.image.Tile(b) }
+func (w *Writer) Name(b pyramid.Chunk, _ int) string { return w.Scheme.name(w, b) }
 
 // Metadata implements pyramid.Folder.
-func (w *Writer) Metadata(pyramid.ReadFile) ([]pyramid.Entry, error) {
-	return []pyramid.Entry{{Name: Description, Content: fmt.Appendf(nil, `<?xml version="1.0" encoding="UTF-8"?>
-<Image xmlns="http://schemas.microsoft.com/deepzoom/2008"
-  Format="%s"
-  Overlap="%d"
-  TileSize="%d"
-  >
-  <Size %s    Height="%d"
-    Width="%d"
-  />
-</Image>
-`, w.image.Format, w.image.Overlap, w.image.Chunk.Width, "\n", w.Height, w.Width)}}, nil
+func (w *Writer) Metadata(read pyramid.ReadFile) ([]pyramid.Entry, error) {
+	return w.Scheme.metadata(w, read)
+}
+
+// extension returns that of the tiles, given the one for JPEG.
+func (o Output) extension(jpeg string) string {
+	if o.PNG {
+		return "png"
+	}
+	return jpeg
 }
 
 // Encode implements pyramid.Container.
 func (w *Writer) Encode(dst []byte, sizes []uint32, _ pyramid.Chunk, rows [][]byte) ([]byte, error) {
-	start := len(dst)
-	dst, err := w.EncodeBand(dst, len(rows), 0, rows)
+	start, form := len(dst), w.formOf(rows, len(rows))
+	if w.layout.Margins != nil {
+		pixels, alpha := w.mapTile(rows)
+		if sizes[0] = 0; pixels == nil {
+			return dst, nil
+		}
+		rows, form.alpha = rowbuf.In(pixels, MapTile, len(pixels)/MapTile), alpha
+		form.channels = len(rows[0]) / MapTile
+	}
+	dst, err := w.encode(form, dst, 0, rows)
 	sizes[0] = uint32(len(dst) - start)
 	return dst, err
 }
 
 // BandRows implements pyramid.Banded.
 func (w *Writer) BandRows() int {
-	if w.PNG {
+	if w.PNG || w.layout.Margins != nil {
 		return 0
 	}
 	return jpeg.MostSegmentRows
@@ -82,33 +90,41 @@ func (w *Writer) BandRows() int {
 
 // EncodeBand implements pyramid.Banded.
 func (w *Writer) EncodeBand(chunk []byte, height, y int, rows [][]byte) ([]byte, error) {
-	encode, err := w.encoder(pyramid.Size{Width: len(rows[0]) / w.Channels, Height: height})
-	if err != nil {
-		return nil, err
-	}
-	return encode(chunk, y, rows)
+	return w.encode(w.formOf(rows, height), chunk, y, rows)
+}
+
+// tileForm is all that an encoder depends on.
+type tileForm struct {
+	pyramid.Size
+	channels int
+	alpha    bool
+}
+
+func (w *Writer) formOf(rows [][]byte, height int) tileForm {
+	return tileForm{pyramid.Size{Width: len(rows[0]) / w.Channels, Height: height}, w.Channels, w.Alpha}
 }
 
 // tileEncoder appends the rows from y on to the file of a tile. A PNG needs all at once.
 type tileEncoder func(dst []byte, y int, rows [][]byte) ([]byte, error)
 
-func (w *Writer) encoder(size pyramid.Size) (e tileEncoder, err error) {
-	if found, ok := w.encoders.Load(size); ok {
-		return found.(tileEncoder), nil
+func (w *Writer) encode(form tileForm, dst []byte, y int, rows [][]byte) ([]byte, error) {
+	found, ok := w.encoders.Load(form)
+	if !ok {
+		create := w.jpegEncoder
+		if w.PNG {
+			create = w.pngEncoder
+		}
+		e, err := create(form)
+		if err != nil {
+			return nil, err
+		}
+		found, _ = w.encoders.LoadOrStore(form, e)
 	}
-	if w.PNG {
-		e, err = w.pngEncoder(size)
-	} else {
-		e, err = w.jpegEncoder(size)
-	}
-	if err == nil {
-		w.encoders.Store(size, e)
-	}
-	return e, err
+	return found.(tileEncoder)(dst, y, rows)
 }
 
-func (w *Writer) jpegEncoder(size pyramid.Size) (tileEncoder, error) {
-	o := jpeg.Options{Width: size.Width, Height: size.Height, Channels: w.Channels, Quality: w.Quality, Fineness: w.Fineness}
+func (w *Writer) jpegEncoder(form tileForm) (tileEncoder, error) {
+	o := jpeg.Options{Width: form.Width, Height: form.Height, Channels: form.channels, Quality: w.Quality, Fineness: w.Fineness}
 	if w.Quality >= 90 { // as libvips does
 		o.Sampling = metadata.Sampling444
 	}
@@ -119,8 +135,8 @@ func (w *Writer) jpegEncoder(size pyramid.Size) (tileEncoder, error) {
 	return e.Append, nil
 }
 
-func (w *Writer) pngEncoder(size pyramid.Size) (tileEncoder, error) {
-	e, err := png.NewEncoder(png.Options{Width: size.Width, Height: size.Height, Channels: w.Channels, Alpha: w.Alpha, Compression: w.Level})
+func (w *Writer) pngEncoder(form tileForm) (tileEncoder, error) {
+	e, err := png.NewEncoder(png.Options{Width: form.Width, Height: form.Height, Channels: form.channels, Alpha: form.alpha, Compression: w.Level})
 	return func(dst []byte, _ int, rows [][]byte) ([]byte, error) {
 		var segment []byte
 		tile := bytes.NewBuffer(dst)

@@ -44,6 +44,9 @@ func (r Rounding) Sources(rows Span, height int) Span {
 type Layout struct {
 	Levels   []Size // from Rounding.Levels, or only the full size
 	Rounding Rounding
+	// Margins has for each level the missing pixels at the left of and above what the level above gives. All levels then
+	// consist of whole chunks, and the rest is missing, too. It is nil if each level is just the one above, halved.
+	Margins []Size
 	// Chunk is what is encoded at once, such as a tile or a Zarr shard. With several levels, its
 	// height is even, and at least 4. Chunks at the right and at the bottom are smaller.
 	Chunk   Size
@@ -108,4 +111,12 @@ func (l Layout) SourcePlanes(level int, planes Span) Span {
 		return planes
 	}
 	return Down.Sources(planes, l.Depth(level-1))
+}
+
+// Margin returns that of a level.
+func (l Layout) Margin(level int) Size {
+	if l.Margins == nil {
+		return Size{}
+	}
+	return l.Margins[level]
 }

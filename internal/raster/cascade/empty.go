@@ -40,7 +40,9 @@ func (s *Planes) LeaveEmpty(occupied kernels.Sparse, blank []byte) {
 		for row, columns := range rows {
 			b := ChunkRow{Level: level, Row: row}
 			for _, k := range p.products(b) {
-				add(k.ChunkRow, p.reducedFrom(level, columns))
+				for _, run := range p.reducedFrom(level, columns) {
+					add(k.ChunkRow, rowset.Set{kernels.Rows(moved(pyramid.Span(run), p.Margin(k.Level).Width))})
+				}
 			}
 		}
 	}
@@ -55,7 +57,7 @@ func (p Pyramid) reducedFrom(level int, columns rowset.Set) (next rowset.Set) {
 	grain := p.Samples.Grain()
 	for _, run := range columns {
 		grains := kernels.Rows{Lo: (run.Lo/2 - 1) / grain * grain, Hi: (run.Hi/2 + grain) / grain * grain}
-		next = next.With(grains.Clamp(p.Levels[level+1].Width))
+		next = next.With(grains.Clamp(p.Rounding.Half(p.Levels[level].Width)))
 	}
 	return next
 }
@@ -63,7 +65,7 @@ func (p Pyramid) reducedFrom(level int, columns rowset.Set) (next rowset.Set) {
 // reducedPixel returns what a constant area of a level becomes in the next one. The weights of a pixel depend on its
 // place, but the average of equal samples does not.
 func (p Pyramid) reducedPixel(level int, pixel []byte) []byte {
-	columns := pyramid.Span{Hi: min(p.Samples.Grain(), p.Levels[level+1].Width)}
+	columns := pyramid.Span{Hi: min(p.Samples.Grain(), p.Rounding.Half(p.Levels[level].Width))}
 	row := bytes.Repeat(pixel, p.SourceColumns(level, columns, p.Samples.Grain()).Len())
 	src := slices.Repeat([][]byte{row}, p.Rounding.Sources(one(0), p.Levels[level].Height).Len())
 	reduced := make([]byte, len(row))

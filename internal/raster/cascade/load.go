@@ -1,12 +1,12 @@
 package cascade
 
 import (
-	"bytes"
 	"context"
 	"slices"
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/rowbuf"
+	"halorun/internal/samples"
 )
 
 // load copies the fragments of a chunk row to the sheet, and uses up all bands but the last.
@@ -18,6 +18,7 @@ func (l *Thread) load(ctx context.Context, b ChunkRow) error {
 	}
 	for _, k := range fragments {
 		parts := l.p.parts(k)
+		parts[0].rows = moved(parts[0].rows, l.p.Margin(b.Level).Height) // with margins, there is only one
 		for page, err := range l.c.Pages(k) {
 			if err == nil {
 				err = l.loadPage(ctx, k, &parts[0], page)
@@ -35,7 +36,7 @@ func (l *Thread) load(ctx context.Context, b ChunkRow) error {
 
 // fillAround fills the sheet of a chunk row with empty space, unless its fragments cover it.
 func (l *Thread) fillAround(b ChunkRow, fragments []Key) error {
-	if b.Level == 0 || l.p.empty == nil {
+	if b.Level == 0 || (l.p.empty == nil && l.p.Margins == nil) {
 		return nil
 	}
 	left := l.sheet.rows.Len() * l.sheet.columns.Len()
@@ -45,7 +46,12 @@ func (l *Thread) fillAround(b ChunkRow, fragments []Key) error {
 	if left == 0 {
 		return nil
 	}
-	row := bytes.Repeat(l.p.empty.blank[b.Level], l.sheet.columns.Len())
+	row := make([]byte, l.sheet.rowBytes)
+	if nodata, marks := l.p.Samples.Nodata.In(l.p.Samples.Type); l.p.empty != nil {
+		samples.Repeat(row, l.p.empty.blank[b.Level])
+	} else if marks && !l.p.Samples.Alpha {
+		samples.Repeat(row, l.p.Samples.Type.Sample(nodata))
+	}
 	return l.sheet.put(0, l.sheet.rows.Lo, slices.Repeat([][]byte{row}, l.sheet.rows.Len())...)
 }
 
@@ -54,7 +60,7 @@ func (l *Thread) fillAround(b ChunkRow, fragments []Key) error {
 func (l *Thread) loadPage(ctx context.Context, k Key, p *part, page []byte) error {
 	level, columns := k.Level, l.p.columnsOf(k)
 	if !p.rim {
-		return l.loadRows(ctx, p, columns, page)
+		return l.loadRows(ctx, p, moved(columns, l.p.Margin(level).Width), page)
 	}
 	n, height := l.p.rowBytes(level-1), l.p.Levels[level-1].Height
 	l.rims = append(l.rims, page...)

@@ -68,7 +68,7 @@ func (l *Thread) partRow(dst []byte, wanted reduction, p part, y int) error {
 		return err
 	}
 	level, size, grain := wanted.level, l.p.PixelBytes(), l.p.Samples.Grain()
-	made := pyramid.Span{Lo: wanted.columns.Lo / grain * grain, Hi: min((wanted.columns.Hi+grain-1)/grain*grain, l.p.Levels[level].Width)}
+	made := pyramid.Span{Lo: wanted.columns.Lo / grain * grain, Hi: min((wanted.columns.Hi+grain-1)/grain*grain, l.p.Rounding.Half(l.p.Levels[level-1].Width))}
 	from, first := l.p.SourceColumns(level-1, made, grain), l.sheet.columns.Lo
 	rows := l.p.Rounding.Sources(one(y), l.p.Levels[level-1].Height)
 	src, err := l.sheet.area(l.p.SourcePlanes(level, one(p.z)), rows, (from.Lo-first)*size, (from.Hi-first)*size)

@@ -66,7 +66,7 @@ func (s Shape) NeedsColumns(b ChunkRow) pyramid.Span {
 
 // columnsOf returns the columns that a fragment is for.
 func (s Shape) columnsOf(k Key) pyramid.Span {
-	return s.NeedsColumns(k.ChunkRow).Intersect(s.reducedColumns(k.source()))
+	return moved(s.NeedsColumns(k.ChunkRow), -s.Margin(k.Level).Width).Intersect(s.reducedColumns(k.source()))
 }
 
 // sourceSections returns the sections of the level above that a chunk row may have fragments from.

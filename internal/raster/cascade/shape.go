@@ -63,6 +63,9 @@ func (s Shape) reduced(b ChunkRow) pyramid.Span {
 	return pyramid.Span{Lo: row * half, Hi: min((row+1)*half, s.Levels[b.Level+1].Height)}
 }
 
+// moved returns rows or columns further on. Fragments count them without the margin of their level, and sheets with it.
+func moved(s pyramid.Span, by int) pyramid.Span { return pyramid.Span{Lo: s.Lo + by, Hi: s.Hi + by} }
+
 // Needs returns the rows from which a chunk row is made.
 func (s Shape) Needs(b ChunkRow) pyramid.Span {
 	_, row := s.split(b)
@@ -92,7 +95,7 @@ func (s Shape) straddles(k Key, border int) bool {
 
 // RowsOf returns the rows that a fragment is for, without those that straddle its borders.
 func (s Shape) RowsOf(k Key) pyramid.Span {
-	rows := s.Needs(k.ChunkRow).Intersect(s.reduced(k.source()))
+	rows := moved(s.Needs(k.ChunkRow), -s.Margin(k.Level).Height).Intersect(s.reduced(k.source()))
 	if s.straddles(k, (k.From+1)*s.Chunk.Height) {
 		rows.Hi--
 	}
@@ -147,9 +150,9 @@ func (s Shape) Fragments(b ChunkRow) (keys []Key) {
 	if b.Level == 0 {
 		return nil
 	}
-	rows, planes := s.Needs(b), s.SourcePlanes(b.Level, s.PlanesOf(b))
+	rows, planes := moved(s.Needs(b), -s.Margin(b.Level).Height), s.SourcePlanes(b.Level, s.PlanesOf(b))
 	half, each, sections := s.Chunk.Height/2, s.ChunkRows(b.Level-1), s.sourceSections(b)
-	for row := rows.Lo / half; row*half <= rows.Hi && row < each; row++ {
+	for row := max(0, rows.Lo) / half; row*half <= rows.Hi && row < each; row++ {
 		for slab := s.SlabOf(planes.Lo); slab <= s.SlabOf(planes.Hi-1); slab++ {
 			for section := sections.Lo; section < sections.Hi; section++ {
 				keys = append(keys, Key{b, s.join(b.Level-1, slab, row, section)})

@@ -12,6 +12,8 @@ const (
 // Halorun writes these names with some settings. Either version of Zarr may replace the other.
 var (
 	ownsInZarr     = matcher(`^(` + zarrImageNames + `|\d+/` + zarrImageNames + `|OME/METADATA\.ome\.xml|` + zarrPlateNames + `)$`)
+	ownsInXYZ      = matcher(`^(tiles\.json|\d+/(\d+/(\d+\.(jpg|png))?)?)$`)
+	ownsInIIIF     = matcher(`^(info\.json|(full|[\d,]+)/((max|\d+,\d+)/(0/(default\.(jpg|png))?)?)?)$`)
 	ownsInDeepZoom = matcher(`^\d+/(\d+_\d+\.(jpeg|jpg|png))?$`)
 )
 

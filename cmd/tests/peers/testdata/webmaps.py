@@ -1,0 +1,90 @@
+"""Checks each level of web maps against plain halving. Usage: webmaps.py HALORUN SEED"""
+
+import math
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import Any
+
+import numpy
+from osgeo import gdal
+from PIL import Image
+
+PROGRAM, RANDOM = os.path.abspath(sys.argv[1]), numpy.random.default_rng(int(sys.argv[2]))
+HALF_WORLD, LAST = math.pi * 6378137, 12
+gdal.UseExceptions()
+
+
+def halorun(line: str) -> subprocess.CompletedProcess[str]:
+    words = [PROGRAM, "convert", "--overwrite", "--oversubscribe", "--format", "xyz", *line.split()]
+    return subprocess.run(words, capture_output=True, text=True, check=False)
+
+
+def tiles(line: str) -> dict[str, bytes]:
+    done = halorun(line)
+    assert done.returncode == 0 and not done.stderr, f"{line}: {done.stderr}"
+    return {str(path.relative_to("out")): path.read_bytes() for path in Path("out").glob("*/*/*")}
+
+
+def save(samples: Any, left: int, top: int, nodata: int | None, sparse: bool) -> None:
+    pixel = 2 * HALF_WORLD / 256 / 2**LAST
+    file = gdal.GetDriverByName("GTiff").Create("map.tif", *samples.shape[::-1], 1, options=["TILED=YES", f"SPARSE_OK={sparse}"])
+    file.SetGeoTransform([left * pixel - HALF_WORLD, pixel, 0, HALF_WORLD - top * pixel, 0, -pixel])
+    file.SetProjection("EPSG:3857")
+    if nodata is not None:
+        file.GetRasterBand(1).SetNoDataValue(nodata)
+    file.GetRasterBand(1).WriteArray(samples)
+
+
+def check_levels(level: Any, left: int, top: int, first: int, names: set[str]) -> None:
+    """level has NaN where it is missing. Each level picks the first pixel of four."""
+    for zoom in range(LAST, first - 1, -1):
+        before = top % 256, left % 256
+        level = numpy.pad(level, [(at, -(at + n) % 256) for at, n in zip(before, level.shape)], constant_values=numpy.nan)
+        for row, column in numpy.ndindex(level.shape[0] // 256, level.shape[1] // 256):
+            want, name = level[256 * row :, 256 * column :][:256, :256], f"{zoom}/{left // 256 + column}/{top // 256 + row}.png"
+            if not numpy.isnan(want).all():
+                names.remove(name)
+                got = numpy.array(Image.open("out/" + name).convert("LA"))
+                assert numpy.array_equal(numpy.where(got[..., 1] > 0, got[..., 0], numpy.nan), want, equal_nan=True), name
+        level, left, top = level[::2, ::2], left // 256 * 128, top // 256 * 128
+    assert not names, f"empty tiles: {names}"
+
+
+def levels() -> None:
+    for nodata, sparse in (None, False), (0, False), (0, True), (7, True):
+        samples = RANDOM.integers(8, 256, RANDOM.integers(600, 2200, 2)).astype("u1")
+        left, top = (int(n) for n in RANDOM.integers(1, 900000, 2))
+        if nodata is not None:
+            samples[: samples.shape[0] // 2] = samples[:, 300:-200] = nodata
+        save(samples, left, top, nodata, sparse)
+        first = int(RANDOM.integers(LAST - 2))
+        line = f"--zoom {first}-{LAST} map.tif out/"
+        assert tiles(f"-n 1 {line}") == tiles(f"-n 3 --tile-rows 64 {line}"), line
+        names = set(tiles(f"-n 2 --pyramid-filter nearest {line}"))
+        check_levels(numpy.where(samples == nodata, numpy.nan, samples), left, top, first, names)
+
+
+def edges_and_refusals() -> None:
+    save(numpy.full((100, 100), 50, "u1"), 1024, 1024, None, False)
+    assert list(tiles("--zoom 12 --compression jpeg --background white map.tif out/")) == ["12/4/4.jpg"]
+    assert numpy.array(Image.open("out/12/4/4.jpg"))[[10, 200], 10].tolist() == [50, 255]
+    Image.new("L", (9, 9)).save("plain.png")
+    for line, remedy in {
+        "map.tif out/ resize:50%": "--zoom",
+        "map.tif out/ flip": "--zoom",
+        "map.tif out/ calc:expr=b1/2": "--scale",
+        "--zoom 28 map.tif out/": "tiles",
+        "--zoom 9-3 map.tif out/": "10-18",
+        "plain.png out/": "--format dzi",
+    }.items():
+        done = halorun(line)
+        assert done.returncode != 0 and remedy in done.stderr and done.stderr.count("\n") == 1, f"{line}: {done.stderr}"
+
+
+with tempfile.TemporaryDirectory() as folder:
+    os.chdir(folder)
+    levels()
+    edges_and_refusals()

@@ -59,7 +59,7 @@ func tilesEncoding(doc, usual string, scheme func(raster.Output) deepzoom.Scheme
 func tilesContainer(o raster.Output, scheme deepzoom.Scheme) (pyramid.Container, error) {
 	d := deepzoom.Output{
 		Size: pyramid.Size{Width: o.Width, Height: o.Height}, Scheme: scheme, Channels: o.Channels, Alpha: o.Alpha, Nodata: o.Nodata,
-		Block: o.Block, PNG: !o.UsesJPEG(), Level: o.Level, Background: o.Background,
+		Block: o.Block, PNG: !o.UsesJPEG(), Level: max(1, o.Level), Background: o.Background,
 	}
 	d.Quality, d.Fineness = JPEGQuality(o)
 	if o.Alpha && !d.PNG && o.Background == nil {

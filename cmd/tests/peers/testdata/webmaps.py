@@ -69,6 +69,7 @@ def levels() -> None:
 
 def edges_and_refusals() -> None:
     save(numpy.full((100, 100), 50, "u1"), 1024, 1024, None, False)
+    assert len(tiles("--zoom 12 map.tif out/")["12/4/4.png"]) < 10000, "the tile is not compressed"
     assert list(tiles("--zoom 12 --compression jpeg --background white map.tif out/")) == ["12/4/4.jpg"]
     assert numpy.array(Image.open("out/12/4/4.jpg"))[[10, 200], 10].tolist() == [50, 255]
     Image.new("L", (9, 9)).save("plain.png")
